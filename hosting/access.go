@@ -50,7 +50,7 @@ func (v *Visit) admitPath(r *http.Request) (*static.File, error) {
 	if len(v.release.rules) == 0 && v.User.ID == 0 { // a user's visit must obey later rules too
 		return file, nil
 	}
-	spellings := rules.Spellings(r.URL.Path)
+	spellings := spellingsOf("", r.URL)
 	if file != nil && file.Path != r.URL.Path {
 		spellings = append(spellings, rules.Spellings(file.Path)...)
 	}

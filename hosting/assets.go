@@ -2,13 +2,9 @@ package hosting
 
 import (
 	"net/http"
-	"net/url"
-	"path"
-	"strings"
-
-	"golang.org/x/text/unicode/norm"
 
 	"trivet/hosting/rules"
+	"trivet/hosting/static"
 	"trivet/internal/app/workers"
 )
 
@@ -16,22 +12,19 @@ import (
 
 func (d *Deployment) serves(name string) bool { return d.Public[name] != nil }
 
-// cleanPath returns a path in the form of the keys of Public. It keeps a final slash.
-func cleanPath(asked string) string {
-	clean := norm.NFC.String(path.Clean("/" + asked))
-	if clean != "/" && strings.HasSuffix(asked, "/") {
-		clean += "/"
-	}
-	return clean
+// routedPath returns the one path under which a file is served.
+func (d *Deployment) routedPath(file *static.File) string {
+	_, canonical := d.Manifest.Routing.Find(file.Path, d.serves)
+	return canonical
 }
 
-// workerFirst reports whether a manifest gives a request to the application before any file or
+// workerFirst reports whether a manifest gives a path to the application before any file or
 // redirect.
-func (d *Deployment) workerFirst(r *http.Request) bool {
+func (d *Deployment) workerFirst(name string) bool {
 	if d.Manifest == nil || d.App == "" {
 		return false
 	}
-	first, _ := d.Manifest.Routing.ToWorker(cleanPath(r.URL.Path))
+	first, _ := d.Manifest.Routing.ToWorker(cleanPath(name))
 	return first
 }
 
@@ -59,7 +52,7 @@ func (v *Visit) serveRouted(w http.ResponseWriter, r *http.Request) error {
 	routing := d.Manifest.Routing
 	file, canonical := routing.Find(asked, d.serves)
 	if file != "" && canonical != r.URL.Path {
-		to := url.URL{Path: canonical, RawQuery: r.URL.RawQuery}
+		to := canonicalURL(canonical, r.URL.RawQuery)
 		http.Redirect(w, r, to.String(), http.StatusTemporaryRedirect)
 		return nil
 	}
@@ -106,7 +99,8 @@ type headerHook struct {
 }
 
 func (h *headerHook) WriteHeader(status int) {
-	if h.written = true; status < http.StatusBadRequest {
+	h.written = true
+	if status < http.StatusBadRequest {
 		h.apply(h.Header())
 	}
 	h.ResponseWriter.WriteHeader(status)

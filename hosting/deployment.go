@@ -40,6 +40,7 @@ type Deployment struct {
 	// Notes tell the deployer about files that have no effect.
 	Notes []string
 
+	withheld  []string // sorted paths that are not served because they may be server code
 	redirects rules.Redirects
 	headers   rules.Headers
 	relays    map[*rules.Redirect]*rules.Rule // the lines of _redirects that proxy, as rules
@@ -71,6 +72,7 @@ func Interpret(files map[string]storage.SiteFile, read ReadFile) (d *Deployment,
 	if err := d.publish(root, read); err != nil {
 		return nil, err
 	}
+	d.noteBypasses()
 	for _, r := range d.redirects {
 		if r.Proxies() {
 			d.relays[r] = &rules.Rule{Proxy: []string{r.Origin.String()},
@@ -118,8 +120,6 @@ func parse[T any](
 	return nil
 }
 
-var defaultExport = regexp.MustCompile(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
-
 // findApp sets d.App. It distinguishes an application from a browser script named app.js, which
 // exports no handlers.
 func (d *Deployment) findApp(root string, read ReadFile) error {
@@ -128,7 +128,7 @@ func (d *Deployment) findApp(root string, read ReadFile) error {
 		d.App = "app.ts"
 	case d.has("app.js"):
 		source, err := read("app.js")
-		if root != "" || !d.has("index.html") || defaultExport.Match(source) {
+		if root != "" || !d.has("index.html") || workers.HasDefaultExport(source) {
 			d.App = "app.js"
 		}
 		return err
@@ -161,11 +161,11 @@ func (d *Deployment) publish(root string, read ReadFile) error {
 	public, php := map[string]storage.SiteFile{}, 0
 	for stored, file := range d.Stored {
 		switch name, within := strings.CutPrefix(stored, root); {
-		case !within, withheld[stored], archive.Hidden(name), neverServed.MatchString(name):
-		case workerBuild.MatchString(name):
-		case wranglerFile.MatchString(name) && (root == "" || !strings.Contains(name, "/")):
+		case !within, archive.Hidden(name), neverServed.MatchString(name):
 		case phpSource.MatchString(name):
 			php++
+		case withheld[stored], wranglerFile.MatchString(name) && (root == "" || !strings.Contains(name, "/")):
+			d.withheld = append(d.withheld, "/"+name)
 		default:
 			public["/"+name] = file
 		}
@@ -174,6 +174,7 @@ func (d *Deployment) publish(root string, read ReadFile) error {
 		d.Notes = append(d.Notes, fmt.Sprintf("PHP files are neither run nor served (%d); "+
 			"PHP needs a FastCGI rule whose root is outside the deployment", php))
 	}
+	slices.Sort(d.withheld)
 	d.Public = static.NewTree(public)
 	return err
 }

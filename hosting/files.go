@@ -2,7 +2,6 @@ package hosting
 
 import (
 	"net/http"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
@@ -20,6 +19,11 @@ func (v *Visit) Files() http.Handler {
 		own := visit
 		own.exchange, own.matched = &pace.Exchange{ResponseWriter: w}, slices.Clip(own.matched)
 		r.Header.Del("Authorization") // otherwise the application could guess passwords as the visitor
+		own.byApp = true
+		own.passedOn = own.passesOn(r.URL)
+		if own.passedOn {
+			w = &headerHook{ResponseWriter: w, apply: markVisitorRedirect}
+		}
 		own.serveFilesToApp(w, r)
 	})
 }
@@ -43,7 +47,7 @@ func (v *Visit) serveFilesToApp(w http.ResponseWriter, r *http.Request) {
 	var served bool
 	var err error
 	if file, _ := v.Deployment.Public.Find(r.URL.Path); file == nil {
-		served, err = v.serveNeighbour(w, r, true)
+		served, err = v.serveNeighbour(w, r)
 	}
 	switch {
 	case served || err != nil:
@@ -64,7 +68,7 @@ func (v *Visit) serveFiles(w http.ResponseWriter, r *http.Request) error {
 	}
 	file, moved := v.Deployment.Public.Find(r.URL.Path)
 	if moved != "" {
-		to := url.URL{Path: moved, RawQuery: r.URL.RawQuery}
+		to := canonicalURL(moved, r.URL.RawQuery)
 		http.Redirect(w, r, to.String(), http.StatusPermanentRedirect)
 		return nil
 	}
@@ -95,16 +99,17 @@ func (v *Visit) serveFile(
 		w.Header().Set("Allow", "GET, HEAD")
 		return refuse(http.StatusMethodNotAllowed, "only GET and HEAD are allowed for a file")
 	}
+	if v.evadesApp(file) {
+		v.redirectToCanonical(w, r)
+		return nil
+	}
 	return v.server.cache.Serve(w, r, file, status, v.Current().At)
 }
 
 // serveNeighbour serves an asset needed by a page of another deployment: a recently replaced one,
-// or the next one, which another node may already serve. A file that an application guards in
-// its own deployment is served only to the application.
-func (v *Visit) serveNeighbour(
-	w http.ResponseWriter, r *http.Request, toApp bool,
-) (served bool, err error) {
-	served, err = v.serveAsset(w, r, v.environment, toApp)
+// or the next one, which another node may already serve.
+func (v *Visit) serveNeighbour(w http.ResponseWriter, r *http.Request) (served bool, err error) {
+	served, err = v.serveAsset(w, r, v.environment)
 	if served || err != nil || !static.Fingerprinted(r.URL.Path) {
 		return served, err
 	}
@@ -113,34 +118,51 @@ func (v *Visit) serveNeighbour(
 	if next == nil || next.site.ID != v.site.ID || next.Public != v.Public {
 		return false, nil
 	}
-	return v.serveAsset(w, r, next, toApp)
+	return v.serveAsset(w, r, next)
 }
 
 // serveAsset serves a file under its own deployment's rules. From a replaced deployment it serves
-// only assets that open pages need; removed pages, documents and data are not served.
-func (v *Visit) serveAsset(
-	w http.ResponseWriter, r *http.Request, e *environment, toApp bool,
-) (bool, error) {
+// only assets that open pages need; removed pages, documents, data and private files are not served.
+func (v *Visit) serveAsset(w http.ResponseWriter, r *http.Request, e *environment) (bool, error) {
 	lingers := static.IsAsset(r.URL.Path)
 	for i := 0; i < len(e.shown) && (i == 0 || lingers && e.inGrace(i)); i++ {
 		other, err := e.load(r.Context(), i)
 		if err != nil {
 			continue // garbage-collected meanwhile
 		}
-		if file := other.Public[r.URL.Path]; file != nil && !file.IsPage() && !wantsPage(r) {
-			if v.hides(other, file) || v.hides(v.release, file) || !toApp && other.forApp(r) {
-				break
-			}
-			if err := v.admit(r, other, rules.Spellings(file.Path)); err != nil {
-				return false, err
-			}
-			return true, v.serveFile(w, r, file, http.StatusOK)
+		file := other.Public[r.URL.Path]
+		if file == nil || file.IsPage() || wantsPage(r) {
+			continue
 		}
+		if other.behindRedirect(v.host, file) || v.behindError(file) {
+			break
+		}
+		if err := v.admit(r, other, rules.Spellings(file.Path)); err != nil {
+			return false, err
+		}
+		switch {
+		case i > 0 && other.isPrivate(file):
+			return false, nil
+		case !other.behindApp(file):
+			return true, v.serveFile(w, r, file, http.StatusOK)
+		case v.byApp && !v.passedOn:
+			return false, nil
+		}
+		v.redirectToCanonical(w, r) // the next deployment's application decides
+		return true, nil
 	}
 	return false, nil
 }
 
-func (v *Visit) hides(in *release, file *static.File) bool {
-	line, _ := in.redirects.Hiding(v.host, file.Path)
+// behindError reports whether the current _redirects replaces a file with an error.
+func (v *Visit) behindError(file *static.File) bool {
+	line, _ := v.release.redirects.Hiding(v.host, file.Path)
 	return line != nil
+}
+
+// isPrivate reports whether the application may guard a file, or a rule singles it out.
+func (r *release) isPrivate(file *static.File) bool {
+	return r.behindApp(file) || slices.ContainsFunc(r.rules, func(rule *rules.Rule) bool {
+		return restricts(rule, file) && !rule.Routes("/")
+	})
 }

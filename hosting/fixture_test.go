@@ -69,14 +69,24 @@ func newFixture(t *testing.T, deployment files) *fixture {
 	site, err := f.Sites.ByName(t.Context(), "www")
 	f.Must(err)
 	f.site = site.ID
+	f.deploy(deployment)
+	return f
+}
+
+// deploy switches production to a new deployment.
+func (f *fixture) deploy(deployment files) {
+	f.Must(f.Sites.Switch(f.T.Context(), f.site, storage.Production, f.store(deployment), f.ann.Address))
+}
+
+// store stores a deployment without the checks of an upload, and returns its number.
+func (f *fixture) store(deployment files) int {
 	draft := f.Sites.NewDraft()
 	for path, content := range deployment {
-		f.Must(draft.Add(t.Context(), path, strings.NewReader(content)))
+		f.Must(draft.Add(f.T.Context(), path, strings.NewReader(content)))
 	}
-	number, err := draft.Commit(t.Context(), f.site, f.ann.Address, false)
+	number, err := draft.Commit(f.T.Context(), f.site, f.ann.Address, false)
 	f.Must(err)
-	f.Must(f.Sites.Switch(t.Context(), f.site, storage.Production, number, f.ann.Address))
-	return f
+	return number
 }
 
 func (f *fixture) addUser(address string) storage.Account {

@@ -62,16 +62,22 @@ func (v *Visit) redirectToHost(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// CheckHosts fails if _redirects has a line for a host name that never reaches the site.
+// CheckHosts fails if _redirects has lines for host names that never reach the site.
 func (d *Deployment) CheckHosts(site *storage.Site) error {
+	var foreign []string
 	for _, line := range d.redirects {
 		host := line.Host()
 		if host != "" && !slices.ContainsFunc(site.Environments, func(e *storage.SiteEnvironment) bool {
 			return slices.Contains(e.Hosts, host) && host[0] != '*' || slices.Contains(e.Hosts, wildcardOver(host))
 		}) {
-			return fmt.Errorf("_redirects: %.100q is not a host name of this site; remove its lines, "+
-				"or have it added with 'trivet site configure %s --host'", host, site.Name)
+			foreign = append(foreign, fmt.Sprintf("%.100q", host))
 		}
 	}
-	return nil
+	if foreign == nil {
+		return nil
+	}
+	slices.Sort(foreign)
+	return fmt.Errorf("_redirects: a line has no effect if its host is not a host name of this site: %s; "+
+		"remove it, or have the name added with 'trivet site configure %s --host'",
+		someOf(slices.Compact(foreign)), site.Name)
 }

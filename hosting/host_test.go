@@ -35,9 +35,40 @@ func TestWildcard(t *testing.T) {
 			t.Errorf("the wildcard covers %sexample.org", label)
 		}
 	}
-	login := f.get(303, "https://ann.example.org"+loginPath)
-	back, err := f.server.Handoff(request("GET", login.Header().Get("Location"), ""), storage.WebSession{Account: f.ann.ID})
-	f.Must(err)
-	f.get(403, "https://bob.example.org"+back.RequestURI(), login.cookie())
-	f.get(303, "https:"+back.String(), login.cookie())
+}
+
+func TestLoginUnderAWildcardNeedsAListedName(t *testing.T) {
+	f := newFixture(t, annOnly)
+	f.Must(f.Sites.Configure(t.Context(), storage.SiteChange{Site: f.site,
+		Environment: storage.Production, Hosts: []string{"*.example.org", "www.example.org"}}))
+	list := func(names string) { f.Must(f.Sites.SetSetting(t.Context(), SettingLoginNames, names)) }
+	checkRefused := func(host string) {
+		t.Helper()
+		handoff := request("GET", HandoffPath+"?nonce=1&host="+host, "")
+		if back, _ := f.server.Handoff(handoff, storage.WebSession{Account: f.ann.ID}); back != nil {
+			t.Errorf("%s gets a ticket", host)
+		}
+		f.get(403, "https://"+host+"/", "Accept: text/html")
+		f.get(403, "https://"+host+loginPath)
+	}
+	logIn := func(page string) (cookie string) {
+		t.Helper()
+		back, nonce, _ := f.consent(f.ann, page)
+		cookie = f.get(303, back, nonce).cookie()
+		f.get(200, page, cookie)
+		return cookie
+	}
+	logIn(www + "/")
+	checkRefused("ann.example.org")
+
+	list("ann.example.org")
+	cookie := logIn("https://ann.example.org/")
+	checkRefused("bob.example.org")
+
+	list("*.example.org")
+	logIn("https://bob.example.org/")
+	f.get(401, "https://bob.example.org/", cookie)
+
+	list("")
+	f.get(401, "https://ann.example.org/", cookie)
 }

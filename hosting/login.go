@@ -49,6 +49,8 @@ var (
 	sameOrigin   http.CrossOriginProtection
 
 	errInsecure = refuse(http.StatusForbidden, "logging in needs https")
+	errUnlisted = refuse(http.StatusForbidden, "logging in is not enabled for this host name; "+
+		"an administrator can list it with 'trivet site settings --login-names'")
 )
 
 func (v *Visit) cookieName(name string) string {
@@ -75,7 +77,8 @@ func (v *Visit) setCookie(w http.ResponseWriter, name, value string, life time.D
 // request.
 func (v *Visit) identify(r *http.Request) error {
 	sealed := v.cookie(r, passCookie)
-	if dropOwnCookies(r.Header); sealed == "" {
+	dropOwnCookies(r.Header)
+	if sealed == "" || !v.takesTickets(v.host) {
 		return nil
 	}
 	p, err := v.unseal(r.Context(), sealed, passCookie)
@@ -120,6 +123,9 @@ func (v *Visit) requireUser(r *http.Request) error {
 	}
 	account, who, err := v.server.Login(r, v.Client, auth.ServiceSite)
 	if err == nil && account.ID == 0 {
+		if wantsPage(r) && !v.takesTickets(v.host) {
+			return errUnlisted
+		}
 		return errLogin
 	}
 	v.enter(account, who)
@@ -147,9 +153,20 @@ func (v *Visit) withholdPassword(r *http.Request, to *rules.Rule) {
 	}
 }
 
-func (v *Visit) hasLogin() bool {
-	return !v.Public ||
-		slices.ContainsFunc(v.release.rules, func(r *rules.Rule) bool { return r.Allow != nil })
+func (v *Visit) hasLogin() bool { return !v.Public || hasAudience(v.release.rules) }
+
+func hasAudience(all []*rules.Rule) bool {
+	return slices.ContainsFunc(all, func(r *rules.Rule) bool { return r.Allow != nil })
+}
+
+// takesTickets reports whether an administrator has listed a host name. One that only a wildcard
+// covers may lead to somebody else's server, which could redeem the ticket here.
+func (e *environment) takesTickets(host string) bool {
+	if slices.Contains(e.Hosts, host) {
+		return true
+	}
+	listed := List(e.table.catalogue, SettingLoginNames)
+	return slices.Contains(listed, host) || slices.Contains(listed, wildcardOver(host))
 }
 
 // Login authenticates a request's HTTP Basic credentials. It returns zero values if they are
@@ -217,12 +234,12 @@ func (v *Visit) sendToWebmail(w http.ResponseWriter, r *http.Request, next strin
 func challenge(nonce string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(nonce))) }
 
 // Handoff returns the URL, with a login ticket, that leads from [HandoffPath] back to a site. It
-// returns nil if there is no such site.
+// returns nil if there is no such site, or the host name gets no tickets.
 func (s *Server) Handoff(r *http.Request, session storage.WebSession) (*url.URL, error) {
 	query := r.URL.Query()
 	host := query.Get("host")
 	e := s.find(s.table(r.Context()), host)
-	if e == nil {
+	if e == nil || !e.takesTickets(host) {
 		return nil, nil
 	}
 	p := pass{session.Account, session.ID, time.Now().Add(ticketLife).Unix()}
@@ -235,6 +252,9 @@ func (s *Server) Handoff(r *http.Request, session storage.WebSession) (*url.URL,
 func (v *Visit) serveOwn(w http.ResponseWriter, r *http.Request) error {
 	if !v.private() {
 		return errInsecure
+	}
+	if !v.takesTickets(v.host) && r.URL.Path != logoutPath {
+		return errUnlisted
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	next := r.URL.Query().Get("next")

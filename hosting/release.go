@@ -26,6 +26,9 @@ type environment struct {
 	site   *storage.Site
 	log    *sitelog.Log
 	shown  []*release // the current release, then those still in their grace period
+	// graceAfter is the time of the last switch that may have happened under other restrictions.
+	// What was removed until then gets no grace, because it may have been private.
+	graceAfter time.Time
 }
 
 // releaseKey holds everything that a release depends on.
@@ -51,6 +54,12 @@ type release struct {
 }
 
 func (e *environment) adoptReleases(old *table) {
+	switch was := old.hosts[e.Hosts[0]]; {
+	case was != nil && was.site.ID == e.site.ID && was.site.Rules == e.site.Rules && was.Public == e.Public:
+		e.graceAfter = was.graceAfter
+	case old.hosts == nil || old.environment(e.site.ID, e.Name) != nil: // a restart, or a change
+		e.graceAfter = e.Current().At
+	}
 	numbers := []int{e.Current().Deployment}
 	for i := 1; i < len(e.Releases) && e.inGrace(i); i++ {
 		numbers = append(numbers, e.Releases[i].Deployment)
@@ -72,7 +81,10 @@ func (e *environment) settled(ctx context.Context) (*environment, error) {
 	return cmp.Or(e.server.table(ctx).hosts[e.Hosts[0]], e), err
 }
 
-func (e *environment) inGrace(i int) bool { return time.Since(e.Releases[i-1].At) < grace }
+func (e *environment) inGrace(i int) bool {
+	replaced := e.Releases[i-1].At
+	return replaced.After(e.graceAfter) && time.Since(replaced) < grace
+}
 
 // load returns e.shown[i], loading it if necessary. Index 0 is the current release.
 func (e *environment) load(ctx context.Context, i int) (*release, error) {

@@ -80,8 +80,14 @@ func New(cfg Config) *Server {
 
 // Load reads a deployment from the state. Number 0 is a new environment's empty deployment.
 func (s *Server) Load(ctx context.Context, site *storage.Site, number int) (*Deployment, error) {
+	return loadDeployment(ctx, s.cfg.Store, site, number)
+}
+
+func loadDeployment(
+	ctx context.Context, store *storage.Store, site *storage.Site, number int,
+) (*Deployment, error) {
 	stored, kept := site.Deployment(number)
-	files, err := s.cfg.Store.Sites.Files(ctx, stored.ID)
+	files, err := store.Sites.Files(ctx, stored.ID)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +96,7 @@ func (s *Server) Load(ctx context.Context, site *storage.Site, number int) (*Dep
 			Kind: storage.KindNotFound, Hint: "see 'trivet site show " + site.Name + "'"}
 	}
 	d, err := Interpret(files, func(path string) ([]byte, error) {
-		return s.cfg.Store.Sites.Read(ctx, files[path], 0, files[path].Size)
+		return store.Sites.Read(ctx, files[path], 0, files[path].Size)
 	})
 	if err == nil {
 		d.SiteDeployment = stored

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"trivet/hosting/archive"
-	"trivet/hosting/static"
+	"trivet/internal/app/workers"
 )
 
 // This file detects server code that Trivet does not run, because it must not be served as static
@@ -28,6 +28,12 @@ var (
 		`(app|index|main|server|worker|entry|handler|manage|wsgi)(` + script + `|\.py)$`)
 	codeFolder  = regexp.MustCompile(`^(src|server|functions|netlify|api)/`)
 	serverBuild = regexp.MustCompile(`^server/(index|entry)\.m?js$`)
+	anySource   = regexp.MustCompile(`(?i)(` + script + `|\.py)$`)
+	// workerPlace matches the places where a project has its Worker, under any name.
+	workerPlace = regexp.MustCompile(`^(((src|server|workers?|backend|cloudflare|edge|dist|build)/)*[^/]+|` +
+		`functions/.*)$`)
+	serviceWorker   = regexp.MustCompile(`(?i)(\bsw|service[-_]?worker)\b[^/]*$`)
+	workerCompanion = regexp.MustCompile(`^(_routes\.json|worker-configuration\.d\.ts)$`)
 	// notForBrowsers matches what a browser cannot run, and the files that describe a project.
 	notForBrowsers = regexp.MustCompile(`(?i)\.([cm]?ts|[jt]sx|cjs|py|toml|jsonc|sql)$|` +
 		`(^|/)(package(-lock)?|tsconfig)\.json$`)
@@ -37,6 +43,7 @@ var (
 // Patterns for file contents.
 var (
 	wranglerMain = regexp.MustCompile(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"'\n]+)`)
+	wranglerCode = regexp.MustCompile(`\b(bindings?|vars|crons|entry-point|compatibility_flags)\b`)
 	fetchHandler = regexp.MustCompile(`(?s)\bfetch\b.*(new\s+Response\b|\bResponse\.\w+\(|\benv\.)`)
 	serverAPI    = regexp.MustCompile(`(?m)\b(Deno|Bun)\.serve\(|` +
 		`\b(from|import|require)\s*\(?\s*["'](npm:|jsr:@hono/)?` +
@@ -45,8 +52,6 @@ var (
 	functionAPI = regexp.MustCompile(`\bexport\s+(async\s+)?(function|const)\s+` +
 		`(onRequest\w*|handler|GET|POST)\b|\bexports\.handler\b|\b(process|Netlify)\.env\b|` +
 		`\bexport\s+default\s+(async\s+)?(function\s*\w*\s*)?\(\s*req(uest)?\b`)
-	reference      = regexp.MustCompile(`(?i)\b(?:src|href|from|import)\s*[=(]?\s*["']?([\w./-]+)`)
-	relativeImport = regexp.MustCompile(`\b(?:from|import|require)\s*\(?\s*["'](\.\.?/[^"'\n]+)`)
 )
 
 // serverCode is a program that was found among the files.
@@ -74,10 +79,11 @@ type codeFinder struct {
 	*Deployment
 	root  string
 	names []string // sorted, without packages
+	pages []string // those of names that are served as HTML
 	read  ReadFile
 	err   error // of the first file that could not be read
 
-	references map[string]map[string]bool // files referenced by each folder's index.html
+	references map[string]bool // see [codeFinder.loaded]
 }
 
 // scanned is the number of bytes searched at each end of a large file: imports come first, exports
@@ -89,7 +95,8 @@ func (f *codeFinder) text(name string) []byte {
 		return nil
 	}
 	text, err := f.read(name)
-	if f.err = err; len(text) > 2*scanned {
+	f.err = err
+	if len(text) > 2*scanned {
 		return slices.Concat(text[:scanned], text[len(text)-scanned:])
 	}
 	return text
@@ -97,11 +104,15 @@ func (f *codeFinder) text(name string) []byte {
 
 // findServerCode sets d.Refusal, adds to d.Notes, and returns the files that must not be served.
 func (d *Deployment) findServerCode(root string, read ReadFile) (map[string]bool, error) {
-	f := &codeFinder{Deployment: d, root: root, read: read,
-		references: map[string]map[string]bool{}}
+	f := &codeFinder{Deployment: d, root: root, read: read}
 	f.names = slices.DeleteFunc(slices.Sorted(maps.Keys(d.Stored)), func(name string) bool {
 		return strings.Contains("/"+name, "/node_modules/") || archive.Hidden(name)
 	})
+	for _, name := range f.names {
+		if strings.HasPrefix(name, root) && pageFile.MatchString(name) {
+			f.pages = append(f.pages, name)
+		}
+	}
 	var found []*serverCode
 	top := f.top()
 	for _, name := range f.names {
@@ -154,10 +165,18 @@ func (f *codeFinder) recognise(name, top string) *serverCode {
 				"; to use it, deploy with --config "+name)
 		}
 		return nil
-	case worker != nil && (f.root == "" || public || worker[0] == 0):
+	case f.isBuiltWorker(name) && (f.root == "" || public || worker[0] == 0):
 		return f.builtWorker(name, name[:worker[1]])
 	case wranglerFile.MatchString(name) && (f.root == "" || !nested):
 		return f.wranglerProject(name)
+	case public && nested && f.Manifest == nil:
+		return nil
+	case f.App == "" && workerCompanion.MatchString(within):
+		f.Notes = append(f.Notes, name+" belongs to a Workers project, but no Worker runs; "+
+			"if one should, deploy the project's folder")
+		return nil
+	case f.App == "" && f.isWorker(name, within):
+		return f.strayWorker(name, top)
 	case appFile.MatchString(within):
 		return f.misnamedApp(name, top)
 	case public && f.Manifest == nil: // a manifest's assets may be any folder
@@ -174,6 +193,49 @@ func runIt(entry string) string {
 }
 
 const serveIt = "To serve files only, deploy a folder that has nothing else"
+
+// isBuiltWorker reports whether a file is the _worker.js of Pages, or a part or copy of it. A web
+// worker may have that name too.
+func (f *codeFinder) isBuiltWorker(name string) bool {
+	match := workerBuild.FindStringIndex(name)
+	if match == nil {
+		return false
+	}
+	main := strings.TrimSuffix(name[:match[1]], ".")
+	atTop := !strings.Contains(strings.TrimPrefix(main, f.root), "/")
+	return !f.has(main) || !browserScript.MatchString(main) || !workers.IsWebWorker(f.text(main), atTop)
+}
+
+// isWorker reports whether a file has the code of a Worker, and no page uses it. In a site with
+// pages it reads only the files with a likely name or place, given by within.
+func (f *codeFinder) isWorker(name, within string) bool {
+	likely := f.pages == nil || workerPlace.MatchString(within) || entryFile.MatchString(path.Base(name))
+	if !likely || !anySource.MatchString(name) || f.pages != nil && serviceWorker.MatchString(name) {
+		return false
+	}
+	text := f.text(name)
+	return !isBinary(text) && workers.IsWorker(text) && !f.loaded(name)
+}
+
+// strayWorker describes a Worker that nothing would start. For one that may be an example for
+// visitors it adds a note, and returns nil.
+func (f *codeFinder) strayWorker(name, top string) *serverCode {
+	within := strings.TrimPrefix(name, top)
+	advice := "is a Worker, which would not run and must not be public. To run it, give it the form " +
+		"\"export default { fetch }\" and name it as main in a wrangler.toml. "
+	switch {
+	case f.pages != nil && !workerPlace.MatchString(within):
+		f.Notes = append(f.Notes, name+" looks like a Worker, but is treated as a plain file")
+		return nil
+	case appFile.MatchString(within) && workers.HasDefaultExport(f.text(name)):
+		return f.misnamedApp(name, top)
+	case strings.HasPrefix(within, "functions/"):
+		advice = "is a function of Pages, which would not run and must not be public. " +
+			"To run it, compile it with 'npx wrangler pages functions build'. "
+	}
+	inProject := entryFile.MatchString(within) || functionFile.MatchString(within)
+	return &serverCode{file: name, entry: name, project: top, bundled: !inProject, advice: advice + serveIt}
+}
 
 func (f *codeFinder) builtWorker(name, prefix string) *serverCode {
 	code := &serverCode{file: name, entry: name, bundled: true}
@@ -194,31 +256,26 @@ func (f *codeFinder) wranglerProject(name string) *serverCode {
 		code.advice = "describes a Worker, whose sources must not be public. " +
 			"To run it, deploy the project with --config " + name + ". " + serveIt
 	} else if f.root != "" || f.has(folder+"index.html") {
-		return nil // it only names the files to serve
+		if wranglerCode.Match(f.text(name)) {
+			f.Notes = append(f.Notes, name+" has options for a Worker, but no Worker runs; name one as main")
+		}
+		return nil
 	}
 	return code
 }
 
-// loaded reports whether a folder's index.html references a file, for example as a script.
-func (f *codeFinder) loaded(name, top string) bool {
-	if f.references[top] == nil {
-		f.references[top] = map[string]bool{}
-		for _, m := range reference.FindAllSubmatch(f.text(top+"index.html"), -1) {
-			f.references[top][path.Join(top, strings.TrimPrefix(string(m[1]), "/"))] = true
-		}
-	}
-	return f.references[top][name]
-}
+// isBinary tells video from TypeScript, since both end in .ts.
+func isBinary(text []byte) bool { return bytes.IndexByte(text, 0) >= 0 }
 
 func isServerSource(text []byte) bool {
-	return !bytes.Contains(text, []byte{0}) && // .ts is also video
-		(serverAPI.Match(text) || defaultExport.Match(text) && fetchHandler.Match(text))
+	return !isBinary(text) && (serverAPI.Match(text) || workers.IsWorker(text) ||
+		workers.HasDefaultExport(text) && fetchHandler.Match(text))
 }
 
 func (f *codeFinder) misnamedApp(name, top string) *serverCode {
 	noPage := top == "" && (f.root != "" || !f.has("index.html"))
 	if !noPage && !notForBrowsers.MatchString(name) && !isServerSource(f.text(name)) ||
-		f.loaded(name, top) && !strings.HasSuffix(name, "ts") {
+		f.loaded(name) && !strings.HasSuffix(name, "ts") {
 		return nil
 	}
 	advice := "is not run, because an application starts at app.ts or app.js beside public/. "
@@ -235,12 +292,12 @@ func (f *codeFinder) misnamedApp(name, top string) *serverCode {
 func (f *codeFinder) otherServer(name, top string) *serverCode {
 	within := strings.TrimPrefix(name, top)
 	function := functionFile.MatchString(within)
-	if !function && !entryFile.MatchString(within) || f.loaded(name, top) {
+	if !function && !entryFile.MatchString(within) {
 		return nil
 	}
 	text := f.text(name)
 	function = function && functionAPI.Match(text)
-	if !function && !isServerSource(text) && !serverBuild.MatchString(within) {
+	if !function && !isServerSource(text) && !serverBuild.MatchString(within) || f.loaded(name) {
 		return nil
 	}
 	advice := "put what visitors may see into public/; an application starts at app.ts"
@@ -249,50 +306,4 @@ func (f *codeFinder) otherServer(name, top string) *serverCode {
 	}
 	return &serverCode{file: name, entry: name, project: top, optional: !function,
 		advice: "is code for a server, which is not run and must not be public. Remove it, or " + advice}
-}
-
-// withhold returns the files that may belong to server programs. Only deployments from earlier
-// releases can contain such code, and their pages should keep working as far as possible.
-func (f *codeFinder) withhold(found []*serverCode) map[string]bool {
-	withheld, projects, folders := map[string]bool{}, map[string]bool{}, map[string]string{}
-	for _, code := range found {
-		f.withholdImports(code.entry, withheld)
-		if !code.bundled && f.root == "" {
-			projects[code.project] = true
-			if folder := code.folder(); folder != "" {
-				folders[folder] = code.project
-			}
-		}
-	}
-	for name := range f.Stored {
-		for folder := name; folder != "" && len(projects) > 0 && !withheld[name]; {
-			folder, _ = path.Split(strings.TrimSuffix(folder, "/"))
-			project, hasEntry := folders[folder]
-			withheld[name] = projects[folder] && f.inProject(name, folder) ||
-				hasEntry && sourceFile.MatchString(name) && !f.loaded(name, project)
-		}
-	}
-	return withheld
-}
-
-// inProject reports whether a file in a project's folder is unlikely to be meant for visitors.
-// Without an index.html, that is everything except pages and their styles and images.
-func (f *codeFinder) inProject(name, project string) bool {
-	return notForBrowsers.MatchString(name) || !f.has(project+"index.html") &&
-		(sourceFile.MatchString(name) || path.Ext(name) != ".html" && !static.IsAsset(name))
-}
-
-// withholdImports adds a source file and, recursively, its relative imports to withheld.
-func (f *codeFinder) withholdImports(name string, withheld map[string]bool) {
-	if withheld[name] || !f.has(name) || !sourceFile.MatchString(name) {
-		return
-	}
-	withheld[name], withheld[name+".map"] = true, true
-	for _, m := range relativeImport.FindAllSubmatch(f.text(name), -1) {
-		imported := path.Join(path.Dir(name), string(m[1]))
-		for _, suffix := range []string{"", ".js", ".mjs", ".ts", ".tsx", ".json", "/index.js",
-			"/index.ts"} {
-			f.withholdImports(imported+suffix, withheld)
-		}
-	}
 }

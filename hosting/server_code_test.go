@@ -11,7 +11,7 @@ import (
 
 func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
 	const worker = `export default { fetch: () => new Response("runs") }`
-	type files = map[string]string
+	const listener = `addEventListener("fetch", e => e.respondWith(new Response("runs")))`
 	for name, c := range map[string]struct {
 		files   files
 		refusal string // a part of it; empty: none
@@ -61,7 +61,46 @@ func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
 		"a server among a project's assets": {files: files{"public/server/entry.mjs": "",
 			".build/manifest.json": `{"routing": {"html": "none", "not_found": "none"}}`},
 			refusal: ".assetsignore"},
+		"a listener": {files: files{"index.js": listener}, refusal: "index.js is a Worker"},
+		"a listener beside a page": {files: files{"gate.js": "self." + listener, "index.html": ""},
+			refusal: "gate.js is a Worker", served: "/index.html"},
+		"a listener as app.js": {files: files{"app.js": listener, "index.html": ""},
+			refusal: "app.js is a Worker", served: "/index.html"},
+		"a Worker of any name": {files: files{"a/b/gate.mjs": worker}, refusal: "is a Worker"},
+		"a Worker beside public": {files: files{"src/index.js": worker, "public/a.css": ""},
+			refusal: "is a Worker", served: "/a.css"},
+		"middleware": {files: files{"index.html": "", "_middleware.js": "export { a as onRequest }"},
+			refusal: "is a Worker", served: "/index.html"},
+		"downloads beside a server": {files: files{"index.html": `<a href=lessons/one.py>`,
+			"data/dump.sql": "", "tools/two.py": "",
+			"more/index.html": `<a href="../my%20notes.sql">`, "my notes.sql": "", "schema.sql": "",
+			"server.js": "require('express')", "lessons/one.py": "", "lessons/a.sql": "",
+			"db/seed.sql": "", "video/0.ts": "G\x00", "1.ts": "G\x00", "package.json": ""},
+			refusal: "server.js", served: "/1.ts /index.html /lessons/a.sql /lessons/one.py " +
+				"/more/index.html /my notes.sql /tools/two.py /video/0.ts"},
+		"a module of both sides": {files: files{"index.html": `<script src="both.js">`, "both.js": "",
+			"server.js": "require('http'); require('./both'); require('./key')", "key.js": ""},
+			refusal: "server.js", served: "/both.js /index.html"},
+		"a function that a page calls": {files: files{"api/a.js": "export default (req) => 1",
+			"index.html": `<script>fetch("/api/a.js")</script>`},
+			refusal: "api/a.js", served: "/index.html"},
 
+		"imported modules": {files: files{"index.html": `<script src="main.js">`,
+			"main.js": "import { GET } from './api/client.js'", "api/paths.js": "",
+			"api/client.js": "export async function GET(path) {}"},
+			served: "/api/client.js /api/paths.js /index.html /main.js"},
+		"an import map": {files: files{"a.html": `{"imports": {"api": "/api/a.js"}}`,
+			"api/a.js": "export const handler = 1"}, served: "/a.html /api/a.js"},
+		"web workers": {files: files{"js/_worker.js": "", "js/_worker.js.map": "",
+			"_worker.js": "onmessage = () => {}"}, served: "/_worker.js /js/_worker.js /js/_worker.js.map"},
+		"service workers": {files: files{"index.html": `<script src="js/a.js">`, "sw.js": listener,
+			"js/a.js": "navigator.serviceWorker.register('worker.js')", "worker.js": listener,
+			"offline.js": listener + "; addEventListener('install', fill)"},
+			served: "/index.html /js/a.js /offline.js /sw.js /worker.js"},
+		"an example of a Worker": {files: files{"index.html": "", "examples/worker.js": worker},
+			served: "/examples/worker.js /index.html", note: "looks like a Worker"},
+		"routes without a Worker": {files: files{"index.html": "", "_routes.json": ""},
+			served: "/_routes.json /index.html", note: "no Worker runs"},
 		"the advice followed": {files: files{"app.ts": "", "wrangler.toml": "main = 'src/index.ts'",
 			"src/index.ts": worker, "public/app.js": ""}, served: "/app.js", note: "is not read"},
 		"wrangler for files only": {files: files{"wrangler.toml": "name = 'a'", "index.html": ""},
@@ -76,6 +115,12 @@ func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
 			"public/ex/app.ts": worker}, served: "/ex/app.ts /ex/wrangler.toml"},
 		"a tool beside public": {files: files{"server.js": "require('http')", "public/a.css": ""},
 			served: "/a.css", note: "server.js is neither"},
+		"a rewrite past the application": {files: files{"app.ts": "", "public/a.csv": "",
+			"_redirects": "/en/* /:splat 200"}, served: "/a.csv", note: "may not guard: /a.csv"},
+		"a route that misses its page": {files: with(workerWith(`["/a.html"]`), files{"public/a.html": ""}),
+			served: "/a.html", note: "without .html: /a.html"},
+		"bindings without a Worker": {files: files{"wrangler.toml": "vars.A = 'a'", "index.html": ""},
+			served: "/index.html", note: "no Worker runs"},
 		"PHP": {files: files{"a.php": "", "a.css": ""}, served: "/a.css", note: "PHP"},
 		"rules twice": {files: files{"_headers": "", "public/_headers": ""},
 			note: "_headers is not read"},

@@ -18,6 +18,8 @@ import (
 const (
 	SettingWebmailNames   = "webmail-names"
 	SettingTrustedProxies = "trusted-proxies"
+	// SettingLoginNames lists the names under wildcards, or whole wildcards, that get login tickets.
+	SettingLoginNames = "login-names"
 	// SettingHadSites is set once a site has existed. It keeps the webmail off a removed site's
 	// host name, where the site's service worker may still run.
 	SettingHadSites = "had-sites"

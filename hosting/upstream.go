@@ -60,6 +60,12 @@ func (v *Visit) introduce(r *http.Request, to *rules.Rule) {
 func (v *Visit) forward(w http.ResponseWriter, r *http.Request, pool *proxy.Pool) error {
 	v.encoder.Enable(r.Header)
 	rule := pool.Rule
+	if prefix, _ := pool.Split(r.URL.Path); prefix == "" && rule.Strip != "" {
+		// The upstream cannot tell this path from the one with the prefix.
+		if err := v.admit(r, v.release, spellingsOf(rule.Strip, r.URL)); err != nil {
+			return err
+		}
+	}
 	if rule.Root != "" {
 		if served, err := v.serveRoot(w, r, pool); served || err != nil {
 			return err
@@ -93,7 +99,8 @@ func (v *Visit) serveRoot(w http.ResponseWriter, r *http.Request, pool *proxy.Po
 		return true, nil
 	}
 	if script, _ := fastcgi.Locate(pool.Rule.Root, name); script != "" {
-		return false, v.admit(r, v.release, rules.Spellings(prefix+script))
+		return false, v.admit(r, v.release, slices.Concat(rules.Spellings(prefix+script),
+			rules.Spellings(pool.Rule.Strip+script)))
 	}
 	return false, nil
 }

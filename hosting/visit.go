@@ -43,6 +43,8 @@ type Visit struct {
 	nonce    string         // nonce of a login in progress
 	login    login
 	byWorker bool   // a Workers project's code answers, so _headers does not apply
+	byApp    bool   // the application asks for a file
+	passedOn bool   // see [Visit.passesOn]
 	problem  string // error text for the site's log
 	note     string // logged if there is no problem
 }
@@ -126,9 +128,9 @@ func (v *Visit) dispatch(w http.ResponseWriter, r *http.Request) error {
 		return v.submit(w, r, f)
 	}
 	exists := file != nil || v.pool(r) != nil
-	workerFirst := v.Deployment.workerFirst(r)
+	workerFirst := v.Deployment.workerFirst(r.URL.Path)
 	if !exists && !workerFirst && (v.Deployment.App == "" || v.Deployment.Manifest != nil) {
-		if served, err := v.serveNeighbour(w, r, false); served || err != nil {
+		if served, err := v.serveNeighbour(w, r); served || err != nil {
 			return err
 		}
 	}
@@ -144,10 +146,15 @@ func (v *Visit) redirectFor(
 	r *http.Request, file *static.File, exists bool,
 ) (*rules.Redirect, *url.URL) {
 	line, to := v.release.redirects.Find(v.host, r.URL, exists)
-	if file != nil {
-		if v.file = file.Path; line == nil {
-			line, to = v.release.redirects.Hiding(v.host, file.Path)
-		}
+	if file == nil {
+		return line, to
+	}
+	v.file = file.Path
+	if line == nil && cleanPath(r.URL.Path) != r.URL.Path {
+		line, to = v.release.redirects.Find(v.host, canonicalURL(r.URL.Path, r.URL.RawQuery), true)
+	}
+	if line == nil {
+		line, to = v.release.redirects.Hiding(v.host, file.Path)
 	}
 	return line, to
 }
@@ -174,12 +181,19 @@ func (v *Visit) follow(
 	switch file, err := v.admitPath(r); {
 	case err != nil:
 		return err
-	case file != nil:
+	case file != nil && !v.skipsWorker(file):
 		return v.serveFile(w, r, file, line.Status)
 	case line.Status != http.StatusOK:
 		return refuse(line.Status, http.StatusText(line.Status))
+	case file != nil:
+		r.URL = canonicalURL(v.Deployment.routedPath(file), to.RawQuery)
 	}
 	return v.answer(w, r)
+}
+
+// skipsWorker reports whether serving the target of a rewrite would bypass a route of the Worker.
+func (v *Visit) skipsWorker(file *static.File) bool {
+	return !v.byApp && v.Deployment.Manifest != nil && v.Deployment.behindApp(file)
 }
 
 func (v *Visit) answer(w http.ResponseWriter, r *http.Request) error {

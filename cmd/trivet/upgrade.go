@@ -43,6 +43,9 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 func upgradeText(w io.Writer, r upgrade.Result) {
 	fmt.Fprintf(w, "release\t%v\nverified\t%d messages and files of %s, %d databases\n",
 		r.Release, r.Messages, config.Size(r.Bytes).Rounded(), r.Databases)
+	for _, change := range r.Changes {
+		fmt.Fprintf(w, "change\t%s\n", change)
+	}
 	for _, node := range r.Upgraded {
 		fmt.Fprintf(w, "upgraded\t%s\n", node)
 	}

@@ -13,6 +13,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/integrity"
+	"trivet/node/upgrade"
 )
 
 func (c nodeCommands) verifyCommand() *cobra.Command {
@@ -20,8 +21,10 @@ func (c nodeCommands) verifyCommand() *cobra.Command {
 		"and print the checksum of its state", 0, 0, nil)
 	compare := cmd.Flags().Bool("compare", false,
 		"have all nodes of the cluster compare their states as well; this one must run")
+	changes := cmd.Flags().Bool("changes", false,
+		"also name what this release treats differently than earlier ones; the node must not run")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return c.verify(cmd.Context(), integrity.VerificationRequest{Compare: *compare})
+		return c.verify(cmd.Context(), integrity.VerificationRequest{Compare: *compare}, *changes)
 	}
 	return cmd
 }
@@ -29,7 +32,7 @@ func (c nodeCommands) verifyCommand() *cobra.Command {
 // errDamaged makes the command fail after the problems have been printed.
 var errDamaged = errors.New("the state is damaged; see the problems above")
 
-func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationRequest) error {
+func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationRequest, changes bool) error {
 	var found integrity.Verified
 	err := control.NewClient(c.Dir).Do(ctx, "verify", in, &found)
 	if errors.Is(err, control.ErrNotRunning) && !in.Compare {
@@ -39,6 +42,11 @@ func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationReque
 		return err
 	}
 	v := integrity.NewVerification(found)
+	if changes && v.OK {
+		if v.Changes, err = upgrade.Changes(ctx, c.Dir); err != nil {
+			return err
+		}
+	}
 	if err := c.Print(v, func(w io.Writer) { verificationText(w, v) }); err != nil {
 		return err
 	}
@@ -56,6 +64,9 @@ func verificationText(w io.Writer, v integrity.Verification) {
 	}
 	for _, n := range v.Nodes {
 		fmt.Fprintf(w, "node %s\t%s%s\n", n.Node, n.Checksum, n.Problem)
+	}
+	for _, change := range v.Changes {
+		fmt.Fprintf(w, "change\t%s\n", change)
 	}
 	for _, p := range v.Problems {
 		fmt.Fprintf(w, "problem\t%s\n", p)

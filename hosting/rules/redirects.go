@@ -182,6 +182,23 @@ func (all Redirects) Hiding(host, file string) (*Redirect, *url.URL) {
 	return r, to
 }
 
+// Serving returns those paths of files that a line with the status 200 may serve under another path.
+func (all Redirects) Serving(files []string) (served []string) {
+	var targets []string // up to their first placeholder
+	for _, r := range all {
+		if r.Status == http.StatusOK && r.Origin == nil && r.to != "/" {
+			target, _, _ := strings.Cut(reference.Split(r.to, 2)[0], "?")
+			targets = append(targets, unescape(target))
+		}
+	}
+	for _, file := range files {
+		if slices.ContainsFunc(targets, func(target string) bool { return strings.HasPrefix(file, target) }) {
+			served = append(served, file)
+		}
+	}
+	return served
+}
+
 func (r *Redirect) matchQuery(u *url.URL, values map[string]string) bool {
 	for key, want := range r.query {
 		got := u.Query()[key]

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/hosting"
 	"trivet/node/health"
 	"trivet/web"
 )
@@ -33,7 +34,7 @@ func (d *checkup) sites(ctx context.Context) []health.Finding {
 		}
 	}
 	if len(all.Sites) > 0 {
-		questions = append(questions, d.upstreams, d.outsideBackups, d.sandbox)
+		questions = append(questions, d.siteChanges, d.upstreams, d.outsideBackups, d.sandbox)
 	}
 	return inParallel(ctx, questions)
 }
@@ -75,6 +76,23 @@ func (d *checkup) siteCertificate(ctx context.Context, host string) health.Findi
 		f.Status, f.Found, f.Advice = health.Warn, ofSites("uncovered"), ofSites("see-certificates")
 	}
 	return f
+}
+
+// siteChanges names what the sites do differently than under an earlier release.
+func (d *checkup) siteChanges(ctx context.Context) (all []health.Finding) {
+	changes, err := hosting.Changes(ctx, d.node.Store)
+	if err != nil {
+		return failing(web.NewPhrase("sites.title"), err)(ctx)
+	}
+	for _, c := range changes {
+		f := health.Finding{Check: ofSites("name", c.Site+" ("+c.Environment+")"), Status: health.OK,
+			Found: ofSites(c.Kind, strings.Join(c.Names, ", "))}
+		if !c.Harmless {
+			f.Status, f.Advice = health.Warn, ofSites(c.Kind+"-advice")
+		}
+		all = append(all, f)
+	}
+	return all
 }
 
 // upstreams checks the upstreams of reverse proxies. Offline, it contacts only those that the node

@@ -21,7 +21,8 @@ type Verification struct {
 	// Repaired counts the damaged message bodies that were fetched from another node.
 	Repaired int64        `json:"repaired"`
 	Problems []string     `json:"problems"`
-	Nodes    []Comparison `json:"nodes,omitempty"` // with --compare
+	Nodes    []Comparison `json:"nodes,omitempty"`   // with --compare
+	Changes  []string     `json:"changes,omitempty"` // with --changes
 }
 
 // NewVerification summarizes found, and counts differences between nodes as problems.

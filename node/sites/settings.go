@@ -16,6 +16,7 @@ import (
 type Settings struct {
 	WebmailNames   []string `json:"webmail_names"`
 	TrustedProxies []string `json:"trusted_proxies"`
+	LoginNames     []string `json:"login_names"`
 }
 
 func (s *Service) changeSettings(ctx context.Context, in Settings) (Settings, error) {
@@ -23,7 +24,7 @@ func (s *Service) changeSettings(ctx context.Context, in Settings) (Settings, er
 		return in, err
 	}
 	for name, list := range map[string][]string{hosting.SettingWebmailNames: in.WebmailNames,
-		hosting.SettingTrustedProxies: in.TrustedProxies} {
+		hosting.SettingTrustedProxies: in.TrustedProxies, hosting.SettingLoginNames: in.LoginNames} {
 		if list == nil {
 			continue
 		}
@@ -43,7 +44,7 @@ func (s *Service) showSettings(ctx context.Context, _ control.Nothing) (Settings
 		return Settings{}, err
 	}
 	return Settings{hosting.List(all, hosting.SettingWebmailNames),
-		hosting.List(all, hosting.SettingTrustedProxies)}, nil
+		hosting.List(all, hosting.SettingTrustedProxies), hosting.List(all, hosting.SettingLoginNames)}, nil
 }
 
 func (s *Service) checkSettings(ctx context.Context, in Settings) (err error) {
@@ -61,5 +62,5 @@ func (s *Service) checkSettings(ctx context.Context, in Settings) (err error) {
 	if err := new(egress.Networks).Set(strings.Join(in.TrustedProxies, ",")); err != nil {
 		return invalid("trusted proxies", err)
 	}
-	return nil
+	return s.checkHosts(ctx, in.LoginNames)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"trivet/hosting/sitelog"
@@ -91,16 +92,17 @@ func (s *Service) switchTo(
 	if err != nil {
 		return nil, err
 	}
+	wider, err := s.Server.CheckAccess(ctx, site, environment, to.Deployment, rollback)
+	if err != nil {
+		return nil, notDeployed(err)
+	}
 	if err := requireDialect(ctx, s.Store, to); err != nil {
 		return nil, err
 	}
 	if result.Notes, err = s.prepare(ctx, to); err != nil {
 		return nil, err
 	}
-	result.Notes = append(result.Notes, to.Deployment.Notes...)
-	if refusal := to.Deployment.Refusal; refusal != nil {
-		result.Notes = append(result.Notes, "its server code is withheld: "+refusal.Error())
-	}
+	result.Notes = slices.Concat(wider, result.Notes, to.notes())
 	if err := s.forms.makeTables(ctx, to); err != nil {
 		if !s.committed(ctx, to) {
 			return nil, err
@@ -114,7 +116,22 @@ func (s *Service) switchTo(
 	}
 	s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Info,
 		Text: fmt.Sprintf("switched to deployment %d by %s", number, by)})
+	for _, note := range wider {
+		s.LogOf(site.ID).Add(sitelog.Entry{Environment: environment, Level: sitelog.Warn, Text: note})
+	}
 	return result, nil
+}
+
+// notes describes the parts of the deployment that have no effect.
+func (to Switch) notes() []string {
+	notes := slices.Clone(to.Deployment.Notes)
+	if refusal := to.Deployment.Refusal; refusal != nil {
+		notes = append(notes, "its server code is withheld: "+refusal.Error())
+	}
+	if err := to.Deployment.CheckHosts(to.Site); err != nil && to.Environment.Name != storage.Development {
+		notes = append(notes, err.Error())
+	}
+	return notes
 }
 
 // committed reports whether a switch can no longer be refused, because its migrations have run.

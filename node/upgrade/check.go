@@ -33,8 +33,13 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 	if err != nil {
 		return "", fmt.Errorf("this release cannot open the copy: %w", err)
 	}
-	after, err := u.open(ctx, u.Binary, &id)
+	var flags []string
+	if r.Level >= changesLevel {
+		flags = append(flags, "--changes")
+	}
+	after, err := u.open(ctx, u.Binary, &id, flags...)
 	if err == nil {
+		r.Changes = after.Changes
 		r.Messages, r.Bytes = after.Messages, after.Octets
 		r.Databases, err = compare(before, after)
 	}
@@ -73,7 +78,7 @@ const newestBackup = "9999-12-31"
 // open makes a binary restore a backup, which migrates it, and then verify all of it. If *id is
 // empty, it is set to the ID of the newest backup.
 func (u *Upgrade) open(
-	ctx context.Context, binary string, id *string,
+	ctx context.Context, binary string, id *string, verifyFlags ...string,
 ) (found integrity.Verification, err error) {
 	u.say("%s opens the copy", binary)
 	dir := filepath.Join(u.Work, "trial")
@@ -92,7 +97,8 @@ func (u *Upgrade) open(
 		return found, err
 	}
 	*id = restored.Backup.ID
-	if err = u.ask(ctx, binary, &found, "verify", "--data", dir); len(found.Problems) > 0 {
+	err = u.ask(ctx, binary, &found, append([]string{"verify", "--data", dir}, verifyFlags...)...)
+	if len(found.Problems) > 0 {
 		err = errors.New(strings.Join(found.Problems, "; "))
 	}
 	return found, err

@@ -42,6 +42,7 @@ type Result struct {
 	Messages  int64    `json:"messages"`
 	Bytes     int64    `json:"bytes"`
 	Databases int      `json:"databases"`
+	Changes   []string `json:"changes"` // what the release treats differently than earlier ones
 	Upgraded  []string `json:"upgraded"`
 	WayBack   string   `json:"way_back,omitempty"` // file with the rollback instructions
 }
@@ -78,6 +79,9 @@ func (u Upgrade) Run(ctx context.Context) (r Result, err error) {
 	}
 	if err := u.handOver(); err != nil {
 		return r, err
+	}
+	for _, change := range r.Changes {
+		u.say("%s", change)
 	}
 	u.say("the copy is verified; rollback instructions are in %s", r.WayBack)
 	if r.Upgraded, err = u.roll(ctx, r.Release); err != nil {

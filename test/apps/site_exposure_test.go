@@ -19,6 +19,7 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 			"api/wrangler.jsonc": `{"main": "a.js"}`},
 		"the folder that contains it": {"index.html": "two", "dist/_worker.js/index.js": worker},
 		"add a file app.ts":           {"app.tsx": worker},
+		"name it as main":             {"index.js": "addEventListener('fetch', e => e.respondWith(answer))"},
 	} {
 		harness.SiteRefused(n, advice, "site", "deploy", "club", files.Folder(t))
 		harness.SiteRefused(n, advice, "site", "deploy", "club",
@@ -28,6 +29,9 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 		harness.NewSiteVisitor(n).Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(files),
 			"Authorization: Bearer "+token).Is(400, advice)
 	}
+	pages := harness.SiteFiles{"site/index.html": "two", "functions/_middleware.js": ""}.Folder(t) + "/site"
+	harness.SiteRefused(n, "functions/ would not run", "site", "deploy", "club", pages)
+	harness.SiteRefused(n, "functions/ would not run", "site", "pack", pages, t.TempDir()+"/a.zip")
 	harness.NewSiteVisitor(n).Get("/").Is(200, "one")
 	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": "export { default } from './app.tsx'", "app.tsx": worker})
 	harness.NewSiteVisitor(n).Get("/app.tsx").Is(200, "runs")
@@ -61,4 +65,98 @@ func TestSiteRemovedDocumentsAreGoneAtOnce(t *testing.T) {
 	check()
 	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": "export default { fetch: (r, env) => env.FILES.fetch(r) }"})
 	check()
+}
+
+func checkSays(t *testing.T, output []byte, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(string(output), part) {
+			t.Errorf("%q is missing in %s", part, output)
+		}
+	}
+}
+
+func TestSiteNeverWidensAccessSilently(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	v := harness.NewSiteVisitor(n)
+	admin := harness.NewSiteVisitor(n).LogIn("admin")
+	token := "Authorization: Bearer " + strings.TrimSpace(string(n.Plain("site", "token", "add", "club", "ci")))
+	const api = harness.SiteWebmail + "/api/sites/club/"
+	project := func(main, option string) harness.SiteFiles {
+		return harness.SiteFiles{"public/pay.txt": "secret",
+			"wrangler.toml": "main = '" + main + "'\n[assets]\ndirectory = 'public'\n" + option,
+			main: `export default { fetch: (r, env) =>
+				r.headers.has('key') ? env.FILES.fetch(r) : new Response('no', { status: 403 }) }`}
+	}
+	upload := func(files harness.SiteFiles, status int, text string) {
+		t.Helper()
+		form, kind := harness.SiteUpload("to", "production", "a.zip", zipped(files))
+		admin.Post(harness.SiteWebmail+"/sites/club", form, kind).Is(status, text)
+	}
+	harness.SiteDeploy(n, project("app.ts", ""))
+	v.Get("/pay.txt").Is(403)
+	upload(project("app.ts", ""), 200, "runs before any file")
+	v.Get("/pay.txt", "Key: 1").Is(200, "secret")
+
+	home := project("app.ts", "")
+	home["public/index.html"] = "home"
+	home["app.ts"] = "export default { fetch: (r, env) => env.FILES.fetch('/index.html') }"
+	harness.SiteDeploy(n, home)
+	v.Get("/").Is(200, "home")
+	n.Plain("site", "rollback", "club")
+
+	const choose = "set assets.run_worker_first"
+	unset := project("w.js", "")
+	harness.SiteRefused(n, choose, "site", "deploy", "club", unset.Folder(t))
+	upload(unset, 400, choose)
+	v.Post(api+"deploy", zipped(unset), token).Is(400, choose)
+	harness.SiteDeploy(n, unset, "--to", "staging")
+	harness.SiteRefused(n, choose, "site", "promote", "club", "staging", "production")
+	v.Get("/pay.txt").Is(403)
+
+	const wider = "access is wider: now served without running the application: /pay.txt"
+	open := project("w.js", "run_worker_first = false")
+	harness.SiteDeploy(n, open, "--to", "staging")
+	for _, widen := range []func(){
+		func() { checkSays(t, n.Plain("site", "deploy", "club", open.Folder(t)), wider) },
+		func() { checkSays(t, n.Plain("site", "rollback", "club"), wider) },
+		func() { checkSays(t, n.Plain("site", "promote", "club", "staging", "production"), wider) },
+		func() { v.Post(api+"deploy", zipped(open), token).Is(200, wider) },
+		func() { upload(open, 200, wider) },
+	} {
+		harness.SiteDeploy(n, project("w.js", "run_worker_first = true"))
+		widen()
+		v.Get("/pay.txt").Is(200, "secret")
+	}
+}
+
+// The binding follows redirects, unless that would take a visitor past the guard.
+func TestWorkerSeesThePathOfEveryFile(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	v := harness.NewSiteVisitor(n)
+	harness.SiteDeploy(n, harness.SiteFiles{"web/members/index.html": "secret",
+		"wrangler.toml": "main = 'w.js'\nassets = {directory = 'web', run_worker_first = true}",
+		"w.js": `export default { fetch(request, env) {
+			const url = new URL(request.url)
+			if (url.pathname.startsWith('/members/')) return new Response('log in', { status: 401 })
+			return env.ASSETS.fetch({ request, url, path: url.pathname }[url.search.slice(1)])
+		} }`})
+	for _, argument := range []string{"?request", "?url", "?path"} {
+		for _, path := range []string{"/%6dembers/", "/members%2F", "/members", "/members.html"} {
+			v.Get(v.Get(path + argument).Is(307).Header.Get("Location")).Is(401)
+		}
+	}
+	v.Get("//x/members/?path").Is(307).Has("Location", "/x/members/?path")
+}
+
+func TestDoctorAndUpgradeNameWithheldFiles(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"index.html": "", "wrangler.toml": "name = 'club'"})
+	const withheld = "server code: /wrangler.toml"
+	findings, _ := n.Try("", "doctor", "--offline") // other checks may fail
+	checkSays(t, findings, withheld)
+	checkSays(t, n.Plain("upgrade", "--check", harness.Binary), withheld)
 }

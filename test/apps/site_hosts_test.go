@@ -39,8 +39,14 @@ func TestSiteWildcardOnUnixSocket(t *testing.T) {
 	v.Get("/").Is(200, "HTTP/2.0 "+harness.SiteHost)
 	harness.SiteRefused(n, "this server itself", "site", "add", "own", "--host", "own."+domain,
 		"--proxy", "unix://"+n.Data+"/control.sock")
-	harness.SiteRefused(n, "not a host name of this site", "site", "deploy", "club",
-		harness.SiteFiles{"index.html": "", "_redirects": "https://else.example/* /"}.Folder(t))
+	checkSays(t, n.Plain("site", "deploy", "club",
+		harness.SiteFiles{"index.html": "", "_redirects": "https://else.example/* /"}.Folder(t)),
+		"has no effect", "else.example")
+
+	const login = "https://ann." + harness.Domain + "/.trivet/login"
+	v.Get(login).Is(403, "--login-names")
+	n.Plain("site", "settings", "--login-names", "Ann."+harness.Domain)
+	v.Get(login).Is(303)
 }
 
 func TestSiteLoginPageButtons(t *testing.T) {

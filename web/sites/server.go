@@ -22,6 +22,7 @@ const (
 type server struct {
 	WebmailNames   []string `json:"webmail_names"`
 	TrustedProxies []string `json:"trusted_proxies"`
+	LoginNames     []string `json:"login_names"`
 	Proxy          struct {
 		On      bool
 		Rules   string
@@ -65,7 +66,7 @@ func serverInput(operation string, form url.Values) input {
 	switch operation {
 	case "site.settings":
 		return input{"webmail_names": words(form.Get("names")),
-			"trusted_proxies": words(form.Get("proxies"))}
+			"trusted_proxies": words(form.Get("proxies")), "login_names": words(form.Get("logins"))}
 	case "proxy.set":
 		if days, err := strconv.Atoi(form.Get("days")); err == nil {
 			return input{"on": form.Has("on"), "rules": rulesOf(form), "log_days": days}

@@ -58,6 +58,7 @@ class Assets extends Files {
       const response = await super.fetch(request)
       const to = follows && hops < 5 && response.status >= 300 && response.headers.get('location')
       if (!to || !/^\/(?!\/)/.test(to)) return response
+      if (response.headers.has('x-trivet-redirect')) return response
       request = new Request(new URL(to, request.url), request)
     }
   }

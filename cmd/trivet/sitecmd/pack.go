@@ -103,6 +103,11 @@ func packFolder(w io.Writer, dir string, o project.Options) error {
 		return err
 	}
 	defer root.Close()
+	if o.Config == "" {
+		if err := project.CheckWhole(dir); err != nil {
+			return err
+		}
+	}
 	p, err := project.Open(root.FS(), o)
 	switch {
 	case err != nil:

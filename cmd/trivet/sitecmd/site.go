@@ -102,13 +102,16 @@ func (c siteCommands) settingsCommand() *cobra.Command {
 		"`NAMES` that show the webmail, besides those of the nodes and their certificates")
 	cmd.Flags().StringSliceVar(&in.TrustedProxies, "trusted-proxies", nil,
 		"`NETWORKS` of reverse proxies whose X-Forwarded-For header is trusted")
+	cmd.Flags().StringSliceVar(&in.LoginNames, "login-names", nil,
+		"`NAMES` under a site's wildcard at which visitors can log in; *.DOMAIN: all of them")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := c.Ask(cmd.Context(), "site.settings", in, &out); err != nil {
 			return err
 		}
 		return c.Print(out, func(w io.Writer) {
-			fmt.Fprintf(w, "webmail-names\t%s\ntrusted-proxies\t%s\n",
-				strings.Join(out.WebmailNames, ","), strings.Join(out.TrustedProxies, ","))
+			fmt.Fprintf(w, "webmail-names\t%s\ntrusted-proxies\t%s\nlogin-names\t%s\n",
+				strings.Join(out.WebmailNames, ","), strings.Join(out.TrustedProxies, ","),
+				strings.Join(out.LoginNames, ","))
 		})
 	}
 	return cmd

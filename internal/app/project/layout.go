@@ -30,6 +30,9 @@ func (p *Project) lay(s section) (err error) {
 	if info, err := fs.Stat(p.files, p.Entry); err == nil && info.IsDir() {
 		p.Entry = path.Join(p.Entry, "index.js")
 	}
+	if p.Entry == "" {
+		p.noteUnusedWorkers()
+	}
 	return cmp.Or(p.Manifest.Routing.Check(), p.findMigrations(s), p.setBundling(s))
 }
 
@@ -52,13 +55,17 @@ func (p *Project) layWorker(s section) (err error) {
 	r.Navigation = slices.Contains(s.Flags, navigationOn) ||
 		s.Date >= navigationDate && !slices.Contains(s.Flags, navigationOff)
 	switch first := string(s.Assets.WorkerFirst); {
-	case p.Entry == "" && p.first(path.Join(p.assets, builtWorker)) != "":
+	case p.Entry == "" && p.builtWorkerIn(p.assets) != "":
 		return errors.New("the assets have a _worker.js, which would not run; name it as main")
+	case p.Entry == "" && p.hasFunctions():
+		return fmt.Errorf("%w, and name the result as main", errUncompiled(p.assets))
 	case p.assets == "" && p.Entry == p.ownEntry(): // the folder has Trivet's layout too
 		p.assets, r.WorkerFirst = p.first("public"), []string{"/*"}
 	case first == "true" || p.assets == "":
 		r.WorkerFirst = []string{"/*"}
-	case first != "" && first != "false" && json.Unmarshal([]byte(first), &r.WorkerFirst) != nil:
+	case first == "false":
+		r.WorkerFirst = []string{}
+	case first != "" && json.Unmarshal([]byte(first), &r.WorkerFirst) != nil:
 		return errors.New("assets.run_worker_first must be true, false or a list of routes")
 	}
 	return nil
@@ -67,16 +74,18 @@ func (p *Project) layWorker(s section) (err error) {
 // layPages applies the conventions of Cloudflare Pages, if the folder is a project or build for it.
 func (p *Project) layPages(s section) (err error) {
 	p.assets, err = p.locate("pages_build_output_dir", s.Pages)
-	if built := p.first(builtWorker, "public/"+builtWorker); s.Pages == "" && built != "" {
+	if built := cmp.Or(p.builtWorkerIn("."), p.builtWorkerIn("public")); s.Pages == "" && built != "" {
 		p.assets = path.Dir(built)
 	}
 	if err != nil || p.assets == "" {
 		return err
 	}
-	p.Entry = p.first(path.Join(p.assets, builtWorker))
+	p.Entry = p.builtWorkerIn(p.assets)
 	if p.Entry == "" && p.first(path.Join(p.home, "functions")) != "" {
-		return fmt.Errorf("functions/ must be compiled first; run "+
-			"'npx wrangler pages functions build --outdir %s'", path.Join(p.assets, builtWorker))
+		return errUncompiled(p.assets)
+	}
+	if p.Entry == "" && s.Main != "" {
+		return errors.New("main would not run; replace pages_build_output_dir with assets.directory")
 	}
 	r := &p.Manifest.Routing
 	r.HTML, r.NotFound = workers.AutoSlash, workers.SinglePage
@@ -89,6 +98,81 @@ func (p *Project) layPages(s section) (err error) {
 	}
 	r.WorkerFirst = append(pagesRoutes("", routes.Include), pagesRoutes("!", routes.Exclude)...)
 	return err
+}
+
+func errUncompiled(assets string) error {
+	return fmt.Errorf("functions/ would not run unless it is compiled first; run "+
+		"'npx wrangler pages functions build --outdir %s'", path.Join(assets, builtWorker))
+}
+
+// builtWorkerIn returns the Worker that a build for Pages has put into a folder, or "".
+func (p *Project) builtWorkerIn(folder string) string {
+	name := path.Join(folder, builtWorker)
+	if p.isWebWorker(name, true) {
+		return ""
+	}
+	return p.first(name)
+}
+
+func (p *Project) isWebWorker(name string, atTop bool) bool {
+	if path.Base(name) != builtWorker || name == p.Entry {
+		return false
+	}
+	script, err := read(p.files, name, maxScript)
+	return err == nil && workers.IsWebWorker(script, atTop)
+}
+
+// noteUnusedWorkers names the Workers in the usual places of a project that has only assets.
+func (p *Project) noteUnusedWorkers() {
+	var unused []string
+	for _, pattern := range []string{"*", "src/*", "worker/*", "workers/*", "server/*"} {
+		names, _ := fs.Glob(p.files, path.Join(p.home, pattern)) // an error only means no note
+		for _, name := range names {
+			if !scriptFile.MatchString(name) || within(name, p.assets) {
+				continue
+			}
+			if script, _ := read(p.files, name, maxScript); workers.IsWorker(script) {
+				unused = append(unused, name)
+			}
+		}
+	}
+	p.noteFiles("no Worker runs, because main does not name one of these", unused)
+}
+
+var usesFiles = regexp.MustCompile(`\.FILES\b|\bFILES\.fetch\b`)
+
+// keepCodeFirst gives every request to an application in Trivet's own layout that serves its files
+// through env.FILES, unless run_worker_first is set. Such code expects to run first, and may guard them.
+func (p *Project) keepCodeFirst(program []byte) {
+	m := p.Manifest
+	if m.Routing.WorkerFirst != nil || p.Entry != p.ownEntry() || !usesFiles.Match(program) {
+		return
+	}
+	if kind := kindOfFiles(m.For(production)); kind != "" && kind != workers.Assets {
+		return
+	}
+	m.Routing.WorkerFirst = []string{"/*"}
+	for name, e := range m.Environments {
+		if kindOfFiles(e) == "" { // so that it still finds /index.html, which html_handling redirects
+			e.Bindings = append(e.Bindings, workers.Binding{Name: "FILES", Kind: workers.Assets})
+			m.Environments[name] = e
+		}
+	}
+	p.note("%s runs before any file is served, because it uses env.FILES; "+
+		"set assets.run_worker_first to choose", p.Entry)
+}
+
+// kindOfFiles returns the kind of binding that a configuration names FILES, or "".
+func kindOfFiles(e workers.Environment) string {
+	if _, isVariable := e.Variables["FILES"]; isVariable {
+		return workers.JSON
+	}
+	for _, b := range e.Bindings {
+		if b.Name == "FILES" {
+			return b.Kind
+		}
+	}
+	return ""
 }
 
 // pagesRoutes converts the routes of _routes.json, where /a/* also matches /a, and /a also /a/.

@@ -46,6 +46,7 @@ func (p *Project) Pack(w io.Writer, program []byte, sources []string) (err error
 			return path.Base(name) == "node_modules" && !strings.HasPrefix(name, "public/")
 		})
 	} else if err = p.addConfigured(files, sources); err == nil {
+		p.keepCodeFirst(program)
 		added[manifestEntry], err = json.Marshal(p.Manifest)
 	}
 	if err != nil {
@@ -117,6 +118,7 @@ func (p *Project) noteFiles(what string, names []string) {
 var (
 	neverAsset = regexp.MustCompile(
 		`(?i)^_routes\.json$|(^|/)(_worker\.[^/]*|wrangler(\.[\w-]+)?\.(toml|json)[^/]*)$`)
+	scriptFile  = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
 	projectFile = regexp.MustCompile(`(?i)^(node_modules|functions|migrations)$|` +
 		`\.([cm]?ts|[jt]sx|cjs|toml|jsonc|sql|lockb?|env|vars|config\.m?js)$|` +
 		`(^|/)(package(-lock)?\.json|[jt]sconfig[\w.-]*\.json|pnpm-[\w-]+\.yaml)$`)
@@ -136,8 +138,8 @@ func (p *Project) addAssets(files map[string]string, sources []string) error {
 		switch {
 		case name == "_headers" || name == "_redirects": // read even if ignored, and never served
 			return false
-		case ignored.ignores(name, folder), neverAsset.MatchString(name),
-			path.Join(p.assets, name) == files["site.toml"]:
+		case ignored.ignores(name, folder), path.Join(p.assets, name) == files["site.toml"],
+			neverAsset.MatchString(name) && !p.isWebWorker(path.Join(p.assets, name), name == builtWorker):
 			return true
 		case private(name):
 			withheld = append(withheld, name)
@@ -169,16 +171,13 @@ func (p *Project) readIgnore() (ignoreList, error) {
 // private returns a test for the paths among the assets that visitors must not get. It matters
 // where the folder of the assets contains the server code, or the whole project.
 func (p *Project) private(sources []string) func(name string) bool {
-	inAssets := func(name string) bool {
-		return p.assets == "." || strings.HasPrefix(name+"/", p.assets+"/")
-	}
 	server := map[string]bool{p.Migrations: true, p.config: true}
-	if p.Entry != "" && inAssets(p.Entry) {
+	if p.Entry != "" && within(p.Entry, p.assets) {
 		for _, name := range slices.Concat(sources, p.mains, []string{p.Entry, path.Dir(p.Entry)}) {
 			server[name], server[name+".map"] = true, true
 		}
 	}
 	return func(name string) bool {
-		return server[path.Join(p.assets, name)] || inAssets(p.home) && projectFile.MatchString(name)
+		return server[path.Join(p.assets, name)] || within(p.home, p.assets) && projectFile.MatchString(name)
 	}
 }

@@ -3,6 +3,8 @@ package project
 import (
 	"bytes"
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -13,8 +15,8 @@ import (
 
 type files = map[string]string
 
-// packed packs a folder with some files and further empty ones, and describes the result.
-func packed(contents files, empty string, o Options) string {
+// folderOf returns a folder with some files and further empty ones.
+func folderOf(contents files, empty string) fstest.MapFS {
 	folder := fstest.MapFS{}
 	for _, name := range strings.Fields(empty) {
 		folder[name] = &fstest.MapFile{}
@@ -22,7 +24,12 @@ func packed(contents files, empty string, o Options) string {
 	for name, text := range contents {
 		folder[name] = &fstest.MapFile{Data: []byte(text)}
 	}
-	p, err := Open(folder, o)
+	return folder
+}
+
+// packed packs such a folder, and describes the result.
+func packed(contents files, empty string, o Options) string {
+	p, err := Open(folderOf(contents, empty), o)
 	if p == nil {
 		return fmt.Sprint("no project: ", err)
 	}
@@ -93,6 +100,18 @@ func TestLayouts(t *testing.T) {
 				`"not_found":"404-page","worker_first":["/api/*","/api","!/api/a","!/api/a/"]}`},
 		"functions": {files: files{"wrangler.toml": "pages_build_output_dir = 'dist'"},
 			empty: "dist/a functions/a.js", want: "pages functions build"},
+		"functions beside assets": {files: files{"wrangler.toml": "assets.directory = 'dist'",
+			"functions/a.js": "export function onRequestGet() {}"},
+			empty: "dist/a", want: "pages functions build"},
+		"main beside Pages": {files: files{"wrangler.toml": "main = 'w.js'\npages_build_output_dir = 'dist'"},
+			empty: "dist/a w.js", want: "main would not run"},
+		"a Worker without main": {files: files{"wrangler.toml": "assets.directory = 'dist'",
+			"src/w.ts": "import { Hono } from 'hono'"}, empty: "dist/a", want: "no Worker runs"},
+		"a web worker": {files: files{"_worker.js": "postMessage(1)"}, want: "no project: <nil>"},
+		"a web worker among assets": {files: files{"wrangler.toml": "assets.directory = 'dist'"},
+			empty: "dist/js/_worker.js", want: "[public/js/_worker.js]"},
+		"assets first by choice": {empty: "w.js dist/a", want: `"worker_first":[]`, files: files{
+			"wrangler.toml": "main = 'w.js'\nassets = {directory = 'dist', run_worker_first = false}"}},
 		"in a subfolder": {config: "api/wrangler.toml", empty: "api/w.js web/a",
 			files: files{"api/wrangler.toml": "main = 'w.js'\nassets.directory = '../web'"},
 			want:  "api/w.js [app.js public/a]"},
@@ -190,6 +209,58 @@ func TestDevVars(t *testing.T) {
 		folder := fstest.MapFS{".dev.vars": {Data: []byte(text)}}
 		if got := fmt.Sprint(DevVars(folder, Options{})); got != want {
 			t.Errorf("%q: %q", text, got)
+		}
+	}
+}
+
+func TestCodeThatServesItsFilesRunsFirst(t *testing.T) {
+	for _, c := range []struct{ main, option, program, want string }{
+		{"app.ts", "", "env.FILES.fetch(r)", `[]string{"/*"}`},
+		{"app.ts", "run_worker_first = false", "env.FILES.fetch(r)", "[]string{}"},
+		{"app.ts", "", "env.ASSETS.fetch(r)", "[]string(nil)"},
+		{"app.ts", "[[r2_buckets]]\nbinding = 'FILES'", "env.FILES.get(key)", "[]string(nil)"},
+		{"w.js", "", "env.FILES.fetch(r)", "[]string(nil)"},
+	} {
+		config := fmt.Sprintf("main = %q\n[assets]\ndirectory = 'public'\n%s", c.main, c.option)
+		p, err := Open(folderOf(files{"wrangler.toml": config}, "public/a "+c.main), Options{})
+		if err == nil {
+			err = p.Pack(io.Discard, []byte(c.program), nil)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprintf("%#v", p.Manifest.Routing.WorkerFirst); got != c.want {
+			t.Errorf("%v: the routes are %s", c, got)
+		}
+	}
+}
+
+func TestPartOfAProjectIsRefused(t *testing.T) {
+	const pages = "pages_build_output_dir = 'out/site'\n"
+	for _, c := range []struct{ config, empty, want string }{
+		{pages, "functions/_middleware.js", "functions/ would not run"},
+		{"", "functions/a/_middleware.ts", "functions/ would not run"},
+		{pages + "kv_namespaces = [{binding = 'K'}]", "out/site/_worker.js", "would be lost"},
+		{"env.production.vars.A = 'a'", "out/site/_worker.js", "would be lost"},
+		{"main = 'w.js'\nassets.directory = './out/'", "", "would not run"},
+		{"main = 'w.js'\nassets.directory = 'out/site/client'", "", "would not run"},
+		{"main = 'w.js'\nsite.bucket = 'out/site'", "", "would not run"},
+		{"main = ", "", "line 1"},
+
+		{pages, "", "<nil>"},
+		{pages, "functions/_middleware.js out/site/_worker.js", "<nil>"},
+		{pages, "functions/_middleware.js out/.git/HEAD", "<nil>"},
+		{"", "functions/of-another-host.js", "<nil>"},
+		{"main = 'w.js'\nassets.directory = 'other'", "", "<nil>"},
+		{"main = 'w.js'", "", "<nil>"},
+	} {
+		dir := t.TempDir()
+		folder := folderOf(files{"wrangler.toml": c.config}, ".git/HEAD out/site/index.html "+c.empty)
+		if err := os.CopyFS(dir, folder); err != nil {
+			t.Fatal(err)
+		}
+		if got := fmt.Sprint(CheckWhole(dir + "/out/site")); !strings.Contains(got, c.want) {
+			t.Errorf("%v: %s", c, got)
 		}
 	}
 }

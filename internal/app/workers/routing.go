@@ -2,9 +2,12 @@ package workers
 
 import (
 	"fmt"
+	"net/url"
 	"path"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/unicode/norm"
 )
 
 // Routing holds the options of wrangler's assets section.
@@ -12,8 +15,9 @@ type Routing struct {
 	HTML     string `json:"html"`      // html_handling
 	NotFound string `json:"not_found"` // not_found_handling
 	// WorkerFirst holds patterns of the paths that go to the application even if a file matches.
-	// Paths that match a pattern with a leading ! never go there.
-	WorkerFirst []string `json:"worker_first,omitempty"`
+	// Paths that match a pattern with a leading ! never go there. The list is nil if the
+	// configuration has no run_worker_first, and empty if that is false.
+	WorkerFirst []string `json:"worker_first,omitzero"`
 	// Navigation makes NotFound, not the application, answer browsers that open an unknown path.
 	Navigation bool `json:"navigation,omitempty"`
 }
@@ -53,7 +57,7 @@ func (r Routing) Check() error {
 // ToWorker reports whether a pattern matches a path, and if so whether the application gets it.
 func (r Routing) ToWorker(name string) (worker, matched bool) {
 	for _, pattern := range r.WorkerFirst {
-		if pattern, negated := strings.CutPrefix(pattern, "!"); matches(pattern, name) {
+		if pattern, negated := strings.CutPrefix(pattern, "!"); matches(decode(pattern), name) {
 			if negated {
 				return false, true
 			}
@@ -61,6 +65,14 @@ func (r Routing) ToWorker(name string) (worker, matched bool) {
 		}
 	}
 	return matched, matched
+}
+
+// decode returns a pattern in the form of the paths that it is compared with.
+func decode(pattern string) string {
+	if decoded, err := url.PathUnescape(pattern); err == nil {
+		pattern = decoded
+	}
+	return norm.NFC.String(pattern)
 }
 
 // matches reports whether name matches a pattern in which * stands for any text.

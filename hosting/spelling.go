@@ -1,0 +1,95 @@
+package hosting
+
+import (
+	"net/http"
+	"net/url"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/unicode/norm"
+
+	"trivet/hosting/rules"
+	"trivet/hosting/static"
+)
+
+// A guard and what it guards must agree on the path. Rules match every spelling of it. An
+// application compares the path as it was sent, so it gets a file only under the canonical spelling.
+
+// cleanPath returns a path in the form of the keys of Public. It keeps a final slash.
+func cleanPath(asked string) string {
+	clean := norm.NFC.String(path.Clean("/" + asked))
+	if clean != "/" && strings.HasSuffix(asked, "/") {
+		clean += "/"
+	}
+	return clean
+}
+
+// unescapeDelimiters restores the characters that package url escapes, but browsers do not.
+var unescapeDelimiters = strings.NewReplacer("%21", "!", "%27", "'", "%28", "(", "%29", ")", "%2A", "*")
+
+// canonicalURL returns the URL of a decoded path, with only the escapes that RFC 3986 requires.
+func canonicalURL(name, query string) *url.URL {
+	u := &url.URL{Path: cleanPath(name), RawQuery: query}
+	u.RawPath = unescapeDelimiters.Replace(u.EscapedPath())
+	return u
+}
+
+func isCanonical(u *url.URL) bool { return u.EscapedPath() == canonicalURL(u.Path, "").RawPath }
+
+// passesOn reports whether an application that asks for a file passes on the visitor's path, or a
+// misspelled part of it, instead of naming the file itself.
+func (v *Visit) passesOn(u *url.URL) bool {
+	return cleanPath(u.Path) == cleanPath(v.asked.Path) ||
+		!isCanonical(v.asked) && !isCanonical(u) ||
+		strings.HasPrefix(v.asked.Path, "//") // as a relative URL, //a/b has the path /b
+}
+
+// evadesApp reports whether the visitor has reached a file by a spelling that the application may
+// not have recognised. Unknown paths keep their spelling, for the routes of single-page applications.
+func (v *Visit) evadesApp(file *static.File) bool {
+	if !v.passedOn || isCanonical(v.asked) {
+		return false
+	}
+	named, _ := v.Deployment.Public.Find(v.asked.Path)
+	fallbacks := []string{"/index.html", "/404.html", v.release.fallback}
+	return file == named || !slices.Contains(fallbacks, file.Path)
+}
+
+// redirectToCanonical has the visitor repeat the request with the canonical spelling.
+func (v *Visit) redirectToCanonical(w http.ResponseWriter, r *http.Request) {
+	to := canonicalURL(v.asked.Path, v.asked.RawQuery)
+	http.Redirect(w, r, to.String(), http.StatusTemporaryRedirect)
+}
+
+// markVisitorRedirect keeps env.ASSETS.fetch from following a redirect. The visitor must follow it,
+// so that the application checks the new path.
+func markVisitorRedirect(h http.Header) {
+	if h["Location"] != nil {
+		h.Set("X-Trivet-Redirect", "visitor")
+	}
+}
+
+var (
+	pathParameters   = regexp.MustCompile(`;[^/]*`)
+	escapedSeparator = regexp.MustCompile(`(?i)%(2f|5c)`)
+)
+
+// spellingsOf returns the paths that a file or an upstream may take a URL below prefix for. Some
+// upstreams drop ;parameters or split a path into segments before they decode it.
+func spellingsOf(prefix string, u *url.URL) []string {
+	all := rules.Spellings(prefix + u.Path)
+	escaped := u.EscapedPath()
+	if !escapedSeparator.MatchString(escaped) {
+		return all
+	}
+	for _, reading := range []string{
+		pathParameters.ReplaceAllString(escaped, ""),
+		escapedSeparator.ReplaceAllString(escaped, "%25$1"),
+	} {
+		decoded, _ := url.PathUnescape(reading) // the escapes are still valid
+		all = append(all, rules.Spellings(prefix+decoded)...)
+	}
+	return all
+}

@@ -1,0 +1,39 @@
+package workers
+
+import "regexp"
+
+var (
+	defaultExport = regexp.MustCompile(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
+	handler       = regexp.MustCompile(`[{,/]\s*(async\s+)?(fetch|scheduled|email)\s*` +
+		`(\([^()]*\)\s*[{:]|:\s*(async\b|function\b|\(|\w+\s*=>))`)
+	responds      = regexp.MustCompile(`\bResponse\b|[^.]\benv\b|\bfetch\(req`)
+	workersImport = regexp.MustCompile(`(?m)\bfrom\s*["'](cloudflare:\w+|hono|itty-router)["']|` +
+		`^from workers import\b|\bdef on_fetch\(`)
+	pagesHandler = regexp.MustCompile(`\bexport\s*((async\s+)?(function|const|let|var)\s+|\{[^}]*\b)` +
+		`onRequest(Get|Post|Put|Patch|Delete|Head|Options)?\b`)
+	listener         = regexp.MustCompile(`addEventListener\s*\(\s*\W(fetch|scheduled)\W`)
+	usesEvent        = regexp.MustCompile(`\b(respondWith|waitUntil)\b`)
+	serviceWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\W(install|activate|push)\W|` +
+		`\b(importScripts|skipWaiting|caches\.match)\b`)
+	webWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\Wmessage\W|\b(onmessage|postMessage)\b`)
+)
+
+// HasDefaultExport reports whether a script exports a default value.
+func HasDefaultExport(script []byte) bool { return defaultExport.Match(script) }
+
+// IsPagesFunction reports whether a script exports a handler of Cloudflare Pages.
+func IsPagesFunction(script []byte) bool { return pagesHandler.Match(script) }
+
+// IsWorker reports whether a script looks like a Worker in any of its formats.
+func IsWorker(script []byte) bool {
+	return workersImport.Match(script) || IsPagesFunction(script) ||
+		HasDefaultExport(script) && handler.Match(script) && responds.Match(script) ||
+		listener.Match(script) && usesEvent.Match(script) && !serviceWorkerAPI.Match(script)
+}
+
+// IsWebWorker reports whether a script named _worker.js is meant for browsers. At the top of the
+// assets, where Pages has its Worker, the script must use a browser's interfaces to count as one.
+func IsWebWorker(script []byte, atTop bool) bool {
+	return !HasDefaultExport(script) && !IsWorker(script) &&
+		(!atTop || webWorkerAPI.Match(script) || serviceWorkerAPI.Match(script))
+}
