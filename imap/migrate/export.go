@@ -19,7 +19,8 @@ import (
 
 // Target is the destination of an export.
 type Target interface {
-	begin(mailbox string, to *notes) error
+	// begin starts a mailbox. all has the names of the account's mailboxes.
+	begin(mailbox string, all []string, to *notes) error
 	// add records in m what the format cannot keep.
 	add(m *outgoing, payload io.Reader) error
 	// end finishes the mailbox; unless it is complete, an earlier export of it is kept.
@@ -58,6 +59,7 @@ type exporting struct {
 	session  *Session
 	target   Target
 	only     []string
+	all      []string // the account's own mailboxes
 	progress Progress
 	result   Exported
 	notes    notes
@@ -76,8 +78,9 @@ func (ex *exporting) run(ctx context.Context) error {
 		}
 		names = append(names, name)
 	}
+	ex.all = slices.DeleteFunc(slices.Collect(maps.Keys(all.ids)), isShared)
 	if len(ex.only) == 0 {
-		names = slices.DeleteFunc(slices.Collect(maps.Keys(all.ids)), isShared)
+		names = ex.all
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -96,7 +99,7 @@ func (ex *exporting) mailbox(name string) error {
 	if err != nil {
 		return err
 	}
-	if err := ex.target.begin(name, &ex.notes); err != nil {
+	if err := ex.target.begin(name, ex.all, &ex.notes); err != nil {
 		return err
 	}
 	ex.progress.Begin(name, len(left))

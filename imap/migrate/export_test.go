@@ -105,3 +105,18 @@ func TestExportIsDurable(t *testing.T) {
 		}
 	}
 }
+
+// The release 42b56b6 wrote a dot in a name as "_".
+func TestExportContinuesAnEarlierMaildir(t *testing.T) {
+	t.Parallel()
+	a := newAccount(t)
+	a.do("CREATE v1.0", "CREATE a.b", "CREATE a_b", "CREATE new.one")
+	dir := writeFiles(t, map[string]string{".v1_0/maildirfolder": "", ".a_b/maildirfolder": ""})
+	_, err := a.export("maildir", dir)
+	must(t, err)
+	for name, want := range map[string]bool{".v1_0": true, ".v1%2E0": false, ".a%2Eb": true, ".new%2Eone": true} {
+		if _, err := os.Stat(filepath.Join(dir, name, "cur")); (err == nil) != want {
+			t.Errorf("%s: %v, want it written: %t", name, err, want)
+		}
+	}
+}

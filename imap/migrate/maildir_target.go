@@ -29,13 +29,33 @@ func NewMaildir(root string) (Target, error) {
 	return &maildirTarget{root: root, written: written{}}, makeDirs(root)
 }
 
-func (t *maildirTarget) begin(mailbox string, to *notes) error {
-	t.dir = t.root
-	if mailbox != storage.Inbox {
-		name := strings.NewReplacer(".", escapedDot, storage.Delimiter, ".").
-			Replace(wire.EncodeUTF7(mailbox))
-		t.dir = filepath.Join(t.root, fileName("."+name, mailbox, to))
+// maildirName returns the name of a mailbox's directory, with dot in place of each dot of its own.
+func maildirName(mailbox, dot string) string {
+	return "." + strings.NewReplacer(".", dot, storage.Delimiter, ".").Replace(wire.EncodeUTF7(mailbox))
+}
+
+// directory returns the path for a mailbox. Exports before feature level 8 wrote "_" for a dot. Such
+// a directory stays in use unless it could be another mailbox's, so that its mail is not doubled.
+func (t *maildirTarget) directory(mailbox string, all []string, to *notes) string {
+	if mailbox == storage.Inbox {
+		return t.root
 	}
+	exists := func(name string) bool {
+		_, err := os.Stat(filepath.Join(t.root, name))
+		return err == nil
+	}
+	name := fileName(maildirName(mailbox, escapedDot), mailbox, to)
+	former := maildirName(mailbox, "_")
+	collides := func(other string) bool { return other != mailbox && maildirName(other, "_") == former }
+	if !exists(name) && exists(former) && !slices.ContainsFunc(all, collides) {
+		to.add("mailbox %q is written as %q, where an earlier export put it", mailbox, former)
+		name = former
+	}
+	return filepath.Join(t.root, name)
+}
+
+func (t *maildirTarget) begin(mailbox string, all []string, to *notes) error {
+	t.dir = t.directory(mailbox, all, to)
 	if err := t.written.claim(t.dir); err != nil {
 		return err
 	}

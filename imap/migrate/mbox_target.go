@@ -28,7 +28,7 @@ func NewMboxStream(w io.Writer) Target {
 	return mboxStream{mboxWriter{bufio.NewWriterSize(w, 64<<10)}}
 }
 
-func (mboxStream) begin(string, *notes) error { return nil }
+func (mboxStream) begin(string, []string, *notes) error { return nil }
 
 func (s mboxStream) end(complete bool) error {
 	if !complete {
@@ -70,7 +70,7 @@ func unescapeDirectory(name string) string {
 	return name
 }
 
-func (t *mboxTarget) begin(mailbox string, to *notes) (err error) {
+func (t *mboxTarget) begin(mailbox string, _ []string, to *notes) (err error) {
 	levels := strings.Split(mailbox, storage.Delimiter)
 	for i, level := range levels {
 		if i < len(levels)-1 {
