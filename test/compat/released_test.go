@@ -27,6 +27,10 @@ type release struct {
 	contents []string
 	// flags are for every node that opens the state.
 	flags []string
+	// listeners are those that the first release did not have.
+	listeners string
+	// cold says that the state has a node with a storage tier and a continuous backup.
+	cold bool
 }
 
 var releases = []release{
@@ -35,6 +39,9 @@ var releases = []release{
 	{commit: "42b56b6", stored: time.Unix(1798285165, 0), port: 21881,
 		backups: "/tmp/trivet-made-up-backup-42b56b6", contents: []string{"calendars.txt", "sites.txt"},
 		flags: []string{"--scrub-hours", "off"}},
+	{commit: "eb366cf", stored: time.Unix(1798398741, 0), port: 21891,
+		backups: "/tmp/trivet-made-up-backup-eb366cf", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve", cold: true},
 }
 
 // file returns the path of a file in the release's directory.
@@ -160,6 +167,27 @@ func TestReleasedClusterStarts(t *testing.T) {
 	})
 }
 
+// TestReleasedTierAndContinuousBackup starts a node whose old mail and backup are in another directory.
+func TestReleasedTierAndContinuousBackup(t *testing.T) {
+	t.Parallel()
+	for _, r := range releases {
+		if !r.cold {
+			continue
+		}
+		t.Run(r.commit, func(t *testing.T) {
+			dir := r.unpack(t, "cold")
+			away := r.backups + "-cold" // the state has this path
+			t.Cleanup(func() { os.RemoveAll(away) })
+			p := r.newProbe(t, dir, "cold/data")
+			p.must(os.RemoveAll(away))
+			p.must(os.CopyFS(away, os.DirFS(filepath.Join(dir, "cold", "away"))))
+			p.node.Start()
+			p.play("cold.txt")
+			p.node.Verify()
+		})
+	}
+}
+
 // unpack unpacks some parts of the stored state into a new directory.
 func (r release) unpack(t *testing.T, parts ...string) string {
 	t.Helper()
@@ -177,7 +205,7 @@ func (r release) newProbe(t *testing.T, dir, data string, listen ...string) *pro
 	}
 	n := &harness.Node{T: t, Data: filepath.Join(dir, data), Listen: map[string]string{},
 		Env: []string{"TRIVET_CLOCK_FILE=" + clock}}
-	for name := range strings.FieldsSeq("smtp submission submissions imap imaps http https sql") {
+	for name := range strings.FieldsSeq("smtp submission submissions imap imaps http https sql " + r.listeners) {
 		n.Listen[name] = harness.FreeAddr(t)
 	}
 	n.Flags = append([]string{"--queue-connections", "0",
