@@ -93,7 +93,7 @@ func (in *importer) isRevision(old Object, data []byte) bool {
 // finishClaims saves and reports the n objects that claim has kept from a collection.
 func (in *importer) finishClaims(name string, n int) error {
 	if n > 0 {
-		in.Note(name, fmt.Sprintf("%d of its items are already in %q, and stay there", n, in.into.Name()))
+		in.Note(name, fmt.Sprintf("%q already has %d of its items, which were not added again", in.into.Name(), n))
 	}
 	return in.flush()
 }
