@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -16,6 +18,23 @@ import (
 type administration struct {
 	node       *Node
 	operations map[string]control.Operation
+}
+
+func (n *Node) administrationFeature() feature.Part {
+	return feature.Part{
+		Name: "administration",
+		Operations: map[string]control.Operation{
+			"activity.list": control.Op(func(context.Context, control.Nothing) ([]admin.Sample, error) {
+				return n.metrics.Activity(n.Now()), nil
+			}),
+			"disk.reserve.show": control.Op(func(context.Context, control.Nothing) (int64, error) {
+				return int64(n.Settings.DiskReserve), nil
+			}),
+		},
+		Reads: []string{"activity.list", "disk.reserve.show"},
+		Jobs:  feature.Loop("sample the activity", work.Internal, func(ctx context.Context) { n.metrics.WatchActivity(ctx, n.Now) }),
+		None:  feature.Findings,
+	}
 }
 
 // mountAdministration mounts the administration pages.

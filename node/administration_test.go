@@ -16,7 +16,7 @@ var onlyCommands = map[string]string{
 	"backup.note":       "the same",
 	"backup.folders":    "a step of backup.restore",
 	"backup.hashes":     "the same",
-	"backup.script":     "the same",
+	"backup.settings":   "the same",
 	"backup.holders":    "the same",
 	"site.recreate":     "the same",
 	"cluster.skip":      "for the day on which no page can change anything",

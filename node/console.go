@@ -1,6 +1,9 @@
 package node
 
 import (
+	"net/http"
+
+	"trivet/internal/feature"
 	"trivet/node/transfer"
 	"trivet/raft"
 	"trivet/storage"
@@ -10,7 +13,7 @@ import (
 )
 
 // mountConsole mounts the SQL console.
-func (n *Node) mountConsole(api *sql.Server) error {
+func (n *Node) mountConsole() error {
 	var ready []sql.NamedQuery
 	for _, q := range storage.MailQueries() {
 		named := sql.NamedQuery{
@@ -32,11 +35,7 @@ func (n *Node) mountConsole(api *sql.Server) error {
 	if err != nil {
 		return err
 	}
-	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automated.Webhooks,
-		Schedules: n.automated.Schedules, NoteChange: n.journal.NoteChange})
-	dbmail.Mount(dbmail.Config{Shell: n.shell, Store: n.Store, Service: n.dbmail.Service,
-		Auth: n.authenticator.Load, NoteChange: n.journal.NoteChange})
-	api.ExportBy(console)
+	n.sqlAPI.ExportBy(console)
 	console.RestoreBy(n.backups.Console())
 	return nil
 }
@@ -51,4 +50,24 @@ func (n *Node) freshness() sql.Freshness {
 		Leader: s.Role == raft.RoleLeader,
 		Alone:  n.Raft.Single(),
 	}
+}
+
+func (n *Node) consoleFeature() feature.Part {
+	return feature.Part{
+		Name:     "SQL over HTTP",
+		Handlers: func() map[string]http.Handler { return n.sqlAPI.Handlers() },
+		None:     feature.Operations | feature.Findings | feature.Jobs,
+	}
+}
+
+func (n *Node) mountAutomation() error {
+	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automated.Webhooks,
+		Schedules: n.automated.Schedules, NoteChange: n.journal.NoteChange})
+	return nil
+}
+
+func (n *Node) mountDatabaseMail() error {
+	dbmail.Mount(dbmail.Config{Shell: n.shell, Store: n.Store, Service: n.dbmail.Service,
+		Auth: n.authenticator.Load, NoteChange: n.journal.NoteChange})
+	return nil
 }

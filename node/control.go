@@ -1,19 +1,13 @@
 package node
 
 import (
-	"context"
 	"net"
 	"net/http"
 
 	"trivet/auth"
-	sieveadmin "trivet/internal/mail/sieve/part"
-	"trivet/internal/storage/restore"
-	"trivet/node/backups"
 	"trivet/node/control"
 	"trivet/node/journal"
-	"trivet/node/sites"
 	"trivet/storage"
-	"trivet/web/admin"
 )
 
 // upgradeToIMAP upgrades a control socket connection to an IMAP session of the requested account.
@@ -52,56 +46,12 @@ func (n *Node) controlRoutes() http.Handler {
 	mux.Handle("/", control.Handler(n.operations(), func(operation, subject string, err error) {
 		n.journal.NoteChange(journal.OperatorName, operation, subject, err)
 	}))
-	n.privacy.Route(mux)
 	mux.HandleFunc(control.PathSQL, n.upgradeToSQL)
-	n.calendars.Routes(mux)
 	mux.HandleFunc(control.PathMailboxes, n.upgradeToIMAP)
-	mux.HandleFunc("POST "+backups.PathStream, n.backups.ServeState)
-	mux.HandleFunc("POST "+backups.PathTier, n.backups.ServeTier)
-	mux.HandleFunc("POST "+sites.PathDeploy, n.sites.ServeDeploy)
-	mux.HandleFunc("POST "+restore.PathDeployment, sites.RestoreHandler(n.sites))
+	for _, f := range n.features {
+		if f.Streams != nil {
+			f.Streams(mux)
+		}
+	}
 	return control.WithProfiles(mux)
-}
-
-// operations returns the operations of all parts by name. The control socket and the administration
-// pages both use them.
-func (n *Node) operations() map[string]control.Operation {
-	return control.Merge(
-		map[string]control.Operation{
-			"activity.list": control.Op(func(
-				context.Context, control.Nothing,
-			) ([]admin.Sample, error) {
-				return n.metrics.Activity(n.Now()), nil
-			}),
-			"disk.reserve.show": control.Op(func(context.Context, control.Nothing) (int64, error) {
-				return int64(n.Settings.DiskReserve), nil
-			}),
-		},
-		n.cluster.Operations(),
-		n.integrity.Operations(),
-		n.certs.Operations(),
-		n.zones.Operations(),
-		n.directory.Operations(),
-		n.sso.Operations(),
-		sieveadmin.Operations(n.Store, n.ReadBarrier),
-		n.automated.Operations(),
-		n.dbmail.Operations(),
-		n.fetching.Operations(),
-		n.provision.Operations(),
-		n.privacy.Operations(),
-		n.outbound.Operations(),
-		moveIn{n}.operations(),
-		n.calendars.Operations(),
-		n.reports.Operations(),
-		n.spam.Operations(),
-		n.backups.Operations(),
-		n.tiering.Operations(),
-		n.sites.Operations(),
-		n.apps.Operations(),
-		n.access.Operations(),
-		n.manifest.Operations(),
-		n.doctor.Operations(),
-		n.alerts.Operations(),
-		n.jobs.Operations(),
-	)
 }

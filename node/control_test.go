@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
-
-	"trivet/node/journal"
 )
 
 // On a fresh node most lists are empty: every operation that gives one says [].
@@ -13,7 +11,7 @@ func TestEmptyListsAreLists(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
 	operations, answered := n.operations(), 0
-	for _, name := range journal.ReadOnly {
+	for _, name := range n.journal.Reads {
 		if name == "doctor" || name == "domain.check" { // they ask the network
 			continue
 		}
@@ -31,7 +29,7 @@ func TestEmptyListsAreLists(t *testing.T) {
 			}
 		}
 	}
-	if answered < len(journal.ReadOnly) {
+	if answered < len(n.journal.Reads) {
 		t.Errorf("only %d answers", answered)
 	}
 }

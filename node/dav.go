@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"crypto/sha256"
+	"net/http"
 	"net/mail"
 	"strings"
 	"time"
 
 	"trivet/dav"
 	"trivet/groupware"
+	"trivet/internal/feature"
 	"trivet/internal/mail/compose"
 	"trivet/node/notify"
 	"trivet/node/outbound"
@@ -66,4 +68,12 @@ func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 	}
 	return n.outbound.QueueOwn(ctx, sha256.Sum256([]byte(r.ID)), r.Account.Address,
 		signature+string(text))
+}
+
+func (n *Node) davFeature() feature.Part {
+	return feature.Part{
+		Name:     "DAV",
+		Handlers: func() map[string]http.Handler { return n.davServer().Handlers() },
+		None:     feature.Operations | feature.Pages | feature.Findings | feature.Jobs,
+	}
 }

@@ -1,6 +1,10 @@
 package node
 
 import (
+	"net/http"
+
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/blobs"
 	"trivet/internal/protocol/jmap/jmapcontacts"
@@ -33,4 +37,13 @@ func (n *Node) newJMAPServer() *jmap.Server {
 		Logger: n.Log, Now: n.Now, Sender: n.notifier.Sender})
 	s.Add(n.jmapPush.Modules()...)
 	return s
+}
+
+func (n *Node) jmapFeature() feature.Part {
+	return feature.Part{
+		Name:     "JMAP",
+		Handlers: func() map[string]http.Handler { return n.newJMAPServer().Handlers() },
+		Jobs:     func() []work.Job { return n.jmapPush.Jobs() },
+		None:     feature.Operations | feature.Pages | feature.Findings,
+	}
 }

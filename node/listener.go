@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 )
 
 // guardConfig returns the rate limits and ban thresholds from the settings.
@@ -76,5 +78,13 @@ func (q *connQueue) push(conn net.Conn) {
 	case q.conns <- conn:
 	case <-q.gone:
 		conn.Close()
+	}
+}
+
+func (n *Node) guardFeature() feature.Part {
+	return feature.Part{
+		Name:      "bans",
+		EarlyJobs: feature.Loop("update bans", work.Internal, func(ctx context.Context) { n.guard.Run(ctx) }),
+		None:      feature.Operations | feature.Pages | feature.Findings,
 	}
 }

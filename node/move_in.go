@@ -13,6 +13,8 @@ import (
 	davmigrate "trivet/dav/migrate"
 	"trivet/imap/migrate"
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -213,4 +215,15 @@ func (m moveIn) pull(ctx context.Context, task moveTask, protocol davmigrate.Pro
 		failure, task.Details = "move.failed", append(task.Details, err.Error())
 	}
 	m.node.moves.finish(task.moveStep, failure, r.Found, r.Saved(), r.Unchanged, r.Skipped)
+}
+
+func (m moveIn) feature() feature.Part {
+	return feature.Part{
+		Name:       "imports",
+		Operations: m.operations(),
+		Reads:      []string{"move.show"},
+		Changes:    []string{"move.begin"},
+		Jobs:       feature.Loop("stop imports at shutdown", work.Internal, func(ctx context.Context) { m.node.imports.Run(ctx) }),
+		None:       feature.Pages | feature.Findings,
+	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/internal/feature"
 	"trivet/internal/mail"
 	"trivet/internal/protocol/jmap/jmappush"
 	"trivet/internal/protocol/mailconn"
@@ -51,6 +52,7 @@ import (
 	"trivet/smtp"
 	"trivet/web"
 	webmail "trivet/web/mail"
+	"trivet/web/sql"
 )
 
 // Node is a running server: a replica, the parts that operate on it, and the protocol servers.
@@ -58,8 +60,9 @@ type Node struct {
 	*replica.Replica
 	parts
 	servers
-	unlock  func() // unlocks the data directory
-	resumed bool   // the listeners were inherited, so clients may be waiting
+	features []feature.Part
+	unlock   func() // unlocks the data directory
+	resumed  bool   // the listeners were inherited, so clients may be waiting
 }
 
 // parts holds the components from the subpackages, in dependency order.
@@ -91,6 +94,7 @@ type parts struct {
 	access    *access.Service
 	doctor    *doctor.Node
 	alerts    *alerts.Monitor
+	mail      *mail.Service
 
 	connections *auth.Connections
 }
@@ -100,7 +104,7 @@ type servers struct {
 	guard      *auth.Guard
 	web        *web.Server
 	shell      *web.Shell
-	mail       *mail.Service
+	sqlAPI     *sql.Server
 	jmapPush   *jmappush.Service
 	webmail    *webmail.Room
 	imports    *transfer.ImportJobs
@@ -191,6 +195,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 		return nil, err
 	}
 	n.makeParts()
+	n.addFeatures()
 	if err := n.OpenLog(n.network); err != nil {
 		return nil, errors.Join(err, n.Store.Close())
 	}
@@ -237,28 +242,21 @@ func (n *Node) makeParts() {
 	n.access = access.New(n.sites, n.connections)
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
-	n.doctor.Automation = n.automated.Findings
-	n.doctor.DatabaseMail = n.dbmail.Findings
 	n.doctor.SignOn = n.sso.Findings
-	n.doctor.Fetching = n.fetching.Findings
 	n.doctor.Tier = n.tiering.Findings
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
 	n.directory.OnRename = n.alerts.FollowRename
 	n.directory.Alerts = n.alerts
+	n.mail = n.newMailService()
 }
 
 // network adds the peer transport and the handlers for other nodes' requests to the Raft
 // configuration.
 func (n *Node) network(c *raft.Config) error {
 	c.Handlers = n.SQLHandlers()
-	maps.Copy(c.Handlers, n.cluster.PeerHandlers())
-	maps.Copy(c.Handlers, n.integrity.PeerHandlers())
-	maps.Copy(c.Handlers, n.alerts.PeerHandlers())
-	maps.Copy(c.Handlers, n.backups.PeerHandlers())
-	maps.Copy(c.Handlers, n.tiering.PeerHandlers())
-	maps.Copy(c.Handlers, n.sites.PeerHandlers())
-	maps.Copy(c.Handlers, n.apps.PeerHandlers())
-	maps.Copy(c.Handlers, n.access.PeerHandlers())
+	for _, f := range n.features {
+		maps.Copy(c.Handlers, f.Peers)
+	}
 	c.Retain = n.backups.Retain
 	return n.cluster.Configure(c)
 }

@@ -42,16 +42,14 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	run.start(first)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	run.wait.Go(func() { n.certs.Keyring.Run(background) })
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
-	run.wait.Go(func() { n.guard.Run(background) })
-	run.wait.Go(func() { n.connections.Run(background) })
+	earlyJobs, lateJobs := n.backgroundJobs()
+	run.wait.Go(func() { n.Work(background, earlyJobs...) })
 	n.waitForMail(ctx)
 	if ctx.Err() == nil {
 		// Publish this node's details before it reports that it is ready.
 		n.cluster.SettleOnce(ctx)
 	}
-	run.wait.Go(func() { n.cluster.Run(background) })
 	late, err := n.mailServices(open)
 	if err != nil {
 		n.Log.Error("cannot start the mail services", "error", err)
@@ -59,9 +57,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	}
 	run.start(held)
 	run.start(late)
-	for _, work := range n.workers() {
-		run.wait.Go(func() { work(background) })
-	}
+	run.wait.Go(func() { n.Work(background, lateJobs...) })
 	if ctx.Err() == nil && err == nil {
 		n.Log.Info("ready", "node", n.ID(), "listen", open.Addresses())
 		onReady()
@@ -77,39 +73,6 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	stop()
 	run.stop(append(early, late...), time.Duration(n.Settings.ShutdownTimeout))
 	return err
-}
-
-// workers returns the background loops that start with the mail services. Each runs until its
-// context ends.
-func (n *Node) workers() []func(context.Context) {
-	return []func(context.Context){
-		n.integrity.Run,
-		n.integrity.RepairDatabases,
-		n.journal.Run,
-		n.notifier.Run,
-		n.sso.Run,
-		n.privacy.Run,
-		n.reports.Run,
-		n.spam.Train,
-		n.spam.Senders.Run,
-		func(ctx context.Context) { n.Work(ctx, n.mail.Jobs()...) },
-		func(ctx context.Context) { n.Work(ctx, n.jmapPush.Jobs()...) },
-		n.calendars.Run,
-		func(ctx context.Context) { n.Work(ctx, n.dbmail.Service.Jobs()...) },
-		n.imports.Run,
-		n.automated.Run,
-		n.fetching.Run,
-		n.certs.Run,
-		n.zones.Run,
-		n.sites.Run,
-		n.apps.Run,
-		n.backups.Run,
-		n.alerts.Run,
-		n.tiering.Run,
-		n.jobs.Run,
-		func(ctx context.Context) { n.outbound.Run(ctx, n.smtpConfig()) },
-		func(ctx context.Context) { n.metrics.WatchActivity(ctx, n.Now) },
-	}
 }
 
 // waitForMail waits until the node is ready, but at most readyTimeout, because reads need no

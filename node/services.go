@@ -2,8 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"net"
 	"net/http"
 	"slices"
@@ -14,9 +12,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/smtp"
-	senders "trivet/spam/sender"
 	"trivet/web"
-	pages "trivet/web/release"
 	"trivet/web/sql"
 )
 
@@ -30,12 +26,8 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	n.sqlConns = newConnQueue(&net.UnixAddr{Name: "control", Net: "unix"})
 	controlServer := &http.Server{Handler: n.controlRoutes(), ReadHeaderTimeout: control.Timeout}
 	services := []service{{"control", socket, controlServer.Serve, controlServer.Shutdown}}
-	sqlServer := sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
-	sqlServer.SetConnections(n.connections)
-	n.mail = n.newMailService()
-	handlers := n.davServer().Handlers()
-	maps.Copy(handlers, n.newJMAPServer().Handlers())
-	maps.Copy(handlers, sqlServer.Handlers())
+	n.sqlAPI = sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
+	n.sqlAPI.SetConnections(n.connections)
 	webServer, err := web.NewServer(web.Config{
 		Logger:     n.Log,
 		Ready:      n.ready,
@@ -50,7 +42,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Now:        n.Now,
 		Host:       n.WebHost(),
 		Manual:     docs.Manual,
-		Handlers:   handlers,
+		Handlers:   n.httpHandlers(),
 		Frequent:   sql.StatementPaths(),
 
 		Connections: n.connections,
@@ -60,13 +52,13 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		return nil, err
 	}
 	n.web, n.shell = webServer, webServer.Shell()
-	if err := n.mountPages(sqlServer); err != nil {
+	if err := n.mountPages(); err != nil {
 		socket.Close()
 		return nil, err
 	}
 	stop := func(ctx context.Context) error {
 		n.jmapPush.EndStreams()
-		sqlServer.EndFollowing()
+		n.sqlAPI.EndFollowing()
 		return webServer.Shutdown(ctx)
 	}
 	if l := open[config.ListenHTTP]; l != nil {
@@ -76,22 +68,6 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		services = append(services, service{config.ListenHTTPS, l, webServer.ServeTLS, stop})
 	}
 	return services, nil
-}
-
-func (n *Node) mountPages(api *sql.Server) error {
-	n.access.Mount(n.shell)
-	links := linkPages{n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber())}
-	return errors.Join(
-		n.mountWebmail(),
-		n.mountGroupware(),
-		n.mountConsole(api),
-		n.mountAdministration(),
-		n.mountSites(),
-		n.mountPeople(),
-		n.mountSetup(),
-		n.shell.MountPush(n.notifier),
-		pages.Mount(n.shell, links, senders.ProofBits),
-	)
 }
 
 // mailServices returns the services that need the state: the mail protocols, SQL and the proxy.

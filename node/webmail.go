@@ -4,6 +4,7 @@ import (
 	"trivet/internal/mail/imageproxy"
 	"trivet/node/antispam"
 	"trivet/node/transfer"
+	senders "trivet/spam/sender"
 	"trivet/web/fetching"
 	"trivet/web/mail"
 	"trivet/web/release"
@@ -21,12 +22,6 @@ func (n *Node) mountWebmail() (err error) {
 		return err
 	}
 	n.imports.SignIns = n.fetching.Service
-	fetching.Mount(fetching.Config{Shell: n.shell, Service: n.fetching.Service,
-		Import: n.imports.ImportSignedIn, NoteChange: n.journal.NoteChange})
-	if err := sieve.Mount(sieve.Config{Shell: n.shell, Store: n.Store, Mail: n.mail,
-		NoteChange: n.journal.NoteChange}); err != nil {
-		return err
-	}
 	n.webmail, err = mail.New(mail.Config{
 		Shell:  n.shell,
 		Store:  n.Store,
@@ -45,4 +40,19 @@ func (n *Node) mountWebmail() (err error) {
 type linkPages struct {
 	antispam.Backend
 	release.Lists
+}
+
+func (n *Node) mountFetching() error {
+	fetching.Mount(fetching.Config{Shell: n.shell, Service: n.fetching.Service,
+		Import: n.imports.ImportSignedIn, NoteChange: n.journal.NoteChange})
+	return nil
+}
+
+func (n *Node) mountSieve() error {
+	return sieve.Mount(sieve.Config{Shell: n.shell, Store: n.Store, Mail: n.mail, NoteChange: n.journal.NoteChange})
+}
+
+func (n *Node) mountLinks() error {
+	links := linkPages{n.spam.Backend(), n.dbmail.Lists(n.outbound.Unsubscriber())}
+	return release.Mount(n.shell, links, senders.ProofBits)
 }

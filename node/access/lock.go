@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"time"
 
-	"trivet/auth"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/storage"
-	"trivet/storage/collection"
 )
 
 // Recipients that a node is trying cannot be held. The queue is read again this often, and this many
@@ -35,6 +34,14 @@ type Locked struct {
 	Silent []string   `json:"silent"` // nodes that have not confirmed it
 }
 
+// Leftover is a setting that a thief may have made, and that a lock-out leaves in effect: only the
+// owner can tell it from their own.
+type Leftover struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Detail string `json:"detail,omitempty"`
+}
+
 // lockout is one run of [LockAccount].
 type lockout struct {
 	*Service
@@ -56,10 +63,7 @@ func (s *Service) lock(ctx context.Context, in control.Named) (Locked, error) {
 		return Locked{}, err
 	}
 	l := &lockout{Service: s, account: account, result: Locked{Address: account.Address}}
-	for _, step := range []func(context.Context) error{
-		l.stopScheduled, l.holdOnce, l.disconnect, l.endSessions, l.revokeDevices, l.revokePasswords,
-		l.revokeTokens, l.revokeSiteTokens, l.revokeLinks, l.holdQueued, l.review,
-	} {
+	for _, step := range []func(context.Context) error{l.holdOnce, l.disconnect, l.lockFeatures, l.holdQueued} {
 		err = errors.Join(err, step(ctx))
 	}
 	if err != nil {
@@ -69,104 +73,24 @@ func (s *Service) lock(ctx context.Context, in control.Named) (Locked, error) {
 	return l.result, err
 }
 
-// revokeEach calls revoke for each item, and counts those that it succeeds for. An item that has gone
-// meanwhile is no failure.
-func revokeEach[T any](items []T, count *int, revoke func(T) error) (err error) {
-	for _, item := range items {
-		if failure := revoke(item); failure == nil {
-			*count++
-		} else if storage.KindOf(failure) != storage.KindNotFound {
-			err = errors.Join(err, failure)
-		}
-	}
-	return err
-}
-
 // disconnect waits until the other nodes know that the account is disabled.
 func (l *lockout) disconnect(ctx context.Context) error {
 	l.result.Silent = l.end(ctx, selection{Account: l.account.ID}).Silent
 	return nil
 }
 
-// endSessions also revokes the OAuth tokens, site logins and push subscriptions that depend on them.
-func (l *lockout) endSessions(ctx context.Context) error {
-	sessions, err := l.Store.WebSessions(ctx, l.account.ID)
-	l.result.Sessions = len(sessions)
-	return errors.Join(err, l.Store.EndWebSessions(ctx, l.account.ID, 0))
-}
-
-func (l *lockout) revokeDevices(ctx context.Context) (err error) {
-	l.result.Devices, err = l.Store.Identities.RevokeDevices(ctx, l.account.ID, 0)
+// lockFeatures has each kind of data revoked, stopped or listed, as its feature declares.
+func (l *lockout) lockFeatures(ctx context.Context) (err error) {
+	r := &l.result
+	f := &feature.Lockout{Store: l.Store, Account: l.account, Found: func(kind, name, detail string) {
+		r.Review = append(r.Review, Leftover{kind, name, detail})
+	}}
+	for _, d := range feature.Declared() {
+		err = errors.Join(err, d.Lock(ctx, f, d))
+	}
+	r.Sessions, r.AppPasswords, r.Devices = f.Sessions, f.AppPasswords, f.Devices
+	r.Tokens, r.Links, r.Scheduled = f.Tokens, f.Links, f.Scheduled
 	return err
-}
-
-func (l *lockout) revokePasswords(ctx context.Context) error {
-	address := l.account.Address
-	have, err := l.Store.Credentials(ctx, address)
-	return errors.Join(err, l.Store.SetPassword(ctx, address, auth.NoPassword()),
-		revokeEach(have.AppPasswords, &l.result.AppPasswords, func(p storage.AppPassword) error {
-			return l.Store.RemoveAppPassword(ctx, address, p.Name)
-		}))
-}
-
-func (l *lockout) revokeTokens(ctx context.Context) error {
-	tokens, err := l.Store.Tokens(ctx, l.account.Address)
-	return errors.Join(err, revokeEach(tokens, &l.result.Tokens, func(t storage.Token) error {
-		return l.Store.RemoveToken(ctx, t.Address, t.Name)
-	}))
-}
-
-func (l *lockout) revokeSiteTokens(ctx context.Context) error {
-	catalogue, err := l.Store.Sites.Catalogue(ctx)
-	if err != nil {
-		return err
-	}
-	for _, site := range catalogue.Sites {
-		var names []string
-		for _, t := range site.Tokens {
-			if t.Account == l.account.ID {
-				names = append(names, t.Name)
-			}
-		}
-		err = errors.Join(err, revokeEach(names, &l.result.Tokens, func(name string) error {
-			return l.Store.Sites.RevokeToken(ctx, site.ID, name)
-		}))
-	}
-	return err
-}
-
-// revokeLinks revokes the secret links to the account's calendars, and its IMAP URLs (RFC 4467).
-func (l *lockout) revokeLinks(ctx context.Context) error {
-	all, err := l.Store.Collections.List(ctx, l.account.ID)
-	var published []int64
-	for _, c := range all {
-		if c.Link != "" {
-			published = append(published, c.ID)
-		}
-	}
-	if l.Store.KeepsURLKeys() {
-		err = errors.Join(err, l.Store.RemoveURLKeys(ctx, l.account.ID))
-	}
-	return errors.Join(err, revokeEach(published, &l.result.Links, func(id int64) error {
-		return l.Store.Collections.Update(ctx,
-			collection.Update{ID: id, Account: l.account.ID, Link: new("")})
-	}))
-}
-
-func (l *lockout) stopScheduled(ctx context.Context) error {
-	const problem = "The account was locked before this message was sent."
-	held, heldErr := l.Store.Submissions.Stop(ctx, l.account.ID, problem)
-	l.result.Scheduled += held
-	outbox, err := l.Store.Outbox(ctx, l.account.ID)
-	var waiting []int64
-	for _, o := range outbox {
-		if o.Problem == "" {
-			waiting = append(waiting, o.ID)
-		}
-	}
-	return errors.Join(heldErr, err, revokeEach(waiting, &l.result.Scheduled, func(id int64) error {
-		return l.Store.EndOutbox(ctx, id, problem)
-	}))
 }
 
 // holdQueued holds what the account's last connections have submitted, and what was being tried.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/web"
@@ -113,4 +115,17 @@ func (m *Monitor) Firing(kind string) (n int) {
 		}
 	}
 	return n
+}
+
+// Feature declares alerts.
+func (m *Monitor) Feature() feature.Part {
+	return feature.Part{
+		Name:       "alerts",
+		Operations: m.Operations(),
+		Reads:      []string{"alert.show"},
+		Changes:    []string{"alert.set", "alert.test"},
+		Peers:      m.PeerHandlers(),
+		Jobs:       feature.Loop("send alerts", work.External, m.Run),
+		None:       feature.Pages | feature.Findings,
+	}
 }

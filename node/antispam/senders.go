@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/node/clock"
 	"trivet/node/cluster"
 	"trivet/smtp"
@@ -195,18 +196,26 @@ func (s *Senders) Wrote(account int64, to []smtp.Correspondent) {
 	s.acquaintance.Written(account, names)
 }
 
-// Run periodically writes this node's buffered sender records until ctx ends. On the leader it also
-// prunes old records and sends digests.
-func (s *Senders) Run(ctx context.Context) {
+// Run writes this node's sender records. On the leader it also prunes them and sends digests, until ctx ends.
+func (s *Senders) Run(ctx context.Context) { s.service.Work(ctx, s.backgroundJobs()...) }
+
+func (s *Senders) backgroundJobs() []work.Job {
 	lead := s.service.AsLeader(pruneSendersEvery, func(ctx context.Context) {
 		now := s.service.Now()
 		s.prune(ctx, now)
 		s.service.sendDigests(ctx, now)
 	})
-	clock.Every(ctx, rememberSendersEvery, s.flush, lead)
-	final, cancel := context.WithTimeout(context.WithoutCancel(ctx), rememberSendersEvery)
-	defer cancel()
-	s.flush(final)
+	flush := func(ctx context.Context) {
+		clock.Every(ctx, rememberSendersEvery, s.flush)
+		final, cancel := context.WithTimeout(context.WithoutCancel(ctx), rememberSendersEvery)
+		defer cancel()
+		s.flush(final)
+	}
+	return []work.Job{
+		{Name: "write sender records", Effect: work.Internal, EveryNode: true, Run: work.Func(flush)},
+		{Name: "prune sender records and send digests", Effect: work.External,
+			Every: rememberSendersEvery, Run: work.Func(lead)},
+	}
 }
 
 // senderLevel is the first feature level that stores sender records.

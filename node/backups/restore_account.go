@@ -23,8 +23,8 @@ type RestoredAccount struct {
 	Account string `json:"account"`           // current address of the account that received them
 }
 
-// RestoreAccount imports the account's backed-up mail, and adds the events, tasks, cards and Sieve
-// scripts that the account lacks. It changes nothing that the account has.
+// RestoreAccount imports the account's backed-up mail, and adds the events, tasks, cards and settings
+// that the account lacks; Notes lists each setting that it leaves out. It overwrites nothing.
 func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err error) {
 	result.Imported = migrate.Imported{Mailboxes: []migrate.Count{}, Skipped: []string{}, Notes: []string{}}
 	err = p.withState(ctx, func(ctx context.Context, e *excerpt) error {
@@ -47,7 +47,7 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 		if err != nil || !p.wholeAccount() {
 			return err
 		}
-		notes, err := p.restoreScripts(ctx, e, old, now)
+		notes, err := p.restoreSettings(ctx, e, old, now)
 		result.Notes = append(result.Notes, notes...)
 		return err
 	})

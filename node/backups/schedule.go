@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -174,12 +177,12 @@ func (s *Scheduler) Operations() map[string]control.Operation {
 		"backup.set": control.Op(func(ctx context.Context, in Plan) (Trial, error) {
 			return s.scheduleBackups(ctx, in)
 		}),
-		"backup.holders": control.Op(s.listHolders),
-		"backup.folders": control.Op(s.listFolders),
-		"backup.script":  control.Op(s.addScript),
-		"backup.hashes":  control.Op(s.listHashes),
-		"backup.list":    control.Op(s.listBackups),
-		"backup.restore": control.Op(s.beginRestore),
+		"backup.holders":  control.Op(s.listHolders),
+		"backup.folders":  control.Op(s.listFolders),
+		"backup.settings": control.Op(s.addSettings),
+		"backup.hashes":   control.Op(s.listHashes),
+		"backup.list":     control.Op(s.listBackups),
+		"backup.restore":  control.Op(s.beginRestore),
 		"backup.key": control.Op(func(context.Context, control.Nothing) (backupKeyPair, error) {
 			text, recipient, err := backup.NewIdentity()
 			return backupKeyPair{string(text), recipient}, err
@@ -335,4 +338,22 @@ func (s *Scheduler) Status(ctx context.Context) (status Status, err error) {
 // Unschedule disables scheduled backups.
 func (s *Scheduler) Unschedule(ctx context.Context) error {
 	return s.SaveSetting(ctx, settingBackupSchedule, Schedule{})
+}
+
+// Feature declares backups.
+func (s *Scheduler) Feature() feature.Part {
+	return feature.Part{
+		Name:       "backups",
+		Operations: s.Operations(),
+		Reads: []string{"backup.about", "backup.folders", "backup.hashes", "backup.holders", "backup.key",
+			"backup.list", "backup.status"},
+		Changes: []string{"backup.note", "backup.order", "backup.restore", "backup.set", "backup.settings"},
+		Streams: func(mux *http.ServeMux) {
+			mux.HandleFunc("POST "+PathStream, s.ServeState)
+			mux.HandleFunc("POST "+PathTier, s.ServeTier)
+		},
+		Peers: s.PeerHandlers(),
+		Jobs:  feature.Loop("make, check and prune backups", work.External, s.Run),
+		None:  feature.Pages | feature.Findings,
+	}
 }

@@ -4,13 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"trivet/groupware"
+	"trivet/internal/base/work"
 	"trivet/internal/mail/submit"
-	"trivet/node/clock"
 	"trivet/node/journal"
 	"trivet/node/replica"
 	"trivet/raft"
@@ -72,41 +71,31 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 	return all, err
 }
 
-// Run does the leader's background work until ctx ends. Slow feeds and mail floods do not delay
-// reminders.
-func (p *Part) Run(ctx context.Context) {
+// Run does the background work, until ctx ends.
+func (p *Part) Run(ctx context.Context) { p.Work(ctx, p.backgroundJobs()...) }
+
+func (p *Part) backgroundJobs() []work.Job {
+	job := func(name string, effect work.Effect, every time.Duration, run func(context.Context) error) work.Job {
+		return work.Job{Name: name, Effect: effect, Every: every, Run: func(ctx context.Context) error {
+			if !p.Service.Available() {
+				return nil
+			}
+			return run(ctx)
+		}}
+	}
 	remind := func(ctx context.Context) error { return p.Service.Remind(ctx, p.cfg.Remind) }
 	repair := func(ctx context.Context) error { return repairCards(ctx, p.Store, p.Service) }
-	var loops sync.WaitGroup
-	defer loops.Wait()
-	loops.Go(func() { clock.Every(ctx, time.Second, p.watchQuorum) })
-	loops.Go(func() {
-		clock.Every(ctx, remindInterval, p.asLeader("send reminders", remind),
-			p.asLeader("convert contacts to vCards", p.Service.AdoptContacts))
-	})
-	loops.Go(func() {
-		clock.Every(ctx, refreshInterval, p.asLeader("fetch subscriptions", p.Service.RefreshStale))
-	})
-	loops.Go(func() { clock.Every(ctx, remindInterval, p.asLeader("repair contacts", repair)) })
-	for takeMail := p.asLeader("read invitations", p.Service.TakeMail); ; takeMail(ctx) {
-		select {
-		case <-ctx.Done():
-			return
-		case <-p.Store.Collections.MailCame():
-		case <-time.After(remindInterval): // picks up mail left by a previous leader
-		}
+	invitations := job("read invitations", work.External, remindInterval, p.Service.TakeMail)
+	invitations.Wake = p.Store.Collections.MailCame()
+	return []work.Job{
+		{Name: "watch the quorum", Effect: work.Internal,
+			EveryNode: true, Every: time.Second, Run: work.Func(p.watchQuorum)},
+		job("send reminders", work.External, remindInterval, remind),
+		job("convert contacts to vCards", work.Internal, remindInterval, p.Service.AdoptContacts),
+		job("fetch subscriptions", work.External, refreshInterval, p.Service.RefreshStale),
+		job("repair contacts", work.Internal, remindInterval, repair),
+		invitations,
 	}
-}
-
-func (p *Part) asLeader(what string, do func(context.Context) error) func(context.Context) {
-	return p.AsLeader(0, func(ctx context.Context) {
-		if !p.Service.Available() {
-			return
-		}
-		if err := do(ctx); err != nil && ctx.Err() == nil {
-			p.Log.Warn("cannot "+what, "error", err)
-		}
-	})
 }
 
 func (p *Part) lacksQuorum() bool { return errors.Is(p.Raft.Ready(), raft.ErrNoQuorum) }

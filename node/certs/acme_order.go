@@ -11,7 +11,6 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"trivet/internal/base/work"
-	"trivet/node/clock"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/storage"
@@ -37,13 +36,13 @@ type acmeProblem struct {
 // next returns the time of the next retry.
 func (p acmeProblem) next() time.Time { return p.At.Add(acmeBackoff.After(p.Failures)) }
 
-// Run orders and renews certificates while this node leads.
-func (m *Manager) Run(ctx context.Context) {
-	clock.Every(ctx, acmePoll, m.AsLeader(0, func(ctx context.Context) {
-		if err := m.orderDue(ctx); err != nil && ctx.Err() == nil {
-			m.Log.Warn("cannot order or renew certificates; will retry", "error", err)
-		}
-	}))
+// Run orders and renews certificates while this node leads, until ctx ends.
+func (m *Manager) Run(ctx context.Context) { m.Work(ctx, m.backgroundJobs()...) }
+
+func (m *Manager) backgroundJobs() []work.Job {
+	return []work.Job{
+		{Name: "order or renew certificates", Effect: work.External, Every: acmePoll, Run: m.orderDue},
+	}
 }
 
 // orderDue orders the certificates that are missing or due for renewal.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/replica"
@@ -72,4 +74,19 @@ func (m *Manager) Certifies(ctx context.Context, name string) bool {
 	}
 	s, err := m.acmeSettings(ctx)
 	return err == nil && slices.Contains(s.Names, name)
+}
+
+// Feature declares certificates.
+func (m *Manager) Feature() feature.Part {
+	return feature.Part{
+		Name:       "certificates",
+		Operations: m.Operations(),
+		Reads: []string{"certificate.acme.show", "certificate.list", "certificate.show",
+			"certificate.waiting"},
+		Changes: []string{"certificate.acme", "certificate.import", "certificate.obtain",
+			"certificate.remove"},
+		Jobs:      m.backgroundJobs,
+		EarlyJobs: feature.Loop("reload certificates", work.Internal, func(ctx context.Context) { m.Keyring.Run(ctx) }),
+		None:      feature.Pages | feature.Findings,
+	}
 }

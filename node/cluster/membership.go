@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -346,4 +348,17 @@ func (m *Membership) Created(ctx context.Context) time.Time {
 		return m.Now() // other checks report an unreadable state
 	}
 	return a.certificate.NotBefore.Add(pki.ClockAllowance)
+}
+
+// Feature declares the membership of the cluster.
+func (m *Membership) Feature() feature.Part {
+	return feature.Part{
+		Name:       "cluster",
+		Operations: m.Operations(),
+		Reads:      []string{"status"},
+		Changes:    []string{"cluster.invite", "cluster.remove", "cluster.skip", "cluster.transfer"},
+		Peers:      m.PeerHandlers(),
+		Jobs:       feature.Loop("publish this node's details", work.Internal, m.Run),
+		None:       feature.Pages | feature.Findings,
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/hosting"
+	"trivet/internal/feature"
 	"trivet/node/antispam"
 	"trivet/node/backups"
 	"trivet/node/certs"
@@ -31,12 +32,10 @@ type Node struct {
 	SignOn func(ctx context.Context, live bool) []health.Finding
 	// Tier returns the findings of tiered storage; it may be nil.
 	Tier func(context.Context) []health.Finding
-	// Automation returns the findings of web hooks and scheduled queries; it may be nil.
-	Automation func(context.Context) []health.Finding
-	// DatabaseMail returns the findings of outboxes and inboxes; it may be nil.
-	DatabaseMail func(context.Context) []health.Finding
-	// Fetching returns the findings of scheduled fetching; it may be nil.
-	Fetching func(context.Context) []health.Finding
+	// Features are the checks that features declare. If there are none, Tier and the next three fields
+	// take their place; each may be nil.
+	Features                           []func(context.Context) []health.Finding
+	Automation, DatabaseMail, Fetching func(context.Context) []health.Finding
 
 	cluster *cluster.Membership
 	certs   *certs.Manager
@@ -133,17 +132,14 @@ func (d *checkup) questions(ctx context.Context) []question {
 		d.certificates, d.phones, d.peerClocks, d.links, d.scanners, d.pages, d.sites,
 		d.elections, d.dmarc, d.archives, d.erasures, d.removals, d.owners, d.signOn, d.oauth,
 		d.scripts, d.pop3, d.manageSieve, d.node.zones.PublishingFindings}
-	if d.node.Automation != nil {
-		all = append(all, d.node.Automation)
+	features := d.node.Features
+	if features == nil {
+		features = append(features, d.node.Automation, d.node.Tier, d.node.DatabaseMail, d.node.Fetching)
 	}
-	if d.node.Tier != nil {
-		all = append(all, d.node.Tier)
-	}
-	if d.node.DatabaseMail != nil {
-		all = append(all, d.node.DatabaseMail)
-	}
-	if d.node.Fetching != nil {
-		all = append(all, d.node.Fetching)
+	for _, check := range features {
+		if check != nil {
+			all = append(all, check)
+		}
 	}
 	if d.in.Offline {
 		return all
@@ -204,5 +200,15 @@ func inParallel(ctx context.Context, questions []question) []health.Finding {
 func (n *Node) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
 		"doctor": health.Op(n.examine),
+	}
+}
+
+// Feature declares 'trivet doctor'.
+func (n *Node) Feature() feature.Part {
+	return feature.Part{
+		Name:       "doctor",
+		Operations: n.Operations(),
+		Reads:      []string{"doctor"},
+		None:       feature.Pages | feature.Findings | feature.Jobs,
 	}
 }

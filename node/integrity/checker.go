@@ -3,10 +3,9 @@ package integrity
 import (
 	"context"
 	"net/http"
-	"sync"
 	"time"
 
-	"trivet/node/clock"
+	"trivet/internal/base/work"
 	"trivet/node/jobs"
 	"trivet/node/journal"
 	"trivet/node/replica"
@@ -49,36 +48,19 @@ func (c *Checker) PeerHandlers() map[string]http.Handler {
 	}
 }
 
-// Run performs housekeeping and periodic state comparisons while this node is the leader. It
-// indexes older mail in a separate goroutine, because that can take minutes.
-func (c *Checker) Run(ctx context.Context) {
-	var indexing sync.WaitGroup
-	defer indexing.Wait()
-	indexing.Go(func() { clock.Every(ctx, indexEvery, c.AsLeader(0, c.indexOlderMail)) })
-	compared := time.Now()
-	clock.Every(ctx, time.Duration(c.Settings.Housekeeping),
-		c.AsLeader(0, func(ctx context.Context) {
-			if err := c.Store.Housekeep(ctx); err != nil && ctx.Err() == nil {
-				c.Log.Warn("housekeeping failed; will retry", "error", err)
-			}
-			if time.Since(compared) > compareEvery {
-				compared = time.Now()
-				c.reportDifferences(ctx)
-			}
-		}))
+// Run does the housekeeping, indexes older mail and compares states while this node leads, until ctx ends.
+func (c *Checker) Run(ctx context.Context) { c.Work(ctx, c.backgroundJobs()...) }
+
+func (c *Checker) backgroundJobs() []work.Job {
+	round := time.Duration(c.Settings.Housekeeping)
+	retry := work.Backoff{First: round}
+	return []work.Job{
+		{Name: "do the housekeeping", Effect: work.Destructive, Retry: retry, Every: round, Run: c.Store.Housekeep},
+		{Name: "index older mail", Effect: work.Internal,
+			Retry: retry, Every: indexEvery, Run: c.Store.MailIndex.IndexBacklog},
+		{Name: "compare states", Effect: work.Internal, Every: compareEvery, Run: work.Func(c.reportDifferences)},
+	}
 }
 
 // indexEvery is short because listings are slow for a mailbox with mail that is not indexed.
 const indexEvery = time.Second
-
-func (c *Checker) indexOlderMail(ctx context.Context) {
-	err := c.Store.MailIndex.IndexBacklog(ctx)
-	if err == nil || ctx.Err() != nil {
-		return
-	}
-	c.Log.Warn("indexing older mail failed; will retry", "error", err)
-	select { // so that a lasting failure does not fill the log
-	case <-time.After(time.Duration(c.Settings.Housekeeping)):
-	case <-ctx.Done():
-	}
-}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -98,5 +100,21 @@ func (c *Checker) Operations() map[string]control.Operation {
 			return c.verify(ctx, in, nil)
 		}),
 		"verify.begin": control.Op(c.beginVerification),
+	}
+}
+
+// Feature declares the upkeep, verification and repair of the state.
+func (c *Checker) Feature() feature.Part {
+	return feature.Part{
+		Name:       "integrity",
+		Operations: c.Operations(),
+		Reads:      []string{"verify"},
+		Changes:    []string{"verify.begin"},
+		Peers:      c.PeerHandlers(),
+		Jobs: func() []work.Job {
+			return append(c.backgroundJobs(),
+				work.Job{Name: "repair databases", Effect: work.Internal, EveryNode: true, Run: work.Func(c.RepairDatabases)})
+		},
+		None: feature.Pages | feature.Findings,
 	}
 }

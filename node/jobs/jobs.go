@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/storage"
 	"trivet/storage/search"
@@ -129,5 +131,17 @@ func (r *Runner) Operations() map[string]control.Operation {
 			}
 			return control.Nothing{}, nil
 		}),
+	}
+}
+
+// Feature declares the jobs that administrators start.
+func (r *Runner) Feature() feature.Part {
+	return feature.Part{
+		Name:       "requested jobs",
+		Operations: r.Operations(),
+		Reads:      []string{"errand.show"},
+		Changes:    []string{"errand.stop"},
+		Jobs:       feature.Loop("run a requested job", work.Internal, r.Run),
+		None:       feature.Pages | feature.Findings,
 	}
 }

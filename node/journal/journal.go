@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/clock"
 	"trivet/node/replica"
 	"trivet/smtp"
@@ -16,11 +18,13 @@ import (
 // Journal records the logins, refusals and changes of this node.
 type Journal struct {
 	*replica.Replica
+	// Reads names the operations that change nothing and are not journaled.
+	Reads []string
 }
 
 // New returns the journal of a replica.
 func New(r *replica.Replica) *Journal {
-	return &Journal{Replica: r}
+	return &Journal{Replica: r, Reads: ReadOnly}
 }
 
 // Run writes the buffered entries periodically, and once more when ctx ends.
@@ -78,8 +82,8 @@ func (j *Journal) NoteRefusal(r smtp.Refusal) {
 	})
 }
 
-// ReadOnly lists the operations that change nothing and are not journaled. All other operations are
-// journaled, even when a call only reads a setting.
+// ReadOnly is the default of [Journal.Reads]. It no longer grows, because features declare their
+// operations.
 var ReadOnly = []string{"status", "trace", "verify", "doctor", "errand.show", "account.limit.show",
 	"account.list", "account.salt", "activity.list", "alias.list", "backup.about", "backup.key",
 	"account.show", "api.token.list", "archive.list", "archive.log", "erasure.list",
@@ -126,7 +130,7 @@ func Actor(ctx context.Context) string {
 // NoteChange records an operation called through the control socket or the web. The request body is
 // not recorded, because it may contain secrets.
 func (j *Journal) NoteChange(by, operation, subject string, err error) {
-	if slices.Contains(ReadOnly, operation) {
+	if slices.Contains(j.Reads, operation) {
 		return
 	}
 	outcome := "done"
@@ -148,4 +152,13 @@ func (j *Journal) NoteChange(by, operation, subject string, err error) {
 		}
 	}
 	j.Store.Note(entry)
+}
+
+// Feature declares the journal.
+func (j *Journal) Feature() feature.Part {
+	return feature.Part{
+		Name: "journal",
+		Jobs: feature.Loop("write the journal", work.Internal, j.Run),
+		None: feature.Operations | feature.Pages | feature.Findings,
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"trivet/internal/feature"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -271,4 +272,15 @@ func settingsProblem(err error) error {
 		return fmt.Errorf("unknown sections or keys:\n%s", e.String())
 	}
 	return err
+}
+
+// Feature declares the export and import of settings.
+func (a *Applier) Feature() feature.Part {
+	return feature.Part{
+		Name:       "settings",
+		Operations: a.Operations(),
+		Reads:      []string{"settings.list", "settings.try"},
+		Changes:    []string{"settings.apply"},
+		None:       feature.Pages | feature.Findings | feature.Jobs,
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/clock"
 	"trivet/node/replica"
 	"trivet/web"
@@ -103,4 +105,14 @@ func (n Notification) payload(language string) ([]byte, error) {
 		"path":  n.Path,
 		"tag":   n.Tag,
 	})
+}
+
+// Feature declares push notifications.
+func (n *Notifier) Feature() feature.Part {
+	return feature.Part{
+		Name:  "notifications",
+		Pages: func(shell *web.Shell) error { return shell.MountPush(n) },
+		Jobs:  feature.Loop("send push notifications", work.External, n.Run),
+		None:  feature.Operations | feature.Findings,
+	}
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -44,6 +46,18 @@ type peers struct {
 
 // inContact is how recently a node must have answered to count as reachable.
 const inContact = 5 * time.Second
+
+// Feature declares outgoing mail. receiving returns the argument of [Sender.Run].
+func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
+	return feature.Part{
+		Name:       "queue",
+		Operations: s.Operations(),
+		Reads:      []string{"queue.list", "queue.show", "route.list", "secondary.list", "trace"},
+		Changes:    []string{"queue.change", "route.remove", "route.set", "secondary.add", "secondary.remove"},
+		Jobs:       feature.Loop("deliver queued mail", work.External, func(ctx context.Context) { s.Run(ctx, receiving()) }),
+		None:       feature.Pages | feature.Findings,
+	}
+}
 
 // Run delivers queued mail until ctx ends.
 func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"trivet/node/clock"
+	"trivet/internal/base/work"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/raft"
@@ -19,18 +19,21 @@ import (
 // attempt blocks writes.
 const retryRounds = 30
 
-// Run scrubs this node within its scrub hours, when it is its turn.
-func (s *Service) Run(ctx context.Context) {
+// Run scrubs this node within its scrub hours, when it is its turn, until ctx ends.
+func (s *Service) Run(ctx context.Context) { s.Work(ctx, s.backgroundJobs()...) }
+
+func (s *Service) backgroundJobs() []work.Job {
 	round := time.Duration(s.Settings.Housekeeping)
-	clock.Every(ctx, round, func(ctx context.Context) {
+	scrub := func(ctx context.Context) error {
 		if !s.Settings.ScrubHours.Contain(s.Now().Local()) {
-			return
+			return nil
 		}
-		if err := s.scrubInTurn(ctx); err != nil && ctx.Err() == nil {
-			s.Log.Warn("cannot scrub erased data; will retry", "error", err)
-			clock.Sleep(ctx, retryRounds*round)
-		}
-	})
+		return s.scrubInTurn(ctx)
+	}
+	return []work.Job{
+		{Name: "scrub erased data", Effect: work.Destructive,
+			EveryNode: true, Retry: work.Backoff{First: retryRounds * round}, Every: round, Run: scrub},
+	}
 }
 
 // scrubInTurn scrubs this node if it is next. To keep the cluster writable, nodes scrub one at a

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -57,4 +58,15 @@ func (a *API) addToken(ctx context.Context, in NewToken) (out Issued, err error)
 	}
 	out.Secret, err = a.Store.Identities.AddToken(ctx, out.APIToken)
 	return out, err
+}
+
+// Feature declares the provisioning API.
+func (a *API) Feature() feature.Part {
+	return feature.Part{
+		Name:       "provisioning",
+		Operations: a.Operations(),
+		Reads:      []string{"api.token.list"},
+		Changes:    []string{"api.token.add", "api.token.remove"},
+		None:       feature.Findings | feature.Jobs,
+	}
 }

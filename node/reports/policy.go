@@ -3,6 +3,8 @@ package reports
 import (
 	"context"
 
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
 	"trivet/node/control"
 	"trivet/smtp"
 	"trivet/spf/dmarc"
@@ -80,5 +82,17 @@ func (r *Reporter) Operations() map[string]control.Operation {
 
 		"report.tls.list": control.Op(r.listTLSReports),
 		"report.tls.show": control.Op(r.showTLSReport),
+	}
+}
+
+// Feature declares DMARC and TLS reports.
+func (r *Reporter) Feature() feature.Part {
+	return feature.Part{
+		Name:       "reports",
+		Operations: r.Operations(),
+		Reads:      []string{"report.list", "report.show", "report.tls.list", "report.tls.show", "sender.list"},
+		Changes:    []string{"sender.set"},
+		Jobs:       feature.Loop("count and send reports", work.External, r.Run),
+		None:       feature.Pages | feature.Findings,
 	}
 }

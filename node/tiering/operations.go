@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/feature"
 	"trivet/internal/storage/tier"
 	"trivet/internal/storage/tier/bucket"
 	"trivet/node/config"
@@ -132,4 +133,18 @@ func (s *Service) checkSpace(ctx context.Context) error {
 			needed.Rounded(), s.node.ID(), config.Size(free).Rounded())
 	}
 	return err
+}
+
+// Feature declares tiered storage.
+func (s *Service) Feature() feature.Part {
+	return feature.Part{
+		Name:       "tiered storage",
+		Operations: s.Operations(),
+		Reads:      []string{"tier.status"},
+		Changes:    []string{"tier.repair", "tier.set"},
+		Peers:      s.PeerHandlers(),
+		Findings:   s.Findings,
+		Jobs:       s.Jobs,
+		None:       feature.Pages,
+	}
 }

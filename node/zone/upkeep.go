@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
-	"trivet/node/clock"
 	"trivet/node/internal/dnsprovider"
 	"trivet/storage"
 )
@@ -32,13 +31,13 @@ const (
 // errNotVisible marks the error for a key whose record not all name servers have.
 var errNotVisible = errors.New("the next DKIM key is not used yet")
 
-// Run rotates the DKIM keys of published domains and updates their records while this node leads.
-func (z *Zones) Run(ctx context.Context) {
-	clock.Every(ctx, upkeepPoll, z.AsLeader(0, func(ctx context.Context) {
-		if err := z.upkeepDue(ctx); err != nil && ctx.Err() == nil {
-			z.Log.Warn("cannot update published DNS records; will retry", "error", err)
-		}
-	}))
+// Run rotates the DKIM keys of published domains and updates their records on the leader, until ctx ends.
+func (z *Zones) Run(ctx context.Context) { z.Work(ctx, z.backgroundJobs()...) }
+
+func (z *Zones) backgroundJobs() []work.Job {
+	return []work.Job{
+		{Name: "update published DNS records", Effect: work.External, Every: upkeepPoll, Run: z.upkeepDue},
+	}
 }
 
 // upkeepDue attends to the domains whose keys or MTA-STS policy have changed, or whose time has

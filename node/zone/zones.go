@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"trivet/internal/feature"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/health"
@@ -57,4 +58,18 @@ func (z *Zones) Operations() map[string]control.Operation {
 		z.providerOperations(),
 		z.publishOperations(),
 	)
+}
+
+// Feature declares the DNS records and DKIM keys of domains.
+func (z *Zones) Feature() feature.Part {
+	return feature.Part{
+		Name:       "DNS",
+		Operations: z.Operations(),
+		Reads: []string{"dkim.list", "domain.check", "domain.dns", "domain.provider.list",
+			"domain.publish.plan", "domain.publish.status"},
+		Changes: []string{"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
+			"domain.provider.set", "domain.publish"},
+		Jobs: z.backgroundJobs,
+		None: feature.Pages | feature.Findings,
+	}
 }

@@ -21,7 +21,7 @@ type Status struct {
 	Database string          `json:"database"`
 	Senders  []string        `json:"senders"`
 	Inboxes  []string        `json:"inboxes"`
-	Paused   bool            `json:"paused"` // by a restore of the server
+	Paused   bool            `json:"paused"` // by a restore of the server or the lock-out of a sender
 	Held     int64           `json:"held"`   // rows of mail_outbox
 	Problems []string        `json:"problems"`
 	Failed   int             `json:"failed"`

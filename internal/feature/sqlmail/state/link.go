@@ -108,6 +108,26 @@ func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 	return nil, err
 }
 
+type pauseSender struct {
+	Account int64 `cbor:"1,keyasint"`
+}
+
+// Pause stops each outbox that can send as an account, until its senders are granted again. It does
+// nothing below feature level 11; [Link.Paused] shows the result.
+func (s *Store) Pause(ctx context.Context, account int64) error {
+	if !s.engine.Allows(kindPause, 1) {
+		return nil
+	}
+	return s.engine.Decide(ctx, kindPause, pauseSender{account})
+}
+
+func applyPause(t *engine.Tx, b pauseSender) (any, error) {
+	const ofSender = " WHERE role = 'send' AND account_id = ?"
+	return nil, t.ExecAll([]string{"UPDATE sqlmail_grant SET paused = 1" + ofSender,
+		`UPDATE sqlmail_link SET revision = revision + 1
+		WHERE database_id IN (SELECT database_id FROM sqlmail_grant` + ofSender + ")"}, b.Account)
+}
+
 type noteProblem struct {
 	Database int64  `cbor:"1,keyasint"`
 	Task     string `cbor:"2,keyasint"`

@@ -89,6 +89,7 @@ var commands engine.Commands
 
 var (
 	kindGrant      = engine.Declare(&commands, 650, applyGrant).Since(Level)
+	kindPause      = engine.Declare(&commands, 730, applyPause).Since(11).Freeing()
 	kindProblem    = engine.Declare(&commands, 651, applyProblem).Since(Level)
 	kindSend       = engine.Declare(&commands, 652, applySend).Since(Level)
 	kindWritten    = engine.Declare(&commands, 653, applyWritten).Since(Level)

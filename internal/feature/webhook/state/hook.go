@@ -161,6 +161,23 @@ func applyAdd(t *engine.Tx, b Settings) (any, error) {
 		strings.Join(b.Secrets, "\n"), strings.Join(b.Events, "\n"), b.Source, strings.Join(b.Tables, "\n"), b.Account)
 }
 
+type addPaused Settings
+
+// CanAddPaused reports whether the feature level allows [Store.AddPaused].
+func (s *Store) CanAddPaused() bool { return s.engine.Allows(kindAddPaused, 1) }
+
+// AddPaused is like Add, but the hook sends nothing until it is resumed.
+func (s *Store) AddPaused(ctx context.Context, h Settings) error {
+	return s.engine.Decide(ctx, kindAddPaused, addPaused(h))
+}
+
+func applyAddPaused(t *engine.Tx, b addPaused) (any, error) {
+	if _, err := applyAdd(t, Settings(b)); err != nil {
+		return nil, err
+	}
+	return t.DB.Exec("UPDATE webhook SET paused = 1 WHERE account_id = ? AND name = ?", b.Account, b.Name)
+}
+
 // Change applies c.
 func (s *Store) Change(ctx context.Context, c Change) error {
 	return s.engine.Decide(ctx, kindChange, c)

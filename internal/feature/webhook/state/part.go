@@ -56,6 +56,8 @@ var (
 	kindRemove = engine.Declare(&commands, 672, applyRemove).Since(10).Freeing()
 	kindSend   = engine.Declare(&commands, 673, applySend).Since(10).Changing(changed)
 	kindRecord = engine.Declare(&commands, 674, applyRecord).Since(10).Freeing()
+
+	kindAddPaused = engine.Declare(&commands, 731, applyAddPaused).Since(11)
 )
 
 // pauseAll keeps a restored copy, which may be a trial, from calling the original's receivers.

@@ -1,0 +1,81 @@
+package feature
+
+import (
+	"context"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage"
+	"trivet/storage/engine"
+)
+
+// Data describes one kind of thing that accounts have, and what becomes of it. Renaming, export and
+// erasure follow from the [engine.Table] of its tables.
+type Data struct {
+	Kind   string // such as "webhook"; users see it
+	Tables string // separated by spaces; each table with rows of accounts belongs to one kind
+	List   Lister
+
+	// Lock does this kind's share of a lock-out. It is [Review], [Harmless], or a repeatable function
+	// that revokes or stops.
+	Lock    func(context.Context, *Lockout, Data) error
+	Removal Removal
+	// Restore is called for each item that a backup has and the account lacks; see [Add] and [Omit].
+	Restore Restorer
+}
+
+// Removal says what removing an account does to a kind of data. The tables implement it, and a test of
+// the node holds them to this answer.
+type Removal int
+
+// The answers.
+const (
+	Undoable Removal = iota + 1 // it returns if the removal is undone
+	Final                       // it is deleted at once
+	ByTable                     // each table has its own rule; only for [Records]
+)
+
+var declared []Data
+
+// Declare registers kinds of data and returns them. Call it in the initializer of a package variable,
+// because the restore command reads a backup in a process that has no node.
+func Declare(kinds ...Data) []Data {
+	declared = append(declared, kinds...)
+	return kinds
+}
+
+// Declared returns all kinds of data. Those of one feature are in the order of their declaration.
+func Declared() []Data { return declared }
+
+// Records describes tables that hold nothing to list: logs, counters, indexes, and the mail and
+// calendars that a restore imports. A lock-out leaves them alone.
+func Records(tables string) Data {
+	return Data{Tables: tables, List: Unlisted, Lock: Harmless, Removal: ByTable, Restore: Omit("")}
+}
+
+// Item is one thing that an account has. Name and Detail are shown, so they hold no secret.
+type Item struct {
+	Name, Detail string
+	Content      string `json:"-"` // whatever else tells two versions apart
+	Value        any    `json:"-"` // the input of [Add]; package gob must be able to encode it
+}
+
+// Lister returns an account's items from the live state or a backup.
+type Lister func(context.Context, *storage.Store, storage.Account) ([]Item, error)
+
+// Unlisted is the [Lister] of what nobody misses after a restore, such as sessions.
+func Unlisted(context.Context, *storage.Store, storage.Account) ([]Item, error) { return nil, nil }
+
+// Select returns a [Lister] for a query of mail.db. The query takes the account's ID, and returns a name
+// and optionally a detail.
+func Select(query string) Lister {
+	return func(ctx context.Context, s *storage.Store, a storage.Account) ([]Item, error) {
+		return engine.List(ctx, s.Core.(*engine.Engine), query, func(st *sqlite.Stmt) Item {
+			item := Item{Name: st.ColumnText(0)}
+			if st.ColumnCount() > 1 {
+				item.Detail = st.ColumnText(1)
+			}
+			return item
+		}, a.ID)
+	}
+}

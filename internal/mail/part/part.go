@@ -1,0 +1,126 @@
+// Package part declares mail to the node, with the settings and shares that accounts have for it.
+package part
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+
+	"trivet/internal/feature"
+	"trivet/internal/mail"
+	"trivet/storage"
+)
+
+// Feature declares mail.
+func Feature(service *mail.Service) feature.Part {
+	return feature.Part{
+		Name: "mail",
+		Jobs: service.Jobs,
+		Data: accountData,
+		None: feature.Operations | feature.Findings,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "scheduled-mail", Tables: "outbox sent_hold sqlmail_scheduled", Lock: stopScheduled, Removal: feature.Undoable,
+		List:    listScheduled,
+		Restore: feature.Omit("it may have been sent or cancelled since")},
+	feature.Data{Kind: "forward", Tables: "forward", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listForward,
+		Restore: feature.Omit("set it again if it is still wanted")},
+	feature.Data{Kind: "rule", Tables: "mail_rules mail_filter", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listRules,
+		Restore: restoreRule},
+	feature.Data{Kind: "automatic-reply", Tables: "vacation", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listAutomaticReply,
+		Restore: feature.Omit("set it again if it is still wanted")},
+	feature.Data{Kind: "folder-share", Tables: "acl", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listFolderShares,
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "delegate", Tables: "mail_delegate", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listDelegates,
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "imap-url", Tables: "url_key", Lock: revokeURLs, Removal: feature.Undoable,
+		List:    feature.Unlisted,
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "preference", Tables: "preference", Lock: feature.Harmless, Removal: feature.Undoable,
+		List:    listPreferences,
+		Restore: feature.Add("restored", restorePreference)},
+	feature.Data{Kind: "snippet", Tables: "snippet", Lock: feature.Harmless, Removal: feature.Undoable,
+		List:    listSnippets,
+		Restore: feature.Add("restored", restoreSnippet)},
+	feature.Data{Kind: "mail-metadata", Tables: "snooze message_note message_assignment annotation", Lock: feature.Harmless, Removal: feature.Undoable,
+		List: feature.Select(`SELECT 'snooze times' FROM snooze WHERE account_id = ?1
+			UNION SELECT 'notes' FROM message_note WHERE account_id = ?1
+			UNION SELECT 'assignments' FROM message_assignment WHERE account_id = ?1
+			UNION SELECT entry FROM annotation WHERE account_id = ?1 AND reader IN (0, ?1)`),
+		Restore: feature.Omit("it returns only with the whole server")},
+	feature.Records(`mailbox mailbox_message subscription vacation_answer thread_root thread_spread mail_log
+		mail_change upload sent_log sent_record sent_recipient queue_message submission_count trail trail_account`),
+)
+
+var listScheduled = feature.Unlisted
+
+func stopScheduled(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
+	const problem = "The account was locked before this message was sent."
+	held, heldErr := l.Store.Submissions.Stop(ctx, l.Account.ID, problem)
+	l.Scheduled += held
+	outbox, err := l.Store.Outbox(ctx, l.Account.ID)
+	var waiting []int64
+	for _, o := range outbox {
+		if o.Problem == "" {
+			waiting = append(waiting, o.ID)
+		}
+	}
+	return errors.Join(heldErr, err, feature.RevokeEach(waiting, &l.Scheduled, func(id int64) error {
+		return l.Store.EndOutbox(ctx, id, problem)
+	}))
+}
+
+// revokeURLs revokes the account's IMAP URLs (RFC 4467).
+func revokeURLs(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
+	if !l.Store.KeepsURLKeys() {
+		return nil
+	}
+	return l.Store.RemoveURLKeys(ctx, l.Account.ID)
+}
+
+func listForward(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	forwards, err := s.Forwards(ctx)
+	for _, f := range forwards {
+		if f.Address == a.Address {
+			items = append(items, feature.Item{Name: strings.Join(f.Targets, ", ")})
+		}
+	}
+	return items, err
+}
+
+func listAutomaticReply(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	reply, err := s.Vacation(ctx, a.ID)
+	if reply.Text != "" {
+		first, _, _ := strings.Cut(strings.TrimSpace(reply.Text), "\n")
+		items = append(items, feature.Item{Name: reply.Subject, Detail: strings.TrimSpace(first)})
+	}
+	return items, err
+}
+
+func listFolderShares(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	folders, err := s.Mailboxes(ctx, a.ID)
+	for _, folder := range folders {
+		grants, grantsErr := s.Grants(ctx, folder.ID)
+		for _, g := range grants {
+			items = append(items, feature.Item{Name: folder.Name, Detail: g.Identifier + ": " + string(g.Rights)})
+		}
+		err = cmp.Or(err, grantsErr)
+	}
+	return items, err
+}
+
+func listDelegates(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	delegates, err := s.MailDelegates(ctx, a.ID)
+	for _, d := range delegates {
+		items = append(items, feature.Item{Name: d.Address})
+	}
+	return items, err
+}

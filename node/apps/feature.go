@@ -1,0 +1,27 @@
+package apps
+
+import (
+	"trivet/internal/feature"
+)
+
+// Feature declares applications.
+func (s *Service) Feature() feature.Part {
+	return feature.Part{
+		Name:       "applications",
+		Operations: s.Operations(),
+		Reads:      []string{"site.app.report", "site.app.show"},
+		Changes:    []string{"site.set"},
+		Peers:      s.PeerHandlers(),
+		Jobs:       s.Jobs,
+		Data:       accountData,
+		None:       feature.Pages | feature.Findings,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "application-mail", Tables: "app_sender app_inbox", Lock: feature.Review, Removal: feature.Undoable,
+		List: feature.Select(`SELECT s.name, environment FROM site s JOIN (
+			SELECT site_id, environment FROM app_sender WHERE account_id = ?1 UNION
+			SELECT site_id, environment FROM app_inbox WHERE account_id = ?1) ON s.id = site_id`),
+		Restore: feature.OmitAccess},
+)

@@ -1,0 +1,72 @@
+package calendars
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"trivet/internal/feature"
+	"trivet/storage"
+	"trivet/storage/collection"
+)
+
+// Feature declares calendars and contacts.
+func (p *Part) Feature() feature.Part {
+	return feature.Part{
+		Name:       "calendars",
+		Operations: p.Operations(),
+		Reads:      []string{"calendar.history", "calendar.list", "contact.history", "contact.list"},
+		Changes: []string{"calendar.add", "calendar.publish", "calendar.pull", "calendar.refresh",
+			"calendar.remove", "calendar.revert", "calendar.set", "calendar.share", "contact.add",
+			"contact.pull", "contact.remove", "contact.revert", "contact.share"},
+		Streams: p.Routes,
+		Jobs:    p.backgroundJobs,
+		Data:    accountData,
+		None:    feature.Findings,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "collection-share", Tables: "collection_share", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listShares,
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "calendar-link", Lock: revokeLinks, Removal: feature.Undoable,
+		List:    listLinks,
+		Restore: feature.OmitAccess},
+	feature.Records("collection collection_property collection_mail card_log contact"),
+)
+
+func listShares(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	all, err := s.Collections.List(ctx, a.ID)
+	for _, c := range all {
+		if c.Access < collection.Manage {
+			continue
+		}
+		shares, sharesErr := s.Collections.Shares(ctx, c.ID)
+		for _, share := range shares {
+			if share.Grantee != a.Address {
+				items = append(items, feature.Item{Name: c.Name(), Detail: share.Grantee + ": " + share.Access.String()})
+			}
+		}
+		err = cmp.Or(err, sharesErr)
+	}
+	return items, err
+}
+
+func listLinks(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	all, err := s.Collections.List(ctx, a.ID)
+	for _, c := range all {
+		if c.Link != "" {
+			items = append(items, feature.Item{Name: c.Name(), Value: c.ID})
+		}
+	}
+	return items, err
+}
+
+func revokeLinks(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
+	links, err := listLinks(ctx, l.Store, l.Account)
+	return errors.Join(err, feature.RevokeEach(links, &l.Links, func(link feature.Item) error {
+		return l.Store.Collections.Update(ctx,
+			collection.Update{ID: link.Value.(int64), Account: l.Account.ID, Link: new("")})
+	}))
+}

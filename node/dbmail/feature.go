@@ -1,0 +1,77 @@
+package dbmail
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"trivet/internal/feature"
+	"trivet/internal/feature/sqlmail"
+	"trivet/storage"
+)
+
+// Feature declares the mail of databases. Its other folders are internal/feature/sqlmail and web/dbmail.
+func (p *Part) Feature() feature.Part {
+	return feature.Part{
+		Name:       "database mail",
+		Operations: p.Operations(),
+		Reads:      []string{"database.mail", "suppression.list"},
+		Changes: []string{"database.inbox", "database.outbox", "database.retry", "suppression.add",
+			"suppression.remove"},
+		Findings: p.Findings,
+		Jobs:     p.Service.Jobs,
+		Data:     accountData,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "outbox", Tables: "sqlmail_grant", Lock: pauseOutboxes, Removal: feature.Undoable,
+		List:    listGrants(sqlmail.Send),
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "inbox", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listGrants(sqlmail.Receive),
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "suppression", Tables: "suppression", Lock: feature.Harmless, Removal: feature.Undoable,
+		List:    listSuppressions,
+		Restore: feature.Add("restored", restoreSuppression)},
+	feature.Records("sqlmail_sent sqlmail_result sqlmail_arrival"),
+)
+
+// listGrants lists the connections of the account's addresses, and those of the databases that it can
+// write to, where a thief may have left rows or triggers.
+func listGrants(role sqlmail.Role) feature.Lister {
+	return feature.Select(`SELECT d.name, g.address FROM sqlmail_grant g JOIN database d ON d.id = g.database_id
+		WHERE role = '` + string(role) + `' AND d.dropped = 0 AND (?1 IN (g.account_id, d.owner_id)
+			OR d.id IN (SELECT database_id FROM database_grant WHERE account_id = ?1 AND privilege > 1))
+		ORDER BY 1, position`)
+}
+
+// pauseOutboxes keeps pending rows from leaving in the account's name once it is enabled again.
+func pauseOutboxes(ctx context.Context, l *feature.Lockout, d feature.Data) error {
+	pauseErr := l.Store.SQLMail.Pause(ctx, l.Account.ID)
+	outboxes, err := d.List(ctx, l.Store, l.Account)
+	for _, o := range outboxes {
+		database, findErr := l.Store.DatabaseByName(ctx, o.Name)
+		link, linkErr := l.Store.SQLMail.Link(ctx, database.ID)
+		if link.Paused {
+			o.Detail += ": paused"
+		}
+		l.Found(d.Kind, o.Name, o.Detail)
+		err = cmp.Or(err, findErr, linkErr)
+	}
+	return cmp.Or(pauseErr, err)
+}
+
+func listSuppressions(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	all, err := s.SQLMail.Suppressions(ctx, a.ID)
+	for _, entry := range all {
+		items = append(items, feature.Item{Name: strings.TrimSpace(entry.Address + " " + entry.List), Value: entry})
+	}
+	return items, err
+}
+
+func restoreSuppression(ctx context.Context, m feature.Missing, entry sqlmail.Suppression) error {
+	entry.Account = m.Account.ID
+	entry.Address = cmp.Or(m.Renamed[entry.Address], entry.Address)
+	return m.Store.SQLMail.Suppress(ctx, entry)
+}

@@ -1,0 +1,107 @@
+package node
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
+	mailpart "trivet/internal/mail/part"
+	sievepart "trivet/internal/mail/sieve/part"
+	"trivet/node/control"
+)
+
+// declare returns all features. Pages are mounted in this order.
+func (n *Node) declare() []feature.Part {
+	return []feature.Part{
+		n.access.Feature(),
+		mailpart.Feature(n.mail).WithPages(n.mountWebmail),
+		sievepart.Feature(n.Store, n.ReadBarrier).WithPages(n.mountSieve),
+		n.calendars.Feature().WithPages(n.mountGroupware),
+		n.consoleFeature().WithPages(n.mountConsole),
+		n.automated.Feature().WithPages(n.mountAutomation),
+		n.tiering.Feature(),
+		n.dbmail.Feature().WithPages(n.mountDatabaseMail),
+		n.fetching.Feature().WithPages(n.mountFetching),
+		n.administrationFeature().WithPages(n.mountAdministration),
+		n.sites.Feature().WithPages(n.mountSites),
+		n.provision.Feature().WithPages(n.mountProvisioning),
+		n.privacy.Feature(),
+		n.sso.Feature().WithPages(n.mountSignOn),
+		n.directory.Feature().WithPages(n.mountSetup),
+		n.notifier.Feature(),
+		n.spam.Feature().WithPages(n.mountLinks),
+		n.outbound.Feature(n.smtpConfig),
+		n.davFeature(),
+		n.jmapFeature(),
+		n.guardFeature(),
+		moveIn{n}.feature(),
+		n.alerts.Feature(),
+		n.apps.Feature(),
+		n.backups.Feature(),
+		n.certs.Feature(),
+		n.cluster.Feature(),
+		n.doctor.Feature(),
+		n.integrity.Feature(),
+		n.jobs.Feature(),
+		n.journal.Feature(),
+		n.manifest.Feature(),
+		n.reports.Feature(),
+		n.zones.Feature(),
+	}
+}
+
+// addFeatures collects the declarations, and informs the journal and the doctor.
+func (n *Node) addFeatures() {
+	n.features = n.declare()
+	n.journal.Reads = nil
+	for _, f := range n.features {
+		n.journal.Reads = append(n.journal.Reads, f.Reads...)
+		n.doctor.Features = append(n.doctor.Features, f.Findings)
+	}
+}
+
+// operations returns the operations of all features by name.
+func (n *Node) operations() map[string]control.Operation {
+	all := map[string]control.Operation{}
+	for _, f := range n.features {
+		maps.Copy(all, f.Operations)
+	}
+	return all
+}
+
+func (n *Node) httpHandlers() map[string]http.Handler {
+	all := map[string]http.Handler{}
+	for _, f := range n.features {
+		if f.Handlers != nil {
+			maps.Copy(all, f.Handlers())
+		}
+	}
+	return all
+}
+
+func (n *Node) mountPages() error {
+	for _, f := range n.features {
+		if f.Pages == nil {
+			continue
+		}
+		if err := f.Pages(n.shell); err != nil {
+			return fmt.Errorf("mount the pages of %s: %w", f.Name, err)
+		}
+	}
+	return nil
+}
+
+// backgroundJobs returns the jobs that start before the node is ready, and the others.
+func (n *Node) backgroundJobs() (early, late []work.Job) {
+	for _, f := range n.features {
+		if f.EarlyJobs != nil {
+			early = append(early, f.EarlyJobs()...)
+		}
+		if f.Jobs != nil {
+			late = append(late, f.Jobs()...)
+		}
+	}
+	return early, late
+}

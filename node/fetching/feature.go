@@ -1,0 +1,36 @@
+package fetching
+
+import (
+	"context"
+
+	"trivet/internal/feature"
+	"trivet/storage"
+)
+
+// Feature declares scheduled fetching. Its other folders are internal/feature/fetch and web/fetching.
+func (p *Part) Feature() feature.Part {
+	return feature.Part{
+		Name:       "fetch",
+		Operations: p.Operations(),
+		Reads:      []string{"fetch.client.list", "fetch.list"},
+		Changes: []string{"fetch.add", "fetch.client.remove", "fetch.client.set", "fetch.remove",
+			"fetch.run", "fetch.set"},
+		Findings: p.Findings,
+		Jobs:     p.Jobs,
+		Data:     accountData,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "fetching", Tables: "fetch_source fetch_seen", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listSources,
+		Restore: feature.Omit("it would fetch the same mail again; see 'trivet fetch add'")},
+)
+
+func listSources(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	sources, err := s.Fetching.Sources(ctx, a.ID)
+	for _, source := range sources {
+		items = append(items, feature.Item{Name: source.User, Detail: source.Server})
+	}
+	return items, err
+}

@@ -1,0 +1,33 @@
+package privacy
+
+import (
+	"trivet/internal/feature"
+	"trivet/web"
+	"trivet/web/archive"
+)
+
+// Feature declares the archive, and the export and erasure of accounts.
+func (s *Service) Feature() feature.Part {
+	return feature.Part{
+		Name:       "privacy",
+		Operations: s.Operations(),
+		Reads:      []string{"archive.list", "archive.log", "erasure.list"},
+		Changes: []string{"account.erase", "archive.auditor", "archive.hold", "archive.release",
+			"archive.retain", "archive.search", "erasure.scrub"},
+		Streams: s.Route,
+		Pages: func(shell *web.Shell) error {
+			s.Mount(shell)
+			return archive.Mount(shell, s.Store)
+		},
+		Jobs: s.backgroundJobs,
+		Data: accountData,
+		None: feature.Findings,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "auditor", Tables: "archive_auditor", Lock: feature.Harmless, Removal: feature.Undoable,
+		List:    feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?"),
+		Restore: feature.OmitAccess},
+	feature.Records("legal_hold archived"),
+)

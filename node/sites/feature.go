@@ -1,0 +1,77 @@
+package sites
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
+	"trivet/internal/storage/restore"
+	"trivet/storage"
+)
+
+// Feature declares sites and the forward proxy. Their loop only reads from other servers.
+func (s *Service) Feature() feature.Part {
+	return feature.Part{
+		Name:       "sites",
+		Operations: s.Operations(),
+		Reads: []string{"proxy.log", "proxy.show", "site.list", "site.log", "site.settings.show",
+			"site.show"},
+		Changes: []string{"proxy.set", "site.add", "site.attach", "site.configure", "site.grant",
+			"site.promote", "site.recreate", "site.remove", "site.restore", "site.rollback", "site.settings",
+			"site.token.add", "site.token.remove"},
+		Streams: func(mux *http.ServeMux) {
+			mux.HandleFunc("POST "+PathDeploy, s.ServeDeploy)
+			mux.HandleFunc("POST "+restore.PathDeployment, RestoreHandler(s))
+		},
+		Peers: s.PeerHandlers(),
+		Jobs:  feature.Loop("check upstreams and save logs", work.Internal, s.Run),
+		Data:  accountData,
+		None:  feature.Findings,
+	}
+}
+
+var accountData = feature.Declare(
+	feature.Data{Kind: "site-role", Tables: "site_role", Lock: feature.Review, Removal: feature.Undoable,
+		List:    listRoles,
+		Restore: feature.OmitAccess},
+	feature.Data{Kind: "site-token", Tables: "site_token", Lock: revokeSiteTokens, Removal: feature.Undoable,
+		List:    feature.Select("SELECT t.name, s.name FROM site_token t JOIN site s ON s.id = site_id WHERE account_id = ?"),
+		Restore: feature.OmitAccess},
+)
+
+// listRoles lists the roles on the sites that the account could deploy to or share.
+func listRoles(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	catalogue, err := s.Sites.Catalogue(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, site := range catalogue.Sites {
+		if site.RoleOf(storage.Account{ID: a.ID}).Includes(storage.SiteDeployer) {
+			for _, m := range site.Members {
+				items = append(items, feature.Item{Name: site.Name, Detail: m.Address + ": " + string(m.Role)})
+			}
+		}
+	}
+	return items, nil
+}
+
+func revokeSiteTokens(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
+	catalogue, err := l.Store.Sites.Catalogue(ctx)
+	if err != nil {
+		return err
+	}
+	for _, site := range catalogue.Sites {
+		var names []string
+		for _, t := range site.Tokens {
+			if t.Account == l.Account.ID {
+				names = append(names, t.Name)
+			}
+		}
+		err = errors.Join(err, feature.RevokeEach(names, &l.Tokens, func(name string) error {
+			return l.Store.Sites.RevokeToken(ctx, site.ID, name)
+		}))
+	}
+	return err
+}
