@@ -34,7 +34,7 @@ var accountData = feature.Declare(
 		List:    feature.Unlisted,
 		Restore: feature.OmitAccess},
 	feature.Data{Kind: "oauth-device", Tables: "oauth_device", Lock: revokeDevices, Removal: feature.Final,
-		List:    feature.Unlisted,
+		List:    feature.Select("SELECT name FROM oauth_device WHERE account_id = ?"),
 		Restore: feature.OmitAccess},
 	feature.Data{Kind: "app-password", Tables: "app_password credential cram_secret", Lock: revokePasswords, Removal: feature.Undoable,
 		List:    feature.Select("SELECT name FROM app_password WHERE account_id = ?"),

@@ -92,7 +92,7 @@ func (s *Scheduler) addSettings(ctx context.Context, in settingsRequest) (notes 
 	if !known {
 		return nil, control.Invalid("restore", "the running node is of another release: restart it")
 	}
-	account, err := s.Store.AccountByID(ctx, in.Account)
+	account, err := s.Store.Account(ctx, in.Account)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "auditor", Tables: "archive_auditor", Lock: feature.Harmless, Removal: feature.Undoable,
+	feature.Data{Kind: "auditor", Tables: "archive_auditor", Lock: feature.Review, Removal: feature.Undoable,
 		List:    feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?"),
 		Restore: feature.OmitAccess},
 	feature.Records("legal_hold archived"),

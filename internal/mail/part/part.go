@@ -60,7 +60,7 @@ var accountData = feature.Declare(
 		mail_change upload sent_log sent_record sent_recipient queue_message submission_count trail trail_account`),
 )
 
-var listScheduled = feature.Unlisted
+var listScheduled = feature.Select("SELECT trace FROM sqlmail_scheduled WHERE account_id = ?")
 
 func stopScheduled(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
 	const problem = "The account was locked before this message was sent."

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"trivet/internal/feature"
+	"trivet/node/control"
+	"trivet/node/journal"
+	"trivet/storage"
+	"trivet/storage/engine"
+)
+
+func TestFeaturesAnswerEverything(t *testing.T) {
+	t.Parallel()
+	n, _ := startNode(t)
+	owners := map[string]string{}
+	for _, f := range n.features {
+		if err := f.Check(); err != nil {
+			t.Error(err)
+		}
+		claim := func(what string, names ...string) {
+			for _, name := range names {
+				if other := owners[what+name]; other != "" {
+					t.Errorf("both %s and %s declare the %s", other, f.Name, what+name)
+				}
+				owners[what+name] = f.Name
+			}
+		}
+		claim("operation ", slices.Concat(f.Reads, f.Changes)...)
+		for _, d := range f.Data {
+			claim("kind ", strings.Fields(d.Kind)...)
+			claim("table ", strings.Fields(d.Tables)...)
+		}
+	}
+	for _, table := range n.Store.Core.(*engine.Engine).Tables() {
+		owned, err := feature.Select("SELECT ? FROM pragma_table_info('"+table.Name+"') WHERE name = 'account_id'")(
+			t.Context(), n.Store, storage.Account{})
+		if err != nil || (len(owned) > 0 || table.Export != "") && owners["table "+table.Name] == "" {
+			t.Errorf("no feature says what becomes of an account's rows in %s (%v)", table.Name, err)
+		}
+	}
+	for _, name := range journal.ReadOnly {
+		if !slices.Contains(n.journal.Reads, name) {
+			t.Errorf("%s was released as read-only", name)
+		}
+	}
+}
+
+func TestOpenQuestionsAreFound(t *testing.T) {
+	empty := feature.Part{Operations: map[string]control.Operation{"toy.add": nil}, Data: []feature.Data{{}}}
+	for _, field := range strings.Fields("Name Reads Pages Findings Jobs List Lock Removal Restore") {
+		if err := empty.Check(); err == nil || !strings.Contains(err.Error(), field) {
+			t.Errorf("%s may be left out: %v", field, err)
+		}
+	}
+}

@@ -1,0 +1,373 @@
+package node
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/auth"
+	"trivet/backup"
+	"trivet/internal/auth/oauth"
+	"trivet/internal/feature"
+	fetchstate "trivet/internal/feature/fetch/state"
+	sqlmailstate "trivet/internal/feature/sqlmail/state"
+	hookstate "trivet/internal/feature/webhook/state"
+	"trivet/internal/testkit/await"
+	"trivet/internal/testkit/need"
+	"trivet/node/access"
+	"trivet/node/backups"
+	"trivet/node/control"
+	"trivet/node/transfer"
+	"trivet/rule"
+	"trivet/storage"
+	"trivet/storage/app"
+	"trivet/storage/collection"
+	"trivet/storage/directory"
+	"trivet/storage/identity"
+	"trivet/storage/site"
+	"trivet/storage/storagetest"
+	"trivet/web"
+)
+
+// fates says for every kind of data what a lock-out and the restore of one account must do to it.
+var fates = map[string]struct{ lock, restore string }{
+	"account-setting":  {"kept", "listed"},
+	"address":          {"kept", "listed"},
+	"administrator":    {"listed", "listed"},
+	"app-password":     {"revoked", "listed"},
+	"application-mail": {"listed", "listed"},
+	"auditor":          {"listed", "listed"},
+	"automatic-reply":  {"listed", "listed"},
+	"calendar-link":    {"revoked", "listed"},
+	"collection-share": {"listed", "listed"},
+	"database":         {"kept", "listed"},
+	"database-grant":   {"listed", "listed"},
+	"delegate":         {"listed", "listed"},
+	"device":           {"listed", "listed"},
+	"fetching":         {"listed", "listed"},
+	"folder-share":     {"listed", "listed"},
+	"forward":          {"listed", "listed"},
+	"imap-url":         {"revoked", "dropped"},
+	"inbox":            {"listed", "listed"},
+	"mail-metadata":    {"kept", "listed"},
+	"oauth-device":     {"revoked", "listed"},
+	"outbox":           {"listed", "listed"},
+	"preference":       {"kept", "restored"},
+	"rule":             {"listed", "restored"},
+	"saved-query":      {"kept", "restored"},
+	"scheduled-mail":   {"revoked", "listed"},
+	"scheduled-query":  {"listed", "restored"},
+	"second-factor":    {"listed", "listed"},
+	"session":          {"revoked", "dropped"},
+	"sieve-script":     {"listed", "restored"},
+	"sign-on-link":     {"kept", "listed"},
+	"site-role":        {"listed", "listed"},
+	"site-token":       {"revoked", "listed"},
+	"snippet":          {"kept", "restored"},
+	"spam-setting":     {"kept", "listed"},
+	"suppression":      {"kept", "restored"},
+	"token":            {"revoked", "listed"},
+	"webhook":          {"listed", "restored"},
+}
+
+// life is a node on which Ann has something of every kind.
+type life struct {
+	*testing.T
+	node *Node
+	ann  storage.Account
+}
+
+const annAddress = "ann@example.org"
+
+func (l *life) must(errs ...error) {
+	l.Helper()
+	for i, err := range errs {
+		if err != nil {
+			l.Fatalf("step %d: %v", i, err)
+		}
+	}
+}
+
+// do calls an operation with a JSON object whose braces are left out. "NAME@" is in example.org.
+func (l *life) do(operation, fields string) any {
+	l.Helper()
+	body := "{" + strings.ReplaceAll(fields, `@"`, `@example.org"`) + "}"
+	result, err := l.node.operations()[operation](l.Context(), []byte(body))
+	l.must(err)
+	return result
+}
+
+func (l *life) addAccount(address string) storage.Account {
+	a, err := l.node.Store.CreateAccount(l.Context(), storage.NewAccount{Address: address, Verifier: auth.NoPassword()})
+	l.must(err)
+	return a
+}
+
+func newLife(t *testing.T) *life {
+	need.FullRun(t)
+	t.Parallel()
+	n, _ := startNode(t)
+	await.True(t, "the feature level", func() bool { return n.Store.Level() == storage.Level })
+	l := &life{T: t, node: n}
+	l.ann = l.addAccount(annAddress)
+	bob := l.addAccount("bob@example.org")
+	l.addLogins()
+	l.addMailSettings(bob)
+	l.addDatabase()
+	l.addSite()
+	l.do("calendar.add", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
+	l.do("calendar.publish", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
+	l.do("calendar.share", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work","share":%s`, eventKind, bobReads))
+	l.each(func(d feature.Data) {
+		if fates[d.Kind].lock == "" || !l.has(l.ann, d) {
+			t.Errorf("add %s to fates, and give Ann one", d.Kind)
+		}
+	})
+	return l
+}
+
+var (
+	eventKind, _ = json.Marshal(collection.Events)
+	bobReads, _  = json.Marshal(collection.Share{Grantee: "bob@example.org", Access: collection.Read})
+)
+
+func (l *life) addLogins() {
+	ctx, s, id := l.Context(), l.node.Store, l.ann.ID
+	hash := sha256.Sum256(nil)
+	l.must(
+		s.CreateWebSession(ctx, hash, storage.WebSession{Account: id}, time.Hour),
+		s.AddAppPassword(ctx, annAddress, "phone", "", auth.NoPassword()),
+		s.AddFactor(ctx, directory.Factor{Account: id, Kind: directory.FactorTOTP, Name: "app", Secret: hash[:]}, nil),
+		storagetest.ErrorOf(s.AddToken(ctx, annAddress, "script", time.Hour)),
+		s.SetDevice(ctx, storage.Device{Network: netip.MustParsePrefix("127.0.1.1/32"), Account: annAddress}),
+		s.SetDomainAdministrator(ctx, "example.org", annAddress, false),
+		s.Archive.SetAuditor(ctx, "example.org", annAddress, false),
+		s.Identities.SetLink(ctx, storage.IdentityLink{Address: annAddress, Kind: "oidc", Subject: "1"}),
+		s.Identities.SetOpenClient(ctx, true),
+	)
+	session, _, err := s.WebSession(ctx, hash)
+	l.must(err)
+	client, err := s.Identities.Client(ctx, oauth.OpenClient)
+	l.must(err, s.PutPending(ctx, directory.Pending{Hash: hash, Purpose: directory.PendingGrant, Account: id}, time.Hour))
+	_, _, err = s.Identities.AddDevice(ctx, identity.Device{Account: id, Name: "laptop", Registration: client.ID}, hash, session.ID)
+	l.must(err)
+}
+
+func (l *life) addMailSettings(bob storage.Account) {
+	ctx, s, id := l.Context(), l.node.Store, l.ann.ID
+	inbox, err := s.Mailbox(ctx, id, "INBOX")
+	l.must(err,
+		s.SetQuota(ctx, annAddress, 1<<30, 0),
+		s.SetForward(ctx, storage.Forward{Address: annAddress, Targets: []string{bob.Address}}),
+		s.SetVacation(ctx, storage.Vacation{Address: annAddress, Text: "Away"}),
+		s.SetRules(ctx, id, []rule.Rule{{Name: "large", If: rule.Condition{Test: rule.Over, Size: 1},
+			Then: []rule.Action{{Do: rule.FileInto, Mailbox: inbox.ID}}}}),
+		s.SetRights(ctx, inbox.ID, bob.Address, 0, "lr"),
+		s.SetMailDelegate(ctx, id, bob.ID, true),
+		storagetest.ErrorOf(s.MakeURLKey(ctx, id, inbox.ID, false)),
+		s.Annotate(ctx, id, id, []storage.Annotation{{Entry: "/private/comment", Value: []byte("x")}}),
+		s.SetPreference(ctx, id, "mail.signature", "Ann"),
+		s.SetSnippet(ctx, storage.Snippet{Account: id, Kind: "template", Name: "thanks", HTML: "Thanks"}),
+		s.SetSpamChoice(ctx, storage.SpamChoice{Account: id, Digest: true}),
+		s.Sieve.Put(ctx, id, "main", "keep;"),
+		storagetest.ErrorOf(s.Fetching.Save(ctx, fetchstate.Source{Ref: fetchstate.Ref{Account: id},
+			Server: "imaps://old.invalid", User: "ann", Minutes: 60, Paused: true})),
+		s.Webhooks.Add(ctx, hookstate.Settings{Key: hookstate.Key{Account: id}, Name: "crm",
+			URL: "https://crm.invalid/", Secrets: []string{"whsec_a"}, Events: []string{hookstate.MailBounced}}),
+		s.SQLMail.Schedule(ctx, sqlmailstate.Scheduled{Token: "t", Trace: "t", Account: id,
+			Due: time.Now().Add(time.Hour).UnixMilli(), Request: "{}"}),
+	)
+	l.do("group.add", `"address":"team@","owner":"admin@","senders":"members","members":["ann@","admin@"]`)
+	l.do("sieve.activate", `"address":"ann@","name":"main"`)
+	l.do("suppression.add", `"address":"ann@","recipient":"pat@example.net"`)
+}
+
+func (l *life) addDatabase() {
+	l.do("database.create", `"name":"shop","owner":"admin@"`)
+	l.do("database.grant", `"name":"shop","address":"ann@","privilege":"own"`)
+	l.do("database.grant", `"name":"shop","address":"bob@","privilege":"read"`)
+	l.do("database.outbox", `"name":"shop","send_from":["ann@"]`)
+	l.do("database.inbox", `"name":"shop","address":"ann@"`)
+	l.do("schedule.set", `"address":"ann@","database":"shop","name":"sum","sql":"SELECT 1","cron":"0 7 29 2 *","to":["bob@"]`)
+}
+
+func (l *life) addSite() {
+	ctx, s := l.Context(), l.node.Store
+	l.must(s.Sites.Create(ctx, "club", []string{"club.example.org"}, ""))
+	catalogue, err := s.Sites.Catalogue(ctx)
+	l.must(err)
+	id := catalogue.Sites[0].ID
+	l.must(
+		s.Sites.Grant(ctx, id, annAddress, storage.SiteDeployer),
+		storagetest.ErrorOf(s.Sites.AddToken(ctx, id, site.Token{Name: "ci", Account: l.ann.ID})),
+		s.Apps.Change(ctx, app.Change{Of: app.Environment{Site: id, Name: "production"},
+			Senders: &map[string]int64{annAddress: l.ann.ID}}),
+	)
+}
+
+// each calls check for every kind of data of every feature.
+func (l *life) each(check func(feature.Data)) {
+	for _, f := range l.node.features {
+		for _, d := range f.Data {
+			if d.Kind != "" {
+				check(d)
+			}
+		}
+	}
+}
+
+func (l *life) has(a storage.Account, d feature.Data) bool {
+	if fates[d.Kind].restore == "dropped" { // it has no list
+		d.List = feature.Select("SELECT 1 FROM " + strings.Fields(d.Tables)[0] + " WHERE account_id = ?")
+	}
+	items, err := d.List(l.Context(), l.node.Store, a)
+	l.must(err)
+	return len(items) > 0
+}
+
+// expect checks of which kinds an account has something.
+func (l *life) expect(a storage.Account, want func(feature.Data) bool) {
+	l.Helper()
+	l.each(func(d feature.Data) {
+		if got := l.has(a, d); got != want(d) {
+			l.Errorf("%s (%d) has a %s: %v", a.Address, a.ID, d.Kind, got)
+		}
+	})
+}
+
+func everything(feature.Data) bool { return true }
+func nothing(feature.Data) bool    { return false }
+
+func TestEveryFeatureAtLockOut(t *testing.T) {
+	l := newLife(t)
+	locked := l.do("account.lock", `"name":"ann@"`).(access.Locked)
+	l.expect(l.ann, func(d feature.Data) bool { return fates[d.Kind].lock != "revoked" })
+	l.each(func(d feature.Data) {
+		listed := slices.ContainsFunc(locked.Review, func(left access.Leftover) bool { return left.Kind == d.Kind })
+		if listed != (fates[d.Kind].lock == "listed") {
+			t.Errorf("%s is listed: %v", d.Kind, listed)
+		}
+		if key := "lock.kind-" + d.Kind; listed && strings.Contains(new(web.Visit).T(key), key) {
+			t.Errorf("the message %s is missing", key)
+		}
+	})
+	if !slices.Contains(locked.Review, access.Leftover{Kind: "outbox", Name: "shop", Detail: annAddress + ": paused"}) {
+		t.Errorf("the outbox is not paused: %v", locked.Review)
+	}
+}
+
+func TestEveryFeatureAtRename(t *testing.T) {
+	l := newLife(t)
+	l.do("account.rename", `"name":"ann@","to":"anna@"`)
+	l.ann.Address = "anna@example.org"
+	l.expect(l.ann, everything)
+	l.do("alias.remove", `"name":"ann@"`)
+	l.expect(l.addAccount(annAddress), nothing)
+}
+
+func TestEveryFeatureAtRemovalAndUndo(t *testing.T) {
+	l := newLife(t)
+	l.do("account.remove", `"name":"ann@"`)
+	l.do("account.restore", `"name":"ann@"`)
+	l.expect(l.ann, func(d feature.Data) bool { return d.Removal == feature.Undoable })
+}
+
+func TestEveryFeatureAtReuseOfTheName(t *testing.T) {
+	l := newLife(t)
+	l.do("account.remove", `"name":"ann@"`)
+	l.expect(l.addAccount(annAddress), nothing)
+}
+
+func TestEveryFeatureAtErasure(t *testing.T) {
+	l := newLife(t)
+	l.do("account.erase", `"account":"ann@"`)
+	l.expect(l.ann, nothing)
+	left, err := l.node.Store.Erasures.AccountData(t.Context(), l.ann.ID)
+	delete(left.Tables, "vacated_name") // a hash, which keeps the next holder from reading old logs
+	if err != nil || len(left.Tables)+len(left.Files) > 0 {
+		t.Errorf("left: %v, %v", left, err)
+	}
+}
+
+type silentRestore struct{ transfer.Silent }
+
+func (silentRestore) Restoring(int64, int64) {}
+
+// backUp returns a function that restores Ann from a new backup, and returns the notes.
+func (l *life) backUp() func(to string) string {
+	repository, err := backups.Open(l.TempDir(), &backup.Access{}, backup.Keys{})
+	l.must(err)
+	job := backups.Job{State: backups.ControlState{Client: control.NewClient(l.node.Dir)}, Repository: repository,
+		Progress: func(backup.Progress, int64) {}, Warn: l.Logf,
+		Finished: func(context.Context, backup.Backup) error { return nil }}
+	l.must(storagetest.ErrorOf(job.Run(l.Context())))
+	return func(to string) string {
+		part := backups.Part{Account: annAddress, To: to, Missing: true, Dir: l.node.Dir,
+			Repository: repository, Progress: silentRestore{}}
+		result, err := part.RestoreAccount(l.Context())
+		l.must(err)
+		return strings.Join(result.Notes, "\n")
+	}
+}
+
+func TestEveryFeatureAtRestore(t *testing.T) {
+	l := newLife(t)
+	restore := l.backUp()
+	l.do("account.rename", `"name":"bob@","to":"rob@"`)
+	if notes := restore(""); notes != "" {
+		t.Errorf("nothing was lost, but:\n%s", notes)
+	}
+	l.do("account.remove", `"name":"ann@"`)
+	ann := l.addAccount(annAddress)
+	notes := restore(annAddress)
+	l.expect(ann, func(d feature.Data) bool { return fates[d.Kind].restore == "restored" })
+	l.each(func(d feature.Data) {
+		if strings.Contains("\n"+notes, "\n"+d.Kind+" ") == (fates[d.Kind].restore == "dropped") {
+			t.Errorf("the notes are wrong about %s:\n%s", d.Kind, notes)
+		}
+	})
+	if again := restore(annAddress); strings.Contains(again, ": restored") {
+		t.Errorf("restored twice:\n%s", again)
+	}
+
+	ctx, s := t.Context(), l.node.Store
+	if h, err := s.Webhooks.Named(ctx, ann.ID, "crm"); err != nil || !h.Paused || h.Secrets[0] != "whsec_a" {
+		t.Errorf("web hook: %+v, %v", h, err)
+	}
+	if q, err := s.Schedules.List(ctx, ann.ID); len(q) != 1 || q[0].Due != 0 || q[0].To[0] != "rob@example.org" {
+		t.Errorf("schedules: %+v, %v", q, err)
+	}
+	if rules, err := s.Rules(ctx, ann.ID); len(rules) != 1 || !rules[0].Disabled {
+		t.Errorf("rules: %+v, %v", rules, err)
+	}
+	if script, err := s.Sieve.Get(ctx, ann.ID, "main"); err != nil || script.Active {
+		t.Errorf("script: %+v, %v", script, err)
+	}
+}
+
+func TestRestoreGivesNothingToNamesakes(t *testing.T) {
+	l := newLife(t)
+	restore := l.backUp()
+	l.do("database.drop", `"name":"shop"`)
+	l.do("database.create", `"name":"shop","owner":"admin@"`)
+	l.do("account.remove", `"name":"bob@"`)
+	l.addAccount("bob@example.org")
+	l.must(l.node.Store.SetPreference(t.Context(), l.ann.ID, "mail.signature", "New"))
+	notes := restore("") + restore("admin@example.org")
+	for _, want := range []string{
+		`saved-query "shop: sum": not restored: its database no longer exists`,
+		`scheduled-query "shop: sum" (a removed account): not restored`,
+		`"mail.signature": not restored: the account has another version`,
+		`"mail.signature": not restored: it is personal`,
+	} {
+		if !strings.Contains(notes, want) {
+			t.Errorf("no %q in:\n%s", want, notes)
+		}
+	}
+}
