@@ -2,6 +2,7 @@ package web
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -25,6 +26,8 @@ type manualHit struct {
 	Before, Match, Behind string // an excerpt around the first of the words
 }
 
+var headingLine = regexp.MustCompile(`^(#{1,4}) +(.*)$`)
+
 // plainMarks removes Markdown syntax from searchable text.
 var plainMarks = strings.NewReplacer("`", "", "**", "", "|", " ", "](", " (")
 
@@ -34,7 +37,7 @@ func sectionsOf(e manualEntry, text string) []manualSection {
 	fenced := false
 	for line := range strings.Lines(text) {
 		fenced = fenced != strings.HasPrefix(line, "```")
-		if heading := headingLine.FindStringSubmatch(strings.TrimSpace(line)); heading != nil && !fenced {
+		if heading := headingLine.FindStringSubmatch(strings.TrimRight(line, " \r\n")); heading != nil && !fenced {
 			title := plainMarks.Replace(heading[2])
 			all = append(all, manualSection{path: e.Path + "#" + anchor(heading[2]), page: e.Title, title: title})
 			continue

@@ -486,44 +486,6 @@ func TestManual(t *testing.T) {
 	}
 }
 
-func TestMarkdown(t *testing.T) {
-	same := func(target string) string { return target }
-	tests := []struct{ in, want string }{
-		{"# A `b` c\n", "<h1 id=\"a-b-c\">A <code>b</code> c</h1>\n"},
-		{"a\nb <i> & **c** *d*\n\ne", "<p>a b &lt;i&gt; &amp; <strong>c</strong> <em>d</em></p>\n<p>e</p>\n"},
-		{"- one\n  more\n- two\n", "<ul>\n<li>one more</li>\n<li>two</li>\n</ul>\n"},
-		{"1. one\n2. two\n", "<ol>\n<li>one</li>\n<li>two</li>\n</ol>\n"},
-		{"    a <b>\n\n    c\n", "<pre tabindex=\"0\"><code>a &lt;b&gt;\n\nc</code></pre>\n"},
-		{"```toml\n[a]\n```\nb", "<pre tabindex=\"0\"><code>[a]</code></pre>\n<p>b</p>\n"},
-		{"| a | |\n|---|---|\n| `x|y` \\| z | b |\n", "<div class=\"scroll\" tabindex=\"0\"><table>\n<thead><tr><th>a</th><td></td></tr></thead>\n<tr><td><code>x|y</code> | z</td><td>b</td></tr>\n</table></div>\n"},
-		{"[a](https://b/?c=1&d=\"2\")", "<p><a href=\"https://b/?c=1&amp;d=&#34;2&#34;\" rel=\"noreferrer\">a</a></p>\n"},
-		{"2 * 3 * 4 and `unclosed", "<p>2 * 3 * 4 and `unclosed</p>\n"},
-		{"```\nopen", "<pre tabindex=\"0\"><code>open</code></pre>\n"},
-	}
-	for _, test := range tests {
-		if got := string(markdown(test.in, same)); got != test.want {
-			t.Errorf("%q:\n%s, want\n%s", test.in, got, test.want)
-		}
-	}
-}
-
-// FuzzMarkdown: it ends, and only makes the elements it knows.
-func FuzzMarkdown(f *testing.F) {
-	f.Add("# a\n\n- b\n  c\n\n| d |\n|---|\n| e |\n\n    f\n```\ng\n")
-	f.Add("|--\n1. \n- \n####  \n[a](b)[](c)")
-	elements := regexp.MustCompile(`</?([a-z0-9]+)`)
-	known := map[string]bool{"h1": true, "h2": true, "h3": true, "h4": true, "p": true, "ul": true, "ol": true, "li": true, "pre": true, "code": true, "div": true,
-		"table": true, "thead": true, "tr": true, "th": true, "td": true, "strong": true, "em": true, "a": true}
-	f.Fuzz(func(t *testing.T, in string) {
-		out := string(markdown(in, func(string) string { return "" }))
-		for _, e := range elements.FindAllStringSubmatch(out, -1) {
-			if !known[e[1]] {
-				t.Fatalf("%q makes <%s>", in, e[1])
-			}
-		}
-	})
-}
-
 func TestFormats(t *testing.T) {
 	for n, want := range map[int64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 1500: "1.5 kB", 123_456: "123 kB", 999_600: "1.0 MB", 5_000_000_000: "5.0 GB", 9e15: "9000 TB"} {
 		if got := Octets(n); got != want {
