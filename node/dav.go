@@ -2,18 +2,14 @@ package node
 
 import (
 	"context"
-	"crypto/sha256"
 	"net/http"
-	"net/mail"
 	"strings"
 	"time"
 
 	"trivet/dav"
 	"trivet/groupware"
 	"trivet/internal/feature"
-	"trivet/internal/mail/compose"
 	"trivet/node/notify"
-	"trivet/node/outbound"
 	"trivet/web"
 )
 
@@ -34,8 +30,7 @@ func (n *Node) davServer() *dav.Server {
 // translate returns the text for key in the account's language, or in English if the preference
 // cannot be read.
 func (n *Node) translate(ctx context.Context, account int64, key string) string {
-	preferences, _ := n.Store.Preferences(ctx, account)
-	return (&web.Visit{Language: preferences[web.PreferenceLanguage]}).T(key)
+	return n.outbound.Reader(ctx, account).T(key)
 }
 
 // remind sends a calendar reminder by push or mail. It contains only the user's own text, so it
@@ -49,25 +44,7 @@ func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 		})
 		return nil
 	}
-	domain := outbound.DomainPart(r.Account.Address)
-	text, err := (&compose.Message{
-		From:          mail.Address{Address: "postmaster@" + domain},
-		To:            []mail.Address{{Address: r.Account.Address}},
-		Subject:       r.Title + ", " + r.When,
-		Date:          n.Now(),
-		ID:            "<" + r.ID + "@" + domain + ">",
-		AutoSubmitted: "auto-generated",
-		Body:          compose.Text(r.Title + "\n" + details),
-	}).Bytes()
-	if err != nil {
-		return err
-	}
-	signature, err := n.outbound.SignOrNot(ctx, domain, text)
-	if err != nil {
-		return err
-	}
-	return n.outbound.QueueOwn(ctx, sha256.Sum256([]byte(r.ID)), r.Account.Address,
-		signature+string(text))
+	return n.outbound.Notify(ctx, r.ID, r.Account.Address, r.Title+", "+r.When, r.Title+"\n"+details)
 }
 
 func (n *Node) davFeature() feature.Part {

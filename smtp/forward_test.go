@@ -138,6 +138,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 	team := storage.Group{Address: "team@example.org", Owner: "alice@example.org",
 		Members: []string{"alice@example.org"}}
 	h.must(h.store.CreateGroup(t.Context(), team))
+	h.must(h.store.SetPreference(t.Context(), bob.ID, "language", "de"))
 	filters := []storage.Filter{{Subject: "invoice", Forward: team.Address}}
 	h.must(h.store.SetFilters(t.Context(), bob.ID, filters))
 	for i, c := range []struct {
@@ -160,7 +161,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 		}
 	}
 	notice := inbox(t, h.store, bob.Address)[3]
-	for _, want := range []string{"Subject: Not forwarded to team@example.org", "Subject: invoice",
+	for _, want := range []string{"Subject: Nicht an team@example.org weitergeleitet", "Subject: invoice",
 		"You may not send to this group"} {
 		if !strings.Contains(notice, want) {
 			t.Errorf("no %q in\n%s", want, notice)

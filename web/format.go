@@ -4,20 +4,22 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"trivet/internal/base/i18n"
 )
 
 // Octets formats a size in bytes in the visitor's language.
 func (s pageContext) Octets(n int64) string {
 	size := s.Decimal(sizeIn(s.Language, n))
 	if s.Dir() == "rtl" {
-		return isolate(size)
+		return i18n.Isolate(size)
 	}
 	return size
 }
 
 // Decimal formats a decimal number with the separators of the visitor's language.
 func (v *Visit) Decimal(number string) string {
-	return catalogueFor(v.Language, "number.point").number(number)
+	return catalogues().For(v.Language, "number.point").Number(number)
 }
 
 // Octets formats a size in bytes in English, such as "1.5 MB".

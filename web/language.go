@@ -2,19 +2,13 @@ package web
 
 import (
 	"embed"
-	"encoding/json"
-	"fmt"
-	"io/fs"
 	"maps"
 	"net/http"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
-	"golang.org/x/text/feature/plural"
-	"golang.org/x/text/language"
+	"trivet/internal/base/i18n"
 )
 
 //go:embed messages
@@ -23,121 +17,17 @@ var messageFiles embed.FS
 // english is the fallback for unsupported languages and missing texts.
 const english = "en"
 
-// catalogue has the texts of a language.
-type catalogue struct {
-	tag         language.Tag
-	rightToLeft bool
-	texts       map[string]string
-}
-
 // catalogues returns the catalogue of every language, by language code.
-var catalogues = sync.OnceValue(func() map[string]*catalogue {
-	all, err := readCatalogues(messageFiles)
-	if err != nil {
-		panic(err) // the files are part of the program
-	}
-	return all
-})
-
-// readCatalogues reads messages/LANGUAGE.json and messages/SECTION.LANGUAGE.json.
-func readCatalogues(files fs.FS) (map[string]*catalogue, error) {
-	names, err := fs.Glob(files, "messages/*.json")
-	all := map[string]*catalogue{}
-	for _, name := range names {
-		parts := strings.Split(path.Base(name), ".")
-		code := parts[len(parts)-2]
-		if all[code] == nil {
-			tag := language.Make(code)
-			script, _ := tag.Script()
-			all[code] = &catalogue{tag: tag,
-				rightToLeft: script.String() == "Arab" || script.String() == "Hebr"}
-		}
-		data, err := fs.ReadFile(files, name)
-		if err == nil {
-			err = json.Unmarshal(data, &all[code].texts) // merges into the existing map
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return all, err
-}
-
-// catalogueFor returns the language's catalogue if it has the key, otherwise the English one.
-func catalogueFor(code, key string) *catalogue {
-	if c := catalogues()[code]; c != nil && c.texts[key] != "" {
-		return c
-	}
-	return catalogues()[english]
-}
+var catalogues = i18n.Embedded(messageFiles)
 
 // translate formats the text for key in a language. An unknown key is used as the text.
 func translate(code, key string, args ...any) string {
-	return catalogueFor(code, key).text(key, args...)
-}
-
-func (c *catalogue) text(key string, args ...any) string {
-	text, ok := c.texts[key]
-	if !ok {
-		text = key
-	}
-	if len(args) == 0 || !strings.Contains(text, "%") { // a singular such as "every week" has no verb
-		return text
-	}
-	if c.rightToLeft {
-		args = isolated(args)
-	}
-	return fmt.Sprintf(text, args...)
-}
-
-// isolated keeps names and addresses from being reordered with the sentence around them.
-func isolated(args []any) []any {
-	args = slices.Clone(args)
-	for i, a := range args {
-		if text, is := a.(string); is {
-			args[i] = isolate(text)
-		}
-	}
-	return args
-}
-
-func isolate(text string) string { return "\u2068" + text + "\u2069" }
-
-// pluralSuffixes name CLDR's plural forms in keys. The form "other" is the key itself.
-var pluralSuffixes = map[plural.Form]string{
-	plural.Zero: ".zero", plural.One: ".one", plural.Two: ".two", plural.Few: ".few",
-	plural.Many: ".many",
-}
-
-func (c *catalogue) pluralSuffix(n int) string {
-	return pluralSuffixes[plural.Cardinal.MatchPlural(c.tag, max(n, -n, 0), 0, 0, 0, 0)]
-}
-
-// count formats the text for key in the plural form for n.
-func (c *catalogue) count(key string, n int) string {
-	if form := key + c.pluralSuffix(n); c.texts[form] != "" {
-		key = form
-	}
-	digits := strconv.Itoa(n)
-	return strings.Replace(c.text(key, n), digits, c.number(digits), 1)
-}
-
-// number localises the decimal number at the start of text. Four digits are not grouped.
-func (c *catalogue) number(text string) string {
-	unsigned := strings.TrimLeft(text, "+-")
-	rest := strings.TrimLeft(unsigned, "0123456789")
-	sign, whole := text[:len(text)-len(unsigned)], unsigned[:len(unsigned)-len(rest)]
-	if len(whole) > 4 {
-		for i := len(whole) - 3; i > 0; i -= 3 {
-			whole = whole[:i] + c.texts["number.group"] + whole[i:]
-		}
-	}
-	return sign + whole + strings.Replace(rest, ".", c.texts["number.point"], 1)
+	return catalogues().For(code, key).Text(key, args...)
 }
 
 // Dir returns the writing direction of the visitor's language: ltr or rtl.
 func (v *Visit) Dir() string {
-	if c := catalogues()[v.Language]; c != nil && c.rightToLeft {
+	if c := catalogues()[v.Language]; c != nil && c.RightToLeft {
 		return "rtl"
 	}
 	return "ltr"

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"trivet/internal/base/i18n"
 )
 
 var verbPattern = regexp.MustCompile(`%%|%[-+.0-9]*(?:\[(\d)\])?([a-z])`)
@@ -32,29 +34,29 @@ func verbs(text string) map[int]string {
 }
 
 // gaps lists what a catalogue lacks, has wrong, or has too much beside the English one.
-func gaps(c, source *catalogue) (found []string) {
+func gaps(c, source *i18n.Catalogue) (found []string) {
 	forms := map[string]int{} // how many numbers each stands for
 	for n := range 200 {
-		forms[c.pluralSuffix(n)]++
+		forms[c.PluralSuffix(n)]++
 	}
-	left := maps.Clone(c.texts)
+	left := maps.Clone(c.Texts)
 	check := func(key, model string, mayOmit bool) {
 		delete(left, key)
-		if got := verbs(c.texts[key]); c.texts[key] == "" {
+		if got := verbs(c.Texts[key]); c.Texts[key] == "" {
 			found = append(found, key+" is missing")
 		} else if !maps.Equal(got, verbs(model)) && (!mayOmit || len(got) > 0) {
 			found = append(found, key+" has other verbs than "+strconv.Quote(model))
 		}
 	}
-	for key, text := range source.texts {
+	for key, text := range source.Texts {
 		base, counts := strings.CutSuffix(key, ".one")
-		if !counts || source.texts[base] == "" {
+		if !counts || source.Texts[base] == "" {
 			check(key, text, false)
 			continue
 		}
 		for suffix, numbers := range forms {
 			if suffix != "" {
-				check(base+suffix, source.texts[base], numbers == 1 || len(verbs(text)) == 0)
+				check(base+suffix, source.Texts[base], numbers == 1 || len(verbs(text)) == 0)
 			}
 		}
 	}
@@ -74,9 +76,21 @@ func TestCatalogues(t *testing.T) {
 			t.Errorf("%s: %s", code, gap)
 		}
 		for key, want := range lists {
-			if len(strings.Fields(c.texts[key])) != want {
+			if len(strings.Fields(c.Texts[key])) != want {
 				t.Errorf("%s: %s is not %d words", code, key, want)
 			}
+		}
+	}
+}
+
+func TestCataloguesOfNotices(t *testing.T) {
+	notices, err := i18n.Read(os.DirFS("../internal/mail/notice"))
+	if err != nil || len(notices) != len(catalogues()) {
+		t.Fatalf("%d languages, %v", len(notices), err)
+	}
+	for code, c := range notices {
+		for _, gap := range gaps(c, notices[english]) {
+			t.Errorf("%s: %s", code, gap)
 		}
 	}
 }
@@ -104,7 +118,7 @@ func TestUsedTextsExist(t *testing.T) {
 	use := regexp.MustCompile(`\.[TN][ (]"([a-z]+\.[a-z0-9.-]*[a-z0-9])"`)
 	for name, source := range sources(t, ".html", ".go") {
 		for _, found := range use.FindAllStringSubmatch(source, -1) {
-			if catalogues()[english].texts[found[1]] == "" {
+			if catalogues()[english].Texts[found[1]] == "" {
 				t.Errorf("%s: there is no text %s", name, found[1])
 			}
 		}
@@ -112,7 +126,7 @@ func TestUsedTextsExist(t *testing.T) {
 }
 
 func TestLanguagesFromFiles(t *testing.T) {
-	all, err := readCatalogues(fstest.MapFS{
+	all, err := i18n.Read(fstest.MapFS{
 		"messages/en.json":   {Data: []byte(`{"n": "%d", "n.one": "%d", "by": "%d by %s"}`)},
 		"messages/x.fr.json": {Data: []byte(`{"n": "%d jours", "n.one": "%d jour"}`)},
 		"messages/fr.json":   {Data: []byte(`{"number.group": " ", "number.point": ","}`)},
@@ -124,10 +138,10 @@ func TestLanguagesFromFiles(t *testing.T) {
 	}
 	fr, ar := all["fr"], all["ar"]
 	for want, got := range map[string]string{
-		"0 jour": fr.count("n", 0), "1 234 567 jours": fr.count("n", 1234567),
-		"-123 456,5": fr.number("-123456.5"), "2026": fr.number("2026"),
-		"two": ar.count("n", 2), "few": ar.count("n", 103), "11 many": ar.count("n", 11),
-		"100 other": ar.count("n", 100), "\u2068a@b\u2069 1": ar.text("by", 1, "a@b"),
+		"0 jour": fr.Count("n", 0), "1 234 567 jours": fr.Count("n", 1234567),
+		"-123 456,5": fr.Number("-123456.5"), "2026": fr.Number("2026"),
+		"two": ar.Count("n", 2), "few": ar.Count("n", 103), "11 many": ar.Count("n", 11),
+		"100 other": ar.Count("n", 100), "\u2068a@b\u2069 1": ar.Text("by", 1, "a@b"),
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)

@@ -91,7 +91,7 @@ func (v *Visit) Reason(name, text string) (summary, more string) {
 	}
 	kind, _, _ := strings.Cut(name, ".") // every list.ZONE shares one text
 	for _, key := range []string{"reason." + name, "reason." + kind} {
-		if _, known := catalogues()[english].texts[key]; known {
+		if _, known := catalogues()[english].Texts[key]; known {
 			return translate(v.Language, key), text
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/mail/notice"
 	"trivet/storage"
 )
 
@@ -227,7 +228,7 @@ func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity)
 
 // PreferenceLanguage names the preference that stores the language of an account's browser. Mail
 // that the server writes to the account uses that language.
-const PreferenceLanguage = "language"
+const PreferenceLanguage = notice.LanguagePreference
 
 // preferenceStore is a [Store] that keeps preferences.
 type preferenceStore interface {

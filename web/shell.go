@@ -110,7 +110,7 @@ func (v *Visit) T(key string, args ...any) string {
 
 // N formats a text with the count n in the visitor's language. It uses the plural form key+".zero",
 // ".one", ".two", ".few" or ".many" that fits n, or else key itself.
-func (v *Visit) N(key string, n int) string { return catalogueFor(v.Language, key).count(key, n) }
+func (v *Visit) N(key string, n int) string { return catalogues().For(v.Language, key).Count(key, n) }
 
 // Handler answers a request. If it returns an error, it must not have written a response. A storage
 // error is shown according to its kind; any other is logged and shown as an internal error.

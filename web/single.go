@@ -6,7 +6,7 @@ const singlePrefix = "single."
 
 // variant returns the key of the text that the visitor should read in place of key.
 func (v *Visit) variant(key string) string {
-	if v.single && catalogues()[english].texts[singlePrefix+key] != "" {
+	if v.single && catalogues()[english].Texts[singlePrefix+key] != "" {
 		return singlePrefix + key
 	}
 	return key

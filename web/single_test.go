@@ -7,7 +7,7 @@ import (
 )
 
 func TestSingleNodeVariantsFitTheirTexts(t *testing.T) {
-	texts := catalogues()[english].texts
+	texts := catalogues()[english].Texts
 	for key, text := range texts {
 		base, isVariant := strings.CutPrefix(key, singlePrefix)
 		fits := len(verbs(text)) == 0 || maps.Equal(verbs(text), verbs(texts[base]))

@@ -171,6 +171,15 @@ func TestAuthorIsToldOfAMissingDraft(t *testing.T) {
 	}
 }
 
+func TestNoticeIsInTheAuthorsLanguage(t *testing.T) {
+	f := newFixture(t)
+	f.Must(f.SetPreference(f.ctx, f.ann.Account.ID, "language", "de"))
+	f.submit(f.ann, "a", 0)
+	must(f.ann.Delete(f.ctx, must(f.ann.SelectAll(f.ctx, f.mailbox(f.ann, "Drafts")))))
+	f.after(time.Hour)
+	f.want("notice", f.contents(f.ann, "INBOX"), "Eine geplante Nachricht wurde nicht gesendet")
+}
+
 func TestReceiptIsSentOnce(t *testing.T) {
 	f := newFixture(t)
 	ref := f.put(f.ann, "INBOX", "a", "", ReceiptField+": Dave <dave@x.example>")

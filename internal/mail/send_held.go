@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/notice"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
@@ -95,14 +97,15 @@ func (s *Service) returnHeld(
 	ctx context.Context, author storage.Account, h submissions.Hold, body *storage.Body, reason *submit.Error,
 ) error {
 	original := func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(body, 0, body.Size())), nil }
-	notice, err := s.unsentNotice(author, h.Trace, "was not sent", compose.Mixed(
-		compose.Text("The attached message was not sent:\n"+reason.Text+
-			"\nIf you still want it to go out, send it again."),
+	t := notice.Texts(ctx, s.store, author.ID)
+	id := sha256.Sum256([]byte("unsent " + h.Trace))
+	raw, err := notice.Compose(id, s.now(), author.Address, t("unsent.subject"), compose.Mixed(
+		compose.Text(t("unsent.attached", reason.Text)),
 		compose.AttachedMessage("", original))).Bytes()
 	if err != nil {
 		return err
 	}
-	content, err := s.store.Prepare(ctx, bytes.NewReader(notice))
+	content, err := s.store.Prepare(ctx, bytes.NewReader(raw))
 	if err != nil {
 		return err
 	}

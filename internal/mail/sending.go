@@ -3,16 +3,16 @@ package mail
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
-	netmail "net/mail"
 	"time"
 
 	"trivet/format/recipient"
-	"trivet/internal/base/textutil"
 	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/notice"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
 )
@@ -188,26 +188,13 @@ func (s *Service) reportMissingDraft(
 	if err != nil {
 		return err
 	}
-	outcome, advice := "was not sent", "If you still want it to go out, send it again."
+	outcome := "unsent"
 	if o.Claimed {
-		outcome, advice = "may not have been sent", "If it is not in Sent, send it again."
+		outcome = "uncertain"
 	}
-	text := fmt.Sprintf("Your message for %s %s:\nits draft had been moved, changed or deleted by then.\n%s\n",
-		o.Due.UTC().Format("2 January 2006, 15:04 MST"), outcome, advice)
-	_, err = s.append(ctx, inbox.ID, s.unsentNotice(author, fmt.Sprint(o.ID), outcome, compose.Text(text)), 0, Ref{})
+	t := notice.Texts(ctx, s.store, author.ID)
+	id := sha256.Sum256(fmt.Append(nil, "unsent ", o.ID))
+	text := compose.Text(t(outcome+".draft", o.Due.UTC().Format("2006-01-02 15:04 MST")))
+	_, err = s.append(ctx, inbox.ID, notice.Compose(id, s.now(), author.Address, t(outcome+".subject"), text), 0, Ref{})
 	return err
-}
-
-// unsentNotice returns the message that tells an author about the failure of a scheduled one.
-func (s *Service) unsentNotice(author storage.Account, id, outcome string, body compose.Part) *compose.Message {
-	domain := textutil.DomainOf(author.Address)
-	return &compose.Message{
-		From:          netmail.Address{Name: "Mail Delivery System", Address: "MAILER-DAEMON@" + domain},
-		To:            []netmail.Address{{Address: author.Address}},
-		Subject:       "A scheduled message " + outcome,
-		Date:          s.now(),
-		ID:            fmt.Sprintf("<unsent-%s@%s>", id, domain),
-		AutoSubmitted: "auto-generated",
-		Body:          body,
-	}
 }

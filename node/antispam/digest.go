@@ -5,12 +5,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"net/mail"
 	"strings"
 	"time"
 
-	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/notice"
 	"trivet/node/clock"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -122,6 +121,7 @@ func (s *Service) digestText(
 	if err != nil {
 		return "", 0, err
 	}
+	t := notice.Texts(ctx, s.Store, c.Account)
 	var b strings.Builder
 	count := 0
 	for i := len(items) - 1; i >= 0 && count < maxDigest; i-- {
@@ -143,9 +143,9 @@ func (s *Service) digestText(
 			return "", 0, err
 		}
 		from, _ := authorText(envelope)
-		fmt.Fprintf(&b, "%s  %s\n  %s\n  Not spam: %s\n\n",
+		fmt.Fprintf(&b, "%s  %s\n  %s\n  %s %s\n\n",
 			items[i].SaveDate.UTC().Format("2006-01-02 15:04"), digestLine(from),
-			digestLine(message.DecodeHeader(envelope.Subject)), url)
+			digestLine(message.DecodeHeader(envelope.Subject)), t("digest.release"), url)
 		count++
 	}
 	return b.String(), count, nil
@@ -169,20 +169,9 @@ func (s *Service) deliverDigest(
 	ctx context.Context, c storage.SpamChoice, now time.Time, key, list string, count int,
 ) error {
 	id := sha256.Sum256(fmt.Appendf(nil, "spam digest %d %s", c.Account, key))
-	domain := textutil.DomainOf(c.Address)
-	text := fmt.Sprintf("These messages arrived in Junk since the last digest. Open the link below a message "+
-		"that is not spam, and press the button:\n"+
-		"it goes to your inbox, and the filter learns from it. The links are valid for %d "+
-		"days.\n\n%s", int(digestLinks.Hours()/24), list)
-	m, err := (&compose.Message{
-		From:          mail.Address{Name: "Mail server", Address: "postmaster@" + domain},
-		To:            []mail.Address{{Address: c.Address}},
-		Subject:       fmt.Sprintf("Junk: %d new", count),
-		Date:          now,
-		ID:            fmt.Sprintf("<%x@%s>", id[:10], s.Hostname()),
-		AutoSubmitted: "auto-generated",
-		Body:          compose.Text(text),
-	}).Bytes()
+	t := notice.Texts(ctx, s.Store, c.Account)
+	text := t("digest.text", int(digestLinks.Hours()/24)) + "\n\n" + list
+	m, err := notice.Compose(id, now, c.Address, t("digest.subject", count), compose.Text(text)).Bytes()
 	if err != nil {
 		return err
 	}

@@ -3,21 +3,16 @@ package automation
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"fmt"
-	"net/mail"
 
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
-	"trivet/internal/mail/compose"
 	"trivet/node/health"
-	"trivet/node/outbound"
 	"trivet/web"
 )
 
 func (p *Part) language(ctx context.Context, account int64) querymail.Language {
-	preferences, _ := p.replica.Store.Preferences(ctx, account) // without them the mail is in English
-	reader := &web.Visit{Language: cmp.Or(preferences[web.PreferenceLanguage], "en")}
+	reader := p.outbound.Reader(ctx, account)
 	return querymail.Language{Tag: reader.Language, T: reader.T}
 }
 
@@ -35,15 +30,7 @@ func (p *Part) notifyOfSchedule(ctx context.Context, s querymail.Schedule) error
 // notify mails an account. A retry with the same arguments makes no second message.
 func (p *Part) notify(ctx context.Context, to string, occasion int64, subject, text, path string) error {
 	page, _ := p.replica.PageURL(path) // without pages there is no link
-	domain := outbound.DomainPart(to)
-	message, err := (&compose.Message{From: mail.Address{Address: "postmaster@" + domain},
-		To: compose.Addresses(to), Subject: subject, Date: p.replica.Now(), ID: compose.NewID(domain),
-		AutoSubmitted: "auto-generated", Body: compose.Text(text + "\n\n" + page)}).Bytes()
-	if err != nil {
-		return err
-	}
-	id := sha256.Sum256(fmt.Appendln(nil, to, occasion, subject, text, path))
-	return p.outbound.QueueOwn(ctx, id, to, string(message))
+	return p.outbound.Notify(ctx, fmt.Sprintln(to, occasion, subject, text, path), to, subject, text+"\n\n"+page)
 }
 
 // Findings reports the web hooks and the schedules that have a problem, if there are any of either.

@@ -4,15 +4,11 @@ package fetching
 
 import (
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
-	"net/mail"
 	"slices"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature/fetch"
-	"trivet/internal/mail/compose"
 	"trivet/internal/mail/submit"
 	"trivet/node/antispam"
 	"trivet/node/health"
@@ -62,25 +58,10 @@ func (p *Part) prepare(ctx context.Context, f submit.Fetched) ([]storage.Deliver
 
 // notify mails the problem of a source to its owner, in the owner's language.
 func (p *Part) notify(ctx context.Context, s fetch.Source) error {
-	preferences, readErr := p.replica.Store.Preferences(ctx, s.Account)
-	reader := &web.Visit{Language: preferences[web.PreferenceLanguage]}
+	t := p.outbound.Reader(ctx, s.Account).T
 	page, _ := p.replica.PageURL("/mail/fetching") // without pages there is no link
-	id := sha256.Sum256(fmt.Append(nil, "fetch", s.ID, s.Checked))
-	domain := outbound.DomainPart(s.Address)
-	text, err := (&compose.Message{
-		From:          mail.Address{Address: "postmaster@" + domain},
-		To:            compose.Addresses(s.Address),
-		Subject:       reader.T("fetch.notice", s.User),
-		Date:          p.replica.Now(),
-		ID:            fmt.Sprintf("<%x@%s>", id[:16], domain),
-		AutoSubmitted: "auto-generated",
-		Body: compose.Text(fmt.Sprintf("%s\n\n%s\n%s\n\n%s",
-			reader.T("fetch.problem-"+s.Problem), s.Server, s.Detail, page)),
-	}).Bytes()
-	if err := errors.Join(readErr, err); err != nil {
-		return err
-	}
-	return p.outbound.QueueOwn(ctx, id, s.Address, string(text))
+	text := fmt.Sprintf("%s\n\n%s\n%s\n\n%s", t("fetch.problem-"+s.Problem), s.Server, s.Detail, page)
+	return p.outbound.Notify(ctx, fmt.Sprint("fetch", s.ID, s.Checked), s.Address, t("fetch.notice", s.User), text)
 }
 
 // Findings reports the sources that have a problem. There is no finding if nobody fetches.

@@ -11,10 +11,12 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/notice"
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
 	"trivet/storage/queue"
+	"trivet/web"
 )
 
 // ReportingDomain returns the domain from which reports are sent: this host's own domain, else the
@@ -115,6 +117,25 @@ func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text st
 	defer d.Content.Close()
 	_, err = s.Store.Deliver(ctx, d)
 	return err
+}
+
+// Reader returns a visit that translates the texts of the web pages into an account's language.
+func (s *Sender) Reader(ctx context.Context, account int64) *web.Visit {
+	return &web.Visit{Language: notice.Language(ctx, s.Store, account)}
+}
+
+// Notify mails a notice to a user. A retry for the same occasion makes no second message.
+func (s *Sender) Notify(ctx context.Context, occasion, to, subject, text string) error {
+	id := sha256.Sum256([]byte(occasion))
+	raw, err := notice.Compose(id, s.Now(), to, subject, compose.Text(text)).Bytes()
+	if err != nil {
+		return err
+	}
+	signatures, err := s.SignOrNot(ctx, DomainPart(to), raw)
+	if err != nil {
+		return err
+	}
+	return s.QueueOwn(ctx, id, to, signatures+string(raw))
 }
 
 // SendUrgent sends a text message from this server. Remote recipients are contacted directly,

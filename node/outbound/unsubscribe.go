@@ -1,7 +1,6 @@
 package outbound
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -137,9 +136,9 @@ func (s *Sender) tellOwner(ctx context.Context, g storage.Group, member string) 
 	if err != nil {
 		return err
 	}
-	reader := web.Visit{Language: "en"}
+	reader := &web.Visit{Language: "en"}
 	if len(owner.Accounts) > 0 {
-		reader.Language = cmp.Or(s.languageOf(ctx, owner.Accounts[0].ID), reader.Language)
+		reader = s.Reader(ctx, owner.Accounts[0].ID)
 	}
 	hour := s.Now().Unix() / int64(time.Hour/time.Second)
 	id := sha256.Sum256(fmt.Appendf(nil, "left list %s %s %d", g.Address, member, hour))

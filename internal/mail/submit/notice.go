@@ -3,9 +3,9 @@ package submit
 import (
 	"context"
 	"fmt"
-	"net/mail"
 
 	"trivet/internal/mail/compose"
+	"trivet/internal/mail/notice"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -13,13 +13,11 @@ import (
 
 // refusalNotice tells the owner of a rule that a group has refused the redirected message.
 func (r *router) refusalNotice(
-	owner storage.Account, group string, refusal *Error,
+	ctx context.Context, owner storage.Account, group string, refusal *Error,
 ) (messageCopy, error) {
-	return r.notice(owner, "not forwarded "+owner.Address+" "+group, "Not forwarded to "+group,
-		fmt.Sprintf("One of your rules forwards this message to %s:\n\n%s\n"+
-			"The group refused it from that sender: %s\n\n"+
-			"You still have the message. Forward it yourself, or change the rule.",
-			group, r.message.describe(), refusal.Text))
+	t := r.texts(ctx, owner)
+	return r.notice(owner, "not forwarded "+owner.Address+" "+group, t("forward.subject", group),
+		t("forward.text", group, r.message.describe(), refusal.Text))
 }
 
 // failureNotice returns the notice that a script has failed, unless its owner has had one today.
@@ -32,15 +30,13 @@ func (r *router) failureNotice(ctx context.Context, d *scripts.Decision) ([]mess
 	if err != nil {
 		return nil, err
 	}
-	outcome := "The message was kept for you: in the inbox, or in Junk if it is spam."
+	t := r.texts(ctx, owner)
+	outcome := t("script.kept")
 	if d.Plan == nil {
-		outcome = "The script's other actions were carried out."
+		outcome = t("script.continued")
 	}
-	c, err := r.notice(owner, "failure "+owner.Address, "Your Sieve script failed",
-		fmt.Sprintf("Your Sieve script %q failed on this message:\n\n%s\nLine %d: %s\n\n%s\n\n"+
-			"Correct the script in the webmail, under Settings > Rules > Sieve scripts, or in the program that "+
-			"wrote it. You get this notice at most once a day.",
-			d.Failure.Script, r.message.describe(), d.Failure.Line, d.Failure.Text, outcome))
+	c, err := r.notice(owner, "failure "+owner.Address, t("script.subject"),
+		t("script.text", d.Failure.Script, r.message.describe(), d.Failure.Line, d.Failure.Text, outcome))
 	// With a decision of its own, the notice is not filtered.
 	c.scripted, c.decisions = true, []scripts.Decision{{Account: d.Account, Marks: []scripts.Mark{told}}}
 	return []messageCopy{c}, err
@@ -48,17 +44,14 @@ func (r *router) failureNotice(ctx context.Context, d *scripts.Decision) ([]mess
 
 // notice returns a message from the server to an account.
 func (r *router) notice(to storage.Account, key, subject, text string) (messageCopy, error) {
-	notice, err := (&compose.Message{
-		From: mail.Address{Name: "Mail Delivery System",
-			Address: "MAILER-DAEMON@" + r.service.cfg.Hostname},
-		To:            []mail.Address{{Address: to.Address}},
-		Subject:       subject,
-		Date:          r.message.received,
-		ID:            r.service.messageID(r.message.id, key),
-		AutoSubmitted: "auto-generated",
-		Body:          compose.Text(text),
-	}).Bytes()
-	return messageCopy{key: key, accounts: []int64{to.ID}, notice: notice}, err
+	id := deriveID(r.message.id, key)
+	raw, err := notice.Compose(id, r.message.received, to.Address, subject, compose.Text(text)).Bytes()
+	return messageCopy{key: key, accounts: []int64{to.ID}, notice: raw}, err
+}
+
+func (r *router) texts(ctx context.Context, reader storage.Account) notice.Translator {
+	store, _ := r.service.cfg.Store.(notice.Store) // the Store of package smtp need not have preferences
+	return notice.Texts(ctx, store, reader.ID)
 }
 
 // messageID returns a Message-ID that a retry derives again.

@@ -156,7 +156,7 @@ func (r *router) redirectToGroups(
 		case !refused || refusal.Temporary():
 			return nil, err
 		case refusal != errLoop:
-			notice, err := r.refusalNotice(owner, g.Address, refusal)
+			notice, err := r.refusalNotice(ctx, owner, g.Address, refusal)
 			if err != nil {
 				return nil, Temporary(err)
 			}
