@@ -58,11 +58,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 					id)
 			}
 		}
-		var status backups.Status
-		if err := c.Ask(cmd.Context(), "backup.status", control.Nothing{}, &status); err != nil {
-			return err
-		}
-		return c.Print(status, func(w io.Writer) { backupStatusText(w, status) })
+		return cli.Call(c.Invocation, cmd, "backup.status", control.Nothing{}, backupStatusText)
 	}
 	return cmd
 }

@@ -24,44 +24,28 @@ func (c certificateCommands) certificateCommand() *cobra.Command {
 		cli.Command("import CERT KEY", "Import a certificate for all nodes from two PEM files", 2,
 			2,
 			c.certificateImport),
-		cli.Command("list", "List the certificates, and why a name has none", 0, 0,
-			c.certificateList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "certificate.list", "list",
+			"List the certificates, and why a name has none", printCertificates),
 		c.certificateObtainCommand(),
 		cli.Command("remove NAME", "Remove the certificate of a name, with its key", 1, 1,
 			c.certificateRemove),
-		cli.Command("show [NAME]", "Print the certificate that is served for a name, as PEM", 0, 1,
-			c.certificateShow),
+		cli.DeclaredAs[control.Named](c.Invocation, "certificate.show", "show [NAME]",
+			"Print the certificate that is served for a name, as PEM", printPEM),
 	)
 	return certificate
 }
 
-func (c certificateCommands) certificateShow(cmd *cobra.Command, args []string) error {
-	var shown certs.Details
-	var in control.Named
-	if len(args) > 0 {
-		in.Name = args[0]
-	}
-	if err := c.Ask(cmd.Context(), "certificate.show", in, &shown); err != nil {
-		return err
-	}
-	return c.Print(shown, func(w io.Writer) { io.WriteString(w, shown.PEM) })
-}
+func printPEM(w io.Writer, shown certs.Details) { io.WriteString(w, shown.PEM) }
 
-func (c certificateCommands) certificateList(cmd *cobra.Command, _ []string) error {
-	list := []certs.Entry{}
-	if err := c.Ask(cmd.Context(), "certificate.list", control.Nothing{}, &list); err != nil {
-		return err
-	}
-	return c.Print(list, func(w io.Writer) {
-		for _, l := range list {
-			until := "-"
-			if !l.NotAfter.IsZero() {
-				until = "until " + l.NotAfter.Format(time.DateOnly)
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", strings.Join(l.Names, ", "), l.Source,
-				until, l.Problem)
+func printCertificates(w io.Writer, list []certs.Entry) {
+	for _, l := range list {
+		until := "-"
+		if !l.NotAfter.IsZero() {
+			until = "until " + l.NotAfter.Format(time.DateOnly)
 		}
-	})
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", strings.Join(l.Names, ", "), l.Source,
+			until, l.Problem)
+	}
 }
 
 // certificateName reads the name of a certificate, which may be a wildcard.
@@ -91,12 +75,10 @@ func (c certificateCommands) certificateImport(cmd *cobra.Command, args []string
 	if err != nil {
 		return err
 	}
-	var shown certs.Details
-	if err := c.Ask(cmd.Context(), "certificate.import",
-		certs.Import{Certificate: string(certificate), Key: string(key)}, &shown); err != nil {
-		return err
-	}
-	return c.Print(shown,
-		cli.Line("imported the certificate for %s, valid until %s", strings.Join(shown.Names, ", "),
-			shown.NotAfter.Format(time.DateOnly)))
+	return cli.Call(c.Invocation, cmd, "certificate.import",
+		certs.Import{Certificate: string(certificate), Key: string(key)},
+		func(w io.Writer, shown certs.Details) {
+			fmt.Fprintf(w, "imported the certificate for %s, valid until %s\n", strings.Join(shown.Names, ", "),
+				shown.NotAfter.Format(time.DateOnly))
+		})
 }

@@ -61,11 +61,7 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 		if err != nil {
 			return cli.UsageOf(cmd, err)
 		}
-		var now certs.ACMESettings
-		if err := c.Ask(cmd.Context(), "certificate.acme", change, &now); err != nil {
-			return err
-		}
-		return c.Print(now, func(w io.Writer) { acmeText(w, now) })
+		return cli.Call(c.Invocation, cmd, "certificate.acme", change, acmeText)
 	}
 	return cmd
 }

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
@@ -20,12 +22,12 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 	cluster.AddCommand(
 		c.inviteCommand(),
 		c.joinCommand(),
-		cli.Command("status", "Show the leader, the listeners and the lag of each node", 0, 0,
-			c.clusterStatus),
-		c.removeNodeCommand(),
-		cli.Command("transfer [NODE]", "Transfer leadership to a node, or to the most suitable one",
-			0,
-			1, c.transfer),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "status", "status",
+			"Show the leader, the listeners and the lag of each node", statusText),
+		cli.DeclaredAs[control.Named](c.Invocation, "cluster.remove", "remove NODE",
+			"Remove a node from the cluster permanently", cli.PrintRemoved),
+		cli.DeclaredAs[control.Named](c.Invocation, "cluster.transfer", "transfer [NODE]",
+			"Transfer leadership to a node, or to the most suitable one", printNewLeader),
 		c.recoverCommand(),
 		c.skipCommand(),
 	)
@@ -41,15 +43,12 @@ func (c clusterCommands) skipCommand() *cobra.Command {
 					"INDEX must be the entry number that 'trivet cluster status' shows, not %q",
 					args[0])
 			}
-			var done cluster.SkippedEntry
-			if err := c.Ask(cmd.Context(), "cluster.skip", cluster.EntryRequest{Index: index},
-				&done); err != nil {
-				return err
-			}
-			return c.Print(done,
-				cli.Line(
-					"entry %d (%s) was skipped on %s; it is kept in %s of their data directories",
-					done.Index, done.What, strings.Join(done.Nodes, ", "), done.File))
+			return cli.Call(c.Invocation, cmd, "cluster.skip", cluster.EntryRequest{Index: index},
+				func(w io.Writer, done cluster.SkippedEntry) {
+					fmt.Fprintf(w,
+						"entry %d (%s) was skipped on %s; it is kept in %s of their data directories\n",
+						done.Index, done.What, strings.Join(done.Nodes, ", "), done.File)
+				})
 		})
 	skip.Long = `If a bug in Trivet keeps every node from applying a log entry, all later entries
 are blocked and mail stays with its senders. This command skips that one entry on all
@@ -60,21 +59,6 @@ the same reason. Each node saves the skipped entry in a file, for debugging.`
 	return skip
 }
 
-func (c clusterCommands) transfer(cmd *cobra.Command, args []string) error {
-	var to control.Named
-	if len(args) > 0 {
-		to.Name = args[0]
-	}
-	var done cluster.Transferred
-	if err := c.Ask(cmd.Context(), "cluster.transfer", to, &done); err != nil {
-		return err
-	}
-	return c.Print(done, cli.Line("%s is now the leader", done.Leader))
-}
-
-func (c clusterCommands) removeNodeCommand() *cobra.Command {
-	return cli.Command("remove NODE", "Remove a node from the cluster permanently", 1, 1,
-		func(cmd *cobra.Command, args []string) error {
-			return c.Remove(cmd, "cluster.remove", control.Named{Name: args[0]})
-		})
+func printNewLeader(w io.Writer, done cluster.Transferred) {
+	fmt.Fprintf(w, "%s is now the leader\n", done.Leader)
 }

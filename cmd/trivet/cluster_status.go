@@ -7,20 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"trivet/node/cluster"
 	"trivet/node/config"
-	"trivet/node/control"
 )
-
-func (c clusterCommands) clusterStatus(cmd *cobra.Command, _ []string) error {
-	var status cluster.Status
-	if err := c.Ask(cmd.Context(), "status", control.Nothing{}, &status); err != nil {
-		return err
-	}
-	return c.Print(status, func(w io.Writer) { statusText(w, status) })
-}
 
 func statusText(w io.Writer, s cluster.Status) {
 	ready := "ready"

@@ -25,16 +25,21 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 	database := cli.Group("database", "Manage SQL databases")
 	token := cli.Group("token", "API tokens for SQL over HTTP")
 	token.AddCommand(
-		c.tokenAddCommand(),
-		cli.Command("list ADDRESS", "List the tokens of an account", 1, 1, c.tokenList),
-		cli.Command("remove ADDRESS NAME", "Revoke a token", 2, 2, c.tokenRemove),
+		cli.DeclaredAs[newToken](c.Invocation, "token.add", "add ADDRESS",
+			"Create a token for an account, and show it once", printNewToken),
+		cli.DeclaredAs[tokenOwner](c.Invocation, "token.list", "list ADDRESS",
+			"List the tokens of an account", printTokens),
+		cli.DeclaredAs[tokenName](c.Invocation, "token.remove", "remove ADDRESS NAME",
+			"Revoke a token", printRevokedToken),
 	)
 	database.AddCommand(
 		c.databaseCreateCommand(),
-		c.databaseListCommand(),
+		cli.DeclaredAs[databaseFilter](c.Invocation, "database.list", "list",
+			"List the databases", printDatabases),
 		cli.DeclaredWithCheck(c.Invocation, manage.ConvertDatabase, printConversion, checkConversion),
 		c.databaseDropCommand(),
-		c.databaseRestoreCommand(),
+		cli.DeclaredAs[databaseRestore](c.Invocation, "database.restore", "restore NAME",
+			"Restore a dropped or quarantined database", printRestoredDatabase),
 		c.databaseGrantCommand(),
 		c.databaseQuotaCommand(),
 		cli.Command("feed NAME on|off", "Turn the change feed of a database on or off", 2, 2,
@@ -82,26 +87,17 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 	return cmd
 }
 
-func (c databaseCommands) databaseListCommand() *cobra.Command {
-	var in manage.DatabaseList
-	cmd := cli.Command("list", "List the databases", 0, 0, nil)
-	cmd.Flags().BoolVar(&in.Dropped, "dropped", false,
-		"include databases dropped in the last week, which can be restored")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		databases := []storage.Database{}
-		if err := c.Ask(cmd.Context(), "database.list", in, &databases); err != nil {
-			return err
-		}
-		return c.Print(databases, func(w io.Writer) {
-			fmt.Fprintln(w, "NAME\tOWNER\tDIALECT\tSIZE\tQUOTA\tGRANTS\tNOTES")
-			for _, d := range databases {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", d.Name, d.Owner, d.Dialect,
-					config.Size(d.Bytes).Rounded(), databaseQuotaOf(d), grantsOf(d),
-					databaseNotes(d))
-			}
-		})
+type databaseFilter struct {
+	Dropped bool `json:"dropped" help:"include databases dropped in the last week, which can be restored"`
+}
+
+func printDatabases(w io.Writer, databases []storage.Database) {
+	fmt.Fprintln(w, "NAME\tOWNER\tDIALECT\tSIZE\tQUOTA\tGRANTS\tNOTES")
+	for _, d := range databases {
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", d.Name, d.Owner, d.Dialect,
+			config.Size(d.Bytes).Rounded(), databaseQuotaOf(d), grantsOf(d),
+			databaseNotes(d))
 	}
-	return cmd
 }
 
 func printConversion(w io.Writer, r manage.DatabaseConverted) {
@@ -174,19 +170,13 @@ func (c databaseCommands) databaseDropCommand() *cobra.Command {
 	return cmd
 }
 
-func (c databaseCommands) databaseRestoreCommand() *cobra.Command {
-	var in manage.DatabaseRestore
-	cmd := cli.Command("restore NAME", "Restore a dropped or quarantined database", 1, 1, nil)
-	cmd.Flags().StringVar(&in.As, "as", "", "restore it under this name")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in.Name = args[0]
-		var back storage.Database
-		if err := c.Ask(cmd.Context(), "database.restore", in, &back); err != nil {
-			return err
-		}
-		return c.Print(back, cli.Line("restored database %s", back.Name))
-	}
-	return cmd
+type databaseRestore struct {
+	Name string `json:"name"`
+	As   string `json:"as" help:"restore it under this name"`
+}
+
+func printRestoredDatabase(w io.Writer, back storage.Database) {
+	fmt.Fprintf(w, "restored database %s\n", back.Name)
 }
 
 func (c databaseCommands) databaseGrantCommand() *cobra.Command {
@@ -220,13 +210,12 @@ func (c databaseCommands) databaseQuotaCommand() *cobra.Command {
 	cmd.Flags().Var(&quota, "size", "maximum size in bytes; 0: unlimited")
 	_ = cmd.MarkFlagRequired("size") // the flag exists
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		var changed storage.Database
-		if err := c.Ask(cmd.Context(), "database.quota",
-			manage.DatabaseQuota{Name: args[0], Quota: int64(quota)}, &changed); err != nil {
-			return err
-		}
-		return c.Print(changed, cli.Line("database %s uses %s; quota: %s", changed.Name,
-			config.Size(changed.Bytes).Rounded(), databaseQuotaOf(changed)))
+		return cli.Call(c.Invocation, cmd, "database.quota",
+			manage.DatabaseQuota{Name: args[0], Quota: int64(quota)},
+			func(w io.Writer, changed storage.Database) {
+				fmt.Fprintf(w, "database %s uses %s; quota: %s\n", changed.Name,
+					config.Size(changed.Bytes).Rounded(), databaseQuotaOf(changed))
+			})
 	}
 	return cmd
 }
@@ -235,56 +224,46 @@ func (c databaseCommands) databaseFeed(cmd *cobra.Command, args []string) error 
 	if args[1] != "on" && args[1] != "off" {
 		return cli.UsageOf(cmd, fmt.Errorf("the second argument must be on or off"))
 	}
-	var changed storage.Database
-	if err := c.Ask(cmd.Context(), "database.feed",
-		manage.DatabaseFeed{Name: args[0], On: args[1] == "on"}, &changed); err != nil {
-		return err
-	}
-	return c.Print(changed, cli.Line("the change feed of %s is %s", changed.Name, map[string]string{
-		"on":  "enabled",
-		"off": "disabled",
-	}[args[1]]))
+	return cli.Call(c.Invocation, cmd, "database.feed",
+		manage.DatabaseFeed{Name: args[0], On: args[1] == "on"},
+		func(w io.Writer, changed storage.Database) {
+			fmt.Fprintf(w, "the change feed of %s is %s\n", changed.Name, map[string]string{
+				"on":  "enabled",
+				"off": "disabled",
+			}[args[1]])
+		})
 }
 
-func (c databaseCommands) tokenAddCommand() *cobra.Command {
-	var in manage.TokenChange
-	cmd := cli.Command("add ADDRESS", "Create a token for an account, and show it once", 1, 1, nil)
-	cmd.Flags().StringVar(&in.Name, "name", "program", "name of the token")
-	cmd.Flags().DurationVar(&in.Valid, "valid", 0, "how long it is valid; 0: no expiry")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in.Address = args[0]
-		var made manage.TokenMade
-		if err := c.Ask(cmd.Context(), "token.add", in, &made); err != nil {
-			return err
+type tokenOwner struct {
+	Address string `json:"address" cli:"verbatim"`
+}
+
+type newToken struct {
+	tokenOwner
+	Name  string        `json:"name" default:"program" help:"name of the token"`
+	Valid time.Duration `json:"valid" help:"how long it is valid; 0: no expiry"`
+}
+
+func printNewToken(w io.Writer, made manage.TokenMade) {
+	fmt.Fprintf(w, "token (shown only now): %s\n", made.Token)
+}
+
+func printTokens(w io.Writer, tokens []storage.Token) {
+	for _, t := range tokens {
+		expires := "indefinitely"
+		if t.Expires != nil {
+			expires = "until " + t.Expires.Format(time.DateTime)
 		}
-		return c.Print(made, cli.Line("token (shown only now): %s", made.Token))
+		fmt.Fprintf(w, "%s\tmade %s\tgood %s\n", t.Name, t.Created.Format(time.DateTime),
+			expires)
 	}
-	return cmd
 }
 
-func (c databaseCommands) tokenList(cmd *cobra.Command, args []string) error {
-	tokens := []storage.Token{}
-	if err := c.Ask(cmd.Context(), "token.list", manage.TokenChange{Address: args[0]},
-		&tokens); err != nil {
-		return err
-	}
-	return c.Print(tokens, func(w io.Writer) {
-		for _, t := range tokens {
-			expires := "indefinitely"
-			if t.Expires != nil {
-				expires = "until " + t.Expires.Format(time.DateTime)
-			}
-			fmt.Fprintf(w, "%s\tmade %s\tgood %s\n", t.Name, t.Created.Format(time.DateTime),
-				expires)
-		}
-	})
+type tokenName struct {
+	tokenOwner
+	Name string `json:"name"`
 }
 
-func (c databaseCommands) tokenRemove(cmd *cobra.Command, args []string) error {
-	var out control.Removed
-	if err := c.Ask(cmd.Context(), "token.remove",
-		manage.TokenChange{Address: args[0], Name: args[1]}, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("token %s is revoked", args[1]))
+func printRevokedToken(w io.Writer, out control.Removed) {
+	fmt.Fprintf(w, "token %s is revoked\n", out.Removed)
 }

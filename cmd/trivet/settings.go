@@ -14,14 +14,9 @@ import (
 )
 
 func (c nodeCommands) settingsCommand() *cobra.Command {
-	export := cli.Command("export", "Print the settings of the cluster as text, without any secret",
-		0,
-		0, func(cmd *cobra.Command, _ []string) error {
-			var out manifest.Exported
-			if err := c.Ask(cmd.Context(), "settings.list", control.Nothing{}, &out); err != nil {
-				return err
-			}
-			return c.Print(out, cli.Line("%s", strings.TrimRight(out.Text, "\n")))
+	export := cli.DeclaredAs[control.Nothing](c.Invocation, "settings.list", "export",
+		"Print the settings of the cluster as text, without any secret", func(w io.Writer, out manifest.Exported) {
+			fmt.Fprintln(w, strings.TrimRight(out.Text, "\n"))
 		})
 	apply := cli.Command("apply FILE", "Apply a settings file to the cluster; - is standard input",
 		1,
@@ -36,12 +31,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		if *dryRun {
 			operation = "settings.try"
 		}
-		var out manifest.Applied
-		if err := c.Ask(cmd.Context(), operation, manifest.Request{Text: string(text)},
-			&out); err != nil {
-			return err
-		}
-		return c.Print(out, func(w io.Writer) { appliedText(w, out) })
+		return cli.Call(c.Invocation, cmd, operation, manifest.Request{Text: string(text)}, appliedText)
 	}
 	cmd := cli.Group("settings", "Export the replicated settings as text, and apply such a text")
 	cmd.AddCommand(export, apply)

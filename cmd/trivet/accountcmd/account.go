@@ -160,13 +160,11 @@ func (c accountCommands) accountQuotaCommand() *cobra.Command {
 				return cli.UsageOf(cmd, fmt.Errorf("--messages must be 0 or more"))
 			}
 		}
-		var account storage.Account
-		if err := c.Ask(cmd.Context(), "account.quota", change, &account); err != nil {
-			return err
-		}
-		return c.Print(account,
-			cli.Line("%s has %d messages (%s); quota: %s", account.Address,
-				account.UsedMessages, config.Size(account.UsedBytes).Rounded(), quotaOf(account)))
+		return cli.Call(c.Invocation, cmd, "account.quota", change,
+			func(w io.Writer, account storage.Account) {
+				fmt.Fprintf(w, "%s has %d messages (%s); quota: %s\n", account.Address,
+					account.UsedMessages, config.Size(account.UsedBytes).Rounded(), quotaOf(account))
+			})
 	}
 	return cmd
 }
@@ -199,16 +197,13 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 			cli.Inherit(cmd, "recipients", recipients, before.Own.Recipients)
 			in.Change = &storage.SubmissionLimit{Messages: *messages, Recipients: *recipients}
 		}
-		var out manage.LimitState
-		if err := c.Ask(cmd.Context(), "account.limit", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out,
-			cli.Line(
-				"%s has sent %d messages to %d recipients since %s and may send %s to %s an hour",
+		return cli.Call(c.Invocation, cmd, "account.limit", in, func(w io.Writer, out manage.LimitState) {
+			fmt.Fprintf(w,
+				"%s has sent %d messages to %d recipients since %s and may send %s to %s an hour\n",
 				out.Address, out.UsedMessages, out.UsedRecipients,
 				out.Until.Add(-time.Hour).Local().Format("15:04"),
-				anyNumber(out.Messages, "messages"), anyNumber(out.Recipients, "recipients")))
+				anyNumber(out.Messages, "messages"), anyNumber(out.Recipients, "recipients"))
+		})
 	}
 	return cmd
 }

@@ -69,9 +69,10 @@ func (c accountCommands) appPasswordCommand() *cobra.Command {
 	app := cli.Group("app-password", "App passwords: one for each program of an account")
 	app.AddCommand(
 		c.appPasswordAddCommand(),
-		cli.Command("list ADDRESS", "List the app passwords of an account", 1, 1,
-			c.appPasswordList),
-		cli.Command("remove ADDRESS NAME", "Revoke an app password", 2, 2, c.appPasswordRemove),
+		cli.DeclaredAs[control.Named](c.Invocation, "password.list", "list ADDRESS",
+			"List the app passwords of an account", printAppPasswords),
+		cli.DeclaredAs[appPasswordName](c.Invocation, "password.remove", "remove ADDRESS NAME",
+			"Revoke an app password", cli.PrintRemoved),
 	)
 	return app
 }
@@ -120,36 +121,17 @@ func (c accountCommands) appPasswordAddCommand() *cobra.Command {
 	return cmd
 }
 
-func (c accountCommands) appPasswordList(cmd *cobra.Command, args []string) error {
-	address, err := cli.AddressArgument(args[0])
-	if err != nil {
-		return err
-	}
-	list := []storage.AppPassword{}
-	if err := c.Ask(cmd.Context(), "password.list", control.Named{Name: address},
-		&list); err != nil {
-		return err
-	}
-	return c.Print(list, func(w io.Writer) {
-		for _, p := range list {
-			scope := p.Scope
-			if scope == "" {
-				scope = "all"
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\n", p.Name, scope, p.Created.Format(time.DateOnly))
+func printAppPasswords(w io.Writer, list []storage.AppPassword) {
+	for _, p := range list {
+		scope := p.Scope
+		if scope == "" {
+			scope = "all"
 		}
-	})
+		fmt.Fprintf(w, "%s\t%s\t%s\n", p.Name, scope, p.Created.Format(time.DateOnly))
+	}
 }
 
-func (c accountCommands) appPasswordRemove(cmd *cobra.Command, args []string) error {
-	address, err := cli.AddressArgument(args[0])
-	if err != nil {
-		return err
-	}
-	var out control.Removed
-	if err := c.Ask(cmd.Context(), "password.remove",
-		manage.AppPassword{Address: address, Name: args[1]}, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("%s is removed", out.Removed))
+type appPasswordName struct {
+	Address string `json:"address"`
+	Name    string `json:"name"`
 }

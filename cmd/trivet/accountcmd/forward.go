@@ -16,7 +16,8 @@ func (c addressCommands) forwardCommand() *cobra.Command {
 	forward := cli.Group("forward", "Mail forwarding")
 	forward.AddCommand(
 		c.forwardAddCommand(),
-		cli.Command("list", "List the accounts whose mail is forwarded", 0, 0, c.forwardList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "forward.list", "list",
+			"List the accounts whose mail is forwarded", printForwards),
 		cli.Command("remove ADDRESS", "Stop forwarding the mail of an account", 1, 1,
 			c.forwardRemove),
 	)
@@ -34,11 +35,9 @@ func (c addressCommands) forwardAddCommand() *cobra.Command {
 		}
 		in := map[string]any{"address": addresses[0], "targets": addresses[1:], "keep": *keep}
 		cli.OmitUnset(cmd, in, "keep")
-		var out storage.Forward
-		if err := c.Ask(cmd.Context(), "forward.set", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("mail for %s goes to %s", out.Address, forwardText(out)))
+		return cli.Call(c.Invocation, cmd, "forward.set", in, func(w io.Writer, out storage.Forward) {
+			fmt.Fprintf(w, "mail for %s goes to %s\n", out.Address, forwardText(out))
+		})
 	}
 	return cmd
 }
@@ -51,16 +50,10 @@ func forwardText(f storage.Forward) string {
 	return text
 }
 
-func (c addressCommands) forwardList(cmd *cobra.Command, _ []string) error {
-	forwards := []storage.Forward{}
-	if err := c.Ask(cmd.Context(), "forward.list", control.Nothing{}, &forwards); err != nil {
-		return err
+func printForwards(w io.Writer, forwards []storage.Forward) {
+	for _, f := range forwards {
+		fmt.Fprintf(w, "%s\t%s\n", f.Address, forwardText(f))
 	}
-	return c.Print(forwards, func(w io.Writer) {
-		for _, f := range forwards {
-			fmt.Fprintf(w, "%s\t%s\n", f.Address, forwardText(f))
-		}
-	})
 }
 
 func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error {

@@ -20,9 +20,11 @@ func (c addressCommands) groupCommand() *cobra.Command {
 	g := cli.Group("group", "Groups: simple mailing lists")
 	g.AddCommand(
 		c.groupAddCommand(),
-		cli.Command("list", "List the groups", 0, 0, c.groupList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "group.list", "list",
+			"List the groups", printGroups),
 		c.groupSetCommand(),
-		cli.Command("remove ADDRESS", "Remove a group", 1, 1, c.groupRemove),
+		cli.DeclaredAs[control.Named](c.Invocation, "group.remove", "remove ADDRESS",
+			"Remove a group", cli.PrintRemoved),
 	)
 	return g
 }
@@ -166,22 +168,8 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 	return cmd
 }
 
-func (c addressCommands) groupList(cmd *cobra.Command, _ []string) error {
-	groups := []storage.Group{}
-	if err := c.Ask(cmd.Context(), "group.list", control.Nothing{}, &groups); err != nil {
-		return err
+func printGroups(w io.Writer, groups []storage.Group) {
+	for _, g := range groups {
+		fmt.Fprintf(w, "%s\tfrom %s\t%s\n", g.Address, g.Senders, strings.Join(g.Members, ", "))
 	}
-	return c.Print(groups, func(w io.Writer) {
-		for _, g := range groups {
-			fmt.Fprintf(w, "%s\tfrom %s\t%s\n", g.Address, g.Senders, strings.Join(g.Members, ", "))
-		}
-	})
-}
-
-func (c addressCommands) groupRemove(cmd *cobra.Command, args []string) error {
-	address, err := cli.AddressArgument(args[0])
-	if err != nil {
-		return err
-	}
-	return c.Remove(cmd, "group.remove", control.Named{Name: address})
 }

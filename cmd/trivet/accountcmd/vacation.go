@@ -17,7 +17,8 @@ func (c addressCommands) vacationCommand() *cobra.Command {
 	vacation := cli.Group("vacation", "Automatic replies")
 	vacation.AddCommand(
 		c.vacationSetCommand(),
-		cli.Command("show ADDRESS", "Show the automatic reply of an account", 1, 1, c.vacationShow),
+		cli.DeclaredAs[control.Named](c.Invocation, "vacation.show", "show ADDRESS",
+			"Show the automatic reply of an account", printVacation),
 		cli.Command("remove ADDRESS", "Turn off the automatic reply of an account", 1, 1,
 			c.vacationRemove),
 	)
@@ -70,42 +71,30 @@ func (c addressCommands) vacationSetCommand() *cobra.Command {
 		in := map[string]any{"address": address, "text": string(text), "subject": *subject,
 			"from": from.Time, "until": until.Time, "every": time.Duration(days)}
 		cli.OmitUnset(cmd, in, "subject", "from", "until", "every")
-		var out storage.Vacation
-		if err := c.Ask(cmd.Context(), "vacation.set", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("automatic reply enabled for %s", out.Address))
+		return cli.Call(c.Invocation, cmd, "vacation.set", in, func(w io.Writer, out storage.Vacation) {
+			fmt.Fprintf(w, "automatic reply enabled for %s\n", out.Address)
+		})
 	}
 	return cmd
 }
 
-func (c addressCommands) vacationShow(cmd *cobra.Command, args []string) error {
-	address, err := cli.AddressArgument(args[0])
-	if err != nil {
-		return err
+func printVacation(w io.Writer, v storage.Vacation) {
+	if v.Text == "" {
+		fmt.Fprintf(w, "%s has no automatic reply\n", v.Address)
+		return
 	}
-	var v storage.Vacation
-	if err := c.Ask(cmd.Context(), "vacation.show", control.Named{Name: address}, &v); err != nil {
-		return err
+	for _, bound := range []struct {
+		name string
+		at   time.Time
+	}{{"from", v.From}, {"until", v.Until}} {
+		if !bound.at.IsZero() {
+			fmt.Fprintf(w, "%s %s\n", bound.name, bound.at.Local().Format(time.DateTime))
+		}
 	}
-	return c.Print(v, func(w io.Writer) {
-		if v.Text == "" {
-			fmt.Fprintf(w, "%s has no automatic reply\n", address)
-			return
-		}
-		for _, bound := range []struct {
-			name string
-			at   time.Time
-		}{{"from", v.From}, {"until", v.Until}} {
-			if !bound.at.IsZero() {
-				fmt.Fprintf(w, "%s %s\n", bound.name, bound.at.Local().Format(time.DateTime))
-			}
-		}
-		if v.Subject != "" {
-			fmt.Fprintf(w, "Subject: %s\n", v.Subject)
-		}
-		fmt.Fprintf(w, "\n%s", v.Text)
-	})
+	if v.Subject != "" {
+		fmt.Fprintf(w, "Subject: %s\n", v.Subject)
+	}
+	fmt.Fprintf(w, "\n%s", v.Text)
 }
 
 func (c addressCommands) vacationRemove(cmd *cobra.Command, args []string) error {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -18,11 +19,24 @@ import (
 )
 
 // Declared builds a command from the spec of a control operation. The request contains only the
-// fields given on the command line, and text prints the result.
+// fields that are given on the command line or have a default tag, and text prints the result.
+// Arguments in brackets are optional. The tag cli:"verbatim" leaves the check of an address or a
+// domain to the node, and cli:"lower" converts an argument to lower case.
 func Declared[In, Out any](
 	c *Invocation, spec control.Spec[In, Out], text func(io.Writer, Out),
 ) *cobra.Command {
 	return DeclaredWithCheck(c, spec, text, func(Out) error { return nil })
+}
+
+// DeclaredAs is like [Declared] for an operation that has no spec of its own. use is the name of the
+// command, followed by the synopsis of its arguments.
+func DeclaredAs[In, Out any](
+	c *Invocation, operation, use, summary string, text func(io.Writer, Out),
+) *cobra.Command {
+	_, args, _ := strings.Cut(use, " ")
+	cmd := Declared(c, control.Spec[In, Out]{Name: operation, Args: args, Summary: summary}, text)
+	cmd.Use = use
+	return cmd
 }
 
 // DeclaredWithCheck is like [Declared], but the result may be a partial failure: the command prints
@@ -36,10 +50,12 @@ func DeclaredWithCheck[In, Out any](
 		most = Unlimited
 	}
 	use := strings.TrimSpace(spec.Name[strings.LastIndexByte(spec.Name, '.')+1:] + " " + spec.Args)
-	cmd := Command(use, spec.Summary, len(names), most, nil)
+	least := len(names) - strings.Count(spec.Args, "[")
+	cmd := Command(use, spec.Summary, least, most, nil)
 	parameters := make([]parameter, len(fields))
 	for i, f := range fields {
-		if parameters[i].Field = f; i < len(names) {
+		parameters[i].Field = f
+		if i < len(names) {
 			parameters[i].argument = names[i]
 		} else {
 			parameters[i].addFlag(cmd.Flags())
@@ -94,6 +110,8 @@ func (p *parameter) kind() reflect.Kind {
 
 func (p *parameter) list() bool { return p.Type == reflect.TypeFor[[]string]() }
 
+func (p *parameter) duration() bool { return p.Type == reflect.TypeFor[time.Duration]() }
+
 func (p *parameter) addFlag(flags *pflag.FlagSet) {
 	name, help := strings.ReplaceAll(p.Key, "_", "-"), p.Tag.Get("help")
 	switch {
@@ -106,22 +124,34 @@ func (p *parameter) addFlag(flags *pflag.FlagSet) {
 		flags.StringArray(name, nil, help+`; may be repeated; "": none`)
 	case p.kind() == reflect.Bool:
 		flags.Bool(name, false, help)
+	case p.duration():
+		flags.Duration(name, 0, help)
+	case p.kind() == reflect.Int:
+		flags.Int(name, 0, help)
 	case p.kind() == reflect.Int64:
 		flags.Int64(name, 0, help)
 	default:
 		flags.String(name, "", help)
 	}
 	p.flag = flags.Lookup(name)
+	if value := p.Tag.Get("default"); value != "" {
+		p.flag.DefValue = value
+		if err := p.flag.Value.Set(value); err != nil {
+			panic(err) // the tag is part of the program
+		}
+	}
 }
 
 // given returns the parameter's values on the command line, or nil if it was not given.
 func (p *parameter) given(args []string, position int) []string {
 	switch {
+	case p.flag == nil && position >= len(args):
+		return nil
 	case p.flag == nil && p.list():
 		return args[position:]
 	case p.flag == nil:
 		return args[position : position+1]
-	case !p.flag.Changed, p.is("stdin") && p.flag.Value.String() == "false":
+	case !p.flag.Changed && p.Tag.Get("default") == "", p.is("stdin") && p.flag.Value.String() == "false":
 		return nil
 	case p.list():
 		return p.flag.Value.(pflag.SliceValue).GetSlice()
@@ -138,7 +168,8 @@ func (c *Invocation) request(parameters []parameter, args []string) (map[string]
 			if err != nil {
 				return nil, err
 			}
-			if request[p.Key] = value; text != "" {
+			request[p.Key] = value
+			if text != "" {
 				list = append(list, value)
 			}
 			if p.list() {
@@ -163,6 +194,10 @@ func (c *Invocation) value(p parameter, text string) (any, error) {
 			return string(data), err
 		}
 		return data, err
+	case p.is("verbatim"):
+		return text, nil
+	case p.is("lower"):
+		return strings.ToLower(text), nil
 	case strings.HasSuffix(p.argument, "DOMAIN"):
 		domain, err := DomainArgument(text)
 		return domain.Name, err
@@ -174,7 +209,9 @@ func (c *Invocation) value(p parameter, text string) (any, error) {
 		return AddressArgument(text)
 	case p.kind() == reflect.Bool:
 		return text == "true", nil
-	case p.kind() == reflect.Int64:
+	case p.duration():
+		return time.ParseDuration(text)
+	case p.kind() == reflect.Int, p.kind() == reflect.Int64:
 		return NumberArgument(text)
 	}
 	return text, nil

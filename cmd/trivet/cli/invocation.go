@@ -33,9 +33,17 @@ func (c *Invocation) Ask(ctx context.Context, name string, in, out any) error {
 
 // Remove calls a removal operation and prints what was removed.
 func (c *Invocation) Remove(cmd *cobra.Command, operation string, in control.Named) error {
-	var out control.Removed
+	return Call(c, cmd, operation, in, PrintRemoved)
+}
+
+// Call calls an operation and prints its result. It serves the commands that cannot be [Declared],
+// because they compute or check their request.
+func Call[Out any](
+	c *Invocation, cmd *cobra.Command, operation string, in any, text func(io.Writer, Out),
+) error {
+	var out Out
 	if err := c.Ask(cmd.Context(), operation, in, &out); err != nil {
 		return err
 	}
-	return c.Print(out, func(w io.Writer) { PrintRemoved(w, out) })
+	return c.Print(out, func(w io.Writer) { text(w, out) })
 }

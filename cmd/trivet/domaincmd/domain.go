@@ -83,11 +83,9 @@ func (c domainCommands) domainSetCommand() *cobra.Command {
 		if flags.Changed("directory") {
 			change.Directory = directory
 		}
-		var out storage.Domain
-		if err := c.Ask(cmd.Context(), "domain.set", change, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s%s", out.Name, domainText(out)))
+		return cli.Call(c.Invocation, cmd, "domain.set", change, func(w io.Writer, out storage.Domain) {
+			fmt.Fprintf(w, "%s%s\n", out.Name, domainText(out))
+		})
 	}
 	return cmd
 }
@@ -126,11 +124,10 @@ func (c domainCommands) domainAdministratorCommand() *cobra.Command {
 		} else if *remove {
 			return config.Usagef("--remove needs the ADDRESS of an administrator")
 		}
-		var out manage.Administrators
-		if err := c.Ask(cmd.Context(), "domain.administrator", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s", strings.Join(out.Administrators, "\n")))
+		return cli.Call(c.Invocation, cmd, "domain.administrator", in,
+			func(w io.Writer, out manage.Administrators) {
+				fmt.Fprintln(w, strings.Join(out.Administrators, "\n"))
+			})
 	}
 	return cmd
 }

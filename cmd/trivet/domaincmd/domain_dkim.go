@@ -3,7 +3,6 @@ package domaincmd
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,39 +15,26 @@ import (
 func (c domainCommands) dkimCommand() *cobra.Command {
 	dkim := cli.Group("dkim", "DKIM signing keys")
 	dkim.AddCommand(
-		cli.Command("list DOMAIN", "List the keys of a domain, with their states", 1, 1,
-			c.dkimList),
+		cli.DeclaredAs[dkimDomain](c.Invocation, "dkim.list", "list DOMAIN",
+			"List the keys of a domain, with their states", printKeys),
 		c.dkimRotateCommand(),
-		c.dkimActivateCommand(),
-		c.dkimRemoveCommand(),
+		cli.DeclaredAs[dkimActivation](c.Invocation, "dkim.activate", "activate DOMAIN SELECTOR",
+			"Sign with a key whose record is published, and retire the previous key", printActivated),
+		cli.DeclaredAs[dkimRemoval](c.Invocation, "dkim.remove", "remove DOMAIN SELECTOR",
+			"Remove a key that no longer signs", cli.PrintRemoved),
 	)
 	return dkim
 }
 
-func dkimArguments(args []string) (zone.DKIMChange, error) {
-	domain, err := cli.DomainArgument(args[0])
-	in := zone.DKIMChange{Domain: domain.Name}
-	if len(args) > 1 {
-		in.Selector = strings.ToLower(args[1])
-	}
-	return in, err
+type dkimDomain struct {
+	Domain string `json:"domain"`
 }
 
-func (c domainCommands) dkimList(cmd *cobra.Command, args []string) error {
-	in, err := dkimArguments(args)
-	if err != nil {
-		return err
+func printKeys(w io.Writer, keys []zone.DKIMKey) {
+	for _, k := range keys {
+		fmt.Fprintf(w, "%s\t%s\t%s\tsince %s\n", k.Selector, k.Algorithm, k.State,
+			k.Changed.Format(time.DateOnly))
 	}
-	keys := []zone.DKIMKey{}
-	if err := c.Ask(cmd.Context(), "dkim.list", in, &keys); err != nil {
-		return err
-	}
-	return c.Print(keys, func(w io.Writer) {
-		for _, k := range keys {
-			fmt.Fprintf(w, "%s\t%s\t%s\tsince %s\n", k.Selector, k.Algorithm, k.State,
-				k.Changed.Format(time.DateOnly))
-		}
-	})
 }
 
 func (c domainCommands) dkimRotateCommand() *cobra.Command {
@@ -57,11 +43,11 @@ func (c domainCommands) dkimRotateCommand() *cobra.Command {
 	ed := cmd.Flags().Bool("ed25519", false,
 		"an Ed25519 key (RFC 8463) beside the RSA one, for receivers that know it")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := dkimArguments(args)
+		domain, err := cli.DomainArgument(args[0])
 		if err != nil {
 			return err
 		}
-		in.Ed25519 = *ed
+		in := zone.DKIMChange{Domain: domain.Name, Ed25519: *ed}
 		var key zone.DKIMKey
 		if err := c.Ask(cmd.Context(), "dkim.rotate", in, &key); err != nil {
 			return err
@@ -82,39 +68,18 @@ func (c domainCommands) dkimRotateCommand() *cobra.Command {
 	return cmd
 }
 
-func (c domainCommands) dkimActivateCommand() *cobra.Command {
-	cmd := cli.Command("activate DOMAIN SELECTOR",
-		"Sign with a key whose record is published, and retire the previous key", 2, 2, nil)
-	force := cmd.Flags().Bool("force", false, "even if the DNS does not have its record")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := dkimArguments(args)
-		if err != nil {
-			return err
-		}
-		in.Force = *force
-		var key zone.DKIMKey
-		if err := c.Ask(cmd.Context(), "dkim.activate", in, &key); err != nil {
-			return err
-		}
-		return c.Print(key, cli.Line("mail of %s is signed with %s", key.Domain, key.Selector))
-	}
-	return cmd
+type dkimActivation struct {
+	Domain   string `json:"domain"`
+	Selector string `json:"selector" cli:"lower"`
+	Force    bool   `json:"force" help:"even if the DNS does not have its record"`
 }
 
-func (c domainCommands) dkimRemoveCommand() *cobra.Command {
-	cmd := cli.Command("remove DOMAIN SELECTOR", "Remove a key that no longer signs", 2, 2, nil)
-	force := cmd.Flags().Bool("force", false, "even if mail that it signed may still be on its way")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := dkimArguments(args)
-		if err != nil {
-			return err
-		}
-		in.Force = *force
-		var out control.Removed
-		if err := c.Ask(cmd.Context(), "dkim.remove", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s is removed", out.Removed))
-	}
-	return cmd
+func printActivated(w io.Writer, key zone.DKIMKey) {
+	fmt.Fprintf(w, "mail of %s is signed with %s\n", key.Domain, key.Selector)
+}
+
+type dkimRemoval struct {
+	Domain   string `json:"domain"`
+	Selector string `json:"selector" cli:"lower"`
+	Force    bool   `json:"force" help:"even if mail that it signed may still be on its way"`
 }

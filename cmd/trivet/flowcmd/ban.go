@@ -18,7 +18,8 @@ import (
 func (c flowCommands) banCommand() *cobra.Command {
 	ban := cli.Group("ban", "Networks whose connections are refused")
 	ban.AddCommand(
-		cli.Command("list", "List the bans in force", 0, 0, c.banList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "ban.list", "list",
+			"List the bans in force", printBans),
 		c.banAddCommand(),
 		cli.Command("lift NETWORK", "End a ban", 1, 1, c.banLift),
 	)
@@ -38,20 +39,14 @@ func networkArgument(text string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-func (c flowCommands) banList(cmd *cobra.Command, _ []string) error {
-	bans := []storage.Ban{}
-	if err := c.Ask(cmd.Context(), "ban.list", control.Nothing{}, &bans); err != nil {
-		return err
-	}
-	return c.Print(bans, func(w io.Writer) {
-		for _, b := range bans {
-			until := "permanent"
-			if !b.Expires.IsZero() {
-				until = "until " + b.Expires.Local().Format(time.DateTime)
-			}
-			fmt.Fprintf(w, "%s\t%s\t%s\n", b.Network, until, b.Reason)
+func printBans(w io.Writer, bans []storage.Ban) {
+	for _, b := range bans {
+		until := "permanent"
+		if !b.Expires.IsZero() {
+			until = "until " + b.Expires.Local().Format(time.DateTime)
 		}
-	})
+		fmt.Fprintf(w, "%s\t%s\t%s\n", b.Network, until, b.Reason)
+	}
 }
 
 func (c flowCommands) banAddCommand() *cobra.Command {
@@ -72,11 +67,9 @@ func (c flowCommands) banAddCommand() *cobra.Command {
 		if length > 0 {
 			in.Expires = time.Now().Add(time.Duration(length))
 		}
-		var out storage.Ban
-		if err := c.Ask(cmd.Context(), "ban.add", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s is banned", out.Network))
+		return cli.Call(c.Invocation, cmd, "ban.add", in, func(w io.Writer, out storage.Ban) {
+			fmt.Fprintf(w, "%s is banned\n", out.Network)
+		})
 	}
 	return cmd
 }
@@ -86,9 +79,8 @@ func (c flowCommands) banLift(cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	var out control.Removed
-	if err := c.Ask(cmd.Context(), "ban.lift", storage.Ban{Network: network}, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("lifted the ban on %s", out.Removed))
+	return cli.Call(c.Invocation, cmd, "ban.lift", storage.Ban{Network: network},
+		func(w io.Writer, out control.Removed) {
+			fmt.Fprintf(w, "lifted the ban on %s\n", out.Removed)
+		})
 }

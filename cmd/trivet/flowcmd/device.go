@@ -19,7 +19,8 @@ func (c flowCommands) deviceCommand() *cobra.Command {
 		cli.Command("add NETWORK ACCOUNT",
 			"Let an address, or a private network, send as an account",
 			2, 2, c.deviceAdd),
-		cli.Command("list", "List the networks of devices", 0, 0, c.deviceList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "device.list", "list",
+			"List the networks of devices", printDevices),
 		cli.Command("remove NETWORK", "Require login again from the devices of a network", 1, 1,
 			c.deviceRemove),
 	)
@@ -58,16 +59,10 @@ func (c flowCommands) deviceAdd(cmd *cobra.Command, args []string) error {
 	return c.Print(out, cli.Line("%s sends as %s without login", out.Network, out.Account))
 }
 
-func (c flowCommands) deviceList(cmd *cobra.Command, _ []string) error {
-	devices := []storage.Device{}
-	if err := c.Ask(cmd.Context(), "device.list", control.Nothing{}, &devices); err != nil {
-		return err
+func printDevices(w io.Writer, devices []storage.Device) {
+	for _, d := range devices {
+		fmt.Fprintf(w, "%s\t%s\n", d.Network, d.Account)
 	}
-	return c.Print(devices, func(w io.Writer) {
-		for _, d := range devices {
-			fmt.Fprintf(w, "%s\t%s\n", d.Network, d.Account)
-		}
-	})
 }
 
 func (c flowCommands) deviceRemove(cmd *cobra.Command, args []string) error {

@@ -21,9 +21,8 @@ func (c flowCommands) queueCommand() *cobra.Command {
 	queue := cli.Group("queue", "Mail that waits to be sent to other systems")
 	queue.AddCommand(
 		c.queueListCommand(),
-		cli.Command("show ID", "Show a message of the queue and the status of each recipient", 1,
-			1,
-			c.queueShow),
+		cli.DeclaredAs[control.Named](c.Invocation, "queue.show", "show ID",
+			"Show a message of the queue and the status of each recipient", printQueued),
 		c.queueChangeCommand(storage.QueueRetry, "retry", "Retry delivery now, also to held recipients"),
 		c.queueChangeCommand(storage.QueueHold, "hold",
 			"Suspend delivery to recipients until 'queue retry'"),
@@ -154,11 +153,7 @@ func (c flowCommands) queueListCommand() *cobra.Command {
 			return cli.UsageOf(cmd, fmt.Errorf("--limit must be from 1 to %d", storage.MaxQueuePage))
 		}
 		f.Limit, f.After = *limit, *after
-		out := outbound.QueueList{}
-		if err := c.Ask(cmd.Context(), "queue.list", f, &out); err != nil {
-			return err
-		}
-		return c.Print(out, func(w io.Writer) { queueText(w, out) })
+		return cli.Call(c.Invocation, cmd, "queue.list", f, queueText)
 	}
 	return cmd
 }
@@ -191,18 +186,12 @@ func (c flowCommands) queueDropCommand() *cobra.Command {
 	return cmd
 }
 
-func (c flowCommands) queueShow(cmd *cobra.Command, args []string) error {
-	var out outbound.QueueShown
-	if err := c.Ask(cmd.Context(), "queue.show", control.Named{Name: args[0]}, &out); err != nil {
-		return err
-	}
-	return c.Print(out, func(w io.Writer) {
-		m := out.Message
-		fmt.Fprintf(w, "message\t%d\ntrace\t%s\nfrom\t<%s>\nsize\t%d bytes\nreceived\t%s\n"+
-			"pending\t%d recipients\n\n", m.ID, m.TraceID, m.Sender, m.Size,
-			m.Created.Format(time.RFC3339), m.Pending)
-		QueueTable(w, time.Now(), out.Recipients)
-	})
+func printQueued(w io.Writer, out outbound.QueueShown) {
+	m := out.Message
+	fmt.Fprintf(w, "message\t%d\ntrace\t%s\nfrom\t<%s>\nsize\t%d bytes\nreceived\t%s\n"+
+		"pending\t%d recipients\n\n", m.ID, m.TraceID, m.Sender, m.Size,
+		m.Created.Format(time.RFC3339), m.Pending)
+	QueueTable(w, time.Now(), out.Recipients)
 }
 
 // queueChangeVerbs holds the verb with which the result of each change is reported.

@@ -21,8 +21,10 @@ const smarthostPort = 587
 func (c flowCommands) routeCommand() *cobra.Command {
 	route := cli.Group("route", "Smarthosts: where mail goes instead of the domain's MX")
 	route.AddCommand(c.routeSetCommand(),
-		cli.Command("list", "List the routes", 0, 0, c.routeList),
-		c.routeRemoveCommand())
+		cli.DeclaredAs[control.Nothing](c.Invocation, "route.list", "list",
+			"List the routes", printRoutes),
+		cli.DeclaredAs[oldRoute](c.Invocation, "route.remove", "remove DOMAIN",
+			"Remove a route", cli.PrintRemoved))
 	return route
 }
 
@@ -65,12 +67,10 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 		if err := c.inheritRoute(cmd, &in.QueueRoute, in.Host != args[1]); err != nil {
 			return err
 		}
-		var out storage.QueueRoute
-		if err := c.Ask(cmd.Context(), "route.set", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("mail %s %s goes to %s, port %d", routeDirection(out.Sender),
-			out.Domain, out.Host, out.Port))
+		return cli.Call(c.Invocation, cmd, "route.set", in, func(w io.Writer, out storage.QueueRoute) {
+			fmt.Fprintf(w, "mail %s %s goes to %s, port %d\n", routeDirection(out.Sender),
+				out.Domain, out.Host, out.Port)
+		})
 	}
 	return cmd
 }
@@ -100,29 +100,14 @@ func routeDirection(sender bool) string {
 	return "for"
 }
 
-func (c flowCommands) routeList(cmd *cobra.Command, _ []string) error {
-	routes := []storage.QueueRoute{}
-	if err := c.Ask(cmd.Context(), "route.list", control.Nothing{}, &routes); err != nil {
-		return err
+func printRoutes(w io.Writer, routes []storage.QueueRoute) {
+	for _, r := range routes {
+		fmt.Fprintf(w, "%s\t%s\t%s:%d\t%s\t%s\n", routeDirection(r.Sender), r.Domain, r.Host,
+			r.Port, r.TLS, r.User)
 	}
-	return c.Print(routes, func(w io.Writer) {
-		for _, r := range routes {
-			fmt.Fprintf(w, "%s\t%s\t%s:%d\t%s\t%s\n", routeDirection(r.Sender), r.Domain, r.Host,
-				r.Port, r.TLS, r.User)
-		}
-	})
 }
 
-func (c flowCommands) routeRemoveCommand() *cobra.Command {
-	cmd := cli.Command("remove DOMAIN", "Remove a route", 1, 1, nil)
-	sender := cmd.Flags().Bool("sender", false, "remove the route for mail from the domain")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		var out control.Removed
-		if err := c.Ask(cmd.Context(), "route.remove",
-			outbound.OldRoute{Name: args[0], Sender: *sender}, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s is removed", out.Removed))
-	}
-	return cmd
+type oldRoute struct {
+	Name   string `json:"name" cli:"verbatim"`
+	Sender bool   `json:"sender" help:"remove the route for mail from the domain"`
 }

@@ -15,7 +15,8 @@ import (
 func (c flowCommands) senderCommand() *cobra.Command {
 	cmd := cli.Group("sender", "Exceptions to the DMARC policies of remote domains")
 	cmd.AddCommand(
-		cli.Command("list", "List the exceptions", 0, 0, c.senderList),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "sender.list", "list",
+			"List the exceptions", printSenders),
 		cli.Command("policy DOMAIN none|quarantine|reject|default",
 			"Use this policy (DMARC) instead of what a domain publishes", 2, 2, c.senderPolicy),
 		cli.Command("trust DOMAIN", "Trust a domain's ARC seals", 1, 1, c.senderTrust),
@@ -25,16 +26,10 @@ func (c flowCommands) senderCommand() *cobra.Command {
 	return cmd
 }
 
-func (c flowCommands) senderList(cmd *cobra.Command, _ []string) error {
-	policies := []storage.SenderPolicy{}
-	if err := c.Ask(cmd.Context(), "sender.list", control.Nothing{}, &policies); err != nil {
-		return err
+func printSenders(w io.Writer, policies []storage.SenderPolicy) {
+	for _, p := range policies {
+		fmt.Fprintln(w, senderText(p))
 	}
-	return c.Print(policies, func(w io.Writer) {
-		for _, p := range policies {
-			fmt.Fprintln(w, senderText(p))
-		}
-	})
 }
 
 // senderText formats a domain's DMARC policy override and ARC trust as a table row.
@@ -73,9 +68,7 @@ func (c flowCommands) senderDistrust(cmd *cobra.Command, args []string) error {
 }
 
 func (c flowCommands) changeSender(cmd *cobra.Command, in reports.SenderChange) error {
-	var out storage.SenderPolicy
-	if err := c.Ask(cmd.Context(), "sender.set", in, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("%s", senderText(out)))
+	return cli.Call(c.Invocation, cmd, "sender.set", in, func(w io.Writer, out storage.SenderPolicy) {
+		fmt.Fprintln(w, senderText(out))
+	})
 }

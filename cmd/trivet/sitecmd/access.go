@@ -1,6 +1,10 @@
 package sitecmd
 
 import (
+	"fmt"
+	"io"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
@@ -26,25 +30,25 @@ func (c siteCommands) grantCommand() *cobra.Command {
 }
 
 func (c siteCommands) tokenCommand() *cobra.Command {
-	add := cli.Command("add NAME LABEL", "Create a token, and show it once", 2, 2, nil)
-	valid := add.Flags().Duration("valid", 0, "how long it works; by default until it is removed")
-	add.RunE = func(cmd *cobra.Command, args []string) error {
-		token := sites.Token{Name: args[0], Label: args[1], Valid: *valid}
-		if err := c.Ask(cmd.Context(), "site.token.add", token, &token); err != nil {
-			return err
-		}
-		return c.Print(token, cli.Line("%s", token.Secret))
-	}
+	add := cli.DeclaredAs[newToken](c.Invocation, "site.token.add", "add NAME LABEL",
+		"Create a token, and show it once", func(w io.Writer, t sites.Token) { fmt.Fprintln(w, t.Secret) })
 	group := cli.Group("token", "Tokens that can deploy to one site and nothing else")
-	group.AddCommand(add, cli.Command("remove NAME LABEL", "Revoke a token", 2, 2, c.removeToken))
+	group.AddCommand(add,
+		cli.DeclaredAs[tokenLabel](c.Invocation, "site.token.remove", "remove NAME LABEL",
+			"Revoke a token", printRevokedToken))
 	return group
 }
 
-func (c siteCommands) removeToken(cmd *cobra.Command, args []string) error {
-	var out control.Removed
-	if err := c.Ask(cmd.Context(), "site.token.remove",
-		sites.Token{Name: args[0], Label: args[1]}, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("token %s is revoked", out.Removed))
+type tokenLabel struct {
+	Name  string `json:"name"`
+	Label string `json:"label"`
+}
+
+type newToken struct {
+	tokenLabel
+	Valid time.Duration `json:"valid" help:"how long it works; by default until it is removed"`
+}
+
+func printRevokedToken(w io.Writer, out control.Removed) {
+	fmt.Fprintf(w, "token %s is revoked\n", out.Removed)
 }

@@ -5,6 +5,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/node/control"
 	"trivet/node/sites"
 )
 
@@ -20,7 +21,8 @@ func Commands(in *cli.Invocation, throwAway ThrowAway) []*cobra.Command {
 		c.packCommand(),
 		c.promoteCommand(),
 		c.rollbackCommand(),
-		c.WithRemoved("site", cli.Command("list", "List the sites", 0, 0, c.list)),
+		c.WithRemoved("site", cli.DeclaredAs[control.Nothing](c.Invocation, "site.list", "list",
+			"List the sites", printSites)),
 		cli.Command("show NAME", "Show environments, deployments and roles", 1, 1, c.show),
 		c.logCommand(),
 		c.traceCommand(),

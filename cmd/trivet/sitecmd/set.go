@@ -39,11 +39,7 @@ func (c siteCommands) setCommand() *cobra.Command {
 		if reflect.DeepEqual(in, apps.Change{Target: in.Target}) {
 			operation, request = "site.app.show", in.Target
 		}
-		var s apps.Settings
-		if err := c.Ask(cmd.Context(), operation, request, &s); err != nil {
-			return err
-		}
-		return c.Print(s, func(w io.Writer) { writeAppSettings(w, s) })
+		return cli.Call(c.Invocation, cmd, operation, request, writeAppSettings)
 	}
 	return cmd
 }

@@ -9,18 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"trivet/cmd/trivet/cli"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/storage"
 )
 
-func (c siteCommands) list(cmd *cobra.Command, _ []string) error {
-	var all []storage.Site
-	if err := c.Ask(cmd.Context(), "site.list", control.Nothing{}, &all); err != nil {
-		return err
-	}
-	return c.Print(all, func(w io.Writer) { environmentTable(w, all...) })
-}
+func printSites(w io.Writer, all []storage.Site) { environmentTable(w, all...) }
 
 func (c siteCommands) show(cmd *cobra.Command, args []string) error {
 	return c.printSite(cmd, "site.show", control.Named{Name: args[0]})
@@ -28,11 +23,7 @@ func (c siteCommands) show(cmd *cobra.Command, args []string) error {
 
 // printSite calls an operation and prints the site that it returns.
 func (c siteCommands) printSite(cmd *cobra.Command, operation string, in any) error {
-	var site storage.Site
-	if err := c.Ask(cmd.Context(), operation, in, &site); err != nil {
-		return err
-	}
-	return c.Print(site, func(w io.Writer) {
+	return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, site storage.Site) {
 		environmentTable(w, site)
 		if len(site.Deployments) > 0 {
 			fmt.Fprintln(w, "\nDEPLOYMENT\tCREATED\tBY\tFILES\tSIZE")

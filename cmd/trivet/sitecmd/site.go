@@ -56,13 +56,11 @@ func (c siteCommands) addCommand() *cobra.Command {
 		if err := in.read(args[0]); err != nil {
 			return err
 		}
-		var site storage.Site
-		if err := c.Ask(cmd.Context(), "site.add", in.Setup, &site); err != nil {
-			return err
-		}
-		return c.Print(site, cli.Line("%s is added; point %s at this server in the DNS\n"+
-			"unknown names do not show the webmail; see 'trivet site settings --help'",
-			site.Name, strings.Join(site.Environments[0].Hosts, " and ")))
+		return cli.Call(c.Invocation, cmd, "site.add", in.Setup, func(w io.Writer, site storage.Site) {
+			fmt.Fprintf(w, "%s is added; point %s at this server in the DNS\n"+
+				"unknown names do not show the webmail; see 'trivet site settings --help'\n",
+				site.Name, strings.Join(site.Environments[0].Hosts, " and "))
+		})
 	}
 	return cmd
 }

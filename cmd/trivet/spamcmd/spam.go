@@ -21,9 +21,12 @@ func (c spamCommands) spamCommand() *cobra.Command {
 		cli.Paged(c.spamPolicyCommand()),
 		c.spamLearnCommand(),
 		c.spamCheckCommand(),
-		cli.Paged(c.spamStatsCommand()),
-		c.spamScoresCommand(),
-		c.spamForgetCommand(),
+		cli.Paged(cli.DeclaredAs[control.Named](c.Invocation, "spam.stats", "stats [ADDRESS]",
+			"Show training statistics of the server and of accounts", printStats)),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "spam.scores", "scores",
+			"Show the scores of recent messages, and their reasons", printScores),
+		cli.DeclaredAs[control.Named](c.Invocation, "spam.forget", "forget ADDRESS|*",
+			"Reset the training of an account, or with * of the server", printTrainingReset),
 		c.spamEvaluateCommand(),
 	)
 	cmd.AddCommand(c.spamSenderCommands()...)
@@ -60,25 +63,20 @@ func (c spamCommands) spamPolicyCommand() *cobra.Command {
 				*f.to = *f.from
 			}
 		}
-		var out storage.SpamPolicy
-		if err := c.Ask(cmd.Context(), "spam.policy", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s", spamPolicyText(out)))
+		return cli.Call(c.Invocation, cmd, "spam.policy", in, func(w io.Writer, out storage.SpamPolicy) {
+			fmt.Fprintln(w, spamPolicyText(out))
+		})
 	}
 	return cmd
 }
 
 func (c spamCommands) spamPolicies(cmd *cobra.Command) error {
-	policies := []storage.SpamPolicy{}
-	if err := c.Ask(cmd.Context(), "spam.policies", control.Nothing{}, &policies); err != nil {
-		return err
-	}
-	return c.Print(policies, func(w io.Writer) {
-		for _, p := range policies {
-			fmt.Fprintln(w, spamPolicyText(p))
-		}
-	})
+	return cli.Call(c.Invocation, cmd, "spam.policies", control.Nothing{},
+		func(w io.Writer, policies []storage.SpamPolicy) {
+			for _, p := range policies {
+				fmt.Fprintln(w, spamPolicyText(p))
+			}
+		})
 }
 
 // spamPolicyText formats the policy of a scope as a table row.

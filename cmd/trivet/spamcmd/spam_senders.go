@@ -3,7 +3,6 @@ package spamcmd
 import (
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,69 +15,51 @@ import (
 	"trivet/storage"
 )
 
-// listLimit is the default of --limit.
-const listLimit = 100
+type rowLimit struct {
+	Limit int `json:"limit" default:"100" help:"maximum number of rows"`
+}
 
-func (c spamCommands) greylistCommand() *cobra.Command {
-	cmd := cli.Command("greylist", "List greylisted senders, the latest first", 0, 0, nil)
-	limit := cmd.Flags().Int("limit", listLimit, "maximum number of rows")
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		found := []storage.GreylistEntry{}
-		if err := c.Ask(cmd.Context(), "spam.greylist", antispam.ListRequest{Limit: *limit},
-			&found); err != nil {
-			return err
+type reputationFilter struct {
+	Name string `json:"name"`
+	rowLimit
+}
+
+func printGreylist(w io.Writer, found []storage.GreylistEntry) {
+	for _, e := range found {
+		state := "waits"
+		if !e.Passed.IsZero() {
+			state = "passed"
 		}
-		return c.Print(found, func(w io.Writer) {
-			for _, e := range found {
-				state := "waits"
-				if !e.Passed.IsZero() {
-					state = "passed"
-				}
-				fmt.Fprintf(w, "%s\t%s\t<%s>\t%s\t%s\n", e.Last.Local().Format(time.DateTime),
-					e.Network, e.Sender, e.Recipient, state)
-			}
-		})
+		fmt.Fprintf(w, "%s\t%s\t<%s>\t%s\t%s\n", e.Last.Local().Format(time.DateTime),
+			e.Network, e.Sender, e.Recipient, state)
 	}
-	return cmd
 }
 
 func (c spamCommands) reputationCommand() *cobra.Command {
 	reputation := cli.Group("reputation", "Reputation of senders, networks and linked hosts")
-	cmd := cli.Command("list [TEXT]", "List entries whose name contains TEXT, the latest first", 0,
-		1,
-		nil)
-	limit := cmd.Flags().Int("limit", listLimit, "maximum number of rows")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in := antispam.ListRequest{Limit: *limit}
-		if len(args) > 0 {
-			in.Name = args[0]
-		}
-		found := []storage.Reputation{}
-		if err := c.Ask(cmd.Context(), "spam.reputation", in, &found); err != nil {
-			return err
-		}
-		return c.Print(found, func(w io.Writer) {
-			for _, r := range found {
-				fmt.Fprintf(w, "%s\t%s\t%.1f ham\t%.1f spam\tsince %s\n", r.Kind, r.Name, r.Wanted,
-					r.Unwanted, r.First.Local().Format(time.DateOnly))
-			}
-		})
-	}
+	cmd := cli.DeclaredAs[reputationFilter](c.Invocation, "spam.reputation", "list [TEXT]",
+		"List entries whose name contains TEXT, the latest first", printReputations)
 	reputation.AddCommand(
 		cmd,
-		cli.Command("forget NAME", "Remove an entry and its greylist records", 1, 1,
-			c.reputationForget),
+		cli.DeclaredAs[reputationName](c.Invocation, "spam.reputation.forget", "forget NAME",
+			"Remove an entry and its greylist records", printForgotten),
 	)
 	return reputation
 }
 
-func (c spamCommands) reputationForget(cmd *cobra.Command, args []string) error {
-	var out control.Removed
-	if err := c.Ask(cmd.Context(), "spam.reputation.forget",
-		control.Named{Name: strings.ToLower(args[0])}, &out); err != nil {
-		return err
+func printReputations(w io.Writer, found []storage.Reputation) {
+	for _, r := range found {
+		fmt.Fprintf(w, "%s\t%s\t%.1f ham\t%.1f spam\tsince %s\n", r.Kind, r.Name, r.Wanted,
+			r.Unwanted, r.First.Local().Format(time.DateOnly))
 	}
-	return c.Print(out, cli.Line("%s is forgotten", out.Removed))
+}
+
+type reputationName struct {
+	Name string `json:"name" cli:"lower"`
+}
+
+func printForgotten(w io.Writer, out control.Removed) {
+	fmt.Fprintf(w, "%s is forgotten\n", out.Removed)
 }
 
 func choiceText(c storage.SpamChoice) string {
@@ -88,11 +69,9 @@ func choiceText(c storage.SpamChoice) string {
 
 // changeChoice changes an account's challenge or digest setting and prints the resulting settings.
 func (c spamCommands) changeChoice(cmd *cobra.Command, in antispam.ChoiceChange) error {
-	var out storage.SpamChoice
-	if err := c.Ask(cmd.Context(), "spam.choice", in, &out); err != nil {
-		return err
-	}
-	return c.Print(out, cli.Line("%s", choiceText(out)))
+	return cli.Call(c.Invocation, cmd, "spam.choice", in, func(w io.Writer, out storage.SpamChoice) {
+		fmt.Fprintln(w, choiceText(out))
+	})
 }
 
 func (c spamCommands) challengeCommand() *cobra.Command {
@@ -119,15 +98,12 @@ func (c spamCommands) challengeCommand() *cobra.Command {
 
 // choices lists the accounts that have their own challenge or digest setting.
 func (c spamCommands) choices(cmd *cobra.Command) error {
-	all := []storage.SpamChoice{}
-	if err := c.Ask(cmd.Context(), "spam.choices", control.Nothing{}, &all); err != nil {
-		return err
-	}
-	return c.Print(all, func(w io.Writer) {
-		for _, choice := range all {
-			fmt.Fprintln(w, choiceText(choice))
-		}
-	})
+	return cli.Call(c.Invocation, cmd, "spam.choices", control.Nothing{},
+		func(w io.Writer, all []storage.SpamChoice) {
+			for _, choice := range all {
+				fmt.Fprintln(w, choiceText(choice))
+			}
+		})
 }
 
 func (c spamCommands) digestCommand() *cobra.Command {
@@ -154,57 +130,39 @@ func (c spamCommands) digestCommand() *cobra.Command {
 			return cli.UsageOf(cmd,
 				fmt.Errorf("--now cannot be combined with on or off"))
 		}
-		var out antispam.Digested
-		if err := c.Ask(cmd.Context(), "spam.digest", control.Named{Name: address},
-			&out); err != nil {
-			return err
-		}
-		return c.Print(out, cli.Line("%s: %d messages are listed", out.Address, out.Listed))
+		return cli.Call(c.Invocation, cmd, "spam.digest", control.Named{Name: address},
+			func(w io.Writer, out antispam.Digested) {
+				fmt.Fprintf(w, "%s: %d messages are listed\n", out.Address, out.Listed)
+			})
 	}
 	return cmd
 }
 
 func (c spamCommands) keptCommand() *cobra.Command {
 	kept := cli.Group("kept", "Mail held until its sender answers a challenge")
-	list := cli.Command("list", "List held messages, the newest first", 0, 0, nil)
-	limit := list.Flags().Int("limit", listLimit, "maximum number of rows")
-	list.RunE = func(cmd *cobra.Command, _ []string) error {
-		found := []antispam.KeptShown{}
-		if err := c.Ask(cmd.Context(), "spam.kept", antispam.ListRequest{Limit: *limit},
-			&found); err != nil {
-			return err
-		}
-		return c.Print(found, func(w io.Writer) {
-			for _, k := range found {
-				state := "until " + k.Expires.Local().Format(time.DateTime)
-				if !k.Released.IsZero() {
-					state = "released"
-				}
-				fmt.Fprintf(w, "%d\t%s\t<%s>\t%s\t%s\n", k.ID,
-					k.Created.Local().Format(time.DateTime), k.Sender,
-					strings.Join(k.Accounts, " "), state)
-			}
-		})
-	}
-	change := func(operation, done string) func(*cobra.Command, []string) error {
-		return func(cmd *cobra.Command, args []string) error {
-			id, err := strconv.ParseInt(args[0], 10, 64)
-			if err != nil {
-				return cli.UsageOf(cmd,
-					fmt.Errorf("%q is not a number; see 'trivet spam kept list'", args[0]))
-			}
-			var out antispam.KeptID
-			if err := c.Ask(cmd.Context(), operation, antispam.KeptID{ID: id}, &out); err != nil {
-				return err
-			}
-			return c.Print(out, cli.Line("%d is %s", out.ID, done))
-		}
+	list := cli.DeclaredAs[rowLimit](c.Invocation, "spam.kept", "list",
+		"List held messages, the newest first", printKept)
+	printDone := func(done string) func(io.Writer, antispam.KeptID) {
+		return func(w io.Writer, out antispam.KeptID) { fmt.Fprintf(w, "%d is %s\n", out.ID, done) }
 	}
 	kept.AddCommand(
 		list,
-		cli.Command("release ID", "Deliver a held message, as if the sender had answered", 1, 1,
-			change("spam.release", "delivered")),
-		cli.Command("drop ID", "Discard a held message", 1, 1, change("spam.drop", "discarded")),
+		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.release", "release ID",
+			"Deliver a held message, as if the sender had answered", printDone("delivered")),
+		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.drop", "drop ID",
+			"Discard a held message", printDone("discarded")),
 	)
 	return kept
+}
+
+func printKept(w io.Writer, found []antispam.KeptShown) {
+	for _, k := range found {
+		state := "until " + k.Expires.Local().Format(time.DateTime)
+		if !k.Released.IsZero() {
+			state = "released"
+		}
+		fmt.Fprintf(w, "%d\t%s\t<%s>\t%s\t%s\n", k.ID,
+			k.Created.Local().Format(time.DateTime), k.Sender,
+			strings.Join(k.Accounts, " "), state)
+	}
 }

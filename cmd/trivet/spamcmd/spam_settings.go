@@ -1,9 +1,11 @@
 package spamcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -32,7 +34,8 @@ func (c spamCommands) spamSenderCommands() []*cobra.Command {
 		dnsbl,
 		c.signsCommand(),
 		c.spamSettingsCommand(),
-		c.greylistCommand(),
+		cli.DeclaredAs[rowLimit](c.Invocation, "spam.greylist", "greylist",
+			"List greylisted senders, the latest first", printGreylist),
 		c.reputationCommand(),
 		cli.Paged(c.challengeCommand()),
 		c.keptCommand(),
@@ -110,11 +113,7 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 				*f.to = *f.from
 			}
 		}
-		var out senders.Settings
-		if err := c.Ask(cmd.Context(), "spam.settings", in, &out); err != nil {
-			return err
-		}
-		return c.Print(out, func(w io.Writer) { printSpamSettings(w, out) })
+		return cli.Call(c.Invocation, cmd, "spam.settings", in, printSpamSettings)
 	}
 	return cmd
 }
@@ -130,12 +129,6 @@ func printSpamSettings(w io.Writer, s senders.Settings) {
 		}
 		return strings.Join(words, ",")
 	}
-	orNone := func(s string) string {
-		if s == "" {
-			return "none"
-		}
-		return s
-	}
 	grey := config.Toggle(!s.Greylist.Off)
 	for _, line := range [][2]string{
 		{"greylist", grey.String()},
@@ -145,8 +138,8 @@ func printSpamSettings(w io.Writer, s senders.Settings) {
 		{"greylist-good", list(s.Greylist.Good)},
 		{"local", list(s.Local)},
 		{"rate", strconv.Itoa(s.Rate)},
-		{"clamd", orNone(s.Clamd)},
-		{"rspamd", orNone(s.Rspamd)},
+		{"clamd", cmp.Or(s.Clamd, "none")},
+		{"rspamd", cmp.Or(s.Rspamd, "none")},
 		{"challenge-from", fmt.Sprint(s.Challenge.From)},
 		{"challenge-keep", s.Challenge.Keep.String()},
 	} {
@@ -158,20 +151,11 @@ func printSpamSettings(w io.Writer, s senders.Settings) {
 func printLists(w io.Writer, lists []senders.List) {
 	for _, l := range lists {
 		codes := ""
-		for _, code := range sortedKeys(l.Codes) {
+		for _, code := range slices.Sorted(maps.Keys(l.Codes)) {
 			codes += fmt.Sprintf(" %s=%g", code, l.Codes[code])
 		}
 		fmt.Fprintf(w, "list %s\t%s\t%g points%s\n", l.Zone, l.Kind, l.Points, codes)
 	}
-}
-
-func sortedKeys(m map[string]float64) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
 }
 
 func (c spamCommands) dnsblAddCommand() *cobra.Command {

@@ -34,11 +34,7 @@ func (c spamCommands) signsCommand() *cobra.Command {
 }
 
 func (c spamCommands) askSigns(cmd *cobra.Command, operation string, in any) error {
-	var added sign.Entries
-	if err := c.Ask(cmd.Context(), operation, in, &added); err != nil {
-		return err
-	}
-	return c.Print(added, func(w io.Writer) {
+	return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, added sign.Entries) {
 		for _, name := range sign.ListNames() {
 			for _, entry := range added[name] {
 				fmt.Fprintf(w, "%s\t%s\n", name, entry)
