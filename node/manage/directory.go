@@ -33,7 +33,7 @@ func New(r *replica.Replica, zones *zone.Zones) *Directory {
 func (d *Directory) Operations() map[string]control.Operation {
 	return control.Merge(
 		d.provisioningOperations(),
-		restorer{d}.operations(),
+		d.restoreOperations(),
 		d.domainOperations(),
 		d.accountOperations(),
 		d.factorOperations(),

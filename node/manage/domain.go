@@ -52,7 +52,7 @@ func (d *Directory) removeDomain(ctx context.Context, in control.Named) (out con
 	if err != nil {
 		return out, err
 	}
-	kept := restorer{d}.keep(ctx, removal.Domain, name, keptSettings{DNS: files}, &out)
+	kept := d.keepSettings(ctx, removal.Domain, name, keptSettings{DNS: files}, &out)
 	err = cmp.Or(d.zones.ForgetDomain(ctx, &out), kept)
 	return out, err
 }

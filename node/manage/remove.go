@@ -33,14 +33,14 @@ func (d *Directory) removeAccount(ctx context.Context, in control.Named) (out co
 	if err != nil {
 		return out, err
 	}
-	settings, err := restorer{d}.accountSettings(ctx, address)
+	settings, err := d.accountSettings(ctx, address)
 	if err == nil {
 		out, err = d.removing(d.Store.RemoveAccount)(ctx, in)
 	}
 	if err != nil {
 		return out, err
 	}
-	err = errors.Join(restorer{d}.keep(ctx, removal.Account, address, settings, &out),
+	err = errors.Join(d.keepSettings(ctx, removal.Account, address, settings, &out),
 		d.FollowRename(ctx, storage.Renamed{From: address}))
 	if err != nil {
 		return out, &storage.Error{Op: "the account is removed, but a setting may still name it", Err: err,

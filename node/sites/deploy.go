@@ -59,7 +59,7 @@ func (s *Service) Deploy(
 	if err := s.mayStillDeploy(ctx, name); err != nil {
 		return nil, err
 	}
-	if err := source.repack(ctx, s, environment); err != nil {
+	if err := s.repack(ctx, source, environment); err != nil {
 		return nil, err
 	}
 	number, err := s.store(ctx, site, source)

@@ -60,10 +60,7 @@ type Service struct {
 // New returns the service of a node.
 func New(r *replica.Replica, parts Parts) *Service {
 	s := &Service{Replica: r, parts: parts, uploads: make(chan struct{}, maxUploads)}
-	s.upstreams = upstreams{r, func(ctx context.Context, host string) bool {
-		host = strings.ToLower(strings.TrimSuffix(host, "."))
-		return s.isNode(host) || listsHost(ctx, r.Store, host)
-	}}
+	s.upstreams = upstreams{r, s.listsHost}
 	s.logs.Replica = r
 	s.forms = forms{Replica: r, spam: parts.Spam, outbound: parts.Outbound}
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
@@ -124,11 +121,12 @@ func (s *Service) OwnsName(ctx context.Context, host string) bool {
 	return s.isNode(host) || s.parts.Certs.Certifies(ctx, host)
 }
 
-// listsHost reports whether a site has exactly this name. One that only a wildcard covers
+// listsHost reports whether a node or a site has exactly this name. One that only a wildcard covers
 // may lead to another machine.
-func listsHost(ctx context.Context, store *storage.Store, host string) bool {
-	all, err := store.Sites.Catalogue(ctx) // after an error, the dialer still refuses this server
-	return err == nil && slices.ContainsFunc(all.Sites, func(site *storage.Site) bool {
+func (s *Service) listsHost(ctx context.Context, host string) bool {
+	host = strings.ToLower(strings.TrimSuffix(host, "."))
+	all, err := s.Store.Sites.Catalogue(ctx) // after an error, the dialer still refuses this server
+	return s.isNode(host) || err == nil && slices.ContainsFunc(all.Sites, func(site *storage.Site) bool {
 		return slices.ContainsFunc(site.Environments,
 			func(e *storage.SiteEnvironment) bool { return slices.Contains(e.Hosts, host) })
 	})

@@ -35,17 +35,17 @@ func (s *Service) receive(zip io.Reader) (_ *upload, err error) {
 	if u.spool, err = os.CreateTemp(s.Dir.Path("local/spool"), "site-*"); err != nil {
 		return nil, err
 	}
-	if err := u.fill(zip, s.Room); err != nil {
+	if err := s.fill(u, zip); err != nil {
 		u.spool.Close()
 		return nil, err
 	}
 	return u, nil
 }
 
-func (u *upload) fill(zip io.Reader, room func() error) error {
+func (s *Service) fill(u *upload, zip io.Reader) error {
 	size, err := int64(0), os.Remove(u.spool.Name())
 	for err == nil && size <= archive.MaxBytes {
-		if err := room(); err != nil {
+		if err := s.Room(); err != nil {
 			return &storage.Error{Op: "deploy", Kind: storage.KindDiskFull, Err: err}
 		}
 		var n int64
@@ -75,7 +75,7 @@ type bundler interface {
 
 // repack replaces an upload of a Workers project's source by what the command line would have
 // sent. That passes the checks of an upload again, which the files in hidden folders have not yet.
-func (u *upload) repack(ctx context.Context, s *Service, environment string) error {
+func (s *Service) repack(ctx context.Context, u *upload, environment string) error {
 	if len(u.Program)+len(u.Manifest) > 0 {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (u *upload) repack(ctx context.Context, s *Service, environment string) err
 	if p == nil || p.Manifest == nil {
 		return nil
 	}
-	program, sources, err := bundle(ctx, s.Runtime, u.FS, p)
+	program, sources, err := s.bundle(ctx, u.FS, p)
 	if err != nil {
 		return err
 	}
@@ -101,13 +101,13 @@ func (u *upload) repack(ctx context.Context, s *Service, environment string) err
 	return err
 }
 
-func bundle(
-	ctx context.Context, r Runtime, files fs.FS, p *project.Project,
+func (s *Service) bundle(
+	ctx context.Context, files fs.FS, p *project.Project,
 ) (program []byte, sources []string, err error) {
 	if p.Entry == "" {
 		return nil, nil, nil
 	}
-	runtime, able := r.(bundler)
+	runtime, able := s.Runtime.(bundler)
 	if !able {
 		return nil, nil, notDeployed(errNoRuntime)
 	}
