@@ -3,6 +3,8 @@ package clock
 import (
 	"context"
 	"time"
+
+	"trivet/internal/base/work"
 )
 
 // Every runs the steps in order at each interval, until ctx ends.
@@ -22,13 +24,4 @@ func Every(ctx context.Context, interval time.Duration, steps ...func(context.Co
 }
 
 // Sleep waits for d and returns true, or returns false as soon as ctx ends.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
+func Sleep(ctx context.Context, d time.Duration) bool { return work.Sleep(ctx, d) }

@@ -31,11 +31,7 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 		}
 	}
 	if len(members) == 1 {
-		return control.Removed{}, &storage.Error{
-			Op:   op,
-			Kind: storage.KindInvalid,
-			Err:  errors.New("the only node of a cluster cannot be removed"),
-		}
+		return control.Removed{}, control.Invalid(op, "the only node of a cluster cannot be removed")
 	}
 	if missing := withoutMajority(members, in.Name); len(missing) > 0 {
 		return control.Removed{}, &storage.Error{Op: op, Kind: storage.KindInvalid,

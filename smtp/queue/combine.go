@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -173,18 +174,6 @@ func (q *Queue) putResults(results []storage.QueueResult) {
 			return
 		}
 		q.log.Warn("cannot record delivery results; retrying", "recipients", len(results), "error", err)
-		pause(q.life, recordPause)
-	}
-}
-
-// pause waits, and returns false when ctx ended first.
-func pause(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
+		work.Sleep(q.life, recordPause)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 	storedqueue "trivet/storage/queue"
 )
@@ -110,7 +111,7 @@ var _ mailboxStore = (*storage.Store)(nil)
 // next scheduled attempt. Only the leader acts.
 func (q *Queue) watchMailboxes(ctx context.Context) {
 	store, ok := q.cfg.Store.(mailboxStore)
-	for ok && pause(ctx, quotaPollInterval) {
+	for ok && work.Sleep(ctx, quotaPollInterval) {
 		if !q.cfg.Leader() || !q.cfg.Healthy() {
 			continue
 		}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -244,7 +245,7 @@ func (q *Queue) recover(ctx context.Context) bool {
 			}
 			return true
 		}
-		if !pause(ctx, pollEvery) {
+		if !work.Sleep(ctx, pollEvery) {
 			return false
 		}
 	}
@@ -257,7 +258,7 @@ func (q *Queue) loop(ctx context.Context) {
 		if q.cfg.Healthy() {
 			q.schedule(ctx)
 		}
-		if !pause(ctx, leastPoll) {
+		if !work.Sleep(ctx, leastPoll) {
 			return
 		}
 		select {
@@ -365,7 +366,7 @@ func (q *Queue) fence() error {
 
 // renew periodically renews this node's leases while it has workers.
 func (q *Queue) renew(ctx context.Context) {
-	for pause(ctx, q.cfg.Limits.Lease/4) {
+	for work.Sleep(ctx, q.cfg.Limits.Lease/4) {
 		if q.slots.count() == 0 {
 			continue
 		}
@@ -393,7 +394,7 @@ const (
 // watchLeases revokes expired leases and those of unreachable nodes. Only the leader acts.
 func (q *Queue) watchLeases(ctx context.Context) {
 	missing := map[string]int{}
-	for pause(ctx, watchEvery) {
+	for work.Sleep(ctx, watchEvery) {
 		if !q.cfg.Leader() {
 			clear(missing)
 			continue

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"trivet/internal/base/dnserr"
+	"trivet/internal/base/work"
 	"trivet/internal/mail/compose"
 	"trivet/storage"
 )
@@ -37,7 +38,7 @@ const (
 // reports those of past days to the domains that want it.
 func (rp *reporter) reportTLS(ctx context.Context) {
 	var last time.Time
-	for pause(ctx, min(cmp.Or(rp.cfg.Flush, countEvery), countEvery)) {
+	for work.Sleep(ctx, min(cmp.Or(rp.cfg.Flush, countEvery), countEvery)) {
 		if counts := rp.queue.tls.take(); len(counts) > 0 {
 			if err := rp.cfg.Store.CountTLS(ctx, counts); err != nil {
 				rp.log.Warn("cannot store TLS results", "error", err)

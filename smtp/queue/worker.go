@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -72,7 +73,7 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 	if err != nil {
 		if w.ctx.Err() == nil {
 			w.q.log.Warn("cannot lease recipients", "domain", w.domain, "error", err)
-			pause(w.ctx, pollEvery)
+			work.Sleep(w.ctx, pollEvery)
 		}
 		return nil
 	}

@@ -33,6 +33,23 @@ func (s *Search) total(n int) *int {
 	return &n
 }
 
+// Select sorts records as s asks, and returns the ids of those that match its filter.
+func Select[R any](
+	records []R, s Search, conditions map[string]Condition[R], keys map[string]SortKey[R], id func(R) string,
+) (ids []string, _ error) {
+	matches, err := Predicate(s.Filter, conditions)
+	if err != nil {
+		return nil, err
+	}
+	err = Sort(records, s.Sort, keys)
+	for _, r := range records {
+		if matches(r) {
+			ids = append(ids, id(r))
+		}
+	}
+	return ids, err
+}
+
 // QueryArgs are the arguments of /query (RFC 8620 section 5.5).
 type QueryArgs struct {
 	Search

@@ -38,33 +38,31 @@ var sortKeys = map[string]jmap.SortKey[record]{
 
 func bySendAt(r record) (int64, string) { return sendAt(r).Unix(), "" }
 
-func (s *Service) search(ctx context.Context, c *jmap.Call, q jmap.Search) (ids []string, _ error) {
-	matches, err := jmap.Predicate(q.Filter, conditions)
+func (s *Service) search(ctx context.Context, c *jmap.Call, q jmap.Search) ([]string, error) {
+	records, err := s.Store.List(ctx, c.Account)
 	if err != nil {
 		return nil, err
 	}
-	records, err := s.Store.List(ctx, c.Account)
-	if err == nil {
-		err = jmap.Sort(records, q.Sort, sortKeys)
+	return jmap.Select(records, q, conditions, sortKeys, func(r record) string { return idPrefix + r.Trace })
+}
+
+// results decodes the arguments of a call, of which q is a part, and searches.
+func (s *Service) results(
+	ctx context.Context, c *jmap.Call, args any, q *jmap.Search,
+) (state string, ids []string, err error) {
+	if err := c.Decode(args); err != nil {
+		return "", nil, err
 	}
-	for _, r := range records {
-		if matches(r) {
-			ids = append(ids, idPrefix+r.Trace)
-		}
+	if state, err = s.Store.State(ctx, c.Account); err != nil {
+		return "", nil, err
 	}
-	return ids, err
+	ids, err = s.search(ctx, c, *q)
+	return state, ids, err
 }
 
 func (s *Service) query(ctx context.Context, c *jmap.Call) (any, error) {
 	var args jmap.QueryArgs
-	if err := c.Decode(&args); err != nil {
-		return nil, err
-	}
-	state, err := s.Store.State(ctx, c.Account)
-	if err != nil {
-		return nil, err
-	}
-	ids, err := s.search(ctx, c, args.Search)
+	state, ids, err := s.results(ctx, c, &args, &args.Search)
 	if err != nil {
 		return nil, err
 	}
@@ -73,14 +71,7 @@ func (s *Service) query(ctx context.Context, c *jmap.Call) (any, error) {
 
 func (s *Service) queryChanges(ctx context.Context, c *jmap.Call) (any, error) {
 	var args jmap.QueryChangesArgs
-	if err := c.Decode(&args); err != nil {
-		return nil, err
-	}
-	state, err := s.Store.State(ctx, c.Account)
-	if err != nil {
-		return nil, err
-	}
-	ids, err := s.search(ctx, c, args.Search)
+	state, ids, err := s.results(ctx, c, &args, &args.Search)
 	if err != nil {
 		return nil, err
 	}

@@ -80,18 +80,8 @@ func (t *table) changes(ctx context.Context, c *jmap.Call) (*jmap.ChangesRespons
 	return now.changes(&args)
 }
 
-func (t *table) search(records []jmap.Record, s jmap.Search) (ids []string, _ error) {
-	matches, err := jmap.Predicate(s.Filter, t.conditions)
-	if err != nil {
-		return nil, err
-	}
-	err = jmap.Sort(records, s.Sort, t.sortKeys)
-	for _, r := range records {
-		if matches(r) {
-			ids = append(ids, r["id"].(string))
-		}
-	}
-	return ids, err
+func (t *table) search(records []jmap.Record, s jmap.Search) ([]string, error) {
+	return jmap.Select(records, s, t.conditions, t.sortKeys, func(r jmap.Record) string { return r["id"].(string) })
 }
 
 func (t *table) query(ctx context.Context, c *jmap.Call) (any, error) {
