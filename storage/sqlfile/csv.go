@@ -14,6 +14,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/pgsql/dialect"
+	"trivet/pgsql/syntax"
 )
 
 // Inspect determines how to read a CSV file into its table, which may already exist.
@@ -50,10 +51,10 @@ func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout
 	}
 	var names, typed []string
 	for _, c := range l.Columns {
-		names, typed = append(names, quoteName(c.Name)), append(typed, quoteName(c.Name)+" "+c.Type)
+		names, typed = append(names, syntax.QuoteName(c.Name)), append(typed, syntax.QuoteName(c.Name)+" "+c.Type)
 	}
 	create := func(columns []string) string {
-		return "CREATE TABLE " + quoteName(table) + " (" + strings.Join(columns, ", ") + ")"
+		return "CREATE TABLE " + syntax.QuoteName(table) + " (" + strings.Join(columns, ", ") + ")"
 	}
 	if err := sqlitex.ExecuteTransient(c, create(names), nil); err != nil {
 		return err
@@ -72,7 +73,7 @@ func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout
 func fillRows(c *sqlite.Conn, in io.Reader, table string, l *sheet.Layout) (err error) {
 	defer sqlitex.Save(c)(&err)
 	st, err := c.Prepare(
-		"INSERT INTO " + quoteName(table) + " VALUES (?" + strings.Repeat(", ?", len(l.Columns)-1) +
+		"INSERT INTO " + syntax.QuoteName(table) + " VALUES (?" + strings.Repeat(", ?", len(l.Columns)-1) +
 			")")
 	if err != nil {
 		return err

@@ -116,8 +116,8 @@ var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "REAL": "numeri
 func (in *Import) typeForPostgreSQL(t *sqliteTable) error {
 	var columns []string
 	err := localAsker(in.source)("SELECT name, type FROM pragma_table_info("+quoteText(t.name)+")",
-		func(row []string) { columns = append(columns, quoteName(row[0])+" "+csvTypes[row[1]]) })
-	t.create = "CREATE TABLE " + quoteName(t.name) + " (" + strings.Join(columns, ", ") + ")"
+		func(row []string) { columns = append(columns, syntax.QuoteName(row[0])+" "+csvTypes[row[1]]) })
+	t.create = "CREATE TABLE " + syntax.QuoteName(t.name) + " (" + strings.Join(columns, ", ") + ")"
 	return err
 }
 
@@ -181,7 +181,7 @@ var numberTypes = []string{"smallint", "integer", "bigint", "numeric", "real", "
 func (x *exporter) readColumns(p translatingPeer, table string) (names []string, err error) {
 	x.texts = map[string]string{}
 	err = p.Peer.ask(x.ctx, columnsQuery+quoteText(table)+" ORDER BY a.attnum", func(row []string) {
-		kind, q := "text", quoteName(row[0])
+		kind, q := "text", syntax.QuoteName(row[0])
 		if slices.Contains(numberTypes, row[1]) {
 			kind = "numeric"
 		}

@@ -17,6 +17,7 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	pgschema "trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -126,13 +127,13 @@ func (x *exporter) values(table string, names []string, f func(row [][]byte) err
 			columns = append(columns, x.texts[name])
 			continue
 		}
-		q := quoteName(name)
+		q := syntax.QuoteName(name)
 		if strings.HasPrefix(name, pgschema.DroppedPrefix) { // what was dropped must not leave with a copy
 			q = "NULL"
 		}
 		columns = append(columns, "typeof("+q+")", "CASE typeof("+q+") WHEN 'real' THEN CAST(format('%!.17g', "+q+") AS BLOB) ELSE CAST("+q+" AS BLOB) END")
 	}
-	return x.peer.octets(x.ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+quoteName(table), f)
+	return x.peer.octets(x.ctx, "SELECT "+strings.Join(columns, ", ")+" FROM "+syntax.QuoteName(table), f)
 }
 
 // database copies the whole database into a SQLite file, and converts that to a dump for the format
@@ -302,12 +303,12 @@ func dumpRows(c *sqlite.Conn, w io.Writer, t sqliteTable) error {
 	}
 	var quoted, names []string
 	for _, name := range t.names() {
-		quoted, names = append(quoted, fmt.Sprintf(literalOf, quoteName(name))), append(names, quoteName(name))
+		quoted, names = append(quoted, fmt.Sprintf(literalOf, syntax.QuoteName(name))), append(names, syntax.QuoteName(name))
 	}
-	return localAsker(c)("SELECT "+strings.Join(quoted, ", ")+" FROM "+quoteName(t.name), func(row []string) {
+	return localAsker(c)("SELECT "+strings.Join(quoted, ", ")+" FROM "+syntax.QuoteName(t.name), func(row []string) {
 		for i, name := range t.names() {
 			row[i] = t.value(name, row[i])
 		}
-		fmt.Fprintf(w, "INSERT INTO %s (%s) VALUES (%s);\n", quoteName(t.name), strings.Join(names, ", "), strings.Join(row, ", "))
+		fmt.Fprintf(w, "INSERT INTO %s (%s) VALUES (%s);\n", syntax.QuoteName(t.name), strings.Join(names, ", "), strings.Join(row, ", "))
 	})
 }

@@ -14,6 +14,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -323,12 +324,12 @@ func (in *Import) full() bool {
 
 func insertOf(t sqliteTable, rows int) string {
 	var b strings.Builder
-	b.WriteString("INSERT INTO " + quoteName(t.name) + " (")
+	b.WriteString("INSERT INTO " + syntax.QuoteName(t.name) + " (")
 	for i, name := range t.names() {
 		if i > 0 {
 			b.WriteString(", ")
 		}
-		b.WriteString(quoteName(name))
+		b.WriteString(syntax.QuoteName(name))
 	}
 	b.WriteString(") VALUES ")
 	n := 0

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/format/sheet"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -214,7 +215,7 @@ func (in *Import) copyAndAccount() error {
 		}
 		return in.noteRefusals()
 	}
-	count := "SELECT count(*) FROM " + quoteName(in.file.Table)
+	count := "SELECT count(*) FROM " + syntax.QuoteName(in.file.Table)
 	before, err := in.askNumber(count)
 	if err == nil {
 		err = in.copy()

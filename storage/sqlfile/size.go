@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -40,7 +41,7 @@ func (in *Import) leastBytes() (total int64, err error) {
 	for _, t := range in.schema.tables {
 		var sums []string
 		for _, name := range t.columns {
-			size, q := valueBytes, quoteName(name)
+			size, q := valueBytes, syntax.QuoteName(name)
 			if in.append && // numbers of CSV are still texts here
 				(strings.Contains(t.create, q+" INTEGER") ||
 					strings.Contains(t.create, q+" REAL")) {
@@ -49,7 +50,7 @@ func (in *Import) leastBytes() (total int64, err error) {
 			sums = append(sums, fmt.Sprintf("sum("+size+")", q))
 		}
 		total += t.rows * int64(perRow+len(sums))
-		query := "SELECT " + strings.Join(sums, ", ") + " FROM " + quoteName(t.name)
+		query := "SELECT " + strings.Join(sums, ", ") + " FROM " + syntax.QuoteName(t.name)
 		err := localAsker(in.source)(query, func(row []string) {
 			for _, sum := range row {
 				n, _ := strconv.ParseInt(sum, 10, 64) // NULL is 0

@@ -18,6 +18,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/pgsql/builtin"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -365,8 +366,6 @@ func (d *dump) read() error {
 
 const dumpRead = 64 << 10
 
-func quoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
 func quoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 // sqliteTable is a table of a file.
@@ -428,9 +427,9 @@ func (t sqliteTable) value(column, sql string) string {
 func (t sqliteTable) selection() string {
 	list := make([]string, 0, len(t.columns)+1)
 	for _, c := range t.names() {
-		list = append(list, quoteName(c))
+		list = append(list, syntax.QuoteName(c))
 	}
-	sql := "SELECT " + strings.Join(list, ", ") + " FROM " + quoteName(t.name)
+	sql := "SELECT " + strings.Join(list, ", ") + " FROM " + syntax.QuoteName(t.name)
 	if t.rowid {
 		return sql + " ORDER BY _rowid_"
 	}
@@ -493,7 +492,7 @@ func schemaOf(ask asker) (s sqliteSchema, err error) {
 	})
 	for i := range all {
 		if err == nil && all[i].hasRows() {
-			err = ask("SELECT count(*) FROM "+quoteName(all[i].name), func(row []string) { all[i].rows, _ = strconv.ParseInt(row[0], 10, 64) })
+			err = ask("SELECT count(*) FROM "+syntax.QuoteName(all[i].name), func(row []string) { all[i].rows, _ = strconv.ParseInt(row[0], 10, 64) })
 		}
 	}
 	if err == nil {
@@ -533,8 +532,8 @@ func (s *sqliteSchema) readTail(ask asker) error {
 	})
 	for _, t := range s.tables {
 		if err == nil && fullText.MatchString(t.create) {
-			err = ask("SELECT quote(k), quote(v) FROM "+quoteName(t.name+"_config")+" WHERE k <> 'version'", func(row []string) {
-				s.tail = append(s.tail, fmt.Sprintf("INSERT INTO %[1]s (%[1]s, rank) VALUES (%[2]s, %[3]s)", quoteName(t.name), row[0], row[1]))
+			err = ask("SELECT quote(k), quote(v) FROM "+syntax.QuoteName(t.name+"_config")+" WHERE k <> 'version'", func(row []string) {
+				s.tail = append(s.tail, fmt.Sprintf("INSERT INTO %[1]s (%[1]s, rank) VALUES (%[2]s, %[3]s)", syntax.QuoteName(t.name), row[0], row[1]))
 			})
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -151,7 +152,7 @@ func (c *rowChange) statement() (storage.SQLStatement, error) {
 	if c.table == nil {
 		return st, errStale
 	}
-	name := quoteColumn(c.table.Name)
+	name := syntax.QuoteName(c.table.Name)
 	switch do := c.form.Get("do"); do {
 	case "insert":
 		st.SQL = "INSERT INTO " + name + c.newRow()
@@ -162,7 +163,7 @@ func (c *rowChange) statement() (storage.SQLStatement, error) {
 		if do != "null" {
 			value = c.typed(target, c.form.Get("value"))
 		}
-		st.SQL = "UPDATE " + name + " SET " + quoteColumn(target.Name) + " = " + value + c.where()
+		st.SQL = "UPDATE " + name + " SET " + syntax.QuoteName(target.Name) + " = " + value + c.where()
 	}
 	return st, c.err
 }
@@ -202,7 +203,7 @@ func (c *rowChange) typed(target column, text string) string {
 func (c *rowChange) newRow() string {
 	var names, values []string
 	for _, target := range c.table.Columns {
-		name, text := quoteColumn(target.Name), c.form.Get(valuePrefix+target.Name)
+		name, text := syntax.QuoteName(target.Name), c.form.Get(valuePrefix+target.Name)
 		if slices.Contains(c.form[shownPrefix+target.Name], text) {
 			names, values = append(names, name), append(values, name)
 		} else if text != "" {
@@ -214,7 +215,7 @@ func (c *rowChange) newRow() string {
 	}
 	columns, row := " ("+strings.Join(names, ", ")+")", strings.Join(values, ", ")
 	if c.form.Has("match") {
-		return columns + " SELECT " + row + " FROM " + quoteColumn(c.table.Name) + c.where()
+		return columns + " SELECT " + row + " FROM " + syntax.QuoteName(c.table.Name) + c.where()
 	}
 	return columns + " VALUES (" + row + ")"
 }
@@ -226,7 +227,7 @@ func (c *rowChange) where() string {
 	}
 	var all []string
 	for name := range match {
-		all = append(all, quoteColumn(c.column(name).Name)+" IS NOT DISTINCT FROM "+c.bind(picked(match.Get(name))))
+		all = append(all, syntax.QuoteName(c.column(name).Name)+" IS NOT DISTINCT FROM "+c.bind(picked(match.Get(name))))
 	}
 	return " WHERE " + strings.Join(all, " AND ")
 }

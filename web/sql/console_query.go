@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -44,12 +45,12 @@ var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
 func (f filter) condition(parameter string, postgreSQL bool) (sql string, value storage.SQLValue) {
 	for _, operator := range tests {
 		if operand, is := strings.CutPrefix(f.Value, operator); is {
-			return quoteColumn(f.Column) + " " + operator + " " + parameter, argumentOf(strings.TrimSpace(operand))
+			return syntax.QuoteName(f.Column) + " " + operator + " " + parameter, argumentOf(strings.TrimSpace(operand))
 		}
 	}
-	like := quoteColumn(f.Column) + " LIKE "
+	like := syntax.QuoteName(f.Column) + " LIKE "
 	if postgreSQL {
-		like = quoteColumn(f.Column) + "::text ILIKE "
+		like = syntax.QuoteName(f.Column) + "::text ILIKE "
 	}
 	return like + parameter + ` ESCAPE '\'`, "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(f.Value) + "%"
 }
@@ -306,7 +307,7 @@ func quoteName(name string) string {
 	if plain && !reservedWords[strings.ToUpper(name)] {
 		return name
 	}
-	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	return syntax.QuoteName(name)
 }
 
 // reservedWords cannot be names without quotes (https://www.sqlite.org/lang_keywords.html: those that the parser refuses),
@@ -349,7 +350,7 @@ func (q query) statement(one string, limit, offset int) storage.SQLStatement {
 	b.WriteString("SELECT * FROM (\n" + one + "\n) AS q")
 	b.WriteString(q.where(&st))
 	if q.Sort != "" {
-		b.WriteString(" ORDER BY " + quoteColumn(q.Sort))
+		b.WriteString(" ORDER BY " + syntax.QuoteName(q.Sort))
 		if q.Down {
 			b.WriteString(" DESC")
 		}
@@ -367,7 +368,7 @@ func (q query) where(st *storage.SQLStatement) string {
 	for i, f := range q.Is {
 		name := fmt.Sprintf("_is%d", i)
 		st.Named[name] = picked(f.Value)
-		all = append(all, quoteColumn(f.Column)+" IS NOT DISTINCT FROM :"+name)
+		all = append(all, syntax.QuoteName(f.Column)+" IS NOT DISTINCT FROM :"+name)
 	}
 	for i, f := range q.Has {
 		name := fmt.Sprintf("_has%d", i)
@@ -380,7 +381,3 @@ func (q query) where(st *storage.SQLStatement) string {
 	}
 	return " WHERE " + strings.Join(all, " AND ")
 }
-
-// quoteColumn always quotes name. SQLite treats an unknown quoted name as a string, but callers
-// pass only existing columns.
-func quoteColumn(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/textutil"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -256,7 +257,7 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 		base := a.query
 		base.Sort = ""
 		st := base.statement(a.one, 0, 0)
-		st.SQL = fmt.Sprintf("SELECT %s, count(*) FROM (\n%s\n) AS q GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", quoteColumn(name), st.SQL, FacetValues+1)
+		st.SQL = fmt.Sprintf("SELECT %s, count(*) FROM (\n%s\n) AS q GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", syntax.QuoteName(name), st.SQL, FacetValues+1)
 		_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 			if _, blob := row[0].([]byte); blob || len(f.Values) == FacetValues {
 				f.More = true

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -73,7 +74,7 @@ func (f tableForm) typeOf(field tableField, postgreSQL bool) string {
 		if t.Name == field.Type && postgreSQL {
 			return t.PostgreSQL
 		} else if t.Name == field.Type {
-			return strings.ReplaceAll(t.SQL, "$", quoteColumn(field.Name))
+			return strings.ReplaceAll(t.SQL, "$", syntax.QuoteName(field.Name))
 		}
 	}
 	for _, t := range f.Targets() {
@@ -84,7 +85,7 @@ func (f tableForm) typeOf(field tableField, postgreSQL bool) string {
 			} else if numericType.MatchString(t.key().Type) {
 				kind = "INTEGER"
 			}
-			return kind + " REFERENCES " + quoteColumn(t.Name)
+			return kind + " REFERENCES " + syntax.QuoteName(t.Name)
 		}
 	}
 	return ""
@@ -109,13 +110,13 @@ func (f tableForm) create(ctx context.Context, session storage.SQLSession) error
 		if field.Unique {
 			kind += " UNIQUE"
 		}
-		columns = append(columns, quoteColumn(field.Name)+" "+kind)
+		columns = append(columns, syntax.QuoteName(field.Name)+" "+kind)
 	}
 	if f.Name == "" || len(columns) == 1 {
 		return web.Refusal(storage.KindInvalid, "sql.table-incomplete")
 	}
 	return each(ctx, session,
-		"CREATE TABLE "+quoteColumn(f.Name)+" (\n  "+strings.Join(columns, ",\n  ")+"\n)", ignore)
+		"CREATE TABLE "+syntax.QuoteName(f.Name)+" (\n  "+strings.Join(columns, ",\n  ")+"\n)", ignore)
 }
 
 // newTable creates a table, or shows the form, with an extra field if one was requested.
