@@ -14,6 +14,7 @@ import (
 
 	"trivet/hosting"
 	"trivet/internal/pgsql/dialect"
+	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -155,8 +156,8 @@ func (e *environment) migrate(ctx context.Context, d *hosting.Deployment) ([]str
 		return nil, &storage.Error{Op: "migrate", Kind: storage.KindUnavailable, Err: err,
 			Hint: "it was deployed with all migrations or not at all; see 'trivet site show'"}
 	}
-	return nil, invalid("nothing was deployed or migrated",
-		fmt.Errorf("%s: %s", p.locate(ctx, session), err))
+	return nil, control.Invalid("nothing was deployed or migrated",
+		"%s: %s", p.locate(ctx, session), err)
 }
 
 // locate returns the source position of the failing statement by replaying the plan in a

@@ -110,7 +110,3 @@ func (s *Service) Serve(w http.ResponseWriter, r *http.Request, v *hosting.Visit
 	}
 	runner.Serve(w, r, visitor)
 }
-
-func invalid(op string, cause error) error {
-	return &storage.Error{Op: op, Kind: storage.KindInvalid, Err: cause}
-}

@@ -11,6 +11,7 @@ import (
 
 	"trivet/app"
 	"trivet/internal/app/workers"
+	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/storage"
 )
@@ -106,10 +107,10 @@ func (s *Service) set(ctx context.Context, in Change) (*Settings, error) {
 		c.Schedules = new(append(slices.Clip(in.Schedules), schedulesOf(old, true)...))
 	}
 	if in.Limits[string(app.JobCPU)] != "" && s.store.Level() < workers.Level {
-		return nil, invalid("set job-cpu", errors.New("upgrade all nodes first"))
+		return nil, control.Invalid("set job-cpu", "upgrade all nodes first")
 	}
 	if err := in.check(old); err != nil {
-		return nil, invalid("nothing was changed", err)
+		return nil, control.Invalid("nothing was changed", "%w", err)
 	}
 	if len(in.Limits) > 0 || in.Senders != nil || in.Inboxes != nil {
 		err = s.addPrivileged(ctx, &c, in)
@@ -198,8 +199,8 @@ func (s *Service) findSenders(ctx context.Context, list []string) (*map[string]i
 		address := local + "@" + domain
 		found, err := s.store.Resolve(ctx, address)
 		if len(found.Owners) == 0 {
-			return nil, cmp.Or(err, invalid("sender "+address,
-				errors.New("no account here has this address; add an account or an alias")))
+			return nil, cmp.Or(err, control.Invalid("sender "+address,
+				"no account here has this address; add an account or an alias"))
 		}
 		senders[address] = found.Owners[0]
 	}

@@ -2,7 +2,6 @@ package sites
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -145,7 +144,7 @@ func (s *Service) addToken(ctx context.Context, in Token) (Token, error) {
 	}
 	token := storage.SiteToken{Name: in.Label, Account: maker.ID}
 	if in.Valid < 0 {
-		return in, invalid("add a token", errors.New("the validity period is negative"))
+		return in, control.Invalid("add a token", "the validity period is negative")
 	} else if in.Valid > 0 {
 		token.Expires = s.Now().Add(in.Valid)
 	}

@@ -14,6 +14,7 @@ import (
 	"trivet/hosting"
 	"trivet/hosting/rules"
 	"trivet/internal/feature/sqlmail"
+	"trivet/node/control"
 	"trivet/node/outbound"
 	"trivet/smtp"
 	"trivet/spam"
@@ -45,11 +46,11 @@ func (s *forms) recipients(
 		return to, err
 	}
 	if !to.Local || !to.Known() || strings.ContainsAny(f.Mail, " \r\n") {
-		return to, invalid(op, errors.New("name an account, alias or group of this server"))
+		return to, control.Invalid(op, "name an account, alias or group of this server")
 	}
 	for _, g := range to.Groups {
 		if !trusted && g.Senders != storage.SendersAnyone {
-			return to, invalid(op, errors.New("the group does not accept mail from everyone"))
+			return to, control.Invalid(op, "the group does not accept mail from everyone")
 		}
 		to.Accounts = slices.Concat(to.Accounts, g.Accounts)
 		to.Remote = slices.Concat(to.Remote, g.Remote)

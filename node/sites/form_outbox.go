@@ -10,6 +10,7 @@ import (
 	"trivet/hosting/form"
 	"trivet/hosting/rules"
 	"trivet/internal/feature/sqlmail"
+	"trivet/node/control"
 	"trivet/storage"
 )
 
@@ -46,7 +47,7 @@ func (s *forms) prepareRow(
 		all, err = s.deliveries(ctx, m, trace)
 	}
 	if errors.Is(err, hosting.ErrSpam) || err == nil && len(all) == 0 {
-		return nil, invalid("form "+origin.Path, hosting.ErrSpam)
+		return nil, control.Invalid("form "+origin.Path, "%w", hosting.ErrSpam)
 	}
 	for _, d := range all {
 		d.Overflow.Always = true

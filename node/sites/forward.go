@@ -143,7 +143,7 @@ func (f *forwarder) change(ctx context.Context, in ProxyChange) (ProxySettings, 
 
 func (f *forwarder) save(ctx context.Context, s ProxySettings) error {
 	if s.LogDays < 0 || s.LogDays > maxLogDays {
-		return invalid("log retention", errors.New("must be between 0 and 3650 days"))
+		return control.Invalid("log retention", "must be between 0 and 3650 days")
 	}
 	f.loading.Lock()
 	defer f.loading.Unlock()
@@ -152,7 +152,7 @@ func (f *forwarder) save(ctx context.Context, s ProxySettings) error {
 		err = f.server.LoadLists(ctx, policy)
 	}
 	if err != nil {
-		return invalid("read the rules", err)
+		return control.Invalid("read the rules", "%w", err)
 	}
 	s.Listens = nil
 	text, err := json.Marshal(s)

@@ -8,6 +8,7 @@ import (
 
 	"trivet/hosting"
 	"trivet/internal/app/workers"
+	"trivet/node/control"
 	"trivet/storage"
 )
 
@@ -53,7 +54,7 @@ func (s *Service) build(
 	case d.App == "":
 		return nil, nil
 	case s.Runtime == nil:
-		return nil, invalid("deploy "+d.App, errNoRuntime)
+		return nil, control.Invalid("deploy "+d.App, "%w", errNoRuntime)
 	case len(source.Program) > 0:
 		return map[string][]byte{workers.Program: source.Program}, nil
 	}

@@ -137,7 +137,3 @@ func (s *Service) isNode(host string) bool {
 	return strings.EqualFold(host, s.Hostname()) ||
 		known != nil && slices.Contains(cluster.HostNames(*known), host)
 }
-
-func invalid(op string, cause error) error {
-	return &storage.Error{Op: op, Kind: storage.KindInvalid, Err: cause}
-}

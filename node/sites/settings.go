@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"trivet/egress"
@@ -56,11 +55,11 @@ func (s *Service) checkSettings(ctx context.Context, in Settings) (err error) {
 			return err
 		}
 		if s.Server.IsSite(ctx, in.WebmailNames[i]) {
-			return invalid("host name "+name, errors.New("a site uses it; see 'trivet site list'"))
+			return control.Invalid("host name "+name, "a site uses it; see 'trivet site list'")
 		}
 	}
 	if err := new(egress.Networks).Set(strings.Join(in.TrustedProxies, ",")); err != nil {
-		return invalid("trusted proxies", err)
+		return control.Invalid("trusted proxies", "%w", err)
 	}
 	return s.checkHosts(ctx, in.LoginNames)
 }

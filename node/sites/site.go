@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -109,7 +108,7 @@ func (s *Service) checkSetup(ctx context.Context, in Setup) error {
 	}
 	config, err := rules.ParseShared([]byte(*in.Rules))
 	if err != nil {
-		return invalid("read the rules", err)
+		return control.Invalid("read the rules", "%w", err)
 	}
 	return s.upstreams.checkUpstreams(ctx, config.Rules, true)
 }
@@ -128,12 +127,12 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 		}
 		if wildcard {
 			if hosts[i] = "*." + hosts[i]; s.Store.Level() < proxyLevel {
-				return invalid("host name "+hosts[i], errProxyLevel)
+				return control.Invalid("host name "+hosts[i], "%w", errProxyLevel)
 			}
 		}
 		if hosting.Reserved(all, hosts[i]) || s.isNode(hosts[i]) {
-			return invalid("host name "+hosts[i],
-				errors.New("this host name belongs to the mail server; choose one such as www.example.org"))
+			return control.Invalid("host name "+hosts[i],
+				"this host name belongs to the mail server; choose one such as www.example.org")
 		}
 	}
 	return nil
@@ -146,8 +145,8 @@ var hostPrefixes = map[string]string{storage.Staging: "staging.", storage.Develo
 func CheckEnvironment(name *string) error {
 	*name = cmp.Or(*name, storage.Production)
 	if !slices.Contains([]string{storage.Production, storage.Staging, storage.Development}, *name) {
-		return invalid(fmt.Sprintf("environment %.50q", *name),
-			errors.New("use production, staging or development"))
+		return control.Invalid(fmt.Sprintf("environment %.50q", *name),
+			"use production, staging or development")
 	}
 	return nil
 }
@@ -171,7 +170,7 @@ func (s *Service) WithEnvironment(
 	}
 	now, err := s.Store.Sites.ByName(ctx, site.Name)
 	if err == nil && now.ID != site.ID {
-		return nil, invalid("site "+site.Name, errors.New("the site was removed meanwhile"))
+		return nil, control.Invalid("site "+site.Name, "the site was removed meanwhile")
 	}
 	return now, err
 }

@@ -3,7 +3,6 @@ package sites
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"trivet/hosting/sitelog"
 	"trivet/internal/app/workers"
 	"trivet/node/config"
+	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
 )
@@ -45,7 +45,7 @@ func (s *Service) promote(ctx context.Context, in Promotion) (*Result, error) {
 	}
 	from := site.Environment(in.From)
 	if from == nil || len(from.Releases) == 0 {
-		return nil, invalid("promote", fmt.Errorf("nothing was deployed to %s yet", in.From))
+		return nil, control.Invalid("promote", "nothing was deployed to %s yet", in.From)
 	}
 	return s.switchTo(ctx, site, in.To, from.Current().Deployment, false)
 }
@@ -71,8 +71,8 @@ func (s *Service) rollback(ctx context.Context, in Rollback) (*Result, error) {
 		shownBefore = shownBefore || r.Deployment == in.Deployment
 	}
 	if in.Deployment == 0 || len(e.Releases) == 0 {
-		return nil, invalid("roll back "+in.Environment,
-			errors.New("the environment has no earlier deployment; see 'trivet site show'"))
+		return nil, control.Invalid("roll back "+in.Environment,
+			"the environment has no earlier deployment; see 'trivet site show'")
 	}
 	return s.switchTo(ctx, site, in.Environment, in.Deployment, shownBefore)
 }

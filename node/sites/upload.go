@@ -14,6 +14,7 @@ import (
 	"trivet/hosting/archive"
 	"trivet/internal/app/project"
 	"trivet/internal/app/workers"
+	"trivet/node/control"
 	"trivet/storage"
 )
 
@@ -26,7 +27,7 @@ type upload struct {
 	spool *os.File
 }
 
-func notDeployed(cause error) error { return invalid("nothing was deployed", cause) }
+func notDeployed(cause error) error { return control.Invalid("nothing was deployed", "%w", cause) }
 
 // receive copies an upload to a file, which is unlinked first so that a crash cannot leave it
 // behind. The caller closes the file.
@@ -53,8 +54,8 @@ func (s *Service) fill(u *upload, zip io.Reader) error {
 		size += n
 	}
 	if err != io.EOF {
-		return invalid("receive the ZIP",
-			cmp.Or(err, fmt.Errorf("the upload is larger than %d GiB", archive.MaxBytes>>30)))
+		return control.Invalid("receive the ZIP",
+			"%w", cmp.Or(err, fmt.Errorf("the upload is larger than %d GiB", archive.MaxBytes>>30)))
 	}
 	if u.Archive, err = archive.Open(u.spool, size); err == nil {
 		u.Packed, err = project.Unpack(u, app.MaxSource)

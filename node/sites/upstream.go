@@ -15,6 +15,7 @@ import (
 	"trivet/egress"
 	"trivet/hosting/proxy"
 	"trivet/hosting/rules"
+	"trivet/node/control"
 	"trivet/node/datadir"
 	"trivet/node/replica"
 )
@@ -104,14 +105,14 @@ func (s upstreams) checkUpstreams(ctx context.Context, list []*rules.Rule, trust
 	defer cancel()
 	for _, rule := range list {
 		if err := s.checkRoot(rule.Root, trusted); err != nil {
-			return invalid("root "+rule.Root, err)
+			return control.Invalid("root "+rule.Root, "%w", err)
 		}
 		for _, u := range rule.Upstreams {
 			if (rule.TLS != nil || u.Host == "" && rule.Root == "") && s.Store.Level() < proxyLevel {
-				return invalid("upstream "+u.String(), errProxyLevel)
+				return control.Invalid("upstream "+u.String(), "%w", errProxyLevel)
 			}
 			if err := s.checkUpstream(ctx, u, trusted); errors.Is(err, egress.ErrRefused) {
-				return invalid("upstream "+u.String(), err)
+				return control.Invalid("upstream "+u.String(), "%w", err)
 			}
 		}
 	}
