@@ -70,7 +70,10 @@ func (p *Part) setSchedule(ctx context.Context, in scheduleChange) (Schedule, er
 	if err != nil && (s.Account == 0 || storage.KindOf(err) != storage.KindNotFound) {
 		return Schedule{}, err
 	}
-	paused := err == nil && s.Due == 0
+	paused := err == nil && s.Due == 0 && !s.Detached
+	if s.Detached && in.Cron != "" { // the new database's schedule inherits nothing
+		s = querymail.Schedule{Address: s.Address, Key: s.Key}
+	}
 	s.Cron, s.Zone, s.IfRows = cmp.Or(in.Cron, s.Cron), cmp.Or(in.Zone, s.Zone), *cmp.Or(in.IfRows, &s.IfRows)
 	if s.Cron == "" {
 		return Schedule{}, control.Invalid("schedule the query", "say when, for example with --cron '0 7 * * MON'")

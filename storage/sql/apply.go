@@ -3,6 +3,7 @@ package sql
 import (
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/storage/removal"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -105,10 +106,13 @@ func applyRestoreDatabase(t *engine.Tx, b restoreDatabase) (any, error) {
 	}
 	n, err := t.DB.Exec("UPDATE database SET dropped = 0, name = ? WHERE id = ? AND dropped <> 0",
 		b.Name, b.ID)
-	if err == nil && n == 0 {
-		err = engine.Fail(op, engine.KindNotFound, "it has been deleted permanently")
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	if n == 0 {
+		return nil, engine.Fail(op, engine.KindNotFound, "it has been deleted permanently")
+	}
+	return nil, engine.Emit(t, removal.DatabaseRestored{})
 }
 
 func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {

@@ -160,3 +160,33 @@ func TestRecipientsFollowAccounts(t *testing.T) {
 		t.Errorf("notices %q", f.notices)
 	}
 }
+
+func TestScheduleStaysWithItsDatabase(t *testing.T) {
+	for _, level := range []int{10, storage.Level} {
+		f, ctx := newFixture(t), t.Context()
+		f.SetLevel(level)
+		f.Must(f.Schedules.Remove(ctx, f.schedule.Key))
+		f.Must(f.service.Set(ctx, f.schedule, "", false))
+		f.Must(f.RaiseLevel(ctx, storage.Level))
+		stale := f.later(1, 1)[0]
+
+		f.Must(f.DropDatabase(ctx, "shop"))
+		f.Must(storagetest.ErrorOf(f.CreateDatabase(ctx, "shop", f.bob.Address, 0)))
+		f.Must(storagetest.ErrorOf(f.GrantDatabase(ctx, "shop", f.schedule.Address, "read")))
+		f.MustSQL(f.bob, "shop", "CREATE TABLE item (name); INSERT INTO item VALUES ('a'), ('b'), ('c')")
+		f.later(1, 1)
+		waiting, err := f.Schedules.Get(ctx, f.schedule.Key)
+		if waiting.Due != 0 || !strings.Contains(waiting.Problem, "dropped") {
+			t.Errorf("level %d: listed as %+v, %v", level, waiting, err)
+		}
+		if f.service.RunNow(ctx, stale) == nil || f.service.Set(ctx, waiting, "", false) == nil {
+			t.Errorf("level %d: the schedule runs or resumes on the new database", level)
+		}
+
+		f.Must(storagetest.ErrorOf(f.RestoreDatabase(ctx, "shop", "old")))
+		f.later(1, 2)
+		if all, err := f.Schedules.List(ctx, 0); len(all) != 1 || all[0].Database != "old" || all[0].Rows != 1 {
+			t.Errorf("level %d: after the restore %+v, %v", level, all, err)
+		}
+	}
+}

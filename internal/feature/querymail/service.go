@@ -51,6 +51,9 @@ func invalid(format string, args ...any) error {
 // Set stores a schedule after trying its query and its recipients. If sql is not empty, that is saved
 // as the query.
 func (s *Service) Set(ctx context.Context, in state.Schedule, sql string, paused bool) error {
+	if in.Detached {
+		return invalid("%s", in.Problem)
+	}
 	in.Zone, in.Cron, in.Due = cmp.Or(in.Zone, "UTC"), strings.Join(strings.Fields(in.Cron), " "), 0
 	due, err := next(in.Cron, in.Zone, s.Now())
 	if err != nil {

@@ -30,6 +30,9 @@ type Restoring struct {
 // Restored is emitted after the changes are undone. Handlers may still add to the report.
 type Restored struct{ *Restoring }
 
+// DatabaseRestored is emitted when a dropped database returns, possibly under another name.
+type DatabaseRestored struct{}
+
 // Deleted returns the changes that deleted rows of a table.
 func (r *Restoring) Deleted(table string) []*Change { return deleted(r.Changes, table) }
 

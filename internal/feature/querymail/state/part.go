@@ -2,6 +2,7 @@
 package state
 
 import (
+	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
 	"trivet/storage/sql"
@@ -16,7 +17,9 @@ type Store struct {
 // New registers this part of the state.
 func New(e *engine.Engine, q *queue.Store) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands,
-		Triggers: []engine.Trigger{engine.On(pauseAll), engine.On(removeWithQuery)}})
+		Triggers: []engine.Trigger{engine.On(pauseAll), engine.On(removeWithQuery),
+			engine.On(bindAll[engine.LevelRaised]), engine.On(bindAll[removal.Restored]),
+			engine.On(bindAll[removal.DatabaseRestored])}})
 	return &Store{e, q}
 }
 
@@ -28,6 +31,9 @@ var schema = []engine.Step{{Version: 44, Piece: 680, SQL: []string{
 	PRIMARY KEY (account_id, database, name)) STRICT, WITHOUT ROWID`,
 	`CREATE TABLE query_recipient (account_id INTEGER NOT NULL, database TEXT NOT NULL, name TEXT NOT NULL,
 	address TEXT NOT NULL, PRIMARY KEY (account_id, database, name, address)) STRICT, WITHOUT ROWID`,
+}}, {Version: 45, Piece: 680, SQL: []string{
+	// source is the ID of the database. It is 0 for the mail views, and below bindLevel.
+	`ALTER TABLE query_schedule ADD COLUMN source INTEGER NOT NULL DEFAULT 0`,
 }}}
 
 var tables = []engine.Table{

@@ -41,6 +41,9 @@ type Schedule struct {
 	Ran     int64  `cbor:"-" json:"-"`
 	Rows    int    `cbor:"-" json:"rows"`
 	Problem string `cbor:"-" json:"problem,omitempty"`
+
+	// Detached says that its database was dropped. Such a schedule appears as paused, with a Problem.
+	Detached bool `cbor:"-" json:"-"`
 }
 
 // InZone converts Unix milliseconds to the schedule's time zone, and 0 to the zero time.
@@ -71,21 +74,28 @@ func (s *Store) List(ctx context.Context, account int64) ([]Schedule, error) {
 // Due returns the schedules that are due, the longest waiting first. That includes those that last
 // ran more than a day in the future, when a clock was wrong.
 func (s *Store) Due(ctx context.Context) ([]Schedule, error) {
-	return s.where(ctx, "due AND (due <= ?1 OR ran > ?1 + 86400000) AND NOT a.disabled ORDER BY due",
-		s.engine.Now().UnixMilli())
+	return s.where(ctx, "due AND (due <= ?1 OR ran > ?1 + 86400000) AND NOT a.disabled AND NOT detached "+
+		"ORDER BY due", s.engine.Now().UnixMilli())
 }
 
 func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Schedule, error) {
 	return engine.List(ctx, s.engine,
 		`SELECT s.*, a.address, (SELECT group_concat(address, ' ') FROM query_recipient
-		WHERE (account_id, database, name) = (s.account_id, s.database, s.name)) AS recipients
-		FROM query_schedule s CROSS JOIN account a ON a.id = account_id WHERE `+condition,
-		func(st *sqlite.Stmt) Schedule {
-			number, text := st.GetInt64, st.GetText
-			return Schedule{text("address"), Key{number("account_id"), text("database"), text("name")},
-				text("cron"), text("zone"), strings.Fields(text("recipients")), st.GetBool("if_rows"),
-				number("due"), number("ran"), int(number("row_count")), text("problem")}
-		}, args...)
+		WHERE (account_id, database, name) = (s.account_id, s.database, s.name)) AS recipients,
+		`+detached+` AS detached
+		FROM query_schedule s CROSS JOIN account a ON a.id = account_id WHERE `+condition, scanSchedule, args...)
+}
+
+func scanSchedule(st *sqlite.Stmt) Schedule {
+	number, text := st.GetInt64, st.GetText
+	s := Schedule{text("address"), Key{number("account_id"), text("database"), text("name")},
+		text("cron"), text("zone"), strings.Fields(text("recipients")), st.GetBool("if_rows"),
+		number("due"), number("ran"), int(number("row_count")), text("problem"), st.GetBool("detached")}
+	if s.Detached {
+		s.Due = 0
+		s.Problem = problemDetached
+	}
+	return s
 }
 
 // Set adds or replaces the schedule of a saved query.
@@ -97,6 +107,9 @@ func applySet(t *engine.Tx, b Schedule) (any, error) {
 		(account_id, database, name, cron, zone, if_rows, due) SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7 FROM saved_query`+
 		ofQuery+"ON CONFLICT DO UPDATE SET cron = ?4, zone = ?5, if_rows = ?6, due = ?7, "+
 		"ran = iif(problem = '', ran, 0), problem = ''", b.with(b.Cron, b.Zone, b.IfRows, b.Due)...)
+	if err == nil && t.Level >= bindLevel {
+		_, err = t.DB.Exec(bindByName+ofQuery, b.with()...)
+	}
 	if err == nil {
 		_, err = t.DB.Exec("DELETE FROM query_recipient"+ofQuery, b.with()...)
 	}
@@ -149,6 +162,10 @@ func (s *Store) Finish(ctx context.Context, r Run, mail []queue.Delivery) error 
 }
 
 func applyFinish(t *engine.Tx, b finishRun) (any, error) {
+	if err := t.RefuseIf(engine.Fail("mail the query", engine.KindNotFound, problemDetached),
+		"SELECT 1 FROM query_schedule s"+ofQuery+"AND "+detached, b.with()...); err != nil {
+		return nil, err
+	}
 	if b.Due != 0 {
 		if err := t.ExecOr(engine.Fail("mail the query", engine.KindExists, "this run is over"),
 			"UPDATE query_schedule SET due = ?4"+ofQuery+"AND due = ?5", b.with(b.Next, b.Due)...); err != nil {
