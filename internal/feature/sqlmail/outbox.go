@@ -187,18 +187,19 @@ func (s *sending) prepareRow(ctx context.Context, entry *state.Sent, r row) (err
 		return s.prepareForm(ctx, entry, r)
 	case len(s.link.Senders) == 0 || s.link.Paused:
 		return invalid("this database has no permitted sender")
+	case r.Sender == "" && s.link.Default == "":
+		return noDefault(s.link)
 	}
-	r.Sender = cmp.Or(r.Sender, s.link.Senders[0].Address)
+	r.Sender = cmp.Or(r.Sender, s.link.Default)
 	d, err := r.draft()
 	if err != nil {
 		return err
 	}
-	from := keyOf(d.From)
-	i := slices.IndexFunc(s.link.Senders, func(g state.Grant) bool { return g.Address == from || g.Original == from })
-	if i < 0 {
-		return invalid("%s is not a permitted sender; see 'trivet database outbox %s'", from, s.link.Name)
+	grant, err := senderGrant(s.link, keyOf(d.From))
+	if err != nil {
+		return err
 	}
-	entry.Account, d.From.Address = s.link.Senders[i].Account, s.link.Senders[i].Address
+	entry.Account, d.From.Address = grant.Account, grant.Address
 	return s.prepare(ctx, entry, d, r.List, "SQL")
 }
 

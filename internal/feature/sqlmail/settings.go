@@ -69,7 +69,7 @@ func (s *Service) status(ctx context.Context, l state.Link) (Status, error) {
 	failures, total, err := s.state.Failures(ctx, l.Database)
 	return Status{Database: l.Name, Senders: addressesOf(l.Senders), Inboxes: addressesOf(l.Inboxes),
 		Paused: l.Paused, Failed: total, Failures: append([]state.Failure{}, failures...),
-		Problems: append([]string{}, slices.Compact(slices.Sorted(maps.Values(l.Problems)))...)}, err
+		Problems: slices.Compact(append(removedAccounts(l), slices.Sorted(maps.Values(l.Problems))...))}, err
 }
 
 func addressesOf(grants []state.Grant) []string {

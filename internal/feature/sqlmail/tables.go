@@ -3,6 +3,7 @@ package sqlmail
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"trivet/internal/feature/sqlmail/state"
@@ -89,16 +90,20 @@ func (s session) creation(
 	return steps, present, err
 }
 
+const senderConstraint = "sender_is_permitted"
+
+// permittedSender matches a table whose constraint has a pattern of [senderCondition].
+var permittedSender = regexp.MustCompile(`(?s)` + senderConstraint + `.*<[^<>\s]+@[^<>\s]+>'`)
+
 // setUpOutbox creates mail_outbox, and makes it refuse other senders than the given ones. It holds the
 // pending rows of other senders, or all if holdAll is set.
 func (s session) setUpOutbox(ctx context.Context, senders []state.Grant, holdAll bool) error {
-	const constraint = "sender_is_permitted"
 	steps, present, err := s.creation(ctx, "mail_outbox", outboxColumns+", state, reply, message_id", outboxTables)
 	if err != nil {
 		return err
 	}
-	if strings.Contains(present, constraint) {
-		steps = append(steps, statement("ALTER TABLE mail_outbox DROP CONSTRAINT "+constraint))
+	if strings.Contains(present, senderConstraint) {
+		steps = append(steps, statement("ALTER TABLE mail_outbox DROP CONSTRAINT "+senderConstraint))
 	}
 	permitted := "state <> 'pending' OR form IS NOT NULL"
 	staying := permitted
@@ -107,7 +112,7 @@ func (s session) setUpOutbox(ctx context.Context, senders []state.Grant, holdAll
 	}
 	_, err = s.Transaction(ctx, append(steps,
 		statement("UPDATE mail_outbox SET state = 'held' WHERE NOT ("+staying+")"),
-		statement("ALTER TABLE mail_outbox ADD CONSTRAINT "+constraint+" CHECK ("+permitted+")")))
+		statement("ALTER TABLE mail_outbox ADD CONSTRAINT "+senderConstraint+" CHECK ("+permitted+")")))
 	return err
 }
 

@@ -28,12 +28,13 @@ var tasks = [...]task{
 	{"schedule", work.External, state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
 	{"write back", work.Internal, state.Resulted, 20 * time.Millisecond, 400 * time.Millisecond, (*pass).writeBack},
 	{"receive", work.Internal, state.Arrived, 0, 0, (*pass).receive},
+	{"check", work.Internal, state.Configured, 0, 0, (*pass).checkSenders},
 	{"prune", work.Destructive, state.Configured, time.Hour, 0, (*pass).prune},
 }
 
 const (
 	retryAfter = time.Second
-	idleAfter  = time.Minute // finds the changes that wake nobody, such as a restored account
+	idleAfter  = time.Minute // finds the changes that wake nobody, such as an expired removal
 )
 
 // worker runs one task for one database.

@@ -149,6 +149,22 @@ func Deleted(t *engine.Tx, table string) ([]*Change, error) {
 	return deleted(all, table), err
 }
 
+// Kept returns the rows that removals have deleted from a table and that have an ID in a column. They
+// lack the columns that have their default value.
+func Kept(db *engine.Conn, table, column string, id int64) (rows []Row, err error) {
+	var damage error
+	err = db.Rows("SELECT change FROM removed_row WHERE table_name = ? AND instr(search, ?)",
+		func(st *sqlite.Stmt) bool {
+			var c Change
+			damage = decoding.Unmarshal(engine.ColumnBytes(st, 0), &c)
+			if c.After == nil && c.Before.Int(column) == id {
+				rows = append(rows, c.Before)
+			}
+			return damage == nil
+		}, table, idText(id))
+	return rows, cmp.Or(err, damage)
+}
+
 func deleted(all []*Change, table string) []*Change {
 	return slices.DeleteFunc(slices.Clone(all), func(c *Change) bool {
 		return c.Table != table || c.Before == nil || c.After != nil

@@ -84,6 +84,11 @@ func (l *ledger) replayKept(text string, choose func(*Change) bool, event Event)
 	return err
 }
 
+// ReplayOn applies an event to the kept rows of a table that contain an ID.
+func ReplayOn(t *engine.Tx, table string, id int64, event Event) error {
+	return open(t).replayKept(idText(id), func(c *Change) bool { return c.Table == table }, event)
+}
+
 func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 	return open(t).replayKept("", func(*Change) bool { return true }, func(scratch *engine.Tx) error {
 		return engine.Emit(scratch, &engine.StandingAlone{Problem: e.Problem})

@@ -5,6 +5,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 )
 
@@ -40,9 +41,12 @@ type Link struct {
 	// Revision changes with the grants, and when the ledger forgets a message. See [Store.Send].
 	Revision         int64
 	Senders, Inboxes []Grant
-	Forms            bool              // a site's forms use the outbox
-	Paused           bool              // the server was restored since the senders were granted
-	Problems         map[string]string // by task
+	// Default is the sender of rows that name none. It is empty once that address has lost its grant.
+	Default  string
+	Removed  map[Role][]Grant  // the grants of removed accounts that can still be restored
+	Forms    bool              // a site's forms use the outbox
+	Paused   bool              // the server was restored since the senders were granted
+	Problems map[string]string // by task
 }
 
 // Linked returns the live databases that have been connected to mail.
@@ -53,7 +57,7 @@ func (s *Store) Linked(ctx context.Context) ([]int64, error) {
 
 // Link returns the connections of a database.
 func (s *Store) Link(ctx context.Context, database int64) (Link, error) {
-	l := Link{Database: database, Problems: map[string]string{}}
+	l := Link{Database: database, Problems: map[string]string{}, Removed: map[Role][]Grant{}}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		if _, err := c.Row(`SELECT name, revision, forms FROM database
 			LEFT JOIN sqlmail_link ON database_id = id WHERE id = ? AND dropped = 0`, func(st *sqlite.Stmt) {
@@ -68,18 +72,49 @@ func (s *Store) Link(ctx context.Context, database int64) (Link, error) {
 			}, database); err != nil {
 			return err
 		}
-		return c.Rows(`SELECT account_id, address, original, personal, role, paused FROM sqlmail_grant g
-			WHERE database_id = ? AND `+inForce+" ORDER BY role, position", func(st *sqlite.Stmt) bool {
-			g := Grant{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnBool(3)}
-			if Role(st.ColumnText(4)) == Send {
-				l.Senders, l.Paused = append(l.Senders, g), l.Paused || st.ColumnBool(5)
-			} else {
-				l.Inboxes = append(l.Inboxes, g)
-			}
-			return true
-		}, database)
+		return l.readGrants(c)
 	})
 	return l, engine.ReadError("read the mail settings of a database", err)
+}
+
+func (l *Link) readGrants(c *engine.Conn) error {
+	kept, err := removal.Kept(c, "sqlmail_grant", "database_id", l.Database)
+	if err != nil {
+		return err
+	}
+	for _, row := range kept {
+		role := Role(row.Text("role"))
+		l.Removed[role] = append(l.Removed[role], Grant{Address: row.Text("address"), Original: row.Text("original")})
+	}
+	return c.Rows(`SELECT account_id, address, original, personal, role, paused, position FROM sqlmail_grant g
+		WHERE database_id = ? AND `+inForce+" ORDER BY role, position", func(st *sqlite.Stmt) bool {
+		g := Grant{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnBool(3)}
+		if Role(st.ColumnText(4)) != Send {
+			l.Inboxes = append(l.Inboxes, g)
+			return true
+		}
+		l.Senders = append(l.Senders, g)
+		l.Paused = l.Paused || st.ColumnBool(5)
+		if st.ColumnInt(6) == 0 {
+			l.Default = g.Address
+		}
+		return true
+	}, l.Database)
+}
+
+// grantMentions lists a grant under its address and under that of its account.
+var grantMentions = engine.SQLMentions(`SELECT DISTINCT value,
+	iif(role = 'send', 'outbox', 'inbox') || ' of the database ' || d.name FROM sqlmail_grant g
+	JOIN database d ON d.id = database_id JOIN account a ON a.id = account_id,
+	json_each(json_array(g.address, a.address)) WHERE d.dropped = 0 AND instr(value, ?)`, "")
+
+// wakeAll has every database compare its grants with its tables.
+func wakeAll[Event any](t *engine.Tx, _ Event) error {
+	linked, err := t.DB.Integers("SELECT database_id FROM sqlmail_link")
+	for _, id := range linked {
+		t.Note(Wake{id, Configured})
+	}
+	return err
 }
 
 type grantAddresses struct {
@@ -95,9 +130,15 @@ func (s *Store) Grant(ctx context.Context, database int64, role Role, grants []G
 
 func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 	t.Note(Wake{b.Database, Configured})
-	err := t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms) VALUES (?, 1, ? = 'forms')
+	revoke := func(t *engine.Tx) error {
+		return t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms) VALUES (?, 1, ? = 'forms')
 		ON CONFLICT DO UPDATE SET revision = revision + 1, forms = forms OR excluded.forms`,
-		"DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ?"}, b.Database, string(b.Role))
+			"DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ?"}, b.Database, string(b.Role))
+	}
+	err := revoke(t)
+	if err == nil && t.Level >= 11 { // a replaced grant must not return with its removed account
+		err = removal.ReplayOn(t, "sqlmail_grant", b.Database, revoke)
+	}
 	for i := 0; err == nil && i < len(b.Grants); i++ {
 		g := b.Grants[i]
 		err = t.ExecOr(engine.Fail("find the account of "+g.Address, engine.KindNotFound, ""),

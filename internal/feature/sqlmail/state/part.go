@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
@@ -32,7 +33,8 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	s := &Store{engine: e, queue: q}
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Cache: follower{s},
 		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(addArrival), engine.On(recordResult),
-			engine.On(pause), engine.On(erase)}})
+			engine.On(pause), engine.On(erase),
+			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored])}})
 	return s
 }
 
@@ -74,7 +76,7 @@ var schema = []engine.Step{{Version: 44, Piece: 650, SQL: []string{
 var tables = []engine.Table{
 	{Rank: 650, Name: "sqlmail_link", Key: "database_id"},
 	{Rank: 651, Name: "sqlmail_grant", Key: "database_id, role, position", OfAccount: true,
-		Names: []string{"address"}},
+		Names: []string{"address"}, Mentions: grantMentions},
 	{Rank: 652, Name: "sqlmail_problem", Key: "database_id, task"},
 	{Rank: 653, Name: "sqlmail_sent", Key: "id"}, // outlives its account, or rows would be sent again
 	{Rank: 654, Name: "sqlmail_result", Key: "sent, address",
