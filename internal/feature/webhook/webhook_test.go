@@ -265,3 +265,49 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("log %+v, %v", log, err)
 	}
 }
+
+func TestOnly2xxDelivers(t *testing.T) {
+	f := newFixture(t)
+	for status, delivers := range map[int]bool{200: true, 201: true, 202: true, 204: true, 299: true,
+		300: false, 302: false, 304: false, 400: false, 404: false, 503: false} {
+		f.order(int64(status))
+		row := fmt.Sprint(`"id":`, status)
+		f.statuses <- status
+		f.expect(row)
+		f.Clock.Advance(time.Hour)
+		if !delivers {
+			f.expect(row)
+		}
+		f.expect()
+	}
+}
+
+func TestTablesMatchByWholeName(t *testing.T) {
+	f := newFixture(t)
+	for _, table := range []string{"orders_private", "orde", "old_orders"} {
+		f.MustSQL(f.bob, "shop", "CREATE TABLE "+table+" (id INTEGER PRIMARY KEY)")
+		f.expect(`"op":"unknown"`)
+		f.MustSQL(f.bob, "shop", "INSERT INTO "+table+" VALUES (1)")
+		f.expect()
+	}
+}
+
+func TestErasureClearsOthersEvents(t *testing.T) {
+	f := newFixture(t)
+	eve := f.AddAccount("eve@example.org")
+	const fromEve = "From: Eve <Eve@example.org>\r\nSubject: sick note\r\n\r\n"
+	f.receive(f.ann, fromEve, false)
+	f.receive(f.ann, "From: steve@example.org\r\nSubject: lunch\r\n\r\n", false)
+	f.expect("sick", "lunch")
+	f.receive(f.ann, fromEve, false)
+	const count = `SELECT count(*) FROM (SELECT data FROM webhook_attempt UNION ALL SELECT data FROM webhook_event)
+		WHERE data LIKE `
+	if n := f.Count(count + `'%"eve@%sick%'`); n != 2 {
+		t.Fatalf("%d events name her before the erasure", n)
+	}
+	f.Must(storagetest.ErrorOf(f.Erasures.Erase(t.Context(), eve.Address, "", false)))
+	if f.Count(count+`'%"eve@%' OR data LIKE '%sick%'`) != 0 || f.Count(count+"'%steve@%lunch%'") != 1 {
+		t.Error("the erasure has left her events, or cleared another person's")
+	}
+	f.expect("mail.received")
+}

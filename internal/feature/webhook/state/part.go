@@ -2,7 +2,10 @@
 // and their logs. An event joins a backlog in the command that causes it.
 package state
 
-import "trivet/storage/engine"
+import (
+	"trivet/storage/directory"
+	"trivet/storage/engine"
+)
 
 const changed engine.Topic = "web hooks"
 
@@ -17,7 +20,7 @@ type Store struct {
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Recounts: recounts,
 		Triggers: []engine.Trigger{engine.On(onReceived), engine.On(onResult), engine.On(onCommit),
-			engine.On(pauseAll)}})
+			engine.On(pauseAll), engine.On(eraseAddress)}})
 	return &Store{e, e.Follow(changed)}
 }
 
@@ -65,4 +68,17 @@ func pauseAll(t *engine.Tx, _ *engine.StandingAlone) error {
 	_, err := t.DB.Exec(`UPDATE webhook SET problem = iif(paused, problem, ?), paused = 1, notice = '',
 		revision = revision + 1`, ProblemRestored)
 	return err
+}
+
+// eraseAddress blanks the logged and the waiting events about mail from or to an erased address.
+func eraseAddress(t *engine.Tx, e directory.Erased) error {
+	if t.Level < 11 {
+		return nil
+	}
+	const blank = `data = json_replace(data, '$.trace', '', '$.sender', '', '$.from', '', '$.subject', '',
+		'$.authentication', '', '$.recipient', '', '$.reply', '')
+		WHERE ?1 IN (lower(data ->> 'sender'), lower(data ->> 'from'), lower(data ->> 'recipient'))
+		OR instr(lower(data ->> 'reply'), '<' || ?1 || '>')`
+	return t.ExecAll([]string{"UPDATE webhook_event SET " + blank, "UPDATE webhook_attempt SET detail = '', " + blank,
+		"UPDATE webhook_attempt SET detail = '' WHERE instr(lower(detail), ?1)"}, e.Address)
 }
