@@ -194,6 +194,17 @@ func TestUnreadableEndOfBody(t *testing.T) {
 	f.login().Say("RETR 1\r\nTOP 1 0", "-ERR [SYS/TEMP]…", ok)
 }
 
+func TestTopKeepsTheGuardAgainstDeletion(t *testing.T) {
+	f := newFixture(t, short)
+	c := f.login()
+	f.unreadable.Store(true)
+	c.Say("RETR 1", "-ERR [SYS/TEMP]…")
+	f.unreadable.Store(false)
+	c.Say("TOP 1 0", ok, "Subject: a", "", ".")
+	c.Say("DELE 1\r\nQUIT", "-ERR [SYS/TEMP]…", ok)
+	f.wantFlags(0)
+}
+
 func TestWithoutQuorum(t *testing.T) {
 	f := newFixture(t, short)
 	c := f.login()
