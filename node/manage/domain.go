@@ -9,12 +9,9 @@ import (
 
 	"trivet/internal/storage/removal"
 	"trivet/node/control"
+	"trivet/node/internal/operator"
 	"trivet/storage"
 )
-
-// operators are the local parts that every domain must have (RFC 2142 section 5 and RFC 5321
-// section 4.5.1).
-var operators = [...]string{"postmaster", "abuse"}
 
 // addDomain creates a domain with a DKIM key, and points its postmaster@ and abuse@ at the first
 // administrator.
@@ -30,13 +27,11 @@ func (d *Directory) addDomain(ctx context.Context, in control.Named) (storage.Do
 	if err != nil {
 		return domain, err
 	}
-	first := slices.IndexFunc(accounts, func(a storage.Account) bool {
-		return a.Admin && !a.Disabled
-	})
-	if first < 0 {
+	admin := operator.Target(accounts)
+	if admin == "" {
 		return domain, nil
 	}
-	return domain, d.AddOperators(ctx, domain.Name, accounts[first].Address)
+	return domain, d.AddOperators(ctx, domain.Name, admin)
 }
 
 // removeDomain stops hosting a domain, and publishing its DNS records.
@@ -59,8 +54,7 @@ func (d *Directory) removeDomain(ctx context.Context, in control.Named) (out con
 
 // AddOperators creates the domain's postmaster@ and abuse@ aliases to target, unless they exist.
 func (d *Directory) AddOperators(ctx context.Context, domain, target string) error {
-	for _, local := range operators {
-		address := local + "@" + domain
+	for _, address := range operator.Addresses(domain) {
 		if address == target {
 			continue
 		}

@@ -13,6 +13,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/node/config"
 	"trivet/node/control"
+	"trivet/node/internal/operator"
 	"trivet/node/journal"
 	"trivet/node/replica"
 	"trivet/storage"
@@ -255,7 +256,11 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 		return nil, err
 	}
 	wanted.complete(now, keys)
-	return stepsBetween(now, wanted)
+	accounts, err := a.Store.Accounts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return stepsBetween(now, wanted, operator.Target(accounts))
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.

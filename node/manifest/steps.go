@@ -11,13 +11,15 @@ import (
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/antispam"
 	"trivet/node/control"
+	"trivet/node/internal/operator"
 	"trivet/node/manage"
 	"trivet/storage"
 	"trivet/storage/directory"
 )
 
-// stepsBetween returns the steps that change now into wanted, in dependency order.
-func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
+// stepsBetween returns the steps that change now into wanted, in dependency order. admin is the
+// target of the aliases that come with a new domain.
+func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err error) {
 	step := func(operation string, in any, format string, args ...any) {
 		input, marshalErr := json.Marshal(in)
 		if err == nil {
@@ -28,7 +30,7 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 	if err := checkDialects(now, wanted); err != nil {
 		return nil, err
 	}
-	if err := creations(now, wanted, step); err != nil {
+	if err := creations(now, wanted, admin, step); err != nil {
 		return nil, err
 	}
 	for name, d := range sorted(wanted.Domains) {
@@ -83,7 +85,7 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 		}
 	}
 	for address, targets := range sorted(wanted.Aliases) {
-		old, there := now.Aliases[address]
+		old, there := now.Aliases[storedName(address)]
 		if sameNames(old, targets) {
 			continue
 		}
@@ -102,15 +104,17 @@ func stepsBetween(now, wanted settingsText) (steps []Step, err error) {
 		step("alias.add", manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
 			address, strings.Join(targets, ", "))
 	}
-	return append(steps, laterSteps(now, wanted, &err)...), err
+	steps = append(steps, laterSteps(now, wanted, &err)...)
+	return targetsFirst(steps), err
 }
 
 // creations adds the steps that create domains and accounts, to which all other steps may refer.
-func creations(now, wanted settingsText, step func(string, any, string, ...any)) error {
+func creations(now, wanted settingsText, admin string, step func(string, any, string, ...any)) error {
 	hosted := map[string]bool{}
 	for name := range sorted(wanted.Domains) {
 		if _, there := now.Domains[name]; !there {
 			step("domain.add", control.Named{Name: name}, "host %s", name)
+			expectOperators(now, wanted, storedName(name), admin, step)
 		}
 		hosted[storedName(name)] = true
 	}
@@ -133,6 +137,23 @@ func creations(now, wanted settingsText, step func(string, any, string, ...any))
 		}, "create the account %s, without a password", address)
 	}
 	return nil
+}
+
+// expectOperators enters the aliases that come with a new domain into now, and adds steps that remove
+// those whose address is wanted for an account or a group.
+func expectOperators(now, wanted settingsText, domain, admin string, step func(string, any, string, ...any)) {
+	if admin == "" {
+		return
+	}
+	for _, address := range operator.Addresses(domain) {
+		_, isAccount := wanted.Accounts[address]
+		_, isGroup := wanted.Groups[address]
+		if isAccount || isGroup {
+			step("alias.remove", control.Named{Name: address}, "remove the alias %s", address)
+		} else {
+			now.Aliases[address] = []string{admin}
+		}
+	}
 }
 
 // laterSteps returns the steps for groups, forwards, spam policies and databases, which need the

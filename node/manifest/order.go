@@ -1,0 +1,45 @@
+package manifest
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// targetsFirst moves the steps that define an alias or a group before the first step that refers to it.
+func targetsFirst(steps []Step) (ordered []Step) {
+	defining := map[string][]int{}
+	needs := make([][]string, len(steps))
+	for i, s := range steps {
+		var in struct {
+			Name, Address, Owner string
+			CatchAll             string `json:"catch_all"`
+			Targets, Members     []string
+		}
+		json.Unmarshal(s.Input, &in) // stepsBetween has encoded it
+		needs[i] = slices.Concat(in.Targets, in.Members, []string{in.Owner, in.CatchAll})
+		switch s.Operation {
+		case "alias.remove":
+			defining[storedName(in.Name)] = append(defining[storedName(in.Name)], i)
+		case "alias.add", "group.add":
+			defining[storedName(in.Address)] = append(defining[storedName(in.Address)], i)
+		}
+	}
+	placed := make([]bool, len(steps))
+	var place func(i int)
+	place = func(i int) {
+		if placed[i] {
+			return
+		}
+		placed[i] = true
+		for _, address := range needs[i] {
+			for _, definition := range defining[storedName(address)] {
+				place(definition)
+			}
+		}
+		ordered = append(ordered, steps[i])
+	}
+	for i := range steps {
+		place(i)
+	}
+	return ordered
+}
