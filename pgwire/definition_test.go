@@ -219,7 +219,7 @@ func TestAbandonedCopyIsRemoved(t *testing.T) {
 	dead := f.server.Translate(must(f.store.OpenSQL(t.Context(), user, "app", "")), user, "ann", "app").(*local)
 	defer dead.n.sql.Close()
 	e := dead.n.in(t.Context())
-	must(temporaryPrefix(e))
+	must(e.temporaryPrefix())
 	item := must(must(e.Schema()).Table("item"))
 	if err := (reshape.Change{Old: item, New: item}).Copy(&interrupted{autocommit{e}, 11}); err == nil {
 		t.Fatal("the copy was not interrupted")

@@ -65,7 +65,7 @@ func (n *session) refuseSQLite(t *translation) error {
 // passOn returns the translation of a statement in the dialect sqlite: the statement itself. In a
 // database of that dialect, drivers must still be able to begin transactions and read the
 // catalogue.
-func passOn(e *executor, s *statement, t *translation) (*translation, error) {
+func (e *executor) passOn(s *statement, t *translation) (*translation, error) {
 	if e.n.exact() {
 		return t, e.n.requireOwner(e.ctx, s)
 	}

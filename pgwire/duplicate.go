@@ -92,7 +92,7 @@ func (e *executor) findDuplicate(
 
 // computedDuplicate returns the detail for the violation of a unique index on expressions in a
 // postgresql database, or "" unless the statement writes one row.
-func computedDuplicate(e *executor, index string, s *statement, args []storage.SQLValue) (_ string, err error) {
+func (e *executor) computedDuplicate(index string, s *statement, args []storage.SQLValue) (_ string, err error) {
 	defer pgsql.Recover(&err)
 	if !e.n.exact() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
 		return "", nil

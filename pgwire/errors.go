@@ -62,11 +62,11 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
 	switch {
 	case failure.Message == foreignKeyFailed && e.n.exact():
-		err = brokenReference(e, err, s, args)
+		err = e.brokenReference(err, s, args)
 	case !ofSQLite && e.n.exact():
 		err = withNames(err, failure.Message)
 	default:
-		err = describeViolation(e, err, kind, what, s, args)
+		err = e.describeViolation(err, kind, what, s, args)
 	}
 	if v, ok := err.(*violated); ok {
 		if v.namespace = e.namespace; ofSQLite && e.n.exact() {
@@ -77,7 +77,7 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 }
 
 // describeViolation interprets SQLite's message "KIND constraint failed: what".
-func describeViolation(e *executor, err error, kind, what string, s *statement, args []storage.SQLValue) error {
+func (e *executor) describeViolation(err error, kind, what string, s *statement, args []storage.SQLValue) error {
 	table, _, ofColumns := strings.Cut(what, ".")
 	columns := strings.ReplaceAll(what, table+".", "")
 	switch enum, isEnum := strings.CutPrefix(what, schema.EnumMark); {
@@ -87,7 +87,7 @@ func describeViolation(e *executor, err error, kind, what string, s *statement, 
 		return &violated{error: err, constraint: what}
 	case !ofColumns:
 		index := strings.Trim(strings.TrimPrefix(what, "index "), "'")
-		detail, _ := computedDuplicate(e, index, s, args) // on failure, still report the original error
+		detail, _ := e.computedDuplicate(index, s, args) // on failure, still report the original error
 		return &violated{error: err, constraint: index, detail: detail}
 	case kind == "NOT NULL":
 		return &violated{error: err, table: table, column: columns}

@@ -126,9 +126,9 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	case err != nil:
 		return "", err
 	case s.Call != nil:
-		return callRoutine(e, s, args, out)
+		return e.callRoutine(s, args, out)
 	case d != nil && d.Verb == "DO" && d.Routine:
-		return d.Verb, doBlock(e, s.tree)
+		return d.Verb, e.doBlock(s.tree)
 	case d != nil:
 		return e.migrate(s.tree, args)
 	case s.System:

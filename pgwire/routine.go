@@ -32,7 +32,7 @@ type procedure struct {
 }
 
 // interpret calls f within a transaction.
-func interpret(e *executor, f func(*plpgsql.Interpreter) error) error {
+func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	if e.procedure != nil {
 		return f(e.procedure.interpreter)
 	}
@@ -52,7 +52,7 @@ func interpret(e *executor, f func(*plpgsql.Interpreter) error) error {
 }
 
 // doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
-func doBlock(e *executor, tree *syntax.Tree) (err error) {
+func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	defer pgsql.Recover(&err)
 	c := &routine.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
 		At: tree.Root.Extent().From + 1}
@@ -66,7 +66,7 @@ func doBlock(e *executor, tree *syntax.Tree) (err error) {
 		}
 	}
 	e.outdated()
-	err = interpret(e, func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
+	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
 	if failure, ok := err.(*pgsql.Error); ok {
 		return routine.InBody(failure, body)
 	}
@@ -74,12 +74,12 @@ func doBlock(e *executor, tree *syntax.Tree) (err error) {
 }
 
 // callRoutine runs a statement whose plan has a [routine.Call].
-func callRoutine(e *executor, s *statement, args []storage.SQLValue, out *result) (tag string, err error) {
+func (e *executor) callRoutine(s *statement, args []storage.SQLValue, out *result) (tag string, err error) {
 	if e.outdated() {
 		return "", errStale
 	}
 	var rows [][]any
-	err = interpret(e, func(in *plpgsql.Interpreter) (err error) {
+	err = e.interpret(func(in *plpgsql.Interpreter) (err error) {
 		rows, err = in.Call(s.Call, args, s.Params)
 		return err
 	})

@@ -32,7 +32,7 @@ func (e *executor) LastValue(q *schema.Sequence) (int64, error) {
 		return 0, &pgsql.Error{State: "55000", Hint: "use RETURNING",
 			Message: "currval and lastval know only the number of the last INSERT or nextval"}
 	case e.drawn.inserted:
-		return readCount(e, storage.SQLStatement{SQL: "SELECT last_insert_rowid()"})
+		return e.readCount(storage.SQLStatement{SQL: "SELECT last_insert_rowid()"})
 	}
 	return e.drawn.value, nil
 }
@@ -72,16 +72,16 @@ func (e *executor) count(q schema.Sequence, to storage.SQLValue) (int64, error) 
 	in := storage.SQLStatement{SQL: countInNote, Lock: to == nil,
 		Args: []storage.SQLValue{cmp.Or(q.Table, q.Name), to}}
 	if q.Table != "" {
-		if err := createCounters(e); err != nil {
+		if err := e.createCounters(); err != nil {
 			return 0, err
 		}
 		in.SQL = countOfTable
 	}
-	return readCount(e, in)
+	return e.readCount(in)
 }
 
 // readCount runs a statement that returns the count of a sequence.
-func readCount(e *executor, in storage.SQLStatement) (int64, error) {
+func (e *executor) readCount(in storage.SQLStatement) (int64, error) {
 	row := lastRow{nil}
 	_, err := e.exec(in, &row)
 	n, ok := row[0].(int64)
@@ -93,7 +93,7 @@ func readCount(e *executor, in storage.SQLStatement) (int64, error) {
 
 // createCounters makes SQLite create sqlite_sequence, which it does only for an AUTOINCREMENT key.
 // A dump sets sequences before any column is such a key.
-func createCounters(e *executor) error {
+func (e *executor) createCounters() error {
 	s, err := e.Schema()
 	if err != nil {
 		return err

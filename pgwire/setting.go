@@ -239,7 +239,7 @@ func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) err
 		n.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
 		return nil
 	case mode.Is("DEFERRED"):
-		return refuseDeferring(e)
+		return e.refuseDeferring()
 	}
 	row := lastRow{nil}
 	if _, err := e.exec(storage.SQLStatement{SQL: deferredViolation}, &row); err != nil || row[0] == nil {
@@ -250,7 +250,7 @@ func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) err
 
 // refuseDeferring fails if a foreign key is deferrable but not deferred, since the time at which a
 // key is checked cannot change.
-func refuseDeferring(e *executor) (err error) {
+func (e *executor) refuseDeferring() (err error) {
 	defer pgsql.Recover(&err)
 	s := pgsql.Must(e.Schema())
 	for _, o := range pgsql.Must(s.Objects("type = 'table' AND sql LIKE '%DEFERRABLE%'")) {

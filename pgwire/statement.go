@@ -175,7 +175,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
-		return passOn(e, s, t)
+		return e.passOn(s, t)
 	}
 	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
 		return t, e.n.refuseSQLite(t)

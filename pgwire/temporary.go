@@ -35,7 +35,7 @@ var temporaryName = regexp.MustCompile(schema.TemporaryPrefix + `[a-z2-7]{12}_`)
 const cleanupTime = 30 * time.Second
 
 // leasePrefix takes the lease on a prefix. release is nil if another session has it.
-func leasePrefix(e *executor, prefix string) (release func(), err error) {
+func (e *executor) leasePrefix(prefix string) (release func(), err error) {
 	store, ok := e.n.server.cfg.Databases.(leases)
 	if !ok || e.n.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
@@ -52,13 +52,13 @@ func leasePrefix(e *executor, prefix string) (release func(), err error) {
 }
 
 // Temporary implements [pgddl.Session].
-func (m *migration) Temporary() (string, error) { return temporaryPrefix(m.executor) }
+func (m *migration) Temporary() (string, error) { return m.executor.temporaryPrefix() }
 
 // temporaryPrefix returns the session's prefix, and leases one if it has none.
-func temporaryPrefix(e *executor) (prefix string, err error) {
+func (e *executor) temporaryPrefix() (prefix string, err error) {
 	for t := &e.temporary; t.release == nil; {
 		prefix = schema.TemporaryPrefix + strings.ToLower(rand.Text()[:12]) + "_"
-		if t.release, err = leasePrefix(e, prefix); err != nil {
+		if t.release, err = e.leasePrefix(prefix); err != nil {
 			return "", err
 		}
 		t.prefix, e.tx.context.Temporary, e.schema = prefix, prefix, nil
@@ -77,7 +77,7 @@ func (n *session) tidy(f func(*executor) error) {
 }
 
 // dropOwned drops the temporary objects that have a prefix and satisfy is.
-func dropOwned(e *executor, prefix string, is func(schema.Object) bool) error {
+func (e *executor) dropOwned(prefix string, is func(schema.Object) bool) error {
 	return pgddl.Discard(autocommit{e}, func(o schema.Object) bool {
 		return prefix != "" && strings.HasPrefix(o.Name, prefix) && is(o)
 	})
@@ -86,14 +86,14 @@ func dropOwned(e *executor, prefix string, is func(schema.Object) bool) error {
 func anyObject(schema.Object) bool { return true }
 
 // discardState does the part of DISCARD that concerns sequences and temporary tables.
-func discardState(e *executor, what syntax.Token) error {
+func (e *executor) discardState(what syntax.Token) error {
 	if what.Is("ALL") || what.Is("SEQUENCES") {
 		e.tx.context.Drawn = nil
 	}
 	if e.temporary.prefix == "" || what.Is("PLANS") || what.Is("SEQUENCES") {
 		return nil
 	}
-	return dropOwned(e, e.temporary.prefix, anyObject)
+	return e.dropOwned(e.temporary.prefix, anyObject)
 }
 
 // dropTemporary drops the temporary objects of a session that ends.
@@ -106,7 +106,7 @@ func (n *session) dropTemporary() {
 					return err
 				}
 			}
-			return dropOwned(e, t.prefix, anyObject)
+			return e.dropOwned(t.prefix, anyObject)
 		})
 	}
 }
@@ -114,12 +114,12 @@ func (n *session) dropTemporary() {
 // settleTemporary does what ON COMMIT asks for, and drops unused copies, once a transaction is over.
 func (n *session) settleTemporary() {
 	if t := &n.executor.temporary; t.prefix != "" && t.written {
-		n.tidy(endTemporary)
+		n.tidy((*executor).endTemporary)
 		t.written = false
 	}
 }
 
-func endTemporary(e *executor) error {
+func (e *executor) endTemporary() error {
 	t := &e.temporary
 	s, err := e.Schema()
 	if err != nil {
@@ -141,7 +141,7 @@ func endTemporary(e *executor) error {
 		}
 	}
 	if err == nil && (t.copies || len(ends) > 0) {
-		err = dropOwned(e, t.prefix, func(o schema.Object) bool { return ends[o.Name] || reshape.IsCopy(o.Name) })
+		err = e.dropOwned(t.prefix, func(o schema.Object) bool { return ends[o.Name] || reshape.IsCopy(o.Name) })
 		t.copies = t.copies && err != nil
 	}
 	return err
@@ -155,19 +155,19 @@ func (n *session) sweep() {
 	last, _ := n.server.swept.LoadOrStore(n.database, time.Time{})
 	if time.Since(last.(time.Time)) >= sweepInterval && n.database != storage.MailDatabase &&
 		n.server.swept.CompareAndSwap(n.database, last, time.Now()) {
-		n.tidy(dropAbandoned)
+		n.tidy((*executor).dropAbandoned)
 	}
 }
 
-func dropAbandoned(e *executor) error {
+func (e *executor) dropAbandoned() error {
 	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{Args: []any{schema.TemporaryPrefix},
 		SQL: `SELECT DISTINCT substr(name, 1, length(?1) + instr(substr(name, length(?1) + 1), '_'))
 			FROM sqlite_schema WHERE name GLOB ?1 || '????????????_*'`})
 	for i := 0; err == nil && i < len(rows); i++ {
 		var release func()
 		prefix, _ := rows[i][0].(string)
-		if release, err = leasePrefix(e, prefix); release != nil {
-			err = dropOwned(e, prefix, anyObject)
+		if release, err = e.leasePrefix(prefix); release != nil {
+			err = e.dropOwned(prefix, anyObject)
 			release()
 		}
 	}

@@ -83,7 +83,7 @@ var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
 func (n *session) discard(ctx context.Context, tokens []syntax.Token) (tag string, err error) {
 	switch {
 	case len(tokens) == 1 && discardable.Has(tokens[0].Text):
-		return "DISCARD " + strings.ToUpper(tokens[0].Text), discardState(n.in(ctx), tokens[0])
+		return "DISCARD " + strings.ToUpper(tokens[0].Text), n.in(ctx).discardState(tokens[0])
 	case len(tokens) != 1 || !tokens[0].Is("ALL"):
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
@@ -95,7 +95,7 @@ func (n *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 	if n.sql.Status() == 'I' {
 		n.executor.keys = foreignKeys{}
 	}
-	return "DISCARD ALL", discardState(n.in(ctx), tokens[0])
+	return "DISCARD ALL", n.in(ctx).discardState(tokens[0])
 }
 
 // nowaitTimeout is how long NOWAIT waits: the leader must be asked, and may be writing a commit.

@@ -67,7 +67,7 @@ type reference struct {
 }
 
 // brokenReference finds the foreign key that a statement has violated, by computing its keys again.
-func brokenReference(e *executor, err error, s *statement, args []storage.SQLValue) error {
+func (e *executor) brokenReference(err error, s *statement, args []storage.SQLValue) error {
 	suspects, _ := referencesOf(s) // on failure, still report the original error
 	var found []error
 	for _, r := range suspects {

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -14,7 +13,7 @@ import (
 
 // wholeRow binds the name of a table in array_to_json(array_agg(t)) and the like.
 func (b *binder) wholeRow(n *syntax.Name) (value, bool) {
-	feeds, indirect := pgrewrite.FeedsJSON(b.tree, n)
+	feeds, indirect := feedsJSON(b.tree, n)
 	if !feeds || !indirect || !b.typed() || n.Qualifier != "" || b.visible(n.Name) == nil {
 		return value{}, false
 	}
@@ -29,8 +28,24 @@ func (b *binder) nestedArray(n *syntax.Cast) (value, bool) {
 	_, isParam := n.X.(*syntax.Param)
 	if !nested || !isParam || !b.typed() || !types.NamedExactly(element).IsText() {
 		return value{}, false
-	} else if feeds, indirect := pgrewrite.FeedsJSON(b.tree, n); !feeds || indirect {
+	} else if feeds, indirect := feedsJSON(b.tree, n); !feeds || indirect {
 		return value{}, false
 	}
 	return b.overloaded(n, ":nested_array", b.expr(n.X)), true
+}
+
+var jsonConverters = syntax.NewKeywords("to_json to_jsonb row_to_json array_to_json json_agg jsonb_agg")
+
+// feedsJSON reports whether a node is the argument of a conversion to JSON. indirect is set if a
+// subquery or array_agg stands between them.
+func feedsJSON(tree *syntax.Tree, n syntax.Node) (feeds, indirect bool) {
+	for i := n.Extent().From - 1; i >= 0; i-- {
+		switch t := tree.Tokens[i]; {
+		case t.Is("SELECT"), t.Is("array_agg"), t.Is("ARRAY"):
+			indirect = true
+		case !t.Is("("):
+			return jsonConverters.Has(t.Text), indirect
+		}
+	}
+	return false, false
 }

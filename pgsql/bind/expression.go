@@ -357,3 +357,20 @@ func (b *binder) referenceName(v value) value {
 	v.Type = text
 	return v
 }
+
+// unparenthesized returns an expression without the parentheses around it.
+func unparenthesized(n syntax.Node) syntax.Node {
+	if row, ok := n.(*syntax.Row); ok && len(row.Items) == 1 {
+		return unparenthesized(row.Items[0])
+	}
+	return n
+}
+
+// isSet reports whether a subquery is the operand of IN, ANY or ALL.
+func isSet(tree *syntax.Tree, n *syntax.Subquery) bool {
+	tokens, from, to := tree.Tokens, n.From-1, n.To
+	for from > 0 && to < len(tokens) && tokens[from].Is("(") && tokens[to].Is(")") {
+		from, to = from-1, to+1
+	}
+	return from >= 0 && slices.ContainsFunc([]string{"IN", "ANY", "SOME", "ALL"}, tokens[from].Is)
+}

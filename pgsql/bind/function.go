@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -245,7 +244,7 @@ var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
 func (b *binder) extract(c invocation) value {
 	x, function := c.arg(1), "date_part"
-	if difference := pgrewrite.Subtraction(x.node); difference != nil && !x.Known() {
+	if difference := subtraction(x.node); difference != nil && !x.Known() {
 		// The operands are declared as text or untyped. Only EXTRACT shows that they are times.
 		b.Replace(x.node, call("timestamp_diff", b.Text(difference.X), b.Text(difference.Y)))
 		x.Type = interval
@@ -363,4 +362,12 @@ func (b *binder) asJSON(sql string, t types.Type) string {
 		return sql
 	}
 	return "json(" + callIn(b.zoneOf(t, text), "json_of", sql, literal(t.String())) + ")"
+}
+
+// subtraction returns n as a subtraction, ignoring parentheses, or nil.
+func subtraction(n syntax.Node) *syntax.Binary {
+	if binary, ok := unparenthesized(n).(*syntax.Binary); ok && binary.Op == "-" {
+		return binary
+	}
+	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -152,7 +151,7 @@ func (b *binder) standardClauses(n *syntax.Select) {
 // groupKey binds a key of GROUP BY, and returns the SQL of its expression. A name is first that of
 // a table's column, and only then that of a result.
 func (b *binder) groupKey(key syntax.Node) string {
-	if name, ok := pgrewrite.Unparenthesized(key).(*syntax.Name); ok {
+	if name, ok := unparenthesized(key).(*syntax.Name); ok {
 		if m, certain := b.lookup(name); m.scope == b.scope || !certain {
 			v := b.expr(key)
 			b.checkComparable(key, column{value: v})
@@ -230,7 +229,7 @@ func (b *binder) aggregateAll(n *syntax.Select, t term) {
 
 // single makes a subquery that stands for a value fail if it has several rows.
 func (b *binder) single(n *syntax.Subquery) {
-	if b.checks() && n.Keyword == "" && !pgrewrite.IsSet(b.tree, n) && !b.hasOneRow(n.Query) {
+	if b.checks() && n.Keyword == "" && !isSet(b.tree, n) && !b.hasOneRow(n.Query) {
 		b.Wrap("(SELECT * FROM (SELECT * FROM ", n,
 			" LIMIT 2) GROUP BY NULL HAVING "+call("only_row", "count(*)")+")")
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -47,7 +46,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	}
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
-	} else if !enclosed && n.Upsert && pgrewrite.EndsWithTable(n.Rows) && !b.stored {
+	} else if !enclosed && n.Upsert && endsWithTable(n.Rows) && !b.stored {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
@@ -96,7 +95,7 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 func (b *binder) serials(n *syntax.Change, t *schema.Table, given []*schema.Column) {
 	for _, c := range t.Columns {
 		switch {
-		case t.Counter(c) == nil || !pgrewrite.LeftToDefault(n, slices.Index(given, c)):
+		case t.Counter(c) == nil || !leftToDefault(n, slices.Index(given, c)):
 		case c != t.Key():
 			b.check(n.Table, pgsql.Unsupported("counting in a serial column other than the key",
 				"give "+syntax.QuoteName(c.Name)+" a value, or make it the primary key"))
@@ -186,4 +185,29 @@ func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column
 			") SELECT "+strings.Join(values, ", ")+" FROM pg_rows WHERE true")
 	}
 	return found
+}
+
+// endsWithTable reports whether the translation of a query may end with its FROM clause.
+func endsWithTable(q *syntax.Query) bool {
+	switch last := q.Terms[len(q.Terms)-1].(type) {
+	case *syntax.Select:
+		return last.SourcesEnd == q.To
+	case *syntax.Subquery:
+		return last.To == q.To
+	}
+	return false
+}
+
+// leftToDefault reports whether the last row gives no value for the column at a position, which is
+// -1 if the column is not listed.
+func leftToDefault(n *syntax.Change, at int) bool {
+	if at < 0 {
+		return true
+	}
+	values, ok := n.Rows.Terms[0].(*syntax.Values)
+	if !ok || at >= len(values.Rows[len(values.Rows)-1].Items) {
+		return false
+	}
+	word, ok := values.Rows[len(values.Rows)-1].Items[at].(*syntax.Literal)
+	return ok && word.Is("DEFAULT")
 }

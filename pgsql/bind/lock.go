@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -32,7 +31,7 @@ func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 	}
 	for _, l := range q.Locking {
 		b.checkLocked(l, terms[0].scope)
-		pgrewrite.Lockable(n.Sources, l, func(s *syntax.Source, name string) {
+		lockable(n.Sources, l, func(s *syntax.Source, name string) {
 			if table := b.lockedTable(s); table != "" {
 				rowid, column := syntax.QuoteName(name)+"._rowid_", fmt.Sprint("r", len(rowids))
 				names, rowids = append(names, column), append(rowids, rowid)
@@ -80,4 +79,36 @@ func (b *binder) lockedTable(s *syntax.Source) string {
 		b.check(s, pgsql.Unsupported("FOR UPDATE of a view", "name its tables in the query"))
 	}
 	return syntax.QuoteText(t.Name)
+}
+
+// lockable calls f for each source of a SELECT that a locking clause applies to.
+func lockable(sources []*syntax.Source, l syntax.Locking, f func(s *syntax.Source, name string)) {
+	for _, s := range sources {
+		lockable(s.Nested, l, f)
+		name, _ := s.Table.(*syntax.Name)
+		if s.Alias != nil {
+			name = s.Alias
+		}
+		named := func(n *syntax.Name) bool { return n.Name == name.Name }
+		if name != nil && (l.Of == nil || slices.ContainsFunc(l.Of, named)) {
+			f(s, name.Name)
+		}
+	}
+}
+
+// passLocks passes a query's locking clauses on to its subqueries in FROM.
+func passLocks(q *syntax.Query) {
+	for _, l := range q.Locking {
+		all := syntax.Locking{Strength: l.Strength, SkipLocked: l.SkipLocked}
+		switch n := q.Terms[0].(type) {
+		case *syntax.Subquery:
+			n.Query.Locking = append(n.Query.Locking, l)
+		case *syntax.Select:
+			lockable(n.Sources, l, func(s *syntax.Source, _ string) {
+				if inner, ok := s.Table.(*syntax.Subquery); ok {
+					inner.Query.Locking = append(inner.Query.Locking, all)
+				}
+			})
+		}
+	}
 }

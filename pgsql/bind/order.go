@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -14,7 +13,7 @@ import (
 // expression. It replaces the key by the column's number.
 func (b *binder) position(key syntax.Node, columns []column, clause string) *column {
 	at := -1
-	switch key := pgrewrite.Unparenthesized(key).(type) {
+	switch key := unparenthesized(key).(type) {
 	case *syntax.Name:
 		b.spend(len(columns))
 		for i, c := range columns {

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -38,7 +37,7 @@ type term struct {
 func (b *binder) query(q *syntax.Query, to destination) []column {
 	defer b.leave(b.enter())
 	b.with(q.With)
-	pgrewrite.PassLocks(q)
+	passLocks(q)
 	b.findMasks(q)
 	terms := make([]term, len(q.Terms))
 	var rows [][]column

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
-	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -208,7 +207,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 		input <<= 1
 	}
 	effects, function := routine.Of(b.Schema).Effects(o.Routine), routine.CallReading
-	if o.Procedure || effects.Session && b.System != nil && pgrewrite.IsOnlyCall(b.tree, c.Call) {
+	if o.Procedure || effects.Session && b.System != nil && isOnlyCall(b.tree, c.Call) {
 		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
 	}
 	if effects.Writes {
@@ -411,4 +410,20 @@ func (b *binder) procedure(n *syntax.Call) []column {
 		return nil
 	}
 	return columns
+}
+
+// isOnlyCall reports whether the statement is SELECT n, or SELECT * FROM n.
+func isOnlyCall(tree *syntax.Tree, n *syntax.Call) bool {
+	q, ok := tree.Root.(*syntax.Query)
+	if !ok {
+		return false
+	}
+	s, ok := q.Terms[0].(*syntax.Select)
+	if !ok || s.Span != q.Span || s.SourcesEnd != s.To || len(s.Items) != 1 || len(s.Sources) > 1 {
+		return false
+	}
+	if _, star := s.Items[0].X.(*syntax.Star); star && s.Sources != nil {
+		return s.Sources[0].Table == syntax.Node(n) && !s.Sources[0].Ordinality
+	}
+	return s.Sources == nil && s.Items[0].X == syntax.Node(n)
 }

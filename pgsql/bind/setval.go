@@ -11,7 +11,7 @@ import (
 // onlyReads reports whether a query neither changes nor locks the tables that it names, so that the
 // catalogue can read them for it.
 func onlyReads(tree *syntax.Tree) bool {
-	call := pgrewrite.OnlyCall(tree.Root)
+	call := onlyCall(tree.Root)
 	return !tree.Locks && !pgrewrite.NeedsSteps(tree.Root) &&
 		(call == nil || !strings.EqualFold(call.Name.Name, "setval"))
 }
@@ -21,7 +21,7 @@ func onlyReads(tree *syntax.Tree) bool {
 func setval(tree *syntax.Tree, env Env) *Plan {
 	apart := pgsql.Unsupported("using the system catalogues or their functions in a change, "+
 		"or with FOR UPDATE,", "use a separate statement for each")
-	call := pgrewrite.OnlyCall(tree.Root)
+	call := onlyCall(tree.Root)
 	if call == nil || !strings.EqualFold(call.Name.Name, "setval") || len(call.Args) < 2 ||
 		strings.Count(strings.ToLower(tree.Source), "setval") > 1 || tree.Params > 0 {
 		pgsql.Abort(apart)
@@ -40,4 +40,14 @@ func setval(tree *syntax.Tree, env Env) *Plan {
 	}
 	plan.Params, plan.Arguments = nil, values.SQL
 	return plan
+}
+
+// onlyCall returns the function call that is the only item of a SELECT, or nil.
+func onlyCall(root syntax.Node) (call *syntax.Call) {
+	if q, ok := root.(*syntax.Query); ok {
+		if s, ok := q.Terms[0].(*syntax.Select); ok && len(s.Items) == 1 {
+			call, _ = s.Items[0].X.(*syntax.Call)
+		}
+	}
+	return call
 }

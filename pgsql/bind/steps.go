@@ -44,7 +44,7 @@ func (b *binder) inSteps(n syntax.Node) []column {
 	defer b.leave(b.enter())
 	s := &script{scope: b.scope, filters: map[*syntax.Change]*filter{}}
 	b.script = s
-	body, with := pgrewrite.WithoutWith(n)
+	body, with := withoutWith(n)
 	b.declare(with)
 	for _, c := range b.scope.common {
 		b.define(c)
@@ -281,4 +281,19 @@ func (b *binder) runner(steps []sqlfunc.Step, columns []column) string {
 		list[i] = sqlfunc.Cell(i, c.Is(types.Bytea)) + " AS " + syntax.QuoteName(c.name)
 	}
 	return "SELECT " + strings.Join(list, ", ") + " FROM json_each(" + run + ")"
+}
+
+// withoutWith separates a statement from its WITH clause.
+func withoutWith(n syntax.Node) (syntax.Node, []*syntax.CommonTable) {
+	if q, ok := n.(*syntax.Query); ok {
+		rest := *q
+		rest.With, rest.From = nil, q.With[len(q.With)-1].To
+		return &rest, q.With
+	}
+	rest := *n.(*syntax.Change)
+	with := rest.With
+	if rest.With = nil; with != nil {
+		rest.From = with[len(with)-1].To
+	}
+	return &rest, with
 }

@@ -52,7 +52,7 @@ func needsParentheses(v value) bool {
 // collate makes SQLite compare a value as its type requires.
 func (b *binder) collate(v value) {
 	sub, isQuery := v.node.(*syntax.Subquery)
-	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && pgrewrite.IsSet(b.tree, sub) {
+	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && isSet(b.tree, sub) {
 		return
 	}
 	if sql := b.sql(v); collated(sql, v.Type) != sql {
@@ -300,7 +300,7 @@ func (b *binder) typedCast(n *syntax.Cast) value {
 	if b.Replace(n, b.sql(v)); n.Standard && v.constant == nil {
 		b.Wrap("(", n, ")")
 	}
-	if inner, chained := pgrewrite.Unparenthesized(n.X).(*syntax.Cast); v.name == "" || v.name == "case" ||
+	if inner, chained := unparenthesized(n.X).(*syntax.Cast); v.name == "" || v.name == "case" ||
 		chained && v.name == castName(inner) {
 		v.name = castName(n)
 	}

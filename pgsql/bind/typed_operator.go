@@ -92,7 +92,7 @@ func (b *binder) shortCircuit(n *syntax.Binary) {
 // listRows lists the columns on both sides of IS DISTINCT FROM, if those are whole rows of one shape.
 func (b *binder) listRows(n *syntax.Binary) bool {
 	var lists, shapes [2][]string
-	for i, side := range []syntax.Node{pgrewrite.Unparenthesized(n.X), pgrewrite.Unparenthesized(n.Y)} {
+	for i, side := range []syntax.Node{unparenthesized(n.X), unparenthesized(n.Y)} {
 		switch side := side.(type) {
 		case *syntax.Star:
 		case *syntax.Name:

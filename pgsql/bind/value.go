@@ -77,7 +77,7 @@ func (b *binder) rewrite(v value, function func(sql string) string) {
 	if v.node == nil && v.edit != nil {
 		v.edit(function)
 	} else if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
-		(!b.typed() || pgrewrite.IsSet(b.tree, sub)) {
+		(!b.typed() || isSet(b.tree, sub)) {
 		b.Replace(sub, pgrewrite.OverRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
 	} else {
 		b.Replace(v.node, function(b.sql(v)))

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"trivet/storage/internal/pages"
-	"trivet/storage/internal/sqltext"
 )
 
 // Job is a list of statements to execute atomically.
@@ -216,7 +215,7 @@ func (d *Database) collect(first *job) []*job {
 
 // alone reports whether the job cannot share a transaction.
 func (j *job) alone() bool {
-	return len(j.Statements) == 1 && sqltext.Verb(j.Statements[0].SQL) == "VACUUM"
+	return len(j.Statements) == 1 && verbOf(j.Statements[0].SQL) == "VACUUM"
 }
 
 // finish passes the result to the waiting caller.
@@ -483,7 +482,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, nil
 	}
 	defer st.free(kept)
-	if sqltext.Verb(rest) != "" {
+	if verbOf(rest) != "" {
 		return Outcome{}, errSeveral
 	}
 	if err := st.permitted(may); err != nil {
@@ -495,7 +494,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if err := st.fill(in, may); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
-	w.authorizer.vacuum = sqltext.Verb(in.SQL) == "VACUUM"
+	w.authorizer.vacuum = verbOf(in.SQL) == "VACUUM"
 	out, err := w.execute(ctx, st, sink, 0)
 	w.authorizer.vacuum = false
 	if out.Text = in.SQL; err == nil {

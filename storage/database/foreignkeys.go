@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/storage/internal/sqltext"
-
 	lib "modernc.org/sqlite/lib"
 )
 
@@ -50,13 +48,13 @@ var (
 // transaction. If so, it blanks their BEGIN and COMMIT, which that transaction replaces.
 func PrepareRebuild(statements []Statement) bool {
 	if !slices.ContainsFunc(statements, func(in Statement) bool {
-		return sqltext.Verb(in.SQL) == "PRAGMA" && turnsKeysOff.MatchString(in.SQL)
+		return verbOf(in.SQL) == "PRAGMA" && turnsKeysOff.MatchString(in.SQL)
 	}) {
 		return false
 	}
 	for i, in := range statements {
 		_, rest, _ := strings.Cut(in.SQL, ";")
-		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, sqltext.Verb(in.SQL)) && sqltext.Verb(rest) == "" {
+		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, verbOf(in.SQL)) && verbOf(rest) == "" {
 			statements[i].SQL = ""
 		}
 	}
@@ -84,7 +82,7 @@ func (w *workspace) resetKeys() error {
 
 // suspendsFor reports whether a statement runs without foreign keys.
 func (k foreignKeys) suspendsFor(sql string) bool {
-	return k.mode == keysOff || k.mode == keysResumed && sqltext.Verb(sql) == "DROP"
+	return k.mode == keysOff || k.mode == keysResumed && verbOf(sql) == "DROP"
 }
 
 // execute runs a client's statement.

@@ -13,7 +13,6 @@ import (
 	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 	"trivet/storage/internal/cptr"
-	"trivet/storage/internal/sqltext"
 	"trivet/storage/internal/writeset"
 )
 
@@ -204,7 +203,7 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {
 		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
-		appends := sqltext.Verb(in.SQL) == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
+		appends := verbOf(in.SQL) == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
 		if st.Before, err = w.rows.Schema(appends); err != nil {
 			return nil, err
 		}
@@ -221,14 +220,14 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 			st.Reads = append(st.Reads, e.Table)
 		}
 		w.authorizer.reads = nil
-		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || sqltext.Verb(in.SQL) == "PRAGMA"
+		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || verbOf(in.SQL) == "PRAGMA"
 		return st
 	}, nil
 }
 
 // redefines reports whether the statement is known to change the schema or the connection.
 func (in Statement) redefines() bool {
-	switch sqltext.Verb(in.SQL) {
+	switch verbOf(in.SQL) {
 	case "CREATE", "ALTER", "DROP", "PRAGMA":
 		return true
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/mailview"
-	"trivet/storage/internal/sqltext"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -312,7 +311,7 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 		return out, rest, false, nil
 	}
 	defer st.free(kept)
-	if in.Alone && sqltext.Verb(rest) != "" {
+	if in.Alone && verbOf(rest) != "" {
 		return out, "", false, errSeveral
 	}
 	out.Kind, out.Text = st.info, in.SQL[:len(in.SQL)-len(rest)]
@@ -432,7 +431,7 @@ func (s *Session) control(ctx context.Context, sql string, kind StatementKind, m
 		s.startIdleTimer()
 		return nil
 	case kind.Savepoint != "":
-		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", sqltext.Verb(sql))
+		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", verbOf(sql))
 	}
 	return fail(StateNoTransaction, "", "there is no transaction in progress")
 }
@@ -573,15 +572,15 @@ func (s *Session) abort(err error) {
 // runAborted handles a statement in a failed transaction.
 func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
-	word := sqltext.Verb(in.SQL)
+	word := verbOf(in.SQL)
 	out.Text = in.SQL
-	_, following := sqltext.Cut(in.SQL)
-	switch partial := word == "ROLLBACK" && sqltext.Ending(in.SQL) == ""; {
+	_, following := cutStatement(in.SQL)
+	switch partial := word == "ROLLBACK" && endingOf(in.SQL) == ""; {
 	case partial && t.ended == nil:
 		t.failed = false
 		return s.runInside(context.Background(), in, &Rows{})
 	case partial: // the work before the savepoint is lost too
-	case in.Alone && sqltext.Verb(following) != "":
+	case in.Alone && verbOf(following) != "":
 	case word == "ROLLBACK", word == "COMMIT", word == "END":
 		out.Kind.Transaction = "ROLLBACK"
 		ended := t.ended
@@ -615,7 +614,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	if st == nil {
 		return out, rest, nil
 	}
-	if in.Alone && sqltext.Verb(rest) != "" {
+	if in.Alone && verbOf(rest) != "" {
 		st.free(kept)
 		return out, "", errSeveral
 	}

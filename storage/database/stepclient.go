@@ -6,8 +6,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"time"
-
-	"trivet/storage/internal/sqltext"
 )
 
 // stepClient is a session's handle of a [sharedTx], which is on the node that was the leader at
@@ -180,7 +178,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, rest string, err error,
 ) {
 	t := s.tx
-	if how := sqltext.Ending(in.SQL); how != "" {
+	if how := endingOf(in.SQL); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
 	if t.shared == nil && !in.migrates(t.may) {
@@ -205,13 +203,13 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 // migrates reports whether the statement is an owner's write that was translated for one version of
 // the schema. No reader then needs to load that version to find out that it writes.
 func (in Statement) migrates(may Privilege) bool {
-	word := sqltext.Verb(in.SQL)
+	word := verbOf(in.SQL)
 	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.
 func (in Statement) readsLocally() bool {
-	switch sqltext.Verb(in.SQL) {
+	switch verbOf(in.SQL) {
 	case "BEGIN", "INSERT", "UPDATE", "DELETE":
 		return !in.ReadCommitted
 	}
@@ -224,7 +222,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, done bool, err error,
 ) {
 	t := s.tx
-	if how := sqltext.Ending(in.SQL); how != "" && t.shared != nil {
+	if how := endingOf(in.SQL); how != "" && t.shared != nil {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, true, s.finish(ctx, how)
 	}
 	if !in.Appends || s.lost > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||

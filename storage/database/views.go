@@ -2,8 +2,6 @@ package database
 
 import (
 	"context"
-
-	"trivet/storage/internal/sqltext"
 )
 
 // runOnViews executes a statement of a transaction on virtual tables. They have no snapshots: each
@@ -37,7 +35,7 @@ func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may
 			return JobResult{}, err
 		case control:
 			return JobResult{}, fail(StateDenied, "", "permission denied: these views are read only")
-		case sqltext.Verb(rest) != "":
+		case verbOf(rest) != "":
 			return JobResult{}, errSeveral
 		}
 		left -= rows.size

@@ -33,7 +33,7 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 	switch {
 	case r.accept("RENAME", "TO"):
 		to := r.newName()
-		return func(m *migration, t *schema.Table) { renameRelation(m, t, to) }
+		return func(m *migration, t *schema.Table) { m.renameRelation(t, to) }
 	case r.accept("RENAME"):
 		rename := (*table).renameColumn
 		if !r.accept("COLUMN") && r.accept("CONSTRAINT") {
@@ -219,7 +219,7 @@ func (t *table) renameColumn(from, to string) {
 	t.checkViews()
 }
 
-func renameRelation(m *migration, t *schema.Table, to string) {
+func (m *migration) renameRelation(t *schema.Table, to string) {
 	name := m.claim(creation{name: to, temporary: prefixOf(t.Name) != ""})
 	views := m.renamedIn(t.Name, "", to)
 	if t.Kind == "table" {

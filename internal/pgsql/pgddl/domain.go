@@ -29,7 +29,7 @@ func readDomain(r *reader, name string) statement {
 		for _, c := range definition.constraints {
 			addDomainCheck(d, c)
 		}
-		saveDomain(m, d)
+		m.saveDomain(d)
 		m.touch()
 	}
 }
@@ -50,7 +50,7 @@ func addDomainCheck(d *schema.Domain, c *constraint) {
 }
 
 // saveDomain stores a domain, and translates it for a column to find errors.
-func saveDomain(m *migration, d *schema.Domain) {
+func (m *migration) saveDomain(d *schema.Domain) {
 	t := m.newTable("domain")
 	c := t.appendColumn("value")
 	m.declare(c, d.Base)
@@ -70,7 +70,7 @@ func readAlterDomain(r *reader, name string) statement {
 		}
 		d := m.domain(name)
 		change(m, d)
-		saveDomain(m, d)
+		m.saveDomain(d)
 		m.retype(name, func(*table) {})
 	}
 }

@@ -43,17 +43,17 @@ func readDrop(r *reader) statement {
 	optional, names, cascade := r.accept("IF", "EXISTS"), list(r, r.name), r.cascade()
 	return func(m *migration) {
 		if kindCodes[kind] != "" {
-			dropRelations(m, names, kindCodes[kind], optional, cascade)
+			m.dropRelations(names, kindCodes[kind], optional, cascade)
 			return
 		}
 		for _, name := range names {
 			switch kind {
 			case "INDEX":
-				dropIndex(m, truncated(name), optional, cascade)
+				m.dropIndex(truncated(name), optional, cascade)
 			case "EXTENSION":
-				dropExtension(m, name, optional)
+				m.dropExtension(name, optional)
 			case "SCHEMA":
-				dropSchema(m, name, optional, cascade)
+				m.dropSchema(name, optional, cascade)
 			default:
 				m.dropType(name, kind == "DOMAIN", optional, cascade)
 			}
@@ -61,7 +61,7 @@ func readDrop(r *reader) statement {
 	}
 }
 
-func dropRelations(m *migration, names []string, kind string, optional, cascade bool) {
+func (m *migration) dropRelations(names []string, kind string, optional, cascade bool) {
 	var found []string
 	for _, name := range names {
 		if m.find(name) == nil {
@@ -137,7 +137,7 @@ func readTruncate(r *reader) statement {
 			}
 		}
 		var emptied []*schema.Table
-		for _, name := range withReferrers(m, tables, cascade) {
+		for _, name := range m.withReferrers(tables, cascade) {
 			emptied = append(emptied, m.stored(name))
 		}
 		for _, t := range slices.Backward(emptied) {
@@ -153,7 +153,7 @@ func readTruncate(r *reader) statement {
 
 // withReferrers adds the tables that have foreign keys to tables. Without cascade it fails if any
 // is missing.
-func withReferrers(m *migration, tables []string, cascade bool) []string {
+func (m *migration) withReferrers(tables []string, cascade bool) []string {
 	for i := 0; i < len(tables); i++ {
 		for _, child := range m.mentioning(tables[i]) {
 			refers := slices.ContainsFunc(child.Constraints, func(c *schema.Constraint) bool { return c.Parent == tables[i] })

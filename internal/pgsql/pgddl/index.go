@@ -218,7 +218,7 @@ func (m *migration) editIndex(name string, optional bool, state string) *table {
 	return nil
 }
 
-func dropIndex(m *migration, name string, optional, cascade bool) {
+func (m *migration) dropIndex(name string, optional, cascade bool) {
 	t := m.editIndex(name, optional, "42704")
 	if t == nil {
 		return

@@ -60,11 +60,11 @@ func readMaintenance(r *reader, verb string) statement {
 	}
 	return func(m *migration) {
 		m.Complete(strings.Replace(verb, "YSE", "YZE", 1))
-		maintain(m, names, options["FULL"], options["ANALYZE"] || options["ANALYSE"])
+		m.maintain(names, options["FULL"], options["ANALYZE"] || options["ANALYSE"])
 	}
 }
 
-func maintain(m *migration, names []string, compact, analyze bool) {
+func (m *migration) maintain(names []string, compact, analyze bool) {
 	var tables []*schema.Table
 	for _, name := range names {
 		t := m.stored(name)

@@ -41,7 +41,7 @@ func isEmpty(s *schema.Schema) bool {
 	return len(contents(s))+len(pgsql.Must(s.Notes(schema.EnumNote)))+len(pgsql.Must(s.Domains())) == 0
 }
 
-func createSchema(m *migration, c creation) {
+func (m *migration) createSchema(c creation) {
 	switch s := m.schema(); {
 	case c.name == "public" && (s.Namespace != "public" || isEmpty(s)):
 		// It remains after DROP SCHEMA, and scripts then create it again.
@@ -58,7 +58,7 @@ func createSchema(m *migration, c creation) {
 }
 
 // dropSchema drops all objects of a schema. The schema public itself remains.
-func dropSchema(m *migration, name string, optional, cascade bool) {
+func (m *migration) dropSchema(name string, optional, cascade bool) {
 	s := m.schema()
 	if name != s.Namespace {
 		if name != "public" {

@@ -141,7 +141,7 @@ func readExtension(r *reader, c creation) statement {
 	}
 }
 
-func dropExtension(m *migration, name string, optional bool) {
+func (m *migration) dropExtension(name string, optional bool) {
 	if !m.hasExtension(name) {
 		m.skip(optional, "42704", "extension %q does not exist", name)
 		return

@@ -152,7 +152,7 @@ func readCreate(r *reader) statement {
 	if r.accept("AUTHORIZATION") {
 		r.identifier()
 	}
-	return func(m *migration) { createSchema(m, c) }
+	return func(m *migration) { m.createSchema(c) }
 }
 
 func readAlter(r *reader) statement {

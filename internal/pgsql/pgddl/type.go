@@ -194,7 +194,7 @@ func readAlterType(r *reader, name string) statement {
 		case at < 0:
 			fail("22023", "%q is not an existing enum label", *beside)
 		case renames:
-			renameLabel(m, enum, *beside, label)
+			m.renameLabel(enum, *beside, label)
 		default:
 			enum.Value = types.ArrayOf(slices.Insert(labels, at+offset, label))
 			m.note(enum)
@@ -243,7 +243,7 @@ func (m *migration) retype(name string, change func(*table)) {
 }
 
 // renameLabel renames a label of an enum. Rows store labels, so the tables that have it are rebuilt.
-func renameLabel(m *migration, enum schema.Note, from, to string) {
+func (m *migration) renameLabel(enum schema.Note, from, to string) {
 	labels := labelsOf(&enum)
 	labels[slices.Index(labels, from)] = to
 	enum.Value = types.ArrayOf(labels)

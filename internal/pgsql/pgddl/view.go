@@ -24,7 +24,7 @@ func readView(r *reader, c creation) statement {
 	return func(m *migration) {
 		source := m.viewSource(query, columns)
 		if c.replace && m.find(c.name) != nil {
-			replaceView(m, m.relation(c.name, "v"), source)
+			m.replaceView(m.relation(c.name, "v"), source)
 		} else if name := m.claim(c); name != "" {
 			m.exec(m.viewSQL(name, source))
 			m.exec("SELECT 1 FROM " + syntax.QuoteName(name) + " WHERE 0") // SQLite checks it only now
@@ -62,7 +62,7 @@ func (m *migration) viewSQL(name, source string) string {
 		" (" + syntax.Identifiers(names) + ") AS " + b.sql
 }
 
-func replaceView(m *migration, old *schema.Table, source string) {
+func (m *migration) replaceView(old *schema.Table, source string) {
 	before, after := m.bindQuery(old.Source, false, true).columns, m.bindQuery(source, false, true)
 	if len(after.columns) < len(before) {
 		fail("42P16", "cannot drop columns from view")

@@ -63,3 +63,10 @@ func (f *Filter) clauses(verb string) string {
 	}
 	return " WHERE EXISTS (SELECT 1 FROM " + f.Tables + " WHERE " + f.Where + ")"
 }
+
+// Assigns reports whether the SET list of a change has a column.
+func Assigns(n *syntax.Change, column string) bool {
+	return slices.ContainsFunc(n.Set, func(a syntax.Assignment) bool {
+		return slices.ContainsFunc(a.Columns, func(c *syntax.Name) bool { return c.Name == column })
+	})
+}

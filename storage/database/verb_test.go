@@ -1,4 +1,4 @@
-package sqltext
+package database
 
 import "testing"
 
@@ -12,7 +12,7 @@ func TestEnding(t *testing.T) {
 		"/* COMMIT */ SELECT 'COMMIT'": "",
 		"COMMITTED":                    "",
 	} {
-		if got := Ending(sql); got != want {
+		if got := endingOf(sql); got != want {
 			t.Errorf("%q: got %q, want %q", sql, got, want)
 		}
 	}

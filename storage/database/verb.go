@@ -1,13 +1,14 @@
-// Package sqltext classifies statements by their first words, without preparing them.
-package sqltext
+package database
 
 import (
 	"regexp"
 	"strings"
 )
 
-// Verb returns the first word of a statement in upper case, skipping comments.
-func Verb(sql string) string {
+// This file classifies statements by their first words, without preparing them.
+
+// verbOf returns the first word of a statement in upper case, skipping comments.
+func verbOf(sql string) string {
 	for {
 		sql = strings.TrimLeft(sql, " \t\r\n\f;\ufeff")
 		switch {
@@ -27,24 +28,24 @@ func Verb(sql string) string {
 
 var (
 	comments = regexp.MustCompile(`--.*|/\*(?s:.*?)\*/`)
-	to       = regexp.MustCompile(`(?i)\bTO\b`)
+	wordTo   = regexp.MustCompile(`(?i)\bTO\b`)
 )
 
-// Cut returns the first statement and the following ones, without comments. The first must not
+// cutStatement returns the first statement and the following ones, without comments. The first must not
 // contain a string.
-func Cut(sql string) (first, following string) {
+func cutStatement(sql string) (first, following string) {
 	first, following, _ = strings.Cut(strings.TrimLeft(comments.ReplaceAllString(sql, " "), "; \t\r\n"), ";")
 	return first, following
 }
 
-// Ending returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
+// endingOf returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
 // otherwise "".
-func Ending(sql string) string {
-	switch Verb(sql) {
+func endingOf(sql string) string {
+	switch verbOf(sql) {
 	case "COMMIT", "END":
 		return "COMMIT"
 	case "ROLLBACK":
-		if first, _ := Cut(sql); !to.MatchString(first) {
+		if first, _ := cutStatement(sql); !wordTo.MatchString(first) {
 			return "ROLLBACK"
 		}
 	}
