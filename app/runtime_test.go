@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"trivet/internal/testkit/need"
 )
 
 func TestModulesAsInNode(t *testing.T) {
@@ -83,18 +85,46 @@ func TestIntlAsInNode(t *testing.T) {
 	compareLines(t, recorded, inTrivet(t, "intl.js", "en-US en-GB de fr pl"))
 }
 
-func TestIntlRefusesWhatItLacks(t *testing.T) {
+// Each language of two letters, and each keyword without data, works in every interface.
+func TestIntlAcceptsAllLocales(t *testing.T) {
+	t.Parallel()
+	need.FullRun(t)
+	f := run(t, evaluator)
+	const use = `for (const tag of tags) try {
+		[1234.5, 1n, new Date(0), new Uint8Array(1)].toLocaleString(tag);
+		1.5.toLocaleString(tag, { style: 'currency', currency: 'EUR' });
+		new Date(0).toLocaleString(tag, { dateStyle: 'full', timeStyle: 'full' });
+		'a'.toLocaleUpperCase(tag).localeCompare('b', tag);
+		new Intl.PluralRules(tag, { type: 'ordinal' }).select(2);
+		new Intl.RelativeTimeFormat(tag).format(2, 'day');
+		new Intl.ListFormat(tag).format(['a', 'b']);
+		new Intl.DisplayNames(tag, { type: 'region' }).of('DE');
+		[...new Intl.Segmenter(tag).segment('ab')];
+		new Intl.Locale(tag).minimize().getWeekInfo();
+	} catch (error) { return tag + ': ' + error } return 'all work'`
+	for first := 'a'; first <= 'z'; first++ {
+		f.expect(`const tags = [...'abcdefghijklmnopqrstuvwxyz'].map(second => '`+string(first)+`' + second);`+use,
+			"200 all work")
+	}
+	f.expect(`const tags = ['cy-GB', 'fa-AF', 'en-TH', 'de-ZZ', 'und', 'und-Latn-DE', 'default', 'tlh', 'fil',
+		'sr-Latn', 'ca-ES-valencia', 'en-x-own', 'en-u-ca-hebrew-co-emoji-hc-h99-kf-odd-nu-roman'];`+use, "200 all work")
+}
+
+func TestIntlWithoutData(t *testing.T) {
 	t.Parallel()
 	f := run(t, evaluator)
-	for code, what := range map[string]string{
-		`1..toLocaleString('yo')`:               "the locale yo",
-		`new Date().toLocaleDateString('th')`:   "the calendar buddhist",
-		`Intl.DateTimeFormat('en-u-ca-hebrew')`: "the calendar hebrew",
-		`Intl.NumberFormat('en-u-nu-roman')`:    "the numbering system roman",
-		`Intl.NumberFormat().formatRange(1, 2)`: "formatRange",
-		`Intl.Collator('en-u-co-emoji')`:        "the collation emoji",
+	for code, want := range map[string]string{
+		`1234.5.toLocaleString('cy-GB')`:                                               "200 1,234.5",
+		`Intl.NumberFormat('yo').resolvedOptions().locale`:                             "200 en-US",
+		`new Date(0).toLocaleDateString('th')`:                                         "200 1/1/1970",
+		`Intl.DateTimeFormat('fa', { calendar: 'hebrew' }).resolvedOptions().calendar`: "200 gregory",
+		`Intl.DateTimeFormat('de-u-ca-hebrew-hc-h12').resolvedOptions().locale`:        "200 de-u-hc-h12",
+		`4..toLocaleString('en-u-nu-thai', { numberingSystem: 'roman' })`:              "200 ๔",
+		`Intl.Collator('en-u-co-emoji').resolvedOptions().collation`:                   "200 default",
+		`Intl.DateTimeFormat('en', { calendar: '?' })`:                                 "RangeError: Invalid calendar",
+		`Intl.NumberFormat().formatRange(1, 2)`:                                        "RangeError: formatRange is not supported",
 	} {
-		f.expect(code, "RangeError: "+what+" is not supported")
+		f.expect("return "+code, want)
 	}
 	f.expect(`return 1.5.toLocaleString(['yo', 'de']) + Intl.Collator.supportedLocalesOf(['yo', 'fr'])`, "200 1,5fr")
 	f.expect(`return Intl.supportedValuesOf('timeZone').map(timeZone =>

@@ -32,8 +32,7 @@ const (
 
 // appPackagesRefused holds the errors of the uses that are known not to run.
 var appPackagesRefused = map[string]string{
-	"temporal": "the calendar indian is not supported", // it tries that calendar while it loads
-	"ethers":   "limit exceeded: processor time",       // elliptic curves in the interpreter
+	"ethers": "limit exceeded: processor time", // elliptic curves in the interpreter
 }
 
 // TestAppPackages runs a use of each package in workerd, and in Trivet with the default limits.

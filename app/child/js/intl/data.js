@@ -77,9 +77,7 @@ export const substitute = (pattern, ...texts) => pattern.replace(/\{(\d)\}/g, (_
 /** Returns a function that converts ASCII digits to those of a numbering system. @param {string} system */
 export function transliterator(system) {
   if (system === "latn") return String;
-  const digits = [
-    ...(data("digits")[system]?._digits ?? unsupported(`the numbering system ${system}`)),
-  ];
+  const digits = [...data("digits")[system]._digits];
   return (/** @type {unknown} */ text) =>
     `${text}`.replace(/\d/g, (digit) => digits[Number(digit)]);
 }

@@ -112,12 +112,7 @@ export class DateTimeFormat extends Service {
   /** @param {unknown} locales @param {Record<string, any>} options */
   constructor(locales, options = {}, caller = "format") {
     super(locales);
-    const calendar =
-      options.calendar ??
-      this._locale.calendar ??
-      { TH: "buddhist", IR: "persian", AF: "persian" }[String(this._locale.country)] ??
-      "gregory";
-    if (calendar !== "gregory" && calendar !== "iso8601") unsupported(`the calendar ${calendar}`);
+    const calendar = this._keyword(options, "calendar") ?? "gregory";
     const [dateStyle, timeStyle] = ["dateStyle", "timeStyle"].map((name) =>
       optional(options, name, "full long medium short"),
     );

@@ -2,7 +2,7 @@
 // Language tags, and the choice of a locale.
 
 import { native } from "../idl.js";
-import { data, invalid, memoize, unsupported } from "./data.js";
+import { data, invalid, memoize } from "./data.js";
 
 const syntax =
   /^([a-z]{2,3}|[a-z]{5,8})(?:-([a-z]{4}))?(?:-([a-z]{2}|\d{3}))?((?:-(?:[a-z\d]{5,8}|\d[a-z\d]{3}))*)((?:-[a-wyz\d](?:-[a-z\d]{2,8})+)*)(-x(?:-[a-z\d]{1,8})+)?$/;
@@ -108,16 +108,35 @@ export function getCanonicalLocales(locales = []) {
   return [...new Set(Array.from(list, (tag) => lookUp(`${tag}`).tag))];
 }
 
-/** The base of the formats. It chooses the first supported locale, and never a substitute. */
+const defaultLocale = "en-US";
+
+/** Tests whether the value of a keyword has data. @type {Record<string, (value: string, language: string) => boolean>} */
+const isSupported = {
+  calendar: (value) => /^(gregory|iso8601)$/.test(value),
+  caseFirst: (value) => /^(upper|lower|false)$/.test(value),
+  collation: (value, language) => /^(de-phonebk|zh-(pinyin|stroke))$/.test(`${language}-${value}`),
+  hourCycle: (value) => /^h(11|12|23|24)$/.test(value),
+  numberingSystem: (value) => !!data("digits")[value]?._digits,
+};
+
+/** Returns a locale without the keywords that have no data. @param {Record<string, any>} locale */
+function withSupportedKeywords(locale) {
+  if (locale.tag === locale.baseName) return locale;
+  const kept = Object.keys(isSupported)
+    .filter((name) => locale[name] && isSupported[name](locale[name], locale.language))
+    .map((name) => [name, locale[name]]);
+  const options = { ...Object.fromEntries(kept), numeric: locale.numeric || undefined };
+  return lookUp(`${new Locale(locale.baseName, options)}`);
+}
+
+/** The base of the formats. As in ECMA-402, it chooses the first locale with data, or the default. */
 export class Service {
   /** @param {unknown} locales */
   constructor(locales) {
-    const tags = getCanonicalLocales(locales).map((tag) =>
-      tag.replace(/^(default|und)\b/, "en-US"),
+    const requested = getCanonicalLocales(locales).map((tag) =>
+      lookUp(tag.replace(/^(default|und)(?=-u-)/, defaultLocale)),
     );
-    this._locale =
-      (tags.length > 0 ? tags : ["en-US"]).map((tag) => lookUp(tag)).find(({ id }) => id) ??
-      unsupported(`the locale ${tags}`);
+    this._locale = withSupportedKeywords(requested.find(({ id }) => id) ?? lookUp(defaultLocale));
     /** @type {Record<string, any>} */
     this._options = {};
   }
@@ -135,12 +154,16 @@ export class Service {
   _data(section) {
     return data(`${this._locale.id}/${section}`);
   }
+  /** Returns a keyword's option if that has data, or else the tag's value. @param {Record<string, any>} options @param {string} name */
+  _keyword(options, name) {
+    if (options[name] === undefined) return this._locale[name];
+    const value = `${options[name]}`.toLowerCase();
+    if (!/^[a-z\d]{3,8}(-[a-z\d]{3,8})*$/.test(value)) invalid(name, value);
+    return isSupported[name](value, this._locale.language) ? value : this._locale[name];
+  }
   /** @param {Record<string, any>} options */
   _numberingSystem(options) {
-    return (
-      options.numberingSystem ??
-      this._locale.numberingSystem ??
-      this._data("numbers").defaultNumberingSystem
-    );
+    const chosen = this._keyword(options, "numberingSystem");
+    return chosen ?? this._data("numbers").defaultNumberingSystem;
   }
 }

@@ -22,10 +22,8 @@ export class Collator extends Service {
   constructor(locales, options = {}) {
     super(locales);
     const { language, caseFirst = language === "da" ? "upper" : "false" } = this._locale;
-    const { collation = this._locale.collation ?? "default", numeric = this._locale.numeric } =
-      options;
-    if (!/-default$|^de-phonebk$|^zh-(pinyin|stroke)$/.test(`${language}-${collation}`))
-      unsupported(`the collation ${collation}`);
+    const { numeric = this._locale.numeric } = options;
+    const collation = this._keyword(options, "collation") ?? "default";
     this._options = {
       usage: choice(options, "usage", "sort search"),
       sensitivity: choice(options, "sensitivity", "variant base accent case"),
