@@ -334,6 +334,25 @@ func TestConsoleImportInParts(t *testing.T) {
 	}
 }
 
+func TestConsoleAsksAboutDoubtfulTotals(t *testing.T) {
+	t.Parallel()
+	ann, _, _, _ := newVisitors(t)
+	const file = "station,litres\nAral,20\nShell,30\nTotal,50\nEsso,40\n"
+	for _, c := range []struct{ fields, want []string }{
+		{[]string{"review", "1"}, []string{"Nothing is imported yet", "may be a total: Total", `name="skip-totals"`}},
+		{[]string{"review", "1", "skip-totals", "1"}, []string{"Skipped line 4", `form="import" checked`}},
+		{[]string{"table", "whole"}, []string{"Found 4: 4 imported", "may be a total: Total"}},
+		{[]string{"skip-totals", "1"}, []string{"Found 4: 3 imported", "Skipped line 4"}},
+	} {
+		_, page := ann.upload("one", "fuel.csv", file, c.fields...)
+		for _, want := range c.want {
+			if !strings.Contains(page, want) {
+				t.Errorf("with %q, %q is missing: %s", c.fields, want, noticeOf(page))
+			}
+		}
+	}
+}
+
 func TestConsoleImportNamesSkippedRows(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)

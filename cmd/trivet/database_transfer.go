@@ -146,9 +146,11 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 		fmt.Fprintf(w, "line %d is treated as data, but may be a second header: %q\n",
 			l.SuspectHeader.Line, l.SuspectHeader.Text)
 	}
-	if l.Suspect.Line != 0 {
-		fmt.Fprintf(w, "line %d is treated as data, but may be a total: %q\n", l.Suspect.Line,
-			l.Suspect.Text)
+	for _, row := range l.Suspects {
+		fmt.Fprintf(w, "line %d is treated as data, but may be a total: %q\n", row.Line, row.Text)
+	}
+	if len(l.Suspects) > 0 {
+		fmt.Fprintln(w, "--skip-totals leaves out the rows that may be totals")
 	}
 }
 
@@ -221,7 +223,7 @@ func syncFile(path string) error {
 
 // csvFlags lists the import and export flags that apply only to CSV.
 var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
-	"keep-all-rows", "skip-invalid"}
+	"keep-all-rows", "skip-totals", "skip-invalid"}
 
 // csvOptions holds the flags that override the detected layout of a CSV file.
 type csvOptions struct {
@@ -239,6 +241,8 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 	f.IntVar(&o.HeaderLine, "header-line", 0, "for CSV: the line with the column names")
 	f.BoolVar(&o.KeepAllRows, "keep-all-rows", false,
 		"for CSV: import totals, units and further headers as rows too")
+	f.BoolVar(&o.SkipTotals, "skip-totals", false,
+		"for CSV: also leave out the rows that only may be totals")
 	f.BoolVar(&o.SkipInvalid, "skip-invalid", false,
 		"for CSV: import the valid rows even if others are invalid")
 	f.BoolVar(&o.dryRun, "dry-run", false, "for CSV: only show how it would be read")

@@ -3,8 +3,8 @@
 // A file is read twice. [Inspect] detects its [Layout]: the charset, the separator, the header
 // line, and each column's [Reading] with the line that determined it. The user sees the layout and
 // can override it with [Options]. [Layout.Each] then yields the rows, with numbers and dates in SQL
-// form. Ambiguous values are reported and generally stay text. Totals, unit rows and additional
-// headers are skipped, and each is reported.
+// form. Ambiguous values are reported and generally stay text. An unmistakable total, unit rows and
+// additional headers are skipped. Rows that only resemble totals are kept. Each is reported.
 //
 // The package reads streams and accesses neither the file system nor stored state.
 package sheet

@@ -20,6 +20,8 @@ type Options struct {
 	KeepAllRows bool
 	// SkipInvalid leaves out the rows that cannot be read. Otherwise they fail the whole file.
 	SkipInvalid bool
+	// SkipTotals leaves out the rows that would be [Layout].Suspects.
+	SkipTotals bool
 }
 
 var textType = regexp.MustCompile(`(?i)text|char|clob`)
@@ -33,7 +35,9 @@ type Layout struct {
 	Columns     []Column `json:"columns"`    // without those that have neither name nor cells
 	// Skipped lists the rows below the header that are not counted in Rows, in line order.
 	Skipped []SkippedRow `json:"skipped_rows"`
-	// Suspect is a last row that is kept, though it may be a total.
+	// Suspects lists the rows that are kept, though they may be totals, up to [MaxSkipped].
+	Suspects []Cell `json:"suspect_rows,omitempty"`
+	// Suspect is the last row of the file, if it is such a row.
 	Suspect Cell `json:"suspect_row,omitzero"`
 	// SuspectHeader is a first row that is kept, though it may be another header.
 	SuspectHeader Cell `json:"suspect_header,omitzero"`
@@ -77,7 +81,7 @@ func (c Column) Doubtful() bool { return c.Reason == Mixed || c.Reason == Ambigu
 // Guessed reports whether the layout involved a guess that the user should review.
 func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
-		len(l.Skipped) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
+		len(l.Skipped) > 0 || len(l.Suspects) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
 		slices.ContainsFunc(l.Columns, func(c Column) bool {
 			return c.Doubtful() || c.Converted && c.Reason != Chosen
 		})
@@ -97,7 +101,7 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
-	s := &sieve{layout: l, header: header, keep: func(row []string, line int) error {
+	s := &sieve{layout: l, header: header, skipsTotals: o.SkipTotals, keep: func(row []string, line int) error {
 		return l.addRow(guesses, row, line)
 	}}
 	add := s.add
@@ -171,6 +175,9 @@ func namesOf(header []string) (names []string) {
 }
 
 func (o Options) check(names []string) error {
+	if o.KeepAllRows && o.SkipTotals {
+		return errors.New("totals cannot be both kept and skipped; choose one of the two options")
+	}
 	for name, reading := range o.Columns {
 		if !slices.Contains(names, name) {
 			return fmt.Errorf("there is no column %q: the file has %.40q", name, names)

@@ -20,6 +20,8 @@ type sieve struct {
 	header []string
 	keep   func(row []string, line int) error
 
+	skipsTotals bool // also the doubtful ones
+
 	held    []record
 	bytes   int
 	started bool // the first rows below the header have been classified
@@ -76,7 +78,10 @@ func (s *sieve) judge(r record, isLast bool) error {
 	case isTotal:
 		return s.skip(r, TotalRow)
 	case mayBeTotal:
-		s.layout.Suspect = startOf(r.fields, r.line)
+		if s.skipsTotals {
+			return s.skip(r, TotalRow)
+		}
+		s.layout.suspect(startOf(r.fields, r.line), isLast)
 	}
 	return s.keep(r.fields, r.line)
 }

@@ -14,14 +14,25 @@ func TestRowsThatAreNoData(t *testing.T) {
 	for file, want := range map[string]string{
 		"n,sum_A,1_B,2_Total,3":                                   "total 4",
 		"n;sum_A;1.200,50 €_B;2,25 €_Summe:;1.202,75 €":           "total 4",
-		"n,sum_A,$0.33_B,$0.33_C,$0.33_Grand Total,$1.00":         "total 5",
-		"n,sum_A,10.33_B,10.33_C,10.33_Grand Total,31.00":         "total 5",
-		"id,n,qty,price_1,A,2,1.5_2,B,3,2.5_,TOTAL,5,2":           "total 4",
-		"n,qty_A,4_B,5_,9":                                        "total 4",
-		"day,n,qty_2026-01-01,A,4_2026-01-02,B,5_Total,,12":       "total 4",
-		"n,a,b_A,40,1_B,50,2_C,60,4_Yhteensä,150,7":               "total 5",
-		"n,qty_A,4_B,6_Total,10_Average,5":                        "total 4 total 5",
-		"r,n,q_N,A,1_N,B,2_N Total,,3_S,C,4_S Total,,4_Total,,7":  "total 4 total 6 total 7",
+		"n,sum_A,$0.33_B,$0.33_C,$0.33_Grand Total,$1.00":         "suspect 5",
+		"n,sum_A,10.33_B,10.33_C,10.33_Grand Total,31.00":         "suspect 5",
+		"id,n,qty,price_1,A,2,1.5_2,B,3,2.5_,TOTAL,5,2":           "suspect 4",
+		"n,qty_A,4_B,5_,9":                                        "suspect 4",
+		"day,n,qty_2026-01-01,A,4_2026-01-02,B,5_Total,,12":       "suspect 4",
+		"n,a,b_A,40,1_B,50,2_C,60,4_Yhteensä,150,7":               "suspect 5",
+		"n,qty_A,4_B,6_Total,10_Average,5":                        "suspect 4 suspect 5",
+		"r,n,q_N,A,1_N,B,2_N Total,,3_S,C,4_S Total,,4_Total,,7":  "suspect 4 suspect 6 suspect 7",
+		"title,n_Alien,2_Heat,4_Mean Streets,3_Up,1":              "suspect 4",
+		"title,n_Alien,2_Heat,4_Mean Streets,3_Total,9":           "total 5 suspect 4",
+		"title,n_Alien,2_Heat,4_Total Recall,6":                   "suspect 4",
+		"station,l_Aral,20_Shell,30_Total,50_Esso,40":             "suspect 4",
+		"station,l_Aral,20_Total,20":                              "suspect 3",
+		"id,station,l_1,Aral,20_2,Shell,30_3,Total,50":            "suspect 4",
+		"station,land,l_Aral,DE,20_Shell,UK,30_Total,unknown,50":  "suspect 4",
+		"payee,note,n_Ann,rent,100_Bob,rent,150_Cho,,250":         "suspect 4",
+		"rating,votes_Good,12_Poor,4_Average,8":                   "suspect 4",
+		"a,n,v_bolt,1,100_nut,2,200_screw,1,100_hook,4,400":       "suspect 5",
+		"id,n,a,b_1,A,0.1,0_2,B,0.2,0_,Grand Total,0.3,0":         "total 4",
 		"n,weight_,kg_A,1_B,2":                                    "units 2",
 		"t,v,p_s,m/s,[hPa]_1,2,3":                                 "units 2",
 		"day,n,price_YYYY-MM-DD,text,in EUR_2026-01-01,A,1.5":     "units 2",
@@ -58,13 +69,17 @@ func TestRowsThatAreNoData(t *testing.T) {
 		for _, row := range l.Skipped {
 			got = append(got, fmt.Sprint(row.Reason, " ", row.Line))
 		}
-		for _, row := range []Cell{l.SuspectHeader, l.Suspect} {
+		for _, row := range append([]Cell{l.SuspectHeader}, l.Suspects...) {
 			if row.Line != 0 {
 				got = append(got, fmt.Sprint("suspect ", row.Line))
 			}
 		}
 		if strings.Join(got, " ") != want || want != "" && !l.Guessed() {
 			t.Errorf("%q: %s; want %s", file, got, want)
+		}
+		few, _, err := read(t, file, Options{SkipTotals: true})
+		if err != nil || few.Rows != l.Rows-len(l.Suspects) || few.Suspects != nil {
+			t.Errorf("%q without totals: %+v, %v", file, few, err)
 		}
 		all, _, err := read(t, file, Options{KeepAllRows: true})
 		if err != nil || all.Rows != l.Rows+len(l.Skipped) || len(all.Skipped) > 0 {

@@ -69,6 +69,16 @@ func (l *Layout) skip(row SkippedRow) error {
 		MaxSkipped, first.Problem)
 }
 
+// suspect points out a row that is kept, though it may be a total.
+func (l *Layout) suspect(row Cell, isLast bool) {
+	if len(l.Suspects) < MaxSkipped {
+		l.Suspects = append(l.Suspects, row)
+	}
+	if isLast {
+		l.Suspect = row
+	}
+}
+
 // errInvalid returns an error that lists all invalid rows, or nil if there are none.
 func (l *Layout) errInvalid() error {
 	var problems []string

@@ -93,11 +93,13 @@ func (s sum) gives(n number, least int, orMean bool) bool {
 
 var marks = [...]string{".", ","}
 
-// columnSums accumulates the data rows of a column, once for each decimal mark.
+// columnSums accumulates the rows of a column, once for each decimal mark.
 type columnSums struct {
-	all, group [len(marks)]sum // group: since the last total
-	misses     [len(marks)]int // cells that are no number
-	texts      int             // with neither mark
+	all    [len(marks)]sum
+	plain  [len(marks)]sum // without the rows that may be totals
+	group  [len(marks)]sum // since the last such row
+	misses [len(marks)]int // cells that are no number
+	texts  int             // with neither mark
 }
 
 func (c *columnSums) add(cell string) {
@@ -111,6 +113,7 @@ func (c *columnSums) add(cell string) {
 		}
 		if n := numberOf(cell, mark); n.ok {
 			c.all[i].add(n)
+			c.plain[i].add(n)
 			c.group[i].add(n)
 			isNumber = true
 		} else {
@@ -122,10 +125,31 @@ func (c *columnSums) add(cell string) {
 	}
 }
 
+// endGroup adds the cell of a row that may be a total.
+func (c *columnSums) endGroup(cell string) {
+	c.group = [len(marks)]sum{}
+	for i, mark := range marks {
+		if n := numberOf(cell, mark); n.ok {
+			c.all[i].add(n)
+		}
+	}
+}
+
+// equals reports whether a cell is the exact sum of all numbers above it.
+func (c *columnSums) equals(cell string) bool {
+	for i, mark := range marks {
+		n, s := numberOf(cell, mark), c.all[i]
+		if n.ok && s.n > 0 && math.Abs(s.value-n.value) <= 1e-9+math.Abs(n.value)*1e-12 {
+			return true
+		}
+	}
+	return false
+}
+
 func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 	for i, mark := range marks {
 		n := numberOf(cell, mark)
-		if n.ok && (c.all[i].gives(n, least, orMean) || c.group[i].gives(n, least, orMean)) {
+		if n.ok && (c.plain[i].gives(n, least, orMean) || c.group[i].gives(n, least, orMean)) {
 			return true
 		}
 	}
@@ -165,30 +189,50 @@ func (t *totals) evidenceOf(row []string, l label, least int) (e evidence) {
 	return e
 }
 
-// judge classifies the next row. A label alone does not make a total, since a company may be called
-// Total, nor does one small number that happens to match a sum.
+// judge classifies the next row.
 func (t *totals) judge(row []string, isLast bool) verdict {
 	if t.columns == nil {
 		t.columns = make([]columnSums, len(row))
 	}
-	v := isData
-	if l := labelOf(row); t.rows > 0 && (isLast || l.isTotal) {
-		v = t.weigh(row, l, isLast)
-	}
-	for i := range t.columns {
-		if c := &t.columns[i]; v == isTotal {
-			c.group = [len(marks)]sum{}
-		} else {
-			c.add(strings.TrimSpace(row[i]))
+	switch l := labelOf(row); {
+	case isLast && t.isUnmistakable(row, l):
+		return isTotal
+	case t.rows > 0 && (isLast || l.isTotal) && t.resemblesTotal(row, l, isLast):
+		for i, cell := range row {
+			t.columns[i].endGroup(strings.TrimSpace(cell))
 		}
+		return mayBeTotal
 	}
-	if v != isTotal {
-		t.rows++
+	for i, cell := range row {
+		t.columns[i].add(strings.TrimSpace(cell))
 	}
-	return v
+	t.rows++
+	return isData
 }
 
-func (t *totals) weigh(row []string, l label, isLast bool) verdict {
+// isUnmistakable reports whether a row has only a word for a total and, after it, the exact sums of
+// several rows.
+func (t *totals) isUnmistakable(row []string, l label) bool {
+	if !l.isExact || l.isMean || t.rows < 2 {
+		return false
+	}
+	hasSum := false
+	for i, cell := range row {
+		cell = strings.TrimSpace(cell)
+		if i == l.at || strings.Trim(cell, "-–—") == "" {
+			continue
+		}
+		if i < l.at || !t.columns[i].equals(cell) {
+			return false
+		}
+		hasSum = hasSum || strings.ContainsAny(cell, "123456789")
+	}
+	return hasSum
+}
+
+// resemblesTotal reports whether a row is worth pointing out. A label alone is not enough, since a
+// company may be called Total, nor is one small number that happens to match a sum.
+func (t *totals) resemblesTotal(row []string, l label, isLast bool) bool {
 	if l.at >= 0 && isNumber(row[l.at]) { // an amount with its currency
 		l = label{at: -1}
 	}
@@ -197,16 +241,8 @@ func (t *totals) weigh(row []string, l label, isLast bool) verdict {
 		e = t.evidenceOf(row, l, 1)
 	}
 	onlySums := isLast && e.sums > 0 && e.others == 0
-	switch {
-	case e.texts > 0:
-		return isData
-	case l.isTotal && e.sums > 0,
-		l.isExact && isLast && e.gaps > 0 && e.others > 0,
-		onlySums && e.gaps > 0 && (l.at < 0 || e.digits > 2),
-		onlySums && t.rows > 2 && e.sums > 1 && e.digits > 2:
-		return isTotal
-	case l.isExact && isLast && e.others > 0, onlySums && t.rows > 2 && e.digits > 2:
-		return mayBeTotal
-	}
-	return isData
+	return e.texts == 0 && (l.isTotal && e.sums > 0 ||
+		l.isExact && isLast && e.others > 0 ||
+		onlySums && e.gaps > 0 && (l.at < 0 || e.digits > 2) ||
+		onlySums && t.rows > 2 && e.digits > 2)
 }

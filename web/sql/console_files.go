@@ -108,16 +108,17 @@ func (c *copies) begin(account int64) (done func(), err error) {
 // filesPage holds the data of the import and export page.
 type filesPage struct {
 	databaseEntry
-	Tables  []string
-	PGDump  bool // the database has the dialect postgresql, whose SQL only pg_dump writes
-	Limit   int64
-	Copied  *Copied            // what was imported
-	Skipped []sheet.SkippedRow // rows that were skipped
-	At      string             // distinguishes successive imports
-	File    File               // as entered in the form
-	Form    url.Values         // its other fields
-	Review  *review
-	Problem *fileProblem
+	Tables   []string
+	PGDump   bool // the database has the dialect postgresql, whose SQL only pg_dump writes
+	Limit    int64
+	Copied   *Copied            // what was imported
+	Skipped  []sheet.SkippedRow // rows that were skipped
+	Suspects []sheet.Cell       // rows that were imported, though they may be totals
+	At       string             // distinguishes successive imports
+	File     File               // as entered in the form
+	Form     url.Values         // its other fields
+	Review   *review
+	Problem  *fileProblem
 }
 
 // Found returns the number of rows in the imported file.
@@ -273,8 +274,8 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		return c.refuse(w, r, v, session, p, err)
 	}
 	at := strconv.FormatInt(c.now().UnixMilli(), 36)
-	if l := p.File.Layout; l != nil && len(l.Skipped) > 0 { // too much for a redirect's URL
-		done := &filesPage{databaseEntry: d, Copied: &copied, Skipped: l.Skipped, At: at}
+	if l := p.File.Layout; l != nil && len(l.Skipped)+len(l.Suspects) > 0 { // too much for a redirect's URL
+		done := &filesPage{databaseEntry: d, Copied: &copied, Skipped: l.Skipped, Suspects: l.Suspects, At: at}
 		return c.renderFiles(w, r, v, session, done, http.StatusOK)
 	}
 	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {at}}

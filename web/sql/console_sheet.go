@@ -59,6 +59,7 @@ func (p *filesPage) layout(
 	o.Charset, o.Separator = p.Form.Get("charset"), p.Form.Get("separator")
 	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // 0 means detect
 	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
+	o.SkipTotals = p.Form.Has("skip-totals")
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
 		Args: []storage.SQLValue{f.Table}}
 	rows, err := s.Inspect(ctx, types)
