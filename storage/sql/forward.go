@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/fxamacker/cbor/v2"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/database"
 	"trivet/storage/engine"
 )
@@ -42,6 +44,8 @@ const (
 	sqlAnswersLevel   = 4
 	// Jobs with translated statements need sqlTranslatedLevel.
 	sqlTranslatedLevel = 8
+	// Below sqlMailLevel, the leader may lack the mail views in users' databases.
+	sqlMailLevel = 10
 )
 
 // SetSQLElsewhere sets the functions that forward requests to the leader and that report whether
@@ -128,7 +132,25 @@ func (h *host) RunElsewhere(
 		return nil, true, &SQLError{State: database.StateUnknown,
 			Message: "the leader sent a malformed response", Err: err}
 	}
+	if h.store.engine.Level() < sqlMailLevel {
+		explainMissingMail(answers)
+	}
 	return answers, true, nil
+}
+
+// explainMissingMail rewords the errors of a leader that does not know the mail views.
+func explainMissingMail(answers []database.Answer) {
+	for _, a := range answers {
+		if a.Err == nil {
+			continue
+		}
+		name := mailview.Missing(errors.New(a.Err.Message))
+		if name == "help" || slices.ContainsFunc(MailViews(), func(v MailView) bool { return v.Name == name }) {
+			a.Err.State = database.StateUnavailable
+			a.Err.Message = "the leader runs an older release, in which a change cannot read mail." + name
+			a.Err.Hint = "finish the upgrade of all nodes"
+		}
+	}
 }
 
 // held identifies a [database.Database.Hold] taken for another node.

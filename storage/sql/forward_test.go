@@ -2,9 +2,14 @@ package sql_test
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/fxamacker/cbor/v2"
+
+	"trivet/storage/database"
 	"trivet/storage/sql"
 	"trivet/storage/storagetest"
 )
@@ -30,6 +35,25 @@ func TestOlderLeader(t *testing.T) {
 		f.MustSQL(alice, "shop", "INSERT INTO t VALUES ("+test.value+")")
 		if sent.Load() != test.sent {
 			t.Errorf("%s at level %d is sent: %t", test.value, test.level, !test.sent)
+		}
+	}
+}
+
+func TestOlderLeaderLacksMailViews(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	alice := f.AddAccount("alice@example.org")
+	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", alice.Address, 0)))
+	f.SetLevel(7)
+	for table, needsUpgrade := range map[string]bool{"mail.message": true, "mail.none": false, "message": false} {
+		f.SetSQLElsewhere(func(context.Context, string, []byte) ([]byte, bool, error) {
+			missing := &database.Error{State: database.StateUndefined, Message: "no such table: " + table}
+			answer, err := cbor.Marshal([]database.Answer{{Err: missing}})
+			return answer, true, err
+		}, func() bool { return true })
+		_, err := f.SQL(alice, "shop", "CREATE TABLE j AS SELECT uid FROM "+table)
+		e, ok := errors.AsType[*database.Error](err)
+		if !ok || strings.Contains(e.Hint, "upgrade") != needsUpgrade || (e.State == database.StateUndefined) == needsUpgrade {
+			t.Errorf("%s: %#v", table, err)
 		}
 	}
 }
