@@ -48,6 +48,8 @@ type Plan struct {
 
 	// Explains is set if the client gets only the last column of EXPLAIN QUERY PLAN.
 	Explains bool
+	// HasEffects is set if the statement calls a function with a side effect, such as nextval.
+	HasEffects bool
 	// Call is set if the statement only calls a routine that a session should run itself.
 	Call *routine.Call
 	// Counts is the table whose serial key is generated for each row, or "".
@@ -83,13 +85,15 @@ type binder struct {
 	fields  map[string]bool // names that follow a dot
 	stored  bool            // the SQL will be stored in the schema
 	sets    int             // number of json_each tables generated so far
-	views   map[*schema.Table][]column
+	views   map[*schema.Table]view
 	nesting int // depth of the enclosing views
 	work    int
 	renames int           // number of CTEs renamed so far
 	script  *script       // set while a statement is split into steps
 	merging bool          // the statement stands for a MERGE
 	oneRow  *syntax.Query // the last query that cannot have several rows
+	folding *syntax.Query // the last query with an aggregate or a window function
+	effects effects
 
 	masks  masks
 	probed *syntax.Query // set during the first pass over a query with grouping sets
@@ -106,9 +110,10 @@ type binder struct {
 
 func newBinder(tree *syntax.Tree, env Env) *binder {
 	b := &binder{Env: env, Writer: syntax.NewWriter(tree), tree: tree, scope: &scope{},
-		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table][]column{}}
+		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table]view{}}
 	b.plan = &Plan{Params: make([]types.Type, tree.Params), Origin: b.Origin}
 	for i, t := range tree.Tokens {
+		b.effects.named = b.effects.named || t.Kind == syntax.Word && routine.BuiltinsWithEffects.Has(t.Text)
 		if t.Kind == syntax.Parameter {
 			b.uses[t.Text]++
 		} else if i > 0 && tree.Tokens[i-1].Is(".") {

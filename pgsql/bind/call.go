@@ -80,12 +80,7 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	return c
 }
 
-// volatiles may return another value at each call.
-var volatiles = syntax.NewKeywords(`random nextval setval clock_timestamp gen_random_uuid gen_random_bytes
-	gen_salt uuid_generate_v1 uuid_generate_v1mc uuid_generate_v4`)
-
 func (b *binder) call(n *syntax.Call) value {
-	b.scope.volatile = b.scope.volatile || b.scope.listing && volatiles.Has(n.Name.Name)
 	if v, ok := b.onSequences(n); ok {
 		return v
 	}

@@ -60,9 +60,11 @@ func (b *binder) change(n *syntax.Change) []column {
 			b.plan.OldKeys = func(keys []string) string { return f.OldKeys(n, keys) }
 		}
 		b.markUpdates(n, target, conditions)
+		b.materializeAll(b.scope)
 		b.writeFilter(n, f)
 		columns := b.standardReturning(n, target, f)
 		b.firing(n, t)
+		b.checkCopies(n)
 		return columns
 	}
 	if !n.Using.Empty() {

@@ -139,14 +139,20 @@ func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
 
 // viewColumns returns the columns of a view in a postgresql database.
 func (b *binder) viewColumns(t *schema.Table) []column {
-	b.views[t] = nested(b, t.Source, func(inner *binder) (columns []column) {
+	b.views[t] = nested(b, t.Source, func(inner *binder) (v view) {
 		inner.stored = true
-		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{}) {
-			columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
+		inner.effects.inlined = b.tracksEffects()
+		inner.Variable = nil
+		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
+			v.columns = append(v.columns,
+				column{value: value{Type: c.Type, name: c.name, enum: c.enum}, pushdown: c.pushdown})
 		}
-		return columns
+		if inner.plan.HasEffects {
+			v.sql = inner.Text(inner.tree.Root)
+		}
+		return v
 	})
-	return b.views[t]
+	return b.views[t].columns
 }
 
 // domainCast binds a cast to a domain.

@@ -108,7 +108,7 @@ func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
 // Columns returns the columns of a table or view, as SELECT * would.
 func Columns(s *schema.Schema, t *schema.Table) []Column {
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})
-	b.defining = true
+	b.stored, b.defining = true, true
 	return resultColumns(b.columnsOf(t), false)
 }
 

@@ -64,6 +64,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		b.ordering(n, b.frameKey(n, b.expr(n.X)))
 	}
 	v.node = n
+	b.shieldEffects(n)
+	b.noteInput(v)
 	v = b.masked(b.finished(v))
 	b.note(v)
 	return v
@@ -159,6 +161,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	}
 	switch n.Keyword {
 	case "EXISTS":
+		b.fenceExists(n.Query)
 		return value{Type: b.shared(types.Bool), name: "exists"}
 	case "ARRAY":
 		if b.typed() && (v.IsArray() || v.Is(types.Bytea)) {

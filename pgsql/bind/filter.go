@@ -29,13 +29,15 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 		f.Table = target.table.Name
 	}
 	b.scope.first = len(b.scope.relations)
+	b.scope.joins = true
 	f.star = b.joins(n.Sources)
-	if b.scope.first = 0; n.Sources != nil {
-		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
-	}
+	b.scope.first = 0
 	for _, condition := range n.Conditions {
 		b.predicate(condition, "WHERE")
 		f.Where = "(" + b.Text(condition) + ")"
+	}
+	if n.Sources != nil {
+		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
 	if b.script != nil && target.hasRowIDs() {
 		f.Where += " AND " + target.rowID() + " NOT IN pg_written"

@@ -117,11 +117,16 @@ func (b *binder) inClause(name string, bind func()) {
 // predicate binds the condition of a clause.
 func (b *binder) predicate(n syntax.Node, clause string) {
 	bind := func() {
+		b.scope.condition = n
 		v := b.coerce(b.expr(n), b.shared(types.Bool))
 		if b.checks() && v.Known() && !v.isBool() {
 			b.check(n, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
 				clause, v.Unsized()))
 		}
+		if clause == "WHERE" {
+			b.pushConditions(n)
+		}
+		b.testEffectsLast(n)
 	}
 	if clause == "HAVING" {
 		bind()
@@ -130,8 +135,8 @@ func (b *binder) predicate(n syntax.Node, clause string) {
 	}
 }
 
-// standardClauses binds the clauses of a SELECT that follow FROM.
-func (b *binder) standardClauses(n *syntax.Select) {
+// conditions binds WHERE and HAVING.
+func (b *binder) conditions(n *syntax.Select) {
 	for _, condition := range n.Conditions {
 		if condition == n.Having {
 			b.predicate(condition, "HAVING")
@@ -139,6 +144,10 @@ func (b *binder) standardClauses(n *syntax.Select) {
 			b.predicate(condition, "WHERE")
 		}
 	}
+}
+
+// standardClauses binds GROUP BY and WINDOW.
+func (b *binder) standardClauses(n *syntax.Select) {
 	s := b.scope
 	s.keys = map[string]int64{}
 	for i, key := range n.GroupBy {

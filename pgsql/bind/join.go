@@ -82,6 +82,7 @@ func (b *binder) joined(s *syntax.Source) []match {
 func (b *binder) namedJoin(s *syntax.Source) []column {
 	defer b.leave(b.enter())
 	inner := through(s.Nested[0], s.Nested[len(s.Nested)-1].Condition)
+	b.scope.joins = true
 	b.scope.star = b.joins(s.Nested)
 	tables, open := b.Text(inner), syntax.Span{From: s.From, To: s.From + 1}
 	columns := b.standardStar(&syntax.Star{Span: open})

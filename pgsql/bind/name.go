@@ -78,6 +78,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 		b.Replace(n, sql)
 	}
 	m.scope.use(n.Span, m.relation, m.column)
+	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, labels: m.labels,
 		required: m.required && !m.relation.optional}

@@ -3,9 +3,11 @@ package bind
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -18,6 +20,7 @@ const maxColumns = 2000
 // destination describes where the rows of a query go. The zero value is an enclosing query.
 type destination struct {
 	client  bool
+	source  bool          // the query is in FROM, where [binder.fenceSource] shields its effects
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
 	leading bool    // the rows may leave out the last of the columns
@@ -26,11 +29,12 @@ type destination struct {
 
 // term is one bound operand of a compound query. Its expressions can still be rewritten.
 type term struct {
-	node     syntax.Node
-	scope    *scope
-	rows     [][]column     // one, except for VALUES; nil if the columns are unknown
-	items    []column       // one for each item of the SELECT list
-	expanded map[int]string // see [binder.takeExpanded]
+	node      syntax.Node
+	scope     *scope
+	rows      [][]column     // one, except for VALUES; nil if the columns are unknown
+	items     []column       // one for each item of the SELECT list
+	expanded  map[int]string // see [binder.takeExpanded]
+	postponed *postponement
 }
 
 // query binds a query and returns its columns, or nil if they are unknown.
@@ -49,11 +53,20 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	}
 	columns := b.results(rows, to)
 	b.checkRecursion(to.common, columns)
+	noteTerms(q, terms, to.common)
+	declaring := b.scope
 	if len(terms) == 1 {
 		b.scope = terms[0].scope
 	}
+	for i := 0; b.plan.HasEffects && i < len(columns); i++ {
+		columns[i].pushdown = b.pushdownOf(q, terms, i)
+	}
 	b.order(q, columns, terms)
-	b.paging(q)
+	recurs := to.common != nil && to.common.recurs
+	offset := b.paging(q, !recurs && slices.ContainsFunc(terms, b.listsEffects))
+	b.materializeAll(declaring)
+	postponed := b.postpone(q, terms[0], columns)
+	terms[0].postponed = postponed
 	for _, t := range terms {
 		b.finish(t, q)
 	}
@@ -61,23 +74,49 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.unenclose(q.Terms)
 	}
 	b.compound(q.Terms, columns)
-	inner, callWriters := b.postponeWriters(q, terms, columns)
-	b.lockRows(q, terms, inner)
-	callWriters()
-	if b.typed() && !to.client && to.table == nil && (to.common == nil || !to.common.recurs) &&
-		slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile }) {
-		// Without OFFSET, SQLite copies a subquery's expressions to each use of their columns.
-		b.Wrap("SELECT * FROM (", q, ") LIMIT -1 OFFSET 0")
+	b.lockRows(q, terms, postponed.withInputs(columns))
+	b.computeLast(q, postponed, columns, offset)
+	if !to.client && to.table == nil && !recurs {
+		b.preventFlattening(q, terms, to)
 	}
-	if s, ok := q.Terms[0].(*syntax.Select); ok && len(terms) == 1 && b.scope.set == "" &&
-		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
-		b.oneRow = q
-	}
+	b.checkCopies(q)
+	b.noteShape(q)
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
 			enum: c.enum, labels: c.labels}
 	}
 	return columns
+}
+
+// noteTerms records how often and how far the terms of a query run. c is the CTE that it defines, or nil.
+func noteTerms(q *syntax.Query, terms []term, c *common) {
+	for i, t := range terms {
+		t.scope.repeats = t.scope.repeats || i > 0 && c != nil && c.recurs
+		t.scope.stopsEarly = q.Limit != nil && q.Order == nil && !t.scope.folds
+	}
+}
+
+// noteShape records what an enclosing expression needs to know about a bound query.
+func (b *binder) noteShape(q *syntax.Query) {
+	if s, ok := q.Terms[0].(*syntax.Select); ok && len(q.Terms) == 1 && b.scope.set == "" &&
+		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
+		b.oneRow = q
+	}
+	if b.scope.folds {
+		b.folding = q
+	}
+}
+
+// preventFlattening keeps SQLite from copying a subquery's volatile expressions to each use of their
+// columns.
+func (b *binder) preventFlattening(q *syntax.Query, terms []term, to destination) {
+	needed := b.typed() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
+	if b.hasEffect(q) {
+		needed = !to.source
+	}
+	if needed {
+		b.Replace(q, pgrewrite.Unflattened("("+b.Text(q)+")"))
+	}
 }
 
 // through returns the span from the first node to the last.
@@ -121,14 +160,13 @@ func (b *binder) term(n syntax.Node) term {
 		b.sources(n.Sources)
 		b.scope.outputs, b.scope.hasKeys = true, !n.Grouping.Empty()
 		b.scope.results, t.items = b.items(n.Items)
-		if t.rows = [][]column{b.scope.results}; b.standard() {
+		t.rows = [][]column{b.scope.results}
+		b.conditions(n)
+		if b.standard() {
 			if b.standardClauses(n); n.Distinct {
 				b.checkComparable(n, b.scope.results...)
 			}
 		} else {
-			for _, condition := range n.Conditions {
-				b.condition(condition)
-			}
 			b.exprs(n.Groups)
 		}
 		b.checkSets(n)
@@ -351,7 +389,9 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 	}
 }
 
-func (b *binder) paging(q *syntax.Query) {
+// paging binds LIMIT and OFFSET. If the rows that OFFSET skips must be computed, it makes the query
+// return them too, and returns the SQL of their number.
+func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) {
 	count := func(n syntax.Node, otherwise string) string {
 		if n == nil {
 			return otherwise
@@ -363,9 +403,15 @@ func (b *binder) paging(q *syntax.Query) {
 		}
 		return b.Text(n)
 	}
-	if limit, offset := count(q.Limit, "-1"), count(q.Offset, "0"); !q.PlainPaging {
+	limit, offset := count(q.Limit, "-1"), count(q.Offset, "0")
+	if computesSkipped && q.Offset != nil {
+		b.Replace(q.Paging, fmt.Sprintf("LIMIT iif((%s) > 0, min((%[1]s) + (%s), %d), %[1]s)", limit, offset, int64(math.MaxInt64)))
+		return offset
+	}
+	if !q.PlainPaging {
 		b.Replace(q.Paging, "LIMIT "+limit+" OFFSET "+offset)
 	}
+	return ""
 }
 
 // finish rewrites the structure of a term, after its expressions are bound.
@@ -381,11 +427,15 @@ func (b *binder) finish(t term, q *syntax.Query) {
 			b.Wrap("SELECT * FROM (", n, ")")
 		}
 	case *syntax.Select:
+		b.checkKeys(n, q.Order, t.scope.results)
 		if b.checkGroups(n, t.scope); b.checks() {
 			b.aggregateAll(n, t)
 		}
 		t.expanded = b.takeExpanded(n, t)
 		b.label(n.Items, t.items)
+		if p := t.postponed; p != nil && p.inputs != nil {
+			b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(p.inputs, ", "))
+		}
 		head := syntax.Span{From: n.From, To: n.SourcesEnd}
 		switch {
 		case b.tree.Tokens[n.From].Is("TABLE"):

@@ -216,68 +216,12 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 		function = routine.CallImmutable
 	}
 	args = append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))}, args...)
-	b.scope.volatile = b.scope.volatile || b.scope.listing && o.Volatility == "VOLATILE"
-	if effects.Writes && b.scope.listing {
-		b.scope.writers = append(b.scope.writers, writer{c.Call, args})
+	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
+	hasEffect := effects.Writes || effects.Acts && o.Volatility == "VOLATILE"
+	if hasEffect || o.Volatility == "VOLATILE" {
+		return b.noteVolatile(c.Call, hasEffect) + call(function, args...)
 	}
 	return call(function, args...)
-}
-
-// writer is a call of a function that writes, in a SELECT list.
-type writer struct {
-	call *syntax.Call
-	args []string
-}
-
-// postponeWriters moves such calls into an outer query, as PostgreSQL calls them only for the rows
-// within the LIMIT, and the query must not see what they write. It returns the columns of the inner
-// query, which include the arguments, and the function that adds the outer one.
-func (b *binder) postponeWriters(q *syntax.Query, terms []term, columns []column) ([]column, func()) {
-	n, _ := q.Terms[0].(*syntax.Select)
-	s := terms[0].scope
-	if len(terms) > 1 || n == nil || s.writers == nil || n.Sources == nil || s.folds || s.set != "" ||
-		n.Groups != nil || n.Distinct || n.DistinctOn != nil || columns == nil {
-		return columns, func() {}
-	}
-	inner, results := slices.Clone(columns), make([]string, len(columns))
-	for i := range results {
-		results[i] = fmt.Sprint("c", i)
-	}
-	var more []string
-	for _, w := range s.writers {
-		i := slices.IndexFunc(columns, func(c column) bool { return c.node == syntax.Node(w.call) })
-		item := slices.IndexFunc(n.Items, func(item *syntax.Item) bool { return item.X == syntax.Node(w.call) })
-		if i < 0 && q.Order != nil && q.Limit != nil {
-			b.check(w.call, pgsql.Unsupported("a function that writes within an expression, with ORDER BY and LIMIT",
-				"select the rows in a subquery"))
-		}
-		if i < 0 || slices.ContainsFunc(q.Order, func(key *syntax.Ordering) bool {
-			return b.result(key.X, columns) == &columns[i]
-		}) {
-			continue
-		}
-		var args []string
-		for _, arg := range w.args {
-			name := fmt.Sprint("c", len(inner))
-			args, more, inner = append(args, name), append(more, arg), append(inner, column{value: value{name: name}})
-		}
-		results[i] = call(routine.CallWriting, args...)
-		b.Replace(n.Items[item], "NULL")
-	}
-	if more == nil {
-		return columns, func() {}
-	}
-	b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(more, ", "))
-	names := make([]string, len(inner))
-	for i := range names {
-		if names[i] = fmt.Sprint("c", i); i < len(results) {
-			results[i] += " AS " + syntax.QuoteName(columns[i].name)
-		}
-	}
-	return inner, func() {
-		b.Wrap("WITH pg_calls("+strings.Join(names, ", ")+") AS MATERIALIZED (", q,
-			") SELECT "+strings.Join(results, ", ")+" FROM pg_calls")
-	}
 }
 
 // meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
@@ -360,7 +304,7 @@ func (b *binder) routineRows(c invocation, o *overload, name string) (sql, table
 		columns = append(columns, column{value: value{Type: f.Type, name: f.Name, enum: f.Enum},
 			sql: decoded(field(table, i), f.Type)})
 	}
-	return "json_each(" + b.invoke(c, o, routine.AsRows) + ") AS " + table, table, columns
+	return "json_each(" + b.onceForArguments(c.Call, b.invoke(c, o, routine.AsRows)) + ") AS " + table, table, columns
 }
 
 // routineField binds one field of the row that a user's function returns.

@@ -11,7 +11,6 @@ import (
 
 // scope holds the names that one SELECT or WITH introduces.
 type scope struct {
-	writers   []writer // in the SELECT list
 	outer     *scope
 	common    []*common
 	relations []*relation
@@ -28,6 +27,15 @@ type scope struct {
 	first       int     // the relations before this one cannot be referred to at present
 	star        []match // the columns of *
 	qualifies   bool    // the translation may put a table's name before its columns
+
+	// These apply to calls with effects.
+	condition       syntax.Node // the WHERE, ON or HAVING that is being bound
+	inputs          []string    // SQL of the aggregates and subqueries in the SELECT list
+	writes          bool        // the SELECT list calls a user's function that writes
+	filtersByEffect bool        // a condition calls a function with an effect
+	repeats         bool        // it is correlated or recursive, so it may run several times
+	joins           bool        // it has several tables, so SQLite may read each several times
+	stopsEarly      bool        // a LIMIT may end it before it has read all rows
 }
 
 // relation is a table, view or subquery in scope.
@@ -36,6 +44,7 @@ type relation struct {
 	columns  []column      // nil if unknown
 	optional bool          // on the nullable side of an outer join
 	table    *schema.Table // the table or view, under PostgreSQL's rules
+	fence    *fence        // set if it has effects
 }
 
 // column is a column of a relation or of a result.
@@ -46,6 +55,8 @@ type column struct {
 	starred bool   // it comes from * in an INSERT, so there was no expression to convert
 	hidden  bool   // omitted from *
 	merged  bool   // joined by USING, so omitted from * but not from table.*
+
+	pushdown pushdown
 
 	// These apply to PostgreSQL's rules.
 	stored string    // its name in SQLite, if that differs
@@ -86,6 +97,7 @@ func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) 
 		for _, r := range s.relations {
 			if n.Qualifier == "" || strings.EqualFold(r.name, n.Qualifier) {
 				if c := b.find(r.columns, n.Name); c != nil {
+					b.correlate(s)
 					return r, c, true
 				}
 				certain = certain && r.columns != nil
@@ -116,7 +128,8 @@ func (b *binder) column(n *syntax.Name) value {
 		return b.word(n, certain)
 	case c.sql != "":
 		b.Replace(n, c.sql)
-	case n.Qualifier == "" && r.name != "" && b.sets > 0 && eachColumns.Has(n.Name):
+	case n.Qualifier == "" && r.name != "" && b.sets > 0 && eachColumns.Has(n.Name),
+		b.effects.named && b.strict() && c.node == nil: // the rewriting of effects looks for this form
 		b.Replace(n, r.reference(*c))
 	default:
 		b.quoteReserved(n)

@@ -36,6 +36,9 @@ func (b *binder) compound(terms []syntax.Node, columns []column) {
 	texts := make([]string, len(terms))
 	for i, term := range terms {
 		texts[i] = b.Text(term)
+		if b.hasEffect(term) {
+			texts[i] = "SELECT * FROM (" + pgrewrite.Unflattened("("+texts[i]+")") + ")"
+		}
 	}
 	b.spend(len(terms) * (len(b.tree.Source) + copyWork*len(terms)*len(columns)))
 	b.Replace(through(terms[0], terms[len(terms)-1]), pgrewrite.Compound(texts, operators, columnNames(columns)))
@@ -64,7 +67,8 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 	}
 	between := func(from, to int) string { return b.Text(syntax.Span{From: from, To: to}) }
 	items, end := through(n.Items[0], n.Items[len(n.Items)-1]), n.Grouping.To
-	s = pgrewrite.Select{Names: columnNames(t.rows[0]), Distinct: n.Distinct, Items: b.Text(items),
+	s = pgrewrite.Select{Names: columnNames(t.postponed.withInputs(t.rows[0])),
+		Distinct: n.Distinct, Items: b.Text(items),
 		From: between(items.To, n.SourcesEnd), Where: between(n.SourcesEnd, n.Grouping.From),
 		GroupBy: b.Text(n.Grouping)}
 	if n.Having != nil {

@@ -199,7 +199,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 	}
 	var arrays []string
 	for i, c := range columns {
-		arrays = append(arrays, c.sql)
+		arrays = append(arrays, b.onceForArguments(n, c.sql))
 		columns[i].sql, columns[i].name = b.element(field(table, i), c.Type), cmp.Or(c.name, name)
 	}
 	whole := columns[0] // the table's name also refers to its column
@@ -215,6 +215,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 // lateral emulates LATERAL by collecting the query's rows in an array. In SQLite, only the argument
 // of a table-valued function may refer to earlier tables.
 func (b *binder) lateral(s *syntax.Source, q *syntax.Query, columns []column) []column {
+	b.checkMerged(q)
 	table := b.newSet()
 	names, values := make([]string, len(columns)), make([]string, len(columns))
 	for i, c := range columns {

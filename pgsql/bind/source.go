@@ -15,6 +15,7 @@ import (
 
 // sources brings the tables of FROM into scope, and then binds the join conditions.
 func (b *binder) sources(sources []*syntax.Source) {
+	b.scope.joins = b.scope.joins || len(sources) > 1 || len(sources) == 1 && sources[0].Table == nil
 	if b.standard() {
 		b.scope.star = b.joins(sources)
 		return
@@ -64,6 +65,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		b.sets++
 	}
 	table := s.Table
+	isCommon := false
 	switch n := s.Table.(type) {
 	case nil:
 		r.columns = b.namedJoin(s)
@@ -72,12 +74,14 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		r.name = cmp.Or(r.name, n.Name)
 		if c := b.commonTable(n); c != nil {
 			r.columns = b.refer(s, c)
+			isCommon = true
 		} else {
 			r.columns, r.table = b.described(n)
 			b.readTable(n, s.Alias, r.table)
+			b.inlineView(s, r.name, r.table)
 		}
 	case *syntax.Subquery:
-		if r.columns = b.query(n.Query, destination{}); s.Lateral && r.columns != nil {
+		if r.columns = b.query(n.Query, destination{source: !s.Lateral}); s.Lateral && r.columns != nil {
 			r.columns = b.lateral(s, n.Query, renamed(r.columns, s.Columns))
 			return r
 		}
@@ -105,6 +109,9 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		}
 		b.Replace(s, "(WITH pg_rows("+syntax.Identifiers(names)+") AS (SELECT * FROM "+
 			b.Text(s.Table)+") SELECT * FROM pg_rows) AS "+syntax.QuoteName(r.name))
+	}
+	if !isCommon {
+		b.fenceSource(s, r)
 	}
 	return r
 }
@@ -207,9 +214,15 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 	return t
 }
 
+// view is a view that has been bound.
+type view struct {
+	columns []column
+	sql     string // its translation if it has effects
+}
+
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
-		return known
+		return known.columns
 	} else if t.RelKind() == "v" && t.Source != "" {
 		return b.viewColumns(t)
 	}
@@ -227,7 +240,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
 	if t.RelKind() == "v" && columns != nil {
-		b.views[t] = nil // ends the recursion for a circular view, which SQLite rejects
+		b.views[t] = view{} // ends the recursion for a circular view, which SQLite rejects
 		// A view that cannot be bound has no column types, and runs as stored.
 		results, tables, _ := b.viewResults(t)
 		b.warnOfZone(t, tables)
@@ -237,7 +250,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 				columns[i].enum = results[i].enum
 			}
 		}
-		b.views[t] = columns
+		b.views[t] = view{columns: columns}
 	}
 	return columns
 }

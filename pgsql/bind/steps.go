@@ -52,6 +52,7 @@ func (b *binder) inSteps(n syntax.Node) []column {
 	main := b.part(nil, body)
 	s.parts = append(s.parts, main)
 	b.link(s.parts)
+	b.materializeAll(s.scope)
 	// Like PostgreSQL, run the writes that nothing reads after the main statement, the last first.
 	s.visit(main)
 	for _, p := range slices.Backward(s.parts) {
@@ -122,7 +123,7 @@ func (b *binder) link(parts []*part) {
 }
 
 // isInlined reports whether a part is a query that runs within its only reader.
-func (p *part) isInlined() bool { return p.change == nil && p.readers == 1 }
+func (p *part) isInlined() bool { return p.change == nil && p.readers == 1 && !p.common.materialized }
 
 // visit puts a part in order, after those that it reads.
 func (s *script) visit(p *part) {

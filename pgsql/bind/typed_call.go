@@ -299,6 +299,7 @@ func (b *binder) aggregated(c invocation) value {
 	if strings.HasSuffix(c.name, "_agg") && x.Known() {
 		b.sortDistinct(c, key)
 	}
+	b.separateAggregate(c)
 	sql := func() string {
 		return m.ExpandCall(c.Over, func(name string) string {
 			b.Replace(c.Name, name)

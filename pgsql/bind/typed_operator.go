@@ -82,11 +82,16 @@ func (b *binder) shortCircuit(n *syntax.Binary) {
 	if !b.scope.listing || b.scope.hasKeys { // a key of GROUP BY must keep its translation
 		return
 	}
-	if y := b.Text(n.Y); len(y) <= longest && strings.Contains(y, builtin.Prefix) {
-		decides := map[string]string{"AND": "0", "OR": "1"}[n.Op]
-		b.Replace(n, fmt.Sprintf("CASE %s WHEN %s THEN %[2]s WHEN 1 - %[2]s THEN %s ELSE NULL %s (%[3]s) END",
-			b.Text(n.X), decides, y, n.Op))
+	if y := b.Text(n.Y); len(y) <= longest && strings.Contains(y, builtin.Prefix) && !b.hasEffect(n.Y) {
+		b.evaluateLazily(n)
 	}
+}
+
+// evaluateLazily rewrites AND or OR to a CASE, which has the right operand twice.
+func (b *binder) evaluateLazily(n *syntax.Binary) {
+	decides := map[string]string{"AND": "0", "OR": "1"}[n.Op]
+	b.Replace(n, fmt.Sprintf("CASE %s WHEN %s THEN %[2]s WHEN 1 - %[2]s THEN %s ELSE NULL %s (%[3]s) END",
+		b.Text(n.X), decides, b.Text(n.Y), n.Op))
 }
 
 // listRows lists the columns on both sides of IS DISTINCT FROM, if those are whole rows of one shape.
@@ -173,7 +178,7 @@ var mirrored = strings.NewReplacer("<", ">", ">", "<")
 // a column without a time zone. The comparison itself converts the column.
 func (b *binder) localBounds(op string, column, instant value) (sql string) {
 	if !column.column || !column.Is(types.Date, types.Timestamp) || !instant.Is(types.Timestamptz) ||
-		instant.column || strings.Contains(b.sql(instant), "random") ||
+		instant.column || strings.Contains(b.sql(instant), "random") || b.hasEffect(instant.node) ||
 		column.Is(types.Timestamp) && b.zoneSQL() == pgfunc.UTC {
 		return ""
 	}

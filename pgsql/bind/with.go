@@ -18,6 +18,11 @@ type common struct {
 	columns []column // nil if unknown
 	recurs  bool     // it refers to itself
 	alias   string   // its name in SQLite, if that differs
+
+	// These apply if it has effects.
+	readers      []*scope
+	oneRow       bool
+	materialized bool
 }
 
 // stage says how much of a CTE is bound.
@@ -80,6 +85,7 @@ func (b *binder) define(c *common) {
 		c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
 	}
 	c.stage = bound
+	c.oneRow = b.oneRow == c.Query
 }
 
 // checkRecursion refuses a recursive CTE whose later terms change the type of a column, since they
@@ -137,6 +143,10 @@ func (b *binder) refer(s *syntax.Source, c *common) []column {
 	if b.standard() {
 		b.define(c)
 		b.checkReference(s, c)
+	}
+	if c.stage == bound && c.Query != nil && b.hasEffect(c) {
+		c.readers = append(c.readers, b.scope)
+		b.noteVolatile(s.Table, true)
 	}
 	if c.alias != "" && s.Alias == nil && s.Columns == nil {
 		b.Replace(s.Table, c.alias+" AS "+syntax.QuoteName(c.Name))

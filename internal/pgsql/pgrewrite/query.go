@@ -208,3 +208,26 @@ func Quantify(rows, test string, all bool) string {
 	}
 	return OverRows(rows, "nullif("+fold+", 0.5)")
 }
+
+// Unflattened returns a query for the rows of a FROM clause that SQLite neither merges with an
+// enclosing query nor pushes conditions into.
+func Unflattened(from string) string { return "SELECT * FROM " + from + " LIMIT -1 OFFSET 0" }
+
+// Fence is like [Unflattened], and also computes the columns that nobody reads: SQLite replaces those of
+// a subquery by NULL, but not those of a CTE. Rows are still computed on demand.
+func Fence(from string) string {
+	return "WITH pg_fence AS (" + Unflattened(from) + ") SELECT * FROM pg_fence"
+}
+
+// MaterializedFence is like [Fence], but computes all rows in advance, so that a join can read them
+// repeatedly.
+func MaterializedFence(from string) string {
+	return "WITH pg_fence AS MATERIALIZED (" + Unflattened(from) + ") SELECT * FROM pg_fence"
+}
+
+// Project returns a query that first computes all rows of another, as a table with the columns c0, c1
+// and so on, and then the named results for each.
+func Project(table, query string, columns int, results, names []string) string {
+	return fmt.Sprintf("WITH %s(%s) AS MATERIALIZED (%s) SELECT %s FROM %[1]s WHERE true",
+		table, strings.Join(numbered(columns), ", "), query, selectAs(results, names))
+}

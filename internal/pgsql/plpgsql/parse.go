@@ -645,6 +645,7 @@ func (p *parser) execution() statement {
 		if into := p.Peek(0); into.Is("INTO") && !p.Peek(-1).Is("INSERT") && !p.Peek(-1).Is("MERGE") {
 			p.At++
 			e.strict, e.into = p.Accept("STRICT"), p.targets()
+			e.query.firstRow = !e.strict
 			q, size := e.query, p.Peek(-1).End()-into.Pos
 			q.text = q.text[:into.Pos-q.offset] + strings.Repeat(" ", size) + q.text[into.Pos-q.offset+size:]
 		}

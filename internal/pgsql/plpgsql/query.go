@@ -21,6 +21,7 @@ type query struct {
 	added    int // the length of what precedes the body's text
 	scope    *declaration
 	variable *declaration // set if the expression is nothing but this variable
+	firstRow bool         // PostgreSQL computes only its first row
 	plan     *plan
 	spread   *query // selects the fields of the expression ROW(…)
 }

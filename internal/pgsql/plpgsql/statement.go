@@ -382,6 +382,7 @@ func (b *sqlBody) run(f *frame) *jump {
 		case f.Set:
 			f.emitAll(f.fetch(q, all))
 		default:
+			q.firstRow = true
 			f.emitAll(f.fetch(q, 1))
 		}
 	}

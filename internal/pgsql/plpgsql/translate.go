@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -94,10 +95,26 @@ func (f *frame) translate(q *query, env bind.Env, given []types.Type) *plan {
 		p.Text, p.Plan = prefix+p.Text, nil
 		return p
 	}
+	if q.firstRow && p.Plan.HasEffects && p.Plan.Call == nil {
+		p.limitToFirstRow()
+	}
 	for _, c := range p.Plan.Columns {
 		p.fields = append(p.fields, routine.Field{Name: c.Name, Type: c.Type})
 	}
 	return p
+}
+
+// limitToFirstRow keeps a query, whose variables are parameters by now, from calling functions for
+// further rows.
+func (p *plan) limitToFirstRow() {
+	tree := pgsql.Must(p.env.Schema.Parse(p.Text))
+	if p.changes || pgrewrite.NeedsSteps(tree.Root) {
+		return
+	}
+	p.Text = "SELECT * FROM (" + tree.Text(tree.Root) + ") AS pg_first LIMIT 1"
+	limited, err := bind.Statement(pgsql.Must(p.env.Schema.Parse(p.Text)), p.env, p.Params)
+	pgsql.Abort(unplaced(err))
+	p.Plan = limited
 }
 
 // cutDefinition leaves only the query of CREATE TABLE … AS, which may use variables, and returns

@@ -13,7 +13,13 @@ import (
 type Effects struct {
 	Writes  bool // it changes the database
 	Session bool // it needs what only a session can do: DDL, settings or the system catalogue
+	Acts    bool // it sends a notice, or calls one of [BuiltinsWithEffects]
 }
+
+// BuiltinsWithEffects lists PostgreSQL's functions that do more than return a value.
+var BuiltinsWithEffects = syntax.NewKeywords(`nextval setval set_config pg_notify pg_sleep
+	pg_advisory_lock pg_advisory_xact_lock pg_try_advisory_lock pg_try_advisory_xact_lock
+	pg_advisory_unlock pg_advisory_unlock_all pg_cancel_backend pg_terminate_backend`)
 
 var (
 	writingWords = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
@@ -23,6 +29,7 @@ var (
 	// portableWords begin with pg_, but do not need the catalogue.
 	portableWords = syntax.NewKeywords(`pg_catalog pg_notify pg_typeof pg_trigger_depth
 		pg_exception_detail pg_exception_hint pg_exception_context`)
+	noticeLevels    = syntax.NewKeywords("INFO NOTICE WARNING")
 	beforeStatement = syntax.NewKeywords("; BEGIN ATOMIC THEN ELSE LOOP")
 )
 
@@ -51,6 +58,7 @@ func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
 			continue
 		}
 		word := c.Peek(0).Folded()
+		e.Acts = e.Acts || BuiltinsWithEffects.Has(word) || word == "raise" && noticeLevels.Has(c.Peek(1).Text)
 		if c.Peek(1).Is("(") {
 			function := sqlfunc.All[strings.TrimPrefix(word, builtin.Prefix)]
 			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing

@@ -1,0 +1,201 @@
+package bind
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/pgrewrite"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// This file makes subqueries, views and CTEs with effects compute each of their columns once for
+// each row that is read (see [pgrewrite.Fence]).
+
+// pushdown says what becomes of a condition on a column of a subquery with effects. PostgreSQL tests
+// it before the subquery's calls unless the column is volatile or the subquery has a LIMIT.
+type pushdown uint8
+
+const (
+	beforeCalls pushdown = iota
+	afterCalls
+	beforeNestedCalls // the translation cannot move it that far
+)
+
+// fence is a subquery or view with effects in FROM.
+type fence struct {
+	source   *syntax.Source
+	original string // its SQL, with the alias
+	written  string // the SQL that has replaced it
+}
+
+// fenceSource fences a bound subquery or view if it has effects.
+func (b *binder) fenceSource(s *syntax.Source, r *relation) {
+	if b.hasEffect(s) {
+		b.checkMerged(s)
+		r.fence = &fence{source: s, original: b.Text(s)}
+		b.writeFence(r, "true")
+	}
+}
+
+func (b *binder) writeFence(r *relation, condition string) {
+	f := r.fence
+	if b.scope.joins && b.scope.repeats { // SQLite would compute it again for each row of the join
+		b.refuseEffect(f.source, "in a join within a correlated subquery")
+	}
+	enclose := pgrewrite.Fence
+	if b.scope.joins {
+		enclose = pgrewrite.MaterializedFence
+	}
+	f.written = "(" + enclose(f.original+" WHERE "+condition) + ")"
+	if r.name != "" {
+		f.written += " AS " + syntax.QuoteName(r.name)
+	}
+	b.Replace(f.source, f.written)
+}
+
+// pushConditions copies the conjuncts of a bound WHERE into the fences that PostgreSQL would push
+// them into.
+func (b *binder) pushConditions(where syntax.Node) {
+	for _, r := range b.scope.relations {
+		if r.fence == nil || r.optional || b.Text(r.fence.source) != r.fence.written {
+			continue
+		}
+		var tests []string
+		for _, n := range conjuncts(where) {
+			if b.canPush(n, r) {
+				tests = append(tests, "("+b.Text(n)+")")
+			}
+		}
+		if tests != nil {
+			b.writeFence(r, strings.Join(tests, " AND "))
+		}
+	}
+}
+
+// canPush reports whether a conjunct is tested before the calls of a fenced relation.
+func (b *binder) canPush(n syntax.Node, r *relation) bool {
+	sql := b.Text(n)
+	isJoined := func(other *relation) bool {
+		return other != r && (other.columns == nil || b.pushdowns(sql, other) != nil ||
+			strings.Contains(sql, other.rowID()))
+	}
+	used := b.pushdowns(sql, r)
+	if used == nil || slices.Contains(used, afterCalls) || b.callsIn(n) != nil ||
+		slices.ContainsFunc(b.scope.relations, isJoined) {
+		return false
+	}
+	if slices.Contains(used, beforeNestedCalls) {
+		b.check(n, pgsql.Unsupported("this condition on a subquery or view with side effects",
+			"move it into the query that calls the function"))
+	}
+	return true
+}
+
+// pushdowns returns the pushdown of each column of r that a translated expression refers to.
+func (b *binder) pushdowns(sql string, r *relation) (used []pushdown) {
+	b.spend(len(r.columns) * (len(sql)/8 + 1))
+	for _, c := range r.columns {
+		if strings.Contains(sql, r.reference(c)) {
+			used = append(used, c.pushdown)
+		}
+	}
+	return used
+}
+
+// pushdownOf returns the pushdown of result column i of a query.
+func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
+	result := beforeCalls
+	for _, t := range terms {
+		c := t.rows[0][i]
+		_, isValues := t.node.(*syntax.Values)
+		if isValues || !q.Paging.Empty() || c.node != nil && b.callsIn(c.node) != nil {
+			return afterCalls
+		}
+		var inner []pushdown
+		for _, r := range t.scope.relations {
+			if r.fence != nil {
+				inner = append(inner, b.pushdowns(c.origin, r)...)
+			}
+		}
+		stops := slices.Contains(inner, afterCalls)
+		switch {
+		case c.folds:
+		case t.scope.filtersByEffect, inner != nil && !stops:
+			result = beforeNestedCalls
+		case stops && !b.listsEffects(t):
+			return afterCalls
+		}
+	}
+	return result
+}
+
+// inlineView replaces the name of a view with effects by a new translation of its source.
+func (b *binder) inlineView(s *syntax.Source, name string, t *schema.Table) {
+	sql := b.views[t].sql
+	if sql == "" || !b.tracksEffects() {
+		return
+	}
+	b.Replace(s.Table, b.noteVolatile(s.Table, true)+"("+sql+")")
+	if s.Alias == nil {
+		b.Wrap("", s.Table, " AS "+syntax.QuoteName(name))
+	}
+	b.wasTyped = true
+	if b.plan.System {
+		b.refuseEffect(s.Table, "in a view that is joined with the system catalogues")
+	}
+}
+
+// fenceExists makes EXISTS compute the SELECT list where PostgreSQL does, which is in all but plain
+// queries.
+func (b *binder) fenceExists(q *syntax.Query) {
+	if !b.hasEffect(q) {
+		return
+	}
+	s, selects := q.Terms[0].(*syntax.Select)
+	if !selects || len(q.Terms) > 1 || q.Offset != nil || q.Locking != nil || s.Having != nil ||
+		b.folding == q || b.listsSets(s.Items) {
+		b.Replace(q, pgrewrite.Fence("("+b.Text(q)+")"))
+	}
+}
+
+// materializeAll calls [binder.materialize] for the CTEs with effects that a scope declares.
+func (b *binder) materializeAll(s *scope) {
+	for _, c := range s.common {
+		if c.Query != nil && b.hasEffect(c) {
+			b.materialize(c)
+		}
+	}
+}
+
+// materialize decides how a CTE with effects is computed, once all its readers are bound. PostgreSQL
+// computes each row once, when it is first read. SQLite can either compute all rows in advance, or
+// compute them on demand at each reading.
+func (b *binder) materialize(c *common) {
+	repeats, stopsEarly := len(c.readers) > 1, true
+	for _, reader := range c.readers {
+		stopsEarly = stopsEarly && reader.stopsEarly
+		repeats = repeats || reader.joins
+		for s := reader; s != c.scope && s != nil; s = s.outer {
+			repeats = repeats || s.repeats
+		}
+	}
+	if repeats && stopsEarly && !c.oneRow {
+		b.refuseEffect(c, "in a WITH query that a query with LIMIT joins or reads repeatedly")
+	}
+	c.materialized = repeats
+	words := syntax.Span{From: c.Head.To, To: c.Query.From - 1}
+	if repeats {
+		b.Replace(words, "AS MATERIALIZED")
+	} else {
+		b.Replace(words, "AS")
+	}
+}
+
+// correlate records that the scopes within outer use one of its columns.
+func (b *binder) correlate(outer *scope) {
+	for s := b.scope; s != outer; s = s.outer {
+		s.repeats = true
+	}
+}
