@@ -233,6 +233,9 @@ func (t *totals) isUnmistakable(row []string, l label) bool {
 // resemblesTotal reports whether a row is worth pointing out. A label alone is not enough, since a
 // company may be called Total, nor is one small number that happens to match a sum.
 func (t *totals) resemblesTotal(row []string, l label, isLast bool) bool {
+	if isLast && t.hasLabelAndSum(row) {
+		return true
+	}
 	if l.at >= 0 && isNumber(row[l.at]) { // an amount with its currency
 		l = label{at: -1}
 	}
@@ -245,4 +248,14 @@ func (t *totals) resemblesTotal(row []string, l label, isLast bool) bool {
 		l.isExact && isLast && e.others > 0 ||
 		onlySums && e.gaps > 0 && (l.at < 0 || e.digits > 2) ||
 		onlySums && t.rows > 2 && e.digits > 2)
+}
+
+// hasLabelAndSum reports whether a row has a word for a total and an exact sum, in any of its cells.
+func (t *totals) hasLabelAndSum(row []string) bool {
+	var hasLabel, hasSum bool
+	for i, cell := range row {
+		hasLabel = hasLabel || labelOf(row[i:i+1]).isExact
+		hasSum = hasSum || t.columns[i].equals(strings.TrimSpace(cell))
+	}
+	return hasLabel && hasSum
 }
