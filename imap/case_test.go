@@ -203,7 +203,7 @@ func TestGrammarIsWhole(t *testing.T) {
 	for table, file := range map[string]string{
 		"verbs": "dispatch.go", "features": "enable.go",
 		"searchKeys": "internal/search/keys.go", "sortKinds": "internal/search/sort.go",
-		"fetchWords": "internal/feature/fetch/request.go", "fetchMacros": "internal/feature/fetch/request.go",
+		"fetchWords": "internal/fetch/request.go", "fetchMacros": "internal/fetch/request.go",
 		"statusItems": "internal/folder/status.go", "specialUses": "internal/folder/create.go",
 		"notifyEventNames": "internal/notify/notify.go",
 	} {
