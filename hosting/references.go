@@ -30,7 +30,7 @@ func referencesIn(text []byte) (paths []string) {
 }
 
 // loaded reports whether a page links to a file or loads it, directly or through its scripts. For a
-// folder, any file in it counts. The first call reads all pages and their scripts.
+// folder, a link to any source file in it counts. The first call reads all pages and their scripts.
 func (f *codeFinder) loaded(name string) bool {
 	if f.references == nil {
 		f.references = map[string]bool{}
@@ -49,7 +49,7 @@ func (f *codeFinder) followReferences(name, pageFolder string) {
 		}
 		base := path.Dir(name)
 		if path.IsAbs(target) {
-			base = f.root
+			base = f.rootFor(target, pageFolder)
 		}
 		target = strings.TrimPrefix(target, "/")
 		file := path.Join(base, target)
@@ -60,9 +60,26 @@ func (f *codeFinder) followReferences(name, pageFolder string) {
 			continue
 		}
 		f.references[file] = true
-		f.references[path.Dir(file)] = true
+		if notForBrowsers.MatchString(file) {
+			f.references[path.Dir(file)] = true
+		}
 		if browserScript.MatchString(file) {
 			f.followReferences(file, pageFolder)
 		}
 	}
+}
+
+// rootFor returns the folder from which a page's absolute path starts. A project that has its pages
+// only in subfolders may have been written to serve another folder: there, /app.js means
+// static/app.js, not the server's own app.js.
+func (f *codeFinder) rootFor(target, pageFolder string) string {
+	if f.root != "" || pageFolder == "." || f.has("index.html") {
+		return f.root
+	}
+	for _, folder := range []string{pageFolder, "static", "assets", "client", "www"} {
+		if f.has(path.Join(folder, target)) {
+			return folder
+		}
+	}
+	return f.root
 }

@@ -38,11 +38,14 @@ func canonicalURL(name, query string) *url.URL {
 
 func isCanonical(u *url.URL) bool { return u.EscapedPath() == canonicalURL(u.Path, "").RawPath }
 
-// passesOn reports whether an application that asks for a file passes on the visitor's path, or a
-// misspelled part of it, instead of naming the file itself.
+// passesOn reports whether an application that asks for a file passes on the visitor's path instead
+// of naming the file itself. A misspelled path counts even with a prefix added or removed.
 func (v *Visit) passesOn(u *url.URL) bool {
-	return cleanPath(u.Path) == cleanPath(v.asked.Path) ||
-		!isCanonical(v.asked) && !isCanonical(u) ||
+	asked, passed := cleanPath(v.asked.Path), cleanPath(u.Path)
+	if isCanonical(v.asked) {
+		return passed == asked
+	}
+	return !isCanonical(u) || strings.HasSuffix(asked, passed) || strings.HasSuffix(passed, asked) ||
 		strings.HasPrefix(v.asked.Path, "//") // as a relative URL, //a/b has the path /b
 }
 

@@ -135,8 +135,25 @@ func TestNoSpellingGetsPastAnApplication(t *testing.T) {
 				return www + "/" + strings.TrimPrefix(u.EscapedPath()[1:], "by-app/")
 			})
 			f.checkSpellings("/by-app")
+
+			f.server.cfg.App = guardingApp(func(u *url.URL) string {
+				return strings.TrimPrefix(u.EscapedPath(), "/by-app")
+			})
+			f.get(307, www+"/by-app//x/members/list.csv")
+
+			f.server.cfg.App = guardingApp(func(u *url.URL) string { // decodes after its check
+				return canonicalURL(strings.TrimPrefix(u.Path, "/by-app"), "").String()
+			})
+			f.checkSpellings("/by-app")
 		})
 	}
+}
+
+func TestNoSpellingGetsPastAnApplicationThatAddsAPrefix(t *testing.T) {
+	f := newFixture(t, files{"app.js": "", "public/en/members/list.csv": secret})
+	f.server.cfg.App = guardingApp(func(u *url.URL) string { return path.Join("/en", u.Path) })
+	f.get(200, www+"/members/list.csv").hasBody(secret)
+	f.get(307, www+"/%6dembers/list.csv").hasField("Location", "/members/list.csv")
 }
 
 func TestNoRewriteGetsPastAWorkersRoute(t *testing.T) {

@@ -4,15 +4,16 @@ import "regexp"
 
 var (
 	defaultExport = regexp.MustCompile(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
-	handler       = regexp.MustCompile(`[{,/]\s*(async\s+)?(fetch|scheduled|email)\s*` +
-		`(\([^()]*\)\s*[{:]|:\s*(async\b|function\b|\(|\w+\s*=>))`)
+	handler       = regexp.MustCompile(`([{,/]|//.*\n)\s*(async\s+)?(fetch|scheduled|email)\s*` +
+		`(\([^()]*\)\s*[{:]|:\s*(async\b|function\b|\(|\w+\s*=>))|` +
+		`\bdefault\s*\{\s*fetch\s*[:,}]`)
 	responds      = regexp.MustCompile(`\bResponse\b|[^.]\benv\b|\bfetch\(req`)
 	workersImport = regexp.MustCompile(`(?m)\bfrom\s*["'](cloudflare:\w+|hono|itty-router)["']|` +
 		`^from workers import\b|\bdef on_fetch\(`)
 	pagesHandler = regexp.MustCompile(`\bexport\s*((async\s+)?(function|const|let|var)\s+|\{[^}]*\b)` +
 		`onRequest(Get|Post|Put|Patch|Delete|Head|Options)?\b`)
 	listener         = regexp.MustCompile(`addEventListener\s*\(\s*\W(fetch|scheduled)\W`)
-	usesEvent        = regexp.MustCompile(`\b(respondWith|waitUntil)\b`)
+	usesEvent        = regexp.MustCompile(`\b(respondWith|waitUntil)\b|Listener\(\Wfetch\W,\s*[\w.]+\)`)
 	serviceWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\W(install|activate|push)\W|` +
 		`\b(importScripts|skipWaiting|caches\.match)\b`)
 	webWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\Wmessage\W|\b(onmessage|postMessage)\b`)
