@@ -5,6 +5,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/mail/later"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/blobs"
 	"trivet/internal/protocol/jmap/jmapcontacts"
@@ -24,7 +25,7 @@ func (n *Node) newJMAPServer() *jmap.Server {
 		Observe: n.metrics.JMAPCall,
 	})
 	files := blobs.New(n.Store.Uploads, n.mail)
-	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions,
+	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions, Later: later.New(n.Store),
 		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}
 	messages := &jmapmail.Service{Mail: n.mail, Store: n.Store, Blob: files.Open, Now: n.Now}
 	contacts := &jmapcontacts.Service{Groupware: n.calendars.Service, Store: n.Store.Collections,

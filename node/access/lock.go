@@ -26,7 +26,7 @@ type Locked struct {
 	Devices      int    `json:"devices"`
 	Tokens       int    `json:"tokens"`    // number of the account's database tokens and site tokens
 	Links        int    `json:"links"`     // number of secret links to the account's calendars
-	Scheduled    int    `json:"scheduled"` // messages, which stay in its outbox
+	Scheduled    int    `json:"scheduled"` // messages, which are not sent
 	Held         int    `json:"held"`      // recipients in the queue
 	InFlight     int    `json:"in_flight"` // recipients that are being tried, and are not held
 

@@ -59,6 +59,8 @@ type Table struct {
 	// Bulk marks rows that are too many to copy. They stay in place while their removal can be undone,
 	// so readers must reach them only through a row that is deleted, such as the account.
 	Bulk bool
+	// KeptSince is the feature level below which the table counts as Transient, and not as Bulk.
+	KeptSince int
 	// Refers maps columns to the tables, separated by spaces, whose IDs they hold. A column TABLE_id
 	// needs no entry. A removed row is restored only if the rows that it referred to exist.
 	Refers map[string]string

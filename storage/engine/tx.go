@@ -135,7 +135,7 @@ type Span struct {
 // releases the messages that they hold.
 func (t *Tx) DeleteSpan(s Span, limit int) (int, error) {
 	table := t.Table(s.Table)
-	if table.Bulk && t.spared != nil {
+	if table.Bulk && t.Level >= table.KeptSince && t.spared != nil {
 		*t.spared = append(*t.spared, s)
 		return 0, nil
 	}
@@ -188,7 +188,7 @@ func (t *Tx) Track(do func() error) (changeset []byte, spared []Span, err error)
 	}
 	defer session.Delete()
 	for _, table := range t.machine.tables {
-		if !table.Transient && err == nil {
+		if !table.Transient && t.Level >= table.KeptSince && err == nil {
 			err = session.Attach(table.Name)
 		}
 	}

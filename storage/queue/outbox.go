@@ -139,6 +139,7 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 	if known {
 		return nil, engine.Fail(op, engine.KindExists, "the message is already scheduled")
 	}
+	t.Touch(-b.Account, b.Account) // for JMAP push
 	id := t.NewID()
 	_, err = t.DB.Exec(`INSERT INTO outbox (id, account_id, mailbox_id, uid, due, claimed,
 		source_mailbox, source_uid, source_flag, problem)
@@ -166,6 +167,7 @@ func applyClaimOutbox(t *engine.Tx, b claimOutbox) (any, error) {
 func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
 	where, args := "id = ?", []any{b.ID}
 	if b.Account != 0 {
+		t.Touch(-b.Account, b.Account)
 		where, args = where+" AND account_id = ?", append(args, b.Account)
 	}
 	if b.Unclaimed {

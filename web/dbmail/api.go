@@ -15,6 +15,7 @@ import (
 	"trivet/auth"
 	"trivet/internal/auth/oauth"
 	"trivet/internal/feature/sqlmail"
+	"trivet/internal/mail/later"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -29,8 +30,10 @@ type api struct{ Config }
 
 func (a api) mount() {
 	a.Shell.Mount("POST /api/v1/mail", web.Access{Body: maxRequest}, a.handler(http.StatusAccepted, a.post))
+	a.Shell.Mount("GET /api/v1/mail/scheduled", web.Access{}, a.handler(http.StatusOK, a.listScheduled))
+	a.Shell.Mount("DELETE /api/v1/mail/{id}", web.Access{}, a.handler(http.StatusNoContent, a.cancel))
 	a.Shell.Mount("GET /api/v1/mail/{id}", web.Access{},
-		a.handler(http.StatusOK, func(r *http.Request, account int64) (*sqlmail.Receipt, error) {
+		a.handler(http.StatusOK, func(r *http.Request, account int64) (any, error) {
 			return a.Service.Receipt(r.Context(), account, r.PathValue("id"))
 		}))
 	a.Shell.Mount("GET /api/v1/mail/openapi.json", web.Access{},
@@ -39,7 +42,7 @@ func (a api) mount() {
 		})
 }
 
-func (a api) post(r *http.Request, account int64) (*sqlmail.Receipt, error) {
+func (a api) post(r *http.Request, account int64) (any, error) {
 	var m sqlmail.Message
 	if err := sqlmail.DecodeJSON(r.Body, &m); err != nil {
 		kind := storage.KindInvalid
@@ -49,6 +52,15 @@ func (a api) post(r *http.Request, account int64) (*sqlmail.Receipt, error) {
 		return nil, &storage.Error{Op: "read the request", Kind: kind, Err: err, Hint: "see /api/v1/mail/openapi.json"}
 	}
 	return a.Service.Post(r.Context(), account, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
+}
+
+func (a api) listScheduled(r *http.Request, account int64) (any, error) {
+	messages, err := later.New(a.Store).List(r.Context(), account)
+	return map[string]any{"messages": messages}, err
+}
+
+func (a api) cancel(r *http.Request, account int64) (any, error) {
+	return nil, later.New(a.Store).Cancel(r.Context(), account, r.PathValue("id"))
 }
 
 var errLogin = errors.New("log in by Basic with an app password for smtp, or with an OAuth token for mail")
@@ -84,18 +96,21 @@ var statuses = map[storage.Kind]int{
 }
 
 func (a api) handler(
-	success int, serve func(*http.Request, int64) (*sqlmail.Receipt, error),
+	success int, serve func(*http.Request, int64) (any, error),
 ) func(http.ResponseWriter, *http.Request, *web.Visit) error {
 	return func(w http.ResponseWriter, r *http.Request, _ *web.Visit) error {
-		var receipt *sqlmail.Receipt
+		var result any
 		account, err := a.login(r)
 		if err == nil {
-			receipt, err = serve(r, account)
+			result, err = serve(r, account)
 		}
 		status := cmp.Or(statuses[storage.KindOf(err)], http.StatusServiceUnavailable)
 		switch {
+		case err == nil && result == nil:
+			w.WriteHeader(success)
+			return nil
 		case err == nil:
-			return respond(w, success, "application/json", receipt)
+			return respond(w, success, "application/json", result)
 		case errors.Is(err, errLogin):
 			status = http.StatusUnauthorized
 			w.Header().Set("WWW-Authenticate", `Bearer realm="trivet mail"`)

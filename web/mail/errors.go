@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/later"
 	"trivet/internal/mail/submit"
 	"trivet/storage"
 	"trivet/web"
@@ -18,6 +19,7 @@ var translations = map[error]error{
 	service.ErrDenied:           web.Refusal(storage.KindDenied, "mail.problem-rights"),
 	service.ErrNotEmpty:         web.Refusal(storage.KindInvalid, "mail.folder-not-empty"),
 	service.ErrAlreadySent:      web.Refusal(storage.KindNotFound, "mail.problem-sent"),
+	later.ErrNotWaiting:         web.Refusal(storage.KindNotFound, "mail.scheduled-gone"),
 	service.ErrSignatureTooLong: web.Refusal(storage.KindTooLarge, "mail.problem-signature"),
 	quotation.ErrTooLarge:       web.Refusal(storage.KindTooLarge, "compose.too-large-to-quote"),
 	service.ErrInvalidName:      web.Refusal(storage.KindTooLarge, "mail.problem-long"),

@@ -32,6 +32,7 @@ type pageData struct {
 
 	Basic     bool // the store is not a FullStore
 	Groupware bool // calendars and contacts have their own pages
+	Later     bool // scheduled mail has its page
 
 	Preview  *preview
 	List     *listing
@@ -40,12 +41,13 @@ type pageData struct {
 	Contacts *addressBook
 	Settings *settings
 	Source   *source
+	Waiting  *scheduledPage
 }
 
 // newPage reads the parts that every page has.
 func (m *backend) newPage(r *http.Request, v *web.Visit) (*pageData, error) {
 	p := &pageData{Pane: "item", Result: parseActionResult(r), now: m.now().In(v.Zone),
-		Basic: m.basic, Groupware: m.calendars != nil}
+		Basic: m.basic, Groupware: m.calendars != nil, Later: m.later != nil}
 	prefs, err := m.store.Preferences(r.Context(), v.Account.ID)
 	if err != nil {
 		return nil, err

@@ -13,6 +13,8 @@ import (
 	"trivet/internal/base/work"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
+	"trivet/internal/mail/later"
+	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/pdf"
 	"trivet/web/mail/sanitize"
@@ -77,6 +79,7 @@ type backend struct {
 	store     settingsStore
 	basic     bool // the store is not a FullStore
 	calendars *groupware.Service
+	later     *later.Service // nil unless the store is a node's
 	log       *slog.Logger
 	now       func() time.Time
 	page      *template.Template
@@ -117,6 +120,9 @@ func newRoom(cfg Config) *Room {
 	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: fullStore(cfg.Store),
 		calendars: cfg.Calendars, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Clock}
 	_, b.basic = b.store.(basicStore)
+	if store, ok := cfg.Store.(*storage.Store); ok {
+		b.later = later.New(store)
+	}
 	if b.mail == nil {
 		b.mail = newService(cfg)
 	}
@@ -180,6 +186,8 @@ func (m *Room) mountPages() {
 		"POST /mail/compose/restore":            m.composer.restore,
 		"GET /mail/m/{mailbox}/{uid}/quotation": m.composer.serveQuotation,
 		"POST /mail/outbox/{id}/recall":         m.composer.recall,
+		"GET /mail/scheduled":                   m.composer.listScheduled,
+		"POST /mail/scheduled/{id}/cancel":      m.composer.cancelScheduled,
 		"GET /mail/contacts":                    m.contacts.listContacts,
 		"GET /mail/contacts.vcf":                m.contacts.exportContacts,
 		"GET /mail/contacts/match":              m.contacts.complete,

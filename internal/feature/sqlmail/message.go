@@ -34,6 +34,8 @@ type Message struct {
 	List        string       `json:"list,omitempty"`
 	Attachments []Attachment `json:"attachments,omitempty"`
 	SendAt      time.Time    `json:"send_at,omitzero"`
+
+	erased bool // an erasure has cleared Recipient; the copies are still sent
 }
 
 // Attachment is a file, given as Content or as Text.
@@ -113,6 +115,9 @@ func (m *Message) draft() (*compose.Message, error) {
 	var errs [7]error
 	d.From, errs[0] = parseOne("sender", m.Sender)
 	d.To[0], errs[1] = parseOne("recipient", m.Recipient)
+	if m.erased {
+		d.To, errs[1] = nil, nil
+	}
 	d.Cc, errs[2] = parseList("cc", m.Cc)
 	d.Bcc, errs[3] = parseList("bcc", m.Bcc)
 	d.ReplyTo, errs[4] = parseList("reply_to", m.ReplyTo)
@@ -122,6 +127,8 @@ func (m *Message) draft() (*compose.Message, error) {
 	switch {
 	case strings.ContainsAny(m.Sender+m.Recipient+m.Cc+m.Bcc+m.ReplyTo+m.Subject+m.InReplyTo, "\r\n"):
 		return nil, invalid("addresses, subject and in_reply_to cannot have line breaks")
+	case len(d.To)+len(d.Cc)+len(d.Bcc) == 0:
+		return nil, invalid("the recipient has been erased")
 	case m.List != "" && len(d.Cc)+len(d.Bcc) > 0:
 		return nil, invalid("a message with a list has a personal link, and so no cc or bcc")
 	case len(ids) > 0:

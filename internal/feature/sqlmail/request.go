@@ -3,7 +3,6 @@ package sqlmail
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,8 +24,6 @@ type Receipt struct {
 	digest string
 }
 
-func digest(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
-
 // receiptOf returns the receipt of an entry, or else of a waiting request, or nil.
 func receiptOf(sent *state.Sent, waiting *state.Scheduled) *Receipt {
 	switch {
@@ -36,9 +33,9 @@ func receiptOf(sent *state.Sent, waiting *state.Scheduled) *Receipt {
 	case waiting == nil:
 		return nil
 	case waiting.Due == 0:
-		return &Receipt{ID: waiting.Trace, State: "held", digest: digest(waiting.Request)}
+		return &Receipt{ID: waiting.Trace, State: "held", digest: state.Digest(waiting.Request)}
 	}
-	return &Receipt{ID: waiting.Trace, State: "pending", digest: digest(waiting.Request)}
+	return &Receipt{ID: waiting.Trace, State: "pending", digest: state.Digest(waiting.Request)}
 }
 
 // Receipt returns the state of an account's request.
@@ -58,7 +55,7 @@ func (s *Service) Post(ctx context.Context, account int64, key string, m Message
 	if err != nil {
 		return nil, invalid("%w", err)
 	}
-	r := state.Scheduled{Token: digest(fmt.Sprint(account, " ", cmp.Or(key, newTrace()))), Trace: newTrace(),
+	r := state.Scheduled{Token: state.Digest(fmt.Sprint(account, " ", cmp.Or(key, newTrace()))), Trace: newTrace(),
 		Account: account, Due: m.SendAt.UnixMilli(), Request: string(request)}
 	if known, err := s.recall(ctx, r); known != nil || err != nil {
 		return known, err
@@ -80,7 +77,7 @@ func (s *Service) recall(ctx context.Context, r state.Scheduled) (*Receipt, erro
 	waiting, err := s.state.ScheduledByToken(ctx, r.Token)
 	sent, sentErr := s.state.ByToken(ctx, 0, r.Token)
 	known := receiptOf(sent, waiting)
-	if known != nil && known.digest != digest(r.Request) {
+	if known != nil && known.digest != state.Digest(r.Request) {
 		return nil, refuse(storage.KindExists, "this Idempotency-Key was used for another message; choose a new one")
 	}
 	return known, cmp.Or(err, sentErr)
@@ -104,12 +101,8 @@ func (s *Service) draftFor(ctx context.Context, id int64, m Message) (*compose.M
 	return d, err
 }
 
-func entryOf(r state.Scheduled) state.Sent {
-	return state.Sent{Token: r.Token, Trace: r.Trace, Account: r.Account, Digest: digest(r.Request)}
-}
-
 func (s *Service) sendRequest(ctx context.Context, r state.Scheduled, m Message) error {
-	entry := entryOf(r)
+	entry := r.Entry()
 	d, err := s.draftFor(ctx, r.Account, m)
 	if err == nil {
 		err = s.prepare(ctx, &entry, d, m.List, "HTTP")
@@ -145,9 +138,10 @@ func (s *Service) sendWaiting(ctx context.Context, token string) (err error) {
 	}
 	var m Message
 	if err = json.Unmarshal([]byte(r.Request), &m); err == nil {
+		m.erased = m.Recipient == ""
 		err = s.sendRequest(ctx, *r, m)
 	}
-	if entry := entryOf(*r); err != nil && orFailed(&entry, err) == nil {
+	if entry := r.Entry(); err != nil && orFailed(&entry, err) == nil {
 		return s.state.Send(ctx, state.Link{}, []state.Sent{entry})
 	}
 	return err

@@ -66,7 +66,7 @@ func (s *Service) Jobs() []work.Job {
 			return w.repeat(ctx, t)
 		}
 		jobs = append(jobs, work.Job{
-			Name: t.name + " the mail of a database", Effect: t.effect, Every: time.Second,
+			Name: "handle database mail (" + t.name + ")", Effect: t.effect, Every: time.Second,
 			Wake: s.signal(workerKey{task: t.name}), CancelUnlisted: true,
 			Tasks: work.Each(s.state.Linked, func(database int64) int64 { return database }, repeat),
 		})

@@ -4,11 +4,11 @@ package part
 import (
 	"cmp"
 	"context"
-	"errors"
 	"strings"
 
 	"trivet/internal/feature"
 	"trivet/internal/mail"
+	"trivet/internal/mail/later"
 	"trivet/storage"
 )
 
@@ -60,22 +60,18 @@ var accountData = feature.Declare(
 		mail_change upload sent_log sent_record sent_recipient queue_message submission_count trail trail_account`),
 )
 
-var listScheduled = feature.Select("SELECT trace FROM sqlmail_scheduled WHERE account_id = ?")
+func listScheduled(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	waiting, err := later.New(s).Waiting(ctx, a.ID)
+	for _, m := range waiting {
+		items = append(items, feature.Item{Name: m.ID, Detail: string(m.Via)})
+	}
+	return items, err
+}
 
 func stopScheduled(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
-	const problem = "The account was locked before this message was sent."
-	held, heldErr := l.Store.Submissions.Stop(ctx, l.Account.ID, problem)
-	l.Scheduled += held
-	outbox, err := l.Store.Outbox(ctx, l.Account.ID)
-	var waiting []int64
-	for _, o := range outbox {
-		if o.Problem == "" {
-			waiting = append(waiting, o.ID)
-		}
-	}
-	return errors.Join(heldErr, err, feature.RevokeEach(waiting, &l.Scheduled, func(id int64) error {
-		return l.Store.EndOutbox(ctx, id, problem)
-	}))
+	stopped, err := later.New(l.Store).Stop(ctx, l.Account.ID, "The account was locked before this message was sent.")
+	l.Scheduled += stopped
+	return err
 }
 
 // revokeURLs revokes the account's IMAP URLs (RFC 4467).

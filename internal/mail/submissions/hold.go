@@ -22,6 +22,7 @@ type Hold struct {
 	Identity, Envelope string
 	Attempts           int
 	Problem            string // why the message must not be sent, or empty
+	Due                time.Time
 }
 
 func addHold(t *engine.Tx, r Record) error {
@@ -43,11 +44,20 @@ func addHold(t *engine.Tx, r Record) error {
 
 // Due returns the holds whose time has come, earliest first.
 func (s *Store) Due(ctx context.Context, now time.Time, limit int) ([]Hold, error) {
-	return engine.List(ctx, s.engine, `SELECT trace, account_id, message_id, identity, envelope, attempts, problem
-		FROM sent_hold WHERE due <= ? ORDER BY due LIMIT ?`, func(st *sqlite.Stmt) Hold {
+	return s.holds(ctx, "due <= ? ORDER BY due LIMIT ?", now.UnixMilli(), limit)
+}
+
+// Waiting returns the holds of an account that have not been stopped.
+func (s *Store) Waiting(ctx context.Context, account int64) ([]Hold, error) {
+	return s.holds(ctx, "account_id = ? AND problem = ''", account)
+}
+
+func (s *Store) holds(ctx context.Context, condition string, args ...any) ([]Hold, error) {
+	return engine.List(ctx, s.engine, `SELECT trace, account_id, message_id, identity, envelope, attempts, problem, due
+		FROM sent_hold WHERE `+condition, func(st *sqlite.Stmt) Hold {
 		return Hold{st.ColumnText(0), st.ColumnInt64(1), st.ColumnInt64(2), st.ColumnText(3),
-			st.ColumnText(4), st.ColumnInt(5), st.ColumnText(6)}
-	}, now.UnixMilli(), limit)
+			st.ColumnText(4), st.ColumnInt(5), st.ColumnText(6), engine.Millis(st.ColumnInt64(7))}
+	}, args...)
 }
 
 type release struct {

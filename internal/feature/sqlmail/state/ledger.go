@@ -129,7 +129,7 @@ func (m entry) insert(t *engine.Tx, database int64) error {
 			id, r.Address, r.State, clip(r.Reply))
 	}
 	if err == nil && database == 0 {
-		_, err = t.DB.Exec("DELETE FROM sqlmail_scheduled WHERE token = ?", m.Token)
+		err = unschedule(t, m)
 	}
 	return err
 }

@@ -33,7 +33,7 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	s := &Store{engine: e, queue: q}
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Cache: follower{s},
 		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(addArrival), engine.On(recordResult),
-			engine.On(pause), engine.On(erase),
+			engine.On(pause), engine.On(erase), engine.On(eraseFromRequests), engine.On(holdOverdue),
 			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored])}})
 	return s
 }
@@ -81,7 +81,7 @@ var tables = []engine.Table{
 	{Rank: 653, Name: "sqlmail_sent", Key: "id"}, // outlives its account, or rows would be sent again
 	{Rank: 654, Name: "sqlmail_result", Key: "sent, address",
 		Export: "SELECT r.* FROM sqlmail_sent JOIN sqlmail_result r ON sent = id WHERE account_id = ?"},
-	{Rank: 655, Name: "sqlmail_scheduled", Key: "token", OfAccount: true, Transient: true},
+	{Rank: 655, Name: "sqlmail_scheduled", Key: "token", OfAccount: true, Bulk: true, KeptSince: 11},
 	{Rank: 656, Name: "sqlmail_arrival", Key: "id", OfAccount: true, HoldsMessages: true,
 		Names: []string{"address"}},
 	{Rank: 657, Name: "suppression", Key: "account_id, address, list", OfAccount: true, Bulk: true},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail"
+	"trivet/internal/mail/later"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/mail/submit"
 	"trivet/internal/protocol/jmap/blobs"
@@ -38,7 +39,8 @@ func New(t *testing.T) *Fixture {
 		DirectoryVersion: f.Revocations.Rights, Logger: f.Logger, Now: f.Clock.Now})
 	files := blobs.New(f.Uploads, f.Mail)
 	f.Server.Add((&jmapmail.Service{Mail: f.Mail, Store: f.Store, Blob: files.Open, Now: f.Clock.Now}).Module())
-	f.Server.Add((&sending.Service{Mail: f.Mail, Store: f.Submissions, MaxSize: MaxSize, Now: f.Clock.Now}).Module())
+	f.Server.Add((&sending.Service{Mail: f.Mail, Store: f.Submissions, Later: later.New(f.Store),
+		MaxSize: MaxSize, Now: f.Clock.Now}).Module())
 	f.Server.Add(settings.Modules(f.Store, f.Mail, files)...)
 	f.Server.Add(files.Modules()...)
 	t.Cleanup(func() { f.Sound() })
@@ -73,7 +75,7 @@ func (f *Fixture) Commands() jmaptest.Commands {
 			f.Must(err)
 			f.Clock.Advance(d)
 			f.Must(f.Housekeep(ctx))
-			f.Mail.ProcessDue(ctx)
+			f.Must(f.Mail.ProcessDue(ctx))
 		},
 		"delegate": func(_ *jmaptest.Client, text string) {
 			f.Must(f.SetMailDelegate(ctx, f.Ann.Account.ID, f.Bob.Account.ID, text == "yes"))

@@ -31,9 +31,13 @@ func render(r record) jmap.Record {
 			reports = append(reports, email.BlobID(to.Report))
 		}
 	}
-	return jmap.Record{"id": idPrefix + r.Trace, "identityId": identityID(r), "emailId": emailID(r),
+	out := jmap.Record{"id": idPrefix + r.Trace, "identityId": identityID(r), "emailId": emailID(r),
 		"threadId": r.Thread, "envelope": json.RawMessage(r.Envelope), "sendAt": jmap.UTCDate{Time: sendAt(r)},
-		"undoStatus": r.Status, "deliveryStatus": status, "dsnBlobIds": slices.Compact(reports), "mdnBlobIds": []string{}}
+		"undoStatus": r.Status, "deliveryStatus": nil, "dsnBlobIds": slices.Compact(reports), "mdnBlobIds": []string{}}
+	if len(status) > 0 {
+		out["deliveryStatus"] = status
+	}
+	return out
 }
 
 var replyCode = regexp.MustCompile(`^[245]\d\d\b`)
@@ -57,7 +61,7 @@ func (s *Service) get(ctx context.Context, c *jmap.Call) (any, error) {
 	if err := c.Decode(&args); err != nil {
 		return nil, err
 	}
-	state, err := s.Store.State(ctx, c.Account)
+	state, err := s.state(ctx, c.Account)
 	ids := args.IDs
 	if ids == nil && err == nil {
 		ids, err = s.search(ctx, c, jmap.Search{})
@@ -82,7 +86,14 @@ func (s *Service) load(ctx context.Context, c *jmap.Call, ids ...string) (record
 		traces[i] = traceOf(id)
 	}
 	found, err := s.Store.Get(ctx, c.Account, traces...)
-	for _, r := range found {
+	if err != nil {
+		return nil, err
+	}
+	var foreign []record
+	if len(found) < len(traces) {
+		foreign, err = s.foreignRecords(ctx, c.Account, func(id string) bool { return slices.Contains(traces, id) })
+	}
+	for _, r := range append(found, foreign...) {
 		records = append(records, render(r))
 	}
 	return records, err
@@ -97,14 +108,31 @@ func (s *Service) changes(ctx context.Context, c *jmap.Call) (any, error) {
 }
 
 func (s *Service) changesSince(ctx context.Context, c *jmap.Call, args *jmap.ChangesArgs) (*jmap.ChangesResponse, error) {
-	changes, err := s.Store.Changes(ctx, c.Account, args.SinceState, args.Limit())
+	foreign, err := s.foreign(ctx, c.Account)
+	if err != nil {
+		return nil, err
+	}
+	since, before := splitState(args.SinceState)
+	changes, err := s.Store.Changes(ctx, c.Account, since, args.Limit())
 	if errors.Is(err, submissions.ErrCannotCalculate) {
 		return nil, jmap.ErrCannotCalculate
 	}
-	r := args.Response(changes.State)
+	if err != nil {
+		return nil, err
+	}
+	r := args.Response(changes.State + stateSuffix(foreign))
 	r.HasMoreChanges = changes.More
 	for _, trace := range jmap.SortedKeys(changes.Records) {
 		r.Add(idPrefix+trace, changes.Records[trace].Existed, changes.Records[trace].Exists)
 	}
-	return r, err
+	if before == stateSuffix(foreign) {
+		return r, nil
+	}
+	if before != "" || r.Len()+len(foreign) > args.Limit() {
+		return nil, jmap.ErrCannotCalculate
+	}
+	for _, m := range foreign {
+		r.Add(idPrefix+m.ID, false, true)
+	}
+	return r, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/auth/oauth"
 	"trivet/internal/mail"
+	"trivet/internal/mail/later"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap"
 )
@@ -18,6 +19,7 @@ import (
 type Service struct {
 	Mail    *mail.Service
 	Store   *submissions.Store
+	Later   *later.Service
 	MaxSize int64 // of a message, in bytes
 	Now     func() time.Time
 }
@@ -30,7 +32,7 @@ func (s *Service) Module() jmap.Module {
 			"EmailSubmission/set": s.set},
 		States: map[string]jmap.StateFunc{
 			"EmailSubmission": func(ctx context.Context, _ *jmap.User, account int64) (string, error) {
-				return s.Store.State(ctx, account)
+				return s.state(ctx, account)
 			}},
 	}
 }

@@ -43,6 +43,11 @@ func (s *Service) search(ctx context.Context, c *jmap.Call, q jmap.Search) ([]st
 	if err != nil {
 		return nil, err
 	}
+	foreign, err := s.foreignRecords(ctx, c.Account, func(string) bool { return true })
+	if err != nil {
+		return nil, err
+	}
+	records = append(records, foreign...)
 	return jmap.Select(records, q, conditions, sortKeys, func(r record) string { return idPrefix + r.Trace })
 }
 
@@ -53,7 +58,7 @@ func (s *Service) results(
 	if err := c.Decode(args); err != nil {
 		return "", nil, err
 	}
-	if state, err = s.Store.State(ctx, c.Account); err != nil {
+	if state, err = s.state(ctx, c.Account); err != nil {
 		return "", nil, err
 	}
 	ids, err = s.search(ctx, c, *q)

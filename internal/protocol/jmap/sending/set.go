@@ -3,12 +3,13 @@ package sending
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 
 	"trivet/internal/mail"
+	"trivet/internal/mail/later"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap"
-	"trivet/storage"
 )
 
 type setArgs struct {
@@ -35,15 +36,18 @@ func (s *Service) set(ctx context.Context, c *jmap.Call) (any, error) {
 	}
 	w := &setter{Service: s, ctx: ctx, call: c, user: s.Mail.For(c.User.Account), emails: map[string]string{}}
 	// A call that cancels a submission and creates an equal one is rescheduling it.
-	if w.guard.NoRetry = len(args.Update) > 0; args.IfInState != nil {
-		w.guard.IfInState = *args.IfInState
+	w.guard.NoRetry = len(args.Update) > 0
+	if args.IfInState != nil {
+		w.guard.IfInState, _ = splitState(*args.IfInState)
 	}
 	r, err := c.Set(&args.SetArgs, jmap.Setter{Create: w.create, Update: w.update, Destroy: w.destroy,
-		State: func() (string, error) { return s.Store.State(ctx, c.Account) }})
+		State: func() (string, error) { return s.state(ctx, c.Account) }})
 	if err != nil {
 		return nil, err
 	}
-	if submissions.Position(r.NewState) != submissions.Position(*r.OldState)+w.changes {
+	_, before := splitState(*r.OldState)
+	_, after := splitState(r.NewState)
+	if before != after || submissions.Position(r.NewState) != submissions.Position(*r.OldState)+w.changes {
 		r.OldState = nil // the queue or another client has written too
 	}
 	return r, w.changeEmails(&args)
@@ -105,10 +109,14 @@ func (w *setter) update(id string, patch jmap.Object) (jmap.Record, error) {
 	case status != submissions.Canceled:
 		return nil, jmap.InvalidProperties(`undoStatus can only be set to "canceled"`, "undoStatus")
 	}
-	if err := w.Store.Cancel(w.ctx, w.call.Account, traceOf(id)); storage.KindOf(err) == storage.KindExists {
+	if err := w.Later.Cancel(w.ctx, w.call.Account, traceOf(id)); errors.Is(err, later.ErrNotWaiting) {
 		return nil, jmap.Errorf("cannotUnsend", "the message is no longer waiting to be sent")
 	} else if err != nil {
 		return nil, err
+	}
+	if isForeign(r) {
+		w.emails[id] = r["emailId"].(string)
+		return nil, nil
 	}
 	r, err = w.written(id)
 	return jmap.Record{"deliveryStatus": r["deliveryStatus"]}, err
@@ -116,6 +124,9 @@ func (w *setter) update(id string, patch jmap.Object) (jmap.Record, error) {
 
 func (w *setter) destroy(id string) error {
 	r, err := w.find(id)
+	if err == nil && isForeign(r) {
+		return jmap.Errorf("forbidden", `this submission exists as long as it waits; set undoStatus to "canceled"`)
+	}
 	if err == nil {
 		err = w.Store.Destroy(w.ctx, w.call.Account, traceOf(id))
 	}
