@@ -80,13 +80,18 @@ func (s *Service) deliver(ctx context.Context, sub subscription.Subscription) {
 			return
 		}
 		failures++
-		pause := backoff.After(failures)
-		if asked, ok := errors.AsType[*webpush.RetryError](err); ok {
-			pause = max(pause, asked.After)
-		}
+		pause := retryPause(failures, err)
 		s.Logger.Warn("JMAP push failed", "account", sub.Account, "retry", pause, "error", err)
 		work.Sleep(ctx, pause)
 	}
+}
+
+func retryPause(failures int, err error) time.Duration {
+	pause := backoff.After(failures)
+	if asked, ok := errors.AsType[*webpush.RetryError](err); ok {
+		return max(pause, asked.After)
+	}
+	return pause
 }
 
 // subscriber returns the session of a subscription's credential, as long as both are valid.

@@ -133,8 +133,8 @@ func TestThrottledPushIsRepeatedLater(t *testing.T) {
 	f.deliver()
 	<-f.posts
 	f.match((<-f.posts).body, f.counted())
-	if backoff(time.Minute, webpush.ErrUnavailable) != 2*time.Minute ||
-		backoff(0, &webpush.RetryError{After: time.Hour}) != time.Hour {
+	if retryPause(3, webpush.ErrUnavailable) != 8*time.Second ||
+		retryPause(1, &webpush.RetryError{After: time.Hour}) != time.Hour {
 		t.Error("the pause does not grow")
 	}
 }
