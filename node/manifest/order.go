@@ -1,22 +1,20 @@
 package manifest
 
-import (
-	"encoding/json"
-	"slices"
-)
+import "encoding/json"
 
-// targetsFirst moves the steps that define an alias or a group before the first step that refers to it.
+// targetsFirst moves the steps that define an alias or a group before the first step that has it as
+// a target. The owner and the members of a group need not exist yet, and may lead back to the group.
 func targetsFirst(steps []Step) (ordered []Step) {
 	defining := map[string][]int{}
 	needs := make([][]string, len(steps))
 	for i, s := range steps {
 		var in struct {
-			Name, Address, Owner string
-			CatchAll             string `json:"catch_all"`
-			Targets, Members     []string
+			Name, Address string
+			CatchAll      string `json:"catch_all"`
+			Targets       []string
 		}
 		json.Unmarshal(s.Input, &in) // stepsBetween has encoded it
-		needs[i] = slices.Concat(in.Targets, in.Members, []string{in.Owner, in.CatchAll})
+		needs[i] = append(in.Targets, in.CatchAll)
 		switch s.Operation {
 		case "alias.remove":
 			defining[storedName(in.Name)] = append(defining[storedName(in.Name)], i)

@@ -146,14 +146,22 @@ func expectOperators(now, wanted settingsText, domain, admin string, step func(s
 		return
 	}
 	for _, address := range operator.Addresses(domain) {
-		_, isAccount := wanted.Accounts[address]
-		_, isGroup := wanted.Groups[address]
-		if isAccount || isGroup {
+		if hasAddress(wanted.Accounts, address) || hasAddress(wanted.Groups, address) {
 			step("alias.remove", control.Named{Name: address}, "remove the alias %s", address)
 		} else {
 			now.Aliases[address] = []string{admin}
 		}
 	}
+}
+
+// hasAddress reports whether a section has a table for a canonical address, in any spelling.
+func hasAddress[T any](tables map[string]T, address string) bool {
+	for written := range tables {
+		if storedName(written) == address {
+			return true
+		}
+	}
+	return false
 }
 
 // laterSteps returns the steps for groups, forwards, spam policies and databases, which need the
