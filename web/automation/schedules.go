@@ -70,7 +70,8 @@ func (p *schedulesPage) post() (string, error) {
 	switch do := p.text("do"); {
 	case do == "save":
 		p.readForm(key)
-		return here, p.note("schedule.set", p.cfg.Schedules.Set(ctx, p.Form, "", err == nil && s.Due == 0))
+		paused := err == nil && s.Due == 0 && !s.Detached
+		return here, p.note("schedule.set", p.cfg.Schedules.Set(ctx, p.Form, "", paused))
 	case err != nil:
 		return "", err
 	case do == "pause", do == "resume":
