@@ -77,3 +77,15 @@ func TestSenderFollowsRenames(t *testing.T) {
 		}
 	}
 }
+
+func TestRowsAreHeldWhenTheOnlySenderIsReplaced(t *testing.T) {
+	f := newShop(t, "sqlite")
+	f.connect(Send, f.orders.Address)
+	f.Must(f.RemoveAccount(t.Context(), f.orders.Address))
+	f.insert("")
+	f.want("pending")
+	f.connect(Send, f.chief.Address)
+	f.want("held")
+	f.sql("UPDATE mail_outbox SET state = 'pending'")
+	f.want("delivered", f.chief.Address)
+}
