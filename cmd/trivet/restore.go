@@ -280,6 +280,8 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 		fmt.Fprintf(w, "account\t%s\n", result.Account)
 		if len(result.Mailboxes) > 0 {
 			printImported(w, result.Imported)
+		} else {
+			printNotes(w, result.Notes)
 		}
 		if result.Objects > 0 || len(result.Mailboxes) == 0 {
 			fmt.Fprintf(w, "restored\t%d events, tasks and cards\n", result.Objects)

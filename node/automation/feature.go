@@ -41,6 +41,8 @@ var accountData = feature.Declare(
 	feature.Records("webhook_event webhook_attempt"),
 )
 
+const errNoDatabase = feature.Omission("its database no longer exists")
+
 // bound is a value with the database that it reads, because that database's name may pass to another.
 type bound[T any] struct {
 	Value    T
@@ -64,7 +66,16 @@ func (b bound[T]) current(ctx context.Context, s *storage.Store) (storage.Databa
 			return d, nil
 		}
 	}
-	return storage.Database{}, cmp.Or[error](err, feature.Omission("its database no longer exists"))
+	return storage.Database{}, cmp.Or[error](err, errNoDatabase)
+}
+
+// check fails unless the name still leads to the same database.
+func (b bound[T]) check(ctx context.Context, s *storage.Store) error {
+	d, err := b.current(ctx, s)
+	if err == nil && d.Name != b.Database.Name {
+		return feature.Omission("its database is now called " + d.Name)
+	}
+	return err
 }
 
 func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
@@ -108,15 +119,6 @@ func listQueries(ctx context.Context, s *storage.Store, a storage.Account) (item
 	return items, err
 }
 
-// check fails unless the name still leads to the same database.
-func (b bound[T]) check(ctx context.Context, s *storage.Store) error {
-	d, err := b.current(ctx, s)
-	if err == nil && d.Name != b.Database.Name {
-		return feature.Omission("its database is now called " + d.Name)
-	}
-	return err
-}
-
 func restoreQuery(ctx context.Context, m feature.Missing, q bound[storage.TeamQuery]) error {
 	if err := q.check(ctx, m.Store); err != nil {
 		return err
@@ -138,6 +140,9 @@ func listSchedules(ctx context.Context, s *storage.Store, a storage.Account) (it
 func restoreSchedule(ctx context.Context, m feature.Missing, q bound[querymail.Schedule]) error {
 	if err := q.check(ctx, m.Store); err != nil {
 		return err
+	}
+	if q.Value.Detached {
+		return errNoDatabase
 	}
 	for i, address := range q.Value.To {
 		q.Value.To[i] = cmp.Or(m.Renamed[address], address)
