@@ -332,7 +332,7 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 			t.Errorf("the notes are wrong about %s:\n%s", d.Kind, notes)
 		}
 	})
-	if again := restore(annAddress); strings.Contains(again, ": restored") {
+	if again := restore(annAddress); strings.Count(again, "restored") != strings.Count(again, "not restored") {
 		t.Errorf("restored twice:\n%s", again)
 	}
 

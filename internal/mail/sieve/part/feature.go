@@ -65,6 +65,6 @@ func restoreScript(ctx context.Context, m feature.Missing) (string, error) {
 	if _, err := m.Store.Sieve.Get(ctx, m.Account.ID, name); err == nil || storage.KindOf(err) != storage.KindNotFound {
 		return "", err // without an error, it was restored before
 	}
-	return fmt.Sprintf("restored as %q; it runs once it is activated", name),
+	return fmt.Sprintf("the Sieve script %q was restored; it runs once it is activated", name),
 		m.Store.Sieve.Put(ctx, m.Account.ID, name, source)
 }
