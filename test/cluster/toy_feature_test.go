@@ -66,7 +66,7 @@ func TestToyFeature(t *testing.T) {
 	n.BackUp(backups)
 	harness.WantAll(t, string(n.Command("", "restore", backups, "--account", ann, "--to", "admin@"+domain)),
 		"milk", "write it again")
-	n.Command("", "account", "remove", ann, "--yes")
+	n.Command("", "account", "remove", ann)
 	n.Command("", "account", "restore", ann)
 	harness.WantAll(t, string(n.Command("", "account", "lock", ann)), "milk")
 }
