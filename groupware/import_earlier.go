@@ -6,6 +6,7 @@ package groupware
 import (
 	"context"
 	"fmt"
+	"regexp"
 
 	"trivet/format/calendar"
 	"trivet/format/contentline"
@@ -69,8 +70,11 @@ func (in *importer) claim(named Collection, uid, what string, data []byte) (bool
 	return true, in.add(what, data)
 }
 
+// numberedUID matches the UIDs of programs that number the events of each calendar from 1.
+var numberedUID = regexp.MustCompile(`^\d{1,5}(@|$)`)
+
 // isRevision reports whether data is a version of a stored object with the same UID. The UID alone
-// does not show that, because some programs number the events of each calendar from 1.
+// does not show that, because not all programs make it unique.
 func (in *importer) isRevision(old Object, data []byte) bool {
 	if in.into.Kind == collection.Cards {
 		return !in.uids[old.UID] || in.same(old, Object{Data: data})
@@ -79,7 +83,11 @@ func (in *importer) isRevision(old Object, data []byte) bool {
 	if err != nil {
 		return false
 	}
-	switch a, b := Parsed(old).Master(), imported.Master(); {
+	stored := Parsed(old)
+	if numberedUID.MatchString(old.UID) { // a wrong guess would overwrite another event
+		return sameTitle(stored.Main(), imported.Main()) && sameTime(stored.Main(), imported.Main())
+	}
+	switch a, b := stored.Master(), imported.Master(); {
 	case !a.Exists() || !b.Exists(): // single instances
 		return true
 	case in.uids[old.UID]: // another item has claimed it
