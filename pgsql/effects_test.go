@@ -10,7 +10,7 @@ import (
 	"trivet/pgsql"
 )
 
-// These tests need several sessions. The scripts named effects.txt count the calls of one.
+// These tests need several sessions, or SQLite's syntax. The scripts named effects.txt count calls.
 
 // lastValue runs statements, and returns the first value of the last one's result.
 func lastValue(t *testing.T, conn *pgconn.PgConn, sql string) string {
@@ -44,6 +44,22 @@ func TestUnreadLockExcludesOthers(t *testing.T) {
 				t.Errorf("%s: %s takes no lock", dialect, form)
 			}
 			lastValue(t, holder, "COMMIT")
+		}
+	}
+}
+
+func TestSortedEffectsInSQLiteSyntax(t *testing.T) {
+	t.Parallel()
+	conn := connect(t, startTrivetIn(t, "auto"))
+	lastValue(t, conn, "CREATE TABLE t (k int, name text); INSERT INTO t VALUES (20, 'a'), (10, 'b'), (10, 'c')")
+	for sql, want := range map[string]string{
+		`SELECT set_config('my.a', group_concat(name), false) FROM t GROUP BY k ORDER BY k`:        "b,c",
+		`SELECT set_config('my.a', json_group_array(name), false) FROM t GROUP BY k ORDER BY k`:    `["b","c"]`,
+		`SELECT set_config('my.a', name || typeof(rowid), false), rowid FROM t ORDER BY name DESC`: "cinteger",
+		`SELECT "set_config"('my.a', name, false) FROM t ORDER BY k DESC LIMIT 1`:                  "a",
+	} {
+		if got := lastValue(t, conn, sql); got != want {
+			t.Errorf("%s: got %q, want %q", sql, got, want)
 		}
 	}
 }

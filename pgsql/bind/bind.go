@@ -113,7 +113,9 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table]view{}}
 	b.plan = &Plan{Params: make([]types.Type, tree.Params), Origin: b.Origin}
 	for i, t := range tree.Tokens {
-		b.effects.named = b.effects.named || t.Kind == syntax.Word && routine.BuiltinsWithEffects.Has(t.Text)
+		if (t.Kind == syntax.Word || t.Kind == syntax.Quoted) && routine.BuiltinsWithEffects.Has(t.Value()) {
+			b.effects.named = true
+		}
 		if t.Kind == syntax.Parameter {
 			b.uses[t.Text]++
 		} else if i > 0 && tree.Tokens[i-1].Is(".") {

@@ -29,12 +29,25 @@ func (b *binder) listsEffects(t term) bool {
 	return b.hasEffect(t.node)
 }
 
+// sqliteAggregates lists the aggregates that PostgreSQL lacks.
+var sqliteAggregates = syntax.NewKeywords(`group_concat total json_group_array json_group_object
+	jsonb_group_array jsonb_group_object`)
+
+// noteUnknownColumn records a column that only SQLite can resolve, such as rowid, as an input.
+func (b *binder) noteUnknownColumn(n *syntax.Name) {
+	if b.effects.named && b.scope.listing {
+		b.Wrap("(", n, ")") // so that overInputs does not find it at the start of a longer name
+		b.scope.inputs = append(b.scope.inputs, b.Text(n))
+	}
+}
+
 // noteInput records a bound expression that the inner query would have to compute.
 func (b *binder) noteInput(v value) {
 	isInput := false
 	switch n := v.node.(type) {
 	case *syntax.Call:
-		isInput = n.Over || n.Within != nil || standardAggregates.Has(n.Name.Name)
+		isInput = n.Over || n.Within != nil || standardAggregates.Has(n.Name.Name) ||
+			!b.standard() && sqliteAggregates.Has(n.Name.Name)
 	case *syntax.Subquery:
 		isInput = v.fields == nil && !isSet(b.tree, n) && b.callsIn(n) == nil
 	}

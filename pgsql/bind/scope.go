@@ -30,7 +30,7 @@ type scope struct {
 
 	// These apply to calls with effects.
 	condition       syntax.Node // the WHERE, ON or HAVING that is being bound
-	inputs          []string    // SQL of the aggregates and subqueries in the SELECT list
+	inputs          []string    // SQL of the aggregates, subqueries and unknown columns in the SELECT list
 	writes          bool        // the SELECT list calls a user's function that writes
 	filtersByEffect bool        // a condition calls a function with an effect
 	repeats         bool        // it is correlated or recursive, so it may run several times
@@ -125,7 +125,11 @@ func (b *binder) column(n *syntax.Name) value {
 	r, c, certain := b.resolve(n)
 	switch {
 	case c == nil:
-		return b.word(n, certain)
+		v := b.word(n, certain)
+		if v.column || strings.EqualFold(n.Name, "rowid") {
+			b.noteUnknownColumn(n)
+		}
+		return v
 	case c.sql != "":
 		b.Replace(n, c.sql)
 	case n.Qualifier == "" && r.name != "" && b.sets > 0 && eachColumns.Has(n.Name),
