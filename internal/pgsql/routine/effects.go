@@ -53,6 +53,17 @@ func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
 		text += "\n, " + p.Default
 		e.Session = e.Session || sessionWords.Has(p.Type)
 	}
+	volatile := r.Volatility == "VOLATILE"
+	s.addText(text, volatile, e, seen)
+	for c := NewCursor(r.Body); volatile && !c.Done(); c.At++ {
+		if c.Sees("EXECUTE") {
+			s.addText(executedQuery(c), volatile, e, seen)
+		}
+	}
+}
+
+// addText adds the effects of some of a routine's code.
+func (s *Set) addText(text string, volatile bool, e *Effects, seen map[*Routine]bool) {
 	for c := NewCursor(text); !c.Done(); c.At++ {
 		if !isName(c.Peek(0)) {
 			continue
@@ -66,7 +77,7 @@ func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
 				s.addEffects(called, e, seen)
 			}
 		}
-		e.addWord(c, word, r.Volatility == "VOLATILE")
+		e.addWord(c, word, volatile)
 	}
 }
 
@@ -81,7 +92,7 @@ func (e *Effects) addWord(c *Cursor, word string, volatile bool) {
 		e.Writes = true
 	case begins && sessionVerbs.Has(word):
 		e.Writes, e.Session = true, true
-	case word == "execute" && volatile && atStatement(c) && !executesQuery(c):
+	case word == "execute" && volatile && atStatement(c) && executedQuery(c) == "":
 		e.Writes, e.Session = true, true
 	case sessionWords.Has(word), strings.HasPrefix(word, "pg_") && !portableWords.Has(word):
 		e.Session = true
@@ -91,13 +102,16 @@ func (e *Effects) addWord(c *Cursor, word string, volatile bool) {
 // atStatement reports whether a statement may begin at the cursor.
 func atStatement(c *Cursor) bool { return c.At == 0 || beforeStatement.Has(c.Peek(-1).Text) }
 
-// executesQuery reports whether the text of the EXECUTE at the cursor begins with SELECT.
-func executesQuery(c *Cursor) bool {
+// executedQuery returns the first literal of the EXECUTE at the cursor if it begins with SELECT, or "".
+func executedQuery(c *Cursor) string {
 	first := c.Peek(1)
 	if first.Is("format") {
 		first = c.Peek(3)
 	}
-	return first.Kind == syntax.String && syntax.Verb(first.Value()) == "SELECT"
+	if first.Kind != syntax.String || syntax.Verb(first.Value()) != "SELECT" {
+		return ""
+	}
+	return first.Value()
 }
 
 // assignedFields adds the fields of NEW that a trigger function may change to a set. It reports
