@@ -160,7 +160,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 			t.Fatalf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
 		}
 	}
-	notice := inbox(t, h.store, bob.Address)[3]
+	notice := strings.ReplaceAll(inbox(t, h.store, bob.Address)[3], "=\r\n", "") // soft line breaks
 	for _, want := range []string{"Subject: Nicht an team@example.org weitergeleitet", "Subject: invoice",
 		"You may not send to this group"} {
 		if !strings.Contains(notice, want) {
