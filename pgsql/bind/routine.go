@@ -217,7 +217,8 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	}
 	args = append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
-	hasEffect := effects.Writes || effects.Acts && o.Volatility == "VOLATILE"
+	acts := effects.Acts || o.Returns == routine.Void // without a result, it is called for an effect or an error
+	hasEffect := effects.Writes || acts && o.Volatility == "VOLATILE"
 	if hasEffect || o.Volatility == "VOLATILE" {
 		return b.noteVolatile(c.Call, hasEffect) + call(function, args...)
 	}
