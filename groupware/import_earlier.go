@@ -71,7 +71,7 @@ func (in *importer) claim(named Collection, uid, what string, data []byte) (bool
 }
 
 // numberedUID matches the UIDs of programs that number the events of each calendar from 1.
-var numberedUID = regexp.MustCompile(`^\d{1,5}(@|$)`)
+var numberedUID = regexp.MustCompile(`^[^\d@]*\d{1,5}(@|$)`)
 
 // isRevision reports whether data is a version of a stored object with the same UID. The UID alone
 // does not show that, because not all programs make it unique.

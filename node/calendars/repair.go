@@ -1,6 +1,7 @@
 package calendars
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -41,16 +42,16 @@ func repairCards(ctx context.Context, store *storage.Store, service *groupware.S
 	return store.SetSetting(ctx, settingRepaired, []byte("1"))
 }
 
-func repairBook(ctx context.Context, owner *groupware.User, book int64) error {
+// repairBook goes on after a card that cannot be saved.
+func repairBook(ctx context.Context, owner *groupware.User, book int64) (failure error) {
 	for card, err := range owner.Objects(ctx, book, groupware.Query{Data: true}) {
 		if err != nil {
 			return err
 		}
 		if data := jscontact.Repair(card.Data); data != nil {
-			if _, err := owner.Put(ctx, book, card.Name, data, groupware.IfMatch(card.ETag)); err != nil {
-				return err
-			}
+			_, err := owner.Put(ctx, book, card.Name, data, groupware.IfMatch(card.ETag))
+			failure = cmp.Or(failure, err)
 		}
 	}
-	return nil
+	return failure
 }
