@@ -88,6 +88,9 @@ func TestServerCodeIsRefusedAndNeverServed(t *testing.T) {
 			refusal: "is a Worker"},
 		"a Worker with a named handler": {refusal: "is a Worker",
 			files: files{"gate.js": "const check = () => new Response(); export default { fetch: check }"}},
+		"a Worker with an imported handler": {refusal: "is a Worker", files: files{
+			"index.js": "import gate from './gate.js'; export default { fetch: gate }",
+			"gate.js":  "export default () => new Response()"}},
 		"a Worker with a comment": {refusal: "is a Worker",
 			files: files{"gate.js": "export default {\n// Checks the key.\nasync fetch(r, env) {} }"}},
 		"a module of both sides": {files: files{"index.html": `<script src="both.js">`, "both.js": "",

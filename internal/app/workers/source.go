@@ -7,6 +7,9 @@ var (
 	handler       = regexp.MustCompile(`([{,/]|//.*\n)\s*(async\s+)?(fetch|scheduled|email)\s*` +
 		`(\([^()]*\)\s*[{:]|:\s*(async\b|function\b|\(|\w+\s*=>))|` +
 		`\bdefault\s*\{\s*fetch\s*[:,}]`)
+	// namedHandler needs no other sign, because the handler's code may be in another file.
+	namedHandler = regexp.MustCompile(`\bexport\s+default\s*\{\s*fetch\s*:\s*[\w.]+\s*` +
+		`(,?\s*\}|,\s*(async\s+)?(scheduled|email|queue)\b)`)
 	responds      = regexp.MustCompile(`\bResponse\b|[^.]\benv\b|\bfetch\(req`)
 	workersImport = regexp.MustCompile(`(?m)\bfrom\s*["'](cloudflare:\w+|hono|itty-router)["']|` +
 		`^from workers import\b|\bdef on_fetch\(`)
@@ -27,7 +30,7 @@ func IsPagesFunction(script []byte) bool { return pagesHandler.Match(script) }
 
 // IsWorker reports whether a script looks like a Worker in any of its formats.
 func IsWorker(script []byte) bool {
-	return workersImport.Match(script) || IsPagesFunction(script) ||
+	return workersImport.Match(script) || IsPagesFunction(script) || namedHandler.Match(script) ||
 		HasDefaultExport(script) && handler.Match(script) && responds.Match(script) ||
 		listener.Match(script) && usesEvent.Match(script) && !serviceWorkerAPI.Match(script)
 }
