@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/work"
 	"trivet/internal/storage/reserve"
 	"trivet/node/clock"
 	"trivet/storage/search"
@@ -55,7 +56,7 @@ func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) e
 	done := make(chan error, 1)
 	go func() {
 		search.LowerPriority()
-		done <- do(ctx)
+		done <- work.Recover(ctx, do)
 	}()
 	tick := time.NewTicker(backupPoll)
 	defer tick.Stop()
