@@ -1,6 +1,7 @@
 package mail
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	netmail "net/mail"
@@ -209,4 +210,32 @@ func TestIdentities(t *testing.T) {
 	f.want("name", sales.From().Name, "Sales")
 	f.want("inherited signature", sales.DefaultSignature, "Ann")
 	f.want("bob's identities", len(must(f.bob.Identities(f.ctx))), 1)
+}
+
+// deposed is a Sender whose node loses the leadership while it sends.
+type deposed struct {
+	*fixture
+	endTerm context.CancelFunc
+}
+
+func (d deposed) Send(ctx context.Context, r submit.Request) error {
+	d.endTerm()
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return d.fixture.Send(ctx, r)
+}
+
+func TestChangeOfLeaderDelaysNoMessage(t *testing.T) {
+	f := newFixture(t)
+	f.submit(f.ann, "one", 0)
+	f.submit(f.ann, "two", 0)
+	term, endTerm := context.WithCancel(f.ctx)
+	defer endTerm()
+	former := New(Config{Store: f.Store, Sender: deposed{f, endTerm}, Now: f.Clock.Now})
+	f.wantError("the former leader", former.sendDue(term), context.Canceled)
+	f.want("sent by the former leader", len(f.sent), 1)
+	f.after(time.Second)
+	f.want("sent", len(f.sent), 2)
+	f.want("filed", f.contents(f.ann, "Sent"), "one two")
 }

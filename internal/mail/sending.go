@@ -21,6 +21,7 @@ const (
 	sendBatch    = 20               // entries in one pass, besides those that were tried before
 	retryAfter   = 5 * time.Second  // minimum interval between claims of one outbox entry
 	claimTimeout = 2 * time.Minute  // after which another node may take over a claimed entry
+	finishTime   = 5 * time.Second  // for an entry that is being sent when the job stops
 	giveUpAfter  = 30 * time.Minute // sending fails after this long of temporary errors
 )
 
@@ -47,6 +48,8 @@ func (s *Service) sendDue(ctx context.Context) error {
 			return nil
 		}
 		s.attempts[o.ID] = attempts{cmp.Or(a.first, now), now}
+		ctx, cancel := withFinishTime(ctx)
+		defer cancel()
 		if err := s.store.ClaimOutbox(ctx, o.ID, claimTimeout); err != nil {
 			return nil // the message was recalled, or another node is sending it
 		}
@@ -56,6 +59,17 @@ func (s *Service) sendDue(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// withFinishTime returns a context that ends finishTime after its parent. A former leader can still
+// write, whereas its successor would have to wait until the claim expires.
+func withFinishTime(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() { time.AfterFunc(finishTime, cancel) })
+	return ctx, func() {
+		stop()
+		cancel()
+	}
 }
 
 // sendClaimed submits a draft and moves it to Sent. If the node dies between the two steps, its
