@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/auth"
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail"
 	"trivet/internal/mail/later"
@@ -148,6 +149,30 @@ func TestEachWayListsAndCancelsAllScheduledMail(t *testing.T) {
 		ann.must(err)
 		return len(waiting) == 0 && inbox.UIDNext == 4
 	})
+}
+
+func TestPasswordForSendingReachesOnlyRequests(t *testing.T) {
+	t.Parallel()
+	v, _, _, _ := newVisitors(t)
+	ann := newAuthor(t, v, "ann@example.org")
+	login := func(name, scope string) *jmaptest.Client {
+		verifier, err := auth.NewVerifier(name + " password")
+		ann.must(err)
+		ann.must(v.node.Store.AddAppPassword(t.Context(), "ann@example.org", name, scope, verifier))
+		return jmaptest.NewClient(t, v.url, "ann@example.org", name+" password")
+	}
+	printer, laptop := login("printer", "smtp"), login("laptop", "")
+	ann.schedule(time.Hour)
+	printer.Do(http.StatusOK, "GET", "/api/v1/mail/scheduled", "").Want(`{"messages": [{"via": "api"}]}`)
+	for _, m := range ann.listed(3) {
+		path := "/api/v1/mail/" + m.ID
+		if m.Via == later.API {
+			printer.Do(http.StatusNoContent, "DELETE", path, "")
+			continue
+		}
+		printer.Do(http.StatusNotFound, "DELETE", path, "")
+		laptop.Do(http.StatusNoContent, "DELETE", path, "")
+	}
 }
 
 func TestJMAPStateFollowsScheduledMail(t *testing.T) {

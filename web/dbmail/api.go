@@ -2,6 +2,7 @@ package dbmail
 
 import (
 	"cmp"
+	"context"
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -33,8 +34,8 @@ func (a api) mount() {
 	a.Shell.Mount("GET /api/v1/mail/scheduled", web.Access{}, a.handler(http.StatusOK, a.listScheduled))
 	a.Shell.Mount("DELETE /api/v1/mail/{id}", web.Access{}, a.handler(http.StatusNoContent, a.cancel))
 	a.Shell.Mount("GET /api/v1/mail/{id}", web.Access{},
-		a.handler(http.StatusOK, func(r *http.Request, account int64) (any, error) {
-			return a.Service.Receipt(r.Context(), account, r.PathValue("id"))
+		a.handler(http.StatusOK, func(r *http.Request, who auth.Identity) (any, error) {
+			return a.Service.Receipt(r.Context(), who.AccountID, r.PathValue("id"))
 		}))
 	a.Shell.Mount("GET /api/v1/mail/openapi.json", web.Access{},
 		func(w http.ResponseWriter, _ *http.Request, _ *web.Visit) error {
@@ -42,7 +43,7 @@ func (a api) mount() {
 		})
 }
 
-func (a api) post(r *http.Request, account int64) (any, error) {
+func (a api) post(r *http.Request, who auth.Identity) (any, error) {
 	var m sqlmail.Message
 	if err := sqlmail.DecodeJSON(r.Body, &m); err != nil {
 		kind := storage.KindInvalid
@@ -51,33 +52,58 @@ func (a api) post(r *http.Request, account int64) (any, error) {
 		}
 		return nil, &storage.Error{Op: "read the request", Kind: kind, Err: err, Hint: "see /api/v1/mail/openapi.json"}
 	}
-	return a.Service.Post(r.Context(), account, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
+	return a.Service.Post(r.Context(), who.AccountID, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
 }
 
-func (a api) listScheduled(r *http.Request, account int64) (any, error) {
-	messages, err := later.New(a.Store).List(r.Context(), account)
+func (a api) listScheduled(r *http.Request, who auth.Identity) (any, error) {
+	scheduled, err := a.scheduledFor(r.Context(), who)
+	if err != nil {
+		return nil, err
+	}
+	messages, err := scheduled.List(r.Context(), who.AccountID)
 	return map[string]any{"messages": messages}, err
 }
 
-func (a api) cancel(r *http.Request, account int64) (any, error) {
-	return nil, later.New(a.Store).Cancel(r.Context(), account, r.PathValue("id"))
+func (a api) cancel(r *http.Request, who auth.Identity) (any, error) {
+	scheduled, err := a.scheduledFor(r.Context(), who)
+	if err != nil {
+		return nil, err
+	}
+	return nil, scheduled.Cancel(r.Context(), who.AccountID, r.PathValue("id"))
+}
+
+// scheduledFor returns the scheduled mail that a login may see and cancel. An app password that only
+// sends, such as a printer's, must not reach what its owner writes in the webmail or by JMAP.
+func (a api) scheduledFor(ctx context.Context, who auth.Identity) (*later.Service, error) {
+	if who.AppPassword == "" {
+		return later.New(a.Store), nil
+	}
+	credentials, err := a.Store.Credentials(ctx, who.Address)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range credentials.AppPasswords {
+		if p.Name == who.AppPassword && p.Scope == "" {
+			return later.New(a.Store), nil
+		}
+	}
+	return later.OnlyRequests(a.Store), nil
 }
 
 var errLogin = errors.New("log in by Basic with an app password for smtp, or with an OAuth token for mail")
 
 // login accepts the credentials of SMTP submission. A database token gives no right to send.
-func (a api) login(r *http.Request) (_ int64, err error) {
+func (a api) login(r *http.Request) (who auth.Identity, err error) {
 	name, password, basic := r.BasicAuth()
 	if !basic && oauth.Bearer(r) == "" {
-		return 0, errLogin
+		return who, errLogin
 	}
 	authenticator := a.Auth()
 	if authenticator == nil {
-		return 0, auth.ErrUnavailable
+		return who, auth.ErrUnavailable
 	}
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSubmission}
-	var who auth.Identity
 	if basic {
 		who, err = authenticator.Password(r.Context(), channel, name, password)
 	} else {
@@ -86,7 +112,7 @@ func (a api) login(r *http.Request) (_ int64, err error) {
 	if err != nil && !errors.Is(err, auth.ErrUnavailable) {
 		err = errLogin
 	}
-	return who.AccountID, err
+	return who, err
 }
 
 var statuses = map[storage.Kind]int{
@@ -96,13 +122,13 @@ var statuses = map[storage.Kind]int{
 }
 
 func (a api) handler(
-	success int, serve func(*http.Request, int64) (any, error),
+	success int, serve func(*http.Request, auth.Identity) (any, error),
 ) func(http.ResponseWriter, *http.Request, *web.Visit) error {
 	return func(w http.ResponseWriter, r *http.Request, _ *web.Visit) error {
 		var result any
-		account, err := a.login(r)
+		who, err := a.login(r)
 		if err == nil {
-			result, err = serve(r, account)
+			result, err = serve(r, who)
 		}
 		status := cmp.Or(statuses[storage.KindOf(err)], http.StatusServiceUnavailable)
 		switch {

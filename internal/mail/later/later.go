@@ -53,20 +53,28 @@ type entry interface {
 	stop(ctx context.Context, s *storage.Store, reason string) error
 }
 
-// stores has a function for each store of scheduled mail, which lists the messages of an account.
-var stores = []func(context.Context, *storage.Store, int64) ([]Message, error){drafts, holds, requests}
+// lister lists an account's messages in one store of scheduled mail.
+type lister func(context.Context, *storage.Store, int64) ([]Message, error)
+
+var stores = []lister{drafts, holds, requests}
 
 // Service is the scheduled mail of all accounts. Its callers check that the user may act for the
 // account.
-type Service struct{ store *storage.Store }
+type Service struct {
+	store   *storage.Store
+	listers []lister
+}
 
 // New returns the service of a store.
-func New(s *storage.Store) *Service { return &Service{s} }
+func New(s *storage.Store) *Service { return &Service{s, stores} }
+
+// OnlyRequests is like [New], but the service knows only the requests of the mail API.
+func OnlyRequests(s *storage.Store) *Service { return &Service{s, []lister{requests}} }
 
 // Waiting returns an account's messages, earliest first, without reading their content.
 func (s *Service) Waiting(ctx context.Context, account int64) ([]Message, error) {
 	all := []Message{}
-	for _, list := range stores {
+	for _, list := range s.listers {
 		messages, err := list(ctx, s.store, account)
 		if err != nil {
 			return nil, err

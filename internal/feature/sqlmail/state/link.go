@@ -45,7 +45,7 @@ type Link struct {
 	Default  string
 	Removed  map[Role][]Grant  // the grants of removed accounts that can still be restored
 	Forms    bool              // a site's forms use the outbox
-	Paused   bool              // the server was restored since the senders were granted
+	Paused   bool              // by a restore of the server or the lock-out of a sender
 	Problems map[string]string // by task
 }
 
