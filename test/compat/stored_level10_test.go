@@ -71,6 +71,11 @@ func findLevel10(n *harness.Node) {
 	harness.AppSays(n, "suppression list "+storedDesk, "gone@example.net")
 	harness.AppSays(n, "webhook list", "crm")
 	harness.AppSays(n, "schedule list", "Stock")
+	n.Command("", "database", "drop", "desk", "--yes")
+	n.Command("", "database", "restore", "desk", "--as", "counter")
+	n.Wait("the schedule to follow its database", func() bool {
+		return strings.Contains(n.Outcome("schedule", "list"), "counter")
+	})
 	harness.NewSiteVisitor(n).Post("https://worker."+domain, "return [env.TITLE, await env.KV.get('k'), await (await env.R2.get('k')).text()]").
 		Is(200, `["ten","value","object"]`)
 }

@@ -84,6 +84,9 @@ func openStored(t *testing.T, level int) {
 	if level >= 10 {
 		findLevel10(n)
 	}
+	if level >= 11 {
+		harness.AppSays(n, "site settings", "login."+domain)
+	}
 	n.Verify()
 }
 
@@ -181,6 +184,7 @@ func storeState(t *testing.T, file string) {
 	}
 	storeLevel9(n)
 	storeLevel10(n)
+	n.Command("", "site", "settings", "--login-names", "login."+domain)
 	ann := n.RawIMAP("ann")
 	ann.Command("CREATE Work/2026")
 	n.AppendReply("Work/2026", 1)
