@@ -32,8 +32,10 @@ func (n *Node) administrationFeature() feature.Part {
 			}),
 		},
 		Reads: []string{"activity.list", "disk.reserve.show"},
-		Jobs:  feature.Loop("sample the activity", work.Internal, func(ctx context.Context) { n.metrics.WatchActivity(ctx, n.Now) }),
-		None:  feature.Findings,
+		Jobs: feature.Loop("sample the activity", work.Internal, func(ctx context.Context) {
+			n.metrics.WatchActivity(ctx, n.Now)
+		}),
+		None: feature.Findings,
 	}
 }
 

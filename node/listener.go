@@ -83,8 +83,10 @@ func (q *connQueue) push(conn net.Conn) {
 
 func (n *Node) guardFeature() feature.Part {
 	return feature.Part{
-		Name:      "bans",
-		EarlyJobs: feature.Loop("update bans", work.Internal, func(ctx context.Context) { n.guard.Run(ctx) }),
-		None:      feature.Operations | feature.Pages | feature.Findings,
+		Name: "bans",
+		EarlyJobs: feature.Loop("update bans", work.Internal, func(ctx context.Context) {
+			n.guard.Run(ctx)
+		}),
+		None: feature.Operations | feature.Pages | feature.Findings,
 	}
 }

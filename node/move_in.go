@@ -223,7 +223,9 @@ func (m moveIn) feature() feature.Part {
 		Operations: m.operations(),
 		Reads:      []string{"move.show"},
 		Changes:    []string{"move.begin"},
-		Jobs:       feature.Loop("stop imports at shutdown", work.Internal, func(ctx context.Context) { m.node.imports.Run(ctx) }),
-		None:       feature.Pages | feature.Findings,
+		Jobs: feature.Loop("stop imports at shutdown", work.Internal, func(ctx context.Context) {
+			m.node.imports.Run(ctx)
+		}),
+		None: feature.Pages | feature.Findings,
 	}
 }

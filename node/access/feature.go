@@ -30,21 +30,46 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "session", Tables: "web_session web_pending push_subscription jmap_subscription", Lock: endSessions, Removal: feature.Final,
+	feature.Data{
+		Kind:    "session",
+		Tables:  "web_session web_pending push_subscription jmap_subscription",
+		Lock:    endSessions,
+		Removal: feature.Final,
 		List:    feature.Unlisted,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "oauth-device", Tables: "oauth_device", Lock: revokeDevices, Removal: feature.Final,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "oauth-device",
+		Tables:  "oauth_device",
+		Lock:    revokeDevices,
+		Removal: feature.Final,
 		List:    feature.Select("SELECT name FROM oauth_device WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "app-password", Tables: "app_password credential cram_secret", Lock: revokePasswords, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "app-password",
+		Tables:  "app_password credential cram_secret",
+		Lock:    revokePasswords,
+		Removal: feature.Undoable,
 		List:    feature.Select("SELECT name FROM app_password WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "token", Tables: "token", Lock: revokeTokens, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "token",
+		Tables:  "token",
+		Lock:    revokeTokens,
+		Removal: feature.Undoable,
 		List:    feature.Select("SELECT name FROM token WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "second-factor", Tables: "second_factor second_factor_choice recovery_code", Lock: feature.Review, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "second-factor",
+		Tables:  "second_factor second_factor_choice recovery_code",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listFactors,
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 	feature.Records("good_login journal"),
 )
 

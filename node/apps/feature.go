@@ -19,9 +19,14 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "application-mail", Tables: "app_sender app_inbox", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "application-mail",
+		Tables:  "app_sender app_inbox",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List: feature.Select(`SELECT s.name, environment FROM site s JOIN (
 			SELECT site_id, environment FROM app_sender WHERE account_id = ?1 UNION
 			SELECT site_id, environment FROM app_inbox WHERE account_id = ?1) ON s.id = site_id`),
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 )

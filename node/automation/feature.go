@@ -19,9 +19,10 @@ func (p *Part) Feature() feature.Part {
 		Name:       "automation",
 		Operations: p.Operations(),
 		Reads:      []string{"schedule.list", "webhook.list", "webhook.log"},
-		Changes: []string{"schedule.remove", "schedule.run", "schedule.set", "webhook.add",
-			"webhook.remove", "webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip",
-			"webhook.test"},
+		Changes: []string{
+			"schedule.remove", "schedule.run", "schedule.set", "webhook.add", "webhook.remove",
+			"webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip", "webhook.test",
+		},
 		Findings: p.Findings,
 		Jobs:     p.Jobs,
 		Data:     accountData,
@@ -29,15 +30,30 @@ func (p *Part) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "webhook", Tables: "webhook", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "webhook",
+		Tables:  "webhook",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listHooks,
-		Restore: feature.Add("restored, paused; resume it with 'trivet webhook set'", restoreHook)},
-	feature.Data{Kind: "saved-query", Tables: "saved_query", Lock: feature.Harmless, Removal: feature.Undoable,
+		Restore: feature.Add("restored, paused; resume it with 'trivet webhook set'", restoreHook),
+	},
+	feature.Data{
+		Kind:    "saved-query",
+		Tables:  "saved_query",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List:    listQueries,
-		Restore: feature.Add("restored, not shared", restoreQuery)},
-	feature.Data{Kind: "scheduled-query", Tables: "query_schedule query_recipient", Lock: feature.Review, Removal: feature.Undoable,
+		Restore: feature.Add("restored, not shared", restoreQuery),
+	},
+	feature.Data{
+		Kind:    "scheduled-query",
+		Tables:  "query_schedule query_recipient",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listSchedules,
-		Restore: feature.Add("restored, paused; resume it with 'trivet schedule set'", restoreSchedule)},
+		Restore: feature.Add("restored, paused; resume it with 'trivet schedule set'", restoreSchedule),
+	},
 	feature.Records("webhook_event webhook_attempt"),
 )
 

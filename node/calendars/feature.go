@@ -16,9 +16,11 @@ func (p *Part) Feature() feature.Part {
 		Name:       "calendars",
 		Operations: p.Operations(),
 		Reads:      []string{"calendar.history", "calendar.list", "contact.history", "contact.list"},
-		Changes: []string{"calendar.add", "calendar.publish", "calendar.pull", "calendar.refresh",
-			"calendar.remove", "calendar.revert", "calendar.set", "calendar.share", "contact.add",
-			"contact.pull", "contact.remove", "contact.revert", "contact.share"},
+		Changes: []string{
+			"calendar.add", "calendar.publish", "calendar.pull", "calendar.refresh", "calendar.remove",
+			"calendar.revert", "calendar.set", "calendar.share", "contact.add", "contact.pull",
+			"contact.remove", "contact.revert", "contact.share",
+		},
 		Streams: p.Routes,
 		Jobs:    p.backgroundJobs,
 		Data:    accountData,
@@ -27,12 +29,21 @@ func (p *Part) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "collection-share", Tables: "collection_share", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "collection-share",
+		Tables:  "collection_share",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listShares,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "calendar-link", Lock: revokeLinks, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "calendar-link",
+		Lock:    revokeLinks,
+		Removal: feature.Undoable,
 		List:    listLinks,
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 	feature.Records("collection collection_property collection_mail card_log contact"),
 )
 

@@ -81,12 +81,16 @@ func (m *Manager) Feature() feature.Part {
 	return feature.Part{
 		Name:       "certificates",
 		Operations: m.Operations(),
-		Reads: []string{"certificate.acme.show", "certificate.list", "certificate.show",
-			"certificate.waiting"},
-		Changes: []string{"certificate.acme", "certificate.import", "certificate.obtain",
-			"certificate.remove"},
-		Jobs:      m.backgroundJobs,
-		EarlyJobs: feature.Loop("reload certificates", work.Internal, func(ctx context.Context) { m.Keyring.Run(ctx) }),
-		None:      feature.Pages | feature.Findings,
+		Reads: []string{
+			"certificate.acme.show", "certificate.list", "certificate.show", "certificate.waiting",
+		},
+		Changes: []string{
+			"certificate.acme", "certificate.import", "certificate.obtain", "certificate.remove",
+		},
+		Jobs: m.backgroundJobs,
+		EarlyJobs: feature.Loop("reload certificates", work.Internal, func(ctx context.Context) {
+			m.Keyring.Run(ctx)
+		}),
+		None: feature.Pages | feature.Findings,
 	}
 }

@@ -16,8 +16,10 @@ func (p *Part) Feature() feature.Part {
 		Name:       "database mail",
 		Operations: p.Operations(),
 		Reads:      []string{"database.mail", "suppression.list"},
-		Changes: []string{"database.inbox", "database.outbox", "database.retry", "suppression.add",
-			"suppression.remove"},
+		Changes: []string{
+			"database.inbox", "database.outbox", "database.retry", "suppression.add",
+			"suppression.remove",
+		},
 		Findings: p.Findings,
 		Jobs:     p.Service.Jobs,
 		Data:     accountData,
@@ -25,15 +27,29 @@ func (p *Part) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "outbox", Tables: "sqlmail_grant", Lock: pauseOutboxes, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "outbox",
+		Tables:  "sqlmail_grant",
+		Lock:    pauseOutboxes,
+		Removal: feature.Undoable,
 		List:    listGrants(sqlmail.Send),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "inbox", Lock: feature.Review, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "inbox",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listGrants(sqlmail.Receive),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "suppression", Tables: "suppression", Lock: feature.Harmless, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "suppression",
+		Tables:  "suppression",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List:    listSuppressions,
-		Restore: feature.Add("restored", restoreSuppression)},
+		Restore: feature.Add("restored", restoreSuppression),
+	},
 	feature.Records("sqlmail_sent sqlmail_result sqlmail_arrival"),
 )
 

@@ -13,8 +13,10 @@ func (p *Part) Feature() feature.Part {
 		Name:       "fetch",
 		Operations: p.Operations(),
 		Reads:      []string{"fetch.client.list", "fetch.list"},
-		Changes: []string{"fetch.add", "fetch.client.remove", "fetch.client.set", "fetch.remove",
-			"fetch.run", "fetch.set"},
+		Changes: []string{
+			"fetch.add", "fetch.client.remove", "fetch.client.set", "fetch.remove", "fetch.run",
+			"fetch.set",
+		},
 		Findings: p.Findings,
 		Jobs:     p.Jobs,
 		Data:     accountData,
@@ -22,9 +24,14 @@ func (p *Part) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "fetching", Tables: "fetch_source fetch_seen", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "fetching",
+		Tables:  "fetch_source fetch_seen",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listSources,
-		Restore: feature.Omit("it would fetch the same mail again; see 'trivet fetch add'")},
+		Restore: feature.Omit("it would fetch the same mail again; see 'trivet fetch add'"),
+	},
 )
 
 func listSources(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {

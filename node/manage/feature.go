@@ -13,51 +13,84 @@ func (d *Directory) Feature() feature.Part {
 	return feature.Part{
 		Name:       "directory",
 		Operations: d.Operations(),
-		Reads: []string{"account.limit.show", "account.list", "account.salt", "account.show", "alias.list",
-			"ban.list", "database.list", "database.totals", "device.list", "directory.totals", "domain.list",
-			"factor.list", "forward.list", "group.list", "group.show", "imap.submitters", "imap.withheld",
-			"password.list", "removal.final", "removal.list", "session.list", "sql.limits.show", "token.list",
-			"vacation.show"},
-		Changes: []string{"account.add", "account.disable", "account.import", "account.limit",
-			"account.password", "account.quota", "account.remove", "account.rename", "account.restore",
-			"account.set", "alias.add", "alias.remove", "ban.add", "ban.lift", "database.convert",
-			"database.create", "database.drop", "database.feed", "database.grant", "database.quota",
-			"database.restore", "device.add", "device.remove", "domain.add", "domain.administrator",
-			"domain.remove", "domain.rename", "domain.restore", "domain.set", "factor.remove", "forward.set",
+		Reads: []string{
+			"account.limit.show", "account.list", "account.salt", "account.show", "alias.list",
+			"ban.list", "database.list", "database.totals", "device.list", "directory.totals",
+			"domain.list", "factor.list", "forward.list", "group.list", "group.show", "imap.submitters",
+			"imap.withheld", "password.list", "removal.final", "removal.list", "session.list",
+			"sql.limits.show", "token.list", "vacation.show",
+		},
+		Changes: []string{
+			"account.add", "account.disable", "account.import", "account.limit", "account.password",
+			"account.quota", "account.remove", "account.rename", "account.restore", "account.set",
+			"alias.add", "alias.remove", "ban.add", "ban.lift", "database.convert", "database.create",
+			"database.drop", "database.feed", "database.grant", "database.quota", "database.restore",
+			"device.add", "device.remove", "domain.add", "domain.administrator", "domain.remove",
+			"domain.rename", "domain.restore", "domain.set", "factor.remove", "forward.set",
 			"group.add", "group.remove", "group.set", "imap.submitter", "imap.withhold", "password.add",
-			"password.remove", "session.end", "token.add", "token.remove", "vacation.set"},
+			"password.remove", "session.end", "token.add", "token.remove", "vacation.set",
+		},
 		Data: accountData,
 		None: feature.Findings | feature.Jobs,
 	}
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "device", Tables: "device", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "device",
+		Tables:  "device",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listDevices,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "database-grant", Tables: "database_grant", Lock: feature.Review, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "database-grant",
+		Tables:  "database_grant",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listDatabaseGrants,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "administrator", Tables: "domain_administrator", Lock: feature.Review, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "administrator",
+		Tables:  "domain_administrator",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listAdministration,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "database", Lock: feature.Harmless, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "database",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List: feature.Select(`SELECT name FROM database WHERE dropped = 0
 			AND (owner_id = ?1 OR id IN (SELECT database_id FROM database_grant WHERE account_id = ?1))`),
-		Restore: feature.Omit("see 'trivet restore --database' and 'trivet database grant'")},
-	feature.Data{Kind: "address", Tables: "alias mail_group", Lock: feature.Harmless, Removal: feature.Undoable,
+		Restore: feature.Omit("see 'trivet restore --database' and 'trivet database grant'"),
+	},
+	feature.Data{
+		Kind:    "address",
+		Tables:  "alias mail_group",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List: feature.Select(`SELECT l.address, 'alias' FROM alias l JOIN alias_target t ON t.alias_id = l.id
 			JOIN account a ON a.address = t.target WHERE a.id = ?1
 			UNION SELECT g.address, 'group' FROM mail_group g JOIN mail_group_member m ON m.group_id = g.id
 			JOIN account a ON a.address = m.address WHERE a.id = ?1`),
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "account-setting", Tables: "account submission_limit url_submitter", Lock: feature.Harmless, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "account-setting",
+		Tables:  "account submission_limit url_submitter",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List: feature.Select(`SELECT 'name', name FROM account WHERE id = ?1 AND name <> ''
 			UNION SELECT 'quota', quota_bytes || ' bytes' FROM account WHERE id = ?1 AND quota_bytes
 			UNION SELECT 'quota', quota_messages || ' messages' FROM account WHERE id = ?1 AND quota_messages
 			UNION SELECT 'sending limit', '' FROM submission_limit WHERE account_id = ?1
 			UNION SELECT 'IMAP submitter', '' FROM url_submitter WHERE account_id = ?1`),
-		Restore: feature.Omit("set it again if it is still wanted")},
+		Restore: feature.Omit("set it again if it is still wanted"),
+	},
 	feature.Records("former_address vacated_name"),
 )
 

@@ -54,8 +54,10 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 		Operations: s.Operations(),
 		Reads:      []string{"queue.list", "queue.show", "route.list", "secondary.list", "trace"},
 		Changes:    []string{"queue.change", "route.remove", "route.set", "secondary.add", "secondary.remove"},
-		Jobs:       feature.Loop("deliver queued mail", work.External, func(ctx context.Context) { s.Run(ctx, receiving()) }),
-		None:       feature.Pages | feature.Findings,
+		Jobs: feature.Loop("deliver queued mail", work.External, func(ctx context.Context) {
+			s.Run(ctx, receiving())
+		}),
+		None: feature.Pages | feature.Findings,
 	}
 }
 

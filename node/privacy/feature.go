@@ -12,8 +12,10 @@ func (s *Service) Feature() feature.Part {
 		Name:       "privacy",
 		Operations: s.Operations(),
 		Reads:      []string{"archive.list", "archive.log", "erasure.list"},
-		Changes: []string{"account.erase", "archive.auditor", "archive.hold", "archive.release",
-			"archive.retain", "archive.search", "erasure.scrub"},
+		Changes: []string{
+			"account.erase", "archive.auditor", "archive.hold", "archive.release", "archive.retain",
+			"archive.search", "erasure.scrub",
+		},
 		Streams: s.Route,
 		Pages: func(shell *web.Shell) error {
 			s.Mount(shell)
@@ -26,8 +28,13 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "auditor", Tables: "archive_auditor", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "auditor",
+		Tables:  "archive_auditor",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 	feature.Records("legal_hold archived"),
 )

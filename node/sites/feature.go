@@ -16,11 +16,14 @@ func (s *Service) Feature() feature.Part {
 	return feature.Part{
 		Name:       "sites",
 		Operations: s.Operations(),
-		Reads: []string{"proxy.log", "proxy.show", "site.list", "site.log", "site.settings.show",
-			"site.show"},
-		Changes: []string{"proxy.set", "site.add", "site.attach", "site.configure", "site.grant",
-			"site.promote", "site.recreate", "site.remove", "site.restore", "site.rollback", "site.settings",
-			"site.token.add", "site.token.remove"},
+		Reads: []string{
+			"proxy.log", "proxy.show", "site.list", "site.log", "site.settings.show", "site.show",
+		},
+		Changes: []string{
+			"proxy.set", "site.add", "site.attach", "site.configure", "site.grant", "site.promote",
+			"site.recreate", "site.remove", "site.restore", "site.rollback", "site.settings",
+			"site.token.add", "site.token.remove",
+		},
 		Streams: func(mux *http.ServeMux) {
 			mux.HandleFunc("POST "+PathDeploy, s.ServeDeploy)
 			mux.HandleFunc("POST "+restore.PathDeployment, RestoreHandler(s))
@@ -33,12 +36,22 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "site-role", Tables: "site_role", Lock: feature.Review, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "site-role",
+		Tables:  "site_role",
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
 		List:    listRoles,
-		Restore: feature.OmitAccess},
-	feature.Data{Kind: "site-token", Tables: "site_token", Lock: revokeSiteTokens, Removal: feature.Undoable,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
+		Kind:    "site-token",
+		Tables:  "site_token",
+		Lock:    revokeSiteTokens,
+		Removal: feature.Undoable,
 		List:    feature.Select("SELECT t.name, s.name FROM site_token t JOIN site s ON s.id = site_id WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 )
 
 // listRoles lists the roles on the sites that the account could deploy to or share.

@@ -11,8 +11,11 @@ func (s *Service) Feature() feature.Part {
 		Name:       "single sign-on",
 		Operations: s.Operations(),
 		Reads:      []string{"sso.client.list", "sso.list"},
-		Changes: []string{"sso.client.add", "sso.client.remove", "sso.confirm", "sso.ldap", "sso.oauth.off",
-			"sso.oauth.on", "sso.oidc", "sso.relink", "sso.remove", "sso.rotate", "sso.sync", "sso.unlink"},
+		Changes: []string{
+			"sso.client.add", "sso.client.remove", "sso.confirm", "sso.ldap", "sso.oauth.off",
+			"sso.oauth.on", "sso.oidc", "sso.relink", "sso.remove", "sso.rotate", "sso.sync",
+			"sso.unlink",
+		},
 		Jobs: feature.Loop("check identity providers", work.External, s.Run),
 		Data: accountData,
 		None: feature.Findings,
@@ -20,7 +23,12 @@ func (s *Service) Feature() feature.Part {
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "sign-on-link", Tables: "identity_link", Lock: feature.Harmless, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "sign-on-link",
+		Tables:  "identity_link",
+		Lock:    feature.Harmless,
+		Removal: feature.Undoable,
 		List:    feature.Select("SELECT kind FROM identity_link WHERE account_id = ?"),
-		Restore: feature.OmitAccess},
+		Restore: feature.OmitAccess,
+	},
 )

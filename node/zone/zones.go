@@ -65,10 +65,14 @@ func (z *Zones) Feature() feature.Part {
 	return feature.Part{
 		Name:       "DNS",
 		Operations: z.Operations(),
-		Reads: []string{"dkim.list", "domain.check", "domain.dns", "domain.provider.list",
-			"domain.publish.plan", "domain.publish.status"},
-		Changes: []string{"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
-			"domain.provider.set", "domain.publish"},
+		Reads: []string{
+			"dkim.list", "domain.check", "domain.dns", "domain.provider.list", "domain.publish.plan",
+			"domain.publish.status",
+		},
+		Changes: []string{
+			"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
+			"domain.provider.set", "domain.publish",
+		},
 		Jobs: z.backgroundJobs,
 		None: feature.Pages | feature.Findings,
 	}

@@ -23,9 +23,14 @@ func Feature(store *storage.Store, barrier func(context.Context) error) feature.
 }
 
 var accountData = feature.Declare(
-	feature.Data{Kind: "sieve-script", Tables: "sieve_script", Lock: reviewScript, Removal: feature.Undoable,
+	feature.Data{
+		Kind:    "sieve-script",
+		Tables:  "sieve_script",
+		Lock:    reviewScript,
+		Removal: feature.Undoable,
 		List:    listScripts,
-		Restore: restoreScript},
+		Restore: restoreScript,
+	},
 	feature.Records("sieve_recipient sieve_mark"),
 )
 
