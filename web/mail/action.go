@@ -50,7 +50,7 @@ var actions = map[string]actionFunc{
 var inPlace = []string{"read", "unread", "flag", "unflag", "label", "unlabel"}
 
 // act performs an action and reports its result: to a script as JSON, and else on the next page.
-func (m *organizer) act(w http.ResponseWriter, r *http.Request, v *web.Visit) (err error) {
+func (m *Room) act(w http.ResponseWriter, r *http.Request, v *web.Visit) (err error) {
 	if err := r.ParseForm(); err != nil {
 		return err
 	}

@@ -53,13 +53,13 @@ func (b *addressBook) at(page int) string {
 // contactResults has the key of the text for the result of each action.
 var contactResults = map[string]string{"saved": "mail.contact-saved", "removed": "mail.contact-removed"}
 
-func (m *contactPages) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+func (m *Room) listContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	b := &addressBook{Done: contactResults[r.URL.Query().Get("done")]}
 	b.N, _ = strconv.Atoi(r.URL.Query().Get("n")) // 0 if it is malformed
 	return m.showContacts(w, r, v, b, "", http.StatusOK)
 }
 
-func (m *contactPages) showContacts(
+func (m *Room) showContacts(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, b *addressBook, problem string,
 	status int,
 ) error {
@@ -99,7 +99,7 @@ func matching(all []correspondent, text string) []correspondent {
 
 // complete sends the contacts that match what is being typed, one on each line. The compose form
 // includes only the most frequent ones.
-func (m *contactPages) complete(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+func (m *Room) complete(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	all, err := m.completions(r.Context(), v)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (m *contactPages) complete(w http.ResponseWriter, r *http.Request, v *web.V
 }
 
 // changeContacts saves or removes a contact, or imports a file.
-func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+func (m *Room) changeContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	form, file, err := formFile(r)
 	if err != nil {
 		return err
@@ -150,7 +150,7 @@ func (m *contactPages) changeContacts(w http.ResponseWriter, r *http.Request, v 
 }
 
 // saveContacts stores contacts, or hides their addresses from the address book.
-func (m *contactPages) saveContacts(
+func (m *Room) saveContacts(
 	r *http.Request, v *web.Visit, all []person, hidden bool,
 ) error {
 	list := make([]storage.AddressBookEntry, len(all))
@@ -171,7 +171,7 @@ func (m *contactPages) saveContacts(
 }
 
 // exportContacts sends the address book in the version of vCard that all programs read.
-func (m *contactPages) exportContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+func (m *Room) exportContacts(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	all, err := m.addressBook(r.Context(), v)
 	if err != nil {
 		return err

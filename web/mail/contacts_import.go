@@ -33,7 +33,7 @@ type bookImport struct {
 
 // importContacts streams an address book, which photos can make too large for memory. It refuses
 // a file of which only a part would fit.
-func (m *contactPages) importContacts(
+func (m *Room) importContacts(
 	r *http.Request, v *web.Visit, file io.Reader,
 ) (*bookImport, error) {
 	kept, err := m.store.Contacts(r.Context(), v.Account.ID)

@@ -61,15 +61,13 @@ type Config struct {
 	Images *imageproxy.Proxy
 }
 
-// Room is the webmail. Each of its parts serves the pages for one purpose.
+// Room is the webmail. Pages that need more than the backend belong to one of its parts.
 type Room struct {
 	*backend
-	reader    *reader
-	organizer *organizer
-	composer  *composer
-	contacts  *contactPages
-	settings  *settingsPages
-	leads     func() bool
+	reader   *reader
+	composer *composer
+	settings *settingsPages
+	leads    func() bool
 }
 
 // backend holds the dependencies that all parts share.
@@ -97,17 +95,11 @@ type reader struct {
 	unzipping chan struct{} // a semaphore for previews of office files
 }
 
-// organizer flags, moves and deletes the selected messages.
-type organizer struct{ *backend }
-
 // composer edits and sends drafts and replies.
 type composer struct {
 	*backend
 	reader *reader
 }
-
-// contactPages shows and changes the address book.
-type contactPages struct{ *backend }
 
 // settingsPages shows and changes an account's settings, and imports and exports its mail.
 type settingsPages struct {
@@ -134,9 +126,13 @@ func newRoom(cfg Config) *Room {
 	if r.images == nil {
 		r.images = localImageProxy(b.now)
 	}
-	return &Room{backend: b, reader: r, organizer: &organizer{b}, composer: &composer{b, r},
-		contacts: &contactPages{b}, settings: &settingsPages{b, cfg.Mover, MaxMbox},
-		leads: cfg.Leads}
+	return &Room{
+		backend:  b,
+		reader:   r,
+		composer: &composer{b, r},
+		settings: &settingsPages{b, cfg.Mover, MaxMbox},
+		leads:    cfg.Leads,
+	}
 }
 
 // New mounts the webmail on its shell.
@@ -175,8 +171,8 @@ func (m *Room) mountPages() {
 		"GET /mail/search/{mailbox}/{uid}":      m.reader.showConversation,
 		"GET /mail/m/{mailbox}/{uid}/html/{at}": markingHits(m.reader.serveHTML),
 		"GET /mail/m/{mailbox}/{uid}/source":    m.reader.showSource,
-		"POST /mail/act":                        m.organizer.act,
-		"POST /mail/team":                       m.organizer.collaborate,
+		"POST /mail/act":                        m.act,
+		"POST /mail/team":                       m.collaborate,
 		"POST /mail/unsubscribe":                m.composer.unsubscribe,
 		"POST /mail/invitation":                 m.composer.answerInvitation,
 		"POST /mail/invitation/apply":           m.composer.applyInvitation,
@@ -188,9 +184,9 @@ func (m *Room) mountPages() {
 		"POST /mail/outbox/{id}/recall":         m.composer.recall,
 		"GET /mail/scheduled":                   m.composer.listScheduled,
 		"POST /mail/scheduled/{id}/cancel":      m.composer.cancelScheduled,
-		"GET /mail/contacts":                    m.contacts.listContacts,
-		"GET /mail/contacts.vcf":                m.contacts.exportContacts,
-		"GET /mail/contacts/match":              m.contacts.complete,
+		"GET /mail/contacts":                    m.listContacts,
+		"GET /mail/contacts.vcf":                m.exportContacts,
+		"GET /mail/contacts/match":              m.complete,
 		"GET /mail/settings":                    m.settings.settings,
 		"GET /mail/settings/{tab}":              m.settings.settings,
 		"POST /mail/settings/{tab}":             m.settings.change,
@@ -211,7 +207,7 @@ func (m *Room) mountTransfers() {
 	m.mount("POST /mail/recipients", 3*maxHeader, 0, m.composer.splitRecipients)
 	m.mount("POST /mail/tidy", MaxPaste, 0, m.composer.tidy)
 	m.mount("POST /mail/rules/apply", 0, UploadTime, m.settings.applyRules)
-	m.mount("POST /mail/contacts", MaxVCards, UploadTime, m.contacts.changeContacts)
+	m.mount("POST /mail/contacts", MaxVCards, UploadTime, m.changeContacts)
 	m.mount("POST /mail/import/server", 0, time.Minute, m.settings.importServer)
 	m.mount("POST /mail/import/file", MaxMbox+web.DefaultBody, MboxTime, m.settings.importFile)
 	m.mount("GET /mail/export/{mailbox}", 0, ExportTime, m.settings.export)

@@ -16,7 +16,7 @@ type teamwork struct {
 }
 
 // collaborate takes or releases a thread, or changes its notes.
-func (m *organizer) collaborate(w http.ResponseWriter, r *http.Request, v *web.Visit) (err error) {
+func (m *Room) collaborate(w http.ResponseWriter, r *http.Request, v *web.Visit) (err error) {
 	thread, _ := parseSelection(r.PostFormValue("sel")) // a malformed one names no mailbox
 	ctx, team := r.Context(), m.user(v).Team(thread)
 	switch do, argument, _ := strings.Cut(r.PostFormValue("do"), ":"); do {
