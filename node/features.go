@@ -12,7 +12,7 @@ import (
 	"trivet/node/control"
 )
 
-// declare returns all features. Pages are mounted in this order.
+// declare returns all features. Pages are mounted, and findings reported, in this order.
 func (n *Node) declare() []feature.Part {
 	return []feature.Part{
 		n.access.Feature(),
@@ -20,6 +20,7 @@ func (n *Node) declare() []feature.Part {
 		sievepart.Feature(n.Store, n.ReadBarrier).WithPages(n.mountSieve),
 		n.calendars.Feature().WithPages(n.mountGroupware),
 		n.consoleFeature().WithPages(n.mountConsole),
+		n.zones.Feature(),
 		n.automated.Feature().WithPages(n.mountAutomation),
 		n.tiering.Feature(),
 		n.dbmail.Feature().WithPages(n.mountDatabaseMail),
@@ -48,7 +49,6 @@ func (n *Node) declare() []feature.Part {
 		n.journal.Feature(),
 		n.manifest.Feature(),
 		n.reports.Feature(),
-		n.zones.Feature(),
 	}
 }
 

@@ -32,8 +32,8 @@ type Node struct {
 	SignOn func(ctx context.Context, live bool) []health.Finding
 	// Tier returns the findings of tiered storage; it may be nil.
 	Tier func(context.Context) []health.Finding
-	// Features are the checks that features declare. If there are none, Tier and the next three fields
-	// take their place; each may be nil.
+	// Features are the checks that features declare. If there are none, the check of published DNS
+	// records, Tier and the next three fields take their place; each field may be nil.
 	Features                           []func(context.Context) []health.Finding
 	Automation, DatabaseMail, Fetching func(context.Context) []health.Finding
 
@@ -131,10 +131,11 @@ func (d *checkup) questions(ctx context.Context) []question {
 	all := []question{d.disk, d.quorum, d.queue, d.databases, d.searchIndex, d.backups,
 		d.certificates, d.phones, d.peerClocks, d.links, d.scanners, d.pages, d.sites,
 		d.elections, d.dmarc, d.archives, d.erasures, d.removals, d.owners, d.signOn, d.oauth,
-		d.scripts, d.pop3, d.manageSieve, d.node.zones.PublishingFindings}
+		d.scripts, d.pop3, d.manageSieve}
 	features := d.node.Features
 	if features == nil {
-		features = append(features, d.node.Automation, d.node.Tier, d.node.DatabaseMail, d.node.Fetching)
+		features = append(features, d.node.zones.PublishingFindings,
+			d.node.Automation, d.node.Tier, d.node.DatabaseMail, d.node.Fetching)
 	}
 	for _, check := range features {
 		if check != nil {

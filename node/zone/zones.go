@@ -73,7 +73,8 @@ func (z *Zones) Feature() feature.Part {
 			"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
 			"domain.provider.set", "domain.publish",
 		},
-		Jobs: z.backgroundJobs,
-		None: feature.Pages | feature.Findings,
+		Findings: z.PublishingFindings,
+		Jobs:     z.backgroundJobs,
+		None:     feature.Pages,
 	}
 }
