@@ -365,6 +365,7 @@ func TestRestoreGivesNothingToNamesakes(t *testing.T) {
 		`scheduled-query "shop: sum" (a removed account): not restored`,
 		`"mail.signature": not restored: the account has another version`,
 		`"mail.signature": not restored: it is personal`,
+		`not restored: its URL and secret are another person's`,
 	} {
 		if !strings.Contains(notes, want) {
 			t.Errorf("no %q in:\n%s", want, notes)

@@ -104,6 +104,9 @@ func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items 
 }
 
 func restoreHook(ctx context.Context, m feature.Missing, h bound[webhook.Hook]) error {
+	if m.Foreign {
+		return feature.Omission("its URL and secret are another person's")
+	}
 	if !m.Store.Webhooks.CanAddPaused() {
 		return feature.Omission("upgrade all nodes first")
 	}
