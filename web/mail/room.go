@@ -14,7 +14,6 @@ import (
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
 	"trivet/internal/mail/later"
-	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/pdf"
 	"trivet/web/mail/sanitize"
@@ -112,9 +111,7 @@ func newRoom(cfg Config) *Room {
 	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: fullStore(cfg.Store),
 		calendars: cfg.Calendars, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Clock}
 	_, b.basic = b.store.(basicStore)
-	if store, ok := cfg.Store.(*storage.Store); ok {
-		b.later = later.New(store)
-	}
+	b.later = scheduledMail(cfg.Store)
 	if b.mail == nil {
 		b.mail = newService(cfg)
 	}

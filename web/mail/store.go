@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"trivet/internal/mail/later"
 	"trivet/rule"
 	"trivet/storage"
 )
@@ -105,3 +106,11 @@ type FullStore interface {
 }
 
 var _ FullStore = (*storage.Store)(nil)
+
+// scheduledMail returns the scheduled mail of a node's store, and nil for any other store.
+func scheduledMail(s Store) *later.Service {
+	if store, ok := s.(*storage.Store); ok {
+		return later.New(store)
+	}
+	return nil
+}
