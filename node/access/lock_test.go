@@ -51,7 +51,7 @@ func (f fixture) addUser(address string) storage.Account {
 	f.Must(f.CreateWebSession(ctx, [32]byte{address[0]}, storage.WebSession{Account: a.ID}, time.Hour))
 	f.Must(storagetest.ErrorOf(f.AddToken(ctx, address, "script", time.Hour)))
 	mail := f.Outbound(int(address[0]), "cy@far.test")
-	mail.Submission = &storage.Submission{Account: a.ID, Recipients: 1}
+	mail.Outbound.Account = a.ID
 	f.Must(storagetest.ErrorOf(f.Deliver(ctx, mail)))
 	return a
 }

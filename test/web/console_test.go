@@ -105,7 +105,8 @@ func TestBrowserFiles(t *testing.T) {
 	}
 	importing(sums, "which is ambiguous")
 	b.Shots("files-review")
-	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), chromedp.Click(".review button"))
+	b.Do("confirm", chromedp.SetValue("#column-2", "date-mdy"), chromedp.Click(".review [name=skip-totals]"),
+		chromedp.Click(".review button"))
 	b.Text("Found 2: 1 imported, 0 already here, 1 skipped.")
 	b.Shots("files-skipped")
 	row := n.Command("", "sql", "-d", "shop", "-c",
