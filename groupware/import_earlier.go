@@ -77,7 +77,7 @@ var numberedUID = regexp.MustCompile(`^[^\d@]*\d{1,5}(@|$)`)
 // does not show that, because not all programs make it unique.
 func (in *importer) isRevision(old Object, data []byte) bool {
 	if in.into.Kind == collection.Cards {
-		return !in.uids[old.UID] || in.same(old, Object{Data: data})
+		return !in.uids[old.UID] && !numberedUID.MatchString(old.UID) || in.same(old, Object{Data: data})
 	}
 	imported, err := calendar.Parse(data)
 	if err != nil {

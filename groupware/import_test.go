@@ -296,3 +296,19 @@ func TestBalanceOfCards(t *testing.T) {
 		{",,Ulm", 0, 0, 1},
 	})
 }
+
+func TestNumberedCardReplacesNobodyInAnotherBook(t *testing.T) {
+	f := newFixture(t)
+	card := func(name string) []Object {
+		return []Object{{Name: "1.vcf", Data: []byte("BEGIN:VCARD\r\nVERSION:3.0\r\nUID:1\r\nFN:" + name + "\r\nEND:VCARD\r\n")}}
+	}
+	book, err := f.ann.Default(f.ctx, collection.Cards)
+	f.Must(err)
+	f.Must(f.ann.ImportObjects(f.ctx, book.ID, card("Ida"), &Imported{}))
+	for name, want := range map[string]int{"Ida": 0, "Bob": 1} {
+		rest, err := f.ann.ImportMerged(f.ctx, collection.Cards, "Second", book.Name(), card(name), &Imported{})
+		if err != nil || len(rest) != want {
+			t.Errorf("%s: %d cards are left for the second book, want %d; %v", name, len(rest), want, err)
+		}
+	}
+}
