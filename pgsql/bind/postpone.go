@@ -72,7 +72,8 @@ func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponeme
 		if c.node != nil && b.callsIn(c.node) != nil && !b.isKey(q, columns, i) {
 			late[i] = c.node
 			p.results[i] = b.overInputs(p, b.sql(c.value))
-			possible = possible && b.isSelfContained(p.results[i])
+			readsWith := q.With != nil && strings.Contains(p.results[i], `"pg_with`) // the outer query cannot
+			possible = possible && !readsWith && b.isSelfContained(p.results[i])
 		}
 	}
 	if !possible {
