@@ -73,10 +73,9 @@ func (p *filesPage) layout(
 	if err != nil || !p.Form.Has("review") {
 		return l, err
 	}
-	token := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, *l)))
-	switch confirmed := p.Form.Get("confirmed") == token; {
+	switch confirmed := confirms(ctx, p.Form.Get("confirmed"), l, f.Path, o); {
 	case p.Form.Has("preview"), l.Guessed() && !confirmed:
-		p.Review = &review{l, token}
+		p.Review = &review{l, layoutToken(l)}
 		return nil, errReview
 	case confirmed:
 		if o.Columns = chosen(l, p.Form); o.Columns != nil {
@@ -84,6 +83,24 @@ func (p *filesPage) layout(
 		}
 	}
 	return l, nil
+}
+
+func layoutToken(l *sheet.Layout) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, *l)))
+}
+
+// confirms reports whether a token is from a review of the layout l. The review itself asks about totals,
+// so it may have shown the file with the other answer.
+func confirms(ctx context.Context, token string, l *sheet.Layout, path string, o sheet.Options) bool {
+	switch token {
+	case "":
+		return false
+	case layoutToken(l):
+		return true
+	}
+	o.SkipTotals = !o.SkipTotals
+	shown, err := inspect(ctx, path, o)
+	return err == nil && token == layoutToken(shown)
 }
 
 // chosen returns the readings of all columns if the user changed any, so that the others are not
