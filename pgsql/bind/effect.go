@@ -14,7 +14,7 @@ import (
 // run as often as in PostgreSQL, so the binder records where such calls are, and shields them or
 // refuses the statement. This file does so within expressions.
 
-// effects is what a binder knows about the volatile calls in its statement.
+// effects records the volatile calls of a statement.
 type effects struct {
 	calls   map[int]*volatileCall // by their first token
 	named   bool                  // the text names one of PostgreSQL's functions with an effect

@@ -22,7 +22,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// processorTime is what a process and those it started, as far as they live,
+// processorTime returns what a process and those it started, as far as they live,
 // have used. On a machine that is busy with something else it says more than
 // the clock.
 func processorTime(root int) time.Duration {

@@ -246,7 +246,7 @@ func schedule(n *harness.Node) (s scheduled) {
 	return s
 }
 
-// examine is what doctor says of backups, with how bad it finds that.
+// examine returns what doctor says of backups, with how bad it finds that.
 func examine(n *harness.Node) string {
 	n.T.Helper()
 	var findings []struct{ Check, Status, Found, Advice string }

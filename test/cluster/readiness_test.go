@@ -15,10 +15,10 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// examined is what `trivet doctor --offline --json` says of one thing.
+// examined holds what `trivet doctor --offline --json` says of one thing.
 type examined struct{ Check, Status, Found, Advice string }
 
-// quorum is what doctor says of the nodes; its exit status is 1 when something else is wrong.
+// quorum returns what doctor says of the nodes; its exit status is 1 when something else is wrong.
 func quorum(n *harness.Node) (q examined) {
 	n.T.Helper()
 	out, err := n.Try("", "doctor", "--offline")

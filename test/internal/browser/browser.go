@@ -124,7 +124,7 @@ func (b *Browser) LogIn(address, password string) {
 		chromedp.Click("main button.primary"))
 }
 
-// Look is what somebody sees a page on.
+// Look describes the screen on which a page is shown.
 type Look struct {
 	Size, Theme string
 	Width       int64
