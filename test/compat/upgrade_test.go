@@ -15,7 +15,7 @@ import (
 )
 
 // newestLevel is storage.Level.
-const newestLevel = 11
+const newestLevel = 12
 
 // TestUpgrade runs nodes of each release beside nodes of this one. It builds the releases from the
 // Git history, or the commit in TRIVET_UPGRADE_FROM; TRIVET_OLD_BINARY names a binary instead.
