@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"time"
@@ -118,4 +119,14 @@ func (l *membershipLoop) probe(ctx context.Context, s hraft.Server, address stri
 	_ = conn.Close()
 	l.node.port.addressBook.note(string(s.ID), addressOverride{string(s.Address), address})
 	l.node.cfg.Logger.Info("found a member at another address", "node", s.ID, "address", address, "before", s.Address)
+}
+
+// Advertise replaces Config.Address on a running node that has a Listener, and records the address
+// in the cluster's configuration. If that fails, the node keeps trying in the background.
+func (n *Node) Advertise(ctx context.Context, address string) error {
+	if n.port == nil || address == "" {
+		return &Error{Op: "advertise", Kind: ErrUnavailable, Cause: errors.New("a listener and an address are required")}
+	}
+	n.port.advertised.Store(&address)
+	return n.AddLearner(ctx, n.cfg.NodeID, address) // a member keeps its role
 }

@@ -105,7 +105,7 @@ func (l *membershipLoop) promote(ctx context.Context, s hraft.Server) {
 func (l *membershipLoop) needsJoin() bool {
 	self, known := l.node.member(l.node.cfg.NodeID)
 	if known {
-		return string(self.Address) != l.node.cfg.Address
+		return string(self.Address) != l.node.port.address()
 	}
 	return l.node.cfg.Joining && len(l.node.servers()) == 0
 }
@@ -115,11 +115,11 @@ func (l *membershipLoop) needsJoin() bool {
 func (l *membershipLoop) requestJoin() {
 	ctx, cancel := context.WithTimeout(l.node.stop, changeTimeout)
 	defer cancel()
-	err := l.node.AddLearner(ctx, l.node.cfg.NodeID, l.node.cfg.Address)
+	err := l.node.AddLearner(ctx, l.node.cfg.NodeID, l.node.port.address())
 	if err == nil {
 		return
 	}
-	raw, _ := json.Marshal(change{l.node.cfg.NodeID, l.node.cfg.Address}) // strings always encode
+	raw, _ := json.Marshal(change{l.node.cfg.NodeID, l.node.port.address()}) // strings always encode
 	for _, to := range l.others() {
 		short, cancel := context.WithTimeout(ctx, 2*time.Second)
 		_, err = l.node.rpc.call(short, to+pathLearner, raw, maxControlBody)
@@ -129,7 +129,7 @@ func (l *membershipLoop) requestJoin() {
 		}
 	}
 	if !errors.Is(err, context.Canceled) {
-		l.node.cfg.Logger.Info("request to join at this address failed; retrying", "address", l.node.cfg.Address, "error", err)
+		l.node.cfg.Logger.Info("request to join at this address failed; retrying", "address", l.node.port.address(), "error", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	hraft "github.com/hashicorp/raft"
@@ -53,6 +54,7 @@ type port struct {
 	conns          map[*trackedConn]struct{}
 
 	addressBook addressBook
+	advertised  atomic.Pointer[string] // Config.Address, until Node.Advertise
 }
 
 var _ hraft.StreamLayer = (*port)(nil)
@@ -62,6 +64,7 @@ func newPort(cfg Config, refuse func(id string) bool, lost func(id string)) *por
 		handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{},
 		addressBook: addressBook{found: map[string]addressOverride{}, told: map[string]string{}}}
 	p.stop, p.cancel = context.WithCancel(context.Background())
+	p.advertised.Store(&cfg.Address)
 	p.active.Go(p.accept)
 	return p
 }
@@ -304,7 +307,9 @@ func (p *port) dialRaft(target hraft.ServerAddress, timeout time.Duration, lane 
 func (p *port) Close() error { return nil }
 
 // Addr implements net.Listener. It returns the advertised address.
-func (p *port) Addr() net.Addr { return advertised(p.cfg.Address) }
+func (p *port) Addr() net.Addr { return advertised(p.address()) }
+
+func (p *port) address() string { return *p.advertised.Load() }
 
 // advertised is the address other nodes use.
 type advertised string

@@ -38,7 +38,7 @@ func (st *stateTransfer) prepare(id hraft.ServerID) error {
 			}
 		}
 	}()
-	body, err := json.Marshal(change{st.node.cfg.NodeID, st.node.cfg.Address})
+	body, err := json.Marshal(change{st.node.cfg.NodeID, st.node.port.address()})
 	if err != nil {
 		return err
 	}

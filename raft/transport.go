@@ -312,10 +312,14 @@ func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, arg
 func (t *transport) Consumer() <-chan hraft.RPC { return t.consumer }
 
 // LocalAddr implements raft.Transport.
-func (t *transport) LocalAddr() hraft.ServerAddress { return hraft.ServerAddress(t.port.cfg.Address) }
+func (t *transport) LocalAddr() hraft.ServerAddress { return hraft.ServerAddress(t.port.address()) }
 
-// EncodePeer implements raft.Transport.
-func (t *transport) EncodePeer(_ hraft.ServerID, address hraft.ServerAddress) []byte {
+// EncodePeer implements raft.Transport. It corrects this node's address, which the library reads
+// only when it starts.
+func (t *transport) EncodePeer(id hraft.ServerID, address hraft.ServerAddress) []byte {
+	if string(id) == t.port.cfg.NodeID {
+		address = t.LocalAddr()
+	}
 	return []byte(address)
 }
 
