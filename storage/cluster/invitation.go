@@ -41,6 +41,22 @@ func (s *Store) UseInvitation(
 	return replica, err
 }
 
+// CheckInvitation fails with KindDenied if an invitation is unknown, expired or used.
+func (s *Store) CheckInvitation(ctx context.Context, hash [sha256.Size]byte, now time.Time) error {
+	open, err := engine.List(ctx, s.engine,
+		"SELECT 1 FROM invitation WHERE hash = ? AND expires >= ? AND used_by = ''",
+		func(*sqlite.Stmt) bool { return true }, hash[:], now.UnixMilli())
+	if err == nil && len(open) == 0 {
+		return errNoInvitation()
+	}
+	return err
+}
+
+func errNoInvitation() error {
+	return engine.Fail("join", engine.KindDenied,
+		"the token is unknown, used or expired; make a new one with 'trivet cluster invite'")
+}
+
 // applyCreateInvitation stores an invitation and deletes those that expired over a day ago.
 func applyCreateInvitation(t *engine.Tx, b createInvitation) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM invitation WHERE expires < ?",
@@ -59,8 +75,7 @@ func applyUseInvitation(t *engine.Tx, b useInvitation) (any, error) {
 		AND used_by IN ('', ?2) RETURNING replica`,
 		func(st *sqlite.Stmt) { replica = st.ColumnBool(0) }, b.Hash, b.Node, t.At)
 	if err == nil && !found {
-		err = engine.Fail("join", engine.KindDenied,
-			"the token is unknown, used or expired; make a new one with 'trivet cluster invite'")
+		err = errNoInvitation()
 	}
 	return replica, err
 }
