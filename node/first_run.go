@@ -81,7 +81,7 @@ func plainValue(r zone.Record) web.SetupValue {
 
 // Certificate implements [web.SetupCertifier].
 func (f firstRun) Certificate(ctx context.Context) (web.SetupCertificate, error) {
-	host := f.node.Hostname()
+	host := f.node.PublicName()
 	s, err := f.node.certs.StatusOf(ctx, host)
 	return web.SetupCertificate{Host: host, Authority: s.Authority, Ordered: s.Agreed,
 		Issued: s.Issued, Problem: s.Problem}, err

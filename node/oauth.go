@@ -16,7 +16,7 @@ type oauthHost struct{ node *Node }
 // OpenIssuer returns the URL at which any program may ask for tokens, or "".
 func (h oauthHost) OpenIssuer(ctx context.Context) string { return h.node.sso.OpenIssuer(ctx) }
 
-// Names returns the host names of the nodes, the webmail and the issuer.
+// Names returns the host names of the nodes, the service, the webmail and the issuer.
 func (h oauthHost) Names(ctx context.Context) ([]string, error) {
 	hosts, err := h.node.cluster.Hosts(ctx)
 	if err != nil {
@@ -31,7 +31,7 @@ func (h oauthHost) Names(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	names := slices.Concat(cluster.HostNames(hosts), []string{oauth.ResourceHost(issuer)},
-		hosting.List(catalogue, hosting.SettingWebmailNames))
+		h.node.Names().All(), hosting.List(catalogue, hosting.SettingWebmailNames))
 	slices.Sort(names)
 	return slices.Compact(names), nil
 }

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"maps"
 	"net"
 	"time"
 
@@ -45,7 +44,7 @@ func (n *Node) resign(ctx context.Context) {
 // process. The cluster listener is never handed over: other nodes learn from a refused connection
 // that this node is down.
 func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener) {
-	open = maps.Clone(n.Listeners)
+	open = n.ToServe()
 	for name, l := range n.Listeners {
 		if tcp, is := l.(*net.TCPListener); is && handover.Managed() &&
 			name != config.ListenCluster {
@@ -58,6 +57,9 @@ func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener)
 
 // handOver leaves new connections to the next process and waits for the existing ones to drain.
 func (n *Node) handOver(ctx context.Context, ports []*handover.Listener) {
+	if opened, is := n.Listening()[config.ListenSQL].(*handover.Listener); is { // since the start
+		ports = append(ports, opened)
+	}
 	for _, port := range ports {
 		if err := port.HandOver(); err != nil {
 			n.Log.Warn("cannot hand over a port; it is closed until the next start", "port", port.Addr(), "error", err)

@@ -41,6 +41,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Store:      n.Store,
 		Now:        n.Now,
 		Host:       n.WebHost(),
+		Names:      n.Replica,
 		Manual:     docs.Manual,
 		Handlers:   n.httpHandlers(),
 		Frequent:   sql.StatementPaths(),

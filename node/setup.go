@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/node/certs"
+	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -33,8 +34,15 @@ type FirstAdmin struct {
 func SetUp(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain string, s config.Settings,
 ) (records []zone.Record, err error) {
+	return SetUpNamed(ctx, dir, admin, domain, "", s)
+}
+
+// SetUpNamed is like [SetUp], and sets the service name unless it is empty.
+func SetUpNamed(
+	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
+) (records []zone.Record, err error) {
 	err = dir.Install(s, func(partial datadir.Dir) (err error) {
-		records, err = firstState(ctx, partial, admin, domain, s)
+		records, err = firstState(ctx, partial, admin, domain, service, s)
 		return err
 	})
 	return records, err
@@ -43,7 +51,7 @@ func SetUp(
 // firstState bootstraps a single-node cluster, creates the domain and its administrator, and
 // returns the domain's DNS records.
 func firstState(
-	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain string, s config.Settings,
+	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
 ) (records []zone.Record, err error) {
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Bootstrap(replica.RaftConfig(dir, s, log, nil)); err != nil {
@@ -60,6 +68,9 @@ func firstState(
 	}
 	if err == nil {
 		err = n.createInitialData(limited, admin, domain)
+	}
+	if err == nil && service != "" {
+		_, err = n.cluster.SetName(limited, cluster.NameRequest{Name: service})
 	}
 	if err == nil {
 		err = n.certs.Load()

@@ -15,17 +15,31 @@ import (
 	"trivet/storage"
 )
 
-// relyingParty returns the WebAuthn relying party for the request's host (WebAuthn section 4). The
-// client controls that name, so only the node's own name is accepted, or "localhost" from a
-// loopback address. For any other name it returns nil.
+// relyingParty returns the WebAuthn relying party for new passkeys (WebAuthn section 4). The client
+// controls the request's host, so only the public name is accepted, or "localhost" from a loopback
+// address. For any other name it returns nil.
 func (s *Shell) relyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
+	name := hostname(r.Host)
+	own := s.host != nil && name == hostname(s.host())
+	if !own && !(name == "localhost" && remoteIP(r).IsLoopback()) {
+		return nil, nil
+	}
+	return newRelyingParty(r)
+}
+
+// loginParty is like relyingParty for a login. It also accepts the names that were public before,
+// because a passkey works only under the name for which it was made.
+func (s *Shell) loginParty(r *http.Request) (*webauthn.WebAuthn, error) {
+	if s.host != nil && s.names != nil && s.names.HasName(hostname(r.Host)) {
+		return newRelyingParty(r)
+	}
+	return s.relyingParty(r)
+}
+
+func newRelyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	name, scheme := hostname(r.Host), "https"
 	if r.TLS == nil {
 		scheme = "http"
-	}
-	own := s.host != nil && strings.EqualFold(name, hostname(s.host()))
-	if !own && !(name == "localhost" && remoteIP(r).IsLoopback()) {
-		return nil, nil
 	}
 	return webauthn.New(&webauthn.Config{RPID: name, RPDisplayName: "Trivet · " + name, RPOrigins: []string{scheme + "://" + strings.ToLower(r.Host)},
 		AuthenticatorSelection: protocol.AuthenticatorSelection{ResidentKey: protocol.ResidentKeyRequirementDiscouraged, UserVerification: protocol.VerificationPreferred}})
@@ -91,7 +105,7 @@ func (s *Shell) askPasskey(r *http.Request, who auth.Identity, have storage.Seco
 	if err != nil || len(h.keys) == 0 {
 		return nil, err
 	}
-	relyingParty, err := s.relyingParty(r)
+	relyingParty, err := s.loginParty(r)
 	if err != nil || relyingParty == nil {
 		return nil, err
 	}
@@ -117,7 +131,7 @@ func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.S
 	if json.Unmarshal(data, &question) != nil {
 		return false
 	}
-	relyingParty, err := s.relyingParty(r)
+	relyingParty, err := s.loginParty(r)
 	if err != nil || relyingParty == nil {
 		return false
 	}

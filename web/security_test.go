@@ -348,3 +348,23 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 		t.Errorf("remove: %d %s", status, where)
 	}
 }
+
+// renamed is a service that was called old.example.org.
+type renamed struct{}
+
+func (renamed) ServiceName() string      { return "mail.example.org" }
+func (renamed) HasName(name string) bool { return name == "old.example.org" }
+
+func TestFormerNamesOnlyLogIn(t *testing.T) {
+	s := &Shell{names: renamed{}, host: renamed{}.ServiceName}
+	for host, want := range map[string][2]bool{
+		"mail.example.org": {true, true}, "old.example.org": {true, false}, "other.example": {},
+	} {
+		r := &http.Request{Host: host}
+		logIn, _ := s.loginParty(r)
+		register, _ := s.relyingParty(r)
+		if got := [2]bool{logIn != nil, register != nil}; got != want || s.publicHost(r) != "mail.example.org" {
+			t.Errorf("%s: log in and register: %v; URLs have %s", host, got, s.publicHost(r))
+		}
+	}
+}

@@ -63,9 +63,11 @@ type Config struct {
 	Store Store
 	// Connections, if set, cancels a request when its session ends.
 	Connections *auth.Connections
-	// Host returns this node's name, with the HTTPS port unless it is 443. Plaintext requests are
+	// Host returns the public name, with the HTTPS port unless it is 443. Plaintext requests are
 	// redirected there, or refused if Host is nil.
 	Host func() string
+	// Names, if set, knows the names of the installation beside Host.
+	Names Names
 	// Manual, if set, holds the user's manual in Markdown.
 	Manual fs.FS
 	// Now must be the same clock as the store's. The default is time.Now.

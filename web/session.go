@@ -46,7 +46,8 @@ func cookieName(r *http.Request) string {
 
 // visit identifies the request's user, language and time zone.
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
-	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single()}
+	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
+		host: s.publicHost(r)}
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {
 		v.Theme = c.Value
 	}

@@ -82,6 +82,7 @@ type Visit struct {
 	Zone     *time.Location
 	Problem  string // why the node currently refuses changes, or empty
 
+	host   string            // see PublicHost
 	single bool              // the installation has one node
 	secret [sha256.Size]byte // hash of the session's secret
 	who    auth.Identity
@@ -123,6 +124,7 @@ type Shell struct {
 	store   Store
 	ready   func() error
 	single  func() bool
+	names   Names         // may be nil
 	host    func() string // see Config.Host
 	mux     *http.ServeMux
 	assets  *assets
@@ -160,7 +162,7 @@ func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil
 // newShell returns a shell with its own pages mounted. Nobody can log in before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, single: cfg.Single, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{}),
-		connections: cfg.Connections}
+		connections: cfg.Connections, names: cfg.Names}
 	if s.now == nil {
 		s.now = time.Now
 	}

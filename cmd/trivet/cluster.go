@@ -22,6 +22,7 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 	cluster.AddCommand(
 		c.inviteCommand(),
 		c.joinCommand(),
+		c.nameCommand(),
 		cli.DeclaredAs[control.Nothing](c.Invocation, "status", "status",
 			"Show the leader, the listeners and the lag of each node", statusText),
 		cli.DeclaredAs[control.Named](c.Invocation, "cluster.remove", "remove NODE",

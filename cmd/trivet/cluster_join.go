@@ -16,6 +16,10 @@ import (
 func (c clusterCommands) joinCommand() *cobra.Command {
 	cmd := cli.Command("join TOKEN",
 		"Set up an empty data directory as a new node of the token's cluster", 1, 1, nil)
+	cmd.Long = `Checks that this machine and the nodes can connect to each other, and joins.
+Without --listen, the new node gets the listeners that the inviting node has for clients.`
+	skipCheck := cmd.Flags().Bool("skip-check", false,
+		"join even if the nodes cannot connect to this machine yet")
 	load := newNodeFlags(cmd, cluster.JoinSettings())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := cluster.ParseToken(args[0])
@@ -30,7 +34,8 @@ func (c clusterCommands) joinCommand() *cobra.Command {
 			return cli.UsageOf(cmd,
 				errors.New("a node of a cluster needs a listener cluster=ADDR in --listen"))
 		}
-		j, err := cluster.Join(cmd.Context(), c.Dir, t, s)
+		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Check: !*skipCheck}
+		j, err := cluster.JoinWith(cmd.Context(), c.Dir, t, s, options)
 		if err != nil {
 			return err
 		}
@@ -40,10 +45,14 @@ func (c clusterCommands) joinCommand() *cobra.Command {
 }
 
 func joinedText(w io.Writer, j cluster.Joined, dataFlag string) {
-	fmt.Fprintf(w, "%s is set up as node %s of the cluster\n\nThen run: trivet serve%s\n\n", j.Data,
-		j.Node, dataFlag)
+	fmt.Fprintf(w, "%s is set up as node %s of the cluster\nlisteners: %s\n", j.Data, j.Node, j.Listen)
+	for _, warning := range j.Warnings {
+		fmt.Fprintf(w, "warning: %s\n", warning)
+	}
+	fmt.Fprintf(w, "\nThen run: trivet serve%s\n\n", dataFlag)
 	fmt.Fprintf(w, "It catches up with the others by itself; 'trivet cluster status%s' shows its "+
 		"progress.\n", dataFlag)
+	fmt.Fprintf(w, "'trivet domain check DOMAIN%s' then lists the DNS records to add.\n", dataFlag)
 }
 
 // The default and the maximum lifetime of an invitation.
@@ -76,6 +85,15 @@ func (c clusterCommands) inviteCommand() *cobra.Command {
 }
 
 func invitationText(w io.Writer, i cluster.Invitation) {
+	if i.Listener.Opened {
+		listenersText(w, []cluster.Listener{i.Listener})
+		fmt.Fprintln(w)
+	}
 	fmt.Fprintf(w, "Run this on the other machine, once, before %s:\n\n  %s\n",
 		i.Expires.Local().Format(time.DateTime), i.Command)
+	fmt.Fprintf(w, "\nAdd --hostname with that machine's own name, such as mx2.example.org.\n"+
+		"It must be able to connect to %s.\n", i.Address)
+	if i.ServiceName == "" {
+		fmt.Fprintln(w, "Clients depend on one node until 'trivet cluster name HOST' names the service.")
+	}
 }

@@ -28,6 +28,9 @@ func statusText(w io.Writer, s cluster.Status) {
 		fmt.Fprintf(w, "quorum\t%d of %d voting nodes are healthy; %d more may fail\n", q.Healthy,
 			q.Voters, q.FailureTolerance)
 	}
+	if s.ServiceName != "" {
+		fmt.Fprintf(w, "service\t%s\n", s.ServiceName)
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.Listen)) {
 		fmt.Fprintf(w, "%s\t%s\n", name, s.Listen[name])
 	}

@@ -82,6 +82,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			nodeCommands{c}.setupCommand(),
 			nodeCommands{c}.serveCommand(),
 			clusterCommands{c}.clusterCommand(),
+			clusterCommands{c}.listenCommand(),
 			certificateCommands{c}.certificateCommand(),
 			nodeCommands{c}.settingsCommand(),
 			backupCommands{c}.backupCommand(),

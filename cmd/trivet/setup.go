@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -22,6 +23,8 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 		"Set up the first node, with a domain and an administrator, in an empty directory", 1, 1,
 		nil)
 	fromStdin := cli.PasswordFlag(cmd)
+	service := cmd.Flags().String("service-name", "",
+		"host `name` under which clients reach any node; default: each node's own")
 	load := newNodeFlags(cmd, config.Default())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		admin, err := cli.NewAddressArgument(args[0])
@@ -32,7 +35,12 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		made, err := c.setup(cmd.Context(), admin, s, *fromStdin)
+		if *service != "" {
+			if *service, err = storage.CanonicalDomain(*service); err != nil {
+				return config.Usagef("--service-name: %w", err)
+			}
+		}
+		made, err := c.setup(cmd.Context(), admin, *service, s, *fromStdin)
 		if err != nil {
 			return err
 		}
@@ -63,6 +71,7 @@ type installation struct {
 	Data     string `json:"data"`
 	Node     string `json:"node"`
 	Hostname string `json:"hostname"`
+	Service  string `json:"service_name,omitempty"`
 	Domain   string `json:"domain"`
 	Address  string `json:"address"`            // of the administrator
 	Password string `json:"password,omitempty"` // only if it was generated
@@ -99,7 +108,7 @@ func (i installation) text(w io.Writer, dataFlag string) {
 
 // setup creates the first node in the empty data directory.
 func (c nodeCommands) setup(
-	ctx context.Context, admin string, s config.Settings, fromStdin bool,
+	ctx context.Context, admin, service string, s config.Settings, fromStdin bool,
 ) (installation, error) {
 	unlock, err := c.Dir.LockEmpty()
 	if err != nil {
@@ -122,7 +131,7 @@ func (c nodeCommands) setup(
 		NewAccount: storage.NewAccount{Address: admin, Admin: true, Verifier: verifier},
 		Token:      hash,
 	}
-	records, err := node.SetUp(ctx, c.Dir, first, domain, s)
+	records, err := node.SetUpNamed(ctx, c.Dir, first, domain, service, s)
 	if err != nil {
 		return installation{}, fmt.Errorf("set up %s: %w", c.Dir, err)
 	}
@@ -130,20 +139,20 @@ func (c nodeCommands) setup(
 		Data:     string(c.Dir),
 		Node:     string(s.Node),
 		Hostname: string(s.Hostname),
+		Service:  service,
 		Domain:   domain,
 		Address:  admin,
 		Password: password,
 		Records:  records,
 	}
-	made.URL, made.LocalURL = firstRunURLs(s, token)
+	made.URL, made.LocalURL = firstRunURLs(s, cmp.Or(service, made.Hostname), token)
 	return made, nil
 }
 
-// firstRunURLs returns the setup wizard's links for a token: one with the node's host name and one
+// firstRunURLs returns the setup wizard's links for a token: one with the given host name and one
 // on loopback. A link is empty if the node has no listener for it.
-func firstRunURLs(s config.Settings, token string) (public, local string) {
+func firstRunURLs(s config.Settings, host, token string) (public, local string) {
 	if _, port, err := net.SplitHostPort(s.Listen[config.ListenHTTPS]); err == nil {
-		host := string(s.Hostname)
 		if port != "443" && port != "https" {
 			host = net.JoinHostPort(host, port)
 		}

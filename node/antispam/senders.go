@@ -168,10 +168,11 @@ func (s *Senders) domains(ctx context.Context) ([]string, error) {
 	return slices.Clone(known.domains), err
 }
 
-// names returns the hosted domains and the host names of the nodes.
+// names returns the hosted domains and the host names of the nodes and the service.
 func (s *Senders) names(ctx context.Context) ([]string, error) {
 	names, err := s.domains(ctx)
 	names = append(names, strings.ToLower(s.service.Hostname()))
+	names = append(names, s.service.Names().All()...)
 	if hosts := s.service.cluster.KnownHosts(); hosts != nil {
 		names = append(names, cluster.HostNames(*hosts)...)
 	}

@@ -217,7 +217,7 @@ func (p *Part) publish(c call, id int64) (any, error) {
 	}
 	host := p.WebHost()
 	if host == nil { // a proxy does the TLS
-		host = p.Hostname
+		host = p.PublicName
 	}
 	return Link{"https://" + host() + groupware.LinkPath(secret)}, err
 }

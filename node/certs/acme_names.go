@@ -39,12 +39,12 @@ func canonicalName(name string) (string, error) {
 // wantedName is a name that should have a certificate.
 type wantedName struct {
 	name     string
-	optional bool // a service name, which needs one only if it resolves to this cluster
+	optional bool // it needs one only if it resolves to this cluster
 }
 
 // wantedNames returns the hosts and the distinct names that need a certificate: those of the hosts,
-// the settings and the sites, and the service names under each domain. Wildcards come first,
-// because they may make other orders needless.
+// the service, the settings and the sites, and servicePrefixes under each domain. Wildcards come
+// first, because they may make other orders needless.
 func (m *Manager) wantedNames(
 	ctx context.Context, s ACMESettings,
 ) (hosts []cluster.Host, names []wantedName, err error) {
@@ -69,11 +69,15 @@ func (m *Manager) wantedNames(
 	}
 	add(false, slices.DeleteFunc(slices.Clone(s.Names), func(n string) bool { return !isWildcard(n) })...)
 	add(false, slices.Concat(cluster.HostNames(hosts), s.Names)...)
+	if service := m.ServiceName(); service != "" {
+		add(false, service)
+	}
 	for _, site := range sites.Sites {
 		for _, e := range site.Environments {
 			add(false, e.Hosts...)
 		}
 	}
+	add(true, m.Names().Former...)
 	for _, d := range domains {
 		for _, prefix := range servicePrefixes {
 			add(true, prefix+d.Name)

@@ -11,7 +11,6 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"trivet/internal/base/work"
-	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -59,7 +58,7 @@ func (m *Manager) orderDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ours, holds := cluster.AddressesOf(ctx, m.Resolver, hosts), m.ACME.holds(ctx, client)
+	ours, holds := m.cluster.Addresses(ctx, m.Resolver, hosts), m.ACME.holds(ctx, client)
 	for _, w := range names {
 		got, err := m.ACME.storedLeaf(ctx, client, w.name)
 		if err != nil {

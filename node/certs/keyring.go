@@ -41,7 +41,9 @@ type Keyring struct {
 	store     certificateStore
 	log       *slog.Logger
 	cert, key string // paths; empty if not configured
-	host      string // this node's name, for clients that send no SNI
+	host      string // this node's name, for mail servers that send no SNI
+	// service, if not nil, returns the name for other clients that send none, or "".
+	service func() string
 	// challenge, if not nil, answers a tls-alpn-01 challenge. It returns nil, nil for other
 	// handshakes.
 	challenge func(*tls.ClientHelloInfo) (*tls.Certificate, error)
@@ -97,6 +99,9 @@ func (k *Keyring) Server(protocols ...string) *tls.Config {
 // a sender that supports only older ones would fall back to plain text.
 func (k *Keyring) Exchange() *tls.Config {
 	config := k.Server()
+	config.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+		return k.Named(hello.Context(), hello.ServerName) // MX records name the node
+	}
 	config.CipherSuites = nil
 	config.SessionTicketsDisabled = true
 	return config
@@ -119,6 +124,9 @@ func (k *Keyring) choose(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 		if answer, err := k.challenge(hello); answer != nil || err != nil {
 			return answer, err
 		}
+	}
+	if hello.ServerName == "" && k.service != nil {
+		return k.Named(hello.Context(), k.service())
 	}
 	return k.Named(hello.Context(), hello.ServerName)
 }

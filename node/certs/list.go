@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/paging"
 )
@@ -67,7 +66,7 @@ func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([
 			list, missing[w.name] = append(list, Entry{Names: []string{w.name}, Source: SourceNone}), w
 		}
 	}
-	list, ours := paging.Apply(r, list), cluster.AddressesOf(ctx, m.Resolver, hosts)
+	list, ours := paging.Apply(r, list), m.cluster.Addresses(ctx, m.Resolver, hosts)
 	for i, e := range list {
 		if e.Source == SourceNone {
 			how, obstacle := m.validationOf(ctx, s, missing[e.Names[0]], ours)

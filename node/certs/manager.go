@@ -55,6 +55,7 @@ func (m *Manager) Load() (err error) {
 	}
 	m.ACME = newACME(m)
 	m.Keyring.host, m.Keyring.challenge = strings.ToLower(m.Hostname()), m.ACME.answerALPN
+	m.Keyring.service = m.ServiceName
 	return nil
 }
 

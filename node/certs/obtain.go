@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"trivet/node/cluster"
 	"trivet/node/replica"
 	"trivet/storage"
 )
@@ -46,7 +45,7 @@ func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]O
 			return nil, err
 		}
 	}
-	results, ours := []Obtained{}, cluster.AddressesOf(ctx, m.Resolver, hosts)
+	results, ours := []Obtained{}, m.cluster.Addresses(ctx, m.Resolver, hosts)
 	for _, w := range names {
 		name := w.name
 		how, obstacle := m.validationOf(ctx, s, w, ours)

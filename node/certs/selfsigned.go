@@ -75,11 +75,18 @@ func NewSelfSigned(names []string, key *ecdsa.PrivateKey, now time.Time) ([]byte
 }
 
 // EnsureSelfSigned creates the cluster's self-signed certificate, or reissues it with the same key
-// if it lacks a name or expires soon. The leader calls it.
+// if it lacks a name or expires soon.
 func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	hosts, err := m.cluster.Hosts(ctx)
 	if err != nil {
 		return err
+	}
+	service, err := m.LoadNames(ctx)
+	if err != nil {
+		return err
+	}
+	for _, name := range service.All() {
+		hosts = append(hosts, cluster.Host{Name: name})
 	}
 	names := cluster.HostNames(hosts)
 	before, err := m.Store.Setting(ctx, SettingSelfSigned)
@@ -98,7 +105,11 @@ func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return m.Store.SetSetting(ctx, SettingSelfSigned, made)
+	err = m.Store.SetSetting(ctx, SettingSelfSigned, made)
+	if err == nil && m.Keyring != nil {
+		m.Keyring.refresh(ctx)
+	}
+	return err
 }
 
 // covers reports whether leaf lists all of names.

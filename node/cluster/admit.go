@@ -16,9 +16,11 @@ import (
 	"trivet/storage"
 )
 
-// Paths that are served on the cluster port besides Raft's own.
+// The paths of the cluster port that take a token's secret in place of a client certificate.
 const (
-	pathJoin = "/join" // the only path that needs no client certificate
+	pathJoin     = "/join"
+	pathOffer    = "/join/offer"
+	pathCallBack = "/join/call-back"
 )
 
 // joinRequest is sent by a machine that joins the cluster with a token.
@@ -49,16 +51,33 @@ func joinDenied(cause string) error {
 	}
 }
 
+// issuerOf returns the cluster's authority, or an error unless it has issued secret.
+func (m *Membership) issuerOf(ctx context.Context, secret []byte) (authority, error) {
+	a, err := m.authority(ctx)
+	if err == nil && !a.issuedSecret(secret) {
+		err = joinDenied("the token was not issued by this cluster")
+	}
+	return a, err
+}
+
+// checkInvited returns an error unless secret belongs to an invitation that can still be redeemed.
+func (m *Membership) checkInvited(ctx context.Context, secret []byte) error {
+	if _, err := m.issuerOf(ctx, secret); err != nil {
+		return err
+	}
+	if err := m.ReadBarrier(ctx); err != nil { // another node may have just made the invitation
+		return err
+	}
+	return m.Store.CheckInvitation(ctx, sha256.Sum256(secret), m.Now())
+}
+
 // admit issues a node certificate to the holder of an invitation. A forged secret is refused before
 // anything is written.
 func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) {
 	ctx := r.Context()
-	a, err := m.authority(ctx)
+	a, err := m.issuerOf(ctx, in.Secret)
 	if err != nil {
 		return joinAnswer{}, err
-	}
-	if !a.issuedSecret(in.Secret) {
-		return joinAnswer{}, joinDenied("the token was not issued by this cluster")
 	}
 	if in.Level < m.Store.Level() {
 		return joinAnswer{}, &storage.Error{

@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"time"
 
 	"trivet/node/config"
@@ -23,21 +22,16 @@ type Invitation struct {
 	Expires time.Time `json:"expires"`
 	Replica bool      `json:"replica"`
 	Command string    `json:"command"`
+
+	Address     string   `json:"address"` // at which the other machine must reach this node
+	Listener    Listener `json:"listener"`
+	ServiceName string   `json:"service_name,omitempty"`
 }
 
-// invite creates a join token. Only the hash of its secret is stored.
+// invite opens the cluster listener if necessary, and creates a join token. Only the hash of its
+// secret is stored.
 func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitation, error) {
 	const op = "invite a node"
-	if m.Listeners[config.ListenCluster] == nil {
-		return Invitation{}, &storage.Error{
-			Op:   op,
-			Kind: storage.KindUnavailable,
-			Err:  fmt.Errorf("this node has no listener for other nodes"),
-			Hint: fmt.Sprintf(
-				"add cluster = %q to [listen] in %s, or cluster=%s to --listen, and restart it",
-				defaultClusterListen, m.Dir.SettingsFile(), defaultClusterListen),
-		}
-	}
 	a, err := m.authority(ctx)
 	if err != nil {
 		return Invitation{}, &storage.Error{
@@ -46,6 +40,10 @@ func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitati
 			Err:  err,
 			Hint: "try again in a moment",
 		}
+	}
+	listener, err := m.listenHere(ctx, ListenRequest{Name: config.ListenCluster})
+	if err != nil {
+		return Invitation{}, err
 	}
 	t := Token{authority: a.hash(), expires: m.Now().Add(in.Valid)}
 	if t.addresses, err = m.memberAddresses(ctx); err != nil {
@@ -63,6 +61,10 @@ func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitati
 		Expires: t.expires.UTC().Truncate(time.Second),
 		Replica: in.Replica,
 		Command: "trivet cluster join " + t.String(),
+
+		Address:     m.address(),
+		Listener:    listener,
+		ServiceName: m.ServiceName(),
 	}, nil
 }
 
@@ -85,5 +87,5 @@ func (m *Membership) memberAddresses(ctx context.Context) ([]string, error) {
 // address returns the address at which other nodes reach this node. The node must have a cluster
 // listener.
 func (m *Membership) address() string {
-	return m.Settings.AdvertisedAddress(m.Listeners[config.ListenCluster].Addr())
+	return m.Settings.AdvertisedAddress(m.Listening()[config.ListenCluster].Addr())
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -27,13 +28,17 @@ func clusterAsk(ctx context.Context, config *tls.Config, address, path string, i
 	ctx, cancel := context.WithTimeout(ctx, control.PeerTimeout)
 	defer cancel()
 	transport := &http.Transport{
+		DialContext:       dialNode,
 		TLSClientConfig:   config,
 		ForceAttemptHTTP2: true,
 		DisableKeepAlives: true,
 	}
 	defer transport.CloseIdleConnections()
-	return control.AskPeer(ctx, &http.Client{Transport: transport}, "https://"+address+path, in,
-		out)
+	err := control.AskPeer(ctx, &http.Client{Transport: transport}, "https://"+address+path, in, out)
+	if unreachable, is := errors.AsType[*unreachableError](err); is {
+		return &storage.Error{Op: "this machine", Kind: storage.KindUnavailable, Err: unreachable}
+	}
+	return err
 }
 
 // joinTLS returns a TLS configuration that trusts only the authority with the given hash, which the
@@ -72,42 +77,41 @@ func askToJoin(ctx context.Context, t Token, name string) (*credentials, joinAns
 	if err != nil {
 		return nil, joinAnswer{}, fmt.Errorf("make a certificate request: %w", err)
 	}
+	var answer joinAnswer
+	in := joinRequest{Secret: t.secret[:], Node: name, Request: request, Level: storage.Level}
+	if err := askAny(ctx, t, pathJoin, in, &answer); err != nil {
+		return nil, answer, err
+	}
+	c, err := newCredentials(answer.Authority, answer.Certificate, key)
+	if err == nil && sha256.Sum256(answer.Authority) != t.authority {
+		err = errOtherCluster
+	}
+	return c, answer, err
+}
+
+// askAny sends a request to the token's nodes in turn, until one grants or refuses it.
+func askAny(ctx context.Context, t Token, path string, in, out any) error {
 	var failures []error
 	for _, address := range t.addresses {
-		var answer joinAnswer
-		err := clusterAsk(ctx, joinTLS(t.authority), address, pathJoin, joinRequest{
-			Secret:  t.secret[:],
-			Node:    name,
-			Request: request,
-			Level:   storage.Level,
-		}, &answer)
+		err := clusterAsk(ctx, joinTLS(t.authority), address, path, in, out)
 		switch kind := storage.KindOf(err); {
 		case err == nil:
-			c, err := newCredentials(answer.Authority, answer.Certificate, key)
-			if err == nil && sha256.Sum256(answer.Authority) != t.authority {
-				err = errOtherCluster
-			}
-			return c, answer, err
+			return nil
 		case kind == storage.KindDenied && time.Now().After(t.expires):
-			return nil, answer, fmt.Errorf("the token expired at %s: %w",
-				t.expires.Format(time.RFC3339), err)
+			return fmt.Errorf("the token expired at %s: %w", t.expires.Format(time.RFC3339), err)
 		case kind != storage.KindUnavailable && kind != storage.KindNoQuorum &&
 			kind != storage.KindUnknown:
-			return nil, answer, err
+			return err
 		}
 		failures = append(failures, err)
 	}
-	return nil, joinAnswer{}, fmt.Errorf("no node of the cluster admitted this node: %w",
-		errors.Join(failures...))
+	return fmt.Errorf("no node of the cluster admitted this node: %w", errors.Join(failures...))
 }
-
-// defaultClusterListen is the default address of the cluster listener.
-const defaultClusterListen = ":7000"
 
 // JoinSettings returns the default settings plus a cluster listener.
 func JoinSettings() config.Settings {
 	s := config.Default()
-	s.Listen[config.ListenCluster] = defaultClusterListen
+	s.Listen[config.ListenCluster] = ":" + defaultPorts[config.ListenCluster]
 	return s
 }
 
@@ -116,11 +120,30 @@ type Joined struct {
 	Data    string `json:"data"`
 	Node    string `json:"node"`
 	Replica bool   `json:"replica"`
+
+	Listen   config.ListenMap `json:"listen"`
+	Warnings []string         `json:"warnings,omitempty"`
 }
 
-// Join sets up an empty data directory as a new member of the token's cluster. It checks the
-// directory and the node name before it redeems the token.
+// JoinOptions says what [JoinWith] does before it redeems the token.
+type JoinOptions struct {
+	// Given reports whether the operator has chosen a setting. The listeners, and the settings that
+	// should be equal on all nodes, otherwise come from the cluster. If Given is nil, none do.
+	Given func(key string) bool
+	// Check requires that this machine and the nodes can connect to each other.
+	Check bool
+}
+
+// Join is [JoinWith] without options.
 func Join(ctx context.Context, dir datadir.Dir, t Token, s config.Settings) (Joined, error) {
+	return JoinWith(ctx, dir, t, s, JoinOptions{})
+}
+
+// JoinWith sets up an empty data directory as a new member of the token's cluster. It makes all
+// checks before it redeems the token.
+func JoinWith(
+	ctx context.Context, dir datadir.Dir, t Token, s config.Settings, options JoinOptions,
+) (Joined, error) {
 	unlock, err := dir.LockEmpty()
 	if err != nil {
 		return Joined{}, err
@@ -133,17 +156,53 @@ func Join(ctx context.Context, dir datadir.Dir, t Token, s config.Settings) (Joi
 		return Joined{}, config.Usagef("--node: invalid node name %q: letters, digits, dots, "+
 			"dashes and underscores, at most 63", s.Node)
 	}
+	warnings, err := options.prepare(ctx, t, &s)
+	if err != nil {
+		return Joined{}, err
+	}
 	credentials, answer, err := askToJoin(ctx, t, string(s.Node))
 	if err != nil {
 		return Joined{}, err
 	}
-	if s.ClusterAddress == "" && listensEverywhere(s.Listen[config.ListenCluster]) {
-		s.ClusterAddress = config.Text(answer.From)
-	}
+	defaultAddress(&s, answer.From)
 	err = dir.Install(s, func(partial datadir.Dir) error {
 		return prepareJoined(partial, t, credentials, answer.Replica)
 	})
-	return Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}, err
+	return Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica,
+		Listen: s.Listen, Warnings: warnings}, err
+}
+
+// prepare completes s from the cluster's offer, and checks the network.
+func (options JoinOptions) prepare(
+	ctx context.Context, t Token, s *config.Settings,
+) (warnings []string, err error) {
+	var o offer
+	err = askAny(ctx, t, pathOffer, offerRequest{t.secret[:]}, &o)
+	if _, older := errors.AsType[*json.SyntaxError](err); older { // it refuses the path in plain text
+		return []string{"the cluster runs an earlier release: its listeners were not copied, " +
+			"and reachability was not checked"}, nil
+	}
+	if err == nil && options.Given != nil {
+		err = o.apply(s, options.Given)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defaultAddress(s, o.From)
+	if options.Check {
+		warnings, err = checkReachable(ctx, t, *s, o.Members)
+	}
+	if lacking := o.lacking(s.Listen); len(lacking) > 0 {
+		warnings = append(warnings, "unlike the others, this node will not serve "+strings.Join(lacking, ", "))
+	}
+	return warnings, err
+}
+
+// defaultAddress advertises the address from which the cluster saw a request, unless s implies one.
+func defaultAddress(s *config.Settings, from string) {
+	if s.ClusterAddress == "" && listensEverywhere(s.Listen[config.ListenCluster]) {
+		s.ClusterAddress = config.Text(from)
+	}
 }
 
 func prepareJoined(dir datadir.Dir, t Token, c *credentials, replica bool) error {

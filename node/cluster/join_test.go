@@ -71,6 +71,14 @@ func TestClusterRefuses(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 	})
+	t.Run("a used token gets no offer and no call", func(t *testing.T) {
+		for _, path := range []string{pathOffer, pathCallBack} {
+			err := askAny(t.Context(), good, path, callBackRequest{Secret: good.secret[:], Address: address}, new(any))
+			if storage.KindOf(err) != storage.KindDenied {
+				t.Errorf("%s: %v", path, err)
+			}
+		}
+	})
 	t.Run("nobody there", func(t *testing.T) {
 		wrong := good
 		gone := httptest.NewServer(nil)

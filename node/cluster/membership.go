@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,7 @@ type Membership struct {
 	Certificates Certificates
 
 	identity  *identity
+	opening   sync.Mutex // serialises the opening of listeners
 	loginKey  []byte
 	lastHosts atomic.Pointer[[]Host]
 }
@@ -235,7 +237,7 @@ func (m *Membership) SettleOnce(ctx context.Context) bool {
 
 // settle performs one round of Run. It returns nil if no work remains.
 func (m *Membership) settle(ctx context.Context) error {
-	if m.Listeners[config.ListenCluster] != nil {
+	if m.listens() {
 		if err := m.renewCertificate(ctx); err != nil {
 			m.Log.Warn("cannot renew this node's certificate; will retry", "error", err)
 		}
@@ -253,10 +255,13 @@ func (m *Membership) settle(ctx context.Context) error {
 			return err
 		}
 	}
+	if _, err := m.LoadNames(ctx); err != nil {
+		return err
+	}
 	if err := m.refreshHosts(ctx); err != nil {
 		return err
 	}
-	if m.Listeners[config.ListenCluster] == nil {
+	if !m.listens() {
 		return m.RaiseLevel(ctx)
 	}
 	members, err := m.Raft.Members(ctx)
@@ -281,22 +286,27 @@ func (m *Membership) settle(ctx context.Context) error {
 	return m.RaiseLevel(ctx)
 }
 
-// Configure loads the login key and, if the node has a cluster listener, loads its credentials and
-// adds the peer transport to the Raft configuration.
+// Configure loads what the node needs from the state at its start, and adds the peer transport to
+// the Raft configuration. A node without a cluster listener gets the transport too, unless it is
+// offline, so that it can open the listener later.
 func (m *Membership) Configure(to *raft.Config) (err error) {
-	if m.loginKey, err = m.readLoginKey(context.Background()); err != nil &&
-		m.Store.Damaged() == nil {
+	ctx := context.Background()
+	if m.loginKey, err = m.readLoginKey(ctx); err == nil {
+		_, err = m.LoadNames(ctx)
+	}
+	if err != nil && m.Store.Damaged() == nil {
 		return err
 	}
-	listener := m.Listeners[config.ListenCluster]
+	listener := m.ToServe()[config.ListenCluster]
 	if listener == nil {
 		return nil
 	}
-	if err := m.identity.load(m.Dir); err != nil {
-		return err
-	}
-	if err := m.renewCertificate(context.Background()); err != nil && m.Store.Damaged() == nil {
-		return err
+	to.Address = m.ID() // as in the configuration of a new cluster
+	if m.listens() {
+		to.Address = m.address()
+		if err := m.loadCredentials(ctx); err != nil {
+			return err
+		}
 	}
 	peers, err := m.Dir.Peers()
 	if err != nil {
@@ -305,11 +315,25 @@ func (m *Membership) Configure(to *raft.Config) (err error) {
 	to.Barred = m.barred
 	to.Version, to.Level = m.Version, storage.Level
 	to.Listener = listener
-	to.Address = m.Settings.AdvertisedAddress(listener.Addr())
 	to.ServerTLS, to.ClientTLS = m.identity.serverTLS, m.identity.clientTLS
 	to.Joining, to.Peers, to.Replica = m.Dir.Joining(), peers, m.Dir.Replica()
 	to.Hosts = m.hostAddresses
-	to.Public = map[string]http.Handler{pathJoin: control.PeerHandler(m.admit)}
+	to.Public = map[string]http.Handler{
+		pathJoin:     control.PeerHandler(m.admit),
+		pathOffer:    control.PeerHandler(m.serveOffer),
+		pathCallBack: control.PeerHandler(m.callBack),
+	}
+	return nil
+}
+
+// loadCredentials reads this node's certificate, and issues one if it is missing or due.
+func (m *Membership) loadCredentials(ctx context.Context) error {
+	if err := m.identity.load(m.Dir); err != nil {
+		return err
+	}
+	if err := m.renewCertificate(ctx); err != nil && m.Store.Damaged() == nil {
+		return err
+	}
 	return nil
 }
 
@@ -332,11 +356,14 @@ func (m *Membership) ResetAuthority(ctx context.Context) error {
 // Operations returns the control operations for cluster membership.
 func (m *Membership) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
-		"status":           control.Op(m.Status),
-		"cluster.invite":   control.Op(m.invite),
-		"cluster.remove":   control.Op(m.removeNode),
-		"cluster.transfer": control.Op(m.transfer),
-		"cluster.skip":     control.Op(m.skipEntry),
+		"status":            control.Op(m.Status),
+		"cluster.invite":    control.Op(m.invite),
+		"cluster.listen":    control.Op(m.listen),
+		"cluster.name":      control.Op(m.SetName),
+		"cluster.name.show": control.Op(m.showName),
+		"cluster.remove":    control.Op(m.removeNode),
+		"cluster.transfer":  control.Op(m.transfer),
+		"cluster.skip":      control.Op(m.skipEntry),
 	}
 }
 
@@ -355,10 +382,14 @@ func (m *Membership) Feature() feature.Part {
 	return feature.Part{
 		Name:       "cluster",
 		Operations: m.Operations(),
-		Reads:      []string{"status"},
-		Changes:    []string{"cluster.invite", "cluster.remove", "cluster.skip", "cluster.transfer"},
-		Peers:      m.PeerHandlers(),
-		Jobs:       feature.Loop("publish this node's details", work.Internal, m.Run),
-		None:       feature.Pages | feature.Findings,
+		Reads:      []string{"cluster.name.show", "status"},
+		Changes: []string{
+			"cluster.invite", "cluster.listen", "cluster.name", "cluster.remove", "cluster.skip",
+			"cluster.transfer",
+		},
+		Peers:     m.PeerHandlers(),
+		Jobs:      feature.Loop("publish this node's details", work.Internal, m.Run),
+		EarlyJobs: feature.Loop("follow the service name", work.Internal, m.followName),
+		None:      feature.Pages | feature.Findings,
 	}
 }

@@ -162,6 +162,7 @@ func (m *Membership) serveSkip(w http.ResponseWriter, r *http.Request) {
 func (m *Membership) PeerHandlers() map[string]http.Handler {
 	return map[string]http.Handler{
 		pathBlocked: http.HandlerFunc(m.serveBlocked),
+		pathListen:  control.PeerHandler(m.serveListen),
 		pathSkip:    http.HandlerFunc(m.serveSkip),
 	}
 }

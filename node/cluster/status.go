@@ -27,6 +27,7 @@ type Status struct {
 	Listen       map[string]string `json:"listen"`
 	Nodes        []NodeStatus      `json:"nodes"`
 	Version      string            `json:"version"`
+	ServiceName  string            `json:"service_name,omitempty"`
 	// feature level of the state: every node's release has at least that
 	Level int `json:"level"`
 }
@@ -61,7 +62,8 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 		Term:         s.Term,
 		AppliedIndex: s.Applied,
 		CommitIndex:  s.Commit,
-		Listen:       m.Listeners.Addresses(),
+		Listen:       m.Listening().Addresses(),
+		ServiceName:  m.ServiceName(),
 		Version:      m.Version,
 		Level:        m.Store.Level(),
 	}

@@ -119,7 +119,7 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 	}
 	d.smarthost = zone.SmarthostOf(routes, "")
 	if !in.Offline {
-		d.ours = cluster.AddressesOf(ctx, resolver, d.hosts)
+		d.ours = n.cluster.Addresses(ctx, resolver, d.hosts)
 	}
 	return d, nil
 }

@@ -46,7 +46,7 @@ func (d *checkup) oauthIssuer(ctx context.Context) (none health.Finding, err err
 	case auth.LoopbackHost(u):
 		f.Found = health.Say("oauth-loopback", self)
 		f.Advice = health.Say("oauth-loopback-advice")
-	case len(names) > 1 && slices.Contains(names, u.Hostname()):
+	case len(names) > 1 && slices.Contains(names, u.Hostname()) && u.Hostname() != d.node.ServiceName():
 		f.Found = health.Say("oauth-one-node", self)
 		f.Advice = health.Say("oauth-one-node-advice")
 	case !d.servesPages(ctx, u):

@@ -118,7 +118,11 @@ func (d *checkup) certificates(ctx context.Context) []health.Finding {
 	if err != nil {
 		return failing(health.Say("certificates"), err)(ctx)
 	}
-	return slices.Concat([]health.Finding{d.hostCertificate(ctx)}, heldOrders(list), d.overdue(list))
+	var presented []health.Finding
+	for _, name := range slices.Compact([]string{d.node.cluster.Self().Name, d.node.PublicName()}) {
+		presented = append(presented, d.hostCertificate(ctx, name))
+	}
+	return slices.Concat(presented, heldOrders(list), d.overdue(list))
 }
 
 // heldOrders returns a finding for each request of the CA to wait.
@@ -199,9 +203,8 @@ func renewalAdvice(l certs.Entry) web.Phrase {
 	return health.Say("renew-self")
 }
 
-// hostCertificate checks the certificate that other mail servers see.
-func (d *checkup) hostCertificate(ctx context.Context) health.Finding {
-	name := d.node.cluster.Self().Name
+// hostCertificate checks the certificate that is presented for a name.
+func (d *checkup) hostCertificate(ctx context.Context, name string) health.Finding {
 	f := health.Finding{Check: health.Say("certificate-of", name), Status: health.OK}
 	pair, err := d.node.certs.Keyring.Named(ctx, name)
 	if err != nil {

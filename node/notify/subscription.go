@@ -31,7 +31,7 @@ func (n *Notifier) Sender(ctx context.Context) (webpush.Sender, error) {
 	}
 	domains, err := n.replica.Store.Domains(ctx)
 	return webpush.Sender{Transport: n.transport, Key: key, Now: n.now,
-		Contact: contact(domains, n.replica.Hostname())}, err
+		Contact: contact(domains, n.replica.PublicName())}, err
 }
 
 // contact returns the operator's contact for push services. Apple refuses one whose name is not

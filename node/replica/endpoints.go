@@ -7,7 +7,6 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"strings"
 
 	"trivet/node/config"
 	"trivet/web"
@@ -23,7 +22,7 @@ func (r *Replica) Links(ctx context.Context) (pages.Links, error) {
 // errNoPages reports that no link can be built because there is no HTTPS listener.
 var errNoPages = errors.New("there is no listener for https, so nobody can be given a link")
 
-// PageURL returns the public URL of a path on this node's web server.
+// PageURL returns the public URL of a path.
 func (r *Replica) PageURL(path string) (string, error) {
 	host := r.WebHost()
 	if host == nil {
@@ -63,8 +62,8 @@ func (r *Replica) port(name string) int {
 	return port
 }
 
-// WebHost returns a function that yields the host, with its port unless that is 443, for HTTPS
-// URLs. It returns nil if there is no HTTPS listener.
+// WebHost returns a function that yields the public name, with its port unless that is 443, for
+// HTTPS URLs. It returns nil if there is no HTTPS listener.
 func (r *Replica) WebHost() func() string {
 	port := r.port(config.ListenHTTPS)
 	if port == 0 {
@@ -72,9 +71,9 @@ func (r *Replica) WebHost() func() string {
 	}
 	return func() string {
 		if port == defaultHTTPS {
-			return strings.ToLower(r.Hostname())
+			return r.PublicName()
 		}
-		return net.JoinHostPort(strings.ToLower(r.Hostname()), strconv.Itoa(port))
+		return net.JoinHostPort(r.PublicName(), strconv.Itoa(port))
 	}
 }
 

@@ -29,6 +29,8 @@ type Replica struct {
 	Resolver *dns.Resolver
 	Disk     *datadir.DiskSpace
 
+	pending    map[string]*pendingListener
+	names      nameCache
 	failpoint  func(site string) error
 	servingSQL atomic.Int64 // SQL requests from other nodes in progress
 }
@@ -37,7 +39,7 @@ type Replica struct {
 type Config struct {
 	Dir       datadir.Dir
 	Settings  config.Settings
-	Listeners config.Listeners // the open listeners
+	Listeners config.Listeners // those opened at the start; see [Replica.Listening]
 	Log       *slog.Logger
 	Version   string // of this binary
 }
@@ -45,6 +47,7 @@ type Config struct {
 // Open opens the state for reading. Writes need [Replica.OpenLog] and [Replica.Attach].
 func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	r = &Replica{Config: c, Now: clock.New(), Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
+	r.pending = pendingListeners(c.Listeners)
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {
 		return nil, err
 	}

@@ -132,8 +132,9 @@ func (s *Service) listsHost(ctx context.Context, host string) bool {
 	})
 }
 
+// isNode reports whether host names a node, or the service as a whole.
 func (s *Service) isNode(host string) bool {
 	known := s.parts.Cluster.KnownHosts()
-	return strings.EqualFold(host, s.Hostname()) ||
+	return s.HasName(host) ||
 		known != nil && slices.Contains(cluster.HostNames(*known), host)
 }

@@ -81,7 +81,7 @@ func (s upstreams) dialUntrusted(
 // listensAt reports whether an address reaches one of this node's listeners.
 func (s upstreams) listensAt(target netip.AddrPort) bool {
 	to := target.Addr().Unmap().WithZone("")
-	for _, l := range s.Listeners {
+	for _, l := range s.Listening() {
 		own, err := netip.ParseAddrPort(l.Addr().String())
 		if err == nil && own.Port() == target.Port() && (to == own.Addr().Unmap() ||
 			to.IsUnspecified() || own.Addr().IsUnspecified() && isLocal(to)) {

@@ -73,8 +73,8 @@ func (s *Service) addClient(ctx context.Context, in NewClient) (out Registered, 
 	return out, err
 }
 
-// settleIssuer returns the issuer URL. If clients know none yet, it sets url, which defaults to this
-// node's.
+// settleIssuer returns the issuer URL. If clients know none yet, it sets url, which defaults to the
+// public name.
 func (s *Service) settleIssuer(ctx context.Context, op, known, url string) (_ string, err error) {
 	switch url = strings.TrimSuffix(url, "/"); {
 	case known != "" && (url == "" || url == known):

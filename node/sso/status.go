@@ -127,7 +127,7 @@ func (s *Service) try(ctx context.Context, at storage.IdentitySource) error {
 	return value.try(ctx, s.callback(at))
 }
 
-// callback returns a domain's redirect URI on this node.
+// callback returns a domain's redirect URI.
 func (s *Service) callback(at storage.IdentitySource) string {
-	return "https://" + s.Hostname() + pages.CallbackPath + at.Domain
+	return "https://" + s.PublicName() + pages.CallbackPath + at.Domain
 }

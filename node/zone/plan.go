@@ -94,6 +94,7 @@ func (g group) contests(r dnsprovider.Record) bool {
 type planner struct {
 	domain  string
 	hosts   []string
+	service string // the service name, or ""
 	records []Record
 	owned   []dnsprovider.Record
 	replace []string
@@ -111,7 +112,7 @@ type planner struct {
 
 func newPlanner(p publication, owned []dnsprovider.Record, replace []string, d Lookups) *planner {
 	planner := &planner{domain: p.Domain, hosts: cluster.HostNames(p.Hosts), records: p.records(),
-		owned: owned, dns: d}
+		service: p.Service, owned: owned, dns: d}
 	for _, name := range replace {
 		planner.replace = append(planner.replace, strings.ToLower(strings.TrimSuffix(name, ".")))
 	}
@@ -231,7 +232,8 @@ func (p *planner) planByHand(r dnsprovider.Record, why string) {
 }
 
 // identity returns a text that is equal for two records of one name that have the same effect.
-// Priorities and weights are the administrator's to tune, and an alias may name any node.
+// Priorities and weights are the administrator's to tune. Without a service name, an alias may name
+// any node.
 func (p *planner) identity(r dnsprovider.Record) string {
 	fields := strings.Fields(r.Value)
 	switch {
@@ -239,7 +241,7 @@ func (p *planner) identity(r dnsprovider.Record) string {
 		return "MX " + fields[1]
 	case r.Type == "SRV" && len(fields) == 4:
 		return "SRV " + fields[2] + " " + fields[3]
-	case r.Type == "CNAME" && slices.Contains(p.hosts, strings.TrimSuffix(r.Value, ".")):
+	case r.Type == "CNAME" && p.service == "" && slices.Contains(p.hosts, strings.TrimSuffix(r.Value, ".")):
 		return "CNAME of a node"
 	case purposeOf(r) == purposeDKIM:
 		return "DKIM " + keyOf(r.Value)
@@ -336,7 +338,7 @@ func (p *planner) planOther(g group, c comparison) {
 	}
 	replace := name != "" && p.mayReplace(name)
 	policy := slices.Contains([]string{purposeSPF, purposeDMARC, purposeTLSRPT}, g.purpose)
-	harmless := g.purpose == purposeDKIM || slices.Contains(p.hosts, g.name)
+	harmless := g.purpose == purposeDKIM || p.isOurs(g.name)
 	switch {
 	case len(c.foreign) > 0 && !replace:
 		p.keep(c.foreign, name)
@@ -355,12 +357,17 @@ func (p *planner) planOther(g group, c comparison) {
 	}
 }
 
-// leadHere reports whether all of records name a node or the address of one.
+// isOurs reports whether name is the host name of a node or the service.
+func (p *planner) isOurs(name string) bool {
+	return slices.Contains(p.hosts, name) || p.service != "" && name == p.service
+}
+
+// leadHere reports whether all of records name a node or the service, or one of their addresses.
 func (p *planner) leadHere(records []dnsprovider.Record) bool {
 	return !slices.ContainsFunc(records, func(r dnsprovider.Record) bool {
-		return !slices.Contains(p.hosts, strings.TrimSuffix(r.Value, ".")) &&
+		return !p.isOurs(strings.TrimSuffix(r.Value, ".")) &&
 			!slices.ContainsFunc(p.present, func(address dnsprovider.Record) bool {
-				return slices.Contains(p.hosts, address.Name) && address.Value == r.Value
+				return p.isOurs(address.Name) && address.Value == r.Value
 			})
 	})
 }

@@ -141,15 +141,19 @@ func (z *Zones) Check(ctx context.Context, in control.Named) ([]health.Finding, 
 	if err != nil {
 		return nil, err
 	}
+	findings, err := z.checkLive(ctx, p, p.records())
+	if err := ctx.Err(); err != nil {
+		return nil, &storage.Error{Op: "check " + p.Domain, Kind: storage.KindUnavailable, Err: err}
+	}
+	return findings, err
+}
+
+func (z *Zones) checkLive(ctx context.Context, p publication, records []Record) ([]health.Finding, error) {
 	resolver, err := z.Settings.NewResolver()
 	if err != nil {
 		return nil, err
 	}
 	check := &zoneCheck{dns: resolver, p: p, ours: cluster.AddressesOf(ctx, resolver, p.Hosts),
 		ipv6: z.Settings.Queue.IPv6}
-	findings := check.checkRecords(ctx, p.records())
-	if err := ctx.Err(); err != nil {
-		return nil, &storage.Error{Op: "check " + p.Domain, Kind: storage.KindUnavailable, Err: err}
-	}
-	return findings, nil
+	return check.checkRecords(ctx, records), nil
 }

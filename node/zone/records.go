@@ -30,15 +30,19 @@ type Record struct {
 	check checkKind // compares the record with the live DNS
 }
 
+// unknownAddress is the placeholder for the address of a node that does not know its own.
+const unknownAddress = "<public IPv4 address>"
+
 const RecordTTL = 3600 // seconds
 
 // publication holds the data from which a domain's records are generated.
 type publication struct {
-	Domain string
-	Hosts  []cluster.Host // all nodes, this one first
-	Keys   []DKIMKey
-	STS    web.STSPolicy
-	Ports  web.Services // this node's public ports
+	Domain  string
+	Hosts   []cluster.Host // all nodes, this one first
+	Service string         // the service name, or ""
+	Keys    []DKIMKey
+	STS     web.STSPolicy
+	Ports   web.Services // this node's public ports
 
 	// Smarthost relays the domain's outgoing mail. It is nil if the hosts deliver directly.
 	Smarthost *storage.QueueRoute
@@ -50,7 +54,7 @@ func (z *Zones) publication(ctx context.Context, name string) (publication, erro
 	if err != nil {
 		return publication{}, err
 	}
-	p := publication{Domain: domain.Name}
+	p := publication{Domain: domain.Name, Service: z.ServiceName()}
 	if p.Hosts, err = z.cluster.Hosts(ctx); err != nil {
 		return p, err
 	}
@@ -82,9 +86,10 @@ func (z *Zones) Records(ctx context.Context, in control.Named) ([]Record, error)
 
 // records returns all records: first those in the domain's zone, then those in other zones.
 func (p publication) records() []Record {
-	out := slices.Concat(p.mail(), p.hostRecords(), p.senders(), p.security(), p.services())
+	out := slices.Concat(p.mail(), p.serviceRecords(), p.hostRecords(), p.senders(), p.security(), p.services())
 	for i := range out {
-		out[i].TTL, out[i].Reason = RecordTTL, out[i].Why.String()
+		out[i].TTL = cmp.Or(out[i].TTL, RecordTTL)
+		out[i].Reason = out[i].Why.String()
 		out[i].Zone = p.zoneOf(out[i].Name)
 	}
 	slices.SortStableFunc(out, func(a, b Record) int {
@@ -158,6 +163,9 @@ func (p publication) hostsByName() []cluster.Host {
 func (p publication) hostRecords() []Record {
 	var out []Record
 	for _, h := range p.Hosts {
+		if h.Name == p.Service {
+			continue // see serviceRecords
+		}
 		for _, ip := range h.Addresses {
 			out = append(out, Record{
 				Name:  h.Name + ".",
@@ -171,7 +179,7 @@ func (p publication) hostRecords() []Record {
 			out = append(out, Record{
 				Name:  h.Name + ".",
 				Type:  "A",
-				Value: "<public IPv4 address>",
+				Value: unknownAddress,
 				Todo:  true,
 				check: checkAddress,
 				Why:   health.Say("why-address-todo"),
@@ -316,11 +324,11 @@ func (p publication) services() []Record {
 		if strings.HasPrefix(s.name, "_pop3") {
 			priority = 10 // clients that speak both choose IMAP (RFC 6186 section 3.4)
 		}
-		for _, h := range p.hostsByName() {
+		for _, target := range p.clientNames() {
 			out = append(out, Record{
 				Name:  s.name + "._tcp." + p.Domain + ".",
 				Type:  "SRV",
-				Value: fmt.Sprintf("%d 1 %d %s.", priority, s.port, h.Name),
+				Value: fmt.Sprintf("%d 1 %d %s.", priority, s.port, target),
 				Why:   s.why,
 				check: checkSRV,
 			})
@@ -330,19 +338,25 @@ func (p publication) services() []Record {
 				Value: QuotedText(davPath), Why: s.why, check: checkDAVPath})
 		}
 	}
-	for _, h := range p.hostsByName() { // an SRV target must not be an alias (RFC 2782)
+	for _, target := range p.clientNames() { // an SRV target must not be an alias (RFC 2782)
 		out = append(out, Record{Name: "_autodiscover._tcp." + p.Domain + ".", Type: "SRV",
-			Value: "0 1 443 " + h.Name + ".", Why: health.Say("why-outlook"), check: checkSRV})
+			Value: "0 1 443 " + target + ".", Why: health.Say("why-outlook"), check: checkSRV})
 	}
 	out = append(out, p.alias("autoconfig.", health.Say("why-autoconfig"), checkHere)...)
 	return append(out, p.alias("autodiscover.", health.Say("why-autodiscover"), checkHere)...)
 }
 
-// alias returns the records that point a name at the cluster. That is a CNAME to this host or, with
-// several nodes whose addresses are known, address records for all of them, so that the name
-// survives a node failure.
+// alias returns the records that point a name at the cluster. That is a CNAME to the service name.
+// Without one it is a CNAME to this host or, with several nodes whose addresses are known, address
+// records for all of them, so that the name survives a node failure.
 func (p publication) alias(prefix string, why health.Phrase, check checkKind) []Record {
 	name := prefix + p.Domain + "."
+	if name == p.Service+"." {
+		return nil
+	}
+	if p.Service != "" {
+		return []Record{{Name: name, Type: "CNAME", Value: p.Service + ".", Why: why, check: checkServiceAlias}}
+	}
 	known := !slices.ContainsFunc(p.Hosts, func(h cluster.Host) bool {
 		return len(h.Addresses) == 0
 	})

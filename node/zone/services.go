@@ -2,7 +2,6 @@ package zone
 
 import (
 	"context"
-	"strings"
 
 	"trivet/node/cluster"
 	"trivet/storage"
@@ -32,7 +31,7 @@ func (z *Zones) Services(ctx context.Context, name string) (web.Services, bool, 
 		hosts = &found
 	}
 	s := z.Ports()
-	s.Domain, s.Host, s.STS = domain.Name, strings.ToLower(z.Hostname()), stsPolicy(*hosts)
+	s.Domain, s.Host, s.STS = domain.Name, z.PublicName(), stsPolicy(*hosts)
 	return s, true, nil
 }
 

@@ -18,7 +18,8 @@ type Zones struct {
 	// NeedsProvider reports whether certificates depend on the DNS provider of a zone.
 	NeedsProvider func(ctx context.Context, zone string) (bool, error)
 
-	cluster *cluster.Membership
+	cluster     *cluster.Membership
+	lastMissing missingCache
 }
 
 // New returns the zones of the domains of a cluster.
@@ -51,6 +52,7 @@ func (z *Zones) hostedDomain(ctx context.Context, name string) (storage.Domain, 
 func (z *Zones) Operations() map[string]control.Operation {
 	return control.Merge(
 		map[string]control.Operation{
+			"cluster.dns":  control.Op(z.missingRecords),
 			"domain.dns":   control.Op(z.Records),
 			"domain.check": health.Op(z.Check),
 		},
@@ -67,7 +69,7 @@ func (z *Zones) Feature() feature.Part {
 		Operations: z.Operations(),
 		Reads: []string{
 			"dkim.list", "domain.check", "domain.dns", "domain.provider.list", "domain.publish.plan",
-			"domain.publish.status",
+			"domain.publish.status", "cluster.dns",
 		},
 		Changes: []string{
 			"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",

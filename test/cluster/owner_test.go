@@ -77,7 +77,8 @@ func TestRootWorksAsTheOwner(t *testing.T) {
 	do(&harness.Node{T: t, Data: serviceDir(t)}, "restore", private, "--identity", key)
 
 	invitation := strings.Fields(jsonField(t, do(n, "cluster", "invite"), "command"))
-	do(&harness.Node{T: t, Data: serviceDir(t)}, "cluster", "join", invitation[3])
+	do(&harness.Node{T: t, Data: serviceDir(t)}, "cluster", "join", invitation[3],
+		"--listen", "cluster="+harness.FreeAddr(t))
 
 	stray := filepath.Join(n.Data, "local", "stray")
 	if err := os.Mkdir(stray, 0o700); err != nil {

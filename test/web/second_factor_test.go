@@ -126,13 +126,13 @@ func TestBrowserSecondFactor(t *testing.T) {
 // Somebody makes a passkey and logs in with it. Chromium has a device for that which is not there. A passkey is of a name, so not of 127.0.0.1.
 func TestBrowserPasskey(t *testing.T) {
 	t.Parallel()
-	n, _ := harness.NewTLSNode(t, "--resolver", "off")
+	n, _ := harness.NewTLSNode(t, "--resolver", "off", "--hostname", "mx1.localhost")
 	b := browser.New(t, n)
 	_, port, err := net.SplitHostPort(n.At("http"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.URL = "http://localhost:" + port
+	b.URL = "http://mx1.localhost:" + port
 	if _, err := chromedp.Call(b.Ctx, webauthn.Enable, webauthn.EnableParams{}); err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +148,9 @@ func TestBrowserPasskey(t *testing.T) {
 		chromedp.Click("form[action$='passkey/new'] button"), chromedp.WaitVisible("tv-passkey button"))
 	b.Shots("passkey")
 	b.Do("make it", chromedp.Click("tv-passkey button"), chromedp.WaitVisible(".codes"))
-	for range 2 {
+	// The passkey survives when the service takes the node's name, and when it takes another.
+	for _, service := range []string{"mx1.localhost", "mail.localhost"} {
+		n.Command("", "cluster", "name", service)
 		b.Open("/account")
 		b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
 		b.LogIn("admin@"+domain, password)

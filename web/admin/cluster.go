@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// clusterActions are the forms that invite, verify and remove nodes, and transfer leadership.
+// clusterActions are the forms of the cluster page.
 var clusterActions = map[string]action{
 	"invite": {op: "cluster.invite", show: true, input: func(_ *call, f form) (any, error) {
 		valid, err := f.hours("hours")
@@ -14,6 +14,12 @@ var clusterActions = map[string]action{
 		}
 		return object{"valid": valid, "replica": f.on("replica")}, err
 	}},
+	"service-name": {op: "cluster.name", input: named("name")},
+	"service-forget": {op: "cluster.name", subject: by("name"), sure: "service.sure-forget",
+		input: func(_ *call, f form) (any, error) {
+			return object{"name": f.text("name"), "forget": true}, nil
+		}},
+	"listen": {op: "cluster.listen", input: named("name")},
 	"verify": {
 		op: "verify.begin",
 		input: func(_ *call, f form) (any, error) {
@@ -43,21 +49,21 @@ type (
 		Listen                         map[string]string // addresses by listener name
 		Nodes                          []member
 		Quorum                         struct {
-			Voters           int
+			Voters, Healthy  int
 			FailureTolerance int `json:"failure_tolerance"`
 		}
 	}
 	member struct {
-		ID, Role, Address, Problem, Version string
-		Replica, Ready                      bool
-		InContact                           bool    `json:"in_contact"`
-		AppliedIndex                        uint64  `json:"applied_index"`
-		LagEntries                          uint64  `json:"lag_entries"`
-		LagSeconds                          float64 `json:"lag_seconds"`
-		LastContact                         int64   `json:"last_contact_ms"`
-		FreeBytes                           int64   `json:"free_bytes"`
-		Full                                bool    `json:"disk_full"`
-		ClockSkew                           int64   `json:"clock_skew_ms"`
+		ID, Host, Role, Address, Problem, Version string
+		Replica, Ready                            bool
+		InContact                                 bool    `json:"in_contact"`
+		AppliedIndex                              uint64  `json:"applied_index"`
+		LagEntries                                uint64  `json:"lag_entries"`
+		LagSeconds                                float64 `json:"lag_seconds"`
+		LastContact                               int64   `json:"last_contact_ms"`
+		FreeBytes                                 int64   `json:"free_bytes"`
+		Full                                      bool    `json:"disk_full"`
+		ClockSkew                                 int64   `json:"clock_skew_ms"`
 	}
 )
 
@@ -90,6 +96,28 @@ func (m member) Lag() float64 { return math.Round(m.LagSeconds*10) / 10 }
 type clusterPage struct {
 	status
 	Check job[verification]
+	Names struct {
+		Service string   `json:"service_name"`
+		Former  []string `json:"former_names"`
+		Issuer  string
+	}
+	DNS *missingRecords // nil if they were not checked
+}
+
+// missingRecords lists the DNS records of the nodes and the service that are absent or wrong.
+type missingRecords struct {
+	Findings  findings
+	Unchecked int // domains
+}
+
+// OwnHost returns the host name of this node.
+func (s status) OwnHost() string {
+	for _, m := range s.Nodes {
+		if m.ID == s.Node {
+			return m.Host
+		}
+	}
+	return ""
 }
 
 // verification is the result of checking this node's files, messages and state.
@@ -106,8 +134,13 @@ type verification struct {
 
 func loadCluster(c *call) (any, error) {
 	var p clusterPage
-	return &p, c.askAll([]question{
+	err := c.askAll([]question{
 		{"status", object{}, &p.status},
 		{"errand.show", object{"name": "verify"}, &p.Check},
+		{"cluster.name.show", object{}, &p.Names},
 	})
+	if err == nil && p.Ready && (len(p.Nodes) > 1 || p.Names.Service != "") {
+		err = c.ask("cluster.dns", object{}, &p.DNS)
+	}
+	return &p, err
 }

@@ -120,7 +120,7 @@ type ssoPage struct {
 }
 
 func loadSSO(c *call) (any, error) {
-	p := ssoPage{Host: c.req.Host}
+	p := ssoPage{Host: c.PublicHost()}
 	err := c.askAll([]question{{"sso.list", object{}, &p}, {"sso.client.list", object{}, &p},
 		{"fetch.client.list", object{}, &p.Sources}})
 	add := func(kind string, all []object) {

@@ -98,7 +98,7 @@ type page struct {
 func (p *page) Manages() bool { return p.One.Access >= collection.Manage }
 
 // Origin returns the origin for devices. It is always HTTPS, possibly through a proxy.
-func (p *page) Origin() string { return "https://" + p.Host }
+func (p *page) Origin() string { return "https://" + p.Visit.PublicHost() }
 
 // SecretLink returns the collection's public URL.
 func (p *page) SecretLink() string { return p.Origin() + groupware.LinkPath(p.One.Link) }

@@ -62,7 +62,7 @@ func (d view) Charts() []chart { return charts(d.Log.Counts, time.Now()) }
 func (p *pages) render(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, o outcome, failure error,
 ) (err error) {
-	data := &view{outcome: o, Form: r.URL.Query(), URL: p.backend.URL, Origin: "https://" + r.Host}
+	data := &view{outcome: o, Form: r.URL.Query(), URL: p.backend.URL, Origin: "https://" + v.PublicHost()}
 	page := web.View{Title: "sites.title", Data: data, Styles: []string{"admin.css", "sites.css"},
 		Modules: []string{"save.js"}}
 	if failure != nil {

@@ -1,0 +1,25 @@
+package web
+
+import "net/http"
+
+// Names knows the host names of an installation. Its methods must not block.
+type Names interface {
+	// ServiceName returns the name under which clients reach any node, or "" if there is none.
+	ServiceName() string
+	// HasName reports whether a name is this node's, or is or was the service's.
+	HasName(name string) bool
+}
+
+// PublicHost returns the host for URLs that the visitor copies into other programs: that of the
+// service if it has a name, and otherwise that of the request.
+func (v *Visit) PublicHost() string { return v.host }
+
+func (s *Shell) publicHost(r *http.Request) string {
+	if s.names == nil || s.host == nil {
+		return r.Host
+	}
+	if service := s.names.ServiceName(); service == "" || service == hostname(r.Host) {
+		return r.Host // with the port of a load balancer, if that differs
+	}
+	return s.host()
+}
