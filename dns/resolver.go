@@ -52,6 +52,7 @@ type Resolver struct {
 	cache   *cache
 	flight  singleflight.Group
 	slots   chan struct{} // semaphore for queries in flight
+	check   func() error  // see SetCheck
 }
 
 // New returns a Resolver. Zero numbers in cfg select the defaults.
@@ -64,11 +65,16 @@ func New(cfg Config) *Resolver {
 		cfg.Clock = time.Now
 	}
 	r := &Resolver{cfg: cfg, cache: newCache(cfg.CacheEntries, cfg.Clock), slots: make(chan struct{}, cfg.Concurrency)}
+	r.check = func() error { return nil }
 	for _, address := range cfg.Servers {
 		r.servers = append(r.servers, &server{address: address, trusted: cfg.Trusted || onLoopback(address), clock: cfg.Clock})
 	}
 	return r
 }
+
+// SetCheck makes queries fail, without being sent, whenever check returns an error. Call it before
+// the first lookup.
+func (r *Resolver) SetCheck(check func() error) { r.check = check }
 
 func onLoopback(address string) bool {
 	addrPort, err := netip.ParseAddrPort(address)
@@ -118,6 +124,9 @@ func (r *Resolver) find(ctx context.Context, qtype uint16, name string) (*answer
 // askOnce queries the servers, or joins an identical query in flight, and caches the answer. The
 // query continues after ctx ends, because other callers may be waiting for it.
 func (r *Resolver) askOnce(ctx context.Context, q question) (*answer, error) {
+	if err := r.check(); err != nil {
+		return nil, failure(q.name, "", err)
+	}
 	flight := r.flight.DoChan(q.key(), func() (any, error) {
 		if a := r.cache.get(q); a != nil { // cached since the caller looked
 			return a, nil

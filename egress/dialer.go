@@ -33,10 +33,16 @@ type Dialer struct {
 	Allow    Networks                           // allowed even if private or the cluster's own
 	Own      func(context.Context) []netip.Addr // the cluster's addresses; may be nil
 	Ports    []uint16                           // the privileged ports that are allowed; nil: 80 and 443
+	Check    func() error                       // may forbid all connections for now; may be nil
 }
 
 // DialContext connects to HOST:PORT by TCP.
 func (d *Dialer) DialContext(ctx context.Context, _, address string) (conn net.Conn, err error) {
+	if d.Check != nil {
+		if err := d.Check(); err != nil {
+			return nil, err
+		}
+	}
 	targets, err := d.Resolve(ctx, address)
 	dialer := net.Dialer{Timeout: connectTimeout}
 	for _, target := range targets {

@@ -1,12 +1,14 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	gatepart "trivet/internal/feature/gate/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/control"
@@ -15,6 +17,7 @@ import (
 // declare returns all features. Pages are mounted, and findings reported, in this order.
 func (n *Node) declare() []feature.Part {
 	return []feature.Part{
+		gatepart.Feature(n.Replica, n.journal),
 		n.access.Feature(),
 		mailpart.Feature(n.mail).WithPages(n.mountWebmail),
 		sievepart.Feature(n.Store, n.ReadBarrier).WithPages(n.mountSieve),
@@ -67,8 +70,21 @@ func (n *Node) operations() map[string]control.Operation {
 	all := map[string]control.Operation{}
 	for _, f := range n.features {
 		maps.Copy(all, f.Operations)
+		for name, effect := range f.Effects {
+			all[name] = n.gated(name, effect, all[name])
+		}
 	}
 	return all
+}
+
+// gated returns an operation that is refused while the gate holds its effect.
+func (n *Node) gated(name string, effect work.Effect, do control.Operation) control.Operation {
+	return func(ctx context.Context, body []byte) (any, error) {
+		if err := n.Gate.Check(effect); err != nil {
+			return nil, control.Invalid(name, "%w", err)
+		}
+		return do(ctx, body)
+	}
 }
 
 func (n *Node) httpHandlers() map[string]http.Handler {

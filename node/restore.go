@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/replica"
@@ -30,6 +31,21 @@ func Restore(
 // RestoreWith is like [Restore], and calls step on the restored state before it becomes a cluster.
 func RestoreWith(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
+) (held int, err error) {
+	return restoreAs(ctx, gatestate.Active, dir, s, state, step)
+}
+
+// RestoreTrial is like [RestoreWith], but the cluster contacts nobody and lets nothing expire until
+// it is activated.
+func RestoreTrial(
+	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
+) (held int, err error) {
+	return restoreAs(ctx, gatestate.Trial, dir, s, state, step)
+}
+
+func restoreAs(
+	ctx context.Context, mode gatestate.Mode, dir datadir.Dir, s config.Settings, state io.Reader,
+	step func(*storage.Store) error,
 ) (held int, err error) {
 	log := slog.New(slog.DiscardHandler)
 	store, err := storage.Open(storage.Config{Dir: string(dir), Logger: log})
@@ -56,6 +72,9 @@ func RestoreWith(
 	limited, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
 	if err = n.WaitReady(limited); err == nil {
+		err = n.Store.Gate.SetMode(limited, mode)
+	}
+	if err == nil {
 		err = n.backups.BeginLineage(limited)
 	}
 	if err == nil {
@@ -66,6 +85,9 @@ func RestoreWith(
 	}
 	if err == nil { // the original cluster may still use the backup destination
 		err = n.backups.Unschedule(limited)
+	}
+	if err == nil { // the first start must find the mode before it replays the log
+		_, err = n.Store.Machine().Persist(limited)
 	}
 	return held, errors.Join(err, n.Close())
 }

@@ -51,6 +51,9 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 	if !d.IsCopy() {
 		return nil
 	}
+	if err := markCopy(d); err != nil {
+		return err
+	}
 	r, err := recoverAlone(ctx, d, s)
 	switch {
 	case errors.Is(err, errNotAlone):
@@ -63,6 +66,14 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 			"is held", "held", r.Held, "hint", "see 'trivet queue list --state held'")
 	}
 	return nil
+}
+
+// markCopy closes the gate of a copied directory. It must precede the next stamp.
+func markCopy(d datadir.Dir) error {
+	if !d.IsCopy() {
+		return nil
+	}
+	return d.MarkAsCopy(true)
 }
 
 // stamp renews the stamp file, so that a later start can tell the directory from copies made before

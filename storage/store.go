@@ -6,6 +6,7 @@ import (
 	"time"
 
 	fetchstate "trivet/internal/feature/fetch/state"
+	gatestate "trivet/internal/feature/gate/state"
 	schedulestate "trivet/internal/feature/querymail/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
 	hookstate "trivet/internal/feature/webhook/state"
@@ -72,6 +73,8 @@ type Config struct {
 	Now func() time.Time
 	// Uptime returns monotonic elapsed time. It defaults to the time since Open.
 	Uptime func() time.Duration
+	// MayExpire reports whether data may be deleted because of its age; nil: always.
+	MayExpire func() bool
 }
 
 // Store is the node's interface to the replicated state, with the methods of [Core] and of all
@@ -121,6 +124,10 @@ type Store struct {
 	Removals *removal.Store
 	// Tier keeps the bodies of old mail off the nodes. It is for Trivet's own packages too.
 	Tier *tier.Store
+	// Gate says whether the cluster is a copy or a trial. It is for Trivet's own packages too.
+	Gate *gatestate.Store
+	// MayExpire reports whether data may be deleted because of its age.
+	MayExpire func() bool
 }
 
 // These aliases give the embedded types distinct field names.
@@ -141,7 +148,7 @@ type (
 // assemble registers all parts. Triggers run in this order and may allocate IDs, so add a new part
 // at the end, before Revocations.
 func assemble(e *engine.Engine, cfg Config) *Store {
-	s := &Store{Core: e}
+	s := &Store{Core: e, Gate: gatestate.New(e), MayExpire: e.MayExpire}
 	s.clusterStore = cluster.New(e)
 	s.journalStore = journal.New(e)
 	s.directoryStore = directory.New(e)
@@ -189,7 +196,7 @@ func Open(cfg Config) (*Store, error) {
 	e := engine.New(engine.Config{
 		Dir: cfg.Dir, Logger: cfg.Logger, Readers: cfg.Readers, PackBytes: cfg.PackBytes,
 		Rebuilds: cfg.Rebuilds, Failpoint: cfg.Failpoint, Short: cfg.Short,
-		Now: cfg.Now, Uptime: cfg.Uptime,
+		Now: cfg.Now, Uptime: cfg.Uptime, MayExpire: cfg.MayExpire,
 	})
 	s := assemble(e, cfg)
 	if err := e.Open(); err != nil {

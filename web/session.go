@@ -48,6 +48,7 @@ func cookieName(r *http.Request) string {
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
 		host: s.publicHost(r)}
+	v.banners = s.banners.Load()
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {
 		v.Theme = c.Value
 	}

@@ -88,6 +88,7 @@ type Visit struct {
 	who    auth.Identity
 	// untrusted is the reason why this node cannot currently accept the browser's session, or nil.
 	untrusted error
+	banners   *func(*Visit) []Banner
 }
 
 // LoggedIn reports whether the visitor is logged in.
@@ -131,6 +132,7 @@ type Shell struct {
 	layout  *template.Template
 	nav     atomic.Pointer[[]NavItem]
 	auth    atomic.Pointer[Authenticator]
+	banners atomic.Pointer[func(*Visit) []Banner]
 	pages   pages
 	now     func() time.Time
 	sources []SearchSource

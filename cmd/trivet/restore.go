@@ -30,12 +30,19 @@ type restored struct {
 	Data string `json:"data"`
 	Node string `json:"node"`
 	backup.Point
-	Held int `json:"held"` // recipients whose messages were in the queue
+	Held  int  `json:"held"` // recipients whose messages were in the queue
+	Trial bool `json:"trial,omitempty"`
 }
 
 func (r restored) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "%s has the state of %s, as node %s of a cluster of its own\n", r.Data,
 		r.Time.Local().Format(time.DateTime), r.Node)
+	if r.Trial {
+		fmt.Fprint(w, "\nIt is a trial: people can log in, but it sends nothing, contacts nobody and lets nothing expire.\n\n")
+		fmt.Fprintf(w, "  trivet serve%s\tstarts it\n", dataFlag)
+		fmt.Fprintf(w, "  trivet activate%s\tlets it replace the original\n", dataFlag)
+		return
+	}
 	if r.Held > 0 {
 		fmt.Fprintf(w, "\nMail to %d remote recipients was in the queue then. "+
 			"It may have been sent since, so it is held:\n\n", r.Held)
@@ -64,6 +71,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	quiet := flags.Bool("quiet", false, "no progress bar")
 	flags.String("tier", "", "where mail from tiered storage goes: a new `DEST`, or 'keep' to read it where it is; "+
 		"empty: onto this disk")
+	trial := flags.Bool("trial", false, "make a server that contacts nobody and lets nothing expire until 'trivet activate'")
 	var part backups.Part
 	partFlags(cmd, &part)
 	settingFlags(cmd, config.Default())
@@ -83,12 +91,18 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			if flags.Changed("tier") {
 				return cli.UsageOf(cmd, errors.New("--tier is only for restoring a whole node"))
 			}
+			if *trial {
+				return cli.UsageOf(cmd, errors.New("--trial is only for restoring a whole node"))
+			}
 			part.Dir, part.Repository, part.At = c.Dir, repository, *at
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
 			if err = c.restorePart(cmd.Context(), &part); err == nil {
 				fmt.Fprintln(c.Err, "note: restored from the state of", part.AsOf.Local().Format(time.DateTime))
 			}
 			return keyHint(err)
+		}
+		if *trial && !slices.Contains([]string{"", "keep"}, flags.Lookup("tier").Value.String()) {
+			return cli.UsageOf(cmd, errors.New("a trial writes to no tier; leave out --tier, or use --tier keep"))
 		}
 		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
@@ -151,8 +165,13 @@ func (c backupCommands) restore(
 	if err != nil {
 		return r, err
 	}
+	restore := node.RestoreWith
+	r.Trial, _ = flags.GetBool("trial") // false for a command without that flag
+	if r.Trial {
+		restore = node.RestoreTrial
+	}
 	return r, c.Dir.Install(s, func(partial datadir.Dir) (err error) {
-		r.Held, err = node.RestoreWith(ctx, partial, s, backups.Metered(contents, bar.Restoring),
+		r.Held, err = restore(ctx, partial, s, backups.Metered(contents, bar.Restoring),
 			func(store *storage.Store) error {
 				return c.adoptTier(ctx, moved, store, bar, func() error { return c.replay(ctx, repository, r.Point, store, bar) })
 			})

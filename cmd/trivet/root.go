@@ -24,6 +24,7 @@ import (
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
 	"trivet/internal/base/printable"
+	gatecmd "trivet/internal/feature/gate/cmd"
 	"trivet/node/datadir"
 )
 
@@ -87,6 +88,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			nodeCommands{c}.settingsCommand(),
 			backupCommands{c}.backupCommand(),
 			backupCommands{c}.restoreCommand(),
+			gatecmd.Activate(c),
 			storageCommand(c),
 			nodeCommands{c}.upgradeCommand(),
 		}},
@@ -116,6 +118,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		{"Checks", []*cobra.Command{
 			nodeCommands{c}.doctorCommand(),
 			alertcmd.Command(c),
+			gatecmd.Clock(c),
 			nodeCommands{c}.verifyCommand(),
 			nodeCommands{c}.versionCommand(),
 			nodeCommands{c}.manCommand(),

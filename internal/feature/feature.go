@@ -24,6 +24,9 @@ type Part struct {
 	// Changes; the audit log records the latter.
 	Operations     map[string]control.Operation
 	Reads, Changes []string
+	// Effects names the operations that are refused while the gate holds their effect. Those that reach
+	// the outside only through the replica's resolver and dialer need no entry.
+	Effects map[string]work.Effect
 	// Streams adds routes to the control socket, for what does not fit into an operation.
 	Streams func(*http.ServeMux)
 	// Peers answer other nodes, by path.
@@ -87,7 +90,7 @@ func (p Part) Check() (err error) {
 	for _, name := range slices.Sorted(maps.Keys(p.Operations)) {
 		need(slices.Contains(p.Reads, name) != slices.Contains(p.Changes, name), name+" in either Reads or Changes")
 	}
-	for _, name := range slices.Concat(p.Reads, p.Changes) {
+	for _, name := range slices.Concat(p.Reads, p.Changes, slices.Sorted(maps.Keys(p.Effects))) {
 		need(p.Operations[name] != nil, name+" in Operations")
 	}
 	for _, d := range p.Data {

@@ -88,8 +88,8 @@ func (s *Service) Jobs() []work.Job {
 		return work.Job{Name: name, Effect: effect, Run: run, Every: pollInterval, Retry: work.Backoff{First: retryAfter}}
 	}
 	return []work.Job{
-		job("send scheduled drafts", work.External, s.sendDue),
-		job("send held messages", work.External, s.releaseDue),
+		job("send scheduled drafts", work.Requested, s.sendDue),
+		job("send held messages", work.Requested, s.releaseDue),
 		job("return snoozed messages", work.Internal, s.wakeDue),
 	}
 }

@@ -124,8 +124,9 @@ func (m *Monitor) Feature() feature.Part {
 		Operations: m.Operations(),
 		Reads:      []string{"alert.show"},
 		Changes:    []string{"alert.set", "alert.test"},
+		Effects:    map[string]work.Effect{"alert.test": work.Requested},
 		Peers:      m.PeerHandlers(),
-		Jobs:       feature.Loop("send alerts", work.External, m.Run),
+		Jobs:       feature.Loop("send alerts", work.Requested, m.Run),
 		None:       feature.Pages | feature.Findings,
 	}
 }

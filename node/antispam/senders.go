@@ -145,6 +145,9 @@ func (s *Senders) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, er
 	if err != nil || settings.Clamd == "" && settings.Rspamd == "" {
 		return nil, err
 	}
+	if err := s.service.Gate.CheckConnect(); err != nil {
+		return nil, err
+	}
 	var all []spam.Reason
 	var errs []error
 	if settings.Clamd != "" {
@@ -203,7 +206,9 @@ func (s *Senders) Run(ctx context.Context) { s.service.Work(ctx, s.backgroundJob
 func (s *Senders) backgroundJobs() []work.Job {
 	lead := s.service.AsLeader(pruneSendersEvery, func(ctx context.Context) {
 		now := s.service.Now()
-		s.prune(ctx, now)
+		if s.service.Store.MayExpire() {
+			s.prune(ctx, now)
+		}
 		s.service.sendDigests(ctx, now)
 	})
 	flush := func(ctx context.Context) {

@@ -45,4 +45,9 @@ func (s *signatures) timestamp(settings func(context.Context) (senders.Settings,
 }
 
 // SignatureTime returns the date of clamd's newest signatures as Unix time, or 0 if it is unknown.
-func (s *Service) SignatureTime() float64 { return s.signatures.timestamp(s.Senders.Settings) }
+func (s *Service) SignatureTime() float64 {
+	if s.Gate.CheckConnect() != nil {
+		return 0
+	}
+	return s.signatures.timestamp(s.Senders.Settings)
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
@@ -23,6 +24,7 @@ func (p *Part) Feature() feature.Part {
 			"schedule.remove", "schedule.run", "schedule.set", "webhook.add", "webhook.remove",
 			"webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip", "webhook.test",
 		},
+		Effects:  map[string]work.Effect{"webhook.test": work.External},
 		Findings: p.Findings,
 		Jobs:     p.Jobs,
 		Data:     accountData,

@@ -147,6 +147,10 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 	if _, err := s.markHold(ctx, schedule, holdMark{}); err != nil {
 		return fmt.Errorf("the backup succeeded, but legal holds cannot be recorded there: %w", err)
 	}
+	if err := s.Gate.Check(work.Destructive); err != nil {
+		s.Log.Warn("old backups are not removed", "reason", err)
+		return nil
+	}
 	schedule.Keep.Hours = recentHours
 	pruned, err := repository.Prune(ctx, schedule.Keep)
 	if err != nil {

@@ -348,6 +348,11 @@ func (s *Scheduler) Feature() feature.Part {
 		Reads: []string{"backup.about", "backup.folders", "backup.hashes", "backup.holders", "backup.key",
 			"backup.list", "backup.status"},
 		Changes: []string{"backup.note", "backup.order", "backup.restore", "backup.set", "backup.settings"},
+		Effects: map[string]work.Effect{
+			"backup.about": work.Requested,
+			"backup.order": work.External,
+			"backup.set":   work.External,
+		},
 		Streams: func(mux *http.ServeMux) {
 			mux.HandleFunc("POST "+PathStream, s.ServeState)
 			mux.HandleFunc("POST "+PathTier, s.ServeTier)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/storage"
 	"trivet/storage/collection"
@@ -20,6 +21,10 @@ func (p *Part) Feature() feature.Part {
 			"calendar.add", "calendar.publish", "calendar.pull", "calendar.refresh", "calendar.remove",
 			"calendar.revert", "calendar.set", "calendar.share", "contact.add", "contact.pull",
 			"contact.remove", "contact.revert", "contact.share",
+		},
+		Effects: map[string]work.Effect{
+			"calendar.pull": work.Requested,
+			"contact.pull":  work.Requested,
 		},
 		Streams: p.Routes,
 		Jobs:    p.backgroundJobs,

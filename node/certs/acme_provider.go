@@ -24,7 +24,7 @@ const (
 )
 
 func (m *Manager) providers() dnsprovider.Store {
-	return dnsprovider.Store{State: m.Store, NewResolver: m.Settings.NewResolver}
+	return dnsprovider.Store{State: m.Store, NewResolver: m.NewResolver}
 }
 
 // providerSolver solves the dns-01 challenge of one order through a DNS provider.

@@ -88,6 +88,10 @@ func (m *Manager) Feature() feature.Part {
 		Changes: []string{
 			"certificate.acme", "certificate.import", "certificate.obtain", "certificate.remove",
 		},
+		Effects: map[string]work.Effect{
+			"certificate.acme":   work.Requested,
+			"certificate.obtain": work.Requested,
+		},
 		Jobs: m.backgroundJobs,
 		EarlyJobs: feature.Loop("reload certificates", work.Internal, func(ctx context.Context) {
 			m.Keyring.Run(ctx)

@@ -104,7 +104,8 @@ func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error
 }
 
 func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
-	resolver, err := n.Settings.NewResolver()
+	in.Offline = in.Offline || n.Gate.CheckConnect() != nil
+	resolver, err := n.NewResolver()
 	if err != nil {
 		return nil, err
 	}

@@ -52,6 +52,9 @@ func (d *checkup) listFinding(ctx context.Context, l senders.List) health.Findin
 
 // scanners checks clamd and rspamd, if they are configured.
 func (d *checkup) scanners(ctx context.Context) []health.Finding {
+	if d.node.Gate.CheckConnect() != nil {
+		return nil
+	}
 	settings, err := d.node.spam.Senders.Settings(ctx)
 	if err != nil {
 		return failing(health.Say("spam-filter"), err)(ctx)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	gatepart "trivet/internal/feature/gate/part"
 	"trivet/node/certs"
 	"trivet/node/cluster"
 	"trivet/node/control"
@@ -20,6 +21,7 @@ func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Sympt
 	for _, m := range members {
 		d.noteMember(s, m, unready)
 	}
+	s.Note(health.About(health.Clock, n.ID()), gatepart.ClockFindings(n.Gate.Clock.Status())...)
 	s.Note(health.About(health.Search, n.ID()), d.searchIndex(ctx)...)
 	if errors.Is(unready, raft.ErrNoQuorum) {
 		s.Note(health.Node, health.Finding{Check: health.Say("quorum"), Status: health.Fail,
@@ -30,6 +32,7 @@ func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Sympt
 	}
 	s.Note(health.Node)
 	s.Note(health.Elections, d.elections(ctx)...)
+	s.Note(health.Backup, gatepart.ModeFindings(n.Gate.Mode())...)
 	s.Note(health.Backup, d.backups(ctx)...)
 	s.Note(health.Queue, d.queue(ctx)...)
 	s.Note(health.SSO, d.signOn(ctx)...)

@@ -3,6 +3,7 @@ package fetching
 import (
 	"context"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/storage"
 )
@@ -17,6 +18,7 @@ func (p *Part) Feature() feature.Part {
 			"fetch.add", "fetch.client.remove", "fetch.client.set", "fetch.remove", "fetch.run",
 			"fetch.set",
 		},
+		Effects:  map[string]work.Effect{"fetch.run": work.External},
 		Findings: p.Findings,
 		Jobs:     p.Jobs,
 		Data:     accountData,

@@ -55,7 +55,8 @@ func (c *Checker) backgroundJobs() []work.Job {
 	round := time.Duration(c.Settings.Housekeeping)
 	retry := work.Backoff{First: round}
 	return []work.Job{
-		{Name: "do the housekeeping", Effect: work.Destructive, Retry: retry, Every: round, Run: c.Store.Housekeep},
+		// Housekeep also seals packs, and asks the gate itself before anything expires.
+		{Name: "do the housekeeping", Effect: work.Internal, Retry: retry, Every: round, Run: c.Store.Housekeep},
 		{Name: "index older mail", Effect: work.Internal,
 			Retry: retry, Every: indexEvery, Run: c.Store.MailIndex.IndexBacklog},
 		{Name: "compare states", Effect: work.Internal, Every: compareEvery, Run: work.Func(c.reportDifferences)},

@@ -54,7 +54,7 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 		Operations: s.Operations(),
 		Reads:      []string{"queue.list", "queue.show", "route.list", "secondary.list", "trace"},
 		Changes:    []string{"queue.change", "route.remove", "route.set", "secondary.add", "secondary.remove"},
-		Jobs: feature.Loop("deliver queued mail", work.External, func(ctx context.Context) {
+		Jobs: feature.Loop("deliver queued mail", work.Requested, func(ctx context.Context) {
 			s.Run(ctx, receiving())
 		}),
 		None: feature.Pages | feature.Findings,
@@ -78,6 +78,7 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 		Self:         sender.self,
 		Healthy:      func() bool { return s.Raft.Ready() == nil },
 		Leader:       s.Leads,
+		Held:         s.Gate.Holds,
 		Nodes:        func() []string { return *sender.nodes.Load() },
 		Now:          s.Now,
 		Sign:         s.SignOrNot,

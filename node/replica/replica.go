@@ -12,6 +12,7 @@ import (
 
 	"trivet/dns"
 	"trivet/internal/base/work"
+	"trivet/internal/feature/gate"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -28,6 +29,7 @@ type Replica struct {
 	Raft     *raft.Node // nil until OpenLog
 	Resolver *dns.Resolver
 	Disk     *datadir.DiskSpace
+	Gate     *gate.Gate // for Trivet's own packages
 
 	pending    map[string]*pendingListener
 	names      nameCache
@@ -46,12 +48,13 @@ type Config struct {
 
 // Open opens the state for reading. Writes need [Replica.OpenLog] and [Replica.Attach].
 func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
-	r = &Replica{Config: c, Now: clock.New(), Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
+	g := &gate.Gate{Clock: gate.NewClock(clock.New())}
+	r = &Replica{Config: c, Gate: g, Now: g.Clock.Now, Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
 	r.pending = pendingListeners(c.Listeners)
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {
 		return nil, err
 	}
-	if r.Resolver, err = c.Settings.NewResolver(); err != nil {
+	if r.Resolver, err = r.NewResolver(); err != nil {
 		return nil, err
 	}
 	peers, err := c.Dir.Peers()
@@ -69,8 +72,20 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 		SQLObserver: observer,
 		Now:         r.Now,
 		Short:       r.diskLow,
+		MayExpire:   func() bool { return !g.Holds(work.Destructive) },
 	})
-	return r, err
+	if err != nil {
+		return r, err
+	}
+	if err := r.loadGate(); err != nil {
+		return nil, errors.Join(err, r.Store.Close())
+	}
+	return r, nil
+}
+
+// SalvageLog calls [raft.Salvage]. The log must not be open.
+func (r *Replica) SalvageLog() (raft.Salvaged, error) {
+	return raft.Salvage(r.Dir.Raft(), stateMachine{r.Store.Machine()})
 }
 
 // OpenLog opens the Raft log, which replays the entries that the state lacks. network adds the peer
@@ -125,7 +140,7 @@ func (r *Replica) Leads() bool { return r.Raft.Status().Role == raft.RoleLeader 
 
 // Work runs background jobs on this node until ctx ends.
 func (r *Replica) Work(ctx context.Context, jobs ...work.Job) {
-	work.Worker{Leads: r.Leads, Log: r.Log}.Run(ctx, jobs...)
+	work.Worker{Leads: r.Leads, Held: r.Gate.Holds, Log: r.Log}.Run(ctx, jobs...)
 }
 
 // AsLeader returns a step for [clock.Every] that runs do only on the leader, and at most once per

@@ -121,7 +121,7 @@ func (r *Reporter) sendReports(ctx context.Context, today int64) {
 			r.Log.Info("cannot send a DMARC report; will retry", "domain", domain, "error", err)
 		}
 	}
-	if len(domains) == 0 {
+	if len(domains) == 0 || !r.Store.MayExpire() {
 		return
 	}
 	if err := r.Store.ForgetSenders(ctx, today-keepSenderDays, ""); err != nil && ctx.Err() == nil {

@@ -179,7 +179,10 @@ func (f *forwarder) upkeep(ctx context.Context) {
 	}
 	policy := cmp.Or(state.policy, &forward.Policy{})
 	f.server.ForgetLists(policy)
-	err = errors.Join(f.requests.Prune(f.Now(), state.LogDays), f.server.LoadLists(ctx, policy))
+	if state.LogDays == 0 || f.Store.MayExpire() {
+		err = f.requests.Prune(f.Now(), state.LogDays)
+	}
+	err = errors.Join(err, f.server.LoadLists(ctx, policy))
 	if err != nil && ctx.Err() == nil {
 		f.Log.Warn("the forward proxy's lists or log are not up to date", "error", err)
 	}

@@ -42,6 +42,9 @@ type upstreams struct {
 // dialTrusted connects to anything but this server. It uses the system's resolver, which knows the
 // names of containers and of /etc/hosts.
 func (s upstreams) dialTrusted(ctx context.Context, network, address string) (net.Conn, error) {
+	if err := s.Gate.CheckConnect(); err != nil {
+		return nil, err
+	}
 	d := net.Dialer{Timeout: dialTimeout, Control: func(_, to string, _ syscall.RawConn) error {
 		if target, err := netip.ParseAddrPort(to); err == nil && s.listensAt(target) {
 			return errItself

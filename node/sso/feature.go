@@ -16,6 +16,10 @@ func (s *Service) Feature() feature.Part {
 			"sso.oauth.on", "sso.oidc", "sso.relink", "sso.remove", "sso.rotate", "sso.sync",
 			"sso.unlink",
 		},
+		Effects: map[string]work.Effect{
+			"sso.ldap": work.Requested,
+			"sso.oidc": work.Requested,
+		},
 		Jobs: feature.Loop("check identity providers", work.External, s.Run),
 		Data: accountData,
 		None: feature.Findings,

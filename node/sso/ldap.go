@@ -50,6 +50,9 @@ func (s *Service) Password(ctx context.Context, user, password string) (v auth.V
 	if err != nil {
 		return v, err
 	}
+	if err := s.Gate.CheckConnect(); err != nil {
+		return v, err
+	}
 	conn, err := ldap.Dial(settings.Settings)
 	if err != nil {
 		s.noteOutage(ctx, at, err)

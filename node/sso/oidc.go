@@ -53,6 +53,9 @@ func (s *Service) provider(ctx context.Context, domain string) (p provider, err 
 	if p.source, err = s.source(ctx, kindOIDC, domain, &p.settings); err != nil {
 		return p, err
 	}
+	if err := s.Gate.CheckConnect(); err != nil {
+		return p, err
+	}
 	kept, _ := s.discovered.Load(p.source.Domain)
 	known, usable := kept.(provider)
 	usable = usable && bytes.Equal(known.source.Settings, p.source.Settings)

@@ -124,6 +124,9 @@ func (s *Service) try(ctx context.Context, at storage.IdentitySource) error {
 	if err := json.Unmarshal(at.Settings, value); err != nil {
 		return err
 	}
+	if err := s.Gate.CheckConnect(); err != nil {
+		return err
+	}
 	return value.try(ctx, s.callback(at))
 }
 

@@ -122,6 +122,9 @@ func (s *Service) survey(
 	if err != nil {
 		return nil, err
 	}
+	if err := s.Gate.CheckConnect(); err != nil {
+		return nil, err
+	}
 	conn, err := ldap.Dial(settings.Settings)
 	if err != nil {
 		return nil, err

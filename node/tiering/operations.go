@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/storage/tier"
 	"trivet/internal/storage/tier/bucket"
@@ -142,9 +143,13 @@ func (s *Service) Feature() feature.Part {
 		Operations: s.Operations(),
 		Reads:      []string{"tier.status"},
 		Changes:    []string{"tier.repair", "tier.set"},
-		Peers:      s.PeerHandlers(),
-		Findings:   s.Findings,
-		Jobs:       s.Jobs,
-		None:       feature.Pages,
+		Effects: map[string]work.Effect{
+			"tier.repair": work.External,
+			"tier.set":    work.External,
+		},
+		Peers:    s.PeerHandlers(),
+		Findings: s.Findings,
+		Jobs:     s.Jobs,
+		None:     feature.Pages,
 	}
 }

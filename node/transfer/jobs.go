@@ -418,6 +418,9 @@ func (j *ImportJobs) dialResolved(
 	if err != nil {
 		return nil, err
 	}
+	if err := j.replica.Gate.CheckConnect(); err != nil {
+		return nil, err
+	}
 	found, err := j.replica.Resolver.LookupNetIP(ctx, "ip", host)
 	if err != nil {
 		return nil, err

@@ -82,7 +82,7 @@ func (z *Zones) keyIsPublished(ctx context.Context, key DKIMKey) error {
 				"' shows, and wait until it is visible; or use --force",
 		}
 	}
-	resolver, err := z.Settings.NewResolver()
+	resolver, err := z.NewResolver()
 	if err != nil {
 		return refuse(err.Error())
 	}

@@ -149,7 +149,7 @@ func (z *Zones) Check(ctx context.Context, in control.Named) ([]health.Finding, 
 }
 
 func (z *Zones) checkLive(ctx context.Context, p publication, records []Record) ([]health.Finding, error) {
-	resolver, err := z.Settings.NewResolver()
+	resolver, err := z.NewResolver()
 	if err != nil {
 		return nil, err
 	}

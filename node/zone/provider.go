@@ -54,7 +54,7 @@ func (z *Zones) providerOperations() map[string]control.Operation {
 }
 
 func (z *Zones) providers() dnsprovider.Store {
-	return dnsprovider.Store{State: z.Store, NewResolver: z.Settings.NewResolver}
+	return dnsprovider.Store{State: z.Store, NewResolver: z.NewResolver}
 }
 
 // setProvider stores a provider once it has accepted the credentials.

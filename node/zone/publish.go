@@ -243,7 +243,7 @@ func (z *Zones) plan(ctx context.Context, state publishState, replace []string) 
 				"change its setting hostname", h.Name, h.Node)
 		}
 	}
-	resolver, err := z.Settings.NewResolver()
+	resolver, err := z.NewResolver()
 	if err != nil {
 		return nil, err
 	}

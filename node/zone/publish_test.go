@@ -74,6 +74,7 @@ func (h *hosted) after(d time.Duration) {
 	h.t.Helper()
 	h.offset += d
 	h.must(os.WriteFile(h.clock, []byte(h.offset.String()), 0o600))
+	h.Gate.Clock.Trust(time.Now().Add(h.offset))
 	h.must(h.upkeepDue(h.t.Context()))
 }
 

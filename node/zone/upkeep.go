@@ -127,6 +127,9 @@ func (s *publishState) noteOutcome(now time.Time, err error) {
 // active key that is old enough.
 func (p *publisher) ageKeys(ctx context.Context) error {
 	z, domain, now := p.zones, p.state.Domain, p.zones.Now()
+	if !z.Store.MayExpire() {
+		return nil
+	}
 	keys, err := z.Store.DKIMKeys(ctx, domain)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/node/cluster"
 	"trivet/node/control"
@@ -74,6 +75,12 @@ func (z *Zones) Feature() feature.Part {
 		Changes: []string{
 			"dkim.activate", "dkim.remove", "dkim.rotate", "domain.provider.remove",
 			"domain.provider.set", "domain.publish",
+		},
+		Effects: map[string]work.Effect{
+			"domain.check":        work.Requested,
+			"domain.provider.set": work.Requested,
+			"domain.publish":      work.Requested,
+			"domain.publish.plan": work.Requested,
 		},
 		Findings: z.PublishingFindings,
 		Jobs:     z.backgroundJobs,

@@ -83,6 +83,8 @@ type Config struct {
 	Healthy func() bool
 	// Leader reports whether this node expires leases and sends reports. Nil means always.
 	Leader func() bool
+	// Held reports whether TLS reports (External) or expiry (Destructive) must wait. Nil means never.
+	Held func(work.Effect) bool
 	// Nodes returns the reachable nodes, including this node. Nil means a single node.
 	Nodes func() []string
 	// Sign, if set, returns the signature fields to prepend to a message from domain. It is used
@@ -156,6 +158,9 @@ func New(cfg Config) *Queue {
 	}
 	if cfg.Leader == nil {
 		cfg.Leader = func() bool { return true }
+	}
+	if cfg.Held == nil {
+		cfg.Held = func(work.Effect) bool { return false }
 	}
 	if cfg.Nodes == nil {
 		cfg.Nodes = func() []string { return []string{cfg.Node} }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
 	"trivet/storage"
@@ -104,6 +105,20 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 
 // TestDelayedAndExpired: the sender hears after 4 hours, once, and after 5 days for the last time; but
 // not because the clock says that they are over, when there were hardly any attempts.
+func TestNoExpiryWhileHeld(t *testing.T) {
+	f := newFixture(t)
+	f.zone.host("example.net", "192.0.2.1") // nobody listens there
+	f.start(func(c *Config) {
+		c.Limits.Expire = 1
+		c.Held = func(e work.Effect) bool { return e == work.Destructive }
+	})
+	f.send(sample, func(*storage.Outbound) {}, "bob@example.net")
+	for attempts := 1; attempts <= 3; attempts++ {
+		f.wait("another attempt", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts >= attempts })
+		f.clock.advance(time.Hour)
+	}
+}
+
 func TestDelayedAndExpired(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1") // nobody listens there

@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -46,7 +47,7 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 	case response.permanent():
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
-	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= leastAttempts(q.cfg.Limits.Expire):
+	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= leastAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive):
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
 		result.Reply = expired + result.Reply

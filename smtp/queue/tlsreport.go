@@ -44,7 +44,7 @@ func (rp *reporter) reportTLS(ctx context.Context) {
 				rp.log.Warn("cannot store TLS results", "error", err)
 			}
 		}
-		if now := rp.cfg.Now(); rp.cfg.Leader() && now.Sub(last).Abs() >= reportEvery {
+		if now := rp.cfg.Now(); rp.cfg.Leader() && !rp.cfg.Held(work.External) && now.Sub(last).Abs() >= reportEvery {
 			last = now
 			rp.sendTLSReports(ctx, dayOf(now))
 		}
@@ -62,6 +62,9 @@ func (rp *reporter) sendTLSReports(ctx context.Context, today int64) {
 		if err := rp.reportDomain(ctx, today, domain); err != nil && ctx.Err() == nil {
 			rp.log.Info("cannot send TLS report; will retry", "domain", domain, "error", err)
 		}
+	}
+	if rp.cfg.Held(work.Destructive) {
+		return
 	}
 	if err := rp.cfg.Store.ForgetTLS(ctx, today-keepTLSDays, ""); err != nil {
 		rp.log.Warn("cannot delete old TLS results", "error", err)

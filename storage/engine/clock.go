@@ -40,3 +40,14 @@ func (s *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
 	}
 	return uptime - s.since
 }
+
+// MayExpire reports whether data may be deleted because of its age; see storage.Config.
+func (e *Engine) MayExpire() bool { return e.cfg.MayExpire == nil || e.cfg.MayExpire() }
+
+// TrustClock ends the wait of [TrustAgain], because the clock is known to be right.
+func (e *Engine) TrustClock() {
+	s := &e.housekeeper.clock
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.checked, s.jumped = false, false
+}

@@ -29,6 +29,7 @@ type Config struct {
 	Short     func() bool
 	Now       func() time.Time
 	Uptime    func() time.Duration
+	MayExpire func() bool
 }
 
 func (cfg *Config) setDefaults() {

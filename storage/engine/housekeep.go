@@ -44,7 +44,7 @@ type (
 // Housekeep proposes the deletion of expired data: requests older than [TransactionWindow], bodies
 // unreferenced for [CollectAfter], unused chunks, and whatever each [Part] expires. It also seals
 // the open pack when that is full. The leader calls it about once a minute. Expiry by wall-clock
-// age is suspended for a while after the clock has jumped.
+// age is suspended for a while after the clock has jumped, and unless [Engine.MayExpire].
 func (e *Engine) Housekeep(ctx context.Context) error { return e.housekeeper.run(ctx) }
 
 // housekeeper tracks elapsed time between calls of Housekeep.
@@ -60,7 +60,7 @@ func (h *housekeeper) run(ctx context.Context) error {
 		return err
 	}
 	unbroken := h.clock.note(h.engine.cfg.Now(), h.engine.cfg.Uptime())
-	if unbroken > CollectAfter {
+	if unbroken > CollectAfter { // nobody can reach garbage, so it need not wait for MayExpire
 		if err := h.collectGarbage(ctx, old); err != nil {
 			return err
 		}
@@ -69,7 +69,7 @@ func (h *housekeeper) run(ctx context.Context) error {
 		if p.Housekeep == nil {
 			continue
 		}
-		if err := p.Housekeep(ctx, unbroken > TrustAgain); err != nil {
+		if err := p.Housekeep(ctx, unbroken > TrustAgain && h.engine.MayExpire()); err != nil {
 			return err
 		}
 	}

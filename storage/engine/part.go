@@ -25,8 +25,8 @@ type Part struct {
 	Recounts []string
 	// Verify runs checks that a query cannot express.
 	Verify func(context.Context, *Verification) error
-	// Housekeep proposes the deletion of expired data. clockTrusted is false for [TrustAgain] after
-	// the clock has jumped.
+	// Housekeep proposes the deletion of expired data. It must delete nothing because of its age
+	// unless clockTrusted is set; see [Engine.Housekeep].
 	Housekeep func(ctx context.Context, clockTrusted bool) error
 	// Run works in the background until the engine is closed.
 	Run func(context.Context)

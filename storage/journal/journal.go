@@ -198,11 +198,14 @@ func (s *Store) LastChange(
 }
 
 // pruneJournal deletes old and excess entries.
-func (s *Store) pruneJournal(ctx context.Context, _ bool) error {
+func (s *Store) pruneJournal(ctx context.Context, clockTrusted bool) error {
 	if !s.engine.Allows(kindForgetJournal, 1) {
 		return nil
 	}
-	b := forgetJournal{Before: s.engine.Now().Add(-JournalAge).UnixMilli()}
+	var b forgetJournal
+	if clockTrusted {
+		b.Before = s.engine.Now().Add(-JournalAge).UnixMilli()
+	}
 	due := false
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		for k := JournalLogin; k <= lastJournal; k++ {

@@ -39,7 +39,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 			engine.On(copySenderRoute), engine.On(eraseTrails), engine.On(eraseTenure),
 		},
 		Recounts:  recounts,
-		Housekeep: s.pruneQueue,
+		Housekeep: s.housekeep,
 	})
 	return s
 }

@@ -104,8 +104,11 @@ func applySwitch(t *engine.Tx, b switchSite) (any, error) {
 }
 
 // collect drops the files of retired deployments and abandoned drafts.
-func (s *Store) collect(ctx context.Context, _ bool) error {
-	before := s.engine.Now().Add(-draftLife).UnixMilli()
+func (s *Store) collect(ctx context.Context, clockTrusted bool) error {
+	before := int64(1) // a discarded deployment has created = 0, whatever the time is
+	if clockTrusted {
+		before = s.engine.Now().Add(-draftLife).UnixMilli()
+	}
 	for {
 		var id int64
 		err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {

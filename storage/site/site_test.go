@@ -83,6 +83,16 @@ func TestStagingDoesNotPushOutProduction(t *testing.T) {
 	}
 }
 
+func TestDraftOutlastsAJumpOfTheClock(t *testing.T) {
+	f := newFixture(t)
+	draft := f.draft(large, "small")
+	f.Must(f.Housekeep(t.Context()))
+	f.Clock.Set(7 * time.Hour)
+	f.Must(f.Housekeep(t.Context()))
+	_, err := draft.Commit(t.Context(), f.club().ID, "ann", false)
+	f.Must(err)
+}
+
 func TestCollectedDraftIsNotCommitted(t *testing.T) {
 	f := newFixture(t)
 	draft := f.draft(large, "small")

@@ -55,10 +55,11 @@ func New(e *engine.Engine) *Store {
 }
 
 func (s *Store) housekeep(ctx context.Context, clockTrusted bool) error {
-	if clockTrusted {
-		if err := s.pruneBans(ctx); err != nil {
-			return err
-		}
+	if !clockTrusted {
+		return nil
+	}
+	if err := s.pruneBans(ctx); err != nil {
+		return err
 	}
 	return s.dropExpiredCopies(ctx)
 }

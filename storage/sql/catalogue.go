@@ -157,9 +157,12 @@ func (s *Store) Databases(ctx context.Context, dropped bool) ([]Database, error)
 }
 
 // keepDatabases purges long-dropped databases and expired parts of effects.
-func (s *Store) keepDatabases(ctx context.Context, _ bool) error {
-	dropped := s.engine.Now().Add(-DropKeeps).UnixMilli()
-	parts := s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
+func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
+	dropped, parts := int64(2), int64(0) // an erasure sets dropped to 1, whatever the time is
+	if clockTrusted {
+		dropped = s.engine.Now().Add(-DropKeeps).UnixMilli()
+		parts = s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
+	}
 	var purge, forget bool
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true },

@@ -22,6 +22,9 @@ func (p *pages) checkAge(r *http.Request, d identity.Device) error {
 	if err != nil || !p.Providers.Linked(r.Context(), owner.Address) {
 		return err
 	}
+	if !p.Store.MayExpire() {
+		return errGrant // the device works again if the clock was wrong
+	}
 	return cmp.Or(p.remove(r, d, "oauth.device.expire"), error(errGrant))
 }
 

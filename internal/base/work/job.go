@@ -13,10 +13,11 @@ import (
 // Effect says what harm a job can do, for example on a restored copy of a server.
 type Effect int
 
-// The effects. [Worker.Held] holds every job that is not Internal.
+// The effects. Whatever holds one of them also holds those after it.
 const (
-	Internal    Effect = iota + 1 // neither of the following
-	External                      // acts on the outside world: sends mail, calls a URL, changes DNS
+	Internal    Effect = iota + 1 // none of the following
+	Requested                     // acts on the outside world only for this very server: sends its users' mail, or its alerts
+	External                      // acts on the outside world by itself, as the original would too: backs up, calls a URL
 	Destructive                   // deletes data for good
 )
 
@@ -113,7 +114,7 @@ func (j Job) Check() error {
 	case j.Name == "":
 		return errors.New("a job has no Name")
 	case j.Effect < Internal || j.Effect > Destructive:
-		return fmt.Errorf("the job %q has no Effect; choose Internal, External or Destructive", j.Name)
+		return fmt.Errorf("the job %q has no Effect; choose Internal, Requested, External or Destructive", j.Name)
 	case (j.Run == nil) == (j.Tasks == nil):
 		return fmt.Errorf("the job %q needs either Run or Tasks", j.Name)
 	case j.Every < 0, j.Every == 0 && (j.Tasks != nil || j.Wake != nil):

@@ -31,7 +31,7 @@ func inBubble(t *testing.T, test func(*fixture)) {
 }
 
 func (f *fixture) start(jobs ...Job) {
-	w := Worker{Leads: func() bool { return !f.follows.Load() }, Held: f.held.Load,
+	w := Worker{Leads: func() bool { return !f.follows.Load() }, Held: func(Effect) bool { return f.held.Load() },
 		Log: slog.New(slog.NewTextHandler(&f.log, nil))}
 	var running sync.WaitGroup
 	running.Go(func() { w.Run(f.Context(), jobs...) })

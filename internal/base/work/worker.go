@@ -19,9 +19,9 @@ var defaultRetry = Backoff{First: time.Second, Max: 30 * time.Second}
 
 // Worker runs jobs. Its functions are called often and concurrently, and must not block.
 type Worker struct {
-	Leads func() bool  // reports whether this node is the leader; nil: always
-	Held  func() bool  // reports whether External and Destructive jobs must wait; nil: never
-	Log   *slog.Logger // nil: slog.Default
+	Leads func() bool       // reports whether this node is the leader; nil: always
+	Held  func(Effect) bool // reports whether jobs with an effect other than Internal must wait; nil: never
+	Log   *slog.Logger      // nil: slog.Default
 }
 
 // Run runs the jobs until ctx ends, and then waits for them. It panics if one fails [Job.Check].
@@ -50,7 +50,7 @@ func (w Worker) allows(j Job) bool {
 	if !j.EveryNode && w.Leads != nil && !w.Leads() {
 		return false
 	}
-	return j.Effect == Internal || w.Held == nil || !w.Held()
+	return j.Effect == Internal || w.Held == nil || !w.Held(j.Effect)
 }
 
 // runner runs one job.

@@ -77,13 +77,16 @@ func (n Office) Value(text, key string) string {
 	return m[1]
 }
 
-// Later restarts the node with its clock ahead: one that jumps is not trusted.
+// Later restarts the node with its clock ahead, and confirms a jump of days.
 func (n Office) Later(d time.Duration) {
 	clock := filepath.Join(n.T.TempDir(), "clock")
 	n.Must(os.WriteFile(clock, []byte(d.String()), 0o600))
 	n.Stop()
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + clock}
 	n.Start()
+	if d > 72*time.Hour {
+		n.Run("clock confirm")
+	}
 }
 
 func (n Office) Connect() *RawIMAP {

@@ -97,7 +97,7 @@ func retryPause(failures int, err error) time.Duration {
 // subscriber returns the session of a subscription's credential, as long as both are valid.
 func (s *Service) subscriber(sub subscription.Subscription) sessionFunc {
 	return func(ctx context.Context) (*jmap.User, error) {
-		if s.Now().Unix() >= sub.Expires {
+		if s.Now().Unix() >= sub.Expires && s.Store.MayExpire() {
 			return nil, webpush.ErrGone
 		}
 		who, err := s.Connections.Resume(ctx, sub.Account, sub.Credential)

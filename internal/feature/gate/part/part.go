@@ -1,0 +1,102 @@
+// Package part declares the gate to the node: its operations, findings and banners, and the job
+// that compares this node with the others.
+package part
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"trivet/internal/base/work"
+	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
+	"trivet/internal/feature/gate/state"
+	"trivet/node/control"
+	"trivet/node/health"
+	"trivet/node/journal"
+	"trivet/node/replica"
+)
+
+// Activated is the JSON output of `trivet activate`.
+type Activated struct {
+	Was state.Mode `json:"was"`
+}
+
+// The operations.
+var (
+	Activate = control.Spec[control.Nothing, Activated]{Name: "activate",
+		Summary: "Let a trial restore or a copied data directory act as the original"}
+	ShowClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock",
+		Summary: "Show whether data may expire by this node's clock"}
+	ConfirmClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock.confirm",
+		Summary: "Confirm that the clock is right, so that data expires by it"}
+)
+
+type part struct {
+	*replica.Replica
+	journal *journal.Journal
+
+	mu       sync.Mutex // serialises the operations and the job
+	recorded time.Time  // the trusted time that was last written to the data directory
+}
+
+// Feature declares the gate. Nothing expires until its job has learned who the voters are.
+func Feature(r *replica.Replica, changes *journal.Journal) feature.Part {
+	p := &part{Replica: r, journal: changes}
+	r.Gate.Clock.SetVoters(nil, 1)
+	return feature.Part{
+		Name: "gate",
+		Operations: control.Merge(
+			Activate.Bind(p.activate), ShowClock.Bind(p.showClock), ConfirmClock.Bind(p.confirmClock)),
+		Reads:     []string{ShowClock.Name},
+		Changes:   []string{Activate.Name, ConfirmClock.Name},
+		Peers:     map[string]http.Handler{pathReport: http.HandlerFunc(p.serveReport)},
+		Pages:     p.mount,
+		Findings:  func(context.Context) []health.Finding { return p.findings() },
+		EarlyJobs: feature.Loop("compare this node with the others", work.Internal, p.watch),
+	}
+}
+
+func (p *part) activate(ctx context.Context, _ control.Nothing) (Activated, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if err := p.ReadBarrier(ctx); err != nil {
+		return Activated{}, err
+	}
+	result := Activated{Was: p.Gate.Mode()}
+	if err := p.Store.Gate.SetMode(ctx, state.Active); err != nil {
+		return result, err
+	}
+	return result, p.unmark()
+}
+
+// unmark leaves this node's mode to the replicated state.
+func (p *part) unmark() error {
+	if err := p.Dir.MarkAsCopy(false); err != nil {
+		return err
+	}
+	p.Gate.Copied.Store(false)
+	return nil
+}
+
+func (p *part) showClock(ctx context.Context, _ control.Nothing) (gate.ClockStatus, error) {
+	_, err := p.askVoters(ctx)
+	return p.Gate.Clock.Status(), err
+}
+
+func (p *part) confirmClock(ctx context.Context, in control.Nothing) (gate.ClockStatus, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s, err := p.showClock(ctx, in)
+	if err == nil && s.Disagree != nil {
+		err = control.Invalid("confirm the clock", "it disagrees with that of %s; correct the wrong clock first",
+			health.Listed(s.Disagree))
+	}
+	if err != nil {
+		return s, err
+	}
+	p.Gate.Clock.Trust(s.Time)
+	p.Store.Gate.TrustClock()
+	return p.Gate.Clock.Status(), p.recordTime()
+}

@@ -1,0 +1,93 @@
+package part
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"trivet/internal/base/work"
+	"trivet/internal/feature/gate"
+	"trivet/internal/feature/gate/state"
+	"trivet/node/health"
+)
+
+const watchEvery = 2 * time.Second
+
+// watch keeps the gate up to date, and logs its changes, until ctx ends.
+func (p *part) watch(ctx context.Context) {
+	logged := p.logChange(nil)
+	for failing := false; ctx.Err() == nil; work.Sleep(ctx, watchEvery) {
+		err := p.update(ctx)
+		if err != nil && !failing && ctx.Err() == nil {
+			p.Log.Warn("cannot compare this node with the others; will retry", "error", err)
+		}
+		failing = err != nil
+		logged = p.logChange(logged)
+	}
+}
+
+func (p *part) update(ctx context.Context) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	voters, err := p.askVoters(ctx)
+	if err != nil {
+		return err
+	}
+	if p.Gate.Clock.Advance() {
+		p.Store.Gate.TrustClock()
+	}
+	return errors.Join(p.recordTime(), p.settleCopy(ctx, voters))
+}
+
+// recordTime writes the trusted time to the data directory if it has moved far enough.
+func (p *part) recordTime() error {
+	trusted := p.Gate.Clock.Status().Expected
+	if trusted.Sub(p.recorded).Abs() < gate.RecordEvery {
+		return nil
+	}
+	if err := p.Dir.SetTrustedTime(trusted); err != nil {
+		return err
+	}
+	p.recorded = trusted
+	return nil
+}
+
+// settleCopy decides what this node's copied files mean. Among originals, the node has merely moved.
+// If a majority consists of copies, so does the cluster, including the nodes that join it later.
+func (p *part) settleCopy(ctx context.Context, voters poll) error {
+	if !p.Gate.Copied.Load() || p.Raft.Ready() != nil {
+		return nil
+	}
+	mode, err := p.Store.Gate.Mode()
+	switch {
+	case err != nil:
+		return err
+	case mode != state.Active:
+		// The next start must find the mode before it replays the log.
+		if _, err := p.Store.Machine().Persist(ctx); err != nil {
+			return err
+		}
+		return p.unmark()
+	case voters.originals > 0:
+		return p.unmark()
+	case voters.copies >= voters.quorum && p.Leads():
+		return p.Store.Gate.SetMode(ctx, state.Copy)
+	}
+	return nil
+}
+
+// logChange logs the current findings if their kinds differ from those before, and returns them.
+func (p *part) logChange(before []health.Finding) []health.Finding {
+	current := p.findings()
+	if slices.EqualFunc(before, current, func(a, b health.Finding) bool { return a.Found.Key == b.Found.Key }) {
+		return current
+	}
+	for _, f := range current {
+		p.Log.Warn(f.Found.String(), "hint", f.Advice.String())
+	}
+	if len(current) == 0 {
+		p.Log.Info("this server is active and trusts its clock: held work resumes")
+	}
+	return current
+}
