@@ -197,7 +197,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 	n.makeParts()
 	n.addFeatures()
 	if err := n.OpenLog(n.network); err != nil {
-		return nil, errors.Join(err, n.Store.Close())
+		return nil, errors.Join(adviseOnLog(o.Dir, err), n.Store.Close())
 	}
 	n.Store.SetPeer(n.integrity.FetchBody)
 	n.Store.SetLaggards(n.cluster.Laggards)

@@ -29,6 +29,8 @@ type Recovered struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	Held         int    `json:"held"` // recipients whose messages the lost nodes may have sent
 
+	Loss *LogLoss `json:"loss,omitempty"` // set by [RecoverLog]
+
 	First []storage.QueueEntry `json:"-"` // the first of the held recipients
 }
 
@@ -51,7 +53,7 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 		if !again && !errors.Is(err, raft.ErrUnknown) { // nothing has changed
 			err = errors.Join(err, forgetRecovery(dir))
 		}
-		return r, err
+		return r, adviseOnLog(dir, err)
 	}
 	return endRecovery(ctx, dir, s, log)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/cmd/trivet/flowcmd"
 	"trivet/node"
+	"trivet/node/datadir"
 )
 
 // recoveryFlag confirms a recovery. It is long so that nobody types it by accident.
@@ -17,16 +19,23 @@ const recoveryFlag = "yes-the-other-nodes-are-lost"
 
 func (c clusterCommands) recoverCommand() *cobra.Command {
 	cmd := cli.Command("recover",
-		"Make this stopped node a single-node cluster after the majority is lost", 0, 0, nil)
+		"Make this stopped node a single-node cluster after the majority or its log is lost", 0, 0, nil)
 	sure := cmd.Flags().Bool(recoveryFlag, false,
 		"confirm that no other node will ever run again with the data it has")
 	snapshot := cmd.Flags().Bool("after-snapshot", false,
 		"a single node was rolled back to a disk snapshot: never reuse the IMAP UIDs that clients saw since")
+	damaged := cmd.Flags().Bool("damaged-log", false,
+		"the log is damaged or lost: continue from the state, and say what may be missing")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		recovery := node.Recover
-		if !*sure && *snapshot {
+		switch {
+		case *damaged:
+			recovery = func(ctx context.Context, dir datadir.Dir) (node.Recovered, error) {
+				return node.RecoverLog(ctx, dir, *sure)
+			}
+		case !*sure && *snapshot:
 			recovery = node.RecoverSnapshot
-		} else if !*sure {
+		case !*sure:
 			return cli.UsageOf(cmd,
 				fmt.Errorf("this makes the node a cluster of its own: what only the others had "+
 					"is lost, and mail is lost or doubled "+
@@ -42,7 +51,35 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 	return cmd
 }
 
+// lossText says what a damaged log has cost.
+func lossText(w io.Writer, l node.LogLoss, dataFlag string) {
+	fmt.Fprintf(w, "The state has every change up to %s.\n", l.After.Local().Format(time.DateTime))
+	if l.Entries > 0 {
+		until := ""
+		if !l.Until.IsZero() {
+			until = ", up to " + l.Until.Local().Format(time.DateTime)
+		}
+		fmt.Fprintf(w, "The next %d entries of the log are lost%s: mail and other changes of that time are missing.\n",
+			l.Entries, until)
+	}
+	if l.OpenEnd {
+		fmt.Fprintln(w, "The end of the log is unreadable, so any later change is missing. After a clean stop there is none.")
+	}
+	if l.None() {
+		fmt.Fprintln(w, "The log had no later change: nothing is missing.")
+	} else {
+		fmt.Fprintf(w, "A continuous backup may have more. Check for incomplete messages with: trivet verify%s\n", dataFlag)
+	}
+	if l.Kept != "" {
+		fmt.Fprintf(w, "The damaged log is in %s. It contains mail: delete it when you no longer need it.\n", l.Kept)
+	}
+	fmt.Fprint(w, "As after a restore, web sessions have ended, and web hooks, outboxes and scheduled queries are paused.\n\n")
+}
+
 func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
+	if r.Loss != nil {
+		lossText(w, *r.Loss, dataFlag)
+	}
 	fmt.Fprintf(w,
 		"%s is a cluster of its own, with everything up to change %d\nThen run: trivet serve%s\n",
 		r.Node, r.AppliedIndex, dataFlag)
