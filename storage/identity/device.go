@@ -73,12 +73,27 @@ type addDevice struct {
 func (s *Store) AddDevice(
 	ctx context.Context, d Device, code [sha256.Size]byte, session int64,
 ) (id int64, token string, err error) {
-	family := "trivet_device_" + rand.Text()
+	return s.AddDeviceWithProof(ctx, d, code, session, rand.Text())
+}
+
+// AddDeviceWithProof is like [Store.AddDevice], and lets [Store.DeviceOfProof] find the device. The
+// proof is a secret that only the program has, such as its code together with its PKCE verifier.
+func (s *Store) AddDeviceWithProof(
+	ctx context.Context, d Device, code [sha256.Size]byte, session int64, proof string,
+) (id int64, token string, err error) {
+	family := familyOfProof(proof)
 	token, hash := newSecret(family + ".")
 	_, err = s.engine.Propose(ctx, kindAddDevice, nil,
 		addDevice{d, code[:], session, digest(family), hash}, &id)
 	return id, token, err
 }
+
+// DeviceOfProof returns the device that was added with a proof; the zero value if there is none.
+func (s *Store) DeviceOfProof(ctx context.Context, proof string) (Device, error) {
+	return first(s.devices(ctx, "family = ?", digest(familyOfProof(proof))))
+}
+
+func familyOfProof(proof string) string { return fmt.Sprintf("trivet_device_%.16X", digest(proof)) }
 
 func applyAddDevice(t *engine.Tx, b addDevice) (any, error) {
 	const op = "authorize the device"

@@ -77,6 +77,12 @@ func TestOAuthAuthorization(t *testing.T) {
 	n.Has(app.Post(app.Request("mail"), "answer=allow&account=1"), "400 ", "Another account")
 	n.Has(withToken(n, "", "POST", app.Request("mail"), "Sec-Fetch-Site", "cross-site"), "403 ")
 
+	// A replayed code revokes its device.
+	replayed := app.Code("mail", "twice")
+	_, stolen := app.Tokens(app.Redeem(replayed, harness.OauthVerifier))
+	n.Has(app.Redeem(replayed, harness.OauthVerifier), "invalid_grant")
+	n.Has(app.Refresh(stolen), "invalid_grant")
+
 	// A code serves one attempt, by its own program.
 	code := app.Code("mail", "")
 	n.Has(app.Redeem(code, "wrong"), "invalid_grant")
@@ -88,7 +94,8 @@ func TestOAuthAuthorization(t *testing.T) {
 	code, late := app.Code(harness.OauthAll, ""), app.Code("mail", "")
 	n.Later(5 * time.Minute)
 	_, refresh := app.Tokens(n.Has(app.Redeem(code, harness.OauthVerifier), `"scope":"`+harness.OauthURN+`mail"`, "!id_token"))
-	n.Has(app.Redeem(code, harness.OauthVerifier), "invalid_grant")
+	n.Has(app.Redeem(code, "wrong"), "invalid_grant") // these two do not revoke the device
+	n.Has(other.Redeem(code, harness.OauthVerifier), "invalid_grant")
 	n.Has(other.Refresh(refresh), "invalid_grant")
 	n.Later(11 * time.Minute)
 	n.Has(app.Redeem(late, harness.OauthVerifier), "invalid_grant")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 
@@ -35,7 +36,7 @@ func (p *pages) addDevice(
 		return tokens, err
 	}
 	var refresh string
-	d.ID, refresh, err = p.Store.Identities.AddDevice(r.Context(), d, hash, c.Session)
+	d.ID, refresh, err = p.Store.Identities.AddDeviceWithProof(r.Context(), d, hash, c.Session, proofOf(r, by))
 	if storage.KindOf(err) == storage.KindTooLarge {
 		return tokens, refusal(errGrant.Code, err.Error())
 	} else if err != nil {
@@ -45,6 +46,23 @@ func (p *pages) addDevice(
 	tokens, err = p.Issuer.Issue(r.Context(), grantOf(d), c.Nonce)
 	tokens.Refresh = refresh
 	return tokens, err
+}
+
+// proofOf returns everything that makes a token request valid for its code.
+func proofOf(r *http.Request, by client) string {
+	return fmt.Sprintf("%q", []string{by.id, r.PostFormValue("code"), r.PostFormValue("code_verifier"),
+		r.PostFormValue("redirect_uri")})
+}
+
+// revokeReplayed revokes the device that the same token request has created before, because two
+// parties may have the code (RFC 6749 section 4.1.2). A code without its verifier revokes nothing:
+// it can be read in a browser's history.
+func (p *pages) revokeReplayed(r *http.Request, by client) error {
+	d, err := p.Store.Identities.DeviceOfProof(r.Context(), proofOf(r, by))
+	if err != nil || d.ID == 0 {
+		return err
+	}
+	return p.remove(r, d, "oauth.device.reuse")
 }
 
 // refreshDevice renews a device's tokens. It rotates the refresh token last, so that a refused

@@ -47,6 +47,9 @@ func (p *pages) token(r *http.Request) (any, error) {
 	case err != nil:
 	case grantType == "authorization_code":
 		tokens, err = p.redeem(r, c)
+		if storage.KindOf(err) == storage.KindNotFound {
+			err = cmp.Or(p.revokeReplayed(r, c), err)
+		}
 	case grantType == "refresh_token" && c.Public:
 		tokens, err = p.refreshDevice(r, c)
 	case grantType == "refresh_token":
