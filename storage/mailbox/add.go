@@ -13,7 +13,7 @@ import (
 
 // Limits on changes to mailboxes.
 const (
-	MaxKeyword  = 128       // bytes of one keyword
+	MaxKeyword  = 255       // bytes of one keyword
 	MaxKeywords = 100       // on one message
 	MaxRanges   = 100_000   // UID ranges of one command
 	maxUID      = 1<<32 - 2 // the last UID given out in a mailbox (RFC 9051 section 2.3.1.1)

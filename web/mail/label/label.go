@@ -11,7 +11,7 @@ import (
 // Label is an IMAP keyword that is shown to users.
 type Label string
 
-const maxKeyword = 128 // bytes; the store's limit
+const maxKeyword = 255 // bytes; the store's limit
 
 // thunderbird maps the keywords of Thunderbird's default tags to their names.
 var thunderbird = map[string]string{
