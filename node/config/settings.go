@@ -82,6 +82,7 @@ type Settings struct {
 	LoginFailuresNetwork Number
 	LoginLockout         Duration
 	MaxIsolation         Duration
+	RequestMemory        Size
 }
 
 // Defaults and bounds that no other package defines.
@@ -159,6 +160,7 @@ func Default() Settings {
 		LoginFailuresNetwork: auth.DefaultNetworkFailures,
 		LoginLockout:         Duration(auth.DefaultMaxDelay),
 		MaxIsolation:         Duration(5 * time.Minute),
+		RequestMemory:        256 << 20,
 	}
 }
 
@@ -282,6 +284,7 @@ func (s *Settings) Keys() []Key {
 			&s.LoginLockout},
 		{"max-isolation", "how long a node without a majority keeps connections open and accepts " +
 			"logins; 0: for ever", &s.MaxIsolation},
+		{"request-memory", "memory that requests for mail, calendars and contacts share; 0: no limit", &s.RequestMemory},
 	}, s.Queue.keys()...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/base/memory"
 	"trivet/internal/base/work"
 	"trivet/internal/feature/gate"
 	"trivet/node/clock"
@@ -29,7 +30,8 @@ type Replica struct {
 	Raft     *raft.Node // nil until OpenLog
 	Resolver *dns.Resolver
 	Disk     *datadir.DiskSpace
-	Gate     *gate.Gate // for Trivet's own packages
+	Gate     *gate.Gate     // for Trivet's own packages
+	Memory   *memory.Budget // for requests
 
 	pending    map[string]*pendingListener
 	names      nameCache
@@ -51,6 +53,7 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	g := &gate.Gate{Clock: gate.NewClock(clock.New())}
 	r = &Replica{Config: c, Gate: g, Now: g.Clock.Now, Disk: &datadir.DiskSpace{Path: string(c.Dir)}}
 	r.pending = pendingListeners(c.Listeners)
+	r.Memory = memory.New(int64(c.Settings.RequestMemory))
 	if r.failpoint, err = parseFailpoints(os.Getenv(FailpointVariable)); err != nil {
 		return nil, err
 	}
