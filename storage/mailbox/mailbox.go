@@ -264,8 +264,9 @@ func setSubscribed(t *engine.Tx, account int64, name string, on bool) error {
 
 func applyCreateMailbox(t *engine.Tx, b mailboxName) (any, error) {
 	op := "create mailbox " + engine.Quote(b.Name)
-	taken, err := t.DB.Row(`SELECT 1 FROM mailbox WHERE account_id = ?1 AND (name = ?2 OR ?3 <> ''
-		AND special_use = ?3)`, nil, b.Account, b.Name, b.Use)
+	taken, err := t.DB.Row(`SELECT 1 FROM mailbox WHERE account_id = ?1 AND name = ?2
+		UNION ALL SELECT 1 FROM mailbox WHERE ?3 <> '' AND account_id = ?1 AND special_use = ?3`,
+		nil, b.Account, b.Name, b.Use)
 	if err != nil {
 		return nil, err
 	}

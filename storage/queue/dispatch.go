@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/inbound"
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
@@ -37,6 +38,7 @@ type (
 		Marks      []scripts.Mark            `cbor:"14,keyasint,omitempty"`
 		Calendar   *calendarMark             `cbor:"20,keyasint,omitempty"`
 		Feedback   *feedback                 `cbor:"21,keyasint,omitempty"`
+		Receipt    *inbound.Receipt          `cbor:"80,keyasint,omitempty"`
 	}
 	trailStart struct {
 		ID      string `cbor:"1,keyasint"`
@@ -82,9 +84,12 @@ type (
 
 // Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
-// the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback.
+// the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback,
+// and layout 7 read receipts.
 func (b dispatch) Layout() uint8 {
 	switch {
+	case b.Receipt != nil:
+		return 7
 	case b.Feedback != nil:
 		return 6
 	case b.Trail.Subject != "", b.Trail.Author != "", len(b.Plans)+len(b.Marks) > 0,
@@ -157,6 +162,9 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 	}
 	var err error
 	if body.Feedback, err = s.readFeedback(d); err != nil {
+		return body, err
+	}
+	if body.Receipt, err = s.readReceipt(d); err != nil {
 		return body, err
 	}
 	body.Outbound, err = s.encodeOutbound(d.Outbound)

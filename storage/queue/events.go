@@ -22,6 +22,7 @@ type Received struct {
 	Junk                   bool
 	Trace, Sender, Verdict string // ID, Sender and Verdict of the [Trail]
 	Author, Subject        string
+	Receipt                *inbound.Receipt // nil unless the message is a read receipt
 }
 
 // Result is emitted for each outcome of a submitted message. It names only recipients that the
@@ -79,7 +80,7 @@ func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []int64, deliv
 		return nil
 	}
 	for _, account := range stored {
-		if err := engine.Emit(t, Received{Account: account, Message: message,
+		if err := engine.Emit(t, Received{Account: account, Message: message, Receipt: b.Receipt,
 			Junk: b.Junk || spam.JunkFor(b.Verdicts, account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
 			Verdict: b.Trail.Verdict, Author: b.Trail.Author, Subject: b.Trail.Subject}); err != nil {
 			return err

@@ -49,6 +49,36 @@ func Read(r io.ReaderAt, size int64) (*Message, error) {
 	if err != nil {
 		return nil, err
 	}
+	return fromParts(r, scanned)
+}
+
+// ReadStart is like [Read], but decodes only limit bytes each of plain text and of HTML, and no
+// attached file. So its memory does not depend on the size of the message.
+func ReadStart(r io.ReaderAt, size, limit int64) (*Message, error) {
+	scanned, err := message.ScanParts(io.NewSectionReader(r, 0, size))
+	if err != nil {
+		return nil, err
+	}
+	shorten(scanned.Root, map[string]int64{"plain": limit, "html": limit})
+	return fromParts(r, scanned)
+}
+
+// shorten empties the files below p, and cuts the texts to the bytes that are left for their subtype.
+func shorten(p *message.Part, left map[string]int64) {
+	switch {
+	case p.Multipart():
+		for _, child := range p.Children {
+			shorten(child, left)
+		}
+	case isText(p):
+		p.BodySize = min(p.BodySize, left[p.Subtype])
+		left[p.Subtype] -= p.BodySize
+	default:
+		p.BodySize = 0
+	}
+}
+
+func fromParts(r io.ReaderAt, scanned *message.Message) (*Message, error) {
 	header, err := io.ReadAll(io.NewSectionReader(r, 0, min(scanned.HeaderSize, message.MaxHeader)))
 	if err != nil {
 		return nil, err
@@ -113,6 +143,12 @@ func isAutomatic(header []byte) bool {
 			strings.ToLower(field(header, "Precedence")))
 }
 
+// isText reports whether a part belongs to the text of its message.
+func isText(p *message.Part) bool {
+	return p.Type == "text" && (p.Subtype == "plain" || p.Subtype == "html") && !p.Attachment() &&
+		p.Filename() == ""
+}
+
 func (m *Message) addPart(r io.ReaderAt, p *message.Part) error {
 	switch {
 	case p.Multipart():
@@ -122,8 +158,7 @@ func (m *Message) addPart(r io.ReaderAt, p *message.Part) error {
 			}
 		}
 		return nil
-	case p.Type == "text" && (p.Subtype == "plain" || p.Subtype == "html") && !p.Attachment() &&
-		p.Filename() == "":
+	case isText(p):
 		return m.addText(r, p)
 	}
 	content, err := io.ReadAll(decoded(r, p))

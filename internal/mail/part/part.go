@@ -107,7 +107,8 @@ var accountData = feature.Declare(
 		Restore: feature.Omit("it returns only with the whole server"),
 	},
 	feature.Records(`mailbox mailbox_message subscription vacation_answer thread_root thread_spread mail_log
-		mail_change upload sent_log sent_record sent_recipient queue_message submission_count trail trail_account`),
+		mail_change upload sent_log sent_record sent_recipient sent_origin sent_receipt queue_message
+		submission_count trail trail_account`),
 )
 
 func listScheduled(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {

@@ -29,7 +29,7 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	s := &Store{e, q}
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Housekeep: s.expire,
 		Triggers: []engine.Trigger{engine.On(recordResult), engine.On(stopAfterRestore),
-			engine.On(stopOverdue), engine.On(eraseRecipient)}})
+			engine.On(stopOverdue), engine.On(eraseRecipient), engine.On(recordReceipt)}})
 	return s
 }
 
@@ -52,6 +52,14 @@ var schema = []engine.Step{{Version: 44, Piece: 634, SQL: []string{
 	problem TEXT NOT NULL, envelope TEXT NOT NULL) STRICT`,
 	`CREATE INDEX sent_hold_due ON sent_hold (due)`,
 	`CREATE INDEX sent_hold_account ON sent_hold (account_id)`,
+}}, {Version: 46, Piece: 800, SQL: []string{
+	`CREATE TABLE sent_origin (trace TEXT PRIMARY KEY, account_id INTEGER NOT NULL, creation TEXT NOT NULL,
+	email_creation TEXT NOT NULL, header_id TEXT NOT NULL) STRICT`,
+	`CREATE INDEX sent_origin_creation ON sent_origin (account_id, creation)`,
+	`CREATE INDEX sent_origin_email ON sent_origin (account_id, email_creation)`,
+	`CREATE INDEX sent_origin_header ON sent_origin (account_id, header_id)`,
+	`CREATE TABLE sent_receipt (trace TEXT NOT NULL, address TEXT NOT NULL, account_id INTEGER NOT NULL,
+	report INTEGER NOT NULL, displayed INTEGER NOT NULL, PRIMARY KEY (trace, address)) STRICT, WITHOUT ROWID`,
 }}}
 
 var tables = []engine.Table{
@@ -60,11 +68,13 @@ var tables = []engine.Table{
 	{Rank: 636, Name: "sent_recipient", Key: "trace, address", OfAccount: true},
 	{Rank: 637, Name: "sent_hold", Key: "trace", OfAccount: true, HoldsMessages: true,
 		Files: "SELECT 'scheduled/' || trace || '.eml', message_id FROM sent_hold WHERE account_id = ?"},
+	{Rank: 800, Name: "sent_origin", Key: "trace", OfAccount: true},
+	{Rank: 801, Name: "sent_receipt", Key: "trace, address", OfAccount: true},
 }
 
 var (
 	commands     engine.Commands
-	kindCreate   = engine.Declare(&commands, 634, applyCreate).Since(10)
+	kindCreate   = engine.Declare(&commands, 634, applyCreate).Since(10, 12)
 	kindRelease  = engine.Declare(&commands, 635, applyRelease).Since(10)
 	kindPostpone = engine.Declare(&commands, 636, applyPostpone).Since(10)
 	kindCancel   = engine.Declare(&commands, 637, applyCancel).Since(10).Freeing()

@@ -3,7 +3,6 @@ package submissions
 import (
 	"context"
 	"encoding/json"
-	"time"
 
 	"zombiezen.com/go/sqlite"
 
@@ -31,6 +30,8 @@ type Record struct {
 	// [Store.List] leaves these out.
 	Envelope   string      `cbor:"8,keyasint"` // JSON
 	Recipients []Recipient `cbor:"9,keyasint"`
+
+	Origin *Origin `cbor:"10,keyasint,omitempty"` // only for [Store.Create] and [Store.Earlier]
 }
 
 // Recipient is the status of a submission for one address of its envelope.
@@ -40,13 +41,15 @@ type Recipient struct {
 	Delivered string `cbor:"-"`          // "queued", "yes", "no", or "unknown" once another server has it
 	Reply     string `cbor:"-"`          // the latest SMTP reply or other explanation; may be empty
 	Report    int64  `cbor:"-"`          // the content of a bounce that came by mail, or 0
+	Receipt   int64  `cbor:"-"`          // the content of a read receipt, or 0
+	Displayed bool   `cbor:"-"`          // according to that receipt
 }
 
 const recordColumns = "trace, account_id, identity, email, thread, send_at, status"
 
 func scanRecord(st *sqlite.Stmt) Record {
 	return Record{st.ColumnText(0), st.ColumnInt64(1), st.ColumnText(2), st.ColumnInt64(3),
-		st.ColumnText(4), st.ColumnInt64(5), st.ColumnText(6), st.ColumnText(7), nil}
+		st.ColumnText(4), st.ColumnInt64(5), st.ColumnText(6), st.ColumnText(7), nil, nil}
 }
 
 // List returns an account's records, oldest first.
@@ -72,23 +75,21 @@ func (s *Store) Get(ctx context.Context, account int64, traces ...string) (found
 	return found, engine.ReadError("read submissions", err)
 }
 
-func (r *Record) readRecipients(c *engine.Conn) error {
-	return c.Rows("SELECT address, path, delivered, reply, report FROM sent_recipient WHERE trace = ? ORDER BY report",
-		func(st *sqlite.Stmt) bool {
-			r.Recipients = append(r.Recipients,
-				Recipient{st.ColumnText(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3), st.ColumnInt64(4)})
-			return true
+func (r *Record) readRecipients(c *engine.Conn) (err error) {
+	r.Recipients, err = engine.ScanAll(c, `SELECT address, path, delivered, reply, r.report, m.report, displayed
+		FROM sent_recipient r LEFT JOIN sent_receipt m USING (trace, address) WHERE r.trace = ? ORDER BY r.report`,
+		func(st *sqlite.Stmt) Recipient {
+			return Recipient{st.ColumnText(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3),
+				st.ColumnInt64(4), st.ColumnInt64(5), st.ColumnBool(6)}
 		}, r.Trace)
+	return err
 }
-
-// retryWindow is how long after a message was sent an equal submission counts as a retry.
-const retryWindow = time.Hour
 
 // Guard holds the conditions of [Store.Create].
 type Guard struct {
 	// IfInState is the state that the account must be in, or empty.
 	IfInState string `cbor:"1,keyasint,omitempty"`
-	// NoRetry creates a record even if an equal one exists.
+	// NoRetry creates a record even if one with the same content and envelope exists.
 	NoRetry bool `cbor:"2,keyasint,omitempty"`
 }
 
@@ -98,14 +99,24 @@ type create struct {
 	Batch  queue.Batch `cbor:"3,keyasint"`
 }
 
+// Layout implements [engine.Layered]. Layout 2 adds the origin.
+func (b create) Layout() uint8 {
+	if b.Record.Origin != nil {
+		return 2
+	}
+	return 1
+}
+
 // Carries implements [engine.Carrier].
 func (b create) Carries() []engine.Record { return b.Batch.Carries() }
 
 // Create stores a final record with its deliveries, or a pending one with a hold, and returns its id.
-// A client that got no response may submit again: if a record with the same content and envelope
-// is pending, or was sent within an hour and has not bounced, Create only returns the id of that
-// one. It fails with [ErrStateMismatch] if the guard's state has passed.
+// If the record repeats an [Store.Earlier] one, Create only returns the id of that one. It fails with
+// [ErrStateMismatch] if the guard's state has passed.
 func (s *Store) Create(ctx context.Context, r Record, g Guard, all []queue.Delivery) (trace string, _ error) {
+	if !s.KeepsOrigins() {
+		r.Origin = nil
+	}
 	batch, err := s.queue.Batch(ctx, all)
 	if err == nil {
 		_, err = s.engine.Propose(ctx, kindCreate, nil, create{r, g, batch}, &trace)
@@ -122,13 +133,11 @@ func applyCreate(t *engine.Tx, b create) (any, error) {
 	if err != nil || b.Guard.IfInState != "" && b.Guard.IfInState != l.stateAt(l.head) {
 		return "", err
 	}
-	earlier, err := t.DB.Texts(`SELECT trace FROM sent_record r WHERE account_id = ? AND email = ?
-		AND envelope = ? AND (status = 'pending' OR send_at > ?) AND NOT EXISTS
-		(SELECT 1 FROM sent_recipient WHERE trace = r.trace AND delivered = 'no') ORDER BY created LIMIT 1`,
-		r.Submitter, r.Email, r.Envelope, t.At-retryWindow.Milliseconds())
-	if len(earlier) > 0 && !b.Guard.NoRetry {
-		return earlier[0], err
+	earlier, err := findEarlier(t.DB, r, b.Guard, t.At)
+	if earlier != "" || err != nil {
+		return earlier, err
 	}
+	err = addOrigin(t, r)
 	for i := 0; i < len(r.Recipients) && err == nil; i++ {
 		_, err = t.DB.Exec("INSERT INTO sent_recipient VALUES (?, ?, ?, ?, 'queued', '', 0)",
 			r.Trace, r.Recipients[i].Address, r.Recipients[i].Path, r.Submitter)
@@ -173,6 +182,25 @@ func recordResult(t *engine.Tx, r queue.Result) error {
 	return logChange(t, r.Trace)
 }
 
+// recordReceipt adds a read receipt to the newest submission that has its Message-ID and its
+// recipient. With a single recipient, the receipt may name another address, as after a forward.
+func recordReceipt(t *engine.Tx, e queue.Received) error {
+	if e.Receipt == nil {
+		return nil
+	}
+	traces, err := t.DB.Texts(`INSERT INTO sent_receipt SELECT trace, address, ?1, ?4, ?5
+		FROM sent_origin o CROSS JOIN sent_record USING (trace) CROSS JOIN sent_recipient USING (trace)
+		WHERE o.account_id = ?1 AND header_id = ?2 AND status = 'final'
+		AND (path = ?3 OR (SELECT count(*) FROM sent_recipient WHERE trace = o.trace) = 1)
+		ORDER BY created DESC, address LIMIT 1
+		ON CONFLICT DO UPDATE SET report = ?4, displayed = 1 WHERE ?5 AND NOT displayed RETURNING trace`,
+		e.Account, e.Receipt.MessageID, e.Receipt.Recipient, e.Message, e.Receipt.Displayed)
+	if len(traces) == 0 || err != nil {
+		return err
+	}
+	return logChange(t, traces[0])
+}
+
 // owned names a record of an account.
 type owned struct {
 	Account int64  `cbor:"1,keyasint"`
@@ -198,6 +226,7 @@ func destroy(t *engine.Tx, trace string) error {
 		return err
 	}
 	return t.ExecAll([]string{"DELETE FROM sent_recipient WHERE trace = ?",
+		"DELETE FROM sent_origin WHERE trace = ?", "DELETE FROM sent_receipt WHERE trace = ?",
 		`UPDATE sent_record SET status = '', identity = '', email = 0, thread = '', envelope = '', send_at = ?2
 		WHERE trace = ?1`}, trace, t.At)
 }

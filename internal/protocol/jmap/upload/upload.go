@@ -46,6 +46,7 @@ var (
 	commands   engine.Commands
 	kindPut    = engine.Declare(&commands, 630, applyPut).Since(10)
 	kindExpire = engine.Declare(&commands, 631, applyExpire).Since(10).Freeing()
+	kindKeep   = engine.Declare(&commands, 800, applyKeep).Since(12).Freeing()
 )
 
 // Place says who may use an upload, and in which account.
@@ -79,20 +80,25 @@ func (s *Store) Put(ctx context.Context, p Place, r io.Reader) (digest string, s
 const theUpload = " FROM upload WHERE account_id = ? AND target = ? AND digest = ?"
 
 func applyPut(t *engine.Tx, b put) (any, error) {
-	p := b.Place
 	content, err := t.AddContent(b.Content, 1)
-	if err == nil {
-		err = deleteFound(t, "SELECT id"+theUpload, p.Uploader, p.Target, b.Digest)
-	}
-	if err == nil {
-		err = t.ExecOr(engine.Fail("upload", engine.KindNotFound, "the account no longer exists"),
-			"INSERT INTO upload SELECT ?, id, ?, ?, ?, ?, ? FROM account WHERE id = ?",
-			t.NewID(), p.Target, b.Digest, content, b.Content.Size, t.At, p.Uploader)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return nil, deleteFound(t, `SELECT id FROM (SELECT id, sum(size) OVER newest AS bytes,
+	return nil, add(t, b.Place, b.Digest, content)
+}
+
+// add records an upload whose content has been given a reference.
+func add(t *engine.Tx, p Place, digest string, content int64) error {
+	err := deleteFound(t, "SELECT id"+theUpload, p.Uploader, p.Target, digest)
+	if err == nil {
+		err = t.ExecOr(engine.Fail("upload", engine.KindNotFound, "the account no longer exists"),
+			"INSERT INTO upload SELECT ?, a.id, ?, ?, m.id, m.size, ? FROM account a, message m WHERE a.id = ? AND m.id = ?",
+			t.NewID(), p.Target, digest, t.At, p.Uploader, content)
+	}
+	if err != nil {
+		return err
+	}
+	return deleteFound(t, `SELECT id FROM (SELECT id, sum(size) OVER newest AS bytes,
 		count(*) OVER newest AS n FROM upload WHERE account_id = ? WINDOW newest AS (ORDER BY id DESC))
 		WHERE bytes > ? OR n > ?`, p.Uploader, MaxBytes, MaxCount)
 }
@@ -108,20 +114,24 @@ func deleteFound(t *engine.Tx, query string, args ...any) error {
 
 // Open returns a file, or fails with KindNotFound.
 func (s *Store) Open(ctx context.Context, p Place, digest string) (*io.SectionReader, io.Closer, error) {
-	found, err := engine.List(ctx, s.engine, "SELECT message_id"+theUpload, engine.FirstInteger,
-		p.Uploader, p.Target, digest)
-	if err == nil && len(found) == 0 {
-		err = engine.Fail("open an upload", engine.KindNotFound, "upload the file again")
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	body, err := s.engine.OpenBody(ctx, found[0])
+	body, err := s.open(ctx, p, digest)
 	if err != nil {
 		return nil, nil, err
 	}
 	const start = int64(len(header))
 	return io.NewSectionReader(body, start, body.Size()-start), body, nil
+}
+
+func (s *Store) open(ctx context.Context, p Place, digest string) (*engine.Body, error) {
+	found, err := engine.List(ctx, s.engine, "SELECT message_id"+theUpload, engine.FirstInteger,
+		p.Uploader, p.Target, digest)
+	if err != nil {
+		return nil, err
+	}
+	if len(found) == 0 {
+		return nil, engine.Fail("open an upload", engine.KindNotFound, "upload the file again")
+	}
+	return s.engine.OpenBody(ctx, found[0])
 }
 
 type expire struct {
