@@ -15,7 +15,6 @@ import (
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail"
 	"trivet/internal/mail/later"
-	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap/jmaptest"
 	"trivet/internal/testkit/await"
 	"trivet/node/access"
@@ -71,8 +70,9 @@ func (a *author) schedule(step time.Duration) {
 	a.must(err)
 	defer content.Close()
 	hold := map[string]*string{"HOLDFOR": new(fmt.Sprint(int(2 * step.Seconds())))}
-	_, err = a.user.Send(ctx, content, from, mail.Envelope{From: mail.EnvelopeAddress{Address: from, Parameters: hold},
-		To: []mail.EnvelopeAddress{{Address: "other@example.org"}}}, submissions.Guard{})
+	_, err = a.user.Send(ctx, content, mail.Sending{Identity: from, Envelope: mail.Envelope{
+		From: mail.EnvelopeAddress{Address: from, Parameters: hold},
+		To:   []mail.EnvelopeAddress{{Address: "other@example.org"}}}})
 	a.must(err)
 	_, err = a.browser.node.dbmail.Service.Post(ctx, a.user.Account.ID, "",
 		sqlmail.Message{Recipient: "O <other@example.org>", Subject: "by api", SendAt: time.Now().Add(3 * step)})

@@ -8,6 +8,9 @@ import (
 	"trivet/storage"
 )
 
+// LabelsPreference names the preference that lists an account's labels as keywords, separated by spaces.
+const LabelsPreference = "mail.labels"
+
 var errNoIndex = newError(storage.KindUnavailable, "this mail service has no index")
 
 // Emails returns what the user may read of an account, as emails.

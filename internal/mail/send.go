@@ -21,11 +21,20 @@ type RecipientsError struct {
 
 func (e *RecipientsError) Error() string { return e.first.Text }
 
-// Send sends a message of the user's own as an identity, now or at the time that the envelope asks
-// for, and returns the id of its [submissions.Record]. Unlike [User.Submit], it leaves the message
-// where it is, and does not need it to stay there. It fails as [User.CheckEnvelope] does, or with a
-// [*RecipientsError] or a [*ParameterError].
-func (u *User) Send(ctx context.Context, m *Content, identity string, e Envelope, g submissions.Guard) (string, error) {
+// Sending says how [User.Send] sends a message.
+type Sending struct {
+	Identity string // an address
+	Envelope Envelope
+	Origin   *submissions.Origin // may be nil
+	Guard    submissions.Guard
+}
+
+// Send sends a message of the user's own, now or at the time that the envelope asks for, and returns
+// the id of its [submissions.Record], or of the one that it repeats. Unlike [User.Submit], it leaves the
+// message where it is, and does not need it to stay there. It fails as [User.CheckEnvelope] does, or
+// with a [*RecipientsError] or a [*ParameterError].
+func (u *User) Send(ctx context.Context, m *Content, how Sending) (string, error) {
+	identity, e, g := how.Identity, how.Envelope, how.Guard
 	if m.Owner != u.Account.ID {
 		return "", ErrDenied
 	}
@@ -42,11 +51,14 @@ func (u *User) Send(ctx context.Context, m *Content, identity string, e Envelope
 	encoded, _ := json.Marshal(e) // strings
 	r := submissions.Record{Trace: request.ID, Submitter: u.Account.ID, Identity: identity,
 		Email: m.MessageID, Thread: m.Thread.ID, SendAt: now.UnixMilli(), Status: submissions.Final,
-		Envelope: string(encoded), Recipients: recipientsOf(request)}
+		Envelope: string(encoded), Recipients: recipientsOf(request), Origin: how.Origin}
 	if request.DryRun = release.After(now); request.DryRun {
 		r.SendAt, r.Status = release.UnixMilli(), submissions.Pending
 	}
-	var id string
+	id, err := s.submissions.Earlier(ctx, r, g) // first, because a limit may refuse the message by now
+	if id != "" || err != nil {
+		return id, err
+	}
 	err = s.sendWith(ctx, request, m.Body, func(ctx context.Context, all []storage.Delivery) (err error) {
 		id, err = s.submissions.Create(ctx, r, g, all)
 		return err

@@ -1,7 +1,6 @@
 package mail
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -9,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"trivet/internal/base/work"
@@ -49,20 +49,15 @@ func (s *Service) release(ctx context.Context, h submissions.Hold) error {
 	if err != nil {
 		return err
 	}
-	body, err := s.store.OpenBody(ctx, h.Content)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	err = s.For(account).sendHeld(ctx, h, body)
+	err = s.For(account).sendHeld(ctx, h)
 	refusal, refused := errors.AsType[*submit.Error](err)
 	if err != nil && h.Attempts >= maxHoldAttempts || refused && !refusal.Temporary() {
-		return s.returnHeld(ctx, account, h, body, cmp.Or(refusal, submit.Temporary(err)))
+		return s.returnHeld(ctx, account, h, cmp.Or(refusal, submit.Temporary(err)))
 	}
 	return err
 }
 
-func (u *User) sendHeld(ctx context.Context, h submissions.Hold, body *storage.Body) error {
+func (u *User) sendHeld(ctx context.Context, h submissions.Hold) error {
 	switch {
 	case h.Problem != "":
 		return &submit.Error{Code: 554, Enhanced: [3]int{5, 3, 0}, Text: h.Problem}
@@ -81,6 +76,11 @@ func (u *User) sendHeld(ctx context.Context, h submissions.Hold, body *storage.B
 	if err != nil {
 		return err
 	}
+	body, err := s.store.OpenBody(ctx, h.Content)
+	if err != nil {
+		return err
+	}
+	defer body.Close()
 	request.ID = h.Trace
 	err = s.sendWith(ctx, request, body, func(ctx context.Context, all []storage.Delivery) error {
 		return s.submissions.Release(ctx, h.Trace, "", all)
@@ -92,20 +92,19 @@ func (u *User) sendHeld(ctx context.Context, h submissions.Hold, body *storage.B
 }
 
 // returnHeld ends a hold with a notice that has the message attached, because the client has
-// usually moved it to Sent or deleted it.
-func (s *Service) returnHeld(
-	ctx context.Context, author storage.Account, h submissions.Hold, body *storage.Body, reason *submit.Error,
-) error {
-	original := func() (io.ReadCloser, error) { return io.NopCloser(io.NewSectionReader(body, 0, body.Size())), nil }
+// usually moved it to Sent or deleted it. If the message stays unreadable, the notice names its
+// recipients instead.
+func (s *Service) returnHeld(ctx context.Context, author storage.Account, h submissions.Hold, reason *submit.Error) error {
 	t := notice.Texts(ctx, s.store, author.ID)
-	id := sha256.Sum256([]byte("unsent " + h.Trace))
-	raw, err := notice.Compose(id, s.now(), author.Address, t("unsent.subject"), compose.Mixed(
-		compose.Text(t("unsent.attached", reason.Text)),
-		compose.AttachedMessage("", original))).Bytes()
-	if err != nil {
-		return err
+	prepare := func(parts ...compose.Part) (*storage.Content, error) {
+		id := sha256.Sum256([]byte("unsent " + h.Trace))
+		return s.Prepare(ctx, notice.Compose(id, s.now(), author.Address, t("unsent.subject"), compose.Mixed(parts...)).Write)
 	}
-	content, err := s.store.Prepare(ctx, bytes.NewReader(raw))
+	content, err := prepare(compose.Text(t("unsent.attached", reason.Text)),
+		compose.AttachedMessage("", s.opener(ctx, h.Content)))
+	if err != nil && h.Attempts >= maxHoldAttempts {
+		content, err = prepare(compose.Text(t("unsent.unreadable", recipientsOfHold(h))))
+	}
 	if err != nil {
 		return err
 	}
@@ -114,4 +113,28 @@ func (s *Service) returnHeld(
 	return s.submissions.Release(ctx, h.Trace, reply, []storage.Delivery{{Content: content, Received: s.now(),
 		Recipients: []int64{author.ID}, Trail: &storage.Trail{ID: h.Trace + "-notice"},
 		Overflow: &queue.Overflow{Always: true, Silent: true}}})
+}
+
+// opener returns a function that opens a stored message.
+func (s *Service) opener(ctx context.Context, content int64) compose.Opener {
+	return func() (io.ReadCloser, error) {
+		body, err := s.store.OpenBody(ctx, content)
+		if err != nil {
+			return nil, err
+		}
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.NewSectionReader(body, 0, body.Size()), body}, nil
+	}
+}
+
+func recipientsOfHold(h submissions.Hold) string {
+	var e Envelope
+	_ = json.Unmarshal([]byte(h.Envelope), &e) // Send has encoded it
+	addresses := make([]string, len(e.To))
+	for i, to := range e.To {
+		addresses[i] = to.Address
+	}
+	return strings.Join(addresses, ", ")
 }

@@ -13,10 +13,11 @@ import (
 // catalog holds the emails of a view in copy-on-write B-trees, so a change costs the size of its
 // thread and readers need no lock.
 type catalog struct {
-	emails  *btree.BTreeG[*Email]
-	threads *btree.BTreeG[thread]
-	lists   map[int64]*list // by mailbox, and everywhere
-	trash   int64           // the mailbox whose unread threads are counted apart
+	emails    *btree.BTreeG[*Email]
+	threads   *btree.BTreeG[thread]
+	lists     map[int64]*list // by mailbox, and everywhere
+	trash     int64           // the mailbox whose unread threads are counted apart
+	spellings spellings
 }
 
 // everywhere stands for all mailboxes of a view.
@@ -40,7 +41,7 @@ func newTree[T any](less func(a, b T) bool) *btree.BTreeG[T] {
 
 func newCatalog(trash int64) *catalog {
 	return &catalog{newTree(func(a, b *Email) bool { return a.ID < b.ID }),
-		newTree(func(a, b thread) bool { return a.id < b.id }), map[int64]*list{}, trash}
+		newTree(func(a, b thread) bool { return a.id < b.id }), map[int64]*list{}, trash, spellings{}}
 }
 
 func (c *catalog) list(mailbox int64) *list {
@@ -79,8 +80,12 @@ func (c *catalog) with(items []mailindex.Item) *catalog {
 		return cmp.Or(cmp.Compare(a.Content, b.Content), comparePlaces(a.Place, b.Place))
 	})
 	items = slices.Compact(items)
-	r := revision{catalog: &catalog{c.emails.Copy(), c.threads.Copy(), maps.Clone(c.lists), c.trash},
+	r := revision{catalog: &catalog{c.emails.Copy(), c.threads.Copy(), maps.Clone(c.lists), c.trash,
+		spellings{*c.spellings.Copy()}},
 		copied: map[int64]bool{}, joining: map[string][]*Email{}}
+	for _, it := range items {
+		r.spellings.learn(it.Keywords)
+	}
 	for len(items) > 0 {
 		n := 1
 		for n < len(items) && items[n].Content == items[0].Content {

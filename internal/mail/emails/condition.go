@@ -2,6 +2,7 @@ package emails
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -83,7 +84,7 @@ func (v *View) InMailbox(id int64) Condition {
 	if v.Mailbox(id) == nil {
 		id = -1 // not everywhere
 	}
-	c := v.Where(Property{onMailboxes, func(e *Email) bool { return e.in(id) }})
+	c := v.Where(Property{depends: onMailboxes, holds: func(e *Email) bool { return e.in(id) }})
 	c.mailbox, c.partial = id, false
 	return c
 }
@@ -92,11 +93,12 @@ func (v *View) InMailbox(id int64) Condition {
 func (v *View) Outside(ids ...int64) Condition {
 	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))),
 		func(id int64) bool { return v.Mailbox(id) == nil })
-	return v.Where(Property{onMailboxes, func(e *Email) bool { return e.outside(ids...) }})
+	return v.Where(Property{depends: onMailboxes, holds: func(e *Email) bool { return e.outside(ids...) }})
 }
 
 // Property is true or false for each email of a view. It serves one goroutine.
 type Property struct {
+	name    string // identifies it as an order
 	depends dependence
 	holds   func(*Email) bool
 }
@@ -110,7 +112,7 @@ func (v *View) Where(p Property) Condition {
 // HasKeyword returns the property that an email has a keyword, in any case.
 func (v *View) HasKeyword(keyword string) Property {
 	keyword = strings.ToLower(keyword)
-	return Property{onKeywords, func(e *Email) bool { return e.Has(keyword) }}
+	return Property{"keyword " + keyword, onKeywords, func(e *Email) bool { return e.Has(keyword) }}
 }
 
 // SomeInThread returns the property that an email of the same thread has a keyword.
@@ -124,7 +126,7 @@ func (v *View) AllInThread(keyword string) Property { return v.inThread(keyword,
 func (v *View) inThread(keyword string, decisive bool) Property {
 	const longThread = 16 // emails, from which the answer is remembered
 	has, known := v.HasKeyword(keyword).holds, map[string]bool{}
-	return Property{onThread, func(e *Email) bool {
+	return Property{fmt.Sprint("thread ", decisive, " ", keyword), onThread, func(e *Email) bool {
 		found, done := known[e.Thread]
 		if !done {
 			members := v.Thread(e.Thread)

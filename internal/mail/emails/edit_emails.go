@@ -41,8 +41,11 @@ func (v *View) allows(need storage.Rights, mailboxes ...int64) bool {
 	return !slices.ContainsFunc(mailboxes, func(id int64) bool { return !v.Mailbox(id).Rights.Has(need) })
 }
 
-// Add stores a new email. If the view has one with the same content, Add returns that and [ErrExists].
-func (ed *Editor) Add(ctx context.Context, c *storage.Content, l Labels, received time.Time) (e *Email, _ error) {
+// Add stores a new email, and deletes the replaced ones in the same command. If the view has an email
+// with the same content, Add returns that and [ErrExists].
+func (ed *Editor) Add(
+	ctx context.Context, c *storage.Content, l Labels, received time.Time, replaced ...int64,
+) (e *Email, _ error) {
 	index := ed.View.views.index
 	record := index.Record(c)
 	find := func() error {
@@ -62,12 +65,27 @@ func (ed *Editor) Add(ctx context.Context, c *storage.Content, l Labels, receive
 		}
 		plan.Append = &edit.Append{Content: record, Mailboxes: mailboxes, Flags: uint8(m.flags),
 			Keywords: m.others, Date: received.Unix()}
-		return nil
+		return ed.View.planDeletions(plan, replaced)
 	})
 	if err == nil && (find() != nil || e == nil) {
 		err = errGone
 	}
 	return e, err
+}
+
+// planDeletions plans to delete all of some emails. Those that are gone already need no step.
+func (v *View) planDeletions(plan *mailindex.Edit, ids []int64) error {
+	var updates []Update
+	for _, id := range ids {
+		if v.Email(id) != nil {
+			updates = append(updates, Update{ID: id})
+		}
+	}
+	errs := make([]error, len(updates))
+	if v.planUpdates(plan, updates, errs) < len(updates) {
+		return newError(storage.KindOverQuota, "the quota is full; destroy emails in an earlier call")
+	}
+	return cmp.Or(errs...)
 }
 
 // Update changes or deletes one email.

@@ -17,10 +17,11 @@ const maxAttempts = 32
 type Editor struct {
 	View *View // after the changes so far
 
-	topic    Topic
-	required bool   // the first change needs oldState
-	oldState string // before the first change; empty if others have written since
-	written  int64  // the log entry of the last change, or 0
+	topic     Topic
+	required  bool   // the first change needs oldState
+	oldState  string // before the first change; empty if others have written since
+	written   int64  // the log entry of the last change, or 0
+	spellings spellings
 }
 
 // Edit returns an editor. If conditional is set, its first change is applied only while a topic has
@@ -55,6 +56,7 @@ func (ed *Editor) apply(ctx context.Context, plan func(*mailindex.Edit) error) e
 		if err := plan(&e); err != nil || e.Messages == nil && e.Append == nil && e.Tree == nil {
 			return err
 		}
+		ed.respell(&e)
 		done, err := v.views.index.Edit(ctx, e)
 		if err != nil {
 			return err

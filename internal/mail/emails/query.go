@@ -1,6 +1,7 @@
 package emails
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -49,23 +50,6 @@ func (s byDate) find(e *Email) (int, bool) {
 	})
 }
 
-// sorted is a sequence that was made for one query.
-type sorted struct {
-	emails    []*Email
-	positions map[*Email]int // filled on demand
-}
-
-func (s sorted) size() int              { return len(s.emails) }
-func (s sorted) at(position int) *Email { return s.emails[position] }
-
-func (s sorted) find(e *Email) (int, bool) {
-	for i := len(s.positions); i < len(s.emails); i++ {
-		s.positions[s.emails[i]] = i
-	}
-	position, found := s.positions[e]
-	return position, found
-}
-
 // Results are the results of a query, which are computed only as far as they are asked for. They
 // serve one goroutine.
 type Results struct {
@@ -103,20 +87,43 @@ func (v *View) Query(ctx context.Context, q Query) (_ *Results, err error) {
 }
 
 func (r *Results) sortCandidates(ctx context.Context, l *list) error {
-	s := sorted{positions: map[*Email]int{}}
-	for e := range l.emails.Reverse {
-		if ctx.Err() == nil && r.decide(e) != filter.No {
-			s.emails = append(s.emails, e)
-		}
-	}
-	r.candidates = s
-	for _, o := range slices.Backward(r.query.Orders) {
+	for _, o := range r.query.Orders {
 		r.depends = max(r.depends, o.depends)
-		if err := r.view.sortBy(ctx, s.emails, o); err != nil {
-			return err
-		}
+	}
+	k, err := r.rank(ctx, l)
+	if err != nil {
+		return err
+	}
+	r.candidates = ranked{k, k.all, r.view}
+	switch {
+	case r.query.Condition.partial:
+	case r.query.Collapse:
+		r.exact = ranked{k, k.heads, r.view}
+	default:
+		r.exact = r.candidates
 	}
 	return nil
+}
+
+// fewHits is the number of candidates up to which a search sorts them instead of its whole mailbox.
+const fewHits = 1000
+
+func (r *Results) rank(ctx context.Context, l *list) (*ranking, error) {
+	orders := append(slices.Clip(r.query.Orders), Order{Descending: true})
+	if len(r.narrowed) == 0 {
+		return r.view.rank(ctx, r.query.Condition.mailbox, orders)
+	}
+	var hits []*Email
+	for e := range l.emails.Scan {
+		if ctx.Err() == nil && r.decide(e) != filter.No {
+			hits = append(hits, e)
+		}
+		if len(hits) > fewHits {
+			return r.view.rank(ctx, r.query.Condition.mailbox, orders)
+		}
+	}
+	k := newRanking(orders)
+	return k, cmp.Or(ctx.Err(), k.add(ctx, r.view, hits, orders))
 }
 
 // scan tests further candidates while more returns true.

@@ -29,6 +29,7 @@ func (b *Mailbox) MayDelete() bool {
 type tree struct {
 	Mailboxes []*Mailbox // by path, so parents come first
 	byID      map[int64]*Mailbox
+	idByPath  map[string]int64
 	// tag ends each state. For a colleague it depends on the set of mailboxes, because the log cannot
 	// tell which emails came or went with a share.
 	tag string
@@ -39,18 +40,18 @@ func readTree(l *mailindex.Log, key viewKey) (tree, error) {
 	if err != nil {
 		return tree{}, err
 	}
-	t, byPath := tree{byID: map[int64]*Mailbox{}}, map[string]int64{}
+	t := tree{byID: map[int64]*Mailbox{}, idByPath: map[string]int64{}}
 	for _, stored := range all {
 		if !stored.Rights.Has(storage.RightLookup + storage.RightRead) {
 			continue
 		}
 		b := &Mailbox{Mailbox: stored, Name: stored.Path}
 		for i := range len(b.Path) {
-			if b.Path[i] == storage.Delimiter[0] && byPath[b.Path[:i]] != 0 {
-				b.Parent, b.Name = byPath[b.Path[:i]], b.Path[i+1:]
+			if b.Path[i] == storage.Delimiter[0] && t.idByPath[b.Path[:i]] != 0 {
+				b.Parent, b.Name = t.idByPath[b.Path[:i]], b.Path[i+1:]
 			}
 		}
-		t.Mailboxes, t.byID[b.ID], byPath[b.Path] = append(t.Mailboxes, b), b, b.ID
+		t.Mailboxes, t.byID[b.ID], t.idByPath[b.Path] = append(t.Mailboxes, b), b, b.ID
 	}
 	var shared []int64
 	if key.shared() {
@@ -86,4 +87,11 @@ func (v *View) MayRename(b *Mailbox) bool { return b.MayDelete() && v.mayCreateI
 func inSubtree(path, root string) bool {
 	rest, ok := strings.CutPrefix(path, root)
 	return ok && (rest == "" || strings.HasPrefix(rest, storage.Delimiter))
+}
+
+// IsDraft reports whether an email exists and has the keyword $draft or is in Drafts.
+func (v *View) IsDraft(id int64) bool {
+	e := v.Email(id)
+	inDrafts := func(c instance) bool { return v.Mailbox(c.Mailbox).Use == storage.UseDrafts }
+	return e != nil && (e.flags&storage.FlagDraft != 0 || slices.ContainsFunc(e.copies, inDrafts))
 }

@@ -18,7 +18,9 @@ func TestEditsOnOldViews(t *testing.T) {
 	old := f.view(f.ann)
 	f.add("Junk", 2)
 	f.want("ifInState", old.Edit(Emails, true).Update(f.ctx, only)[0], ErrStateMismatch)
-	f.want("a mailbox that was empty", old.Edit(Mailboxes, false).DeleteMailbox(f.ctx, f.box("Junk").ID, false), ErrHasEmail)
+	deletion := &MailboxEdit{Op: DeleteMailbox, ID: f.box("Junk").ID}
+	old.Edit(Mailboxes, false).EditMailboxes(f.ctx, []*MailboxEdit{deletion})
+	f.want("a mailbox that was empty", deletion.Err, ErrHasEmail)
 	f.want("a duplicate", storagetest.ErrorOf(old.Edit(Emails, false).
 		Add(f.ctx, f.message(2), Labels{Mailboxes: []int64{f.box("Sent").ID}}, time.Now())), ErrExists)
 

@@ -19,8 +19,9 @@ const (
 
 // Views keeps the latest view of the accounts that were used recently. It is safe for concurrent use.
 type Views struct {
-	index *mailindex.Index
-	store find.Store
+	index    *mailindex.Index
+	store    find.Store
+	rankings rankings
 
 	mu            sync.Mutex
 	slots         map[viewKey]*slot

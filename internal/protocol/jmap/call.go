@@ -1,10 +1,16 @@
 package jmap
 
 import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/jsonstream"
 )
 
 // Call is one call of a method. The node has applied every write that was acknowledged before the
@@ -13,11 +19,14 @@ type Call struct {
 	User *User
 	// Account is the account that accountId names. [Call.Decode] sets it.
 	Account int64
+	// Implicit is set if another method has asked for the call.
+	Implicit bool
 
+	ctx        context.Context
 	request    *request
 	capability string
 	arguments  json.RawMessage
-	implicit   []invocation
+	next       []invocation
 }
 
 // Decode reads the arguments into a struct, and refuses unknown ones. If the struct embeds
@@ -81,16 +90,44 @@ func (c *Call) ID(id string) string {
 }
 
 // Remember maps a creation id to a new record's id, for the rest of the request.
-func (c *Call) Remember(creationID, id string) { c.request.createdIDs[creationID] = id }
+func (c *Call) Remember(creationID, id string) {
+	c.request.createdIDs[creationID] = id
+	c.request.creations[id] = c.CreationKey(creationID)
+}
+
+// CreationKey returns a text that is the same only for this creation in a repetition of the request.
+func (c *Call) CreationKey(creationID string) string {
+	sum := sha256.Sum256(fmt.Append(nil, c.request.digest, c.request.position, " ", creationID))
+	return hex.EncodeToString(sum[:16])
+}
+
+// CreationKeyOf returns the [Call.CreationKey] of a record that the request has created, or "".
+func (c *Call) CreationKeyOf(id string) string { return c.request.creations[id] }
+
+// Ahead reports whether this call or a later one has a method, and a text in its arguments.
+func (c *Call) Ahead(method, text string) bool {
+	return slices.ContainsFunc(c.request.calls[c.request.position:], func(call invocation) bool {
+		return call.name == method && bytes.Contains(call.arguments, []byte(text))
+	})
+}
+
+// Shared returns the variable of type T that the calls of a request share.
+func Shared[T any](c *Call) *T {
+	var key *T
+	if c.request.shared[key] == nil {
+		c.request.shared[key] = new(T)
+	}
+	return c.request.shared[key].(*T)
+}
 
 // Then asks for an implicit call, whose response follows this call's.
 func (c *Call) Then(method string, arguments any) error {
 	if c.request.server.methods[method] == nil {
 		return fmt.Errorf("no module has the method %s", method)
 	}
-	data, err := marshal(arguments)
+	data, err := jsonstream.Marshal(arguments)
 	if err == nil {
-		c.implicit = append(c.implicit, invocation{name: method, arguments: data})
+		c.next = append(c.next, invocation{name: method, arguments: data, implicit: true})
 	}
 	return err
 }

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"net/http"
 
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 	"trivet/storage"
 )
 
@@ -47,7 +49,7 @@ func (e *Error) Error() string { return e.Type + ": " + e.Description }
 func (e *Error) MarshalJSON() ([]byte, error) {
 	r := Record{"type": e.Type, "description": e.Description}
 	maps.Copy(r, e.Extra)
-	return marshal(r)
+	return jsonstream.Marshal(r)
 }
 
 // Problem is a request-level error (RFC 8620 section 3.6.1, RFC 7807).
@@ -105,6 +107,12 @@ var mappings = map[storage.Kind]mapping{
 func (s *Server) classify(err error) (mapping, string) {
 	if m, known := mappings[storage.KindOf(err)]; known {
 		return m, err.Error()
+	}
+	if errors.Is(err, memory.ErrBusy) {
+		return unavailable, err.Error()
+	}
+	if errors.Is(err, jsonstream.ErrTooManyValues) {
+		return mappings[storage.KindTooLarge], err.Error()
 	}
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return unavailable, "the request took too long; try again"

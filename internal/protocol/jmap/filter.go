@@ -2,7 +2,9 @@ package jmap
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
+	"strings"
 )
 
 // The limits of a filter.
@@ -58,6 +60,7 @@ func (f *filterCompiler[T]) compileOperator(object Object, depth int) (none T, e
 	var operator string
 	var conditions []json.RawMessage
 	err = object.Decode(Record{"operator": &operator, "conditions": &conditions})
+	operator = strings.ToUpper(operator)
 	if err != nil || conditions == nil || !slices.Contains([]string{"AND", "OR", "NOT"}, operator) {
 		return none, InvalidArguments("an operator is AND, OR or NOT, and has a list of conditions")
 	}
@@ -104,4 +107,20 @@ func Predicate[R any](filter json.RawMessage, known map[string]Condition[R]) (fu
 			return operator != "OR"
 		}
 	})
+}
+
+var (
+	searchTerm     = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s\pZ]+)`)
+	unescapePhrase = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`)
+)
+
+// SearchTerms returns the words and quoted phrases of a text to search for. Terms match as substrings,
+// so it drops the "*" with which clients ask for a prefix or a suffix of a word.
+func SearchTerms(text string) (terms []string) {
+	for _, m := range searchTerm.FindAllStringSubmatch(text, -1) {
+		if term := unescapePhrase.Replace(m[1]+m[2]) + strings.Trim(m[3], "*"); term != "" {
+			terms = append(terms, term)
+		}
+	}
+	return terms
 }

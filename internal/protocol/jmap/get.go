@@ -1,6 +1,14 @@
 package jmap
 
-import "slices"
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
+)
 
 // maxProperties limits the properties of one /get call.
 const maxProperties = 256
@@ -56,39 +64,64 @@ func (a *GetArgs) Wants(name string) bool {
 
 // GetResponse is the response of /get.
 type GetResponse struct {
-	AccountID string   `json:"accountId,omitempty"`
-	State     string   `json:"state,omitempty"`
-	List      []Record `json:"list"`
-	NotFound  []string `json:"notFound"`
+	AccountID, State string          // omitted if empty
+	List             jsonstream.List // of Record
+	NotFound         func() []string // called after List
 }
 
-// Respond picks the requested records by their "id", a string, in the order of the request. It
-// deletes their other properties. The state must not be newer than the records.
-func (a *GetArgs) Respond(state string, records []Record) (*GetResponse, error) {
-	r := &GetResponse{a.AccountID, state, List(records), []string{}}
-	if a.IDs != nil {
-		byID := make(map[any]Record, len(records))
-		for _, record := range records {
-			byID[record["id"]] = record
-		}
-		r.List = make([]Record, 0, len(a.IDs))
-		for _, id := range a.IDs {
-			if record := byID[id]; record != nil {
-				r.List = append(r.List, record)
-			} else {
-				r.NotFound = append(r.NotFound, id)
-			}
-		}
+func (r *GetResponse) members(add func(string, any) error) (err error) {
+	if r.AccountID != "" {
+		err = add("accountId", r.AccountID)
 	}
-	if len(r.List) > MaxObjectsInGet {
+	if r.State != "" {
+		err = cmp.Or(err, add("state", r.State))
+	}
+	err = cmp.Or(err, add("list", r.List))
+	return cmp.Or(err, add("notFound", r.NotFound()))
+}
+
+// Stream returns a response whose records are read while it is written. read passes on those of the
+// requested records that exist, which lose their unwanted properties. The memory that it reserves
+// for a record is freed once the record is written. The state must not be newer than the records.
+func (a *GetArgs) Stream(ctx context.Context, state string, read func(add func(Record) error) error) *GetResponse {
+	found := map[any]bool{}
+	list := func(add func(any) error) error {
+		free := memory.Scope(ctx)
+		return read(func(record Record) error {
+			defer free()
+			found[record["id"]] = true
+			maps.DeleteFunc(record, func(name string, _ any) bool { return !a.Wants(name) })
+			return add(record)
+		})
+	}
+	return &GetResponse{a.AccountID, state, list, func() []string {
+		return slices.DeleteFunc(List(slices.Clone(a.IDs)), func(id string) bool { return found[id] })
+	}}
+}
+
+// Respond is [GetArgs.Stream] for records in memory. It picks the requested ones by their "id", a
+// string, in the order of the request.
+func (a *GetArgs) Respond(state string, records []Record) (*GetResponse, error) {
+	if a.IDs != nil {
+		records = a.pick(records)
+	}
+	if len(records) > MaxObjectsInGet {
 		return nil, ErrTooManyToGet
 	}
-	for _, record := range r.List {
-		for name := range record {
-			if !a.Wants(name) {
-				delete(record, name)
-			}
+	return a.Stream(context.Background(), state, func(add func(Record) error) error {
+		return jsonstream.ListOf(records)(func(record any) error { return add(record.(Record)) })
+	}), nil
+}
+
+func (a *GetArgs) pick(records []Record) (picked []Record) {
+	byID := make(map[any]Record, len(records))
+	for _, record := range records {
+		byID[record["id"]] = record
+	}
+	for _, id := range a.IDs {
+		if record := byID[id]; record != nil {
+			picked = append(picked, record)
 		}
 	}
-	return r, nil
+	return picked
 }

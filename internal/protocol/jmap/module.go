@@ -27,10 +27,6 @@ const (
 	MaxObjectsInSet       = 1000
 )
 
-// MaxSizeResponse limits the method responses of a request, in bytes. Once they are larger, further
-// calls fail with requestTooLarge. A method that returns bodies must stay below it by itself.
-const MaxSizeResponse = 128 << 20
-
 // Module adds methods, routes and pushed types to a capability. Several modules may have the same
 // URI; one of them then sets Describe and Accounts.
 type Module struct {
@@ -64,8 +60,8 @@ func OwnAccount(value any) func(context.Context, *User) ([]Access, error) {
 	}
 }
 
-// Method returns the arguments of a call's response, for encoding/json. An error that is no
-// [*Error] is mapped by its storage kind.
+// Method returns the arguments of a call's response, for package jsonstream. Its context lasts until
+// they are written. An error that is no [*Error] is mapped by its storage kind.
 type Method func(context.Context, *Call) (any, error)
 
 // StateFunc returns the current state of a type in an account.

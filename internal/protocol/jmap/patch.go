@@ -3,6 +3,8 @@ package jmap
 import (
 	"reflect"
 	"slices"
+
+	"trivet/internal/base/jsonstream"
 )
 
 // Patch applies a PatchObject (RFC 8620 section 5.3) to a copy of a record. It returns the
@@ -31,7 +33,7 @@ func Patch(current Record, patch Object) (changed Object, err error) {
 	changed = Object{}
 	for name := range touched {
 		if value := after.(Record)[name]; !reflect.DeepEqual(before.(Record)[name], value) {
-			changed[name], _ = marshal(value) // it was decoded from JSON
+			changed[name], _ = jsonstream.Marshal(value) // it was decoded from JSON
 		}
 	}
 	return changed, nil

@@ -2,10 +2,13 @@ package jmap
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/internal/base/jsonstream"
 )
 
 // reference is a ResultReference (RFC 8620 section 3.7).
@@ -15,15 +18,18 @@ type reference struct {
 	Path     string `json:"path"`
 }
 
+// withReferences decodes arguments that may have a reference, and returns nil for others.
+func withReferences(arguments json.RawMessage) (object Object) {
+	if bytes.Contains(arguments, []byte(`"#`)) || bytes.Contains(arguments, []byte(`"\u0023`)) {
+		_ = Unmarshal(arguments, &object) // parse has checked that it is an object
+	}
+	return object
+}
+
 // resolveReferences replaces each argument "#name" with the value that it refers to.
-func (r *request) resolveReferences(arguments json.RawMessage) (json.RawMessage, error) {
-	if !bytes.ContainsAny(arguments, `#\`) {
-		return arguments, nil
-	}
-	var object Object
-	if err := Unmarshal(arguments, &object); err != nil {
-		return nil, err
-	}
+func (r *references) resolveReferences(ctx context.Context, arguments json.RawMessage) (json.RawMessage, error) {
+	object := withReferences(arguments)
+	trees := map[*referent]any{}
 	for _, key := range SortedKeys(object) {
 		name, refers := strings.CutPrefix(key, "#")
 		if !refers {
@@ -33,37 +39,46 @@ func (r *request) resolveReferences(arguments json.RawMessage) (json.RawMessage,
 			return nil, InvalidArguments("%.100q is given both as a value and as a reference", name)
 		}
 		var err error
-		if object[name], err = r.resolve(object[key]); err != nil {
+		if object[name], err = r.resolve(ctx, object[key], trees); err != nil {
 			return nil, err
 		}
 		delete(object, key)
 	}
-	return marshal(object)
+	if len(trees) == 0 {
+		return arguments, nil
+	}
+	arguments, err := jsonstream.Marshal(object)
+	return arguments, cmp.Or(err, jsonstream.Reserve(ctx, arguments))
 }
 
-func (r *request) resolve(data json.RawMessage) (_ json.RawMessage, err error) {
+// resolve returns the value of a reference. trees caches the decoded responses.
+func (r *references) resolve(
+	ctx context.Context, data json.RawMessage, trees map[*referent]any,
+) (_ json.RawMessage, err error) {
 	const invalid = "invalidResultReference"
 	var ref reference
 	if err := Unmarshal(data, &ref); err != nil {
 		return nil, Errorf(invalid, "%v", err)
 	}
-	i := slices.IndexFunc(r.responses, func(in invocation) bool { return in.id == ref.ResultOf })
-	if i < 0 || r.responses[i].name != ref.Name {
+	source := r.referents[ref.ResultOf]
+	if source.name == "" || source.name != ref.Name {
 		return nil, Errorf(invalid, "call %.100q has no response named %.100q", ref.ResultOf, ref.Name)
 	}
-	source := &r.responses[i]
-	if source.tree == nil {
-		if source.tree, err = generic(source.arguments); err != nil {
+	if trees[source] == nil {
+		if err := cmp.Or(source.err, jsonstream.Reserve(ctx, source.data)); err != nil {
+			return nil, err
+		}
+		if trees[source], err = generic(source.data); err != nil {
 			return nil, Errorf(invalid, "the response has a number that is out of range")
 		}
 	}
 	tokens, valid := SplitPath(ref.Path)
-	value, found := r.evaluate(source.tree, tokens[1:])
+	value, found := r.evaluate(trees[source], tokens[1:])
 	if !valid || tokens[0] != "" || !found {
 		return nil, Errorf(invalid, "the response has nothing at %.100q", ref.Path)
 	}
 	// References to references could otherwise multiply the data with each call.
-	data, err = marshal(value)
+	data, err = jsonstream.Marshal(value)
 	if r.referenced += len(data); r.referenced > MaxSizeRequest {
 		return nil, Errorf("requestTooLarge", "the referenced values together exceed maxSizeRequest")
 	}
@@ -71,7 +86,7 @@ func (r *request) resolve(data json.RawMessage) (_ json.RawMessage, err error) {
 }
 
 // evaluate follows a JSON Pointer in which "*" maps over an array.
-func (r *request) evaluate(value any, tokens []string) (_ any, found bool) {
+func (r *references) evaluate(value any, tokens []string) (_ any, found bool) {
 	if r.referenced++; len(tokens) == 0 {
 		return value, true
 	}
@@ -93,7 +108,7 @@ func (r *request) evaluate(value any, tokens []string) (_ any, found bool) {
 	return r.evaluate(value, tokens[1:])
 }
 
-func (r *request) evaluateEach(items []any, tokens []string) (any, bool) {
+func (r *references) evaluateEach(items []any, tokens []string) (any, bool) {
 	all := []any{}
 	for _, item := range items {
 		value, found := r.evaluate(item, tokens)
@@ -109,10 +124,15 @@ func (r *request) evaluateEach(items []any, tokens []string) (any, bool) {
 	return all, true
 }
 
+const maxPathLevels = 64
+
 var unescapeToken = strings.NewReplacer("~1", "/", "~0", "~")
 
-// SplitPath returns the unescaped parts of a path (RFC 6901), and whether its escapes are valid.
+// SplitPath returns the unescaped parts of a path (RFC 6901), and whether it is valid.
 func SplitPath(path string) (tokens []string, valid bool) {
+	if strings.Count(path, "/") > maxPathLevels {
+		return []string{path}, false
+	}
 	for token := range strings.SplitSeq(path, "/") {
 		tokens = append(tokens, unescapeToken.Replace(token))
 	}

@@ -1,9 +1,13 @@
 package jmap
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -11,16 +15,19 @@ import (
 
 	strict "github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 )
 
-// requestTimeout limits the method calls of one request together.
+// requestTimeout limits the method calls of one request together, without writing their responses.
 const requestTimeout = 2 * time.Minute
 
 // invocation is a method call or a response (RFC 8620 section 3.2).
 type invocation struct {
 	name, id  string
 	arguments json.RawMessage
-	tree      any // the decoded arguments, once a reference has needed them
+	implicit  bool
 }
 
 // request is a Request object and the state of its execution.
@@ -28,23 +35,36 @@ type request struct {
 	server     *Server
 	user       *User
 	using      []string
+	calls      []invocation
 	createdIDs map[string]string
-	responses  []invocation
-	size       int // of the responses
-	referenced int // bytes and steps that references have cost
+
+	digest    [sha256.Size]byte // of the calls and the creation ids that the client has sent
+	position  int               // of the current call
+	creations map[string]string // the keys of the records that the request has created, by id
+	shared    map[any]any
+	spent     time.Duration // in methods
+	references
+	out output
 }
 
-// Execute runs a Request object and returns the Response object, with the extra properties. It
-// fails only if no method was called.
-func (s *Server) Execute(ctx context.Context, u *User, body []byte, extra Record) ([]byte, error) {
-	r := &request{server: s, user: u}
-	calls, err := r.parse(body)
-	if err != nil {
-		return nil, err
+// ErrBrokenOff means that a part of a response has been written and the rest cannot be. The caller
+// must close the connection, so that the response does not look complete.
+var ErrBrokenOff = errors.New("the response broke off")
+
+// Execute runs a Request object and writes the Response object, with the extra properties. After any
+// error but [ErrBrokenOff], no method was called and nothing was written.
+func (s *Server) Execute(ctx context.Context, u *User, body []byte, extra Record, w io.Writer) error {
+	if err := jsonstream.Reserve(ctx, body); err != nil {
+		return err
+	}
+	r := &request{server: s, user: u, out: output{w: w}, creations: map[string]string{}, shared: map[any]any{}}
+	var err error
+	if r.calls, err = r.parse(body); err != nil {
+		return err
 	}
 	session, err := u.session()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	response := Record{"sessionState": session["state"]}
 	maps.Copy(response, extra)
@@ -53,12 +73,36 @@ func (s *Server) Execute(ctx context.Context, u *User, body []byte, extra Record
 	} else {
 		r.createdIDs = map[string]string{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	for _, call := range calls {
-		r.run(ctx, call)
+	r.runAll(ctx)
+	if err := r.out.finish(response); err != nil {
+		s.cfg.Logger.Info("a JMAP response broke off", "account", u.Account.ID, "error", err)
+		return ErrBrokenOff
 	}
-	return r.encode(response)
+	return nil
+}
+
+// runAll answers the calls until the output fails.
+func (r *request) runAll(ctx context.Context) {
+	r.references = findReferences(r.calls)
+	r.digest = r.hash()
+	for ; r.position < len(r.calls) && r.out.err == nil; r.position++ {
+		kept := r.kept
+		free := memory.Scope(ctx)
+		r.run(ctx, r.calls[r.position])
+		free()
+		r.out.err = cmp.Or(r.out.err, memory.Reserve(ctx, int64(r.kept-kept)))
+	}
+}
+
+// hash leaves out the call ids, which some clients number anew when they repeat a request.
+func (r *request) hash() [sha256.Size]byte {
+	h := sha256.New()
+	fmt.Fprintf(h, "%q", r.createdIDs)
+	for _, call := range r.calls {
+		fmt.Fprintf(h, "%q", call.name)
+		h.Write(call.arguments)
+	}
+	return [sha256.Size]byte(h.Sum(nil))
 }
 
 func (r *request) parse(body []byte) ([]invocation, error) {
@@ -110,12 +154,12 @@ func (r *request) run(ctx context.Context, call invocation) {
 		err = Errorf("unknownMethod", "there is no method %.100q", call.name)
 	case !slices.Contains(r.using, m.URI):
 		err = Errorf("unknownMethod", `%s needs %q in "using"`, call.name, m.URI)
-	case r.size > MaxSizeResponse:
-		err = Errorf("requestTooLarge", "the response is full; repeat this call in another request")
+	case r.spent >= requestTimeout:
+		err = context.DeadlineExceeded
 	case ctx.Err() != nil:
 		err = ctx.Err()
 	default:
-		call.arguments, err = r.resolveReferences(call.arguments)
+		call.arguments, err = r.resolveReferences(ctx, call.arguments)
 	}
 	if err != nil {
 		r.respond(call, nil, err)
@@ -127,44 +171,48 @@ func (r *request) run(ctx context.Context, call invocation) {
 // invoke runs a method, and then the implicit calls that it asks for.
 func (r *request) invoke(ctx context.Context, call invocation) {
 	m := r.server.methods[call.name]
-	c := &Call{User: r.user, request: r, capability: m.URI, arguments: call.arguments}
+	c := &Call{User: r.user, Implicit: call.implicit, ctx: ctx, request: r,
+		capability: m.URI, arguments: call.arguments}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	began := time.Now()
+	timeout := time.AfterFunc(requestTimeout-r.spent, cancel)
 	result, err := m.Methods[call.name](ctx, c)
+	timeout.Stop()
+	r.spent += time.Since(began)
 	r.server.cfg.Observe(call.name, r.respond(call, result, err))
-	for _, next := range c.implicit {
+	for _, next := range c.next {
 		next.id = call.id
 		r.invoke(ctx, next)
 	}
 }
 
-// respond adds the response to a call. It returns "ok" or the type of the error.
+// respond writes the response to a call. It returns "ok" or the type of the error.
 func (r *request) respond(call invocation, result any, err error) (outcome string) {
-	if outcome = "ok"; err == nil {
-		call.arguments, err = marshal(result)
+	if err == nil {
+		err = r.write(call, result)
 	}
-	if err != nil {
-		e := r.server.methodError(err)
-		call.arguments, _ = marshal(e) // an error holds only strings and numbers
-		call.name, outcome = "error", e.Type
+	switch {
+	case err == nil:
+		return "ok"
+	case r.out.err != nil:
+		return "brokenOff"
 	}
-	r.responses = append(r.responses, call)
-	r.size += len(call.arguments)
-	return outcome
+	e := r.server.methodError(err)
+	call.name = "error"
+	_ = r.write(call, e) // the output remembers its failure
+	return e.Type
 }
 
-// encode joins the responses, which are encoded already, with the other properties.
-func (r *request) encode(others Record) ([]byte, error) {
-	rest, err := marshal(others)
-	if err != nil {
-		return nil, err
+// write writes a response, and keeps what later calls refer to.
+func (r *request) write(call invocation, result any) error {
+	result, keep := r.watch(call, result)
+	if get, ok := result.(*GetResponse); ok {
+		result = jsonstream.Object(get.members)
 	}
-	b := append(make([]byte, 0, r.size+1024), `{"methodResponses":[`...)
-	for i, response := range r.responses {
-		if i > 0 {
-			b = append(b, ',')
-		}
-		id, _ := marshal(response.id) // a string
-		b = append(fmt.Appendf(b, "[%q,", response.name), response.arguments...)
-		b = fmt.Appendf(b, ",%s]", id)
+	err := r.out.add([]any{call.name, result, call.id})
+	if err == nil {
+		keep()
 	}
-	return append(append(b, "],"...), rest[1:]...), nil
+	return err
 }

@@ -2,14 +2,13 @@ package jmap
 
 import (
 	"context"
-	"errors"
-	"io"
 	"log/slog"
-	"mime"
 	"net/http"
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 	"trivet/storage"
 )
 
@@ -29,6 +28,7 @@ const transferTimeout = 15 * time.Minute
 type Config struct {
 	Store  *storage.Store
 	Logger *slog.Logger
+	Memory *memory.Budget
 	// Auth returns nil while the node is starting.
 	Auth func() *auth.Authenticator
 	// Barrier waits until this node has applied every write that any node has acknowledged.
@@ -50,7 +50,8 @@ type Server struct {
 func New(cfg Config) *Server {
 	s := &Server{cfg: cfg, mux: http.NewServeMux(), methods: map[string]*Module{}}
 	core := coreModule()
-	core.Routes = map[string]Route{"GET " + SessionPath: serveSession, "POST " + APIPath: s.serveAPI}
+	core.Routes = map[string]Route{"GET " + SessionPath: compressed(serveSession),
+		"POST " + APIPath: compressed(s.serveAPI)}
 	s.Add(core)
 	return s
 }
@@ -120,13 +121,13 @@ func (s *Server) refuse(w http.ResponseWriter, r *http.Request, p *Problem) {
 	case p.Status == http.StatusServiceUnavailable || p.Status == http.StatusTooManyRequests:
 		w.Header().Set("Retry-After", "2")
 	}
-	body, _ := marshal(p) // strings and a number
+	body, _ := jsonstream.Marshal(p) // strings and a number
 	respond(w, p.Status, "application/problem+json", body)
 }
 
 // WriteJSON sends a value as a response.
 func WriteJSON(w http.ResponseWriter, status int, v any) error {
-	body, err := marshal(v)
+	body, err := jsonstream.Marshal(v)
 	if err == nil {
 		respond(w, status, "application/json", body)
 	}
@@ -137,43 +138,4 @@ func respond(w http.ResponseWriter, status int, contentType string, body []byte)
 	w.Header().Set("Content-Type", contentType)
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // the client may have gone
-}
-
-func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request, u *User) error {
-	if kind, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); kind != "application/json" {
-		return RequestError("notJSON", "the Content-Type must be application/json")
-	}
-	release, err := s.Admit(u)
-	if err != nil {
-		return err
-	}
-	defer release()
-	body, err := ReadRequest(r.Body)
-	if err != nil {
-		return err
-	}
-	response, err := s.Execute(r.Context(), u, body, nil)
-	if err == nil {
-		respond(w, http.StatusOK, "application/json", response)
-	}
-	return err
-}
-
-// Admit counts a request against maxConcurrentRequests until release is called.
-func (s *Server) Admit(u *User) (release func(), _ error) {
-	if release = s.requests.Take(u.Account.ID, MaxConcurrentRequests); release == nil {
-		return nil, LimitError(http.StatusTooManyRequests, "maxConcurrentRequests", MaxConcurrentRequests)
-	}
-	return release, nil
-}
-
-// ReadRequest reads a request of at most maxSizeRequest bytes.
-func ReadRequest(r io.Reader) ([]byte, error) {
-	body, err := io.ReadAll(http.MaxBytesReader(nil, io.NopCloser(r), MaxSizeRequest))
-	if _, large := errors.AsType[*http.MaxBytesError](err); large {
-		return nil, LimitError(http.StatusBadRequest, "maxSizeRequest", MaxSizeRequest)
-	} else if err != nil {
-		return nil, RequestError("notJSON", "the request is incomplete")
-	}
-	return body, nil
 }

@@ -1,6 +1,7 @@
 package jmap_test
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -95,7 +96,7 @@ func TestConcurrentRequests(t *testing.T) {
 	const request = `{"using": [], "methodCalls": []}`
 	var release func()
 	for range jmap.MaxConcurrentRequests {
-		release, _ = f.Server.Admit(&jmap.User{Account: f.Ann.Account})
+		release, _ = f.Server.Count(&jmap.User{Account: f.Ann.Account})
 	}
 	f.Ann.Post(429, request).Want(`{"limit": "maxConcurrentRequests"}`)
 	f.Bob.Post(200, request)
@@ -164,8 +165,9 @@ func FuzzRequest(f *testing.F) {
 		["Todo/query", {"accountId": "{{ann}}", "filter": {"operator": "OR", "conditions": [{}]}, "position": -1}, "1"],
 		["Todo/get", {"accountId": "{{ann}}", "#ids": {"resultOf": "1", "name": "Todo/query", "path": "/ids/*"}}, "2"]]}`))
 	f.Fuzz(func(t *testing.T, request string) {
-		if response, err := fixture.Server.Execute(t.Context(), u, []byte(request), nil); err == nil && !json.Valid(response) {
-			t.Errorf("invalid response %s", response)
+		var response bytes.Buffer
+		if err := fixture.Server.Execute(t.Context(), u, []byte(request), nil, &response); err == nil && !json.Valid(response.Bytes()) {
+			t.Errorf("invalid response %s", &response)
 		}
 	})
 }

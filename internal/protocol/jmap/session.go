@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"trivet/auth"
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 	"trivet/storage"
 )
 
@@ -18,6 +20,7 @@ type User struct {
 	Identity auth.Identity
 	Origin   string // the scheme and host by which the client reached this node
 
+	budget       *memory.Budget
 	modules      []*Module
 	capabilities Record
 	accounts     map[int64]*account
@@ -37,7 +40,7 @@ func (s *Server) User(ctx context.Context, who auth.Identity, origin string) (*U
 	if err != nil {
 		return nil, err
 	}
-	u := &User{Account: own, Identity: who, Origin: origin, capabilities: Record{},
+	u := &User{Account: own, Identity: who, Origin: origin, budget: s.cfg.Memory, capabilities: Record{},
 		accounts: map[int64]*account{own.ID: {own.Address, true, false, Record{}}}}
 	for _, m := range s.modules {
 		if !u.Allows(m.Scope) {
@@ -149,7 +152,7 @@ func (u *User) session() (Record, error) {
 
 // HashState returns a state that is derived from a value's JSON.
 func HashState(v any) (string, error) {
-	data, err := marshal(v)
+	data, err := jsonstream.Marshal(v)
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8]), err
 }

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/memory"
 )
 
 // SetArgs are the arguments of /set (RFC 8620 section 5.3).
@@ -63,22 +65,41 @@ func (c *Call) Set(args *SetArgs, s Setter) (*SetResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range CreationOrder(args.Create, s.References) {
-		if record, err := s.Create(args.Create[name]); !r.Create(name, record, err) {
-			return nil, r.abort
-		}
-	}
-	for _, id := range SortedKeys(args.Update) {
-		if record, err := s.Update(c.ID(id), args.Update[id]); !r.Update(c.ID(id), record, err) {
-			return nil, r.abort
-		}
-	}
-	for _, id := range args.Destroy {
-		if !r.Destroy(c.ID(id), s.Destroy(c.ID(id))) {
-			return nil, r.abort
-		}
-	}
+	r.CreateEach(CreationOrder(args.Create, s.References), func(name string) (Record, error) {
+		return s.Create(args.Create[name])
+	})
+	r.UpdateEach(args.Update, s.Update)
+	r.DestroyEach(args.Destroy, s.Destroy)
 	return r.Finish(s.State())
+}
+
+// CreateEach runs and records creations, for as long as the call may go on.
+func (r *SetResponse) CreateEach(creationIDs []string, create func(creationID string) (Record, error)) {
+	r.each(creationIDs, func(name string) {
+		record, err := create(name)
+		r.Create(name, record, err)
+	})
+}
+
+// UpdateEach is like CreateEach for updates.
+func (r *SetResponse) UpdateEach(patches map[string]Object, update func(string, Object) (Record, error)) {
+	r.each(SortedKeys(patches), func(id string) {
+		record, err := update(r.call.ID(id), patches[id])
+		r.Update(r.call.ID(id), record, err)
+	})
+}
+
+// DestroyEach is like CreateEach for deletions.
+func (r *SetResponse) DestroyEach(ids []string, destroy func(string) error) {
+	r.each(ids, func(id string) { r.Destroy(r.call.ID(id), destroy(r.call.ID(id))) })
+}
+
+func (r *SetResponse) each(ids []string, change func(string)) {
+	free := memory.Scope(r.call.ctx)
+	for i := 0; i < len(ids) && r.abort == nil; i++ {
+		change(ids[i])
+		free()
+	}
 }
 
 // CreationOrder returns the creation ids, each after those that its record refers to. references

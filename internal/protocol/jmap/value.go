@@ -1,7 +1,7 @@
 package jmap
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,6 +12,8 @@ import (
 	"time"
 
 	strict "github.com/go-json-experiment/json"
+
+	"trivet/internal/base/jsonstream"
 )
 
 // Object is a JSON object from a client, such as a new record or a patch.
@@ -32,6 +34,9 @@ func Unmarshal(data []byte, into any) error {
 	if errors.Is(err, strict.ErrUnknownName) {
 		return fmt.Errorf("%.100q is unknown", name)
 	}
+	if name == "" {
+		return errors.New("the value has the wrong type or is out of range")
+	}
 	return fmt.Errorf("%.100q has the wrong type or is out of range", name)
 }
 
@@ -40,36 +45,45 @@ func Unmarshal(data []byte, into any) error {
 // zero value.
 func (o Object) Decode(fields map[string]any) error {
 	var invalid []string
+	var first error
 	for _, name := range SortedKeys(o) {
-		if into := fields[name]; into == nil || Unmarshal(o[name], into) != nil {
+		err := errors.New("the property is unknown or read-only")
+		if into := fields[name]; into != nil {
+			err = Unmarshal(o[name], into)
+		}
+		if err != nil {
 			invalid = append(invalid, name)
+			first = cmp.Or(first, err)
 		}
 	}
 	if invalid != nil {
-		return InvalidProperties("unknown, read-only or of the wrong type", invalid...)
+		return InvalidProperties(fmt.Sprintf("%.100s: %v", invalid[0], first), invalid...)
 	}
 	return nil
-}
-
-// marshal encodes a value without escaping HTML, which would make bodies several times as large.
-func marshal(v any) (json.RawMessage, error) {
-	var b bytes.Buffer
-	encoder := json.NewEncoder(&b)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(v)
-	return bytes.TrimSpace(b.Bytes()), err
 }
 
 // generic returns a value as JSON decodes it: maps, slices, strings, numbers, booleans and nil.
 func generic(v any) (tree any, err error) {
 	data, encoded := v.(json.RawMessage)
 	if !encoded {
-		if data, err = marshal(v); err != nil {
+		if data, err = jsonstream.Marshal(v); err != nil {
 			return nil, err
 		}
 	}
 	err = strict.Unmarshal(data, &tree)
 	return tree, err
+}
+
+// Members holds the keys of an object that stands for a set, in order. Clients mean to leave out a
+// key whose value is false or null.
+type Members []string
+
+// UnmarshalJSON takes null for the empty set.
+func (m *Members) UnmarshalJSON(data []byte) error {
+	var set map[string]bool
+	err := strict.Unmarshal(data, &set)
+	*m = slices.DeleteFunc(SortedKeys(set), func(key string) bool { return !set[key] })
+	return err
 }
 
 // SortedKeys returns the keys of a map in order, and never nil.
@@ -115,10 +129,10 @@ func (d UTCDate) MarshalJSON() ([]byte, error) {
 	return d.Time.UTC().Truncate(time.Second).MarshalJSON()
 }
 
-// UnmarshalJSON refuses other time zones.
+// UnmarshalJSON also accepts other time zones, whose meaning is plain.
 func (d *UTCDate) UnmarshalJSON(data []byte) error {
-	if *d = (UTCDate{}); string(data) != "null" && !bytes.HasSuffix(data, []byte(`Z"`)) {
-		return errors.New("a UTCDate must end in Z")
-	}
-	return d.Time.UnmarshalJSON(data)
+	var t time.Time
+	err := t.UnmarshalJSON(data)
+	d.Time = t.UTC()
+	return err
 }

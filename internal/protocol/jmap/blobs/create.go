@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
 )
@@ -178,6 +179,10 @@ func (v *view) appendBlob(data *bytes.Buffer, s dataSource) error {
 	case int64(data.Len())+length > jmap.MaxSizeUpload:
 		return errTooLarge
 	}
+	if err := memory.Reserve(v.ctx, 3*length); err != nil {
+		return err
+	}
+	data.Grow(int(length) + bytes.MinRead)
 	return b.copyRange(data, offset, length)
 }
 

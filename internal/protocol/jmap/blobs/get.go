@@ -11,11 +11,13 @@ import (
 	"hash"
 	"unicode/utf8"
 
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
 )
 
-// maxInline limits the data in one response of Blob/get, in bytes. JSON can make it six times as long.
+// maxInline limits the data in one response of Blob/get, in bytes.
 const maxInline = 16 << 20
 
 var digests = map[string]func() hash.Hash{
@@ -43,18 +45,20 @@ func (s *Service) get(ctx context.Context, c *jmap.Call) (any, error) {
 		args.Properties = []string{"data", "size"}
 	}
 	v := s.view(ctx, c.User, c.Account)
-	r := &jmap.GetResponse{AccountID: args.AccountID, List: []jmap.Record{}, NotFound: []string{}}
+	var records []jmap.Record
+	notFound := []string{}
 	for _, id := range args.IDs {
 		switch record, err := v.describe(id, &args); {
 		case errors.Is(err, email.ErrNoBlob):
-			r.NotFound = append(r.NotFound, id)
+			notFound = append(notFound, id)
 		case err != nil:
 			return nil, err
 		default:
-			r.List = append(r.List, record)
+			records = append(records, record)
 		}
 	}
-	return r, nil
+	return &jmap.GetResponse{AccountID: args.AccountID, List: jsonstream.ListOf(records),
+		NotFound: func() []string { return notFound }}, nil
 }
 
 func (v *view) describe(id string, args *getArgs) (jmap.Record, error) {
@@ -84,6 +88,9 @@ func (v *view) describe(id string, args *getArgs) (jmap.Record, error) {
 	}
 	if args.inline += length; args.inline > maxInline {
 		return nil, jmap.Errorf("requestTooLarge", "more than %d MiB of data; use downloadUrl", maxInline>>20)
+	}
+	if err := memory.Reserve(v.ctx, 4*length); err != nil {
+		return nil, err
 	}
 	var data bytes.Buffer
 	err = b.copyRange(&data, offset, length)

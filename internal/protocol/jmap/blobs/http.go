@@ -12,6 +12,7 @@ import (
 
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
+	"trivet/storage/engine"
 )
 
 const octetStream = "application/octet-stream"
@@ -34,7 +35,12 @@ func (s *Service) serveUpload(w http.ResponseWriter, r *http.Request, u *jmap.Us
 		return jmap.LimitError(http.StatusTooManyRequests, "maxConcurrentUpload", jmap.MaxConcurrentUpload)
 	}
 	defer release()
-	stored, err := s.put(r.Context(), u, account, requestBody{http.MaxBytesReader(w, r.Body, jmap.MaxSizeUpload)})
+	ctx, done, err := u.Admit(r.Context(), engine.SpoolMemory)
+	if err != nil {
+		return err
+	}
+	defer done()
+	stored, err := s.put(ctx, u, account, requestBody{http.MaxBytesReader(w, r.Body, jmap.MaxSizeUpload)})
 	if err != nil {
 		return err
 	}
@@ -62,7 +68,12 @@ func (s *Service) serveDownload(w http.ResponseWriter, r *http.Request, u *jmap.
 	if account == 0 {
 		return errNoAccount
 	}
-	b, err := s.view(r.Context(), u, account).open(r.PathValue("blobId"))
+	ctx, done, err := u.Admit(r.Context(), 0)
+	if err != nil {
+		return err
+	}
+	defer done()
+	b, err := s.view(ctx, u, account).open(r.PathValue("blobId"))
 	if errors.Is(err, email.ErrNoBlob) {
 		return jmap.HTTPError(http.StatusNotFound, "there is no such blob in this account")
 	} else if err != nil {

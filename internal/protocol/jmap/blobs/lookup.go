@@ -48,7 +48,7 @@ func (s *Service) lookup(ctx context.Context, c *jmap.Call) (any, error) {
 
 // holders returns the ids of the visible records that refer to a blob, by type.
 func (v *view) holders(id string) (map[string][]string, error) {
-	if contentOf(id) == 0 {
+	if ContentOf(id) == 0 {
 		return nil, nil
 	}
 	b, err := v.open(id)
@@ -60,11 +60,11 @@ func (v *view) holders(id string) (map[string][]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := emails.Email(contentOf(id))
+	e := emails.Email(ContentOf(id))
 	if e == nil {
 		return nil, nil
 	}
-	ids := map[string][]string{"Email": {objectid.Email(contentOf(id))}, "Thread": {e.Thread}}
+	ids := map[string][]string{"Email": {objectid.Email(ContentOf(id))}, "Thread": {e.Thread}}
 	for _, mailbox := range e.Mailboxes() {
 		ids["Mailbox"] = append(ids["Mailbox"], objectid.Mailbox(mailbox))
 	}

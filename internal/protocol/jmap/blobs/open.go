@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/memory"
+	"trivet/internal/mail"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
 	"trivet/internal/protocol/jmap/upload"
@@ -60,17 +62,20 @@ func (b *blob) reader() io.Reader { return email.Decode(b.raw, b.part) }
 func (b *blob) size() (int64, error) { return email.DecodedSize(b.raw, b.part) }
 
 // section gives random access to the blob, for which an encoded one is read into memory.
-func (b *blob) section() (*io.SectionReader, error) {
+func (b *blob) section(ctx context.Context) (*io.SectionReader, error) {
 	if section, ok := b.reader().(*io.SectionReader); ok {
 		return section, nil
+	}
+	if err := memory.Reserve(ctx, 2*b.part.BodySize); err != nil {
+		return nil, err
 	}
 	data, err := io.ReadAll(b.reader())
 	return io.NewSectionReader(bytes.NewReader(data), 0, int64(len(data))), err
 }
 
 // descend replaces the blob with one of its parts.
-func (b *blob) descend(position string) error {
-	section, err := b.section()
+func (b *blob) descend(ctx context.Context, position string) error {
+	section, err := b.section(ctx)
 	if err != nil {
 		return err
 	}
@@ -106,7 +111,7 @@ func (v *view) open(id string) (*blob, error) {
 		return nil, err
 	}
 	for _, position := range path[1:] {
-		if err := b.descend(position); err != nil {
+		if err := b.descend(v.ctx, position); err != nil {
 			b.Close()
 			return nil, err
 		}
@@ -116,15 +121,10 @@ func (v *view) open(id string) (*blob, error) {
 
 func (v *view) openWhole(kind, id string) (*blob, error) {
 	switch {
-	case contentOf(id) != 0 && v.user.Has(v.account, jmap.Mail):
-		m, err := v.mail.For(v.user.Account).OpenEmail(v.ctx, v.account, contentOf(id))
-		if err != nil {
-			return nil, err
-		}
-		return &blob{m, metered{m.Body, v}, &message.Part{BodySize: m.Body.Size()}, m.Root}, nil
+	case ContentOf(id) != 0 && v.user.Has(v.account, jmap.Mail):
+		return v.openMessage(ContentOf(id))
 	case kind == "U":
-		place := upload.Place{Uploader: v.user.Account.ID, Target: v.account}
-		file, closer, err := v.uploads.Open(v.ctx, place, id[1:])
+		file, closer, err := v.uploads.Open(v.ctx, v.place(), id[1:])
 		if err != nil {
 			return nil, err
 		}
@@ -137,8 +137,25 @@ func (v *view) openWhole(kind, id string) (*blob, error) {
 	return nil, email.ErrNoBlob
 }
 
-// contentOf returns the stored message that a blob is or is a part of, or 0.
-func contentOf(id string) int64 {
+func (v *view) place() upload.Place {
+	return upload.Place{Uploader: v.user.Account.ID, Target: v.account}
+}
+
+// openMessage opens an email, or one that has been deleted since [Service.Keep].
+func (v *view) openMessage(content int64) (*blob, error) {
+	m, err := v.mail.For(v.user.Account).OpenEmail(v.ctx, v.account, content)
+	if storage.KindOf(err) == storage.KindNotFound {
+		m = &mail.Content{}
+		m.Body, err = v.uploads.OpenKept(v.ctx, v.place(), content)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &blob{m, metered{m.Body, v}, &message.Part{BodySize: m.Body.Size()}, m.Root}, nil
+}
+
+// ContentOf returns the stored message that a blob is or is a part of, or 0.
+func ContentOf(id string) int64 {
 	id, _, _ = strings.Cut(id, "-")
 	if content, _ := strconv.ParseInt(strings.TrimPrefix(id, "G"), 16, 64); email.BlobID(content) == id {
 		return content

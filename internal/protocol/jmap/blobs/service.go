@@ -67,6 +67,17 @@ func (s *Service) Open(ctx context.Context, u *jmap.User, account int64, id stri
 	return s.view(ctx, u, account).find(id)
 }
 
+// Keep lets the blobs of an email outlast it, for as long as an upload is kept.
+func (s *Service) Keep(ctx context.Context, u *jmap.User, account, content int64) error {
+	v := s.view(ctx, u, account)
+	b, err := v.open(email.BlobID(content)) // checks the user's right
+	if err != nil {
+		return err
+	}
+	b.Close()
+	return s.uploads.Keep(ctx, v.place(), content)
+}
+
 // put stores an upload, and returns its description.
 func (s *Service) put(ctx context.Context, u *jmap.User, account int64, r io.Reader) (jmap.Record, error) {
 	digest, size, err := s.uploads.Put(ctx, upload.Place{Uploader: u.Account.ID, Target: account}, r)

@@ -1,15 +1,5 @@
 package email
 
-import (
-	"bytes"
-	"io"
-	"strings"
-	"unicode/utf8"
-
-	"trivet/internal/base/textutil"
-	"trivet/storage/message"
-)
-
 // body holds the flat lists of parts that clients display (RFC 8621 section 4.1.4).
 type body struct{ text, html, attachments []*part }
 
@@ -87,38 +77,4 @@ func (r *renderer) bodyValues() any {
 	add(r.args.FetchHTMLBodyValues, r.body().html)
 	add(r.args.FetchAllBodyValues, r.leaves)
 	return values
-}
-
-func (r *renderer) bodyValue(p *part) any {
-	data, err := io.ReadAll(Decode(r, p.Part))
-	r.fail(err)
-	text := strings.ReplaceAll(message.DecodeCharset(p.Charset(), data), "\r\n", "\n")
-	value := text
-	if limit := r.args.MaxBodyValueBytes; limit > 0 && uint64(len(text)) > limit {
-		value = strings.Clone(truncate(text, int(limit), p.Subtype == "html"))
-	}
-	r.charge(len(value))
-	return map[string]any{"value": value, "isTruncated": len(value) < len(text),
-		"isEncodingProblem": hasEncodingProblem(p, data, text)}
-}
-
-// truncate cuts text, which is longer than limit, outside any character and HTML tag.
-func truncate(text string, limit int, isHTML bool) string {
-	text = textutil.Truncate(text, limit)
-	if open := strings.LastIndexByte(text, '<'); isHTML && open > strings.LastIndexByte(text, '>') {
-		return text[:open]
-	}
-	return text
-}
-
-// hasEncodingProblem reports whether converting the data of p to text needed a guess.
-func hasEncodingProblem(p *part, data []byte, text string) bool {
-	if _, err := message.DecodeBody(p.Part, bytes.NewReader(nil)); err != nil {
-		return true
-	}
-	switch p.Charset() {
-	case "", "us-ascii", "ascii", "utf-8", "utf8":
-		return !utf8.Valid(data)
-	}
-	return !message.KnownCharset(p.Charset()) || strings.ContainsRune(text, utf8.RuneError)
 }

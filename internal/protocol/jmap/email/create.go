@@ -1,8 +1,8 @@
 package email
 
 import (
-	"bytes"
 	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +16,13 @@ import (
 
 // MaxAttachmentBytes limits the total size of the parts of a new message, before encoding.
 const MaxAttachmentBytes = 50 << 20
+
+// SendableBytes returns the total size of the attachments that fit into a message of some size, once
+// they are in base64. It leaves room for the header and the text.
+func SendableBytes(messageSize int64) int64 {
+	const line, encodedLine = 57, 78
+	return min(messageSize/encodedLine*line, MaxAttachmentBytes) / 32 * 31
+}
 
 // Limits on the structure of a new message.
 const (
@@ -50,6 +57,13 @@ type Creation struct {
 
 // Draft is a composed message. Its Write method reads the blobs.
 type Draft struct{ compose.Part }
+
+// Distinct returns the draft with a field that makes it differ from every other message.
+func (d *Draft) Distinct() *Draft {
+	var h compose.Header
+	h.Words("X-Draft-Version", rand.Text())
+	return &Draft{d.With(h)}
+}
 
 type object = map[string]json.RawMessage
 
@@ -107,18 +121,23 @@ func (b *builder) reject(path string, reason error) {
 }
 
 func (b *builder) readValues(top *entity) {
-	var values map[string]struct {
-		Value                          *string
-		IsEncodingProblem, IsTruncated bool
-	}
+	var values map[string]object
 	top.take("bodyValues", &values)
 	b.values = map[string]string{}
-	for id, v := range values {
-		if v.Value == nil || v.IsEncodingProblem || v.IsTruncated {
+	for id, value := range values {
+		var text string
+		var misread, truncated bool
+		v := b.newEntity("bodyValues/"+id+"/", value)
+		v.take("isEncodingProblem", &misread)
+		v.take("isTruncated", &truncated)
+		if !v.take("value", &text) || misread || truncated {
 			b.reject("bodyValues/"+id, errors.New("a value must be present, complete and well encoded"))
-			v.Value = new("")
 		}
-		b.values[id] = *v.Value
+		v.ignore("charset", "type", "size", "partId")
+		for name := range v.rest {
+			v.forbid(name, "a body value has no such member")
+		}
+		b.values[id] = text
 	}
 }
 
@@ -182,7 +201,7 @@ func combine(subtype string, params map[string]string, parts []*entity) []*entit
 type entity struct {
 	*builder
 	path    string // empty, or ends in a slash
-	rest    object // the properties that are not null and not yet converted
+	rest    object // the properties that are set and not yet converted
 	header  compose.Header
 	claimed map[string]string // the path of the property that sets each field, by lower-case name
 
@@ -192,7 +211,7 @@ type entity struct {
 
 func (b *builder) newEntity(path string, o object) *entity {
 	o = maps.Clone(o)
-	maps.DeleteFunc(o, func(_ string, value json.RawMessage) bool { return string(value) == "null" })
+	maps.DeleteFunc(o, isUnset)
 	return &entity{builder: b, path: path, rest: o, claimed: map[string]string{}}
 }
 
@@ -210,13 +229,4 @@ func (e *entity) forbid(name, reason string) {
 	if e.take(name, new(json.RawMessage)) {
 		e.reject(e.path+name, errors.New(reason))
 	}
-}
-
-func decode(value json.RawMessage, into any) error {
-	d := json.NewDecoder(bytes.NewReader(value))
-	d.DisallowUnknownFields()
-	if d.Decode(into) != nil {
-		return errors.New("the value has the wrong type or format")
-	}
-	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/mail"
 	"slices"
 	"strings"
 	"time"
@@ -72,13 +71,10 @@ func (p headerProperty) isEmptyList(value json.RawMessage) bool {
 		json.Unmarshal(value, &list) == nil && len(list) == 0
 }
 
-type (
-	newAddress struct{ Name, Email string }
-	newGroup   struct {
-		Name      string
-		Addresses []newAddress
-	}
-)
+type newGroup struct {
+	Name      string
+	Addresses oneOrMore[newAddress]
+}
 
 // write adds one instance of the field. After an error, h must be discarded.
 func (p headerProperty) write(h *compose.Header, value json.RawMessage) (err error) {
@@ -103,7 +99,7 @@ func (p headerProperty) write(h *compose.Header, value json.RawMessage) (err err
 		err = decode(value, &list)
 		h.Groups(p.field, convertGroups(list...)...)
 	default:
-		var items []string
+		var items oneOrMore[string]
 		if err = decode(value, &items); err == nil {
 			err = writeBracketed(h, p, items...)
 		}
@@ -116,8 +112,7 @@ func convertGroups(list ...newGroup) []compose.Group {
 	for i, g := range list {
 		out[i].Name = g.Name
 		for _, a := range g.Addresses {
-			out[i].Members = append(out[i].Members,
-				mail.Address{Name: a.Name, Address: compose.Addresses(a.Email)[0].Address})
+			out[i].Members = append(out[i].Members, a.mailboxes()...)
 		}
 	}
 	return out
@@ -126,6 +121,7 @@ func convertGroups(list ...newGroup) []compose.Group {
 func writeBracketed(h *compose.Header, p headerProperty, items ...string) error {
 	words := make([]string, len(items))
 	for i, item := range items {
+		item = withoutBrackets(item)
 		if item == "" || strings.ContainsAny(item, "<> ") {
 			return fmt.Errorf("%.100q is empty, or has a space or an angle bracket", item)
 		}

@@ -64,7 +64,7 @@ func (e *entity) isEmbedded() bool {
 // describe converts cid, language and location.
 func (e *entity) describe() {
 	var cid, location string
-	var languages []string
+	var languages oneOrMore[string]
 	if e.take("cid", &cid) {
 		e.addField("cid", "Content-ID", func(h *compose.Header) error {
 			return writeBracketed(h, headerProperty{field: "Content-ID"}, cid)
@@ -149,7 +149,8 @@ func (e *entity) readType(d partDefaults) map[string]string {
 }
 
 func (e *entity) subParts(depth int) (contents []compose.Part) {
-	for _, name := range []string{"partId", "blobId", "charset"} {
+	e.ignore("charset")
+	for _, name := range []string{"partId", "blobId"} {
 		e.forbid(name, "not allowed in a multipart")
 	}
 	var list []object
@@ -164,10 +165,15 @@ func (e *entity) subParts(depth int) (contents []compose.Part) {
 }
 
 func (e *entity) setText(id string, params map[string]string) {
-	for _, name := range []string{"blobId", "charset", "size"} {
-		e.forbid(name, "not allowed together with partId")
-	}
 	text, found := e.values[id]
+	if !found && e.take("blobId", &id) { // a part as Email/get has returned it
+		e.setBlob(id, params)
+		return
+	}
+	if e.disposition == "attachment" || !strings.HasPrefix(e.mediaType, "text/") { // its partId may stem from another message
+		e.forbid("blobId", "not allowed together with a partId that has a body value")
+	}
+	e.ignore("blobId", "charset")
 	if !found {
 		e.reject(e.path+"partId", errors.New("bodyValues has no such part"))
 	}

@@ -3,6 +3,7 @@ package email
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -72,22 +73,50 @@ func TestCompose(t *testing.T) {
 	}
 }
 
+// TestHabitsOfClients checks that what RFC 8621 does not allow gives the same message as its plain meaning.
+func TestHabitsOfClients(t *testing.T) {
+	const text, bob = `"textBody":[{"partId":"t"}]`, `"to":[{"name":"Bob Smith","email":"bob@x.org"}]`
+	for _, c := range [][2]string{
+		{`"bodyValues":{"t":{"value":"ä\nb","charset":"utf-8","size":4}},` + text, text},
+		{`"textBody":[{"partId":"t","charset":"us-ascii","size":1,"blobId":"old","subParts":[],"cid":""}]`, text},
+		{`"bodyStructure":{"partId":"t"},"attachments":[],"htmlBody":[ ],"headers":[]`, text},
+		{`"attachments":[{"partId":"2","blobId":"b","type":"a/b","cid":"<i>"}]`, `"attachments":[{"blobId":"b","type":"a/b","cid":"i"}]`},
+		{`"attachments":[{"blobId":"b","type":""}]`, `"attachments":[{"blobId":"b"}]`},
+		{`"to":[{"email":"Bob Smith <bob@x.org>"}]`, bob},
+		{`"to":{"name":"Bob Smith","email":" mailto:bob@x.org "}`, bob},
+		{`"to":["Bob Smith <bob@x.org>"]`, bob},
+		{`"cc":[{"email":"a@x.org; B <b@x.org>"}]`, `"cc":[{"email":"a@x.org"},{"name":"B","email":"b@x.org"}]`},
+		{`"inReplyTo":"<a@x>","references":["<a@x>"]`, `"inReplyTo":["a@x"],"references":["a@x"]`},
+	} {
+		const id = `"messageId":["m@x"],`
+		if got, err := create(id + c[0]); got != must(create(id+c[1])) {
+			t.Errorf("%s: %v\n%s", c[0], err, got)
+		}
+	}
+	for given, member := range map[string]string{`"to":[{"mail":"a@x"}]`: `"mail"`, `"to":[{"name":1}]`: "name",
+		`"bodyValues":{"t":{"value":1}}`: "bodyValues/t/value"} {
+		if _, err := create(given); !strings.Contains(fmt.Sprint(err), member) {
+			t.Errorf("%s: %v does not name %s", given, err, member)
+		}
+	}
+}
+
 // violations maps objects to their invalid properties.
 var violations = map[string]string{
-	`"headers":[],"id":"x"`:                                             "headers id",
-	`"textBody":[{"partId":"t","headers":[]}]`:                          "textBody/0/headers",
+	`"headers":[{}],"id":"x"`:                                           "headers id",
+	`"textBody":[{"partId":"t","headers":[{}]}]`:                        "textBody/0/headers",
 	`"subject":"a","header:SUBJECT":"b"`:                                "header:SUBJECT subject",
 	`"textBody":[{"partId":"t","cid":"a","header:Content-Id":"b"}]`:     "textBody/0/cid textBody/0/header:Content-Id",
 	`"header:From:asText":"a"`:                                          "header:From:asText",
 	`"header:content-language":"de"`:                                    "header:content-language",
-	`"bodyStructure":{"partId":"t"},"attachments":[],"htmlBody":[]`:     "attachments htmlBody",
+	`"bodyStructure":{"partId":"t"},"attachments":[{}],"htmlBody":[{}]`: "attachments htmlBody",
 	`"header:X":"a","bodyStructure":{"partId":"t","header:x":"b"}`:      "bodyStructure/header:x header:X",
-	`"textBody":[{"partId":"t"},{"partId":"t"}],"htmlBody":[]`:          "htmlBody textBody",
+	`"textBody":[{"partId":"t"},{"partId":"t"}]`:                        "textBody",
 	`"textBody":[{"partId":"t","type":"text/html"}]`:                    "textBody",
 	`"htmlBody":[{"partId":"t","type":"text/plain"}]`:                   "htmlBody",
-	`"textBody":[{"partId":"t","blobId":"b"}]`:                          "textBody/0/blobId",
+	`"attachments":[{"partId":"t","blobId":"b"}]`:                       "attachments/0/blobId",
 	`"textBody":[{"partId":"u"}],"attachments":[{}]`:                    "attachments/0/partId textBody/0/partId",
-	`"textBody":[{"partId":"t","charset":"utf-8","size":1}]`:            "textBody/0/charset textBody/0/size",
+	`"bodyValues":{"t":{"value":"eA==","encoding":"base64"}}`:           "bodyValues/t/encoding",
 	`"textBody":[{"blobId":"b","header:Content-Transfer-Encoding":""}]`: "textBody/0/header:Content-Transfer-Encoding",
 	`"bodyValues":{"t":{"value":"","isTruncated":true}}`:                "bodyValues/t",
 	`"bodyValues":{"t":{"value":"","isEncodingProblem":true}}`:          "bodyValues/t",

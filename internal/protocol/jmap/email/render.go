@@ -2,8 +2,10 @@ package email
 
 import (
 	"cmp"
+	"context"
 	"io"
 
+	"trivet/internal/base/memory"
 	"trivet/storage/message"
 )
 
@@ -11,8 +13,11 @@ import (
 // methods return empty values.
 type renderer struct {
 	*Selection
+	ctx     context.Context
 	message Message
 	err     error
+
+	rendered, reserved int // bytes
 
 	// Each of these is computed at its first use.
 	raw             io.ReaderAt
@@ -26,10 +31,16 @@ type renderer struct {
 
 func (r *renderer) fail(err error) { r.err = cmp.Or(r.err, err) }
 
-// charge counts a value against the selection's limit, and reports whether rendering may go on.
+// charge counts the memory of a value, and reports whether rendering may go on.
 func (r *renderer) charge(size int) bool {
-	if r.rendered += valueCost + size; r.rendered > maxRendered {
+	r.rendered += valueCost + size
+	switch {
+	case r.err != nil:
+	case r.rendered > maxRendered:
 		r.fail(ErrResponseTooLarge)
+	case r.rendered > r.reserved+reserveStep:
+		r.fail(memory.Reserve(r.ctx, int64(r.rendered-r.reserved)))
+		r.reserved = r.rendered
 	}
 	return r.err == nil
 }
@@ -70,6 +81,9 @@ func (r *renderer) structure() *message.Part {
 func (r *renderer) header(p *part) []byte {
 	if p.header == nil {
 		size := min(p.BodyOffset-p.HeaderOffset, message.MaxHeader)
+		if !r.charge(int(size)) {
+			return nil
+		}
 		p.header = make([]byte, size)
 		_, err := io.ReadFull(io.NewSectionReader(r, p.HeaderOffset, size), p.header)
 		r.fail(err)
@@ -90,10 +104,9 @@ func (r *renderer) fields(p *part) any {
 
 // field returns a property "header:...".
 func (r *renderer) field(p *part, h headerProperty) any {
-	const growth = 16 // a parsed form takes more memory than its text
 	list := []any{}
 	for f := range message.Fields(r.header(p)) {
-		if f.Is(h.field) && r.charge(growth*len(f.Raw)) {
+		if f.Is(h.field) && r.charge(parsedGrowth*len(f.Raw)) {
 			list = append(list, h.form.parse(f, r.charset))
 		}
 	}

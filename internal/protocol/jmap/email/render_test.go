@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"trivet/internal/base/jsonstream"
 )
 
 func scan(raw string) (Message, error) {
@@ -32,10 +34,10 @@ func expect(t *testing.T, m Message, args, want string) {
 	}
 	for name, value := range wanted {
 		rendered := map[string]any{}
-		if err := must(Select([]string{name}, bodyArgs)).Render(m, rendered); err != nil {
+		if err := must(Select([]string{name}, bodyArgs)).Render(t.Context(), m, rendered); err != nil {
 			t.Fatal(name, err)
 		}
-		text := must(json.Marshal(rendered))
+		text := must(jsonstream.Marshal(rendered))
 		if json.Unmarshal(text, &got); !reflect.DeepEqual(got[name], value) {
 			t.Errorf("got %s\nwant %s", text, must(json.Marshal(value)))
 		}
@@ -150,17 +152,28 @@ func TestListPropertiesDoNotReadTheMessage(t *testing.T) {
 	m := must(scan("Subject: s\r\n\r\nhi"))
 	m.Open = func() (io.ReaderAt, error) { return nil, io.ErrClosedPipe }
 	expect(t, m, "", `"from":null,"to":null,"subject":"s","sentAt":null,"preview":"hi","hasAttachment":false`)
-	if err := must(Select(DefaultProperties, BodyArgs{})).Render(m, map[string]any{}); err != io.ErrClosedPipe {
+	if err := must(Select(DefaultProperties, BodyArgs{})).Render(t.Context(), m, map[string]any{}); err != io.ErrClosedPipe {
 		t.Errorf("an unreadable message gives %v", err)
 	}
 }
 
-func TestResponseIsLimited(t *testing.T) {
-	s := must(Select([]string{"bodyValues"}, BodyArgs{FetchAllBodyValues: true}))
-	s.rendered = maxRendered - 500
-	m := must(scan("X: 1\r\n\r\n" + strings.Repeat("a", 500)))
-	if err := s.Render(m, map[string]any{}); err != ErrResponseTooLarge {
-		t.Error(err)
+func TestRenderingIsLimited(t *testing.T) {
+	r := &renderer{ctx: t.Context(), message: must(scan("X: 1\r\n\r\n")), rendered: maxRendered - 2*valueCost}
+	r.fields(r.tree())
+	if r.err != ErrResponseTooLarge {
+		t.Error(r.err)
+	}
+}
+
+// TestLongBodyValues puts line ends, characters and tags across the boundaries of all buffers.
+func TestLongBodyValues(t *testing.T) {
+	const line = "<a b>€\rxy\n"
+	text := strings.Repeat(line, 5000)
+	m := must(scan("Content-Type: text/html\r\n\r\n" + strings.ReplaceAll(text, "\n", "\r\n")))
+	for limit, length := range map[int]int{0: len(text), len(text): len(text),
+		1000*len(line) + 3: 1000 * len(line), 1000*len(line) + 7: 1000*len(line) + 5} {
+		expect(t, m, fmt.Sprint(`"fetchAllBodyValues":true,"maxBodyValueBytes":`, limit),
+			value(text[:length], false, length < len(text)))
 	}
 }
 
@@ -175,11 +188,11 @@ func FuzzRender(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw string, limit uint8) {
 		m, got := must(scan("Subject: s\r\n"+raw)), map[string]any{}
 		args := BodyArgs{FetchAllBodyValues: true, MaxBodyValueBytes: uint64(limit)}
-		if err := must(Select(properties, args)).Render(m, got); err != nil {
+		if err := must(Select(properties, args)).Render(t.Context(), m, got); err != nil {
 			t.Fatal(err)
 		}
 		for _, v := range got["bodyValues"].(map[string]any) {
-			text := v.(map[string]any)["value"].(string)
+			text := string(must(io.ReadAll(v.(map[string]any)["value"].(jsonstream.Text)())))
 			if limit > 0 && len(text) > int(limit) || strings.ToValidUTF8(text, "") != text {
 				t.Errorf("value %q with limit %d", text, limit)
 			}

@@ -1,6 +1,7 @@
 package email
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -13,13 +14,15 @@ import (
 // Limits of one [Selection], which keep a small request from filling the node's memory.
 const (
 	maxProperties = 200
-	maxRendered   = 128 << 20 // bytes, estimated
+	maxRendered   = 128 << 20 // bytes for one message, estimated
 	valueCost     = 64        // bytes counted for each value besides its text
+	parsedGrowth  = 16        // of a text that is parsed
+	reserveStep   = 256 << 10 // bytes; every request has the first step
 )
 
-// ErrResponseTooLarge means that a [Selection] has rendered as much as it may.
+// ErrResponseTooLarge means that the properties of one message would take too much memory.
 var ErrResponseTooLarge = errors.New(
-	"the response would be too large; request fewer emails or set maxBodyValueBytes")
+	"an email has too many parts or header fields; request fewer properties")
 
 // DefaultProperties are the default properties of Email/get other than the metadata.
 var DefaultProperties = []string{"messageId", "inReplyTo", "references", "sender", "from", "to",
@@ -69,13 +72,11 @@ func Scan(blobID string, raw *io.SectionReader) (Message, error) {
 		func() (io.ReaderAt, error) { return raw, nil }}, nil
 }
 
-// Selection is the set of properties that one method call requests. It is not safe for concurrent
-// use.
+// Selection is the set of properties that one method call requests.
 type Selection struct {
-	args     BodyArgs
-	email    map[string]func(*renderer) any
-	part     map[string]func(*renderer, *part) any
-	rendered int
+	args  BodyArgs
+	email map[string]func(*renderer) any
+	part  map[string]func(*renderer, *part) any
 }
 
 // Select checks the names of properties. They must not include the metadata of section 4.1.1.
@@ -109,9 +110,11 @@ func Select(properties []string, args BodyArgs) (*Selection, error) {
 	return s, nil
 }
 
-// Render adds the selected properties of m to an object.
-func (s *Selection) Render(m Message, into map[string]any) error {
-	r := &renderer{Selection: s, message: m}
+// Render adds the selected properties of m to an object for package jsonstream, and reserves their
+// memory. Body values are read when the object is written, so m must stay open until then.
+func (s *Selection) Render(ctx context.Context, m Message, into map[string]any) error {
+	r := &renderer{Selection: s, ctx: ctx, message: m}
+	r.charge(parsedGrowth * (len(m.Envelope) + len(m.Structure)))
 	for name, value := range s.email {
 		into[name] = value(r)
 	}

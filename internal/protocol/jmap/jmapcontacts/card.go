@@ -8,13 +8,11 @@ import (
 
 	"trivet/format/contacts"
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/jscontact"
 	"trivet/storage/collection"
 )
-
-// maxGetBytes limits the vCards of one /get call, without their images.
-const maxGetBytes = 16 << 20
 
 // card is a stored card in both of its forms. The zero card is one that does not exist yet.
 type card struct {
@@ -52,31 +50,32 @@ func (v *view) card(id string) (card, error) {
 	if err != nil || v.book(o.Collection).ID == 0 {
 		return card{}, cmp.Or(err, error(jmap.ErrNotFound))
 	}
+	if err := memory.Reserve(v.ctx, 2*memory.OfLines(o.Data)); err != nil { // for both forms
+		return card{}, err
+	}
 	return decodeCard(o)
 }
 
 // getCards accepts any property, because a Card may have unknown ones.
 func (v *view) getCards(args *jmap.GetArgs) (_ *jmap.GetResponse, err error) {
-	ids, size := args.IDs, 0
+	ids := args.IDs
 	if ids == nil {
 		if ids, err = v.search(&jmap.Search{}); err != nil || len(ids) > jmap.MaxObjectsInGet {
 			return nil, cmp.Or(err, error(jmap.ErrTooManyToGet))
 		}
 	}
-	var records []jmap.Record
-	for _, id := range ids {
-		c, err := v.card(id)
-		if errors.Is(err, jmap.ErrNotFound) {
-			continue
-		} else if err != nil {
-			return nil, err
+	return args.Stream(v.ctx, v.cardState(), func(add func(jmap.Record) error) error {
+		for _, id := range ids {
+			c, err := v.card(id)
+			if err == nil {
+				err = add(c.record())
+			}
+			if err != nil && !errors.Is(err, jmap.ErrNotFound) {
+				return err
+			}
 		}
-		if size += len(c.Data) - c.inlineBytes(); size > maxGetBytes {
-			return nil, jmap.Errorf("requestTooLarge", "the cards are too large for one call; ask for fewer")
-		}
-		records = append(records, c.record())
-	}
-	return args.Respond(v.cardState(), records)
+		return nil
+	}), nil
 }
 
 // stateFormat returns the format of a state for a mark. A colleague's state also names the shared

@@ -47,13 +47,6 @@ func (c card) inline() map[string]string {
 	return uris
 }
 
-func (c card) inlineBytes() (n int) {
-	for _, uri := range c.inline() {
-		n += len(uri) + len(uri)/25 // folding adds three bytes to 74
-	}
-	return n
-}
-
 // withBlobs returns the media with a blob id in place of each data URI.
 func (c card) withBlobs(media jmap.Record) jmap.Record {
 	media = maps.Clone(media)

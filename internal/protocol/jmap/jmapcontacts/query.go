@@ -3,7 +3,6 @@ package jmapcontacts
 import (
 	"cmp"
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -83,11 +82,6 @@ func (v *view) conditions() map[string]jmap.Condition[card] {
 
 const maxSearchText = 1000
 
-var (
-	searchTerm     = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|(\S+)`)
-	unescapePhrase = strings.NewReplacer(`\"`, `"`, `\'`, `'`, `\\`, `\`)
-)
-
 // containing returns the condition that some texts of a card have all words and quoted phrases.
 func containing(texts func(card) []string) jmap.Condition[card] {
 	return func(value json.RawMessage) (func(card) bool, error) {
@@ -96,8 +90,8 @@ func containing(texts func(card) []string) jmap.Condition[card] {
 			return nil, cmp.Or(err, error(errTooLarge))
 		}
 		var terms []string
-		for _, m := range searchTerm.FindAllStringSubmatch(search, -1) {
-			terms = append(terms, message.Fold(unescapePhrase.Replace(m[1]+m[2])+m[3]))
+		for _, term := range jmap.SearchTerms(search) {
+			terms = append(terms, message.Fold(term))
 		}
 		return func(c card) bool {
 			text := message.Fold(strings.Join(texts(c), " "))

@@ -172,10 +172,9 @@ func (w *writer) targetBook(old card, given []byte) (int64, error) {
 	if given == nil && old.ID != 0 {
 		return old.Collection, nil
 	}
-	var ids map[string]bool
+	var ids jmap.Members
 	if jmap.Unmarshal(given, &ids) == nil && len(ids) == 1 {
-		id := jmap.SortedKeys(ids)[0]
-		if b := w.book(jmap.ParseID(bookPrefix, w.call.ID(id))); b.ID != 0 && ids[id] {
+		if b := w.book(jmap.ParseID(bookPrefix, w.call.ID(ids[0]))); b.ID != 0 {
 			return b.ID, nil
 		}
 	}

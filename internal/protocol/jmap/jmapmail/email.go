@@ -79,46 +79,49 @@ func getEmails(ctx context.Context, c call, args *emailGetArgs) (_ any, err erro
 	if properties == nil {
 		properties = email.DefaultProperties
 	}
-	records, err := render(ctx, c.view, found, contentProperties(properties), args.BodyArgs)
-	if err != nil {
-		return nil, err
-	}
-	return args.Respond(c.view.State(emails.Emails), records)
+	return args.Stream(ctx, c.view.State(emails.Emails), func(add func(jmap.Record) error) error {
+		return translate(render(ctx, c.view, found, contentProperties(properties), args.BodyArgs, add))
+	}), nil
 }
 
 func contentProperties(all []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(p string) bool { return slices.Contains(metadataProperties, p) })
 }
 
-// render returns the metadata of emails and some properties of their contents.
+// render passes the metadata of emails and some properties of their contents to add. A record's body
+// values can be read only until add returns.
 func render(
 	ctx context.Context, v *emails.View, all []*emails.Email, properties []string, args email.BodyArgs,
-) (records []jmap.Record, _ error) {
+	add func(jmap.Record) error,
+) error {
 	selection, err := email.Select(properties, args)
 	if err != nil {
-		return nil, jmap.InvalidArguments("%v", err)
+		return jmap.InvalidArguments("%v", err)
 	}
 	if len(properties) == 0 {
-		for _, e := range all {
-			records = append(records, metadata(e))
+		for i := 0; i < len(all) && err == nil; i++ {
+			err = add(metadata(all[i]))
 		}
-		return records, nil
+		return err
 	}
-	err = v.Read(ctx, all, func(e *emails.Email, it *storage.Item) error {
+	return v.Read(ctx, all, func(e *emails.Email, it *storage.Item) error {
 		var body *storage.Body
+		defer func() {
+			if body != nil {
+				body.Close()
+			}
+		}()
 		record := metadata(e)
-		err := selection.Render(email.Message{BlobID: email.BlobID(e.ID), Envelope: it.Envelope,
+		err := selection.Render(ctx, email.Message{BlobID: email.BlobID(e.ID), Envelope: it.Envelope,
 			Structure: it.Structure, Preview: it.Preview, Open: func() (_ io.ReaderAt, err error) {
 				body, err = v.Open(ctx, e)
 				return body, err
 			}}, record)
-		if body != nil {
-			body.Close()
+		if err != nil {
+			return err
 		}
-		records = append(records, record)
-		return err
+		return add(record)
 	})
-	return records, err
 }
 
 func getThreads(ctx context.Context, c call, args *jmap.GetArgs) (any, error) {

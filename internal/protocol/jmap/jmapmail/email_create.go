@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/format/mailfile"
+	"trivet/internal/base/memory"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/protocol/jmap"
@@ -27,58 +28,66 @@ type newEmail struct {
 // source makes a new email from a client's object.
 type source func(context.Context, jmap.Object) (newEmail, error)
 
+// creator stores an email for a client's object. With [emails.ErrExists] it returns the equal one.
+type creator func(context.Context, jmap.Object) (*emails.Email, error)
+
 // createAll stores an email for each object, and reports whether the call may go on.
-func (w writer) createAll(ctx context.Context, objects map[string]jmap.Object, from source) bool {
+func (w writer) createAll(ctx context.Context, objects map[string]jmap.Object, create creator) bool {
+	free := memory.Scope(ctx)
 	for _, name := range jmap.SortedKeys(objects) {
-		if record, err := w.create(ctx, objects[name], from); !w.response.Create(name, record, translate(err)) {
+		e, err := w.earlier(ctx, name)
+		if e == nil && err == nil {
+			e, err = create(ctx, objects[name])
+			free()
+		}
+		if !w.reportCreation(name, e, err) {
 			return false
 		}
 	}
 	return true
 }
 
-func (w writer) create(ctx context.Context, object jmap.Object, from source) (jmap.Record, error) {
-	n, err := from(ctx, object)
-	if err != nil {
-		return nil, err
+// earlier returns the email that the same request has created and submitted before, or nil.
+func (w writer) earlier(ctx context.Context, creationID string) (*emails.Email, error) {
+	id, err := w.service.Store.Submissions.EarlierEmail(ctx, w.User.Account.ID, w.CreationKey(creationID))
+	return w.editor.View.Email(id), err
+}
+
+func (w writer) reportCreation(creationID string, e *emails.Email, err error) bool {
+	switch unsaved := jmap.Shared[unsaved](w.Call); {
+	case err == nil:
+		return w.response.Create(creationID, identity(e), nil)
+	case errors.Is(err, emails.ErrExists):
+		unsaved.equal = append(unsaved.equal, e.ID)
+		err = &jmap.Error{Type: "alreadyExists", Description: err.Error(),
+			Extra: jmap.Record{"existingId": objectid.Email(e.ID)}}
+	default:
+		unsaved.failed = true
 	}
-	defer n.content.Close()
+	return w.response.Create(creationID, nil, translate(err))
+}
+
+// storing returns the creator that stores the emails of a source as they are.
+func (w writer) storing(from source) creator {
+	return func(ctx context.Context, object jmap.Object) (*emails.Email, error) {
+		n, err := from(ctx, object)
+		if err != nil {
+			return nil, err
+		}
+		defer n.content.Close()
+		return w.add(ctx, n)
+	}
+}
+
+func (w writer) add(ctx context.Context, n newEmail, replaced ...int64) (*emails.Email, error) {
 	if n.received.Time.IsZero() {
 		n.received.Time = w.service.Now()
 	}
-	e, err := w.editor.Add(ctx, n.content, n.labels, n.received.Time)
-	if errors.Is(err, emails.ErrExists) {
-		err = &jmap.Error{Type: "alreadyExists", Description: err.Error(),
-			Extra: jmap.Record{"existingId": objectid.Email(e.ID)}}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return identity(e), nil
+	return w.editor.Add(ctx, n.content, n.labels, n.received.Time, replaced...)
 }
 
 func (w writer) blob(ctx context.Context, id string) (email.Blob, error) {
-	return w.service.Blob(ctx, w.User, w.Account, w.ID(id))
-}
-
-// compose is the source of Email/set.
-func (w writer) compose(ctx context.Context, object jmap.Object) (n newEmail, err error) {
-	meta := jmap.Object{}
-	for _, name := range metadataProperties {
-		if value, given := object[name]; given {
-			meta[name] = value
-			delete(object, name)
-		}
-	}
-	if n.labels, err = w.decodeLabels(meta, n.labels, jmap.Record{"receivedAt": &n.received}); err != nil {
-		return n, err
-	}
-	draft, err := email.Creation{Now: w.service.Now(), Address: w.User.Account.Address,
-		Blob: func(id string) (email.Blob, error) { return w.blob(ctx, id) }}.Compose(object)
-	if err == nil {
-		n.content, err = w.service.Mail.Prepare(ctx, draft.Write)
-	}
-	return n, err
+	return w.service.Blobs.Open(ctx, w.User, w.Account, w.ID(id))
 }
 
 type importArgs struct {
@@ -94,7 +103,7 @@ func importEmails(ctx context.Context, c call, args *importArgs) (any, error) {
 	if err := (&jmap.SetArgs{Create: args.Emails}).Normalize(); err != nil {
 		return nil, err
 	}
-	r, err := c.write(emails.Emails, args.IfInState, func(w writer) { w.createAll(ctx, args.Emails, w.fromBlob) })
+	r, err := c.writeEmails(ctx, args.IfInState, func(w writer) { w.createAll(ctx, args.Emails, w.storing(w.fromBlob)) })
 	if err != nil {
 		return nil, err
 	}
@@ -108,6 +117,7 @@ func (w writer) fromBlob(ctx context.Context, object jmap.Object) (n newEmail, e
 	if err != nil {
 		return n, err
 	}
+	defer memory.Scope(ctx)()
 	raw, err := w.readMessage(ctx, id)
 	if err != nil {
 		return n, err
@@ -130,6 +140,9 @@ func (w writer) readMessage(ctx context.Context, id string) ([]byte, error) {
 		return nil, err
 	}
 	defer r.Close()
+	if err := memory.Reserve(ctx, 3*blob.Size); err != nil {
+		return nil, err
+	}
 	raw := make([]byte, blob.Size)
 	if _, err := io.ReadFull(r, raw); err != nil {
 		return nil, err
@@ -149,7 +162,9 @@ func copyEmails(ctx context.Context, c call, args *jmap.CopyArgs) (any, error) {
 	if args.IfFromInState != nil && *args.IfFromInState != from.State(emails.Emails) {
 		return nil, jmap.ErrStateMismatch
 	}
-	r, err := c.write(emails.Emails, args.IfInState, func(w writer) { w.createAll(ctx, args.Create, w.fromView(from)) })
+	r, err := c.writeEmails(ctx, args.IfInState, func(w writer) {
+		w.createAll(ctx, args.Create, w.storing(w.fromView(from)))
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -167,6 +182,7 @@ func (w writer) fromView(from *emails.View) source {
 		if e == nil {
 			return n, jmap.ErrNotFound
 		}
+		w.editor.Spell(from.Spellings(e)...)
 		n.labels.Keywords, n.received.Time = e.Keywords(), time.Unix(e.Received, 0)
 		n.labels, err = w.decodeLabels(object, n.labels, jmap.Record{"id": &id, "receivedAt": &n.received})
 		if err != nil {

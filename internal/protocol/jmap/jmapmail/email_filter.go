@@ -3,7 +3,6 @@ package jmapmail
 import (
 	"encoding/json"
 	"math"
-	"regexp"
 	"strings"
 
 	"trivet/internal/mail/emails"
@@ -132,21 +131,15 @@ func searchHeader(list []string) (search, error) {
 	return s, err
 }
 
-var (
-	termPattern = regexp.MustCompile(`"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s\pZ]+)`)
-	unescape    = strings.NewReplacer(`\\`, `\`, `\"`, `"`, `\'`, `'`)
-)
-
 // searchText looks for every word and quoted phrase of a text in the places of term.
 func searchText(term filter.Text, text string) (search, error) {
 	if len(text) > maxSearchText {
 		return search{}, jmap.Errorf("unsupportedFilter", "a text can have at most %d bytes", maxSearchText)
 	}
 	var parts []search
-	for _, m := range termPattern.FindAllStringSubmatch(text, -1) {
-		if term.Value, term.Compare = unescape.Replace(m[1]+m[2])+m[3], filter.IgnoreAccents; term.Value != "" {
-			parts = append(parts, search{condition: emails.Matches(term), wanted: []filter.Text{term}})
-		}
+	term.Compare = filter.IgnoreAccents
+	for _, term.Value = range jmap.SearchTerms(text) {
+		parts = append(parts, search{condition: emails.Matches(term), wanted: []filter.Text{term}})
 	}
 	return join("AND", parts), nil
 }

@@ -31,12 +31,13 @@ func (c call) order(by jmap.Comparator) (o emails.Order, _ error) {
 	case name == "size":
 		o = emails.BySize()
 	case name == "sentAt":
-		o = emails.ByEnvelope(func(e *message.Envelope) (int64, string) {
+		o = emails.ByEnvelope(name, func(e *message.Envelope) (int64, string) {
 			date, _ := message.ParseDate(e.Date) // without one, the email comes first
 			return date.Unix(), ""
 		})
 	case sortTexts[name] != nil:
-		o = emails.ByEnvelope(func(e *message.Envelope) (int64, string) { return 0, by.Key(sortTexts[name](e)) })
+		o = emails.ByEnvelope(name+" "+by.Collation,
+			func(e *message.Envelope) (int64, string) { return 0, by.Key(sortTexts[name](e)) })
 	case keywordProperties[name] == nil:
 		return o, jmap.Errorf("unsupportedSort", "cannot sort by %.100q", name)
 	case !emails.ValidKeyword(by.Keyword):

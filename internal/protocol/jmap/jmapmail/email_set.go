@@ -1,11 +1,11 @@
 package jmapmail
 
 import (
+	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"strings"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/protocol/jmap"
@@ -13,27 +13,31 @@ import (
 )
 
 func setEmails(ctx context.Context, c call, args *jmap.SetArgs) (any, error) {
-	return c.write(emails.Emails, args.IfInState, func(w writer) {
-		if !w.createAll(ctx, args.Create, w.compose) {
-			return
-		}
-		ids := append(jmap.SortedKeys(args.Update), args.Destroy...)
-		updates := make([]emails.Update, len(ids))
-		for i, id := range ids {
-			if updates[i].ID = objectid.ParseEmail(c.ID(id)); i < len(args.Update) {
-				updates[i].Relabel = func(e *emails.Email) (emails.Labels, error) {
-					return w.patch(ctx, e, args.Update[id])
-				}
-			}
-		}
-		for i, err := range w.editor.Update(ctx, updates...) {
-			if i < len(args.Update) {
-				w.response.Update(c.ID(ids[i]), nil, translate(err))
-			} else {
-				w.response.Destroy(c.ID(ids[i]), translate(err))
-			}
+	return c.writeEmails(ctx, args.IfInState, func(w writer) {
+		s := &saver{writer: w, args: args, kept: map[int64]bool{}}
+		if s.createAll(ctx, args.Create, s.create) {
+			w.changeAll(ctx, args.Update, s.toDestroy(ctx))
 		}
 	})
+}
+
+// changeAll updates and destroys emails.
+func (w writer) changeAll(ctx context.Context, patches map[string]jmap.Object, destroy []string) {
+	ids := append(jmap.SortedKeys(patches), destroy...)
+	updates := make([]emails.Update, len(ids))
+	for i, id := range ids {
+		updates[i].ID = objectid.ParseEmail(w.ID(id))
+		if i < len(patches) {
+			updates[i].Relabel = func(e *emails.Email) (emails.Labels, error) { return w.patch(ctx, e, patches[id]) }
+		}
+	}
+	for i, err := range w.editor.Update(ctx, updates...) {
+		if i < len(patches) {
+			w.response.Update(w.ID(ids[i]), nil, translate(err))
+		} else {
+			w.response.Destroy(w.ID(ids[i]), translate(err))
+		}
+	}
 }
 
 // patch returns the labels of an email after a patch, which may also repeat immutable properties.
@@ -43,6 +47,7 @@ func (w writer) patch(ctx context.Context, e *emails.Email, given jmap.Object) (
 		value := given[path]
 		name, key, nested := strings.Cut(path, "/")
 		if nested && name == "keywords" {
+			w.editor.Spell(key)
 			path = strings.ToLower(path)
 		} else if nested && name == "mailboxIds" {
 			path = name + "/" + w.ID(key)
@@ -53,26 +58,25 @@ func (w writer) patch(ctx context.Context, e *emails.Email, given jmap.Object) (
 	if _, err := email.Select(immutable, email.BodyArgs{}); err != nil {
 		return l, jmap.InvalidProperties(err.Error(), immutable...)
 	}
-	records, err := render(ctx, w.editor.View, []*emails.Email{e}, immutable, email.BodyArgs{})
-	if err != nil {
-		return l, err
-	}
-	if records == nil {
-		return l, emails.ErrNotFound
-	}
-	changed, err := jmap.Patch(records[0], patch)
-	if err != nil {
-		return l, err
+	defer memory.Scope(ctx)()
+	var changed jmap.Object
+	err := render(ctx, w.editor.View, []*emails.Email{e}, immutable, email.BodyArgs{}, func(r jmap.Record) (err error) {
+		changed, err = jmap.Patch(r, patch)
+		return err
+	})
+	if changed == nil {
+		return l, cmp.Or(err, emails.ErrNotFound)
 	}
 	return w.decodeLabels(changed, emails.Labels{Mailboxes: e.Mailboxes(), Keywords: e.Keywords()}, jmap.Record{})
 }
 
 // decodeLabels replaces those of l that an object has. Its other properties must be among fields.
 func (w writer) decodeLabels(object jmap.Object, l emails.Labels, fields jmap.Record) (emails.Labels, error) {
-	var mailboxes, keywords set
+	var mailboxes, keywords jmap.Members
 	fields["mailboxIds"], fields["keywords"] = &mailboxes, &keywords
 	err := object.Decode(fields)
 	if object["keywords"] != nil {
+		w.editor.Spell(keywords...)
 		l.Keywords = keywords
 	}
 	if object["mailboxIds"] != nil {
@@ -82,17 +86,4 @@ func (w writer) decodeLabels(object jmap.Object, l emails.Labels, fields jmap.Re
 		l.Mailboxes = append(l.Mailboxes, objectid.ParseMailbox(w.ID(id)))
 	}
 	return l, err
-}
-
-// set holds the keys of an object whose values must all be true.
-type set []string
-
-// UnmarshalJSON takes null for the empty set.
-func (s *set) UnmarshalJSON(data []byte) error {
-	var members map[string]bool
-	if jmap.Unmarshal(data, &members) != nil || slices.Contains(slices.Collect(maps.Values(members)), false) {
-		return jmap.InvalidArguments("a set is an object whose values are true")
-	}
-	*s = jmap.SortedKeys(members)
-	return nil
 }

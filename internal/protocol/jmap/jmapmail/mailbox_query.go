@@ -33,6 +33,7 @@ func (c call) findMailboxes(s jmap.Search, tree treeArgs) ([]string, error) {
 		"hasAnyRole":   jmap.Where(func(b *emails.Mailbox, has bool) bool { return (roleOf(b) != "") == has }),
 		"isSubscribed": jmap.Where(func(b *emails.Mailbox, is bool) bool { return b.Subscribed == is }),
 		"name": jmap.Where(func(b *emails.Mailbox, text string) bool {
+			text = strings.Trim(text, "*") // no name has one
 			return len(text) <= maxSearchText && strings.Contains(message.Fold(b.Name), message.Fold(text))
 		}),
 	})

@@ -27,28 +27,22 @@ type mailboxSetArgs struct {
 
 // operation is one creation, update or deletion of a mailbox.
 type operation struct {
-	run    func() error
+	emails.MailboxEdit
+	id     string           // as the client wrote it; empty for a creation
 	report func(error) bool // false: the call must end
-	update *emails.MailboxUpdate
-	err    error
 }
 
 func setMailboxes(ctx context.Context, c call, args *mailboxSetArgs) (any, error) {
 	return c.write(emails.Mailboxes, args.IfInState, func(w writer) {
 		var all []*operation
 		for _, name := range jmap.SortedKeys(args.Create) {
-			all = append(all, w.mailboxCreation(ctx, name, args.Create[name]))
+			all = append(all, w.mailboxCreation(name, args.Create[name]))
 		}
 		for _, id := range jmap.SortedKeys(args.Update) {
-			all = append(all, w.mailboxUpdate(ctx, id, args.Update[id]))
+			all = append(all, w.mailboxUpdate(id, args.Update[id]))
 		}
 		for _, id := range args.Destroy {
-			all = append(all, &operation{
-				run: func() error {
-					return w.editor.DeleteMailbox(ctx, objectid.ParseMailbox(c.ID(id)), args.RemoveEmails)
-				},
-				report: func(err error) bool { return w.response.Destroy(c.ID(id), err) },
-			})
+			all = append(all, w.mailboxDeletion(id, args.RemoveEmails))
 		}
 		w.runAll(ctx, all)
 	})
@@ -57,92 +51,107 @@ func setMailboxes(ctx context.Context, c call, args *mailboxSetArgs) (any, error
 // runAll repeats the operations that another one may unblock, because only the final state has to be
 // valid (RFC 8620 section 5.3).
 func (w writer) runAll(ctx context.Context, pending []*operation) {
-	curable := []error{emails.ErrNameTaken, emails.ErrUseTaken, emails.ErrParent, emails.ErrHasChild, emails.ErrNotFound}
-	for range storage.MaxMailboxLevels + 1 {
-		var blocked []*operation
-		for _, o := range pending {
-			if o.err = o.run(); slices.Contains(curable, o.err) {
-				blocked = append(blocked, o)
-			} else if !o.report(translate(o.err)) {
-				return
-			}
+	for range 2 * storage.MaxMailboxLevels {
+		blocked, ok := w.runRound(ctx, pending)
+		if !ok {
+			return
 		}
-		stuck := len(blocked) == len(pending)
-		if pending = blocked; stuck {
+		if len(blocked) == len(pending) {
 			break
 		}
+		pending = blocked
 	}
 	w.exchange(ctx, pending)
 	for _, o := range pending {
-		o.report(translate(o.err))
+		o.report(translate(o.Err))
 	}
+}
+
+var curable = []error{emails.ErrNameTaken, emails.ErrUseTaken, emails.ErrParent, emails.ErrHasChild, emails.ErrNotFound}
+
+// runRound tries each operation once, and reports whether the call may go on.
+func (w writer) runRound(ctx context.Context, pending []*operation) (blocked []*operation, ok bool) {
+	edits := make([]*emails.MailboxEdit, len(pending))
+	for i, o := range pending {
+		o.ID = objectid.ParseMailbox(w.ID(o.id))
+		edits[i] = &o.MailboxEdit
+	}
+	w.editor.EditMailboxes(ctx, edits)
+	for _, o := range pending {
+		if slices.Contains(curable, o.Err) {
+			blocked = append(blocked, o)
+		} else if !o.report(translate(o.Err)) {
+			return nil, false
+		}
+	}
+	return blocked, true
 }
 
 // exchange tries the updates that want each other's names or roles as one.
 func (w writer) exchange(ctx context.Context, blocked []*operation) {
-	var members []*operation
-	var updates []emails.MailboxUpdate
+	var updates []*emails.MailboxEdit
 	for _, o := range blocked {
-		if o.update != nil && storage.KindOf(o.err) == storage.KindExists {
-			members, updates = append(members, o), append(updates, *o.update)
+		if o.Op == emails.UpdateMailbox && storage.KindOf(o.Err) == storage.KindExists {
+			updates = append(updates, &o.MailboxEdit)
 		}
 	}
-	err := w.editor.UpdateMailboxes(ctx, updates...)
+	err := w.editor.ExchangeMailboxes(ctx, updates)
 	if errors.Is(err, emails.ErrNameTaken) || errors.Is(err, emails.ErrUseTaken) {
 		return
 	}
-	for _, o := range members {
-		o.err = err
+	for _, u := range updates {
+		u.Err = err
 	}
 }
 
-func (w writer) mailboxCreation(ctx context.Context, creationID string, object jmap.Object) *operation {
-	var record jmap.Record
-	return &operation{
-		run: func() error {
-			var b emails.Mailbox
-			b.Subscribed = true
-			if err := w.decodeMailbox(object, &b); err != nil {
-				return err
-			}
-			created, err := w.editor.CreateMailbox(ctx, b)
-			if err != nil {
-				return err
-			}
-			record = mailboxRecord(w.editor.View, created)
-			maps.DeleteFunc(record, func(name string, _ any) bool {
-				return object[name] != nil && (name != "name" || created.Name == b.Name)
-			})
-			return nil
-		},
-		report: func(err error) bool { return w.response.Create(creationID, record, err) },
+func (w writer) mailboxCreation(creationID string, object jmap.Object) *operation {
+	var wanted string // the name
+	o := &operation{}
+	o.Op = emails.CreateMailbox
+	o.Change = func(b *emails.Mailbox) error {
+		b.Subscribed = true
+		err := w.decodeMailbox(object, b)
+		wanted = b.Name
+		return err
 	}
+	o.report = func(err error) bool {
+		if err != nil {
+			return w.response.Create(creationID, nil, err)
+		}
+		record := mailboxRecord(w.editor.View, o.Created)
+		maps.DeleteFunc(record, func(name string, _ any) bool {
+			return object[name] != nil && (name != "name" || o.Created.Name == wanted)
+		})
+		return w.response.Create(creationID, record, nil)
+	}
+	return o
 }
 
-func (w writer) mailboxUpdate(ctx context.Context, id string, patch jmap.Object) *operation {
-	var name string // as the client wants it
-	u := &emails.MailboxUpdate{Change: func(b *emails.Mailbox) error {
+func (w writer) mailboxUpdate(id string, patch jmap.Object) *operation {
+	var wanted string // the name
+	o := &operation{id: id}
+	o.Op = emails.UpdateMailbox
+	o.Change = func(b *emails.Mailbox) error {
 		changed, err := jmap.Patch(mailboxRecord(w.editor.View, b), patch)
 		if err == nil {
 			err = w.decodeMailbox(changed, b)
 		}
-		name = b.Name
+		wanted = b.Name
 		return err
-	}}
-	return &operation{
-		update: u,
-		run: func() error {
-			u.ID = objectid.ParseMailbox(w.ID(id))
-			return w.editor.UpdateMailboxes(ctx, *u)
-		},
-		report: func(err error) bool {
-			normalized := jmap.Record{}
-			if b := w.editor.View.Mailbox(u.ID); b != nil && b.Name != name {
-				normalized["name"] = nameOf(b)
-			}
-			return w.response.Update(w.ID(id), normalized, err)
-		},
 	}
+	o.report = func(err error) bool {
+		normalized := jmap.Record{}
+		if b := w.editor.View.Mailbox(o.ID); b != nil && b.Name != wanted {
+			normalized["name"] = nameOf(b)
+		}
+		return w.response.Update(w.ID(id), normalized, err)
+	}
+	return o
+}
+
+func (w writer) mailboxDeletion(id string, withEmails bool) *operation {
+	return &operation{emails.MailboxEdit{Op: emails.DeleteMailbox, WithEmails: withEmails}, id,
+		func(err error) bool { return w.response.Destroy(w.ID(id), err) }}
 }
 
 // decodeMailbox stores the properties of an object in b.

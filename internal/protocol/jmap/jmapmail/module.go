@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"trivet/internal/auth/oauth"
@@ -19,11 +20,17 @@ import (
 
 // Service holds the dependencies of the methods.
 type Service struct {
-	Mail  *mail.Service
-	Store *storage.Store
-	// Blob finds a blob that a user may read in an account, or returns [email.ErrNoBlob].
-	Blob func(ctx context.Context, u *jmap.User, account int64, id string) (email.Blob, error)
-	Now  func() time.Time
+	Mail    *mail.Service
+	Store   *storage.Store
+	Blobs   Blobs
+	MaxSize int64 // of a message that can be sent, in bytes
+	Now     func() time.Time
+}
+
+// Blobs has the methods of [blobs.Service] that new emails need.
+type Blobs interface {
+	Open(ctx context.Context, u *jmap.User, account int64, id string) (email.Blob, error)
+	Keep(ctx context.Context, u *jmap.User, account, content int64) error
 }
 
 // Module returns the mail capability.
@@ -67,7 +74,7 @@ func (s *Service) accounts(ctx context.Context, u *jmap.User) (all []jmap.Access
 	for _, id := range slices.Compact(ids) {
 		all = append(all, jmap.Access{Account: id, Value: jmap.Record{
 			"maxMailboxesPerEmail": emails.MaxMailboxes, "maxMailboxDepth": storage.MaxMailboxLevels,
-			"maxSizeMailboxName": maxName, "maxSizeAttachmentsPerEmail": email.MaxAttachmentBytes,
+			"maxSizeMailboxName": maxName, "maxSizeAttachmentsPerEmail": email.SendableBytes(s.MaxSize),
 			"emailQuerySortOptions": sortOptions, "mayCreateTopLevelMailbox": id == u.Account.ID,
 		}})
 	}
@@ -157,6 +164,18 @@ func (c call) write(of emails.Topic, ifInState *string, run func(writer)) (*jmap
 	before, after := editor.States()
 	r.OldState = orNull(before)
 	return r.Finish(after, nil)
+}
+
+// writeEmails is like write. Keywords get the spelling that the user's labels have.
+func (c call) writeEmails(ctx context.Context, ifInState *string, run func(writer)) (*jmap.SetResponse, error) {
+	preferences, err := c.service.Store.Preferences(ctx, c.User.Account.ID)
+	if err != nil {
+		return nil, err
+	}
+	return c.write(emails.Emails, ifInState, func(w writer) {
+		w.editor.Spell(strings.Fields(preferences[mail.LabelsPreference])...)
+		run(w)
+	})
 }
 
 func orNull(text string) *string {

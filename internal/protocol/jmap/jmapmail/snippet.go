@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 
+	"trivet/internal/base/memory"
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/filter"
@@ -18,6 +20,7 @@ import (
 
 const (
 	maxPreview = 255       // bytes, with the markup
+	maxSubject = 2000      // bytes, without the markup
 	maxScanned = 256 << 10 // bytes of a message's text in which a preview is looked for
 )
 
@@ -43,6 +46,10 @@ func getSnippets(ctx context.Context, c call, args *snippetArgs) (any, error) {
 	inSubject, inBody := s.terms(filter.Subject), s.terms(filter.Body)
 	err = c.view.Read(ctx, c.lookUp(get.IDs), func(e *emails.Email, it *storage.Item) error {
 		subject := message.DecodeHeader((&mail.Message{Item: *it}).ParseEnvelope().Subject)
+		subject = textutil.Truncate(subject, maxSubject)
+		if err := memory.Reserve(ctx, 20*int64(len(subject))); err != nil { // with its markup
+			return err
+		}
 		preview, err := c.preview(ctx, e, it, inBody)
 		id := objectid.Email(e.ID)
 		list = append(list, jmap.Record{"emailId": id, "subject": marked(inSubject, subject), "preview": preview})

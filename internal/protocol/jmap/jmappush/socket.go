@@ -7,9 +7,12 @@ import (
 	"io"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/coder/websocket"
 
+	"trivet/internal/base/jsonstream"
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 )
 
@@ -21,6 +24,7 @@ type socket struct {
 	conn     *websocket.Conn
 	user     *jmap.User
 	stopPush func()
+	writing  sync.Mutex // held for a whole message
 }
 
 // socketMessage has the properties that WebSocket adds to JMAP's objects.
@@ -44,7 +48,7 @@ func (s *Service) serveSocket(w http.ResponseWriter, r *http.Request, u *jmap.Us
 		return nil
 	}
 	conn.SetReadLimit(2 * jmap.MaxSizeRequest) // up to this, the client gets JMAP's own error
-	c := &socket{s, conn, u, func() {}}
+	c := &socket{Service: s, conn: conn, user: u, stopPush: func() {}}
 	for c.serveMessage(r.Context()) == nil {
 	}
 	c.stopPush()
@@ -61,13 +65,18 @@ func (c *socket) serveMessage(ctx context.Context) error {
 		return errors.Join(io.EOF, c.conn.Close(websocket.StatusUnsupportedData, "JMAP uses text messages"))
 	}
 	var message socketMessage
-	body, err := jmap.ReadRequest(reader)
-	if err == nil {
-		err = c.handle(ctx, body, &message)
-	} else if _, unread := io.Copy(io.Discard, reader); unread != nil {
-		return unread
+	reader, size := memory.Measure(reader, jmap.MaxSizeRequest)
+	complete := false
+	err = c.user.Receive(ctx, reader, size, func(request context.Context, body []byte) error {
+		complete = true
+		return c.handle(ctx, request, body, &message)
+	})
+	if !complete {
+		if _, err := io.Copy(io.Discard, reader); err != nil {
+			return err
+		}
 	}
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.Is(err, jmap.ErrBrokenOff) {
 		return err
 	}
 	return c.send(ctx, struct {
@@ -77,14 +86,20 @@ func (c *socket) serveMessage(ctx context.Context) error {
 	}{"RequestError", message.ID, c.Server.Problem(err)})
 }
 
-func (c *socket) handle(ctx context.Context, body []byte, message *socketMessage) error {
+// handle has the contexts of the connection and of this message.
+func (c *socket) handle(ctx, request context.Context, body []byte, message *socketMessage) error {
+	free := memory.Scope(request)
+	if err := jsonstream.Reserve(request, body); err != nil {
+		return err
+	}
 	err := json.Unmarshal(body, message)
+	free()
 	switch _, syntax := errors.AsType[*json.SyntaxError](err); {
 	case syntax:
 		return jmap.RequestError("notJSON", "the message is not valid JSON")
 	case err != nil || len(message.DataTypes) > maxTypes:
 	case message.Type == "Request":
-		return c.execute(ctx, body, message.ID)
+		return c.execute(request, body, message.ID)
 	case message.Type == "WebSocketPushEnable":
 		return c.startPush(ctx, message.DataTypes, message.PushState)
 	case message.Type == "WebSocketPushDisable":
@@ -96,7 +111,7 @@ func (c *socket) handle(ctx context.Context, body []byte, message *socketMessage
 }
 
 func (c *socket) execute(ctx context.Context, body []byte, id *string) error {
-	release, err := c.Server.Admit(c.user)
+	release, err := c.Server.Count(c.user)
 	if err != nil {
 		return err
 	}
@@ -109,11 +124,7 @@ func (c *socket) execute(ctx context.Context, body []byte, id *string) error {
 	if id != nil {
 		extra["requestId"] = *id
 	}
-	response, err := c.Server.Execute(ctx, u, body, extra)
-	if err == nil && c.write(ctx, response) != nil {
-		c.conn.CloseNow()
-	}
-	return err
+	return c.write(ctx, func(w io.Writer) error { return c.Server.Execute(ctx, u, body, extra, w) })
 }
 
 func (c *socket) startPush(ctx context.Context, types []string, since string) error {
@@ -139,15 +150,40 @@ func (c *socket) startPush(ctx context.Context, types []string, since string) er
 }
 
 func (c *socket) send(ctx context.Context, v any) error {
-	data, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return c.write(ctx, data)
+	return c.write(ctx, func(w io.Writer) error { return jsonstream.Write(w, v) })
 }
 
-func (c *socket) write(ctx context.Context, data []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+// write sends what fill writes as one message. Pushes wait meanwhile.
+func (c *socket) write(ctx context.Context, fill func(io.Writer) error) error {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return c.conn.Write(ctx, websocket.MessageText, data)
+	m := &outgoing{ctx: ctx, cancel: cancel, conn: c.conn}
+	if err := fill(m); err != nil {
+		return err
+	}
+	defer time.AfterFunc(writeTimeout, cancel).Stop()
+	if m.frames.Close() != nil {
+		return jmap.ErrBrokenOff
+	}
+	return nil
+}
+
+// outgoing is a message that begins at its first write.
+type outgoing struct {
+	ctx    context.Context
+	cancel func() // closes the connection during a write
+	conn   *websocket.Conn
+	frames io.WriteCloser
+}
+
+func (m *outgoing) Write(p []byte) (_ int, err error) {
+	defer time.AfterFunc(writeTimeout, m.cancel).Stop()
+	if m.frames == nil {
+		if m.frames, err = m.conn.Writer(m.ctx, websocket.MessageText); err != nil {
+			return 0, err
+		}
+	}
+	return m.frames.Write(p)
 }

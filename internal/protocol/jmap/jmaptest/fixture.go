@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"trivet/auth"
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 	"trivet/storage"
 	"trivet/storage/storagetest"
@@ -46,7 +47,7 @@ func New(t testing.TB, change ...func(*auth.Config)) *Fixture {
 		apply(&cfg)
 	}
 	authenticator := auth.NewAuthenticator(f.Store, cfg)
-	f.Server = jmap.New(jmap.Config{Store: f.Store, Logger: f.Logger, Barrier: f.barrier,
+	f.Server = jmap.New(jmap.Config{Store: f.Store, Logger: f.Logger, Barrier: f.barrier, Memory: memory.New(256 << 20),
 		Auth: func() *auth.Authenticator { return authenticator }, Observe: func(_, _ string) {}})
 	server := httptest.NewServer(f.Server)
 	t.Cleanup(server.Close)

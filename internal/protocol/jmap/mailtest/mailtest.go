@@ -38,7 +38,8 @@ func New(t *testing.T) *Fixture {
 	f.Mail = mail.New(mail.Config{Store: f.Store, Index: f.MailIndex, Submissions: f.Submissions, Sender: sender,
 		DirectoryVersion: f.Revocations.Rights, Logger: f.Logger, Now: f.Clock.Now})
 	files := blobs.New(f.Uploads, f.Mail)
-	f.Server.Add((&jmapmail.Service{Mail: f.Mail, Store: f.Store, Blob: files.Open, Now: f.Clock.Now}).Module())
+	f.Server.Add((&jmapmail.Service{Mail: f.Mail, Store: f.Store, Blobs: files, MaxSize: MaxSize,
+		Now: f.Clock.Now}).Module())
 	f.Server.Add((&sending.Service{Mail: f.Mail, Store: f.Submissions, Later: later.New(f.Store),
 		MaxSize: MaxSize, Now: f.Clock.Now}).Module())
 	f.Server.Add(settings.Modules(f.Store, f.Mail, files)...)

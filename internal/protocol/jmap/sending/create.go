@@ -1,12 +1,15 @@
 package sending
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
 
 	"trivet/format/recipient"
+	"trivet/internal/base/memory"
 	"trivet/internal/mail"
+	"trivet/internal/mail/msgid"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/mail/submit"
@@ -15,37 +18,78 @@ import (
 	"trivet/storage/message"
 )
 
-func (w *setter) create(o jmap.Object) (jmap.Record, error) {
-	var identityID, emailID string
-	var envelope *mail.Envelope
-	if err := o.Decode(jmap.Record{"identityId": &identityID, "emailId": &emailID, "envelope": &envelope}); err != nil {
+// creation is a submission that a client asks for.
+type creation struct {
+	identityID, emailID string
+	envelope            *mail.Envelope
+	origin              submissions.Origin
+}
+
+func (w *setter) create(creationID string, o jmap.Object) (jmap.Record, error) {
+	var c creation
+	err := o.Decode(jmap.Record{"identityId": &c.identityID, "emailId": &c.emailID, "envelope": &c.envelope})
+	if err != nil {
 		return nil, err
 	}
+	c.emailID = w.call.ID(c.emailID)
+	c.origin = submissions.Origin{Creation: w.call.CreationKey(creationID), EmailCreation: w.call.CreationKeyOf(c.emailID)}
+	// A repeated request is recognised first, because it may have destroyed its email.
+	trace, err := w.Store.Earlier(w.ctx, record{Submitter: w.call.Account, Origin: &c.origin},
+		submissions.Guard{NoRetry: true})
+	if trace == "" && err == nil {
+		trace, err = w.submit(c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := w.written(idPrefix + trace)
+	w.emails[idPrefix+trace] = c.emailID // a repeated request may have created another one
+	return r, err
+}
+
+func (w *setter) submit(c creation) (trace string, _ error) {
 	identities, err := w.user.Identities(w.ctx)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	n := slices.IndexFunc(identities, func(i mail.Identity) bool { return i.ID() == w.call.ID(identityID) })
+	n := slices.IndexFunc(identities, func(i mail.Identity) bool { return i.ID() == w.call.ID(c.identityID) })
 	if n < 0 {
-		return nil, jmap.InvalidProperties("there is no such identity", "identityId")
+		return "", jmap.InvalidProperties("there is no such identity", "identityId")
 	}
-	m, err := w.user.OpenEmail(w.ctx, w.call.Account, objectid.ParseEmail(w.call.ID(emailID)))
+	m, err := w.user.OpenEmail(w.ctx, w.call.Account, objectid.ParseEmail(c.emailID))
 	if errors.Is(err, mail.ErrNoMessage) {
-		return nil, jmap.InvalidProperties("there is no such email", "emailId")
+		return "", jmap.InvalidProperties("there is no such email", "emailId")
 	} else if err != nil {
-		return nil, err
+		return "", err
 	}
 	defer m.Close()
-	if envelope == nil {
-		if envelope, err = envelopeOf(m, identities[n].Address); err != nil {
-			return nil, err
+	if c.envelope == nil {
+		if c.envelope, err = envelopeOf(m, identities[n].Address); err != nil {
+			return "", err
 		}
 	}
-	trace, err := w.user.Send(w.ctx, m, identities[n].Address, *envelope, w.guard)
-	if err != nil {
-		return nil, w.setError(err, envelope)
+	c.origin.MessageID = cmp.Or(msgid.Find(m.ParseEnvelope().MessageID)...)
+	return w.send(m, mail.Sending{Identity: identities[n].Address, Envelope: *c.envelope, Origin: &c.origin, Guard: w.guard})
+}
+
+func (w *setter) send(m *mail.Content, how mail.Sending) (trace string, _ error) {
+	if jmap.Shared[notCanceled](w.call).reaches(how.Envelope) {
+		return "", errNotCanceled
 	}
-	return w.written(idPrefix + trace)
+	if err := memory.Reserve(w.ctx, 2*m.Body.Size()); err != nil { // repairing long lines reads it all
+		return "", err
+	}
+	// An email that the request has created is new, even if a destroyed one had the same content.
+	how.Guard.NoRetry = how.Origin.EmailCreation != "" && w.Store.KeepsOrigins()
+	trace, err := w.user.Send(w.ctx, m, how)
+	if err == nil && w.aboutToCancel(idPrefix+trace) {
+		how.Guard.NoRetry = true
+		trace, err = w.user.Send(w.ctx, m, how)
+	}
+	if err != nil {
+		return "", w.setError(err, &how.Envelope)
+	}
+	return trace, nil
 }
 
 // envelopeOf generates an envelope. Its sender is always the identity's address, because an identity

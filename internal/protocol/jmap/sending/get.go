@@ -24,16 +24,23 @@ func emailID(r record) string    { return objectid.Email(r.Email) }
 func sendAt(r record) time.Time  { return time.UnixMilli(r.SendAt).Truncate(time.Second) }
 
 func render(r record) jmap.Record {
-	status, reports := jmap.Record{}, []string{}
+	status, reports, receipts := jmap.Record{}, []string{}, []string{}
 	for _, to := range r.Recipients {
-		status[to.Address] = jmap.Record{"smtpReply": smtpReply(to), "delivered": to.Delivered, "displayed": "unknown"}
+		displayed := "unknown"
+		if to.Displayed {
+			displayed = "yes"
+		}
+		status[to.Address] = jmap.Record{"smtpReply": smtpReply(to), "delivered": to.Delivered, "displayed": displayed}
+		if to.Receipt != 0 {
+			receipts = append(receipts, email.BlobID(to.Receipt))
+		}
 		if to.Report != 0 {
 			reports = append(reports, email.BlobID(to.Report))
 		}
 	}
 	out := jmap.Record{"id": idPrefix + r.Trace, "identityId": identityID(r), "emailId": emailID(r),
 		"threadId": r.Thread, "envelope": json.RawMessage(r.Envelope), "sendAt": jmap.UTCDate{Time: sendAt(r)},
-		"undoStatus": r.Status, "deliveryStatus": nil, "dsnBlobIds": slices.Compact(reports), "mdnBlobIds": []string{}}
+		"undoStatus": r.Status, "deliveryStatus": nil, "dsnBlobIds": slices.Compact(reports), "mdnBlobIds": receipts}
 	if len(status) > 0 {
 		out["deliveryStatus"] = status
 	}
@@ -72,31 +79,30 @@ func (s *Service) get(ctx context.Context, c *jmap.Call) (any, error) {
 	if len(ids) > jmap.MaxObjectsInGet {
 		return nil, jmap.ErrTooManyToGet
 	}
-	records, err := s.load(ctx, c, ids...)
-	if err != nil {
-		return nil, err
-	}
-	return args.Respond(state, records)
+	return args.Stream(ctx, state, func(add func(jmap.Record) error) error {
+		for _, id := range ids { // one at a time, because each may have hundreds of recipients
+			r, err := s.load(ctx, c.Account, id)
+			if err == nil {
+				err = add(r)
+			}
+			if err != nil && !errors.Is(err, jmap.ErrNotFound) {
+				return err
+			}
+		}
+		return nil
+	}), nil
 }
 
-// load returns the submissions that exist among some ids.
-func (s *Service) load(ctx context.Context, c *jmap.Call, ids ...string) (records []jmap.Record, _ error) {
-	traces := make([]string, len(ids))
-	for i, id := range ids {
-		traces[i] = traceOf(id)
+// load returns a submission, or [jmap.ErrNotFound].
+func (s *Service) load(ctx context.Context, account int64, id string) (jmap.Record, error) {
+	found, err := s.Store.Get(ctx, account, traceOf(id))
+	if len(found) == 0 && err == nil {
+		found, err = s.foreignRecords(ctx, account, func(other string) bool { return other == traceOf(id) })
 	}
-	found, err := s.Store.Get(ctx, c.Account, traces...)
-	if err != nil {
-		return nil, err
+	if len(found) == 0 || err != nil {
+		return nil, cmp.Or[error](err, jmap.ErrNotFound)
 	}
-	var foreign []record
-	if len(found) < len(traces) {
-		foreign, err = s.foreignRecords(ctx, c.Account, func(id string) bool { return slices.Contains(traces, id) })
-	}
-	for _, r := range append(found, foreign...) {
-		records = append(records, render(r))
-	}
-	return records, err
+	return render(found[0]), nil
 }
 
 func (s *Service) changes(ctx context.Context, c *jmap.Call) (any, error) {

@@ -1,13 +1,11 @@
 package sending
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"maps"
+	"strings"
 
 	"trivet/internal/mail"
-	"trivet/internal/mail/later"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap"
 )
@@ -35,13 +33,10 @@ func (s *Service) set(ctx context.Context, c *jmap.Call) (any, error) {
 		return nil, err
 	}
 	w := &setter{Service: s, ctx: ctx, call: c, user: s.Mail.For(c.User.Account), emails: map[string]string{}}
-	// A call that cancels a submission and creates an equal one is rescheduling it.
-	w.guard.NoRetry = len(args.Update) > 0
 	if args.IfInState != nil {
 		w.guard.IfInState, _ = splitState(*args.IfInState)
 	}
-	r, err := c.Set(&args.SetArgs, jmap.Setter{Create: w.create, Update: w.update, Destroy: w.destroy,
-		State: func() (string, error) { return s.state(ctx, c.Account) }})
+	r, err := w.run(&args.SetArgs)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +46,34 @@ func (s *Service) set(ctx context.Context, c *jmap.Call) (any, error) {
 		r.OldState = nil // the queue or another client has written too
 	}
 	return r, w.changeEmails(&args)
+}
+
+// run is like [jmap.Call.Set], but cancels before it creates. A call that does both is rescheduling a
+// message, and must not send it again if it has left.
+func (w *setter) run(args *jmap.SetArgs) (*jmap.SetResponse, error) {
+	state, err := w.state(w.ctx, w.call.Account)
+	if err != nil {
+		return nil, err
+	}
+	r, err := w.call.BeginSet(args.IfInState, state)
+	if err != nil {
+		return nil, err
+	}
+	existing, created := map[string]jmap.Object{}, map[string]jmap.Object{}
+	for id, patch := range args.Update {
+		if name, refers := strings.CutPrefix(id, "#"); refers && args.Create[name] != nil {
+			created[id] = patch
+		} else {
+			existing[id] = patch
+		}
+	}
+	r.UpdateEach(existing, w.update)
+	r.CreateEach(jmap.SortedKeys(args.Create), func(name string) (jmap.Record, error) {
+		return w.create(name, args.Create[name])
+	})
+	r.UpdateEach(created, w.update)
+	r.DestroyEach(args.Destroy, w.destroy)
+	return r.Finish(w.state(w.ctx, w.call.Account))
 }
 
 // changeEmails makes the implicit call of Email/set, if it has anything to do.
@@ -75,13 +98,7 @@ func (w *setter) changeEmails(args *setArgs) error {
 	return w.call.Then("Email/set", jmap.Record{"accountId": args.AccountID, "update": update, "destroy": destroy})
 }
 
-func (w *setter) find(id string) (jmap.Record, error) {
-	found, err := w.load(w.ctx, w.call, id)
-	if len(found) == 0 {
-		return nil, cmp.Or[error](err, jmap.ErrNotFound)
-	}
-	return found[0], err
-}
+func (w *setter) find(id string) (jmap.Record, error) { return w.load(w.ctx, w.call.Account, id) }
 
 // written counts a change, and returns the submission as it now is.
 func (w *setter) written(id string) (jmap.Record, error) {
@@ -91,35 +108,6 @@ func (w *setter) written(id string) (jmap.Record, error) {
 	}
 	w.changes, w.emails[id], w.guard.IfInState = w.changes+1, r["emailId"].(string), ""
 	return r, nil
-}
-
-func (w *setter) update(id string, patch jmap.Object) (jmap.Record, error) {
-	r, err := w.find(id)
-	if err != nil {
-		return nil, err
-	}
-	var status string
-	changed, err := jmap.Patch(r, patch)
-	switch err = cmp.Or(err, changed.Decode(jmap.Record{"undoStatus": &status})); {
-	case err != nil:
-		return nil, err
-	case len(changed) == 0:
-		w.emails[id] = r["emailId"].(string)
-		return nil, nil
-	case status != submissions.Canceled:
-		return nil, jmap.InvalidProperties(`undoStatus can only be set to "canceled"`, "undoStatus")
-	}
-	if err := w.Later.Cancel(w.ctx, w.call.Account, traceOf(id)); errors.Is(err, later.ErrNotWaiting) {
-		return nil, jmap.Errorf("cannotUnsend", "the message is no longer waiting to be sent")
-	} else if err != nil {
-		return nil, err
-	}
-	if isForeign(r) {
-		w.emails[id] = r["emailId"].(string)
-		return nil, nil
-	}
-	r, err = w.written(id)
-	return jmap.Record{"deliveryStatus": r["deliveryStatus"]}, err
 }
 
 func (w *setter) destroy(id string) error {

@@ -91,3 +91,13 @@ func TestStateOfManyRecordsIsShort(t *testing.T) {
 	f.Play("signature new", commands(f))
 	f.Ann.Call(changes).Want(`{"type": "cannotCalculateChanges"}`)
 }
+
+func TestIdentitySurvivesRenaming(t *testing.T) {
+	const options = `"replyTo": [{"email": "a@x.org"}], "bcc": [{"email": "b@x.org"}], "htmlSignature": "<b>Ann</b>"`
+	f := mailtest.New(t)
+	f.Ann.Call(`Identity/get {"accountId": "{{ann}}"}`).Want(`{"list": [{"id": "{{i}}"}]}`)
+	f.Ann.Call(`Identity/set {"accountId": "{{ann}}", "update": {"{{i}}": {` + options + `}}}`).Want(`{"notUpdated": null}`)
+	f.Must(storagetest.ErrorOf(f.People.RenameAccount(t.Context(), "ann@example.org", "lee@example.org")))
+	f.Must(storagetest.ErrorOf(f.People.RenameDomain(t.Context(), "example.org", "example.com")))
+	f.Ann.Call(`Identity/get {"accountId": "{{ann}}"}`).Want(`{"list": ["~", {"email": "lee@example.com", ` + options + `}, "*"]}`)
+}
