@@ -18,6 +18,10 @@ func (d *checkup) manageSieve(ctx context.Context) []health.Finding {
 	return d.clientsOf(ctx, "ManageSieve", auth.ServiceSieve, d.node.Ports().Sieve)
 }
 
+func (d *checkup) jmap(ctx context.Context) []health.Finding {
+	return d.clientsOf(ctx, "JMAP", auth.ServiceJMAP, d.node.Ports().DAV) // both are on the HTTPS port
+}
+
 // clientsOf reports the port of an optional protocol, and the clients that keep failing to log in.
 // Programs that poll run unattended, so nobody else notices.
 func (d *checkup) clientsOf(

@@ -132,7 +132,7 @@ func (d *checkup) questions(ctx context.Context) []question {
 	all := []question{d.disk, d.quorum, d.queue, d.databases, d.searchIndex, d.backups,
 		d.certificates, d.phones, d.peerClocks, d.links, d.scanners, d.pages, d.sites,
 		d.elections, d.dmarc, d.archives, d.erasures, d.removals, d.owners, d.signOn, d.oauth,
-		d.scripts, d.pop3, d.manageSieve}
+		d.scripts, d.pop3, d.manageSieve, d.jmap}
 	features := d.node.Features
 	if features == nil {
 		features = append(features, d.node.zones.PublishingFindings,
