@@ -10,6 +10,7 @@ import (
 	"trivet/format/contacts"
 	"trivet/format/contentline"
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 )
 
 // maxExpanded is the size limit in bytes of one expanded series.
@@ -33,13 +34,13 @@ func checkData(e *wire.Element) error {
 func isVersion(v string) bool { return v == contacts.Version3 || v == contacts.Version4 }
 
 // calendarData returns the stored bytes, unless the client asks for expansion or selected parts.
-func calendarData(res *resource, asked *wire.Element) []byte {
+func (r *request) calendarData(res *resource, asked *wire.Element) []byte {
 	if len(asked.Children) == 0 {
 		return res.object.Data
 	}
 	object := groupware.Parsed(res.object)
 	if e := asked.Find("C:expand"); e != nil {
-		expand(object, res, e)
+		r.expand(object, res, e)
 	}
 	if e := asked.Find("C:comp"); e != nil {
 		prune(object.Component, e, "C:")
@@ -49,7 +50,7 @@ func calendarData(res *resource, asked *wire.Element) []byte {
 
 // expand replaces a series with its instances. A series that is too large or cannot be expanded is
 // left unchanged, which keeps the data correct and lets the report continue.
-func expand(object *calendar.Calendar, res *resource, within *wire.Element) {
+func (r *request) expand(object *calendar.Calendar, res *resource, within *wire.Element) {
 	from, to, _ := timeRange(within)
 	most := min(groupware.MaxSeriesOccurrences, maxExpanded/len(object.Main().Bytes()))
 	instances, err := object.Instances(from.In(groupware.Zone(res.in)), to, most)
@@ -60,9 +61,13 @@ func expand(object *calendar.Calendar, res *resource, within *wire.Element) {
 	size := 0
 	for _, i := range instances {
 		e := i.Expanded()
-		if events, size = append(events, e.Component), size+len(e.Bytes()); size > maxExpanded {
+		text := e.Bytes()
+		size += len(text)
+		r.err = cmp.Or(r.err, memory.Reserve(r.ctx, memory.OfLines(text)))
+		if size > maxExpanded || r.err != nil {
 			return
 		}
+		events = append(events, e.Component)
 	}
 	object.Children = events
 }

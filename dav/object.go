@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 	"trivet/storage/collection"
 )
 
@@ -98,6 +99,12 @@ func (r *request) published() error {
 	if err := r.catchUp(); err != nil {
 		return err
 	}
+	r.ContentLength = 0 // a body is not read, and must not let a visitor reserve memory
+	done, err := r.admit(0)
+	if err != nil {
+		return err
+	}
+	defer done()
 	c, write, err := r.cfg.Service.Published(r.ctx, strings.TrimSuffix(r.PathValue("file"), ".ics"))
 	if err != nil {
 		return err
@@ -122,7 +129,7 @@ func (r *request) data() ([]byte, error) {
 	if err != nil {
 		return nil, badRequest("the request body is truncated")
 	}
-	return data, nil
+	return data, memory.Reserve(r.ctx, 2*memory.OfLines(data)) // with the object that it replaces
 }
 
 func (r *request) put(target resource) error {

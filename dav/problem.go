@@ -8,6 +8,7 @@ import (
 
 	"trivet/dav/wire"
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 	"trivet/storage"
 	"trivet/storage/collection"
 )
@@ -89,6 +90,9 @@ func writeProblem(target resource, err error) error {
 func (r *request) refuse(err error) {
 	if errors.Is(err, errNotFound) || storage.KindOf(err) == storage.KindNotFound {
 		err = r.unlessStale(err)
+	}
+	if errors.Is(err, memory.ErrBusy) {
+		err = problem{status: http.StatusServiceUnavailable, text: err.Error()}
 	}
 	p, known := errors.AsType[problem](err)
 	if !known {

@@ -248,7 +248,7 @@ func (r *request) objectProperty(res *resource, asked *wire.Element) (value wire
 		return wire.XML(quoted(o.ScheduleTag)), res.in.Kind == collection.Events
 	case "C:calendar-data":
 		if !res.cards {
-			return wire.Text(string(calendarData(res, asked))), true
+			return wire.Text(string(r.calendarData(res, asked))), true
 		}
 	case "CR:address-data":
 		if res.cards {

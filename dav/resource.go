@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 	"trivet/storage/collection"
 )
 
@@ -148,6 +149,7 @@ func (r *request) load(res *resource) (err error) {
 		return errNotFound
 	case classObject:
 		res.object, err = r.user.Object(r.ctx, res.in.ID, res.name)
+		err = cmp.Or(err, memory.Reserve(r.ctx, memory.OfLines(res.object.Data)))
 	}
 	return err
 }

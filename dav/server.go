@@ -15,6 +15,7 @@ import (
 	"trivet/auth"
 	"trivet/groupware"
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/memory"
 	"trivet/storage"
 )
 
@@ -33,6 +34,7 @@ type Config struct {
 	Service *groupware.Service
 	Store   *storage.Store
 	Logger  *slog.Logger
+	Memory  *memory.Budget // nil: no limit
 	Now     func() time.Time
 	// Auth returns nil while the node is starting.
 	Auth func() *auth.Authenticator
@@ -165,11 +167,25 @@ func (r *request) serve() error {
 	defer cancel(nil)
 	defer who.Watch(connection, cancel).Release()
 	r.ctx, r.who = ctx, who
+	done, err := r.admit(who.AccountID)
+	if err != nil {
+		return err
+	}
+	defer done()
 	target, err := r.locate(r.URL.EscapedPath())
 	if err != nil {
 		return err
 	}
 	return methods[r.Method](r, target)
+}
+
+// admit waits for the memory to read and parse the request's body. Visitors share the account 0.
+func (r *request) admit(account int64) (done func(), err error) {
+	size := memory.BodySize(r.Request, MaxRequest)
+	const shortestElement, elementBytes = 4, 200
+	elements := min(size/shortestElement, maxElements)
+	r.ctx, done, err = r.cfg.Memory.Admit(r.ctx, account, memory.Base+3*size+elements*elementBytes)
+	return done, err
 }
 
 func (r *request) done(status int) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/format/calendar"
+	"trivet/internal/base/memory"
 	"trivet/storage/collection"
 )
 
@@ -21,12 +22,20 @@ func (u *User) Objects(ctx context.Context, id int64, q Query) iter.Seq2[Object,
 }
 
 // objects yields the matching objects, concealing private events from everyone but the owner.
+// It reserves the memory for parsing each, and frees that and what the caller has reserved for it.
 func (s *Service) objects(ctx context.Context, c Collection, q Query) iter.Seq2[Object, error] {
 	if c.ID == DirectoryID {
 		return s.directoryCards(ctx, c.Owner, q)
 	}
 	return func(yield func(Object, error) bool) {
+		free := memory.Scope(ctx)
+		defer free()
 		for o, err := range s.store.Objects(ctx, c.ID, q) {
+			free()
+			if err := memory.Reserve(ctx, memory.OfLines(o.Data)); err != nil {
+				yield(Object{}, err)
+				return
+			}
 			if c.Conceals(o) {
 				if o.Title = ""; q.Data {
 					o.Data = Parsed(o).Concealed().Bytes()

@@ -67,7 +67,7 @@ func (n *Node) mountAutomation() error {
 }
 
 func (n *Node) mountDatabaseMail() error {
-	dbmail.Mount(dbmail.Config{Shell: n.shell, Store: n.Store, Service: n.dbmail.Service,
+	dbmail.Mount(dbmail.Config{Shell: n.shell, Store: n.Store, Service: n.dbmail.Service, Memory: n.Memory,
 		Auth: n.authenticator.Load, NoteChange: n.journal.NoteChange})
 	return nil
 }

@@ -18,6 +18,7 @@ func (n *Node) davServer() *dav.Server {
 		Service: n.calendars.Service,
 		Store:   n.Store,
 		Logger:  n.Log,
+		Memory:  n.Memory,
 		Now:     n.Now,
 		Auth:    n.authenticator.Load,
 		Barrier: n.ReadBarrier,

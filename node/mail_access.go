@@ -33,6 +33,7 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 	cfg := mailconn.Config{
 		Auth:    authenticator,
 		Barrier: n.ReadBarrier,
+		Memory:  n.Memory,
 		TLS:     n.certs.Keyring.Server(),
 		Logger:  n.Log,
 		Limits: mailconn.Limits{Connections: limits.Connections,

@@ -28,6 +28,7 @@ func (n *Node) mountWebmail() (err error) {
 		Mover:  n.imports,
 		Logger: n.Log,
 		Clock:  n.Now,
+		Memory: n.Memory,
 
 		Service:   n.mail,
 		Calendars: n.calendars.Service,

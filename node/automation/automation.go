@@ -30,7 +30,8 @@ type Part struct {
 // New returns the part. submitter returns nil while the node starts.
 func New(r *replica.Replica, out *outbound.Sender, submitter func() *submit.Service) *Part {
 	p := &Part{replica: r, outbound: out}
-	p.Webhooks = webhook.New(webhook.Config{Store: r.Store, Egress: r.Egress(), Now: r.Now, Notify: p.notifyOfHook})
+	p.Webhooks = webhook.New(webhook.Config{Store: r.Store, Egress: r.Egress(), Now: r.Now, Notify: p.notifyOfHook,
+		Memory: r.Memory})
 	p.Schedules = &querymail.Service{Store: r.Store, Now: r.Now, Query: sql.RunSaved, Submitter: submitter,
 		Language: p.language, Notify: p.notifyOfSchedule}
 	return p

@@ -30,7 +30,8 @@ const maxRequest = 16 << 20
 type api struct{ Config }
 
 func (a api) mount() {
-	a.Shell.Mount("POST /api/v1/mail", web.Access{Body: maxRequest}, a.handler(http.StatusAccepted, a.post))
+	a.Shell.Mount("POST /api/v1/mail", web.Access{Body: maxRequest, Time: 2 * time.Minute}, // it may wait for memory
+		a.handler(http.StatusAccepted, a.post))
 	a.Shell.Mount("GET /api/v1/mail/scheduled", web.Access{}, a.handler(http.StatusOK, a.listScheduled))
 	a.Shell.Mount("DELETE /api/v1/mail/{id}", web.Access{}, a.handler(http.StatusNoContent, a.cancel))
 	a.Shell.Mount("GET /api/v1/mail/{id}", web.Access{},
@@ -44,13 +45,14 @@ func (a api) mount() {
 }
 
 func (a api) post(r *http.Request, who auth.Identity) (any, error) {
+	done, err := a.admit(r, who.AccountID)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
 	var m sqlmail.Message
 	if err := sqlmail.DecodeJSON(r.Body, &m); err != nil {
-		kind := storage.KindInvalid
-		if _, long := errors.AsType[*http.MaxBytesError](err); long {
-			kind = storage.KindTooLarge
-		}
-		return nil, &storage.Error{Op: "read the request", Kind: kind, Err: err, Hint: "see /api/v1/mail/openapi.json"}
+		return nil, unreadable(err)
 	}
 	return a.Service.Post(r.Context(), who.AccountID, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
 }

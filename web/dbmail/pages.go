@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/internal/base/memory"
 	"trivet/internal/feature/sqlmail"
 	"trivet/storage"
 	"trivet/web"
@@ -22,6 +23,7 @@ type Config struct {
 	Shell      *web.Shell
 	Store      *storage.Store
 	Service    *sqlmail.Service
+	Memory     *memory.Budget             // nil: no limit
 	Auth       func() *auth.Authenticator // returns nil while the node starts
 	NoteChange func(by, operation, subject string, err error)
 }

@@ -253,6 +253,9 @@ func (m *composer) tidy(w http.ResponseWriter, r *http.Request, _ *web.Visit) er
 		return web.Refusal(storage.KindTooLarge, "mail.problem-text")
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	if err := reserveForForm(r); err != nil {
+		return err
+	}
 	_, _ = io.WriteString(w, richtext.Tidy(html)) // fails only when the client has gone away
 	return nil
 }

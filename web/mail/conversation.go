@@ -160,7 +160,7 @@ func (m *reader) readConversation(
 }
 
 // addMessage appends a message to a conversation. It is shown in full if the caller says so, if it
-// is unread, or if the parameter "show" names it or is "all".
+// is unread, or if the parameter "show" names it or is "all". On a crowded page only the last name counts.
 func (m *reader) addMessage(
 	r *http.Request, v *web.Visit, p *pageData, c *conversation, msg *service.Message, full bool,
 ) error {
@@ -171,7 +171,8 @@ func (m *reader) addMessage(
 	view.Link = withParameters(c.Here, url.Values{"show": append(slices.Clip(shown), view.Name)})
 	c.Flagged, c.Labels = c.Flagged || msg.Has(storage.FlagFlagged), c.Labels.With(msg.Keywords)
 	asked := full || view.Remote || slices.Contains(shown, view.Name) || slices.Contains(shown, "all")
-	if asked || view.Unseen {
+	essential := full || view.Remote || len(shown) > 0 && shown[len(shown)-1] == view.Name
+	if essential || (asked || view.Unseen) && !c.crowded() {
 		// An old message that is unavailable stays collapsed, so that a new reply can be read.
 		if err := m.expand(r.Context(), v, view, p.Images); err == nil {
 			view.markHits(p.List.Hits.Body)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/memory"
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -89,6 +90,9 @@ func (m *reader) servePart(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	}
 	defer c.Close()
 	if r.URL.Query().Has("file") {
+		if err := memory.Reserve(r.Context(), unpackCost(n.part)); err != nil {
+			return err
+		}
 		return serveUnpacked(w, c.Body, n.part, r.URL.Query().Get("file"))
 	}
 	name, mediaType := partFileName(n.part, n.at), "application/octet-stream"
@@ -139,6 +143,9 @@ func (m *reader) serveZIP(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 		return err
 	}
 	defer c.Close()
+	if err := reserveForParts(r.Context(), c.Root, unpackCost); err != nil {
+		return err
+	}
 	z, names, plan := zip.NewWriter(w), map[string]bool{}, planBody(c.Root)
 	for _, n := range slices.Concat(plan.texts, plan.files, plan.inline) {
 		found, err := attachmentsOf(c.Body, n, "")

@@ -149,7 +149,7 @@ func openDraft(ctx context.Context, u *service.User, ref service.Ref) (*draft, e
 	if _, err := u.OwnMailbox(ctx, ref.Mailbox); err != nil {
 		return nil, err
 	}
-	c, err := u.Open(ctx, ref)
+	c, err := openForEditing(ctx, u, ref)
 	if err != nil {
 		return nil, err
 	}

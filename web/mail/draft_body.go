@@ -28,6 +28,9 @@ func readDraftBody(c *service.Content) (b draftBody, _ error) {
 	plan := planBody(c.Root)
 	var text, html strings.Builder
 	for _, t := range plan.texts {
+		if html.Len() > MaxHTML {
+			return draftBody{}, quotation.ErrTooLarge
+		}
 		part, err := readText(c.Body, t.part, MaxHTML)
 		if err != nil {
 			return b, err

@@ -3,6 +3,7 @@ package mail
 import (
 	"errors"
 
+	"trivet/internal/base/memory"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/later"
 	"trivet/internal/mail/submit"
@@ -13,6 +14,7 @@ import (
 
 // translations has the page's error for each error of the mail service that users can cause.
 var translations = map[error]error{
+	memory.ErrBusy:              &storage.Error{Op: "wait for memory", Kind: storage.KindUnavailable, Err: memory.ErrBusy},
 	service.ErrNoMailbox:        web.ErrNotFound,
 	service.ErrNoUnsubscribe:    web.ErrNotFound,
 	service.ErrNoMessage:        web.Refusal(storage.KindNotFound, "mail.problem-gone"),

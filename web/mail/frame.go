@@ -37,6 +37,9 @@ func (m *reader) serveHTML(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	if n.part.Type != "text" || n.part.Subtype != "html" {
 		return web.ErrNotFound
 	}
+	if err := reserveForDisplay(r.Context(), c); err != nil {
+		return err
+	}
 	q := r.URL.Query()
 	page, err := m.clean.Clean(c.MessageID, c.Root, n.part, c.Body, q.Get("images") == "1")
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // prefLabels lists the labels that an account's menus offer. Messages may have others.
-const prefLabels = "mail.labels"
+const prefLabels = service.LabelsPreference
 
 var errLabel = web.Refusal(storage.KindInvalid, "mail.problem-label")
 

@@ -1,11 +1,13 @@
 package mail
 
 import (
+	"cmp"
 	"context"
 	"html/template"
 	"slices"
 	"time"
 
+	"trivet/internal/base/memory"
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
@@ -120,6 +122,10 @@ func (m *reader) expand(
 	if err != nil {
 		return err
 	}
+	free := memory.Scope(ctx)
+	if err := reserveForDisplay(ctx, c); err != nil {
+		return err
+	}
 	view.Unsubscribe, view.Receipt = service.ParseUnsubscription(header), c.ReceiptAddress(header)
 	if view.Verdict, err = m.spamVerdict(ctx, v, c.MessageID); err != nil {
 		return err
@@ -130,7 +136,9 @@ func (m *reader) expand(
 		}
 	}
 	view.Remote = view.Remote || images.allows(view)
-	return m.renderBody(ctx, view, c)
+	err = m.renderBody(ctx, view, c)
+	free()
+	return cmp.Or(err, memory.Reserve(ctx, 4*view.textSize())) // until the page is sent
 }
 
 // renderBody adds the texts and attachments of a message to its view.

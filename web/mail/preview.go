@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/base/memory"
 	"trivet/storage/message"
 	"trivet/web"
 	"trivet/web/mail/richtext"
@@ -76,6 +77,9 @@ func (m *reader) preview(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 	defer c.Close()
 	if !hasPreview(n.part) {
 		return web.ErrNotFound
+	}
+	if err := memory.Reserve(r.Context(), displayGrowth*MaxText); err != nil {
+		return err
 	}
 	page, err := m.newPage(r, v)
 	if err != nil {

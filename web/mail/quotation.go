@@ -90,10 +90,10 @@ func (m *composer) quoteBody(
 func (m *composer) addQuotation(ctx context.Context, v *web.Visit, d *postedDraft) error {
 	u := m.user(v)
 	ref, mark := parseSource(d.Source)
-	original, err := u.Open(ctx, ref)
+	original, err := openForEditing(ctx, u, ref)
 	if isNotFound(err) {
 		if ref, err = u.Locate(ctx, d.Quoted); err == nil {
-			original, err = u.Open(ctx, ref)
+			original, err = openForEditing(ctx, u, ref)
 		}
 	}
 	if d.unquoted = isNotFound(err); d.unquoted {
@@ -137,7 +137,7 @@ func (c *composeForm) QuotationFrame() string {
 // serveQuotation sends the document for the frame of a draft's quotation. With the parameter "for",
 // the message is the one that a draft is going to quote.
 func (m *composer) serveQuotation(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	c, err := m.openRequested(r, v)
+	c, err := openForEditing(r.Context(), m.user(v), requestedMessage(r))
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 func (m *composer) responseForm(
 	r *http.Request, v *web.Visit, parameter string, mark service.Mark,
 ) (*composeForm, *service.Content, error) {
-	original, err := m.user(v).Open(r.Context(), parseRef(r.URL.Query().Get(parameter)))
+	original, err := openForEditing(r.Context(), m.user(v), parseRef(r.URL.Query().Get(parameter)))
 	if err != nil {
 		return nil, nil, err
 	}

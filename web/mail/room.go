@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/groupware"
+	"trivet/internal/base/memory"
 	"trivet/internal/base/work"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
@@ -58,6 +59,7 @@ type Config struct {
 	Calendars *groupware.Service
 	// Images fetches remote images. If it is nil, the webmail creates a proxy for a single node.
 	Images *imageproxy.Proxy
+	Memory *memory.Budget // nil: no limit
 }
 
 // Room is the webmail. Pages that need more than the backend belong to one of its parts.
@@ -77,6 +79,7 @@ type backend struct {
 	basic     bool // the store is not a FullStore
 	calendars *groupware.Service
 	later     *later.Service // nil unless the store is a node's
+	budget    *memory.Budget
 	log       *slog.Logger
 	now       func() time.Time
 	page      *template.Template
@@ -108,7 +111,7 @@ type settingsPages struct {
 }
 
 func newRoom(cfg Config) *Room {
-	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: fullStore(cfg.Store),
+	b := &backend{shell: cfg.Shell, mail: cfg.Service, store: fullStore(cfg.Store), budget: cfg.Memory,
 		calendars: cfg.Calendars, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Clock}
 	_, b.basic = b.store.(basicStore)
 	b.later = scheduledMail(cfg.Store)
@@ -214,7 +217,7 @@ func (m *Room) mountTransfers() {
 func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web.Handler) {
 	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout},
 		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-			return translate(h(w, r, v))
+			return translate(m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h))
 		})
 }
 

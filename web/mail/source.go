@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/base/memory"
 	"trivet/storage/message"
 	"trivet/web"
 )
@@ -33,6 +34,9 @@ func (m *reader) showSource(w http.ResponseWriter, r *http.Request, v *web.Visit
 		return err
 	}
 	defer c.Close()
+	if err := memory.Reserve(r.Context(), editGrowth*min(c.Body.Size(), maxSource)); err != nil {
+		return err
+	}
 	raw, err := io.ReadAll(io.NewSectionReader(c.Body, 0, min(c.Body.Size(), maxSource)))
 	if err != nil {
 		return err

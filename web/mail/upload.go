@@ -22,7 +22,7 @@ func parseUpload(r *http.Request) (cleanup func() error, err error) {
 	if err = r.ParseMultipartForm(formMemory); errors.Is(err, http.ErrNotMultipart) {
 		r.MultipartForm, err = &multipart.Form{}, nil
 	}
-	return r.MultipartForm.RemoveAll, err
+	return r.MultipartForm.RemoveAll, cmp.Or(err, reserveForForm(r))
 }
 
 // uploadedFiles returns the files in a field of such a form, except empty ones.

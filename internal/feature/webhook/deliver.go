@@ -16,6 +16,7 @@ import (
 	"time"
 	"unicode"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/base/retryafter"
 	"trivet/internal/base/work"
 	"trivet/internal/feature/webhook/state"
@@ -69,6 +70,11 @@ func (s *Service) tell(ctx context.Context, h state.Hook) error {
 
 // deliverBatch sends events up to the first failure, and records the results.
 func (s *Service) deliverBatch(ctx context.Context, h state.Hook) error {
+	ctx, done, err := s.Memory.Admit(ctx, h.Account, 0)
+	if err != nil {
+		return err
+	}
+	defer done()
 	events, err := s.Store.Webhooks.Backlog(ctx, h.Key, batchEvents)
 	if err != nil {
 		return err
@@ -93,7 +99,8 @@ func (s *Service) unchanged(ctx context.Context, h state.Hook) bool {
 
 // attempt sends one event, and returns the hook's next status too.
 func (s *Service) attempt(ctx context.Context, h state.Hook, e state.Event) (state.Result, state.Status) {
-	body, err := s.payload(ctx, h, e)
+	defer memory.Scope(ctx)()
+	body, err := s.awaitPayload(ctx, h, e)
 	if err == nil && body == nil {
 		return state.Result{Of: e.Position, Outcome: state.Filtered}, state.Status{}
 	}

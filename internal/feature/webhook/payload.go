@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/feature/webhook/state"
 	"trivet/internal/mail/inbound"
 	"trivet/storage"
@@ -21,12 +22,29 @@ const (
 	maxText    = 200_000
 )
 
+// growth estimates the memory for decoding a byte and writing it as JSON.
+const growth = 24
+
 var errDenied = errors.New("the database has been dropped, or the owner of the web hook may no longer read it")
+
+// awaitPayload is like payload, but waits for memory without a limit: a busy node is no failure of the
+// receiver. Only the memory of the result stays reserved.
+func (s *Service) awaitPayload(ctx context.Context, h state.Hook, e state.Event) ([]byte, error) {
+	for {
+		free := memory.Scope(ctx)
+		body, err := s.payload(ctx, h, e)
+		free()
+		if err == nil {
+			err = memory.Reserve(ctx, int64(len(body)))
+		}
+		if !errors.Is(err, memory.ErrBusy) {
+			return body, err
+		}
+	}
+}
 
 // payload returns the body of a request, or nil if the event has nothing for the hook.
 func (s *Service) payload(ctx context.Context, h state.Hook, e state.Event) (_ []byte, err error) {
-	s.building <- struct{}{}
-	defer func() { <-s.building }()
 	data := map[string]any{"account": h.Address}
 	if err := json.Unmarshal([]byte(e.Data), &data); err != nil {
 		return nil, err
@@ -60,8 +78,15 @@ func (s *Service) message(ctx context.Context, id int64) (m *inbound.Message, tr
 		return nil, false, ignoreMissing(err)
 	}
 	defer body.Close()
-	if m, err = inbound.Read(body, body.Size()); err != nil || body.Size() <= maxMessage {
+	if err := memory.Reserve(ctx, growth*min(body.Size(), maxMessage)); err != nil {
+		return nil, false, err
+	}
+	if body.Size() <= maxMessage {
+		m, err = inbound.Read(body, body.Size())
 		return m, false, err
+	}
+	if m, err = inbound.ReadStart(body, body.Size(), maxMessage); err != nil {
+		return nil, false, err
 	}
 	for _, text := range []*string{&m.Text, &m.HTML, &m.ReplyText} {
 		*text = fmt.Sprintf("%.*s", maxText, *text)
@@ -85,6 +110,9 @@ func (s *Service) rows(ctx context.Context, h state.Hook, version int64) (rows [
 		return nil, err
 	} else if list == nil {
 		list = []byte(`[{"op":"unknown"}]`)
+	}
+	if err := memory.Reserve(ctx, growth*int64(len(list))); err != nil {
+		return nil, err
 	}
 	var changes []struct{ Table string }
 	if err := errors.Join(json.Unmarshal(list, &rows), json.Unmarshal(list, &changes)); err != nil {

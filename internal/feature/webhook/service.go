@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"trivet/egress"
+	"trivet/internal/base/memory"
 	"trivet/internal/feature/webhook/state"
 	"trivet/storage"
 )
@@ -47,6 +48,7 @@ const secretPrefix = "whsec_"
 type Config struct {
 	Store  *storage.Store
 	Egress *egress.Dialer
+	Memory *memory.Budget // nil: no limit
 	Now    func() time.Time
 	// Notify tells the owner of a hook's Notice.
 	Notify func(context.Context, state.Hook) error
@@ -55,13 +57,12 @@ type Config struct {
 // Service manages and delivers web hooks.
 type Service struct {
 	Config
-	client   *http.Client
-	building chan struct{} // semaphore for building payloads, which takes memory but no network
+	client *http.Client
 }
 
 // New returns a service.
 func New(cfg Config) *Service {
-	s := &Service{cfg, cfg.Egress.Client(), make(chan struct{}, 4)}
+	s := &Service{cfg, cfg.Egress.Client()}
 	s.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return s
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/memory"
 )
 
 // Authenticator verifies a client's credentials; [auth.Authenticator] implements it.
@@ -23,6 +24,7 @@ type Config struct {
 	TLS    *tls.Config  // for STARTTLS; nil: not offered
 	Logger *slog.Logger // nil: nothing is logged
 	Limits Limits
+	Memory *memory.Budget // nil: no limit
 	// Barrier, if set, waits until this node has applied all acknowledged writes. A [Session] calls
 	// it at login.
 	Barrier func(context.Context) error

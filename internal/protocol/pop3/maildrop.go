@@ -18,6 +18,8 @@ const (
 	maxDeletions = mailbox.MaxRanges
 	// batchSize is how many messages are listed, or marked as read, at a time.
 	batchSize = 1000
+	// The memory of a session, in bytes: a chunk of a message, and an entry for each message.
+	sessionBytes, messageBytes = 256 << 10, 24
 )
 
 // message is a message of the inbox as a session sees it.
@@ -36,11 +38,16 @@ func (s *session) openInbox(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var messages []message
+	_, free, err := s.budget.Admit(ctx, s.Who.AccountID, sessionBytes+messageBytes*int64(inbox.Messages))
+	if err != nil {
+		return &storage.Error{Op: "list the inbox", Kind: storage.KindUnavailable, Err: err}
+	}
+	messages := make([]message, 0, inbox.Messages)
 	for next := uint32(1); next < inbox.UIDNext; {
 		rest := []storage.Range{{First: next, Last: inbox.UIDNext - 1}}
 		items, err := s.store.Items(ctx, inbox.ID, rest, 0, batchSize)
 		if err != nil {
+			free()
 			return err
 		}
 		if len(items) == 0 {
@@ -52,6 +59,7 @@ func (s *session) openInbox(ctx context.Context) error {
 		}
 	}
 	s.inbox, s.messages = inbox, messages
+	s.free = free
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/mailconn"
 	"trivet/storage"
 )
@@ -52,7 +53,9 @@ func NewServer(store Store, cfg mailconn.Config) *mailconn.Server {
 	return mailconn.NewServer(cfg, mailconn.Protocol{
 		Service: auth.ServicePOP3,
 		Handle: func(c *mailconn.Conn) {
-			s := &session{Session: mailconn.NewSession(c, dialect), store: store, sizes: sizes}
+			s := &session{Session: mailconn.NewSession(c, dialect), store: store, sizes: sizes,
+				budget: cfg.Memory, free: func() {}}
+			defer func() { s.free() }()
 			s.Reply("+OK Trivet ready")
 			s.Run(s.dispatch)
 		},
@@ -64,8 +67,10 @@ func NewServer(store Store, cfg mailconn.Config) *mailconn.Server {
 
 type session struct {
 	*mailconn.Session
-	store Store
-	sizes *sizeCache
+	store  Store
+	sizes  *sizeCache
+	budget *memory.Budget
+	free   func() // frees the memory of the list of messages
 
 	user string // from USER, until PASS
 
