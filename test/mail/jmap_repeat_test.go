@@ -69,6 +69,7 @@ func TestDoctorNamesFailingJMAPClients(t *testing.T) {
 	t.Parallel()
 	n := harness.NewSiteNode(t)
 	n.Command(password, "account", "add", "ann@"+domain, "--password-stdin")
+	harness.TrivetJMAPPeer(n) // only a client that has once logged in counts
 	for range 3 {
 		jmaptest.NewClient(t, "http://"+n.At("http"), "ann@"+domain, "wrong").Do(http.StatusUnauthorized, "GET", jmap.SessionPath, "")
 	}

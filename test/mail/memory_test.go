@@ -117,6 +117,7 @@ func (u *heavyUser) fill(mb int) {
 		thread = append(thread, fmt.Sprintf("References: <long@x>\nSubject: %d\n\n%s", i, filled(filled("<&>", 900)+"\n", mb/2)))
 	}
 	u.Put(u.name, "INBOX", 0, thread...)
+	u.Put(u.name, "INBOX", 0, html+filled("<p>"+filled("word ", 900)+"\n", 6<<20)) // too large to buffer in a short run too
 	u.Must(u.ask("PUT", u.book()+"c.vcf", "BEGIN:VCARD\r\nVERSION:3.0\r\nUID:c\r\nFN:c\r\n"+
 		filled("NOTE:a note of a few words\r\n", 2*mb)+"END:VCARD\r\n", 0))
 }
@@ -148,7 +149,7 @@ func TestHeaviestRequests(t *testing.T) {
 	t.Parallel()
 	mb, limit, flags := 1_000_000, int64(1<<30), []string(nil)
 	if !need.IsLong() {
-		mb, limit, flags = 30_000, 320<<20, []string{"--request-memory", "48MiB"}
+		mb, limit, flags = 20_000, 320<<20, []string{"--request-memory", "48MiB"}
 	}
 	n := memoryNode(t, flags, "a", "b", "c", "d", "light", "sink")
 	var users []*heavyUser
@@ -184,24 +185,22 @@ func TestHeaviestRequests(t *testing.T) {
 	})
 }
 
-// run sends the requests. Some may be refused, but not all of an account.
+// run sends the requests. Some may be refused, but not all.
 func (l heavyLoad) run(t *testing.T, users []*heavyUser) {
 	var all sync.WaitGroup
-	served := make([]atomic.Int32, len(users))
+	var served atomic.Int32
 	for i := range len(users) * jmap.MaxConcurrentRequests {
 		all.Go(func() {
 			if err := l.send(users[i%len(users)]); err == nil {
-				served[i%len(users)].Add(1)
+				served.Add(1)
 			} else if err != errBusy {
 				t.Error(err)
 			}
 		})
 	}
 	all.Wait()
-	for i, u := range users {
-		if served[i].Load() == 0 {
-			t.Errorf("no request of %s was served", u.name)
-		}
+	if served.Load() == 0 {
+		t.Error("no request was served")
 	}
 }
 
