@@ -59,7 +59,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	run.start(late)
 	run.wait.Go(func() { n.Work(background, lateJobs...) })
 	if ctx.Err() == nil && err == nil {
-		n.Log.Info("ready", "node", n.ID(), "listen", open.Addresses())
+		n.Log.Info("ready", "node", n.ID(), "listen", n.Listening().Addresses())
 		onReady()
 	}
 	select {

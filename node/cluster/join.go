@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -13,6 +14,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
 	"time"
 
@@ -159,6 +161,11 @@ func JoinWith(
 	warnings, err := options.prepare(ctx, t, &s)
 	if err != nil {
 		return Joined{}, err
+	}
+	machine, _ := os.Hostname() // an error leaves it empty, which warns
+	if host := cmp.Or(string(s.Hostname), machine); !strings.Contains(host, ".") {
+		warnings = append(warnings, fmt.Sprintf("the host name %q cannot be used in DNS records; "+
+			"set hostname in %s", host, dir.SettingsFile()))
 	}
 	credentials, answer, err := askToJoin(ctx, t, string(s.Node))
 	if err != nil {

@@ -30,7 +30,7 @@ func (e *unreachableError) Error() string {
 	if timeout, is := errors.AsType[net.Error](e.cause); is && timeout.Timeout() {
 		why = "no answer"
 	} else if errors.Is(e.cause, syscall.ECONNREFUSED) {
-		why = "refused"
+		why = "refused, or nothing listens there"
 	}
 	return fmt.Sprintf("cannot connect to %s (%s): check that the firewall of %s allows TCP port %s",
 		e.address, why, host, port)

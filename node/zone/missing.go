@@ -69,7 +69,7 @@ func (z *Zones) checkNodeRecords(ctx context.Context, domains []storage.Domain) 
 		if err != nil {
 			return out, err
 		}
-		findings, err := z.checkLive(limited, p, slices.DeleteFunc(p.records(), Record.ignoresNodes))
+		findings, err := z.checkLive(limited, p, slices.DeleteFunc(p.records(), Record.notForNodes))
 		if err != nil {
 			return out, err
 		}
@@ -87,8 +87,9 @@ func (z *Zones) checkNodeRecords(ctx context.Context, domains []storage.Domain) 
 	return out, ctx.Err()
 }
 
-// ignoresNodes reports whether a record is right or wrong whatever nodes there are.
-func (r Record) ignoresNodes() bool {
+// notForNodes reports whether a new node can do without a check of the record. TLSA records are
+// optional, and must not be pasted unseen: a stale one stops mail.
+func (r Record) notForNodes() bool {
 	purpose := purposeOf(r.plain())
-	return r.Type == "TXT" && purpose != purposeSPF && purpose != purposeSTS
+	return r.Type == "TLSA" || r.Type == "TXT" && purpose != purposeSPF && purpose != purposeSTS
 }

@@ -49,6 +49,8 @@ func TestPortsAreHandedOver(t *testing.T) {
 	t.Parallel()
 	socket, stored := startSocketStore(t)
 	n, _ := harness.NewAccessNode(t, "NOTIFY_SOCKET="+socket)
+	n.Listen["sql"] = harness.FreeAddr(t)
+	n.Run("listen sql " + n.At("sql")) // a port that opens later is handed over too
 	n.Stop()
 	n.Wait("done handing over", func() bool { return len(stored) == len(n.Listen) })
 	pop3, pop3s := conntest.Dial(t, n.At("pop3")), conntest.Dial(t, n.At("pop3s"))

@@ -322,6 +322,8 @@ func TestActions(t *testing.T) {
 		{"secondary-add", "secondary.add", `{"domain":"friend.example","everybody":true}`,
 			[]string{"domain", "friend.example", "everybody", "1"}},
 		{"invite", "cluster.invite", `{"replica":false,"valid":86400000000000}`, []string{"hours", "24"}},
+		{"service-name", "cluster.name", `{"name":"a.example"}`, []string{"name", "a.example"}},
+		{"service-forget", "cluster.name", `{"forget":true,"name":"a.example"}`, []string{"name", "a.example"}},
 		{"node-remove", "cluster.remove", `{"name":"n2"}`, []string{"node", "n2"}},
 		{"verify", "verify.begin", `{"compare":true}`, []string{"compare", "1"}},
 		{"errand-stop", "errand.stop", `{}`, nil},

@@ -50,7 +50,8 @@ type (
 		Nodes                          []member
 		Quorum                         struct {
 			Voters, Healthy  int
-			FailureTolerance int `json:"failure_tolerance"`
+			FailureTolerance int                         `json:"failure_tolerance"`
+			BrokenLinks      []struct{ From, To string } `json:"broken_links"`
 		}
 	}
 	member struct {
