@@ -31,20 +31,22 @@ type api struct {
 	deletedText func(listed string, alone bool) string
 	// deletesAllSRV says that deleting one SRV record deletes all of its name.
 	deletesAllSRV bool
+	leastTTL      int
 }
 
 func newAPI(p Provider) api {
 	if p.Kind == kindCloudflare {
 		return api{
-			module:        &cloudflare.Provider{APIToken: p.credentials.Secret},
+			module:        &cloudflare.Provider{APIToken: p.credentials.Secret, HTTPClient: cloudflareClient{}},
 			zone:          p.Zone + ".",
 			deletedText:   func(listed string, _ bool) string { return `"` + listed + `"` },
 			deletesAllSRV: true,
 		}
 	}
 	return api{
-		module: &gandi.Provider{BearerToken: p.credentials.Secret},
-		zone:   p.Zone + ".",
+		module:   &gandi.Provider{BearerToken: p.credentials.Secret},
+		zone:     p.Zone + ".",
+		leastTTL: p.LeastTTL(),
 		deletedText: func(listed string, alone bool) string {
 			if alone {
 				return strings.Trim(listed, `"`)
@@ -104,6 +106,20 @@ func (a api) change(ctx context.Context, present, remove, add []Record) error {
 	return err
 }
 
+// setTTL replaces the records one at a time, because the modules cannot update one record of a set.
+func (a api) setTTL(ctx context.Context, records []Record, ttl int) error {
+	for _, r := range records {
+		if err := a.change(ctx, records, []Record{r}, nil); err != nil {
+			return err
+		}
+		r.TTL = ttl
+		if err := a.change(ctx, records, nil, []Record{r}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // restore brings back the records that were present before a change, and removes the added ones.
 func (a api) restore(ctx context.Context, before, added []Record) error {
 	now, err := a.list(ctx, Names(slices.Concat(before, added)))
@@ -146,7 +162,7 @@ func (a api) apply(ctx context.Context, present, remove, add []Record) (err erro
 
 func (a api) add(ctx context.Context, r Record) error {
 	rr := libdns.RR{Name: libdns.RelativeName(r.Name, a.zone), Type: r.Type, Data: r.Value,
-		TTL: time.Duration(r.TTL) * time.Second}
+		TTL: time.Duration(max(r.TTL, a.leastTTL)) * time.Second}
 	if r.Type == "TXT" {
 		rr.Data = zoneText(r.Value)
 	}

@@ -92,8 +92,18 @@ func cloudflareAPI() http.Handler {
 		}))
 	})
 	mux.HandleFunc("POST"+zones+"/z/dns_records", func(w http.ResponseWriter, r *http.Request) {
-		var c cloudflareRecord
+		const absent = -1
+		c := cloudflareRecord{Priority: absent}
+		c.Data.Priority, c.Data.Weight, c.Data.Port = absent, absent, absent
 		json.NewDecoder(r.Body).Decode(&c)
+		if c.Type == "MX" && c.Priority == absent ||
+			c.Type == "SRV" && min(c.Data.Priority, c.Data.Weight, c.Data.Port) == absent {
+			http.Error(w, `{"errors":[{"message":"a required number is missing"}]}`, http.StatusBadRequest)
+			return
+		}
+		for _, number := range []*int{&c.Priority, &c.Data.Priority, &c.Data.Weight, &c.Data.Port} {
+			*number = max(*number, 0)
+		}
 		c.ID, c.Name = strconv.Itoa(next), strings.TrimPrefix(c.Name+".example.org", "@.")
 		all, next = append(all, c), next+1
 		answer(w, c)
@@ -161,6 +171,29 @@ func TestAPIs(t *testing.T) {
 				t.Errorf("a wrong token: %v", err)
 			}
 		})
+	}
+}
+
+func TestCloudflareGetsZeros(t *testing.T) {
+	p, _ := mocked(t, kindCloudflare, token)
+	must(t, p.Change(t.Context(), nil, records("@ MX 0 mail.example.org.",
+		"_imaps._tcp SRV 0 1 993 mail.example.org.", "_pop3._tcp SRV 0 0 0 mail.example.org.")))
+}
+
+func TestSetAddressTTL(t *testing.T) {
+	addresses := records("mail A 192.0.2.1", "mail A 192.0.2.2", "mail AAAA 2001:db8::1")
+	for _, kind := range []string{kindCloudflare, kindGandi} {
+		for write, done := 1, false; !done; write++ { // whichever request fails, no address is lost
+			p, mock := mocked(t, kind, token)
+			must(t, p.Change(t.Context(), nil, addresses))
+			mock.failAt = mock.writes + write
+			err := p.SetAddressTTL(t.Context(), "mail.example.org", 301)
+			done = mock.writes < mock.failAt
+			got, _ := p.Records(t.Context(), Names(addresses))
+			if (err == nil) != done || len(got) != len(addresses) || done && got[0].TTL != 301 {
+				t.Errorf("%s, write %d: left %v, %v", kind, write, got, err)
+			}
+		}
 	}
 }
 

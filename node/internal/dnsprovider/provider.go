@@ -47,6 +47,8 @@ type backend interface {
 	// change removes records that list returned as present, and adds others. If it fails, the zone
 	// is as before, as far as the backend can achieve that.
 	change(ctx context.Context, present, remove, add []Record) error
+	// setTTL changes the TTL of records that list returned.
+	setTTL(ctx context.Context, records []Record, ttl int) error
 }
 
 // use calls do with the provider's backend, and words its error.
@@ -101,6 +103,38 @@ func (p Provider) Change(ctx context.Context, remove, add []Record) error {
 			return err
 		}
 		return verify(after, going, coming)
+	})
+}
+
+// LeastTTL returns the shortest TTL that the provider accepts, in seconds.
+func (p Provider) LeastTTL() int {
+	switch p.Kind {
+	case kindCloudflare:
+		return 60
+	case kindGandi:
+		return 300
+	}
+	return 1
+}
+
+// SetAddressTTL changes the TTL of a name's A and AAAA records.
+func (p Provider) SetAddressTTL(ctx context.Context, name string, ttl int) error {
+	return p.use(ctx, func(ctx context.Context, b backend) error {
+		outdated := func() ([]Record, error) {
+			all, err := b.list(ctx, []string{name})
+			return slices.DeleteFunc(all, func(r Record) bool { return !r.IsAddress() || r.TTL == ttl }), err
+		}
+		records, err := outdated()
+		if err != nil || len(records) == 0 {
+			return err
+		}
+		if err := b.setTTL(ctx, records, ttl); err != nil {
+			return err
+		}
+		if records, err = outdated(); len(records) > 0 {
+			return fmt.Errorf("%s still has the TTL %d; change it at the provider", records[0], records[0].TTL)
+		}
+		return err
 	})
 }
 

@@ -26,6 +26,9 @@ func (r Record) Equal(other Record) bool { return r.sameSet(other) && r.Value ==
 // In reports whether records has one that equals r.
 func (r Record) In(records []Record) bool { return slices.ContainsFunc(records, r.Equal) }
 
+// IsAddress reports whether r is an A or AAAA record.
+func (r Record) IsAddress() bool { return r.Type == "A" || r.Type == "AAAA" }
+
 func (r Record) sameSet(other Record) bool { return r.Name == other.Name && r.Type == other.Type }
 
 // excludes reports whether two records cannot coexist, because one is an alias (RFC 1034 section

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -95,6 +96,14 @@ func (u updateServer) change(ctx context.Context, _, remove, add []Record) error
 		_, err := s.exchange(update)
 		return err
 	})
+}
+
+func (u updateServer) setTTL(ctx context.Context, records []Record, ttl int) error {
+	changed := slices.Clone(records)
+	for i := range changed {
+		changed[i].TTL = ttl
+	}
+	return u.change(ctx, records, records, changed)
 }
 
 // recordsOf returns the records of a name, without those that the server makes from a wildcard.
