@@ -75,7 +75,7 @@ func NewSelfSigned(names []string, key *ecdsa.PrivateKey, now time.Time) ([]byte
 }
 
 // EnsureSelfSigned creates the cluster's self-signed certificate, or reissues it with the same key
-// if it lacks a name or expires soon.
+// if it lacks a name, is not valid yet or expires soon.
 func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	hosts, err := m.cluster.Hosts(ctx)
 	if err != nil {
@@ -97,7 +97,7 @@ func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	var key *ecdsa.PrivateKey
 	if pair, err := tls.X509KeyPair(before, before); err == nil {
 		if key, _ = pair.PrivateKey.(*ecdsa.PrivateKey); covers(pair.Leaf, names) &&
-			now.Before(pair.Leaf.NotAfter.Add(-selfSignedRenew)) {
+			now.After(pair.Leaf.NotBefore) && now.Before(pair.Leaf.NotAfter.Add(-selfSignedRenew)) {
 			return nil
 		}
 	}

@@ -80,14 +80,15 @@ func parseAuthority(certificate, key []byte) (authority, error) {
 // hash returns the SHA-256 of the authority's certificate, by which a token identifies it.
 func (a authority) hash() [sha256.Size]byte { return sha256.Sum256(a.certificate.Raw) }
 
-// issue returns a DER certificate for a node's public key.
+// issue returns a DER certificate for a node's public key. It is valid from the same time as the
+// authority, so that the other nodes accept it even if now is far ahead.
 func (a authority) issue(node string, key crypto.PublicKey, now time.Time) ([]byte, error) {
 	template := &x509.Certificate{
 		SerialNumber: pki.NewSerial(),
 		Subject:      pkix.Name{CommonName: node},
 		DNSNames:     []string{clusterServerName},
 		URIs:         []*url.URL{nodeURI(node)},
-		NotBefore:    now.Add(-pki.ClockAllowance),
+		NotBefore:    a.certificate.NotBefore,
 		NotAfter:     now.Add(certificateLife),
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
@@ -162,6 +163,12 @@ func (c *credentials) forTLS() tls.Certificate {
 // renewAt returns the time at which two thirds of the certificate's lifetime have passed.
 func (c *credentials) renewAt() time.Time {
 	return c.certificate.NotAfter.Add(-certificateLife / 3)
+}
+
+// premature reports whether the certificate is not valid yet although a new one would be. Earlier
+// releases issued such certificates while their clock was ahead.
+func (c *credentials) premature(now time.Time) bool {
+	return now.Before(c.certificate.NotBefore) && now.After(c.authority.NotBefore)
 }
 
 // nodeOf returns the name of the node that a certificate identifies.

@@ -157,3 +157,21 @@ func TestNodeOf(t *testing.T) {
 		}
 	}
 }
+
+func TestRenewalUnderAWrongClock(t *testing.T) {
+	a, now := testAuthority(t), time.Now()
+	ahead := &identity{node: "ahead"}
+	if err := ahead.renew(a, datadir.Dir(t.TempDir()), now.Add(2400*time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	if s, c := shake(t, testIdentity(t, a, "right").serverTLS(), ahead.clientTLS()); s != nil || c != nil {
+		t.Errorf("the certificate is refused: %v, %v", s, c)
+	}
+	if ahead.due(now.Add(-2400 * time.Hour)) {
+		t.Error("a clock that is behind replaces a valid certificate")
+	}
+	ahead.current.Load().certificate.NotBefore = now.Add(time.Hour) // as earlier releases issued it
+	if !ahead.due(now) {
+		t.Error("a certificate that is not valid yet is kept")
+	}
+}

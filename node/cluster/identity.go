@@ -87,10 +87,10 @@ func (c *credentials) save(dir datadir.Dir) error {
 	return nil
 }
 
-// due reports whether the certificate is missing or due for renewal.
+// due reports whether the certificate is missing, not valid yet, or due for renewal.
 func (i *identity) due(now time.Time) bool {
 	c := i.current.Load()
-	return c == nil || now.After(c.renewAt())
+	return c == nil || c.premature(now) || now.After(c.renewAt())
 }
 
 // renew issues and saves a new certificate for this node's key, generating a key if there is none.
