@@ -106,6 +106,8 @@ func (n *Node) checkLeading(term uint64) error {
 		return errDiskHangs
 	case !n.log.running.Load() || n.leaderTerm() != term:
 		return errDeposed
+	case n.health.resigned.Load() == term:
+		return errStalled
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type Member struct {
 	Address     string
 	Role        string
 	Replica     bool // a learner that is never promoted
-	Ready       bool // whether its Node.Ready returns nil
+	Ready       bool // whether its Node.Serving returns nil
 	Fault       string
 	Applied     uint64        // index of the member's newest applied proposal
 	Commit      uint64        // the newest entry it knows to be committed
@@ -64,6 +64,9 @@ type Member struct {
 	FreeBytes   uint64
 	Full        bool          // the member's disk is full: it accepts only proposals that free space
 	ClockSkew   time.Duration // the member's clock minus this node's, accurate to half a round trip
+	// Unreachable has the IDs of the members to which it cannot open an authenticated connection,
+	// separated by spaces.
+	Unreachable string
 }
 
 // report is the status that a node reports about itself.
@@ -78,13 +81,16 @@ type report struct {
 	FreeBytes uint64
 	Full      bool
 	Clock     int64 // Unix time in nanoseconds
+
+	Stalled     time.Duration // since commits were last known to work
+	Unreachable string
 }
 
 func (ms *membership) report() report {
 	free, _ := ms.node.log.reserve.available(time.Now())
-	own := report{Ready: ms.node.Ready() == nil, Replica: ms.node.cfg.Replica, Applied: ms.node.applier.applied.Load(), Commit: ms.node.raft.CommitIndex(),
+	own := report{Ready: ms.node.Serving() == nil, Replica: ms.node.cfg.Replica, Applied: ms.node.applier.applied.Load(), Commit: ms.node.raft.CommitIndex(),
 		Version: ms.node.cfg.Version, Level: ms.node.cfg.Level, FreeBytes: free, Full: ms.node.log.reserve.check(time.Now()) != nil,
-		Clock: time.Now().UnixNano()}
+		Clock: time.Now().UnixNano(), Stalled: ms.node.health.stalledFor(), Unreachable: ms.node.mesh.unreachable()}
 	if fault := ms.node.Fault(); fault != nil {
 		own.Fault = fault.Error()
 	}
@@ -140,19 +146,21 @@ func (ms *membership) poll(ctx context.Context) {
 	asked.Wait()
 }
 
-func (ms *membership) pollOne(ctx context.Context, id string) {
+// pollOne requests, stores and returns the report of one member.
+func (ms *membership) pollOne(ctx context.Context, id string) (_ receivedReport, ok bool) {
 	sent := time.Now()
 	raw, err := ms.node.rpc.call(ctx, nodeURL(id, pathReport), nil, maxControlBody)
 	latest := receivedReport{at: time.Now()}
 	ms.noteRemoval(err)
 	if err != nil || json.Unmarshal(raw, &latest.report) != nil {
-		return
+		return latest, false
 	}
 	middle := sent.Add(latest.at.Sub(sent) / 2)
 	latest.skew = time.Unix(0, latest.Clock).Sub(middle.Round(0)) // their wall clock against ours
 	ms.reports.mu.Lock()
 	defer ms.reports.mu.Unlock()
 	ms.reports.last[id] = latest
+	return latest, true
 }
 
 // Members returns the members of the cluster: the leader's view if there is a leader that answers, else this node's.
@@ -203,6 +211,7 @@ func (ms *membership) view(ctx context.Context) []Member {
 func (m *Member) fill(latest receivedReport) {
 	m.Replica, m.Ready, m.Fault, m.Applied, m.Commit = latest.Replica, latest.Ready, latest.Fault, latest.Applied, latest.Commit
 	m.Version, m.Level, m.FreeBytes, m.Full, m.ClockSkew = latest.Version, latest.Level, latest.FreeBytes, latest.Full, latest.skew
+	m.Unreachable = latest.Unreachable
 	m.LastContact = time.Since(latest.at)
 }
 

@@ -41,6 +41,8 @@ type Node struct {
 	failover *failover
 	space    *diskSpace
 	peers    *peerServer
+	health   *health
+	mesh     *mesh
 
 	// Nil on a node without a Listener.
 	port      *port
@@ -73,6 +75,8 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n.states, n.space = &stateTransfer{node: n}, &diskSpace{node: n}
 	n.failover = &failover{node: n, suspects: make(chan string, 1)}
 	n.peers, n.groups = &peerServer{node: n}, newGroups(n)
+	n.health = &health{node: n}
+	n.mesh = &mesh{node: n, links: map[string]meshLink{}}
 	n.peers.own = n.peers.ownHandlers()
 	n.stop, n.cancel = context.WithCancel(context.Background())
 	n.applier = &applier{machine: sm, failpoint: cfg.Failpoint, faults: n.faults, stop: n.stop, configured: n.members.former.changed}
@@ -326,6 +330,7 @@ func (n *Node) watchLeadership() {
 			retry.Reset(wait.step())
 			continue
 		}
+		n.health.confirm()
 		n.settledTerm.Store(term)
 		n.caughtUp.Store(true)
 		n.cfg.Logger.Debug("raft: caught up", "term", term, "applied", n.applier.applied.Load())
@@ -344,6 +349,7 @@ func (n *Node) follow() bool {
 		n.cfg.Logger.Debug("raft: not caught up yet", "error", err)
 		return false
 	}
+	n.health.confirm()
 	n.caughtUp.Store(true)
 	n.cfg.Logger.Debug("raft: caught up", "applied", n.applier.applied.Load())
 	return true

@@ -249,6 +249,8 @@ func (n *Node) startMember() error {
 	loop := &membershipLoop{node: n}
 	n.background.Go(loop.run)
 	n.background.Go(n.failover.run)
+	n.background.Go(n.health.run)
+	n.background.Go(n.mesh.run)
 	n.background.Go(loop.discoverLoop)
 	if n.onlyVoter() {
 		n.background.Go(n.transport.electNow)

@@ -33,6 +33,7 @@ type link struct {
 type pace struct {
 	conn  net.Conn
 	ahead time.Duration // the longest delay that these writes may cause for a heartbeat
+	busy  *moment       // is set when the link delivers bytes while a write waits for it
 
 	written int64
 	granted int64 // bytes that may be written without checking the link again
@@ -77,6 +78,9 @@ func (p *pace) allowance(want int64) (int64, error) {
 		now = time.Now()
 		acked := p.written - l.inFlight
 		p.measure(now, acked, l, pause > minPause)
+		if acked > last && pause > minPause {
+			p.busy.set(now)
+		}
 		if acked > last {
 			last, moved = acked, now
 			p.extend(now)

@@ -46,6 +46,7 @@ type port struct {
 	refuse func(id string) bool
 	lost   func(id string) // called when a Raft stream from a node has ended
 	active sync.WaitGroup
+	busy   moment // see pace.busy
 
 	mu             sync.Mutex
 	handshakes     map[string]int // in progress, by remote host
@@ -241,7 +242,7 @@ func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 	tracked := &trackedConn{Conn: conn, port: p, lane: lane}
 	if lane != laneQuick {
 		limitUnsent(conn)
-		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat}
+		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat, busy: &p.busy}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

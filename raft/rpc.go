@@ -78,6 +78,14 @@ func newRPC(p *port, handler http.Handler, address func(id string) (string, bool
 	return r
 }
 
+// unpooled returns a copy of r that opens a new connection for each call.
+func (r *rpc) unpooled() *rpc {
+	single := *r
+	single.client = &http.Client{CheckRedirect: r.client.CheckRedirect,
+		Transport: &http.Transport{DialTLSContext: r.dial, Protocols: r.server.Protocols, DisableKeepAlives: true}}
+	return &single
+}
+
 func (r *rpc) serve() {
 	_ = r.server.Serve(rpcListener{port: r.port, closed: make(chan struct{}), once: new(sync.Once)})
 }

@@ -57,6 +57,8 @@ type transport struct {
 
 	mu            sync.Mutex
 	lastHeartbeat map[hraft.ServerID]time.Time // time of the last successful heartbeat
+
+	failedAppends sync.Map // by node, the term of its latest append if that has failed
 }
 
 var (
@@ -197,13 +199,23 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
 	case err != nil:
+		t.failedAppends.Store(id, args.Term)
 		t.untilReached(id)
 	case !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term:
 		// The follower could not store the entries, for example because its disk is full.
+		t.failedAppends.Store(id, args.Term)
 		resp.NoRetryBackoff = true
 		t.pause(refusedPause)
+	default:
+		t.failedAppends.Delete(id)
 	}
 	return err
+}
+
+// appendFailed reports whether the latest append to a node has failed, in the given term.
+func (t *transport) appendFailed(id hraft.ServerID, term uint64) bool {
+	failedIn, _ := t.failedAppends.Load(id)
+	return failedIn == term
 }
 
 // bounded returns the entries that fit into one RPC. The library continues after the last entry in
@@ -286,6 +298,7 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 		}
 		return err
 	}
+	t.failedAppends.Delete(id)
 	err := t.sendState(id, target, args, resp, data)
 	if err != nil && !errors.Is(err, errMoved) {
 		t.untilReached(id)
