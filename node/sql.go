@@ -35,6 +35,7 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 	if l := open[config.ListenSQL]; l != nil {
 		server := pgwire.New(pgwire.Config{
 			Databases:      n.Store,
+			Node:           n.Raft,
 			Auth:           authenticator,
 			TLS:            n.certs.Keyring.Server(),
 			Logger:         n.Log,

@@ -61,3 +61,17 @@ func (e *executor) checkAccess(s *statement) error {
 	}
 	return refusal
 }
+
+// isStandby reports whether clients that look for a writable server should choose another node.
+func (s *Server) isStandby() bool { return s.cfg.Node != nil && s.cfg.Node.Serving() != nil }
+
+// shownSettings returns the session's settings as its client reads them. A standby's are read-only,
+// for target_session_attrs. A write is still attempted, since an election may be about to end.
+func (n *session) shownSettings() map[string]string {
+	if !n.server.isStandby() {
+		return n.settings
+	}
+	shown := with(n.settings, "transaction_read_only", "on")
+	shown["in_hot_standby"] = "on"
+	return shown
+}

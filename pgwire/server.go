@@ -61,6 +61,9 @@ type Config struct {
 	MaxConnections int    // 0: [MaxConnections]; negative: any number
 	MaxPerUser     int    // 0: [MaxPerUser]; negative: any number
 	SpoolDir       string // for rows that clients fetch in pieces; empty: the system's
+	// Node, if set, says whether clients should write here. While it returns an error, the server
+	// describes itself as a standby. It must not block.
+	Node interface{ Serving() error }
 }
 
 // Server serves PostgreSQL protocol connections.

@@ -23,7 +23,7 @@ type transaction struct {
 // inTransaction adds the state of the session and its transaction to a statement.
 func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c := &e.tx.context
-	c.Received, c.Settings = time.Now().UnixMicro(), e.n.settings
+	c.Received, c.Settings = time.Now().UnixMicro(), e.n.shownSettings()
 	if e.tx.started = e.n.sql.Status() != database.TxIdle; !e.tx.started {
 		c.Began = c.Received
 	}

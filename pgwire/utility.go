@@ -155,7 +155,7 @@ var defaults = map[string]string{
 	"statement_timeout": "0", "lock_timeout": "0", "max_identifier_length": "63",
 	"max_index_keys": "32", "bytea_output": "hex", "lc_collate": "C", "lc_ctype": "C",
 	"extra_float_digits": "1", "client_min_messages": "notice", "server_version_num": "150000",
-	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed),
+	"trivet.consistency": "session", "trivet.dialect": string(pgsql.Mixed), "in_hot_standby": "off",
 }
 
 func (n *session) allSettings() map[string]string {
@@ -165,7 +165,7 @@ func (n *session) allSettings() map[string]string {
 			all[name], _ = pgsetting.Value(n.settings, name)
 		}
 	}
-	maps.Copy(all, n.settings)
+	maps.Copy(all, n.shownSettings())
 	n.showIsolation(all)
 	if declared := n.executor.declared; declared == pgsql.PostgreSQL || declared == pgsql.SQLite {
 		all["trivet.dialect"] = string(declared)

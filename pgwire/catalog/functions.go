@@ -25,7 +25,7 @@ var invariants = []struct {
 		pg_collation_is_visible pg_opclass_is_visible pg_opfamily_is_visible has_table_privilege
 		has_schema_privilege has_database_privilege has_column_privilege has_any_column_privilege
 		has_sequence_privilege has_function_privilege`},
-	{"bool", false, `pg_is_in_recovery pg_relation_is_publishable pg_indexam_has_property
+	{"bool", false, `pg_relation_is_publishable pg_indexam_has_property
 		pg_index_column_has_property pg_is_other_temp_schema pg_is_wal_replay_paused`},
 	{"text", "UTF8", "pg_encoding_to_char getdatabaseencoding"},
 	{"int4", 6, "pg_char_to_encoding"},
