@@ -12,6 +12,7 @@ import (
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/control"
+	"trivet/node/internal/steering"
 )
 
 // declare returns all features. Pages are mounted, and findings reported, in this order.
@@ -46,6 +47,7 @@ func (n *Node) declare() []feature.Part {
 		n.backups.Feature(),
 		n.certs.Feature(),
 		n.cluster.Feature(),
+		steering.Feature(n.cluster, n.front),
 		n.doctor.Feature(),
 		n.integrity.Feature(),
 		n.jobs.Feature(),

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"net/netip"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +32,7 @@ import (
 	"trivet/node/doctor"
 	"trivet/node/fetching"
 	"trivet/node/integrity"
+	"trivet/node/internal/front"
 	"trivet/node/jobs"
 	"trivet/node/journal"
 	"trivet/node/manage"
@@ -68,6 +70,7 @@ type Node struct {
 // parts holds the components from the subpackages, in dependency order.
 type parts struct {
 	metrics   *metrics.Metrics
+	front     *front.Front
 	jobs      *jobs.Runner
 	journal   *journal.Journal
 	notifier  *notify.Notifier
@@ -211,10 +214,11 @@ func (n *Node) makeParts() {
 		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation),
 		InContact: func() bool { return r.Raft.InContact() }}) // the log is not open yet
 	n.translateSQL()
+	n.front = front.New(r.Settings.ProxyProtocol, r.Log)
 	n.jobs = jobs.NewRunner()
 	n.journal = journal.New(r)
 	n.notifier = notify.New(r)
-	n.cluster = cluster.New(r, n.ready)
+	n.cluster = cluster.New(r, n.serving)
 	n.integrity = integrity.New(r, n.journal, n.jobs)
 	n.certs = certs.New(r, n.cluster)
 	n.cluster.Certificates = n.certs
@@ -280,4 +284,16 @@ func (n *Node) ready() error {
 		return errNoLogins
 	}
 	return nil
+}
+
+// serving returns nil if clients should be sent to this node, and otherwise the reason.
+func (n *Node) serving() error { return cmp.Or(n.Raft.Serving(), n.ready()) }
+
+// answerCheck is like serving, for a request to /readyz.
+func (n *Node) answerCheck(from netip.Addr) error {
+	err := n.serving()
+	if err == nil {
+		n.front.NoteCheck(from)
+	}
+	return err
 }

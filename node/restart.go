@@ -40,6 +40,19 @@ func (n *Node) resign(ctx context.Context) {
 	}
 }
 
+// divertClients turns readiness off and gives up leadership. If a balancer follows readiness and has
+// another node to choose, this one serves as usual until the balancer has had time to notice.
+func (n *Node) divertClients(ctx context.Context) {
+	wait := n.front.Watched() && !n.Raft.Single() && n.Raft.Ready() == nil
+	noticed := time.After(n.Settings.DrainTime())
+	n.web.Drain()
+	n.Raft.Drain()
+	n.resign(ctx)
+	if wait {
+		<-noticed
+	}
+}
+
 // clientPorts returns the listeners to serve, and those that can be handed over to the next
 // process. The cluster listener is never handed over: other nodes learn from a refused connection
 // that this node is down.
@@ -51,6 +64,9 @@ func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener)
 			port := handover.NewListener(tcp)
 			open[name], ports = port, append(ports, port)
 		}
+	}
+	for name, l := range open {
+		open[name] = n.front.Listen(name, l)
 	}
 	return open, ports
 }
@@ -65,7 +81,6 @@ func (n *Node) handOver(ctx context.Context, ports []*handover.Listener) {
 			n.Log.Warn("cannot hand over a port; it is closed until the next start", "port", port.Addr(), "error", err)
 		}
 	}
-	n.web.Drain()
 	ctx, cancel := context.WithTimeout(ctx, n.Settings.DrainTime())
 	defer cancel()
 	for _, port := range ports {

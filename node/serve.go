@@ -66,7 +66,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	case <-ctx.Done():
 		n.Log.Info("stopping")
 		run.ending.Store(true)
-		n.resign(background)
+		n.divertClients(background)
 		n.handOver(background, ports)
 	case err = <-run.failed:
 	}

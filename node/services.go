@@ -31,6 +31,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	webServer, err := web.NewServer(web.Config{
 		Logger:     n.Log,
 		Ready:      n.ready,
+		Serving:    n.answerCheck,
 		Single:     n.Raft.Single,
 		Room:       n.Room,
 		Collectors: slices.Concat(n.metrics.Collectors, n.gauges()),

@@ -12,13 +12,30 @@ func healthz(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, "ok")
 }
 
-// readyz reports whether the node is ready, or why not. A node with a full disk counts as ready,
-// because users must still reach it to read and delete mail.
-func readyz(ready, room func() error) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) {
-		if err := ready(); err != nil {
+// ifServing calls next if the node is ready, and otherwise answers with the reason. A balancer can
+// ask for 404 from a node that is stopping: HAProxy then lets its sessions finish.
+func (s *Server) ifServing(cfg Config, next http.HandlerFunc) http.HandlerFunc {
+	serving := cfg.Serving
+	if serving == nil {
+		serving = func(netip.Addr) error { return cfg.Ready() }
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		switch err := serving(remoteIP(r)); {
+		case err == nil:
+			next(w, r)
+		case s.draining.Load() && r.URL.Query().Get("stopping") == "404":
+			answer(w, http.StatusNotFound, err.Error())
+		default:
 			answer(w, http.StatusServiceUnavailable, err.Error())
-		} else if err := noMail(room); err != nil {
+		}
+	}
+}
+
+// readyz reports that the node is ready. A node with a full disk counts as ready,
+// because users must still reach it to read and delete mail.
+func readyz(room func() error) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if err := noMail(room); err != nil {
 			answer(w, http.StatusOK, "ready, but no mail is accepted: "+err.Error())
 		} else {
 			answer(w, http.StatusOK, "ready")
@@ -28,13 +45,9 @@ func readyz(ready, room func() error) http.HandlerFunc {
 
 // readyzMail reports whether the node accepts mail, or why not, for a load balancer that routes
 // only mail.
-func readyzMail(ready, room func() error) http.HandlerFunc {
+func readyzMail(room func() error) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
-		err := ready()
-		if err == nil {
-			err = noMail(room)
-		}
-		if err != nil {
+		if err := noMail(room); err != nil {
 			answer(w, http.StatusServiceUnavailable, err.Error())
 			return
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -40,9 +41,11 @@ const maxFrameBytes = 16 << 10
 // Config configures a [Server].
 type Config struct {
 	Logger *slog.Logger // nil: nothing is logged
-	// Ready returns the reason why the node is not ready, or nil. It is called for each /readyz and
+	// Ready returns the reason why the node is not ready, or nil. It is called for each request and
 	// must not block.
 	Ready func() error
+	// Serving, if set, answers /readyz in place of Ready. It gets the address that asks.
+	Serving func(from netip.Addr) error
 	// Single, if set, reports whether this is the only node. It must not block.
 	Single func() bool
 	// Room returns the reason why a ready node accepts no mail, or nil. It must not block. If Room
@@ -109,7 +112,7 @@ func NewServer(cfg Config) (*Server, error) {
 		}
 	}
 	s := &Server{silent: map[net.Conn]struct{}{}, connections: make(slots, withinFileLimit(MaxConnections))}
-	mux := newMux(cfg, registry)
+	mux := s.newMux(cfg, registry)
 	if cfg.Store != nil {
 		shell, err := newShell(cfg, mux)
 		if err != nil {
@@ -126,12 +129,12 @@ func NewServer(cfg Config) (*Server, error) {
 	protect := protection.Handler
 	handler := protect(mux)
 	if cfg.Hosts != nil {
-		pageless := newMux(cfg, registry)
+		pageless := s.newMux(cfg, registry)
 		pageless.HandleFunc("/", unknownHost)
 		handler = byHost(cfg.Hosts, handler, protect(pageless))
 	}
 	s.http = &http.Server{
-		Handler:           s.lastIfDraining(challengeFirst(cfg.Challenge, handler)),
+		Handler:           s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, handler)),
 		ReadHeaderTimeout: ReadHeaderTimeout,
 		ReadTimeout:       ReadTimeout,
 		WriteTimeout:      WriteTimeout,
@@ -187,11 +190,11 @@ func (s *Server) dropSilent() {
 // Shell returns the shell on which pages are mounted, or nil if the server has no pages.
 func (s *Server) Shell() *Shell { return s.shell }
 
-func newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
+func (s *Server) newMux(cfg Config, registry *prometheus.Registry) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", healthz)
-	mux.HandleFunc("GET /readyz", readyz(cfg.Ready, cfg.Room))
-	mux.HandleFunc("GET /readyz/mail", readyzMail(cfg.Ready, cfg.Room))
+	mux.HandleFunc("GET /readyz", s.ifServing(cfg, readyz(cfg.Room)))
+	mux.HandleFunc("GET /readyz/mail", s.ifServing(cfg, readyzMail(cfg.Room)))
 	mux.Handle("GET /metrics", privateOnly(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: MaxScrapes,
@@ -233,9 +236,12 @@ func (s *Server) ServeTLS(l net.Listener) error {
 // with a request in transit.
 func (s *Server) Drain() { s.draining.Store(true) }
 
-func (s *Server) lastIfDraining(next http.Handler) http.Handler {
+// closeIfLeaving ends keep-alive while the node drains or is not ready. A browser would otherwise stay
+// with a node that is cut off, although its name now leads to another.
+func (s *Server) closeIfLeaving(ready func() error, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.draining.Load() && r.Header.Get("Upgrade") == "" {
+		leaving := s.draining.Load() || ready != nil && ready() != nil
+		if leaving && r.Header.Get("Upgrade") == "" {
 			w.Header().Set("Connection", "close") // GOAWAY in HTTP/2
 		}
 		next.ServeHTTP(w, r)

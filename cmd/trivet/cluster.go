@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	failovercmd "trivet/internal/feature/failover/cmd"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -29,6 +30,7 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 			"Remove a node from the cluster permanently", cli.PrintRemoved),
 		cli.DeclaredAs[control.Named](c.Invocation, "cluster.transfer", "transfer [NODE]",
 			"Transfer leadership to a node, or to the most suitable one", printNewLeader),
+		failovercmd.Command(c.Invocation),
 		c.recoverCommand(),
 		c.skipCommand(),
 	)

@@ -28,6 +28,9 @@ func statusText(w io.Writer, s cluster.Status) {
 		fmt.Fprintf(w, "quorum\t%d of %d voting nodes are healthy; %d more may fail\n", q.Healthy,
 			q.Voters, q.FailureTolerance)
 	}
+	for _, l := range s.Quorum.BrokenLinks {
+		fmt.Fprintf(w, "broken link\t%s cannot connect to %s; its log says why\n", l.From, l.To)
+	}
 	if s.ServiceName != "" {
 		fmt.Fprintf(w, "service\t%s\n", s.ServiceName)
 	}

@@ -61,7 +61,7 @@ const closeTimeout = 15 * time.Second
 
 // stopLimit returns how long a node may take to stop.
 func stopLimit(s config.Settings) time.Duration {
-	return s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
+	return 2*s.DrainTime() + time.Duration(s.ShutdownTimeout) + closeTimeout
 }
 
 // exitIfStuck dumps all goroutine stacks and exits if closed is not closed within limit. This is

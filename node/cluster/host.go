@@ -32,7 +32,7 @@ func (m *Membership) Self() Host {
 	h := Host{
 		Node:      m.ID(),
 		Name:      strings.ToLower(m.Hostname()),
-		Addresses: config.PublicAddresses(),
+		Addresses: slices.DeleteFunc(config.PublicAddresses(), m.Settings.VirtualAddress.Contains),
 	}
 	h.Key, h.Trusted = m.Certificates.Standing(h.Name)
 	return h

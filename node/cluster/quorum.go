@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -21,11 +23,20 @@ type Quorum struct {
 	Healthy int `json:"healthy"`
 	// how many more voters may fail before mail stops
 	FailureTolerance int `json:"failure_tolerance"`
+	// connections between voters that cannot be opened
+	BrokenLinks []Link `json:"broken_links,omitempty"`
 
 	Missing []string `json:"-"` // unhealthy nodes, including non-voters
 }
 
-// QuorumOf counts the voters among members, and those that are healthy.
+// Link is a connection from one node to another.
+type Link struct {
+	From string `json:"from"`
+	To   string `json:"to"`
+}
+
+// QuorumOf counts the voters among members, and those that are healthy. Only voters that can all
+// connect to each other count towards the failure tolerance.
 func QuorumOf(members []raft.Member) (q Quorum) {
 	for _, m := range members {
 		votes, healthy := m.Role != raft.RoleLearner, m.Ready && m.LagTime <= lagWarning
@@ -39,8 +50,40 @@ func QuorumOf(members []raft.Member) (q Quorum) {
 			q.Missing = append(q.Missing, m.ID)
 		}
 	}
-	q.FailureTolerance = max(q.Healthy-(q.Voters/2+1), 0)
+	q.BrokenLinks = brokenLinks(members)
+	connected := q.Healthy - fewestToExclude(linksWithout(q.BrokenLinks, q.Missing...))
+	q.FailureTolerance = max(connected-(q.Voters/2+1), 0)
 	return q
+}
+
+// brokenLinks returns the links that fail between voters that are in contact.
+func brokenLinks(members []raft.Member) (broken []Link) {
+	voters := slices.DeleteFunc(slices.Clone(members), func(m raft.Member) bool {
+		return m.Role == raft.RoleLearner || !m.InContact()
+	})
+	for _, from := range voters {
+		for _, to := range voters {
+			if slices.Contains(strings.Fields(from.Unreachable), to.ID) {
+				broken = append(broken, Link{from.ID, to.ID})
+			}
+		}
+	}
+	return broken
+}
+
+// fewestToExclude returns how many nodes must be left out so that no broken link remains.
+func fewestToExclude(broken []Link) int {
+	if len(broken) == 0 {
+		return 0
+	}
+	return 1 + min(fewestToExclude(linksWithout(broken, broken[0].From)),
+		fewestToExclude(linksWithout(broken, broken[0].To)))
+}
+
+func linksWithout(links []Link, nodes ...string) []Link {
+	return slices.DeleteFunc(slices.Clone(links), func(l Link) bool {
+		return slices.Contains(nodes, l.From) || slices.Contains(nodes, l.To)
+	})
 }
 
 // quorumMetrics exports the leader's view of the quorum, with one query for all its metrics.

@@ -51,3 +51,24 @@ func TestQuorum(t *testing.T) {
 		}
 	}
 }
+
+func TestBrokenLinksLowerTheTolerance(t *testing.T) {
+	for _, test := range []struct {
+		unreachable []string // from a, b, c…
+		tolerance   int
+	}{
+		{[]string{"", "c", ""}, 0},
+		{[]string{"", "removed", ""}, 1},
+		{[]string{"b", "a", "", "", ""}, 1},
+		{[]string{"e", "e", "e", "e", "a b c d"}, 1},
+		{[]string{"b", "", "d", "", ""}, 0},
+	} {
+		var members []raft.Member
+		for i, ids := range test.unreachable {
+			members = append(members, raft.Member{ID: "abcde"[i : i+1], Role: raft.RoleVoter, Ready: true, Unreachable: ids})
+		}
+		if q := QuorumOf(members); q.FailureTolerance != test.tolerance {
+			t.Errorf("%q: %+v", test.unreachable, q)
+		}
+	}
+}

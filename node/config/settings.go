@@ -27,6 +27,8 @@ type Settings struct {
 	Hostname        Text
 	ClusterAddress  Text
 	Listen          ListenMap
+	ProxyProtocol   egress.Networks
+	VirtualAddress  egress.Networks
 	TLSCert         Text
 	TLSKey          Text
 	LogLevel        Level
@@ -186,6 +188,10 @@ func (s *Settings) Keys() []Key {
 		{KeyListen, "listeners to open: smtp, submission, submissions, imap, imaps, http, https, " +
 			"sql, cluster, proxy, proxy-tls, pop3, pop3s, sieve; a name left out is not opened, " +
 			"port 0 picks a free one", &s.Listen},
+		{"proxy-protocol", "addresses or networks of load balancers, separated by commas; " +
+			"they must send a PROXY header, and nobody else may", &s.ProxyProtocol},
+		{"virtual-address", "addresses that move between the nodes, and so are left out of " +
+			"this node's DNS records", &s.VirtualAddress},
 		{"tls-cert", "PEM file of a certificate and its chain, read again when it changes; " +
 			"without it the cluster's own", &s.TLSCert},
 		{"tls-key", "PEM file of the certificate's key", &s.TLSKey},
@@ -373,6 +379,6 @@ func NewNodeID() Text {
 // DemoDomain is the demo's domain. It is reserved, so it cannot exist in the public DNS (RFC 2606).
 const DemoDomain = "demo.example"
 
-// DrainTime is how long a node that has handed its ports over serves its connections as usual,
-// before ShutdownTimeout begins.
+// DrainTime is how long a stopping node serves as usual before ShutdownTimeout begins: once for
+// load balancers to notice, and once after it has handed its ports over.
 func (s Settings) DrainTime() time.Duration { return time.Duration(s.ShutdownTimeout) / 4 }

@@ -15,7 +15,7 @@ import (
 // quorum reports how many more nodes may fail.
 func (d *checkup) quorum(ctx context.Context) []health.Finding {
 	f := health.Finding{Check: health.Say("quorum"), Status: health.OK}
-	if err := d.node.Raft.Ready(); errors.Is(err, raft.ErrRemoved) {
+	if err := d.node.Raft.Serving(); errors.Is(err, raft.ErrRemoved) {
 		f.Status = health.Fail
 		f.Found = health.Say("removed")
 		f.Advice = health.Say("removed-advice")
@@ -44,6 +44,8 @@ func (d *checkup) quorum(ctx context.Context) []health.Finding {
 		f.Status, f.Advice = health.Warn, health.Say("quorum-wait", health.Listed(q.Missing))
 	case len(q.Missing) > 0:
 		f.Status, f.Advice = health.Warn, health.Say("look-at", health.Listed(q.Missing))
+	case len(q.BrokenLinks) > 0:
+		f.Status, f.Advice = health.Warn, health.Say("quorum-link", q.BrokenLinks[0].From, q.BrokenLinks[0].To)
 	case q.Voters > 1 && q.Voters%2 == 0:
 		f.Status, f.Advice = health.Warn, health.Say("quorum-even")
 	}

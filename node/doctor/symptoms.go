@@ -18,8 +18,9 @@ func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Sympt
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 	d, s, unready := &checkup{node: n, in: Options{Offline: true}}, health.Symptoms{}, n.Raft.Ready()
+	broken := cluster.QuorumOf(members).BrokenLinks
 	for _, m := range members {
-		d.noteMember(s, m, unready)
+		d.noteMember(s, m, unready, broken)
 	}
 	s.Note(health.About(health.Clock, n.ID()), gatepart.ClockFindings(n.Gate.Clock.Status())...)
 	s.Note(health.About(health.Search, n.ID()), d.searchIndex(ctx)...)
@@ -47,7 +48,7 @@ func (n *Node) Symptoms(ctx context.Context, members []raft.Member) health.Sympt
 }
 
 // noteMember checks one node. unready is the reason why the local node is not ready, or nil.
-func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
+func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error, broken []cluster.Link) {
 	if m.InContact() {
 		s.Note(health.About(health.Disk, m.ID), d.diskOf(m)...)
 		s.Note(health.About(health.Clock, m.ID),
@@ -55,6 +56,7 @@ func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
 	}
 	f := health.Finding{Check: health.Say("member", m.ID), Status: health.Fail,
 		Advice: health.Say("member-advice", m.ID)}
+	link := slices.IndexFunc(broken, func(l cluster.Link) bool { return l.From == m.ID })
 	switch {
 	case !m.InContact():
 		f.Found = health.Say("member-silent")
@@ -62,6 +64,8 @@ func (d *checkup) noteMember(s health.Symptoms, m raft.Member, unready error) {
 		return // these findings have their own alert topics
 	case len(cluster.QuorumOf([]raft.Member{m}).Missing) > 0:
 		f.Found = health.Say("member-unready")
+	case link >= 0:
+		f.Found = health.Say("quorum-link", m.ID, broken[link].To)
 	default:
 		f.Status = health.OK
 	}

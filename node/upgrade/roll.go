@@ -101,7 +101,7 @@ func (u *Upgrade) await(
 	return cluster.Status{}, ctx.Err()
 }
 
-// healthy fails unless every node is ready and has caught up.
+// healthy fails unless every node is ready, has caught up and can connect to the others.
 func (u *Upgrade) healthy(ctx context.Context) (s cluster.Status, err error) {
 	if err := control.NewClient(u.Dir).Ask(ctx, "status", control.Nothing{}, &s); err != nil {
 		return s, err
@@ -116,6 +116,9 @@ func (u *Upgrade) healthy(ctx context.Context) (s cluster.Status, err error) {
 		if !n.Ready || !heard || n.Version == "" || n.LagSeconds > maxLag.Seconds() {
 			return s, fmt.Errorf("node %s is not ready; see 'trivet cluster status'", n.ID)
 		}
+	}
+	if broken := s.Quorum.BrokenLinks; len(broken) > 0 {
+		return s, fmt.Errorf("node %s cannot connect to %s; see its log", broken[0].From, broken[0].To)
 	}
 	return s, nil
 }

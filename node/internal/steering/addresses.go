@@ -1,0 +1,98 @@
+package steering
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"trivet/node/cluster"
+	"trivet/node/internal/dnsprovider"
+	"trivet/node/zone"
+	"trivet/raft"
+)
+
+// usualTTL is the TTL of the service name's addresses, in seconds.
+const usualTTL = 60
+
+// nodeAddresses returns the addresses at which clients reach each member, by its ID.
+func (p part) nodeAddresses(ctx context.Context, members []raft.Member) (map[string][]netip.Addr, error) {
+	hosts, err := p.Hosts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := map[string][]netip.Addr{}
+	for _, h := range hosts {
+		i := slices.IndexFunc(members, func(m raft.Member) bool { return m.ID == h.Node })
+		if i < 0 {
+			continue
+		}
+		if all[h.Node], err = p.addressesOf(ctx, h, members[i]); err != nil {
+			return nil, fmt.Errorf("find the address of node %s: %w", h.Node, err)
+		}
+	}
+	return all, nil
+}
+
+// addressesOf returns a node's public addresses. Behind NAT only its host name tells them, and in a
+// private network its cluster address stands in.
+func (p part) addressesOf(ctx context.Context, h cluster.Host, m raft.Member) ([]netip.Addr, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	all := slices.Clone(h.Addresses)
+	if !slices.ContainsFunc(all, netip.Addr.Is4) && h.Name != p.ServiceName() {
+		found, err := p.Resolver.LookupNetIP(ctx, "ip4", h.Name)
+		if err != nil && !zone.IsNotFound(err) && p.Settings.Resolver != "off" {
+			return nil, err
+		}
+		all = append(all, found...)
+	}
+	if len(all) > 0 {
+		return all, nil
+	}
+	ip, err := clusterIP(ctx, m.Address)
+	return []netip.Addr{ip}, err
+}
+
+// addressSet holds the A and AAAA records of a name.
+type addressSet struct {
+	provider  dnsprovider.Provider
+	name      string
+	published []netip.Addr
+	ttl       int
+}
+
+// readSet asks the provider of a name for its addresses. found is false if it has no provider.
+func (p part) readSet(ctx context.Context, name string) (set addressSet, found bool, err error) {
+	set = addressSet{name: name, ttl: usualTTL}
+	providers := dnsprovider.Store{State: p.Store, NewResolver: p.NewResolver}
+	if set.provider, found, err = providers.For(ctx, name); !found {
+		return set, false, err
+	}
+	records, err := set.provider.Records(ctx, []string{name})
+	for _, r := range records {
+		if ip, err := netip.ParseAddr(r.Value); err == nil && r.IsAddress() {
+			set.published = append(set.published, ip)
+			set.ttl = r.TTL
+		}
+	}
+	return set, true, err
+}
+
+func (s addressSet) change(ctx context.Context, remove, add []netip.Addr) error {
+	return s.provider.Change(ctx, s.records(remove), s.records(add))
+}
+
+func (s addressSet) records(addresses []netip.Addr) (records []dnsprovider.Record) {
+	for _, ip := range addresses {
+		records = append(records, dnsprovider.Record{Name: s.name, Type: recordType(ip), Value: ip.String(), TTL: s.ttl})
+	}
+	return records
+}
+
+func recordType(ip netip.Addr) string {
+	if ip.Is4() {
+		return "A"
+	}
+	return "AAAA"
+}
