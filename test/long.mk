@@ -1,6 +1,6 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
-.PHONY: fuzz nemesis powercut queue big memory tier sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
+.PHONY: fuzz nemesis failover powercut queue big memory tier sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
 
 LONG := TRIVET_LONG=1 $(TEST) -timeout 4h -p 1 -parallel 1 -v -run
 NPM_INSTALL := npm install --ignore-scripts --no-audit --no-fund --prefix
@@ -17,6 +17,9 @@ fuzz: ## run each fuzzer for FUZZTIME (20s)
 
 nemesis: build ## torment three nodes for ten minutes while mail comes in, and again under SQL
 	TRIVET_NEMESIS=10m $(LONG) '^(TestNemesis|TestNemesisOfSQLMail|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test/cluster ./test/sql
+
+failover: build ## put each node through each fault, and report the clients' longest gaps (needs root): ONLY=haproxy, keepalived or dns
+	$(LONG) '^TestFailover$$/$(ONLY)' ./test/cluster
 
 powercut: build ## cut the power of a node 60 times under SMTP, IMAP and SQL
 	$(LONG) '^TestPowerCut$$' ./test/cluster

@@ -60,8 +60,14 @@ type Server struct {
 // and the given lines of a zone file.
 func Start(t *testing.T, zones map[string][]string) *Server {
 	t.Helper()
+	return StartAt(t, freeAddress(t), zones)
+}
+
+// StartAt is like [Start] at a given IP:PORT, for a test that has its own network.
+func StartAt(t *testing.T, address string, zones map[string][]string) *Server {
+	t.Helper()
 	program, dir := need.Program(t, "knotd"), t.TempDir()
-	s := &Server{Address: freeAddress(t), t: t}
+	s := &Server{Address: address, t: t}
 	text := fmt.Sprintf(configuration, strings.Replace(s.Address, ":", "@", 1), dir)
 	for zone, lines := range zones {
 		text += "  - domain: " + zone + "\n"

@@ -23,9 +23,10 @@ type Network struct {
 	t      testing.TB
 	prefix string // of the names of what it makes
 	size   int
+	subnet string
 }
 
-// Subnet is that of every network.
+// Subnet is that of [NewNetwork].
 const Subnet = "10.231.0"
 
 // networks counts them, for their names.
@@ -34,10 +35,15 @@ var networks atomic.Int32
 // NewNetwork makes a network, or skips the test.
 func NewNetwork(t testing.TB, size int) *Network {
 	t.Helper()
+	return newNetwork(t, size, Subnet)
+}
+
+func newNetwork(t testing.TB, size int, subnet string) *Network {
+	t.Helper()
 	need.Root(t)
 	need.Program(t, "ip")
 	w := &Network{t: t, prefix: fmt.Sprintf("trivet-%d-%d", os.Getpid(), networks.Add(1)),
-		size: size}
+		size: size, subnet: subnet}
 	t.Cleanup(w.remove)
 	need.Kernel(t, "network namespaces", w.build())
 	return w
@@ -71,7 +77,7 @@ func (w *Network) hub() string                { return w.prefix + "hub" }
 func (w *Network) link(command string) string { return "-n " + w.hub() + " link " + command }
 func (w *Network) Namespace(i int) string     { return fmt.Sprintf("%sn%d", w.prefix, i) }
 func (w *Network) cable(i int) string         { return fmt.Sprintf("cable%d", i) }
-func (w *Network) Addr(i int) string          { return fmt.Sprintf("%s.%d", Subnet, i+1) }
+func (w *Network) Addr(i int) string          { return fmt.Sprintf("%s.%d", w.subnet, i+1) }
 func (w *Network) blackhole(j int) string     { return "blackhole " + w.Addr(j) + "/32" }
 
 // Must fails the test when the command does.
@@ -90,6 +96,24 @@ func (w *Network) mute(from, to int) {
 }
 func (w *Network) unmute(from, to int) {
 	w.Must("-n " + w.Namespace(from) + " route del " + w.blackhole(to))
+}
+
+// Unplug takes a machine off the network, until undo is called.
+func (w *Network) Unplug(i int) (undo func()) {
+	w.cut(i)
+	return func() { w.heal(i) }
+}
+
+// Separate drops the packets between a machine and some others, until undo is called.
+func (w *Network) Separate(i int, others ...int) (undo func()) {
+	each := func(change func(from, to int)) {
+		for _, other := range others {
+			change(i, other)
+			change(other, i)
+		}
+	}
+	each(w.mute)
+	return func() { each(w.unmute) }
 }
 
 // thin makes the cable of a node carry little, one way: what it says to the others.

@@ -6,6 +6,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -26,6 +27,25 @@ func (p *Postfix) Drain() {
 	if holds("deferred") {
 		p.t.Fatal("Postfix could not deliver")
 	}
+}
+
+// Deliver makes Postfix retry every second, until its queue is empty or the test ends.
+func (p *Postfix) Deliver() {
+	for flushed := time.Now(); p.hasMail() && p.t.Context().Err() == nil; time.Sleep(50 * time.Millisecond) {
+		if time.Since(flushed) > time.Second {
+			_ = Run(p.t, "postqueue", "-c", filepath.Join(p.dir, "config"), "-f") // repeated if it fails
+			flushed = time.Now()
+		}
+	}
+}
+
+// hasMail looks at the queues in the order in which a message moves through them.
+func (p *Postfix) hasMail() bool {
+	return slices.ContainsFunc([]string{"incoming/*", "active/*", "deferred/*/*", "incoming/*", "active/*"},
+		func(queue string) bool {
+			files, _ := filepath.Glob(filepath.Join(p.dir, "queue", queue))
+			return len(files) > 0
+		})
 }
 
 // Postfix is an instance of Debian's Postfix with a folder of its own.
