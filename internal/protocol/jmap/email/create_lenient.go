@@ -18,7 +18,7 @@ import (
 // isUnset reports whether a property is null, or an empty value that stands for null.
 func isUnset(name string, value json.RawMessage) bool {
 	switch name {
-	case "textBody", "htmlBody", "attachments", "subParts", "headers":
+	case "textBody", "htmlBody", "attachments", "subParts":
 		if len(bytes.Trim(value, "[] \t\r\n")) == 0 {
 			return true
 		}

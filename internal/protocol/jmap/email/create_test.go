@@ -79,7 +79,7 @@ func TestHabitsOfClients(t *testing.T) {
 	for _, c := range [][2]string{
 		{`"bodyValues":{"t":{"value":"ä\nb","charset":"utf-8","size":4}},` + text, text},
 		{`"textBody":[{"partId":"t","charset":"us-ascii","size":1,"blobId":"old","subParts":[],"cid":""}]`, text},
-		{`"bodyStructure":{"partId":"t"},"attachments":[],"htmlBody":[ ],"headers":[]`, text},
+		{`"bodyStructure":{"partId":"t"},"attachments":[],"htmlBody":[ ]`, text},
 		{`"attachments":[{"partId":"2","blobId":"b","type":"a/b","cid":"<i>"}]`, `"attachments":[{"blobId":"b","type":"a/b","cid":"i"}]`},
 		{`"attachments":[{"blobId":"b","type":""}]`, `"attachments":[{"blobId":"b"}]`},
 		{`"to":[{"email":"Bob Smith <bob@x.org>"}]`, bob},
@@ -103,8 +103,8 @@ func TestHabitsOfClients(t *testing.T) {
 
 // violations maps objects to their invalid properties.
 var violations = map[string]string{
-	`"headers":[{}],"id":"x"`:                                           "headers id",
-	`"textBody":[{"partId":"t","headers":[{}]}]`:                        "textBody/0/headers",
+	`"headers":[],"id":"x"`:                                             "headers id",
+	`"textBody":[{"partId":"t","headers":[]}]`:                          "textBody/0/headers",
 	`"subject":"a","header:SUBJECT":"b"`:                                "header:SUBJECT subject",
 	`"textBody":[{"partId":"t","cid":"a","header:Content-Id":"b"}]`:     "textBody/0/cid textBody/0/header:Content-Id",
 	`"header:From:asText":"a"`:                                          "header:From:asText",
