@@ -98,6 +98,7 @@ func filled(line string, size int) string { return strings.Repeat(line, size/len
 
 func memoryNode(t *testing.T, flags []string, accounts ...string) harness.Office {
 	o := harness.ClusterOptions{More: []string{"pop3"}, Flags: append(flags, "--egress-allow", "127.0.0.1")}
+	o.Env = func(int) []string { return []string{"GOGC="} } // the node paces its collector, as in production
 	return harness.Office{Node: harness.StartCluster(t, 1, o, accounts...).Leader()}
 }
 
@@ -149,7 +150,7 @@ func TestHeaviestRequests(t *testing.T) {
 	t.Parallel()
 	mb, limit, flags := 1_000_000, int64(1<<30), []string(nil)
 	if !need.IsLong() {
-		mb, limit, flags = 20_000, 320<<20, []string{"--request-memory", "48MiB"}
+		mb, limit, flags = 20_000, 384<<20, []string{"--request-memory", "48MiB"}
 	}
 	n := memoryNode(t, flags, "a", "b", "c", "d", "light", "sink")
 	var users []*heavyUser
