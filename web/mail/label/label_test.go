@@ -11,7 +11,7 @@ func TestNames(t *testing.T) {
 			t.Errorf("%q is %q, read as %q", name, l, l.Name())
 		}
 	}
-	for _, name := range []string{" ", "junk", "$Junk", `\Seen`, "a(b", strings.Repeat("ü", 60)} {
+	for _, name := range []string{" ", "junk", "$Junk", `\Seen`, "a(b", strings.Repeat("ü", 100)} {
 		if _, ok := New(name); ok {
 			t.Errorf("%q is a label", name)
 		}
