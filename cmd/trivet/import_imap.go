@@ -33,6 +33,7 @@ type imapImport struct {
 
 	source   migrate.IMAP // not opened: each account gets a copy
 	password string
+	client   remoteauth.Client // for --oauth
 }
 
 func (c mailboxCommands) importIMAPCommand() *cobra.Command {
@@ -99,8 +100,8 @@ func (im *imapImport) readCredentials(ctx context.Context) (err error) {
 	case im.tokenCommand != "":
 		im.source.Token = im.runTokenCommand
 	case im.oauthFile != "":
-		client := &remoteauth.Client{}
-		im.source.Token, err = client.Token, im.signIn(ctx, client)
+		im.source.Token = im.client.Token
+		err = im.signIn(ctx, &im.client)
 	default:
 		im.password, err = im.ReadPasswordLine()
 	}
@@ -138,7 +139,9 @@ func (im *imapImport) runTokenCommand(ctx context.Context, user string) (string,
 func (im *imapImport) open(ctx context.Context, user string) (*migrate.IMAP, error) {
 	src := im.source
 	src.User = user
-	return &src, remoteauth.SuggestPin(src.Open(ctx, im.password))
+	err := src.Open(ctx, im.password)
+	src.Unfiltered = im.client.Unfiltered()
+	return &src, remoteauth.SuggestPin(err)
 }
 
 // listedImport is a line of --accounts, and its result.

@@ -36,6 +36,8 @@ type IMAP struct {
 	Pin string
 	// Token, if set, returns an OAuth access token for each login, in place of the password.
 	Token func(ctx context.Context, user string) (string, error)
+	// Unfiltered says that the token overrides a Gmail user's settings, which can hide mail from IMAP.
+	Unfiltered bool
 
 	roots    *x509.CertPool // nil: the system's root certificates
 	secret   string         // the password, kept for reconnecting, or the latest token

@@ -75,6 +75,9 @@ func (im *importing) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if s, is := im.source.(*IMAP); is && s.isGmail() && !s.Unfiltered {
+		im.notes.add(gmailFilters)
+	}
 	im.plan(boxes)
 	for i := range boxes {
 		box := &boxes[i]

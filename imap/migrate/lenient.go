@@ -61,6 +61,9 @@ var (
 // Write leaves the alias of a name that cannot be quoted, so the server refuses that mailbox.
 func (c *lenientConn) Write(p []byte) (int, error) {
 	command := p
+	if string(p) == "=\r\n" { // go-imap's empty SASL response, which is valid only as an initial one
+		command = p[1:]
+	}
 	if m := examineAlias.FindSubmatch(p); m != nil {
 		if name := unalias(string(m[2])); !strings.ContainsAny(name, "\x00\r\n") {
 			command = []byte(string(m[1]) + " " + quoteIMAP(name) + "\r\n")

@@ -59,8 +59,14 @@ type bearer struct {
 
 func (b bearer) Start() (string, []byte, error) { return b.mechanism, b.response, nil }
 
-// Next acknowledges an error, so that the server ends the command (RFC 7628 section 3.2.3).
-func (bearer) Next([]byte) ([]byte, error) { return []byte{1}, nil }
+// Next acknowledges an error, so that the server ends the command: with 0x01 in OAUTHBEARER (RFC 7628
+// section 3.2.3), and with an empty line in XOAUTH2.
+func (b bearer) Next([]byte) ([]byte, error) {
+	if b.mechanism == sasl.OAuthBearer {
+		return []byte{1}, nil
+	}
+	return nil, nil
+}
 
 // Refusals by which Microsoft 365 means the session, not the command.
 var (

@@ -57,11 +57,15 @@ func (s *IMAP) Message(ctx context.Context, box *Mailbox, uid uint32, largest in
 }
 
 // Delete expunges exactly the given messages, if the mailbox still has its Validity. Without UIDs,
-// it checks that the server allows that.
+// it checks that the server allows that. At Gmail it moves them to Trash.
 func (s *IMAP) Delete(box *Mailbox, uids []uint32) error {
 	s.conn.grant(sourceTalk + sourceLine*int64(len(uids)))
 	if !s.client.Caps().Has(imap.CapUIDPlus) {
 		return errors.New("the server cannot delete single messages, because it lacks UIDPLUS")
+	}
+	trash, err := s.trashFor(box)
+	if err != nil {
+		return err
 	}
 	selected, err := s.client.Select(box.Name, nil).Wait()
 	if err != nil {
@@ -77,7 +81,9 @@ func (s *IMAP) Delete(box *Mailbox, uids []uint32) error {
 		for _, uid := range some {
 			set.AddNum(imap.UID(uid))
 		}
-		if err = s.client.Store(set, deleted, nil).Close(); err == nil {
+		if trash != "" {
+			_, err = s.client.Move(set, trash).Wait()
+		} else if err = s.client.Store(set, deleted, nil).Close(); err == nil {
 			err = s.client.UIDExpunge(set).Close()
 		}
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"golang.org/x/oauth2"
@@ -38,6 +39,27 @@ func (c *Client) withHTTP(ctx context.Context) context.Context {
 // Token returns a new access token for a user's mailbox. Tokens are not cached: a server may end a
 // session when its token expires, so each login should have one with its whole life ahead.
 func (c *Client) Token(ctx context.Context, user string) (string, error) {
+	if c.isGoogle() && c.PrivateKey != "" && c.Scope == "" {
+		c.Scope = gmailAdminScope // it stays if the domain has delegated it
+		token, err := c.request(ctx, user)
+		if err == nil {
+			return token, nil
+		}
+		c.Scope = ""
+		if !errors.Is(err, ErrDenied) {
+			return "", err
+		}
+	}
+	return c.request(ctx, user)
+}
+
+// gmailAdminScope shows a service account all labels and messages, whatever their user has set.
+const gmailAdminScope = "https://www.googleapis.com/auth/gmail.imap_admin"
+
+// Unfiltered reports whether the latest token shows all mail of a Gmail user.
+func (c *Client) Unfiltered() bool { return strings.Contains(c.Scope, gmailAdminScope) }
+
+func (c *Client) request(ctx context.Context, user string) (string, error) {
 	for tries := 1; ; tries++ {
 		token, err := c.source(c.withHTTP(ctx), user).Token()
 		if err == nil {

@@ -115,10 +115,18 @@ func TestGoogleFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	const endpoint, id = "https://oauth2.googleapis.com/token", `"client_id":"1.apps.googleusercontent.com"`
-	wantToken(t, newClient(t, fmt.Sprintf(`{"type":"service_account","client_id":"1","private_key":%q,
+	service := newClient(t, fmt.Sprintf(`{"type":"service_account","client_id":"1","private_key":%q,
 		"client_email":"move@p.iam.gserviceaccount.com"}`,
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})),
-		exchange{endpoint + ` "sub":"ann@example.org" "scope":"https://mail.google.com/"`, 200, granted}))
+		exchange{"auth/gmail.imap_admin", 401, `{"error":"unauthorized_client"}`},
+		exchange{endpoint + ` "sub":"ann@example.org" "scope":"https://mail.google.com/"`, 200, granted},
+		exchange{"auth/gmail.imap_admin", 200, granted})
+	for _, delegated := range []bool{false, true} {
+		wantToken(t, service)
+		if service.Unfiltered() != delegated {
+			t.Errorf("Unfiltered is not %v", delegated)
+		}
+	}
 	wantToken(t, newClient(t, `{"type":"authorized_user",`+id+`,"client_secret":"s","refresh_token":"R"}`,
 		exchange{endpoint + " refresh_token=R", 200, granted}))
 	web := newClient(t, `{"web":{`+id+`,"client_secret":"s","redirect_uris":["x"]}}`)

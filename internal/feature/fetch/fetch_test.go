@@ -195,6 +195,22 @@ func TestRenumberedSource(t *testing.T) {
 	f.wantLeft(1)
 }
 
+func TestMessageThatReturnsArrivesOnce(t *testing.T) {
+	f := newFixture(t)
+	f.arrive("a", "b")
+	f.add(false)
+	f.after(0, "a b", "")
+	for _, uid := range []uint32{1, 3} { // its owner archives it, and moves it back
+		r, err := f.service.open(f.ctx, &f.source)
+		f.Must(err)
+		f.Must(r.delete(f.ctx, []uint32{uid}))
+		f.Must(r.Close())
+		f.after(time.Hour, "a b", "")
+		f.arrive("a")
+		f.after(time.Hour, "a b", "")
+	}
+}
+
 func TestReusedUIDsAreComparedBeforeDeletion(t *testing.T) {
 	f := newFixture(t)
 	f.arrive("a", "b", "c")

@@ -36,7 +36,7 @@ type pass struct {
 
 	seen       map[uint32]string      // digests by UID
 	unverified map[uint32]string      // those from earlier passes, if the messages are to be deleted
-	renumbered map[string][]state.Key // the marks of other UIDVALIDITYs, by digest
+	renumbered map[string][]state.Key // the marks of messages that may return with another key, by digest
 	skipped    []string               // the reasons
 	more       bool                   // the turn ended before the last message
 }
@@ -76,7 +76,7 @@ func (p *pass) loadSeen(ctx context.Context) error {
 			p.seen[m.UID] = m.Digest
 		case len(marks)-len(forget) > maxSeen:
 			forget = append(forget, m.Key)
-		case !current:
+		default:
 			p.renumbered[m.Digest] = append(p.renumbered[m.Digest], m.Key)
 		}
 	}
