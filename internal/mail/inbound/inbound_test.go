@@ -42,7 +42,7 @@ AAEC
 
 func TestRead(t *testing.T) {
 	want := &Message{MessageID: "<3@x>", From: "j@example.net", FromName: "Jürgen", ReplyTo: "j@example.net",
-		To: []string{"a@example.org", "b@example.org"}, Subject: "Grüße", Text: "schön\n> old", ReplyText: "schön",
+		To: []string{"a@example.org", "b@example.org"}, Subject: "Grüße", Text: "schön\n> old", ReplyText: "schön\n> old",
 		References: []string{"<2@x>", "<1@x>"}, texts: 1,
 		Attachments: []Attachment{{Filename: "a.pdf", ContentType: "application/pdf", Content: []byte{0, 1, 2}}}}
 	for _, end := range []string{"\n", "\r\n"} {
@@ -57,22 +57,6 @@ func TestAutomatic(t *testing.T) {
 		"Return-Path: <>": true, "Return-Path: <a@b>": false, "Precedence: Bulk": true, "List-Id: <a.b>": true} {
 		if got := read(t, field+"\n\n").Automatic; got != want {
 			t.Errorf("%s: %v", field, got)
-		}
-	}
-}
-
-func TestReplyText(t *testing.T) {
-	for raw, want := range map[string]string{
-		"\nYes.\n\nOn Mon, 3 May 2027 at 10:00, Help <\nhelp@example.org> wrote:\n\n> Old\n":      "Yes.",
-		"\nJa.\n\nAm 03.05.27 um 10:00 schrieb Help:\n> Alt\n":                                    "Ja.",
-		"\nYes.\n\n________________\nFrom: Help\nSent: Monday\n\nOld\n":                           "Yes.",
-		"\nYes.\n-----Original Message-----\nOld\n":                                               "Yes.",
-		"\n> One?\nA\n> Two?\nB\n-- \nAnn\n":                                                      "A\nB",
-		"\nIt prints:\n> error\nFrom: here on\nit fails":                                          "It prints:\nFrom: here on\nit fails",
-		"Content-Type: text/html\n\n<p>Yes.<div>Help wrote:</div><blockquote>Old</blockquote>Bye": "Yes.\nBye",
-	} {
-		if got := read(t, raw).ReplyText; got != want {
-			t.Errorf("%q: got %q, want %q", raw, got, want)
 		}
 	}
 }

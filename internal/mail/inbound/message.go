@@ -25,14 +25,15 @@ type Message struct {
 	Subject   string   `json:"subject"`
 	Text      string   `json:"text"`       // derived from HTML if there is no plain text
 	HTML      string   `json:"html"`       // not sanitised
-	ReplyText string   `json:"reply_text"` // Text without quotations and signature
+	ReplyText string   `json:"reply_text"` // Text without the answered message and the signature
 	// References lists the ids of the messages that this one answers, nearest first.
 	References []string `json:"references"`
 	// Automatic marks mail that must not be answered automatically (RFC 3834 section 2).
 	Automatic   bool         `json:"automatic"`
 	Attachments []Attachment `json:"attachments"`
 
-	texts int // the text parts read so far
+	texts   int  // the text parts read so far
+	derived bool // Text is derived from HTML
 }
 
 // Attachment is an attached or embedded file. Its name is the sender's, and may be a path.
@@ -88,10 +89,11 @@ func fromParts(r io.ReaderAt, scanned *message.Message) (*Message, error) {
 	if err := m.addPart(r, scanned.Root); err != nil {
 		return nil, err
 	}
-	m.ReplyText = newText(m.Text)
 	if strings.TrimSpace(m.Text) == "" {
-		m.Text, m.ReplyText = textOf(m.HTML), newText(textOf(markQuotations(m.HTML)))
+		m.Text = textOf(m.HTML)
+		m.derived = true
 	}
+	m.Answers("", "")
 	return m, nil
 }
 

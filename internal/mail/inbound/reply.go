@@ -2,73 +2,191 @@ package inbound
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 
 	"golang.org/x/net/html"
 )
 
 var (
-	// separator matches a line after which only a signature or the original follows.
-	separator = regexp.MustCompile(`(?i)^(-- |-{3,} ?(original.?(message|nachricht)|ursprüngliche nachricht|` +
-		`message d.origine|mensaje original|messaggio originale) ?-{3,}\s*)$`)
-	// Outlook repeats the header of the original, and does not mark its lines.
-	fromLine = regexp.MustCompile(`^\*?(From|Von|De|Da|Van|Fra|Från|Od|От|من|发件人|差出人)\pZ*[:：]`)
-	dateLine = regexp.MustCompile(`^\*?(Sent|Date|Gesendet|Datum|Envoyé|Enviado( el)?|Fecha|Inviato|` +
-		`Verzonden|Sendt|Skickat|Wysłano|Отправлено|تاريخ الإرسال|发送时间|送信日時)\pZ*[:：]`)
-	// attribution matches "On Monday, Ann wrote:", and wrappedStart the first of its two lines.
-	attribution  = regexp.MustCompile(`(\d.*|@.*|wrote|writes|schrieb.*|écrit|escribió|scritto)\pZ*[:：]\s*$`)
-	wrappedStart = regexp.MustCompile(`^(On|Am|Le|El|Il|Op|Em) .*\d:\d\d`)
+	replySubject   = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(re|aw|sv|antw|odp|res|r|回复|答复)\pZ*[:：]`)
+	forwardSubject = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(fwd?|wg|tr|rv|enc|vb|pd|doorst|转发)\pZ*[:：]`)
+	forwardLine    = regexp.MustCompile(`(?i)^[> ]*(-{2,}.*(forwarded|weitergeleitet|transféré|reenviado|inoltrato|` +
+		`doorgestuurd|encaminhada).*--|(begin forwarded|anfang der weitergeleiteten|début du message réexpédié).*:)\s*$`)
 )
 
-// newText returns text without quoted lines, their attributions, an appended original and the
-// signature. Answers between quotations stay.
-func newText(text string) string {
-	var kept []string
-	quoting := false
-	for line := range strings.SplitSeq(text, "\n") {
-		if separator.MatchString(line) {
+// Limits on the work for one message.
+const (
+	maxLines       = 10_000 // the rest counts as one line
+	maxComparisons = 100
+	maxOriginal    = 1 << 20 // bytes that quotations are compared with
+	maxSignature   = 12      // lines; more are taken for text
+)
+
+// line is a line of a message's text.
+type line struct {
+	text   string
+	quoted bool // it begins with ">", or is in a blockquote
+}
+
+func (l line) blank() bool { return !l.quoted && strings.TrimSpace(l.text) == "" }
+
+// Answers sets ReplyText, given the text and the HTML of the message that m answers. Either is empty if
+// it is unknown. Whatever may be the writer's own words stays.
+func (m *Message) Answers(text, document string) {
+	lines := m.lines()
+	forwarded := forwardSubject.MatchString(m.Subject)
+	if !forwarded && (len(m.References) > 0 || replySubject.MatchString(m.Subject)) {
+		r := reply{Message: m, original: letters(text[:min(len(text), maxOriginal)] +
+			textOf(document[:min(len(document), maxOriginal)]))}
+		lines = r.withoutQuotations(lines)
+	}
+	if !forwarded {
+		lines = withoutSignature(lines)
+	}
+	m.ReplyText = join(lines, "\n")
+	if m.ReplyText == "" { // the answer may be inside the quotation
+		m.ReplyText = strings.TrimSpace(m.Text)
+	}
+}
+
+// reply separates the new text of a message from the message that it answers.
+type reply struct {
+	*Message
+	original    string // the letters of the answered message, if it is known
+	comparisons int
+	kept        []line
+	quoting     bool // a quotation has been removed
+	resumed     int  // the length of kept at that time
+}
+
+func (r *reply) withoutQuotations(lines []line) []line {
+	for len(lines) > 0 {
+		n := 1
+		switch {
+		case matches(forwardLine, lines[0].text):
+			return append(r.kept, lines...)
+		case lines[0].quoted:
+			for n < len(lines) && lines[n].quoted {
+				n++
+			}
+			r.addBlock(lines[:n])
+		case r.beginsOriginal(lines):
+			return trimEnd(r.kept, isRule)
+		default:
+			r.kept = append(r.kept, lines[0])
+		}
+		lines = lines[n:]
+	}
+	return r.kept
+}
+
+// addBlock keeps some quoted lines, unless they are from the answered message.
+func (r *reply) addBlock(block []line) {
+	before := trimEnd(r.kept, line.blank)
+	n, certain := attributionIn(before[r.resumed:])
+	continues := r.quoting && len(before) == r.resumed
+	if !certain && !continues && !beginsWithAttribution(block) && !r.isOriginal(before, block) {
+		r.kept = append(r.kept, block...)
+		return
+	}
+	r.kept = trimEnd(before[:len(before)-n], line.blank)
+	r.quoting = true
+	r.resumed = len(r.kept)
+}
+
+// isOriginal judges quoted lines without an attribution. If the answered message is unknown, they must
+// resume a quotation after an answer.
+func (r *reply) isOriginal(before, block []line) bool {
+	if r.original == "" {
+		return r.quoting && !matches(endsInColon, before[len(before)-1].text)
+	}
+	r.comparisons++
+	return r.comparisons <= maxComparisons && strings.Contains(r.original, letters(join(block, "")))
+}
+
+// withoutSignature removes a short signature at the end (RFC 3676 section 4.3).
+func withoutSignature(lines []line) []line {
+	lines = trimEnd(lines, line.blank)
+	for i, l := range slices.Backward(lines) {
+		if l.quoted || len(lines)-i > maxSignature || matches(forwardLine, l.text) {
 			break
 		}
-		if last := len(kept) - 1; last >= 0 && dateLine.MatchString(line) && fromLine.MatchString(kept[last]) {
-			return strings.TrimSpace(strings.TrimRight(strings.Join(kept[:last], "\n"), "_- \n"))
-		}
-		if !strings.HasPrefix(line, ">") {
-			kept, quoting = append(kept, line), quoting && line == ""
-		} else if !quoting {
-			kept, quoting = withoutAttribution(kept), true
+		if l.text == "-- " {
+			return lines[:i]
 		}
 	}
-	return strings.TrimSpace(strings.Join(kept, "\n"))
+	return lines
 }
 
-// withoutAttribution removes the lines that introduce a quotation from the end of lines.
-func withoutAttribution(lines []string) []string {
-	end := len(lines)
-	for end > 0 && strings.TrimSpace(lines[end-1]) == "" {
-		end--
+func trimEnd(lines []line, unwanted func(line) bool) []line {
+	for len(lines) > 0 && unwanted(lines[len(lines)-1]) {
+		lines = lines[:len(lines)-1]
 	}
-	if end > 0 && attribution.MatchString(lines[end-1]) {
-		if end--; end > 0 && !wrappedStart.MatchString(lines[end]) && wrappedStart.MatchString(lines[end-1]) {
-			end--
-		}
-	}
-	return lines[:end]
+	return lines
 }
 
-// markQuotations replaces each blockquote element by one quoted line.
+func join(lines []line, separator string) string {
+	texts := make([]string, len(lines))
+	for i, l := range lines {
+		texts[i] = l.text
+	}
+	return strings.TrimSpace(strings.Join(texts, separator))
+}
+
+// letters returns the letters and digits of a text, which quoting and wrapping do not change.
+func letters(text string) string {
+	return strings.Map(func(c rune) rune {
+		if unicode.IsLetter(c) || unicode.IsDigit(c) {
+			return unicode.ToLower(c)
+		}
+		return -1
+	}, text)
+}
+
+// The lines that stand for the tags of a blockquote. They are noncharacters.
+const (
+	quoteStart = "\uFDD0"
+	quoteEnd   = "\uFDD1"
+)
+
+var withoutMarks = strings.NewReplacer(quoteStart, "", quoteEnd, "")
+
+func (m *Message) lines() (all []line) {
+	text := m.Text
+	if m.derived {
+		text = textOf(markQuotations(m.HTML))
+	}
+	depth := 0
+	for i, s := range strings.SplitN(text, "\n", maxLines+1) {
+		switch {
+		case i == maxLines:
+			all = append(all, line{text: withoutMarks.Replace(s)})
+		case strings.TrimSpace(s) == quoteStart:
+			depth++
+		case strings.TrimSpace(s) == quoteEnd:
+			depth = max(0, depth-1)
+		default:
+			all = append(all, line{s, depth > 0 || strings.HasPrefix(s, ">")})
+		}
+	}
+	return all
+}
+
+// markQuotations replaces the tags of blockquotes by paragraphs that survive the conversion to text.
 func markQuotations(document string) string {
 	var out strings.Builder
-	tokens, depth := html.NewTokenizer(strings.NewReader(document)), 0
+	tokens := html.NewTokenizer(strings.NewReader(document))
 	for kind := tokens.Next(); kind != html.ErrorToken; kind = tokens.Next() {
 		raw := tokens.Raw()
 		switch name, _ := tokens.TagName(); {
-		case string(name) == "blockquote" && kind == html.StartTagToken:
-			out.WriteString("<p>&gt;</p>")
-			depth++
-		case string(name) == "blockquote":
-			depth = max(0, depth-1)
-		case depth == 0:
+		case string(name) != "blockquote":
 			out.Write(raw)
+		case kind == html.StartTagToken:
+			out.WriteString("<p>" + quoteStart + "</p>")
+		default:
+			out.WriteString("<p>" + quoteEnd + "</p>")
 		}
 	}
 	return out.String()
