@@ -30,6 +30,7 @@ var commands = map[string]definition[command]{
 	"include":      {"include", includeCommand},
 	"return":       {"include", returnCommand},
 	"global":       {"include", globalCommand},
+	"error":        {"ihave", errorCommand},
 	"addheader":    {"editheader", addheaderCommand},
 	"deleteheader": {"editheader", deleteheaderCommand},
 }
@@ -50,6 +51,7 @@ var tests = map[string]definition[test]{
 	"currentdate":              {"date", currentdateTest},
 	"string":                   {"variables", stringTest},
 	"hasflag":                  {"imap4flags", hasflagTest},
+	"ihave":                    {"ihave", ihaveTest},
 	"duplicate":                {"duplicate", duplicateTest},
 	"environment":              {"environment", environmentTest},
 	"spamtest":                 {"spamtest", spamTest},
@@ -66,6 +68,7 @@ type compiler struct {
 	isGlobal   map[string]bool // by the name of each variable that was assigned or declared
 	regexSize  int
 	recipients []string
+	lacking    bool // an ihave has asked for an extension that is missing
 }
 
 func newCompiler() *compiler {
@@ -85,11 +88,16 @@ func (c *compiler) requirements(nodes []*node) []*node {
 			if !slices.Contains(extensions, name) {
 				failAt(names.lines[i], "the extension %.60q is not supported; remove it and its uses", name)
 			}
-			c.required[name], c.required[impliedExtensions[name]] = true, true
+			c.enable(name)
 		}
 		call.finish()
 	}
 	return nodes
+}
+
+func (c *compiler) enable(extension string) {
+	c.required[extension] = true
+	c.required[impliedExtensions[extension]] = true
 }
 
 func (c *compiler) block(nodes []*node) command {
@@ -108,8 +116,7 @@ func (c *compiler) block(nodes []*node) command {
 			}
 			all = append(all, c.conditional(nodes[:length]))
 		default:
-			do, line := compileNode(c, n, commands, "command"), n.line
-			all = append(all, func(r *run) { r.step(line); do(r) })
+			all = append(all, c.command(n))
 		}
 		nodes = nodes[length:]
 	}
@@ -142,12 +149,30 @@ func (c *compiler) conditional(branches []*node) command {
 	}
 }
 
+func (c *compiler) command(n *node) command {
+	do, err := compileNode(c, n, commands, "command")
+	if err != nil {
+		return func(*run) { panic(abort{err}) }
+	}
+	line := n.line
+	return func(r *run) { r.step(line); do(r) }
+}
+
 func (c *compiler) test(n *node) test {
-	holds, line := compileNode(c, n, tests, "test"), n.line
+	holds, err := compileNode(c, n, tests, "test")
+	if err != nil {
+		return func(*run) bool { panic(abort{err}) }
+	}
+	line := n.line
 	return func(r *run) bool { r.step(line); return holds(r) }
 }
 
-func compileNode[T any](c *compiler, n *node, known map[string]definition[T], what string) T {
+// compileNode compiles a command or a test. After an ihave that fails, a mistake may be the use of
+// that extension, so it is returned and counts only if the node runs (RFC 5463 section 4).
+func compileNode[T any](c *compiler, n *node, known map[string]definition[T], what string) (_ T, deferred error) {
+	if c.lacking {
+		defer catch(&deferred)
+	}
 	d, ok := known[n.name]
 	if !ok {
 		failAt(n.line, "unknown %s %.60q", what, n.name)
@@ -159,5 +184,5 @@ func compileNode[T any](c *compiler, n *node, known map[string]definition[T], wh
 	}
 	compiled := d.compile(call)
 	call.finish()
-	return compiled
+	return compiled, nil
 }

@@ -9,22 +9,24 @@ import (
 	"trivet/storage/message"
 )
 
-// protectedFields record a message's path and origin. Readers trust them, so scripts cannot add or
-// delete them (RFC 5293 section 6).
+// protectedFields record a message's path and origin. Readers trust them, so scripts cannot add them,
+// and their deletion is ignored (RFC 5293 section 6).
 var protectedFields = []string{
 	"received", "auto-submitted", "delivered-to", "return-path", "authentication-results",
 	"x-spam-status",
 }
 
-func editableField(name string) (string, error) {
-	if slices.Contains(protectedFields, lowerASCII(name)) {
+func isProtected(name string) bool { return slices.Contains(protectedFields, lowerASCII(name)) }
+
+func addableField(name string) (string, error) {
+	if isProtected(name) {
 		return "", fmt.Errorf("a script cannot change the header field %s", name)
 	}
 	return fieldName(name)
 }
 
 func addheaderCommand(c *call) command {
-	last, name := c.has(":last"), parsed(c, c.text("the name of a header field"), editableField)
+	last, name := c.has(":last"), parsed(c, c.text("the name of a header field"), addableField)
 	value := c.text("a value")
 	return func(r *run) {
 		line := formatField(name(r), r.expand(value))
@@ -57,7 +59,7 @@ func formatField(name, value string) []byte {
 func oneLine(s string) string { return strings.Join(strings.Fields(validUTF8(s)), " ") }
 
 func deleteheaderCommand(c *call) command {
-	index, name := c.index(), parsed(c, c.text("the name of a header field"), editableField)
+	index, name := c.index(), parsed(c, c.text("the name of a header field"), fieldName)
 	var patterns []text
 	if len(c.positional) > 0 {
 		patterns = c.list("the values to delete")
@@ -67,6 +69,9 @@ func deleteheaderCommand(c *call) command {
 	return func(r *run) {
 		var named []int
 		name, fields := name(r), slices.Clone(r.fields)
+		if isProtected(name) {
+			return
+		}
 		for i, f := range fields {
 			if r.spend(0); f.Is(name) && !f.added {
 				named = append(named, i)

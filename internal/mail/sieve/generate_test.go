@@ -28,9 +28,10 @@ var grammar = map[string][]string{
 	"BODY":    {"<PART>", "Content-Type: multipart/mixed; boundary=x\n\n--x\n<PART>--x\n<PART>--x--\n"},
 	"MESSAGE": {"<FIELDS>From: <MAILBOX>\nTo: <LIST>\nSubject: <TEXT>\nDate: <DATE>\n<FIELDS>MIME-Version: 1.0\n<BODY>"},
 
-	"KEY":        {`"<WORD>"`, `"<DOMAIN>"`, `"<ADDRESS>"`, `["<WORD>", "<WORD>", "ü"]`, `""`},
-	"PATTERN":    {"*", "*<WORD>*", "<WORD>*", "*<WORD>", "*@*", "?*", "a?", "*a*b", "[*] *", `*\\**`, "*.*", "* *"},
-	"REGEX":      {"^<WORD>", "(a+)(b|n)", "([0-9]+)$", "^(.*)@(.*)$", "(a|ab)", "[[:space:]]([a-z]{2,})"},
+	"KEY":     {`"<WORD>"`, `"<DOMAIN>"`, `"<ADDRESS>"`, `["<WORD>", "<WORD>", "ü"]`, `""`},
+	"PATTERN": {"*", "*<WORD>*", "<WORD>*", "*<WORD>", "*@*", "?*", "a?", "*a*b", "[*] *", `*\\**`, "*.*", "* *"},
+	"REGEX": {"^<WORD>", "(a+)(b|n)", "([0-9]+)$", "^(.*)@(.*)$", "(a|ab)", "[[:space:]]([a-z]{2,})",
+		`\\<([a-z]+)\\>`, `([an])\\>`, "^([a-z]{,3})"},
 	"RELATION":   {`"gt"`, `"ge"`, `"lt"`, `"le"`, `"eq"`, `"ne"`},
 	"COMPARATOR": {"", "", `:comparator "i;octet"`},
 	"NUMERIC":    {`:comparator "i;ascii-numeric"`},

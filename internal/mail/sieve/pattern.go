@@ -126,14 +126,16 @@ func (m *matcher) regexKey(line int, pattern string, totalSize *int) key {
 	if m.comparator == octet {
 		flags = "(?s)"
 	}
-	tree, err := syntax.Parse(flags+pattern, syntax.Perl&^syntax.UnicodeGroups)
+	translated := flags + fromPOSIX(line, pattern, `\b`, `\b`)
+	tree, err := syntax.Parse(translated, syntax.Perl&^syntax.UnicodeGroups)
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
 		failAt(line, "invalid regular expression %.60q: %s", pattern, invalid.Code)
 	}
 	// Each thread of the matcher copies the captures.
 	size := max(len(pattern), regexSize(tree)) * (1 + tree.MaxCap()/16)
 	grow(size)
-	re := must(regexp.Compile(flags + pattern))
+	checkWordEdges(line, pattern)
+	re := must(regexp.Compile(translated))
 	re.Longest() // as in POSIX
 	return key{pattern: func(r *run, value, _ string) bool {
 		r.spend(size * (1 + len(value)) / 32)

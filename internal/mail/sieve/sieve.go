@@ -33,8 +33,8 @@ const NotifyMethods = "mailto"
 var extensions = []string{
 	"body", "comparator-i;ascii-casemap", "comparator-i;ascii-numeric", "comparator-i;octet",
 	"comparator-i;unicode-casemap", "copy", "date", "duplicate", "editheader", "encoded-character",
-	"enotify", "envelope", "environment", "ereject", "fileinto", "imap4flags", "include", "index",
-	"mailbox", "mailboxid", "mime", "regex", "reject", "relational", "spamtest", "spamtestplus",
+	"enotify", "envelope", "environment", "ereject", "fileinto", "ihave", "imap4flags", "include",
+	"index", "mailbox", "mailboxid", "mime", "regex", "reject", "relational", "spamtest", "spamtestplus",
 	"special-use", "subaddress", "vacation", "vacation-seconds", "variables",
 }
 

@@ -91,6 +91,10 @@ var trueTests = []string{
 	`header :comparator "i;ascii-numeric" :value "gt" "subject" "99999999999999999999999"`,
 	`not header :contains ["missing", "in valid:"] ""`,
 	`header :regex "subject" "^\\[[[:alpha:]]+] g"`,
+	`allof(string :regex "Our sale begins" "\\<sale\\>", not string :regex "wholesale sales" "\\<sale\\>")`,
+	`string :regex "no 17" "\\<(yes|no)\\> \\<[[:digit:]]+\\>\\'"`,
+	`allof(string :regex "baa" "^ba{,3}$", not string :regex "baaaa" "^ba{,3}$", not string :regex "0" "[{,}]")`,
+	`allof(ihave ["copy", "body"], not ihave ["copy", "fcc"])`,
 	`header :index 1 :last :contains "received" "from a"`,
 	`header :mime :subtype "content-type" "mixed"`,
 	`header :mime :anychild :param "filename" "content-disposition" "ü.pdf"`,
@@ -135,7 +139,11 @@ var outcomes = [][2]string{
 		`[fileinto "G" with flags f]`},
 	{`include "stops"; discard;`, `[keep]`},
 	{`deleteheader "subject"; addheader "Subject" "ü"; if header "subject" "ü" { discard; }`, `[discard]`},
+	{`deleteheader "Received"; deleteheader "X-Spam-Status"; if exists "received" { discard; }`, `[discard]`},
+	{`if allof(ihave "vnd.x", x_test) { x_log :y "z"; } else { discard; }`, `[discard]`},
 
+	{"if ihave \"vnd.x\" {}\nx_log;", `script "main", line 2: unknown command`},
+	{`error "no way";`, `line 1: no way`},
 	{`include "loops";`, `script "loops", line 2: the script "loops" includes itself`},
 	{`include "x";`, `does not exist`},
 	{"keep;\nereject \"no\";", `line 2: reject cannot be combined with the keep in line 1`},
@@ -165,6 +173,13 @@ func TestScriptsOfOtherServersRecogniseJunk(t *testing.T) {
 				t.Errorf("%s for %v: %s", test, spam, got)
 			}
 		}
+	}
+}
+
+func TestIhaveEnablesExtensions(t *testing.T) {
+	s := must(Parse(`require "ihave"; if ihave "fileinto" { fileinto "a"; } if ihave "variables" { set "a" "b"; }`))
+	if got := fmt.Sprint(must(s.Run("main", included, inputFor(sample))).Actions); got != `[fileinto "a"]` {
+		t.Error(got)
 	}
 }
 
@@ -215,7 +230,11 @@ var invalidScripts = [][2]string{
 	{requireAll + strings.Repeat(`if header :regex "a" "a{1000}" {}`, 100), `too large`},
 	{requireAll + `if header :regex "a" "` + strings.Repeat("[B-\U0001e900]", 20) + `" {}`, `too large`},
 	{requireAll + `include :global "a";`, `no global scripts`},
-	{requireAll + `deleteheader "Received";`, `cannot change`},
+	{requireAll + `addheader "Received" "x";`, `cannot change`},
+	{requireAll + "\n" + `if header :regex "a" "\\<.*x" {}`, `line 2: in the regular expression`},
+	{requireAll + `if header :regex "a" "a-?\\>" {}`, `either edge`},
+	{requireAll + `if header :regex "a" "[[=a=]]" {}`, `list the characters`},
+	{`require "ihave"; if ihave "copy" { kep; }`, `unknown command`},
 	{requireAll + `notify "tel:1";`, `mailto:`},
 }
 

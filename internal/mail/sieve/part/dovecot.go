@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"trivet/internal/mail/sieve"
+	"trivet/storage/message"
 )
 
 const (
@@ -177,5 +178,14 @@ func readScript(dir, name string) (string, error) {
 	if len(source) > sieve.MaxScriptBytes {
 		err = fmt.Errorf("%s is larger than %d KiB; split it", f.Name(), sieve.MaxScriptBytes>>10)
 	}
-	return string(source), err
+	return toUTF8(string(source)), err
+}
+
+// toUTF8 converts the lines of a script that are not UTF-8 from Windows-1252, which includes Latin-1.
+func toUTF8(source string) string {
+	var converted strings.Builder
+	for line := range strings.Lines(source) {
+		converted.WriteString(message.DecodeRaw("windows-1252", line))
+	}
+	return converted.String()
 }

@@ -101,7 +101,7 @@ func (s service) get(ctx context.Context, account int64, in Named) (scripts.Scri
 }
 
 func (s service) put(ctx context.Context, account int64, in Upload) ([]scripts.Script, error) {
-	if err := s.store.Sieve.Put(ctx, account, in.Name, string(in.Source)); err != nil {
+	if err := s.store.Sieve.Put(ctx, account, in.Name, toUTF8(string(in.Source))); err != nil {
 		return nil, err
 	}
 	if in.Activate {
@@ -154,7 +154,7 @@ func (s service) scriptOf(ctx context.Context, account int64, in trial) (scripts
 	case in.Script != nil && in.Name != "":
 		return scripts.Script{}, control.Invalid(opTest, "give --name or --script, not both")
 	case in.Script != nil:
-		return scripts.Script{Source: string(in.Script)}, nil
+		return scripts.Script{Source: toUTF8(string(in.Script))}, nil
 	case in.Name != "":
 		return s.store.Sieve.Get(ctx, account, in.Name)
 	}
