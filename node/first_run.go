@@ -130,6 +130,7 @@ func (f firstRun) SendTest(
 		Transaction: sha256.Sum256(random[:]),
 		Content:     content,
 		Received:    n.Now(),
+		Route:       resolved.Route,
 		Trail:       &storage.Trail{ID: id, Node: n.ID(), Sender: from.Address, Via: "first run"},
 	}
 	for _, a := range resolved.Accounts {

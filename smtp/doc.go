@@ -37,7 +37,7 @@
 // # What is accepted
 //
 // Lines end in CRLF, and only CRLF.CRLF ends DATA. A bare CR or LF is refused in a command (500) and
-// in a message (550 5.6.0), except that a bare LF in a user's message is converted. A NUL is
+// in a message (550 5.6.0), except that both are repaired in a user's message. A NUL is
 // refused, because IMAP cannot transmit it. Bytes above 127 are accepted in messages with or without
 // BODY=8BITMIME, and in addresses with SMTPUTF8. With BDAT, a message need not end in CRLF.
 //

@@ -31,11 +31,18 @@ func (s *session) filterSpam(m *submit.Message, authenticity *Authenticity) *rep
 		return refusal
 	}
 	m.Spam.Verdicts = KeptVerdicts(verdicts)
+	if slices.ContainsFunc(verdicts, isJunkElsewhere) {
+		m.Spam.Verdicts = append(m.Spam.Verdicts, storage.SpamVerdict{Junk: true})
+	}
 	if m.Spam.Field != "" {
 		m.Spam.Summary = summarizeVerdicts(verdicts)
 	}
 	return nil
 }
+
+// isJunkElsewhere reports whether v is a verdict of junk for the external recipients. It is not stored,
+// but keeps mail that is only forwarded out of inbox tables.
+func isJunkElsewhere(v spam.Verdict) bool { return v.Recipient.Account == 0 && v.Action != spam.Accept }
 
 // Proven returns the results for the spam filter, in the terms of RFC 8601.
 func (a *Authenticity) Proven() spam.Authentication {

@@ -520,14 +520,14 @@ func TestSubmissionLimits(t *testing.T) {
 }
 
 // TestSubmissionSmuggling checks that only CRLF.CRLF ends a message, although users may send bare
-// LFs. Text after any other sequence is not executed.
+// CRs and LFs. Text after any other sequence is not executed.
 func TestSubmissionSmuggling(t *testing.T) {
 	h := newFixture(t, nil)
 	const hidden = "MAIL FROM:<alice@example.org>\r\nRCPT TO:<victim@elsewhere.example>\r\nDATA\r\nhidden\r\n"
 	taken := 0
 	for _, end := range []string{"\n.\n", "\n.\r\n", "\r\n.\n", "\r.\r", "\r.\r\n", "\r\n.\r", "\r\r\n.\r\r\n", "\r\n\x00.\r\n"} {
 		want := "250 250 354 550"
-		if !strings.ContainsAny(strings.ReplaceAll(end, "\r\n", ""), "\r\x00") {
+		if !strings.Contains(end, "\x00") {
 			want = "250 250 354 250"
 			taken++
 		}
@@ -541,7 +541,7 @@ func TestSubmissionSmuggling(t *testing.T) {
 		t.Errorf("%d messages came through to bob, %d elsewhere", len(got), len(h.queued(t)))
 	}
 	for _, text := range got {
-		if !strings.Contains(text, "hidden\r\n") || strings.Contains(strings.ReplaceAll(text, "\r\n", ""), "\n") {
+		if !strings.Contains(text, "hidden\r\n") || strings.ContainsAny(strings.ReplaceAll(text, "\r\n", ""), "\r\n") {
 			t.Errorf("not all of it, or not mended: %q", text)
 		}
 	}

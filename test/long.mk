@@ -27,6 +27,10 @@ powercut: build ## cut the power of a node 60 times under SMTP, IMAP and SQL
 queue: build ## kill in the middle of DATA 50 times, one node and of three, and work through 100,000 recipients
 	$(LONG) '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test/mail
 
+.PHONY: delivery
+delivery: ## compare deliveries in 500 random directories with their model
+	TRIVET_DELIVERY_RUNS=500 $(LONG) '^TestDeliveryModel$$' ./internal/feature/sqlmail
+
 big: build ## fill a node with TRIVET_BIG of mail (2G), restart it, have others join it
 	TRIVET_BIG=$${TRIVET_BIG:-2G} $(LONG) '^Test(BigState|DatabaseGrowsPastLockBytePage)$$' ./test/bench ./test/compat
 

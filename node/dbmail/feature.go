@@ -51,6 +51,7 @@ var accountData = feature.Declare(
 		Restore: feature.Add("restored", restoreSuppression),
 	},
 	feature.Records("sqlmail_sent sqlmail_result sqlmail_arrival"),
+	feature.Records("sqlmail_expected sqlmail_arrived"),
 )
 
 // listGrants lists the connections of the account's addresses, and those of the databases that it can

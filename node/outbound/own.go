@@ -99,7 +99,7 @@ func (s *Sender) QueueOwn(ctx context.Context, id [sha256.Size]byte, to, text st
 		return &storage.Error{Op: "mail " + to, Kind: storage.KindNotFound,
 			Hint: "it is no account, alias or group with members"}
 	}
-	d := storage.Delivery{Transaction: id, Received: s.Now(),
+	d := storage.Delivery{Transaction: id, Received: s.Now(), Route: resolved.Route,
 		Overflow: &queue.Overflow{Always: true}}
 	for _, a := range accounts {
 		d.Recipients = append(d.Recipients, a.ID)

@@ -14,6 +14,7 @@ import (
 	"trivet/hosting"
 	"trivet/hosting/rules"
 	"trivet/internal/feature/sqlmail"
+	"trivet/internal/mail/route"
 	"trivet/node/control"
 	"trivet/node/outbound"
 	"trivet/smtp"
@@ -27,6 +28,7 @@ import (
 type formMail struct {
 	text     []byte
 	domain   string
+	route    route.Route
 	remote   []string
 	verdicts []spam.Verdict // the verdict that has no account applies to remote recipients
 	junk     bool           // junk for every recipient
@@ -71,7 +73,7 @@ func (s *forms) judge(
 	if err != nil {
 		return nil, err
 	}
-	m := &formMail{text: text, domain: domainOf(f),
+	m := &formMail{text: text, domain: domainOf(f), route: to.Route,
 		remote: slices.Compact(slices.Sorted(slices.Values(to.Remote))),
 		trail: storage.Trail{ID: trace, Node: s.ID(), Remote: f.Client,
 			Via: "form " + f.Host + f.Path}}
@@ -132,7 +134,7 @@ func (s *forms) deliver(ctx context.Context, m *formMail, key string) error {
 // deliveries returns the delivery of the mail, if anybody gets it. Junk is filed as junk and is not
 // sent to remote recipients.
 func (s *forms) deliveries(ctx context.Context, m *formMail, key string) (_ []storage.Delivery, err error) {
-	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(),
+	d := storage.Delivery{Transaction: sha256.Sum256([]byte("form " + key)), Received: s.Now(), Route: m.route,
 		Trail: &m.trail, Verdicts: smtp.KeptVerdicts(m.verdicts), Overflow: &queue.Overflow{}}
 	signature := ""
 	for _, v := range m.verdicts {

@@ -64,7 +64,7 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 		return err
 	}
 	defer content.Close()
-	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(),
+	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(), Route: to.Route,
 		Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
 		Overflow:    &storedqueue.Overflow{},
 		Trail: &storage.Trail{ID: m.TraceID, Node: w.q.cfg.Node, Sender: m.Sender,

@@ -50,12 +50,17 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 	if err != nil {
 		return err
 	}
+	resolved, err := rp.cfg.Store.Resolve(ctx, to)
+	if err != nil {
+		return err
+	}
 	content, err := rp.cfg.Store.Prepare(ctx, bytes.NewReader(raw))
 	if err != nil {
 		return err
 	}
 	defer content.Close()
 	d := storage.Delivery{Transaction: id, Content: content, Received: m.Date, Reports: reports,
+		Route:    resolved.Route,
 		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: rp.cfg.Node, Via: storedqueue.ViaReport, Verdict: about},
 		Overflow: &storedqueue.Overflow{Always: true, Silent: m.toPostmaster}}
 	if m.toPostmaster {

@@ -46,13 +46,13 @@ func readings(written string) (names []string) {
 // guard is a snapshot of the privileged accounts and the addresses that their mail reaches.
 type guard struct {
 	c        *engine.Conn
-	accounts map[int64]string // addresses of the guarded accounts, by ID
-	reached  map[string]bool  // the addresses that their mail goes to or through
-	domains  map[string]bool  // domains of the guarded addresses
+	accounts map[int64]string   // addresses of the guarded accounts, by ID
+	reached  map[string]finding // the addresses that their mail goes to or through
+	domains  map[string]bool    // domains of the guarded addresses
 }
 
 func newGuard(c *engine.Conn, actor int64) (*guard, error) {
-	g := &guard{c, map[int64]string{}, map[string]bool{}, map[string]bool{}}
+	g := &guard{c, map[int64]string{}, map[string]finding{}, map[string]bool{}}
 	err := c.Rows(`SELECT id, address FROM account WHERE id <> ?1 AND (admin
 		OR id IN (SELECT account_id FROM archive_auditor)
 		OR id IN (SELECT account_id FROM domain_administrator WHERE domain_id NOT IN
@@ -64,7 +64,7 @@ func newGuard(c *engine.Conn, actor int64) (*guard, error) {
 	r := resolver{c: c, seen: g.reached, members: map[string]bool{}}
 	for _, address := range g.accounts {
 		if err == nil {
-			_, err = r.follow(address, 0, false)
+			err = r.expand(address)
 		}
 	}
 	for address := range g.reached {
@@ -86,7 +86,7 @@ func (g *guard) check(name string) error {
 }
 
 func (g *guard) guardsAddress(address string) (bool, error) {
-	if g.reached[address] {
+	if g.reached[address] != 0 {
 		return true, nil
 	}
 	_, owner, err := holderOf(g.c, address)

@@ -128,7 +128,7 @@ func TestTablesWithNamesHaveMentions(t *testing.T) {
 	exempt := []string{
 		"account", "alias", // the holders themselves
 		"acl", "spam_policy", "preference", "snippet", // deleted with the account
-		"sqlmail_arrival",                               // likewise, and valid only for that account
+		"sqlmail_arrival", "sqlmail_expected", // likewise, and valid only for that account
 		"site_deployment", "site_release", "app_switch", // authors, which give no right
 	}
 	for _, table := range storagetest.NewFixture(t).Engine().Tables() {

@@ -132,7 +132,7 @@ func TestResolve(t *testing.T) {
 	check("ann@example.org", "ann,bob remote:me@elsewhere.example owners:ann")
 	f.Must(f.SetForward(ctx,
 		directory.Forward{Address: ann.Address, Targets: []string{"me@elsewhere.example"}}))
-	check("info@example.org", "remote:me@elsewhere.example,far@elsewhere.example owners:ann")
+	check("info@example.org", "remote:far@elsewhere.example,me@elsewhere.example owners:ann")
 	f.Must(f.SetForward(ctx,
 		directory.Forward{Address: bob.Address, Targets: []string{"ann@example.org"}}))
 	f.Must(f.SetForward(ctx,

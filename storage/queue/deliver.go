@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -46,6 +47,9 @@ type Delivery struct {
 	// Decisions holds the outcome of the recipients' rules and scripts, at most one for each account.
 	// If it is nil, the store runs them.
 	Decisions []scripts.Decision
+	// Route says how the recipients were resolved. Of several deliveries with one trace, the first has
+	// the route for all.
+	Route route.Route
 	// Marks are set together with the delivery.
 	Marks []scripts.Mark
 	// Scripted is set for a message that a script has added to a transaction. The script may decide
@@ -97,7 +101,8 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 		return Delivered{}, err
 	}
 	if d.Outbound != nil || d.Trail != nil || len(d.Reports) > 0 || d.Submission != nil ||
-		d.Answer != nil || d.Junk || len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0 {
+		d.Answer != nil || d.Junk || full.Route != nil ||
+		len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0 {
 		return s.dispatch(ctx, d.Transaction, full)
 	}
 	var out delivered

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/mail/inbound"
 	"trivet/internal/mail/mailtrace"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -36,6 +37,7 @@ type (
 		Filings    []mailbox.Filing          `cbor:"12,keyasint,omitempty"`
 		Plans      []scripts.Plan            `cbor:"13,keyasint,omitempty"`
 		Marks      []scripts.Mark            `cbor:"14,keyasint,omitempty"`
+		Route      route.Route               `cbor:"15,keyasint,omitempty"`
 		Calendar   *calendarMark             `cbor:"20,keyasint,omitempty"`
 		Feedback   *feedback                 `cbor:"21,keyasint,omitempty"`
 		Receipt    *inbound.Receipt          `cbor:"80,keyasint,omitempty"`
@@ -84,11 +86,11 @@ type (
 
 // Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
-// the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback,
-// and layout 7 read receipts.
+// the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback, and
+// layout 7 the route and read receipts.
 func (b dispatch) Layout() uint8 {
 	switch {
-	case b.Receipt != nil:
+	case b.Route != nil, b.Receipt != nil:
 		return 7
 	case b.Feedback != nil:
 		return 6
@@ -155,6 +157,9 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 		Trail: s.startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
 		Verdicts: d.Verdicts}
 	s.addDecisions(&body, d)
+	if slices.ContainsFunc(d.Route, route.Step.Passes) && s.engine.Allows(kindDispatch, 7) {
+		body.Route = d.Route
+	}
 	body.Calendar = s.markCalendar(d)
 	body.Date, body.Zone = mailbox.DateAndZone(d.Received)
 	for _, r := range d.Reports {
@@ -266,14 +271,14 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	}
 	trail := t.NewID()
 	delivered := make([]string, len(b.Accounts))
-	var stored []int64
+	var stored []landing
 	for i, account := range b.Accounts {
 		l, err := b.store(t, id, account)
 		if err == nil {
 			err = noteLanding(t, trail, b, l)
 		}
 		if err == nil && l.uid != 0 {
-			stored = append(stored, account)
+			stored = append(stored, l)
 			err = b.tellCalendar(t, id, account, l.to.ID)
 		}
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/mail/inbound"
+	"trivet/internal/mail/route"
 	"trivet/storage/engine"
 	"trivet/storage/spam"
 )
@@ -19,6 +20,7 @@ const eventLevel = 10
 // packages, and may change.
 type Received struct {
 	Account, Message       int64
+	Mailbox                int64 // of the first copy; 0: INBOX, because nothing chose a mailbox
 	Junk                   bool
 	Trace, Sender, Verdict string // ID, Sender and Verdict of the [Trail]
 	Author, Subject        string
@@ -75,16 +77,12 @@ func (s *Store) readFeedback(d Delivery) (*feedback, error) {
 
 // emitEvents emits the events of a dispatch whose trace has started. stored lists the accounts that
 // have kept a copy, and delivered the addresses of all its accounts.
-func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []int64, delivered []string) error {
+func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []landing, delivered []string) error {
 	if t.Level < eventLevel {
 		return nil
 	}
-	for _, account := range stored {
-		if err := engine.Emit(t, Received{Account: account, Message: message, Receipt: b.Receipt,
-			Junk: b.Junk || spam.JunkFor(b.Verdicts, account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
-			Verdict: b.Trail.Verdict, Author: b.Trail.Author, Subject: b.Trail.Subject}); err != nil {
-			return err
-		}
+	if err := b.emitReceived(t, message, stored); err != nil {
+		return err
 	}
 	for _, address := range b.reachedAtOnce(delivered) {
 		if err := engine.Emit(t, Result{Trace: b.Trail.ID, Account: b.Submission.Account,
@@ -96,6 +94,23 @@ func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []int64, deliv
 		return nil
 	}
 	return b.Feedback.apply(t, message)
+}
+
+func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []landing) error {
+	if b.Route != nil {
+		if err := engine.Emit(t, route.Taken{Route: b.Route, Trace: b.Trail.ID, Message: message,
+			Subject: b.Trail.Subject, Junk: b.Junk || spam.JunkFor(b.Verdicts, 0)}); err != nil {
+			return err
+		}
+	}
+	for _, l := range stored {
+		if err := engine.Emit(t, Received{Account: l.account, Message: message, Mailbox: l.to.ID, Receipt: b.Receipt,
+			Junk: b.Junk || spam.JunkFor(b.Verdicts, l.account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
+			Verdict: b.Trail.Verdict, Author: b.Trail.Author, Subject: b.Trail.Subject}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reachedAtOnce returns the recipients of a submission that need no queue, as the sender wrote them.

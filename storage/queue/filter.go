@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/mailtrace"
 	"trivet/internal/mail/sieve"
 	"trivet/internal/mail/sieve/scripts"
@@ -39,12 +40,16 @@ func (s *Store) decideFor(
 	ctx context.Context, d *Delivery, in *scripts.Incoming, account int64,
 ) (scripts.Decision, error) {
 	if d.Trail != nil && d.Trail.Via == ViaQueue {
-		if plan, err := s.scripts.Postponed(ctx, account, d.Content); plan != nil || err != nil {
-			return scripts.Decision{Account: account, Plan: plan}, err
+		if decision, found, err := s.scripts.Postponed(ctx, account, d.Content); found || err != nil {
+			return decision, err
 		}
 	}
-	decision, err := s.scripts.Decide(ctx, in, scripts.Recipient{Account: account,
-		Spam: sieve.Spam{Junk: d.Junk || spam.JunkFor(d.Verdicts, account)}})
+	to := scripts.Recipient{Account: account, Spam: sieve.Spam{Junk: d.Junk || spam.JunkFor(d.Verdicts, account)}}
+	if len(d.Route) > 0 {
+		to.To = envelope.Quote(d.Route[0].Address)
+		to.Written = []string{to.To}
+	}
+	decision, err := s.scripts.Decide(ctx, in, to)
 	if decision.Plan != nil && decision.Plan.Cause != mailtrace.CauseScriptDiscard {
 		decision.Keep()
 	}
@@ -89,8 +94,8 @@ func (s *Store) addDecisions(b *dispatch, d Delivery) {
 		switch filing := decision.Filing; {
 		case decision.Plan != nil && now:
 			b.Plans = append(b.Plans, *decision.Plan)
-		case decision.Plan != nil:
-			b.Marks = append(b.Marks, decision.Plan.Postpone(d.Content))
+		case !now && s.engine.Allows(kindDispatch, 5):
+			b.Marks = append(b.Marks, decision.Postpone(d.Content))
 		case filing.Account != 0 && now:
 			if !s.engine.Allows(kindDispatch, 5) {
 				filing.Filter, filing.Position = "", 0

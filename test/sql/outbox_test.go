@@ -359,8 +359,14 @@ func helpDeskOfTheManual(d harness.MailDB) {
 	d.Reaches("Re: Wobble", "delivered,delivered")
 	d.Yields(blocks[2][1], "")
 	d.Receive("ann@far.example", "Re: Wobble",
-		"In-Reply-To: "+d.Run("SELECT max(message_id) FROM mail_outbox")+"\n\nIt still does.\n> quoted")
+		"In-Reply-To: "+d.Run("SELECT message_id FROM mail_outbox ORDER BY id DESC LIMIT 1")+"\n\nIt still does.\n> Please tighten\n> the third leg.")
 	d.Yields(blocks[2][1], "1|ann@far.example|Wobble|It still does.")
+
+	own := "In-Reply-To: " + d.Run("SELECT message_id FROM mail_inbox WHERE subject = 'Wobble'")
+	d.Receive("ann@far.example", "Re: Wobble", own+"\n\nIt creaks too.")
+	d.Receive("ann@far.example", "Form", "Reply-To: bob@far.example\n\nCall me.")
+	d.Yields(blocks[2][1], "1|ann@far.example|Wobble|It creaks too.,2|bob@far.example|Form|Call me.")
+	d.Yields("SELECT recipient FROM mail_outbox WHERE ticket = 2", "bob@far.example")
 }
 
 func TestApplicationSendsByInsert(t *testing.T) {

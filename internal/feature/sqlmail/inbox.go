@@ -43,6 +43,21 @@ func (c cursor) advance(d state.Delivery) storage.SQLStatement {
 		c.next, fmt.Sprint(d.ID, d.At), c.last)
 }
 
+// checkInboxes adds a problem to a link for each connected address whose mail no longer reaches it.
+func (s *Service) checkInboxes(ctx context.Context, l state.Link) error {
+	for _, g := range l.Inboxes {
+		to, err := s.cfg.Store.Resolve(ctx, g.Address)
+		if err != nil {
+			return err
+		}
+		if !g.Receives(to.Route) {
+			l.Problems[g.Address] = fmt.Sprintf("mail to %s no longer becomes rows: the address is gone, or leads "+
+				"to somebody else; restore it, or connect it again with 'trivet database inbox %s %[1]s'", g.Address, l.Name)
+		}
+	}
+	return nil
+}
+
 // receive inserts the waiting messages. It settles the delivery that the cursor names before it chooses
 // the next one, so none is inserted twice.
 func (p *pass) receive(ctx context.Context) error {
@@ -79,10 +94,7 @@ func (p *pass) store(ctx context.Context, db session, c cursor, a *state.Arrival
 	if err != nil {
 		return p.state.Settle(ctx, p.database, a.Delivery, err.Error())
 	}
-	steps, err := p.insertion(ctx, db, c, a, m)
-	if err == nil {
-		_, err = db.Transaction(ctx, steps)
-	}
+	err = p.insert(ctx, db, c, a, m)
 	switch {
 	case locked(err):
 		p.again = retryAfter
@@ -106,48 +118,63 @@ func (p *pass) read(ctx context.Context, a *state.Arrival) (_ *inbound.Message, 
 	return inbound.Read(body, body.Size())
 }
 
+// insert adds the rows for a message, without the parts for which the database's limits leave no room.
+func (p *pass) insert(ctx context.Context, db session, c cursor, a *state.Arrival, m *inbound.Message) error {
+	answers, err := p.answeredRow(ctx, db, m)
+	if err != nil {
+		return err
+	}
+	row := &inboxRow{Message: m, answers: answers, omitted: map[int]bool{}}
+	for {
+		steps, err := p.insertion(ctx, db, c, a, row)
+		if err == nil {
+			_, err = db.Transaction(ctx, steps)
+		}
+		if !hasState(err, stateTooLarge) || !row.shrink() {
+			return err
+		}
+	}
+}
+
 // insertion returns the statements for a message. Attachments come first, so that triggers see them.
 func (p *pass) insertion(
-	ctx context.Context, db session, c cursor, a *state.Arrival, m *inbound.Message,
-) (steps []storage.SQLStatement, _ error) {
-	answers, err := p.answeredRow(ctx, db, m)
+	ctx context.Context, db session, c cursor, a *state.Arrival, m *inboxRow,
+) ([]storage.SQLStatement, error) {
+	id := c.next
+	files, err := db.attachmentSteps(ctx, id, m)
 	if err != nil {
 		return nil, err
 	}
-	id := c.next
-	steps = append(steps, c.advance(a.Delivery))
-	for i, file := range m.Attachments {
-		steps = append(steps, statement(`INSERT INTO mail_inbox_attachment (inbox_id, number, filename, content_type,
-			content_id, content) VALUES `+placeholders(6),
-			id, int64(i+1), file.Filename, file.ContentType, orNull(file.ContentID), file.Content))
-	}
+	steps := append([]storage.SQLStatement{c.advance(a.Delivery)}, files...)
 	results := authentication(a.Verdict)
 	values := []storage.SQLValue{id, time.UnixMilli(a.At).UTC().Format(time.DateTime), a.Address, m.From,
 		m.FromName, m.ReplyTo, orNull(strings.Join(m.Cc, ", ")), m.Subject, m.Text, m.ReplyText, orNull(m.HTML),
 		results["spf"], results["dkim"], results["dmarc"], m.Automatic, orNull(m.MessageID),
-		orNull(cmp.Or(m.References...)), answers}
+		orNull(cmp.Or(m.References...)), m.answers}
 	steps = append(steps,
 		statement("INSERT INTO mail_inbox ("+inboxColumns+") VALUES "+placeholders(len(values)), values...))
 	if len(m.Attachments) > 0 { // a trigger may skip the row
 		steps = append(steps, statement(`DELETE FROM mail_inbox_attachment WHERE inbox_id = ?
 			AND NOT EXISTS (SELECT 1 FROM mail_inbox WHERE id = ?)`, id, id))
 	}
-	if len(p.link.Senders) == 0 || !p.loops.suspects(a.ID, m, p.cfg.Now()) {
+	if len(p.link.Senders) == 0 || !p.loops.suspects(a.ID, m.Message, p.cfg.Now()) {
 		return steps, nil
 	}
 	return db.holdingAnswers(ctx, steps, m.From, m.ReplyTo, a.Address)
 }
 
-// answeredRow returns the id of the nearest row of mail_outbox that m refers to, or nil.
+// answeredRow returns the id of the nearest row of mail_outbox that m refers to, or nil. With that
+// row's text it tells quotations from the writer's own words.
 func (p *pass) answeredRow(ctx context.Context, db session, m *inbound.Message) (storage.SQLValue, error) {
 	for _, id := range m.References {
 		trace, _, _ := strings.Cut(strings.TrimPrefix(id, "<"), "@")
 		sent, err := p.state.ByTrace(ctx, p.database, trace)
 		var rows [][]storage.SQLValue
 		if sent != nil {
-			rows, err = db.query(ctx, "SELECT id FROM mail_outbox WHERE token = ? LIMIT 1", sent.Token)
+			rows, err = db.query(ctx, "SELECT id, text, html FROM mail_outbox WHERE token = ? LIMIT 1", sent.Token)
 		}
 		if len(rows) > 0 {
+			m.Answers(text(rows[0][1]), text(rows[0][2]))
 			return rows[0][0], nil
 		} else if err != nil && !refused(err) {
 			return nil, err

@@ -2,39 +2,71 @@ package sqlmail
 
 import (
 	"context"
+	"crypto/sha256"
+	"strings"
 	"time"
 
+	"trivet/internal/base/textutil"
 	"trivet/internal/mail/inbound"
 	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
 )
 
-// How many messages of one sender in an hour a trigger may answer.
+// How many messages of one sender a trigger may answer. Not every program marks its mail as automatic,
+// or as a reply, so all messages count.
 const (
-	maxAutomatic = 3
-	maxReplies   = 20 // some programs do not mark their replies as automatic
+	maxAutomatic = 3 // in an hour
+	maxHourly    = 20
+	maxDaily     = 100 // ends a slow loop
 )
 
-// loopGuard counts each sender's automatic messages and replies in the current hour.
+// maxCounted bounds the memory of a tally.
+const maxCounted = 100_000
+
+// loopGuard counts each sender's messages.
 type loopGuard struct {
-	hour   time.Time
-	counts map[string]int
-	newest int64 // the last arrival counted, so that retries are not
+	automatic, hourly, daily tally
+	newest                   int64 // the last arrival counted, so that retries are not
 }
 
 // suspects counts a message, and reports whether answering it may continue a mail loop.
 func (g *loopGuard) suspects(arrival int64, m *inbound.Message, now time.Time) bool {
-	if !m.Automatic && len(m.References) == 0 {
-		return false
-	}
-	if now.Sub(g.hour).Abs() > time.Hour || len(g.counts) > 10_000 {
-		g.hour, g.counts = now, map[string]int{}
-	}
+	n := 0
 	if arrival > g.newest {
 		g.newest = arrival
-		g.counts[m.From]++
+		n = 1
 	}
-	return g.counts[m.From] > maxReplies || m.Automatic && g.counts[m.From] > maxAutomatic
+	hourly := g.hourly.add(m, n, now, time.Hour)
+	daily := g.daily.add(m, n, now, 24*time.Hour)
+	return m.Automatic && g.automatic.add(m, n, now, time.Hour) > maxAutomatic || hourly > maxHourly || daily > maxDaily
+}
+
+// tally counts messages by sender, for a period.
+type tally struct {
+	began  time.Time
+	counts map[[sha256.Size]byte]int
+}
+
+// add adds n to the count for a message's sender, and returns the sum. A ticket system may vary From or
+// Reply-To, so each is counted. A contact form has one From for all customers, so that is counted for
+// each domain of Reply-To.
+func (t *tally) add(m *inbound.Message, n int, now time.Time, period time.Duration) (sum int) {
+	if now.Sub(t.began).Abs() > period || len(t.counts) > maxCounted {
+		t.began, t.counts = now, map[[sha256.Size]byte]int{}
+	}
+	for _, sender := range []string{withoutDetail(m.ReplyTo), withoutDetail(m.From) + " " + textutil.DomainOf(m.ReplyTo)} {
+		key := sha256.Sum256([]byte(sender))
+		t.counts[key] += n
+		sum = max(sum, t.counts[key])
+	}
+	return sum
+}
+
+func withoutDetail(address string) string {
+	if user, _, found := strings.Cut(address, "+"); found && user != "" {
+		return user + "@" + textutil.DomainOf(address)
+	}
+	return address
 }
 
 // holdingAnswers extends a transaction so that it holds the rows for some addresses which it adds to

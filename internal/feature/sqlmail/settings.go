@@ -66,6 +66,9 @@ func (s *Service) Status(ctx context.Context, actor storage.Account, name string
 }
 
 func (s *Service) status(ctx context.Context, l state.Link) (Status, error) {
+	if err := s.checkInboxes(ctx, l); err != nil {
+		return Status{}, err
+	}
 	failures, total, err := s.state.Failures(ctx, l.Database)
 	return Status{Database: l.Name, Senders: addressesOf(l.Senders), Inboxes: addressesOf(l.Inboxes),
 		Paused: l.Paused, Failed: total, Failures: append([]state.Failure{}, failures...),
@@ -159,10 +162,8 @@ func (s *Service) grantFor(
 	}
 	accounts, present := to.Owners, l.Senders
 	if role == Receive {
-		accounts, present = nil, l.Inboxes
-		for _, a := range to.Accounts {
-			accounts = append(accounts, a.ID)
-		}
+		keeping, _ := to.Route.Ends()
+		accounts, present = slices.Concat(to.Owners, keeping), l.Inboxes
 	}
 	for _, g := range present {
 		if g.Address == address && slices.Contains(accounts, g.Account) {

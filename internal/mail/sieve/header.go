@@ -3,7 +3,6 @@ package sieve
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"trivet/storage/message"
 )
@@ -32,7 +31,7 @@ func (c *call) addressView() view {
 }
 
 // appendField appends what the view shows of a field's value.
-func (v view) appendField(list []string, value string) []string {
+func (v view) appendField(r *run, list []string, value string) []string {
 	switch v {
 	case rawText:
 		return append(list, value)
@@ -41,15 +40,15 @@ func (v view) appendField(list []string, value string) []string {
 	}
 	for _, a := range message.ParseAddressList(value) {
 		if a.Kind == message.Mailbox {
-			list = v.appendAddress(list, a.Mailbox, a.Host)
+			list = v.appendAddress(r, list, a.Mailbox, a.Host)
 		}
 	}
 	return list
 }
 
 // appendAddress appends a part of an address, if it has that part (RFC 5233).
-func (v view) appendAddress(list []string, local, domain string) []string {
-	user, detail, hasDetail := strings.Cut(local, "+")
+func (v view) appendAddress(r *run, list []string, local, domain string) []string {
+	user, detail, hasDetail := r.cutDetail(local, domain)
 	switch {
 	case v == wholeAddress && domain == "":
 		return append(list, local)
@@ -72,7 +71,7 @@ func (r *run) read(fields []field, name string, v view) (list []string) {
 			if message.HasEightBit(f.Body) {
 				value = message.DecodeRaw(r.Message.bodyCharset(), value)
 			}
-			list = v.appendField(list, value)
+			list = v.appendField(r, list, value)
 		}
 	}
 	return list
@@ -87,8 +86,11 @@ func (r *run) header(name string, v view) *values {
 	}
 	c := &cachedField{name: name, view: v}
 	c.list = r.read(r.fields, name, v)
+	if name == "delivered-to" || name == "x-original-to" {
+		c.list = append(r.read(appendFields(nil, r.Addressee.Fields(), true), name, v), c.list...)
+	}
 	if name == "x-spam-flag" && r.Spam.Junk { // scripts from other servers expect this field
-		c.list = v.appendField(nil, "YES")
+		c.list = v.appendField(r, nil, "YES")
 	}
 	if len(r.cached) < maxCachedFields {
 		r.cached = append(r.cached, c)
@@ -198,12 +200,12 @@ func (s selector) test(v view, m *matcher) test {
 }
 
 // testWith returns a test that matches what extract appends for each selected field.
-func (s selector) testWith(extract func([]string, string) []string, m *matcher) test {
+func (s selector) testWith(extract func(*run, []string, string) []string, m *matcher) test {
 	return func(r *run) bool {
 		var v values
 		for _, value := range s.rawValues(r) {
 			r.spend(len(value) / 4)
-			v.list = extract(v.list, value)
+			v.list = extract(r, v.list, value)
 		}
 		return m.match(r, &v)
 	}
@@ -252,7 +254,8 @@ func envelopeTest(c *call) test {
 				address = r.From
 			}
 			r.spend(len(address) / 4)
-			if list = v.appendField(list, address); address == "" && !m.counts {
+			list = v.appendField(r, list, address)
+			if address == "" && !m.counts {
 				list = append(list, "") // whichever part was asked for (RFC 5228 section 5.4)
 			}
 		}

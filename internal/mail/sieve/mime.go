@@ -26,7 +26,7 @@ func (r *run) childFields() []field {
 // (RFC 5703 section 4.1).
 func mimeTest(s selector, m *matcher, option string, parameters []text) test {
 	return func(r *run) bool {
-		return s.testWith(func(list []string, value string) []string {
+		return s.testWith(func(_ *run, list []string, value string) []string {
 			whole, rest, _ := strings.Cut(value, ";")
 			main, sub, _ := strings.Cut(whole, "/")
 			switch option {

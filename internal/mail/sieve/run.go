@@ -8,12 +8,13 @@ import (
 
 // Input is everything that a script can learn about a delivery.
 type Input struct {
-	Message  *Message
-	From, To string // the envelope; From is empty for a bounce
-	Now      time.Time
-	Spam     Spam
-	Host     string // this server's name
-	RemoteIP string // the client's address, if known
+	Message   *Message
+	From, To  string    // the envelope; From is empty for a bounce
+	Addressee Addressee // scripts see its fields above the header
+	Now       time.Time
+	Spam      Spam
+	Host      string // this server's name
+	RemoteIP  string // the client's address, if known
 	// Spent, if not nil, adds up the steps of all runs for the message. Once they are many, a run gets
 	// only enough for an ordinary script.
 	Spent *int

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/mail/route"
 	"trivet/spf"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -80,6 +81,9 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 		return nil, nil
 	}
 	all[0].Trail.To = t.writtenRecipients()
+	if m.copies[0].notice == nil {
+		all[0].Route = route.Join(m.routes...)
+	}
 	if t.fromUser() {
 		all[0].Submission = &storage.Submission{Account: t.source.User.ID,
 			Recipients: int64(len(t.recipients)), Limit: t.service.cfg.Limits.Hourly}
@@ -99,7 +103,8 @@ func (t *Transaction) delivery(
 	store := t.service.cfg.Store
 	if c.notice != nil {
 		var err error
-		d.Trail = &storage.Trail{ID: t.id + "-notice", Node: t.service.cfg.Node}
+		d.Route = c.noticeRoute
+		d.Trail = &storage.Trail{ID: t.responseID("notice"), Node: t.service.cfg.Node}
 		d.Overflow = &queue.Overflow{Always: true, Silent: true} // a full mailbox only delays it
 		d.Outbound = automaticOutbound(c.external)
 		d.Outbound.EightBit = message.HasEightBit(c.notice)
@@ -111,7 +116,7 @@ func (t *Transaction) delivery(
 		return d, Temporary(fmt.Errorf("sign the message: %w", err))
 	}
 	prefix := slices.Concat(t.traceFields(m.received, c), []byte(signatures), []byte(m.Spam.Field),
-		m.authentication().Field, c.fields)
+		m.authentication().Field, c.addressee, c.fields)
 	d.Content, err = store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
 		cmp.Or(c.structure, m.structure).Below(prefix))
 	if err != nil {

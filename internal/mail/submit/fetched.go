@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 
-	"trivet/format/mailfile"
 	"trivet/internal/mail/envelope"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -64,15 +63,9 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 	return all, nil
 }
 
-// withValidLines ends lines in CRLF, and replaces NUL and bare CR with spaces.
+// withValidLines repairs bare CR and LF, and replaces NUL with a space.
 func withValidLines(text []byte) io.Reader {
-	text = mailfile.CRLF(text)
-	for i, c := range text {
-		if c == 0 || c == '\r' && !bytes.HasPrefix(text[i:], []byte(crlf)) {
-			text[i] = ' '
-		}
-	}
-	return bytes.NewReader(text)
+	return bytes.NewReader(withoutBare(bytes.ReplaceAll(text, []byte{0}, []byte(" "))))
 }
 
 // redirectFetched adds the copies that the user's rules redirect, and returns their number. The user

@@ -96,7 +96,9 @@ func (f *filtering) filterFor(
 ) (none scripts.Decision, _ error) {
 	to := f.recipient(account)
 	var all []scripts.Decision
-	for _, to.To = range f.addresses(c, account) {
+	var envelopes []string
+	to.Written, envelopes = f.addresses(c, account)
+	for _, to.To = range envelopes {
 		d, err := f.decide(ctx, in, to)
 		if err == nil {
 			err = cmp.Or(ctx.Err(), f.carryOut(ctx, c, to, &d))
@@ -121,20 +123,14 @@ func (f *filtering) filterFor(
 	return all[0], nil
 }
 
-// addresses returns the envelope recipients that lead a copy to an account, or "" if none is known.
-// They are sorted, so that the sender's order does not matter.
-func (f *filtering) addresses(c *messageCopy, account int64) (all []string) {
-	isAccount := func(a storage.Account) bool { return a.ID == account }
-	for i := range f.transaction.recipients {
-		if r := &f.transaction.recipients[i]; c.key == "" && slices.ContainsFunc(r.Target.Accounts, isAccount) {
-			all = append(all, r.Path.String())
-		}
+// addresses returns the addresses that have led a copy to an account, and its envelope recipients.
+// Like any mailing list, a group sends to the account's own address, for which "" stands.
+func (f *filtering) addresses(c *messageCopy, account int64) (written, envelopes []string) {
+	if c.key != "" {
+		return c.written, []string{c.target}
 	}
-	if all == nil {
-		return []string{c.target}
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
+	written = f.transaction.writtenFor(account)
+	return written, written
 }
 
 // input returns a copy as it will be stored, apart from signatures.

@@ -3,6 +3,7 @@ package submit
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"trivet/internal/mail/envelope"
@@ -16,12 +17,15 @@ import (
 // can be detected (RFC 9228).
 const deliveredTo = "Delivered-To"
 
-// wasForwardedFor reports whether the message has already been forwarded for an address.
+// wasForwardedFor reports whether the message has already been forwarded for an address. A field
+// directly below X-Original-To records a delivery to a mailbox, and does not count.
 func (m *Message) wasForwardedFor(address string) bool {
+	final := false
 	for f := range message.Fields(m.header) {
-		if f.Is(deliveredTo) && strings.EqualFold(f.Value(), address) {
+		if f.Is(deliveredTo) && !final && strings.EqualFold(f.Value(), address) {
 			return true
 		}
+		final = f.Is("X-Original-To")
 	}
 	return false
 }
@@ -42,6 +46,27 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 		return envelope.Path{}, Temporary(err)
 	}
 	return sender, nil
+}
+
+// forwards returns the copies that pass another server's message on. An external address gets one,
+// however many recipients lead to it.
+func (r *router) forwards(ctx context.Context, recipients []Recipient) (all []messageCopy, _ error) {
+	served := map[string]bool{}
+	for _, to := range recipients {
+		if r.user.ID != 0 || len(to.Target.Remote) == 0 {
+			continue
+		}
+		c, err := r.forward(ctx, to)
+		if err != nil {
+			return nil, err
+		}
+		c.external = slices.DeleteFunc(c.external, func(r storage.OutboundRecipient) bool { return served[r.Address] })
+		for _, address := range to.Target.Remote {
+			served[address] = true
+		}
+		all = append(all, c)
+	}
+	return all, nil
 }
 
 // forward returns the copy for a recipient whose mail is forwarded to external addresses.

@@ -6,7 +6,6 @@ import (
 	"io"
 	"strings"
 
-	"trivet/format/mailfile"
 	"trivet/storage/message"
 )
 
@@ -17,7 +16,7 @@ var (
 	errBareLF         = refuse(550, 6, 0, "Bare LF in message (RFC 5321 section 2.3.8)")
 	errNUL            = refuse(550, 6, 0, "NUL in message (RFC 5322 section 3.5)")
 	errTooLargeToFix  = refuse(550, 6, 0,
-		"Bare LF in a message over 32 MiB; end its lines with CRLF (RFC 5321 section 2.3.8)")
+		"Bare CR or LF in a message over 32 MiB; end its lines with CRLF (RFC 5321 section 2.3.8)")
 )
 
 const receivedPrefix = "received:"
@@ -27,10 +26,10 @@ const receivedPrefix = "received:"
 // can reply (RFC 5321 section 4.2.5).
 type LineChecker struct {
 	limits  *Limits
-	lenient bool // a bare LF ends a line
+	lenient bool // a bare LF ends a line, and a bare CR is allowed
 	err     error
 
-	hasBareLF   bool
+	hasBare     bool // a CR or LF by itself
 	hasLongLine bool // longer than [message.MaxLine]
 
 	size       int64
@@ -42,7 +41,7 @@ type LineChecker struct {
 	afterCR    bool                      // the last byte was a CR
 }
 
-// NewLineChecker returns a checker for one message. A user's message may end lines in a bare LF;
+// NewLineChecker returns a checker for one message. A user's message may have a bare CR or LF;
 // [Transaction.Read] converts them.
 func (s *Service) NewLineChecker(fromUser bool) LineChecker {
 	return LineChecker{limits: &s.cfg.Limits, lenient: fromUser}
@@ -102,20 +101,26 @@ func (c *LineChecker) checkLineEnd(piece []byte) (endsInCRLF bool) {
 	rest, lf := bytes.CutSuffix(piece, []byte("\n"))
 	if len(rest) > 0 {
 		if afterCR {
-			c.Refuse(errBareCR)
+			c.noteBare(errBareCR)
 		}
 		rest, afterCR = bytes.CutSuffix(rest, []byte("\r"))
 		if bytes.IndexByte(rest, '\r') >= 0 {
-			c.Refuse(errBareCR)
+			c.noteBare(errBareCR)
 		}
 	}
 	if lf && !afterCR {
-		if c.hasBareLF = true; !c.lenient {
-			c.Refuse(errBareLF)
-		}
+		c.noteBare(errBareLF)
 	}
 	c.afterCR = afterCR && !lf
 	return afterCR && lf
+}
+
+// noteBare refuses a bare CR or LF, unless it will be repaired.
+func (c *LineChecker) noteBare(refusal error) {
+	c.hasBare = true
+	if !c.lenient {
+		c.Refuse(refusal)
+	}
 }
 
 // checkHeader limits the size of the header and its Received fields (RFC 5321 section 6.3).
@@ -140,7 +145,7 @@ func (c *LineChecker) checkHeader(piece []byte) {
 // End must be called after the last byte.
 func (c *LineChecker) End() {
 	if c.afterCR {
-		c.Refuse(errBareCR)
+		c.noteBare(errBareCR)
 	}
 }
 
@@ -169,16 +174,16 @@ const maxFixed = 32 << 20
 // returns the resulting size of the header.
 func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	switch {
-	case !checked.lenient || !checked.hasBareLF && !checked.hasLongLine:
+	case !checked.lenient || !checked.hasBare && !checked.hasLongLine:
 		return checked.headerSize, nil
-	case s.size > maxFixed && checked.hasBareLF:
+	case s.size > maxFixed && checked.hasBare:
 		return 0, errTooLargeToFix
 	case s.size > maxFixed:
 		return checked.headerSize, nil // most servers accept long lines
 	}
 	raw, err := io.ReadAll(s.readerFrom(0))
 	if err == nil {
-		raw, err = message.ShortenLines(mailfile.CRLF(raw))
+		raw, err = message.ShortenLines(withoutBare(raw))
 	}
 	if err == nil {
 		s.reset()
@@ -190,4 +195,22 @@ func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	fixed := LineChecker{limits: checked.limits}
 	fixed.Check(raw)
 	return fixed.headerSize, fixed.err
+}
+
+// withoutBare ends lines in CRLF. Any other CR is dropped at the end of a line, and elsewhere becomes a
+// space, as in Postfix: a line break would let a field's value add another field.
+func withoutBare(text []byte) []byte {
+	fixed := make([]byte, 0, len(text)+len(text)/30)
+	for line := range bytes.Lines(text) {
+		for _, c := range bytes.TrimRight(line, crlf) {
+			if c == '\r' {
+				c = ' '
+			}
+			fixed = append(fixed, c)
+		}
+		if line[len(line)-1] == '\n' {
+			fixed = append(fixed, crlf...)
+		}
+	}
+	return fixed
 }

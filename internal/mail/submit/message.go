@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/route"
 	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dkim"
@@ -37,6 +38,7 @@ type Message struct {
 	authorDomain string // for a user's message, the domain of From, which signs it
 	structure    *message.Message
 	copies       []messageCopy
+	routes       []route.Route // of the recipients, and of the targets of redirects
 
 	responses []response // set by filter
 }

@@ -37,7 +37,7 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 	if original.autoSubmitted || t.sender.Path.IsNull() {
 		return nil
 	}
-	account, from, err := s.author(ctx, r)
+	account, from, err := s.author(ctx, r.account, r.Mail.From)
 	if err != nil || account.Disabled {
 		return err
 	}
@@ -57,16 +57,23 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 		Sender: account.Address, To: []string{r.Target}, Message: bytes.NewReader(text)})
 }
 
-// author returns the account of a response and the address for From. That is the script's :from if
-// the account may send as it, and otherwise the account's own address (RFC 5230 section 4.3).
-func (s *Service) author(ctx context.Context, r response) (storage.Account, mail.Address, error) {
-	account, err := s.cfg.Store.Account(ctx, r.account)
-	if from, _ := mail.ParseAddress(r.Mail.From); from != nil && err == nil {
-		if owned, err := owns(ctx, s.cfg.Store, r.account, from.Address); owned || err != nil {
+// author returns an account and the From of its automatic message: the first of some choices that it
+// may send as, or else its own address (RFC 5230 section 4.3).
+func (s *Service) author(ctx context.Context, id int64, choices ...string) (storage.Account, mail.Address, error) {
+	account, err := s.cfg.Store.Account(ctx, id)
+	if err != nil {
+		return account, mail.Address{}, err
+	}
+	for _, choice := range choices {
+		from, err := mail.ParseAddress(choice)
+		if err != nil {
+			continue
+		}
+		if owned, err := owns(ctx, s.cfg.Store, id, from.Address); owned || err != nil {
 			return account, *from, err
 		}
 	}
-	return account, mail.Address{Address: account.Address}, err
+	return account, mail.Address{Address: account.Address}, nil
 }
 
 func (t *Transaction) reportFailure(ctx context.Context, m *Message, r response, cause error) error {

@@ -138,7 +138,14 @@ func (r *router) redirect(
 	})
 	c.external = queueEntries(to.Remote, 0)
 	copies, err := r.redirectToGroups(ctx, account, to.Groups)
-	return withoutEmpty(append(copies, c)), err
+	copies = withoutEmpty(append(copies, c))
+	for i := range copies {
+		copies[i].written = []string{target}
+	}
+	if slices.ContainsFunc(copies, func(c messageCopy) bool { return c.notice == nil }) {
+		r.message.routes = append(r.message.routes, to.Route)
+	}
+	return copies, err
 }
 
 // redirectToGroups returns the copies for groups that a rule redirects to. If a group refuses the

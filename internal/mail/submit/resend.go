@@ -35,7 +35,8 @@ func (t *Transaction) resender(ctx context.Context, m *Message, h *parsedHeader)
 // would prove nothing, because users can append any message.
 func (t *Transaction) resend(ctx context.Context, m *Message, h *parsedHeader, by *mail.Address) {
 	// A group adds fields that may break the signature.
-	if len(h.from) == 1 && len(groupsOf(t.recipients)) == 0 {
+	groups, _ := groupsOf(t.recipients)
+	if len(h.from) == 1 && len(groups) == 0 {
 		original := h.bytes()
 		h.replaceSender(by.Address)
 		// The original Sender stays only if the signature needs it, and so vouches for it.

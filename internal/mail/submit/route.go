@@ -4,8 +4,10 @@ import (
 	"context"
 	"io"
 	"slices"
+	"strings"
 
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/route"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -15,25 +17,28 @@ import (
 // messageCopy is one form in which a message is stored and sent: the message itself, or the copy
 // for a forward, a rule or a group.
 type messageCopy struct {
-	key      string        // "kind address", unique in the transaction; empty: the message itself
-	sender   envelope.Path // the envelope sender
-	fields   []byte        // added above the header
-	signers  []string      // the domains that add a DKIM signature
-	sealer   string        // the domain that adds an ARC seal; empty: none
-	accounts []int64
-	external []storage.OutboundRecipient
-	missing  []string // local targets that do not exist; the queue fails them and reports it
+	key       string        // "kind address", unique in the transaction; empty: the message itself
+	sender    envelope.Path // the envelope sender
+	fields    []byte        // added above the header
+	addressee []byte        // the fields that name the only local recipient; filters get their own
+	signers   []string      // the domains that add a DKIM signature
+	sealer    string        // the domain that adds an ARC seal; empty: none
+	accounts  []int64
+	external  []storage.OutboundRecipient
+	missing   []string // local targets that do not exist; the queue fails them and reports it
 
-	forGroup   bool             // sender is the owner of a group
-	viaGroup   bool             // redirected from a group's copy
-	subscribed bool             // each external recipient gets a personal unsubscribe link
-	header     []byte           // replaces the header of the message, unless nil
-	structure  *message.Message // MIME structure of the message with the modified header
-	notice     []byte           // if not nil, the recipients get this generated notice instead
+	forGroup    bool             // sender is the owner of a group
+	viaGroup    bool             // redirected from a group's copy
+	subscribed  bool             // each external recipient gets a personal unsubscribe link
+	header      []byte           // replaces the header of the message, unless nil
+	structure   *message.Message // MIME structure of the message with the modified header
+	notice      []byte           // if not nil, the recipients get this generated notice instead
+	noticeRoute route.Route      // of the recipient of a notice or an automatic reply
 
 	decisions   []scripts.Decision  // of the accounts' rules and scripts
 	redirectors []int64             // the accounts whose filters have passed the copy on, in order
 	target      string              // the address to which it was redirected
+	written     []string            // the addresses that have led to the copy for a group or a redirect
 	submission  *storage.Submission // counts the copy against an account's hourly limit
 	scripted    bool                // a script has added the copy
 	edit        string              // distinguishes a copy whose header a script has edited from its original
@@ -105,49 +110,80 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 	if m.structure, err = m.scan(m.header); err != nil {
 		return err
 	}
+	original, err := t.original(ctx, m)
+	if err != nil {
+		return err
+	}
 	router := t.router(m)
-	original := messageCopy{sender: t.sender.Path, signers: m.authorDomains()}
-	copies := make([]messageCopy, 1, 2) // the first is for the original
+	sorted := t.sortedRecipients()
+	forwards, err := router.forwards(ctx, sorted)
+	if err != nil {
+		return err
+	}
+	forGroups, err := router.groupCopies(ctx, sorted)
+	m.copies = withoutEmpty(slices.Concat([]messageCopy{original}, forwards,
+		[]messageCopy{router.toPrimary(sorted)}, forGroups))
+	return err
+}
+
+// original returns the copy that is the message itself, and notes the routes of all recipients.
+func (t *Transaction) original(ctx context.Context, m *Message) (c messageCopy, err error) {
+	c = messageCopy{sender: t.sender.Path, signers: m.authorDomains()}
 	for _, r := range t.recipients {
-		original.accounts = append(original.accounts, accountIDs(r.Target.Accounts)...)
-		original.missing = append(original.missing, r.Target.Missing...)
+		m.routes = append(m.routes, r.Target.Route)
+		c.accounts = append(c.accounts, accountIDs(r.Target.Accounts)...)
+		c.missing = append(c.missing, r.Target.Missing...)
 		if t.fromUser() {
-			original.external = append(original.external, r.queueRecipients()...)
-		} else if len(r.Target.Remote) > 0 {
-			forward, err := router.forward(ctx, r)
-			if err != nil {
-				return err
-			}
-			copies = append(copies, forward)
+			c.external = append(c.external, r.queueRecipients()...)
 		}
 	}
-	copies[0] = original
-	copies = append(copies, router.toPrimary(t.recipients))
-	for _, g := range groupsOf(t.recipients) {
-		forMembers, err := router.expandGroup(ctx, g)
-		if err != nil {
-			return err
-		}
-		copies = append(copies, forMembers...)
+	c.addressee, err = t.addresseeFields(ctx, &c)
+	return c, err
+}
+
+// sortedRecipients returns the recipients by address, so that the sender's order decides nothing.
+func (t *Transaction) sortedRecipients() []Recipient {
+	if len(t.recipients) < 2 {
+		return t.recipients
 	}
-	m.copies = withoutEmpty(copies)
-	return nil
+	return slices.SortedFunc(slices.Values(t.recipients), func(a, b Recipient) int {
+		return strings.Compare(a.Path.String(), b.Path.String())
+	})
 }
 
 func withoutEmpty(copies []messageCopy) []messageCopy {
 	return slices.DeleteFunc(copies, func(c messageCopy) bool { return c.isEmpty() })
 }
 
-// groupsOf returns the groups that the recipients lead to, each once.
-func groupsOf(recipients []Recipient) (groups []storage.Group) {
-	seen := map[string]bool{}
-	for _, r := range recipients {
-		for _, g := range r.Target.Groups {
-			if !seen[g.Address] {
-				seen[g.Address] = true
-				groups = append(groups, g)
-			}
+// groupCopies returns the copies for the groups that the recipients lead to.
+func (r *router) groupCopies(ctx context.Context, recipients []Recipient) (all []messageCopy, _ error) {
+	groups, written := groupsOf(recipients)
+	for _, g := range groups {
+		copies, err := r.expandGroup(ctx, g)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range copies {
+			c.written = written[g.Address]
+			all = append(all, c)
 		}
 	}
-	return groups
+	return all, nil
+}
+
+// groupsOf returns the groups that the recipients lead to, each once, and by its address the
+// recipients that lead to each.
+func groupsOf(recipients []Recipient) (groups []storage.Group, written map[string][]string) {
+	for _, r := range recipients {
+		for _, g := range r.Target.Groups {
+			if written == nil {
+				written = map[string][]string{}
+			}
+			if written[g.Address] == nil {
+				groups = append(groups, g)
+			}
+			written[g.Address] = append(written[g.Address], r.Path.String())
+		}
+	}
+	return groups, written
 }

@@ -22,6 +22,9 @@ func (t *Transaction) SpamInput(m *Message) *spam.Message {
 	// features.
 	local := &messageCopy{sender: t.sender.Path, accounts: []int64{0}}
 	added := slices.Concat(t.traceFields(m.received, local), m.authentication().Field)
+	if len(m.copies) > 0 {
+		added = append(added, m.copies[0].addressee...)
+	}
 	header := slices.Concat(added, m.header, []byte(m.separator))
 	return &spam.Message{
 		IP:          t.source.IP,

@@ -8,6 +8,7 @@ import (
 	"hash"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"trivet/internal/mail/envelope"
@@ -49,7 +50,8 @@ type Transaction struct {
 	source     Source
 	sender     Sender
 	recipients []Recipient
-	allowance  int64 // how many recipients the user may still write to in this hour
+	allowance  int64          // how many recipients the user may still write to in this hour
+	responses  map[string]int // see responseID
 
 	commit func(context.Context, []storage.Delivery) error // see [Request.Commit]
 }
@@ -87,6 +89,18 @@ func (s *Service) Begin(
 
 // ID returns the id that was given to Begin.
 func (t *Transaction) ID() string { return t.id }
+
+// responseID returns a new id for a message of some kind that is generated in response to this one.
+func (t *Transaction) responseID(kind string) string {
+	if t.responses == nil {
+		t.responses = map[string]int{}
+	}
+	t.responses[kind]++
+	if n := t.responses[kind]; n > 1 {
+		kind += strconv.Itoa(n)
+	}
+	return t.id + "-" + kind
+}
 
 // Recipients returns the accepted recipients. The caller must not change them.
 func (t *Transaction) Recipients() []Recipient { return t.recipients }

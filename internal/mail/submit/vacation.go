@@ -38,7 +38,7 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 			return
 		}
 		done[account] = true
-		err := send(&autoReply{service: t.service, id: t.id + "-vacation", account: account,
+		err := send(&autoReply{service: t.service, id: t.responseID("vacation"), account: account,
 			to: t.sender.Path, original: m})
 		if err != nil {
 			t.service.cfg.Logger.Warn("automatic reply not sent", "id", t.id, "error", err)
@@ -49,10 +49,10 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 			reply(response.account, func(r *autoReply) error { return r.sendForScript(ctx, response) })
 		}
 	}
-	for _, r := range t.recipients {
+	for _, r := range t.sortedRecipients() {
 		for _, account := range r.Target.Away {
 			if !m.rejects(account, r.Path) {
-				reply(account, func(r *autoReply) error { return r.sendForAccount(ctx) })
+				reply(account, func(a *autoReply) error { return a.sendForAccount(ctx, r.Path.String()) })
 			}
 		}
 	}
@@ -73,7 +73,7 @@ type autoReply struct {
 }
 
 // sendForAccount sends the reply of the account's settings, unless the sender has had it recently.
-func (r *autoReply) sendForAccount(ctx context.Context) error {
+func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 	store, now := r.service.cfg.Store, r.original.received
 	v, err := store.Vacation(ctx, r.account)
 	if err != nil || !v.Active(now) {
@@ -83,7 +83,10 @@ func (r *autoReply) sendForAccount(ctx context.Context) error {
 	if had, err := store.Answered(ctx, r.account, sender, now.Add(-v.Every)); err != nil || had {
 		return err
 	}
-	r.from, r.subject, r.body = mail.Address{Address: v.Address}, v.Subject, compose.Text(v.Text)
+	if _, r.from, err = r.service.author(ctx, r.account, r.addressed(written)...); err != nil {
+		return err
+	}
+	r.subject, r.body = v.Subject, compose.Text(v.Text)
 	if v.HTML != "" {
 		r.body = compose.Alternative(r.body, compose.HTML(v.HTML))
 	}
@@ -97,7 +100,8 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	if _, had, err := r.service.scripts.Marked(ctx, r.account, mark.Key); err != nil || had {
 		return err
 	}
-	if _, r.from, err = r.service.author(ctx, a); err != nil {
+	authors := append([]string{a.Mail.From}, r.addressed(a.to)...)
+	if _, r.from, err = r.service.author(ctx, r.account, authors...); err != nil {
 		return err
 	}
 	r.subject, r.body, r.addresses = a.Mail.Subject, compose.Text(a.Text), a.Mail.Addresses
@@ -107,6 +111,12 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 		}
 	}
 	return r.send(ctx, storage.Delivery{Marks: []scripts.Mark{mark}})
+}
+
+// addressed returns the addresses that the sender has used, beginning with an envelope recipient. A
+// reply from one of them does not reveal who is behind an alias.
+func (r *autoReply) addressed(written string) []string {
+	return append([]string{strings.ToLower(written)}, summarize(r.original.header).recipients...)
 }
 
 // mimePart returns a part that a script has written out, in a form that any server accepts. Only its
@@ -156,6 +166,7 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	defer d.Content.Close()
 	d.Transaction = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
 	d.Received = r.original.received
+	d.Route = to.noticeRoute
 	d.Recipients, d.Outbound = to.accounts, automaticOutbound(to.external)
 	d.Outbound.UTF8 = d.Outbound.UTF8 || !textutil.IsASCII(r.to.Local)
 	d.Trail = &storage.Trail{ID: r.id, Node: cfg.Node}
@@ -197,7 +208,7 @@ func (s *Service) replyTo(ctx context.Context, sender envelope.Path) (messageCop
 	if !to.Local {
 		to.Remote = []string{sender.String()}
 	}
-	return messageCopy{accounts: accountIDs(to.Accounts),
+	return messageCopy{accounts: accountIDs(to.Accounts), noticeRoute: to.Route,
 		external: queueEntries(to.Remote, storage.NotifyNever)}, err
 }
 

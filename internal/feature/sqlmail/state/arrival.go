@@ -7,7 +7,6 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/engine"
-	"trivet/storage/queue"
 )
 
 // Delivery identifies an [Arrival], even among those of other servers.
@@ -21,34 +20,6 @@ type Arrival struct {
 	Delivery
 	Message          int64 // the content
 	Address, Verdict string
-}
-
-// addArrival notes a message for each database that receives all mail of its account, or the mail to
-// an alias that the sender wrote.
-func addArrival(t *engine.Tx, r queue.Received) error {
-	if r.Junk {
-		return nil
-	}
-	var databases []int64
-	var addresses []string
-	err := t.DB.Rows(`SELECT g.database_id, g.address, min(g.position) FROM sqlmail_grant g
-		WHERE g.account_id = ?1 AND g.role = 'receive' AND `+inForce+`
-		AND (g.address = (SELECT address FROM account WHERE id = ?1) OR EXISTS (SELECT 1 FROM trail WHERE name = ?2
-			AND instr(char(10) || lower(sent_to) || char(10), char(10) || g.address || char(10))))
-		GROUP BY 1 ORDER BY 1`, func(st *sqlite.Stmt) bool {
-		databases, addresses = append(databases, st.ColumnInt64(0)), append(addresses, st.ColumnText(1))
-		return true
-	}, r.Account, r.Trace)
-	for i := 0; err == nil && i < len(databases); i++ {
-		t.Note(Wake{databases[i], Arrived})
-		// A copy that has waited for a full mailbox has its verdict in the first row of its trace.
-		if _, err = t.DB.Exec(`INSERT INTO sqlmail_arrival (id, database_id, account_id, message_id, address, at,
-			subject, verdict) SELECT ?, ?, ?, ?, ?, ?, ?, verdict FROM trail WHERE name = ? ORDER BY id LIMIT 1`,
-			t.NewID(), databases[i], r.Account, r.Message, addresses[i], t.At, r.Subject, r.Trace); err == nil {
-			_, err = t.DB.Exec("UPDATE message SET refs = refs + 1 WHERE id = ?", r.Message)
-		}
-	}
-	return err
 }
 
 // NextArrival returns the first arrival after an ID that does not wait for [Store.Retry], or nil.

@@ -31,8 +31,9 @@ type Store struct {
 // New registers this part of the state.
 func New(e *engine.Engine, q *queue.Store) *Store {
 	s := &Store{engine: e, queue: q}
+	e.Register(inboxPart)
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Cache: follower{s},
-		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(addArrival), engine.On(recordResult),
+		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(recordResult),
 			engine.On(pause), engine.On(erase), engine.On(eraseFromRequests), engine.On(holdOverdue),
 			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored])}})
 	return s

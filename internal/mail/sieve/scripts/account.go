@@ -15,8 +15,9 @@ import (
 
 // owner holds the facts about an account that every delivery needs.
 type owner struct {
-	address string
-	active  string // the name of the active script, if any
+	address   string
+	delimiter string // of subaddresses in its domain
+	active    string // the name of the active script, if any
 }
 
 // account implements [sieve.Account] for one run.
@@ -30,11 +31,23 @@ type account struct {
 
 func (s *Store) owner(ctx context.Context, id int64) (owner, error) {
 	return s.owners.Get(s.scriptsAsOf.Load(), id, func() (owner, error) {
-		found, err := engine.List(ctx, s.engine, `SELECT a.address, s.name FROM account a
+		found, err := engine.List(ctx, s.engine, `SELECT a.address, ifnull(p.delimiter, ?), s.name FROM account a
+			LEFT JOIN domain_policy p ON p.domain_id = a.domain_id
 			LEFT JOIN sieve_script s ON s.account_id = a.id AND s.active WHERE a.id = ?`,
-			func(st *sqlite.Stmt) owner { return owner{st.ColumnText(0), st.ColumnText(1)} }, id)
+			func(st *sqlite.Stmt) owner { return owner{st.ColumnText(0), st.ColumnText(1), st.ColumnText(2)} },
+			directory.DefaultDelimiter, id)
 		return cmp.Or(found...), err
 	})
+}
+
+// Addressee describes an account that gets a message for some addresses.
+func (s *Store) Addressee(ctx context.Context, account int64, written []string) (sieve.Addressee, error) {
+	o, err := s.owner(ctx, account)
+	return o.addressee(written), err
+}
+
+func (o owner) addressee(written []string) sieve.Addressee {
+	return sieve.Addressee{Address: o.address, Delimiter: o.delimiter, Written: written}
 }
 
 func (a *account) Script(name string) (*sieve.Script, error) {

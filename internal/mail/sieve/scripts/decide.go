@@ -17,12 +17,12 @@ import (
 // Incoming is a message on its way to some accounts. It is not safe for concurrent use.
 type Incoming struct {
 	Summary *message.Message
-	// Read returns the input for scripts, without To and Spam. It is called at most once, and only
+	// Read returns the input for scripts, without its recipient. It is called at most once, and only
 	// if an account filters its mail.
 	Read func() sieve.Input
 
-	input   sieve.Input
-	inRules *rule.Message
+	input    sieve.Input
+	envelope *message.Envelope
 }
 
 func (in *Incoming) forScripts() sieve.Input {
@@ -32,20 +32,22 @@ func (in *Incoming) forScripts() sieve.Input {
 	return in.input
 }
 
-// ForRules returns the message as rules see it.
-func (in *Incoming) ForRules() (*rule.Message, error) {
-	if in.inRules == nil {
-		m := in.forScripts().Message
-		in.inRules = &rule.Message{Envelope: in.Summary.ReadEnvelope(), Size: m.Size,
-			Header: func() []byte { return slices.Concat(m.Added, m.Header) }}
+// forRules returns the message as the rules of an account see it.
+func (in *Incoming) forRules(to sieve.Addressee) *rule.Message {
+	if in.envelope == nil {
+		in.envelope = in.Summary.ReadEnvelope()
 	}
-	return in.inRules, nil
+	m := in.forScripts().Message
+	return &rule.Message{Envelope: in.envelope, Size: m.Size,
+		Header: func() []byte { return slices.Concat(to.Fields(), m.Added, m.Header) }}
 }
 
 // Recipient is an account that gets an [Incoming] message.
 type Recipient struct {
 	Account int64
 	To      string // the envelope recipient; empty: the account's address
+	// Written holds all addresses by which the sender has reached the account with this copy.
+	Written []string
 	Spam    sieve.Spam
 	Pending []Mark // from the account's other copies in the same transaction
 }
@@ -102,8 +104,14 @@ func (d *Decision) Fail(failure *sieve.Error) {
 // a rule has filed the message or said stop. A failing script is not an error.
 func (s *Store) Decide(ctx context.Context, in *Incoming, to Recipient) (Decision, error) {
 	d := Decision{Account: to.Account}
+	owner, err := s.owner(ctx, to.Account)
+	if err != nil {
+		return d, err
+	}
 	if !to.Spam.Junk {
-		filing, o, err := s.mailboxes.RunRules(ctx, to.Account, in.ForRules)
+		filing, o, err := s.mailboxes.RunRules(ctx, to.Account, func() (*rule.Message, error) {
+			return in.forRules(owner.addressee(to.Written)), nil
+		})
 		d.Filing = filing
 		for _, target := range o.Forwards {
 			d.Sends = append(d.Sends, sieve.Action{Verb: sieve.Redirect, Target: target})
@@ -112,11 +120,14 @@ func (s *Store) Decide(ctx context.Context, in *Incoming, to Recipient) (Decisio
 			return d, err
 		}
 	}
-	owner, err := s.owner(ctx, to.Account)
-	if err != nil || owner.active == "" {
-		return d, err
+	if owner.active == "" {
+		return d, nil
 	}
 	input := in.forScripts()
+	input.Addressee = owner.addressee(to.Written)
+	if to.To != "" { // the script runs again for the others
+		input.Addressee.Written = []string{to.To}
+	}
 	input.To, input.Spam = cmp.Or(to.To, owner.address), to.Spam
 	a := &account{owner, s, ctx, to.Account, to.Pending}
 	decided, err := a.runActive(d, input)

@@ -96,12 +96,17 @@ func (a *account) mergeCopies(in sieve.Input, plans ...*Plan) error {
 		}
 		p.Copies = merged
 	}
-	if len(kept) < 2 {
+	return a.checkQuota(plans[0], len(kept), in.Message.Size)
+}
+
+// checkQuota fails the script of a plan if several copies do not fit. One copy can wait for space.
+func (a *account) checkQuota(p *Plan, copies int, size int64) error {
+	if copies < 2 {
 		return nil
 	}
-	if fits, err := a.fits(len(kept), in.Message.Size); fits || err != nil {
+	if fits, err := a.fits(copies, size); fits || err != nil {
 		return err
 	}
-	return &sieve.Error{Script: plans[0].Script, Line: max(plans[0].Line, 1),
+	return &sieve.Error{Script: p.Script, Line: max(p.Line, 1),
 		Text: "the quota does not allow several copies of the message; delete some mail"}
 }

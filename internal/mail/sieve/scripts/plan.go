@@ -1,12 +1,8 @@
 package scripts
 
 import (
-	"context"
-	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
@@ -57,26 +53,4 @@ func (c Copy) Destination(t *engine.Tx, account int64) (int64, error) {
 		return mailbox.Ensure(t, account, c.Create, c.Use)
 	}
 	return c.Mailbox, nil
-}
-
-// postponedLifetime exceeds the time for which a message stays in the queue.
-const postponedLifetime = 30 * 24 * time.Hour
-
-func postponedKey(c *engine.Content) string { return fmt.Sprintf("plan %x", c.Hash()) }
-
-// Postpone returns a mark that keeps the plan while the message waits for space in a full mailbox.
-// A second run of the script could decide differently.
-func (p *Plan) Postpone(c *engine.Content) Mark {
-	encoded, _ := json.Marshal(p) // numbers and strings always encode
-	return Mark{Account: p.Account, Key: postponedKey(c), Lifetime: postponedLifetime,
-		Value: string(encoded)}
-}
-
-// Postponed returns the plan that [Plan.Postpone] has kept, or nil.
-func (s *Store) Postponed(ctx context.Context, account int64, c *engine.Content) (p *Plan, _ error) {
-	encoded, found, err := s.Marked(ctx, account, postponedKey(c))
-	if found {
-		err = json.Unmarshal([]byte(encoded), &p)
-	}
-	return p, err
 }

@@ -38,6 +38,7 @@ func (s *Store) Try(ctx context.Context, id int64, t Trial) (sieve.Outcome, erro
 		return sieve.Outcome{}, err
 	}
 	in.To, in.Now = cmp.Or(in.To, owner.address), s.engine.Now()
+	in.Addressee = owner.addressee([]string{in.To})
 	a, d := &account{owner: owner, store: s, ctx: ctx, id: id}, Decision{}
 	o, err := script.Run(t.Name, a, in)
 	if err == nil {

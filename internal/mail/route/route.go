@@ -1,0 +1,73 @@
+// Package route describes how recipients were resolved. The directory makes a route, and the command
+// that delivers the message carries it, so that nothing has to resolve an address a second time.
+package route
+
+// Route lists the hosted addresses that a message passes, beginning with one that its sender wrote.
+type Route []Step
+
+// Step is one address of a route.
+type Step struct {
+	Address string   `cbor:"1,keyasint"`
+	Next    []string `cbor:"2,keyasint,omitempty"` // the hosted addresses that it leads to
+	Leaves  bool     `cbor:"3,keyasint,omitempty"` // it leads to another mail system
+	Account int64    `cbor:"4,keyasint,omitempty"` // the account that has this address
+	Keeps   bool     `cbor:"5,keyasint,omitempty"` // that account gets a copy
+	List    bool     `cbor:"6,keyasint,omitempty"` // the address is an alias or a group
+}
+
+// Passes reports whether the step leads to another address.
+func (s Step) Passes() bool { return len(s.Next) > 0 || s.Leaves }
+
+// Join returns the steps of several routes, each once.
+func Join(routes ...Route) (joined Route) {
+	if len(routes) == 1 {
+		return routes[0]
+	}
+	seen := map[string]bool{}
+	for _, r := range routes {
+		for _, s := range r {
+			if !seen[s.Address] {
+				seen[s.Address] = true
+				joined = append(joined, s)
+			}
+		}
+	}
+	return joined
+}
+
+// From returns the part of the route that begins at an address. It is empty if the route does not
+// pass that address.
+func (r Route) From(address string) (part Route) {
+	unvisited := make(map[string]Step, len(r))
+	for _, s := range r {
+		unvisited[s.Address] = s
+	}
+	for queue := []string{address}; len(queue) > 0; queue = queue[1:] {
+		if s, found := unvisited[queue[0]]; found {
+			delete(unvisited, s.Address)
+			part = append(part, s)
+			queue = append(queue, s.Next...)
+		}
+	}
+	return part
+}
+
+// Ends returns the accounts that get a copy, and whether the message goes to another mail system.
+func (r Route) Ends() (accounts []int64, leaves bool) {
+	for _, s := range r {
+		if s.Keeps {
+			accounts = append(accounts, s.Account)
+		}
+		leaves = leaves || s.Leaves
+	}
+	return accounts, leaves
+}
+
+// Taken is the event for an accepted message whose route passes from one address to another. It
+// precedes the events for the message's copies.
+type Taken struct {
+	Route          Route
+	Trace, Subject string
+	Message        int64 // the content
+	Junk           bool  // the verdict for recipients in other mail systems
+}
