@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// recentDrafts is how many of the newest drafts [User.FindDraft] searches.
+// recentDrafts is how many of the newest drafts are searched.
 const recentDrafts = 100
 
 // DraftsMailbox returns the id of the mailbox that holds the user's drafts, and creates it if
@@ -43,12 +43,7 @@ func (u *User) FindDraft(ctx context.Context, messageID string) (Ref, error) {
 	if err != nil {
 		return Ref{}, err
 	}
-	drafts, err := u.service.selectAll(ctx, mailbox)
-	if err != nil {
-		return Ref{}, err
-	}
-	drafts.UIDs = drafts.UIDs[max(0, len(drafts.UIDs)-recentDrafts):]
-	messages, err := u.service.messages(ctx, drafts.Refs())
+	messages, err := u.service.newestDrafts(ctx, mailbox)
 	if err != nil {
 		return Ref{}, err
 	}
@@ -58,6 +53,38 @@ func (u *User) FindDraft(ctx context.Context, messageID string) (Ref, error) {
 		}
 	}
 	return Ref{}, ErrNoMessage
+}
+
+func (s *Service) newestDrafts(ctx context.Context, mailbox int64) ([]Message, error) {
+	drafts, err := s.selectAll(ctx, mailbox)
+	if err != nil {
+		return nil, err
+	}
+	drafts.UIDs = drafts.UIDs[max(0, len(drafts.UIDs)-recentDrafts):]
+	return s.messages(ctx, drafts.Refs())
+}
+
+// DraftReplies returns the user's unfinished replies, by the Message-ID that they answer. It leaves out
+// those that wait to be sent.
+func (u *User) DraftReplies(ctx context.Context) (map[string]*Message, error) {
+	all, err := u.Mailboxes(ctx)
+	box := all.ByUse(u.Account.ID, storage.UseDrafts)
+	if err != nil || box.Messages == 0 {
+		return nil, err
+	}
+	outbox, err := u.Outbox(ctx, box.ID)
+	if err != nil {
+		return nil, err
+	}
+	drafts, err := u.service.newestDrafts(ctx, box.ID)
+	replies := map[string]*Message{}
+	for i, m := range drafts {
+		entry, waits := outbox[m.UID]
+		if id := m.ParseEnvelope().InReplyTo; id != "" && !m.Has(storage.FlagDeleted) && (!waits || entry.Problem != "") {
+			replies[id] = &drafts[i]
+		}
+	}
+	return replies, err
 }
 
 // Prepare spools the message that write produces. The caller must close it.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"trivet/storage"
-	"trivet/storage/message"
 )
 
 // MaxSignature is the longest signature, in bytes.
@@ -67,16 +66,6 @@ func (all Identities) Of(accounts ...int64) (some Identities) {
 		}
 	}
 	return some
-}
-
-// AddressedBy returns the identity that a message was sent to, or else the default.
-func (all Identities) AddressedBy(e *message.Envelope) Identity {
-	for _, a := range slices.Concat(e.To, e.Cc) {
-		if i, found := all.Find(a.Addr()); found {
-			return i
-		}
-	}
-	return all[0]
 }
 
 // Identities returns the user's address, then its aliases, then the addresses of the accounts

@@ -50,8 +50,12 @@ func (u *User) SendReceipt(ctx context.Context, ref Ref, subject, text string) (
 	if err != nil {
 		return false, err
 	}
+	reply, err := u.Reply(ctx, original, identities)
+	if err != nil {
+		return false, err
+	}
 	envelope := original.ParseEnvelope()
-	from := identities.Of(u.Account.ID).AddressedBy(envelope)
+	from := reply.From
 	err = u.sendNotification(ctx, &compose.Message{
 		From: from.From(), To: []netmail.Address{{Address: to}}, Subject: subject,
 		Date: u.service.now(), ID: compose.NewID(from.Address),

@@ -162,9 +162,10 @@ export async function visit(url, { body, bar, keep = false, replace = !!body, qu
   asking?.abort();
   const mine = (asking = new AbortController()), asked = performance.now();
   root.classList.toggle("loading", !quiet);
+  const headers = { Accept: "text/html", ...(quiet && { Purpose: "refresh" }) }; // a refresh marks nothing as read
   let answer;
   try {
-    answer = bar ? await post(url, body, bar) : await fetch(url, { method: body ? "POST" : "GET", body, signal: mine.signal, headers: { Accept: "text/html" } });
+    answer = bar ? await post(url, body, bar) : await fetch(url, { method: body ? "POST" : "GET", body, signal: mine.signal, headers });
     if (mine.signal.aborted) return !!bar && answer.ok; // an upload goes on behind the next page
     if (!answer.status) throw new TypeError("no answer");
     reachable(!answer.headers?.has("Trivet-Offline"));

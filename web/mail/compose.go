@@ -120,7 +120,7 @@ func (m *composer) compose(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	var c *composeForm
 	switch {
 	case q.Get("reply") != "":
-		c, err = m.replyForm(r, v, identities)
+		return m.reply(w, r, v, identities)
 	case q.Get("forward") != "":
 		c, err = m.forwardForm(r, v, identities)
 	default:

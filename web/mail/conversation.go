@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	service "trivet/internal/mail"
 	"trivet/internal/mail/acl"
@@ -24,10 +25,11 @@ type conversation struct {
 	ID        string // as that of its row
 	Subject   string
 	Messages  []messageView
-	Folder    folder    // of the requested message
-	Selection string    // names its messages in forms
-	Flagged   bool      // one of the messages is flagged
-	Labels    label.Set // of all messages
+	Drafts    []draftLink // the visitor's unfinished replies
+	Folder    folder      // of the requested message
+	Selection string      // names its messages in forms
+	Flagged   bool        // one of the messages is flagged
+	Labels    label.Set   // of all messages
 
 	UID          uint32 // of the requested message
 	Name         string // of the requested message
@@ -38,6 +40,13 @@ type conversation struct {
 
 	Team    *teamwork        // nil unless the folder is shared
 	Waiting storage.Outgoing // outbox entry of a scheduled draft
+}
+
+// draftLink leads to a draft.
+type draftLink struct {
+	Path, Preview string
+	Date          time.Time
+	answers       string // the name of a message
 }
 
 // messageRun is a sequence of messages in a conversation.
@@ -70,6 +79,15 @@ func (c *conversation) Runs() []messageRun {
 	return runs
 }
 
+// ReplyTo returns the name of the message that the buttons below the conversation answer: the last
+// that has an unfinished reply, or else the requested one.
+func (c *conversation) ReplyTo() string {
+	if len(c.Drafts) > 0 {
+		return c.Drafts[len(c.Drafts)-1].answers
+	}
+	return c.Name
+}
+
 // Collapsed reports whether any message is not shown in full.
 func (c *conversation) Collapsed() bool {
 	return slices.ContainsFunc(c.Messages, func(m messageView) bool { return !m.Open })
@@ -78,6 +96,9 @@ func (c *conversation) Collapsed() bool {
 // Version returns a text that differs when a background refresh should replace the conversation.
 func (c *conversation) Version() string {
 	version := fmt.Sprint(c.Selection, c.Flagged, c.Labels, c.Waiting.ID)
+	for _, d := range c.Drafts {
+		version += " " + d.Path
+	}
 	if c.Team != nil {
 		version += fmt.Sprint(" ", c.Team.Assignee.ID, len(c.Team.Notes))
 	}
@@ -100,13 +121,19 @@ func (m *reader) showConversation(w http.ResponseWriter, r *http.Request, v *web
 	if p.Thread, err = m.readConversation(r, v, p, &requested); err != nil {
 		return err
 	}
-	// Reading works without a majority, but marking does not. Nobody has read a prefetched page.
-	if v.Problem == "" && r.Header.Get("Purpose") != "prefetch" && m.markSeen(r.Context(), v, p) {
+	// Reading works without a majority, but marking does not.
+	if v.Problem == "" && askedByPerson(r) && m.markSeen(r.Context(), v, p) {
 		if p.Folders, err = m.folders(r.Context(), v); err != nil {
 			return err
 		}
 	}
 	return m.render(w, r, v, p, p.Thread.Subject, http.StatusOK)
+}
+
+// askedByPerson reports whether somebody has opened a page. A prefetch or a refresh in the background
+// names its purpose.
+func askedByPerson(r *http.Request) bool {
+	return r.Method == http.MethodGet && r.Header.Get("Purpose") == "" && r.Header.Get("Sec-Purpose") == ""
 }
 
 // redirectToMoved redirects from an outdated permalink to the message's current place. A list that
@@ -146,6 +173,7 @@ func (m *reader) readConversation(
 	if err != nil {
 		return nil, err
 	}
+	c.addDrafts(messages, p.List.replies)
 	open := []service.Ref{ref}
 	if p.List.query.Filter != nil && p.List.Label() == "" {
 		open = append(open, hits[:min(len(hits), maxOpenHits)]...)
@@ -182,6 +210,19 @@ func (m *reader) addMessage(
 	}
 	c.Messages = append(c.Messages, *view)
 	return nil
+}
+
+// addDrafts links to the unfinished replies to some messages.
+func (c *conversation) addDrafts(messages []service.Message, replies map[string]*service.Message) {
+	linked := map[*service.Message]bool{}
+	for _, m := range messages {
+		if d := replies[m.ParseEnvelope().MessageID]; d != nil && !linked[d] {
+			linked[d] = true
+			path := withParameters(draftPath(d.Ref(), sourceName(m.Ref(), service.MarkAnswered)),
+				url.Values{"id": {d.ParseEnvelope().MessageID}, "back": {c.Here}})
+			c.Drafts = append(c.Drafts, draftLink{path, d.Preview, d.InternalDate, refName(m.Ref())})
+		}
+	}
 }
 
 // readWork reads what the outbox is doing with a draft, or what colleagues are doing with the

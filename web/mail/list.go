@@ -30,6 +30,8 @@ const (
 
 // listing is one page of conversations.
 type listing struct {
+	replies map[string]*service.Message // the visitor's drafts, by the Message-ID that they answer
+
 	// Name names the list in forms: the id of a folder, listStarred, listAll, or searchPrefix and
 	// a query.
 	Name    string

@@ -1,13 +1,12 @@
 package mail
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
-	"slices"
 	"strings"
 
 	service "trivet/internal/mail"
-	"trivet/storage/message"
 	"trivet/web"
 	"trivet/web/mail/internal/quotation"
 )
@@ -35,14 +34,17 @@ func (m *composer) replyForm(
 		return nil, err
 	}
 	defer c.close()
-	// In a shared folder, the owner's addresses come first if the visitor may use them.
-	e, own := original.ParseEnvelope(), identities.Of(original.Owner, v.Account.ID)
-	to, cc := replyRecipients(e, own)
-	if c.To = typedList(to); r.URL.Query().Get("all") == "1" {
-		c.Cc = typedList(cc)
+	reply, err := m.user(v).Reply(r.Context(), original, identities)
+	if err != nil {
+		return nil, err
 	}
+	c.To = typedList(people(reply.To))
+	if r.URL.Query().Get("all") == "1" {
+		c.Cc = typedList(people(reply.Cc))
+	}
+	e := original.ParseEnvelope()
 	c.Subject, c.InReplyTo = withPrefix("Re: ", subjectOf(e), "re:", "aw:"), e.MessageID
-	from := identity{own.AddressedBy(e)}
+	from := identity{reply.From}
 	body, err := m.quoteBody(v, original, service.MarkAnswered)
 	switch c.Text, c.quote = from.signatureText(), body.quote; {
 	case errors.Is(err, quotation.ErrTooLarge):
@@ -56,19 +58,26 @@ func (m *composer) replyForm(
 	return c, nil
 }
 
-// replyRecipients returns the recipients of a reply, and the further ones of a reply to all. A
-// reply to the user's own message goes to the recipients of that message.
-func replyRecipients(e *message.Envelope, own service.Identities) (to, cc []person) {
-	isOwn := func(p person) bool { return own.Has(p.Address) }
-	to = people(e.ReplyTo)
-	if (len(to) == 0 || len(to) == 1 && isOwn(to[0])) && slices.ContainsFunc(people(e.From), isOwn) {
-		to = people(e.To)
+// reply shows the form for a reply, which continues its draft if there is one.
+func (m *composer) reply(w http.ResponseWriter, r *http.Request, v *web.Visit, identities service.Identities) error {
+	c, err := m.replyForm(r, v, identities)
+	if err != nil {
+		return err
 	}
-	return to, slices.DeleteFunc(people(slices.Concat(e.To, e.Cc)), func(p person) bool {
-		return isOwn(p) || slices.ContainsFunc(to, func(q person) bool {
-			return strings.EqualFold(p.Address, q.Address)
-		})
-	})
+	drafts, err := m.user(v).DraftReplies(r.Context())
+	if err != nil {
+		return err
+	}
+	if begun := drafts[c.InReplyTo]; begun != nil {
+		d, err := openLatestDraft(r.Context(), m.user(v), begun.Ref(), begun.ParseEnvelope().MessageID)
+		if err != nil {
+			return err
+		}
+		defer d.close()
+		d.Cc = cmp.Or(d.Cc, c.Cc) // it may have begun as a reply to the author alone
+		c = &composeForm{draft: d, Source: c.Source, Back: c.Back}
+	}
+	return m.showForm(w, r, v, c, http.StatusOK)
 }
 
 // forwardForm begins a forward. With attach=1, or if it is too large to be quoted, the message
@@ -83,7 +92,11 @@ func (m *composer) forwardForm(
 	defer c.close()
 	e := original.ParseEnvelope()
 	c.Subject = withPrefix("Fwd: ", subjectOf(e), "fwd:", "fw:", "wg:")
-	from := identity{identities.Of(original.Owner, v.Account.ID).AddressedBy(e)}
+	reply, err := m.user(v).Reply(r.Context(), original, identities)
+	if err != nil {
+		return nil, err
+	}
+	from := identity{reply.From}
 	attach := r.URL.Query().Get("attach") == "1"
 	if !attach {
 		c.draftBody, err = m.quoteBody(v, original, service.MarkForwarded)

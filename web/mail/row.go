@@ -41,6 +41,7 @@ type row struct {
 	Due        time.Time // when it is sent, or returns to the inbox
 	Returned   bool      // Date is the time at which its snooze ended
 	Refused    bool      // the row is a draft that could not be sent
+	Draft      bool      // the visitor has begun a reply
 
 	hits     []service.Ref     // the messages that put it into the list, in the list's order
 	messages []service.Message // the summarized ones, oldest first
@@ -52,7 +53,7 @@ func (r *row) lead() service.Ref { return r.hits[0] }
 // Tagged reports whether any tag precedes the subject.
 func (r *row) Tagged() bool {
 	return len(r.Labels) > 0 || r.Assignee != "" || !r.Due.IsZero() || r.Returned || r.Refused ||
-		r.Where.ID != 0
+		r.Draft || r.Where.ID != 0
 }
 
 // Name returns the row's description for screen readers.
@@ -63,6 +64,9 @@ func (r *row) Name() string { return strings.TrimSpace(r.Who + ": " + r.Subject)
 func (l *listing) readRows(
 	ctx context.Context, v *web.Visit, u *service.User, folders folderList, page service.Page,
 ) (err error) {
+	if l.replies, err = u.DraftReplies(ctx); err != nil {
+		return err
+	}
 	l.Rows = make([]row, len(page.Rows))
 	leads := make([]service.Ref, len(page.Rows))
 	for i, hits := range page.Rows {
@@ -119,6 +123,7 @@ func (l *listing) summarize(
 	for _, m := range r.messages {
 		e, in := m.ParseEnvelope(), folders.ByID(m.Mailbox)
 		r.add(&m)
+		r.Draft = r.Draft || l.replies[e.MessageID] != nil
 		if m.Ref() == r.lead() {
 			r.ID, r.Path = conversationID(&m, in), l.pathOf(m.Ref(), m.MessageID)
 			r.Date, r.Preview, r.Subject = m.InternalDate, m.Preview, subjectOf(e)
