@@ -3,6 +3,7 @@ package antispam
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -146,7 +147,7 @@ func (s *Senders) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, er
 		return nil, err
 	}
 	if err := s.service.Gate.CheckConnect(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", spam.ErrTemporary, err)
 	}
 	var all []spam.Reason
 	var errs []error

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -57,6 +58,11 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 		at[name] = newListener(t).address
 	}
 	at["dns"] = knot.Start(t, map[string][]string{"a.example": {"mail A 127.0.0.1"}}).Address
+	feed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "BEGIN:VCALENDAR\r\nVERSION:2.0\r\nEND:VCALENDAR\r\n")
+	}))
+	t.Cleanup(feed.Close)
+	at["calendar"] = feed.URL
 	at["fetch"] = n.At("imap")
 	directory, provider := idptest.NewDirectory(t), idptest.NewProvider(t, idptest.Keycloak, password)
 	at["ldap"], at["oidc"] = directory.URL, provider.URL
@@ -72,6 +78,10 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 		"spam settings --greylist off --clamd " + at["clamd"] + " --rspamd http://" + at["rspamd"],
 		"fetch add boss@b.example imap://" + at["fetch"] + " --user " + peopleBob + " --password-stdin",
 		"certificate acme --agree --name mail.a.example --directory https://" + at["acme"],
+		"calendar subscribe " + peopleBob + " Holidays " + feed.URL,
+		"database create shop --owner " + peopleBob,
+		"database outbox shop --send-from " + peopleBob,
+		"schedule set " + peopleBob + " shop Stock --sql VALUES(1) --cron @hourly",
 		"domain add ldap.example",
 		"domain add oidc.example",
 		"sso oidc oidc.example --client-id trivet --client-secret-stdin --issuer " + provider.Issuer,
@@ -92,16 +102,20 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 // provoke does what makes an active server connect to the outside.
 func provoke(n harness.Office, at outside) {
 	n.Mail(peopleBob, "invoice", "customer@far.example", peopleZelda)
-	n.Mail(harness.Stranger, "question", peopleZelda)
+	err := n.Inbound(harness.Stranger, peopleZelda, harness.PlainMessage(harness.Stranger, peopleZelda, "question"))
+	n.Has(fmt.Sprint(err), "451 ") // the scanners do not answer
 	n.Basic(peopleBob, "GET", "billing.example", "/", "")
 	n.Basic(peopleBob, "GET", "proxied.example", "/", "")
 	n.IMAP("ann@ldap.example", idptest.Password)
+	n.Asks("/login/sso?address=ann@oidc.example")
 	n.Asks("/metrics")
 	for _, line := range []string{
 		"doctor --ntp " + at["other"] + " --reach " + at["other"],
 		"domain check a.example",
 		"domain publish a.example --apply",
 		"sso sync",
+		"calendar refresh " + peopleBob + " Holidays",
+		"schedule run " + peopleBob + " shop Stock",
 		"alert test",
 	} {
 		n.Outcome(strings.Fields(line)...)
@@ -148,7 +162,7 @@ func TestTrialContactsNobody(t *testing.T) {
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "26h"}.Folder(t) + "/clock"} // all jobs are due
 	n.Flags = slices.Concat(n.Flags, harness.AllowLoopback, []string{"--resolver", at["dns"]})
 	ports := startTraced(t, n)
-	n.Run("webhook set " + peopleZelda + " crm --resume")
+	n.Run("webhook set " + peopleZelda + " crm --paused=false")
 	provoke(n, at)
 	n.Has(n.IMAP(peopleBob, password, "SELECT INBOX", "FETCH 1 BODY[]"), "Subject: order")
 	n.Has(n.Visitor(peopleBob).Get("/mail"), "trial restore", "!trivet activate")

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -14,10 +13,14 @@ import (
 func TestNoKindOfDataExpiresByADoubtfulClock(t *testing.T) {
 	t.Parallel()
 	r, trusted := releases[len(releases)-1], false
-	f := storagetest.OpenFixture(t, filepath.Join(r.unpack(t, "data"), "data"), func(c *storage.Config) {
+	n := r.newProbe(t, r.unpack(t, "data"), "data").node
+	n.Command("", "verify") // replays the log
+	f := storagetest.OpenFixture(t, n.Data, func(c *storage.Config) {
 		c.MayExpire = func() bool { return trusted }
 	})
 	defer f.Close()
+	_, err := f.Machine().Apply([]storage.Entry{{Index: 1 << 40}}) // continues after the log, as a restore does
+	f.Must(err)
 	housekeepAfter := func(d time.Duration) map[string]string {
 		f.Clock.Advance(d)
 		f.Must(f.Housekeep(t.Context()))
