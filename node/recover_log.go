@@ -20,11 +20,12 @@ type LogLoss struct {
 	Entries uint64    `json:"entries"`        // later entries that are known to have existed
 	Until   time.Time `json:"until,omitzero"` // the time of the last of those, if it is readable
 	OpenEnd bool      `json:"open_end"`       // there may have been more
+	Skipped uint64    `json:"skipped"`        // earlier entries whose bodies or rows a power cut may have lost
 	Kept    string    `json:"kept,omitempty"` // where the damaged log is now
 }
 
 // None reports whether the state has everything that the log had.
-func (l LogLoss) None() bool { return l.Entries == 0 && !l.OpenEnd }
+func (l LogLoss) None() bool { return l.Entries == 0 && l.Skipped == 0 && !l.OpenEnd }
 
 // RecoverLog gives a stopped node a new log that continues from its state, and from the readable
 // entries after that. It refuses a node that has peers, unless othersLost is set.
@@ -72,11 +73,11 @@ func salvageLog(ctx context.Context, dir datadir.Dir, s config.Settings) (loss L
 		return loss, 0, err
 	}
 	defer func() { err = errors.Join(err, r.Store.Close()) }()
-	found, err := r.SalvageLog()
+	found, err := r.SalvageLog(ctx)
 	if err != nil {
 		return loss, 0, err
 	}
-	loss = LogLoss{Entries: found.Last - found.Through, OpenEnd: found.OpenEnd}
+	loss = LogLoss{Entries: found.Last - found.Through, OpenEnd: found.OpenEnd, Skipped: found.Skipped}
 	if loss.Entries > 0 {
 		loss.Until = found.Until
 	}

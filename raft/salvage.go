@@ -18,6 +18,7 @@ import (
 // Salvaged describes a state after [Salvage].
 type Salvaged struct {
 	Through uint64    // the state has every entry up to this one
+	Skipped uint64    // unreadable entries up to Through, which some of the state's files may lack
 	Last    uint64    // the newest entry that is known to have existed; at least Through
 	Until   time.Time // when Last was appended; zero if that is unreadable
 	OpenEnd bool      // the end of the log is lost, so there may have been entries after Last
@@ -25,8 +26,11 @@ type Salvaged struct {
 
 // Salvage applies the entries that follow the state from the damaged log in dir, up to the first
 // that is unreadable. It needs only the segments, and changes no file in dir. The node must be stopped.
-func Salvage(dir string, sm StateMachine) (Salvaged, error) {
-	s := salvager{machine: sm, Salvaged: Salvaged{Through: sm.Applied(), OpenEnd: true}}
+//
+// After a crash, the state's main file may be ahead of sm.Applied. ahead is its last entry, and
+// unreadable entries up to there are skipped.
+func Salvage(dir string, sm StateMachine, ahead uint64) (Salvaged, error) {
+	s := salvager{machine: sm, ahead: ahead, Salvaged: Salvaged{Through: sm.Applied(), OpenEnd: true}}
 	mark, err := readMarker(filepath.Join(dir, markerName))
 	if err != nil {
 		mark = marker{} // lost with the log
@@ -41,12 +45,13 @@ func Salvage(dir string, sm StateMachine) (Salvaged, error) {
 	if err != nil {
 		return s.Salvaged, &Error{Op: "salvage", Kind: kindOf(err), Cause: err}
 	}
-	if sm.Applied() < max(mark.State, 1) {
+	if sm.Applied() < mark.State || max(sm.Applied(), ahead) == 0 {
 		return s.Salvaged, &Error{Op: "salvage", Kind: ErrMismatch, Hint: "restore a backup",
 			Cause: errors.New("the state is missing or outdated too")}
 	}
+	s.skipTo(ahead)
 	if s.Last < s.Through {
-		s.Salvaged = Salvaged{Through: s.Through, Last: s.Through, OpenEnd: true}
+		s.Salvaged = Salvaged{Through: s.Through, Skipped: s.Skipped, Last: s.Through, OpenEnd: true}
 	}
 	return s.Salvaged, nil
 }
@@ -80,6 +85,15 @@ func findSegments(dir string) (files []foundSegment, _ error) {
 type salvager struct {
 	Salvaged
 	machine StateMachine
+	ahead   uint64
+}
+
+// skipTo passes over the entries up to index, as far as the state's main file has them.
+func (s *salvager) skipTo(index uint64) {
+	if to := min(index, s.ahead); to > s.Through {
+		s.Skipped += to - s.Through
+		s.Through = to
+	}
 }
 
 // read applies what it can of one segment.
@@ -92,7 +106,11 @@ func (s *salvager) read(f foundSegment) error {
 	frames := salvageScanner{rest: data[min(len(data), segmentHeaderBytes):], index: f.base - 1}
 	for frames.next() && frames.index < f.limit {
 		s.saw(frames.index, frames.entry.AppendedAt)
-		if !frames.intact || frames.derailed || frames.index != s.Through+1 {
+		if !frames.intact || frames.derailed {
+			continue
+		}
+		s.skipTo(frames.index - 1)
+		if frames.index != s.Through+1 {
 			continue
 		}
 		if e := frames.entry; e.Type == hraft.LogCommand {

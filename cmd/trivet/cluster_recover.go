@@ -65,6 +65,10 @@ func lossText(w io.Writer, l node.LogLoss, dataFlag string) {
 	if l.OpenEnd {
 		fmt.Fprintln(w, "The end of the log is unreadable, so any later change is missing. After a clean stop there is none.")
 	}
+	if l.Skipped > 0 {
+		fmt.Fprintf(w, "%d of the state's changes could not be replayed. Only after a power cut may their message bodies "+
+			"or database rows be missing.\n", l.Skipped)
+	}
 	if l.None() {
 		fmt.Fprintln(w, "The log had no later change: nothing is missing.")
 	} else {

@@ -87,8 +87,12 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 }
 
 // SalvageLog calls [raft.Salvage]. The log must not be open.
-func (r *Replica) SalvageLog() (raft.Salvaged, error) {
-	return raft.Salvage(r.Dir.Raft(), stateMachine{r.Store.Machine()})
+func (r *Replica) SalvageLog(ctx context.Context) (raft.Salvaged, error) {
+	ahead, err := r.Store.Gate.LastIndex(ctx)
+	if err != nil {
+		return raft.Salvaged{}, err
+	}
+	return raft.Salvage(r.Dir.Raft(), stateMachine{r.Store.Machine()}, ahead)
 }
 
 // OpenLog opens the Raft log, which replays the entries that the state lacks. network adds the peer

@@ -74,3 +74,19 @@ func TestDamagedLogAheadOfTheState(t *testing.T) {
 	n.Run("alias list", "first@", "!second@", "!third@")
 	n.Verify()
 }
+
+func TestDamagedLogAfterACrash(t *testing.T) {
+	t.Parallel()
+	n := harness.Office{Node: harness.NewNode(t, "ann")}
+	mails := harness.MailsTo("ann", 3, 500)
+	harness.SendAll(t, n.At("smtp"), 1, mails)
+	n.Run("alias add first@" + domain + " ann@" + domain)
+	n.Run("alias add second@" + domain + " ann@" + domain)
+	n.Kill()
+	damageEntry(n, "first@")
+	n.Run("cluster recover --damaged-log", `"entries":0`, `"open_end":false`)
+	n.Start()
+	n.Run("alias list", "first@", "second@")
+	n.CheckInbox("ann", mails)
+	n.Verify()
+}

@@ -1,4 +1,5 @@
-// Package state stores whether a cluster is the original, a copy or a trial.
+// Package state stores whether a cluster is the original, a copy or a trial, and tells how far its
+// state has come.
 package state
 
 import (
@@ -75,6 +76,15 @@ func (s *Store) LastChange(ctx context.Context) (time.Time, error) {
 		return time.Time{}, err
 	}
 	return engine.Millis(times[0]), err
+}
+
+// LastIndex returns the index of the last command in mail.db.
+func (s *Store) LastIndex(ctx context.Context) (index uint64, err error) {
+	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
+		index, err = engine.ReadApplied(c)
+		return err
+	})
+	return index, err
 }
 
 // TrustClock calls [engine.Engine.TrustClock].
