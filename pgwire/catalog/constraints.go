@@ -101,6 +101,10 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	c.add("pg_index", row)
 	c.add("pg_indexes", Row{"schemaname": c.namespace, "tablename": t.Name, "indexname": x.Name,
 		"indexdef": definition})
+	for _, view := range []string{"pg_stat_all_indexes", "pg_stat_user_indexes"} {
+		c.add(view, Row{"relid": row["indrelid"], "indexrelid": oid, "schemaname": c.namespace,
+			"relname": t.Name, "indexrelname": x.Name})
+	}
 	return oid
 }
 
