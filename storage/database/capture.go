@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/pgsql/schema"
+	"trivet/pgsql/types"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"
 
@@ -132,8 +133,9 @@ func packChanges(changes []RowChange) ([]byte, error) {
 
 // capturedTable holds the column names of a table in a changeset.
 type capturedTable struct {
-	columns []string // nil if the table is omitted from the feed
-	hidden  bool     // its changes are no reason to read the database again
+	columns []string              // nil if the table is omitted from the feed
+	hidden  bool                  // its changes are no reason to read the database again
+	types   map[string]types.Type // by column; nil unless the dialect is postgresql
 }
 
 // rowsOf reads a changeset.
@@ -200,7 +202,8 @@ func (w *workspace) capturedTable(name string, width int) (t capturedTable, err 
 		t.columns = append(t.columns, "column"+strconv.Itoa(len(t.columns)+1))
 	}
 	t.columns = t.columns[:width]
-	return t, nil
+	t.types, err = w.columnTypes(name)
+	return t, err
 }
 
 // side reads the old or the new values that a change contains.
@@ -212,7 +215,7 @@ func (w *workspace) side(walk uintptr, t capturedTable, p uintptr, get func(*lib
 		}
 		*cptr.At[uintptr](p) = 0
 		if get(w.tls, walk, int32(i), p) == lib.SQLITE_OK && *cptr.At[uintptr](p) != 0 {
-			values[name] = jsonOf(cvalue.Copy(w.tls, *cptr.At[uintptr](p)))
+			values[name] = typedJSON(cvalue.Copy(w.tls, *cptr.At[uintptr](p)), t.types[name])
 		}
 	}
 	return values

@@ -254,7 +254,8 @@ type workspace struct {
 	calm       int  // jobs since the last failure
 	tainted    bool // the connection has seen a commit that was not replicated
 	keys       foreignKeys
-	session    uintptr // SQLite's session object, while rows are captured
+	typed      tableTypes // for captured rows
+	session    uintptr    // SQLite's session object, while rows are captured
 }
 
 func (d *Database) workspace() (*workspace, error) {

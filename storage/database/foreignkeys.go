@@ -69,9 +69,10 @@ func (w *workspace) suspendKeys(suspend bool) {
 	}
 }
 
-// resetKeys undoes the pragmas of the last job or transaction.
+// resetKeys undoes the pragmas of the last job or transaction, and forgets its guarded shapes.
 func (w *workspace) resetKeys() error {
 	w.suspendKeys(false)
+	w.guards.before = nil
 	deferred := w.keys.deferred
 	w.keys, w.authorizer.untouched = foreignKeys{}, nil
 	if deferred {
@@ -87,6 +88,9 @@ func (k foreignKeys) suspendsFor(sql string) bool {
 
 // execute runs a client's statement.
 func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64) (Outcome, error) {
+	if err := w.loadGuards(st.info); err != nil {
+		return Outcome{}, err
+	}
 	if st.edits != nil {
 		return w.redefine(ctx, st)
 	}
@@ -98,7 +102,7 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 	if st.info.drops != "" && !w.keys.suspended {
 		return w.dropTable(ctx, st, sink)
 	}
-	out, err := st.run(ctx, sink, most)
+	out, err := w.runGuarded(ctx, st, sink, most)
 	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
 	} else if err == nil && st.info.Needs == PrivilegeOwn && w.inTransaction() {
@@ -160,10 +164,11 @@ const firstViolation = `WITH same(name) AS (SELECT value FROM json_each(?))
 	WHERE t.type = 'table' AND EXISTS (SELECT 1 FROM pragma_foreign_key_list(t.name) k
 		WHERE t.name NOT IN same OR k."table" COLLATE NOCASE NOT IN same) LIMIT 1`
 
-// checkKeys returns an error if rows written without enforcement violate a foreign key.
+// checkKeys returns an error if rows written without enforcement violate a foreign key, or if a
+// guarded table is incomplete.
 func (w *workspace) checkKeys(ctx context.Context) error {
-	if !w.keys.unchecked {
-		return nil
+	if err := w.checkShapes(); err != nil || !w.keys.unchecked {
+		return err
 	}
 	same, err := json.Marshal(slices.AppendSeq([]string{}, maps.Keys(w.authorizer.untouched)))
 	if err != nil {

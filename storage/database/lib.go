@@ -40,6 +40,7 @@ type conn struct {
 	nesting    nesting
 
 	rowHook
+	guards   guarding
 	mailView MailViews // nil: there are none
 	writer   *writer   // nil unless this is its connection
 
@@ -269,6 +270,8 @@ type stmt struct {
 	mail     *mailTables     // nil unless it reads mail; it is then never cached
 	edits    []schema.Edit   // [Statement.Edits] of the current execution
 
+	written map[string][]int64 // the rows of guarded tables in the last step
+
 	columns  []Column // result columns, valid until SQLite prepares the statement again
 	prepared int32
 }
@@ -331,11 +334,11 @@ func (s *stmt) reset() {
 
 // advance makes SQLite advance to the next row. See [stmt.step].
 func (s *stmt) advance() (row bool, err error) {
+	s.written = nil
 	switch rc := lib.Xsqlite3_step(s.c.tls, s.p); rc {
-	case lib.SQLITE_ROW:
-		return true, nil
-	case lib.SQLITE_DONE:
-		return false, nil
+	case lib.SQLITE_ROW, lib.SQLITE_DONE:
+		err := s.checkWritten()
+		return err == nil && rc == lib.SQLITE_ROW, err
 	default:
 		err := s.c.failure(rc)
 		if s.c.authorizer != nil && s.c.authorizer.refused != nil { // it was prepared again after a schema change

@@ -30,7 +30,7 @@ type rowHook struct {
 // installHook sets the pre-update hook. Without one, SQLite can empty a table without visiting its
 // rows.
 func (c *conn) installHook() {
-	if c.recording || c.changed != nil || c.combining != nil {
+	if c.recording || c.changed != nil || c.combining != nil || len(c.guards.tables) > 0 {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cptr.OfFunc(noteRow), c.handle)
 	} else {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
@@ -47,6 +47,7 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	if name := libc.GoBytes(table, int(libc.Xstrlen(tls, table))); string(name) != c.table {
 		c.table = string(name)
 	}
+	c.noteGuarded(op, newID)
 	if c.observeRow(op, oldID, newID); c.changed != nil {
 		c.changed[rowEvent{c.table, rowVerbs[op]}]++
 	}

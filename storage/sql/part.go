@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/storage/guard"
 	"trivet/internal/storage/removal"
 	"trivet/storage/collection"
 	"trivet/storage/database"
@@ -60,6 +61,7 @@ type Store struct {
 
 	dialects   dialects
 	translator Translator
+	guards     atomic.Pointer[func(int64) ([]guard.Table, error)]
 
 	barrier   func(ctx context.Context) error
 	elsewhere SQLElsewhere

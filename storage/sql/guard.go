@@ -1,0 +1,17 @@
+package sql
+
+import "trivet/internal/storage/guard"
+
+// SetSQLGuards sets the function that returns the guarded tables of a database. Each write calls it.
+// It is for Trivet's own packages, and may change.
+func (s *Store) SetSQLGuards(f func(database int64) ([]guard.Table, error)) { s.guards.Store(&f) }
+
+// Guards returns the guarded tables of the database.
+func (h *host) Guards() ([]guard.Table, error) {
+	f := h.store.guards.Load()
+	if f == nil {
+		return nil, nil
+	}
+	tables, err := (*f)(h.id)
+	return tables, SQLErrorOf(err)
+}
