@@ -25,7 +25,8 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 			return nil, err
 		}
 	}
-	return &transaction{message: m, recipients: recipients, body: out, fence: w.q.fence}, nil
+	path, err := w.q.returnPath(context.WithoutCancel(w.ctx), m)
+	return &transaction{message: m, returnPath: path, recipients: recipients, body: out, fence: w.q.fence}, err
 }
 
 // fit converts the message to 7-bit if the server lacks 8BITMIME. A failure is stored in

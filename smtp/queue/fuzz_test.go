@@ -120,9 +120,9 @@ func TestOutgoing(t *testing.T) {
 			t.Errorf("%q became %q (%v)", raw, b.String(), err)
 		}
 	}
-	for raw, want := range map[string][2]bool{"a: b\r\n\r\nc": {}, "a: \xe4\r\n\r\nc": {true, true}, "a: b\r\n\r\n\xe4": {false, true}, "a: b": {}} {
+	for raw, want := range map[string][2]bool{"a: b\r\n\r\nc": {}, "To: ä@b\r\n\r\nc": {true, true}, "a: b\r\n\r\n\xe4": {false, true}, "a: b": {}} {
 		o, _ := newOutgoing(memorySource(raw))
-		if got := [2]bool{o.hasEightBitHeader(), o.hasEightBit()}; got != want {
+		if got := [2]bool{o.hasInternationalAddress(), o.hasEightBit()}; got != want {
 			t.Errorf("%q: %v", raw, got)
 		}
 	}

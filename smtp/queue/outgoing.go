@@ -5,6 +5,9 @@ import (
 	"bytes"
 	"io"
 	"strings"
+
+	"trivet/internal/base/textutil"
+	"trivet/storage/message"
 )
 
 // source is a stored message, usually a [storage.Body].
@@ -59,41 +62,30 @@ func (o *outgoing) writeRange(w io.Writer, off, n int64) error {
 	return o.WriteRange(w, o.skip+off, n)
 }
 
-// scan is a writer that detects non-ASCII bytes in the header or the whole message.
-type scan struct {
-	headerOnly bool
-	found      bool
-	ended      bool // the empty line has passed
-	last       [3]byte
-}
+// asciiWriter fails at the first non-ASCII byte.
+type asciiWriter struct{}
 
-func (s *scan) Write(p []byte) (int, error) {
-	for _, b := range p {
-		if b >= 0x80 && !(s.headerOnly && s.ended) {
-			s.found = true
-		}
-		if b == '\n' && s.last[2] == '\r' && s.last[1] == '\n' || b == '\n' && s.last[2] == '\n' {
-			s.ended = true
-		}
-		s.last = [3]byte{s.last[1], s.last[2], b}
-		if s.found || s.headerOnly && s.ended {
-			return 0, io.EOF // enough
-		}
+func (asciiWriter) Write(p []byte) (int, error) {
+	if message.HasEightBit(p) {
+		return 0, io.ErrShortWrite
 	}
 	return len(p), nil
 }
 
 // hasEightBit reports whether the message has non-ASCII bytes or cannot be read.
-func (o *outgoing) hasEightBit() bool {
-	s := &scan{}
-	return o.writeTo(s) != nil || s.found
-}
+func (o *outgoing) hasEightBit() bool { return o.writeTo(asciiWriter{}) != nil }
 
-// hasEightBitHeader is like hasEightBit but examines only the top-level header.
-func (o *outgoing) hasEightBitHeader() bool {
-	s := &scan{headerOnly: true}
-	err := o.writeTo(s)
-	return s.found || err != nil && !s.ended
+// hasInternationalAddress reports whether the header has a non-ASCII address or cannot be read.
+func (o *outgoing) hasInternationalAddress() bool {
+	header, err := o.wholeHeader()
+	for _, name := range []string{"From", "Sender", "Reply-To", "To", "Cc"} {
+		for _, a := range message.ParseAddressList(strings.Join(message.AllHeaders(header, name), ",")) {
+			if a.Kind == message.Mailbox && !textutil.IsASCII(a.Addr()) {
+				return true
+			}
+		}
+	}
+	return err != nil
 }
 
 // dotWriter dot-stuffs a message for DATA (RFC 5321 section 4.5.2). It also turns a bare CR or LF

@@ -221,7 +221,9 @@ func TestUnfitServer(t *testing.T) {
 	}{
 		"too large":             {sample + strings.Repeat("x", 2000) + "\r\n", "bob@example.net", nil, "", "5.3.4"},
 		"UTF-8 local part":      {sample, "dvořák@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", "5.6.7"},
-		"UTF-8 header":          {strings.Replace(sample, "hello", "hellö", 1), "bob@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", "5.6.7"},
+		"UTF-8 subject":         {strings.Replace(sample, "hello", "hellö", 1), "bob@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", ""},
+		"UTF-8 name":            {"Cc: Jö <jo@example.net>\r\n" + sample, "bob@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", ""},
+		"UTF-8 address in Cc":   {"Cc: <jö@example.net>\r\n" + sample, "bob@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", "5.6.7"},
 		"UTF-8 asked in vain":   {sample, "bob@example.net", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", ""},
 		"UTF-8 domain":          {sample, "bob@bücher.example", func(o *storage.Outbound) { o.UTF8 = true }, "SMTPUTF8", ""},
 		"8-bit body":            {sample + "ä\r\n", "bob@example.net", func(o *storage.Outbound) { o.EightBit = true }, "8BITMIME", ""},

@@ -8,14 +8,17 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"trivet/internal/mail/bounce"
 )
 
 // reply is an SMTP reply (RFC 5321 section 4.2).
 type reply struct {
-	code     int      // 200 to 599
-	enhanced string   // RFC 3463: "5.1.1"; empty: none
-	lines    []string // text without the basic and enhanced codes
-	passing  bool     // a 5xx reply that is treated as temporary; see passes
+	code     int            // 200 to 599
+	enhanced string         // RFC 3463: "5.1.1"; empty: none
+	lines    []string       // text without the basic and enhanced codes
+	passing  bool           // a 5xx reply that is treated as temporary; see passes
+	command  bounce.Command // that it answers; empty outside a transaction
 }
 
 // Errors for malformed replies. Both end the connection.

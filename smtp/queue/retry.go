@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/internal/base/work"
+	"trivet/internal/mail/bounce"
 	"trivet/storage"
 )
 
@@ -45,6 +46,8 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 	case response.positive():
 		result.Outcome = storage.OutcomeSent
 	case response.permanent():
+		result.Command = response.command
+		result.Verdict = bounce.Judge(response.command, result.Reply, m.Sender)
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
 	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= leastAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive):

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/mail/bounce"
 	"trivet/storage"
 )
 
@@ -16,6 +17,7 @@ type transaction struct {
 	message    storage.QueueMessage
 	recipients []storage.QueueRecipient
 	body       *outgoing
+	returnPath string // replaces the sender of the message, unless empty
 	// fence checks that the lease is still held. It is called just before the end of data, after
 	// which the server owns the message.
 	fence func() error
@@ -85,12 +87,13 @@ func (c *client) unfit(t *transaction) *reply {
 }
 
 // needsUTF8 reports whether the message requires SMTPUTF8. A domain can be converted to ASCII, but
-// a local part or header cannot.
+// a local part or an address in the header cannot. Other 8-bit text in the header is passed on, as
+// it is for a client that has not asked for SMTPUTF8.
 func (t *transaction) needsUTF8() bool {
 	if !t.message.UTF8 {
 		return false
 	}
-	if !textutil.IsASCII(asciiDomain(t.message.Sender)) || t.body.hasEightBitHeader() {
+	if !textutil.IsASCII(asciiDomain(t.message.Sender)) || t.body.hasInternationalAddress() {
 		return true
 	}
 	for _, r := range t.recipients {
@@ -135,6 +138,7 @@ func (c *client) transact(t *transaction) error {
 		t.confused = true
 		final = localReply(451, "4.5.0", "%s advertised CHUNKING but rejected BDAT: %s", c.host, final)
 	}
+	final.command = bounce.Data
 	final.passing = final.passes(false)
 	for i := range t.replies {
 		if t.replies[i].positive() {
@@ -158,11 +162,13 @@ func (c *client) envelope(t *transaction) (accepted int, err error) {
 	t.opened = !c.broken
 	if mail := replies[0]; !mail.positive() {
 		t.confused = mail.code == 501 || mail.code == 504 || mail.code == 555
+		mail.command = bounce.Mail
 		mail.passing = mail.passes(false)
 		t.answerAll(mail)
 		return 0, c.resetIfOpen()
 	}
 	for i, r := range replies[1:] {
+		r.command = bounce.Rcpt
 		t.replies[i] = r
 		if r.positive() {
 			accepted++
@@ -218,7 +224,7 @@ func (c *client) exchange(lines []string) ([]reply, error) {
 func (c *client) mailLine(t *transaction) string {
 	m := t.message
 	var b strings.Builder
-	b.WriteString("MAIL FROM:<" + c.path(m.Sender) + ">")
+	b.WriteString("MAIL FROM:<" + c.path(t.sender()) + ">")
 	if c.ext.size > 0 && !c.plain {
 		b.WriteString(" SIZE=" + strconv.FormatInt(t.body.size(), 10))
 	}

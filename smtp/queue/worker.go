@@ -236,15 +236,13 @@ func (w *worker) transact(t *transaction) []storage.QueueResult {
 	reused := c.messages > 0
 	w.fit(t)
 	err := c.send(t)
+	// If the server closed a reused connection, that says nothing about this message.
 	if reused && c.broken && !t.opened {
-		// The server closed a reused connection, which says nothing about this message.
-		w.drop()
-		if cerr := w.connect(t); cerr == nil {
-			c = w.client
-			c.ends = begun.Add(q.cfg.Limits.Transaction)
-			w.fit(t)
-			err = c.send(t)
-		}
+		c, err = w.repeat(t, c, err)
+	}
+	if t.refusesReturnPath() {
+		t.returnPath = ""
+		c, err = w.repeat(t, c, err)
 	}
 	q.cfg.Observer.Transaction(time.Since(begun))
 	now := q.cfg.Now()
@@ -283,6 +281,22 @@ func (w *worker) transact(t *transaction) []storage.QueueResult {
 		w.drop()
 	}
 	return results
+}
+
+// repeat runs a transaction again, on a new connection if the last is broken. If there is none, the
+// last attempt and its error stand.
+func (w *worker) repeat(t *transaction, last *client, lastErr error) (*client, error) {
+	if last.broken {
+		w.drop()
+		if w.connect(t) != nil {
+			return last, lastErr
+		}
+	}
+	c := w.client
+	c.ends = last.ends
+	t.confused = false
+	w.fit(t)
+	return c, c.send(t)
 }
 
 // soften turns permanent rejections of an advertised extension into temporary failures, so that the

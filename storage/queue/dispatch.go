@@ -87,10 +87,10 @@ type (
 // Layout implements [engine.Layered]. Layout 2 adds verdicts and filings, layout 3 the original
 // sender and recipients, layout 4 labels, calendar parts and forwards, and layout 5 the subject,
 // the author and the rules for the trace, and the results of scripts. Layout 6 adds feedback, and
-// layout 7 the route and read receipts.
+// layout 7 the route, read receipts and the verdicts of bounces.
 func (b dispatch) Layout() uint8 {
 	switch {
-	case b.Route != nil, b.Receipt != nil:
+	case b.Route != nil, b.Receipt != nil, b.Feedback.extended():
 		return 7
 	case b.Feedback != nil:
 		return 6
@@ -115,6 +115,7 @@ const (
 	optionRequireTLS
 	optionTLSNo
 	optionSubscribed
+	optionReturnPath
 	optionReturn = 3
 )
 
@@ -124,7 +125,7 @@ func (o *Outbound) options() int64 {
 		on  bool
 		bit int64
 	}{{o.UTF8, optionUTF8}, {o.EightBit, optionEightBit}, {o.RequireTLS, optionRequireTLS},
-		{o.TLSNo, optionTLSNo}, {o.Subscribed, optionSubscribed}} {
+		{o.TLSNo, optionTLSNo}, {o.Subscribed, optionSubscribed}, {o.OwnReturnPath, optionReturnPath}} {
 		if option.on {
 			n |= option.bit
 		}

@@ -1,12 +1,14 @@
 package queue
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/bounce"
 	"trivet/internal/mail/inbound"
 	"trivet/internal/mail/route"
 	"trivet/storage/engine"
@@ -15,6 +17,9 @@ import (
 
 // eventLevel is the feature level from which [Received] and [Result] are emitted.
 const eventLevel = 10
+
+// verdictLevel is the feature level from which commands carry a [bounce.Verdict].
+const verdictLevel = 12
 
 // Received is emitted for each account that stores a delivered message. It is for Trivet's own
 // packages, and may change.
@@ -40,6 +45,9 @@ type Result struct {
 	// of the message could have written.
 	Late, Unproven bool
 	Report         int64 // the content of that report
+	// Command and Verdict describe a bounce, from feature level 12.
+	Command bounce.Command
+	Verdict bounce.Verdict
 }
 
 // ResultKind is the type of a [Result].
@@ -68,11 +76,45 @@ func (s *Store) readFeedback(d Delivery) (*feedback, error) {
 	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || d.Trail != nil && d.Trail.Via == ViaQueue {
 		return nil, nil
 	}
-	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root)
+	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root, s.envelopeOf(d))
 	if report == nil {
 		return nil, err
 	}
+	if s.engine.Level() < verdictLevel {
+		for i := range report.Failures {
+			report.Failures[i].Verdict = bounce.Unrelated
+		}
+	}
 	return &feedback{*report, clip(d.Proved)}, nil
+}
+
+// envelopeOf returns the zero Envelope while older nodes would judge the replies of any format.
+func (s *Store) envelopeOf(d Delivery) (e inbound.Envelope) {
+	if d.Trail == nil || s.engine.Level() < verdictLevel {
+		return e
+	}
+	e.NullSender = d.Trail.Sender == ""
+	for _, to := range d.Trail.To {
+		e.Trace = cmp.Or(e.Trace, bounce.TraceOf(to))
+	}
+	return e
+}
+
+// extended reports whether f, which may be nil, needs [verdictLevel].
+func (f *feedback) extended() bool {
+	return f != nil && (f.Report.Returned ||
+		slices.ContainsFunc(f.Report.Failures, func(x inbound.Failure) bool { return x.Verdict != bounce.Unrelated }))
+}
+
+// failures returns the failures of the report. One that came to the return path of a message with a
+// single recipient is about that recipient, even if it names another address or none.
+func (f *feedback) failures(recipients []string) []inbound.Failure {
+	all := f.Report.Failures
+	if !f.Report.Returned || len(recipients) != 1 || len(all) == 0 ||
+		slices.ContainsFunc(all, func(x inbound.Failure) bool { return x.Address == recipients[0] }) {
+		return all
+	}
+	return []inbound.Failure{{Address: recipients[0], Reply: all[0].Reply}}
 }
 
 // emitEvents emits the events of a dispatch whose trace has started. stored lists the accounts that
@@ -163,8 +205,9 @@ func (f *feedback) apply(t *engine.Tx, report int64) error {
 				trail, r.Account, r.Sender = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2)
 				recipients = lines(st.ColumnText(3))
 			}, name)
-		for i := 0; found && err == nil && i < len(f.Report.Failures); i++ {
-			r.Recipient, r.Reply = f.Report.Failures[i].Address, f.Report.Failures[i].Reply
+		failures := f.failures(recipients)
+		for i := 0; found && err == nil && i < len(failures); i++ {
+			r.Recipient, r.Reply, r.Verdict = failures[i].Address, failures[i].Reply, failures[i].Verdict
 			err = f.record(t, trail, recipients, r)
 		}
 		if found || err != nil {

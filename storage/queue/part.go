@@ -51,7 +51,7 @@ var kindDeliver = engine.Declare(&commands, 33, applyDeliver).Since(1)
 var kindDispatch = engine.Declare(&commands, 80, applyDispatch).Since(2, 3, 5, 6, 9, 10, 12)
 var kindLease = engine.Declare(&commands, 81, applyLease).Since(2).Freeing()
 var kindRecord = engine.Declare(&commands, 82, applyRecord).
-	Since(2).Changing(queueChanged).Freeing()
+	Since(2, verdictLevel).Changing(queueChanged).Freeing()
 var kindRenewLease = engine.Declare(&commands, 83, applyRenewLease).Since(2).Freeing()
 var kindRevokeLease = engine.Declare(&commands, 84, applyRevokeLease).Since(2).Freeing()
 var kindChangeQueue = engine.Declare(&commands, 85, applyChangeQueue).

@@ -7,6 +7,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/bounce"
 	"trivet/storage/engine"
 )
 
@@ -18,9 +19,20 @@ func (s *Store) RecordQueue(
 ) (refused []int64, err error) {
 	for i := range results {
 		results[i].Reply, results[i].Remote = clip(results[i].Reply), clip(results[i].Remote)
+		if !s.engine.Allows(kindRecord, 2) {
+			results[i].Command, results[i].Verdict = "", bounce.Unrelated
+		}
 	}
 	_, err = s.engine.Propose(ctx, kindRecord, request, record{node, results}, &refused)
 	return refused, err
+}
+
+// Layout implements [engine.Layered]. Layout 2 adds the refused command and the verdict.
+func (b record) Layout() uint8 {
+	if slices.ContainsFunc(b.Results, func(r QueueResult) bool { return r.Command != "" || r.Verdict != bounce.Unrelated }) {
+		return 2
+	}
+	return 1
 }
 
 func applyRecord(t *engine.Tx, b record) (any, error) {
@@ -95,7 +107,8 @@ func (r *recording) result(q QueueResult) (bool, error) {
 		Address: address, Remote: q.Remote, Text: q.Reply})
 	if err == nil {
 		err = emitResult(r.Tx, queue,
-			Result{Recipient: address, Kind: resultKinds[kind], Remote: q.Remote, Reply: q.Reply})
+			Result{Recipient: address, Kind: resultKinds[kind], Remote: q.Remote, Reply: q.Reply,
+				Command: q.Command, Verdict: q.Verdict})
 	}
 	if err == nil && state != StateDue && q.Notice == 0 {
 		err = r.close(q.Recipient, queue, doubtful)

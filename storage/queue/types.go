@@ -3,6 +3,7 @@ package queue
 import (
 	"time"
 
+	"trivet/internal/mail/bounce"
 	"trivet/storage/engine"
 )
 
@@ -71,6 +72,8 @@ type Outbound struct {
 	Account    int64     // submitter; 0 for forwarded or generated mail
 	NotBefore  time.Time // earliest first attempt; zero means now
 	Recipients []OutboundRecipient
+	// OwnReturnPath gives other servers a subaddress of Sender that names the trace.
+	OwnReturnPath bool
 }
 
 // OutboundRecipient is a recipient to be queued.
@@ -168,6 +171,8 @@ type QueueMessage struct {
 	RequireTLS bool       `json:"requiretls,omitempty"`
 	TLSNo      bool       `json:"tls_required_no,omitempty"`
 	Subscribed bool       `json:"subscribed,omitempty"`
+
+	OwnReturnPath bool `json:"-"` // see [Outbound]
 }
 
 // QueueRecipient is one recipient of a [QueueMessage].
@@ -217,4 +222,7 @@ type QueueResult struct {
 	// Doubtful reports that the connection broke after the whole message was sent but before the
 	// reply, so the remote server may have accepted it.
 	Doubtful bool `cbor:"9,keyasint,omitempty"`
+	// Command and Verdict describe a permanent refusal. They are for Trivet's own packages.
+	Command bounce.Command `cbor:"10,keyasint,omitempty"`
+	Verdict bounce.Verdict `cbor:"11,keyasint,omitempty"`
 }

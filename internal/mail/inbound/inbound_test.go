@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
-
-	"trivet/storage/message"
 )
 
 func read(t *testing.T, raw string) *Message {
@@ -61,47 +59,9 @@ func TestAutomatic(t *testing.T) {
 	}
 }
 
-func report(kind, fields string) string {
-	return "Content-Type: multipart/report; boundary=b\n\n--b\n\nSorry\n--b\nContent-Type: message/" + kind +
-		"\n\n" + fields + "\n--b\nContent-Type: text/rfc822-headers\n\n" +
-		"Received: by mx with ESMTPSA id abcdefghijklmnop-1\n\tfor <a@b>; today\n--b--\n"
-}
-
-func readReport(t *testing.T, raw string) *Report {
-	t.Helper()
-	scanned, err := message.ScanParts(strings.NewReader(raw))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := ReadReport(strings.NewReader(raw), scanned.Root)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
-
-func TestReadReport(t *testing.T) {
-	const status = "Reporting-MTA: dns; b\n\nFinal-Recipient: rfc822; A@b\nStatus: 5.1.1\n" +
-		"Diagnostic-Code: smtp; 550 no\n  such user\nAction: "
-	ids := []string{"abcdefghijklmnop-1"}
-	for raw, want := range map[string]*Report{
-		report("delivery-status", status+"failed"):           {false, ids, []Failure{{"a@b", "5.1.1 550 no such user"}}},
-		report("delivery-status", status+"delayed"):          nil,
-		report("feedback-report", "Feedback-Type: abuse"):    {true, ids, []Failure{{"", "reported as abuse"}}},
-		report("feedback-report", "Feedback-Type: not-spam"): nil,
-		sample: nil,
-	} {
-		if got := readReport(t, raw); !reflect.DeepEqual(got, want) {
-			t.Errorf("%s\ngot %+v, want %+v", raw, got, want)
-		}
-	}
-}
-
 func FuzzRead(f *testing.F) {
 	f.Add(sample)
-	f.Add(report("delivery-status", "Final-Recipient: a@b\nAction: failed"))
 	f.Fuzz(func(t *testing.T, raw string) {
-		readReport(t, raw)
 		m := read(t, raw)
 		text := m.MessageID + m.From + m.FromName + m.ReplyTo + m.Subject + m.Text + m.HTML + m.ReplyText
 		if !utf8.ValidString(text) || strings.Contains(text, "\x00") {
