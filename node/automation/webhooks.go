@@ -45,6 +45,8 @@ type (
 		hookName
 		URL    string `json:"url" help:"the new URL"`
 		Paused *bool  `json:"paused" help:"keep events without sending them; with =false, resume"`
+
+		NoAttachments *bool `json:"no_attachments" help:"leave out the content of attachments; with =false, send it"`
 	}
 	hookEvent struct {
 		hookName
@@ -104,7 +106,7 @@ func (p *Part) changeHook(ctx context.Context, in hookName, change func(webhook.
 
 func (p *Part) setHook(ctx context.Context, in hookChange) (webhook.Hook, error) {
 	return p.changeHook(ctx, in.hookName, func(h webhook.Hook) error {
-		return p.Webhooks.Change(ctx, webhook.Change{Key: h.Key, URL: in.URL,
+		return p.Webhooks.Change(ctx, webhook.Change{Key: h.Key, URL: in.URL, NoAttachments: in.NoAttachments,
 			Pause: in.Paused != nil && *in.Paused, Resume: in.Paused != nil && !*in.Paused})
 	})
 }

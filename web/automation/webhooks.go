@@ -45,7 +45,7 @@ func (p *hooksPage) load() error {
 
 func (p *hooksPage) post() (string, error) {
 	p.Form = webhook.Request{Name: p.text("name"), URL: p.text("url"), Database: p.text("database"),
-		Tables: p.list("tables")}
+		Tables: p.list("tables"), NoAttachments: p.text("no_attachments") != ""}
 	p.Form.Events = p.http.PostForm["event"]
 	secret, err := p.cfg.Webhooks.Add(p.http.Context(), p.visit.Account, p.Form)
 	if err == nil {
@@ -89,8 +89,11 @@ func (p *hookPage) post() (string, error) {
 	case "skip":
 		return here, p.note("webhook.skip", service.Skip(ctx, p.Hook, event))
 	case "pause", "resume", "save":
-		return here, p.note("webhook.set", service.Change(ctx,
-			webhook.Change{Key: p.Hook.Key, URL: p.text("url"), Pause: do == "pause", Resume: do == "resume"}))
+		change := webhook.Change{Key: p.Hook.Key, URL: p.text("url"), Pause: do == "pause", Resume: do == "resume"}
+		if chosen := p.text("no_attachments") != ""; do == "save" && chosen != p.Hook.NoAttachments {
+			change.NoAttachments = &chosen
+		}
+		return here, p.note("webhook.set", service.Change(ctx, change))
 	case "rotate":
 		secret, err := service.Rotate(ctx, p.Hook)
 		if err == nil {

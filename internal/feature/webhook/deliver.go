@@ -107,11 +107,14 @@ func (s *Service) attempt(ctx context.Context, h state.Hook, e state.Event) (sta
 	var answer response
 	began := time.Now()
 	if err == nil {
-		answer, err = s.post(ctx, h, e, body)
+		answer, err = s.postFitting(ctx, h, e, body)
 	}
 	r := state.Result{Of: e.Position, Outcome: state.Delivered, Status: answer.status,
 		Milliseconds: time.Since(began).Milliseconds()}
 	if answer.status/100 == 2 {
+		if answer.shrunk {
+			r.Detail = "truncated after the status 413"
+		}
 		return r, state.Status{}
 	}
 	if r.Outcome, r.Detail = state.Failed, oneLine(answer.text); err != nil {
@@ -152,6 +155,7 @@ type response struct {
 	status     int
 	text       string
 	retryAfter time.Duration
+	shrunk     bool // it answers a smaller form of the event
 }
 
 func (s *Service) post(ctx context.Context, h state.Hook, e state.Event, body []byte) (response, error) {
@@ -173,7 +177,8 @@ func (s *Service) post(ctx context.Context, h state.Hook, e state.Event, body []
 	}
 	defer answer.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(answer.Body, 4<<10)) // the status alone decides
-	return response{answer.StatusCode, string(text), retryafter.Delay(answer.Header, s.Now(), state.LongestWait)}, nil
+	return response{status: answer.StatusCode, text: string(text),
+		retryAfter: retryafter.Delay(answer.Header, s.Now(), state.LongestWait)}, nil
 }
 
 // sign adds the three header fields of Standard Webhooks.

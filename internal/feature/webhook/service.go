@@ -74,6 +74,8 @@ type Request struct {
 	Events   []string `json:"event" help:"mail.received, mail.delivered, mail.bounced or mail.complained"`
 	Database string   `json:"database" help:"send the changed rows of this database"`
 	Tables   []string `json:"table" help:"send only the rows of this table"`
+
+	NoAttachments bool `json:"no_attachments" help:"leave out the content of attachments"`
 }
 
 var validName = regexp.MustCompile(`^[a-z0-9][a-z0-9_-]{0,62}$`)
@@ -110,7 +112,7 @@ func (s *Service) Add(ctx context.Context, owner storage.Account, r Request) (se
 		return "", err
 	}
 	h := state.Settings{Key: state.Key{Account: owner.ID}, Name: r.Name, URL: r.URL,
-		Secrets: []string{newSecret()}, Events: slices.Clone(r.Events), Tables: r.Tables}
+		Secrets: []string{newSecret()}, Events: slices.Clone(r.Events), Tables: r.Tables, NoAttachments: r.NoAttachments}
 	if r.Database != "" {
 		if h.Source, err = s.follow(ctx, owner, r); err != nil {
 			return "", err

@@ -37,7 +37,7 @@ type request struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	f := &fixture{Fixture: storagetest.NewFixture(t), requests: make(chan request, 500), statuses: make(chan int, 1)}
+	f := &fixture{Fixture: storagetest.NewFixture(t), requests: make(chan request, 500), statuses: make(chan int, 2)}
 	receiver := httptest.NewServer(f)
 	t.Cleanup(receiver.Close)
 	var dialer egress.Dialer
@@ -51,7 +51,7 @@ func newFixture(t *testing.T) *fixture {
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", f.bob.Address, 0)))
 	f.grant("own")
 	f.MustSQL(f.bob, "shop", "CREATE TABLE orders (id INTEGER PRIMARY KEY); CREATE TABLE other (id)")
-	secret, err := f.service.Add(t.Context(), f.ann, Request{"crm", receiver.URL + "/token", MailEvents, "shop", []string{"orders"}})
+	secret, err := f.service.Add(t.Context(), f.ann, Request{"crm", receiver.URL + "/token", MailEvents, "shop", []string{"orders"}, false})
 	f.Must(err)
 	f.secrets = []string{secret}
 	return f

@@ -43,6 +43,16 @@ type Settings struct {
 	Events  []string `cbor:"6,keyasint" json:"events"`
 	Source  int64    `cbor:"7,keyasint" json:"-"`                // the ID of the database, or 0
 	Tables  []string `cbor:"8,keyasint" json:"tables,omitempty"` // none: all
+	// NoAttachments leaves the content of attachments out.
+	NoAttachments bool `cbor:"9,keyasint,omitempty" json:"no_attachments,omitempty"`
+}
+
+// Layout implements [engine.Layered]. Layout 2 adds NoAttachments.
+func (b Settings) Layout() uint8 {
+	if b.NoAttachments {
+		return 2
+	}
+	return 1
 }
 
 // Status is the outcome of the last attempt.
@@ -75,7 +85,12 @@ type Change struct {
 	Secrets []string `cbor:"4,keyasint,omitempty"`
 	Pause   bool     `cbor:"5,keyasint,omitempty"`
 	Resume  bool     `cbor:"6,keyasint,omitempty"` // also clears the problem and the count of dropped events
+
+	NoAttachments *bool `cbor:"7,keyasint,omitempty"`
 }
+
+// Layout implements [engine.Layered]. Layout 2 adds NoAttachments.
+func (b Change) Layout() uint8 { return Settings{NoAttachments: b.NoAttachments != nil}.Layout() }
 
 func errNoHook() error {
 	return engine.Fail("find the web hook", engine.KindNotFound, "see 'trivet webhook list'")
@@ -136,7 +151,7 @@ func scanHook(st *sqlite.Stmt) Hook {
 	}
 	return Hook{
 		Settings: Settings{Key{number("account_id"), number("id")}, text("name"), text("url"),
-			lines("secret"), lines("events"), number("source"), lines("tables")},
+			lines("secret"), lines("events"), number("source"), lines("tables"), st.GetBool("no_attachments")},
 		Status:  Status{st.GetBool("paused"), number("due"), int(number("failures")), text("problem"), text("notice")},
 		Address: text("address"), Database: text("database"),
 		Pending: int(number("pending")), Dropped: int(number("dropped")),
@@ -156,12 +171,16 @@ func applyAdd(t *engine.Tx, b Settings) (any, error) {
 		return nil, err
 	}
 	return nil, t.ExecOr(engine.Fail(op, engine.KindExists, "choose another name"),
-		`INSERT OR IGNORE INTO webhook (id, account_id, name, url, secret, events, source, tables)
-		SELECT ?, id, ?, ?, ?, ?, ?, ? FROM account WHERE id = ?`, t.NewID(), b.Name, b.URL,
-		strings.Join(b.Secrets, "\n"), strings.Join(b.Events, "\n"), b.Source, strings.Join(b.Tables, "\n"), b.Account)
+		`INSERT OR IGNORE INTO webhook (id, account_id, name, url, secret, events, source, tables, no_attachments)
+		SELECT ?, id, ?, ?, ?, ?, ?, ?, ? FROM account WHERE id = ?`, t.NewID(), b.Name, b.URL,
+		strings.Join(b.Secrets, "\n"), strings.Join(b.Events, "\n"), b.Source, strings.Join(b.Tables, "\n"),
+		b.NoAttachments, b.Account)
 }
 
 type addPaused Settings
+
+// Layout implements [engine.Layered].
+func (b addPaused) Layout() uint8 { return Settings(b).Layout() }
 
 // CanAddPaused reports whether the feature level allows [Store.AddPaused].
 func (s *Store) CanAddPaused() bool { return s.engine.Allows(kindAddPaused, 1) }
@@ -184,11 +203,15 @@ func (s *Store) Change(ctx context.Context, c Change) error {
 }
 
 func applyChange(t *engine.Tx, b Change) (any, error) {
+	var noAttachments any
+	if b.NoAttachments != nil {
+		noAttachments = *b.NoAttachments
+	}
 	return nil, t.ExecOr(errNoHook(), `UPDATE webhook SET url = iif(?3 = '', url, ?3),
 		secret = iif(?4 = '', secret, ?4), rotated = iif(?4 = '', rotated, ?5), paused = ?6 OR paused AND NOT ?7,
 		problem = iif(?7, '', problem), failures = iif(?7, 0, failures), dropped = iif(?7, 0, dropped),
-		due = 0, revision = revision + 1 WHERE account_id = ?1 AND id = ?2`,
-		b.Account, b.ID, b.URL, strings.Join(b.Secrets, "\n"), t.At, b.Pause, b.Resume)
+		no_attachments = ifnull(?8, no_attachments), due = 0, revision = revision + 1 WHERE account_id = ?1 AND id = ?2`,
+		b.Account, b.ID, b.URL, strings.Join(b.Secrets, "\n"), t.At, b.Pause, b.Resume, noAttachments)
 }
 
 // Remove deletes a hook with its backlog and its log.

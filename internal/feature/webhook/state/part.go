@@ -40,6 +40,8 @@ var schema = []engine.Step{{Version: 44, Piece: 670, SQL: []string{
 	event INTEGER NOT NULL, type TEXT NOT NULL, occurred INTEGER NOT NULL, data TEXT NOT NULL, ref INTEGER NOT NULL,
 	at INTEGER NOT NULL, milliseconds INTEGER NOT NULL, outcome TEXT NOT NULL, status INTEGER NOT NULL,
 	detail TEXT NOT NULL, PRIMARY KEY (account_id, webhook_id, id)) STRICT, WITHOUT ROWID`,
+}}, {Version: 46, Piece: 791, SQL: []string{
+	`ALTER TABLE webhook ADD COLUMN no_attachments INTEGER NOT NULL DEFAULT 0`,
 }}}
 
 var tables = []engine.Table{
@@ -54,13 +56,13 @@ var recounts = []string{`SELECT 'web hook ' || id || ': pending ' || pending FRO
 var commands engine.Commands
 
 var (
-	kindAdd    = engine.Declare(&commands, 670, applyAdd).Since(10)
-	kindChange = engine.Declare(&commands, 671, applyChange).Since(10).Changing(changed).Freeing()
+	kindAdd    = engine.Declare(&commands, 670, applyAdd).Since(10, 12)
+	kindChange = engine.Declare(&commands, 671, applyChange).Since(10, 12).Changing(changed).Freeing()
 	kindRemove = engine.Declare(&commands, 672, applyRemove).Since(10).Freeing()
 	kindSend   = engine.Declare(&commands, 673, applySend).Since(10).Changing(changed)
 	kindRecord = engine.Declare(&commands, 674, applyRecord).Since(10).Freeing()
 
-	kindAddPaused = engine.Declare(&commands, 731, applyAddPaused).Since(11)
+	kindAddPaused = engine.Declare(&commands, 731, applyAddPaused).Since(11, 12)
 )
 
 // pauseAll keeps a restored copy, which may be a trial, from calling the original's receivers.
