@@ -205,7 +205,7 @@ func TestLockStopsAllScheduledMail(t *testing.T) {
 	ann.must(err)
 	defer db.Close()
 	_, err = db.Transaction(ctx, []storage.SQLStatement{{
-		SQL: "INSERT INTO mail_outbox (recipient, subject, send_at) VALUES ('other@example.org', 'row', '2999-01-01')"}})
+		SQL: "INSERT INTO mail_outbox (recipient, subject, text, send_at) VALUES ('other@example.org', 'row', '', '2999-01-01')"}})
 	ann.must(err)
 
 	var locked access.Locked

@@ -50,7 +50,7 @@ var accountData = feature.Declare(
 		List:    listSuppressions,
 		Restore: feature.Add("restored", restoreSuppression),
 	},
-	feature.Records("sqlmail_sent sqlmail_result sqlmail_arrival"),
+	feature.Records("sqlmail_sent sqlmail_result sqlmail_arrival suppression_doubt"),
 	feature.Records("sqlmail_expected sqlmail_arrived"),
 )
 
@@ -82,6 +82,9 @@ func pauseOutboxes(ctx context.Context, l *feature.Lockout, d feature.Data) erro
 func listSuppressions(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	all, err := s.SQLMail.Suppressions(ctx, a.ID)
 	for _, entry := range all {
+		if !entry.Expires.IsZero() { // a restore would make it last
+			continue
+		}
 		items = append(items, feature.Item{Name: strings.TrimSpace(entry.Address + " " + entry.List), Value: entry})
 	}
 	return items, err

@@ -17,7 +17,7 @@ var (
 	Show = control.Spec[control.Named, sqlmail.Status]{Name: "database.mail", Args: "NAME",
 		Summary: "Show the addresses of a database, and what has failed"}
 	Retry = control.Spec[retry, sqlmail.Status]{Name: "database.retry", Args: "NAME",
-		Summary: "Repeat the failed writes to mail_inbox and mail_outbox"}
+		Summary: "Retry the failed rows and writes of mail_inbox and mail_outbox"}
 	ListSuppressions = control.Spec[sender, []sqlmail.Suppression]{Name: "suppression.list", Args: "ADDRESS",
 		Summary: "List the recipients that an account's programs skip"}
 	Suppress = control.Spec[entry, sqlmail.Suppression]{Name: "suppression.add", Args: "ADDRESS RECIPIENT",

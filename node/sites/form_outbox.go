@@ -18,6 +18,7 @@ import (
 // own packages, and may change.
 func NewOutbox(s *Service, cfg sqlmail.Config) *sqlmail.Service {
 	cfg.PrepareForm = s.forms.prepareRow
+	cfg.Notify = s.forms.outbound.Notify
 	s.forms.outbox = sqlmail.New(cfg)
 	return s.forms.outbox
 }

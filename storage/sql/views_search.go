@@ -98,7 +98,7 @@ func MailViews() []MailView {
 func viewsOfMail() []*viewTable {
 	return []*viewTable{&viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
 		&viewAttachment, &viewBody, &viewSearch, &viewSpamReason,
-		&viewDelivery, &viewEvent, &viewQueue, &viewLogin, &viewRefusal, &viewAudit,
+		&viewDelivery, &viewEvent, &viewQueue, &viewLogin, &viewRefusal, &viewAudit, &viewSuppression,
 		&viewCalendar, &viewCalendarEvent, &viewOccurrence, &viewAttendee, &viewTask, &viewContact}
 }
 

@@ -22,7 +22,7 @@ func storeLevel10(n *harness.Node) {
 	n.Command("", "database", "create", "desk", "--owner", storedDesk)
 	n.Command("", "database", "outbox", "desk", "--send-from", storedDesk)
 	n.Command("", "database", "inbox", "desk", storedDesk)
-	n.Command("", "sql", "-d", "desk", "-c", "INSERT INTO mail_outbox (recipient, subject) VALUES ('"+storedDesk+"', 'Kept')")
+	n.Command("", "sql", "-d", "desk", "-c", "INSERT INTO mail_outbox (recipient, subject, text) VALUES ('"+storedDesk+"', 'Kept', '')")
 	n.Wait("the inbox's row", func() bool {
 		return strings.Contains(n.Outcome("sql", "-d", "desk", "-c", "SELECT subject FROM mail_inbox"), "Kept")
 	})

@@ -65,12 +65,12 @@ func outboxRefuses(d harness.MailDB) {
 	for _, sql := range []string{harness.OutboxInsert("a@far.example, b", "two"), harness.OutboxInsert("a b", "space"),
 		harness.OutboxInsert("", "empty"), harness.OutboxInsert("ann", "x\nBcc: b@far.example"), harness.OutboxInsert("ann", "x\ry"),
 		harness.OutboxInsert("ann", "x", "sender", "'admin@"+domain+"'"), harness.OutboxInsert("ann", "x", "cc", "'nobody'"),
-		harness.OutboxInsert("ann", "x", "attachments", "'{}'"), harness.OutboxInsert("ann", "x", "list", "'a'", "cc", "'b@c'")} {
+		harness.OutboxInsert("ann", "x", "attachments", "'{}'"), harness.OutboxInsert("ann", "x", "list", "'a'", "cc", "'b@c'"),
+		harness.OutboxInsert("ann", "bad file", "attachments", `'[{"filename": "a", "content": "?"}]'`)} {
 		if _, err := numbers(d.Conn, sql); !strings.Contains(fmt.Sprint(err), "23514") {
 			d.T.Errorf("%q: %v", sql, err)
 		}
 	}
-	d.Sends("failed", "ann", "bad file", "attachments", `'[{"filename": "a", "content": "?"}]'`)
 	d.Sends("failed", "ann", "forged form", "form", "'0 {}'", "sender", "'admin@"+domain+"'")
 	d.Sends("bounced", "ann", "unknown cc", "cc", "'nobody@"+domain+"'")
 	d.Copies("unknown cc", 1)
@@ -93,8 +93,8 @@ func outboxSurvivesChanges(d harness.MailDB) {
 	drop()
 	d.Command("", "database", "retry", d.Name)
 	d.Reaches("stuck", "delivered")
+	d.Command("", "database", "outbox", d.Name, "--send-from", "")
 	d.Run("DROP TABLE mail_outbox")
-	d.Reports("waiting")
 	d.Command("", "database", "outbox", d.Name, "--send-from", d.Address)
 	d.Sends("delivered", "ann", "last")
 	d.Copies("first", 1)
@@ -118,14 +118,14 @@ func inboxReceives(d harness.MailDB) {
 	d.Yields("SELECT filename, length(content) FROM mail_inbox_attachment ORDER BY number", "a.csv|3,empty.csv|0")
 	d.Reports(`mail_inbox, "stuck"`)
 	owner := d.Caller(d.T.(*testing.T)).Enter(d.Name, password)
-	owner.Showing(200, "Failed writes: 1", "/sql/"+d.Name+"/mail")
+	owner.Showing(200, "Failures: 1", "/sql/"+d.Name+"/mail")
 	drop()
 	owner.Ask("/sql/"+d.Name+"/mail", "do", "retry")
 	d.Yields("SELECT subject, outbox_id FROM mail_inbox ORDER BY id", "answer|0,stuck|")
 
 	d.Trigger("echo", "INSERT", "mail_inbox", "NEW.subject = 'loop'",
-		"INSERT INTO mail_outbox (recipient, subject) VALUES (NEW.sender, 'loop');")
-	d.Run("INSERT INTO mail_outbox (recipient, subject) VALUES ('" + d.Address + "', 'loop')")
+		"INSERT INTO mail_outbox (recipient, subject, text) VALUES (NEW.sender, 'loop', '');")
+	d.Run("INSERT INTO mail_outbox (recipient, subject, text) VALUES ('" + d.Address + "', 'loop', '')")
 	d.Yields("SELECT state, count(*) FROM mail_outbox WHERE subject = 'loop' GROUP BY 1 ORDER BY 1", "delivered|4,held|1")
 }
 
@@ -327,6 +327,10 @@ func mailAPI(d harness.MailDB) {
 		d.Copies(subject, 1)
 	}
 	d.Has(call(202, "POST", "", "", to+`"send_at": "2099-01-01T00:00:00Z"}`).State, "pending")
+	keyed := call(202, "POST", "", "", to+`"subject": "keyed", "idempotency_key": "k"}`).ID
+	d.Has(call(202, "POST", "", "k", to+`"subject": "keyed"}`).ID, keyed)
+	d.Has(call(200, "POST", "/"+keyed+"/release", "", "").ID, keyed)
+	call(400, "POST", "", "other", to+`"idempotency_key": "k"}`)
 	call(422, "POST", "", "now", to+`"subject": "other"}`)
 	call(400, "POST", "", "", to+`"subject": "a\nBcc: b@far.example"}`)
 	call(400, "POST", "", "", to+`"body": "unknown key"}`)
@@ -376,7 +380,7 @@ func TestApplicationSendsByInsert(t *testing.T) {
 	n.Command("", "database", "outbox", "site_club_production", "--send-from", admin)
 	order := func(item string) harness.SiteAnswer {
 		return harness.NewSiteVisitor(n).Post("/", fmt.Sprintf(`await env.DB.batch([
-			sql('INSERT INTO mail_outbox (recipient, subject) VALUES (?, ?)', %q, 'Order of ' + %s),
+			sql('INSERT INTO mail_outbox (recipient, subject, text) VALUES (?, ?, ?)', %q, 'Order of ' + %s, ''),
 			sql('INSERT INTO orders VALUES (?)', %[2]s)])`, admin, item))
 	}
 	order("null").Is(200, "NOT NULL")

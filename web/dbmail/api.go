@@ -38,6 +38,10 @@ func (a api) mount() {
 		a.handler(http.StatusOK, func(r *http.Request, who auth.Identity) (any, error) {
 			return a.Service.Receipt(r.Context(), who.AccountID, r.PathValue("id"))
 		}))
+	a.Shell.Mount("POST /api/v1/mail/{id}/release", web.Access{},
+		a.handler(http.StatusOK, func(r *http.Request, who auth.Identity) (any, error) {
+			return a.Service.Release(r.Context(), who.AccountID, r.PathValue("id"))
+		}))
 	a.Shell.Mount("GET /api/v1/mail/openapi.json", web.Access{},
 		func(w http.ResponseWriter, _ *http.Request, _ *web.Visit) error {
 			return respond(w, http.StatusOK, "application/json", json.RawMessage(openAPI))
@@ -50,11 +54,19 @@ func (a api) post(r *http.Request, who auth.Identity) (any, error) {
 		return nil, err
 	}
 	defer done()
-	var m sqlmail.Message
+	var m struct {
+		sqlmail.Message
+		Key string `json:"idempotency_key"`
+	}
 	if err := sqlmail.DecodeJSON(r.Body, &m); err != nil {
 		return nil, unreadable(err)
 	}
-	return a.Service.Post(r.Context(), who.AccountID, strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m)
+	key := cmp.Or(strings.Trim(r.Header.Get("Idempotency-Key"), `"`), m.Key)
+	if m.Key != "" && m.Key != key {
+		return nil, &storage.Error{Op: "read the request", Kind: storage.KindInvalid,
+			Err: errors.New("idempotency_key differs from the header Idempotency-Key"), Hint: "give only one"}
+	}
+	return a.Service.Post(r.Context(), who.AccountID, key, m.Message)
 }
 
 func (a api) listScheduled(r *http.Request, who auth.Identity) (any, error) {

@@ -63,6 +63,9 @@ func printSuppressions(w io.Writer, all []sqlmail.Suppression) {
 		fmt.Fprintln(w, "no recipient is suppressed")
 	}
 	for _, s := range all {
+		if !s.Expires.IsZero() {
+			s.Reason += " until " + s.Expires.Format(time.DateOnly)
+		}
 		fmt.Fprintf(w, "%s  %s  %s  %s  %q\n", s.Created.Format(time.DateOnly), s.Address,
 			cmp.Or(s.List, "(all mail)"), s.Reason, s.Detail)
 	}

@@ -34,7 +34,7 @@ func (s *Service) OfferForms(ctx context.Context, name string, on storage.SQLSes
 		return 0, nil
 	}
 	if err == nil && present == "" {
-		err = db.setUpOutbox(ctx, l.Senders, false)
+		err = db.setUpOutbox(ctx, l.Origin, l.Senders, false)
 	}
 	if err == nil && !l.Forms {
 		err = s.state.Grant(ctx, l.Database, state.Forms, nil)

@@ -71,7 +71,7 @@ func TestAnswersToARobotAreHeld(t *testing.T) {
 	f := newShop(t, "sqlite")
 	f.connect(Receive, f.orders.Address)
 	f.sql(`CREATE TRIGGER answer AFTER INSERT ON mail_inbox BEGIN
-		INSERT INTO mail_outbox (recipient, subject) VALUES (new.sender, 'Thanks'); END`)
+		INSERT INTO mail_outbox (recipient, subject, text) VALUES (new.sender, 'Thanks', ''); END`)
 	for range maxAutomatic + 1 {
 		f.receive(f.orders, "away", false)
 	}

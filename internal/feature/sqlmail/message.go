@@ -5,19 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"mime"
 	"net/mail"
-	"path"
+	"regexp"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"trivet/internal/mail/compose"
-	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/msgid"
-	"trivet/storage/message"
-	"trivet/storage/queue"
 )
 
 // Message is a row of mail_outbox, or a request of the HTTP API.
@@ -44,13 +40,15 @@ type Attachment struct {
 	ContentType string `json:"content_type,omitempty"`
 	Content     []byte `json:"content,omitempty"`
 	Text        string `json:"text,omitempty"`
+	ContentID   string `json:"content_id,omitempty"` // by which the HTML shows it, after "cid:"
 }
 
 // Limits of a message.
 const (
 	maxAttachments = 100
-	maxAddresses   = 100 // in one field
-	maxList        = 64  // characters
+	maxAddresses   = 100      // in one field
+	maxField       = 64 << 10 // bytes of its addresses
+	maxList        = 64       // characters
 )
 
 // DecodeJSON reads one JSON value, and refuses unknown keys.
@@ -64,44 +62,6 @@ func DecodeJSON(r io.Reader, into any) error {
 	return err
 }
 
-func parseList(field, value string) (list []mail.Address, _ error) {
-	if strings.TrimSpace(value) == "" {
-		return nil, nil
-	}
-	if strings.Count(value, "@") > maxAddresses {
-		return nil, invalid("%s has more than %d addresses", field, maxAddresses)
-	}
-	parsed, err := mail.ParseAddressList(value)
-	for _, a := range parsed {
-		if pathOf(*a) != "" {
-			list = append(list, *a)
-		}
-	}
-	if err != nil || len(list) < len(parsed) {
-		return nil, invalid("%s is not valid: %.100q; write ann@example.net or Ann <ann@example.net>", field, value)
-	}
-	return list, nil
-}
-
-func parseOne(field, value string) (mail.Address, error) {
-	list, err := parseList(field, value)
-	if len(list) != 1 {
-		return mail.Address{}, cmp.Or(err, invalid("%s must be one address", field))
-	}
-	return list[0], nil
-}
-
-// pathOf returns an address as an envelope has it, or "" if none can.
-func pathOf(a mail.Address) string {
-	if p, ok := envelope.ParseAddress(envelope.Quote(a.Address)); ok {
-		return p.String()
-	}
-	return ""
-}
-
-// keyOf returns the form in which addresses are compared.
-func keyOf(a mail.Address) string { return queue.ASCIILower(pathOf(a)) }
-
 func checkList(name string) error {
 	if utf8.RuneCountInString(name) > maxList || strings.ContainsFunc(name, unicode.IsControl) {
 		return invalid("list can have %d characters, and no control characters", maxList)
@@ -109,8 +69,33 @@ func checkList(name string) error {
 	return nil
 }
 
+// bareID matches a Message-ID without its angle brackets.
+var bareID = regexp.MustCompile(`^\s*([^\s<>@]+@[^\s<>@]+)\s*$`)
+
 // draft validates m, and returns it without an ID and a date. Sender must be set.
 func (m *Message) draft() (*compose.Message, error) {
+	d, err := m.header()
+	if err == nil {
+		d.Body = m.body()
+	}
+	return d, err
+}
+
+// check validates m without the work of encoding its body.
+func (m *Message) check() error {
+	d, err := m.header()
+	if err != nil {
+		return err
+	}
+	d.ID, d.Date, d.Body = "<check@invalid>", time.Unix(0, 0), compose.Text("")
+	if _, err := d.Bytes(); err != nil {
+		return invalid("%w", err)
+	}
+	return nil
+}
+
+// header is like draft, but leaves the body out.
+func (m *Message) header() (*compose.Message, error) {
 	d := &compose.Message{Subject: m.Subject, AutoSubmitted: "auto-generated", To: make([]mail.Address, 1)}
 	var errs [7]error
 	d.From, errs[0] = parseOne("sender", m.Sender)
@@ -121,9 +106,9 @@ func (m *Message) draft() (*compose.Message, error) {
 	d.Cc, errs[2] = parseList("cc", m.Cc)
 	d.Bcc, errs[3] = parseList("bcc", m.Bcc)
 	d.ReplyTo, errs[4] = parseList("reply_to", m.ReplyTo)
-	d.Body, errs[5] = m.body()
+	errs[5] = checkAttachments(m.Attachments)
 	errs[6] = checkList(m.List)
-	ids := msgid.Find(m.InReplyTo)
+	ids := msgid.Find(bareID.ReplaceAllString(m.InReplyTo, "<$1>"))
 	switch {
 	case strings.ContainsAny(m.Sender+m.Recipient+m.Cc+m.Bcc+m.ReplyTo+m.Subject+m.InReplyTo, "\r\n"):
 		return nil, invalid("addresses, subject and in_reply_to cannot have line breaks")
@@ -134,30 +119,7 @@ func (m *Message) draft() (*compose.Message, error) {
 	case len(ids) > 0:
 		d.InReplyTo, d.References = ids[len(ids)-1], strings.Join(ids, " ")
 	case m.InReplyTo != "":
-		return nil, invalid("in_reply_to must be a Message-ID with its angle brackets")
+		return nil, invalid("in_reply_to must be a Message-ID, such as <1234@example.net>")
 	}
 	return d, cmp.Or(errs[:]...)
-}
-
-func (m *Message) body() (compose.Part, error) {
-	body := compose.Text(m.Text)
-	if m.HTML != "" {
-		if m.Text == "" {
-			body = compose.Text(message.TextFromHTML(strings.NewReader(m.HTML), len(m.HTML)))
-		}
-		body = compose.Alternative(body, compose.HTML(m.HTML))
-	}
-	if len(m.Attachments) > maxAttachments {
-		return body, invalid("a message can have %d attachments", maxAttachments)
-	}
-	parts := []compose.Part{body}
-	for _, a := range m.Attachments {
-		if a.Filename == "" || len(a.Content) > 0 && a.Text != "" {
-			return body, invalid("an attachment needs a filename, and either content or text")
-		}
-		parts = append(parts, compose.Attachment(a.Filename,
-			cmp.Or(a.ContentType, mime.TypeByExtension(path.Ext(a.Filename))),
-			compose.Data(append(a.Content, a.Text...))))
-	}
-	return compose.Mixed(parts...), nil
 }

@@ -68,19 +68,23 @@ type sending struct {
 	db      session
 	batch   []row
 	size    int
+	retried []int64         // the entries of the failed rows in batch
+	yields  bool            // other rows go before the first batch
 	blocked map[string]bool // the values of sender whose rows must wait
 	problem error           // why the first row waits
 }
 
-func (p *pass) sendImmediate(ctx context.Context) error { return p.sendWhere(ctx, "send_at IS NULL") }
-
-func (p *pass) sendScheduled(ctx context.Context) error {
-	return p.sendWhere(ctx, "send_at IS NOT NULL")
+func (p *pass) sendImmediate(ctx context.Context) error {
+	return p.sendWhere(ctx, "send_at IS NULL", false)
 }
 
-// sendWhere sends the pending rows that are due. Every pass starts at the first row, because ids do not
-// commit in order.
-func (p *pass) sendWhere(ctx context.Context, condition string) error {
+func (p *pass) sendScheduled(ctx context.Context) error {
+	return p.sendWhere(ctx, "send_at IS NOT NULL", false)
+}
+
+// sendWhere sends the pending rows that are due, with a list or without. Every pass starts at the first
+// row, because ids do not commit in order.
+func (p *pass) sendWhere(ctx context.Context, condition string, bulk bool) error {
 	if len(p.link.Senders) == 0 || p.link.Paused {
 		if condition += " AND form IS NOT NULL"; !p.link.Forms {
 			return nil
@@ -92,11 +96,9 @@ func (p *pass) sendWhere(ctx context.Context, condition string) error {
 	}
 	defer db.Close()
 	const page = 20_000
-	s := sending{pass: p, db: db, blocked: map[string]bool{}}
+	s := sending{pass: p, db: db, blocked: map[string]bool{}, yields: bulk}
 	for after := storage.SQLValue(int64(math.MinInt64)); ; {
-		rows, err := db.query(ctx, `SELECT id, substr(token, 1, 101), substr(sender, 1, 500),
-			iif(length(send_at) > 50, '?', send_at) FROM mail_outbox
-			WHERE state = 'pending' AND `+condition+" AND id > ? ORDER BY id LIMIT ?", after, int64(page))
+		rows, err := db.query(ctx, pendingRows(condition), bulk, after, int64(page))
 		if err == nil {
 			err = s.sendPage(ctx, rows)
 		}
@@ -105,6 +107,14 @@ func (p *pass) sendWhere(ctx context.Context, condition string) error {
 		}
 		after = rows[page-1][0]
 	}
+}
+
+// pendingRows returns the query for a page of rows. It takes whether they have a list, the id before
+// them, and their number.
+func pendingRows(condition string) string {
+	return `SELECT id, substr(token, 1, 101), substr(sender, 1, 500), iif(length(send_at) > 50, '?', send_at)
+		FROM mail_outbox WHERE state = 'pending' AND ` + condition + `
+		AND (ifnull(list, '') <> '') = ? AND id > ? ORDER BY id LIMIT ?`
 }
 
 func (s *sending) sendPage(ctx context.Context, rows [][]storage.SQLValue) error {
@@ -129,8 +139,12 @@ func (s *sending) isDue(at time.Time) bool {
 
 // add puts a row into the batch, unless it has been sent.
 func (s *sending) add(ctx context.Context, token string) error {
-	written, known, err := s.state.WrittenBack(ctx, s.database, token)
-	if err != nil || known && written == 0 {
+	known, err := s.state.ByToken(ctx, s.database, token)
+	retries := known != nil && known.Outcome().State == state.Failed && s.cfg.Store.Level() >= state.VerdictLevel
+	if err != nil || known != nil && !known.Written {
+		if retries { // the row may have been corrected already, and marking it as written wakes nobody
+			s.again = min(s.again, retryAfter)
+		}
 		return err
 	}
 	rows, err := s.db.query(ctx,
@@ -138,8 +152,10 @@ func (s *sending) add(ctx context.Context, token string) error {
 	if err != nil || len(rows) == 0 {
 		return err
 	}
-	if known { // a program has saved an old copy of the row
-		return s.state.MarkWritten(ctx, s.database, []state.Sent{{ID: written}}, "")
+	if retries {
+		s.retried = append(s.retried, known.ID)
+	} else if known != nil { // a program has saved an old copy of the row
+		return s.state.MarkWritten(ctx, s.database, []state.Sent{{ID: known.ID}}, "")
 	}
 	if r := parseRow(rows[0]); s.isDue(r.SendAt) {
 		s.batch, s.size = append(s.batch, r), s.size+r.size
@@ -150,11 +166,28 @@ func (s *sending) add(ctx context.Context, token string) error {
 	return s.flush(ctx)
 }
 
+// takeBatch empties the batch, and returns its rows once the ledger can take them.
+func (s *sending) takeBatch(ctx context.Context) ([]row, error) {
+	rows, retried := s.batch, s.retried
+	s.batch, s.size, s.retried = nil, 0, nil
+	if s.yields && len(rows) > 0 {
+		s.yields = false
+		s.yield(ctx)
+	}
+	s.limitBulk(ctx, rows)
+	if len(retried) == 0 {
+		return rows, nil
+	}
+	return rows, s.state.Reopen(ctx, s.database, retried)
+}
+
 // flush prepares the rows of the batch in parallel, and queues them.
 func (s *sending) flush(ctx context.Context) error {
 	const signers = 4
-	rows := s.batch
-	s.batch, s.size = nil, 0
+	rows, err := s.takeBatch(ctx)
+	if err != nil {
+		return err
+	}
 	entries, errs := make([]state.Sent, len(rows)), make([]error, len(rows))
 	var signing sync.WaitGroup
 	for first := range min(signers, len(rows)) {
@@ -185,22 +218,33 @@ func (s *sending) prepareRow(ctx context.Context, entry *state.Sent, r row) (err
 		return r.err
 	case r.form != "":
 		return s.prepareForm(ctx, entry, r)
-	case len(s.link.Senders) == 0 || s.link.Paused:
-		return invalid("this database has no permitted sender")
-	case r.Sender == "" && s.link.Default == "":
-		return noDefault(s.link)
+	}
+	grant, err := s.grantOf(r)
+	if err != nil {
+		return err
 	}
 	r.Sender = cmp.Or(r.Sender, s.link.Default)
 	d, err := r.draft()
 	if err != nil {
 		return err
 	}
-	grant, err := senderGrant(s.link, keyOf(d.From))
-	if err != nil {
-		return err
-	}
 	entry.Account, d.From.Address = grant.Account, grant.Address
 	return s.prepare(ctx, entry, d, r.List, "SQL")
+}
+
+// grantOf returns the grant for the sender of a row.
+func (s *sending) grantOf(r row) (state.Grant, error) {
+	switch {
+	case len(s.link.Senders) == 0 || s.link.Paused:
+		return state.Grant{}, invalid("this database has no permitted sender")
+	case r.Sender == "" && s.link.Default == "":
+		return state.Grant{}, noDefault(s.link)
+	}
+	from, err := parseOne("sender", cmp.Or(r.Sender, s.link.Default))
+	if err != nil {
+		return state.Grant{}, err
+	}
+	return senderGrant(s.link, keyOf(from))
 }
 
 // queue sends entries by one command. If that is refused, it finds the cause by bisection.

@@ -1,6 +1,9 @@
 package sqlmail
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,4 +76,71 @@ func TestRestoredServerHoldsPendingRows(t *testing.T) {
 	f.connect(Send, f.orders.Address)
 	f.insert("")
 	f.want("held delivered", f.orders.Address)
+}
+
+func (f *shop) wantNotice(to storage.Account, about string) {
+	f.T.Helper()
+	if all := fmt.Sprint(f.notices); len(f.notices) != 1 || !strings.Contains(all, to.Address+": ") || !strings.Contains(all, about) {
+		f.T.Errorf("want one notice to %s about %s, got %s", to.Address, about, all)
+	}
+}
+
+func TestFailedRowIsReportedAndRetried(t *testing.T) {
+	inEachDialect(t, func(f *shop) {
+		f.sql("ALTER TABLE mail_outbox DROP CONSTRAINT sender_is_permitted")
+		f.insert(f.ann.Address, f.ann.Address, f.cy.Address)
+		f.want("failed failed failed")
+		f.wantTrouble(true)
+		f.wantNotice(f.ann, "not a permitted sender")
+		if status, err := f.service.Status(t.Context(), f.ann, "shop"); status.Failed != 3 || len(status.Failures) != 3 {
+			f.T.Errorf("the status is %+v, %v", status, err)
+		}
+		f.sql("UPDATE mail_outbox SET sender = NULL, state = 'pending' WHERE id = 1")
+		f.want("delivered failed failed", f.orders.Address)
+		f.connect(Send, f.ann.Address)
+		f.Must(f.service.Retry(t.Context(), f.ann, "shop", 0))
+		f.want("delivered delivered failed", f.orders.Address, f.ann.Address)
+		f.sql("DELETE FROM mail_outbox WHERE state = 'failed'")
+		f.wantTrouble(false)
+	})
+}
+
+func TestStateNeverGoesBack(t *testing.T) {
+	inEachDialect(t, func(f *shop) {
+		f.insert("")
+		token := text(f.sql("SELECT token FROM mail_outbox")[0][0])
+		states := []string{"failed", "queued", "deferred", "delivered", "bounced", "complained"}
+		for i, newest := range states {
+			for _, written := range slices.Backward(states[:i+1]) { // as by former leaders
+				update := resultUpdate([]state.Sent{{Token: token, Results: []state.Result{{State: written}}}})
+				f.sql(update.SQL, update.Args...)
+				f.wantColumn("SELECT state FROM mail_outbox", newest)
+			}
+		}
+	})
+}
+
+func TestListsComeLastAndLeaveRoom(t *testing.T) {
+	const sent = "SELECT count(*) FROM mail_outbox WHERE state = 'delivered' GROUP BY list ORDER BY list"
+	for _, limit := range []storage.SubmissionLimit{{Messages: 10}, {Recipients: 10}} {
+		f := newShop(t, "sqlite")
+		f.Must(f.SetSubmissionLimit(t.Context(), f.orders.Address, limit))
+		f.sql(insertWith("list", slices.Repeat([]string{"'News'"}, 150)...))
+		f.run()
+		f.wantColumn(sent, "8")
+		_, err := f.service.Post(t.Context(), f.orders.ID, "", Message{Recipient: f.cy.Address, List: "News"})
+		if storage.KindOf(err) != storage.KindLimited {
+			t.Errorf("a request with a list: %v", err)
+		}
+		f.post("", time.Minute, Message{Recipient: f.cy.Address, List: "News"})
+		reset := f.post("", 2*time.Minute, Message{Recipient: f.cy.Address})
+		f.sendAfter(2 * time.Minute)
+		f.wantReceipt(reset, "delivered")
+		f.insert("", "", "", "", "", "")
+		f.run()
+		f.wantColumn(sent, "1 8")
+		f.Clock.Advance(time.Hour)
+		f.run("bulk", "write back")
+		f.wantColumn(sent, "6 11")
+	}
 }

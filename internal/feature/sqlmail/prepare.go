@@ -20,6 +20,8 @@ func newTrace() string { return strings.ToLower(rand.Text()) }
 // errSender marks a temporary refusal that holds for all messages of a sender.
 var errSender = errors.New("cannot send now")
 
+var errStarting = refuse(storage.KindUnavailable, "this node is starting")
+
 // prepare signs and routes a message of the entry's account, and completes the entry. The caller must
 // release it.
 func (s *Service) prepare(ctx context.Context, entry *state.Sent, d *compose.Message, list, via string) error {
@@ -29,7 +31,7 @@ func (s *Service) prepare(ctx context.Context, entry *state.Sent, d *compose.Mes
 	case err != nil:
 		return err
 	case submitter == nil:
-		return refuse(storage.KindUnavailable, "this node is starting")
+		return errStarting
 	case account.Disabled:
 		return refuse(storage.KindUnavailable, "%s %w: the account is disabled", account.Address, errSender)
 	}
@@ -42,6 +44,7 @@ func (s *Service) prepare(ctx context.Context, entry *state.Sent, d *compose.Mes
 	for err == nil && len(r.To) > 0 {
 		r.Message = bytes.NewReader(raw)
 		entry.Deliveries, err = submitter.Prepare(ctx, r)
+		setReturnPaths(entry.Deliveries, r.Sender)
 		refusal, _ := errors.AsType[*submit.Error](err)
 		if refusal == nil || refusal.Temporary() || refusal.Recipient == "" {
 			return classify(refusal, r.Sender)
@@ -55,6 +58,15 @@ func (s *Service) prepare(ctx context.Context, entry *state.Sent, d *compose.Mes
 	}
 	entry.Domain = ""
 	return err
+}
+
+// setReturnPaths gives the message its own return path. The copies of groups and scripts keep theirs.
+func setReturnPaths(deliveries []storage.Delivery, sender string) {
+	for _, d := range deliveries {
+		if d.Outbound != nil && d.Outbound.Sender == sender && d.Trail.For == "" {
+			d.Outbound.OwnReturnPath = true
+		}
+	}
 }
 
 // classify converts a refusal, which may be nil, to an error with a kind.
@@ -83,12 +95,12 @@ func (s *Service) recipients(
 		if slices.ContainsFunc(entry.Results, func(r state.Result) bool { return r.Address == result.Address }) {
 			continue
 		}
-		reasons, err := s.state.SuppressedFor(ctx, entry.Account, result.Address, list)
+		reason, err := s.suppressedFor(ctx, entry.Account, result.Address, list)
 		if err != nil {
 			return nil, err
 		}
-		if len(reasons) > 0 {
-			result.State, result.Reply = state.Suppressed, "on the suppression list: "+reasons[0]
+		if reason != "" {
+			result.State, result.Reply = state.Suppressed, reason
 		} else {
 			to = append(to, pathOf(a))
 		}

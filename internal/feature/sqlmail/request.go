@@ -51,6 +51,7 @@ func (s *Service) Receipt(ctx context.Context, account int64, id string) (*Recei
 // Post sends or schedules a message. A repeated request with the same key, unless that is empty, returns
 // the state of the first. It fails with KindExists if the messages differ.
 func (s *Service) Post(ctx context.Context, account int64, key string, m Message) (*Receipt, error) {
+	m.repairAddresses()
 	request, err := json.Marshal(m)
 	if err != nil {
 		return nil, invalid("%w", err)
@@ -72,6 +73,23 @@ func (s *Service) Post(ctx context.Context, account int64, key string, m Message
 	return nil, err
 }
 
+// Release lets a held request be sent at its time, or at once if that has passed. It returns the state
+// of the request, and changes no other than a held one.
+func (s *Service) Release(ctx context.Context, account int64, id string) (*Receipt, error) {
+	r, err := s.state.ScheduledByTrace(ctx, account, id)
+	if r != nil && r.Due == 0 {
+		var m Message
+		if err = json.Unmarshal([]byte(r.Request), &m); err == nil {
+			r.Due = m.SendAt.UnixMilli()
+			err = s.state.Release(ctx, *r)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.Receipt(ctx, account, id)
+}
+
 // recall returns the receipt for the token of r, or nil.
 func (s *Service) recall(ctx context.Context, r state.Scheduled) (*Receipt, error) {
 	waiting, err := s.state.ScheduledByToken(ctx, r.Token)
@@ -91,6 +109,9 @@ func (s *Service) draftFor(ctx context.Context, id int64, m Message) (*compose.M
 	}
 	m.Sender = cmp.Or(m.Sender, account.Address)
 	d, err := m.draft()
+	if err == nil {
+		err = m.check()
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +125,9 @@ func (s *Service) draftFor(ctx context.Context, id int64, m Message) (*compose.M
 func (s *Service) sendRequest(ctx context.Context, r state.Scheduled, m Message) error {
 	entry := r.Entry()
 	d, err := s.draftFor(ctx, r.Account, m)
+	if err == nil && m.List != "" {
+		err = s.admitBulk(ctx, r.Account, 0)
+	}
 	if err == nil {
 		err = s.prepare(ctx, &entry, d, m.List, "HTTP")
 	}
@@ -142,7 +166,9 @@ func (s *Service) sendWaiting(ctx context.Context, token string) (err error) {
 		err = s.sendRequest(ctx, *r, m)
 	}
 	if entry := r.Entry(); err != nil && orFailed(&entry, err) == nil {
-		return s.state.Send(ctx, state.Link{}, []state.Sent{entry})
+		if err = s.state.Send(ctx, state.Link{}, []state.Sent{entry}); err == nil {
+			s.notifyUnsent(ctx, r.Account, 0, "outbox.request", r.Trace, entry.Outcome().Reply)
+		}
 	}
 	return err
 }

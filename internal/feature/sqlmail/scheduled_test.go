@@ -75,6 +75,7 @@ func TestErasureClearsRequests(t *testing.T) {
 	}
 	f.sendAfter(time.Hour)
 	f.wantReceipt(alone, "failed")
+	f.wantNotice(f.orders, alone)
 	f.want("", f.orders.Address)
 	if n := len(f.AllItems(f.Inbox(other), 0)); n != 2 {
 		t.Errorf("another recipient has %d messages, want 2", n)
@@ -94,4 +95,23 @@ func TestRequestsAtLevel10(t *testing.T) {
 	if f.Count("SELECT count(*) FROM sqlmail_scheduled") != 0 {
 		t.Error("an older node would not have kept the request")
 	}
+}
+
+func TestHeldRequestIsReleased(t *testing.T) {
+	f := newShop(t, "sqlite")
+	id := f.post("", time.Hour, Message{Recipient: "Smith, Cy <" + f.cy.Address + ".>"})
+	f.Must(storagetest.ErrorOf(f.StandAlone(t.Context())))
+	if list, err := later.New(f.Store).List(t.Context(), f.orders.ID); err != nil || len(list[0].Recipients) != 1 {
+		t.Errorf("the list is %+v, %v", list, err)
+	}
+	if _, err := f.service.Release(t.Context(), f.chief.ID, id); err == nil {
+		t.Error("another account has released it")
+	}
+	f.wantReceipt(id, "held")
+	for _, want := range []string{"pending", "delivered", "delivered"} {
+		f.Must(storagetest.ErrorOf(f.service.Release(t.Context(), f.orders.ID, id)))
+		f.sendAfter(40 * time.Minute)
+		f.wantReceipt(id, want)
+	}
+	f.want("", f.orders.Address)
 }

@@ -19,9 +19,9 @@ func noDefault(l state.Link) error {
 		"database; choose one with 'trivet database outbox %s --send-from ADDRESS'", errSender, l.Name)
 }
 
-// senderGrant returns the grant for the sender of a row.
+// senderGrant returns the grant for an address.
 func senderGrant(l state.Link, from string) (state.Grant, error) {
-	permits := func(g state.Grant) bool { return g.Address == from || g.Original == from }
+	permits := func(g state.Grant) bool { return slices.Contains(g.Names(), from) }
 	if i := slices.IndexFunc(l.Senders, permits); i >= 0 {
 		return l.Senders[i], nil
 	}
@@ -41,8 +41,8 @@ func removedAccounts(l state.Link) []string {
 	return problems
 }
 
-// checkSenders makes the outbox's constraint accept renamed senders. It fails if the outbox accepts rows
-// for a default sender that is gone.
+// checkSenders makes the outbox's constraint accept renamed senders, and upgrades its table. It fails if
+// the outbox accepts rows for a default sender that is gone.
 func (p *pass) checkSenders(ctx context.Context) error {
 	db, err := p.open(ctx, p.link, time.Second)
 	if err != nil {
@@ -50,13 +50,16 @@ func (p *pass) checkSenders(ctx context.Context) error {
 	}
 	defer db.Close()
 	table, err := db.definition(ctx, "mail_outbox")
+	if outdated(table) && len(p.link.Senders) > 0 && p.cfg.Store.Level() >= state.VerdictLevel {
+		p.again = retryAfter
+		return db.upgradeOutbox(ctx, p.link.Origin)
+	}
 	if !strings.Contains(table, senderConstraint) {
 		return err
 	}
-	if slices.ContainsFunc(p.link.Senders, func(g state.Grant) bool {
-		return !strings.Contains(table, syntax.QuoteText(g.Address))
-	}) {
-		return db.setUpOutbox(ctx, slices.Concat(p.link.Senders, p.link.Removed[Send]), false)
+	missing := func(address string) bool { return !strings.Contains(table, syntax.QuoteText(address)) }
+	if slices.ContainsFunc(p.link.Senders, func(g state.Grant) bool { return slices.ContainsFunc(g.Names(), missing) }) {
+		return db.setUpOutbox(ctx, p.link.Origin, slices.Concat(p.link.Senders, p.link.Removed[Send]), false)
 	}
 	if p.link.Default == "" && permittedSender.MatchString(table) {
 		return noDefault(p.link)

@@ -68,8 +68,8 @@ func TestSenderFollowsRenames(t *testing.T) {
 		f.want("delivered delivered", renamed, renamed)
 		f.Must(storagetest.ErrorOf(f.People.RenameDomain(ctx, "example.org", "example.net")))
 		f.run()
-		f.insert("Sales <" + moved + ">")
-		f.want("delivered delivered delivered", renamed, renamed, moved)
+		f.insert("Sales <"+moved+">", renamed, "orders@example.net")
+		f.want("delivered delivered delivered delivered delivered", renamed, renamed, moved, moved, moved)
 		before := len(f.Log.Entries)
 		f.run()
 		if len(f.Log.Entries) != before {
@@ -88,4 +88,13 @@ func TestRowsAreHeldWhenTheOnlySenderIsReplaced(t *testing.T) {
 	f.want("held")
 	f.sql("UPDATE mail_outbox SET state = 'pending'")
 	f.want("delivered", f.chief.Address)
+}
+
+func TestMiddleAddressOfTwoRenames(t *testing.T) {
+	f := newShop(t, "postgresql")
+	f.Must(storagetest.ErrorOf(f.People.RenameAccount(t.Context(), f.orders.Address, "middle@example.org")))
+	f.Must(storagetest.ErrorOf(f.People.RenameAccount(t.Context(), "middle@example.org", "last@example.org")))
+	f.run()
+	f.insert("middle@example.org")
+	f.want("delivered", "last@example.org")
 }

@@ -36,6 +36,8 @@ type Config struct {
 	// UnsubscribeURL returns the link that adds an entry to a suppression list.
 	UnsubscribeURL func(context.Context, Suppression) (string, error)
 	FormKey        func(context.Context) ([]byte, error) // signs the rows of forms
+	// Notify mails a notice, at most once for an occasion.
+	Notify func(ctx context.Context, occasion, to, subject, text string) error
 	// PrepareForm returns the deliveries for the message of a form. It fails with KindInvalid if there
 	// can never be any.
 	PrepareForm func(ctx context.Context, f Form, trace string, message []byte) ([]storage.Delivery, error)
@@ -46,10 +48,16 @@ type Service struct {
 	cfg   Config
 	state *state.Store
 	wakes sync.Map // of work.Signal, by workerKey
+
+	maxSuppressions int
 }
 
-// New returns a Service.
-func New(cfg Config) *Service { return &Service{cfg: cfg, state: cfg.Store.SQLMail} }
+// New returns a Service, which from now on guards the connected tables.
+func New(cfg Config) *Service {
+	s := &Service{cfg: cfg, state: cfg.Store.SQLMail, maxSuppressions: maxSuppressions}
+	cfg.Store.SetSQLGuards(s.guards)
+	return s
+}
 
 func refuse(kind storage.Kind, format string, args ...any) error {
 	return &storage.Error{Op: "mail", Kind: kind, Err: fmt.Errorf(format, args...)}

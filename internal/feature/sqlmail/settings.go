@@ -48,19 +48,8 @@ func (s *Service) Status(ctx context.Context, actor storage.Account, name string
 		return Status{}, err
 	}
 	status, err := s.status(ctx, l)
-	if err != nil {
-		return status, err
-	}
-	db, err := s.open(ctx, l, 0)
-	if err != nil {
-		return status, err
-	}
-	defer db.Close()
-	rows, err := db.query(ctx, "SELECT count(*) FROM mail_outbox WHERE state = 'held'")
 	if err == nil {
-		status.Held, _ = rows[0][0].(int64)
-	} else if refused(err) { // there is no outbox
-		err = nil
+		err = s.addRows(ctx, l, &status)
 	}
 	return status, err
 }
@@ -95,7 +84,8 @@ func (s *Service) Troubled(ctx context.Context) (names []string, total int, _ er
 		if err != nil {
 			return nil, 0, err
 		}
-		if status.Paused || status.Failed+len(status.Problems) > 0 {
+		unreadable := len(l.Senders) > 0 && s.addRows(ctx, l, &status) != nil
+		if unreadable || status.Paused || status.Failed+len(status.Problems) > 0 {
 			names = append(names, l.Name)
 		}
 	}
@@ -144,7 +134,7 @@ func (s *Service) setUp(ctx context.Context, l state.Link, role Role, grants []s
 		return err
 	}
 	// The pending rows of a copy or a restored server may have been sent by the original.
-	return db.setUpOutbox(ctx, grants, l.Paused || len(l.Senders) == 0)
+	return db.setUpOutbox(ctx, l.Origin, grants, l.Paused || len(l.Senders) == 0)
 }
 
 // grantFor returns the present grant of an address, or a new one if the actor may give it.
@@ -183,32 +173,15 @@ func (s *Service) grantFor(
 	return g, nil
 }
 
-// Retry repeats the writes that a database has refused or, if discard is not 0, gives up that one.
+// Retry repeats the writes that a database has refused, and its failed rows. If discard is not 0, it only
+// gives up that write.
 func (s *Service) Retry(ctx context.Context, actor storage.Account, name string, discard int64) error {
 	l, err := s.owned(ctx, actor, name)
 	if err != nil {
 		return err
 	}
-	return s.state.Retry(ctx, l.Database, discard)
-}
-
-// Suppressions returns the suppression list of an account.
-func (s *Service) Suppressions(ctx context.Context, account int64) ([]Suppression, error) {
-	all, err := s.state.Suppressions(ctx, account)
-	return append([]Suppression{}, all...), err
-}
-
-// SetSuppressed adds an entry to a suppression list, or removes it.
-func (s *Service) SetSuppressed(ctx context.Context, entry Suppression, suppressed bool) error {
-	parsed, err := parseOne("the address", entry.Address)
-	if err == nil {
-		err = checkList(entry.List)
-	}
-	if err != nil {
+	if err := s.state.Retry(ctx, l.Database, discard); err != nil || discard != 0 || len(l.Senders) == 0 {
 		return err
 	}
-	if entry.Address = keyOf(parsed); suppressed {
-		return s.state.Suppress(ctx, entry)
-	}
-	return s.state.Unsuppress(ctx, entry)
+	return s.retryRows(ctx, l)
 }

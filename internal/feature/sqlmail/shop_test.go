@@ -21,16 +21,22 @@ type shop struct {
 	service                *Service
 	worker                 *worker
 	ann, orders, chief, cy storage.Account
+	notices                map[string]string // by occasion
 }
 
 func newShop(t *testing.T, dialect string) *shop {
-	f := &shop{Fixture: storagetest.NewFixture(t)}
+	f := &shop{Fixture: storagetest.NewFixture(t), notices: map[string]string{}}
 	translator := pgwire.New(pgwire.Config{Databases: f.Store})
 	t.Cleanup(func() { translator.Shutdown(context.Background()) })
 	f.SetSQLTranslator(translator.Translate)
 	logger := slog.New(slog.DiscardHandler)
 	submitter := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now, Logger: logger})
 	f.service = New(Config{Store: f.Store, Logger: logger, Now: f.Clock.Now,
+		UnsubscribeURL: func(context.Context, Suppression) (string, error) { return "https://example.org/leave", nil },
+		Notify: func(_ context.Context, occasion, to, _, text string) error {
+			f.notices[occasion] = to + ": " + text
+			return nil
+		},
 		Submitter: func() *submit.Service { return submitter }})
 	f.ann, f.cy = f.AddAccount("ann@example.org"), f.AddAccount("cy@customer.example")
 	f.orders, f.chief = f.AddAccount("orders@example.org"), f.AddAccount("chief@example.org")

@@ -26,6 +26,7 @@ type task struct {
 var tasks = [...]task{
 	{"send", work.External, state.Committed, 2 * time.Millisecond, 40 * time.Millisecond, (*pass).sendImmediate},
 	{"schedule", work.External, state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
+	{"bulk", work.External, state.Committed, 50 * time.Millisecond, 50 * time.Millisecond, (*pass).sendBulk},
 	{"write back", work.Internal, state.Resulted, 20 * time.Millisecond, 400 * time.Millisecond, (*pass).writeBack},
 	{"receive", work.Internal, state.Arrived, 0, 0, (*pass).receive},
 	{"check", work.Internal, state.Configured, 0, 0, (*pass).checkSenders},

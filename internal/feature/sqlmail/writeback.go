@@ -58,6 +58,9 @@ func (p *pass) confirm(ctx context.Context, db session, entries []state.Sent) er
 	}
 	pending, err := db.matching(ctx, tokens, "+state = 'pending'")
 	if err == nil {
+		err = p.reportFailed(ctx, db, entries)
+	}
+	if err == nil {
 		err = p.state.MarkWritten(ctx, p.database, entries, "")
 	}
 	if err != nil || len(pending) == 0 {
@@ -68,7 +71,8 @@ func (p *pass) confirm(ctx context.Context, db session, entries []state.Sent) er
 }
 
 // resultUpdate returns one statement, which holds no locks while it waits. It skips rows that are up to
-// date, so that repeating it fires no trigger. A form's files are also in its own table.
+// date, so that repeating it fires no trigger, and those that are ahead, because a former leader may
+// write late. A form's files are also in its own table.
 func resultUpdate(entries []state.Sent) storage.SQLStatement {
 	var args []storage.SQLValue
 	for _, m := range entries {
@@ -82,7 +86,14 @@ func resultUpdate(entries []state.Sent) storage.SQLStatement {
 	return statement(`WITH latest (t, s, r, m) AS (VALUES `+strings.Repeat(", "+placeholders(4), len(entries))[2:]+`)
 		UPDATE mail_outbox SET state = latest.s, reply = nullif(latest.r, ''), message_id = nullif(latest.m, ''),
 		attachments = CASE WHEN coalesce(form, '') = '' THEN attachments END
-		FROM latest WHERE token = latest.t AND (state <> latest.s OR coalesce(reply, '') <> latest.r)`, args...)
+		FROM latest WHERE token = latest.t AND (state <> latest.s OR coalesce(reply, '') <> latest.r)
+		AND `+progress("state")+" <= "+progress("latest.s"), args...)
+}
+
+// progress returns the SQL for the position of a state in the life of a row.
+func progress(column string) string {
+	return "CASE " + column + ` WHEN 'queued' THEN 1 WHEN 'deferred' THEN 2 WHEN 'delivered' THEN 3
+		WHEN 'suppressed' THEN 3 WHEN 'bounced' THEN 4 WHEN 'complained' THEN 5 ELSE 0 END`
 }
 
 // matching returns those tokens whose rows satisfy a condition.

@@ -32,7 +32,7 @@ type Message struct {
 	ID     string    `json:"id"`
 	Via    Via       `json:"via"`
 	SendAt time.Time `json:"send_at"`
-	Held   bool      `json:"held,omitempty"` // by a restore; it will not be sent
+	Held   bool      `json:"held,omitempty"` // by a restore; it waits for its release
 
 	// [Service.Describe] sets the other fields, and SendAt of a held message.
 	Sender     string   `json:"sender"`

@@ -36,6 +36,9 @@ func repairMailbox(f message.Field) message.Field {
 	return newField(string(f.Name), formatMailbox(name, addresses[0]))
 }
 
+// RepairMailbox repairs the value of a field that names one mailbox, as submission does.
+func RepairMailbox(value string) string { return repairMailbox(newField("From", value)).Value() }
+
 // maxRepairedName keeps a quoted name and its address within the limit of a line, in bytes.
 const maxRepairedName = 300
 

@@ -33,6 +33,11 @@ type Request struct {
 	ID string
 }
 
+// Submitted returns an account's hourly limits, and how much of them it has used.
+func (s *Service) Submitted(ctx context.Context, account int64) (storage.SubmissionState, error) {
+	return s.cfg.Store.Submitted(ctx, account, s.cfg.Limits.Hourly)
+}
+
 // Check returns the error that Send would return for the envelope of r. It does not read r.Message.
 func (s *Service) Check(ctx context.Context, r Request) error {
 	_, err := s.open(ctx, r)

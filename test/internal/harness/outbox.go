@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,8 +25,13 @@ func NewMailShop(t *testing.T) MailShop {
 	far := w.Sink("far.example", func(s *Sink) {
 		s.Behave = func(line string) string {
 			for name, reply := range map[string]string{"<gone": "550 5.1.1 no such user",
-				"<picky": "550 5.7.1 not today", "<busy": "451 4.3.0 later"} {
-				if strings.HasPrefix(line, "RCPT") && strings.Contains(line, name) {
+				"<picky": "550 5.7.1 not today", "<busy": "451 4.3.0 later",
+				"<relayed":       "550 5.1.0 Sender address rejected: User unknown at this relay",
+				"<flooded":       "550 5.2.1 This user gets mail at too high a rate just now",
+				"<vague":         "550 Mailbox unavailable: sending failed, try again later",
+				"<office":        "550 5.4.1 Recipient address rejected: Access denied",
+				"FROM:<stranger": "550 5.1.1 not known here", "FROM:<exact+": "553 5.7.1 not owned by this login"} {
+				if strings.HasPrefix(line, "RCPT TO:"+name) || strings.HasPrefix(line, "MAIL "+name) {
 					return reply
 				}
 			}
@@ -101,6 +107,9 @@ func (d MailDB) Yields(sql, want string) {
 // OutboxInsert returns an INSERT for a user of far.example, with more pairs of a column and its SQL.
 func OutboxInsert(user, subject string, pairs ...string) string {
 	columns, values := "recipient, subject", fmt.Sprintf("'%s@far.example', '%s'", user, subject)
+	if !slices.Contains(pairs, "text") {
+		pairs = append(pairs, "text", "''")
+	}
 	for i := 0; i < len(pairs); i += 2 {
 		columns, values = columns+", "+pairs[i], values+", "+pairs[i+1]
 	}
@@ -151,10 +160,16 @@ func (d MailDB) Receive(from, subject, rest string) {
 	d.T.Helper()
 	raw := fmt.Sprintf("From: Ann <ann@far.example>\nTo: %s\nSubject: %s\nDate: Sun, 22 Nov 2026 12:00:00 +0000\n"+
 		"Message-ID: <%d@far.example>\n%s\n", d.Address, subject, NextSeed.Add(1), strings.ReplaceAll(rest, "\r", ""))
+	d.Deliver(from, d.Address, raw)
+}
+
+// Deliver sends a message, whose lines end in LF, to the node's port 25.
+func (d MailDB) Deliver(from, to, raw string) {
+	d.T.Helper()
 	c, err := DialSMTP(d.At("smtp"))
 	if err == nil {
 		defer c.Close()
-		_, err = c.Post(from, []byte(strings.ReplaceAll(raw, "\n", "\r\n")), [2]string{}, d.Address)
+		_, err = c.Post(from, []byte(strings.ReplaceAll(raw, "\n", "\r\n")), [2]string{}, to)
 	}
 	if err != nil {
 		d.T.Fatal(err)

@@ -32,6 +32,7 @@ type Sink struct {
 
 // SinkMessage is a message that a sink has got whole.
 type SinkMessage struct {
+	From string // the MAIL command
 	To   []string
 	Data string
 }
@@ -127,7 +128,7 @@ func (s *Sink) Serve(conn net.Conn) {
 		case verb == "EHLO":
 			reply = "250-sink\r\n250-PIPELINING\r\n250-8BITMIME\r\n250 SMTPUTF8"
 		case verb == "MAIL":
-			m = SinkMessage{}
+			m = SinkMessage{From: line}
 			reply = "250 2.1.0 Ok"
 		case verb == "RCPT":
 			m.To = append(m.To, strings.Trim(line[strings.IndexByte(line, '<'):], "<>"))

@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/bounce"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
 )
@@ -43,6 +44,7 @@ type Sent struct {
 	Results []Result
 
 	ID, Version int64            // set by reads
+	Written     bool             // the row has been given the latest result
 	Deliveries  []queue.Delivery // for [Store.Send]
 }
 
@@ -146,23 +148,26 @@ func recordResult(t *engine.Tx, r queue.Result) error {
 	}
 	t.Note(Wake{database, Resulted})
 	address := queue.ASCIILower(r.Recipient)
+	if r.Command == bounce.Mail || r.Command == bounce.Data {
+		r.Reply += " (in reply to " + string(r.Command) + ")"
+	}
 	changed, err := t.DB.Exec(`UPDATE sqlmail_result SET state = ?, reply = ? WHERE sent = ? AND address = ?
 		AND state IN ('queued', 'deferred', 'delivered')`, string(r.Kind), r.Reply, id, address)
-	if reason := suppressionReason(r); changed > 0 && reason != "" {
-		_, err = Suppression{Account: r.Account, Address: address, Reason: reason, Detail: r.Reply}.insert(t)
+	if changed == 0 {
+		return err
 	}
-	return err
+	return learn(t, r)
 }
 
 func (s *Store) entries(ctx context.Context, selection string, args ...any) (all []Sent, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows(`SELECT id, version, token, trace, domain, account_id, digest, address, state, reply
-			FROM (SELECT * FROM sqlmail_sent WHERE `+selection+`) LEFT JOIN sqlmail_result ON sent = id
+		return c.Rows(`SELECT id, version, token, trace, domain, account_id, digest, address, state, reply,
+			written = version FROM (SELECT * FROM sqlmail_sent WHERE `+selection+`) LEFT JOIN sqlmail_result ON sent = id
 			ORDER BY id, address`, func(st *sqlite.Stmt) bool {
 			if id := st.ColumnInt64(0); len(all) == 0 || all[len(all)-1].ID != id {
 				all = append(all, Sent{ID: id, Version: st.ColumnInt64(1), Token: st.ColumnText(2),
 					Trace: st.ColumnText(3), Domain: st.ColumnText(4), Account: st.ColumnInt64(5),
-					Digest: st.ColumnText(6)})
+					Digest: st.ColumnText(6), Written: st.ColumnBool(10)})
 			}
 			if m := &all[len(all)-1]; st.ColumnText(8) != "" {
 				m.Results = append(m.Results, Result{st.ColumnText(7), st.ColumnText(8), st.ColumnText(9)})
@@ -197,16 +202,28 @@ func (s *Store) Unwritten(ctx context.Context, database, after int64) ([]Sent, e
 		database, after, Page)
 }
 
-// WrittenBack reports whether the ledger has a token, and if so returns the ID of the entry if its row
-// has been given the latest result.
-func (s *Store) WrittenBack(ctx context.Context, database int64, token string) (id int64, known bool, _ error) {
-	ids, err := engine.List(ctx, s.engine,
-		"SELECT iif(written = version, id, 0) FROM sqlmail_sent WHERE database_id = ? AND token = ?",
-		engine.FirstInteger, database, token)
-	if len(ids) == 0 {
-		return 0, false, err
+type reopen struct {
+	Database int64   `cbor:"1,keyasint"`
+	Entries  []int64 `cbor:"2,keyasint"`
+}
+
+// Reopen deletes the entries of failed rows, so that they can be sent. The next attempt gets a new ID,
+// so a stalled former leader cannot delete its entry.
+func (s *Store) Reopen(ctx context.Context, database int64, entries []int64) error {
+	return s.engine.Decide(ctx, kindReopen, reopen{database, entries})
+}
+
+func applyReopen(t *engine.Tx, b reopen) (any, error) {
+	for _, id := range b.Entries {
+		unsent, err := t.DB.Exec("DELETE FROM sqlmail_sent WHERE id = ? AND database_id = ? AND domain = ''", id, b.Database)
+		if unsent > 0 {
+			_, err = t.DB.Exec("DELETE FROM sqlmail_result WHERE sent = ?", id)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	return ids[0], true, err
+	return nil, nil
 }
 
 type markWritten struct {

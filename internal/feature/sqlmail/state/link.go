@@ -6,6 +6,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/storage/removal"
+	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
 
@@ -26,7 +27,12 @@ type Grant struct {
 	Original string `cbor:"3,keyasint"` // the address before any renaming
 	// Personal marks a grant by the account itself. It holds while the account owns the database.
 	Personal bool `cbor:"4,keyasint,omitempty"`
+	// Former lists the addresses that renames have turned into Address. [Store.Link] sets it for senders.
+	Former []string `cbor:"-"`
 }
+
+// Names returns the addresses by which a row can name the sender.
+func (g Grant) Names() []string { return append([]string{g.Address, g.Original}, g.Former...) }
 
 // inForce is the condition that a grant g holds.
 const inForce = `(NOT g.personal
@@ -38,6 +44,8 @@ const inForce = `(NOT g.personal
 type Link struct {
 	Database int64
 	Name     string // empty if the database is dropped
+	Owner    int64  // 0: none
+	Origin   string // as in [Connection]
 	// Revision changes with the grants, and when the ledger forgets a message. See [Store.Send].
 	Revision         int64
 	Senders, Inboxes []Grant
@@ -59,9 +67,10 @@ func (s *Store) Linked(ctx context.Context) ([]int64, error) {
 func (s *Store) Link(ctx context.Context, database int64) (Link, error) {
 	l := Link{Database: database, Problems: map[string]string{}, Removed: map[Role][]Grant{}}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
-		if _, err := c.Row(`SELECT name, revision, forms FROM database
+		if _, err := c.Row(`SELECT name, revision, forms, owner_id, `+origin+` FROM database
 			LEFT JOIN sqlmail_link ON database_id = id WHERE id = ? AND dropped = 0`, func(st *sqlite.Stmt) {
 			l.Name, l.Revision, l.Forms = st.ColumnText(0), st.ColumnInt64(1), st.ColumnBool(2)
+			l.Owner, l.Origin = st.ColumnInt64(3), st.ColumnText(4)
 		}, database); err != nil {
 			return err
 		}
@@ -72,7 +81,11 @@ func (s *Store) Link(ctx context.Context, database int64) (Link, error) {
 			}, database); err != nil {
 			return err
 		}
-		return l.readGrants(c)
+		err := l.readGrants(c)
+		for i := 0; err == nil && i < len(l.Senders); i++ {
+			err = l.Senders[i].readFormer(c)
+		}
+		return err
 	})
 	return l, engine.ReadError("read the mail settings of a database", err)
 }
@@ -88,7 +101,8 @@ func (l *Link) readGrants(c *engine.Conn) error {
 	}
 	return c.Rows(`SELECT account_id, address, original, personal, role, paused, position FROM sqlmail_grant g
 		WHERE database_id = ? AND `+inForce+" ORDER BY role, position", func(st *sqlite.Stmt) bool {
-		g := Grant{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnBool(3)}
+		g := Grant{Account: st.ColumnInt64(0), Address: st.ColumnText(1), Original: st.ColumnText(2),
+			Personal: st.ColumnBool(3)}
 		if Role(st.ColumnText(4)) != Send {
 			l.Inboxes = append(l.Inboxes, g)
 			return true
@@ -100,6 +114,54 @@ func (l *Link) readGrants(c *engine.Conn) error {
 		}
 		return true
 	}, l.Database)
+}
+
+// readFormer tries the sender's present and former local parts in its present and former domains.
+func (g *Grant) readFormer(c *engine.Conn) error {
+	candidates, err := c.Texts(`WITH known (address) AS (SELECT ?1 UNION
+		SELECT address FROM former_address JOIN alias ON id = alias_id WHERE account_id = ?2)
+		SELECT address FROM known UNION SELECT substr(address, 1, instr(address, '@')) || name
+		FROM known, former_domain JOIN domain ON id = domain_id EXCEPT SELECT ?1`, g.Address, g.Account)
+	for _, address := range candidates {
+		current, err := directory.CurrentAddress(c, address)
+		if err != nil {
+			return err
+		}
+		if current == g.Address {
+			g.Former = append(g.Former, address)
+		}
+	}
+	return err
+}
+
+// Connection says which tables of a database are in use.
+type Connection struct {
+	Sends, Receives bool
+	// Origin identifies the database, even among those of other servers. A copy has another.
+	Origin string
+}
+
+const origin = "format('%x-%x', id, created)"
+
+// Connection returns the connection of a database, usually from memory.
+func (s *Store) Connection(ctx context.Context, database int64) (Connection, error) {
+	return s.connections.Get(s.granted.Load(), database, func() (found Connection, err error) {
+		err = s.engine.Read(ctx, func(c *engine.Conn) error {
+			_, err := c.Row(`SELECT max(role = 'send'), max(role = 'receive'), `+origin+`
+				FROM database LEFT JOIN sqlmail_grant ON database_id = id WHERE id = ?`, func(st *sqlite.Stmt) {
+				found = Connection{st.ColumnBool(0), st.ColumnBool(1), st.ColumnText(2)}
+			}, database)
+			if err != nil {
+				return err
+			}
+			kept, err := removal.Kept(c, "sqlmail_grant", "database_id", database)
+			for _, row := range kept { // rows wait for a removed sender
+				found.Sends = found.Sends || Role(row.Text("role")) == Send
+			}
+			return err
+		})
+		return found, engine.ReadError("read the mail settings of a database", err)
+	})
 }
 
 // grantMentions lists a grant under its address and under that of its account.

@@ -18,6 +18,12 @@ import (
 // Level is the feature level that this part needs.
 const Level = 10
 
+// VerdictLevel is the feature level from which verdicts decide on suppressions, and messages can be
+// retried and released.
+const VerdictLevel = 12
+
+const grantsChanged engine.Topic = "mail grants"
+
 // Retention is the least time for which the ledger keeps a message.
 const Retention = queue.TrailAge
 
@@ -26,16 +32,20 @@ type Store struct {
 	engine *engine.Engine
 	queue  *queue.Store
 	wake   atomic.Pointer[func(Wake)]
+
+	granted     *engine.Generation // of connections
+	connections engine.Memo[int64, Connection]
 }
 
 // New registers this part of the state.
 func New(e *engine.Engine, q *queue.Store) *Store {
-	s := &Store{engine: e, queue: q}
+	s := &Store{engine: e, queue: q, granted: e.Follow(grantsChanged, directory.Changed)}
 	e.Register(inboxPart)
-	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Cache: follower{s},
+	e.Register(engine.Part{Schema: append(schema, doubtSchema), Tables: tables, Commands: commands, Cache: follower{s},
 		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(recordResult),
 			engine.On(pause), engine.On(erase), engine.On(eraseFromRequests), engine.On(holdOverdue),
-			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored])}})
+			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored]),
+			engine.On(wakeAll[engine.LevelRaised])}})
 	return s
 }
 
@@ -86,12 +96,13 @@ var tables = []engine.Table{
 	{Rank: 656, Name: "sqlmail_arrival", Key: "id", OfAccount: true, HoldsMessages: true,
 		Names: []string{"address"}},
 	{Rank: 657, Name: "suppression", Key: "account_id, address, list", OfAccount: true, Bulk: true},
+	{Rank: 790, Name: "suppression_doubt", Key: "account_id, address", OfAccount: true, Bulk: true},
 }
 
 var commands engine.Commands
 
 var (
-	kindGrant      = engine.Declare(&commands, 650, applyGrant).Since(Level)
+	kindGrant      = engine.Declare(&commands, 650, applyGrant).Since(Level).Changing(grantsChanged)
 	kindPause      = engine.Declare(&commands, 730, applyPause).Since(11).Freeing()
 	kindProblem    = engine.Declare(&commands, 651, applyProblem).Since(Level)
 	kindSend       = engine.Declare(&commands, 652, applySend).Since(Level)
@@ -103,6 +114,8 @@ var (
 	kindUnsuppress = engine.Declare(&commands, 658, applyUnsuppress).Since(Level).Freeing()
 	kindSchedule   = engine.Declare(&commands, 659, applySchedule).Since(Level)
 	kindUnlink     = engine.Declare(&commands, 660, applyUnlink).Since(Level).Freeing()
+	kindReopen     = engine.Declare(&commands, 790, applyReopen).Since(VerdictLevel)
+	kindRelease    = engine.Declare(&commands, 791, applyRelease).Since(VerdictLevel)
 )
 
 // Wake says that there may be work for a database.
@@ -154,6 +167,7 @@ func erase(t *engine.Tx, e directory.Erased) error {
 		OR sent IN (SELECT id FROM sqlmail_sent WHERE account_id = ?1)`,
 		"UPDATE sqlmail_result SET reply = '' WHERE instr(reply, ?2)",
 		"DELETE FROM suppression WHERE account_id = ?1 OR address = ?2",
+		"DELETE FROM suppression_doubt WHERE account_id = ?1 OR address = ?2",
 		"DELETE FROM sqlmail_problem WHERE instr(problem, ?2)",
 	}, e.Account, e.Address)
 }

@@ -52,6 +52,23 @@ func applySchedule(t *engine.Tx, b Scheduled) (any, error) {
 		b.Token, b.Account, b.Trace, b.Due, b.Request)
 }
 
+type release struct {
+	Account int64  `cbor:"1,keyasint"`
+	Trace   string `cbor:"2,keyasint"`
+	Due     int64  `cbor:"3,keyasint"`
+}
+
+// Release makes a held request due at r.Due. It leaves any other unchanged.
+func (s *Store) Release(ctx context.Context, r Scheduled) error {
+	return s.engine.Decide(ctx, kindRelease, release{r.Account, r.Trace, r.Due})
+}
+
+func applyRelease(t *engine.Tx, b release) (any, error) {
+	t.Touch(-b.Account, b.Account)
+	return t.DB.Exec("UPDATE sqlmail_scheduled SET due = ? WHERE account_id = ? AND trace = ? AND due IS NULL",
+		b.Due, b.Account, b.Trace)
+}
+
 func unschedule(t *engine.Tx, m entry) error {
 	n, err := t.DB.Exec("DELETE FROM sqlmail_scheduled WHERE token = ?", m.Token)
 	if n > 0 {
@@ -79,9 +96,9 @@ func (s *Store) ScheduledByTrace(ctx context.Context, account int64, trace strin
 	return first(s.scheduled(ctx, "request", "account_id = ? AND trace = ?", account, trace))
 }
 
-// Due lists the requests that are due, without their text.
+// Due lists the requests that are due, without their text. Those with a list come last.
 func (s *Store) Due(ctx context.Context) ([]Scheduled, error) {
-	return s.scheduled(ctx, "''", "due <= ? ORDER BY due", s.engine.Now().UnixMilli())
+	return s.scheduled(ctx, "''", `due <= ? ORDER BY instr(request, '"list":') > 0, due`, s.engine.Now().UnixMilli())
 }
 
 // Waiting lists the requests of an account, without their text.

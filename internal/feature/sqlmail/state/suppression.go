@@ -2,13 +2,11 @@ package state
 
 import (
 	"context"
-	"regexp"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
 	"trivet/storage/engine"
-	"trivet/storage/queue"
 )
 
 // Suppression keeps the outboxes and the HTTP API from sending an account's mail to an address.
@@ -19,27 +17,15 @@ type Suppression struct {
 	Reason  string    `json:"reason" cbor:"4,keyasint"` // bounce, complaint, unsubscribe or manual
 	Detail  string    `json:"detail" cbor:"5,keyasint"`
 	Created time.Time `json:"created,omitzero" cbor:"-"`
+	Expires time.Time `json:"expires,omitzero" cbor:"-"` // zero: never
 }
 
-// hardBounce matches the replies which say that an address does not exist, unlike those about a full
-// mailbox, the content or the sender. Apply uses it, so a change needs a feature level.
-var hardBounce = regexp.MustCompile(`^(5\d\d[ -])?5\.(1\.(1|2|3|6|10)|2\.1|4\.4)\b|^55[16] |` +
-	`^5.*((user|mailbox|recipient) (not found|unknown|unavailable)|(no such|unknown) (user|mailbox))`)
-
-func suppressionReason(r queue.Result) string {
-	switch {
-	case r.Unproven:
-	case r.Kind == queue.ResultComplained:
-		return "complaint"
-	case r.Kind == queue.ResultBounced && hardBounce.MatchString(queue.ASCIILower(r.Reply)):
-		return "bounce"
-	}
-	return ""
-}
-
-func (b Suppression) insert(t *engine.Tx) (int, error) {
-	return t.DB.Exec("INSERT OR IGNORE INTO suppression SELECT id, ?, ?, ?, ?, ? FROM account WHERE id = ?",
-		b.Address, b.List, b.Reason, b.Detail, t.At, b.Account)
+// insert adds an entry, or replaces one that expires.
+func (b Suppression) insert(t *engine.Tx, expires int64) (int, error) {
+	return t.DB.Exec(`INSERT INTO suppression SELECT id, ?, ?, ?, ?, ?, ? FROM account WHERE id = ?
+		ON CONFLICT DO UPDATE SET reason = excluded.reason, detail = excluded.detail, created = excluded.created,
+		expires = excluded.expires WHERE suppression.expires`,
+		b.Address, b.List, b.Reason, b.Detail, t.At, expires, b.Account)
 }
 
 // Suppress adds an entry, unless it exists.
@@ -47,7 +33,7 @@ func (s *Store) Suppress(ctx context.Context, b Suppression) error {
 	return s.engine.Decide(ctx, kindSuppress, b)
 }
 
-func applySuppress(t *engine.Tx, b Suppression) (any, error) { return b.insert(t) }
+func applySuppress(t *engine.Tx, b Suppression) (any, error) { return b.insert(t, 0) }
 
 type unsuppress Suppression
 
@@ -64,16 +50,28 @@ func applyUnsuppress(t *engine.Tx, b unsuppress) (any, error) {
 
 // Suppressions returns the entries of an account.
 func (s *Store) Suppressions(ctx context.Context, account int64) ([]Suppression, error) {
-	return engine.List(ctx, s.engine, `SELECT address, list, reason, detail, created FROM suppression
-		WHERE account_id = ? ORDER BY address, list`, func(st *sqlite.Stmt) Suppression {
-		return Suppression{account, st.ColumnText(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3),
-			engine.Millis(st.ColumnInt64(4))}
-	}, account)
+	return s.suppressions(ctx, account, "ORDER BY address, list")
 }
 
-// SuppressedFor returns the reasons why an address gets no mail of a list, which may be empty.
-func (s *Store) SuppressedFor(ctx context.Context, account int64, address, list string) ([]string, error) {
-	return engine.List(ctx, s.engine,
-		"SELECT reason FROM suppression WHERE account_id = ? AND address = ? AND list IN ('', ?)",
-		engine.FirstText, account, address, list)
+// SuppressionsOf returns the entries of an account for one address.
+func (s *Store) SuppressionsOf(ctx context.Context, account int64, address string) ([]Suppression, error) {
+	return s.suppressions(ctx, account, "AND address = ? ORDER BY list", address)
+}
+
+// HasSuppressions reports whether an account has at least n entries.
+func (s *Store) HasSuppressions(ctx context.Context, account int64, n int) (bool, error) {
+	last, err := s.suppressions(ctx, account, "LIMIT 1 OFFSET ?", n-1)
+	return len(last) > 0, err
+}
+
+func (s *Store) suppressions(ctx context.Context, account int64, clauses string, args ...any) ([]Suppression, error) {
+	return engine.List(ctx, s.engine, `SELECT address, list, reason, detail, created, expires FROM suppression
+		WHERE account_id = ? AND expires NOT BETWEEN 1 AND ? `+clauses, func(st *sqlite.Stmt) Suppression {
+		entry := Suppression{Account: account, Address: st.ColumnText(0), List: st.ColumnText(1),
+			Reason: st.ColumnText(2), Detail: st.ColumnText(3), Created: engine.Millis(st.ColumnInt64(4))}
+		if expires := st.ColumnInt64(5); expires != 0 {
+			entry.Expires = engine.Millis(expires)
+		}
+		return entry
+	}, append([]any{account, s.engine.Now().UnixMilli()}, args...)...)
 }

@@ -1,0 +1,90 @@
+package sqlmail
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"trivet/internal/storage/guard"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+func guarded(table, columns, disconnect string) guard.Table {
+	return guard.Table{Name: table, Columns: strings.Split(columns, ", "),
+		Hint: "it is connected to mail: exclude it from migrations (docs/howto/outbox.md), or first run " + disconnect}
+}
+
+const disconnectInbox = "'trivet database inbox NAME ADDRESS --remove'"
+
+var (
+	outboxGuard = guarded("mail_outbox",
+		"id, "+outboxColumns+", state, reply, message_id, idempotency_key, created_at, origin_database",
+		`'trivet database outbox NAME --send-from ""'`)
+	inboxGuards = []guard.Table{
+		guarded("mail_inbox", inboxColumns, disconnectInbox),
+		guarded("mail_inbox_attachment", "inbox_id, number, filename, content_type, content_id, content, omitted",
+			disconnectInbox),
+		guarded("mail_inbox_cursor", "id, last_id, delivery", disconnectInbox),
+	}
+)
+
+// guards returns the connected tables of a database.
+func (s *Service) guards(id int64) (tables []guard.Table, _ error) {
+	c, err := s.state.Connection(context.Background(), id)
+	if c.Sends {
+		outbox := outboxGuard
+		outbox.Written = func(db guard.Database, rowids []int64) error { return admitRows(db, c.Origin, rowids) }
+		tables = append(tables, outbox)
+	}
+	if c.Receives {
+		tables = append(tables, inboxGuards...)
+	}
+	return tables, err
+}
+
+// markOrigin makes an unsent row the database's own. It holds one that another database may send too.
+const markOrigin = `UPDATE mail_outbox SET origin_database = ?2,
+	state = iif(state = 'pending' AND origin_database <> '', 'held', state),
+	reply = iif(state = 'pending' AND origin_database <> '', 'copied from another database', reply)
+	WHERE _rowid_ = ?1 AND +state IN ('pending', 'held', 'failed') AND origin_database IS NOT ?2`
+
+// admitRows marks the rows that a statement has written, and refuses pending ones that cannot be sent.
+func admitRows(db guard.Database, origin string, rowids []int64) error {
+	marks, _ := db.Column("mail_outbox", "origin_database")
+	for _, id := range rowids {
+		if marks {
+			if err := db.Query(markOrigin, nil, id, origin); err != nil {
+				return err
+			}
+		}
+		var refusal error
+		err := db.Query("SELECT state IS NULL OR token IS NULL, text IS NULL AND html IS NULL, "+outboxColumns+
+			" FROM mail_outbox WHERE _rowid_ = ? AND ifnull(state, 'pending') = 'pending'", func(v []any) {
+			refusal = checkRow(v[0] == int64(1), v[1] == int64(1), v[2:])
+		}, id)
+		if err != nil {
+			return err
+		}
+		if refusal != nil {
+			return &storage.SQLError{State: database.StateCheck, Table: "mail_outbox",
+				Message: "this row of mail_outbox cannot be sent: " + Explain(refusal)}
+		}
+	}
+	return nil
+}
+
+func checkRow(noDefaults, noBody bool, values []storage.SQLValue) (err error) {
+	defer recoverTo(&err)
+	r := parseRow(values)
+	switch {
+	case noDefaults:
+		return invalid("state or token is NULL; leave both out of the INSERT, and keep their defaults")
+	case r.err != nil, r.form != "": // a form's submission is stored in any case
+		return r.err
+	case noBody && len(r.Attachments) == 0:
+		return invalid("text and html are NULL; for a message without a body, set text to ''")
+	}
+	r.Sender = cmp.Or(r.Sender, "default@sender.invalid")
+	return r.check()
+}
