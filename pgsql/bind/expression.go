@@ -242,6 +242,9 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if v, ok := b.nestedArray(n); ok {
 		return v
 	}
+	if v, ok := b.referenceSet(n); ok {
+		return v
+	}
 	if v, ok := b.domainCast(n); ok {
 		return v
 	}

@@ -141,10 +141,12 @@ func refreshedCopyHoldsRows(d harness.MailDB) {
 }
 
 func migrationLeavesTables(d harness.MailDB) {
-	// drizzle-kit learns in this way which indexes it must not drop.
+	// drizzle-kit learns in this way which indexes it must not drop, and which columns are serial.
 	d.Run("CREATE TABLE orders (id serial PRIMARY KEY)")
 	d.Has(d.Run(`SELECT conname FROM pg_stat_user_indexes JOIN pg_constraint ON conindid = indexrelid
 		WHERE relname = 'orders' AND schemaname = 'public'`), "orders_pkey")
+	d.Yields(`SELECT attname FROM pg_attribute WHERE attrelid = ANY ('{orders}'::regclass[])
+		AND atttypid = ANY ('{int8,int}'::regtype[])`, "id")
 	for _, sql := range []string{"ALTER TABLE mail_outbox DROP COLUMN html", "DROP TABLE mail_outbox CASCADE",
 		"BEGIN; DROP INDEX mail_outbox_state; DROP TABLE mail_outbox; COMMIT", "DROP SCHEMA public CASCADE"} {
 		_, err := d.Conn.Exec(d.T.Context(), sql).ReadAll()
