@@ -5,6 +5,7 @@ import (
 	"context"
 	"strings"
 
+	"trivet/internal/feature/sqlmail/state"
 	"trivet/internal/storage/guard"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -34,7 +35,7 @@ func (s *Service) guards(id int64) (tables []guard.Table, _ error) {
 	c, err := s.state.Connection(context.Background(), id)
 	if c.Sends {
 		outbox := outboxGuard
-		outbox.Written = func(db guard.Database, rowids []int64) error { return admitRows(db, c.Origin, rowids) }
+		outbox.Written = func(db guard.Database, rowids []int64) error { return s.admitRows(db, id, c.Origin, rowids) }
 		tables = append(tables, outbox)
 	}
 	if c.Receives {
@@ -50,7 +51,7 @@ const markOrigin = `UPDATE mail_outbox SET origin_database = ?2,
 	WHERE _rowid_ = ?1 AND +state IN ('pending', 'held', 'failed') AND origin_database IS NOT ?2`
 
 // admitRows marks the rows that a statement has written, and refuses pending ones that cannot be sent.
-func admitRows(db guard.Database, origin string, rowids []int64) error {
+func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, rowids []int64) error {
 	marks, _ := db.Column("mail_outbox", "origin_database")
 	for _, id := range rowids {
 		if marks {
@@ -62,6 +63,9 @@ func admitRows(db guard.Database, origin string, rowids []int64) error {
 		err := db.Query("SELECT state IS NULL OR token IS NULL, text IS NULL AND html IS NULL, "+outboxColumns+
 			" FROM mail_outbox WHERE _rowid_ = ? AND ifnull(state, 'pending') = 'pending'", func(v []any) {
 			refusal = checkRow(v[0] == int64(1), v[1] == int64(1), v[2:])
+			if !marks {
+				s.requestUpgrade(databaseID)
+			}
 		}, id)
 		if err != nil {
 			return err
@@ -72,6 +76,14 @@ func admitRows(db guard.Database, origin string, rowids []int64) error {
 		}
 	}
 	return nil
+}
+
+// requestUpgrade has an outdated outbox upgraded. That waits for a client's write, so that a new release
+// by itself changes no database.
+func (s *Service) requestUpgrade(id int64) {
+	if _, requested := s.upgrades.LoadOrStore(id, true); !requested {
+		s.notify(state.Wake{Database: id, Cause: state.Configured})
+	}
 }
 
 func checkRow(noDefaults, noBody bool, values []storage.SQLValue) (err error) {

@@ -113,9 +113,12 @@ func TestEarlierTableIsUpgraded(t *testing.T) {
 		f.sql(insertWith("cc", "NULL", "'nobody'"))
 		f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, link.Senders))
 		f.run("check")
+		f.wantRefusal("42703", "SELECT origin_database FROM mail_outbox")
+		f.insert("")
+		f.run("check")
 		f.wantColumn("SELECT origin_database FROM mail_outbox WHERE id = 1", link.Origin)
 		f.sql(`UPDATE mail_outbox SET recipient = '"cy@home" <cy@customer.example>' WHERE id = 1`)
-		f.want("delivered failed", f.orders.Address)
+		f.want("delivered failed delivered", f.orders.Address, f.orders.Address)
 	})
 }
 

@@ -50,7 +50,8 @@ func (p *pass) checkSenders(ctx context.Context) error {
 	}
 	defer db.Close()
 	table, err := db.definition(ctx, "mail_outbox")
-	if outdated(table) && len(p.link.Senders) > 0 && p.cfg.Store.Level() >= state.VerdictLevel {
+	_, requested := p.upgrades.Load(p.database)
+	if requested && outdated(table) && len(p.link.Senders) > 0 && p.cfg.Store.Level() >= state.VerdictLevel {
 		p.again = retryAfter
 		return db.upgradeOutbox(ctx, p.link.Origin)
 	}

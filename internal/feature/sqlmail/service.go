@@ -45,9 +45,10 @@ type Config struct {
 
 // Service connects mail and databases. It is safe for concurrent use.
 type Service struct {
-	cfg   Config
-	state *state.Store
-	wakes sync.Map // of work.Signal, by workerKey
+	cfg      Config
+	state    *state.Store
+	wakes    sync.Map // of work.Signal, by workerKey
+	upgrades sync.Map // the databases whose outdated outbox has got a new row
 
 	maxSuppressions int
 }
