@@ -31,6 +31,7 @@ type State struct {
 	base    *pagepatch.Base // nil unless this is for an incremental backup
 	mark    string
 	changed map[string][]uint32 // pages written since base, by file
+	tables  *frozenTables       // nil unless this is for [Engine.StreamChecked]
 }
 
 // Stream opens a snapshot of the current state. Commands continue to be applied.
@@ -69,6 +70,7 @@ func (s *State) Close() error {
 		errs = append(errs, f.close())
 	}
 	s.sources = nil
+	s.tables.close()
 	return errors.Join(errs...)
 }
 
@@ -135,6 +137,9 @@ func (f *source) close() error {
 func (m *Machine) freeze(s *State) error {
 	m.mu.Lock()
 	err := m.reopen()
+	if err == nil && s.tables != nil {
+		s.tables.mail, s.tables.databases, err = m.frozen()
+	}
 	var databases *dbfiles.View
 	if err == nil {
 		databases, err = m.freezeFiles(s)

@@ -50,6 +50,12 @@ func (m *Machine) StreamWhole(ctx context.Context, without []int64) (*State, err
 func (m *Machine) StreamSince(
 	ctx context.Context, without []int64, base *pagepatch.Base,
 ) (*State, error) {
+	return m.streamSince(ctx, without, base, false)
+}
+
+func (m *Machine) streamSince(
+	ctx context.Context, without []int64, base *pagepatch.Base, withTables bool,
+) (*State, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -58,13 +64,16 @@ func (m *Machine) StreamSince(
 	sealed := &State{whole: true}
 	err := m.addSealedTo(sealed, without)
 	s := &State{whole: true, base: base}
+	if withTables {
+		s.tables = &frozenTables{}
+	}
 	if err == nil {
 		err = m.freeze(s)
 	}
 	s.sources = append(s.sources, sealed.sources...)
 	if err == nil && slices.ContainsFunc(s.sealed, func(id int64) bool { return !s.has(id, without) }) {
 		if err = s.Close(); err == nil { // a pack was sealed in between
-			return m.StreamSince(ctx, without, base)
+			return m.streamSince(ctx, without, base, withTables)
 		}
 	}
 	if err != nil {
