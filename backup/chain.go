@@ -2,12 +2,9 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // Range is a period in which every second and every log index can be restored.
@@ -34,6 +31,7 @@ func (s Segment) LastSecond() time.Time { return s.Until.Truncate(time.Second).A
 type chain struct {
 	segments []Segment
 	bases    []Backup // the backups that it continues, by log index
+	overlaps []overlap
 }
 
 func (c chain) first() Segment { return c.segments[0] }
@@ -64,10 +62,15 @@ func link(segments []Segment, backups []Backup) (all chains) {
 	for _, s := range segments {
 		if all == nil || s.Lineage != end.Lineage || s.After > end.Last {
 			all = append(all, chain{})
-		} else if s.Last <= end.Last && s.After < end.Last {
-			continue
+			end = Segment{}
 		}
 		c := &all[len(all)-1]
+		if s.After < end.Last && !s.isHeartbeat() {
+			c.overlaps = append(c.overlaps, overlap{end, s})
+		}
+		if s.Last <= end.Last && s.After < end.Last {
+			continue
+		}
 		c.segments, end = append(c.segments, s), s
 	}
 	for _, b := range slices.SortedStableFunc(slices.Values(backups), byApplied) {
@@ -83,8 +86,21 @@ func (r *Repository) chains(ctx context.Context) (chains, error) {
 	if err != nil || len(segments) == 0 {
 		return nil, err
 	}
-	backups, _, err := r.List(ctx) // an earlier backup can stand in for a damaged one
+	backups, _, err := r.bases(ctx)
 	return link(segments, backups), err
+}
+
+// bases returns the backups onto which the log may be replayed, and the known damage.
+func (r *Repository) bases(ctx context.Context) ([]Backup, map[string]bool, error) {
+	backups, _, err := r.List(ctx) // an earlier backup can stand in for a damaged one
+	if err != nil {
+		return nil, nil, err
+	}
+	marked, err := r.knownDamage(ctx)
+	for i, b := range backups {
+		backups[i].damaged = marked[backupPrefix+b.ID] || b.altered != nil || b.stranger != nil
+	}
+	return backups, marked, err
 }
 
 func (all chains) ranges() (ranges []Range) {
@@ -97,10 +113,17 @@ func (all chains) ranges() (ranges []Range) {
 	return ranges
 }
 
-// Ranges returns the restorable ranges, oldest first. It reads no segment.
+// Ranges returns the restorable ranges, oldest first, without what is marked as damaged. It reads
+// no segment.
 func (r *Repository) Ranges(ctx context.Context) ([]Range, error) {
-	all, err := r.chains(ctx)
-	return all.ranges(), err
+	segments, err := r.Segments(ctx)
+	if err != nil || len(segments) == 0 {
+		return nil, err
+	}
+	backups, marked, err := r.bases(ctx)
+	backups = slices.DeleteFunc(backups, func(b Backup) bool { return b.damaged })
+	segments = slices.DeleteFunc(segments, func(s Segment) bool { return marked[s.name()] })
+	return link(segments, backups).ranges(), err
 }
 
 // gaps describes the places where the log is interrupted.
@@ -118,42 +141,8 @@ func (all chains) gaps() (gaps []string) {
 	return gaps
 }
 
-// CheckLog verifies the hash of each segment and looks for gaps. It adds its findings to the result
-// of [Repository.Check], with the ranges that the intact backups and segments can restore.
-func (r *Repository) CheckLog(ctx context.Context, backups []Backup, found *Checked) error {
-	segments, err := r.Segments(ctx)
-	if err != nil {
-		return err
-	}
-	damage := make([]error, len(segments))
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(logRequests)
-	for i, s := range segments {
-		if s.isHeartbeat() {
-			continue
-		}
-		found.Objects, found.Octets = found.Objects+1, found.Octets+s.size
-		group.Go(func() error {
-			if _, damage[i] = r.getSegment(ctx, s); errors.Is(damage[i], errSegmentDamaged) {
-				return nil
-			}
-			return damage[i]
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	var intact []Segment
-	for i, err := range damage {
-		if err == nil {
-			intact = append(intact, segments[i])
-		} else {
-			found.Problems = append(found.Problems, err.Error())
-		}
-	}
-	all := link(intact, slices.DeleteFunc(slices.Clone(backups), func(b Backup) bool {
-		return slices.Contains(found.Damaged, b.ID)
-	}))
-	found.Ranges, found.Problems = all.ranges(), append(found.Problems, all.gaps()...)
-	return nil
+// Usable returns the complete backups that are not known to be damaged, oldest first.
+func (r *Repository) Usable(ctx context.Context) ([]Backup, error) {
+	backups, _, err := r.bases(ctx)
+	return slices.DeleteFunc(backups, func(b Backup) bool { return !b.isSound() }), err
 }

@@ -45,17 +45,33 @@ type Backup struct {
 	Lacks      []string  `json:"lacks,omitempty"` // databases missing from the backup
 	// Origin identifies the cluster across restores: it is its first lineage. Empty means Lineage.
 	Origin string `json:"origin,omitempty"`
+	// Lost counts the damaged messages and the unreadable objects of tiered storage in Lacks.
+	Lost int `json:"lost,omitempty"`
+	// Claimed means that the writer had a token in the store, so no other server shares its lineage.
+	Claimed   bool   `json:"claimed,omitempty"`
+	Signer    string `json:"signer,omitempty"` // the cluster's public Ed25519 key, in hexadecimal
+	Signature []byte `json:"signature,omitempty"`
+
+	altered  error // see [Backup.checkSignature]
+	stranger error // see markStrangers
+	damaged  bool
 }
 
 // LacksTier is listed in [Backup.Lacks] if tiered storage could not be read.
 const LacksTier = "mail in tiered storage"
 
-// Incomplete returns an error that names the databases missing from the backup, or nil.
+// LacksDamaged is listed in [Backup.Lacks] if messages or tables are damaged on the node.
+const LacksDamaged = "damaged messages or tables"
+
+// isSound reports whether b is complete, and not known to be damaged.
+func (b Backup) isSound() bool { return len(b.Lacks) == 0 && !b.damaged }
+
+// Incomplete returns an error that names what is missing from the backup, or nil.
 func (b Backup) Incomplete() error {
 	if len(b.Lacks) == 0 {
 		return nil
 	}
-	if slices.Contains(b.Lacks, LacksTier) {
+	if slices.Contains(b.Lacks, LacksTier) || slices.Contains(b.Lacks, LacksDamaged) {
 		return fmt.Errorf("backup %s lacks what node %s could not read: %s", b.ID, b.Node, strings.Join(b.Lacks, ", "))
 	}
 	return fmt.Errorf("backup %s lacks these databases, because node %s had no intact copy: %s",
@@ -88,6 +104,7 @@ type index struct {
 	Blobs  []blob   `cbor:"2,keyasint"`
 	Keys   [][]byte `cbor:"3,keyasint,omitempty"` // see [Keys.envelope]; empty if the backup is not encrypted
 	Sealed []byte   `cbor:"4,keyasint"`           // the contents, compressed and possibly encrypted
+	Signer string   `cbor:"5,keyasint,omitempty"` // as in the manifest, to reveal a removed signature
 
 	contents   `cbor:"-"`
 	downloaded folder // holds local copies of blobs, unless it is empty; see [Download]
@@ -202,17 +219,25 @@ func (x *index) open(c codec, keys Keys) (err error) {
 	return nil
 }
 
+var (
+	errMissing = errors.New("is missing")
+	errDamaged = errors.New("is damaged")
+)
+
+// isDestroyed reports whether the store has answered that an object is missing, or with other bytes.
+func isDestroyed(err error) bool { return errors.Is(err, errMissing) || errors.Is(err, errDamaged) }
+
 // getChecked reads a data object and verifies that its hash matches its name.
 func getChecked(ctx context.Context, store Store, s sum, limit int64) ([]byte, error) {
 	data, err := store.Get(ctx, s.object(), limit)
 	if missing(err) {
-		return nil, fmt.Errorf("%s is missing", s.object())
+		return nil, fmt.Errorf("%s %w", s.object(), errMissing)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if sha256.Sum256(data) != s {
-		return nil, fmt.Errorf("%s is damaged", s.object())
+		return nil, fmt.Errorf("%s %w", s.object(), errDamaged)
 	}
 	return data, nil
 }
@@ -230,9 +255,16 @@ func readIndex(ctx context.Context, store Store, b Backup) (*index, error) {
 	return x, nil
 }
 
-func decodeBackup(data []byte) (b Backup, err error) {
-	if err = json.Unmarshal(data, &b); err == nil && (b.ID == "" || b.Index == sum{}) {
-		err = errors.New("the ID or the index is missing")
+// decodeBackup parses the manifest in the object with the given name.
+func decodeBackup(name string, data []byte) (b Backup, err error) {
+	switch err := json.Unmarshal(data, &b); {
+	case err != nil:
+		return b, err
+	case b.ID == "" || b.Index == sum{}:
+		return b, errors.New("the ID or the index is missing")
+	case name != backupPrefix+b.ID || strings.Contains(b.ID, "/"):
+		return b, fmt.Errorf("it has the ID %q", b.ID)
 	}
-	return b, err
+	b.altered = b.checkSignature(data)
+	return b, nil
 }

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -26,7 +25,7 @@ type Keep struct {
 func (k Keep) keeps(backups []Backup, now time.Time) map[string]bool {
 	stay, clusters := map[string]bool{}, map[string][]Backup{}
 	for _, b := range backups {
-		origin := cmp.Or(b.Origin, b.Lineage)
+		origin := b.origin()
 		clusters[origin] = append(clusters[origin], b)
 		if k == (Keep{}) || k.Hours > 0 && now.Sub(b.Time).Hours() <= float64(k.Hours) {
 			stay[b.ID] = true
@@ -34,8 +33,8 @@ func (k Keep) keeps(backups []Backup, now time.Time) map[string]bool {
 	}
 	for _, some := range clusters {
 		k.mark(some, stay)
-		// A backup that lacks a database must not displace a complete backup.
-		whole := slices.DeleteFunc(some, func(b Backup) bool { return len(b.Lacks) > 0 })
+		// An incomplete or damaged backup must not displace a sound one.
+		whole := slices.DeleteFunc(some, func(b Backup) bool { return !b.isSound() })
 		if len(whole) > 0 {
 			k.mark(whole, stay)
 		}

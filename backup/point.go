@@ -27,6 +27,7 @@ type Point struct {
 	Time   time.Time `json:"time"`
 
 	segments []Segment
+	overlaps []overlap
 }
 
 // Point returns the state of the backup itself.
@@ -63,7 +64,11 @@ func (r *Repository) Locate(ctx context.Context, at string) (Point, error) {
 	case err != nil:
 		return Point{}, err
 	case at == "":
-		return all.end(b)
+		p, err := all.end(b)
+		if err != nil {
+			return p, err
+		}
+		return p, r.checkRanLast(ctx, all, p)
 	case indexErr == nil:
 		return r.locateIndex(ctx, all, index)
 	case !qualified && (len(all) == 0 || findErr == nil && all.meansBackup(at, t, b)):
@@ -107,7 +112,7 @@ func (all chains) meansBackup(text string, t time.Time, b Backup) bool {
 func (all chains) end(b Backup) (Point, error) {
 	p, instead := b.Point(), b.ID
 	for _, c := range all.of(b.Lineage) {
-		if c.continues(b) {
+		if c.continues(b) && len(c.bases) > 0 {
 			p = c.point(c.last().Last, c.last().Until)
 			instead = fmt.Sprintf("%s@%d", b.ID, p.Index)
 		} else if c.first().After > p.Index {
@@ -124,11 +129,12 @@ func (all chains) end(b Backup) (Point, error) {
 	return p, nil
 }
 
-// point returns the state at index. It starts from the newest backup, preferring complete ones.
+// point returns the state at index. It starts from the newest backup, preferring intact and
+// complete ones.
 func (c chain) point(index uint64, t time.Time) Point {
-	p := Point{Backup: c.bases[0], Index: index, Time: t}
+	p := Point{Backup: c.bases[0], Index: index, Time: t, overlaps: c.overlaps}
 	for _, b := range c.bases {
-		if b.Applied <= index && len(b.Lacks) <= len(p.Backup.Lacks) {
+		if b.Applied <= index && (p.Backup.damaged || !b.damaged && len(b.Lacks) <= len(p.Backup.Lacks)) {
 			p.Backup = b
 		}
 	}
@@ -224,6 +230,9 @@ func (r *Repository) locateTime(ctx context.Context, all chains, t time.Time) (P
 func (r *Repository) Replay(
 	ctx context.Context, p Point, apply func([]Entry) error, progress func(done, of int64),
 ) error {
+	if err := r.checkOverlaps(ctx, p); err != nil {
+		return err
+	}
 	var done, total int64
 	for _, s := range p.segments {
 		total += s.size
@@ -235,9 +244,8 @@ func (r *Repository) Replay(
 		for i, s := range segments {
 			after := applied
 			applied, done = s.Last, done+s.size
-			group.Go(func() error {
-				entries, err := r.readSegment(ctx, s)
-				read[i] = slices.DeleteFunc(entries, func(e Entry) bool { return e.Index <= after || e.Index > p.Index })
+			group.Go(func() (err error) {
+				read[i], err = r.readEntries(ctx, s, after, p.Index)
 				return err
 			})
 		}

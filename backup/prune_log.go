@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"math"
 	"os"
@@ -38,7 +37,7 @@ func (r *Repository) listLog(ctx context.Context, backups []Backup) (l storedLog
 	l.held, l.pinned = map[string]bool{}, map[string]bool{}
 	err = r.store.List(ctx, holdPrefix, func(o Object) error {
 		for _, b := range backups {
-			if cmp.Or(b.Origin, b.Lineage) == strings.TrimPrefix(o.Name, holdPrefix) {
+			if b.origin() == strings.TrimPrefix(o.Name, holdPrefix) {
 				l.held[b.Lineage] = true
 			}
 		}
@@ -63,28 +62,33 @@ func (k Keep) logStarts(backups []Backup, removed []string, now time.Time) map[s
 		wanted := k == (Keep{}) || !covered[b.Lineage] || hours <= float64(24*k.Days)
 		if wanted && !slices.Contains(removed, b.ID) {
 			starts[b.Lineage] = min(starts[b.Lineage], b.Applied)
-			covered[b.Lineage] = covered[b.Lineage] || hours >= float64(k.Hours) && len(b.Lacks) == 0
+			covered[b.Lineage] = covered[b.Lineage] || hours >= float64(k.Hours) && b.isSound()
 		}
 	}
 	return starts
 }
 
 // pruneLog deletes the segments that lie before the start of their lineage's log.
-func (r *Repository) pruneLog(ctx context.Context, l storedLog, keep Keep, backups []Backup, pruned *Pruned) error {
-	starts, directories := keep.logStarts(backups, pruned.Backups, r.now()), map[string]bool{}
+func (p *pruning) pruneLog(ctx context.Context, starts map[string]uint64, pruned *Pruned) error {
+	for _, b := range p.backups {
+		if p.leased[b.ID] {
+			starts[b.Lineage] = min(starts[b.Lineage], b.Applied)
+		}
+	}
+	directories := map[string]bool{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(logRequests)
-	for _, s := range l.segments {
+	for _, s := range p.log.segments {
 		start, known := starts[s.Lineage]
-		abandoned := !known && r.now().Sub(s.Until) > unfinishedAge // its first backup never came
-		if !l.held[s.Lineage] && (abandoned || s.After < start && s.Last <= start) {
+		abandoned := !known && p.r.now().Sub(s.Until) > unfinishedAge // its first backup never came
+		if !p.log.held[s.Lineage] && (abandoned || s.After < start && s.Last <= start) {
 			pruned.Objects, pruned.Octets = pruned.Objects+1, pruned.Octets+s.size
 			directories[s.directory()] = true
-			group.Go(func() error { return r.DeleteSegment(ctx, s) })
+			group.Go(func() error { return p.delete(ctx, s.name()) })
 		}
 	}
 	err := group.Wait()
-	if f, ok := r.store.(folder); ok {
+	if f, ok := p.r.store.(folder); ok {
 		for name := range directories {
 			_ = os.Remove(f.path(name)) // fails unless it is empty
 		}

@@ -18,6 +18,7 @@ type Repository struct {
 	now   func() time.Time
 
 	logKey []byte // see WithLogKey
+	signer string // see WithSigner
 }
 
 // NewRepository returns a Repository on store. It encrypts for the recipients of keys, and decrypts
@@ -37,7 +38,7 @@ func (r *Repository) List(ctx context.Context) (backups []Backup, problems []err
 		if err != nil {
 			return err
 		}
-		b, err := decodeBackup(data)
+		b, err := decodeBackup(o.Name, data)
 		if err != nil {
 			problems = append(problems, &damagedBackup{o.Name, err})
 			return nil
@@ -46,7 +47,26 @@ func (r *Repository) List(ctx context.Context) (backups []Backup, problems []err
 		return nil
 	})
 	slices.SortFunc(backups, func(a, b Backup) int { return cmp.Or(a.Time.Compare(b.Time), strings.Compare(a.ID, b.ID)) })
+	orderByLog(backups)
+	markStrangers(backups)
 	return backups, problems, err
+}
+
+// orderByLog puts the claimed backups of each lineage into the order of its log, which differs from
+// that of their times if a clock was wrong.
+func orderByLog(backups []Backup) {
+	ordered := map[string][]Backup{}
+	for _, b := range slices.SortedStableFunc(slices.Values(backups), byApplied) {
+		if b.Claimed {
+			ordered[b.Lineage] = append(ordered[b.Lineage], b)
+		}
+	}
+	for i, b := range backups {
+		if b.Claimed {
+			backups[i] = ordered[b.Lineage][0]
+			ordered[b.Lineage] = ordered[b.Lineage][1:]
+		}
+	}
 }
 
 // damagedBackup is the error for a manifest that cannot be parsed.
@@ -80,7 +100,7 @@ var ErrNone = errors.New("there is no such backup")
 
 // Find returns the backup selected by which: an ID, a time, or "" for the newest. A time selects
 // the last backup that is not after it. Its format is RFC 3339, or 2006-01-02 optionally followed
-// by 15:04 or 15:04:05 in local time.
+// by 15:04 or 15:04:05 in local time. Only an ID selects between the histories of several writers.
 func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 	backups, problems, err := r.List(ctx)
 	if err != nil {
@@ -89,22 +109,22 @@ func (r *Repository) Find(ctx context.Context, which string) (Backup, error) {
 	if len(backups) == 0 {
 		return Backup{}, errors.Join(append(problems, fmt.Errorf("%w in %s", ErrNone, r.store))...)
 	}
-	if which == "" {
-		return unlessNewerDamaged(backups[len(backups)-1], problems, time.Time{})
-	}
 	if i := slices.IndexFunc(backups, func(b Backup) bool { return b.ID == which }); i >= 0 {
 		return backups[i], nil
 	}
 	until, ok := parseTime(which)
-	if !ok {
+	if !ok && which != "" {
 		return Backup{}, fmt.Errorf("%w: %q is neither a backup ID in %s nor a time like 2006-01-02 15:04", ErrNone, which, r.store)
 	}
-	for _, b := range slices.Backward(backups) {
-		if !b.Time.After(until) {
-			return unlessNewerDamaged(b, problems, until)
-		}
+	some := slices.DeleteFunc(slices.Clone(backups), func(b Backup) bool { return which != "" && b.Time.After(until) })
+	if len(some) == 0 {
+		return Backup{}, fmt.Errorf("%w: the oldest in %s is from %s", ErrNone, r.store, backups[0].Time.Format(time.RFC3339))
 	}
-	return Backup{}, fmt.Errorf("%w: the oldest in %s is from %s", ErrNone, r.store, backups[0].Time.Format(time.RFC3339))
+	b, err := r.chooseHistory(ctx, some, backups)
+	if err != nil {
+		return Backup{}, err
+	}
+	return unlessNewerDamaged(b, problems, until)
 }
 
 const minuteLayout = "2006-01-02 15:04"
@@ -140,6 +160,9 @@ func endOfSecond(t time.Time) time.Time {
 // open fetches and decrypts the index of a backup. It fails with ErrKey if no identity matches.
 func (r *Repository) open(ctx context.Context, b Backup) (*index, error) {
 	x, err := readIndex(ctx, r.store, b)
+	if err == nil {
+		err = r.checkOrigin(b, x)
+	}
 	if err == nil {
 		if err = x.open(r.codec, r.keys); err != nil {
 			err = fmt.Errorf("backup %s: %w", b.ID, err)

@@ -163,11 +163,15 @@ func (r *Repository) Follow(ctx context.Context, s Segment) (Segment, error) {
 
 var errSegmentDamaged = errors.New("is missing or damaged")
 
+func (s Segment) errDamaged() error {
+	return fmt.Errorf("the log after index %d %w: %s", s.After, errSegmentDamaged, s.name())
+}
+
 // getSegment fetches a segment and verifies its hash.
 func (r *Repository) getSegment(ctx context.Context, s Segment) ([]byte, error) {
 	data, err := r.store.Get(ctx, s.name(), maxBlobObject)
 	if missing(err) || err == nil && sha256.Sum256(data) != s.sum {
-		err = fmt.Errorf("the log after index %d %w: %s", s.After, errSegmentDamaged, s.name())
+		err = s.errDamaged()
 	}
 	return data, err
 }

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"crypto/ed25519"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
@@ -35,6 +36,7 @@ const (
 type Writer struct {
 	r       *Repository
 	cluster Keys
+	signer  ed25519.PrivateKey
 	id      string
 	began   time.Time
 	paced   pace
@@ -42,6 +44,7 @@ type Writer struct {
 	index    *index
 	lineage  string
 	existing map[string]int64 // sizes of the data objects in the store at the start
+	damaged  map[string]bool  // the objects that were marked at the start
 	base     map[string]part  // intact parts of the last backup of the same cluster history
 	notes    []byte           // of that backup; nil if it has lost a part that is not final
 	known    map[sum]piece
@@ -76,6 +79,8 @@ type Plan struct {
 	// Cluster is a further key that can read the index, so that the next backup can be incremental.
 	// It may be zero if the backup is not encrypted.
 	Cluster Keys
+	// Signer, if not nil, signs the backup.
+	Signer ed25519.PrivateKey
 	// Rate limits uploads, in bytes per second. 0 means unlimited.
 	Rate int64
 	// Progress, if not nil, is called often, by one goroutine at a time.
@@ -87,8 +92,8 @@ func (r *Repository) Begin(ctx context.Context, p Plan) (*Writer, error) {
 	var random [3]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 	began := r.now().UTC()
-	w := &Writer{r: r, cluster: p.Cluster, caller: ctx, began: began, id: began.Format(idTime) + hex.EncodeToString(random[:]), paced: pace{rate: p.Rate},
-		index: &index{}, lineage: p.Lineage, existing: map[string]int64{}, base: map[string]part{}, known: map[sum]piece{}, progress: p.Progress, checkpointed: time.Now()}
+	w := &Writer{r: r, cluster: p.Cluster, signer: p.Signer, caller: ctx, began: began, id: began.Format(idTime) + hex.EncodeToString(random[:]), paced: pace{rate: p.Rate},
+		index: &index{}, lineage: p.Lineage, base: map[string]part{}, known: map[sum]piece{}, progress: p.Progress, checkpointed: time.Now()}
 	if w.progress == nil {
 		w.progress = func(Progress) {}
 	}
@@ -108,11 +113,10 @@ func (w *Writer) findReusable(ctx context.Context, since uint64) error {
 	if err != nil {
 		return err
 	}
-	err = w.r.store.List(ctx, dataPrefix, func(o Object) error {
-		w.existing[o.Name] = o.Size
-		return nil
-	})
-	if err != nil {
+	if w.existing, err = w.r.dataSizes(ctx); err != nil {
+		return err
+	}
+	if w.damaged, err = w.r.knownDamage(ctx); err != nil {
 		return err
 	}
 	reader := *w.r
@@ -174,11 +178,11 @@ func (w *Writer) setBase(x *index) {
 	}
 }
 
-// has reports whether a blob is in the store with the right size. The pieces of a missing blob are
-// uploaded again.
+// has reports whether a blob is in the store with the right size, and not marked as damaged. The
+// pieces of other blobs are uploaded again.
 func (w *Writer) has(b blob) bool {
 	size, ok := w.existing[b.Sum.object()]
-	return ok && size == b.Size
+	return ok && size == b.Size && !w.damaged[b.Sum.object()]
 }
 
 // readable reports whether a checkpoint's blobs are encrypted for the recipients of keys. A
@@ -383,6 +387,11 @@ func (w *Writer) put(s stored, sealed []byte) error {
 	if err := w.r.store.Put(w.ctx, s.Sum.object(), sealed); err != nil {
 		return fmt.Errorf("store a piece of the backup: %w", err)
 	}
+	if name := s.Sum.object(); w.damaged[name] { // without encryption, equal pieces give the same blob
+		if err := w.r.store.Delete(w.ctx, damageMarker(name)); err != nil {
+			return err
+		}
+	}
 	w.mu.Lock()
 	w.stored += s.Size
 	w.done = append(w.done, s)
@@ -449,7 +458,11 @@ func (w *Writer) Finish(about Backup, notes []byte) (Backup, error) {
 	}
 	ctx := w.caller
 	w.index.Base, w.index.Notes = "", notes
+	w.index.Signer = signerOf(w.signer)
 	w.index.compact()
+	if err := w.checkReused(ctx); err != nil {
+		return Backup{}, err
+	}
 	data, err := w.index.encode(w.r.codec, w.r.keys, w.cluster)
 	if err != nil {
 		return Backup{}, err
@@ -459,6 +472,9 @@ func (w *Writer) Finish(about Backup, notes []byte) (Backup, error) {
 	b.Recipients, b.Index = w.r.keys.Recipients(), sha256.Sum256(data)
 	if err := w.r.store.Put(ctx, b.Index.object(), data); err != nil {
 		return Backup{}, fmt.Errorf("store the index: %w", err)
+	}
+	if err := b.sign(w.signer); err != nil {
+		return Backup{}, err
 	}
 	text, err := json.MarshalIndent(b, "", "  ")
 	if err != nil {
@@ -474,6 +490,17 @@ func (w *Writer) Finish(about Backup, notes []byte) (Backup, error) {
 		}
 	}
 	return b, nil
+}
+
+// checkReused returns an error if a check has marked a blob of this backup since it began.
+func (w *Writer) checkReused(ctx context.Context) error {
+	marked, err := w.r.knownDamage(ctx)
+	for _, b := range w.index.Blobs {
+		if marked[b.Sum.object()] {
+			return fmt.Errorf("%s was found damaged during this backup; the next one replaces it", b.Sum.object())
+		}
+	}
+	return err
 }
 
 // compact removes unused blobs from the index.
