@@ -103,7 +103,8 @@ var accountData = feature.Declare(
 		List: feature.Select(`SELECT 'snooze times' FROM snooze WHERE account_id = ?1
 			UNION SELECT 'notes' FROM message_note WHERE account_id = ?1
 			UNION SELECT 'assignments' FROM message_assignment WHERE account_id = ?1
-			UNION SELECT entry FROM annotation WHERE account_id = ?1 AND reader IN (0, ?1)`),
+			UNION SELECT entry || ifnull(' of ' || (SELECT name FROM mailbox WHERE id = mailbox_id), '')
+				FROM annotation WHERE account_id = ?1 AND reader IN (0, ?1)`),
 		Restore: feature.Omit("it returns only with the whole server"),
 	},
 	feature.Records(`mailbox mailbox_message subscription vacation_answer thread_root thread_spread mail_log
