@@ -13,6 +13,7 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/gate"
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -30,6 +31,12 @@ func (c backupCommands) backupCommand() *cobra.Command {
 	o.flags(cmd)
 	quiet := cmd.Flags().Bool("quiet", false, "no progress bar")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if args[0] == "help" && !isDirectory("help") {
+			return cmd.Help()
+		}
+		if err := refuseGuessedCommand(cmd, args); err != nil {
+			return err
+		}
 		made, err := c.backUp(cmd.Context(), args[0], o, *quiet)
 		if err != nil {
 			return err
@@ -37,6 +44,9 @@ func (c backupCommands) backupCommand() *cobra.Command {
 		return c.Print(made, func(w io.Writer) { backupText(w, made, args[0]) })
 	}
 	cmd.AddCommand(
+		c.backupStatusCommand(),
+		c.backupDrillCommand(),
+		c.backupClaimCommand(),
 		c.backupListCommand(),
 		c.backupVerifyCommand(),
 		c.backupPruneCommand(),
@@ -45,6 +55,24 @@ func (c backupCommands) backupCommand() *cobra.Command {
 		c.backupScheduleCommand(),
 	)
 	return cmd
+}
+
+// node returns a client of the node on the data directory.
+func (c backupCommands) node() backups.ControlState {
+	return backups.ControlState{Client: control.NewClient(c.Dir)}
+}
+
+// warn prints err as a warning, unless it is nil.
+func (c backupCommands) warn(err error) {
+	if err != nil {
+		fmt.Fprintln(c.Err, "warning:", err)
+	}
+}
+
+func (c backupCommands) warnUnrecorded(err error) {
+	if err != nil {
+		c.warn(fmt.Errorf("the node has not recorded this result for 'trivet doctor': %w", err))
+	}
 }
 
 // backupOptions holds the flags shared by 'backup' and 'backup schedule'.
@@ -112,7 +140,11 @@ func (c backupCommands) backUp(
 				backups.Note{Where: repository.String(), Backup: b}, &control.Nothing{})
 		},
 	}
-	return job.Run(ctx)
+	b, err := job.Run(ctx)
+	if err == nil {
+		c.node().NoteKept(ctx, repository)
+	}
+	return b, err
 }
 
 func backupText(w io.Writer, b backup.Backup, location string) {
@@ -159,9 +191,7 @@ func (c backupCommands) backupListCommand() *cobra.Command {
 
 func (c backupCommands) warnIncomplete(all ...backup.Backup) {
 	for _, b := range all {
-		if err := b.Incomplete(); err != nil {
-			fmt.Fprintln(c.Err, "warning:", err)
-		}
+		c.warn(b.Incomplete())
 	}
 }
 
@@ -195,18 +225,28 @@ func (c backupCommands) backupVerifyCommand() *cobra.Command {
 				fmt.Fprintln(w, "problems\tnone")
 			}
 		})
-		if err == nil && len(found.Problems) > 0 {
-			if err = errDamagedBackup; len(found.Damaged) == 0 && len(found.Ranges) > 0 {
-				err = errors.New("only the ranges shown can be restored to the second; a new backup starts a new range")
-			}
-		}
-		return err
+		return errors.Join(err, verdictOn(found, *at == ""))
 	}
 	return cmd
 }
 
-var errDamagedBackup = errors.New("backups are damaged: remove the damaged objects and back up " +
-	"again, to rewrite those whose data the node still has")
+// verdictOn returns an error with the next step if a check, of all backups or one, has found problems.
+func verdictOn(found backup.Checked, all bool) error {
+	switch {
+	case len(found.Problems) == 0:
+		return nil
+	case found.Unrecorded != "":
+		return fmt.Errorf("backups are damaged, and the next one would build on them, because the damage "+
+			"cannot be marked: %s; verify again with the right to write", found.Unrecorded)
+	case len(found.Damaged) > 0 && (found.Unrestorable != "" || !all):
+		return errors.New("backups are damaged: back up again, which replaces the damaged objects")
+	case found.Unrestorable != "":
+		return errors.New("the newest state cannot be restored in full: " + found.Unrestorable)
+	case len(found.Damaged) == 0 && len(found.Ranges) > 0:
+		return errors.New("only the ranges shown can be restored to the second; a new backup starts a new range")
+	}
+	return errors.New("the newest state can be restored, but other backups are damaged; see 'trivet backup remove'")
+}
 
 func (c backupCommands) verifyBackups(
 	ctx context.Context, location, at string, quiet bool,
@@ -215,28 +255,37 @@ func (c backupCommands) verifyBackups(
 	if err != nil {
 		return found, err
 	}
-	backups, problems, err := repository.List(ctx)
-	if err == nil && (at != "" || len(backups) == 0) {
-		var one backup.Backup
-		one, err = repository.Find(ctx, at)
-		backups, problems = []backup.Backup{one}, nil
-	}
+	bar := cli.NewProgressBar(c.Err, quiet || c.JSON)
+	progress := func(done, of int64) { bar.Reach("checking, MiB", int(done>>20), int(of>>20)) }
+	chosen, err := chooseBackups(ctx, repository, at)
 	if err != nil {
 		return found, err
 	}
-	c.warnIncomplete(backups...)
-	bar := cli.NewProgressBar(c.Err, quiet || c.JSON)
-	defer bar.End()
-	found, err = repository.Check(ctx, backups, func(done, of int64) {
-		bar.Reach("checking, MiB", int(done>>20), int(of>>20))
-	})
-	if err == nil && at == "" {
-		err = repository.CheckLog(ctx, backups, &found)
+	c.warnIncomplete(chosen...)
+	if at == "" {
+		found, err = repository.Verify(ctx, backup.Share{}, progress)
+	} else {
+		found, err = repository.Check(ctx, chosen, progress)
 	}
-	for _, p := range problems {
-		found.Problems = append(found.Problems, p.Error())
+	bar.End()
+	if err != nil {
+		return found, err
+	}
+	c.warnUnrecorded(c.node().NoteCheck(ctx, repository, found, at == ""))
+	if found.Backups == 0 {
+		_, err = repository.Find(ctx, "")
 	}
 	return found, err
+}
+
+// chooseBackups returns the backup that at selects, or all if at is empty.
+func chooseBackups(ctx context.Context, repository *backup.Repository, at string) ([]backup.Backup, error) {
+	if at == "" {
+		all, _, err := repository.List(ctx)
+		return all, err
+	}
+	one, err := repository.Find(ctx, at)
+	return []backup.Backup{one}, err
 }
 
 // keepFlags adds the retention flags --days, --weeks and --months.
@@ -265,10 +314,15 @@ func (c backupCommands) backupPruneCommand() *cobra.Command {
 		if err := checkKeep(cmd, keep); err != nil {
 			return err
 		}
+		var clock gate.ClockStatus
+		if c.Ask(cmd.Context(), "clock", control.Nothing{}, &clock) == nil && !clock.Trusted {
+			return fmt.Errorf("nothing is removed, because %w", gate.ErrClock)
+		}
 		repository, err := openBackups(args[0], backup.Keys{})
 		if err != nil {
 			return err
 		}
+		defer c.afterRemoval(cmd.Context(), repository)
 		return c.printPruned(repository.Prune(cmd.Context(), keep))
 	}
 	return cmd
@@ -281,8 +335,17 @@ func (c backupCommands) backupRemoveCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			defer c.afterRemoval(cmd.Context(), repository)
 			return c.printPruned(repository.Remove(cmd.Context(), args[1:]))
 		})
+}
+
+// afterRemoval tells the node what is left, and warns if the bucket keeps what was removed.
+func (c backupCommands) afterRemoval(ctx context.Context, repository *backup.Repository) {
+	c.node().NoteKept(ctx, repository)
+	if repository.Versioning(ctx).Unbounded() {
+		c.warn(errors.New(unboundedVersions))
+	}
 }
 
 func (c backupCommands) printPruned(pruned backup.Pruned, err error) error {

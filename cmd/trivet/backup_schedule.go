@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -34,8 +33,16 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 	keepFlags(cmd, &in.Keep)
 	cmd.Flags().BoolVar(&in.Continuous, "continuous", false,
 		"also ship every change within seconds, so that any second can be restored")
+	cmd.Flags().IntVar(&in.VerifyDays, "verify-days", backups.DefaultVerifyDays,
+		"read everything back within this many days, an equal share each day")
 	off := cmd.Flags().Bool("off", false, "turn scheduled backups off")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := refuseGuessedCommand(cmd, args); err != nil {
+			return err
+		}
+		if in.VerifyDays < 1 {
+			return cli.UsageOf(cmd, errors.New("--verify-days must be at least 1"))
+		}
 		change := *off || len(args) > 0 || slices.ContainsFunc(scheduleFlags, cmd.Flags().Changed)
 		if *off && len(args) > 0 {
 			return cli.UsageOf(cmd, errors.New("give either DEST or --off, not both"))
@@ -58,12 +65,12 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 					id)
 			}
 		}
-		return cli.Call(c.Invocation, cmd, "backup.status", control.Nothing{}, backupStatusText)
+		return c.showStatus(cmd)
 	}
 	return cmd
 }
 
-var scheduleFlags = []string{"every", "days", "weeks", "months", "rate", "recipient", "plain", "continuous"}
+var scheduleFlags = []string{"every", "days", "weeks", "months", "rate", "recipient", "plain", "continuous", "verify-days"}
 
 // inheritSchedule fills in the settings that the command line omits from the current schedule.
 func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedule) {
@@ -74,6 +81,7 @@ func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedul
 	cli.Inherit(cmd, "months", &p.Keep.Months, before.Keep.Months)
 	cli.Inherit(cmd, "rate", &p.Rate, before.Rate)
 	cli.Inherit(cmd, "continuous", &p.Continuous, before.Continuous)
+	cli.Inherit(cmd, "verify-days", &p.VerifyDays, before.VerifyDays)
 	if !p.Plain {
 		cli.Inherit(cmd, "recipient", &p.Recipients, before.Recipients)
 	}
@@ -113,37 +121,4 @@ func (c backupCommands) fillPlan(
 		p.Access = *access
 	}
 	return err
-}
-
-func backupStatusText(w io.Writer, s backups.Status) {
-	switch {
-	case s.Schedule.Where == "":
-		fmt.Fprintln(w, "schedule\tnone; see 'trivet backup schedule --help'")
-	default:
-		fmt.Fprintf(w, "schedule\tevery %v to %s\n", time.Duration(s.Schedule.Every),
-			s.Schedule.Where)
-		fmt.Fprintf(w, "kept\tall for two days, then the last of %d days, %d weeks and %d months\n",
-			s.Schedule.Keep.Days, s.Schedule.Keep.Weeks, s.Schedule.Keep.Months)
-		if len(s.Schedule.Recipients) > 0 {
-			fmt.Fprintf(w, "read by\t%s\n", strings.Join(s.Schedule.Recipients, ", "))
-		}
-		fmt.Fprintf(w, "next\t%s\n", s.Next.Local().Format(time.DateTime))
-	}
-	if r := s.Restorable; !r.From.IsZero() {
-		fmt.Fprintf(w, "restorable\t%s to %s (index %d)\n", r.From.Local().Format(time.DateTime),
-			r.Until.Local().Format(time.DateTime), r.Index)
-	} else if s.Schedule.Continuous {
-		fmt.Fprintln(w, "restorable\tto any second, shortly after the next backup")
-	}
-	if s.Restorable.Error != "" {
-		fmt.Fprintf(w, "failed\tshipping the log: %s\n", s.Restorable.Error)
-	}
-	if s.Last.Backup.ID != "" {
-		fmt.Fprintf(w, "last\t%s to %s\n", s.Last.Backup.Time.Local().Format(time.DateTime),
-			s.Last.Where)
-	}
-	if !s.Failure.At.IsZero() {
-		fmt.Fprintf(w, "failed\t%s: %s\n", s.Failure.At.Local().Format(time.DateTime),
-			s.Failure.Error)
-	}
 }

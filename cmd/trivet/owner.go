@@ -21,7 +21,7 @@ const serviceUser = "trivet"
 // Commands that create files which the service must be able to use.
 var (
 	installCommands = []string{"setup", "cluster join", "restore"} // may create the directory
-	writeCommands   = []string{"serve", "demo", "verify", "cluster recover", "backup",
+	writeCommands   = []string{"serve", "demo", "verify", "cluster recover", "backup", "backup claim",
 		"import imap", "import maildir", "import mbox"}
 )
 
@@ -58,7 +58,7 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 
 // leaveRoot switches to the owner of the data directory if the process runs as root.
 func (c nodeCommands) leaveRoot(command string, args []string) error {
-	if !owner.Current().IsRoot() || command == "backup" && onlyRootWrites(args[0]) {
+	if !owner.Current().IsRoot() || strings.HasPrefix(command, "backup") && len(args) > 0 && onlyRootWrites(args[0]) {
 		return nil
 	}
 	if slices.Contains(installCommands, command) && c.Dir == datadir.Default {

@@ -68,6 +68,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	at := flags.String("at", "", "ID of a backup, a log index, or a time like '2026-01-31 15:04:05'; "+
 		"without continuous backup, a time selects the last backup up to then; empty: the newest")
 	identity := flags.String("identity", "", "file with the secret key of an encrypted backup")
+	signer := flags.String("signer", "", "accept only backups signed with this `KEY` from 'trivet backup status', or 'any'")
 	quiet := flags.Bool("quiet", false, "no progress bar")
 	flags.String("tier", "", "where mail from tiered storage goes: a new `DEST`, or 'keep' to read it where it is; "+
 		"empty: onto this disk")
@@ -87,6 +88,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		repository = repository.WithSigner(*signer)
 		if part.Account+part.Database+part.Site != "" {
 			if flags.Changed("tier") {
 				return cli.UsageOf(cmd, errors.New("--tier is only for restoring a whole node"))
@@ -119,6 +121,12 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	return cmd
 }
 
+func (c backupCommands) note(notes []string) {
+	for _, note := range notes {
+		fmt.Fprintln(c.Err, "note:", note)
+	}
+}
+
 func keyHint(err error) error {
 	if errors.Is(err, backup.ErrKey) {
 		return fmt.Errorf("%w; give the secret key file with --identity", err)
@@ -136,6 +144,12 @@ func (c backupCommands) restore(
 		return r, err
 	}
 	c.warnIncomplete(r.Backup)
+	alternatives, err := repository.Alternatives(ctx, r.Backup)
+	c.warn(err)
+	c.note(alternatives)
+	release, err := repository.Lease(ctx, r.Backup)
+	c.warn(err)
+	defer release()
 	unlock, err := c.Dir.LockEmpty()
 	if err != nil {
 		return r, err
@@ -273,6 +287,7 @@ func partFlags(cmd *cobra.Command, p *backups.Part) {
 func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) error {
 	if part.Site != "" {
 		result, err := part.RestoreSite(ctx)
+		c.note(part.Notes)
 		if err != nil && len(result.Notes) == 0 {
 			return err
 		}
@@ -285,6 +300,7 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 	}
 	if part.Database != "" {
 		result, err := part.RestoreDatabase(ctx)
+		c.note(part.Notes)
 		if err != nil {
 			return err
 		}

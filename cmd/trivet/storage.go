@@ -20,7 +20,7 @@ import (
 
 func storageCommand(c *cli.Invocation) *cobra.Command {
 	cmd := cli.Group("storage", "Keep old mail in S3 or on another volume")
-	cmd.AddCommand(tierCommand(c), tierRepairCommand(c))
+	cmd.AddCommand(tierCommand(c), tierRepairCommand(c), tierClaimCommand(c))
 	return cmd
 }
 
@@ -37,6 +37,9 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 		case cmd.Flags().Changed("cache") && in.Cache == 0:
 			return cli.UsageOf(cmd, errors.New("the cache cannot be turned off"))
 		case len(args) > 0:
+			if err := refuseGuessedCommand(cmd, args); err != nil {
+				return err
+			}
 			if in.Where, in.Access, err = resolveLocation(args[0]); err != nil {
 				return err
 			}
@@ -53,9 +56,19 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 		for _, id := range st.Untried {
 			fmt.Fprintf(c.Err, "warning: node %s could not test the destination; run 'trivet doctor' there when it is back\n", id)
 		}
+		if st.Versioning.Unbounded() {
+			fmt.Fprintln(c.Err, "warning:", unboundedVersions)
+		}
 		return c.Print(st, func(w io.Writer) { tierStatusText(w, st) })
 	}
 	return cmd
+}
+
+func tierClaimCommand(c *cli.Invocation) *cobra.Command {
+	return cli.Command("claim", "Choose this server as the one that may delete from tiered storage", 0, 0,
+		func(cmd *cobra.Command, _ []string) error {
+			return cli.Call(c, cmd, "tier.claim", control.Nothing{}, tierStatusText)
+		})
 }
 
 // resolveLocation makes a directory absolute, or reads the credentials for an S3 URL.

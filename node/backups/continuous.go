@@ -41,8 +41,9 @@ type (
 	survey struct {
 		chainID
 		At     time.Time `json:"at"`
-		Backup string    `json:"backup"` // ID of the last backup at that time
-		From   time.Time `json:"from"`   // zero if no backup leads up to the end of the log
+		Backup string    `json:"backup"`          // ID of the last backup at that time
+		From   time.Time `json:"from"`            // zero if no backup leads up to the end of the log
+		Early  bool      `json:"early,omitempty"` // the log did not cover a whole second after that backup yet
 	}
 	// Restorable describes the current range of a continuous backup.
 	Restorable struct {
@@ -94,7 +95,7 @@ func (s *Scheduler) addRestorable(ctx context.Context, status *Status) error {
 		status.surveyed = survey{}
 	}
 	from, until := status.surveyed.From, backup.Segment{Until: at.Until}.LastSecond().UTC()
-	if !from.IsZero() && !until.Before(from) {
+	if !from.IsZero() && !until.Before(from) && !status.damageAt(at.Where).Fatal {
 		status.Restorable.From, status.Restorable.Until = from, until
 	}
 	return err
@@ -108,13 +109,21 @@ func (s Status) needsBase() bool {
 		s.surveyed.Backup == b.ID && s.surveyed.From.IsZero())
 }
 
-// needsSurvey reports whether the range may have changed, and the log has passed the last backup.
+// canSurvey reports whether the log has passed the last backup.
+func (s Status) canSurvey() bool {
+	return s.Schedule.Continuous && !s.needsBase() && s.shipped.Index > s.Placed.Backup.Applied && s.shipped.Error == ""
+}
+
+func (s Status) isEarly() bool {
+	return s.shipped.Until.Sub(s.Placed.Backup.Time).Abs() <= 2*time.Second
+}
+
+// needsSurvey reports whether the range may have changed.
 func (s Status) needsSurvey(now time.Time) bool {
 	b, last := s.Placed.Backup, s.surveyed
-	return s.Schedule.Continuous && !s.needsBase() && s.shipped.Index > b.Applied && s.shipped.Error == "" &&
-		s.shipped.Until.Sub(b.Time).Abs() > 2*time.Second && // so that a whole second is covered
+	return s.canSurvey() && !s.isEarly() &&
 		(last.Backup != b.ID || now.Sub(last.At).Abs() > surveyEvery ||
-			last.At.Before(s.Checked.At) && now.After(s.Checked.At))
+			last.Early)
 }
 
 // surveyLog finds and records the start of the range that reaches the shipped position.
@@ -123,18 +132,24 @@ func (s *Scheduler) surveyLog(ctx context.Context, status Status) error {
 	if err != nil {
 		return err
 	}
+	if err := s.noticeForeignLog(ctx, repository); err != nil {
+		return err
+	}
 	ranges, err := repository.Ranges(ctx)
 	if err != nil {
 		return err
 	}
 	at := status.shipped
-	found := survey{chainID: at.chainID, At: s.Now(), Backup: status.Placed.Backup.ID}
+	found := survey{chainID: at.chainID, At: s.Now(), Backup: status.Placed.Backup.ID, Early: status.isEarly()}
 	for _, r := range ranges {
 		if r.Lineage == at.Lineage && r.Last >= at.Index {
 			found.From = r.From
 		}
 	}
-	return errors.Join(s.SaveSetting(ctx, settingLogShipped, at), s.SaveSetting(ctx, settingLogSurveyed, found))
+	if s.Leads() {
+		err = s.SaveSetting(ctx, settingLogShipped, at)
+	}
+	return errors.Join(err, s.SaveSetting(ctx, settingLogSurveyed, found))
 }
 
 // judgeLog adjusts a good finding on the backups to the state of continuous backup.

@@ -40,7 +40,8 @@ type (
 	// Trial is the result of testing the destination of a new schedule.
 	Trial struct {
 		// Untried lists the nodes that could become leader but could not be reached.
-		Untried []string `json:"untried,omitempty"`
+		Untried    []string          `json:"untried,omitempty"`
+		Versioning backup.Versioning `json:"versioning,omitzero"`
 	}
 )
 
@@ -79,6 +80,9 @@ func (s *Scheduler) testDestination(
 		}
 		return errors.Join(problems...)
 	})
+	if err == nil {
+		tried.Versioning = repository.Versioning(ctx)
+	}
 	return tried, s.destinationError(schedule.Where, err)
 }
 
@@ -213,6 +217,12 @@ func (s *Scheduler) PeerHandlers() map[string]http.Handler {
 
 // Open opens the backups in a directory or, with access, in a bucket.
 func Open(location string, access *backup.Access, keys backup.Keys) (*backup.Repository, error) {
+	return openWithClock(location, access, keys, time.Now)
+}
+
+func openWithClock(
+	location string, access *backup.Access, keys backup.Keys, now func() time.Time,
+) (*backup.Repository, error) {
 	store, err := backup.Open(location, access)
 	if errors.Is(err, backup.ErrLocation) {
 		return nil, config.Usagef("%w", err)
@@ -220,7 +230,7 @@ func Open(location string, access *backup.Access, keys backup.Keys) (*backup.Rep
 	if err != nil {
 		return nil, err
 	}
-	return backup.NewRepository(store, keys, time.Now)
+	return backup.NewRepository(store, keys, now)
 }
 
 // RefusePlain fails if the last backup in repository is encrypted. It prevents a forgotten

@@ -20,6 +20,9 @@ const (
 // describeBackups returns the backup status together with its health finding.
 func (s *Scheduler) describeBackups(ctx context.Context) (Status, error) {
 	status, err := s.Status(ctx)
+	if status.Schedule.Where == "" && s.hasVanished(ctx, status.Last) {
+		status.Kept = Kept{}
+	}
 	if err == nil {
 		finding := health.ResultOf(s.Judge(ctx, status))
 		status.Finding = &finding
@@ -27,8 +30,21 @@ func (s *Scheduler) describeBackups(ctx context.Context) (Status, error) {
 	return status, err
 }
 
-// Judge returns the health finding for the backups: whether they succeed and are recent enough.
+// Judge returns the health finding for the backups: whether they succeed, are recent enough, and
+// would restore as far as anybody knows.
 func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
+	if rival := judgeRivals(status); rival != nil {
+		return *rival
+	}
+	f := s.judgeProgress(ctx, status)
+	if doubt := s.judgeRestorable(ctx, status); doubt != nil && f.Status != health.Fail {
+		return *doubt
+	}
+	return f
+}
+
+// judgeProgress reports whether backups succeed and are recent enough.
+func (s *Scheduler) judgeProgress(ctx context.Context, status Status) health.Finding {
 	f := health.Finding{
 		Check:  health.Say("backups"),
 		Status: health.OK,
@@ -71,6 +87,8 @@ func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
 		f.Found = health.Say("backup-first")
 	case status.Last.Backup.Time.IsZero():
 		f.Found = health.Say("backup-none")
+	case isFuture(last, s.Now()):
+		f.Status, f.Found = health.Warn, health.Say("backup-future", last.UTC().Format("2006-01-02 15:04 MST"))
 	case f.Status == health.OK:
 		f.Found = health.Say("backup-age", age.Round(time.Minute), status.Last.Where)
 		f.Advice = web.Phrase{}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/claim"
 	"trivet/internal/base/work"
 	"trivet/internal/storage/reserve"
 	"trivet/node/clock"
@@ -22,11 +23,12 @@ func (s *Scheduler) Run(ctx context.Context) {
 	defer beside.Wait()
 	beside.Go(func() { s.shipLog(ctx) })
 	beside.Go(func() { s.followHolds(ctx) })
+	beside.Go(func() { s.watch(ctx) })
 	compared := false // whether the state has been compared with its backups
 	clock.Every(ctx, backupPoll, s.AsLeader(0, func(ctx context.Context) {
 		compared = compared || s.noticeRollback(ctx) == nil
 		status, err := s.Status(ctx)
-		switch {
+		switch check := status.dueCheck(s.Now()); {
 		case err != nil || status.Next.IsZero():
 			// Other checks report an unreadable state.
 			return
@@ -34,8 +36,8 @@ func (s *Scheduler) Run(ctx context.Context) {
 			return // the backup must not precede the start of the log
 		case !s.Now().Before(status.Next):
 			err = s.backUpWhileLeading(ctx, status)
-		case status.Order.Check:
-			err = s.checkWhileLeading(ctx, status)
+		case check != checkNone:
+			err = s.checkWhileLeading(ctx, status, check)
 		case status.needsSurvey(s.Now()):
 			err = s.whileLeading(ctx, func(ctx context.Context) error { return s.surveyLog(ctx, status) })
 		}
@@ -78,43 +80,15 @@ func (s *Scheduler) backUpWhileLeading(ctx context.Context, status Status) error
 		return nil
 	}
 	if err != nil {
-		s.Log.Error("the backup failed and will be retried", "error", err, "after", backupBackOff)
+		s.Log.Error("the backup failed and will be retried", "error", err)
+		var lacking backup.Backup
+		lasting := s.LoadSetting(ctx, settingIncomplete, &lacking) == nil &&
+			lacking.ID != status.incomplete.ID && lacking.Lost > 0 && lacking.Lost == status.incomplete.Lost
 		err = s.SaveSetting(ctx, settingBackupFailure,
-			Failure{err.Error(), s.Now(), remedyFor(status.Schedule.Where, err)})
+			Failure{err.Error(), s.Now(), remedyFor(status.Schedule.Where, err), lasting})
 	}
 	return errors.Join(err,
 		s.SaveSetting(ctx, settingBackupServed, requests{status.asked.Backup, status.served.Check}))
-}
-
-// checkWhileLeading verifies all backups at the scheduled destination and records the result.
-func (s *Scheduler) checkWhileLeading(ctx context.Context, status Status) error {
-	var checked Checked
-	err := s.whileLeading(ctx, func(ctx context.Context) error {
-		_, repository, _, err := s.scheduledDestination(ctx)
-		if err != nil {
-			return err
-		}
-		backups, problems, err := repository.List(ctx)
-		if err != nil {
-			return err
-		}
-		checked.Found, err = repository.Check(ctx, backups, func(int64, int64) {})
-		if err == nil {
-			err = repository.CheckLog(ctx, backups, &checked.Found)
-		}
-		for _, p := range problems {
-			checked.Found.Problems = append(checked.Found.Problems, p.Error())
-		}
-		return err
-	})
-	if errors.Is(err, errLostLeadership) || ctx.Err() != nil {
-		return nil
-	}
-	if checked.At = s.Now(); err != nil {
-		checked.Error = err.Error()
-	}
-	return errors.Join(s.SaveSetting(ctx, settingBackupChecked, checked),
-		s.SaveSetting(ctx, settingBackupServed, requests{status.served.Backup, status.asked.Check}))
 }
 
 func (s *Scheduler) reserve() reserve.Disk {
@@ -140,12 +114,25 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 		},
 	}
 	b, err := job.Run(ctx)
-	if err != nil {
+	if err != nil && len(b.Lacks) == 0 {
 		return err
 	}
 	s.Log.Info("backed up", "to", schedule.Where, "backup", b.ID, "octets", b.Size, "new", b.New)
+	pruneErr := s.prune(ctx, schedule, repository) // incomplete backups must not pile up either
+	return cmp.Or(err, pruneErr, s.noteKept(ctx, keptAt(ctx, repository)))
+}
+
+// prune removes old backups, unless another server may need them.
+func (s *Scheduler) prune(ctx context.Context, schedule Schedule, repository *backup.Repository) error {
 	if _, err := s.markHold(ctx, schedule, holdMark{}); err != nil {
 		return fmt.Errorf("the backup succeeded, but legal holds cannot be recorded there: %w", err)
+	}
+	v, err := s.assertClaim(ctx, repository, claim.Look)
+	if err != nil {
+		return fmt.Errorf("the backup succeeded, but old ones cannot be removed: %w", err)
+	}
+	if at := s.tookOver.Load(); len(v.Rivals) > 0 || at != nil && time.Since(*at) < takeoverPause {
+		return nil
 	}
 	if err := s.Gate.Check(work.Destructive); err != nil {
 		s.Log.Warn("old backups are not removed", "reason", err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"trivet/backup"
 	"trivet/node/control"
@@ -49,6 +50,25 @@ func (p *Part) locate(ctx context.Context) (backup.Point, error) {
 	}
 	b, err := p.Repository.Find(ctx, "")
 	return b.Point(), err
+}
+
+// laterStates returns a note if the restore reads a backup although the log has later states.
+func (p *Part) laterStates(ctx context.Context, point backup.Point) []string {
+	if p.At != "" && p.At != point.Backup.ID {
+		return nil
+	}
+	ranges, err := p.Repository.Ranges(ctx)
+	if err != nil {
+		return []string{"the log, which may have later states, cannot be listed: " + err.Error()}
+	}
+	for _, r := range slices.Backward(ranges) {
+		if r.Lineage == point.Backup.Lineage && r.Last > point.Index {
+			return []string{fmt.Sprintf("this is the backup of %s, without what arrived after it; "+
+				"the log has later times, up to %s: select one with --at",
+				point.Time.Local().Format(time.DateTime), r.Until.Local().Format(time.DateTime))}
+		}
+	}
+	return nil
 }
 
 // liveDatabase returns the database that has the requested name today, or the zero value.

@@ -44,13 +44,14 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 		}
 		result.Objects, err = calendars.RestoreSome(ctx, control.NewClient(p.Dir), e.store,
 			storage.Account{ID: old.ID, Address: now.Address}, collections)
-		if err != nil || !p.wholeAccount() {
+		if err != nil || !p.wholeAccount() && p.Folder == "" {
 			return err
 		}
 		notes, err := p.restoreSettings(ctx, e, old, now)
 		result.Notes = append(result.Notes, notes...)
 		return err
 	})
+	result.Notes = append(result.Notes, p.Notes...)
 	return result, err
 }
 

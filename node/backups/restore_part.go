@@ -38,6 +38,8 @@ type Part struct {
 	Progress   RestoreProgress
 	// AsOf is set by a restore to the time of the state that it has read.
 	AsOf time.Time
+	// Notes is set by a restore to remarks on its source.
+	Notes []string
 
 	requester storage.Account // who asked in the console, if anybody
 }
@@ -82,6 +84,12 @@ func (p *Part) withState(ctx context.Context, take func(context.Context, *excerp
 		return err
 	}
 	p.AsOf = point.Time
+	p.Notes = p.laterStates(ctx, point)
+	release, err := p.Repository.Lease(ctx, point.Backup)
+	if err != nil {
+		p.Notes = append(p.Notes, err.Error())
+	}
+	defer release()
 	// Open the backup first, so that a wrong key does not discard an earlier download.
 	reading, cancel := context.WithCancel(ctx)
 	defer cancel()

@@ -23,6 +23,9 @@ type settingsRequest struct {
 	Items   []feature.Saved
 }
 
+// folderKind is the kind of data that belongs to folders and their messages.
+const folderKind = "mail-metadata"
+
 // restoreSettings offers the node every item that features list for the account in the backup. It
 // returns a note for each item that the account lacked.
 func (p *Part) restoreSettings(ctx context.Context, e *excerpt, old, now storage.Account) (notes []string, _ error) {
@@ -35,6 +38,9 @@ func (p *Part) restoreSettings(ctx context.Context, e *excerpt, old, now storage
 	}
 	current[old.Address] = cmp.Or(current[old.Address], now.Address)
 	for _, d := range feature.Declared() {
+		if !p.wholeAccount() && d.Kind != folderKind {
+			continue
+		}
 		request.Kind = d.Kind
 		items, err := d.List(ctx, e.store, old)
 		for err == nil && len(items) > 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"slices"
 
 	"trivet/backup"
@@ -24,11 +25,13 @@ func (s *Scheduler) lineage(ctx context.Context) (lineage, ahead string, err err
 		return "", "", err
 	}
 	var b backup.Backup
-	if err = s.LoadSetting(ctx, settingBackupAhead, &b); b.Lineage == lineage {
+	var branch string
+	err = errors.Join(s.LoadSetting(ctx, settingBackupAhead, &b), s.LoadSetting(ctx, settingBranch, &branch))
+	if b.Lineage == lineage {
 		// New files may have the names of files of the lost history, so none may be reused.
-		return lineage + "-" + b.ID, b.ID, err
+		return lineage + "-" + b.ID + branch, b.ID, err
 	}
-	return lineage, "", err
+	return lineage + branch, "", err
 }
 
 func (s *Scheduler) authorityHash(ctx context.Context) (string, error) {
@@ -64,7 +67,36 @@ func (s *Scheduler) BeginLineage(ctx context.Context) error {
 	if err != nil && storage.KindOf(err) != storage.KindNotFound { // no authority, so no backups
 		return err
 	}
+	if err := s.beginEpoch(ctx); err != nil {
+		return err
+	}
 	return s.cluster.ResetAuthority(ctx)
+}
+
+// beginEpoch lets a restored or recovered cluster replace the tokens of its predecessor. A copied
+// directory gets no such right, because nobody has said that its original is gone.
+func (s *Scheduler) beginEpoch(ctx context.Context) error {
+	var epoch uint64
+	if err := s.LoadSetting(ctx, settingEpoch, &epoch); err != nil {
+		return err
+	}
+	if !s.Dir.IsCopy() {
+		epoch = max(epoch+1, uint64(s.Now().UnixMilli()))
+	}
+	return errors.Join(s.SaveSetting(ctx, settingEpoch, epoch), s.SaveSetting(ctx, settingBranch, ""),
+		s.SaveSetting(ctx, settingRivals, struct{}{}))
+}
+
+// dismissRollback withdraws the suspicion of a rollback: the administrator has said that what was
+// ahead is a copy's.
+func (s *Scheduler) dismissRollback(ctx context.Context) error {
+	if _, ahead, err := s.lineage(ctx); err != nil || ahead == "" {
+		return err
+	}
+	if _, err := s.branch(ctx); err != nil {
+		return err
+	}
+	return s.SaveSetting(ctx, settingBackupAhead, struct{}{})
 }
 
 // noticeRollback looks for a backup that is ahead of the state, which is the only trace that
@@ -90,14 +122,13 @@ func (s *Scheduler) noticeRollback(ctx context.Context) error {
 
 // noteLogAhead records that the shipped log has entries which the state lacks.
 func (s *Scheduler) noteLogAhead(ctx context.Context) error {
-	lineage, err := s.authorityHash(ctx)
-	if err != nil {
-		return err
-	}
-	return s.noteAhead(ctx, backup.Backup{ID: s.Now().UTC().Format("log-20060102-150405"), Lineage: lineage})
+	return s.noteAhead(ctx, backup.Backup{ID: s.Now().UTC().Format("log-20060102-150405")})
 }
 
-func (s *Scheduler) noteAhead(ctx context.Context, b backup.Backup) error {
+func (s *Scheduler) noteAhead(ctx context.Context, b backup.Backup) (err error) {
+	if b.Lineage, err = s.authorityHash(ctx); err != nil {
+		return err
+	}
 	s.Log.Error("the state is older than its backup: a disk snapshot was restored, and UIDs are reused",
 		"backup", b.ID, "hint", "see 'trivet doctor'")
 	return s.SaveSetting(ctx, settingBackupAhead, b)

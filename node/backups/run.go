@@ -31,6 +31,10 @@ type Metadata struct {
 	Settings    string `json:"settings"`               // node.toml
 	Mark        string `json:"mark,omitempty"`         // identifies the snapshot, for the next backup
 	WithoutTier bool   `json:"without_tier,omitempty"` // see [Job]
+	Applied     uint64 `json:"applied,omitempty"`
+	// Checksum and Schema are those of [storage.Checksum], if it was computed.
+	Checksum string `json:"checksum,omitempty"`
+	Schema   int    `json:"schema,omitempty"`
 }
 
 // Job makes one backup of a state.
@@ -52,7 +56,7 @@ type Job struct {
 	WithoutTier bool
 }
 
-// Run makes the backup. A backup that lacks a database is kept, since the rest is usable, but Run
+// Run makes the backup. An incomplete backup is kept, since the rest is usable, but Run
 // returns an error.
 func (j *Job) Run(ctx context.Context) (b backup.Backup, err error) {
 	job := *j
@@ -92,11 +96,16 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	if err != nil {
 		return backup.Backup{}, err
 	}
+	claimed, err := j.claim(ctx, &about)
+	if err != nil {
+		return backup.Backup{}, err
+	}
 	total := int64(0)
 	writer, err := j.Repository.Begin(ctx, backup.Plan{
 		Lineage:  about.Lineage,
 		Since:    about.Since,
 		Cluster:  cluster,
+		Signer:   about.signer(),
 		Rate:     j.Rate,
 		Progress: func(p backup.Progress) { j.Progress(p, total) },
 	})
@@ -112,7 +121,8 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 			known, ids, total = append(known, p.Name), append(ids, p.ID), total+size
 		}
 	}
-	state, err := j.State.stream(ctx, streamRequest{Without: ids, Base: baseOf(writer)})
+	base, checked := baseOf(writer)
+	state, err := j.State.stream(ctx, streamRequest{ids, base, checked, about.Drills})
 	if err != nil {
 		return backup.Backup{}, err
 	}
@@ -125,13 +135,17 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	if err := j.checkSpace(ctx, total); err != nil {
 		return backup.Backup{}, err
 	}
-	if err := addState(writer, state, about.Sealed, known, &total); err != nil {
+	final := slices.DeleteFunc(about.Sealed, func(p storage.SealedPack) bool {
+		return slices.Contains(state.check.DamagedPacks, p.Name) // the next backup must check it again
+	})
+	if err := addState(writer, state, final, known, &total); err != nil {
 		return backup.Backup{}, err
 	}
 	if err := j.addObjects(ctx, writer, &state, objects); err != nil {
 		return backup.Backup{}, err
 	}
-	notes, err := json.Marshal(Metadata{Settings: about.Settings, Mark: state.mark, WithoutTier: j.WithoutTier})
+	notes, err := json.Marshal(Metadata{Settings: about.Settings, Mark: state.mark, WithoutTier: j.WithoutTier,
+		Applied: state.applied, Checksum: state.check.Checksum, Schema: state.check.Schema})
 	if err != nil {
 		return backup.Backup{}, err
 	}
@@ -141,28 +155,40 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 		Origin:  about.Origin,
 		Applied: state.applied,
 		Lacks:   state.lacks,
+		Lost:    state.check.Lost,
+		Claimed: claimed,
 	}, notes)
 	if err != nil {
 		return b, err
 	}
-	if slices.Contains(b.Lacks, backup.LacksTier) {
-		return b, fmt.Errorf("%w; everything else was backed up. See 'trivet storage tier'", b.Incomplete())
+	if len(b.Lacks) == 0 {
+		return b, j.Finished(ctx, b)
 	}
-	if err := b.Incomplete(); err != nil {
-		return b, fmt.Errorf("%w; everything else was backed up. Back up on another node, retry when "+
-			"'trivet doctor' reports them healthy, or drop them", err)
+	if about.report != nil && about.Behind == "" {
+		_, err = about.report(ctx, outcome{Incomplete: &b})
 	}
-	return b, j.Finished(ctx, b)
+	return b, errors.Join(fmt.Errorf("%w; everything else was backed up. %s", b.Incomplete(), adviceFor(b)), err)
+}
+
+// adviceFor returns the next step after an incomplete backup.
+func adviceFor(b backup.Backup) string {
+	switch {
+	case slices.Contains(b.Lacks, backup.LacksTier):
+		return "See 'trivet storage tier'"
+	case slices.Contains(b.Lacks, backup.LacksDamaged):
+		return "See 'trivet verify'"
+	}
+	return "Back up on another node, retry when 'trivet doctor' reports them healthy, or drop them"
 }
 
 // baseOf describes the last backup, so that the node sends only what has changed since.
-func baseOf(writer *backup.Writer) *pagepatch.Base {
+func baseOf(writer *backup.Writer) (_ *pagepatch.Base, applied uint64) {
 	var last Metadata
 	notes, sizes := writer.Previous()
 	if json.Unmarshal(notes, &last) != nil {
-		return &pagepatch.Base{}
+		return &pagepatch.Base{}, 0
 	}
-	return pagepatch.NewBase(last.Mark, sizes)
+	return pagepatch.NewBase(last.Mark, sizes), last.Applied
 }
 
 // addState adds the parts of a state stream to writer. It inserts the known packs, reused from the

@@ -1,14 +1,18 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/singleflight"
 
 	"trivet/backup"
 	"trivet/internal/base/work"
@@ -28,6 +32,10 @@ type Scheduler struct {
 	cluster *cluster.Membership
 	jobs    *jobs.Runner
 	shipped atomic.Pointer[position] // nil unless this node ships the log
+
+	claiming sync.Mutex                // guards this node's ledgers
+	tookOver atomic.Pointer[time.Time] // see takeoverPause
+	stating  singleflight.Group
 }
 
 // New returns the scheduler of a replica.
@@ -42,6 +50,8 @@ const (
 	LeastBackupInterval = 10 * time.Minute
 	// backupBackOff is the delay before a failed backup is retried.
 	backupBackOff = 5 * time.Minute
+	// lastingBackOff replaces backupBackOff once a retry has lacked the same data.
+	lastingBackOff = time.Hour
 	// recentHours is how long a schedule keeps every backup at its destination, manual ones too.
 	recentHours = 48
 )
@@ -49,10 +59,11 @@ const (
 // Names of the replicated backup settings.
 const (
 	settingBackupSchedule = "backup.schedule"
-	settingBackupLast     = "backup.last"    // a Note
-	settingBackupPlaced   = "backup.placed"  // a Note for the last backup at the scheduled destination
-	settingBackupFailure  = "backup.failure" // a Failure of the last scheduled backup
-	settingBackupChecked  = "backup.checked" // a Checked
+	settingBackupLast     = "backup.last"        // a Note
+	settingBackupPlaced   = "backup.placed"      // a Note for the last backup at the scheduled destination
+	settingBackupFailure  = "backup.failure"     // a Failure of the last scheduled backup
+	settingBackupChecked  = "backup.checked"     // a Checked
+	settingUnscheduled    = "backup.unscheduled" // the destination of a schedule that a restore has turned off
 	// The times at which a backup and a check were last requested, and the requests that the leader
 	// has served. They are separate settings with one writer each, so that no update is lost.
 	settingBackupAsked  = "backup.asked"       // a time
@@ -70,6 +81,8 @@ type (
 		Rate       int64           `json:"rate"`                 // bytes per second; 0 means unlimited
 		Access     backup.Access   `json:"access,omitempty"`     // never displayed
 		Continuous bool            `json:"continuous,omitempty"` // ship the log between the backups
+		// VerifyDays is the number of days in which everything is read back. In a [Plan], 0 keeps it.
+		VerifyDays int `json:"verify_days,omitempty"`
 	}
 	// Note records a successful backup, scheduled or manual.
 	Note struct {
@@ -80,7 +93,8 @@ type (
 		Error string    `json:"error"`
 		At    time.Time `json:"at"` // zero if the last backup succeeded
 		// Remedy suggests a fix, if one is known.
-		Remedy Remedy `json:"remedy,omitzero"`
+		Remedy  Remedy `json:"remedy,omitzero"`
+		Lasting bool   `json:"lasting,omitempty"` // see lastingBackOff
 	}
 	// Order asks the leader for a one-off backup or check.
 	Order struct {
@@ -91,11 +105,15 @@ type (
 		Backup time.Time `json:"backup"`
 		Check  time.Time `json:"check"`
 	}
-	// Checked is the result of the last requested check.
+	// Checked is the result of the last check.
 	Checked struct {
-		At    time.Time      `json:"at"` // zero if there has been no check
-		Found backup.Checked `json:"found"`
-		Error string         `json:"error,omitempty"` // why the check did not finish
+		At     time.Time      `json:"at"` // zero if there has been no check
+		Found  backup.Checked `json:"found"`
+		Error  string         `json:"error,omitempty"` // why the check did not finish
+		Where  string         `json:"where,omitempty"`
+		Backup string         `json:"backup,omitempty"` // ID of the last backup at that time
+		Read   time.Time      `json:"read,omitzero"`    // when a share was last read back
+		Full   time.Time      `json:"full,omitzero"`    // when the last pass over all objects ended
 	}
 	// Status describes the schedule and the latest backups.
 	Status struct {
@@ -108,11 +126,20 @@ type (
 		Checked  Checked        `json:"checked"`
 		Finding  *health.Result `json:"finding,omitempty"` // as reported by 'trivet doctor'
 		// Restorable is set if the schedule is continuous.
-		Restorable Restorable `json:"restorable,omitzero"`
+		Restorable Restorable          `json:"restorable,omitzero"`
+		Kept       Kept                `json:"kept,omitzero"`
+		History    string              `json:"history"`          // the lineage of this cluster's next backup
+		Rivals     map[string][]string `json:"rivals,omitempty"` // see settingRivals
+		Versioning backup.Versioning   `json:"versioning,omitzero"`
+		Drills     DrillSchedule       `json:"drills,omitzero"`
+		Drilled    Drilled             `json:"drilled,omitzero"`
 
 		asked, served requests
 		shipped       position
 		surveyed      survey
+		damage        map[string]damage
+		incomplete    backup.Backup
+		unscheduled   string
 	}
 	// backupKeyPair is a newly generated key pair. The server does not store it.
 	backupKeyPair struct {
@@ -138,6 +165,8 @@ func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
 		return nil, errors.New("specify how many daily, weekly or monthly backups to keep")
 	case time.Duration(p.Every) < LeastBackupInterval:
 		return nil, fmt.Errorf("the interval between backups must be at least %v", LeastBackupInterval)
+	case p.VerifyDays < 0:
+		return nil, errors.New("the days in which backups are read back must be at least 1")
 	case !backup.Remote(p.Where) && !filepath.IsAbs(p.Where):
 		return nil, fmt.Errorf(
 			"%q is not an absolute path, such as /srv/backups, and not s3://BUCKET/PREFIX", p.Where)
@@ -177,6 +206,11 @@ func (s *Scheduler) Operations() map[string]control.Operation {
 		"backup.set": control.Op(func(ctx context.Context, in Plan) (Trial, error) {
 			return s.scheduleBackups(ctx, in)
 		}),
+		"backup.tokens":   control.Op(s.judgeClaims),
+		"backup.claim":    control.Op(s.claimScheduled),
+		"backup.report":   control.Op(s.noteOutcome),
+		"backup.drill":    control.Op(s.drillNow),
+		"backup.drills":   control.Op(s.scheduleDrills),
 		"backup.holders":  control.Op(s.listHolders),
 		"backup.folders":  control.Op(s.listFolders),
 		"backup.settings": control.Op(s.addSettings),
@@ -206,6 +240,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 		if in.Access == (backup.Access{}) && in.Where == before.Where {
 			in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
 		}
+		in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays)
 		repository, err := in.check(ctx)
 		if err != nil {
 			return tried, &storage.Error{
@@ -224,6 +259,8 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 		}
 	}
 	return tried, errors.Join(s.SaveSetting(ctx, settingBackupSchedule, in.Schedule),
+		s.SaveSetting(ctx, settingVersioning, tried.Versioning),
+		s.SaveSetting(ctx, settingUnscheduled, ""),
 		s.SaveSetting(ctx, settingBackupFailure, Failure{}))
 }
 
@@ -242,7 +279,7 @@ func (s *Scheduler) scheduledDestination(
 		}
 	}
 	if keys, err = backup.ParseRecipients(schedule.Recipients); err == nil {
-		r, err = Open(schedule.Where, &schedule.Access, keys)
+		r, err = openWithClock(schedule.Where, &schedule.Access, keys, s.Now)
 	}
 	return schedule, r, keys, err
 }
@@ -282,6 +319,9 @@ func (s *Scheduler) noteBackup(ctx context.Context, note Note) error {
 	var schedule Schedule
 	err := errors.Join(s.LoadSetting(ctx, settingBackupSchedule, &schedule),
 		s.SaveSetting(ctx, settingBackupLast, note))
+	if err == nil {
+		err = s.SaveSetting(ctx, settingIncomplete, struct{}{})
+	}
 	if err == nil && note.Where == schedule.Where {
 		err = errors.Join(s.SaveSetting(ctx, settingBackupPlaced, note),
 			s.SaveSetting(ctx, settingBackupFailure, Failure{}))
@@ -294,50 +334,22 @@ func (s *Scheduler) noteBackup(ctx context.Context, note Note) error {
 	return err
 }
 
-// Status returns the schedule, without its credentials, and the latest results.
-func (s *Scheduler) Status(ctx context.Context) (status Status, err error) {
-	err = errors.Join(
-		s.LoadSetting(ctx, settingBackupSchedule, &status.Schedule),
-		s.LoadSetting(ctx, settingBackupLast, &status.Last),
-		s.LoadSetting(ctx, settingBackupPlaced, &status.Placed),
-		s.LoadSetting(ctx, settingBackupFailure, &status.Failure),
-		s.LoadSetting(ctx, settingBackupChecked, &status.Checked),
-		s.LoadSetting(ctx, settingBackupAsked, &status.asked.Backup),
-		s.LoadSetting(ctx, settingCheckAsked, &status.asked.Check),
-		s.LoadSetting(ctx, settingBackupServed, &status.served),
-	)
-	status.Order = Order{!status.asked.Backup.Equal(status.served.Backup),
-		!status.asked.Check.Equal(status.served.Check)}
-	status.Schedule.Access = backup.Access{}
-	if status.Placed.Where != status.Schedule.Where {
-		status.Placed = Note{}
+// Unschedule disables scheduled backups and drills after a restore, and forgets what was known of
+// the destination. The finding warns until the schedule is set again.
+func (s *Scheduler) Unschedule(ctx context.Context) error {
+	status, err := s.Status(ctx)
+	for _, name := range []string{settingBackupSchedule, settingBackupFailure, settingBackupChecked,
+		settingDamage, settingVersioning, settingDrills, settingDrilled} {
+		err = errors.Join(err, s.SaveSetting(ctx, name, struct{}{}))
 	}
-	if status.Schedule.Where == "" {
-		return status, err
-	}
-	if status.Last.Where == status.Schedule.Where &&
-		status.Last.Backup.Time.After(status.Placed.Backup.Time) {
-		status.Placed = status.Last // older releases record only Last
-	}
-	if status.Schedule.Continuous {
-		err = errors.Join(err, s.addRestorable(ctx, &status))
-	}
-	if status.Next = s.Now(); status.Placed.Where != "" && !status.needsBase() {
-		status.Next = status.Placed.Backup.Time.Add(time.Duration(status.Schedule.Every))
-	}
-	if retry := status.Failure.At.Add(backupBackOff); !status.Failure.At.IsZero() &&
-		retry.After(status.Next) {
-		status.Next = retry
-	}
-	if status.Order.Backup && status.Next.After(s.Now()) {
-		status.Next = s.Now()
-	}
-	return status, err
+	return errors.Join(err, s.SaveSetting(ctx, settingUnscheduled, cmp.Or(status.Schedule.Where, status.unscheduled)))
 }
 
-// Unschedule disables scheduled backups.
-func (s *Scheduler) Unschedule(ctx context.Context) error {
-	return s.SaveSetting(ctx, settingBackupSchedule, Schedule{})
+func (s *Scheduler) backgroundJobs() []work.Job {
+	return []work.Job{
+		{Name: "make, check and prune backups", Effect: work.External, EveryNode: true, Run: work.Func(s.Run)},
+		{Name: "drill a restore", Effect: work.External, EveryNode: true, Every: backupPoll, Run: s.drillIfDue},
+	}
 }
 
 // Feature declares backups.
@@ -347,9 +359,11 @@ func (s *Scheduler) Feature() feature.Part {
 		Operations: s.Operations(),
 		Reads: []string{"backup.about", "backup.folders", "backup.hashes", "backup.holders", "backup.key",
 			"backup.list", "backup.status"},
-		Changes: []string{"backup.note", "backup.order", "backup.restore", "backup.set", "backup.settings"},
+		Changes: []string{"backup.claim", "backup.drill", "backup.drills", "backup.note", "backup.order",
+			"backup.report", "backup.restore", "backup.set", "backup.settings", "backup.tokens"},
 		Effects: map[string]work.Effect{
 			"backup.about": work.Requested,
+			"backup.claim": work.External,
 			"backup.order": work.External,
 			"backup.set":   work.External,
 		},
@@ -357,8 +371,9 @@ func (s *Scheduler) Feature() feature.Part {
 			mux.HandleFunc("POST "+PathStream, s.ServeState)
 			mux.HandleFunc("POST "+PathTier, s.ServeTier)
 		},
-		Peers: s.PeerHandlers(),
-		Jobs:  feature.Loop("make, check and prune backups", work.External, s.Run),
-		None:  feature.Pages | feature.Findings,
+		Peers:    s.PeerHandlers(),
+		Jobs:     s.backgroundJobs,
+		Findings: s.findings,
+		None:     feature.Pages,
 	}
 }

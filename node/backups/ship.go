@@ -54,7 +54,9 @@ type shipper struct {
 // shipLog ships the log whenever this node leads and the schedule is continuous, until ctx ends.
 func (s *Scheduler) shipLog(ctx context.Context) {
 	var p *shipper
+	claimed := false
 	round := func(ctx context.Context) {
+		claimed = claimed || s.claimBeforeShipping(ctx)
 		if next := s.currentShipper(ctx, p); next != p {
 			p.close()
 			p = next
@@ -190,11 +192,8 @@ func (p *shipper) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if end.Last > p.at.Index {
-		ahead := end.Last > p.Raft.Status().Applied
-		if _, appended, err := p.Raft.Command(end.Last); ahead || err == nil && !appended.Equal(end.Until) {
-			return errors.Join(errors.New("the destination has another history"), p.noteLogAhead(ctx))
-		}
+	if end.Last > p.at.Index && p.isForeign(end) {
+		return errors.Join(errors.New("the destination has another history"), p.noteLogAhead(ctx))
 	}
 	p.at.Index, p.at.Until, p.resumed = end.Last, end.Until, true
 	return nil

@@ -1,10 +1,14 @@
 package backups
 
 import (
+	"cmp"
 	"context"
+	"crypto/ed25519"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"slices"
@@ -15,6 +19,7 @@ import (
 	"trivet/internal/storage/pagepatch"
 	"trivet/node/control"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // PathStream is the control socket endpoint that streams the state. The request body is a
@@ -27,6 +32,16 @@ const barrierTimeout = 5 * time.Second
 // settingBackupKey holds a secret key shared by all nodes. It decrypts the index of a backup, but
 // not the data.
 const settingBackupKey = "backup.key"
+
+const (
+	// settingSigningKey holds the seed of the key that signs backups. It is used from signingLevel, so
+	// that no unsigned backup follows a signed one.
+	settingSigningKey = "backup.signing.key"
+	signingLevel      = 12
+	// checksumBytes is how much an incremental backup may read only to record the state's checksum,
+	// unless drills are scheduled.
+	checksumBytes = 16 << 20
+)
 
 type (
 	// stateRequest asks for a description of the state to back up.
@@ -43,11 +58,26 @@ type (
 		Settings string               `json:"settings"`      // node.toml
 		Key      string               `json:"key,omitempty"` // the cluster's index key; see settingBackupKey
 		Behind   string               `json:"behind,omitempty"`
-		Since    uint64               `json:"since,omitempty"` // see [backup.Plan]
+		Since    uint64               `json:"since,omitempty"`  // see [backup.Plan]
+		Seed     []byte               `json:"seed,omitempty"`   // see settingSigningKey
+		Drills   bool                 `json:"drills,omitempty"` // drills are scheduled
+		Claims   bool                 `json:"claims,omitempty"` // the node's release has judge and report
+
+		judge  claimJudge
+		report func(context.Context, outcome) (control.Nothing, error)
 	}
 	streamRequest struct {
-		Without []int64         `json:"without"` // sealed packs to omit, because the last backup has them
-		Base    *pagepatch.Base `json:"base,omitempty"`
+		Without  []int64         `json:"without"` // sealed packs to omit, because the last backup has them
+		Base     *pagepatch.Base `json:"base,omitempty"`
+		Checked  uint64          `json:"checked,omitempty"`  // the log index of Base
+		Checksum bool            `json:"checksum,omitempty"` // compute it at any cost
+	}
+	// streamCheck is what the node has found in the state that it streams.
+	streamCheck struct {
+		Checksum     string   `json:"checksum,omitempty"`
+		Schema       int      `json:"schema,omitempty"`
+		Lost         int      `json:"lost,omitempty"` // see [backup.Backup]
+		DamagedPacks []string `json:"damaged_packs,omitempty"`
 	}
 	// stateStream is a stream of the state.
 	stateStream struct {
@@ -57,7 +87,8 @@ type (
 		lacks   []string // names of the databases that are missing
 		mark    string   // see [pagepatch.Base]
 		// tier reads tiered storage. It is nil if the node's release has none.
-		tier func(context.Context, tierRequest) ([]byte, error)
+		tier  func(context.Context, tierRequest) ([]byte, error)
+		check streamCheck
 	}
 )
 
@@ -96,10 +127,39 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 		return a, err
 	}
 	a.Settings = string(file)
+	a.Claims, a.judge, a.report = true, s.judgeClaims, s.noteOutcome
+	var drills DrillSchedule
+	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil {
+		return a, err
+	}
+	a.Drills = drills.Every > 0
+	if a.Seed, err = s.signingSeed(ctx, a.Behind == ""); err != nil {
+		return a, err
+	}
 	if in.Encrypted {
 		a.Key, err = s.backupKey(ctx)
 	}
 	return a, err
+}
+
+// signingSeed returns the seed of the signing key, or nil if there is none and none can be made now.
+func (s *Scheduler) signingSeed(ctx context.Context, create bool) ([]byte, error) {
+	seed, err := s.Store.Setting(ctx, settingSigningKey)
+	if storage.KindOf(err) != storage.KindNotFound {
+		return seed, err
+	}
+	if create && s.Store.Level() >= signingLevel {
+		seed, _ = s.Secret(settingSigningKey)(ctx) // a full disk must not prevent the backup
+	}
+	return seed, nil
+}
+
+func (a stateAbout) signer() ed25519.PrivateKey {
+	if a.Seed == nil {
+		return nil
+	}
+	seed := sha256.Sum256(a.Seed)
+	return ed25519.NewKeyFromSeed(seed[:])
 }
 
 func (s *Scheduler) backupKey(ctx context.Context) (string, error) {
@@ -118,7 +178,11 @@ func (s nodeState) stream(ctx context.Context, in streamRequest) (stateStream, e
 }
 
 func streamOf(ctx context.Context, store *storage.Store, in streamRequest) (stateStream, error) {
-	state, err := store.Machine().StreamSince(ctx, in.Without, in.Base)
+	options := engine.StreamOptions{Without: in.Without, Base: in.Base, Checked: in.Checked, ChecksumBytes: checksumBytes}
+	if in.Checksum {
+		options.ChecksumBytes = math.MaxInt64
+	}
+	state, err := store.Core.(*engine.Engine).StreamChecked(ctx, options)
 	if err != nil {
 		return stateStream{}, err
 	}
@@ -132,13 +196,19 @@ func streamOf(ctx context.Context, store *storage.Store, in streamRequest) (stat
 			lacks = append(lacks, d.Name)
 		}
 	}
+	mark := state.Mark()
+	if state.Damaged > 0 || state.Unreadable != nil {
+		lacks = append(lacks, backup.LacksDamaged)
+		mark = "" // the next backup must not build on damaged pages
+	}
+	check := streamCheck{state.Checksum.Sum, state.Checksum.Schema, state.Damaged, state.DamagedPacks}
 	r, w := io.Pipe()
 	go func() {
 		_, err := state.WriteTo(w)
 		w.CloseWithError(errors.Join(err, state.Close()))
 	}()
 	tier := func(ctx context.Context, in tierRequest) ([]byte, error) { return readTier(ctx, store.Tier, in) }
-	return stateStream{r, state.Index(), state.Size(), lacks, state.Mark(), tier}, nil
+	return stateStream{r, state.Index(), state.Size(), lacks, mark, tier, check}, nil
 }
 
 // Response headers of PathStream. The response also has a Content-Length, so that truncation is
@@ -147,7 +217,8 @@ const (
 	headerApplied = "Trivet-Applied-Index"
 	headerLacks   = "Trivet-Lacks"
 	headerMark    = "Trivet-Mark"
-	headerTier    = "Trivet-Tier" // set if the node serves PathTier
+	headerCheck   = "Trivet-Check" // a streamCheck
+	headerTier    = "Trivet-Tier"  // set if the node serves PathTier
 )
 
 // ServeState streams the state to a command that makes a backup.
@@ -172,6 +243,8 @@ func (s *Scheduler) ServeState(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(headerApplied, strconv.FormatUint(state.applied, 10))
 	w.Header()[headerLacks] = state.lacks
 	w.Header().Set(headerMark, state.mark)
+	check, _ := json.Marshal(state.check) // strings and numbers
+	w.Header().Set(headerCheck, string(check))
 	w.Header().Set(headerTier, "1")
 	w.Header().Set("Content-Length", strconv.FormatInt(state.size, 10))
 	if _, err := io.Copy(w, state); err != nil && r.Context().Err() == nil {
@@ -183,7 +256,14 @@ func (s *Scheduler) ServeState(w http.ResponseWriter, r *http.Request) {
 type ControlState struct{ *control.Client }
 
 func (c ControlState) about(ctx context.Context, in stateRequest) (a stateAbout, err error) {
-	return a, c.Do(ctx, "backup.about", in, &a)
+	err = c.Do(ctx, "backup.about", in, &a)
+	if a.Claims {
+		a.judge = c.judgeClaims
+		a.report = func(ctx context.Context, in outcome) (none control.Nothing, _ error) {
+			return none, c.Ask(ctx, "backup.report", in, &none)
+		}
+	}
+	return a, err
 }
 
 func (c ControlState) stream(ctx context.Context, in streamRequest) (stateStream, error) {
@@ -196,7 +276,10 @@ func (c ControlState) stream(ctx context.Context, in streamRequest) (stateStream
 		return stateStream{}, control.ReadRefusal(response)
 	}
 	state := stateStream{response.Body, applied, response.ContentLength,
-		response.Header.Values(headerLacks), response.Header.Get(headerMark), nil}
+		response.Header.Values(headerLacks), response.Header.Get(headerMark), nil, streamCheck{}}
+	if err := json.Unmarshal([]byte(cmp.Or(response.Header.Get(headerCheck), "{}")), &state.check); err != nil {
+		return stateStream{}, errors.Join(err, state.Close())
+	}
 	if response.Header.Get(headerTier) != "" {
 		state.tier = c.readTier
 	}

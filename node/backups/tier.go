@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"slices"
 
 	"trivet/backup"
 	"trivet/internal/storage/tier"
@@ -81,6 +80,7 @@ func (j *Job) objectsOf(ctx context.Context, state stateStream) (objects []tier.
 // addObjects copies objects into the backup, so that it survives the loss of their destination.
 // They follow the end of the state's stream. If one cannot be read, the backup becomes incomplete.
 func (j *Job) addObjects(ctx context.Context, writer *backup.Writer, state *stateStream, objects []tier.Object) error {
+	unread, outage := 0, false
 	for _, o := range objects {
 		name := bucket.PartPrefix + o.Name
 		if _, known := writer.Base(name); known {
@@ -89,23 +89,25 @@ func (j *Job) addObjects(ctx context.Context, writer *backup.Writer, state *stat
 			}
 			continue
 		}
-		if slices.Contains(state.lacks, backup.LacksTier) {
-			continue // do not wait for the outage again
-		}
-		data, err := state.tier(ctx, tierRequest{Object: o.ID})
-		if err != nil && o.Lost {
-			j.Warn("the backup lacks mail that is lost in tiered storage; see 'trivet doctor': %v", err)
+		if outage { // do not wait for it again
+			unread++
 			continue
 		}
+		data, err := state.tier(ctx, tierRequest{Object: o.ID})
 		if err != nil {
 			j.Warn("cannot back up the mail in tiered storage: %v", err)
-			state.lacks = append(state.lacks, backup.LacksTier)
+			outage = !o.Lost
+			unread++
 			continue
 		}
 		err = writer.Add(backup.Part{Name: name, Final: true, PieceSize: largePiece, Reader: bytes.NewReader(data)})
 		if err != nil {
 			return err
 		}
+	}
+	if unread > 0 {
+		state.lacks = append(state.lacks, backup.LacksTier)
+		state.check.Lost += unread
 	}
 	return ctx.Err()
 }

@@ -2,6 +2,7 @@ package privacy
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -49,6 +50,8 @@ type Status struct {
 	Backups     []string  `json:"backups"` // backups that may still have copies
 	// Unchecked describes the backups that could not be checked.
 	Unchecked string `json:"unchecked,omitempty"`
+	// Versioned names the destination of the backups if it is a bucket that keeps deleted objects.
+	Versioned string `json:"versioned,omitempty"`
 }
 
 func (s *Service) erase(ctx context.Context, in Request) ([]Status, error) {
@@ -87,8 +90,14 @@ func (s *Service) erasures(ctx context.Context) (all []Status, err error) {
 	}
 	members, err := s.members(ctx)
 	backups, unchecked := s.backups.Copies(ctx)
+	versioned, keeps, unlisted := s.backups.OldVersions(ctx)
 	for _, e := range erasures {
-		all = append(all, status(e, members, lineage, backups, unchecked))
+		st := status(e, members, lineage, backups, errors.Join(unchecked, unlisted))
+		st.Versioned = versioned
+		if st.Stage == StageGone && versioned != "" && keeps(e.At) {
+			st.Stage = StageBackups
+		}
+		all = append(all, st)
 	}
 	return all, err
 }

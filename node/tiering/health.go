@@ -25,7 +25,8 @@ func (s *Service) Findings(ctx context.Context) []health.Finding {
 	defer cancel()
 	var failure string
 	usage, err := s.tier.Usage(ctx)
-	err = cmp.Or(err, s.node.LoadSetting(ctx, settingFailure, &failure), s.tier.Probe(limited))
+	disputed, disputeErr := s.claims.disputed(ctx)
+	err = cmp.Or(err, disputeErr, s.node.LoadSetting(ctx, settingFailure, &failure), s.tier.Probe(limited))
 	f := health.Finding{Check: health.Say("tier"), Status: health.Fail}
 	switch {
 	case err != nil:
@@ -34,6 +35,8 @@ func (s *Service) Findings(ctx context.Context) []health.Finding {
 		names, _ := s.tier.LostMessages(limited) // the number alone raises the alert
 		f.Found = health.Say("tier-lost", strconv.FormatInt(usage.Lost, 10), health.Listed(names))
 		f.Advice = health.Say("tier-lost-advice")
+	case len(disputed) > 0:
+		f.Found, f.Advice = health.Say("tier-rival", health.Listed(disputed)), health.Say("tier-rival-advice")
 	case failure != "":
 		f.Status, f.Found, f.Advice = health.Warn, health.Say("tier-stuck", failure), health.Say("tier-stuck-advice")
 	default:

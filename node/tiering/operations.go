@@ -11,6 +11,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/storage/tier"
 	"trivet/internal/storage/tier/bucket"
+	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -41,6 +42,8 @@ type Status struct {
 	Cached   int64           `json:"cached"` // bytes on this node
 	Findings []health.Result `json:"findings"`
 	Untried  []string        `json:"untried,omitempty"` // nodes that could not test a new destination
+	// Versioning is that of a new destination.
+	Versioning backup.Versioning `json:"versioning,omitzero"`
 }
 
 // Operations returns the operations on tiered storage.
@@ -49,6 +52,7 @@ func (s *Service) Operations() map[string]control.Operation {
 		"tier.status": control.Op(s.status),
 		"tier.set":    control.Op(s.set),
 		"tier.repair": control.Op(s.repair),
+		"tier.claim":  control.Op(s.claim),
 	}
 }
 
@@ -72,12 +76,12 @@ func (s *Service) set(ctx context.Context, in Change) (Status, error) {
 		return Status{}, err
 	}
 	var policy tier.Policy
-	var untried []string
+	var trial backups.Trial
 	var err error
 	if in.Off {
 		err = s.checkSpace(ctx)
 	} else {
-		policy, untried, err = s.tryChange(ctx, in)
+		policy, trial, err = s.tryChange(ctx, in)
 	}
 	if err == nil {
 		err = s.tier.Configure(ctx, policy)
@@ -87,14 +91,14 @@ func (s *Service) set(ctx context.Context, in Change) (Status, error) {
 	}
 	s.note(ctx, nil)
 	st, err := s.status(ctx, control.Nothing{})
-	st.Untried = untried
+	st.Untried, st.Versioning = trial.Untried, trial.Versioning
 	return st, err
 }
 
 // tryChange returns the changed policy, after all nodes have tested its destination.
-func (s *Service) tryChange(ctx context.Context, in Change) (p tier.Policy, untried []string, err error) {
+func (s *Service) tryChange(ctx context.Context, in Change) (p tier.Policy, trial backups.Trial, err error) {
 	if p, err = s.tier.Policy(ctx); err != nil {
-		return p, nil, err
+		return p, trial, err
 	}
 	if in.Where = cmp.Or(in.Where, p.Location); in.Access == (backup.Access{}) && p.Location != "" {
 		in.Access, err = bucket.Access(p.Destination)
@@ -103,10 +107,10 @@ func (s *Service) tryChange(ctx context.Context, in Change) (p tier.Policy, untr
 		err = errors.New("the destination must be outside the data directory")
 	}
 	if err != nil {
-		return p, nil, control.Invalid("set up tiered storage", "%w", err)
+		return p, trial, control.Invalid("set up tiered storage", "%w", err)
 	}
-	trial, err := s.backups.TryDestination(ctx, p.Location, in.Access)
-	return p, trial.Untried, err
+	trial, err = s.backups.TryDestination(ctx, p.Location, in.Access)
+	return p, trial, err
 }
 
 func (in Change) applyTo(p *tier.Policy) (err error) {
@@ -142,8 +146,9 @@ func (s *Service) Feature() feature.Part {
 		Name:       "tiered storage",
 		Operations: s.Operations(),
 		Reads:      []string{"tier.status"},
-		Changes:    []string{"tier.repair", "tier.set"},
+		Changes:    []string{"tier.claim", "tier.repair", "tier.set"},
 		Effects: map[string]work.Effect{
+			"tier.claim":  work.External,
 			"tier.repair": work.External,
 			"tier.set":    work.External,
 		},

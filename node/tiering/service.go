@@ -18,12 +18,13 @@ type Service struct {
 	tier    *tier.Store
 	backups *backups.Scheduler
 	jobs    *jobs.Runner
+	claims  *claims
 }
 
 // New connects the state of a replica to its tiered storage.
 func New(r *replica.Replica, b *backups.Scheduler, runner *jobs.Runner) *Service {
 	r.Store.Tier.Connect(bucket.Connect)
-	return &Service{r, r.Store.Tier, b, runner}
+	return &Service{r, r.Store.Tier, b, runner, &claims{node: r, folders: map[tier.Destination]*folderClaim{}}}
 }
 
 const (
@@ -45,7 +46,9 @@ func (s *Service) Jobs() []work.Job {
 		}
 	}
 	move := func(ctx context.Context) {
-		for mover := s.tier.NewMover(); ctx.Err() == nil && s.caughtUp(ctx); {
+		mover := s.tier.NewMover()
+		mover.MayDelete = s.claims.mayDelete
+		for ctx.Err() == nil && s.caughtUp(ctx) {
 			more, err := mover.Step(ctx)
 			s.note(ctx, err)
 			if !more {
@@ -54,6 +57,7 @@ func (s *Service) Jobs() []work.Job {
 		}
 	}
 	return []work.Job{
+		{Name: "look for a second writer of tiered storage", Effect: work.External, Run: work.Func(s.claims.watch)},
 		{Name: "copy the search index", Effect: work.Internal, EveryNode: true, Run: work.Func(copyIndex)},
 		{Name: "examine an object of tiered storage", Effect: work.Internal, EveryNode: true,
 			Every: pause, Retry: work.Backoff{First: round}, Run: s.tier.Examine},

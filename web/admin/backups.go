@@ -14,6 +14,7 @@ var backupActions = map[string]action{
 	"backup-check": {op: "backup.order", input: func(*call, form) (any, error) { return object{"check": true}, nil }},
 	"backup-key":   {op: "backup.key", show: true, input: func(*call, form) (any, error) { return object{}, nil }},
 	"backup-off":   {op: "backup.set", sure: "admin.sure-backup-off", input: func(*call, form) (any, error) { return object{}, nil }},
+	"backup-claim": {op: "backup.claim", sure: "backup.sure-claim", input: func(*call, form) (any, error) { return object{}, nil }},
 	"backup-restore": {op: "backup.restore", input: func(c *call, f form) (any, error) {
 		identity, err := f.backupKey()
 		in := object{"backup": f.text("backup"), "into": f.text("into"), "identity": identity}
@@ -98,6 +99,12 @@ type (
 		Next    time.Time
 		Finding finding // health check result
 		Order   struct{ Backup, Check bool }
+		Rivals  map[string][]string // other writers, by destination
+		Drilled struct {
+			At      time.Time
+			Seconds float64
+			Error   string
+		}
 		Checked struct {
 			At    time.Time
 			Error string
@@ -140,6 +147,11 @@ func (p backupsPage) Encrypted() bool {
 
 // Hours returns the interval between backups, for the form.
 func (p backupsPage) Hours() float64 { return cmp.Or(p.Schedule.Every, day).Hours() }
+
+// DrillTime returns how long the restore of the last drill took.
+func (p backupsPage) DrillTime() time.Duration {
+	return time.Duration(max(p.Drilled.Seconds, 1)) * time.Second
+}
 
 // RateMB returns the rate limit in MB/s, for the form.
 func (p backupsPage) RateMB() string { return megabytes(p.Schedule.Rate) }

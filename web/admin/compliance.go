@@ -30,11 +30,11 @@ type compliancePage struct {
 	Domains  []storage.ArchiveDomain
 	Holds    []storage.LegalHold
 	Erasures []struct {
-		ID                          int64
-		Reference, Stage, Unchecked string
-		Erased                      time.Time
-		SealedUntil                 time.Time `json:"sealed_until"`
-		Nodes, Backups              []string
+		ID                                     int64
+		Reference, Stage, Unchecked, Versioned string
+		Erased                                 time.Time
+		SealedUntil                            time.Time `json:"sealed_until"`
+		Nodes, Backups                         []string
 	}
 }
 

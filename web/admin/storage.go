@@ -15,6 +15,9 @@ var storageActions = map[string]action{
 		}
 		return in, err
 	}},
+	"tier-claim": {op: "tier.claim", sure: "backup.sure-claim", input: func(*call, form) (any, error) {
+		return object{}, nil
+	}},
 	"tier-off": {op: "tier.set", sure: "tier.sure-off", input: func(*call, form) (any, error) {
 		return object{"off": true}, nil
 	}},

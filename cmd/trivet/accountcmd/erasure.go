@@ -37,6 +37,13 @@ func printErasures(w io.Writer, all []privacy.Status) {
 }
 
 func copies(e privacy.Status) string {
+	if e.Versioned != "" {
+		return copiesAtStage(e) + "; " + e.Versioned + " is versioned, and keeps deleted backups until a lifecycle rule expires them"
+	}
+	return copiesAtStage(e)
+}
+
+func copiesAtStage(e privacy.Status) string {
 	switch {
 	case e.Stage == privacy.StageArchive:
 		return "sealed in the archive until " + e.SealedUntil.Local().Format(time.DateOnly)
@@ -49,6 +56,8 @@ func copies(e privacy.Status) string {
 			strings.Join(e.Nodes, ", ")
 	case e.Unchecked != "":
 		return "perhaps in backups that could not be checked: " + e.Unchecked
+	case e.Stage == privacy.StageBackups && len(e.Backups) == 0:
+		return "in old versions of deleted backups"
 	case e.Stage == privacy.StageBackups:
 		return "in backups, until these are pruned or removed ('trivet backup remove'): " + strings.Join(e.Backups, ", ")
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"trivet/internal/base/work"
@@ -29,6 +30,10 @@ var backoff = work.Backoff{First: time.Second, Max: time.Minute}
 // Mover does the leader's work. Two movers at once waste work, but lose nothing. It is not safe for
 // concurrent use.
 type Mover struct {
+	// MayDelete, if set, is asked before each deletion from a folder. The deletion waits while it
+	// returns false. It passes on the error of [Store.Reach].
+	MayDelete func(ctx context.Context, folder Destination) (bool, error)
+
 	store *Store
 	to    place
 	due   []int64
@@ -51,7 +56,7 @@ type job struct {
 // NewMover returns a mover for one term as leader.
 func (s *Store) NewMover() *Mover {
 	m := &Mover{store: s}
-	m.jobs = []*job{{step: m.moveDue}, {step: m.rewrite}, {step: s.settle}, {step: s.sweep},
+	m.jobs = []*job{{step: m.moveDue}, {step: m.rewrite}, {step: s.settle}, {step: m.sweep},
 		{step: s.takeStock, every: 6 * time.Hour}}
 	return m
 }
@@ -155,7 +160,8 @@ func (s *Store) settle(ctx context.Context) (more bool, err error) {
 
 // sweep deletes retired objects whose time is up. It never lists the destination, so it can delete
 // only what this cluster has reserved.
-func (s *Store) sweep(ctx context.Context) (more bool, err error) {
+func (m *Mover) sweep(ctx context.Context) (more bool, err error) {
+	s := m.store
 	ago := func(d time.Duration) int64 { return s.engine.Now().Add(-d).UnixMilli() }
 	var b forget
 	b.Objects, err = engine.List(ctx, s.engine, "SELECT id FROM "+objectTables+
@@ -166,9 +172,13 @@ func (s *Store) sweep(ctx context.Context) (more bool, err error) {
 		return false, err
 	}
 	if len(expired) == 0 {
-		return s.sweepPlace(ctx)
+		return m.sweepPlace(ctx)
 	}
 	for _, o := range expired {
+		var allowed bool
+		if allowed, failed = m.allows(ctx, o.place); !allowed {
+			break
+		}
 		if failed = s.delete(ctx, o.place, o.name); failed != nil {
 			break
 		}
@@ -181,20 +191,55 @@ func (s *Store) sweep(ctx context.Context) (more bool, err error) {
 }
 
 // sweepPlace forgets a former place that has no objects, with its credentials.
-func (s *Store) sweepPlace(ctx context.Context) (more bool, err error) {
+func (m *Mover) sweepPlace(ctx context.Context) (more bool, err error) {
+	s := m.store
 	empty, err := s.places(ctx, emptyPlace)
 	if err != nil || len(empty) == 0 {
 		return false, err
 	}
 	p := empty[0]
+	allowed, unreachable := m.allows(ctx, p)
+	if !allowed && unreachable == nil {
+		return false, nil
+	}
 	if err := s.engine.Decide(ctx, s.forget, forget{Folder: p.folder}); err != nil {
 		return false, err
 	}
-	if s.delete(ctx, p, markerName) != nil || !p.owned {
+	if !allowed || !p.owned || s.vacate(ctx, p) != nil {
 		s.engine.Logger().Info("this cluster no longer needs a folder of tiered storage, and has left it in place",
 			"folder", p.path())
 	}
 	return true, nil
+}
+
+// allows reports whether the mover may call [Store.delete] for a place.
+func (m *Mover) allows(ctx context.Context, p place) (bool, error) {
+	if !p.owned || m.MayDelete == nil {
+		return true, nil
+	}
+	allowed, err := m.MayDelete(ctx, Destination{p.path(), p.Access})
+	if errors.Is(err, errNoMarker) && !p.current {
+		return true, nil // nothing is there to delete
+	}
+	return allowed, err
+}
+
+// claimPrefix holds the tokens by which a second writer is noticed.
+const claimPrefix = "writers/"
+
+// vacate deletes the tokens and the marker of an empty place.
+func (s *Store) vacate(ctx context.Context, p place) error {
+	b, err := s.reach(ctx, p)
+	if err != nil {
+		return err
+	}
+	left, err := b.Sizes(ctx)
+	for name := range left {
+		if strings.HasPrefix(name, claimPrefix) {
+			err = cmp.Or(err, b.Delete(ctx, name))
+		}
+	}
+	return cmp.Or(err, b.Delete(ctx, markerName))
 }
 
 // delete removes an object, unless its place is another cluster's.

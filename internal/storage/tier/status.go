@@ -2,6 +2,8 @@ package tier
 
 import (
 	"context"
+	"path"
+	"strings"
 
 	"zombiezen.com/go/sqlite"
 
@@ -40,6 +42,23 @@ func (s *Store) Folders(ctx context.Context) ([]string, error) {
 		paths[i] = p.path()
 	}
 	return paths, err
+}
+
+// OwnFolders returns the places that this cluster may write to.
+func (s *Store) OwnFolders(ctx context.Context) (folders []Destination, _ error) {
+	places, err := s.places(ctx, "owner <> 'other'")
+	for _, p := range places {
+		folders = append(folders, Destination{p.path(), p.Access})
+	}
+	return folders, err
+}
+
+// Reach returns an error unless the marker of a folder is readable.
+func (s *Store) Reach(ctx context.Context, folder Destination) error {
+	location, name := path.Split(folder.Location)
+	parent := Destination{strings.TrimSuffix(location, "/"), folder.Access}
+	_, err := s.reach(ctx, place{Policy: Policy{Destination: parent}, folder: name})
+	return err
 }
 
 // LostMessages names the first messages whose bodies are lost. It reads all mailboxes.

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"trivet/cmd/trivet/cli"
+)
+
+// guessedCommands are words that people try as subcommands. As a destination, such a word would get
+// all mail and keys without anybody noticing.
+var guessedCommands = strings.Fields(`add cancel check claim clean cleanup config configure create delete
+	describe disable drill enable forget get help history info init inspect list log logs ls make now off on pause
+	prune purge recover remove repair restore resume rm run schedule set settings setup show start stat stats
+	status stop usage validate verify version view`)
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// refuseGuessedCommand returns an error if a destination is plainly a guessed subcommand.
+func refuseGuessedCommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || !slices.Contains(guessedCommands, strings.ToLower(args[0])) || isDirectory(args[0]) {
+		return nil
+	}
+	return cli.UsageOf(cmd, fmt.Errorf("%q is not a command here; for a new directory of that name, write ./%[1]s", args[0]))
+}
+
+// formerDestinations are the subcommands of 'backup' that earlier releases took for a directory.
+var formerDestinations = []string{"status", "drill", "claim"}
+
+// keepDestination lets a command line that has been backing up to such a directory go on doing so.
+func keepDestination(c *cli.Invocation, root *cobra.Command, args []string) {
+	cmd, rest, err := root.Find(args)
+	if err != nil || !slices.Contains(formerDestinations, cmd.Name()) || cmd.Parent().Name() != "backup" || !isDirectory(cmd.Name()) {
+		return
+	}
+	released, _, _ := rootCommand(&cli.Invocation{}).Find([]string{"backup"})
+	if released.ParseFlags(rest) == nil && released.Flags().NArg() == 0 {
+		fmt.Fprintf(c.Err, "note: backing up to the directory ./%s; run this elsewhere for the command of that name\n", cmd.Name())
+		cmd.Parent().RemoveCommand(cmd)
+	}
+}

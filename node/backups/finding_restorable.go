@@ -1,0 +1,138 @@
+package backups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"trivet/backup"
+	"trivet/internal/base/work"
+	"trivet/node/health"
+)
+
+// statTimeout bounds the wait for a network file system.
+const statTimeout = 2 * time.Second
+
+func finding(status health.Status, found health.Phrase, advice string, args ...any) *health.Finding {
+	return &health.Finding{Check: health.Say("backups"), Status: status, Found: found, Advice: health.Say(advice, args...)}
+}
+
+// judgeRivals reports a second writer, or returns nil.
+func judgeRivals(status Status) *health.Finding {
+	for _, where := range []string{status.Schedule.Where, status.Last.Where} {
+		if len(status.Rivals[where]) == 0 {
+			continue
+		}
+		command := "trivet backup claim"
+		if where != status.Schedule.Where {
+			command += " " + where
+		}
+		return finding(health.Fail, health.Say("backup-rival", where), "backup-rival-advice", command)
+	}
+	return nil
+}
+
+// judgeRestorable returns the worst reason to doubt that a restore would work, or nil.
+func (s *Scheduler) judgeRestorable(ctx context.Context, status Status) (worst *health.Finding) {
+	for _, f := range []*health.Finding{
+		judgeDamage(status, status.Schedule.Where),
+		judgeDamage(status, status.Last.Where),
+		judgeIncomplete(status),
+		judgeDrills(status, s.Now()),
+		s.judgeCoverage(ctx, status),
+	} {
+		if f != nil && (worst == nil || f.Status.Worse(worst.Status)) {
+			worst = f
+		}
+	}
+	return worst
+}
+
+func judgeDamage(status Status, where string) *health.Finding {
+	d, advice := status.damageAt(where), "backup-repair-advice"
+	if d.Lasting {
+		advice = "backup-unmarked-advice"
+	}
+	switch {
+	case d.Fatal:
+		return finding(health.Fail, health.Say("backup-unrestorable", where, d.Problem), advice, where)
+	case d.Problem != "":
+		return finding(health.Warn, health.Say("backup-damaged", where, d.Problem), advice, where)
+	}
+	return nil
+}
+
+func judgeIncomplete(status Status) *health.Finding {
+	if err := status.incomplete.Incomplete(); err != nil {
+		return finding(health.Fail, health.Say("backup-incomplete", err), "backup-incomplete-advice")
+	}
+	return nil
+}
+
+func judgeDrills(status Status, now time.Time) *health.Finding {
+	drills, last := status.Drills, status.Drilled
+	idle := min(now.Sub(drills.Since), now.Sub(last.At))
+	switch {
+	case last.Error != "":
+		return finding(health.Fail, health.Say("backup-drill-failed", last.Error), "backup-drill-advice")
+	case drills.Every > 0 && status.Schedule.Where != "" && idle > 2*time.Duration(drills.Every):
+		return finding(health.Warn, health.Say("backup-drill-late", drills.Node), "backup-drill-advice")
+	}
+	return nil
+}
+
+// judgeCoverage reports intact backups that do not protect this server, or returns nil.
+func (s *Scheduler) judgeCoverage(ctx context.Context, status Status) *health.Finding {
+	last := cmp.Or(status.Placed.Backup.Lineage, status.Last.Backup.Lineage)
+	switch held := s.Gate.Check(work.External); {
+	case held != nil && status.Schedule.Where != "":
+		return finding(health.Warn, health.Say("backup-held", held), "see-backups")
+	case status.unscheduled != "" && status.Schedule.Where == "":
+		return finding(health.Warn, health.Say("backup-unscheduled", status.unscheduled), "backup-advice")
+	case last != "" && last != status.History:
+		return finding(health.Warn, health.Say("backup-other-history"), "backup-advice")
+	case status.Checked.Error != "" && status.Schedule.Where != "":
+		return finding(health.Warn, health.Say("backup-unchecked", status.Checked.Error), "see-backups")
+	case status.Schedule.Where == "" && s.hasVanished(ctx, status.Last):
+		return finding(health.Warn, health.Say("backup-vanished", status.Last.Where), "backup-advice")
+	}
+	return nil
+}
+
+// hasVanished reports whether a backup that this node has written to a directory is no longer there.
+func (s *Scheduler) hasVanished(ctx context.Context, last Note) bool {
+	if last.Backup.Node != s.ID() || backup.Remote(last.Where) || isPrivateTmp(last.Where) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, statTimeout)
+	defer cancel()
+	manifest := filepath.Join(last.Where, "backups", last.Backup.ID)
+	select {
+	case result := <-s.stating.DoChan(manifest, func() (any, error) { return os.Stat(manifest) }):
+		return errors.Is(result.Err, fs.ErrNotExist)
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// judgeEarlier mentions the earlier backups that stay damaged after a repair.
+func (s *Scheduler) judgeEarlier(ctx context.Context) []health.Finding {
+	status, err := s.Status(ctx)
+	if err != nil || len(status.Checked.Found.Damaged) == 0 || status.damageAt(status.watched()).Problem != "" {
+		return nil
+	}
+	damaged := status.Checked.Found.Damaged
+	f := finding(health.Warn, health.Say("backup-earlier-damaged", len(damaged), damaged[len(damaged)-1]),
+		"backup-earlier-advice", status.watched())
+	f.Check = health.Say("backup-earlier")
+	return []health.Finding{*f}
+}
+
+// findings returns what doctor shows besides the result of [Scheduler.Judge].
+func (s *Scheduler) findings(ctx context.Context) []health.Finding {
+	return append(s.judgeEarlier(ctx), s.judgeVersioning(ctx)...)
+}
