@@ -1,6 +1,6 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
-.PHONY: fuzz nemesis failover powercut queue big memory tier sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
+.PHONY: fuzz nemesis failover powercut queue big backups memory tier sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
 
 LONG := TRIVET_LONG=1 $(TEST) -timeout 4h -p 1 -parallel 1 -v -run
 NPM_INSTALL := npm install --ignore-scripts --no-audit --no-fund --prefix
@@ -36,6 +36,9 @@ big: build ## fill a node with TRIVET_BIG of mail (2G), restart it, have others 
 
 memory: build ## let four accounts send the heaviest requests of each protocol, within 1 GiB
 	$(LONG) '^(TestHeaviestRequests|TestJMAPSendsTheAnnouncedSize)$$' ./test/mail
+
+backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doctor calls them ok
+	$(LONG) '^TestBackupsThatAreOKRestore$$' ./test/cluster
 
 tier: build ## store ten times more mail than a node's disk holds, with tiered storage (needs root)
 	$(LONG) '^TestTierBeyondTheDisk$$' ./test/cluster

@@ -132,6 +132,7 @@ func TestClockAheadPrunesNoBackup(t *testing.T) {
 	first := schedule(n.Node).Last.Backup.ID
 	setClock("17600h")
 	n.Wait("the next backup", func() bool { return schedule(n.Node).Last.Backup.ID != first })
+	n.Refuses("backup prune "+shelf+" --hours 1", "trivet clock")
 	n.Stop()
 	n.Has(n.Log.String(), "old backups are not removed")
 }

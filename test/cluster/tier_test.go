@@ -57,11 +57,11 @@ func newTierCluster(t *testing.T) (*harness.Cluster, tierNode, []harness.Mail) {
 	return c, n, mails
 }
 
-// countObjectRequests counts the requests other than those of health checks and listings.
+// countObjectRequests counts the requests other than those of health checks, tokens and listings.
 func countObjectRequests(s3 *s3test.Server) *atomic.Int64 {
 	var count atomic.Int64
 	s3.Inject(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
-		if !strings.HasSuffix(r.URL.Path, "/README") && !r.URL.Query().Has("prefix") {
+		if !strings.HasSuffix(r.URL.Path, "/README") && !strings.Contains(r.URL.Path, "/writers/") && !r.URL.Query().Has("prefix") {
 			count.Add(1)
 		}
 		server.ServeHTTP(w, r)

@@ -12,8 +12,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
@@ -40,14 +44,30 @@ type Server struct {
 type Fault func(w http.ResponseWriter, r *http.Request, server http.Handler)
 
 // Start runs a server until the test ends.
-func Start(t testing.TB) *Server {
+func Start(t testing.TB) *Server { return start(t) }
+
+// StartVersioned is like [Start] for a bucket that keeps old versions.
+func StartVersioned(t testing.TB) *Server {
+	s := start(t, "--versioning-dir", t.TempDir())
+	client, err := minio.New(strings.TrimPrefix(s.URL, "http://"),
+		&minio.Options{Creds: credentials.NewStaticV4(Key, Secret, ""), Region: Region})
+	if err == nil {
+		err = client.EnableVersioning(t.Context(), Bucket)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func start(t testing.TB, options ...string) *Server {
 	t.Helper()
 	root := t.TempDir()
 	s := &Server{Dir: filepath.Join(root, Bucket)}
 	if err := os.Mkdir(s.Dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: run(t, root)})
+	server := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: run(t, append(options, root))})
 	server.ErrorLog = log.New(io.Discard, "", 0)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s.Requests.Add(1)
@@ -65,16 +85,16 @@ func Start(t testing.TB) *Server {
 	return s
 }
 
-// run starts versitygw on a directory and returns its address.
-func run(t testing.TB, root string) string {
+// run starts versitygw with the arguments of its file backend, and returns its address.
+func run(t testing.TB, backend []string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	address := l.Addr().String()
 	l.Close()
-	cmd := need.Command(t, "versitygw", "--port", address, "--access", Key, "--secret", Secret,
-		"--region", Region, "posix", root)
+	cmd := need.Command(t, "versitygw", append([]string{"--port", address, "--access", Key, "--secret", Secret,
+		"--region", Region, "posix"}, backend...)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,10 @@ import (
 
 // KeptBackup is what `trivet backup --json` prints, as far as tests look.
 type KeptBackup struct {
-	ID   string `json:"id"`
-	Node string `json:"node"`
-	New  int64  `json:"new"`
+	ID      string `json:"id"`
+	Node    string `json:"node"`
+	Lineage string `json:"lineage"`
+	New     int64  `json:"new"`
 }
 
 func (n *Node) BackUp(to string, flags ...string) (b KeptBackup) {
