@@ -98,6 +98,7 @@ var remedies = map[string]remedy{
 	"finding.see-quarantine":     {"/admin/databases", "admin.databases", ""},
 	"finding.see-backups":        {"/admin/backups", "admin.backups", ""},
 	"finding.tier-lost-advice":   {"/admin/storage", "tier.title", ""},
+	"finding.tier-rival-advice":  {"/admin/storage", "tier.title", ""},
 	"finding.archives-advice":    {"/admin/compliance", "archive.compliance", ""},
 	"finding.erasure-advice":     {"/admin/compliance", "archive.compliance", ""},
 	"finding.backup-advice":      {"/admin/backups", "admin.backups", ""},
