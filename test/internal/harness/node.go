@@ -218,6 +218,9 @@ func (n *Node) Wait(what string, condition func() bool) {
 	// Many conditions start a process: asking ever less often leaves the processor to the node.
 	for begun := time.Now(); !condition(); time.Sleep(Backoff(begun)) {
 		if time.Since(begun) > Patience || n.Gone() && !condition() {
+			if n.Gone() {
+				n.T.Logf("its process has ended: %v", n.Process.ProcessState)
+			}
 			n.T.Fatalf("the node is not %s\n%s", what, n.Tail())
 		}
 	}
