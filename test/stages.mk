@@ -17,16 +17,15 @@ TEST   := /usr/bin/env TRIVET_BINARY='$(CURDIR)/bin/trivet' $(TOOL) test -vet=of
 REPORT := $(GO) run ./internal/testkit/testreport
 STRICT := $(REPORT) $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS))
 
-# The race detector watches the packages whose code or tests have a goroutine, a server, a lock or a channel.
-# Left out are three that mostly compute, and the long tests that do one thing at a time.
-CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin trivet/web/mail/pdf,$(filter $(PACKAGES),$(sort $(shell \
-	grep -rlE --include='*.go' '^\s*go |\.(Go|Serve)\b|sync\.((RW)?Mutex|Map)|"sync/atomic"|\bchan |/base/work"' . | \
+# The race detector watches the packages whose code or tests start a goroutine or a server, and all that these call.
+# Left out are two that mostly compute, and the long tests that do one thing at a time.
+CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(filter $(PACKAGES),$(sort $(shell \
+	grep -rlE --include='*.go' '^\s*go |\.(Go|Serve)\b' . | \
 	sed 's,^\.,trivet,; s,/[^/]*$$,,'))))
 SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*AsInNode|URLData|SchedulingModel|Search.*|LargeHTML|EndlessMessages|CostDoesNotGrow)$$
 # SQLite and its libc are C turned into Go: the detector does not watch their heap, and makes them many
 # times slower. The Raft library reads a peer without its lock while the address changes (its issue 681).
-RACE := -race -gcflags=all=-dwarf=false \
-	$(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')
+RACE := -race $(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')
 
 vet: ## gofmt and go vet
 	@unformatted=$$(gofmt -l $(filter-out bin/,$(wildcard */))) && if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
