@@ -2,9 +2,11 @@
 
 GO      ?= go
 PREFIX  ?= /usr/local
-LDFLAGS := -X main.revision=$(shell git rev-parse --short=12 HEAD 2>/dev/null) $(if $(VERSION),-X main.release=$(VERSION))
-# One set of flags for all, so that what one target has compiled the next one uses.
-export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(shell $(GO) env GOFLAGS)) -trimpath -buildvcs=false)
+LDFLAGS := -w -X main.revision=$(shell git rev-parse --short=12 HEAD 2>/dev/null) $(if $(VERSION),-X main.release=$(VERSION))
+# One set of flags for all, so that what one target has compiled the next one uses. Tables for
+# debuggers would take a fifth of the compiler's time; stack traces and profiles do not need them.
+FLAGS   := -trimpath -buildvcs=false -gcflags=all=-dwarf=false
+export GOFLAGS := $(strip $(filter-out $(FLAGS) -buildvcs=%,$(shell $(GO) env GOFLAGS)) $(FLAGS))
 export CGO_ENABLED := 0
 # The compiler and the linters may use more memory, and then collect garbage less often.
 TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)

@@ -49,7 +49,7 @@ func (r *release) identify() error {
 // target returns the environment for a build that does not depend on this machine.
 func target(system, arch string) []string {
 	return []string{"GOOS=" + system, "GOARCH=" + arch, "GOAMD64=v1", "GOARM64=v8.0",
-		"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false"}
+		"CGO_ENABLED=0", "GOFLAGS=-trimpath -buildvcs=false -gcflags=all=-dwarf=false"}
 }
 
 func (r *release) build(system, arch string) (path string, err error) {

@@ -44,6 +44,7 @@ func buildWithNotes(t *testing.T) (binary string) {
 	must(err, os.WriteFile(dir+"/overlay.json", overlay, 0o600))
 	binary = dir + "/trivet"
 	build := exec.Command("go", "build", "-overlay", dir+"/overlay.json", "-o", binary, "trivet/cmd/trivet")
+	build.Env = append(os.Environ(), "GOGC=400")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -158,10 +158,9 @@ func buildEarlier(t *testing.T, commit string) string {
 		t.Fatal(err)
 	}
 	binary := filepath.Join(dir, "earlier-trivet")
-	build := exec.Command("go", "build", "-o", binary, "./cmd/trivet")
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/trivet")
 	build.Dir = dir
-	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-buildvcs=false -trimpath",
-		"GOGC=400", "PWD="+dir)
+	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v %s", commit, err, out)
 	}
