@@ -114,7 +114,11 @@ var remedies = map[string]remedy{
 	"finding.clamd-advice":       {"/admin/spam/checks", "admin.scanners", "admin.advise-clamd"},
 	"finding.rspamd-advice":      {"/admin/spam/checks", "admin.scanners", "admin.advise-rspamd"},
 
-	// This one needs a stopped node, so the page shows the command.
+	// No page does these, so the finding shows the command.
+	"finding.activation-advice": {"/docs/howto/backup#rehearse-a-restore", "layout.docs",
+		"finding.activation-advice"},
+	"finding.clock-jumped-advice": {"/docs/howto/monitor#a-wrong-clock", "layout.docs",
+		"finding.clock-jumped-advice"},
 	"finding.backup-ahead-advice": {"/docs/howto/backup#snapshots-and-copies", "layout.docs",
 		"finding.backup-ahead-advice"},
 }
