@@ -88,6 +88,13 @@ func openStored(t *testing.T, level int) {
 	if level >= 11 {
 		harness.AppSays(n, "site settings", "login."+domain)
 	}
+	if level >= 12 {
+		findSubmission(n)
+		findInbox(n)
+		findOutbox(n)
+		findName(n)
+		findBackups(n)
+	}
 	n.Verify()
 }
 
@@ -186,6 +193,11 @@ func storeState(t *testing.T, file string) {
 	storeLevel9(n)
 	storeLevel10(n)
 	n.Command("", "site", "settings", "--login-names", "login."+domain)
+	storeSubmission(n)
+	storeInbox(n)
+	storeOutbox(n)
+	storeName(n)
+	storeBackups(n)
 	ann := n.RawIMAP("ann")
 	ann.Command("CREATE Work/2026")
 	n.AppendReply("Work/2026", 1)
