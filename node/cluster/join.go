@@ -197,7 +197,7 @@ func (options JoinOptions) prepare(
 	}
 	defaultAddress(s, o.From)
 	if options.Check {
-		warnings, err = checkReachable(ctx, t, *s, o.Members)
+		warnings, err = checkReachable(ctx, t, *s, o.addresses(t))
 	}
 	if lacking := o.lacking(s.Listen); len(lacking) > 0 {
 		warnings = append(warnings, "unlike the others, this node will not serve "+strings.Join(lacking, ", "))

@@ -61,6 +61,15 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 	return o, nil
 }
 
+// addresses returns where the members listen. A first node has its name in place of an address
+// until the log has recorded one; the token has its address.
+func (o offer) addresses(t Token) []string {
+	if len(o.Members) == 1 && !strings.Contains(o.Members[0], ":") {
+		return t.addresses
+	}
+	return o.Members
+}
+
 // apply copies the offered listeners and settings to s, except those that the operator has given.
 func (o offer) apply(s *config.Settings, given func(key string) bool) error {
 	for _, k := range s.Keys() {
