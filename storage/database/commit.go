@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/writeset"
 )
 
 // Job is a list of statements to execute atomically.
@@ -379,12 +380,13 @@ func (w *workspace) runOne(j *job) error {
 // run executes the statements of the job.
 func (j *job) run(w *workspace) {
 	j.result, j.err, j.failed = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}, nil, false
-	ctx, cancel := w.d.withTimeout(j.ctx, w.d.engine.Limits.WriteTime)
-	defer cancel()
+	ctx := w.withWriteTime(j.ctx)
 	err := clientError(ctx, w.resetKeys())
 	if ctx.Err() != nil {
 		err = fail(StateCanceled, "", "the statement was cancelled")
 	}
+	w.set = w.writer.locks.NewSet(w.d.engine.space)
+	defer w.set.Close()
 	changes := w.changes()
 	w.setLastID(j.LastID)
 	left := w.d.engine.Limits.ReturnBytes
@@ -428,8 +430,8 @@ var errContended = fail(stateContended, "", "the statement must wait for a lock"
 // unlessLocked calls run, which executes statement i of a job, and returns errContended if that
 // needs a lock of an open transaction.
 func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
-	locks := &w.writer.locks
-	if w.rows.Forget(); locks.Empty() {
+	w.rows.Forget()
+	if w.writer.locks.Empty() {
 		defer w.rows.Forget()
 		return run()
 	} else if j.alone() { // VACUUM may change rowids
@@ -440,13 +442,13 @@ func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
 		return clientError(j.ctx, err)
 	}
 	err, st := run(), describe()
-	if violatesKey(err) && locks.MayObstruct() {
+	if violatesKey(err) && w.set.MayBeObstructed() {
 		return errContended
 	} else if err != nil {
 		return err
 	}
-	claims, err := w.rows.Claims(st, locks.Covers)
-	if _, locked := locks.Conflict(claims...); locked {
+	err = w.set.Add(w.rows, st)
+	if needsLock(err) || err == writeset.ErrMemory {
 		return errContended
 	}
 	return clientError(j.ctx, err)

@@ -23,6 +23,7 @@ type rowHook struct {
 	feed, feedArg uintptr        // the hook of SQLite's session extension, or 0
 	changed       rowCounts      // by the running DROP TABLE, or nil
 	rows          *writeset.Conn // nil except on the writer
+	set           *writeset.Set  // of the running statement, while rows are recorded
 	recording     bool           // rows is told of changes
 	table         string         // the last one, to save allocating its name
 }
@@ -169,12 +170,7 @@ func lockFunctions() map[string]sqlfunc.Function {
 			return true
 		}),
 		"row_is_free": lockFunction("text int8 int4 => bool", func(c *conn, a builtin.Args) bool {
-			if !c.writer.locks.Covers(a.Text(0)) {
-				return true
-			}
-			claim := pgsql.Must(c.rows.RowClaim(a.Text(0), types.Int(a[1]), lockMode(a)))
-			_, locked := c.writer.locks.Conflict(claim)
-			return !locked
+			return pgsql.Must(c.set.IsFree(c.rows, a.Text(0), types.Int(a[1]), lockMode(a)))
 		}),
 		"lock_table": lockFunction("text => bool", func(c *conn, a builtin.Args) bool {
 			c.rows.LockTable(a.Text(0))
@@ -241,7 +237,7 @@ func replayOf(in Statement, may Privilege) writeset.Replay {
 	in.Schema = nil
 	return func(on writeset.Database) error {
 		w := on.(*workspace)
-		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.ReadTime)
+		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)
 		defer cancel()
 		_, err := w.statement(ctx, in, may, rowFunc(nil))
 		return err

@@ -13,8 +13,8 @@ import (
 
 // sharedTx is an explicit transaction on the [writer]. Its session sends it one [step] at a time.
 //
-// Normally it is a READ COMMITTED transaction. While others use the writer it is parked, and holds
-// locks. An appending one is serializable: it has only inserted rows, holds no locks, and ends
+// Normally it is a READ COMMITTED transaction. While others use the writer it is parked. An
+// appending one is serializable: it has only inserted rows, and ends
 // instead of being parked. Its session then continues without the writer.
 type sharedTx struct {
 	wr        *writer
@@ -25,17 +25,15 @@ type sharedTx struct {
 	cause     error         // why it has ended; guarded by wr.mu
 
 	// The holder of the turn owns these.
-	set       writeset.Set
+	set       *writeset.Set
 	entered   bool          // it has seen the writer's state
-	size      int64         // bytes of the budget that it holds while it is parked
 	changes   int64         // rows changed
 	replay    time.Duration // how long the statements take that a restore runs again
 	pinned    bool          // one of those would give other results
-	waitsFor  *sharedTx
-	contended bool     // it has waited for a lock, so others probably wait for it
-	inserted  []string // the tables that it has appended to
-	reserved  bool     // others will not take the keys of those rows
-	onEnd     func()   // may be nil; guarded by wr.mu
+	contended bool          // it has waited for a lock, so others probably wait for it
+	inserted  []string      // the tables that it has appended to
+	reserved  bool          // others will not take the keys of those rows
+	onEnd     func()        // may be nil; guarded by wr.mu
 }
 
 // Limits of shared transactions.
@@ -62,7 +60,7 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 		return nil, fail("53300", "try again later", "too many transactions are open")
 	case t == nil:
 		t = &sharedTx{wr: wr, id: s.Transaction, appending: s.Appending, reserved: true,
-			done: make(chan struct{})}
+			done: make(chan struct{}), set: wr.locks.NewSet(wr.d.engine.space)}
 		if wr.open[t.id] = t; s.remote {
 			t.lease = time.AfterFunc(leaseTime, t.close)
 		}
@@ -85,6 +83,7 @@ func (t *sharedTx) end(cause error) {
 	defer t.wr.mu.Unlock()
 	if t.cause == nil {
 		t.cause, t.wr.ended = cause, append(t.wr.ended, t)
+		t.set.StopWaiting()
 		close(t.done)
 	}
 }
@@ -116,8 +115,10 @@ func (t *sharedTx) close() {
 func (t *sharedTx) precedence() (grace, slice time.Duration) {
 	cost := time.Duration(t.set.Rows())*rowTime + t.replay
 	switch grace = min(cost, time.Second); {
-	case t.waitsFor != nil:
+	case t.set.Waiting() != nil:
 		return 0, 0
+	case t.set.Overflowed():
+		return t.wr.d.engine.Limits.IdleTime, math.MaxInt64
 	case t.pinned:
 		return MaxHold, math.MaxInt64
 	case !t.reserved:
@@ -133,34 +134,21 @@ var (
 	errPinned  = fail(StateConflict, "begin the transaction again, and commit it sooner",
 		"the transaction was rolled back: it has changed the schema with random or generated "+
 			"values, and was idle while others had to write")
+	errOverflowed = fail(StateConflict, "begin the transaction again, and lock its tables first",
+		"the transaction was rolled back: it has changed over a million scattered rows, and then had to wait")
 )
 
-// park saves and locks the changes of the resident transaction, or else ends it.
-func (t *sharedTx) park() {
-	if t.appending {
-		t.end(errEvicted)
-		return
-	} else if t.pinned {
-		t.end(errPinned)
-		return
-	}
-	claims, size, err := t.set.Park(t.wr.w.rows)
+// park saves the changes of the resident transaction, or returns why it must end.
+func (t *sharedTx) park() error {
 	switch {
-	case err != nil:
-		t.end(clientError(context.Background(), t.wr.w.explain(err)))
-	case !t.wr.d.engine.Budget.take(size):
-		t.end(errBudget)
-	default:
-		t.size = size
-		t.wr.locks.Grant(t, claims)
+	case t.appending:
+		return errEvicted
+	case t.set.Overflowed():
+		return errOverflowed
+	case t.pinned:
+		return errPinned
 	}
-}
-
-// unpark releases the locks and the budget that park has taken.
-func (t *sharedTx) unpark() {
-	t.wr.locks.Release(t)
-	t.wr.d.engine.Budget.give(t.size)
-	t.size = 0
+	return clientError(context.Background(), t.wr.w.explain(t.set.Park(t.wr.w.rows)))
 }
 
 // drawnKeys returns the AUTOINCREMENT counters that a resident transaction has advanced, if it is
@@ -190,7 +178,6 @@ func (t *sharedTx) inTurn(ctx context.Context, f func(*workspace) error) error {
 		return canceled(ctx)
 	}
 	defer t.wr.leave()
-	t.waitsFor = nil
 	if err := t.wr.enter(t); err != nil {
 		return err
 	}
@@ -216,10 +203,11 @@ func canceled(ctx context.Context) error {
 	return fail(StateCanceled, "", "the statement was cancelled while it waited for a lock")
 }
 
-// lockConflict is the error of a statement that needs a lock of another transaction.
-type lockConflict struct{ holder *sharedTx }
-
-func (lockConflict) Error() string { return "another transaction holds a lock" }
+// needsLock reports whether a statement has failed for a lock of another transaction.
+func needsLock(err error) bool {
+	_, is := errors.AsType[*writeset.Conflict](err)
+	return is
+}
 
 var errDeadlock = fail("40P01", "begin the transaction again", "deadlock detected")
 
@@ -243,9 +231,6 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {
 		err = tooManyRows(most)
 	}
-	if err == nil {
-		err = t.checkLocks(w)
-	}
 	if err == nil && t.appending {
 		err = t.noteInserted(w, out, r)
 	}
@@ -253,7 +238,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		if err := t.set.Undo(w.rows); err != nil {
 			return out, err
 		}
-		return out, t.unlessObstructed(ctx, w, j, err)
+		return out, t.waitIfLocked(t.unlessObstructed(ctx, w, j, err))
 	} else if err != nil {
 		return out, err
 	}
@@ -263,22 +248,6 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		r.Redefined = true
 	}
 	return out, t.set.Keep(w.rows)
-}
-
-// checkLocks returns a [lockConflict] or errDeadlock if the last statement must wait.
-func (t *sharedTx) checkLocks(w *workspace) error {
-	locks := &t.wr.locks
-	if locks.Empty() {
-		return nil
-	}
-	claims, err := t.set.Claims(w.rows, locks.Covers)
-	holder, found := locks.Conflict(claims...)
-	if err != nil || !found {
-		return err
-	} else if t.appending {
-		return errEvicted
-	}
-	return t.waitFor(holder)
 }
 
 func violatesKey(err error) bool {
@@ -291,25 +260,28 @@ func (t *sharedTx) unlessObstructed(ctx context.Context, w *workspace, j *Job, c
 	if !violatesKey(cause) || t.appending {
 		return cause
 	}
-	holder, found, err := t.wr.locks.Obstacle(w.rows, func() bool {
+	err := t.set.Obstacle(w.rows, func() bool {
 		_, err := w.statement(ctx, j.Statements[0], j.Privilege, rowFunc(nil))
 		return err == nil
 	})
-	if !found {
-		return cmp.Or(clientError(ctx, err), cause)
-	}
-	return t.waitFor(holder)
+	return cmp.Or(err, cause)
 }
 
-// waitFor returns a [lockConflict], or errDeadlock if the holder waits for t.
-func (t *sharedTx) waitFor(holder *sharedTx) error {
-	for h := holder; h != nil && h.failure() == nil; h = h.waitsFor {
-		if h == t {
-			return errDeadlock
-		}
+// waitIfLocked returns the error of a statement that has been undone, and notes the lock that it
+// must wait for, if any.
+func (t *sharedTx) waitIfLocked(err error) error {
+	switch conflict, locked := errors.AsType[*writeset.Conflict](err); {
+	case err == writeset.ErrMemory:
+		return errBudget
+	case !locked:
+		return err
+	case t.appending:
+		return errEvicted
+	case t.set.WaitFor(conflict) != nil:
+		return errDeadlock
 	}
-	t.waitsFor, t.contended = holder, true
-	return lockConflict{holder}
+	t.contended = true
+	return err
 }
 
 // noteInserted adds the row that an appending transaction has inserted to the result.
@@ -353,7 +325,7 @@ func (t *sharedTx) commit(ctx context.Context) error {
 				return err
 			}
 		}
-		t.set = writeset.Set{}
+		t.set.Close()
 		committed, err = t.wr.seal(ctx)
 		return err
 	})

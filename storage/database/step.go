@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -16,6 +17,7 @@ type step struct {
 	Appending   bool          `cbor:"4,keyasint,omitempty"`
 	Patience    time.Duration `cbor:"5,keyasint,omitempty"` // for a lock; 0: no limit
 	Timeout     time.Duration `cbor:"6,keyasint,omitempty"` // of the statement
+	Automatic   bool          `cbor:"7,keyasint,omitempty"` // the default time limit applies besides
 	remote      bool          // it comes from another node
 }
 
@@ -44,8 +46,7 @@ type stepResult struct {
 
 // Limits of steps.
 const (
-	// pollTime is how long a step waits for a lock before its session must ask again. A lock that
-	// ROLLBACK TO has released is noticed only then.
+	// pollTime is how long a step waits for a lock before its session must ask again.
 	pollTime = 500 * time.Millisecond
 	// A read that takes longer or returns more moves to a workspace of its own, so that writers can
 	// continue.
@@ -115,49 +116,66 @@ func (wr *writer) pending() ticket {
 }
 
 // run executes a statement, waiting for the locks that it needs.
-func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) (err error) {
+func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) error {
 	for began := time.Now(); ; {
+		expired, blocked := t.await(ctx, began, j.Step.Patience)
+		if blocked {
+			r.Blocked = true
+			return nil
+		}
 		rows, seen := Rows{most: t.wr.d.engine.Limits.ReturnBytes}, ticket{}
-		expired := j.Step.Patience > 0 && time.Since(began) >= j.Step.Patience
-		err = t.inTurn(ctx, func(w *workspace) error {
+		err := t.inTurn(ctx, func(w *workspace) error {
 			err := t.execute(ctx, w, j, &rows, r)
-			if _, waits := errors.AsType[lockConflict](err); waits && expired {
-				t.waitsFor, err = nil, errLockTimeout
+			if needsLock(err) && expired {
+				t.set.StopWaiting()
+				err = errLockTimeout
 			}
 			seen = t.wr.pending()
 			t.afterError(j, err)
 			return err
 		})
-		conflict, waits := errors.AsType[lockConflict](err)
 		switch {
 		case err == nil:
 			return rows.send(sink)
 		case err == errSlowRead:
 			return t.readApart(ctx, j, sink, seen, r)
-		case !waits: // the client may act on the error, for example by reading the new schema
+		case !needsLock(err): // the client may act on the error, for example by reading the new schema
 			_, _ = seen.Wait()
 			return clientError(ctx, err)
 		}
-		wait := pollTime - time.Since(began)
-		if r.Blocked = wait <= 0; r.Blocked {
-			return nil
-		} else if j.Step.Patience > 0 {
-			wait = min(wait, j.Step.Patience-time.Since(began))
+	}
+}
+
+// await waits for the lock that the statement has met, if any. It reports whether the client's
+// patience has ended, or else whether the session must ask again.
+func (t *sharedTx) await(ctx context.Context, began time.Time, patience time.Duration) (expired, blocked bool) {
+	for {
+		waited := time.Since(began)
+		expired = patience > 0 && waited >= patience
+		conflict := t.set.Waiting()
+		if conflict == nil {
+			return expired, false
 		}
-		timer := time.NewTimer(wait)
+		changed := conflict.Changed()
+		if changed == nil || expired || ctx.Err() != nil || t.failure() != nil {
+			t.set.StopWaiting()
+			return expired, false
+		}
+		if waited >= pollTime {
+			return false, true
+		}
 		select {
-		case <-conflict.holder.done:
-		case <-timer.C:
+		case <-changed:
+		case <-t.done:
 		case <-ctx.Done():
+		case <-time.After(min(pollTime, cmp.Or(patience, pollTime)) - waited):
 		}
-		timer.Stop()
 	}
 }
 
 // afterError releases the locks of a transaction that a failed statement has aborted for good.
 func (t *sharedTx) afterError(j *Job, err error) {
-	_, waits := errors.AsType[lockConflict](err)
-	if err != nil && err != errSlowRead && !waits && j.Step.Kind == stepRun && !t.appending &&
+	if err != nil && err != errSlowRead && !needsLock(err) && j.Step.Kind == stepRun && !t.appending &&
 		StateOf(err) != StateStale && !t.set.HasSavepoint() {
 		t.end(err)
 	}
@@ -169,6 +187,9 @@ func (t *sharedTx) execute(
 ) (err error) {
 	if ctx.Err() != nil {
 		return canceled(ctx)
+	}
+	if j.Step.Automatic {
+		ctx = w.withStatementTime(ctx)
 	}
 	in := j.Statements[0]
 	if j.Step.Kind == stepDescribe {
@@ -211,7 +232,7 @@ func (t *sharedTx) readQuickly(
 ) (err error) {
 	grace, _ := t.precedence()
 	limit := quickReadTime + 2*grace
-	if t.pinned || limit >= j.Step.Timeout {
+	if t.pinned || t.set.Overflowed() || limit >= j.Step.Timeout {
 		limit = j.Step.Timeout
 	} else {
 		rows.most = quickReadBytes
@@ -250,12 +271,19 @@ func (t *sharedTx) readApart(ctx context.Context, j *Job, sink Sink, seen ticket
 		return err
 	}
 	defer w.abandon()
-	if err = w.rebase(); err == nil {
+	if t.wr.turn.Acquire(ctx, t) != nil { // its holder may close the set
+		return canceled(ctx)
+	}
+	if err = errors.Join(t.failure(), w.rebase()); err == nil {
 		w.endCapture()
 		err = t.set.Copy(writeset.NewConn(w))
 	}
+	t.wr.leave()
 	if err != nil {
 		return w.notRestored(err)
+	}
+	if j.Step.Automatic {
+		ctx = w.withStatementTime(ctx)
 	}
 	ctx, cancel := w.d.withTimeout(ctx, j.Step.Timeout)
 	defer cancel()

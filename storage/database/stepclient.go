@@ -16,7 +16,8 @@ type stepClient struct {
 	may       Privilege
 	appending bool
 	lastID    int64
-	until     time.Time // the end of the transaction's time limit
+	limit     time.Duration // of a statement; 0 for the default
+	until     time.Time     // the end of the transaction's time limit
 
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
@@ -24,7 +25,7 @@ type stepClient struct {
 }
 
 func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
-	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until}
+	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until, limit: d.engine.given.ReadTime}
 }
 
 // run executes a statement, and waits for the locks that it needs.
@@ -32,7 +33,10 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 	r stepResult, err error,
 ) {
 	for began := time.Now(); ; {
-		s := step{Kind: kind, Timeout: min(c.d.engine.Limits.ReadTime, time.Until(c.until))}
+		s := step{Kind: kind, Timeout: time.Until(c.until), Automatic: c.limit == 0}
+		if c.limit > 0 {
+			s.Timeout = min(s.Timeout, c.limit)
+		}
 		if deadline, ok := ctx.Deadline(); ok { // ctx does not reach another node
 			s.Timeout = min(s.Timeout, time.Until(deadline)+time.Second)
 		}
@@ -158,6 +162,7 @@ func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err 
 	}
 	c := d.newStepClient(j.Privilege, j.LastID, time.Now().Add(d.engine.Limits.TransactionTime))
 	defer c.close()
+	c.limit = cmp.Or(d.engine.given.WriteTime, c.limit)
 	for _, in := range j.Statements {
 		rows := Rows{most: d.engine.Limits.ReturnBytes}
 		r, err := c.run(ctx, stepRun, in, &rows)

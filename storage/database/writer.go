@@ -21,7 +21,7 @@ type writer struct {
 	w        *workspace                 // may be nil
 	pipe     *pages.Pipeline[RowChange] // may be nil
 	resident *sharedTx                  // the transaction that is open on w, or nil
-	locks    writeset.Locks[*sharedTx]
+	locks    writeset.Locks
 	counters map[int64]sqlfunc.Counter // those that differ from the table
 	locking  bool                      // the database has had transactions that lock rows
 
@@ -55,8 +55,7 @@ func (wr *writer) enter(t *sharedTx) error {
 	if err := t.failure(); err != nil {
 		return err
 	}
-	wr.resident = t
-	t.unpark()
+	wr.resident, wr.w.set = t, t.set
 	if err := t.set.Restore(wr.w.rows); err != nil {
 		t.end(wr.w.notRestored(err))
 		return t.failure()
@@ -104,7 +103,8 @@ func (wr *writer) sweep() {
 	wr.ended = nil
 	wr.mu.Unlock()
 	for _, t := range ended {
-		if t.unpark(); t == wr.resident {
+		t.set.Close()
+		if t == wr.resident {
 			wr.evict()
 		}
 	}
@@ -122,7 +122,10 @@ func (wr *writer) evict() {
 	wr.resident = nil
 	keys := t.drawnKeys()
 	if t.failure() == nil && t.set.Open() {
-		t.park()
+		if err := t.park(); err != nil {
+			t.end(err)
+			t.set.Close()
+		}
 	}
 	if wr.w.inTransaction() && wr.w.execInternal("ROLLBACK") != nil {
 		wr.w.tainted = true
@@ -167,7 +170,7 @@ func (wr *writer) endAll(selected func(*sharedTx) bool) {
 	for _, t := range wr.transactions() {
 		if selected(t) {
 			t.end(errWriterLost)
-			t.unpark()
+			t.set.Close()
 		}
 	}
 	wr.counters = nil
