@@ -102,6 +102,7 @@ func (b *batch) flush() (err error) {
 	tag := ""
 	if err == nil {
 		tag, err = b.e.run(insert, b.values, nil)
+		b.full.continues = true
 	}
 	if b.e.n.exact() {
 		b.skipped += int64(rows) - countOf(tag)

@@ -160,7 +160,7 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 
 // request builds the storage request for a translated statement.
 func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLStatement {
-	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true}
+	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true, Continues: s.continues}
 	if s.tree != nil && s.tree.Locks {
 		in.Lock, in.Patience = true, e.n.timeLimit(s.tree.NoWait)
 	}

@@ -31,6 +31,8 @@ const attempts = 20
 
 // statement is a client's SQL statement.
 type statement struct {
+	continues bool // see [storage.SQLStatement.Continues]
+
 	text  string
 	verb  string
 	given []types.Type // parameter types that the client specified

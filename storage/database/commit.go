@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/polled"
 	"trivet/storage/internal/writeset"
 )
 
@@ -259,10 +260,12 @@ func (w *workspace) idle() bool {
 	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
 }
 
-func (w *workspace) stale() bool {
-	w.d.mu.Lock()
-	defer w.d.mu.Unlock()
-	return w.generation != w.d.generation
+func (w *workspace) stale() bool { return w.d.replacedSince(w.generation) }
+
+func (d *Database) replacedSince(generation int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return generation != d.generation
 }
 
 // attempt executes the jobs and replicates their changes. It completes the jobs that are finished,
@@ -293,7 +296,7 @@ func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) 
 	ctx := context.WithoutCancel(batch[0].ctx)
 	_ = wr.turn.Acquire(ctx, nil) // fails only when the context ends
 	defer wr.leave()
-	if err := wr.enter(nil); err != nil {
+	if err := wr.vacate(nil); err != nil {
 		return batch, committed, err
 	}
 	if in := batch[0].Statements; len(in) > 0 && in[0].ReadCommitted {
@@ -387,6 +390,7 @@ func (j *job) run(w *workspace) {
 	}
 	w.set = w.writer.locks.NewSet(w.d.engine.space)
 	defer w.set.Close()
+	w.attempt = w.writer.counters.attempts.Add(1)
 	changes := w.changes()
 	w.setLastID(j.LastID)
 	left := w.d.engine.Limits.ReturnBytes
@@ -397,7 +401,7 @@ func (j *job) run(w *workspace) {
 			if j.Answers != nil {
 				out, err = w.sameAnswer(ctx, &j.Job, i)
 			} else {
-				out, err = w.statement(ctx, j.Statements[i], j.Privilege, &rows)
+				out, err = w.unlessSlow(ctx, j, i, &rows)
 			}
 			return err
 		})
@@ -418,6 +422,8 @@ func (j *job) run(w *workspace) {
 	}
 	if err != nil {
 		j.result = JobResult{}
+	} else {
+		w.set.Commit()
 	}
 	j.err, j.failed = err, err != nil
 	if w.calm++; j.failed {
@@ -426,6 +432,21 @@ func (j *job) run(w *workspace) {
 }
 
 var errContended = fail(stateContended, "", "the statement must wait for a lock")
+
+// unlessSlow executes statement i of a job. It returns errContended if that is slow and could run as
+// a transaction, beside other writers.
+func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
+	in, quick := j.Statements[i], ctx
+	if in.ReadCommitted && !j.alone() {
+		quick = polled.WithTimeout(ctx, jobTime)
+	}
+	out, err := w.statement(quick, in, j.Privilege, sink)
+	if err != nil && quick.Err() != nil && ctx.Err() == nil {
+		w.writer.counters.rewind(w.attempt)
+		return out, errContended
+	}
+	return out, err
+}
 
 // unlessLocked calls run, which executes statement i of a job, and returns errContended if that
 // needs a lock of an open transaction.

@@ -102,6 +102,7 @@ func (e *Engine) Database(path string, host Host) *Database {
 	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, jobsWaiting),
 		turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	d.writer.d, d.writer.open = d, map[uint64]*sharedTx{}
+	d.writer.counters.all = map[int64]*counter{}
 	return d
 }
 

@@ -13,8 +13,8 @@ import (
 
 // sharedTx is an explicit transaction on the [writer]. Its session sends it one [step] at a time.
 //
-// Normally it is a READ COMMITTED transaction. While others use the writer it is parked. An
-// appending one is serializable: it has only inserted rows, and ends
+// Normally it is a READ COMMITTED transaction. While others use the writer it is parked or
+// detached. An appending one is serializable: it has only inserted rows, and ends
 // instead of being parked. Its session then continues without the writer.
 type sharedTx struct {
 	wr        *writer
@@ -24,7 +24,14 @@ type sharedTx struct {
 	done      chan struct{} // closed when it ends
 	cause     error         // why it has ended; guarded by wr.mu
 
-	// The holder of the turn owns these.
+	// These concern the current statement.
+	seen      ticket // the commits before its end
+	overtaken bool   // it has met a conflict after it had stepped aside
+	confined  bool   // it must run on the writer's workspace
+
+	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
+	own       *workspace // nil unless it is detached
+	aside     bool       // it is at work without the turn
 	set       *writeset.Set
 	entered   bool          // it has seen the writer's state
 	changes   int64         // rows changed
@@ -70,6 +77,9 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 	return t, nil
 }
 
+// active reports whether the transaction must learn of every commit. The caller holds the turn.
+func (t *sharedTx) active() bool { return t.own != nil || t.set.Open() }
+
 // failure returns why the transaction has ended, or nil.
 func (t *sharedTx) failure() error {
 	t.wr.mu.Lock()
@@ -113,8 +123,8 @@ func (t *sharedTx) close() {
 
 // precedence returns how long the transaction may keep the turn while it is idle, and in all.
 func (t *sharedTx) precedence() (grace, slice time.Duration) {
-	cost := time.Duration(t.set.Rows())*rowTime + t.replay
-	switch grace = min(cost, time.Second); {
+	grace = min(t.parkCost(), 5*graceTime)
+	switch {
 	case t.set.Waiting() != nil:
 		return 0, 0
 	case t.set.Overflowed():
@@ -126,7 +136,7 @@ func (t *sharedTx) precedence() (grace, slice time.Duration) {
 	case t.lease == nil || t.contended: // a round trip to another node costs more than parking
 		grace += graceTime
 	}
-	return grace, max(sliceTime, 2*cost)
+	return grace, sliceTime
 }
 
 var (
@@ -172,27 +182,48 @@ func (w *workspace) lastKey(table string) (key Value) {
 	return key
 }
 
-// inTurn calls f while the transaction is on the writer's workspace.
-func (t *sharedTx) inTurn(ctx context.Context, f func(*workspace) error) error {
+// inTurn takes the turn, and calls f with a workspace that is ready for a statement of the
+// transaction. f may step aside.
+func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) error) error {
 	if t.wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)
 	}
 	defer t.wr.leave()
+	if err := t.arrive(in); err != nil {
+		return err
+	}
+	w := cmp.Or(t.own, t.wr.w)
+	if t.appending {
+		w.recordRows(true)
+		defer w.recordRows(t.wr.locking)
+	}
+	err := f(w)
+	if err != nil && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
+		t.end(err) // SQLite has rolled it back
+	}
+	if ended := t.stepBack(); ended != nil {
+		return ended
+	}
+	t.seen = t.wr.pending()
+	return err
+}
+
+// arrive puts the transaction on a workspace. The caller holds the turn.
+func (t *sharedTx) arrive(in Statement) error {
+	if err := t.wr.check(t); err != nil || t.wr.resident == t {
+		return err
+	}
+	if t.own != nil {
+		return t.catchUp(in)
+	}
 	if err := t.wr.enter(t); err != nil {
 		return err
 	}
-	w := t.wr.w
-	if t.entered = true; t.appending {
-		w.recordRows(true)
-		defer w.recordRows(t.wr.locking)
-	} else {
+	t.entered = true
+	if !t.appending {
 		t.wr.startLocking()
 	}
-	err := f(w)
-	if err != nil && t.wr.resident == t && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
-		t.end(err) // SQLite has rolled it back
-	}
-	return err
+	return nil
 }
 
 // canceled returns the error of a statement whose context has ended while it waited.
@@ -219,6 +250,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if err := t.set.Begin(w.rows, ""); err != nil {
 		return out, clientError(ctx, w.explain(err))
 	}
+	w.attempt = t.wr.counters.attempts.Add(1)
 	before, began, replays := w.changes(), time.Now(), false
 	describe, err := w.change(j.Statements[0], j.Privilege)
 	if err == nil {
@@ -230,6 +262,10 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	}
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {
 		err = tooManyRows(most)
+	}
+	if err == nil && t.own != nil && replays && (w.authorizer.volatile || t.set.Overflowed()) {
+		t.confined = true
+		err = errRepeat
 	}
 	if err == nil && t.appending {
 		err = t.noteInserted(w, out, r)
@@ -270,9 +306,13 @@ func (t *sharedTx) unlessObstructed(ctx context.Context, w *workspace, j *Job, c
 // waitIfLocked returns the error of a statement that has been undone, and notes the lock that it
 // must wait for, if any.
 func (t *sharedTx) waitIfLocked(err error) error {
+	t.overtaken = t.overtaken || err == writeset.ErrStale || t.aside && needsLock(err)
 	switch conflict, locked := errors.AsType[*writeset.Conflict](err); {
 	case err == writeset.ErrMemory:
 		return errBudget
+	case err == writeset.ErrStale, err == errRepeat:
+		t.wr.counters.rewind(t.own.attempt)
+		return errRepeat
 	case !locked:
 		return err
 	case t.appending:
@@ -313,29 +353,30 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 	return err
 }
 
-// commit commits the transaction, and returns once that is replicated.
-func (t *sharedTx) commit(ctx context.Context) error {
+// commit commits the transaction, and returns the database's version once that is replicated.
+func (t *sharedTx) commit(ctx context.Context) (version uint64, _ error) {
 	defer t.forget()
 	var committed ticket
 	ctx = context.WithoutCancel(ctx)
-	err := t.inTurn(ctx, func(*workspace) (err error) {
+	t.confined = true
+	err := t.inTurn(ctx, Statement{}, func(*workspace) (err error) {
 		defer t.end(errWriterLost)
 		if t.set.Open() {
 			if err := t.wr.commitWithCounters(ctx); err != nil {
 				return err
 			}
 		}
-		t.set.Close()
+		t.set.Commit()
 		committed, err = t.wr.seal(ctx)
 		return err
 	})
 	if err == nil {
-		_, err = committed.Wait()
+		version, err = committed.Wait()
 	}
 	if errors.Is(err, ErrVersion) {
-		return errWriterLost
+		return 0, errWriterLost
 	}
-	return err
+	return version, err
 }
 
 // exclude keeps the turn until the transaction ends, for at most [MaxHold], so that its session can
@@ -348,7 +389,7 @@ func (t *sharedTx) exclude(ctx context.Context) error {
 	t.wr.mu.Lock()
 	t.onEnd = release
 	t.wr.mu.Unlock()
-	if slices.ContainsFunc(t.wr.transactions(), func(t *sharedTx) bool { return t.set.Open() }) {
+	if slices.ContainsFunc(t.wr.transactions(), (*sharedTx).active) {
 		return errEvicted
 	}
 	return nil

@@ -41,6 +41,9 @@ type Statement struct {
 	// Appends promises that the statement inserts one row and reads nothing else. A serializable
 	// transaction can then keep the generated values, whatever others commit first.
 	Appends bool `cbor:"-"`
+	// Continues marks a further part of a client's statement, such as COPY. It need not see what others
+	// have committed since the first.
+	Continues bool `cbor:"10,keyasint,omitempty"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].

@@ -136,10 +136,10 @@ func (c *stepClient) keepLease() {
 	c.stopLease = func() { stop(); first.Stop() }
 }
 
-// commit commits the transaction.
-func (c *stepClient) commit(ctx context.Context) error {
-	_, err := c.send(context.WithoutCancel(ctx), step{Kind: stepCommit}, Statement{}, nil)
-	return err
+// commit commits the transaction, and returns the database's version.
+func (c *stepClient) commit(ctx context.Context) (uint64, error) {
+	r, err := c.send(context.WithoutCancel(ctx), step{Kind: stepCommit}, Statement{}, nil)
+	return r.Outcome.Version, err
 }
 
 // close rolls the transaction back if it is open. c may be nil.
@@ -152,7 +152,7 @@ func (c *stepClient) close() {
 	}
 }
 
-// doWaiting executes a job that needs the locks of open transactions. It becomes a transaction
+// doWaiting executes a job that is slow or needs the locks of others. It becomes a transaction
 // itself, so that other jobs need not wait with it.
 func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err error) {
 	if j.Answers != nil {
@@ -171,8 +171,12 @@ func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err 
 		}
 		result.Outcomes, result.Rows = append(result.Outcomes, r.Outcome), append(result.Rows, rows)
 	}
-	if err := c.commit(ctx); err != nil {
+	version, err := c.commit(ctx)
+	if err != nil {
 		return JobResult{}, err
+	}
+	for i := range result.Outcomes {
+		result.Outcomes[i].Version = version
 	}
 	return result, nil
 }
@@ -252,7 +256,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 // commitShared commits a transaction that is on the writer. It returns [ErrVersion] if an
 // appending one is no longer there.
 func (t *transaction) commitShared(ctx context.Context) error {
-	err := t.shared.commit(ctx)
+	_, err := t.shared.commit(ctx)
 	if state := StateOf(err); t.shared.appending && (state == stateContended || state == StateConflict) {
 		return ErrVersion
 	}

@@ -262,3 +262,6 @@ func (o *Overlay) Pages() uint32 { return o.count }
 
 // Written reports whether any page has been written.
 func (o *Overlay) Written() bool { return o.pages.Count() > 0 }
+
+// SetBase replaces the base by one with the same content.
+func (o *Overlay) SetBase(base Source) { o.base = base }

@@ -146,6 +146,11 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
+// Equals reports whether the pipeline has the same content as a snapshot of its file.
+func (p *Pipeline[Row]) Equals(s Snapshot) bool {
+	return len(p.groups) == 0 && p.File.Version() == s.Version()
+}
+
 // Broken reports whether a group has failed. The pipeline and its overlay must then be discarded.
 func (p *Pipeline[Row]) Broken() bool {
 	p.mu.Lock()

@@ -146,7 +146,7 @@ func (c *claimer) claimSpan(t *table, s span, mode Mode, why purpose) error {
 	done := c.set.blockOf(row{t.name, s.first}).inserted
 	add := func(id int64, mode Mode, keys []any) {
 		if _, bit := position(id); done&bit == 0 {
-			claims = append(claims, rowClaim(row{t.name, id}, mode, why, keys))
+			claims = append(claims, rowClaim(c.set.committedRow(t, id), mode, why, keys))
 			done |= bit
 		}
 	}
@@ -209,7 +209,7 @@ func (s *Set) IsFree(c *Conn, table string, id int64, mode Mode) (free bool, err
 		return true, err
 	}
 	err = c.scan(t.selectKeys, span{id, id}, func(_ int64, values []any) error {
-		free = !s.blocked(rowClaim(r, mode, locking, values[:len(t.indexes)]))
+		free = !s.blocked(rowClaim(s.committedRow(t, id), mode, locking, values[:len(t.indexes)]))
 		return nil
 	})
 	return free, err

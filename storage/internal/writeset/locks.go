@@ -9,18 +9,21 @@ import (
 // Locks is the lock manager of a database. The zero value is ready for use.
 type Locks struct {
 	mu      sync.Mutex
-	holders []*Set // the sets that have claims
+	holders []*Set // the sets that have claims or reservations, or are detached
 }
 
 // holder is the part of a [Set] that the mutex of its [Locks] guards.
 type holder struct {
 	claims   claimSet
+	missed   *missed       // nil unless the set is detached
+	reserved []string      // tables; see [Set.Reserve]
+	wanted   []string      // the tables of the last statement
 	listed   bool          // in [Locks.holders]
 	waiting  *Conflict     // may be nil
 	released chan struct{} // closed when a claim is released; nil if nobody waits for that
 }
 
-// Empty reports whether no lock is held.
+// Empty reports whether no lock is held and no set is detached.
 func (l *Locks) Empty() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -36,7 +39,10 @@ type Conflict struct {
 func (*Conflict) Error() string { return "another transaction holds a lock" }
 
 // lasts reports whether the holder has the lock. The caller holds the mutex.
-func (c Conflict) lasts() bool { return c.holder.claims.blocks(c.claim) }
+func (c Conflict) lasts() bool {
+	return c.holder.claims.blocks(c.claim) || c.claim.kind == kindTable && c.asker.reserved == nil &&
+		slices.Contains(c.holder.reserved, c.claim.table) && !c.asker.claims.covers(c.claim.table)
+}
 
 // Changed returns nil if the lock has been released, and otherwise a channel that is closed when it
 // may have been.
@@ -75,12 +81,18 @@ func (s *Set) holds(c claim) bool {
 	return s.claims.has(c)
 }
 
-// acquire takes locks, up to the first that has a [Conflict].
+// acquire takes locks, up to the first that has a [Conflict] or is stale.
 func (s *Set) acquire(claims ...claim) error {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	defer s.list()
 	for _, c := range claims {
+		if c.kind == kindTable && !slices.Contains(s.wanted, c.table) {
+			s.wanted = append(s.wanted, c.table)
+		}
+		if s.missed.invalidates(c) {
+			return ErrStale
+		}
 		if conflict := s.conflict(c); conflict != nil {
 			return conflict
 		}
@@ -92,7 +104,7 @@ func (s *Set) acquire(claims ...claim) error {
 // list keeps the set among the holders for as long as others must regard it. The caller holds the
 // mutex.
 func (s *Set) list() {
-	l, matters := s.locks, len(s.claims.entries) > 0
+	l, matters := s.locks, len(s.claims.entries) > 0 || s.missed != nil || s.reserved != nil
 	if matters && !s.listed {
 		l.holders = append(l.holders, s)
 	} else if !matters && s.listed {

@@ -74,18 +74,6 @@ func (c *Conn) each(all rowSet, pick func(block) uint64, f func(*table, span) er
 // Restore writes the changes of a parked set on c, and continues to follow them there.
 func (s *Set) Restore(c *Conn) error {
 	defer s.dropSaved()
-	return s.write(c, func(g *segment) {
-		if r := c.take(); g.replays == nil {
-			s.follow(g, r)
-			s.overflowed = s.overflowed || r.overflowed
-		}
-	})
-}
-
-// Copy writes the changes of a parked set on another connection. The set stays parked.
-func (s *Set) Copy(c *Conn) error { return s.write(c, func(*segment) {}) }
-
-func (s *Set) write(c *Conn, written func(*segment)) error {
 	c.Forget()
 	r := restorer{Conn: c, set: s}
 	for i, g := range s.segments {
@@ -97,8 +85,13 @@ func (s *Set) write(c *Conn, written func(*segment)) error {
 			return fmt.Errorf("restore the changes of a transaction: %w", err)
 		}
 		c.db.SetViolations(g.violations)
-		written(g)
+		g.copied = nil
+		if written := c.take(); g.replays == nil {
+			s.follow(g, written)
+			g.overflowed = written.overflowed
+		}
 	}
+	s.aliased = false
 	return nil
 }
 
@@ -122,7 +115,7 @@ func (r *restorer) write(g *segment) error {
 	if err := r.each(g.rows, block.existing, r.delete); err != nil {
 		return err
 	}
-	in := decoding.NewDecoder(bufio.NewReaderSize(io.NewSectionReader(g.saved.Outer()), int(min(g.saved.Size(), 64<<10))))
+	in := decoding.NewDecoder(bufio.NewReaderSize(g.saved, int(min(g.saved.Size(), 64<<10))))
 	for {
 		var saved savedRow
 		if err := in.Decode(&saved); err == io.EOF {
@@ -150,7 +143,7 @@ func (r *restorer) rowid(t *table, saved int64) int64 {
 	if id, ok := r.moved[row{t.name, saved}]; ok {
 		return id
 	}
-	return saved
+	return r.set.committedRow(t, saved).id
 }
 
 func (r *restorer) restore(g *segment, saved row, values []any) error {

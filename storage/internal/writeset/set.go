@@ -15,10 +15,10 @@ import (
 // The changes are divided into segments, of which the first begins with BEGIN and every other with
 // a savepoint. So each one's rows can be read, by rolling back the later ones.
 type Set struct {
-	segments   []*segment
-	changes    int  // of all segments
-	blocks     int  // of their rows
-	overflowed bool // a statement has changed more rows than can be recorded
+	segments []*segment
+	changes  int  // of all segments
+	blocks   int  // of their rows
+	aliased  bool // see [aliasOffset]
 
 	space *spill.Space
 	held  int64       // bytes taken from the space
@@ -33,6 +33,7 @@ func (l *Locks) NewSet(space *spill.Space) *Set { return &Set{locks: l, space: s
 
 // Close releases the locks and the memory, and leaves the set empty.
 func (s *Set) Close() {
+	s.Attach()
 	s.release(0)
 	s.dropSaved()
 	s.space.Give(s.held)
@@ -41,11 +42,13 @@ func (s *Set) Close() {
 
 // segment holds either changed rows, or statements that must be run again.
 type segment struct {
-	savepoint string // the client's name for its beginning, or ""
-	rows      rowSet
-	changes   int // how often rows were changed
-	replays   []Replay
-	claims    int // the number of locks at its beginning
+	savepoint  string // the client's name for its beginning, or ""
+	rows       rowSet
+	changes    int // how often rows were changed
+	replays    []Replay
+	claims     int    // the number of locks at its beginning
+	copied     rowSet // by [Set.CatchUp]
+	overflowed bool   // more rows were changed than can be recorded
 
 	// While the set is parked:
 	saved      *io.SectionReader
@@ -63,7 +66,9 @@ func (s *Set) Open() bool { return len(s.segments) > 0 }
 func (s *Set) Rows() int { return s.changes }
 
 // Overflowed reports whether the set has lost track of its rows, so that it cannot be parked.
-func (s *Set) Overflowed() bool { return s.overflowed }
+func (s *Set) Overflowed() bool {
+	return slices.ContainsFunc(s.segments, func(g *segment) bool { return g.overflowed })
+}
 
 // HasSavepoint reports whether the client has a savepoint.
 func (s *Set) HasSavepoint() bool {
@@ -101,6 +106,7 @@ func (s *Set) Begin(c *Conn, savepoint string) error {
 func (s *Set) Undo(c *Conn) error {
 	g := s.last()
 	s.release(g.claims)
+	s.missAgain(g.copied)
 	s.changes -= g.changes
 	s.blocks -= g.rows.blocks()
 	s.segments = s.segments[:len(s.segments)-1]
@@ -133,6 +139,7 @@ func (s *Set) End(c *Conn, st Statement) (replays bool, err error) {
 		s.last().replays = []Replay{st.Replay()}
 		r.rows = nil
 	}
+	s.wanted = s.wanted[:0]
 	claimer := claimer{Conn: c, set: s}
 	if err := claimer.claimTables(tables); err != nil {
 		return false, err
@@ -140,7 +147,7 @@ func (s *Set) End(c *Conn, st Statement) (replays bool, err error) {
 	if err := claimer.claimRecord(r); err != nil {
 		return false, err
 	}
-	s.overflowed = s.overflowed || r.overflowed && !st.Redefined
+	s.last().overflowed = r.overflowed && !st.Redefined
 	return tables != nil, s.charge()
 }
 
@@ -238,6 +245,8 @@ func (s *Set) mergeLast() {
 	s.blocks -= before.rows.blocks() + g.rows.blocks()
 	before.rows.merge(g.rows)
 	s.blocks += before.rows.blocks()
+	before.copied.merge(g.copied)
+	before.overflowed = before.overflowed || g.overflowed
 	before.changes += g.changes
 	before.replays = append(before.replays, g.replays...)
 }
