@@ -167,7 +167,7 @@ func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLSta
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
 	}
-	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && !e.readCommitted() &&
+	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && !e.locksRows() &&
 		s.appends()
 	return in
 }

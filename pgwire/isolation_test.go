@@ -188,6 +188,41 @@ var isolationScripts = map[string]string{
 		B: UPDATE parent SET n = 1 WHERE id = 1
 		A: SELECT n FROM parent WHERE id = 1 -> 0
 		A: UPDATE parent SET n = 5 WHERE id = 1; COMMIT -> 40001`,
+	"repeatable read commits without a common row": `
+		C: CREATE TABLE node (id serial PRIMARY KEY)
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent -> 0
+		B: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent -> 0
+		A: INSERT INTO node DEFAULT VALUES RETURNING id -> 1
+		C: INSERT INTO node DEFAULT VALUES RETURNING id -> 2
+		B: INSERT INTO node DEFAULT VALUES RETURNING id -> 3
+		B: UPDATE parent SET n = 2 WHERE id = 2; INSERT INTO note VALUES (0, 'b'); COMMIT -> COMMIT
+		A: UPDATE parent SET n = 1 WHERE id = 1; INSERT INTO note VALUES (0, 'a'); INSERT INTO child VALUES (1, 2)
+		A: SELECT sum(n), (SELECT count(*) FROM node) FROM parent -> 1 1
+		A: COMMIT -> COMMIT
+		C: SELECT sum(n), (SELECT count(*) FROM node, note) FROM parent -> 3 6`,
+	"at repeatable read the first writer of a row wins": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s
+		B: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; DELETE FROM parent WHERE id = 2; SELECT * FROM parent FOR UPDATE
+		A: UPDATE parent SET n = 2 WHERE id = 1 -> 55P03
+		B: COMMIT -> COMMIT
+		A: ROLLBACK TO s; UPDATE parent SET n = 2 WHERE id = 1 -> 40001
+		A: ROLLBACK TO s; SELECT id FROM parent WHERE id = 1 FOR SHARE -> 40001
+		A: ROLLBACK TO s; INSERT INTO child VALUES (1, 2) -> 40001
+		A: ROLLBACK TO s; UPDATE parent SET n = 3 WHERE id = 3; COMMIT -> COMMIT
+		B: SELECT n FROM parent ORDER BY id -> 1, 3`,
+	"repeatable read skips locked rows": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT id FROM parent ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED -> 1
+		B: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT id FROM parent ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED -> 2
+		A: DELETE FROM parent WHERE id = 1; COMMIT -> COMMIT
+		B: DELETE FROM parent WHERE id = 2; COMMIT -> COMMIT
+		C: SELECT id FROM parent -> 3`,
+	"LOCK takes no snapshot": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK note -> LOCK TABLE
+		B: INSERT INTO note VALUES (0, 'x') -> 55P03
+		B: UPDATE parent SET n = 1
+		A: SELECT sum(n) FROM parent -> 3
+		B: UPDATE parent SET n = 2
+		A: SELECT sum(n) FROM parent -> 3`,
 	"a serializable transaction commits beside open ones": `
 		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE parent SET n = 2 WHERE id = 2; COMMIT -> COMMIT
@@ -225,6 +260,44 @@ func TestIsolation(t *testing.T) {
 	}
 }
 
+// Write skew shows which meaning REPEATABLE READ has.
+func TestOwnerSwitchesRepeatableRead(t *testing.T) {
+	f := newFixture(t)
+	if err := f.store.RaiseLevel(t.Context(), 11); err != nil || f.store.Level() != 11 {
+		t.Fatalf("level %d: %v", f.store.Level(), err)
+	}
+	must(f.store.CreateDatabaseIn(t.Context(), "postgresql", "old", "ann@example.org", 0))
+	f.sessions("postgresql", 0)
+	var sessions []*pgconn.PgConn
+	for range 2 {
+		c := must(f.connect("ann", "old", ""))
+		defer c.Close(t.Context())
+		sessions = append(sessions, c.PgConn())
+	}
+	const skew = `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent
+		B: UPDATE parent SET n = n + 1 WHERE id = 2
+		A: UPDATE parent SET n = n + 1 WHERE id = 1; COMMIT -> `
+	interleave(t, prepareIsolation(t, sessions), skew+`40001
+		B: ALTER DATABASE old SET trivet.repeatable_read = other -> 22023
+		B: ALTER DATABASE app SET trivet.repeatable_read = snapshot -> 0A000
+		B: ALTER DATABASE old SET trivet.repeatable_read = snapshot -> ALTER DATABASE
+		B: VACUUM FULL -> VACUUM`+skew+`COMMIT
+		B: ALTER DATABASE old SET trivet.repeatable_read TO 'serializable'`+skew+"40001")
+}
+
+// randomSnapshotStep is like randomStep, but never reuses a unique key: PostgreSQL checks those
+// against the newest state, and Trivet against the snapshot.
+func randomSnapshotStep(r *rand.Rand) string {
+	statements := []string{
+		"UPDATE parent SET n = n + # WHERE id = #", "INSERT INTO note VALUES (0, 't#')",
+		"UPDATE note SET n = n - 1 WHERE tag = 't#'", "DELETE FROM note WHERE tag = 't#'",
+		"SELECT id, n FROM parent WHERE id = # FOR UPDATE", "SELECT id FROM parent WHERE id = # FOR SHARE",
+		"SELECT * FROM parent ORDER BY id", "SELECT n, tag FROM note ORDER BY n, tag",
+	}
+	return strings.ReplaceAll(statements[r.IntN(len(statements))], "#", strconv.Itoa(1+r.IntN(3)))
+}
+
 // randomStep returns a statement that is likely to meet those of other sessions.
 func randomStep(r *rand.Rand) string {
 	statements := []string{
@@ -253,6 +326,14 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 	for name, script := range isolationScripts {
 		t.Run(name, func(t *testing.T) { interleave(t, prepareIsolation(t, p.sessions(t, 3)), script) })
 	}
+	compareInterleavings(t, p, "BEGIN", 3000, randomStep)
+	compareInterleavings(t, p, "BEGIN ISOLATION LEVEL REPEATABLE READ", 1500, randomSnapshotStep)
+}
+
+func compareInterleavings(t *testing.T, p *peer, begin string, steps int, randomStep func(*rand.Rand) string) {
+	refused := func(state string) bool {
+		return state == "55P03" || strings.HasPrefix(state, "23") || state == "40001" && begin != "BEGIN"
+	}
 	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
 	r := rand.New(rand.NewPCG(seed, 35))
 	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
@@ -262,18 +343,18 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 		got, want := brief(ours[i], sql), brief(theirs[i], sql)
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, want))
 		// A statement that meets a lock and also violates a constraint may notice either first.
-		failed = want == "55P03" || strings.HasPrefix(want, "23")
-		if got != want && !(failed && (got == "55P03" || strings.HasPrefix(got, "23"))) {
+		failed = refused(want)
+		if got != want && !(failed && refused(got)) {
 			t.Fatalf("%s\nTrivet: %s", strings.Join(history[max(len(history)-40, 0):], "\n"), got)
 		} else if got == "55P03" {
 			waits++
 		}
 		return failed
 	}
-	for range 3000 {
+	for range steps {
 		switch i, dice := r.IntN(3), r.IntN(20); {
 		case ours[i].TxStatus() == 'I' && dice < 10:
-			both(i, "BEGIN; SAVEPOINT outermost")
+			both(i, begin+"; SAVEPOINT outermost")
 		case ours[i].TxStatus() == 'I':
 			both(i, randomStep(r))
 		case dice < 5:
@@ -284,7 +365,7 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 			both(i, "RELEASE s")
 		}
 	}
-	if waits < 50 {
+	if waits < steps/60 {
 		t.Errorf("only %d statements met a lock", waits)
 	}
 }

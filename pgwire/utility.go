@@ -24,7 +24,7 @@ func (s *statement) isCommand() bool {
 		"CHECKPOINT", "DECLARE", "FETCH", "MOVE", "CLOSE", "PREPARE", "COPY":
 		return true
 	}
-	return false
+	return s.altersIsolation()
 }
 
 // runCommand runs a utility statement and returns its command tag.
@@ -38,6 +38,8 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		}
 	}
 	switch tokens := syntax.Tokens(s.text)[1:]; s.verb {
+	case "ALTER":
+		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
 	case "SHOW":
 		err = n.show(tokens, out)
 	case "SET":
@@ -103,7 +105,7 @@ const nowaitTimeout = 500 * time.Millisecond
 
 // timeLimit returns how long a statement waits for a lock, or 0 if the session sets no limit.
 func (n *session) timeLimit(nowait bool) time.Duration {
-	if nowait && n.executor.readCommitted() {
+	if nowait && n.executor.locksRows() {
 		return time.Nanosecond // row locks are known without asking
 	} else if nowait {
 		return nowaitTimeout

@@ -147,6 +147,8 @@ func (t *sharedTx) yields(w *workspace) bool {
 func (t *sharedTx) catchUp(in Statement) error {
 	rows, outdated := t.set.Missed()
 	switch {
+	case t.snapshot && !t.confined:
+		return nil
 	case t.confined, !t.set.Open():
 		return t.merge()
 	case outdated && in.Continues && !t.overtaken:
@@ -161,6 +163,22 @@ func (t *sharedTx) catchUp(in Statement) error {
 		return t.move()
 	}
 	return nil
+}
+
+var errConcurrentUpdate = fail(StateConflict, "begin the transaction again",
+	"could not serialize access due to concurrent update")
+
+// takeSnapshot makes the transaction keep the state that it sees now.
+func (t *sharedTx) takeSnapshot() error {
+	t.snapshot = true
+	switch {
+	case t.own != nil:
+	case t.mayDetach():
+		t.detach()
+	default:
+		t.end(fail("53300", "try again later", "too many REPEATABLE READ transactions are open in this database"))
+	}
+	return t.failure()
 }
 
 // parkOwn parks a detached transaction, which gives up its workspace.

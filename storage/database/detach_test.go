@@ -236,3 +236,38 @@ func TestDetachedTransactionsActLikeParkedOnes(t *testing.T) {
 		}
 	}
 }
+
+// Transfers at snapshot isolation lose no update, and each sees a consistent total.
+func TestSnapshotTransfers(t *testing.T) {
+	f := newFixture(t, Limits{})
+	f.must(f.session(), twoRows+"; INSERT INTO t VALUES (3, 0), (4, 0); CREATE TABLE log (id)")
+	transfer := func(s *Session, from int) error {
+		for _, sql := range []string{"BEGIN", "SELECT sum(n) FROM t", fmt.Sprint("UPDATE t SET n = n - 1 WHERE id = ", from),
+			"INSERT INTO log VALUES (1)", fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", from+2),
+			"SELECT sum(n) - (SELECT count(*) FROM log) FROM t WHERE id > 2", "COMMIT"} {
+			var rows Rows
+			if _, _, err := s.Run(t.Context(), Statement{SQL: sql, ReadCommitted: true, Snapshot: true}, &rows); err != nil {
+				committed(s, "ROLLBACK")
+				return err
+			} else if len(rows.Data) > 0 && rows.Data[0][0] != int64(0) {
+				t.Errorf("%s: %v", sql, rows.Data)
+			}
+		}
+		return nil
+	}
+	var all sync.WaitGroup
+	for _, from := range []int{1, 2, 2, 2} {
+		s := f.session()
+		all.Go(func() {
+			for done := 0; done < 20 && !t.Failed(); {
+				if err := transfer(s, from); err == nil {
+					done++
+				} else if from == 1 || StateOf(err) != StateConflict {
+					t.Errorf("from row %d: %v", from, err)
+				}
+			}
+		})
+	}
+	all.Wait()
+	f.expect("[[-20] [-60] [20] [60]]", f.session(), "SELECT n FROM t")
+}

@@ -31,6 +31,7 @@ type sharedTx struct {
 
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
 	own       *workspace // nil unless it is detached
+	snapshot  bool       // it stays detached, and copies no commits
 	aside     bool       // it is at work without the turn
 	set       *writeset.Set
 	entered   bool          // it has seen the writer's state
@@ -192,6 +193,11 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 	if err := t.arrive(in); err != nil {
 		return err
 	}
+	if in.Snapshot && !t.snapshot {
+		if err := t.takeSnapshot(); err != nil {
+			return err
+		}
+	}
 	w := cmp.Or(t.own, t.wr.w)
 	if t.appending {
 		w.recordRows(true)
@@ -263,7 +269,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {
 		err = tooManyRows(most)
 	}
-	if err == nil && t.own != nil && replays && (w.authorizer.volatile || t.set.Overflowed()) {
+	if err == nil && t.own != nil && !t.snapshot && replays && (w.authorizer.volatile || t.set.Overflowed()) {
 		t.confined = true
 		err = errRepeat
 	}
@@ -310,6 +316,8 @@ func (t *sharedTx) waitIfLocked(err error) error {
 	switch conflict, locked := errors.AsType[*writeset.Conflict](err); {
 	case err == writeset.ErrMemory:
 		return errBudget
+	case err == writeset.ErrStale && t.snapshot:
+		return errConcurrentUpdate
 	case err == writeset.ErrStale, err == errRepeat:
 		t.wr.counters.rewind(t.own.attempt)
 		return errRepeat

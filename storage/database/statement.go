@@ -38,6 +38,9 @@ type Statement struct {
 	// ReadCommitted, on the first statement of a transaction, makes it READ COMMITTED and not
 	// serializable. It is for databases of the dialect postgresql only.
 	ReadCommitted bool `cbor:"7,keyasint,omitempty"`
+	// Snapshot, together with ReadCommitted, gives the transaction snapshot isolation from this statement
+	// on. It needs feature level 12.
+	Snapshot bool `cbor:"11,keyasint,omitempty"`
 	// Appends promises that the statement inserts one row and reads nothing else. A serializable
 	// transaction can then keep the generated values, whatever others commit first.
 	Appends bool `cbor:"-"`

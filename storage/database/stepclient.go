@@ -190,7 +190,12 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	if how := endingOf(in.SQL); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
-	if t.shared == nil && !in.migrates(t.may) {
+	if t.shared == nil && in.Snapshot && s.Before != nil {
+		if err := s.Before(ctx); err != nil {
+			return out, "", err
+		}
+	}
+	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) {
 		if s.Before != nil && in.readsLocally() {
 			if err := s.Before(ctx); err != nil {
 				return out, "", err
