@@ -216,6 +216,33 @@ var isolationScripts = map[string]string{
 		A: DELETE FROM parent WHERE id = 1; COMMIT -> COMMIT
 		B: DELETE FROM parent WHERE id = 2; COMMIT -> COMMIT
 		C: SELECT id FROM parent -> 3`,
+	"advisory locks in writes and triggers": `
+		C: CREATE FUNCTION one() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_advisory_xact_lock(new.n); RETURN new; END$$
+		C: CREATE TRIGGER one BEFORE INSERT ON note FOR EACH ROW EXECUTE FUNCTION one()
+		A: BEGIN; INSERT INTO note VALUES (7, 'a')
+		B: INSERT INTO note VALUES (7, 'b') -> 55P03
+		B: SELECT pg_try_advisory_lock(7), pg_try_advisory_lock(8) -> f t
+		C: INSERT INTO note VALUES (8, 'c') -> 55P03
+		B: INSERT INTO note VALUES (8, 'b') -> INSERT 0 1
+		C: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(id + 6) RETURNING id -> 3
+		A: SELECT pg_try_advisory_xact_lock(7), pg_try_advisory_xact_lock(-1, 9) -> t t
+		A: SELECT classid, objid, objsubid, pid = pg_backend_pid(), granted FROM pg_locks WHERE locktype = 'advisory' AND objid BETWEEN 7 AND 9 ORDER BY 2 -> 0 7 1 t t, 0 8 1 f t, 4294967295 9 2 t t
+		A: COMMIT -> COMMIT
+		B: WITH l AS (SELECT pg_advisory_xact_lock(7)) INSERT INTO child SELECT 1, 1 FROM l -> INSERT 0 1`,
+	"advisory locks follow savepoints": `
+		A: BEGIN; SELECT pg_advisory_xact_lock(1); SAVEPOINT s; SELECT pg_advisory_xact_lock(1), pg_advisory_xact_lock(2), pg_advisory_lock(3)
+		A: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(4)
+		B: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> f, f, f, f
+		A: ROLLBACK TO s -> ROLLBACK
+		B: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> f, t, f, t`,
+	"session functions beside tables": `
+		A: CREATE TABLE task (id int PRIMARY KEY, args jsonb, tx bigint); INSERT INTO task SELECT g, '{}', 0 FROM generate_series(1, 300) g
+		A: SELECT * FROM task WHERE id = 1 AND pg_try_advisory_xact_lock(id) -> 1 {} 0
+		A: BEGIN; UPDATE task SET tx = txid_current() WHERE id = 1; SELECT id FROM task WHERE tx = txid_current() -> 1
+		A: COMMIT; SELECT count(*) FROM task WHERE tx >= txid_current() -> 0
+		A: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 1
+		B: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 2
+		B: SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid() -> 1`,
 	"LOCK takes no snapshot": `
 		A: BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK note -> LOCK TABLE
 		B: INSERT INTO note VALUES (0, 'x') -> 55P03
@@ -262,28 +289,20 @@ func TestIsolation(t *testing.T) {
 
 // Write skew shows which meaning REPEATABLE READ has.
 func TestOwnerSwitchesRepeatableRead(t *testing.T) {
-	f := newFixture(t)
-	if err := f.store.RaiseLevel(t.Context(), 11); err != nil || f.store.Level() != 11 {
-		t.Fatalf("level %d: %v", f.store.Level(), err)
-	}
-	must(f.store.CreateDatabaseIn(t.Context(), "postgresql", "old", "ann@example.org", 0))
-	f.sessions("postgresql", 0)
-	var sessions []*pgconn.PgConn
-	for range 2 {
-		c := must(f.connect("ann", "old", ""))
-		defer c.Close(t.Context())
-		sessions = append(sessions, c.PgConn())
-	}
+	sessions := newFixture(t).sessions("postgresql", 2)
 	const skew = `
 		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent
 		B: UPDATE parent SET n = n + 1 WHERE id = 2
 		A: UPDATE parent SET n = n + 1 WHERE id = 1; COMMIT -> `
-	interleave(t, prepareIsolation(t, sessions), skew+`40001
-		B: ALTER DATABASE old SET trivet.repeatable_read = other -> 22023
-		B: ALTER DATABASE app SET trivet.repeatable_read = snapshot -> 0A000
-		B: ALTER DATABASE old SET trivet.repeatable_read = snapshot -> ALTER DATABASE
+	interleave(t, prepareIsolation(t, sessions), skew+`COMMIT
+		B: ALTER DATABASE app SET trivet.repeatable_read = serializable`+skew+`40001
+		B: ALTER DATABASE app SET trivet.repeatable_read = other -> 22023
+		B: ALTER DATABASE other SET trivet.repeatable_read = snapshot -> 0A000
+		B: ALTER DATABASE app SET trivet.repeatable_read = snapshot -> ALTER DATABASE
+		A: SHOW trivet.repeatable_read -> snapshot
+		A: SET trivet.repeatable_read = serializable -> 55P02
 		B: VACUUM FULL -> VACUUM`+skew+`COMMIT
-		B: ALTER DATABASE old SET trivet.repeatable_read TO 'serializable'`+skew+"40001")
+		B: ALTER DATABASE app SET trivet.repeatable_read TO 'serializable'`+skew+"40001")
 }
 
 // randomSnapshotStep is like randomStep, but never reuses a unique key: PostgreSQL checks those
@@ -385,6 +404,37 @@ func TestDeadlock(t *testing.T) {
 		t.Fatal(got)
 	}
 	interleave(t, sessions, "A: ROLLBACK; SELECT n FROM t -> 1, 1")
+}
+
+// Each session takes one lock and then wants the other's, in every way that a lock can be held.
+func TestDeadlockWithAdvisoryLocks(t *testing.T) {
+	const (
+		row   = "UPDATE t SET n = 1 WHERE id = %d"
+		lease = "SELECT pg_advisory_xact_lock(%d)"
+		claim = "INSERT INTO log SELECT 1 FROM (SELECT pg_advisory_xact_lock(%d)) l"
+	)
+	sessions := newFixture(t).sessions("postgresql", 2)
+	interleave(t, sessions, `A: CREATE TABLE t (id int, n int); INSERT INTO t VALUES (0, 0), (1, 0); CREATE TABLE log (n int)`)
+	for _, c := range []struct{ holds, wants [2]string }{
+		{[2]string{row, lease}, [2]string{lease, row}},
+		{[2]string{row, lease}, [2]string{claim, row}},
+		{[2]string{row, claim}, [2]string{lease, row}},
+		{[2]string{row, claim}, [2]string{claim, row}},
+		{[2]string{lease, lease}, [2]string{lease, lease}},
+	} {
+		interleave(t, sessions, fmt.Sprintf("A: BEGIN;"+c.holds[0]+"\nB: BEGIN;"+c.holds[1], 0, 1))
+		results := make(chan string, 2)
+		for i, conn := range sessions {
+			go func() {
+				result := brief(conn, fmt.Sprintf("SET LOCAL lock_timeout = '20s';"+c.wants[i]+"; COMMIT", 1-i))
+				brief(conn, "ROLLBACK")
+				results <- result
+			}()
+		}
+		if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
+			t.Errorf("%q: %s", c, got)
+		}
+	}
 }
 
 // A long or large read sees its transaction's changes, although it leaves the shared connection.

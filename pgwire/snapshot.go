@@ -20,14 +20,14 @@ type leveled interface{ Level() int }
 
 var _ leveled = (*storage.Store)(nil)
 
-func (s *Server) allowsSnapshots() bool {
+func (s *Server) hasLevel(level int) bool {
 	store, ok := s.cfg.Databases.(leveled)
-	return ok && store.Level() >= dialect.SnapshotLevel
+	return ok && store.Level() >= level
 }
 
 // declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.
 func (e *executor) declaresSnapshots() (bool, error) {
-	if !e.n.exact() || !e.n.server.allowsSnapshots() {
+	if !e.n.exact() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
 		return false, nil
 	}
 	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id"})
@@ -73,7 +73,7 @@ func (e *executor) alterIsolation(tokens []syntax.Token) error {
 		return pgsql.Unsupported("ALTER DATABASE of another database", "connect to that one")
 	case !e.n.exact():
 		return pgsql.Unsupported("snapshot isolation in this dialect", "see 'trivet database convert'")
-	case !e.n.server.allowsSnapshots():
+	case !e.n.server.hasLevel(dialect.SnapshotLevel):
 		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")
 	}
 	if err := e.n.checkWritable(); err != nil {

@@ -83,6 +83,7 @@ type executor struct {
 	known     map[string]*translation
 	catalog   *catalog.Session
 	locks     map[string]*advisoryLock
+	holds     int // counts the transaction-level holds of those, for savepoints
 	drawn     drawn
 	keys      foreignKeys
 	tx        transaction

@@ -41,7 +41,7 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 	case "ALTER":
 		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
 	case "SHOW":
-		err = n.show(tokens, out)
+		err = n.show(ctx, tokens, out)
 	case "SET":
 		if n.exact() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
 			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
@@ -212,9 +212,16 @@ func (n *session) showColumns(name string) (columns []bind.Column) {
 	return columns
 }
 
-func (n *session) show(tokens []syntax.Token, out *stream) error {
+func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) error {
 	name := settingName(tokens)
 	value, ok := n.setting(name)
+	if name == repeatableRead {
+		on, err := n.in(ctx).declaresSnapshots()
+		if err != nil {
+			return err
+		}
+		value, ok = map[bool]string{true: "snapshot", false: "serializable"}[on], true
+	}
 	columns, rows := n.showColumns(name), [][]storage.SQLValue{{value}}
 	if name == "all" {
 		all := n.allSettings()
@@ -284,6 +291,9 @@ func (n *session) configure(name, value string, local bool) (err error) {
 	}
 	if err := n.executor.checkIsolation(key, value); err != nil {
 		return err
+	}
+	if key == repeatableRead {
+		return pgsql.Errorf("55P02", "parameter %q belongs to the database; use ALTER DATABASE … SET", key)
 	}
 	if key == "trivet.consistency" {
 		if n.sql.Status() != 'I' {

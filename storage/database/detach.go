@@ -140,7 +140,7 @@ func (t *sharedTx) yielder(w *workspace) func() bool {
 // yields reports whether the running statement can continue without the turn.
 func (t *sharedTx) yields(w *workspace) bool {
 	pins := w.authorizer.volatile && w.authorizer.reads != nil // it changes the schema, and cannot be replayed
-	return !t.confined && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
+	return !t.confined && !t.steady && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
 }
 
 // catchUp readies a detached transaction for a statement. It may make the transaction resident.

@@ -45,6 +45,8 @@ type conn struct {
 	mailView MailViews // nil: there are none
 	writer   *writer   // nil unless this is one of its connections
 	attempt  uint64    // identifies the running statement or job to the counters
+	tx       *sharedTx // whose statement is running; nil for a job
+	blocked  error     // why a function has stopped that statement for now, or nil
 	drawing  bool      // a function holds the mutex of the counters
 
 	plain map[string]*stmt // the cache of [conn.Query]

@@ -27,6 +27,9 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	if s.tx != nil && s.tx.idle.Stop() {
 		defer s.startIdleTimer()
 	}
+	if in.Locks != nil {
+		return s.queryLocks(ctx, in)
+	}
 	if s.tx == nil || s.tx.w == nil {
 		if _, err := s.admit(ctx); err != nil {
 			return nil, err

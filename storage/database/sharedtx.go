@@ -27,6 +27,8 @@ type sharedTx struct {
 	// These concern the current statement.
 	seen      ticket // the commits before its end
 	overtaken bool   // it has met a conflict after it had stepped aside
+	steady    bool   // it must not step aside
+	polling   string // its session while it waits for a lease, or ""
 	confined  bool   // it must run on the writer's workspace
 
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
@@ -243,7 +245,7 @@ func canceled(ctx context.Context) error {
 // needsLock reports whether a statement has failed for a lock of another transaction.
 func needsLock(err error) bool {
 	_, is := errors.AsType[*writeset.Conflict](err)
-	return is
+	return is || needsLease(err)
 }
 
 var errDeadlock = fail("40P01", "begin the transaction again", "deadlock detected")
@@ -262,6 +264,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if err == nil {
 		w.setLastID(j.LastID)
 		out, err = w.statement(ctx, j.Statements[0], j.Privilege, sink)
+		err = cmp.Or(w.blocked, err)
 		if st := describe(); err == nil {
 			replays, err = t.set.End(w.rows, st)
 		}
@@ -280,7 +283,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		if err := t.set.Undo(w.rows); err != nil {
 			return out, err
 		}
-		return out, t.waitIfLocked(t.unlessObstructed(ctx, w, j, err))
+		return out, t.waitIfLocked(w, t.unlessObstructed(ctx, w, j, err))
 	} else if err != nil {
 		return out, err
 	}
@@ -311,7 +314,11 @@ func (t *sharedTx) unlessObstructed(ctx context.Context, w *workspace, j *Job, c
 
 // waitIfLocked returns the error of a statement that has been undone, and notes the lock that it
 // must wait for, if any.
-func (t *sharedTx) waitIfLocked(err error) error {
+func (t *sharedTx) waitIfLocked(w *workspace, err error) error {
+	if lease, ok := err.(leaseConflict); ok {
+		t.wr.counters.rewind(w.attempt)
+		return t.pollLease(lease)
+	}
 	t.overtaken = t.overtaken || err == writeset.ErrStale || t.aside && needsLock(err)
 	switch conflict, locked := errors.AsType[*writeset.Conflict](err); {
 	case err == writeset.ErrMemory:
@@ -319,7 +326,7 @@ func (t *sharedTx) waitIfLocked(err error) error {
 	case err == writeset.ErrStale && t.snapshot:
 		return errConcurrentUpdate
 	case err == writeset.ErrStale, err == errRepeat:
-		t.wr.counters.rewind(t.own.attempt)
+		t.wr.counters.rewind(w.attempt)
 		return errRepeat
 	case !locked:
 		return err

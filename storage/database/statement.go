@@ -51,6 +51,8 @@ type Statement struct {
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].
 	Edits []schema.Edit `cbor:"8,keyasint,omitempty"`
+	// Locks, if set, is answered by [Session.Inspect] in place of SQL.
+	Locks *sqlfunc.LockQuery `cbor:"12,keyasint,omitempty"`
 	// Viewer is set by the session, for the node that executes the statement.
 	Viewer *mailview.Viewer `cbor:"9,keyasint,omitempty"`
 }

@@ -17,6 +17,7 @@ type step struct {
 	Patience    time.Duration `cbor:"5,keyasint,omitempty"` // for a lock; 0: no limit
 	Timeout     time.Duration `cbor:"6,keyasint,omitempty"` // of the statement
 	Automatic   bool          `cbor:"7,keyasint,omitempty"` // the default time limit applies besides
+	Beside      uint64        `cbor:"8,keyasint,omitempty"` // for stepLocks: the open transaction of the session
 	remote      bool          // it comes from another node
 }
 
@@ -31,6 +32,7 @@ const (
 	stepRenew   // renews the lease
 	stepCatchUp // does nothing; see [Database.CatchUp]
 	stepExclude // see [sharedTx.exclude]
+	stepLocks   // answers [Statement.Locks]
 )
 
 // stepResult is the part of an [Answer] that only steps have.
@@ -62,6 +64,9 @@ var (
 func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, err error) {
 	if j.Step.Kind == stepCatchUp {
 		return r, nil
+	}
+	if q := j.Statements[0].Locks; j.Step.Kind == stepLocks && q != nil {
+		return r, wr.answerLocks(ctx, *q, j.Step.Beside, sink)
 	}
 	t, err := wr.find(j.Step)
 	if err != nil {
@@ -122,10 +127,16 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 		}
 		rows := Rows{most: t.wr.d.engine.Limits.ReturnBytes}
 		err := t.attempt(ctx, j, expired, func(w *workspace) error { return t.execute(ctx, w, j, &rows, sink, r) })
+		if needsLease(err) {
+			time.Sleep(leasePause)
+			r.Blocked = true
+			return nil
+		}
+		t.endPoll()
 		if err == errRepeat || needsLock(err) {
 			continue
 		}
-		t.overtaken, t.confined = false, false
+		t.overtaken, t.confined, t.steady = false, false, false
 		if err == nil {
 			return rows.send(sink)
 		}
@@ -136,14 +147,17 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 
 // attempt calls execute in the transaction's turn. If last is set, a lock of another is an error.
 func (t *sharedTx) attempt(ctx context.Context, j *Job, last bool, execute func(*workspace) error) error {
+	if c := j.Statements[0].Context; c != nil {
+		t.set.SetSession(c.Session)
+	}
 	if t.overtaken {
 		t.reserve(ctx)
 		defer t.set.Unreserve()
 	}
 	return t.inTurn(ctx, j.Statements[0], func(w *workspace) error {
-		w.interrupts = t.yielder(w)
+		w.interrupts, w.tx, w.blocked = t.yielder(w), t, nil
 		err := execute(w)
-		w.interrupts = nil
+		w.interrupts, w.tx = nil, nil
 		if last && needsLock(err) {
 			t.set.StopWaiting()
 			err = errLockTimeout

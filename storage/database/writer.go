@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/turn"
@@ -17,6 +18,7 @@ type writer struct {
 	turn     turn.Lock[sharedTx]
 	locks    writeset.Locks
 	counters counters
+	advised  atomic.Bool // a statement has taken an advisory lock
 
 	// The holder of the turn owns these.
 	w          *workspace                 // may be nil

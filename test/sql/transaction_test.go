@@ -264,3 +264,27 @@ func TestTransactionHistory(t *testing.T) {
 	clients.Wait()
 	t.Logf("%v; %d of %d transactions have committed", faults, l.judge(), len(l.outcomes))
 }
+
+// An advisory lock excludes on all nodes, whether a query or a write has taken it.
+func TestAdvisoryLocksOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}})
+	createDatabaseIn(c, "postgresql", "app")
+	first := openSession(c.Nodes[0], "app")
+	first.value("CREATE TABLE counter AS SELECT 0 AS n; CREATE TABLE log (n int); SELECT pg_advisory_lock(1)")
+	var clients sync.WaitGroup
+	for _, n := range c.Nodes {
+		for _, lock := range []string{"", "INSERT INTO log "} {
+			s := openSession(n, "app")
+			s.want("SELECT count(*) FROM pg_locks WHERE objid = 1", 1)
+			clients.Go(func() {
+				for range 5 {
+					seen := s.value("BEGIN;" + lock + "SELECT 1 FROM (SELECT pg_advisory_xact_lock(2)) l; SELECT n FROM counter")
+					s.value("UPDATE counter SET n = 1 + " + seen + "; COMMIT")
+				}
+			})
+		}
+	}
+	clients.Wait()
+	first.want("SELECT n FROM counter", 30)
+}

@@ -29,7 +29,8 @@ type kind uint8
 const (
 	kindTable kind = iota
 	kindRow
-	kindKey // a value in a unique index
+	kindKey      // a value in a unique index
+	kindAdvisory // table is its key
 )
 
 // purpose is the reason for a claim.

@@ -9,11 +9,13 @@ import (
 // Locks is the lock manager of a database. The zero value is ready for use.
 type Locks struct {
 	mu      sync.Mutex
-	holders []*Set // the sets that have claims or reservations, or are detached
+	holders []*Set          // the sets that have claims or reservations, are detached or wait
+	polls   map[string]poll // by session
 }
 
 // holder is the part of a [Set] that the mutex of its [Locks] guards.
 type holder struct {
+	session  string // may be empty
 	claims   claimSet
 	missed   *missed       // nil unless the set is detached
 	reserved []string      // tables; see [Set.Reserve]
@@ -104,7 +106,7 @@ func (s *Set) acquire(claims ...claim) error {
 // list keeps the set among the holders for as long as others must regard it. The caller holds the
 // mutex.
 func (s *Set) list() {
-	l, matters := s.locks, len(s.claims.entries) > 0 || s.missed != nil || s.reserved != nil
+	l, matters := s.locks, len(s.claims.entries) > 0 || s.missed != nil || s.reserved != nil || s.waiting != nil
 	if matters && !s.listed {
 		l.holders = append(l.holders, s)
 	} else if !matters && s.listed {
@@ -149,6 +151,7 @@ func (s *Set) WaitFor(conflict *Conflict) error {
 		c = c.holder.waiting
 	}
 	s.waiting = conflict
+	s.list()
 	return nil
 }
 
@@ -165,4 +168,5 @@ func (s *Set) StopWaiting() {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	s.waiting = nil
+	s.list()
 }

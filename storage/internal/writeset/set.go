@@ -34,6 +34,7 @@ func (l *Locks) NewSet(space *spill.Space) *Set { return &Set{locks: l, space: s
 // Close releases the locks and the memory, and leaves the set empty.
 func (s *Set) Close() {
 	s.Attach()
+	s.StopWaiting()
 	s.release(0)
 	s.dropSaved()
 	s.space.Give(s.held)
