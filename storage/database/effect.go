@@ -71,6 +71,15 @@ func openOverlay(o *pages.Overlay) (*conn, error) {
 	return c, err
 }
 
+// fits reports whether this node's disk can take some bytes of an upload, in the WAL and as parts. One
+// that frees pages may use most of the reserve.
+func (d *Database) fits(bytes int64, frees bool) bool {
+	if frees {
+		return spill.Fits(d.path, stageMargin+bytes)
+	}
+	return d.engine.space.HasRoom(2 * bytes)
+}
+
 // replicate proposes the changes in o, which lies on the version base, and returns the resulting
 // version. rows are the changed rows for the feed, or nil. snap, if not nil, is ended before the
 // commit.
@@ -87,9 +96,17 @@ func (d *Database) replicate(
 		return d.host.Propose(ctx, base, encoded, changes, frees)
 	}
 	if u := d.uploader(); u != nil && o.Large() {
+		if !d.fits(o.Bytes(), frees) {
+			return 0, noSpace(nil)
+		}
 		upload := u.Upload(base, frees)
 		defer upload.Close(ctx)
-		send = func(part *Effect) error { return upload.Send(ctx, part) }
+		send = func(part *Effect) error {
+			if !d.fits(pages.PartBytes, frees) {
+				return noSpace(nil)
+			}
+			return upload.Send(ctx, part)
+		}
 		commit = upload.Commit
 	}
 	effect, err := o.Effect(send)

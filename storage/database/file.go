@@ -19,6 +19,7 @@ type File struct {
 	scratch [pageSize]byte
 	began   bool // a transaction with whole effects is open
 	stage   stage
+	givenUp string // the key of an upload for which the disk was too full
 	version uint64 // number of effects applied, including uncommitted ones
 	index   uint64 // log index of the last of them
 	pages   uint32

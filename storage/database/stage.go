@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/spill"
 	"trivet/storage/internal/sqliteos"
 )
 
@@ -25,10 +26,22 @@ const stageStep = 4
 
 // Stage writes some parts of an effect on version base ahead, without making them visible.
 func (f *File) Stage(base uint64, parts pages.Parts) error {
-	if base != f.version {
-		return nil
+	if err := f.SpareDisk(); err != nil || base != f.version || parts.Key == f.givenUp {
+		return err
 	}
 	return f.writeParts(parts, stageStep)
+}
+
+// stageMargin is the disk space that a stage leaves free, so that the log can go on to delete it.
+const stageMargin = 24 << 20
+
+// SpareDisk stops writing the current upload ahead if the disk is nearly full.
+func (f *File) SpareDisk() error {
+	if f.stage.key == "" || spill.Fits(f.path, stageMargin) {
+		return nil
+	}
+	f.givenUp = f.stage.key
+	return f.Unstage()
 }
 
 // ApplyParts is like [File.ApplyEffect] for an effect that consists of parts and a rest.

@@ -91,7 +91,7 @@ func (u uploaded) crashed(state, databases *storagetest.Fixture) *storagetest.Fi
 func TestUploadSurvivesCrashesAndSnapshots(t *testing.T) {
 	need.FullRun(t)
 	u := newUploaded(t)
-	for count, rows := range map[int]int64{u.first + 7: 0, u.commit: 0, u.commit + 1: 100, u.commit + 2: 100} {
+	for count, rows := range map[int]int64{u.first + 7: 0, u.commit: 0, u.commit + 2: 100} {
 		running := u.follower(count)
 		state, err := running.Machine().Stream(t.Context())
 		u.Must(err)

@@ -146,6 +146,12 @@ func TestLargeTransactionIsKilled(t *testing.T) {
 	for len(done) == 0 && harness.DiskUse(filepath.Join(n.Data, "state/databases")) < 4<<20 {
 		time.Sleep(time.Millisecond)
 	}
+	if len(done) > 0 {
+		if err := <-done; err != nil {
+			t.Fatal(err)
+		}
+		done <- nil
+	}
 	n.Kill()
 	err := <-done
 	n.Start()
@@ -163,7 +169,7 @@ func TestLargeTransactionIsKilled(t *testing.T) {
 	n.Verify()
 }
 
-// The disk fills up first while a transaction runs, and then while one is replicated.
+// The disk fills up first while a transaction runs, and then has no room to replicate one.
 func TestLargeTransactionFillsTheDisk(t *testing.T) {
 	t.Parallel()
 	disk := harness.SmallDisk(t, "1g")
@@ -175,8 +181,8 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 		return n.Outcome("sql", "-d", "big", "-c", fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL
 			SELECT i + 1 FROM n LIMIT %d) INSERT INTO t SELECT zeroblob(1000000) FROM n`, megabytes))
 	}
-	harness.FillDisk(t, disk, int64(config.DefaultDiskReserve)+40<<20)
-	for _, megabytes := range []int{400, 200} {
+	harness.FillDisk(t, disk, 2*int64(config.DefaultDiskReserve)+40<<20)
+	for _, megabytes := range []int{330, 30} {
 		harness.WantAll(t, insert(megabytes), "53100")
 	}
 	n.Wait("writing again", func() bool {

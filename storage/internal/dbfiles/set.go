@@ -255,6 +255,7 @@ func (d *Set) LongWALs() (ids []int64) {
 func (d *Set) Checkpoint(long []int64) error {
 	var errs []error
 	for id, f := range d.files { // a damaged file must not hold up the others
+		errs = append(errs, f.SpareDisk())
 		if !f.Busy() {
 			errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
 		}

@@ -257,6 +257,9 @@ func (o *Overlay) Refused() error { return o.refused }
 // Large reports whether the written pages are too many to be handled in memory.
 func (o *Overlay) Large() bool { return o.pages.Large() }
 
+// Bytes returns the size of the written pages.
+func (o *Overlay) Bytes() int64 { return int64(o.pages.Count()) * Size }
+
 // Pages returns the current size in pages.
 func (o *Overlay) Pages() uint32 { return o.count }
 

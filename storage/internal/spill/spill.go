@@ -177,7 +177,7 @@ const checkEvery = 64
 
 // readyDisk returns nil if the disk can take another block.
 func (f *File) readyDisk() error {
-	if f.spilled%checkEvery == 0 && f.space.Short != nil && f.space.Short() {
+	if f.spilled%checkEvery == 0 && !f.space.HasRoom(0) {
 		return errShort
 	}
 	if f.disk != nil {
