@@ -102,12 +102,13 @@ func TestLargeTransactions(t *testing.T) {
 	rows := 1000 * harness.Number(t, "TRIVET_SQL_MB", 70)
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}}, "ann")
 	createDatabaseIn(c, "postgresql", "big")
-	s := openSession(c.Nodes[(slices.Index(c.Nodes, c.Leader())+1)%3], "big")
+	leader := c.Leader()
+	s := openSession(c.Nodes[(slices.Index(c.Nodes, leader)+1)%3], "big")
 	s.value(createEvents)
 	stop, began := longestDelivery(c), time.Now()
 	defer stop()
 	if err := s.copyEvents(rows); err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v\n%s", err, leader.Tail())
 	}
 	t.Logf("%v: COPY", time.Since(began))
 	for _, sql := range []string{
@@ -181,9 +182,16 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 		return n.Outcome("sql", "-d", "big", "-c", fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL
 			SELECT i + 1 FROM n LIMIT %d) INSERT INTO t SELECT zeroblob(1000000) FROM n`, megabytes))
 	}
-	harness.FillDisk(t, disk, 2*int64(config.DefaultDiskReserve)+40<<20)
+	ballast := harness.FillDisk(t, disk, 0)
+	info, err := os.Stat(ballast)
+	if err == nil {
+		err = os.Truncate(ballast, info.Size()-2*int64(config.DefaultDiskReserve)-40<<20)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, megabytes := range []int{330, 30} {
-		harness.WantAll(t, insert(megabytes), "53100")
+		harness.WantAll(t, insert(megabytes), "53100", "temporary data")
 	}
 	n.Wait("writing again", func() bool {
 		_, err := n.Try("", "sql", "-d", "big", "-c", "INSERT INTO t VALUES (1)")
