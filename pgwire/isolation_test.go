@@ -300,7 +300,7 @@ func TestOwnerSwitchesRepeatableRead(t *testing.T) {
 		B: ALTER DATABASE other SET trivet.repeatable_read = snapshot -> 0A000
 		B: ALTER DATABASE app SET trivet.repeatable_read = snapshot -> ALTER DATABASE
 		A: SHOW trivet.repeatable_read -> snapshot
-		A: SET trivet.repeatable_read = serializable -> 55P02
+		A: SET trivet.repeatable_read = serializable -> 42704
 		B: VACUUM FULL -> VACUUM`+skew+`COMMIT
 		B: ALTER DATABASE app SET trivet.repeatable_read TO 'serializable'`+skew+"40001")
 }

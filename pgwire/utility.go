@@ -292,9 +292,6 @@ func (n *session) configure(name, value string, local bool) (err error) {
 	if err := n.executor.checkIsolation(key, value); err != nil {
 		return err
 	}
-	if key == repeatableRead {
-		return pgsql.Errorf("55P02", "parameter %q belongs to the database; use ALTER DATABASE … SET", key)
-	}
 	if key == "trivet.consistency" {
 		if n.sql.Status() != 'I' {
 			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}

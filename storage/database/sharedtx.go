@@ -267,6 +267,9 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		err = cmp.Or(w.blocked, err)
 		if st := describe(); err == nil {
 			replays, err = t.set.End(w.rows, st)
+			if err != nil && t.appending { // it can continue without locks
+				err = errEvicted
+			}
 		}
 	}
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {

@@ -3,6 +3,7 @@ package writeset
 import (
 	"cmp"
 	"hash/maphash"
+	"slices"
 	"strings"
 )
 
@@ -184,16 +185,16 @@ func (c *claimer) appendKeys(claims []claim, t *table, values []any) []claim {
 	return claims
 }
 
-// claimTables claims tables, and those that they refer to, exclusively.
+// claimTables claims tables, and those that they refer to, exclusively. It does not describe them,
+// because a migration may have left a view invalid for the moment.
 func (c *claimer) claimTables(names []string) error {
 	var claims []claim
-	for _, name := range names {
-		t, err := c.table(name)
+	add := func(r []any) { claims = append(claims, tableClaim(r[0].(string), Update, changing)) }
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		err := c.db.Query(`SELECT ?1 UNION ALL SELECT "table" FROM pragma_foreign_key_list(?1)`, add, name)
 		if err != nil {
 			return err
-		}
-		for _, name := range append([]string{name}, t.parents...) {
-			claims = append(claims, tableClaim(name, Update, changing))
 		}
 	}
 	return c.set.acquire(claims...)
