@@ -103,12 +103,19 @@ func TestLargeTransactions(t *testing.T) {
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}}, "ann")
 	createDatabaseIn(c, "postgresql", "big")
 	leader := c.Leader()
+	defer func() {
+		for i, n := range c.Nodes {
+			if t.Failed() {
+				t.Logf("node %d: %s", i, n.Last(20000))
+			}
+		}
+	}()
 	s := openSession(c.Nodes[(slices.Index(c.Nodes, leader)+1)%3], "big")
 	s.value(createEvents)
 	stop, began := longestDelivery(c), time.Now()
 	defer stop()
 	if err := s.copyEvents(rows); err != nil {
-		t.Fatalf("%v\n%s", err, leader.Tail())
+		t.Fatal(err)
 	}
 	t.Logf("%v: COPY", time.Since(began))
 	for _, sql := range []string{
