@@ -178,5 +178,6 @@ var kindQuarantineDatabase = engine.Declare(&commands, 230, applyQuarantineDatab
 	Since(5).Changing(catalogueChanged)
 var kindReleaseDatabase = engine.Declare(&commands, 231, applyReleaseDatabase).
 	Since(5).Changing(catalogueChanged)
-var kindStagePart = engine.Declare(&commands, 810, applyStagePart).Since(12, 12).FreeingFrom(freeingPart)
+var kindStagePart = engine.Declare(&commands, 810, applyStagePart).Since(12)
 var kindDropUpload = engine.Declare(&commands, 811, applyDropUpload).Since(12).Freeing()
+var kindStageFreeingPart = engine.Declare(&commands, 812, applyStagePart).Since(12).Freeing()

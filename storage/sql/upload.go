@@ -28,20 +28,16 @@ const (
 
 type (
 	stagePart struct {
-		ID    int64  `cbor:"1,keyasint"`
-		Base  uint64 `cbor:"2,keyasint"`
-		Key   []byte `cbor:"3,keyasint"`
-		N     int    `cbor:"4,keyasint"` // from 0
-		Data  []byte `cbor:"5,keyasint"`
-		frees bool   // the effect frees pages; encoded in the layout
+		ID   int64  `cbor:"1,keyasint"`
+		Base uint64 `cbor:"2,keyasint"`
+		Key  []byte `cbor:"3,keyasint"`
+		N    int    `cbor:"4,keyasint"` // from 0
+		Data []byte `cbor:"5,keyasint"`
 	}
 	dropUpload struct {
 		Key []byte `cbor:"1,keyasint"`
 	}
 )
-
-// Layout implements [engine.Layered].
-func (b stagePart) Layout() uint8 { return putEffectPart{frees: b.frees}.Layout() }
 
 var errPartsExpired = engine.Fail("change a database", engine.KindUnavailable,
 	"parts of the change have expired; try again")
@@ -105,7 +101,9 @@ func applyDropUpload(t *engine.Tx, b dropUpload) (any, error) {
 // upload implements [dbpages.Upload]. One part is replicated while the next is computed.
 type upload struct {
 	host    *host
-	next    stagePart // without its data
+	next    stagePart       // without its data
+	kind    *engine.Command // of the parts
+	frees   bool
 	bytes   int
 	sending errgroup.Group
 }
@@ -117,7 +115,11 @@ func (h *host) Uploads() bool { return h.store.engine.Allows(kindStagePart, 1) }
 func (h *host) Upload(base uint64, frees bool) dbpages.Upload {
 	key := make([]byte, uploadKeyBytes)
 	rand.Read(key)
-	return &upload{host: h, next: stagePart{ID: h.id, Base: base, Key: key, frees: frees}}
+	kind := kindStagePart
+	if frees {
+		kind = kindStageFreeingPart
+	}
+	return &upload{host: h, kind: kind, frees: frees, next: stagePart{ID: h.id, Base: base, Key: key}}
 }
 
 // encode encodes a part, and waits for the one before.
@@ -139,7 +141,7 @@ func (u *upload) Send(ctx context.Context, part *database.Effect) (err error) {
 	u.next.N++
 	u.sending.Go(func() error {
 		var stored bool
-		_, err := u.host.store.engine.Propose(ctx, kindStagePart, nil, command, &stored)
+		_, err := u.host.store.engine.Propose(ctx, u.kind, nil, command, &stored)
 		switch {
 		case err == nil && !stored:
 			return database.ErrVersion
@@ -159,7 +161,7 @@ func (u *upload) Commit(ctx context.Context, rest *database.Effect, changes []by
 		return err
 	}
 	return u.host.commit(ctx, changeDatabase{ID: u.next.ID, Base: u.next.Base, Pages: rest.Pages, Effect: data,
-		Key: u.next.Key, Staged: u.next.N, Changes: changes, frees: u.next.frees}, u.bytes)
+		Key: u.next.Key, Staged: u.next.N, Changes: changes, frees: u.frees}, u.bytes)
 }
 
 // Close implements [dbpages.Upload].
