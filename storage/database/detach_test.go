@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"trivet/internal/pgsql/sqlfunc"
@@ -270,4 +271,18 @@ func TestSnapshotTransfers(t *testing.T) {
 	}
 	all.Wait()
 	f.expect("[[-20] [-60] [20] [60]]", f.session(), "SELECT n FROM t")
+}
+
+// A follower renews its lease from the start, because its first statement may outlast it.
+func TestSlowFirstStatementKeepsItsLease(t *testing.T) {
+	onCall(t, func() bool {
+		time.Sleep(3 * leaseTime)
+		return true
+	})
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Limits{})
+		f.must(f.session(), twoRows)
+		far := f.node(&leader{replica: f.log, at: f.Database})()
+		f.expect("[[2]]", far, "BEGIN", "UPDATE t SET n = pg_lastval()", "COMMIT", "SELECT sum(n) FROM t")
+	})
 }
