@@ -231,8 +231,7 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	}
 	fails(300, StateTooLong)
 	f.engine.Budget.most = 100 * pageSize
-	f.engine.space.Short = func() bool { return true }
-	fails(200, StateFull)
+	fails(200, StateMemory)
 	f.log.quota = 50
 	fails(100, StateFull)
 	f.must(s, "INSERT INTO t VALUES (1)")

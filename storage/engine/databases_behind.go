@@ -7,7 +7,6 @@ import (
 
 	"trivet/storage/internal/dbfiles"
 	"trivet/storage/internal/disk"
-	"trivet/storage/internal/pages"
 )
 
 // BehindCopy describes this node's copy of a database after a change could not be written to it.
@@ -19,9 +18,7 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 	taken = true
 	for _, c := range changes {
 		if c.Effect != nil {
-			b.written += c.Effect.Written() + int64(c.Parts.Count)*pages.PartBytes
-		} else if c.Parts.Count > 0 {
-			b.written += pages.PartBytes
+			b.written += c.Effect.Written()
 		}
 		err := d.Apply(index, c)
 		if err == nil && b.savepoints {

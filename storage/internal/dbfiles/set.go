@@ -9,7 +9,6 @@ import (
 
 	"trivet/storage/database"
 	"trivet/storage/internal/disk"
-	"trivet/storage/internal/pages"
 )
 
 // Set holds the files of all databases. It is not safe for concurrent use. The
@@ -74,7 +73,7 @@ func (d *Set) file(id int64) (*database.File, error) {
 // would stall the batch.
 func (d *Set) closeOne() error {
 	for id, f := range d.files {
-		if !d.touched[id] && !f.Busy() {
+		if !d.touched[id] {
 			delete(d.files, id)
 			return f.Close()
 		}
@@ -100,7 +99,7 @@ func (d *Set) Apply(index uint64, c Change) error {
 	d.frozen.keep(c.ID)
 	switch {
 	case c.Synced:
-		return errors.Join(d.unstage(c.Parts.Key), d.sync())
+		return d.sync()
 	case c.Purged:
 		d.purged = append(d.purged, c.ID)
 		return nil
@@ -125,35 +124,10 @@ func (d *Set) Apply(index uint64, c Change) error {
 		d.touched[c.ID] = true
 		err = d.disk.Failpoint("storage.database.apply")
 	}
-	switch {
-	case err != nil:
-	case c.Parts.Count == 0:
+	if err == nil {
 		err = f.ApplyEffect(index, c.Base, c.Effect)
-	case c.Effect == nil:
-		if err := d.CommitFile(c.ID, index); err != nil { // earlier effects of the batch
-			return err
-		}
-		err = f.Stage(c.Base, c.Parts)
-		if disk.IsFull(err) {
-			return nil // the log must go on to the command that deletes the parts
-		}
-	default:
-		err = f.ApplyParts(index, c.Base, c.Parts, c.Effect)
-		if err == nil { // the same batch may delete the parts, and must sync the effect before
-			return d.CommitFile(c.ID, index)
-		}
 	}
 	return FaultOf(c.ID, err)
-}
-
-// unstage discards what was written ahead for an upload.
-func (d *Set) unstage(key string) error {
-	for id, f := range d.files {
-		if key != "" && f.Staged() == key {
-			return FaultOf(id, f.Unstage())
-		}
-	}
-	return nil
 }
 
 // CommitFile commits the pending changes of one file.
@@ -255,10 +229,7 @@ func (d *Set) LongWALs() (ids []int64) {
 func (d *Set) Checkpoint(long []int64) error {
 	var errs []error
 	for id, f := range d.files { // a damaged file must not hold up the others
-		errs = append(errs, f.SpareDisk())
-		if !f.Busy() {
-			errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
-		}
+		errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
 	}
 	return errors.Join(errs...)
 }
@@ -282,7 +253,5 @@ type Change struct {
 	Synced bool // fsync all files, before data that a replay would need is deleted
 	Base   uint64
 	Effect *database.Effect
-	// Parts precede Effect. Without one they are only written ahead, and with Synced they are discarded.
-	Parts pages.Parts
-	Was   uint64 // if set, the database is rolled back to the command with this index
+	Was    uint64 // if set, the database is rolled back to the command with this index
 }

@@ -9,27 +9,20 @@ import (
 // WithTimeout returns a context with a deadline, for callers that poll Err. Its Done channel is the
 // parent's.
 func WithTimeout(parent context.Context, timeout time.Duration) context.Context {
-	return WithExtension(parent, timeout, func() time.Duration { return 0 })
-}
-
-// WithExtension is like [WithTimeout] for a deadline that is postponed by the current result of extra.
-func WithExtension(parent context.Context, timeout time.Duration, extra func() time.Duration) context.Context {
-	return polledContext{parent, time.Now().Add(timeout), extra}
+	return polledContext{parent, time.Now().Add(timeout)}
 }
 
 type polledContext struct {
 	context.Context
 	until time.Time
-	extra func() time.Duration
 }
 
 // Deadline implements [context.Context].
 func (t polledContext) Deadline() (time.Time, bool) {
-	own := t.until.Add(t.extra())
-	if until, ok := t.Context.Deadline(); ok && until.Before(own) {
+	if until, ok := t.Context.Deadline(); ok && until.Before(t.until) {
 		return until, true
 	}
-	return own, true
+	return t.until, true
 }
 
 // Err implements [context.Context].
@@ -37,7 +30,7 @@ func (t polledContext) Err() error {
 	if err := t.Context.Err(); err != nil {
 		return err
 	}
-	if late := time.Since(t.until); late > 0 && late > t.extra() {
+	if time.Now().After(t.until) {
 		return context.DeadlineExceeded
 	}
 	return nil
