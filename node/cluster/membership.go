@@ -213,6 +213,9 @@ func (m *Membership) Run(ctx context.Context) {
 	for {
 		select {
 		case <-ctx.Done():
+			if err := m.recordFirstPeers(ctx); err != nil {
+				m.Log.Warn("cannot save the list of peers", "error", err)
+			}
 			return
 		case <-tick.C:
 		}
@@ -222,6 +225,20 @@ func (m *Membership) Run(ctx context.Context) {
 		}
 		tick.Reset(wait)
 	}
+}
+
+// recordFirstPeers saves the members that have joined a single node since the last round. Without
+// them, the offline commands would take the stopped node for the only one.
+func (m *Membership) recordFirstPeers(ctx context.Context) error {
+	peers, err := m.Dir.Peers()
+	if err != nil || len(peers) > 0 || m.Raft.Single() {
+		return err
+	}
+	members, err := m.Raft.Members(ctx) // this node's own view, once ctx has ended
+	if err != nil {
+		return err
+	}
+	return m.Dir.WritePeers(members, m.ID())
 }
 
 // SettleOnce performs one round of Run, and reports whether no work remains.
