@@ -17,8 +17,8 @@ import (
 // statTimeout bounds the wait for a network file system.
 const statTimeout = 2 * time.Second
 
-func finding(status health.Status, found health.Phrase, advice string, args ...any) *health.Finding {
-	return &health.Finding{Check: health.Say("backups"), Status: status, Found: found, Advice: health.Say(advice, args...)}
+func finding(status health.Status, found, advice health.Phrase) *health.Finding {
+	return &health.Finding{Check: health.Say("backups"), Status: status, Found: found, Advice: advice}
 }
 
 // judgeRivals reports a second writer, or returns nil.
@@ -31,7 +31,7 @@ func judgeRivals(status Status) *health.Finding {
 		if where != status.Schedule.Where {
 			command += " " + where
 		}
-		return finding(health.Fail, health.Say("backup-rival", where), "backup-rival-advice", command)
+		return finding(health.Fail, health.Say("backup-rival", where), health.Say("backup-rival-advice", command))
 	}
 	return nil
 }
@@ -53,22 +53,22 @@ func (s *Scheduler) judgeRestorable(ctx context.Context, status Status) (worst *
 }
 
 func judgeDamage(status Status, where string) *health.Finding {
-	d, advice := status.damageAt(where), "backup-repair-advice"
+	d, advice := status.damageAt(where), health.Say("backup-repair-advice", where)
 	if d.Lasting {
-		advice = "backup-unmarked-advice"
+		advice = health.Say("backup-unmarked-advice", where)
 	}
 	switch {
 	case d.Fatal:
-		return finding(health.Fail, health.Say("backup-unrestorable", where, d.Problem), advice, where)
+		return finding(health.Fail, health.Say("backup-unrestorable", where, d.Problem), advice)
 	case d.Problem != "":
-		return finding(health.Warn, health.Say("backup-damaged", where, d.Problem), advice, where)
+		return finding(health.Warn, health.Say("backup-damaged", where, d.Problem), advice)
 	}
 	return nil
 }
 
 func judgeIncomplete(status Status) *health.Finding {
 	if err := status.incomplete.Incomplete(); err != nil {
-		return finding(health.Fail, health.Say("backup-incomplete", err), "backup-incomplete-advice")
+		return finding(health.Fail, health.Say("backup-incomplete", err), health.Say("backup-incomplete-advice"))
 	}
 	return nil
 }
@@ -78,9 +78,9 @@ func judgeDrills(status Status, now time.Time) *health.Finding {
 	idle := min(now.Sub(drills.Since), now.Sub(last.At))
 	switch {
 	case last.Error != "":
-		return finding(health.Fail, health.Say("backup-drill-failed", last.Error), "backup-drill-advice")
+		return finding(health.Fail, health.Say("backup-drill-failed", last.Error), health.Say("backup-drill-advice"))
 	case drills.Every > 0 && status.Schedule.Where != "" && idle > 2*time.Duration(drills.Every):
-		return finding(health.Warn, health.Say("backup-drill-late", drills.Node), "backup-drill-advice")
+		return finding(health.Warn, health.Say("backup-drill-late", drills.Node), health.Say("backup-drill-advice"))
 	}
 	return nil
 }
@@ -90,15 +90,15 @@ func (s *Scheduler) judgeCoverage(ctx context.Context, status Status) *health.Fi
 	last := cmp.Or(status.Placed.Backup.Lineage, status.Last.Backup.Lineage)
 	switch held := s.Gate.Check(work.External); {
 	case held != nil && status.Schedule.Where != "":
-		return finding(health.Warn, health.Say("backup-held", held), "see-backups")
+		return finding(health.Warn, health.Say("backup-held", held), health.Say("see-backups"))
 	case status.unscheduled != "" && status.Schedule.Where == "":
-		return finding(health.Warn, health.Say("backup-unscheduled", status.unscheduled), "backup-advice")
+		return finding(health.Warn, health.Say("backup-unscheduled", status.unscheduled), health.Say("backup-advice"))
 	case last != "" && last != status.History:
-		return finding(health.Warn, health.Say("backup-other-history"), "backup-advice")
+		return finding(health.Warn, health.Say("backup-other-history"), health.Say("backup-advice"))
 	case status.Checked.Error != "" && status.Schedule.Where != "":
-		return finding(health.Warn, health.Say("backup-unchecked", status.Checked.Error), "see-backups")
+		return finding(health.Warn, health.Say("backup-unchecked", status.Checked.Error), health.Say("see-backups"))
 	case status.Schedule.Where == "" && s.hasVanished(ctx, status.Last):
-		return finding(health.Warn, health.Say("backup-vanished", status.Last.Where), "backup-advice")
+		return finding(health.Warn, health.Say("backup-vanished", status.Last.Where), health.Say("backup-advice"))
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (s *Scheduler) judgeEarlier(ctx context.Context) []health.Finding {
 	}
 	damaged := status.Checked.Found.Damaged
 	f := finding(health.Warn, health.Say("backup-earlier-damaged", len(damaged), damaged[len(damaged)-1]),
-		"backup-earlier-advice", status.watched())
+		health.Say("backup-earlier-advice", status.watched()))
 	f.Check = health.Say("backup-earlier")
 	return []health.Finding{*f}
 }

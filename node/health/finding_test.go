@@ -30,7 +30,11 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 		"finding.dkim-next":    true,
 		"finding.dkim-retired": true,
 	}
-	files, _ := filepath.Glob("../*/*.go")
+	var files []string
+	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part"} {
+		found, _ := filepath.Glob(folders + "/*.go")
+		files = append(files, found...)
+	}
 	for _, name := range files {
 		file, err := parser.ParseFile(gotoken.NewFileSet(), name, nil, 0)
 		if err != nil {

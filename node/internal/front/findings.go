@@ -18,9 +18,9 @@ const (
 // Findings reports on the balancers. isDevice reports whether an address may send without a login.
 func (f *Front) Findings(isDevice func(netip.Addr) bool) []health.Finding {
 	var findings []health.Finding
-	add := func(status health.Status, code string, args ...any) {
+	add := func(status health.Status, found, advice health.Phrase) {
 		findings = append(findings, health.Finding{Check: health.Say("balancer"), Status: status,
-			Found: health.Say(code, args...), Advice: health.Say(code + "-advice")})
+			Found: found, Advice: advice})
 	}
 	f.mu.Lock()
 	suspect, checks := f.suspect()
@@ -28,16 +28,20 @@ func (f *Front) Findings(isDevice func(netip.Addr) bool) []health.Finding {
 	f.mu.Unlock()
 
 	if checks && isDevice(suspect) {
-		add(health.Fail, "balancer-relays", suspect.String())
+		add(health.Fail, health.Say("balancer-relays", suspect.String()),
+			health.Say("balancer-relays-advice"))
 	} else if suspect.IsValid() {
-		add(health.Warn, "balancer-hides", suspect.String())
+		add(health.Warn, health.Say("balancer-hides", suspect.String()),
+			health.Say("balancer-hides-advice"))
 	}
 	if time.Since(refused.at) < refusalMemory {
-		add(health.Warn, "balancer-no-header", refused.from.String(), refused.listener)
+		add(health.Warn, health.Say("balancer-no-header", refused.from.String(), refused.listener),
+			health.Say("balancer-no-header-advice"))
 	}
 	for _, network := range f.balancers {
 		if network.Bits() == 0 {
-			add(health.Warn, "balancer-anyone", network.String())
+			add(health.Warn, health.Say("balancer-anyone", network.String()),
+				health.Say("balancer-anyone-advice"))
 		}
 	}
 	if len(findings) == 0 && len(f.balancers) > 0 {
