@@ -150,6 +150,9 @@ func TestTrialContactsNobody(t *testing.T) {
 	at := useEveryFeature(t, original, s3)
 	original.Stop()
 
+	n := beside(t)
+	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
+	// The restore command marks its backup against pruning. The server writes nothing.
 	var writes atomic.Int64
 	s3.Inject(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -157,8 +160,6 @@ func TestTrialContactsNobody(t *testing.T) {
 		}
 		server.ServeHTTP(w, r)
 	})
-	n := beside(t)
-	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "26h"}.Folder(t) + "/clock"} // all jobs are due
 	n.Flags = slices.Concat(n.Flags, harness.AllowLoopback, []string{"--resolver", at["dns"]})
 	ports := startTraced(t, n)
