@@ -33,7 +33,7 @@ type Share struct {
 	After string // begin after this hash
 }
 
-// requestBytes is what a request counts for in a share, which thus bounds their number too.
+// requestBytes is charged to a share for each request, which bounds their number too.
 const requestBytes = 16 << 10
 
 // choose returns the items of the share, and the cursor after them. Their order is that of their

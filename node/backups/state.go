@@ -72,7 +72,7 @@ type (
 		Checked  uint64          `json:"checked,omitempty"`  // the log index of Base
 		Checksum bool            `json:"checksum,omitempty"` // compute it at any cost
 	}
-	// streamCheck is what the node has found in the state that it streams.
+	// streamCheck holds the node's findings on the state that it streams.
 	streamCheck struct {
 		Checksum     string   `json:"checksum,omitempty"`
 		Schema       int      `json:"schema,omitempty"`

@@ -33,7 +33,7 @@ type MailboxEdit struct {
 	path string // of the mailbox to create
 }
 
-// mailboxSteps is what the change of a mailbox counts towards [maxSteps].
+// mailboxSteps is charged against [maxSteps] for each change of a mailbox.
 const mailboxSteps = 4
 
 // EditMailboxes applies edits in order, each atomically and many to a command.
