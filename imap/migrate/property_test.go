@@ -45,7 +45,7 @@ type generated struct {
 	dropped bool // one in good has a keyword that cannot be kept
 }
 
-const largest, longKeyword = 1000, 200
+const largest, longKeyword = 1000, storage.MaxKeyword + 1
 
 func generate(r *rand.Rand, delimiter string, failures ...string) (g generated) {
 	g.folders = map[string][]oldMessage{}

@@ -21,7 +21,7 @@ const (
 	maxVariables     = 255
 	maxVariableBytes = 16 << 10 // a longer value is truncated (RFC 5229 section 6)
 	maxFlags         = 32
-	maxFlagBytes     = 128
+	maxFlagBytes     = 255
 	maxRegexSize     = 50_000  // instructions of all regular expressions in a script
 	maxBodyBytes     = 1 << 20 // the body test sees no more
 	maxAddedBytes    = 16 << 10

@@ -131,6 +131,7 @@ var outcomes = [][2]string{
 	{``, `[keep]`},
 	{`redirect "Jo <jo@b.example>";`, `[redirect "jo@b.example"]`},
 	{`fileinto :copy "a"; fileinto :copy "a"; addflag "x (y)";`, `[fileinto "a" keep with flags x]`},
+	{`addflag "` + strings.Repeat("k", 255) + `";`, `[keep with flags ` + strings.Repeat("k", 255) + `]`},
 	{"reject text: # why\n..no\n.\n;", `[reject ".no"]`},
 	{`notify "mailto:a+b@c.example?cc=d@e.example";`, `[notify "a+b@c.example" notify "d@e.example" keep]`},
 	{`if header :comparator "i;unicode-casemap" :matches "subject" "[*] GRÜ* *" { fileinto "${2}/${3}"; }`,
