@@ -185,6 +185,7 @@ func (r *request) admit(account int64) (done func(), err error) {
 	const shortestElement, elementBytes = 4, 200
 	elements := min(size/shortestElement, maxElements)
 	r.ctx, done, err = r.cfg.Memory.Admit(r.ctx, account, memory.Base+3*size+elements*elementBytes)
+	r.w.ResponseWriter = memory.Response(r.ctx, r.w.ResponseWriter)
 	return done, err
 }
 

@@ -65,6 +65,14 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 	gauge("trivet_imap_sessions", "Open IMAP sessions.", sessionGauge(n.imap.Load))
 	gauge("trivet_pop3_sessions", "Open POP3 sessions.", sessionGauge(n.pop3.Load))
 	gauge("trivet_sieve_sessions", "Open ManageSieve sessions.", sessionGauge(n.manageSieve.Load))
+	gauge("trivet_request_memory_bytes", "Part of request-memory that is reserved.", func() float64 {
+		bytes, _ := n.Memory.Usage()
+		return float64(bytes)
+	})
+	gauge("trivet_request_memory_waiting", "Requests that wait for memory.", func() float64 {
+		_, waiting := n.Memory.Usage()
+		return float64(waiting)
+	})
 	for state, count := range queueGauges() {
 		gauge("trivet_queue_"+state,
 			"Queued remote recipients in the category "+state+".",

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/textproto"
+	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -144,8 +145,15 @@ func heavyLoads(mb int) []heavyLoad {
 	}
 }
 
+// mixed returns a load that takes its requests from all loads in turn.
+func mixed(loads []heavyLoad) heavyLoad {
+	var next atomic.Int32
+	return heavyLoad{send: func(u *heavyUser) error { return loads[int(next.Add(1))%len(loads)].send(u) }}
+}
+
 // TestHeaviestRequests lets four accounts send the heaviest requests of each kind while a fifth receives
-// and reads mail. A long run has the real sizes and the default budget, and allows 1 GiB.
+// and reads mail. A long run has the real sizes and the default budget, and the kernel refuses the node
+// more than 1 GiB.
 func TestHeaviestRequests(t *testing.T) {
 	t.Parallel()
 	mb, limit, flags := 1_000_000, int64(1<<30), []string(nil)
@@ -153,6 +161,9 @@ func TestHeaviestRequests(t *testing.T) {
 		mb, limit, flags = 20_000, 384<<20, []string{"--request-memory", "48MiB"}
 	}
 	n := memoryNode(t, flags, "a", "b", "c", "d", "light", "sink")
+	if need.IsLong() {
+		n.Must(exec.Command("prlimit", fmt.Sprint("--pid=", n.Process.Process.Pid), fmt.Sprint("--data=", limit)).Run())
+	}
 	var users []*heavyUser
 	for _, name := range []string{"a", "b", "c", "d"} {
 		u := newHeavyUser(n, name)
@@ -173,6 +184,9 @@ func TestHeaviestRequests(t *testing.T) {
 	for _, load := range heavyLoads(mb) {
 		measure(load.name, func(t *testing.T) { load.run(t, users) })
 	}
+	if need.IsLong() {
+		measure("mixed", func(t *testing.T) { mixed(heavyLoads(mb)).run(t, users) })
+	}
 	called := addWebHooks(n, users)
 	measure("hooks", func(t *testing.T) {
 		raw := "From: " + harness.Stranger + "\r\nContent-Type: text/html\r\n\r\n" + filled("<p>"+filled("word ", 900)+"\r\n", 49*mb)
@@ -186,22 +200,24 @@ func TestHeaviestRequests(t *testing.T) {
 	})
 }
 
-// run sends the requests. Some may be refused, but not all.
+// run sends the requests. Some may be refused, but not all of an account.
 func (l heavyLoad) run(t *testing.T, users []*heavyUser) {
 	var all sync.WaitGroup
-	var served atomic.Int32
+	served := make([]atomic.Int32, len(users))
 	for i := range len(users) * jmap.MaxConcurrentRequests {
 		all.Go(func() {
 			if err := l.send(users[i%len(users)]); err == nil {
-				served.Add(1)
+				served[i%len(users)].Add(1)
 			} else if err != errBusy {
 				t.Error(err)
 			}
 		})
 	}
 	all.Wait()
-	if served.Load() == 0 {
-		t.Error("no request was served")
+	for i, u := range users {
+		if served[i].Load() == 0 {
+			t.Errorf("no request of %s was served", u.address)
+		}
 	}
 }
 
@@ -277,6 +293,7 @@ func TestProtocolsShareOneBudget(t *testing.T) {
 		})
 		n.Must(errors.Join(request.send(bob), request.send(bob)))
 	}
+	n.Wait("five waiting requests", func() bool { return n.Metric("trivet_request_memory_waiting") == 5 })
 	freed.Store(true)
 	upload.Close()
 	all.Wait()

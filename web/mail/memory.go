@@ -32,7 +32,7 @@ func (m *backend) withinBudget(w http.ResponseWriter, r *http.Request, v *web.Vi
 	defer done()
 	admitted := r.WithContext(ctx)
 	defer func() { r.MultipartForm = admitted.MultipartForm }() // the shell removes its files
-	return h(w, admitted, v)
+	return h(memory.Response(ctx, w), admitted, v)
 }
 
 // reserveForParts reserves the highest cost of the parts of a message, which are read one at a time.

@@ -8,6 +8,7 @@
 //   - Accounts that wait take turns.
 //   - One request at a time may overdraw the budget. So a request that needs more than a quarter
 //     still runs, and requests that hold memory and need more cannot deadlock.
+//   - A slow client cannot keep that place from other accounts; see [Sending].
 //
 // Requests therefore use at most the budget plus what the largest of them needs.
 package memory
@@ -51,6 +52,19 @@ func New(size int64) *Budget {
 	return &Budget{size: size, accounts: map[int64]*account{}}
 }
 
+// Usage returns the bytes that requests hold, without an overdraft, and the number of those that wait.
+func (b *Budget) Usage() (bytes int64, waiting int) {
+	if b == nil {
+		return 0, 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, a := range b.turns {
+		waiting += len(a.waiting)
+	}
+	return b.used, waiting
+}
+
 // share returns the most that one account gets.
 func (b *Budget) share() int64 { return b.size / 4 }
 
@@ -60,6 +74,10 @@ func (b *Budget) little() int64 { return b.size / 32 }
 // dispatch grants all demands that can be met.
 func (b *Budget) dispatch() {
 	for d := b.grantNext(); d != nil; d = b.grantNext() {
+		a := d.request.account
+		if d == a.waiting[0] { // a small demand that passes an older one does not cost that its turn
+			b.endTurn(a)
+		}
 		b.dequeue(d)
 		close(d.granted)
 	}
@@ -97,10 +115,16 @@ func (b *Budget) enqueue(d *demand) {
 	a.waiting = append(a.waiting, d)
 }
 
-// dequeue removes a demand, and ends its account's turn.
 func (b *Budget) dequeue(d *demand) {
 	a := d.request.account
 	a.waiting = slices.DeleteFunc(a.waiting, func(other *demand) bool { return other == d })
+	if len(a.waiting) == 0 {
+		b.endTurn(a)
+	}
+}
+
+// endTurn moves an account behind the others that wait, or removes it if it has no demand.
+func (b *Budget) endTurn(a *account) {
 	b.turns = slices.DeleteFunc(b.turns, func(other *account) bool { return other == a })
 	if len(a.waiting) > 0 {
 		b.turns = append(b.turns, a)

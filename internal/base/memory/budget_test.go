@@ -102,6 +102,25 @@ func TestOneRequestOverdraws(t *testing.T) {
 	})
 }
 
+// TestTurnsToOverdraw checks that an account does not overdraw twice while others wait, and keeps its
+// turn when its small requests are served.
+func TestTurnsToOverdraw(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(size)
+		oversized := func(account int64) *client { return admit(t, b, account, 1).runs(t).reserve(1000) }
+		first := oversized(1)
+		last := oversized(1)
+		second := oversized(2)
+		third := oversized(3)
+		admit(t, b, 2, 1).runs(t).done()
+		for _, c := range []*client{first, second, third, last} {
+			c.runs(t)
+			time.Sleep(20 * time.Second)
+			c.done()
+		}
+	})
+}
+
 func TestWaitingEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := New(size)

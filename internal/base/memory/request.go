@@ -11,9 +11,12 @@ import (
 // Base is the estimate in bytes for an ordinary request, with its buffers and its compressor.
 const Base = 1 << 20
 
+// MaxWait limits the wait of [Reserve]. It lets several accounts overdraw the budget in turn.
+const MaxWait = 90 * time.Second
+
 const (
-	maxWait    = 25 * time.Second // less than the time for reading an HTTP request
-	maxWaiting = 256              // requests of an account, from which no further one is admitted
+	maxAdmission = 25 * time.Second // less than the time for reading an HTTP request
+	maxWaiting   = 256              // requests of an account, from which no further one is admitted
 )
 
 // ErrBusy means that a request has not got its memory in time.
@@ -31,6 +34,7 @@ type request struct {
 	budget  *Budget
 	account *account
 	ended   bool
+	stalled time.Duration // in writes to its client, during the current overdraft
 }
 
 type contextKey struct{}
@@ -53,7 +57,7 @@ func (b *Budget) Admit(ctx context.Context, accountID, n int64) (_ context.Conte
 	a.requests++
 	b.accounts[accountID] = a
 	r := &request{budget: b, account: a}
-	if err := b.await(ctx, &demand{request: r, bytes: min(n, b.share())}); err != nil {
+	if err := b.await(ctx, &demand{request: r, bytes: min(n, b.share())}, maxAdmission); err != nil {
 		r.end(accountID)
 		return ctx, nil, err
 	}
@@ -77,7 +81,7 @@ func Reserve(ctx context.Context, n int64) error {
 	if r.overdraws || r.ended {
 		return nil
 	}
-	return r.budget.await(ctx, &demand{request: r, bytes: n, mayOverdraw: true})
+	return r.budget.await(ctx, &demand{request: r, bytes: n, mayOverdraw: true}, MaxWait)
 }
 
 // Scope returns a function that frees whatever the request of ctx reserves from now on. The function
@@ -98,7 +102,7 @@ func Scope(ctx context.Context) (free func()) {
 }
 
 // await waits until a demand is granted. It releases the mutex meanwhile.
-func (b *Budget) await(ctx context.Context, d *demand) error {
+func (b *Budget) await(ctx context.Context, d *demand, limit time.Duration) error {
 	d.granted = make(chan struct{})
 	b.enqueue(d)
 	b.dispatch()
@@ -109,7 +113,7 @@ func (b *Budget) await(ctx context.Context, d *demand) error {
 	select {
 	case <-d.granted:
 	case <-ctx.Done():
-	case <-time.After(maxWait):
+	case <-time.After(limit):
 	}
 	b.mu.Lock()
 	if !d.waits() {
@@ -136,7 +140,9 @@ func (r *request) shrink(to holding) {
 	r.add(min(to.bytes-r.bytes, 0))
 	if r.overdraws && !to.overdraws {
 		r.overdraws = false
+		r.stalled = 0
 		r.budget.overdrawn = false
+		r.budget.endTurn(r.account)
 	}
 	r.budget.dispatch()
 }

@@ -40,7 +40,7 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request, u *User) error
 	defer release()
 	size := memory.BodySize(r, MaxSizeRequest)
 	err = u.Receive(r.Context(), r.Body, size, func(ctx context.Context, body []byte) error {
-		return s.Execute(ctx, u, body, nil, responseBody{ctx, w})
+		return s.Execute(ctx, u, body, nil, responseBody{ctx, memory.Response(ctx, w)})
 	})
 	if errors.Is(err, ErrBrokenOff) {
 		panic(http.ErrAbortHandler)

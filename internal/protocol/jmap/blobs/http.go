@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
 	"trivet/storage/engine"
@@ -73,6 +74,7 @@ func (s *Service) serveDownload(w http.ResponseWriter, r *http.Request, u *jmap.
 		return err
 	}
 	defer done()
+	w = memory.Response(ctx, w)
 	b, err := s.view(ctx, u, account).open(r.PathValue("blobId"))
 	if errors.Is(err, email.ErrNoBlob) {
 		return jmap.HTTPError(http.StatusNotFound, "there is no such blob in this account")

@@ -180,6 +180,7 @@ type outgoing struct {
 
 func (m *outgoing) Write(p []byte) (_ int, err error) {
 	defer time.AfterFunc(writeTimeout, m.cancel).Stop()
+	defer memory.Sending(m.ctx, m.cancel)()
 	if m.frames == nil {
 		if m.frames, err = m.conn.Writer(m.ctx, websocket.MessageText); err != nil {
 			return 0, err
