@@ -79,6 +79,14 @@ func (e Envelope) addTo(r *submit.Request, now time.Time) (release time.Time, _ 
 	return release, err
 }
 
+// SendAt returns the time at which a message leaves if it is submitted now with a valid envelope.
+func (e Envelope) SendAt(now time.Time) time.Time {
+	if release, _ := e.addTo(&submit.Request{}, now); release.After(now) {
+		return release
+	}
+	return now
+}
+
 // releaseTime returns the zero time for an invalid value.
 func releaseTime(name, value string, now time.Time) (t time.Time) {
 	if name == "HOLDUNTIL" {

@@ -112,7 +112,8 @@ func (b create) Carries() []engine.Record { return b.Batch.Carries() }
 
 // Create stores a final record with its deliveries, or a pending one with a hold, and returns its id.
 // If the record repeats an [Store.Earlier] one, Create only returns the id of that one. It fails with
-// [ErrStateMismatch] if the guard's state has passed.
+// [ErrStateMismatch] if the guard's state has passed, and with KindExists if another record has taken
+// the place that [Origin.Replaces] names.
 func (s *Store) Create(ctx context.Context, r Record, g Guard, all []queue.Delivery) (trace string, _ error) {
 	if !s.KeepsOrigins() {
 		r.Origin = nil
@@ -136,6 +137,9 @@ func applyCreate(t *engine.Tx, b create) (any, error) {
 	earlier, err := findEarlier(t.DB, r, b.Guard, t.At)
 	if earlier != "" || err != nil {
 		return earlier, err
+	}
+	if err := refuseSecondReplacement(t, r); err != nil {
+		return nil, err
 	}
 	err = addOrigin(t, r)
 	for i := 0; i < len(r.Recipients) && err == nil; i++ {

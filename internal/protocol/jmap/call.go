@@ -111,6 +111,16 @@ func (c *Call) Ahead(method, text string) bool {
 	})
 }
 
+// Later returns the arguments of the later calls of a method, with their references unresolved.
+func (c *Call) Later(method string) (arguments []json.RawMessage) {
+	for _, call := range c.request.calls[c.request.position+1:] {
+		if call.name == method {
+			arguments = append(arguments, call.arguments)
+		}
+	}
+	return arguments
+}
+
 // Shared returns the variable of type T that the calls of a request share.
 func Shared[T any](c *Call) *T {
 	var key *T

@@ -12,6 +12,7 @@ import (
 	"trivet/internal/base/memory"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/objectid"
+	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
 	"trivet/storage"
@@ -49,7 +50,9 @@ func (w writer) createAll(ctx context.Context, objects map[string]jmap.Object, c
 
 // earlier returns the email that the same request has created and submitted before, or nil.
 func (w writer) earlier(ctx context.Context, creationID string) (*emails.Email, error) {
-	id, err := w.service.Store.Submissions.EarlierEmail(ctx, w.User.Account.ID, w.CreationKey(creationID))
+	key := w.CreationKey(creationID)
+	origin := submissions.Origin{EmailCreation: key, Unnamed: jmap.Shared[email.Unnamed](w.Call).Has(key)}
+	id, err := w.service.Store.Submissions.EarlierEmail(ctx, w.User.Account.ID, origin)
 	return w.editor.View.Email(id), err
 }
 

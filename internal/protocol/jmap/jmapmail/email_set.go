@@ -13,6 +13,9 @@ import (
 )
 
 func setEmails(ctx context.Context, c call, args *jmap.SetArgs) (any, error) {
+	for name, object := range args.Create {
+		jmap.Shared[email.Unnamed](c.Call).Note(c.CreationKey(name), object)
+	}
 	return c.writeEmails(ctx, args.IfInState, func(w writer) {
 		s := &saver{writer: w, args: args, kept: map[int64]bool{}}
 		if s.createAll(ctx, args.Create, s.create) {

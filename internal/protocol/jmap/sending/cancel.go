@@ -3,87 +3,64 @@ package sending
 import (
 	"cmp"
 	"errors"
-	"slices"
-	"strconv"
-	"strings"
 
-	"trivet/internal/mail"
 	"trivet/internal/mail/later"
 	"trivet/internal/mail/submissions"
 	"trivet/internal/protocol/jmap"
 )
 
-var errNotCanceled = jmap.Errorf("forbiddenToSend",
-	"the earlier submission could not be canceled, so this one might send the message twice; "+
-		"to send it anyway, submit it by itself")
-
-// notCanceled records the submissions that a request has failed to cancel.
-type notCanceled struct {
-	recipients map[string]bool // in lower case; without those that have failed
-	unknown    bool            // one has left no record of its recipients
+// updated is the outcome of an update.
+type updated struct {
+	before  jmap.Record
+	changed jmap.Record // nil unless a stored record has changed
+	err     error
 }
 
-// add records a submission, which is nil if it was not found.
-func (n *notCanceled) add(r jmap.Record) {
-	statuses, known := r["deliveryStatus"].(jmap.Record)
-	n.unknown = n.unknown || !known
-	if n.recipients == nil {
-		n.recipients = map[string]bool{}
+// update applies a patch, which can only cancel, unless [setter.cancelAhead] has done so.
+func (w *setter) update(id string, patch jmap.Object) (jmap.Record, error) {
+	u, done := w.rescheduling.early[id]
+	if !done || !cancels(patch) {
+		u = w.apply(id, patch)
 	}
-	for address, status := range statuses {
-		if status.(jmap.Record)["delivered"] != "no" {
-			n.recipients[strings.ToLower(address)] = true
+	if u.err != nil {
+		return nil, u.err
+	}
+	if u.changed != nil {
+		w.changes++
+	}
+	w.emails[id] = u.before["emailId"].(string)
+	return u.changed, nil
+}
+
+// apply applies a patch, and records what it means for the request's submissions.
+func (w *setter) apply(id string, patch jmap.Object) (u updated) {
+	u.before, u.err = w.find(id)
+	if u.err == nil {
+		u.changed, u.err = w.patch(id, u.before, patch)
+	}
+	if cancels(patch) {
+		delete(w.rescheduling.ahead, id)
+		if u.err == nil {
+			u.err = w.noteCanceled(id)
 		}
 	}
-}
-
-// reaches reports whether one of the submissions may reach a recipient of an envelope.
-func (n *notCanceled) reaches(e mail.Envelope) bool {
-	return n.unknown ||
-		slices.ContainsFunc(e.To, func(to mail.EnvelopeAddress) bool { return n.recipients[strings.ToLower(to.Address)] })
-}
-
-// aboutToCancel reports whether a submission waits and a later call is going to cancel it. Then it
-// cannot stand for an equal one.
-func (w *setter) aboutToCancel(id string) bool {
-	const method = "EmailSubmission/set"
-	if !w.call.Ahead(method, strconv.Quote(id)) || !w.call.Ahead(method, strconv.Quote(submissions.Canceled)) {
-		return false
+	if u.err != nil && patch["undoStatus"] != nil {
+		w.rescheduling.notCanceled.add(u.before)
 	}
-	r, _ := w.find(id) // without it, the later call fails too
-	return r["undoStatus"] == submissions.Pending
-}
-
-// update applies a patch, which can only cancel.
-func (w *setter) update(id string, patch jmap.Object) (changed jmap.Record, _ error) {
-	r, err := w.find(id)
-	if err == nil {
-		changed, err = w.patch(id, r, patch)
-	}
-	if err != nil && patch["undoStatus"] != nil {
-		jmap.Shared[notCanceled](w.call).add(r)
-	}
-	return changed, err
+	return u
 }
 
 func (w *setter) patch(id string, r jmap.Record, patch jmap.Object) (jmap.Record, error) {
 	var status string
 	changed, err := jmap.Patch(r, patch)
 	switch err = cmp.Or(err, changed.Decode(jmap.Record{"undoStatus": &status})); {
-	case err != nil:
+	case err != nil || len(changed) == 0:
 		return nil, err
-	case len(changed) == 0:
-		w.emails[id] = r["emailId"].(string)
-		return nil, nil
 	case status != submissions.Canceled:
 		return nil, jmap.InvalidProperties(`undoStatus can only be set to "canceled"`, "undoStatus")
 	}
-	if err := w.cancel(id); err != nil {
+	if err := w.cancel(id); err != nil || isForeign(r) {
 		return nil, err
-	}
-	if isForeign(r) {
-		w.emails[id] = r["emailId"].(string)
-		return nil, nil
 	}
 	r, err = w.written(id)
 	return jmap.Record{"deliveryStatus": r["deliveryStatus"]}, err
@@ -94,8 +71,25 @@ func (w *setter) cancel(id string) error {
 	if !errors.Is(err, later.ErrNotWaiting) {
 		return err
 	}
-	if r, _ := w.find(id); r["undoStatus"] == submissions.Canceled { // by the same request at another node
+	if r, _ := w.find(id); r["undoStatus"] == submissions.Canceled { // by another request
 		return nil
 	}
 	return jmap.Errorf("cannotUnsend", "the message is no longer waiting to be sent")
+}
+
+// noteCanceled lets the request's submissions replace a canceled one. If the request has none, it fails
+// for a message that has been rescheduled, because the client would take it for stopped.
+func (w *setter) noteCanceled(id string) error {
+	if r := w.rescheduling; r.submits {
+		at, err := w.Store.LastChange(w.ctx, w.call.Account, traceOf(id))
+		if at != 0 {
+			r.canceledAt = min(at, cmp.Or(r.canceledAt, at))
+		}
+		return err
+	}
+	trace, err := w.Store.Replacement(w.ctx, w.call.Account, traceOf(id))
+	if trace != "" {
+		return jmap.Errorf("cannotUnsend", "the message has been submitted again as %s; cancel that", idPrefix+trace)
+	}
+	return err
 }

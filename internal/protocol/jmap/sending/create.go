@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"trivet/format/recipient"
 	"trivet/internal/base/memory"
@@ -15,6 +16,7 @@ import (
 	"trivet/internal/mail/submit"
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/protocol/jmap/email"
+	"trivet/storage"
 	"trivet/storage/message"
 )
 
@@ -33,18 +35,42 @@ func (w *setter) create(creationID string, o jmap.Object) (jmap.Record, error) {
 	}
 	c.emailID = w.call.ID(c.emailID)
 	c.origin = submissions.Origin{Creation: w.call.CreationKey(creationID), EmailCreation: w.call.CreationKeyOf(c.emailID)}
-	// A repeated request is recognised first, because it may have destroyed its email.
-	trace, err := w.Store.Earlier(w.ctx, record{Submitter: w.call.Account, Origin: &c.origin},
-		submissions.Guard{NoRetry: true})
+	c.origin.Unnamed = jmap.Shared[email.Unnamed](w.call).Has(c.origin.EmailCreation)
+	trace, err := w.earlier(c) // first, because a repeated request may have destroyed its email
 	if trace == "" && err == nil {
 		trace, err = w.submit(c)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r, err := w.written(idPrefix + trace)
-	w.emails[idPrefix+trace] = c.emailID // a repeated request may have created another one
-	return r, err
+	w.rescheduling.submitted[c.emailID] = true
+	w.changes++
+	w.emails[idPrefix+trace] = c.emailID // not that of the record: a repeated request may have created another
+	return w.written(idPrefix + trace)
+}
+
+// promptRetry is the time within which the same request with an unnamed email is taken for a retry. It
+// ends before a job that runs every minute sends its next message.
+const promptRetry = 45 * time.Second
+
+// earlier returns the submission that the same request has made before, or "". It fails if the request
+// may as well be meant as a second message.
+func (w *setter) earlier(c creation) (trace string, _ error) {
+	trace, err := w.Store.Earlier(w.ctx, record{Submitter: w.call.Account, Origin: &c.origin},
+		submissions.Guard{NoRetry: true})
+	if trace == "" || !c.origin.Unnamed {
+		return trace, err
+	}
+	found, err := w.Store.Get(w.ctx, w.call.Account, trace)
+	if len(found) == 0 || err != nil {
+		return "", err
+	}
+	wanted := cmp.Or(c.envelope, &mail.Envelope{}).SendAt(w.Now())
+	if wanted.Sub(sendAt(found[0])) > promptRetry {
+		return "", &jmap.Error{Type: "alreadyExists", Extra: jmap.Record{"existingId": idPrefix + trace},
+			Description: "the same request has already submitted this message; to send another, give it a new messageId"}
+	}
+	return trace, nil
 }
 
 func (w *setter) submit(c creation) (trace string, _ error) {
@@ -69,11 +95,15 @@ func (w *setter) submit(c creation) (trace string, _ error) {
 		}
 	}
 	c.origin.MessageID = cmp.Or(msgid.Find(m.ParseEnvelope().MessageID)...)
+	w.cancelAhead()
+	if !w.rescheduling.submitted[c.emailID] { // otherwise this request has made the replacement itself
+		c.origin.Replaces = w.rescheduling.canceledAt
+	}
 	return w.send(m, mail.Sending{Identity: identities[n].Address, Envelope: *c.envelope, Origin: &c.origin, Guard: w.guard})
 }
 
 func (w *setter) send(m *mail.Content, how mail.Sending) (trace string, _ error) {
-	if jmap.Shared[notCanceled](w.call).reaches(how.Envelope) {
+	if w.rescheduling.notCanceled.reaches(how.Envelope) {
 		return "", errNotCanceled
 	}
 	if err := memory.Reserve(w.ctx, 2*m.Body.Size()); err != nil { // repairing long lines reads it all
@@ -82,9 +112,8 @@ func (w *setter) send(m *mail.Content, how mail.Sending) (trace string, _ error)
 	// An email that the request has created is new, even if a destroyed one had the same content.
 	how.Guard.NoRetry = how.Origin.EmailCreation != "" && w.Store.KeepsOrigins()
 	trace, err := w.user.Send(w.ctx, m, how)
-	if err == nil && w.aboutToCancel(idPrefix+trace) {
-		how.Guard.NoRetry = true
-		trace, err = w.user.Send(w.ctx, m, how)
+	if how.Origin.Replaces != 0 && storage.KindOf(err) == storage.KindExists {
+		return "", errRescheduled
 	}
 	if err != nil {
 		return "", w.setError(err, &how.Envelope)

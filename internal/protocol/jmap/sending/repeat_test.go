@@ -72,6 +72,39 @@ func TestRepeatedRequest(t *testing.T) {
 	}
 }
 
+// TestSameAlertTwice posts a request again after some time. Without a Message-ID or a date of its own,
+// the email may be meant as another one.
+func TestSameAlertTwice(t *testing.T) {
+	const (
+		refused = `{"notCreated":{"a":{"type":"alreadyExists","existingId":"{{a}}"}}}`
+		another = `{"created":{"a":{"id":"!{{a}}","emailId":"!{{first}}"}}}`
+	)
+	for _, c := range []struct {
+		header      string
+		hold        int
+		after, want string
+		messages    int
+	}{
+		{"", 0, "1m", refused, 1},
+		{`,"messageId":null`, 0, "5m", another, 2},
+		{"", 3600, "30s", created, 1},
+		{"", 3600, "30m", refused, 1},
+		{`,"header:Message-Id:asMessageIds":["a@x"]`, 0, "30m", created, 1},
+	} {
+		s := newSender(t)
+		post := func(want string) {
+			reply := s.Ann.Calls(`Email/set {"accountId":"{{ann}}","create":{"d":{"mailboxIds":{"{{drafts}}":true}`+c.header+`}}}`,
+				set(submitting("#d", c.hold)))
+			reply.Want(`["*",["*",` + want + `,"*"]]`)
+		}
+		post(`{"created":{"a":{"id":"{{a}}","emailId":"{{first}}"}}}`)
+		s.wait(c.after)
+		post(c.want)
+		s.wait("1h")
+		s.bobHas(c.messages)
+	}
+}
+
 func TestRepeatAtTheHourlyLimit(t *testing.T) {
 	s := newSender(t)
 	for i := range 10 {
@@ -98,6 +131,7 @@ func TestCancelAndResubmit(t *testing.T) {
 		"edited":       {set(canceling, submitting("{{edited}}", 0))},
 		"two calls":    {set(canceling), set(sooner)},
 		"cancel last":  {set(same), set(canceling)},
+		"change first": {set(sooner), set(canceling)},
 	} {
 		for _, delay := range []string{"1s", "61s"} {
 			t.Run(name+" after "+delay, func(t *testing.T) {
@@ -112,6 +146,34 @@ func TestCancelAndResubmit(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestTwoClientsReschedule(t *testing.T) {
+	const refused = `{"notCreated":{"a":{"type":"forbiddenToSend"}}}`
+	s := newSender(t)
+	s.AddDraft(s.Ann, "edited", "From: ann@example.org\r\nMessage-ID: <m@x>\r\n\r\nhello")
+	s.Ann.Call(set(submitting("{{m}}", 60))).Want(created)
+	for range 2 { // as if the first client's request had broken off after this step
+		s.Ann.Call(set(canceling)).Want(`{"notUpdated":null}`)
+	}
+	for range 2 {
+		s.Ann.Call(set(canceling, submitting("{{m}}", 120))).Want(`{"notUpdated":null,"created":{"a":{"id":"{{b}}"}}}`)
+	}
+	for range 2 { // while it waits, and after it has left
+		s.Ann.Call(set(canceling, submitting("{{m}}", 180))).Want(refused)
+		s.Ann.Call(set(canceling, submitting("{{edited}}", 0))).Want(refused)
+		s.Ann.Call(set(canceling)).Want(`{"notUpdated":{"{{a}}":{"type":"cannotUnsend"}}}`)
+		s.wait("5m")
+	}
+	s.bobHas(1)
+}
+
+func TestLaterCallReportsItsCancellation(t *testing.T) {
+	s := newSender(t)
+	s.Ann.Call(set(submitting("{{m}}", 60))).Want(created).Want(`{"newState":"{{state}}"}`)
+	s.Ann.Calls(set(submitting("{{m}}", 0), `"ifInState":"{{state}}"`), set(canceling, `"onSuccessDestroyEmail":["{{a}}"]`)).
+		Want(`[["*",{"notCreated":null,"updated":null,"oldState":null},"*"],
+			["*",{"updated":{"{{a}}":{"deliveryStatus":"*"}}},"*"], ["Email/set",{"destroyed":["{{m}}"]},"*"]]`)
 }
 
 func TestSameRequestAfterUndoSends(t *testing.T) {

@@ -25,6 +25,8 @@ type setter struct {
 	guard   submissions.Guard
 	changes int64             // that the call has made
 	emails  map[string]string // of the submissions that were created, updated or destroyed
+
+	rescheduling *rescheduling
 }
 
 func (s *Service) set(ctx context.Context, c *jmap.Call) (any, error) {
@@ -33,6 +35,7 @@ func (s *Service) set(ctx context.Context, c *jmap.Call) (any, error) {
 		return nil, err
 	}
 	w := &setter{Service: s, ctx: ctx, call: c, user: s.Mail.For(c.User.Account), emails: map[string]string{}}
+	w.rescheduling = reschedulingOf(c, &args.SetArgs)
 	if args.IfInState != nil {
 		w.guard.IfInState, _ = splitState(*args.IfInState)
 	}
@@ -100,13 +103,13 @@ func (w *setter) changeEmails(args *setArgs) error {
 
 func (w *setter) find(id string) (jmap.Record, error) { return w.load(w.ctx, w.call.Account, id) }
 
-// written counts a change, and returns the submission as it now is.
+// written returns a submission that the call has changed. From then on, ifInState no longer applies.
 func (w *setter) written(id string) (jmap.Record, error) {
 	r, err := w.find(id)
 	if err != nil {
 		return nil, jmap.Errorf("serverPartialFail", "the change was made but cannot be read; fetch the changes")
 	}
-	w.changes, w.emails[id], w.guard.IfInState = w.changes+1, r["emailId"].(string), ""
+	w.guard.IfInState = ""
 	return r, nil
 }
 
