@@ -93,6 +93,19 @@ func TestFailedSaveKeepsDraft(t *testing.T) {
 	e.refuses(`,"to":[{"email":"Bob <bob"}]`, "invalidProperties")
 }
 
+func TestSavingDraftByDestroyingFirst(t *testing.T) {
+	e := newEditor(t)
+	save := func(properties, want string) {
+		reply := e.Ann.Calls("Email/set {"+own+","+destroying+"}",
+			"Blob/upload {"+own+`,"create":{"b":{"data":[{"data:asText":"file"}]}}}`,
+			"Email/set {"+own+","+creating(properties)+"}")
+		reply.Want(`[["Email/set",{"destroyed":` + want + `},"*"],"*","*"]`)
+	}
+	save(`,"attachments":[{"blobId":"Ugone"}]`, "null")
+	save(`,"to":[{"email":"Bob <bob"}]`, "null")
+	save(`,"attachments":[{"blobId":"#b"}]`, `["{{old}}"]`)
+}
+
 // TestKeywordsKeepTheirCase takes spellings from another message, the webmail's labels and the client.
 func TestKeywordsKeepTheirCase(t *testing.T) {
 	e := newEditor(t)

@@ -2,10 +2,13 @@ package jmapmail
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
+	"strings"
 
+	"trivet/internal/base/memory"
 	"trivet/internal/mail/emails"
 	"trivet/internal/mail/objectid"
 	"trivet/internal/protocol/jmap"
@@ -28,13 +31,18 @@ type saver struct {
 type unsaved struct {
 	failed bool
 	equal  []int64 // the emails that were reported as existingId
+
+	checkedAhead bool // failed covers the invalid creations of later calls
 }
 
 var errUnsaved = jmap.Errorf("forbidden",
 	"the draft is kept because this request could not create its new version; see notCreated")
 
-// create is the creator of Email/set.
-func (s *saver) create(ctx context.Context, object jmap.Object) (_ *emails.Email, err error) {
+// blobFinder returns the blob with an id.
+type blobFinder func(ctx context.Context, id string) (email.Blob, error)
+
+// compose checks a client's object, and returns its message and its metadata.
+func (s *saver) compose(ctx context.Context, object jmap.Object, find blobFinder) (_ *email.Draft, n newEmail, err error) {
 	meta := jmap.Object{}
 	for _, name := range metadataProperties {
 		if value, given := object[name]; given {
@@ -42,12 +50,17 @@ func (s *saver) create(ctx context.Context, object jmap.Object) (_ *emails.Email
 			delete(object, name)
 		}
 	}
-	var n newEmail
 	if n.labels, err = s.decodeLabels(meta, n.labels, jmap.Record{"receivedAt": &n.received}); err != nil {
-		return nil, err
+		return nil, n, err
 	}
 	draft, err := email.Creation{Now: s.service.Now(), Address: s.User.Account.Address,
-		Blob: func(id string) (email.Blob, error) { return s.attach(ctx, id) }}.Compose(object)
+		Blob: func(id string) (email.Blob, error) { return find(ctx, id) }}.Compose(object)
+	return draft, n, err
+}
+
+// create is the creator of Email/set.
+func (s *saver) create(ctx context.Context, object jmap.Object) (*emails.Email, error) {
+	draft, n, err := s.compose(ctx, object, s.attach)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +146,15 @@ func (s *saver) toDestroy(ctx context.Context) (ids []string) {
 // prepareDestruction fails for a draft whose new version may be missing. It keeps the blobs that later
 // calls name.
 func (s *saver) prepareDestruction(ctx context.Context, content int64) error {
-	switch unsaved := jmap.Shared[unsaved](s.Call); {
-	case s.Implicit || !s.editor.View.IsDraft(content):
+	if s.Implicit || !s.editor.View.IsDraft(content) {
+		return nil
+	}
+	unsaved := jmap.Shared[unsaved](s.Call)
+	if !unsaved.failed && !unsaved.checkedAhead {
+		unsaved.checkedAhead = true
+		unsaved.failed = s.failsAhead(ctx)
+	}
+	switch {
 	case unsaved.failed || slices.Contains(unsaved.equal, content):
 		return errUnsaved
 	case s.Ahead("Email/set", `"`+email.BlobID(content)):
@@ -142,3 +162,30 @@ func (s *saver) prepareDestruction(ctx context.Context, content int64) error {
 	}
 	return nil
 }
+
+// failsAhead reports whether a later call has an invalid creation.
+func (s *saver) failsAhead(ctx context.Context) bool {
+	find := func(ctx context.Context, id string) (email.Blob, error) {
+		if strings.HasPrefix(s.ID(id), "#") { // a call in between may create it
+			return email.Blob{}, errNotYet
+		}
+		return s.blob(ctx, id)
+	}
+	free := memory.Scope(ctx)
+	for _, arguments := range s.Later("Email/set") {
+		var later jmap.SetArgs
+		if json.Unmarshal(arguments, &later) != nil || later.AccountID != s.args.AccountID {
+			continue
+		}
+		for _, object := range later.Create {
+			_, _, err := s.compose(ctx, object, find)
+			free()
+			if ctx.Err() != nil || err != nil && !errors.Is(err, errNotYet) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+var errNotYet = errors.New("the blob has not been created yet")
