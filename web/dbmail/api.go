@@ -15,6 +15,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/memory"
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/mail/later"
 	"trivet/storage"
@@ -30,7 +31,7 @@ const maxRequest = 16 << 20
 type api struct{ Config }
 
 func (a api) mount() {
-	a.Shell.Mount("POST /api/v1/mail", web.Access{Body: maxRequest, Time: 2 * time.Minute}, // it may wait for memory
+	a.Shell.Mount("POST /api/v1/mail", web.Access{Body: maxRequest, Time: memory.RequestTime},
 		a.handler(http.StatusAccepted, a.post))
 	a.Shell.Mount("GET /api/v1/mail/scheduled", web.Access{}, a.handler(http.StatusOK, a.listScheduled))
 	a.Shell.Mount("DELETE /api/v1/mail/{id}", web.Access{}, a.handler(http.StatusNoContent, a.cancel))

@@ -206,7 +206,7 @@ func (m *Room) mountTransfers() {
 	m.mount("POST /mail/compose", MaxUpload, UploadTime, m.composer.handleForm)
 	m.mount("POST /mail/share", MaxUpload, UploadTime, m.composer.receiveShare)
 	m.mount("POST /mail/recipients", 3*maxHeader, 0, m.composer.splitRecipients)
-	m.mount("POST /mail/tidy", MaxPaste, memory.MaxWait, m.composer.tidy)
+	m.mount("POST /mail/tidy", MaxPaste, memory.RequestTime, m.composer.tidy)
 	m.mount("POST /mail/rules/apply", 0, UploadTime, m.settings.applyRules)
 	m.mount("POST /mail/contacts", MaxVCards, UploadTime, m.changeContacts)
 	m.mount("POST /mail/import/server", 0, time.Minute, m.settings.importServer)
@@ -217,7 +217,7 @@ func (m *Room) mountTransfers() {
 // mount mounts a route for users, and translates its errors. A limit of 0 is the shell's default.
 func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web.Handler) {
 	if strings.HasPrefix(pattern, "GET ") {
-		timeout = max(timeout, memory.MaxWait)
+		timeout = max(timeout, memory.RequestTime)
 	}
 	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout},
 		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {

@@ -11,10 +11,12 @@ import (
 // Base is the estimate in bytes for an ordinary request, with its buffers and its compressor.
 const Base = 1 << 20
 
-// MaxWait limits the wait of [Reserve]. It lets several accounts overdraw the budget in turn.
-const MaxWait = 90 * time.Second
+// RequestTime is the least deadline for an HTTP request that calls [Reserve]. It leaves time for several
+// waits, because net/http cancels a request, and later ones on its connection, at the read deadline.
+const RequestTime = 10 * time.Minute
 
 const (
+	maxWait      = 90 * time.Second // lets several accounts overdraw the budget in turn
 	maxAdmission = 25 * time.Second // less than the time for reading an HTTP request
 	maxWaiting   = 256              // requests of an account, from which no further one is admitted
 )
@@ -81,7 +83,7 @@ func Reserve(ctx context.Context, n int64) error {
 	if r.overdraws || r.ended {
 		return nil
 	}
-	return r.budget.await(ctx, &demand{request: r, bytes: n, mayOverdraw: true}, MaxWait)
+	return r.budget.await(ctx, &demand{request: r, bytes: n, mayOverdraw: true}, maxWait)
 }
 
 // Scope returns a function that frees whatever the request of ctx reserves from now on. The function
