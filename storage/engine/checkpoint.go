@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -33,6 +32,7 @@ func (e *Engine) checkpointer(ctx context.Context) {
 	if err := e.machine.noteDurable(); err != nil {
 		e.cfg.Logger.Warn("cannot record the databases as durable; the next start will check more of them", "error", err)
 	}
+	reclaimed := true
 	for {
 		select {
 		case <-ctx.Done():
@@ -40,13 +40,15 @@ func (e *Engine) checkpointer(ctx context.Context) {
 		case <-tick.C:
 		case <-e.machine.checkpoint:
 		}
-		reclaim := e.machine.reclaimDue.Swap(false) || e.cfg.Short()
+		if e.machine.reclaimDue.Swap(false) || e.cfg.Short() {
+			reclaimed = false
+		}
 		err := e.machine.copyWAL()
 		if err == nil {
 			err = e.machine.noteDurable()
 		}
-		if err == nil && reclaim {
-			err = e.machine.reclaim()
+		if err == nil && !reclaimed {
+			reclaimed, err = e.machine.reclaim()
 		}
 		if err != nil {
 			e.cfg.Logger.Warn("checkpoint failed; retrying", "error", err)
@@ -103,7 +105,7 @@ func (m *Machine) copyWAL() (err error) {
 // finishCheckpoint copies the rest of the WAL, and truncates the file if it has grown large, as it
 // does during an import or behind a long read.
 func (c *Conn) finishCheckpoint() error {
-	if info, err := os.Stat(c.path + "-wal"); err == nil && info.Size() > walKept {
+	if walSize(c.path) > walKept {
 		return c.emptyWAL()
 	}
 	_, _, err := c.checkpoint()

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"zombiezen.com/go/sqlite"
 )
@@ -51,20 +52,60 @@ func (c *Conn) freePages() (n int, err error) {
 
 // reclaim returns the free space in the open pack and the WAL files to the file system, in steps
 // between which commands are applied. It is called only when disk space is low or bodies have been
-// moved away; otherwise new mail reuses that space.
-func (m *Machine) reclaim() error {
+// moved away; otherwise new mail reuses that space. It is not done if a reader has kept a pack's WAL.
+func (m *Machine) reclaim() (done bool, err error) {
 	for more := true; more; {
 		err := m.writing(func(f *files) (err error) {
 			more, err = f.packs.current.shrinkStep()
 			return err
 		})
 		if err != nil {
-			return err
+			return false, err
 		}
 	}
-	return m.writing(func(f *files) error {
-		return errors.Join(f.packs.current.emptyWAL(), f.mail.emptyWAL())
+	err = m.writing(func(f *files) (err error) {
+		done, err = f.packs.emptyWALs()
+		return errors.Join(err, f.mail.emptyWAL())
 	})
+	return done, err
+}
+
+// emptyWALs truncates the WAL of each pack, and reports whether all are empty now.
+func (p *packs) emptyWALs() (empty bool, err error) {
+	empty = true
+	for _, f := range p.table {
+		if walSize(p.path(f.id)) == 0 {
+			continue
+		}
+		if err := p.emptyWAL(f.id); err != nil {
+			return false, err
+		}
+		empty = empty && walSize(p.path(f.id)) == 0
+	}
+	return empty, nil
+}
+
+func (p *packs) emptyWAL(id int64) error {
+	if id == p.id {
+		return p.current.emptyWAL()
+	}
+	c, err := openWriter(p.path(id))
+	if err != nil {
+		return err
+	}
+	if err = c.emptyWAL(); p.disk.Lost(err) {
+		return err // closing the file would retry the failed fsync
+	}
+	return errors.Join(err, c.close())
+}
+
+// walSize returns the size of the WAL of the database at path, or 0 if it has none.
+func walSize(path string) int64 {
+	info, err := os.Stat(path + "-wal")
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // writing calls do while no command is being applied.

@@ -199,6 +199,13 @@ func (f *fixture) has(moved, chunks, objects int) {
 	}
 }
 
+func (f *fixture) awaitSmallPacks() {
+	f.T.Helper()
+	await.True(f.T, "the packs shrink", func() bool {
+		return f.bytesIn("state/packs/*.db")+f.bytesIn("state/packs/*-wal") < 100_000
+	})
+}
+
 func (f *fixture) bytesIn(pattern string) (size int64) {
 	paths, _ := filepath.Glob(filepath.Join(f.Dir, pattern))
 	for _, path := range paths {

@@ -31,8 +31,8 @@ func TestOldMailMovesAndReturns(t *testing.T) {
 	f.Must(err)
 	defer reading.Close()
 	f.Must(f.work())
+	f.awaitSmallPacks()
 	f.has(4, 1, 1)
-	await.True(t, "the packs shrink", func() bool { return f.bytesIn("state/packs/*.db")+f.bytesIn("state/packs/*-wal") < 100_000 })
 	var read bytes.Buffer
 	if err := reading.WriteRange(&read, 0, reading.Size()); err != nil || !bytes.Equal(read.Bytes(), f.want[ids[1]]) {
 		t.Errorf("a body that was opened before its move: %v", err)
@@ -61,6 +61,19 @@ func TestOldMailMovesAndReturns(t *testing.T) {
 	}
 	f.remove(ids...)
 	f.has(0, 5, 0)
+}
+
+func TestPacksShrinkAfterAReader(t *testing.T) {
+	f := newFixture(t)
+	f.addOld(500, large)
+	f.later(time.Minute) // seals the pack
+	backup, err := f.Machine().StreamWhole(f.ctx, nil)
+	f.Must(err)
+	f.Must(f.work())
+	f.Must(backup.Close())
+	f.addOld(500)
+	f.Must(f.work()) // starts the next checkpoint at once
+	f.awaitSmallPacks()
 }
 
 func TestNothingIsDeletedBeforeItWasReadBack(t *testing.T) {
