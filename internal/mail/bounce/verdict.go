@@ -29,11 +29,15 @@ const (
 
 func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
 
-const addressee = `(user|recipient|mailbox|account|address(ee)?)s?`
+const (
+	address   = `[<(\["]*[^\s<>()\[\]",:;]*@[^\s<>()\[\]",:;]*[>)\]".,:;]*` // with its punctuation
+	addressee = `(user|recipient|mailbox|account|address(ee)?)s?`
+	paused    = `disabled|inactive|suspended|deactivated`
+)
 
 // These match a reply in lower case. All but the first expect it without names.
 var (
-	names  = anyOf(`\S*@\S*`, `https?://\S+`, `[\w.-]+\.[a-z]{2,12}\b`, `\d+(\.\d+){3}`)
+	names  = anyOf(address, `https?://\S+`, `[\w.-]+\.[a-z]{2,12}\b`, `\d+(\.\d+){3}`)
 	status = anyOf(`(?:^|[^\d.])([45]\.\d\.\d{1,3})\b`)
 
 	aboutSender = anyOf(`sender`, `absender`, `exp.diteur`, `remitente`, `originator`, `mail from`, `from.? address`,
@@ -42,13 +46,16 @@ var (
 	aboutOther = anyOf(`^4\d\d\b`, `\brate\b`, `too (many|high|fast|large|big)`, `limit`, `later`, `tempora`, `quota`,
 		`\bfull\b`, `storage`, `spam`, `policy`, `block`, `(black|gr[ae]y).?list`, `reputation`, `virus`, `content`,
 		`\b(spf|dkim|dmarc|rbl|helo|ptr|ip)\b`, `auth`, `relay(ing)? (access|denied|not)`, `to relay`, `loop`,
-		`not (allowed|permitted)`, `permission`, `denied`, `prohibit`, `abuse`, `preference`, `opt.{0,3}out`)
+		`not (allowed|permitted)`, `permission`, `denied`, `prohibit`, `abuse`, `preference`, `opt.{0,3}out`,
+		`password`, `\blog.?in\b`, `throttl`, `exceed`, `filter`, `tls\b`, `header`)
 	// Microsoft 365 gives this reply for addresses that its directory lacks.
 	notInDirectory = anyOf(`\b5\.4\.1\b.*recipient address rejected: access denied`)
 	unknown        = anyOf(`(no such|unknown|invalid|non-?existent|not a valid) (local |e-?mail )?`+addressee,
 		addressee+` ?(is |was )?(unknown|not ?found|not known|not listed|does ?n.t exist|not exist)`,
 		`tried to reach does not exist`, `user doesn't have an? .*account`, `no mailbox`)
-	unavailable = anyOf(addressee+`.{0,40}(unavailable|disabled|inactive|suspended|deactivated|no longer)`,
+	// ambiguous matches words that may be about the sender, or about an account that can return.
+	ambiguous   = anyOf(`invalid (e-?mail )?(address|account)`, paused)
+	unavailable = anyOf(addressee+`.{0,40}(unavailable|no longer|`+paused+`)`,
 		`unroute?able`, `(host|domain)( name)? (unknown|not found)`, `^55[16] `)
 )
 
@@ -81,6 +88,8 @@ func Judge(command Command, reply, sender string) Verdict {
 		return Dead
 	case aboutOther.MatchString(words):
 		return Unrelated
+	case ambiguous.MatchString(words):
+		return min(judgeWords(words), Doubtful)
 	case command == Data, command == "" && !strings.Contains(words, "5.1.1"):
 		// After accepting a recipient, some filters refuse its message with "user unknown".
 		return min(judgeWords(words), Doubtful)
@@ -107,7 +116,7 @@ func judgeWords(words string) Verdict {
 // their reply to RCPT.
 func BlamesSender(command Command, reply, sender string) bool {
 	for _, name := range names.FindAllString(strings.ToLower(reply), -1) {
-		name = strings.Trim(name, `<>()"'.,:;`)
+		name = strings.Trim(name, `<>()[]"'.,:;`)
 		if strings.EqualFold(name, sender) || TraceOf(name) != "" {
 			return true
 		}

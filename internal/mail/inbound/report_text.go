@@ -13,6 +13,7 @@ import (
 
 var (
 	mailSystem = regexp.MustCompile(`(?i)mailer.?daemon|post.?master|mail delivery`)
+	quotedLine = regexp.MustCompile(`(?m)^> .*`)
 	// The patterns for subjects are anchored or specific, because the original subject may follow.
 	answerSubject = regexp.MustCompile(`(?i)^(auto(mati\w+)?[ -]?(:|repl|respon|antwort)|out of (the )?office|fwd?:)`)
 	delaySubject  = regexp.MustCompile(`(?i)^(warning|delayed|(delivery|message) delay)|notification\W+(delay|warning|success|relay)`)
@@ -20,21 +21,24 @@ var (
 		`(is|has been) (delayed|postponed)|will (keep|continue) (to )?((re)?try|be made)|will (be retried|retry)|not need to resend|` +
 		`(was|been) successfully (delivered|relayed)|out of (the )?office`)
 	failed = regexp.MustCompile(`(?i)undeliver|(could ?n.t|can ?not|was not) (be )?deliver|failed recipient|(unable|failed) to deliver|` +
-		`delivery (has )?fail|unzustellbar|nicht zugestellt|\b5\d\d[ :-]+#?5\.\d\.\d|user unknown|no such user`)
+		`delivery (has )?fail|unzustellbar|nicht zugestellt`)
+	diagnostic = regexp.MustCompile(`(?i)\b5\d\d[ :-]+#?5\.\d\.\d|user unknown|no such user`)
 )
 
 // isBounce reports whether a message from the null sender, or to a return path, reports a permanent
-// failure. Automatic replies and warnings of a delay come with the same envelope.
+// failure. Automatic replies and warnings of a delay come with the same envelope, and a reply may repeat
+// any words of the message.
 func isBounce(header []byte, text string) bool {
 	subject := message.DecodeHeader(field(header, "Subject"))
-	text = strings.Join(strings.Fields(text), " ")
+	text = strings.Join(strings.Fields(quotedLine.ReplaceAllString(text, "")), " ")
 	switch {
 	case field(header, "X-Failed-Recipients") != "":
 		return true
 	case answerSubject.MatchString(subject), delaySubject.MatchString(subject), notFailed.MatchString(text):
 		return false
 	}
-	return mailSystem.MatchString(field(header, "From")) || failed.MatchString(text)
+	return mailSystem.MatchString(field(header, "From")) || diagnostic.MatchString(text) ||
+		!replySubject.MatchString(subject) && failed.MatchString(text)
 }
 
 var (
@@ -103,7 +107,10 @@ func namesAnother(text, address string) bool {
 var (
 	afterMail = regexp.MustCompile(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?MAIL\s+FROM|sender\s+was\s+rejected`)
 	afterData = regexp.MustCompile(`(?i)(end\s+of|after|to|final)\s+DATA\b|after\s+I\s+sent\s+the\s+message|` +
-		`>>> DATA\s+<<< 5\d\d [^5]|\[BODY\]`)
+		`>>> DATA|\[BODY\]`)
+	afterRcpt = regexp.MustCompile(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?RCPT|\[RCPT_TO\]`)
+	// With pipelining, Sendmail's transcript shows the reply to RCPT after DATA, and then that to DATA.
+	noRecipient = regexp.MustCompile(`(?i)<<< (503|554) .*(RCPT|recipient)`)
 )
 
 // refusedCommand returns the command that a bounce's text names as refused, or "".
@@ -111,9 +118,11 @@ func refusedCommand(text string) bounce.Command {
 	switch {
 	case afterMail.MatchString(text):
 		return bounce.Mail
+	case noRecipient.MatchString(text):
+		return bounce.Rcpt
 	case afterData.MatchString(text):
 		return bounce.Data
-	case strings.Contains(text, "RCPT"):
+	case afterRcpt.MatchString(text):
 		return bounce.Rcpt
 	}
 	return ""
