@@ -109,11 +109,27 @@ func (r *reply) beginsOriginal(lines []line) bool {
 		return false
 	case subject != "" && strings.HasSuffix(letters(textutil.Truncate(r.Subject, maxMatched)), subject), r.namesRecipient(from):
 		return true
-	case strings.Contains(from, "@"): // with another subject, it is somebody else's message
-		return subject == ""
+	case strings.Contains(from, "@"): // it may be somebody else's message
+		return subject == "" && (announced || len(r.To) == 0)
 	}
 	before := trimEnd(r.kept, line.blank)
 	return announced || len(before) > 0 && isRule(before[len(before)-1])
+}
+
+// quotationAfterHeader returns the index of the text after a repeated header if that text is marked as
+// quoted, so that answers may follow it. Otherwise it returns 0.
+func quotationAfterHeader(lines []line) int {
+	ended := false
+	for i, l := range lines[:min(len(lines), maxHeaderLines)] {
+		if l.quoted {
+			return i
+		}
+		if !l.blank() && (ended || i > 0 && !strings.ContainsAny(l.text, ":：@")) {
+			break
+		}
+		ended = l.blank()
+	}
+	return 0
 }
 
 // valueOf returns a field of the header with which some lines begin, or "".

@@ -12,6 +12,7 @@ import (
 var (
 	replySubject   = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(re|aw|sv|antw|odp|res|r|回复|答复)\pZ*[:：]`)
 	forwardSubject = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(fwd?|wg|tr|rv|enc|vb|pd|doorst|转发)\pZ*[:：]`)
+	postscript     = regexp.MustCompile(`(?i)^p\.? ?[sd]\b`)
 	forwardLine    = regexp.MustCompile(`(?i)^[> ]*(-{2,}.*(forwarded|weitergeleitet|transféré|reenviado|inoltrato|` +
 		`doorgestuurd|encaminhada).*--|(begin forwarded|anfang der weitergeleiteten|début du message réexpédié).*:)\s*$`)
 )
@@ -73,7 +74,10 @@ func (r *reply) withoutQuotations(lines []line) []line {
 			}
 			r.addBlock(lines[:n])
 		case r.beginsOriginal(lines):
-			return trimEnd(r.kept, isRule)
+			r.beginQuotation(trimEnd(r.kept, isRule))
+			if n = quotationAfterHeader(lines); n == 0 {
+				return r.kept
+			}
 		default:
 			r.kept = append(r.kept, lines[0])
 		}
@@ -91,7 +95,12 @@ func (r *reply) addBlock(block []line) {
 		r.kept = append(r.kept, block...)
 		return
 	}
-	r.kept = trimEnd(before[:len(before)-n], line.blank)
+	r.beginQuotation(before[:len(before)-n])
+}
+
+// beginQuotation keeps only the lines that come before a quotation and its attribution.
+func (r *reply) beginQuotation(before []line) {
+	r.kept = trimEnd(before, line.blank)
 	r.quoting = true
 	r.resumed = len(r.kept)
 }
@@ -110,7 +119,7 @@ func (r *reply) isOriginal(before, block []line) bool {
 func withoutSignature(lines []line) []line {
 	lines = trimEnd(lines, line.blank)
 	for i, l := range slices.Backward(lines) {
-		if l.quoted || len(lines)-i > maxSignature || matches(forwardLine, l.text) {
+		if l.quoted || len(lines)-i > maxSignature || matches(forwardLine, l.text) || matches(postscript, l.text) {
 			break
 		}
 		if l.text == "-- " {

@@ -21,6 +21,8 @@ var ownWords = []string{
 	"On 3 May 2027 I ordered:\n> 4711 stools",
 	"Please collect them:\n\nFrom: Leeds\nDate: 3 May\nTo: York\n\nOrder 4711",
 	"I got this:\n\nFrom: Yard <yard@timber.test>\nDate: 1 Dec\nSubject: Invoice\n\n4711 is due.",
+	"I got this:\n\nFrom: yard@timber.test\nDate: 1 Dec\n\n4711 is due. Is that right?",
+	"Thanks\n-- \nAnn\n\nP.S. Cancel 4711",
 	"Part one\n-- \n" + strings.Repeat("more\n", 20) + "end",
 }
 
@@ -73,6 +75,7 @@ func TestReplyTextDropsTheAnsweredMessage(t *testing.T) {
 		wantReplyText(t, replyHeader+"\nOn 4 May at 9:00, yes.\n"+rest+"\n", "On 4 May at 9:00, yes.")
 	}
 	wantReplyText(t, replyHeader+"\n"+onMonday+"> One?\nA\n> Two?\nIt says:\n> B", "A\nIt says:\n> B")
+	wantReplyText(t, replyHeader+"\nHello\n-----Original Message-----\nFrom: Help\n\n> One?\nA\n> Two?\nB", "Hello\nA\nB")
 	wantReplyText(t, replyHeader+asHTML+"\n<p>Yes.<div>Help wrote:</div><blockquote>Old</blockquote>Bye", "Yes.\nBye")
 }
 
