@@ -68,6 +68,7 @@ type compiler struct {
 	isGlobal   map[string]bool // by the name of each variable that was assigned or declared
 	regexSize  int
 	recipients []string
+	stored     bool // see [ParseStored]
 	lacking    bool // an ihave has asked for an extension that is missing
 }
 

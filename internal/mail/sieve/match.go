@@ -88,6 +88,7 @@ type matcher struct {
 	relation   [3]bool // whether less, equal and greater match
 	counts     bool
 	captures   bool // a match sets ${0}, ${1} and so on
+	stored     bool // see [ParseStored]
 	keys       []key
 }
 
@@ -102,7 +103,7 @@ func (c *call) matcher() *matcher { return c.matcherFor(c.list("the values to lo
 func (c *call) matcherFor(keys []text) *matcher {
 	matchType, operator := c.oneOf(":is", ":contains", ":matches", ":regex", ":value", ":count")
 	m := &matcher{comparator: c.comparator(), matchType: matchType, relation: relations["eq"],
-		counts: matchType == ":count", captures: c.required["variables"]}
+		counts: matchType == ":count", captures: c.required["variables"], stored: c.stored}
 	switch matchType {
 	case ":value", ":count":
 		var known bool

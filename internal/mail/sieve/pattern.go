@@ -116,6 +116,15 @@ func (m *matcher) regexKey(line int, pattern string, totalSize *int) key {
 	if len(pattern) > maxRegexBytes {
 		failAt(line, "a regular expression can have at most %d KiB", maxRegexBytes>>10)
 	}
+	k, err := m.posixKey(line, pattern, totalSize)
+	if err != nil && m.stored {
+		return m.compileRegex(line, pattern, pattern, totalSize)
+	}
+	return must(k, err)
+}
+
+// compileRegex compiles a pattern that has been translated to Go's syntax.
+func (m *matcher) compileRegex(line int, pattern, translated string, totalSize *int) key {
 	grow := func(size int) {
 		if *totalSize += size; *totalSize > maxRegexSize {
 			failAt(line, "the regular expressions are too large; use fewer, or smaller repetitions and ranges")
@@ -126,16 +135,14 @@ func (m *matcher) regexKey(line int, pattern string, totalSize *int) key {
 	if m.comparator == octet {
 		flags = "(?s)"
 	}
-	translated := flags + fromPOSIX(line, pattern, `\b`, `\b`)
-	tree, err := syntax.Parse(translated, syntax.Perl&^syntax.UnicodeGroups)
+	tree, err := syntax.Parse(flags+translated, syntax.Perl&^syntax.UnicodeGroups)
 	if invalid, ok := errors.AsType[*syntax.Error](err); ok {
 		failAt(line, "invalid regular expression %.60q: %s", pattern, invalid.Code)
 	}
 	// Each thread of the matcher copies the captures.
 	size := max(len(pattern), regexSize(tree)) * (1 + tree.MaxCap()/16)
 	grow(size)
-	checkWordEdges(line, pattern)
-	re := must(regexp.Compile(translated))
+	re := must(regexp.Compile(flags + translated))
 	re.Longest() // as in POSIX
 	return key{pattern: func(r *run, value, _ string) bool {
 		r.spend(size * (1 + len(value)) / 32)

@@ -12,14 +12,26 @@ var regexToken = regexp.MustCompile(`(?s)\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\
 // collatingElement matches a bracket expression up to the end of a [.x.] or [=x=] in it.
 var collatingElement = regexp.MustCompile(`[^\\]\[(\..+\.|=.+=)\]$`)
 
+// posixKey compiles an expression with the meaning that it has in Dovecot, or fails.
+func (m *matcher) posixKey(line int, pattern string, totalSize *int) (_ key, err error) {
+	defer catch(&err)
+	size := *totalSize
+	k := m.compileRegex(line, pattern, fromPOSIX(line, pattern, `\b`, `\b`), &size)
+	checkWordEdges(line, pattern)
+	*totalSize = size
+	return k, nil
+}
+
 // fromPOSIX rewrites those parts of an expression for the GNU C library, which Dovecot uses, that Go
 // would take for plain text. wordStart and wordEnd replace \< and \>.
 func fromPOSIX(line int, pattern, wordStart, wordEnd string) string {
-	anchors := map[string]string{`\<`: wordStart, `\>`: wordEnd, "\\`": `\A`, `\'`: `\z`}
+	anchors := map[string]string{`\<`: wordStart, `\>`: wordEnd}
 	return regexToken.ReplaceAllStringFunc(pattern, func(token string) string {
 		switch {
 		case anchors[token] != "":
 			return anchors[token]
+		case token == "\\`", token == `\'`:
+			failAt(line, "the regular expression %.60q has %s; write ^ or $, or leave the backslash out", pattern, token)
 		case token[0] == '{':
 			return "{0" + token[1:]
 		case collatingElement.MatchString(token):

@@ -90,12 +90,21 @@ type Script struct {
 }
 
 // Parse checks and compiles a script. Its error is an [*Error].
-func Parse(source string) (_ *Script, err error) {
+func Parse(source string) (*Script, error) { return newCompiler().script(source) }
+
+// ParseStored is like Parse, but accepts the regular expressions that only earlier releases let users
+// store. They keep their meaning, in which \< and \> are brackets.
+func ParseStored(source string) (*Script, error) {
+	c := newCompiler()
+	c.stored = true
+	return c.script(source)
+}
+
+func (c *compiler) script(source string) (_ *Script, err error) {
 	defer catch(&err)
 	if len(source) > MaxScriptBytes {
 		failAt(1, "a script can have at most %d KiB", MaxScriptBytes>>10)
 	}
-	c := newCompiler()
 	body := c.block(c.requirements(parse(source)))
 	return &Script{Recipients: c.recipients, body: body}, nil
 }

@@ -92,7 +92,7 @@ var trueTests = []string{
 	`not header :contains ["missing", "in valid:"] ""`,
 	`header :regex "subject" "^\\[[[:alpha:]]+] g"`,
 	`allof(string :regex "Our sale begins" "\\<sale\\>", not string :regex "wholesale sales" "\\<sale\\>")`,
-	`string :regex "no 17" "\\<(yes|no)\\> \\<[[:digit:]]+\\>\\'"`,
+	`string :regex "no 17" "\\<(yes|no)\\> \\<[[:digit:]]+\\>$"`,
 	`allof(string :regex "baa" "^ba{,3}$", not string :regex "baaaa" "^ba{,3}$", not string :regex "0" "[{,}]")`,
 	`allof(ihave ["copy", "body"], not ihave ["copy", "fcc"])`,
 	`header :index 1 :last :contains "received" "from a"`,
@@ -235,6 +235,7 @@ var invalidScripts = [][2]string{
 	{requireAll + "\n" + `if header :regex "a" "\\<.*x" {}`, `line 2: in the regular expression`},
 	{requireAll + `if header :regex "a" "a-?\\>" {}`, `either edge`},
 	{requireAll + `if header :regex "a" "[[=a=]]" {}`, `list the characters`},
+	{requireAll + `if header :regex "a" "don\\'t" {}`, `write ^ or $`},
 	{`require "ihave"; if ihave "copy" { kep; }`, `unknown command`},
 	{requireAll + `notify "tel:1";`, `mailto:`},
 }

@@ -117,3 +117,14 @@ func TestOnlyAliasesGiveTheRightToSend(t *testing.T) {
 		}
 	}
 }
+
+func TestStoredExpressionsKeepTheirMeaning(t *testing.T) {
+	f := newFixture(t)
+	f.script(f.ann, "keep;")
+	f.Exec("UPDATE sieve_script SET source = ?", `require ["regex", "variables", "fileinto"];
+		if allof(string :regex "don't" "don\\'t", string :regex "a sale" "\\<sale\\>", string :regex "a <Archive>" "\\<(.*)\\>") {
+			fileinto "${1}";
+		}`)
+	f.receive(arrival{to: "ann"})
+	f.want("ann:Archive")
+}

@@ -71,5 +71,5 @@ func restoreScript(ctx context.Context, m feature.Missing) (string, error) {
 		return "", err // without an error, it was restored before
 	}
 	return fmt.Sprintf("the Sieve script %q was restored; it runs once it is activated", name),
-		m.Store.Sieve.Put(ctx, m.Account.ID, name, source)
+		m.Store.Sieve.Restore(ctx, m.Account.ID, name, source)
 }

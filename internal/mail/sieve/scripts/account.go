@@ -57,7 +57,7 @@ func (a *account) Script(name string) (*sieve.Script, error) {
 		if errors.Is(err, ErrNotFound) {
 			return c, nil
 		}
-		c.script, c.failure = sieve.Parse(stored.Source) // a newer release may have accepted it
+		c.script, c.failure = sieve.ParseStored(stored.Source) // a newer release may have accepted it
 		if failure, ok := errors.AsType[*sieve.Error](c.failure); ok {
 			failure.Script = name
 		}

@@ -108,14 +108,25 @@ func (n named) checkSpace(c *engine.Conn, size int64) error {
 // Put stores or replaces a script. An active script stays active. If the script is invalid, the
 // error wraps a [*sieve.Error].
 func (s *Store) Put(ctx context.Context, account int64, name, source string) error {
-	b, err := newPut(named{account, name}, source)
+	return s.put(ctx, named{account, name}, source, sieve.Parse)
+}
+
+// Restore is like Put, for a script that an earlier release may have accepted.
+func (s *Store) Restore(ctx context.Context, account int64, name, source string) error {
+	return s.put(ctx, named{account, name}, source, sieve.ParseStored)
+}
+
+type parser func(source string) (*sieve.Script, error)
+
+func (s *Store) put(ctx context.Context, n named, source string, parse parser) error {
+	b, err := newPut(n, source, parse)
 	if err != nil {
 		return err
 	}
 	return s.propose(ctx, kindPut, b)
 }
 
-func newPut(n named, source string) (putScript, error) {
+func newPut(n named, source string, parse parser) (putScript, error) {
 	b := putScript{Script: n, Source: source}
 	if err := n.checkName(); err != nil {
 		return b, err
@@ -123,7 +134,7 @@ func newPut(n named, source string) (putScript, error) {
 	if len(source) > sieve.MaxScriptBytes {
 		return b, withCause(n.refuse(ErrTooLarge))
 	}
-	script, err := sieve.Parse(source)
+	script, err := parse(source)
 	if err != nil {
 		return b, &engine.Error{Op: n.op(), Kind: engine.KindInvalid, Err: err}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/sieve"
 	"trivet/storage/engine"
 )
 
@@ -63,7 +64,7 @@ type saveScript struct {
 // Save gives the script oldName a name and a source in one step, and returns its [Version.ID]. If
 // oldName is empty, it creates a script. Unlike Put, it never overwrites another script.
 func (s *Store) Save(ctx context.Context, account int64, oldName, name, source string) (string, error) {
-	put, err := newPut(named{account, name}, source)
+	put, err := newPut(named{account, name}, source, sieve.Parse)
 	if err != nil {
 		return "", err
 	}
