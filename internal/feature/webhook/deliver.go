@@ -16,7 +16,6 @@ import (
 	"time"
 	"unicode"
 
-	"trivet/internal/base/memory"
 	"trivet/internal/base/retryafter"
 	"trivet/internal/base/work"
 	"trivet/internal/feature/webhook/state"
@@ -99,15 +98,10 @@ func (s *Service) unchanged(ctx context.Context, h state.Hook) bool {
 
 // attempt sends one event, and returns the hook's next status too.
 func (s *Service) attempt(ctx context.Context, h state.Hook, e state.Event) (state.Result, state.Status) {
-	defer memory.Scope(ctx)()
-	body, err := s.awaitPayload(ctx, h, e)
-	if err == nil && body == nil {
-		return state.Result{Of: e.Position, Outcome: state.Filtered}, state.Status{}
-	}
-	var answer response
 	began := time.Now()
-	if err == nil {
-		answer, err = s.postFitting(ctx, h, e, body)
+	answer, err := s.postFitting(ctx, h, e)
+	if answer.filtered {
+		return state.Result{Of: e.Position, Outcome: state.Filtered}, state.Status{}
 	}
 	r := state.Result{Of: e.Position, Outcome: state.Delivered, Status: answer.status,
 		Milliseconds: time.Since(began).Milliseconds()}
@@ -156,6 +150,7 @@ type response struct {
 	text       string
 	retryAfter time.Duration
 	shrunk     bool // it answers a smaller form of the event
+	filtered   bool // nothing was sent, because the event has nothing for the hook
 }
 
 func (s *Service) post(ctx context.Context, h state.Hook, e state.Event, body []byte) (response, error) {

@@ -25,14 +25,17 @@ const (
 // growth estimates the memory for decoding a byte and writing it as JSON.
 const growth = 24
 
+// unknownRows tells a receiver to read the database again.
+const unknownRows = `[{"op":"unknown"}]`
+
 var errDenied = errors.New("the database has been dropped, or the owner of the web hook may no longer read it")
 
 // awaitPayload is like payload, but waits for memory without a limit: a busy node is no failure of the
 // receiver. Only the memory of the result stays reserved.
-func (s *Service) awaitPayload(ctx context.Context, h state.Hook, e state.Event) ([]byte, error) {
+func (s *Service) awaitPayload(ctx context.Context, h state.Hook, e state.Event, x extent) ([]byte, error) {
 	for {
 		free := memory.Scope(ctx)
-		body, err := s.payload(ctx, h, e)
+		body, err := s.payload(ctx, h, e, x)
 		free()
 		if err == nil {
 			err = memory.Reserve(ctx, int64(len(body)))
@@ -44,14 +47,14 @@ func (s *Service) awaitPayload(ctx context.Context, h state.Hook, e state.Event)
 }
 
 // payload returns the body of a request, or nil if the event has nothing for the hook.
-func (s *Service) payload(ctx context.Context, h state.Hook, e state.Event) (_ []byte, err error) {
+func (s *Service) payload(ctx context.Context, h state.Hook, e state.Event, x extent) (_ []byte, err error) {
 	data := map[string]any{"account": h.Address}
 	if err := json.Unmarshal([]byte(e.Data), &data); err != nil {
 		return nil, err
 	}
 	switch e.Type {
 	case state.MailReceived:
-		data["message"], data["truncated"], err = s.message(ctx, e.Ref)
+		data["message"], data["truncated"], err = s.message(ctx, e.Ref, x)
 	case state.Overflow:
 		data["dropped"] = e.Ref
 	case state.RowsChanged:
@@ -60,6 +63,10 @@ func (s *Service) payload(ctx context.Context, h state.Hook, e state.Event) (_ [
 			return nil, err
 		}
 		data["database"], data["version"], data["rows"] = h.Database, e.Ref, rows
+		if x == withoutContent {
+			data["rows"] = json.RawMessage(unknownRows)
+			data["truncated"] = true
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -72,7 +79,10 @@ func (s *Service) payload(ctx context.Context, h state.Hook, e state.Event) (_ [
 }
 
 // message decodes a message. It returns nil if that is no longer stored.
-func (s *Service) message(ctx context.Context, id int64) (m *inbound.Message, truncated bool, err error) {
+func (s *Service) message(ctx context.Context, id int64, x extent) (m *inbound.Message, truncated bool, err error) {
+	if x == withoutContent {
+		return nil, true, nil
+	}
 	body, err := s.Store.OpenBody(ctx, id)
 	if err != nil {
 		return nil, false, ignoreMissing(err)
@@ -83,7 +93,10 @@ func (s *Service) message(ctx context.Context, id int64) (m *inbound.Message, tr
 	}
 	if body.Size() <= maxMessage {
 		m, err = inbound.Read(body, body.Size())
-		return m, false, err
+		if err == nil && x == withoutFiles {
+			truncated = dropFiles(m)
+		}
+		return m, truncated, err
 	}
 	if m, err = inbound.ReadStart(body, body.Size(), maxMessage); err != nil {
 		return nil, false, err
@@ -91,10 +104,17 @@ func (s *Service) message(ctx context.Context, id int64) (m *inbound.Message, tr
 	for _, text := range []*string{&m.Text, &m.HTML, &m.ReplyText} {
 		*text = fmt.Sprintf("%.*s", maxText, *text)
 	}
-	for i := range m.Attachments {
+	dropFiles(m)
+	return m, true, nil
+}
+
+// dropFiles removes the content of attachments, and reports whether there was any.
+func dropFiles(m *inbound.Message) (found bool) {
+	for i, file := range m.Attachments {
+		found = found || len(file.Content) > 0
 		m.Attachments[i].Content = nil
 	}
-	return m, true, nil
+	return found
 }
 
 // rows returns the changes of a version in the hook's tables, if its owner may still read them.
@@ -109,7 +129,7 @@ func (s *Service) rows(ctx context.Context, h state.Hook, version int64) (rows [
 	if err != nil {
 		return nil, err
 	} else if list == nil {
-		list = []byte(`[{"op":"unknown"}]`)
+		list = []byte(unknownRows)
 	}
 	if err := memory.Reserve(ctx, growth*int64(len(list))); err != nil {
 		return nil, err

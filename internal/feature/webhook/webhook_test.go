@@ -126,6 +126,25 @@ func (f *fixture) receive(to storage.Account, raw string, junk bool) {
 		Trail: &storage.Trail{Sender: "cy@far.test"}})))
 }
 
+func TestRescuedJunkIsOneEvent(t *testing.T) {
+	f := newFixture(t)
+	move := func(from, to string) {
+		id := func(name string) int64 {
+			return f.Count(fmt.Sprintf("SELECT id FROM mailbox WHERE account_id = %d AND name = '%s'", f.ann.ID, name))
+		}
+		f.Must(storagetest.ErrorOf(f.Move(t.Context(), id(from), []storage.Range{{First: 1, Last: 9}}, id(to))))
+	}
+	f.receive(f.ann, "Subject: order\r\n\r\nwanted\r\n", true)
+	move("Junk", "Trash")
+	f.order(1)
+	move("Trash", "INBOX")
+	move("INBOX", "Junk")
+	move("Junk", "Archive")
+	f.order(2)
+	f.expect(`"id":1`, `mail.received "text":"wanted "sender":"cy@far.test"`, `"id":2`)
+	f.Sound()
+}
+
 func TestEvents(t *testing.T) {
 	f := newFixture(t)
 	f.receive(f.ann, "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\n\r\nhello\r\n", false)

@@ -69,12 +69,13 @@ func (s *Store) ChangedRows(ctx context.Context, source, version int64) ([]byte,
 	return database.UnpackChanges(packed)
 }
 
+const receivedData = "json_object('trace', ?4, 'sender', ?5, 'from', ?6, 'subject', ?7, 'authentication', ?8)"
+
 func onReceived(t *engine.Tx, e queue.Received) error {
 	if e.Junk {
-		return nil
+		return withhold(t, e)
 	}
-	return publish(t, MailReceived, `SELECT account_id, id, ?3 + 0, json_object('trace', ?4, 'sender', ?5,
-		'from', ?6, 'subject', ?7, 'authentication', ?8) FROM webhook WHERE account_id = ?2`,
+	return publish(t, MailReceived, "SELECT account_id, id, ?3 + 0, "+receivedData+" FROM webhook WHERE account_id = ?2",
 		e.Account, e.Message, e.Trace, e.Sender, e.Author, e.Subject, e.Verdict)
 }
 

@@ -20,7 +20,7 @@ type Store struct {
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Recounts: recounts,
 		Triggers: []engine.Trigger{engine.On(onReceived), engine.On(onResult), engine.On(onCommit),
-			engine.On(pauseAll), engine.On(eraseAddress)}})
+			engine.On(rescue), engine.On(pauseAll), engine.On(eraseAddress)}})
 	return &Store{e, e.Follow(changed)}
 }
 
