@@ -48,7 +48,7 @@ type Delivery struct {
 	// If it is nil, the store runs them.
 	Decisions []scripts.Decision
 	// Route says how the recipients were resolved. Of several deliveries with one trace, the first has
-	// the route for all.
+	// the route for all. It is for Trivet's own packages, and may change.
 	Route route.Route
 	// Marks are set together with the delivery.
 	Marks []scripts.Mark

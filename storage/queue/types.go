@@ -72,7 +72,8 @@ type Outbound struct {
 	Account    int64     // submitter; 0 for forwarded or generated mail
 	NotBefore  time.Time // earliest first attempt; zero means now
 	Recipients []OutboundRecipient
-	// OwnReturnPath gives other servers a subaddress of Sender that names the trace.
+	// OwnReturnPath gives other servers a subaddress of Sender that names the trace. It is for Trivet's
+	// own packages, and may change.
 	OwnReturnPath bool
 }
 

@@ -4,14 +4,17 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	netsmtp "net/smtp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"trivet/internal/feature/sqlmail/state"
-	"trivet/internal/mail/envelope"
-	"trivet/internal/mail/submit"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/pipenet"
+	"trivet/smtp"
+	"trivet/spam"
 	"trivet/storage"
 	"trivet/storage/queue"
 	"trivet/storage/storagetest"
@@ -19,35 +22,47 @@ import (
 
 const help = "help@example.org"
 
-// accept takes a message as from another server, and returns the recipients that were not refused. It
-// is junk for some accounts.
+// junkFor is a spam filter for which all mail is junk for some accounts. 0 stands for remote recipients.
+type junkFor []int64
+
+func (accounts junkFor) Judge(_ context.Context, m *spam.Message) (all []spam.Verdict) {
+	for _, to := range m.Recipients {
+		v := spam.Verdict{Recipient: to, Action: spam.Accept}
+		if slices.Contains(accounts, to.Account) {
+			v.Action = spam.Junk
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// accept takes a message by SMTP, and returns the recipients that were not refused. It is junk for some
+// accounts.
 func (f *shop) accept(text string, to []string, junk ...int64) (accepted []string) {
 	f.T.Helper()
-	ctx := f.T.Context()
-	s := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now,
+	server := smtp.New(smtp.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now, Judge: junkFor(junk),
 		Logger: slog.New(slog.DiscardHandler), SRSKey: func(context.Context) ([]byte, error) { return []byte("key"), nil }})
-	t, err := s.Begin(ctx, submit.NewID(), submit.Source{}, submit.Sender{Path: envelope.Path{Local: "lena", Domain: "far.test"}})
+	listener := pipenet.Listen()
+	go server.Serve(listener)
+	defer server.Shutdown(f.T.Context())
+	conn, err := listener.Dial()
 	f.Must(err)
+	defer conn.Close()
+	client, err := netsmtp.NewClient(conn, "mail.example.org")
+	f.Must(err)
+	f.Must(client.Mail("lena@far.test"))
 	for _, address := range to {
-		path, _ := envelope.ParseAddress(address)
-		if t.AddRecipient(ctx, &submit.Recipient{Path: path}) == nil {
+		if client.Rcpt(address) == nil {
 			accepted = append(accepted, address)
 		}
 	}
 	if accepted == nil {
 		return nil
 	}
-	text = strings.ReplaceAll("Message-ID: <"+t.ID()+"@far.test>\n"+text, "\n", "\r\n")
-	lines := s.NewLineChecker(false)
-	lines.Check([]byte(text))
-	m, err := t.Read(ctx, strings.NewReader(text), &lines)
+	data, err := client.Data()
 	f.Must(err)
-	defer m.Close()
-	for _, account := range junk {
-		m.Spam.Verdicts = append(m.Spam.Verdicts, storage.SpamVerdict{Account: account, Junk: true})
-	}
-	f.Must(t.Route(ctx, m))
-	f.Must(t.Deliver(ctx, m))
+	fmt.Fprintf(data, "Message-ID: <%s@far.test>\n%s", newTrace(), text)
+	f.Must(data.Close())
 	return accepted
 }
 
@@ -137,6 +152,34 @@ func TestInboxThatCannotReceiveSaysSo(t *testing.T) {
 	f.write(help, "private")
 	f.wantTrouble(true)
 	f.wantRows("followed")
+}
+
+func TestSharedInboxOutlivesAMember(t *testing.T) {
+	f := newShop(t, "sqlite")
+	f.alias(help, f.cy.Address)
+	f.connect(Receive, help)
+	f.write(help, "before")
+	f.Must(f.RemoveAlias(t.Context(), help))
+	f.Must(f.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: f.ann.Address,
+		Members: []string{f.chief.Address}}))
+	f.alias(help, "team@example.org")
+	f.Must(f.RemoveAccount(t.Context(), f.cy.Address))
+	f.write(help, "after")
+	f.wantTrouble(false)
+	f.wantRows("before after")
+	f.undoRemoval(f.cy)
+	f.write(help, "undone")
+	f.wantRows("before after undone")
+	f.Sound()
+}
+
+func TestForwardedJunkGetsNoRow(t *testing.T) {
+	f := newShop(t, "sqlite")
+	f.connect(Receive, f.orders.Address)
+	f.Must(f.SetForward(t.Context(), storage.Forward{Address: f.orders.Address, Targets: []string{"dee@far.test"}}))
+	f.write(f.orders.Address, "spam", 0)
+	f.write(f.orders.Address, "order")
+	f.wantRows("order")
 }
 
 func TestPersonalInboxEndsWithMembership(t *testing.T) {

@@ -21,7 +21,7 @@ var inboxPart = engine.Part{
 	Schema: []engine.Step{{Version: 46, Piece: 780, SQL: []string{
 		`CREATE INDEX sqlmail_grant_inbox ON sqlmail_grant (address) WHERE role = 'receive'`,
 		// A message for a connected address, which arrives once the account has a copy that is not junk.
-		// message_id is 0 until the account has a copy that is.
+		// message_id is 0 until the account has a copy in Junk.
 		`CREATE TABLE sqlmail_expected (account_id INTEGER NOT NULL, message_id INTEGER NOT NULL,
 		trace TEXT NOT NULL, database_id INTEGER NOT NULL, address TEXT NOT NULL, at INTEGER NOT NULL,
 		subject TEXT NOT NULL, verdict TEXT NOT NULL,
@@ -40,7 +40,7 @@ var inboxPart = engine.Part{
 		{Rank: 781, Name: "sqlmail_arrived", Key: "account_id, trace, database_id", OfAccount: true, Transient: true},
 	},
 	Triggers: []engine.Trigger{engine.On(followRoute), engine.On(receiveCopy), engine.On(rescue),
-		engine.On(forgetJunk)},
+		engine.On(forgetJunk), engine.On(handOver)},
 }
 
 // Receives reports whether an inbox gets the mail that takes a route from its address. The mail must
