@@ -17,7 +17,7 @@ var (
 	Show = control.Spec[control.Named, sqlmail.Status]{Name: "database.mail", Args: "NAME",
 		Summary: "Show the addresses of a database, and what has failed"}
 	Retry = control.Spec[retry, sqlmail.Status]{Name: "database.retry", Args: "NAME",
-		Summary: "Retry the failed rows and writes of mail_inbox and mail_outbox"}
+		Summary: "Repeat the failed writes to mail_inbox and mail_outbox"}
 	ListSuppressions = control.Spec[sender, []sqlmail.Suppression]{Name: "suppression.list", Args: "ADDRESS",
 		Summary: "List the recipients that an account's programs skip"}
 	Suppress = control.Spec[entry, sqlmail.Suppression]{Name: "suppression.add", Args: "ADDRESS RECIPIENT",
@@ -39,6 +39,7 @@ type (
 	retry struct {
 		Name    string `json:"name"`
 		Discard int64  `json:"discard" help:"instead, give up the received message of the failure with this id"`
+		Rows    bool   `json:"rows" help:"also send the failed rows of mail_outbox"`
 	}
 	sender struct {
 		Address string `json:"address"`
@@ -89,7 +90,11 @@ func (p *Part) inbox(ctx context.Context, in inbox) (sqlmail.Status, error) {
 }
 
 func (p *Part) retry(ctx context.Context, in retry) (sqlmail.Status, error) {
-	return p.statusAfter(ctx, in.Name, p.Service.Retry(ctx, sqlmail.Operator, in.Name, in.Discard))
+	err := p.Service.Retry(ctx, sqlmail.Operator, in.Name, in.Discard)
+	if err == nil && in.Rows {
+		err = p.Service.RetryRows(ctx, sqlmail.Operator, in.Name)
+	}
+	return p.statusAfter(ctx, in.Name, err)
 }
 
 // account returns the account that sends as an address.

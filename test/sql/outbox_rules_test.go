@@ -100,7 +100,8 @@ func rowIsRepairedOrReported(d harness.MailDB) {
 	d.Sends("failed", "ann", "wrong", "sender", "'admin@"+domain+"'")
 	d.Reports(`"wrong": "not sent: admin@`)
 	d.Arrives(d.Address, "A row of mail_outbox")
-	d.Run("UPDATE mail_outbox SET sender = NULL, state = 'pending' WHERE state = 'failed'")
+	d.Run("UPDATE mail_outbox SET sender = NULL WHERE state = 'failed'")
+	d.Command("", "database", "retry", d.Name, "--rows")
 	d.Copies("wrong", 1)
 }
 

@@ -84,6 +84,8 @@ func (p pages) change(r *http.Request, v *web.Visit, status *sqlmail.Status) (er
 		status.Senders, err = addresses, p.Service.Connect(r.Context(), v.Account, name, sqlmail.Send, addresses)
 	case "inbox":
 		status.Inboxes, err = addresses, p.Service.Connect(r.Context(), v.Account, name, sqlmail.Receive, addresses)
+	case "rows":
+		action, err = "retry", p.Service.RetryRows(r.Context(), v.Account, name)
 	default:
 		discard, _ := strconv.ParseInt(r.PostFormValue("discard"), 10, 64) // 0 retries all
 		action, err = "retry", p.Service.Retry(r.Context(), v.Account, name, discard)

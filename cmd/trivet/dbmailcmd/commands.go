@@ -40,8 +40,12 @@ func printStatus(w io.Writer, s sqlmail.Status) {
 	for _, f := range s.Failures {
 		fmt.Fprintf(w, "failure %d: %s, %q: %q\n", f.ID, f.Table, f.About, f.Error)
 	}
-	if s.Failed > 0 {
-		fmt.Fprintf(w, "failures: %d; correct the cause, then run 'trivet database retry %s'\n", s.Failed, s.Database)
+	if s.FailedRows > 0 {
+		fmt.Fprintf(w, "failed rows: %d; delete them, or correct them and run 'trivet database retry %s --rows'\n",
+			s.FailedRows, s.Database)
+	}
+	if writes := int64(s.Failed) - s.FailedRows; writes > 0 {
+		fmt.Fprintf(w, "failures: %d; correct the cause, then run 'trivet database retry %s'\n", writes, s.Database)
 	}
 }
 

@@ -32,28 +32,33 @@ func (s *Service) addRows(ctx context.Context, l state.Link, status *Status) err
 		return err
 	}
 	status.Held, _ = held[0][0].(int64)
-	var total int64
 	for _, r := range failed {
 		f := state.Failure{Table: "mail_outbox", About: text(r[2]), Error: "not sent: " + text(r[3])}
 		f.ID, _ = r[0].(int64)
 		f.At, _ = parseTime(r[1])
-		total, _ = r[4].(int64)
+		status.FailedRows, _ = r[4].(int64)
 		status.Failures = append(status.Failures, f)
 	}
-	status.Failed += int(total)
+	status.Failed += int(status.FailedRows)
 	return nil
 }
 
-// retryRows makes the failed rows pending. Those that are still invalid stay as they are.
-func (s *Service) retryRows(ctx context.Context, l state.Link) error {
+// RetryRows makes the failed rows pending. Those that are still invalid stay as they are.
+func (s *Service) RetryRows(ctx context.Context, actor storage.Account, name string) error {
+	l, err := s.owned(ctx, actor, name)
+	switch {
+	case err != nil:
+		return err
+	case len(l.Senders) == 0:
+		return invalid("%s has no sender; see 'trivet database outbox %[1]s'", name)
+	case s.cfg.Store.Level() < state.VerdictLevel:
+		return refuse(storage.KindUnavailable, "this needs feature level %d; upgrade all nodes", state.VerdictLevel)
+	}
 	db, err := s.open(ctx, l, 5*time.Second)
 	if err != nil {
 		return err
 	}
 	defer db.Close()
-	if present, err := db.definition(ctx, "mail_outbox"); present == "" {
-		return err
-	}
 	return db.updateRows(ctx, "state = 'pending', reply = NULL", isFailed)
 }
 

@@ -50,9 +50,16 @@ const markOrigin = `UPDATE mail_outbox SET origin_database = ?2,
 	reply = iif(state = 'pending' AND origin_database <> '', 'copied from another database', reply)
 	WHERE _rowid_ = ?1 AND +state IN ('pending', 'held', 'failed') AND origin_database IS NOT ?2`
 
+// readPending returns whether a pending row lacks its defaults, and then the values for [parseRow].
+const readPending = "SELECT state IS NULL OR token IS NULL, " + outboxColumns +
+	" FROM mail_outbox WHERE _rowid_ = ? AND ifnull(state, 'pending') = 'pending'"
+
 // admitRows marks the rows that a statement has written, and refuses pending ones that cannot be sent.
 func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, rowids []int64) error {
 	marks, _ := db.Column("mail_outbox", "origin_database")
+	if !marks {
+		s.requestUpgrade(databaseID)
+	}
 	for _, id := range rowids {
 		if marks {
 			if err := db.Query(markOrigin, nil, id, origin); err != nil {
@@ -60,14 +67,7 @@ func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, 
 			}
 		}
 		var refusal error
-		err := db.Query("SELECT state IS NULL OR token IS NULL, text IS NULL AND html IS NULL, "+outboxColumns+
-			" FROM mail_outbox WHERE _rowid_ = ? AND ifnull(state, 'pending') = 'pending'", func(v []any) {
-			refusal = checkRow(v[0] == int64(1), v[1] == int64(1), v[2:])
-			if !marks {
-				s.requestUpgrade(databaseID)
-			}
-		}, id)
-		if err != nil {
+		if err := db.Query(readPending, func(v []any) { refusal = checkRow(v[0] == int64(1), v[1:]) }, id); err != nil {
 			return err
 		}
 		if refusal != nil {
@@ -78,15 +78,15 @@ func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, 
 	return nil
 }
 
-// requestUpgrade has an outdated outbox upgraded. That waits for a client's write, so that a new release
-// by itself changes no database.
+// requestUpgrade has an outdated outbox upgraded. That waits for a write, so that a new release by itself
+// changes no database. The leader may not see a follower's INSERT, but it writes the row's result.
 func (s *Service) requestUpgrade(id int64) {
 	if _, requested := s.upgrades.LoadOrStore(id, true); !requested {
 		s.notify(state.Wake{Database: id, Cause: state.Configured})
 	}
 }
 
-func checkRow(noDefaults, noBody bool, values []storage.SQLValue) (err error) {
+func checkRow(noDefaults bool, values []storage.SQLValue) (err error) {
 	defer recoverTo(&err)
 	r := parseRow(values)
 	switch {
@@ -94,8 +94,6 @@ func checkRow(noDefaults, noBody bool, values []storage.SQLValue) (err error) {
 		return invalid("state or token is NULL; leave both out of the INSERT, and keep their defaults")
 	case r.err != nil, r.form != "": // a form's submission is stored in any case
 		return r.err
-	case noBody && len(r.Attachments) == 0:
-		return invalid("text and html are NULL; for a message without a body, set text to ''")
 	}
 	r.Sender = cmp.Or(r.Sender, "default@sender.invalid")
 	return r.check()

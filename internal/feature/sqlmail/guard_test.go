@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/feature/sqlmail/state"
 	"trivet/storage"
 )
 
@@ -37,14 +38,15 @@ func TestParserDecidesAtInsert(t *testing.T) {
 			insertWith("in_reply_to", "'ticket 17'"),
 			"BEGIN;" + insertWith("bcc", "'a b@far.test'"),
 			"INSERT INTO mail_outbox (recipient, subject, text) VALUES ('a@far.test', 'Order', 'Dear ' || NULL)",
+			"INSERT INTO mail_outbox (recipient, subject, attachments) VALUES ('a@far.test', 'Order', '[]')",
 		} {
 			f.wantRefusal("23514", sql)
 		}
 		f.sql(insertWith("in_reply_to", "'1@far.test'"))
 		f.wantRefusal("23514", "UPDATE mail_outbox SET recipient = 'cy@'")
 		f.sql(`UPDATE mail_outbox SET recipient = '"cy@customer.example" <cy@customer.example>'`)
-		f.insert("Stools, Inc. <" + f.chief.Address + ">")
-		f.want("delivered delivered", f.orders.Address, f.chief.Address)
+		f.insert("Stools, Inc. <"+f.chief.Address+".> ", " "+f.chief.Address+".")
+		f.want("delivered delivered delivered", f.orders.Address, f.chief.Address, f.chief.Address)
 	})
 }
 
@@ -77,7 +79,7 @@ func TestConnectedTablesStay(t *testing.T) {
 		f.connect(Receive, f.orders.Address)
 		for _, sql := range []string{"DROP TABLE mail_outbox", "DROP TABLE mail_inbox_attachment",
 			"BEGIN; DROP TABLE mail_inbox_cursor; COMMIT", "ALTER TABLE mail_inbox RENAME TO old",
-			"ALTER TABLE mail_outbox DROP COLUMN html", "ALTER TABLE mail_inbox RENAME COLUMN cc TO copies"} {
+			"ALTER TABLE mail_outbox DROP COLUMN bcc", "ALTER TABLE mail_inbox RENAME COLUMN cc TO copies"} {
 			f.wantRefusal("2BP01", sql)
 		}
 		f.sql("ALTER TABLE mail_outbox ADD COLUMN mine text; ALTER TABLE mail_outbox DROP COLUMN mine")
@@ -103,15 +105,32 @@ func TestRowOfAnotherDatabaseIsHeld(t *testing.T) {
 	})
 }
 
+// downgrade gives the outbox an earlier release's definition, and inserts rows without the guard.
+func (f *shop) downgrade(insert string) state.Link {
+	link, err := f.SQLMail.Link(f.T.Context(), f.worker.database)
+	f.Must(err)
+	f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, nil))
+	f.sql(`ALTER TABLE mail_outbox DROP COLUMN origin_database; DROP INDEX mail_outbox_pending;
+		ALTER TABLE mail_outbox DROP CONSTRAINT text_or_html_is_given;
+		ALTER TABLE mail_outbox ADD CONSTRAINT recipient_is_one_address CHECK (recipient NOT LIKE '%@%@%')`)
+	f.sql(insert)
+	f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, link.Senders))
+	return link
+}
+
+func TestEarlierTableSendsASubjectAlone(t *testing.T) {
+	const insert = "INSERT INTO mail_outbox (recipient, subject) VALUES ('cy@customer.example', 'Disk full')"
+	f := newShop(t, "sqlite")
+	f.downgrade(insert) // like a follower's transaction, which the leader's guard does not see
+	f.want("delivered", f.orders.Address)
+	f.sql("SELECT origin_database FROM mail_outbox")
+	f.sql(insert)
+	f.want("delivered delivered", f.orders.Address, f.orders.Address)
+}
+
 func TestEarlierTableIsUpgraded(t *testing.T) {
 	inEachDialect(t, func(f *shop) {
-		link, err := f.SQLMail.Link(f.T.Context(), f.worker.database)
-		f.Must(err)
-		f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, nil))
-		f.sql(`ALTER TABLE mail_outbox DROP COLUMN origin_database; DROP INDEX mail_outbox_pending;
-			ALTER TABLE mail_outbox ADD CONSTRAINT recipient_is_one_address CHECK (recipient NOT LIKE '%@%@%')`)
-		f.sql(insertWith("cc", "NULL", "'nobody'"))
-		f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, link.Senders))
+		link := f.downgrade(insertWith("cc", "NULL", "'nobody'"))
 		f.run("check")
 		f.wantRefusal("42703", "SELECT origin_database FROM mail_outbox")
 		f.insert("")

@@ -99,6 +99,8 @@ func TestFailedRowIsReportedAndRetried(t *testing.T) {
 		f.want("delivered failed failed", f.orders.Address)
 		f.connect(Send, f.ann.Address)
 		f.Must(f.service.Retry(t.Context(), f.ann, "shop", 0))
+		f.want("delivered failed failed", f.orders.Address)
+		f.Must(f.service.RetryRows(t.Context(), f.ann, "shop"))
 		f.want("delivered delivered failed", f.orders.Address, f.ann.Address)
 		f.sql("DELETE FROM mail_outbox WHERE state = 'failed'")
 		f.wantTrouble(false)

@@ -48,7 +48,7 @@ type Service struct {
 	cfg      Config
 	state    *state.Store
 	wakes    sync.Map // of work.Signal, by workerKey
-	upgrades sync.Map // the databases whose outdated outbox has got a new row
+	upgrades sync.Map // the databases whose outdated outbox has been written
 
 	maxSuppressions int
 }

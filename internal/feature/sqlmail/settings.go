@@ -18,14 +18,15 @@ var Operator = storage.Account{Admin: true}
 
 // Status describes how a database is connected to mail.
 type Status struct {
-	Database string          `json:"database"`
-	Senders  []string        `json:"senders"`
-	Inboxes  []string        `json:"inboxes"`
-	Paused   bool            `json:"paused"` // by a restore of the server or the lock-out of a sender
-	Held     int64           `json:"held"`   // rows of mail_outbox
-	Problems []string        `json:"problems"`
-	Failed   int             `json:"failed"`
-	Failures []state.Failure `json:"failures"` // the oldest
+	Database   string          `json:"database"`
+	Senders    []string        `json:"senders"`
+	Inboxes    []string        `json:"inboxes"`
+	Paused     bool            `json:"paused"` // by a restore of the server or the lock-out of a sender
+	Held       int64           `json:"held"`   // rows of mail_outbox
+	Problems   []string        `json:"problems"`
+	Failed     int             `json:"failed"`
+	Failures   []state.Failure `json:"failures"`    // the oldest
+	FailedRows int64           `json:"failed_rows"` // how many of Failed are rows that were not sent
 }
 
 // owned returns the link of a database that the actor owns or administers.
@@ -173,15 +174,11 @@ func (s *Service) grantFor(
 	return g, nil
 }
 
-// Retry repeats the writes that a database has refused, and its failed rows. If discard is not 0, it only
-// gives up that write.
+// Retry repeats the writes that a database has refused or, if discard is not 0, gives up that one.
 func (s *Service) Retry(ctx context.Context, actor storage.Account, name string, discard int64) error {
 	l, err := s.owned(ctx, actor, name)
 	if err != nil {
 		return err
 	}
-	if err := s.state.Retry(ctx, l.Database, discard); err != nil || discard != 0 || len(l.Senders) == 0 {
-		return err
-	}
-	return s.retryRows(ctx, l)
+	return s.state.Retry(ctx, l.Database, discard)
 }

@@ -24,6 +24,8 @@ var outboxTables = []string{`CREATE TABLE IF NOT EXISTS mail_outbox (
   state text NOT NULL DEFAULT 'pending', reply text, message_id text,
   created_at timestamptz DEFAULT CURRENT_TIMESTAMP,
   token text NOT NULL UNIQUE DEFAULT (gen_random_uuid()::text), form text, origin_database text,
+  CONSTRAINT text_or_html_is_given CHECK (state <> 'pending' OR coalesce(text, html, form) IS NOT NULL
+    OR coalesce(CAST(attachments AS text), '') LIKE '%{%'),
   CONSTRAINT token_is_generated CHECK (length(token) BETWEEN 16 AND 100),
   CONSTRAINT state_is_known CHECK (state IN ('pending', 'held', 'queued', 'deferred', 'delivered',
     'bounced', 'complained', 'suppressed', 'failed')))`,
@@ -137,12 +139,15 @@ func (s session) upgradeOutbox(ctx context.Context, origin string) error {
 	return s.updateRows(ctx, "origin_database = "+syntax.QuoteText(origin), "state = 'pending'")
 }
 
+// plainSender is the column sender without the spaces and the final dot that [parseList] ignores.
+const plainSender = "rtrim(replace(replace(lower(coalesce(sender, '')), ' ', ''), '.>', '>'), '.')"
+
 func senderCondition(senders []state.Grant) (sql string) {
 	seen := map[string]bool{}
 	for _, g := range senders {
 		for _, address := range g.Names() {
 			if !seen[address] {
-				sql += fmt.Sprintf(" OR lower(coalesce(sender, '')) IN ('', %s) OR lower(sender) LIKE %s",
+				sql += fmt.Sprintf(" OR %s IN ('', %s) OR %[1]s LIKE %[3]s", plainSender,
 					syntax.QuoteText(address), syntax.QuoteText("%<"+address+">"))
 			}
 			seen[address] = true
