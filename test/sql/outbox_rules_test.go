@@ -103,6 +103,12 @@ func rowIsRepairedOrReported(d harness.MailDB) {
 	d.Run("UPDATE mail_outbox SET sender = NULL WHERE state = 'failed'")
 	d.Command("", "database", "retry", d.Name, "--rows")
 	d.Copies("wrong", 1)
+
+	d.Run(harness.OutboxInsert("ann", "by button", "state", "'failed'"))
+	owner := d.Caller(d.T.(*testing.T)).Enter(d.Name, password)
+	owner.Showing(200, "Send the failed rows", "/sql/"+d.Name+"/mail")
+	owner.Ask("/sql/"+d.Name+"/mail", "do", "rows")
+	d.Copies("by button", 1)
 }
 
 func newsletterLeavesRoom(d harness.MailDB) {
