@@ -16,10 +16,10 @@ import (
 func (c clusterCommands) joinCommand() *cobra.Command {
 	cmd := cli.Command("join TOKEN",
 		"Set up an empty data directory as a new node of the token's cluster", 1, 1, nil)
-	cmd.Long = `Checks that this machine and the nodes can connect to each other, and joins.
-Without --listen, the new node gets the listeners that the inviting node has for clients.`
-	skipCheck := cmd.Flags().Bool("skip-check", false,
-		"join even if the nodes cannot connect to this machine yet")
+	cmd.Long = `Joins, and warns if this machine and the nodes cannot connect to each other.
+Without --listen, the new node offers the services that the inviting node does.`
+	strict := cmd.Flags().Bool("strict", false,
+		"refuse, and leave the token unused, unless all connections are known to work")
 	load := newNodeFlags(cmd, cluster.JoinSettings())
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := cluster.ParseToken(args[0])
@@ -34,7 +34,7 @@ Without --listen, the new node gets the listeners that the inviting node has for
 			return cli.UsageOf(cmd,
 				errors.New("a node of a cluster needs a listener cluster=ADDR in --listen"))
 		}
-		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Check: !*skipCheck}
+		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Strict: *strict}
 		j, err := cluster.JoinWith(cmd.Context(), c.Dir, t, s, options)
 		if err != nil {
 			return err
@@ -44,7 +44,7 @@ Without --listen, the new node gets the listeners that the inviting node has for
 	return cmd
 }
 
-func joinedText(w io.Writer, j cluster.Joined, dataFlag string) {
+func joinedText(w io.Writer, j cluster.JoinResult, dataFlag string) {
 	fmt.Fprintf(w, "%s is set up as node %s of the cluster\nlisteners: %s\n", j.Data, j.Node, j.Listen)
 	for _, warning := range j.Warnings {
 		fmt.Fprintf(w, "warning: %s\n", warning)

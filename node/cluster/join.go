@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -117,12 +118,16 @@ func JoinSettings() config.Settings {
 	return s
 }
 
-// Joined is the JSON output of `trivet cluster join`.
+// Joined describes a node that has joined.
 type Joined struct {
 	Data    string `json:"data"`
 	Node    string `json:"node"`
 	Replica bool   `json:"replica"`
+}
 
+// JoinResult is the JSON output of `trivet cluster join`.
+type JoinResult struct {
+	Joined
 	Listen   config.ListenMap `json:"listen"`
 	Warnings []string         `json:"warnings,omitempty"`
 }
@@ -132,35 +137,36 @@ type JoinOptions struct {
 	// Given reports whether the operator has chosen a setting. The listeners, and the settings that
 	// should be equal on all nodes, otherwise come from the cluster. If Given is nil, none do.
 	Given func(key string) bool
-	// Check requires that this machine and the nodes can connect to each other.
-	Check bool
+	// Strict fails, instead of warning, unless this machine and the nodes can connect to each other.
+	Strict bool
 }
 
 // Join is [JoinWith] without options.
 func Join(ctx context.Context, dir datadir.Dir, t Token, s config.Settings) (Joined, error) {
-	return JoinWith(ctx, dir, t, s, JoinOptions{})
+	result, err := JoinWith(ctx, dir, t, s, JoinOptions{})
+	return result.Joined, err
 }
 
 // JoinWith sets up an empty data directory as a new member of the token's cluster. It makes all
 // checks before it redeems the token.
 func JoinWith(
 	ctx context.Context, dir datadir.Dir, t Token, s config.Settings, options JoinOptions,
-) (Joined, error) {
+) (JoinResult, error) {
 	unlock, err := dir.LockEmpty()
 	if err != nil {
-		return Joined{}, err
+		return JoinResult{}, err
 	}
 	defer unlock()
 	if s.Node == "" {
 		s.Node = config.NewNodeID()
 	}
 	if !nodeName.MatchString(string(s.Node)) {
-		return Joined{}, config.Usagef("--node: invalid node name %q: letters, digits, dots, "+
+		return JoinResult{}, config.Usagef("--node: invalid node name %q: letters, digits, dots, "+
 			"dashes and underscores, at most 63", s.Node)
 	}
 	warnings, err := options.prepare(ctx, t, &s)
 	if err != nil {
-		return Joined{}, err
+		return JoinResult{}, err
 	}
 	machine, _ := os.Hostname() // an error leaves it empty, which warns
 	if host := cmp.Or(string(s.Hostname), machine); !strings.Contains(host, ".") {
@@ -169,14 +175,14 @@ func JoinWith(
 	}
 	credentials, answer, err := askToJoin(ctx, t, string(s.Node))
 	if err != nil {
-		return Joined{}, err
+		return JoinResult{}, err
 	}
 	defaultAddress(&s, answer.From)
 	err = dir.Install(s, func(partial datadir.Dir) error {
 		return prepareJoined(partial, t, credentials, answer.Replica)
 	})
-	return Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica,
-		Listen: s.Listen, Warnings: warnings}, err
+	joined := Joined{Data: string(dir), Node: string(s.Node), Replica: answer.Replica}
+	return JoinResult{Joined: joined, Listen: s.Listen, Warnings: warnings}, err
 }
 
 // prepare completes s from the cluster's offer, and checks the network.
@@ -186,8 +192,8 @@ func (options JoinOptions) prepare(
 	var o offer
 	err = askAny(ctx, t, pathOffer, offerRequest{t.secret[:]}, &o)
 	if _, older := errors.AsType[*json.SyntaxError](err); older { // it refuses the path in plain text
-		return []string{"the cluster runs an earlier release: its listeners were not copied, " +
-			"and reachability was not checked"}, nil
+		return options.tolerate("the cluster runs an earlier release: its listeners were not copied, " +
+			"and reachability was not checked")
 	}
 	if err == nil && options.Given != nil {
 		err = o.apply(s, options.Given)
@@ -196,13 +202,18 @@ func (options JoinOptions) prepare(
 		return nil, err
 	}
 	defaultAddress(s, o.From)
-	if options.Check {
-		warnings, err = checkReachable(ctx, t, *s, o.addresses(t))
+	warnings, err = options.tolerate(checkReachable(ctx, t, *s, o.addresses(t))...)
+	return slices.Concat(warnings, o.differences(s.Listen)), err
+}
+
+// tolerate returns problems of reachability as warnings, or as an error if the options are strict.
+// A port may open only after the join, as in a container.
+func (options JoinOptions) tolerate(problems ...string) ([]string, error) {
+	if options.Strict && len(problems) > 0 {
+		return nil, fmt.Errorf("%s\nthe token is still unused; fix this, or join without --strict",
+			strings.Join(problems, "\n"))
 	}
-	if lacking := o.lacking(s.Listen); len(lacking) > 0 {
-		warnings = append(warnings, "unlike the others, this node will not serve "+strings.Join(lacking, ", "))
-	}
-	return warnings, err
+	return problems, nil
 }
 
 // defaultAddress advertises the address from which the cluster saw a request, unless s implies one.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -8,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"syscall"
 
 	"trivet/egress"
 	"trivet/node/config"
@@ -29,6 +31,7 @@ type offer struct {
 	Settings map[string]string `json:"settings"` // its values of inheritedKeys
 	Members  []string          `json:"members"`  // cluster addresses of the nodes that are ready
 	From     string            `json:"from"`     // IP address from which the request came
+	Named    bool              `json:"named"`    // the service has a name
 }
 
 // serveOffer answers the holder of an invitation, which stays unused.
@@ -40,9 +43,9 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 	if err != nil {
 		return offer{}, replica.StorageError(err)
 	}
-	o := offer{Listen: m.Listening().Addresses(), Settings: map[string]string{}}
+	o := offer{Listen: m.Listening().Addresses(), Settings: map[string]string{}, Named: m.ServiceName() != ""}
 	for name, address := range m.Settings.Listen {
-		if strings.HasSuffix(address, ":0") { // any free port will do
+		if portOf(address) == "0" { // any free port will do
 			o.Listen[name] = address
 		}
 	}
@@ -82,11 +85,42 @@ func (o offer) apply(s *config.Settings, given func(key string) bool) error {
 	if given(config.KeyListen) {
 		return nil
 	}
-	listen := config.ListenMap{config.ListenCluster: s.Listen[config.ListenCluster]}
-	for name, address := range o.Listen {
-		listen[name] = o.counterpart(address)
+	return s.Listen.Set(o.listeners(s.Listen).String())
+}
+
+// listeners returns those of the joining node. Nodes that share a service name need equal ports.
+// Otherwise the defaults stay, and further services are added if their ports are free.
+func (o offer) listeners(defaults config.ListenMap) config.ListenMap {
+	listen := maps.Clone(defaults)
+	if o.Named {
+		listen = config.ListenMap{config.ListenCluster: defaults[config.ListenCluster]}
 	}
-	return s.Listen.Set(listen.String())
+	for name, theirs := range o.Listen {
+		address := o.counterpart(theirs)
+		if o.Named || listen[name] == "" && isFree(address, defaults) {
+			listen[name] = address
+		}
+	}
+	return listen
+}
+
+// isFree reports whether neither a planned listener nor another program has the port of address.
+func isFree(address string, planned config.ListenMap) bool {
+	for _, other := range planned {
+		if portOf(other) == portOf(address) {
+			return false
+		}
+	}
+	l, err := net.Listen("tcp", address)
+	if err == nil {
+		l.Close()
+	}
+	return !errors.Is(err, syscall.EADDRINUSE) // the server may have more rights than this command
+}
+
+func portOf(address string) string {
+	_, port, _ := net.SplitHostPort(address) // the settings have checked it
+	return port
 }
 
 // counterpart returns the address on the joining machine for another node's listener. It has the
@@ -104,8 +138,21 @@ func (o offer) counterpart(address string) string {
 	return net.JoinHostPort("127.0.0.1", port)
 }
 
-// lacking returns the names of the offered listeners that listen does not have.
-func (o offer) lacking(listen config.ListenMap) []string {
-	names := slices.Sorted(maps.Keys(o.Listen))
-	return slices.DeleteFunc(names, func(name string) bool { return listen[name] != "" })
+// differences returns warnings about the offered services that clients would not find at listen.
+func (o offer) differences(listen config.ListenMap) (warnings []string) {
+	var lacking, moved []string
+	for _, name := range slices.Sorted(maps.Keys(o.Listen)) {
+		if listen[name] == "" {
+			lacking = append(lacking, name)
+		} else if portOf(listen[name]) != portOf(o.Listen[name]) {
+			moved = append(moved, name)
+		}
+	}
+	if len(lacking) > 0 {
+		warnings = append(warnings, "unlike the others, this node will not serve "+strings.Join(lacking, ", "))
+	}
+	if len(moved) > 0 {
+		warnings = append(warnings, "the others have different ports for "+strings.Join(moved, ", "))
+	}
+	return warnings
 }

@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"net"
 	"slices"
+	"strings"
 	"testing"
+
+	"trivet/node/config"
 )
 
 func TestFirstNodeIsCheckedBeforeItsAddressIsRecorded(t *testing.T) {
@@ -28,6 +32,30 @@ func TestInheritedListenersAreNoMorePublic(t *testing.T) {
 	} {
 		if got := (offer{From: c.from}).counterpart(c.theirs); got != c.want {
 			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestDefaultListenersStayWithoutAServiceName(t *testing.T) {
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	sql := busy.Addr().String()
+	theirs := config.ListenMap{"smtp": ":2525", "pop3": "127.0.0.1:0", "proxy": ":80", "sql": sql}
+	for _, c := range []struct {
+		named            bool
+		listen, warnings string
+	}{
+		{true, "cluster=:7000," + theirs.String(), ""},
+		{false, "cluster=:7000,http=:80,pop3=127.0.0.1:0,smtp=:25",
+			"unlike the others, this node will not serve proxy, sql; the others have different ports for smtp"},
+	} {
+		o := offer{Named: c.named, Listen: theirs}
+		got := o.listeners(config.ListenMap{"cluster": ":7000", "http": ":80", "smtp": ":25"})
+		if warnings := strings.Join(o.differences(got), "; "); got.String() != c.listen || warnings != c.warnings {
+			t.Errorf("named %v: %s; %s", c.named, got, warnings)
 		}
 	}
 }

@@ -71,36 +71,29 @@ func (m *Membership) callBack(r *http.Request, in callBackRequest) (problem stri
 }
 
 // checkReachable checks that this machine reaches each member, and that each reaches the cluster
-// port of s. It returns a warning for each check that it could not make.
-func checkReachable(
-	ctx context.Context, t Token, s config.Settings, members []string,
-) (warnings []string, err error) {
+// port of s. It returns a text for each check that failed or could not be made.
+func checkReachable(ctx context.Context, t Token, s config.Settings, members []string) (problems []string) {
 	l, err := net.Listen("tcp", s.Listen[config.ListenCluster])
 	if err != nil {
-		return []string{"reachability was not checked: " + err.Error()}, nil
+		return []string{"reachability was not checked: " + err.Error()}
 	}
 	defer l.Close()
 	request := callBackRequest{t.secret[:], s.AdvertisedAddress(l.Addr()), rand.Text()}
 	go greet(l, request.Greeting)
-	var failures []error
 	for _, member := range members {
 		var problem string
 		err := clusterAsk(ctx, joinTLS(t.authority), member, pathCallBack, request, &problem)
 		switch _, unreachable := errors.AsType[*unreachableError](err); {
 		case unreachable:
-			failures = append(failures, err)
+			problems = append(problems, err.Error())
 		case err != nil:
-			warnings = append(warnings, fmt.Sprintf("reachability from %s was not checked: %v", member, err))
+			problems = append(problems, fmt.Sprintf("reachability from %s was not checked: %v", member, err))
 		case problem != "":
-			failures = append(failures, fmt.Errorf("the node at %s %s; if this machine has "+
-				"another address, give it as --cluster-address", member, problem))
+			problems = append(problems, fmt.Sprintf("the node at %s %s; if this machine has "+
+				"another address, give it in the setting cluster-address", member, problem))
 		}
 	}
-	if len(failures) > 0 {
-		return nil, fmt.Errorf("%w\nthe token is still unused; --skip-check joins without this check",
-			errors.Join(failures...))
-	}
-	return warnings, nil
+	return problems
 }
 
 // greet writes greeting to each connection until l is closed.

@@ -42,20 +42,19 @@ func TestDefaultSetupGrowsWithoutRestart(t *testing.T) {
 	shown := page.Showing(http.StatusOK, "is now open", "/admin/cluster", "do", "invite")
 	join := regexp.MustCompile(`cluster join [^<\s]+`).FindString(shown) + " --hostname mx2." + domain
 	second := defaultMachine(t, network, 1)
-	for i := range 2 {
-		firewall("add", i)
-		second.Refuses(join, "the firewall of "+network.Addr(i)+" allows TCP port 7000")
-		firewall("del", i)
-	}
-	second.Run(join)
+	blocked := func(i int) string { return "the firewall of " + network.Addr(i) + " allows TCP port 7000" }
+	firewall("add", 0)
+	second.Refuses(join, blocked(0))
+	firewall("del", 0)
+	firewall("add", 1)
+	second.Run(join, blocked(1)) // only a warning
+	firewall("del", 1)
 	start(second)
 
 	page.Showing(http.StatusOK, "It is open on", "/admin/cluster", "do", "listen", "name", "sql")
 	third := defaultMachine(t, network, 2)
-	firewall("add", 2)
 	third.Run("cluster join " + second.Value(second.Run("cluster invite"), "token") +
-		" --skip-check --hostname mx3." + domain)
-	firewall("del", 2)
+		" --strict --hostname mx3." + domain)
 	start(third)
 	settings, err := os.ReadFile(filepath.Join(third.Data, "node.toml"))
 	third.Must(err)
