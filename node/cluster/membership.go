@@ -17,6 +17,7 @@ import (
 	"trivet/auth"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -206,24 +207,22 @@ func (m *Membership) renewCertificate(ctx context.Context) error {
 }
 
 // Run keeps this node's published details, its list of peers and its certificate up to date until
-// ctx ends.
+// ctx ends. The first node that joins starts a round early.
 func (m *Membership) Run(ctx context.Context) {
-	tick := time.NewTimer(0)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			if err := m.recordFirstPeers(ctx); err != nil {
-				m.Log.Warn("cannot save the list of peers", "error", err)
+	for ctx.Err() == nil {
+		single := m.Raft.Single()
+		due := time.Now()
+		if m.SettleOnce(ctx) {
+			due = due.Add(membershipSettled)
+		}
+		for clock.Sleep(ctx, membershipUnsettled) {
+			if time.Now().After(due) || m.Raft.Single() != single {
+				break
 			}
-			return
-		case <-tick.C:
 		}
-		wait := membershipSettled
-		if !m.SettleOnce(ctx) {
-			wait = membershipUnsettled
+		if err := m.recordFirstPeers(ctx); err != nil {
+			m.Log.Warn("cannot save the list of peers", "error", err)
 		}
-		tick.Reset(wait)
 	}
 }
 

@@ -76,3 +76,13 @@ func TestDefaultSetupGrowsWithoutRestart(t *testing.T) {
 	c.Settle()
 	connectAll()
 }
+
+func TestFirstNodeKnowsItsPeersAfterACrash(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{})
+	first := c.Nodes[0]
+	first.Kill()
+	if _, err := os.Stat(filepath.Join(first.Data, "cluster", "peers")); err != nil {
+		t.Error(err)
+	}
+}
