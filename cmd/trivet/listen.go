@@ -14,8 +14,8 @@ func (c clusterCommands) listenCommand() *cobra.Command {
 	cmd := cli.DeclaredAs[cluster.ListenRequest](c.Invocation, "cluster.listen", "listen NAME [ADDR]",
 		"Open the listener sql or cluster without a restart", listenersText)
 	cmd.Long = `Opens the listener sql (port 5432) or cluster (port 7000), and saves it in node.toml.
-ADDR is HOST:PORT or :PORT; the default host is that of the SMTP listener.
-The SQL port opens on all nodes, unless ADDR names a host.`
+ADDR is HOST:PORT or :PORT. The default is the address in node.toml, or else on the SMTP
+listener's host. The SQL port opens on all nodes, unless ADDR names a host.`
 	return cmd
 }
 

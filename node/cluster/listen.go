@@ -122,6 +122,11 @@ func (m *Membership) listenHere(ctx context.Context, in ListenRequest) (Listener
 }
 
 func (m *Membership) openListener(op string, in ListenRequest) (Listener, error) {
+	file := config.Default()
+	if err := file.ReadFile(m.Dir.SettingsFile()); err != nil {
+		return Listener{}, control.Invalid(op, "%w", err)
+	}
+	in.Address = cmp.Or(in.Address, file.Listen[in.Name]) // it may be more private than the default
 	host := defaultHost(m.Settings.Listen)
 	address := cmp.Or(in.Address, net.JoinHostPort(host, defaultPorts[in.Name]))
 	saved, err := m.OpenListener(in.Name, address)

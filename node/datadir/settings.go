@@ -2,38 +2,62 @@ package datadir
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 
 	"trivet/node/config"
 )
 
-var listenHeader = regexp.MustCompile(`(?m)^[ \t]*\[listen\].*\n`)
+var (
+	listenHeader = regexp.MustCompile(`(?m)^[ \t]*\[[ \t]*listen[ \t]*\].*`)
+	listenKey    = regexp.MustCompile(`(?m)^[ \t]*listen[ \t]*[=.]`)
+)
 
-// SaveListener sets a listener in node.toml, and returns all listeners of that file. It adds one
-// line if it can. Otherwise it writes the file anew, with its settings but without its comments.
+// SaveListener sets a listener in node.toml, and returns all listeners of that file. It keeps the
+// file's comments, and follows a symbolic link.
 func (d Dir) SaveListener(name, address string) (config.ListenMap, error) {
-	path := d.SettingsFile()
+	path, err := filepath.EvalSymlinks(d.SettingsFile())
+	if err != nil {
+		return nil, err
+	}
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
+	listen, err := listenersIn(text, path)
+	if err != nil || listen[name] == address {
+		return listen, err
+	}
+	listen[name] = address
+	text = withListener(text, listen, name)
+	if got, err := listenersIn(text, path); err != nil || !maps.Equal(got, listen) {
+		return nil, fmt.Errorf("cannot edit %s; set %s = %q under [listen], and try again", path, name, address)
+	}
+	return listen, WriteFile(path, text)
+}
+
+func listenersIn(text []byte, path string) (config.ListenMap, error) {
 	s := config.Default()
-	if err := s.Read(text, path); err != nil {
-		return nil, err
+	err := s.Read(text, path)
+	return s.Listen, err
+}
+
+// withListener edits text so that it has the named listener of listen. Lines that it replaces become
+// comments.
+func withListener(text []byte, listen config.ListenMap, name string) []byte {
+	const line = "\n%s = %q"
+	commented := []byte("# $0")
+	if header := listenHeader.FindIndex(text); header != nil {
+		former := regexp.MustCompile(`(?m)^[ \t]*` + regexp.QuoteMeta(name) + `[ \t]*=`)
+		rest := former.ReplaceAll(text[header[1]:], commented)
+		return slices.Concat(text[:header[1]], fmt.Appendf(nil, line, name, listen[name]), rest)
 	}
-	before := s.Listen[name]
-	s.Listen[name] = address
-	switch header := listenHeader.FindIndex(text); {
-	case before == address:
-		return s.Listen, nil
-	case before == "" && header != nil:
-		text = slices.Insert(text, header[1], fmt.Appendf(nil, "%s = %q\n", name, address)...)
-	default:
-		if text, err = s.File(); err != nil {
-			return nil, err
-		}
+	text = append(listenKey.ReplaceAll(text, commented), "\n[listen]"...)
+	for _, name := range slices.Sorted(maps.Keys(listen)) {
+		text = fmt.Appendf(text, line, name, listen[name])
 	}
-	return s.Listen, WriteFile(path, text)
+	return append(text, '\n')
 }
