@@ -4,7 +4,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
+
+	"trivet/egress"
 )
 
 // AdvertisedAddress returns the address at which other nodes reach this node's cluster listener. A
@@ -17,12 +20,12 @@ func (s Settings) AdvertisedAddress(listener net.Addr) string {
 			name = host
 		}
 	}
-	return clusterAddress(name, listener)
+	return clusterAddress(name, listener, s.VirtualAddress)
 }
 
 // clusterAddress returns the configured address if there is one, else the listener's own address,
 // else an address of this machine.
-func clusterAddress(setting string, listener net.Addr) string {
+func clusterAddress(setting string, listener net.Addr, virtual egress.Networks) string {
 	host, port, _ := net.SplitHostPort(listener.String())
 	if setting != "" {
 		if _, _, err := net.SplitHostPort(setting); err == nil {
@@ -31,21 +34,21 @@ func clusterAddress(setting string, listener net.Addr) string {
 		return net.JoinHostPort(strings.Trim(setting, "[]"), port)
 	}
 	if ip, err := netip.ParseAddr(host); err == nil && ip.IsUnspecified() {
-		return net.JoinHostPort(machineAddress(), port)
+		return net.JoinHostPort(machineAddress(virtual), port)
 	}
 	return net.JoinHostPort(host, port)
 }
 
 // machineAddress returns this machine's first public address, else its first private one, else its
-// host name.
-func machineAddress() string {
-	if public := PublicAddresses(); len(public) > 0 {
+// host name. It skips virtual addresses, which move to other machines.
+func machineAddress(virtual egress.Networks) string {
+	if public := slices.DeleteFunc(PublicAddresses(), virtual.Contains); len(public) > 0 {
 		return public[0].String()
 	}
 	interfaces, _ := net.InterfaceAddrs() // on error, fall back to the host name
 	for _, a := range interfaces {
 		prefix, err := netip.ParsePrefix(a.String())
-		if ip := prefix.Addr().Unmap(); err == nil && ip.IsGlobalUnicast() {
+		if ip := prefix.Addr().Unmap(); err == nil && ip.IsGlobalUnicast() && !virtual.Contains(ip) {
 			return ip.String()
 		}
 	}

@@ -1,6 +1,9 @@
 package config
 
-import "testing"
+import (
+	"net/netip"
+	"testing"
+)
 
 func TestClusterAddress(t *testing.T) {
 	tests := []struct{ setting, listen, want string }{
@@ -10,13 +13,23 @@ func TestClusterAddress(t *testing.T) {
 		{"node1.example.org:70", "0.0.0.0:7000", "node1.example.org:70"},
 		{"2001:db8::1", "[::]:7000", "[2001:db8::1]:7000"},
 		{"[2001:db8::1]:70", "[::]:7000", "[2001:db8::1]:70"},
-		{"", "[::]:7000", machineAddress() + ":7000"},
+		{"", "[::]:7000", machineAddress(nil) + ":7000"},
 	}
 	for _, test := range tests {
 		address := fixedAddr(test.listen)
-		if got := clusterAddress(test.setting, address); got != test.want {
+		if got := clusterAddress(test.setting, address, nil); got != test.want {
 			t.Errorf("%q, %s: %q, want %q", test.setting, test.listen, got, test.want)
 		}
+	}
+}
+
+func TestAVirtualAddressIsNotAdvertised(t *testing.T) {
+	var s Settings
+	if err := s.VirtualAddress.Set("0.0.0.0/0,::/0"); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := netip.ParseAddrPort(s.AdvertisedAddress(fixedAddr("[::]:7000"))); err == nil {
+		t.Errorf("%s is advertised", got)
 	}
 }
 
