@@ -35,6 +35,7 @@ func TestHeaders(t *testing.T) {
 		{"PROXY TCP6 2001:db8::7 2001:db8::1 4000 25\r\n", "", "2001:db8::7"},
 		{signature + "\x21\x11" + addresses, version1, "192.0.2.7"},
 		{signature + "\x20\x11" + addresses, "LOCAL", "10.0.0.9"},
+		{"PROXY TCP6 ::ffff:192.0.2.7 ::ffff:192.0.2.1 4000 25\r\n", "", "192.0.2.7"},
 		{"PROXY UNKNOWN\r\n", "", "10.0.0.9"},
 		{"PROXY TCP4 127.0.0.1 127.0.0.1 4000 25\r\n", "", "10.0.0.9"},
 		{"", "GET /readyz/mail HTTP/1.0\r\n\r\n", "0.0.0.0"},
@@ -44,7 +45,11 @@ func TestHeaders(t *testing.T) {
 	} {
 		near, far := net.Pipe()
 		defer near.Close()
-		go io.WriteString(far, test.header+test.data)
+		go func() {
+			sent := test.header + test.data
+			io.WriteString(far, sent[:8])
+			io.WriteString(far, sent[8:])
+		}()
 		conn, err := readHeader(fromBalancer{near}, true)
 		if (err != nil) != (test.client == "") {
 			t.Errorf("%q: %v", test, err)

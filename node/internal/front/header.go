@@ -2,6 +2,7 @@ package front
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"net"
 	"os"
@@ -36,6 +37,7 @@ func readHeader(conn net.Conn, allowChecks bool) (net.Conn, error) {
 	} else if err != nil {
 		return nil, errUnused
 	}
+	awaitLine(reader)
 	header, err := proxyproto.Read(reader)
 	c := &proxiedConn{Conn: conn}
 	c.unread, _ = reader.Peek(reader.Buffered()) // buffered bytes are always available
@@ -49,6 +51,17 @@ func readHeader(conn net.Conn, allowChecks bool) (net.Conn, error) {
 		return nil, err
 	}
 	return c, conn.SetReadDeadline(time.Time{})
+}
+
+// awaitLine fills the buffer up to the first line feed, which headers of both versions and HTTP
+// requests have. The library refuses a header of version 1 that arrives in pieces.
+func awaitLine(reader *bufio.Reader) {
+	for size := 1; ; size++ {
+		start, err := reader.Peek(size)
+		if err != nil || bytes.HasSuffix(start, []byte("\n")) {
+			return // the parser reports what is incomplete
+		}
+	}
 }
 
 // clientOf returns the address of the client that a balancer's header describes.
