@@ -96,8 +96,8 @@ func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 	now := m.Now()
 	var key *ecdsa.PrivateKey
 	if pair, err := tls.X509KeyPair(before, before); err == nil {
-		if key, _ = pair.PrivateKey.(*ecdsa.PrivateKey); covers(pair.Leaf, names) &&
-			now.After(pair.Leaf.NotBefore) && now.Before(pair.Leaf.NotAfter.Add(-selfSignedRenew)) {
+		key, _ = pair.PrivateKey.(*ecdsa.PrivateKey)
+		if covers(pair.Leaf, names) && !needsNewDates(pair.Leaf, now, m.cluster.Created(ctx)) {
 			return nil
 		}
 	}
@@ -110,6 +110,13 @@ func (m *Manager) EnsureSelfSigned(ctx context.Context) error {
 		m.Keyring.refresh(ctx)
 	}
 	return err
+}
+
+// needsNewDates reports whether leaf expires soon, or was issued while the clock was ahead. If now
+// is before the cluster was created, the clock is behind instead.
+func needsNewDates(leaf *x509.Certificate, now, created time.Time) bool {
+	premature := now.Before(leaf.NotBefore) && now.After(created)
+	return premature || now.After(leaf.NotAfter.Add(-selfSignedRenew))
 }
 
 // covers reports whether leaf lists all of names.
