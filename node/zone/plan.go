@@ -92,15 +92,16 @@ func (g group) contests(r dnsprovider.Record) bool {
 // records and those that the administrator names, and it adds none that would divert or endanger
 // the mail of another provider.
 type planner struct {
-	domain  string
-	hosts   []string
-	service string // the service name, or ""
-	records []Record
-	owned   []dnsprovider.Record
-	replace []string
-	dns     Lookups
-	present []dnsprovider.Record // in the zones, without those that a step removes
-	managed []string             // the names that have a provider
+	domain    string
+	hosts     []string
+	service   string   // the service name, or ""
+	withdrawn []string // see publication
+	records   []Record
+	owned     []dnsprovider.Record
+	replace   []string
+	dns       Lookups
+	present   []dnsprovider.Record // in the zones, without those that a step removes
+	managed   []string             // the names that have a provider
 
 	steps       []Step
 	accounted   []dnsprovider.Record // the present records that have a step
@@ -112,7 +113,7 @@ type planner struct {
 
 func newPlanner(p publication, owned []dnsprovider.Record, replace []string, d Lookups) *planner {
 	planner := &planner{domain: p.Domain, hosts: cluster.HostNames(p.Hosts), records: p.records(),
-		service: p.Service, owned: owned, dns: d}
+		service: p.Service, withdrawn: p.Withdrawn, owned: owned, dns: d}
 	for _, name := range replace {
 		planner.replace = append(planner.replace, strings.ToLower(strings.TrimSuffix(name, ".")))
 	}
@@ -167,7 +168,7 @@ func (p *planner) id() string {
 // run computes the steps, and forgets the owned records that have left the zone.
 func (p *planner) run(ctx context.Context) error {
 	p.owned = slices.DeleteFunc(slices.Clone(p.owned), func(r dnsprovider.Record) bool {
-		return slices.Contains(p.managed, r.Name) && !r.In(p.present)
+		return slices.Contains(p.managed, r.Name) && !r.In(p.present) && !p.isWithdrawn(r)
 	})
 	for _, g := range p.groups() {
 		p.planGroup(ctx, g)
@@ -387,8 +388,17 @@ func (p *planner) update(c comparison, replaced []dnsprovider.Record) {
 		p.remove(r, "replaced")
 	}
 	for _, r := range c.missing {
+		if p.isWithdrawn(r) && len(c.right) > 0 {
+			p.step(actionHold, r, "withdrawn")
+			continue
+		}
 		p.step(actionAdd, r, "").claimed = true
 	}
+}
+
+// isWithdrawn reports whether DNS failover has taken r out of the zone, and will restore it.
+func (p *planner) isWithdrawn(r dnsprovider.Record) bool {
+	return r.Name == p.service && slices.Contains(p.withdrawn, r.Value)
 }
 
 // hold leaves a group as it is.

@@ -44,6 +44,9 @@ type publication struct {
 	STS     web.STSPolicy
 	Ports   web.Services // this node's public ports
 
+	// Withdrawn has the addresses that DNS failover has taken from the service name for now.
+	Withdrawn []string
+
 	// Smarthost relays the domain's outgoing mail. It is nil if the hosts deliver directly.
 	Smarthost *storage.QueueRoute
 }
@@ -56,6 +59,9 @@ func (z *Zones) publication(ctx context.Context, name string) (publication, erro
 	}
 	p := publication{Domain: domain.Name, Service: z.ServiceName()}
 	if p.Hosts, err = z.cluster.Hosts(ctx); err != nil {
+		return p, err
+	}
+	if p.Withdrawn, err = z.withdrawn(ctx, p.Service); err != nil {
 		return p, err
 	}
 	keys, err := z.Store.DKIMKeys(ctx, domain.Name)

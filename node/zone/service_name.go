@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/feature/failover"
 	"trivet/node/cluster"
 	"trivet/node/health"
 	"trivet/web"
@@ -14,6 +15,17 @@ import (
 // serviceTTL is the TTL of the service name's addresses, in seconds. It is short, so that clients
 // soon stop trying an address that was withdrawn.
 const serviceTTL = 60
+
+// withdrawn returns the addresses that DNS failover will restore to a name. A single node, such as a
+// restored one, restores none.
+func (z *Zones) withdrawn(ctx context.Context, name string) ([]string, error) {
+	if name == "" || z.Raft.Single() {
+		return nil, nil
+	}
+	var s failover.State
+	err := z.LoadSetting(ctx, failover.SettingState, &s)
+	return addressTexts(s.Withdrawn[name]), err
+}
 
 // clientNames returns the host names to which clients connect.
 func (p publication) clientNames() []string {
@@ -53,13 +65,14 @@ func checkService(ctx context.Context, c *zoneCheck, _ []Record) (health.Status,
 		return missing(err, health.Fail, health.Say("address-none"))
 	}
 	published := addressTexts(found)
+	covered := slices.Concat(published, c.p.Withdrawn) // doctor has its own finding for the latter
 	var lacking []string
 	for _, h := range c.p.Hosts {
 		own := h.Addresses
 		if h.Name != c.p.Service || !slices.ContainsFunc(own, netip.Addr.Is4) { // it may be behind NAT
 			own = cluster.AddressesOf(ctx, c.dns, []cluster.Host{h})
 		}
-		if !slices.ContainsFunc(own, func(ip netip.Addr) bool { return slices.Contains(published, ip.Unmap().String()) }) {
+		if !slices.ContainsFunc(own, func(ip netip.Addr) bool { return slices.Contains(covered, ip.Unmap().String()) }) {
 			lacking = append(lacking, h.Name)
 		}
 	}

@@ -53,6 +53,30 @@ func TestPlanMovesAliasesAndKeepsTheBalancer(t *testing.T) {
 	}
 }
 
+func TestAWithdrawnAddressIsNotMissing(t *testing.T) {
+	pub := twoNodes()
+	pub.Service = "mail.example.org"
+	pub.Withdrawn = []string{"192.0.2.2"}
+	owned := zoneOf("mail A 192.0.2.2")
+	for present, want := range map[string]string{"mail A 192.0.2.1": actionHold, "mx1 A 192.0.2.1": actionAdd} {
+		p := newPlanner(pub, owned, nil, includes{})
+		p.present = zoneOf(present)
+		p.managed = p.names()
+		if err := p.run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		planned := slices.ContainsFunc(p.steps, func(s Step) bool { return s.record.In(owned) && s.Action == want })
+		if !planned || len(p.owned) != 1 {
+			t.Errorf("beside %s: %s is planned: %v; owned: %v", present, want, planned, p.owned)
+		}
+	}
+	dns := oneName{name: pub.Service, addresses: "192.0.2.1"}
+	check := &zoneCheck{dns: dns, p: pub, ours: cluster.AddressesOf(t.Context(), dns, pub.Hosts)}
+	if status, found := checkService(t.Context(), check, nil); status != "ok" {
+		t.Error(found)
+	}
+}
+
 // oneName is a DNS that has the addresses of one name.
 type oneName struct {
 	nodetest.FakeDNS

@@ -106,6 +106,9 @@ func (in *installation) fail(w way, users serviceUsers, o outage, node int) (wor
 	users.awaitSuccess()
 	latest, worst := users.gaps()
 	in.t.Logf("node %d %-11s diverted after %4.1f s; gaps: %s", node+1, o.name, diverted.Seconds(), latest)
+	if w.inspect != nil && o.name == "killed" {
+		w.inspect(harness.Office{Node: in.Nodes[(node+1)%3]})
+	}
 	undo()
 	in.Nodes[node].Wait("ready", in.Nodes[node].Ready)
 	return worst

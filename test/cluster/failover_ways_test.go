@@ -18,8 +18,9 @@ import (
 
 // way is one of the ways in which clients reach a node.
 type way struct {
-	attract func(node int)      // returns once clients are led to the node
-	avoids  func(node int) bool // reports whether they are led only to others
+	attract func(node int)                // returns once clients are led to the node
+	avoids  func(node int) bool           // reports whether they are led only to others
+	inspect func(survivor harness.Office) // if set, checks what a node says during an outage
 }
 
 // passively returns a way that leads clients to every ready node by itself.
@@ -112,16 +113,21 @@ func withDNS(in *installation) way {
 	n.Refuses("cluster failover dns --apply", "trivet domain provider set")
 	n.Command(knot.Key, "domain", "provider", "set", "example.org", "rfc2136", "--credentials", "-",
 		"--server", in.dns.Address)
-	n.Run("cluster failover dns", "missing", `"ttl":600`)
+	n.Run("cluster failover dns", "missing", `"ttl":600`, "a hostname other than "+readmeName)
 	await.True(in.t, "all addresses", func() bool { // a node that is not ready at that moment is left out
 		return !strings.Contains(n.Run("cluster failover dns --apply --ttl 5", `"ttl":5,`), "missing")
 	})
 	in.dns.Want(readmeName, "A", in.net.Addr(0), in.net.Addr(1), in.net.Addr(2))
-	return in.passively(func(node int) bool {
+	w := in.passively(func(node int) bool {
 		addresses := in.dns.Values(readmeName, "A")
 		if len(addresses) == 0 {
 			in.t.Fatal("the last address was withdrawn")
 		}
 		return !slices.Contains(addresses, in.net.Addr(node))
 	})
+	w.inspect = func(survivor harness.Office) {
+		survivor.Run("domain publish example.org", "Withdrawn until")
+		survivor.Has(survivor.Outcome("doctor", "--offline"), "is withdrawn from "+readmeName)
+	}
+	return w
 }

@@ -52,7 +52,18 @@ func (p part) dns(ctx context.Context, in failover.DNSRequest) (out failover.DNS
 		return out, err
 	}
 	s, err := p.survey(ctx)
-	return s.status(), err
+	if err != nil {
+		return out, err
+	}
+	out = s.status()
+	hosts, err := p.Hosts(ctx)
+	for _, h := range hosts {
+		if h.Name == s.name {
+			out.Todo = append(out.Todo, fmt.Sprintf("give node %s a hostname other than %s, and publish its records; "+
+				"otherwise SPF does not cover its mail while its address is withdrawn", h.Node, h.Name))
+		}
+	}
+	return out, err
 }
 
 func (p part) survey(ctx context.Context) (s survey, err error) {

@@ -108,7 +108,7 @@ func (p part) update(ctx context.Context, verdicts map[string]failover.Health, l
 		u.state.Problem = err.Error()
 	}
 	if u.state.Problem != s.Problem {
-		err = errors.Join(err, p.SaveSetting(ctx, settingState, u.state))
+		err = errors.Join(err, p.SaveSetting(ctx, failover.SettingState, u.state))
 	}
 	return err
 }
@@ -118,7 +118,7 @@ type zoneUpdate struct {
 	part
 	locate   locator
 	verdicts map[string]failover.Health
-	state    state
+	state    failover.State
 }
 
 func (u *zoneUpdate) updateName(ctx context.Context, name string, mayWithdraw bool) error {
@@ -175,9 +175,9 @@ func stillOwed(withdrawn, published []netip.Addr, health map[netip.Addr]failover
 // record stores the withdrawn addresses of a name if they have changed.
 func (u *zoneUpdate) record(ctx context.Context, name string, withdrawn []netip.Addr) error {
 	before := u.state.Withdrawn[name]
-	u.state.setWithdrawn(name, slices.Clone(withdrawn))
+	u.state.SetWithdrawn(name, withdrawn)
 	if slices.Equal(before, u.state.Withdrawn[name]) {
 		return nil
 	}
-	return u.SaveSetting(ctx, settingState, u.state)
+	return u.SaveSetting(ctx, failover.SettingState, u.state)
 }
