@@ -61,10 +61,6 @@ var onlyCommands = map[string]string{
 	"spam.key":          "the node looks at what is taught: spam.teach",
 	"spam.learn":        "the same",
 
-	"cluster.failover.dns":        "domain.publish adds the addresses, and doctor shows the withdrawn ones",
-	"cluster.failover.haproxy":    "its output is installed in a shell",
-	"cluster.failover.keepalived": "the same",
-
 	"database.outbox":    "the console has a page for it",
 	"database.inbox":     "the same",
 	"database.mail":      "the same",

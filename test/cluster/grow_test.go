@@ -69,6 +69,10 @@ func TestDefaultSetupGrowsWithoutRestart(t *testing.T) {
 	connectAll()
 	page.Until("/admin/cluster", "IN MX 10 mx3."+domain)
 	first.Has(page.Until("/admin/cluster", "1 more may fail"), `"row">mx2.`+domain, ">leader<", ">Lag<")
+	page.Showing(http.StatusOK, network.Addr(2)+":5432 track", "/admin/cluster", "do", "failover-haproxy")
+	page.Showing(http.StatusOK, network.Addr(9)+" dev ", "/admin/cluster", "do", "failover-keepalived", "address", network.Addr(9))
+	first.Run("cluster name mail." + domain)
+	page.Showing(http.StatusOK, "unknown · TTL 60", "/admin/cluster", "do", "failover-dns")
 
 	first.Stop()
 	second.Run("domain add other.example")

@@ -40,7 +40,7 @@ func allActions() map[string]action {
 		queueActions, routeActions, relayActions, restoreActions, spamActions, senderActions,
 		clusterActions, databaseActions, certificateActions, backupActions, storageActions, banActions,
 		provisioningActions, ssoActions, complianceActions, publishActions,
-		settingsActions, jobActions, alertActions, moveActions} {
+		settingsActions, jobActions, alertActions, moveActions, failoverActions} {
 		maps.Copy(all, some)
 	}
 	return all
