@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -157,6 +158,36 @@ func BenchmarkOpen(b *testing.B) {
 				b.StartTimer()
 			}
 			b.ReportMetric(float64(used.Milliseconds())/float64(b.N), "cpu-ms/op")
+		})
+	}
+}
+
+// BenchmarkBatchLimit compares the batches of a single node that has a listener, and so can grow, with
+// the larger ones of a node that has none.
+func BenchmarkBatchLimit(b *testing.B) {
+	for _, limit := range []int{maxAppendEntries, maxApplyEntries} {
+		b.Run(fmt.Sprintf("entries=%d", limit), func(b *testing.B) {
+			cfg := Config{Dir: filepath.Join(b.TempDir(), "raft"), NodeID: "n1"}
+			mustBootstrap(b, cfg)
+			if limit == maxAppendEntries {
+				listener, err := net.Listen("tcp", "127.0.0.1:0")
+				if err != nil {
+					b.Fatal(err)
+				}
+				ca := newCluster(b, nil).ca
+				cfg.Listener, cfg.Address = listener, cfg.NodeID
+				cfg.ServerTLS, cfg.ClientTLS = ca.server(cfg.NodeID), ca.client(cfg.NodeID)
+			}
+			n := mustOpen(b, cfg, &nothing{})
+			waitReady(b, n)
+			data := make([]byte, benchBytes)
+			inParallel(b, 500, func() {
+				if _, err := n.Propose(b.Context(), data); err != nil {
+					b.Error(err)
+				}
+			})
+			b.StopTimer()
+			mustClose(b, n)
 		})
 	}
 }
