@@ -106,21 +106,25 @@ func (u *Upgrade) healthy(ctx context.Context) (s cluster.Status, err error) {
 	if err := control.NewClient(u.Dir).Ask(ctx, "status", control.Nothing{}, &s); err != nil {
 		return s, err
 	}
+	return s, checkStatus(s)
+}
+
+func checkStatus(s cluster.Status) error {
 	// A node that cannot ask the leader may list only itself.
 	leads := func(n cluster.NodeStatus) bool { return n.Role == raft.RoleLeader }
 	if !s.Ready || !slices.ContainsFunc(s.Nodes, leads) {
-		return s, errors.New("no leader answers; see 'trivet cluster status'")
+		return errors.New("no leader answers; see 'trivet cluster status'")
 	}
 	for _, n := range s.Nodes {
 		heard := n.LastContact >= 0 && n.LastContact <= maxLag.Milliseconds()
 		if !n.Ready || !heard || n.Version == "" || n.LagSeconds > maxLag.Seconds() {
-			return s, fmt.Errorf("node %s is not ready; see 'trivet cluster status'", n.ID)
+			return fmt.Errorf("node %s is not ready; see 'trivet cluster status'", n.ID)
 		}
 	}
 	if broken := s.Quorum.BrokenLinks; len(broken) > 0 {
-		return s, fmt.Errorf("node %s cannot connect to %s; see its log", broken[0].From, broken[0].To)
+		return fmt.Errorf("node %s cannot connect to %s; see its log", broken[0].From, broken[0].To)
 	}
-	return s, nil
+	return nil
 }
 
 // voters counts the voting nodes, because older releases do not report their quorum.

@@ -21,3 +21,14 @@ func TestOrder(t *testing.T) {
 		t.Errorf("the order is %q", order)
 	}
 }
+
+func TestABrokenLinkStopsAnUpgrade(t *testing.T) {
+	s := cluster.Status{Ready: true, Nodes: []cluster.NodeStatus{{Role: "leader", Ready: true, Version: "1"}}}
+	if err := checkStatus(s); err != nil {
+		t.Fatal(err)
+	}
+	s.Quorum.BrokenLinks = []cluster.Link{{From: "b", To: "c"}}
+	if checkStatus(s) == nil {
+		t.Error("the leader may restart although the others cannot elect another")
+	}
+}
