@@ -76,6 +76,8 @@ func TestFollowersThatCannotReachEachOtherTolerateNoFailure(t *testing.T) {
 	undo := w.Separate(1, 2)
 	n.Until("cluster status", `"healthy":3,"failure_tolerance":0,"broken_links"`)
 	n.Wait("naming the link", func() bool { return strings.Contains(quorum(n.Node).Advice, "cannot connect to") })
+	n.Run("alert set --every 100ms --mail admin@" + domain)
+	n.Until("alert show", "cannot connect to")
 	undo()
 	n.Until("cluster status", `"failure_tolerance":1`)
 }
