@@ -197,6 +197,8 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		status, p.Login = http.StatusUnauthorized, true
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
+	case tier.IsLost(err):
+		status, p.Detail = http.StatusServiceUnavailable, v.T("tier.message-lost")
 	case errors.As(err, new(tier.ReadError)):
 		status, p.Detail = http.StatusServiceUnavailable, v.T("tier.unavailable")
 	case errors.As(err, &typed) && kinds[typed.Kind].status != 0:

@@ -125,8 +125,11 @@ func TestBackupWithoutLostMailIsIncomplete(t *testing.T) {
 	n.Refuses("backup "+to, "mail in tiered storage")
 	n.Refuses("backup verify "+to, "cannot be restored in full")
 	n.Run("backup prune "+to+" --days 7", `"backups":[]`)
-	out, _ := n.Exec(t.Context(), "restore", to, "--data", t.TempDir()).CombinedOutput()
+	restored := beside(t)
+	out, _ := n.Exec(t.Context(), "restore", to, "--data", restored.Data).CombinedOutput()
 	n.Has(string(out), "--at "+complete.ID+" selects the last complete")
+	restored.Start()
+	n.Has(restored.IMAP("ann@"+domain, password, "SELECT INBOX", "FETCH 1 BODY[]"), "NO [CORRUPTION]")
 }
 
 func TestPartialRestoreNamesWhatItLeavesOut(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"trivet/imap/wire"
+	"trivet/internal/storage/tier"
 	"trivet/storage"
 )
 
@@ -68,6 +69,8 @@ func Answer(err error) (st *Status, ok bool) {
 		return &Status{"NO", "CANNOT", name.Text}, true
 	case errors.As(err, &big):
 		return &Status{"NO", "TOOBIG", fmt.Sprintf("The literal is larger than %d bytes", big.Limit)}, true
+	case tier.IsLost(err):
+		return &Status{"NO", "CORRUPTION", "A message is lost; an administrator must repair it from a backup"}, true
 	case errors.As(err, &stored):
 		st, ok := storageStatus[stored.Kind]
 		if !ok {

@@ -71,6 +71,11 @@ type ReadError struct{ cause error }
 
 func (ReadError) Error() string { return "cannot fetch its body" }
 
+// IsLost reports whether a read has failed because the body is known to be lost, so that no retry helps.
+func IsLost(err error) bool {
+	return errors.As(err, new(ReadError)) && engine.KindOf(err) == engine.KindInternal
+}
+
 // explain returns the operator's form of an error.
 func explain(err error) error {
 	if e, ok := errors.AsType[ReadError](err); ok {
