@@ -30,8 +30,8 @@ type fixture struct {
 	sent     []Message
 }
 
-func newFixture(t *testing.T) *fixture {
-	f := &fixture{Fixture: storagetest.NewFixture(t), ctx: t.Context()}
+func newFixture(t *testing.T, change ...func(*storage.Config)) *fixture {
+	f := &fixture{Fixture: storagetest.NewFixture(t, change...), ctx: t.Context()}
 	f.service = New(Config{Store: f.Store, Logger: slog.New(slog.DiscardHandler), Now: f.Clock.Now,
 		Translate: func(_ context.Context, account int64, key string) string {
 			return fmt.Sprint(key, account)
@@ -246,6 +246,27 @@ func TestRemindersFollowTheZone(t *testing.T) {
 	f.Must(f.ann.SetProperties(f.ctx, f.calendar, map[string]string{"zone": "Asia/Tokyo"}))
 	if got := f.remindAfter(3 * time.Hour); len(got) != 1 {
 		t.Errorf("%v", got)
+	}
+}
+
+func TestRemindersOutlastAWrongClock(t *testing.T) {
+	const alarm = "BEGIN:VALARM\nTRIGGER:PT0S\nEND:VALARM"
+	for _, jump := range []time.Duration{17520 * time.Hour, -17520 * time.Hour} {
+		trusted := false
+		f := newFixture(t, func(c *storage.Config) { c.MayExpire = func() bool { return trusted } })
+		start := f.Clock.Now().Add(time.Hour).UTC().Format("DTSTART:20060102T150405Z")
+		f.put("once", start, alarm)
+		f.put("weekly", start, "RRULE:FREQ=WEEKLY", alarm)
+		f.Clock.Set(jump)
+		f.remindAfter(0)
+		f.Clock.Set(-jump)
+		trusted = true
+		for _, want := range []int{2, 0} {
+			f.Must(f.Housekeep(f.ctx))
+			if got := f.remindAfter(time.Hour); len(got) != want {
+				t.Errorf("after a jump of %v: %v, want %d", jump, got, want)
+			}
+		}
 	}
 }
 

@@ -249,3 +249,17 @@ func TestSlowFeedsHoldUpNoOtherAccount(t *testing.T) {
 		t.Errorf("%d feeds were fetched, not one of each account", n)
 	}
 }
+
+func TestFeedIsFetchedAfterAClockAhead(t *testing.T) {
+	f, fetched := newFixture(t), 0
+	f.service.cfg.Client = &http.Client{Transport: feeds(func(*http.Request) { fetched++ })}
+	_, err := f.ann.create(f.ctx, collection.Creation{Kind: collection.Events, Source: "https://feed.example"})
+	f.Must(err)
+	for _, jump := range []time.Duration{17520 * time.Hour, -17520 * time.Hour, 0} {
+		f.Clock.Set(jump)
+		f.Must(f.service.RefreshStale(f.ctx))
+	}
+	if fetched != 2 {
+		t.Errorf("fetched %d times, want once after each jump", fetched)
+	}
+}

@@ -45,7 +45,7 @@ func (s *Service) sendDigests(ctx context.Context, now time.Time) {
 		return
 	}
 	for _, c := range choices {
-		if !c.Digest || c.Digested >= day {
+		if !c.Digest || lastDigest(c, now) >= day {
 			continue
 		}
 		_, err := s.sendDigest(ctx, c, now, fmt.Sprint(day))
@@ -58,6 +58,14 @@ func (s *Service) sendDigests(ctx context.Context, now time.Time) {
 			s.Log.Warn("cannot record that the spam digest was sent", "account", c.Address, "error", err)
 		}
 	}
+}
+
+// lastDigest returns the day of an account's last digest, or 0 if a clock far ahead has recorded it.
+func lastDigest(c storage.SpamChoice, now time.Time) int64 {
+	if c.Digested > now.Unix()/clock.SecondsOfDay+1 {
+		return 0
+	}
+	return c.Digested
 }
 
 // noteDigest records the day of an account's last digest. It rereads the account's options, which
@@ -77,7 +85,7 @@ func (s *Service) noteDigest(ctx context.Context, account, day int64) error {
 func (s *Service) sendDigest(
 	ctx context.Context, c storage.SpamChoice, now time.Time, key string,
 ) (int, error) {
-	since := time.Unix(c.Digested*clock.SecondsOfDay, 0).Add(digestHour * time.Hour)
+	since := time.Unix(lastDigest(c, now)*clock.SecondsOfDay, 0).Add(digestHour * time.Hour)
 	if oldest := now.Add(-digestReach); since.Before(oldest) {
 		since = oldest
 	}

@@ -207,9 +207,7 @@ func (s *Senders) Run(ctx context.Context) { s.service.Work(ctx, s.backgroundJob
 func (s *Senders) backgroundJobs() []work.Job {
 	lead := s.service.AsLeader(pruneSendersEvery, func(ctx context.Context) {
 		now := s.service.Now()
-		if s.service.Store.MayExpire() {
-			s.prune(ctx, now)
-		}
+		s.prune(ctx, now)
 		s.service.sendDigests(ctx, now)
 	})
 	flush := func(ctx context.Context) {
@@ -238,6 +236,9 @@ func (s *Senders) flush(ctx context.Context) {
 }
 
 func (s *Senders) prune(ctx context.Context, now time.Time) {
+	if !s.service.Store.MayExpire() {
+		return
+	}
 	settings, err := s.Settings(ctx)
 	if err == nil {
 		g := settings.Greylist

@@ -91,7 +91,7 @@ func (a *ACME) holds(ctx context.Context, c *acmeClient) (all holds) {
 		_ = json.Unmarshal(value, &all) // ignore a format of a later release
 	}
 	now := a.manager.Now()
-	return slices.DeleteFunc(all, func(h hold) bool { return !h.Until.After(now) })
+	return slices.DeleteFunc(all, func(h hold) bool { return !mustWait(now, h.Until) })
 }
 
 func (a *ACME) keepHold(ctx context.Context, c *acmeClient, h hold) error {
@@ -101,3 +101,7 @@ func (a *ACME) keepHold(ctx context.Context, c *acmeClient, h hold) error {
 	}
 	return a.manager.Store.PutCertificateFile(ctx, holdFolder+c.issuer.IssuerKey(), value, nil)
 }
+
+// mustWait reports whether a stored pause still lasts. One that ends later than any pause can was
+// stored by a clock that was ahead.
+func mustWait(now, until time.Time) bool { return until.After(now) && until.Sub(now) <= 2*maxHold }

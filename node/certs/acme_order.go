@@ -67,7 +67,7 @@ func (m *Manager) orderDue(ctx context.Context) error {
 		_, held := holds.on(w.name, got != nil)
 		if m.Keyring.given(w.name) || m.underWildcard(s, w.name) ||
 			got != nil && !m.toRenew(ctx, client, w.name, got) ||
-			held || m.Now().Before(m.acmeProblem(ctx, w.name).next()) {
+			held || mustWait(m.Now(), m.acmeProblem(ctx, w.name).next()) {
 			continue
 		}
 		how, obstacle := m.validationOf(ctx, s, w, ours)

@@ -87,7 +87,7 @@ func (a *ACME) askRenewal(
 	}
 	known, now := r.renewal(leaf), a.manager.Now()
 	// An expired certificate must not be asked about (RFC 9773 section 4.3).
-	if now.After(leaf.NotAfter) || known.RetryAfter != nil && now.Before(*known.RetryAfter) ||
+	if now.After(leaf.NotAfter) || known.RetryAfter != nil && mustWait(now, *known.RetryAfter) ||
 		!a.mayAsk(name, now) {
 		return nil
 	}

@@ -202,3 +202,19 @@ func TestTLSReportsAreKept(t *testing.T) {
 		t.Errorf("%+v, %v", policies, err)
 	}
 }
+
+func TestCountsExpireOnlyByATrustedClock(t *testing.T) {
+	t.Parallel()
+	n, ctx := newReporter(nodetest.Replica(t)), t.Context()
+	n.Resolver.SetCheck(func() error { return io.ErrUnexpectedEOF }) // so that no report can be sent
+	if err := n.Store.CountSenders(ctx, []storage.SenderCount{{Day: 1, Domain: "sender.example", Count: 1}}); err != nil {
+		t.Fatal(err)
+	}
+	for _, years := range []int{2, -2, 0} {
+		n.Gate.Clock.Trust(time.Now().AddDate(-years, 0, 0))
+		n.sendReports(ctx, 700)
+		if left, err := n.Store.SenderDomains(ctx, 700, 1); err != nil || (len(left) == 0) != (years == 0) {
+			t.Errorf("after a jump of %d years: %v, %v", years, left, err)
+		}
+	}
+}

@@ -161,6 +161,11 @@ func TestKeysRotateUnattended(t *testing.T) {
 	h.after(settleTime)
 	h.keys("retired active")
 	h.finding(health.OK, "")
+	for _, jump := range []time.Duration{700 * day, -700 * day} { // nobody confirms these
+		h.must(os.WriteFile(h.clock, []byte((h.offset + jump).String()), 0o600))
+		h.must(h.upkeepDue(t.Context()))
+		h.keys("retired active")
+	}
 	h.after(6 * day)
 	h.keys("retired active")
 	h.after(2 * day)

@@ -103,8 +103,6 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 	}
 }
 
-// TestDelayedAndExpired: the sender hears after 4 hours, once, and after 5 days for the last time; but
-// not because the clock says that they are over, when there were hardly any attempts.
 func TestNoExpiryWhileHeld(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1") // nobody listens there
@@ -119,6 +117,8 @@ func TestNoExpiryWhileHeld(t *testing.T) {
 	}
 }
 
+// TestDelayedAndExpired: the sender hears after 4 hours, once, and after 5 days for the last time; but
+// not because the clock says that they are over, when there were hardly any attempts.
 func TestDelayedAndExpired(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1") // nobody listens there

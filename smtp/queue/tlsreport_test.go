@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/storage"
 )
 
@@ -128,7 +129,8 @@ func TestTLSReportIsPosted(t *testing.T) {
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	f.must(f.CountTLS(ctx, []storage.TLSCount{{Day: dayOf(f.clock.Now()), Domain: "example.net", PolicyType: policySTS, Policy: "version: STSv1", Count: 3}}))
 	tomorrow := dayOf(f.clock.Now()) + 1
-	q.reports.sendTLSReports(ctx, tomorrow)
+	q.reports.cfg.Held = func(e work.Effect) bool { return e == work.Destructive }
+	q.reports.sendTLSReports(ctx, tomorrow+700) // a doubtful clock drops no unreported count
 	answer = http.StatusCreated
 	for range 2 {
 		q.reports.sendTLSReports(ctx, tomorrow)

@@ -17,6 +17,7 @@ type Store struct {
 
 // New registers this part of the state.
 func New(e *engine.Engine) *Store {
+	s := &Store{engine: e, generation: e.Follow(changed, site.Changed, directory.Changed)}
 	e.Register(engine.Part{
 		Schema:   schema,
 		Tables:   tables,
@@ -24,8 +25,9 @@ func New(e *engine.Engine) *Store {
 		Triggers: []engine.Trigger{
 			engine.On(removeSite), engine.On(permitNewAddress), engine.On(eraseAuthor),
 		},
+		Housekeep: s.rewind,
 	})
-	return &Store{engine: e, generation: e.Follow(changed, site.Changed, directory.Changed)}
+	return s
 }
 
 // commands lists this part's Raft commands and their numbers in the log.
@@ -38,6 +40,8 @@ var (
 
 	kindAnnounce = engine.Declare(&commands, 383, applyAnnounce).Since(6).Changing(changed)
 	kindSettle   = engine.Declare(&commands, 384, applySettle).Since(6).Changing(site.Changed)
+
+	kindRewind = engine.Declare(&commands, 760, applyRewind).Since(12).Changing(changed).Freeing()
 )
 
 var schema = []engine.Step{{Version: 36, Piece: 50, SQL: []string{

@@ -15,6 +15,7 @@ type (
 		Hash    []byte `cbor:"1,keyasint"`
 		Expires int64  `cbor:"2,keyasint"` // Unix milliseconds
 		Replica bool   `cbor:"3,keyasint,omitempty"`
+		Keep    bool   `cbor:"4,keyasint,omitempty"` // delete no invitation because of its age
 	}
 	useInvitation struct {
 		Hash []byte `cbor:"1,keyasint"`
@@ -22,13 +23,21 @@ type (
 	}
 )
 
+func (b createInvitation) Layout() uint8 {
+	if b.Keep {
+		return 2
+	}
+	return 1
+}
+
 // CreateInvitation stores a single-use invitation under the hash of its secret. If replica is set,
 // the node that uses it never votes.
 func (s *Store) CreateInvitation(
 	ctx context.Context, hash [sha256.Size]byte, expires time.Time, replica bool,
 ) error {
+	keep := !s.engine.MayExpire() && s.engine.Allows(kindCreateInvitation, 2)
 	return s.engine.Decide(ctx, kindCreateInvitation,
-		createInvitation{hash[:], expires.UnixMilli(), replica})
+		createInvitation{hash[:], expires.UnixMilli(), replica, keep})
 }
 
 // UseInvitation redeems an invitation for a node. It fails with KindDenied if the invitation is
@@ -59,8 +68,8 @@ func errNoInvitation() error {
 
 // applyCreateInvitation stores an invitation and deletes those that expired over a day ago.
 func applyCreateInvitation(t *engine.Tx, b createInvitation) (any, error) {
-	if _, err := t.DB.Exec("DELETE FROM invitation WHERE expires < ?",
-		t.At-24*time.Hour.Milliseconds()); err != nil {
+	if _, err := t.DB.Exec("DELETE FROM invitation WHERE expires < ? AND NOT ?",
+		t.At-24*time.Hour.Milliseconds(), b.Keep); err != nil {
 		return nil, err
 	}
 	_, err := t.DB.Exec(

@@ -27,7 +27,7 @@ func standAlone(t *engine.Tx, _ *engine.StandingAlone) error {
 // commands holds this package's log commands and their numbers.
 var commands engine.Commands
 
-var kindCreateInvitation = engine.Declare(&commands, 65, applyCreateInvitation).Since(1)
+var kindCreateInvitation = engine.Declare(&commands, 65, applyCreateInvitation).Since(1, 12)
 var kindUseInvitation = engine.Declare(&commands, 66, applyUseInvitation).Since(1)
 var kindPutCertificateFile = engine.Declare(&commands, 176, applyPutCertificateFile).Since(2)
 var kindDeleteCertificateFiles = engine.Declare(&commands, 177, applyDeleteCertificateFiles).

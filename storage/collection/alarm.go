@@ -18,12 +18,13 @@ type Alarm struct {
 	At         int64  `cbor:"4,keyasint"` // Unix seconds; 0: never
 }
 
+func scanAlarm(st *sqlite.Stmt) Alarm {
+	return Alarm{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2), st.ColumnText(3), st.ColumnInt64(4)}
+}
+
 // DueAlarms returns up to 1000 due alarms, oldest first.
 func (s *Store) DueAlarms(ctx context.Context, now time.Time) ([]Alarm, error) {
-	return readAll(ctx, s, func(st *sqlite.Stmt) Alarm {
-		return Alarm{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2), st.ColumnText(3),
-			st.ColumnInt64(4)}
-	}, `SELECT c.account_id, c.id, o.name, o.etag, o.alarm
+	return readAll(ctx, s, scanAlarm, `SELECT c.account_id, c.id, o.name, o.etag, o.alarm
 		FROM collection_object o CROSS JOIN collection c ON c.id = o.collection_id
 		WHERE o.alarm > 0 AND o.alarm <= ? ORDER BY o.alarm LIMIT 1000`, now.Unix())
 }
@@ -32,6 +33,9 @@ func (s *Store) DueAlarms(ctx context.Context, now time.Time) ([]Alarm, error) {
 func (s *Store) SetAlarms(ctx context.Context, alarms []Alarm) error {
 	if len(alarms) == 0 {
 		return nil
+	}
+	if err := s.noteDoubt(ctx); err != nil {
+		return err
 	}
 	return s.engine.Decide(ctx, kindSetAlarms, alarms)
 }

@@ -156,10 +156,10 @@ func (s *Store) ByLink(ctx context.Context, secret string) (Collection, error) {
 // Stale returns up to 100 subscriptions that have not been fetched since the given time. Accounts
 // alternate, so that one account cannot fill the list.
 func (s *Store) Stale(ctx context.Context, since time.Time) ([]Collection, error) {
-	return s.collections(ctx, 0, asOwner+`WHERE c.source <> '' AND c.fetched < ?
+	return s.collections(ctx, 0, asOwner+`WHERE c.source <> '' AND (c.fetched < ? OR c.fetched > ?)
 		AND NOT a.disabled
 		ORDER BY row_number() OVER (PARTITION BY a.id ORDER BY c.fetched), c.fetched LIMIT 100`,
-		since.Unix())
+		since.Unix(), s.engine.Now().AddDate(0, 0, 1).Unix()) // a clock may have been ahead
 }
 
 // Total holds the counts of all collections of one kind.

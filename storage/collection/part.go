@@ -30,7 +30,7 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 			engine.On(noteMail), engine.On(forgetMail), engine.On(restartCardLogs),
 		},
 		Recounts:  recounts,
-		Housekeep: s.prune,
+		Housekeep: s.housekeep,
 	})
 	return s
 }

@@ -107,7 +107,7 @@ var kindRenameAccount = engine.Declare(&commands, 400, applyRenameAccount).
 	Since(6).Changing(Changed)
 var kindRenameDomain = engine.Declare(&commands, 401, applyRenameDomain).Since(6).Changing(Changed)
 var kindProvision = engine.Declare(&commands, 402, applyProvision).Since(6).Changing(Changed)
-var kindCreateWebSession = engine.Declare(&commands, 160, applyCreateWebSession).Since(2).Freeing()
+var kindCreateWebSession = engine.Declare(&commands, 160, applyCreateWebSession).Since(2, 12).Freeing()
 var kindTouchWebSession = engine.Declare(&commands, 161, applyTouchWebSession).Since(2).Freeing()
 var kindEndWebSessions = engine.Declare(&commands, 162, applyEndWebSessions).Since(2).Freeing()
 var kindSetFactor = engine.Declare(&commands, 170, applySetFactor).Since(3).Changing(FactorsChanged)

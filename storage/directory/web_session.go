@@ -34,6 +34,7 @@ type (
 		Life    int64  `cbor:"3,keyasint"` // milliseconds
 		Address string `cbor:"4,keyasint"`
 		Client  string `cbor:"5,keyasint"`
+		Keep    bool   `cbor:"6,keyasint,omitempty"` // delete no session because of its age
 	}
 	touchWebSession struct {
 		Hash    []byte `cbor:"1,keyasint"`
@@ -47,14 +48,22 @@ type (
 	}
 )
 
+func (b createWebSession) Layout() uint8 {
+	if b.Keep {
+		return 2
+	}
+	return 1
+}
+
 // CreateWebSession stores a session under the hash of its secret. The session expires after being
 // idle for life.
 func (s *Logins) CreateWebSession(
 	ctx context.Context, hash [sha256.Size]byte, w WebSession, life time.Duration,
 ) error {
 	client := w.Client[:min(len(w.Client), MaxWebClient)]
+	keep := !s.engine.MayExpire() && s.engine.Allows(kindCreateWebSession, 2)
 	return s.engine.Decide(ctx, kindCreateWebSession,
-		createWebSession{hash[:], w.Account, life.Milliseconds(), w.Address, client})
+		createWebSession{hash[:], w.Account, life.Milliseconds(), w.Address, client, keep})
 }
 
 // WebSession returns the session with the given secret hash, and its account. It fails with
@@ -121,7 +130,7 @@ func (s *Logins) EndWebSessions(ctx context.Context, account, except int64) erro
 
 // applyCreateWebSession stores a session and deletes expired and excess sessions.
 func applyCreateWebSession(t *engine.Tx, b createWebSession) (any, error) {
-	if _, err := t.DB.Exec("DELETE FROM web_session WHERE expires <= ?", t.At); err != nil {
+	if _, err := t.DB.Exec("DELETE FROM web_session WHERE expires <= ? AND NOT ?", t.At, b.Keep); err != nil {
 		return nil, err
 	}
 	if _, err := t.DB.Exec(`DELETE FROM web_session WHERE hash IN (SELECT hash FROM web_session

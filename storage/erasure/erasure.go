@@ -152,7 +152,7 @@ const (
 		FROM message WHERE refs = 0)) WHERE ` + releasable
 )
 
-func (s *Store) advance(ctx context.Context, _ bool) error {
+func (s *Store) advance(ctx context.Context) error {
 	due := false
 	err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
 		due, err = c.Row("SELECT 1 FROM erasure WHERE "+releasable+" OR "+collectable, nil)

@@ -22,7 +22,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 		Tables:    tables,
 		Commands:  commands,
 		Triggers:  []engine.Trigger{engine.On(eraseJournal), engine.On(eraseTenure)},
-		Housekeep: s.advance,
+		Housekeep: s.housekeep,
 	})
 	return s
 }
@@ -74,6 +74,7 @@ var (
 	kindErase = engine.Declare(&commands, 420, applyErase).
 			Since(6).Changing(directory.Changed).Freeing()
 	kindAdvance  = engine.Declare(&commands, 421, applyAdvance).Since(6).Freeing()
+	kindRedate   = engine.Declare(&commands, 761, applyRedate).Since(12).Freeing()
 	kindScrubbed = engine.Declare(&commands, 422, applyScrubbed).Since(6)
 	kindPad      = engine.Declare(&commands, 423, applyPad).Since(6)
 )

@@ -69,6 +69,14 @@ func TestSiteForwardProxyAccess(t *testing.T) {
 	if text := log(); !strings.Contains(text, "CONNECT 127.") || strings.Contains(text, "words") {
 		t.Errorf("the log:\n%s", text)
 	}
+	setClock := n.WithClock()
+	for _, jump := range []string{"17520h", "-17520h"} {
+		setClock(jump)
+		n.Command("", "proxy", "on") // prunes the log
+		if log() == "" {
+			t.Errorf("a jump of %s has emptied the log", jump)
+		}
+	}
 	n.Command("", "proxy", "on", "--log-days", "0")
 	if admin.Get(plain.URL); log() != "" {
 		t.Errorf("a log of no days has:\n%s", log())

@@ -258,7 +258,13 @@ func TestSSOWithOpenIDProvider(t *testing.T) {
 
 	// The device of a linked account does not outlast the provider's word for long.
 	n.Has(app.Refresh(refresh), "200 OK")
-	n.Later(31 * 24 * time.Hour)
+	setClock := n.WithClock()
+	setClock("17520h")
+	n.Has(app.Refresh(refresh), "invalid_grant")
+	setClock("-17520h") // a doubtful clock has not revoked it
+	n.Has(app.Refresh(refresh), "200 OK")
+	setClock("744h")
+	n.Run("clock confirm")
 	n.Has(app.Refresh(refresh), "invalid_grant")
 }
 

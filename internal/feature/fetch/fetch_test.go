@@ -145,7 +145,11 @@ func TestSchedule(t *testing.T) {
 	f.after(0, "a a b", "")
 	f.Must(f.SetDisabled(f.ctx, f.ann.Address, false))
 	f.after(0, "a a b c", "")
-	f.wantLeft(4)
+	f.after(17520*time.Hour, "a a b c", "")
+	f.Clock.Set(-17520 * time.Hour) // the clock was wrong
+	f.arrive("d")
+	f.after(0, "a a b c d", "")
+	f.wantLeft(5)
 	f.Sound()
 }
 

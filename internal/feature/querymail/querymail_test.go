@@ -190,3 +190,12 @@ func TestScheduleStaysWithItsDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestScheduleContinuesAfterAClockAhead(t *testing.T) {
+	f := newFixture(t)
+	f.later(17520, 1)
+	f.Clock.Set(-17520 * time.Hour)
+	f.later(1, 2)
+	f.later(0, 2)
+	f.later(1, 3)
+}

@@ -138,3 +138,16 @@ func TestThrottledPushIsRepeatedLater(t *testing.T) {
 		t.Error("the pause does not grow")
 	}
 }
+
+func TestSubscriptionOutlastsADoubtfulClock(t *testing.T) {
+	f := newFixture(t)
+	f.Store.MayExpire = func() bool { return false }
+	phone, _ := f.phone()
+	f.follows.Store(true)
+	f.subscribe(phone, "")
+	update(phone, verification)
+	f.Clock.Advance(2 * maxLifetime)
+	f.deliver()
+	f.follows.Store(false)
+	await.True(t, "a push", func() bool { return len(f.posts) > 0 })
+}
