@@ -12,7 +12,7 @@ import (
 var onlyCommands = map[string]string{
 	"account.show":      "the page of the account",
 	"activate":          "only whoever runs the machines knows that the original has stopped",
-	"clock":             "a banner on every page",
+	"clock.show":        "a banner on every page",
 	"clock.confirm":     "the same",
 	"archive.search":    "auditors have a page of their own",
 	"backup.about":      "the cluster makes the backups: backup.order",

@@ -315,7 +315,7 @@ func (c backupCommands) backupPruneCommand() *cobra.Command {
 			return err
 		}
 		var clock gate.ClockStatus
-		if c.Ask(cmd.Context(), "clock", control.Nothing{}, &clock) == nil && !clock.Trusted {
+		if c.Ask(cmd.Context(), "clock.show", control.Nothing{}, &clock) == nil && (clock.Jumped || clock.Disagree != nil) {
 			return fmt.Errorf("nothing is removed, because %w", gate.ErrClock)
 		}
 		repository, err := openBackups(args[0], backup.Keys{})

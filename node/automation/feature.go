@@ -24,7 +24,7 @@ func (p *Part) Feature() feature.Part {
 			"schedule.remove", "schedule.run", "schedule.set", "webhook.add", "webhook.remove",
 			"webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip", "webhook.test",
 		},
-		Effects:  map[string]work.Effect{"webhook.test": work.External},
+		Effects:  map[string]work.Effect{"webhook.test": work.Resumed},
 		Findings: p.Findings,
 		Jobs:     p.Jobs,
 		Data:     accountData,

@@ -76,7 +76,7 @@ func (s *Sender) Run(ctx context.Context, receiving smtp.Config) {
 		Port:         uint16(s.Settings.Queue.DeliveryPort),
 		AllowPrivate: bool(s.Settings.Queue.DeliverToPrivate),
 		Self:         sender.self,
-		Healthy:      func() bool { return s.Raft.Ready() == nil },
+		Healthy:      func() bool { return s.Raft.Ready() == nil && !s.Gate.HoldsQueue() },
 		Leader:       s.Leads,
 		Held:         s.Gate.Holds,
 		Nodes:        func() []string { return *sender.nodes.Load() },

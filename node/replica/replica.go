@@ -80,6 +80,7 @@ func Open(c Config, observer storage.SQLObserver) (r *Replica, err error) {
 	if err != nil {
 		return r, err
 	}
+	g.Single = len(peers) == 0
 	if err := r.loadGate(); err != nil {
 		return nil, errors.Join(err, r.Store.Close())
 	}

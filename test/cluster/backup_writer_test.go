@@ -49,7 +49,7 @@ func TestCloneAtTheBackups(t *testing.T) {
 
 	admin := n.Visitor("admin@" + domain)
 	n.Has(admin.Get("/admin/backups"), "Choose this server")
-	n.Run("backup claim")
+	n.Has(admin.Post("/admin/backups", "do=backup-claim&sure=1"), "200 OK", "!Choose this server")
 	awaitFinding(n, "ok")
 	restoredFrom(t, to).Run("verify", `"messages":20,`)
 	n.Run("backup remove " + to + " " + other.ID)

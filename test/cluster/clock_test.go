@@ -60,13 +60,15 @@ func TestClockAheadDeletesNothing(t *testing.T) {
 	}
 	checkExpiringData(n, "")
 	n.Has(doctor(n), "trivet clock confirm")
+	n.Run("alert set --mail admin@" + domain + " --every 100ms")
+	n.Until("alert show", "nothing expires")
 
 	n.Mail("ann@a.example", "deferred", "far@elsewhere.example")
 	n.Until("queue list", `"attempts":1`)
 
 	setClock("0s")
 	n.Until("queue list", `"attempts":2`)
-	n.Run("clock", `"trusted":true`)
+	n.Run("clock show", `"trusted":true`)
 	n.Has(doctor(n), "!trivet clock confirm")
 
 	setClock("17520h")
@@ -78,7 +80,7 @@ func TestClockAheadDeletesNothing(t *testing.T) {
 	n.Kill()
 	n.Has(n.Log.String(), "trivet clock confirm")
 	n.Start()
-	n.Run("clock", `"trusted":true`)
+	n.Run("clock show", `"trusted":true`)
 }
 
 func TestClockBehindDeletesNothingOnceCorrected(t *testing.T) {
@@ -93,7 +95,7 @@ func TestClockBehindDeletesNothingOnceCorrected(t *testing.T) {
 	setClock("0s")
 	n.Start()
 	checkExpiringData(n, "")
-	n.Run("clock", `"trusted":true`)
+	n.Run("clock show", `"trusted":true`)
 }
 
 func TestClocksOfACluster(t *testing.T) {
@@ -111,7 +113,7 @@ func TestClocksOfACluster(t *testing.T) {
 	awaitHousekeeping(second)
 	second.Run("account list --removed", "bob@")
 	second.Refuses("clock confirm", "correct the wrong clock")
-	first.Until("clock", `"trusted":true`)
+	first.Until("clock show", `"trusted":true`)
 
 	// All three were off for a month, and one follower is told so.
 	setClock(0, "720h")
@@ -127,12 +129,13 @@ func TestClockAheadPrunesNoBackup(t *testing.T) {
 	n, shelf := harness.Office{Node: harness.NewNode(t)}, t.TempDir()
 	setClock := n.WithClock()
 	setClock("17520h")
-	n.Run("backup schedule " + shelf)
+	n.Run("backup schedule " + shelf + " --days 1 --weeks 0 --months 0")
 	n.Wait("a backup", func() bool { return schedule(n.Node).Last.Backup.ID != "" })
 	first := schedule(n.Node).Last.Backup.ID
 	setClock("17600h")
 	n.Wait("the next backup", func() bool { return schedule(n.Node).Last.Backup.ID != first })
-	n.Refuses("backup prune "+shelf+" --hours 1", "trivet clock")
+	n.Until("backup status", `"count":2`) // counted after pruning
+	n.Refuses("backup prune "+shelf+" --hours 1", "trivet clock show")
 	n.Stop()
 	n.Has(n.Log.String(), "old backups are not removed")
 }

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"trivet/test/internal/harness"
 )
@@ -13,6 +14,7 @@ import (
 func beside(t *testing.T) harness.Office {
 	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Listen: harness.UsualListeners(t)}
 	n.Listen["submission"] = harness.FreeAddr(t)
+	n.Listen["proxy"] = harness.FreeAddr(t)
 	n.Flags = []string{"--listen", n.ListenFlag(), "--housekeeping", "100ms"}
 	t.Cleanup(n.Stop)
 	return harness.Office{Node: n}
@@ -64,22 +66,43 @@ func moveFiles(n *harness.Node) {
 	n.Data = to
 }
 
-func TestMovedNodeBacksUpOnceActivated(t *testing.T) {
+func TestMovedNode(t *testing.T) {
 	t.Parallel()
+	const admin = "admin@" + domain
 	n := harness.Office{Node: harness.NewNode(t)}
+	defer n.Stop()
+	awaitMail := func(text string) {
+		t.Helper()
+		n.Wait("mailing "+text, func() bool {
+			return strings.Contains(n.IMAP(admin, password, "SELECT INBOX", "FETCH 1:* BODY[]"), text)
+		})
+	}
 	n.Run("backup schedule " + t.TempDir() + " --continuous")
+	n.Run("database create shop --owner " + admin)
+	n.Run("database outbox shop --send-from " + admin)
+
+	n.Stop()
+	mounted := filepath.Join(t.TempDir(), "mounted") // the same files under another path are no copy
+	n.Must(os.Rename(n.Data, mounted))
+	n.Data = mounted
+	n.Start()
 	n.ShippedSecond()
+
 	n.Stop()
 	moveFiles(n.Node)
 	n.Start()
-	defer n.Stop()
+	n.Run("alert set --mail " + admin + " --every 100ms")
+	awaitMail("copied")
+	n.Run("database outbox shop --send-from " + admin)
+	inDatabase(n, "shop", "INSERT INTO mail_outbox (recipient, subject, text) VALUES ('"+admin+"', 'invoice', 'Pay.')")
+	awaitMail("invoice")
 	n.Run("activate")
 	n.ShippedSecond()
 }
 
 func TestCopiedMembers(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 3)
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Users: true})
 	move := func(nodes ...*harness.Node) {
 		for _, n := range nodes {
 			n.Stop()
@@ -106,10 +129,28 @@ func TestCopiedMembers(t *testing.T) {
 			})
 		}
 	}
+	first := harness.Office{Node: c.Nodes[0]}
+	first.Run("route set * " + newListener(t).address + " --tls none")
+	first.Mail("admin@"+domain, "old", "old@elsewhere.example")
+	first.Until("queue list", `"attempts":1`)
 	move(c.Nodes[2])
 	allSay(false)
+	first.Run("queue list --state held", "!old@")
+
+	for _, n := range c.Nodes { // makes the next attempt due
+		n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "1h"}.Folder(t) + "/clock"}
+	}
 	move(c.Nodes...)
 	allSay(true)
+	first.Run("queue list --state held", "old@")
+	attempted, err := time.Parse(time.RFC3339, first.Value(first.Run("queue list"), "attempted"))
+	if err != nil || attempted.After(time.Now()) {
+		t.Errorf("the copy has made an attempt at %v (%v)", attempted, err)
+	}
+	smarthost := newListener(t)
+	first.Run("route set * " + smarthost.address + " --tls none")
+	first.Mail("admin@"+domain, "new", "new@far.example")
+	first.Wait("sending", smarthost.called.Load)
 	c.Nodes[1].Command("", "activate")
 	allSay(false)
 }

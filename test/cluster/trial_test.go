@@ -1,10 +1,14 @@
 package cluster
 
 import (
+	"crypto/ecdh"
+	"crypto/rand"
+	"encoding/base64"
 	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/protocol/jmap/jmaptest"
 	"trivet/internal/testkit/idptest"
 	"trivet/internal/testkit/knot"
 	"trivet/internal/testkit/need"
@@ -54,7 +59,7 @@ const billingApp = `export default {
 // useEveryFeature makes a node from newEntangledNode depend on every kind of server.
 func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside {
 	at := outside{}
-	for name := range strings.FieldsSeq("smarthost hook alert cron request upstream clamd rspamd acme other") {
+	for name := range strings.FieldsSeq("smarthost hook alert cron request upstream clamd rspamd acme push jmap proxy other") {
 		at[name] = newListener(t).address
 	}
 	at["dns"] = knot.Start(t, map[string][]string{"a.example": {"mail A 127.0.0.1"}}).Address
@@ -82,6 +87,7 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 		"database create shop --owner " + peopleBob,
 		"database outbox shop --send-from " + peopleBob,
 		"schedule set " + peopleBob + " shop Stock --sql VALUES(1) --cron @hourly",
+		"proxy on",
 		"domain add ldap.example",
 		"domain add oidc.example",
 		"sso oidc oidc.example --client-id trivet --client-secret-stdin --issuer " + provider.Issuer,
@@ -101,6 +107,8 @@ func useEveryFeature(t *testing.T, n harness.Office, s3 *s3test.Server) outside 
 
 // provoke does what makes an active server connect to the outside.
 func provoke(n harness.Office, at outside) {
+	subscribeToPush(n, at)
+	askProxy(n, at["proxy"])
 	n.Mail(peopleBob, "invoice", "customer@far.example", peopleZelda)
 	err := n.Inbound(harness.Stranger, peopleZelda, harness.PlainMessage(harness.Stranger, peopleZelda, "question"))
 	n.Has(fmt.Sprint(err), "451 ") // the scanners do not answer
@@ -119,6 +127,29 @@ func provoke(n harness.Office, at outside) {
 		"alert test",
 	} {
 		n.Outcome(strings.Fields(line)...)
+	}
+}
+
+// subscribeToPush subscribes a browser and a JMAP client. A server greets each with a push.
+func subscribeToPush(n harness.Office, at outside) {
+	key, err := ecdh.P256().GenerateKey(rand.Reader)
+	n.Must(err)
+	encode := base64.RawURLEncoding.EncodeToString
+	n.Visitor(peopleZelda).Post("/account/notifications",
+		"endpoint=https://"+at["push"]+"/&p256dh="+encode(key.PublicKey().Bytes())+"&auth="+encode(make([]byte, 16)))
+	jmaptest.NewClient(n.T, n.URL(""), peopleZelda, password).
+		Call(`PushSubscription/set {"create": {"a": {"deviceClientId": "d", "url": "https://` + at["jmap"] + `/"}}}`)
+}
+
+// askProxy requests a page and a tunnel through the forward proxy.
+func askProxy(n harness.Office, address string) {
+	proxy := &url.URL{Scheme: "http", Host: n.At("proxy"), User: url.UserPassword("admin@"+domain, password)}
+	client := http.Client{Timeout: harness.Patience,
+		Transport: &http.Transport{Proxy: http.ProxyURL(proxy), DisableKeepAlives: true}}
+	for _, scheme := range []string{"http://", "https://"} {
+		if response, err := client.Get(scheme + address); err == nil {
+			response.Body.Close()
+		}
 	}
 }
 
@@ -150,16 +181,18 @@ func TestTrialContactsNobody(t *testing.T) {
 	at := useEveryFeature(t, original, s3)
 	original.Stop()
 
-	n := beside(t)
-	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
-	// The restore command marks its backup against pruning. The server writes nothing.
 	var writes atomic.Int64
-	s3.Inject(func(w http.ResponseWriter, r *http.Request, server http.Handler) {
+	s3.Inject(func(w http.ResponseWriter, r *http.Request, server http.Handler) { // the credentials only read
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
 			writes.Add(1)
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
+			return
 		}
 		server.ServeHTTP(w, r)
 	})
+	n := beside(t)
+	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
+	writes.Store(0)                                                                                 // the command has tried to keep its backup from being pruned
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "26h"}.Folder(t) + "/clock"} // all jobs are due
 	n.Flags = slices.Concat(n.Flags, harness.AllowLoopback, []string{"--resolver", at["dns"]})
 	ports := startTraced(t, n)

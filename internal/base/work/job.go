@@ -17,6 +17,7 @@ type Effect int
 const (
 	Internal    Effect = iota + 1 // none of the following
 	Requested                     // acts on the outside world only for this very server: sends its users' mail, or its alerts
+	Resumed                       // like External, but a recovery pauses each of its items until the owner resumes that
 	External                      // acts on the outside world by itself, as the original would too: backs up, calls a URL
 	Destructive                   // deletes data for good
 )
@@ -114,7 +115,7 @@ func (j Job) Check() error {
 	case j.Name == "":
 		return errors.New("a job has no Name")
 	case j.Effect < Internal || j.Effect > Destructive:
-		return fmt.Errorf("the job %q has no Effect; choose Internal, Requested, External or Destructive", j.Name)
+		return fmt.Errorf("the job %q has no Effect; choose Internal, Requested, Resumed, External or Destructive", j.Name)
 	case (j.Run == nil) == (j.Tasks == nil):
 		return fmt.Errorf("the job %q needs either Run or Tasks", j.Name)
 	case j.Every < 0, j.Every == 0 && (j.Tasks != nil || j.Wake != nil):

@@ -83,7 +83,7 @@ func (c *Clock) NotePeer(id string, t time.Time, jumped bool) {
 	c.peers[id] = peerClock{newReading(t), !jumped}
 }
 
-// ClockStatus is the JSON output of `trivet clock`.
+// ClockStatus is the JSON output of `trivet clock show`.
 type ClockStatus struct {
 	Time     time.Time `json:"time"`     // by the system clock
 	Expected time.Time `json:"expected"` // the last trusted time, plus the running time since

@@ -16,7 +16,7 @@ var (
 		"if it replaces the original, run 'trivet activate'")
 	ErrCopy = errors.New("this server runs on a copied data directory; " +
 		"if it replaces the original, run 'trivet activate'")
-	ErrClock = errors.New("this node's clock is in doubt; see 'trivet clock'")
+	ErrClock = errors.New("this node's clock is in doubt; see 'trivet clock show'")
 )
 
 // Gate is one node's gate. It is safe for concurrent use.
@@ -26,6 +26,8 @@ type Gate struct {
 	// Copied is set while this node's files are known to be a copy, and it is still unknown whether
 	// those of the other nodes are.
 	Copied atomic.Bool
+	// Single means that the node has started without peers. A copy of such a node is recovered first.
+	Single bool
 }
 
 // Mode returns the mode in which this node runs.
@@ -46,7 +48,7 @@ func (g *Gate) Check(effect work.Effect) error {
 	switch mode := g.Mode(); {
 	case mode == state.Trial:
 		return ErrTrial
-	case effect == work.Requested:
+	case effect == work.Requested, effect == work.Resumed && g.Single:
 		return nil
 	case mode != state.Active:
 		return ErrCopy
@@ -61,3 +63,7 @@ func (g *Gate) Holds(effect work.Effect) bool { return g.Check(effect) != nil }
 
 // CheckConnect returns the reason why this node may open no connection to the outside, or nil.
 func (g *Gate) CheckConnect() error { return g.Check(work.Requested) }
+
+// HoldsQueue reports whether this node must not send yet, because its queue may be the original's.
+// That lasts until it knows whether the other nodes are copies too.
+func (g *Gate) HoldsQueue() bool { return g != nil && !g.Single && g.Copied.Load() }

@@ -25,14 +25,14 @@ func TestCheck(t *testing.T) {
 		mode   state.Mode
 		copied bool
 		jump   time.Duration
-		want   [4]error // by effect
+		want   [5]error // by effect
 	}{
-		{state.Trial, false, 0, [4]error{nil, ErrTrial, ErrTrial, ErrTrial}},
-		{state.Trial, true, 0, [4]error{nil, ErrTrial, ErrTrial, ErrTrial}},
-		{state.Copy, false, 0, [4]error{nil, nil, ErrCopy, ErrCopy}},
-		{state.Active, true, 0, [4]error{nil, nil, ErrCopy, ErrCopy}},
-		{state.Active, false, year, [4]error{nil, nil, nil, ErrClock}},
-		{state.Active, false, 0, [4]error{}},
+		{state.Trial, false, 0, [5]error{nil, ErrTrial, ErrTrial, ErrTrial, ErrTrial}},
+		{state.Trial, true, 0, [5]error{nil, ErrTrial, ErrTrial, ErrTrial, ErrTrial}},
+		{state.Copy, false, 0, [5]error{nil, nil, ErrCopy, ErrCopy, ErrCopy}},
+		{state.Active, true, 0, [5]error{nil, nil, ErrCopy, ErrCopy, ErrCopy}},
+		{state.Active, false, year, [5]error{nil, nil, nil, nil, ErrClock}},
+		{state.Active, false, 0, [5]error{}},
 	} {
 		f.Must(f.Gate.SetMode(t.Context(), c.mode))
 		g := Gate{Clock: jumpedClock(&c.jump), State: f.Gate}
@@ -41,6 +41,10 @@ func TestCheck(t *testing.T) {
 			if got := g.Check(work.Internal + work.Effect(i)); got != want {
 				t.Errorf("%+v: effect %d gives %v", c, i, got)
 			}
+		}
+		g.Single = true
+		if held := g.Holds(work.Resumed); held != (c.mode == state.Trial) {
+			t.Errorf("%+v: a single node holds resumed work: %t", c, held)
 		}
 	}
 }

@@ -24,9 +24,9 @@ type task struct {
 }
 
 var tasks = [...]task{
-	{"send", work.External, state.Committed, 2 * time.Millisecond, 40 * time.Millisecond, (*pass).sendImmediate},
-	{"schedule", work.External, state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
-	{"bulk", work.External, state.Committed, 50 * time.Millisecond, 50 * time.Millisecond, (*pass).sendBulk},
+	{"send", work.Resumed, state.Committed, 2 * time.Millisecond, 40 * time.Millisecond, (*pass).sendImmediate},
+	{"schedule", work.Resumed, state.Committed, 50 * time.Millisecond, 0, (*pass).sendScheduled},
+	{"bulk", work.Resumed, state.Committed, 50 * time.Millisecond, 50 * time.Millisecond, (*pass).sendBulk},
 	{"write back", work.Internal, state.Resulted, 20 * time.Millisecond, 400 * time.Millisecond, (*pass).writeBack},
 	{"receive", work.Internal, state.Arrived, 0, 0, (*pass).receive},
 	{"check", work.Internal, state.Configured, 0, 0, (*pass).checkSenders},
@@ -60,7 +60,7 @@ type pass struct {
 
 // Jobs returns the leader's work.
 func (s *Service) Jobs() []work.Job {
-	jobs := []work.Job{{Name: "send scheduled requests", Effect: work.External, Every: retryAfter, Run: s.sendDue}}
+	jobs := []work.Job{{Name: "send scheduled requests", Effect: work.Resumed, Every: retryAfter, Run: s.sendDue}}
 	for _, t := range tasks {
 		repeat := func(ctx context.Context, database int64) error {
 			w := worker{Service: s, database: database}

@@ -28,8 +28,8 @@ func Activate(c *cli.Invocation) *cobra.Command {
 
 // Clock returns 'trivet clock'.
 func Clock(c *cli.Invocation) *cobra.Command {
-	cmd := cli.Declared(c, part.ShowClock, printClock)
-	cmd.AddCommand(cli.Declared(c, part.ConfirmClock, printClock))
+	cmd := cli.Group("clock", "Check the clock by which data expires")
+	cmd.AddCommand(cli.Declared(c, part.ShowClock, printClock), cli.Declared(c, part.ConfirmClock, printClock))
 	return cmd
 }
 

@@ -27,7 +27,7 @@ type Activated struct {
 var (
 	Activate = control.Spec[control.Nothing, Activated]{Name: "activate",
 		Summary: "Let a trial restore or a copied data directory act as the original"}
-	ShowClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock",
+	ShowClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock.show",
 		Summary: "Show whether data may expire by this node's clock"}
 	ConfirmClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock.confirm",
 		Summary: "Confirm that the clock is right, so that data expires by it"}
@@ -36,6 +36,7 @@ var (
 type part struct {
 	*replica.Replica
 	journal *journal.Journal
+	started time.Time
 
 	mu       sync.Mutex // serialises the operations and the job
 	recorded time.Time  // the trusted time that was last written to the data directory
@@ -43,7 +44,7 @@ type part struct {
 
 // Feature declares the gate. Nothing expires until its job has learned who the voters are.
 func Feature(r *replica.Replica, changes *journal.Journal) feature.Part {
-	p := &part{Replica: r, journal: changes}
+	p := &part{Replica: r, journal: changes, started: r.Now()}
 	r.Gate.Clock.SetVoters(nil, 1)
 	return feature.Part{
 		Name: "gate",

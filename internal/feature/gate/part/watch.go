@@ -8,7 +8,6 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature/gate"
-	"trivet/internal/feature/gate/state"
 	"trivet/node/health"
 )
 
@@ -50,30 +49,6 @@ func (p *part) recordTime() error {
 		return err
 	}
 	p.recorded = trusted
-	return nil
-}
-
-// settleCopy decides what this node's copied files mean. Among originals, the node has merely moved.
-// If a majority consists of copies, so does the cluster, including the nodes that join it later.
-func (p *part) settleCopy(ctx context.Context, voters poll) error {
-	if !p.Gate.Copied.Load() || p.Raft.Ready() != nil {
-		return nil
-	}
-	mode, err := p.Store.Gate.Mode()
-	switch {
-	case err != nil:
-		return err
-	case mode != state.Active:
-		// The next start must find the mode before it replays the log.
-		if _, err := p.Store.Machine().Persist(ctx); err != nil {
-			return err
-		}
-		return p.unmark()
-	case voters.originals > 0:
-		return p.unmark()
-	case voters.copies >= voters.quorum && p.Leads():
-		return p.Store.Gate.SetMode(ctx, state.Copy)
-	}
 	return nil
 }
 
