@@ -35,7 +35,11 @@ func RecoverLog(ctx context.Context, dir datadir.Dir, othersLost bool) (r Recove
 		return r, err
 	}
 	defer unlock()
-	if dir.MayHavePeers() && !othersLost {
+	peers, err := dir.Peers()
+	if err != nil {
+		return r, err
+	}
+	if len(peers) > 0 && !othersLost {
 		return r, fmt.Errorf("%w: the other nodes have the log; remove this node and join it again with an "+
 			"empty directory, or add --yes-the-other-nodes-are-lost", errNotAlone)
 	}

@@ -108,9 +108,6 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 	if err != nil {
 		return joinAnswer{}, err
 	}
-	if err := m.Dir.ExpectPeer(); err != nil {
-		return joinAnswer{}, err
-	}
 	certificate, err := a.issue(in.Node, key, m.Now())
 	if err != nil {
 		return joinAnswer{}, err

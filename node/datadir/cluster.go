@@ -16,11 +16,10 @@ import (
 
 // Files in DATA/cluster that describe the node's membership.
 const (
-	PeersFile    = "peers"    // one HOST:PORT per line
-	JoiningFile  = "joining"  // exists until the node is ready for the first time
-	ReplicaFile  = "replica"  // exists on a node that never votes
-	admittedFile = "admitted" // exists from the first join until the peers file does
-	portFile     = "port"     // the port that a cluster listener on port 0 got
+	PeersFile   = "peers"   // one HOST:PORT per line
+	JoiningFile = "joining" // exists until the node is ready for the first time
+	ReplicaFile = "replica" // exists on a node that never votes
+	portFile    = "port"    // the port that a cluster listener on port 0 got
 )
 
 // Joining reports whether this node has yet to catch up for the first time.
@@ -76,23 +75,7 @@ func (d Dir) WritePeers(members []raft.Member, self string) error {
 	case lines.Len() == 0:
 		return os.Remove(path)
 	}
-	if err := errors.Join(d.Cluster().Create(), WriteFile(path, lines.Bytes())); err != nil {
-		return err
-	}
-	return os.RemoveAll(d.Cluster().Path(admittedFile))
-}
-
-// ExpectPeer records that another node has been admitted, whose address is not known yet.
-func (d Dir) ExpectPeer() error {
-	if d.MayHavePeers() {
-		return nil
-	}
-	return errors.Join(d.Cluster().Create(), WriteFile(d.Cluster().Path(admittedFile), nil))
-}
-
-// MayHavePeers reports whether the node has peers or expects one. It does not need the log.
-func (d Dir) MayHavePeers() bool {
-	return d.Cluster().Has(admittedFile) || d.Cluster().Has(PeersFile)
+	return errors.Join(d.Cluster().Create(), WriteFile(path, lines.Bytes()))
 }
 
 // CheckListens returns an error if the node has peers but no cluster listener.

@@ -90,16 +90,3 @@ func TestDamagedLogAfterACrash(t *testing.T) {
 	n.CheckInbox("ann", mails)
 	n.Verify()
 }
-
-func TestDamagedLogJustAfterTheFirstJoin(t *testing.T) {
-	t.Parallel()
-	c := harness.NewCluster(t, 1)
-	second := beside(t)
-	second.Listen["cluster"] = harness.FreeAddr(t)
-	c.Join(second.Node)
-	first := harness.Office{Node: c.Nodes[0]}
-	first.Kill()
-	first.Refuses("cluster recover --damaged-log", "join it again")
-	first.Run("cluster recover --damaged-log --yes-the-other-nodes-are-lost")
-	first.Run("cluster recover --damaged-log")
-}

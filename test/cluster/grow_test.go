@@ -84,9 +84,11 @@ func TestDefaultSetupGrowsWithoutRestart(t *testing.T) {
 func TestFirstNodeKnowsItsPeersAfterACrash(t *testing.T) {
 	t.Parallel()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{})
-	first := c.Nodes[0]
-	first.Kill()
-	if _, err := os.Stat(filepath.Join(first.Data, "cluster", "peers")); err != nil {
-		t.Error(err)
+	first := harness.Office{Node: c.Nodes[0]}
+	for _, n := range c.Nodes {
+		n.Kill()
 	}
+	first.Refuses("cluster recover --damaged-log", "join it again")
+	first.Run("cluster recover --damaged-log --yes-the-other-nodes-are-lost")
+	first.Run("cluster recover --damaged-log")
 }
