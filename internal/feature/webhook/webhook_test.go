@@ -145,6 +145,17 @@ func TestRescuedJunkIsOneEvent(t *testing.T) {
 	f.Sound()
 }
 
+func TestWithheldJunkEndsWithTheLastHook(t *testing.T) {
+	const count = "SELECT count(*) FROM webhook_event WHERE webhook_id = 0"
+	f := newFixture(t)
+	f.receive(f.ann, "Subject: offer\r\n\r\nunwanted\r\n", true)
+	before := f.Count(count)
+	f.Must(f.Webhooks.Remove(t.Context(), f.hook().Key))
+	if after := f.Count(count); before != 1 || after != 0 {
+		t.Errorf("%d events were withheld, and %d are left", before, after)
+	}
+}
+
 func TestEvents(t *testing.T) {
 	f := newFixture(t)
 	f.receive(f.ann, "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\n\r\nhello\r\n", false)

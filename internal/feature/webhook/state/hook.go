@@ -218,8 +218,8 @@ func applyChange(t *engine.Tx, b Change) (any, error) {
 func (s *Store) Remove(ctx context.Context, k Key) error { return s.engine.Decide(ctx, kindRemove, k) }
 
 func applyRemove(t *engine.Tx, b Key) (any, error) {
-	if err := t.ExecAll([]string{"DELETE FROM webhook_event" + ofHook, "DELETE FROM webhook_attempt" + ofHook},
-		b.Account, b.ID); err != nil {
+	if err := t.ExecAll([]string{"DELETE FROM webhook_event" + ofHook, "DELETE FROM webhook_attempt" + ofHook,
+		dropWithheld}, b.Account, b.ID); err != nil {
 		return nil, err
 	}
 	return nil, t.ExecOr(errNoHook(), "DELETE FROM webhook WHERE account_id = ? AND id = ?", b.Account, b.ID)

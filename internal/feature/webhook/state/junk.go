@@ -16,6 +16,9 @@ const (
 	withholdLevel = 12
 )
 
+// dropWithheld deletes that backlog if the account has no hook except ?2.
+const dropWithheld = "DELETE" + withheld + "AND NOT EXISTS (SELECT 1 FROM webhook WHERE account_id = ?1 AND id <> ?2)"
+
 // withhold keeps the event for junk if a hook of its account subscribes to received mail.
 func withhold(t *engine.Tx, e queue.Received) error {
 	if t.Level < withholdLevel {
