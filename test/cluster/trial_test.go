@@ -192,7 +192,8 @@ func TestTrialContactsNobody(t *testing.T) {
 	})
 	n := beside(t)
 	n.RunAgainst(s3, "restore s3://shelf/backups --trial --tier keep")
-	writes.Store(0)                                                                                 // the command has tried to keep its backup from being pruned
+	// The command has tried to keep its backup from being pruned.
+	writes.Store(0)
 	n.Env = []string{"TRIVET_CLOCK_FILE=" + harness.SiteFiles{"clock": "26h"}.Folder(t) + "/clock"} // all jobs are due
 	n.Flags = slices.Concat(n.Flags, harness.AllowLoopback, []string{"--resolver", at["dns"]})
 	ports := startTraced(t, n)
