@@ -2,9 +2,9 @@ package pgwire
 
 import (
 	"context"
-	"fmt"
 	"time"
 
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/storage"
@@ -12,6 +12,7 @@ import (
 
 // An advisory lock is a lease in the replicated state, so it is exclusive across nodes and survives
 // a change of leader. Its session renews it, and is terminated before the lease could expire.
+// Writes and triggers take theirs in the leader's lock manager; see locks.go.
 const (
 	leaseLife  = 30 * time.Second
 	leaseRenew = leaseLife / 6
@@ -33,11 +34,12 @@ var _ leases = (*storage.Store)(nil)
 type advisoryLock struct {
 	count       int  // number of session-level acquisitions
 	transaction bool // also held by the current transaction
+	since       int  // the number of that hold among the session's; see [executor.holds]
 	release     func()
 }
 
 func (e *executor) lockFunctions() map[string]builtin.Function {
-	key := func(a builtin.Args) string { return fmt.Sprint("sql/", e.n.database, "/", []any(a)) }
+	key := sqlfunc.AdvisoryKey
 	all := map[string]builtin.Function{
 		"pg_advisory_unlock": {Signature: "int8 int8? -> bool", Body: func(a builtin.Args) any {
 			l := e.locks[key(a)]
@@ -66,18 +68,26 @@ func (e *executor) lockFunctions() map[string]builtin.Function {
 	return all
 }
 
-// maxWait limits the wait for a lock, because two sessions may deadlock.
+// maxWait limits the wait for a lock, because not every deadlock is detected.
 const maxWait = 10 * time.Minute
 
-func (e *executor) lock(key string, transaction bool) error {
+func (e *executor) lock(key string, transaction bool) (err error) {
 	timeLimit := maxWait
 	if limit := e.n.timeLimit(false); limit > 0 {
 		timeLimit = min(limit, maxWait)
 	}
 	late := time.After(timeLimit)
+	busy := false
+	defer func() {
+		if err != nil {
+			_, _ = e.heldByOthers(context.WithoutCancel(e.ctx), key, false) // or else the wait expires
+		}
+	}()
 	for pause := 10 * time.Millisecond; ; pause = min(pause*3/2, maxPause) {
-		if had, err := e.tryLock(key, transaction); had || err != nil {
-			return err
+		if !busy {
+			if had, err := e.tryLock(key, transaction); had || err != nil {
+				return err
+			}
 		}
 		e.catalog.Extend(pause)
 		select {
@@ -86,6 +96,9 @@ func (e *executor) lock(key string, transaction bool) error {
 			return pgsql.Errorf("55P03", "canceling statement due to lock timeout")
 		case <-e.ctx.Done():
 			return pgsql.Errorf("57014", "the statement was cancelled while it waited for a lock")
+		}
+		if busy, err = e.heldByOthers(e.ctx, key, true); err != nil {
+			return err
 		}
 	}
 }
@@ -102,19 +115,25 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 			return false, err
 		}
 		asked := time.Now()
-		lease, err := store.LockCertificates(context.WithoutCancel(e.ctx), key, "a session",
-			leaseLife)
+		lease, err := store.LockCertificates(context.WithoutCancel(e.ctx), sqlfunc.LeasePrefix(e.n.database)+key,
+			e.tx.context.Session, leaseLife)
 		if storage.KindOf(err) == storage.KindExists {
 			return false, nil
 		} else if err != nil {
 			return false, err
 		}
-		e.locks[key] = &advisoryLock{release: e.n.keep(store, lease, asked)}
+		release := e.n.keep(store, lease, asked)
+		if busy, err := e.heldByOthers(e.ctx, key, false); busy || err != nil {
+			release()
+			return false, err
+		}
+		e.locks[key] = &advisoryLock{release: release}
 	}
-	if transaction {
-		e.locks[key].transaction = true
-	} else {
-		e.locks[key].count++
+	if l := e.locks[key]; !transaction {
+		l.count++
+	} else if !l.transaction {
+		e.holds++
+		l.transaction, l.since = true, e.holds
 	}
 	return true, nil
 }
@@ -164,4 +183,12 @@ func (e *executor) unlock(session, transaction bool) {
 			delete(e.locks, key)
 		}
 	}
+}
+
+// unlockAfter drops the transaction-level holds that came after the first ones.
+func (e *executor) unlockAfter(holds int) {
+	for _, l := range e.locks {
+		l.transaction = l.transaction && l.since <= holds
+	}
+	e.unlock(false, false)
 }

@@ -29,6 +29,7 @@ type mark struct {
 	savepoint         string
 	settings, outside map[string]string
 	channels          map[string]int64
+	holds             int // of advisory locks
 }
 
 // standalone are the statements that begin no implicit transaction.
@@ -115,7 +116,8 @@ func (n *session) follow(sql string, done storage.SQLOutcome, err error) error {
 
 func (n *session) followBlock(sql string, kind database.StatementKind, err error) {
 	b := &n.block
-	now := mark{settings: n.settings, outside: n.outside, channels: n.listener.channels}
+	now := mark{settings: n.settings, outside: n.outside, channels: n.listener.channels,
+		holds: n.executor.holds}
 	switch {
 	case kind.Transaction == "BEGIN" && err == nil:
 		b.marks = append(b.marks[:0], now)
@@ -140,6 +142,7 @@ func (n *session) followBlock(sql string, kind database.StatementKind, err error
 		default:
 			b.marks = b.marks[:at+1]
 			n.returnTo(b.marks[at])
+			n.executor.unlockAfter(b.marks[at].holds)
 		}
 	}
 }

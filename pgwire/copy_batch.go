@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -74,8 +75,12 @@ func (b *batch) insertion(rows int) *statement {
 		}
 		tuples[row] = "(" + strings.Join(params, ", ") + ")"
 	}
+	overriding := "OVERRIDING SYSTEM VALUE "
+	if b.e.dialect() == pgsql.SQLite {
+		overriding = ""
+	}
 	return newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
-		") OVERRIDING SYSTEM VALUE VALUES " + strings.Join(tuples, ", "))
+		") " + overriding + "VALUES " + strings.Join(tuples, ", "))
 }
 
 // add adds the row of a line, and inserts the rows so far if they are enough.
@@ -102,6 +107,7 @@ func (b *batch) flush() (err error) {
 	tag := ""
 	if err == nil {
 		tag, err = b.e.run(insert, b.values, nil)
+		b.full.continues = true
 	}
 	if b.e.n.exact() {
 		b.skipped += int64(rows) - countOf(tag)

@@ -160,14 +160,14 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 
 // request builds the storage request for a translated statement.
 func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLStatement {
-	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true}
+	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true, Continues: s.continues}
 	if s.tree != nil && s.tree.Locks {
 		in.Lock, in.Patience = true, e.n.timeLimit(s.tree.NoWait)
 	}
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
 	}
-	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && !e.readCommitted() &&
+	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && !e.locksRows() &&
 		s.appends()
 	return in
 }

@@ -188,6 +188,68 @@ var isolationScripts = map[string]string{
 		B: UPDATE parent SET n = 1 WHERE id = 1
 		A: SELECT n FROM parent WHERE id = 1 -> 0
 		A: UPDATE parent SET n = 5 WHERE id = 1; COMMIT -> 40001`,
+	"repeatable read commits without a common row": `
+		C: CREATE TABLE node (id serial PRIMARY KEY)
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent -> 0
+		B: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent -> 0
+		A: INSERT INTO node DEFAULT VALUES RETURNING id -> 1
+		C: INSERT INTO node DEFAULT VALUES RETURNING id -> 2
+		B: INSERT INTO node DEFAULT VALUES RETURNING id -> 3
+		B: UPDATE parent SET n = 2 WHERE id = 2; INSERT INTO note VALUES (0, 'b'); COMMIT -> COMMIT
+		A: UPDATE parent SET n = 1 WHERE id = 1; INSERT INTO note VALUES (0, 'a'); INSERT INTO child VALUES (1, 2)
+		A: SELECT sum(n), (SELECT count(*) FROM node) FROM parent -> 1 1
+		A: COMMIT -> COMMIT
+		C: SELECT sum(n), (SELECT count(*) FROM node, note) FROM parent -> 3 6`,
+	"at repeatable read the first writer of a row wins": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1; SAVEPOINT s
+		B: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; DELETE FROM parent WHERE id = 2; SELECT * FROM parent FOR UPDATE
+		A: UPDATE parent SET n = 2 WHERE id = 1 -> 55P03
+		B: COMMIT -> COMMIT
+		A: ROLLBACK TO s; UPDATE parent SET n = 2 WHERE id = 1 -> 40001
+		A: ROLLBACK TO s; SELECT id FROM parent WHERE id = 1 FOR SHARE -> 40001
+		A: ROLLBACK TO s; INSERT INTO child VALUES (1, 2) -> 40001
+		A: ROLLBACK TO s; UPDATE parent SET n = 3 WHERE id = 3; COMMIT -> COMMIT
+		B: SELECT n FROM parent ORDER BY id -> 1, 3`,
+	"repeatable read skips locked rows": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT id FROM parent ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED -> 1
+		B: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT id FROM parent ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED -> 2
+		A: DELETE FROM parent WHERE id = 1; COMMIT -> COMMIT
+		B: DELETE FROM parent WHERE id = 2; COMMIT -> COMMIT
+		C: SELECT id FROM parent -> 3`,
+	"advisory locks in writes and triggers": `
+		C: CREATE FUNCTION one() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_advisory_xact_lock(new.n); RETURN new; END$$
+		C: CREATE TRIGGER one BEFORE INSERT ON note FOR EACH ROW EXECUTE FUNCTION one()
+		A: BEGIN; INSERT INTO note VALUES (7, 'a')
+		B: INSERT INTO note VALUES (7, 'b') -> 55P03
+		B: SELECT pg_try_advisory_lock(7), pg_try_advisory_lock(8) -> f t
+		C: INSERT INTO note VALUES (8, 'c') -> 55P03
+		B: INSERT INTO note VALUES (8, 'b') -> INSERT 0 1
+		C: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(id + 6) RETURNING id -> 3
+		A: SELECT pg_try_advisory_xact_lock(7), pg_try_advisory_xact_lock(-1, 9) -> t t
+		A: SELECT classid, objid, objsubid, pid = pg_backend_pid(), granted FROM pg_locks WHERE locktype = 'advisory' AND objid BETWEEN 7 AND 9 ORDER BY 2 -> 0 7 1 t t, 0 8 1 f t, 4294967295 9 2 t t
+		A: COMMIT -> COMMIT
+		B: WITH l AS (SELECT pg_advisory_xact_lock(7)) INSERT INTO child SELECT 1, 1 FROM l -> INSERT 0 1`,
+	"advisory locks follow savepoints": `
+		A: BEGIN; SELECT pg_advisory_xact_lock(1); SAVEPOINT s; SELECT pg_advisory_xact_lock(1), pg_advisory_xact_lock(2), pg_advisory_lock(3)
+		A: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(4)
+		B: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> f, f, f, f
+		A: ROLLBACK TO s -> ROLLBACK
+		B: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> f, t, f, t`,
+	"session functions beside tables": `
+		A: CREATE TABLE task (id int PRIMARY KEY, args jsonb, tx bigint); INSERT INTO task SELECT g, '{}', 0 FROM generate_series(1, 300) g
+		A: SELECT * FROM task WHERE id = 1 AND pg_try_advisory_xact_lock(id) -> 1 {} 0
+		A: BEGIN; UPDATE task SET tx = txid_current() WHERE id = 1; SELECT id FROM task WHERE tx = txid_current() -> 1
+		A: COMMIT; SELECT count(*) FROM task WHERE tx >= txid_current() -> 0
+		A: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 1
+		B: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 2
+		B: SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid() -> 1`,
+	"LOCK takes no snapshot": `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK note -> LOCK TABLE
+		B: INSERT INTO note VALUES (0, 'x') -> 55P03
+		B: UPDATE parent SET n = 1
+		A: SELECT sum(n) FROM parent -> 3
+		B: UPDATE parent SET n = 2
+		A: SELECT sum(n) FROM parent -> 3`,
 	"a serializable transaction commits beside open ones": `
 		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1
 		B: BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE parent SET n = 2 WHERE id = 2; COMMIT -> COMMIT
@@ -225,6 +287,36 @@ func TestIsolation(t *testing.T) {
 	}
 }
 
+// Write skew shows which meaning REPEATABLE READ has.
+func TestOwnerSwitchesRepeatableRead(t *testing.T) {
+	sessions := newFixture(t).sessions("postgresql", 2)
+	const skew = `
+		A: BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(n) FROM parent
+		B: UPDATE parent SET n = n + 1 WHERE id = 2
+		A: UPDATE parent SET n = n + 1 WHERE id = 1; COMMIT -> `
+	interleave(t, prepareIsolation(t, sessions), skew+`COMMIT
+		B: ALTER DATABASE app SET trivet.repeatable_read = serializable`+skew+`40001
+		B: ALTER DATABASE app SET trivet.repeatable_read = other -> 22023
+		B: ALTER DATABASE other SET trivet.repeatable_read = snapshot -> 0A000
+		B: ALTER DATABASE app SET trivet.repeatable_read = snapshot -> ALTER DATABASE
+		A: SHOW trivet.repeatable_read -> snapshot
+		A: SET trivet.repeatable_read = serializable -> 42704
+		B: VACUUM FULL -> VACUUM`+skew+`COMMIT
+		B: ALTER DATABASE app SET trivet.repeatable_read TO 'serializable'`+skew+"40001")
+}
+
+// randomSnapshotStep is like randomStep, but never reuses a unique key: PostgreSQL checks those
+// against the newest state, and Trivet against the snapshot.
+func randomSnapshotStep(r *rand.Rand) string {
+	statements := []string{
+		"UPDATE parent SET n = n + # WHERE id = #", "INSERT INTO note VALUES (0, 't#')",
+		"UPDATE note SET n = n - 1 WHERE tag = 't#'", "DELETE FROM note WHERE tag = 't#'",
+		"SELECT id, n FROM parent WHERE id = # FOR UPDATE", "SELECT id FROM parent WHERE id = # FOR SHARE",
+		"SELECT * FROM parent ORDER BY id", "SELECT n, tag FROM note ORDER BY n, tag",
+	}
+	return strings.ReplaceAll(statements[r.IntN(len(statements))], "#", strconv.Itoa(1+r.IntN(3)))
+}
+
 // randomStep returns a statement that is likely to meet those of other sessions.
 func randomStep(r *rand.Rand) string {
 	statements := []string{
@@ -253,6 +345,14 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 	for name, script := range isolationScripts {
 		t.Run(name, func(t *testing.T) { interleave(t, prepareIsolation(t, p.sessions(t, 3)), script) })
 	}
+	compareInterleavings(t, p, "BEGIN", 3000, randomStep)
+	compareInterleavings(t, p, "BEGIN ISOLATION LEVEL REPEATABLE READ", 1500, randomSnapshotStep)
+}
+
+func compareInterleavings(t *testing.T, p *peer, begin string, steps int, randomStep func(*rand.Rand) string) {
+	refused := func(state string) bool {
+		return state == "55P03" || strings.HasPrefix(state, "23") || state == "40001" && begin != "BEGIN"
+	}
 	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
 	r := rand.New(rand.NewPCG(seed, 35))
 	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
@@ -262,18 +362,18 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 		got, want := brief(ours[i], sql), brief(theirs[i], sql)
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, want))
 		// A statement that meets a lock and also violates a constraint may notice either first.
-		failed = want == "55P03" || strings.HasPrefix(want, "23")
-		if got != want && !(failed && (got == "55P03" || strings.HasPrefix(got, "23"))) {
+		failed = refused(want)
+		if got != want && !(failed && refused(got)) {
 			t.Fatalf("%s\nTrivet: %s", strings.Join(history[max(len(history)-40, 0):], "\n"), got)
 		} else if got == "55P03" {
 			waits++
 		}
 		return failed
 	}
-	for range 3000 {
+	for range steps {
 		switch i, dice := r.IntN(3), r.IntN(20); {
 		case ours[i].TxStatus() == 'I' && dice < 10:
-			both(i, "BEGIN; SAVEPOINT outermost")
+			both(i, begin+"; SAVEPOINT outermost")
 		case ours[i].TxStatus() == 'I':
 			both(i, randomStep(r))
 		case dice < 5:
@@ -284,7 +384,7 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 			both(i, "RELEASE s")
 		}
 	}
-	if waits < 50 {
+	if waits < steps/60 {
 		t.Errorf("only %d statements met a lock", waits)
 	}
 }
@@ -304,6 +404,37 @@ func TestDeadlock(t *testing.T) {
 		t.Fatal(got)
 	}
 	interleave(t, sessions, "A: ROLLBACK; SELECT n FROM t -> 1, 1")
+}
+
+// Each session takes one lock and then wants the other's, in every way that a lock can be held.
+func TestDeadlockWithAdvisoryLocks(t *testing.T) {
+	const (
+		row   = "UPDATE t SET n = 1 WHERE id = %d"
+		lease = "SELECT pg_advisory_xact_lock(%d)"
+		claim = "INSERT INTO log SELECT 1 FROM (SELECT pg_advisory_xact_lock(%d)) l"
+	)
+	sessions := newFixture(t).sessions("postgresql", 2)
+	interleave(t, sessions, `A: CREATE TABLE t (id int, n int); INSERT INTO t VALUES (0, 0), (1, 0); CREATE TABLE log (n int)`)
+	for _, c := range []struct{ holds, wants [2]string }{
+		{[2]string{row, lease}, [2]string{lease, row}},
+		{[2]string{row, lease}, [2]string{claim, row}},
+		{[2]string{row, claim}, [2]string{lease, row}},
+		{[2]string{row, claim}, [2]string{claim, row}},
+		{[2]string{lease, lease}, [2]string{lease, lease}},
+	} {
+		interleave(t, sessions, fmt.Sprintf("A: BEGIN;"+c.holds[0]+"\nB: BEGIN;"+c.holds[1], 0, 1))
+		results := make(chan string, 2)
+		for i, conn := range sessions {
+			go func() {
+				result := brief(conn, fmt.Sprintf("SET LOCAL lock_timeout = '20s';"+c.wants[i]+"; COMMIT", 1-i))
+				brief(conn, "ROLLBACK")
+				results <- result
+			}()
+		}
+		if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
+			t.Errorf("%q: %s", c, got)
+		}
+	}
 }
 
 // A long or large read sees its transaction's changes, although it leaves the shared connection.

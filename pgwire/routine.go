@@ -37,7 +37,7 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 		return f(e.procedure.interpreter)
 	}
 	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle,
-		until: time.Now().Add(database.DefaultTransactionTime)}
+		until: time.Now().Add(procedureTime)}
 	p.interpreter, e.procedure = plpgsql.New(p), p
 	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
 	e.ctx = mailview.Without(e.ctx)
@@ -165,7 +165,7 @@ func (p *procedure) End(verb string) error {
 		return err
 	}
 	p.e.n.settle()
-	p.until = time.Now().Add(database.DefaultTransactionTime)
+	p.until = time.Now().Add(procedureTime)
 	return p.e.do("BEGIN")
 }
 
@@ -194,3 +194,6 @@ func (p *procedure) Err() error {
 	}
 	return nil
 }
+
+// procedureTime limits a block or procedure, from its start or its last COMMIT.
+var procedureTime = storage.DefaultSQLLimits().TransactionTime

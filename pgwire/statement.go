@@ -31,6 +31,8 @@ const attempts = 20
 
 // statement is a client's SQL statement.
 type statement struct {
+	continues bool // see [storage.SQLStatement.Continues]
+
 	text  string
 	verb  string
 	given []types.Type // parameter types that the client specified
@@ -81,6 +83,7 @@ type executor struct {
 	known     map[string]*translation
 	catalog   *catalog.Session
 	locks     map[string]*advisoryLock
+	holds     int // counts the transaction-level holds of those, for savepoints
 	drawn     drawn
 	keys      foreignKeys
 	tx        transaction

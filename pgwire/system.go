@@ -31,7 +31,7 @@ func (e *executor) newCatalog() *catalog.Session {
 			"pg_user":     e.roles,
 			"pg_settings": e.settings, "pg_show_all_settings": e.settings,
 			"pg_stat_activity": e.activities, "pg_timezone_names": catalog.TimeZones,
-			"pg_ts_config": e.n.searchConfigs,
+			"pg_ts_config": e.n.searchConfigs, "pg_locks": e.listLocks,
 		},
 		Functions: e.functions(),
 		Sequences: e,

@@ -16,8 +16,10 @@ import (
 
 // transaction is the state that a session keeps for its current or next transaction.
 type transaction struct {
-	context sqlfunc.Context
-	started bool // it has run a statement, so its isolation level is fixed
+	context  sqlfunc.Context
+	started  bool // it has run a statement, so its isolation level is fixed
+	chosen   bool // snapshot is known
+	snapshot bool // see [executor.snapshotIsolated]
 }
 
 // inTransaction adds the state of the session and its transaction to a statement.
@@ -26,15 +28,17 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c.Received, c.Settings = time.Now().UnixMicro(), e.n.shownSettings()
 	if e.tx.started = e.n.sql.Status() != database.TxIdle; !e.tx.started {
 		c.Began = c.Received
+		e.tx.chosen, e.tx.snapshot = false, false
 	}
-	if in.Context, in.ReadCommitted = c, e.readCommitted(); in.ReadCommitted && in.Patience == 0 {
+	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
+	if in.Context, in.ReadCommitted = c, e.locksRows(); in.ReadCommitted && in.Patience == 0 {
 		in.Patience = e.n.timeLimit(false)
 	}
 	return in
 }
 
 // isolationLevels maps each isolation level to whether it is served as READ COMMITTED. The others
-// are serializable.
+// are serializable, but see [executor.snapshotIsolated].
 var isolationLevels = map[string]bool{
 	"read uncommitted": true, "read committed": true, "repeatable read": false, "serializable": false,
 }
@@ -58,6 +62,9 @@ func (n *session) showIsolation(all map[string]string) {
 func (e *executor) readCommitted() bool {
 	return e.n.exact() && isolationLevels[e.n.isolation()]
 }
+
+// locksRows reports whether the transaction waits for the rows of others.
+func (e *executor) locksRows() bool { return e.readCommitted() || e.snapshotIsolated() }
 
 // checkIsolation refuses a bad value of an isolation setting in a postgresql database.
 func (e *executor) checkIsolation(name, level string) error {
@@ -127,13 +134,16 @@ func (s *statement) appends() bool {
 	return true
 }
 
-// lockTables runs LOCK, of which tokens has all but the verb. In a READ COMMITTED transaction a
+// lockStatement begins the translation of LOCK.
+const lockStatement = "SELECT 1 AS pg_lock"
+
+// lockTables runs LOCK, of which tokens has all but the verb. In a transaction that locks rows, a
 // mode that conflicts with writers excludes all other writers of the tables. A serializable one
 // takes the write lock of the database.
 func (e *executor) lockTables(tokens []syntax.Token) error {
-	in := storage.SQLStatement{SQL: "SELECT 1", Lock: true,
+	in := storage.SQLStatement{SQL: lockStatement, Lock: true,
 		Patience: e.n.timeLimit(len(tokens) > 0 && tokens[len(tokens)-1].Is("NOWAIT"))}
-	if e.readCommitted() {
+	if e.locksRows() {
 		if e.n.sql.Status() == database.TxIdle {
 			return pgsql.Errorf("25P01", "LOCK TABLE can only be used in transaction blocks")
 		}

@@ -24,7 +24,7 @@ func (s *statement) isCommand() bool {
 		"CHECKPOINT", "DECLARE", "FETCH", "MOVE", "CLOSE", "PREPARE", "COPY":
 		return true
 	}
-	return false
+	return s.altersIsolation()
 }
 
 // runCommand runs a utility statement and returns its command tag.
@@ -38,8 +38,10 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 		}
 	}
 	switch tokens := syntax.Tokens(s.text)[1:]; s.verb {
+	case "ALTER":
+		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
 	case "SHOW":
-		err = n.show(tokens, out)
+		err = n.show(ctx, tokens, out)
 	case "SET":
 		if n.exact() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
 			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
@@ -103,7 +105,7 @@ const nowaitTimeout = 500 * time.Millisecond
 
 // timeLimit returns how long a statement waits for a lock, or 0 if the session sets no limit.
 func (n *session) timeLimit(nowait bool) time.Duration {
-	if nowait && n.executor.readCommitted() {
+	if nowait && n.executor.locksRows() {
 		return time.Nanosecond // row locks are known without asking
 	} else if nowait {
 		return nowaitTimeout
@@ -210,9 +212,16 @@ func (n *session) showColumns(name string) (columns []bind.Column) {
 	return columns
 }
 
-func (n *session) show(tokens []syntax.Token, out *stream) error {
+func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) error {
 	name := settingName(tokens)
 	value, ok := n.setting(name)
+	if name == repeatableRead {
+		on, err := n.in(ctx).declaresSnapshots()
+		if err != nil {
+			return err
+		}
+		value, ok = map[bool]string{true: "snapshot", false: "serializable"}[on], true
+	}
 	columns, rows := n.showColumns(name), [][]storage.SQLValue{{value}}
 	if name == "all" {
 		all := n.allSettings()

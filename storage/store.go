@@ -164,7 +164,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Sieve = s.Scripts()
 	s.Collections = collection.New(e, s.queueStore)
 	s.sqlStore = sql.New(e, sql.Config{
-		Limits: cfg.SQL, Observer: cfg.SQLObserver,
+		Limits: cfg.SQL, Observer: cfg.SQLObserver, Short: cfg.Short,
 		Directory: s.directoryStore, Mailboxes: s.mailboxStore, Spam: s.spamStore,
 		Collections: s.Collections, MailIndex: s.MailIndex,
 		Journal: s.journalStore, Node: cfg.Node,

@@ -1,6 +1,6 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
-.PHONY: fuzz nemesis failover powercut queue big backups memory tier sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
+.PHONY: fuzz nemesis failover powercut queue big backups memory tier sqlbig sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
 
 LONG := TRIVET_LONG=1 $(TEST) -timeout 4h -p 1 -parallel 1 -v -run
 NPM_INSTALL := npm install --ignore-scripts --no-audit --no-fund --prefix
@@ -42,6 +42,9 @@ backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doct
 
 tier: build ## store ten times more mail than a node's disk holds, with tiered storage (needs root)
 	$(LONG) '^TestTierBeyondTheDisk$$' ./test/cluster
+
+sqlbig: build ## load, update and index a table of TRIVET_SQL_MB (2000) on three nodes while mail comes in
+	TRIVET_SQL_MB=$${TRIVET_SQL_MB:-2000} $(LONG) '^TestLargeTransactions$$' ./test/sql
 
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
 	TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(LONG) '^(TestSQLLogic|TestRandomSQL)$$' ./test/sql

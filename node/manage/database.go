@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -73,7 +74,10 @@ func (d *Directory) sqlOperations() map[string]control.Operation {
 	into["sql.limits.show"] = control.Op(func(
 		context.Context, control.Nothing,
 	) (storage.SQLLimits, error) {
-		return d.Settings.SQLLimits(), nil
+		limits, usual := d.Settings.SQLLimits(), storage.DefaultSQLLimits()
+		limits.ReadTime = cmp.Or(limits.ReadTime, usual.ReadTime)
+		limits.WriteTime = cmp.Or(limits.WriteTime, usual.WriteTime)
+		return limits, nil
 	})
 	into["database.feed"] = control.Op(func(
 		ctx context.Context, in DatabaseFeed,

@@ -105,6 +105,7 @@ type binder struct {
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
 	wasTyped                    bool // an expression has been bound while [binder.typed] was true
+	locksInside                 bool // see [binder.mustLockInside]
 	inLike                      bool // the operands of LIKE are being bound
 }
 
@@ -134,6 +135,12 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	b.merging = merging
 	copy(b.plan.Params, given)
 	err = b.root()
+	if b.mustLockInside() {
+		b = newBinder(tree, env)
+		b.merging, b.locksInside = merging, true
+		copy(b.plan.Params, given)
+		err = b.root()
+	}
 	if b.plan.System && b.standard() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
 		b.plan.System = true

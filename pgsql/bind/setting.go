@@ -9,12 +9,13 @@ import (
 	"trivet/pgsql/types"
 )
 
-var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify")
+var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify txid_current")
 
-// onSession binds the functions for settings and notifications, in a database of the dialect
-// postgresql. Elsewhere, the catalogue has the first two.
+// onSession binds the functions for settings, notifications and transactions, in a database of the
+// dialect postgresql. Elsewhere, the catalogue has most of them.
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
-	if !b.exact() || !sessionFunctions.Has(n.Name.Name) {
+	locks := transactionLocks.Has(n.Name.Name) && (b.System == nil || b.locksInside)
+	if !b.exact() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}
 	c := b.invocation(n)

@@ -30,9 +30,25 @@ func (v *virtualTable) checkColumns(used uint64) error {
 	return nil
 }
 
+// keyOrder returns a clause that sorts a database's table as wanted, if that is by a numeric primary
+// key, and otherwise "". As with PostgreSQL's index, a LIMIT then ends the calls in a condition.
+func (v *virtualTable) keyOrder(wanted []sqlite.IndexOrderBy) string {
+	if v.set != nil || len(wanted) != 1 || wanted[0].Column < 0 {
+		return ""
+	}
+	c, key := v.table.Columns[wanted[0].Column], v.table.PrimaryKey()
+	switch {
+	case key == nil || !key.Covers(c.Name) || !isNumeric(c.Type):
+		return ""
+	case wanted[0].Desc:
+		return " ORDER BY " + syntax.QuoteName(c.Name) + " DESC"
+	}
+	return " ORDER BY " + syntax.QuoteName(c.Name)
+}
+
 // readTable returns the rows of a database's table in which a column has the value args[0], or more
 // of them.
-func (c *cursor) readTable(column int, args []sqlite.Value) (rows [][]any, err error) {
+func (c *cursor) readTable(column int, order string, args []sqlite.Value) (rows [][]any, err error) {
 	defer pgsql.Recover(&err)
 	if c.read.complete {
 		return c.rows, nil
@@ -55,7 +71,7 @@ func (c *cursor) readTable(column int, args []sqlite.Value) (rows [][]any, err e
 	}
 	c.query.memory.Give(c.read.size)
 	c.read = read{complete: key == nil}
-	err = c.query.Read(sql, key, func(row []any) error {
+	err = c.query.Read(sql+order, key, func(row []any) error {
 		if err := c.query.memory.Take(sizeOf(row)); err != nil {
 			return err
 		}

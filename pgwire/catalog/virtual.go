@@ -180,6 +180,8 @@ func (v *virtualTable) BestIndex(in *sqlite.IndexInputs) (*sqlite.IndexOutputs, 
 		out.ConstraintUsage = make([]sqlite.IndexConstraintUsage, i+1)
 		out.ConstraintUsage[i].ArgvIndex = 1
 	}
+	out.ID.String = v.keyOrder(in.OrderBy)
+	out.OrderByConsumed = out.ID.String != ""
 	out.EstimatedCost = float64(out.EstimatedRows)
 	return out, nil
 }
@@ -217,7 +219,7 @@ func (c *cursor) Filter(plan sqlite.IndexID, args []sqlite.Value) (err error) {
 	column := int(plan.Num)
 	c.at, c.indexed = 0, false
 	if c.set == nil {
-		c.rows, err = c.readTable(column, args)
+		c.rows, err = c.readTable(column, plan.String, args)
 		c.query.fail(err)
 		return err
 	}

@@ -231,7 +231,8 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	}
 	fails(300, StateTooLong)
 	f.engine.Budget.most = 100 * pageSize
-	fails(200, StateMemory)
+	f.engine.space.Short = func() bool { return true }
+	fails(200, StateFull)
 	f.log.quota = 50
 	fails(100, StateFull)
 	f.must(s, "INSERT INTO t VALUES (1)")

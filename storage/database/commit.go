@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/polled"
+	"trivet/storage/internal/writeset"
 )
 
 // Job is a list of statements to execute atomically.
@@ -258,10 +260,12 @@ func (w *workspace) idle() bool {
 	return !w.tainted && !w.inTransaction() && w.snap.end() == nil && !w.heap.heavy()
 }
 
-func (w *workspace) stale() bool {
-	w.d.mu.Lock()
-	defer w.d.mu.Unlock()
-	return w.generation != w.d.generation
+func (w *workspace) stale() bool { return w.d.replacedSince(w.generation) }
+
+func (d *Database) replacedSince(generation int) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return generation != d.generation
 }
 
 // attempt executes the jobs and replicates their changes. It completes the jobs that are finished,
@@ -292,7 +296,7 @@ func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) 
 	ctx := context.WithoutCancel(batch[0].ctx)
 	_ = wr.turn.Acquire(ctx, nil) // fails only when the context ends
 	defer wr.leave()
-	if err := wr.enter(nil); err != nil {
+	if err := wr.vacate(nil); err != nil {
 		return batch, committed, err
 	}
 	if in := batch[0].Statements; len(in) > 0 && in[0].ReadCommitted {
@@ -379,12 +383,14 @@ func (w *workspace) runOne(j *job) error {
 // run executes the statements of the job.
 func (j *job) run(w *workspace) {
 	j.result, j.err, j.failed = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}, nil, false
-	ctx, cancel := w.d.withTimeout(j.ctx, w.d.engine.Limits.WriteTime)
-	defer cancel()
+	ctx := w.withWriteTime(j.ctx)
 	err := clientError(ctx, w.resetKeys())
 	if ctx.Err() != nil {
 		err = fail(StateCanceled, "", "the statement was cancelled")
 	}
+	w.set = w.writer.locks.NewSet(w.d.engine.space)
+	defer w.set.Close()
+	w.attempt = w.writer.counters.attempts.Add(1)
 	changes := w.changes()
 	w.setLastID(j.LastID)
 	left := w.d.engine.Limits.ReturnBytes
@@ -395,7 +401,7 @@ func (j *job) run(w *workspace) {
 			if j.Answers != nil {
 				out, err = w.sameAnswer(ctx, &j.Job, i)
 			} else {
-				out, err = w.statement(ctx, j.Statements[i], j.Privilege, &rows)
+				out, err = w.unlessSlow(ctx, j, i, &rows)
 			}
 			return err
 		})
@@ -416,6 +422,8 @@ func (j *job) run(w *workspace) {
 	}
 	if err != nil {
 		j.result = JobResult{}
+	} else {
+		w.set.Commit()
 	}
 	j.err, j.failed = err, err != nil
 	if w.calm++; j.failed {
@@ -425,11 +433,26 @@ func (j *job) run(w *workspace) {
 
 var errContended = fail(stateContended, "", "the statement must wait for a lock")
 
+// unlessSlow executes statement i of a job. It returns errContended if that is slow and could run as
+// a transaction, beside other writers.
+func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
+	in, quick := j.Statements[i], ctx
+	if in.ReadCommitted && !j.alone() {
+		quick = polled.WithTimeout(ctx, jobTime)
+	}
+	out, err := w.statement(quick, in, j.Privilege, sink)
+	if err != nil && quick.Err() != nil && ctx.Err() == nil {
+		w.writer.counters.rewind(w.attempt)
+		return out, errContended
+	}
+	return out, err
+}
+
 // unlessLocked calls run, which executes statement i of a job, and returns errContended if that
 // needs a lock of an open transaction.
 func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
-	locks := &w.writer.locks
-	if w.rows.Forget(); locks.Empty() {
+	w.rows.Forget()
+	if w.writer.locks.Empty() {
 		defer w.rows.Forget()
 		return run()
 	} else if j.alone() { // VACUUM may change rowids
@@ -440,13 +463,13 @@ func (w *workspace) unlessLocked(j *job, i int, run func() error) error {
 		return clientError(j.ctx, err)
 	}
 	err, st := run(), describe()
-	if violatesKey(err) && locks.MayObstruct() {
+	if violatesKey(err) && w.set.MayBeObstructed() {
 		return errContended
 	} else if err != nil {
 		return err
 	}
-	claims, err := w.rows.Claims(st, locks.Covers)
-	if _, locked := locks.Conflict(claims...); locked {
+	err = w.set.Add(w.rows, st)
+	if needsLock(err) || err == writeset.ErrMemory {
 		return errContended
 	}
 	return clientError(j.ctx, err)

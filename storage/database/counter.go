@@ -3,6 +3,8 @@ package database
 import (
 	"context"
 	"maps"
+	"sync"
+	"sync/atomic"
 
 	"trivet/internal/pgsql/sqlfunc"
 )
@@ -16,11 +18,75 @@ const (
 	updateCounter = "UPDATE " + sqlfunc.CounterTable + " SET last = ?, called = ? WHERE id = ?"
 )
 
+// counters holds the counters that some workspace of the writer may lack.
+type counters struct {
+	attempts atomic.Uint64 // the last [conn.attempt]
+
+	mu  sync.Mutex
+	all map[int64]*counter
+}
+
+type counter struct {
+	sqlfunc.Counter
+	changed bool            // since it was written
+	attempt uint64          // that has set it last
+	before  sqlfunc.Counter // that attempt
+}
+
+// each calls f for every counter, and forgets those for which it returns false.
+func (cs *counters) each(f func(id int64, c *counter) (keep bool)) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	maps.DeleteFunc(cs.all, func(id int64, c *counter) bool { return !f(id, c) })
+}
+
+// changed reports whether any counter has yet to be written.
+func (cs *counters) changed() (found bool) {
+	cs.each(func(_ int64, c *counter) bool {
+		found = found || c.changed
+		return true
+	})
+	return found
+}
+
+// rewind takes back the last values of an attempt that no client has seen, so that repeating it
+// leaves no gap.
+func (cs *counters) rewind(attempt uint64) {
+	cs.each(func(_ int64, c *counter) bool {
+		if c.attempt == attempt {
+			c.Counter, c.changed = c.before, true
+		}
+		return true
+	})
+}
+
+// lockCounters locks the writer's counters, unless the connection has done so or has none.
+func (c *conn) lockCounters() (unlock func()) {
+	if c.writer == nil || c.drawing {
+		return func() {}
+	}
+	c.writer.counters.mu.Lock()
+	c.drawing = true
+	return func() {
+		c.drawing = false
+		c.writer.counters.mu.Unlock()
+	}
+}
+
+// callContextual calls a function. One that changes a counter does so atomically.
+func (c *conn) callContextual(f sqlfunc.Function, args []Value) (Value, error) {
+	if f.Kind == sqlfunc.Outside {
+		defer c.lockCounters()()
+	}
+	return f.Call(&c.invocation, args)
+}
+
 // Counter implements [sqlfunc.Connection].
 func (v *invocation) Counter(id int64) (c sqlfunc.Counter, err error) {
 	if wr := v.c.writer; wr != nil {
-		if c, changed := wr.counters[id]; changed {
-			return c, nil
+		defer v.c.lockCounters()()
+		if c := wr.counters.all[id]; c != nil {
+			return c.Counter, nil
 		}
 	}
 	found := false
@@ -40,30 +106,37 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 	if wr == nil {
 		return v.c.Query(updateCounter, nil, c.Last, c.Called, id)
 	}
-	if wr.counters == nil {
-		wr.counters = map[int64]sqlfunc.Counter{}
+	if wr.counters.all[id] == nil {
+		stored, err := v.Counter(id)
+		if err != nil {
+			return err
+		}
+		wr.counters.all[id] = &counter{Counter: stored}
 	}
-	wr.counters[id] = c
+	known := wr.counters.all[id]
+	if known.attempt != v.c.attempt {
+		known.attempt, known.before = v.c.attempt, known.Counter
+	}
+	known.Counter, known.changed = c, true
 	return nil
 }
 
 // writeCounters writes the changed counters on the workspace. One whose sequence an open
 // transaction may have created stays in memory.
 func (wr *writer) writeCounters() error {
-	if len(wr.counters) == 0 {
-		return nil
-	}
 	w := wr.w
+	defer w.lockCounters()()
 	defer w.rows.Forget()
-	for id, c := range wr.counters {
+	for id, c := range wr.counters.all {
+		if !c.changed {
+			continue
+		}
 		before := w.changes()
 		err := w.Query(updateCounter, nil, c.Last, c.Called, id)
 		if err != nil && StateOf(clientError(context.Background(), err)) != StateUndefined {
 			return err
 		}
-		if w.changes() != before || wr.locks.Empty() {
-			delete(wr.counters, id)
-		}
+		c.changed = w.changes() == before && !wr.locks.Empty()
 	}
 	return nil
 }
@@ -71,13 +144,15 @@ func (wr *writer) writeCounters() error {
 // commitWithCounters commits the open transaction on the workspace, and spares the changed counters
 // a commit of their own.
 func (wr *writer) commitWithCounters(ctx context.Context) error {
-	changed := maps.Clone(wr.counters)
 	err := clientError(ctx, wr.w.explain(wr.writeCounters()))
 	if err == nil {
 		err = wr.w.commit(ctx)
 	}
 	if err != nil {
-		wr.counters = changed
+		wr.counters.each(func(_ int64, c *counter) bool {
+			c.changed = true
+			return true
+		})
 	}
 	return err
 }
@@ -85,7 +160,7 @@ func (wr *writer) commitWithCounters(ctx context.Context) error {
 // saveCounters commits the changed counters, and raises those of AUTOINCREMENT to keys, by table.
 // Nobody waits for this commit: every later one depends on it.
 func (wr *writer) saveCounters(keys map[string]Value) {
-	if len(wr.counters) == 0 && keys == nil || wr.rebase() != nil {
+	if !wr.counters.changed() && keys == nil || wr.rebase() != nil {
 		return
 	}
 	for table, key := range keys {

@@ -12,6 +12,7 @@ import (
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/polled"
+	"trivet/storage/internal/spill"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -43,6 +44,8 @@ type Engine struct {
 	Budget *Budget
 	Mail   MailViews // optional
 
+	given        Limits // without the defaults
+	space        *spill.Space
 	running      chan struct{} // semaphore for read statements
 	transactions chan struct{} // semaphore for open transactions
 	turn         atomic.Pointer[Turn]
@@ -59,7 +62,7 @@ func NewEngine(limits Limits, budget *Budget) *Engine {
 	if budget == nil {
 		budget = NewBudget(0)
 	}
-	return &Engine{Limits: limits.orDefault(), Budget: budget,
+	return &Engine{Limits: limits.orDefault(), Budget: budget, given: limits, space: newSpace(budget),
 		running: make(chan struct{}, maxRunning), transactions: make(chan struct{}, maxTransactions)}
 }
 
@@ -99,6 +102,7 @@ func (e *Engine) Database(path string, host Host) *Database {
 	d := &Database{engine: e, path: path, host: host, jobs: make(chan *job, jobsWaiting),
 		turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 	d.writer.d, d.writer.open = d, map[uint64]*sharedTx{}
+	d.writer.counters.all = map[int64]*counter{}
 	return d
 }
 
@@ -280,7 +284,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &workspace{d: d, snap: snap, over: newOverlay(d.engine.Budget), generation: generation}
+	w := &workspace{d: d, snap: snap, over: pages.NewOverlay(d.engine.space), generation: generation}
 	if err := snap.Refresh(); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
@@ -289,7 +293,7 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	if w.conn, err = openOverlay(w.over); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
-	for _, p := range []string{"journal_mode=MEMORY", "synchronous=OFF", "temp_store=FILE", "cache_size=-8192", "foreign_keys=ON"} {
+	for _, p := range []string{"journal_mode=TRUNCATE", "synchronous=OFF", "temp_store=FILE", "cache_size=-8192", "foreign_keys=ON"} {
 		if err := w.exec("PRAGMA " + p); err != nil {
 			w.close()
 			return nil, err
@@ -297,8 +301,6 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	}
 	w.restrict()
 	w.heap.onBorrow, w.mailView = w.limitCapture, d.engine.Mail
-	// A changed page can be in both the rollback journal and the statement journal.
-	w.heap.extra = 2 * max(d.engine.Limits.EffectBytes-DefaultEffectBytes, 0)
 	return w, nil
 }
 
@@ -349,7 +351,8 @@ func (w *workspace) rebase() error {
 // placeOn empties the overlay and places it on base. moved is true if that differs from what the
 // connection saw last.
 func (w *workspace) placeOn(base pages.Source, moved bool) error {
-	w.over.Rebase(base, int(w.d.engine.Limits.EffectBytes/pageSize), moved)
+	limit, _ := w.d.effectLimit()
+	w.over.Rebase(base, int(limit/pageSize), moved)
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
@@ -372,8 +375,7 @@ func (w *workspace) placeOn(base pages.Source, moved bool) error {
 
 // commit checks the foreign keys, and commits the open transaction on the overlay.
 func (w *workspace) commit(ctx context.Context) error {
-	ctx, cancel := w.d.withTimeout(ctx, w.d.engine.Limits.ReadTime)
-	defer cancel()
+	ctx = w.withStatementTime(ctx)
 	if err := w.checkKeys(ctx); err != nil {
 		return err
 	}
@@ -402,19 +404,28 @@ func (w *workspace) locksRows() (locks bool) {
 var errBudget = fail(StateMemory, "try again later",
 	"the open transactions of this node exceed their memory limit")
 
+func noSpace(cause error) *Error {
+	return &Error{State: StateFull, Message: "the node has no disk space for the transaction's temporary data",
+		Hint: "free space on the disk of its data directory, or use smaller transactions", Err: cause}
+}
+
 // explain replaces SQLite's error by the overlay's reason for failing, if there is one.
 func (w *workspace) explain(err error) error {
+	if errors.Is(err, spill.ErrNoSpace) {
+		return noSpace(err)
+	}
 	var s *sqliteError
 	if !errors.As(err, &s) {
 		return err
 	}
-	switch overLimit, overBudget := w.over.Full(); {
+	switch refused := w.over.Refused(); {
 	case w.over.Err() != nil:
 		return &Error{State: StateUnavailable, Message: "the database cannot be read", Hint: "see the log of the node", Err: w.over.Err()}
-	case s.primary() == lib.SQLITE_FULL && overLimit:
-		return fail(StateTooLong, "change less in one transaction", "the transaction changes more than %d MiB", w.d.engine.Limits.EffectBytes>>20)
-	case s.primary() == lib.SQLITE_FULL && overBudget:
-		return errBudget
+	case s.primary() == lib.SQLITE_FULL && refused == pages.ErrLimit:
+		limit, remedy := w.d.effectLimit()
+		return fail(StateTooLong, remedy+", or change less in one transaction", "the transaction changes more than %d MiB", limit>>20)
+	case s.primary() == lib.SQLITE_FULL && refused != nil:
+		return noSpace(refused)
 	case s.primary() == lib.SQLITE_FULL && w.quota == maxPages:
 		return fail(StateFull, "delete something, or keep part of it in another database", "the database would exceed %d GiB, the maximum size of a database", MaxBytes>>30)
 	case s.primary() == lib.SQLITE_FULL:

@@ -6,6 +6,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/storage/internal/pages"
+	"trivet/storage/internal/spill"
 )
 
 // Effect is the set of bytes that a transaction changed in a database file.
@@ -25,9 +26,40 @@ const (
 	maxPages = MaxBytes / pageSize
 )
 
-// newOverlay returns an empty overlay whose pages count against a budget.
-func newOverlay(b *Budget) *pages.Overlay {
-	return pages.NewOverlay(pages.Budget{Take: b.take, Give: b.give})
+// residentPages is the size from which a transaction's pages go to disk, and into the log in parts.
+const residentPages = 2048
+
+// newSpace returns a space for temporary data whose memory counts against a budget.
+func newSpace(b *Budget) *spill.Space {
+	return &spill.Space{Take: b.take, Give: b.give, Resident: residentPages}
+}
+
+// SetSpool sets the directory for the temporary data of large transactions, and the function that
+// reports whether its disk is nearly full. Call it before any database is used.
+func (e *Engine) SetSpool(dir string, short func() bool) { e.space.Dir, e.space.Short = dir, short }
+
+// uploader is a [Host] that can replicate effects in parts.
+type uploader interface {
+	// Uploads reports whether all nodes support that.
+	Uploads() bool
+	// Upload begins an effect. The arguments are those of [Host.Propose].
+	Upload(base uint64, frees bool) pages.Upload
+}
+
+// uploader returns the host if it takes effects in parts now, and otherwise nil.
+func (d *Database) uploader() uploader {
+	if u, ok := d.host.(uploader); ok && u.Uploads() {
+		return u
+	}
+	return nil
+}
+
+// effectLimit returns how many bytes a transaction may change, and how to get a higher limit.
+func (d *Database) effectLimit() (bytes int64, remedy string) {
+	if d.engine.Limits.EffectBytes == MaxBytes && d.uploader() == nil {
+		return DefaultEffectBytes, "upgrade all nodes"
+	}
+	return d.engine.Limits.EffectBytes, "raise the setting sql-effect-size"
 }
 
 // openOverlay opens a connection whose main database is o.
@@ -39,19 +71,47 @@ func openOverlay(o *pages.Overlay) (*conn, error) {
 	return c, err
 }
 
+// fits reports whether this node's disk can take some bytes of an upload, in the WAL and as parts. One
+// that frees pages may use most of the reserve.
+func (d *Database) fits(bytes int64, frees bool) bool {
+	if frees {
+		return spill.Fits(d.path, stageMargin+bytes)
+	}
+	return d.engine.space.HasRoom(2 * bytes)
+}
+
 // replicate proposes the changes in o, which lies on the version base, and returns the resulting
-// version. rows are the changed rows for the feed, or nil. snap, if not nil, is ended first.
+// version. rows are the changed rows for the feed, or nil. snap, if not nil, is ended before the
+// commit.
 func (d *Database) replicate(
 	ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange, snap *snapshot,
 ) (uint64, error) {
-	effect, err := o.Effect()
+	frees := o.Frees()
+	var send func(*Effect) error
+	commit := func(ctx context.Context, whole *Effect, changes []byte) error {
+		encoded, err := whole.Encode()
+		if err != nil {
+			return err
+		}
+		return d.host.Propose(ctx, base, encoded, changes, frees)
+	}
+	if u := d.uploader(); u != nil && o.Large() {
+		if !d.fits(o.Bytes(), frees) {
+			return 0, noSpace(nil)
+		}
+		upload := u.Upload(base, frees)
+		defer upload.Close(ctx)
+		send = func(part *Effect) error {
+			if !d.fits(pages.PartBytes, frees) {
+				return noSpace(nil)
+			}
+			return upload.Send(ctx, part)
+		}
+		commit = upload.Commit
+	}
+	effect, err := o.Effect(send)
 	if effect == nil {
 		return base, err
-	}
-	frees := o.Frees()
-	encoded, err := effect.Encode()
-	if err != nil {
-		return 0, err
 	}
 	changes, err := packChanges(rows)
 	if err != nil {
@@ -62,7 +122,7 @@ func (d *Database) replicate(
 			return 0, err
 		}
 	}
-	if err := d.host.Propose(ctx, base, encoded, changes, frees); err != nil {
+	if err := commit(ctx, effect, changes); err != nil {
 		return 0, err
 	}
 	d.newest.Store(base + 1)

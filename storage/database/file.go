@@ -17,7 +17,9 @@ type File struct {
 	path    string
 	c       *conn
 	scratch [pageSize]byte
-	began   bool
+	began   bool // a transaction with whole effects is open
+	stage   stage
+	givenUp string // the key of an upload for which the disk was too full
 	version uint64 // number of effects applied, including uncommitted ones
 	index   uint64 // log index of the last of them
 	pages   uint32
@@ -36,7 +38,7 @@ func Image() ([]byte, error) { return ImageAfter(nil) }
 // ImageAfter is like [Image] for a database in which statements have run. They must not need a
 // second page, as a table does.
 func ImageAfter(statements []string) ([]byte, error) {
-	o := newOverlay(NewBudget(0))
+	o := pages.NewOverlay(newSpace(NewBudget(0)))
 	c, err := openOverlay(o)
 	if err != nil {
 		return nil, err
@@ -165,6 +167,9 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 	if base != f.version {
 		return ErrVersion
 	}
+	if err := f.Unstage(); err != nil {
+		return err
+	}
 	if f.began && f.pages != f.before.pages {
 		// sqlite_dbpage does not find pages that were added in the current transaction. Committing
 		// early is safe: the effects are in the log, and are skipped on a retry.
@@ -176,16 +181,24 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 		if err := f.c.exec("BEGIN IMMEDIATE"); err != nil {
 			return err
 		}
-		f.began = true
-		f.before.version, f.before.index, f.before.pages = f.version, f.index, f.pages
+		f.noteBegin()
 	}
 	return f.patch(index, e)
 }
 
+// noteBegin records the state to which [File.Rollback] returns.
+func (f *File) noteBegin() {
+	f.began = true
+	f.before.version, f.before.index, f.before.pages = f.version, f.index, f.pages
+}
+
+func (f *File) write(number uint32, page []byte) error {
+	return f.c.exec(writePage, int64(number), page)
+}
+
 func (f *File) patch(index uint64, e *Effect) error {
 	page := f.scratch[:]
-	write := func(number uint32, page []byte) error { return f.c.exec(writePage, int64(number), page) }
-	if err := pages.Apply(e, page, f.read, write); err != nil {
+	if err := pages.Apply(e, page, f.read, f.write); err != nil {
 		return err
 	}
 	shrunk := e.Pages < f.pages
@@ -249,7 +262,7 @@ const readersTimeout = 20
 // Close closes the file. It checkpoints first, because SQLite's checkpoint on close reports no
 // errors. After a failed fsync the file stays open; see [IsFailedFsync].
 func (f *File) Close() error {
-	if err := f.Checkpoint(false); IsFailedFsync(err) {
+	if err := errors.Join(f.Unstage(), f.Checkpoint(false)); IsFailedFsync(err) {
 		return err
 	}
 	return f.c.close()

@@ -73,7 +73,7 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	var value Value
 	var denied error
 	if f, ok := contextual[name]; ok {
-		value, err = f.Call(&c.invocation, args)
+		value, err = c.callContextual(f, args)
 	} else {
 		denied = c.heap.during(c.running, builtin.Memory(name, args), func() {
 			value, err = builtin.All[name].Call(args)

@@ -28,12 +28,13 @@ type conn struct {
 	authorizer *authorizer // nil allows every statement
 	heap       heap
 
-	tableSet uintptr                   // a handle in tableSets, or 0
-	running  context.Context           // of the running statement, or nil
-	slicer   slicer                    // of that statement
-	handle   uintptr                   // in conns
-	groups   map[uintptr]*pgfunc.Group // the aggregates that are being computed
-	cause    error                     // the error of a virtual table or a function
+	tableSet   uintptr                   // a handle in tableSets, or 0
+	running    context.Context           // of the running statement, or nil
+	interrupts func() bool               // called while that statement runs; may be nil
+	slicer     slicer                    // of that statement
+	handle     uintptr                   // in conns
+	groups     map[uintptr]*pgfunc.Group // the aggregates that are being computed
+	cause      error                     // the error of a virtual table or a function
 
 	invocation invocation   // the running statement, for functions
 	combining  *combination // the innermost call of Combine, or nil
@@ -42,7 +43,11 @@ type conn struct {
 	rowHook
 	guards   guarding
 	mailView MailViews // nil: there are none
-	writer   *writer   // nil unless this is its connection
+	writer   *writer   // nil unless this is one of its connections
+	attempt  uint64    // identifies the running statement or job to the counters
+	tx       *sharedTx // whose statement is running; nil for a job
+	blocked  error     // why a function has stopped that statement for now, or nil
+	drawing  bool      // a function holds the mutex of the counters
 
 	plain map[string]*stmt // the cache of [conn.Query]
 	kept  map[string]*stmt // cached prepared statements, by text
@@ -138,7 +143,8 @@ func progress(_ *libc.TLS, handle uintptr) int32 {
 	if c == nil || c.running == nil {
 		return 0
 	}
-	if c.slicer.step(c.running); c.running.Err() != nil {
+	c.slicer.step(c.running)
+	if c.running.Err() != nil || c.interrupts != nil && c.interrupts() {
 		return 1
 	}
 	return 0

@@ -2,16 +2,20 @@ package database
 
 import (
 	"cmp"
+	"context"
 	"sync/atomic"
 	"time"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/storage/internal/polled"
 )
 
-// Limits bound the resources of one client. Zero values select the defaults.
+// Limits bound the resources of one client. Zero values select the defaults, with which a
+// transaction may have any size.
 type Limits struct {
 	ReadTime        time.Duration // of a read statement, including sending its rows
-	WriteTime       time.Duration // of an autocommit write or batch, which blocks other writers
+	WriteTime       time.Duration // of an autocommit write or batch
 	TransactionTime time.Duration // of a transaction from its first statement to COMMIT
 	IdleTime        time.Duration // between two statements of a transaction
 	ResultBytes     int64         // of the rows of a read statement
@@ -20,7 +24,9 @@ type Limits struct {
 	EffectBytes     int64         // of the pages that a transaction changes
 }
 
-// The defaults.
+// The defaults. Where the database is written, DefaultReadTime and DefaultWriteTime grow with its
+// size. DefaultEffectBytes applies only until all nodes take effects in parts.
+// DefaultTransactionTime and DefaultRowsChanged are no longer implied by a zero value.
 const (
 	DefaultReadTime        = time.Minute
 	DefaultWriteTime       = 10 * time.Second
@@ -31,7 +37,7 @@ const (
 	DefaultRowsChanged     = 10_000_000
 	DefaultEffectBytes     = 64 << 20
 	// DefaultBudget limits the bytes of changed pages that all transactions of a node hold in
-	// memory.
+	// memory. The rest goes to disk.
 	DefaultBudget = 256 << 20
 )
 
@@ -39,13 +45,37 @@ const (
 func (l Limits) orDefault() Limits {
 	l.ReadTime = cmp.Or(l.ReadTime, DefaultReadTime)
 	l.WriteTime = cmp.Or(l.WriteTime, DefaultWriteTime)
-	l.TransactionTime = cmp.Or(l.TransactionTime, DefaultTransactionTime)
+	l.TransactionTime = cmp.Or(l.TransactionTime, 6*time.Hour)
 	l.IdleTime = cmp.Or(l.IdleTime, DefaultIdleTime)
 	l.ResultBytes = cmp.Or(l.ResultBytes, DefaultResultBytes)
 	l.ReturnBytes = cmp.Or(l.ReturnBytes, DefaultReturnBytes)
-	l.RowsChanged = cmp.Or(l.RowsChanged, DefaultRowsChanged)
-	l.EffectBytes = cmp.Or(l.EffectBytes, DefaultEffectBytes)
+	l.RowsChanged = cmp.Or(l.RowsChanged, 1<<50)
+	l.EffectBytes = cmp.Or(l.EffectBytes, MaxBytes)
 	return l
+}
+
+// pageTime is the time that each page of a database adds to a default time limit.
+const pageTime = 10 * time.Millisecond
+
+// withStatementTime returns a context with the time limit of a statement in a transaction.
+func (w *workspace) withStatementTime(ctx context.Context) context.Context {
+	return w.withTime(ctx, w.d.engine.given.ReadTime, w.d.engine.Limits.ReadTime)
+}
+
+// withWriteTime returns a context with the time limit of an autocommit write.
+func (w *workspace) withWriteTime(ctx context.Context) context.Context {
+	return w.withTime(ctx, w.d.engine.given.WriteTime, w.d.engine.Limits.WriteTime)
+}
+
+// withTime returns a context that ends after limit. Unless that was given, it grows with the database,
+// so that it stops a runaway statement but not one that loads or rewrites much data.
+func (w *workspace) withTime(ctx context.Context, given, limit time.Duration) context.Context {
+	if given != 0 {
+		return polled.WithTimeout(ctx, limit)
+	}
+	return polled.WithExtension(ctx, limit, func() time.Duration {
+		return time.Duration(w.over.Pages()) * pageTime
+	})
 }
 
 // MaxStatement is the maximum length of a statement in bytes.

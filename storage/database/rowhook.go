@@ -23,6 +23,8 @@ type rowHook struct {
 	feed, feedArg uintptr        // the hook of SQLite's session extension, or 0
 	changed       rowCounts      // by the running DROP TABLE, or nil
 	rows          *writeset.Conn // nil except on the writer
+	set           *writeset.Set  // of the running statement, while rows are recorded
+	skipsLocked   bool           // that statement has asked which rows are locked
 	recording     bool           // rows is told of changes
 	table         string         // the last one, to save allocating its name
 }
@@ -62,7 +64,9 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 // share makes the workspace the one of a writer.
 func (w *workspace) share(wr *writer) {
 	w.writer, w.rows = wr, writeset.NewConn(w)
-	w.recordRows(wr.locking)
+	if wr.locking {
+		w.startRecording()
+	}
 }
 
 // recordRows starts or stops telling w.rows of changes.
@@ -73,14 +77,19 @@ func (w *workspace) recordRows(on bool) {
 	}
 }
 
-// startLocking makes the writer record rows from now on. Statements are prepared again, because
-// those prepared without a hook may not call it.
+// startLocking makes the writer record rows from now on.
 func (wr *writer) startLocking() {
-	if w := wr.w; !wr.locking {
+	if !wr.locking {
 		wr.locking = true
-		w.recordRows(true)
-		lib.Xsqlite3_set_authorizer(w.tls, w.db, cptr.OfFunc(authorize), w.db) // expires them
+		wr.w.startRecording()
 	}
+}
+
+// startRecording records all rows from now on. Statements are prepared again, because those prepared
+// without a hook may not call it.
+func (w *workspace) startRecording() {
+	w.recordRows(true)
+	lib.Xsqlite3_set_authorizer(w.tls, w.db, cptr.OfFunc(authorize), w.db) // expires them
 }
 
 // plainStatements limits the cache of [conn.Query].
@@ -169,12 +178,8 @@ func lockFunctions() map[string]sqlfunc.Function {
 			return true
 		}),
 		"row_is_free": lockFunction("text int8 int4 => bool", func(c *conn, a builtin.Args) bool {
-			if !c.writer.locks.Covers(a.Text(0)) {
-				return true
-			}
-			claim := pgsql.Must(c.rows.RowClaim(a.Text(0), types.Int(a[1]), lockMode(a)))
-			_, locked := c.writer.locks.Conflict(claim)
-			return !locked
+			c.skipsLocked = true
+			return pgsql.Must(c.set.IsFree(c.rows, a.Text(0), types.Int(a[1]), lockMode(a)))
 		}),
 		"lock_table": lockFunction("text => bool", func(c *conn, a builtin.Args) bool {
 			c.rows.LockTable(a.Text(0))
@@ -241,7 +246,7 @@ func replayOf(in Statement, may Privilege) writeset.Replay {
 	in.Schema = nil
 	return func(on writeset.Database) error {
 		w := on.(*workspace)
-		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.ReadTime)
+		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)
 		defer cancel()
 		_, err := w.statement(ctx, in, may, rowFunc(nil))
 		return err

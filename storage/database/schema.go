@@ -16,6 +16,9 @@ import (
 
 var errStale = fail(StateStale, "try again", "the schema has changed")
 
+// maxInspected limits the result of [Session.Inspect], in bytes.
+const maxInspected = 64 << 20
+
 // Inspect runs a query about the schema as the session sees it. Its rows do not count as a result
 // of the transaction, and its failure does not abort the transaction.
 func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) {
@@ -24,12 +27,15 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	if s.tx != nil && s.tx.idle.Stop() {
 		defer s.startIdleTimer()
 	}
+	if in.Locks != nil {
+		return s.queryLocks(ctx, in)
+	}
 	if s.tx == nil || s.tx.w == nil {
 		if _, err := s.admit(ctx); err != nil {
 			return nil, err
 		}
 	}
-	rows := Rows{most: s.db.engine.Limits.EffectBytes}
+	rows := Rows{most: maxInspected}
 	if c := s.lockingClient(); c != nil {
 		_, err := c.run(ctx, stepInspect, in, &rows)
 		s.checkOpen(err)

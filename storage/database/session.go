@@ -631,8 +631,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	if err := st.fill(in, s.tx.may); err != nil {
 		return out, "", clientError(ctx, err)
 	}
-	most := min(s.db.engine.Limits.ReadTime, time.Until(s.tx.until))
-	ctx, cancel := s.db.withTimeout(ctx, most)
+	ctx, cancel := s.db.withTimeout(w.withStatementTime(ctx), time.Until(s.tx.until))
 	defer cancel()
 	text, seen, began := out.Text, newAnswer(sink), time.Now()
 	out, err = w.execute(ctx, st, seen, s.db.engine.Limits.ResultBytes)

@@ -13,8 +13,8 @@ import (
 
 // sharedTx is an explicit transaction on the [writer]. Its session sends it one [step] at a time.
 //
-// Normally it is a READ COMMITTED transaction. While others use the writer it is parked, and holds
-// locks. An appending one is serializable: it has only inserted rows, holds no locks, and ends
+// Normally it is a READ COMMITTED transaction. While others use the writer it is parked or
+// detached. An appending one is serializable: it has only inserted rows, and ends
 // instead of being parked. Its session then continues without the writer.
 type sharedTx struct {
 	wr        *writer
@@ -24,18 +24,26 @@ type sharedTx struct {
 	done      chan struct{} // closed when it ends
 	cause     error         // why it has ended; guarded by wr.mu
 
-	// The holder of the turn owns these.
-	set       writeset.Set
+	// These concern the current statement.
+	seen      ticket // the commits before its end
+	overtaken bool   // it has met a conflict after it had stepped aside
+	steady    bool   // it must not step aside
+	polling   string // its session while it waits for a lease, or ""
+	confined  bool   // it must run on the writer's workspace
+
+	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
+	own       *workspace // nil unless it is detached
+	snapshot  bool       // it stays detached, and copies no commits
+	aside     bool       // it is at work without the turn
+	set       *writeset.Set
 	entered   bool          // it has seen the writer's state
-	size      int64         // bytes of the budget that it holds while it is parked
 	changes   int64         // rows changed
 	replay    time.Duration // how long the statements take that a restore runs again
 	pinned    bool          // one of those would give other results
-	waitsFor  *sharedTx
-	contended bool     // it has waited for a lock, so others probably wait for it
-	inserted  []string // the tables that it has appended to
-	reserved  bool     // others will not take the keys of those rows
-	onEnd     func()   // may be nil; guarded by wr.mu
+	contended bool          // it has waited for a lock, so others probably wait for it
+	inserted  []string      // the tables that it has appended to
+	reserved  bool          // others will not take the keys of those rows
+	onEnd     func()        // may be nil; guarded by wr.mu
 }
 
 // Limits of shared transactions.
@@ -62,7 +70,7 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 		return nil, fail("53300", "try again later", "too many transactions are open")
 	case t == nil:
 		t = &sharedTx{wr: wr, id: s.Transaction, appending: s.Appending, reserved: true,
-			done: make(chan struct{})}
+			done: make(chan struct{}), set: wr.locks.NewSet(wr.d.engine.space)}
 		if wr.open[t.id] = t; s.remote {
 			t.lease = time.AfterFunc(leaseTime, t.close)
 		}
@@ -71,6 +79,9 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 	}
 	return t, nil
 }
+
+// active reports whether the transaction must learn of every commit. The caller holds the turn.
+func (t *sharedTx) active() bool { return t.own != nil || t.set.Open() }
 
 // failure returns why the transaction has ended, or nil.
 func (t *sharedTx) failure() error {
@@ -85,6 +96,7 @@ func (t *sharedTx) end(cause error) {
 	defer t.wr.mu.Unlock()
 	if t.cause == nil {
 		t.cause, t.wr.ended = cause, append(t.wr.ended, t)
+		t.set.StopWaiting()
 		close(t.done)
 	}
 }
@@ -114,10 +126,12 @@ func (t *sharedTx) close() {
 
 // precedence returns how long the transaction may keep the turn while it is idle, and in all.
 func (t *sharedTx) precedence() (grace, slice time.Duration) {
-	cost := time.Duration(t.set.Rows())*rowTime + t.replay
-	switch grace = min(cost, time.Second); {
-	case t.waitsFor != nil:
+	grace = min(t.parkCost(), 5*graceTime)
+	switch {
+	case t.set.Waiting() != nil:
 		return 0, 0
+	case t.set.Overflowed():
+		return t.wr.d.engine.Limits.IdleTime, math.MaxInt64
 	case t.pinned:
 		return MaxHold, math.MaxInt64
 	case !t.reserved:
@@ -125,7 +139,7 @@ func (t *sharedTx) precedence() (grace, slice time.Duration) {
 	case t.lease == nil || t.contended: // a round trip to another node costs more than parking
 		grace += graceTime
 	}
-	return grace, max(sliceTime, 2*cost)
+	return grace, sliceTime
 }
 
 var (
@@ -133,34 +147,21 @@ var (
 	errPinned  = fail(StateConflict, "begin the transaction again, and commit it sooner",
 		"the transaction was rolled back: it has changed the schema with random or generated "+
 			"values, and was idle while others had to write")
+	errOverflowed = fail(StateConflict, "begin the transaction again, and lock its tables first",
+		"the transaction was rolled back: it has changed over a million scattered rows, and then had to wait")
 )
 
-// park saves and locks the changes of the resident transaction, or else ends it.
-func (t *sharedTx) park() {
-	if t.appending {
-		t.end(errEvicted)
-		return
-	} else if t.pinned {
-		t.end(errPinned)
-		return
-	}
-	claims, size, err := t.set.Park(t.wr.w.rows)
+// park saves the changes of the resident transaction, or returns why it must end.
+func (t *sharedTx) park() error {
 	switch {
-	case err != nil:
-		t.end(clientError(context.Background(), t.wr.w.explain(err)))
-	case !t.wr.d.engine.Budget.take(size):
-		t.end(errBudget)
-	default:
-		t.size = size
-		t.wr.locks.Grant(t, claims)
+	case t.appending:
+		return errEvicted
+	case t.set.Overflowed():
+		return errOverflowed
+	case t.pinned:
+		return errPinned
 	}
-}
-
-// unpark releases the locks and the budget that park has taken.
-func (t *sharedTx) unpark() {
-	t.wr.locks.Release(t)
-	t.wr.d.engine.Budget.give(t.size)
-	t.size = 0
+	return clientError(context.Background(), t.wr.w.explain(t.set.Park(t.wr.w.rows)))
 }
 
 // drawnKeys returns the AUTOINCREMENT counters that a resident transaction has advanced, if it is
@@ -184,28 +185,53 @@ func (w *workspace) lastKey(table string) (key Value) {
 	return key
 }
 
-// inTurn calls f while the transaction is on the writer's workspace.
-func (t *sharedTx) inTurn(ctx context.Context, f func(*workspace) error) error {
+// inTurn takes the turn, and calls f with a workspace that is ready for a statement of the
+// transaction. f may step aside.
+func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) error) error {
 	if t.wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)
 	}
 	defer t.wr.leave()
-	t.waitsFor = nil
+	if err := t.arrive(in); err != nil {
+		return err
+	}
+	if in.Snapshot && !t.snapshot {
+		if err := t.takeSnapshot(); err != nil {
+			return err
+		}
+	}
+	w := cmp.Or(t.own, t.wr.w)
+	if t.appending {
+		w.recordRows(true)
+		defer w.recordRows(t.wr.locking)
+	}
+	err := f(w)
+	if err != nil && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
+		t.end(err) // SQLite has rolled it back
+	}
+	if ended := t.stepBack(); ended != nil {
+		return ended
+	}
+	t.seen = t.wr.pending()
+	return err
+}
+
+// arrive puts the transaction on a workspace. The caller holds the turn.
+func (t *sharedTx) arrive(in Statement) error {
+	if err := t.wr.check(t); err != nil || t.wr.resident == t {
+		return err
+	}
+	if t.own != nil {
+		return t.catchUp(in)
+	}
 	if err := t.wr.enter(t); err != nil {
 		return err
 	}
-	w := t.wr.w
-	if t.entered = true; t.appending {
-		w.recordRows(true)
-		defer w.recordRows(t.wr.locking)
-	} else {
+	t.entered = true
+	if !t.appending {
 		t.wr.startLocking()
 	}
-	err := f(w)
-	if err != nil && t.wr.resident == t && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
-		t.end(err) // SQLite has rolled it back
-	}
-	return err
+	return nil
 }
 
 // canceled returns the error of a statement whose context has ended while it waited.
@@ -216,10 +242,11 @@ func canceled(ctx context.Context) error {
 	return fail(StateCanceled, "", "the statement was cancelled while it waited for a lock")
 }
 
-// lockConflict is the error of a statement that needs a lock of another transaction.
-type lockConflict struct{ holder *sharedTx }
-
-func (lockConflict) Error() string { return "another transaction holds a lock" }
+// needsLock reports whether a statement has failed for a lock of another transaction.
+func needsLock(err error) bool {
+	_, is := errors.AsType[*writeset.Conflict](err)
+	return is || needsLease(err)
+}
 
 var errDeadlock = fail("40P01", "begin the transaction again", "deadlock detected")
 
@@ -231,20 +258,26 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	if err := t.set.Begin(w.rows, ""); err != nil {
 		return out, clientError(ctx, w.explain(err))
 	}
+	w.attempt = t.wr.counters.attempts.Add(1)
 	before, began, replays := w.changes(), time.Now(), false
 	describe, err := w.change(j.Statements[0], j.Privilege)
 	if err == nil {
 		w.setLastID(j.LastID)
 		out, err = w.statement(ctx, j.Statements[0], j.Privilege, sink)
+		err = cmp.Or(w.blocked, err)
 		if st := describe(); err == nil {
 			replays, err = t.set.End(w.rows, st)
+			if err != nil && t.appending { // it can continue without locks
+				err = errEvicted
+			}
 		}
 	}
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {
 		err = tooManyRows(most)
 	}
-	if err == nil {
-		err = t.checkLocks(w)
+	if err == nil && t.own != nil && !t.snapshot && replays && (w.authorizer.volatile || t.set.Overflowed()) {
+		t.confined = true
+		err = errRepeat
 	}
 	if err == nil && t.appending {
 		err = t.noteInserted(w, out, r)
@@ -253,7 +286,7 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		if err := t.set.Undo(w.rows); err != nil {
 			return out, err
 		}
-		return out, t.unlessObstructed(ctx, w, j, err)
+		return out, t.waitIfLocked(w, t.unlessObstructed(ctx, w, j, err))
 	} else if err != nil {
 		return out, err
 	}
@@ -263,22 +296,6 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 		r.Redefined = true
 	}
 	return out, t.set.Keep(w.rows)
-}
-
-// checkLocks returns a [lockConflict] or errDeadlock if the last statement must wait.
-func (t *sharedTx) checkLocks(w *workspace) error {
-	locks := &t.wr.locks
-	if locks.Empty() {
-		return nil
-	}
-	claims, err := t.set.Claims(w.rows, locks.Covers)
-	holder, found := locks.Conflict(claims...)
-	if err != nil || !found {
-		return err
-	} else if t.appending {
-		return errEvicted
-	}
-	return t.waitFor(holder)
 }
 
 func violatesKey(err error) bool {
@@ -291,25 +308,38 @@ func (t *sharedTx) unlessObstructed(ctx context.Context, w *workspace, j *Job, c
 	if !violatesKey(cause) || t.appending {
 		return cause
 	}
-	holder, found, err := t.wr.locks.Obstacle(w.rows, func() bool {
+	err := t.set.Obstacle(w.rows, func() bool {
 		_, err := w.statement(ctx, j.Statements[0], j.Privilege, rowFunc(nil))
 		return err == nil
 	})
-	if !found {
-		return cmp.Or(clientError(ctx, err), cause)
-	}
-	return t.waitFor(holder)
+	return cmp.Or(err, cause)
 }
 
-// waitFor returns a [lockConflict], or errDeadlock if the holder waits for t.
-func (t *sharedTx) waitFor(holder *sharedTx) error {
-	for h := holder; h != nil && h.failure() == nil; h = h.waitsFor {
-		if h == t {
-			return errDeadlock
-		}
+// waitIfLocked returns the error of a statement that has been undone, and notes the lock that it
+// must wait for, if any.
+func (t *sharedTx) waitIfLocked(w *workspace, err error) error {
+	if lease, ok := err.(leaseConflict); ok {
+		t.wr.counters.rewind(w.attempt)
+		return t.pollLease(lease)
 	}
-	t.waitsFor, t.contended = holder, true
-	return lockConflict{holder}
+	t.overtaken = t.overtaken || err == writeset.ErrStale || t.aside && needsLock(err)
+	switch conflict, locked := errors.AsType[*writeset.Conflict](err); {
+	case err == writeset.ErrMemory:
+		return errBudget
+	case err == writeset.ErrStale && t.snapshot:
+		return errConcurrentUpdate
+	case err == writeset.ErrStale, err == errRepeat:
+		t.wr.counters.rewind(w.attempt)
+		return errRepeat
+	case !locked:
+		return err
+	case t.appending:
+		return errEvicted
+	case t.set.WaitFor(conflict) != nil:
+		return errDeadlock
+	}
+	t.contended = true
+	return err
 }
 
 // noteInserted adds the row that an appending transaction has inserted to the result.
@@ -341,29 +371,30 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 	return err
 }
 
-// commit commits the transaction, and returns once that is replicated.
-func (t *sharedTx) commit(ctx context.Context) error {
+// commit commits the transaction, and returns the database's version once that is replicated.
+func (t *sharedTx) commit(ctx context.Context) (version uint64, _ error) {
 	defer t.forget()
 	var committed ticket
 	ctx = context.WithoutCancel(ctx)
-	err := t.inTurn(ctx, func(*workspace) (err error) {
+	t.confined = true
+	err := t.inTurn(ctx, Statement{}, func(*workspace) (err error) {
 		defer t.end(errWriterLost)
 		if t.set.Open() {
 			if err := t.wr.commitWithCounters(ctx); err != nil {
 				return err
 			}
 		}
-		t.set = writeset.Set{}
+		t.set.Commit()
 		committed, err = t.wr.seal(ctx)
 		return err
 	})
 	if err == nil {
-		_, err = committed.Wait()
+		version, err = committed.Wait()
 	}
 	if errors.Is(err, ErrVersion) {
-		return errWriterLost
+		return 0, errWriterLost
 	}
-	return err
+	return version, err
 }
 
 // exclude keeps the turn until the transaction ends, for at most [MaxHold], so that its session can
@@ -376,7 +407,7 @@ func (t *sharedTx) exclude(ctx context.Context) error {
 	t.wr.mu.Lock()
 	t.onEnd = release
 	t.wr.mu.Unlock()
-	if slices.ContainsFunc(t.wr.transactions(), func(t *sharedTx) bool { return t.set.Open() }) {
+	if slices.ContainsFunc(t.wr.transactions(), (*sharedTx).active) {
 		return errEvicted
 	}
 	return nil

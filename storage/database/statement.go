@@ -38,13 +38,21 @@ type Statement struct {
 	// ReadCommitted, on the first statement of a transaction, makes it READ COMMITTED and not
 	// serializable. It is for databases of the dialect postgresql only.
 	ReadCommitted bool `cbor:"7,keyasint,omitempty"`
+	// Snapshot, together with ReadCommitted, gives the transaction snapshot isolation from this statement
+	// on. It needs feature level 12.
+	Snapshot bool `cbor:"11,keyasint,omitempty"`
 	// Appends promises that the statement inserts one row and reads nothing else. A serializable
 	// transaction can then keep the generated values, whatever others commit first.
 	Appends bool `cbor:"-"`
+	// Continues marks a further part of a client's statement, such as COPY. It need not see what others
+	// have committed since the first.
+	Continues bool `cbor:"10,keyasint,omitempty"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].
 	Edits []schema.Edit `cbor:"8,keyasint,omitempty"`
+	// Locks, if set, is answered by [Session.Inspect] in place of SQL.
+	Locks *sqlfunc.LockQuery `cbor:"12,keyasint,omitempty"`
 	// Viewer is set by the session, for the node that executes the statement.
 	Viewer *mailview.Viewer `cbor:"9,keyasint,omitempty"`
 }

@@ -1,11 +1,11 @@
 package database
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"time"
 
-	"trivet/storage/internal/writeset"
+	"trivet/storage/internal/polled"
 )
 
 // step makes a [Job] a request to a [sharedTx]. The job then has at most one statement.
@@ -16,6 +16,8 @@ type step struct {
 	Appending   bool          `cbor:"4,keyasint,omitempty"`
 	Patience    time.Duration `cbor:"5,keyasint,omitempty"` // for a lock; 0: no limit
 	Timeout     time.Duration `cbor:"6,keyasint,omitempty"` // of the statement
+	Automatic   bool          `cbor:"7,keyasint,omitempty"` // the default time limit applies besides
+	Beside      uint64        `cbor:"8,keyasint,omitempty"` // for stepLocks: the open transaction of the session
 	remote      bool          // it comes from another node
 }
 
@@ -30,6 +32,7 @@ const (
 	stepRenew   // renews the lease
 	stepCatchUp // does nothing; see [Database.CatchUp]
 	stepExclude // see [sharedTx.exclude]
+	stepLocks   // answers [Statement.Locks]
 )
 
 // stepResult is the part of an [Answer] that only steps have.
@@ -44,12 +47,9 @@ type stepResult struct {
 
 // Limits of steps.
 const (
-	// pollTime is how long a step waits for a lock before its session must ask again. A lock that
-	// ROLLBACK TO has released is noticed only then.
+	// pollTime is how long a step waits for a lock before its session must ask again.
 	pollTime = 500 * time.Millisecond
-	// A read that takes longer or returns more moves to a workspace of its own, so that writers can
-	// continue.
-	quickReadTime  = 10 * time.Millisecond
+	// A read that returns more than quickReadBytes detaches its transaction.
 	quickReadBytes = 1 << 20
 	// remoteReadBytes limits the result of a read whose session is on another node.
 	remoteReadBytes = 40 << 20
@@ -58,13 +58,15 @@ const (
 var (
 	errLockTimeout = fail(StateLocked, "try again",
 		"could not obtain lock: another transaction holds it")
-	errSlowRead = errors.New("the statement needs a workspace of its own")
 )
 
 // step executes a job's step, and sends the rows of its statement to sink.
 func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, err error) {
 	if j.Step.Kind == stepCatchUp {
 		return r, nil
+	}
+	if q := j.Statements[0].Locks; j.Step.Kind == stepLocks && q != nil {
+		return r, wr.answerLocks(ctx, *q, j.Step.Beside, sink)
 	}
 	t, err := wr.find(j.Step)
 	if err != nil {
@@ -74,7 +76,8 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 	case stepRenew:
 		return stepResult{Open: true}, nil
 	case stepCommit:
-		return r, t.commit(ctx)
+		r.Outcome.Version, err = t.commit(ctx)
+		return r, err
 	case stepRollBack:
 		return r, t.rollBack(ctx)
 	case stepExclude:
@@ -115,49 +118,85 @@ func (wr *writer) pending() ticket {
 }
 
 // run executes a statement, waiting for the locks that it needs.
-func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) (err error) {
+func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) error {
 	for began := time.Now(); ; {
-		rows, seen := Rows{most: t.wr.d.engine.Limits.ReturnBytes}, ticket{}
-		expired := j.Step.Patience > 0 && time.Since(began) >= j.Step.Patience
-		err = t.inTurn(ctx, func(w *workspace) error {
-			err := t.execute(ctx, w, j, &rows, r)
-			if _, waits := errors.AsType[lockConflict](err); waits && expired {
-				t.waitsFor, err = nil, errLockTimeout
-			}
-			seen = t.wr.pending()
-			t.afterError(j, err)
-			return err
-		})
-		conflict, waits := errors.AsType[lockConflict](err)
-		switch {
-		case err == nil:
-			return rows.send(sink)
-		case err == errSlowRead:
-			return t.readApart(ctx, j, sink, seen, r)
-		case !waits: // the client may act on the error, for example by reading the new schema
-			_, _ = seen.Wait()
-			return clientError(ctx, err)
-		}
-		wait := pollTime - time.Since(began)
-		if r.Blocked = wait <= 0; r.Blocked {
+		expired, blocked := t.await(ctx, began, j.Step.Patience)
+		if blocked {
+			r.Blocked = true
 			return nil
-		} else if j.Step.Patience > 0 {
-			wait = min(wait, j.Step.Patience-time.Since(began))
 		}
-		timer := time.NewTimer(wait)
+		rows := Rows{most: t.wr.d.engine.Limits.ReturnBytes}
+		err := t.attempt(ctx, j, expired, func(w *workspace) error { return t.execute(ctx, w, j, &rows, sink, r) })
+		if needsLease(err) {
+			time.Sleep(leasePause)
+			r.Blocked = true
+			return nil
+		}
+		t.endPoll()
+		if err == errRepeat || needsLock(err) {
+			continue
+		}
+		t.overtaken, t.confined, t.steady = false, false, false
+		if err == nil {
+			return rows.send(sink)
+		}
+		_, _ = t.seen.Wait() // the client may act on the error, for example by reading the new schema
+		return clientError(ctx, err)
+	}
+}
+
+// attempt calls execute in the transaction's turn. If last is set, a lock of another is an error.
+func (t *sharedTx) attempt(ctx context.Context, j *Job, last bool, execute func(*workspace) error) error {
+	if c := j.Statements[0].Context; c != nil {
+		t.set.SetSession(c.Session)
+	}
+	if t.overtaken {
+		t.reserve(ctx)
+		defer t.set.Unreserve()
+	}
+	return t.inTurn(ctx, j.Statements[0], func(w *workspace) error {
+		w.interrupts, w.tx, w.blocked = t.yielder(w), t, nil
+		err := execute(w)
+		w.interrupts, w.tx = nil, nil
+		if last && needsLock(err) {
+			t.set.StopWaiting()
+			err = errLockTimeout
+		}
+		t.afterError(j, err)
+		return err
+	})
+}
+
+// await waits for the lock that the statement has met, if any. It reports whether the client's
+// patience has ended, or else whether the session must ask again.
+func (t *sharedTx) await(ctx context.Context, began time.Time, patience time.Duration) (expired, blocked bool) {
+	for {
+		waited := time.Since(began)
+		expired = patience > 0 && waited >= patience
+		conflict := t.set.Waiting()
+		if conflict == nil {
+			return expired, false
+		}
+		changed := conflict.Changed()
+		if changed == nil || expired || ctx.Err() != nil || t.failure() != nil {
+			t.set.StopWaiting()
+			return expired, false
+		}
+		if waited >= pollTime {
+			return false, true
+		}
 		select {
-		case <-conflict.holder.done:
-		case <-timer.C:
+		case <-changed:
+		case <-t.done:
 		case <-ctx.Done():
+		case <-time.After(min(pollTime, cmp.Or(patience, pollTime)) - waited):
 		}
-		timer.Stop()
 	}
 }
 
 // afterError releases the locks of a transaction that a failed statement has aborted for good.
 func (t *sharedTx) afterError(j *Job, err error) {
-	_, waits := errors.AsType[lockConflict](err)
-	if err != nil && err != errSlowRead && !waits && j.Step.Kind == stepRun && !t.appending &&
+	if err != nil && err != errRepeat && !needsLock(err) && j.Step.Kind == stepRun && !t.appending &&
 		StateOf(err) != StateStale && !t.set.HasSavepoint() {
 		t.end(err)
 	}
@@ -165,11 +204,12 @@ func (t *sharedTx) afterError(j *Job, err error) {
 
 // execute executes a statement once.
 func (t *sharedTx) execute(
-	ctx context.Context, w *workspace, j *Job, rows *Rows, r *stepResult,
+	ctx context.Context, w *workspace, j *Job, rows *Rows, sink Sink, r *stepResult,
 ) (err error) {
 	if ctx.Err() != nil {
 		return canceled(ctx)
 	}
+	ctx = polled.WithTimeout(ctx, j.Step.Timeout)
 	in := j.Statements[0]
 	if j.Step.Kind == stepDescribe {
 		r.Description = &Description{}
@@ -177,15 +217,20 @@ func (t *sharedTx) execute(
 	}
 	switch kind := w.classify(in); {
 	case j.Step.Kind == stepInspect, kind.ReadOnly && kind.Transaction+kind.Savepoint == "":
-		return t.readQuickly(ctx, w, j, rows, r)
+		if j.Step.Automatic {
+			ctx = w.withStatementTime(ctx)
+		}
+		r.Outcome, err = t.read(ctx, w, j, rows, sink)
+		return err
 	case kind.Transaction != "":
 		return fail(StateInTransaction, "", "there is already a transaction in progress")
 	case kind.Savepoint != "":
 		r.Outcome = Outcome{Kind: kind, LastInsertID: j.LastID}
 		return t.savepoint(w, kind)
 	}
-	ctx, cancel := w.d.withTimeout(ctx, j.Step.Timeout)
-	defer cancel()
+	if j.Step.Automatic {
+		ctx = t.withDefaultTime(ctx, w)
+	}
 	r.Outcome, err = t.write(ctx, w, j, rows, r)
 	return err
 }
@@ -204,27 +249,40 @@ func (w *workspace) classify(in Statement) StatementKind {
 	return st.info
 }
 
-// readQuickly executes a read on the writer. If that takes long, it parks the transaction and
-// returns errSlowRead.
-func (t *sharedTx) readQuickly(
-	ctx context.Context, w *workspace, j *Job, rows *Rows, r *stepResult,
-) (err error) {
-	grace, _ := t.precedence()
-	limit := quickReadTime + 2*grace
-	if t.pinned || limit >= j.Step.Timeout {
-		limit = j.Step.Timeout
-	} else {
+// read executes a statement that only reads. On the writer it collects the result in rows. A detached
+// transaction sends it to sink instead, and a large result detaches the transaction.
+func (t *sharedTx) read(ctx context.Context, w *workspace, j *Job, rows *Rows, sink Sink) (Outcome, error) {
+	if t.own == nil {
+		if !t.mergeable() {
+			return w.readStep(ctx, j, rows)
+		}
 		rows.most = quickReadBytes
+		if out, err := w.readStep(ctx, j, rows); err == nil || rows.size <= rows.most {
+			return out, err
+		}
+		*rows = Rows{}
 	}
-	quick, cancel := w.d.withTimeout(ctx, limit)
-	defer cancel()
-	r.Outcome, err = w.readStep(quick, j, rows)
-	if err == nil || limit == j.Step.Timeout || ctx.Err() != nil ||
-		quick.Err() == nil && rows.size <= rows.most {
-		return err
+	if t.own == nil {
+		t.detach()
 	}
-	t.wr.evict()
-	return errSlowRead
+	if err := t.failure(); err != nil {
+		return Outcome{}, err
+	}
+	if !t.aside {
+		t.stepAside()
+	}
+	return w.readStep(ctx, j, sink)
+}
+
+// withDefaultTime returns a context with the default time limit of a write.
+func (t *sharedTx) withDefaultTime(ctx context.Context, w *workspace) context.Context {
+	return polled.WithExtension(ctx, w.d.engine.Limits.ReadTime, func() time.Duration {
+		extra := time.Duration(w.over.Pages()) * pageTime
+		if !t.appending && (t.aside || t.wr.turn.Waiting() == 0 || t.yields(w)) {
+			extra += yieldingTime
+		}
+		return extra
+	})
 }
 
 // readStep executes the statement of a step, which only reads.
@@ -234,33 +292,6 @@ func (w *workspace) readStep(ctx context.Context, j *Job, sink Sink) (Outcome, e
 		return Outcome{}, clientError(ctx, w.inspect(ctx, j.Statements[0], sink))
 	}
 	return w.statement(ctx, j.Statements[0], j.Privilege, sink)
-}
-
-// readApart executes a read on a private workspace with a copy of the parked transaction's changes.
-// seen stands for the commits that the transaction has seen.
-func (t *sharedTx) readApart(ctx context.Context, j *Job, sink Sink, seen ticket, r *stepResult) error {
-	if _, err := seen.Wait(); err != nil {
-		t.end(errWriterLost)
-	}
-	if err := t.failure(); err != nil {
-		return err
-	}
-	w, err := t.wr.d.workspace()
-	if err != nil {
-		return err
-	}
-	defer w.abandon()
-	if err = w.rebase(); err == nil {
-		w.endCapture()
-		err = t.set.Copy(writeset.NewConn(w))
-	}
-	if err != nil {
-		return w.notRestored(err)
-	}
-	ctx, cancel := w.d.withTimeout(ctx, j.Step.Timeout)
-	defer cancel()
-	r.Outcome, err = w.readStep(ctx, j, sink)
-	return err
 }
 
 // serveStep executes the step of a session on another node.

@@ -16,7 +16,8 @@ type stepClient struct {
 	may       Privilege
 	appending bool
 	lastID    int64
-	until     time.Time // the end of the transaction's time limit
+	limit     time.Duration // of a statement; 0 for the default
+	until     time.Time     // the end of the transaction's time limit
 
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
@@ -24,7 +25,7 @@ type stepClient struct {
 }
 
 func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
-	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until}
+	return &stepClient{d: d, id: rand.Uint64(), may: may, lastID: lastID, until: until, limit: d.engine.given.ReadTime}
 }
 
 // run executes a statement, and waits for the locks that it needs.
@@ -32,7 +33,10 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 	r stepResult, err error,
 ) {
 	for began := time.Now(); ; {
-		s := step{Kind: kind, Timeout: min(c.d.engine.Limits.ReadTime, time.Until(c.until))}
+		s := step{Kind: kind, Timeout: time.Until(c.until), Automatic: c.limit == 0}
+		if c.limit > 0 {
+			s.Timeout = min(s.Timeout, c.limit)
+		}
 		if deadline, ok := ctx.Deadline(); ok { // ctx does not reach another node
 			s.Timeout = min(s.Timeout, time.Until(deadline)+time.Second)
 		}
@@ -59,12 +63,17 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 	s.Transaction, s.First, s.Appending = c.id, !c.begun, c.appending
 	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
 	asked := false
-	if s.First || c.stopLease != nil {
+	if s.First { // it may take longer than the lease
+		c.keepLease()
+	}
+	if c.stopLease != nil {
 		r, asked, err = c.ask(ctx, j, sink)
 	}
+	if s.First && !asked {
+		c.stopLease()
+		c.stopLease = nil
+	}
 	switch {
-	case asked && s.First:
-		c.keepLease()
 	case !asked && c.stopLease != nil:
 		err = errWriterLost
 	case !asked:
@@ -132,10 +141,10 @@ func (c *stepClient) keepLease() {
 	c.stopLease = func() { stop(); first.Stop() }
 }
 
-// commit commits the transaction.
-func (c *stepClient) commit(ctx context.Context) error {
-	_, err := c.send(context.WithoutCancel(ctx), step{Kind: stepCommit}, Statement{}, nil)
-	return err
+// commit commits the transaction, and returns the database's version.
+func (c *stepClient) commit(ctx context.Context) (uint64, error) {
+	r, err := c.send(context.WithoutCancel(ctx), step{Kind: stepCommit}, Statement{}, nil)
+	return r.Outcome.Version, err
 }
 
 // close rolls the transaction back if it is open. c may be nil.
@@ -148,7 +157,7 @@ func (c *stepClient) close() {
 	}
 }
 
-// doWaiting executes a job that needs the locks of open transactions. It becomes a transaction
+// doWaiting executes a job that is slow or needs the locks of others. It becomes a transaction
 // itself, so that other jobs need not wait with it.
 func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err error) {
 	if j.Answers != nil {
@@ -158,6 +167,7 @@ func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err 
 	}
 	c := d.newStepClient(j.Privilege, j.LastID, time.Now().Add(d.engine.Limits.TransactionTime))
 	defer c.close()
+	c.limit = cmp.Or(d.engine.given.WriteTime, c.limit)
 	for _, in := range j.Statements {
 		rows := Rows{most: d.engine.Limits.ReturnBytes}
 		r, err := c.run(ctx, stepRun, in, &rows)
@@ -166,8 +176,12 @@ func (d *Database) doWaiting(ctx context.Context, j Job) (result JobResult, err 
 		}
 		result.Outcomes, result.Rows = append(result.Outcomes, r.Outcome), append(result.Rows, rows)
 	}
-	if err := c.commit(ctx); err != nil {
+	version, err := c.commit(ctx)
+	if err != nil {
 		return JobResult{}, err
+	}
+	for i := range result.Outcomes {
+		result.Outcomes[i].Version = version
 	}
 	return result, nil
 }
@@ -181,7 +195,12 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	if how := endingOf(in.SQL); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
-	if t.shared == nil && !in.migrates(t.may) {
+	if t.shared == nil && in.Snapshot && s.Before != nil {
+		if err := s.Before(ctx); err != nil {
+			return out, "", err
+		}
+	}
+	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) {
 		if s.Before != nil && in.readsLocally() {
 			if err := s.Before(ctx); err != nil {
 				return out, "", err
@@ -247,7 +266,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 // commitShared commits a transaction that is on the writer. It returns [ErrVersion] if an
 // appending one is no longer there.
 func (t *transaction) commitShared(ctx context.Context) error {
-	err := t.shared.commit(ctx)
+	_, err := t.shared.commit(ctx)
 	if state := StateOf(err); t.shared.appending && (state == stateContended || state == StateConflict) {
 		return ErrVersion
 	}

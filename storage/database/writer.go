@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
-	"trivet/internal/pgsql/sqlfunc"
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/turn"
 	"trivet/storage/internal/writeset"
@@ -14,16 +14,21 @@ import (
 // writer is the workspace on which a node executes autocommit statements and [sharedTx]s, one at a
 // time. It is always on the newest state, including commits that are still being replicated.
 type writer struct {
-	d    *Database
-	turn turn.Lock[sharedTx]
+	d        *Database
+	turn     turn.Lock[sharedTx]
+	locks    writeset.Locks
+	counters counters
+	advised  atomic.Bool // a statement has taken an advisory lock
 
 	// The holder of the turn owns these.
-	w        *workspace                 // may be nil
-	pipe     *pages.Pipeline[RowChange] // may be nil
-	resident *sharedTx                  // the transaction that is open on w, or nil
-	locks    writeset.Locks[*sharedTx]
-	counters map[int64]sqlfunc.Counter // those that differ from the table
-	locking  bool                      // the database has had transactions that lock rows
+	w          *workspace                 // may be nil
+	pipe       *pages.Pipeline[RowChange] // may be nil
+	resident   *sharedTx                  // the transaction that is open on w, or nil
+	spares     []*workspace               // for when w is taken
+	generation int                        // of the workspaces
+	detached   int                        // transactions that have a workspace of their own
+	lost       bool                       // the pipeline cannot be trusted
+	locking    bool                       // the database has had transactions that lock rows
 
 	mu    sync.Mutex
 	open  map[uint64]*sharedTx
@@ -36,27 +41,37 @@ type ticket = pages.Ticket[RowChange]
 var errWriterLost = fail(StateConflict, "begin the transaction again",
 	"the transaction was rolled back, because the leader has changed or could not commit")
 
-// enter readies the workspace for t, or for autocommit statements if t is nil. The caller holds the
-// turn.
-func (wr *writer) enter(t *sharedTx) error {
-	if wr.pipe != nil && wr.pipe.Broken() || wr.w != nil && wr.w.stale() {
+// check removes what has ended. It returns why t has ended, or nil. t may be nil.
+func (wr *writer) check(t *sharedTx) error {
+	if wr.broken() {
 		wr.reset()
 	}
 	wr.sweep()
-	if t != nil && t.failure() != nil {
-		return t.failure()
-	} else if t != nil && t == wr.resident {
+	if t == nil {
 		return nil
+	}
+	return t.failure()
+}
+
+// vacate places the workspace on the newest state, without a transaction. The caller holds the turn,
+// for t or else for autocommit statements.
+func (wr *writer) vacate(t *sharedTx) error {
+	if err := wr.check(t); err != nil {
+		return err
 	}
 	wr.evict()
 	if err := wr.rebase(); err != nil || t == nil {
 		return err
 	}
-	if err := t.failure(); err != nil {
+	return t.failure()
+}
+
+// enter makes a new or parked transaction the resident one.
+func (wr *writer) enter(t *sharedTx) error {
+	if err := wr.vacate(t); err != nil {
 		return err
 	}
-	wr.resident = t
-	t.unpark()
+	wr.resident, wr.w.set = t, t.set
 	if err := t.set.Restore(wr.w.rows); err != nil {
 		t.end(wr.w.notRestored(err))
 		return t.failure()
@@ -95,6 +110,9 @@ func (wr *writer) rest() {
 	if wr.pipe != nil {
 		wr.pipe.Drop()
 	}
+	if wr.detached == 0 {
+		wr.counters.each(func(_ int64, c *counter) bool { return c.changed })
+	}
 }
 
 // sweep removes the locks and changes of transactions that have ended.
@@ -104,7 +122,8 @@ func (wr *writer) sweep() {
 	wr.ended = nil
 	wr.mu.Unlock()
 	for _, t := range ended {
-		if t.unpark(); t == wr.resident {
+		wr.release(t)
+		if t == wr.resident {
 			wr.evict()
 		}
 	}
@@ -113,16 +132,35 @@ func (wr *writer) sweep() {
 	}
 }
 
-// evict takes the resident transaction off the workspace, and parks it if it is to continue.
+// release frees the locks and the workspace of a transaction that has ended. One that has stepped
+// aside does that when it steps back.
+func (wr *writer) release(t *sharedTx) {
+	if t.aside {
+		return
+	}
+	if t.own != nil {
+		wr.recycle(t.takeOwn())
+	}
+	t.set.Close()
+}
+
+// evict takes the resident transaction off the workspace, and parks or detaches it if it is to continue.
 func (wr *writer) evict() {
 	t := wr.resident
 	if t == nil {
 		return
 	}
+	if t.failure() == nil && t.set.Open() && t.mayDetach() && (t.parkCost() > parkTime || wr.w.over.Written()) {
+		t.detach()
+		return
+	}
 	wr.resident = nil
 	keys := t.drawnKeys()
 	if t.failure() == nil && t.set.Open() {
-		t.park()
+		if err := t.park(); err != nil {
+			t.end(err)
+			t.set.Close()
+		}
 	}
 	if wr.w.inTransaction() && wr.w.execInternal("ROLLBACK") != nil {
 		wr.w.tainted = true
@@ -136,12 +174,12 @@ func (wr *writer) evict() {
 func (wr *writer) rebase() (err error) {
 	fresh := wr.w == nil
 	if fresh {
-		if wr.w, err = wr.d.workspace(); err != nil {
+		if wr.w, err = wr.workspace(); err != nil {
 			return err
 		}
-		wr.w.share(wr)
 	}
 	if wr.pipe == nil {
+		wr.generation = wr.w.generation
 		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy, Coming: wr.turn.Waiting,
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
 				return wr.d.replicate(ctx, base, o, rows, nil)
@@ -149,12 +187,12 @@ func (wr *writer) rebase() (err error) {
 	}
 	wr.pipe.File = wr.w.snap
 	changed, err := wr.pipe.Refresh()
-	if err == nil && wr.pipe.Broken() {
+	if err == nil && wr.broken() {
 		wr.reset()
 		return wr.rebase()
 	}
 	if err == nil && changed { // the other writer knew nothing of the locks and counters here
-		wr.endAll(func(t *sharedTx) bool { return t.set.Open() })
+		wr.endAll((*sharedTx).active)
 	}
 	if err == nil {
 		err = wr.w.placeOn(wr.pipe, changed || fresh)
@@ -162,15 +200,34 @@ func (wr *writer) rebase() (err error) {
 	return clientError(context.Background(), err)
 }
 
+// workspace returns a spare workspace or a new one.
+func (wr *writer) workspace() (*workspace, error) {
+	if last := len(wr.spares) - 1; last >= 0 {
+		w := wr.spares[last]
+		wr.spares = wr.spares[:last]
+		return w, nil
+	}
+	w, err := wr.d.workspace()
+	if err == nil {
+		w.share(wr)
+	}
+	return w, err
+}
+
+// broken reports whether a commit has failed or the file was replaced.
+func (wr *writer) broken() bool {
+	return wr.pipe != nil && (wr.lost || wr.pipe.Broken() || wr.d.replacedSince(wr.generation))
+}
+
 // endAll rolls back the selected transactions, and forgets the counters.
 func (wr *writer) endAll(selected func(*sharedTx) bool) {
 	for _, t := range wr.transactions() {
 		if selected(t) {
 			t.end(errWriterLost)
-			t.unpark()
+			wr.release(t)
 		}
 	}
-	wr.counters = nil
+	wr.counters.each(func(int64, *counter) bool { return false })
 }
 
 // transactions returns the transactions that have not ended.
@@ -195,7 +252,11 @@ func (wr *writer) reset() {
 	if wr.w != nil {
 		wr.w.close()
 	}
-	wr.w, wr.pipe, wr.resident = nil, nil, nil
+	for _, w := range wr.spares {
+		w.close()
+	}
+	wr.w, wr.pipe, wr.resident, wr.spares = nil, nil, nil, nil
+	wr.lost = false
 }
 
 // tidy takes the turn to release what is no longer needed, including a workspace on a file that was
@@ -203,7 +264,7 @@ func (wr *writer) reset() {
 func (wr *writer) tidy() {
 	_ = wr.turn.Acquire(context.Background(), nil) // fails only when the context ends
 	defer wr.leave()
-	if wr.w != nil && wr.w.stale() {
+	if wr.broken() {
 		wr.reset()
 	}
 }

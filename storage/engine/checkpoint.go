@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/internal/dbfiles"
 )
 
 const (
@@ -74,6 +77,11 @@ func (m *Machine) copyWAL() (err error) {
 	}
 	changed, _ := m.files.databases.Unsynced()
 	long := m.files.databases.LongWALs()
+	for _, id := range long { // a WAL may be synced without having been copied
+		if path := filepath.Join(m.files.dir, dbfiles.Name(id)); !slices.Contains(changed, path) {
+			changed = append(changed, path)
+		}
+	}
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
 	var errs []error

@@ -7,6 +7,7 @@ import (
 
 	"trivet/storage/internal/dbfiles"
 	"trivet/storage/internal/disk"
+	"trivet/storage/internal/pages"
 )
 
 // BehindCopy describes this node's copy of a database after a change could not be written to it.
@@ -18,7 +19,9 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 	taken = true
 	for _, c := range changes {
 		if c.Effect != nil {
-			b.written += c.Effect.Written()
+			b.written += c.Effect.Written() + int64(c.Parts.Count)*pages.PartBytes
+		} else if c.Parts.Count > 0 {
+			b.written += pages.PartBytes
 		}
 		err := d.Apply(index, c)
 		if err == nil && b.savepoints {

@@ -168,9 +168,8 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true },
 			dropped, s.engine.Level(), int(database.PrivilegeOwn))
 		if err == nil {
-			_, err = c.Row("SELECT 1 FROM database_part WHERE at < ?", func(*sqlite.Stmt) {
-				forget = true
-			}, parts)
+			_, err = c.Row("SELECT 1 FROM database_part WHERE at < ? AND length(effect) <> ?",
+				func(*sqlite.Stmt) { forget = true }, parts, uploadKeyBytes)
 		}
 		return err
 	})
@@ -179,6 +178,9 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 	}
 	if err == nil && forget {
 		err = s.engine.Decide(ctx, kindDropParts, dropParts{parts})
+	}
+	if err == nil {
+		err = s.dropAbandoned(ctx)
 	}
 	return engine.ReadError("prune databases", err)
 }

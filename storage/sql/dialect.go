@@ -18,6 +18,9 @@ func Image(e *engine.Engine, op, name string) ([]byte, error) {
 	} else if name != "" && name != dialect.Auto {
 		statements = append(statements, dialect.Declaration(name))
 	}
+	if name == dialect.PostgreSQL && e.Level() >= dialect.SnapshotLevel {
+		statements = append(statements, dialect.DeclareSnapshots(true))
+	}
 	image, err := database.ImageAfter(statements)
 	return image, engine.ReadError(op, err)
 }

@@ -53,3 +53,17 @@ func TestDialectNeedsItsFeatureLevel(t *testing.T) {
 		t.Errorf("auto: %+v, %v", d, err)
 	}
 }
+
+func TestOnlyNewDatabasesHaveSnapshotIsolation(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	owner := f.AddAccount("ann@example.org")
+	f.SetLevel(dialect.SnapshotLevel - 1)
+	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "old", owner.Address, 0)))
+	f.Must(f.RaiseLevel(t.Context(), dialect.SnapshotLevel))
+	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "new", owner.Address, 0)))
+	for name, want := range map[string]int64{"old": 0, "new": dialect.SnapshotID} {
+		if got := f.MustSQL(owner, name, "PRAGMA application_id")[0][0]; got != want {
+			t.Errorf("%s has the application_id %v", name, got)
+		}
+	}
+}

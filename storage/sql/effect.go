@@ -15,6 +15,10 @@ const (
 	freeingPart   = 2
 )
 
+// stagedChange is the layout of a change that commits an upload. Its parts have taken the disk space
+// already, so it is accepted on a full disk too.
+const stagedChange = 4
+
 func (b putEffectPart) Layout() uint8 {
 	if b.frees {
 		return freeingPart
@@ -31,6 +35,7 @@ type (
 		Parts   int    `cbor:"5,keyasint,omitempty"` // number of parts stored under Key, instead of Effect
 		Key     []byte `cbor:"6,keyasint,omitempty"`
 		Changes []byte `cbor:"7,keyasint,omitempty"` // rows, for a feed
+		Staged  int    `cbor:"8,keyasint,omitempty"` // number of parts of the upload Key, which precede Effect
 		frees   bool   // the change frees pages; encoded in the layout
 	}
 	putEffectPart struct {
@@ -51,24 +56,16 @@ type Committed struct{ ID int64 }
 // applyChangeDatabase applies an effect if the database still has the version that it was computed
 // on. It returns the new version, or 0 on a conflict.
 func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
-	const op = "change a database"
-	var version uint64
-	quarantine := ""
-	found, err := t.DB.Row("SELECT version, quarantine FROM database WHERE id = ? AND dropped = 0",
-		func(st *sqlite.Stmt) {
-			version, quarantine = uint64(st.ColumnInt64(0)), st.ColumnText(1)
-		}, b.ID)
+	version, err := writableVersion(t, b.ID)
 	if err != nil {
 		return nil, err
 	}
-	if !found {
-		return nil, engine.Fail(op, engine.KindNotFound, "it was dropped")
-	}
-	if quarantine != "" {
-		return nil, engine.Fail(op, engine.KindUnavailable, "it is quarantined: "+quarantine)
-	}
 	if version != b.Base {
 		return uint64(0), nil
+	}
+	parts, err := storedParts(t.DB, b.Key, b.Staged)
+	if err != nil {
+		return nil, err
 	}
 	packed, err := b.whole(t.DB)
 	if err != nil {
@@ -82,7 +79,7 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 	if err != nil { // deterministic: depends only on the command
 		return uint64(0), setQuarantine(t, b.ID, err.Error())
 	}
-	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect})
+	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect, Parts: parts})
 	t.Note(Committed{b.ID})
 	if _, err = t.DB.Exec(
 		"UPDATE database SET version = version + 1, pages = ?, changed = ? WHERE id = ?",
@@ -93,6 +90,27 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		return nil, err
 	}
 	return version + 1, recordChange(t, b.ID, version+1, b.Changes)
+}
+
+// writableVersion returns the version of a database, or why it cannot be changed.
+func writableVersion(t *engine.Tx, id int64) (uint64, error) {
+	const op = "change a database"
+	var version uint64
+	quarantine := ""
+	found, err := t.DB.Row("SELECT version, quarantine FROM database WHERE id = ? AND dropped = 0",
+		func(st *sqlite.Stmt) {
+			version, quarantine = uint64(st.ColumnInt64(0)), st.ColumnText(1)
+		}, id)
+	if err != nil {
+		return 0, err
+	}
+	if !found {
+		return 0, engine.Fail(op, engine.KindNotFound, "it was dropped")
+	}
+	if quarantine != "" {
+		return 0, engine.Fail(op, engine.KindUnavailable, "it is quarantined: "+quarantine)
+	}
+	return version, nil
 }
 
 // whole returns the effect, reassembling it if it was sent in parts.
@@ -109,8 +127,7 @@ func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 			return true
 		}, b.Key)
 	if err == nil && n != b.Parts {
-		err = engine.Fail("change a database", engine.KindUnavailable,
-			"parts of the change have expired; try again")
+		err = errPartsExpired
 	}
 	return effect, err
 }
@@ -126,7 +143,8 @@ func applyPutEffectPart(t *engine.Tx, b putEffectPart) (any, error) {
 // effects cannot be replayed afterwards.
 func applyDropParts(t *engine.Tx, b dropParts) (any, error) {
 	t.ChangeDatabase(engine.DatabaseChange{Synced: true})
-	_, err := t.DB.Exec("DELETE FROM database_part WHERE at < ?", b.Before)
+	_, err := t.DB.Exec("DELETE FROM database_part WHERE at < ? AND length(effect) <> ?",
+		b.Before, uploadKeyBytes)
 	return nil, err
 }
 
@@ -144,6 +162,10 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 	if lacks, err := r.Lacks(b.ID, b.Base); !lacks {
 		return err
 	}
+	parts, err := storedParts(r.DB, b.Key, b.Staged)
+	if err != nil {
+		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
+	}
 	packed, err := b.whole(r.DB)
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
@@ -152,12 +174,14 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
 	}
-	return r.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect})
+	return r.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect, Parts: parts})
 }
 
 // Layout implements [engine.Layered]. Layout 2 adds the changed rows for the feed.
 func (b changeDatabase) Layout() uint8 {
 	switch {
+	case b.Staged > 0:
+		return stagedChange
 	case b.frees:
 		return freeingChange
 	case len(b.Changes) > 0:

@@ -126,15 +126,20 @@ func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte,
 	if err != nil {
 		return err
 	}
-	if h.store.observer != nil {
-		h.store.observer.Effect(len(effect))
-	}
 	change := changeDatabase{ID: h.id, Base: base, Pages: e.Pages, Changes: changes,
 		frees: frees && h.store.engine.Allows(kindChangeDatabase, freeingChange)}
 	if len(effect) <= effectPart {
 		change.Effect = effect
 	} else if err := h.sendParts(ctx, &change, effect); err != nil {
 		return SQLErrorOf(err)
+	}
+	return h.commit(ctx, change, len(effect))
+}
+
+// commit proposes the command that applies an effect of the given size.
+func (h *host) commit(ctx context.Context, change changeDatabase, bytes int) error {
+	if h.store.observer != nil {
+		h.store.observer.Effect(bytes)
 	}
 	var version uint64
 	if _, err := h.store.engine.Propose(ctx, kindChangeDatabase, nil, change,

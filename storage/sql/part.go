@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"trivet/internal/mail/mailindex"
 	"trivet/internal/pgsql/mailview"
@@ -25,6 +26,7 @@ const catalogueChanged engine.Topic = "catalogue" // databases, grants, tokens
 type Config struct {
 	Limits   SQLLimits
 	Observer SQLObserver // may be nil
+	Short    func() bool // reports whether disk space is low; may be nil
 
 	Directory *directory.Store
 	Mailboxes *mailbox.Store
@@ -52,8 +54,9 @@ type Store struct {
 	joinBytes atomic.Int64 // the memory of the join indexes of the views
 
 	executor *database.Engine
-	mu       sync.Mutex // of open
+	mu       sync.Mutex // of open and uploads
 	open     map[int64]*host
+	uploads  map[uploadProgress]time.Duration // the uptime at which housekeeping first saw each
 
 	catalogue, behind *engine.Generation
 	access            engine.Memo[sqlAsk, sqlAnswer]
@@ -87,6 +90,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		catalogue: e.Follow(catalogueChanged, engine.BehindChanged,
 			directory.Changed, directory.FactorsChanged),
 	}
+	s.executor.SetSpool(e.LocalDir("spool"), cfg.Short)
 	s.executor.Mail = func(sql string, who func() (*mailview.Viewer, error)) []database.Table {
 		return joinedViews(s, sql, who)
 	}
@@ -164,7 +168,7 @@ var kindRemoveToken = engine.Declare(&commands, 135, applyRemoveToken).
 var kindSetDatabaseFeed = engine.Declare(&commands, 136, applySetDatabaseFeed).
 	Since(3).Changing(catalogueChanged)
 var kindChangeDatabase = engine.Declare(&commands, 144, applyChangeDatabase).
-	Since(2, 3, 5).FreeingFrom(freeingChange)
+	Since(2, 3, 5, 12).FreeingFrom(freeingChange)
 var kindPutEffectPart = engine.Declare(&commands, 145, applyPutEffectPart).
 	Since(2, 5).FreeingFrom(freeingPart)
 var kindDropParts = engine.Declare(&commands, 146, applyDropParts).Since(2).Freeing()
@@ -174,3 +178,6 @@ var kindQuarantineDatabase = engine.Declare(&commands, 230, applyQuarantineDatab
 	Since(5).Changing(catalogueChanged)
 var kindReleaseDatabase = engine.Declare(&commands, 231, applyReleaseDatabase).
 	Since(5).Changing(catalogueChanged)
+var kindStagePart = engine.Declare(&commands, 810, applyStagePart).Since(12)
+var kindDropUpload = engine.Declare(&commands, 811, applyDropUpload).Since(12).Freeing()
+var kindStageFreeingPart = engine.Declare(&commands, 812, applyStagePart).Since(12).Freeing()

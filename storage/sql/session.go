@@ -120,13 +120,9 @@ var databaseName = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 var reservedDatabases = []string{MailDatabase, "postgres", "template0", "template1",
 	"information_schema", "pg_catalog"}
 
-// DefaultSQLLimits returns the default limits.
-func DefaultSQLLimits() SQLLimits {
-	return SQLLimits{ReadTime: database.DefaultReadTime, WriteTime: database.DefaultWriteTime,
-		TransactionTime: database.DefaultTransactionTime,
-		IdleTime:        database.DefaultIdleTime, ResultBytes: database.DefaultResultBytes,
-		EffectBytes: database.DefaultEffectBytes, RowsChanged: database.DefaultRowsChanged}
-}
+// DefaultSQLLimits returns the default limits. Pass zero values instead to let the time limits grow
+// with the database.
+func DefaultSQLLimits() SQLLimits { return database.NewEngine(SQLLimits{}, nil).Limits }
 
 // sqlStates map the kinds of this package's errors to SQLSTATEs.
 var sqlStates = map[engine.Kind]database.State{

@@ -22,8 +22,9 @@ import (
 // entry for each new value.
 type ledger struct {
 	*harness.Cluster
-	began   time.Time
-	history [ledgerCounters]harness.History
+	began     time.Time
+	snapshots bool // every other client uses REPEATABLE READ
+	history   [ledgerCounters]harness.History
 
 	mu       sync.Mutex
 	outcomes map[int]error // of each transaction, by its number
@@ -101,12 +102,22 @@ func (l *ledger) transact(conn *pgconn.PgConn, client, tx int, random *rand.Rand
 	a := random.IntN(ledgerCounters - 1)
 	b := a + 1 + random.IntN(ledgerCounters-1-a)
 	call := time.Since(l.began).Nanoseconds()
-	number("BEGIN")
+	isolated, before := l.snapshots && client%2 == 1, 0
+	if isolated {
+		before = number("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT sum(v) FROM counter")
+	} else {
+		number("BEGIN")
+	}
 	va := number("UPDATE counter SET v = v + 1 WHERE k = %d RETURNING v", a)
 	first := number(insert, a, va, tx)
 	vb := number("SELECT v FROM counter WHERE k = %d FOR NO KEY UPDATE", b) + 1
 	number("UPDATE counter SET v = %d WHERE k = %d", vb, b)
 	second := number(insert, b, vb, tx)
+	if isolated {
+		if entries := number("SELECT count(*) FROM entry"); err == nil && entries != before+2 {
+			l.T.Errorf("transaction %d began with %d increments, and sees %d entries after its two", tx, before, entries)
+		}
+	}
 	committing := err == nil
 	number("COMMIT")
 	ret := time.Since(l.began).Nanoseconds()
@@ -228,7 +239,8 @@ func TestConcurrentTransactions(t *testing.T) {
 	}
 }
 
-// TestTransactionHistory runs READ COMMITTED transactions under the nemesis of TestSQLHistory.
+// TestTransactionHistory runs READ COMMITTED and REPEATABLE READ transactions under the nemesis of
+// TestSQLHistory.
 func TestTransactionHistory(t *testing.T) {
 	t.Parallel()
 	long := 12 * time.Second
@@ -237,6 +249,7 @@ func TestTransactionHistory(t *testing.T) {
 	}
 	c, clocks := harness.NewTormented(t, long)
 	l := newLedger(c)
+	l.snapshots = true
 	var stop atomic.Bool
 	var clients sync.WaitGroup
 	clients.Go(func() { l.work(6, func(int) bool { return !stop.Load() }) })
@@ -250,4 +263,28 @@ func TestTransactionHistory(t *testing.T) {
 	c.Heal(clocks)
 	clients.Wait()
 	t.Logf("%v; %d of %d transactions have committed", faults, l.judge(), len(l.outcomes))
+}
+
+// An advisory lock excludes on all nodes, whether a query or a write has taken it.
+func TestAdvisoryLocksOnThreeNodes(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}})
+	createDatabaseIn(c, "postgresql", "app")
+	first := openSession(c.Nodes[0], "app")
+	first.value("CREATE TABLE counter AS SELECT 0 AS n; CREATE TABLE log (n int); SELECT pg_advisory_lock(1)")
+	var clients sync.WaitGroup
+	for _, n := range c.Nodes {
+		for _, lock := range []string{"", "INSERT INTO log "} {
+			s := openSession(n, "app")
+			s.want("SELECT count(*) FROM pg_locks WHERE objid = 1", 1)
+			clients.Go(func() {
+				for range 5 {
+					seen := s.value("BEGIN;" + lock + "SELECT 1 FROM (SELECT pg_advisory_xact_lock(2)) l; SELECT n FROM counter")
+					s.value("UPDATE counter SET n = 1 + " + seen + "; COMMIT")
+				}
+			})
+		}
+	}
+	clients.Wait()
+	first.want("SELECT n FROM counter", 30)
 }

@@ -59,3 +59,19 @@ func Translates(session any) bool {
 // TypeName returns the type of a column from its declaration in SQLite. A postgresql database
 // declares numeric and other types with a prefix that makes SQLite keep their text.
 func TypeName(declared string) string { return strings.TrimPrefix(declared, "text_") }
+
+// SnapshotLevel is the feature level from which REPEATABLE READ can be snapshot isolation.
+const SnapshotLevel = 12
+
+// SnapshotID is the application_id of a postgresql database whose REPEATABLE READ is snapshot
+// isolation. With any other, that level is serializable. As a part of the file's header, the choice
+// is in every copy of the database.
+const SnapshotID = 0x54725349
+
+// DeclareSnapshots returns the statement that sets or clears [SnapshotID].
+func DeclareSnapshots(on bool) string {
+	if on {
+		return fmt.Sprint("PRAGMA application_id = ", SnapshotID)
+	}
+	return "PRAGMA application_id = 0"
+}

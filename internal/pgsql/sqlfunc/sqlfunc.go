@@ -28,6 +28,8 @@ type Context struct {
 	Process int64 `cbor:"5,keyasint,omitempty"`
 	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
 	Temporary string `cbor:"6,keyasint,omitempty"`
+	// Session identifies the session on all nodes. It begins with Process and a space.
+	Session string `cbor:"20,keyasint,omitempty"`
 }
 
 // Clone returns a copy that later changes of the session do not affect. c may be nil.
@@ -65,6 +67,9 @@ type Connection interface {
 	// one.
 	Counter(id int64) (Counter, error)
 	SetCounter(id int64, c Counter) error
+	// Lock takes an advisory lock until the transaction ends, and reports whether it was free. If it was
+	// not and wait is set, the calling statement must fail with the error, and is executed again later.
+	Lock(key string, wait bool) (bool, error)
 	// Combine makes the statements that run starts act as one. Foreign keys are checked after the
 	// last, and the calling statement reports the number of changed rows that run returns.
 	Combine(o Observer, run func() (changed int64, err error)) error
@@ -118,7 +123,7 @@ func (f Function) Call(c Connection, args []any) (any, error) {
 // All holds every function, keyed by its name without [builtin.Prefix].
 var All = func() map[string]Function {
 	all := map[string]Function{}
-	for _, group := range []map[string]Function{steps, upserts, clock, settings, sequences} {
+	for _, group := range []map[string]Function{steps, upserts, clock, settings, sequences, transactions} {
 		maps.Copy(all, group)
 	}
 	return all

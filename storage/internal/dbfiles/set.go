@@ -9,6 +9,7 @@ import (
 
 	"trivet/storage/database"
 	"trivet/storage/internal/disk"
+	"trivet/storage/internal/pages"
 )
 
 // Set holds the files of all databases. It is not safe for concurrent use. The
@@ -73,7 +74,7 @@ func (d *Set) file(id int64) (*database.File, error) {
 // would stall the batch.
 func (d *Set) closeOne() error {
 	for id, f := range d.files {
-		if !d.touched[id] {
+		if !d.touched[id] && !f.Busy() {
 			delete(d.files, id)
 			return f.Close()
 		}
@@ -99,7 +100,7 @@ func (d *Set) Apply(index uint64, c Change) error {
 	d.frozen.keep(c.ID)
 	switch {
 	case c.Synced:
-		return d.sync()
+		return errors.Join(d.unstage(c.Parts.Key), d.sync())
 	case c.Purged:
 		d.purged = append(d.purged, c.ID)
 		return nil
@@ -124,10 +125,35 @@ func (d *Set) Apply(index uint64, c Change) error {
 		d.touched[c.ID] = true
 		err = d.disk.Failpoint("storage.database.apply")
 	}
-	if err == nil {
+	switch {
+	case err != nil:
+	case c.Parts.Count == 0:
 		err = f.ApplyEffect(index, c.Base, c.Effect)
+	case c.Effect == nil:
+		if err := d.CommitFile(c.ID, index); err != nil { // earlier effects of the batch
+			return err
+		}
+		err = f.Stage(c.Base, c.Parts)
+		if disk.IsFull(err) {
+			return nil // the log must go on to the command that deletes the parts
+		}
+	default:
+		err = f.ApplyParts(index, c.Base, c.Parts, c.Effect)
+		if err == nil { // the same batch may delete the parts, and must sync the effect before
+			return d.CommitFile(c.ID, index)
+		}
 	}
 	return FaultOf(c.ID, err)
+}
+
+// unstage discards what was written ahead for an upload.
+func (d *Set) unstage(key string) error {
+	for id, f := range d.files {
+		if key != "" && f.Staged() == key {
+			return FaultOf(id, f.Unstage())
+		}
+	}
+	return nil
 }
 
 // CommitFile commits the pending changes of one file.
@@ -229,7 +255,10 @@ func (d *Set) LongWALs() (ids []int64) {
 func (d *Set) Checkpoint(long []int64) error {
 	var errs []error
 	for id, f := range d.files { // a damaged file must not hold up the others
-		errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
+		errs = append(errs, f.SpareDisk())
+		if !f.Busy() {
+			errs = append(errs, f.Checkpoint(slices.Contains(long, id)))
+		}
 	}
 	return errors.Join(errs...)
 }
@@ -253,5 +282,7 @@ type Change struct {
 	Synced bool // fsync all files, before data that a replay would need is deleted
 	Base   uint64
 	Effect *database.Effect
-	Was    uint64 // if set, the database is rolled back to the command with this index
+	// Parts precede Effect. Without one they are only written ahead, and with Synced they are discarded.
+	Parts pages.Parts
+	Was   uint64 // if set, the database is rolled back to the command with this index
 }

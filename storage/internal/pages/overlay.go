@@ -3,11 +3,11 @@ package pages
 import (
 	"encoding/binary"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/storage/internal/spill"
 )
 
 // Source is the read-only version of a file under an overlay.
@@ -20,15 +20,14 @@ type Source interface {
 // journal.
 type Overlay struct {
 	base    Source
-	pages   map[uint32][]byte // the written pages
-	count   uint32            // current size in pages
-	counter uint32            // the file change counter that SQLite sees
-	budget  Budget
-	held    int64 // bytes taken from the budget
-	limit   int   // pages that may be written
-	full    bool  // the limit or the budget stopped a write
-	over    bool  // the limit, not the budget
-	err     error // a read of the base failed, which is a fault of this node
+	space   *spill.Space
+	pages   *spill.File // the written pages, at their offsets
+	journal *spill.File // empty unless a transaction has written
+	count   uint32      // current size in pages
+	counter uint32      // the file change counter that SQLite sees
+	limit   int         // pages that may be written
+	refused error       // why a write has failed
+	err     error       // a read has failed, which is a fault of this node
 	scratch [Size]byte
 	handle  uintptr
 }
@@ -38,30 +37,57 @@ var (
 	emptyPage  [Size]byte
 )
 
-// Budget limits the memory of overlays, in bytes.
-type Budget struct {
-	Take func(int64) bool
-	Give func(int64)
-}
+// ErrLimit means that an overlay has as many written pages as it may.
+var ErrLimit = errors.New("too many pages are changed")
+
+var errUnfinished = errors.New("the overlay has an unfinished transaction")
 
 // NewOverlay returns an overlay without a base.
-func NewOverlay(budget Budget) *Overlay {
-	return &Overlay{pages: map[uint32][]byte{}, budget: budget, counter: 1}
+func NewOverlay(space *spill.Space) *Overlay {
+	return &Overlay{space: space, pages: space.NewFile(), journal: space.NewFile(), counter: 1}
 }
 
 // Rebase empties the overlay and places it on base. moved is true if the content differs from what
 // the connection saw last.
 func (o *Overlay) Rebase(base Source, limit int, moved bool) {
-	o.budget.Give(o.held)
-	o.held = 0
-	for _, page := range o.pages {
-		sparePages.Put((*[Size]byte)(page))
-	}
-	clear(o.pages)
-	o.base, o.count, o.limit, o.full = base, base.Size(), limit, false
+	o.pages.Truncate(0)
+	o.base, o.count, o.limit, o.refused = base, base.Size(), limit, nil
 	if moved {
 		o.counter++
 	}
+}
+
+// closeJournal empties the overlay if SQLite has left a transaction half written. It does that after
+// a failed write, and expects the next reader to roll the journal back.
+func (o *Overlay) closeJournal() {
+	if o.journal.Size() > 0 {
+		o.journal.Truncate(0)
+		o.pages.Truncate(0)
+		o.count = o.base.Size()
+		o.counter++
+	}
+}
+
+// has reports whether a page has been written.
+func (o *Overlay) has(number uint32) bool { return o.pages.Has(int(number - 1)) }
+
+// page reads a page as the connection sees it.
+func (o *Overlay) page(number uint32, into []byte) error {
+	if o.has(number) {
+		_, err := o.pages.ReadAt(into, int64(number-1)*Size)
+		return err
+	}
+	if number > o.base.Size() {
+		clear(into)
+	} else if err := o.base.Page(number, into); err != nil {
+		return err
+	}
+	if number == 1 {
+		into[headerFormat], into[headerFormat+1] = 1, 1
+		binary.BigEndian.PutUint32(into[headerCounter:], o.counter)
+		binary.BigEndian.PutUint32(into[headerValid:], o.counter)
+	}
+	return nil
 }
 
 // read implements xRead.
@@ -72,22 +98,11 @@ func (o *Overlay) read(into []byte, at int64) int32 {
 		clear(into)
 		return lib.SQLITE_IOERR_SHORT_READ
 	}
-	page := o.pages[number]
-	if page == nil {
-		page = o.scratch[:]
-		if number > o.base.Size() {
-			clear(page)
-		} else if err := o.base.Page(number, page); err != nil {
-			o.err = errors.Join(o.err, err)
-			return lib.SQLITE_IOERR_READ
-		}
-		if number == 1 {
-			page[headerFormat], page[headerFormat+1] = 1, 1
-			binary.BigEndian.PutUint32(page[headerCounter:], o.counter)
-			binary.BigEndian.PutUint32(page[headerValid:], o.counter)
-		}
+	if err := o.page(number, o.scratch[:]); err != nil {
+		o.err = errors.Join(o.err, err)
+		return lib.SQLITE_IOERR_READ
 	}
-	copy(into, page[from:])
+	copy(into, o.scratch[from:])
 	return lib.SQLITE_OK
 }
 
@@ -97,17 +112,12 @@ func (o *Overlay) write(data []byte, at int64) int32 {
 		return lib.SQLITE_IOERR_WRITE
 	}
 	number := uint32(at/Size) + 1
-	page := o.pages[number]
-	if page == nil {
-		if over := len(o.pages) >= o.limit; over || !o.budget.Take(Size) {
-			o.full, o.over = true, over // a rollback rewrites only pages that are already here, so it succeeds
-			return lib.SQLITE_FULL
-		}
-		o.held += Size
-		page = sparePages.Get().(*[Size]byte)[:]
-		o.pages[number] = page
+	if !o.has(number) && o.pages.Count() >= o.limit {
+		return o.refuse(ErrLimit)
 	}
-	copy(page, data)
+	if _, err := o.pages.WriteAt(data, at); err != nil {
+		return o.refuse(err)
+	}
 	o.count = max(o.count, number)
 	if number == 1 {
 		o.counter = binary.BigEndian.Uint32(data[headerCounter:])
@@ -115,74 +125,106 @@ func (o *Overlay) write(data []byte, at int64) int32 {
 	return lib.SQLITE_OK
 }
 
+// refuse records why a write has failed, and returns the code for SQLite.
+func (o *Overlay) refuse(why error) int32 {
+	o.refused = why
+	return lib.SQLITE_FULL
+}
+
 func (o *Overlay) truncate(size int64) {
 	o.count = uint32(size / Size)
-	for number := range o.pages {
-		if number > o.count {
-			delete(o.pages, number)
-			o.held -= Size
-			o.budget.Give(Size)
-		}
-	}
+	o.pages.Truncate(size)
 }
 
-// absorb moves the pages of upper, which lies on o, into o.
+func (o *Overlay) size() int64 { return int64(o.count) * Size }
+
+func (o *Overlay) close() { o.pages.Truncate(0) }
+
+// absorb moves the pages of upper, which lies on o and is not large, into o.
 func (o *Overlay) absorb(upper *Overlay) {
 	if upper.count < o.count {
-		o.truncate(int64(upper.count) * Size)
+		o.truncate(upper.size())
 	}
-	for number, page := range upper.pages {
-		if old := o.pages[number]; old != nil {
-			sparePages.Put((*[Size]byte)(old))
-		} else {
-			o.held, upper.held = o.held+Size, upper.held-Size
-		}
-		o.pages[number] = page
-	}
+	o.pages.Absorb(upper.pages)
 	o.count = upper.count
-	clear(upper.pages)
 }
 
-// Effect returns the differences from the base, or nil if there are none.
-func (o *Overlay) Effect() (*Effect, error) {
-	e := &Effect{Pages: o.count}
-	old := &o.scratch
-	for _, number := range slices.Sorted(maps.Keys(o.pages)) {
-		if number > o.base.Size() {
-			break
+// changed yields the pages that may differ from the base. That includes every new page, even an
+// empty one: a file that once shrank may have stale content there.
+func (o *Overlay) changed(yield func(uint32) bool) {
+	old := o.base.Size()
+	for block := range o.pages.Blocks {
+		if number := uint32(block + 1); number <= old && !yield(number) {
+			return
 		}
-		if err := o.base.Page(number, old[:]); err != nil {
+	}
+	for number := old + 1; number <= o.count; number++ {
+		if number != lockBytePage && !yield(number) {
+			return
+		}
+	}
+}
+
+// compare adds the differences of one page to e.
+func (o *Overlay) compare(e *Effect, number uint32) error {
+	page := sparePages.Get().(*[Size]byte)
+	defer sparePages.Put(page)
+	if err := o.page(number, page[:]); err != nil {
+		return err
+	}
+	if number > o.base.Size() {
+		e.addNew(number, emptyPage[:], page[:])
+		return nil
+	}
+	if err := o.base.Page(number, o.scratch[:]); err != nil {
+		return err
+	}
+	e.add(number, o.scratch[:], page[:])
+	return nil
+}
+
+// Effect returns the differences from the base, or nil if there are none. If send is not nil, it
+// gets most of them in parts, and the result has only the rest, with the first page.
+func (o *Overlay) Effect(send func(part *Effect) error) (*Effect, error) {
+	if o.journal.Size() > 0 {
+		return nil, errUnfinished
+	}
+	rest, part := &Effect{Pages: o.count}, &Effect{Pages: o.count}
+	sent := false
+	for number := range o.changed {
+		to := part
+		if number == 1 || send == nil {
+			to = rest
+		}
+		if err := o.compare(to, number); err != nil {
 			return nil, err
 		}
-		e.add(number, old[:], o.pages[number])
-	}
-	// Include every new page, even an empty one: a file that once shrank may have stale content
-	// there.
-	for number := o.base.Size() + 1; number <= o.count; number++ {
-		if number == lockBytePage {
-			continue
+		if part.Written() == PartBytes {
+			if err := send(part); err != nil {
+				return nil, err
+			}
+			part = &Effect{Pages: o.count}
+			sent = true
 		}
-		page := o.pages[number]
-		if page == nil {
-			page = emptyPage[:]
-		}
-		e.addNew(number, emptyPage[:], page)
 	}
-	if len(e.patches) == 0 && o.count == o.base.Size() {
+	rest.patches = append(rest.patches, part.patches...)
+	if !sent && len(rest.patches) == 0 && o.count == o.base.Size() {
 		return nil, nil
 	}
-	return e, nil
+	return rest, nil
 }
 
 // Frees reports whether fewer pages are in use than in the base, or the file is shorter.
 func (o *Overlay) Frees() bool {
-	old := &o.scratch
-	page, size := o.pages[1], o.base.Size()
-	if page == nil || o.base.Page(1, old[:]) != nil {
+	page, size := o.scratch[:], o.base.Size()
+	if !o.has(1) || o.page(1, page) != nil {
 		return false
 	}
-	free := func(page []byte) uint32 { return binary.BigEndian.Uint32(page[headerFree:]) }
-	return o.count < size || o.count-free(page) < size-free(old[:])
+	used := o.count - binary.BigEndian.Uint32(page[headerFree:])
+	if o.base.Page(1, page) != nil {
+		return false
+	}
+	return o.count < size || used < size-binary.BigEndian.Uint32(page[headerFree:])
 }
 
 // Empty is the source of a file that does not exist yet.
@@ -197,8 +239,8 @@ func (Empty) Size() uint32 { return 0 }
 // Image returns the content of a new file that has been created on the overlay, or nil unless that
 // has one page.
 func (o *Overlay) Image() []byte {
-	page := o.pages[1]
-	if page == nil || o.count != 1 {
+	page := make([]byte, Size)
+	if o.count != 1 || o.page(1, page) != nil {
 		return nil
 	}
 	page[headerFormat], page[headerFormat+1] = 2, 2
@@ -206,11 +248,23 @@ func (o *Overlay) Image() []byte {
 	return page
 }
 
-// Err returns why a read of the base has failed, or nil.
+// Err returns why a read has failed, or nil.
 func (o *Overlay) Err() error { return o.err }
 
-// Full reports whether the limit or the budget has stopped a write.
-func (o *Overlay) Full() (limit, budget bool) { return o.full && o.over, o.full && !o.over }
+// Refused returns why a write has failed: [ErrLimit], [spill.ErrNoSpace] or nil.
+func (o *Overlay) Refused() error { return o.refused }
+
+// Large reports whether the written pages are too many to be handled in memory.
+func (o *Overlay) Large() bool { return o.pages.Large() }
+
+// Bytes returns the size of the written pages.
+func (o *Overlay) Bytes() int64 { return int64(o.pages.Count()) * Size }
+
+// Pages returns the current size in pages.
+func (o *Overlay) Pages() uint32 { return o.count }
 
 // Written reports whether any page has been written.
-func (o *Overlay) Written() bool { return len(o.pages) > 0 }
+func (o *Overlay) Written() bool { return o.pages.Count() > 0 }
+
+// SetBase replaces the base by one with the same content.
+func (o *Overlay) SetBase(base Source) { o.base = base }

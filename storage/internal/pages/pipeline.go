@@ -45,7 +45,7 @@ type Pipeline[Row any] struct {
 // group is a sequence of commits that share a log entry.
 type group[Row any] struct {
 	ctx       context.Context
-	changes   Overlay // its base is originals
+	changes   *Overlay // its base is originals
 	originals savedPages
 	rows      []Row // for the feed; nil if they are unknown
 
@@ -83,9 +83,8 @@ func (p *Pipeline[Row]) Size() uint32 {
 // Page implements [Source].
 func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
 	for _, g := range slices.Backward(p.groups) {
-		if page := g.changes.pages[number]; page != nil {
-			copy(into, page)
-			return nil
+		if g.changes.has(number) {
+			return g.changes.page(number, into)
 		}
 	}
 	if number > p.File.Size() { // the lock-byte page
@@ -147,6 +146,11 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
+// Equals reports whether the pipeline has the same content as a snapshot of its file.
+func (p *Pipeline[Row]) Equals(s Snapshot) bool {
+	return len(p.groups) == 0 && p.File.Version() == s.Version()
+}
+
 // Broken reports whether a group has failed. The pipeline and its overlay must then be discarded.
 func (p *Pipeline[Row]) Broken() bool {
 	p.mu.Lock()
@@ -157,8 +161,13 @@ func (p *Pipeline[Row]) Broken() bool {
 // Add moves the committed pages of o, which lies on the pipeline, to the open group. rows are its
 // changed rows, or nil if they are unknown.
 func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket[Row], error) {
-	if len(o.pages) == 0 && o.count == p.Size() {
+	switch {
+	case o.journal.Size() > 0:
+		return Ticket[Row]{}, errUnfinished
+	case !o.Written() && o.count == p.Size():
 		return p.Last(), nil
+	case o.Large():
+		return p.proposeAlone(context.WithoutCancel(ctx), o, rows), nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -166,10 +175,11 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 	if g == nil {
 		g = &group[Row]{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), rows: []Row{},
 			originals: savedPages{map[uint32][]byte{}, p.Size()}}
-		g.changes = Overlay{base: &g.originals, pages: map[uint32][]byte{}, budget: o.budget}
+		g.changes = NewOverlay(o.space)
+		g.changes.base = &g.originals
 	}
-	for number := range o.pages {
-		if number <= g.originals.count && g.changes.pages[number] == nil {
+	for block := range o.pages.Blocks {
+		if number := uint32(block + 1); number <= g.originals.count && !g.changes.has(number) {
 			original := sparePages.Get().(*[Size]byte)[:]
 			if err := p.Page(number, original); err != nil {
 				return Ticket[Row]{}, err
@@ -188,6 +198,25 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 		g.rows = nil
 	}
 	return Ticket[Row]{p: p, g: g, member: true}, nil
+}
+
+// proposeAlone replicates a large commit straight from its overlay, after all earlier ones. The
+// writer waits, as any later commit would have to.
+func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row) Ticket[Row] {
+	g := &group[Row]{done: make(chan struct{})}
+	defer close(g.done)
+	g.version, g.err = p.Last().Wait()
+	if g.err == nil {
+		g.version, g.err = p.Propose(ctx, g.version, o, rows)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if g.err == nil {
+		p.version = g.version
+	} else {
+		p.failed = true
+	}
+	return Ticket[Row]{p: p, g: g, member: true}
 }
 
 // Last returns a ticket for all that is in the pipeline now.
@@ -239,16 +268,15 @@ func (p *Pipeline[Row]) Flush() {
 	}
 	p.mu.Unlock()
 	if g.err = ErrVersion; !failed {
-		g.version, g.err = p.Propose(g.ctx, base, &g.changes, g.rows)
+		g.version, g.err = p.Propose(g.ctx, base, g.changes, g.rows)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.proposed, p.failed = nil, g.err != nil; g.err == nil {
 		p.version = g.version
 	}
-	g.changes.budget.Give(g.changes.held)
-	g.changes.held = 0
-	large := len(g.changes.pages) > idlePages
+	g.changes.pages.Uncount()
+	large := g.changes.pages.Count() > idlePages
 	if close(g.done); p.open != nil {
 		go p.Flush()
 	} else if large {

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"trivet/storage/internal/spill"
 )
 
 type emptyFile struct{ Empty }
@@ -34,8 +36,9 @@ func TestGroupWaitsForComingCommits(t *testing.T) {
 					}}
 				began, last := time.Now(), Ticket[int]{}
 				for i := range c.commits {
-					o := &Overlay{count: 1, pages: map[uint32][]byte{1: make([]byte, Size)},
-						budget: Budget{Give: func(int64) {}}}
+					o := NewOverlay(&spill.Space{Resident: 1, Take: func(int64) bool { return true }, Give: func(int64) {}})
+					o.Rebase(Empty{}, 1, false)
+					o.write(make([]byte, Size), 0)
 					var err error
 					if last, err = p.Add(t.Context(), o, []int{i}); err != nil {
 						t.Fatal(err)

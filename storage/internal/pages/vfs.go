@@ -17,53 +17,46 @@ import (
 // so is the table of overlays.
 const FS = "trivet-overlay"
 
-// overlays maps handles to the overlays that connections can open.
-var overlays = struct {
-	mu       sync.RWMutex
+// file is an open file of the VFS. Its methods implement those of sqlite3_io_methods.
+type file interface {
+	read(into []byte, at int64) int32
+	write(data []byte, at int64) int32
+	truncate(size int64)
+	size() int64
+	close()
+}
+
+var (
 	register sync.Once
-	next     uintptr
-	open     map[uintptr]*Overlay
 	methods  uintptr // sqlite3_io_methods
-}{open: map[uintptr]*Overlay{}}
+	files    cptr.Handles[file]
+	// overlays maps the *libc.TLS of a connection to its *Overlay, because temporary files have no name.
+	overlays sync.Map
+)
 
 // overlayFile is the overlay VFS's sqlite3_file.
 type overlayFile struct {
 	methods uintptr
-	handle  uintptr
+	handle  uintptr // in files
 }
 
-// Register returns the path by which one connection can open the overlay with the VFS [FS].
+// Register returns the path by which one connection can open the overlay with the VFS [FS]. The
+// connection must use the journal mode TRUNCATE or MEMORY.
 func (o *Overlay) Register() string {
-	overlays.register.Do(registerOverlays)
-	overlays.mu.Lock()
-	overlays.next++
-	o.handle = overlays.next
-	overlays.open[o.handle] = o
-	overlays.mu.Unlock()
+	register.Do(registerOverlays)
+	o.handle = files.Add(o)
 	return "/" + strconv.FormatUint(uint64(o.handle), 10)
 }
 
 // Unregister removes the overlay from the table, after its connection was closed.
-func (o *Overlay) Unregister() {
-	overlays.mu.Lock()
-	delete(overlays.open, o.handle)
-	overlays.mu.Unlock()
-	o.budget.Give(o.held)
-	o.held = 0
-}
-
-func overlayOf(handle uintptr) *Overlay {
-	overlays.mu.RLock()
-	defer overlays.mu.RUnlock()
-	return overlays.open[handle]
-}
+func (o *Overlay) Unregister() { files.Drop(o.handle) }
 
 // registerOverlays registers the overlay VFS with SQLite.
 func registerOverlays() {
 	tls := libc.NewTLS()
 	defer tls.Close()
-	overlays.methods = libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
-	*cptr.At[lib.Tsqlite3_io_methods](overlays.methods) = lib.Tsqlite3_io_methods{
+	methods = libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(lib.Tsqlite3_io_methods{})))
+	*cptr.At[lib.Tsqlite3_io_methods](methods) = lib.Tsqlite3_io_methods{
 		FiVersion:               1, // no shared memory: no WAL
 		FxClose:                 cptr.OfFunc(fileClose),
 		FxRead:                  cptr.OfFunc(fileRead),
@@ -87,21 +80,40 @@ func registerOverlays() {
 	})
 }
 
-func fsOpen(tls *libc.TLS, vfs, name, file uintptr, flags int32, outFlags uintptr) int32 {
-	if flags&lib.SQLITE_OPEN_MAIN_DB == 0 { // a temporary file, such as for a large sort
-		return sqliteos.StandardOpen(tls, name, file, flags, outFlags)
-	}
+func fsOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
 	f := cptr.At[overlayFile](file)
 	f.methods = 0
-	handle, err := strconv.ParseUint(strings.TrimPrefix(libc.GoString(name), "/"), 10, 64)
-	if err != nil || overlayOf(uintptr(handle)) == nil {
+	opened := open(tls, libc.GoString(name), flags)
+	if opened == nil {
 		return lib.SQLITE_CANTOPEN
 	}
-	f.methods, f.handle = overlays.methods, uintptr(handle)
+	f.methods, f.handle = methods, files.Add(opened)
 	if outFlags != 0 {
 		*cptr.At[int32](outFlags) = flags
 	}
 	return lib.SQLITE_OK
+}
+
+// open returns a connection's overlay, its journal or a new temporary file, or else nil.
+func open(tls *libc.TLS, name string, flags int32) file {
+	if flags&lib.SQLITE_OPEN_MAIN_DB != 0 {
+		handle, _ := strconv.ParseUint(strings.TrimPrefix(name, "/"), 10, 64) // 0 is no handle
+		o, ok := files.Of(uintptr(handle)).(*Overlay)
+		if !ok {
+			return nil
+		}
+		overlays.Store(tls, o)
+		return o
+	}
+	found, _ := overlays.Load(tls)
+	switch o, ok := found.(*Overlay); {
+	case !ok:
+		return nil
+	case flags&lib.SQLITE_OPEN_MAIN_JOURNAL != 0:
+		return temporary{o, o.journal}
+	default:
+		return temporary{o, o.space.NewFile()}
+	}
 }
 
 func fsDelete(*libc.TLS, uintptr, uintptr, int32) int32 { return lib.SQLITE_OK }
@@ -123,32 +135,34 @@ func fsFullPathname(_ *libc.TLS, _, name uintptr, size int32, out uintptr) int32
 	return lib.SQLITE_OK
 }
 
-func fileOverlay(file uintptr) *Overlay {
-	return overlayOf(cptr.At[overlayFile](file).handle)
-}
+func fileAt(address uintptr) file { return files.Of(cptr.At[overlayFile](address).handle) }
 
-func fileClose(_ *libc.TLS, file uintptr) int32 {
+func fileClose(tls *libc.TLS, file uintptr) int32 {
+	closed := fileAt(file)
+	closed.close()
+	overlays.CompareAndDelete(tls, closed)
+	files.Drop(cptr.At[overlayFile](file).handle)
 	cptr.At[overlayFile](file).methods = 0
 	return lib.SQLITE_OK
 }
 
 func fileRead(_ *libc.TLS, file, into uintptr, size int32, at int64) int32 {
-	return fileOverlay(file).read(libc.GoBytes(into, int(size)), at)
+	return fileAt(file).read(libc.GoBytes(into, int(size)), at)
 }
 
 func fileWrite(_ *libc.TLS, file, from uintptr, size int32, at int64) int32 {
-	return fileOverlay(file).write(libc.GoBytes(from, int(size)), at)
+	return fileAt(file).write(libc.GoBytes(from, int(size)), at)
 }
 
 func fileTruncate(_ *libc.TLS, file uintptr, size int64) int32 {
-	fileOverlay(file).truncate(size)
+	fileAt(file).truncate(size)
 	return lib.SQLITE_OK
 }
 
 func fileSync(*libc.TLS, uintptr, int32) int32 { return lib.SQLITE_OK }
 
 func fileSize(_ *libc.TLS, file, out uintptr) int32 {
-	*cptr.At[int64](out) = int64(fileOverlay(file).count) * Size
+	*cptr.At[int64](out) = fileAt(file).size()
 	return lib.SQLITE_OK
 }
 

@@ -9,20 +9,27 @@ import (
 // WithTimeout returns a context with a deadline, for callers that poll Err. Its Done channel is the
 // parent's.
 func WithTimeout(parent context.Context, timeout time.Duration) context.Context {
-	return polledContext{parent, time.Now().Add(timeout)}
+	return WithExtension(parent, timeout, func() time.Duration { return 0 })
+}
+
+// WithExtension is like [WithTimeout] for a deadline that is postponed by the current result of extra.
+func WithExtension(parent context.Context, timeout time.Duration, extra func() time.Duration) context.Context {
+	return polledContext{parent, time.Now().Add(timeout), extra}
 }
 
 type polledContext struct {
 	context.Context
 	until time.Time
+	extra func() time.Duration
 }
 
 // Deadline implements [context.Context].
 func (t polledContext) Deadline() (time.Time, bool) {
-	if until, ok := t.Context.Deadline(); ok && until.Before(t.until) {
+	own := t.until.Add(t.extra())
+	if until, ok := t.Context.Deadline(); ok && until.Before(own) {
 		return until, true
 	}
-	return t.until, true
+	return own, true
 }
 
 // Err implements [context.Context].
@@ -30,7 +37,7 @@ func (t polledContext) Err() error {
 	if err := t.Context.Err(); err != nil {
 		return err
 	}
-	if time.Now().After(t.until) {
+	if late := time.Since(t.until); late > 0 && late > t.extra() {
 		return context.DeadlineExceeded
 	}
 	return nil

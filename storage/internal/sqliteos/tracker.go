@@ -41,8 +41,8 @@ type epoch struct {
 	pages map[uint32]uint64 // a sparse bitmap
 }
 
-// Mark starts a new period for the named files in dir, and stops tracking all others. None of them
-// may have a write transaction open. changed has the ascending numbers of the pages written after
+// Mark starts a new period for the named files in dir, and stops tracking all others. For open write
+// transactions see [NoteWrites]. changed has the ascending numbers of the pages written after
 // the mark since, for the files that were tracked all that time.
 func (t *Tracker) Mark(
 	dir string, names []string, since string,
@@ -111,4 +111,17 @@ func noteWrite(id fileID, page uint32) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.epochs[len(h.epochs)-1].pages[page/64] |= 1 << (page % 64)
+}
+
+// NoteWrites records pages as written now. A transaction that may have been open during
+// [Tracker.Mark] must call it before it commits.
+func NoteWrites(path string, pages []uint32) error {
+	var stat unix.Stat_t
+	if err := unix.Stat(path, &stat); err != nil {
+		return err
+	}
+	for _, page := range pages {
+		noteWrite(idOf(&stat), page)
+	}
+	return nil
 }

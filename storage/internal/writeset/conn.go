@@ -1,6 +1,10 @@
 package writeset
 
-import "strings"
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
 
 // Database is the SQLite connection under a [Conn].
 type Database interface {
@@ -16,53 +20,81 @@ type Database interface {
 
 // Conn is a connection whose changes are recorded.
 type Conn struct {
-	db      Database
-	touched []touch // since the last take
-	tables  map[string]*table
-	stamp   int64 // of the schema that tables describes
+	db     Database
+	record record // since the last take
+	room   int    // blocks that the record may still take
+	tables map[string]*table
+	stamp  int64 // of the schema that tables describes
 }
+
+// record holds what a statement has changed and locked.
+type record struct {
+	rows         rowSet
+	changes      int
+	locked       [Update + 1]rowSet // by mode
+	lockedTables []string
+	overflowed   bool // rows are missing, though none of their tables
+}
+
+// MaxBlocks limits the record of a transaction, to a million scattered rows or 64 million
+// consecutive ones. Only tests change it.
+var MaxBlocks = 1 << 20
 
 // NewConn returns a Conn for db. The caller must report each changed row to [Conn.Touch].
-func NewConn(db Database) *Conn { return &Conn{db: db} }
-
-// row identifies a row of a table by its rowid.
-type row struct {
-	table string
-	id    int64
-}
-
-// touch records that a row was changed or explicitly locked.
-type touch struct {
-	row
-	inserted bool // the row did not exist before
-	lock     Mode // 0 for a change
-	whole    bool // the lock is on the table
-}
+func NewConn(db Database) *Conn { return &Conn{db: db, room: MaxBlocks} }
 
 // Touch records that a row is about to be inserted, or else updated or deleted.
 func (c *Conn) Touch(table string, id int64, inserted bool) {
 	if !strings.HasPrefix(table, "sqlite_") {
-		c.touched = append(c.touched, touch{row: row{table, id}, inserted: inserted})
+		c.record.changes++
+		c.note(&c.record.rows, row{table, id}, inserted)
 	}
 }
 
 // LockRow records an explicit lock on a row.
 func (c *Conn) LockRow(table string, id int64, mode Mode) {
-	c.touched = append(c.touched, touch{row: row{table, id}, lock: mode})
+	c.note(&c.record.locked[mode], row{table, id}, false)
+}
+
+func (c *Conn) note(in *rowSet, r row, inserted bool) {
+	first, bit := position(r.id)
+	b := block{changed: bit}
+	if inserted {
+		b.inserted = bit
+	}
+	if c.room <= 0 {
+		c.record.overflowed = true
+		c.record.rows.add(r.table, 0, block{})
+	} else if in.add(r.table, first, b) {
+		c.room--
+	}
 }
 
 // LockTable records an explicit lock that excludes all other writers of a table.
 func (c *Conn) LockTable(table string) {
-	c.touched = append(c.touched, touch{row: row{table: table}, lock: Update, whole: true})
+	if !slices.Contains(c.record.lockedTables, table) {
+		c.record.lockedTables = append(c.record.lockedTables, table)
+	}
 }
 
 // Forget discards what was recorded since the last statement of a [Set].
 func (c *Conn) Forget() { c.take() }
 
-func (c *Conn) take() []touch {
-	touched := c.touched
-	c.touched = nil
-	return touched
+func (c *Conn) take() record {
+	r := c.record
+	c.record, c.room = record{}, MaxBlocks
+	return r
+}
+
+// scan runs a query that takes a span and returns the rowid first. It calls f for each row until
+// that fails.
+func (c *Conn) scan(sql string, s span, f func(id int64, values []any) error) (failure error) {
+	err := c.db.Query(sql, func(r []any) {
+		if failure == nil {
+			failure = f(r[0].(int64), r[1:])
+		}
+	}, s.first, s.last)
+	return cmp.Or(failure, err)
 }
 
 // all returns the rows of a query.
@@ -87,15 +119,21 @@ type Inserted struct {
 	Keyed bool
 }
 
-// lastInserted returns the row that a statement has inserted, or nil if it has done anything else.
-func (c *Conn) lastInserted(touched []touch) (*Inserted, error) {
-	if len(touched) != 1 || !touched[0].inserted {
-		return nil, nil
+// Inserted returns the row that the last statement has inserted, or nil if it has done anything
+// else.
+func (s *Set) Inserted(c *Conn) (found *Inserted, err error) {
+	for name, rows := range s.last().rows {
+		t, err := c.table(name)
+		if err != nil || t.opaque || s.last().changes != 1 {
+			return nil, err
+		}
+		for only := range rows.spans(block.added) {
+			err := c.scan(t.selectRows, only, func(_ int64, values []any) error {
+				found = &Inserted{t.name, t.insertValues, values, t.keyed}
+				return nil
+			})
+			return found, err
+		}
 	}
-	t, err := c.table(touched[0].table)
-	if err != nil || t.opaque {
-		return nil, err
-	}
-	values, err := c.one(t.selectRow, touched[0].id)
-	return &Inserted{t.name, t.insertValues, values, t.keyed}, err
+	return nil, nil
 }

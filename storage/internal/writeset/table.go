@@ -16,11 +16,13 @@ type table struct {
 	opaque bool
 	keyed  bool // the rowid is the primary key, and so must be preserved
 
-	selectRow, deleteRow string // take the rowid
-	insertValues         string // takes the result of selectRow
-	insertRow            string // takes the rowid too, and returns the one that the row got
+	selectRows   string // takes a span, and returns the rowid and the values
+	deleteRow    string // takes a rowid
+	selectFree   string // takes a span, and returns the next unused rowid if that has a row
+	insertValues string // takes the values
+	insertRow    string // takes the values and the rowid
 
-	// selectKeys takes a rowid. It returns a 1, the row's key in each of indexes or NULL, and the
+	// selectKeys takes a span. It returns the rowid, the row's key in each of indexes or NULL, and the
 	// rowid of the row that it refers to in each of parents or NULL.
 	selectKeys string
 	indexes    []string
@@ -64,27 +66,25 @@ func (c *Conn) describe(name string) (*table, error) {
 		t.keyed = t.keyed || r[1] == int64(1)
 	}
 	list, marks := strings.Join(columns, ", "), "?"+strings.Repeat(", ?", len(columns)-1)
-	from := " FROM " + quoted + " WHERE _rowid_ = ?"
-	t.selectRow, t.deleteRow = "SELECT "+list+from, "DELETE"+from
+	from := " FROM " + quoted + " WHERE _rowid_ BETWEEN ? AND ?"
+	t.selectRows = "SELECT _rowid_, " + list + from
+	t.deleteRow = "DELETE FROM " + quoted + " WHERE _rowid_ = ?"
 	t.insertValues = "INSERT INTO " + quoted + " (" + list + ") VALUES (" + marks + ")"
-	if !t.keyed {
-		t.insertRow = fmt.Sprintf("INSERT INTO %[1]s (%[2]s, _rowid_) VALUES (%[3]s, (SELECT ?%[4]d "+
-			"WHERE NOT EXISTS (SELECT 1 FROM %[1]s WHERE _rowid_ = ?%[4]d))) RETURNING _rowid_",
-			quoted, list, marks, len(columns)+1)
-	}
+	t.insertRow = "INSERT INTO " + quoted + " (" + list + ", _rowid_) VALUES (" + marks + ", ?)"
+	t.selectFree = "SELECT (SELECT max(_rowid_) + 1 FROM " + quoted + ")" + from + " LIMIT 1"
 	keys, err := c.uniqueKeys(t)
 	if err != nil {
 		return nil, err
 	}
 	parents, err := c.references(t)
-	t.selectKeys = "SELECT " + strings.Join(slices.Concat([]string{"1"}, keys, parents), ", ") + from
+	t.selectKeys = "SELECT " + strings.Join(slices.Concat([]string{"_rowid_"}, keys, parents), ", ") + from
 	return t, err
 }
 
 // uniqueKeys fills t.indexes, and returns an expression for a row's key in each.
 func (c *Conn) uniqueKeys(t *table) (keys []string, err error) {
 	if t.keyed {
-		t.indexes, keys = []string{""}, []string{"quote(_rowid_)"}
+		t.indexes, keys = []string{""}, []string{"_rowid_"}
 	}
 	indexes, err := c.all(`SELECT name, ifnull((SELECT sql FROM sqlite_schema s
 		WHERE s.name = i.name), '') FROM pragma_index_list(?) i WHERE "unique" ORDER BY name`, t.name)

@@ -1,0 +1,83 @@
+package pgwire
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/dialect"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+// repeatableRead names the setting of a database that says what REPEATABLE READ means: snapshot or
+// serializable.
+const repeatableRead = "trivet.repeatable_read"
+
+// leveled is a store that has a feature level.
+type leveled interface{ Level() int }
+
+var _ leveled = (*storage.Store)(nil)
+
+func (s *Server) hasLevel(level int) bool {
+	store, ok := s.cfg.Databases.(leveled)
+	return ok && store.Level() >= level
+}
+
+// declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.
+func (e *executor) declaresSnapshots() (bool, error) {
+	if !e.n.exact() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
+		return false, nil
+	}
+	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id"})
+	return len(rows) == 1 && rows[0][0] == int64(dialect.SnapshotID), err
+}
+
+// snapshotIsolated reports whether the open transaction has snapshot isolation on the leader. One
+// that is READ ONLY stays on its node, where a serializable one reads the same.
+func (e *executor) snapshotIsolated() bool {
+	if e.n.isolation() != "repeatable read" || e.n.sql.Status() == database.TxIdle {
+		return false
+	}
+	if !e.tx.chosen && e.n.checkWritable() == nil {
+		e.tx.snapshot, _ = e.declaresSnapshots() // after an error, the stronger level serves
+	}
+	e.tx.chosen = true
+	return e.tx.snapshot
+}
+
+// takesSnapshot reports whether a statement fixes its transaction's snapshot. LOCK and savepoints
+// do not.
+func takesSnapshot(in storage.SQLStatement) bool {
+	return !transactionVerbs.Has(syntax.Verb(in.SQL)) && !strings.HasPrefix(in.SQL, lockStatement)
+}
+
+// altersIsolation reports whether the statement is an ALTER DATABASE of [repeatableRead].
+func (s *statement) altersIsolation() bool {
+	if s.verb != "ALTER" || len(s.text) > syntax.MaxSize {
+		return false
+	}
+	t := syntax.Tokens(s.text)
+	return len(t) > 6 && t[1].Is("DATABASE") && t[3].Is("SET") && settingName(t[4:7]) == repeatableRead
+}
+
+// alterIsolation runs such a statement, of which tokens has all but the verb.
+func (e *executor) alterIsolation(tokens []syntax.Token) error {
+	tokens = slices.DeleteFunc(tokens, func(t syntax.Token) bool { return t.Is(";") })
+	value := strings.ToLower(tokens[len(tokens)-1].Value())
+	switch {
+	case len(tokens) != 8 || !tokens[6].Is("=") && !tokens[6].Is("TO") || value != "snapshot" && value != "serializable":
+		return pgsql.Errorf("22023", "set %s to snapshot or serializable", repeatableRead)
+	case tokens[1].Folded() != e.n.database:
+		return pgsql.Unsupported("ALTER DATABASE of another database", "connect to that one")
+	case !e.n.exact():
+		return pgsql.Unsupported("snapshot isolation in this dialect", "see 'trivet database convert'")
+	case !e.n.server.hasLevel(dialect.SnapshotLevel):
+		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")
+	}
+	if err := e.n.checkWritable(); err != nil {
+		return err
+	}
+	return e.do(dialect.DeclareSnapshots(value == "snapshot"))
+}

@@ -1,0 +1,251 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	lib "modernc.org/sqlite/lib"
+)
+
+// A transaction that is too large to park, or in the middle of a slow statement, takes the writer's
+// workspace with it when others need the turn. It is then detached: it copies their commits before
+// each statement, and is merged into the writer at COMMIT.
+
+// The thresholds for detaching. Only tests change them.
+var (
+	// parkTime is the most that parking and restoring a transaction may cost.
+	parkTime = 64 * rowTime
+	// yieldTime is how long a statement may keep others waiting.
+	yieldTime = sliceTime
+	// jobTime is how long a statement may hold up its batch, before it starts again as a transaction.
+	jobTime = 100 * time.Millisecond
+)
+
+const (
+	maxDetached = 64 // for each database
+	maxSpares   = 4
+	// yieldCalls is the number of calls of [progress] between two looks at the clock.
+	yieldCalls = 8
+	// yieldingTime is the default time limit of a write that keeps nobody waiting.
+	yieldingTime = time.Hour
+	// drainTime is how long a statement that has reserved its tables waits for others to leave them.
+	drainTime = time.Second
+)
+
+// errRepeat means that a statement has been undone, and must be executed again at once.
+var errRepeat = errors.New("the statement must be repeated")
+
+// parkCost estimates how long parking and restoring the transaction would take.
+func (t *sharedTx) parkCost() time.Duration { return time.Duration(t.set.Rows())*rowTime + t.replay }
+
+// mergeable reports whether the transaction's changes can be written again on another workspace.
+func (t *sharedTx) mergeable() bool { return !t.appending && !t.pinned && !t.set.Overflowed() }
+
+// mayDetach reports whether the resident transaction can continue on a workspace of its own.
+func (t *sharedTx) mayDetach() bool { return t.mergeable() && t.wr.detached < maxDetached }
+
+// detach gives the writer's workspace to the transaction, which may be in a statement. The overlay
+// moves from the pipeline to a snapshot with the same content, or else the transaction ends.
+func (t *sharedTx) detach() {
+	wr := t.wr
+	_, failure := wr.pending().Wait()
+	changed, err := wr.pipe.Refresh()
+	t.own = wr.w
+	t.own.over.SetBase(t.own.snap)
+	t.set.Detach()
+	wr.w, wr.resident = nil, nil
+	wr.detached++
+	if changed || failure != nil || err != nil {
+		t.own.tainted = true
+		wr.lost = true
+		t.end(errWriterLost)
+	}
+}
+
+// takeOwn takes the workspace from a detached transaction.
+func (t *sharedTx) takeOwn() *workspace {
+	w := t.own
+	t.own = nil
+	t.set.Attach()
+	t.wr.detached--
+	return w
+}
+
+// recycle rolls a workspace of the writer back, and keeps it as a spare or closes it.
+func (wr *writer) recycle(w *workspace) {
+	switch {
+	case w.over.Large(): // the rollback takes long
+		go w.close()
+	case len(wr.spares) >= maxSpares, w.stale(), w.inTransaction() && w.execInternal("ROLLBACK") != nil,
+		w.over.Err() != nil, !w.idle():
+		w.close()
+	default:
+		w.endCapture()
+		lib.Xsqlite3_db_release_memory(w.tls, w.db)
+		wr.spares = append(wr.spares, w)
+	}
+}
+
+// stepAside releases the turn of a detached transaction, which goes on using its workspace and its set.
+func (t *sharedTx) stepAside() {
+	t.aside = true
+	t.wr.leave()
+}
+
+// stepBack takes the turn again if the transaction has stepped aside. It returns why the transaction
+// has ended meanwhile, or nil.
+func (t *sharedTx) stepBack() error {
+	if !t.aside {
+		return nil
+	}
+	_ = t.wr.turn.Acquire(context.Background(), t) // fails only when the context ends
+	t.aside = false
+	err := t.failure()
+	if err != nil {
+		t.wr.release(t)
+	}
+	return err
+}
+
+// whileAside calls f without the turn. Its failure ends the transaction.
+func (t *sharedTx) whileAside(f func() error) error {
+	t.stepAside()
+	if err := f(); err != nil {
+		t.end(t.own.notRestored(err))
+	}
+	return t.stepBack()
+}
+
+// yielder returns the [conn.interrupts] of a statement. It lets others have the turn once the
+// statement is slow, and stops the statement if the transaction ends.
+func (t *sharedTx) yielder(w *workspace) func() bool {
+	began, calls := time.Now(), 0
+	w.skipsLocked = false
+	return func() bool {
+		calls++
+		if calls%yieldCalls != 0 {
+			return false
+		}
+		if !t.aside && !w.drawing && time.Since(began) >= yieldTime && t.wr.turn.Waiting() > 0 && t.yields(w) {
+			if t.own == nil {
+				t.detach()
+			}
+			t.stepAside()
+		}
+		return t.failure() != nil
+	}
+}
+
+// yields reports whether the running statement can continue without the turn.
+func (t *sharedTx) yields(w *workspace) bool {
+	pins := w.authorizer.volatile && w.authorizer.reads != nil // it changes the schema, and cannot be replayed
+	return !t.confined && !t.steady && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
+}
+
+// catchUp readies a detached transaction for a statement. It may make the transaction resident.
+func (t *sharedTx) catchUp(in Statement) error {
+	rows, outdated := t.set.Missed()
+	switch {
+	case t.snapshot && !t.confined:
+		return nil
+	case t.confined, !t.set.Open():
+		return t.merge()
+	case outdated && in.Continues && !t.overtaken:
+		return nil
+	case rows && !outdated:
+		if err := t.wr.vacate(t); err != nil {
+			return err
+		}
+		outdated = t.set.CatchUp(t.own.rows, t.wr.w.rows) != nil
+	}
+	if outdated || t.set.Aliased() && (in.redefines() || in.Edits != nil) {
+		return t.move()
+	}
+	return nil
+}
+
+var errConcurrentUpdate = fail(StateConflict, "begin the transaction again",
+	"could not serialize access due to concurrent update")
+
+// takeSnapshot makes the transaction keep the state that it sees now.
+func (t *sharedTx) takeSnapshot() error {
+	t.snapshot = true
+	switch {
+	case t.own != nil:
+	case t.mayDetach():
+		t.detach()
+	default:
+		t.end(fail("53300", "try again later", "too many REPEATABLE READ transactions are open in this database"))
+	}
+	return t.failure()
+}
+
+// parkOwn parks a detached transaction, which gives up its workspace.
+func (t *sharedTx) parkOwn() error {
+	park := func() error {
+		if t.set.Open() && !t.own.inTransaction() || !t.mergeable() {
+			return errSerialization
+		}
+		return t.set.Park(t.own.rows)
+	}
+	if t.parkCost() > parkTime {
+		if err := t.whileAside(park); err != nil {
+			return err
+		}
+	} else if err := park(); err != nil {
+		t.end(t.own.notRestored(err))
+		return t.failure()
+	}
+	t.wr.recycle(t.takeOwn())
+	return nil
+}
+
+// move writes the changes of a detached transaction on a new workspace, which has all commits.
+func (t *sharedTx) move() error {
+	if err := t.parkOwn(); err != nil {
+		return err
+	}
+	if err := t.wr.vacate(t); err != nil {
+		return err
+	}
+	t.wr.w.set = t.set
+	t.detach()
+	return t.whileAside(func() error { return t.set.Restore(t.own.rows) })
+}
+
+// merge makes a detached transaction the resident one. If nobody has committed since it left, the
+// writer takes its workspace back.
+func (t *sharedTx) merge() error {
+	wr := t.wr
+	if err := wr.vacate(t); err != nil {
+		return err
+	}
+	if !wr.pipe.Equals(t.own.snap) || t.set.Aliased() {
+		if err := t.parkOwn(); err != nil {
+			return err
+		}
+		return wr.enter(t)
+	}
+	wr.recycle(wr.w)
+	wr.w, wr.resident = t.takeOwn(), t
+	wr.pipe.File = wr.w.snap
+	wr.w.over.SetBase(wr.pipe)
+	return nil
+}
+
+// reserve keeps others out of the tables of a statement that was overtaken, and waits for a moment
+// until those in them have ended.
+func (t *sharedTx) reserve(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, drainTime)
+	defer cancel()
+	t.set.Reserve()
+	for c := t.set.Occupant(); c != nil && ctx.Err() == nil; c = t.set.Occupant() {
+		if changed := c.Changed(); changed != nil {
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	}
+}

@@ -1,0 +1,180 @@
+package writeset
+
+import (
+	"errors"
+	"slices"
+)
+
+// A detached set is on a connection of its own, whose snapshot lacks what others commit afterwards.
+
+// missed describes the commits that the connection of a detached set lacks.
+type missed struct {
+	claims   claimSet // without a filter
+	rows     rowSet
+	outdated bool // the rows do not describe them
+}
+
+// maxMissed limits the blocks of [missed.rows].
+const maxMissed = 1 << 14
+
+var (
+	// ErrStale means that a statement depends on a row or key that a missed commit has changed.
+	ErrStale    = errors.New("a concurrent transaction has committed a conflicting change")
+	errOutdated = errors.New("the missed commits cannot be copied")
+)
+
+// Detach tells the set that its connection has all commits so far, and will not get later ones.
+func (s *Set) Detach() { s.swapMissed(&missed{}) }
+
+// Attach undoes [Set.Detach].
+func (s *Set) Attach() { s.swapMissed(nil) }
+
+func (s *Set) swapMissed(next *missed) (was *missed) {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	was, s.missed = s.missed, next
+	s.list()
+	return was
+}
+
+// Missed reports whether the connection of a detached set lacks rows that [Set.CatchUp] would copy,
+// and whether it lacks changes that need a new connection.
+func (s *Set) Missed() (rows, outdated bool) {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	return s.missed.rows != nil, s.missed.outdated
+}
+
+// Commit tells the detached sets of the transaction's changes, and closes the set.
+func (s *Set) Commit() {
+	defer s.Close()
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	for _, other := range s.locks.holders {
+		if other != s && other.missed != nil {
+			other.missed.add(s)
+		}
+	}
+}
+
+func (m *missed) add(s *Set) {
+	for _, g := range s.segments {
+		m.outdated = m.outdated || g.replays != nil || g.overflowed || m.rows.blocks()+g.rows.blocks() > maxMissed
+		if !m.outdated {
+			m.rows.merge(g.rows)
+		}
+	}
+	for _, e := range s.claims.entries {
+		switch {
+		case e.purpose == locking:
+		case s.claims.filter != nil, m.claims.full(e.claim):
+			m.claims.add(tableClaim(e.table, Update, e.purpose))
+		default:
+			m.claims.add(e.claim)
+		}
+	}
+}
+
+// invalidates reports whether a missed commit conflicts with c. m may be nil.
+func (m *missed) invalidates(c claim) bool {
+	if m == nil || c.kind == kindTable && c.mode == Update && c.purpose == locking {
+		return false
+	}
+	return m.claims.any(c.resource, func(committed claim) bool {
+		return c.conflicts(committed) && (committed.purpose == changing || c.purpose == changing)
+	})
+}
+
+// missAgain notes that copied rows have been rolled back.
+func (s *Set) missAgain(rows rowSet) {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	if s.missed != nil {
+		s.missed.rows.merge(rows)
+	}
+}
+
+// CatchUp copies the rows that a detached, open set has missed from newest to its own connection.
+// Nobody may commit meanwhile. After an error the set must be parked.
+func (s *Set) CatchUp(own, newest *Conn) error {
+	rows := s.swapMissed(&missed{}).rows
+	if s.last().copied.blocks() > maxMissed {
+		return errOutdated
+	}
+	s.last().copied.merge(rows)
+	defer own.Forget()
+	// As in a restore, all rows are deleted first.
+	err := own.each(rows, block.all, func(t *table, missed span) (err error) {
+		for id := range missed.ids {
+			err = errors.Join(err, s.atCopy(t, id, func(id int64) error { return own.db.Query(t.deleteRow, nil, id) }))
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return own.each(rows, block.all, func(t *table, missed span) error {
+		return newest.scan(t.selectRows, missed, func(id int64, values []any) error {
+			return s.atCopy(t, id, func(id int64) error { return own.insert(t, id, values) })
+		})
+	})
+}
+
+// aliasOffset moves the hidden rowid of a copied row out of the way, if the transaction has given the
+// same one to a new row.
+const aliasOffset = -1 << 62
+
+// atCopy calls f with the rowid that a committed row has on the set's connection. It never lets a
+// row of the transaction be overwritten.
+func (s *Set) atCopy(t *table, id int64, f func(id int64) error) error {
+	_, bit := position(id)
+	if !t.keyed && s.blockOf(row{t.name, id}).inserted&bit != 0 {
+		s.aliased = true
+		id += aliasOffset
+	}
+	if t.opaque || s.blockOf(row{t.name, id}).changed&bit != 0 {
+		return errOutdated
+	}
+	return f(id)
+}
+
+// Aliased reports whether some rows have other rowids on the set's connection than in the database.
+// A statement that is to be replayed must not run there.
+func (s *Set) Aliased() bool { return s.aliased }
+
+// committedRow returns the name by which other transactions know a row of the set's connection.
+func (s *Set) committedRow(t *table, id int64) row {
+	if s.aliased && !t.keyed && id < aliasOffset/2 {
+		id -= aliasOffset
+	}
+	return row{t.name, id}
+}
+
+// Reserve keeps further transactions out of the tables that the last statement has changed or
+// locked, so that a slow one is not overtaken again and again. It lasts until [Set.Unreserve].
+func (s *Set) Reserve() {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	s.reserved = slices.Clone(s.wanted)
+	s.list()
+}
+
+// Occupant returns a conflict with a transaction that is still in a reserved table, or nil.
+func (s *Set) Occupant() *Conflict {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	for _, table := range s.reserved {
+		if conflict := s.conflict(tableClaim(table, Update, locking)); conflict != nil {
+			return conflict
+		}
+	}
+	return nil
+}
+
+// Unreserve undoes [Set.Reserve].
+func (s *Set) Unreserve() {
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	s.reserved = nil
+	s.wake()
+}
