@@ -196,6 +196,9 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
 	e.history.note(in, done.Kind)
 	e.temporary.written = e.temporary.written || !done.Kind.ReadOnly
+	if e.procedure != nil && !done.Kind.ReadOnly {
+		e.procedure.extend()
+	}
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)
 	}

@@ -18,7 +18,7 @@ const (
 	notificationPoll = 20 * time.Millisecond
 	// notificationLife is how long a notification is kept at least. A listener reads none while it
 	// is in a transaction.
-	notificationLife = 10 * time.Minute
+	notificationLife = 2 * database.DefaultTransactionTime
 )
 
 // notifications is the server's background work for LISTEN and NOTIFY, by database.

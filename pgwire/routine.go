@@ -36,8 +36,8 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	if e.procedure != nil {
 		return f(e.procedure.interpreter)
 	}
-	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle,
-		until: time.Now().Add(procedureTime)}
+	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle}
+	p.extend()
 	p.interpreter, e.procedure = plpgsql.New(p), p
 	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
 	e.ctx = mailview.Without(e.ctx)
@@ -50,6 +50,9 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	}
 	return e.end(f(p.interpreter))
 }
+
+// extend starts the time limit again, as a write or a COMMIT does.
+func (p *procedure) extend() { p.until = time.Now().Add(database.DefaultTransactionTime) }
 
 // doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
 func (e *executor) doBlock(tree *syntax.Tree) (err error) {
@@ -165,7 +168,7 @@ func (p *procedure) End(verb string) error {
 		return err
 	}
 	p.e.n.settle()
-	p.until = time.Now().Add(procedureTime)
+	p.extend()
 	return p.e.do("BEGIN")
 }
 
@@ -194,6 +197,3 @@ func (p *procedure) Err() error {
 	}
 	return nil
 }
-
-// procedureTime limits a block or procedure, from its start or its last COMMIT.
-var procedureTime = storage.DefaultSQLLimits().TransactionTime

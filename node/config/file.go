@@ -76,8 +76,9 @@ func (s Settings) File() ([]byte, error) {
 	standard := Default()
 	values := map[string]any{KeyListen: map[string]string(s.Listen)}
 	for i, k := range standard.Keys() {
-		if mine := s.Keys()[i].Value.String(); k.Name != KeyListen && mine != k.Value.String() {
-			values[k.Name] = mine
+		mine := s.Keys()[i]
+		if k.Name != KeyListen && (mine.given() || mine.Value.String() != k.Value.String()) {
+			values[k.Name] = mine.Value.String()
 		}
 	}
 	body, err := toml.Marshal(values)

@@ -33,18 +33,6 @@ func (s Settings) IMAPLimits() imap.Limits {
 	}
 }
 
-// SQLLimits returns the time and size limits for SQL clients.
-func (s Settings) SQLLimits() storage.SQLLimits {
-	return storage.SQLLimits{
-		ReadTime:        time.Duration(s.SQLStatementTime),
-		WriteTime:       time.Duration(s.SQLWriteTime),
-		TransactionTime: time.Duration(s.SQLTransactionTime),
-		IdleTime:        time.Duration(s.SQLIdleTime),
-		ResultBytes:     int64(s.SQLResultSize),
-		EffectBytes:     int64(s.SQLEffectSize),
-	}
-}
-
 // Throttle returns the settings for throttling failed logins.
 func (s Settings) Throttle() auth.Throttle {
 	return auth.Throttle{

@@ -69,6 +69,8 @@ type Settings struct {
 	SQLIdleTime               Duration
 	SQLResultSize             Size
 	SQLEffectSize             Size
+	SQLLargeTransactions      Toggle
+	sqlGiven                  givenLimits
 
 	Queue QueueSettings
 
@@ -141,7 +143,10 @@ func Default() Settings {
 		IMAPFailedLogins:          imap.DefaultAuthFailures,
 		SQLConnections:            pgwire.MaxConnections,
 		SQLConnectionsPerAccount:  pgwire.MaxPerUser,
+		SQLStatementTime:          Duration(storage.DefaultSQLLimits().ReadTime),
+		SQLWriteTime:              Duration(storage.DefaultSQLLimits().WriteTime),
 		SQLTransactionTime:        Duration(storage.DefaultSQLLimits().TransactionTime),
+		SQLLargeTransactions:      true,
 		SQLIdleTime:               Duration(storage.DefaultSQLLimits().IdleTime),
 		SQLResultSize:             Size(storage.DefaultSQLLimits().ResultBytes),
 		SQLEffectSize:             Size(storage.DefaultSQLLimits().EffectBytes),
@@ -255,15 +260,18 @@ func (s *Settings) Keys() []Key {
 		{"sql-connections", "maximum concurrent SQL connections; 0: unlimited", &s.SQLConnections},
 		{"sql-connections-per-account", "maximum SQL connections per account; 0: unlimited",
 			&s.SQLConnectionsPerAccount},
-		{"sql-statement-time", "time limit of an SQL statement, including sending its rows; 0: automatic",
-			&s.SQLStatementTime},
+		{"sql-statement-time", "time limit of an SQL statement, including sending its rows" + soft,
+			tracked{&s.SQLStatementTime, &s.sqlGiven.statementTime}},
 		{"sql-write-time", "time limit of an SQL statement that writes outside of a " +
-			"transaction; 0: automatic", &s.SQLWriteTime},
-		{"sql-transaction-time", "longest time from BEGIN to COMMIT", &s.SQLTransactionTime},
+			"transaction" + soft, tracked{&s.SQLWriteTime, &s.sqlGiven.writeTime}},
+		{"sql-transaction-time", "longest time from BEGIN to COMMIT" + soft,
+			tracked{&s.SQLTransactionTime, &s.sqlGiven.transactionTime}},
 		{"sql-idle-time", "longest time between two statements of a transaction", &s.SQLIdleTime},
 		{"sql-result-size", "largest result of an SQL statement", &s.SQLResultSize},
-		{"sql-effect-size", "maximum size of the 4 KiB pages that an SQL transaction changes",
-			&s.SQLEffectSize},
+		{"sql-effect-size", "maximum size of the 4 KiB pages that an SQL transaction changes" + soft,
+			tracked{&s.SQLEffectSize, &s.sqlGiven.effectSize}},
+		{"sql-large-transactions", "let SQL writes exceed the default limits of size and time; limits that are set still hold",
+			&s.SQLLargeTransactions},
 		{"greeting-delay", "how long a remote SMTP client must be silent before it is " +
 			"greeted; 0: no delay", &s.GreetingDelay},
 		{"connection-rate", "maximum connections per network and minute, across the mail " +

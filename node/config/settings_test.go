@@ -14,8 +14,8 @@ import (
 
 func TestEverySettingIsAKey(t *testing.T) {
 	var s Settings
-	// one of the fields is those of the queue
-	fields := reflect.TypeFor[Settings]().NumField() - 1 +
+	// Queue and sqlGiven are not settings themselves.
+	fields := reflect.TypeFor[Settings]().NumField() - 2 +
 		reflect.TypeFor[QueueSettings]().NumField()
 	if keys := len(s.Keys()); keys != fields {
 		t.Errorf("%d keys for %d settings", keys, fields)
@@ -112,7 +112,7 @@ func TestFileIsReadBack(t *testing.T) {
 		"--max-recipients=1", "--smtp-connections=2", "--smtp-connections-per-address=3",
 		"--smtp-errors=4", "--smtp-refused-recipients=5", "--imap-connections=6",
 		"--imap-connections-per-address=7", "--imap-failed-logins=8", "--imap-message-limit=1000"}
-	for _, args := range [][]string{nil, changed} {
+	for _, args := range [][]string{nil, changed, {"--sql-effect-size=64MiB"}} {
 		s, err := loadFrom(t, "", args...)
 		if err != nil {
 			t.Fatal(err)

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,8 @@ func (d *Directory) checkConversion(op string, db storage.Database, to string) e
 	if to == "" {
 		return &storage.Error{Op: op, Kind: storage.KindInvalid, Hint: "give --dialect postgresql, sqlite or auto"}
 	}
-	if most := d.Settings.SQLLimits().EffectBytes; to == dialect.PostgreSQL && db.Dialect != to && db.Bytes > most {
+	most := cmp.Or(d.Settings.SQLLimits().EffectBytes, database.MaxBytes)
+	if to == dialect.PostgreSQL && db.Dialect != to && db.Bytes > most {
 		return &storage.Error{Op: op, Kind: storage.KindTooLarge, Hint: largeConversion,
 			Err: fmt.Errorf("it has %s, and one transaction may write %s", config.Size(db.Bytes).Rounded(),
 				config.Size(most).Rounded())}

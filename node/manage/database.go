@@ -1,7 +1,6 @@
 package manage
 
 import (
-	"cmp"
 	"context"
 	"time"
 
@@ -74,10 +73,7 @@ func (d *Directory) sqlOperations() map[string]control.Operation {
 	into["sql.limits.show"] = control.Op(func(
 		context.Context, control.Nothing,
 	) (storage.SQLLimits, error) {
-		limits, usual := d.Settings.SQLLimits(), storage.DefaultSQLLimits()
-		limits.ReadTime = cmp.Or(limits.ReadTime, usual.ReadTime)
-		limits.WriteTime = cmp.Or(limits.WriteTime, usual.WriteTime)
-		return limits, nil
+		return d.Settings.SQLLimits(), nil
 	})
 	into["database.feed"] = control.Op(func(
 		ctx context.Context, in DatabaseFeed,

@@ -78,8 +78,8 @@ func (f ConsoleFiles) Import(
 		return sql.Copied{}, wrongFile(ctx, err)
 	}
 	defer in.Close()
-	if !from.Parts {
-		if err := in.CheckSize(f.replica.Settings.SQLLimits().EffectBytes); err != nil {
+	if most := f.replica.Settings.SQLLimits().EffectBytes; most > 0 && !from.Parts {
+		if err := in.CheckSize(most); err != nil {
 			return sql.Copied{}, err
 		}
 	}

@@ -191,18 +191,12 @@ func (t SQLTarget) runScript(ctx context.Context, conn *pgconn.PgConn, file sqlf
 }
 
 // checkSize fails early if an import is too large for one transaction, which would otherwise take
-// minutes to find out. If the node's limit is unknown, exceeding the default is only a warning.
+// minutes to find out. Only a local node tells its limit.
 func (t SQLTarget) checkSize(ctx context.Context, in *sqlfile.Import) error {
 	var limits storage.SQLLimits
 	if t.Connect == "" &&
-		control.NewClient(t.Dir).Ask(ctx, "sql.limits.show", control.Nothing{}, &limits) == nil {
+		control.NewClient(t.Dir).Ask(ctx, "sql.limits.show", control.Nothing{}, &limits) == nil && limits.EffectBytes > 0 {
 		return in.CheckSize(limits.EffectBytes)
-	}
-	if err := in.CheckSize(0); err != nil {
-		return err
-	}
-	if err := in.CheckSize(storage.DefaultSQLLimits().EffectBytes); err != nil {
-		fmt.Fprintf(t.Notices, "warning: %v by default; this may need --parts\n", err)
 	}
 	return nil
 }

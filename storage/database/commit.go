@@ -518,7 +518,11 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, clientError(ctx, err)
 	}
 	w.authorizer.vacuum = verbOf(in.SQL) == "VACUUM"
-	out, err := w.execute(ctx, st, sink, 0)
+	var most int64 // the sink limits the rows of a write
+	if w.tx != nil && st.info.ReadOnly {
+		most = w.d.engine.Limits.ResultBytes
+	}
+	out, err := w.execute(ctx, st, sink, most)
 	w.authorizer.vacuum = false
 	if out.Text = in.SQL; err == nil {
 		return out, nil

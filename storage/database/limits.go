@@ -3,6 +3,7 @@ package database
 import (
 	"cmp"
 	"context"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -24,9 +25,9 @@ type Limits struct {
 	EffectBytes     int64         // of the pages that a transaction changes
 }
 
-// The defaults. Where the database is written, DefaultReadTime and DefaultWriteTime grow with its
-// size. DefaultEffectBytes applies only until all nodes take effects in parts.
-// DefaultTransactionTime and DefaultRowsChanged are no longer implied by a zero value.
+// The defaults. If a zero value selects them, they yield to large transactions: a write gets more time
+// in a larger database, DefaultTransactionTime counts from the last write, DefaultEffectBytes applies
+// only until all nodes take effects in parts, and DefaultRowsChanged only if EffectBytes is set.
 const (
 	DefaultReadTime        = time.Minute
 	DefaultWriteTime       = 10 * time.Second
@@ -41,16 +42,22 @@ const (
 	DefaultBudget = 256 << 20
 )
 
+// longestTransaction is the default time limit of a transaction that keeps writing.
+const longestTransaction = 6 * time.Hour
+
 // orDefault fills in the zero values.
 func (l Limits) orDefault() Limits {
 	l.ReadTime = cmp.Or(l.ReadTime, DefaultReadTime)
 	l.WriteTime = cmp.Or(l.WriteTime, DefaultWriteTime)
-	l.TransactionTime = cmp.Or(l.TransactionTime, 6*time.Hour)
+	l.TransactionTime = cmp.Or(l.TransactionTime, longestTransaction)
 	l.IdleTime = cmp.Or(l.IdleTime, DefaultIdleTime)
 	l.ResultBytes = cmp.Or(l.ResultBytes, DefaultResultBytes)
 	l.ReturnBytes = cmp.Or(l.ReturnBytes, DefaultReturnBytes)
-	l.RowsChanged = cmp.Or(l.RowsChanged, 1<<50)
-	l.EffectBytes = cmp.Or(l.EffectBytes, MaxBytes)
+	if l.EffectBytes == 0 {
+		l.EffectBytes = MaxBytes
+		l.RowsChanged = cmp.Or(l.RowsChanged, math.MaxInt64)
+	}
+	l.RowsChanged = cmp.Or(l.RowsChanged, DefaultRowsChanged)
 	return l
 }
 

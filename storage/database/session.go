@@ -43,6 +43,7 @@ type transaction struct {
 	begun                  time.Time   // time of the first statement
 	may                    Privilege
 	until                  time.Time
+	wrote                  time.Time // the end of its last write, or else BEGIN
 	changes                int64
 	lastID                 int64 // the session's, at the start
 	rerun                  rerun
@@ -427,7 +428,7 @@ func (r *Rows) send(sink Sink) error {
 func (s *Session) control(ctx context.Context, sql string, kind StatementKind, may Privilege) error {
 	switch {
 	case kind.Transaction == "BEGIN":
-		s.tx = &transaction{may: may, until: time.Now().Add(s.db.engine.Limits.TransactionTime)}
+		s.tx = &transaction{may: may, wrote: time.Now(), until: time.Now().Add(s.db.engine.Limits.TransactionTime)}
 		s.startIdleTimer()
 		return nil
 	case kind.Savepoint != "":
@@ -439,7 +440,11 @@ func (s *Session) control(ctx context.Context, sql string, kind StatementKind, m
 // startIdleTimer limits the time until the transaction's next statement.
 func (s *Session) startIdleTimer() {
 	t := s.tx
-	t.idle = time.AfterFunc(min(s.db.engine.Limits.IdleTime, time.Until(t.until)), func() {
+	left := min(s.db.engine.Limits.IdleTime, time.Until(t.until))
+	if s.db.engine.given.TransactionTime == 0 {
+		left = min(left, DefaultTransactionTime-time.Since(t.wrote))
+	}
+	t.idle = time.AfterFunc(left, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.tx == t && t.ended == nil {
@@ -470,6 +475,9 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 	}
 	if err != nil && s.tx == t && t.ended == nil && StateOf(err) != StateStale {
 		s.afterError(err)
+	}
+	if !out.Kind.ReadOnly {
+		t.wrote = time.Now()
 	}
 	if s.tx == t && t.ended == nil {
 		s.startIdleTimer()

@@ -16,7 +16,7 @@ type step struct {
 	Appending   bool          `cbor:"4,keyasint,omitempty"`
 	Patience    time.Duration `cbor:"5,keyasint,omitempty"` // for a lock; 0: no limit
 	Timeout     time.Duration `cbor:"6,keyasint,omitempty"` // of the statement
-	Automatic   bool          `cbor:"7,keyasint,omitempty"` // the default time limit applies besides
+	Longest     time.Duration `cbor:"7,keyasint,omitempty"` // if set, Timeout is a default that may grow to this
 	Beside      uint64        `cbor:"8,keyasint,omitempty"` // for stepLocks: the open transaction of the session
 	remote      bool          // it comes from another node
 }
@@ -55,10 +55,7 @@ const (
 	remoteReadBytes = 40 << 20
 )
 
-var (
-	errLockTimeout = fail(StateLocked, "try again",
-		"could not obtain lock: another transaction holds it")
-)
+var errLockTimeout = fail(StateLocked, "try again", "could not obtain lock: another transaction holds it")
 
 // step executes a job's step, and sends the rows of its statement to sink.
 func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, err error) {
@@ -209,7 +206,7 @@ func (t *sharedTx) execute(
 	if ctx.Err() != nil {
 		return canceled(ctx)
 	}
-	ctx = polled.WithTimeout(ctx, j.Step.Timeout)
+	ctx = polled.WithTimeout(ctx, cmp.Or(j.Step.Longest, j.Step.Timeout))
 	in := j.Statements[0]
 	if j.Step.Kind == stepDescribe {
 		r.Description = &Description{}
@@ -217,7 +214,7 @@ func (t *sharedTx) execute(
 	}
 	switch kind := w.classify(in); {
 	case j.Step.Kind == stepInspect, kind.ReadOnly && kind.Transaction+kind.Savepoint == "":
-		if j.Step.Automatic {
+		if j.Step.Longest != 0 {
 			ctx = w.withStatementTime(ctx)
 		}
 		r.Outcome, err = t.read(ctx, w, j, rows, sink)
@@ -228,7 +225,7 @@ func (t *sharedTx) execute(
 		r.Outcome = Outcome{Kind: kind, LastInsertID: j.LastID}
 		return t.savepoint(w, kind)
 	}
-	if j.Step.Automatic {
+	if j.Step.Longest != 0 {
 		ctx = t.withDefaultTime(ctx, w)
 	}
 	r.Outcome, err = t.write(ctx, w, j, rows, r)

@@ -33,12 +33,13 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 	r stepResult, err error,
 ) {
 	for began := time.Now(); ; {
-		s := step{Kind: kind, Timeout: time.Until(c.until), Automatic: c.limit == 0}
-		if c.limit > 0 {
-			s.Timeout = min(s.Timeout, c.limit)
-		}
+		left := time.Until(c.until)
 		if deadline, ok := ctx.Deadline(); ok { // ctx does not reach another node
-			s.Timeout = min(s.Timeout, time.Until(deadline)+time.Second)
+			left = min(left, time.Until(deadline)+time.Second)
+		}
+		s := step{Kind: kind, Timeout: min(left, cmp.Or(c.limit, DefaultReadTime))}
+		if c.limit == 0 { // a leader of an older release knows only Timeout
+			s.Longest = left
 		}
 		if in.Patience > 0 {
 			s.Patience = max(in.Patience-time.Since(began), 1)

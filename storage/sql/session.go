@@ -120,9 +120,14 @@ var databaseName = regexp.MustCompile(`^[a-z][a-z0-9_-]{0,62}$`)
 var reservedDatabases = []string{MailDatabase, "postgres", "template0", "template1",
 	"information_schema", "pg_catalog"}
 
-// DefaultSQLLimits returns the default limits. Pass zero values instead to let the time limits grow
-// with the database.
-func DefaultSQLLimits() SQLLimits { return database.NewEngine(SQLLimits{}, nil).Limits }
+// DefaultSQLLimits returns the default limits. Large transactions may exceed them only if they are
+// given as zero values.
+func DefaultSQLLimits() SQLLimits {
+	return SQLLimits{ReadTime: database.DefaultReadTime, WriteTime: database.DefaultWriteTime,
+		TransactionTime: database.DefaultTransactionTime,
+		IdleTime:        database.DefaultIdleTime, ResultBytes: database.DefaultResultBytes,
+		EffectBytes: database.DefaultEffectBytes, RowsChanged: database.DefaultRowsChanged}
+}
 
 // sqlStates map the kinds of this package's errors to SQLSTATEs.
 var sqlStates = map[engine.Kind]database.State{

@@ -1,7 +1,6 @@
 package compat
 
 import (
-	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -18,14 +17,6 @@ type exchange struct {
 	facts   []string
 }
 
-// raisedLimits maps released defaults to those that have replaced them, and allow all that they did.
-var raisedLimits = map[string]string{
-	"--sql-effect-size = 64MiB":     "--sql-effect-size = 16GiB",
-	"--sql-statement-time = 1m0s":   "--sql-statement-time = 0s",
-	"--sql-transaction-time = 5m0s": "--sql-transaction-time = 6h0m0s",
-	"--sql-write-time = 10s":        "--sql-write-time = 0s",
-}
-
 func (e exchange) isComment() bool { return e.request == "" || e.request[0] == '#' }
 
 func (p *probe) readTranscript(name string) (all []exchange) {
@@ -36,7 +27,7 @@ func (p *probe) readTranscript(name string) (all []exchange) {
 	}
 	for i, line := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
 		if fact, ok := strings.CutPrefix(line, "\t"); ok {
-			all[len(all)-1].facts = append(all[len(all)-1].facts, cmp.Or(raisedLimits[fact], fact))
+			all[len(all)-1].facts = append(all[len(all)-1].facts, fact)
 		} else {
 			all = append(all, exchange{line: i + 1, request: line})
 		}

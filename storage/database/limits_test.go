@@ -1,0 +1,61 @@
+package database
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// Only writes prolong a transaction, and only beyond a limit that nobody has set.
+func TestTransactionTime(t *testing.T) {
+	for _, c := range []struct {
+		limit     time.Duration
+		sql, want string
+	}{
+		{0, "SELECT 1", "25P03"},
+		{0, "UPDATE t SET n = n + 1", "[]"},
+		{DefaultTransactionTime, "UPDATE t SET n = n + 1", "25P03"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFixture(t, Limits{TransactionTime: c.limit})
+			s := f.session()
+			f.must(s, twoRows+"; BEGIN")
+			for range 8 {
+				committed(s, c.sql)
+				time.Sleep(DefaultIdleTime - time.Second)
+			}
+			f.expect(c.want, s, "COMMIT")
+		})
+	}
+}
+
+func TestResultLimitHoldsOnTheWriter(t *testing.T) {
+	f := newFixture(t, Limits{ResultBytes: 2 * quickReadBytes})
+	s := f.session()
+	f.must(s, twoRows)
+	f.expect("54000", s, "BEGIN", "DELETE FROM t", numbers(30)+"SELECT zeroblob(100000) FROM n")
+}
+
+// olderLeader ignores the fields of a step that feature level 12 has added.
+type olderLeader struct{ *leader }
+
+func (l olderLeader) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
+	jobs[0].Step.Longest = 0
+	return l.leader.RunElsewhere(ctx, jobs)
+}
+
+func TestOlderLeaderKeepsItsTimeLimit(t *testing.T) {
+	onCall(t, func() bool {
+		time.Sleep(2 * DefaultReadTime)
+		return true
+	})
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Limits{})
+		f.must(f.session(), twoRows)
+		host := &leader{replica: f.log, at: f.Database}
+		const slow = "UPDATE t SET n = pg_lastval()"
+		f.expect("[]", f.node(host)(), "BEGIN", slow, "COMMIT")
+		f.expect("57014", f.node(olderLeader{host})(), "BEGIN", slow)
+	})
+}
