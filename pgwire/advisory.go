@@ -30,10 +30,9 @@ type leases interface {
 
 var _ leases = (*storage.Store)(nil)
 
-// advisoryLock is a lock that a session holds.
+// advisoryLock is a lock that a session holds. [sqlfunc.Context.Locks] counts its session-level holds.
 type advisoryLock struct {
-	count       int  // number of session-level acquisitions
-	transaction bool // also held by the current transaction
+	transaction bool // held by the current transaction
 	since       int  // the number of that hold among the session's; see [executor.holds]
 	release     func()
 }
@@ -42,10 +41,9 @@ func (e *executor) lockFunctions() map[string]builtin.Function {
 	key := sqlfunc.AdvisoryKey
 	all := map[string]builtin.Function{
 		"pg_advisory_unlock": {Signature: "int8 int8? -> bool", Body: func(a builtin.Args) any {
-			l := e.locks[key(a)]
-			held := l != nil && l.count > 0
+			held := e.tx.context.Locks[key(a)] > 0
 			if held {
-				l.count--
+				e.tx.context.Locks[key(a)]--
 			}
 			e.unlock(false, false)
 			return held
@@ -130,12 +128,28 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		e.locks[key] = &advisoryLock{release: release}
 	}
 	if l := e.locks[key]; !transaction {
-		l.count++
+		e.tx.context.Locks[key]++
 	} else if !l.transaction {
 		e.holds++
 		l.transaction, l.since = true, e.holds
 	}
 	return true, nil
+}
+
+// adoptLocks takes and releases leases, until the session-level holds are those that a write reports.
+func (e *executor) adoptLocks(counts map[string]int) error {
+	defer e.unlock(false, false)
+	for key, count := range counts {
+		if count > 0 && e.locks[key] == nil {
+			if err := e.lock(key, false); err != nil {
+				return err
+			}
+		}
+		if e.locks[key] != nil {
+			e.tx.context.Locks[key] = count
+		}
+	}
+	return nil
 }
 
 // keep renews a lease until it is released.
@@ -174,12 +188,15 @@ func (n *session) keep(
 // unlock drops the session-level holds, the transaction-level holds, or both, and releases each
 // lock that is no longer held.
 func (e *executor) unlock(session, transaction bool) {
+	counts := e.tx.context.Locks
+	if session {
+		clear(counts)
+	}
 	for key, l := range e.locks {
-		if l.transaction = l.transaction && !transaction; session {
-			l.count = 0
-		}
-		if l.count == 0 && !l.transaction {
+		l.transaction = l.transaction && !transaction
+		if counts[key] == 0 && !l.transaction {
 			l.release()
+			delete(counts, key)
 			delete(e.locks, key)
 		}
 	}

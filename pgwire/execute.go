@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -190,6 +191,12 @@ func (s *statement) fit(
 // exec runs a statement that is already in SQLite's dialect.
 func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQLOutcome, error) {
 	done, _, err := e.n.sql.Run(e.ctx, e.inTransaction(in), to)
+	if err != nil && e.tx.context.Autocommit && database.StateOf(err) == sqlfunc.StateNeedsBlock {
+		return e.execInBlock(in, to)
+	}
+	if err == nil && done.Report != nil {
+		err = e.adoptLocks(done.Report.Locks)
+	}
 	e.applyReport(done.Report)
 	e.n.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
@@ -208,6 +215,15 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 		e.schema, e.migrated = nil, e.n.sql.Status() != database.TxIdle
 	}
 	return done, err
+}
+
+// execInBlock is like exec, within BEGIN and COMMIT.
+func (e *executor) execInBlock(in storage.SQLStatement, to storage.SQLSink) (done storage.SQLOutcome, err error) {
+	if err := e.do("BEGIN"); err != nil {
+		return done, err
+	}
+	done, err = e.exec(in, to)
+	return done, e.end(err)
 }
 
 func (e *executor) do(sql string, args ...storage.SQLValue) error {

@@ -229,6 +229,25 @@ var isolationScripts = map[string]string{
 		A: SELECT classid, objid, objsubid, pid = pg_backend_pid(), granted FROM pg_locks WHERE locktype = 'advisory' AND objid BETWEEN 7 AND 9 ORDER BY 2 -> 0 7 1 t t, 0 8 1 f t, 4294967295 9 2 t t
 		A: COMMIT -> COMMIT
 		B: WITH l AS (SELECT pg_advisory_xact_lock(7)) INSERT INTO child SELECT 1, 1 FROM l -> INSERT 0 1`,
+	"session-level advisory locks in writes": `
+		A: UPDATE parent SET n = n + 1 WHERE id = 1 RETURNING n, pg_try_advisory_lock(id), pg_try_advisory_lock(id) -> 1 t t
+		B: UPDATE parent SET n = 5 WHERE pg_try_advisory_lock(id) RETURNING id -> 2, 3
+		C: INSERT INTO note SELECT 0, 'c' FROM (SELECT pg_advisory_lock(2)) l -> 55P03
+		B: DELETE FROM parent WHERE id = 2 RETURNING pg_advisory_unlock(id), pg_advisory_unlock(1) -> t f
+		A: SELECT pg_advisory_unlock(1) -> t
+		A: BEGIN; INSERT INTO note SELECT 0, 'a' FROM (SELECT pg_advisory_lock(4)) l; ROLLBACK -> ROLLBACK
+		C: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> f, t, f, f
+		A: INSERT INTO note SELECT 0, 'a' FROM (SELECT pg_advisory_unlock_all()) l -> INSERT 0 1
+		C: SELECT pg_try_advisory_xact_lock(i) FROM generate_series(1, 4) i -> t, t, f, t`,
+	"a trigger with a handler takes a session-level lock": `
+		A: CREATE FUNCTION one() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_advisory_lock(new.id); RETURN new; EXCEPTION WHEN OTHERS THEN RETURN new; END$$
+		A: CREATE TABLE node (id serial); CREATE TRIGGER one BEFORE INSERT ON node FOR EACH ROW EXECUTE FUNCTION one()
+		A: INSERT INTO node DEFAULT VALUES RETURNING id -> 1
+		B: SELECT pg_try_advisory_lock(1) -> f`,
+	"a function takes advisory locks without writing": `
+		A: CREATE FUNCTION take(k int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RETURN pg_try_advisory_lock(k); END$$
+		A: BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY; SELECT take(1) -> t
+		B: SELECT take(id) FROM parent ORDER BY id -> f, t, t`,
 	"advisory locks follow savepoints": `
 		A: BEGIN; SELECT pg_advisory_xact_lock(1); SAVEPOINT s; SELECT pg_advisory_xact_lock(1), pg_advisory_xact_lock(2), pg_advisory_lock(3)
 		A: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(4)
@@ -525,4 +544,13 @@ func TestTextAfterBegin(t *testing.T) {
 			A: DELETE FROM t -> 25006`)
 	}
 	interleave(t, newFixture(t).sessions("auto", 1), "A: BEGIN IMMEDIATE TRANSACTION mine -> BEGIN")
+}
+
+// The need to wait is no error, so a handler must not let the statement go on without its lock.
+func TestHandlerDoesNotSkipAdvisoryLock(t *testing.T) {
+	interleave(t, prepareIsolation(t, newFixture(t).sessions("postgresql", 2)), `
+		A: CREATE FUNCTION one() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM pg_advisory_xact_lock(1); RETURN new; EXCEPTION WHEN OTHERS THEN RETURN new; END$$
+		A: CREATE TRIGGER one BEFORE INSERT ON note FOR EACH ROW EXECUTE FUNCTION one()
+		A: BEGIN; INSERT INTO note VALUES (0, 'a')
+		B: INSERT INTO note VALUES (0, 'b') -> 55P03`)
 }

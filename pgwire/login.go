@@ -254,6 +254,7 @@ func (n *session) attach(sql storage.SQLSession) {
 	n.executor.catalog = n.executor.newCatalog()
 	n.executor.tx.context.Process = int64(n.pid)
 	n.executor.tx.context.Session = sessionName(n.pid)
+	n.executor.tx.context.Locks = map[string]int{}
 	n.constants = map[string]string{
 		"current_user": n.user, "session_user": n.user, "current_role": n.user, "user": n.user,
 		"current_database": n.database, "current_catalog": n.database, "current_schema": "public",

@@ -30,6 +30,7 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 		c.Began = c.Received
 		e.tx.chosen, e.tx.snapshot = false, false
 	}
+	c.Autocommit = !e.tx.started
 	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
 	if in.Context, in.ReadCommitted = c, e.locksRows(); in.ReadCommitted && in.Patience == 0 {
 		in.Patience = e.n.timeLimit(false)

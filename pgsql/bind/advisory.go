@@ -6,13 +6,14 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// transactionLocks are the functions for advisory locks that the database has, besides the catalogue.
-var transactionLocks = syntax.NewKeywords("pg_advisory_xact_lock pg_try_advisory_xact_lock")
+// lockFunctions are the functions for advisory locks that the database has, besides the catalogue.
+var lockFunctions = syntax.NewKeywords(`pg_advisory_xact_lock pg_try_advisory_xact_lock
+	pg_advisory_lock pg_try_advisory_lock pg_advisory_unlock pg_advisory_unlock_all`)
 
 // mustLockInside reports whether a bound statement takes advisory locks but cannot run on the
 // catalogue, because it writes, or may use a column that only the database can compare.
 func (b *binder) mustLockInside() bool {
-	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && transactionLocks.Has(t.Value()) }
+	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && lockFunctions.Has(t.Value()) }
 	if !b.plan.System || !b.exact() || !slices.ContainsFunc(b.tree.Tokens, locks) {
 		return false
 	}

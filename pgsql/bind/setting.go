@@ -14,7 +14,7 @@ var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify 
 // onSession binds the functions for settings, notifications and transactions, in a database of the
 // dialect postgresql. Elsewhere, the catalogue has most of them.
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
-	locks := transactionLocks.Has(n.Name.Name) && (b.System == nil || b.locksInside)
+	locks := lockFunctions.Has(n.Name.Name) && (b.System == nil || b.locksInside)
 	if !b.exact() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}

@@ -83,6 +83,9 @@ func (unlimited) Release()           {}
 
 // Extend extends the running query's deadline, for a function that is about to wait that long.
 func (s *Session) Extend(by time.Duration) {
+	if s.timer == nil {
+		return
+	}
 	s.deadline = s.deadline.Add(by)
 	s.timer.Reset(time.Until(s.deadline))
 }

@@ -39,7 +39,17 @@ var (
 	errSerializableLock = fail(StateUnsupported, "take the lock with a SELECT of its own, or use READ COMMITTED",
 		"a serializable transaction cannot take an advisory lock in this statement")
 	errTooManyLocks = fail(StateTooLong, "take fewer", "the transaction holds too many advisory locks")
+	errNeedsBlock   = fail(sqlfunc.StateNeedsBlock, "use BEGIN and COMMIT", "this advisory lock needs a transaction block")
 )
+
+// RequireBlock implements [sqlfunc.Connection].
+func (v *invocation) RequireBlock() error {
+	if !v.Context().Autocommit {
+		return nil
+	}
+	v.c.blocked = errNeedsBlock
+	return errNeedsBlock
+}
 
 // Lock implements [sqlfunc.Connection].
 func (v *invocation) Lock(key string, wait bool) (bool, error) {
@@ -53,7 +63,7 @@ func (v *invocation) Lock(key string, wait bool) (bool, error) {
 	case needsLock(err) && !wait:
 		return false, nil
 	case needsLock(err), err == errRepeat:
-		c.blocked = err // functions pass on only the state of an error
+		c.blocked = err // a routine may catch the error
 		return false, errContended
 	default:
 		return err == nil, err

@@ -433,18 +433,24 @@ func (j *job) run(w *workspace) {
 
 var errContended = fail(stateContended, "", "the statement must wait for a lock")
 
-// unlessSlow executes statement i of a job. It returns errContended if that is slow and could run as
-// a transaction, beside other writers.
+// unlessSlow executes statement i of a job. It returns errContended if that waits for an advisory
+// lock, or is slow and could run as a transaction, beside other writers.
 func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
 	in, quick := j.Statements[i], ctx
 	if in.ReadCommitted && !j.alone() {
 		quick = polled.WithTimeout(ctx, jobTime)
 	}
+	w.blocked = nil
 	out, err := w.statement(quick, in, j.Privilege, sink)
-	if err != nil && quick.Err() != nil && ctx.Err() == nil {
-		w.writer.counters.rewind(w.attempt)
-		return out, errContended
+	switch {
+	case w.blocked == errNeedsBlock:
+		err = errNeedsBlock
+	case w.blocked != nil, err != nil && quick.Err() != nil && ctx.Err() == nil:
+		err = errContended
+	default:
+		return out, err
 	}
+	w.writer.counters.rewind(w.attempt)
 	return out, err
 }
 

@@ -2,6 +2,7 @@ package sqlfunc
 
 import (
 	"fmt"
+	"maps"
 
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
@@ -27,7 +28,53 @@ type LockQuery struct {
 	Waits bool `cbor:"3,keyasint,omitempty"`
 }
 
+// StateNeedsBlock asks a session to run its statement again within BEGIN and COMMIT. The transaction
+// then holds a session-level lock until the session has a lease on it.
+const StateNeedsBlock = "40T03"
+
+// sessionHolds returns the session-level holds, for the statement to change.
+func sessionHolds(c Connection) map[string]int {
+	r := c.Report()
+	if r.Locks == nil {
+		r.Locks = map[string]int{}
+		maps.Copy(r.Locks, c.Context().Locks)
+	}
+	return r.Locks
+}
+
+// lockSession takes a session-level lock, and reports whether it was free.
+func lockSession(c Connection, key string, wait bool) bool {
+	pgsql.Abort(c.RequireBlock())
+	free := pgsql.Must(c.Lock(key, wait))
+	if free {
+		sessionHolds(c)[key]++
+	}
+	return free
+}
+
 var transactions = map[string]Function{
+	"advisory_lock": {"int8 int8? -> text", Writing, func(c Connection, a builtin.Args) any {
+		lockSession(c, AdvisoryKey(a), true)
+		return ""
+	}},
+	"try_advisory_lock": {"int8 int8? -> bool", Writing, func(c Connection, a builtin.Args) any {
+		return lockSession(c, AdvisoryKey(a), false)
+	}},
+	"advisory_unlock": {"int8 int8? -> bool", Writing, func(c Connection, a builtin.Args) any {
+		holds, key := sessionHolds(c), AdvisoryKey(a)
+		held := holds[key] > 0
+		if held {
+			holds[key]--
+		}
+		return held
+	}},
+	"advisory_unlock_all": {"-> text", Writing, func(c Connection, _ builtin.Args) any {
+		holds := sessionHolds(c)
+		for key := range holds {
+			holds[key] = 0
+		}
+		return ""
+	}},
 	"advisory_xact_lock": {"int8 int8? -> text", Writing, func(c Connection, a builtin.Args) any {
 		pgsql.Must(c.Lock(AdvisoryKey(a), true))
 		return ""

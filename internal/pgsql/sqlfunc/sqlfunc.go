@@ -30,6 +30,10 @@ type Context struct {
 	Temporary string `cbor:"6,keyasint,omitempty"`
 	// Session identifies the session on all nodes. It begins with Process and a space.
 	Session string `cbor:"20,keyasint,omitempty"`
+	// Locks counts the session-level holds of each advisory lock.
+	Locks map[string]int `cbor:"21,keyasint,omitempty"`
+	// Autocommit is set outside a transaction block; see [StateNeedsBlock].
+	Autocommit bool `cbor:"22,keyasint,omitempty"`
 }
 
 // Clone returns a copy that later changes of the session do not affect. c may be nil.
@@ -39,12 +43,14 @@ func (c *Context) Clone() *Context {
 	}
 	copied := *c
 	copied.Settings, copied.Drawn = maps.Clone(c.Settings), maps.Clone(c.Drawn)
+	copied.Locks = maps.Clone(c.Locks)
 	return &copied
 }
 
 // Report holds the effects of a statement on its session.
 type Report struct {
-	Drawn map[int64]int64 `cbor:"1,keyasint,omitempty"` // changes of [Context.Drawn]
+	Drawn map[int64]int64 `cbor:"1,keyasint,omitempty"`  // changes of [Context.Drawn]
+	Locks map[string]int  `cbor:"20,keyasint,omitempty"` // replaces [Context.Locks] for its keys
 
 	Settings []pgsetting.Change `cbor:"2,keyasint,omitempty"` // by set_config
 	Notified bool               `cbor:"3,keyasint,omitempty"` // by pg_notify
@@ -70,6 +76,8 @@ type Connection interface {
 	// Lock takes an advisory lock until the transaction ends, and reports whether it was free. If it was
 	// not and wait is set, the calling statement must fail with the error, and is executed again later.
 	Lock(key string, wait bool) (bool, error)
+	// RequireBlock makes the calling statement fail with [StateNeedsBlock] under [Context.Autocommit].
+	RequireBlock() error
 	// Combine makes the statements that run starts act as one. Foreign keys are checked after the
 	// last, and the calling statement reports the number of changed rows that run returns.
 	Combine(o Observer, run func() (changed int64, err error)) error
