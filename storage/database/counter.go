@@ -106,6 +106,9 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 	if wr == nil {
 		return v.c.Query(updateCounter, nil, c.Last, c.Called, id)
 	}
+	if t := v.c.tx; t != nil && t.failure() != nil { // the counters may be forgotten, and its snapshot old
+		return t.failure()
+	}
 	if wr.counters.all[id] == nil {
 		stored, err := v.Counter(id)
 		if err != nil {

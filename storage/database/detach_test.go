@@ -286,3 +286,23 @@ func TestSlowFirstStatementKeepsItsLease(t *testing.T) {
 		f.expect("[[2]]", far, "BEGIN", "UPDATE t SET n = pg_lastval()", "COMMIT", "SELECT sum(n) FROM t")
 	})
 }
+
+// A statement that is still running when the writer is reset must not set a sequence back to its snapshot.
+func TestLostStatementLeavesSequences(t *testing.T) {
+	const next = "pg_nextval('s', 1, 1, 1, 9999999, 0)"
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, "CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
+		sqlfunc.CounterTable+" VALUES (1, 1, 0)")
+	onCall(t, func() bool {
+		tx := f.writer.resident
+		tx.detach()
+		tx.stepAside()
+		f.expect("[[2]]", b, "SELECT "+next, "SELECT "+next)
+		f.closeIdle()
+		f.writer.tidy()
+		return true
+	})
+	f.expect("40001", a, "BEGIN", "SELECT pg_lastval(), "+next)
+	f.expect("[[3]]", b, "SELECT "+next)
+}

@@ -58,6 +58,9 @@ const (
 	sliceTime = 20 * time.Millisecond
 )
 
+var errUnknownTransaction = fail(StateConflict, "begin the transaction again",
+	"the transaction was rolled back, because the leader has changed or has not heard from this node for %v", leaseTime)
+
 // find returns the transaction of a step, and begins it for the first.
 func (wr *writer) find(s *step) (*sharedTx, error) {
 	wr.mu.Lock()
@@ -65,7 +68,7 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 	t := wr.open[s.Transaction]
 	switch {
 	case t == nil && !s.First:
-		return nil, errWriterLost
+		return nil, errUnknownTransaction
 	case t == nil && len(wr.open) >= maxShared:
 		return nil, fail("53300", "try again later", "too many transactions are open")
 	case t == nil:

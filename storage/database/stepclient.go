@@ -99,7 +99,8 @@ func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, a
 		if ctx.Err() != nil {
 			return r, true, canceled(ctx)
 		}
-		return r, true, errWriterLost
+		return r, true, fail(StateConflict, "begin the transaction again",
+			"the transaction was rolled back, because this node has lost the leader: %v", err)
 	case len(answers) != 1 || answers[0].Step == nil:
 		return r, true, errWriterLost
 	case answers[0].Err != nil:
