@@ -22,6 +22,7 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	first := n.pending == ""
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
 	sql, n.pending = n.pending+sql, ""
+	verb := syntax.Verb(sql)
 	_, rest, open := syntax.Cut(sql)
 	switch open = open && !n.exact(); {
 	case open && stray:
@@ -33,16 +34,16 @@ func (n *session) simple(ctx context.Context, sql string) error {
 		}
 		n.pending = sql + "\n"
 		fallthrough
-	case syntax.Verb(sql) == "":
+	case verb == "":
 		n.send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	case n.exact() || syntax.Verb(rest) == "" || n.sql.Status() != 'I' || !oneTransaction(sql):
-		return n.script(ctx, sql)
+		return n.script(ctx, sql, verb)
 	}
 	if err := n.in(ctx).do("BEGIN"); err != nil {
 		return err
 	}
-	err := n.script(ctx, sql)
+	err := n.script(ctx, sql, verb)
 	return n.in(ctx).end(err)
 }
 
@@ -58,12 +59,14 @@ func oneTransaction(sql string) bool {
 	return true
 }
 
-// script runs the statements of a Query.
-func (n *session) script(ctx context.Context, sql string) error {
-	for at := 0; syntax.Verb(sql[at:]) != ""; {
+// script runs the statements of a Query, given the verb of the first.
+func (n *session) script(ctx context.Context, sql, verb string) error {
+	for at := 0; verb != ""; {
 		first, rest, _ := syntax.Cut(sql[at:])
-		s := newStatement(first)
-		if n.settle(); syntax.Verb(rest) != "" && n.mayBegin(s) {
+		s := &statement{text: first, verb: verb}
+		verb = syntax.Verb(rest)
+		n.settle()
+		if verb != "" && n.mayBegin(s) {
 			if err := n.beginImplicit(ctx); err != nil {
 				return err
 			}

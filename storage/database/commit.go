@@ -217,7 +217,7 @@ func (d *Database) collect(first *job) []*job {
 
 // alone reports whether the job cannot share a transaction.
 func (j *job) alone() bool {
-	return len(j.Statements) == 1 && verbOf(j.Statements[0].SQL) == "VACUUM"
+	return len(j.Statements) == 1 && j.Statements[0].verb() == "VACUUM"
 }
 
 // finish passes the result to the waiting caller.
@@ -523,7 +523,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if err := st.fill(in, may); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
-	w.authorizer.vacuum = verbOf(in.SQL) == "VACUUM"
+	w.authorizer.vacuum = in.verb() == "VACUUM"
 	var most int64 // the sink limits the rows of a write
 	if w.tx != nil && st.info.ReadOnly {
 		most = w.d.engine.Limits.ResultBytes

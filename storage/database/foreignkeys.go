@@ -48,13 +48,13 @@ var (
 // transaction. If so, it blanks their BEGIN and COMMIT, which that transaction replaces.
 func PrepareRebuild(statements []Statement) bool {
 	if !slices.ContainsFunc(statements, func(in Statement) bool {
-		return verbOf(in.SQL) == "PRAGMA" && turnsKeysOff.MatchString(in.SQL)
+		return in.verb() == "PRAGMA" && turnsKeysOff.MatchString(in.SQL)
 	}) {
 		return false
 	}
 	for i, in := range statements {
 		_, rest, _ := strings.Cut(in.SQL, ";")
-		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, verbOf(in.SQL)) && verbOf(rest) == "" {
+		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, in.verb()) && verbOf(rest) == "" {
 			statements[i].SQL = ""
 		}
 	}
@@ -82,8 +82,8 @@ func (w *workspace) resetKeys() error {
 }
 
 // suspendsFor reports whether a statement runs without foreign keys.
-func (k foreignKeys) suspendsFor(sql string) bool {
-	return k.mode == keysOff || k.mode == keysResumed && verbOf(sql) == "DROP"
+func (k foreignKeys) suspendsFor(in Statement) bool {
+	return k.mode == keysOff || k.mode == keysResumed && in.verb() == "DROP"
 }
 
 // execute runs a client's statement.

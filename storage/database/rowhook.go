@@ -209,7 +209,7 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {
 		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
-		appends := verbOf(in.SQL) == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
+		appends := in.verb() == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
 		if st.Before, err = w.rows.Schema(appends); err != nil {
 			return nil, err
 		}
@@ -226,14 +226,14 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 			st.Reads = append(st.Reads, e.Table)
 		}
 		w.authorizer.reads = nil
-		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || verbOf(in.SQL) == "PRAGMA"
+		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || in.verb() == "PRAGMA"
 		return st
 	}, nil
 }
 
 // redefines reports whether the statement is known to change the schema or the connection.
 func (in Statement) redefines() bool {
-	switch verbOf(in.SQL) {
+	switch in.verb() {
 	case "CREATE", "ALTER", "DROP", "PRAGMA":
 		return true
 	}

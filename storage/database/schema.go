@@ -79,7 +79,7 @@ func (c *conn) checkSchema(version *int64) error {
 // ready configures the workspace for a statement, and returns a function that undoes that.
 func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) {
 	if err := w.checkSchema(in.Schema); err != nil || !in.Rebuild {
-		w.suspendKeys(w.keys.suspendsFor(in.SQL))
+		w.suspendKeys(w.keys.suspendsFor(in))
 		return func() {}, err
 	}
 	if may < PrivilegeOwn {

@@ -267,7 +267,9 @@ func (s *Session) borrow(ctx context.Context, f func(*conn) error) error {
 func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if in.Viewer = s.Viewer.In(ctx); s.tx != nil {
+	in.Viewer = s.Viewer.In(ctx)
+	in.knownVerb = verbOf(in.SQL)
+	if s.tx != nil {
 		return s.runInside(ctx, in, sink)
 	}
 	admit := s.admit
@@ -580,10 +582,10 @@ func (s *Session) abort(err error) {
 // runAborted handles a statement in a failed transaction.
 func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error) {
 	t := s.tx
-	word := verbOf(in.SQL)
+	word := in.verb()
 	out.Text = in.SQL
 	_, following := cutStatement(in.SQL)
-	switch partial := word == "ROLLBACK" && endingOf(in.SQL) == ""; {
+	switch partial := word == "ROLLBACK" && in.ending() == ""; {
 	case partial && t.ended == nil:
 		t.failed = false
 		return s.runInside(context.Background(), in, &Rows{})

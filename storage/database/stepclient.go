@@ -194,7 +194,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, rest string, err error,
 ) {
 	t := s.tx
-	if how := endingOf(in.SQL); how != "" {
+	if how := in.ending(); how != "" {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
 	if t.shared == nil && in.Snapshot && s.Before != nil {
@@ -224,13 +224,13 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 // migrates reports whether the statement is an owner's write that was translated for one version of
 // the schema. No reader then needs to load that version to find out that it writes.
 func (in Statement) migrates(may Privilege) bool {
-	word := verbOf(in.SQL)
+	word := in.verb()
 	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.
 func (in Statement) readsLocally() bool {
-	switch verbOf(in.SQL) {
+	switch in.verb() {
 	case "BEGIN", "INSERT", "UPDATE", "DELETE":
 		return !in.ReadCommitted
 	}
@@ -243,7 +243,7 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 	out Outcome, done bool, err error,
 ) {
 	t := s.tx
-	if how := endingOf(in.SQL); how != "" && t.shared != nil {
+	if how := in.ending(); how != "" && t.shared != nil {
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, true, s.finish(ctx, how)
 	}
 	if !in.Appends || s.lost > 0 || t.unlock != nil || len(t.rerun.statements) >= rerunStatements/2 ||

@@ -7,6 +7,14 @@ import (
 
 // This file classifies statements by their first words, without preparing them.
 
+// verb returns the first word of the statement in upper case.
+func (in Statement) verb() string {
+	if in.knownVerb != "" {
+		return in.knownVerb
+	}
+	return verbOf(in.SQL)
+}
+
 // verbOf returns the first word of a statement in upper case, skipping comments.
 func verbOf(sql string) string {
 	for {
@@ -38,14 +46,14 @@ func cutStatement(sql string) (first, following string) {
 	return first, following
 }
 
-// endingOf returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
+// ending returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
 // otherwise "".
-func endingOf(sql string) string {
-	switch verbOf(sql) {
+func (in Statement) ending() string {
+	switch in.verb() {
 	case "COMMIT", "END":
 		return "COMMIT"
 	case "ROLLBACK":
-		if first, _ := cutStatement(sql); !wordTo.MatchString(first) {
+		if first, _ := cutStatement(in.SQL); !wordTo.MatchString(first) {
 			return "ROLLBACK"
 		}
 	}

@@ -12,7 +12,7 @@ func TestEnding(t *testing.T) {
 		"/* COMMIT */ SELECT 'COMMIT'": "",
 		"COMMITTED":                    "",
 	} {
-		if got := endingOf(sql); got != want {
+		if got := (Statement{SQL: sql}).ending(); got != want {
 			t.Errorf("%q: got %q, want %q", sql, got, want)
 		}
 	}
