@@ -225,10 +225,14 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 	theirs := temporaryPostgreSQL(t)
 	for _, server := range []string{ours, theirs} {
 		pgbench(t, server, "CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text)", "-t1")
-		if out, err := need.Command(t, "pgbench", "-i", "-s10", server).CombinedOutput(); err != nil {
-			t.Fatalf("pgbench -i: %v\n%s", err, out)
-		}
 	}
+	inTurns(t, "pgbench -i, rows a second", ours, theirs, func(server string) float64 {
+		return timesASecond(1_000_000, func() {
+			if out, err := need.Command(t, "pgbench", "-i", "-s10", server).CombinedOutput(); err != nil {
+				t.Fatalf("pgbench -i: %v\n%s", err, out)
+			}
+		})
+	})
 	for _, load := range [][2]string{{"INSERT … RETURNING", ormTransaction}, {"TPC-B", ""}} {
 		for _, clients := range []string{"-c1", "-c16"} {
 			inTurns(t, fmt.Sprintf("pgbench: %s, %s, a second", load[0], clients), ours, theirs,

@@ -74,6 +74,7 @@ func mixedCluster(t *testing.T, old string) {
 			r.Close()
 			n.MustSQL("REPLACE INTO t VALUES ('" + name + "')")
 		}
+		mixedTransactions(c, fmt.Sprint("round", round))
 		c.Settle()
 	}
 	for i, n := range c.Nodes {

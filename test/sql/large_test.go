@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/testkit/need"
 	"trivet/node/config"
 	"trivet/test/internal/harness"
 )
@@ -73,36 +74,47 @@ func (s session) copyEvents(rows int) error {
 
 const createEvents = "CREATE TABLE event (id int NOT NULL, n int, body text)"
 
-// longestDelivery sends mail until stop is called, which returns the longest time that one took.
-func longestDelivery(c *harness.Cluster) (stop func() time.Duration) {
-	ctx, cancel := context.WithCancel(c.T.Context())
+// repeat calls f again and again until stop is called, which returns the number of calls and the
+// duration of the longest.
+func repeat(f func(ctx context.Context, i int)) (stop func() (int, time.Duration)) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var calls int
 	var longest time.Duration
-	var sender sync.WaitGroup
-	sender.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			began, mail := time.Now(), harness.NewMail(uint64(i), 2000, "ann@"+harness.Domain)
-			for c.Offer(mail, i) != nil && ctx.Err() == nil {
-				time.Sleep(harness.Backoff(began))
-			}
+	var caller sync.WaitGroup
+	caller.Go(func() {
+		for ; ctx.Err() == nil; calls++ {
+			began := time.Now()
+			f(ctx, calls)
 			longest = max(longest, time.Since(began))
-			time.Sleep(100 * time.Millisecond) // bounds the load
+			time.Sleep(200 * time.Millisecond) // bounds the load
 		}
 	})
-	return func() time.Duration {
+	return func() (int, time.Duration) {
 		cancel()
-		sender.Wait()
-		return longest
+		caller.Wait()
+		return calls, longest
 	}
 }
 
-// TestLargeTransactions loads a table of TRIVET_SQL_MB through a follower as pg_restore does, and
-// rewrites it, while mail arrives. `make sqlbig` uses 2 GB.
+// dumpEvents has PostgreSQL dump a table with rows of 1,000 bytes, and returns the file.
+func dumpEvents(t *testing.T, rows int) string {
+	file := filepath.Join(t.TempDir(), "dump")
+	fill := fmt.Sprintf(`%s; INSERT INTO event SELECT i, 0, repeat(encode(sha512(int4send(i)), 'hex'), 8)::char(990)
+		FROM generate_series(1, %d) i; ALTER TABLE event ADD PRIMARY KEY (id)`, createEvents, rows)
+	if err := harness.Run(t, "pg_virtualenv", "-t", "sh", "-c", `psql -c "$0" && pg_dump -Fc -Z0 -f "$1"`, fill, file); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// TestLargeTransactions restores a dump of TRIVET_SQL_MB through a follower and rewrites its table,
+// beside mail, another writer, a continuous backup and a node that joins. `make sqlbig` uses 2 GB.
 func TestLargeTransactions(t *testing.T) {
 	t.Parallel()
-	rows := 1000 * harness.Number(t, "TRIVET_SQL_MB", 70)
+	need.Program(t, "pg_virtualenv")
+	rows := 1000 * harness.Number(t, "TRIVET_SQL_MB", 20)
+	dump, backups := dumpEvents(t, rows), t.TempDir()
 	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}}, "ann")
-	createDatabaseIn(c, "postgresql", "big")
-	leader := c.Leader()
 	defer func() {
 		for i, n := range c.Nodes {
 			if t.Failed() {
@@ -110,28 +122,46 @@ func TestLargeTransactions(t *testing.T) {
 			}
 		}
 	}()
-	s := openSession(c.Nodes[(slices.Index(c.Nodes, leader)+1)%3], "big")
-	s.value(createEvents)
-	stop, began := longestDelivery(c), time.Now()
-	defer stop()
-	if err := s.copyEvents(rows); err != nil {
-		t.Fatal(err)
+	createDatabaseIn(c, "postgresql", "big")
+	leader := harness.Office{Node: c.Leader()}
+	follower := c.Nodes[(slices.Index(c.Nodes, leader.Node)+1)%3]
+	leader.Run("backup schedule " + backups + " --continuous")
+	leader.Until("backup schedule", `"from"`)
+	stopMail := repeat(func(ctx context.Context, i int) {
+		began, mail := time.Now(), harness.NewMail(uint64(i), 2000, "ann@"+harness.Domain)
+		for c.Offer(mail, i) != nil && ctx.Err() == nil {
+			time.Sleep(harness.Backoff(began))
+		}
+	})
+	defer stopMail()
+
+	began := time.Now()
+	restore := need.Command(t, "pg_restore", "--exit-on-error", "--no-owner", "-U", "admin@"+harness.Domain,
+		"-d", "postgres://"+follower.Listen["sql"]+"/big?sslmode=disable", dump)
+	restore.Env = append(restore.Environ(), "PGPASSWORD="+harness.Password)
+	s, other := openSession(follower, "big"), openSession(follower, "big")
+	if out, err := restore.CombinedOutput(); err != nil {
+		t.Fatalf("pg_restore: %v\n%s", err, out)
 	}
-	t.Logf("%v: COPY", time.Since(began))
-	for _, sql := range []string{
-		"ALTER TABLE ONLY event ADD CONSTRAINT event_pkey PRIMARY KEY (id)",
-		"UPDATE event SET n = n + 1",
-		"CREATE INDEX event_body ON event (substr(body, 1, 150))",
-	} {
+	t.Logf("%v: pg_restore", time.Since(began))
+	other.value("CREATE TABLE beat (n int)")
+	stopWriter := repeat(func(context.Context, int) { other.value("INSERT INTO beat VALUES (1)") })
+	defer stopWriter()
+	for _, sql := range []string{"UPDATE event SET n = n + 1", "CREATE INDEX event_body ON event (substr(body, 1, 150))"} {
 		began = time.Now()
 		s.value(sql)
 		t.Logf("%v: %s", time.Since(began), sql)
 	}
-	t.Logf("the slowest message took %v", stop())
+	beats, slowestWrite := stopWriter()
+	_, slowestMail := stopMail()
+	t.Logf("the slowest other write took %v, the slowest message %v", slowestWrite, slowestMail)
+
+	const sums = "SELECT sum(n) || ' and ' || (SELECT count(*) FROM beat) FROM event"
+	want := fmt.Sprint(rows, " and ", beats)
 	c.Add()
 	c.Settle()
 	for i, n := range c.Nodes {
-		openSession(n, "big").want("SELECT sum(n) FROM event", rows)
+		openSession(n, "big").want(sums, want)
 		peak := n.PeakMemory() >> 20
 		t.Logf("node %d: %d MiB of memory, %d MiB of disk", i, peak, harness.DiskUse(n.Data)>>20)
 		if peak > 512 {
@@ -139,6 +169,21 @@ func TestLargeTransactions(t *testing.T) {
 		}
 	}
 	c.Agree()
+	harness.WantAll(t, restoreLatest(c, backups).Outcome("sql", "-d", "big", "-c", sums), want)
+}
+
+// restoreLatest replaces a cluster by a node that is restored from its continuous backup.
+func restoreLatest(c *harness.Cluster, backups string) *harness.Node {
+	at := harness.Office{Node: c.Leader()}.ShippedSecond()
+	for _, n := range c.Nodes {
+		n.Kill()
+		harness.Office{Node: n}.Must(os.RemoveAll(n.Data))
+	}
+	n := &harness.Node{T: c.T, Data: filepath.Join(c.T.TempDir(), "data"), Listen: harness.UsualListeners(c.T)}
+	n.Command("", "restore", backups, "--at", at.Format(time.RFC3339), "--listen", n.ListenFlag())
+	n.Start()
+	c.T.Cleanup(n.Stop)
+	return n
 }
 
 // A large transaction that is killed while its parts are replicated leaves all rows or none.

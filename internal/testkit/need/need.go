@@ -44,6 +44,7 @@ var debianPackages = map[string]string{
 	"script":                "bsdutils",
 	"smtp-sink":             "postfix",
 	"tc":                    "iproute2",
+	"pg_restore":            "postgresql-client",
 	"pg_dump":               "postgresql-client",
 	"dbus-run-session":      "dbus-daemon",
 	"systemd-analyze":       "systemd",
