@@ -141,7 +141,7 @@ func (n *Node) Status() (ClusterStatus, error) {
 func (c *Cluster) Settle() {
 	c.T.Helper()
 	var last string
-	for begun := time.Now(); time.Since(begun) < 2*Patience; time.Sleep(Backoff(begun)) {
+	for begun := time.Now(); time.Since(begun) < 2*patience(); time.Sleep(Backoff(begun)) {
 		if last = c.Unsettled(); last == "" {
 			return
 		}
@@ -182,7 +182,7 @@ func (c *Cluster) Unsettled() string {
 // Leader returns the node that leads.
 func (c *Cluster) Leader() *Node {
 	c.T.Helper()
-	for begun := time.Now(); time.Since(begun) < Patience; time.Sleep(Backoff(begun)) {
+	for begun := time.Now(); time.Since(begun) < patience(); time.Sleep(Backoff(begun)) {
 		for _, n := range c.Nodes {
 			if n.Gone() {
 				continue

@@ -49,6 +49,14 @@ const (
 	Patience = 60 * time.Second
 )
 
+// patience returns the limit of a wait whose length depends on the amount of data.
+func patience() time.Duration {
+	if os.Getenv("TRIVET_LONG") != "" {
+		return 15 * Patience
+	}
+	return Patience
+}
+
 // Number is a setting from the environment.
 func Number(b testing.TB, name string, usual int) int {
 	b.Helper()

@@ -92,7 +92,7 @@ func (n *Node) Command(stdin string, args ...string) []byte {
 
 // Try is Command for a command that may fail.
 func (n *Node) Try(stdin string, args ...string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), patience())
 	defer cancel()
 	cmd := n.Exec(ctx, append(args, "--data", n.Data, "--json")...)
 	cmd.Env = append(os.Environ(), "GOGC=400") // saves a quarter of a short command's time
@@ -217,7 +217,7 @@ func (n *Node) Wait(what string, condition func() bool) {
 	n.T.Helper()
 	// Many conditions start a process: asking ever less often leaves the processor to the node.
 	for begun := time.Now(); !condition(); time.Sleep(Backoff(begun)) {
-		if time.Since(begun) > Patience || n.Gone() && !condition() {
+		if time.Since(begun) > patience() || n.Gone() && !condition() {
 			if n.Gone() {
 				n.T.Logf("its process has ended: %v", n.Process.ProcessState)
 			}
