@@ -362,44 +362,23 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 	return count, cmp.Or(err, left)
 }
 
+// insertAll inserts the rows in data, and returns their number.
 func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error) {
-	columns := rows.columns
-	in := bufio.NewReaderSize(data, 64<<10)
-	next := c.textRows(in)
-	switch {
-	case c.binary:
-		next = binaryRows(in, columns)
-	case c.csv:
-		next = c.csvRows(in)
+	chunks := c.newReader(rows.e.n, rows.columns, data).chunks(rows.most)
+	if rows.most > 1 {
+		chunks = readAhead(chunks)
 	}
-	for line := int64(1); ; line++ {
-		row, err := next()
-		if errors.Is(err, io.EOF) {
-			err = rows.flush()
-			return count - rows.skipped, err
+	for chunk := range chunks {
+		if chunk.err != nil {
+			return count, chunk.err
 		}
+		inserted, err := rows.insert(chunk)
 		if err != nil {
-			return count, fmt.Errorf("row %d: %w", line, err)
-		}
-		if c.header && line == 1 && !c.binary {
-			if err := c.checkHeader(row, columns); err != nil {
-				return 0, err
-			}
-			continue
-		}
-		if len(row) != len(columns) {
-			return count, &storage.SQLError{State: "22P04", Message: fmt.Sprintf("row %d has %d columns, not %d", line, len(row), len(columns))}
-		}
-		for i := 0; !c.binary && err == nil && i < len(row); i++ {
-			row[i], err = rows.e.n.copiedValue(row[i], columns[i].Type)
-		}
-		if err != nil {
-			return count, fmt.Errorf("row %d: %w", line, err)
-		} else if err := rows.add(line, row); err != nil {
 			return count, err
 		}
-		count++
+		count += inserted
 	}
+	return count, nil
 }
 
 // checkHeader compares the first row with the columns, for HEADER MATCH.
@@ -414,8 +393,8 @@ func (c *copying) checkHeader(row []storage.SQLValue, columns []bind.Column) err
 		Message: fmt.Sprintf("the header %.60q does not match the columns", row)}
 }
 
-// textFields cuts a line of the text format at the delimiters that no backslash escapes.
-func textFields(line string, delimiter byte) (fields []string) {
+// appendFields cuts a line of the text format at the delimiters that no backslash escapes.
+func appendFields(fields []string, line string, delimiter byte) []string {
 	start := 0
 	for i := 0; i < len(line); i++ {
 		if line[i] == '\\' {
@@ -430,18 +409,22 @@ func textFields(line string, delimiter byte) (fields []string) {
 // maxCopyLine limits a row of COPY, in bytes.
 const maxCopyLine = 32 << 20
 
+// textRows returns a function that reads a row, which is valid until the next call.
 func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxCopyLine)
+	var fields []string
+	var row []storage.SQLValue
 	return func() ([]storage.SQLValue, error) {
-		if !lines.Scan() || lines.Text() == `\.` {
+		if !lines.Scan() || string(lines.Bytes()) == `\.` {
 			if err := lines.Err(); err != nil {
 				return nil, err
 			}
 			return nil, io.EOF
 		}
-		var row []storage.SQLValue
-		for _, field := range textFields(lines.Text(), c.delimiter) {
+		fields = appendFields(fields[:0], lines.Text(), c.delimiter)
+		row = row[:0]
+		for _, field := range fields {
 			if field == c.null {
 				row = append(row, nil)
 				continue
@@ -450,17 +433,4 @@ func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 		}
 		return row, nil
 	}
-}
-
-// copiedValue converts a field to its column's type. In an untyped column, \x begins a BLOB.
-func (n *session) copiedValue(field storage.SQLValue, t types.Type) (storage.SQLValue, error) {
-	if field == nil {
-		return nil, nil
-	}
-	if !t.Known() {
-		t = types.Declared("BLOB")
-	} else if t.Rigor == types.Strict { // other columns are copied out as stored, in UTC
-		t = t.In(n.zone())
-	}
-	return t.Accept(n.monthFirst(types.String(field), t))
 }

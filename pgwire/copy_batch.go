@@ -10,8 +10,6 @@ import (
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
-	"trivet/pgsql/types"
-	"trivet/storage"
 )
 
 // Limits of the rows that COPY inserts with one statement.
@@ -28,10 +26,7 @@ type batch struct {
 	columns []bind.Column
 	most    int        // rows of a statement
 	full    *statement // for that many
-	values  []storage.SQLValue
-	bytes   int
-	line    int64 // of the last row
-	skipped int64 // rows that triggers have kept out
+	begun   bool       // a statement has run
 }
 
 // newBatch prepares the insertion of rows.
@@ -83,39 +78,31 @@ func (b *batch) insertion(rows int) *statement {
 		") " + overriding + "VALUES " + strings.Join(tuples, ", "))
 }
 
-// add adds the row of a line, and inserts the rows so far if they are enough.
-func (b *batch) add(line int64, row []storage.SQLValue) error {
-	b.values, b.line = append(b.values, row...), line
-	for _, v := range row {
-		b.bytes += types.Type{}.FormatSize(v)
+// insert inserts some rows, and returns how many of them no trigger has kept out.
+func (b *batch) insert(c chunk) (int64, error) {
+	if c.rows == 0 {
+		return 0, nil
 	}
-	if len(b.values) < b.most*len(b.columns) && b.bytes < batchBytes {
-		return nil
+	switch tag, err := b.run(c); {
+	case err != nil && c.rows == 1:
+		return 0, fmt.Errorf("row %d: %w", c.line, err)
+	case err != nil:
+		return 0, fmt.Errorf("rows %d to %d: %w", c.line-int64(c.rows)+1, c.line, err)
+	case b.e.n.exact():
+		return countOf(tag), nil
 	}
-	return b.flush()
+	return int64(c.rows), nil
 }
 
-// flush inserts the rows so far.
-func (b *batch) flush() (err error) {
-	rows, insert := len(b.values)/max(len(b.columns), 1), b.full
-	if rows == 0 {
-		return nil
-	} else if rows < b.most {
-		insert = b.insertion(rows)
-		err = b.e.prepare(insert)
+func (b *batch) run(c chunk) (tag string, err error) {
+	s := b.full
+	if c.rows < b.most {
+		s = b.insertion(c.rows)
+		if err := b.e.prepare(s); err != nil {
+			return "", err
+		}
 	}
-	tag := ""
-	if err == nil {
-		tag, err = b.e.run(insert, b.values, nil)
-		b.full.continues = true
-	}
-	if b.e.n.exact() {
-		b.skipped += int64(rows) - countOf(tag)
-	}
-	if b.values, b.bytes = nil, 0; err == nil {
-		return nil
-	} else if rows == 1 {
-		return fmt.Errorf("row %d: %w", b.line, err)
-	}
-	return fmt.Errorf("rows %d to %d: %w", b.line-int64(rows)+1, b.line, err)
+	s.continues = b.begun
+	b.begun = true
+	return b.e.run(s, c.values, nil)
 }

@@ -157,9 +157,14 @@ func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, ty
 	return v, t.In(n.zone())
 }
 
+// followsDateStyle reports whether DateStyle affects how a type is read.
+func (n *session) followsDateStyle(t types.Type) bool {
+	return n.exact() && (t.IsMoment() || t.Element().IsMoment())
+}
+
 // monthFirst prepares a client's text to be read as a type, as DateStyle says.
 func (n *session) monthFirst(text string, t types.Type) string {
-	if n.exact() && (t.IsMoment() || t.Element().IsMoment()) {
+	if n.followsDateStyle(t) {
 		return pgsetting.MonthFirst(text, n.settings)
 	}
 	return text

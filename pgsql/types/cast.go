@@ -113,7 +113,8 @@ func (t Type) fit(v any) (any, error) {
 
 // Fit adjusts a stored value to the type's size, as far as its rigor requires.
 func (t Type) Fit(v any) (any, error) {
-	switch {
+	switch text, isText := v.(string); {
+	case isText && t.Is(Varchar, Char) && len(text) <= int(t.Size) && !strings.HasSuffix(text, " "):
 	case t.Sized && t.Rigor == Strict:
 		return Assign(v, t, t)
 	case t.Sized && t.Is(Numeric):

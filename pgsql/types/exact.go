@@ -100,6 +100,8 @@ func (t Type) Declaration() string {
 func (t Type) parseExact(text string) (v any, err error) {
 	defer pgsql.Recover(&err)
 	switch {
+	case t.IsInteger():
+		return t.parseNumber(text)
 	case t.IsText(), t.Is(CIText):
 		return text, checkEncoding(text)
 	case t.Is(Numeric):

@@ -343,7 +343,7 @@ again:
 			goto again
 		}
 	}
-	return batch, w.execInternal("COMMIT")
+	return batch, w.commitJobs()
 }
 
 // runTogether executes jobs without savepoints, which would copy every changed page. If one of
@@ -360,7 +360,12 @@ func (w *workspace) runTogether(batch []*job) (done bool, err error) {
 			return len(batch) == 1, w.execInternal("ROLLBACK")
 		}
 	}
-	return true, w.execInternal("COMMIT")
+	return true, w.commitJobs()
+}
+
+// commitJobs commits the transaction of a batch.
+func (w *workspace) commitJobs() error {
+	return w.writer.commitWithCounters(func() error { return w.execInternal("COMMIT") })
 }
 
 // runOne executes a job within a savepoint.

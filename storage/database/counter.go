@@ -144,12 +144,12 @@ func (wr *writer) writeCounters() error {
 	return nil
 }
 
-// commitWithCounters commits the open transaction on the workspace, and spares the changed counters
+// commitWithCounters ends the open transaction by calling commit, and spares the changed counters
 // a commit of their own.
-func (wr *writer) commitWithCounters(ctx context.Context) error {
-	err := clientError(ctx, wr.w.explain(wr.writeCounters()))
+func (wr *writer) commitWithCounters(commit func() error) error {
+	err := clientError(context.Background(), wr.w.explain(wr.writeCounters()))
 	if err == nil {
-		err = wr.w.commit(ctx)
+		err = commit()
 	}
 	if err != nil {
 		wr.counters.each(func(_ int64, c *counter) bool {

@@ -203,8 +203,10 @@ func lockMode(a builtin.Args) writeset.Mode {
 // change describes a statement that is about to run on the writer. Once it has run, done returns
 // the description for package writeset.
 func (w *workspace) change(in Statement, may Privilege) (done func() writeset.Statement, err error) {
-	if err := w.refreshSchema(); err != nil {
-		return nil, err
+	if in.Schema == nil || !w.knows(in.Schema) || in.redefines() { // or else [workspace.ready] checks it
+		if err := w.refreshSchema(); err != nil {
+			return nil, err
+		}
 	}
 	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {

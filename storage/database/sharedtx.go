@@ -380,10 +380,10 @@ func (t *sharedTx) commit(ctx context.Context) (version uint64, _ error) {
 	var committed ticket
 	ctx = context.WithoutCancel(ctx)
 	t.confined = true
-	err := t.inTurn(ctx, Statement{}, func(*workspace) (err error) {
+	err := t.inTurn(ctx, Statement{}, func(w *workspace) (err error) {
 		defer t.end(errWriterLost)
 		if t.set.Open() {
-			if err := t.wr.commitWithCounters(ctx); err != nil {
+			if err := t.wr.commitWithCounters(func() error { return w.commit(ctx) }); err != nil {
 				return err
 			}
 		}

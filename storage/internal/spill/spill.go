@@ -191,15 +191,22 @@ func (f *File) readyDisk() error {
 	return os.Remove(disk.Name())
 }
 
+// smallMap is the size up to which an emptied map is reused. A map never shrinks, and each later loop
+// over it would take as long as when it was full.
+const smallMap = 64
+
 // Truncate shortens the file. What it held beyond size is undefined if it grows again.
 func (f *File) Truncate(size int64) {
 	f.size = min(f.size, size)
-	kept := blocksOf(size)
+	kept, grown := blocksOf(size), len(f.memory) > smallMap
 	for block, data := range f.memory {
 		if block >= kept {
 			spare.Put(data)
 			delete(f.memory, block)
 		}
+	}
+	if grown && kept == 0 {
+		f.memory = map[int]*[BlockSize]byte{}
 	}
 	f.hold(int64(len(f.memory)) * BlockSize)
 	for block := kept; block < len(f.onDisk); block++ {
@@ -236,6 +243,6 @@ func (f *File) Absorb(other *File) {
 	f.size = max(f.size, other.size)
 	f.held += other.held
 	f.hold(int64(len(f.memory)) * BlockSize)
-	clear(other.memory)
+	other.memory = map[int]*[BlockSize]byte{}
 	other.size, other.held = 0, 0
 }

@@ -21,10 +21,17 @@ type Database interface {
 // Conn is a connection whose changes are recorded.
 type Conn struct {
 	db     Database
-	record record // since the last take
-	room   int    // blocks that the record may still take
+	record record      // since the last take
+	room   int         // blocks that the record may still take
+	recent recentBlock // not yet in the record
 	tables map[string]*table
 	stamp  int64 // of the schema that tables describes
+}
+
+// recentBlock collects the changes of neighbouring rows, which saves a lookup for each.
+type recentBlock struct {
+	start row
+	block
 }
 
 // record holds what a statement has changed and locked.
@@ -45,27 +52,39 @@ func NewConn(db Database) *Conn { return &Conn{db: db, room: MaxBlocks} }
 
 // Touch records that a row is about to be inserted, or else updated or deleted.
 func (c *Conn) Touch(table string, id int64, inserted bool) {
-	if !strings.HasPrefix(table, "sqlite_") {
-		c.record.changes++
-		c.note(&c.record.rows, row{table, id}, inserted)
+	if strings.HasPrefix(table, "sqlite_") {
+		return
 	}
+	c.record.changes++
+	first, bit := position(id)
+	if start := (row{table, first}); start != c.recent.start {
+		c.noteRecent()
+		c.recent.start = start
+	}
+	if inserted {
+		c.recent.inserted |= bit &^ c.recent.changed
+	}
+	c.recent.changed |= bit
+}
+
+func (c *Conn) noteRecent() {
+	if c.recent.changed != 0 {
+		c.note(&c.record.rows, c.recent.start, c.recent.block)
+	}
+	c.recent = recentBlock{}
 }
 
 // LockRow records an explicit lock on a row.
 func (c *Conn) LockRow(table string, id int64, mode Mode) {
-	c.note(&c.record.locked[mode], row{table, id}, false)
+	first, bit := position(id)
+	c.note(&c.record.locked[mode], row{table, first}, block{changed: bit})
 }
 
-func (c *Conn) note(in *rowSet, r row, inserted bool) {
-	first, bit := position(r.id)
-	b := block{changed: bit}
-	if inserted {
-		b.inserted = bit
-	}
+func (c *Conn) note(in *rowSet, start row, b block) {
 	if c.room <= 0 {
 		c.record.overflowed = true
-		c.record.rows.add(r.table, 0, block{})
-	} else if in.add(r.table, first, b) {
+		c.record.rows.add(start.table, 0, block{})
+	} else if in.add(start.table, start.id, b) {
 		c.room--
 	}
 }
@@ -78,9 +97,13 @@ func (c *Conn) LockTable(table string) {
 }
 
 // Forget discards what was recorded since the last statement of a [Set].
-func (c *Conn) Forget() { c.take() }
+func (c *Conn) Forget() {
+	c.recent = recentBlock{}
+	c.take()
+}
 
 func (c *Conn) take() record {
+	c.noteRecent()
 	r := c.record
 	c.record, c.room = record{}, MaxBlocks
 	return r
