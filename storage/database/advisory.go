@@ -74,7 +74,7 @@ func (c *conn) lockAdvisory(key, session string) error {
 	if c.set.HoldsAdvisory(key) {
 		return nil
 	}
-	if t := c.tx; t != nil && t.aside && !t.snapshot { // it may lack the commit of the last holder
+	if t := c.tx; t != nil && !t.snapshot && t.behind() { // it may lack the commit of the last holder
 		t.steady = true
 		return errRepeat
 	}

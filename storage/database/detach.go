@@ -143,6 +143,15 @@ func (t *sharedTx) yields(w *workspace) bool {
 	return !t.confined && !t.steady && !w.skipsLocked && !pins && (t.own != nil || t.mayDetach())
 }
 
+// behind reports whether the transaction's workspace may lack a commit.
+func (t *sharedTx) behind() bool {
+	if t.own == nil {
+		return false
+	}
+	rows, outdated := t.set.Missed()
+	return t.aside || rows || outdated
+}
+
 // catchUp readies a detached transaction for a statement. It may make the transaction resident.
 func (t *sharedTx) catchUp(in Statement) error {
 	rows, outdated := t.set.Missed()
@@ -151,7 +160,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 		return nil
 	case t.confined, !t.set.Open():
 		return t.merge()
-	case outdated && in.Continues && !t.overtaken:
+	case outdated && in.Continues && !t.overtaken && !t.steady:
 		return nil
 	case rows && !outdated:
 		if err := t.wr.vacate(t); err != nil {

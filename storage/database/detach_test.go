@@ -306,3 +306,18 @@ func TestLostStatementLeavesSequences(t *testing.T) {
 	f.expect("40001", a, "BEGIN", "SELECT pg_lastval(), "+next)
 	f.expect("[[3]]", b, "SELECT "+next)
 }
+
+// COPY need not see later commits, except for those of a lock's last holder.
+func TestAdvisoryLockShowsLastHolder(t *testing.T) {
+	lower(t, &parkTime, -1)
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, twoRows+"; CREATE TABLE log (n)")
+	f.expect("[]", a, "BEGIN", "INSERT INTO log VALUES (0)")
+	f.expect("[]", b, "CREATE TABLE u (n)", "UPDATE t SET n = 1 WHERE pg_try_advisory_xact_lock(1)")
+	in := Statement{SQL: "INSERT INTO log SELECT n FROM t WHERE pg_try_advisory_xact_lock(1)", ReadCommitted: true, Continues: true}
+	if _, _, err := a.Run(t.Context(), in, &Rows{}); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("[[2]]", a, "COMMIT", "SELECT sum(n) FROM log")
+}
