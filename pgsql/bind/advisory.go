@@ -3,17 +3,14 @@ package bind
 import (
 	"slices"
 
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/syntax"
 )
-
-// lockFunctions are the functions for advisory locks that the database has, besides the catalogue.
-var lockFunctions = syntax.NewKeywords(`pg_advisory_xact_lock pg_try_advisory_xact_lock
-	pg_advisory_lock pg_try_advisory_lock pg_advisory_unlock pg_advisory_unlock_all`)
 
 // mustLockInside reports whether a bound statement takes advisory locks but cannot run on the
 // catalogue, because it writes, or may use a column that only the database can compare.
 func (b *binder) mustLockInside() bool {
-	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && lockFunctions.Has(t.Value()) }
+	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && routine.LockFunctions.Has(t.Value()) }
 	if !b.plan.System || !b.exact() || !slices.ContainsFunc(b.tree.Tokens, locks) {
 		return false
 	}

@@ -210,7 +210,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	if o.Procedure || effects.Session && b.System != nil && isOnlyCall(b.tree, c.Call) {
 		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
 	}
-	if effects.Writes {
+	if effects.Writes || effects.Locks && b.plan.Call != described {
 		function = routine.CallWriting
 	} else if o.Volatility == "IMMUTABLE" {
 		function = routine.CallImmutable

@@ -3,6 +3,7 @@ package bind
 import (
 	"strings"
 
+	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -14,7 +15,7 @@ var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify 
 // onSession binds the functions for settings, notifications and transactions, in a database of the
 // dialect postgresql. Elsewhere, the catalogue has most of them.
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
-	locks := lockFunctions.Has(n.Name.Name) && (b.System == nil || b.locksInside)
+	locks := routine.LockFunctions.Has(n.Name.Name) && (b.System == nil || b.locksInside)
 	if !b.exact() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}

@@ -12,6 +12,7 @@ import (
 // are left at the default VOLATILE although they only read.
 type Effects struct {
 	Writes  bool // it changes the database
+	Locks   bool // it uses advisory locks, which is a write unless the session runs it
 	Session bool // it needs what only a session can do: DDL, settings or the system catalogue
 	Acts    bool // it sends a notice, or calls one of [BuiltinsWithEffects]
 }
@@ -20,6 +21,10 @@ type Effects struct {
 var BuiltinsWithEffects = syntax.NewKeywords(`nextval setval set_config pg_notify pg_sleep
 	pg_advisory_lock pg_advisory_xact_lock pg_try_advisory_lock pg_try_advisory_xact_lock
 	pg_advisory_unlock pg_advisory_unlock_all pg_cancel_backend pg_terminate_backend`)
+
+// LockFunctions lists the functions for advisory locks. Both the database and the catalogue have them.
+var LockFunctions = syntax.NewKeywords(`pg_advisory_xact_lock pg_try_advisory_xact_lock
+	pg_advisory_lock pg_try_advisory_lock pg_advisory_unlock pg_advisory_unlock_all`)
 
 var (
 	writingWords = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
@@ -72,7 +77,9 @@ func (s *Set) addText(text string, volatile bool, e *Effects, seen map[*Routine]
 		e.Acts = e.Acts || BuiltinsWithEffects.Has(word) || word == "raise" && noticeLevels.Has(c.Peek(1).Text)
 		if c.Peek(1).Is("(") {
 			function := sqlfunc.All[strings.TrimPrefix(word, builtin.Prefix)]
-			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing
+			locks := LockFunctions.Has(word)
+			e.Locks = e.Locks || locks
+			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing && !locks
 			for _, called := range s.Named(word) {
 				s.addEffects(called, e, seen)
 			}
