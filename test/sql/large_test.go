@@ -168,7 +168,7 @@ func TestLargeTransactions(t *testing.T) {
 			t.Errorf("node %d needed over 512 MiB", i)
 		}
 	}
-	c.Agree()
+	c.Nodes[3].Verify() // checksums cannot be compared while the backup keeps changing the state
 	harness.WantAll(t, restoreLatest(c, backups).Outcome("sql", "-d", "big", "-c", sums), want)
 }
 
