@@ -22,6 +22,8 @@ type Job struct {
 	Background bool `cbor:"5,keyasint,omitempty"`
 	// Step is set if the job is a part of a transaction on the leader.
 	Step *step `cbor:"6,keyasint,omitempty"`
+	// ID is set when the job is forwarded, so that it can be cancelled. Older releases ignore it.
+	ID uint64 `cbor:"7,keyasint,omitempty"`
 }
 
 // JobResult holds the outcome and the rows of each statement of a [Job].

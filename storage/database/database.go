@@ -87,6 +87,7 @@ type Database struct {
 	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}
 	writer           writer
+	forwarded        sync.Map      // the context.CancelFunc of each job of another node, by its ID
 	newest           atomic.Uint64 // the last version that this node has produced
 	committer        sync.WaitGroup
 	committerRunning bool // the committer goroutine is running

@@ -43,6 +43,10 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	queued, memory := make([]*job, len(jobs)), &Reservation{}
 	defer memory.Release()
 	for i, in := range jobs {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		d.forwarded.Store(in.ID, cancel)
+		defer d.forwarded.Delete(in.ID)
 		queued[i] = &job{Job: in, ctx: ctx, here: true, done: make(chan struct{}), memory: memory}
 		if in.Background {
 			queued[i].ctx = d.engine.Background(ctx)
@@ -78,6 +82,9 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	for i, j := range away {
 		jobs[i] = j.Job
 		jobs[i].Background = turnOf(j.ctx) != nil
+		remote := d.newStepClient(j.Privilege, 0, time.Time{})
+		jobs[i].ID = remote.id
+		defer context.AfterFunc(j.ctx, func() { remote.notify(stepCancel) })()
 	}
 	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(away[0].ctx), jobs)
 	if !asked {

@@ -154,3 +154,19 @@ func TestStagedPagesAreTracked(t *testing.T) {
 		t.Errorf("%v of %d pages", changed, effect.Pages)
 	}
 }
+
+func TestStageYieldsOnlyWhenItStalls(t *testing.T) {
+	file := newFixture(t, Limits{}).log.files[0]
+	stage := func(keys, want string) {
+		for _, key := range keys {
+			if err := file.Stage(0, pages.Parts{Key: string(key)}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if file.Staged() != want {
+			t.Errorf("after %s the stage is %q", keys, file.Staged())
+		}
+	}
+	stage(strings.Repeat("ab", 2*maxRivals), "a")
+	stage(strings.Repeat("b", maxRivals), "b")
+}

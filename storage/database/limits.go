@@ -71,7 +71,12 @@ func (w *workspace) withStatementTime(ctx context.Context) context.Context {
 
 // withWriteTime returns a context with the time limit of an autocommit write.
 func (w *workspace) withWriteTime(ctx context.Context) context.Context {
-	return w.withTime(ctx, w.d.engine.given.WriteTime, w.d.engine.Limits.WriteTime)
+	given, limits := w.d.engine.given, w.d.engine.Limits
+	if given.WriteTime == 0 { // the default does not grow beyond the other limits
+		longest := min(cmp.Or(given.ReadTime, longestTransaction), limits.TransactionTime)
+		ctx = polled.WithTimeout(ctx, max(longest, limits.WriteTime))
+	}
+	return w.withTime(ctx, given.WriteTime, limits.WriteTime)
 }
 
 // withTime returns a context that ends after limit. Unless that was given, it grows with the database,

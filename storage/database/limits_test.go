@@ -59,3 +59,33 @@ func TestOlderLeaderKeepsItsTimeLimit(t *testing.T) {
 		f.expect("57014", f.node(level11Leader{host})(), "BEGIN", slow)
 	})
 }
+
+func TestDefaultWriteTimeStaysWithinOtherLimits(t *testing.T) {
+	for _, limits := range []Limits{{ReadTime: 11 * time.Second}, {TransactionTime: 11 * time.Second}} {
+		f := newFixture(t, limits)
+		f.must(f.session(), "CREATE TABLE t AS SELECT zeroblob(4096 * 500)")
+		w, err := NewEngine(limits, nil).Database(f.path, f.log).workspace()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if end, _ := w.withWriteTime(t.Context()).Deadline(); time.Until(end) > 11*time.Second {
+			t.Errorf("%+v: %v", limits, time.Until(end))
+		}
+		w.close()
+	}
+}
+
+func TestForwardedWriteIsCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	began := time.Now()
+	onCall(t, func() bool {
+		cancel()
+		return time.Since(began) < time.Minute
+	})
+	f := newFixture(t, Limits{})
+	far := f.node(&leader{replica: f.log, at: f.Database})()
+	if _, _, err := far.Run(ctx, Statement{SQL: "CREATE TABLE t AS SELECT " + busy}, &Rows{}); StateOf(err) != StateCanceled {
+		t.Errorf("got %v", err)
+	}
+}

@@ -13,6 +13,7 @@ import (
 type stage struct {
 	key     string
 	parts   int
+	rivals  int      // parts of other uploads since its last one
 	written []uint32 // page numbers
 }
 
@@ -29,8 +30,17 @@ func (f *File) Stage(base uint64, parts pages.Parts) error {
 	if err := f.SpareDisk(); err != nil || base != f.version || parts.Key == f.givenUp {
 		return err
 	}
+	if f.stage.key != "" && f.stage.key != parts.Key && f.stage.rivals < maxRivals {
+		f.stage.rivals++
+		return nil
+	}
+	f.stage.rivals = 0
 	return f.writeParts(parts, stageStep)
 }
+
+// maxRivals is how many parts of other uploads in a row leave a stage in place. Two uploads would
+// otherwise keep discarding each other's work.
+const maxRivals = 8
 
 // stageMargin is the disk space that a stage leaves free, so that the log can go on to delete it.
 const stageMargin = 24 << 20

@@ -33,6 +33,7 @@ const (
 	stepCatchUp // does nothing; see [Database.CatchUp]
 	stepExclude // see [sharedTx.exclude]
 	stepLocks   // answers [Statement.Locks]
+	stepCancel  // cancels the job whose [Job.ID] is in place of the transaction
 )
 
 // stepResult is the part of an [Answer] that only steps have.
@@ -60,6 +61,12 @@ var errLockTimeout = fail(StateLocked, "try again", "could not obtain lock: anot
 // step executes a job's step, and sends the rows of its statement to sink.
 func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, err error) {
 	if j.Step.Kind == stepCatchUp {
+		return r, nil
+	}
+	if j.Step.Kind == stepCancel {
+		if cancel, ok := wr.d.forwarded.Load(j.Step.Transaction); ok {
+			cancel.(context.CancelFunc)()
+		}
 		return r, nil
 	}
 	if q := j.Statements[0].Locks; j.Step.Kind == stepLocks && q != nil {
