@@ -133,6 +133,9 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	case d != nil:
 		return e.migrate(s.tree, args)
 	case s.System:
+		if e.n.sql.Status() == database.TxIdle {
+			e.tx.context.Began = time.Now().UnixMicro()
+		}
 		err := e.askCatalog(s.translation, args, out.Columns, out.Row)
 		return "SELECT " + strconv.FormatInt(out.count, 10), err
 	}

@@ -261,6 +261,7 @@ var isolationScripts = map[string]string{
 		A: COMMIT; SELECT count(*) FROM task WHERE tx >= txid_current() -> 0
 		A: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 1
 		B: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 2
+		C: BEGIN READ ONLY; SELECT pg_try_advisory_lock(id * 50) FROM task WHERE id = 1 -> t
 		B: SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid() -> 1`,
 	"LOCK takes no snapshot": `
 		A: BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK note -> LOCK TABLE

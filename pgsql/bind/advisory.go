@@ -2,15 +2,34 @@ package bind
 
 import (
 	"slices"
+	"strings"
 
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/syntax"
 )
 
-// mustLockInside reports whether a bound statement takes advisory locks but cannot run on the
+// inBoth reports whether both the catalogue and the database have a function. The catalogue comes
+// first, because it needs neither the right to write nor a leader of this release.
+func inBoth(function string) bool {
+	return routine.LockFunctions.Has(function) || strings.EqualFold(function, "txid_current")
+}
+
+var beforeAllColumns = syntax.NewKeywords("SELECT DISTINCT ALL , .")
+
+// mayName reports whether a statement has a column's name, or a star for all columns.
+func mayName(tokens []syntax.Token, column string) bool {
+	for i, t := range tokens[1:] {
+		if t.Folded() == column || t.Is("*") && beforeAllColumns.Has(tokens[i].Text) {
+			return true
+		}
+	}
+	return false
+}
+
+// mustLockInside reports whether a bound statement calls a function of [inBoth] but cannot run on the
 // catalogue, because it writes, or may use a column that only the database can compare.
 func (b *binder) mustLockInside() bool {
-	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && routine.LockFunctions.Has(t.Value()) }
+	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && inBoth(t.Value()) }
 	if !b.plan.System || !b.exact() || !slices.ContainsFunc(b.tree.Tokens, locks) {
 		return false
 	}
@@ -19,8 +38,7 @@ func (b *binder) mustLockInside() bool {
 	}
 	for _, table := range b.plan.Tables {
 		for _, c := range table.Columns {
-			names := func(t syntax.Token) bool { return t.Is("*") || t.Folded() == c.Name }
-			if c.Type.Collation() != "" && slices.ContainsFunc(b.tree.Tokens, names) {
+			if c.Type.Collation() != "" && mayName(b.tree.Tokens, c.Name) {
 				return true
 			}
 		}

@@ -3,19 +3,18 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
-var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify txid_current")
+var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify")
 
 // onSession binds the functions for settings, notifications and transactions, in a database of the
 // dialect postgresql. Elsewhere, the catalogue has most of them.
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
-	locks := routine.LockFunctions.Has(n.Name.Name) && (b.System == nil || b.locksInside)
+	locks := inBoth(n.Name.Name) && (b.System == nil || b.locksInside)
 	if !b.exact() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}

@@ -29,7 +29,6 @@ var invariants = []struct {
 		pg_index_column_has_property pg_is_other_temp_schema pg_is_wal_replay_paused`},
 	{"text", "UTF8", "pg_encoding_to_char getdatabaseencoding"},
 	{"int4", 6, "pg_char_to_encoding"},
-	{"int8", 1, "txid_current"},
 	{"int8", 0, "pg_my_temp_schema pg_stat_get_numscans pg_indexes_size"},
 	{"int4[]", "[]", "pg_blocking_pids"},
 	{"text", "", "pg_tablespace_location"},

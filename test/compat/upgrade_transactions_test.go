@@ -21,7 +21,7 @@ func mixedTransactions(c *harness.Cluster, name string) {
 	for _, n := range c.Nodes[1:] {
 		for _, sql := range []string{
 			"INSERT INTO t SELECT count(md5(i::text)) FROM generate_series(1, 100000) i",
-			"BEGIN; SELECT pg_advisory_xact_lock(1); INSERT INTO t VALUES (1); COMMIT",
+			"BEGIN; SELECT pg_advisory_xact_lock(1); INSERT INTO t VALUES (1); SELECT txid_current(); COMMIT",
 			"BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO t VALUES (10); COMMIT",
 		} {
 			n.Command("", "sql", "-d", name, "-c", sql)

@@ -52,6 +52,10 @@ func lockSession(c Connection, key string, wait bool) bool {
 	return free
 }
 
+// TransactionID returns the value of txid_current. The process tells transactions apart that begin in
+// the same microsecond.
+func (c *Context) TransactionID() int64 { return c.Began<<10 | c.Process&1023 }
+
 var transactions = map[string]Function{
 	"advisory_lock": {"int8 int8? -> text", Writing, func(c Connection, a builtin.Args) any {
 		lockSession(c, AdvisoryKey(a), true)
@@ -82,8 +86,7 @@ var transactions = map[string]Function{
 	"try_advisory_xact_lock": {"int8 int8? -> bool", Writing, func(c Connection, a builtin.Args) any {
 		return pgsql.Must(c.Lock(AdvisoryKey(a), false))
 	}},
-	// The process tells transactions apart that begin in the same microsecond.
 	"txid_current": {"-> int8", Stable, func(c Connection, _ builtin.Args) any {
-		return c.Context().Began<<10 | c.Context().Process&1023
+		return c.Context().TransactionID()
 	}},
 }
