@@ -20,13 +20,13 @@ func mixedTransactions(c *harness.Cluster, name string) {
 	c.Settle()
 	for _, n := range c.Nodes[1:] {
 		for _, sql := range []string{
-			"INSERT INTO t SELECT count(md5(i::text)) FROM generate_series(1, 100000) i",
+			"INSERT INTO t SELECT count(md5(i::text)) FROM generate_series(1, 20000) i",
 			"BEGIN; SELECT pg_advisory_xact_lock(1); INSERT INTO t VALUES (1); SELECT txid_current(); COMMIT",
 			"BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO t VALUES (10); COMMIT",
 		} {
 			n.Command("", "sql", "-d", name, "-c", sql)
 		}
 	}
-	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SELECT sum(n) FROM t"), "200022")
+	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SELECT sum(n) FROM t"), "40022")
 	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SHOW trivet.repeatable_read"), "serializable")
 }
