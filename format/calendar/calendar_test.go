@@ -25,6 +25,30 @@ func yearly(name, day string) string {
 	return europe(name, "RRULE:FREQ=YEARLY;BYMONTH=10;"+day, "RRULE:FREQ=YEARLY;BYMONTH=3;"+day)
 }
 
+func TestZoneLabels(t *testing.T) {
+	for label, want := range map[string]string{
+		"(UTC-05:00) Eastern Time (US & Canada)":          "America/New_York",
+		"(GMT-08.00) Pacific Time (US & Canada); Tijuana": "America/Los_Angeles",
+		"(UTC-07:00) Arizona":                             "America/Phoenix",
+		"(UTC-07:00) Chihuahua, La Paz, Mazatlan":         "America/Mazatlan",
+		"(UTC+01:00) Brüssel, Kopenhagen, Madrid, Paris":  "Europe/Paris",
+		"(GMT) Greenwich Mean Time : Dublin, Edinburgh":   "Europe/London",
+		"(UTC+05:30) Chennai, Kolkata, Mumbai, New Delhi": "Asia/Kolkata",
+		"(UTC+10:00) Canberra, Melbourne, Sydney":         "Australia/Sydney",
+		"(UTC-03:00) Brasilia":                            "America/Sao_Paulo",
+		"(UTC+09:00) Berlin":                              "",
+		"(UTC+01:00) Atlantis":                            "",
+	} {
+		got := ""
+		if l := Location(label); l != nil {
+			got = l.String()
+		}
+		if got != want {
+			t.Errorf("%s: %q, want %q", label, got, want)
+		}
+	}
+}
+
 func TestZonesOfPrograms(t *testing.T) {
 	const long, escaped = "(UTC+01:00) Amsterdam, Berlin", `(UTC+01:00) Amsterdam\, Berlin`
 	for program, c := range map[string]struct{ name, zone string }{
@@ -33,6 +57,7 @@ func TestZonesOfPrograms(t *testing.T) {
 		"Teams":             {"W. Europe Standard Time", ""},
 		"Outlook":           {"Customized Time Zone", yearly("Customized Time Zone", "BYDAY=-1SU")},
 		"Exchange":          {`"` + long + `"`, yearly(escaped, "BYDAY=-1SU")},
+		"a label alone":     {`"` + long + `"`, ""},
 		"Exchange unquoted": {long, yearly(long, "BYDAY=-1SU")},
 		"days of the month": {"EU", yearly("EU", "BYDAY=SU;BYMONTHDAY=25,26,27,28,29,30,31")},
 		"dates": {"EU", europe("EU", "RDATE:20251026T030000,20261025T030000",

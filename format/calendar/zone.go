@@ -59,7 +59,7 @@ func findPlace(name string) zone {
 var windowsZones string
 
 // Location returns the IANA zone for a TZID, or nil. The TZID may be an IANA name, a path that ends
-// in one, or a Windows zone name.
+// in one, or the name or label of a Windows zone.
 func Location(tzid string) *time.Location {
 	if _, rest, found := strings.Cut(windowsZones, "\n"+tzid+"="); found {
 		tzid, _, _ = strings.Cut(rest, "\n")
@@ -70,7 +70,7 @@ func Location(tzid string) *time.Location {
 			return p.Location
 		}
 	}
-	return nil
+	return labelledZone(tzid)
 }
 
 // maxZones limits the zone names looked up for one calendar.
@@ -86,7 +86,7 @@ func (c *Calendar) zone(tzid string) zone {
 	if l := Location(tzid); l != nil {
 		z = place{l}
 	}
-	if z == nil || !strings.Contains(tzid, "/") {
+	if z == nil || !strings.Contains(tzid, "/") || zoneLabel.MatchString(tzid) {
 		if all := observancesOf(c.descriptions()[strings.ToLower(tzid)]); len(all) > 0 {
 			z = &described{all, map[int][]transition{}, &c.zoneBudget}
 		}
