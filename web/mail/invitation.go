@@ -117,10 +117,18 @@ func invitationOf(c *service.Content) *invitation {
 	if p == nil {
 		return nil
 	}
-	e := calendar.Read(message.DecodeText(p, io.NewSectionReader(c.Body, p.BodyOffset, p.BodySize)))
+	e := readCalendar(c, p)
 	if e == nil {
 		return nil
 	}
+	return newInvitation(c, e)
+}
+
+func readCalendar(c *service.Content, p *message.Part) *calendar.Invitation {
+	return calendar.Read(message.DecodeText(p, io.NewSectionReader(c.Body, p.BodyOffset, p.BodySize)))
+}
+
+func newInvitation(c *service.Content, e *calendar.Invitation) *invitation {
 	i := &invitation{Invitation: e, Host: person(e.Organizer), contentID: c.MessageID}
 	for _, a := range e.Attendees[:min(len(e.Attendees), maxGuests)] {
 		i.People = append(i.People, guest{person(a.Address), a.Status})

@@ -99,6 +99,34 @@ func TestMessageSaysThatTheCalendarHasNotFollowed(t *testing.T) {
 	h.has(do("/mail/invitation/apply", "apply"), "open the message again")
 }
 
+func TestReturnTicketIsAddedWhole(t *testing.T) {
+	const (
+		outward  = "DTSTART:20900601T080000Z\nSUMMARY:Outward\nEND:VEVENT\n"
+		back     = "BEGIN:VEVENT\nUID:2\nDTSTART:20900605T160000Z\nSUMMARY:Homeward\n"
+		nextFile = "END:VCALENDAR\n--b\nContent-Type: text/calendar\n\nBEGIN:VCALENDAR\n"
+	)
+	for _, ticket := range []string{
+		invited("PUBLISH", outward+back),
+		invited("REQUEST", outward+back),
+		invited("PUBLISH", outward+nextFile+back),
+	} {
+		h := newHouse(t)
+		h.room.calendars = groupware.New(groupware.Config{Store: h.store, Now: h.clock,
+			Logger: slog.New(slog.DiscardHandler)})
+		uid := h.put("INBOX", ticket)
+		path := fmt.Sprintf("%s/%d", h.box("INBOX"), uid)
+		h.has(h.page(path), "<h2>Outward", "<h2>Homeward", "Add to calendar")
+		form := url.Values{"sel": {messageName(h.boxes["INBOX"].ID, uid)}, "back": {path}}
+		_, page := h.post("/mail/invitation/apply", form)
+		h.hasNot(page, "Add to calendar", "cannot use")
+		if links := strings.Count(page, "/calendar/event?in="); links != 2 {
+			t.Errorf("%d events are in the calendar", links)
+		}
+		_, page = h.post("/mail/invitation/apply", form)
+		h.has(page, "open the message again")
+	}
+}
+
 func TestUnsubscribe(t *testing.T) {
 	h := newHouse(t)
 	const signed = "Authentication-Results: mx.example.org; dkim=pass (2048-bit key) header.d=x.example header.b=AbCd1234; dmarc=pass\nDKIM-Signature: v=1; d=x.example;\n h=from:List-Unsubscribe:list-unsubscribe-post; b=AbCd1\n 234xyz\n"

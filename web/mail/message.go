@@ -47,6 +47,7 @@ type messageView struct {
 	Verdict     *spamVerdict            // nil in the compose form
 	Unsubscribe *service.Unsubscription // nil unless it came from a mailing list
 	Event       *invitation             // nil unless the message has an invitation
+	Itinerary   *itinerary              // replaces Event if the message has several events
 }
 
 // display is the visible body of a message.
@@ -130,10 +131,13 @@ func (m *reader) expand(
 	if view.Verdict, err = m.spamVerdict(ctx, v, c.MessageID); err != nil {
 		return err
 	}
-	if view.Event = invitationOf(c); view.Event != nil {
-		if err := m.describeInvitation(ctx, v, view.Event); err != nil {
-			return err
-		}
+	if view.Itinerary = itineraryOf(c); view.Itinerary != nil {
+		err = m.describeItinerary(ctx, v, view.Itinerary)
+	} else if view.Event = invitationOf(c); view.Event != nil {
+		err = m.describeInvitation(ctx, v, view.Event)
+	}
+	if err != nil {
+		return err
 	}
 	view.Remote = view.Remote || images.allows(view)
 	err = m.renderBody(ctx, view, c)
