@@ -81,11 +81,12 @@ func TestFolderAndUploadResolveAlike(t *testing.T) {
 		"node_modules/@cfg/base/tsconfig.json": `{"compilerOptions": {"jsxFactory": "String"}}`,
 
 		"lib/a.ts": right, "lib/deep/a.ts": wrong, "lib/m.mts": right, "note.md": "right",
-		"jsx.tsx": `export default <right/>`, "defined.ts": `export default WORD`,
+		"texts/a.js": "right",
+		"jsx.tsx":    `export default <right/>`, "defined.ts": `export default WORD`,
 		"fail.ts": "type T = 1\nexport function fail() {\n  throw Error('here')\n}",
 	}
 	imports := strings.Fields(
-		"~/a ~/deep/a exact lib/a self/a ./lib/m.mjs ./jsx ./defined ./note.md aliased")
+		"~/a ~/deep/a exact lib/a self/a ./lib/m.mjs ./jsx ./defined ./note.md aliased ./texts/a.js")
 	for name, content := range resolverPackages {
 		imports = append(imports, name)
 		sources["node_modules/"+name+"/package.json"] = "{}"
@@ -100,7 +101,8 @@ func TestFolderAndUploadResolveAlike(t *testing.T) {
 	}
 	for name, build := range builders {
 		t.Run(name, func(t *testing.T) {
-			program, err := build(t, sources, workers.Bundling{Text: []string{".md"},
+			program, err := build(t, sources, workers.Bundling{Text: []string{".md", ".js"},
+				Rules:  []workers.Rule{{Glob: "**/texts/*.js"}},
 				Define: files{"WORD": `"right"`}, Alias: files{"aliased": "./lib/a.ts"}})
 			if err != nil {
 				t.Fatal(err)
@@ -119,12 +121,11 @@ func TestBuildsNameWhatIsMissing(t *testing.T) {
 	need.FullRun(t)
 	outside := filepath.Join(onDisk(t, files{"key.txt": "secret"}), "key.txt")
 	for specifier, want := range map[string]string{
-		outside:              "the deployed folder",
-		"./absent":           "app.ts:1:8: cannot import \"./absent\": the deployed folder has no such",
-		"hono":               "npm install",
-		"virtual:server":     "build step",
-		"cloudflare:sockets": "does not provide",
-		"./a.wasm":           "WebAssembly",
+		outside:               "the deployed folder",
+		"./absent":            "app.ts:1:8: cannot import \"./absent\": the deployed folder has no such",
+		"hono":                "npm install",
+		"virtual:server":      "build step",
+		"https://a.example/b": "does not provide",
 	} {
 		for name, build := range builders {
 			_, err := build(t, files{"app.ts": "import '" + specifier + "'"}, workers.Bundling{})

@@ -39,6 +39,7 @@ var services = map[string]service{
 	"query":        {serve: typed((*event).query), ordered: true},
 	"batch":        {serve: typed((*event).batch), ordered: true},
 	"exec":         {serve: typed((*event).exec), ordered: true},
+	"d1":           {serve: typed((*event).d1), ordered: true},
 	"mail":         {serve: typed((*event).mail), ordered: true},
 	"forward":      {serve: typed((*event).forward), ordered: true},
 	"reject":       {serve: typed((*event).reject), ordered: true},

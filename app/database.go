@@ -143,7 +143,7 @@ func decodeValue(value any) (any, error) {
 }
 
 func (e *event) query(s Statement, _ []byte) (reply, error) {
-	results, err := e.execute([]Statement{s}, func(into []*Result) error {
+	results, err := e.execute([]Statement{s}, 1, func(into []*Result) error {
 		return e.Database.Query(e.ctx, s, into[0])
 	})
 	if err != nil {
@@ -153,14 +153,29 @@ func (e *event) query(s Statement, _ []byte) (reply, error) {
 }
 
 func (e *event) batch(all []Statement, _ []byte) (reply, error) {
-	results, err := e.execute(all, func(into []*Result) error {
+	results, err := e.execute(all, max(len(all), 1), func(into []*Result) error {
 		return e.Database.Batch(e.ctx, all, into)
 	})
+	return reply{head: results, span: spanOf(all)}, err
+}
+
+// d1 serves a D1 binding, for which a whole batch counts as one query.
+func (e *event) d1(all []Statement, _ []byte) (reply, error) {
+	results, err := e.execute(all, 1, func(into []*Result) error {
+		if len(all) == 1 {
+			return e.D1.Query(e.ctx, all[0], into[0])
+		}
+		return e.D1.Batch(e.ctx, all, into)
+	})
+	return reply{head: results, span: spanOf(all)}, err
+}
+
+func spanOf(all []Statement) string {
 	var texts []string
 	for _, s := range all[:min(len(all), 10)] {
 		texts = append(texts, s.SQL)
 	}
-	return reply{head: results, span: strings.Join(texts, "; ")}, err
+	return strings.Join(texts, "; ")
 }
 
 // exec runs the statements of a script in one transaction, and replies with their number.
@@ -179,9 +194,9 @@ func (e *event) exec(script string, _ []byte) (reply, error) {
 	return r, err
 }
 
-// execute counts statements, decodes their parameters in place, and times them.
-func (e *event) execute(all []Statement, run func([]*Result) error) (_ []*Result, err error) {
-	if err := e.spend(Queries, max(len(all), 1)); err != nil {
+// execute counts queries, decodes the parameters of statements in place, and times them.
+func (e *event) execute(all []Statement, queries int, run func([]*Result) error) (_ []*Result, err error) {
+	if err := e.spend(Queries, queries); err != nil {
 		return nil, err
 	}
 	results, size := make([]*Result, len(all)), new(int64)

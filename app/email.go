@@ -32,7 +32,7 @@ func (r *Runner) Email(ctx context.Context, m Message) error {
 	}
 	e.message, e.raw = &m, raw
 	head := encode(map[string]any{"id": m.ID, "from": m.From, "to": m.To, "size": len(raw),
-		"fields": fieldsOf(m.Header), "stream": e.offer(io.NopCloser(bytes.NewReader(raw)), nil)})
+		"fields": e.fieldsOf(m.Header), "stream": e.offer(io.NopCloser(bytes.NewReader(raw)), nil)})
 	return r.run(ctx, e, wire.Frame{Op: wire.Email, Head: head})
 }
 
@@ -62,7 +62,7 @@ func (e *event) forward(d decision, _ []byte) (reply, error) {
 		return reply{}, err
 	}
 	header, added := http.Header{}, new(bytes.Buffer)
-	d.Fields.copyTo(header)
+	e.setFields(header, d.Fields)
 	for name := range header {
 		if !strings.HasPrefix(name, "X-") {
 			return reply{}, fmt.Errorf("forward adds only X- headers, not %.80q", name)

@@ -16,17 +16,17 @@ type fetchCall struct {
 	Fields                fields
 }
 
-func (c fetchCall) request(ctx context.Context, body []byte) (*http.Request, error) {
+func (e *event) request(ctx context.Context, c fetchCall, body []byte) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, c.Method, c.URL, bytes.NewReader(body))
 	if err == nil {
-		c.Fields.copyTo(r.Header)
+		e.setFields(r.Header, c.Fields)
 		r.Header.Del("Accept-Encoding") // applications see bodies decoded
 	}
 	return r, err
 }
 
 func (e *event) fetch(c fetchCall, body []byte) (reply, error) {
-	request, err := c.request(e.ctx, body)
+	request, err := e.request(e.ctx, c, body)
 	if err := errors.Join(err, e.spend(Fetches, 1)); err != nil {
 		return reply{}, err
 	}
@@ -54,7 +54,7 @@ func (e *event) fetch(c fetchCall, body []byte) (reply, error) {
 func (e *event) received(r *http.Response, target string, file http.Header) reply {
 	head := map[string]any{"status": r.StatusCode, "statusText": http.StatusText(r.StatusCode),
 		"url": r.Request.URL.String(), "redirected": r.Request.Response != nil,
-		"fields": fieldsOf(r.Header)}
+		"fields": e.fieldsOf(r.Header)}
 	empty := r.StatusCode == http.StatusNoContent || r.StatusCode == http.StatusResetContent ||
 		r.StatusCode == http.StatusNotModified || r.Request.Method == http.MethodHead
 	if empty {
@@ -67,7 +67,7 @@ func (e *event) received(r *http.Response, target string, file http.Header) repl
 
 // files serves env.FILES.fetch. A download that is passed on may outlast the wall time.
 func (e *event) files(c fetchCall, body []byte) (reply, error) {
-	request, err := c.request(context.WithoutCancel(e.ctx), body)
+	request, err := e.request(context.WithoutCancel(e.ctx), c, body)
 	if err != nil {
 		return reply{}, err
 	}

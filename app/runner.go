@@ -39,8 +39,10 @@ type Config struct {
 	Bindings   []workers.Binding
 	Limits     Limits
 	ShowErrors bool // visitors see exceptions
+	Workerd    bool // D1 bindings, headers and encodings behave as in workerd
 
 	Database  Database
+	D1        Database                                                        // serves D1 bindings if Workerd is set
 	Split     func(ctx context.Context, script string) iter.Seq2[int, string] // into statements
 	Send      func(ctx context.Context, from string, to []string, message []byte) error
 	Files     http.Handler
@@ -129,7 +131,7 @@ func (r *Runner) load(p *process, e *event) {
 		JobCPU: time.Duration(r.Limits.jobCPU().Value),
 		Memory: r.Limits.of(Memory), ChildMemory: r.Limits.of(ChildMemory),
 		MaxFrame: r.maxFrame(), TooLarge: r.Limits.exceeded(Body).Error(),
-		Variables: map[string]string{}, Bindings: r.Bindings,
+		Variables: map[string]string{}, Bindings: r.Bindings, Workerd: r.Workerd,
 	}
 	maps.Copy(setup.Variables, r.Variables)
 	maps.Copy(setup.Variables, r.Secrets)

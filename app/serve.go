@@ -31,17 +31,21 @@ type Visitor struct {
 
 type (
 	requestHead struct {
-		Method string `json:"method"`
-		URL    string `json:"url"`
-		Fields fields `json:"fields"`
-		Stream int    `json:"stream,omitempty"`
-		User   *User  `json:"user"`
+		Method   string `json:"method"`
+		URL      string `json:"url"`
+		Fields   fields `json:"fields"`
+		Stream   int    `json:"stream,omitempty"`
+		User     *User  `json:"user"`
+		Protocol string `json:"protocol,omitempty"` // for request.cf, like TLS
+		TLS      uint16 `json:"tls,omitempty"`
 	}
 	responseHead struct {
 		Status  int
 		Fields  fields
-		Stream  int  // ID of a body that this process holds
-		Chunked bool // the body must be pulled from the child in chunks
+		Stream  int    // ID of a body that this process holds
+		Chunked bool   // the body must be pulled from the child in chunks
+		Length  uint64 // of such a body; 0 if unknown
+		Gzip    bool   // the body must be compressed, as its Content-Encoding says
 	}
 )
 
@@ -72,8 +76,14 @@ func (r *Runner) Serve(w http.ResponseWriter, request *http.Request, v Visitor) 
 
 func (e *event) requestFrame(r *http.Request, v Visitor) (f wire.Frame, err error) {
 	head := requestHead{Method: r.Method, URL: v.Origin + r.URL.RequestURI(),
-		Fields: fieldsOf(r.Header), User: v.User}
+		Fields: e.fieldsOf(r.Header), User: v.User}
 	head.Fields["host"] = []string{r.Host}
+	if e.Workerd {
+		head.Protocol = r.Proto
+		if r.TLS != nil {
+			head.TLS = r.TLS.Version
+		}
+	}
 	if r.ContentLength > e.Limits.of(Body) {
 		return f, e.Limits.exceeded(Body)
 	}
@@ -94,10 +104,20 @@ func (e *event) respond(w http.ResponseWriter, r *http.Request) error {
 		e.send(wire.Frame{Op: wire.Abort})
 		return err
 	}
+	if head.Gzip {
+		return e.compressing(w, func(w http.ResponseWriter) error { return e.write(w, r, head, body) })
+	}
+	return e.write(w, r, head, body)
+}
+
+func (e *event) write(w http.ResponseWriter, r *http.Request, head responseHead, body []byte) error {
 	if head.Stream != 0 {
 		return e.passOn(w, r, head)
 	}
 	if head.Chunked {
+		if head.Length > 0 {
+			w.Header().Set("Content-Length", strconv.FormatUint(head.Length, 10))
+		}
 		e.writeHeader(w, head)
 		e.relay(w, r, e.pull(r.Context()))
 		return nil
@@ -127,7 +147,7 @@ func (e *event) response(ctx context.Context) (head responseHead, body []byte, e
 
 func (e *event) writeHeader(w http.ResponseWriter, head responseHead) {
 	w.Header()["Content-Type"] = nil // never sniffed: an upload could be served as HTML
-	head.Fields.copyTo(w.Header())
+	e.setFields(w.Header(), head.Fields)
 	e.setStatus(head.Status)
 	w.WriteHeader(head.Status)
 }

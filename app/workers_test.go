@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -69,6 +70,57 @@ func TestWorkersModuleAndBindings(t *testing.T) {
 	f.awaitOutput("later")
 	f.awaitOutput("WebAssembly is not supported")
 	f.expect("images", "the binding IMAGES is not supported")
+}
+
+func TestOnlyNewWorkersProjectsBehaveAsInWorkerd(t *testing.T) {
+	t.Parallel()
+	bound := func(c *Config) { c.Bindings = []workers.Binding{{Name: "SHOP", Kind: workers.D1}} }
+	released := run(t, evaluator, bound)
+	workerd := run(t, evaluator, bound, func(c *Config) { c.Workerd, c.D1 = true, echo{} })
+	upstream := serve(t, func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Encoding", "br")
+		fmt.Fprintf(w, "%x", r.Header.Get("A"))
+	})
+	released.Transport, workerd.Transport = http.DefaultTransport, http.DefaultTransport
+	for _, c := range []struct{ code, released, workerd string }{
+		{`return [typeof request.cf, typeof addEventListener]`, "undefined,undefined", "object,function"},
+		{`return (await env.SHOP.prepare('a').bind([1]).raw())[0][1].constructor.name`, "200 Uint8Array", "200 Array"},
+		{`return fetch('` + upstream + `', { headers: { a: 'ü' } })`, "200 fc", "200 c3bc"},
+		{`return new Response('a plain text', { headers: { 'content-encoding': 'gzip' } })`, "gzip: invalid", "200 a plain"},
+	} {
+		released.expect(c.code, c.released)
+		workerd.expect(c.code, c.workerd)
+	}
+	for code, want := range map[string]string{
+		`return new Response('a', { headers: { 'content-encoding': 'br' } })`: "[] 1",
+		`const r = await fetch('` + upstream + `', { headers: { a: 1 } })
+		return new Response(r.body, { headers: r.headers })`: "[br] -1",
+		`return new Response(new Response('ab').body.pipeThrough(new FixedLengthStream(2)))`: "[] 2",
+	} {
+		r, err := http.Post(workerd.url, "", strings.NewReader(code))
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Body.Close()
+		if got := fmt.Sprint(r.Header["Content-Encoding"], r.ContentLength); got != want {
+			t.Errorf("%s: the encoding and length are %s", code, got)
+		}
+	}
+}
+
+func TestListenersGetSchedules(t *testing.T) {
+	t.Parallel()
+	f := run(t, files{"app.ts": `addEventListener('scheduled', event => {
+		if (!event.cron) throw new Error('no cron')
+		event.waitUntil(scheduler.wait(1).then(() => console.log('ran', event.cron)))
+	})`}, func(c *Config) { c.Workerd = true })
+	if err := f.Scheduled(t.Context(), "@daily", time.Now()); err != nil {
+		t.Error(err)
+	}
+	f.awaitOutput("ran @daily")
+	if err := f.Scheduled(t.Context(), "", time.Now()); !strings.Contains(fmt.Sprint(err), "no cron") {
+		t.Error(err)
+	}
 }
 
 func TestJobsHaveTheirOwnProcessorLimit(t *testing.T) {

@@ -221,8 +221,8 @@ func (f *codeFinder) isWorker(name, within string) bool {
 // visitors it adds a note, and returns nil.
 func (f *codeFinder) strayWorker(name, top string) *serverCode {
 	within := strings.TrimPrefix(name, top)
-	advice := "is a Worker, which would not run and must not be public. To run it, give it the form " +
-		"\"export default { fetch }\" and name it as main in a wrangler.toml. "
+	advice := "is a Worker, which would not run and must not be public. " +
+		"To run it, name it as main in a wrangler.toml. "
 	switch {
 	case f.pages != nil && !workerPlace.MatchString(within):
 		f.Notes = append(f.Notes, name+" looks like a Worker, but is treated as a plain file")
@@ -231,7 +231,7 @@ func (f *codeFinder) strayWorker(name, top string) *serverCode {
 		return f.misnamedApp(name, top)
 	case strings.HasPrefix(within, "functions/"):
 		advice = "is a function of Pages, which would not run and must not be public. " +
-			"To run it, compile it with 'npx wrangler pages functions build'. "
+			"To run it, name the assets as pages_build_output_dir in a wrangler.toml. "
 	}
 	inProject := entryFile.MatchString(within) || functionFile.MatchString(within)
 	return &serverCode{file: name, entry: name, project: top, bundled: !inProject, advice: advice + serveIt}

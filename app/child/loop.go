@@ -1,6 +1,7 @@
 package child
 
 import (
+	"bytes"
 	"embed"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"trivet/app/child/native"
 	"trivet/app/child/quickjs"
 	"trivet/app/wire"
+	"trivet/internal/app/workers"
 )
 
 //go:embed js
@@ -20,7 +22,7 @@ var scripts embed.FS
 // modules lists the files in js that every application needs, in dependency order.
 var modules = []string{
 	"idl", "loop", "events", "console", "readable", "writable", "encoding", "url", "blob", "clone",
-	"headers", "body", "fetch", "lazy", "database", "store", "kv", "r2object", "r2",
+	"headers", "body", "fetch", "lazy", "regexp", "database", "store", "kv", "r2object", "r2",
 	"env", "workers", "main",
 }
 
@@ -185,11 +187,9 @@ func (l *loop) Native(all []any) (any, error) {
 		l.alarm = time.Now().Add(time.Duration(args.Int(1)) * time.Millisecond)
 		return nil, nil
 	case "evaluate":
-		if callsScrypt(l.program.Code) {
-			l.budget.PrepareScrypt() // at start-up, whose limit is higher than that of a login
-		}
-		module, err := l.isolate.Evaluate(bundle.Name, accelerate(l.program.Code))
-		return []any{module.Evaluated, module.Exports}, err
+		return l.evaluate()
+	case "isScript":
+		return l.isScript(), nil
 	case "import":
 		return l.isolate.Import("trivet/" + args.String(0))
 	case "builtin":
@@ -204,6 +204,21 @@ func (l *loop) Native(all []any) (any, error) {
 		return l.program.Locate(args.String(0)), nil
 	}
 	return l.budget.Call(name, args)
+}
+
+func (l *loop) isScript() bool { return bytes.HasPrefix(l.program.Code, []byte(workers.ScriptMark)) }
+
+// evaluate runs the program, and returns the promise and the exports of a module.
+func (l *loop) evaluate() ([]any, error) {
+	if callsScrypt(l.program.Code) {
+		l.budget.PrepareScrypt() // at start-up, whose limit is higher than that of a login
+	}
+	code := accelerate(l.program.Code)
+	if l.isScript() {
+		return nil, l.isolate.RunScript(bundle.Name, code)
+	}
+	module, err := l.isolate.Evaluate(bundle.Name, code)
+	return []any{module.Evaluated, module.Exports}, err
 }
 
 func (l *loop) send(f wire.Frame) error {

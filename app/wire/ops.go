@@ -52,6 +52,7 @@ type Setup struct {
 	TooLarge    string            `json:"tooLarge"` // the error for a frame above MaxFrame
 	Variables   map[string]string `json:"variables"`
 	Bindings    []workers.Binding `json:"bindings,omitempty"`
+	Workerd     bool              `json:"workerd,omitempty"`
 	Bundling    workers.Bundling  `json:"bundling,omitzero"`
 	Entry       string            `json:"entry,omitempty"`
 	Files       []string          `json:"files,omitempty"`

@@ -43,14 +43,14 @@ func fromCloudflare(text string) string {
 	return strings.Join(fields, " ")
 }
 
-// deployed returns what the current deployment's manifest sets for the environment.
-func (e *environment) deployed(ctx context.Context, site *storage.Site) (workers.Environment, error) {
+// manifest returns that of the current deployment, or nil.
+func (e *environment) manifest(ctx context.Context, site *storage.Site) (*workers.Manifest, error) {
 	stored := cmp.Or(site.Environment(e.key.Name), &storage.SiteEnvironment{})
 	d, err := e.service.sites.Server.Load(ctx, site, stored.Current().Deployment)
 	if err != nil {
-		return workers.Environment{}, err
+		return nil, err
 	}
-	return d.Manifest.For(e.key.Name), nil
+	return d.Manifest, nil
 }
 
 // inForce reports whether a stored schedule applies. One that is also set by hand runs only once.
@@ -63,8 +63,8 @@ func (e *environment) inForce(ctx context.Context, s *storage.AppSettings, text 
 	if err != nil {
 		return false, err
 	}
-	current, err := e.deployed(ctx, site)
-	return slices.Contains(current.Crons, cron), err
+	current, err := e.manifest(ctx, site)
+	return slices.Contains(current.For(e.key.Name).Crons, cron), err
 }
 
 // storeCrons keeps rows for the crons of the current and the next deployment, so that the right
@@ -75,12 +75,12 @@ func (e *environment) storeCrons(ctx context.Context, to sites.Switch) error {
 	if err != nil || len(next)+len(schedulesOf(settings, true)) == 0 {
 		return err
 	}
-	current, err := e.deployed(ctx, to.Site)
+	current, err := e.manifest(ctx, to.Site)
 	if err != nil {
 		return err
 	}
 	all := append([]string{}, schedulesOf(settings, false)...)
-	for _, cron := range slices.Concat(current.Crons, next) {
+	for _, cron := range slices.Concat(current.For(e.key.Name).Crons, next) {
 		if _, err := parseSchedule(fromCloudflare(cron)); err != nil {
 			return notDeployed(fmt.Errorf("triggers.crons: %w", err))
 		}

@@ -48,6 +48,13 @@ func consistencyOf(all ...app.Statement) storage.Consistency {
 
 // Query implements [app.Database].
 func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Result) error {
+	return e.withSession(ctx, s, func(session storage.SQLSession) error {
+		return e.query(ctx, session, storage.SQLStatement{SQL: s.SQL, Args: s.Args}, into)
+	})
+}
+
+// withSession calls use with a session for one statement. A read first waits for its turn.
+func (e *environment) withSession(ctx context.Context, s app.Statement, use func(storage.SQLSession) error) error {
 	var consistency storage.Consistency
 	if !plainWrite.MatchString(s.SQL) {
 		consistency = consistencyOf(s)
@@ -61,7 +68,13 @@ func (e *environment) Query(ctx context.Context, s app.Statement, into *app.Resu
 		return err
 	}
 	defer session.Close()
-	statement := storage.SQLStatement{SQL: s.SQL, Args: s.Args, Alone: true}
+	return use(session)
+}
+
+func (e *environment) query(
+	ctx context.Context, session storage.SQLSession, statement storage.SQLStatement, into *app.Result,
+) error {
+	statement.Alone = true
 	outcome, _, err := session.Run(e.service.afterMail(ctx), statement, sink{into})
 	if outcome.Kind.Transaction+outcome.Kind.Savepoint != "" {
 		return errors.New("a transaction cannot stay open between statements; use env.DB.batch")
@@ -78,10 +91,21 @@ func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*ap
 		return err
 	}
 	defer session.Close()
+	return e.batch(ctx, session, toStorage(all), into)
+}
+
+func toStorage(all []app.Statement) []storage.SQLStatement {
 	statements := make([]storage.SQLStatement, len(all))
 	for i, s := range all {
 		statements[i] = storage.SQLStatement{SQL: s.SQL, Args: s.Args}
 	}
+	return statements
+}
+
+// batch runs a transaction. Neighbours that share a result give it the rows of the last one.
+func (e *environment) batch(
+	ctx context.Context, session storage.SQLSession, statements []storage.SQLStatement, into []*app.Result,
+) error {
 	result, err := session.Transaction(e.service.afterMail(ctx), statements)
 	if err != nil {
 		return err
@@ -90,6 +114,9 @@ func (e *environment) Batch(ctx context.Context, all []app.Statement, into []*ap
 		to := sink{into[i]}
 		to.end(result.Outcomes[i])
 		e.warn(result.Outcomes[i])
+		if i+1 < len(into) && into[i+1] == into[i] {
+			continue
+		}
 		err := to.Columns(rows.Names)
 		for k := 0; err == nil && k < len(rows.Data); k++ {
 			err = to.Row(rows.Data[k])
@@ -125,5 +152,6 @@ func (s sink) Columns(columns []storage.SQLColumn) error {
 }
 
 func (s sink) end(o storage.SQLOutcome) {
-	s.Meta.Changes, s.Meta.LastRowID = o.Changed, o.LastInsertID
+	s.Meta.Changes += o.Changed
+	s.Meta.LastRowID = o.LastInsertID
 }

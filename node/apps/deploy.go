@@ -6,12 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
 
 	"trivet/app"
-	"trivet/app/child/builtin"
 	"trivet/hosting"
 	"trivet/internal/app/workers"
 	"trivet/node/sites"
@@ -67,27 +64,14 @@ func (s *Service) Prepare(ctx context.Context, to sites.Switch) ([]string, error
 		if err := runner.Start(ctx); err != nil {
 			return nil, notDeployed(err)
 		}
-		warnings = missingModules(runner.Program)
+		warnings = append(missingModules(runner.Program), missingGlobals(runner.Program)...)
+	}
+	changes, err := e.prepareD1(ctx, to)
+	if err != nil {
+		return nil, err
 	}
 	notes, err := e.migrate(ctx, to.Deployment)
-	return slices.Concat(notes, e.migrationsKept(ctx, to), warnings), err
-}
-
-// nodeImport matches what the bundler writes for an import of one of Node's modules.
-var nodeImport = regexp.MustCompile(`exports = process\.getBuiltinModule\("(node:[\w/]+)"\)`)
-
-// missingModules returns a note if a program imports modules of Node that the runtime lacks.
-func missingModules(program []byte) []string {
-	var names []string
-	for _, m := range nodeImport.FindAllSubmatch(program, 100) {
-		if _, support := builtin.Lookup(string(m[1])); support == builtin.Unavailable {
-			names = append(names, string(m[1]))
-		}
-	}
-	if names == nil {
-		return nil
-	}
-	return []string{"imported but not supported, so their functions throw: " + strings.Join(names, ", ")}
+	return slices.Concat(notes, e.migrationsKept(ctx, to), changes, warnings), err
 }
 
 func notDeployed(cause error) error {

@@ -101,13 +101,14 @@ func (e *environment) newRunner(
 	if err != nil {
 		return nil, err
 	}
-	limits, err := parseLimits(settings.Limits)
+	limits, err := e.limits(d.Manifest, settings)
 	deployed := notReplaced(d.Manifest.For(e.key.Name), settings)
 	variables := maps.Clone(settings.Variables)
 	maps.Copy(variables, deployed.Variables)
 	return s.pool.NewRunner(app.Config{
 		Program: program, Deployment: d.Number,
 		Variables: variables, Bindings: deployed.Bindings, Secrets: settings.Secrets, Limits: limits,
+		Workerd: d.Manifest.AsWorkerd(), D1: d1Database{e},
 		ShowErrors: e.key.Name == storage.Development,
 		Database:   e, Send: e.send, Files: s.sites.Server.Files(d), Cache: &e.cache,
 		Split: statementsOf, Transport: s.transport, Log: e.log, Monitor: &e.monitor, Storage: e.stores().Call,

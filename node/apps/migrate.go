@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/hosting"
+	"trivet/internal/app/d1"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -148,7 +149,12 @@ func (e *environment) migrate(ctx context.Context, d *hosting.Deployment) ([]str
 	if err := apps.Announce(ctx, e.key, d.Number, journal.Actor(ctx)); err != nil {
 		return nil, err
 	}
-	if _, err = session.Transaction(ctx, p.statements); err == nil {
+	_, err = session.Transaction(ctx, p.statements)
+	if d1.IsQuotedString(err) && e.usesD1(d.Manifest) && !p.postgreSQL {
+		d1.Requote(ctx, session, p.statements)
+		_, err = session.Transaction(ctx, p.statements)
+	}
+	if err == nil {
 		return p.notes, nil
 	}
 	s := database.StateOf(err)

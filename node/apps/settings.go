@@ -72,17 +72,18 @@ func (s *Service) show(ctx context.Context, in Target) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	stored, err := s.store.Apps.Settings(ctx, s.environment(site, in.Environment).key)
+	e := s.environment(site, in.Environment)
+	stored, err := s.store.Apps.Settings(ctx, e.key)
 	if err != nil {
 		return nil, err
 	}
-	deployed, err := s.environment(site, in.Environment).deployed(ctx, site)
+	manifest, err := e.manifest(ctx, site)
 	if err != nil {
 		return nil, err
 	}
-	limits, err := parseLimits(stored.Limits)
+	limits, err := e.limits(manifest, stored)
 	return &Settings{
-		Deployed:  notReplaced(deployed, stored),
+		Deployed:  notReplaced(manifest.For(e.key.Name), stored),
 		Variables: stored.Variables,
 		Secrets:   slices.Sorted(maps.Keys(stored.Secrets)),
 		Limits:    limits.All(),

@@ -141,6 +141,9 @@ func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deploym
 	if err != nil {
 		return nil, notDeployed(err)
 	}
+	if d.Manifest.AsWorkerd() && s.Store.Level() < workers.WorkerdLevel {
+		return nil, notDeployed(errOldNodes)
+	}
 	d.Trusted = s.requireAdministrator(ctx, "deploy") == nil
 	return d, s.upstreams.checkUpstreams(ctx, d.Rules(), d.Trusted)
 }

@@ -1,6 +1,8 @@
 package bundle
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,13 +24,14 @@ var conditions = []string{"workerd", "worker", "browser"}
 var extensions = []string{".tsx", ".ts", ".jsx", ".js", ".mjs", ".cjs", ".json"}
 
 // buildOptions returns the options that folders and uploads share.
-func buildOptions(entry string, b workers.Bundling) api.BuildOptions {
+func buildOptions(dir, entry string, b workers.Bundling) api.BuildOptions {
 	define := map[string]string{}
 	for _, scope := range []string{"", "global.", "globalThis."} {
 		define[scope+"process.env.NODE_ENV"] = `"production"`
 	}
 	maps.Copy(define, b.Define)
-	return api.BuildOptions{
+	options := api.BuildOptions{
+		AbsWorkingDir:     dir,
 		EntryPoints:       []string{"./" + entry},
 		Outfile:           Name,
 		Bundle:            true,
@@ -44,8 +47,16 @@ func buildOptions(entry string, b workers.Bundling) api.BuildOptions {
 		JSXFactory:        b.JSXFactory,
 		JSXFragment:       b.JSXFragment,
 		KeepNames:         b.KeepNames,
-		Plugins:           []api.Plugin{{Name: "runtime", Setup: runtimeModules}},
+		Metafile:          b.Listeners,
+		// A literal with the flag v becomes a call of RegExp, which js/regexp.js corrects.
+		Supported: map[string]bool{"regexp-set-notation": false},
+		Plugins:   []api.Plugin{moduleRules(b.Rules), {Name: "runtime", Setup: runtimeModules}},
 	}
+	if b.Source != "" {
+		options.EntryPoints = nil
+		options.Stdin = &api.StdinOptions{Contents: b.Source, ResolveDir: dir}
+	}
+	return options
 }
 
 func loaders(b workers.Bundling) map[string]api.Loader {
@@ -55,10 +66,10 @@ func loaders(b workers.Bundling) map[string]api.Loader {
 		".json": api.LoaderJSON, ".bin": api.LoaderBinary,
 	}
 	for _, extension := range append([]string{".txt", ".html", ".css", ".sql", ".svg"}, b.Text...) {
-		all[extension] = api.LoaderText
+		all[extension] = cmp.Or(all[extension], api.LoaderText)
 	}
 	for _, extension := range b.Data {
-		all[extension] = api.LoaderBinary
+		all[extension] = cmp.Or(all[extension], api.LoaderBinary)
 	}
 	return all
 }
@@ -74,6 +85,11 @@ func loaderOf(build api.PluginBuild, name string) (api.Loader, error) {
 // run builds a program: the source map, the separator and the code.
 func run(options api.BuildOptions) ([]byte, error) {
 	result := api.Build(options)
+	if lacksDefaultExport(result.Metafile) {
+		options.Format = api.FormatIIFE
+		options.Banner = map[string]string{"js": workers.ScriptMark}
+		result = api.Build(options)
+	}
 	if len(result.Errors) > 0 {
 		return nil, describe(result.Errors)
 	}
@@ -82,6 +98,15 @@ func run(options api.BuildOptions) ([]byte, error) {
 		output[filepath.Base(file.Path)] = file.Contents
 	}
 	return slices.Concat(output[Name+".map"], separator, output[Name]), nil
+}
+
+// lacksDefaultExport reports whether a build has a metafile, and that lists no default export.
+func lacksDefaultExport(metafile string) bool {
+	var meta struct {
+		Outputs map[string]struct{ Exports []string }
+	}
+	err := json.Unmarshal([]byte(metafile), &meta)
+	return err == nil && !slices.Contains(meta.Outputs[Name].Exports, "default")
 }
 
 func describe(messages []api.Message) error {

@@ -21,8 +21,8 @@ func Folder(dir, entry string, b workers.Bundling) (program []byte, sources []st
 	if err != nil {
 		return nil, nil, err
 	}
-	f, options := &folder{dir: dir}, buildOptions(entry, b)
-	options.AbsWorkingDir, options.Tsconfig = dir, b.Tsconfig
+	f, options := &folder{dir: dir}, buildOptions(dir, entry, b)
+	options.Tsconfig = b.Tsconfig
 	options.Plugins = append(options.Plugins, api.Plugin{Name: "folder", Setup: f.plugIn})
 	program, err = run(options)
 	return program, f.sources, err
@@ -50,7 +50,11 @@ func (f *folder) plugIn(build api.PluginBuild) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			f.sources = append(f.sources, filepath.ToSlash(name))
-			return api.OnLoadResult{}, err
+			if err != nil || !hasRule(args) {
+				return api.OnLoadResult{}, err
+			}
+			content, err := os.ReadFile(args.Path)
+			return loadByRule(args, content), err
 		})
 }
 

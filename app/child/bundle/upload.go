@@ -38,8 +38,7 @@ func Upload(
 	for _, name := range names {
 		t.has[name] = true
 	}
-	options := buildOptions(entry, b)
-	options.AbsWorkingDir = "/"
+	options := buildOptions("/", entry, b)
 	options.Plugins = append(options.Plugins, api.Plugin{Name: namespace, Setup: t.plugIn})
 	if options.TsconfigRaw, err = t.configure(entry, b.Tsconfig); err != nil {
 		return nil, err
@@ -66,6 +65,10 @@ func (t *tree) plugIn(build api.PluginBuild) {
 			name := strings.TrimSuffix(args.Path, moduleMark)
 			if name == disabled {
 				return api.OnLoadResult{Contents: new("module.exports = {}")}, nil
+			}
+			if hasRule(args) {
+				content, err := t.read(name)
+				return loadByRule(args, content), err
 			}
 			loader, err := loaderOf(build, name)
 			if err != nil {

@@ -3,11 +3,14 @@
 import { contentOf, decodeForm, encodeForm, partBytes, streamOf } from './blob.js'
 import { onAbort } from './events.js'
 import { fieldsOf } from './headers.js'
-import { bytesOf, concat, decode, isBytes, withoutBOM } from './idl.js'
+import { bytesOf, concat, decode, isBytes, mode, withoutBOM } from './idl.js'
 import { sourceOf, tee } from './readable.js'
 
 // Streams whose bytes the node holds, with their task and their number there.
 export const remote = new WeakMap()
+
+// The lengths of the streams that come from a FixedLengthStream.
+export const announcedLengths = new WeakMap()
 
 export class Body {
   taken = false
@@ -50,8 +53,9 @@ export class Body {
 // Returns the next chunk that is not empty, or nothing at the end.
 export async function nextChunk(reader) {
   for (let next; !(next = await reader.read()).done;) {
-    if (!(next.value instanceof Uint8Array)) throw new TypeError('a body takes only Uint8Arrays')
-    if (next.value.length > 0) return next.value
+    const chunk = mode.workerd ? bytesOf(next.value) : next.value
+    if (!(chunk instanceof Uint8Array)) throw new TypeError('a body takes only Uint8Arrays')
+    if (chunk.length > 0) return chunk
   }
 }
 

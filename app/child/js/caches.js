@@ -1,6 +1,7 @@
 // @ts-check
 // The Cache API of Cloudflare Workers. Responses share the memory of env.CACHE.
 
+import { responseState } from "./fetch.js";
 import { concat, decode, encode } from "./idl.js";
 import { current } from "./loop.js";
 
@@ -79,7 +80,8 @@ class Cache {
     if (status === 206 || headers.get("vary")?.includes("*")) {
       throw new TypeError("a partial response, or one with Vary: *, cannot be cached");
     }
-    const head = JSON.stringify([status, [...headers], variant(request, headers), Date.now()]);
+    const init = { status, encodeBody: responseState(response).encodeBody };
+    const head = JSON.stringify([init, [...headers], variant(request, headers), Date.now()]);
     const ttl = status === 304 ? 0 : lifetime(response);
     const entry = concat([encode(`${head}\n`), await response.bytes()]);
     if (ttl > 0) await current.call("cache.put", { key: this.#key(request), ttl }, entry);
@@ -96,12 +98,12 @@ class Cache {
     if (!body) return undefined;
     const entry = new Uint8Array(body);
     const start = entry.indexOf(10) + 1;
-    const [status, fields, stored, time] = JSON.parse(decode(entry.subarray(0, start)));
+    const [init, fields, stored, time] = JSON.parse(decode(entry.subarray(0, start)));
     const headers = new Headers(fields);
     if (stored !== variant(request, headers)) return undefined;
     headers.set("age", `${Math.floor((Date.now() - time) / 1000)}`);
     if (unmodified(request, headers)) return new Response(null, { status: 304, headers });
-    return new Response(start < entry.length ? entry.subarray(start) : null, { status, headers });
+    return new Response(start < entry.length ? entry.subarray(start) : null, { ...init, headers });
   }
 
   /**

@@ -63,16 +63,24 @@ const logger = level => (...values) => {
 
 const [debug, info, warn, error] = ['debug', 'info', 'warn', 'error'].map(logger)
 const started = new Map()
+const counts = new Map()
+const timeLog = (label = 'default', ...values) =>
+  info(`${label}: ${performance.now() - started.get(label)} ms`, ...values)
 
 expose({
   reportError: thrown => current.send('log', { uncaught: true }, describe(thrown)),
   console: {
     debug, info, warn, error, log: info, dir: info, table: info, trace: debug,
-    group: info, groupCollapsed: info, groupEnd() {},
+    group: info, groupCollapsed: info, groupEnd() {}, clear() {}, timeLog,
+    count(label = 'default') {
+      counts.set(label, (counts.get(label) ?? 0) + 1)
+      info(`${label}: ${counts.get(label)}`)
+    },
+    countReset: (label = 'default') => void counts.delete(label),
     assert: (holds, ...values) => void (holds || error('Assertion failed', ...values)),
     time: (label = 'default') => void started.set(label, performance.now()),
     timeEnd(label = 'default') {
-      info(`${label}: ${performance.now() - started.get(label)} ms`)
+      timeLog(label)
       started.delete(label)
     },
   },

@@ -15,7 +15,7 @@ function encodeValue(value, index) {
   throw new TypeError(`parameter ${index + 1} is ${found}; bind null, a number, a string or bytes`)
 }
 
-function decodeValue(value) {
+export function decodeValue(value) {
   if (value === null || typeof value !== 'object') return value
   if (value.json) return JSON.parse(value.json)
   if (value.integer) return BigInt(value.integer)
@@ -84,7 +84,7 @@ export class Database {
 
   // A session that continues from a bookmark reads the latest state, which includes any bookmark's.
   withSession(start) {
-    const session = new Database(this.#task, !!start && start !== 'first-unconstrained')
+    const session = new this.constructor(this.#task, !!start && start !== 'first-unconstrained')
     return Object.assign(session, { getBookmark: () => 'first-primary' })
   }
 

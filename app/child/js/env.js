@@ -4,8 +4,9 @@ import { partBytes } from './blob.js'
 import { Database } from './database.js'
 import { isIncoming, roundTrip } from './fetch.js'
 import { fieldsOf, fromFields } from './headers.js'
-import { concat, native } from './idl.js'
+import { concat, mode, native } from './idl.js'
 import { KVNamespace } from './kv.js'
+import { load } from './lazy.js'
 import { R2Bucket } from './r2.js'
 import { Store } from './store.js'
 
@@ -92,8 +93,8 @@ class Cache {
   }
 }
 
-function unsupported(name) {
-  const fail = () => { throw new TypeError(`the binding ${name} is not supported`) }
+export function unsupported(what) {
+  const fail = () => { throw new TypeError(`${what} is not supported`) }
   const isMethod = key => typeof key === 'string' && key !== 'then' && key !== 'toJSON'
   return new Proxy({}, { get: (plain, key) => plain[key] ?? (isMethod(key) ? fail : undefined) })
 }
@@ -101,10 +102,11 @@ function unsupported(name) {
 // Creates the bindings of a manifest, by kind.
 const binders = {
   assets: task => new Assets(task),
-  d1: task => new Database(task, true),
+  d1: task => new (mode.workerd ? load('workerd/d1.js').D1Database : Database)(task, true),
   json: (task, { value }) => value,
   kv: (task, { name }) => new KVNamespace(new Store(task, name)),
   r2: (task, { name }) => new R2Bucket(new Store(task, name)),
+  site: task => new KVNamespace(load('workerd/site.js').siteStore(new Assets(task))),
 }
 
 let variables
@@ -131,7 +133,7 @@ export function newEnv(task, user = null) {
   }
   for (const binding of bindings) {
     const bind = binders[binding.kind]
-    env[binding.name] = bind ? bind(task, binding) : unsupported(binding.name)
+    env[binding.name] = bind ? bind(task, binding) : unsupported(`the binding ${binding.name}`)
   }
   return env
 }

@@ -1,8 +1,8 @@
 // Request, Response and fetch.
 
-import { Body, mixInBody, newBody, receiveBody } from './body.js'
+import { Body, mixInBody, newBody, receiveBody, remote } from './body.js'
 import { copyHeaders, fieldsOf, fromFields, token } from './headers.js'
-import { expose, internal, isObject } from './idl.js'
+import { expose, internal, isObject, mode } from './idl.js'
 import { current } from './loop.js'
 
 // Only redirect has an effect on a server. The first value of each is its default.
@@ -34,30 +34,32 @@ function methodOf(value) {
   if (!token.test(method) || /^(connect|trace|track)$/i.test(method)) {
     throw new TypeError(`invalid method ${method}`)
   }
+  if (mode.workerd) return method.toUpperCase()
   return /^(delete|get|head|options|post|put)$/i.test(method) ? method.toUpperCase() : method
 }
 
 function urlOf(input) {
   const url = new URL(input)
+  if (mode.workerd) return url.href
   if (url.username || url.password) throw new TypeError('credentials belong in a header')
   return url.href
 }
 
 function applyOptions(state, init) {
   for (const name in choices) {
-    if (init[name] === undefined) continue
+    if (init[name] === undefined || (mode.workerd && name !== 'redirect')) continue
     state[name] = `${init[name]}`
     if (!choices[name].includes(state[name])) throw new TypeError(`invalid ${name} ${state[name]}`)
   }
   if (init.integrity) throw new TypeError('integrity is not supported; use crypto.subtle.digest')
   if (init.method !== undefined) state.method = methodOf(init.method)
   if (init.keepalive !== undefined) state.keepalive = !!init.keepalive
-  if (init.referrer !== undefined) state.referrer = init.referrer && new URL(init.referrer).href
   if (init.signal !== undefined) state.signal = init.signal ?? new AbortController().signal
+  if (mode.workerd) state.cf = init.cf ?? state.cf
+  else if (init.referrer !== undefined) state.referrer = init.referrer && new URL(init.referrer).href
 }
 
-let requestState
-export let responseState
+export let requestState, responseState
 
 class Request {
   #state
@@ -101,16 +103,19 @@ export const aborterOf = task => task.aborter ??= new AbortController()
 const cloneState = (state, headers) =>
   ({ ...state, headers: copyHeaders(headers), body: state.body?.clone() })
 
+const forbidsBody = status => status === 204 || status === 205 || status === 304
+
 function newResponseState(init, hasBody) {
   if (init != null && !isObject(init)) throw new TypeError('expected an object of options')
   const status = init?.status === undefined ? 200 : init.status & 0xffff
   const statusText = init?.statusText === undefined ? '' : `${init.statusText}`
   if (status < 200 || status > 599) throw new RangeError('a status is between 200 and 599')
   if (statusText && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError('invalid statusText')
-  if (hasBody && (status === 204 || status === 205 || status === 304)) {
+  if (hasBody && forbidsBody(status)) {
     throw new TypeError(`a response with status ${status} cannot have a body`)
   }
-  return { status, statusText, headers: new Headers(init?.headers), body: null }
+  const encodeBody = init && (init instanceof Response ? responseState(init) : init).encodeBody
+  return { status, statusText, headers: new Headers(init?.headers), body: null, encodeBody }
 }
 
 class Response {
@@ -124,6 +129,7 @@ class Response {
   }
 
   constructor(body = null, init) {
+    if (body === '' && mode.workerd && forbidsBody(init?.status)) body = null
     const state = this.#state = body === internal ? init : newResponseState(init, body !== null)
     if (body !== internal && body !== null) state.body = newBody(body, state.headers)
   }
@@ -149,6 +155,10 @@ class Response {
   clone() { return new Response(internal, cloneState(this.#state, this.headers)) }
 }
 
+/** Copies a response without turning its body into a stream. @returns {any} */
+export const withMutableHeaders = response =>
+  new Response(internal, { ...responseState(response), headers: fromFields(fieldsOf(response.headers)) })
+
 // Has the node answer a request: from the network, or from the site's files.
 export async function roundTrip(task, op, request) {
   const { body, signal } = requestState(request)
@@ -160,6 +170,9 @@ export async function roundTrip(task, op, request) {
   const { head } = await task.call(op, { method, url, redirect, fields }, content, signal)
   head.headers = fromFields(head.fields, true)
   head.body = receiveBody(task, head.stream, null, signal)
+  if (head.body && head.fields['content-encoding']) { // the node has not decoded it
+    head.encodeBody = remote.get(head.body.content).encodeBody = 'manual'
+  }
   return new Response(internal, head)
 }
 

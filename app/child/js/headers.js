@@ -1,6 +1,6 @@
 // Headers. As on other servers, no name is forbidden.
 
-import { expose, iterable, pairsOf } from './idl.js'
+import { expose, iterable, mode, pairsOf } from './idl.js'
 
 export const token = /^[\w!#$%&'*+.^`|~-]+$/
 const plainValue = /^[!-~](?:[ -~]*[!-~])?$/
@@ -8,6 +8,7 @@ const latin1 = /^[\0-\xff]*$/
 
 function byteString(value) {
   const text = `${value}`
+  if (mode.workerd) return text
   if (!latin1.test(text)) throw new TypeError('a header takes only Latin-1 characters')
   return text
 }

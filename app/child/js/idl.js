@@ -6,6 +6,9 @@ delete globalThis.native
 // Passed to a constructor by the runtime itself, which needs no checks.
 export const internal = Symbol('internal')
 
+// Whether the deployment asks for workerd's behaviour where that differs from the standards.
+export const mode = { workerd: false }
+
 export const ignore = () => {}
 export const isObject = value => Object(value) === value
 export const usvString = value => `${value}`.toWellFormed()

@@ -1,13 +1,13 @@
 // What the event loop in Go calls: it turns frames into calls of the application's handlers.
 
-import { nextChunk, receiveBody, remote } from './body.js'
+import { announcedLengths, nextChunk, receiveBody, remote } from './body.js'
 import { describe } from './console.js'
-import { EmailMessage, configure, newEnv } from './env.js'
+import { EmailMessage, configure, newEnv, sharedEnv } from './env.js'
 import { onAbort } from './events.js'
 import { aborterOf, responseState } from './fetch.js'
 import { fieldsOf } from './headers.js'
-import { expose, ignore, internal, native } from './idl.js'
-import { environment } from './lazy.js'
+import { expose, ignore, internal, mode, native } from './idl.js'
+import { environment, load } from './lazy.js'
 import { Task, beginTurn, endTurn, runTimer, tasks } from './loop.js'
 
 let application
@@ -24,11 +24,13 @@ function invoke(name, task, argument, user) {
 // The frames that start an event.
 const events = {
   async load(task, setup) {
+    const workerd = setup.workerd && load('workerd/scope.js')
     configure(task, setup)
+    if (native('isScript')) workerd.exposeBindings(sharedEnv, setup)
     Object.assign(environment, setup.variables)
     const [evaluated, exports] = native('evaluate')
     await evaluated
-    application = exports.default
+    application = exports?.default ?? workerd?.listeningHandlers()
     const handlers = ['fetch', 'email', 'scheduled']
       .filter(name => (application?.[name] ?? application?.prototype?.[name])?.call)
     if (handlers.length === 0) {
@@ -39,6 +41,7 @@ const events = {
 
   async fetch(task, head, buffer) {
     head.task = task
+    if (mode.workerd) head.redirect = 'manual'
     head.body = receiveBody(task, head.stream, buffer)
     return respond(task, await invoke('fetch', task, new Request(internal, head), head.user))
   },
@@ -67,15 +70,26 @@ function respond(task, response) {
   if (!(response instanceof Response) || response.status === 0) {
     throw new TypeError('the fetch handler did not return a Response')
   }
-  const { status, headers, body } = responseState(response)
+  const { status, headers, body, encodeBody } = responseState(response)
   const head = { status, fields: fieldsOf(headers) }
   const content = body?.take()
+  if (mode.workerd && body && head.fields['content-encoding'] && encodeBody !== 'manual') {
+    encodeAsLabelled(head, content)
+  }
   if (!body?.isStream) return task.send('respond', head, content)
   const reader = content.getReader()
   const held = remote.get(content)
-  if (held?.task === task) return task.send('respond', { ...head, stream: held.id })
-  task.send('respond', { ...head, chunked: true })
+  if (held?.task === task && !head.gzip) return task.send('respond', { ...head, stream: held.id })
+  task.send('respond', { ...head, chunked: true, length: announcedLengths.get(content) })
   return sendChunks(task, reader)
+}
+
+// Has the node compress a body. Trivet has no Brotli, so such a body loses its label instead.
+function encodeAsLabelled(head, content) {
+  if (remote.get(content)?.encodeBody === 'manual') return
+  const { 'content-encoding': [coding], ...others } = head.fields
+  head.gzip = coding === 'gzip'
+  if (coding === 'br') head.fields = others
 }
 
 // Answers each pull with a chunk, until the stream ends or the client goes away.

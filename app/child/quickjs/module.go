@@ -9,11 +9,21 @@ import (
 )
 
 func (i *Isolate) compile(name string, source []byte) Value {
+	return i.eval(name, source, lib.MJS_EVAL_TYPE_MODULE|lib.MJS_EVAL_FLAG_COMPILE_ONLY)
+}
+
+// RunScript runs code that is not a module, and so is not strict unless it says so.
+func (i *Isolate) RunScript(name string, source []byte) error {
+	result := i.eval(name, source, lib.MJS_EVAL_TYPE_GLOBAL)
+	defer i.free(result)
+	return i.check(result)
+}
+
+func (i *Isolate) eval(name string, source []byte, flags int32) Value {
 	file, text := toC(i.tls, name), toC(i.tls, source)
 	defer libc.Xfree(i.tls, file)
 	defer libc.Xfree(i.tls, text)
-	return lib.XJS_Eval(i.tls, i.context, text, lib.Tsize_t(len(source)), file,
-		lib.MJS_EVAL_TYPE_MODULE|lib.MJS_EVAL_FLAG_COMPILE_ONLY)
+	return lib.XJS_Eval(i.tls, i.context, text, lib.Tsize_t(len(source)), file, flags)
 }
 
 func onImport(_ *libc.TLS, _, specifier, _ uintptr) uintptr {

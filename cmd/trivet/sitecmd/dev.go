@@ -50,7 +50,11 @@ func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
 		if err := complete(args[1:]); err != nil {
 			return err
 		}
-		variables, err := project.DevVars(os.DirFS(args[0]), *options)
+		dir, found, err := project.Find(args[0], *options)
+		if err != nil {
+			return err
+		}
+		variables, err := project.DevVars(os.DirFS(dir), found)
 		if err != nil {
 			return err
 		}
@@ -60,7 +64,7 @@ func (c siteCommands) devCommand(throwAway ThrowAway) *cobra.Command {
 			if err := c.addDevSite(cmd.Context(), in); err != nil {
 				return err
 			}
-			return c.watch(cmd, args[0], *options)
+			return c.watch(cmd, dir, found)
 		})
 	}
 	return cmd

@@ -98,16 +98,15 @@ func pack(w io.Writer, source string, o project.Options) error {
 }
 
 func packFolder(w io.Writer, dir string, o project.Options) error {
+	dir, o, err := project.Find(dir, o)
+	if err != nil {
+		return err
+	}
 	root, err := os.OpenRoot(dir) // so that no link leads to assets outside it
 	if err != nil {
 		return err
 	}
 	defer root.Close()
-	if o.Config == "" {
-		if err := project.CheckWhole(dir); err != nil {
-			return err
-		}
-	}
 	p, err := project.Open(root.FS(), o)
 	switch {
 	case err != nil:

@@ -172,7 +172,7 @@ type section struct {
 	D1       []database `json:"d1_databases"`
 	KV       []store    `json:"kv_namespaces"`
 	R2       []store    `json:"r2_buckets"`
-	Images   store
+	Site     struct{ Bucket string }
 
 	all map[string]any
 }

@@ -1,83 +1,155 @@
 package project
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"maps"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-
-	"trivet/internal/app/workers"
 )
 
 // maxScript is the size limit in bytes of a script that is searched for handlers.
 const maxScript = 32 << 20
 
-// CheckWhole fails if a directory holds the assets of a project further up, whose code or bindings
-// a deployment of the directory alone would drop. The search ends at the top of a repository.
-func CheckWhole(dir string) error {
+// Find returns the folder and the options with which to open the project that dir belongs to. That
+// folder is further up if dir holds only the project's assets or code, or if the configuration
+// refers to files beside dir.
+func Find(dir string, o Options) (string, Options, error) {
 	dir, err := filepath.Abs(dir)
 	if err == nil {
 		dir, err = filepath.EvalSymlinks(dir)
 	}
 	if err != nil {
-		return err
+		return "", o, err
 	}
-	p := &Project{files: os.DirFS(dir)}
-	if p.first(configNames...) != "" || p.ownEntry() != "" {
-		return nil
-	}
-	for part := ""; p.first(".git") == "" && dir != filepath.Dir(dir); {
-		part = path.Join(filepath.Base(dir), part)
-		dir = filepath.Dir(dir)
-		p = &Project{files: os.DirFS(dir)}
-		if err := p.checkPart(part); err != nil {
-			return fmt.Errorf("%s belongs to the project in %s: %w. "+
-				"To publish only these files, deploy a copy of them from elsewhere", part, dir, err)
+	if p := at(dir); o.Config+o.assets+p.first(configNames...)+p.ownEntry() == "" {
+		if dir, o.assets, err = enclosing(dir); err != nil {
+			return "", o, err
 		}
 	}
-	return nil
+	dir, o.Config = widen(dir, o)
+	return dir, o, nil
 }
 
-// checkPart fails if a subfolder of the project cannot be deployed by itself.
-func (p *Project) checkPart(part string) error {
+func at(dir string) *Project { return &Project{files: os.DirFS(dir)} }
+
+// above yields the folders above dir, each with the path from there to dir. It ends at the top of
+// a repository.
+func above(dir string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for part := ""; at(dir).first(".git") == "" && dir != filepath.Dir(dir); {
+			part = path.Join(filepath.Base(dir), part)
+			dir = filepath.Dir(dir)
+			if !yield(dir, part) {
+				return
+			}
+		}
+	}
+}
+
+// isCommonPlace reports whether a folder has the files of many projects or users, as /tmp does.
+func isCommonPlace(dir string) bool {
+	home, _ := os.UserHomeDir()
+	info, err := os.Stat(dir)
+	return err != nil || info.Mode()&fs.ModeSticky != 0 || dir == home || dir == filepath.Dir(dir)
+}
+
+// enclosing returns the project whose code or bindings a deployment of dir alone would drop, and
+// dir's path in it. If there is none, it returns dir.
+func enclosing(dir string) (root, part string, err error) {
+	for root, part := range above(dir) {
+		s, err := at(root).sectionNeededBy(part)
+		switch {
+		case err != nil:
+		case s == nil:
+			continue
+		case !isCommonPlace(root) && s.standsFor(root, part):
+			return root, part, nil
+		default:
+			err = errors.New("its Worker, functions/ or bindings would be lost; deploy the project's folder")
+		}
+		return "", "", fmt.Errorf("%s belongs to the project in %s: %w. "+
+			"To publish only these files, deploy a copy of them from elsewhere", part, root, err)
+	}
+	return dir, "", nil
+}
+
+// places holds the paths that a section names, relative to the project. Each may be empty.
+type places struct{ main, assets string }
+
+func (p *Project) placesOf(s section) (named places) {
+	if s.Main != "" {
+		named.main = join(p.base, s.Main)
+	}
+	if assets := cmp.Or(s.Pages, s.Assets.Directory, s.Site.Bucket); assets != "" {
+		named.assets = join(p.base, assets)
+	}
+	return named
+}
+
+// overlap reports whether a folder may have assets or code of the project. Pages needs no
+// configuration.
+func (named places) overlap(folder string) bool {
+	if named.assets != "" {
+		return within(folder, named.assets) || within(named.assets, folder)
+	}
+	return named.main == "" || within(named.main, folder)
+}
+
+// standsFor reports whether deploying a part can only mean the project, which then publishes no
+// other files. Like wrangler, it takes the functions of Pages from the working directory.
+func (named places) standsFor(root, part string) bool {
+	if named.assets != "" {
+		return named.assets == part
+	}
+	current, _ := os.Getwd()
+	return named.main != "" || !within(part, "functions") && (current == root || path.Dir(part) == ".")
+}
+
+// sectionNeededBy returns the places of a section whose code or bindings belong to a subfolder, or nil.
+func (p *Project) sectionNeededBy(part string) (*places, error) {
 	c, err := p.readConfig(p.first(configNames...), Options{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	built := p.builtWorkerIn(part) != ""
 	for _, env := range append(slices.Sorted(maps.Keys(c.environments())), "") {
 		s, err := c.section(env)
-		switch {
-		case err != nil:
-			return fmt.Errorf("%s: %w", c.name, err)
-		case !p.mayServe(s, part):
-		case s.Main != "":
-			return fmt.Errorf("the Worker of %s would not run; deploy the project's folder", c.name)
-		case built && s.hasBindings():
-			return fmt.Errorf("the bindings and variables of %s would be lost; deploy the project's "+
-				"folder, with pages_build_output_dir = %q", c.name, part)
-		case !built && p.hasFunctions():
-			return errUncompiled(part)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", c.name, err)
+		}
+		named := p.placesOf(s)
+		if named.overlap(part) && (s.Main != "" || built && s.hasBindings() || !built && p.functions() != nil) {
+			return &named, nil
 		}
 	}
-	return nil
+	return nil, nil
 }
 
-// mayServe reports whether a folder may have assets of a section. Pages needs no configuration.
-func (p *Project) mayServe(s section, folder string) bool {
-	site, _ := s.all["site"].(map[string]any)
-	bucket, _ := site["bucket"].(string)
-	for _, assets := range []string{s.Pages, s.Assets.Directory, bucket} {
-		if assets != "" {
-			assets = join(p.base, assets)
-			return within(folder, assets) || within(assets, folder)
+// widen returns the repository or npm workspace that contains all that a configuration refers to,
+// and the configuration's path in it. Somebody else's project so cannot publish arbitrary files.
+func widen(dir string, o Options) (root, config string) {
+	if _, err := Open(os.DirFS(dir), o); !errors.Is(err, errOutside) {
+		return dir, o.Config
+	}
+	name := cmp.Or(o.Config, at(dir).first(configNames...))
+	for root, part := range above(dir) {
+		if isCommonPlace(root) {
+			break
+		}
+		wider := Options{Config: path.Join(part, name), Env: o.Env, Target: o.Target}
+		_, err := Open(os.DirFS(root), wider)
+		if at(root).first(".git", "package.json") != "" && !errors.Is(err, errOutside) {
+			return root, wider.Config
 		}
 	}
-	return s.Main == "" || within(join(p.base, s.Main), folder)
+	return dir, o.Config
 }
 
 // within reports whether a path is a folder, or lies in it.
@@ -94,19 +166,11 @@ func (s section) hasBindings() bool {
 	return len(s.Vars) > 0
 }
 
-// hasFunctions reports whether functions/ has a handler for Pages. Other hosts use that name too.
-func (p *Project) hasFunctions() (found bool) {
-	_ = fs.WalkDir(p.files, path.Join(p.home, "functions"), func(name string, e fs.DirEntry, err error) error {
-		switch {
-		case err != nil, e.IsDir() && e.Name() == "node_modules":
-			return fs.SkipDir
-		case found:
-			return fs.SkipAll
-		case scriptFile.MatchString(name):
-			script, _ := read(p.files, name, maxScript)
-			found = strings.HasPrefix(e.Name(), "_middleware.") || workers.IsPagesFunction(script)
-		}
-		return nil
-	})
-	return found
+// checkChosen fails if the target's section serves another folder than the one that was deployed.
+func (p *Project) checkChosen() error {
+	if p.assets != "" && p.assets != p.chosenAssets {
+		return fmt.Errorf("this environment serves %s, not %s; deploy the project's folder", p.assets, p.chosenAssets)
+	}
+	p.note("%s is deployed with the code and configuration of the project above it", p.chosenAssets)
+	return nil
 }

@@ -42,6 +42,7 @@ func (c config) schedules(environment string, o Options) bool {
 // the variables and bindings of all environments, so that a promotion needs no build.
 func (p *Project) configure(c config, o Options) error {
 	p.Manifest = &workers.Manifest{Environments: map[string]workers.Environment{}}
+	p.completeProduction(c, o)
 	target, err := c.section(c.choose(o.Target, o))
 	if err := cmp.Or(err, p.checkEnvironments(c, o)); err != nil {
 		return err
@@ -79,13 +80,30 @@ func (p *Project) configure(c config, o Options) error {
 	return nil
 }
 
+// completeProduction gives the top level's stores to a section for production that binds nothing.
+// Such a project is meant for a plain 'wrangler deploy', which uses the top level.
+func (p *Project) completeProduction(c config, o Options) {
+	name := c.choose(production, o)
+	own, exists := c.environments()[name].(map[string]any)
+	stores := []string{"d1_databases", "kv_namespaces", "r2_buckets"}
+	if !exists || o.Env != "" || slices.ContainsFunc(stores, func(key string) bool { return own[key] != nil }) {
+		return
+	}
+	for _, key := range stores {
+		if !isEmpty(c.top[key]) {
+			own[key] = c.top[key]
+			p.note("env.%s binds no D1, KV or R2, so it gets those of the top level", name)
+		}
+	}
+}
+
 // build returns the options that an environment can set, but a promotion cannot change.
 func (s section) build() []any {
 	var migrations string
 	if len(s.D1) > 0 {
 		migrations = s.D1[0].Migrations
 	}
-	return []any{s.Main, s.Assets, s.Define, migrations}
+	return []any{s.Main, s.Assets, s.Site, s.Define, migrations}
 }
 
 func (p *Project) checkEnvironments(c config, o Options) error {
@@ -109,20 +127,9 @@ func (p *Project) checkEnvironments(c config, o Options) error {
 	return nil
 }
 
-// refusal names all that a section needs and Trivet lacks, or returns "".
-func (s section) refusal() string {
-	missing, _ := s.unsupported()
-	for _, d := range s.D1 {
-		first := s.D1[0]
-		if d.ID != first.ID || d.Name != first.Name || d.ID+d.Name == "" && d != first {
-			missing = append(missing, fmt.Sprintf("a second D1 database (env.%.64s)", d.Binding))
-		}
-	}
-	if missing == nil {
-		return ""
-	}
-	return "Trivet does not support " + strings.Join(missing, ", ") +
-		"; remove that from the configuration if the application can do without"
+// isSame reports whether two bindings refer to one database.
+func (d database) isSame(other database) bool {
+	return d == other || d.ID == other.ID && d.Name == other.Name && d.ID+d.Name != ""
 }
 
 func (p *Project) environment(s section) workers.Environment {
@@ -139,7 +146,12 @@ func (p *Project) environment(s section) workers.Environment {
 		}
 	}
 	for _, d := range s.D1 {
-		bind(d.Binding, workers.D1, "")
+		if d.isSame(s.D1[0]) {
+			bind(d.Binding, workers.D1, "")
+		} else {
+			bind(d.Binding, workers.Unsupported, "")
+			p.note(throwsNote, fmt.Sprintf("a second D1 database (env.%.64s)", d.Binding))
+		}
 	}
 	for _, kv := range s.KV {
 		bind(kv.Binding, workers.KV, cmp.Or(kv.ID, kv.Binding))
@@ -150,12 +162,24 @@ func (p *Project) environment(s section) workers.Environment {
 	if s.Assets.Binding != "" {
 		bind(s.Assets.Binding, workers.Assets, "")
 	}
-	if s.Images.Binding != "" { // Astro adds it to every project
-		bind(s.Images.Binding, workers.Unsupported, "")
-		p.note("images is not supported, so the methods of env.%s throw", s.Images.Binding)
+	if s.isSite() && s.Pages == "" {
+		bind(siteBinding, workers.SiteFiles, "")
 	}
-	if _, ignored := s.unsupported(); ignored != nil {
+	for _, name := range s.missingBindings() {
+		bind(name, workers.Unsupported, "")
+	}
+	p.noteUnsupported(s)
+	return e
+}
+
+const throwsNote = "not supported, so each use throws: %s"
+
+func (p *Project) noteUnsupported(s section) {
+	missing, ignored := s.unsupported()
+	if missing != nil {
+		p.note(throwsNote, strings.Join(missing, ", "))
+	}
+	if ignored != nil {
 		p.note("these options have no effect: %s", strings.Join(ignored, ", "))
 	}
-	return e
 }

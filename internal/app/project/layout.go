@@ -16,9 +16,14 @@ import (
 
 // lay finds the code, the assets and the migrations that a section names.
 func (p *Project) lay(s section) (err error) {
-	if s.Pages != "" || s.Main+s.Assets.Directory == "" {
+	p.applyDeployScript(&s)
+	p.Bundling.Define = s.Define
+	switch {
+	case s.Pages != "" || s.Main+s.Assets.Directory == "":
 		err = p.layPages(s)
-	} else {
+	case s.isSite():
+		err = p.laySite(s)
+	default:
 		err = p.layWorker(s)
 	}
 	if err != nil || p.Entry+p.assets == "" {
@@ -30,6 +35,7 @@ func (p *Project) lay(s section) (err error) {
 	if info, err := fs.Stat(p.files, p.Entry); err == nil && info.IsDir() {
 		p.Entry = path.Join(p.Entry, "index.js")
 	}
+	p.Manifest.Workerd = p.Entry != ""
 	if p.Entry == "" {
 		p.noteUnusedWorkers()
 	}
@@ -57,8 +63,8 @@ func (p *Project) layWorker(s section) (err error) {
 	switch first := string(s.Assets.WorkerFirst); {
 	case p.Entry == "" && p.builtWorkerIn(p.assets) != "":
 		return errors.New("the assets have a _worker.js, which would not run; name it as main")
-	case p.Entry == "" && p.hasFunctions():
-		return fmt.Errorf("%w, and name the result as main", errUncompiled(p.assets))
+	case p.Entry == "" && p.functions() != nil:
+		return errors.New("functions/ would not run; replace assets with pages_build_output_dir")
 	case p.assets == "" && p.Entry == p.ownEntry(): // the folder has Trivet's layout too
 		p.assets, r.WorkerFirst = p.first("public"), []string{"/*"}
 	case first == "true" || p.assets == "":
@@ -74,18 +80,21 @@ func (p *Project) layWorker(s section) (err error) {
 // layPages applies the conventions of Cloudflare Pages, if the folder is a project or build for it.
 func (p *Project) layPages(s section) (err error) {
 	p.assets, err = p.locate("pages_build_output_dir", s.Pages)
-	if built := cmp.Or(p.builtWorkerIn("."), p.builtWorkerIn("public")); s.Pages == "" && built != "" {
-		p.assets = path.Dir(built)
+	if s.Pages == "" {
+		p.assets = cmp.Or(p.chosenAssets, p.usualAssets())
 	}
 	if err != nil || p.assets == "" {
 		return err
 	}
 	p.Entry = p.builtWorkerIn(p.assets)
-	if p.Entry == "" && p.first(path.Join(p.home, "functions")) != "" {
-		return errUncompiled(p.assets)
-	}
 	if p.Entry == "" && s.Main != "" {
 		return errors.New("main would not run; replace pages_build_output_dir with assets.directory")
+	}
+	if p.Entry == "" {
+		p.routeFunctions()
+	}
+	if p.Entry == "" && p.first(p.functionsFolder()) != "" {
+		p.note("functions/ is not run, because none of its files exports onRequest")
 	}
 	r := &p.Manifest.Routing
 	r.HTML, r.NotFound = workers.AutoSlash, workers.SinglePage
@@ -98,11 +107,6 @@ func (p *Project) layPages(s section) (err error) {
 	}
 	r.WorkerFirst = append(pagesRoutes("", routes.Include), pagesRoutes("!", routes.Exclude)...)
 	return err
-}
-
-func errUncompiled(assets string) error {
-	return fmt.Errorf("functions/ would not run unless it is compiled first; run "+
-		"'npx wrangler pages functions build --outdir %s'", path.Join(assets, builtWorker))
 }
 
 // builtWorkerIn returns the Worker that a build for Pages has put into a folder, or "".
@@ -221,25 +225,39 @@ var plainExtension = regexp.MustCompile(`^\.\w+$`)
 
 func (p *Project) setBundling(s section) (err error) {
 	b := &p.Bundling
-	b.Define, b.Alias, b.JSXFactory, b.JSXFragment = s.Define, s.Alias, s.JSXFactory, s.JSXFragment
+	b.Alias, b.JSXFactory, b.JSXFragment = s.Alias, s.JSXFactory, s.JSXFragment
+	b.Listeners = true
 	b.KeepNames = !s.NoBundle && (s.KeepNames == nil || *s.KeepNames)
 	for from, to := range b.Alias {
 		if strings.HasPrefix(to, ".") {
 			b.Alias[from] = "./" + join(p.home, to)
 		}
 	}
-	lists := map[string]*[]string{"Text": &b.Text, "Data": &b.Data}
 	for _, rule := range s.Rules {
 		for _, glob := range rule.Globs {
-			if list := lists[rule.Type]; list != nil && plainExtension.MatchString(path.Ext(glob)) {
-				*list = append(*list, path.Ext(glob))
-			} else if rule.Type != "ESModule" && rule.Type != "CommonJS" {
-				p.note("the rule %.20q for %.60q has no effect", rule.Type, glob)
-			}
+			p.addRule(rule.Type, glob)
 		}
 	}
+	p.addRule("Data", "**/*.bin")
 	if !s.NoBundle {
 		b.Tsconfig, err = p.locate("tsconfig", s.Tsconfig)
 	}
 	return err
+}
+
+// addRule applies a rule to the imports that match its glob, and to other files of an unknown type
+// that have the glob's extension.
+func (p *Project) addRule(kind, glob string) {
+	b := &p.Bundling
+	extensions := map[string]*[]string{"Text": &b.Text, "Data": &b.Data}[kind]
+	if extensions == nil {
+		if kind != "ESModule" && kind != "CommonJS" {
+			p.note("the rule %.20q for %.60q has no effect", kind, glob)
+		}
+		return
+	}
+	b.Rules = append(b.Rules, workers.Rule{Glob: glob, Data: kind == "Data"})
+	if plainExtension.MatchString(path.Ext(glob)) {
+		*extensions = append(*extensions, path.Ext(glob))
+	}
 }

@@ -13,19 +13,20 @@ var (
 	// applied lists the options that [section] holds.
 	applied = strings.Fields(`main tsconfig pages_build_output_dir compatibility_date
 		compatibility_flags define alias jsx_factory jsx_fragment keep_names no_bundle rules vars
-		images triggers.crons assets.directory assets.binding assets.html_handling
+		site.bucket triggers.crons assets.directory assets.binding assets.html_handling
 		assets.not_found_handling assets.run_worker_first kv_namespaces.binding kv_namespaces.id
 		r2_buckets.binding r2_buckets.bucket_name d1_databases.binding d1_databases.database_id
 		d1_databases.database_name d1_databases.migrations_dir d1_databases.migrations_pattern`)
-	tables = strings.Fields("assets build triggers kv_namespaces r2_buckets d1_databases")
+	tables = strings.Fields("assets site build triggers kv_namespaces r2_buckets d1_databases")
 	// irrelevant lists the options that concern only wrangler itself, or ask for what always happens.
 	irrelevant = strings.Fields(`$schema name account_id dev send_metrics keep_vars upload_source_maps
 		configPath userConfigPath topLevelName definedEnvironments targetEnvironment legacy_env
 		python_modules build.watch_dir build.cwd`)
-	// essential lists the options that a project cannot run without, other than those that are
-	// recognised by their member "binding".
-	essential = strings.Fields(`durable_objects queues send_email ratelimits containers unsafe logfwdr
-		site wasm_modules text_blobs data_blobs connect assets.base_path assets.serve_directly
+	// services lists the options with bindings that are not recognised by their member "binding".
+	services = strings.Fields(`durable_objects queues send_email ratelimits containers unsafe logfwdr
+		wasm_modules text_blobs data_blobs connect`)
+	// exposing lists the unsupported options that cannot be ignored, because that could publish files.
+	exposing = strings.Fields(`site.include site.exclude assets.base_path assets.serve_directly
 		assets.experimental_serve_directly`)
 )
 
@@ -35,7 +36,6 @@ var knownFlags = []string{navigationOn, navigationOff, "nodejs_compat", "nodejs_
 
 var advice = map[string]string{
 	"send_email":    "use env.MAIL",
-	"site":          "use assets",
 	"build.command": "run it before you deploy",
 	"limits":        "see 'trivet site set --limit'",
 	"secrets":       "see 'trivet site set --secret'",
@@ -44,7 +44,7 @@ var advice = map[string]string{
 	"routes":        "see 'trivet site configure --host'",
 }
 
-// unsupported describes the options that prevent a deployment, and those that have no effect.
+// unsupported describes the bindings that Trivet lacks, and the options that have no effect.
 func (s section) unsupported() (missing, ignored []string) {
 	options := flatten(s.all)
 	for _, key := range slices.Sorted(maps.Keys(options)) {
@@ -54,8 +54,9 @@ func (s section) unsupported() (missing, ignored []string) {
 		}
 		list, details := &ignored, []string(nil)
 		if isBinding(key, value) {
-			if list, details = &missing, namesIn(value, "binding"); details == nil {
-				details = namesIn(value, "name")
+			list = &missing
+			for _, name := range bindingsOf(key, value) {
+				details = append(details, fmt.Sprintf("env.%.64s", name))
 			}
 		}
 		if advice[key] != "" {
@@ -91,14 +92,49 @@ func flatten(all map[string]any) map[string]any {
 }
 
 func isBinding(key string, value any) bool {
-	return slices.Contains(essential, key) || key != "previews" && namesIn(value, "binding") != nil
+	return slices.Contains(services, key) || key != "previews" && namesIn(value, "binding") != nil
 }
 
-// namesIn returns env.NAME for each table within value whose member is NAME.
+// bindingsOf returns the names that an option adds to env.
+func bindingsOf(key string, value any) []string {
+	switch key {
+	case "durable_objects", "send_email", "ratelimits", "unsafe", "logfwdr":
+		return namesIn(value, "name")
+	case "wasm_modules", "text_blobs", "data_blobs":
+		table, _ := value.(map[string]any)
+		return slices.Sorted(maps.Keys(table))
+	}
+	return namesIn(value, "binding")
+}
+
+// missingBindings returns the names of the bindings to services that Trivet lacks.
+func (s section) missingBindings() (names []string) {
+	for key, value := range flatten(s.all) {
+		if !slices.Contains(applied, key) && isBinding(key, value) {
+			names = append(names, bindingsOf(key, value)...)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// refusal names an option that prevents a deployment, or returns "".
+func (s section) refusal() string {
+	options := flatten(s.all)
+	for _, key := range exposing {
+		if !isEmpty(options[key]) {
+			return "Trivet does not support " + key + "; choose what is served with .assetsignore " +
+				"and assets.run_worker_first"
+		}
+	}
+	return ""
+}
+
+// namesIn returns a member of each table within value that has it.
 func namesIn(value any, member string) (names []string) {
 	table, _ := value.(map[string]any)
 	if name, has := table[member].(string); has {
-		return []string{fmt.Sprintf("env.%.64s", name)}
+		return []string{name}
 	}
 	for _, child := range children(value) {
 		names = append(names, namesIn(child, member)...)

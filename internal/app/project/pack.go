@@ -148,7 +148,7 @@ func (p *Project) addAssets(files map[string]string, sources []string) error {
 		return false
 	})
 	p.noteFiles("not served, because they belong to the project or its server code", withheld)
-	shared := slices.DeleteFunc(slices.Sorted(slices.Values(sources)), func(name string) bool {
+	shared := slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(sources))), func(name string) bool {
 		return files["public/"+strings.TrimPrefix(name, p.assets+"/")] != name
 	})
 	p.noteFiles("imported by the Worker, and public unless .assetsignore names them", shared)

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ type Options struct {
 	Config string // path of wrangler's configuration; empty: the one at the top
 	Env    string // wrangler's environment; empty: the one named like the site's
 	Target string // the site's environment; empty: production
+
+	assets string // the subfolder that [Find] was given in place of the project
 }
 
 // Project is a folder that needs a build or another layout. Its paths are relative to the folder.
@@ -42,6 +45,7 @@ type Project struct {
 	base             string   // the folder of the configuration in effect, which may be generated
 	mains            []string // of all environments
 	assets           string
+	chosenAssets     string // see [Options]
 	migrationPattern string
 }
 
@@ -52,12 +56,12 @@ func Open(files fs.FS, o Options) (*Project, error) {
 			return nil, errors.New("--config takes a path within the deployed folder, relative to it")
 		}
 	}
-	p := &Project{files: files, home: path.Dir(o.Config)}
+	p := &Project{files: files, home: path.Dir(o.Config), chosenAssets: o.assets}
 	o.Target = cmp.Or(o.Target, production)
 	p.config = cmp.Or(o.Config, p.first(configNames...))
 	c, err := p.readConfig(p.config, o)
 	switch own := p.ownEntry(); {
-	case own != "" && o.Config+o.Env == "" && (err != nil || c.main() != own):
+	case own != "" && o.Config+o.Env+o.assets == "" && (err != nil || p.precedes(own, c)):
 		p.Entry, p.Migrations = own, "migrations"
 		return p, nil
 	case err != nil:
@@ -66,6 +70,9 @@ func Open(files fs.FS, o Options) (*Project, error) {
 	if err := p.configure(c, o); err != nil {
 		return nil, fmt.Errorf("%s: %w", cmp.Or(c.name, builtWorker), err)
 	}
+	if o.assets != "" {
+		return p, p.checkChosen()
+	}
 	if p.Entry+p.assets != "" {
 		return p, nil
 	}
@@ -73,6 +80,17 @@ func Open(files fs.FS, o Options) (*Project, error) {
 		return nil, fmt.Errorf("%s has neither main nor assets; add one", c.name)
 	}
 	return nil, nil
+}
+
+// precedes reports whether an entry point of Trivet's own layout runs in place of a configuration's.
+// One that exports no handlers is just a module or a script of that project.
+func (p *Project) precedes(own string, c config) bool {
+	if c.top["main"] == nil || p.first(c.main()) == "" {
+		return true
+	}
+	script, _ := read(p.files, own, maxScript) // the build reports an error
+	exports := workers.HasDefaultExport(script) || bytes.Contains(script, []byte("exports"))
+	return c.main() != own && exports
 }
 
 // ownEntry returns the entry point of Trivet's own layout, or "". Beside an index.html, app.js is
@@ -100,6 +118,9 @@ func (p *Project) note(format string, args ...any) {
 	}
 }
 
+var errOutside = errors.New("is outside the deployed folder; " +
+	"deploy a folder that contains it, and name the configuration with --config")
+
 // locate converts the value of an option to the path of an existing file or folder.
 func (p *Project) locate(option, value string) (string, error) {
 	if value == "" {
@@ -107,8 +128,7 @@ func (p *Project) locate(option, value string) (string, error) {
 	}
 	name := join(p.base, value)
 	if !fs.ValidPath(name) {
-		return "", fmt.Errorf("%s %q is outside the deployed folder; deploy a folder that "+
-			"contains it, and name the configuration with --config", option, value)
+		return "", fmt.Errorf("%s %q %w", option, value, errOutside)
 	}
 	_, err := fs.Stat(p.files, name)
 	if errors.Is(err, fs.ErrNotExist) {

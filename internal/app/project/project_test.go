@@ -99,10 +99,22 @@ func TestLayouts(t *testing.T) {
 			want: `dist/_worker.js/index.js [app.js public/404.html] {"routing":{"html":"auto-trailing-slash",` +
 				`"not_found":"404-page","worker_first":["/api/*","/api","!/api/a","!/api/a/"]}`},
 		"functions": {files: files{"wrangler.toml": "pages_build_output_dir = 'dist'"},
-			empty: "dist/a functions/a.js", want: "pages functions build"},
+			empty: "dist/a functions/a.js functions/b/_middleware.ts", want: "functions/b/_middleware.ts [app.js public/a]"},
+		"functions without a configuration": {empty: "index.html functions/_middleware.js functions/key.js",
+			want: "[app.js public/index.html]"},
+		"functions beside public":           {empty: "public/a notes.txt functions/_middleware.js", want: "[app.js public/a]"},
+		"functions beside an unnamed build": {empty: "index.html dist/a functions/_middleware.js", want: "no project"},
+		"functions of Firebase": {empty: "public/a", want: "no project",
+			files: files{"functions/index.js": "export const a = onRequest(b)"}},
+		"app.ts beside a Worker": {empty: "w.js", want: "app.ts [",
+			files: files{"wrangler.toml": "main = 'w.js'", "app.ts": "export default {}"}},
 		"functions beside assets": {files: files{"wrangler.toml": "assets.directory = 'dist'",
 			"functions/a.js": "export function onRequestGet() {}"},
-			empty: "dist/a", want: "pages functions build"},
+			empty: "dist/a", want: "functions/ would not run"},
+		"main in a script": {empty: "wrangler.toml src/w.ts", want: "src/w.ts [app.js]",
+			files: files{"package.json": `{"scripts": {"deploy": "wrangler deploy --minify src/w.ts"}}`}},
+		"assets in a script": {empty: "index.html dist/a functions/_middleware.js", want: "[app.js public/a]",
+			files: files{"package.json": `{"scripts": {"deploy": "vite build && wrangler pages deploy ./dist"}}`}},
 		"main beside Pages": {files: files{"wrangler.toml": "main = 'w.js'\npages_build_output_dir = 'dist'"},
 			empty: "dist/a w.js", want: "main would not run"},
 		"a Worker without main": {files: files{"wrangler.toml": "assets.directory = 'dist'",
@@ -132,13 +144,14 @@ var optionCases = [][2]string{
 	{"kv_namespaces = [{binding = 'K'}]\nr2_buckets = [{binding = 'R', bucket_name = 'b'}]",
 		`{"name":"K","kind":"kv","store":"K"},{"name":"R","kind":"r2","store":"b"}`},
 	{"ai.binding = 'AI'\ndurable_objects.bindings = [{name = 'ROOM'}]\nfuture = [{binding = 'F'}]",
-		"not support ai (env.AI), durable_objects (env.ROOM), future (env.F);"},
-	{"queues.consumers = [{queue = 'q'}]", "not support queues;"},
+		"each use throws: ai (env.AI), durable_objects (env.ROOM), future (env.F)"},
+	{"queues.consumers = [{queue = 'q'}]", "each use throws: queues"},
 	{"d1_databases = [{binding = 'A'}, {binding = 'B'}]", "a second D1 database (env.B)"},
 	{"d1_databases = [{binding = 'A', migrations_dir = 'db'}]", "does not name them: 1/m.sql"},
 	{"d1_databases = [{binding = 'A', migrations_dir = 'db', migrations_pattern = 'db/*/m.sql'}]",
 		"migrations/1/m.sql"},
-	{"images.binding = 'I'", "the methods of env.I throw"},
+	{"images.binding = 'I'", `{"name":"I","kind":"unsupported"}`},
+	{"site = {bucket = 'web', exclude = ['a']}", "not support site.exclude"},
 	{"name = 'n'\nminify = true\nassets.typo = 1", `no effect: assets.typo, minify"`},
 	{"compatibility_flags = ['nodejs_compat', 'python_workers']", "no effect: the flag python_workers"},
 	{"build = {command = 'make', watch_dir = 'src'}", `no effect: build.command (run it before you deploy)"`},
@@ -174,9 +187,10 @@ func TestEnvironments(t *testing.T) {
 		{"", Options{Target: "staging"}, "crons do not run in staging"},
 		{"kv_namespaces = [{binding = 'K'}]\nenv.staging.vars.B = 'b'", Options{},
 			`"staging":{"variables":{"B":"b"},"crons":["c"]}`},
+		{"kv_namespaces = [{binding = 'K'}]\nenv.production.name = 'n'", Options{}, `"production":{"bindings":[{"name":"K"`},
 		{"env.eu.vars.A = 'eu'", Options{Env: "eu"}, `"production":{"variables":{"A":"eu"}`},
 		{"", Options{Env: "eu"}, "has no env.eu"},
-		{"env.staging.ai.binding = 'AI'", Options{}, `"refusal":"Trivet does not support ai`},
+		{"env.staging.assets.base_path = '/a'", Options{}, `"refusal":"Trivet does not support assets.base_path`},
 		{"env.staging.define.A = '1'", Options{Target: "staging"}, "deploy the project to production itself"},
 	} {
 		if got := configured(top+c.lines, c.Options); !strings.Contains(got, c.want) {
@@ -235,32 +249,53 @@ func TestCodeThatServesItsFilesRunsFirst(t *testing.T) {
 	}
 }
 
-func TestPartOfAProjectIsRefused(t *testing.T) {
+func TestPartOfAProjectNeverLosesItsCode(t *testing.T) {
 	const pages = "pages_build_output_dir = 'out/site'\n"
+	const whole, alone = "TOP <nil>", "TOP/out/site <nil>"
 	for _, c := range []struct{ config, empty, want string }{
-		{pages, "functions/_middleware.js", "functions/ would not run"},
-		{"", "functions/a/_middleware.ts", "functions/ would not run"},
-		{pages + "kv_namespaces = [{binding = 'K'}]", "out/site/_worker.js", "would be lost"},
+		{pages, "functions/_middleware.js", whole},
+		{"", "functions/a/_middleware.ts", "would be lost"},
+		{pages + "kv_namespaces = [{binding = 'K'}]", "out/site/_worker.js", whole},
 		{"env.production.vars.A = 'a'", "out/site/_worker.js", "would be lost"},
-		{"main = 'w.js'\nassets.directory = './out/'", "", "would not run"},
-		{"main = 'w.js'\nassets.directory = 'out/site/client'", "", "would not run"},
-		{"main = 'w.js'\nsite.bucket = 'out/site'", "", "would not run"},
+		{"main = 'w.js'\nassets.directory = './out/'", "", "would be lost"},
+		{"main = 'w.js'\nassets.directory = 'out/site/client'", "", "would be lost"},
+		{"main = 'w.js'\nsite.bucket = 'out/site'", "", whole},
 		{"main = ", "", "line 1"},
 
-		{pages, "", "<nil>"},
-		{pages, "functions/_middleware.js out/site/_worker.js", "<nil>"},
-		{pages, "functions/_middleware.js out/.git/HEAD", "<nil>"},
-		{"", "functions/of-another-host.js", "<nil>"},
-		{"main = 'w.js'\nassets.directory = 'other'", "", "<nil>"},
-		{"main = 'w.js'", "", "<nil>"},
+		{pages, "", alone},
+		{pages, "functions/_middleware.js out/site/_worker.js", alone},
+		{pages, "functions/_middleware.js out/.git/HEAD", alone},
+		{"", "functions/of-another-host.js", alone},
+		{"main = 'w.js'\nassets.directory = 'other'", "", alone},
+		{"main = 'w.js'", "", alone},
 	} {
 		dir := t.TempDir()
 		folder := folderOf(files{"wrangler.toml": c.config}, ".git/HEAD out/site/index.html "+c.empty)
 		if err := os.CopyFS(dir, folder); err != nil {
 			t.Fatal(err)
 		}
-		if got := fmt.Sprint(CheckWhole(dir + "/out/site")); !strings.Contains(got, c.want) {
+		root, _, err := Find(dir+"/out/site", Options{})
+		if got := fmt.Sprint(strings.Replace(root, dir, "TOP", 1), " ", err); !strings.Contains(got, c.want) {
 			t.Errorf("%v: %s", c, got)
+		}
+	}
+}
+
+func TestConfigurationReachesOnlyIntoItsRepository(t *testing.T) {
+	for marker, want := range (files{
+		".git/HEAD":                  "api/wrangler.toml",
+		"package.json":               "api/wrangler.toml",
+		"package.json api/.git/HEAD": "",
+		"":                           "",
+	}) {
+		dir := t.TempDir()
+		folder := folderOf(files{"api/wrangler.toml": "assets.directory = '../web'"}, "web/a "+marker)
+		if err := os.CopyFS(dir, folder); err != nil {
+			t.Fatal(err)
+		}
+		root, o, err := Find(dir+"/api", Options{})
+		if err != nil || o.Config != want || (root == dir) != (want != "") {
+			t.Errorf("%s: %s, %q, %v", marker, root, o.Config, err)
 		}
 	}
 }

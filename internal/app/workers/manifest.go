@@ -23,6 +23,8 @@ const (
 	Program = "program"
 	// Level is the feature level from which all nodes read manifests.
 	Level = 10
+	// WorkerdLevel is the feature level from which all nodes know [Manifest.Workerd].
+	WorkerdLevel = 12
 	// MaxSize is the size limit in bytes of an encoded manifest.
 	MaxSize = 1 << 20
 
@@ -37,6 +39,9 @@ type Manifest struct {
 	Routing      Routing                `json:"routing"`
 	Environments map[string]Environment `json:"environments"`
 	Notes        []string               `json:"notes,omitempty"` // about what has no effect
+	// Workerd selects workerd's behaviour of D1, headers and encodings. The deployments of earlier
+	// releases lack it, and keep that of Trivet's own applications.
+	Workerd bool `json:"workerd,omitempty"`
 }
 
 // Environment is the part of a manifest that applies in one environment of a site.
@@ -63,6 +68,7 @@ const (
 	KV          = "kv"
 	R2          = "r2"
 	JSON        = "json"
+	SiteFiles   = "site"        // the files of Workers Sites, read like KV
 	Unsupported = "unsupported" // every call throws
 )
 
@@ -73,6 +79,36 @@ type Bundling struct {
 	Tsconfig                string   // replaces the nearest tsconfig.json
 	JSXFactory, JSXFragment string
 	KeepNames               bool
+	Rules                   []Rule // the first that matches applies, whatever the file's extension
+	Source                  string // generated code that replaces the entry point
+	Listeners               bool   // a program without a default export becomes a script
+}
+
+// Rule makes the imports that match a glob yield text, or an ArrayBuffer.
+type Rule struct {
+	Glob string // * stands for any text, slashes included
+	Data bool
+}
+
+// Matches reports whether the rule applies to an import, as it is written in the source.
+func (r Rule) Matches(specifier string) bool { return matches(r.Glob, specifier) }
+
+// Names that projects, the bundler and the runtime agree on.
+const (
+	// ScriptMark begins a program that is a script rather than a module.
+	ScriptMark = "// trivet:script"
+	// PagesModule is the runtime's router for the functions of Pages.
+	PagesModule = "trivet/workerd/pages.js"
+	// SiteIndex is both the module and the global that list the files of Workers Sites.
+	SiteIndex = "__STATIC_CONTENT_MANIFEST"
+)
+
+// AsWorkerd reports whether there is a manifest, and it has [Manifest.Workerd].
+func (m *Manifest) AsWorkerd() bool { return m != nil && m.Workerd }
+
+// HasD1 reports whether the environment binds a D1 database.
+func (e Environment) HasD1() bool {
+	return slices.ContainsFunc(e.Bindings, func(b Binding) bool { return b.Kind == D1 })
 }
 
 // For returns the configuration of an environment. A nil manifest has an empty one.
@@ -105,7 +141,7 @@ func Parse(text []byte) (*Manifest, error) {
 
 var (
 	validName = regexp.MustCompile(`^[\w$.-]{1,64}$`)
-	kinds     = []string{Assets, D1, KV, R2, JSON, Unsupported}
+	kinds     = []string{Assets, D1, KV, R2, JSON, SiteFiles, Unsupported}
 )
 
 // Check validates the names and sizes of an environment's configuration.

@@ -2,6 +2,7 @@
 // The operations of Web Crypto.
 
 import { bytesOf, decode, encode, native } from "../idl.js";
+import { defineLazily } from "../lazy.js";
 import {
   attempt,
   CryptoKey,
@@ -193,5 +194,7 @@ export class Crypto {
     return "Crypto";
   }
 }
+
+defineLazily(Crypto.prototype, "workerd/streams.js", "DigestStream");
 
 export const crypto = new Crypto();

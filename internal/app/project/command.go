@@ -1,0 +1,43 @@
+package project
+
+import (
+	"path"
+	"regexp"
+)
+
+// Many projects name their entry point or their assets only on wrangler's command line.
+var (
+	deploysWorker = regexp.MustCompile(`\bwrangler (?:deploy|publish) (?:[^&;|]* )?([\w./-]+\.m?[jt]sx?)(?: |$)`)
+	deploysPages  = regexp.MustCompile(`\bwrangler pages (?:deploy|publish) (?:--\S+=\S+ )*([\w.][\w./-]*)(?: |$)`)
+)
+
+// deployArgument returns the path that a command gets in the script "deploy" of package.json, or "".
+func (p *Project) deployArgument(command *regexp.Regexp) string {
+	var npm struct{ Scripts struct{ Deploy string } }
+	err := p.decode(path.Join(p.home, "package.json"), &npm)
+	m := command.FindStringSubmatch(npm.Scripts.Deploy)
+	if err != nil || m == nil {
+		return ""
+	}
+	return m[1]
+}
+
+// applyDeployScript completes a section that names no code with the arguments of that script.
+func (p *Project) applyDeployScript(s *section) {
+	if s.Main+s.Pages+p.chosenAssets != "" {
+		return
+	}
+	if main := p.deployArgument(deploysWorker); main != "" && p.config != "" {
+		s.Main = main
+		p.note("main is %s, as in the script deploy of package.json", main)
+		return
+	}
+	assets := p.deployArgument(deploysPages)
+	if assets == "" || s.Assets.Directory != "" {
+		return
+	}
+	if p.functions() != nil || p.builtWorkerIn(join(p.home, assets)) != "" {
+		s.Pages = assets
+		p.note("the assets are %s, as in the script deploy of package.json", assets)
+	}
+}
