@@ -81,6 +81,14 @@ packages: build ## compare uses of popular npm packages in workerd and as applic
 	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/apps/testdata/packages/chosen.txt test/apps/testdata/packages/further.txt)
 	TRIVET_PACKAGES=$(CURDIR)/bin/packages $(LONG) '^TestAppPackages$$' ./test/apps
 
+.PHONY: workerd
+workerd: build ## compare Workers projects with wrangler dev; needs Node 22: PROJECTS=absolute paths of others, joined by colons
+	$(NPM_INSTALL) bin/wrangler wrangler@4.173.1
+	$(GO) test -c -o bin/apps.test ./test/apps
+	cd test/apps && TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_PROJECTS='$(PROJECTS)' \
+	  TRIVET_WRANGLER=$(CURDIR)/bin/wrangler/node_modules/.bin/wrangler unshare -rn \
+	  sh -c 'ip link set lo up && ../../bin/apps.test -test.v -test.run "^TestBesideWorkerd$$"'
+
 cldr: ## regenerate the locale data of applications
 	$(NPM_INSTALL) bin/cldr $(patsubst %,cldr-%@48.2.0,core bcp47 dates-full numbers-full units-full misc-full localenames-full)
 	node app/child/intl/generate.mjs bin/cldr/node_modules > bin/cldr.bin

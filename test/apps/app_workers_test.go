@@ -74,8 +74,14 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 			}
 		}
 	}
-	v.Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(harness.SiteFiles{"w.js": "",
-		"wrangler.toml": "main = 'w.js'\nai.binding = 'AI'"}), token).Is(400, "ai (env.AI)")
+	for way, deploy := range ways {
+		deploy(harness.SiteFiles{"public/a.txt": "",
+			"functions/[name].js": "export const onRequest = c => new Response(c.params.name + '" + way + "')"})
+		v.Get("/by-").Is(200, "by-"+way)
+		deploy(harness.SiteFiles{"wrangler.toml": "main = 'w.js'\nvars.WAY = '" + way + "'",
+			"w.js": "addEventListener('fetch', event => event.respondWith(new Response(WAY)))"})
+		v.Get("/").Is(200, way)
+	}
 	v.Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(harness.SiteFiles{"public/a": "",
 		".trivet/manifest.json": `{"routing": {"html": "x"}}`}), token).Is(400, "html_handling")
 
@@ -86,6 +92,56 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 	os.Symlink(harness.SiteFiles{"key": "secret"}.Folder(t), linked+"/out")
 	harness.SiteRefused(n, "escapes", "site", "deploy", "club", linked)
 	harness.SiteRefused(n, "choose a file outside", "site", "pack", linked, linked+"/site.zip")
+}
+
+func TestWhatIsMissingThrowsOnlyWhenUsed(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	files := withWorker(harness.SiteFiles{"wrangler.toml": `main = 'index.js'
+		ai.binding = 'AI'
+		durable_objects.bindings = [{name = 'ROOM', class_name = 'Room'}]
+		d1_databases = [{binding = 'SHOP'}, {binding = 'OTHER'}]`}, "", "index.js")
+	files["mark.js"] += `
+		import code from './a.wasm'
+		globalThis.uses = {
+			wasm: () => WebAssembly.instantiate(code),
+			socket: async () => (await import('cloudflare:sockets')).connect(),
+			html: () => new HTMLRewriter().transform(),
+		}`
+	harness.AppSays(n, "site deploy club "+files.Folder(t),
+		"env.AI", "env.ROOM", "env.OTHER", "./a.wasm", "cloudflare:sockets", "HTMLRewriter")
+	harness.SiteQuery(n, "SELECT 'before any request'", "before any request")
+	v := harness.NewSiteVisitor(n)
+	for _, use := range strings.Fields("env.AI.run env.ROOM.get env.OTHER.prepare uses.wasm uses.socket uses.html") {
+		v.Post("/api/run", "return "+use+"()").Is(200, "is not supported")
+	}
+	v.Post("/api/run", `return Promise.all([env.DB, env.SHOP].map(db => db.prepare('SELECT 5 / ?').bind(2).raw()))`).
+		Is(200, "[[[2]],[[2.5]]]")
+	v.Post("/api/run", "return request.cf").Is(200, `"HTTP/2"`, `"TLSv1.3"`)
+}
+
+func TestD1ChangesOnlyWithANewDeployment(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	v := harness.NewSiteVisitor(n)
+	const divide = "return sql('SELECT 5 / ?', 2).raw()"
+	released := zipped(harness.SiteFiles{"app.ts": harness.AppEvaluator, ".trivet/manifest.json": `{
+		"routing": {"html": "none", "not_found": "none"},
+		"environments": {"production": {"bindings": [{"name": "DB", "kind": "d1"}]}}}`})
+	n.Command("", "site", "deploy", "club", harness.SiteFiles{"a.zip": released}.Folder(t)+"/a.zip")
+	v.Post("/", divide).Is(200, "[[2]]")
+
+	files := harness.SiteFiles{"w.ts": harness.AppEvaluator,
+		"wrangler.toml": "main = 'w.ts'\nd1_databases = [{binding = 'DB'}]"}
+	harness.AppSays(n, "site deploy club "+files.Folder(t), "now gives D1")
+	v.Post("/", divide).Is(200, "[[2.5]]")
+	n.Command("", "site", "rollback", "club")
+	v.Post("/", divide).Is(200, "[[2]]")
+
+	files["site.toml"] = "dialect = 'postgresql'"
+	harness.SiteDeploy(n, files, "--to", "staging")
+	n.Command("", "site", "configure", "club", "--on", "staging", "--public")
+	v.Post(harness.AppStaging, "return sql('SELECT 5 / $1::int, true', 2).raw()").Is(200, "[[2,true]]")
 }
 
 func TestWorkersAssetRouting(t *testing.T) {
@@ -150,11 +206,11 @@ func TestWorkersEnvironments(t *testing.T) {
 	v.Post("/api/run", vars).Is(200, `["Own","none"]`)
 
 	exec := func(script string) harness.SiteAnswer {
-		return v.Post("/api/run", "return env.SHOP.exec(`"+script+"`)")
+		return v.Post("/api/run", "return env.DB.exec(`"+script+"`)")
 	}
 	exec("INSERT INTO t VALUES (1)\nINSERT INTO t VALUES (2)\n").Is(200, `"count":2`)
 	exec("INSERT INTO t\nVALUES (';'); INSERT INTO t VALUES (1)").Is(200, "UNIQUE")
-	exec(strings.Repeat("SELECT 1;", 51)).Is(200, "queries=50")
+	exec(strings.Repeat("SELECT 1;", 1001)).Is(200, "queries=1000")
 	v.Post("/api/run", "return env.SHOP.withSession().prepare('SELECT a FROM t').raw()").Is(200, "[[1],[2]]")
 
 	runs := func(cron string) int { return strings.Count(harness.AppSays(n, "site log club"), "ran @every "+cron) }

@@ -29,10 +29,15 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 		harness.NewSiteVisitor(n).Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(files),
 			"Authorization: Bearer "+token).Is(400, advice)
 	}
-	pages := harness.SiteFiles{"site/index.html": "two", "functions/_middleware.js": ""}.Folder(t) + "/site"
-	harness.SiteRefused(n, "functions/ would not run", "site", "deploy", "club", pages)
-	harness.SiteRefused(n, "functions/ would not run", "site", "pack", pages, t.TempDir()+"/a.zip")
+	pages := harness.SiteFiles{"site/index.html": "two", "functions/_middleware.js": ""}
+	harness.SiteRefused(n, "would guard nothing", "site", "deploy", "club", pages.Folder(t)+"/site")
 	harness.NewSiteVisitor(n).Get("/").Is(200, "one")
+	pages = harness.SiteFiles{"site/für/a.txt": "private"}
+	pages["functions/für/_middleware.js"] = "export const onRequest = () => new Response('', { status: 401 })"
+	harness.AppSays(n, "site deploy club "+pages.Folder(t)+"/site", "the project above it")
+	for path, status := range map[string]int{"/f%C3%BCr/a.txt": 401, "/%66%C3%BCr/a.txt": 307, "/f%C3%BCr%2Fa.txt": 307} {
+		harness.NewSiteVisitor(n).Get(path).Is(status).Lacks("private")
+	}
 	harness.SiteDeploy(n, harness.SiteFiles{"app.ts": "export { default } from './app.tsx'", "app.tsx": worker})
 	harness.NewSiteVisitor(n).Get("/app.tsx").Is(200, "runs")
 }

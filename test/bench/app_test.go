@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strconv"
@@ -12,9 +13,14 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// TestBenchApp is not parallel: it measures a handler with one query, in turns with workerd.
+// TestBenchApp is not parallel: it measures a handler with one query, in turns with workerd, or
+// with the binary that TRIVET_BENCH_BESIDE names.
 func TestBenchApp(t *testing.T) {
 	need.Long(t, "make benchapps")
+	if other := os.Getenv("TRIVET_BENCH_BESIDE"); other != "" {
+		appBeside(t, other)
+		return
+	}
 	const round = "3s"
 	n := harness.NewSiteNode(t)
 	harness.SiteDeploy(n, harness.SiteFiles{"migrations/1.sql": harness.AppBenchSchema,
@@ -39,10 +45,36 @@ func TestBenchApp(t *testing.T) {
 	}
 }
 
+// appBeside compares the processor time with another binary's, for env.DB and for a D1 binding.
+func appBeside(t *testing.T, other string) {
+	var nodes []*harness.Node
+	for _, binary := range []string{"", other} {
+		n := harness.SetUpWith(t, binary, t.TempDir())
+		n.Start()
+		t.Cleanup(n.Stop)
+		n.Command("", "site", "add", "club", "--host", harness.SiteHost)
+		nodes = append(nodes, n)
+	}
+	for kind, config := range map[string]string{"env.DB": "", "D1": "main = 'app.js'\nd1_databases = [{binding = 'DB'}]"} {
+		for _, n := range nodes {
+			harness.SiteDeploy(n, harness.SiteFiles{"migrations/1.sql": harness.AppBenchSchema, "wrangler.toml": config,
+				"app.js": fmt.Sprintf(harness.AppBenchHandler, "env.DB.prepare(sql).bind(id).first()")})
+		}
+		var ratios []float64
+		for range 7 {
+			ours := appLoad(t, "Trivet", nodes[0].At("http"), nodes[0].Process.Process.Pid, "1s")
+			theirs := appLoad(t, "beside", nodes[1].At("http"), nodes[1].Process.Process.Pid, "1s")
+			ratios = append(ratios, float64(ours)/float64(theirs))
+		}
+		fmt.Printf("%s: %.3f times the other's processor time\n", kind, median(ratios))
+	}
+}
+
 // appWrkResult does not match a run with errors, which wrk lists before the rate.
 var appWrkResult = regexp.MustCompile(`99%\s+(\S+)\s+(\d+) requests in .*\nRequests/sec:\s+(\d+)`)
 
-func appLoad(t *testing.T, name, address string, pid int, round string) {
+// appLoad prints a row of results, and returns the processor time for a request.
+func appLoad(t *testing.T, name, address string, pid int, round string) time.Duration {
 	harness.SiteVisitorOf(t, address, "").Get("http://"+harness.SiteHost).Is(200, "Member ")
 	before := processorTime(pid)
 	output, err := need.Command(t, "wrk", "-t1", "-c16", "-d"+round, "--latency", "--timeout", "30s",
@@ -52,8 +84,9 @@ func appLoad(t *testing.T, name, address string, pid int, round string) {
 		t.Fatalf("wrk: %v\n%s", err, output)
 	}
 	requests, _ := strconv.ParseInt(m[2], 10, 64)
-	each := (processorTime(pid) - before).Microseconds() / max(requests, 1)
-	fmt.Printf("| %s | %s | %s | %d µs |\n", name, m[3], m[1], each)
+	each := (processorTime(pid) - before) / time.Duration(max(requests, 1))
+	fmt.Printf("| %s | %s | %s | %d µs |\n", name, m[3], m[1], each.Microseconds())
+	return each
 }
 
 // TestBenchMailBesideQueries times deliveries while an application runs queries without end.
