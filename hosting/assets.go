@@ -63,6 +63,10 @@ func (v *Visit) serveRouted(w http.ResponseWriter, r *http.Request) error {
 			status = http.StatusNotFound
 		}
 	}
+	if !d.serves(file) && d.Manifest.Workerd {
+		w.WriteHeader(http.StatusNotFound) // without a body
+		return nil
+	}
 	if !d.serves(file) {
 		return refuse(http.StatusNotFound, "not found")
 	}

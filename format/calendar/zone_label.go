@@ -40,6 +40,7 @@ var labelPlaces = map[string]string{
 	"Kathmandu":                    "Asia/Kathmandu",
 	"Kiritimati Island":            "Pacific/Kiritimati",
 	"Madrid":                       "Europe/Paris",
+	"Mazatlan":                     "America/Mazatlan",
 	"Monterrey":                    "America/Mexico_City",
 	"Moskau":                       "Europe/Moscow",
 	"Mumbai":                       "Asia/Kolkata",

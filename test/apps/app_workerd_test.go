@@ -18,10 +18,11 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/pelletier/go-toml/v2"
+	"github.com/tailscale/hujson"
 	"golang.org/x/tools/txtar"
 
 	"trivet/internal/app/project"
-	"trivet/internal/app/workers"
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
@@ -60,6 +61,10 @@ func compareLines(t *testing.T, got, want string) {
 	theirs := strings.Split(want, requestMark)
 	for i, ours := range strings.Split(got, requestMark) {
 		a, b := strings.Split(ours, "\n"), strings.Split(theirs[min(i, len(theirs)-1)], "\n")
+		if a[0] == dumpRequest { // random keys change the order
+			slices.Sort(a[1:])
+			slices.Sort(b[1:])
+		}
 		if !slices.Equal(a, b) {
 			t.Errorf("%s\nTrivet:\n%.3000s\nworkerd:\n%.3000s", a[0], without(a, b), without(b, a))
 		}
@@ -71,15 +76,17 @@ func without(lines, others []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(lines), shared), "\n")
 }
 
-const requestMark = "\n=== "
+const (
+	requestMark = "\n=== "
+	dumpRequest = "GET /stored-data"
+)
 
 // compared is a project that runs on both sides.
 type compared struct {
 	t        *testing.T
 	dir      string
-	config   string // the text of wrangler's configuration
-	bindings []workers.Binding
-	schema   string // a file to load in place of migrations, or ""
+	config   map[string]any // wrangler's
+	schema   string         // a file to load in place of migrations, or ""
 	entry    string
 	migrates bool
 	requests []string
@@ -98,8 +105,7 @@ func openCompared(t *testing.T, path string) *compared {
 	if opened == nil {
 		t.Fatal("Trivet finds no project")
 	}
-	p.bindings = opened.Manifest.For("production").Bindings
-	p.config = p.read("wrangler.json") + p.read("wrangler.jsonc") + p.read("wrangler.toml")
+	p.config = must(p.readConfig())(t)
 	p.entry = opened.Entry
 	p.migrates = opened.Migrations != ""
 	if !p.migrates && p.read("schema.sql") != "" {
@@ -119,6 +125,24 @@ func openCompared(t *testing.T, path string) *compared {
 func (p *compared) read(name string) string {
 	text, _ := os.ReadFile(filepath.Join(p.dir, name))
 	return string(text)
+}
+
+func (p *compared) readConfig() (config map[string]any, err error) {
+	if text := cmp.Or(p.read("wrangler.json"), p.read("wrangler.jsonc")); text != "" {
+		err = json.Unmarshal(must(hujson.Standardize([]byte(text+"\n")))(p.t), &config)
+	} else {
+		err = toml.Unmarshal([]byte(p.read("wrangler.toml")), &config)
+	}
+	return config, err
+}
+
+// bindings returns copies of the tables that an option lists.
+func (p *compared) bindings(option string) (tables []map[string]any) {
+	list, _ := p.config[option].([]any)
+	for _, table := range list {
+		tables = append(tables, maps.Clone(table.(map[string]any)))
+	}
+	return tables
 }
 
 // expected returns workerd's transcript, which is kept beside the project for runs without wrangler.
@@ -150,48 +174,51 @@ func (p *compared) inTrivet() string {
 		p.t.Logf("%s", n.Plain("site", "log", "club"))
 	}
 	n.Command("", "site", "deploy", "club", p.dumper())
-	return transcript + p.ask(n.At("https"), "GET /stored-data")
+	return transcript + p.ask(n.At("https"), dumpRequest)
 }
 
 func (p *compared) inWorkerd() string {
 	w := wrangler{p.t, p.t.TempDir()}
-	for _, b := range p.bindings {
-		if b.Kind == workers.D1 && p.schema != "" {
-			w.run(p.dir, "d1", "execute", b.Name, "--local", "--file", p.schema)
-		} else if b.Kind == workers.D1 && p.migrates {
-			w.run(p.dir, "d1", "migrations", "apply", b.Name, "--local")
+	for _, b := range p.bindings("d1_databases") {
+		name := fmt.Sprint(b["binding"])
+		if p.schema != "" {
+			w.run(p.dir, "d1", "execute", name, "--local", "--file", p.schema)
+		} else if p.migrates {
+			w.run(p.dir, "d1", "migrations", "apply", name, "--local")
 		}
 	}
 	command := []string{"dev", "--local", "--local-upstream", harness.SiteHost}
-	if strings.Contains(p.config, "pages_build_output_dir") {
+	if p.config["pages_build_output_dir"] != nil {
 		command = []string{"pages", "dev"}
-	} else if p.entry != "" && !namesMain.MatchString(p.config) {
+	} else if p.entry != "" && p.config["main"] == nil {
 		command = append(command, p.entry)
 	}
 	address, stop := w.serve(p.dir, command...)
 	transcript := p.ask(address, p.requests...)
 	stop()
 	address, _ = w.serve(p.dumper(), "dev", "--local")
-	return transcript + p.ask(address, "GET /stored-data")
+	return transcript + p.ask(address, dumpRequest)
 }
 
-var namesMain = regexp.MustCompile(`\bmain"?\s*[=:]`)
-
-var databaseID = regexp.MustCompile(`(?m)^[^#/\n]*\bdatabase_id"?\s*[=:]\s*["']([^"']+)`)
+// storeKeys maps the options for stores to the prefix that dump.js expects, and to their identifying member.
+var storeKeys = map[string][2]string{
+	"d1_databases":  {"D1", "database_id"},
+	"kv_namespaces": {"KV", "id"},
+	"r2_buckets":    {"R2", "bucket_name"},
+}
 
 // dumper returns a project that lists the data of this one.
 func (p *compared) dumper() string {
-	lists := map[string][]map[string]string{workers.D1: {}, workers.KV: {}, workers.R2: {}}
-	for _, b := range p.bindings {
-		if m := databaseID.FindStringSubmatch(p.config); b.Kind == workers.D1 && m != nil {
-			b.Store = m[1]
+	config := map[string]any{"name": "dump", "main": "dump.js", "compatibility_date": "2025-10-01"}
+	for option, keys := range storeKeys {
+		renamed := []any{}
+		for _, b := range p.bindings(option) {
+			b[keys[1]] = cmp.Or(b[keys[1]], b["binding"])
+			b["binding"] = fmt.Sprint(keys[0], "_", b["binding"])
+			renamed = append(renamed, b)
 		}
-		key := map[string]string{workers.D1: "database_id", workers.KV: "id", workers.R2: "bucket_name"}[b.Kind]
-		lists[b.Kind] = append(lists[b.Kind],
-			map[string]string{"binding": strings.ToUpper(b.Kind) + "_" + b.Name, key: cmp.Or(b.Store, b.Name)})
+		config[option] = renamed
 	}
-	config := map[string]any{"name": "dump", "main": "dump.js", "compatibility_date": "2025-10-01",
-		"d1_databases": lists[workers.D1], "kv_namespaces": lists[workers.KV], "r2_buckets": lists[workers.R2]}
 	return harness.SiteFiles{
 		"wrangler.json": string(must(json.Marshal(config))(p.t)),
 		"dump.js":       string(must(os.ReadFile("testdata/workerd/dump.js"))(p.t)),

@@ -70,7 +70,7 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 			v.Get("/page").Is(200, "worker /page Club")
 			for _, name := range strings.Fields(`mark.js _worker.js _worker.js/mark.js app.js .dev.vars
 				wrangler.toml _routes.json .build/manifest.json .trivet/program`) {
-				v.Get("/" + name + "?asset").Is(404)
+				v.Get("/" + name + "?asset").Is(404).Lacks("not found")
 			}
 		}
 	}
