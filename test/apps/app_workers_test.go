@@ -75,7 +75,7 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 		}
 	}
 	for way, deploy := range ways {
-		deploy(harness.SiteFiles{"public/a.txt": "",
+		deploy(harness.SiteFiles{"public/index.html": "",
 			"functions/[name].js": "export const onRequest = c => new Response(c.params.name + '" + way + "')"})
 		v.Get("/by-").Is(200, "by-"+way)
 		deploy(harness.SiteFiles{"wrangler.toml": "main = 'w.js'\nvars.WAY = '" + way + "'",
