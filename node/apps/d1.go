@@ -140,7 +140,8 @@ func expand(
 }
 
 func splitScript(ctx context.Context, script string) (texts []string) {
-	if !strings.Contains(strings.TrimRight(script, "; \t\r\n"), ";") {
+	inner := strings.Trim(script, "; \t\r\n")
+	if inner != "" && inner[0] != '-' && !strings.Contains(inner, ";") { // plainly one statement
 		return []string{script}
 	}
 	for _, text := range statementsOf(ctx, script) {

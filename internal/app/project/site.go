@@ -29,7 +29,8 @@ func (p *Project) laySite(s section) (err error) {
 }
 
 // siteIndex returns a string literal with the JSON that maps paths to keys. Workers cache files by
-// their keys, so these begin with a folder that is new in each deployment.
+// their keys, so these begin with a version. They also try an unknown path as a key, so the version
+// ends in a character that no path has.
 func (p *Project) siteIndex() (string, error) {
 	keys := map[string]string{}
 	err := p.addFolder(keys, "", p.assets, func(name string, _ bool) bool {
@@ -37,7 +38,7 @@ func (p *Project) siteIndex() (string, error) {
 	})
 	version := strings.ToLower(rand.Text()[:10])
 	for name := range keys {
-		keys[name] = version + "/" + name
+		keys[name] = version + "?" + name
 	}
 	index, _ := json.Marshal(keys) // strings cannot fail
 	literal, _ := json.Marshal(string(index))

@@ -58,8 +58,7 @@ function rethrow(error) {
 }
 
 /** @param {D1PreparedStatement} prepared */
-const hasSQL = ({ statement }) =>
-  (statement.includes("--") ? statement.replace(/--.*/g, "") : statement).trim();
+const hasSQL = ({ statement }) => statement.replace(/--.*/g, "").trim() !== "";
 
 /**
  * Runs statements in one transaction, and converts their results.
@@ -70,9 +69,7 @@ const hasSQL = ({ statement }) =>
  * @returns {Promise<T>}
  */
 function send({ task, latest }, statements, convert) {
-  const all = statements
-    .filter(hasSQL)
-    .map(({ statement, params }) => ({ sql: statement, args: params.map(toWire), latest }));
+  const all = statements.map((s) => ({ sql: s.statement, args: s.params.map(toWire), latest }));
   return task.call("d1", all).then((/** @type {any} */ reply) => convert(reply.head), rethrow);
 }
 

@@ -6,7 +6,8 @@ export const siteStore = (files) => ({
   /** @param {string} op @param {{key: string}} options */
   async call(op, { key }) {
     if (op !== "get") throw new TypeError(`__STATIC_CONTENT does not support ${op}`);
-    const path = key.split("/").slice(1); // a key begins with the version of the deployment
+    const path = /^\w+\?(.+)/.exec(key)?.[1].split("/"); // after the version of the deployment
+    if (!path) return [null];
     const response = await files.fetch(`/${path.map(encodeURIComponent).join("/")}`);
     return [response.ok ? {} : null, () => response];
   },
