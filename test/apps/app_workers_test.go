@@ -68,9 +68,10 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 			deploy(files)
 			v.Get("/a.txt").Is(200, assets+way+"!")
 			v.Get("/page").Is(200, "worker /page Club")
+			v.Get("/page?asset").Is(404).Has("Content-Length", "0")
 			for _, name := range strings.Fields(`mark.js _worker.js _worker.js/mark.js app.js .dev.vars
 				wrangler.toml _routes.json .build/manifest.json .trivet/program`) {
-				v.Get("/" + name + "?asset").Is(404).Lacks("not found")
+				v.Get("/" + name + "?asset").Is(404)
 			}
 		}
 	}
