@@ -3,6 +3,8 @@ package app
 import (
 	"compress/gzip"
 	"net/http"
+
+	"trivet/app/wire"
 )
 
 // encoderCost is the memory of a gzip encoder.
@@ -12,6 +14,7 @@ const encoderCost = mebibyte
 // end, and so does not look complete.
 func (e *event) compressing(w http.ResponseWriter, write func(http.ResponseWriter) error) error {
 	if err := e.hold(encoderCost); err != nil {
+		e.send(wire.Frame{Op: wire.Abort})
 		return err
 	}
 	encoder := gzip.NewWriter(w)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"trivet/app"
@@ -45,12 +46,26 @@ func (e *environment) prepareD1(ctx context.Context, to sites.Switch) (notes []s
 		return nil, nil
 	}
 	current, _ := e.manifest(ctx, to.Site) // a damaged deployment must remain replaceable
-	if current.For(e.key.Name).HasD1() && !e.usesD1(current) && e.usesD1(to.Deployment.Manifest) {
+	if name := displacedD1(current.For(e.key.Name), to.Deployment.Manifest.For(e.key.Name)); name != "" {
+		return nil, notDeployed(fmt.Errorf("another binding would get the data of env.%s; list it first in d1_databases", name))
+	}
+	if to.Environment.Database != "" && !e.usesD1(current) && e.usesD1(to.Deployment.Manifest) {
 		notes = append(notes, "the D1 binding now gives D1's values: blobs are arrays, and a TEXT column "+
 			"takes the bound number 5 as '5.0', which does not match a stored '5'")
 	}
 	_, err := e.service.store.Sites.Database(ctx, to.Site, e.key.Name)
 	return notes, err
+}
+
+// displacedD1 returns the name of a D1 binding that the next deployment no longer supports, or "".
+func displacedD1(current, next workers.Environment) string {
+	for _, old := range current.Bindings {
+		lost := func(b workers.Binding) bool { return b.Name == old.Name && b.Kind == workers.Unsupported }
+		if old.Kind == workers.D1 && slices.ContainsFunc(next.Bindings, lost) {
+			return old.Name
+		}
+	}
+	return ""
 }
 
 // d1Database is the environment's database with the behaviour of D1.

@@ -68,7 +68,7 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 			deploy(files)
 			v.Get("/a.txt").Is(200, assets+way+"!")
 			v.Get("/page").Is(200, "worker /page Club")
-			v.Get("/page?asset").Is(404).Has("Content-Length", "0")
+			v.Get("/page?asset").Is(404).Lacks("not found")
 			for _, name := range strings.Fields(`mark.js _worker.js _worker.js/mark.js app.js .dev.vars
 				wrangler.toml _routes.json .build/manifest.json .trivet/program`) {
 				v.Get("/" + name + "?asset").Is(404)
@@ -80,7 +80,7 @@ func TestWorkersProjectsDeployByEveryWay(t *testing.T) {
 			"functions/[name].js": "export const onRequest = c => new Response(c.params.name + '" + way + "')"})
 		v.Get("/by-").Is(200, "by-"+way)
 		deploy(harness.SiteFiles{"wrangler.toml": "main = 'w.js'\nvars.WAY = '" + way + "'",
-			"w.js": "addEventListener('fetch', event => event.respondWith(new Response(WAY)))"})
+			"w.js": "addEventListener('fetch', event => event.respondWith(new Response(WAY))); module.exports = {}"})
 		v.Get("/").Is(200, way)
 	}
 	v.Post(harness.SiteWebmail+"/api/sites/club/deploy", zipped(harness.SiteFiles{"public/a": "",
@@ -113,12 +113,14 @@ func TestWhatIsMissingThrowsOnlyWhenUsed(t *testing.T) {
 		"env.AI", "env.ROOM", "env.OTHER", "./a.wasm", "cloudflare:sockets", "HTMLRewriter")
 	harness.SiteQuery(n, "SELECT 'before any request'", "before any request")
 	v := harness.NewSiteVisitor(n)
-	for _, use := range strings.Fields("env.AI.run env.ROOM.get env.OTHER.prepare uses.wasm uses.socket uses.html") {
+	for _, use := range strings.Fields("env.AI[Symbol.toPrimitive] env.AI.run env.ROOM.get env.OTHER.prepare uses.wasm uses.socket uses.html") {
 		v.Post("/api/run", "return "+use+"()").Is(200, "is not supported")
 	}
 	v.Post("/api/run", `return Promise.all([env.DB, env.SHOP].map(db => db.prepare('SELECT 5 / ?').bind(2).raw()))`).
 		Is(200, "[[[2]],[[2.5]]]")
 	v.Post("/api/run", "return request.cf").Is(200, `"HTTP/2"`, `"TLSv1.3"`)
+	files["wrangler.toml"] = "main = 'index.js'\nd1_databases = [{binding = 'OTHER'}, {binding = 'SHOP'}]"
+	harness.SiteRefused(n, "the data of env.SHOP", "site", "deploy", "club", files.Folder(t))
 }
 
 func TestD1ChangesOnlyWithANewDeployment(t *testing.T) {

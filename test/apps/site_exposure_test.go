@@ -33,7 +33,7 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 	harness.SiteRefused(n, "would guard nothing", "site", "deploy", "club", pages.Folder(t)+"/site")
 	harness.NewSiteVisitor(n).Get("/").Is(200, "one")
 	pages = harness.SiteFiles{"site/für/a.txt": "private"}
-	pages["functions/für/_middleware.js"] = "export const onRequest = () => new Response('', { status: 401 })"
+	pages["functions/fu\u0308r/_middleware.js"] = "export const onRequest = () => new Response('', { status: 401 })"
 	harness.AppSays(n, "site deploy club "+pages.Folder(t)+"/site", "the project above it")
 	for path, status := range map[string]int{"/f%C3%BCr/a.txt": 401, "/%66%C3%BCr/a.txt": 307, "/f%C3%BCr%2Fa.txt": 307} {
 		harness.NewSiteVisitor(n).Get(path).Is(status).Lacks("private")

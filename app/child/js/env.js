@@ -96,7 +96,7 @@ class Cache {
 export function unsupported(what) {
   const fail = () => { throw new TypeError(`${what} is not supported`) }
   const isMethod = key => typeof key === 'string' && key !== 'then' && key !== 'toJSON'
-  return new Proxy({}, { get: (plain, key) => plain[key] ?? (isMethod(key) ? fail : undefined) })
+  return new Proxy({ [Symbol.toPrimitive]: fail }, { get: (plain, key) => plain[key] ?? (isMethod(key) ? fail : undefined) })
 }
 
 // Creates the bindings of a manifest, by kind.
@@ -106,7 +106,7 @@ const binders = {
   json: (task, { value }) => value,
   kv: (task, { name }) => new KVNamespace(new Store(task, name)),
   r2: (task, { name }) => new R2Bucket(new Store(task, name)),
-  site: task => new KVNamespace(load('workerd/site.js').siteStore(new Assets(task))),
+  site: (task, { store }) => new KVNamespace(load('workerd/site.js').siteStore(new Assets(task), store)),
 }
 
 let variables

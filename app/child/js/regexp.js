@@ -57,6 +57,11 @@ export const corrected = new Proxy(NativeRegExp, {
       : construct(type, args, type),
 });
 
-// Methods such as split compile the pattern again, through its constructor.
+// Methods such as split copy a pattern, which is respelled already, so they skip the proxy.
+Object.defineProperty(NativeRegExp, Symbol.species, {
+  get() {
+    return this === corrected ? NativeRegExp : this;
+  },
+});
 NativeRegExp.prototype.constructor = corrected;
 globalThis.RegExp = corrected;

@@ -8,15 +8,13 @@ import (
 // Many projects name their entry point or their assets only on wrangler's command line.
 var (
 	deploysWorker = regexp.MustCompile(`\bwrangler (?:deploy|publish) (?:[^&;|]* )?([\w./-]+\.m?[jt]sx?)(?: |$)`)
-	deploysPages  = regexp.MustCompile(`\bwrangler pages (?:deploy|publish) (?:--\S+=\S+ )*([\w.][\w./-]*)(?: |$)`)
+	deploysPages  = regexp.MustCompile(`\bwrangler pages (?:deploy|publish) (?:--[\w-]+[= ]\S+ )*([\w.][\w./-]*)(?: |$)`)
 )
 
 // deployArgument returns the path that a command gets in the script "deploy" of package.json, or "".
 func (p *Project) deployArgument(command *regexp.Regexp) string {
-	var npm struct{ Scripts struct{ Deploy string } }
-	err := p.decode(path.Join(p.home, "package.json"), &npm)
-	m := command.FindStringSubmatch(npm.Scripts.Deploy)
-	if err != nil || m == nil {
+	m := command.FindStringSubmatch(p.npmScript("deploy"))
+	if m == nil {
 		return ""
 	}
 	return m[1]
@@ -24,7 +22,7 @@ func (p *Project) deployArgument(command *regexp.Regexp) string {
 
 // applyDeployScript completes a section that names no code with the arguments of that script.
 func (p *Project) applyDeployScript(s *section) {
-	if s.Main+s.Pages+p.chosenAssets != "" {
+	if s.Main+s.Pages != "" {
 		return
 	}
 	if main := p.deployArgument(deploysWorker); main != "" && p.config != "" {
@@ -33,11 +31,18 @@ func (p *Project) applyDeployScript(s *section) {
 		return
 	}
 	assets := p.deployArgument(deploysPages)
-	if assets == "" || s.Assets.Directory != "" {
+	if assets == "" || s.Assets.Directory+p.chosenAssets != "" {
 		return
 	}
 	if p.functions() != nil || p.builtWorkerIn(join(p.home, assets)) != "" {
 		s.Pages = assets
 		p.note("the assets are %s, as in the script deploy of package.json", assets)
 	}
+}
+
+// npmScript returns a script of package.json, or "".
+func (p *Project) npmScript(name string) string {
+	var npm struct{ Scripts map[string]string }
+	_ = p.decode(path.Join(p.home, "package.json"), &npm) // the file is optional
+	return npm.Scripts[name]
 }

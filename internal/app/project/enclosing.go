@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"trivet/internal/app/workers"
 )
 
 // maxScript is the size limit in bytes of a script that is searched for handlers.
@@ -33,11 +35,11 @@ func Find(dir string, o Options) (string, Options, error) {
 			return "", o, err
 		}
 	}
-	dir, o.Config = widen(dir, o)
+	dir, o = widen(dir, o)
 	return dir, o, nil
 }
 
-func at(dir string) *Project { return &Project{files: os.DirFS(dir)} }
+func at(dir string) *Project { return &Project{files: os.DirFS(dir), Manifest: new(workers.Manifest)} }
 
 // above yields the folders above dir, each with the path from there to dir. It ends at the top of
 // a repository.
@@ -114,7 +116,8 @@ func (named places) standsFor(root, part string) bool {
 
 // sectionNeededBy returns the places of a section whose code or bindings belong to a subfolder, or nil.
 func (p *Project) sectionNeededBy(part string) (*places, error) {
-	c, err := p.readConfig(p.first(configNames...), Options{})
+	p.config = p.first(configNames...)
+	c, err := p.readConfig(p.config, Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -124,6 +127,7 @@ func (p *Project) sectionNeededBy(part string) (*places, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", c.name, err)
 		}
+		p.applyDeployScript(&s)
 		named := p.placesOf(s)
 		if named.overlap(part) && (s.Main != "" || built && s.hasBindings() || !built && p.functions() != nil) {
 			return &named, nil
@@ -133,10 +137,10 @@ func (p *Project) sectionNeededBy(part string) (*places, error) {
 }
 
 // widen returns the repository or npm workspace that contains all that a configuration refers to,
-// and the configuration's path in it. Somebody else's project so cannot publish arbitrary files.
-func widen(dir string, o Options) (root, config string) {
+// and the options for opening it. Somebody else's project so cannot publish arbitrary files.
+func widen(dir string, o Options) (string, Options) {
 	if _, err := Open(os.DirFS(dir), o); !errors.Is(err, errOutside) {
-		return dir, o.Config
+		return dir, o
 	}
 	name := cmp.Or(o.Config, at(dir).first(configNames...))
 	for root, part := range above(dir) {
@@ -144,12 +148,15 @@ func widen(dir string, o Options) (root, config string) {
 			break
 		}
 		wider := Options{Config: path.Join(part, name), Env: o.Env, Target: o.Target}
+		if o.assets != "" {
+			wider.assets = path.Join(part, o.assets)
+		}
 		_, err := Open(os.DirFS(root), wider)
 		if at(root).first(".git", "package.json") != "" && !errors.Is(err, errOutside) {
-			return root, wider.Config
+			return root, wider
 		}
 	}
-	return dir, o.Config
+	return dir, o
 }
 
 // within reports whether a path is a folder, or lies in it.

@@ -163,7 +163,7 @@ func (p *Project) environment(s section) workers.Environment {
 		bind(s.Assets.Binding, workers.Assets, "")
 	}
 	if s.isSite() && s.Pages == "" {
-		bind(siteBinding, workers.SiteFiles, "")
+		bind(siteBinding, workers.SiteFiles, p.siteSalt)
 	}
 	for _, name := range s.missingBindings() {
 		bind(name, workers.Unsupported, "")

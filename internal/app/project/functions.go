@@ -11,7 +11,6 @@ import (
 )
 
 var (
-	functionFile = regexp.MustCompile(`\.(mjs|[jt]sx?)$`)
 	// mayExportHandler errs towards yes: the router looks at what a module really exports. It does
 	// not match the calls of Firebase's onRequest.
 	mayExportHandler = regexp.MustCompile(
@@ -41,7 +40,7 @@ func (p *Project) functions() (names []string) {
 }
 
 func (p *Project) isFunction(name string) bool {
-	if !functionFile.MatchString(name) || strings.HasSuffix(name, ".d.ts") {
+	if !scriptFile.MatchString(name) || strings.HasSuffix(name, ".d.ts") {
 		return false
 	}
 	script, err := read(p.files, name, maxScript)
@@ -74,7 +73,7 @@ func (p *Project) usualAssets() string {
 		return "."
 	case p.builtWorkerIn("public") != "":
 		return "public"
-	case p.home != "." || p.first("dist", "build", "out") != "" || p.functions() == nil:
+	case p.home != "." || p.first("dist", "build", "out")+p.npmScript("build") != "" || p.functions() == nil:
 		return ""
 	case !atTop:
 		return p.first("public")

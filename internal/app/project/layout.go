@@ -1,6 +1,7 @@
 package project
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -227,6 +228,9 @@ func (p *Project) setBundling(s section) (err error) {
 	b := &p.Bundling
 	b.Alias, b.JSXFactory, b.JSXFragment = s.Alias, s.JSXFactory, s.JSXFragment
 	b.Listeners = true
+	if b.Source == "" && p.onlyListens() { // as an entry point, CommonJS would get a default export
+		b.Source = fmt.Sprintf("require(%q)", "./"+p.Entry)
+	}
 	b.KeepNames = !s.NoBundle && (s.KeepNames == nil || *s.KeepNames)
 	for from, to := range b.Alias {
 		if strings.HasPrefix(to, ".") {
@@ -260,4 +264,13 @@ func (p *Project) addRule(kind, glob string) {
 	if plainExtension.MatchString(path.Ext(glob)) {
 		*extensions = append(*extensions, path.Ext(glob))
 	}
+}
+
+var topListener = regexp.MustCompile(`(?m)^(self\.)?addEventListener\(`)
+
+// onlyListens reports whether the entry point plainly has listeners in place of a default export.
+func (p *Project) onlyListens() bool {
+	script, _ := read(p.files, p.Entry, maxScript) // the build reports an error
+	return bytes.Contains(script, []byte("addEventListener")) && topListener.Match(script) &&
+		!workers.HasDefaultExport(script)
 }

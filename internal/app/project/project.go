@@ -46,6 +46,7 @@ type Project struct {
 	mains            []string // of all environments
 	assets           string
 	chosenAssets     string // see [Options]
+	siteSalt         string
 	migrationPattern string
 }
 

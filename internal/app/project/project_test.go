@@ -111,6 +111,8 @@ func TestLayouts(t *testing.T) {
 		"functions beside assets": {files: files{"wrangler.toml": "assets.directory = 'dist'",
 			"functions/a.js": "export function onRequestGet() {}"},
 			empty: "dist/a", want: "functions/ would not run"},
+		"functions of an unbuilt project": {empty: "index.html functions/_middleware.js", want: "no project",
+			files: files{"package.json": `{"scripts": {"build": "vite build"}}`}},
 		"main in a script": {empty: "wrangler.toml src/w.ts", want: "src/w.ts [app.js]",
 			files: files{"package.json": `{"scripts": {"deploy": "wrangler deploy --minify src/w.ts"}}`}},
 		"assets in a script": {empty: "index.html dist/a functions/_middleware.js", want: "[app.js public/a]",
@@ -296,6 +298,27 @@ func TestConfigurationReachesOnlyIntoItsRepository(t *testing.T) {
 		root, o, err := Find(dir+"/api", Options{})
 		if err != nil || o.Config != want || (root == dir) != (want != "") {
 			t.Errorf("%s: %s, %q, %v", marker, root, o.Config, err)
+		}
+	}
+}
+
+func TestAssetsLeadToTheirOwnProject(t *testing.T) {
+	for want, contents := range map[string]files{
+		"w.js dist": {"web/wrangler.toml": "assets.directory = 'dist'",
+			"web/package.json": `{"scripts": {"deploy": "wrangler deploy w.js"}}`},
+		"web/functions/_middleware.mts web/dist": {"web/functions/_middleware.mts": "",
+			"web/wrangler.toml": "d1_databases = [{binding = 'D', migrations_dir = '../db'}]"},
+	} {
+		dir := t.TempDir()
+		if err := os.CopyFS(dir, folderOf(contents, ".git/HEAD db/1.sql dist/a web/dist/a web/w.js")); err != nil {
+			t.Fatal(err)
+		}
+		root, o, err := Find(dir+"/web/dist", Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p, err := Open(os.DirFS(root), o); p == nil || p.Entry+" "+p.assets != want {
+			t.Errorf("%s: %+v, %v", want, p, err)
 		}
 	}
 }

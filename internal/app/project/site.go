@@ -2,10 +2,11 @@ package project
 
 import (
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path"
-	"strings"
 
 	"trivet/internal/app/workers"
 )
@@ -29,16 +30,16 @@ func (p *Project) laySite(s section) (err error) {
 }
 
 // siteIndex returns a string literal with the JSON that maps paths to keys. Workers cache files by
-// their keys, so these begin with a version. They also try an unknown path as a key, so the version
-// ends in a character that no path has.
+// their keys, and try an unknown path as a key. So each key begins with a token that is new in each
+// deployment, and that site.js checks.
 func (p *Project) siteIndex() (string, error) {
 	keys := map[string]string{}
 	err := p.addFolder(keys, "", p.assets, func(name string, _ bool) bool {
 		return path.Base(name) == "node_modules"
 	})
-	version := strings.ToLower(rand.Text()[:10])
+	p.siteSalt = rand.Text()
 	for name := range keys {
-		keys[name] = version + "?" + name
+		keys[name] = fmt.Sprintf("%.8x/%s", sha256.Sum256([]byte(p.siteSalt+name)), name)
 	}
 	index, _ := json.Marshal(keys) // strings cannot fail
 	literal, _ := json.Marshal(string(index))

@@ -14,8 +14,15 @@ const vagueness = (segment) => Number(segment.includes("[")) + Number(segment.in
 
 /** Returns the regular expression for a file or folder name. @param {string} segment */
 function segmentPattern(segment) {
+  if (segment.replace(placeholder, "").includes("[")) {
+    throw new TypeError(
+      `invalid ${segment} in functions/; name a parameter with letters, digits and _`,
+    );
+  }
   if (/^\[\[\w+\]\]$/.test(segment)) return "(?:/([^/]+(?:/[^/]+)*))?";
-  const literals = segment.split(/\[\[?\w+\]\]?/).map((text) => RegExp.escape(encodeURI(text)));
+  const literals = segment
+    .split(/\[\[?\w+\]\]?/)
+    .map((text) => RegExp.escape(encodeURI(text.normalize())));
   return `/${literals.join("([^/]+?)")}`;
 }
 
