@@ -30,6 +30,8 @@ const (
 	PreviewRunes = 200
 	// PreviewSource bounds the bytes of a text part from which the preview is made.
 	PreviewSource = 16 << 10
+	// previewSourceHTML replaces PreviewSource for HTML, whose text may follow long style sheets.
+	previewSourceHTML = 128 << 10
 	// MaxHTMLToken bounds one tag or one run of text inside HTML, in bytes; text extraction ends at a larger one.
 	MaxHTMLToken = 1 << 20
 	// MaxDocument bounds the decoded size in bytes of a document whose text is extracted. A larger

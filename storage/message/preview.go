@@ -24,8 +24,11 @@ const shortSample = 512
 
 // render turns the sample into one line of text.
 func (s *sample) render() string {
-	if len(s.data) > shortSample {
-		if text := s.renderSource(s.data[:shortSample]); utf8.RuneCountInString(text) >= PreviewRunes-1 {
+	for _, size := range [...]int{shortSample, PreviewSource} {
+		if len(s.data) <= size {
+			break
+		}
+		if text := s.renderSource(s.data[:size]); utf8.RuneCountInString(text) >= PreviewRunes-1 {
 			return text
 		}
 	}

@@ -87,8 +87,9 @@ const maxScratch = 64 << 10
 
 // sample is the start of a text part's body.
 type sample struct {
-	part *Part
-	data []byte
+	part  *Part
+	data  []byte
+	limit int // of data, in bytes
 }
 
 // NewScanner returns a Scanner at the start of a message.
@@ -291,9 +292,9 @@ func (s *Scanner) keepHeader(p []byte) {
 	s.header = append(s.header, p...)
 }
 
-// keepSample keeps body bytes up to PreviewSource.
+// keepSample keeps body bytes up to the limit of the sample.
 func (s *Scanner) keepSample(p []byte) {
-	room := PreviewSource - len(s.sample.data)
+	room := s.sample.limit - len(s.sample.data)
 	s.sample.data = append(s.sample.data, p[:min(len(p), room)]...)
 	if len(p) >= room {
 		s.sample = nil
@@ -357,6 +358,10 @@ func (s *Scanner) beginSample(p *Part) {
 	}
 	s.sample = &s.samples[s.sampled]
 	s.sample.part, s.sample.data = p, s.sample.data[:0]
+	s.sample.limit = PreviewSource
+	if p.Subtype == "html" {
+		s.sample.limit = previewSourceHTML
+	}
 	s.sampled++
 }
 

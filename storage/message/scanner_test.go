@@ -148,6 +148,8 @@ func TestPreview(t *testing.T) {
 			"Content-Type: text/html\r\n\r\n<b>hi</b>\r\n--x--\r\n", "hi"},
 		{"not an attachment", "Content-Type: multipart/mixed; boundary=x\r\n\r\n--x\r\nContent-Disposition: attachment\r\n\r\nno\r\n" +
 			"--x\r\nContent-Type: text/csv\r\n\r\nno\r\n--x\r\n\r\nyes\r\n--x--\r\n", "yes"},
+		{"behind a long style sheet", "Content-Type: text/html\r\n\r\n<style>" +
+			strings.Repeat("p { margin: 0 }\r\n", 4000) + "</style><p>News", "News"},
 		{"only an image", "Content-Type: image/png\r\n\r\nno\r\n", ""},
 		{"sample cut in a character", "\r\n" + strings.Repeat(" ", PreviewSource-2) + "aöb", "a"},
 		{"beyond the sample", "\r\n" + strings.Repeat(" ", PreviewSource) + "a", ""},
