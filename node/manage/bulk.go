@@ -24,6 +24,8 @@ type (
 		QuotaBytes    *int64  `json:"quota_bytes" help:"bytes of mail; 0: unlimited"`
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
+		firstName, lastName string // from the CSV file
+
 		line    int   // line in the CSV file; 0: not from a file
 		problem error // why the row could not be parsed
 	}
@@ -43,6 +45,9 @@ type (
 		Found     int      `json:"found" help:"changes + unchanged + skipped"`
 		Skipped   int      `json:"skipped" help:"invalid rows, with skip_invalid"`
 		Problems  []string `json:"problems" help:"the line and the reason of each skipped row"`
+
+		HeaderLine int      `json:"header_line,omitempty" help:"the line that names the columns; those above it are not read"`
+		Ignored    []string `json:"ignored_columns,omitempty" help:"the columns that were not read"`
 	}
 	Change struct {
 		Address  string   `json:"address"`

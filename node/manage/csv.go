@@ -1,18 +1,15 @@
 package manage
 
 import (
-	"bytes"
 	"context"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"trivet/format/sheet"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -26,11 +23,12 @@ type ImportRequest struct {
 }
 
 func (d *Directory) importAccounts(ctx context.Context, in ImportRequest) (Provisioned, error) {
-	all, err := in.rows()
+	all, h, err := in.rows()
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
 	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
+	done.HeaderLine, done.Ignored = h.line, h.ignored
 	if err == nil && !done.DryRun {
 		audit := journal.New(d.Replica)
 		for _, c := range done.Changes {
@@ -40,14 +38,21 @@ func (d *Directory) importAccounts(ctx context.Context, in ImportRequest) (Provi
 	return done, err
 }
 
+// noAndYes holds pairs of words for false and true.
+var noAndYes = strings.Fields("no yes  false true  0 1  n y  nein ja  falsch wahr  non oui  faux vrai  no sí  falso verdadero")
+
 // columns maps each column name to the function that parses a non-empty cell.
 var columns = map[string]func(w *Wanted, cell string) error{
-	"address":  func(w *Wanted, cell string) error { w.Address = cell; return nil },
-	"name":     func(w *Wanted, cell string) error { w.Name = &cell; return nil },
-	"password": func(w *Wanted, cell string) error { w.Password = cell; return nil },
+	"address":     func(w *Wanted, cell string) error { w.Address = cell; return nil },
+	"name":        func(w *Wanted, cell string) error { w.Name = &cell; return nil },
+	"first_name":  func(w *Wanted, cell string) error { w.firstName = cell; return nil },
+	"last_name":   func(w *Wanted, cell string) error { w.lastName = cell; return nil },
+	ignoredColumn: func(*Wanted, string) error { return nil },
+	"password":    func(w *Wanted, cell string) error { w.Password = cell; return nil },
 	"disabled": func(w *Wanted, cell string) error {
-		i := slices.Index([]string{"no", "yes", "false", "true", "0", "1"}, strings.ToLower(cell))
-		if w.Disabled = new(i%2 == 1); i < 0 {
+		i := slices.Index(noAndYes, strings.ToLower(cell))
+		w.Disabled = new(i%2 == 1)
+		if i < 0 {
 			return errors.New("write yes or no")
 		}
 		return nil
@@ -70,7 +75,7 @@ var columns = map[string]func(w *Wanted, cell string) error{
 // Accounts returns the rows that can be parsed; an import changes no other accounts. Unless
 // SkipInvalid is set, it also returns an error for the first invalid row.
 func (in ImportRequest) Accounts() (readable []Wanted, err error) {
-	all, err := in.rows()
+	all, _, err := in.rows()
 	for _, w := range all {
 		if w.problem == nil {
 			readable = append(readable, w)
@@ -82,51 +87,28 @@ func (in ImportRequest) Accounts() (readable []Wanted, err error) {
 }
 
 // rows parses the CSV file. Errors never quote a cell, because a misplaced one may be a password.
-func (in ImportRequest) rows() (all []Wanted, err error) {
-	r, err := sheet.NewReader(bytes.NewReader(in.CSV), sheet.Dialect{HeaderLine: 1})
+func (in ImportRequest) rows() (all []Wanted, h header, err error) {
+	r, h, err := findHeader(in.CSV)
 	if err != nil {
-		return nil, err
-	}
-	header, err := readHeader(r)
-	if err != nil {
-		return nil, err
+		return nil, h, err
 	}
 	for {
 		record, line, err := r.Next()
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
-			return all, nil
+			return all, h, nil
 		case isWrong: // an unclosed quote spans several lines
 			for line := wrong.StartLine; line <= wrong.Line; line++ {
 				all = append(all, Wanted{line: line, problem: wrong})
 			}
 		case err != nil:
-			return nil, err
+			return nil, h, err
 		case strings.TrimSpace(strings.Join(record, "")) != "":
 			w := Wanted{line: line}
-			w.problem = w.read(header, record)
+			w.problem = w.read(h.fields, record)
 			all = append(all, w)
 		}
 	}
-}
-
-func readHeader(r *sheet.Reader) (header []string, err error) {
-	record, _, err := r.Next()
-	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, err
-	}
-	for i, name := range record {
-		name = strings.ToLower(strings.TrimSpace(name))
-		if name != "" && (columns[name] == nil || slices.Contains(header, name)) {
-			return nil, fmt.Errorf("line 1, column %d: the columns are %s, each at most once", i+1,
-				strings.Join(slices.Sorted(maps.Keys(columns)), ", "))
-		}
-		header = append(header, name)
-	}
-	if !slices.Contains(header, "address") {
-		return nil, errors.New("line 1 must name the columns, address among them")
-	}
-	return header, nil
 }
 
 func (w *Wanted) read(header, record []string) error {
@@ -143,5 +125,13 @@ func (w *Wanted) read(header, record []string) error {
 			return fmt.Errorf("%s: %w", header[i], err)
 		}
 	}
+	w.joinNames()
 	return nil
+}
+
+// joinNames makes the display name from a first and a last name, unless the row has a full one.
+func (w *Wanted) joinNames() {
+	if name := strings.TrimSpace(w.firstName + " " + w.lastName); w.Name == nil && name != "" {
+		w.Name = &name
+	}
 }

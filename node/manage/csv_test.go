@@ -1,6 +1,31 @@
 package manage
 
-import "testing"
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestHeadingsOfAccounts(t *testing.T) {
+	for file, want := range map[string]string{
+		"Email,Full name,Department\nc@x,Carl Weber,Sales":                    "c@x Carl Weber 1 [Department]",
+		"Staff, May\n\nName;Vorname;E-Mail-Adresse\nWeber;Carl;c@x":           "c@x Carl Weber 3 []",
+		"First Name [Required],Last Name,Email Address [Required]\nC,W,c@x":   "c@x C W 1 []",
+		"Address\tName\tE-mail\tQuota (MB)\n1 High St\tCarl\tc@x\t500":        "c@x Carl 1 [Address Quota (MB)]",
+		"Email,hr@x\nNombre,Apellidos,Correo electrónico\nAna,Ruiz,a@x\n,,\n": "a@x Ana Ruiz 2 []",
+		"email,name,E-Mail\na@x,A,b@x":                                        "line 1: two columns are called email",
+		"a@x,login,secret":                                                    "no line names the columns",
+	} {
+		all, h, err := ImportRequest{CSV: []byte(file)}.rows()
+		got := fmt.Sprint(err)
+		if len(all) == 1 && all[0].Name != nil && all[0].problem == nil {
+			got = fmt.Sprintf("%s %s %d %v", all[0].Address, *all[0].Name, h.line, h.ignored)
+		}
+		if !strings.HasPrefix(got, want) {
+			t.Errorf("%q: %s, not %s", file, got, want)
+		}
+	}
+}
 
 func FuzzAccountsCSV(f *testing.F) {
 	for _, seed := range []string{"", "address\n\na@b\nc@d", "address;quota;\na@b;1GiB;x",

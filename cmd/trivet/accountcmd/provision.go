@@ -39,6 +39,12 @@ func importCommand(c *cli.Invocation) *cobra.Command {
 		for _, problem := range p.Problems {
 			fmt.Fprintln(w, problem)
 		}
+		if p.HeaderLine > 1 {
+			fmt.Fprintf(w, "The lines above the header in line %d were not read.\n", p.HeaderLine)
+		}
+		if len(p.Ignored) > 0 {
+			fmt.Fprintf(w, "These columns were not read: %s\n", strings.Join(p.Ignored, ", "))
+		}
 		if p.DryRun {
 			fmt.Fprintln(w, "This was a dry run: nothing was changed.")
 		}

@@ -1,0 +1,110 @@
+package manage
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"trivet/format/sheet"
+	"trivet/internal/base/match"
+)
+
+// columnNames lists the headings of each column, in the form that [plainHeading] gives. If a file
+// has several, the earliest is read: beside "Email", "Address" is a postal one.
+var columnNames = map[string]string{
+	"address": "primaryemail primarysmtpaddress workemail email emailaddress mail mailaddress emailadresse " +
+		"mailadresse adresseemail adressemail courriel correo correoelectronico البريدالالكتروني " +
+		"userprincipalname address adresse username login account",
+	"name":           "fullname displayname anzeigename vollstandigername nomcomplet nombrecompleto name nom nombre الاسم",
+	"first_name":     "firstname givenname forename vorname prenom",
+	"last_name":      "lastname surname familyname nachname familienname nomdefamille apellidos apellido",
+	"password":       "password initialpassword passwort kennwort motdepasse contrasena",
+	"disabled":       "disabled suspended deaktiviert gesperrt desactive desactivado",
+	"quota":          "quota quotabytes kontingent cuota",
+	"quota_messages": "quotamessages",
+}
+
+const (
+	ignoredColumn = "-"
+	maxHeaderLine = 20
+)
+
+// header describes the columns of a file of accounts.
+type header struct {
+	line    int
+	fields  []string // keys of columns; empty where the heading is
+	ignored []string // headings
+}
+
+// findHeader finds the first line that names a column of addresses, and returns a reader of the rest.
+func findHeader(file []byte) (*sheet.Reader, header, error) {
+	for from := 1; from <= maxHeaderLine; from++ {
+		r, err := sheet.NewReader(bytes.NewReader(file), sheet.Dialect{HeaderLine: from})
+		if err != nil && from == 1 {
+			return nil, header{}, err
+		}
+		if err != nil {
+			break
+		}
+		record, line, err := r.Next()
+		if err != nil || strings.Contains(strings.Join(record, ""), "@") {
+			continue // a title, or data, whose cells must not be reported as headings
+		}
+		if h, err := readHeader(record, line); err != nil || slices.Contains(h.fields, "address") {
+			return r, h, err
+		}
+	}
+	return nil, header{}, errors.New("no line names the columns; begin the file with one such as: email,name")
+}
+
+func readHeader(record []string, line int) (header, error) {
+	h := header{line: line, fields: make([]string, len(record))}
+	headings := make([]string, len(record))
+	for i, heading := range record {
+		headings[i] = plainHeading(heading)
+	}
+	resolveNames(headings)
+	for field, names := range columnNames {
+		for name := range strings.FieldsSeq(names) {
+			if i := slices.Index(headings, name); i >= 0 {
+				h.fields[i] = field
+				break
+			}
+		}
+	}
+	for i, heading := range record {
+		heading = strings.TrimSpace(heading)
+		switch {
+		case h.fields[i] != "" && slices.Contains(headings[i+1:], headings[i]):
+			return h, fmt.Errorf("line %d: two columns are called %s; remove one", line, heading)
+		case h.fields[i] == "" && heading != "":
+			h.fields[i] = ignoredColumn
+			h.ignored = append(h.ignored, heading)
+		}
+	}
+	return h, nil
+}
+
+// resolveNames renames the headings that mean only a part of the name beside the other part.
+func resolveNames(headings []string) {
+	for _, rule := range []struct{ heading, beside, means string }{
+		{"name", "vorname", "familienname"},
+		{"nom", "prenom", "nomdefamille"},
+		{"name", "surname", "forename"},
+		{"nombre", "apellido", "forename"},
+		{"nombre", "apellidos", "forename"},
+	} {
+		if i := slices.Index(headings, rule.heading); i >= 0 && slices.Contains(headings, rule.beside) {
+			headings[i] = rule.means
+		}
+	}
+}
+
+// headingNoise keeps units: "Quota (MB)" must not be read as bytes.
+var headingNoise = regexp.MustCompile(`\[required\]|[^\pL\pN]`)
+
+// plainHeading removes case, accents, spaces and punctuation.
+func plainHeading(text string) string { return headingNoise.ReplaceAllString(match.Fold(text), "") }
