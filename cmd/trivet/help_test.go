@@ -30,6 +30,9 @@ func TestEveryHelpHasExamples(t *testing.T) {
 	need.FullRun(t)
 	var visit func(*cobra.Command)
 	visit = func(cmd *cobra.Command) {
+		if cmd.Hidden {
+			return
+		}
 		_, shown, _ := strings.Cut(helpOf(t, strings.Fields(cmd.CommandPath())[1:]...), "Examples:")
 		shown, _, _ = strings.Cut(shown, "\n\n")
 		if cmd.Runnable() && strings.Count(shown, "\n  "+cmd.CommandPath()) < 2 {
@@ -73,7 +76,7 @@ func parseExample(example string) error {
 	if err != nil {
 		return err
 	}
-	if cmd.HasSubCommands() && cmd.Use == cmd.Name() {
+	if isGroup(cmd) {
 		return fmt.Errorf("%s is only a group", cmd.CommandPath())
 	}
 	if err := cmd.ParseFlags(args); err != nil {

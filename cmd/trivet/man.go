@@ -33,7 +33,7 @@ func manCommands(w io.Writer, parent *cobra.Command) {
 		if !cmd.IsAvailableCommand() {
 			continue
 		}
-		if !cmd.HasSubCommands() || cmd.Use != cmd.Name() {
+		if !isGroup(cmd) {
 			fmt.Fprintf(w, ".SS %s\n%s.\n", roff(parent.CommandPath()+" "+cmd.Use), roff(cmd.Short))
 			manFlags(w, cmd.NonInheritedFlags())
 			fmt.Fprintf(w, ".PP\n.EX\n%s\n.EE\n", roff(strings.Join(examplesOf(cmd), "\n")))

@@ -30,10 +30,7 @@ type runFunc = func(cmd *cobra.Command, args []string) error
 
 // wrapCommand replaces the body of the command with a name like "cluster join".
 func wrapCommand(root *cobra.Command, name string, wrap func(runFunc) runFunc) {
-	cmd, rest, err := root.Find(strings.Fields(name))
-	if err != nil || len(rest) > 0 {
-		panic("no command " + name)
-	}
+	cmd := commandAt(root, name)
 	cmd.RunE = wrap(cmd.RunE)
 }
 

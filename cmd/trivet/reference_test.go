@@ -47,6 +47,9 @@ func TestReferenceOfCommands(t *testing.T) {
 	settings := config.Default()
 	var visit func(cmd *cobra.Command)
 	visit = func(cmd *cobra.Command) {
+		if cmd.Hidden {
+			return
+		}
 		for _, sub := range cmd.Commands() {
 			visit(sub)
 		}

@@ -67,6 +67,9 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	root.SilenceUsage = true
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if args := cmd.Flags().Args(); isGroup(cmd) && len(args) > 0 {
+			return cmd.RunE(cmd, args) // the flag belongs to an unknown command
+		}
 		return cli.UsageOf(cmd, err)
 	})
 	flags := root.PersistentFlags()
@@ -117,6 +120,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		}},
 		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},
 		{"Checks", []*cobra.Command{
+			nodeCommands{c}.statusCommand(),
 			nodeCommands{c}.doctorCommand(),
 			alertcmd.Command(c),
 			gatecmd.Clock(c),
@@ -135,6 +139,8 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	nodeCommands{c}.spareReserve(root)
 	nodeCommands{c}.runAsOwner(root)
 	cli.PageLists(root)
+	unifyVerbs(root)
+	addShowCommands(c, root)
 	showExamples(root)
 	root.SetHelpCommandGroupID("Checks")
 	return root

@@ -20,7 +20,7 @@ func (p *Part) Feature() feature.Part {
 		Changes: []string{
 			"calendar.add", "calendar.publish", "calendar.pull", "calendar.refresh", "calendar.remove",
 			"calendar.revert", "calendar.set", "calendar.share", "contact.add", "contact.pull",
-			"contact.remove", "contact.revert", "contact.share",
+			"contact.remove", "contact.revert", "contact.set", "contact.share",
 		},
 		Effects: map[string]work.Effect{
 			"calendar.pull": work.Requested,

@@ -151,7 +151,8 @@ func (p *Part) Operations() map[string]control.Operation {
 			}
 			return do(c)
 		})
-		if all["calendar."+verb] = op; verb != "set" && verb != "publish" && verb != "refresh" {
+		all["calendar."+verb] = op
+		if verb != "publish" && verb != "refresh" {
 			all["contact."+verb] = op
 		}
 	}

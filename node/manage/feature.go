@@ -23,7 +23,7 @@ func (d *Directory) Feature() feature.Part {
 		Changes: []string{
 			"account.add", "account.disable", "account.import", "account.limit", "account.password",
 			"account.quota", "account.remove", "account.rename", "account.restore", "account.set",
-			"alias.add", "alias.remove", "ban.add", "ban.lift", "database.convert", "database.create",
+			"alias.add", "alias.remove", "alias.set", "ban.add", "ban.lift", "database.convert", "database.create",
 			"database.drop", "database.feed", "database.grant", "database.quota", "database.restore",
 			"device.add", "device.remove", "domain.add", "domain.administrator", "domain.remove",
 			"domain.rename", "domain.restore", "domain.set", "factor.remove", "forward.set",

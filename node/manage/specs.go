@@ -27,6 +27,8 @@ var (
 		Summary: "List the aliases"}
 	AddAlias = control.Spec[AliasChange, storage.Alias]{Name: "alias.add",
 		Args: "ADDRESS TARGET...", Summary: "Create an alias for local or remote addresses"}
+	SetAlias = control.Spec[AliasChange, storage.Alias]{Name: "alias.set",
+		Args: "ADDRESS TARGET...", Summary: "Replace the targets of an alias"}
 	RemoveAlias = control.Spec[control.Named, control.Removed]{Name: "alias.remove",
 		Args: "ADDRESS", Summary: "Remove an alias"}
 
@@ -53,6 +55,9 @@ func (d *Directory) provisioningOperations() map[string]control.Operation {
 		RemoveAccount.Bind(d.removeAccount),
 		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
 			return d.Store.CreateAlias(ctx, in.Address, in.Targets)
+		}),
+		SetAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {
+			return d.Store.SetAlias(ctx, in.Address, in.Targets)
 		}),
 		RemoveAlias.Bind(d.removing(d.Store.RemoveAlias)),
 		AddDomain.Bind(d.addDomain),

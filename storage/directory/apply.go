@@ -302,16 +302,21 @@ func applyCreateAlias(t *engine.Tx, b createAlias) (any, error) {
 		id, b.Address, domain, t.At, b.WithDomain); err != nil {
 		return nil, err
 	}
-	for _, target := range b.Targets {
-		if known, err := knows(t, target, b.Address); err != nil || !known {
-			return nil, OrNotFound(err, op, target)
+	return nil, addTargets(t, op, id, b.Address, b.Targets)
+}
+
+// addTargets stores targets of an alias. They must exist or be remote, and differ from except.
+func addTargets(t *engine.Tx, op string, alias int64, except string, targets []string) error {
+	for _, target := range targets {
+		if known, err := knows(t, target, except); err != nil || !known {
+			return OrNotFound(err, op, target)
 		}
 		if _, err := t.DB.Exec("INSERT INTO alias_target (alias_id, target) VALUES (?, ?)",
-			id, target); err != nil {
-			return nil, err
+			alias, target); err != nil {
+			return err
 		}
 	}
-	return nil, touchTargets(t, id)
+	return touchTargets(t, alias)
 }
 
 // touchTargets wakes the watchers of the accounts that an alias gives an identity.

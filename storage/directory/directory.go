@@ -256,11 +256,7 @@ func (s *Store) createAlias(
 	if err != nil {
 		return Alias{}, err
 	}
-	if len(targets) == 0 || len(targets) > MaxAliasTargets {
-		return Alias{},
-			engine.Fail("create alias "+address, engine.KindInvalid, "give 1 to 100 targets")
-	}
-	if targets, err = newRecipients(targets); err != nil {
+	if targets, err = newAliasTargets("create alias "+address, targets); err != nil {
 		return Alias{}, err
 	}
 	a := Alias{Address: address, Targets: targets,

@@ -41,6 +41,8 @@ func (c accountCommands) accountCommand() *cobra.Command {
 		c.connectionCommand(),
 		c.oauthDeviceCommand(),
 		c.accountDisableCommand(),
+		cli.Command("enable ADDRESS", "Enable login for a disabled account", 1, 1,
+			func(cmd *cobra.Command, args []string) error { return c.setDisabled(cmd, args[0], false) }),
 		c.lockCommand(),
 		c.accountQuotaCommand(),
 		c.accountLimitCommand(),
@@ -123,21 +125,25 @@ func (c accountCommands) accountDisableCommand() *cobra.Command {
 		nil)
 	undo := cmd.Flags().Bool("undo", false, "enable login again")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		address, err := cli.AddressArgument(args[0])
-		if err != nil {
-			return err
-		}
-		var account storage.Account
-		if err := c.Ask(cmd.Context(), "account.disable",
-			manage.DisableChange{Address: address, Disabled: !*undo}, &account); err != nil {
-			return err
-		}
-		if account.Disabled {
-			return c.Print(account, cli.Line("login disabled for %s", account.Address))
-		}
-		return c.Print(account, cli.Line("login enabled for %s", account.Address))
+		return c.setDisabled(cmd, args[0], !*undo)
 	}
 	return cmd
+}
+
+func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabled bool) error {
+	address, err := cli.AddressArgument(argument)
+	if err != nil {
+		return err
+	}
+	var account storage.Account
+	if err := c.Ask(cmd.Context(), "account.disable",
+		manage.DisableChange{Address: address, Disabled: disabled}, &account); err != nil {
+		return err
+	}
+	if account.Disabled {
+		return c.Print(account, cli.Line("login disabled for %s", account.Address))
+	}
+	return c.Print(account, cli.Line("login enabled for %s", account.Address))
 }
 
 func (c accountCommands) accountQuotaCommand() *cobra.Command {

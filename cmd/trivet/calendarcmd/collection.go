@@ -145,6 +145,20 @@ func (c commands) set() *cobra.Command {
 	return cmd
 }
 
+func (c commands) rename() *cobra.Command {
+	var name string
+	cmd := c.command("set ADDRESS NAME", "Rename "+c.noun, 2,
+		func(cmd *cobra.Command, in calendars.Request, _ []string) error {
+			if name == "" {
+				return cli.UsageOf(cmd, errors.New("--name is missing"))
+			}
+			in.Properties = map[string]string{collection.PropertyName: name}
+			return c.change(cmd, "set", in)
+		})
+	cmd.Flags().StringVar(&name, "name", "", "its new name")
+	return cmd
+}
+
 func (c commands) publish() *cobra.Command {
 	var off bool
 	cmd := c.command("publish ADDRESS NAME", "Make a secret link to read a calendar", 2,

@@ -19,15 +19,22 @@ type commands struct {
 // Commands returns the package's top-level commands.
 func Commands(c *cli.Invocation) []*cobra.Command {
 	events := commands{c, collection.Events, "a calendar"}
-	calendar := events.group("Calendars and task lists")
+	calendar := events.group("calendar", "Calendars and task lists")
 	calendar.AddCommand(events.set(), events.publish(), events.subscribe(), events.refresh())
-	return []*cobra.Command{
-		calendar, commands{c, collection.Cards, "an address book"}.group("Address books"),
-	}
+	cards := commands{c, collection.Cards, "an address book"}
+	contact := cards.addressBooks("contact") // the released name
+	contact.Hidden = true
+	return []*cobra.Command{calendar, cards.addressBooks("addressbook"), contact}
 }
 
-func (c commands) group(short string) *cobra.Command {
-	group := cli.Group(calendars.Subject(c.kind), short)
+func (c commands) addressBooks(name string) *cobra.Command {
+	group := c.group(name, "Address books")
+	group.AddCommand(c.rename())
+	return group
+}
+
+func (c commands) group(name, short string) *cobra.Command {
+	group := cli.Group(name, short)
 	group.AddCommand(c.list(), c.add(), c.remove(), c.share(), c.importCommand(), c.export(),
 		c.history(), c.revert())
 	return group

@@ -18,7 +18,7 @@ func Group(use, short string) *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				err := fmt.Errorf("unknown command %q", args[0])
-				if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+				if near := suggestions(cmd, args); len(near) > 0 {
 					err = fmt.Errorf("%w; did you mean %s?", err, strings.Join(near, " or "))
 				}
 				return UsageOf(cmd, err)
