@@ -12,6 +12,9 @@ func (s *Shell) mountAccount() {
 	s.Mount("GET /account", Access{Role: User}, s.showAccount)
 	s.Mount("POST /account/password", Access{Role: User, Body: maxLoginBody}, s.changePassword)
 	s.Mount("POST /account/sessions/end", Access{Role: User}, s.endSession)
+	s.AddSettings(AccountSettings,
+		NavItem{Path: "/account", Label: "account.title", Icon: "person"},
+		NavItem{Path: "/account/security", Label: "security.title", Icon: "shield"})
 	s.mountSecurity()
 	s.mountAppPasswords()
 }
@@ -55,7 +58,7 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 		return err
 	}
 	page.Programs, page.Scopes, page.Factors, page.Apart = have.AppPasswords, auth.Scopes(), len(second.Factors), have.Apart
-	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Narrow: true, Status: status})
+	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Status: status, Refusal: refusalOf(page.Problem)})
 }
 
 // changePassword sets a new password and logs out all other browsers. It requires the current

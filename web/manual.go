@@ -49,6 +49,7 @@ type manual struct {
 	files    fs.FS
 	parts    []manualPart
 	sections []manualSection
+	phrases  map[string]string // see indexedPhrases
 }
 
 type manualPart struct {
@@ -72,7 +73,7 @@ type manualPage struct {
 
 // newManual builds the table of contents and the search index.
 func newManual(files fs.FS) *manual {
-	m := &manual{files: files}
+	m := &manual{files: files, phrases: indexedPhrases()}
 	names, _ := fs.Glob(files, "howto/*.md") // the pattern is valid
 	rest := slices.DeleteFunc(names, func(name string) bool {
 		return slices.ContainsFunc(manualParts[:], func(g manualGroup) bool { return slices.Contains(g.files, name) })
@@ -136,6 +137,7 @@ func (s *Shell) mountManual(files fs.FS) {
 	}
 	s.AddSearch(SearchSource{Order: 9, Commands: []NavItem{{Path: manualPath, Label: "layout.docs"}},
 		Action: NavItem{Path: manualPath + "/search?q=", Label: "search.in-manual"}})
+	s.AddSearch(SearchSource{Label: "layout.docs", Icon: "report", Order: 9, Find: m.find})
 	s.Mount("GET "+manualPath, Access{}, show)
 	s.Mount("GET "+manualPath+"/", Access{}, show)
 	s.Mount("GET "+manualPath+"/components", Access{}, s.showComponents(files))

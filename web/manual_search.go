@@ -2,6 +2,8 @@ package web
 
 import (
 	"cmp"
+	"context"
+	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +14,21 @@ const (
 	maxManualWords = 8   // words of a query that are used
 	excerptText    = 220 // bytes in an excerpt
 )
+
+// manualIndex lists, for sections of the manual, the everyday phrases by which people look for them.
+//
+//go:embed manual_index.txt
+var manualIndex string
+
+// indexedPhrases returns the phrases of manualIndex by the path of their section.
+func indexedPhrases() map[string]string {
+	all := map[string]string{}
+	for line := range strings.Lines(manualIndex) {
+		section, phrases, _ := strings.Cut(line, ":")
+		all[manualPath+"/"+section] = phrases
+	}
+	return all
+}
 
 // manualSection is the text under one heading.
 type manualSection struct {
@@ -47,13 +64,15 @@ func sectionsOf(e manualEntry, text string) []manualSection {
 	return all
 }
 
-// search returns the sections that contain all words of the query. Matches in headings rank first.
+// search returns the sections that contain all words of the query. Those that the index lists for it
+// rank first, and then matches in headings.
 func (m *manual) search(asked string) (found []manualHit) {
 	words := strings.Fields(strings.ToLower(asked))
 	if len(words) == 0 {
 		return nil
 	}
 	words = words[:min(len(words), maxManualWords)]
+	query := essence(strings.Join(words, " "))
 	type ranked struct {
 		manualHit
 		score int
@@ -69,6 +88,12 @@ func (m *manual) search(asked string) (found []manualHit) {
 				score = -maxManualWords
 			}
 		}
+		switch fitOf(query, m.phrases[s.path]) {
+		case exactFit:
+			score = maxManualWords + 1
+		case wideFit:
+			score = max(score, len(words)-1) // below a heading that has all words
+		}
 		if score >= 0 {
 			all = append(all, ranked{s.hit(words), score})
 		}
@@ -78,6 +103,17 @@ func (m *manual) search(asked string) (found []manualHit) {
 		found = append(found, r.manualHit)
 	}
 	return found
+}
+
+// find returns the sections that the index lists for a text, for the search across sections.
+func (m *manual) find(_ context.Context, _ *Visit, text string, _ int) (hits []SearchHit, _ error) {
+	query := essence(text)
+	for _, s := range m.sections {
+		if fitOf(query, m.phrases[s.path]) == exactFit {
+			hits = append(hits, SearchHit{Title: s.title, Path: s.path})
+		}
+	}
+	return hits, nil
 }
 
 // hit returns the section as a search result, with an excerpt.

@@ -53,3 +53,31 @@ func TestMovedPagesOfTheManualRedirect(t *testing.T) {
 		}
 	}
 }
+
+func TestEverydayWordsFindTheManual(t *testing.T) {
+	m := newManual(os.DirFS("../docs"))
+	for asked, want := range map[string]string{
+		"2FA":                        "credentials#two-factor-authentication",
+		"how do I turn on 2fa?":      "credentials#two-factor-authentication",
+		"forgot password":            "credentials#a-forgotten-password",
+		"reset my password":          "credentials#a-forgotten-password",
+		"out of office":              "addresses#automatic-replies",
+		"Out-of-office reply":        "addresses#automatic-replies",
+		"catchall":                   "addresses#aliases",
+		"add user":                   "accounts#add-an-account",
+		"create a new email account": "accounts#add-an-account",
+		"delete users":               "accounts#remove",
+		"ssl certificate":            "tls",
+		"continuous backup":          "backup#continuous-backup",
+	} {
+		if found := m.search(asked); len(found) == 0 || found[0].Path != "/docs/howto/"+want {
+			t.Errorf("%q finds %.40v, not %s", asked, found[:min(len(found), 1)], want)
+		}
+	}
+	for _, s := range m.sections {
+		delete(m.phrases, s.path)
+	}
+	for path := range m.phrases {
+		t.Errorf("manual_index.txt names %s, which does not exist", path)
+	}
+}

@@ -68,8 +68,9 @@ func Refusal(kind storage.Kind, key string, args ...any) error {
 	return &storage.Error{Kind: kind, Err: NewPhrase(key, args...)}
 }
 
-// Wrong returns the text of err in the visitor's language. An error that wraps a [Phrase] is
-// translated. Other errors exist only in English: for another language, summary is a generic text for
+// Wrong returns the text of err in the visitor's language. An error is translated if it wraps a [Phrase]
+// or has a cause that the catalogue lists.
+// Other errors exist only in English: for another language, summary is a generic text for
 // the error's kind and more is the English text.
 func (v *Visit) Wrong(err error) (summary, more string) {
 	var words Phrase
@@ -78,6 +79,9 @@ func (v *Visit) Wrong(err error) (summary, more string) {
 		return v.Say(words), ""
 	case v.Language == english:
 		return err.Error(), ""
+	}
+	if cause, known := phraseOf(err); known {
+		return v.Say(cause), ""
 	}
 	return v.T("wrong." + cmp.Or(kinds[storage.KindOf(err)].word, "internal")), err.Error()
 }

@@ -53,6 +53,8 @@ type View struct {
 	App     bool
 	Styles  []string // asset names of additional style sheets
 	Modules []string // asset names of scripts
+	// Refusal is the reason why the posted form was refused, or nil. It is repeated beside its field.
+	Refusal error
 }
 
 // pageContext is the value that page templates are executed with.
@@ -61,6 +63,7 @@ type pageContext struct {
 	Data  any
 	View  View
 	Path  string
+	Side  []SideGroup // the links of the side bar, if the shell has any for this page
 	url   *url.URL
 	shell *Shell
 }
@@ -93,13 +96,13 @@ func (s pageContext) Nav() template.HTML {
 
 // Current reports whether the page being rendered is at or below path.
 func (s pageContext) Current(path string) bool {
-	return s.Path == path || strings.HasPrefix(s.Path, path+"/")
+	return below(s.Path, path)
 }
 
 // Render executes the view's template inside the layout and writes the response.
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
-	seen := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, url: r.URL, shell: s}
+	seen := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Side: s.side(r, v), url: r.URL, shell: s}
 	page, err := s.localized.page(view.Page, v)
 	if err != nil {
 		return err
@@ -107,9 +110,7 @@ func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view Vi
 	if err := page.ExecuteTemplate(&b, layoutName, seen); err != nil {
 		return err
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Vary", "Accept-Language, Accept-Encoding, Cookie")
-	sendPage(w, r, b.Bytes(), view.Status)
+	sendPage(w, r, finishForms(b.Bytes(), r, v, view.Refusal), view.Status)
 	return nil
 }
 
@@ -125,6 +126,8 @@ var pageZippers = sync.Pool{New: func() any {
 // sendPage writes a page, compressed if the browser accepts gzip. Pages have no CSRF token that
 // their compressed length could reveal: cross-origin forms are detected by request headers.
 func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
+	w.Header().Set("Content-Type", "text/html; charset=utf-8")
+	w.Header().Set("Vary", "Accept-Language, Accept-Encoding, Cookie")
 	if status == 0 {
 		status = http.StatusOK
 	}

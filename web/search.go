@@ -78,8 +78,11 @@ func (s *Shell) mountSearch() {
 		}
 		return s.Render(w, r, v, View{Title: "search.title", Page: page, Data: p, Narrow: true})
 	})
-	s.AddSearch(SearchSource{Commands: []NavItem{{Path: "/account", Label: "account.title"},
-		{Path: "/account/security", Label: "security.title"}}})
+	s.AddSearch(SearchSource{Label: "mail.settings", Commands: []NavItem{
+		{Path: "/account#password", Label: "account.password"},
+		{Path: "/account#app-passwords", Label: "app.title"},
+		{Path: "/account#language", Label: "language.title"},
+	}})
 }
 
 func (p *searchPage) add(g hitGroup) {
@@ -88,13 +91,17 @@ func (p *searchPage) add(g hitGroup) {
 	}
 }
 
-// addCommands adds the pages whose labels match. Without a text, it adds the main ones.
+// addCommands adds the pages whose labels or everyday names match. Without a text, it adds the main ones.
 func (p *searchPage) addCommands() {
 	g, words := hitGroup{Label: "search.commands", Icon: "next"}, match.New(p.Text)
+	query := essence(p.Text)
+	var others []SearchHit // found by another name
 	offer := func(section string, item NavItem) {
 		title := p.visit.T(item.Label)
 		if words.Begin(title) && item.leads(p.visit) {
 			g.Hits = append(g.Hits, SearchHit{title, section, item.Path})
+		} else if p.visit.knownAs(item.Label, query) && item.leads(p.visit) {
+			others = append(others, SearchHit{title, section, item.Path})
 		}
 	}
 	for _, item := range *p.shell.nav.Load() {
@@ -107,6 +114,7 @@ func (p *searchPage) addCommands() {
 			}
 		}
 	}
+	g.Hits = append(g.Hits, others...)
 	p.add(g)
 }
 

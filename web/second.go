@@ -134,7 +134,8 @@ func (s *Shell) renderSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	}
 	page.Code = len(have.Codes) > 0 || slices.ContainsFunc(have.Factors, func(f storage.Factor) bool { return f.Kind == storage.FactorTOTP })
 	page.Passkey = challengeOptions(pending.Data)
-	return s.Render(w, r, v, View{Title: "second.title", Page: s.pages.second, Data: page, Narrow: true, Status: status, Modules: []string{"passkey.js"}})
+	return s.Render(w, r, v, View{Title: "second.title", Page: s.pages.second, Data: page, Narrow: true,
+		Refusal: refusalOf(page.Problem), Status: status, Modules: []string{"passkey.js"}})
 }
 
 // second verifies the second factor of a pending login and starts the session.

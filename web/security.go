@@ -80,7 +80,7 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	if s.host != nil {
 		page.Host = s.host()
 	}
-	return s.Render(w, r, v, View{Title: "security.title", Page: s.pages.security, Data: page, Narrow: true, Status: status})
+	return s.Render(w, r, v, View{Title: "security.title", Page: s.pages.security, Data: page, Refusal: refusalOf(page.Problem), Status: status})
 }
 
 // confirm checks the password that accompanies a change. It returns status 0 on success.
@@ -201,7 +201,7 @@ func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, pro
 		return err
 	}
 	page := enrolPage{Name: e.Name, Secret: inGroups(key.Secret()), Link: key.URL(), Problem: problem}
-	return s.Render(w, r, v, View{Title: "security.add-app", Page: s.pages.enrol, Data: page, Narrow: true, Status: status})
+	return s.Render(w, r, v, View{Title: "security.add-app", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Status: status})
 }
 
 // expired redirects to the security page if err says that the enrolment has expired. It returns any
@@ -367,7 +367,7 @@ func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 		return s.expired(w, r, err)
 	}
 	page := enrolPage{Name: question.Name, Options: string(question.Options), Problem: problem}
-	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Narrow: true, Modules: []string{"passkey.js"}, Status: status})
+	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Modules: []string{"passkey.js"}, Status: status})
 }
 
 func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {

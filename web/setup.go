@@ -85,7 +85,7 @@ type setup struct {
 // MountSetup mounts the first-run wizard.
 func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
-	page := s.LazyPage(ownTemplates, "templates/setup.html")
+	page := s.LazyPage(ownTemplates, "templates/setup.html", "templates/programs.html")
 	w := &setup{shell: s, backend: backend, directory: directory, begin: begin, page: page}
 	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET "+setupPath+"{token}", Access{}, w.showBegin)
@@ -147,11 +147,12 @@ func (w *setup) renderBegin(
 		page, status = beginPage{}, http.StatusNotFound
 	}
 	return w.shell.Render(rw, r, v, View{
-		Title:  "wizard.title",
-		Page:   w.begin,
-		Data:   page,
-		Narrow: true,
-		Status: status,
+		Title:   "wizard.title",
+		Page:    w.begin,
+		Data:    page,
+		Narrow:  true,
+		Status:  status,
+		Refusal: refusalOf(page.Problem),
 	})
 }
 
@@ -275,6 +276,7 @@ func (w *setup) render(
 		Data:    page,
 		Narrow:  true,
 		Status:  status,
+		Refusal: refusalOf(page.Problem),
 		Styles:  []string{"setup.css"},
 		Modules: []string{"setup.js"},
 	})

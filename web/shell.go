@@ -68,6 +68,9 @@ type Access struct {
 	// Time limits how long reading the request may take; 0 means ReadTimeout. Large uploads need
 	// more.
 	Time time.Duration
+	// Edits makes the shell parse a posted form, and refuse it if it would overwrite a change that its
+	// user has not seen. This covers the forms that have data-save or data-edits.
+	Edits bool
 }
 
 // DefaultBody is the default size limit of a request body, in bytes.
@@ -121,22 +124,24 @@ type Handler func(w http.ResponseWriter, r *http.Request, v *Visit) error
 // Shell provides what all pages share: sessions, layout, assets and security. Packages such as
 // web/mail, web/admin and web/sql mount their pages on it.
 type Shell struct {
-	log     *slog.Logger
-	store   Store
-	ready   func() error
-	single  func() bool
-	names   Names         // may be nil
-	host    func() string // see Config.Host
-	mux     *http.ServeMux
-	assets  *assets
-	layout  *template.Template
-	nav     atomic.Pointer[[]NavItem]
-	auth    atomic.Pointer[Authenticator]
-	banners atomic.Pointer[func(*Visit) []Banner]
-	pages   pages
-	now     func() time.Time
-	sources []SearchSource
-	shown   []string // patterns that a browser can navigate to
+	log      *slog.Logger
+	store    Store
+	ready    func() error
+	single   func() bool
+	names    Names         // may be nil
+	host     func() string // see Config.Host
+	mux      *http.ServeMux
+	assets   *assets
+	layout   *template.Template
+	nav      atomic.Pointer[[]NavItem]
+	auth     atomic.Pointer[Authenticator]
+	banners  atomic.Pointer[func(*Visit) []Banner]
+	pages    pages
+	now      func() time.Time
+	sources  []SearchSource
+	settings [len(settingsLabels)][]NavItem
+	sides    []SideBar
+	shown    []string // patterns that a browser can navigate to
 
 	closing chan struct{} // closed when the server stops: streams end
 	streams atomic.Int64
@@ -156,6 +161,7 @@ type NavItem struct {
 	// Unless, if set, hides the item from some visitors who have the role. It is called for each
 	// page.
 	Unless func(v *Visit) bool
+	Icon   string // in a side bar
 }
 
 // leads reports whether the item is shown to v.
@@ -187,6 +193,9 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s.mountSecond()
 	s.mountAccount()
 	s.mountSearch()
+	if cfg.Directory != nil {
+		s.mountConnect(cfg.Directory)
+	}
 	s.Mount("GET /{$}", Access{}, s.home)
 	s.Mount("/", Access{}, func(http.ResponseWriter, *http.Request, *Visit) error { return errNoPage })
 	if cfg.Manual != nil {
@@ -201,16 +210,18 @@ func (s *Shell) SetAuth(a Authenticator) { s.auth.Store(&a) }
 // AddNav adds links to the main navigation. It may be called while pages are served.
 func (s *Shell) AddNav(items ...NavItem) {
 	all := append(append([]NavItem{}, *s.nav.Load()...), items...)
-	slices.SortStableFunc(all, func(a, b NavItem) int {
-		switch {
-		case a.First == b.First:
-			return 0
-		case a.First:
-			return -1
-		}
-		return 1
-	})
+	slices.SortStableFunc(all, firstItemsFirst)
 	s.nav.Store(&all)
+}
+
+func firstItemsFirst(a, b NavItem) int {
+	switch {
+	case a.First == b.First:
+		return 0
+	case a.First:
+		return -1
+	}
+	return 1
 }
 
 // AddAssets serves a directory's files under /assets, with hashed names. Templates get their URLs
@@ -256,6 +267,9 @@ var ErrNotFound = errNoPage
 func (s *Shell) Mount(pattern string, a Access, h Handler) {
 	if a.Body == 0 {
 		a.Body = DefaultBody
+	}
+	if a.Edits {
+		h = s.guardEdits(h)
 	}
 	if path, get := strings.CutPrefix(pattern, "GET "); get || strings.HasPrefix(pattern, "/") {
 		s.shown = append(s.shown, path)

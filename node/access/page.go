@@ -24,12 +24,13 @@ type connectionsPage struct {
 // Mount adds the page on which users see their connections and close one.
 func (s *Service) Mount(shell *web.Shell) {
 	page, user := shell.LazyPage(templates, "templates/connections.html"), web.Access{Role: web.User}
+	shell.AddSettings(web.DeviceSettings, web.NavItem{Path: pagePath, Label: "connection.title", Icon: "list"})
 	shell.Mount("GET "+pagePath, user, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 		open := s.list(r.Context(), v.Account.ID)
 		// Browsers are listed by their sessions at /account, and this request is one of theirs.
 		open.Connections = slices.DeleteFunc(open.Connections,
 			func(c auth.ConnectionInfo) bool { return c.Service == auth.ServiceWeb })
-		return shell.Render(w, r, v, web.View{Title: "connection.title", Page: page, Narrow: true,
+		return shell.Render(w, r, v, web.View{Title: "connection.title", Page: page,
 			Data: connectionsPage{open, r.URL.Query().Has("done")}})
 	})
 	shell.Mount("POST "+pagePath, user, func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {

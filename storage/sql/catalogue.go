@@ -156,6 +156,17 @@ func (s *Store) Databases(ctx context.Context, dropped bool) ([]Database, error)
 	return s.ListDatabases(ctx, States{Live: true, Dropped: dropped}, paging.Request{})
 }
 
+// UsesDatabases reports whether an account owns a database or has a grant on one.
+func (s *Store) UsesDatabases(ctx context.Context, account int64) (uses bool, err error) {
+	err = s.engine.Read(ctx, func(c *engine.Conn) (err error) {
+		uses, err = c.Row(`SELECT 1 FROM database WHERE owner_id = ?1 AND dropped = 0 UNION ALL
+			SELECT 1 FROM database_grant JOIN database ON id = database_id
+			WHERE account_id = ?1 AND dropped = 0 LIMIT 1`, nil, account)
+		return err
+	})
+	return uses, engine.ReadError("find databases", err)
+}
+
 // keepDatabases purges long-dropped databases and expired parts of effects.
 func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 	dropped, parts := int64(2), int64(0) // an erasure sets dropped to 1, whatever the time is

@@ -35,7 +35,7 @@ func TestBrowserAccount(t *testing.T) {
 	b.Do("change the password", chromedp.SetValue("[name=current]", password), chromedp.SetValue("[name=new]", next),
 		chromedp.SetValue("[name=again]", next), chromedp.Click("form[action='/account/password'] button"))
 	b.Text("The password is changed.")
-	b.Do("log out", chromedp.Click("form[action='/logout'] button"))
+	b.LogOut()
 	b.Text("Password")
 	b.LogIn("admin@"+domain, next)
 	b.Text("Inbox") // the first of the rooms

@@ -45,6 +45,8 @@ func TestBrowserKeyboardAlone(t *testing.T) {
 	b.Press(kb.Enter)
 	b.Text("mail")
 	b.Open("/account")
+	b.Reach("DisclosureTriangle", "admin@"+domain)
+	b.Press(kb.Enter)
 	b.Reach("button", "Log out")
 	b.Press(kb.Enter)
 	b.Text("Password")

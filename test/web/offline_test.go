@@ -72,8 +72,7 @@ func TestBrowserOffline(t *testing.T) {
 	}
 
 	b.Open("/account")
-	b.Do("log out", chromedp.Click("form[action='/logout'] button"),
-		chromedp.WaitVisible("[name=password]"))
+	b.LogOut()
 	deviceAwaits(b, `!(await caches.keys()).some((name) => name !== "assets") &&
 		!(await indexedDB.databases()).length && !localStorage.length`)
 }
@@ -92,7 +91,7 @@ func TestBrowserOfflineOtherAccount(t *testing.T) {
 	b.Text("not stored on this device")
 	b.Do("decline to log out", chromedp.Evaluate[chromedp.Void](
 		`window.confirm = (question) => { window.asked = question; }`),
-		chromedp.Click("[action='/logout'] button"))
+		chromedp.Click("#user-menu summary"), chromedp.Click("[action='/logout'] button"))
 	b.Until(`!!window.asked?.includes("unsent messages")`)
 	n.Start()
 	b.Open("/login?again")
@@ -121,9 +120,7 @@ func TestBrowserOfflineForms(t *testing.T) {
 	} {
 		b.Open(form.page)
 		b.Until(`!!document.querySelector(".saves")`)
-		if n.Kill(); strings.HasPrefix(form.page, "/mail") { // their stream of events breaks
-			b.Text("Reconnecting")
-		}
+		n.Kill()
 		b.Do("type", chromedp.SetValue("main [name="+form.field+"]", "Tunnel"),
 			chromedp.Click(form.button))
 		b.Text("What you typed is kept")

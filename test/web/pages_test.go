@@ -39,7 +39,7 @@ func stages() []stage {
 		}},
 		{"@login", func(b *browser.Browser) {
 			b.Open("/account")
-			b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
+			b.LogOut()
 		}},
 		{"@login-wrong", func(b *browser.Browser) {
 			b.LogIn("admin@"+domain, "wrong")

@@ -79,7 +79,7 @@ func TestBrowserSecondFactor(t *testing.T) {
 	logOut := func() {
 		t.Helper()
 		b.Open("/account")
-		b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
+		b.LogOut()
 		b.LogIn(admin, password)
 		b.Text("One more step")
 	}
@@ -152,7 +152,7 @@ func TestBrowserPasskey(t *testing.T) {
 	for _, service := range []string{"mx1.localhost", "mail.localhost"} {
 		n.Command("", "cluster", "name", service)
 		b.Open("/account")
-		b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
+		b.LogOut()
 		b.LogIn("admin@"+domain, password)
 		b.Do("is asked", chromedp.WaitVisible("tv-passkey button"))
 		b.Shots("second-passkey")
@@ -160,7 +160,7 @@ func TestBrowserPasskey(t *testing.T) {
 		isIn(b)
 	}
 	// Without the key, and with an answer made up, nobody gets in.
-	b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
+	b.LogOut()
 	if _, err := chromedp.Call(b.Ctx, webauthn.SetResponseOverrideBits, webauthn.SetResponseOverrideBitsParams{AuthenticatorID: device.AuthenticatorID, IsBogusSignature: harness.Ptr(true)}); err != nil {
 		t.Fatal(err)
 	}

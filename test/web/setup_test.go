@@ -120,7 +120,7 @@ func TestBrowserSetup(t *testing.T) {
 	b.Open(path)
 	b.Text("This link was used")
 	b.Shots("setup-over")
-	b.Do("log out", chromedp.Click("form[action='/logout'] button"), chromedp.WaitVisible("[name=password]"))
+	b.LogOut()
 	b.LogIn("admin@"+domain, next)
 	isIn(b)
 }

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/paging"
 	"trivet/storage"
 )
 
 // addressActions are the forms that change aliases, groups and forwards.
 var addressActions = map[string]action{
-	"alias-add": {op: "alias.add", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
-		return object{"address": f.text("address"), "targets": f.list("targets")}, nil
-	}},
+	"alias-add":    {op: "alias.add", subject: by("address"), scoped: true, input: changedAlias},
+	"alias-set":    {op: "alias.set", subject: by("address"), scoped: true, input: changedAlias},
 	"alias-remove": {op: "alias.remove", subject: by("address"), scoped: true, input: named("address"), sure: "admin.sure"},
 	"group-add":    {op: "group.add", subject: by("address"), scoped: true, input: changedGroup},
 	"group-set":    {op: "group.set", subject: by("address"), scoped: true, input: changedGroup},
@@ -20,6 +20,10 @@ var addressActions = map[string]action{
 	"forward-set": {op: "forward.set", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return storage.Forward{Address: f.text("address"), Targets: f.list("targets"), Keep: f.on("keep")}, nil
 	}},
+}
+
+func changedAlias(_ *call, f form) (any, error) {
+	return object{"address": f.text("address"), "targets": f.list("targets")}, nil
 }
 
 // changedGroup builds a group from a form. Its owner, who receives bounces, defaults to the
@@ -58,6 +62,21 @@ func loadAddresses(c *call) (any, error) {
 	p.Groups = slices.DeleteFunc(p.Groups, func(g storage.Group) bool { return !wanted(g.Address, g.Members) })
 	p.Forwards = slices.DeleteFunc(p.Forwards, func(f storage.Forward) bool { return !wanted(f.Address, f.Targets) })
 	return p, err
+}
+
+func loadAlias(c *call) (any, error) {
+	name := c.req.PathValue("name")
+	missing := &storage.Error{Op: "show " + name, Kind: storage.KindNotFound}
+	if !c.scope.has(name) {
+		return nil, missing
+	}
+	var found []storage.Alias
+	err := c.askPage("alias.list", paging.Request{Search: name}, inDomains(c.scope.domains...), &found)
+	i := slices.IndexFunc(found, func(a storage.Alias) bool { return a.Address == name })
+	if i < 0 {
+		return nil, cmp.Or[error](err, missing)
+	}
+	return found[i], nil
 }
 
 type groupPage struct{ storage.Group }

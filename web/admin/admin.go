@@ -58,7 +58,7 @@ func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*
 	a.sure = shell.LazyPage(templates, "templates/frame.html", "templates/sure.html")
 	for _, r := range a.sections {
 		r.page = shell.LazyPage(templates, r.files()...)
-		access := web.Access{Role: web.User, Body: r.body}
+		access := web.Access{Role: web.User, Body: r.body, Edits: r.body == 0}
 		shell.Mount("GET "+r.path, access, a.handler(r, a.show))
 		shell.Mount("POST "+r.path, access, a.handler(r, a.do))
 	}
@@ -226,7 +226,7 @@ func (a *Admin) show(w http.ResponseWriter, c *call, section *section) error {
 		status = web.StatusOf(c.Problem)
 	}
 	return a.shell.Render(w, c.req, c.Visit, web.View{Title: v.Title, Page: section.page, Data: v, Status: status,
-		App: section.step == "", Narrow: section.step != "",
+		App: section.step == "", Narrow: section.step != "", Refusal: c.Problem,
 		Styles: []string{"admin.css"}, Modules: []string{"admin.js", "save.js"}})
 }
 

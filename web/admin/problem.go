@@ -20,10 +20,10 @@ func (v view) ProblemNode() string {
 	return more
 }
 
-// unhinted returns the action's error without its hint.
+// unhinted returns the action's error without its hint, unless both are translated together.
 func (v view) unhinted() error {
 	var typed *storage.Error
-	if !errors.As(v.Problem, &typed) {
+	if !errors.As(v.Problem, &typed) || v.translated() {
 		return v.Problem
 	}
 	short := *typed
@@ -31,11 +31,17 @@ func (v view) unhinted() error {
 	return &short
 }
 
+// translated reports whether the catalogue has the action's error in a language other than English.
+func (v view) translated() bool {
+	_, english := v.Wrong(v.Problem)
+	return v.Language != "en" && english == ""
+}
+
 // ProblemHint returns the error's hint without the parts that name commands or flags. ProblemRoom
 // links to the equivalent page instead.
 func (v view) ProblemHint() string {
 	var typed *storage.Error
-	if !errors.As(v.Problem, &typed) {
+	if !errors.As(v.Problem, &typed) || v.translated() {
 		return ""
 	}
 	var parts []string

@@ -25,6 +25,7 @@ func allSections() []*section {
 		{path: "/admin/accounts/{name}", template: "account", scoped: true, load: loadAccount},
 		{path: "/admin/addresses", group: whom, Label: "admin.addresses", Sign: "at", template: "addresses", scoped: true, load: loadAddresses},
 		{path: "/admin/addresses/{name}", template: "group", scoped: true, load: loadGroup},
+		{path: "/admin/addresses/alias/{name}", template: "alias", scoped: true, load: loadAlias},
 		{path: "/admin/provisioning", group: whom, Label: "bulk.title", Sign: "code",
 			template: "provisioning", load: loadProvisioning},
 		{path: "/admin/sso", group: whom, Label: "sso.title", Sign: "shield", template: "sso",

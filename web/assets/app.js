@@ -148,6 +148,9 @@ export function busy(control, work) {
 export const problemOf = (page) =>
   page.querySelector("main .notice.fail, [data-problem]") ?? page.querySelector("main h1");
 
+/** updateFields shows in a form what the page that answered it says about its fields. */
+export const updateFields = (form, page) => import(root.dataset.fields).then((fields) => fields.update(form, page), () => {});
+
 let queue;
 /** queueBy names who takes the forms of buttons with data-queue that cannot be sent now. */
 export const queueBy = (taker) => (queue = taker);
@@ -155,7 +158,7 @@ export const queueBy = (taker) => (queue = taker);
 let asking, refused; // what is under way, and what is said of the last that was refused
 /** visit shows another page of the same room; body is a form's, which is posted, and bar shows how far that is. A quiet one gives way to
  * what somebody asked for, and shows nothing when quiet, a function, says that it would disturb. */
-export async function visit(url, { body, bar, keep = false, replace = !!body, quiet } = {}) {
+export async function visit(url, { form, body, bar, keep = false, replace = !!body, quiet } = {}) {
   if (quiet && (asking || waiting)) return false;
   if (!body && atRisk() && (quiet || !confirm(root.dataset.leave))) return false;
   waiting?.(false);
@@ -175,6 +178,7 @@ export async function visit(url, { body, bar, keep = false, replace = !!body, qu
     const refusal = new CustomEvent("tv:refused", { detail: next, cancelable: true });
     if (!answer.ok && body && !document.dispatchEvent(refusal)) return false; // the room says it
     if (!answer.ok && (body || quiet || !next.querySelector("[data-app]"))) { // a page that was asked for says itself what is wrong
+      if (form) await updateFields(form, next);
       if (!quiet) refused = say(problemOf(next) ?? answer.statusText, next.querySelector("[data-login]"), 20);
       return false;
     }
@@ -222,7 +226,7 @@ addEventListener("submit", (e) => {
   if (!live && !waits) return say(root.dataset.offline);
   if (form.method === "post" && button?.matches(".busy")) return;
   busy(button, (async () => {
-    if (!live) await probe(); // or the browser would show its error in place of the form
+    if (!live || (waits && !document.querySelector("tv-events"))) await probe(); // nothing else has told whether the server is there
     if (waits && !(await online(form))) return false;
     return (live ? submit : submitPlainly)(form, button);
   })());
@@ -248,8 +252,8 @@ export async function submit(form, button) {
   if (queue && button?.dataset.queue && (await probe()) === undefined) {
     return queue(url, data, button).catch(() => say(root.dataset.offline));
   }
-  if (form.enctype !== "multipart/form-data") return visit(url, { body: new URLSearchParams(data) });
-  return visit(url, { body: data, bar: form.querySelector("progress") });
+  if (form.enctype !== "multipart/form-data") return visit(url, { form, body: new URLSearchParams(data) });
+  return visit(url, { form, body: data, bar: form.querySelector("progress") });
 }
 
 addEventListener("popstate", () => busy(null, visit(location.href, { keep: true })));

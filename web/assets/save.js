@@ -1,5 +1,5 @@
 // One bar saves every changed form[data-save] of a page. Without script each has its own button.
-import { busy, online, post, problemOf, say, visit, within } from "asset:app.js";
+import { busy, online, post, probe, problemOf, say, updateFields, visit, within } from "asset:app.js";
 
 const isChanged = (field) => {
   if (field.options) {
@@ -19,16 +19,18 @@ const update = () => bar()?.toggleAttribute("hidden", !changed().length);
 // save stops at the first form that is refused, and leaves all as they were typed.
 async function save(forms) {
   if (!forms.length || !forms.every((form) => form.reportValidity() && within(form))) return;
+  await probe();
   if (!(await online(forms[0]))) return;
   const last = forms.pop();
   for (const form of forms) {
     const answer = await post(target(form), bodyOf(form));
-    if (answer.ok) continue;
     const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    await updateFields(form, page);
+    if (answer.ok) continue;
     form.scrollIntoView({ block: "center" });
     return say(problemOf(page) ?? document.documentElement.dataset.offline, undefined, 20);
   }
-  if (await visit(target(last), { body: bodyOf(last) })) say(bar().dataset.saved);
+  if (await visit(target(last), { form: last, body: bodyOf(last) })) say(bar().dataset.saved);
 }
 
 const mayLeave = () => !changed().length || confirm(document.documentElement.dataset.leave);

@@ -27,6 +27,7 @@ type Config struct {
 
 // Mount adds the pages.
 func Mount(cfg Config) {
+	cfg.Shell.AddSettings(web.AdvancedSettings, web.NavItem{Path: hooksPath, Label: "webhook.title", Icon: "route"})
 	cfg.mount(hooksPath, "webhooks.html", "webhook.title", func(r *request) page { return &hooksPage{request: r} })
 	cfg.mount(hooksPath+"/{name}", "webhook.html", "webhook.title",
 		func(r *request) page { return &hookPage{request: r} })
@@ -49,10 +50,11 @@ func (cfg *Config) mount(path, file, title string, newPage func(*request) page) 
 		if err := p.load(); err != nil {
 			return err
 		}
-		view := web.View{Page: t, Data: p, Title: title, Narrow: true}
+		view := web.View{Page: t, Data: p, Title: title}
 		if r.Method == http.MethodPost {
 			if next, err := p.post(); err != nil {
 				view.Status = http.StatusUnprocessableEntity
+				view.Refusal = err
 				in.Refusal, in.Detail = v.Wrong(err)
 			} else if next != "" {
 				http.Redirect(w, r, next, http.StatusSeeOther)
@@ -62,7 +64,7 @@ func (cfg *Config) mount(path, file, title string, newPage func(*request) page) 
 		return cfg.Shell.Render(w, r, v, view)
 	}
 	cfg.Shell.Mount("GET "+path, web.Access{Role: web.User}, serve)
-	cfg.Shell.Mount("POST "+path, web.Access{Role: web.User}, serve)
+	cfg.Shell.Mount("POST "+path, web.Access{Role: web.User, Edits: true}, serve)
 }
 
 // request holds what all pages share.

@@ -30,8 +30,7 @@ func (m *handlers) searchSource() web.SearchSource {
 		Action: web.NavItem{Path: "/calendar/edit?text=", Label: "search.new-event"},
 		Commands: []web.NavItem{{Path: "/calendar/edit", Label: "calendar.new", First: true},
 			{Path: "/calendar?view=day", Label: "calendar.today"},
-			{Path: "/calendar?view=tasks", Label: "calendar.view-tasks"},
-			{Path: "/calendar/settings", Label: "calendar.settings"}}}
+			{Path: "/calendar?view=tasks", Label: "calendar.view-tasks"}}}
 }
 
 // find searches events and tasks of all years. Coming ones are first, and then the latest.

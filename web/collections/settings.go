@@ -57,6 +57,9 @@ func Mount(cfg Config) error {
 		s.mount("GET", "/{id}/export", 0, (*page).export)
 		s.mount("POST", "/{id}/import", maxUpload, (*page).importFile)
 	}
+	cfg.Shell.AddSettings(web.GroupwareSettings,
+		web.NavItem{Path: "/calendar/settings", Label: "calendar.settings", Icon: "clock"},
+		web.NavItem{Path: "/contacts/settings", Label: "contacts.settings", Icon: "at"})
 	return cfg.Shell.AddAssets(files, "assets")
 }
 
@@ -64,7 +67,7 @@ func Mount(cfg Config) error {
 func (s *settings) Base() string { return "/" + s.Room + "/settings" }
 
 func (s *settings) mount(method, path string, body int64, h func(*page) error) {
-	access := web.Access{Role: web.User, Body: body, Time: transferTime}
+	access := web.Access{Role: web.User, Body: body, Time: transferTime, Edits: body == 0}
 	serve := func(q *Request) (err error) {
 		p := &page{settings: s, Request: q, Palette: palette}
 		if id := q.PathValue("id"); id != "" {
@@ -121,7 +124,7 @@ func (p *page) render(refused error) error {
 		return err
 	}
 	return p.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{Page: p.template, Data: p,
-		Title: p.Room + ".settings", Status: status, Narrow: true, Styles: []string{"colors.css"},
+		Title: p.Room + ".settings", Status: status, Refusal: refused, Styles: []string{"colors.css"},
 		Modules: []string{"save.js"}})
 }
 

@@ -134,7 +134,7 @@ func (p *page) render(beside string, refused error) error {
 	p.Beside, p.Refusal = beside, text
 	p.loadList()
 	return p.handlers.Shell.Render(p.Writer, p.Request.Request, p.Visit, web.View{
-		Title: "contacts.title", Page: p.handlers.template, Data: p, Status: status, App: true,
+		Title: "contacts.title", Page: p.handlers.template, Data: p, Status: status, App: true, Refusal: refused,
 		Styles: []string{"contacts.css"}, Modules: []string{"contacts.js"},
 	})
 }

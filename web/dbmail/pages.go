@@ -38,7 +38,7 @@ func Mount(cfg Config) {
 	p := pages{cfg, cfg.Shell.LazyPage(templates, "templates/database.html"),
 		cfg.Shell.LazyPage(templates, "templates/suppressions.html")}
 	for _, method := range []string{"GET", "POST"} {
-		cfg.Shell.Mount(method+" /sql/{database}/mail", web.Access{Role: web.User}, p.serveDatabase)
+		cfg.Shell.Mount(method+" /sql/{database}/mail", web.Access{Role: web.User, Edits: true}, p.serveDatabase)
 		cfg.Shell.Mount(method+" /sql/mail/suppressions", web.Access{Role: web.User}, p.serveSuppressions)
 	}
 	api{cfg}.mount()
@@ -46,6 +46,7 @@ func Mount(cfg Config) {
 
 type page struct {
 	sqlmail.Status
+	Counts           map[string]int64 // rows of the outbox by state
 	Account          string
 	Suppressions     []sqlmail.Suppression
 	Refusal, Details string
@@ -55,6 +56,10 @@ type page struct {
 func (p pages) show(w http.ResponseWriter, r *http.Request, v *web.Visit, view web.View, data page, refusal error) error {
 	if refusal != nil {
 		data.Refusal, data.Details = v.T("dbmail.refused"), sqlmail.Explain(refusal)
+		if translation, english := v.Wrong(refusal); v.Language != "en" && english == "" {
+			data.Refusal, data.Details = translation, ""
+		}
+		view.Refusal = refusal
 		view.Status = web.StatusOf(refusal)
 	} else if r.Method == http.MethodPost {
 		http.Redirect(w, r, r.URL.RequestURI(), http.StatusSeeOther)
@@ -69,10 +74,14 @@ func (p pages) serveDatabase(w http.ResponseWriter, r *http.Request, v *web.Visi
 	if err != nil {
 		return err
 	}
+	counts, err := p.Service.OutboxCounts(r.Context(), v.Account, status.Database)
+	if err != nil {
+		return err
+	}
 	if r.Method == http.MethodPost {
 		err = p.change(r, v, &status)
 	}
-	return p.show(w, r, v, web.View{Title: "dbmail.title", Page: p.database}, page{Status: status}, err)
+	return p.show(w, r, v, web.View{Title: "dbmail.title", Page: p.database}, page{Status: status, Counts: counts}, err)
 }
 
 // change does what a form asks for, and leaves the typed addresses in status.

@@ -38,13 +38,14 @@ type Config struct {
 // Mount adds the page.
 func Mount(cfg Config) {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
+	cfg.Shell.AddSettings(web.MailSettings, web.NavItem{Path: path, Label: "fetch.title", Icon: "inbox"})
 	for pattern, act := range map[string]func(*page) (next string, err error){
 		"GET " + path:               (*page).show,
 		"POST " + path:              (*page).add,
 		"POST " + path + "/{id}":    (*page).change,
 		"GET " + fetch.CallbackPath: (*page).signedIn,
 	} {
-		cfg.Shell.Mount(pattern, web.Access{Role: web.User, Time: time.Minute},
+		cfg.Shell.Mount(pattern, web.Access{Role: web.User, Time: time.Minute, Edits: true},
 			func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 				p := &page{cfg: &cfg, request: r, visit: v}
 				next, err := act(p)
@@ -91,9 +92,13 @@ func number(text string) int64 {
 
 func (p *page) render(w http.ResponseWriter, t *template.Template, refused error) (err error) {
 	ctx := p.request.Context()
-	view := web.View{Page: t, Data: p, Title: "fetch.title", Narrow: true}
+	view := web.View{Page: t, Data: p, Title: "fetch.title"}
 	if refused != nil {
 		view.Status = http.StatusUnprocessableEntity
+		view.Refusal = refused
+		if f, ok := errors.AsType[*fetch.Failure](refused); ok {
+			view.Refusal = web.NewPhrase("fetch.problem-" + f.Problem)
+		}
 		p.explain(refused)
 	}
 	if p.Sources, err = p.cfg.Service.Sources(ctx, p.visit.Account.ID); err != nil {

@@ -12,7 +12,8 @@ func TestBasicStore(t *testing.T) {
 	h.hasNot(h.page(h.box("INBOX")+"/1"), `value="snooze"`)
 	h.has(h.page("/mail/search?q=lunch"), "Lunch", `href="/mail/contacts"`)
 	h.page("/mail/contacts")
-	for _, tab := range settingsTabs {
+	for _, tab := range []string{"writing", "reading", "templates", "filters", "vacation", "folders", "labels",
+		"sharing", transferTab, "keys"} {
 		h.hasNot(h.page("/mail/settings/"+tab), `href="/mail/settings/sharing"`)
 	}
 	h.submit(200, "/mail/settings/writing", "address", h.ann.Address, "signature", "Gardener")

@@ -25,11 +25,12 @@ type conversation struct {
 	ID        string // as that of its row
 	Subject   string
 	Messages  []messageView
-	Drafts    []draftLink // the visitor's unfinished replies
-	Folder    folder      // of the requested message
-	Selection string      // names its messages in forms
-	Flagged   bool        // one of the messages is flagged
-	Labels    label.Set   // of all messages
+	copies    []messageView // of Messages, which are not shown
+	Drafts    []draftLink   // the visitor's unfinished replies
+	Folder    folder        // of the requested message
+	Selection string        // names its messages in forms
+	Flagged   bool          // one of the messages is flagged
+	Labels    label.Set     // of all messages
 
 	UID          uint32 // of the requested message
 	Name         string // of the requested message
@@ -184,6 +185,7 @@ func (m *reader) readConversation(
 			return nil, err
 		}
 	}
+	c.mergeOwnCopies()
 	return c, nil
 }
 
@@ -277,7 +279,7 @@ func (c *conversation) placeIn(l *listing) (hits []service.Ref) {
 // updates the list. It reports whether it marked any.
 func (m *reader) markSeen(ctx context.Context, v *web.Visit, p *pageData) bool {
 	var unseen []service.Ref
-	for _, view := range p.Thread.Messages {
+	for _, view := range slices.Concat(p.Thread.Messages, p.Thread.copies) {
 		if view.Unseen && view.Open && view.Folder.Rights.Has(acl.MarkSeen) {
 			unseen = append(unseen, view.ref)
 		}

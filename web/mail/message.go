@@ -22,19 +22,20 @@ const (
 
 // messageView is one message of a conversation.
 type messageView struct {
-	ref       service.Ref
-	ID        int64  // content ID of the message
-	Name      string // in forms and URLs
-	Path      string // below which its parts are served
-	Link      string // shows the message in full
-	Folder    folder
-	Elsewhere bool // the message is not in the folder that the conversation was opened from
-	From      person
-	To, Cc    []person
-	Others    int // recipients that are not shown
-	Date      time.Time
-	Preview   string
-	Unseen    bool
+	ref         service.Ref
+	identity    string // equal in the sent and the received copy of a message; may be empty
+	ID          int64  // content ID of the message
+	Name        string // in forms and URLs
+	Path        string // below which its parts are served
+	Link        string // shows the message in full
+	Folder      folder
+	Elsewhere   bool // the message is not in the folder that the conversation was opened from
+	From        person
+	To, Cc, Bcc []person
+	Others      int // recipients that are not shown
+	Date        time.Time
+	Preview     string
+	Unseen      bool
 
 	// Open is set for a message that is shown in full. Only such a message has the fields below.
 	Open bool
@@ -100,12 +101,13 @@ type enclosed struct {
 // newMessageView returns the collapsed view of a message.
 func newMessageView(m *service.Message, in folder) *messageView {
 	e := m.ParseEnvelope()
-	to, cc := people(e.To), people(e.Cc)
+	to, cc, bcc := people(e.To), people(e.Cc), people(e.Bcc)
 	return &messageView{
-		ref: m.Ref(), ID: m.MessageID, Name: refName(m.Ref()), Path: partsPath(m.Ref()),
+		identity: identityOf(m),
+		ref:      m.Ref(), ID: m.MessageID, Name: refName(m.Ref()), Path: partsPath(m.Ref()),
 		Link: permalink(m.Ref(), m.MessageID), Folder: in, From: authorOf(e),
-		To: to[:min(len(to), maxPeople)], Cc: cc[:min(len(cc), maxPeople)],
-		Others: max(0, len(to)-maxPeople) + max(0, len(cc)-maxPeople),
+		To: to[:min(len(to), maxPeople)], Cc: cc[:min(len(cc), maxPeople)], Bcc: bcc[:min(len(bcc), maxPeople)],
+		Others: max(0, len(to)-maxPeople) + max(0, len(cc)-maxPeople) + max(0, len(bcc)-maxPeople),
 		Date:   m.InternalDate, Preview: m.Preview, Unseen: !m.Has(storage.FlagSeen),
 	}
 }

@@ -148,6 +148,7 @@ func New(cfg Config) (*Room, error) {
 	m.shell.Mount("GET "+imageproxy.Path+"{token}", web.Access{}, m.reader.serveImage)
 	m.shell.MountEvents("/mail/events", web.Access{Role: web.User}, m.watch, m.eventSender)
 	m.shell.AddNav(web.NavItem{Path: "/mail", Label: "mail.title", Role: web.User, First: true})
+	m.addSettings()
 	m.shell.AddSearch(m.searchSource())
 	return m, nil
 }
@@ -156,6 +157,8 @@ func New(cfg Config) (*Room, error) {
 func (m *Room) Run(ctx context.Context) {
 	work.Worker{Leads: m.leads, Log: m.log}.Run(ctx, m.mail.Jobs()...)
 }
+
+const changeSettings = "POST /mail/settings/{tab}"
 
 // mountPages mounts the routes that have the default limits on size and time.
 func (m *Room) mountPages() {
@@ -190,7 +193,7 @@ func (m *Room) mountPages() {
 		"GET /mail/contacts/match":              m.complete,
 		"GET /mail/settings":                    m.settings.settings,
 		"GET /mail/settings/{tab}":              m.settings.settings,
-		"POST /mail/settings/{tab}":             m.settings.change,
+		changeSettings:                          m.settings.change,
 		"POST /mail/import/stop":                m.settings.stopImport,
 	} {
 		m.mount(pattern, 0, 0, h)
@@ -219,7 +222,8 @@ func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web
 	if strings.HasPrefix(pattern, "GET ") {
 		timeout = max(timeout, memory.RequestTime)
 	}
-	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout},
+	edits := pattern == changeSettings
+	m.shell.Mount(pattern, web.Access{Role: web.User, Body: maxBody, Time: timeout, Edits: edits},
 		func(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 			return translate(m.withinBudget(w, r, v, cmp.Or(maxBody, web.DefaultBody), h))
 		})

@@ -21,9 +21,10 @@ const rulesPath = "/mail/settings/filters"
 // rulesPage is the list of an account's rules, or the editor of one.
 type rulesPage struct {
 	All     []ruleform.Form
-	Version string         // version of the rule list, since forms refer to rules by index
+	Keys    []string       // of All
+	Version string         // of all rules, for the form that applies them
 	Edited  *ruleform.Form // nil: the list is shown
-	Number  string         // the rule's index; empty for a new rule
+	Key     string         // of the edited rule; empty for a new one
 }
 
 func versionOf(rules []rule.Rule) string {
@@ -31,30 +32,46 @@ func versionOf(rules []rule.Rule) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// ruleIndex parses the index of a rule, and reports whether that rule exists.
-func ruleIndex(rules []rule.Rule, text string) (int, bool) {
-	n, err := strconv.Atoi(text)
-	return n, err == nil && n >= 0 && n < len(rules)
+// ruleKeys returns the names of rules in links and forms. A key follows from the content, so it
+// survives changes to other rules, and names nothing once its own rule has changed.
+func ruleKeys(rules []rule.Rule) []string {
+	keys, copies := make([]string, len(rules)), map[string]int{}
+	for i := range rules {
+		content := versionOf(rules[i : i+1])
+		copies[content]++
+		keys[i] = fmt.Sprintf("%s-%d", content, copies[content])
+	}
+	return keys
+}
+
+// ruleIndex finds the rule with a key. The pages of earlier releases send an index instead.
+func ruleIndex(keys []string, key string) (int, bool) {
+	n, err := strconv.Atoi(key)
+	if err != nil {
+		n = slices.Index(keys, key)
+	}
+	return n, n >= 0 && n < len(keys)
 }
 
 // rulesPage returns the page that the URL asks for, or the posted form with a row added or removed.
 func (m *settingsPages) rulesPage(r *http.Request, v *web.Visit) (*rulesPage, error) {
 	rules, err := m.store.Rules(r.Context(), v.Account.ID)
-	p := &rulesPage{Version: versionOf(rules), Number: r.FormValue("edit")}
+	p := &rulesPage{Version: versionOf(rules), Keys: ruleKeys(rules), Key: r.FormValue("edit")}
 	for _, one := range rules {
 		p.All = append(p.All, ruleform.Of(one))
 	}
 	form := ruleform.Read(r.Form)
-	switch n, stored := ruleIndex(rules, p.Number); {
+	switch n, stored := ruleIndex(p.Keys, p.Key); {
 	case r.PostForm.Has("match"):
-		p.Version = r.PostFormValue("version")
 		if group, row, remove := strings.Cut(r.PostFormValue("row"), "-"); remove {
 			form.RemoveRow(int(parseID(group)), int(parseID(row)))
 		} else if group != "" {
 			form.AddRow(int(parseID(group)))
 		}
 	case stored:
-		form = p.All[n]
+		form, p.Key = p.All[n], p.Keys[n]
+	case p.Key != "":
+		return nil, errRulesChanged
 	case r.Form.Has("edit"):
 		form.AddRow(0)
 	case !r.Form.Has("from"):
@@ -64,36 +81,37 @@ func (m *settingsPages) rulesPage(r *http.Request, v *web.Visit) (*rulesPage, er
 	return p, err
 }
 
-// currentRules returns the visitor's rules and own folders. It fails if the rules have changed since
-// the form was made. It drops moves into deleted folders, because that mail stays in the inbox.
-func (m *settingsPages) currentRules(r *http.Request, v *web.Visit) ([]rule.Rule, folderList, error) {
+// currentRules returns the visitor's rules, their keys and the own folders. It fails if the form has an
+// outdated version. It drops moves into deleted folders, because that mail stays in the inbox.
+func (m *settingsPages) currentRules(r *http.Request, v *web.Visit) ([]rule.Rule, []string, folderList, error) {
 	folders, err := m.folders(r.Context(), v)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	folders = folders.Own()
 	rules, err := m.store.Rules(r.Context(), v.Account.ID)
 	if seen := r.PostFormValue("version"); err == nil && seen != "" && seen != versionOf(rules) {
 		err = errRulesChanged
 	}
+	keys := ruleKeys(rules)
 	for i := range rules {
 		rules[i].Then = slices.DeleteFunc(rules[i].Then, func(a rule.Action) bool {
 			return a.Do == rule.FileInto && folders.ByID(a.Mailbox).ID == 0
 		})
 	}
-	return rules, folders, err
+	return rules, keys, folders, err
 }
 
 var errRulesChanged = web.Refusal(storage.KindExists, "mail.problem-rules-changed")
 
 // changeRules adds, saves, moves, switches or removes a rule.
 func (m *settingsPages) changeRules(r *http.Request, v *web.Visit) error {
-	rules, folders, err := m.currentRules(r, v)
+	rules, keys, folders, err := m.currentRules(r, v)
 	if err != nil {
 		return err
 	}
-	verb, index, _ := strings.Cut(r.PostFormValue("do"), ":")
-	switch n, valid := ruleIndex(rules, index); {
+	verb, key, _ := strings.Cut(r.PostFormValue("do"), ":")
+	switch n, valid := ruleIndex(keys, key); {
 	case verb == "add":
 		rules = append(rules, rule.Rule{})
 		rules[len(rules)-1], err = m.postedRule(r, v, folders)
@@ -136,13 +154,15 @@ func (m *settingsPages) postedRule(
 
 // applyRules runs one rule, or all, on the mail in a folder. Nothing is forwarded.
 func (m *settingsPages) applyRules(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	rules, _, err := m.currentRules(r, v)
+	rules, keys, _, err := m.currentRules(r, v)
 	if err != nil {
 		return err
 	}
-	if n, one := ruleIndex(rules, r.PostFormValue("rule")); one {
+	if n, one := ruleIndex(keys, r.PostFormValue("rule")); one {
 		rules = rules[n : n+1]
 		rules[0].Disabled = false
+	} else if r.PostFormValue("rule") != "" {
+		return errRulesChanged
 	}
 	matched, moves, err := m.user(v).ApplyRules(r.Context(), parseID(r.PostFormValue("mailbox")), rules)
 	if err != nil {

@@ -36,7 +36,7 @@ func TestRules(t *testing.T) {
 	h.has(h.submit(200, rulesPath, form("do", "add")...),
 		"and (Size over <strong>1 kB</strong> or X-Kind is present)")
 	h.submit(422, rulesPath, "do", "remove:0", "version", stale)
-	h.has(h.page(rulesPath+"?edit=1"), `value="go.example"`, `value="save:1"`)
+	h.has(h.page(rulesPath+"?edit=1"), `value="go.example"`, `value="save:`)
 	h.submit(200, rulesPath, form("do", "save:1", "label", "Go", "continue", "1")...)
 	h.submit(200, rulesPath, "do", "down:0")
 
@@ -50,4 +50,17 @@ func TestRules(t *testing.T) {
 	h.submit(200, rulesPath, "do", "switch:0")
 	h.deliver(list + "X-Kind: new\r\n\r\n")
 	h.items("INBOX", 3)
+}
+
+// Links and buttons keep their rule when another client inserts one before it.
+func TestRulesAreNamedByKey(t *testing.T) {
+	h := newHouse(t)
+	boss, shop := storage.Filter{From: "boss", Flag: true}, storage.Filter{From: "shop", Flag: true}
+	h.must(h.store.SetFilters(t.Context(), h.ann.ID, []storage.Filter{boss}))
+	_, key, _ := strings.Cut(h.page(rulesPath), "?edit=")
+	key, _, _ = strings.Cut(key, `"`)
+	h.must(h.store.SetFilters(t.Context(), h.ann.ID, []storage.Filter{shop, boss}))
+	h.has(h.page(rulesPath+"?edit="+key), `value="boss"`)
+	h.hasNot(h.submit(200, rulesPath, "do", "remove:"+key), "boss")
+	h.has(h.submit(422, rulesPath, "do", "remove:"+key), "changed elsewhere", "shop")
 }

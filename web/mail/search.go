@@ -89,9 +89,6 @@ func (m *backend) searchSource() web.SearchSource {
 	commands := []web.NavItem{{Path: "/mail/compose", Label: "mail.compose", First: true},
 		{Path: "/mail/starred", Label: "mail.starred"}, {Path: "/mail/all", Label: "mail.all-mail"},
 		{Path: "/mail/settings", Label: "mail.settings"}}
-	for _, tab := range settingsTabs {
-		commands = append(commands, web.NavItem{Path: "/mail/settings/" + tab, Label: "mail.tab-" + tab})
-	}
 	return web.SearchSource{Label: "mail.title", Icon: "unread", Order: 2, Commands: commands,
 		Find: m.findMail, Action: web.NavItem{Path: "/mail/search?q=", Label: "search.in-mail"}}
 }

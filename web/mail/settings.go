@@ -17,7 +17,6 @@ import (
 // settings is the data of the settings page.
 type settings struct {
 	Tab        string
-	Tabs       []string
 	Done       bool
 	Identities []identity
 	Rules      *rulesPage
@@ -65,35 +64,46 @@ func (*pageData) Keys() []Key {
 	}
 }
 
-// settingsTabs are the pages of settings, in order.
-var settingsTabs = []string{
-	"writing", "reading", "templates", "filters", "vacation", "folders", "labels", "sharing",
-	transferTab, "keys",
+// addSettings lists the webmail's pages among the user's settings.
+func (m *backend) addSettings() {
+	for _, tab := range []struct{ name, icon string }{
+		{firstTab, "draft"}, {"reading", "eye"}, {"templates", "copy"}, {"filters", "sort"}, {"vacation", "reply"},
+		{"folders", "folder"}, {"labels", "label"}, {"sharing", "forward"}, {"keys", "keyboard"}, {transferTab, "down"},
+	} {
+		page := web.NavItem{Path: "/mail/settings", Label: "mail.tab-" + tab.name, Icon: tab.icon, First: true}
+		if tab.name != firstTab {
+			page.Path += "/" + tab.name
+		}
+		if !m.basic || tab.name != "templates" && tab.name != "sharing" {
+			m.shell.AddSettings(web.MailSettings, page)
+		}
+	}
 }
 
+// firstTab is shown at /mail/settings.
+const firstTab = "writing"
+
 func (m *settingsPages) settings(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	return m.showSettings(w, r, v, "", http.StatusOK)
+	return m.showSettings(w, r, v, nil, http.StatusOK)
 }
 
 func (m *settingsPages) showSettings(
-	w http.ResponseWriter, r *http.Request, v *web.Visit, problem string, status int,
+	w http.ResponseWriter, r *http.Request, v *web.Visit, refusal error, status int,
 ) error {
 	p, err := m.newPage(r, v)
 	if err != nil {
 		return err
 	}
-	s := &settings{Tab: cmp.Or(r.PathValue("tab"), settingsTabs[0]), Tabs: settingsTabs,
-		Done: r.URL.Query().Get("done") == "1"}
-	if m.basic {
-		s.Tabs = slices.DeleteFunc(slices.Clone(s.Tabs), func(tab string) bool {
-			return tab == "templates" || tab == "sharing"
-		})
-	}
+	s := &settings{Tab: cmp.Or(r.PathValue("tab"), firstTab), Done: r.URL.Query().Get("done") == "1"}
 	if err := m.readTab(r, v, p, s); err != nil {
 		return err
 	}
-	p.Settings, p.Problem = s, problem
-	return m.render(w, r, v, p, "mail.settings", status)
+	p.Settings = s
+	if refusal != nil {
+		p.Problem, _ = v.Wrong(refusal)
+	}
+	return m.shell.Render(w, r, v, web.View{Title: "mail.tab-" + s.Tab, Page: m.page, Data: p, Status: status,
+		Refusal: refusal, Styles: []string{"mail.css"}, Modules: []string{"save.js", "notify.js"}})
 }
 
 // readTab fills the fields of s that its tab shows.
@@ -159,8 +169,7 @@ func (m *settingsPages) change(w http.ResponseWriter, r *http.Request, v *web.Vi
 	switch storage.KindOf(err) {
 	case storage.KindInvalid, storage.KindExists, storage.KindNotFound, storage.KindHasChildren,
 		storage.KindTooLarge:
-		problem, _ := v.Wrong(err)
-		return m.showSettings(w, r, v, problem, http.StatusUnprocessableEntity)
+		return m.showSettings(w, r, v, err, http.StatusUnprocessableEntity)
 	}
 	if err != nil {
 		return err

@@ -195,10 +195,10 @@ func (m *settingsPages) showTransfer(
 	r = r.WithContext(context.WithValue(r.Context(), importFailure{}, err))
 	r.SetPathValue("tab", transferTab)
 	if _, ok := errors.AsType[remoteauth.SignInRequired](err); ok {
-		return m.showSettings(w, r, v, "", http.StatusOK)
+		return m.showSettings(w, r, v, nil, http.StatusOK)
 	}
 	if failure, ok := errors.AsType[Hitch](err); ok {
-		return m.showSettings(w, r, v, v.T(failure.Key()), http.StatusUnprocessableEntity)
+		return m.showSettings(w, r, v, web.NewPhrase(failure.Key()), http.StatusUnprocessableEntity)
 	}
 	if err == nil {
 		http.Redirect(w, r, "/mail/settings/"+transferTab, http.StatusSeeOther)

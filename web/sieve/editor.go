@@ -19,6 +19,7 @@ type editor struct {
 	Stored       string // the name under which the script is stored; empty for a new one
 	Version      string // identifies the stored text that the user has seen
 	Active       bool
+	Unsaved      bool   // the form has been posted, and may differ from the stored script
 	Line         int    // to be marked; 0: none
 	Notice       string // a catalogue key
 	trial
@@ -64,6 +65,7 @@ func withLF(text string) string { return strings.ReplaceAll(text, "\r\n", "\n") 
 func (p *page) submit() (string, error) {
 	e := &editor{Name: p.form.Get("name"), Source: withLF(p.form.Get("source")),
 		Stored: p.form.Get("stored"), Version: p.form.Get("version"), Active: p.form.Has("active")}
+	e.Unsaved = true
 	p.Editor = e
 	do := p.form.Get("do")
 	if do == "search" {

@@ -38,7 +38,8 @@ type Config struct {
 // Mount adds the pages.
 func Mount(cfg Config) error {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	access := web.Access{Role: web.User, Body: 8 * sieve.MaxScriptBytes} // a line end takes 6 bytes
+	access := web.Access{Role: web.User, Body: 8 * sieve.MaxScriptBytes, Edits: true} // a line end takes 6 bytes
+	cfg.Shell.AddSettings(web.AdvancedSettings, web.NavItem{Path: listPath, Label: "sieve.title", Icon: "code", First: true})
 	for pattern, act := range map[string]func(*page) (next string, err error){
 		"GET " + listPath:    func(*page) (string, error) { return "", nil },
 		"POST " + listPath:   (*page).change,
@@ -81,10 +82,13 @@ type page struct {
 }
 
 func (p *page) render(w http.ResponseWriter, r *http.Request, t *template.Template, refused error) error {
-	view := web.View{Page: t, Data: p, Title: "sieve.title", Narrow: true}
+	view := web.View{Page: t, Data: p, Title: "sieve.title"}
 	if refused != nil {
 		view.Status = http.StatusUnprocessableEntity
 		p.explain(refused)
+		if _, marksLine := errors.AsType[*sieve.Error](refused); !marksLine {
+			view.Refusal = refused
+		}
 	}
 	if p.Editor != nil {
 		view.Styles, view.Modules = []string{"sieve.css"}, []string{"sieve.js"}

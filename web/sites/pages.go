@@ -46,13 +46,13 @@ func Mount(shell *web.Shell, backend Backend) error {
 		p.templates[name] = shell.LazyPage(files,
 			"templates/frame.html", "templates/"+name+".html")
 	}
-	user := web.Access{Role: web.User}
+	user := web.Access{Role: web.User, Edits: true}
 	upload := web.Access{Role: web.User, Body: archive.MaxBytes + web.DefaultBody, Time: uploadTime}
 	for _, path := range []string{"/sites", "/sites/{site}", "/sites/{site}/{tab}"} {
 		shell.Mount("GET "+path, user, p.show)
 	}
 	shell.Mount("GET "+serverPath, web.Access{Role: web.Administrator}, p.show)
-	shell.Mount("POST "+serverPath, web.Access{Role: web.Administrator}, p.changeServer)
+	shell.Mount("POST "+serverPath, web.Access{Role: web.Administrator, Edits: true}, p.changeServer)
 	shell.Mount("POST /sites", user, p.act)
 	shell.Mount("POST /sites/{site}/{tab}", user, p.act)
 	shell.Mount("POST /sites/{site}", upload, p.upload)

@@ -64,7 +64,7 @@ func (p *pages) render(
 ) (err error) {
 	data := &view{outcome: o, Form: r.URL.Query(), URL: p.backend.URL, Origin: "https://" + v.PublicHost()}
 	page := web.View{Title: "sites.title", Data: data, Styles: []string{"admin.css", "sites.css"},
-		Modules: []string{"save.js"}}
+		Modules: []string{"save.js"}, Refusal: failure}
 	if failure != nil {
 		data.Problem, data.Detail = v.Wrong(failure)
 		page.Status, data.Form = web.StatusOf(failure), r.PostForm

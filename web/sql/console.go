@@ -99,7 +99,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	shell.Mount("GET /sql/{database}/files", user, c.showFiles)
 	shell.Mount("POST /sql/{database}/files", web.Access{Role: web.User, Body: MaxImport + web.DefaultBody, Time: FileTime}, c.takeFile)
 	shell.Mount("GET /sql/{database}/export", web.Access{Role: web.User, Time: FileTime}, c.export)
-	shell.AddNav(web.NavItem{Path: "/sql", Label: "sql.title", Role: web.User})
+	c.addNavigation()
 	shell.AddSearch(web.SearchSource{Label: "admin.databases", Icon: "database", Order: 4, Find: c.find})
 	return c, nil
 }

@@ -20,6 +20,7 @@ var _ databaseCreator = (*storage.Store)(nil)
 type databasesPage struct {
 	Databases              []databaseEntry
 	Name, Dialect, Problem string
+	refusal                error
 }
 
 func (c *Console) showDatabases(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
@@ -33,7 +34,7 @@ func (c *Console) renderDatabases(w http.ResponseWriter, r *http.Request, v *web
 	for i := range p.Databases {
 		p.Databases[i].Grants = nil // a search of the list would reveal other users' grants
 	}
-	return c.shell.Render(w, r, v, web.View{Title: "sql.title", Page: c.list, Data: p, Status: status, Styles: []string{"sql.css"}})
+	return c.shell.Render(w, r, v, web.View{Title: "sql.title", Page: c.list, Data: p, Status: status, Refusal: p.refusal, Styles: []string{"sql.css"}})
 }
 
 // createDatabase creates a database that the visiting administrator owns, and opens it.
@@ -53,6 +54,7 @@ func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.
 	}
 	problem, detail := v.Wrong(err)
 	p.Problem = problem + " " + detail
+	p.refusal = err
 	return c.renderDatabases(w, r, v, p, web.StatusOf(err))
 }
 

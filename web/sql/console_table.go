@@ -144,5 +144,5 @@ func (c *Console) newTable(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		f.Problem, status = said+" "+more, http.StatusBadRequest
 	}
 	return c.shell.Render(w, r, v, web.View{Title: "sql.new-table", Page: c.designer, Data: f,
-		Status: status, Narrow: true, Styles: []string{"sql.css"}})
+		Status: status, Refusal: err, Styles: []string{"sql.css"}})
 }

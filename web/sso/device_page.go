@@ -27,7 +27,7 @@ func (p *pages) showDevices(w http.ResponseWriter, r *http.Request, v *web.Visit
 	if err != nil {
 		return err
 	}
-	return p.shell.Render(w, r, v, web.View{Title: "oauth.devices", Page: p.devicesPage, Narrow: true,
+	return p.shell.Render(w, r, v, web.View{Title: "oauth.devices", Page: p.devicesPage,
 		Data: devicesView{devices, p.openIssuer(r.Context()) != "", r.URL.Query().Has("done")}})
 }
 

@@ -118,6 +118,13 @@ func (b *Browser) Until(expression string) {
 	})
 }
 
+// LogOut logs out through the user's menu.
+func (b *Browser) LogOut() {
+	b.T.Helper()
+	b.Do("log out", chromedp.Click("#user-menu summary"), chromedp.Click("[action='/logout'] button"),
+		chromedp.WaitVisible("[name=password]"))
+}
+
 func (b *Browser) LogIn(address, password string) {
 	b.T.Helper()
 	b.Do("log in", chromedp.SetValue("[name=address]", address), chromedp.SetValue("[name=password]", password),

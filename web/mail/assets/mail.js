@@ -26,13 +26,6 @@ customElements.define("mail-editor", class extends HTMLElement {
   }
 });
 
-// <mail-module src> loads a module also in a part that was exchanged, where <script> does not run.
-customElements.define("mail-module", class extends HTMLElement {
-  connectedCallback() {
-    import(this.getAttribute("src"));
-  }
-});
-
 // News: numbers at once; the list when nothing in it is chosen and nobody writes.
 addEventListener("tv:count", (e) => {
   for (const [id, n] of Object.entries(e.detail.boxes)) {
@@ -63,17 +56,6 @@ addEventListener("tv:mail", ({ detail }) => {
   if (globalThis.Notification?.permission !== "granted" || localStorage.getItem("trivet-notify") !== "on") return;
   const n = new Notification(detail.from, { body: detail.subject, tag: detail.path });
   n.onclick = () => (focus(), visit(detail.path), n.close());
-});
-customElements.define("mail-notify", class extends HTMLElement {
-  connectedCallback() {
-    if (!globalThis.Notification) return;
-    this.hidden = false;
-    $("button", this).onclick = async () => {
-      if ((await Notification.requestPermission()) !== "granted") return;
-      localStorage.setItem("trivet-notify", "on");
-      say(text("Notify"));
-    };
-  }
 });
 
 // A script of ours in a message's frame tells its height. The frame still has no origin, and

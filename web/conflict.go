@@ -1,0 +1,106 @@
+package web
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"trivet/storage"
+	"trivet/web/internal/htmlform"
+)
+
+var errFormOutdated = Refusal(storage.KindExists, "form.outdated")
+
+// guardEdits wraps a handler so that a form does not overwrite what has changed since it was shown.
+// It renders the form's page again, and compares the form with its stamp.
+func (s *Shell) guardEdits(h Handler) Handler {
+	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
+		if err := parseForm(r); err != nil {
+			return err
+		}
+		seen, stamped := htmlform.ReadStamp(r.PostForm)
+		if !stamped {
+			return h(w, r, v)
+		}
+		page, err := s.currentPage(r, seen.Page)
+		if err != nil {
+			return err
+		}
+		form := page.Stamped(seen)
+		if form == nil {
+			return errFormOutdated
+		}
+		changed := form.Conflicts(seen, r.PostForm)
+		if len(changed) == 0 {
+			return h(w, r, v)
+		}
+		for _, field := range changed {
+			field.Mark(v.T("form.changed-to", cmp.Or(field.Text(), v.T("form.nothing"))))
+		}
+		form.Warn(v.T("form.conflict"))
+		form.KeepEdits(seen, r.PostForm)
+		sendPage(w, r, page.Bytes(), http.StatusConflict)
+		return nil
+	}
+}
+
+func parseForm(r *http.Request) error {
+	if r.Method != http.MethodPost {
+		return nil
+	}
+	err := cmp.Or(r.ParseForm(), r.ParseMultipartForm(DefaultBody))
+	if err == nil || errors.Is(err, http.ErrNotMultipart) {
+		return nil
+	}
+	return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
+}
+
+// currentPage returns a page as the sender of a form would get it now. The form must be posted to
+// that page, or below it.
+func (s *Shell) currentPage(r *http.Request, address string) (*htmlform.Page, error) {
+	target, err := url.ParseRequestURI(address)
+	if err != nil || !below(r.URL.Path, target.Path) {
+		return nil, errFormOutdated
+	}
+	get, err := newGet(r, target)
+	if err != nil {
+		return nil, err
+	}
+	answer := &recorder{header: http.Header{}}
+	s.mux.ServeHTTP(answer, get)
+	if answer.status >= http.StatusInternalServerError {
+		return nil, Refusal(storage.KindUnavailable, "wrong.unavailable")
+	}
+	return htmlform.Parse(answer.Bytes()), nil
+}
+
+// below reports whether a path is parent, or lies under it.
+func below(path, parent string) bool { return path == parent || strings.HasPrefix(path, parent+"/") }
+
+// newGet returns a request for target from the client of r.
+func newGet(r *http.Request, target *url.URL) (*http.Request, error) {
+	get, err := http.NewRequestWithContext(r.Context(), http.MethodGet, target.RequestURI(), http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	get.Host = r.Host
+	get.TLS = r.TLS
+	get.RemoteAddr = r.RemoteAddr
+	get.Header = r.Header.Clone()
+	get.Header.Del("Accept-Encoding")
+	get.Header.Del("Content-Type")
+	return get, nil
+}
+
+// recorder keeps a response in memory.
+type recorder struct {
+	bytes.Buffer
+	header http.Header
+	status int
+}
+
+func (r *recorder) Header() http.Header    { return r.header }
+func (r *recorder) WriteHeader(status int) { r.status = status }

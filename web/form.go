@@ -1,0 +1,82 @@
+package web
+
+import (
+	"bytes"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"trivet/storage"
+	"trivet/web/internal/htmlform"
+)
+
+// finishForms stamps the forms of a page that edit stored values, and shows a refusal beside its field.
+func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []byte {
+	if refusal == nil && !bytes.Contains(document, []byte(" data-save")) && !bytes.Contains(document, []byte(" data-edits")) {
+		return document
+	}
+	page := htmlform.Parse(document)
+	var sender *htmlform.Form
+	if r.Method == http.MethodPost {
+		sender = page.Sender(r.URL.Path, r.PostForm)
+	}
+	seen, stamped := htmlform.ReadStamp(r.PostForm)
+	for _, form := range page.Forms {
+		switch {
+		case form == sender && stamped && (refusal != nil || form.Draft()):
+			form.Attach(seen) // nothing was stored
+			form.Refill(r.PostForm)
+		case form.Edits():
+			form.Attach(form.Stamp(r.URL.RequestURI()))
+		}
+	}
+	if refusal != nil && sender != nil {
+		markCause(sender, r.PostForm, v, refusal)
+	}
+	return page.Bytes()
+}
+
+// markCause shows a refusal beside the field that has caused it, if that is known.
+func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) {
+	phrase, worded := phraseOf(refusal)
+	field := form.Field(strings.Fields(causingFields[phrase.Key])...)
+	if field == nil && causedByInput(refusal) {
+		field = form.Quoted(refusal.Error(), posted)
+	}
+	if field == nil && causedByInput(refusal) {
+		field = form.Only()
+	}
+	if field == nil {
+		return
+	}
+	message, _ := v.Wrong(withoutCommands(refusal))
+	if worded {
+		message = v.Say(phrase)
+	}
+	field.Mark(message)
+}
+
+func causedByInput(err error) bool {
+	switch storage.KindOf(err) {
+	case storage.KindInvalid, storage.KindExists, storage.KindNotFound, storage.KindTooLarge, storage.KindDenied:
+		return true
+	}
+	return false
+}
+
+// withoutCommands removes a hint that names a command or a flag, which is of no use beside a field.
+func withoutCommands(err error) error {
+	typed, ok := err.(*storage.Error)
+	if !ok || !strings.Contains(typed.Hint, "'trivet ") && !strings.Contains(typed.Hint, "--") {
+		return err
+	}
+	return &storage.Error{Op: typed.Op, Kind: typed.Kind, Err: typed.Err}
+}
+
+// refusalOf returns the error for a key of the catalogue, or nil if key is empty.
+func refusalOf(key string) error {
+	if key == "" {
+		return nil
+	}
+	return NewPhrase(key)
+}

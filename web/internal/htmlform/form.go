@@ -1,0 +1,134 @@
+package htmlform
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"unicode"
+
+	"golang.org/x/net/html"
+)
+
+// Form is a form of a page.
+type Form struct {
+	tag     *token
+	details []*token // that enclose it
+	hidden  []*token
+	buttons []*token
+	fields  []*Field
+}
+
+func (f *Form) add(c *control) {
+	field := f.Field(c.tag.get("name"))
+	if field == nil {
+		field = &Field{Name: c.tag.get("name")}
+		f.fields = append(f.fields, field)
+	}
+	field.controls = append(field.controls, c)
+}
+
+// Field returns the first of the named fields that the form has, or nil.
+func (f *Form) Field(names ...string) *Field {
+	for _, name := range names {
+		if i := slices.IndexFunc(f.fields, func(f *Field) bool { return f.Name == name }); i >= 0 {
+			return f.fields[i]
+		}
+	}
+	return nil
+}
+
+// Sender returns the form that has posted values to a path, or nil if no form or several fit.
+func (p *Page) Sender(path string, posted url.Values) *Form {
+	if seen, stamped := ReadStamp(posted); stamped {
+		return p.Stamped(seen)
+	}
+	fitting := slices.DeleteFunc(slices.Clone(p.Forms), func(f *Form) bool { return !f.fits(path, posted) })
+	if len(fitting) != 1 {
+		return nil
+	}
+	return fitting[0]
+}
+
+func (f *Form) fits(path string, posted url.Values) bool {
+	action, err := url.Parse(f.tag.get("action"))
+	if err != nil || action.Path != "" && action.Path != path || len(f.fields) == 0 {
+		return false
+	}
+	sent := func(t *token) bool { return slices.Contains(posted[t.get("name")], t.get("value")) }
+	for _, t := range f.hidden {
+		if !sent(t) {
+			return false
+		}
+	}
+	for _, field := range f.fields {
+		if c := field.controls[0]; c.tag.has("required") && !c.is("file") && !posted.Has(field.Name) {
+			return false
+		}
+	}
+	return len(f.buttons) == 0 || slices.ContainsFunc(f.buttons, sent) ||
+		len(f.hidden) > 0 && !posted.Has(f.buttons[0].get("name")) // sent by a button without a name
+}
+
+// Quoted returns the one typed field that has a value which a message repeats, or nil. If several
+// have, it is the one that is repeated last: an error names its operation first, and then its cause.
+func (f *Form) Quoted(message string, posted url.Values) *Field {
+	const maxMessage = 1000 // bounds the work for each posted word
+	message = strings.ToLower(message[:min(len(message), maxMessage)])
+	owners := map[string][]*Field{}
+	for _, field := range f.fields {
+		if !field.typed() || field.private() {
+			continue
+		}
+		for _, word := range slices.Compact(slices.Sorted(slices.Values(words(posted.Get(field.Name))))) {
+			if strings.ContainsAny(word, "@./") || isQuoted(word, message) {
+				owners[word] = append(owners[word], field)
+			}
+		}
+	}
+	for _, word := range slices.Backward(words(message)) {
+		if len(owners[word]) == 1 {
+			return owners[word][0]
+		}
+	}
+	return nil
+}
+
+func words(text string) []string {
+	all := strings.FieldsFunc(strings.ToLower(text), func(r rune) bool {
+		return unicode.IsSpace(r) || strings.ContainsRune(`,;"“”'`, r)
+	})
+	for i := range all {
+		all[i] = strings.TrimRight(all[i], ":.")
+	}
+	return all
+}
+
+// isQuoted reports whether a quotation in a message begins with word.
+func isQuoted(word, message string) bool {
+	return word != "" && (strings.Contains(message, `"`+word) || strings.Contains(message, "“"+word))
+}
+
+// Only returns the form's typed field if it has just one, or else nil.
+func (f *Form) Only() *Field {
+	typed := slices.DeleteFunc(slices.Clone(f.fields), func(f *Field) bool { return !f.typed() })
+	if len(typed) != 1 {
+		return nil
+	}
+	return typed[0]
+}
+
+// Refill restores what the user has entered, except passwords and files.
+func (f *Form) Refill(posted url.Values) {
+	for _, field := range f.fields {
+		if !field.private() {
+			field.write(posted[field.Name])
+		}
+	}
+	unfold(f.details)
+}
+
+// Warn shows a message at the top of the form.
+func (f *Form) Warn(message string) {
+	f.tag.after += `<p class="notice fail" role="alert">` + html.EscapeString(message) + "</p>"
+	unfold(f.details)
+}

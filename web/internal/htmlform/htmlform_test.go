@@ -1,0 +1,85 @@
+package htmlform
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+)
+
+const page = `<details><form method="post" data-edits><input type="hidden" name="id" value="7">
+<label>Name <input name="name" value="A &amp; B"></label><input type="password" name="secret">
+<textarea name="text">
+one
+two</textarea><label><input type="checkbox" name="keep" checked> Keep</label>
+<select name="mode"><option value="a">Ask</option><option value="n">Never</option></select></form></details>`
+
+// unchanged returns what a browser posts for page.
+func unchanged() url.Values {
+	return url.Values{"id": {"7"}, "name": {"A & B"}, "secret": {"s3cret"}, "text": {"one\r\ntwo"}, "keep": {"on"}, "mode": {"a"}}
+}
+
+func TestConflicts(t *testing.T) {
+	seen := Parse([]byte(page)).Forms[0].Stamp("/")
+	for _, c := range []struct{ old, now, field, typed, want string }{
+		{"", "", "name", "C", ""},
+		{"A &amp; B", "C", "name", "C", ""},
+		{"A &amp; B", "D", "name", "C", "name=D"},
+		{"two", "three", "name", "C", "text=one\nthree"},
+		{" checked", "", "text", "</textarea>", "keep="},
+		{`"n"`, `"n" selected`, "name", `"><`, "mode=Never"},
+	} {
+		posted := unchanged()
+		posted.Set(c.field, c.typed)
+		current := Parse([]byte(strings.Replace(page, c.old, c.now, 1)))
+		got := ""
+		for _, field := range current.Stamped(seen).Conflicts(seen, posted) {
+			got += field.Name + "=" + field.Text()
+		}
+		if got != c.want {
+			t.Errorf("%+v: the conflicts are %q", c, got)
+		}
+		current.Forms[0].KeepEdits(seen, posted)
+		shown := Parse(current.Bytes()).Forms[0]
+		name, other, _ := strings.Cut(c.want, "=")
+		keepsOther := name == "" || name == c.field || shown.Field(name).Text() == other
+		if shown.Field(c.field).Text() != c.typed || !keepsOther || shown.Field("secret").Text() != "" {
+			t.Errorf("%+v: the answer is %s", c, current.Bytes())
+		}
+	}
+	if Parse([]byte(strings.Replace(page, `"7"`, `"8"`, 1))).Stamped(seen) != nil {
+		t.Error("the stamp fits another object")
+	}
+}
+
+func TestMarkQuotedField(t *testing.T) {
+	p, posted := Parse([]byte(page)), unchanged()
+	posted.Set("name", "Ann@x.example")
+	posted.Set("text", "bob@x.example, cy@x.example")
+	form := p.Sender("/", posted)
+	if got := form.Quoted("set ann@x.example: cy@x.example is unknown", posted); got != form.Field("text") {
+		t.Errorf("the cause is %+v", got)
+	}
+	form.Quoted("add ann@x.example: taken", posted).Mark("<no>")
+	for _, want := range []string{`<details open="">`, `aria-invalid="true"`, `&lt;no&gt;</span></label>`} {
+		if !strings.Contains(string(p.Bytes()), want) {
+			t.Errorf("no %s in %s", want, p.Bytes())
+		}
+	}
+}
+
+func FuzzPage(f *testing.F) {
+	f.Add(page, unchanged().Encode()+"&_seen=/+a+b")
+	f.Fuzz(func(t *testing.T, document, form string) {
+		p := Parse([]byte(document))
+		if !strings.HasPrefix(document, string(p.Bytes())) { // an unfinished tag is dropped
+			t.Errorf("changed to %q", p.Bytes())
+		}
+		posted, _ := url.ParseQuery(form)
+		seen, _ := ReadStamp(posted)
+		p.Sender("/", posted)
+		for _, f := range p.Forms {
+			f.Conflicts(seen, posted)
+			f.KeepEdits(seen, posted)
+		}
+	})
+}

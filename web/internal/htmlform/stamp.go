@@ -1,0 +1,109 @@
+package htmlform
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/html"
+)
+
+// stampField is the name of the hidden field that holds a form's stamp.
+const stampField = "_seen"
+
+// Stamp records what a form showed. It protects users from each other's changes, and grants nothing.
+type Stamp struct {
+	Page   string // the URL at which the form is shown
+	form   string
+	fields []string // a digest of each field's name and values
+}
+
+// ReadStamp returns the stamp of a posted form, if it has one.
+func ReadStamp(posted url.Values) (Stamp, bool) {
+	parts := strings.Fields(posted.Get(stampField))
+	if len(parts) < 2 {
+		return Stamp{}, false
+	}
+	return Stamp{Page: parts[0], form: parts[1], fields: parts[2:]}, true
+}
+
+func (s Stamp) has(field *Field, values []string) bool {
+	return slices.Contains(s.fields, digest(field.Name, values...))
+}
+
+func digest(name string, values ...string) string {
+	h := sha256.New()
+	for _, text := range append([]string{name}, values...) {
+		fmt.Fprintf(h, "%q", normal(text))
+	}
+	return hex.EncodeToString(h.Sum(nil)[:6])
+}
+
+// Edits reports whether the form shows stored values and replaces them.
+func (f *Form) Edits() bool { return f.tag.has("data-save") || f.tag.has("data-edits") }
+
+// Draft reports whether the form shows values that were posted but not stored, as in a preview.
+func (f *Form) Draft() bool { return f.tag.has("data-draft") }
+
+// key identifies the form within its page, by what it does and to which object.
+func (f *Form) key() string {
+	var parts []string
+	for _, t := range slices.Concat(f.hidden, f.buttons[:min(len(f.buttons), 1)]) {
+		parts = append(parts, t.get("name"), t.get("value"))
+	}
+	if len(f.fields) > 0 {
+		parts = append(parts, f.fields[0].Name)
+	}
+	return digest(f.tag.get("action"), parts...)
+}
+
+// Stamp returns the stamp for the form's values. The attribute data-edits may name another page.
+func (f *Form) Stamp(page string) Stamp {
+	s := Stamp{Page: cmp.Or(f.tag.get("data-edits"), page), form: f.key()}
+	for _, field := range f.fields {
+		values, _ := field.read()
+		s.fields = append(s.fields, digest(field.Name, values...))
+	}
+	return s
+}
+
+// Attach adds a stamp to the form.
+func (f *Form) Attach(s Stamp) {
+	value := strings.Join(append([]string{s.Page, s.form}, s.fields...), " ")
+	f.tag.after += fmt.Sprintf(`<input type="hidden" name="%s" value="%s" data-form="%s">`,
+		stampField, html.EscapeString(value), html.EscapeString(s.form))
+}
+
+// Stamped returns the form that a stamp was made for, or nil.
+func (p *Page) Stamped(s Stamp) *Form {
+	for _, f := range p.Forms {
+		if f.Edits() && f.key() == s.form {
+			return f
+		}
+	}
+	return nil
+}
+
+// Conflicts returns the fields that have changed since the stamp, and that posted would overwrite.
+func (f *Form) Conflicts(seen Stamp, posted url.Values) (changed []*Field) {
+	for _, field := range f.fields {
+		now, _ := field.read()
+		if !field.private() && !seen.has(field, now) && digest("", now...) != digest("", posted[field.Name]...) {
+			changed = append(changed, field)
+		}
+	}
+	return changed
+}
+
+// KeepEdits restores the fields that the user has changed since the stamp.
+func (f *Form) KeepEdits(seen Stamp, posted url.Values) {
+	for _, field := range f.fields {
+		if !field.private() && !seen.has(field, posted[field.Name]) {
+			field.write(posted[field.Name])
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package sql
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"trivet/storage"
+	"trivet/web"
+)
+
+// usageCatalogue is a [Catalogue] that tells quickly whether an account has a database.
+type usageCatalogue interface {
+	UsesDatabases(ctx context.Context, account int64) (bool, error)
+}
+
+var _ usageCatalogue = (*storage.Store)(nil)
+
+func (c *Console) addNavigation() {
+	c.shell.AddNav(web.NavItem{Path: "/sql", Label: "sql.title", Role: web.User, Unless: c.onlyMail})
+	c.shell.AddSettings(web.AdvancedSettings, web.NavItem{Path: "/sql/mail", Label: "settings.mail-sql", Icon: "database"})
+	c.shell.AddSideBar(c.sideBar)
+}
+
+// onlyMail reports whether the visitor has no database except the views of their mail.
+func (c *Console) onlyMail(v *web.Visit) bool {
+	store, ok := c.store.(usageCatalogue)
+	if !ok || v.Account.Admin {
+		return false
+	}
+	uses, err := store.UsesDatabases(context.Background(), v.Account.ID)
+	return err == nil && !uses
+}
+
+// sideBar lists the pages of the database that a request is for.
+func (c *Console) sideBar(r *http.Request, v *web.Visit) []web.SideGroup {
+	rest, ours := strings.CutPrefix(r.URL.Path, "/sql/")
+	if !ours {
+		return nil
+	}
+	name, _, _ := strings.Cut(rest, "/")
+	d, err := c.databaseEntry(r.Context(), v, name)
+	if err != nil {
+		return nil // the page reports it
+	}
+	base, owns := "/sql/"+name, d.May == "own"
+	group := web.SideGroup{Label: name}
+	for _, page := range []struct {
+		path, label, icon string
+		shown             bool
+	}{
+		{base, "sql.query", "code", true},
+		{base + "/dashboard", "sql.dashboard", "chart", true},
+		{base + "/schedules", "schedule.title", "send", true},
+		{"/account/webhooks?database=" + name, "webhook.title", "route", true},
+		{base + "/suppressions", "dbmail.suppressions", "ban", d.Views},
+		{base + "/mail", "dbmail.title", "inbox", owns},
+		{base + "/files", "sql.files", "down", !d.Views},
+		{base + "/restore", "continuous.link", "clock", owns},
+		{base + "/table", "sql.new-table", "plus", owns},
+	} {
+		if page.shown {
+			group.Items = append(group.Items, web.NavItem{Path: page.path, Label: page.label, Icon: page.icon})
+		}
+	}
+	return []web.SideGroup{group}
+}
