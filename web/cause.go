@@ -106,6 +106,7 @@ var causingFields = map[string]string{
 	"collection.no-file":          "file",
 	"collection.no-name":          "name title",
 	"contacts.bad-photo":          "photo",
+	"continuous.outside":          "at",
 	"fetch.problem-inside":        "server",
 	"fetch.problem-login":         "password",
 	"fetch.problem-mailbox":       "mailbox",

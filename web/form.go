@@ -1,7 +1,6 @@
 package web
 
 import (
-	"bytes"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,7 +11,7 @@ import (
 
 // finishForms stamps the forms of a page that edit stored values, and shows a refusal beside its field.
 func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []byte {
-	if refusal == nil && !bytes.Contains(document, []byte(" data-save")) && !bytes.Contains(document, []byte(" data-edits")) {
+	if refusal == nil && !htmlform.MayEdit(document) {
 		return document
 	}
 	page := htmlform.Parse(document)

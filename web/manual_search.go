@@ -83,16 +83,16 @@ func (m *manual) search(asked string) (found []manualHit) {
 		score := 0
 		for _, word := range words {
 			if strings.Contains(heading, word) {
-				score++
+				score += 2
 			} else if !strings.Contains(text, word) {
-				score = -maxManualWords
+				score = -2 * maxManualWords
 			}
 		}
 		switch fitOf(query, m.phrases[s.path]) {
 		case exactFit:
-			score = maxManualWords + 1
+			score = 2*maxManualWords + 1
 		case wideFit:
-			score = max(score, len(words)-1) // below a heading that has all words
+			score = max(score, 2*len(words)-1) // below a heading that has all words
 		}
 		if score >= 0 {
 			all = append(all, ranked{s.hit(words), score})

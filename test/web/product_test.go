@@ -114,7 +114,7 @@ func TestBrowserErrorsBesideFields(t *testing.T) {
 func TestBrowserOnePlaceForSettings(t *testing.T) {
 	t.Parallel()
 	n, b := productBrowser(t, "bob")
-	b.Until(`!/Databases|Sites|Web hooks|SQL/.test(document.body.innerText)`)
+	b.Until(`![...document.links].some((a) => a.checkVisibility() && /sql|sites|hooks/.test(a.pathname))`)
 	b.Follow("Connect a mail program")
 	b.Text("port " + harness.Port(n.At("imaps")))
 

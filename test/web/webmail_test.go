@@ -155,7 +155,7 @@ func TestBrowserMailAtWork(t *testing.T) {
 		chromedp.Click(".savebar .primary"))
 	b.Text("Done.")
 	b.Shots("mail-signatures")
-	b.Key("c")
+	b.Open("/mail/compose")
 	b.Text("The administration")
 	b.Do("write as postmaster", chromedp.Evaluate[chromedp.Void](`{ const from = document.querySelector("#from"); from.value = "postmaster@`+domain+`"; from.dispatchEvent(new Event("change", { bubbles: true })); }`))
 	b.Text("The postmaster")

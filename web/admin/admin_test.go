@@ -441,6 +441,10 @@ func TestProblems(t *testing.T) {
 		t.Errorf("a command is no advice in the browser:\n%s", body)
 	}
 	b.language = "de"
+	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); !strings.Contains(body, `<strong>Die Adresse ist schon vergeben</strong><br><a`) {
+		t.Errorf("a known cause in German:\n%s", body)
+	}
+	b.fail["alias.add"] = &storage.Error{Op: "add alias", Kind: storage.KindExists}
 	if _, body := b.post("/admin/addresses", "do", "alias-add", "address", "a@example.org"); !strings.Contains(body, `<strong>Das gibt es schon.</strong><br><span lang="en">add alias: already exists</span>`) {
 		t.Errorf("a refusal of the node in German:\n%s", body)
 	}

@@ -20,6 +20,7 @@ type restorer struct {
 type restorePage struct {
 	restore.History
 	Name, At, Problem string
+	refusal           error
 }
 
 // RestoreBy mounts the page that restores copies of databases.
@@ -38,13 +39,14 @@ func (s restorer) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 	if p.History, err = s.databases.History(r.Context(), v.Account.ID, p.Name); err != nil {
 		return err
 	}
-	return s.console.shell.Render(w, r, v, web.View{Title: "continuous.title", Page: s.page, Data: p, Status: status})
+	return s.console.shell.Render(w, r, v, web.View{Title: "continuous.title", Page: s.page, Data: p, Status: status, Refusal: p.refusal})
 }
 
 func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	name, p := r.PathValue("database"), restorePage{At: r.PostFormValue("at")}
 	at, err := restore.ParseLocal(p.At, v.Zone)
 	if err != nil {
+		p.refusal = web.NewPhrase("continuous.outside")
 		p.Problem = v.T("continuous.outside")
 		return s.render(w, r, v, p, http.StatusBadRequest)
 	}
@@ -57,6 +59,7 @@ func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err == nil || storage.KindOf(err) == storage.KindInternal {
 		return err
 	}
+	p.refusal = err
 	problem, detail := v.Wrong(err)
 	p.Problem = problem + " " + detail
 	return s.render(w, r, v, p, web.StatusOf(err))

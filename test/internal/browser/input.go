@@ -145,10 +145,11 @@ func (b *Browser) TypeAhead(keys string) {
 	}
 }
 
-// Follow clicks on the first link or button that says something.
+// Follow clicks on the first link or button that says something, outside the side bar of settings.
 func (b *Browser) Follow(text string) {
 	b.T.Helper()
-	b.Do("click on "+text, chromedp.Click(`(//*[self::a or self::button][contains(normalize-space(.), "`+text+`") or @aria-label="`+text+`"][not(ancestor::details[not(@open)])][not(ancestor::dialog)])[1]`))
+	b.Do("click on "+text, chromedp.Click(`(//*[self::a or self::button][contains(normalize-space(.), "`+text+`") or @aria-label="`+text+`"][not(ancestor::details[not(@open)])][not(ancestor::dialog)]`+
+		`[not(ancestor::nav[following-sibling::*[@id="content"]])])[1]`))
 }
 
 // Key presses a key on the page.

@@ -1,6 +1,7 @@
 package htmlform
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -45,6 +46,13 @@ func digest(name string, values ...string) string {
 
 // Edits reports whether the form shows stored values and replaces them.
 func (f *Form) Edits() bool { return f.tag.has("data-save") || f.tag.has("data-edits") }
+
+// MayEdit reports, without parsing a document, whether one of its forms may edit stored values.
+func MayEdit(document []byte) bool {
+	return slices.ContainsFunc([]string{"-save>", "-save ", "-edits"}, func(mark string) bool {
+		return bytes.Contains(document, []byte(mark))
+	})
+}
 
 // Draft reports whether the form shows values that were posted but not stored, as in a preview.
 func (f *Form) Draft() bool { return f.tag.has("data-draft") }
