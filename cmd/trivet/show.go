@@ -50,7 +50,7 @@ var listedNouns = []listedNoun{
 	{path: "sender", what: "the exception for a domain", arguments: "DOMAIN", keys: "domain"},
 	{path: "spam dnsbl", what: "a block list", arguments: "ZONE", keys: "zone"},
 	{path: "spam kept", what: "a held message", arguments: "ID", keys: "id"},
-	{path: "sso client", what: "a client", arguments: "NAME", keys: "name", within: "clients"},
+	{path: "sso client", what: "a client", arguments: "NAME", keys: "client_id", within: "clients"},
 	{path: "suppression", what: "why a recipient is skipped", arguments: "RECIPIENT", keys: "address", several: true},
 	{path: "webhook", what: "a web hook", arguments: "ADDRESS NAME", keys: "address name"},
 }
