@@ -26,13 +26,22 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 			form.Attach(seen) // nothing was stored
 			form.Refill(r.PostForm)
 		case form.Edits():
-			form.Attach(form.Stamp(r.URL.RequestURI()))
+			form.Attach(form.Stamp(withoutOutcome(*r.URL)))
 		}
 	}
 	if refusal != nil && sender != nil {
 		markCause(sender, r.PostForm, v, refusal)
 	}
 	return page.Bytes()
+}
+
+// withoutOutcome returns the URL of a page without the parameters that report an earlier success.
+func withoutOutcome(page url.URL) string {
+	query := page.Query()
+	query.Del("done")
+	query.Del("about")
+	page.RawQuery = query.Encode()
+	return page.RequestURI()
 }
 
 // markCause shows a refusal beside the field that has caused it, if that is known.

@@ -49,7 +49,6 @@ var listedNouns = []listedNoun{
 	{path: "secondary", what: "a domain for which mail is relayed", arguments: "DOMAIN", keys: "domain"},
 	{path: "sender", what: "the exception for a domain", arguments: "DOMAIN", keys: "domain"},
 	{path: "spam dnsbl", what: "a block list", arguments: "ZONE", keys: "zone"},
-	{path: "spam kept", what: "a held message", arguments: "ID", keys: "id"},
 	{path: "sso client", what: "a client", arguments: "NAME", keys: "client_id", within: "clients"},
 	{path: "suppression", what: "why a recipient is skipped", arguments: "RECIPIENT", keys: "address", several: true},
 	{path: "webhook", what: "a web hook", arguments: "ADDRESS NAME", keys: "address name"},
@@ -112,14 +111,14 @@ func (n listedNoun) rows(c *cli.Invocation, list *cobra.Command, args []string) 
 	return rows, err
 }
 
-// matching returns the rows whose keys equal the arguments.
+// matching returns the rows whose keys equal the arguments. A collection is also known by its slug.
 func (n listedNoun) matching(rows []listRow, args []string) []listRow {
 	names := strings.Fields(n.arguments)
 	for i, key := range strings.Fields(n.keys) {
 		wanted := canonicalArgument(names[i], args[i])
 		rows = slices.DeleteFunc(rows, func(row listRow) bool {
 			value := fmt.Sprint(row[key])
-			return value != wanted && value != args[i]
+			return value != wanted && value != args[i] && row["slug"] != args[i]
 		})
 	}
 	return rows

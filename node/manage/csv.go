@@ -48,7 +48,16 @@ var columns = map[string]func(w *Wanted, cell string) error{
 	"first_name":  func(w *Wanted, cell string) error { w.firstName = cell; return nil },
 	"last_name":   func(w *Wanted, cell string) error { w.lastName = cell; return nil },
 	ignoredColumn: func(*Wanted, string) error { return nil },
-	"password":    func(w *Wanted, cell string) error { w.Password = cell; return nil },
+	"password": func(w *Wanted, cell string) error {
+		if strings.Trim(cell, "*•● ") == "" {
+			return errors.New("this is a mask, not a password; empty the cell or remove the column")
+		}
+		w.Password = cell
+		return nil
+	},
+	"password_hash": func(*Wanted, string) error {
+		return errors.New("hashes cannot be imported; remove the columns of the password")
+	},
 	"disabled": func(w *Wanted, cell string) error {
 		i := slices.Index(noAndYes, strings.ToLower(cell))
 		w.Disabled = new(i%2 == 1)
@@ -125,13 +134,24 @@ func (w *Wanted) read(header, record []string) error {
 			return fmt.Errorf("%s: %w", header[i], err)
 		}
 	}
-	w.joinNames()
+	w.joinNames(header)
 	return nil
 }
 
-// joinNames makes the display name from a first and a last name, unless the row has a full one.
-func (w *Wanted) joinNames() {
-	if name := strings.TrimSpace(w.firstName + " " + w.lastName); w.Name == nil && name != "" {
+// joinNames makes the display name from its parts. Beside just one part, "name" is the other one,
+// unless it contains that part.
+func (w *Wanted) joinNames(header []string) {
+	first, last := w.firstName, w.lastName
+	switch {
+	case w.Name == nil:
+	case slices.Contains(header, "first_name") == slices.Contains(header, "last_name"), strings.Contains(*w.Name, first+last):
+		return
+	case first == "":
+		first = *w.Name
+	default:
+		last = *w.Name
+	}
+	if name := strings.TrimSpace(first + " " + last); name != "" {
 		w.Name = &name
 	}
 }

@@ -17,11 +17,12 @@ import (
 var columnNames = map[string]string{
 	"address": "primaryemail primarysmtpaddress workemail email emailaddress mail mailaddress emailadresse " +
 		"mailadresse adresseemail adressemail courriel correo correoelectronico البريدالالكتروني " +
-		"userprincipalname address adresse username login account",
+		"userprincipalname address adresse username login",
 	"name":           "fullname displayname anzeigename vollstandigername nomcomplet nombrecompleto name nom nombre الاسم",
 	"first_name":     "firstname givenname forename vorname prenom",
 	"last_name":      "lastname surname familyname nachname familienname nomdefamille apellidos apellido",
 	"password":       "password initialpassword passwort kennwort motdepasse contrasena",
+	"password_hash":  "passwordhashfunction",
 	"disabled":       "disabled suspended deaktiviert gesperrt desactive desactivado",
 	"quota":          "quota quotabytes kontingent cuota",
 	"quota_messages": "quotamessages",
@@ -66,7 +67,6 @@ func readHeader(record []string, line int) (header, error) {
 	for i, heading := range record {
 		headings[i] = plainHeading(heading)
 	}
-	resolveNames(headings)
 	for field, names := range columnNames {
 		for name := range strings.FieldsSeq(names) {
 			if i := slices.Index(headings, name); i >= 0 {
@@ -86,21 +86,6 @@ func readHeader(record []string, line int) (header, error) {
 		}
 	}
 	return h, nil
-}
-
-// resolveNames renames the headings that mean only a part of the name beside the other part.
-func resolveNames(headings []string) {
-	for _, rule := range []struct{ heading, beside, means string }{
-		{"name", "vorname", "familienname"},
-		{"nom", "prenom", "nomdefamille"},
-		{"name", "surname", "forename"},
-		{"nombre", "apellido", "forename"},
-		{"nombre", "apellidos", "forename"},
-	} {
-		if i := slices.Index(headings, rule.heading); i >= 0 && slices.Contains(headings, rule.beside) {
-			headings[i] = rule.means
-		}
-	}
 }
 
 // headingNoise keeps units: "Quota (MB)" must not be read as bytes.

@@ -13,12 +13,17 @@ func TestHeadingsOfAccounts(t *testing.T) {
 		"First Name [Required],Last Name,Email Address [Required]\nC,W,c@x":   "c@x C W 1 []",
 		"Address\tName\tE-mail\tQuota (MB)\n1 High St\tCarl\tc@x\t500":        "c@x Carl 1 [Address Quota (MB)]",
 		"Email,hr@x\nNombre,Apellidos,Correo electrónico\nAna,Ruiz,a@x\n,,\n": "a@x Ana Ruiz 2 []",
+		"Account:,Acme\nName,Last name,Email\nCarl,Weber,c@x":                 "c@x Carl Weber 2 []",
+		"Email,Password [Required]\nc@x,****":                                 "password: this is a mask",
+		"Email,Password,Password Hash Function\nc@x,ab12,MD5":                 "password_hash: hashes cannot",
 		"email,name,E-Mail\na@x,A,b@x":                                        "line 1: two columns are called email",
 		"a@x,login,secret":                                                    "no line names the columns",
 	} {
 		all, h, err := ImportRequest{CSV: []byte(file)}.rows()
 		got := fmt.Sprint(err)
-		if len(all) == 1 && all[0].Name != nil && all[0].problem == nil {
+		if len(all) == 1 && all[0].problem != nil {
+			got = all[0].problem.Error()
+		} else if len(all) == 1 && all[0].Name != nil {
 			got = fmt.Sprintf("%s %s %d %v", all[0].Address, *all[0].Name, h.line, h.ignored)
 		}
 		if !strings.HasPrefix(got, want) {

@@ -26,9 +26,10 @@ function place(form, note, conflict) {
     control.value = theirs[i].value;
     control.checked = theirs[i].checked;
   }
-  const [first] = ours;
+  const marked = theirs.findIndex((c) => c.matches(`[aria-describedby~="${note.id}"]`));
+  const first = ours[marked];
   first.ariaInvalid = "true";
-  first.setAttribute("aria-describedby", theirs[0].getAttribute("aria-describedby") ?? "");
+  first.setAttribute("aria-describedby", theirs[marked].getAttribute("aria-describedby") ?? "");
   (first.closest("label")?.lastChild ?? first).after(note.cloneNode(true));
   first.closest("details")?.setAttribute("open", "");
   return first;

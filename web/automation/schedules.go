@@ -15,6 +15,7 @@ import (
 // schedulesPage shows the visitor's scheduled queries in one database.
 type schedulesPage struct {
 	*request
+	Edited    string // the name of the stored schedule in the form, if any
 	Database  string
 	Queries   []storage.SavedQuery
 	Schedules []querymail.Schedule
@@ -56,8 +57,9 @@ func (p *schedulesPage) load() (err error) {
 		p.Form.Zone = p.visit.Zone.String()
 	}
 	for _, s := range p.Schedules {
-		if s.Name == p.http.URL.Query().Get("edit") {
+		if s.Name == p.http.URL.Query().Get("edit") || s.Name == p.text("edited") {
 			p.Form = s
+			p.Edited = s.Name
 		}
 	}
 	return err

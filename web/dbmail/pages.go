@@ -74,10 +74,8 @@ func (p pages) serveDatabase(w http.ResponseWriter, r *http.Request, v *web.Visi
 	if err != nil {
 		return err
 	}
-	counts, err := p.Service.OutboxCounts(r.Context(), v.Account, status.Database)
-	if err != nil {
-		return err
-	}
+	// Without counts the page must still work: sending is stopped here.
+	counts, _ := p.Service.OutboxCounts(r.Context(), v.Account, status.Database)
 	if r.Method == http.MethodPost {
 		err = p.change(r, v, &status)
 	}

@@ -185,7 +185,7 @@ func (m *reader) readConversation(
 			return nil, err
 		}
 	}
-	c.mergeOwnCopies()
+	c.mergeOwnCopies(ctx, u)
 	return c, nil
 }
 

@@ -19,3 +19,11 @@ func TestMailToOneselfIsShownOnce(t *testing.T) {
 	}
 	h.has(h.page(h.box("Sent")+"/1"), `Bcc <span dir="auto" title="hidden@example.net"`)
 }
+
+func TestAlteredCopyIsShownToo(t *testing.T) {
+	h := newHouse(t)
+	start := "From: ann@example.org\nSubject: Bill\nMessage-ID: <1@example.org>\n\n" + strings.Repeat("word ", 100)
+	h.put("Sent", start+"account 1\n")
+	h.put("INBOX", start+"account 2\n")
+	h.has(h.page(h.box("Sent")+"/1?show=all"), "account 1", "account 2")
+}

@@ -2,16 +2,19 @@ package htmlform
 
 import (
 	"cmp"
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
 )
 
-// Field holds the controls of a form that share a name.
+// Field is one control, or the checkboxes or radio buttons that share a name.
 type Field struct {
 	Name     string
+	index    int // among the fields with this name
 	controls []*control
 }
 
@@ -82,7 +85,22 @@ func (c *control) write(value string) {
 func normal(value string) string { return strings.TrimSpace(strings.ReplaceAll(value, "\r\n", "\n")) }
 
 // private reports whether the field's value never appears in a page.
-func (f *Field) private() bool { return f.controls[0].is("password", "file") }
+func (f *Field) private() bool {
+	c := f.controls[0]
+	return c.is("password", "file") || c.tag.has("data-secret")
+}
+
+// key identifies the field within its form.
+func (f *Field) key() string { return f.Name + "." + strconv.Itoa(f.index) }
+
+// in returns the field's share of the posted values.
+func (f *Field) in(posted url.Values) []string {
+	values := posted[f.Name]
+	if f.controls[0].checkable() {
+		return values
+	}
+	return values[min(f.index, len(values)):min(f.index+1, len(values))]
+}
 
 // typed reports whether the user enters the field's value, and does not choose it.
 func (f *Field) typed() bool {
@@ -120,7 +138,7 @@ func (f *Field) write(values []string) {
 // Mark shows a message beside the field, and marks the field as invalid.
 func (f *Field) Mark(message string) {
 	c := f.controls[0]
-	id := "error-" + digest(f.Name)
+	id := "error-" + digest(f.key())
 	c.tag.set("aria-invalid", "true")
 	c.tag.set("aria-describedby", strings.TrimSpace(id+" "+c.tag.get("aria-describedby")))
 	note := `<span class="error" id="` + id + `" data-field="` + html.EscapeString(f.Name) + `">` +

@@ -19,12 +19,18 @@ type Form struct {
 }
 
 func (f *Form) add(c *control) {
-	field := f.Field(c.tag.get("name"))
-	if field == nil {
-		field = &Field{Name: c.tag.get("name")}
-		f.fields = append(f.fields, field)
+	added := &Field{Name: c.tag.get("name"), controls: []*control{c}}
+	for _, field := range f.fields {
+		switch {
+		case field.Name != added.Name:
+		case c.checkable():
+			field.controls = append(field.controls, c)
+			return
+		default:
+			added.index++
+		}
 	}
-	field.controls = append(field.controls, c)
+	f.fields = append(f.fields, added)
 }
 
 // Field returns the first of the named fields that the form has, or nil.
@@ -79,7 +85,7 @@ func (f *Form) Quoted(message string, posted url.Values) *Field {
 		if !field.typed() || field.private() {
 			continue
 		}
-		for _, word := range slices.Compact(slices.Sorted(slices.Values(words(posted.Get(field.Name))))) {
+		for _, word := range slices.Compact(slices.Sorted(slices.Values(words(strings.Join(field.in(posted), " "))))) {
 			if strings.ContainsAny(word, "@./") || isQuoted(word, message) {
 				owners[word] = append(owners[word], field)
 			}
@@ -117,11 +123,11 @@ func (f *Form) Only() *Field {
 	return typed[0]
 }
 
-// Refill restores what the user has entered, except passwords and files.
+// Refill restores what the user has entered, except secrets and files.
 func (f *Form) Refill(posted url.Values) {
 	for _, field := range f.fields {
 		if !field.private() {
-			field.write(posted[field.Name])
+			field.write(field.in(posted))
 		}
 	}
 	unfold(f.details)

@@ -67,6 +67,21 @@ func TestMarkQuotedField(t *testing.T) {
 	}
 }
 
+func TestRepeatedAndSecretFields(t *testing.T) {
+	const form = `<form method="post" data-edits><input name="a" value="1"><input name="a" value="2">` +
+		`<textarea name="key" data-secret></textarea></form>`
+	seen := Parse([]byte(form)).Forms[0].Stamp("/")
+	posted := url.Values{"a": {"mine", "2"}, "key": {"s3cret"}}
+	p := Parse([]byte(strings.Replace(form, "2", "theirs", 1)))
+	if changed := p.Forms[0].Conflicts(seen, posted); len(changed) != 1 || changed[0].Text() != "theirs" {
+		t.Errorf("the conflicts are %v", changed)
+	}
+	p.Forms[0].KeepEdits(seen, posted)
+	if got := string(p.Bytes()); got != strings.NewReplacer("1", "mine", "2", "theirs").Replace(form) {
+		t.Errorf("the answer is %s", got)
+	}
+}
+
 func FuzzPage(f *testing.F) {
 	f.Add(page, unchanged().Encode()+"&_seen=/+a+b")
 	f.Fuzz(func(t *testing.T, document, form string) {

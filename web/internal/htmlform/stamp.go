@@ -33,7 +33,7 @@ func ReadStamp(posted url.Values) (Stamp, bool) {
 }
 
 func (s Stamp) has(field *Field, values []string) bool {
-	return slices.Contains(s.fields, digest(field.Name, values...))
+	return slices.Contains(s.fields, digest(field.key(), values...))
 }
 
 func digest(name string, values ...string) string {
@@ -74,7 +74,7 @@ func (f *Form) Stamp(page string) Stamp {
 	s := Stamp{Page: cmp.Or(f.tag.get("data-edits"), page), form: f.key()}
 	for _, field := range f.fields {
 		values, _ := field.read()
-		s.fields = append(s.fields, digest(field.Name, values...))
+		s.fields = append(s.fields, digest(field.key(), values...))
 	}
 	return s
 }
@@ -100,7 +100,7 @@ func (p *Page) Stamped(s Stamp) *Form {
 func (f *Form) Conflicts(seen Stamp, posted url.Values) (changed []*Field) {
 	for _, field := range f.fields {
 		now, _ := field.read()
-		if !field.private() && !seen.has(field, now) && digest("", now...) != digest("", posted[field.Name]...) {
+		if !field.private() && !seen.has(field, now) && digest("", now...) != digest("", field.in(posted)...) {
 			changed = append(changed, field)
 		}
 	}
@@ -110,8 +110,8 @@ func (f *Form) Conflicts(seen Stamp, posted url.Values) (changed []*Field) {
 // KeepEdits restores the fields that the user has changed since the stamp.
 func (f *Form) KeepEdits(seen Stamp, posted url.Values) {
 	for _, field := range f.fields {
-		if !field.private() && !seen.has(field, posted[field.Name]) {
-			field.write(posted[field.Name])
+		if !field.private() && !seen.has(field, field.in(posted)) {
+			field.write(field.in(posted))
 		}
 	}
 }
