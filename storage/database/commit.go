@@ -535,7 +535,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if w.tx != nil && st.info.ReadOnly {
 		most = w.d.engine.Limits.ResultBytes
 	}
-	out, err := w.execute(ctx, st, sink, most)
+	out, err := w.executeTallied(ctx, in, st, sink, most)
 	w.authorizer.vacuum = false
 	if out.Text = in.SQL; err == nil {
 		return out, nil

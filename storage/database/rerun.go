@@ -197,5 +197,8 @@ func (a *answer) text(kind byte, s string) {
 // sum returns the digest of the rows and of the number of changed rows.
 func (a *answer) sum(out Outcome) uint64 {
 	a.put('c', uint64(out.Changed))
+	if out.Tally != nil {
+		a.put('t', out.Tally.Digest())
+	}
 	return a.digest.Sum64()
 }

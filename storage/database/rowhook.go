@@ -8,6 +8,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/storage/tally"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -21,6 +22,7 @@ import (
 // rowHook holds the users of a connection's pre-update hook, of which SQLite has only one.
 type rowHook struct {
 	feed, feedArg uintptr        // the hook of SQLite's session extension, or 0
+	tally         *tally.Tally   // of the running statement, or nil
 	changed       rowCounts      // by the running DROP TABLE, or nil
 	rows          *writeset.Conn // nil except on the writer
 	set           *writeset.Set  // of the running statement, while rows are recorded
@@ -32,7 +34,7 @@ type rowHook struct {
 // installHook sets the pre-update hook. Without one, SQLite can empty a table without visiting its
 // rows.
 func (c *conn) installHook() {
-	if c.recording || c.changed != nil || c.combining != nil || len(c.guards.tables) > 0 {
+	if c.recording || c.tally != nil || c.changed != nil || c.combining != nil || len(c.guards.tables) > 0 {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, cptr.OfFunc(noteRow), c.handle)
 	} else {
 		lib.Xsqlite3_preupdate_hook(c.tls, c.db, c.feed, c.feedArg)
@@ -50,6 +52,7 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 		c.table = string(name)
 	}
 	c.noteGuarded(op, newID)
+	c.tallyRow(op, oldID, newID)
 	if c.observeRow(op, oldID, newID); c.changed != nil {
 		c.changed[rowEvent{c.table, rowVerbs[op]}]++
 	}

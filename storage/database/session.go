@@ -270,7 +270,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	in.Viewer = s.Viewer.In(ctx)
 	in.knownVerb = verbOf(in.SQL)
 	if s.tx != nil {
-		return s.runInside(ctx, in, sink)
+		return s.runTallied(ctx, in, sink)
 	}
 	admit := s.admit
 	if !in.readsLocally() {
@@ -644,7 +644,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	ctx, cancel := s.db.withTimeout(w.withStatementTime(ctx), time.Until(s.tx.until))
 	defer cancel()
 	text, seen, began := out.Text, newAnswer(sink), time.Now()
-	out, err = w.execute(ctx, st, seen, s.db.engine.Limits.ResultBytes)
+	out, err = w.executeTallied(ctx, in, st, seen, s.db.engine.Limits.ResultBytes)
 	out.Text = text
 	if err == nil && !st.info.ReadOnly {
 		s.lastID = lib.Xsqlite3_last_insert_rowid(w.tls, w.db)

@@ -55,6 +55,8 @@ type Statement struct {
 	Locks *sqlfunc.LockQuery `cbor:"12,keyasint,omitempty"`
 	// Viewer is set by the session, for the node that executes the statement.
 	Viewer *mailview.Viewer `cbor:"9,keyasint,omitempty"`
+	// Tally is set by the session, and asks for the Tally of the [Outcome].
+	Tally bool `cbor:"20,keyasint,omitempty"`
 
 	knownVerb string // set by [Session.Run], so that the text is scanned once
 }

@@ -1,6 +1,9 @@
 package database
 
-import "trivet/internal/pgsql/sqlfunc"
+import (
+	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/storage/tally"
+)
 
 // Value is the value of a column or a parameter: nil, int64, float64, string or []byte. A parameter
 // may also be a bool.
@@ -34,6 +37,7 @@ type Outcome struct {
 	Version      uint64          `cbor:"5,keyasint,omitempty"`
 	Warning      string          `cbor:"6,keyasint,omitempty"` // describes a side effect that the client may not expect
 	Report       *sqlfunc.Report `cbor:"7,keyasint,omitempty"` // the effects of functions on the session; may be nil
+	Tally        *tally.Tally    `cbor:"8,keyasint,omitempty"` // the changes by table; nil unless they were asked for
 	Text         string          `cbor:"-"`                    // of the statement
 }
 
