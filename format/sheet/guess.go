@@ -50,7 +50,7 @@ func (h *hypothesis) admits(v value, cell string, line int) bool {
 	return !v.code && (v.unit == "" || v.unit == h.unit) && !(h.unit == "%" && h.bare)
 }
 
-func (h *hypothesis) isDate() bool { return dateLayouts[h.Reading] != nil }
+func (h *hypothesis) isDate() bool { return dateLayouts[h.Reading] != nil || h.Reading == serialDate }
 
 // doubt returns a cell that suggests keeping the column as text, or the zero Cell.
 func (h *hypothesis) doubt() Cell {
@@ -65,7 +65,7 @@ func (h *hypothesis) doubt() Cell {
 
 func (h *hypothesis) sqlType() string {
 	switch {
-	case h.Reading == Text, h.isDate() && h.changed.Line == 0:
+	case h.Reading == Text:
 		return "TEXT"
 	case h.isDate() && h.fine:
 		return "TIMESTAMP"
@@ -87,6 +87,9 @@ type guess struct {
 	twofold  Cell // the first cell on which two readings differ
 
 	sampled, numbers int // the first cells, and how many of them are numbers
+
+	serials   serialRange
+	noSerials bool // a cell is outside that range
 }
 
 var (
@@ -98,7 +101,8 @@ var (
 )
 
 func newGuess(name string, o Options) *guess {
-	g, readings := &guess{name: name}, Readings()
+	g := &guess{name: name, serials: serialRangeOf(name, o.Types[strings.ToLower(name)])}
+	readings := slices.DeleteFunc(Readings(), func(r Reading) bool { return r == serialDate })
 	if chosen, ok := o.Columns[name]; ok {
 		g.fixed, readings = Chosen, []Reading{chosen}
 	} else if textType.MatchString(o.Types[strings.ToLower(name)]) {
@@ -127,6 +131,7 @@ func (g *guess) add(cell string, line int) {
 	if strings.TrimSpace(cell) == "" {
 		return
 	}
+	g.noSerials = g.noSerials || !g.serials.contains(cell)
 	if g.sampled < sampleSize {
 		if g.sampled++; isNumber(cell) {
 			g.numbers++
@@ -186,6 +191,9 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 	}
 	if doubt := h.doubt(); doubt.Line != 0 && g.fixed == "" {
 		h, reason, cell = text, Ambiguous, doubt
+	}
+	if reason == ByCell && !g.noSerials {
+		reason, cell = maybeSerial, g.first
 	}
 	return Column{Name: g.name, Reading: h.Reading, Type: h.sqlType(), Unit: h.unit,
 		Converted: h.changed.Line != 0, Reason: reason, Cell: cell}

@@ -64,19 +64,22 @@ type Column struct {
 // Reason explains the choice of a column's reading.
 type Reason string
 
-// The reasons. The first four come with a [Cell].
+// The reasons. The first five come with a [Cell].
 const (
-	ByCell    Reason = "cell"      // the cell ruled out the other readings
-	Mixed     Reason = "mixed"     // the cell does not fit the column's numbers or dates
-	ByOthers  Reason = "others"    // the cell has two readings, and other columns use one of them
-	Ambiguous Reason = "ambiguous" // the cell has two readings, and nothing decides
-	Chosen    Reason = "chosen"    // by [Options].Columns
-	ByTable   Reason = "table"     // by [Options].Types
-	Empty     Reason = "empty"     // there are no cells
+	ByCell      Reason = "cell"      // the cell ruled out the other readings
+	Mixed       Reason = "mixed"     // the cell does not fit the column's numbers or dates
+	ByOthers    Reason = "others"    // the cell has two readings, and other columns use one of them
+	Ambiguous   Reason = "ambiguous" // the cell has two readings, and nothing decides
+	maybeSerial Reason = "serial"    // the cell is read as a number, but may be a spreadsheet's date
+	Chosen      Reason = "chosen"    // by [Options].Columns
+	ByTable     Reason = "table"     // by [Options].Types
+	Empty       Reason = "empty"     // there are no cells
 )
 
 // Doubtful reports whether the column's reading may be wrong.
-func (c Column) Doubtful() bool { return c.Reason == Mixed || c.Reason == Ambiguous }
+func (c Column) Doubtful() bool {
+	return c.Reason == Mixed || c.Reason == Ambiguous || c.Reason == maybeSerial
+}
 
 // Guessed reports whether the layout involved a guess that the user should review.
 func (l *Layout) Guessed() bool {

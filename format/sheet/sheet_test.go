@@ -75,6 +75,8 @@ func TestDecisions(t *testing.T) {
 		"01/02/2026":            "TEXT ambiguous 2: 01/02/2026",
 		"01/02/2026_13/02/2026": "DATE cell 3: 2026-02-01 2026-02-13",
 		"1/13/2026 2:05 PM":     "TIMESTAMP cell 2: 2026-01-13 14:05:00",
+		"2026-03-14":            "DATE cell 2: 2026-03-14",
+		"2026-03-14 09:30":      "TIMESTAMP cell 2: 2026-03-14 09:30",
 		"24.12.55":              "TEXT ambiguous 2: 24.12.55",
 		"31.02.2026":            "TEXT cell 2: 31.02.2026",
 	} {
@@ -86,6 +88,29 @@ func TestDecisions(t *testing.T) {
 		c := l.Columns[0]
 		if got := fmt.Sprintf("%s %s %d: %s", c.Type, c.Reason, c.Line, rows); got != want {
 			t.Errorf("%s: %s, want %s", cells, got, want)
+		}
+	}
+}
+
+func TestSerialDates(t *testing.T) {
+	for file, want := range map[string]bool{
+		"Date\n46095\n46096": true, "born\n21916\n36526": true, "created_at\n46095.5": true, "Lieferung\n46095": true,
+		"Date\n2026\n2027": false, "Total\n46095": false, "zip\n46095": false, "n\n46095\n12": false,
+	} {
+		l, _, err := read(t, file, Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c := l.Columns[0]; (c.Reason == maybeSerial) != want || l.Guessed() != want || c.Converted {
+			t.Errorf("%q: %+v; want it pointed out: %v", file, c, want)
+		}
+	}
+	for cell, want := range map[string]string{
+		"46095": "2026-03-14", "61": "1900-03-01", "46095,75": "2026-03-14 18:00:00", "60": "cannot be read", "NaN": "cannot be read",
+	} {
+		_, rows, err := read(t, "a;b\n"+cell+";1", Options{Columns: map[string]Reading{"a": serialDate}})
+		if !strings.Contains(fmt.Sprint(rows, err), want) {
+			t.Errorf("%s: %s, %v; want %s", cell, rows, err, want)
 		}
 	}
 }

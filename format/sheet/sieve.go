@@ -51,10 +51,8 @@ func (s *sieve) release(few int) error {
 		}
 		s.held = s.held[1:]
 	}
-	if !s.started && len(s.held) > 1 {
-		if shape := shapeOf(s.held[0].fields, s.held[1:]); shape.values == 0 && len(shape.words) == 1 {
-			s.layout.SuspectHeader = startOf(s.held[0].fields, s.held[0].line)
-		}
+	if !s.started && len(s.held) > 1 && s.mayBeHeader(s.held[0].fields, s.held[1:]) {
+		s.layout.SuspectHeader = startOf(s.held[0].fields, s.held[0].line)
 	}
 	s.started = true
 	for ; len(s.held) > few; s.held = s.held[1:] {
@@ -185,6 +183,19 @@ func (s *sieve) headerReason(row []string, below []record) SkipReason {
 	}
 	return ""
 }
+
+// mayBeHeader reports whether the first row that is kept deserves a look.
+func (s *sieve) mayBeHeader(row []string, below []record) bool {
+	shape := shapeOf(row, below)
+	if shape.values > 0 { // years or dates below a cell that spans several columns
+		return shape.gaps > 0 && shape.texts == 0
+	}
+	return len(shape.words) == 1 || s.hasName(row, shape) || slices.ContainsFunc(row, textsName.MatchString)
+}
+
+// textsName matches common names of text columns.
+var textsName = regexp.MustCompile(`(?i)^ *((first|last|full|sur|vor|nach)[ _]?name|name|e-?mail( address)?|` +
+	`address|city|country|description|adresse|ort|stadt|beschreibung|nom|prénom|ville|nombre|apellidos?|ciudad) *$`)
 
 // numbersName matches common names of numeric columns.
 var numbersName = regexp.MustCompile(`(?i)^(quantity|qty|amount|price|value|number|weight|cost|` +

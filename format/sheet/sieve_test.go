@@ -58,6 +58,9 @@ func TestRowsThatAreNoData(t *testing.T) {
 		"n,qty_A,many_B,1_C,3_Total,7":                            "suspect 2 suspect 5",
 		"n,unit,size_Flour,kg,L_Milk,l,M":                         "",
 		"n,size_Shirt,L_Shoe,42_Boot,44":                          "",
+		"Kunde,Ort_customer,city_Ann,Ulm_Bob,Kiel":                "suspect 2",
+		"Team,Leiter_team,lead_A,Ann_B,Bob":                       "suspect 2",
+		"n,plan,actual_,2025,2026_A,1,2_B,3,7":                    "suspect 2",
 		"n,a,b_A,,_B,1,2":                                         "",
 	} {
 		file = strings.ReplaceAll(file, "_", "\n")

@@ -18,11 +18,12 @@ const (
 	DayFirst     Reading = "date-dmy"
 	MonthFirst   Reading = "date-mdy"
 	YearFirst    Reading = "date-ymd"
+	serialDate   Reading = "date-serial" // 46095; never guessed
 )
 
 // Readings returns all readings.
 func Readings() []Reading {
-	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, Text}
+	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, Text}
 }
 
 // value is a parsed cell.
@@ -38,6 +39,8 @@ func (r Reading) read(cell string) (value, bool) {
 	switch r {
 	case Text:
 		return value{text: cell}, true
+	case serialDate:
+		return readSerial(cell)
 	case DecimalPoint:
 		return readNumber(strings.TrimSpace(cell), ".")
 	case DecimalComma:

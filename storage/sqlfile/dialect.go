@@ -110,7 +110,8 @@ func (s *sqliteSchema) createViewsEarly() {
 }
 
 // csvTypes maps the types of a CSV file's columns to PostgreSQL's.
-var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "REAL": "numeric", "INTEGER": "bigint"}
+var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "TIMESTAMP": "timestamp",
+	"REAL": "numeric", "INTEGER": "bigint"}
 
 // typeForPostgreSQL gives the table of a CSV file PostgreSQL's types.
 func (in *Import) typeForPostgreSQL(t *sqliteTable) error {
