@@ -86,6 +86,18 @@ func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 	return it.parsed, err
 }
 
+// from returns the addresses in From, without parsing all of the envelope if it can.
+func (it *viewedItem) from() ([]message.Address, error) {
+	if it.parsed == nil && utf8.Valid(it.Envelope) {
+		return message.ParseEnvelopeFrom(it.Envelope)
+	}
+	e, err := it.envelope()
+	if err != nil {
+		return nil, err
+	}
+	return e.From, nil
+}
+
 // structure returns the MIME structure. The item must have mailbox.FieldStructure.
 func (it *viewedItem) structure() (_ *message.Part, err error) {
 	if it.root == nil {
@@ -240,8 +252,13 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 		if address, ok := q.text("address"); ok && kind == "from" {
 			authors = literalParts(filter.From, database.OpEqual, address)
 		}
-		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) (rows []row, _ error) {
-			e, err := it.envelope()
+		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) (rows []row, err error) {
+			e := &message.Envelope{}
+			if kind == "from" {
+				e.From, err = it.from()
+			} else {
+				e, err = it.envelope()
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -257,8 +274,7 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 					}
 					var r row // nil for another kind, so that each row keeps its place
 					if position++; !oneKind || kind == field.kind {
-						r = it.with(field.kind, position, orNull(message.DecodeHeader(a.Name)),
-							orNull(a.Addr()), orNull(strings.ToLower(a.Host)))
+						r = recipientRow{it, field.kind, position, a}
 					}
 					rows = append(rows, r)
 				}
@@ -266,6 +282,30 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 			return rows, nil
 		})
 	}}
+
+// recipientRow is a row of the view recipient. It computes only the values that are asked for.
+type recipientRow struct {
+	*viewedItem
+	kind     string
+	position int64
+	address  message.Address
+}
+
+func (r recipientRow) value(column int) (SQLValue, error) {
+	switch column - len(viewItemColumns) {
+	case 0:
+		return r.kind, nil
+	case 1:
+		return r.position, nil
+	case 2:
+		return orNull(message.DecodeHeader(r.address.Name)), nil
+	case 3:
+		return orNull(r.address.Addr()), nil
+	case 4:
+		return orNull(strings.ToLower(r.address.Host)), nil
+	}
+	return r.head(column), nil
+}
 
 var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
 	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],

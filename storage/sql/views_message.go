@@ -61,11 +61,9 @@ var messageColumns = []messageColumn{
 		}
 		return strings.ToValidUTF8(message.DecodeHeader(e.Subject), "\ufffd")
 	}),
-	envelopeColumn("from_name", "decoded name of the first From address", func(e *message.Envelope) SQLValue {
-		return orNull(message.DecodeHeader(author(e).Name))
-	}),
-	envelopeColumn("from_address", "the first From address",
-		func(e *message.Envelope) SQLValue { return orNull(author(e).Addr()) }),
+	authorColumn("from_name", "decoded name of the first From address",
+		func(a message.Address) string { return message.DecodeHeader(a.Name) }),
+	authorColumn("from_address", "the first From address", message.Address.Addr),
 	envelopeColumn("recipients", "addresses in To and Cc, separated by commas",
 		func(e *message.Envelope) SQLValue { return orNull(addressTexts(e.To, e.Cc)) }),
 	itemColumn(viewColumn{"sent", kindTime, 0, "time in the Date header field"},
@@ -121,12 +119,16 @@ func envelopeColumn(name, text string, value func(*message.Envelope) SQLValue) m
 		}}
 }
 
-// author returns the first address in From, or an empty one.
-func author(e *message.Envelope) message.Address {
-	if len(e.From) == 0 {
-		return message.Address{}
-	}
-	return e.From[0]
+// authorColumn returns a column with a part of the first address in From.
+func authorColumn(name, text string, part func(message.Address) string) messageColumn {
+	return messageColumn{viewColumn{name, kindText, 0, text}, mailbox.FieldEnvelope,
+		func(it *viewedItem) (SQLValue, error) {
+			from, err := it.from()
+			if len(from) == 0 {
+				return nil, err
+			}
+			return orNull(part(from[0])), nil
+		}}
 }
 
 func addressTexts(lists ...[]message.Address) string {

@@ -71,9 +71,12 @@ WHERE ` + own + ` AND ` + since("received") +
 				` GROUP BY lower(from_address) HAVING unread > 0 ORDER BY unread DESC` + limit},
 		{"unanswered", "What did people write to me that I have not answered",
 			[]MailQueryParameter{paramDays, paramLimit},
-			`SELECT m.received, m.from_name, m.from_address, m.subject FROM message m JOIN mailbox b ON b.id = m.mailbox_id WHERE b.name = 'INBOX' AND NOT b.shared AND NOT m.answered
-AND NOT EXISTS (SELECT 1 FROM header h WHERE h.mailbox_id = m.mailbox_id AND h.uid = m.uid AND (lower(h.name) LIKE 'list-%' OR lower(h.name) = 'auto-submitted'))
-AND ` + since("m.received") + ` ORDER BY m.received DESC` + limit},
+			// LIMIT -1 makes SQLite sort first, so that it reads only the headers of the newest messages.
+			`SELECT m.received, m.from_name, m.from_address, m.subject FROM (SELECT mailbox_id, uid, received FROM message
+WHERE mailbox_id IN (SELECT id FROM mailbox WHERE name = 'INBOX' AND NOT shared) AND NOT answered AND ` + since("received") + ` ORDER BY received DESC LIMIT -1) n
+CROSS JOIN message m ON m.mailbox_id = n.mailbox_id AND m.uid = n.uid
+WHERE NOT EXISTS (SELECT 1 FROM header h WHERE h.mailbox_id = m.mailbox_id AND h.uid = m.uid AND (lower(h.name) LIKE 'list-%' OR lower(h.name) = 'auto-submitted'))
+ORDER BY n.received DESC` + limit},
 		{"lists", "Which mailing lists and newsletters come, and do I read them",
 			[]MailQueryParameter{{"days", "how many days back", "90"}, paramLimit},
 			`SELECT h.value AS list, count(*) AS messages, sum(NOT m.seen) AS unread, sum(m.size) AS bytes, max(m.received) AS last FROM header h

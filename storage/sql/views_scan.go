@@ -182,11 +182,20 @@ func (s *itemScan) candidates(ctx context.Context) (ranges []mailbox.Range, err 
 	return ranges, err
 }
 
+// allThreaded finds a row if every message of a mailbox has its thread. Only such messages are in
+// the index by date.
+const allThreaded = `SELECT 1 FROM mailbox WHERE id = ?1 AND threads > 0
+	AND NOT EXISTS (SELECT 1 FROM thread_backlog WHERE mailbox_id = ?1)`
+
 // selected returns the ascending UIDs of s.box that meet s.where and, if narrowed, are among some.
 func (s *itemScan) selected(ctx context.Context, among []uint32, narrowed bool) (uids []uint32, err error) {
 	s.v.work.overhead += readCost + s.box.messages/narrowedPerCost
-	err = s.v.store.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT uid FROM mailbox_message WHERE mailbox_id = ? AND "+s.where,
+	err = s.v.store.engine.Snapshot(ctx, func(c *engine.Conn) error {
+		where := s.where
+		if _, err := c.Row(allThreaded, func(*sqlite.Stmt) { where += " AND thread IS NOT NULL" }, s.box.id); err != nil {
+			return err
+		}
+		return c.Rows("SELECT uid FROM mailbox_message WHERE mailbox_id = ? AND "+where,
 			func(st *sqlite.Stmt) bool {
 				uid := uint32(st.ColumnInt64(0))
 				if _, found := slices.BinarySearch(among, uid); found || !narrowed {

@@ -18,7 +18,7 @@ func SetResult(tls *libc.TLS, result uintptr, value any) int32 {
 	case int64:
 		lib.Xsqlite3_result_int64(tls, result, v)
 	case bool:
-		lib.Xsqlite3_result_int(tls, result, map[bool]int32{true: 1}[v])
+		lib.Xsqlite3_result_int(tls, result, libc.Bool32(v))
 	case float64:
 		lib.Xsqlite3_result_double(tls, result, v)
 	case string:

@@ -1,0 +1,180 @@
+package sql_test
+
+import (
+	"encoding/binary"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"zombiezen.com/go/sqlite"
+	"zombiezen.com/go/sqlite/sqlitex"
+
+	"trivet/storage"
+	"trivet/storage/sql"
+	"trivet/storage/storagetest"
+)
+
+const generatedUntil = "'2026-12-01'"
+
+// generateMail writes messages from 5,000 senders and five years straight into the inboxes of ten
+// accounts. They share the body of a delivered message.
+func generateMail(f *storagetest.Fixture, count int) {
+	for i := range 10 {
+		f.MustDeliver(storagetest.RawMessage(i, 500), f.AddAccount(fmt.Sprintf("user%d@example.org", i)))
+	}
+	const numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) "
+	first := f.Count("SELECT min(id) FROM message")
+	f.Exec(numbers+`INSERT INTO message (id, hash, size, refs, unreferenced, chunks, preview, envelope, bodystructure, structure)
+		SELECT (1 << 40) + i, CAST(format('%032d', i) AS BLOB), size, 1, 0, iif(length(chunks), chunks, ?3), preview,
+			CAST('("Mon, 2 Mar 2026 10:00:00 +0000" "Number ' || i || '" ' ||
+				replace('# # # ', '#', '(("A Writer" NIL "writer' || (i * i % 9973) || '" "example.net"))') ||
+				'((NIL NIL "user" "example.org")) NIL NIL NIL "<' || i || '@example.net>")' AS BLOB),
+			bodystructure, structure FROM message CROSS JOIN n WHERE id = ?2`, count, first, binary.AppendVarint(nil, first))
+	f.Exec(numbers+`INSERT INTO mailbox_message
+		(mailbox_id, uid, message_id, flags, keywords, modseq, size, internal_date, zone, save_date, thread)
+		SELECT id, 1 + i, (1 << 40) + 10 * i - k, iif(i % 3, 1, 3), '', i, 2000 + i * 7919 % 50000,
+			unixepoch(`+generatedUntil+`) - (?1 - i) * 157680000 / ?1 - k, 0, 0, CAST(format('%d%015d', k, i) AS BLOB)
+		FROM (SELECT id, row_number() OVER () - 1 AS k FROM mailbox WHERE name = 'INBOX') CROSS JOIN n`, count/10)
+	f.Exec(`UPDATE mailbox SET (messages, size) = (SELECT count(*), sum(size) FROM mailbox_message WHERE mailbox_id = id)
+		WHERE name = 'INBOX'`)
+}
+
+// plainTables has the rows and columns of the views that the questions read. Its indexes follow.
+var plainTables = []struct{ name, columns, where string }{
+	{"account", "address, quota_bytes", "true"},
+	{"mailbox", "id, account, name, special_use, messages, bytes, shared", "true"},
+	{"message", "account, mailbox_id, uid, id, received, subject, from_name, from_address, size, answered", "true"},
+	{"recipient", "mailbox_id, id, received, kind, name, address", "kind = 'from'"},
+	{"header", "mailbox_id, uid, name", "received > '2026-10-31'"},
+}
+
+const plainIndexes = `CREATE UNIQUE INDEX a ON mailbox (id); CREATE UNIQUE INDEX b ON message (mailbox_id, uid);
+	CREATE INDEX c ON message (mailbox_id, received); CREATE INDEX d ON message (from_address);
+	CREATE INDEX e ON recipient (mailbox_id, received); CREATE INDEX f ON header (mailbox_id, uid);`
+
+// copier is a sink that inserts its rows into a table.
+type copier struct {
+	to     *sqlite.Conn
+	insert string
+}
+
+func (copier) Columns([]sql.SQLColumn) error { return nil }
+
+func (c copier) Row(row []sql.SQLValue) error {
+	return sqlitex.Execute(c.to, c.insert, &sqlitex.ExecOptions{Args: row})
+}
+
+// besidePlain returns two functions that answer a query on the same generated mail: by the views,
+// and by ordinary tables.
+func besidePlain(t testing.TB, count int) (views, plain func(query string) string) {
+	f := storagetest.NewFixture(t, withoutTimeLimit)
+	generateMail(f, count)
+	s, err := f.OpenSQL(t.Context(), sql.SQLUser{Operator: true}, sql.MailDatabase, "")
+	f.Must(err)
+	t.Cleanup(s.Close)
+	run := func(query string, sink sql.SQLSink) {
+		_, _, err := s.Run(t.Context(), sql.SQLStatement{SQL: query}, sink)
+		f.Must(err)
+	}
+	c, err := sqlite.OpenConn(filepath.Join(t.TempDir(), "plain.db"), sqlite.OpenReadWrite, sqlite.OpenCreate)
+	f.Must(err)
+	t.Cleanup(func() { c.Close() })
+	commit := sqlitex.Save(c)
+	for _, table := range plainTables {
+		f.Must(sqlitex.ExecuteTransient(c, "CREATE TABLE "+table.name+" ("+table.columns+")", nil))
+		insert := "INSERT INTO " + table.name + " VALUES (?" + strings.Repeat(", ?", strings.Count(table.columns, ",")) + ")"
+		run("SELECT "+table.columns+" FROM "+table.name+" WHERE "+table.where, copier{c, insert})
+	}
+	err = sqlitex.ExecuteScript(c, plainIndexes, nil)
+	commit(&err)
+	f.Must(err)
+	views = func(query string) string {
+		var rows sql.SQLRows
+		run(query, &rows)
+		return storagetest.Lines(rows.Data)
+	}
+	plain = func(query string) string {
+		var rows [][]sql.SQLValue
+		f.Must(sqlitex.Execute(c, query, &sqlitex.ExecOptions{ResultFunc: func(st *sqlite.Stmt) error {
+			rows = append(rows, rowOf(st))
+			return nil
+		}}))
+		return storagetest.Lines(rows)
+	}
+	return views, plain
+}
+
+func withoutTimeLimit(c *storage.Config) { c.SQL.ReadTime = time.Hour }
+
+func rowOf(st *sqlite.Stmt) []sql.SQLValue {
+	row := make([]sql.SQLValue, st.ColumnCount())
+	for i := range row {
+		if st.ColumnType(i) == sqlite.TypeFloat {
+			row[i] = st.ColumnFloat(i)
+		} else if !st.ColumnIsNull(i) {
+			row[i] = st.ColumnText(i)
+		}
+	}
+	return row
+}
+
+// questions returns the manual's examples, and the built-in queries that ask the same, by name.
+func questions(t testing.TB) [][2]string {
+	all := [][2]string{
+		{"senders", "SELECT from_address, count(*) FROM message GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10"},
+		{"volume", "SELECT strftime('%Y-%m', received), count(*) FROM message GROUP BY 1"},
+		{"space", "SELECT account, sum(size) FROM message GROUP BY 1"},
+	}
+	for _, name := range []string{"writers", "months", "quota", "unanswered"} {
+		q, err := sql.FindMailQuery(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		query, _ := q.With(nil) // the defaults are valid
+		all = append(all, [2]string{name, strings.ReplaceAll(query, "'now'", generatedUntil)})
+	}
+	return all
+}
+
+func TestQuestionsAgreeWithPlainTables(t *testing.T) {
+	views, plain := besidePlain(t, 2000)
+	for _, q := range questions(t) {
+		if got, want := views(q[1]), plain(q[1]); got != want || want == "" {
+			t.Errorf("%s:\n%s\nwant\n%s", q[0], got, want)
+		}
+	}
+}
+
+// BenchmarkQuestions compares the views with plain tables on a million messages, or a twentieth
+// with -short. It takes processor time, which other programs disturb less than the clock's.
+func BenchmarkQuestions(b *testing.B) {
+	count := 1_000_000
+	if testing.Short() {
+		count /= 20
+	}
+	views, plain := besidePlain(b, count)
+	for _, q := range questions(b) {
+		b.Run(q[0], func(b *testing.B) {
+			var spent [2]time.Duration
+			for b.Loop() {
+				for i, answer := range []func(string) string{views, plain} {
+					before := processorTime()
+					answer(q[1])
+					spent[i] += processorTime() - before
+				}
+			}
+			b.ReportMetric(spent[0].Seconds()*1000/float64(b.N), "views-ms")
+			b.ReportMetric(spent[1].Seconds()*1000/float64(b.N), "plain-ms")
+			b.ReportMetric(spent[0].Seconds()/spent[1].Seconds(), "ratio")
+		})
+	}
+}
+
+func processorTime() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // these arguments cannot fail
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}
