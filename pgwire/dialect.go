@@ -24,7 +24,7 @@ func (n *session) exact() bool { return n.executor.declared == pgsql.PostgreSQL 
 func (n *session) adoptDialect(ctx context.Context) error {
 	// Unlike reading the schema, this needs no quorum in a linearizable session.
 	_, err := n.sql.Describe(ctx, "SELECT 1 FROM "+dialect.View)
-	if n.database == storage.MailDatabase || err != nil {
+	if err != nil {
 		return nil
 	}
 	if _, err := n.in(ctx).Schema(); err != nil {
@@ -32,6 +32,9 @@ func (n *session) adoptDialect(ctx context.Context) error {
 	}
 	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.exact() {
 		return err
+	}
+	if n.database == storage.MailDatabase {
+		return n.adoptSettings()
 	}
 	if err := n.provideNotifications(ctx); err != nil { // reading must work without a quorum
 		n.log.Debug("cannot create the table of notifications", "error", err)

@@ -206,7 +206,7 @@ func (n *session) exchange(channel auth.Channel) error {
 // sqlUser returns the session's user as storage expects it.
 func (n *session) sqlUser() storage.SQLUser {
 	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted,
-		Untranslated: true, Mail: n.readsMail}
+		Untranslated: true, Mail: n.readsMail, MailDialect: n.settings[mailview.DialectSetting]}
 }
 
 // open opens the database.

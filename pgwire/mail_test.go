@@ -34,6 +34,32 @@ func withMail(t *testing.T, dialect string) (f *fixture, ann, bob *pgx.Conn) {
 	return f, ann, bob
 }
 
+func TestMailInPostgreSQL(t *testing.T) {
+	t.Parallel()
+	f, _, _ := withMail(t, "sqlite")
+	ann := must(f.connect("ann", "mail", "options=-cmail.dialect=postgresql"))
+	defer ann.Close(t.Context())
+	expectValues(t, ann, [][2]string{
+		{"SELECT count(*) FROM message WHERE subject ILIKE 'FOR %' AND received > now() - interval '1 day'", "2"},
+		{"SELECT count(*) FROM message WHERE subject LIKE 'FOR %'", "0"},
+		{"SELECT pg_typeof(date_trunc('month', received)) FROM message LIMIT 1", "timestamp with time zone"},
+		{"SELECT count(*) FROM search('parcel') JOIN public.message USING (uid) JOIN mail.body USING (uid)", "2"},
+		{"SELECT count(*) FROM message WHERE lower(message.from_address) = 'cy@far.test' AND NOT seen", "1"},
+		{"WITH message AS (SELECT 1) SELECT count(*) FROM message", "1"},
+		{"SELECT count(*) FROM information_schema.columns WHERE table_name = 'message' AND column_name = 'seen'", "1"},
+		{"SELECT * FROM missing", "42P01"},
+	})
+	for _, view := range storage.MailViews() {
+		f.must(ann.Exec(t.Context(), "SELECT * FROM "+view.Name))
+	}
+	for _, sql := range []string{"DELETE FROM message", "DROP VIEW thread", "CREATE TABLE t (n int)",
+		"CREATE TEMP TABLE t (n int)", "NOTIFY others"} {
+		if _, err := ann.Exec(t.Context(), sql); err == nil {
+			t.Errorf("%s succeeds", sql)
+		}
+	}
+}
+
 func TestJoinMail(t *testing.T) {
 	t.Parallel()
 	const join = "SELECT email FROM customer JOIN mail.message ON message.from_address = email"

@@ -23,6 +23,7 @@ import (
 // sqlOptions holds the flags of 'trivet sql'.
 type sqlOptions struct {
 	database     string
+	dialect      string // of the database mail
 	commands     []string
 	query        string   // one of storage.MailQueries, or "list"
 	set          []string // PARAMETER=VALUE pairs for the query
@@ -41,6 +42,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.StringVarP(&o.database, "database", "d", "",
 		"database; may be omitted if there is only one")
+	flags.StringVar(&o.dialect, "dialect", "", "with -d mail: postgresql or sqlite")
 	flags.StringArrayVarP(&o.commands, "command", "c", nil,
 		"statements to run, instead of reading standard input; may be repeated")
 	flags.StringVar(&o.query, "query", "", "built-in query on mail; list: show them all")
@@ -68,6 +70,8 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		switch {
 		case o.connect != "" && o.user == "":
 			return cli.UsageOf(cmd, errors.New("--connect needs --user"))
+		case o.dialect != "" && (o.database != storage.MailDatabase || o.query != ""):
+			return cli.UsageOf(cmd, errors.New("--dialect needs -d mail, and cannot be combined with --query"))
 		case o.csv && (c.JSON || o.table), c.JSON && o.table:
 			return cli.UsageOf(cmd, errors.New("give one of --csv, --json and --table"))
 		case o.query != "" && len(o.commands) > 0, o.query == "" && len(o.set) > 0:
@@ -180,6 +184,7 @@ func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTar
 		Database:     o.database,
 		Dir:          c.Dir,
 		Mail:         true,
+		MailDialect:  o.dialect,
 		Connect:      o.connect,
 		User:         o.user,
 		Password:     password,

@@ -304,13 +304,14 @@ func (s *sqlShell) connect(ctx context.Context, name string) error {
 }
 
 // askMail runs a built-in mail query, on a temporary connection if the session uses another
-// database.
+// database or dialect.
 func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error {
-	if s.o.database == storage.MailDatabase || name == listQueries {
+	if s.o.database == storage.MailDatabase && s.o.dialect == "" || name == listQueries {
 		return s.named(ctx, name, set)
 	}
 	mail := *s
 	mail.o.database = storage.MailDatabase
+	mail.o.dialect = ""
 	var err error
 	if mail.conn, err = sqlTarget(s.cli, mail.o, s.password).Open(ctx); err != nil {
 		return err

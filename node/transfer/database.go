@@ -55,7 +55,8 @@ type SQLTarget struct {
 	User, Password string
 	Insecure       bool // do not verify the server's certificate
 	Linearizable   bool
-	Mail           bool // statements may read mail.message and the other views
+	Mail           bool   // statements may read mail.message and the other views
+	MailDialect    string // of the database mail; empty: as in an auto database
 	Notices        io.Writer
 }
 
@@ -81,6 +82,9 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	config.RuntimeParams = map[string]string{"application_name": "trivet sql"}
 	if !t.Mail {
 		config.RuntimeParams[mailview.Setting] = "off"
+	}
+	if t.MailDialect != "" {
+		config.RuntimeParams[mailview.DialectSetting] = t.MailDialect
 	}
 	if t.Linearizable {
 		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)

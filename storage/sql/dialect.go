@@ -87,8 +87,11 @@ func (s *Store) SetSQLTranslator(t Translator) { s.translator = t }
 func translated(
 	ctx context.Context, s *Store, session SQLSession, user SQLUser, name string,
 ) (SQLSession, error) {
-	if s.translator == nil || user.Untranslated || name == MailDatabase {
+	if s.translator == nil || user.Untranslated {
 		return session, nil
+	}
+	if name == MailDatabase {
+		return s.translatedViews(ctx, session, user)
 	}
 	found, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
 	if err == nil {

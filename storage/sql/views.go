@@ -241,7 +241,10 @@ func shown(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
-	return t.UTC().Format(viewTime)
+	// Package time formats this layout several times as fast as viewTime.
+	text := t.UTC().AppendFormat(make([]byte, 0, 32), time.RFC3339)
+	text[len(text)-len("T15:04:05Z")] = ' '
+	return string(text[:len(text)-1])
 }
 
 func shownMillis(ms int64) any {
@@ -354,6 +357,10 @@ func (s viewSession) Close() {
 func (s *Store) openViews(
 	ctx context.Context, user SQLUser, before func(context.Context) error,
 ) (SQLSession, error) {
+	definitions, err := viewDefinitions(user.MailDialect)
+	if err != nil {
+		return nil, err
+	}
 	v := newViewer(s, user)
 	if !user.Operator {
 		if err := v.look(ctx); err != nil {
@@ -364,7 +371,7 @@ func (s *Store) openViews(
 	for _, t := range append(viewsOfMail(), &viewHelp) {
 		tables = append(tables, t.table(v))
 	}
-	views := s.executor.Views(tables, mailViewStatements)
+	views := s.executor.Views(tables, definitions)
 	session := views.NewSession(v.access(user))
 	session.Before, session.Viewer = before, user.viewer()
 	return viewSession{session, views, v}, nil

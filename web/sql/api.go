@@ -19,8 +19,9 @@ import (
 // request is the body of POST /api/v1/sql.
 type request struct {
 	Database    string              `json:"database"`
-	SQL         string              `json:"sql"`  // one statement
-	Args        json.RawMessage     `json:"args"` // parameters of SQL: an array, or an object keyed by name
+	Dialect     string              `json:"dialect"` // of the database mail
+	SQL         string              `json:"sql"`     // one statement
+	Args        json.RawMessage     `json:"args"`    // parameters of SQL: an array, or an object keyed by name
 	Statements  []statement         `json:"statements"`
 	Consistency storage.Consistency `json:"consistency"`
 	Transaction bool                `json:"transaction"` // all statements or none
@@ -60,6 +61,10 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 			return err
 		}
 	}
+	if in.Dialect != "" && in.Database != storage.MailDatabase {
+		return &storage.SQLError{State: "22023", Message: "only the database mail has a choice of dialect", Hint: `leave out "dialect"`}
+	}
+	user.MailDialect = in.Dialect
 	session, err := s.open(r, user, in.Database, in.Consistency)
 	if err != nil {
 		return err

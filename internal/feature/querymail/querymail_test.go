@@ -11,6 +11,7 @@ import (
 
 	"trivet/internal/mail/inbound"
 	"trivet/internal/mail/submit"
+	"trivet/pgwire"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 	"trivet/web/sql"
@@ -110,6 +111,18 @@ func TestMailedOnce(t *testing.T) {
 	if f.Sound(); f.Count("SELECT count(*) FROM query_schedule") != 0 || f.notices != nil {
 		t.Errorf("the schedule outlives its query, or has notices %q", f.notices)
 	}
+}
+
+func TestQueryOnMailKeepsItsDialect(t *testing.T) {
+	f := newFixture(t)
+	f.SetSQLTranslator(pgwire.New(pgwire.Config{Databases: f.Store}).Translate)
+	query := storage.TeamQuery{Account: f.schedule.Account}
+	query.Name, query.View = "Stock", "_dialect=postgresql"
+	query.SQL = "SELECT date_trunc('day', created) FROM account WHERE address ILIKE 'ANN@%'"
+	f.Must(f.SaveTeamQuery(t.Context(), "mail", query))
+	f.schedule.Database = "mail"
+	f.Must(f.service.Set(t.Context(), f.schedule, "", false))
+	f.later(1, 2)
 }
 
 func TestTableAndFile(t *testing.T) {

@@ -6,12 +6,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 	"strings"
 	"time"
 
 	"trivet/internal/feature/querymail/state"
 	"trivet/internal/mail/submit"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 )
 
@@ -118,8 +120,9 @@ func (s *Service) result(ctx context.Context, in state.Schedule, query storage.T
 	case query.SQL == "" || in.Database == "":
 		return nil, invalid("%s has no saved query %.100q in %.63q; save it first", owner.Address, in.Name, in.Database)
 	}
-	session, err := s.Store.OpenSQL(ctx, storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true},
-		in.Database, storage.ConsistencyLinearizable)
+	view, _ := url.ParseQuery(query.View) // the console has encoded it
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true, MailDialect: view.Get(mailview.DialectKey)}
+	session, err := s.Store.OpenSQL(ctx, user, in.Database, storage.ConsistencyLinearizable)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,12 @@ const Schema = "mail"
 // Older releases refuse unknown names that begin with trivet.
 const Setting = "mail.views"
 
+// DialectSetting is the startup parameter that chooses the dialect of the database mail.
+const DialectSetting = "mail.dialect"
+
+// DialectKey names that dialect in the console's URLs and in saved queries.
+const DialectKey = "_dialect"
+
 // Viewer identifies who has sent a statement.
 type Viewer struct {
 	Account  int64 `cbor:"1,keyasint,omitempty"`
