@@ -2,8 +2,10 @@ package node
 
 import (
 	"net/http"
+	"net/netip"
 
 	"trivet/internal/feature"
+	"trivet/node/config"
 	"trivet/node/transfer"
 	"trivet/raft"
 	"trivet/storage"
@@ -37,7 +39,17 @@ func (n *Node) mountConsole() error {
 	}
 	n.sqlAPI.ExportBy(console)
 	console.RestoreBy(n.backups.Console())
+	console.ConnectBy(n.sqlAddress)
 	return nil
+}
+
+// sqlAddress returns the name and port that SQL clients connect to. The port is 0 if there is no listener.
+func (n *Node) sqlAddress() (host string, port int) {
+	if l := n.Listening()[config.ListenSQL]; l != nil {
+		address, _ := netip.ParseAddrPort(l.Addr().String()) // it listens on TCP
+		port = int(address.Port())
+	}
+	return n.PublicName(), port
 }
 
 // freshness reports how up to date this node's copy of the state is.

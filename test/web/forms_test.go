@@ -64,7 +64,7 @@ func TestBrowserTableByForm(t *testing.T) {
 		chromedp.SetValue("[name=name0]", "title"), chromedp.Click("main .primary"))
 	b.Do("insert", chromedp.WaitVisible("sql-editor.live"),
 		chromedp.SendKeys(`[name="value.title"]`, "Frist\r"),
-		chromedp.Click(`.cell[value="0-1"]`), chromedp.WaitVisible(".editor"))
+		chromedp.Click(`.cell[value="id=1/title"]`), chromedp.WaitVisible(".editor"))
 	b.Key("First\r")
 	b.Until(`document.activeElement.matches(".cell") &&
 		document.activeElement.textContent === "First"`)

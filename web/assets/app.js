@@ -203,6 +203,9 @@ export async function visit(url, { form, body, bar, keep = false, replace = !!bo
   }
 }
 
+/** cancel abandons the visit that is under way. */
+export const cancel = () => asking?.abort();
+
 addEventListener("click", (e) => {
   for (const open of document.querySelectorAll("details.menu[open]")) if (!open.contains(e.target)) open.open = false;
   const a = e.target.closest?.("[data-live] a[href]");

@@ -89,6 +89,8 @@ addEventListener("fetch", (e) => {
   const { request } = e, url = new URL(request.url);
   if (request.method !== "GET" || url.origin !== origin) return;
   if (isDownload(url.pathname) || isLogin(url.pathname)) return;
+  // Cancelling a query must reach the server, and a worker's fetch would not be aborted.
+  if (url.pathname.startsWith("/sql/") && request.mode !== "navigate") return;
   if (url.pathname.startsWith("/assets/")) {
     e.respondWith(cached(url.pathname).catch(() => {}).then((copy) => copy ?? fetch(request)));
   } else if (request.mode === "navigate" || request.headers.get("Accept") === "text/html") {

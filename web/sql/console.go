@@ -60,6 +60,7 @@ type Console struct {
 	page     *template.Template
 	designer *template.Template
 	queries  map[string][]NamedQuery
+	address  func() (host string, port int) // see ConnectBy
 
 	files     Files
 	transfer  *template.Template
@@ -82,7 +83,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	}
 	c.list = shell.LazyPage(templates, "templates/databases.html")
 	c.page = shell.LazyPage(templates, "templates/console.html", "templates/result.html",
-		"templates/chart.html", "templates/schema.html", "templates/edit.html")
+		"templates/chart.html", "templates/schema.html", "templates/edit.html", "templates/preview.html")
 	c.transfer = shell.LazyPage(templates, "templates/files.html")
 	c.designer = shell.LazyPage(templates, "templates/table.html")
 	user := web.Access{Role: web.User}
@@ -91,6 +92,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	shell.Mount("GET /sql/{database}", user, c.show)
 	shell.Mount("POST /sql/{database}", user, c.write)
 	shell.Mount("GET /sql/{database}/cell", user, c.cell)
+	shell.Mount("GET /sql/{database}/names", user, c.showNames)
 	shell.Mount("POST /sql/{database}/saved", user, c.save)
 	shell.Mount("GET /sql/{database}/dashboard", user, c.dashboard)
 	shell.Mount("POST /sql/{database}/row", user, c.editRow)
@@ -153,5 +155,9 @@ func privilegeOf(d storage.Database, a storage.Account) string {
 
 // open opens an SQL session for the visitor.
 func (c *Console) open(ctx context.Context, v *web.Visit, database string, consistency storage.Consistency) (storage.SQLSession, error) {
-	return c.store.OpenSQL(ctx, storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}, database, consistency)
+	return c.store.OpenSQL(ctx, sqlUser(v, ""), database, consistency)
+}
+
+func sqlUser(v *web.Visit, mailDialect string) storage.SQLUser {
+	return storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true, MailDialect: mailDialect}
 }

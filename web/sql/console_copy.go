@@ -1,56 +1,57 @@
 package sql
 
 import (
-	"slices"
-	"strings"
+	"context"
+
+	"trivet/storage"
 )
 
-const (
-	keyCopy     = "_copy"  // a cell of the row being duplicated, like keyEdit
-	shownPrefix = "shown." // prefix of the form fields with the values that a duplicate began with
-)
-
-// rowCopy is the form for the duplicate of a row. Fields that stay as shown are copied by the
+// rowForm is the form for a new row. In a duplicate, fields that stay as shown are copied by the
 // database, which keeps NULLs, empty texts and BLOBs exact.
-type rowCopy struct {
-	Match  string
-	Fields []copiedField
+type rowForm struct {
+	Inputs       []input
+	Place, Match string // of the original, in a duplicate
+	Problem      string
 }
 
-type copiedField struct {
-	column
-	Value, Hint string
-	Fresh       bool // the field is a key that is not copied
-}
-
-// Lines reports whether the value has several lines.
-func (f copiedField) Lines() bool { return strings.ContainsAny(f.Value, "\r\n") }
-
-// offerCopy opens the form that duplicates the row of a cell.
-func (g *grid) offerCopy(place string) {
-	r := slices.IndexFunc(g.Rows, func(row []cell) bool {
-		return slices.ContainsFunc(row, func(c cell) bool { return c.Place == place })
-	})
-	if place == "" || r < 0 {
-		return
+// newRowForm returns an empty form for a table.
+func (a *execution) newRowForm(ctx context.Context, t *table) *rowForm {
+	f := &rowForm{}
+	for _, c := range t.Columns {
+		if !c.Generated {
+			in := a.input(ctx, valuePrefix+c.Name, c, nil)
+			in.Hint = c.Default
+			in.Required = c.NotNull && c.Default == "" && c.Key == 0
+			f.Inputs = append(f.Inputs, in)
+		}
 	}
-	g.Copy = &rowCopy{Match: g.match(g.values[r], nil).Encode()}
-	for i, value := range g.values[r] {
+	return f
+}
+
+// duplicateForm returns the form that is filled with a row.
+func (a *execution) duplicateForm(ctx context.Context, g *grid, row []storage.SQLValue, place string) *rowForm {
+	f := &rowForm{Place: place, Match: g.match(row, nil).Encode()}
+	for i, value := range row {
 		c := g.Source.column(g.Columns[i].Name)
 		if c == nil || c.Generated {
 			continue
 		}
-		f := copiedField{column: *c}
+		automatic := c == g.Source.key() && (c.Default != "" || numericType.MatchString(c.Type))
+		hint := ""
 		switch {
-		case c == g.Source.key() && (c.Default != "" || numericType.MatchString(c.Type)):
-			f.Fresh, f.Hint = true, c.Default
+		case automatic:
+			value, hint = nil, c.Default
 		case value == nil:
-			f.Hint = nullValue
-		case editable(value):
-			f.Value = strings.TrimPrefix(pick(value), textPrefix)
-		default:
-			f.Hint = g.Rows[r][i].Text
+			hint = nullValue
+		case !editable(value):
+			value, hint = nil, cellOf(value).Text
 		}
-		g.Copy.Fields = append(g.Copy.Fields, f)
+		in := a.input(ctx, valuePrefix+c.Name, *c, value)
+		in.Hint = hint
+		if !automatic {
+			in.Shown = new(in.Value)
+		}
+		f.Inputs = append(f.Inputs, in)
 	}
+	return f
 }

@@ -2,23 +2,23 @@ package sql
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/base64"
 	"fmt"
-	"math"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 
-	"trivet/pgsql/syntax"
 	"trivet/storage"
-	"trivet/web"
 )
 
+// A cell is named by its place, ROW/COLUMN. ROW is the primary key, encoded as a URL's query, or
+// else the digest of the row. So a click finds the row that was shown, wherever it is by now.
 const (
-	keyEdit     = "_edit"  // the cell being edited, as ROW-COLUMN on the page
+	keyEdit     = "_edit"  // the place that is being edited
+	keyCopy     = "_copy"  // a place in the row that is being duplicated
 	valuePrefix = "value." // prefix of a new row's form fields
 )
 
@@ -26,15 +26,33 @@ var (
 	plainSelect = regexp.MustCompile(
 		`(?is)^\s*SELECT\s+\*\s+FROM\s+(\w+|"[^"]+")(\s+(WHERE|ORDER|LIMIT)\s.*)?$`)
 	compound    = regexp.MustCompile(`(?i)\b(UNION|GROUP)\b`)
-	numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b`)
+	numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b[^\[]*$`)
 )
+
+// editing says which form of the grid is open.
+type editing struct {
+	place    string
+	inserts  bool       // the form is for a new row, which duplicates that of place, if there is one
+	draft    url.Values // what a refused form had
+	conflict bool       // it was refused because the row had changed
+}
+
+func parseEditing(form url.Values) editing {
+	if form.Has(keyCopy) {
+		return editing{place: form.Get(keyCopy), inserts: true}
+	}
+	return editing{place: form.Get(keyEdit)}
+}
 
 // editor is the form in a cell.
 type editor struct {
-	Column, Value string
-	Lines         bool // the value has several lines
+	Action, Table string
+	Input         input
 	Nullable      bool
 	Match         string // the row's key and the value that was shown, encoded as a URL's query
+	Seen          string // the digest of the row, which a deletion checks
+	Problem       string
+	Conflict      bool // the cell's present value is shown too
 }
 
 // source returns the table whose rows the statement selects unchanged, or nil.
@@ -49,28 +67,117 @@ func (a *execution) source() *table {
 	return nil
 }
 
-// offerEditing marks the cells that can be edited in write mode, and opens one of them.
-func (a *execution) offerEditing(g *grid, open string) {
-	if g.Source = a.source(); g.Source == nil || !a.Write {
-		return
+// includeOpenRow adds the row that is being edited to a page from which others' changes have moved it.
+func (a *execution) includeOpenRow(ctx context.Context, rows *pageSink, place string) error {
+	source := a.source()
+	if place == "" || source == nil {
+		return nil
 	}
+	name, _, _ := strings.Cut(place, "/")
+	values := parameters{}
+	where, err := source.where(name, values)
+	isOpen := func(row []storage.SQLValue) bool { return source.rowName(rows.columns, row) == name }
+	if err != nil || slices.ContainsFunc(rows.rows, isOpen) {
+		return nil // a row without a key can only be found on the page
+	}
+	rows.limit++
+	st := storage.SQLStatement{SQL: "SELECT * FROM " + quoteName(source.Name) + where + " LIMIT 1", Named: values}
+	_, _, err = a.session.Run(ctx, st, rows)
+	return err
+}
+
+// rowName returns the first part of the places in a row.
+func (t *table) rowName(columns []storage.SQLColumn, row []storage.SQLValue) string {
+	key := url.Values{}
+	for i, value := range row {
+		switch c := t.column(columns[i].Name); {
+		case c == nil, c.Key == 0:
+		case value == nil, !editable(value):
+			return digest(row...)
+		default:
+			key.Set(c.Name, pick(value))
+		}
+	}
+	if len(key) == 0 {
+		return digest(row...)
+	}
+	return key.Encode()
+}
+
+// digest returns a short hash of values.
+func digest(values ...storage.SQLValue) string {
+	hash := sha256.New()
+	for _, v := range values {
+		data, isBlob := v.([]byte)
+		if !isBlob {
+			data = []byte(pick(v))
+		}
+		fmt.Fprintln(hash, isBlob, len(data))
+		hash.Write(data)
+	}
+	return base64.RawURLEncoding.EncodeToString(hash.Sum(nil)[:12])
+}
+
+// offerEditing adds the forms that change rows in write mode. It reports whether the place that was
+// asked for, if any, still exists.
+func (a *execution) offerEditing(ctx context.Context, p *page) (found bool) {
+	g, open := p.Grid, p.editing
+	g.Source = a.source()
+	if g.Source == nil || !a.Write {
+		return true
+	}
+	r, i := g.namePlaces(open.place)
+	if r >= 0 && open.inserts {
+		g.NewRow = a.duplicateForm(ctx, g, g.values[r], open.place)
+	} else {
+		g.NewRow = a.newRowForm(ctx, g.Source)
+	}
+	switch {
+	case open.inserts:
+		g.NewRow.Problem, p.Refusal = p.Refusal, ""
+		for n := range g.NewRow.Inputs {
+			g.NewRow.Inputs[n].resume(open.draft)
+		}
+	case r >= 0:
+		e := a.editor(ctx, g, g.values[r], i, open)
+		e.Problem, p.Refusal = p.Refusal, ""
+		g.Rows[r][i].Editor = e
+	}
+	return r >= 0 || open.place == ""
+}
+
+// namePlaces names the cells that can be edited. It returns the position of a place, or a negative row.
+func (g *grid) namePlaces(place string) (atRow, atColumn int) {
+	atRow = -1
 	for r, row := range g.values {
+		name := g.Source.rowName(g.columns, row)
 		for i, value := range row {
-			c := g.Source.column(g.Columns[i].Name)
+			c := g.Source.column(g.columns[i].Name)
 			if c == nil || c.Generated || !editable(value) {
 				continue
 			}
-			at := &g.Rows[r][i]
-			if at.Place = fmt.Sprintf("%d-%d", r, i); at.Place == open {
-				text := strings.TrimPrefix(pick(value), textPrefix)
-				if value == nil {
-					text = ""
-				}
-				at.Editor = &editor{Column: c.Name, Value: text, Nullable: !c.NotNull && c.Key == 0,
-					Lines: strings.ContainsAny(text, "\r\n"), Match: g.match(row, c).Encode()}
+			g.Rows[r][i].Place = name + "/" + url.QueryEscape(c.Name)
+			if g.Rows[r][i].Place == place {
+				atRow, atColumn = r, i
 			}
 		}
 	}
+	return atRow, atColumn
+}
+
+// editor returns the form for column i of a row.
+func (a *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue, i int, open editing) *editor {
+	c := g.Source.column(g.Columns[i].Name)
+	in := a.input(ctx, "value", *c, row[i])
+	in.Focus = open.place
+	if row[i] != nil {
+		in.Shown = new(in.Value)
+	}
+	if open.draft.Get("do") != "delete" {
+		in.resume(open.draft)
+	}
+	return &editor{Action: a.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
+		Match: g.match(row, c).Encode(), Seen: digest(row...), Conflict: open.conflict}
 }
 
 // editable reports whether a value survives a round trip through a form.
@@ -95,139 +202,4 @@ func (g *grid) match(row []storage.SQLValue, edited *column) url.Values {
 		return key
 	}
 	return all
-}
-
-// editRow inserts, updates or deletes one row, and redirects to the query in its URL.
-func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
-	defer cancel()
-	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	if a.schema, err = readSchema(ctx, a.session); err != nil {
-		return consoleError(err)
-	}
-	t := a.schema.named(r.PostFormValue("table"))
-	change := rowChange{table: t, form: r.PostForm, values: map[string]storage.SQLValue{}}
-	st, err := change.statement()
-	if err == nil {
-		err = changeOneRow(ctx, a.session, st)
-	}
-	if err == nil {
-		http.Redirect(w, r, a.url(), http.StatusSeeOther)
-	}
-	return consoleProblem(err)
-}
-
-// changeOneRow commits only if exactly one row changed.
-func changeOneRow(ctx context.Context, session storage.SQLSession, st storage.SQLStatement) error {
-	if err := each(ctx, session, "BEGIN", ignore); err != nil {
-		return err
-	}
-	switch out, _, err := session.Run(ctx, st, rowFunc(ignore)); {
-	case err != nil:
-		return err
-	case out.Changed == 0:
-		return errStale
-	case out.Changed > 1:
-		return web.Refusal(storage.KindInvalid, "sql.edit-ambiguous")
-	}
-	return each(ctx, session, "COMMIT", ignore)
-}
-
-var errStale = web.Refusal(storage.KindExists, "sql.edit-stale")
-
-// rowChange turns a form into a statement. Names come from the schema, and values are bound.
-type rowChange struct {
-	table  *table
-	form   url.Values
-	values map[string]storage.SQLValue
-	err    error
-}
-
-func (c *rowChange) statement() (storage.SQLStatement, error) {
-	st := storage.SQLStatement{Named: c.values}
-	if c.table == nil {
-		return st, errStale
-	}
-	name := syntax.QuoteName(c.table.Name)
-	switch do := c.form.Get("do"); do {
-	case "insert":
-		st.SQL = "INSERT INTO " + name + c.newRow()
-	case "delete":
-		st.SQL = "DELETE FROM " + name + c.where()
-	default:
-		target, value := c.column(c.form.Get("column")), "NULL"
-		if do != "null" {
-			value = c.typed(target, c.form.Get("value"))
-		}
-		st.SQL = "UPDATE " + name + " SET " + syntax.QuoteName(target.Name) + " = " + value + c.where()
-	}
-	return st, c.err
-}
-
-func (c *rowChange) column(name string) column {
-	if found := c.table.column(name); found != nil {
-		return *found
-	}
-	c.err = errStale
-	return column{}
-}
-
-// bind adds value as a parameter and returns its placeholder.
-func (c *rowChange) bind(value storage.SQLValue) string {
-	name := "v" + strconv.Itoa(len(c.values))
-	c.values[name] = value
-	return ":" + name
-}
-
-// typed binds the text entered for a column, whose affinity converts it.
-func (c *rowChange) typed(target column, text string) string {
-	text = strings.ReplaceAll(text, "\r\n", "\n") // browsers send CRLF
-	if target.Type == "" || strings.EqualFold(target.Type, "ANY") {
-		return c.bind(argumentOf(text))
-	}
-	if numericType.MatchString(target.Type) {
-		n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
-		if err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-			c.err = web.Refusal(storage.KindInvalid, "sql.edit-number", target.Name)
-		}
-	}
-	return c.bind(text)
-}
-
-// newRow returns the column list and values of an INSERT. Empty fields get their defaults. In a
-// duplicate, unchanged fields get the original's values.
-func (c *rowChange) newRow() string {
-	var names, values []string
-	for _, target := range c.table.Columns {
-		name, text := syntax.QuoteName(target.Name), c.form.Get(valuePrefix+target.Name)
-		if slices.Contains(c.form[shownPrefix+target.Name], text) {
-			names, values = append(names, name), append(values, name)
-		} else if text != "" {
-			names, values = append(names, name), append(values, c.typed(target, text))
-		}
-	}
-	if names == nil {
-		return " DEFAULT VALUES"
-	}
-	columns, row := " ("+strings.Join(names, ", ")+")", strings.Join(values, ", ")
-	if c.form.Has("match") {
-		return columns + " SELECT " + row + " FROM " + syntax.QuoteName(c.table.Name) + c.where()
-	}
-	return columns + " VALUES (" + row + ")"
-}
-
-func (c *rowChange) where() string {
-	match, err := url.ParseQuery(c.form.Get("match"))
-	if err != nil || len(match) == 0 {
-		c.err = errStale
-	}
-	var all []string
-	for name := range match {
-		all = append(all, syntax.QuoteName(c.column(name).Name)+" IS NOT DISTINCT FROM "+c.bind(picked(match.Get(name))))
-	}
-	return " WHERE " + strings.Join(all, " AND ")
 }

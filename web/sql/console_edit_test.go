@@ -29,7 +29,7 @@ func TestEditCells(t *testing.T) {
 		return d.post("/sql/shop/row", status,
 			"table", "item", "match", match, "column", column, "value", value, "do", do)
 	}
-	name, price := ann.match("SELECT * FROM item", "2-2"), ann.match("select * from item", "2-3")
+	name, price := ann.match("SELECT * FROM item", "id=3/name"), ann.match("select * from item", "id=3/price")
 	edit(ann.as("bob"), http.StatusBadRequest, name, "name", "read only", "")
 	edit(ann.as("eve"), http.StatusNotFound, name, "name", "no grant", "")
 	ann.has(edit(ann, http.StatusBadRequest, name, "name", "thing 1", ""), "UNIQUE")
@@ -39,14 +39,14 @@ func TestEditCells(t *testing.T) {
 	edit(ann, http.StatusOK, price, "price", "", "null")
 	ann.has(ann.rows("SELECT quote(name), quote(price) FROM item WHERE id = 3"), "'007',NULL")
 	ann.has(edit(ann, http.StatusBadRequest, "maker=1", "", "", "delete"), "Several rows")
-	edit(ann, http.StatusOK, ann.match("SELECT * FROM item", "2-2"), "", "", "delete")
+	edit(ann, http.StatusOK, ann.match("SELECT * FROM item", "id=3/name"), "", "", "delete")
 	ann.has(ann.rows("SELECT count(*) FROM item"), "249")
 	for _, sql := range []string{
 		"SELECT id + 1 AS id, name FROM maker",
 		"SELECT * FROM maker WHERE 0 UNION SELECT id, name FROM item",
 		"SELECT * FROM maker, item",
 	} {
-		if ann.match(sql, "0-1") != "" {
+		if ann.match(sql, "id=1/name") != "" {
 			t.Errorf("%s can be edited", sql)
 		}
 	}

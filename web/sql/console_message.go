@@ -60,7 +60,8 @@ func (a *execution) runWithPlaces(ctx context.Context, limit int) (*pageSink, []
 	if isMail && min(mailbox, uid) < 0 {
 		sql := selectPlaces(a.one)
 		if about, err := a.session.Describe(ctx, sql); err == nil && len(about.Columns) == width+2 {
-			wider.one, mailbox, uid = sql, width, width+1
+			wider.one, wider.about = sql, about
+			mailbox, uid = width, width+1
 		}
 	}
 	sink, err := wider.run(ctx, limit)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -26,10 +27,18 @@ func (s *step) Kind() string {
 	return "other"
 }
 
+// plannedVerbs begin the statements that change rows and have a plan.
+var plannedVerbs = syntax.NewKeywords("INSERT REPLACE UPDATE DELETE")
+
+// explains reports whether the page shows the statement's plan, and does not run it.
+func (a *execution) explains() bool {
+	return a.View == "plan" && (a.selects() || plannedVerbs.Has(syntax.Verb(a.one)))
+}
+
 // plan returns SQLite's query plan for the statement.
 func (a *execution) plan(ctx context.Context) ([]*step, error) {
-	steps := map[int64]*step{0: {}}
-	st := a.statement(a.one, 0, 0)
+	steps := map[int64]*step{0: {Below: []*step{}}}
+	st := a.statement(0, 0)
 	st.SQL = "EXPLAIN QUERY PLAN " + st.SQL
 	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 		s := &step{Detail: text(row[3])}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -16,6 +18,7 @@ import (
 // options begin with an underscore.
 type query struct {
 	Database    string
+	Dialect     string // of the database mail: postgresql, or empty for SQLite's
 	SQL         string
 	Params      map[string]string // by their names
 	Sort        string            // a column; empty: the statement's order
@@ -34,32 +37,12 @@ type query struct {
 	Format      string // csv, spreadsheet, json, ndjson, md; empty: a page
 }
 
-// filter restricts a column to a value picked in a facet, or by a typed test: "> 10", "<= x", "!=
-// x", "= x", or a substring.
-type filter struct{ Column, Value string }
-
-// tests lists the operators that a test may begin with, longer ones first.
-var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
-
-// condition returns the test as SQL that uses parameter, and the value to bind.
-func (f filter) condition(parameter string, postgreSQL bool) (sql string, value storage.SQLValue) {
-	for _, operator := range tests {
-		if operand, is := strings.CutPrefix(f.Value, operator); is {
-			return syntax.QuoteName(f.Column) + " " + operator + " " + parameter, argumentOf(strings.TrimSpace(operand))
-		}
-	}
-	like := syntax.QuoteName(f.Column) + " LIKE "
-	if postgreSQL {
-		like = syntax.QuoteName(f.Column) + "::text ILIKE "
-	}
-	return like + parameter + ` ESCAPE '\'`, "%" + strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace(f.Value) + "%"
-}
-
 // URL keys that are not statement parameters.
 const (
 	keySQL, keySort, keyPage, keyFacet, keyIs, keyHas  = "sql", "_sort", "_page", "_facet", "_is.", "_has."
 	keyView, keyChart, keyX, keyY, keyMode, keyWrite   = "_view", "_chart", "_x", "_y", "_consistency", "_write"
 	keyFormat, keyRow, keyColumn, keyChanged, keyTable = "_format", "_row", "_column", "_changed", "_table"
+	keyDialect, keyDigest                              = mailview.DialectKey, "_digest"
 )
 
 // Encoding of facet values in a URL. An ambiguous text is prefixed with a quote.
@@ -98,6 +81,9 @@ func parseQuery(database string, form url.Values) query {
 		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != ""}
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
 		q.SQL = "SELECT * FROM " + quoteName(table)
+	}
+	if database == storage.MailDatabase && form.Get(keyDialect) == dialect.PostgreSQL {
+		q.Dialect = dialect.PostgreSQL
 	}
 	q.Sort, q.Down = strings.CutPrefix(form.Get(keySort), "-")
 	q.Page, _ = strconv.Atoi(form.Get(keyPage)) // an invalid number gives the first page
@@ -160,6 +146,7 @@ func (q query) form() url.Values {
 		}
 	}
 	set(keySQL, q.SQL, "")
+	set(keyDialect, q.Dialect, "")
 	for name, value := range q.Params {
 		form.Set(name, value)
 	}
@@ -279,23 +266,18 @@ func (q query) Mode(write bool) string {
 }
 
 // Cell returns the URL that downloads one value.
-func (q query) Cell(row, column int) string {
+func (q query) Cell(value storage.SQLValue, column int) string {
 	base, form, _ := strings.Cut(q.url(), "?")
-	return fmt.Sprintf("%s/cell?%s&%s=%d&%s=%d", base, form, keyRow, row, keyColumn, column)
+	return fmt.Sprintf("%s/cell?%s&%s=%s&%s=%d", base, form, keyDigest, digest(value), keyColumn, column)
 }
 
 // Table returns the URL that shows a whole table of the same database.
-func (q query) Table(name string) string { return tableURL(q.Database, name) }
-
-func tableURL(database, table string) string {
-	return query{Database: database, SQL: "SELECT * FROM " + quoteName(table)}.url()
+func (q query) Table(name string) string {
+	return query{Database: q.Database, Dialect: q.Dialect, SQL: "SELECT * FROM " + quoteName(name)}.url()
 }
 
-// rowURL returns the URL of the rows in which column has value.
-func rowURL(database, table, column string, value storage.SQLValue) string {
-	text := fmt.Sprint(value)
-	return query{Database: database, SQL: "SELECT * FROM " + quoteName(table) + " WHERE " + quoteName(column) + " = :value",
-		Params: map[string]string{"value": text}}.url()
+func tableURL(database, table string) string {
+	return query{Database: database}.Table(table)
 }
 
 // quoteName quotes an SQL identifier if either dialect needs that.
@@ -330,54 +312,8 @@ func argumentOf(text string) storage.SQLValue {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && strconv.FormatInt(n, 10) == text {
 		return n
 	}
-	if f, err := strconv.ParseFloat(text, 64); err == nil && strconv.FormatFloat(f, 'g', -1, 64) == text && strings.ContainsAny(text, "0123456789") {
+	if f, err := strconv.ParseFloat(text, 64); err == nil && (fmt.Sprint(f) == text || plainText(f) == text) && strings.ContainsAny(text, "0123456789") {
 		return f
 	}
 	return text
-}
-
-// statement returns the SQL to run for q: the statement itself, or a SELECT around it that filters,
-// sorts and pages.
-func (q query) statement(one string, limit, offset int) storage.SQLStatement {
-	st := storage.SQLStatement{SQL: one, Named: map[string]storage.SQLValue{}}
-	for name, text := range q.Params {
-		st.Named[name] = argumentOf(text)
-	}
-	if len(q.Is) == 0 && len(q.Has) == 0 && q.Sort == "" && offset == 0 {
-		return st
-	}
-	var b strings.Builder
-	b.WriteString("SELECT * FROM (\n" + one + "\n) AS q")
-	b.WriteString(q.where(&st))
-	if q.Sort != "" {
-		b.WriteString(" ORDER BY " + syntax.QuoteName(q.Sort))
-		if q.Down {
-			b.WriteString(" DESC")
-		}
-	}
-	if limit > 0 {
-		fmt.Fprintf(&b, " LIMIT %d OFFSET %d", limit, offset)
-	}
-	st.SQL = b.String()
-	return st
-}
-
-// where returns the WHERE clause for q's filters, and adds their values to st's parameters.
-func (q query) where(st *storage.SQLStatement) string {
-	var all []string
-	for i, f := range q.Is {
-		name := fmt.Sprintf("_is%d", i)
-		st.Named[name] = picked(f.Value)
-		all = append(all, syntax.QuoteName(f.Column)+" IS NOT DISTINCT FROM :"+name)
-	}
-	for i, f := range q.Has {
-		name := fmt.Sprintf("_has%d", i)
-		condition, value := f.condition(":"+name, q.postgreSQL)
-		st.Named[name] = value
-		all = append(all, condition)
-	}
-	if len(all) == 0 {
-		return ""
-	}
-	return " WHERE " + strings.Join(all, " AND ")
 }

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"trivet/internal/base/textutil"
@@ -21,19 +22,58 @@ func (r reference) Count() string { return countText(r.Rows) }
 
 // One reports whether the result is a single table row, which is shown with the rows that refer to
 // it.
-func (g *grid) One() bool { return len(g.Rows) == 1 && g.First == 1 && !g.More && g.keyAt() >= 0 }
+func (g *grid) One() bool {
+	return len(g.Rows) == 1 && g.First == 1 && !g.More && g.from != nil && g.valuesOf(g.values[0], g.from.keyNames()) != nil
+}
 
-// keyAt returns the index of the result column that holds the table's primary key, or -1.
-func (g *grid) keyAt() int {
-	if g.from == nil || g.from.key() == nil {
-		return -1
+// valuesOf returns the named columns of a row, or nil if one is missing, NULL or a BLOB.
+func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storage.SQLValue) {
+	for _, name := range names {
+		i := slices.IndexFunc(g.Columns, func(h head) bool { return strings.EqualFold(h.Name, name) })
+		if i < 0 || row[i] == nil || !editable(row[i]) {
+			return nil
+		}
+		values = append(values, row[i])
 	}
-	for i, h := range g.Columns {
-		if strings.EqualFold(h.Name, g.from.key().Name) {
-			return i
+	return values
+}
+
+// rowsWith returns the query for the rows of a table in which columns have values.
+func (a *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
+	q := query{Database: a.Database, Params: map[string]string{}}
+	var conditions []string
+	for i, column := range columns {
+		name := "value"
+		if i > 0 {
+			name += fmt.Sprint(i + 1)
+		}
+		q.Params[name] = plainText(values[i])
+		conditions = append(conditions, quoteName(column)+" = :"+name)
+	}
+	q.SQL = "SELECT * FROM " + quoteName(table) + " WHERE " + strings.Join(conditions, " AND ")
+	return q
+}
+
+// link returns the URL of the row that column i of a row identifies: for a foreign key, or for the
+// table's own key if the result has several rows.
+func (a *execution) link(g *grid, row []storage.SQLValue, i int) string {
+	if g.from == nil {
+		return ""
+	}
+	keys := g.from.foreignKeys
+	if own := g.from.keyNames(); len(g.values) > 1 {
+		keys = append(slices.Clip(keys), &foreignKey{from: own, table: g.from.Name, to: own})
+	}
+	isColumn := func(name string) bool { return strings.EqualFold(name, g.Columns[i].Name) }
+	for _, key := range keys {
+		if !slices.ContainsFunc(key.from, isColumn) {
+			continue
+		}
+		if values := g.valuesOf(row, key.from); values != nil {
+			return a.rowsWith(key.table, key.to, values).url()
 		}
 	}
-	return -1
+	return ""
 }
 
 // related adds the captions of the rows that foreign keys point to and, for a single row, the rows
@@ -45,12 +85,12 @@ func (a *execution) related(ctx context.Context, g *grid) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 	for i := range g.Columns {
-		if c := g.from.column(g.Columns[i].Name); c != nil && c.ToTable != "" {
+		if c := g.from.column(g.Columns[i].Name); c != nil && c.ToColumn != "" {
 			a.nameKeys(ctx, g, i, c)
 		}
 	}
 	if g.One() {
-		g.Of = a.references(ctx, g.from, g.values[0][g.keyAt()])
+		g.Of = a.references(ctx, g)
 	}
 }
 
@@ -72,7 +112,7 @@ func (a *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 // names returns the captions of the rows that keys refer to, indexed by the key as text.
 func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
 	to := a.schema.named(c.ToTable)
-	if to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
+	if c.ToColumn == "" || to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
 		return nil
 	}
 	var st storage.SQLStatement
@@ -93,20 +133,17 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 	return names
 }
 
-// references counts, for each foreign key to the table, the rows that refer to key.
-func (a *execution) references(ctx context.Context, of *table, key storage.SQLValue) (all []reference) {
+// references counts, for each foreign key to the table, the rows that refer to the grid's only row.
+func (a *execution) references(ctx context.Context, g *grid) (all []reference) {
 	for _, t := range a.schema.Tables {
-		for _, c := range t.Columns {
-			if !strings.EqualFold(c.ToTable, of.Name) || !strings.EqualFold(c.ToColumn, of.key().Name) {
+		for _, key := range t.foreignKeys {
+			values := g.valuesOf(g.values[0], key.to)
+			if values == nil || !strings.EqualFold(key.table, g.from.Name) {
 				continue
 			}
-			r := reference{Table: t.Name, Column: c.Name, Link: rowURL(a.Database, t.Name, c.Name, key)}
-			st := storage.SQLStatement{SQL: fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s WHERE %s = :key LIMIT %d) AS q", quoteName(t.Name), quoteName(c.Name), CountedRows+1),
-				Named: map[string]storage.SQLValue{"key": key}}
-			if _, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { r.Rows = number(row[0]) })); err != nil {
-				return all
-			}
-			all = append(all, r)
+			q := a.rowsWith(t.Name, key.from, values)
+			rows := execution{query: q, one: q.SQL, session: a.session}
+			all = append(all, reference{t.Name, strings.Join(key.from, ", "), rows.total(ctx), q.url()})
 		}
 	}
 	return all

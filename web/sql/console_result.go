@@ -1,16 +1,17 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"trivet/internal/base/textutil"
-	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -25,9 +26,10 @@ type grid struct {
 	Of      []reference // rows that refer to a single result row
 	Source  *table      // the table that the rows come from, if they can be edited
 	from    *table      // the only table of the statement
+	columns []storage.SQLColumn
 	values  [][]storage.SQLValue
 
-	Copy     *rowCopy       // the row that is being duplicated
+	NewRow   *rowForm
 	Messages map[int]string // URLs of the rows' messages
 	places   []messagePlace
 }
@@ -40,7 +42,8 @@ func (g *grid) TotalText() string { return countText(g.Total) }
 
 // head is a column header.
 type head struct {
-	Name    string
+	Name    string // unique; see labels
+	Title   string // the name in the statement
 	Type    string // as declared
 	Numbers bool   // it holds only numbers and NULLs
 	Right   bool   // right-aligned
@@ -58,7 +61,7 @@ type cell struct {
 	Link  string // URL of the row that a key refers to
 	Name  string // caption of the row that a foreign key refers to
 
-	Place  string  // ROW-COLUMN, if it can be edited
+	Place  string  // see keyEdit; empty unless it can be edited
 	Editor *editor // if it is being edited
 }
 
@@ -122,7 +125,7 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 // run runs the statement of q and keeps a page of its rows.
 func (a *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 	sink := &pageSink{limit: limit, memory: a.memory}
-	_, _, err := a.session.Run(ctx, a.statement(a.one, limit+1, a.Page*PageRows), sink)
+	_, _, err := a.session.Run(ctx, a.statement(limit+1, a.Page*PageRows), sink)
 	if sink.more && errors.Is(err, errEnough) {
 		err = nil
 	}
@@ -131,16 +134,17 @@ func (a *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 
 // grid builds the displayed table from a page of rows.
 func (a *execution) grid(s *pageSink) *grid {
-	g := &grid{More: s.more, Total: -1, values: s.rows}
+	g := &grid{More: s.more, Total: -1, columns: s.columns, values: s.rows}
 	if len(s.rows) > 0 {
 		g.First = a.Page*PageRows + 1
 	}
 	if a.schema != nil {
-		g.from = a.schema.table(a.one)
+		g.from = cmp.Or(a.source(), a.schema.table(a.one))
 	}
-	for i, c := range s.columns {
-		h := head{Name: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(a.Facets, c.Name), Numbers: numbers(s.rows, i)}
-		if a.Sort == c.Name {
+	for i, label := range labels(s.columns) {
+		c := s.columns[i]
+		h := head{Name: label, Title: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(a.Facets, label), Numbers: numbers(s.rows, i)}
+		if a.Sort == label {
 			h.Sorted = map[bool]string{false: "ascending", true: "descending"}[a.Down]
 		}
 		h.Right = h.Numbers
@@ -151,10 +155,10 @@ func (a *execution) grid(s *pageSink) *grid {
 		for i, v := range row {
 			cells[i] = cellOf(v)
 			if _, blob := v.([]byte); blob {
-				cells[i].File = a.Cell(len(g.Rows), i)
+				cells[i].File = a.Cell(v, i)
 			}
 			cells[i].Right = g.Columns[i].Numbers
-			cells[i].Link = a.link(g, g.Columns[i].Name, v)
+			cells[i].Link = a.link(g, row, i)
 		}
 		g.Rows = append(g.Rows, cells)
 	}
@@ -179,24 +183,6 @@ func numbers(rows [][]storage.SQLValue, column int) bool {
 	return any
 }
 
-// link returns the URL of the row that a value identifies: for a foreign key, or for the table's
-// own key if the result has several rows.
-func (a *execution) link(g *grid, name string, v storage.SQLValue) string {
-	if g.from == nil || v == nil {
-		return ""
-	}
-	c := g.from.column(name)
-	switch {
-	case c == nil:
-		return ""
-	case c.ToTable != "":
-		return rowURL(a.Database, c.ToTable, c.ToColumn, v)
-	case len(g.values) > 1 && c == g.from.key():
-		return rowURL(a.Database, g.from.Name, c.Name, v)
-	}
-	return ""
-}
-
 func cellOf(v storage.SQLValue) cell {
 	switch v := v.(type) {
 	case nil:
@@ -210,17 +196,27 @@ func cellOf(v storage.SQLValue) cell {
 			return cell{Text: all}
 		}
 		return cell{Text: short, More: textutil.Abbreviate(all, moreText)}
-	case float64:
-		return cell{Text: strconv.FormatFloat(v, 'g', -1, 64)}
 	}
-	return cell{Text: fmt.Sprint(v)}
+	return cell{Text: plainText(v)}
+}
+
+// plainText returns a value as people type it. As in PostgreSQL, only very large and very small
+// numbers have an exponent.
+func plainText(v storage.SQLValue) string {
+	if f, is := v.(float64); is && math.Abs(f) >= 1e-4 && math.Abs(f) < 1e15 {
+		return strconv.FormatFloat(f, 'f', -1, 64)
+	}
+	if v == nil {
+		return ""
+	}
+	return fmt.Sprint(v)
 }
 
 // total counts the result's rows, up to the counting limit. It returns -1 if that takes too long.
 func (a *execution) total(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
-	st := a.statement(a.one, 0, 0)
+	st := a.statement(0, 0)
 	st.SQL = fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM (\n%s\n) AS q LIMIT %d) AS q", st.SQL, CountedRows+1)
 	total := int64(-1)
 	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { total = number(row[0]) }))
@@ -254,10 +250,9 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 	for _, name := range a.Facets {
 		f := facet{Column: name}
 		var values []storage.SQLValue
-		base := a.query
-		base.Sort = ""
-		st := base.statement(a.one, 0, 0)
-		st.SQL = fmt.Sprintf("SELECT %s, count(*) FROM (\n%s\n) AS q GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", syntax.QuoteName(name), st.SQL, FacetValues+1)
+		column, _ := a.operand(name)
+		st := a.selectFiltered(column + ", count(*)")
+		st.SQL += fmt.Sprintf(" GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", FacetValues+1)
 		_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 			if _, blob := row[0].([]byte); blob || len(f.Values) == FacetValues {
 				f.More = true
@@ -289,7 +284,7 @@ func (g *grid) markdown() string {
 		b.WriteString("|\n")
 	}
 	escape := strings.NewReplacer("|", `\|`, "\n", " ", "\r", "", `\`, `\\`, "<", "&lt;").Replace
-	line(len(g.Columns), func(i int) string { return escape(g.Columns[i].Name) })
+	line(len(g.Columns), func(i int) string { return escape(g.Columns[i].Title) })
 	line(len(g.Columns), func(i int) string { return map[bool]string{false: "---", true: "---:"}[g.Columns[i].Numbers] })
 	for r, row := range g.Rows {
 		line(len(row), func(i int) string {

@@ -16,7 +16,7 @@ import (
 // duplicate submits the form that copies the first row of a table, with some fields changed.
 func (d *desk) duplicate(table string, status int, changes ...string) string {
 	d.t.Helper()
-	_, form, _ := strings.Cut(d.get("/sql/shop", http.StatusOK, "_table", table, "_write", "1", "_copy", "0-0"), "Duplicate row")
+	_, form, _ := strings.Cut(d.get("/sql/shop", http.StatusOK, "_table", table, "_write", "1", "_copy", "id=1/id"), "Duplicate row")
 	form, _, _ = strings.Cut(form, "</form>")
 	for _, field := range regexp.MustCompile(`name="(.*?)" value="(.*?)"`).FindAllStringSubmatch(form, -1) {
 		changes = append(changes, field[1:]...) // the first value of a name counts

@@ -119,8 +119,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 		}
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
-			one := execution{query: s.query, session: a.session, schema: a.schema, memory: a.memory}
-			if next.Chart, err = one.draw(ctx); err != nil {
+			if next.Chart, err = c.draw(ctx, v, s.query, a.schema); err != nil {
 				next.Problem = err.Error()
 			}
 		}
@@ -131,15 +130,21 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 
 // draw runs a saved statement and returns its chart. The statement may be another user's, so it
 // runs only if it is a plain query.
-func (a *execution) draw(ctx context.Context) (*chart, error) {
+func (c *Console) draw(ctx context.Context, v *web.Visit, q query, s *schema) (*chart, error) {
 	ctx, cancel := context.WithTimeout(ctx, panelTime)
 	defer cancel()
+	a, err := c.ask(ctx, v, q)
+	if err != nil {
+		return nil, err
+	}
+	defer a.close()
+	a.schema = s
 	var p page
 	if err := a.describe(ctx, &p); err != nil || p.Writes || !a.selects() {
 		return nil, err
 	}
 	a.Facets = nil
-	err := a.answer(ctx, &p)
+	err = a.answer(ctx, &p)
 	return p.Chart, err
 }
 
@@ -154,7 +159,7 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 	} else if p.Writes || !a.selects() {
 		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
 	}
-	_, _, err := session.Run(ctx, a.statement(a.one, 0, 0), &exactSink{to: sink})
+	_, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
 	return err
 }
 

@@ -14,6 +14,9 @@ import (
 type schema struct {
 	Tables []*table
 	Cut    bool // there are more than MaxTables
+
+	namespace string             // the schema of the tables
+	enums     map[string][]field // the labels, by type
 }
 
 // MaxTables is the largest number of tables that the console lists.
@@ -25,13 +28,21 @@ type table struct {
 	Columns []column
 	Indexes []index
 	Rows    int64 // -1: not known
+
+	foreignKeys []*foreignKey
+}
+
+// foreignKey says which columns of another table some columns refer to.
+type foreignKey struct {
+	from, to []string
+	table    string
 }
 
 type column struct {
 	Name, Type, Default string
 	NotNull, Generated  bool
 	Key                 int    // position in the primary key, from 1
-	ToTable, ToColumn   string // target of its foreign key
+	ToTable, ToColumn   string // target of its foreign key; no column if the key has several
 }
 
 type index struct {
@@ -64,6 +75,16 @@ func (t *table) key() *column {
 	return found
 }
 
+// keyNames returns the columns of the primary key.
+func (t *table) keyNames() (names []string) {
+	for _, c := range t.Columns {
+		if c.Key > 0 {
+			names = append(names, c.Name)
+		}
+	}
+	return names
+}
+
 // caption returns the column that best describes a row: one called name, title, label or subject,
 // or the only one besides the key. It returns nil if there is none.
 func (t *table) caption() *column {
@@ -79,14 +100,12 @@ func (t *table) caption() *column {
 }
 
 // RowText formats the number of rows, or returns "" if it is unknown.
-func (t *table) RowText() string {
-	if t.Rows < 0 {
-		return ""
-	}
-	return countText(t.Rows)
-}
+func (t *table) RowText() string { return countText(t.Rows) }
 
 func countText(n int64) string {
+	if n < 0 {
+		return ""
+	}
 	if n > CountedRows {
 		return fmt.Sprintf("%d+", CountedRows)
 	}
@@ -97,8 +116,8 @@ const (
 	tablesSQL = `SELECT l.name, l.type, x.name, x.type, x."notnull", x.pk, x.hidden, x.dflt_value FROM pragma_table_list l, pragma_table_xinfo(l.name) x
 		WHERE l.schema = 'main' AND l.type = 'table' AND l.name NOT LIKE 'sqlite\_%' ESCAPE '\' AND l.name NOT LIKE 'trivet\_%' ESCAPE '\' ORDER BY l.name, x.cid`
 	viewsSQL = `SELECT name, type FROM pragma_table_list WHERE schema = 'main' AND type IN ('view', 'virtual') AND name NOT LIKE 'trivet\_%' ESCAPE '\'`
-	keysSQL  = `SELECT l.name, f."from", f."table", f."to" FROM pragma_table_list l, pragma_foreign_key_list(l.name) f
-		WHERE l.schema = 'main' AND l.type = 'table' ORDER BY l.name, f.id`
+	keysSQL  = `SELECT l.name, f."from", f."table", f."to", f.seq FROM pragma_table_list l, pragma_foreign_key_list(l.name) f
+		WHERE l.schema = 'main' AND l.type = 'table' ORDER BY l.name, f.id, f.seq`
 	indexesSQL = `SELECT l.name, i.name, i."unique", group_concat(ifnull(c.name, 'expression'), ', ') FROM pragma_table_list l, pragma_index_list(l.name) i, pragma_index_info(i.name) c
 		WHERE l.schema = 'main' AND l.type = 'table' GROUP BY l.name, i.name ORDER BY l.name, i.name`
 )
@@ -128,7 +147,7 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 
 // readSchema reads a database's tables, views, foreign keys and indexes.
 func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error) {
-	s := &schema{}
+	s := &schema{namespace: "main"}
 	byName := map[string]*table{}
 	err := inspectEach(ctx, session, tablesSQL, func(row []storage.SQLValue) {
 		name := text(row[0])
@@ -151,16 +170,9 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 	if err == nil && dialect.Translates(session) {
 		err = s.readCatalogue(ctx, session)
 	}
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = s.readForeignKeys(ctx, session)
 	}
-	err = inspectEach(ctx, session, keysSQL, func(row []storage.SQLValue) {
-		if t := byName[text(row[0])]; t != nil {
-			if i := slices.IndexFunc(t.Columns, func(c column) bool { return strings.EqualFold(c.Name, text(row[1])) }); i >= 0 {
-				t.Columns[i].ToTable, t.Columns[i].ToColumn = text(row[2]), keyOf(byName[text(row[2])], text(row[3]))
-			}
-		}
-	})
 	if err != nil {
 		return nil, err
 	}
@@ -173,16 +185,22 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 }
 
 const catalogueSQL = `SELECT c.relname, a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull,
-		a.attgenerated <> '' OR a.attidentity = 'a', coalesce(pg_get_expr(d.adbin, d.adrelid), '')
+		a.attgenerated <> '' OR a.attidentity = 'a', coalesce(pg_get_expr(d.adbin, d.adrelid), ''), n.nspname
 	FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid
 	LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
-	WHERE n.nspname = 'public' AND c.relkind IN ('r', 'v', 'm') AND a.attnum > 0 AND NOT a.attisdropped
+	WHERE n.nspname <> 'information_schema' AND left(n.nspname, 3) <> 'pg_'
+	AND c.relkind IN ('r', 'v', 'm') AND a.attnum > 0 AND NOT a.attisdropped
 	ORDER BY c.relname, a.attnum`
 
 // readCatalogue replaces the stored forms of a postgresql database by what its users see.
 func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) error {
+	s.namespace = "public"
+	if slices.ContainsFunc(s.Tables, func(t *table) bool { return t.Kind == "virtual" }) {
+		return nil // the database mail, whose views are described already
+	}
 	columns := map[string][]column{}
 	err := each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
+		s.namespace = text(row[6])
 		columns[text(row[0])] = append(columns[text(row[0])], column{Name: text(row[1]), Type: text(row[2]),
 			NotNull: row[3] == true, Generated: row[4] == true, Default: text(row[5])})
 	})
@@ -195,16 +213,63 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 		}
 		t.Columns = columns[t.Name]
 	}
+	if err != nil {
+		return err
+	}
+	s.enums = map[string][]field{}
+	return each(ctx, session, enumsSQL, func(row []storage.SQLValue) {
+		name, label := text(row[0]), text(row[1])
+		s.enums[name] = append(s.enums[name], field{label, label})
+	})
+}
+
+const enumsSQL = "SELECT format_type(enumtypid, NULL), enumlabel FROM pg_enum ORDER BY enumsortorder"
+
+// readForeignKeys adds the foreign keys to the tables.
+func (s *schema) readForeignKeys(ctx context.Context, session storage.SQLSession) error {
+	err := inspectEach(ctx, session, keysSQL, func(row []storage.SQLValue) {
+		t, position := s.named(text(row[0])), int(number(row[4]))+1
+		if t == nil {
+			return
+		}
+		if position == 1 {
+			t.foreignKeys = append(t.foreignKeys, &foreignKey{table: text(row[2])})
+		}
+		key := t.foreignKeys[len(t.foreignKeys)-1]
+		key.from = append(key.from, text(row[1]))
+		key.to = append(key.to, keyOf(s.named(key.table), text(row[3]), position))
+	})
+	for _, t := range s.Tables {
+		t.markForeignKeys()
+	}
 	return err
 }
 
-// keyOf returns the column that a foreign key refers to: the named one, or else the primary key.
-func keyOf(t *table, named string) string {
+// markForeignKeys gives each column the target of the shortest foreign key that it is in.
+func (t *table) markForeignKeys() {
+	slices.SortStableFunc(t.foreignKeys, func(a, b *foreignKey) int { return len(a.from) - len(b.from) })
+	for _, key := range t.foreignKeys {
+		for _, name := range key.from {
+			c := t.column(name)
+			if c == nil || c.ToTable != "" {
+				continue
+			}
+			c.ToTable = key.table
+			if len(key.to) == 1 {
+				c.ToColumn = key.to[0]
+			}
+		}
+	}
+}
+
+// keyOf returns the column that a foreign key refers to: the named one, or else the one at a
+// position of the primary key.
+func keyOf(t *table, named string, position int) string {
 	if named != "" || t == nil {
 		return named
 	}
 	for _, c := range t.Columns {
-		if c.Key == 1 {
+		if c.Key == position {
 			return c.Name
 		}
 	}
@@ -249,20 +314,6 @@ func (s *schema) table(sql string) *table {
 		}
 	}
 	return found
-}
-
-// Words returns the names for the editor's completion: for each table, its name and columns,
-// separated by tabs.
-func (s *schema) Words() []string {
-	words := make([]string, len(s.Tables))
-	for i, t := range s.Tables {
-		names := []string{quoteName(t.Name)}
-		for _, c := range t.Columns {
-			names = append(names, quoteName(c.Name))
-		}
-		words[i] = strings.Join(names, "\t")
-	}
-	return words
 }
 
 // each runs an internal statement and calls f for each row.

@@ -1,11 +1,11 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -49,9 +49,16 @@ type page struct {
 	Change   *change
 	Changed  string // rows that were changed, after a commit
 	Problem  *storage.SQLError
+	Mark     *mark  // of Problem; nil if its place is unknown
+	Refusal  string // why a row was not changed, unless its form says so
 	Took     time.Duration
 	Fresh    Freshness
 	Owns     bool // the visitor may create tables
+
+	Entry      databaseEntry
+	Connection *connection
+	editing    editing
+	status     int // 0: OK
 
 	Dashboard bool // the page shows Panels instead of a statement
 	Panels    []panel
@@ -62,6 +69,9 @@ type field struct{ Name, Value string }
 
 // Shown reports whether there is a result to display.
 func (p page) Shown() bool { return p.Grid != nil || p.Plan != nil || p.Chart != nil }
+
+// PostgreSQL reports whether the console takes PostgreSQL's SQL, and not SQLite's.
+func (p page) PostgreSQL() bool { return p.postgreSQL }
 
 // Milliseconds formats the statement's running time.
 func (p page) Milliseconds() string { return strconv.FormatFloat(p.Took.Seconds()*1000, 'f', 1, 64) }
@@ -104,15 +114,22 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		return err
 	}
 	p.Changed = r.URL.Query().Get(keyChanged)
-	if err := a.describe(ctx, p); err != nil || p.Writes || a.one == "" {
+	p.editing = parseEditing(r.URL.Query())
+	return c.showResult(ctx, w, r, v, a, p)
+}
+
+// showResult runs the statement unless it writes, and shows the page.
+func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, a *execution, p *page) error {
+	err := a.describe(ctx, p)
+	p.Writes = p.Writes && !a.explains()
+	if err != nil || p.Writes || a.one == "" {
 		return c.render(w, r, v, p, err)
 	}
 	began := c.now()
 	err = a.answer(ctx, p)
 	p.Took = c.now().Sub(began)
-	if p.Grid != nil && p.MayWrite {
-		a.offerEditing(p.Grid, r.URL.Query().Get(keyEdit))
-		p.Grid.offerCopy(r.URL.Query().Get(keyCopy))
+	if p.Grid != nil && p.MayWrite && !a.offerEditing(ctx, p) {
+		p.Refusal = v.T("sql.row-gone")
 	}
 	if p.Grid != nil && err == nil {
 		err = c.linkMessages(ctx, v.Account, p.Grid)
@@ -120,9 +137,33 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	return c.render(w, r, v, p, err)
 }
 
-// ask opens a session for a query.
+// ask opens a session for a query. A statement on mail that only PostgreSQL's dialect accepts gets
+// that dialect.
 func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, error) {
-	session, err := c.open(ctx, v, q.Database, q.Consistency)
+	a, err := c.askInDialect(ctx, v, q)
+	if err != nil || q.Database != storage.MailDatabase || q.Dialect != "" || a.isValid(ctx) {
+		return a, err
+	}
+	q.Dialect = dialect.PostgreSQL
+	other, err := c.askInDialect(ctx, v, q)
+	if err != nil {
+		a.close()
+		return nil, err
+	}
+	if other.isValid(ctx) {
+		a, other = other, a
+	}
+	other.close()
+	return a, nil
+}
+
+func (a *execution) isValid(ctx context.Context) bool {
+	_, err := a.session.Describe(ctx, a.SQL)
+	return err == nil
+}
+
+func (c *Console) askInDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
+	session, err := c.store.OpenSQL(ctx, sqlUser(v, q.Dialect), q.Database, q.Consistency)
 	if err != nil {
 		return nil, err
 	}
@@ -144,8 +185,9 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*pag
 	if p.Saved, err = c.savedQueries(ctx, v, a.Database); err != nil {
 		return nil, err
 	}
-	d, err := c.databaseEntry(ctx, v, a.Database)
-	p.MayWrite, p.Owns = d.Writes(), d.May == "own"
+	p.Connection = c.connection(v, a.query)
+	p.Entry, err = c.databaseEntry(ctx, v, a.Database)
+	p.MayWrite, p.Owns = p.Entry.Writes(), p.Entry.May == "own"
 	return p, err
 }
 
@@ -166,19 +208,22 @@ func consoleError(err error) error {
 
 // render shows the page, including the statement's error, if any.
 func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p *page, err error) error {
-	status := http.StatusOK
+	status := cmp.Or(p.status, http.StatusOK)
 	if err != nil {
 		is := &storage.SQLError{}
 		if !errors.As(storage.SQLErrorOf(err), &is) {
 			return err
 		}
 		p.Problem = is
+		if located, ok := errors.AsType[locatedError](err); ok {
+			p.Mark = markAt(p.SQL, located.position)
+		}
 		_, status = problemOf(err)
 		if status == http.StatusUnauthorized || status == http.StatusNotFound {
 			status = http.StatusBadRequest // the page exists; only an object in the statement does not
 		}
 	}
-	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js"}})
+	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js"}})
 }
 
 // describe determines the statement's kind and parameters.
@@ -188,14 +233,14 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	}
 	var err error
 	if a.about, err = a.session.Describe(ctx, a.SQL); err != nil || a.about.Empty {
-		return err
+		return locate(err, a.SQL, a.SQL)
 	}
 	a.one = trimStatement(a.SQL[:len(a.SQL)-len(a.about.Rest)])
 	p.Writes = !a.about.Kind.ReadOnly && !a.about.Kind.Explain || a.about.Kind.Transaction != "" || a.about.Kind.Savepoint != ""
 	if strings.Trim(a.about.Rest, " \t\r\n;") != "" && !p.Writes {
 		rest, err := a.session.Describe(ctx, a.about.Rest)
 		if err != nil || !rest.Empty {
-			return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "a page answers one; several that change something can be run in write mode"}
+			return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "select one to run it; several that change something can be run in write mode"}
 		}
 	}
 	if a.about.Parameters > len(a.about.Named) {
@@ -238,9 +283,8 @@ func (a *execution) fields(p *page, names []string) error {
 // forgetColumns drops sorting, facets and filters on columns that the result lacks, since the URL
 // may come from another statement.
 func (a *execution) forgetColumns() {
-	has := func(name string) bool {
-		return slices.ContainsFunc(a.about.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
-	}
+	known := labels(a.about.Columns)
+	has := func(name string) bool { return slices.Contains(known, name) }
 	if !has(a.Sort) {
 		a.Sort = ""
 	}
@@ -255,7 +299,7 @@ func trimStatement(sql string) string { return strings.TrimRight(sql, "; \t\r\n"
 // answer runs the statement for the selected view: table, chart or plan.
 func (a *execution) answer(ctx context.Context, p *page) error {
 	p.query = a.query
-	if a.View == "plan" && !a.about.Kind.Explain {
+	if a.explains() {
 		var err error
 		p.Plan, err = a.plan(ctx)
 		return err
@@ -268,6 +312,9 @@ func (a *execution) answer(ctx context.Context, p *page) error {
 		limit, a.Page = ChartRows, 0
 	}
 	sink, places, err := a.runWithPlaces(ctx, limit)
+	if err == nil {
+		err = a.includeOpenRow(ctx, sink, p.editing.place)
+	}
 	if err != nil {
 		return err
 	}
@@ -332,7 +379,7 @@ func (a *execution) download(ctx context.Context, w http.ResponseWriter, languag
 	}
 	extension := strings.Replace(a.Format, "spreadsheet", "csv", 1)
 	w.Header().Set("Content-Disposition", `attachment; filename="`+a.Database+"."+extension+`"`)
-	st := a.statement(a.one, 0, 0)
+	st := a.statement(0, 0)
 	var err error
 	switch a.Format {
 	case "csv":
@@ -361,7 +408,7 @@ func consoleProblem(err error) error {
 	if err == nil || !errors.As(err, &is) {
 		return err
 	}
-	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Hint: is.Hint, Err: is}
+	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Err: is}
 }
 
 func (a *execution) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
@@ -380,42 +427,5 @@ func (a *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) err
 	}
 	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
 	_, _ = w.Write([]byte(a.grid(sink).markdown())) // fails only when the client has gone away
-	return nil
-}
-
-// cell sends one value of a result as a file.
-func (c *Console) cell(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
-	defer cancel()
-	form := r.URL.Query()
-	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), form))
-	if err != nil {
-		return err
-	}
-	defer a.close()
-	p := &page{}
-	if err := a.describe(ctx, p); err != nil || p.Writes {
-		return consoleProblem(err)
-	}
-	row, rowErr := strconv.Atoi(form.Get(keyRow))
-	column, columnErr := strconv.Atoi(form.Get(keyColumn))
-	sink, err := a.run(ctx, PageRows)
-	if err != nil {
-		return consoleProblem(err)
-	}
-	if rowErr != nil || columnErr != nil || row < 0 || row >= len(sink.rows) || column < 0 || column >= len(sink.columns) {
-		return &storage.Error{Op: "read a value", Kind: storage.KindNotFound, Hint: "the result has no such row or column"}
-	}
-	var data []byte
-	switch value := sink.rows[row][column].(type) {
-	case []byte:
-		data = value
-	case nil:
-	default:
-		data = fmt.Append(nil, value)
-	}
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.bin"`, a.Database, row+1, column+1))
-	_, _ = w.Write(data) // fails only when the client has gone away
 	return nil
 }

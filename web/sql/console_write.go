@@ -7,35 +7,24 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/storage/tally"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
 
-// change previews the effect of statements in write mode. They run in a transaction that is rolled
-// back, so the preview includes the effects of triggers and constraints.
-type change struct {
-	Rows       int64
-	Statements int
-	Schema     bool // the schema changes
-	Warnings   []string
-	Differs    bool // not committed, because the row count differs from the preview
-}
-
-// Count returns Rows as an int, for plural forms.
-func (c *change) Count() int { return int(c.Rows) }
-
 // MaxWriteStatements is how many statements write mode runs as one transaction.
 const MaxWriteStatements = 100
 
-// write previews the effect of statements, or commits them if the form confirms the previewed row
-// count.
+// write previews the effect of statements, or commits them if the form confirms that preview.
 func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 	if err := r.ParseForm(); err != nil {
 		return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
-	q := parseQuery(r.PathValue("database"), r.PostForm)
+	form := r.PostForm
+	q := parseQuery(r.PathValue("database"), form)
 	q.Write = true
 	a, err := c.ask(ctx, v, q)
 	if err != nil {
@@ -49,66 +38,66 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err := a.describe(ctx, p); err != nil {
 		return c.render(w, r, v, p, err)
 	}
-	if !p.Writes {
+	if !p.Writes || q.View == "plan" {
 		http.Redirect(w, r, q.url(), http.StatusSeeOther) // a read needs only its URL
 		return nil
 	}
-	expected, err := strconv.ParseInt(r.PostForm.Get("expected"), 10, 64)
-	confirmed := err == nil && r.PostForm.Get("commit") != ""
-	p.Change, err = a.change(ctx, expected, confirmed)
-	if err != nil || !confirmed || p.Change.Differs {
+	commit := form.Get("commit") != ""
+	done, err := a.transact(ctx, a.runAll, func(done *change) bool {
+		return commit && form.Get("expected") == strconv.FormatInt(done.Rows, 10) &&
+			(!form.Has(keyEffects) || done.confirmedBy(form))
+	})
+	if err != nil {
 		return c.render(w, r, v, p, err)
 	}
-	http.Redirect(w, r, fmt.Sprintf("%s&%s=%d", q.url(), keyChanged, p.Change.Rows), http.StatusSeeOther)
-	return nil
-}
-
-// change runs the statements, and commits if they change as many rows as were expected.
-func (a *execution) change(ctx context.Context, expected int64, commit bool) (*change, error) {
-	if _, _, err := a.session.Run(ctx, storage.SQLStatement{SQL: "BEGIN"}, rowFunc(ignore)); err != nil {
-		return nil, err
+	if done.committed {
+		http.Redirect(w, r, fmt.Sprintf("%s&%s=%d", q.url(), keyChanged, done.Rows), http.StatusSeeOther)
+		return nil
 	}
-	done := &change{}
-	err := a.runAll(ctx, done)
-	done.Differs = err == nil && commit && done.Rows != expected
-	end := "ROLLBACK"
-	if err == nil && commit && !done.Differs {
-		end = "COMMIT"
-	}
-	if _, _, endErr := a.session.Run(ctx, storage.SQLStatement{SQL: end}, rowFunc(ignore)); err == nil {
-		err = endErr
-	}
-	return done, err
+	done.Differs = commit
+	done.Action, done.Fields = query{Database: q.Database}.url(), q.Kept()
+	p.Change = done
+	return c.render(w, r, v, p, nil)
 }
 
 func ignore([]storage.SQLValue) {}
 
+// runAll runs the statements of the query.
 func (a *execution) runAll(ctx context.Context, done *change) error {
 	for rest := a.SQL; ; {
 		about, err := a.session.Describe(ctx, rest)
+		if err == nil && !about.Empty {
+			err = a.runFirst(ctx, rest, about, done)
+		}
 		if err != nil || about.Empty {
-			return err
+			return locate(err, a.SQL, rest)
 		}
-		if about.Kind.Transaction != "" {
-			return &storage.SQLError{State: "25001", Message: "the statements are one transaction already", Hint: "leave out BEGIN, COMMIT and ROLLBACK"}
-		}
-		if done.Statements++; done.Statements > MaxWriteStatements {
-			return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}
-		}
-		st := storage.SQLStatement{SQL: rest, Named: map[string]storage.SQLValue{}}
-		for _, name := range about.Named {
-			name = strings.TrimLeft(name, ":@$")
-			st.Named[name] = argumentOf(a.Params[name])
-		}
-		out, after, err := a.session.Run(ctx, st, rowFunc(ignore))
-		if err != nil {
-			return err
-		}
-		done.Rows += out.Changed
-		if out.Warning != "" {
-			done.Warnings = append(done.Warnings, out.Warning)
-		}
-		done.Schema = done.Schema || about.Kind.Needs.String() == "own"
-		rest = after
+		rest = about.Rest
 	}
+}
+
+// runFirst runs the first statement of sql, and adds its effects to done.
+func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLDescription, done *change) error {
+	if about.Kind.Transaction != "" {
+		return &storage.SQLError{State: "25001", Message: "the statements are one transaction already", Hint: "leave out BEGIN, COMMIT and ROLLBACK"}
+	}
+	done.Statements++
+	if done.Statements > MaxWriteStatements {
+		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}
+	}
+	st := storage.SQLStatement{SQL: sql, Named: map[string]storage.SQLValue{}}
+	for _, name := range about.Named {
+		name = strings.TrimLeft(name, ":@$")
+		st.Named[name] = argumentOf(a.Params[name])
+	}
+	if syntax.Verb(sql) == "ALTER" { // it may move the rows to a new table, and drop the old one
+		ctx = tally.NewContext(ctx, nil)
+	}
+	out, _, err := a.session.Run(ctx, st, rowFunc(ignore))
+	done.Rows += out.Changed
+	if out.Warning != "" {
+		done.Warnings = append(done.Warnings, out.Warning)
+	}
+	done.Schema = done.Schema || about.Kind.Needs.String() == "own"
+	return err
 }

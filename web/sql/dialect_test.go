@@ -35,6 +35,9 @@ func TestAPIInPostgreSQL(t *testing.T) {
 		{api, `{"sql": "SELECT 'é', :a, ` + "`n`" + ` FROM t", "args": {"a": 1}}`, `"offset":18`},
 		{api, `{"sql": "INSERT OR REPLACE INTO t (n) VALUES (1)"}`, "42601"},
 		{api, `{"statements": [{"sql": "BEGIN"}, {"sql": "DELETE FROM t"}, {"sql": "SELECT 1 / 0"}, {"sql": "COMMIT"}]}`, "25P02"},
+		{api, `{"database": "mail", "dialect": "postgresql", "sql": "SELECT count(*)::text FROM message"}`, `[["0"]]`},
+		{api, `{"database": "mail", "dialect": "oracle", "sql": "SELECT 1"}`, "choose postgresql or sqlite"},
+		{api, `{"dialect": "sqlite", "sql": "SELECT 1"}`, "only the database mail"},
 		{"/db/execute?transaction", `["DELETE FROM t", "PRAGMA optimize"]`, "syntax error"},
 		{"/db/execute", `[["UPDATE t SET n = ? WHERE n = ?", 2, 1]]`, `"rows_affected":1`},
 		{"/db/query", `[` + all + `]`, strings.Replace(row, ":[", ": [", 1)},
@@ -58,7 +61,7 @@ func TestConsoleInPostgreSQL(t *testing.T) {
 			"value.price", price, "value.ok", "yes", "value.maker", "1")
 	}
 	const all = `SELECT * FROM "user" ORDER BY id`
-	edit := []string{"table", "user", "match", ann.match(all, "0-2"), "column", "ok", "value"}
+	edit := []string{"table", "user", "match", ann.match(all, "id=1/ok"), "column", "ok", "value"}
 	ann.has(ann.post("/sql/shop/row", http.StatusBadRequest, append(edit, "perhaps")...), "boolean")
 	ann.post("/sql/shop/row", http.StatusOK, append(edit, "no")...)
 	ann.has(ann.rows(all), "1,2.5,false,1\n2,10,true,1")

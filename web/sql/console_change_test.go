@@ -1,0 +1,227 @@
+package sql
+
+import (
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/html"
+
+	"trivet/storage"
+	"trivet/storage/storagetest"
+)
+
+// exec runs statements in shop as another client, and returns the last rows.
+func (d *desk) exec(sql string) string {
+	d.t.Helper()
+	f := &storagetest.Fixture{Store: d.store, T: d.t}
+	return storagetest.Lines(f.MustSQL(storage.Account{Admin: true}, "shop", sql))
+}
+
+// inDialects runs a test on a shop with two customers and 200 orders.
+func inDialects(t *testing.T, test func(ann *desk, postgreSQL bool)) {
+	for name, postgreSQL := range map[string]bool{"sqlite": false, "postgresql": true} {
+		t.Run(name, func(t *testing.T) {
+			ann := newDesk(t).as("ann")
+			if postgreSQL {
+				makePostgreSQL(t, ann.store)
+			}
+			ann.exec(`CREATE TABLE customer (id integer PRIMARY KEY, name text);
+				CREATE TABLE orders (id integer PRIMARY KEY, customer integer REFERENCES customer ON DELETE CASCADE, state text);
+				INSERT INTO customer VALUES (1, 'Ann'), (2, 'Carl');
+				WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200)
+				INSERT INTO orders SELECT i, 1 + i % 2, 'open' FROM n`)
+			test(ann, postgreSQL)
+		})
+	}
+}
+
+// pageForm is the editor or the preview of a page, with its hidden fields.
+type pageForm struct {
+	*desk
+	body, action string
+	fields       url.Values
+}
+
+func (d *desk) formOf(response *http.Response, err error) pageForm {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	f, inside := pageForm{desk: d, fields: url.Values{}}, false
+	var body strings.Builder
+	for tokens := html.NewTokenizer(response.Body); tokens.Next() != html.ErrorToken; {
+		body.Write(tokens.Raw())
+		token, attributes := tokens.Token(), map[string]string{}
+		for _, a := range token.Attr {
+			attributes[a.Key] = a.Val
+		}
+		if token.Data == "form" {
+			inside = attributes["id"] == "edit" || strings.HasSuffix(attributes["class"], "preview")
+		}
+		if inside && token.Data == "form" {
+			f.action = attributes["action"]
+		} else if inside && attributes["type"] == "hidden" {
+			f.fields.Set(attributes["name"], attributes["value"])
+		}
+	}
+	f.body = html.UnescapeString(body.String())
+	return f
+}
+
+func (d *desk) openCell(sql, place string) pageForm {
+	d.t.Helper()
+	return d.formOf(d.client.Get(d.url + "/sql/shop?" + url.Values{"sql": {sql}, "_write": {"1"}, "_edit": {place}}.Encode()))
+}
+
+func (d *desk) dryRun(sql string) pageForm {
+	d.t.Helper()
+	return d.formOf(d.client.PostForm(d.url+"/sql/shop", url.Values{"sql": {sql}}))
+}
+
+// submit sends the form with one more field, and returns the next page.
+func (f pageForm) submit(name, value string) pageForm {
+	f.t.Helper()
+	if f.action == "" {
+		f.t.Fatalf("no form in\n%s", f.body)
+	}
+	f.fields.Set(name, value)
+	return f.formOf(f.client.PostForm(f.url+f.action, f.fields))
+}
+
+func (f pageForm) says(all ...string) pageForm {
+	f.t.Helper()
+	f.has(f.body, all...)
+	return f
+}
+
+func (d *desk) expect(sql, want string) {
+	d.t.Helper()
+	if got := d.exec(sql); got != want {
+		d.t.Errorf("%s: %q, want %q", sql, got, want)
+	}
+}
+
+// counts returns the row of a preview for "table new updated deleted".
+func counts(row string) string {
+	table, numbers, _ := strings.Cut(row, " ")
+	return ">" + table + "</th><td>" + strings.ReplaceAll(numbers, " ", "</td><td>") + "</td>"
+}
+
+func TestEditsNameTheRowThatWasShown(t *testing.T) {
+	inDialects(t, func(ann *desk, _ bool) {
+		const newest = "SELECT * FROM orders ORDER BY id DESC"
+		ann.openCell(newest, "").says(`value="id=101/state"`)
+		ann.exec("INSERT INTO orders VALUES (201, 1, 'open')") // moves order 101 to the next page
+		ann.openCell(newest, "id=101/state").submit("value", "paid")
+		ann.expect("SELECT id FROM orders WHERE state = 'paid'", "101")
+
+		form := ann.openCell(newest, "id=150/state")
+		ann.exec("UPDATE orders SET state = 'theirs' WHERE id = 150")
+		form = form.submit("value", "mine").says(`class="present">theirs`, `value="mine"`)
+		ann.expect("SELECT state FROM orders WHERE id = 150", "theirs")
+		form.submit("value", "mine")
+		ann.expect("SELECT state FROM orders WHERE id = 150", "mine")
+
+		form = ann.openCell(newest, "id=150/customer").says(`<option value="2" label="Carl">`)
+		ann.exec("UPDATE orders SET state = 'shipped' WHERE id = 150")
+		form.submit("do", "delete").says("changed meanwhile", "shipped").submit("do", "delete")
+		ann.openCell(newest, "id=150/state").says("changed or deleted meanwhile")
+
+		ann.exec("CREATE TABLE note (line text); INSERT INTO note VALUES ('a'), ('b')")
+		place := digest("b") + "/line"
+		ann.openCell("SELECT * FROM note", "").says(place)
+		ann.exec("DELETE FROM note WHERE line = 'a'; INSERT INTO note VALUES ('c')")
+		ann.openCell("SELECT * FROM note", place).submit("value", "B")
+		ann.expect("SELECT line FROM note ORDER BY 1", "B\nc")
+	})
+}
+
+func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
+	ann := newDesk(t).as("ann")
+	_, link, _ := strings.Cut(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "/cell?")
+	link, _, _ = strings.Cut(link, `"`)
+	ann.exec("INSERT INTO item (id, name, picture) VALUES (0, 'first', x'01')")
+	if _, got := ann.read(ann.client.Get(ann.url + "/sql/shop/cell?" + link)); got != "\x00\xff" {
+		t.Errorf("downloaded %q", got)
+	}
+}
+
+func TestPreviewCountsEveryTable(t *testing.T) {
+	inDialects(t, func(ann *desk, postgreSQL bool) {
+		ann.exec("CREATE TABLE log (line text); INSERT INTO log VALUES ('a'), ('b')")
+		ann.dryRun("DELETE FROM log").says(counts("log 0 0 2"))
+		ann.dryRun("DROP TABLE log").says(counts("log 0 0 2"))
+		ann.dryRun("DELETE FROM log; COMMIT").says("one transaction already")
+		ann.dryRun("DELETE FROM log; END").says("one transaction already")
+		ann.expect("SELECT count(*) FROM log", "2")
+		trigger := "BEGIN INSERT INTO log VALUES (OLD.name); END"
+		if postgreSQL {
+			ann.dryRun("TRUNCATE customer CASCADE").says(counts("orders 0 0 200"))
+			ann.dryRun("ALTER TABLE log ALTER line TYPE integer USING 1").says("0 rows will change")
+			ann.dryRun("WITH gone AS (DELETE FROM log RETURNING 1) SELECT * FROM gone").says(counts("log 0 0 2"))
+			ann.exec(`CREATE TABLE ticket (id serial PRIMARY KEY, n integer); CREATE FUNCTION note() RETURNS trigger
+				LANGUAGE plpgsql AS $$BEGIN INSERT INTO log VALUES (OLD.name); RETURN OLD; END$$`)
+			ann.dryRun("INSERT INTO ticket (n) VALUES (1); UPDATE ticket SET n = 2").submit("commit", "1").says("Committed")
+			trigger = "EXECUTE FUNCTION note()"
+		}
+		ann.exec("CREATE TRIGGER gone AFTER DELETE ON customer FOR EACH ROW " + trigger)
+
+		form := ann.dryRun("DELETE FROM customer WHERE id = 2")
+		form.says("102 rows will change", counts("customer 0 0 1"), counts("orders 0 0 100"), counts("log 1 0 0"))
+		ann.exec("UPDATE orders SET customer = 3 - customer WHERE id <= 2") // as many rows, but others
+		form = form.submit("commit", "1").says("Not committed")
+		ann.expect("SELECT count(*) FROM orders", "200")
+		form.submit("commit", "1").says("Rows changed: 102")
+
+		form = ann.openCell("SELECT * FROM customer", "id=1/name").submit("do", "delete").says(counts("orders 0 0 100"))
+		ann.exec("DELETE FROM orders WHERE id = 1")
+		form.submit("commit", "1").says("Not committed", counts("orders 0 0 99")).submit("commit", "1")
+		ann.expect("SELECT count(*) FROM orders", "0")
+	})
+}
+
+func TestEachTypeHasItsEditor(t *testing.T) {
+	type example struct{ declared, stored, control, typed, want string }
+	inDialects(t, func(ann *desk, postgreSQL bool) {
+		examples := []example{
+			{"date", "'2026-01-02'", `value="2026-01-02" type="date"`, "2026-03-04", "2026-03-04"},
+			{"date", "'2026-01-02'", `type="date"`, "", "<nil>"},
+			{"time", "NULL", `type="time"`, "09:30", "09:30:00"},
+			{"timestamp", "'2026-01-02 03:04:05'", `value="2026-01-02T03:04:05" type="datetime-local"`, "2026-03-04T05:06", "2026-03-04 05:06:00"},
+			{"json", `'{"a":  1}'`, `{"a":  1}</textarea>`, `{"b": 2}`, `{"b": 2}`},
+			{"json", `'[1]'`, "as-json", "[1,", "[1]"},
+			{"double precision", "1234567.5", `value="1234567.5"`, "2.5", "2.5"},
+			{"text", "NULL", `type="text"`, "", ""},
+		}
+		if postgreSQL {
+			ann.exec(`CREATE TYPE "Mood" AS ENUM ('sad', 'glad')`)
+			examples = append(examples, []example{
+				{"boolean", "true", `value="true" selected`, "false", "false"},
+				{`"Mood"`, "'glad'", `>sad</option><option value="glad" selected`, "sad", "sad"},
+				{"jsonb", `'{"a":1}'`, "{\n  \"a\": 1\n}", "[]", "[]"},
+				{"integer[]", "'{1,2}'", "1\n2</textarea>", "3\r\n4\r\n", "{3,4}"},
+				{"integer[]", "'{1,2}'", "as-array", "{5}", "{5}"},
+				{"integer[]", "'{1,NULL}'", `value="{1,NULL}" type="text"`, "{}", "{}"},
+				{"text[]", `'{"a,b"}'`, "a,b</textarea>", "NULL\n\"x\"", `{"NULL","\"x\""}`},
+				{"timestamptz", "'2026-01-02 03:04:00.123456+00'", ">UTC<", "2026-01-02T03:04", "2026-01-02 03:04:00.123456+00"},
+				{"date", "'infinity'", `value="infinity" type="text"`, "2026-03-04", "2026-03-04"},
+				{"interval", "'1 day'", `value="1 day"`, "2 hours", "02:00:00"},
+				{"real", "0.1", `value="0.1"`, "0.2", "0.2"},
+			}...)
+		} else {
+			examples = append(examples, example{"boolean", "1", `value="1" selected`, "0", "0"},
+				example{"date", "'soon'", `value="soon" type="text"`, "later", "later"})
+		}
+		for _, e := range examples {
+			ann.exec("DROP TABLE IF EXISTS t; CREATE TABLE t (id integer PRIMARY KEY, v " + e.declared +
+				"); INSERT INTO t VALUES (1, " + e.stored + ")")
+			ann.openCell("SELECT * FROM t", "id=1/v").says(e.control).submit("value", e.typed)
+			ann.expect("SELECT CAST(v AS text) FROM t", e.want)
+			ann.openCell("SELECT * FROM t", "id=1/v").submit("do", "delete")
+			ann.expect("SELECT count(*) FROM t", "0")
+		}
+	})
+}

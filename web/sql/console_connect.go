@@ -1,0 +1,38 @@
+package sql
+
+import (
+	"cmp"
+	"net"
+	"net/url"
+	"strconv"
+
+	"trivet/internal/pgsql/mailview"
+	"trivet/web"
+)
+
+const defaultPort = 5432
+
+// ConnectBy makes the console show connection strings. address returns the name by which clients
+// reach the server, and the port of its sql listener, or 0 if that is off.
+func (c *Console) ConnectBy(address func() (host string, port int)) { c.address = address }
+
+// connection tells how programs reach a database.
+type connection struct {
+	URL string // without a password
+	Off bool   // the listener is off
+}
+
+// connection returns the visitor's way to the database of q, or nil if the address is unknown.
+func (c *Console) connection(v *web.Visit, q query) *connection {
+	if c.address == nil {
+		return nil
+	}
+	host, port := c.address()
+	options := url.Values{"sslmode": {"require"}}
+	if q.Dialect != "" {
+		options.Set("options", "-c"+mailview.DialectSetting+"="+q.Dialect)
+	}
+	u := url.URL{Scheme: "postgresql", User: url.User(v.Account.Address), Path: "/" + q.Database,
+		Host: net.JoinHostPort(host, strconv.Itoa(cmp.Or(port, defaultPort))), RawQuery: options.Encode()}
+	return &connection{URL: u.String(), Off: port == 0}
+}

@@ -1,0 +1,203 @@
+package sql
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+)
+
+// filter restricts a column to a value picked in a facet, or by a typed test: "> 10", "<= x", "!=
+// x", "= x", or a substring.
+type filter struct{ Column, Value string }
+
+// tests lists the operators that a test may begin with, longer ones first.
+var tests = [...]string{"<=", ">=", "!=", "<", ">", "="}
+
+// split returns the operator of a test, if it has one, and its operand.
+func (f filter) split() (operator, operand string) {
+	for _, operator := range tests {
+		if operand, is := strings.CutPrefix(f.Value, operator); is {
+			return operator, strings.TrimSpace(operand)
+		}
+	}
+	return "", f.Value
+}
+
+// parameters holds the named values of a statement.
+type parameters map[string]storage.SQLValue
+
+// bind adds a value and returns its placeholder.
+func (p parameters) bind(value storage.SQLValue) string {
+	name := fmt.Sprint("_", len(p))
+	p[name] = value
+	return ":" + name
+}
+
+// labels returns the names by which URLs refer to columns. A repeated name gets its position: sum:2.
+func labels(columns []storage.SQLColumn) (all []string) {
+	taken := map[string]bool{}
+	for i, c := range columns {
+		label := c.Name
+		for taken[strings.ToLower(label)] {
+			label += fmt.Sprint(":", i+1)
+		}
+		taken[strings.ToLower(label)] = true
+		all = append(all, label)
+	}
+	return all
+}
+
+// statement returns the SQL to run: the statement itself, or a SELECT around it that filters, sorts
+// and pages.
+func (a *execution) statement(limit, offset int) storage.SQLStatement {
+	if len(a.Is) == 0 && len(a.Has) == 0 && a.Sort == "" && offset == 0 {
+		return storage.SQLStatement{SQL: a.one, Named: a.arguments()}
+	}
+	var list []string
+	for i, c := range a.about.Columns {
+		list = append(list, resultColumn(i)+" AS "+syntax.QuoteName(c.Name))
+	}
+	st := a.selectFiltered(strings.Join(list, ", "))
+	if a.Sort != "" {
+		column, _ := a.operand(a.Sort)
+		st.SQL += " ORDER BY " + column
+		if a.Down {
+			st.SQL += " DESC"
+		}
+	}
+	if limit > 0 {
+		st.SQL += fmt.Sprintf(" LIMIT %d OFFSET %d", limit, offset)
+	}
+	return st
+}
+
+func (a *execution) arguments() parameters {
+	values := parameters{}
+	for name, text := range a.Params {
+		values[name] = argumentOf(text)
+	}
+	return values
+}
+
+func resultColumn(i int) string { return fmt.Sprint("_c", i+1) }
+
+// selectFiltered selects a list of expressions from the rows that pass the filters. It renames the
+// statement's columns, whose own names need not be unique.
+func (a *execution) selectFiltered(list string) storage.SQLStatement {
+	var names, conditions []string
+	for i := range a.about.Columns {
+		names = append(names, resultColumn(i))
+	}
+	values := a.arguments()
+	for _, f := range a.Is {
+		column, _ := a.operand(f.Column)
+		conditions = append(conditions, equals(column, picked(f.Value), values))
+	}
+	for _, f := range a.Has {
+		conditions = append(conditions, a.condition(f, values))
+	}
+	sql := "WITH _result (" + strings.Join(names, ", ") + ") AS (\n" + a.one + "\n) SELECT " + list + " FROM _result"
+	if conditions != nil {
+		sql += " WHERE " + strings.Join(conditions, " AND ")
+	}
+	return storage.SQLStatement{SQL: sql, Named: values}
+}
+
+// operand returns the expression by which a labelled column is compared, and its type in lower case.
+func (a *execution) operand(label string) (sql, declared string) {
+	i := slices.Index(labels(a.about.Columns), label)
+	declared = strings.ToLower(a.about.Columns[i].Declared)
+	return withEquality(resultColumn(i), declared), declared
+}
+
+// withEquality casts an expression to text if PostgreSQL cannot compare values of its type.
+func withEquality(sql, declared string) string {
+	if strings.TrimSuffix(declared, "[]") == "json" {
+		return "CAST(" + sql + " AS text)"
+	}
+	return sql
+}
+
+func equals(column string, value storage.SQLValue, values parameters) string {
+	if value == nil {
+		return column + " IS NULL"
+	}
+	return column + " = " + values.bind(value)
+}
+
+var escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace
+
+// condition returns a test as SQL.
+func (a *execution) condition(f filter, values parameters) string {
+	column, declared := a.operand(f.Column)
+	operator, operand := f.split()
+	if operator == "" {
+		return a.contains(column, declared, operand, values)
+	}
+	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
+	start, end := period(operand)
+	switch {
+	case start == "", !isTime && len(operand) < len(time.DateOnly):
+		return column + " " + operator + " " + values.bind(argumentOf(operand))
+	case len(start) > len(time.DateOnly) && !(isTime && a.postgreSQL):
+		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
+	}
+	switch operator {
+	case "<", ">=":
+		return column + " " + operator + " " + values.bind(start)
+	case "<=":
+		return column + " < " + values.bind(end)
+	case ">":
+		return column + " >= " + values.bind(end)
+	}
+	within := "(" + column + " >= " + values.bind(start) + " AND " + column + " < " + values.bind(end) + ")"
+	if operator == "!=" {
+		return "NOT " + within
+	}
+	return within
+}
+
+// contains returns the condition that the displayed text of a column has a substring.
+func (a *execution) contains(column, declared, part string, values parameters) string {
+	like := column + " LIKE "
+	switch {
+	case a.postgreSQL && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
+		like, part = "to_json("+column+")::text ILIKE ", strings.Replace(part, " ", "T", 1)
+	case a.postgreSQL:
+		like = column + "::text ILIKE "
+	}
+	return like + values.bind("%"+escapeLike(part)+"%") + ` ESCAPE '\'`
+}
+
+const minuteLayout = "2006-01-02 15:04"
+
+// periods lists the ways to write a period, each with the layout of its bounds and its length.
+var periods = []struct {
+	typed, bound string
+	months       int
+	length       time.Duration
+}{
+	{"2006", time.DateOnly, 12, 0},
+	{"2006-01", time.DateOnly, 1, 0},
+	{time.DateOnly, time.DateOnly, 0, 24 * time.Hour},
+	{"2006-01-02 15", minuteLayout, 0, time.Hour},
+	{minuteLayout, minuteLayout, 0, time.Minute},
+	{time.DateTime, time.DateTime, 0, time.Second},
+}
+
+// period returns the start and the exclusive end of a year, month, day, hour, minute or second. Both
+// are empty if text is none of these.
+func period(text string) (start, end string) {
+	for _, p := range periods {
+		t, err := time.Parse(p.typed, strings.Replace(text, "T", " ", 1))
+		next := t.AddDate(0, p.months, 0).Add(p.length)
+		if err == nil && len(text) == len(p.typed) && next.Year() <= 9999 { // a fifth digit would sort first
+			return t.Format(p.bound), next.Format(p.bound)
+		}
+	}
+	return "", ""
+}

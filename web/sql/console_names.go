@@ -1,0 +1,83 @@
+package sql
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/pgfunc"
+	"trivet/pgsql/builtin"
+	"trivet/storage"
+	"trivet/web"
+)
+
+// vocabulary has the names that the editor completes, quoted where SQL needs that.
+type vocabulary struct {
+	Schema    string                         `json:"schema"`  // the one whose tables need no prefix
+	Schemas   map[string]map[string][]string `json:"schemas"` // columns, by schema and table
+	Functions []string                       `json:"functions"`
+}
+
+// showNames sends the vocabulary of a database.
+func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
+	defer cancel()
+	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	s, err := readSchema(ctx, a.session)
+	if err != nil {
+		return consoleError(err)
+	}
+	names := vocabulary{Schema: quoteName(s.namespace)}
+	names.Schemas = map[string]map[string][]string{mailview.Schema: mailColumns(), names.Schema: s.columnNames()}
+	if names.Functions, err = a.functions(ctx); err != nil {
+		return consoleError(err)
+	}
+	answer(w, http.StatusOK, names)
+	return nil
+}
+
+func (s *schema) columnNames() map[string][]string {
+	tables := map[string][]string{}
+	for _, t := range s.Tables {
+		columns := []string{}
+		for _, c := range t.Columns {
+			columns = append(columns, quoteName(c.Name))
+		}
+		tables[quoteName(t.Name)] = columns
+	}
+	return tables
+}
+
+func mailColumns() map[string][]string {
+	views := map[string][]string{}
+	for _, view := range storage.MailViews() {
+		for _, c := range view.Columns {
+			views[view.Name] = append(views[view.Name], quoteName(c.Name))
+		}
+	}
+	return views
+}
+
+// boundFunctions are those of PostgreSQL that the binder translates without the catalogue.
+const boundFunctions = "coalesce nullif greatest least count now extract nextval currval setval"
+
+// functions returns the sorted names of the dialect's functions, and of the database's own.
+func (a *execution) functions(ctx context.Context) (names []string, err error) {
+	if a.postgreSQL {
+		names = append(pgfunc.Names(), strings.Fields(boundFunctions)...)
+		err = each(ctx, a.session, "SELECT proname FROM pg_proc",
+			func(row []storage.SQLValue) { names = append(names, quoteName(text(row[0]))) })
+	} else {
+		err = inspectEach(ctx, a.session, "SELECT name FROM pragma_function_list WHERE name GLOB '[a-z]*'",
+			func(row []storage.SQLValue) { names = append(names, text(row[0])) })
+		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, builtin.Prefix) })
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
