@@ -23,6 +23,7 @@ const generatedUntil = "'2026-12-01'"
 // accounts. They share the body of a delivered message.
 func generateMail(f *storagetest.Fixture, count int) {
 	for i := range 10 {
+		f.Clock.Advance(time.Second)
 		f.MustDeliver(storagetest.RawMessage(i, 500), f.AddAccount(fmt.Sprintf("user%d@example.org", i)))
 	}
 	const numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) "
@@ -121,7 +122,7 @@ func rowOf(st *sqlite.Stmt) []sql.SQLValue {
 	return row
 }
 
-// questions returns the manual's examples, and the built-in queries that ask the same, by name.
+// questions returns three common aggregates and four built-in queries, by name.
 func questions(t testing.TB) [][2]string {
 	all := [][2]string{
 		{"senders", "SELECT from_address, count(*) FROM message GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 10"},
