@@ -20,7 +20,8 @@ import (
 const generatedUntil = "'2026-12-01'"
 
 // generateMail writes messages from 5,000 senders and five years straight into the inboxes of ten
-// accounts. They share the body of a delivered message.
+// accounts. They share the body of a delivered message. Their ids are negative, so that the search
+// indexer does not work on them meanwhile.
 func generateMail(f *storagetest.Fixture, count int) {
 	for i := range 10 {
 		f.Clock.Advance(time.Second)
@@ -29,14 +30,14 @@ func generateMail(f *storagetest.Fixture, count int) {
 	const numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) "
 	first := f.Count("SELECT min(id) FROM message")
 	f.Exec(numbers+`INSERT INTO message (id, hash, size, refs, unreferenced, chunks, preview, envelope, bodystructure, structure)
-		SELECT (1 << 40) + i, CAST(format('%032d', i) AS BLOB), size, 1, 0, iif(length(chunks), chunks, ?3), preview,
+		SELECT -(1 << 40) + i, CAST(format('%032d', i) AS BLOB), size, 1, 0, iif(length(chunks), chunks, ?3), preview,
 			CAST('("Mon, 2 Mar 2026 10:00:00 +0000" "Number ' || i || '" ' ||
 				replace('# # # ', '#', '(("A Writer" NIL "writer' || (i * i % 9973) || '" "example.net"))') ||
 				'((NIL NIL "user" "example.org")) NIL NIL NIL "<' || i || '@example.net>")' AS BLOB),
 			bodystructure, structure FROM message CROSS JOIN n WHERE id = ?2`, count, first, binary.AppendVarint(nil, first))
 	f.Exec(numbers+`INSERT INTO mailbox_message
 		(mailbox_id, uid, message_id, flags, keywords, modseq, size, internal_date, zone, save_date, thread)
-		SELECT id, 1 + i, (1 << 40) + 10 * i - k, iif(i % 3, 1, 3), '', i, 2000 + i * 7919 % 50000,
+		SELECT id, 1 + i, -(1 << 40) + 10 * i - k, iif(i % 3, 1, 3), '', i, 2000 + i * 7919 % 50000,
 			unixepoch(`+generatedUntil+`) - (?1 - i) * 157680000 / ?1 - k, 0, 0, CAST(format('%d%015d', k, i) AS BLOB)
 		FROM (SELECT id, row_number() OVER () - 1 AS k FROM mailbox WHERE name = 'INBOX') CROSS JOIN n`, count/10)
 	f.Exec(`UPDATE mailbox SET (messages, size) = (SELECT count(*), sum(size) FROM mailbox_message WHERE mailbox_id = id)
