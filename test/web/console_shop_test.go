@@ -141,6 +141,13 @@ func (s consoleShop) previewChange() {
 	s.click("[name=commit]")
 	s.Text("Rows changed: 7.")
 	s.expect("SELECT count(*) FROM orders", "[[3]]")
+
+	s.run(`INSERT INTO mail_outbox (recipient, subject, text) SELECT concat(left(name, 3), '@` + domain + `'), 'Hi', '' FROM "User"|`)
+	s.Text("Ann@")
+	s.node.MustSQL(`UPDATE "User" SET name = 'Bob'`)
+	s.click("[name=commit]")
+	s.Text("Not committed")
+	s.Text("Bob@")
 }
 
 func (s consoleShop) completeNames() {

@@ -139,6 +139,25 @@ func TestEditsNameTheRowThatWasShown(t *testing.T) {
 	})
 }
 
+func TestNoChangeGoesUnseen(t *testing.T) {
+	inDialects(t, func(ann *desk, _ bool) {
+		form := ann.openCell("SELECT * FROM orders", "id=1/customer")
+		ann.exec("UPDATE orders SET customer = 1 WHERE id = 1")
+		form.submit("value", "typo").says(`class="present"`)
+
+		ann.exec(`CREATE TABLE part (id integer PRIMARY KEY, o integer REFERENCES orders ON UPDATE SET NULL,
+			ok boolean DEFAULT true); INSERT INTO part VALUES (1, 1, false)`)
+		ann.openCell("SELECT * FROM orders", "id=1/id").submit("value", "999").says(counts("part 0 1 0"))
+		ann.duplicate("part", http.StatusOK, "value.id", "2", "value.ok", "")
+		ann.expect("SELECT id FROM part WHERE ok IS NULL", "2")
+		ann.dryRun("ALTER TABLE part ADD c text; UPDATE part SET c = :later").says(`name="later"`)
+
+		form = ann.openCell("SELECT * FROM part", "id=2/o")
+		ann.exec("DELETE FROM part")
+		form.submit("value", "77").says("deleted meanwhile", ">77</code>")
+	})
+}
+
 func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
 	ann := newDesk(t).as("ann")
 	_, link, _ := strings.Cut(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "/cell?")

@@ -176,8 +176,10 @@ func (a *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue,
 	if open.draft.Get("do") != "delete" {
 		in.resume(open.draft)
 	}
+	match := g.match(row, c).Encode()
+	changed := open.draft != nil && open.draft.Get("match") != match // whatever the form was refused for
 	return &editor{Action: a.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
-		Match: g.match(row, c).Encode(), Seen: digest(row...), Conflict: open.conflict}
+		Match: match, Seen: digest(row...), Conflict: open.conflict || changed}
 }
 
 // editable reports whether a value survives a round trip through a form.

@@ -141,7 +141,7 @@ func (a *execution) condition(f filter, values parameters) string {
 	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
 	start, end := period(operand)
 	switch {
-	case start == "", !isTime && len(operand) < len(time.DateOnly):
+	case start == "", !isTime && len(operand) == len("2006"):
 		return column + " " + operator + " " + values.bind(argumentOf(operand))
 	case len(start) > len(time.DateOnly) && !(isTime && a.postgreSQL):
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator

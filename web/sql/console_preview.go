@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"maps"
 	"net/url"
-	"slices"
 	"strconv"
+
+	"github.com/cespare/xxhash/v2"
 
 	"trivet/internal/base/textutil"
 	"trivet/internal/storage/tally"
@@ -28,6 +28,7 @@ type change struct {
 	Tally      *tally.Tally
 	Messages   int64          // that would be sent
 	Mail       []outgoingMail // the first of them
+	recipients uint64         // the sum of a hash for each message
 	committed  bool
 
 	Differs bool    // not committed, because the effects differ from the preview
@@ -40,16 +41,22 @@ type outgoingMail struct{ Recipient, Subject string }
 // Count returns Rows as an int, for plural forms.
 func (c *change) Count() int { return int(c.Rows) }
 
-// Digest identifies the changed rows and the number of messages.
+// Digest identifies the changed rows and the recipients of the mail.
 func (c *change) Digest() string {
-	return strconv.FormatUint(c.Tally.Digest()+uint64(c.Messages), 36)
+	return strconv.FormatUint(c.Tally.Digest()+c.recipients, 36)
 }
 
 func (c *change) confirmedBy(form url.Values) bool { return form.Get(keyEffects) == c.Digest() }
 
-// deletes reports whether any row is deleted.
-func (c *change) deletes() bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(c.Tally.Tables)), func(r tally.Rows) bool { return r.Deleted > 0 })
+// spreads reports whether the change of one row in a table has updated or deleted other rows. A
+// trigger's second update of that table, as for a time stamp, does not count.
+func (c *change) spreads(table string) bool {
+	for name, rows := range c.Tally.Tables {
+		if rows.Deleted > 0 && c.Rows > 1 || rows.Updated > 2 || rows.Updated > 0 && name != table {
+			return true
+		}
+	}
+	return false
 }
 
 // transact runs work in a transaction, and commits if accept agrees with its effects.
@@ -91,12 +98,15 @@ func (c *change) readMail(ctx context.Context, session storage.SQLSession) error
 		return nil
 	}
 	rowids, _ := json.Marshal(written) // numbers cannot fail
-	rows, err := session.Inspect(ctx, storage.SQLStatement{SQL: `SELECT count(*) OVER (), recipient, subject
-		FROM mail_outbox WHERE _rowid_ IN (SELECT value FROM json_each(?)) AND +state = 'pending' LIMIT ?`,
-		Args: []storage.SQLValue{string(rowids), int64(previewedMail)}})
+	rows, err := session.Inspect(ctx, storage.SQLStatement{Args: []storage.SQLValue{string(rowids)},
+		SQL: `SELECT concat_ws(', ', recipient, nullif(cc, ''), nullif(bcc, '')), substr(subject, 1, 200)
+		FROM mail_outbox WHERE _rowid_ IN (SELECT value FROM json_each(?)) AND +state = 'pending'`})
+	c.Messages = int64(len(rows))
 	for _, row := range rows {
-		c.Messages = number(row[0])
-		c.Mail = append(c.Mail, outgoingMail{text(row[1]), textutil.Abbreviate(text(row[2]), cellText)})
+		c.recipients += xxhash.Sum64String(text(row[0]))
+		if len(c.Mail) < previewedMail {
+			c.Mail = append(c.Mail, outgoingMail{text(row[0]), textutil.Abbreviate(text(row[1]), cellText)})
+		}
 	}
 	return err
 }

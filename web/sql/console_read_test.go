@@ -128,6 +128,7 @@ func TestMailInBothDialects(t *testing.T) {
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", months, "_sort", "size"),
 		"2026-12-01T00:00:00+00:00", `"postgresql" selected`, "/mail/b/", "from_address")
 	ann.has(ann.as("bob").get("/sql/mail", http.StatusOK, "sql", months), "No rows")
+	ann.has(ann.get("/sql/mail", http.StatusBadRequest, "sql", months+" AND sen"), "<mark>sen</mark>")
 	const like = "SELECT 'n=' || count(*) FROM message WHERE subject LIKE 'inv%'"
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", like), "n=1")
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", like, "_dialect", "postgresql"), "n=0")

@@ -90,12 +90,12 @@ func (c *rowChange) apply(ctx context.Context, done *change) error {
 }
 
 // accepts reports whether a change is confirmed, or needs no confirmation. It does if it sends mail,
-// or if it deletes and reaches other rows.
+// or reaches other rows.
 func (c *rowChange) accepts(done *change) bool {
 	if c.form.Has(keyEffects) {
 		return done.confirmedBy(c.form)
 	}
-	return done.Messages == 0 && !done.Tally.Incomplete && (done.Rows == 1 || !done.deletes())
+	return done.Messages == 0 && !done.Tally.Incomplete && !done.spreads(c.table.Name)
 }
 
 // preview adds the form that confirms a change.
@@ -138,12 +138,12 @@ func (c *rowChange) column(name string) column {
 // value returns the SQL for the text in a field. If that is still as in the field shown, it is the
 // column itself.
 func (c *rowChange) value(target column, field, shown string) string {
-	kind := cmp.Or(c.form.Get(kindPrefix+field), asText)
+	kind := c.form.Get(kindPrefix + field)
 	text := decodeInput(kind, c.form.Get(field))
 	switch {
 	case c.form.Has(shown) && text == decodeInput(kind, c.form.Get(shown)):
 		return syntax.QuoteName(target.Name)
-	case text == "" && kind != asText && kind != asLines:
+	case text == "" && !isText(kind):
 		return "NULL"
 	case target.Type == "" || strings.EqualFold(target.Type, "ANY"):
 		return c.values.bind(argumentOf(text))
@@ -155,18 +155,20 @@ func (c *rowChange) value(target column, field, shown string) string {
 	return c.values.bind(text)
 }
 
+func isText(kind string) bool { return kind == "" || kind == asText || kind == asLines }
+
 func isFinite(text string) bool {
 	n, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	return err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
 // newRow returns the column list and values of an INSERT. Empty fields get their defaults. In a
-// duplicate, unchanged fields get the original's values.
+// duplicate, unchanged fields get the original's values, and emptied pickers NULL.
 func (c *rowChange) newRow() string {
 	var names, values []string
 	for _, target := range c.table.Columns {
 		field, shown := valuePrefix+target.Name, shownPrefix+target.Name
-		if c.form.Get(field) != "" || c.form.Has(shown) && c.form.Get(shown) == "" {
+		if c.form.Get(field) != "" || c.form.Has(shown) && (c.form.Get(shown) == "" || !isText(c.form.Get(kindPrefix+field))) {
 			names = append(names, syntax.QuoteName(target.Name))
 			values = append(values, c.value(target, field, shown))
 		}

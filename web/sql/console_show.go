@@ -14,6 +14,7 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/storage"
+	"trivet/storage/database"
 	"trivet/web"
 )
 
@@ -72,6 +73,9 @@ func (p page) Shown() bool { return p.Grid != nil || p.Plan != nil || p.Chart !=
 
 // PostgreSQL reports whether the console takes PostgreSQL's SQL, and not SQLite's.
 func (p page) PostgreSQL() bool { return p.postgreSQL }
+
+// Draft returns the text of a refused edit.
+func (p page) Draft() string { return p.editing.draft.Get("value") }
 
 // Milliseconds formats the statement's running time.
 func (p page) Milliseconds() string { return strconv.FormatFloat(p.Took.Seconds()*1000, 'f', 1, 64) }
@@ -137,12 +141,16 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	return c.render(w, r, v, p, err)
 }
 
-// ask opens a session for a query. A statement on mail that only PostgreSQL's dialect accepts gets
-// that dialect.
+// ask opens a session for a query. A statement on mail that SQLite refuses gets
+// PostgreSQL's dialect if that fits better.
 func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, error) {
 	a, err := c.askInDialect(ctx, v, q)
-	if err != nil || q.Database != storage.MailDatabase || q.Dialect != "" || a.isValid(ctx) {
+	if err != nil || q.Database != storage.MailDatabase || q.Dialect != "" {
 		return a, err
+	}
+	fit := a.fit(ctx)
+	if fit == accepted {
+		return a, nil
 	}
 	q.Dialect = dialect.PostgreSQL
 	other, err := c.askInDialect(ctx, v, q)
@@ -150,16 +158,29 @@ func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, e
 		a.close()
 		return nil, err
 	}
-	if other.isValid(ctx) {
+	if other.fit(ctx) > fit {
 		a, other = other, a
 	}
 	other.close()
 	return a, nil
 }
 
-func (a *execution) isValid(ctx context.Context) bool {
+// How well a statement fits a dialect.
+const (
+	refused    = iota
+	misspelled // it names an unknown table or column
+	accepted
+)
+
+func (a *execution) fit(ctx context.Context) int {
 	_, err := a.session.Describe(ctx, a.SQL)
-	return err == nil
+	switch state := database.StateOf(err); {
+	case err == nil:
+		return accepted
+	case state == database.StateColumn, state == database.StateUndefined:
+		return misspelled
+	}
+	return refused
 }
 
 func (c *Console) askInDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
@@ -249,8 +270,9 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	names := a.about.Named
 	for rest := a.about.Rest; p.Writes; {
 		next, err := a.session.Describe(ctx, rest)
-		if err != nil || next.Empty {
-			break // errors are reported when it runs: it may depend on earlier statements
+		if err != nil || next.Empty { // errors are reported when it runs: it may depend on earlier statements
+			names = append(names, dialect.Number(rest).Names...)
+			break
 		}
 		names, rest = append(names, next.Named...), next.Rest
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -24,7 +25,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
 	form := r.PostForm
-	q := parseQuery(r.PathValue("database"), form)
+	q := parseQuery(r.PathValue("database"), previewedOr(form))
 	q.Write = true
 	a, err := c.ask(ctx, v, q)
 	if err != nil {
@@ -55,9 +56,22 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		return nil
 	}
 	done.Differs = commit
-	done.Action, done.Fields = query{Database: q.Database}.url(), q.Kept()
+	done.Action = query{Database: q.Database}.url()
+	done.Fields = []field{{keyPreviewed, q.form().Encode()}}
 	p.Change = done
 	return c.render(w, r, v, p, nil)
+}
+
+// keyPreviewed is the field in which a preview keeps its query. It is encoded, so that browsers do
+// not change its line ends.
+const keyPreviewed = "_previewed"
+
+// previewedOr returns the query that a form confirms, or else the form itself.
+func previewedOr(form url.Values) url.Values {
+	if previewed, err := url.ParseQuery(form.Get(keyPreviewed)); err == nil && len(previewed) > 0 {
+		return previewed
+	}
+	return form
 }
 
 func ignore([]storage.SQLValue) {}
@@ -88,7 +102,9 @@ func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 	st := storage.SQLStatement{SQL: sql, Named: map[string]storage.SQLValue{}}
 	for _, name := range about.Named {
 		name = strings.TrimLeft(name, ":@$")
-		st.Named[name] = argumentOf(a.Params[name])
+		if value, given := a.Params[name]; given {
+			st.Named[name] = argumentOf(value)
+		}
 	}
 	if syntax.Verb(sql) == "ALTER" { // it may move the rows to a new table, and drop the old one
 		ctx = tally.NewContext(ctx, nil)

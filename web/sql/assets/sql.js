@@ -54,7 +54,7 @@ class Editor {
     this.form.addEventListener("input", () => document.querySelector(".preview")?.remove(), true);
     this.form.addEventListener("formdata", ({ formData }) => {
       const { value: text, selectionStart: start, selectionEnd: end } = this.field;
-      script = { text, start, end, ...this.partToRun() };
+      script = { text, start, end, ...this.partToRun(formData.get("_view") === "plan") };
       formData.set("sql", text.slice(script.from, script.to));
     });
     const stop = /** @type {HTMLElement} */ (this.form.querySelector(".stop"));
@@ -65,12 +65,15 @@ class Editor {
     });
   }
 
-  /** partToRun returns the selection, or else the statement at the cursor; in write mode, all. */
-  partToRun() {
+  /**
+   * partToRun returns the selection, or else the statement at the cursor; for a dry run, all.
+   * @param {boolean} explains
+   */
+  partToRun(explains) {
     const { value, selectionStart: from, selectionEnd: to } = this.field;
     if (value.slice(from, to).trim()) return { from, to };
     const statements = statementsOf(tokenize(value, this.dialect));
-    if (this.writes || statements.length < 2) return { from: 0, to: value.length };
+    if ((this.writes && !explains) || statements.length < 2) return { from: 0, to: value.length };
     const tokens = statementAt(statements, value, from);
     return { from: tokens[0].from, to: tokens.at(-1).to };
   }
