@@ -48,6 +48,7 @@ func TestMailInPostgreSQL(t *testing.T) {
 		{"WITH message AS (SELECT 1) SELECT count(*) FROM message", "1"},
 		{"SELECT count(*) FROM information_schema.columns WHERE table_name = 'message' AND column_name = 'seen'", "1"},
 		{"SELECT * FROM missing", "42P01"},
+		{"SET mail.dialect = sqlite", "55P02"},
 	})
 	for _, view := range storage.MailViews() {
 		f.must(ann.Exec(t.Context(), "SELECT * FROM "+view.Name))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
@@ -103,6 +104,10 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 
 // checked returns the value to store for a setting, or an error if the session refuses it.
 func (n *session) checked(name, value string) (string, error) {
+	if name == mailview.DialectSetting && n.database == storage.MailDatabase && value != n.began[name] {
+		return "", &pgsql.Error{State: "55P02", Message: name + " cannot be changed in a session",
+			Hint: "connect with options=-c" + name + "=postgresql"}
+	}
 	if name == "trivet.dialect" {
 		return value, n.checkDialect(value)
 	} else if n.exact() {

@@ -56,7 +56,7 @@ type serialRange struct{ low, high float64 }
 // serialRangeOf returns the range for a column, by its name and its type in the table, if any.
 func serialRangeOf(name, declared string) serialRange {
 	switch {
-	case dateName.MatchString(declared), declared == "" && dateName.MatchString(name):
+	case dateName.MatchString(declared), declared == "" && dateName.MatchString(name) && !amountName.MatchString(name):
 		return serialRange{3654, 73051} // 1910 to 2099
 	case declared != "", amountName.MatchString(name), numberName.MatchString(name):
 		return serialRange{}

@@ -96,6 +96,7 @@ func TestSerialDates(t *testing.T) {
 	for file, want := range map[string]bool{
 		"Date\n46095\n46096": true, "born\n21916\n36526": true, "created_at\n46095.5": true, "Lieferung\n46095": true,
 		"Date\n2026\n2027": false, "Total\n46095": false, "zip\n46095": false, "n\n46095\n12": false,
+		"Amount received\n5000": false,
 	} {
 		l, _, err := read(t, file, Options{})
 		if err != nil {

@@ -20,6 +20,7 @@ func ParseEnvelope(b []byte) (*Envelope, error) {
 }
 
 // ParseEnvelopeFrom is like [ParseEnvelope], but reads no further than From, and returns that.
+// It is for Trivet's own packages, and may change.
 func ParseEnvelopeFrom(b []byte) ([]Address, error) {
 	p := envelopeParser{s: string(b)}
 	p.expect("(")

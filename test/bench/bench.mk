@@ -1,6 +1,6 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchapps benchsites scale eval-spam eval-signs prior
+.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchviews benchapps benchsites scale eval-spam eval-signs prior
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
 	$(LONG) '^TestBenchPeers$$' ./test/bench
@@ -21,6 +21,9 @@ benchoutbox: build ## measure mail by INSERT beside SMTP submission
 
 benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
 	$(LONG) '^TestBenchSQL$$' ./test/bench
+
+benchviews: ## measure questions about a million messages beside plain SQLite tables
+	$(TEST) -run '^$$' -bench Questions -benchtime 1x ./storage/sql
 
 benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
 	$(LONG) '^TestBench(App|MailBesideQueries)$$' ./test/bench
