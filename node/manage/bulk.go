@@ -25,6 +25,7 @@ type (
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
 		firstName, lastName string // from the CSV file
+		partialName         bool   // Name lacks one of the two
 
 		line    int   // line in the CSV file; 0: not from a file
 		problem error // why the row could not be parsed
@@ -186,9 +187,13 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 		}
 		now.Disabled = !suspended
 	}
+	name, err := w.nameAfter(now.Name)
+	if err != nil {
+		return err
+	}
 	c := Change{Address: address, Action: "update"}
 	change := storage.AccountChange{Address: address, Create: create,
-		Name:          differing(&c, "name", w.Name, now.Name),
+		Name:          differing(&c, "name", name, now.Name),
 		Disabled:      differing(&c, "disabled", w.Disabled, now.Disabled),
 		QuotaBytes:    differing(&c, "quota_bytes", w.QuotaBytes, now.QuotaBytes),
 		QuotaMessages: differing(&c, "quota_messages", w.QuotaMessages, now.QuotaMessages),

@@ -144,7 +144,7 @@ func (w *Wanted) joinNames(header []string) {
 	first, last := w.firstName, w.lastName
 	switch {
 	case w.Name == nil:
-	case slices.Contains(header, "first_name") == slices.Contains(header, "last_name"), strings.Contains(*w.Name, first+last):
+	case slices.Contains(header, "first_name") == slices.Contains(header, "last_name"), containsWords(*w.Name, first+last):
 		return
 	case first == "":
 		first = *w.Name
@@ -153,5 +153,25 @@ func (w *Wanted) joinNames(header []string) {
 	}
 	if name := strings.TrimSpace(first + " " + last); name != "" {
 		w.Name = &name
+		w.partialName = first == "" || last == ""
 	}
+}
+
+// containsWords reports whether part consists of whole words of name.
+func containsWords(name, part string) bool {
+	spaced := func(s string) string { return " " + strings.ReplaceAll(s, ",", " ") + " " }
+	return part != "" && strings.Contains(spaced(name), spaced(part))
+}
+
+// nameAfter returns the wanted name of an account that is now called current, or nil to keep that.
+// A first or last name alone never replaces a full name.
+func (w *Wanted) nameAfter(current string) (*string, error) {
+	switch {
+	case !w.partialName:
+	case containsWords(current, *w.Name):
+		return nil, nil
+	case strings.Contains(current, " "):
+		return nil, errors.New("give both the first and the last name to change the account's name")
+	}
+	return w.Name, nil
 }

@@ -89,7 +89,7 @@ func readHeader(record []string, line int) (header, error) {
 }
 
 // headingNoise keeps units: "Quota (MB)" must not be read as bytes.
-var headingNoise = regexp.MustCompile(`\[required\]|[^\pL\pN]`)
+var headingNoise = regexp.MustCompile(`\[(required|upload only)\]|[^\pL\pN]`)
 
 // plainHeading removes case, accents, spaces and punctuation.
 func plainHeading(text string) string { return headingNoise.ReplaceAllString(match.Fold(text), "") }

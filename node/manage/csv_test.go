@@ -16,6 +16,8 @@ func TestHeadingsOfAccounts(t *testing.T) {
 		"Account:,Acme\nName,Last name,Email\nCarl,Weber,c@x":                 "c@x Carl Weber 2 []",
 		"Email,Password [Required]\nc@x,****":                                 "password: this is a mask",
 		"Email,Password,Password Hash Function\nc@x,ab12,MD5":                 "password_hash: hashes cannot",
+		"Email,Password Hash Function [UPLOAD ONLY]\nc@x,MD5":                 "password_hash: hashes cannot",
+		"Vorname,Name,Email\nJan,Jansen,j@x":                                  "j@x Jan Jansen 1 []",
 		"email,name,E-Mail\na@x,A,b@x":                                        "line 1: two columns are called email",
 		"a@x,login,secret":                                                    "no line names the columns",
 	} {
