@@ -106,6 +106,6 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 func heldCommands(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "  trivet queue list --state held%s\tlists it\n", dataFlag)
 	fmt.Fprintf(w, "  trivet queue retry --state held%s\tsends it\n", dataFlag)
-	fmt.Fprintf(w, "  trivet queue drop --state held%s\tdrops it, and tells the senders\n",
+	fmt.Fprintf(w, "  trivet queue remove --state held%s\tdrops it, and tells the senders\n",
 		dataFlag)
 }

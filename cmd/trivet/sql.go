@@ -132,7 +132,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		}
 		if len(databases) != 1 {
 			return config.Usagef("there are %d databases besides mail; choose one with -d, "+
-				"or make one with 'trivet database create'", len(databases))
+				"or make one with 'trivet database add'", len(databases))
 		}
 		o.database = databases[0].Name
 	}

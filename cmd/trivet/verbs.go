@@ -32,7 +32,7 @@ var furtherVerbs = map[string][]string{
 	"forward add":         {"set"},
 	"route set":           {"add"},
 	"schedule set":        {"add"},
-	"sender policy":       {"set"},
+	"sender policy":       {"add", "set"},
 	"settings apply":      {"set"},
 	"settings export":     {"show"},
 	"sieve set":           {"add"},

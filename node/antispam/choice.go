@@ -92,11 +92,24 @@ func (s *Service) listKept(ctx context.Context, in ListRequest) ([]KeptShown, er
 	}
 	out := make([]KeptShown, 0, len(found))
 	for _, k := range found {
-		link, err := s.Senders.challengeLink(ctx, k.ID)
-		if err != nil {
-			link = ""
-		}
-		out = append(out, KeptShown{k, link})
+		out = append(out, s.withLink(ctx, k))
 	}
 	return out, nil
+}
+
+func (s *Service) showKept(ctx context.Context, in KeptID) (KeptShown, error) {
+	k, err := s.Store.KeptCopy(ctx, in.ID)
+	if err != nil {
+		return KeptShown{}, err
+	}
+	return s.withLink(ctx, k), nil
+}
+
+// withLink adds the URL of the challenge page, if there is one.
+func (s *Service) withLink(ctx context.Context, k storage.KeptCopy) KeptShown {
+	link, err := s.Senders.challengeLink(ctx, k.ID)
+	if err != nil {
+		link = ""
+	}
+	return KeptShown{k, link}
 }

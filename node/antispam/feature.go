@@ -12,7 +12,8 @@ func (s *Service) Feature() feature.Part {
 		Operations: s.Operations(),
 		Reads: []string{
 			"check.message", "check.spf", "spam.check", "spam.choices", "spam.dnsbl.check",
-			"spam.greylist", "spam.kept", "spam.key", "spam.policies", "spam.reputation", "spam.scores",
+			"spam.greylist", "spam.kept", "spam.kept.show",
+			"spam.key", "spam.policies", "spam.reputation", "spam.scores",
 			"spam.settings.show", "spam.signs", "spam.stats",
 		},
 		Changes: []string{

@@ -124,8 +124,9 @@ func (s *Service) spamSenderOperations() map[string]control.Operation {
 		) ([]storage.SpamChoice, error) {
 			return s.Store.SpamChoices(ctx)
 		}),
-		"spam.digest": control.Op(s.digestNow),
-		"spam.kept":   control.Op(s.listKept),
+		"spam.digest":    control.Op(s.digestNow),
+		"spam.kept":      control.Op(s.listKept),
+		"spam.kept.show": control.Op(s.showKept),
 		"spam.release": control.Op(func(ctx context.Context, in KeptID) (KeptID, error) {
 			return in, s.Store.ReleaseCopy(ctx, in.ID)
 		}),

@@ -22,6 +22,7 @@ func (c flowCommands) senderCommand() *cobra.Command {
 		cli.Command("trust DOMAIN", "Trust a domain's ARC seals", 1, 1, c.senderTrust),
 		cli.Command("distrust DOMAIN", "Stop trusting a domain's ARC seals", 1, 1,
 			c.senderDistrust),
+		cli.Command("remove DOMAIN", "Remove a domain's policy and trust", 1, 1, c.senderRemove),
 	)
 	return cmd
 }
@@ -65,6 +66,10 @@ func (c flowCommands) senderTrust(cmd *cobra.Command, args []string) error {
 func (c flowCommands) senderDistrust(cmd *cobra.Command, args []string) error {
 	trust := false
 	return c.changeSender(cmd, reports.SenderChange{Domain: args[0], Sealer: &trust})
+}
+
+func (c flowCommands) senderRemove(cmd *cobra.Command, args []string) error {
+	return c.changeSender(cmd, reports.SenderChange{Domain: args[0], Policy: new(""), Sealer: new(false)})
 }
 
 func (c flowCommands) changeSender(cmd *cobra.Command, in reports.SenderChange) error {

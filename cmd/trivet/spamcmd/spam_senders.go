@@ -147,6 +147,8 @@ func (c spamCommands) keptCommand() *cobra.Command {
 	}
 	kept.AddCommand(
 		list,
+		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.kept.show", "show ID", "Show a held message",
+			func(w io.Writer, k antispam.KeptShown) { printKept(w, []antispam.KeptShown{k}) }),
 		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.release", "release ID",
 			"Deliver a held message, as if the sender had answered", printDone("delivered")),
 		cli.DeclaredAs[antispam.KeptID](c.Invocation, "spam.drop", "drop ID",
