@@ -198,7 +198,8 @@ func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	default:
 		form.Problem = "login.wrong"
 	}
-	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true, Status: status})
+	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true, Status: status,
+		Refusal: refusalOf(form.Problem)})
 }
 
 // password checks the account password. App passwords do not work for the web.

@@ -108,6 +108,9 @@ func TestBrowserErrorsBesideFields(t *testing.T) {
 	b.Do("mistype", chromedp.SetValue("#password [name=current]", password), chromedp.SetValue("[name=new]", "one password"),
 		chromedp.SetValue("[name=again]", "another"), chromedp.Click("#password .primary"))
 	besideField(b, "again", "Passwörter")
+	b.Open("/login?again")
+	b.LogIn("bob@"+domain, "mistyped")
+	besideField(b, "password", "falsch")
 }
 
 // Somebody who only uses mail finds all settings in one frame, and nothing about databases on the way.
