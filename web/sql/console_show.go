@@ -54,7 +54,6 @@ type page struct {
 	Refusal  string // why a row was not changed, unless its form says so
 	Took     time.Duration
 	Fresh    Freshness
-	Owns     bool // the visitor may create tables
 
 	Entry      databaseEntry
 	Connection *connection
@@ -208,7 +207,7 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*pag
 	}
 	p.Connection = c.connection(v, a.query)
 	p.Entry, err = c.databaseEntry(ctx, v, a.Database)
-	p.MayWrite, p.Owns = p.Entry.Writes(), p.Entry.May == "own"
+	p.MayWrite = p.Entry.Writes()
 	return p, err
 }
 
