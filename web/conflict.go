@@ -15,7 +15,7 @@ import (
 var errFormOutdated = Refusal(storage.KindExists, "form.outdated")
 
 // guardEdits wraps a handler so that a form does not overwrite what has changed since it was shown.
-// It renders the form's page again, and compares the form with its stamp.
+// It renders the form's page again, and compares the form with its stamp. Saves of one form take turns.
 func (s *Shell) guardEdits(h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		if err := parseForm(r); err != nil {
@@ -25,6 +25,11 @@ func (s *Shell) guardEdits(h Handler) Handler {
 		if !stamped {
 			return h(w, r, v)
 		}
+		unlock, err := s.saving.lock(r.Context(), s.editedBy(r, v, seen))
+		if err != nil {
+			return err
+		}
+		defer unlock()
 		page, err := s.currentPage(r, seen.Page)
 		if err != nil {
 			return err

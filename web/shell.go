@@ -148,6 +148,7 @@ type Shell struct {
 
 	federation Federation // nil: none
 	localized  localized
+	saving     formLocks
 
 	connections *auth.Connections
 }

@@ -32,6 +32,9 @@ func ReadStamp(posted url.Values) (Stamp, bool) {
 	return Stamp{Page: parts[0], form: parts[1], fields: parts[2:]}, true
 }
 
+// Form returns the key of the stamped form within its page.
+func (s Stamp) Form() string { return s.form }
+
 func (s Stamp) has(field *Field, values []string) bool {
 	return slices.Contains(s.fields, digest(field.key(), values...))
 }
@@ -70,10 +73,14 @@ func (f *Form) key() string {
 }
 
 // Stamp returns the stamp for the form's values. The attribute data-edits may name another page.
+// A field that proposes a new value gives the stored one in data-stored.
 func (f *Form) Stamp(page string) Stamp {
 	s := Stamp{Page: cmp.Or(f.tag.get("data-edits"), page), form: f.key()}
 	for _, field := range f.fields {
 		values, _ := field.read()
+		if tag := field.controls[0].tag; tag.has("data-stored") {
+			values = []string{tag.get("data-stored")}
+		}
 		s.fields = append(s.fields, digest(field.key(), values...))
 	}
 	return s

@@ -1,0 +1,59 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"trivet/storage"
+	"trivet/web/internal/htmlform"
+)
+
+// maxSaveWait limits how long a save waits for other saves of its form.
+const maxSaveWait = 30 * time.Second
+
+// formKey identifies the stored values that a form edits.
+type formKey struct {
+	path, form string
+	account    int64 // set for a user's settings, whose paths are the same for all users
+}
+
+// editedBy returns the key of a posted form.
+func (s *Shell) editedBy(r *http.Request, v *Visit, seen htmlform.Stamp) formKey {
+	key := formKey{path: strings.ToLower(r.URL.Path), form: seen.Form()}
+	for _, page := range slices.Concat(s.settings[:]...) {
+		if below(r.URL.Path, page.Path) {
+			key.account = v.Account.ID
+		}
+	}
+	return key
+}
+
+// formLocks holds a lock for each form that is being saved at this node.
+type formLocks struct {
+	held sync.Map // from formKey to a channel that is closed on release
+}
+
+// lock waits until no other request saves the form.
+func (l *formLocks) lock(ctx context.Context, key formKey) (unlock func(), err error) {
+	ctx, cancel := context.WithTimeout(ctx, maxSaveWait)
+	defer cancel()
+	released := make(chan struct{})
+	for {
+		other, taken := l.held.LoadOrStore(key, released)
+		if !taken {
+			return func() {
+				l.held.Delete(key)
+				close(released)
+			}, nil
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, Refusal(storage.KindUnavailable, "wrong.unavailable")
+		}
+	}
+}
