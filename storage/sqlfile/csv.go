@@ -14,13 +14,14 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/csvtype"
 	"trivet/pgsql/syntax"
 )
 
 // Inspect determines how to read a CSV file into its table, which may already exist.
 func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.Layout, error) {
 	o.Types = map[string]string{}
-	to, _, err := prepare(ctx, to, true)
+	to, postgreSQL, err := prepare(ctx, to, true)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +36,11 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	}
 	defer in.Close()
 	defer context.AfterFunc(ctx, func() { in.Close() })()
-	return sheet.Inspect(in, o)
+	l, err := sheet.Inspect(in, o)
+	if err == nil && !postgreSQL {
+		csvtype.KeepISODatesAsText(l)
+	}
+	return l, err
 }
 
 // fillFromCSV creates a table from a CSV file. An empty cell becomes NULL. Other cells stay text,
@@ -45,6 +50,7 @@ func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout
 		if l, err = sheet.Inspect(in, sheet.Options{}); err != nil {
 			return err
 		}
+		csvtype.KeepISODatesAsText(l)
 		if _, err := in.Seek(0, io.SeekStart); err != nil {
 			return err
 		}

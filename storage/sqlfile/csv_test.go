@@ -147,3 +147,15 @@ func TestSizeIsCheckedFirst(t *testing.T) {
 		t.Error("too many rows pass")
 	}
 }
+
+func TestISODatesStayTextInSQLite(t *testing.T) {
+	to := newDatabase(t)
+	_, err := balanceOf(t, to, "day,at,due\n2026-03-14,2026-03-14 09:30,24.12.2026\n", false, false)
+	must(t, err)
+	var got string
+	must(t, to.ask(t.Context(), "SELECT group_concat(type) FROM pragma_table_info('t'), t WHERE day < '2027'",
+		func(row []string) { got = row[0] }))
+	if want := "TEXT,TEXT,DATE"; got != want {
+		t.Errorf("types %q, want %s", got, want)
+	}
+}

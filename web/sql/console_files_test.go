@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"mime/multipart"
+	"net/url"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -86,5 +88,23 @@ func TestCopiesAreLimited(t *testing.T) {
 	}
 	if c.all != 0 || len(c.own) != 0 {
 		t.Errorf("left: %d %v", c.all, c.own)
+	}
+}
+
+func TestISODatesStayTextForPrograms(t *testing.T) {
+	file := File{Path: filepath.Join(t.TempDir(), "t.csv"), Table: "t"}
+	if err := os.WriteFile(file.Path, []byte("day\n2026-03-14\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	session, err := newDesk(t).store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer session.Close()
+	for want, form := range map[string]url.Values{"TEXT": {}, "DATE": {"review": {""}}} {
+		l, err := (&filesPage{Form: form}).layout(t.Context(), session, file)
+		if err != nil || l.Columns[0].Type != want {
+			t.Errorf("%v: %+v, %v; want %s", form, l, err, want)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/storage/csvtype"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -70,8 +71,14 @@ func (p *filesPage) layout(
 		o.Types[strings.ToLower(text(row[0]))] = dialect.TypeName(text(row[1]))
 	}
 	l, err := inspect(ctx, f.Path, o)
-	if err != nil || !p.Form.Has("review") {
-		return l, err
+	if err != nil {
+		return nil, err
+	}
+	if !p.Form.Has("review") { // a program has sent the file
+		if !dialect.Translates(s) {
+			csvtype.KeepISODatesAsText(l)
+		}
+		return l, nil
 	}
 	switch confirmed := confirms(ctx, p.Form.Get("confirmed"), l, f.Path, o); {
 	case p.Form.Has("preview"), l.Guessed() && !confirmed:

@@ -1,0 +1,14 @@
+// Package csvtype adjusts the column types of a table that a CSV import creates.
+package csvtype
+
+import "trivet/format/sheet"
+
+// KeepISODatesAsText gives the type TEXT to the columns whose dates need no conversion. Scripts that
+// import into SQLite's dialect rely on it: DATE has numeric affinity, under which day < '2027' is false.
+func KeepISODatesAsText(l *sheet.Layout) {
+	for i, c := range l.Columns {
+		if !c.Converted && (c.Type == "DATE" || c.Type == "TIMESTAMP") {
+			l.Columns[i].Type = "TEXT"
+		}
+	}
+}
