@@ -29,7 +29,7 @@ func TestBrowserConsoleBesideAnotherClient(t *testing.T) {
 	n.Command("", "database", "outbox", "shop", "--send-from", "admin@"+domain)
 	n.Command("", "sql", "-d", "shop", "-c", `CREATE TYPE speed AS ENUM ('post', 'express');
 		CREATE TABLE "User" (id integer PRIMARY KEY, name text, "Last seen" date);
-		CREATE TABLE orders (id integer PRIMARY KEY, buyer integer REFERENCES "User" ON DELETE CASCADE, state text,
+		CREATE TABLE orders (id integer PRIMARY KEY, buyer integer REFERENCES "User" ON DELETE CASCADE, state text DEFAULT 'new',
 			placed timestamptz, paid boolean, speed speed, extra json, sizes integer[]);
 		INSERT INTO "User" VALUES (1, 'Ann Berg'), (2, 'Carl Weber');
 		INSERT INTO orders SELECT g, 1 + g % 2, 'open', now(), false, 'post', '{"gift": false}', '{1,2}' FROM generate_series(1, 6) g;
@@ -43,6 +43,7 @@ func TestBrowserConsoleBesideAnotherClient(t *testing.T) {
 	s.editRows()
 	s.editTypes()
 	s.previewChange()
+	s.addRow()
 	s.completeNames()
 	s.runParts()
 	s.cancelQuery()
@@ -150,6 +151,17 @@ func (s consoleShop) previewChange() {
 	s.Text("Bob@")
 }
 
+func (s consoleShop) addRow() {
+	s.Open("/sql/shop?_table=orders&_write=1")
+	s.click(".new-row summary")
+	s.Do("fill in the key", chromedp.SetValue(`[name="value.id"]`, "9"))
+	s.click(".as-null input")
+	s.Shots("console-null")
+	s.click(".new-row .primary")
+	s.Text("Rows 1 to 4 of 4")
+	s.expect("SELECT state FROM orders WHERE id = 9", "[[<nil>]]")
+}
+
 func (s consoleShop) completeNames() {
 	s.Open("/sql/shop")
 	for typed, want := range map[string]string{
@@ -216,6 +228,7 @@ func (s consoleShop) importSheet() {
 	s.Open("/sql/shop/files")
 	s.Do("import", chromedp.SetUploadFiles("[name=file]", []string{file}), chromedp.Click("#import .primary"))
 	s.Text("serial number for a date")
+	s.Shots("console-import")
 	s.Do("confirm", chromedp.SetValue("#column-2", "date-serial"), chromedp.Click(".review button"))
 	s.Text("Imported: 1 table")
 	s.expect("SELECT pg_typeof(day), pg_typeof(at), due + 1 FROM sales", "[[date timestamp without time zone 2026-03-15]]")

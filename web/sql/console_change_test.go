@@ -158,6 +158,18 @@ func TestNoChangeGoesUnseen(t *testing.T) {
 	})
 }
 
+func TestNewRowTakesNullOverADefault(t *testing.T) {
+	inDialects(t, func(ann *desk, _ bool) {
+		ann.exec("CREATE TABLE t (id integer PRIMARY KEY, a text DEFAULT 'x', b integer DEFAULT 7, c text NOT NULL DEFAULT 'y')")
+		insert := func(status int) string {
+			return ann.post("/sql/shop/row?_table=t&_write=1", status, "table", "t", "do", "insert", "value.id", "1", "null.value.a", "1")
+		}
+		ann.lacks(insert(http.StatusOK), "null.value.c", "null.value.id")
+		ann.expect("SELECT b FROM t WHERE a IS NULL", "7")
+		ann.has(insert(http.StatusBadRequest), `name="null.value.a" value="1" checked`, `name="null.value.b" value="1">`)
+	})
+}
+
 func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
 	ann := newDesk(t).as("ann")
 	_, link, _ := strings.Cut(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "/cell?")

@@ -141,9 +141,9 @@ func (a *execution) condition(f filter, values parameters) string {
 	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
 	start, end := period(operand)
 	switch {
-	case start == "", !isTime && len(operand) == len("2006"):
+	case start == "", !isTime:
 		return column + " " + operator + " " + values.bind(argumentOf(operand))
-	case len(start) > len(time.DateOnly) && !(isTime && a.postgreSQL):
+	case len(start) > len(time.DateOnly) && !a.postgreSQL:
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
 	}
 	switch operator {

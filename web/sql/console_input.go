@@ -28,10 +28,11 @@ const (
 	asArray    = "array" // one element on each line
 )
 
-// Prefixes of a control's name, for the hidden fields that go with it.
+// Prefixes of a control's name, for the fields that go with it.
 const (
 	kindPrefix  = "as."
 	shownPrefix = "shown."
+	nullPrefix  = "null."
 )
 
 // suggestedKeys is how many referenced rows the control of a foreign key offers.
@@ -45,6 +46,7 @@ type input struct {
 	Choices     []field // with the caption as Name; only suggestions unless Kind is asChoice
 	Shown       *string // the value that the form began with, if that is kept exact while it is unchanged
 	Required    bool
+	Null        bool   // the check box for NULL is ticked
 	Focus       string // the place of the cell that is being edited
 }
 
@@ -56,11 +58,15 @@ func (in input) Zoned() bool {
 	return in.Kind == asDateTime && (strings.HasSuffix(in.Type, "with time zone") || strings.EqualFold(in.Type, "timestamptz"))
 }
 
+// OffersNull reports whether a new row needs a check box for NULL, because an empty field means the default.
+func (in input) OffersNull() bool { return !in.NotNull && in.Key == 0 && in.Default != "" }
+
 // List returns the id of the suggestions.
 func (in input) List() string { return "keys-" + url.QueryEscape(in.Field) }
 
 // resume takes over what a refused form had in the control.
 func (in *input) resume(form url.Values) {
+	in.Null = form.Has(nullPrefix + in.Field)
 	if form.Has(kindPrefix + in.Field) {
 		in.Kind, in.Value = form.Get(kindPrefix+in.Field), form.Get(in.Field)
 	}

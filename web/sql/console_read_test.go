@@ -55,6 +55,20 @@ func TestFiltersOfTimes(t *testing.T) {
 	})
 }
 
+func TestFiltersCompareTextExactly(t *testing.T) {
+	inDialects(t, func(ann *desk, _ bool) {
+		ann.exec("CREATE TABLE t (v text); INSERT INTO t VALUES ('2026-06'), ('2026-06-26'), ('2026-06-26-b')")
+		for test, want := range map[string]string{
+			"= 2026-06-26": "v 2026-06-26", "= 2026-06": "v 2026-06", "> 2026-06-26": "v 2026-06-26-b",
+			"!= 2026-06-26": "v 2026-06 2026-06-26-b", "<= 2026-06": "v 2026-06",
+		} {
+			if got := ann.csv("SELECT * FROM t", "_has.v", test); got != want {
+				ann.t.Errorf("%s finds %s, want %s", test, got, want)
+			}
+		}
+	})
+}
+
 func TestForeignKeysInBothDirections(t *testing.T) {
 	inDialects(t, func(ann *desk, _ bool) {
 		ann.exec(`CREATE TABLE shelf (room integer, n integer, code text UNIQUE, PRIMARY KEY (n, room));

@@ -141,6 +141,8 @@ func (c *rowChange) value(target column, field, shown string) string {
 	kind := c.form.Get(kindPrefix + field)
 	text := decodeInput(kind, c.form.Get(field))
 	switch {
+	case c.form.Has(nullPrefix + field):
+		return "NULL"
 	case c.form.Has(shown) && text == decodeInput(kind, c.form.Get(shown)):
 		return syntax.QuoteName(target.Name)
 	case text == "" && !isText(kind):
@@ -162,13 +164,21 @@ func isFinite(text string) bool {
 	return err == nil && !math.IsNaN(n) && !math.IsInf(n, 0)
 }
 
-// newRow returns the column list and values of an INSERT. Empty fields get their defaults. In a
-// duplicate, unchanged fields get the original's values, and emptied pickers NULL.
+// takesDefault reports whether a field of a new row is empty, and so gets its default. In a duplicate
+// only emptied text does: unchanged fields get the original's values, and emptied pickers NULL.
+func (c *rowChange) takesDefault(field, shown string) bool {
+	if c.form.Get(field) != "" || c.form.Has(nullPrefix+field) {
+		return false
+	}
+	return !c.form.Has(shown) || c.form.Get(shown) != "" && isText(c.form.Get(kindPrefix+field))
+}
+
+// newRow returns the column list and values of an INSERT.
 func (c *rowChange) newRow() string {
 	var names, values []string
 	for _, target := range c.table.Columns {
 		field, shown := valuePrefix+target.Name, shownPrefix+target.Name
-		if c.form.Get(field) != "" || c.form.Has(shown) && (c.form.Get(shown) == "" || !isText(c.form.Get(kindPrefix+field))) {
+		if !c.takesDefault(field, shown) {
 			names = append(names, syntax.QuoteName(target.Name))
 			values = append(values, c.value(target, field, shown))
 		}
