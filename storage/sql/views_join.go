@@ -49,6 +49,17 @@ func (q viewQuery) partitions(column int) bool {
 	return c.key == argument || q.column("uid") >= 0 && (c.name == "account" || c.name == "mailbox_id")
 }
 
+// directLookups is how many messages of a mailbox are read by UID before an index is begun, whose
+// first step reads a whole page.
+const directLookups = viewPage / 4
+
+// namesMessage reports whether a query is about one message.
+func (q viewQuery) namesMessage() bool {
+	_, oneMailbox := q.number("mailbox_id")
+	_, oneUID := q.number("uid")
+	return oneMailbox && oneUID
+}
+
 // repeatedScan is the scans of one statement that differ only in the values of their constraints.
 type repeatedScan struct {
 	first  viewQuery
@@ -118,7 +129,7 @@ func (r *repeatedScan) lookUp(
 		}
 		hashed = hashed && (!r.varies[i] || isEquality(c.Op))
 	}
-	if r.tooLarge {
+	if r.tooLarge || r.scans < directLookups && q.namesMessage() {
 		return nil, false, nil
 	}
 	if r.index == nil {

@@ -40,8 +40,9 @@ func MailQueries() []MailQuery {
 	return []MailQuery{
 		{"writers", "Who writes to me most",
 			[]MailQueryParameter{{"days", "how many days back", "365"}, paramLimit},
-			`SELECT r.address, max(r.name) AS name, count(DISTINCT r.id) AS messages, max(r.received) AS last FROM recipient r JOIN mailbox b ON b.id = r.mailbox_id
-WHERE r.kind = 'from' AND NOT b.shared AND b.special_use IS NOT '\Sent' AND b.special_use IS NOT '\Drafts' AND b.special_use IS NOT '\Junk' AND ` + since("r.received") + `
+			`SELECT r.address, max(r.name) AS name, count(DISTINCT r.id) AS messages, max(r.received) AS last FROM recipient r
+WHERE r.mailbox_id IN (SELECT id FROM mailbox WHERE NOT shared AND coalesce(special_use, '') NOT IN ('\Sent', '\Drafts', '\Junk'))
+AND r.kind = 'from' AND ` + since("r.received") + `
 GROUP BY lower(r.address) ORDER BY messages DESC, last DESC` + limit},
 		{"quota", "What is filling my quota", nil,
 			`SELECT b.account, b.name AS mailbox, b.messages, b.bytes, round(100.0 * b.bytes / nullif(sum(b.bytes) OVER (PARTITION BY b.account), 0), 1) AS percent,

@@ -64,7 +64,7 @@ func TestViewsReadOnlyWhatIsNeeded(t *testing.T) {
 		{count + "message a JOIN message b ON b.in_reply_to = a.message_id", "300", 4 * messages},
 		{count + "message m JOIN recipient r USING (id) WHERE r.kind = 'to'", "400", 4 * messages},
 		{count + "message m CROSS JOIN contact c ON c.uid = m.uid", "99", 3 * messages}, // text and number
-		{count + "message m JOIN body b USING (mailbox_id, uid) WHERE m.uid < 4", "3", 7 + 256},
+		{count + "message m JOIN body b USING (mailbox_id, uid) WHERE m.uid < 4", "3", 7},
 	} {
 		if got, read := ask(t, s, test.sql); got != test.want || read > test.most {
 			t.Errorf("%s\n= %s after %d rows, want %s after at most %d",
