@@ -2,6 +2,7 @@
 // A binding of d1_databases, with D1's values and errors. Package d1 adapts the SQL.
 
 import { Database, decodeValue } from "../database.js";
+import { current } from "../loop.js";
 
 /** @typedef {{columns: string[], rows: any[][], meta: Record<string, any>}} Result */
 /** @typedef {{task: import("../loop.js").Task, latest: boolean}} Connection */
@@ -13,18 +14,15 @@ const failure = (code, text, cause = text) =>
 /** @param {unknown} item */
 const isByte = (item) => typeof item === "number" && item >= 0 && item < 256;
 
-/** Returns null, a number, a string or bytes. @param {any} value */
+/** Returns null, a number, a string or a wrapped blob. @param {any} value */
 function toParameter(value) {
   if (value === null || typeof value === "string" || typeof value === "number") return value;
   if (typeof value === "boolean") return Number(value);
-  if (value instanceof ArrayBuffer) return new Uint8Array(value.slice(0));
+  if (value instanceof ArrayBuffer) return { blob: new Uint8Array(value).toBase64() };
   if (ArrayBuffer.isView(value) || (Array.isArray(value) && value.every(isByte)))
-    return new Uint8Array(Object(value));
+    return { blob: new Uint8Array(Object(value)).toBase64() };
   throw failure("D1_TYPE_ERROR", `Type '${typeof value}' not supported for value '${value}'`);
 }
-
-/** @param {any} value */
-const toWire = (value) => (value instanceof Uint8Array ? { blob: value.toBase64() } : value);
 
 /** Returns what remains of a value after D1 has sent it as JSON. @param {any} value */
 function fromWire(value) {
@@ -60,6 +58,32 @@ function rethrow(error) {
 /** @param {D1PreparedStatement} prepared */
 const hasSQL = ({ statement }) => statement.replace(/--.*/g, "").trim() !== "";
 
+/** The row that each event has inserted last. @type {WeakMap<object, number>} */
+const lastIds = new WeakMap();
+
+// Captures a call of last_insert_rowid outside quotations, comments and definitions.
+const callOfLastId =
+  /(['"`]).*?\1|\[.*?\]|--[^\n]*|\/\*.*?\*\/|\b(?:create|alter)\b.*|\b(last_insert_rowid\s*\(\s*\))/gis;
+
+/**
+ * Makes last_insert_rowid() fall back to the row of an earlier call. D1 has one connection, whereas
+ * each call here has a new session.
+ * @param {string} sql @param {number} id
+ */
+function withLastId(sql, id) {
+  if (!sql.toLowerCase().includes("last_insert_rowid")) return sql;
+  return sql.replace(callOfLastId, (token, _, call) =>
+    call ? `coalesce(nullif(${call},0),${id})` : token,
+  );
+}
+
+const fallbackToLastId = /coalesce\(nullif\((last_insert_rowid[\s()]+),0\),-?\d+\)/gi;
+
+/** Undoes withLastId in the columns that are named after their expression. @param {Result} result */
+function restoreNames(result) {
+  result.columns = result.columns.map((name) => name.replace(fallbackToLastId, "$1"));
+}
+
 /**
  * Runs statements in one transaction, and converts their results.
  * @template T
@@ -69,8 +93,19 @@ const hasSQL = ({ statement }) => statement.replace(/--.*/g, "").trim() !== "";
  * @returns {Promise<T>}
  */
 function send({ task, latest }, statements, convert) {
-  const all = statements.map((s) => ({ sql: s.statement, args: s.params.map(toWire), latest }));
-  return task.call("d1", all).then((/** @type {any} */ reply) => convert(reply.head), rethrow);
+  const event = task.ended ? current : task; // a binding may outlive its event
+  const lastId = lastIds.get(event);
+  const all = statements.map((s) => ({
+    sql: lastId ? withLastId(s.statement, lastId) : s.statement,
+    args: s.params,
+    latest,
+  }));
+  return task.call("d1", all).then((/** @type {any} */ { head }) => {
+    if (lastId) head.forEach(restoreNames);
+    const id = head[head.length - 1]?.meta.last_row_id;
+    if (id) lastIds.set(event, Number.isSafeInteger(id) ? id : 0);
+    return convert(head);
+  }, rethrow);
 }
 
 class D1PreparedStatement {
