@@ -118,6 +118,8 @@ func TestWhatIsMissingThrowsOnlyWhenUsed(t *testing.T) {
 	}
 	v.Post("/api/run", `return Promise.all([env.DB, env.SHOP].map(db => db.prepare('SELECT 5 / ?').bind(2).raw()))`).
 		Is(200, "[[[2]],[[2.5]]]")
+	v.Post("/api/run", `await env.SHOP.exec('CREATE TABLE seed (a)')
+		return env.SHOP.prepare('INSERT INTO seed VALUES ' + Array(15000).fill('("a")')).run()`).Is(200, `"changes":15000`)
 	v.Post("/api/run", "return request.cf").Is(200, `"HTTP/2"`, `"TLSv1.3"`)
 	files["wrangler.toml"] = "main = 'index.js'\nd1_databases = [{binding = 'OTHER'}, {binding = 'SHOP'}]"
 	harness.SiteRefused(n, "the data of env.SHOP", "site", "deploy", "club", files.Folder(t))

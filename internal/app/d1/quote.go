@@ -3,6 +3,7 @@ package d1
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 
 	"trivet/storage"
@@ -55,6 +56,7 @@ func Requote(ctx context.Context, session storage.SQLSession, all []storage.SQLS
 
 // requote rewrites one statement, and reports whether it can then run within a transaction.
 func requote(ctx context.Context, session storage.SQLSession, s *storage.SQLStatement) bool {
+	s.SQL = requoteRows(s.SQL)
 	for ctx.Err() == nil {
 		d, err := session.Describe(ctx, s.SQL)
 		text, at := quotedString(err)
@@ -68,6 +70,39 @@ func requote(ctx context.Context, session storage.SQLSession, s *storage.SQLStat
 		s.SQL = s.SQL[:at] + quote(text, "'") + rest
 	}
 	return false
+}
+
+// quotedValue matches a value of a row that is only a name in double quotes.
+var quotedValue = regexp.MustCompile(`^\s*("(?:[^"]|"")*")\s*[,)]`)
+
+// requoteRows rewrites the rows of an outermost VALUES in one pass. No column is in scope there,
+// and asking SQLite about each of thousands of strings would take quadratic time.
+func requoteRows(sql string) string {
+	var result strings.Builder
+	var copied, depth int
+	inRows := false
+	for at := 0; at < len(sql); {
+		token := sql[at : at+tokenLength(sql[at:])]
+		at += len(token)
+		switch {
+		case token == "(":
+			depth++
+		case token == ")":
+			depth--
+		case depth == 0 && inWord(rune(token[0])):
+			inRows = strings.EqualFold(token, "VALUES")
+		}
+		if !inRows || depth != 1 || token != "(" && token != "," {
+			continue
+		}
+		if m := quotedValue.FindStringSubmatchIndex(sql[at:]); m != nil {
+			start, end := at+m[2], at+m[3]
+			text := strings.ReplaceAll(sql[start+1:end-1], `""`, `"`)
+			result.WriteString(sql[copied:start] + quote(text, "'"))
+			copied = end
+		}
+	}
+	return result.String() + sql[copied:]
 }
 
 func quote(text, mark string) string { return mark + strings.ReplaceAll(text, mark, mark+mark) + mark }
