@@ -17,13 +17,13 @@ var (
 		assets.not_found_handling assets.run_worker_first kv_namespaces.binding kv_namespaces.id
 		r2_buckets.binding r2_buckets.bucket_name d1_databases.binding d1_databases.database_id
 		d1_databases.database_name d1_databases.migrations_dir d1_databases.migrations_pattern`)
-	tables = strings.Fields("assets site build triggers kv_namespaces r2_buckets d1_databases")
+	tables = strings.Fields("assets site build triggers queues kv_namespaces r2_buckets d1_databases")
 	// irrelevant lists the options that concern only wrangler itself, or ask for what always happens.
 	irrelevant = strings.Fields(`$schema name account_id dev send_metrics keep_vars upload_source_maps
 		configPath userConfigPath topLevelName definedEnvironments targetEnvironment legacy_env
 		python_modules build.watch_dir build.cwd`)
 	// services lists the options with bindings that are not recognised by their member "binding".
-	services = strings.Fields(`durable_objects queues send_email ratelimits containers unsafe logfwdr
+	services = strings.Fields(`durable_objects send_email ratelimits containers unsafe logfwdr
 		wasm_modules text_blobs data_blobs connect`)
 	// exposing lists the unsupported options that cannot be ignored, because that could publish files.
 	exposing = strings.Fields(`site.include site.exclude assets.base_path assets.serve_directly
@@ -35,13 +35,14 @@ var knownFlags = []string{navigationOn, navigationOff, "nodejs_compat", "nodejs_
 	"nodejs_als", "nodejs_compat_populate_process_env", "global_fetch_strictly_public"}
 
 var advice = map[string]string{
-	"send_email":    "use env.MAIL",
-	"build.command": "run it before you deploy",
-	"limits":        "see 'trivet site set --limit'",
-	"secrets":       "see 'trivet site set --secret'",
-	"addresses":     "see 'trivet site set --inbox'",
-	"route":         "see 'trivet site configure --host'",
-	"routes":        "see 'trivet site configure --host'",
+	"queues.consumers": "the queue handler never runs",
+	"send_email":       "use env.MAIL",
+	"build.command":    "run it before you deploy",
+	"limits":           "see 'trivet site set --limit'",
+	"secrets":          "see 'trivet site set --secret'",
+	"addresses":        "see 'trivet site set --inbox'",
+	"route":            "see 'trivet site configure --host'",
+	"routes":           "see 'trivet site configure --host'",
 }
 
 // unsupported describes the bindings that Trivet lacks, and the options that have no effect.
@@ -75,7 +76,7 @@ func (s section) unsupported() (missing, ignored []string) {
 	return missing, ignored
 }
 
-// flatten replaces the supported tables by their members, with names such as assets.binding.
+// flatten replaces the options in [tables] by their members, with names such as assets.binding.
 func flatten(all map[string]any) map[string]any {
 	flat := maps.Clone(all)
 	for _, key := range tables {
