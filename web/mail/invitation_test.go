@@ -109,14 +109,15 @@ func TestReturnTicketIsAddedWhole(t *testing.T) {
 		invited("PUBLISH", outward+back),
 		invited("REQUEST", outward+back),
 		invited("PUBLISH", outward+nextFile+back),
+		invited("REQUEST", outward+nextFile+"METHOD:REQUEST\n"+back),
 	} {
 		h := newHouse(t)
 		h.room.calendars = groupware.New(groupware.Config{Store: h.store, Now: h.clock,
 			Logger: slog.New(slog.DiscardHandler)})
 		uid := h.put("INBOX", ticket)
 		path := fmt.Sprintf("%s/%d", h.box("INBOX"), uid)
-		h.has(h.page(path), "<h2>Outward", "<h2>Homeward", "Add to calendar")
-		form := url.Values{"sel": {messageName(h.boxes["INBOX"].ID, uid)}, "back": {path}}
+		h.has(h.page(path), "<h2>Outward", "<h2>Homeward", `value="add-all"`)
+		form := url.Values{"do": {"add-all"}, "sel": {messageName(h.boxes["INBOX"].ID, uid)}, "back": {path}}
 		_, page := h.post("/mail/invitation/apply", form)
 		h.hasNot(page, "Add to calendar", "cannot use")
 		if links := strings.Count(page, "/calendar/event?in="); links != 2 {
@@ -125,6 +126,27 @@ func TestReturnTicketIsAddedWhole(t *testing.T) {
 		_, page = h.post("/mail/invitation/apply", form)
 		h.has(page, "open the message again")
 	}
+}
+
+func TestFurtherEventsAreShownOrCounted(t *testing.T) {
+	h := newHouse(t)
+	h.room.calendars = groupware.New(groupware.Config{Store: h.store, Now: h.clock,
+		Logger: slog.New(slog.DiscardHandler)})
+	show := func(message string) string {
+		return h.page(fmt.Sprintf("%s/%d", h.box("INBOX"), h.put("INBOX", message)))
+	}
+	const meeting = "DTSTART:20900601T080000Z\nORGANIZER:mailto:priya@studio.example\nATTENDEE:mailto:ann@example.org\n"
+	page := show(invited("REQUEST", meeting+"SUMMARY:First\nEND:VEVENT\nEND:VCALENDAR\n--b\nContent-Type: text/calendar\n\n"+
+		"BEGIN:VCALENDAR\nMETHOD:REQUEST\nBEGIN:VEVENT\nUID:2\nSUMMARY:Second\n"+meeting))
+	h.has(page, "<h2>First", `value="accepted"`, "<h2>Second", `value="add-all"`)
+
+	season := meeting
+	for i := range maxItineraryEvents + 2 {
+		season += fmt.Sprintf("END:VEVENT\nBEGIN:VEVENT\nUID:match%d\n%s", i, meeting)
+	}
+	page = show(strings.NewReplacer("<inv@x>", "<season@x>", "Kitchen", "Season").Replace(invited("PUBLISH", season)))
+	h.has(page, "and 3 more")
+	h.hasNot(page, `value="add-all"`)
 }
 
 func TestUnsubscribe(t *testing.T) {

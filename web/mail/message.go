@@ -48,7 +48,7 @@ type messageView struct {
 	Verdict     *spamVerdict            // nil in the compose form
 	Unsubscribe *service.Unsubscription // nil unless it came from a mailing list
 	Event       *invitation             // nil unless the message has an invitation
-	Itinerary   *itinerary              // replaces Event if the message has several events
+	Itinerary   *itinerary              // nil unless the message has several events
 }
 
 // display is the visible body of a message.
@@ -133,12 +133,7 @@ func (m *reader) expand(
 	if view.Verdict, err = m.spamVerdict(ctx, v, c.MessageID); err != nil {
 		return err
 	}
-	if view.Itinerary = itineraryOf(c); view.Itinerary != nil {
-		err = m.describeItinerary(ctx, v, view.Itinerary)
-	} else if view.Event = invitationOf(c); view.Event != nil {
-		err = m.describeInvitation(ctx, v, view.Event)
-	}
-	if err != nil {
+	if err := m.describeEvents(ctx, v, view, c); err != nil {
 		return err
 	}
 	view.Remote = view.Remote || images.allows(view)

@@ -74,7 +74,7 @@ func (m *composer) applyInvitation(w http.ResponseWriter, r *http.Request, v *we
 	opened, result := m.calendars.For(v.Account).Mail(i.contentID, i.Calendar), "applied"
 	if r.PostFormValue("do") == "keep" {
 		result, err = "kept", opened.DeclineProposal(ctx)
-	} else if it := itineraryOf(source); it != nil {
+	} else if it := itineraryOf(source); it != nil && r.PostFormValue("do") == "add-all" {
 		err = it.addTo(ctx, m.calendars.For(v.Account))
 	} else {
 		err = opened.Apply(ctx, r.PostFormValue("trust") != "")
