@@ -142,7 +142,7 @@ func (s *Service) examine(ctx context.Context, source *upload) (*hosting.Deploym
 		return nil, notDeployed(err)
 	}
 	if d.Manifest.AsWorkerd() && s.Store.Level() < workers.WorkerdLevel {
-		return nil, notDeployed(errOldNodes)
+		return nil, notDeployed(errWorkerdLevel)
 	}
 	d.Trusted = s.requireAdministrator(ctx, "deploy") == nil
 	return d, s.upstreams.checkUpstreams(ctx, d.Rules(), d.Trusted)

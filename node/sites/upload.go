@@ -121,3 +121,7 @@ func (s *Service) bundle(
 
 var errOldNodes = errors.New("a Workers project needs this version on every node; " +
 	"finish the upgrade, and see 'trivet cluster status'")
+
+var errWorkerdLevel = fmt.Errorf("this release builds Workers for feature level %d, which a node cannot run yet; "+
+	"finish the upgrade (see 'trivet cluster status'), or deploy with the earlier release's trivet",
+	workers.WorkerdLevel)
