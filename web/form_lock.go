@@ -18,12 +18,14 @@ const maxSaveWait = 30 * time.Second
 // formKey identifies the stored values that a form edits.
 type formKey struct {
 	path, form string
-	account    int64 // set for a user's settings, whose paths are the same for all users
+	page       string // rendered under the lock, so a slow one must not hold up the forms of others
+	account    int64  // set for a user's settings, whose paths are the same for all users
 }
 
 // editedBy returns the key of a posted form.
 func (s *Shell) editedBy(r *http.Request, v *Visit, seen htmlform.Stamp) formKey {
 	key := formKey{path: strings.ToLower(r.URL.Path), form: seen.Form()}
+	key.page, _, _ = strings.Cut(strings.ToLower(seen.Page), "?")
 	for _, page := range slices.Concat(s.settings[:]...) {
 		if below(r.URL.Path, page.Path) {
 			key.account = v.Account.ID
