@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"trivet/node/config"
 	"trivet/node/control"
@@ -159,8 +160,16 @@ func (w *Wanted) joinNames(header []string) {
 
 // containsWords reports whether part consists of whole words of name.
 func containsWords(name, part string) bool {
+	if strings.ContainsFunc(part, isUnspaced) {
+		return strings.Contains(name, part)
+	}
 	spaced := func(s string) string { return " " + strings.ReplaceAll(s, ",", " ") + " " }
 	return part != "" && strings.Contains(spaced(name), spaced(part))
+}
+
+// isUnspaced reports whether r belongs to a script whose names are written without spaces.
+func isUnspaced(r rune) bool {
+	return unicode.In(r, unicode.Han, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
 }
 
 // nameAfter returns the wanted name of an account that is now called current, or nil to keep that.

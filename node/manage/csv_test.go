@@ -13,6 +13,7 @@ func TestHeadingsOfAccounts(t *testing.T) {
 		"First Name [Required],Last Name,Email Address [Required]\nC,W,c@x":   "c@x C W 1 []",
 		"Address\tName\tE-mail\tQuota (MB)\n1 High St\tCarl\tc@x\t500":        "c@x Carl 1 [Address Quota (MB)]",
 		"Email,hr@x\nNombre,Apellidos,Correo electrónico\nAna,Ruiz,a@x\n,,\n": "a@x Ana Ruiz 2 []",
+		"Account:,Acme\nName,Last name,Email\n山田太郎,山田,c@x":                    "c@x 山田太郎 2 []",
 		"Account:,Acme\nName,Last name,Email\nCarl,Weber,c@x":                 "c@x Carl Weber 2 []",
 		"Email,Password [Required]\nc@x,****":                                 "password: this is a mask",
 		"Email,Password,Password Hash Function\nc@x,ab12,MD5":                 "password_hash: hashes cannot",
