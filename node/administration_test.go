@@ -26,6 +26,7 @@ var onlyCommands = map[string]string{
 	"backup.settings":   "the same",
 	"backup.holders":    "the same",
 	"site.recreate":     "the same",
+	"spam.kept.show":    "the list of held messages",
 	"cluster.skip":      "for the day on which no page can change anything",
 	"disk.reserve.show": "for commands that write files beside the node",
 	"fetch.add":         "the owner has a page for it",

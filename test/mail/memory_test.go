@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/textproto"
-	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -162,7 +161,7 @@ func TestHeaviestRequests(t *testing.T) {
 	}
 	n := memoryNode(t, flags, "a", "b", "c", "d", "light", "sink")
 	if need.IsLong() {
-		n.Must(exec.Command("prlimit", fmt.Sprint("--pid=", n.Process.Process.Pid), fmt.Sprint("--data=", limit)).Run())
+		n.Must(need.Command(t, "prlimit", fmt.Sprint("--pid=", n.Process.Process.Pid), fmt.Sprint("--data=", limit)).Run())
 	}
 	var users []*heavyUser
 	for _, name := range []string{"a", "b", "c", "d"} {
