@@ -11,7 +11,8 @@ import (
 // A cause is recognised by its English text, which must therefore still be in the source.
 func TestCausesExist(t *testing.T) {
 	var source strings.Builder
-	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/mail/sieve/*", "node/*", "egress", "backup"} {
+	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/feature/fetch/state",
+		"internal/mail/sieve/*", "node/*", "egress", "backup"} {
 		names, _ := filepath.Glob("../" + folder + "/*.go")
 		for _, name := range names {
 			data, err := os.ReadFile(name)
