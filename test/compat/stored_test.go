@@ -43,6 +43,7 @@ func TestStoredState(t *testing.T) {
 func openStored(t *testing.T, level int) {
 	n := &harness.Node{T: t, Data: filepath.Join(t.TempDir(), "data"), Listen: harness.UsualListeners(t)}
 	n.Listen["https"] = harness.FreeAddr(t)
+	n.Listen["sql"] = harness.FreeAddr(t)
 	unpack(t, fmt.Sprintf(storedState, level), n.Data)
 	n.Flags = []string{"--listen", n.ListenFlag()}
 	n.Start()
