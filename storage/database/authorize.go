@@ -60,6 +60,12 @@ type StatementKind struct {
 	callsWriter   bool // it calls a function that may change the database
 }
 
+// lacksObject reports whether the statement writes although the authorizer saw no object, as
+// DROP TABLE IF EXISTS does for an unknown table.
+func (k StatementKind) lacksObject() bool {
+	return k.Needs == PrivilegeOwn && !k.permanent && !k.temporary
+}
+
 // authorizer decides what the statements of a connection may do. SQLite calls it while preparing
 // them, so no view or trigger can bypass it.
 type authorizer struct {

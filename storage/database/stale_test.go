@@ -49,3 +49,16 @@ func TestThereByNow(t *testing.T) {
 	}
 	f.must(s, "DROP TRIGGER IF EXISTS g")
 }
+
+func TestDropOfTemporaryTableThatReaderHasNotSeen(t *testing.T) {
+	f := newFixture(t, Limits{})
+	f.must(f.session(), "CREATE TABLE trivet_sequence (x)")
+	s := f.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
+	defer s.Close()
+	f.must(s, "SELECT * FROM trivet_sequence")
+	f.must(s, "CREATE TABLE trivet_temp_a_t (x)")
+	f.must(s, "DROP TABLE IF EXISTS trivet_temp_a_t")
+	if _, err := run(s, "SELECT * FROM trivet_temp_a_t"); StateOf(err) != StateUndefined {
+		t.Errorf("reading the dropped table: %v", err)
+	}
+}

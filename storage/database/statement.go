@@ -200,13 +200,15 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	return st, "", true, nil
 }
 
-// prepareAfresh prepares a statement, and retries after reloading the schema if that fails. SQLite
-// does not always check for another connection's schema change before it reports that an object
-// exists or is missing.
+// prepareAfresh prepares a statement, and retries after reloading the schema if that fails or finds
+// nothing to change. SQLite does not always check for another connection's schema change before it
+// decides that an object exists or is missing.
 func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	st, rest, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 	var s *sqliteError
-	if !errors.As(err, &s) || s.primary() != lib.SQLITE_ERROR {
+	if err == nil && st != nil && st.info.lacksObject() {
+		st.finalize()
+	} else if !errors.As(err, &s) || s.primary() != lib.SQLITE_ERROR {
 		return st, rest, err
 	}
 	if err := c.refreshSchema(); err != nil {
