@@ -214,10 +214,25 @@ func (src *indexSource) read(
 	indexHeader(body, root, add)
 	var documents message.Documents
 	root.Walk(func(p *message.Part) bool {
-		err = indexPart(ctx, body, p, &documents, add)
+		err = indexPart(ctx, cancellableBody{ctx, body}, p, &documents, add)
 		return err == nil
 	})
 	return err
+}
+
+// cancellableBody fails once its context has ended. A stopping node waits for the indexer, whose low
+// priority can stretch a large part to many seconds on a busy machine.
+type cancellableBody struct {
+	ctx  context.Context
+	body io.ReaderAt
+}
+
+// ReadAt implements [io.ReaderAt].
+func (b cancellableBody) ReadAt(p []byte, offset int64) (int, error) {
+	if err := b.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return b.body.ReadAt(p, offset)
 }
 
 func indexEnvelope(e *message.Envelope, add TextSink) {
@@ -251,7 +266,7 @@ func indexFiles(structure []byte, add TextSink) error {
 // address matches.
 func SearchAddressText(list []message.Address) string { return filter.AddressText(list) }
 
-func indexHeader(body *engine.Body, p *message.Part, add TextSink) {
+func indexHeader(body io.ReaderAt, p *message.Part, add TextSink) {
 	header, err := filter.ReadHeader(body, p)
 	if err != nil {
 		add.Any()
@@ -266,7 +281,7 @@ func indexHeader(body *engine.Body, p *message.Part, add TextSink) {
 }
 
 func indexPart(
-	ctx context.Context, body *engine.Body, p *message.Part, documents *message.Documents,
+	ctx context.Context, body io.ReaderAt, p *message.Part, documents *message.Documents,
 	add TextSink,
 ) error {
 	if p.Attachment() || p.Enclosed() || p.Type == "image" {
@@ -292,6 +307,10 @@ func indexPart(
 	if p.Subtype != "html" {
 		return add.Reader(ctx, search.Body, text())
 	}
-	add.String(search.Body, message.TextFromHTML(text(), MaxSearchHTML))
+	visible := message.TextFromHTML(text(), MaxSearchHTML)
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	add.String(search.Body, visible)
 	return add.Reader(ctx, search.Text, text())
 }

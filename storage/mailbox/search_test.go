@@ -58,3 +58,39 @@ func TestSearchOfDocuments(t *testing.T) {
 		t.Errorf("the index has it in %v of up to %d (%v)", ids, mark, err)
 	}
 }
+
+// cancellingSink cancels while a header is indexed, and counts the bytes of the body's text.
+type cancellingSink struct {
+	cancel    context.CancelFunc
+	bodyBytes int
+}
+
+func (s *cancellingSink) String(f search.Field, text string) {
+	if f == search.Body {
+		s.bodyBytes += len(text)
+	} else if text == "text/html" {
+		s.cancel()
+	}
+}
+
+func (*cancellingSink) Reader(ctx context.Context, _ search.Field, _ io.Reader) error {
+	return ctx.Err()
+}
+
+func (*cancellingSink) Any() {}
+
+// A stopping node waits for its indexer, which gets little time on a busy machine.
+func TestIndexingEndsWithinAMessage(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	inbox := f.Inbox(f.AddAccount("ann@example.org"))
+	f.MustAppend(inbox, []byte("Content-Type: text/html\r\n\r\n<p>Some words\r\n"), 0)
+	ids, err := f.IndexSource().After(t.Context(), 0, 1)
+	f.Must(err)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	sink := &cancellingSink{cancel: cancel}
+	err = f.ReadText(ctx, ids[0], sink)
+	if !errors.Is(err, context.Canceled) || sink.bodyBytes > 0 {
+		t.Errorf("%d bytes were indexed after the cancellation (%v)", sink.bodyBytes, err)
+	}
+}
