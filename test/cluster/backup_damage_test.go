@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"encoding/json"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -23,6 +24,25 @@ func newBackupNode(t *testing.T) harness.Office {
 func awaitFinding(n harness.Office, want string) {
 	n.T.Helper()
 	n.Wait("finding that "+want, func() bool { return strings.HasPrefix(examine(n.Node), want) })
+}
+
+// awaitIdleSchedule waits until the scheduled destination has been checked and no backup is due. Until
+// then, the finding may change by itself.
+func awaitIdleSchedule(n harness.Office) {
+	n.T.Helper()
+	n.Wait("done with its scheduled backup and check", func() bool {
+		var status struct {
+			Schedule   struct{ Continuous bool }
+			Restorable struct{ Index uint64 }
+			Checked    struct{ At time.Time }
+			Next       time.Time
+		}
+		n.Must(json.Unmarshal([]byte(n.Run("backup status")), &status))
+		if status.Schedule.Continuous && status.Restorable.Index == 0 {
+			return false // the start of the log may make a backup due
+		}
+		return !status.Checked.At.IsZero() && status.Next.After(time.Now())
+	})
 }
 
 // filesIn returns the files below a directory that have at least some size.
@@ -58,7 +78,8 @@ func TestDamagedBackupIsReportedAndReplaced(t *testing.T) {
 	n := newBackupNode(t)
 	harness.SendAll(t, n.At("smtp"), 1, mails)
 	n.Run("backup schedule " + to)
-	awaitFinding(n, "ok")
+	awaitIdleSchedule(n)
+	n.Has(examine(n.Node), "ok ")
 	n.Must(flipByte(filesIn(filepath.Join(to, "data"), 50_000)[0]))
 	n.Refuses("backup verify "+to, "is damaged")
 	n.Has(examine(n.Node), "fail ", "damaged")
@@ -79,7 +100,10 @@ func TestDamagedBackupIsReportedAndReplaced(t *testing.T) {
 	restored.CheckInbox("ann", mails)
 	n.Has(examine(restored.Node), "warn no backups are scheduled")
 	restored.Run("backup schedule " + to)
-	awaitFinding(restored, "ok")
+	awaitIdleSchedule(restored)
+	n.Has(examine(restored.Node), "warn damage was found") // only in the earlier backups
+	restored.BackUp(to)
+	n.Has(examine(restored.Node), "ok ")
 }
 
 func TestBackupOfADamagedBodyIsIncomplete(t *testing.T) {

@@ -39,6 +39,7 @@ func TestCloneAtTheBackups(t *testing.T) {
 	awaitFinding(clone, "fail a second writer")
 	awaitFinding(n, "fail a second writer")
 	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 20, 500))
+	awaitIdleSchedule(clone) // an interrupted backup would keep its base from being removed
 	own, other := n.BackUp(to), clone.BackUp(to)
 	clone.Refuses("backup remove "+to+" "+own.ID, "several servers")
 	clone.Stop()
@@ -60,6 +61,8 @@ func TestCloneAtManualBackups(t *testing.T) {
 	n := newBackupNode(t)
 	n.BackUp(to)
 	clone := cloneOf(n)
+	// The original moves on. Otherwise it might take the clone's backup for a sign of its own rollback.
+	harness.SendAll(t, n.At("smtp"), 1, harness.MailsTo("ann", 20, 500))
 	if clone.BackUp(to).Lineage == n.BackUp(to).Lineage {
 		t.Error("both write one history")
 	}
