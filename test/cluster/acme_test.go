@@ -240,7 +240,7 @@ func TestACMEOnThreeNodes(t *testing.T) {
 	t.Parallel()
 	c, a := newACMECluster(t)
 	if c.Leader() == c.Nodes[1] {
-		c.Nodes[1].Command("", "cluster", "transfer")
+		c.HandOver(c.Nodes[0])
 	}
 	a.Agree(c.Nodes[2], "auto")
 	var together sync.WaitGroup

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +31,7 @@ func TestDNSProviderOnThreeNodes(t *testing.T) {
 	dns.Want(domain, "TXT", "v=spf1 mx -all", "verification=1")
 	dns.Want(domain, "MX", "10 mail."+domain+".")
 
-	c.Leader().Command("", "cluster", "transfer")
+	c.HandOver(c.Nodes[(slices.Index(c.Nodes, c.Leader())+1)%3])
 	var key struct{ Name, Record string }
 	if err := json.Unmarshal(first.Command("", "domain", "dkim", "rotate", domain, "--ed25519"), &key); err != nil {
 		t.Fatal(err)

@@ -35,6 +35,17 @@ func quorum(n *harness.Node) (q examined) {
 	return q
 }
 
+// awaitQuorum waits for a finding on the quorum. The nodes test their links and their leader in the
+// background, so the finding lags behind a join or an election.
+func awaitQuorum(n *harness.Node, status, found string) (q examined) {
+	n.T.Helper()
+	n.Wait("finding that "+found, func() bool {
+		q = quorum(n)
+		return q.Status == status && strings.HasPrefix(q.Found, found)
+	})
+	return q
+}
+
 // sees returns whether a node is ready in the eyes of n, and how many more may fail.
 func sees(n *harness.Node, id string) (ready bool, tolerance int) {
 	n.T.Helper()
@@ -68,17 +79,19 @@ func TestADeadNodeIsNotReady(t *testing.T) {
 	}
 	for _, n := range c.Nodes {
 		n.Wait("seeing the leader", func() bool { ready, _ := sees(n, s.Node); return ready })
-		if q := quorum(n); q.Status != "ok" || q.Found != "3 of 3 voting nodes are healthy; 1 more may fail" {
-			t.Errorf("three nodes: %+v", q)
-		}
+		awaitQuorum(n, "ok", "3 of 3 voting nodes are healthy; 1 more may fail")
 	}
 	dead.Kill()
 	killed := time.Now()
 	for _, n := range c.Alive() {
 		n.Wait("seeing that a node is dead", func() bool { ready, _ := sees(n, s.Node); return !ready })
 		t.Logf("seen %v after the kill", time.Since(killed))
-		n.Wait("ready again", n.Ready)
-		if q := quorum(n); q.Status != "warn" || !strings.HasPrefix(q.Found, "2 of 3 voting nodes are healthy; no further one may fail") || !strings.Contains(q.Advice, s.Node) {
+		n.Wait("ready under another leader", func() bool {
+			now, err := n.Status()
+			return err == nil && now.Leader != s.Node && n.Ready()
+		})
+		q := awaitQuorum(n, "warn", "2 of 3 voting nodes are healthy; no further one may fail")
+		if !strings.Contains(q.Advice, s.Node) {
 			t.Errorf("two of three: %+v", q)
 		}
 		if ready, tolerance := sees(n, s.Node); ready || tolerance != 0 {

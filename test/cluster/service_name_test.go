@@ -75,9 +75,12 @@ func TestServiceNameBehindABalancer(t *testing.T) {
 	c := newClusterWithFlags(t, []string{"--resolver", z.Address})
 	a := harness.NewAuthority(t, z, c.Nodes[1].At("http"), c.Nodes[1].At("https"))
 	if c.Leader() == c.Nodes[1] {
-		c.Nodes[1].Command("", "cluster", "transfer")
+		c.HandOver(c.Nodes[0])
 	}
 	c.Nodes[2].Command("", "cluster", "name", serviceName)
+	for _, n := range c.Nodes {
+		harness.Office{Node: n}.Until("cluster name", serviceName)
+	}
 	a.Agree(c.Nodes[0], "auto")
 	for _, n := range c.Nodes {
 		n.Wait("showing the certificate", func() bool { return a.Shows(t, n.At("imaps"), serviceName) })

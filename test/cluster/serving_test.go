@@ -65,6 +65,7 @@ func TestANodeThatCannotWriteSaysSo(t *testing.T) {
 		r, err := http.Head("http://" + last.At("http") + "/healthz")
 		return err == nil && r.Close
 	})
+	last.Kill() // it would drain for a minute if it still knew a leader
 }
 
 func TestFollowersThatCannotReachEachOtherTolerateNoFailure(t *testing.T) {

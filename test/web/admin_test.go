@@ -152,7 +152,10 @@ func TestBrowserCluster(t *testing.T) {
 
 	third, _ := join()
 	third.Kill()
-	await.True(t, "the loss of the quorum", func() bool { return !first.Ready() })
+	await.True(t, "the loss of the quorum", func() bool {
+		s, err := first.Status()
+		return err == nil && s.Leader == "" && !first.Ready()
+	})
 	for page, want := range map[string]string{"": "Not ready", "/domains": domain, "/domains/" + domain: "v=DKIM1", "/accounts": "admin@" + domain, "/accounts/admin@" + domain: "New password",
 		"/addresses": "postmaster@", "/queue": "The queue is empty", "/spam": "Policies", "/reports": "No reports yet", "/cluster": "not ready", "/certificates": "mail.", "/settings": "Preview changes", "/audit": "cluster.invite"} {
 		b.Open("/admin" + page)

@@ -31,10 +31,11 @@ func TestPagesWithoutQuorum(t *testing.T) {
 		before[at], _, _ = v.Ask(at)
 	}
 
+	c.Nodes[1].Kill() // before the leader, so that no successor is elected in between
 	c.Nodes[0].Kill()
-	c.Nodes[1].Kill()
 	last.Wait("saying that it is not ready", func() bool { return !last.Ready() })
 	const said = "Nothing can be changed at the moment"
+	v.Until("/account", said) // readiness ends before the node gives its leader up
 	for _, at := range addresses {
 		if status, text, _ := v.Ask(at); status != before[at] || !strings.Contains(text, said) {
 			t.Errorf("%s: %d, before %d; says so: %t", at, status, before[at], strings.Contains(text, said))
