@@ -228,6 +228,7 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 	disk := harness.SmallDisk(t, "1g")
 	n := harness.SetUp(t, filepath.Join(disk, "data"))
 	n.Start()
+	t.Cleanup(n.Stop)
 	n.Command("", "database", "create", "big", "--dialect", "sqlite")
 	n.Command("", "sql", "-d", "big", "-c", "CREATE TABLE t (b)")
 	insert := func(megabytes int) string {

@@ -3,8 +3,10 @@ package sql
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,11 +17,12 @@ import (
 func TestOutboxRules(t *testing.T) {
 	t.Parallel()
 	s := harness.NewMailShop(t)
-	for name, check := range map[string]func(harness.MailDB){"refusals": onlyUnknownRecipientsAreSuppressed,
+	checks := map[string]func(harness.MailDB){"refusals": onlyUnknownRecipientsAreSuppressed,
 		"stranger": refusedSenderSuppressesNobody, "exact": relayRefusesReturnPath, "late": lateBouncesFindTheirRows,
 		"repair": rowIsRepairedOrReported, "news": newsletterLeavesRoom, "live": refreshedCopyHoldsRows,
-		"tools": migrationLeavesTables, "dash": returnPathFollowsDelimiter} {
-		s.Step(name, func(*testing.T) { check(s.Create(name, "postgresql")) })
+		"tools": migrationLeavesTables, "dash": returnPathFollowsDelimiter}
+	for _, name := range slices.Sorted(maps.Keys(checks)) { // they share a node, so their order is fixed
+		s.Step(name, func(*testing.T) { checks[name](s.Create(name, "postgresql")) })
 	}
 	s.Verify()
 }
