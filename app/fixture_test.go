@@ -92,6 +92,10 @@ func run(t *testing.T, sources files, changes ...func(*Config)) *fixture {
 	return f
 }
 
+// client has its own transport: closing any test server closes the connections of the default one,
+// which can fail a request of a parallel test.
+var client = &http.Client{Transport: &http.Transport{}}
+
 func serve(t *testing.T, handler http.HandlerFunc) string {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -148,7 +152,7 @@ func (f *fixture) children() int {
 
 // post returns the status and the body of the response, or an error.
 func (f *fixture) post(body string) string {
-	response, err := http.Post(f.url, "text/plain", strings.NewReader(body))
+	response, err := client.Post(f.url, "text/plain", strings.NewReader(body))
 	if err != nil {
 		return err.Error()
 	}

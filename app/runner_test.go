@@ -120,7 +120,7 @@ func TestStreams(t *testing.T) {
 	f.expect(`return env.FILES.fetch('/passed')`, "200 /passed")
 	f.expect(`return (await env.FILES.fetch('/read')).text()`, "200 /read")
 	f.expect(`return new Response(new ReadableStream({ pull() { throw 1 } }))`, "EOF")
-	response, err := http.Post(f.url, "", strings.NewReader(`
+	response, err := client.Post(f.url, "", strings.NewReader(`
 		return new Response(new ReadableStream({ start: c => c.enqueue(Uint8Array.of(1)),
 			cancel: () => console.log('cancelled', request.signal.aborted) }))`))
 	if err != nil {

@@ -81,7 +81,7 @@ func TestOnlyNewWorkersProjectsBehaveAsInWorkerd(t *testing.T) {
 		w.Header().Set("Content-Encoding", "br")
 		fmt.Fprintf(w, "%x", r.Header.Get("A"))
 	})
-	released.Transport, workerd.Transport = http.DefaultTransport, http.DefaultTransport
+	released.Transport, workerd.Transport = client.Transport, client.Transport
 	for _, c := range []struct{ code, released, workerd string }{
 		{`return [typeof request.cf, typeof addEventListener]`, "undefined,undefined", "object,function"},
 		{`return (await env.SHOP.prepare('a').bind([1]).raw())[0][1].constructor.name`, "200 Uint8Array", "200 Array"},
@@ -97,7 +97,7 @@ func TestOnlyNewWorkersProjectsBehaveAsInWorkerd(t *testing.T) {
 		return new Response(r.body, { headers: r.headers })`: "[br] -1",
 		`return new Response(new Response('ab').body.pipeThrough(new FixedLengthStream(2)))`: "[] 2",
 	} {
-		r, err := http.Post(workerd.url, "", strings.NewReader(code))
+		r, err := client.Post(workerd.url, "", strings.NewReader(code))
 		if err != nil {
 			t.Fatal(err)
 		}

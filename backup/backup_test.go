@@ -283,12 +283,15 @@ func TestDamageIsFound(t *testing.T) {
 
 func TestPruningKeepsWhatIsNeeded(t *testing.T) {
 	w := newWorld(t)
+	// The month must not end within the last days, or the same backups would serve all three rules.
+	w.time = time.Date(w.time.Year()+1, time.May, 25, 0, 0, 0, 0, time.UTC)
+	offsets := rand.New(rand.NewPCG(1, 1))
 	kept := map[string]state{}
 	data := random(1, 3<<20)
 	var backups []Backup
 	for i := range 40 {
 		w.time = w.time.Add(11 * time.Hour)
-		copy(data[rand.IntN(len(data)-20_000):], random(uint64(i+2), 20_000))
+		copy(data[offsets.IntN(len(data)-20_000):], random(uint64(i+2), 20_000))
 		s := state{"a": bytes.Clone(data)}
 		b := w.backUp(s)
 		kept[b.ID], backups = s, append(backups, b)

@@ -290,10 +290,11 @@ func TestIdleTransactionFails(t *testing.T) {
 func TestCancel(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
-	ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
-	defer cancel()
-	results := c.PgConn().Exec(context.Background(), "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n")
-	<-ctx.Done()
+	watcher := f.open("").PgConn()
+	results := c.PgConn().Exec(context.Background(), endless)
+	await.True(t, "the statement runs", func() bool { // an earlier request would cancel nothing
+		return brief(watcher, "SELECT query FROM pg_stat_activity WHERE pid <> pg_backend_pid()") == endless
+	})
 	if err := c.PgConn().CancelRequest(context.Background()); err != nil {
 		t.Fatal(err)
 	}

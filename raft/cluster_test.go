@@ -351,24 +351,31 @@ func TestMembersSayHowTheyDo(t *testing.T) {
 	mustPropose(t, c.leader().Node, "x")
 	c.same()
 	for _, n := range c.nodes {
-		members, err := n.Members(t.Context())
-		if err != nil || len(members) != 3 {
-			t.Fatalf("%+v, %v", members, err)
+		// A report may be late, and a new member serves only after its first check of the leader.
+		await.Success(t, "the reports", func() error { return c.checkMembers(n) })
+	}
+}
+
+// checkMembers returns an error unless n sees three healthy members, of which one leads.
+func (c *testCluster) checkMembers(n *testNode) error {
+	members, err := n.Members(c.t.Context())
+	if err != nil || len(members) != 3 {
+		return fmt.Errorf("%+v, %v", members, err)
+	}
+	leaders := 0
+	for _, m := range members {
+		if m.Role == RoleLeader {
+			leaders++
 		}
-		leaders := 0
-		for _, m := range members {
-			if m.Role == RoleLeader {
-				leaders++
-			}
-			if m.Version != "v-"+m.ID || m.FreeBytes == 0 || !m.Ready || m.LastContact < 0 || m.Address != c.nodes[m.ID].cfg.Address ||
-				m.LagEntries != 0 || m.ClockSkew.Abs() > time.Minute {
-				t.Errorf("%+v", m)
-			}
-		}
-		if leaders != 1 {
-			t.Errorf("%d leaders", leaders)
+		if m.Version != "v-"+m.ID || m.FreeBytes == 0 || !m.Ready || m.LastContact < 0 || m.Address != c.nodes[m.ID].cfg.Address ||
+			m.LagEntries != 0 || m.ClockSkew.Abs() > time.Minute {
+			return fmt.Errorf("%+v", m)
 		}
 	}
+	if leaders != 1 {
+		return fmt.Errorf("%d leaders", leaders)
+	}
+	return nil
 }
 
 func TestTransferMakesTheNodeLeader(t *testing.T) {

@@ -33,6 +33,9 @@ type process struct {
 const (
 	clusterPassword = "correct horse battery staple"
 	clusterListen   = "smtp=127.0.0.1:0,imap=127.0.0.1:0,http=127.0.0.1:0,cluster=127.0.0.1:0"
+	// patientHeartbeat keeps the leader when a busy machine stalls it, and leaves time for several
+	// elections while a delivery waits. Joining nodes inherit it.
+	patientHeartbeat = "--heartbeat=500ms"
 )
 
 // trivet runs a command on the node's folder and returns what it printed.
@@ -174,7 +177,7 @@ func startCluster(t *testing.T) []*process {
 		name := fmt.Sprintf("n%d", i+1)
 		if i == 0 {
 			p.must("setup", "admin@example.org", "--password-stdin", "--node", name, "--listen",
-				clusterListen)
+				clusterListen, patientHeartbeat)
 		} else {
 			p.must("cluster", "join", nodes[0].token().String(), "--node", name, "--listen",
 				clusterListen)
@@ -188,12 +191,18 @@ func startCluster(t *testing.T) []*process {
 	return nodes
 }
 
-// leaderAndFollowers waits until the nodes that run agree on who leads.
-func leaderAndFollowers(nodes []*process) (leader *process, followers []*process) {
+// leaderAndFollowers waits until exactly one of the nodes leads.
+func leaderAndFollowers(t *testing.T, nodes []*process) (leader *process, followers []*process) {
+	await.True(t, "one leader", func() bool {
+		leader, followers = askRoles(nodes)
+		return len(followers) == len(nodes)-1
+	})
+	return leader, followers
+}
+
+// askRoles asks one node after the other, so an election may leave it with no leader or two.
+func askRoles(nodes []*process) (leader *process, followers []*process) {
 	for _, p := range nodes {
-		if p.cmd == nil {
-			continue
-		}
 		status := p.until("somebody leads", func(s cluster.Status) bool {
 			return s.Ready && s.Leader != ""
 		})
@@ -210,10 +219,7 @@ func leaderAndFollowers(nodes []*process) (leader *process, followers []*process
 func TestCluster(t *testing.T) {
 	need.FullRun(t)
 	nodes := startCluster(t)
-	leader, followers := leaderAndFollowers(nodes)
-	if leader == nil || len(followers) != 2 {
-		t.Fatalf("leader %v, %d followers", leader, len(followers))
-	}
+	leader, followers := leaderAndFollowers(t, nodes)
 	if err := followers[0].deliver("one"); err != nil {
 		t.Fatalf("to a follower: %v", err)
 	}
@@ -246,7 +252,7 @@ func TestCluster(t *testing.T) {
 		}
 	}
 
-	now, others := leaderAndFollowers(nodes)
+	now, others := leaderAndFollowers(t, nodes)
 	now.kill()
 	others[0].kill()
 	alone := others[1]

@@ -21,7 +21,7 @@ import (
 // startDemoProcess runs a demo of three nodes as a process of its own.
 func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 	t.Helper()
-	demo = exec.Command("trivet", "demo", "--nodes", "3", "--json", freePorts)
+	demo = exec.Command("trivet", "demo", "--nodes", "3", "--json", freePorts, patientHeartbeat)
 	demo.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	var stderr strings.Builder
 	demo.Stderr = &stderr

@@ -343,9 +343,13 @@ func TestLargeTransaction(t *testing.T) {
 	f.must(s, "DELETE FROM t WHERE id % 2 = 0")
 	f.must(s, "VACUUM")
 	f.same()
-	if used := f.engine.Budget.Used(); used != 0 {
-		t.Errorf("%d octets are held", used)
-	}
+	f.awaitEmptyBudget()
+}
+
+// awaitEmptyBudget waits until no pages are held. A large workspace is closed in the background.
+func (f *fixture) awaitEmptyBudget() {
+	f.t.Helper()
+	await.True(f.t, "the budget is unused", func() bool { return f.engine.Budget.Used() == 0 })
 }
 
 // lossy loses proposals.

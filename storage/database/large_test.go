@@ -42,8 +42,9 @@ func TestTransactionLargerThanMemory(t *testing.T) {
 	f.must(a, "VACUUM")
 	f.expect("[[3000 2]]", b, "SELECT sum(i), (SELECT sum(n) FROM t) FROM big")
 	f.same()
-	if left, _ := os.ReadDir(f.engine.space.Dir); len(left) > 0 || f.engine.Budget.Used() != 0 {
-		t.Errorf("left over: %v and %d bytes", left, f.engine.Budget.Used())
+	f.awaitEmptyBudget()
+	if left, _ := os.ReadDir(f.engine.space.Dir); len(left) > 0 {
+		t.Errorf("left over: %v", left)
 	}
 }
 

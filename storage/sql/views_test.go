@@ -362,11 +362,11 @@ func TestViewsAreDocumented(t *testing.T) {
 // TestViewsEnd: a statement on views ends at its limit, and takes no more memory than its page.
 func TestViewsEnd(t *testing.T) {
 	f, alice, _, _ := viewed(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
-	defer cancel()
-	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
+	s, err := f.OpenSQL(t.Context(), sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
 	_, _, err = s.Run(ctx, sql.SQLStatement{SQL: "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL " +
 		"SELECT i + 1 FROM n) SELECT count(*) FROM n, message"}, &sql.SQLRows{})
 	if e := (*sql.SQLError)(nil); err == nil || !asSQL(err, &e) ||

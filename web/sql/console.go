@@ -24,11 +24,13 @@ const (
 	ChartRows    = 1000             // rows in a chart
 	FacetValues  = 12               // values in one facet
 	MaxFacets    = 6
-	CountedRows  = 100_000                // rows of a table or result are counted up to here
-	countTime    = 500 * time.Millisecond // time limit for counting rows
-	facetTime    = 5 * time.Second        // for all facets of a page
-	MaxQueryText = 48 << 10               // bytes of a statement in a URL; longer ones are posted
+	CountedRows  = 100_000         // rows of a table or result are counted up to here
+	facetTime    = 5 * time.Second // for all facets of a page
+	MaxQueryText = 48 << 10        // bytes of a statement in a URL; longer ones are posted
 )
+
+// countTime is the time limit for counting rows. Only tests change it.
+var countTime = 500 * time.Millisecond
 
 // Catalogue is the part of storage that the console uses. [storage.Store] implements it.
 type Catalogue interface {

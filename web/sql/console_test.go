@@ -31,6 +31,9 @@ type desk struct {
 	problem *error // why changes are refused
 }
 
+// A page omits counts and captions that come late, as they may on a busy machine.
+func init() { countTime = ConsoleTime / 2 }
+
 func newDesk(t *testing.T) *desk {
 	t.Helper()
 	ctx := context.Background()
