@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"crypto/tls"
 	"encoding/pem"
 	"io"
 	"log"
@@ -36,7 +37,13 @@ type Zone struct {
 
 func NewZone(t *testing.T, records ...string) *Zone {
 	t.Helper()
-	z := &Zone{Address: FreeAddr(t)}
+	return NewZoneAt(t, FreeAddr(t), records...)
+}
+
+// NewZoneAt is like [NewZone] at a given IP:PORT, for a test that has its own network.
+func NewZoneAt(t *testing.T, address string, records ...string) *Zone {
+	t.Helper()
+	z := &Zone{Address: address}
 	udp, err := net.ListenPacket("udp", z.Address)
 	if err != nil {
 		t.Fatal(err)
@@ -109,6 +116,7 @@ type Authority struct {
 	root      string // file: whom to trust for the directory
 	Issued    string // file: whom to trust for what it issues
 	Store     *db.MemoryStore
+	server    *httptest.Server
 
 	mu       sync.Mutex
 	requests map[string]int // by path without what is behind the second slash
@@ -132,6 +140,7 @@ func NewAuthority(t *testing.T, z *Zone, http, https string, profiles ...ca.Prof
 	a := &Authority{Store: store, requests: map[string]int{}}
 	server := httptest.NewTLSServer(a.count(front.Handler()))
 	t.Cleanup(server.Close)
+	a.server = server
 	a.directory = server.URL + wfe.DirectoryPath
 	dir := t.TempDir()
 	a.root, a.Issued = filepath.Join(dir, "directory.pem"), filepath.Join(dir, "issued.pem")
@@ -142,6 +151,20 @@ func NewAuthority(t *testing.T, z *Zone, http, https string, profiles ...ca.Prof
 		}
 	}
 	return a
+}
+
+// ServeIn makes the authority's address on loopback work in another network namespace too.
+func (a *Authority) ServeIn(t *testing.T, namespace string) {
+	t.Helper()
+	listener, err := InNamespace(namespace, func() (net.Listener, error) {
+		return tls.Listen("tcp", a.server.Listener.Addr().String(), a.server.TLS)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: a.server.Config.Handler}
+	t.Cleanup(func() { server.Close() })
+	go server.Serve(listener)
 }
 
 func (a *Authority) count(next http.Handler) http.Handler {
