@@ -5,5 +5,6 @@ import "embed"
 
 // Manual holds the pages for users, by their paths in this directory.
 //
-//go:embed quickstart.md reference.md troubleshooting.md glossary.md components.html howto/*.md
+//go:embed README.md quickstart.md three-nodes.md query.md troubleshooting.md glossary.md reference.md
+//go:embed howto/*.md images components.html
 var Manual embed.FS

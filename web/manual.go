@@ -12,31 +12,21 @@ import (
 // manualPath is the URL path of the manual.
 const manualPath = "/docs"
 
-// manualParts groups the manual's pages for the table of contents. Unlisted pages go into the group
-// for operators.
+// manualParts groups the manual's pages for the table of contents. A pattern stands for the
+// pages that no earlier group has.
 var manualParts = [...]manualGroup{
-	{"manual.begin", []string{"quickstart.md", "howto/clients.md", "howto/webmail.md",
+	{"manual.begin", []string{"quickstart.md", "three-nodes.md", "query.md", "README.md",
+		"howto/clients.md", "howto/webmail.md",
 		"howto/offline.md", "howto/calendar.md", "howto/credentials.md", "troubleshooting.md"}},
-	{"manual.mail", []string{"howto/addresses.md", "howto/dns.md", "howto/sending.md", "howto/trace.md", "howto/sieve.md", "howto/managesieve.md", "howto/pop3.md", "howto/jmap.md", "howto/spam.md", "howto/sender-authentication.md", "howto/challenge.md", "howto/spam-checks.md", "howto/import.md", "howto/fetch.md"}},
-	{"manual.data", []string{"howto/sql.md", "howto/sql-console.md", "howto/mail-sql.md", "howto/webhooks.md",
-		"howto/outbox.md", "howto/help-desk.md"}},
+	{"manual.mail", []string{"howto/addresses.md", "howto/dns.md", "howto/sending.md", "howto/trace.md", "howto/sieve.md",
+		"howto/managesieve.md", "howto/pop3.md", "howto/jmap.md", "howto/spam.md", "howto/sender-authentication.md",
+		"howto/challenge.md", "howto/spam-checks.md", "howto/import.md", "howto/fetch.md"}},
+	{"manual.data", []string{"howto/sql.md", "howto/postgresql.md", "howto/sql-console.md", "howto/mail-sql.md",
+		"howto/webhooks.md", "howto/outbox.md", "howto/help-desk.md"}},
 	{"sites.title", []string{"howto/sites.md", "howto/proxy.md", "howto/applications.md",
 		"howto/application-storage.md", "howto/application-examples.md"}},
-	{"manual.run", nil},
-	{"manual.reference", []string{"reference.md", "glossary.md"}},
-}
-
-// movedPages maps the former names of pages in howto/ to the current ones.
-var movedPages = map[string]string{
-	"app":          "offline",
-	"apps":         "applications",
-	"app-examples": "application-examples",
-	"console":      "sql-console",
-	"domain":       "dns",
-	"login":        "credentials",
-	"policy":       "spam-checks",
-	"senders":      "sender-authentication",
-	"service":      "installation",
+	{"manual.run", []string{"howto/*.md"}},
+	{"manual.reference", []string{"reference.md", "reference/*.md", "glossary.md"}},
 }
 
 type manualGroup struct {
@@ -67,6 +57,7 @@ type manualEntry struct {
 type manualPage struct {
 	Parts []manualPart
 	Text  template.HTML
+	Moved []movedSection
 	Asked string // the search query
 	Found []manualHit
 }
@@ -74,28 +65,41 @@ type manualPage struct {
 // newManual builds the table of contents and the search index.
 func newManual(files fs.FS) *manual {
 	m := &manual{files: files, phrases: indexedPhrases()}
-	names, _ := fs.Glob(files, "howto/*.md") // the pattern is valid
-	rest := slices.DeleteFunc(names, func(name string) bool {
-		return slices.ContainsFunc(manualParts[:], func(g manualGroup) bool { return slices.Contains(g.files, name) })
-	})
-	for _, part := range manualParts {
-		if part.files == nil {
-			part.files = rest
-		}
-		entries := manualPart{Label: part.label}
-		for _, name := range part.files {
+	for _, group := range manualParts {
+		part := manualPart{Label: group.label}
+		for _, name := range group.expand(files) {
 			data, err := fs.ReadFile(files, name)
-			if err != nil {
+			if err != nil || m.has(name) {
 				continue
 			}
 			title, text, _ := strings.Cut(string(data), "\n")
 			entry := manualEntry{Path: pageOf(name), Title: strings.TrimPrefix(title, "# "), file: name}
-			entries.Entries = append(entries.Entries, entry)
+			part.Entries = append(part.Entries, entry)
 			m.sections = append(m.sections, sectionsOf(entry, text)...)
 		}
-		m.parts = append(m.parts, entries)
+		m.parts = append(m.parts, part)
 	}
 	return m
+}
+
+// expand returns the files that match the group's names and patterns.
+func (g manualGroup) expand(files fs.FS) (names []string) {
+	for _, pattern := range g.files {
+		matches, _ := fs.Glob(files, pattern) // the patterns are valid
+		names = append(names, matches...)
+	}
+	return names
+}
+
+// has reports whether a file is in the table of contents.
+func (m *manual) has(file string) bool {
+	return m.entry(func(e manualEntry) bool { return e.file == file }) != nil
+}
+
+// isPicture reports whether a file is a picture of the manual.
+func (m *manual) isPicture(file string) bool {
+	_, err := fs.Stat(m.files, file)
+	return err == nil && path.Dir(file) == "images"
 }
 
 // entry returns the first page that matches, or nil.
@@ -108,10 +112,13 @@ func (m *manual) entry(matches func(manualEntry) bool) *manualEntry {
 	return nil
 }
 
-// pageOf returns the URL path of a Markdown file.
+// pageOf returns the URL path of a file.
 func pageOf(file string) string {
-	if file == "quickstart.md" {
+	switch file {
+	case "quickstart.md":
 		return manualPath
+	case "README.md":
+		return manualPath + "/index"
 	}
 	return manualPath + "/" + strings.TrimSuffix(file, ".md")
 }
@@ -124,6 +131,10 @@ func (s *Shell) mountManual(files fs.FS) {
 			http.Redirect(w, r, howto+name, http.StatusMovedPermanently)
 			return nil
 		}
+		if file := strings.TrimPrefix(r.URL.Path, manualPath+"/"); m.isPicture(file) {
+			http.ServeFileFS(w, r, files, file)
+			return nil
+		}
 		entry := m.entry(func(e manualEntry) bool { return e.Path == r.URL.Path })
 		if entry == nil {
 			return errNoPage
@@ -133,7 +144,8 @@ func (s *Shell) mountManual(files fs.FS) {
 			return err
 		}
 		text := markdown(string(data), func(target string) string { return m.link(entry.file, target) })
-		return s.Render(w, r, v, View{Title: entry.Title, Page: s.pages.manual, Data: manualPage{Parts: m.parts, Text: text}})
+		page := manualPage{Parts: m.parts, Text: text, Moved: m.movedFrom(entry.Path)}
+		return s.Render(w, r, v, View{Title: entry.Title, Page: s.pages.manual, Data: page})
 	}
 	s.AddSearch(SearchSource{Order: 9, Commands: []NavItem{{Path: manualPath, Label: "layout.docs"}},
 		Action: NavItem{Path: manualPath + "/search?q=", Label: "search.in-manual"}})
@@ -148,14 +160,14 @@ func (s *Shell) mountManual(files fs.FS) {
 }
 
 // link resolves a link in the Markdown file from. It returns "" if the target is not an HTTPS URL,
-// a fragment or a page of the manual.
+// a fragment, or a page or picture of the manual.
 func (m *manual) link(from, target string) string {
 	if strings.HasPrefix(target, "https://") || strings.HasPrefix(target, "#") {
 		return target
 	}
 	file, fragment, _ := strings.Cut(target, "#")
 	file = path.Join(path.Dir(from), file)
-	if m.entry(func(e manualEntry) bool { return e.file == file }) == nil {
+	if !m.has(file) && !m.isPicture(file) {
 		return ""
 	}
 	if fragment != "" {

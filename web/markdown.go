@@ -33,7 +33,7 @@ func markdown(page string, link func(target string) string) template.HTML {
 	return template.HTML(accessibleHTML.Replace(out.String()))
 }
 
-// resolveLinks sets the targets of the links and the anchors of the headings in a tree.
+// resolveLinks sets the targets of the links and images, and the anchors of the headings in a tree.
 func resolveLinks(node ast.Node, source []byte, link func(string) string) {
 	for child := node.FirstChild(); child != nil; {
 		next := child.NextSibling() // child may be removed
@@ -43,6 +43,8 @@ func resolveLinks(node ast.Node, source []byte, link func(string) string) {
 	switch node := node.(type) {
 	case *ast.Heading:
 		node.SetAttributeString("id", anchor(string(node.Lines().Value(source))))
+	case *ast.Image:
+		node.Destination = []byte(link(string(node.Destination)))
 	case *ast.Link:
 		target := link(string(node.Destination))
 		node.Destination = []byte(target)

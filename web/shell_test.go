@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -117,10 +118,18 @@ type testShell struct {
 
 func newTestShell(t *testing.T) *testShell {
 	t.Helper()
+	return newTestShellWith(t, fstest.MapFS{
+		"quickstart.md": {Data: []byte("# Quick start\n\nSee [more](howto/x.md#top) and [this](../raft/DESIGN.md).\n")},
+		"howto/x.md":    {Data: []byte("# How to x\n")},
+		"reference.md":  {Data: []byte("# Reference\n")},
+	})
+}
+
+func newTestShellWith(t *testing.T, manual fs.FS) *testShell {
+	t.Helper()
 	ts := &testShell{t: t, store: newFakeStore()}
 	s, err := NewServer(Config{Store: ts.store, Ready: func() error { return ts.ready }, Host: func() string { return "mail.example.org" },
-		Directory: oneDomain, Manual: fstest.MapFS{"quickstart.md": {Data: []byte("# Quick start\n\nSee [more](howto/x.md#top) and [this](../raft/DESIGN.md).\n")},
-			"howto/x.md": {Data: []byte("# How to x\n")}, "reference.md": {Data: []byte("# Reference\n")}}})
+		Directory: oneDomain, Manual: manual})
 	if err != nil {
 		t.Fatal(err)
 	}

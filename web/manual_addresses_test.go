@@ -1,0 +1,103 @@
+package web
+
+import (
+	"io/fs"
+	"net/http"
+	"os"
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+
+	"trivet/docs"
+)
+
+// manualReader opens addresses of the real manual.
+type manualReader struct {
+	*testShell
+	pages map[string]string // by path
+}
+
+func newManualReader(t *testing.T) manualReader {
+	return manualReader{newTestShellWith(t, docs.Manual), map[string]string{}}
+}
+
+// open returns the page at an address, and fails the test unless it has the address's anchor once.
+func (m manualReader) open(address string) string {
+	m.t.Helper()
+	page, anchor, _ := strings.Cut(address, "#")
+	if m.pages[page] == "" {
+		r, body := m.do("GET", page, nil)
+		if r.StatusCode == http.StatusMovedPermanently {
+			r, body = m.do("GET", r.Header.Get("Location"), nil)
+		}
+		if r.StatusCode != http.StatusOK {
+			m.t.Errorf("%s: status %d", page, r.StatusCode)
+		}
+		m.pages[page] = body
+	}
+	if n := strings.Count(m.pages[page], ` id="`+anchor+`"`); anchor != "" && n != 1 {
+		m.t.Errorf("%s has the anchor #%s %d times", page, anchor, n)
+	}
+	return m.pages[page]
+}
+
+// Each line of the test data has a released page and its anchors.
+func TestReleasedAddressesOfTheManual(t *testing.T) {
+	released, err := os.ReadFile("testdata/released_manual.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := newManualReader(t)
+	for line := range strings.Lines(string(released)) {
+		words := strings.Fields(line)
+		m.open(words[0])
+		for _, anchor := range words[1:] {
+			m.open(words[0] + "#" + anchor)
+		}
+	}
+}
+
+func TestProductLinksToTheManual(t *testing.T) {
+	m := newManualReader(t)
+	link := regexp.MustCompile(`"(/docs[\w/#-]*)"`)
+	err := fs.WalkDir(os.DirFS("."), ".", func(name string, _ fs.DirEntry, err error) error {
+		isSource := path.Ext(name) == ".html" || path.Ext(name) == ".go"
+		if err != nil || !isSource || strings.HasSuffix(name, "_test.go") {
+			return err
+		}
+		source, err := os.ReadFile(name)
+		for _, match := range link.FindAllStringSubmatch(string(source), -1) {
+			m.open(match[1])
+		}
+		return err
+	})
+	if err != nil || len(m.pages) == 0 {
+		t.Fatalf("%d pages: %v", len(m.pages), err)
+	}
+}
+
+func TestGuidesOfTheManualHavePictures(t *testing.T) {
+	m := newManualReader(t)
+	picture := regexp.MustCompile(`<img src="(/docs/images/[^"]+)" alt="[^"]`)
+	for _, guide := range []string{"/docs", "/docs/three-nodes", "/docs/query"} {
+		found := picture.FindAllStringSubmatch(m.open(guide), -1)
+		if found == nil {
+			t.Errorf("%s has no picture with a description", guide)
+		}
+		for _, match := range found {
+			if r, _ := m.do("GET", match[1], nil); !strings.HasPrefix(r.Header.Get("Content-Type"), "image/") {
+				t.Errorf("%s: status %d, %s", match[1], r.StatusCode, r.Header.Get("Content-Type"))
+			}
+		}
+	}
+}
+
+func TestManualServesOnlyPagesForUsers(t *testing.T) {
+	m := newManualReader(t)
+	for _, name := range []string{"architecture", "testing", "images", "images/", "images/%2e%2e/query.md"} {
+		if r, _ := m.do("GET", "/docs/"+name, nil); r.StatusCode == http.StatusOK {
+			t.Errorf("%s is served", name)
+		}
+	}
+}
