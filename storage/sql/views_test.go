@@ -338,9 +338,13 @@ func TestMailQueries(t *testing.T) {
 
 // TestViewsAreDocumented holds the manual to the views.
 func TestViewsAreDocumented(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/howto/mail-sql.md")
-	if err != nil {
-		t.Fatal(err)
+	var manual []byte
+	for _, folder := range []string{"howto", "reference"} {
+		page, err := os.ReadFile("../../docs/" + folder + "/mail-sql.md")
+		if err != nil {
+			t.Fatal(err)
+		}
+		manual = append(manual, page...)
 	}
 	for _, v := range sql.MailViews() {
 		if !strings.Contains(string(manual), "### "+v.Name+"\n") {
