@@ -78,13 +78,14 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if len(away) == 0 {
 		return batch
 	}
-	jobs := make([]Job, len(away))
+	jobs, answered := make([]Job, len(away)), make(chan struct{})
+	defer close(answered)
 	for i, j := range away {
 		jobs[i] = j.Job
 		jobs[i].Background = turnOf(j.ctx) != nil
 		remote := d.newStepClient(j.Privilege, 0, time.Time{})
 		jobs[i].ID = remote.id
-		defer context.AfterFunc(j.ctx, func() { remote.notify(stepCancel) })()
+		defer context.AfterFunc(j.ctx, func() { remote.cancelUntil(answered) })()
 	}
 	answers, asked, err := d.host.RunElsewhere(context.WithoutCancel(away[0].ctx), jobs)
 	if !asked {

@@ -64,6 +64,15 @@ func (l Limits) orDefault() Limits {
 // pageTime is the time that each page of a database adds to a default time limit.
 const pageTime = 10 * time.Millisecond
 
+// growthTime is the most time that a statement gains by the pages that it adds itself.
+const growthTime = 2 * time.Minute
+
+// extraTime returns how much a default time limit grows for a statement that began with some pages.
+func (w *workspace) extraTime(initial uint32) time.Duration {
+	added := max(w.over.Pages(), initial) - initial
+	return time.Duration(initial)*pageTime + min(time.Duration(added)*pageTime, growthTime)
+}
+
 // withStatementTime returns a context with the time limit of a statement in a transaction.
 func (w *workspace) withStatementTime(ctx context.Context) context.Context {
 	return w.withTime(ctx, w.d.engine.given.ReadTime, w.d.engine.Limits.ReadTime)
@@ -85,9 +94,8 @@ func (w *workspace) withTime(ctx context.Context, given, limit time.Duration) co
 	if given != 0 {
 		return polled.WithTimeout(ctx, limit)
 	}
-	return polled.WithExtension(ctx, limit, func() time.Duration {
-		return time.Duration(w.over.Pages()) * pageTime
-	})
+	initial := w.over.Pages()
+	return polled.WithExtension(ctx, limit, func() time.Duration { return w.extraTime(initial) })
 }
 
 // MaxStatement is the maximum length of a statement in bytes.

@@ -89,3 +89,57 @@ func TestForwardedWriteIsCancelled(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+// slowPath delivers a job only after its first cancellation.
+type slowPath struct {
+	*leader
+	sent      func()
+	cancelled chan struct{}
+}
+
+func (p slowPath) RunElsewhere(ctx context.Context, jobs []Job) ([]Answer, bool, error) {
+	if jobs[0].Step == nil {
+		p.sent()
+		<-p.cancelled
+	} else {
+		defer func() { p.cancelled <- struct{}{} }()
+	}
+	return p.leader.RunElsewhere(ctx, jobs)
+}
+
+func TestCancellationOvertakesItsWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		began := time.Now()
+		onCall(t, func() bool {
+			time.Sleep(time.Millisecond)
+			return time.Since(began) < 10*pollTime
+		})
+		f := newFixture(t, Limits{})
+		far := f.node(slowPath{&leader{replica: f.log, at: f.Database}, cancel, make(chan struct{}, 100)})()
+		_, _, err := far.Run(ctx, Statement{SQL: "CREATE TABLE t AS SELECT " + busy}, &Rows{})
+		if StateOf(err) != StateCanceled {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// The statement adds pages faster than it uses up their time.
+func TestEndlessInsertTimesOut(t *testing.T) {
+	const rowPages = 2
+	onCall(t, func() bool {
+		time.Sleep(rowPages * pageTime * 9 / 10)
+		return true
+	})
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, Limits{EffectBytes: 1 << 30})
+		f.engine.SetSpool(t.TempDir(), nil)
+		s, began := f.session(), time.Now()
+		f.must(s, "CREATE TABLE t (a, b); BEGIN")
+		_, err := run(s, numbers(12_000)+"INSERT INTO t SELECT pg_lastval(), zeroblob(?) FROM n", int64(rowPages*pageSize))
+		if took := time.Since(began); StateOf(err) != StateCanceled || took < 2*DefaultReadTime {
+			t.Errorf("after %v: %v", took, err)
+		}
+	})
+}

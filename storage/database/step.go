@@ -280,8 +280,9 @@ func (t *sharedTx) read(ctx context.Context, w *workspace, j *Job, rows *Rows, s
 
 // withDefaultTime returns a context with the default time limit of a write.
 func (t *sharedTx) withDefaultTime(ctx context.Context, w *workspace) context.Context {
+	initial := w.over.Pages()
 	return polled.WithExtension(ctx, w.d.engine.Limits.ReadTime, func() time.Duration {
-		extra := time.Duration(w.over.Pages()) * pageTime
+		extra := w.extraTime(initial)
 		if !t.appending && (t.aside || t.wr.turn.Waiting() == 0 || t.yields(w)) {
 			extra += yieldingTime
 		}

@@ -116,6 +116,18 @@ func (c *stepClient) notify(kind stepKind) {
 		[]Job{{Statements: make([]Statement, 1), Step: &step{Transaction: c.id, Kind: kind}}})
 }
 
+// cancelUntil cancels a forwarded job until it is answered. One request may be lost, or overtake the job.
+func (c *stepClient) cancelUntil(answered <-chan struct{}) {
+	for {
+		c.notify(stepCancel)
+		select {
+		case <-answered:
+			return
+		case <-time.After(pollTime):
+		}
+	}
+}
+
 // CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
 // linearizable read, because the leader does not confirm its office with a majority. If the leader
 // cannot be reached, it returns without an error, so that reads continue.
