@@ -49,6 +49,14 @@ func (cs *counters) changed() (found bool) {
 	return found
 }
 
+// markUnwritten has the next commit write all counters, after one has failed.
+func (cs *counters) markUnwritten() {
+	cs.each(func(_ int64, c *counter) bool {
+		c.changed = true
+		return true
+	})
+}
+
 // rewind takes back the last values of an attempt that no client has seen, so that repeating it
 // leaves no gap.
 func (cs *counters) rewind(attempt uint64) {
@@ -152,10 +160,7 @@ func (wr *writer) commitWithCounters(commit func() error) error {
 		err = commit()
 	}
 	if err != nil {
-		wr.counters.each(func(_ int64, c *counter) bool {
-			c.changed = true
-			return true
-		})
+		wr.counters.markUnwritten()
 	}
 	return err
 }

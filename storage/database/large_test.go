@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/sqliteos"
 	"trivet/storage/internal/writeset"
@@ -170,4 +171,35 @@ func TestStageYieldsOnlyWhenItStalls(t *testing.T) {
 	}
 	stage(strings.Repeat("ab", 2*maxRivals), "a")
 	stage(strings.Repeat("b", maxRivals), "b")
+}
+
+// fullDisk is a host that refuses large effects.
+type fullDisk struct{ *replica }
+
+func (h fullDisk) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
+	if len(effect) > 100_000 {
+		return noSpace(nil)
+	}
+	return h.replica.Propose(ctx, base, effect, changes, frees)
+}
+
+func TestRefusedCommitEndsNoOtherTransaction(t *testing.T) {
+	const next = "pg_nextval('s', 1, 1, 1, 9999999, 0)"
+	const large = "INSERT INTO t VALUES (3, randomblob(200000))"
+	for _, refused := range [][]string{{large}, {"BEGIN", "CREATE TABLE lost (n)", large, "COMMIT"}} {
+		f := newFixture(t, Limits{})
+		f.host, f.engine.space.Resident = fullDisk{f.log}, 16
+		f.engine.SetSpool(t.TempDir(), nil)
+		parked, detached, s := f.session(), f.session(), f.session()
+		f.must(s, twoRows+"; CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
+			sqlfunc.CounterTable+" VALUES (1, 1, 0)")
+		f.expect("[]", detached, "BEGIN", numbers(100)+"INSERT INTO t SELECT i + 10, 1 FROM n")
+		f.expect("[]", parked, "BEGIN", "UPDATE t SET n = "+next+" WHERE id = 1")
+		f.expect("53100", s, refused...)
+		f.expect("[[102]]", detached, "SELECT count(*) FROM t")
+		f.expect("[]", detached, "COMMIT")
+		f.expect("[[102 101]]", parked, "COMMIT", "SELECT count(*), sum(n) FROM t")
+		f.expect("[[2]]", s, "CREATE TABLE lost (n)", "SELECT "+next)
+		f.same()
+	}
 }

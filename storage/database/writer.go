@@ -181,6 +181,7 @@ func (wr *writer) rebase() (err error) {
 	if wr.pipe == nil {
 		wr.generation = wr.w.generation
 		wr.pipe = &pages.Pipeline[RowChange]{Bulky: wr.tidy, Coming: wr.turn.Waiting,
+			Refused: func(err error) bool { return StateOf(err) == StateFull },
 			Propose: func(ctx context.Context, base uint64, o *pages.Overlay, rows []RowChange) (uint64, error) {
 				return wr.d.replicate(ctx, base, o, rows, nil)
 			}}
@@ -285,6 +286,7 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	}
 	if err != nil {
 		w.tainted = true // it has seen a commit that did not happen
+		wr.counters.markUnwritten()
 		return t, clientError(ctx, w.explain(err))
 	}
 	return t, nil

@@ -27,6 +27,8 @@ type Pipeline[Row any] struct {
 	// Propose replicates the changes in o, which lies on the version base, and returns the resulting
 	// version. rows describe those changes, or are nil.
 	Propose func(ctx context.Context, base uint64, o *Overlay, rows []Row) (uint64, error)
+	// Refused reports whether an error of Propose means that the file is unchanged and still current.
+	Refused func(error) bool
 	// Bulky is called, in a goroutine, when [Pipeline.Drop] would free much memory.
 	Bulky func()
 	// Coming returns how many others are about to commit. It is called from any goroutine.
@@ -167,7 +169,7 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 	case !o.Written() && o.count == p.Size():
 		return p.Last(), nil
 	case o.Large():
-		return p.proposeAlone(context.WithoutCancel(ctx), o, rows), nil
+		return p.proposeAlone(context.WithoutCancel(ctx), o, rows)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -201,13 +203,17 @@ func (p *Pipeline[Row]) Add(ctx context.Context, o *Overlay, rows []Row) (Ticket
 }
 
 // proposeAlone replicates a large commit straight from its overlay, after all earlier ones. The
-// writer waits, as any later commit would have to.
-func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row) Ticket[Row] {
+// writer waits, as any later commit would have to. So nothing depends on the commit, and the pipeline
+// survives its refusal.
+func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row) (Ticket[Row], error) {
 	g := &group[Row]{done: make(chan struct{})}
 	defer close(g.done)
 	g.version, g.err = p.Last().Wait()
 	if g.err == nil {
 		g.version, g.err = p.Propose(ctx, g.version, o, rows)
+		if g.err != nil && p.Refused(g.err) {
+			return Ticket[Row]{}, g.err
+		}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -216,7 +222,7 @@ func (p *Pipeline[Row]) proposeAlone(ctx context.Context, o *Overlay, rows []Row
 	} else {
 		p.failed = true
 	}
-	return Ticket[Row]{p: p, g: g, member: true}
+	return Ticket[Row]{p: p, g: g, member: true}, nil
 }
 
 // Last returns a ticket for all that is in the pipeline now.
