@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"trivet/auth"
 	"trivet/node/config"
@@ -21,6 +22,7 @@ func (n *Node) translateSQL() {
 func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authenticator) []service {
 	n.Store.SetSQLBarrier(n.ReadBarrier)
 	n.Store.SetSQLElsewhere(n.AskSQL, n.Raft.FollowsLeader)
+	n.Store.SetSQLDisks(int64(n.Settings.DiskReserve), n.freeBytes)
 	own := pgwire.New(pgwire.Config{
 		Databases: n.Store,
 		Logger:    n.Log,
@@ -48,4 +50,20 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 			server.Shutdown})
 	}
 	return services
+}
+
+// diskReportAge is how long the last report of a node's free space counts.
+const diskReportAge = 10 * time.Second
+
+// freeBytes returns the free disk space of the nodes that answer, by name.
+func (n *Node) freeBytes(ctx context.Context) map[string]int64 {
+	members, _ := n.Raft.Members(ctx) // fails only when the log is closed, which refuses all writes
+	free := map[string]int64{}
+	for _, m := range members {
+		measured := m.FreeBytes > 0 || m.Full
+		if measured && m.LastContact >= 0 && m.LastContact < diskReportAge {
+			free[m.ID] = int64(m.FreeBytes)
+		}
+	}
+	return free
 }

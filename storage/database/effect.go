@@ -42,8 +42,8 @@ func (e *Engine) SetSpool(dir string, short func() bool) { e.space.Dir, e.space.
 type uploader interface {
 	// Uploads reports whether all nodes support that.
 	Uploads() bool
-	// Upload begins an effect. The arguments are those of [Host.Propose].
-	Upload(base uint64, frees bool) pages.Upload
+	// Upload begins an effect on some bytes of pages. The other arguments are those of [Host.Propose].
+	Upload(base uint64, bytes int64, frees bool) pages.Upload
 }
 
 // uploader returns the host if it takes effects in parts now, and otherwise nil.
@@ -99,7 +99,7 @@ func (d *Database) replicate(
 		if !d.fits(o.Bytes(), frees) {
 			return 0, noSpace(nil)
 		}
-		upload := u.Upload(base, frees)
+		upload := u.Upload(base, o.Bytes(), frees)
 		defer upload.Close(ctx)
 		send = func(part *Effect) error {
 			if !d.fits(pages.PartBytes, frees) {

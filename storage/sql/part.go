@@ -70,6 +70,9 @@ type Store struct {
 	elsewhere SQLElsewhere
 	follows   func() bool
 	holds     holds // of other nodes
+
+	diskReserve int64
+	freeBytes   func(context.Context) map[string]int64 // may be nil
 }
 
 // New registers this package's schema and commands with e and returns the Store.

@@ -104,7 +104,8 @@ type upload struct {
 	next    stagePart       // without its data
 	kind    *engine.Command // of the parts
 	frees   bool
-	bytes   int
+	size    int64 // of the changed pages
+	bytes   int   // encoded so far
 	sending errgroup.Group
 }
 
@@ -112,14 +113,14 @@ type upload struct {
 func (h *host) Uploads() bool { return h.store.engine.Allows(kindStagePart, 1) }
 
 // Upload begins a large effect that was computed on version base.
-func (h *host) Upload(base uint64, frees bool) dbpages.Upload {
+func (h *host) Upload(base uint64, size int64, frees bool) dbpages.Upload {
 	key := make([]byte, uploadKeyBytes)
 	rand.Read(key)
 	kind := kindStagePart
 	if frees {
 		kind = kindStageFreeingPart
 	}
-	return &upload{host: h, kind: kind, frees: frees, next: stagePart{ID: h.id, Base: base, Key: key}}
+	return &upload{host: h, kind: kind, frees: frees, size: size, next: stagePart{ID: h.id, Base: base, Key: key}}
 }
 
 // encode encodes a part, and waits for the one before.
@@ -134,6 +135,11 @@ func (u *upload) encode(part *database.Effect) ([]byte, error) {
 
 // Send implements [dbpages.Upload].
 func (u *upload) Send(ctx context.Context, part *database.Effect) (err error) {
+	if u.next.N%partsPerCheck == 0 {
+		if err := u.checkDisks(ctx); err != nil {
+			return err
+		}
+	}
 	command := u.next
 	if command.Data, err = u.encode(part); err != nil {
 		return err
@@ -158,6 +164,9 @@ func (u *upload) Send(ctx context.Context, part *database.Effect) (err error) {
 func (u *upload) Commit(ctx context.Context, rest *database.Effect, changes []byte) error {
 	data, err := u.encode(rest)
 	if err != nil {
+		return err
+	}
+	if err := u.checkDisks(ctx); err != nil {
 		return err
 	}
 	return u.host.commit(ctx, changeDatabase{ID: u.next.ID, Base: u.next.Base, Pages: rest.Pages, Effect: data,

@@ -182,3 +182,22 @@ func TestLimitsOfLargeTransactions(t *testing.T) {
 		}
 	}
 }
+
+// Another node's disk fills before the upload, during it, or just before its commit.
+func TestUploadAsksAllDisks(t *testing.T) {
+	need.FullRun(t)
+	u, checks := newShop(t), 0
+	u.SetSQLDisks(1<<20, func(context.Context) map[string]int64 {
+		checks--
+		return map[string]int64{"roomy": 1 << 40, "tight": int64(max(checks, 0)) << 30}
+	})
+	for _, failing := range []int{1, 2, 4} {
+		checks = failing
+		_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
+		if !strings.Contains(fmt.Sprint(err), "node tight needs") || u.Count(countParts) != 0 {
+			t.Fatalf("check %d: %v, and %d parts are left", failing, err, u.Count(countParts))
+		}
+	}
+	u.MustSQL(u.owner, "shop", largeInsert)
+	u.hasRows(u.Fixture, 100)
+}

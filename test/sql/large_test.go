@@ -253,3 +253,20 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 	harness.WantAll(t, n.Outcome("sql", "-d", "big", "-c", "SELECT count(*) || ' in all' FROM t"), "1 in all")
 	n.Verify()
 }
+
+// A transaction that would fill another node's disk is refused, and that node stays in service.
+func TestLargeTransactionSparesOtherDisks(t *testing.T) {
+	t.Parallel()
+	disks := []string{t.TempDir(), harness.SmallDisk(t, "320m")}
+	data := func(i int) string { return filepath.Join(disks[i], "data") }
+	c := harness.StartCluster(t, 2, harness.ClusterOptions{More: []string{"sql"}, Data: data})
+	createDatabaseIn(c, "sqlite", "big")
+	s := openSession(c.Nodes[0], "big")
+	s.value("CREATE TABLE t (b)")
+	_, err := s.Exec(t.Context(), `BEGIN; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 70)
+		INSERT INTO t SELECT zeroblob(1000000) FROM n; COMMIT`).ReadAll()
+	harness.WantAll(t, fmt.Sprint(err), "53100", "more disk space")
+	s.value("INSERT INTO t VALUES (1)")
+	c.Settle()
+	openSession(c.Nodes[1], "big").want("SELECT count(*) FROM t", 1)
+}

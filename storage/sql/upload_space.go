@@ -1,0 +1,46 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+
+	"trivet/storage/database"
+	dbpages "trivet/storage/internal/pages"
+)
+
+// partsPerCheck is the number of parts between two checks of the nodes' disks.
+const partsPerCheck = 64
+
+// SetSQLDisks sets the bytes that large transactions leave free on each node, and the function that
+// returns the free bytes of the reachable nodes by name. It is for Trivet's own packages, and may change.
+func (s *Store) SetSQLDisks(reserve int64, free func(context.Context) map[string]int64) {
+	s.diskReserve, s.freeBytes = reserve, free
+}
+
+// checkDisks fails if any node lacks the space for the rest of the upload. Once that is committed, such
+// a node could apply nothing more, not even mail. Smaller effects need only a majority, like all writes.
+func (u *upload) checkDisks(ctx context.Context) error {
+	s := u.host.store
+	if s.freeBytes == nil || u.size <= database.DefaultEffectBytes {
+		return nil
+	}
+	needed := u.neededBytes()
+	for node, free := range s.freeBytes(ctx) {
+		if free < needed {
+			return &SQLError{State: database.StateFull,
+				Message: fmt.Sprintf("node %s needs %d MiB more disk space for the transaction", node, (needed-free)>>20+1),
+				Hint:    "free space on the disk of its data directory, or use smaller transactions"}
+		}
+	}
+	return nil
+}
+
+// neededBytes returns the free space that a node must have now. Each further part goes into mail.db and
+// the WAL, and finally all go into the file. An effect that frees pages may use the reserve.
+func (u *upload) neededBytes() int64 {
+	unsent := max(u.size-int64(u.next.N)*dbpages.PartBytes, 0)
+	if u.frees {
+		return unsent + partsPerCheck*dbpages.PartBytes
+	}
+	return u.host.store.diskReserve + 2*unsent + u.size
+}
