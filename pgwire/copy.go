@@ -356,6 +356,7 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 	if err := n.flush(); err != nil {
 		return 0, err
 	}
+	e.imported = true
 	data := &copyData{n: n}
 	count, err = c.insertAll(rows, data)
 	_, left := io.Copy(io.Discard, data) // the client keeps sending until it reads the error

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -27,10 +28,11 @@ type migration struct {
 	args   []storage.SQLValue // of CREATE TABLE … AS
 	tag    string             // if it is not the usual one
 	seed   uint64
-	own    bool // the migration began the transaction itself
-	wrote  bool // a step has changed something
-	large  bool // it does not fit in one transaction
-	silent bool // it is being repeated, so the client has had its notices
+	most   int64 // see [storage.SQLStatement.MaxChange]
+	own    bool  // the migration began the transaction itself
+	wrote  bool  // a step has changed something
+	large  bool  // it does not fit in one transaction
+	silent bool  // it is being repeated, so the client has had its notices
 }
 
 // history records what an open transaction has done, as long as that can be done again without the
@@ -59,11 +61,16 @@ func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag stri
 	}
 	e.drawn = drawn{}
 	before, open := e.history, e.n.sql.Status() != database.TxIdle
+	if !open {
+		before = history{}
+	}
 	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
-	if err = m.attempt(); exceedsTransaction(err) {
-		if !open {
-			before = history{}
-		}
+	if m.repeatable(before) && m.sparesWriters() {
+		m.most = e.n.server.partsFrom
+	}
+	err = m.attempt()
+	m.most = 0
+	if exceedsTransaction(err) {
 		err = m.inParts(err, before, open)
 	}
 	if e.history = before; open && err == nil && len(before.migrations) < maxRepeated {
@@ -76,6 +83,20 @@ func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag stri
 		return cmp.Or(m.tag, d.Verb), err
 	}
 	return cmp.Or(m.tag, d.Verb+" "+d.Object), err
+}
+
+// repeatable reports whether a transaction can be rolled back and restored from its history.
+func (m *migration) repeatable(h history) bool { return !h.final && (!h.read || m.readCommitted()) }
+
+// sparesWriters reports whether a large table should be changed in parts, which is slower but lets others
+// write. That is pointless in a restore, and PostgreSQL's users ask for it by CONCURRENTLY.
+func (m *migration) sparesWriters() bool {
+	d := m.tree.Root.(*syntax.Definition)
+	if d.Verb != "CREATE" || d.Object != "INDEX" {
+		return d.Verb == "ALTER" && !m.imported
+	}
+	concurrently := slices.ContainsFunc(m.tree.Tokens, func(t syntax.Token) bool { return t.Is("CONCURRENTLY") })
+	return concurrently || !m.n.exact() && !m.imported
 }
 
 // maxRepeated limits the statements that a transaction keeps in its history.
@@ -105,7 +126,7 @@ var copyName = regexp.MustCompile(`trivet_temp_\w+#copy\w+`)
 // the transaction. A client's transaction is rolled back for that, and then restored by repeating
 // its earlier statements.
 func (m *migration) inParts(tooLarge error, before history, open bool) (err error) {
-	if open && (before.final || before.read && !m.readCommitted()) {
+	if !m.repeatable(before) {
 		e, _ := errors.AsType[*storage.SQLError](tooLarge)
 		return &storage.SQLError{State: e.State, Message: e.Message, Hint: "run this statement " +
 			"outside a transaction, or first in one; a large table is then changed in parts"}
@@ -127,11 +148,29 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 			return renamed(err, copyName, table)
 		}
 		table = needed.Old.Name
-		if err = m.copy(needed, open); err != nil {
+		err = m.copy(needed, open)
+		if e, ok := errors.AsType[*pgsql.Error](err); ok && e.State == "54000" {
+			return m.atOnce(err, before, open)
+		} else if err != nil {
 			return renamed(err, copyName, table)
 		}
 	}
 	return pgsql.Errorf("55006", "other sessions keep changing the database's schema; try again")
+}
+
+// atOnce runs the statement as one large transaction, because its table cannot be copied. It returns
+// notCopied if the limits forbid that.
+func (m *migration) atOnce(notCopied error, before history, open bool) error {
+	m.large = false
+	if open {
+		if err := m.restart(before.migrations); err != nil {
+			return err
+		}
+	}
+	if err := m.attempt(); !exceedsTransaction(err) {
+		return err
+	}
+	return notCopied
 }
 
 // restart rolls the client's transaction back, begins it again and repeats its statements.
@@ -246,6 +285,7 @@ func (m *migration) step(in storage.SQLStatement, to storage.SQLSink) (storage.S
 	if m.schema != nil && in.SQL != m.tree.Source && (m.own || !m.wrote) {
 		in.Schema = &m.schema.Version
 	}
+	in.MaxChange = m.most
 	done, err := m.exec(in, to)
 	if m.wrote = m.wrote || !done.Kind.ReadOnly; in.SQL != m.tree.Source {
 		err = mapOffset(err, func(int) int { return 0 })

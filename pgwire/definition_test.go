@@ -24,6 +24,10 @@ const largeRows = 3000
 // withLargeTable returns sessions on a database with the table item, and a table that refers to it.
 func withLargeTable(t *testing.T, dialect string, count int) (*fixture, []*pgconn.PgConn) {
 	f := newFixtureWithin(t, Config{}, storage.SQLLimits{EffectBytes: 128 << 10})
+	return f, f.addLargeTable(t, dialect, count)
+}
+
+func (f *fixture) addLargeTable(t *testing.T, dialect string, count int) []*pgconn.PgConn {
 	sessions := f.sessions(dialect, count)
 	interleave(t, sessions, `
 		A: CREATE TYPE size AS ENUM ('small')
@@ -35,7 +39,7 @@ func withLargeTable(t *testing.T, dialect string, count int) (*fixture, []*pgcon
 			`repeat('x', 100) || i, 1.5, 'small' FROM generate_series(%d, %d) i`, from, from+299))
 	}
 	interleave(t, sessions, "A: INSERT INTO part (item) VALUES (1)")
-	return f, sessions
+	return sessions
 }
 
 // inspect runs SQLite's SQL on the database app, and returns its first value.
@@ -144,6 +148,35 @@ func TestLargeTableIsRewrittenInParts(t *testing.T) {
 			A: SELECT count(*), (SELECT count(*) FROM part) FROM item WHERE kind = 'old' -> 3000 1
 			A: DELETE FROM item WHERE id = 1
 			A: SELECT count(*) FROM part -> 0`)
+		f.checkTidy()
+	})
+}
+
+// Without a limit, a table is changed in parts where that is possible and of use, and otherwise at once.
+func TestLargeChangeSparesWriters(t *testing.T) {
+	eachDialect(t, func(t *testing.T, dialect string) {
+		f := newFixture(t)
+		f.server.partsFrom = 128 << 10
+		c := f.addLargeTable(t, dialect, 1)[0]
+		version := func() uint64 { return must(f.store.DatabaseByName(t.Context(), "app")).Version }
+		check := func(sql string, inParts bool) {
+			t.Helper()
+			before := version()
+			_, err := c.Exec(t.Context(), sql).ReadAll()
+			if commits := version() - before; err != nil || commits > 5 != inParts {
+				t.Fatalf("%s: %d commits, %v", sql, commits, err)
+			}
+		}
+		check("CREATE INDEX CONCURRENTLY a ON item (code)", true)
+		check("CREATE INDEX b ON item (code)", dialect == "auto")
+		check("DROP INDEX a; DROP INDEX b", false)
+		check("ALTER TABLE item ALTER n TYPE text", true)
+		check("BEGIN; DELETE FROM part; ALTER TABLE item ALTER n TYPE int USING n::int; COMMIT", false)
+		check("BEGIN; ALTER TABLE item ADD more int; ALTER TABLE item ALTER n TYPE text; COMMIT", false)
+		check("BEGIN; ALTER TABLE item ALTER more TYPE text; ALTER TABLE item ALTER price TYPE text; COMMIT", true)
+		must(c.CopyFrom(t.Context(), strings.NewReader("1\n"), "COPY part (item) FROM STDIN"))
+		check("ALTER TABLE item ALTER n TYPE int USING n::int", false)
+		interleave(t, []*pgconn.PgConn{c}, "A: SELECT count(*), max(n), count(more) FROM item -> 3000 3000 0")
 		f.checkTidy()
 	})
 }

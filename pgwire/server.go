@@ -76,6 +76,7 @@ type Server struct {
 	swept   sync.Map     // when each database was last searched for abandoned temporary objects
 
 	notifications notifications
+	partsFrom     int64 // bytes from which a table may be changed in parts; only tests change it
 
 	mu       sync.Mutex
 	sessions map[uint32]*session
@@ -101,7 +102,7 @@ func New(cfg Config) *Server {
 		cfg.TLS.SessionTicketsDisabled = true
 	}
 	s := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
-		users: map[string]int{}}
+		users: map[string]int{}, partsFrom: storage.DefaultSQLLimits().EffectBytes}
 	s.notifications.listeners, s.notifications.pruning = map[string]map[*session]bool{}, map[string]bool{}
 	s.next = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID
 	s.ctx, s.stop = context.WithCancel(context.Background())

@@ -80,6 +80,7 @@ type executor struct {
 	declared  pgsql.Dialect   // of the last schema that was loaded
 	namespace string          // likewise
 	migrated  bool            // the open transaction has changed the schema
+	imported  bool            // the session has run COPY FROM
 	known     map[string]*translation
 	catalog   *catalog.Session
 	locks     map[string]*advisoryLock

@@ -65,6 +65,7 @@ func (r *rerun) add(in Statement, out Outcome, seen *answer, took time.Duration)
 		return
 	}
 	in.SQL = out.Text
+	in.MaxChange = 0
 	r.statements = append(r.statements, in.clone())
 	r.answers = append(r.answers, seen.sum(out))
 }

@@ -248,7 +248,7 @@ func (in Statement) redefines() bool {
 // replayOf returns a function that runs a statement again, on whichever schema version.
 func replayOf(in Statement, may Privilege) writeset.Replay {
 	in = in.clone()
-	in.Schema = nil
+	in.Schema, in.MaxChange = nil, 0
 	return func(on writeset.Database) error {
 		w := on.(*workspace)
 		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)

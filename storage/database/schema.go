@@ -78,6 +78,19 @@ func (c *conn) checkSchema(version *int64) error {
 
 // ready configures the workspace for a statement, and returns a function that undoes that.
 func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) {
+	undoMode, err := w.setMode(in, may)
+	if err != nil || in.MaxChange <= 0 {
+		return undoMode, err
+	}
+	undoLimit := w.over.Restrict(int(in.MaxChange / pageSize))
+	return func() {
+		undoLimit()
+		undoMode()
+	}, nil
+}
+
+// setMode checks a statement's version of the schema, and sets how foreign keys and views treat it.
+func (w *workspace) setMode(in Statement, may Privilege) (undo func(), err error) {
 	if err := w.checkSchema(in.Schema); err != nil || !in.Rebuild {
 		w.suspendKeys(w.keys.suspendsFor(in))
 		return func() {}, err

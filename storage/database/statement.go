@@ -47,6 +47,9 @@ type Statement struct {
 	// Continues marks a further part of a client's statement, such as COPY. It need not see what others
 	// have committed since the first.
 	Continues bool `cbor:"10,keyasint,omitempty"`
+	// MaxChange, if positive, makes the statement fail as if it exceeded [Limits.EffectBytes] once it has
+	// changed that many bytes of pages. Older releases ignore it.
+	MaxChange int64 `cbor:"13,keyasint,omitempty"`
 	// Context is the session's state for the functions that need it. It may be nil.
 	Context *sqlfunc.Context `cbor:"6,keyasint,omitempty"`
 	// Edits, if set, are made in place of executing SQL; see [Redefinition].

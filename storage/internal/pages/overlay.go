@@ -57,6 +57,13 @@ func (o *Overlay) Rebase(base Source, limit int, moved bool) {
 	}
 }
 
+// Restrict allows at most some further pages to be written, until undo is called.
+func (o *Overlay) Restrict(further int) (undo func()) {
+	limit := o.limit
+	o.limit = min(limit, o.pages.Count()+further)
+	return func() { o.limit = limit }
+}
+
 // closeJournal empties the overlay if SQLite has left a transaction half written. It does that after
 // a failed write, and expects the next reader to roll the journal back.
 func (o *Overlay) closeJournal() {
