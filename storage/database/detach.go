@@ -160,6 +160,8 @@ func (t *sharedTx) catchUp(in Statement) error {
 		return nil
 	case t.confined, !t.set.Open():
 		return t.merge()
+	case in.Snapshot: // ROLLBACK TO would take copied rows out of the snapshot
+		return t.move()
 	case outdated && in.Continues && !t.overtaken && !t.steady:
 		return nil
 	case rows && !outdated:

@@ -321,3 +321,33 @@ func TestAdvisoryLockShowsLastHolder(t *testing.T) {
 	}
 	f.expect("[[2]]", a, "COMMIT", "SELECT sum(n) FROM log")
 }
+
+func TestSnapshotSurvivesEarlierSavepoint(t *testing.T) {
+	lower(t, &parkTime, -1)
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, twoRows)
+	f.expect("[]", a, "BEGIN", "SAVEPOINT s")
+	f.expect("[]", b, "INSERT INTO t VALUES (3, 0)")
+	if _, _, err := a.Run(t.Context(), Statement{SQL: "SELECT 1", ReadCommitted: true, Snapshot: true}, &Rows{}); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("[]", b, "INSERT INTO t VALUES (4, 0)")
+	f.expect("[[3]]", a, "ROLLBACK TO s", "SELECT count(*) FROM t")
+}
+
+func TestRollbackFreesAdvisoryLockWithoutTheTurn(t *testing.T) {
+	f := newFixture(t, Limits{})
+	a := f.session()
+	f.must(a, twoRows)
+	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1 WHERE pg_try_advisory_xact_lock(1)")
+	if err := f.writer.turn.Acquire(t.Context(), nil); err != nil {
+		t.Fatal(err)
+	}
+	defer f.writer.leave()
+	before := f.writer.locks.Advisories("", nil)
+	f.expect("[]", a, "ROLLBACK")
+	if after := f.writer.locks.Advisories("", nil); len(before) != 1 || len(after) != 0 {
+		t.Errorf("the locks were %v, and are %v", before, after)
+	}
+}

@@ -99,7 +99,7 @@ func (t *sharedTx) end(cause error) {
 	defer t.wr.mu.Unlock()
 	if t.cause == nil {
 		t.cause, t.wr.ended = cause, append(t.wr.ended, t)
-		t.set.StopWaiting()
+		t.set.Abandon()
 		close(t.done)
 	}
 }
@@ -334,6 +334,9 @@ func (t *sharedTx) waitIfLocked(w *workspace, err error) error {
 	case err == writeset.ErrStale, err == errRepeat:
 		t.wr.counters.rewind(w.attempt)
 		return errRepeat
+	case err == errNeedsBlock: // the session repeats it
+		t.wr.counters.rewind(w.attempt)
+		return err
 	case !locked:
 		return err
 	case t.appending:

@@ -72,6 +72,9 @@ func (l *Locks) Advisories(key string, leases map[string]string) (all []Advisory
 		add(Advisory{key, session, true})
 	}
 	for _, s := range l.holders {
+		if s.ended {
+			continue
+		}
 		if c := s.waiting; c != nil && c.claim.kind == kindAdvisory {
 			add(Advisory{c.claim.table, s.session, false})
 		}

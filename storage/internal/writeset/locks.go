@@ -21,6 +21,7 @@ type holder struct {
 	reserved []string      // tables; see [Set.Reserve]
 	wanted   []string      // the tables of the last statement
 	listed   bool          // in [Locks.holders]
+	ended    bool          // see [Set.Abandon]
 	waiting  *Conflict     // may be nil
 	released chan struct{} // closed when a claim is released; nil if nobody waits for that
 }
@@ -169,4 +170,13 @@ func (s *Set) StopWaiting() {
 	defer s.locks.mu.Unlock()
 	s.waiting = nil
 	s.list()
+}
+
+// Abandon notes that the transaction has ended, although its locks remain until [Set.Close]. It may be
+// called from any goroutine.
+func (s *Set) Abandon() {
+	s.StopWaiting()
+	s.locks.mu.Lock()
+	defer s.locks.mu.Unlock()
+	s.ended = true
 }
