@@ -107,6 +107,10 @@ func (s *Session) startIdleTimer() {
 	if s.db.engine.given.TransactionTime == 0 {
 		left = min(left, DefaultTransactionTime-time.Since(t.wrote))
 	}
+	if t.idle != nil {
+		t.idle.Reset(left)
+		return
+	}
 	t.idle = time.AfterFunc(left, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -192,7 +192,12 @@ var unpacker = sync.OnceValues(func() (*zstd.Decoder, error) {
 
 // Encode returns the effect's encoding for the log.
 func (e *Effect) Encode() ([]byte, error) {
-	b := []byte{effectPlain}
+	const headBytes = 16 // of the effect or a patch, at most
+	size := headBytes
+	for _, p := range e.patches {
+		size += headBytes + len(p.runs)
+	}
+	b := append(make([]byte, 0, size), effectPlain)
 	b = binary.AppendUvarint(b, uint64(e.Pages))
 	b = binary.AppendUvarint(b, uint64(len(e.patches)))
 	for _, p := range e.patches {
