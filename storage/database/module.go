@@ -26,6 +26,8 @@ type tableHead struct {
 type cursorHead struct {
 	lib.Tsqlite3_vtab_cursor
 	id uintptr
+	// scan is the address of the value that id keeps alive. It saves three lookups for each row.
+	scan uintptr
 }
 
 // The modules of tables that are created, and of those that are named after their module.
@@ -179,6 +181,10 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	} else if t.table.Hashes && rows > hashCost { // if it seemed small, SQLite would risk a product
 		rows, unkeyed = tableSize, 1
 	}
+	if sorts(tls, infoPointer, t.table, q) {
+		info.FidxNum = sortedPlan
+		info.ForderByConsumed = 1
+	}
 	text := q.text()
 	copied := lib.Xsqlite3_malloc(tls, int32(len(text)+1))
 	if copied == 0 {
@@ -194,6 +200,22 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	}
 	info.FestimatedCost = max(rows, 1)
 	return lib.SQLITE_OK
+}
+
+// sortedPlan is the idxNum of a scan with [TableQuery].Sorted.
+const sortedPlan = 1
+
+// sorts reports whether the table can return its rows in the order that SQLite asks for. Joins are
+// left out, because they may need the same row ids from an unsorted scan.
+func sorts(tls *libc.TLS, infoPointer uintptr, t *Table, q TableQuery) bool {
+	const groupBy = 1 // greater values of sqlite3_vtab_distinct stand for DISTINCT, which needs no sort
+	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
+	if info.FnOrderBy != 1 || len(q.Constraints) > 0 || lib.Xsqlite3_vtab_distinct(tls, infoPointer) > groupBy {
+		return false
+	}
+	by := cptr.At[lib.Tsqlite3_index_orderby](info.FaOrderBy)
+	return by.Fdesc == 0 && by.FiColumn >= 0 && t.Columns[by.FiColumn].Sortable &&
+		q.used == 1<<by.FiColumn && sqliteos.Alone(infoPointer)
 }
 
 // passedAs returns the operator with which a column is told of the usable constraint i, if it is.
@@ -223,22 +245,28 @@ func openScan(tls *libc.TLS, table, into uintptr) int32 {
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
-	cptr.At[cursorHead](pointer).id = scans.Add(&scan{at: connecteds.Of(cptr.At[tableHead](table).id)})
+	s := &scan{at: connecteds.Of(cptr.At[tableHead](table).id)}
+	s.pinner.Pin(s)
+	head := cptr.At[cursorHead](pointer)
+	head.id = scans.Add(s)
+	head.scan = uintptr(unsafe.Pointer(s))
 	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
 }
 
 func closeScan(tls *libc.TLS, cursor uintptr) int32 {
+	scanOf(cursor).pinner.Unpin()
 	scans.Drop(cptr.At[cursorHead](cursor).id)
 	libc.Xfree(tls, cursor)
 	return lib.SQLITE_OK
 }
 
-func scanOf(cursor uintptr) *scan { return scans.Of(cptr.At[cursorHead](cursor).id) }
+func scanOf(cursor uintptr) *scan { return cptr.At[scan](cptr.At[cursorHead](cursor).scan) }
 
-func filterScan(tls *libc.TLS, cursor uintptr, _ int32, text uintptr, argc int32, argv uintptr) int32 {
+func filterScan(tls *libc.TLS, cursor uintptr, plan int32, text uintptr, argc int32, argv uintptr) int32 {
 	s := scanOf(cursor)
 	q := queryOf(libc.GoString(text))
+	q.Sorted = plan == sortedPlan
 	for i := range min(len(q.Constraints), int(argc)) {
 		c, value := &q.Constraints[i], *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
 		if c.Op != OpIn {

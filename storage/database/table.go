@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"errors"
+	"runtime"
 	"strconv"
 	"strings"
 
@@ -36,6 +37,8 @@ type TableColumn struct {
 	Key float64
 	// Searchable has the table also told of [OpLike], [OpGlob] and [OpIn] on a column without Key.
 	Searchable bool
+	// Sortable promises that Rows heeds [TableQuery].Sorted for this column.
+	Sortable bool
 	// Argument marks a hidden column that is a required argument of a table-valued function.
 	Argument bool
 	// LowerOf, if set, gives this column the text of that one in lower case.
@@ -68,7 +71,9 @@ type Constraint struct {
 // TableQuery describes a scan of a table.
 type TableQuery struct {
 	Constraints []Constraint
-	used        uint64
+	// Sorted asks for all rows in ascending order of the one column that is needed, NULL first.
+	Sorted bool
+	used   uint64
 }
 
 // Needs reports whether the values of a column are needed.
@@ -194,6 +199,8 @@ type scan struct {
 	rows TableRows
 	end  bool
 	row  int64
+
+	pinner runtime.Pinner // SQLite's cursor has the scan's address
 }
 
 var (

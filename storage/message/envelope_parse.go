@@ -19,22 +19,6 @@ func ParseEnvelope(b []byte) (*Envelope, error) {
 	return e, nil
 }
 
-// ParseEnvelopeFrom is like [ParseEnvelope], but reads no further than From, and returns that.
-// It is for Trivet's own packages, and may change.
-func ParseEnvelopeFrom(b []byte) ([]Address, error) {
-	p := envelopeParser{s: string(b)}
-	p.expect("(")
-	for range 2 { // the date and the subject
-		p.nstring()
-		p.expect(" ")
-	}
-	from := p.list()
-	if p.bad {
-		return nil, ErrEnvelope
-	}
-	return from, nil
-}
-
 // envelopeParser parses in one pass. The first error sets bad, and all later reads return empty
 // values.
 type envelopeParser struct {

@@ -30,6 +30,9 @@ func RowsRead(s SQLSession) int64 { return s.(viewSession).viewer.work.rows }
 // JoinBytes returns the memory that the join indexes of the node hold.
 func (s *Store) JoinBytes() *atomic.Int64 { return &s.joinBytes }
 
+// ClearSummaries forgets the summaries, as a restart does.
+func (s *Store) ClearSummaries() { s.summaries.Clear() }
+
 // CountJoinedRows returns a counter of the rows that mail views give to users' databases from now on.
 func (s *Store) CountJoinedRows() *int {
 	count := new(int)

@@ -15,6 +15,7 @@ import (
 	"trivet/storage/database"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
+	"trivet/storage/internal/summary"
 	"trivet/storage/journal"
 	"trivet/storage/mailbox"
 	"trivet/storage/spam"
@@ -52,6 +53,7 @@ type Store struct {
 	observer  SQLObserver
 
 	joinBytes atomic.Int64 // the memory of the join indexes of the views
+	summaries *summary.Cache
 
 	executor *database.Engine
 	mu       sync.Mutex // of open and uploads
@@ -87,6 +89,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		journal:   cfg.Journal,
 		node:      cfg.Node,
 		observer:  cfg.Observer,
+		summaries: summary.New(e, maxSummaryBytes),
 		executor:  database.NewEngine(cfg.Limits, nil),
 		open:      map[int64]*host{},
 		behind:    e.Follow(engine.BehindChanged),
@@ -101,9 +104,10 @@ func New(e *engine.Engine, cfg Config) *Store {
 		Schema:    schema,
 		Tables:    tables,
 		Commands:  commands,
-		Triggers:  []engine.Trigger{engine.On(eraseDatabases)},
+		Triggers:  []engine.Trigger{engine.On(eraseDatabases), engine.On(s.eraseSummaries)},
 		Housekeep: s.keepDatabases,
 		Run:       s.closeAtEnd,
+		Cache:     s.summaries,
 		Sessions:  sessions{s},
 	})
 	return s

@@ -130,6 +130,7 @@ type pages func(ctx context.Context) ([]record, error)
 // viewQuery is a scan request that can look up columns by name.
 type viewQuery struct {
 	database.TableQuery
+	view    string
 	columns []viewColumn
 }
 
@@ -297,10 +298,11 @@ func (t *viewTable) table(v *viewer) database.Table {
 		out.Large = out.Large || c.name == "mailbox_id" // it has rows for each message
 		out.Columns = append(out.Columns, database.TableColumn{Name: c.name, Type: c.kind,
 			Key: max(c.key, 0), Argument: c.key == argument,
+			Sortable:   t == &viewMessage && c.name == sortedColumn,
 			Searchable: t == &viewMessage && searchedColumns[c.name] != 0})
 	}
 	out.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
-		next, err := v.scan(ctx, t, viewQuery{q, t.columns})
+		next, err := v.scan(ctx, t, viewQuery{q, t.name, t.columns})
 		return &viewRows{ctx: ctx, next: next, at: -1}, SQLErrorOf(err)
 	}
 	return out

@@ -11,6 +11,7 @@ import (
 	"trivet/internal/mail/filter"
 	"trivet/storage/database"
 	"trivet/storage/engine"
+	"trivet/storage/internal/summary"
 	"trivet/storage/mailbox"
 	"trivet/storage/message"
 )
@@ -59,6 +60,7 @@ type viewedItem struct {
 	v      *viewer
 	in     *viewedMailbox
 	parsed *message.Envelope
+	from   *summary.Author
 	root   *message.Part
 }
 
@@ -86,16 +88,16 @@ func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 	return it.parsed, err
 }
 
-// from returns the addresses in From, without parsing all of the envelope if it can.
-func (it *viewedItem) from() ([]message.Address, error) {
-	if it.parsed == nil && utf8.Valid(it.Envelope) {
-		return message.ParseEnvelopeFrom(it.Envelope)
+// author returns the From field. The item must have mailbox.FieldEnvelope, or be a summary.
+func (it *viewedItem) author() (*summary.Author, error) {
+	if it.from == nil {
+		e, err := it.envelope()
+		if err != nil {
+			return nil, err
+		}
+		it.from = summary.NewAuthor(e.From)
 	}
-	e, err := it.envelope()
-	if err != nil {
-		return nil, err
-	}
-	return e.From, nil
+	return it.from, nil
 }
 
 // structure returns the MIME structure. The item must have mailbox.FieldStructure.
@@ -252,43 +254,51 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 		if address, ok := q.text("address"); ok && kind == "from" {
 			authors = literalParts(filter.From, database.OpEqual, address)
 		}
-		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) (rows []row, err error) {
-			e := &message.Envelope{}
-			if kind == "from" {
-				e.From, err = it.from()
-			} else {
-				e, err = it.envelope()
-			}
-			if err != nil {
-				return nil, err
-			}
-			for _, field := range []struct {
-				kind string
-				list []message.Address
-			}{{"from", e.From}, {"sender", e.Sender}, {"reply-to", e.ReplyTo}, {"to", e.To},
-				{"cc", e.Cc}, {"bcc", e.Bcc}} {
+		var rows []row
+		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) ([]row, error) {
+			lists, err := it.addresses()
+			rows = rows[:0]
+			for field, list := range lists {
 				position := int64(0)
-				for _, a := range field.list {
-					if a.Kind != message.Mailbox {
+				for i := range list {
+					if list[i].Kind != message.Mailbox {
 						continue
 					}
+					position++
 					var r row // nil for another kind, so that each row keeps its place
-					if position++; !oneKind || kind == field.kind {
-						r = recipientRow{it, field.kind, position, a}
+					if !oneKind || kind == addressKinds[field] {
+						r = recipientRow{it, addressKinds[field], position, &list[i]}
 					}
 					rows = append(rows, r)
 				}
 			}
-			return rows, nil
+			return rows, err
 		})
 	}}
+
+// addressKinds names the header fields of addressLists.
+var addressKinds = [...]string{"from", "sender", "reply-to", "to", "cc", "bcc"}
+
+type addressLists [len(addressKinds)][]message.Address
+
+// addresses returns the addresses in the header. A summary has only those in From.
+func (it *viewedItem) addresses() (addressLists, error) {
+	if it.from != nil {
+		return addressLists{it.from.From}, nil
+	}
+	e, err := it.envelope()
+	if err != nil {
+		return addressLists{}, err
+	}
+	return addressLists{e.From, e.Sender, e.ReplyTo, e.To, e.Cc, e.Bcc}, nil
+}
 
 // recipientRow is a row of the view recipient. It computes only the values that are asked for.
 type recipientRow struct {
 	*viewedItem
 	kind     string
 	position int64
-	address  message.Address
+	address  *message.Address
 }
 
 func (r recipientRow) value(column int) (SQLValue, error) {

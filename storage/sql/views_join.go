@@ -99,10 +99,10 @@ func (v *viewer) metered(ctx context.Context, t *viewTable, q viewQuery, spent *
 	}, err
 }
 
-// planKey identifies the needed columns and the constraints, with the values of only those that
-// partition the view.
+// planKey identifies the order, the needed columns and the constraints, with the values of only
+// those that partition the view.
 func (q viewQuery) planKey() string {
-	var key []byte
+	key := strconv.AppendBool(nil, q.Sorted)
 	for i := range q.columns {
 		if q.Needs(i) {
 			key = append(key, byte(i))

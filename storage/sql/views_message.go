@@ -12,6 +12,9 @@ import (
 var viewMessage = viewTable{name: "message",
 	text: "Messages, with one row for each mailbox that holds a copy.", columns: allMessageColumns(),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
+		if q.Sorted {
+			return v.senders(ctx, q)
+		}
 		if q.needsOnly(countedColumns) {
 			return v.counted(ctx, q)
 		}
@@ -123,11 +126,11 @@ func envelopeColumn(name, text string, value func(*message.Envelope) SQLValue) m
 func authorColumn(name, text string, part func(message.Address) string) messageColumn {
 	return messageColumn{viewColumn{name, kindText, 0, text}, mailbox.FieldEnvelope,
 		func(it *viewedItem) (SQLValue, error) {
-			from, err := it.from()
-			if len(from) == 0 {
-				return nil, err
+			lists, err := it.addresses()
+			if from := lists[0]; len(from) > 0 {
+				return orNull(part(from[0])), nil
 			}
-			return orNull(part(from[0])), nil
+			return nil, err
 		}}
 }
 

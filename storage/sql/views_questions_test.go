@@ -40,7 +40,8 @@ func generateMail(f *storagetest.Fixture, count int) {
 		SELECT id, 1 + i, -(1 << 40) + 10 * i - k, iif(i % 3, 1, 3), '', i, 2000 + i * 7919 % 50000,
 			unixepoch(`+generatedUntil+`) - (?1 - i) * 157680000 / ?1 - k, 0, 0, CAST(format('%d%015d', k, i) AS BLOB)
 		FROM (SELECT id, row_number() OVER () - 1 AS k FROM mailbox WHERE name = 'INBOX') CROSS JOIN n`, count/10)
-	f.Exec(`UPDATE mailbox SET (messages, size) = (SELECT count(*), sum(size) FROM mailbox_message WHERE mailbox_id = id)
+	f.Exec(`UPDATE mailbox SET (messages, size, uidnext) =
+		(SELECT count(*), sum(size), max(uid) + 1 FROM mailbox_message WHERE mailbox_id = id)
 		WHERE name = 'INBOX'`)
 }
 
@@ -71,8 +72,8 @@ func (c copier) Row(row []sql.SQLValue) error {
 
 // besidePlain returns two functions that answer a query on the same generated mail: by the views,
 // and by ordinary tables.
-func besidePlain(t testing.TB, count int) (views, plain func(query string) string) {
-	f := storagetest.NewFixture(t, withoutTimeLimit)
+func besidePlain(f *storagetest.Fixture, count int) (views, plain func(query string) string) {
+	t := f.T
 	generateMail(f, count)
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{Operator: true}, sql.MailDatabase, "")
 	f.Must(err)
@@ -142,7 +143,7 @@ func questions(t testing.TB) [][2]string {
 }
 
 func TestQuestionsAgreeWithPlainTables(t *testing.T) {
-	views, plain := besidePlain(t, 2000)
+	views, plain := besidePlain(storagetest.NewFixture(t), 3000)
 	for _, q := range questions(t) {
 		if got, want := views(q[1]), plain(q[1]); got != want || want == "" {
 			t.Errorf("%s:\n%s\nwant\n%s", q[0], got, want)
@@ -152,27 +153,36 @@ func TestQuestionsAgreeWithPlainTables(t *testing.T) {
 
 // BenchmarkQuestions compares the views with plain tables on a million messages, or a twentieth
 // with -short. It takes processor time, which other programs disturb less than the clock's.
+// The first answer, without summaries in memory, is reported apart.
 func BenchmarkQuestions(b *testing.B) {
 	count := 1_000_000
 	if testing.Short() {
 		count /= 20
 	}
-	views, plain := besidePlain(b, count)
+	f := storagetest.NewFixture(b, withoutTimeLimit)
+	views, plain := besidePlain(f, count)
 	for _, q := range questions(b) {
 		b.Run(q[0], func(b *testing.B) {
-			var spent [2]time.Duration
+			f.ClearSummaries()
+			first := millisOf(views, q[1])
+			var byViews, byTables float64
 			for b.Loop() {
-				for i, answer := range []func(string) string{views, plain} {
-					before := processorTime()
-					answer(q[1])
-					spent[i] += processorTime() - before
-				}
+				byViews += millisOf(views, q[1])
+				byTables += millisOf(plain, q[1])
 			}
-			b.ReportMetric(spent[0].Seconds()*1000/float64(b.N), "views-ms")
-			b.ReportMetric(spent[1].Seconds()*1000/float64(b.N), "plain-ms")
-			b.ReportMetric(spent[0].Seconds()/spent[1].Seconds(), "ratio")
+			b.ReportMetric(first, "first-ms")
+			b.ReportMetric(byViews/float64(b.N), "views-ms")
+			b.ReportMetric(byTables/float64(b.N), "plain-ms")
+			b.ReportMetric(byViews/byTables, "ratio")
 		})
 	}
+}
+
+// millisOf returns the processor time of an answer.
+func millisOf(answer func(string) string, query string) float64 {
+	before := processorTime()
+	answer(query)
+	return (processorTime() - before).Seconds() * 1000
 }
 
 func processorTime() time.Duration {

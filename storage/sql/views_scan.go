@@ -18,8 +18,9 @@ import (
 // itemScan reads the messages that a query may be about, mailbox by mailbox. Conditions on the
 // mailbox, UID, thread, id or date and the search index rule messages out before they are read.
 type itemScan struct {
-	v      *viewer
-	fields mailbox.Fields
+	v          *viewer
+	fields     mailbox.Fields
+	summarised bool // summaries have all that is needed
 
 	first, last int64 // UIDs
 	index       mailbox.SearchQuery
@@ -31,6 +32,7 @@ type itemScan struct {
 	box    *viewedMailbox
 	ranges []mailbox.Range // still to be read of box
 	items  []mailbox.Item  // the last page
+	viewed []viewedItem    // of items
 }
 
 // items returns the rows that a function makes of each message that may fit a query and a filter.
@@ -39,7 +41,6 @@ func (v *viewer) items(
 	rows func(*viewedItem) ([]row, error),
 ) (pages, error) {
 	s, err := v.newItemScan(ctx, q, f, fields)
-	var viewed []viewedItem
 	var page []record
 	return func(ctx context.Context) ([]record, error) {
 		for page = page[:0]; len(page) == 0; {
@@ -47,10 +48,8 @@ func (v *viewer) items(
 			if err != nil || len(items) == 0 {
 				return nil, err
 			}
-			viewed = slices.Grow(viewed[:0], len(items))[:len(items)]
 			for i := range items {
-				it := &viewed[i]
-				*it = viewedItem{Item: &items[i], v: v, in: s.box}
+				it := &items[i]
 				made, err := rows(it)
 				if err != nil {
 					return nil, err
@@ -65,7 +64,7 @@ func (v *viewer) items(
 func (v *viewer) newItemScan(
 	ctx context.Context, q viewQuery, f filter.Filter, fields mailbox.Fields,
 ) (s *itemScan, err error) {
-	s = &itemScan{v: v, fields: fields}
+	s = &itemScan{v: v, fields: fields, summarised: q.summarised()}
 	if s.boxes, err = v.mailboxes(ctx, q); err != nil {
 		return nil, err
 	}
@@ -115,7 +114,7 @@ func (v *viewer) threadUIDs(
 }
 
 // next returns some messages of s.box, or none at the end of the last mailbox.
-func (s *itemScan) next(ctx context.Context) (items []mailbox.Item, err error) {
+func (s *itemScan) next(ctx context.Context) (items []viewedItem, err error) {
 	for len(items) == 0 && err == nil {
 		switch {
 		case ctx.Err() != nil:
@@ -134,10 +133,13 @@ func (s *itemScan) next(ctx context.Context) (items []mailbox.Item, err error) {
 }
 
 // read reads the next page of s.ranges, and takes it off them.
-func (s *itemScan) read(ctx context.Context) ([]mailbox.Item, error) {
+func (s *itemScan) read(ctx context.Context) ([]viewedItem, error) {
 	batch := s.ranges[:min(len(s.ranges), viewPage)]
-	items, err := s.v.store.mailboxes.AppendItems(ctx, s.items, s.box.id, batch, s.fields, viewPage)
-	s.items = items
+	items, err := s.readSummaries(ctx)
+	if len(items) == 0 && err == nil {
+		s.items, err = s.v.store.mailboxes.AppendItems(ctx, s.items, s.box.id, batch, s.fields, viewPage)
+		items = s.view()
+	}
 	s.v.work.read(len(items))
 	if len(items) == 0 {
 		s.ranges = s.ranges[len(batch):]
@@ -151,6 +153,15 @@ func (s *itemScan) read(ctx context.Context) ([]mailbox.Item, error) {
 		s.ranges[0].First = max(s.ranges[0].First, last+1)
 	}
 	return items, err
+}
+
+// view returns s.items as messages of s.box.
+func (s *itemScan) view() []viewedItem {
+	s.viewed = slices.Grow(s.viewed[:0], len(s.items))[:len(s.items)]
+	for i := range s.items {
+		s.viewed[i] = viewedItem{Item: &s.items[i], v: s.v, in: s.box}
+	}
+	return s.viewed
 }
 
 // narrowedPerCost is how many messages are ruled out for the cost of reading one.

@@ -23,7 +23,7 @@ benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED 
 	$(LONG) '^TestBenchSQL$$' ./test/bench
 
 benchviews: ## measure questions about a million messages beside plain SQLite tables
-	$(TEST) -run '^$$' -bench Questions -benchtime 1x ./storage/sql
+	$(TEST) -run '^$$' -bench Questions -benchtime 5x ./storage/sql
 
 benchapps: build ## measure an application with one query beside workerd, and mail beside queries; needs npm and wrk
 	$(LONG) '^TestBench(App|MailBesideQueries)$$' ./test/bench

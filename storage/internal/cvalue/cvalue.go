@@ -31,7 +31,21 @@ func SetResult(tls *libc.TLS, result uintptr, value any) int32 {
 	return lib.SQLITE_OK
 }
 
+// shortResult is the size up to which SQLite copies a result. It reuses its buffer for that, which
+// is quicker than an allocation for each row.
+const shortResult = 256
+
+// transient is SQLITE_TRANSIENT.
+const transient = ^uintptr(0)
+
 func resultBytes(tls *libc.TLS, result uintptr, data *byte, size int, give func(*libc.TLS, uintptr, uintptr, int32, uintptr)) int32 {
+	if size <= shortResult {
+		memory := tls.Alloc(shortResult)
+		copy(libc.GoBytes(memory, shortResult), unsafe.Slice(data, size))
+		give(tls, result, memory, int32(size), transient)
+		tls.Free(shortResult)
+		return lib.SQLITE_OK
+	}
 	memory := lib.Xsqlite3_malloc64(tls, uint64(size+1))
 	if memory == 0 {
 		return lib.SQLITE_NOMEM

@@ -18,3 +18,10 @@ func Joins(info uintptr, c *lib.Tsqlite3_index_constraint) bool {
 	}
 	return cptr.At[lib.TWhereTerm](clause.Fa+uintptr(term)*unsafe.Sizeof(lib.TWhereTerm{})).FprereqRight != 0
 }
+
+// Alone reports whether a sqlite3_index_info is for the only table of a FROM clause.
+func Alone(info uintptr) bool {
+	hidden := cptr.At[lib.THiddenIndexInfo](info + unsafe.Sizeof(lib.Tsqlite3_index_info{}))
+	where := cptr.At[lib.TWhereInfo](cptr.At[lib.TWhereClause](hidden.FpWC).FpWInfo)
+	return cptr.At[lib.TSrcList](where.FpTabList).FnSrc == 1
+}
