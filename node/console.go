@@ -32,24 +32,29 @@ func (n *Node) mountConsole() error {
 	if err != nil {
 		return err
 	}
-	console, err := sql.NewConsole(n.shell, n.Store, files, n.freshness,
+	console, err := sql.NewConsole(n.shell, consoleStore{n.Store, n}, files, n.freshness,
 		map[string][]sql.NamedQuery{storage.MailDatabase: ready})
 	if err != nil {
 		return err
 	}
 	n.sqlAPI.ExportBy(console)
 	console.RestoreBy(n.backups.Console())
-	console.ConnectBy(n.sqlAddress)
 	return nil
 }
 
-// sqlAddress returns the name and port that SQL clients connect to. The port is 0 if there is no listener.
-func (n *Node) sqlAddress() (host string, port int) {
-	if l := n.Listening()[config.ListenSQL]; l != nil {
+// consoleStore adds the node's address to the store.
+type consoleStore struct {
+	*storage.Store
+	node *Node
+}
+
+// SQLAddress returns the name and port that SQL clients connect to. The port is 0 if there is no listener.
+func (s consoleStore) SQLAddress() (host string, port int) {
+	if l := s.node.Listening()[config.ListenSQL]; l != nil {
 		address, _ := netip.ParseAddrPort(l.Addr().String()) // it listens on TCP
 		port = int(address.Port())
 	}
-	return n.PublicName(), port
+	return s.node.PublicName(), port
 }
 
 // freshness reports how up to date this node's copy of the state is.

@@ -206,7 +206,13 @@ func (n *session) exchange(channel auth.Channel) error {
 // sqlUser returns the session's user as storage expects it.
 func (n *session) sqlUser() storage.SQLUser {
 	return storage.SQLUser{AccountID: n.identity.AccountID, Admin: n.identity.Admin, Operator: n.server.cfg.Trusted,
-		Untranslated: true, Mail: n.readsMail, MailDialect: n.settings[mailview.DialectSetting]}
+		Untranslated: true, Mail: n.readsMail}
+}
+
+// openSQL opens a session of storage on the client's database.
+func (n *session) openSQL(consistency storage.Consistency) (storage.SQLSession, error) {
+	ctx := mailview.WithDialect(n.server.ctx, n.settings[mailview.DialectSetting])
+	return n.server.cfg.Databases.OpenSQL(ctx, n.sqlUser(), n.database, consistency)
 }
 
 // open opens the database.
@@ -228,7 +234,7 @@ func (n *session) open() error {
 	if err := n.watch.RequireDatabase(n.server.ctx, n.sqlUser(), n.database); err != nil {
 		return err
 	}
-	sql, err := n.server.cfg.Databases.OpenSQL(n.server.ctx, n.sqlUser(), n.database, consistency)
+	sql, err := n.openSQL(consistency)
 	if err != nil {
 		return err
 	}

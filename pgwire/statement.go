@@ -191,7 +191,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		return t, err
 	}
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.boundConstants(),
-		System: e.catalog, Mail: e.mailViews(), InMail: e.n.database == storage.MailDatabase}
+		System: e.catalog, Mail: e.mailViews()}
 	plan, err := bind.Statement(t.tree, env, s.given)
 	if err != nil {
 		return nil, err

@@ -296,8 +296,7 @@ func (n *session) configure(name, value string, local bool) (err error) {
 		if n.sql.Status() != 'I' {
 			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}
 		}
-		sql, err := n.server.cfg.Databases.OpenSQL(n.server.ctx, n.sqlUser(), n.database,
-			storage.Consistency(value))
+		sql, err := n.openSQL(storage.Consistency(value))
 		if err != nil {
 			return err
 		}

@@ -9,11 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/pgsql/mailview"
 	"trivet/node/config"
 	"trivet/node/manage"
 	"trivet/node/transfer"
@@ -136,7 +138,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		}
 		o.database = databases[0].Name
 	}
-	conn, err := sqlTarget(c.Invocation, o, password).Open(ctx)
+	conn, err := connectSQL(ctx, c.Invocation, o, password)
 	if err != nil {
 		return err
 	}
@@ -178,13 +180,17 @@ func (s *sqlShell) printTiming(begun time.Time) {
 	}
 }
 
+// connectSQL opens the connection that the flags describe, in their dialect.
+func connectSQL(ctx context.Context, c *cli.Invocation, o sqlOptions, password string) (*pgconn.PgConn, error) {
+	return sqlTarget(c, o, password).Open(mailview.WithDialect(ctx, o.dialect))
+}
+
 // sqlTarget returns the connection target that the flags describe.
 func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTarget {
 	return transfer.SQLTarget{
 		Database:     o.database,
 		Dir:          c.Dir,
 		Mail:         true,
-		MailDialect:  o.dialect,
 		Connect:      o.connect,
 		User:         o.user,
 		Password:     password,

@@ -294,7 +294,7 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 func (s *sqlShell) connect(ctx context.Context, name string) error {
 	o := s.o
 	o.database = name
-	conn, err := sqlTarget(s.cli, o, s.password).Open(ctx)
+	conn, err := connectSQL(ctx, s.cli, o, s.password)
 	if err != nil {
 		return err
 	}
@@ -313,7 +313,7 @@ func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error
 	mail.o.database = storage.MailDatabase
 	mail.o.dialect = ""
 	var err error
-	if mail.conn, err = sqlTarget(s.cli, mail.o, s.password).Open(ctx); err != nil {
+	if mail.conn, err = connectSQL(ctx, s.cli, mail.o, s.password); err != nil {
 		return err
 	}
 	defer mail.conn.Close(ctx)

@@ -55,8 +55,7 @@ type SQLTarget struct {
 	User, Password string
 	Insecure       bool // do not verify the server's certificate
 	Linearizable   bool
-	Mail           bool   // statements may read mail.message and the other views
-	MailDialect    string // of the database mail; empty: as in an auto database
+	Mail           bool // statements may read mail.message and the other views
 	Notices        io.Writer
 }
 
@@ -83,8 +82,8 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 	if !t.Mail {
 		config.RuntimeParams[mailview.Setting] = "off"
 	}
-	if t.MailDialect != "" {
-		config.RuntimeParams[mailview.DialectSetting] = t.MailDialect
+	if name := mailview.Dialect(ctx); name != "" {
+		config.RuntimeParams[mailview.DialectSetting] = name
 	}
 	if t.Linearizable {
 		config.RuntimeParams["trivet.consistency"] = string(storage.ConsistencyLinearizable)

@@ -163,7 +163,8 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 
 // mailView returns the mail view that n names, or nil. Only a client's own text may name one.
 func (b *binder) mailView(n *syntax.Name) *schema.Table {
-	if b.InMail && b.standard() && n.Qualifier == "" && b.Mail != nil && b.Mail(n.Name) != nil {
+	inMail := b.Constants["current_database"] == mailview.Schema // its views need no schema
+	if inMail && b.standard() && n.Qualifier == "" && b.Mail != nil && b.Mail(n.Name) != nil {
 		b.Replace(n, mailview.Schema+"."+syntax.QuoteName(n.Name))
 		return b.Mail(n.Name)
 	}

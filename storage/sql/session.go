@@ -169,8 +169,6 @@ type SQLUser struct {
 	// Mail lets statements in a user's database read the mail views. Set it only if the user has
 	// written those statements.
 	Mail bool
-	// MailDialect, if set, gives the database mail that dialect. postgresql needs Mail.
-	MailDialect string
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does

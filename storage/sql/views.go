@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/collection"
 	"trivet/storage/database"
 	"trivet/storage/directory"
@@ -359,7 +360,7 @@ func (s viewSession) Close() {
 func (s *Store) openViews(
 	ctx context.Context, user SQLUser, before func(context.Context) error,
 ) (SQLSession, error) {
-	definitions, err := viewDefinitions(user.MailDialect)
+	definitions, err := viewDefinitions(mailview.Dialect(ctx))
 	if err != nil {
 		return nil, err
 	}

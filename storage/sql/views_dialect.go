@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage/engine"
 )
 
@@ -25,7 +26,7 @@ func viewDefinitions(name string) ([]string, error) {
 
 // translatedViews returns a session on the views, wrapped by the translator if its dialect needs that.
 func (s *Store) translatedViews(ctx context.Context, session SQLSession, user SQLUser) (SQLSession, error) {
-	if user.MailDialect != dialect.PostgreSQL {
+	if mailview.Dialect(ctx) != dialect.PostgreSQL {
 		return session, nil
 	}
 	login := MailDatabase

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -64,8 +65,8 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	if in.Dialect != "" && in.Database != storage.MailDatabase {
 		return &storage.SQLError{State: "22023", Message: "only the database mail has a choice of dialect", Hint: `leave out "dialect"`}
 	}
-	user.MailDialect = in.Dialect
-	session, err := s.open(r, user, in.Database, in.Consistency)
+	inDialect := r.WithContext(mailview.WithDialect(r.Context(), in.Dialect))
+	session, err := s.open(inDialect, user, in.Database, in.Consistency)
 	if err != nil {
 		return err
 	}

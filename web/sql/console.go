@@ -62,7 +62,6 @@ type Console struct {
 	page     *template.Template
 	designer *template.Template
 	queries  map[string][]NamedQuery
-	address  func() (host string, port int) // see ConnectBy
 
 	files     Files
 	transfer  *template.Template
@@ -157,9 +156,6 @@ func privilegeOf(d storage.Database, a storage.Account) string {
 
 // open opens an SQL session for the visitor.
 func (c *Console) open(ctx context.Context, v *web.Visit, database string, consistency storage.Consistency) (storage.SQLSession, error) {
-	return c.store.OpenSQL(ctx, sqlUser(v, ""), database, consistency)
-}
-
-func sqlUser(v *web.Visit, mailDialect string) storage.SQLUser {
-	return storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true, MailDialect: mailDialect}
+	user := storage.SQLUser{AccountID: v.Account.ID, Admin: v.Account.Admin, Mail: true}
+	return c.store.OpenSQL(ctx, user, database, consistency)
 }

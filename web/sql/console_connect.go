@@ -12,9 +12,12 @@ import (
 
 const defaultPort = 5432
 
-// ConnectBy makes the console show connection strings. address returns the name by which clients
-// reach the server, and the port of its sql listener, or 0 if that is off.
-func (c *Console) ConnectBy(address func() (host string, port int)) { c.address = address }
+// reachableCatalogue is a [Catalogue] for which the console shows connection strings.
+type reachableCatalogue interface {
+	// SQLAddress returns the name by which clients reach the server, and the port of its sql
+	// listener, or 0 if that is off.
+	SQLAddress() (host string, port int)
+}
 
 // connection tells how programs reach a database.
 type connection struct {
@@ -24,10 +27,11 @@ type connection struct {
 
 // connection returns the visitor's way to the database of q, or nil if the address is unknown.
 func (c *Console) connection(v *web.Visit, q query) *connection {
-	if c.address == nil {
+	store, ok := c.store.(reachableCatalogue)
+	if !ok {
 		return nil
 	}
-	host, port := c.address()
+	host, port := store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
 	if q.Dialect != "" {
 		options.Set("options", "-c"+mailview.DialectSetting+"="+q.Dialect)

@@ -115,7 +115,6 @@ func TestVocabularyAndConnection(t *testing.T) {
 		}
 		ann.has(ann.get("/sql/shop/names", http.StatusOK), `"customer":["id","name"]`, `"from_address"`, `"coalesce"`, function)
 		ann.as("eve").get("/sql/shop/names", http.StatusNotFound)
-		ann.console.ConnectBy(func() (string, int) { return "db.example.org", 6543 })
 		page := ann.get("/sql/shop", http.StatusOK)
 		ann.has(page, ">"+dialect, "postgresql://ann%40example.org@db.example.org:6543/shop?sslmode=require")
 		ann.lacks(page, "trivet listen sql")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/web"
@@ -183,7 +184,7 @@ func (a *execution) fit(ctx context.Context) int {
 }
 
 func (c *Console) askInDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
-	session, err := c.store.OpenSQL(ctx, sqlUser(v, q.Dialect), q.Database, q.Consistency)
+	session, err := c.open(mailview.WithDialect(ctx, q.Dialect), v, q.Database, q.Consistency)
 	if err != nil {
 		return nil, err
 	}

@@ -60,7 +60,7 @@ func newDesk(t *testing.T) *desk {
 	server, err := web.NewServer(web.Config{Store: store, Ready: func() error { return *problem }})
 	must(err)
 	server.Shell().SetAuth(auth.NewAuthenticator(store, auth.Config{}))
-	console, err := NewConsole(server.Shell(), store, counted{t.TempDir()}, func() Freshness { return Freshness{Node: "n1", Index: 7, Age: 1500 * time.Millisecond} },
+	console, err := NewConsole(server.Shell(), reachable{store}, counted{t.TempDir()}, func() Freshness { return Freshness{Node: "n1", Index: 7, Age: 1500 * time.Millisecond} },
 		map[string][]NamedQuery{"shop": {{"Cheap things", "SELECT * FROM item WHERE price < :most", map[string]string{"most": "5"}}}})
 	must(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -341,3 +341,7 @@ func TestCharts(t *testing.T) {
 		}
 	}
 }
+
+type reachable struct{ *storage.Store }
+
+func (reachable) SQLAddress() (string, int) { return "db.example.org", 6543 }

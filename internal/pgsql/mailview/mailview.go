@@ -22,6 +22,20 @@ const DialectSetting = "mail.dialect"
 // DialectKey names that dialect in the console's URLs and in saved queries.
 const DialectKey = "_dialect"
 
+type dialectKey struct{}
+
+// WithDialect returns a context for opening the database mail in a dialect. An empty name means the
+// default. postgresql needs a user who may read mail.
+func WithDialect(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, dialectKey{}, name)
+}
+
+// Dialect returns the name that was given to [WithDialect], or "".
+func Dialect(ctx context.Context) string {
+	name, _ := ctx.Value(dialectKey{}).(string)
+	return name
+}
+
 // Viewer identifies who has sent a statement.
 type Viewer struct {
 	Account  int64 `cbor:"1,keyasint,omitempty"`
