@@ -12,15 +12,16 @@ import (
 	"trivet/internal/mail/mailindex"
 	"trivet/storage/database"
 	"trivet/storage/engine"
+	"trivet/storage/internal/summary"
 	"trivet/storage/mailbox"
 )
 
 // itemScan reads the messages that a query may be about, mailbox by mailbox. Conditions on the
 // mailbox, UID, thread, id or date and the search index rule messages out before they are read.
 type itemScan struct {
-	v          *viewer
-	fields     mailbox.Fields
-	summarised bool // summaries have all that is needed
+	v      *viewer
+	fields mailbox.Fields
+	needs  *summary.Needs // nil: summaries do not suffice
 
 	first, last int64 // UIDs
 	index       mailbox.SearchQuery
@@ -33,6 +34,8 @@ type itemScan struct {
 	ranges []mailbox.Range // still to be read of box
 	items  []mailbox.Item  // the last page
 	viewed []viewedItem    // of items
+
+	summarised bool // box is read from summaries
 }
 
 // items returns the rows that a function makes of each message that may fit a query and a filter.
@@ -64,7 +67,7 @@ func (v *viewer) items(
 func (v *viewer) newItemScan(
 	ctx context.Context, q viewQuery, f filter.Filter, fields mailbox.Fields,
 ) (s *itemScan, err error) {
-	s = &itemScan{v: v, fields: fields, summarised: q.summarised()}
+	s = &itemScan{v: v, fields: fields, needs: q.summaryNeeds()}
 	if s.boxes, err = v.mailboxes(ctx, q); err != nil {
 		return nil, err
 	}
@@ -125,6 +128,7 @@ func (s *itemScan) next(ctx context.Context) (items []viewedItem, err error) {
 			s.box, s.boxes = &s.boxes[0], s.boxes[1:]
 			s.v.audit(readMail, s.box.owner, s.box.account)
 			s.ranges, err = s.candidates(ctx)
+			s.chooseSummaries()
 		default:
 			return nil, nil
 		}

@@ -7,43 +7,65 @@ import (
 
 	"trivet/storage/directory"
 	"trivet/storage/engine"
+	"trivet/storage/internal/summary"
 	"trivet/storage/mailbox"
 )
 
 // maxSummaryBytes limits a node's summaries, which take 40 bytes for each message.
 const maxSummaryBytes = 64 << 20
 
-// summarisedColumns are the columns of the view message that a summary has.
-var summarisedColumns = []string{"account", "mailbox_id", "mailbox", "uid", "id", "received",
-	"size", "from_name", "from_address"}
+// The columns of the view message that a summary has.
+var (
+	flagColumns       = []string{"seen", "answered", "flagged", "draft", "deleted"}
+	summarisedColumns = append([]string{"account", "mailbox_id", "mailbox", "uid", "id", "received",
+		"size", "from_name", "from_address"}, flagColumns...)
+)
 
-// summarised reports whether summaries have all that a query needs.
-func (q viewQuery) summarised() bool {
-	switch q.view {
-	case "message":
-		return q.needsOnly(summarisedColumns)
-	case "recipient":
-		kind, _ := q.text("kind")
-		return kind == "from"
+// summaryNeeds returns what a query needs of summaries, or nil if they cannot answer it.
+func (q viewQuery) summaryNeeds() *summary.Needs {
+	switch kind, _ := q.text("kind"); {
+	case q.view == "message" && q.needsOnly(summarisedColumns):
+		return &summary.Needs{Author: q.needs("from_name", "from_address"), Flags: q.needs(flagColumns...)}
+	case q.view == "recipient" && kind == "from":
+		return &summary.Needs{Author: true}
 	}
-	return false
+	return nil
 }
 
-// readSummaries reads the next page from the summaries. It returns none if they lack what the scan
-// needs, or if it asks for too few messages to load a block for.
+// summariesPerItem is how many summaries are read for the cost of one message from mail.db.
+const summariesPerItem = 4
+
+// chooseSummaries decides whether s.ranges are many and close enough to be read from summaries, and
+// then joins them. SQLite rules out the messages in between.
+func (s *itemScan) chooseSummaries() {
+	s.summarised = false
+	if s.needs == nil || s.box.messages < viewPage || len(s.ranges) == 0 {
+		return
+	}
+	var uids int64
+	for _, r := range s.ranges {
+		uids += int64(r.Last-r.First) + 1
+	}
+	span := mailbox.Range{First: s.ranges[0].First, Last: s.ranges[len(s.ranges)-1].Last}
+	if uids >= viewPage && min(int64(span.Last-span.First), s.box.messages) < uids*summariesPerItem {
+		s.summarised = true
+		s.ranges = []mailbox.Range{span}
+	}
+}
+
+// readSummaries reads the next page from summaries. It returns none if mail.db must be asked.
 func (s *itemScan) readSummaries(ctx context.Context) ([]viewedItem, error) {
-	uids := s.ranges[0]
-	if !s.summarised || s.box.messages < viewPage || uids.Last-uids.First < viewPage {
+	if !s.summarised {
 		return nil, nil
 	}
-	authors := s.fields&mailbox.FieldEnvelope != 0
-	rows, err := s.v.store.summaries.Read(ctx, s.box.id, uids.First, uids.Last, authors)
+	rows, err := s.v.store.summaries.Read(ctx, s.box.id, s.ranges[0].First, s.ranges[0].Last, *s.needs)
 	s.items = slices.Grow(s.items[:0], len(rows))[:len(rows)]
 	page := s.view()
 	for i, r := range rows {
 		it := &page[i]
 		it.UID = r.UID
 		it.MessageID = r.Message
+		it.Flags = mailbox.Flags(r.Flags)
 		it.Size = r.Size
 		it.InternalDate = time.Unix(r.Received, 0)
 		it.from = r.Author

@@ -47,7 +47,8 @@ func summarised(t *testing.T) (*storagetest.Fixture, sql.SQLSession, storage.Mai
 
 // withoutSummaries makes a query read copies of the views, which no summary can supply.
 const withoutSummaries = `WITH message AS MATERIALIZED
-	(SELECT account, uid, id, received, size, from_name, from_address FROM main.message WHERE NOT draft),
+	(SELECT account, uid, id, received, size, from_name, from_address, answered
+		FROM main.message WHERE length(keywords) >= 0),
 	recipient AS MATERIALIZED (SELECT * FROM main.recipient WHERE +kind = 'from') `
 
 const bySender = "SELECT from_address, count(*) FROM message GROUP BY 1"
@@ -68,7 +69,8 @@ func TestSummariesFollowChanges(t *testing.T) {
 	ctx := t.Context()
 	check := func(when string) {
 		t.Helper()
-		agreeWithoutSummaries(t, s, when, "SELECT account, uid, id, received, size FROM message", bySender)
+		agreeWithoutSummaries(t, s, when, "SELECT account, uid, id, received, size FROM message", bySender,
+			"SELECT uid FROM message WHERE answered AND received > '2020-01-01'")
 	}
 	remove := func(first, last uint32) {
 		f.Must(f.RemoveItems(ctx, inbox.ID, []storage.Range{{First: first, Last: last}}))
@@ -76,6 +78,9 @@ func TestSummariesFollowChanges(t *testing.T) {
 	check("at first")
 	f.MustAppend(inbox, storagetest.RawMessage(1, 100), 0)
 	check("after an arrival")
+	f.Must(storagetest.ErrorOf(f.StoreFlags(ctx, inbox.ID, storage.FlagChange{
+		UIDs: []storage.Range{{First: 7, Last: 7}}, Op: storage.FlagsAdd, Flags: storage.FlagAnswered})))
+	check("after a change of flags")
 	remove(500, 500)
 	check("after a removal")
 	remove(1050, 1050)

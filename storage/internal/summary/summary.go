@@ -1,4 +1,4 @@
-// Package summary caches the fields of a mailbox's messages that never change, so that questions
+// Package summary caches the most used fields of a mailbox's messages, so that questions
 // about many messages need not read and parse each of them again.
 //
 // The cache follows no commands. Each read checks its block against mail.db, which is cheap because
@@ -7,6 +7,7 @@ package summary
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sort"
 	"sync"
@@ -27,11 +28,15 @@ const (
 // Row summarises a message in a mailbox.
 type Row struct {
 	UID      uint32
+	Flags    uint32 // may be outdated unless they were asked for
 	Size     int64
 	Message  int64
 	Received int64   // Unix seconds
 	Author   *Author // may be nil unless it was asked for
 }
+
+// Needs selects the fields of a [Row] that cost extra work.
+type Needs struct{ Author, Flags bool }
 
 // Cache holds summaries up to a limit, and then starts afresh. It implements [engine.Cache].
 type Cache struct {
@@ -57,6 +62,7 @@ type blockKey struct {
 type version struct {
 	last    uint32 // the highest UID in the block
 	removed int64  // how many UIDs the mailbox has assigned and no longer holds
+	modseq  int64  // of the mailbox; it matters only for flags
 }
 
 // block holds the messages within blockUIDs consecutive UIDs.
@@ -83,7 +89,7 @@ func (*Cache) Follow([]any) {}
 
 // Read returns the next messages of a mailbox from UID first, up to UID last. The caller must not
 // change them. It returns none at the end, and also if the next ones are too large to summarise.
-func (c *Cache) Read(ctx context.Context, mailbox int64, first, last uint32, authors bool) ([]Row, error) {
+func (c *Cache) Read(ctx context.Context, mailbox int64, first, last uint32, needs Needs) ([]Row, error) {
 	if c.current.Load().bytes.Load() > c.limit {
 		c.Clear()
 	}
@@ -94,7 +100,7 @@ func (c *Cache) Read(ctx context.Context, mailbox int64, first, last uint32, aut
 			return err
 		}
 		key := blockKey{mailbox, now.last / blockUIDs * blockUIDs}
-		rows, err = c.current.Load().rows(conn, key, now, authors)
+		rows, err = c.current.Load().rows(conn, key, now, needs)
 		return err
 	})
 	rows = rows[sort.Search(len(rows), func(i int) bool { return rows[i].UID >= first }):]
@@ -107,41 +113,47 @@ func (c *Cache) Read(ctx context.Context, mailbox int64, first, last uint32, aut
 func nextVersion(c *engine.Conn, mailbox int64, uid uint32) (v version, err error) {
 	const query = `SELECT (SELECT max(uid) FROM mailbox_message WHERE mailbox_id = ?1
 		AND uid <= (SELECT min(uid) FROM mailbox_message WHERE mailbox_id = ?1 AND uid >= ?2) | ?3),
-		uidnext - messages FROM mailbox WHERE id = ?1`
+		uidnext - messages, highestmodseq FROM mailbox WHERE id = ?1`
 	_, err = c.Row(query, func(st *sqlite.Stmt) {
-		v = version{uint32(st.ColumnInt64(0)), st.ColumnInt64(1)}
+		v = version{uint32(st.ColumnInt64(0)), st.ColumnInt64(1), st.ColumnInt64(2)}
 	}, mailbox, uid, blockUIDs-1)
 	return v, err
 }
 
 // rows returns the rows that a block has in a version, and keeps them.
-func (g *generation) rows(c *engine.Conn, key blockKey, now version, authors bool) ([]Row, error) {
+func (g *generation) rows(c *engine.Conn, key blockKey, now version, needs Needs) ([]Row, error) {
 	b := g.find(key)
-	current, err := b.isCurrent(c, key, now)
+	current, err := b.revalidate(c, key, now, needs.Flags)
+	if err == nil && (!current || needs.Author && !b.hasAuthors) {
+		b = block{version: now, hasAuthors: needs.Author}
+		b.rows, err = g.load(c, key, now.last, needs.Author)
+	}
 	if err != nil {
 		return nil, err
 	}
-	if !current || authors && !b.hasAuthors {
-		b.hasAuthors = authors
-		if b.rows, err = g.load(c, key, now.last, authors); err != nil {
-			return nil, err
-		}
-	}
-	b.version = now
 	g.keep(key, b)
 	return b.rows, nil
 }
 
 const inBlock = " WHERE mailbox_id = ? AND uid BETWEEN ? AND ?"
 
-// isCurrent reports whether the block has the rows of a version.
-func (b block) isCurrent(c *engine.Conn, key blockKey, now version) (same bool, err error) {
-	if b.last != now.last || b.removed == now.removed {
+// revalidate reports whether the block has the messages of a version, and their flags if asked.
+// If so, it advances the block's version.
+func (b *block) revalidate(c *engine.Conn, key blockKey, now version, flags bool) (same bool, err error) {
+	unchangedSince := b.modseq
+	if !flags {
+		now.modseq = b.modseq
+		unchangedSince = math.MaxInt64
+	}
+	if b.version == now || b.last != now.last {
 		return b.version == now, nil
 	}
-	_, err = c.Row("SELECT count(*) FROM mailbox_message"+inBlock, func(st *sqlite.Stmt) {
-		same = st.ColumnInt(0) == len(b.rows)
-	}, key.mailbox, key.first, now.last)
+	_, err = c.Row("SELECT count(*) FROM mailbox_message"+inBlock+" AND modseq <= ?", func(st *sqlite.Stmt) {
+		same = b.rows != nil && st.ColumnInt(0) == len(b.rows)
+	}, key.mailbox, key.first, now.last, unchangedSince)
+	if same {
+		b.version = now
+	}
 	return same, err
 }
 
@@ -153,12 +165,12 @@ func (g *generation) load(c *engine.Conn, key blockKey, last uint32, authors boo
 	}
 	rows := make([]Row, 0, last-key.first+1)
 	reader := authorReader{known: g, conn: c}
-	err := c.Rows("SELECT uid, i.size, message_id, internal_date"+source+inBlock+" ORDER BY uid",
+	err := c.Rows("SELECT uid, i.size, message_id, internal_date, flags"+source+inBlock+" ORDER BY uid",
 		func(st *sqlite.Stmt) bool {
 			r := Row{UID: uint32(st.ColumnInt64(0)), Size: st.ColumnInt64(1),
-				Message: st.ColumnInt64(2), Received: st.ColumnInt64(3)}
+				Message: st.ColumnInt64(2), Received: st.ColumnInt64(3), Flags: uint32(st.ColumnInt64(4))}
 			if authors {
-				r.Author, reader.err = reader.read(r.Message, engine.ColumnBytes(st, 4))
+				r.Author, reader.err = reader.read(r.Message, engine.ColumnBytes(st, 5))
 			}
 			rows = append(rows, r)
 			return reader.err == nil && reader.bytes <= maxBlockBytes
@@ -185,4 +197,4 @@ func (g *generation) keep(key blockKey, b block) {
 	g.bytes.Add(b.size())
 }
 
-func (b block) size() int64 { return blockBytes + int64(cap(b.rows))*int64(unsafe.Sizeof(Row{})) }
+func (b *block) size() int64 { return blockBytes + int64(cap(b.rows))*int64(unsafe.Sizeof(Row{})) }
