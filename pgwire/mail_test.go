@@ -47,6 +47,7 @@ func TestMailInPostgreSQL(t *testing.T) {
 		{"SELECT count(*) FROM message WHERE lower(message.from_address) = 'cy@far.test' AND NOT seen", "1"},
 		{"WITH message AS (SELECT 1) SELECT count(*) FROM message", "1"},
 		{"SELECT count(*) FROM information_schema.columns WHERE table_name = 'message' AND column_name = 'seen'", "1"},
+		{"SELECT from_address || count(*) FROM message GROUP BY from_address ORDER BY 1 LIMIT 1", "cy@far.test1"},
 		{"SELECT * FROM missing", "42P01"},
 		{"SET mail.dialect = sqlite", "55P02"},
 	})

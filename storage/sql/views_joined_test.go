@@ -30,6 +30,7 @@ func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 		`c LEFT JOIN mail.message m ON m."lower(from_address)" = lower(c.email)`,
 		"c WHERE EXISTS (SELECT 1 FROM mail.message WHERE from_address = email)",
 		"c WHERE lower(email) IN (SELECT lower(from_address) FROM mail.message)",
+		"c JOIN (SELECT from_address AS email, count(*) AS n FROM mail.message GROUP BY 1) USING (email) WHERE n = 1",
 		"c LEFT JOIN mail.thread t USING (thread)",
 	} {
 		*rows = 0

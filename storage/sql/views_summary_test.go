@@ -104,8 +104,12 @@ func TestSummariesFollowChanges(t *testing.T) {
 			strings.Repeat(fmt.Sprintf("long%d@example.net,\r\n ", i), 1000)), 0)
 	}
 	check("with authors that are too large")
-	if rows := f.MustSQL(f.AddAccount("eve@example.org"), sql.MailDatabase, bySender); len(rows) > 0 {
-		t.Errorf("another account sees %d senders", len(rows))
+	eve := f.AddAccount("eve@example.org")
+	for _, rights := range []storage.Rights{"lr", "l"} {
+		f.Must(f.SetRights(ctx, inbox.ID, eve.Address, 0, rights))
+		if rows := f.MustSQL(eve, sql.MailDatabase, bySender); (len(rows) > 0) != (rights == "lr") {
+			t.Errorf("the rights %s show %d senders", rights, len(rows))
+		}
 	}
 	f.Must(f.RemoveAccount(ctx, "ann@example.org"))
 	check("without the account")
