@@ -34,8 +34,6 @@ type itemScan struct {
 	ranges []mailbox.Range // still to be read of box
 	items  []mailbox.Item  // the last page
 	viewed []viewedItem    // of items
-
-	summarised bool // box is read from summaries
 }
 
 // items returns the rows that a function makes of each message that may fit a query and a filter.
@@ -128,7 +126,6 @@ func (s *itemScan) next(ctx context.Context) (items []viewedItem, err error) {
 			s.box, s.boxes = &s.boxes[0], s.boxes[1:]
 			s.v.audit(readMail, s.box.owner, s.box.account)
 			s.ranges, err = s.candidates(ctx)
-			s.chooseSummaries()
 		default:
 			return nil, nil
 		}

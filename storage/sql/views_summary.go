@@ -32,33 +32,31 @@ func (q viewQuery) summaryNeeds() *summary.Needs {
 	return nil
 }
 
-// summariesPerItem is how many summaries are read for the cost of one message from mail.db.
-const summariesPerItem = 4
+// denseWindow is the number of UIDs among which a page of candidates makes summaries worthwhile.
+const denseWindow = 4 * viewPage
 
-// chooseSummaries decides whether s.ranges are many and close enough to be read from summaries, and
-// then joins them. SQLite rules out the messages in between.
-func (s *itemScan) chooseSummaries() {
-	s.summarised = false
-	if s.needs == nil || s.box.messages < viewPage || len(s.ranges) == 0 {
-		return
-	}
+// leadingSpan returns a range that covers the first ranges, and reports whether they fill enough of it.
+func leadingSpan(ranges []mailbox.Range) (span mailbox.Range, dense bool) {
+	span = ranges[0]
 	var uids int64
-	for _, r := range s.ranges {
+	for _, r := range ranges {
+		if r.First-span.First >= denseWindow {
+			break
+		}
+		span.Last = r.Last
 		uids += int64(r.Last-r.First) + 1
 	}
-	span := mailbox.Range{First: s.ranges[0].First, Last: s.ranges[len(s.ranges)-1].Last}
-	if uids >= viewPage && min(int64(span.Last-span.First), s.box.messages) < uids*summariesPerItem {
-		s.summarised = true
-		s.ranges = []mailbox.Range{span}
-	}
+	return span, uids >= viewPage
 }
 
-// readSummaries reads the next page from summaries. It returns none if mail.db must be asked.
+// readSummaries reads the next page from summaries. It may include messages between s.ranges, which
+// SQLite rules out. It returns none if mail.db must be asked.
 func (s *itemScan) readSummaries(ctx context.Context) ([]viewedItem, error) {
-	if !s.summarised {
+	span, dense := leadingSpan(s.ranges)
+	if s.needs == nil || s.box.messages < viewPage || !dense {
 		return nil, nil
 	}
-	rows, err := s.v.store.summaries.Read(ctx, s.box.id, s.ranges[0].First, s.ranges[0].Last, *s.needs)
+	rows, err := s.v.store.summaries.Read(ctx, s.box.id, span.First, span.Last, *s.needs)
 	s.items = slices.Grow(s.items[:0], len(rows))[:len(rows)]
 	page := s.view()
 	for i, r := range rows {

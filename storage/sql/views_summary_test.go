@@ -120,6 +120,7 @@ func TestSendersNeedNoSort(t *testing.T) {
 	if plan, _ := ask(t, s, "EXPLAIN QUERY PLAN "+bySender); strings.Contains(plan, "TEMP B-TREE") {
 		t.Errorf("the plan sorts: %s", plan)
 	}
+	f.Exec("UPDATE mailbox_message SET internal_date = 5 WHERE uid BETWEEN 12 AND 600 OR uid % 10 = 0")
 	agreeWithoutSummaries(t, s, "in one pass", bySender,
 		bySender+" ORDER BY 1 DESC",
 		bySender+" ORDER BY 1 NULLS LAST",
