@@ -89,7 +89,10 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	before := b.m.files.mail.writes
 	t := &Tx{DB: b.m.files.mail, Index: e.Index, At: c.at, Level: b.level, machine: b.m,
 		touched: b.touched}
-	value, err := b.attempt(t, kind, c.body)
+	var value any
+	if err = c.condition.check(t); err == nil {
+		value, err = b.attempt(t, kind, c.body)
+	}
 	if err == nil {
 		b.change(kind.changes)
 		return b.keep(e, c, t, value)

@@ -17,6 +17,9 @@ const commandFormat = 1
 // maxRequestID is the maximum length of a request ID in bytes.
 const maxRequestID = 32
 
+// requestKindOffset is the place of the command's kind, two bytes, in a generated request ID.
+const requestKindOffset = 6
+
 // head is a decoded log entry whose body is still encoded.
 type head struct {
 	kind    uint16
@@ -24,6 +27,8 @@ type head struct {
 	request []byte // an ID that is applied at most once
 	at      int64  // Unix milliseconds, by the proposer's clock
 	body    []byte // CBOR
+
+	condition *condition // may be nil
 }
 
 // Commands arrive over the network, so the decoder limits what they can make it allocate.
@@ -54,7 +59,8 @@ func encodeCommand(k uint16, request []byte, at int64, body any) ([]byte, error)
 	if len(request) == 0 {
 		// The time comes first, so that a batch changes only one page of the request index.
 		request = binary.BigEndian.AppendUint64(make([]byte, 0, 16), uint64(at)<<16)[:16]
-		rand.Read(request[6:])
+		binary.BigEndian.PutUint16(request[requestKindOffset:], k)
+		rand.Read(request[requestKindOffset+2:])
 	}
 	buffer := commandBuffers.Get().(*bytes.Buffer)
 	defer commandBuffers.Put(buffer)
@@ -76,8 +82,9 @@ var errMalformedCommand = errors.New("malformed command")
 
 // decodeCommand decodes the head of a command. The body aliases b.
 func decodeCommand(b []byte) (head, error) {
-	var c head
-	if len(b) == 0 || b[0] != commandFormat {
+	condition, b, err := cutCondition(b)
+	c := head{condition: condition}
+	if err != nil || len(b) == 0 || b[0] != commandFormat {
 		return c, errMalformedCommand
 	}
 	b = b[1:]

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"trivet/internal/storage/basis"
 )
 
 // TransactionWindow is how long request and transaction IDs are kept to detect retries.
@@ -41,11 +43,26 @@ func (e *Engine) propose(
 	if err != nil {
 		return false, &Error{Op: "write", Err: err}
 	}
-	result, err := (*log).Propose(ctx, data)
+	err = basis.Write(ctx, func(index uint64) error {
+		entry, err := e.withCondition(data, k, index)
+		if err == nil {
+			repeated, err = proposeEntry(ctx, *log, entry, answer)
+		}
+		return err
+	})
+	return repeated, err
+}
+
+func proposeEntry(ctx context.Context, log Log, entry []byte, answer any) (repeated bool, err error) {
+	result, err := log.Propose(ctx, entry)
 	if err != nil {
 		return false, err
 	}
-	return len(result) > 0 && result[0] == answerRepeated, decodeAnswer(result, answer)
+	err = decodeAnswer(result, answer)
+	if refused, ok := errors.AsType[*Error](err); ok && refused.Op == opCondition {
+		refused.Err = basis.ErrOutdated
+	}
+	return len(result) > 0 && result[0] == answerRepeated, err
 }
 
 // Decide is like Propose for a command without a request ID or an answer.
