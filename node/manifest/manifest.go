@@ -260,7 +260,7 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 	if err != nil {
 		return nil, err
 	}
-	return stepsBetween(now, wanted, operator.Target(accounts))
+	return stepsBetween(now, wanted, operator.Target(accounts), a.Store.Level())
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.

@@ -18,7 +18,7 @@ func targetsFirst(steps []Step) (ordered []Step) {
 		switch s.Operation {
 		case "alias.remove":
 			defining[storedName(in.Name)] = append(defining[storedName(in.Name)], i)
-		case "alias.add", "group.add":
+		case "alias.add", "alias.set", "group.add":
 			defining[storedName(in.Address)] = append(defining[storedName(in.Address)], i)
 		}
 	}

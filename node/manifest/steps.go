@@ -17,9 +17,12 @@ import (
 	"trivet/storage/directory"
 )
 
+// setAliasLevel is the feature level from which an alias is changed in one step.
+const setAliasLevel = 12
+
 // stepsBetween returns the steps that change now into wanted, in dependency order. admin is the
-// target of the aliases that come with a new domain.
-func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err error) {
+// target of the aliases that come with a new domain, and level is the cluster's feature level.
+func stepsBetween(now, wanted settingsText, admin string, level int) (steps []Step, err error) {
 	step := func(operation string, in any, format string, args ...any) {
 		input, marshalErr := json.Marshal(in)
 		if err == nil {
@@ -98,10 +101,14 @@ func stepsBetween(now, wanted settingsText, admin string) (steps []Step, err err
 				return nil, err
 			}
 		}
-		if there {
+		operation := "alias.add"
+		switch {
+		case there && level >= setAliasLevel:
+			operation = "alias.set"
+		case there:
 			step("alias.remove", control.Named{Name: address}, "remove the alias %s", address)
 		}
-		step("alias.add", manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
+		step(operation, manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
 			address, strings.Join(targets, ", "))
 	}
 	steps = append(steps, laterSteps(now, wanted, &err)...)

@@ -33,16 +33,17 @@ var endpoints = []endpoint{
 	expose(manage.ImportAccounts, roleAccounts, imported),
 	expose(manage.RenameAccount, roleAccounts, renamed),
 	expose(manage.RemoveAccount, roleRemove, named),
-	expose(manage.AddAlias, roleAliases,
-		func(in manage.AliasChange) []string { return []string{in.Address} }),
+	expose(manage.AddAlias, roleAliases, aliased),
+	expose(manage.SetAlias, roleAliases, aliased),
 	expose(manage.RemoveAlias, roleAliases, named),
 	expose(manage.AddDomain, roleDomains, named),
 	expose(manage.RenameDomain, roleDomains, renamed),
 	expose(manage.RemoveDomain, roleDomains, named),
 }
 
-func named(in control.Named) []string   { return []string{in.Name} }
-func renamed(in manage.Rename) []string { return []string{in.Name, in.To} }
+func named(in control.Named) []string        { return []string{in.Name} }
+func aliased(in manage.AliasChange) []string { return []string{in.Address} }
+func renamed(in manage.Rename) []string      { return []string{in.Name, in.To} }
 
 func imported(in manage.ImportRequest) (names []string) {
 	all, _ := in.Accounts() // the operation reports the same error

@@ -58,10 +58,13 @@ func TestLesserRolesAndAdministrators(t *testing.T) {
 	n := harness.NewOffice(t, dora, "ann@a.example")
 	n.Run("account add --password-stdin --admin boss@a.example")
 	n.Run("domain administrator a.example " + dora)
+	n.Run("alias add chief@a.example boss@a.example")
+	n.Run("alias add info@a.example far@other.example")
 	token := n.Value(n.Run("api token add t domains aliases accounts --json"), "token")
 	for _, call := range [][2]string{
 		{"domain/rename", `{"name": "a.example", "to": "mine.example"}`},
 		{"alias/add", `{"address": "boss+shop@a.example", "targets": ["ann@a.example"]}`},
+		{"alias/set", `{"address": "chief@a.example", "targets": ["ann@a.example"]}`},
 		{"account/set", `{"address": "boss+shop@a.example"}`},
 		{"account/rename", `{"name": "ann@a.example", "to": "boss+shop@a.example"}`},
 		{"account/import", `{"csv": "` +
@@ -69,6 +72,9 @@ func TestLesserRolesAndAdministrators(t *testing.T) {
 	} {
 		n.Has(n.Visitor("").Bearing(token, "/api/v1/admin/"+call[0], call[1]), "403 ")
 	}
+	n.Has(n.Visitor("").Bearing(token, "/api/v1/admin/alias/set",
+		`{"address": "info@a.example", "targets": ["ann@a.example"]}`), "200 ")
+	n.Has(n.Run("alias list"), "!far@other.example")
 	n.Has(n.Visitor("").Bearing(token, "/api/v1/admin/domain/add", `{"name": "a.example"}`), "409 ")
 	n.Has(n.Visitor("").Bearing(token, "/api/v1/admin/domain/rename",
 		`{"name": "b.example", "to": "c.example"}`), "200 ")
