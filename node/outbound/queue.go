@@ -9,7 +9,7 @@ import (
 	"trivet/storage"
 )
 
-// QueueChange is the request of `queue retry`, `queue hold` and `queue drop`.
+// QueueChange is the request of `queue retry`, `queue hold` and `queue remove`.
 type QueueChange struct {
 	Change storage.QueueChange  `json:"change"`
 	IDs    []string             `json:"ids,omitempty"` // IDs of messages or of single recipients

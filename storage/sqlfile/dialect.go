@@ -91,7 +91,7 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		refusal.Hint = "import it into a database of the dialect auto, and run 'trivet database convert'"
 	default:
 		refusal.Err = errors.New("the file is a copy of a database of the dialect postgresql")
-		refusal.Hint = "import it into one made by 'trivet database create NAME --dialect postgresql'"
+		refusal.Hint = "import it into one made by 'trivet database add NAME --dialect postgresql'"
 	}
 	return refusal
 }
