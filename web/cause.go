@@ -27,131 +27,47 @@ var causes = sync.OnceValue(func() (all []cause) {
 	return all
 })
 
-// phraseOf returns the phrase that an error wraps, or that of its cause.
-func phraseOf(err error) (Phrase, bool) {
+// families recognise errors that come from libraries or have many wordings. They apply if no cause does.
+var families = []cause{
+	{"form.line", regexp.MustCompile(`\bline (\d+)[:,]`)},
+	{"form.rule", regexp.MustCompile(`\brule (\d+):`)},
+	{"form.duration", regexp.MustCompile(`time: .*duration ("[^"]*")`)},
+	{"form.zip", regexp.MustCompile(`not a valid zip file`)},
+	{"form.connection", regexp.MustCompile(`dial tcp|lookup \S+:|x509: certificate|unsupported protocol scheme`)},
+	{"form.limit", regexp.MustCompile(`an? (?:account|domain|site|environment) can (?:have|save) (?:at most )?(\d+)`)},
+	{"form.limit", regexp.MustCompile(`at most (\d+) [a-z ]+ are allowed`)},
+	{"form.hold", regexp.MustCompile(`under a legal hold`)},
+}
+
+// place matches the part of an error that tells where in a document it arose, or how much was done before.
+var place = regexp.MustCompile(`\b(line|rule) \d+|after \d+ changes`)
+
+// phraseOf returns the phrase that an error wraps, or that of its cause or family, or else one without a key.
+// complete reports whether the phrase can replace the error's text.
+func phraseOf(err error) (phrase Phrase, complete bool) {
 	if phrase, ok := errors.AsType[Phrase](err); ok {
 		return phrase, true
 	}
 	const maxText = 2000
 	text := err.Error()
-	if len(text) > maxText || strings.Contains(text, "\n") { // a list of problems has no single cause
+	if len(text) > maxText {
 		return Phrase{}, false
 	}
-	for _, c := range causes() {
-		if found := c.pattern.FindStringSubmatch(text); found != nil {
-			return Phrase{Key: c.key, Args: found[1:]}, true
-		}
+	if phrase := firstMatch(causes(), text); phrase.Key != "" && !strings.Contains(text, "\n") {
+		return phrase, !place.MatchString(text)
 	}
-	return Phrase{}, false
+	return firstMatch(families, text), false // a list of problems has no single cause
 }
 
-// causingFields names the field beside which a phrase is shown: the first of them that the form has.
-// A phrase needs no entry if its error repeats the wrong value.
-var causingFields = map[string]string{
-	"account.password-characters": "new",
-	"account.password-length":     "new",
-	"account.passwords-differ":    "again",
-	"account.wrong-password":      "current",
-	"admin.form-hours":            "hours",
-	"admin.form-password":         "password",
-	"admin.form-port":             "port",
-	"admin.form-size":             "quota",
-	"admin.form-where":            "where",
-	"calendar.bad-end":            "end-date",
-	"calendar.bad-guests":         "guests",
-	"calendar.bad-rule":           "repeat",
-	"calendar.bad-scope":          "scope",
-	"calendar.bad-time":           "start-date",
-	"calendar.bad-until":          "until",
-	"calendar.bad-zone":           "zone",
-	"cause.absolute-path":         "where",
-	"cause.alert-addresses":       "mail",
-	"cause.alert-hook":            "webhook",
-	"cause.backup-interval":       "hours",
-	"cause.backup-key":            "identity",
-	"cause.backup-recipient":      "recipients",
-	"cause.cron":                  "cron",
-	"cause.database-addresses":    "addresses",
-	"cause.database-name":         "as name",
-	"cause.delimiter":             "delimiter",
-	"cause.destination":           "url server webhook",
-	"cause.feed-off":              "database",
-	"cause.fetch-interval":        "minutes",
-	"cause.folder-characters":     "name",
-	"cause.folder-deep":           "name",
-	"cause.folder-long":           "name",
-	"cause.folder-loop":           "parent name",
-	"cause.forwards":              "targets",
-	"cause.group-size":            "members",
-	"cause.hook-database":         "database",
-	"cause.hook-event":            "event",
-	"cause.hook-name":             "name",
-	"cause.hook-tables":           "tables",
-	"cause.hook-url":              "url",
-	"cause.host-of-mail":          "hosts",
-	"cause.hosts":                 "hosts",
-	"cause.in-use":                "to as address",
-	"cause.issuer":                "issuer",
-	"cause.loop":                  "targets",
-	"cause.name-characters":       "name",
-	"cause.name-line":             "name",
-	"cause.name-long":             "name",
-	"cause.name-printable":        "name",
-	"cause.name-reserved":         "name",
-	"cause.name-taken":            "name label",
-	"cause.no-account":            "account owner address",
-	"cause.no-folder":             "folder mailbox",
-	"cause.no-header":             "csv",
-	"cause.no-table":              "tables",
-	"cause.not-hosted":            "to address alias_of domain",
-	"cause.own-alias":             "alias_of",
-	"cause.private-network":       "network",
-	"cause.public-network":        "network",
-	"cause.recipients":            "to",
-	"cause.reply-interval":        "days",
-	"cause.reply-size":            "text",
-	"cause.route-host":            "host",
-	"cause.route-tls":             "tls",
-	"cause.script-exists":         "name",
-	"cause.selector":              "selector",
-	"cause.selector-taken":        "selector",
-	"cause.service-admin":         "admin",
-	"cause.service-sends":         "account",
-	"cause.site-name":             "label name",
-	"cause.targets":               "targets",
-	"cause.tier-age":              "after",
-	"cause.tier-cache":            "cache",
-	"cause.tier-inside":           "where",
-	"cause.time-server":           "ntp",
-	"cause.too-early":             "at",
-	"cause.zone":                  "zone",
-	"collection.no-file":          "file",
-	"collection.no-name":          "name title",
-	"contacts.bad-photo":          "photo",
-	"continuous.outside":          "at",
-	"fetch.problem-inside":        "server",
-	"fetch.problem-login":         "password",
-	"fetch.problem-mailbox":       "mailbox",
-	"fetch.problem-password":      "password",
-	"fetch.problem-server":        "server",
-	"fetch.problem-unreachable":   "server",
-	"login.disabled":              "address",
-	"login.wrong":                 "password",
-	"mail.move-inside":            "server",
-	"mail.move-login":             "password",
-	"mail.move-server":            "server",
-	"mail.move-unreachable":       "server",
-	"mail.problem-colleague":      "address",
-	"mail.problem-contact":        "forward address",
-	"mail.problem-folder":         "name",
-	"mail.problem-label":          "label",
-	"mail.problem-logo":           "logo0",
-	"mail.problem-rule":           "value",
-	"mail.problem-signature":      "signature",
-	"mail.problem-vacation":       "text",
-	"second.used":                 "code",
-	"second.wrong":                "code",
-	"security.exists":             "name",
-	"security.name-wrong":         "name",
-	"wizard.no-address":           "to",
+// firstMatch returns the phrase of the cause that comes first in a text, since general advice follows the
+// specific fault.
+func firstMatch(list []cause, text string) (phrase Phrase) {
+	first := len(text)
+	for _, c := range list {
+		if at := c.pattern.FindStringIndex(text); at != nil && at[0] < first {
+			first = at[0]
+			phrase = Phrase{Key: c.key, Args: c.pattern.FindStringSubmatch(text)[1:]}
+		}
+	}
+	return phrase
 }

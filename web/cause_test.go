@@ -1,18 +1,23 @@
 package web
 
 import (
+	"archive/zip"
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
 
 // A cause is recognised by its English text, which must therefore still be in the source.
 func TestCausesExist(t *testing.T) {
+	joint := regexp.MustCompile(`"\s*\+\s*"`)
 	var source strings.Builder
 	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/feature/fetch/state",
-		"internal/mail/sieve/*", "node/*", "egress", "backup"} {
+		"internal/mail/sieve/*", "node/*", "node/internal/*", "egress", "backup", "auth", "auth/*", "internal/auth/*",
+		"internal/storage/*", "internal/mail/submit", "spam/*", "groupware", "hosting", "hosting/*", "format/sheet", "web/admin"} {
 		names, _ := filepath.Glob("../" + folder + "/*.go")
 		for _, name := range names {
 			data, err := os.ReadFile(name)
@@ -20,7 +25,7 @@ func TestCausesExist(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !strings.HasSuffix(name, "_test.go") {
-				source.Write(data)
+				source.Write(joint.ReplaceAll(data, nil))
 			}
 		}
 	}
@@ -33,6 +38,28 @@ func TestCausesExist(t *testing.T) {
 		}
 		if got, _ := phraseOf(errors.New("act: " + strings.ReplaceAll(text, "%s", `"a b"`))); got.Key != c.key {
 			t.Errorf("%s is taken for %q", c.key, got.Key)
+		}
+	}
+}
+
+func TestTranslationKeepsWhatItCannotSay(t *testing.T) {
+	_, noUnit := time.ParseDuration("5")
+	for _, c := range []struct {
+		text, summary string
+		kept          bool
+	}{
+		{"add alias: the address is in use", "vergeben", false},
+		{"after 3 changes, add alias: the address is in use", "vergeben", true},
+		{"line 7: use the form user@domain", "name@domain", true},
+		{"line 7: expected '=' after key", "Zeile 7", true},
+		{"env.DB is built in; choose another name", "fest eingebaut", false},
+		{"an account can have at most 100 tokens", "Grenze von 100", true},
+		{noUnit.Error(), "keine Dauer", true},
+		{zip.ErrFormat.Error(), "keine ZIP-Datei", true},
+	} {
+		summary, more := (&Visit{Language: "de"}).Wrong(errors.New(c.text))
+		if !strings.Contains(summary, c.summary) || (more == c.text) != c.kept {
+			t.Errorf("%s: got %q and %q", c.text, summary, more)
 		}
 	}
 }

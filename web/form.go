@@ -46,7 +46,7 @@ func withoutOutcome(page url.URL) string {
 
 // markCause shows a refusal beside the field that has caused it, if that is known.
 func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) {
-	phrase, worded := phraseOf(refusal)
+	phrase, complete := phraseOf(refusal)
 	field := form.Field(strings.Fields(causingFields[phrase.Key])...)
 	if field == nil && causedByInput(refusal) {
 		field = form.Quoted(refusal.Error(), posted)
@@ -54,11 +54,14 @@ func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) 
 	if field == nil && causedByInput(refusal) {
 		field = form.Only()
 	}
+	if field == nil && phrase.Key == "" && storage.KindOf(refusal) == storage.KindExists {
+		field = form.Field("name")
+	}
 	if field == nil {
 		return
 	}
 	message, _ := v.Wrong(withoutCommands(refusal))
-	if worded {
+	if complete || phrase.Key != "" && v.Language != english {
 		message = v.Say(phrase)
 	}
 	field.Mark(message)

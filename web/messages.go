@@ -71,7 +71,7 @@ func Refusal(kind storage.Kind, key string, args ...any) error {
 // Wrong returns the text of err in the visitor's language. An error is translated if it wraps a [Phrase]
 // or has a cause that the catalogue lists.
 // Other errors exist only in English: for another language, summary is a generic text for
-// the error's kind and more is the English text.
+// the error's family or kind and more is the English text.
 func (v *Visit) Wrong(err error) (summary, more string) {
 	var words Phrase
 	switch {
@@ -80,8 +80,11 @@ func (v *Visit) Wrong(err error) (summary, more string) {
 	case v.Language == english:
 		return err.Error(), ""
 	}
-	if cause, known := phraseOf(err); known {
+	switch cause, complete := phraseOf(err); {
+	case complete:
 		return v.Say(cause), ""
+	case cause.Key != "":
+		return v.Say(cause), err.Error()
 	}
 	return v.T("wrong." + cmp.Or(kinds[storage.KindOf(err)].word, "internal")), err.Error()
 }

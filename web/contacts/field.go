@@ -226,7 +226,7 @@ func (r row) writeValue(p *contentline.Property, old row, version string) error 
 	case r.Property == "EMAIL":
 		list, err := recipient.Parse(text)
 		if err != nil || len(list) != 1 {
-			return collections.Invalid("mail.problem-contact")
+			return fmt.Errorf("%q: %w", text, collections.Invalid("mail.problem-contact")) // the value marks its field
 		}
 		p.Value = contentline.Escape(list[0].Address)
 	case r.Parts != nil:

@@ -61,6 +61,9 @@ func refusalText(v *web.Visit, err error) string {
 		if key := refusalKeys[refusal.Status()]; key != "" {
 			return v.T(key, refusal.Recipient)
 		}
+		if translated, english := v.Wrong(errors.New(refusal.Text)); english == "" {
+			return translated
+		}
 		return refusal.Text
 	}
 	return err.Error()
