@@ -3,10 +3,12 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/storage/basis"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -68,7 +70,9 @@ func (a administration) Operate(
 	ctx, cancel := context.WithTimeout(ctx, control.Timeout)
 	defer cancel()
 	result, err := do(journal.WithActor(ctx, by.Address), body)
-	a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
+	if !errors.Is(err, basis.ErrOutdated) { // else the form is saved again
+		a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
+	}
 	if err != nil {
 		return err
 	}

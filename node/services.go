@@ -32,6 +32,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Logger:     n.Log,
 		Ready:      n.ready,
 		Serving:    n.answerCheck,
+		Applied:    n.Store.Machine().Applied,
 		Single:     n.Raft.Single,
 		Room:       n.Room,
 		Collectors: slices.Concat(n.metrics.Collectors, n.gauges()),

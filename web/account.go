@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"trivet/auth"
+	"trivet/internal/base/sidebar"
 	"trivet/storage"
 )
 
@@ -12,9 +13,9 @@ func (s *Shell) mountAccount() {
 	s.Mount("GET /account", Access{Role: User}, s.showAccount)
 	s.Mount("POST /account/password", Access{Role: User, Body: maxLoginBody}, s.changePassword)
 	s.Mount("POST /account/sessions/end", Access{Role: User}, s.endSession)
-	s.AddSettings(AccountSettings,
-		NavItem{Path: "/account", Label: "account.title", Icon: "person"},
-		NavItem{Path: "/account/security", Label: "security.title", Icon: "shield"})
+	s.AddSettings(sidebar.Account,
+		sidebar.Link{Path: "/account", Label: "account.title", Icon: "person"},
+		sidebar.Link{Path: "/account/security", Label: "security.title", Icon: "shield"})
 	s.mountSecurity()
 	s.mountAppPasswords()
 }

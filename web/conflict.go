@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
 
+	"trivet/internal/storage/basis"
 	"trivet/storage"
 	"trivet/web/internal/htmlform"
 )
@@ -30,6 +32,34 @@ func (s *Shell) guardEdits(h Handler) Handler {
 			return err
 		}
 		defer unlock()
+		return s.saveAtomically(w, r, v, s.unlessChanged(seen, h))
+	}
+}
+
+// maxConditionalSaves limits how often changes to other objects make a save start again. The next attempt
+// still compares the form but writes without a condition, so that nobody can keep others from saving.
+const maxConditionalSaves = 10
+
+// saveAtomically calls save until no related command has come between its reads and its first write.
+func (s *Shell) saveAtomically(w http.ResponseWriter, r *http.Request, v *Visit, save Handler) error {
+	for attempt := 0; s.applied != nil && attempt < maxConditionalSaves; attempt++ {
+		ctx, read := basis.With(r.Context(), s.applied())
+		answer := &recorder{header: w.Header().Clone()}
+		err := save(answer, r.WithContext(ctx), v)
+		if read.End() {
+			continue
+		}
+		if err == nil {
+			answer.sendTo(w)
+		}
+		return err
+	}
+	return save(w, r, v)
+}
+
+// unlessChanged wraps a handler so that a conflict with the stamp is shown instead.
+func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
+	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		page, err := s.currentPage(r, seen.Page)
 		if err != nil {
 			return err
@@ -87,7 +117,8 @@ func below(path, parent string) bool { return path == parent || strings.HasPrefi
 
 // newGet returns a request for target from the client of r.
 func newGet(r *http.Request, target *url.URL) (*http.Request, error) {
-	get, err := http.NewRequestWithContext(r.Context(), http.MethodGet, target.RequestURI(), http.NoBody)
+	ctx, _ := basis.With(r.Context(), 0) // renewing the session is not the form's write
+	get, err := http.NewRequestWithContext(ctx, http.MethodGet, target.RequestURI(), http.NoBody)
 	if err != nil {
 		return nil, err
 	}
@@ -109,3 +140,9 @@ type recorder struct {
 
 func (r *recorder) Header() http.Header    { return r.header }
 func (r *recorder) WriteHeader(status int) { r.status = status }
+
+func (r *recorder) sendTo(w http.ResponseWriter) {
+	maps.Copy(w.Header(), r.header)
+	w.WriteHeader(cmp.Or(r.status, http.StatusOK))
+	_, _ = r.WriteTo(w) // fails only when the client has gone away
+}

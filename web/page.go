@@ -15,6 +15,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"trivet/internal/base/sidebar"
 	"trivet/internal/storage/tier"
 	"trivet/storage"
 )
@@ -63,7 +64,7 @@ type pageContext struct {
 	Data  any
 	View  View
 	Path  string
-	Side  []SideGroup // the links of the side bar, if the shell has any for this page
+	Side  []sidebar.Group // the links of the side bar, if the shell has any for this page
 	url   *url.URL
 	shell *Shell
 }

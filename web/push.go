@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"net/http"
 
+	"trivet/internal/base/sidebar"
 	"trivet/storage"
 )
 
@@ -31,7 +32,7 @@ type pushPages struct {
 func (s *Shell) MountPush(pusher Pusher) error {
 	page := s.LazyPage(ownTemplates, "templates/push.html")
 	p, user := pushPages{s, pusher, page}, Access{Role: User, Body: maxLoginBody}
-	s.AddSettings(AccountSettings, NavItem{Path: pushPath, Label: "push.title", Icon: "bell"})
+	s.AddSettings(sidebar.Account, sidebar.Link{Path: pushPath, Label: "push.title", Icon: "bell"})
 	s.Mount("GET "+pushPath, user, p.show)
 	s.Mount("POST "+pushPath, user, p.subscribe)
 	s.Mount("POST "+pushPath+"/off", user, p.unsubscribe)

@@ -46,6 +46,8 @@ type Config struct {
 	Ready func() error
 	// Serving, if set, answers /readyz in place of Ready. It gets the address that asks.
 	Serving func(from netip.Addr) error
+	// Applied, if set, returns the log index of Store. Forms then notice simultaneous changes at other nodes.
+	Applied func() uint64
 	// Single, if set, reports whether this is the only node. It must not block.
 	Single func() bool
 	// Room returns the reason why a ready node accepts no mail, or nil. It must not block. If Room

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/sidebar"
 	"trivet/storage"
 )
 
@@ -139,8 +140,8 @@ type Shell struct {
 	pages    pages
 	now      func() time.Time
 	sources  []SearchSource
-	settings [len(settingsLabels)][]NavItem
-	sides    []SideBar
+	settings [len(settingsLabels)][]sidebar.Link
+	sides    []sideBar
 	shown    []string // patterns that a browser can navigate to
 
 	closing chan struct{} // closed when the server stops: streams end
@@ -149,6 +150,7 @@ type Shell struct {
 	federation Federation // nil: none
 	localized  localized
 	saving     formLocks
+	applied    func() uint64 // may be nil
 
 	connections *auth.Connections
 }
@@ -162,7 +164,6 @@ type NavItem struct {
 	// Unless, if set, hides the item from some visitors who have the role. It is called for each
 	// page.
 	Unless func(v *Visit) bool
-	Icon   string // in a side bar
 }
 
 // leads reports whether the item is shown to v.
@@ -171,7 +172,7 @@ func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil
 // newShell returns a shell with its own pages mounted. Nobody can log in before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, single: cfg.Single, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{}),
-		connections: cfg.Connections, names: cfg.Names}
+		connections: cfg.Connections, names: cfg.Names, applied: cfg.Applied}
 	if s.now == nil {
 		s.now = time.Now
 	}

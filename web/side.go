@@ -3,53 +3,35 @@ package web
 import (
 	"net/http"
 	"slices"
+
+	"trivet/internal/base/sidebar"
 )
 
-// SideGroup is a part of a side bar.
-type SideGroup struct {
-	Label  string // a key of the catalogue, or a name
-	Items  []NavItem
-	Folded bool // the items appear after a click, unless one is the current page
-}
+// sideBar returns the side bar of a request's page, or nil if the page is not one of its own.
+type sideBar func(r *http.Request, v *Visit) []sidebar.Group
 
-// SideBar returns the side bar of a request's page, or nil if the page is not one of its own.
-type SideBar func(r *http.Request, v *Visit) []SideGroup
-
-// AddSideBar adds a side bar. It must be called before pages are served.
-func (s *Shell) AddSideBar(side SideBar) { s.sides = append(s.sides, side) }
-
-// SettingsGroup is a heading in the side bar of a user's settings.
-type SettingsGroup int
-
-// The groups, in their order.
-const (
-	AccountSettings SettingsGroup = iota
-	DeviceSettings
-	MailSettings
-	GroupwareSettings
-	AdvancedSettings // not needed for mail alone
-)
+// AddSideBar adds a side bar for Trivet's own pages. It must be called before pages are served.
+func (s *Shell) AddSideBar(side sideBar) { s.sides = append(s.sides, side) }
 
 var settingsLabels = [...]string{"mail.settings", "account.devices", "mail.title", "settings.groupware", "settings.advanced"}
 
 // AddSettings lists pages among the user's settings and in the search. They and the pages below them
 // get the side bar of the settings. It must be called before pages are served.
-func (s *Shell) AddSettings(group SettingsGroup, pages ...NavItem) {
-	s.settings[group] = append(s.settings[group], pages...)
-	slices.SortStableFunc(s.settings[group], firstItemsFirst)
-	s.AddSearch(SearchSource{Label: "mail.settings", Commands: withoutFirst(pages)})
-}
-
-// withoutFirst returns items that the palette lists only when they are searched for.
-func withoutFirst(items []NavItem) []NavItem {
-	items = slices.Clone(items)
-	for i := range items {
-		items[i].First = false
+func (s *Shell) AddSettings(heading sidebar.Heading, pages ...sidebar.Link) {
+	source := SearchSource{Label: "mail.settings"}
+	for _, page := range pages {
+		listed := s.settings[heading]
+		at := slices.IndexFunc(listed, func(other sidebar.Link) bool { return page.First && !other.First })
+		if at < 0 {
+			at = len(listed)
+		}
+		s.settings[heading] = slices.Insert(listed, at, page)
+		source.Commands = append(source.Commands, NavItem{Path: page.Path, Label: page.Label})
 	}
-	return items
+	s.AddSearch(source)
 }
 
-func (s *Shell) side(r *http.Request, v *Visit) []SideGroup {
+func (s *Shell) side(r *http.Request, v *Visit) []sidebar.Group {
 	if !v.LoggedIn() {
 		return nil
 	}
@@ -58,10 +40,11 @@ func (s *Shell) side(r *http.Request, v *Visit) []SideGroup {
 			return groups
 		}
 	}
-	var groups []SideGroup
+	var groups []sidebar.Group
 	for group, items := range s.settings {
 		if len(items) > 0 {
-			groups = append(groups, SideGroup{settingsLabels[group], items, SettingsGroup(group) == AdvancedSettings})
+			groups = append(groups, sidebar.Group{Label: settingsLabels[group], Items: items,
+				Folded: sidebar.Heading(group) == sidebar.Advanced})
 		}
 	}
 	if nearest(groups, r.URL.Path) == "" {
@@ -71,7 +54,7 @@ func (s *Shell) side(r *http.Request, v *Visit) []SideGroup {
 }
 
 // nearest returns the longest path of an item that is at or above a page, or "".
-func nearest(groups []SideGroup, page string) (path string) {
+func nearest(groups []sidebar.Group, page string) (path string) {
 	for _, g := range groups {
 		for _, item := range g.Items {
 			if len(item.Path) > len(path) && below(page, item.Path) {
@@ -82,11 +65,16 @@ func nearest(groups []SideGroup, page string) (path string) {
 	return path
 }
 
+// InSettings reports whether this page has the side bar of the settings.
+func (s pageContext) InSettings() bool {
+	return !s.View.App && len(s.Side) > 0 && s.Side[0].Label == settingsLabels[0]
+}
+
 // Here returns the path of the side bar's item for this page.
 func (s pageContext) Here() string { return nearest(s.Side, s.Path) }
 
 // Within reports whether this page belongs to a group of the side bar.
-func (s pageContext) Within(g SideGroup) bool {
+func (s pageContext) Within(g sidebar.Group) bool {
 	here := s.Here()
-	return slices.ContainsFunc(g.Items, func(item NavItem) bool { return item.Path == here })
+	return slices.ContainsFunc(g.Items, func(item sidebar.Link) bool { return item.Path == here })
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -25,17 +26,19 @@ func stampedForm(t *testing.T, page, action string) string {
 
 func TestOneOfSimultaneousSavesWins(t *testing.T) {
 	t.Parallel()
-	node, _ := harness.NewTLSNode(t, "--resolver", "off")
-	n := harness.Office{Node: node}
+	c := harness.NewCluster(t, 2)
+	n := harness.Office{Node: c.Nodes[0]}
 	v := n.Visitor("admin@" + domain)
 	const path = "/admin/addresses/alias/abuse@" + domain
 	form := stampedForm(t, v.Get(path), "alias-set") + "&address=abuse@" + domain
+	c.Settle() // both nodes know the session
 	statuses := make([]int, 8)
 	var saves sync.WaitGroup
 	for i := range statuses {
 		saves.Go(func() {
 			body := strings.NewReader(fmt.Sprintf("%s&targets=to%d@far.example", form, i))
-			r, err := v.Client.Post(v.URL(path), "application/x-www-form-urlencoded", body)
+			at := harness.Office{Node: c.Nodes[i%2]}
+			r, err := v.Client.Post(at.URL(path), "application/x-www-form-urlencoded", body)
 			if err != nil {
 				t.Error(err)
 				return
@@ -45,16 +48,20 @@ func TestOneOfSimultaneousSavesWins(t *testing.T) {
 		})
 	}
 	saves.Wait()
-	var accepted []int
+	c.Settle()
+	stored := v.Get(path)
 	for i, status := range statuses {
-		if status != http.StatusConflict {
-			accepted = append(accepted, i)
+		want := http.StatusConflict
+		if strings.Contains(stored, fmt.Sprintf("to%d@far.example", i)) {
+			want = http.StatusOK
+		}
+		if status != want && status != http.StatusServiceUnavailable { // an election leaves the outcome open
+			t.Errorf("the saves were answered with %v; save %d should have %d", statuses, i, want)
 		}
 	}
-	if len(accepted) != 1 {
-		t.Fatalf("the saves were answered with %v", statuses)
+	if slices.Contains(statuses, http.StatusConflict) {
+		n.Has(stored, "@far.example")
 	}
-	n.Has(v.Get(path), fmt.Sprintf("to%d@far.example", accepted[0]))
 }
 
 // A form beside the result of an action conflicts with the changes of others, and only with those.
@@ -72,4 +79,21 @@ func TestConflictsAfterAResult(t *testing.T) {
 	n.Has(v.Post("/admin/backups", form+"&hours=5&recipients=mistyped"), `data-field="recipients"`, "!Changed elsewhere")
 	n.Has(v.Post("/admin/backups", form+"&hours=5"), "200 OK")
 	n.Has(v.Post("/admin/backups", form+"&hours=6"), "Changed elsewhere to: 5")
+}
+
+func TestRefusalsAreTranslatedBesideTheirField(t *testing.T) {
+	t.Parallel()
+	node, _ := harness.NewTLSNode(t, "--resolver", "off")
+	n := harness.Office{Node: node}
+	v := n.Visitor("admin@" + domain)
+	v.Post("/language", "language=de")
+	for _, c := range []struct{ page, form, field, text string }{
+		{"/admin/alerts", "do=alert-set&mute=nothing", "mute", "Die Warnungsart"},
+		{"/admin/relay", "do=secondary-add&domain=" + domain, "domain", "Die Domain wird hier"},
+		{"/admin/databases", "do=database-create&name=shop&owner=nobody@" + domain, "owner", "Es gibt kein Konto"},
+		{"/admin/settings", "do=settings-try&text=two+words", "text", "Zeile 1"},
+		{"/calendar/settings", "do=subscribe&feed=holidays", "feed", "Geben Sie eine URL"},
+	} {
+		n.Has(v.Post(c.page, c.form), `data-field="`+c.field+`">`+c.text)
+	}
 }

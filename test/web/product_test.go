@@ -144,7 +144,12 @@ func TestBrowserOnePlaceForSettings(t *testing.T) {
 	}
 	n.Has(n.Visitor("admin@"+domain).Get("/search?q=add+user"), `href="/admin/accounts"`)
 
-	b.Open("/mail/compose")
+	b.Open("/account/connect")
+	b.Press("gt")
+	b.Until(`!!document.querySelector('[data-key="gt"][aria-current]')`)
+	b.Open("/mail/settings/keys")
+	b.Press("c")
+	b.Until(`location.pathname === "/mail/compose" && document.readyState === "complete"`)
 	b.As(browser.OtherLooks[0], "compose")
 	b.Until(`document.querySelector("#write h1").checkVisibility()`)
 

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/base/sidebar"
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
 	"trivet/storage"
@@ -27,7 +28,7 @@ type Config struct {
 
 // Mount adds the pages.
 func Mount(cfg Config) {
-	cfg.Shell.AddSettings(web.AdvancedSettings, web.NavItem{Path: hooksPath, Label: "webhook.title", Icon: "route"})
+	cfg.Shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: hooksPath, Label: "webhook.title", Icon: "route"})
 	cfg.mount(hooksPath, "webhooks.html", "webhook.title", func(r *request) page { return &hooksPage{request: r} })
 	cfg.mount(hooksPath+"/{name}", "webhook.html", "webhook.title",
 		func(r *request) page { return &hookPage{request: r} })

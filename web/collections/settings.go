@@ -12,6 +12,7 @@ import (
 
 	"trivet/dav/migrate"
 	"trivet/groupware"
+	"trivet/internal/base/sidebar"
 	"trivet/storage/collection"
 	"trivet/web"
 )
@@ -57,9 +58,9 @@ func Mount(cfg Config) error {
 		s.mount("GET", "/{id}/export", 0, (*page).export)
 		s.mount("POST", "/{id}/import", maxUpload, (*page).importFile)
 	}
-	cfg.Shell.AddSettings(web.GroupwareSettings,
-		web.NavItem{Path: "/calendar/settings", Label: "calendar.settings", Icon: "clock"},
-		web.NavItem{Path: "/contacts/settings", Label: "contacts.settings", Icon: "at"})
+	cfg.Shell.AddSettings(sidebar.Groupware,
+		sidebar.Link{Path: "/calendar/settings", Label: "calendar.settings", Icon: "clock"},
+		sidebar.Link{Path: "/contacts/settings", Label: "contacts.settings", Icon: "at"})
 	return cfg.Shell.AddAssets(files, "assets")
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/sidebar"
 	"trivet/internal/feature/fetch"
 	"trivet/storage"
 	"trivet/web"
@@ -38,7 +39,7 @@ type Config struct {
 // Mount adds the page.
 func Mount(cfg Config) {
 	t := cfg.Shell.LazyPage(files, "templates/*.html")
-	cfg.Shell.AddSettings(web.MailSettings, web.NavItem{Path: path, Label: "fetch.title", Icon: "inbox"})
+	cfg.Shell.AddSettings(sidebar.Mail, sidebar.Link{Path: path, Label: "fetch.title", Icon: "inbox"})
 	for pattern, act := range map[string]func(*page) (next string, err error){
 		"GET " + path:               (*page).show,
 		"POST " + path:              (*page).add,

@@ -16,6 +16,7 @@ import (
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
 	"trivet/internal/mail/later"
+	"trivet/storage"
 	"trivet/web"
 	"trivet/web/mail/pdf"
 	"trivet/web/mail/sanitize"
@@ -163,7 +164,7 @@ const changeSettings = "POST /mail/settings/{tab}"
 // mountPages mounts the routes that have the default limits on size and time.
 func (m *Room) mountPages() {
 	for pattern, h := range map[string]web.Handler{
-		"GET /mail":                             m.redirectToInbox,
+		"GET /mail":                             m.redirectToFolder,
 		"GET /mail/b/{mailbox}":                 m.reader.showList,
 		"GET /mail/b/{mailbox}/{uid}":           m.reader.showConversation,
 		"GET /mail/starred":                     m.reader.showList,
@@ -229,10 +230,16 @@ func (m *Room) mount(pattern string, maxBody int64, timeout time.Duration, h web
 		})
 }
 
-func (m *backend) redirectToInbox(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+// redirectToFolder opens the inbox, or the folder that a shortcut asks for.
+func (m *backend) redirectToFolder(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	all, err := m.user(v).Mailboxes(r.Context())
 	if err != nil {
 		return err
 	}
-	return redirect(w, r, folderPath(all.ByUse(v.Account.ID, service.UseInbox).ID))
+	id := all.ByUse(v.Account.ID, service.UseInbox).ID
+	uses := map[string]storage.SpecialUse{"sent": storage.UseSent, "drafts": storage.UseDrafts}
+	if use, named := uses[r.URL.Query().Get("folder")]; named {
+		id = cmp.Or(all.ByUse(v.Account.ID, use).ID, id)
+	}
+	return redirect(w, r, folderPath(id))
 }

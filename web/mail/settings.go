@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/sidebar"
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
@@ -70,12 +71,12 @@ func (m *backend) addSettings() {
 		{firstTab, "draft"}, {"reading", "eye"}, {"templates", "copy"}, {"filters", "sort"}, {"vacation", "reply"},
 		{"folders", "folder"}, {"labels", "label"}, {"sharing", "forward"}, {"keys", "keyboard"}, {transferTab, "down"},
 	} {
-		page := web.NavItem{Path: "/mail/settings", Label: "mail.tab-" + tab.name, Icon: tab.icon, First: true}
+		page := sidebar.Link{Path: "/mail/settings", Label: "mail.tab-" + tab.name, Icon: tab.icon, First: true}
 		if tab.name != firstTab {
 			page.Path += "/" + tab.name
 		}
 		if !m.basic || tab.name != "templates" && tab.name != "sharing" {
-			m.shell.AddSettings(web.MailSettings, page)
+			m.shell.AddSettings(sidebar.Mail, page)
 		}
 	}
 }

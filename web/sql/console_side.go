@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/base/sidebar"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -18,7 +19,7 @@ var _ usageCatalogue = (*storage.Store)(nil)
 
 func (c *Console) addNavigation() {
 	c.shell.AddNav(web.NavItem{Path: "/sql", Label: "sql.title", Role: web.User, Unless: c.onlyMail})
-	c.shell.AddSettings(web.AdvancedSettings, web.NavItem{Path: "/sql/mail", Label: "settings.mail-sql", Icon: "database"})
+	c.shell.AddSettings(sidebar.Advanced, sidebar.Link{Path: "/sql/mail", Label: "settings.mail-sql", Icon: "database"})
 	c.shell.AddSideBar(c.sideBar)
 }
 
@@ -33,7 +34,7 @@ func (c *Console) onlyMail(v *web.Visit) bool {
 }
 
 // sideBar lists the pages of the database that a request is for.
-func (c *Console) sideBar(r *http.Request, v *web.Visit) []web.SideGroup {
+func (c *Console) sideBar(r *http.Request, v *web.Visit) []sidebar.Group {
 	rest, ours := strings.CutPrefix(r.URL.Path, "/sql/")
 	if !ours {
 		return nil
@@ -44,7 +45,7 @@ func (c *Console) sideBar(r *http.Request, v *web.Visit) []web.SideGroup {
 		return nil // the page reports it
 	}
 	base, owns := "/sql/"+name, d.May == "own"
-	group := web.SideGroup{Label: name}
+	group := sidebar.Group{Label: name}
 	for _, page := range []struct {
 		path, label, icon string
 		shown             bool
@@ -60,8 +61,8 @@ func (c *Console) sideBar(r *http.Request, v *web.Visit) []web.SideGroup {
 		{base + "/table", "sql.new-table", "plus", owns},
 	} {
 		if page.shown {
-			group.Items = append(group.Items, web.NavItem{Path: page.path, Label: page.label, Icon: page.icon})
+			group.Items = append(group.Items, sidebar.Link{Path: page.path, Label: page.label, Icon: page.icon})
 		}
 	}
-	return []web.SideGroup{group}
+	return []sidebar.Group{group}
 }

@@ -11,6 +11,7 @@ import (
 	"trivet/auth/issuer"
 	"trivet/auth/openid"
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/sidebar"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -99,7 +100,7 @@ func Mount(shell *web.Shell, c Config) error {
 		shell.Mount(pattern, web.Access{Body: maxForm}, handler)
 	}
 	user := web.Access{Role: web.User, Body: maxForm}
-	shell.AddSettings(web.DeviceSettings, web.NavItem{Path: devicesPath, Label: "oauth.devices", Icon: "check"})
+	shell.AddSettings(sidebar.Device, sidebar.Link{Path: devicesPath, Label: "oauth.devices", Icon: "check"})
 	shell.Mount("GET "+devicesPath, user, p.showDevices)
 	shell.Mount("POST "+devicesPath, user, p.revokeDevice)
 	return nil
