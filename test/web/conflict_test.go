@@ -26,12 +26,13 @@ func stampedForm(t *testing.T, page, action string) string {
 
 func TestOneOfSimultaneousSavesWins(t *testing.T) {
 	t.Parallel()
-	c := harness.NewCluster(t, 2)
+	c := harness.StartCluster(t, 2, harness.ClusterOptions{Flags: []string{"--resolver", "off"}})
 	n := harness.Office{Node: c.Nodes[0]}
 	v := n.Visitor("admin@" + domain)
 	const path = "/admin/addresses/alias/abuse@" + domain
 	form := stampedForm(t, v.Get(path), "alias-set") + "&address=abuse@" + domain
-	c.Settle() // both nodes know the session
+	c.Settle()                                                       // both nodes know the session
+	v.Read(v.Client.Get(harness.Office{Node: c.Nodes[1]}.URL(path))) // and have parsed the template
 	statuses := make([]int, 8)
 	var saves sync.WaitGroup
 	for i := range statuses {
@@ -48,6 +49,7 @@ func TestOneOfSimultaneousSavesWins(t *testing.T) {
 		})
 	}
 	saves.Wait()
+	t.Logf("the saves were answered with %v", statuses)
 	c.Settle()
 	stored := v.Get(path)
 	for i, status := range statuses {
@@ -56,7 +58,7 @@ func TestOneOfSimultaneousSavesWins(t *testing.T) {
 			want = http.StatusOK
 		}
 		if status != want && status != http.StatusServiceUnavailable { // an election leaves the outcome open
-			t.Errorf("the saves were answered with %v; save %d should have %d", statuses, i, want)
+			t.Errorf("save %d: got %d, want %d", i, status, want)
 		}
 	}
 	if slices.Contains(statuses, http.StatusConflict) {
