@@ -3,12 +3,10 @@ package node
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
-	"trivet/internal/storage/basis"
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/storage"
@@ -70,9 +68,7 @@ func (a administration) Operate(
 	ctx, cancel := context.WithTimeout(ctx, control.Timeout)
 	defer cancel()
 	result, err := do(journal.WithActor(ctx, by.Address), body)
-	if !errors.Is(err, basis.ErrOutdated) { // else the form is saved again
-		a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
-	}
+	a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,7 @@ var families = []cause{
 	{"form.connection", regexp.MustCompile(`dial tcp|lookup \S+:|x509: certificate|unsupported protocol scheme`)},
 	{"form.limit", regexp.MustCompile(`an? (?:account|domain|site|environment) can (?:have|save) (?:at most )?(\d+)`)},
 	{"form.limit", regexp.MustCompile(`at most (\d+) [a-z ]+ are allowed`)},
+	{"form.account", regexp.MustCompile(`find account: not found`)},
 	{"form.hold", regexp.MustCompile(`under a legal hold`)},
 }
 

@@ -17,7 +17,7 @@ func TestCausesExist(t *testing.T) {
 	var source strings.Builder
 	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/feature/fetch/state",
 		"internal/mail/sieve/*", "node/*", "node/internal/*", "egress", "backup", "auth", "auth/*", "internal/auth/*",
-		"internal/storage/*", "internal/mail/submit", "spam/*", "groupware", "hosting", "hosting/*", "format/sheet", "web/admin"} {
+		"internal/storage/*", "internal/mail/submit", "spam/*", "groupware", "hosting", "hosting/*", "format/*", "web/admin"} {
 		names, _ := filepath.Glob("../" + folder + "/*.go")
 		for _, name := range names {
 			data, err := os.ReadFile(name)

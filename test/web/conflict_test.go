@@ -3,6 +3,7 @@ package web
 import (
 	"fmt"
 	"html"
+	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -44,7 +45,10 @@ func TestOneOfSimultaneousSavesWins(t *testing.T) {
 				t.Error(err)
 				return
 			}
-			r.Body.Close()
+			defer r.Body.Close()
+			if page, err := io.ReadAll(r.Body); err != nil || strings.Contains(string(page), "check condition") {
+				t.Errorf("save %d was not repeated: %s, %v", i, page, err)
+			}
 			statuses[i] = r.StatusCode
 		})
 	}
@@ -90,7 +94,8 @@ func TestRefusalsAreTranslatedBesideTheirField(t *testing.T) {
 	v := n.Visitor("admin@" + domain)
 	v.Post("/language", "language=de")
 	for _, c := range []struct{ page, form, field, text string }{
-		{"/admin/alerts", "do=alert-set&mute=nothing", "mute", "Die Warnungsart"},
+		{"/admin/alerts", "do=alert-set&every=1m&mute=nothing", "mute", "Die Warnungsart"},
+		{"/admin/addresses", "do=alias-add&targets=bob&address=info@" + domain, "targets", "Schreiben Sie"},
 		{"/admin/relay", "do=secondary-add&domain=" + domain, "domain", "Die Domain wird hier"},
 		{"/admin/databases", "do=database-create&name=shop&owner=nobody@" + domain, "owner", "Es gibt kein Konto"},
 		{"/admin/settings", "do=settings-try&text=two+words", "text", "Zeile 1"},

@@ -86,7 +86,7 @@ func (f *Form) Quoted(message string, posted url.Values) *Field {
 			continue
 		}
 		for _, word := range slices.Compact(slices.Sorted(slices.Values(words(strings.Join(field.in(posted), " "))))) {
-			if strings.ContainsAny(word, "@./") || isQuoted(word, message) {
+			if strings.ContainsAny(word, "@./") || isQuoted(word, message) || isMalformed(word, message) {
 				owners[word] = append(owners[word], field)
 			}
 		}
@@ -112,6 +112,11 @@ func words(text string) []string {
 // isQuoted reports whether a quotation in a message begins with word.
 func isQuoted(word, message string) bool {
 	return word != "" && (strings.Contains(message, `"`+word) || strings.Contains(message, "“"+word))
+}
+
+// isMalformed reports whether a message rejects word as an address or a domain.
+func isMalformed(word, message string) bool {
+	return strings.Contains(message, "address "+word+": invalid") || strings.Contains(message, "domain "+word+": invalid")
 }
 
 // Only returns the form's typed field if it has just one, or else nil.
