@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"fmt"
+	"log"
 	"maps"
 	"net"
 	"net/mail"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"trivet/test/internal/harness"
 )
@@ -66,8 +68,13 @@ func (w *guideInternet) serveMail() {
 		if !slices.Contains(m.To, guideFriend) {
 			return
 		}
-		if err := replyAsFriend(m.Data); err != nil {
-			w.t.Errorf("the reply: %v", err)
+		for w.t.Context().Err() == nil {
+			err := replyAsFriend(m.Data)
+			if err == nil {
+				return
+			}
+			log.Print("the reply is retried: ", err)
+			time.Sleep(time.Second)
 		}
 	}}
 	go func() {

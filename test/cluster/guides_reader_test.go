@@ -80,24 +80,30 @@ func (r *guideReader) follow(step guideStep) {
 // run repeats a command until it succeeds with the expected output, as a reader does who waits for
 // the DNS, a node or a message.
 func (r *guideReader) run(step guideStep) {
-	await.Success(r.t, step.command, func() error {
-		ctx, cancel := context.WithTimeout(r.t.Context(), harness.Patience)
-		defer cancel()
-		cmd := need.CommandContext(ctx, r.t, "ip", r.shell(r.withToken(step.command))...)
-		cmd.Dir = r.home.Home
-		cmd.Stdin = strings.NewReader(r.password() + "\n")
-		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, prompts read Stdin
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			return fmt.Errorf("%w\n%s", err, out)
-		}
-		if line := step.missingLine(string(out)); line != "" {
-			return fmt.Errorf("no %q in\n%s", line, out)
-		}
-		r.printed += string(out)
-		r.internet.publish(string(out))
-		return nil
-	})
+	if err := r.try(step); err != nil {
+		r.t.Log("the first attempt:", err)
+		await.Success(r.t, step.command, func() error { return r.try(step) })
+	}
+}
+
+// try runs a command once, and takes note of its output if that is as expected.
+func (r *guideReader) try(step guideStep) error {
+	ctx, cancel := context.WithTimeout(r.t.Context(), harness.Patience)
+	defer cancel()
+	cmd := need.CommandContext(ctx, r.t, "ip", r.shell(r.withToken(step.command))...)
+	cmd.Dir = r.home.Home
+	cmd.Stdin = strings.NewReader(r.password() + "\n")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // without a terminal, prompts read Stdin
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("%w\n%s", err, out)
+	}
+	if line := step.missingLine(string(out)); line != "" {
+		return fmt.Errorf("no %q in\n%s", line, out)
+	}
+	r.printed += string(out)
+	r.internet.publish(string(out))
+	return nil
 }
 
 // shell returns the arguments of ip(8) that run a command on the current machine.
