@@ -257,7 +257,7 @@ func TestLargeTransactionFillsTheDisk(t *testing.T) {
 // A transaction that would fill another node's disk is refused, and that node stays in service.
 func TestLargeTransactionSparesOtherDisks(t *testing.T) {
 	t.Parallel()
-	disks := []string{t.TempDir(), harness.SmallDisk(t, "320m")}
+	disks := []string{t.TempDir(), harness.SmallDisk(t, "288m")}
 	data := func(i int) string { return filepath.Join(disks[i], "data") }
 	c := harness.StartCluster(t, 2, harness.ClusterOptions{More: []string{"sql"}, Data: data})
 	createDatabaseIn(c, "sqlite", "big")

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/url"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -65,9 +64,7 @@ func TestOneOfSimultaneousSavesWins(t *testing.T) {
 			t.Errorf("save %d: got %d, want %d", i, status, want)
 		}
 	}
-	if slices.Contains(statuses, http.StatusConflict) {
-		n.Has(stored, "@far.example")
-	}
+	n.Has(stored, "@far.example")
 }
 
 // A form beside the result of an action conflicts with the changes of others, and only with those.
