@@ -202,7 +202,7 @@ func (options JoinOptions) prepare(
 		return nil, err
 	}
 	defaultAddress(s, o.From)
-	warnings, err = options.tolerate(checkReachable(ctx, t, *s, o.addresses(t))...)
+	warnings, err = options.tolerate(checkReachable(ctx, t, *s, o.Members)...)
 	return slices.Concat(warnings, o.differences(s.Listen)), err
 }
 

@@ -51,8 +51,9 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 	}
 	delete(o.Listen, config.ListenCluster)
 	o.From, _, _ = net.SplitHostPort(r.RemoteAddr)
+	o.Members = []string{m.address()} // the log may still have an earlier address, or none
 	for _, member := range members {
-		if member.Ready {
+		if member.Ready && member.ID != m.ID() {
 			o.Members = append(o.Members, member.Address)
 		}
 	}
@@ -62,15 +63,6 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 		}
 	}
 	return o, nil
-}
-
-// addresses returns where the members listen. A first node has its name in place of an address
-// until the log has recorded one; the token has its address.
-func (o offer) addresses(t Token) []string {
-	if len(o.Members) == 1 && !strings.Contains(o.Members[0], ":") {
-		return t.addresses
-	}
-	return o.Members
 }
 
 // apply copies the offered listeners and settings to s, except those that the operator has given.

@@ -5,20 +5,29 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"trivet/node/config"
+	"trivet/node/nodetest"
+	"trivet/raft"
 )
 
-func TestFirstNodeIsCheckedBeforeItsAddressIsRecorded(t *testing.T) {
-	token := Token{addresses: []string{"127.0.0.1:7000"}}
-	for member, want := range map[string]string{
-		"n-1a2b":         "127.0.0.1:7000",
-		"127.0.0.2:7000": "127.0.0.2:7000",
-	} {
-		got := offer{Members: []string{member}}.addresses(token)
-		if !slices.Equal(got, []string{want}) {
-			t.Errorf("member %s is checked at %v, want %s", member, got, want)
-		}
+// The log records an address only after the node has begun to listen there.
+func TestOfferHasTheCurrentAddress(t *testing.T) {
+	t.Parallel()
+	const moved = "127.0.0.2:7000"
+	r := nodetest.Open(t, func(s *config.Settings) {
+		s.Listen = config.ListenMap{config.ListenCluster: "127.0.0.1:0"}
+		s.ClusterAddress = moved
+	})
+	n := New(r, nil)
+	nodetest.Start(t, r, func(*raft.Config) error { return nil }) // it never learns the address
+	if err := n.EnsureShared(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	o, err := n.serveOffer(joinQuestion(), offerRequest{invited(t, n, time.Hour)})
+	if err != nil || !slices.Equal(o.Members, []string{moved}) {
+		t.Errorf("the members are at %v, want %s: %v", o.Members, moved, err)
 	}
 }
 
