@@ -44,6 +44,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 		c.databaseQuotaCommand(),
 		cli.Command("feed NAME on|off", "Turn the change feed of a database on or off", 2, 2,
 			c.databaseFeed),
+		c.databaseCheckCommand(),
 		c.databaseImportCommand(),
 		c.databaseExportCommand(),
 		token,

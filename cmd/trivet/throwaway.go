@@ -21,19 +21,10 @@ import (
 func (c nodeCommands) throwAway(
 	ctx context.Context, port uint16, accounts []string, work func() error,
 ) error {
-	dir, err := os.MkdirTemp("", "trivet-dev-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	c.Dir = datadir.Dir(dir)
 	s, admin := demoSettings(), demoAccounts()[0]
 	s.Listen = config.ListenMap{config.ListenHTTP: fmt.Sprint("127.0.0.1:", port)}
-	if err := c.prepareDemo(ctx, &s, admin); err != nil {
-		return err
-	}
 	accounts = slices.Compact(slices.Sorted(slices.Values(append(accounts, admin.Address))))
-	return c.serve(ctx, s, config.NewLogger(c.Err, s), true, func(n *node.Node) error {
+	return c.temporaryNode(ctx, s, func(n *node.Node) error {
 		for _, address := range accounts {
 			err := ensureAccount(ctx, n, demoAccount{Address: address, Password: admin.Password})
 			if err != nil {
@@ -45,6 +36,21 @@ func (c nodeCommands) throwAway(
 		}
 		return work()
 	})
+}
+
+// temporaryNode sets up and serves a node in a directory that it removes afterwards. Meanwhile the
+// invocation's requests go to that node.
+func (c nodeCommands) temporaryNode(ctx context.Context, s config.Settings, ready func(*node.Node) error) error {
+	dir, err := os.MkdirTemp("", "trivet-dev-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	c.Dir = datadir.Dir(dir)
+	if err := c.prepareDemo(ctx, &s, demoAccounts()[0]); err != nil {
+		return err
+	}
+	return c.serve(ctx, s, config.NewLogger(c.Err, s), true, ready)
 }
 
 func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {

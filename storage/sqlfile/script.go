@@ -40,12 +40,10 @@ func IsScript(ctx context.Context, to Peer, file File) (bool, error) {
 // RunScript runs a file in PostgreSQL's SQL, such as pg_dump writes, as one transaction. It returns
 // how many tables the file has created and how many rows it has inserted.
 func RunScript(ctx context.Context, to Peer, file File) (Copied, error) {
-	text, err := readScript(file.Path)
+	s, err := beginScript(ctx, to, file)
 	if err != nil {
-		return Copied{}, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
+		return Copied{}, err
 	}
-	s := &script{ctx: mailview.Without(ctx), peer: to.inferring(), text: text, line: 1}
-	err = s.exec("BEGIN")
 	for err == nil && s.skipSpace() {
 		line := s.line
 		if err = s.next(); err != nil {
@@ -60,6 +58,16 @@ func RunScript(ctx context.Context, to Peer, file File) (Copied, error) {
 	return s.copied, s.exec("COMMIT")
 }
 
+// beginScript reads a file and begins its transaction.
+func beginScript(ctx context.Context, to Peer, file File) (*script, error) {
+	text, err := readScript(file.Path)
+	if err != nil {
+		return nil, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
+	}
+	s := &script{ctx: mailview.Without(ctx), peer: to.inferring(), text: text, line: 1}
+	return s, s.exec("BEGIN")
+}
+
 // ScriptError is the error of the statement that begins on a line of a script.
 type ScriptError struct {
 	Line int
@@ -69,6 +77,9 @@ type ScriptError struct {
 func (e *ScriptError) Error() string { return fmt.Sprintf("line %d: %v", e.Line, e.Err) }
 func (e *ScriptError) Unwrap() error { return e.Err }
 
+var errLargeScript = fmt.Errorf("it is larger than %d MiB: %s; to check it, dump it with --schema-only",
+	maxScript>>20, psqlAdvice)
+
 func readScript(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -76,11 +87,14 @@ func readScript(path string) (string, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.Size() > maxScript {
-		return "", fmt.Errorf("it is larger than %d MiB: %s", maxScript>>20, psqlAdvice)
+		return "", errLargeScript
 	}
 	var text strings.Builder
-	if _, err := io.Copy(&text, io.LimitReader(f, maxScript)); err != nil {
+	if _, err := io.Copy(&text, io.LimitReader(f, maxScript+1)); err != nil {
 		return "", err
+	}
+	if text.Len() > maxScript { // a pipe has no size
+		return "", errLargeScript
 	}
 	if !utf8.ValidString(text.String()) || strings.ContainsRune(text.String(), 0) {
 		return "", explainForeign(f, errors.New("this is not SQL in UTF-8"))
@@ -125,7 +139,7 @@ func (s *script) skipSpace() bool {
 }
 
 var (
-	copyFromFile = regexp.MustCompile(`(?is)^COPY\s+(.*?)\s+FROM\s+stdin\s*;$`)
+	copyFromFile = regexp.MustCompile(`(?is)^COPY\s+(.*?)\s+FROM\s+stdin\b\s*(.*);$`)
 	createsTable = regexp.MustCompile(`(?i)^CREATE\s+(UNLOGGED\s+)?TABLE\b`)
 	// harmlessCommand matches the commands for psql that protect it from a hostile dump.
 	harmlessCommand = regexp.MustCompile(`^\\((un)?restrict |set ON_ERROR_STOP\b)`)
@@ -146,10 +160,7 @@ func (s *script) next() error {
 	case "ROLLBACK", "ABORT":
 		return refusedInScript("an import cannot roll back a part of the file")
 	case "COPY":
-		if found := copyFromFile.FindStringSubmatch(sql); found != nil {
-			return s.copyRows(found[1])
-		}
-		return refusedInScript("an import takes only COPY … FROM stdin without options")
+		return s.copy(sql)
 	case "INSERT":
 		return s.insert(storage.SQLStatement{SQL: sql})
 	}
@@ -169,34 +180,63 @@ func (s *script) insert(st storage.SQLStatement) error {
 	return err
 }
 
-// copyRows inserts the lines that follow COPY into a table, which may have a list of columns.
-func (s *script) copyRows(table string) error {
+var errCopyForm = refusedInScript("an import takes only COPY … FROM stdin without options")
+
+// copy runs a COPY statement. It takes the rows that follow even if it fails.
+func (s *script) copy(sql string) error {
+	found := copyFromFile.FindStringSubmatch(sql)
+	if found == nil {
+		return errCopyForm
+	}
+	table, options := found[1], found[2]
+	lines, err := s.takeRows()
+	if options != "" {
+		return errCopyForm
+	}
+	if err != nil {
+		return err
+	}
+	return s.copyRows(table, lines)
+}
+
+// takeRows takes the lines that follow COPY, and returns them without the end marker.
+func (s *script) takeRows() (string, error) {
+	s.takeLine()
+	all := s.text
+	for s.text != "" {
+		rows := all[:len(all)-len(s.text)]
+		if s.takeLine() == `\.` {
+			return rows, nil
+		}
+	}
+	return "", &storage.SQLError{State: "22P04", Message: "the file ends within the rows of COPY",
+		Hint: "make the dump again"}
+}
+
+// copyRows inserts lines into a table, which may have a list of columns.
+func (s *script) copyRows(table, lines string) error {
 	var rows []string
 	var values []storage.SQLValue
 	size := 0
-	for s.takeLine(); s.text != ""; {
-		line := s.takeLine()
-		end := line == `\.`
-		if !end {
-			var row []string
-			for field := range strings.SplitSeq(line, "\t") {
-				values = append(values, copyValue(field))
-				row = append(row, "$"+strconv.Itoa(len(values)))
-			}
-			rows, size = append(rows, "("+strings.Join(row, ", ")+")"), size+len(line)
+	for lines != "" {
+		var line string
+		line, lines, _ = strings.Cut(lines, "\n")
+		var row []string
+		for field := range strings.SplitSeq(strings.TrimSuffix(line, "\r"), "\t") {
+			values = append(values, copyValue(field))
+			row = append(row, "$"+strconv.Itoa(len(values)))
 		}
-		if full := len(rows) == importRows || size >= importBytes || len(values) > maxParameters/2; rows != nil && (end || full) {
+		rows = append(rows, "("+strings.Join(row, ", ")+")")
+		size += len(line)
+		if lines == "" || len(rows) == importRows || size >= importBytes || len(values) > maxParameters/2 {
 			sql := "INSERT INTO " + table + " OVERRIDING SYSTEM VALUE VALUES " + strings.Join(rows, ", ")
 			if err := s.insert(storage.SQLStatement{SQL: sql, Args: values}); err != nil {
 				return err
 			}
 			rows, values, size = nil, nil, 0
 		}
-		if end {
-			return nil
-		}
 	}
-	return &storage.SQLError{State: "22P04", Message: "the file ends within the rows of COPY"}
+	return nil
 }
 
 func copyValue(field string) storage.SQLValue {

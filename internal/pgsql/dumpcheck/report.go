@@ -1,0 +1,134 @@
+package dumpcheck
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"trivet/storage"
+)
+
+// Report is the result of a check. The zero value is an empty report.
+type Report struct {
+	Statements int        `json:"statements"`
+	Refused    []Refusal  `json:"refused"`
+	Warnings   []*Warning `json:"warnings"`
+
+	missing map[string]int // by name, the line of each object whose creation was refused
+	warned  map[string]*Warning
+}
+
+// Refusal describes a statement that was refused.
+type Refusal struct {
+	Line      int    `json:"line"`
+	Statement string `json:"statement"` // its beginning
+	State     string `json:"sqlstate"`
+	Message   string `json:"message"`
+	Hint      string `json:"hint"`
+}
+
+// Warning is a message that accepted statements caused.
+type Warning struct {
+	Message string `json:"message"`
+	Lines   []int  `json:"lines"`
+}
+
+var (
+	createdName = regexp.MustCompile(`(?i)^CREATE\s[\w\s]*?\b(?:TABLE|VIEW|TYPE|DOMAIN|SEQUENCE|FUNCTION|` +
+		`PROCEDURE|AGGREGATE|SCHEMA|EXTENSION|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:[\w"]+\.)?"?([\w-]+)`)
+	missingName = regexp.MustCompile(`([\w-]+)"?(?:\(.*\))? does not exist`)
+	// literals matches from the first text or row on, which may hold passwords or personal data.
+	literals = regexp.MustCompile(`(?is)['$;\r\n].*|\bVALUES\b.*`)
+)
+
+// Add records the outcome of a statement. refusal is nil if the statement was accepted.
+func (r *Report) Add(line int, statement string, refusal error) {
+	r.Statements++
+	if refusal == nil {
+		return
+	}
+	statement = fmt.Sprintf("%.160s", statement)
+	found := describe(refusal)
+	found.Line = line
+	found.Statement = strings.TrimRight(literals.ReplaceAllString(statement, ""), " (")
+	found.Hint = cmp.Or(r.dependency(found.Message), found.Hint, generalHint(found.State))
+	r.Refused = append(r.Refused, found)
+	if name := createdName.FindStringSubmatch(statement); name != nil {
+		if r.missing == nil {
+			r.missing = map[string]int{}
+		}
+		r.missing[strings.ToLower(name[1])] = line
+	}
+}
+
+// Warn records a warning about the statement on a line.
+func (r *Report) Warn(line int, message string) {
+	if r.warned == nil {
+		r.warned = map[string]*Warning{}
+	}
+	w := r.warned[message]
+	if w == nil {
+		w = &Warning{Message: message}
+		r.warned[message] = w
+		r.Warnings = append(r.Warnings, w)
+	}
+	w.Lines = append(w.Lines, line)
+}
+
+func describe(err error) Refusal {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return Refusal{State: e.Code, Message: e.Message, Hint: e.Hint}
+	}
+	if e, ok := errors.AsType[*storage.SQLError](err); ok {
+		return Refusal{State: string(e.State), Message: e.Message, Hint: e.Hint}
+	}
+	return Refusal{Message: err.Error()}
+}
+
+// dependency returns a hint if message names an object whose creation was refused.
+func (r *Report) dependency(message string) string {
+	name := missingName.FindStringSubmatch(message)
+	if name == nil {
+		return ""
+	}
+	line, refused := r.missing[strings.ToLower(name[1])]
+	if !refused {
+		return ""
+	}
+	return fmt.Sprintf("fix line %d first, which creates %s", line, name[1])
+}
+
+// generalHint returns the way round an error that has no hint of its own.
+func generalHint(state string) string {
+	switch {
+	case state == "42883":
+		return "define the function earlier in the file, or use another expression"
+	case state == "42704":
+		return "create it earlier in the file; in place of a missing type, use text or jsonb"
+	case state == "42P01", state == "42703", state == "3F000":
+		return "create it earlier in the file, or fix the statement that should have created it"
+	case strings.HasPrefix(state, "22"), strings.HasPrefix(state, "23"):
+		return "correct the value, or change the column's type or constraint"
+	}
+	return "write the statement without this form, or leave it out if the application does not need it"
+}
+
+// Print writes the report about the file at path.
+func (r *Report) Print(w io.Writer, path string) {
+	for _, f := range r.Refused {
+		fmt.Fprintf(w, "%s:%d: %s\n    %s (%s)\n    hint: %s\n", path, f.Line, f.Statement, f.Message, f.State, f.Hint)
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintf(w, "%s:%d: warning: %s", path, warning.Lines[0], warning.Message)
+		if more := len(warning.Lines) - 1; more > 0 {
+			fmt.Fprintf(w, " (and %d more)", more)
+		}
+		fmt.Fprintln(w)
+	}
+	fmt.Fprintf(w, "Statements: %d accepted, %d refused.\n", r.Statements-len(r.Refused), len(r.Refused))
+}
