@@ -79,6 +79,7 @@ type binder struct {
 	Env
 	*syntax.Writer
 	tree    *syntax.Tree
+	rules   typing
 	plan    *Plan
 	scope   *scope
 	uses    map[string]int  // number of occurrences of each parameter
@@ -104,7 +105,7 @@ type binder struct {
 	overriding string        // that change's OVERRIDING clause
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
-	wasTyped                    bool // an expression has been bound while [binder.typed] was true
+	wasTyped                    bool // an expression has been bound by [exactTyping]
 	locksInside                 bool // see [binder.mustLockInside]
 	inLike                      bool // the operands of LIKE are being bound
 }
@@ -113,6 +114,7 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 	b := &binder{Env: env, Writer: syntax.NewWriter(tree), tree: tree, scope: &scope{},
 		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table]view{}}
 	b.plan = &Plan{Params: make([]types.Type, tree.Params), Origin: b.Origin}
+	b.rules = b.chooseTyping()
 	for i, t := range tree.Tokens {
 		if (t.Kind == syntax.Word || t.Kind == syntax.Quoted) && routine.BuiltinsWithEffects.Has(t.Value()) {
 			b.effects.named = true
@@ -143,7 +145,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	}
 	if b.plan.System && b.standard() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
-		b.plan.System = true
+		b.useCatalog()
 		copy(b.plan.Params, given)
 		err = b.root()
 	}
@@ -161,9 +163,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 			b.plan.Params[i] = text
 		}
 	}
-	if b.typed() {
-		b.plan.useExactForms()
-	}
+	b.rules.describe(b.plan)
 	b.plan.SQL = b.String()
 	return b.plan, nil
 }

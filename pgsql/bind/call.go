@@ -3,7 +3,6 @@ package bind
 import (
 	"strings"
 
-	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -66,9 +65,7 @@ func (c invocation) arg(i int) value {
 
 func (b *binder) invocation(n *syntax.Call) invocation {
 	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), args: b.exprs(n.Args)}
-	if c.name == "trim" && b.typed() {
-		c.name = "btrim"
-	}
+	c.name = b.rules.functionName(c.name)
 	b.exprs(n.Clauses)
 	b.scope.folds = b.scope.folds || n.Clauses != nil || aggregates.Has(c.name)
 	for _, key := range n.Order {
@@ -116,16 +113,13 @@ var (
 
 // bySignature binds a call that needs only argument types and perhaps another name.
 func (b *binder) bySignature(c invocation) types.Type {
-	if b.typed() && b.Constants[c.name] == "" && (b.System == nil || b.System.Signature(c.name) == "") &&
-		!strings.Contains(c.name, "_advisory_") {
-		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
-	}
+	b.rules.checkFunction(c)
 	if other, ok := synonyms[c.name]; ok {
 		c.name = other
 		b.Replace(c.Name, other)
 	}
 	if constant, ok := b.Constants[c.name]; ok && len(c.args) == 0 {
-		return b.yield(c, literal(constant), b.constantType(c.name)).Type
+		return b.yield(c, literal(constant), b.rules.constantType(c.name)).Type
 	}
 	if signature := natives[c.name]; signature != "" && signature.Takes(len(c.args)) {
 		return b.native(c, signature)
@@ -134,7 +128,7 @@ func (b *binder) bySignature(c invocation) types.Type {
 		return b.builtin(c, name).Type
 	}
 	if b.System != nil && b.System.Signature(c.name) != "" {
-		b.plan.System = true
+		b.useCatalog()
 		t := b.apply(c, b.System.Signature(c.name), types.Strict)
 		return b.yield(c, call(c.name, b.sqls(c.args)...), t).Type
 	}

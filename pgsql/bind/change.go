@@ -166,11 +166,11 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element valu
 	old, index := b.scope.relations[0].reference(column{value: value{name: c.Name}}), b.expr(a.Index)
 	switch {
 	case c.Type.IsArray():
-		b.typedAssign(index, integer)
-		b.typedAssign(element, c.Type.Element())
+		exactTyping{b}.assignValue(index, integer)
+		exactTyping{b}.assignValue(element, c.Type.Element())
 		b.Replace(a.X, call("with_element_any_int4_any", old, b.sql(index), b.sql(element)))
 	case c.Type.Is(types.JSONB) && b.coerce(index, text).IsText():
-		b.typedAssign(element, jsonb)
+		exactTyping{b}.assignValue(element, jsonb)
 		b.Replace(a.X, call("with_member_jsonb_text_jsonb", old, b.sql(index), b.sql(element)))
 	default:
 		b.check(a.Index, pgsql.Unsupported("assigning to this subscript", "use jsonb_set"))

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -25,20 +24,13 @@ func (b *binder) expr(n syntax.Node) (v value) {
 			v = v.fields[0]
 		}
 	case *syntax.Unary:
-		v = b.unary(n)
+		v = b.rules.unary(n)
 	case *syntax.Binary:
-		v = b.binary(n)
+		v = b.rules.binary(n)
 	case *syntax.Among:
-		if b.typed() {
-			v = b.typedAmong(n)
-			break
-		}
-		values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
-		v = b.derived(types.Bool, values...)
-		b.checkPrecedence(n, values[0])
-		b.compareBy(values, n.Between)
+		v = b.rules.among(n)
 	case *syntax.Quantified:
-		v = b.quantified(n)
+		v = b.rules.quantified(n)
 	case *syntax.Call:
 		v = b.call(n)
 	case *syntax.Cast:
@@ -48,20 +40,16 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Subquery:
 		v = b.subquery(n)
 	case *syntax.Array:
-		v = b.array(n)
+		v = b.rules.array(n)
 	case *syntax.Subscript:
-		v = b.subscript(n)
+		v = b.rules.subscript(n)
 	case *syntax.Slice:
 		v = b.slice(n)
-	case *syntax.Field: // only the catalogue has records, and their fields are integers
-		if b.typed() {
-			v = b.typedField(n)
-			break
-		}
-		b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
-		v.Type, v.name = integer, n.Name
+	case *syntax.Field:
+		v = b.rules.field(n)
 	case *syntax.Ordering:
-		b.ordering(n, b.frameKey(n, b.expr(n.X)))
+		key := b.expr(n.X)
+		b.ordering(n, b.rules.frameKey(n, key))
 	}
 	v.node = n
 	b.shieldEffects(n)
@@ -74,7 +62,8 @@ func (b *binder) expr(n syntax.Node) (v value) {
 func (b *binder) exprs(nodes []syntax.Node) []value {
 	values := make([]value, len(nodes))
 	for i, n := range nodes {
-		values[i] = b.frameOffset(b.expr(n))
+		v := b.expr(n)
+		values[i] = b.rules.frameOffset(v)
 	}
 	return values
 }
@@ -91,21 +80,37 @@ func (b *binder) literal(n *syntax.Literal) value {
 	case syntax.String:
 		return value{open: true, constant: n.Value()}
 	case syntax.Blob:
-		if b.typed() {
-			b.check(n, pgsql.Unsupported("a bit string", `write a bytea as '\x…'`))
-		}
-		return value{Type: b.shared(types.Bytea), neutral: true}
+		return b.rules.binaryLiteral(n)
 	case syntax.Number:
-		if b.typed() {
-			return b.typedNumber(n, n.Text)
-		}
-		number, err := numeric.Parse(n.Text)
-		if err != nil { // 0xff, 1_000
-			return value{}
-		}
-		return value{Type: b.numberType(number, n.Text), constant: number, neutral: true}
+		return b.rules.numberLiteral(n, n.Text)
 	}
 	return value{open: true}
+}
+
+func (b looseTyping) binaryLiteral(*syntax.Literal) value {
+	return value{Type: b.shared(types.Bytea), neutral: true}
+}
+
+func (b looseTyping) numberLiteral(_ syntax.Node, written string) value {
+	number, err := numeric.Parse(written)
+	if err != nil { // 0xff, 1_000
+		return value{}
+	}
+	return value{Type: b.numberType(number, written), constant: number, neutral: true}
+}
+
+func (b looseTyping) among(n *syntax.Among) value {
+	values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
+	v := b.derived(types.Bool, values...)
+	b.checkPrecedence(n, values[0])
+	b.compareBy(values, n.Between)
+	return v
+}
+
+// field binds (x).name. Only the catalogue has records, and their fields are integers.
+func (b looseTyping) field(n *syntax.Field) value {
+	b.Replace(n, "("+b.sql(b.expr(n.X))+" ->> "+literal(strings.ToLower(n.Name))+")")
+	return value{Type: integer, name: n.Name}
 }
 
 func (b *binder) param(n *syntax.Param) value {
@@ -128,6 +133,10 @@ func (b *binder) choice(n *syntax.Case) value {
 		}
 	}
 	results := b.exprs(n.Results)
+	return b.rules.caseResult(n, results)
+}
+
+func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	for i, v := range results { // literals alone would get SQLite's semantics
 		if b.onStrictTables() && v.neutral && !v.open && !v.isParam() {
 			results[i].Type, results[i].neutral = v.decimal(), false
@@ -135,24 +144,18 @@ func (b *binder) choice(n *syntax.Case) value {
 		}
 	}
 	v := value{enum: enumOf(results)}
-	if b.typed() {
-		v.name = "case"
-		if last := results[len(results)-1]; len(results) > len(n.Whens) && last.column {
-			v.name = last.name
-		}
-		if len(results) > len(n.Whens) { // among equally good types, that of ELSE wins
-			results = slices.Concat(results[len(n.Whens):], results[:len(n.Whens)])
-		}
-	}
 	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
-	if v.Type = b.unify(results); untyped && b.onStrictTables() {
+	v.Type = b.unify(results)
+	if untyped && b.onStrictTables() {
 		v.Rigor = types.Strict
 	}
 	return v
 }
 
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
-	for _, c := range b.editable(n, b.query(n.Query, destination{})) {
+	columns := b.query(n.Query, destination{})
+	b.rules.makeEditable(n, columns)
+	for _, c := range columns {
 		v.fields = append(v.fields,
 			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, edit: c.edit})
 	}
@@ -164,8 +167,8 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		b.fenceExists(n.Query)
 		return value{Type: b.shared(types.Bool), name: "exists"}
 	case "ARRAY":
-		if b.typed() && (v.IsArray() || v.Is(types.Bytea)) {
-			b.check(n, pgsql.Unsupported("ARRAY() of arrays or of bytea", "use jsonb_agg()"))
+		if v.IsArray() || v.Is(types.Bytea) {
+			b.rules.reject(n, pgsql.Unsupported("ARRAY() of arrays or of bytea", "use jsonb_agg()"))
 		}
 		b.Replace(n, pgrewrite.OverRows(b.Text(n.Query), "json_group_array(pg_value)"))
 		return value{Type: v.Array(), name: "array"}
@@ -177,10 +180,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 // maxArguments is the most arguments that are passed to a SQLite function.
 const maxArguments = 100
 
-func (b *binder) array(n *syntax.Array) value {
-	if b.typed() {
-		return b.typedArray(n, types.Type{})
-	}
+func (b looseTyping) array(n *syntax.Array) value {
 	elements := b.exprs(n.Items)
 	t := b.unify(elements)
 	if t.IsArray() {
@@ -196,10 +196,7 @@ func (b *binder) array(n *syntax.Array) value {
 	return value{Type: t.Unsized().Array(), name: "array"}
 }
 
-func (b *binder) subscript(n *syntax.Subscript) value {
-	if b.typed() {
-		return b.typedSubscript(n)
-	}
+func (b looseTyping) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.IsJSON() {
 		return b.member(n, x, index, "->")
@@ -217,10 +214,10 @@ func (b *binder) subscript(n *syntax.Subscript) value {
 
 func (b *binder) slice(n *syntax.Slice) value {
 	x, bounds := b.expr(n.X), []string{"0", strconv.Itoa(types.MaxElements)}
-	if _, nested := n.X.(*syntax.Slice); b.typed() && nested {
-		b.check(n, errDimensions)
-	} else if b.typed() && !x.IsArray() {
-		b.check(n, pgsql.Errorf("42804", "cannot slice type %s", x.Unsized()))
+	if _, nested := n.X.(*syntax.Slice); nested {
+		b.rules.reject(n, errDimensions)
+	} else if !x.IsArray() {
+		b.rules.reject(n, pgsql.Errorf("42804", "cannot slice type %s", x.Unsized()))
 	}
 	for i, bound := range []syntax.Node{n.Low, n.High} {
 		if bound != nil {
@@ -248,9 +245,10 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if v, ok := b.domainCast(n); ok {
 		return v
 	}
-	if to := types.Named(n.Type.Name); b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
-		return b.typedCast(n)
-	}
+	return b.rulesFor(types.Named(n.Type.Name)).plainCast(n)
+}
+
+func (b looseTyping) plainCast(n *syntax.Cast) value {
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
 	enum := ""
 	if b.isEnum(n.Type.Name, to) {
@@ -286,11 +284,11 @@ func (b *binder) isEnum(name string, t types.Type) bool {
 	return !t.Known() && pgsql.Must(b.Schema.Enum(name)) != nil
 }
 
-// convert casts a value, using plain SQLite expressions where they give the same result.
-func (b *binder) convert(v value, to types.Type) value {
-	if b.typed() && !to.IsReference() && !to.Is(types.RegProc) {
-		return b.converted(v, to, pgfunc.Explicit)
-	}
+// convert casts a value.
+func (b *binder) convert(v value, to types.Type) value { return b.rulesFor(to).castValue(v, to) }
+
+// castValue uses plain SQLite expressions where they give the same result.
+func (b looseTyping) castValue(v value, to types.Type) value {
 	if to.Is(types.Numeric) {
 		v = b.number(v)
 	}
@@ -309,7 +307,7 @@ func (b *binder) convert(v value, to types.Type) value {
 	}
 	switch zone := b.zoneOf(from, to); {
 	case to.IsReference() && !from.IsReference():
-		b.plan.System = true
+		b.useCatalog()
 		b.Replace(v.node, call("reference", x, literal(to.String())))
 		v.constant = nil
 	case to.Is(types.RegProc):

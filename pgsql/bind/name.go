@@ -143,10 +143,7 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 		if slices.Contains(b.scope.relations, m.relation) {
 			b.scope.use(n.Span, m.relation, m.column)
 		}
-		sql := m.relation.reference(*m.column)
-		if b.typed() {
-			sql = collated(sql, m.Type.Exact())
-		}
+		sql := b.rules.withCollation(m.relation.reference(*m.column), m.Type)
 		at := len(list)
 		edit := func(function func(string) string) {
 			list[at] = function(list[at])

@@ -23,10 +23,7 @@ func (b *binder) undefined(n *syntax.Binary, x, y value) value {
 	return value{}
 }
 
-func (b *binder) unary(n *syntax.Unary) value {
-	if b.typed() {
-		return b.typedUnary(n)
-	}
+func (b looseTyping) unary(n *syntax.Unary) value {
 	x := b.expr(n.X)
 	switch {
 	case n.Op == "NOT":
@@ -55,10 +52,8 @@ func (b *binder) unary(n *syntax.Unary) value {
 	return v
 }
 
-func (b *binder) binary(n *syntax.Binary) value {
-	if b.typed() {
-		return b.typedBinary(n)
-	} else if borrowed.Has(n.Op) {
+func (b looseTyping) binary(n *syntax.Binary) value {
+	if borrowed.Has(n.Op) {
 		return b.operator(n, b.expr(n.X), b.expr(n.Y))
 	}
 	outside := b.inLike
@@ -141,10 +136,10 @@ func (b *binder) compareBy(values []value, order bool) {
 		}
 		return
 	}
-	if b.typed() {
-		b.typedCompare(values, order)
-		return
-	}
+	b.rules.compareScalars(values, order)
+}
+
+func (b looseTyping) compareScalars(values []value, order bool) {
 	if slices.ContainsFunc(values, value.computed) && !b.stored {
 		for i, v := range values {
 			values[i] = b.number(v)
@@ -233,10 +228,7 @@ func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
 }
 
 // quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
-func (b *binder) quantified(n *syntax.Quantified) value {
-	if b.typed() {
-		return b.typedQuantified(n)
-	}
+func (b looseTyping) quantified(n *syntax.Quantified) value {
 	x, in := b.expr(n.X), ""
 	if n.Op == "=" && !n.All {
 		in = " IN ("

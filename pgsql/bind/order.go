@@ -148,8 +148,8 @@ func (b *binder) compoundKey(key syntax.Node, columns []column) *column {
 
 // rowCount makes LIMIT or OFFSET take NULL as no limit, and refuse a negative number.
 func (b *binder) rowCount(v value, clause string) {
-	if b.typed() {
-		b.typedAssign(v, bigint)
+	if b.checks() {
+		b.rules.assignValue(v, bigint)
 	}
 	if n, whole := v.constant.(int64); !whole || n < 0 {
 		b.Replace(v.node, call("row_count", b.sql(v), literal(clause)))

@@ -110,7 +110,7 @@ func (b *binder) noteShape(q *syntax.Query) {
 // preventFlattening keeps SQLite from copying a subquery's volatile expressions to each use of their
 // columns.
 func (b *binder) preventFlattening(q *syntax.Query, terms []term, to destination) {
-	needed := b.typed() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
+	needed := b.checks() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
 	if b.hasEffect(q) {
 		needed = !to.source
 	}
@@ -259,7 +259,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 				return v.node == nil
 			})
 		} else if columns[i].Type = values[0].Type; len(values) > 1 || values[0].open {
-			if len(values) > 1 && b.typed() {
+			if len(values) > 1 && b.checks() {
 				columns[i].enum = enumOf(values)
 			}
 			columns[i].Type, columns[i].width = b.unify(values), nil

@@ -27,6 +27,6 @@ func (b *binder) referenceSet(n *syntax.Cast) (_ value, ok bool) {
 	for i, name := range names {
 		oids[i] = call("reference", literal(name), literal(element.String()))
 	}
-	b.plan.System = true
+	b.useCatalog()
 	return b.yield(n, "json_array("+strings.Join(oids, ", ")+")", element.Array()), true
 }

@@ -158,7 +158,7 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 	if certain && n.Qualifier == "" {
 		if constant, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
 			b.Replace(n, syntax.QuoteText(constant))
-			return value{Type: b.constantType(word), name: word}
+			return value{Type: b.rules.constantType(word), name: word}
 		}
 		if word == "localtimestamp" {
 			b.Replace(n, b.local(Now))
@@ -166,14 +166,6 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 		}
 	}
 	return value{name: n.Name, column: true}
-}
-
-// constantType returns the type of one of [Env.Constants].
-func (b *binder) constantType(name string) types.Type {
-	if b.typed() && name != "version" {
-		return types.Of(types.Name)
-	}
-	return text
 }
 
 // quoteReserved quotes a name that is a keyword in SQLite but not in PostgreSQL.

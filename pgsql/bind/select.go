@@ -149,6 +149,7 @@ func (b *binder) findMasks(q *syntax.Query) {
 	b.spend(copyWork * (len(b.tree.Noise) + q.To - q.From))
 	plan.Params, body.With, body.From = slices.Clone(plan.Params), nil, q.Terms[0].Extent().From
 	probe.Writer, probe.plan, probe.probed = syntax.NewWriter(b.tree), &plan, &body
+	probe.rules = probe.chooseTyping()
 	probe.query(&body, destination{})
 }
 

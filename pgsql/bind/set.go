@@ -137,15 +137,15 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	if c.field != "" {
 		columns = slices.DeleteFunc(columns, func(k column) bool { return k.name != c.field })
 	}
-	if b.typed() && (len(columns) != 1 || c.Over) {
-		b.check(c, pgsql.Unsupported("this use of "+c.name+"()", "move it into FROM"))
+	if len(columns) != 1 || c.Over {
+		b.rules.reject(c, pgsql.Unsupported("this use of "+c.name+"()", "move it into FROM"))
 	}
 	if !s.listing {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}
 	var pairs []string
 	for _, column := range columns {
-		pairs = append(pairs, literal(column.name), b.element(b.expand(column.sql), column.Type))
+		pairs = append(pairs, literal(column.name), b.rules.element(b.expand(column.sql), column.Type))
 	}
 	if len(columns) > 1 {
 		return b.yield(c, "json_object("+strings.Join(pairs, ", ")+")", text), true
@@ -171,7 +171,7 @@ func (b *binder) checkSets(n *syntax.Select) {
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
 	s.expandsLast = s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
-	if s.expandsLast && (!b.typed() || len(s.arrays) > 1) {
+	if s.expandsLast && (!b.checks() || len(s.arrays) > 1) {
 		b.check(n, errSetAndAggregate)
 	}
 }
@@ -200,7 +200,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 	var arrays []string
 	for i, c := range columns {
 		arrays = append(arrays, b.onceForArguments(n, c.sql))
-		columns[i].sql, columns[i].name = b.element(field(table, i), c.Type), cmp.Or(c.name, name)
+		columns[i].sql, columns[i].name = b.rules.element(field(table, i), c.Type), cmp.Or(c.name, name)
 	}
 	whole := columns[0] // the table's name also refers to its column
 	whole.name, whole.hidden = name, true

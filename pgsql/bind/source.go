@@ -153,7 +153,8 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 	}
 	if b.System != nil {
 		if t := b.System.Relation(n.Qualifier, n.Name); t != nil {
-			b.plan.System, b.plan.Relations = true, append(b.plan.Relations, t.Name)
+			b.useCatalog()
+			b.plan.Relations = append(b.plan.Relations, t.Name)
 			return b.columnsOf(t), t
 		}
 	}

@@ -18,19 +18,17 @@ import (
 // In a database of the dialect postgresql, every expression has one of PostgreSQL's types and that
 // type's exact stored form. This file converts between those types.
 
-// typed reports whether expressions follow PostgreSQL's rules for types. The catalogue is exempt,
-// because it stores its values as other databases do.
-func (b *binder) typed() bool { return b.standard() && !b.plan.System }
-
 // finished completes the SQL of an expression that has just been bound.
 func (b *binder) finished(v value) value {
 	if b.standard() && needsParentheses(v) { // SQLite's precedence differs
 		b.Wrap("(", v.node, ")")
 	}
-	if !b.typed() {
-		return v
-	}
-	b.wasTyped, v.Type = true, v.Exact()
+	return b.rules.complete(v)
+}
+
+func (b exactTyping) complete(v value) value {
+	b.wasTyped = true
+	v.Type = v.Exact()
 	if _, enclosed := v.node.(*syntax.Row); !enclosed && v.constant == nil {
 		b.collate(v)
 	}
@@ -75,13 +73,21 @@ func collated(sql string, t types.Type) string {
 
 // zoneSQL returns the SQL of the session's time zone.
 func (b *binder) zoneSQL() string {
-	if b.stored && b.typed() {
-		return call("session_zone")
-	} else if b.Zone == nil || b.stored {
+	if b.stored {
+		return b.rules.storedZone()
+	} else if b.Zone == nil {
 		return pgfunc.UTC
 	}
 	return literal(b.Zone.String())
 }
+
+func (exactTyping) storedZone() string { return call("session_zone") }
+
+func (exactTyping) withCollation(sql string, t types.Type) string { return collated(sql, t.Exact()) }
+
+func (b exactTyping) reject(n syntax.Node, err error) { b.check(n, err) }
+
+func (b exactTyping) convertsEachRow(n *syntax.Subquery) bool { return isSet(b.tree, n) }
 
 // folded replaces an expression by a constant.
 func (b *binder) folded(n syntax.Node, constant any, t types.Type) value {
@@ -89,7 +95,7 @@ func (b *binder) folded(n syntax.Node, constant any, t types.Type) value {
 	return value{Type: t.Exact(), node: n, constant: constant}
 }
 
-func (b *binder) typedNumber(n syntax.Node, written string) value {
+func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	if whole, err := strconv.ParseInt(written, 10, 64); err == nil && integer.CheckRange(whole) == nil {
 		return b.folded(n, whole, integer)
 	} else if err == nil {
@@ -100,11 +106,28 @@ func (b *binder) typedNumber(n syntax.Node, written string) value {
 	return b.folded(n, constant, numeric)
 }
 
+func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
+	b.check(n, pgsql.Unsupported("a bit string", `write a bytea as '\x…'`))
+	return value{}
+}
+
+func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
+	v := value{name: "case", enum: enumOf(results)}
+	if otherwise := results[len(n.Whens):]; len(otherwise) > 0 {
+		if otherwise[0].column {
+			v.name = otherwise[0].name
+		}
+		results = slices.Concat(otherwise, results[:len(n.Whens)]) // among equally good types, that of ELSE wins
+	}
+	v.Type = b.unify(results)
+	return v
+}
+
 // days gives the dates that are words, as days from today.
 var days = map[string]string{"yesterday": "-1", "today": "0", "tomorrow": "1"}
 
-// typedCoerce gives an open value a type.
-func (b *binder) typedCoerce(v value, to types.Type) value {
+// coerceOpen gives an open value a type.
+func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	if !to.Known() {
 		to = text
 	}
@@ -138,6 +161,10 @@ func (b *binder) typedCoerce(v value, to types.Type) value {
 	return v
 }
 
+func (b exactTyping) castValue(v value, to types.Type) value {
+	return b.converted(v, to, pgfunc.Explicit)
+}
+
 // converted converts a value whose cast to a type is allowed.
 func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value {
 	if to = to.Exact(); v.open && v.node == nil { // a literal that its subquery has made text
@@ -168,11 +195,8 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 	return v
 }
 
-// editable lets the columns of a subquery be converted after it has been bound.
-func (b *binder) editable(n *syntax.Subquery, columns []column) []column {
-	if !b.typed() {
-		return columns
-	}
+// makeEditable lets the columns of a subquery be converted after it has been bound.
+func (b exactTyping) makeEditable(n *syntax.Subquery, columns []column) {
 	var original string
 	var names, list []string
 	for i := range columns {
@@ -189,7 +213,6 @@ func (b *binder) editable(n *syntax.Subquery, columns []column) []column {
 				aliased(list, columns)+" FROM pg_rows)")
 		}
 	}
-	return columns
 }
 
 // aliased returns a SELECT list with the names of columns.
@@ -203,9 +226,10 @@ func aliased(list []string, columns []column) string {
 
 // operandOfUnion binds a query in parentheses that is a term of another. Its literals stay open.
 func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
-	columns := b.editable(n, b.query(n.Query, destination{}))
+	columns := b.query(n.Query, destination{})
+	b.rules.makeEditable(n, columns)
 	s, single := n.Query.Terms[0].(*syntax.Select)
-	if !b.typed() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
+	if !b.checks() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
 		return columns
 	}
 	for i, item := range s.Items {
@@ -219,8 +243,8 @@ func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
 // checkComparable refuses to sort or group values of the type json.
 func (b *binder) checkComparable(n syntax.Node, columns ...column) {
 	for _, c := range columns {
-		if b.typed() && c.Is(types.JSON) {
-			b.check(n, pgsql.Errorf("42883", "could not identify an equality operator for type json"))
+		if c.Is(types.JSON) {
+			b.rules.reject(n, pgsql.Errorf("42883", "could not identify an equality operator for type json"))
 		}
 	}
 }
@@ -233,8 +257,8 @@ func typesOf(values []value) []types.Type {
 	return all
 }
 
-// typedUnify converts values to their common type, which has a size only if all of them have it.
-func (b *binder) typedUnify(values []value) types.Type {
+// toCommonType converts values to their common type, which has a size only if all of them have it.
+func (b exactTyping) toCommonType(values []value) types.Type {
 	t, ok := pgfunc.Common(typesOf(values))
 	if !ok {
 		x, y := unlike(values)
@@ -260,8 +284,8 @@ func unlike(values []value) (x, y types.Type) {
 	return x, y
 }
 
-// typedAssign converts a value for a column or a variable.
-func (b *binder) typedAssign(v value, to types.Type) {
+// assignValue converts a value for a column or a variable.
+func (b exactTyping) assignValue(v value, to types.Type) {
 	if !to.Known() {
 		b.coerce(v, text)
 		return
@@ -286,11 +310,11 @@ var absentTypes = syntax.NewKeywords(`bit varbit money xml timetz time interval 
 	point line lseg box path polygon circle int4range int8range numrange tsrange tstzrange daterange
 	jsonpath macaddr8 record`)
 
-func (b *binder) typedCast(n *syntax.Cast) value {
+func (b exactTyping) plainCast(n *syntax.Cast) value {
 	to, enum := b.castTarget(n.Type)
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
-		v = b.typedArray(list, to.Element())
+		v = b.arrayOf(list, to.Element())
 	} else if v = b.coerce(b.expr(n.X), to); pgfunc.CastContext(v.Type, to) == pgfunc.Never {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
@@ -361,8 +385,10 @@ func (b *binder) checkLabel(v value, enum string) {
 
 var errDimensions = pgsql.Unsupported("an array of several dimensions", "use jsonb")
 
-// typedArray binds ARRAY[…]. If element is known, each item is cast to it.
-func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
+func (b exactTyping) array(n *syntax.Array) value { return b.arrayOf(n, types.Type{}) }
+
+// arrayOf binds ARRAY[…]. If element is known, each item is cast to it.
+func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	items := b.exprs(n.Items)
 	if slices.ContainsFunc(items, value.IsArray) {
 		b.check(n, errDimensions)
@@ -390,7 +416,7 @@ func (b *binder) typedArray(n *syntax.Array, element types.Type) value {
 	return v
 }
 
-func (b *binder) typedSubscript(n *syntax.Subscript) value {
+func (b exactTyping) subscript(n *syntax.Subscript) value {
 	x, index := b.expr(n.X), b.expr(n.Index)
 	if x.Is(types.JSONB) {
 		function := "jsonb_extract_path"
@@ -401,13 +427,13 @@ func (b *binder) typedSubscript(n *syntax.Subscript) value {
 	} else if !x.IsArray() {
 		b.check(n, pgsql.Errorf("42804", "cannot subscript type %s", x.Unsized()))
 	}
-	b.typedAssign(index, integer)
+	b.assignValue(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
 	return value{Type: x.Element(), name: x.name, enum: x.labels}
 }
 
-// typedField binds (x).name, where x is a table or a function that returns rows.
-func (b *binder) typedField(n *syntax.Field) value {
+// field binds (x).name, where x is a table or a function that returns rows.
+func (b exactTyping) field(n *syntax.Field) value {
 	x := n.X
 	if row, ok := x.(*syntax.Row); ok && len(row.Items) == 1 {
 		x = row.Items[0]
@@ -438,13 +464,13 @@ func (b *binder) typedField(n *syntax.Field) value {
 func isFrameEdge(t syntax.Token) bool { return t.Is("PRECEDING") || t.Is("FOLLOWING") }
 
 // frameKey converts the key of a window if a RANGE frame with an offset follows it.
-func (b *binder) frameKey(key *syntax.Ordering, v value) value {
+func (b exactTyping) frameKey(key *syntax.Ordering, v value) value {
 	rest, measured := b.tree.Tokens[key.To:], false
 	for i := 1; i < len(rest) && rest[0].Is("RANGE") && !rest[i].Is(")") && !measured; i++ {
 		measured = rest[i].Is("(") || isFrameEdge(rest[i]) && !rest[i-1].Is("UNBOUNDED")
 	}
 	switch {
-	case !measured || !b.typed() || v.IsInteger():
+	case !measured || v.IsInteger():
 		return v
 	case v.IsNumber():
 		return b.converted(v, float, pgfunc.Explicit)
@@ -456,8 +482,8 @@ func (b *binder) frameKey(key *syntax.Ordering, v value) value {
 }
 
 // frameOffset converts a value if it is the offset of a frame.
-func (b *binder) frameOffset(v value) value {
-	if rest := b.tree.Tokens[v.node.Extent().To:]; !b.typed() || len(rest) == 0 || !isFrameEdge(rest[0]) {
+func (b exactTyping) frameOffset(v value) value {
+	if rest := b.tree.Tokens[v.node.Extent().To:]; len(rest) == 0 || !isFrameEdge(rest[0]) {
 		return v
 	}
 	if written, ok := v.constant.(string); ok && v.open && strings.ContainsFunc(written, isLetter) {
@@ -478,8 +504,7 @@ func (b *binder) frameOffset(v value) value {
 
 func isLetter(r rune) bool { return r|0x20 >= 'a' && r|0x20 <= 'z' }
 
-// useExactForms marks the types that the client sees.
-func (p *Plan) useExactForms() {
+func (exactTyping) describe(p *Plan) {
 	for i, t := range p.Params {
 		p.Params[i] = t.Exact()
 	}

@@ -38,17 +38,36 @@ func (b *binder) operation(name string, operands ...operand) (string, types.Type
 // overloaded replaces a node by a scalar function or an operator.
 func (b *binder) overloaded(n syntax.Node, name string, args ...value) value {
 	m := b.overload(n, name, args)
-	return b.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
+	return b.rules.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
 }
 
-func (b *binder) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
-	t := m.Result(0).Type
-	if !b.typed() { // the other databases store a numeric as a number
-		if t = types.Of(t.OID); t.Is(types.Numeric) {
-			sql = "CAST(" + sql + " AS NUMERIC)"
-		}
+func (b exactTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
+	return b.yield(n, sql, m.Result(0).Type)
+}
+
+func (exactTyping) functionName(written string) string {
+	if written == "trim" {
+		return "btrim"
 	}
-	return b.yield(n, sql, t)
+	return written
+}
+
+func (exactTyping) usesFunction(invocation) bool { return true }
+func (exactTyping) usesSetFunction(string) bool  { return true }
+func (exactTyping) usesClockWord(string) bool    { return true }
+
+func (b exactTyping) checkFunction(c invocation) {
+	inCatalog := b.System != nil && b.System.Signature(c.name) != ""
+	if !inCatalog && b.Constants[c.name] == "" && !strings.Contains(c.name, "_advisory_") {
+		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
+	}
+}
+
+func (exactTyping) constantType(name string) types.Type {
+	if name == "version" {
+		return text
+	}
+	return types.Of(types.Name)
 }
 
 // overload chooses the overload for some arguments, and converts them to its parameters.
@@ -56,15 +75,12 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 	m, err := pgfunc.Resolve(name, typesOf(args))
 	b.check(n, err)
 	for i, arg := range args {
-		args[i] = b.argument(arg, m.Param(i))
+		args[i] = b.rules.argument(arg, m.Param(i))
 	}
 	return m
 }
 
-func (b *binder) argument(v value, p pgfunc.Param) value {
-	if !b.typed() {
-		return b.coerce(v, types.Of(cmp.Or(p.Type.OID, types.Text)))
-	}
+func (b exactTyping) argument(v value, p pgfunc.Param) value {
 	if fields, absent := b.rowOf(v); fields != nil {
 		v = b.rowArgument(v, p, fields, absent)
 	}
@@ -144,28 +160,9 @@ func (b *binder) rowArgument(v value, p pgfunc.Param, fields []column, absent st
 	return value{Type: types.Of(types.JSON).Exact(), node: v.node, fields: []value{v}}
 }
 
-// borrowed lists what the other databases take from package pgfunc. They refused all of it before.
-var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512 digest hmac
-	gen_random_bytes uuid_generate_v1 uuid_generate_v1mc uuid_generate_v3 uuid_generate_v5 uuid_nil
-	uuid_ns_dns uuid_ns_url uuid_ns_oid uuid_ns_x500 convert_from convert_to get_byte set_byte to_hex
-	overlay bit_length quote_nullable normalize unaccent regexp_match regexp_split_to_array
-	regexp_count regexp_substr regexp_instr cbrt gcd lcm div width_bucket num_nulls num_nonnulls
-	date_bin isfinite justify_days justify_hours justify_interval make_timestamp make_timestamptz
-	make_interval array_prepend array_ndims array_dims array_fill trim_array jsonb_strip_nulls
-	json_strip_nulls jsonb_extract_path jsonb_extract_path_text json_extract_path
-	json_extract_path_text jsonb_exists jsonb_exists_any jsonb_exists_all
-	hashtextextended levenshtein similarity ~<~ ~<=~ ~>~ ~>=~ ^@ #- SIMILAR`)
-
-func (b *binder) borrows(c invocation) bool {
-	x := c.arg(0)
-	return borrowed.Has(c.name) || c.name == "hashtext" && b.standard() ||
-		c.name == "to_timestamp" && len(c.args) == 2 ||
-		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
-}
-
 // catalogued binds the functions of package pgfunc, and the forms that look like calls.
 func (b *binder) catalogued(c invocation) (value, bool) {
-	if !b.typed() && !b.borrows(c) || pgfunc.Has(c.name, pgfunc.Set) {
+	if !b.rules.usesFunction(c) || pgfunc.Has(c.name, pgfunc.Set) {
 		return value{}, false
 	}
 	switch to := types.NamedExactly(c.name); {
@@ -207,7 +204,7 @@ var clockWords = syntax.NewKeywords("current_timestamp current_date localtimesta
 
 // clockWord binds a name that may be one of clockWords.
 func (b *binder) clockWord(n *syntax.Name) (value, bool) {
-	if !b.standard() || n.Quoted || n.Qualifier != "" || !b.typed() && n.Name != "current_timestamp" {
+	if n.Quoted || n.Qualifier != "" || !b.rules.usesClockWord(n.Name) {
 		return value{}, false
 	} else if n.Name == "current_time" {
 		b.check(n, pgsql.Unsupported("the type time with time zone", "use localtime"))
@@ -292,7 +289,7 @@ func (b *binder) aggregated(c invocation) value {
 	case c.name == "array_agg" && x.IsArray():
 		b.check(c, errDimensions)
 	case c.name == "array_agg" && x.Is(types.Bytea):
-		b.argument(x, pgfunc.Param{Word: "printed"})
+		b.rules.argument(x, pgfunc.Param{Word: "printed"})
 	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray()): // they begin a line
 		b.Wrap("iif("+b.sql(x)+" = 'null', '', char(10, 32)) || ", x.node, "")
 	}
@@ -341,11 +338,11 @@ func (b *binder) orderedSet(c invocation) value {
 	m, err := pgfunc.Resolve(":"+c.name, typesOf(args))
 	b.check(c, err)
 	for i, arg := range c.args {
-		b.argument(arg, m.Param(i))
+		b.rules.argument(arg, m.Param(i))
 	}
 	sqls := b.sqls(c.args)
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+order)
-	v := b.resultOf(c, m, m.Expand(append(sqls, b.Text(c)), b.zoneSQL()))
+	v := b.rules.resultOf(c, m, m.Expand(append(sqls, b.Text(c)), b.zoneSQL()))
 	v.enum = x.enum
 	return v
 }
@@ -362,7 +359,7 @@ func (b *binder) returnsRows(name string) bool {
 
 // cataloguedArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.
 func (b *binder) cataloguedArrays(c invocation) (columns []column) {
-	if !pgfunc.Has(c.name, pgfunc.Set) || !b.typed() && setFunctions.Has(c.name) ||
+	if !pgfunc.Has(c.name, pgfunc.Set) || !b.rules.usesSetFunction(c.name) ||
 		c.name == "unnest" && len(c.args) > 1 {
 		return nil
 	}
@@ -397,27 +394,26 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 	}
 	kind := types.Of(types.Named(name[:strings.Index(name, "_")]).OID)
 	x := b.coerce(b.expr(n.Args[arguments-1]), kind)
-	if b.typed() && x.OID != kind.OID {
-		b.check(n, pgfunc.Mismatch("42883", "does not exist", name, false, []types.Type{x.Type}))
+	if x.OID != kind.OID {
+		b.rules.reject(n, pgfunc.Mismatch("42883", "does not exist", name, false, []types.Type{x.Type}))
 	}
 	objects := b.sql(x)
 	if !strings.HasSuffix(name, "set") {
 		objects = "'[' || coalesce(" + objects + ", '{}') || ']'"
 	}
 	for i, c := range columns {
-		if columns[i].Type = types.Modified(c.OID, c.Modifier()); !b.typed() && c.Is(types.Numeric) {
-			c.Type = float
-		}
-		if b.typed() {
-			columns[i].Type = c.Exact()
-		}
-		from := objects
-		if b.typed() && (c.IsMoment() || c.Element().IsMoment()) {
-			from = call("month_first", objects)
-		}
-		columns[i].sql = pgfunc.FieldSQL(from, literal(c.name), c.Type, b.zoneSQL())
+		columns[i] = b.rules.recordColumn(objects, c)
 	}
 	return columns
+}
+
+func (b exactTyping) recordColumn(objects string, c column) column {
+	if c.IsMoment() || c.Element().IsMoment() {
+		objects = call("month_first", objects)
+	}
+	c.sql = pgfunc.FieldSQL(objects, literal(c.name), c.Type, b.zoneSQL())
+	c.Type = c.Exact()
+	return c
 }
 
 // rowType returns the columns of the table in the first argument of a call, NULL::table.
@@ -439,9 +435,6 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 }
 
 // element converts the SQL of an array's element to the stored form of its type.
-func (b *binder) element(sql string, t types.Type) string {
-	if !b.typed() {
-		return sql
-	}
+func (b exactTyping) element(sql string, t types.Type) string {
 	return collated(pgfunc.ElementSQL(sql, t), t.Exact())
 }

@@ -17,15 +17,16 @@ import (
 
 // truth requires a boolean.
 func (b *binder) truth(v value, user string) {
-	if v = b.coerce(v, b.shared(types.Bool)); b.typed() && v.Known() && !v.isBool() {
-		b.check(v.node, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
+	v = b.coerce(v, b.shared(types.Bool))
+	if v.Known() && !v.isBool() {
+		b.rules.reject(v.node, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
 			user, v.Unsized()))
 	}
 }
 
-func (b *binder) typedUnary(n *syntax.Unary) value {
+func (b exactTyping) unary(n *syntax.Unary) value {
 	if number, ok := n.X.(*syntax.Literal); ok && number.Kind == syntax.Number && n.Op == "-" {
-		return b.typedNumber(n, "-"+number.Text)
+		return b.numberLiteral(n, "-"+number.Text)
 	}
 	switch x := b.expr(n.X); n.Op {
 	case "NOT":
@@ -51,7 +52,7 @@ var (
 	operatorNames = map[string]string{"LIKE": "~~", "ILIKE": "~~*", "SIMILAR": ":similar"}
 )
 
-func (b *binder) typedBinary(n *syntax.Binary) value {
+func (b exactTyping) binary(n *syntax.Binary) value {
 	x, y := b.expr(n.X), b.expr(n.Y)
 	switch word := b.tree.Tokens[n.To-1]; {
 	case n.Op == "AND", n.Op == "OR":
@@ -195,7 +196,7 @@ func (b *binder) localBounds(op string, column, instant value) (sql string) {
 	return sql
 }
 
-func (b *binder) typedAmong(n *syntax.Among) value {
+func (b exactTyping) among(n *syntax.Among) value {
 	values := append([]value{b.expr(n.X)}, b.exprs(n.List)...)
 	if !n.Between {
 		if len(values) == 1 {
@@ -236,7 +237,7 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 	return t
 }
 
-func (b *binder) typedCompare(values []value, order bool) {
+func (b exactTyping) compareScalars(values []value, order bool) {
 	t, enum := b.comparedAs(values, order), value{enum: enumOf(values)}
 	for _, v := range values {
 		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
@@ -252,8 +253,8 @@ func (b *binder) typedCompare(values []value, order bool) {
 	}
 }
 
-// typedQuantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
-func (b *binder) typedQuantified(n *syntax.Quantified) value {
+// quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
+func (b exactTyping) quantified(n *syntax.Quantified) value {
 	x, set, order := b.expr(n.X), b.expr(n.Y), orders.Has(n.Op)
 	element, rows := operand{"pg_value", set.Type}, ""
 	if _, ok := n.Y.(*syntax.Subquery); !ok {

@@ -77,7 +77,7 @@ func (b *binder) rewrite(v value, function func(sql string) string) {
 	if v.node == nil && v.edit != nil {
 		v.edit(function)
 	} else if sub, ok := v.node.(*syntax.Subquery); ok && sub.Keyword == "" && function("") != "" &&
-		(!b.typed() || isSet(b.tree, sub)) {
+		b.rules.convertsEachRow(sub) {
 		b.Replace(sub, pgrewrite.OverRows("SELECT * FROM "+b.Text(sub), function("pg_value")))
 	} else {
 		b.Replace(v.node, function(b.sql(v)))
@@ -136,9 +136,13 @@ func (b *binder) coerce(v value, to types.Type) value {
 	if !v.open {
 		return v
 	}
-	if b.typed() && !to.IsReference() {
-		return b.typedCoerce(v, to)
+	if to.IsReference() {
+		return looseTyping{b}.coerceOpen(v, to)
 	}
+	return b.rules.coerceOpen(v, to)
+}
+
+func (b looseTyping) coerceOpen(v value, to types.Type) value {
 	v.open, v.Type = false, to.Unsized()
 	written, isText := v.constant.(string)
 	switch {
@@ -253,10 +257,9 @@ func (b *binder) common(values ...value) types.Type {
 }
 
 // unify coerces values to their common type, and returns that type.
-func (b *binder) unify(values []value) types.Type {
-	if b.typed() {
-		return b.typedUnify(values)
-	}
+func (b *binder) unify(values []value) types.Type { return b.rules.toCommonType(values) }
+
+func (b looseTyping) toCommonType(values []value) types.Type {
 	if slices.ContainsFunc(values, value.IsNumber) || slices.ContainsFunc(values, value.isBool) {
 		for i, v := range values {
 			if v.member != nil {
@@ -295,10 +298,10 @@ func (b *binder) assign(v value, to types.Type) {
 	if v.open && !v.isParam() && v.constant == nil {
 		return
 	}
-	if b.typed() {
-		b.typedAssign(v, to)
-		return
-	}
+	b.rules.assignValue(v, to)
+}
+
+func (b looseTyping) assignValue(v value, to types.Type) {
 	if to.Is(types.Numeric) && to.Sized && v.constant != nil {
 		v = b.number(v)
 	}
