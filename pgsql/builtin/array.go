@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -51,20 +52,10 @@ var arrays = map[string]Function{
 	"array_overlaps":  {"T[] T[] -> bool", func(a Args) any { return shared(a) > 0 }},
 	"array_to_string": {"T[] text text? -> text", arrayToString},
 	"string_to_array": {"text text -> text[]", func(a Args) any {
-		if a.Text(0) == "" {
-			return "[]"
-		}
-		return types.ArrayOf(split(a.Text(0), a.Text(1)))
+		return pgfunc.StringToArray(pgfunc.Args{a[0], a[1], nil})
 	}},
 	"parse_ident": {"text -> text[]", func(a Args) any {
-		bound(len(a.Text(0)), maxPattern)
-		var names []string
-		for t := range syntax.Scan(a.Text(0)) {
-			if !t.Is(".") {
-				names = append(names, t.Value())
-			}
-		}
-		return types.ArrayOf(names)
+		return pgfunc.SplitName(a.Text(0), syntax.Token.Value)
 	}},
 	"series":      {"T T T? -> T[]", numberSeries},
 	"time_series": {"T T interval text? -> T[]", timeSeries},
@@ -103,17 +94,13 @@ func shared(a Args) (count int) {
 }
 
 func arrayToString(a Args) any {
-	list, null := a.list(0), a.Text(2)
-	parts := make([]string, 0, len(list))
-	for _, v := range list {
-		if v != nil {
-			parts = append(parts, types.String(v))
-		} else if len(a) > 2 {
-			parts = append(parts, null)
+	list := a.list(0)
+	for i, v := range list {
+		if v == nil {
+			list[i] = a.At(2)
 		}
 	}
-	bound(len(parts)*(len(a.Text(1))+len(null)), maxResult)
-	return strings.Join(parts, a.Text(1))
+	return pgfunc.Join(list, a.Text(1))
 }
 
 // series returns the array of values from first to last, ascending or descending according to sign.

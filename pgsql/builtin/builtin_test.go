@@ -49,3 +49,32 @@ func TestBounds(t *testing.T) {
 		}
 	}
 }
+
+// TestSharedBodiesKeepReleasedResults covers the arguments for which package pgfunc differs. Indexes
+// store these results.
+func TestSharedBodiesKeepReleasedResults(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		args []any
+		want any // a result, or an SQLSTATE
+	}{
+		{"regexp_replace", []any{"abab", "a|ab", `<\0\\0$>`, "g"}, `<a\0$>b<a\0$>b`},
+		{"parse_ident", []any{`Shop."Item"`}, `["Shop","Item"]`},
+		{"string_to_array", []any{"a,,b", ","}, `["a","","b"]`},
+		{"array_to_string", []any{`[1,null,2.5]`, "-", "?"}, "1-?-2.5"},
+		{"date_trunc", []any{"Decades", "2026-03-29 01:30", "Europe/Berlin"}, "2019-12-31 23:00:00"},
+		{"date_trunc", []any{"century", "2026-03-29"}, "22023"},
+		{"date_part", []any{"millennium", "2026-03-29"}, "22023"},
+		{"date_part", []any{"epoch", "01:00", "Europe/Berlin"}, 3600.0},
+		{"to_char", []any{"0987-06-05 00:03:02.01", "IYYY yYyY FMMS HH a.m. DDth"}, "987 0987 10 12 a.m. 05th"},
+		{"to_char", []any{"2026-03-29", "J"}, "0A000"},
+	} {
+		got, err := All[c.name].Call(c.args)
+		if err != nil {
+			got = err.(*pgsql.Error).State
+		}
+		if got != c.want {
+			t.Errorf("%s%q = %v, want %v", c.name, c.args, got, c.want)
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
-	"trivet/pgsql/types"
 )
 
 var patterns = map[string]Function{
@@ -85,28 +84,15 @@ func like(a Args, flags string) bool {
 	return compile("^"+b.String()+"$", flags, len(a.Text(0))).MatchString(a.Text(0))
 }
 
-var groupReference = regexp.MustCompile(`\\[\d&\\]|\$`)
+// wholeMatch rewrites \0, which only this regexp_replace takes for the whole match.
+var wholeMatch = strings.NewReplacer(`\\`, `\\`, `\0`, `\&`)
 
 func regexpReplace(a Args) any {
-	text, most := a.Text(0), 1
-	pattern := compile(a.Text(1), a.Text(3), len(text))
-	if strings.Contains(a.Text(3), "g") { // each match may have to look at all of the text
-		most = min(maxWork/(len(text)+1)/(1+pattern.Cost/16), types.MaxElements) + 2
-	}
+	pattern := compile(a.Text(1), a.Text(3), len(a.Text(0)))
 	bound(len(a.Text(2)), maxPattern)
-	bound(len(text)*strings.Count(a.Text(2), `\`), maxResult)
-	template := groupReference.ReplaceAllStringFunc(a.Text(2), func(s string) string {
-		if other, ok := map[string]string{"$": "$$", `\\`: `\`, `\&`: "${0}"}[s]; ok {
-			return other
-		}
-		return "${" + s[1:] + "}"
-	})
-	matches, out, end := pattern.FindAllStringSubmatchIndex(text, most), []byte(nil), 0
-	bound(len(matches), max(most-1, 1))
-	for _, match := range matches {
-		out, end = pattern.ExpandString(append(out, text[end:match[0]]...), template, text, match),
-			match[1]
-		bound(len(out), maxResult)
+	match := 1
+	if strings.Contains(a.Text(3), "g") {
+		match = 0
 	}
-	return string(out) + text[end:]
+	return pattern.Replace(a.Text(0), wholeMatch.Replace(a.Text(2)), match)
 }

@@ -113,14 +113,6 @@ func substring(a Args) any {
 	return right(text, -skipped)
 }
 
-func split(text, separator string) []string {
-	if separator == "" {
-		return []string{text}
-	}
-	bound(strings.Count(text, separator), types.MaxElements)
-	return strings.Split(text, separator)
-}
-
 func splitPart(a Args) any {
 	text, separator, n, count := a.Text(0), a.Text(1), a.Int(2), 1
 	if separator != "" {

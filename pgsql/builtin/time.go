@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -141,56 +143,33 @@ func intervalPart(a Args) any {
 	return clockPart(a.unit(), s.Micros)
 }
 
-func sinceMidnight(at time.Time) int64 { return at.Sub(at.Truncate(24 * time.Hour)).Microseconds() }
-
-var calendarParts = map[string]func(time.Time) int{
-	"year": time.Time.Year, "day": time.Time.Day, "doy": time.Time.YearDay,
-	"century": func(t time.Time) int { return (t.Year() + 99) / 100 },
-	"decade":  func(t time.Time) int { return t.Year() / 10 },
-	"quarter": func(t time.Time) int { return int(t.Month()+2) / 3 },
-	"month":   func(t time.Time) int { return int(t.Month()) },
-	"dow":     func(t time.Time) int { return int(t.Weekday()) },
-	"isodow":  func(t time.Time) int { return int(t.Weekday()+6)%7 + 1 },
-	"isoyear": func(t time.Time) int { year, _ := t.ISOWeek(); return year },
-	"week":    func(t time.Time) int { _, week := t.ISOWeek(); return week },
-}
+// The units and patterns that these functions accept, which are fewer than in package pgfunc.
+var (
+	calendarUnits  = strings.Fields("century decade year isoyear quarter month week day doy dow isodow")
+	truncatedUnits = strings.Fields("decade year quarter month week day hour minute second millisecond microsecond")
+	charKeys       = strings.Fields(`YYYY YY Q MONTH MON MM WW IW DAY DY DDD DD D ID HH24 HH12 HH MI SS MS US
+		FF1 FF2 FF3 FF4 FF5 FF6 AM PM A.M. P.M. TZ TZH TZM OF`)
+)
 
 func datePart(a Args) any {
 	switch at, unit := a.moment(1).In(a.zone(2)), a.unit(); {
-	case calendarParts[unit] != nil:
-		return calendarParts[unit](at)
+	case slices.Contains(calendarUnits, unit):
+		return pgfunc.CalendarFields[unit](at)
 	case unit == "epoch" && at.Year() == 0:
-		return float64(sinceMidnight(at)) / 1e6
+		return float64(pgfunc.SinceMidnight(at.UTC())) / 1e6
 	case unit == "epoch":
 		return float64(at.UnixMicro()) / 1e6
 	default:
-		return clockPart(unit, sinceMidnight(types.Wall(at)))
+		return clockPart(unit, pgfunc.SinceMidnight(at))
 	}
 }
 
-var (
-	// Go's times count from a Monday, as weeks do.
-	fixedUnits = map[string]time.Duration{
-		"week": 7 * 24 * time.Hour, "day": 24 * time.Hour, "hour": time.Hour, "minute": time.Minute,
-		"second": time.Second, "millisecond": time.Millisecond, "microsecond": time.Microsecond,
-	}
-	monthUnits = map[string]int{"decade": 120, "year": 12, "quarter": 3, "month": 1}
-)
-
 func dateTrunc(a Args) any {
-	at, unit := a.moment(1).In(a.zone(2)), a.unit()
-	wall := types.Wall(at)
-	start := wall.Truncate(fixedUnits[unit])
-	switch size := monthUnits[unit]; {
-	case size > 0:
-		months := (at.Year()*12 + int(at.Month()) - 1) / size * size
-		start = time.Date(0, time.Month(months+1), 1, 0, 0, 0, 0, time.UTC)
-	case fixedUnits[unit] == 0:
-		return invalid("unit %.40q not recognized", unit)
-	case fixedUnits[unit] <= time.Hour: // keep the two occurrences of a repeated hour apart
-		return stored(at.Add(start.Sub(wall)))
+	at := a.moment(1).In(a.zone(2))
+	if !slices.Contains(truncatedUnits, a.unit()) {
+		return invalid("unit %.40q not recognized", a.unit())
 	}
-	return stored(types.InZone(start, at.Location()))
+	return stored(pgfunc.Truncate(at, a.unit()))
 }
 
 // age subtracts field by field, and borrows the days of the earlier month.
@@ -201,7 +180,7 @@ func age(late, early time.Time) types.Span {
 	s := types.Span{
 		Months: int64((late.Year()-early.Year())*12 + int(late.Month()-early.Month())),
 		Days:   int64(late.Day() - early.Day()),
-		Micros: sinceMidnight(late) - sinceMidnight(early),
+		Micros: pgfunc.SinceMidnight(late) - pgfunc.SinceMidnight(early),
 	}
 	if s.Micros < 0 {
 		s = s.Plus(types.Span{Days: -1, Micros: types.Day})
@@ -212,19 +191,11 @@ func age(late, early time.Time) types.Span {
 	return s
 }
 
-var (
-	// charPattern matches all of PostgreSQL's to_char patterns, so that none is taken for literal
-	// text.
-	charPattern = regexp.MustCompile(`(?i)"[^"]*"|(FM|TM)?(YYYY|IYYY|YY|MONTH|MON|MM|DAY|DY|DDD|` +
-		`DD|HH24|HH12|HH|MI|SSSSS?|SS|MS|US|FF[1-6]|[AP]M|[AP]\.M\.|TZ[HM]?|OF|IW|ID|WW|CC|RM|` +
-		`BC|AD|FX|[QDWYIJ])(TH)?`)
-	charLayouts = map[string]string{
-		"YYYY": "2006", "YY": "06", "MONTH": "January", "MON": "Jan", "MM": "01", "DAY": "Monday",
-		"DY": "Mon", "DDD": "002", "DD": "02", "HH24": "15", "HH12": "03", "HH": "03", "MI": "04",
-		"SS": "05", "MS": ".000", "US": ".000000", "AM": "PM", "PM": "PM", "TZ": "MST",
-	}
-	charParts = map[string]string{"IYYY": "isoyear", "IW": "week", "ID": "isodow", "Q": "quarter"}
-)
+// charPattern matches all of PostgreSQL's to_char patterns, so that none is taken for literal
+// text.
+var charPattern = regexp.MustCompile(`(?i)"[^"]*"|(FM|TM)?(YYYY|IYYY|YY|MONTH|MON|MM|DAY|DY|DDD|` +
+	`DD|HH24|HH12|HH|MI|SSSSS?|SS|MS|US|FF[1-6]|[AP]M|[AP]\.M\.|TZ[HM]?|OF|IW|ID|WW|CC|RM|` +
+	`BC|AD|FX|[QDWYIJ])(TH)?`)
 
 func toChar(a Args) any {
 	bound(len(a.Text(1)), maxPattern)
@@ -242,54 +213,18 @@ func toChar(a Args) any {
 			text = strings.TrimSpace(text)
 		}
 		if n, err := strconv.Atoi(text); err == nil && suffix != "" {
-			return text + inCaseOf(suffix, ordinalSuffix(n))
+			return text + pgfunc.InCaseOf(suffix, pgfunc.OrdinalSuffix(n))
 		}
-		return inCaseOf(field, text)
+		return pgfunc.InCaseOf(field, text)
 	})
 }
 
-// inCaseOf converts text to upper or lower case if pattern is entirely in that case.
-func inCaseOf(pattern, text string) string {
-	switch pattern {
-	case strings.ToUpper(pattern):
-		return strings.ToUpper(text)
-	case strings.ToLower(pattern):
-		return strings.ToLower(text)
-	}
-	return text
-}
-
-func ordinalSuffix(n int) string {
-	if last := n % 10; last >= 1 && last <= 3 && n/10%10 != 1 {
-		return []string{"st", "nd", "rd"}[last-1]
-	}
-	return "th"
-}
-
 func charField(at time.Time, key string) string {
-	switch part := calendarParts[charParts[key]]; {
-	case key == "OF":
-		return types.Offset(at)
-	case key == "TZH":
-		return at.Format("-07")
-	case key == "TZM":
-		return at.Format("-0700")[3:]
-	case key == "A.M.", key == "P.M.":
-		return at.Format("PM")[:1] + ".M."
-	case strings.HasPrefix(key, "FF"):
-		return at.Format(".000000")[1:][:key[2]-'0']
-	case key == "D":
-		return fmt.Sprint(int(at.Weekday()) + 1)
-	case key == "WW":
-		return fmt.Sprintf("%02d", (at.YearDay()+6)/7)
-	case key == "IW":
-		return fmt.Sprintf("%02d", part(at))
-	case part != nil:
-		return fmt.Sprint(part(at))
-	case key == "MONTH", key == "DAY":
-		return fmt.Sprintf("%-9s", at.Format(charLayouts[key]))
-	case charLayouts[key] == "":
+	if key == "IYYY" { // without leading zeros
+		return strconv.Itoa(pgfunc.CalendarFields["isoyear"](at))
+	}
+	if !slices.Contains(charKeys, key) {
 		pgsql.Abort(pgsql.Unsupported("the pattern "+key+" of to_char", "use EXTRACT"))
 	}
-	return strings.TrimPrefix(at.Format(charLayouts[key]), ".")
+	return pgfunc.TimeField(at, key, true)
 }

@@ -81,7 +81,7 @@ var arrays = []entry{
 			return built(a.kind(3).Array().FormatSize(a[0]) +
 				elementsIn(a.text(0))*(len(a.text(1))+len(a.text(2))))
 		}),
-	define("string_to_array(text, text, text=NULL) text[]", stringToArray).withNulls().
+	define("string_to_array(text, text, text=NULL) text[]", StringToArray).withNulls().
 		needs(func(a Args) int {
 			return 96 * min(strings.Count(a.text(0), a.text(1))+1, types.MaxElements)
 		}),
@@ -174,10 +174,11 @@ func arrayToString(a Args) any {
 			list[i] = t.Format(v)
 		}
 	}
-	return join(list, a.text(1))
+	return Join(list, a.text(1))
 }
 
-func stringToArray(a Args) any {
+// StringToArray splits argument 0 at argument 1. Parts that equal argument 2 become NULL.
+func StringToArray(a Args) any {
 	text, separator := a.text(0), a.text(1)
 	parts := []string{text}
 	if a[0] == nil {

@@ -51,7 +51,7 @@ func formatNumber(x decimal.Number, format string) string {
 		pgsql.Abort(pgsql.Unsupported("to_char of "+x.String(), "cast it to text"))
 	case f.has("RN"):
 		n, _ := x.Int() // a number that does not fit has no numeral either
-		text := inCaseOf(f.parts[slices.Index(f.keys, "RN")], roman(int(n)))
+		text := InCaseOf(f.parts[slices.Index(f.keys, "RN")], roman(int(n)))
 		return aligned(text, 15*count(!f.has("FM")), false)
 	case f.has("EEEE"):
 		return fmt.Sprintf("% .*e", len(f.places), x.Float())
@@ -128,7 +128,7 @@ func (f numberFormat) write(x decimal.Number) string {
 		case key == "L": // the locale C has no currency
 			b.WriteByte(' ')
 		case key == "TH" && negative == 0 && !f.has("."):
-			b.WriteString(inCaseOf(f.parts[i], ordinal(int(types.Int(x.String())))))
+			b.WriteString(InCaseOf(f.parts[i], OrdinalSuffix(int(types.Int(x.String())))))
 		case !slices.Contains([]string{"FM", "S", "PR", "V", "B", "C", "TH"}, key):
 			b.WriteString(literalOf(f.parts[i]))
 		}

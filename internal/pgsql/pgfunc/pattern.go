@@ -69,14 +69,14 @@ var patterns = []entry{
 			return utf8.RuneCountInString(a.text(0)[:from]) + 1
 		}),
 	searching("regexp_replace(text, text, text, text='') text", 3, func(a Args, p *Pattern) any {
-		return p.replace(a.text(0), a.text(2), count(!strings.Contains(a.text(3), "g")))
+		return p.Replace(a.text(0), a.text(2), count(!strings.Contains(a.text(3), "g")))
 	}),
 	inline("regexp_replace(text, text, text, int4) text",
 		"pg_regexp_replace_text_text_text_int4_int4_text($*, 1, '')"),
 	searching("regexp_replace(text, text, text, int4, int4, text='') text", 5,
 		func(a Args, p *Pattern) any {
 			start := a.start(3)
-			return a.text(0)[:start] + p.replace(a.text(0)[start:], a.text(2), a.int(4))
+			return a.text(0)[:start] + p.Replace(a.text(0)[start:], a.text(2), a.int(4))
 		}),
 }
 
@@ -228,7 +228,6 @@ func (p *Pattern) find(text string, all bool) [][]int {
 	}
 	found := p.FindAllStringSubmatchIndex(text, p.mostMatches(len(text))+1)
 	bound(len(found), p.mostMatches(len(text)))
-	bound(len(text)*p.NumSubexp(), maxResult)
 	return found
 }
 
@@ -270,8 +269,8 @@ func splitByPattern(a Args, p *Pattern) any {
 
 var groupReference = regexp.MustCompile(`\\[1-9&\\]|\$`)
 
-// replace replaces match n, counting from 1, or all matches if n is 0.
-func (p *Pattern) replace(text, replacement string, n int) string {
+// Replace replaces match n, counting from 1, or all matches if n is 0.
+func (p *Pattern) Replace(text, replacement string, n int) string {
 	if bound(len(replacement), maxResult/8); n < 0 {
 		fail("22023", `invalid value for parameter "n": %d`, n)
 	}

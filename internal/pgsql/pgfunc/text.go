@@ -51,16 +51,7 @@ var texts = []entry{
 	define("quote_ident(text) text", func(a Args) any { return quoteName(a.text(0)) }),
 	inline("quote_literal(scalar) text", "pg_quote_literal_text($1)"),
 	inline("quote_nullable(scalar) text", "coalesce(pg_quote_literal_text($1), 'NULL')"),
-	define("parse_ident(text) text[]", func(a Args) any {
-		bound(len(a.text(0)), maxFormat)
-		var names []string
-		for t := range syntax.Scan(a.text(0)) {
-			if !t.Is(".") {
-				names = append(names, t.Folded())
-			}
-		}
-		return names
-	}),
+	define("parse_ident(text) text[]", func(a Args) any { return SplitName(a.text(0), syntax.Token.Folded) }),
 	inline("to_hex(int8) text", "pg_to_hex_int8_int4($1, 64)"),
 	inline("to_hex(int4) text", "pg_to_hex_int8_int4($1, 32)"),
 	define(":to_hex(int8, int4) text", func(a Args) any {
@@ -78,7 +69,7 @@ var texts = []entry{
 		if a[0] == nil {
 			return nil
 		}
-		return join(a[1:], a.text(0))
+		return Join(a[1:], a.text(0))
 	}).withNulls().needs(func(a Args) int { return built(len(a) * len(a.text(0))) }),
 	define("ascii(text) int4", func(a Args) any {
 		r, _ := utf8.DecodeRuneInString(a.text(0) + "\x00")
@@ -101,12 +92,24 @@ var texts = []entry{
 		needs(func(a Args) int { return built(4 * len(a.text(0))) }),
 }
 
+// SplitName returns the parts of a qualified name as an array. spell returns the name in a token.
+func SplitName(name string, spell func(syntax.Token) string) string {
+	bound(len(name), maxFormat)
+	var parts types.ArrayBuilder
+	for t := range syntax.Scan(name) {
+		if !t.Is(".") {
+			parts.Add(spell(t))
+		}
+	}
+	return parts.String()
+}
+
 func replacedSize(a Args) int {
 	return len(a.text(0)) + strings.Count(a.text(0), a.text(1))*len(a.text(2))
 }
 
-// join joins the values that are not NULL.
-func join(values []any, separator string) string {
+// Join joins the values that are not NULL.
+func Join(values []any, separator string) string {
 	var b strings.Builder
 	before := ""
 	for _, v := range values {

@@ -287,7 +287,8 @@ func clockField(unit string, micros int64) any {
 
 const julianEpoch = 2440588 // 1 January 1970
 
-var calendarFields = map[string]func(time.Time) int{
+// CalendarFields extracts the fields of a date, by their units.
+var CalendarFields = map[string]func(time.Time) int{
 	"year": time.Time.Year, "day": time.Time.Day, "doy": time.Time.YearDay,
 	"millennium": func(t time.Time) int { return (t.Year() + 999) / 1000 },
 	"century":    func(t time.Time) int { return (t.Year() + 99) / 100 },
@@ -300,7 +301,8 @@ var calendarFields = map[string]func(time.Time) int{
 	"week":       func(t time.Time) int { _, week := t.ISOWeek(); return week },
 }
 
-func sinceMidnight(at time.Time) int64 {
+// SinceMidnight returns the time on the local clock in microseconds.
+func SinceMidnight(at time.Time) int64 {
 	wall := types.Wall(at)
 	return wall.Sub(wall.Truncate(24 * time.Hour)).Microseconds()
 }
@@ -319,7 +321,7 @@ func extract(a Args) any {
 	}
 	at := a.local(1)
 	_, offset := at.Zone()
-	switch field := calendarFields[unit]; {
+	switch field := CalendarFields[unit]; {
 	case field != nil:
 		return fraction(int64(field(at)), 0)
 	case unit == "epoch":
@@ -327,10 +329,10 @@ func extract(a Args) any {
 	case unit == "julian" && len(a.text(1)) == len(time.DateOnly):
 		return fraction(int64(julianDay(at)), 0)
 	case unit == "julian":
-		part := fraction(sinceMidnight(at), 0).Quo(fraction(types.Day, 0))
+		part := fraction(SinceMidnight(at), 0).Quo(fraction(types.Day, 0))
 		return part.Add(fraction(int64(julianDay(at)), 0))
 	case !strings.HasPrefix(unit, "timezone"):
-		return clockField(unit, sinceMidnight(at))
+		return clockField(unit, SinceMidnight(at))
 	case len(a) < 3:
 		return unsupportedUnit(unit, "timestamp")
 	}
@@ -372,7 +374,11 @@ func truncate(a Args) any {
 	} else if a.endless(1) {
 		return a[1]
 	}
-	at := a.local(1)
+	return Truncate(a.local(1), unit)
+}
+
+// Truncate returns the start of the unit, such as "month", that contains a time.
+func Truncate(at time.Time, unit string) time.Time {
 	wall := types.Wall(at)
 	start := wall.Truncate(time.Duration(microsIn[unit]) * time.Microsecond) // Go counts from a Monday
 	if size := int(monthsIn[unit]); size > 0 {

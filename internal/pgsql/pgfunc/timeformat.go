@@ -19,7 +19,7 @@ var formats = []entry{
 			return nil
 		}
 		at := a.local(0)
-		return formatTime(a.text(1), func(key string) string { return timeField(at, key, len(a) > 2) })
+		return formatTime(a.text(1), func(key string) string { return TimeField(at, key, len(a) > 2) })
 	}),
 	define("to_char(interval, text) text", func(a Args) any {
 		s := a.span(0)
@@ -82,15 +82,15 @@ func formatTime(format string, field func(key string) string) string {
 		} else if prefix != "" {
 			text = strings.TrimSpace(text)
 		}
-		if b.WriteString(inCaseOf(key, text)); suffix != "" && err == nil {
-			b.WriteString(inCaseOf(suffix, ordinal(n)))
+		if b.WriteString(InCaseOf(key, text)); suffix != "" && err == nil {
+			b.WriteString(InCaseOf(suffix, OrdinalSuffix(n)))
 		}
 	}
 	return b.String()
 }
 
-// inCaseOf converts text to upper or lower case if key is entirely in that case.
-func inCaseOf(key, text string) string {
+// InCaseOf converts text to upper or lower case if key is entirely in that case.
+func InCaseOf(key, text string) string {
 	switch key {
 	case strings.ToUpper(key):
 		return strings.ToUpper(text)
@@ -100,7 +100,8 @@ func inCaseOf(key, text string) string {
 	return text
 }
 
-func ordinal(n int) string {
+// OrdinalSuffix returns the English suffix of an ordinal number.
+func OrdinalSuffix(n int) string {
 	if last := n % 10; last >= 1 && last <= 3 && n/10%10 != 1 {
 		return []string{"st", "nd", "rd"}[last-1]
 	}
@@ -118,8 +119,9 @@ func zeroPadded(n int64, key string) string {
 	return fmt.Sprintf("%0*d", digits[key]+count(n < 0 && key != "DD"), n)
 }
 
-func timeField(at time.Time, key string, zoned bool) string {
-	of := func(unit string) int { return calendarFields[unit](at) }
+// TimeField returns what to_char prints for a key in upper case.
+func TimeField(at time.Time, key string, zoned bool) string {
+	of := func(unit string) int { return CalendarFields[unit](at) }
 	if n, ok := map[string]int{"IDDD": of("week")*7 + of("isodow") - 7, "IW": of("week"),
 		"ID": of("isodow"), "MM": of("month"), "DDD": at.YearDay(), "DD": at.Day(),
 		"D": of("dow") + 1, "WW": (at.YearDay() + 6) / 7, "W": (at.Day() + 6) / 7,
@@ -156,7 +158,7 @@ func timeField(at time.Time, key string, zoned bool) string {
 	case "OF":
 		return types.Offset(at)
 	}
-	return spanField(types.Span{Micros: sinceMidnight(at)}, key)
+	return spanField(types.Span{Micros: SinceMidnight(at)}, key)
 }
 
 func spanField(s types.Span, key string) string {
@@ -271,9 +273,9 @@ func (r *timeReading) word(key string) int {
 	value, length := 0, 0
 	for n := range 12 { // these times have every month, weekday and half of a day
 		month, day := time.Month(n+1), n+1
-		name := timeField(time.Date(2000, month, 1, 0, 0, 0, 0, time.UTC), key, false)
+		name := TimeField(time.Date(2000, month, 1, 0, 0, 0, 0, time.UTC), key, false)
 		if sameField[key] != "MM" {
-			name = timeField(time.Date(2000, 1, day, 2*n, 0, 0, 0, time.UTC), key, false)
+			name = TimeField(time.Date(2000, 1, day, 2*n, 0, 0, 0, time.UTC), key, false)
 		}
 		name = strings.TrimSpace(name)
 		if len(name) > length && strings.EqualFold(name, r.rest[:min(len(name), len(r.rest))]) {
