@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -56,7 +57,7 @@ func (h *history) note(in storage.SQLStatement, kind database.StatementKind) {
 // migrate runs a statement that changes the schema, and returns its command tag.
 func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag string, err error) {
 	e.outdated() // refresh now, since the statement may have no step that detects a stale schema
-	if err := cmp.Or(e.n.checkNamespace(tree), e.n.checkDates(tree)); err != nil {
+	if err := e.n.checkDates(tree); err != nil {
 		return "", err
 	}
 	e.drawn = drawn{}
@@ -303,6 +304,7 @@ var quietLevels = syntax.NewKeywords("warning error")
 
 // Notice implements [pgddl.Session].
 func (m *migration) Notice(state, message string) {
+	message = namespace.Labels(message)
 	switch {
 	case m.silent:
 	case strings.HasPrefix(state, "01"):
@@ -316,7 +318,7 @@ func (m *migration) Notice(state, message string) {
 
 // Env implements [pgddl.Session].
 func (m *migration) Env() bind.Env {
-	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.boundConstants(), System: m.catalog}
+	env := bind.Env{Dialect: m.dialect(), Zone: m.Zone(), Constants: m.n.constants, System: m.catalog}
 	if m.tree.Root.(*syntax.Definition).Verb != "REFRESH" { // which runs a stored query
 		env.Mail = m.mailViews()
 	}
@@ -331,6 +333,16 @@ func (m *migration) Complete(tag string) { m.tag = tag }
 
 // Seed implements [pgddl.Session].
 func (m *migration) Seed() uint64 { return m.seed }
+
+// Define implements [pgddl.Session].
+func (m *migration) Define(sql string) (err error) {
+	defer pgsql.Recover(&err)
+	pgsql.Abort(m.Begin())
+	return ddl.Run(m, pgsql.Must(pgsql.Must(m.Schema()).Parse(sql)), m.dialect())
+}
+
+// HasLevel implements [pgddl.Session].
+func (m *migration) HasLevel(level int) bool { return m.n.server.hasLevel(level) }
 
 // Vacuum implements [pgddl.Session].
 func (m *migration) Vacuum() error { return m.do("VACUUM") }

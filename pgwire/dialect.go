@@ -79,7 +79,7 @@ func (e *executor) passOn(s *statement, t *translation) (*translation, error) {
 	if err != nil || tree.Root == nil {
 		return t, nil
 	}
-	env := bind.Env{Schema: t.schema, Dialect: pgsql.Mixed, Zone: t.zone, Constants: e.n.boundConstants(),
+	env := bind.Env{Schema: t.schema, Dialect: pgsql.Mixed, Zone: t.zone, Constants: e.n.constants,
 		System: e.catalog}
 	if plan, err := bind.Statement(tree, env, s.given); err == nil && len(plan.Tables) == 0 {
 		t.tree, t.Plan = tree, *plan

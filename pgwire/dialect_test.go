@@ -78,7 +78,7 @@ func TestSettingsOfTheStartupMessage(t *testing.T) {
 		"timezone=Mars/Olympus":                          "22023",
 		"options='-c no_such_setting=1'":                 "42704",
 		"options='--standard-conforming-strings=off'":    "0A000",
-		"options='-csearch_path=tenant' DateStyle=ISO":   "0A000",
+		"options='-csearch_path=tenant' DateStyle=ISO":   "<nil>",
 		"options='-c search_path=a,\\\\ public' jit=off": "<nil>",
 	} {
 		c, err := f.connect("ann", "shop", options)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -69,9 +70,10 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 		err = e.describeViolation(err, kind, what, s, args)
 	}
 	if v, ok := err.(*violated); ok {
-		if v.namespace = e.namespace; ofSQLite && e.n.exact() {
+		if ofSQLite && e.n.exact() {
 			v.reword(kind, s)
 		}
+		v.namespace = cmp.Or(v.namespace, e.namespace)
 	}
 	return err
 }
@@ -102,13 +104,18 @@ func isDescribed(err error, e *storage.SQLError) bool {
 	return nested || e.Detail+e.Table+e.Column+e.Constraint != ""
 }
 
+// withoutPrefixes replaces the stored names in a message by those that the client knows.
+func withoutPrefixes(message string) string {
+	return namespace.Labels(temporaryName.ReplaceAllString(message, ""))
+}
+
 func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	e, ok := errors.AsType[*storage.SQLError](storage.SQLErrorOf(database.Translated(err)))
 	if !ok {
 		e = &storage.SQLError{State: "XX000", Message: err.Error()}
 	}
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
-		Code: string(e.State), Message: temporaryName.ReplaceAllString(e.Message, ""), Hint: e.Hint, Detail: e.Detail,
+		Code: string(e.State), Message: withoutPrefixes(e.Message), Hint: withoutPrefixes(e.Hint), Detail: e.Detail,
 		TableName: e.Table, ColumnName: e.Column, ConstraintName: e.Constraint, Position: int32(e.Offset)}
 	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"

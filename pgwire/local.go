@@ -3,6 +3,7 @@ package pgwire
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
@@ -184,7 +185,13 @@ func (l *local) bind(
 
 // localError returns an error with its offset in bytes of the client's text.
 func localError(err error, text dialect.Numbered) error {
-	return mapOffset(database.Translated(err), func(offset int) int {
+	err = database.Translated(err)
+	if e, ok := errors.AsType[*storage.SQLError](err); ok && withoutPrefixes(e.Message) != e.Message {
+		named := *e
+		named.Message = withoutPrefixes(e.Message)
+		err = &named
+	}
+	return mapOffset(err, func(offset int) int {
 		for position := range text.SQL {
 			if offset--; offset == 0 {
 				return text.Origin(position) + 1

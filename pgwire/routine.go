@@ -108,7 +108,7 @@ func (t *translation) callColumns() (columns []storage.SQLColumn) {
 // Env implements [plpgsql.Host].
 func (p *procedure) Env() (bind.Env, error) {
 	s, err := p.e.Schema()
-	return bind.Env{Schema: s, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.n.boundConstants(),
+	return bind.Env{Schema: s, Dialect: pgsql.PostgreSQL, Zone: p.e.Zone(), Constants: p.e.n.constants,
 		System: p.e.catalog}, err
 }
 

@@ -42,7 +42,7 @@ func (n *session) adoptSettings() (err error) {
 		case name == "timezone":
 			checked[name], err = n.zoneSetting(value)
 		default:
-			checked[name], err = pgsetting.Check(name, value, n.user, n.executor.namespace)
+			checked[name], err = pgsetting.Check(name, value, n.user)
 		}
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func (n *session) checked(name, value string) (string, error) {
 	if name == "trivet.dialect" {
 		return value, n.checkDialect(value)
 	} else if n.exact() {
-		return pgsetting.Check(name, value, n.user, n.executor.namespace)
+		return pgsetting.Check(name, value, n.user)
 	} else if name == "intervalstyle" {
 		value = strings.ToLower(value)
 	}

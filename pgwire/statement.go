@@ -56,9 +56,8 @@ type translation struct {
 	schema   *schema.Schema // nil: independent of the schema
 	dialect  pgsql.Dialect
 	zone     *time.Location
-	current  string // the value of current_schema()
-	readOnly bool   // SQLite has found it to be
-	valid    bool   // SQLite has accepted it as a template
+	readOnly bool // SQLite has found it to be
+	valid    bool // SQLite has accepted it as a template
 	given    []types.Type
 	tree     *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
 	unread   *pgsql.Error // the syntax error if parsing failed
@@ -111,12 +110,15 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 			e.schema.Temporary = e.temporary.prefix
 		}
 	}
+	if e.schema.IsPostgreSQL() {
+		e.schema = e.schema.OnPath(e.SearchPath(), e.n.user)
+	}
 	return e.schema, err
 }
 
 // outdated reloads the schema and reports whether it has changed.
 func (e *executor) outdated() bool {
-	old := e.schema
+	old := e.schema.OnPath(e.SearchPath(), e.n.user)
 	e.schema = nil
 	now, err := e.Schema()
 	if err == nil && old != nil && now.Version == old.Version {
@@ -138,8 +140,8 @@ func (e *executor) dialect() pgsql.Dialect {
 }
 
 func (e *executor) current(t *translation) bool {
-	return t != nil && (t.schema == nil || t.schema == e.schema) && t.dialect == e.dialect() &&
-		t.zone == e.Zone() && t.current == e.n.currentSchema()
+	// dialect comes first, because it puts e.schema on the current search path.
+	return t != nil && t.dialect == e.dialect() && (t.schema == nil || t.schema == e.schema) && t.zone == e.Zone()
 }
 
 // translate translates a statement for the cached schema.
@@ -172,7 +174,7 @@ var (
 
 func (e *executor) read(s *statement) (t *translation, err error) {
 	t = &translation{Plan: bind.Plan{SQL: s.text}, dialect: e.dialect(), zone: e.Zone(),
-		current: e.n.currentSchema(), given: s.given}
+		given: s.given}
 	if dataVerbs.Has(s.verb) {
 		if t.schema, err = e.Schema(); err != nil {
 			return nil, err
@@ -190,7 +192,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 	if err != nil || t.definition() != nil {
 		return t, err
 	}
-	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.boundConstants(),
+	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.constants,
 		System: e.catalog, Mail: e.mailViews()}
 	plan, err := bind.Statement(t.tree, env, s.given)
 	if err != nil {

@@ -129,10 +129,7 @@ func (e *executor) functions() map[string]builtin.Function {
 		return nil
 	})
 	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
-		if a.Int(0) != 0 { // include the implicitly searched schemas
-			return types.ArrayOf(append([]string{"pg_catalog"}, e.n.searched()...))
-		}
-		return types.ArrayOf(e.n.searched())
+		return types.ArrayOf(e.currentSchemas(a.Int(0) != 0))
 	})
 	define("set_config", "text text bool -> text", func(a builtin.Args) any {
 		pgsql.Abort(e.n.configure(a.Text(0), a.Text(1), a.Int(2) != 0))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -170,9 +171,9 @@ func lockedTables(tokens []syntax.Token) (names []string, weak bool) {
 	}
 	listed := slices.DeleteFunc(slices.Clone(tokens[:end]),
 		func(t syntax.Token) bool { return t.Is("*") || t.Is(";") })
-	for i, t := range listed {
+	for i := range listed {
 		if i+1 == len(listed) || listed[i+1].Is(",") {
-			names = append(names, t.Value())
+			names = append(names, namespace.At(listed, i))
 		}
 	}
 	return names, end+2 < len(tokens) &&
@@ -183,8 +184,10 @@ func lockedTables(tokens []syntax.Token) (names []string, weak bool) {
 func (e *executor) table(name string) (t *schema.Table, err error) {
 	e.outdated()
 	s, err := e.Schema()
-	if err == nil {
-		t, err = s.Table(name)
+	if err == nil && s.IsPostgreSQL() {
+		t, err = s.Relation(name)
+	} else if err == nil {
+		t, err = s.Table(namespace.Bare(name))
 	}
 	if err == nil && t == nil {
 		err = pgsql.Errorf("42P01", "relation %q does not exist", name)

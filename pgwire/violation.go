@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -28,6 +29,7 @@ func (v *violated) reword(kind string, s *statement) {
 			}
 		}
 	}
+	v.namespace, _ = namespace.Split(v.table)
 	v.table, v.constraint = schema.Visible(v.table), schema.Visible(v.constraint)
 	switch {
 	case kind == "UNIQUE" && (s.verb == "CREATE" || s.verb == "ALTER"):
@@ -162,6 +164,7 @@ func (r reference) violation(err error, key []string) error {
 	child, parent := schema.Visible(r.child.Name), schema.Visible(r.parent.Name)
 	v := &violated{error: err, table: child, constraint: r.Name,
 		message: fmt.Sprintf(`insert or update on table "%s" violates foreign key constraint "%s"`, child, r.Name)}
+	v.namespace, _ = namespace.Split(r.child.Name)
 	columns, problem := r.Columns, `is not present in table "`+parent+`".`
 	if r.incoming {
 		v.message = fmt.Sprintf(`update or delete on table "%s" violates foreign key constraint "%s" `+

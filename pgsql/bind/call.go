@@ -118,8 +118,8 @@ func (b *binder) bySignature(c invocation) types.Type {
 		c.name = other
 		b.Replace(c.Name, other)
 	}
-	if constant, ok := b.Constants[c.name]; ok && len(c.args) == 0 {
-		return b.yield(c, literal(constant), b.rules.constantType(c.name)).Type
+	if _, ok := b.Constants[c.name]; ok && len(c.args) == 0 {
+		return b.yield(c, b.constantSQL(c.name), b.rules.constantType(c.name)).Type
 	}
 	if signature := natives[c.name]; signature != "" && signature.Takes(len(c.args)) {
 		return b.native(c, signature)

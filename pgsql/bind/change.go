@@ -53,7 +53,7 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.predicate(condition, "WHERE")
 	}
 	if n.Verb == "UPDATE" && n.Sources == nil && n.With == nil {
-		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target.name, keys) }
+		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target, keys) }
 	}
 	if b.standard() {
 		if n.Verb != "INSERT" && n.With == nil && target.hasRowIDs() {
@@ -180,7 +180,7 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element valu
 }
 
 // updatedKeys implements [Plan.Keys] for the rows whose keys an UPDATE changes.
-func (b *binder) updatedKeys(n *syntax.Change, alias string, keys []string) string {
+func (b *binder) updatedKeys(n *syntax.Change, target *relation, keys []string) string {
 	values := make([]string, len(keys))
 	for i, key := range keys {
 		values[i] = syntax.QuoteName(key)
@@ -193,7 +193,7 @@ func (b *binder) updatedKeys(n *syntax.Change, alias string, keys []string) stri
 		}
 	}
 	sql := fmt.Sprintf("SELECT %s FROM %s AS %s WHERE (%[1]s) IS NOT (%[4]s)",
-		strings.Join(values, ", "), syntax.QuoteName(n.Table.Name), syntax.QuoteName(alias),
+		strings.Join(values, ", "), syntax.QuoteName(target.table.Name), syntax.QuoteName(target.name),
 		syntax.Identifiers(keys))
 	for _, condition := range n.Conditions {
 		sql += " AND (" + b.Text(condition) + ")"

@@ -1,10 +1,10 @@
 package bind
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -24,6 +24,7 @@ func nested[T any](b *binder, source string, f func(inner *binder) T) T {
 	}
 	env := b.Env
 	env.Dialect, env.System = pgsql.PostgreSQL, nil
+	env.Schema = env.Schema.Home()
 	inner := newBinder(pgsql.Must(syntax.ParseInSchema(source, env.Schema.Namespace)), env)
 	inner.views, inner.work, inner.nesting, inner.defining = b.views, b.work, b.nesting+1, b.defining
 	defer func() { b.work = inner.work }()
@@ -111,8 +112,8 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 	b.translateName(n.Table, n.Alias, t)
 }
 
-// translateName writes the stored name of a temporary table, and quotes a name that only SQLite
-// reserves.
+// translateName writes the stored name of a table if it has a prefix, and quotes a name that only
+// SQLite reserves.
 func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 	if !b.standard() {
 		return
@@ -123,18 +124,6 @@ func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 	if b.Replace(n, syntax.QuoteName(t.Name)); alias == nil {
 		b.Wrap("", n, " AS "+syntax.QuoteName(n.Name))
 	}
-}
-
-// findTable returns the table that a name means, or nil. Views and public.name disregard temporary
-// tables.
-func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
-	if n.Qualifier == "pg_temp" {
-		return b.Schema.Table(cmp.Or(b.Schema.Temporary, schema.TemporaryPrefix) + n.Name)
-	}
-	if b.exact() && !schema.Internal(n.Name) && (b.nesting > 0 || n.To-n.From > 1 && n.Qualifier == "") {
-		return b.Schema.Table(n.Name)
-	}
-	return b.Schema.Relation(n.Name)
 }
 
 // viewColumns returns the columns of a view in a postgresql database.
@@ -185,7 +174,7 @@ func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
 		v.constant = nil
 	}
 	if _, named := n.X.(*syntax.Name); !named {
-		v.name = n.Type.Name
+		v.name = namespace.Bare(n.Type.Name)
 	}
 	return v, true
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -37,7 +38,7 @@ func (p Parts) within(t *schema.Table, names ...string) {
 // Expr binds an expression over the columns of t, converts it to the type to if that is known, and
 // returns the expression's own type.
 func (p Parts) Expr(x syntax.Node, t *schema.Table, to types.Type) types.Type {
-	p.within(t, t.Name)
+	p.within(t, namespace.Bare(t.Name))
 	v := p.b.expr(x)
 	p.b.assign(v, to)
 	return v.Type

@@ -34,7 +34,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Call:
 		v = b.call(n)
 	case *syntax.Cast:
-		v = b.cast(n)
+		v = b.cast(b.withStoredType(n))
 	case *syntax.Case:
 		v = b.choice(n)
 	case *syntax.Subquery:

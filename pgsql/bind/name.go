@@ -23,11 +23,12 @@ type match struct {
 // lookup finds a column. certain is false if a table with unknown columns might have it.
 func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 	certain = true
+	table := b.qualifier(n.Span, n.Qualifier)
 	for s := b.scope; s != nil && certain; s = s.outer {
 		named := false
 		b.spend(len(s.relations))
 		for _, r := range s.relations[s.first:] {
-			if n.Qualifier == "" || r.name == n.Qualifier {
+			if n.Qualifier == "" || b.isNamed(r, table) {
 				named, certain = n.Qualifier != "", certain && r.columns != nil
 				found = b.better(n, found, match{scope: s, relation: r})
 			}
@@ -74,6 +75,9 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 	sql := m.relation.reference(*m.column)
 	if s := m.scope; s == b.scope && !s.qualifies && m.sql == "" && m.stored == "" {
 		b.quoteReserved(n)
+		if n.Qualifier != "" && len(s.relations) == 1 { // SQLite may know the table by another name
+			b.Replace(n, syntax.Identifier(n.Name))
+		}
 	} else {
 		b.Replace(n, sql)
 	}
@@ -89,7 +93,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 func (b *binder) checkUnknown(n *syntax.Name) {
 	switch {
 	case b.plan.System:
-	case n.Qualifier != "" && b.visible(n.Qualifier) == nil:
+	case n.Qualifier != "" && b.visible(b.qualifier(n.Span, n.Qualifier)) == nil:
 		b.check(n, missingTable(n.Qualifier))
 	case n.Qualifier != "":
 		b.check(n, pgsql.Errorf("42703", "column %s.%s does not exist", n.Qualifier, n.Name))
@@ -113,7 +117,7 @@ func (b *binder) visible(name string) *relation {
 	for s := b.scope; s != nil; s = s.outer {
 		b.spend(len(s.relations))
 		for _, r := range s.relations[s.first:] {
-			if r.name == name {
+			if b.isNamed(r, name) {
 				return r
 			}
 		}
@@ -126,7 +130,7 @@ func (b *binder) visible(name string) *relation {
 func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 	members := b.scope.star
 	if n.Table != "" {
-		r := b.visible(n.Table)
+		r := b.visible(b.qualifier(n.Span, n.Table))
 		if r == nil {
 			b.check(n, missingTable(n.Table))
 		}

@@ -218,7 +218,7 @@ func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
 	case *syntax.Cast:
 		items, ok := b.listed(n.X)
 		b.spend(copyWork * len(items))
-		to := syntax.TypeName{Name: strings.TrimSuffix(n.Type.Name, "[]")}
+		to := syntax.TypeName{Span: n.Type.Span, Name: strings.TrimSuffix(n.Type.Name, "[]")}
 		for i, item := range items {
 			items[i] = &syntax.Cast{Span: item.Extent(), X: item, Type: to}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -71,7 +72,9 @@ func (b *binder) recordStar(n *syntax.Star, members []match) {
 	names := make([]string, len(members))
 	for i, m := range members {
 		names[i] = syntax.Identifier(m.name)
-		if table := m.relation.name; table != "" && !strings.HasPrefix(table, "pg_") {
+		if r := m.relation; b.hasNamesake(r) {
+			names[i] = namespace.SQL(namespace.Beside(b.Schema.Path.Full(r.table.Name), r.name)) + "." + names[i]
+		} else if table := r.name; table != "" && !strings.HasPrefix(table, "pg_") {
 			names[i] = syntax.Identifier(table) + "." + names[i]
 		}
 	}

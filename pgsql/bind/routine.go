@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -116,15 +117,15 @@ func (b *binder) fit(r *routine.Routine, c invocation) *overload {
 
 func (b *binder) typeOf(p routine.Param) routine.Type {
 	b.spend(copyWork)
-	return routine.TypeNamed(b.Schema, p.Type)
+	return routine.TypeNamed(b.Schema.Home(), p.Type)
 }
 
 // routines returns the routines that a call may mean.
 func (b *binder) routines(n *syntax.Call) []*routine.Routine {
-	if !b.standard() || n.Name.Qualifier != "" && n.Name.Qualifier != "pg_temp" {
+	if !b.standard() {
 		return nil
 	}
-	return routine.Of(b.Schema).Named(n.Name.Name)
+	return routine.OnPath(b.Schema, namespace.Of(b.tree, n.Name))
 }
 
 // choose returns the routine that fits a call best, or nil.
@@ -197,12 +198,12 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 				elements = append(elements, b.sql(b.convert(v, t.Element())))
 			}
 			args = append(args, pgfunc.ArraySQL(elements))
-			casts = append(casts, "ARRAY["+b.tree.Text(through(o.rest[0].node, v.node))+"]::"+p.Type)
+			casts = append(casts, "ARRAY["+b.tree.Text(through(o.rest[0].node, v.node))+"]::"+routine.FullType(b.Schema, p.Type))
 		case t.IsRow():
 			args, casts = append(args, b.sql(b.coerce(*v, text))), append(casts, b.tree.Text(v.node))
 		default:
 			args = append(args, b.sql(b.convert(*v, t.Type)))
-			casts = append(casts, "("+b.tree.Text(v.node)+")::"+p.Type)
+			casts = append(casts, "("+b.tree.Text(v.node)+")::"+routine.FullType(b.Schema, p.Type))
 		}
 		input <<= 1
 	}

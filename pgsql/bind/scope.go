@@ -156,8 +156,8 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 		return value{Type: b.shared(oid), neutral: true}
 	}
 	if certain && n.Qualifier == "" {
-		if constant, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
-			b.Replace(n, syntax.QuoteText(constant))
+		if _, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
+			b.Replace(n, b.constantSQL(word))
 			return value{Type: b.rules.constantType(word), name: word}
 		}
 		if word == "localtimestamp" {

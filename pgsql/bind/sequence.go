@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -45,6 +46,10 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 		sequence, err := sqlfunc.SequenceNamed(b.Schema, written)
 		if b.check(first.node, err); !b.stored { // a view must follow ALTER SEQUENCE
 			b.Replace(n, sequenceCall(name, sequence, rest...))
+			return v, true
+		} else if !strings.HasPrefix(sequence.Name, schema.TemporaryPrefix) {
+			full := literal(namespace.SQL(b.Schema.Path.Full(sequence.Name)))
+			b.Replace(n, call(name, append([]string{full}, rest...)...))
 			return v, true
 		}
 	}
@@ -99,7 +104,7 @@ func (b *binder) drawsFor(x syntax.Node, t *schema.Table) bool {
 	if !ok {
 		return false
 	}
-	_, name, _ := sqlfunc.RelationName(written.Value())
+	name := namespace.Bare(namespace.Parse(written.Value()))
 	return slices.ContainsFunc(pgsql.Must(b.Schema.Sequences([]*schema.Table{t})), func(q schema.Sequence) bool {
 		return q.Table == t.Name && strings.EqualFold(q.Name, name)
 	})

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -78,6 +79,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		} else {
 			r.columns, r.table = b.described(n)
 			b.readTable(n, s.Alias, r.table)
+			b.nameApart(s, r)
 			b.inlineView(s, r.name, r.table)
 		}
 	case *syntax.Subquery:
@@ -86,10 +88,10 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			return r
 		}
 	case *syntax.Call:
-		if r.name = cmp.Or(r.name, n.Name.Name); !isMail(n.Name) && b.routines(n) != nil {
+		if r.name = cmp.Or(r.name, n.Name.Name); !b.isMail(n.Name) && b.routines(n) != nil {
 			r.columns = b.routineInFrom(s, n, r.name)
 			return r
-		} else if !isMail(n.Name) && b.isFunction(n.Name.Name) {
+		} else if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}
@@ -169,7 +171,7 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 		b.Replace(n, mailview.Schema+"."+syntax.QuoteName(n.Name))
 		return b.Mail(n.Name)
 	}
-	if !isMail(n) || b.Mail == nil && !b.standard() {
+	if !b.isMail(n) || b.Mail == nil && !b.standard() {
 		return nil
 	} else if b.Mail == nil || b.stored || b.nesting > 0 {
 		b.check(n, mailview.ErrStored)
@@ -190,7 +192,10 @@ func (b *binder) useLowerColumn(n *syntax.Call) {
 	}
 }
 
-func isMail(n *syntax.Name) bool { return strings.EqualFold(n.Qualifier, mailview.Schema) }
+// isMail reports whether a name is in the schema of the mail views. A user's schema hides that.
+func (b *binder) isMail(n *syntax.Name) bool {
+	return strings.EqualFold(n.Qualifier, mailview.Schema) && !b.hasSchema(n.Qualifier)
+}
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
@@ -201,7 +206,7 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.standard() && missing && !isCall {
-		b.check(n, pgsql.Errorf("42P01", "relation %q does not exist", n.Name))
+		b.check(n, pgsql.Errorf("42P01", "relation %q does not exist", namespace.Of(b.tree, n)))
 	}
 }
 
@@ -209,7 +214,7 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 const lookupWork = maxWork / 20_000
 
 func (b *binder) userTable(n *syntax.Name) *schema.Table {
-	if n.Qualifier != "" && !strings.EqualFold(n.Qualifier, "main") && n.Qualifier != "pg_temp" {
+	if namespace.IsSystem(n.Qualifier) || b.isMail(n) {
 		return nil
 	}
 	b.spend(lookupWork)
@@ -242,6 +247,8 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		} else if c.Type.IsArray() {
 			v.labels = c.Enum
+		} else {
+			v.enum = c.Enum // a table has no marks while it is being defined
 		}
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/pgsetting"
@@ -367,7 +368,7 @@ func castName(n syntax.Node) string {
 	if t := types.NamedExactly(name); t.Known() {
 		return t.Info().Name
 	}
-	return name
+	return namespace.Bare(name)
 }
 
 // checkLabel refuses a text that is not a label of an enum.

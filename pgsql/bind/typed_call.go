@@ -172,7 +172,7 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		return b.orderedSet(c), true
 	case c.name == "pg_typeof" && len(c.args) == 1:
 		x := c.args[0]
-		name := literal(cmp.Or(x.enum, x.Unsized().String(), "unknown"))
+		name := literal(cmp.Or(b.typeLabel(x.enum), x.Unsized().String(), "unknown"))
 		return b.yield(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
 	case c.name == "enum_range" && len(c.args) == 1 && c.args[0].enum != "":
 		b.Replace(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value))
@@ -423,7 +423,7 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 		cast, _ = n.Args[0].(*syntax.Cast)
 	}
 	if cast != nil && strings.EqualFold(b.tree.Text(cast.X), "NULL") {
-		if t := pgsql.Must(b.Schema.Table(cast.Type.Name)); t != nil {
+		if t := pgsql.Must(b.Schema.Table(b.withStoredType(cast).Type.Name)); t != nil {
 			for _, c := range b.columnsOf(t) {
 				columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
 			}

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -23,7 +25,7 @@ type routineChange struct {
 
 func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
-	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens, Namespace: m.schema().Namespace}}
+	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens}}
 	m.Replace = c.Accept("OR", "REPLACE")
 	if c.Accept("ON"); c.Sees("CONSTRAINT") {
 		c.Fail(pgsql.Unsupported("a constraint trigger", "use an AFTER trigger"))
@@ -109,7 +111,8 @@ var routineOptions = strings.Fields(`AS LANGUAGE IMMUTABLE STABLE VOLATILE STRIC
 
 func (c routineChange) createRoutine() {
 	r := &routine.Routine{Procedure: c.Object == "PROCEDURE", Volatility: "VOLATILE"}
-	r.Name, r.Params = c.ObjectName(), c.params()
+	r.Name = pgddl.Place(c.session(), routine.Permanent(c.ObjectName()))
+	r.Params = c.params()
 	c.result(r)
 	var body syntax.Token
 	for !c.Done() {
@@ -129,6 +132,7 @@ func (c routineChange) createRoutine() {
 		}
 	}
 	c.checkRoutine(r, body)
+	r = r.WithSources(func(source string) string { return routine.ToHome(c.schema(), source) })
 	old := c.routines().Find(r.Key())
 	if old != nil {
 		c.checkReplacement(old, r)
@@ -193,10 +197,11 @@ func (c routineChange) option(r *routine.Routine) {
 		r.Cost = c.Next().Text
 	case c.Peek(1).Kind == syntax.Number && c.Accept("ROWS"):
 		r.Rows = c.Next().Text
-	case c.Accept("RESET", "search_path"), c.Accept("RESET", "ALL"):
+	case c.Accept("SET", "search_path", "TO", "DEFAULT"), c.Accept("SET", "search_path", "=", "DEFAULT"),
+		c.Accept("RESET", "search_path"), c.Accept("RESET", "ALL"):
 		r.SearchPath = nil
 	case c.Accept("SET", "search_path", "FROM", "CURRENT"):
-		r.SearchPath = []string{"$user", "public"}
+		r.SearchPath = namespace.List(c.session().SearchPath())
 	case c.Accept("SET", "search_path"):
 		c.OneOf("TO", "=")
 		for r.SearchPath = nil; r.SearchPath == nil || c.Accept(","); {
@@ -225,7 +230,7 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 		clashes := func(other routine.Param) bool {
 			return other.Name == p.Name && (other.IsInput() == p.IsInput() || r.Language != "sql")
 		}
-		switch t := routine.TypeNamed(c.schema(), p.Type); {
+		switch t := routine.TypeNamed(c.schema().Home(), p.Type); {
 		case p.Name != "" && slices.ContainsFunc(r.Params[:i], clashes):
 			fail("42P13", "parameter name %q used more than once", p.Name)
 		case p.Mode == "VARIADIC" && !t.IsArray():
@@ -285,7 +290,7 @@ func (c routineChange) checkReplacement(old, r *routine.Routine) {
 // such routine and that is allowed.
 func (c routineChange) existing() (found *routine.Routine) {
 	wanted := &routine.Routine{Name: c.ObjectName()}
-	named := c.routines().Named(wanted.Name)
+	named := routine.OnPath(c.schema(), wanted.Name)
 	switch from := c.At; {
 	case c.Sees("(") && named == nil && c.Optional: // the types may not exist either
 		c.Next()
@@ -293,7 +298,9 @@ func (c routineChange) existing() (found *routine.Routine) {
 		c.Expect(")")
 	case c.Sees("("):
 		wanted.Params = c.params()
-		found = c.routines().Find(wanted.Key())
+		if i := slices.IndexFunc(named, wanted.HasInputsOf); i >= 0 {
+			found = named[i]
+		}
 	case len(named) > 1:
 		c.At = from - 1
 		c.Fail(&pgsql.Error{State: "42725", Hint: "add the types of its arguments",
@@ -303,7 +310,7 @@ func (c routineChange) existing() (found *routine.Routine) {
 	}
 	switch kind := strings.ToLower(c.Object); {
 	case found == nil && !c.Optional:
-		fail("42883", "%s %s does not exist", kind, wanted.Key())
+		fail("42883", "%s %s does not exist", kind, namespace.Spell(wanted.Key()))
 	case found != nil && kind != "routine" && kind != found.Kind():
 		fail("42809", "%s is not a %s", found.Key(), kind)
 	}
@@ -317,11 +324,16 @@ func (c routineChange) alterRoutine() {
 	switch {
 	case c.Verb == "COMMENT":
 		r.Comment = c.commentText()
-	case c.Accept("OWNER", "TO"), c.Accept("SET", "SCHEMA") && c.Peek(0).Folded() == c.Namespace:
+	case c.Accept("OWNER", "TO"):
 		c.Name()
+	case c.Accept("SET", "SCHEMA"):
+		if to := pgddl.Place(c.session(), namespace.Join(c.Name(), namespace.Bare(r.Name))); to != r.Name {
+			c.renameRoutine(old, to)
+		}
+		return
 	case c.Accept("RENAME", "TO"):
-		r.Name = c.Name()
-		c.renameRoutine(old, &r)
+		c.renameRoutine(old, namespace.Beside(r.Name, c.Name()))
+		return
 	default:
 		for c.option(&r); !c.Done() && !c.Accept("RESTRICT"); {
 			c.option(&r)
@@ -337,16 +349,26 @@ func (c routineChange) commentText() string {
 	return c.Text()
 }
 
-func (c routineChange) renameRoutine(old, r *routine.Routine) {
-	if c.routines().Find(r.Key()) != nil {
-		fail("42723", "function %s already exists", r.Key())
-	}
-	for _, d := range c.dependents(old) {
-		if d.trigger == nil {
-			refuse("renaming a function that "+d.description+" uses", "drop that first")
+// renameRoutine gives a routine another stored name. The text of a call does not tell which overload it
+// means, so only triggers can follow one of several.
+func (c routineChange) renameRoutine(r *routine.Routine, to string) {
+	if len(c.routines().Named(r.Name)) > 1 {
+		for _, d := range c.dependents(r) {
+			if d.trigger == nil {
+				refuse("renaming or moving an overloaded function that "+d.description+" uses", "drop that first")
+			}
+			c.editTriggers(c.written(d.table), d.trigger.Name, func(g *routine.Trigger) { g.Function = to })
 		}
-		c.editTriggers(d.table, d.trigger.Name, func(g *routine.Trigger) { g.Function = r.Name })
 	}
+	pgddl.RenameRoutines(c.session(), []*routine.Routine{r}, to)
+}
+
+// written returns the name that means a stored relation on every search path.
+func (c routineChange) written(stored string) string {
+	if reshape.IsTemporary(stored) {
+		return namespace.Join(namespace.Temporary, schema.Visible(stored))
+	}
+	return c.schema().Path.Full(stored)
 }
 
 func (c routineChange) dropRoutines() {
@@ -366,8 +388,8 @@ func (c routineChange) dropRoutines() {
 func (c routineChange) dropRoutine(r *routine.Routine, cascade bool) {
 	for _, d := range c.dependents(r) {
 		if !cascade {
-			pgsql.Abort(&pgsql.Error{State: "2BP01", Detail: d.description + " depends on it",
-				Message: "cannot drop function " + r.Key() + " because other objects depend on it",
+			pgsql.Abort(&pgsql.Error{State: "2BP01", Detail: namespace.Labels(d.description) + " depends on it",
+				Message: "cannot drop function " + namespace.Spell(r.Key()) + " because other objects depend on it",
 				Hint:    "drop that first, or use CASCADE"})
 		}
 		c.db.Warn("drop cascades to " + d.description)
@@ -394,11 +416,11 @@ func (c routineChange) dependents(r *routine.Routine) (all []dependent) {
 	for _, o := range c.callers(r) {
 		if o.Kind == "view" || o.Kind == "index" {
 			all = append(all, dependent{description: o.Kind + " " + o.Name,
-				drop: "DROP " + o.Kind + " IF EXISTS " + syntax.QuoteName(o.Name) + " CASCADE"})
+				drop: "DROP " + o.Kind + " IF EXISTS " + namespace.SQL(c.written(o.Name)) + " CASCADE"})
 		}
 	}
 	for _, o := range pgsql.Must(c.schema().Objects(
-		"type IN ('table', 'trigger') AND instr(lower(sql), lower(?)) GROUP BY tbl_name", r.Name)) {
+		"type IN ('table', 'trigger') AND instr(lower(sql), lower(?)) GROUP BY tbl_name", namespace.Bare(r.Name))) {
 		all = append(all, c.dependentParts(c.lookup(o.Table), r)...)
 	}
 	return all
@@ -408,12 +430,12 @@ func (c routineChange) dependents(r *routine.Routine) (all []dependent) {
 func (c routineChange) dependentParts(t *schema.Table, r *routine.Routine) (all []dependent) {
 	add := func(part, name, drop string) {
 		all = append(all, dependent{description: part + " " + name + " of table " + t.Name, table: t.Name,
-			drop: "ALTER TABLE " + syntax.QuoteName(t.Name) + " " + strings.Replace(drop, "?", syntax.QuoteName(name), 1)})
+			drop: "ALTER TABLE " + namespace.SQL(c.written(t.Name)) + " " + strings.Replace(drop, "?", syntax.QuoteName(name), 1)})
 	}
 	for _, g := range routine.Triggers(t) {
 		if g.Function == r.Name && r.Params == nil {
 			all = append(all, dependent{"trigger " + g.Name + " on table " + t.Name,
-				"DROP TRIGGER " + syntax.QuoteName(g.Name) + " ON " + syntax.QuoteName(t.Name), t.Name, g})
+				"DROP TRIGGER " + syntax.QuoteName(g.Name) + " ON " + namespace.SQL(c.written(t.Name)), t.Name, g})
 		}
 	}
 	for _, k := range t.Constraints {
@@ -451,8 +473,7 @@ func (c routineChange) routinesWithUserTypes() (all []*routine.Routine) {
 func (c routineChange) dropOrphans(routines []*routine.Routine) {
 	for _, r := range routines {
 		s := c.schema()
-		if routine.Of(s).Find(r.Key()) == nil ||
-			!slices.ContainsFunc(r.UserTypes(), func(name string) bool { return !routine.TypeExists(s, name) }) {
+		if routine.Of(s).Find(r.Key()) == nil || !r.LacksType(s) {
 			continue
 		}
 		if !c.cascades() {

@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 )
 
 func (c routineChange) changeTrigger() {
@@ -125,7 +127,7 @@ func (c routineChange) createTrigger() {
 		g.Row = c.OneOf("ROW", "STATEMENT") == "ROW"
 	}
 	if c.Accept("WHEN", "(") {
-		g.When = c.Until()
+		g.When = routine.ToHome(c.schema(), c.Until())
 		c.Expect(")")
 	}
 	c.triggerAction(g)
@@ -140,7 +142,9 @@ func (c routineChange) createTrigger() {
 func (c routineChange) triggerAction(g *routine.Trigger) {
 	c.Expect("EXECUTE")
 	c.OneOf("FUNCTION", "PROCEDURE")
-	g.Function = c.ObjectName()
+	g.Function = c.schema().Path.Resolve(routine.Permanent(c.ObjectName()), func(stored string) bool {
+		return c.routines().Find(syntax.Identifier(stored)+"()") != nil
+	})
 	for c.Expect("("); !c.Accept(")"); {
 		if g.Args != nil {
 			c.Expect(",")
@@ -184,7 +188,7 @@ func (c routineChange) runWithTriggers() {
 	var before []*schema.Table
 	if c.tree.PostgreSQL && (c.Verb == "ALTER" || c.Verb == "TRUNCATE" || c.Replace) {
 		for _, n := range c.Names {
-			if t := c.relation(n.Name); t != nil && routine.Triggers(t) != nil {
+			if t := c.relation(namespace.Of(c.tree, n)); t != nil && routine.Triggers(t) != nil {
 				pgsql.Abort(c.db.Begin())
 				before = append(before, t)
 			}
@@ -221,10 +225,12 @@ func (c routineChange) execAll(statements []string) {
 
 // adaptTriggers makes triggers follow the changes of their table, which was old.
 func (c routineChange) adaptTriggers(old *schema.Table) {
-	name, triggers := schema.Visible(old.Name), routine.Triggers(old)
+	name, triggers := c.written(old.Name), routine.Triggers(old)
 	words := &routine.Cursor{Source: c.tree.Source, Tokens: c.tree.Tokens}
-	if words.Until("RENAME"); words.Accept("RENAME", "TO") {
-		name = words.Name()
+	if words.Until("RENAME", "SET"); words.Accept("RENAME", "TO") {
+		name = namespace.Beside(name, words.Name())
+	} else if words.Accept("SET", "SCHEMA") {
+		name = namespace.Join(words.Name(), namespace.Bare(name))
 	} else if words.Accept("RENAME") && !words.Sees("CONSTRAINT") {
 		words.Accept("COLUMN")
 		from := words.Name()

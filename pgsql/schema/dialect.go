@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -14,10 +15,11 @@ func DeclareDialect(d pgsql.Dialect) string {
 	return "CREATE VIEW " + DialectView + " AS SELECT " + syntax.QuoteText(string(d)) + " AS name"
 }
 
-// readDeclarations reads the dialect and the namespace.
+// readDeclarations reads the dialect and the PostgreSQL schemas.
 func (s *Schema) readDeclarations() error {
 	views, err := s.Objects("name IN (?, ?) ORDER BY name", DialectView, NamespaceView)
-	s.Dialect, s.Namespace = pgsql.Mixed, "public"
+	s.Dialect = pgsql.Mixed
+	declaration := ""
 	for _, v := range views {
 		switch {
 		case v.SQL == DeclareDialect(pgsql.PostgreSQL):
@@ -25,9 +27,11 @@ func (s *Schema) readDeclarations() error {
 		case v.SQL == DeclareDialect(pgsql.SQLite):
 			s.Dialect = pgsql.SQLite
 		case s.IsPostgreSQL():
-			s.Namespace = namespaceIn(v.SQL)
+			declaration = v.SQL
 		}
 	}
+	s.Path = namespace.Declared(declaration)
+	s.Namespace = s.Path.Main
 	return err
 }
 

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -258,29 +259,14 @@ const MatchMark = "match:"
 const TemporaryPrefix = "trivet_temp_"
 
 // Internal reports whether a name in a postgresql database is reserved for Trivet's own objects.
-func Internal(name string) bool { return strings.HasPrefix(folded(name), "trivet_") }
+func Internal(name string) bool { return strings.HasPrefix(folded(namespace.Bare(name)), "trivet_") }
 
-// Visible returns the name by which the owning session knows a temporary object. Other names are
-// returned unchanged.
+// Visible returns a stored name without the prefix of its schema or of its session.
 func Visible(name string) string {
 	if rest, ok := strings.CutPrefix(name, TemporaryPrefix); ok {
 		_, name, _ = strings.Cut(rest, "_")
 	}
-	return name
-}
-
-// Relation returns the table, view or sequence that a client means by a name, or nil. The
-// session's temporary objects hide permanent ones, and those of other sessions are not found.
-func (s *Schema) Relation(name string) (*Table, error) {
-	if s.Temporary != "" {
-		if t, err := s.Table(s.Temporary + name); t != nil || err != nil {
-			return t, err
-		}
-	}
-	if s.IsPostgreSQL() && strings.HasPrefix(folded(name), TemporaryPrefix) {
-		return nil, nil
-	}
-	return s.Table(name)
+	return namespace.Bare(name)
 }
 
 // Edit changes a row of sqlite_schema without touching the object's pages. The new definition must

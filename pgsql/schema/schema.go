@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -20,13 +21,16 @@ type Schema struct {
 	// Dialect is the one that the database was created with or converted to. It is
 	// [pgsql.Mixed] for the dialect "auto".
 	Dialect pgsql.Dialect
-	// Namespace is the PostgreSQL schema that has all objects. It is public unless CREATE SCHEMA has named
-	// another.
+	// Namespace is the main PostgreSQL schema, which stored names omit. It is public, unless CREATE SCHEMA
+	// has named another in an earlier release.
 	Namespace string
-	Read      Reader
+	// Path has all PostgreSQL schemas, and those in which names are searched.
+	Path namespace.Path
+	Read Reader
 	// Routines caches the functions and procedures for package routine.
 	Routines any
 	tables   map[string]*Table
+	variants map[variant]*Schema
 	// Temporary is the prefix of the session's temporary objects, or empty if it has none.
 	Temporary string
 }

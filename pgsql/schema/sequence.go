@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 )
 
@@ -59,5 +60,5 @@ func (o Object) Counting() *SequenceOptions {
 
 // Nextval returns the default of a column that draws from the sequence with this stored name.
 func Nextval(sequence string) string {
-	return "nextval(" + syntax.QuoteText(syntax.Identifier(Visible(sequence))) + "::regclass)"
+	return "nextval(" + syntax.QuoteText(namespace.SQL(namespace.Beside(sequence, Visible(sequence)))) + "::regclass)"
 }

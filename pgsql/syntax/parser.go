@@ -42,7 +42,7 @@ func Parse(sql string) (tree *Tree, err error) { return parse(sql, false, "publi
 // to lower case.
 func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true, "public") }
 
-// ParseInSchema is like [ParsePostgreSQL] for a database whose objects are in the given schema.
+// ParseInSchema is like [ParsePostgreSQL] for a database with the given main schema.
 func ParseInSchema(sql, namespace string) (*Tree, error) { return parse(sql, true, namespace) }
 
 func parse(sql string, postgres bool, namespace string) (tree *Tree, err error) {
@@ -210,7 +210,7 @@ const maxName = 63
 
 func (t Token) isLongName() bool {
 	return len(t.Text) > maxName && (t.Kind == Word || t.Text[0] == '"' && t.Kind == Quoted) &&
-		len(t.Value()) > maxName && !strings.HasPrefix(t.Value(), "trivet_")
+		len(t.Value()) > maxName && !strings.HasPrefix(t.Value(), "trivet_") && !strings.HasPrefix(t.Value(), "trivet:")
 }
 
 func (t Token) truncated() Token {

@@ -11,7 +11,7 @@ type Tree struct {
 	NoWait bool   // the locking clause has NOWAIT
 
 	PostgreSQL bool   // it comes from [ParsePostgreSQL]
-	Namespace  string // the schema that has the database's objects
+	Namespace  string // the database's main schema, which names omit
 }
 
 // Text returns a node as it was written.

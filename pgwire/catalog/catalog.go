@@ -9,10 +9,10 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 )
 
 // Limits of one query.
@@ -101,19 +101,20 @@ func OID(kind, name string) int64 {
 // methods that build it fail through [pgsql.Abort].
 type catalog struct {
 	source
-	exact        bool   // the database has the dialect postgresql
-	namespace    string // the schema that has all objects
-	namespaceOID int64
-	rows         map[string]*rowSet // by relation
-	size         int64              // of the rows, in bytes
-	sequences    []schema.Sequence
-	oids         map[string]int64
-	names        map[int64]string
-	definitions  map[[2]int64]string // by OID and index key number; 0 is the object itself
-	comments     map[[2]int64]string // by OID and column number; 0 is the object itself
-	functions    map[string][]int64  // OIDs by lower-case name
-	primaryKeys  map[int64]int64     // the OID of each table's constraint
-	refusals     map[int64]error     // why a view has no definition that PostgreSQL accepts
+	exact       bool               // the database has the dialect postgresql
+	path        namespace.Path     // the home path
+	rows        map[string]*rowSet // by relation
+	size        int64              // of the rows, in bytes
+	sequences   []schema.Sequence
+	oids        map[string]int64
+	names       map[int64]string
+	stored      map[int64]storedName // of relations, types and functions; an array has that of its element
+	parents     map[int64]int64      // the table that each foreign key refers to
+	definitions map[[2]int64]string  // by OID and index key number; 0 is the object itself
+	comments    map[[2]int64]string  // by OID and column number; 0 is the object itself
+	functions   map[string][]int64   // OIDs by lower-case name
+	primaryKeys map[int64]int64      // the OID of each table's constraint
+	refusals    map[int64]error      // why a view has no definition that PostgreSQL accepts
 
 	// These are set only while the catalogue is built.
 	schema   *schema.Schema
@@ -125,7 +126,9 @@ type catalog struct {
 
 // build returns the catalogue of a schema.
 func build(from source, s *schema.Schema, memory Memory) *catalog {
-	c := &catalog{source: from, exact: s.IsPostgreSQL(), namespace: s.Namespace, namespaceOID: publicOID,
+	s = s.Home()
+	c := &catalog{source: from, exact: s.IsPostgreSQL(), path: s.Path,
+		stored: map[int64]storedName{}, parents: map[int64]int64{},
 		schema: s, memory: memory, rows: map[string]*rowSet{},
 		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
 		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
@@ -147,14 +150,11 @@ func (c *catalog) add(name string, row Row) {
 	if c.rows[name] == nil {
 		c.rows[name] = &rowSet{}
 	}
-	values := r.values(row, c.database, c.namespace)
+	values := r.values(row, c.database, c.path.Main)
+	c.splitNames(r, row, values)
 	pgsql.Abort(c.memory.Take(sizeOf(values)))
 	c.size += sizeOf(values)
 	c.rows[name].rows = append(c.rows[name].rows, values)
-}
-
-var namespaces = map[string]int64{
-	"public": publicOID, "pg_catalog": systemOID, "information_schema": 13000,
 }
 
 // addBuiltIn adds the objects that every database has.
@@ -170,11 +170,7 @@ func (c *catalog) addBuiltIn() {
 	}
 	c.add("schemata", Row{"catalog_name": c.database, "schema_name": "public",
 		"schema_owner": Owner})
-	if c.namespace != "public" {
-		c.namespaceOID = c.oid("schema", c.namespace)
-		c.add("pg_namespace", Row{"oid": c.namespaceOID, "nspname": c.namespace, "nspowner": c.owner()})
-		c.add("schemata", Row{"catalog_name": c.database, "schema_name": c.namespace, "schema_owner": c.ownerName})
-	}
+	c.addSchemas()
 	c.add("pg_am", Row{"oid": heapOID, "amname": "heap", "amtype": "t"})
 	for _, name := range slices.Sorted(maps.Keys(indexMethods)) {
 		if name == "btree" || c.exact {
@@ -183,9 +179,4 @@ func (c *catalog) addBuiltIn() {
 	}
 	c.add("pg_tablespace", Row{"oid": 1663, "spcname": "pg_default", "spcowner": OwnerOID})
 	c.addBuiltInTypes()
-}
-
-// qualified returns the name of an object with its schema.
-func (c *catalog) qualified(name string) string {
-	return syntax.Identifier(c.namespace) + "." + syntax.Identifier(name)
 }

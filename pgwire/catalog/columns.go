@@ -42,7 +42,7 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 		"is_identity": "NO", "is_generated": "NEVER", "is_updatable": "YES"})
 	if is.Enum != "" {
 		info = c.enumType(is.Enum, kind.IsArray())
-		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.namespace, "attcollation": 0})
+		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.path.Main, "attcollation": 0})
 	}
 	maps.Copy(row, Row{"atttypid": int64(info.OID), "udt_name": info.Name, "attlen": info.Size,
 		"attstorage": storageOf(info)})
@@ -70,7 +70,7 @@ func (c *catalog) typeByDomain(row Row, domain string) {
 	lineage := pgsql.Must(c.schema.Lineage(domain))
 	if row["atttypmod"] = -1; row["attndims"] != nil && lineage != nil &&
 		!strings.HasSuffix(lineage[len(lineage)-1].Base, "[]") {
-		row["atttypid"], row["udt_name"], row["udt_schema"] = c.oid("type", "_"+domain), "_"+domain, c.namespace
+		row["atttypid"], row["udt_name"], row["udt_schema"] = c.oid("type", arrayName(domain)), arrayName(domain), c.path.Main
 	} else {
 		row["atttypid"], row["domain_name"] = c.oid("type", domain), domain
 	}
@@ -100,7 +100,7 @@ func (c *catalog) addDefault(t *schema.Table, column *schema.Column, typeName st
 
 func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName string) string {
 	if t.Marked(column, schema.SerialMark) != nil {
-		return nextValue(c.sequenceName(t.Name, column.Name))
+		return schema.Nextval(c.sequenceName(t.Name, column.Name))
 	}
 	return c.texts.Default(t, column, typeName)
 }

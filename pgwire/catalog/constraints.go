@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -26,11 +27,12 @@ func places(t *schema.Table, columns []string) string {
 // addConstraints adds a table's constraints and indexes.
 func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Table) {
 	for _, x := range t.Indexes() {
+		x.Name = namespace.Beside(t.Name, x.Name)
 		if c.dumping && x.Constraint != "" && c.classes[c.find("class", x.Name)] {
-			x.Name = t.Name + "_" + x.Name // only SQLite lets the keys of two tables share a name
+			x.Name = t.Name + "_" + namespace.Bare(x.Name) // only SQLite lets the keys of two tables share a name
 		}
 		if oid := c.addIndex(t, x); x.Constraint != "" {
-			k := syntax.Constraint{Kind: x.Constraint, Name: x.Name, Columns: x.Keys}
+			k := syntax.Constraint{Kind: x.Constraint, Name: namespace.Bare(x.Name), Columns: x.Keys}
 			c.addConstraint(t, &schema.Constraint{Constraint: k}, keyOf(x), Row{"conindid": oid})
 		}
 	}
@@ -38,7 +40,7 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 		if isCheck(k) {
 			test := c.texts.Expression(t, k)
 			c.addConstraint(t, k, "("+test+")", Row{"conbin": test})
-			c.add("check_constraints", Row{"constraint_name": k.Name, "check_clause": test})
+			c.add("check_constraints", Row{"constraint_name": namespace.Beside(t.Name, k.Name), "check_clause": test})
 		} else if k.Kind == syntax.ForeignKey {
 			c.addForeignKey(t, *k, cmp.Or(tables[strings.ToLower(k.Parent)], &schema.Table{}))
 		}
@@ -90,7 +92,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	if x.Where != "" {
 		row["indpred"] = predicate(definition)
 	}
-	definition = "INDEX " + syntax.Identifier(x.Name) + " ON " + c.qualified(t.Name) +
+	definition = "INDEX " + syntax.Identifier(namespace.Bare(x.Name)) + " ON " + c.qualified(t.Name) +
 		" " + definition
 	if x.Unique {
 		definition = "UNIQUE " + definition
@@ -99,10 +101,10 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	c.mention(object{"pg_class", oid}, definition)
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
-	c.add("pg_indexes", Row{"schemaname": c.namespace, "tablename": t.Name, "indexname": x.Name,
+	c.add("pg_indexes", Row{"tablename": t.Name, "indexname": x.Name,
 		"indexdef": definition})
 	for _, view := range []string{"pg_stat_all_indexes", "pg_stat_user_indexes"} {
-		c.add(view, Row{"relid": row["indrelid"], "indexrelid": oid, "schemaname": c.namespace,
+		c.add(view, Row{"relid": row["indrelid"], "indexrelid": oid,
 			"relname": t.Name, "indexrelname": x.Name})
 	}
 	return oid
@@ -145,11 +147,11 @@ func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body stri
 		c.mention(object{"pg_constraint", oid}, body)
 	}
 	deferrable := k.Deferrable || k.Deferred
-	maps.Copy(row, Row{"oid": oid, "conname": k.Name, "connamespace": c.namespaceOID,
+	maps.Copy(row, Row{"oid": oid, "conname": namespace.Beside(t.Name, k.Name),
 		"contype": strings.ToLower(kind[:1]), "conrelid": c.oid("class", t.Name),
 		"conkey": places(t, k.Columns), "condeferrable": deferrable, "condeferred": k.Deferred,
 		"convalidated": !k.NotValid, "conenforced": true, "conislocal": true, "connoinherit": k.X == nil,
-		"constraint_name": k.Name, "table_name": t.Name, "constraint_type": kind, "enforced": "YES",
+		"constraint_name": namespace.Beside(t.Name, k.Name), "table_name": t.Name, "constraint_type": kind, "enforced": "YES",
 		"is_deferrable": yesNo(deferrable), "initially_deferred": yesNo(k.Deferred)})
 	c.add("pg_constraint", row)
 	c.add("table_constraints", row)
@@ -175,7 +177,7 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 		k.ParentColumns = key.Columns
 	}
 	body := "(" + spelled(t, k.Columns) + ") REFERENCES " +
-		syntax.Identifier(cmp.Or(parent.Name, k.Parent)) + "(" + spelled(parent, k.ParentColumns) + ")"
+		namespace.SQL(cmp.Or(parent.Name, k.Parent)) + "(" + spelled(parent, k.ParentColumns) + ")"
 	match := map[bool]string{true: "FULL", false: "NONE"}[k.MatchFull]
 	if k.MatchFull {
 		body += " MATCH FULL"
@@ -198,13 +200,15 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 		"delete_rule": cmp.Or(k.OnDelete, "NO ACTION")}
 	for _, x := range slices.Backward(parent.Indexes()) {
 		if x.Unique && slices.EqualFunc(x.Keys, k.ParentColumns, strings.EqualFold) {
+			x.Name = namespace.Beside(parent.Name, x.Name)
 			row["conindid"], row["unique_constraint_name"] = c.oid("class", x.Name), x.Name
 		}
 	}
 	c.addConstraint(t, &k, body, row)
+	c.parents[c.find("constraint", t.Name+"."+k.Name)] = c.oid("class", k.Parent)
 	c.add("referential_constraints", row)
 	for _, column := range k.ParentColumns {
 		c.add("constraint_column_usage",
-			Row{"constraint_name": k.Name, "table_name": k.Parent, "column_name": column})
+			Row{"constraint_name": namespace.Beside(t.Name, k.Name), "table_name": k.Parent, "column_name": column})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 )
 
@@ -108,9 +109,12 @@ func (c *catalog) named(tokens []syntax.Token) (found []object) {
 		top := &inFrom[len(inFrom)-1]
 		source := *top && (last.Is("FROM") || last.Is("JOIN") || last.Is(",") || last.Is("("))
 		calls := i+1 < len(tokens) && tokens[i+1].Is("(")
-		switch name := t.Value(); {
-		case t.Is("ONLY"), i+1 < len(tokens) && tokens[i+1].Is(".") && strings.EqualFold(name, c.namespace),
-			t.Is(".") && source:
+		name := t.Value()
+		if c.exact && t.Kind != syntax.String {
+			name = c.path.Stored(namespace.At(tokens, i))
+		}
+		switch {
+		case t.Is("ONLY"), i+1 < len(tokens) && tokens[i+1].Is("."), t.Is("."):
 			continue
 		case t.Is("("):
 			inFrom = append(inFrom, source)
@@ -121,7 +125,7 @@ func (c *catalog) named(tokens []syntax.Token) (found []object) {
 		case t.Kind == syntax.Word && endsFrom.Has(name):
 			*top = false
 		case t.Kind == syntax.String && i > 1 && tokens[i-2].Is("nextval"):
-			found = append(found, object{"pg_class", c.find("class", unqualified(name))})
+			found = append(found, object{"pg_class", c.find("class", c.path.Stored(namespace.Parse(name)))})
 		case t.Kind != syntax.Word && t.Kind != syntax.Quoted:
 		case calls:
 			for _, oid := range c.functions[strings.ToLower(name)] {

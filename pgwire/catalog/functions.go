@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -21,8 +21,7 @@ var invariants = []struct {
 	value  any
 	names  string
 }{
-	{"bool", true, `pg_table_is_visible pg_type_is_visible pg_function_is_visible pg_has_role
-		pg_collation_is_visible pg_opclass_is_visible pg_opfamily_is_visible has_table_privilege
+	{"bool", true, `pg_has_role pg_collation_is_visible pg_opclass_is_visible pg_opfamily_is_visible has_table_privilege
 		has_schema_privilege has_database_privilege has_column_privilege has_any_column_privilege
 		has_sequence_privilege has_function_privilege`},
 	{"bool", false, `pg_relation_is_publishable pg_indexam_has_property
@@ -61,6 +60,8 @@ func (c *query) functions() map[string]builtin.Function {
 			return f.value
 		})
 	}
+	define("pg_table_is_visible pg_type_is_visible pg_function_is_visible", "any -> bool", c.isVisible)
+	define("to_regnamespace", "text -> regnamespace", func(a builtin.Args) any { return c.schemaNamed(a.Text(0)) })
 	define("reference", "any text -> oid", c.reference)
 	define("reference_name", "oid text -> text", c.referenceName)
 	define("to_regclass", "text -> regclass", func(a builtin.Args) any {
@@ -68,10 +69,9 @@ func (c *query) functions() map[string]builtin.Function {
 	})
 	define("to_regtype", "text -> regtype", func(a builtin.Args) any { return c.kind(a.Text(0)) })
 	define("format_type", "oid int4 => text", c.formatType)
-	define("pg_get_expr", "text oid bool? -> text", func(a builtin.Args) any { return a[0] })
+	define("pg_get_expr", "text oid bool? -> text", func(a builtin.Args) any { return c.onPath(a.Text(0)) })
 	define("pg_get_indexdef", "oid int4? bool? -> text", c.definition)
-	define("pg_get_constraintdef", "regclass any? -> text",
-		func(a builtin.Args) any { return c.definition(a[:1]) })
+	define("pg_get_constraintdef", "regclass any? -> text", c.constraintDefinition)
 	c.routineFunctions(define)
 	define("pg_get_viewdef", "regclass any? -> text", c.viewDefinition)
 	define("acldefault", "any oid -> text[]", c.defaultACL)
@@ -114,20 +114,24 @@ func unqualified(name string) (last string) {
 }
 
 func (c *query) class(name string) any {
-	if _, plain, err := sqlfunc.RelationName(name); err == nil && c.catalog().exact {
-		name = syntax.QuoteName(plain)
-	}
-	if r := relations()[unqualified(name)]; r != nil && r.namespace == "pg_catalog" {
+	space, _ := namespace.Split(namespace.Parse(name))
+	if r := relations()[unqualified(name)]; r != nil && r.namespace == "pg_catalog" && !c.path().Exists(space) {
 		return r.oid
 	}
-	return lookup(c.catalog().oids, "class "+unqualified(name))
+	return lookup(c.catalog().oids, "class "+c.parseName("class", name))
+}
+
+// schemaNamed returns the OID of the schema that a text names, or nil.
+func (c *query) schemaNamed(text string) any {
+	name := namespace.Parse(text)
+	return cmp.Or(lookup(namespaces, name), lookup(c.catalog().oids, "schema "+schemaKey(name)))
 }
 
 func (c *query) kind(name string) any {
 	if t := cmp.Or(types.Named(name), types.NamedExactly(name), columnTypeOf(unqualified(name))); t.Known() {
 		return int64(t.OID)
 	}
-	return lookup(c.catalog().oids, "type "+unqualified(name))
+	return lookup(c.catalog().oids, "type "+c.parseName("type", name))
 }
 
 // columnTypeOf is like [columnType], but returns the zero type for an unknown name.
@@ -170,7 +174,7 @@ func (c *query) reference(a builtin.Args) (oid any) {
 	case "regrole":
 		oid = c.find("pg_roles", "rolname", strings.Trim(name, `"`))["oid"]
 	default:
-		oid = cmp.Or(lookup(namespaces, unqualified(name)), lookup(c.catalog().oids, "schema "+unqualified(name)))
+		oid, state = c.schemaNamed(name), "3F000"
 	}
 	if oid == nil {
 		pgsql.Abort(pgsql.Errorf(state, "%.100q does not exist", name))
@@ -196,7 +200,7 @@ func (c *query) referenceName(a builtin.Args) any {
 			return name
 		}
 	}
-	return cmp.Or(c.catalog().names[oid], a.Text(0))
+	return cmp.Or(c.nameOf(oid), a.Text(0))
 }
 
 func (c *query) formatType(a builtin.Args) any {
@@ -205,7 +209,7 @@ func (c *query) formatType(a builtin.Args) any {
 	case a[0] == nil:
 		return nil
 	case !t.Exact().Listed():
-		return cmp.Or(c.catalog().names[int64(t.OID)], "-")
+		return cmp.Or(c.nameOf(int64(t.OID)), "-")
 	case a.At(1) != nil:
 		t = types.Modified(t.OID, int32(a.Int(1)))
 	}
@@ -223,7 +227,7 @@ func (c *query) definition(a builtin.Args) any {
 func (c *query) viewDefinition(a builtin.Args) any {
 	definition := c.definition(a[:1])
 	if definition != nil && (c.dumping() || c.catalog().exact) {
-		return " " + types.String(definition) + ";"
+		return " " + c.onPath(types.String(definition)) + ";"
 	}
 	return definition
 }

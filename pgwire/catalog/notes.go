@@ -10,7 +10,7 @@ import (
 func (c *catalog) addExtensions() {
 	for _, n := range pgsql.Must(c.schema.Notes(schema.ExtensionNote)) {
 		c.add("pg_extension", Row{"oid": c.oid("extension", n.Name), "extname": n.Name,
-			"extowner": c.owner(), "extnamespace": c.namespaceOID, "extversion": "1.0"})
+			"extowner": c.owner(), "extnamespace": c.schemaOID(n.Value), "extversion": "1.0"})
 	}
 }
 
@@ -33,7 +33,7 @@ func (c *catalog) addComments(tables map[string]*schema.Table) {
 		case n.Name == "schema public":
 			ofPublic = n.Value
 		case kind == "schema":
-			c.describe(object{"pg_namespace", c.namespaceOID}, n.Value)
+			c.describe(object{"pg_namespace", c.find("schema", schemaKey(name))}, n.Value)
 		}
 	}
 	if c.exact || c.dumping {

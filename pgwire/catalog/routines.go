@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -44,15 +45,24 @@ func (c *query) routine(name string) any {
 		return oid
 	}
 	name, list, hasTypes := strings.Cut(name, "(")
-	if all := c.catalog().functions[unqualified(name)]; len(all) == 1 && !hasTypes {
+	name = c.parseName("function", name)
+	if all := c.catalog().functions[name]; len(all) == 1 && !hasTypes {
 		return all[0]
 	}
 	var names []string
 	for written := range strings.SplitSeq(strings.TrimSuffix(list, ")"), ",") {
 		names = append(names, cmp.Or(types.NamedExactly(strings.TrimSpace(written)).Unsized().String(),
-			unqualified(written)))
+			c.canonicalType(written)))
 	}
-	return lookup(c.catalog().oids, "function "+unqualified(name)+"("+strings.Join(names, ",")+")")
+	return lookup(c.catalog().oids, "function "+syntax.Identifier(name)+"("+strings.Join(names, ",")+")")
+}
+
+// canonicalType returns the name of a user's type as the key of a routine has it, or "" for an empty text.
+func (c *query) canonicalType(written string) string {
+	if strings.TrimSpace(written) == "" {
+		return ""
+	}
+	return syntax.Identifier(c.parseName("type", written))
 }
 
 // addRoutines adds the functions and procedures.
@@ -72,7 +82,8 @@ func (c *catalog) addRoutines() {
 	all := routine.Of(c.schema).All()
 	for _, r := range all {
 		oid, name := c.oid("function", r.Key()), strings.ToLower(r.Name)
-		c.names[oid], c.functions[name] = syntax.Identifier(r.Name), append(c.functions[name], oid)
+		c.names[oid], c.functions[name] = namespace.SQL(r.Name), append(c.functions[name], oid)
+		c.stored[oid] = storedName{"function", r.Name}
 	}
 	for _, r := range all {
 		c.addRoutine(r)
@@ -91,7 +102,7 @@ func (c *catalog) routineType(by object, name string) int64 {
 		return c.oid("row", element)
 	}
 	if c.depend(by, object{"pg_type", c.oid("type", element)}); isArray {
-		element = "_" + element
+		element = arrayName(element)
 	}
 	return c.oid("type", element)
 }
@@ -100,7 +111,7 @@ var parameterModes = map[string]string{"IN": "i", "OUT": "o", "INOUT": "b", "VAR
 
 func (c *catalog) addRoutine(r *routine.Routine) {
 	self := object{"pg_proc", c.find("function", r.Key())}
-	row := Row{"oid": self.oid, "proname": r.Name, "pronamespace": c.namespaceOID, "proowner": c.owner(),
+	row := Row{"oid": self.oid, "proname": r.Name, "proowner": c.owner(),
 		"prolang": languages[r.Language], "procost": types.Float(cmp.Or(r.Cost, "100")), "prorows": 0,
 		"prokind": r.Kind()[:1], "prosecdef": r.Definer, "proleakproof": r.Leakproof, "proisstrict": r.Strict,
 		"proretset": r.Set, "provolatile": strings.ToLower(r.Volatility[:1]),
@@ -112,7 +123,7 @@ func (c *catalog) addRoutine(r *routine.Routine) {
 	if r.SearchPath != nil {
 		row["proconfig"] = types.ArrayOf([]string{"search_path=" + syntax.Identifiers(r.SearchPath)})
 	}
-	texts := []string{r.Definition(c.namespace), r.Arguments(true), r.Arguments(false), r.ResultText(), r.Body}
+	texts := []string{r.Definition(c.path.SchemaOf(r.Name)), r.Arguments(true), r.Arguments(false), r.ResultText(), r.Body}
 	for i, text := range texts {
 		if (i != 3 || !r.Procedure) && (i != 4 || r.Inline) {
 			c.definitions[[2]int64{self.oid, int64(i)}] = text
@@ -142,6 +153,15 @@ func dataType(name string) string {
 	return name
 }
 
+// userTypeName returns the stored name for the canonical name of a user's type.
+func userTypeName(canonical string) string {
+	name := syntax.Tokens(canonical)[0].Value()
+	if strings.HasSuffix(canonical, "[]") {
+		return arrayName(name)
+	}
+	return name
+}
+
 // addParameters adds the parameters of a routine, and completes its row of pg_proc.
 func (c *catalog) addParameters(self object, r *routine.Routine, row Row) {
 	var inputs, all []int64
@@ -155,7 +175,7 @@ func (c *catalog) addParameters(self object, r *routine.Routine, row Row) {
 		info := Row{"specific_name": specificName(self, r), "ordinal_position": i + 1, "data_type": dataType(p.Type),
 			"parameter_mode": strings.NewReplacer("TABLE", "OUT", "VARIADIC", "IN").Replace(p.Mode),
 			"is_result":      "NO", "as_locator": "NO", "udt_schema": "pg_catalog",
-			"udt_name": cmp.Or(types.NamedExactly(p.Type).Info().Name, p.Type)}
+			"udt_name": cmp.Or(types.NamedExactly(p.Type).Info().Name, userTypeName(p.Type))}
 		if p.Name != "" {
 			info["parameter_name"] = p.Name
 		}
@@ -188,7 +208,7 @@ func (c *catalog) addRoutineInfo(self object, r *routine.Routine) {
 	}
 	if !r.Procedure {
 		row["data_type"] = dataType(r.Returns)
-		row["type_udt_name"] = cmp.Or(types.NamedExactly(r.Returns).Info().Name, r.Returns)
+		row["type_udt_name"] = cmp.Or(types.NamedExactly(r.Returns).Info().Name, userTypeName(r.Returns))
 	}
 	c.add("routines", row)
 }
@@ -220,7 +240,7 @@ func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 			"tgtype": kind + events, "tgenabled": g.Enabled, "tgnargs": len(g.Args), "tgargs": args,
 			"tgattr": types.ArrayOf(columns)})
 		c.definitions[[2]int64{self.oid}] = g.Definition(c.qualified(t.Name))
-		c.definitions[[2]int64{self.oid, 1}] = g.Definition(syntax.Identifier(t.Name))
+		c.definitions[[2]int64{self.oid, 1}] = g.Definition(namespace.SQL(t.Name))
 		c.mention(self, g.When)
 		c.depend(self, function)
 		c.describe(self, g.Comment)
@@ -230,7 +250,7 @@ func (c *catalog) addFunctionTriggers(t *schema.Table, table int64) bool {
 
 func (c *catalog) addTriggerInfo(t *schema.Table, g *routine.Trigger, event string, order int) {
 	row := Row{"trigger_name": g.Name, "event_manipulation": event, "event_object_catalog": c.database,
-		"event_object_schema": c.namespace, "event_object_table": t.Name, "action_order": order,
+		"event_object_table": t.Name, "action_order": order,
 		"action_statement": g.Action(), "action_orientation": g.Level(), "action_timing": g.Timing}
 	if g.When != "" {
 		row["action_condition"] = "(" + g.When + ")"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -73,7 +74,7 @@ func (c *catalog) addSequence(q schema.Sequence, o schema.SequenceOptions, t *sc
 	c.add("pg_sequence", Row{"seqrelid": oid, "seqtypid": int64(kind.OID), "seqstart": o.Start,
 		"seqincrement": o.Increment, "seqmin": o.Min, "seqmax": o.Max, "seqcache": o.Cache,
 		"seqcycle": o.Cycle})
-	c.add("pg_sequences", Row{"schemaname": c.namespace, "sequencename": q.Name, "cache_size": o.Cache,
+	c.add("pg_sequences", Row{"sequencename": q.Name, "cache_size": o.Cache,
 		"sequenceowner": c.ownerName, "data_type": int64(kind.OID), "start_value": o.Start,
 		"min_value": o.Min, "max_value": o.Max, "increment_by": o.Increment, "cycle": o.Cycle})
 	if !identity {
@@ -96,7 +97,7 @@ func (c *catalog) sequenceName(table, column string) string {
 }
 
 func (c *query) serialSequence(a builtin.Args) any {
-	if name := c.catalog().sequenceName(unqualified(a.Text(0)), a.Text(1)); name != "" {
+	if name := c.catalog().sequenceName(c.parseName("class", a.Text(0)), a.Text(1)); name != "" {
 		return c.catalog().qualified(name)
 	}
 	return nil
@@ -122,7 +123,7 @@ func (c *query) sequenceFunctions(define func(string, builtin.Signature, func(bu
 			}
 			var args builtin.Args
 			if len(a) > 0 {
-				args = append(builtin.Args{syntax.Identifier(c.sequence(a).Name)}, a[1:]...)
+				args = append(builtin.Args{c.catalog().qualified(c.sequence(a).Name)}, a[1:]...)
 			}
 			if name == "setval" && len(args) == 2 {
 				args = append(args, int64(1))
@@ -163,7 +164,8 @@ func (c *query) withLastValues(r *relation, cached *rowSet) *rowSet {
 	set := &rowSet{}
 	for _, row := range cached.rows {
 		row = slices.Clone(row)
-		row[r.places["last_value"]] = c.lastValue(types.String(row[r.places["sequencename"]]))
+		name := namespace.Join(types.String(row[r.places["schemaname"]]), types.String(row[r.places["sequencename"]]))
+		row[r.places["last_value"]] = c.lastValue(c.path().Stored(name))
 		set.rows = append(set.rows, row)
 	}
 	return set

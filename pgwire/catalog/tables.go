@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 )
 
 const (
@@ -60,7 +60,10 @@ func (c *catalog) oid(kind, name string) int64 {
 		for c.names[oid] != "" {
 			oid++
 		}
-		c.oids[key], c.names[oid] = oid, syntax.Identifier(name)
+		c.oids[key], c.names[oid] = oid, namespace.SQL(name)
+		if kind == "class" || kind == "type" || kind == "row" {
+			c.stored[oid] = storedName{kind, name}
+		}
 	}
 	return c.oids[key]
 }
@@ -71,7 +74,7 @@ func (c *catalog) find(kind, name string) int64 { return c.oids[kind+" "+strings
 func (c *catalog) addClass(name, kind string, row Row) int64 {
 	oid := c.oid("class", name)
 	c.classes[oid] = true
-	maps.Copy(row, Row{"oid": oid, "relname": name, "relkind": kind, "relnamespace": c.namespaceOID,
+	maps.Copy(row, Row{"oid": oid, "relname": name, "relkind": kind,
 		"relowner": c.owner(), "reltuples": -1, "relpersistence": "p", "relreplident": "d",
 		"relispopulated": row["relispopulated"] != false})
 	c.add("pg_class", row)
@@ -100,7 +103,7 @@ func (c *catalog) addTable(t *schema.Table) {
 		"relhasrules": t.RelKind() != "r", "relispopulated": !t.Unpopulated,
 		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
 	row := Row{"table_name": t.Name, "table_type": tableType, "is_insertable_into": yesNo(!view),
-		"is_typed": "NO", "schemaname": c.namespace, "tablename": t.Name, "tableowner": c.ownerName,
+		"is_typed": "NO", "tablename": t.Name, "tableowner": c.ownerName,
 		"hasindexes": t.Indexes() != nil, "hastriggers": c.addTriggers(t, oid)}
 	switch kind {
 	case "m":
@@ -111,7 +114,7 @@ func (c *catalog) addTable(t *schema.Table) {
 		query := c.addRule(t, oid)
 		c.add("tables", row)
 		c.add("views", Row{"table_name": t.Name, "view_definition": query, "is_updatable": "NO"})
-		c.add("pg_views", Row{"schemaname": c.namespace, "viewname": t.Name, "viewowner": c.ownerName,
+		c.add("pg_views", Row{"viewname": t.Name, "viewowner": c.ownerName,
 			"definition": query})
 	default:
 		c.add("tables", row)
@@ -137,7 +140,7 @@ func (c *catalog) addRule(t *schema.Table, view int64) string {
 		"ev_type": "1", "ev_enabled": "O", "is_instead": true})
 	c.add("pg_depend", Row{"classid": relations()[rule.relation].oid, "objid": rule.oid,
 		"refclassid": classOID, "refobjid": view, "deptype": "i"})
-	c.depend(object{"pg_class", view}, object{"pg_namespace", c.namespaceOID})
+	c.depend(object{"pg_class", view}, object{"pg_namespace", c.schemaOID(c.path.SchemaOf(t.Name))})
 	c.mentions = append(c.mentions, mention{rule, query, c.exact && reliesOnKey(query)})
 	return query
 }

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
-	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -58,15 +58,16 @@ func (c *catalog) addBuiltInTypes() {
 
 // addType adds a type and its array type. given has the values that differ among types.
 func (c *catalog) addType(t types.Info, given Row) {
+	bare := namespace.Bare(t.Name)
 	row := Row{"oid": int64(t.OID), "typname": t.Name, "typlen": t.Size, "typcategory": t.Category,
 		"typarray": int64(t.Array), "typowner": c.owner(), "typstorage": storageOf(t),
 		"typisdefined": true, "typdelim": ",", "typtypmod": -1, "typalign": "i",
-		"typinput": t.Name + "in", "typoutput": t.Name + "out", "typreceive": t.Name + "recv",
-		"typnamespace": cmp.Or[any](given["typnamespace"], c.namespaceOID), "typcollation": 0}
+		"typinput": bare + "in", "typoutput": bare + "out", "typreceive": bare + "recv",
+		"typnamespace": given["typnamespace"], "typcollation": 0}
 	array := maps.Clone(row)
 	maps.Copy(row, given)
 	c.add("pg_type", row)
-	maps.Copy(array, Row{"oid": int64(t.Array), "typname": "_" + t.Name, "typlen": -1, "typtype": "b",
+	maps.Copy(array, Row{"oid": int64(t.Array), "typname": arrayName(t.Name), "typlen": -1, "typtype": "b",
 		"typcategory": "A", "typarray": 0, "typelem": int64(t.OID), "typinput": "array_in",
 		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv",
 		"typcollation": row["typcollation"]})
@@ -77,9 +78,10 @@ func (c *catalog) addType(t types.Info, given Row) {
 // of like.
 func (c *catalog) userType(name string, like types.Type) types.Info {
 	info := like.Info()
-	info.OID, info.Array = types.OID(c.oid("type", name)), types.OID(c.oid("type", "_"+name))
-	info.Name, info.SQL = name, syntax.Identifier(name)
+	info.OID, info.Array = types.OID(c.oid("type", name)), types.OID(c.oid("type", arrayName(name)))
+	info.Name, info.SQL = name, namespace.SQL(name)
 	c.names[int64(info.Array)] = info.SQL + "[]"
+	c.stored[int64(info.Array)] = storedName{"type", name}
 	return info
 }
 
@@ -87,7 +89,7 @@ func (c *catalog) userType(name string, like types.Type) types.Info {
 func (c *catalog) enumType(name string, array bool) types.Info {
 	info := c.userType(name, types.Of(types.Int4))
 	if info.Category = "E"; array {
-		return types.Info{OID: info.Array, Name: "_" + name, SQL: info.SQL + "[]", Size: -1, Category: "A"}
+		return types.Info{OID: info.Array, Name: arrayName(name), SQL: info.SQL + "[]", Size: -1, Category: "A"}
 	}
 	return info
 }
@@ -122,7 +124,7 @@ func (c *catalog) addDomains() {
 		row := Row{"typtype": "d", "typbasetype": parent, "typtypmod": modifier, "typnotnull": d.NotNull,
 			"typcollation": c.collation("", stored), "typinput": "domain_in"}
 		maps.Copy(row, sizes(stored))
-		if value := constant(d.Default, stored, base.SQL); value != "" {
+		if value := constant(c.path, d.Default, stored, base.SQL); value != "" {
 			row["typdefault"], row["typdefaultbin"], row["domain_default"] = value, value, value
 			c.mention(self, value)
 		}
@@ -140,9 +142,10 @@ func (c *catalog) addDomains() {
 func (c *catalog) addDomainCheck(d *schema.Domain, domain int64, check schema.DomainCheck) {
 	oid, test := c.oid("constraint", "type "+d.Name+"."+check.Name), portable.Enclosed(check.Source)
 	c.definitions[[2]int64{oid}] = "CHECK (" + test + ")" + validity(check.NotValid)
-	row := Row{"oid": oid, "conname": check.Name, "connamespace": c.namespaceOID, "contype": "c",
+	name := namespace.Beside(d.Name, check.Name)
+	row := Row{"oid": oid, "conname": name, "contype": "c",
 		"contypid": domain, "conbin": test, "convalidated": !check.NotValid, "conenforced": true,
-		"conislocal": true, "constraint_name": check.Name, "domain_name": d.Name, "check_clause": test,
+		"conislocal": true, "constraint_name": name, "domain_name": d.Name, "check_clause": test,
 		"is_deferrable": "NO", "initially_deferred": "NO"}
 	for _, relation := range []string{"pg_constraint", "domain_constraints", "check_constraints"} {
 		c.add(relation, row)

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/portable"
-	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -16,13 +16,13 @@ import (
 type asWritten struct{ asStored }
 
 // Default formats a constant as PostgreSQL does, because migration tools parse the text.
-func (asWritten) Default(_ *schema.Table, c *schema.Column, typeName string) string {
-	return constant(c.Default, c.Type, typeName)
+func (p asWritten) Default(_ *schema.Table, c *schema.Column, typeName string) string {
+	return constant(p.schema.Path, c.Default, c.Type, typeName)
 }
 
 // constant returns an expression that is assigned to a type, in PostgreSQL's form if it is a
 // literal, the current time or the next value of a sequence.
-func constant(sql string, to types.Type, typeName string) string {
+func constant(path namespace.Path, sql string, to types.Type, typeName string) string {
 	tokens := syntax.Tokens(sql)
 	for len(tokens) > 2 && tokens[0].Is("(") && tokens[len(tokens)-1].Is(")") && len(tokens) <= 5 {
 		tokens = tokens[1 : len(tokens)-1]
@@ -43,16 +43,11 @@ func constant(sql string, to types.Type, typeName string) string {
 		return "now()"
 	case len(tokens) > 3 && tokens[0].Is("nextval") && tokens[2].Kind == syntax.String &&
 		(len(tokens) == 4 || len(tokens) == 6 && tokens[3].Is("::")):
-		if _, name, err := sqlfunc.RelationName(tokens[2].Value()); err == nil {
-			return nextValue(name)
+		if name := namespace.Parse(tokens[2].Value()); name != "" {
+			return schema.Nextval(path.Stored(name))
 		}
 	}
 	return sql
-}
-
-// nextValue returns the default of a serial column.
-func nextValue(sequence string) string {
-	return "nextval(" + syntax.QuoteText(syntax.Identifier(sequence)) + "::regclass)"
 }
 
 func stringConstant(text string, to types.Type, typeName string) string {

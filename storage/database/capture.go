@@ -7,14 +7,15 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/klauspost/compress/zstd"
+	"modernc.org/libc"
+	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"
-
-	"github.com/klauspost/compress/zstd"
-	"modernc.org/libc"
-	lib "modernc.org/sqlite/lib"
 )
 
 // RowChange describes a changed row for the change feed. Values are JSON values; a BLOB is
@@ -166,7 +167,7 @@ func (w *workspace) rowsOf(size int32, data uintptr) (changes []RowChange, err e
 			}
 			continue
 		}
-		c := RowChange{Table: name}
+		c := RowChange{Table: namespace.Label(name)}
 		if op != lib.SQLITE_DELETE {
 			c.Row = w.side(walk, t, p+8, lib.Xsqlite3changeset_new)
 		}

@@ -7,6 +7,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
@@ -108,9 +109,9 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 	if user := settings["user"]; h.env.Constants == nil || user != h.env.Constants["user"] {
 		name := cmp.Or(settings["database"], user)
 		h.env.Constants = map[string]string{"current_user": user, "session_user": user, "current_role": user,
-			"user": user, "current_database": name, "current_catalog": name}
+			"user": user, "current_database": name, "current_catalog": name, "current_schema": namespace.Public}
 	}
-	h.env.Constants["current_schema"] = h.env.Schema.Namespace
+	h.env.Schema = sqlfunc.OnPath(v, h.env.Schema)
 	return h.env, err
 }
 
@@ -161,6 +162,11 @@ func (h *routineHost) Undoable(f func() error) error {
 		return fail(StateAborted, "", "the transaction was rolled back: %v", err)
 	}
 	return cmp.Or(failure, err)
+}
+
+// SetPath implements [plpgsql.Host].
+func (h *routineHost) SetPath(path string) (restore func()) {
+	return h.c.invocation.Report().Override("search_path", path)
 }
 
 // End implements [plpgsql.Host].

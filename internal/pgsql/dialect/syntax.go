@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
@@ -75,7 +76,7 @@ var (
 func (s statement) refuse(i int) *pgsql.Error {
 	before, t := s.at(i-1), s.at(i)
 	if t.Kind == syntax.Word || t.Kind == syntax.Quoted {
-		switch name := t.Value(); {
+		switch name := namespace.Bare(t.Value()); {
 		case Bookkeeping(name):
 			return pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", name)
 		case systemTables.Has(name),

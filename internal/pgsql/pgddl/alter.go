@@ -3,6 +3,7 @@ package pgddl
 import (
 	"slices"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -22,7 +23,7 @@ func readAlterRelation(r *reader, kind, name string, optional bool) statement {
 		case m.find(name) != nil:
 			change(m, m.relation(name, kinds))
 		case kind == "TABLE" && r.tokens[len(r.tokens)-3].Is("RENAME") && m.tableOfIndex(name) != nil:
-			m.edit(m.tableOfIndex(name)).renameIndex(name, r.tokens[len(r.tokens)-1].Folded())
+			m.edit(m.tableOfIndex(name)).renameIndex(namespace.Bare(name), r.tokens[len(r.tokens)-1].Folded())
 		default:
 			m.skip(optional, "42P01", "relation %q does not exist", name)
 		}
@@ -33,7 +34,7 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 	switch {
 	case r.accept("RENAME", "TO"):
 		to := r.newName()
-		return func(m *migration, t *schema.Table) { m.renameRelation(t, to) }
+		return func(m *migration, t *schema.Table) { m.renameRelation(t, m.beside(t.Name, to)) }
 	case r.accept("RENAME"):
 		rename := (*table).renameColumn
 		if !r.accept("COLUMN") && r.accept("CONSTRAINT") {
@@ -44,8 +45,8 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
 	case r.accept("SET", "SCHEMA"):
-		r.requireNamespace(r.identifier())
-		return func(*migration, *schema.Table) {}
+		space := r.identifier()
+		return func(m *migration, t *schema.Table) { m.moveRelation(t, space) }
 	case r.sees("OWNER", "TO") && r.peek(3).Kind == syntax.End:
 		r.at += 2
 		owner := r.identifier()
@@ -189,7 +190,7 @@ func (t *table) renameColumn(from, to string) {
 	for _, source := range t.sources() {
 		if t.mentions(*source, from) {
 			b := t.m.bindStored(*source, t.Table, types.Type{})
-			*source = b.renamed(t.visible(), from, to)[len(selectWord):]
+			*source = b.renamed(local(t.Name), from, to)[len(selectWord):]
 		}
 	}
 	rename := func(names []string) {
@@ -217,57 +218,4 @@ func (t *table) renameColumn(from, to string) {
 	t.m.updateComments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", t.Name, from, to)
 	t.m.replaceSources(views)
 	t.checkViews()
-}
-
-func (m *migration) renameRelation(t *schema.Table, to string) {
-	name := m.claim(creation{name: to, temporary: prefixOf(t.Name) != ""})
-	views := m.renamedIn(t.Name, "", to)
-	if t.Kind == "table" {
-		m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME TO " + syntax.QuoteName(name))
-		m.edit(m.stored(name)).relabel()
-	} else {
-		m.redefine(schema.Edit{Name: t.Name, NewName: name, Table: name,
-			SQL: "CREATE VIEW " + syntax.Identifier(name) + t.SQL[syntax.Tokens(t.SQL)[2].End():]})
-	}
-	m.updateComments("UPDATE %s SET name = ?2 WHERE %s", t.Name, name)
-	if m.replaceSources(views); t.Sequence != nil {
-		m.rewrite(t.Name, renameSequence(schema.Visible(t.Name), to), func(c *schema.Column) {
-			if i := slices.Index(c.Sequences, t.Name); i >= 0 {
-				c.Sequences[i] = name
-			}
-		})
-	}
-}
-
-// rewrite applies an edit to all sources that may mention a name, and rename to all such columns.
-func (m *migration) rewrite(name string, edit func(string) string, rename func(*schema.Column)) {
-	for _, d := range m.domains() {
-		before := d.Note()
-		d.Default = edit(d.Default)
-		for i, check := range d.Checks {
-			d.Checks[i].Source = edit(check.Source)
-		}
-		if d.Note() != before {
-			m.note(d.Note())
-		}
-	}
-	views := map[string]string{}
-	for _, stored := range m.mentioning(name) {
-		if prefixOf(name) != "" && prefixOf(stored.Name) == "" {
-			continue
-		} else if affects(edit, stored.Source) {
-			views[stored.Name] = edit(stored.Source)
-		}
-		if stored.Slots > 0 {
-			t := m.edit(m.stored(stored.Name))
-			for _, source := range t.sources() {
-				*source = edit(*source)
-			}
-			for _, c := range t.Columns {
-				rename(c)
-			}
-			t.relabel()
-		}
-	}
-	m.replaceSources(views)
 }

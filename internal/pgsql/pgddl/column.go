@@ -50,10 +50,10 @@ func readColumnType(r *reader, d *columnDefinition) {
 		case r.seesAny("DEFAULT", "GENERATED") && d.Default+d.Generated+d.Identity != "":
 			fail("42601", "multiple default values specified for column %q", d.name)
 		case r.accept("DEFAULT"):
-			d.Default = r.until(clauseWords...)
+			d.Default = r.resolved(r.until(clauseWords...))
 		case r.accept("GENERATED", "ALWAYS", "AS", "("):
 			r.at--
-			d.Generated = r.parenthesised()
+			d.Generated = r.resolved(r.parenthesised())
 			r.expect("STORED")
 		case r.sees("GENERATED"):
 			d.Identity, d.sequence = readIdentity(r)
@@ -225,11 +225,11 @@ func readColumnChange(r *reader) func(*table, *schema.Column) {
 	case r.accept("TYPE"), r.accept("SET", "DATA", "TYPE"):
 		name, collation, using := r.typeName("COLLATE", "USING"), r.collation(), ""
 		if r.accept("USING") {
-			using = r.until()
+			using = r.resolved(r.until())
 		}
 		return func(t *table, c *schema.Column) { t.setType(c, name, using, collation) }
 	case r.accept("SET", "DEFAULT"):
-		source := nonNull(r.until())
+		source := nonNull(r.resolved(r.until()))
 		return func(t *table, c *schema.Column) { t.setDefault(c, source) }
 	case r.accept("DROP", "DEFAULT"):
 		return func(t *table, c *schema.Column) { t.setDefault(c, "") }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -34,7 +35,7 @@ func readConstraint(r *reader, column []string) *constraint {
 	case r.accept("UNIQUE"):
 		c.readKey(r, syntax.Unique)
 	case r.accept("CHECK"):
-		c.Kind, c.Source = syntax.Check, r.parenthesised()
+		c.Kind, c.Source = syntax.Check, r.resolved(r.parenthesised())
 	case r.sees("EXCLUDE"):
 		refuse("an exclusion constraint", "use a unique index or a trigger")
 	default:
@@ -232,10 +233,10 @@ func (t *table) isKey(columns []string) bool {
 
 func (t *table) addForeignKey(c *constraint) {
 	parent := t
-	if c.Parent != t.visible() {
+	if !t.isNamed(c.Parent) {
 		parent = t.m.read(t.m.relation(c.Parent, "r"))
 	}
-	if prefixOf(parent.Name) != prefixOf(t.Name) {
+	if reshape.IsTemporary(parent.Name) != reshape.IsTemporary(t.Name) {
 		fail("42P16", "constraints cannot join temporary and permanent tables")
 	}
 	if c.Parent = parent.Name; c.ParentColumns == nil && parent.PrimaryKey() != nil {

@@ -194,7 +194,7 @@ func readQuery(r *reader, endings ...string) (query string, first bool) {
 	if query = r.since(from); r.tokens[from].Is("TABLE") {
 		query = "SELECT * FROM" + query[len("TABLE"):]
 	}
-	return query, first
+	return r.resolved(query), first
 }
 
 func readSelectInto(r *reader) statement {
@@ -207,7 +207,7 @@ func readSelectInto(r *reader) statement {
 	s.temporary = r.acceptAny("TEMP", "TEMPORARY")
 	r.accept("TABLE")
 	s.name = r.name()
-	s.query += " " + r.rest()
+	s.query = r.resolved(s.query + " " + r.rest())
 	return s.create
 }
 

@@ -20,7 +20,7 @@ func readDomain(r *reader, name string) statement {
 		fail("42601", "a domain cannot be generated")
 	}
 	return func(m *migration) {
-		m.claimType(name)
+		name := m.claimType(name)
 		if len(pgsql.Must(m.schema().Lineage(definition.typeName))) >= maxLineage {
 			fail("54001", "at most %d domains can be based on one another", maxLineage)
 		}
@@ -81,7 +81,7 @@ func readDomainChange(r *reader) func(*migration, *schema.Domain) {
 	case r.accept("SET", "DEFAULT"), r.accept("DROP", "DEFAULT"):
 		source := ""
 		if sets {
-			source = nonNull(r.until())
+			source = nonNull(r.resolved(r.until()))
 		}
 		return func(_ *migration, d *schema.Domain) { d.Default = source }
 	case r.accept("SET", "NOT", "NULL"), r.accept("DROP", "NOT", "NULL"):

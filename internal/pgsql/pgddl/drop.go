@@ -49,13 +49,13 @@ func readDrop(r *reader) statement {
 		for _, name := range names {
 			switch kind {
 			case "INDEX":
-				m.dropIndex(truncated(name), optional, cascade)
+				m.dropIndex(name, optional, cascade)
 			case "EXTENSION":
 				m.dropExtension(name, optional)
 			case "SCHEMA":
 				m.dropSchema(name, optional, cascade)
 			default:
-				m.dropType(name, kind == "DOMAIN", optional, cascade)
+				m.dropType(r.storedType(name), kind == "DOMAIN", optional, cascade)
 			}
 		}
 	}
@@ -67,9 +67,16 @@ func (m *migration) dropRelations(names []string, kind string, optional, cascade
 		if m.find(name) == nil {
 			m.skip(optional, "42P01", "%s %q does not exist", kindNames[kind], name)
 		} else {
-			stored := m.relation(name, kind).Name
-			found, m.dropping[stored] = append(found, stored), true
+			found = append(found, m.relation(name, kind).Name)
 		}
+	}
+	m.dropTogether(found, cascade)
+}
+
+// dropTogether drops stored relations, which may depend on each other.
+func (m *migration) dropTogether(found []string, cascade bool) {
+	for _, name := range found {
+		m.dropping[name] = true
 	}
 	// Views go first, while those that read them can still be bound.
 	for _, name := range found {
@@ -97,7 +104,7 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 		m.exec(deleteCounter, t.Sequence.ID)
 	}
 	pgsql.Must(m.Run(reshape.Step{SQL: "DROP " + t.Kind + " " + syntax.QuoteName(t.Name),
-		Unchecked: t.Kind == "table" && prefixOf(t.Name) == ""}))
+		Unchecked: t.Kind == "table" && !reshape.IsTemporary(t.Name)}))
 	for _, o := range append(slices.Clip(t.Dependents), t.Object) {
 		m.updateComments("DELETE FROM %s WHERE %s", o.Name)
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -34,7 +35,7 @@ func readIndex(r *reader, unique bool) statement {
 		x.Include = enclosed(r, r.identifier)
 	}
 	if x.NullsNotDistinct, x.Options = readNulls(r), r.storage(); r.accept("WHERE") {
-		x.Predicate = r.until()
+		x.Predicate = r.resolved(r.until())
 	}
 	return func(m *migration) {
 		t := m.edit(m.relation(name, "rm"))
@@ -55,14 +56,14 @@ func readIndexKey(r *reader) (k schema.IndexKey) {
 	switch {
 	case r.sees("("):
 		r.skipTerm()
-		k.Expr = r.since(from)
+		k.Expr = r.resolved(r.since(from))
 		if r.at == from+3 && r.tokens[from+1].Kind != syntax.String && r.tokens[from+1].Kind != syntax.Number {
 			k = schema.IndexKey{Column: r.tokens[from+1].Folded()}
 		}
 	case r.peek(1).Is("("):
 		r.next()
 		r.skipTerm()
-		k.Expr = r.since(from)
+		k.Expr = r.resolved(r.since(from))
 	default:
 		k.Column = r.identifier()
 	}
@@ -195,16 +196,22 @@ func (t *table) renderKey(k schema.IndexKey, equalNulls bool) string {
 	return sql
 }
 
-// tableOfIndex returns the table that has an index or a primary key with this name, or nil.
-func (m *migration) tableOfIndex(name string) (found *schema.Table) {
-	for _, t := range m.mentioning(name) {
-		if (found == nil || prefixOf(t.Name) != "") && slices.ContainsFunc(t.Indexes(), func(x schema.Index) bool {
-			return schema.Visible(x.Name) == name
-		}) {
-			found = t
+// tableOfIndex returns the table that has the index or the primary key with a written name, or nil.
+func (m *migration) tableOfIndex(name string) *schema.Table {
+	s, tables := m.searched(), m.mentioning(name)
+	candidates := s.Path.Candidates(name)
+	if space, bare := namespace.Split(name); s.Temporary != "" && (space == "" || space == namespace.Temporary) {
+		candidates = slices.Insert(candidates, 0, s.Temporary+bare)
+	}
+	for _, stored := range candidates {
+		for _, t := range tables {
+			named := func(x schema.Index) bool { return prefixOf(t.Name)+schema.Visible(x.Name) == stored }
+			if slices.ContainsFunc(t.Indexes(), named) {
+				return t
+			}
 		}
 	}
-	return found
+	return nil
 }
 
 // editIndex returns the table of an index. It is nil if there is none, and that is optional.
@@ -220,6 +227,7 @@ func (m *migration) editIndex(name string, optional bool, state string) *table {
 
 func (m *migration) dropIndex(name string, optional, cascade bool) {
 	t := m.editIndex(name, optional, "42704")
+	name = namespace.Bare(name)
 	if t == nil {
 		return
 	} else if t.index(name) == nil || t.index(name).constraint {
@@ -244,8 +252,8 @@ func readAlterIndex(r *reader, name string, optional bool) statement {
 		r.fail()
 	}
 	return func(m *migration) {
-		if t := m.editIndex(truncated(name), optional, "42P01"); t != nil && to != "" {
-			t.renameIndex(truncated(name), to)
+		if t := m.editIndex(name, optional, "42P01"); t != nil && to != "" {
+			t.renameIndex(namespace.Bare(name), to)
 		}
 	}
 }

@@ -67,7 +67,7 @@ func readMaintenance(r *reader, verb string) statement {
 func (m *migration) maintain(names []string, compact, analyze bool) {
 	var tables []*schema.Table
 	for _, name := range names {
-		t := m.stored(name)
+		t := m.stored(m.schema().Path.Stored(name))
 		if m.schema().IsPostgreSQL() || t == nil {
 			t = m.relation(name, "rmvS")
 		}

@@ -1,9 +1,12 @@
 package pgddl
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -28,6 +31,7 @@ func (m *migration) forget(n schema.Note) {
 const (
 	constraintPart = "constraint "
 	typePrefix     = "type "
+	schemaPrefix   = "schema "
 )
 
 // updateComments runs a statement on the comments of the object that the first argument names.
@@ -47,7 +51,7 @@ func readComment(r *reader) statement {
 	return func(m *migration) {
 		m.Complete("COMMENT")
 		n := schema.Note{Kind: schema.CommentNote, Value: text}
-		if n.Name, n.Part = target(m); prefixOf(n.Name) != "" {
+		if n.Name, n.Part = target(m); reshape.IsTemporary(n.Name) {
 			refuse("a comment on a temporary object", "omit it")
 		} else if text == "" {
 			m.forget(n)
@@ -87,12 +91,12 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 	return func(m *migration) (string, string) {
 		switch kind {
 		case "INDEX":
-			return prefixOf(m.editIndex(truncated(name), false, "42P01").Name) + truncated(name), ""
+			return prefixOf(m.editIndex(name, false, "42P01").Name) + namespace.Bare(name), ""
 		case "TYPE", "DOMAIN":
-			return typePrefix + m.typeNote(name).Name, ""
+			return typePrefix + m.typeNote(r.storedType(name)).Name, ""
 		case "SCHEMA":
 			m.requireSchema(name)
-			return "schema " + name, ""
+			return schemaPrefix + name, ""
 		case "EXTENSION":
 			if !m.hasExtension(name) {
 				fail("42704", "extension %q does not exist", name)
@@ -120,7 +124,7 @@ var uuidFunctions = syntax.NewKeywords(
 func (m *migration) requireExtension(tokens []syntax.Token) {
 	for i, t := range tokens[:len(tokens)-1] {
 		if uuidFunctions.Has(t.Text) && tokens[i+1].Is("(") && !m.hasExtension("uuid-ossp") &&
-			len(pgsql.Must(m.schema().Objects("name GLOB ?", routine.ViewPrefix+t.Folded()+"(*"))) == 0 {
+			routine.OnPath(m.searched(), namespace.At(tokens, i)) == nil {
 			pgsql.Abort(&pgsql.Error{State: "42883", Message: "function " + t.Folded() + "() does not exist",
 				Hint: `run CREATE EXTENSION "uuid-ossp" first, or use gen_random_uuid()`})
 		}
@@ -128,7 +132,13 @@ func (m *migration) requireExtension(tokens []syntax.Token) {
 }
 
 func readExtension(r *reader, c creation) statement {
-	if r.rest(); !extensions.Has(c.name) {
+	space := ""
+	for !r.atEnd() {
+		if r.next().Is("SCHEMA") {
+			space = r.identifier()
+		}
+	}
+	if !extensions.Has(c.name) {
 		refuse("the extension "+syntax.QuoteName(c.name), "see docs/howto/postgresql.md for what there is")
 	}
 	return func(m *migration) {
@@ -136,8 +146,31 @@ func readExtension(r *reader, c creation) statement {
 			m.skip(c.ifMissing, "42710", "extension %q already exists", c.name)
 			return
 		}
-		m.note(schema.Note{Kind: schema.ExtensionNote, Name: c.name})
-		m.touch()
+		m.noteExtension(c.name, cmp.Or(space, m.searched().Path.Current()))
+	}
+}
+
+// noteExtension records an extension. The note's value is its schema, unless that is the main one.
+func (m *migration) noteExtension(name, space string) {
+	if !namespace.IsSystem(space) {
+		space, _ = namespace.Split(pgsql.Must(m.searched().Path.Place(namespace.Join(space, name))))
+	}
+	m.note(schema.Note{Kind: schema.ExtensionNote, Name: name, Value: space})
+	m.touch()
+}
+
+func readAlterExtension(r *reader, name string) statement {
+	if !r.accept("SET", "SCHEMA") {
+		r.expect("UPDATE")
+		r.rest()
+		return func(*migration) {}
+	}
+	space := r.identifier()
+	return func(m *migration) {
+		if !m.hasExtension(name) {
+			fail("42704", "extension %q does not exist", name)
+		}
+		m.noteExtension(name, space)
 	}
 }
 

@@ -3,10 +3,10 @@ package pgddl
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
@@ -29,6 +29,12 @@ type Session interface {
 	Temporary() (string, error)
 	// Seed returns a random number that stays the same if the statement is run again.
 	Seed() uint64
+	// Define executes further DDL as a part of the statement.
+	Define(sql string) error
+	// SearchPath returns the value of search_path.
+	SearchPath() string
+	// HasLevel reports whether the cluster has a feature level.
+	HasLevel(level int) bool
 	// Vacuum runs SQLite's VACUUM, outside a transaction.
 	Vacuum() error
 }
@@ -39,7 +45,6 @@ type statement func(*migration)
 // migration holds the state of one statement.
 type migration struct {
 	Session
-	public   []string        // the names that do not mean a temporary table
 	dropping map[string]bool // the relations that the statement drops
 	counters uint64          // the number of counters that it has made
 }
@@ -47,9 +52,9 @@ type migration struct {
 // Run executes one statement.
 func Run(s Session, sql string) (err error) {
 	defer pgsql.Recover(&err)
-	r := &reader{source: sql, tokens: syntax.Tokens(sql), namespace: pgsql.Must(s.Schema()).Namespace}
+	r := &reader{source: sql, tokens: syntax.Tokens(sql), schema: pgsql.Must(s.Schema())}
 	execute := parse(r)
-	m := &migration{Session: s, public: r.public, dropping: map[string]bool{}}
+	m := &migration{Session: s, dropping: map[string]bool{}}
 	m.requireExtension(r.tokens)
 	execute(m)
 	return nil
@@ -130,9 +135,10 @@ func readCreate(r *reader) statement {
 	}
 	c.ifMissing = r.accept("IF", "NOT", "EXISTS")
 	c.temporary = c.temporary || r.sees("pg_temp", ".")
-	if kind != "SCHEMA" { // AUTHORIZATION may come first
-		r.refuseReserved()
+	if kind == "SCHEMA" {
+		return readSchema(r, c)
 	}
+	r.refuseReserved()
 	switch c.name = r.name(); kind {
 	case "TABLE":
 		return readTable(r, c)
@@ -146,13 +152,8 @@ func readCreate(r *reader) statement {
 		return readEnum(r, c.name)
 	case "DOMAIN":
 		return readDomain(r, c.name)
-	case "EXTENSION":
-		return readExtension(r, c)
 	}
-	if r.accept("AUTHORIZATION") {
-		r.identifier()
-	}
-	return func(m *migration) { m.createSchema(c) }
+	return readExtension(r, c)
 }
 
 func readAlter(r *reader) statement {
@@ -163,19 +164,15 @@ func readAlter(r *reader) statement {
 	optional := r.accept("IF", "EXISTS")
 	switch name := r.tableName(); kind {
 	case "TYPE":
-		return readAlterType(r, name)
+		return readAlterType(r, r.storedType(name))
 	case "DOMAIN":
-		return readAlterDomain(r, name)
+		return readAlterDomain(r, r.storedType(name))
 	case "INDEX":
 		return readAlterIndex(r, name, optional)
 	case "SCHEMA":
-		r.expect("OWNER", "TO")
-		owner := r.identifier()
-		return func(m *migration) { m.requireSchema(name); m.setOwner(owner) }
+		return readAlterSchema(r, name)
 	case "EXTENSION":
-		r.expect("UPDATE")
-		r.rest()
-		return func(*migration) {}
+		return readAlterExtension(r, name)
 	default:
 		return readAlterRelation(r, kind, name, optional)
 	}
@@ -191,7 +188,11 @@ func (m *migration) exec(sql string, args ...any) [][]any {
 
 func (m *migration) redefine(edits ...schema.Edit) { pgsql.Must(m.Run(reshape.Step{Edits: edits})) }
 
-func (m *migration) schema() *schema.Schema { return pgsql.Must(m.Schema()) }
+// schema returns the current schema on the home path.
+func (m *migration) schema() *schema.Schema { return m.searched().Home() }
+
+// searched returns the current schema on the session's search path.
+func (m *migration) searched() *schema.Schema { return pgsql.Must(m.Schema()) }
 
 // touch gives the schema a new version after a change of notes, so that sessions translate their
 // statements again.
@@ -213,11 +214,8 @@ func (m *migration) stored(name string) *schema.Table { return pgsql.Must(m.sche
 
 // find returns the relation that the client means, or nil.
 func (m *migration) find(name string) *schema.Table {
-	t := pgsql.Must(m.schema().Relation(name))
-	if slices.Contains(m.public, name) {
-		t = m.stored(name)
-	}
-	if t == nil || schema.Visible(t.Name) != name || schema.Internal(name) {
+	t := pgsql.Must(m.searched().Relation(name))
+	if t == nil || schema.Visible(t.Name) != namespace.Bare(name) || schema.Internal(name) {
 		return nil
 	}
 	return t
@@ -227,6 +225,7 @@ func (m *migration) find(name string) *schema.Table {
 func (m *migration) relation(name, kinds string) *schema.Table {
 	t := m.find(name)
 	if t == nil {
+		m.requireSchemaOf(name)
 		fail("42P01", "relation %q does not exist", name)
 	} else if !strings.Contains(kinds, t.RelKind()) {
 		fail("42809", "%q is not a %s", name, kindNames[kinds[:1]])
@@ -239,9 +238,14 @@ var (
 	kindCodes = map[string]string{"TABLE": "r", "VIEW": "v", "MATERIALIZED VIEW": "m", "SEQUENCE": "S"}
 )
 
-func describe(t *schema.Table) string { return kindNames[t.RelKind()] + " " + schema.Visible(t.Name) }
+func describe(t *schema.Table) string {
+	return kindNames[t.RelKind()] + " " + namespace.Label(local(t.Name))
+}
 
-// prefixOf returns the prefix that a temporary object's name has, or "".
+// local returns a stored name without the prefix of a session, as sources have it.
+func local(stored string) string { return namespace.Beside(stored, schema.Visible(stored)) }
+
+// prefixOf returns the prefix that a stored name has for its schema or its session, or "".
 func prefixOf(stored string) string { return strings.TrimSuffix(stored, schema.Visible(stored)) }
 
 // taken reports whether a table, view, sequence or index has this stored name.
@@ -251,16 +255,21 @@ func (m *migration) taken(name string) bool {
 
 // claim returns the stored name for a new relation, or "" if IF NOT EXISTS applies.
 func (m *migration) claim(c creation) string {
-	name := c.name
+	space, name := namespace.Split(c.name)
 	if schema.Internal(name) || strings.HasPrefix(strings.ToLower(name), "sqlite_") ||
-		strings.HasPrefix(name, "#") {
+		strings.HasPrefix(name, "#") || name != namespace.Bare(name) {
 		fail("42939", "the name %q is reserved; choose another beginning", name)
 	}
-	if c.temporary {
+	switch {
+	case space == namespace.Temporary, space == "" && c.temporary:
 		name = pgsql.Must(m.Temporary()) + name
+	case c.temporary:
+		fail("42P16", "cannot create temporary relation in non-temporary schema")
+	default:
+		name = Place(m, c.name)
 	}
 	if m.taken(name) {
-		m.skip(c.ifMissing, "42P07", "relation %q already exists", c.name)
+		m.skip(c.ifMissing, "42P07", "relation %q already exists", schema.Visible(name))
 		return ""
 	}
 	if m.stored(sqlfunc.CounterTable) == nil {
@@ -298,19 +307,23 @@ func chooseName(table, columns, label string, taken func(string) bool) string {
 
 var plainRun = regexp.MustCompile(`\w+`)
 
+// needle returns a text that is in every definition that has a name. Its other characters may be escaped.
+func needle(name string) (longest string) {
+	for _, run := range plainRun.FindAllString(schema.Visible(name), -1) {
+		if len(run) > len(longest) {
+			longest = run
+		}
+	}
+	return longest
+}
+
 // mentioning returns the relations whose definitions, or those of their indexes, may contain name.
 // Temporary tables of other sessions are omitted.
 func (m *migration) mentioning(name string) (found []*schema.Table) {
-	needle := "" // other characters may be escaped
-	for _, run := range plainRun.FindAllString(schema.Visible(name), -1) {
-		if len(run) > len(needle) {
-			needle = run
-		}
-	}
 	for _, o := range pgsql.Must(m.schema().Objects(`type IN ('table', 'view') AND name IN (SELECT
-		tbl_name FROM sqlite_schema WHERE type <> 'trigger' AND instr(lower(sql), lower(?)))`, needle)) {
+		tbl_name FROM sqlite_schema WHERE type <> 'trigger' AND instr(lower(sql), lower(?)))`, needle(name))) {
 		if prefix := prefixOf(o.Name); !schema.Internal(schema.Visible(o.Name)) &&
-			!reshape.IsCopy(o.Name) && (prefix == "" || prefix == m.schema().Temporary) {
+			!reshape.IsCopy(o.Name) && (!reshape.IsTemporary(o.Name) || prefix == m.schema().Temporary) {
 			found = append(found, m.stored(o.Name))
 		}
 	}

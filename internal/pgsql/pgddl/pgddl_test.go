@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
@@ -15,7 +16,7 @@ import (
 
 func read(sql string) (err error) {
 	defer pgsql.Recover(&err)
-	parse(&reader{source: sql, tokens: syntax.Tokens(sql), namespace: "public"})
+	parse(&reader{source: sql, tokens: syntax.Tokens(sql), schema: &schema.Schema{}})
 	return nil
 }
 

@@ -5,17 +5,19 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
 // reader reads the tokens of a statement. It stops at the first error, through [pgsql.Abort].
 type reader struct {
-	source    string
-	tokens    []syntax.Token
-	at        int
-	namespace string   // see [schema.Schema.Namespace]
-	public    []string // the names that it has qualified with that schema
+	source string
+	tokens []syntax.Token
+	at     int
+	schema *schema.Schema // with the session's search path
 }
 
 func (r *reader) peek(ahead int) syntax.Token {
@@ -161,17 +163,20 @@ func (r *reader) partName() string { return truncated(r.identifier()) }
 
 func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(name), maxName)], "") }
 
-// name reads a name that may have a schema.
+// name reads a name that may have a schema, and returns it as a written name.
 func (r *reader) name() string {
 	name := r.identifier()
 	if !r.accept(".") {
 		return name
-	} else if name != "pg_temp" {
-		r.requireNamespace(name)
-		r.public = append(r.public, r.peek(0).Folded())
 	}
-	return r.identifier()
+	return namespace.Join(name, r.identifier())
 }
+
+// resolved returns an expression or a query of the statement as it is stored: for the home path.
+func (r *reader) resolved(source string) string { return routine.ToHome(r.schema, source) }
+
+// storedType returns the stored name of a written type.
+func (r *reader) storedType(written string) string { return routine.StoredType(r.schema, written) }
 
 func (r *reader) tableName() string {
 	r.accept("ONLY")
@@ -230,14 +235,15 @@ func (r *reader) columns() []string {
 	return enclosed(r, r.identifier)
 }
 
-// typeName reads a type, up to one of the words, and returns its name as the binder reads it.
+// typeName reads a type, up to one of the words, and returns its stored name.
 func (r *reader) typeName(words ...string) string {
 	if r.seesAny(words...) {
 		r.fail()
 	}
 	text := r.until(words...)
-	if cast, ok := expression(pgsql.Must(syntax.ParsePostgreSQL("SELECT NULL::" + text))).(*syntax.Cast); ok {
-		return cast.Type.Name
+	tree := pgsql.Must(syntax.ParsePostgreSQL("SELECT NULL::" + text))
+	if cast, ok := expression(tree).(*syntax.Cast); ok {
+		return r.storedType(namespace.OfType(tree, cast.Type))
 	}
 	fail("42601", "%.60q is not the name of a type", text)
 	return ""

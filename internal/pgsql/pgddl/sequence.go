@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
@@ -244,7 +245,7 @@ func (t *table) count(c *schema.Column, o sequenceOptions) {
 	if o.typeName = c.Type.Info().Name; o.name == "" {
 		o.name = chooseName(t.Name, c.Name, "seq", func(name string) bool { return t.m.taken(prefix + name) })
 	}
-	name := t.m.claim(creation{name: o.name, temporary: prefix != ""})
+	name := t.m.claim(creation{name: t.m.beside(t.Name, namespace.Bare(o.name))})
 	t.m.createSequence(name, o)
 	c.Default, c.Sequences = schema.Nextval(name), slices.Insert(c.Sequences, 0, name)
 	if t.require(c); t.old != nil {
@@ -333,9 +334,9 @@ func (m *migration) dropOwned(c *schema.Column, cascade bool) {
 // usersOfSequence returns the defaults and views that draw from a sequence.
 func (m *migration) usersOfSequence(sequence *schema.Table) (dependents []dependent) {
 	name := schema.Visible(sequence.Name)
-	edit := renameSequence(name, name+"_")
+	edit := m.renaming(namespace.Relation, sequence.Name, name+"_")
 	for _, user := range m.mentioning(name) {
-		if m.dropping[user.Name] || prefixOf(sequence.Name) != "" && prefixOf(user.Name) == "" {
+		if m.dropping[user.Name] || reshape.IsTemporary(sequence.Name) && !reshape.IsTemporary(user.Name) {
 			continue
 		} else if affects(edit, user.Source) {
 			dependents = append(dependents, m.dependentRelation(user))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -95,7 +96,7 @@ func (m *migration) bindValue(source string, t *schema.Table, to types.Type) str
 // visibly returns t under the name that the client uses.
 func visibly(t *schema.Table) *schema.Table {
 	named := *t
-	named.Name = schema.Visible(t.Name)
+	named.Name = local(t.Name)
 	return &named
 }
 
@@ -150,75 +151,10 @@ func (b bound) renamed(table, column, to string) string {
 		if r.Label == "" {
 			return text[:len(text)-len(old.Text)] + syntax.Identifier(to)
 		} else if column == "" {
-			return syntax.Identifier(to) + " " + syntax.Identifier(r.Label)
+			return namespace.SQL(namespace.Beside(table, to)) + " " + syntax.Identifier(r.Label)
 		}
 		return text + " AS " + syntax.Identifier(r.Label)
 	})
-}
-
-// replaceTokens returns a source with those tokens replaced for which f returns a text. f gets the
-// tokens up to the one in question.
-func replaceTokens(source string, f func(upTo []syntax.Token) string) string {
-	tree := &syntax.Tree{Source: source, Tokens: syntax.Tokens(source)}
-	w := syntax.NewWriter(tree)
-	for i := range tree.Tokens {
-		if text := f(tree.Tokens[:i+1]); text != "" {
-			w.Replace(syntax.Span{From: i, To: i + 1}, text)
-		}
-	}
-	return w.String()
-}
-
-var sequenceFunctions = syntax.NewKeywords("nextval currval setval")
-
-// renameSequence returns an edit that makes the calls of nextval and the like use another name.
-func renameSequence(from, to string) func(source string) string {
-	return func(source string) string {
-		return replaceTokens(source, func(tokens []syntax.Token) string {
-			last, before := tokens[len(tokens)-1], len(tokens)-2
-			for before >= 0 && tokens[before].Is("(") {
-				before--
-			}
-			if last.Kind != syntax.String || before < 0 || !sequenceFunctions.Has(tokens[before].Text) {
-				return ""
-			} else if _, name, _ := sqlfunc.RelationName(last.Value()); name != from {
-				return ""
-			}
-			return syntax.QuoteText(syntax.Identifier(to))
-		})
-	}
-}
-
-// renameType returns an edit that makes the casts to a type use another name.
-func renameType(from, to string) func(source string) string {
-	return func(source string) string {
-		return replaceTokens(source, func(tokens []syntax.Token) string {
-			last, before := tokens[len(tokens)-1], len(tokens)-2
-			if before >= 2 && tokens[before].Is(".") {
-				before -= 2
-			}
-			if last.Kind == syntax.String || last.Folded() != from || before < 0 ||
-				!tokens[before].Is("::") && !(tokens[before].Is("AS") && withinCast(tokens[:before])) {
-				return ""
-			}
-			return syntax.Identifier(to)
-		})
-	}
-}
-
-// withinCast reports whether the innermost parenthesis that is open after tokens is that of CAST.
-func withinCast(tokens []syntax.Token) bool {
-	depth := 0
-	for i, t := range slices.Backward(tokens) {
-		if t.Is(")") {
-			depth++
-		} else if t.Is("(") {
-			if depth--; depth < 0 {
-				return i > 0 && tokens[i-1].Is("CAST")
-			}
-		}
-	}
-	return false
 }
 
 // affects reports whether an edit changes a source.

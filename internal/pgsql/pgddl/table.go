@@ -28,7 +28,7 @@ type table struct {
 // index is an index, or a UNIQUE constraint.
 type index struct {
 	schema.IndexInfo
-	name               string // without the prefix of a temporary table
+	name               string // without the prefix of its table
 	unique, constraint bool
 }
 
@@ -219,5 +219,5 @@ func (t *table) sources() (all []*string) {
 // mentions reports whether an expression, which may be empty, uses a column.
 func (t *table) mentions(source, column string) bool {
 	return source != "" && slices.Contains(t.Mentioned(source), column) &&
-		t.m.bindStored(source, t.Table, types.Type{}).uses(t.visible(), column)
+		t.m.bindStored(source, t.Table, types.Type{}).uses(local(t.Name), column)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -95,14 +97,16 @@ func (m *migration) domain(name string) *schema.Domain { return pgsql.Must(m.sch
 
 func (m *migration) domains() []*schema.Domain { return pgsql.Must(m.schema().Domains()) }
 
-// claimType aborts if a type or a table has this name.
-func (m *migration) claimType(name string) {
-	if pgsql.Must(m.schema().Enum(name)) != nil || m.find(name) != nil ||
+// claimType returns the stored name for a new type. It aborts if a type or a table has that name.
+func (m *migration) claimType(written string) string {
+	name := Place(m, routine.Permanent(written))
+	if pgsql.Must(m.schema().Enum(name)) != nil || m.find(m.schema().Path.Full(name)) != nil ||
 		slices.ContainsFunc(m.domains(), func(d *schema.Domain) bool { return strings.EqualFold(d.Name, name) }) {
 		fail("42710", "type %q already exists", name)
-	} else if types.NamedExactly(name).Known() {
+	} else if types.NamedExactly(namespace.Bare(name)).Known() {
 		refuse("a type with the name of the built-in type "+name, "choose another name")
 	}
+	return name
 }
 
 func readLabel(r *reader) string {
@@ -125,7 +129,7 @@ func readEnum(r *reader, name string) statement {
 		fail("23505", "an enum label is given more than once")
 	}
 	return func(m *migration) {
-		m.claimType(name)
+		name := m.claimType(name)
 		m.note(schema.Note{Kind: schema.EnumNote, Name: name, Value: types.ArrayOf(labels)})
 		m.touch()
 	}
@@ -136,13 +140,13 @@ func readTypeChange(r *reader, name string) statement {
 	switch {
 	case r.accept("RENAME", "TO"):
 		to := r.identifier()
-		return func(m *migration) { m.renameType(m.typeNote(name), to) }
+		return func(m *migration) { m.renameType(m.typeNote(name), m.beside(name, to)) }
 	case r.accept("OWNER", "TO"):
 		owner := r.identifier()
 		return func(m *migration) { m.typeNote(name); m.setOwner(owner) }
 	case r.accept("SET", "SCHEMA"):
-		r.requireNamespace(r.identifier())
-		return func(m *migration) { m.typeNote(name) }
+		space := r.identifier()
+		return func(m *migration) { m.moveType(m.typeNote(name), space) }
 	}
 	return nil
 }
@@ -267,7 +271,7 @@ func (m *migration) renameLabel(enum schema.Note, from, to string) {
 
 func (m *migration) renameType(n schema.Note, to string) {
 	from := n.Name
-	m.claimType(to)
+	to = m.claimType(to)
 	m.forget(n)
 	n.Name = to
 	m.note(n)
@@ -279,13 +283,7 @@ func (m *migration) renameType(n schema.Note, to string) {
 		}
 	}
 	m.touch()
-	m.rewrite(from, renameType(from, to), func(c *schema.Column) {
-		if c.Enum == from {
-			c.Enum = to
-		} else if c.Domain == from {
-			c.Domain = to
-		}
-	})
+	m.follow(namespace.Type, from, to, map[string]string{})
 }
 
 func (m *migration) dropType(name string, domain, optional, cascade bool) {
@@ -312,7 +310,7 @@ func (m *migration) dropType(name string, domain, optional, cascade bool) {
 // columnsOfType returns the columns of a type, and the views that cast to it.
 func (m *migration) columnsOfType(name string) (dependents []dependent) {
 	for _, user := range m.mentioning(name) {
-		if affects(renameType(name, name+"_"), user.Source) {
+		if affects(m.renaming(namespace.Type, name, name+"_"), user.Source) {
 			dependents = append(dependents, m.dependentRelation(user))
 			continue
 		}

@@ -23,8 +23,8 @@ func readView(r *reader, c creation) statement {
 	query, _ := readQuery(r, "WITH CHECK OPTION", "WITH LOCAL CHECK OPTION", "WITH CASCADED CHECK OPTION")
 	return func(m *migration) {
 		source := m.viewSource(query, columns)
-		if c.replace && m.find(c.name) != nil {
-			m.replaceView(m.relation(c.name, "v"), source)
+		if full := m.schema().Path.Full(Place(m, c.name)); c.replace && m.find(full) != nil {
+			m.replaceView(m.relation(full, "v"), source)
 		} else if name := m.claim(c); name != "" {
 			m.exec(m.viewSQL(name, source))
 			m.exec("SELECT 1 FROM " + syntax.QuoteName(name) + " WHERE 0") // SQLite checks it only now

@@ -53,7 +53,11 @@ func returnsOwnTable(tree *syntax.Tree, n *syntax.Change) bool {
 		return false
 	}
 	for i, tokens := n.Returning[0].From, tree.Tokens; i+1 < n.To; i++ {
-		if (tokens[i].Is("FROM") || tokens[i].Is("JOIN")) && tokens[i+1].Folded() == n.Table.Name {
+		name := tokens[i+1]
+		if i+3 < n.To && tokens[i+2].Is(".") {
+			name = tokens[i+3]
+		}
+		if (tokens[i].Is("FROM") || tokens[i].Is("JOIN")) && name.Folded() == n.Table.Name {
 			return true
 		}
 	}

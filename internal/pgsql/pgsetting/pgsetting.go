@@ -59,8 +59,7 @@ func Value(settings map[string]string, name string) (value string, known bool) {
 
 // Check returns a new value of a parameter as SHOW prints it. It fails if the name is unknown, or
 // if the value is invalid or would not be honoured. login is the session's user.
-// namespace is the schema that has the database's objects.
-func Check(name, value, login, namespace string) (string, error) {
+func Check(name, value, login string) (string, error) {
 	p, known := parameters[name]
 	switch {
 	case !known && !Custom(name):
@@ -71,8 +70,6 @@ func Check(name, value, login, namespace string) (string, error) {
 		name == "session_authorization" && value != login:
 		return "", &pgsql.Error{State: "42501", Message: "permission denied to set " + name,
 			Hint: "a session keeps the privileges of its login"}
-	case name == "search_path":
-		return checkPath(value, namespace)
 	case p.check == nil:
 		return value, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -18,6 +19,8 @@ type Host interface {
 	Env() (bind.Env, error)
 	// Run executes a statement, and returns the number of rows that it changed.
 	Run(s *Statement, args []any, row func([]any) error) (changed int64, err error)
+	// SetPath changes search_path until restore is called.
+	SetPath(path string) (restore func())
 	// Undoable calls f, and undoes its changes if it fails.
 	Undoable(f func() error) error
 	// End runs COMMIT or ROLLBACK, and begins another transaction.
@@ -71,14 +74,16 @@ func fail(state, format string, args ...any) { pgsql.Abort(pgsql.Errorf(state, f
 // env returns the host's context, and empties the caches if the schema has changed.
 func (in *Interpreter) env() bind.Env {
 	env := pgsql.Must(in.host.Env())
-	if env.Schema != in.schema {
-		in.schema, in.programs, in.tables = env.Schema, map[string]*program{}, map[string]*table{}
+	if env.Schema != in.schema && env.Schema.Home() != in.schema.Home() {
+		in.programs, in.tables = map[string]*program{}, map[string]*table{}
 	}
+	in.schema = env.Schema
 	return env
 }
 
 // compile parses a routine. A position in its body would mean nothing to the caller.
-func compile(r *routine.Routine) *program {
+func compile(s *schema.Schema, r *routine.Routine) *program {
+	r = r.WithSources(func(source string) string { return routine.FromHome(s, source) })
 	p, err := func() (p *program, err error) {
 		defer pgsql.Recover(&err)
 		return parse(r).program, nil
@@ -130,7 +135,7 @@ func (in *Interpreter) call(key string, omitted int64, form routine.Form, args [
 		if r == nil {
 			fail("42883", "function %s does not exist", key)
 		}
-		p = compile(r)
+		p = compile(s, r)
 		in.programs[key] = p
 	}
 	f := in.enter(p)
@@ -230,6 +235,10 @@ func (f *frame) pass(omitted int64, args []any) (runs bool) {
 
 // run executes the body, and completes the result.
 func (f *frame) run() {
+	if f.SearchPath != nil {
+		restore := f.host.SetPath(syntax.Identifiers(f.SearchPath))
+		defer restore()
+	}
 	if f.found != nil {
 		f.initialize(f.found, int64(0))
 	}
@@ -256,7 +265,7 @@ func (f *frame) resultType() routine.Type {
 	if f.trigger != nil {
 		return *f.trigger
 	}
-	if s := f.env().Schema; f.result.in != s {
+	if s := f.env().Schema.Home(); f.result.in != s {
 		f.result = resolved{s, f.Result(s)}
 	}
 	return f.result.t

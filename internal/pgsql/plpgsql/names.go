@@ -16,6 +16,9 @@ import (
 // a limit of the binder is left to the call.
 func CheckNames(r *routine.Routine, env bind.Env) (err error) {
 	defer pgsql.Recover(&err)
+	if r.SearchPath != nil && !r.Inline {
+		env.Schema = env.Schema.OnPath(syntax.Identifiers(r.SearchPath), env.Constants["current_user"])
+	}
 	p := parse(r)
 	f := New(idleHost{env: env}).enter(p.program)
 	for _, d := range p.declarations {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -92,7 +93,7 @@ func parse(r *routine.Routine) *parser {
 			initial = &query{text: "SELECT " + param.Default}
 		}
 		p.defaults = append(p.defaults, initial)
-		d := p.declare(r.Name, param.Name, param.Type)
+		d := p.declare(namespace.Bare(r.Name), param.Name, param.Type)
 		p.params = append(p.params, d)
 		if r.Language == "sql" && !param.IsInput() {
 			d.name = ""
@@ -106,10 +107,10 @@ func parse(r *routine.Routine) *parser {
 	}
 	if r.Returns == routine.TriggerRow {
 		for _, v := range triggerVariables {
-			p.implicit = append(p.implicit, p.declare(r.Name, v.name, v.typeName))
+			p.implicit = append(p.implicit, p.declare(namespace.Bare(r.Name), v.name, v.typeName))
 		}
 	}
-	p.found = p.declare(r.Name, "found", "boolean")
+	p.found = p.declare(namespace.Bare(r.Name), "found", "boolean")
 	for p.entry = p.scope; p.Accept("#"); {
 		p.Expect("variable_conflict")
 		p.conflict = p.OneOf("error", "use_variable", "use_column")

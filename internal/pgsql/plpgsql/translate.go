@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -234,7 +235,7 @@ func (t *translator) reference(d *declaration, part int) string {
 	}
 	cast := ""
 	if enum != "" {
-		cast = syntax.QuoteName(enum)
+		cast = namespace.SQL(t.env.Schema.Path.Full(enum))
 	} else if of.IsReference() { // the variable holds the object's name
 		of, cast = text, of.String()
 	}

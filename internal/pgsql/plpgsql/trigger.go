@@ -20,10 +20,11 @@ var triggerVariables = []struct{ name, typeName string }{
 
 // table is a table or view with its triggers.
 type table struct {
-	name     string
-	view     bool
-	row      routine.Type
-	triggers []*trigger
+	name       string
+	schemaName string
+	view       bool
+	row        routine.Type
+	triggers   []*trigger
 }
 
 // trigger has its own copy of its function, whose translations depend on the table.
@@ -43,15 +44,16 @@ func (in *Interpreter) table(name string) *table {
 	if found == nil {
 		fail("42P01", "relation %q does not exist", name)
 	}
-	t := &table{name: schema.Visible(found.Name), view: found.Kind == "view", row: routine.RowOf(found)}
+	t := &table{name: schema.Visible(found.Name), schemaName: s.Path.SchemaOf(found.Name),
+		view: found.Kind == "view", row: routine.RowOf(found)}
 	for _, g := range routine.Triggers(found) {
 		r := g.Routine(s)
 		if r == nil {
 			fail("42883", "function %s() of trigger %q does not exist", g.Function, g.Name)
 		}
-		compiled := &trigger{Trigger: g, program: compile(r)}
+		compiled := &trigger{Trigger: g, program: compile(s, r)}
 		if g.When != "" {
-			compiled.when = &query{text: "SELECT " + g.When, scope: compiled.program.entry}
+			compiled.when = &query{text: "SELECT " + routine.FromHome(s, g.When), scope: compiled.program.entry}
 		}
 		if g.Args != nil {
 			compiled.argv = types.ArrayOf(g.Args)
@@ -119,7 +121,7 @@ func (in *Interpreter) runTrigger(g *trigger, e *event) (row []any, ran bool) {
 	for i, row := range [][]any{e.new, e.old} {
 		f.variables[f.implicit[i].slot] = variable{Type: e.row, row: slices.Clone(row)}
 	}
-	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, e.name, e.name, in.schema.Namespace,
+	for i, v := range []any{g.Name, g.Timing, g.Level(), e.verb, e.name, e.name, e.schemaName,
 		int64(len(g.Args)), g.argv} {
 		f.initialize(f.implicit[2+i], v)
 	}

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
-	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -45,9 +45,13 @@ func (f *frame) declare(d *declaration) {
 		}
 		return
 	}
-	if d.in == nil || d.in != f.schema {
+	if d.in == nil || d.in != f.schema || len(f.schema.Path.All) > 1 && d.in != f.env().Schema {
 		s := f.env().Schema
-		d.resolved = resolved{s, routine.TypeNamed(s, d.typeName)}
+		name := d.typeName
+		if slices.Contains(f.params, d) {
+			name = routine.FullType(s, name)
+		}
+		d.resolved = resolved{s, routine.TypeNamed(s, name)}
 	}
 	*v = variable{Type: d.t, loose: d.t.IsRow() && d.t.Fields == nil}
 }
@@ -176,7 +180,7 @@ func (f *frame) convert(v any, from, to types.Type) any {
 // checked returns a value after checking it against the domain of its type, if there is one.
 func (f *frame) checked(value any, t routine.Type) any {
 	if t.Domain != "" {
-		f.execute("SELECT $1::"+syntax.QuoteName(t.Domain), []any{value}, []types.Type{t.Type}, 0)
+		f.execute("SELECT $1::"+namespace.SQL(f.schema.Path.Full(t.Domain)), []any{value}, []types.Type{t.Type}, 0)
 	}
 	return value
 }

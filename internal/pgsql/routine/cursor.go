@@ -4,16 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
 // Cursor reads the tokens of a definition or a body. Its methods fail through [pgsql.Abort].
 type Cursor struct {
-	Source    string
-	Tokens    []syntax.Token
-	At        int
-	Namespace string // the only schema of users that ObjectName accepts
+	Source string
+	Tokens []syntax.Token
+	At     int
 }
 
 // NewCursor returns a cursor at the start of source. Unlike in SQL, ".." is a token.
@@ -108,19 +108,15 @@ func (c *Cursor) Name() string {
 	return c.Next().Folded()
 }
 
-// ObjectName consumes a name that may be qualified by a schema.
+// ObjectName consumes a name that may be qualified by a schema, and returns it as a written name.
 func (c *Cursor) ObjectName() string {
 	name := c.Name()
-	if !c.Sees(".") {
+	if !c.Accept(".") {
 		return name
+	} else if name == "pg_catalog" {
+		return c.Name()
 	}
-	if name == "public" && name != c.Namespace {
-		c.Fail(pgsql.Unsupported("the schema public", "this database keeps all objects in "+syntax.Identifier(c.Namespace)))
-	} else if name != c.Namespace && name != "pg_catalog" && name != "pg_temp" {
-		c.Fail(pgsql.Errorf("3F000", "schema %q does not exist", name))
-	}
-	c.At++
-	return c.Name()
+	return namespace.Join(name, c.Name())
 }
 
 // Text consumes a string literal.

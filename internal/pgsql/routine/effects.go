@@ -3,6 +3,7 @@ package routine
 import (
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -80,7 +81,7 @@ func (s *Set) addText(text string, volatile bool, e *Effects, seen map[*Routine]
 			locks := LockFunctions.Has(word)
 			e.Locks = e.Locks || locks
 			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing && !locks
-			for _, called := range s.Named(word) {
+			for _, called := range s.callable(namespace.At(c.Tokens, c.At)) {
 				s.addEffects(called, e, seen)
 			}
 		}

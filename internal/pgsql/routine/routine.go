@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 )
 
@@ -100,7 +101,7 @@ func (r *Routine) Arguments(defaults bool) string {
 			list = append(list, text)
 		}
 	}
-	return strings.Join(list, ", ")
+	return namespace.Spell(strings.Join(list, ", "))
 }
 
 func (p Param) declaration() string {
@@ -120,17 +121,17 @@ func (r *Routine) ResultText() string {
 	}
 	switch {
 	case columns != nil:
-		return "TABLE(" + strings.Join(columns, ", ") + ")"
+		return "TABLE(" + namespace.Spell(strings.Join(columns, ", ")) + ")"
 	case r.Set:
-		return "SETOF " + r.Returns
+		return "SETOF " + namespace.Spell(r.Returns)
 	}
-	return r.Returns
+	return namespace.Spell(r.Returns)
 }
 
 // Definition returns the statement that creates the routine in a schema, as pg_get_functiondef prints it.
-func (r *Routine) Definition(namespace string) string {
-	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " " + syntax.Identifier(namespace) + "." +
-		syntax.Identifier(r.Name) + "(" + r.Arguments(true) + ")"}
+func (r *Routine) Definition(space string) string {
+	lines := []string{"CREATE OR REPLACE " + strings.ToUpper(r.Kind()) + " " + syntax.Identifier(space) + "." +
+		syntax.Identifier(namespace.Bare(r.Name)) + "(" + r.Arguments(true) + ")"}
 	if !r.Procedure {
 		lines = append(lines, " RETURNS "+r.ResultText())
 	}

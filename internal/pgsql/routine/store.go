@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -20,9 +21,10 @@ const BlockTable = "trivet_block"
 
 // Set holds the routines of one version of a schema. Its methods fail through [pgsql.Abort].
 type Set struct {
-	stored  map[string][]string // the views' definitions, by the routines' names
-	decoded map[string][]*Routine
-	effects map[*Routine]Effects
+	stored    map[string][]string // the views' definitions, by the routines' names
+	namesakes map[string][]string // the stored names, by the name without a schema
+	decoded   map[string][]*Routine
+	effects   map[*Routine]Effects
 }
 
 // Of returns the routines of a schema, which may be nil.
@@ -33,9 +35,12 @@ func Of(s *schema.Schema) *Set {
 	if set, ok := s.Routines.(*Set); ok {
 		return set
 	}
-	set := &Set{map[string][]string{}, map[string][]*Routine{}, map[*Routine]Effects{}}
+	set := &Set{map[string][]string{}, map[string][]string{}, map[string][]*Routine{}, map[*Routine]Effects{}}
 	for _, o := range pgsql.Must(s.Objects("name GLOB ? ORDER BY name", ViewPrefix+"*")) {
 		name := nameOf(o.Name[len(ViewPrefix):])
+		if bare := namespace.Bare(name); set.stored[name] == nil {
+			set.namesakes[bare] = append(set.namesakes[bare], name)
+		}
 		set.stored[name] = append(set.stored[name], o.SQL)
 	}
 	s.Routines = set
@@ -57,6 +62,17 @@ func (s *Set) Named(name string) []*Routine {
 		}
 	}
 	return s.decoded[name]
+}
+
+// callable returns the routines that a written name may mean on some search path.
+func (s *Set) callable(written string) (all []*Routine) {
+	space, bare := namespace.Split(Permanent(written))
+	for _, name := range s.namesakes[bare] {
+		if space == "" || name == written || name == bare && s.stored[written] == nil {
+			all = append(all, s.Named(name)...)
+		}
+	}
+	return all
 }
 
 // Find returns the routine with a key, or nil.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
@@ -67,7 +68,7 @@ func (g *Trigger) Action() string {
 	for _, arg := range g.Args {
 		args = append(args, syntax.QuoteText(arg))
 	}
-	return "EXECUTE FUNCTION " + syntax.Identifier(g.Function) + "(" +
+	return "EXECUTE FUNCTION " + namespace.SQL(g.Function) + "(" +
 		strings.Join(args, ", ") + ")"
 }
 

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -64,18 +65,24 @@ func TypeName(s *schema.Schema, name string) string {
 
 func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 	c := NewCursor(written)
-	space, ofColumn := c.Peek(0).Folded(), c.Peek(3).Is("%") && c.Peek(4).Is("TYPE")
-	if c.Peek(1).Is(".") && !ofColumn && (space == s.Namespace || space == "public" || space == "pg_catalog") {
-		c.At += 2
+	space := ""
+	if ofColumn := c.Peek(3).Is("%") && c.Peek(4).Is("TYPE"); c.Peek(1).Is(".") && !ofColumn {
+		space = c.Name()
+		c.At++
 		written = written[c.Peek(0).Pos:]
 	}
 	if t := builtinType(written); t.Known() {
 		return Type{Type: t}, t.Unsized().String()
 	}
-	name := c.Name()
+	name := namespace.Join(space, c.Name())
 	if c.Accept(".") {
 		return columnType(s, name, c)
 	}
+	if space != "" && space != namespace.Temporary && !namespace.IsSystem(space) {
+		pgsql.Abort(s.Path.Require(space))
+	}
+	name = StoredType(s, name)
+	s = s.Home()
 	canonical = syntax.Identifier(name)
 	switch array := c.Sees("["); {
 	case name == Void:
@@ -106,7 +113,7 @@ func userType(s *schema.Schema, name string) Type {
 		return Type{Type: builtinType("text"), Enum: enum.Name}
 	}
 	if lineage := pgsql.Must(s.Lineage(name)); lineage != nil {
-		t := TypeNamed(s, lineage[len(lineage)-1].Base)
+		t := TypeNamed(s, canonicalBase(lineage[len(lineage)-1]))
 		t.Domain = name
 		return t
 	}
@@ -115,6 +122,15 @@ func userType(s *schema.Schema, name string) Type {
 		pgsql.Abort(pgsql.Errorf("42704", "type %q does not exist", name))
 	}
 	return RowOf(t)
+}
+
+// canonicalBase returns the base type of a domain as SQL.
+func canonicalBase(d *schema.Domain) string {
+	if builtinType(d.Base).Known() {
+		return d.Base
+	}
+	element := strings.TrimRight(d.Base, "[]")
+	return syntax.Identifier(element) + d.Base[len(element):]
 }
 
 // columnType resolves the rest of table.column%TYPE.
@@ -140,6 +156,7 @@ func columnType(s *schema.Schema, table string, c *Cursor) (Type, string) {
 
 // Result returns the type of the routine's result, or of each of its rows.
 func (r *Routine) Result(s *schema.Schema) Type {
+	s = s.Home()
 	result := TypeNamed(s, r.Returns)
 	if r.Returns != Record {
 		return result
@@ -155,18 +172,24 @@ func (r *Routine) Result(s *schema.Schema) Type {
 // UserTypes returns the types of the routine's parameters and result that are not built in.
 func (r *Routine) UserTypes() (names []string) {
 	for _, p := range append([]Param{{Type: r.Returns}}, r.Params...) {
-		if !builtinType(p.Type).Known() && p.Type != Void && p.Type != Record && p.Type != TriggerRow {
+		if isUserType(p.Type) {
 			names = append(names, p.Type)
 		}
 	}
 	return names
 }
 
-// TypeExists reports whether a name can be resolved.
-func TypeExists(s *schema.Schema, name string) bool {
+func isUserType(canonical string) bool {
+	return !builtinType(canonical).Known() && canonical != Void && canonical != Record && canonical != TriggerRow
+}
+
+// LacksType reports whether a type of the routine's parameters or result has been dropped.
+func (r *Routine) LacksType(s *schema.Schema) bool {
 	return func() (err error) {
 		defer pgsql.Recover(&err)
-		resolve(s, name)
+		for _, name := range r.UserTypes() {
+			resolve(s.Home(), name)
+		}
 		return nil
-	}() == nil
+	}() != nil
 }

@@ -1,10 +1,11 @@
 package sqlfunc
 
 import (
-	"regexp"
+	"cmp"
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -63,43 +64,18 @@ func schemaOf(c Connection) *schema.Schema {
 		return rows, err
 	}))
 	s.Temporary = c.Context().Temporary
-	return s
-}
-
-// relationText matches a name as regclass reads it. Unlike in SQL, a part without quotes may have any
-// character but a space or a dot.
-var relationText = regexp.MustCompile(
-	`^\s*(?:("(?:[^"]|"")+"|[^\s."][^\s.]*)\s*\.\s*)?("(?:[^"]|"")+"|[^\s."][^\s.]*)\s*$`)
-
-// RelationName returns the schema, if any, and the name in a text such as public."Item".
-func RelationName(text string) (space, name string, err error) {
-	parts := relationText.FindStringSubmatch(text)
-	if parts == nil {
-		return "", "", pgsql.Errorf("42P01", "relation %.100q does not exist", text)
-	}
-	folded := func(part string) string {
-		if strings.HasPrefix(part, `"`) {
-			return syntax.Token{Kind: syntax.Quoted, Text: part}.Value()
-		}
-		return syntax.Token{Kind: syntax.Word, Text: part}.Folded()
-	}
-	return folded(parts[1]), folded(parts[2]), nil
+	return OnPath(c, s)
 }
 
 func relationNamed(s *schema.Schema, text string) (*schema.Table, error) {
-	space, name, err := RelationName(text)
-	switch {
-	case err != nil:
-		return nil, err
-	case space == "", space == s.Namespace, space == "pg_temp":
-	case space == "public":
-		return nil, pgsql.Errorf("42P01", "relation %.100q does not exist", text)
-	default:
-		return nil, pgsql.Errorf("3F000", "schema %q does not exist", space)
+	written := namespace.Parse(text)
+	space, name := namespace.Split(written)
+	if space != "" && space != namespace.Temporary && !s.Path.Exists(space) {
+		return nil, s.Path.Require(space)
 	}
-	t, err := s.Relation(name)
+	t, err := s.Relation(written)
 	if err == nil && (t == nil || schema.Visible(t.Name) != name) {
-		return nil, pgsql.Errorf("42P01", "relation %q does not exist", name)
+		return nil, pgsql.Errorf("42P01", "relation %.100q does not exist", cmp.Or(written, text))
 	}
 	return t, err
 }
@@ -187,7 +163,7 @@ func lastval(c Connection, _ builtin.Args) any { return drawn(c, 0, "lastval") }
 func serialSequence(c Connection, a builtin.Args) any {
 	s := schemaOf(c)
 	t := pgsql.Must(relationNamed(s, a.Text(0)))
-	column, space := t.Column(a.Text(1)), syntax.Identifier(s.Namespace)+"."
+	column := t.Column(a.Text(1))
 	switch {
 	case column == nil || column.Name != a.Text(1):
 		pgsql.Abort(pgsql.Errorf("42703", "column %q of relation %q does not exist", a.Text(1),
@@ -195,8 +171,8 @@ func serialSequence(c Connection, a builtin.Args) any {
 		return nil
 	case column.Sequences == nil:
 		return nil
-	case schema.Visible(t.Name) != t.Name:
-		space = "pg_temp."
+	case strings.HasPrefix(t.Name, schema.TemporaryPrefix):
+		return namespace.SQL(namespace.Join(namespace.Temporary, schema.Visible(column.Sequences[0])))
 	}
-	return space + syntax.Identifier(schema.Visible(column.Sequences[0]))
+	return namespace.SQL(s.Path.Full(column.Sequences[0]))
 }

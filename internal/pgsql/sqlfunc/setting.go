@@ -7,6 +7,7 @@ import (
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
 )
 
@@ -24,6 +25,23 @@ func Setting(c Connection, name string) (value string, known bool) {
 		}
 	}
 	return pgsetting.Value(c.Context().Settings, name)
+}
+
+// OnPath returns a schema with the search path of the running statement.
+func OnPath(c Connection, s *schema.Schema) *schema.Schema {
+	path, _ := Setting(c, "search_path")
+	return s.OnPath(path, c.Context().Settings["session_authorization"])
+}
+
+// Override changes a parameter until restore is called.
+func (r *Report) Override(name, value string) (restore func()) {
+	named := func(c pgsetting.Change) bool { return c.Name == name }
+	var before []pgsetting.Change
+	if i := slices.IndexFunc(r.Settings, named); i >= 0 {
+		before = append(before, r.Settings[i])
+	}
+	r.Settings = append(slices.DeleteFunc(r.Settings, named), pgsetting.Change{Name: name, Value: value})
+	return func() { r.Settings = append(slices.DeleteFunc(r.Settings, named), before...) }
 }
 
 func currentSetting(c Connection, a builtin.Args) any {
@@ -44,11 +62,7 @@ func setConfig(c Connection, a builtin.Args) any {
 	if a.At(1) == nil {
 		value, _ = pgsetting.Value(nil, name)
 	}
-	namespace := ""
-	if name == "search_path" { // reading the schema would slow down the other settings
-		namespace = schemaOf(c).Namespace
-	}
-	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"], namespace))
+	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"]))
 	// The session must not refuse the change once the statement has committed.
 	if name == "timezone" {
 		pgsql.Must(types.NamedZone(value))
