@@ -58,14 +58,11 @@ func (a alteration) apply(action *syntax.Action) {
 	}
 	switch action.Kind {
 	case syntax.Rename:
-		if a.lookup(schema.NotesTable) != nil {
-			a.exec("UPDATE "+schema.NotesTable+" SET part = ? WHERE (kind, part) = (?, ?)",
-				action.NewName, schema.SequenceNote, a.t.Name)
-		}
-		a.comments("UPDATE %s SET name = ?2 WHERE %s", a.t.Name, action.NewName)
+		a.notes().MoveSequenceOf(a.t.Name, action.NewName)
+		a.notes().MoveComments(a.t.Name, action.NewName)
 		a.natively(a.tree.Text(action))
 	case syntax.RenameColumn:
-		a.comments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", a.t.Name, action.Name,
+		a.notes().MovePartComment(a.t.Name, action.Name,
 			action.NewName)
 		a.natively(a.tree.Text(action))
 	case syntax.AddColumn:
@@ -141,7 +138,7 @@ func (a alteration) dropColumn(c *schema.Column, cascade bool) {
 			a.save(nil)
 		}
 	}
-	a.comments("DELETE FROM %s WHERE %s AND part = ?2", a.t.Name, c.Name)
+	a.notes().SetComment(a.t.Name, c.Name, "")
 	if !a.large() {
 		a.natively("DROP COLUMN " + syntax.QuoteName(c.Name))
 		return

@@ -17,7 +17,7 @@ func (m *migration) drop() {
 		case "TYPE":
 			m.dropEnum(n.Name)
 		case "EXTENSION":
-			m.forget(schema.Note{Kind: schema.ExtensionNote, Name: n.Name})
+			m.notes().Forget(schema.Note{Kind: schema.ExtensionNote, Name: n.Name})
 		case "SEQUENCE":
 			m.dropSequence(n.Name)
 		case "SCHEMA":
@@ -87,9 +87,9 @@ func (m *migration) detach(o *schema.Object) (released bool) {
 		if released = m.Cascade || !replaced && (t.Strict || len(m.Names) > 1); released {
 			m.release(t, "", m.Cascade)
 		}
-		m.forgetSequence("part", o.Name)
+		m.notes().ForgetSequenceOf(o.Name)
 	}
-	m.comments("DELETE FROM %s WHERE %s", o.Name)
+	m.notes().DropComments(o.Name)
 	return released
 }
 

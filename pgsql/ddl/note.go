@@ -1,57 +1,33 @@
 package ddl
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/note"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
-func (m *migration) note(n schema.Note) {
-	m.exec(schema.CreateNotes)
-	m.exec("REPLACE INTO "+schema.NotesTable+" VALUES (?, ?, ?, ?)", n.Kind, n.Name, n.Part,
-		n.Value)
-}
-
-func (m *migration) forget(n schema.Note) {
-	if m.lookup(schema.NotesTable) != nil {
-		m.exec("DELETE FROM "+schema.NotesTable+" WHERE (kind, name, part) = (?, ?, ?)",
-			n.Kind, n.Name, n.Part)
-	}
-}
-
-// comments runs a statement on the comments of the object that the first argument names. format
-// receives the notes table and the condition that selects those comments.
-func (m *migration) comments(format string, args ...any) {
-	if m.lookup(schema.NotesTable) != nil {
-		condition := "kind = '" + schema.CommentNote + "' AND name = ?1"
-		m.exec(fmt.Sprintf(format, schema.NotesTable, condition), args...)
-	}
-}
+func (m *migration) notes() note.Store { return note.Store{Schema: m.schema, Exec: m.exec} }
 
 func (m *migration) comment() {
-	n := schema.Note{Kind: schema.CommentNote, Name: m.name()}
+	object, part := m.name(), ""
 	switch m.Object {
 	case "COLUMN":
-		n.Name = m.Names[0].Qualifier
-		n.Part = m.table(n.Name).column(m.name()).Name
+		object = m.Names[0].Qualifier
+		part = m.table(object).column(m.name()).Name
 	case "TABLE", "VIEW", "INDEX":
-		if m.object(n.Name) == nil {
-			fail("42P01", "relation %q does not exist", n.Name)
+		if m.object(object) == nil {
+			fail("42P01", "relation %q does not exist", object)
 		}
 	default:
 		m.db.Warn("comments are kept only for tables, views, columns and indexes")
 		return
 	}
-	if n.Value = strings.Join(m.Texts, ""); n.Value == "" {
-		m.forget(n)
-	} else {
-		m.note(n)
-	}
+	m.notes().SetComment(object, part, strings.Join(m.Texts, ""))
 }
 
 // extensions lists the accepted extensions. Applications create them for random UUIDs and index
@@ -63,17 +39,13 @@ func (m *migration) createExtension() {
 		refuse("the extension "+syntax.QuoteName(m.name()),
 			"see docs/howto/sql.md for what there is")
 	}
-	m.note(schema.Note{Kind: schema.ExtensionNote, Name: m.name()})
+	m.notes().Put(schema.Note{Kind: schema.ExtensionNote, Name: m.name()})
 }
 
 func (m *migration) enum(name string) *schema.Note { return pgsql.Must(m.schema().Enum(name)) }
 
 func enumCheck(c *schema.Column, enum *schema.Note) string {
-	var labels []string
-	for _, label := range pgsql.Must(types.Elements(enum.Value)) {
-		labels = append(labels, syntax.QuoteText(types.String(label)))
-	}
-	return "CHECK (" + syntax.Identifier(c.Name) + " IN (" + strings.Join(labels, ", ") + "))"
+	return "CHECK (" + syntax.Identifier(c.Name) + " IN (" + note.LabelList(enum) + "))"
 }
 
 func (m *migration) createEnum() {
@@ -84,7 +56,7 @@ func (m *migration) newEnum(enum schema.Note) {
 	if m.enum(enum.Name) != nil {
 		fail("42710", "type %q already exists", enum.Name)
 	}
-	m.note(enum)
+	m.notes().Put(enum)
 }
 
 // enumUsers returns the tables that have a column of the named enum.
@@ -106,10 +78,10 @@ func (m *migration) alterEnum(action *syntax.Action) {
 		old := *enum
 		enum.Name = action.NewName
 		m.newEnum(*enum)
-		m.forget(old)
+		m.notes().Forget(old)
 	default:
-		enum.Value = types.ArrayOf(withLabel(pgsql.Must(types.Elements(enum.Value)), action))
-		m.note(*enum)
+		enum.Value = types.ArrayOf(withLabel(note.Labels(enum), action))
+		m.notes().Put(*enum)
 	}
 	for _, a := range m.enumUsers(m.name()) {
 		for _, c := range a.t.Constraints {
@@ -121,8 +93,8 @@ func (m *migration) alterEnum(action *syntax.Action) {
 	}
 }
 
-func withLabel(labels []any, action *syntax.Action) []any {
-	if slices.Contains(labels, any(action.Name)) {
+func withLabel(labels []string, action *syntax.Action) []string {
+	if slices.Contains(labels, action.Name) {
 		if !action.Optional {
 			fail("42710", "enum label %q already exists", action.Name)
 		}
@@ -130,13 +102,12 @@ func withLabel(labels []any, action *syntax.Action) []any {
 	}
 	at := len(labels)
 	if beside := action.Before + action.After; beside != "" {
-		if at = slices.Index(labels, any(beside)); at < 0 {
-			fail("22023", "%q is not an existing enum label", beside)
-		} else if action.After != "" {
+		at = note.LabelIndex(labels, beside)
+		if action.After != "" {
 			at++
 		}
 	}
-	return slices.Insert(labels, at, any(action.Name))
+	return slices.Insert(labels, at, action.Name)
 }
 
 func (m *migration) dropEnum(name string) {
@@ -146,5 +117,5 @@ func (m *migration) dropEnum(name string) {
 	for _, a := range m.enumUsers(name) {
 		fail("2BP01", "a column of table %q has the type %q; drop it first", a.t.Name, name)
 	}
-	m.forget(schema.Note{Kind: schema.EnumNote, Name: name})
+	m.notes().Forget(schema.Note{Kind: schema.EnumNote, Name: name})
 }

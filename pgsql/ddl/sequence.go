@@ -6,7 +6,6 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
-	"trivet/pgsql/types"
 )
 
 // sequence returns the named sequence, or nil.
@@ -28,28 +27,9 @@ func (m *migration) sequence(name string) *schema.Sequence {
 	return nil
 }
 
-// forgetSequence deletes a sequence's note. by is the column to match: name or part.
-func (m *migration) forgetSequence(by, value string) {
-	if m.lookup(schema.NotesTable) != nil {
-		m.exec("DELETE FROM "+schema.NotesTable+" WHERE kind = ? AND "+by+" = ?",
-			schema.SequenceNote, value)
-	}
-}
-
-// noteSequence records a sequence's name and the table that owns it.
-func (m *migration) noteSequence(q schema.Sequence) {
-	if m.forgetSequence("name", q.Name); q.Table != "" {
-		m.forgetSequence("part", q.Table)
-	}
-	if q.Name != schema.SequenceName(q.Table, q.Column) {
-		m.note(schema.Note{Kind: schema.SequenceNote, Name: q.Name, Part: q.Table,
-			Value: types.String(q.Last)})
-	}
-}
-
 func (m *migration) createSequence() {
 	if m.sequence(m.name()) == nil && m.object(m.name()) == nil {
-		m.noteSequence(schema.Sequence{Name: m.name()})
+		m.notes().PutSequence(schema.Sequence{Name: m.name()})
 	} else if !m.Optional {
 		fail("42P07", "relation %q already exists", m.name())
 	}
@@ -62,9 +42,9 @@ func (m *migration) renameSequence(to string) {
 	case q != nil && other != nil:
 		fail("42P07", "relation %q already exists", to)
 	case q != nil:
-		m.forgetSequence("name", q.Name)
+		m.notes().ForgetSequence(q.Name)
 		q.Name = to
-		m.noteSequence(*q)
+		m.notes().PutSequence(*q)
 	case other == nil && !m.Optional:
 		fail("42P01", "relation %q does not exist", m.name())
 	}
@@ -82,7 +62,7 @@ func (m *migration) dropSequence(name string) {
 		a.uncount(a.column(q.Column), schema.SerialMark)
 		a.save(nil)
 	}
-	m.forgetSequence("name", name)
+	m.notes().ForgetSequence(name)
 }
 
 // drawsNumbers reports whether a clause is DEFAULT nextval(…).
@@ -108,6 +88,6 @@ func (a alteration) adoptSequence(c *schema.Constraint) {
 		pgsql.Abort(a.db.Begin())
 		pgsql.Abort(a.db.SetSequence(adopted, q.Last))
 	}
-	a.noteSequence(adopted)
+	a.notes().PutSequence(adopted)
 	a.count(c.Owner, schema.SerialMark)
 }

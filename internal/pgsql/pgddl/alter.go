@@ -175,7 +175,7 @@ func (t *table) renameConstraint(from, to string) {
 		c.Name = to
 		t.relabel()
 	}
-	t.m.updateComments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", t.Name, constraintPart+from,
+	t.m.notes().MovePartComment(t.Name, constraintPart+from,
 		constraintPart+to)
 }
 
@@ -215,7 +215,7 @@ func (t *table) renameColumn(from, to string) {
 	t.m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME COLUMN " + syntax.QuoteName(from) +
 		" TO " + syntax.QuoteName(to))
 	t.relabel()
-	t.m.updateComments("UPDATE %s SET part = ?3 WHERE %s AND part = ?2", t.Name, from, to)
+	t.m.notes().MovePartComment(t.Name, from, to)
 	t.m.replaceSources(views)
 	t.checkViews()
 }

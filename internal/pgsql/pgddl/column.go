@@ -157,7 +157,7 @@ func (t *table) dropColumn(c *schema.Column, cascade bool) {
 	})
 	t.Columns = slices.DeleteFunc(t.Columns, func(other *schema.Column) bool { return other == c })
 	delete(t.values, c.Name)
-	t.m.updateComments("DELETE FROM %s WHERE %s AND part = ?2", t.Name, c.Name)
+	t.m.notes().SetComment(t.Name, c.Name, "")
 	t.later = append(t.later, func() { t.m.dropOwned(c, cascade) }, t.checkViews)
 	if t.isEmpty() {
 		for i, other := range t.Columns {

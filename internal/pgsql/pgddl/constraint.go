@@ -340,7 +340,7 @@ func (t *table) dropConstraint(name string, optional, cascade bool) {
 	c := t.Constraint(name)
 	t.remove(func(other *schema.Constraint) bool { return other == c })
 	t.indexes = slices.DeleteFunc(t.indexes, func(x *index) bool { return x.constraint && x.name == name })
-	t.m.updateComments("DELETE FROM %s WHERE %s AND part = ?2", t.Name, constraintPart+name)
+	t.m.notes().SetComment(t.Name, constraintPart+name, "")
 	if c == nil || c.Kind == syntax.PrimaryKey {
 		t.releaseKeys("constraint "+name+" on "+describe(t.Table), cascade)
 	}

@@ -133,8 +133,7 @@ func (t *table) copyColumns(from *schema.Table, with map[string]bool) {
 			c.Generated = old.Generated
 		}
 		if with["COMMENTS"] {
-			t.m.updateComments("INSERT INTO %[1]s SELECT kind, ?3, part, value FROM %[1]s "+
-				"WHERE %s AND part = ?2", from.Name, c.Name, t.Name)
+			t.m.notes().CopyPartComment(from.Name, c.Name, t.Name)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func (m *migration) saveDomain(d *schema.Domain) {
 	t := m.newTable("domain")
 	c := t.appendColumn("value")
 	m.declare(c, d.Base)
-	m.note(d.Note())
+	m.notes().Put(d.Note())
 	c.Domain = d.Name
 	t.render()
 }

@@ -106,7 +106,7 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 	pgsql.Must(m.Run(reshape.Step{SQL: "DROP " + t.Kind + " " + syntax.QuoteName(t.Name),
 		Unchecked: t.Kind == "table" && !reshape.IsTemporary(t.Name)}))
 	for _, o := range append(slices.Clip(t.Dependents), t.Object) {
-		m.updateComments("DELETE FROM %s WHERE %s", o.Name)
+		m.notes().DropComments(o.Name)
 	}
 	for _, c := range t.Columns {
 		m.dropOwned(c, cascade)

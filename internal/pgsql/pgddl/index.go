@@ -238,7 +238,7 @@ func (m *migration) dropIndex(name string, optional, cascade bool) {
 	}
 	t.indexes = slices.DeleteFunc(t.indexes, func(x *index) bool { return x.name == name })
 	t.releaseKeys("index "+name, cascade)
-	m.updateComments("DELETE FROM %s WHERE %s", prefixOf(t.Name)+name)
+	m.notes().DropComments(prefixOf(t.Name) + name)
 	t.save()
 }
 
@@ -268,6 +268,6 @@ func (t *table) renameIndex(from, to string) {
 	} else {
 		t.PrimaryKey().Name = to
 	}
-	t.m.updateComments("UPDATE %s SET name = ?2 WHERE %s", prefixOf(t.Name)+from, prefixOf(t.Name)+to)
+	t.m.notes().MoveComments(prefixOf(t.Name)+from, prefixOf(t.Name)+to)
 	t.relabel()
 }

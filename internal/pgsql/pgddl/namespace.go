@@ -170,7 +170,7 @@ func (m *migration) renameSchema(from, to string) {
 	for _, name := range c.extensions {
 		m.noteExtension(namespace.Bare(name), to)
 	}
-	m.updateComments("UPDATE OR REPLACE %s SET name = ?2 WHERE %s", schemaPrefix+from, schemaPrefix+to)
+	m.notes().MoveComments(schemaPrefix+from, schemaPrefix+to)
 	m.forgetSchema(from)
 }
 
@@ -218,7 +218,7 @@ func (m *migration) dropRoutines(name string) {
 
 // forgetSchema removes an empty schema. The schema public remains.
 func (m *migration) forgetSchema(space string) {
-	m.updateComments("DELETE FROM %s WHERE %s", schemaPrefix+space)
+	m.notes().DropComments(schemaPrefix + space)
 	if space == namespace.Public {
 		return
 	}

@@ -2,10 +2,10 @@ package pgddl
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/note"
 	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -13,17 +13,8 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-func (m *migration) note(n schema.Note) {
-	if m.stored(schema.NotesTable) == nil {
-		m.exec(schema.CreateNotes)
-	}
-	m.exec("REPLACE INTO "+schema.NotesTable+" VALUES (?, ?, ?, ?)", n.Kind, n.Name, n.Part, n.Value)
-}
-
-func (m *migration) forget(n schema.Note) {
-	if m.stored(schema.NotesTable) != nil {
-		m.exec("DELETE FROM "+schema.NotesTable+" WHERE (kind, name, part) = (?, ?, ?)", n.Kind, n.Name, n.Part)
-	}
+func (m *migration) notes() note.Store {
+	return note.Store{Schema: m.schema, Exec: func(sql string, args ...any) { m.exec(sql, args...) }}
 }
 
 // The comment of a constraint is a part of its table's. Other objects that are not relations have
@@ -34,14 +25,6 @@ const (
 	schemaPrefix   = "schema "
 )
 
-// updateComments runs a statement on the comments of the object that the first argument names.
-// format receives the table of notes, and the condition that selects those comments.
-func (m *migration) updateComments(format string, args ...any) {
-	if m.stored(schema.NotesTable) != nil {
-		m.exec(fmt.Sprintf(format, schema.NotesTable, "kind = '"+schema.CommentNote+"' AND name = ?1"), args...)
-	}
-}
-
 func readComment(r *reader) statement {
 	r.expect("ON")
 	target, text := readCommented(r), ""
@@ -50,14 +33,11 @@ func readComment(r *reader) statement {
 	}
 	return func(m *migration) {
 		m.Complete("COMMENT")
-		n := schema.Note{Kind: schema.CommentNote, Value: text}
-		if n.Name, n.Part = target(m); reshape.IsTemporary(n.Name) {
+		object, part := target(m)
+		if reshape.IsTemporary(object) {
 			refuse("a comment on a temporary object", "omit it")
-		} else if text == "" {
-			m.forget(n)
-		} else {
-			m.note(n)
 		}
+		m.notes().SetComment(object, part, text)
 		m.touch()
 	}
 }
@@ -155,7 +135,7 @@ func (m *migration) noteExtension(name, space string) {
 	if !namespace.IsSystem(space) {
 		space, _ = namespace.Split(pgsql.Must(m.searched().Path.Place(namespace.Join(space, name))))
 	}
-	m.note(schema.Note{Kind: schema.ExtensionNote, Name: name, Value: space})
+	m.notes().Put(schema.Note{Kind: schema.ExtensionNote, Name: name, Value: space})
 	m.touch()
 }
 
@@ -179,6 +159,6 @@ func (m *migration) dropExtension(name string, optional bool) {
 		m.skip(optional, "42704", "extension %q does not exist", name)
 		return
 	}
-	m.forget(schema.Note{Kind: schema.ExtensionNote, Name: name})
+	m.notes().Forget(schema.Note{Kind: schema.ExtensionNote, Name: name})
 	m.touch()
 }

@@ -27,7 +27,7 @@ func (m *migration) renameRelation(t *schema.Table, to string) {
 		m.redefine(schema.Edit{Name: t.Name, NewName: name, Table: name,
 			SQL: "CREATE VIEW " + syntax.Identifier(name) + t.SQL[syntax.Tokens(t.SQL)[2].End():]})
 	}
-	m.updateComments("UPDATE %s SET name = ?2 WHERE %s", t.Name, name)
+	m.notes().MoveComments(t.Name, name)
 	m.follow(namespace.Relation, t.Name, name, views)
 }
 
@@ -44,7 +44,7 @@ func (m *migration) moveRelation(t *schema.Table, space string) {
 	there := func(name string) string { return namespace.Join(space, schema.Visible(name)) }
 	for _, x := range t.Indexes() {
 		name := m.claim(creation{name: there(x.Name)})
-		m.updateComments("UPDATE %s SET name = ?2 WHERE %s", namespace.Beside(t.Name, x.Name), name)
+		m.notes().MoveComments(namespace.Beside(t.Name, x.Name), name)
 	}
 	m.renameRelation(t, there(t.Name))
 	for _, c := range t.Columns {
@@ -179,7 +179,7 @@ func (o renamed) inDomains() (users []*schema.Table) {
 			d.Checks[i].Source = o.edit(check.Source)
 		}
 		if d.Note() != before {
-			o.m.note(d.Note())
+			o.m.notes().Put(d.Note())
 			users = append(users, o.m.usersOfType(d.Name)...)
 		}
 	}

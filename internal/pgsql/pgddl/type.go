@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/note"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -47,10 +48,10 @@ func (m *migration) typeChecks(t *schema.Table, c *schema.Column) (checks []sche
 		checks = append(checks, check)
 	}
 	if enum := m.enum(c.Enum); enum != nil && c.Type.IsArray() {
-		add(schema.EnumMark+c.Enum, m.bindStored(name+"::text[] <@ ARRAY["+labelList(enum)+"]::text[]",
+		add(schema.EnumMark+c.Enum, m.bindStored(name+"::text[] <@ ARRAY["+note.LabelList(enum)+"]::text[]",
 			t, boolean).sql, false)
 	} else if enum != nil {
-		add(schema.EnumMark+c.Enum, name+" IN ("+labelList(enum)+")", false)
+		add(schema.EnumMark+c.Enum, name+" IN ("+note.LabelList(enum)+")", false)
 	}
 	if c.Domain == "" {
 		return checks
@@ -76,21 +77,6 @@ func (m *migration) enum(name string) *schema.Note {
 		return enum
 	}
 	return nil
-}
-
-func labelsOf(enum *schema.Note) (labels []string) {
-	for _, label := range pgsql.Must(types.Elements(enum.Value)) {
-		labels = append(labels, types.String(label))
-	}
-	return labels
-}
-
-func labelList(enum *schema.Note) string {
-	labels := labelsOf(enum)
-	for i, label := range labels {
-		labels[i] = syntax.QuoteText(label)
-	}
-	return strings.Join(labels, ", ")
 }
 
 func (m *migration) domain(name string) *schema.Domain { return pgsql.Must(m.schema().Domain(name)) }
@@ -130,7 +116,7 @@ func readEnum(r *reader, name string) statement {
 	}
 	return func(m *migration) {
 		name := m.claimType(name)
-		m.note(schema.Note{Kind: schema.EnumNote, Name: name, Value: types.ArrayOf(labels)})
+		m.notes().Put(schema.Note{Kind: schema.EnumNote, Name: name, Value: types.ArrayOf(labels)})
 		m.touch()
 	}
 }
@@ -187,21 +173,19 @@ func readAlterType(r *reader, name string) statement {
 		if enum.Kind != schema.EnumNote {
 			fail("42809", "%s is not an enum", name)
 		}
-		labels := labelsOf(&enum)
+		labels := note.Labels(&enum)
 		at := len(labels)
-		if beside != nil {
-			at = slices.Index(labels, *beside)
+		if beside != nil && !slices.Contains(labels, label) {
+			at = note.LabelIndex(labels, *beside)
 		}
 		switch {
 		case slices.Contains(labels, label):
 			m.skip(optional, "42710", "enum label %q already exists", label)
-		case at < 0:
-			fail("22023", "%q is not an existing enum label", *beside)
 		case renames:
 			m.renameLabel(enum, *beside, label)
 		default:
 			enum.Value = types.ArrayOf(slices.Insert(labels, at+offset, label))
-			m.note(enum)
+			m.notes().Put(enum)
 			m.retype(name, func(*table) {})
 		}
 	}
@@ -248,10 +232,10 @@ func (m *migration) retype(name string, change func(*table)) {
 
 // renameLabel renames a label of an enum. Rows store labels, so the tables that have it are rebuilt.
 func (m *migration) renameLabel(enum schema.Note, from, to string) {
-	labels := labelsOf(&enum)
+	labels := note.Labels(&enum)
 	labels[slices.Index(labels, from)] = to
 	enum.Value = types.ArrayOf(labels)
-	m.note(enum)
+	m.notes().Put(enum)
 	old, now := syntax.QuoteText(from), syntax.QuoteText(to)
 	m.retype(enum.Name, func(t *table) {
 		for _, c := range t.Columns {
@@ -272,14 +256,14 @@ func (m *migration) renameLabel(enum schema.Note, from, to string) {
 func (m *migration) renameType(n schema.Note, to string) {
 	from := n.Name
 	to = m.claimType(to)
-	m.forget(n)
+	m.notes().Forget(n)
 	n.Name = to
-	m.note(n)
-	m.updateComments("UPDATE %s SET name = ?2 WHERE %s", typePrefix+from, typePrefix+to)
+	m.notes().Put(n)
+	m.notes().MoveComments(typePrefix+from, typePrefix+to)
 	for _, d := range m.domains() {
 		if element := strings.TrimRight(d.Base, "[]"); element == from {
 			d.Base = to + d.Base[len(element):]
-			m.note(d.Note())
+			m.notes().Put(d.Note())
 		}
 	}
 	m.touch()
@@ -302,8 +286,8 @@ func (m *migration) dropType(name string, domain, optional, cascade bool) {
 		}
 	}
 	m.release("type "+name, append(dependents, m.columnsOfType(name)...), cascade)
-	m.forget(n)
-	m.updateComments("DELETE FROM %s WHERE %s", typePrefix+name)
+	m.notes().Forget(n)
+	m.notes().DropComments(typePrefix + name)
 	m.touch()
 }
 
