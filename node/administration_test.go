@@ -62,6 +62,9 @@ var onlyCommands = map[string]string{
 	"spam.key":          "the node looks at what is taught: spam.teach",
 	"spam.learn":        "the same",
 
+	"spam.correction.list":   "users have a page for it",
+	"spam.correction.remove": "the same",
+
 	"database.outbox":    "the console has a page for it",
 	"database.inbox":     "the same",
 	"database.mail":      "the same",

@@ -8,6 +8,8 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/correction"
+	correctionpart "trivet/internal/feature/correction/part"
 	gatepart "trivet/internal/feature/gate/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
@@ -37,6 +39,7 @@ func (n *Node) declare() []feature.Part {
 		n.directory.Feature().WithPages(n.mountSetup),
 		n.notifier.Feature(),
 		n.spam.Feature().WithPages(n.mountLinks),
+		correctionpart.Feature(correction.Service{Store: n.Store, Now: n.Now, Log: n.Log}),
 		n.outbound.Feature(n.smtpConfig),
 		n.davFeature(),
 		n.jmapFeature(),

@@ -15,6 +15,7 @@ import (
 	"trivet/backup"
 	"trivet/internal/auth/oauth"
 	"trivet/internal/feature"
+	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
 	hookstate "trivet/internal/feature/webhook/state"
@@ -70,6 +71,7 @@ var fates = map[string]struct{ lock, restore string }{
 	"site-role":        {"listed", "listed"},
 	"site-token":       {"revoked", "listed"},
 	"snippet":          {"kept", "restored"},
+	"spam-correction":  {"listed", "restored"},
 	"spam-setting":     {"kept", "listed"},
 	"suppression":      {"kept", "restored"},
 	"token":            {"revoked", "listed"},
@@ -175,6 +177,8 @@ func (l *life) addMailSettings(bob storage.Account) {
 		s.SetPreference(ctx, id, "mail.signature", "Ann"),
 		s.SetSnippet(ctx, storage.Snippet{Account: id, Kind: "template", Name: "thanks", HTML: "Thanks"}),
 		s.SetSpamChoice(ctx, storage.SpamChoice{Account: id, Digest: true}),
+		s.Corrections.Add(ctx, id, []correctionstate.Correction{{Address: "eve@example.net",
+			Origin: correctionstate.Origin{Kind: correctionstate.Author, Name: "example.net"}, Cause: correctionstate.Junk}}),
 		s.Sieve.Put(ctx, id, "main", "keep;"),
 		storagetest.ErrorOf(s.Fetching.Save(ctx, fetchstate.Source{Ref: fetchstate.Ref{Account: id},
 			Server: "imaps://old.invalid", User: "ann", Minutes: 60, Paused: true})),

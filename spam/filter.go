@@ -96,6 +96,7 @@ func (f *Filter) Judge(ctx context.Context, m *Message) []Verdict {
 		}
 		reasons, later := f.personal(ctx, m, m.Recipients[i])
 		verdicts[i].settle(policies[i], shared, reasons, opinion(m.Recipients[i]))
+		verdicts[i].obey(policies[i], reasons)
 		if m.Quarantined {
 			verdicts[i].Action = max(verdicts[i].Action, Junk)
 		}

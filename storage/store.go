@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	gatestate "trivet/internal/feature/gate/state"
 	schedulestate "trivet/internal/feature/querymail/state"
@@ -126,6 +127,8 @@ type Store struct {
 	Tier *tier.Store
 	// Gate says whether the cluster is a copy or a trial. It is for Trivet's own packages too.
 	Gate *gatestate.Store
+	// Corrections holds the senders that users have allowed or blocked. It is for Trivet's own packages too.
+	Corrections *correctionstate.Store
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool
 }
@@ -187,6 +190,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Uploads = upload.New(e)
 	s.Submissions = submissions.New(e, s.queueStore)
 	s.SQLMail = sqlmailstate.New(e, s.queueStore)
+	s.Corrections = correctionstate.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

@@ -8,6 +8,7 @@ import (
 	"trivet/node/replica"
 	"trivet/spam"
 	"trivet/storage"
+	spamstate "trivet/storage/spam"
 )
 
 // settingSpamKey names the replicated setting that holds the key for hashing features.
@@ -66,7 +67,7 @@ func (l ledger) Lessons(ctx context.Context, limit int) ([]spam.Lesson, error) {
 			Learned:     x.Before != storage.LearnedNot,
 			WasUnwanted: x.Before == storage.LearnedSpam,
 			Shared:      x.Shared,
-			Private:     x.Source == storage.LessonDeleted,
+			Private:     x.Source == storage.LessonDeleted || x.Source == spamstate.LessonImported,
 		}
 	}
 	return out, err
@@ -116,7 +117,7 @@ const keptEvery = 10 * time.Minute
 // cluster is at feature level 4 or above, since older releases use another model format.
 func (s *Service) Train(ctx context.Context) {
 	leads := func() bool { return s.Leads() && s.Store.Level() >= 4 }
-	trainer := spam.Trainer{Ledger: ledger{s.Store}, Leads: leads, Logger: s.Log}
+	trainer := spam.Trainer{Ledger: reputeLedger{ledger{s.Store}, s}, Leads: leads, Logger: s.Log}
 	trainer.Ready = func(ctx context.Context) error {
 		_, err := ledger{s.Store}.makeKey(ctx)
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"trivet/internal/feature/correction"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/metrics"
@@ -37,6 +38,7 @@ func New(r *replica.Replica, members *cluster.Membership, counters *metrics.Metr
 func (s *Service) newFilter() *spam.Filter {
 	f := &spam.Filter{
 		Content:  spam.NewClassifier(ledger{s.Store}),
+		Personal: []spam.Personal{correction.Service{Store: s.Store, Now: s.Now, Log: s.Log}},
 		Policies: s.spamPolicy,
 		Monitor:  bool(s.Settings.Monitor),
 		Logger:   s.Log,

@@ -128,13 +128,9 @@ func (a *Acquaintance) Review(_ context.Context, m *spam.Message, verdicts []spa
 	return nil
 }
 
-// Written records the display names of an account's recipients. The command that queues the message
-// records the addresses themselves.
+// Written records the recipients of an account's message, with their display names, which may be empty.
 func (a *Acquaintance) Written(account int64, names map[string]string) {
 	for address, name := range names {
-		if threat.PlainName(name) == "" {
-			continue
-		}
 		a.Ledger.Remember(storage.KnownSender{Account: account, Address: strings.ToLower(address),
 			Name: threat.PlainName(name), How: storage.SenderWritten})
 	}

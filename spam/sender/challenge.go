@@ -66,6 +66,9 @@ func (c *Challenge) Review(ctx context.Context, m *spam.Message, verdicts []spam
 		if modes[i] == storage.ChallengeOff || v.Action > spam.Junk || v.Probability < settings.Challenge.From {
 			continue
 		}
+		if hasReason(v, spam.ReasonAllowed) || hasReason(v, spam.ReasonBlocked) {
+			continue
+		}
 		how, err := c.Store.SenderKnownTo(ctx, v.Recipient.Account, m.Sender())
 		if err != nil {
 			return err

@@ -64,7 +64,7 @@ func (g *Greylist) Review(ctx context.Context, m *spam.Message, verdicts []spam.
 	}
 	var wait time.Duration
 	for _, v := range verdicts {
-		if v.Recipient.Account == 0 {
+		if v.Recipient.Account == 0 || hasReason(v, spam.ReasonAllowed) {
 			continue
 		}
 		left, err := g.contact(ctx, s, contactOf(m, v.Recipient.Address), m.Received)

@@ -57,14 +57,8 @@ type Guard struct {
 	Observer Observer // may be nil
 
 	mu       sync.Mutex
-	facts    map[*spam.Message]facts // between Check and Review
-	archives chan struct{}           // semaphore for scanning archives
-}
-
-// facts holds the data that Check passes to Review.
-type facts struct {
-	named []storage.ReputationCount
-	known float64 // points of reputation
+	facts    map[*spam.Message][]storage.ReputationCount // the identities, between Check and Review
+	archives chan struct{}                               // semaphore for scanning archives
 }
 
 const (
@@ -105,12 +99,8 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 		}
 		reasons = append(reasons, listed(ctx, g.Resolver, questions, observer)...)
 	}
-	sum := 0.0
-	for _, r := range known {
-		sum += r.Points
-	}
 	if !m.Trial {
-		g.keep(m, facts{who, sum})
+		g.keep(m, who)
 	}
 	return append(reasons, known...), errors.Join(err, nameErr, domainErr, fileErr, repErr)
 }
@@ -176,23 +166,23 @@ func linkHosts(links []threat.Link, lists *sign.Lists) []string {
 	return out
 }
 
-func (g *Guard) keep(m *spam.Message, f facts) {
+func (g *Guard) keep(m *spam.Message, who []storage.ReputationCount) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.facts == nil {
-		g.facts = map[*spam.Message]facts{}
+		g.facts = map[*spam.Message][]storage.ReputationCount{}
 	}
 	if len(g.facts) < maxFacts {
-		g.facts[m] = f
+		g.facts[m] = who
 	}
 }
 
-func (g *Guard) taken(m *spam.Message) (facts, bool) {
+func (g *Guard) taken(m *spam.Message) []storage.ReputationCount {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	f, ok := g.facts[m]
+	who := g.facts[m]
 	delete(g.facts, m)
-	return f, ok
+	return who
 }
 
 // vouched returns the organisational domain of the reverse path if SPF passes, or else "".
@@ -248,7 +238,7 @@ const leastKnown = 3
 // leastEarned is the weight of one message after two half-lives.
 const leastEarned = 0.25
 
-// reputation returns the worst reason for each kind of reputation among wanted. Accepted mail
+// reputation returns the worst reason for each kind of reputation among wanted. Wanted mail
 // offsets spam, but yields negative points only if the sender also has an earned reputation.
 func (g *Guard) reputation(
 	ctx context.Context, wanted []storage.ReputationCount,
@@ -276,45 +266,50 @@ func (g *Guard) reputation(
 	return worst(reasons), err
 }
 
-// A message counts as spam from the probability countUnwanted, and as ham up to countWanted.
-// Messages in between do not affect reputations.
-const (
-	countUnwanted = 0.9
-	countWanted   = 0.5
-)
-
-// Review implements [spam.Reviewer]. It updates reputations from the verdicts, excluding the points
-// of reputation itself to avoid feedback. A deferred message is counted when it is retried.
+// Review implements [spam.Reviewer]. It counts for reputations what does not rest on the filter's own
+// opinion: a virus, and mail from a sender that a recipient has chosen. A deferred message is counted
+// when it is retried.
 func (g *Guard) Review(_ context.Context, m *spam.Message, verdicts []spam.Verdict) error {
-	f, ok := g.taken(m)
-	if !ok || len(verdicts) == 0 {
-		return nil
-	}
-	worst, points, welcome := spam.Accept, 0.0, false
+	identities := g.taken(m)
+	var infected, welcome bool
 	for _, v := range verdicts {
-		if v.Had {
+		if v.Had || v.Action == spam.Defer {
 			return nil
 		}
-		worst = max(worst, v.Action)
-		welcome = welcome || hasReason(v, "sender.known")
-		points += (v.Points - f.known) / float64(len(verdicts))
-		if v.Action == spam.Defer {
-			return nil
+		infected = infected || hasReason(v, "virus")
+		chosen := hasReason(v, "sender.known") || hasReason(v, spam.ReasonAllowed)
+		welcome = welcome || chosen && v.Action == spam.Accept
+	}
+	for _, who := range identities {
+		switch {
+		case !infected && welcome:
+			g.Ledger.count(who.Kind, who.Name, storage.ReputationUnit, 0)
+		case infected && who.Kind != storage.ReputationURLHost && who.Kind != storage.ReputationEarned:
+			g.Ledger.count(who.Kind, who.Name, 0, storage.ReputationUnit) // anybody can link to a host
 		}
 	}
-	p := spam.Probability(points)
-	var wanted, unwanted int64
-	switch {
-	case p >= countUnwanted || worst == spam.Reject:
-		unwanted = storage.ReputationUnit
-	case p <= countWanted && worst == spam.Accept:
-		wanted = storage.ReputationUnit
-	default:
-		return nil
+	return nil
+}
+
+// Learn counts a user's label for the reputations of a message's network, linked hosts and reverse
+// path. The store counts it for a proven author. relabelled takes back a count of the opposite label.
+func (g *Guard) Learn(ctx context.Context, m *spam.Message, unwanted, relabelled bool) error {
+	settings, err := g.Host.Settings(ctx)
+	if err != nil {
+		return err
 	}
-	for _, who := range f.named {
-		if who.Kind != storage.ReputationEarned || welcome {
-			g.Ledger.count(who.Kind, who.Name, wanted, unwanted)
+	var good, bad int64 = storage.ReputationUnit, 0
+	if relabelled {
+		bad = -storage.ReputationUnit
+	}
+	if unwanted {
+		good, bad = bad, good
+	}
+	lists := g.Host.lists(ctx)
+	links := lists.WithoutCountedClicks(m, threat.ReadBody(m.Structure.Root, m.Raw).Links)
+	for _, who := range named(m, lists, linkHosts(links, lists), within(m.IP, settings.Local)) {
+		if m.Domain == "" || who.Kind == storage.ReputationNetwork || who.Kind == storage.ReputationURLHost {
+			g.Ledger.count(who.Kind, who.Name, good, bad)
 		}
 	}
 	return nil

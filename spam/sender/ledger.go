@@ -1,6 +1,7 @@
 package sender
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -88,6 +89,7 @@ func (l *Ledger) Remember(k storage.KnownSender) {
 	if !there && len(l.senders) >= maxPendingSenders {
 		return
 	}
+	k.Name = cmp.Or(k.Name, known.Name)
 	k.How = max(k.How, known.How)
 	l.senders[key] = k
 }

@@ -129,12 +129,12 @@ func TestLimitsOfWhatIsRemembered(t *testing.T) {
 	g := &Guard{}
 	messages := make([]spam.Message, maxFacts+1)
 	for i := range messages {
-		g.keep(&messages[i], facts{})
+		g.keep(&messages[i], make([]storage.ReputationCount, 1))
 	}
-	if _, last := g.taken(&messages[maxFacts-1]); !last || len(g.facts) != maxFacts-1 {
+	if g.taken(&messages[maxFacts-1]) == nil || len(g.facts) != maxFacts-1 {
 		t.Errorf("facts of %d messages are kept", len(g.facts)+1)
 	}
-	if _, beyond := g.taken(&messages[maxFacts]); beyond {
+	if g.taken(&messages[maxFacts]) != nil {
 		t.Error("one too many is kept")
 	}
 }

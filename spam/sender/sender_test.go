@@ -367,7 +367,7 @@ func TestGreylist(t *testing.T) {
 func TestReputation(t *testing.T) {
 	store, ledger := &fake{}, &Ledger{}
 	g := &Guard{Host: host(DefaultSettings()), Store: store, Resolver: zone{}, Ledger: ledger, Rates: &Rates{}}
-	offer := func(action spam.Action, points float64, change func(*spam.Message)) string {
+	offer := func(action spam.Action, reason string, change func(*spam.Message)) string {
 		t.Helper()
 		m := mailFrom(t, "a@example.net", "", "https://www.link.com")
 		if change != nil {
@@ -376,7 +376,9 @@ func TestReputation(t *testing.T) {
 		if _, err := g.Check(t.Context(), m); err != nil {
 			t.Fatal(err)
 		}
-		if err := g.Review(t.Context(), m, []spam.Verdict{{Recipient: m.Recipients[0], Action: action, Points: points}}); err != nil {
+		verdict := spam.Verdict{Recipient: m.Recipients[0], Action: action, Points: 6*float64(action) - 3,
+			Reasons: []spam.Reason{{Name: reason}}}
+		if err := g.Review(t.Context(), m, []spam.Verdict{verdict}); err != nil {
 			t.Fatal(err)
 		}
 		store.counts = nil
@@ -390,15 +392,20 @@ func TestReputation(t *testing.T) {
 		slices.Sort(list)
 		return strings.Join(list, ", ")
 	}
-	const all = "address a@example.net 1000/0, domain example.net 1000/0, host link.com 1000/0, network 192.0.2.0/24 1000/0"
-	if got := offer(spam.Accept, -1, nil); got != all {
+	const all = "address a@example.net 1000/0, domain example.net 1000/0, earned example.net 1000/0, host link.com 1000/0, network 192.0.2.0/24 1000/0"
+	if got := offer(spam.Accept, spam.ReasonAllowed, nil); got != all {
 		t.Error("wanted:", got)
 	}
-	if got := offer(spam.Junk, 3, nil); got != strings.ReplaceAll(all, "1000/0", "0/1000") {
-		t.Error("unwanted:", got)
+	if got := offer(spam.Reject, "virus", nil); got != "address a@example.net 0/1000, domain example.net 0/1000, network 192.0.2.0/24 0/1000" {
+		t.Error("a virus:", got)
 	}
-	if got := offer(spam.Accept, 1, nil) + offer(spam.Defer, 5, nil); got != "" {
-		t.Error("between, and put off:", got)
+	for _, action := range []spam.Action{spam.Accept, spam.Junk, spam.Reject} {
+		if got := offer(action, "classifier", nil); got != "" {
+			t.Errorf("the verdict %v alone: %s", action, got)
+		}
+	}
+	if got := offer(spam.Junk, spam.ReasonBlocked, nil) + offer(spam.Defer, "virus", nil); got != "" {
+		t.Error("blocked by one user, and deferred:", got)
 	}
 	unproven := func(spf, dmarc string) func(*spam.Message) {
 		return func(m *spam.Message) {
@@ -406,16 +413,16 @@ func TestReputation(t *testing.T) {
 		}
 	}
 	const unnamed = "host link.com 1000/0, network 192.0.2.0/24 1000/0"
-	if got := offer(spam.Accept, -1, unproven("none", "none")); got != unnamed {
+	if got := offer(spam.Accept, spam.ReasonAllowed, unproven("none", "none")); got != unnamed {
 		t.Error("not proven:", got)
 	}
-	if got := offer(spam.Accept, -1, unproven("pass", "none")); got != "domain example.org 1000/0, "+unnamed {
+	if got := offer(spam.Accept, spam.ReasonAllowed, unproven("pass", "none")); got != "domain example.org 1000/0, "+unnamed {
 		t.Error("brought by a server of the domain of its reverse path:", got)
 	}
-	if got := offer(spam.Accept, -1, unproven("pass", "fail")); got != unnamed {
+	if got := offer(spam.Accept, spam.ReasonAllowed, unproven("pass", "fail")); got != unnamed {
 		t.Error("in a name that is refused to it:", got)
 	}
-	if got := offer(spam.Accept, -1, func(m *spam.Message) { m.IP = netip.MustParseAddr("10.0.0.1") }); strings.Contains(got, "network") {
+	if got := offer(spam.Accept, spam.ReasonAllowed, func(m *spam.Message) { m.IP = netip.MustParseAddr("10.0.0.1") }); strings.Contains(got, "network") {
 		t.Error("of a private network:", got)
 	}
 	store.reputation = []storage.Reputation{{Kind: storage.ReputationAddress, Name: "a@example.net", Unwanted: 1000}, {Kind: storage.ReputationDomain, Name: "example.net", Wanted: 2}}
@@ -425,9 +432,6 @@ func TestReputation(t *testing.T) {
 	i := slices.IndexFunc(reasons, func(r spam.Reason) bool { return r.Name == "reputation.address" })
 	if i < 0 || reasons[i].Points != weights[storage.ReputationAddress].against || strings.Contains(namesOf(reasons), "reputation.domain") {
 		t.Errorf("%v", reasons)
-	}
-	if got := offer(spam.Junk, 2.5, nil); got != "" {
-		t.Error("reputation feeds on itself:", got)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/mail/mailindex/changelog"
+	"trivet/internal/mail/mailindex/edit"
 	"trivet/internal/mail/mailindex/thread"
 	"trivet/storage/engine"
 )
@@ -221,6 +222,10 @@ func applyAppend(t *engine.Tx, b appendMessage) (any, error) {
 	}
 	uid, err := AddItem(t, Target{ID: m.ID}, NewItem{Message: id, Size: b.Content.Size,
 		Flags: b.Flags, Keywords: b.Keywords, Date: b.Date, Zone: b.Zone})
+	if err == nil {
+		err = engine.Emit(t, edit.Appended{Account: m.AccountID, Mailbox: m.ID, Name: m.Name,
+			Use: string(m.SpecialUse), UID: uid, Message: id})
+	}
 	return Appended{UIDValidity: m.UIDValidity, UID: uint32(uid)}, err
 }
 

@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/mail/junkword"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 )
@@ -48,6 +48,7 @@ const (
 	LessonKept     LessonSource = "kept"     // read, and left in INBOX
 	LessonDeleted  LessonSource = "deleted"  // suspicious, and deleted unread
 	LessonAgain    LessonSource = "again"    // relearned after the models were reset
+	LessonImported LessonSource = "imported" // into the inbox, an archive or Junk
 )
 
 // SpamLesson is a message to be learned.
@@ -135,45 +136,24 @@ func learnMove(t *engine.Tx, e mailbox.Transferred) error {
 	return addLessons(t, dest.AccountID, e.Messages, into, LessonMoved)
 }
 
-// junkKeywords and wantedKeywords are the keywords with which clients mark spam and ham (RFC 9051
-// section 2.3.2, and older conventions).
-var (
-	junkKeywords   = [...]string{"$Junk", "Junk"}
-	wantedKeywords = [...]string{"$NotJunk", "NotJunk", "$NonJunk", "NonJunk"}
-)
-
-// taughtBy reports whether a change of flags implies a lesson, and its label. Messages that already
-// have marks or flags teach nothing new.
-func taughtBy(
-	b mailbox.StoringFlags,
-) (marks []string, flags mailbox.Flags, unwanted, teaches bool) {
-	if b.Op == mailbox.FlagsRemove {
-		return nil, 0, false, false
-	}
-	given := strings.Fields(b.Keywords)
-	has := func(words []string) bool {
-		return slices.ContainsFunc(given, func(k string) bool {
-			return slices.ContainsFunc(words, func(w string) bool {
-				return strings.EqualFold(k, w)
-			})
-		})
-	}
-	junk, wanted := has(junkKeywords[:]), has(wantedKeywords[:])
+// taughtBy reports whether a change of flags implies a lesson, and its label. flags is 0 if a keyword
+// teaches it. Messages that already have that flag or keyword teach nothing new.
+func taughtBy(b mailbox.StoringFlags) (flags mailbox.Flags, unwanted, teaches bool) {
+	junk, wanted := junkword.Find(b.Keywords)
 	switch {
-	case junk && !wanted:
-		return junkKeywords[:], 0, true, true
-	case wanted && !junk:
-		return wantedKeywords[:], 0, false, true
+	case b.Op == mailbox.FlagsRemove:
+	case junk != wanted:
+		return 0, junk, true
 	case b.Flags&mailbox.FlagAnswered != 0 && !junk:
-		return nil, mailbox.FlagAnswered, false, true
+		return mailbox.FlagAnswered, false, true
 	}
-	return nil, 0, false, false
+	return 0, false, false
 }
 
 // learnFlags queues lessons for messages that are about to be marked as junk, not junk or answered.
 func learnFlags(t *engine.Tx, b mailbox.StoringFlags) error {
 	m := b.Mailbox
-	marks, flags, unwanted, teaches := taughtBy(b)
+	flags, unwanted, teaches := taughtBy(b)
 	if !teaches || t.Level < 3 || flags != 0 && m.SpecialUse == mailbox.UseJunk {
 		return nil
 	}
@@ -182,13 +162,8 @@ func learnFlags(t *engine.Tx, b mailbox.StoringFlags) error {
 		err := t.DB.Rows(`SELECT message_id, keywords FROM mailbox_message WHERE mailbox_id = ?
 			AND uid BETWEEN ? AND ? AND modseq <= ? AND (? = 0 OR flags & ? = 0)`,
 			func(st *sqlite.Stmt) bool {
-				marked := slices.ContainsFunc(strings.Fields(st.ColumnText(1)),
-					func(k string) bool {
-						return slices.ContainsFunc(marks, func(w string) bool {
-							return strings.EqualFold(k, w)
-						})
-					})
-				if !marked {
+				junk, wanted := junkword.Find(st.ColumnText(1))
+				if flags != 0 || unwanted && !junk || !unwanted && !wanted {
 					messages = append(messages, st.ColumnInt64(0))
 				}
 				return len(messages) < maxChangeLessons

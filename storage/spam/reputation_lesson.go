@@ -35,6 +35,9 @@ func learnReputation(t *engine.Tx, l LearnedItem) error {
 	if err != nil || !found {
 		return err
 	}
+	if repeats, err := repeatsVerdict(t, l, id); repeats || err != nil {
+		return err
+	}
 	text := ""
 	proven, err := t.DB.Row(
 		`SELECT text FROM spam_reason WHERE message_id = ? AND account_id = ?
@@ -59,6 +62,16 @@ func learnReputation(t *engine.Tx, l LearnedItem) error {
 	return err
 }
 
+// repeatsVerdict reports whether a message's first lesson calls spam what the filter has put into Junk.
+// Clients set that keyword by themselves.
+func repeatsVerdict(t *engine.Tx, l LearnedItem, message int64) (bool, error) {
+	if t.Level < 12 || !l.Unwanted {
+		return false, nil
+	}
+	return t.DB.Row(`SELECT 1 FROM spam_verdict WHERE message_id = ?1 AND account_id = ?2 AND action = 'junk'
+		AND NOT EXISTS (SELECT 1 FROM spam_learned WHERE account_id = ?2 AND hash = ?3)`, nil, message, l.Account, l.Hash)
+}
+
 // authorOf returns the first From address of a stored envelope in lower case, or "".
 func authorOf(envelope []byte) string {
 	e, err := message.ParseEnvelope(envelope)
@@ -71,4 +84,16 @@ func authorOf(envelope []byte) string {
 		}
 	}
 	return ""
+}
+
+// dropVerdictReputations deletes the bad reputations of networks and linked hosts when the cluster
+// reaches level 12. Until then only the filter's own verdicts counted for those.
+func dropVerdictReputations(t *engine.Tx, raised engine.LevelRaised) error {
+	if raised.Level != 12 {
+		return nil
+	}
+	t.Changes(reputeChanged)
+	_, err := t.DB.Exec("DELETE FROM reputation WHERE kind IN (?, ?) AND unwanted > wanted",
+		ReputationNetwork, ReputationURLHost)
+	return err
 }

@@ -18,12 +18,13 @@ func TestLessonsCountForReputation(t *testing.T) {
 	raw := func(n int) []byte {
 		return fmt.Appendf(nil, "From: Bea <Bea@mail.example.net>\r\nSubject: %d\r\n\r\nx\r\n", n)
 	}
+	action := "accept"
 	teach := func(n int, proven, charged, unwanted bool) string {
 		t.Helper()
 		d := storage.Delivery{Content: f.Content(raw(n)),
 			Transaction: sha256.Sum256([]byte{byte(n)}), Recipients: []int64{a.ID},
 			Received: f.Clock.Now(), Trail: &storage.Trail{}}
-		d.Verdicts = []spam.SpamVerdict{{Account: a.ID, Points: -1,
+		d.Verdicts = []spam.SpamVerdict{{Account: a.ID, Points: -1, Action: action,
 			Reasons: []spam.SpamReason{{Name: "spf.none", Points: 1, Text: "x"}}}}
 		if proven {
 			d.Verdicts[0].Reasons = append(d.Verdicts[0].Reasons,
@@ -60,7 +61,26 @@ func TestLessonsCountForReputation(t *testing.T) {
 			t.Errorf("%+v: %s", step, got)
 		}
 	}
+	action = "junk"
+	if got := teach(201, true, true, true); got != "address bea@mail.example.net 1/1 domain example.net 1/1 " {
+		t.Error("a lesson that repeats the verdict:", got)
+	}
 	if sum := f.Sound(); f.Replayed(3).Sum != sum.Sum {
 		t.Error("a replay differs")
+	}
+}
+
+func TestUpgradeDropsReputationsOfVerdicts(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	f.SetLevel(11)
+	f.Must(f.CountReputation(t.Context(), []spam.ReputationCount{
+		{Kind: spam.ReputationURLHost, Name: "dropped", Unwanted: 9000},
+		{Kind: spam.ReputationNetwork, Name: "kept", Wanted: 9000},
+		{Kind: spam.ReputationDomain, Name: "kept", Unwanted: 9000},
+	}))
+	f.Must(f.RaiseLevel(t.Context(), 12))
+	list, err := f.ListReputations(t.Context(), "", 10)
+	if err != nil || len(list) != 2 || list[0].Name != "kept" || list[1].Name != "kept" {
+		t.Error(list, err)
 	}
 }

@@ -99,6 +99,7 @@ func viewsOfMail() []*viewTable {
 	return []*viewTable{&viewAccount, &viewMailbox, &viewMessage, &viewRecipient, &viewHeader,
 		&viewAttachment, &viewBody, &viewSearch, &viewSpamReason,
 		&viewDelivery, &viewEvent, &viewQueue, &viewLogin, &viewRefusal, &viewAudit, &viewSuppression,
+		&viewCorrection,
 		&viewCalendar, &viewCalendarEvent, &viewOccurrence, &viewAttendee, &viewTask, &viewContact}
 }
 

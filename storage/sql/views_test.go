@@ -171,7 +171,7 @@ func TestViews(t *testing.T) {
 			"SELECT group_concat(name, ' ') FROM (SELECT name FROM sqlite_schema ORDER BY name)",
 			"account attachment attendee audit body calendar calendar_event contact delivery " +
 				"event header help login mailbox message occurrence queue recipient refusal " +
-				"search spam_reason suppression task thread", alice},
+				"search spam_correction spam_reason suppression task thread", alice},
 	}
 	for _, test := range tests {
 		rows, err := f.SQL(test.who, sql.MailDatabase, test.sql)

@@ -36,7 +36,7 @@ func TestRemovedReturnWhole(t *testing.T) {
 
 	// Sessions do not return. The other tables change with the commands and with background work.
 	changing := []string{"web_session", "push_subscription", "request", "journal", "setting", "site_setting",
-		"good_login", "reputation", "known_sender"}
+		"good_login", "reputation", "known_sender", "spam_import", "spam_mark", "spam_correction"}
 	for table, sum := range n.Verify().Tables {
 		if sum != before[table] && !slices.Contains(changing, table) {
 			t.Errorf("the table %s has changed", table)

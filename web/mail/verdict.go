@@ -12,6 +12,7 @@ import (
 // Names of reasons in the spam filter's verdicts, or their prefixes.
 const (
 	reasonFirst      = "sender.first"
+	reasonBlocked    = "sender.blocked"
 	reasonPhishing   = "phishing."
 	reasonAttachment = "attachment."
 	reasonVirus      = "virus"
@@ -22,6 +23,7 @@ type spamVerdict struct {
 	Text     string
 	Reasons  []spamReason
 	First    bool         // this is the first message from the sender's address
+	Blocked  bool         // the user has blocked the sender
 	Warnings []spamReason // the reasons that mean danger to the reader
 
 	authenticated bool // the author's domain passed DMARC or signed the message
@@ -47,6 +49,7 @@ func (m *reader) spamVerdict(ctx context.Context, v *web.Visit, id int64) (*spam
 		reason.Text, reason.More = v.Reason(r.Name, r.Text)
 		verdict.Reasons = append(verdict.Reasons, reason)
 		verdict.First = verdict.First || r.Name == reasonFirst
+		verdict.Blocked = verdict.Blocked || r.Name == reasonBlocked
 		verdict.authenticated = verdict.authenticated ||
 			r.Name == storage.ReasonProven || r.Name == storage.ReasonSigned
 		if r.Points > 0 && (strings.HasPrefix(r.Name, reasonPhishing) ||

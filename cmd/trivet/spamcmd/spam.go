@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	correctioncmd "trivet/internal/feature/correction/cmd"
 	"trivet/node/antispam"
 	"trivet/node/control"
 	"trivet/storage"
@@ -19,6 +20,7 @@ func (c spamCommands) spamCommand() *cobra.Command {
 	cmd := cli.Group("spam", "The spam filter: policies, block lists, scanners, training")
 	cmd.AddCommand(
 		cli.Paged(c.spamPolicyCommand()),
+		correctioncmd.Command(c.Invocation),
 		c.spamLearnCommand(),
 		c.spamCheckCommand(),
 		cli.Paged(cli.DeclaredAs[control.Named](c.Invocation, "spam.stats", "stats [ADDRESS]",

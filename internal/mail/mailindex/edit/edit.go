@@ -56,3 +56,10 @@ type Mailbox struct {
 
 // SortOrderEntry is the annotation (RFC 5464) that holds the place of a mailbox in a user's list.
 const SortOrderEntry = "/private/vendor/trivet/sortorder"
+
+// Appended is emitted when a client of any protocol has uploaded a message into a mailbox.
+type Appended struct {
+	Account, Mailbox int64
+	Name, Use        string // of the mailbox
+	UID, Message     int64
+}

@@ -1,0 +1,44 @@
+package spam
+
+import (
+	"context"
+	"math"
+	"testing"
+)
+
+// correcting is a personal check that gives a correction and one other reason.
+type correcting struct {
+	correction string
+	other      Reason
+	err        error
+}
+
+func (c correcting) CheckFor(context.Context, *Message, Recipient) ([]Reason, error) {
+	return []Reason{{Name: c.correction, Text: "by the user"}, c.other}, c.err
+}
+
+func TestCorrectionDecides(t *testing.T) {
+	for _, test := range []struct {
+		correcting
+		quarantined bool
+		want        Action
+	}{
+		{correcting{ReasonAllowed, Reason{Name: "list.x", Points: 19}, nil}, false, Accept},
+		{correcting{ReasonAllowed, Reason{Name: "list.x", Points: 19}, ErrTemporary}, false, Defer},
+		{correcting{ReasonAllowed, Reason{Name: "virus", Points: 20}, nil}, false, Reject},
+		{correcting{ReasonAllowed, Reason{Name: "attachment.disguised", Points: 5}, nil}, false, Junk},
+		{correcting{ReasonAllowed, Reason{}, nil}, true, Junk},
+		{correcting{ReasonBlocked, Reason{Name: "sender.known", Points: -19}, nil}, false, Junk},
+		{correcting{ReasonBlocked, Reason{Name: "list.x", Points: 6}, nil}, false, Junk},
+	} {
+		f := Filter{Personal: []Personal{test.correcting}}
+		v := f.Judge(t.Context(), &Message{Recipients: []Recipient{{Account: 1}}, Quarantined: test.quarantined})[0]
+		sum := 0.0
+		for _, r := range v.Reasons {
+			sum += r.Points
+		}
+		if v.Action != test.want || math.Abs(sum-v.Points) > 1e-9 || v.Action == Accept && v.Probability > 0.5 {
+			t.Errorf("%+v: %+v", test, v)
+		}
+	}
+}
