@@ -75,27 +75,25 @@ func (w *workspace) extraTime(initial uint32) time.Duration {
 
 // withStatementTime returns a context with the time limit of a statement in a transaction.
 func (w *workspace) withStatementTime(ctx context.Context) context.Context {
-	return w.withTime(ctx, w.d.engine.given.ReadTime, w.d.engine.Limits.ReadTime)
+	return w.withTime(ctx, w.d.engine.given.ReadTime, w.d.engine.Limits.ReadTime, math.MaxInt64)
 }
 
 // withWriteTime returns a context with the time limit of an autocommit write.
 func (w *workspace) withWriteTime(ctx context.Context) context.Context {
 	given, limits := w.d.engine.given, w.d.engine.Limits
-	if given.WriteTime == 0 { // the default does not grow beyond the other limits
-		longest := min(cmp.Or(given.ReadTime, longestTransaction), limits.TransactionTime)
-		ctx = polled.WithTimeout(ctx, max(longest, limits.WriteTime))
-	}
-	return w.withTime(ctx, given.WriteTime, limits.WriteTime)
+	// The default does not grow beyond the other limits.
+	longest := min(cmp.Or(given.ReadTime, longestTransaction), limits.TransactionTime)
+	return w.withTime(ctx, given.WriteTime, limits.WriteTime, max(longest-limits.WriteTime, 0))
 }
 
 // withTime returns a context that ends after limit. Unless that was given, it grows with the database,
 // so that it stops a runaway statement but not one that loads or rewrites much data.
-func (w *workspace) withTime(ctx context.Context, given, limit time.Duration) context.Context {
+func (w *workspace) withTime(ctx context.Context, given, limit, mostExtra time.Duration) context.Context {
 	if given != 0 {
 		return polled.WithTimeout(ctx, limit)
 	}
 	initial := w.over.Pages()
-	return polled.WithExtension(ctx, limit, func() time.Duration { return w.extraTime(initial) })
+	return polled.WithExtension(ctx, limit, func() time.Duration { return min(w.extraTime(initial), mostExtra) })
 }
 
 // MaxStatement is the maximum length of a statement in bytes.
