@@ -78,7 +78,10 @@ func recordScript(t *testing.T, path string) {
 func startTrivet(t *testing.T) string { return startTrivetIn(t, "auto") }
 
 func startTrivetIn(t *testing.T, dialect string) string {
-	store := storagetest.NewFixture(t)
+	return serveDatabase(t, storagetest.NewFixture(t), dialect)
+}
+
+func serveDatabase(t *testing.T, store *storagetest.Fixture, dialect string) string {
 	owner := store.AddAccount("ann@example.org")
 	pgsql.Must(store.CreateDatabaseIn(t.Context(), dialect, "test", owner.Address, 0))
 	listener := pgsql.Must(net.Listen("tcp", "127.0.0.1:0"))

@@ -165,6 +165,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	}
 	b.rules.describe(b.plan)
 	b.plan.SQL = b.String()
+	b.improve()
 	return b.plan, nil
 }
 

@@ -144,12 +144,9 @@ func (b *binder) operator(n *syntax.Binary, x, y value) value {
 		args = append(args, b.expr(n.Escape))
 	}
 	name, negated := operatorName(n)
-	bounds := b.prefixBounds(x, y)
 	v := b.overloaded(n, name, args...)
 	if negated {
 		b.Wrap("(NOT ", n, ")")
-	} else if name == "~~" && n.Escape == nil {
-		b.Wrap("", n, bounds)
 	}
 	return v
 }
@@ -160,17 +157,6 @@ func operatorName(n *syntax.Binary) (name string, negated bool) {
 		name = other
 	}
 	return name, negated || n.Not
-}
-
-// prefixBounds returns conditions that follow from column LIKE 'abc%', and that can use an index.
-func (b *binder) prefixBounds(x, y value) string {
-	pattern, _ := y.constant.(string)
-	prefix := pattern[:strings.IndexAny(pattern+"%", `%_\`)]
-	if !x.column || !x.Is(types.Text, types.Varchar) || prefix == "" || b.stored {
-		return ""
-	}
-	return " AND " + b.sql(x) + " >= " + literal(prefix) + " AND " + b.sql(x) + " < " +
-		literal(prefix) + " || CAST(x'ff' AS TEXT)"
 }
 
 var mirrored = strings.NewReplacer("<", ">", ">", "<")
@@ -239,6 +225,9 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 
 func (b exactTyping) compareScalars(values []value, order bool) {
 	t, enum := b.comparedAs(values, order), value{enum: enumOf(values)}
+	if t.Is(types.Timestamp) && b.comparedAsDates(values) {
+		return
+	}
 	for _, v := range values {
 		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
 			v = b.coerce(v, t)
@@ -251,6 +240,23 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 			b.rewrite(v, b.rank(enum))
 		}
 	}
+}
+
+// comparedAsDates compares columns of dates with timestamps without converting those columns, so that
+// their indexes apply. It reports false for other values. The stored text of a date sorts like that of a
+// timestamp, once midnight is cut off.
+func (b exactTyping) comparedAsDates(values []value) bool {
+	isColumn := func(v value) bool { return v.column && v.Is(types.Date) }
+	isOther := func(v value) bool { return !v.Is(types.Date) && (!v.Is(types.Timestamp) || v.column || v.node == nil) }
+	if b.stored || !slices.ContainsFunc(values, isColumn) || slices.ContainsFunc(values, isOther) {
+		return false
+	}
+	for _, v := range values {
+		if v.Is(types.Timestamp) {
+			b.rewrite(v, func(x string) string { return "rtrim(replace((" + x + ") || '$', ' 00:00:00$', ''), '$')" })
+		}
+	}
+	return true
 }
 
 // quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.

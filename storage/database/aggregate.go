@@ -48,10 +48,12 @@ func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Gro
 		lib.Xsqlite3_result_error_nomem(tls, result)
 		return
 	}
-	if c.groups[key] == nil {
-		c.groups[key] = pgfunc.NewGroup(aggregateNames[which%count/2], which%2 == 1)
+	g := c.groups[key]
+	if g == nil {
+		g = pgfunc.NewGroup(aggregateNames[which%count/2], which%2 == 1)
+		c.groups[key] = g
 	}
-	if err := f(c, key, c.groups[key]); err != nil {
+	if err := f(c, key, g); err != nil {
 		c.cause = Translated(err)
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_ERROR)
 	}
@@ -59,6 +61,9 @@ func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Gro
 
 func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	withGroup(tls, result, func(c *conn, _ uintptr, g *pgfunc.Group) error {
+		if addsSmall(tls, g, unsafe.Slice(cptr.At[uintptr](argv), argc)) {
+			return nil
+		}
 		arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 		args := make([]Value, argc)
 		copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(tls, arg(i)) },

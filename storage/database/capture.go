@@ -11,6 +11,7 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/inverted"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/types"
@@ -58,10 +59,16 @@ func (w *workspace) capture() error {
 	if rc := lib.Xsqlite3session_object_config(w.tls, w.session, lib.SQLITE_SESSION_OBJCONFIG_ROWID, pointers); rc != lib.SQLITE_OK {
 		return w.failure(rc)
 	}
+	lib.Xsqlite3session_table_filter(w.tls, w.session, cptr.OfFunc(capturesTable), 0)
 	if rc := lib.Xsqlite3session_attach(w.tls, w.session, 0); rc != lib.SQLITE_OK {
 		return w.failure(rc)
 	}
 	return nil
+}
+
+// capturesTable leaves out the entries of GIN indexes, which would exhaust [maxCapturing].
+func capturesTable(_ *libc.TLS, _, name uintptr) int32 {
+	return libc.Bool32(!inverted.Owns(libc.GoString(name)))
 }
 
 // limitCapture stops recording before the changed rows fill the heap.

@@ -21,6 +21,21 @@ import (
 var functionNames = slices.Concat(slices.Sorted(maps.Keys(builtin.All)),
 	slices.Sorted(maps.Keys(contextual)))
 
+// function is one of [functionNames], with its definition.
+type function struct {
+	name       string
+	pure       builtin.Function
+	contextual sqlfunc.Function // if it has a body, pure has none
+	shortcut   shortcut         // may be nil
+}
+
+var functions = func() (all []function) {
+	for _, name := range functionNames {
+		all = append(all, function{name, builtin.All[name], contextual[name], shortcuts[name]})
+	}
+	return all
+}()
+
 // addFunctions registers PostgreSQL's functions. They reach nothing outside the database, so a
 // schema may use them.
 func (c *conn) addFunctions() error {
@@ -46,19 +61,26 @@ func (c *conn) addFunctions() error {
 
 func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 	which, count := lib.Xsqlite3_user_data(tls, result), uintptr(len(functionNames))
-	if progress(tls, which/count) != 0 { // check for cancellation: one call may take as long as many VM steps
-		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
+	f := &functions[which%count]
+	if f.shortcut != nil && f.shortcut(tls, result, unsafe.Slice(cptr.At[uintptr](argv), argc)) {
 		return
 	}
 	c := conns.Of(which / count)
-	if err := c.call(functionNames[which%count], result, int(argc), argv); err != nil {
+	if cptr.At[lib.Tsqlite3_context](result).FpVdbe == 0 && f.contextual.Body != nil {
+		return // the planner wants a value for an estimate, but no statement is running that f could use
+	}
+	if c.interrupted() { // check for cancellation: one call may take as long as many VM steps
+		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
+		return
+	}
+	if err := c.call(f, result, int(argc), argv); err != nil {
 		c.cause = Translated(err)
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_ERROR)
 	}
 }
 
 // call calls a function within the connection's memory limit, and passes its result to SQLite.
-func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
+func (c *conn) call(f *function, result uintptr, argc int, argv uintptr) error {
 	arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 	args, refused := make([]Value, argc), c.heap.refused
 	copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(c.tls, arg(i)) },
@@ -72,11 +94,11 @@ func (c *conn) call(name string, result uintptr, argc int, argv uintptr) error {
 	}
 	var value Value
 	var denied error
-	if f, ok := contextual[name]; ok {
-		value, err = c.callContextual(f, args)
+	if f.contextual.Body != nil {
+		value, err = c.callContextual(f.contextual, args)
 	} else {
-		denied = c.heap.during(c.running, builtin.Memory(name, args), func() {
-			value, err = builtin.All[name].Call(args)
+		denied = c.heap.during(c.running, builtin.Memory(f.name, args), func() {
+			value, err = f.pure.Call(args)
 		})
 	}
 	if err = cmp.Or(denied, err); err != nil {

@@ -16,6 +16,7 @@ import (
 	"trivet/pgsql/schema"
 	"trivet/storage/internal/cptr"
 	"trivet/storage/internal/cvalue"
+	"trivet/storage/internal/stats"
 )
 
 // This file is a thin layer over SQLite's C interface, for what the Go drivers lack: read-only
@@ -27,6 +28,7 @@ type conn struct {
 	db         uintptr
 	authorizer *authorizer // nil allows every statement
 	heap       heap
+	statistics *stats.Collector
 
 	tableSet   uintptr                   // a handle in tableSets, or 0
 	running    context.Context           // of the running statement, or nil
@@ -83,6 +85,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 	defer libc.Xfree(tls, pointer)
 	rc := lib.Xsqlite3_open_v2(tls, name, pointer, flags|lib.SQLITE_OPEN_NOMUTEX, vfsName)
 	c := &conn{tls: tls, db: *cptr.At[uintptr](pointer), kept: map[string]*stmt{}}
+	c.statistics = stats.NewCollector(tls, c.db)
 	c.groups = map[uintptr]*pgfunc.Group{}
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
@@ -118,6 +121,7 @@ func (c *conn) close() error {
 		st.finalize()
 	}
 	c.dropPlain()
+	c.statistics.Close()
 	rc := lib.Xsqlite3_close(c.tls, c.db)
 	conns.Drop(c.handle)
 	tableSets.Drop(c.tableSet)
@@ -138,16 +142,15 @@ func (c *conn) close() error {
 const progressSteps = 2000
 
 // progress interrupts the running statement if its context has ended.
-func progress(_ *libc.TLS, handle uintptr) int32 {
-	c := conns.Of(handle)
+func progress(_ *libc.TLS, handle uintptr) int32 { return libc.Bool32(conns.Of(handle).interrupted()) }
+
+// interrupted lets a background statement yield, and reports whether the statement must end. c may be nil.
+func (c *conn) interrupted() bool {
 	if c == nil || c.running == nil {
-		return 0
+		return false
 	}
 	c.slicer.step(c.running)
-	if c.running.Err() != nil || c.interrupts != nil && c.interrupts() {
-		return 1
-	}
-	return 0
+	return c.running.Err() != nil || c.interrupts != nil && c.interrupts()
 }
 
 // sqliteError is an error from SQLite.
@@ -271,6 +274,7 @@ type stmt struct {
 	info     StatementKind // as recorded by the authorizer
 	internal bool          // prepared without the authorizer, so clients must not reuse it
 	params   []parameter
+	usage    stats.Statement
 	schema   *int64          // [Statement.Schema] of the current execution
 	firing   *plpgsql.Firing // its triggers; nil until one fires
 	mail     *mailTables     // nil unless it reads mail; it is then never cached

@@ -141,6 +141,8 @@ func (v *invocation) Query(sql string, args []any, row func([]any) error) (int64
 	if err := st.bindParameters(Statement{Args: args}); err != nil {
 		return 0, clientError(c.context(), err)
 	}
+	st.refreshStatistics(true)
+	defer st.countSteps()
 	before := c.changes()
 	more, err := st.step()
 	if err == nil && st.width() > 0 {

@@ -92,7 +92,7 @@ func (wr *writer) startLocking() {
 // without a hook may not call it.
 func (w *workspace) startRecording() {
 	w.recordRows(true)
-	lib.Xsqlite3_set_authorizer(w.tls, w.db, cptr.OfFunc(authorize), w.db) // expires them
+	w.expireStatements()
 }
 
 // plainStatements limits the cache of [conn.Query].

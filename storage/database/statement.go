@@ -189,6 +189,7 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	if st, rest, err = c.prepareAfresh(sql); err != nil || st == nil {
 		return nil, rest, false, err
 	}
+	st = c.improved(st)
 	if same != nil || strings.TrimSpace(rest) != "" || !st.info.ReadOnly && st.info.Needs >= PrivilegeOwn {
 		return st, rest, false, nil // DDL is rarely repeated, so it is not cached
 	}
@@ -235,6 +236,8 @@ func (s *stmt) free(kept bool) {
 
 // run executes a statement to completion.
 func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, error) {
+	s.refreshStatistics(false)
+	defer s.countSteps()
 	out := Outcome{Kind: s.info}
 	before := lib.Xsqlite3_total_changes64(s.c.tls, s.c.db)
 	s.c.running, s.c.heap.refused = ctx, nil

@@ -43,7 +43,7 @@ func (w *workspace) executeTallied(ctx context.Context, in Statement, st *stmt, 
 	w.tally = tally.New()
 	w.installHook()
 	if !w.recording { // statements that were prepared without a hook may not call it
-		lib.Xsqlite3_set_authorizer(w.tls, w.db, cptr.OfFunc(authorize), w.db) // expires them
+		w.expireStatements()
 	}
 	out, err := w.execute(ctx, st, sink, most)
 	if dropped.Deleted > 0 && isUsersTable(st.info.drops) {

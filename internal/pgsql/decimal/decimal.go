@@ -46,6 +46,9 @@ func FromFloat(f float64, digits int) Number {
 
 // Parse reads a number in PostgreSQL's text format.
 func Parse(text string) (n Number, err error) {
+	if small, ok := ParseSmall(text); ok {
+		return small.Number(), nil
+	}
 	defer pgsql.Recover(&err)
 	mantissa, power := strings.ToLower(strings.TrimSpace(text)), int64(0)
 	switch mantissa {
@@ -72,11 +75,7 @@ func Parse(text string) (n Number, err error) {
 		return n, errOverflow
 	}
 	n = Number{units: new(big.Int), scale: scale}
-	if small, err := strconv.ParseInt(digits, 10, 64); err == nil {
-		n.units.SetInt64(small)
-	} else {
-		n.units.SetString(digits, 10)
-	}
+	n.units.SetString(digits, 10)
 	if negative {
 		n.units.Neg(n.units)
 	}

@@ -105,6 +105,7 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 	}
 	pgsql.Must(m.Run(reshape.Step{SQL: "DROP " + t.Kind + " " + syntax.QuoteName(t.Name),
 		Unchecked: t.Kind == "table" && !reshape.IsTemporary(t.Name)}))
+	m.dropInverted(t)
 	for _, o := range append(slices.Clip(t.Dependents), t.Object) {
 		m.notes().DropComments(o.Name)
 	}
@@ -148,7 +149,7 @@ func readTruncate(r *reader) statement {
 			emptied = append(emptied, m.stored(name))
 		}
 		for _, t := range slices.Backward(emptied) {
-			reshape.Empty(m, t)
+			m.empty(t)
 			for _, c := range t.Columns {
 				for i := 0; restart && i < len(c.Sequences); i++ {
 					m.alterSequence(m.stored(c.Sequences[i]), sequenceOptions{numbers: map[string]*int64{"RESTART": nil}})

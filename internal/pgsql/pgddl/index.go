@@ -5,14 +5,15 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
-// searchMethods are the index methods for searches that a B-tree cannot serve. Such an index is
-// recorded but stays empty, so those searches scan the table.
+// searchMethods are the index methods for searches that a B-tree cannot serve. SQLite's index then
+// only records the definition, and stays empty; see [table.invertedFor].
 var searchMethods = []string{"gin", "gist", "spgist", "brin"}
 
 func readIndex(r *reader, unique bool) statement {
@@ -126,6 +127,7 @@ func (t *table) addIndex(x *index) {
 		fail("42P07", "relation %q already exists", x.name)
 	}
 	t.indexes = append(t.indexes, x)
+	t.later = append(t.later, func() { t.warnUnlessBuilt(x) })
 }
 
 // columns returns the keys of an index on plain columns of all rows, and otherwise nil.
@@ -164,7 +166,10 @@ func (t *table) renderIndex(x *index) schema.Object {
 		where = " WHERE " + requireImmutable(t.m.bindStored(x.Predicate, t.Table, boolean).sql, "index predicate")
 	}
 	if slices.Contains(searchMethods, x.Method) {
-		keys, where = []string{"(0)"}, " WHERE 0"
+		where = " WHERE 0"
+		if !strings.Contains(strings.Join(keys, ""), routine.CallImmutable) { // or else they record a dependency
+			keys = []string{"(0)"}
+		}
 	}
 	o := schema.Object{Kind: "index", Name: prefixOf(t.Name) + x.name, Table: t.Name}
 	o.SQL = "INDEX " + syntax.Identifier(o.Name) + " "
@@ -179,15 +184,18 @@ func (t *table) renderIndex(x *index) schema.Object {
 	return o
 }
 
+// keyValue returns the SQL and the type of a key.
+func (t *table) keyValue(k schema.IndexKey) (string, types.Type) {
+	if k.Column != "" {
+		return syntax.Identifier(k.Column), t.column(k.Column).Type
+	}
+	b := t.m.bindStored(k.Expr, t.Table, types.Type{})
+	return "(" + requireImmutable(b.sql, "index expression") + ")", b.kind
+}
+
 // renderKey returns SQLite's key for one of an index, or two keys if NULLs are to be equal.
 func (t *table) renderKey(k schema.IndexKey, equalNulls bool) string {
-	sql, kind := syntax.Identifier(k.Column), types.Type{}
-	if k.Column == "" {
-		b := t.m.bindStored(k.Expr, t.Table, types.Type{})
-		sql, kind = "("+requireImmutable(b.sql, "index expression")+")", b.kind
-	} else {
-		kind = t.column(k.Column).Type
-	}
+	sql, kind := t.keyValue(k)
 	if equalNulls {
 		return schema.EqualNulls(sql, kind)
 	} else if k.Desc {

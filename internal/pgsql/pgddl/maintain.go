@@ -35,7 +35,7 @@ func readPrivileges(r *reader, verb string) statement {
 var maintenanceWords = strings.Fields("FULL FREEZE VERBOSE ANALYZE ANALYSE CONCURRENTLY")
 
 // readMaintenance reads VACUUM, ANALYZE, REINDEX or CLUSTER. Free space is reused at once and
-// indexes do not bloat, so only VACUUM FULL and ANALYZE have work to do. It serves all dialects.
+// indexes do not bloat, so VACUUM without FULL and CLUSTER have nothing to do. It serves all dialects.
 func readMaintenance(r *reader, verb string) statement {
 	options := map[string]bool{verb: true}
 	if r.sees("(") {
@@ -49,6 +49,8 @@ func readMaintenance(r *reader, verb string) statement {
 	}
 	var names []string
 	switch {
+	case verb == "REINDEX" && r.accept("INDEX"):
+		return readReindex(r)
 	case verb == "REINDEX" && !r.accept("TABLE"):
 		r.rest()
 	case !r.atEnd():
@@ -60,11 +62,11 @@ func readMaintenance(r *reader, verb string) statement {
 	}
 	return func(m *migration) {
 		m.Complete(strings.Replace(verb, "YSE", "YZE", 1))
-		m.maintain(names, options["FULL"], options["ANALYZE"] || options["ANALYSE"])
+		m.maintain(names, options)
 	}
 }
 
-func (m *migration) maintain(names []string, compact, analyze bool) {
+func (m *migration) maintain(names []string, options map[string]bool) {
 	var tables []*schema.Table
 	for _, name := range names {
 		t := m.stored(m.schema().Path.Stored(name))
@@ -73,9 +75,13 @@ func (m *migration) maintain(names []string, compact, analyze bool) {
 		}
 		tables = append(tables, t)
 	}
-	if compact {
+	if options["REINDEX"] && m.schema().IsPostgreSQL() {
+		m.reindex(tables)
+	}
+	if options["FULL"] {
 		pgsql.Abort(m.Vacuum())
 	}
+	analyze := options["ANALYZE"] || options["ANALYSE"]
 	if analyze && names == nil {
 		m.exec("ANALYZE")
 	}

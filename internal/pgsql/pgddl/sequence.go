@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"math/rand/v2"
 	"slices"
 	"strings"
 
@@ -161,8 +160,7 @@ const (
 // newCounter stores a counter whose next value is given, and returns its id. Ids have 53 bits, so
 // that tools read them exactly.
 func (m *migration) newCounter(next int64) int64 {
-	id := 1 + rand.New(rand.NewPCG(m.Seed(), m.counters)).Int64N(1<<53)
-	m.counters++
+	id := m.newID()
 	m.exec(insertCounter, id, next)
 	return id
 }

@@ -92,6 +92,13 @@ func (t *table) isEmpty() bool {
 // save creates or changes the stored table.
 func (t *table) save() {
 	t.settleDefaults()
+	t.withInverted(t.store)
+	for _, f := range t.later {
+		f()
+	}
+}
+
+func (t *table) store() {
 	stored := t.render()
 	if t.old == nil {
 		t.m.exec(stored.SQL)
@@ -101,9 +108,6 @@ func (t *table) save() {
 	} else {
 		reshape.Change{Old: t.old, New: stored, Values: t.values, Rebuild: t.rebuild,
 			Setup: t.lendCounters}.Apply(t.m)
-	}
-	for _, f := range t.later {
-		f()
 	}
 }
 

@@ -145,7 +145,7 @@ func readRefresh(r *reader) statement {
 			fail("55000", "cannot refresh materialized view %q concurrently: it has no unique index", name)
 		}
 		t.Unpopulated = empty
-		if reshape.Empty(m, t.render()); !empty {
+		if m.empty(t.render()); !empty {
 			m.fill(t.Name, m.bindQuery(t.Source, false, false).sql)
 		}
 	}

@@ -118,20 +118,30 @@ type decimalSums struct {
 	name         string
 	n            int64
 	sum, squares decimal.Number
+	recent       decimal.Small // not yet added to sum
+	spreads      bool          // squares is needed
 }
 
 func newDecimalSums(name string) Accumulator {
-	return &decimalSums{name: name, sum: decimal.FromInt(0), squares: decimal.FromInt(0)}
+	return &decimalSums{name: name, sum: decimal.FromInt(0), squares: decimal.FromInt(0), spreads: strings.Contains(name, "_")}
 }
 
 func (s *decimalSums) Add(a Args) {
 	x := a.number(0)
-	if s.n, s.sum = s.n+1, s.sum.Add(x); strings.Contains(s.name, "_") {
+	s.n++
+	s.sum = s.sum.Add(x)
+	if s.spreads {
 		s.squares = s.squares.Add(x.Mul(x))
 	}
 }
 
+func (s *decimalSums) settle() {
+	s.sum = s.sum.Add(s.recent.Number())
+	s.recent = decimal.Small{}
+}
+
 func (s *decimalSums) Result() any {
+	s.settle()
 	n, freedom := decimal.FromInt(s.n), s.n-int64(count(strings.HasSuffix(s.name, "_samp")))
 	switch {
 	case freedom <= 0:

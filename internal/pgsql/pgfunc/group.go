@@ -3,6 +3,7 @@ package pgfunc
 import (
 	"slices"
 
+	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 )
 
@@ -41,6 +42,22 @@ func (g *Group) Add(row Args, take func(bytes int64) error) (err error) {
 	}
 	g.accumulate(row)
 	return nil
+}
+
+// AddSmall is a quicker [Group.Add] for a sum or mean of numerics. It reports whether it has added x.
+func (g *Group) AddSmall(x decimal.Small) bool {
+	s, ok := g.state.(*decimalSums)
+	if !ok || g.moving || s.spreads {
+		return false
+	}
+	sum, ok := s.recent.Add(x)
+	if !ok {
+		s.settle()
+		sum = x
+	}
+	s.recent = sum
+	s.n++
+	return true
 }
 
 func (g *Group) accumulate(row Args) {

@@ -17,6 +17,9 @@ func (a Args) escape(i int) rune {
 	return r
 }
 
+// Like matches a pattern of LIKE that has no escapes.
+func Like(text, pattern string) bool { return like(text, pattern, -1) }
+
 // like matches a pattern of LIKE. After a mismatch it returns only to the last %, so it takes at
 // most the product of the two lengths.
 func like(text, pattern string, escape rune) bool {

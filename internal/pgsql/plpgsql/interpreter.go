@@ -275,7 +275,7 @@ func (f *frame) resultType() routine.Type {
 func (f *frame) outputs() (row []any) {
 	for i, d := range f.params {
 		if f.Params[i].IsOutput() {
-			row = append(row, f.variables[d.slot].value)
+			row = append(row, f.get(&f.variables[d.slot]))
 		}
 	}
 	return row

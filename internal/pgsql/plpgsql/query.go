@@ -53,16 +53,31 @@ func (f *frame) release(r *result) {
 
 // fetch runs a query, and keeps none, one or all of its rows. If it keeps one, it may stop counting
 // at two.
-func (f *frame) fetch(q *query, most int) *result {
+func (f *frame) fetch(q *query, most int) *result { return f.runWithInputs(f.planOf(q), most) }
+
+func (f *frame) planOf(q *query) *plan {
 	if env := f.env(); q.plan == nil || !q.plan.fits(f, env) {
 		q.plan = f.translate(q, env, nil)
 	}
-	p := q.plan
+	return q.plan
+}
+
+// runWithInputs runs a plan with the present values of its variables.
+func (f *frame) runWithInputs(p *plan, most int) *result {
+	if p.narrowed != nil {
+		if args := p.narrowed.arguments(f); !slices.Contains(args, any(undecided{})) {
+			return f.runPlan(p.narrowed, args, most)
+		}
+	}
+	return f.runPlan(p, p.arguments(f), most)
+}
+
+func (p *plan) arguments(f *frame) []any {
 	args := make([]any, len(p.inputs))
 	for i, input := range p.inputs {
 		args[i] = input(f)
 	}
-	return f.runPlan(p, args, most)
+	return args
 }
 
 // execute runs the statements of EXECUTE, and returns the result of the last.
@@ -111,7 +126,7 @@ func (f *frame) runPlan(p *plan, args []any, most int) *result {
 func (f *frame) value(q *query) (any, types.Type) {
 	if q.variable != nil {
 		if v := &f.variables[q.variable.slot]; !v.IsRow() {
-			return v.value, v.Type.Type
+			return f.get(v), v.Type.Type
 		}
 	}
 	r := f.fetch(q, 1)

@@ -103,19 +103,9 @@ type assignment struct {
 func (a *assignment) run(f *frame) *jump {
 	if a.index == nil {
 		f.assign(a.target, a.value)
-		return nil
+	} else {
+		f.assignElement(a.target, a.index, a.value)
 	}
-	array, t := f.load(a.target)
-	if !t.IsArray() {
-		pgsql.Abort(pgsql.Unsupported("assigning to a subscript of type "+t.String(), "use jsonb_set"))
-	}
-	list, at := pgsql.Must(types.Elements(array)), f.integer(a.index, "an array subscript")
-	if at < 1 || at > types.MaxElements || len(list) == 0 && at > 1 {
-		pgsql.Abort(pgsql.Unsupported("an array that does not begin at 1", "assign its first element first"))
-	}
-	list = append(list, make([]any, max(int(at)-len(list), 0))...)
-	list[at-1] = f.valueAs(a.value, t.Element())
-	f.store(a.target, types.ArrayOf(list), t)
 	return nil
 }
 
@@ -279,6 +269,11 @@ type execution struct {
 }
 
 func (e *execution) run(f *frame) *jump {
+	if len(e.into) == 1 && !e.dynamic && f.assignInPlace(e.into[0], e.query) {
+		f.rowCount = 1
+		f.setFound(true)
+		return nil
+	}
 	most := 0
 	if e.into != nil || !e.discards {
 		most = 1

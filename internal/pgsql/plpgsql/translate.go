@@ -25,6 +25,9 @@ type plan struct {
 	inputs  []func(*frame) any // the values of its parameters
 	env     bind.Env
 	rows    map[int][]routine.Field // the fields of the RECORD variables that it uses, by slot
+
+	narrowed *plan   // takes single elements in place of arrays; may be nil
+	update   *update // may be nil
 }
 
 func (p *plan) fits(f *frame, env bind.Env) bool {
@@ -102,6 +105,7 @@ func (f *frame) translate(q *query, env bind.Env, given []types.Type) *plan {
 	for _, c := range p.Plan.Columns {
 		p.fields = append(p.fields, routine.Field{Name: c.Name, Type: c.Type})
 	}
+	t.narrow()
 	return p
 }
 
@@ -223,7 +227,7 @@ func (t *translator) reference(d *declaration, part int) string {
 	if v.loose {
 		t.rows[slot] = v.Fields
 	}
-	of, enum, value := v.Type.Type, v.Enum, func(f *frame) any { return f.variables[slot].value }
+	of, enum, value := v.Type.Type, v.Enum, func(f *frame) any { return f.get(&f.variables[slot]) }
 	switch {
 	case part >= 0:
 		of, enum = v.Fields[part].Type, v.Fields[part].Enum

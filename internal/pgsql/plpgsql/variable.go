@@ -21,10 +21,11 @@ var (
 // variable is a variable of a running routine.
 type variable struct {
 	routine.Type
-	loose bool // a RECORD, which takes the fields of the row that is assigned to it
-	value any
-	row   []any // the values of Fields; nil if the row is NULL
-	held  int64 // bytes of reserved memory
+	loose  bool // a RECORD, which takes the fields of the row that is assigned to it
+	value  any
+	row    []any          // the values of Fields; nil if the row is NULL
+	arrays map[int]*array // by [input.part]; they may be newer than value, see [frame.get]
+	held   int64          // bytes of reserved memory
 }
 
 // target is a variable or one of its fields.
@@ -37,6 +38,7 @@ type target struct {
 func (f *frame) declare(d *declaration) {
 	v := &f.variables[d.slot]
 	f.reserve(-v.held)
+	f.dropArrays(v)
 	if d.like != nil {
 		*v = variable{Type: f.variables[d.like.slot].Type}
 		if d.like.field != "" {
@@ -90,7 +92,7 @@ func (v *variable) field(i int) any {
 func (f *frame) load(t *target) (any, types.Type) {
 	v := &f.variables[t.slot]
 	if t.field == "" {
-		return v.value, v.Type.Type
+		return f.get(v), v.Type.Type
 	}
 	i := v.index(t)
 	return v.field(i), v.Fields[i].Type
@@ -126,6 +128,7 @@ func (f *frame) store(t *target, value any, from types.Type) {
 		fail("22004", "null value cannot be assigned to variable %q declared NOT NULL", t.name)
 	default:
 		f.set(v, &v.value, f.checked(f.convert(value, from, v.Type.Type), v.Type))
+		f.dropArrays(v)
 	}
 }
 
@@ -153,6 +156,7 @@ func (f *frame) storeRow(targets []*target, fields []routine.Field, row []any) {
 // assign assigns the value of an expression.
 func (f *frame) assign(t *target, q *query) {
 	switch v := &f.variables[t.slot]; {
+	case f.assignInPlace(t, q):
 	case !v.IsRow() || t.field != "":
 		value, from := f.value(q)
 		f.store(t, value, from)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/inverted"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -112,11 +113,11 @@ func (j job) rebuild() {
 	j.create(j.New.Dependents)
 }
 
-// create creates indexes and triggers. It omits the triggers that log changes for a copy, whose
-// owner thereby learns that the copy is outdated.
+// create creates indexes and triggers. It omits the triggers of a copy and of an inverted index,
+// whose owners thereby learn that those are outdated.
 func (j job) create(objects []schema.Object) {
 	for _, o := range objects {
-		if !IsCopy(o.Name) {
+		if !IsCopy(o.Name) && !inverted.Owns(o.Name) {
 			j.run(o.SQL)
 		}
 	}

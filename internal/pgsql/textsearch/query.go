@@ -169,3 +169,29 @@ func (q *Query) withoutStopWords() (rest *Query, before, after int) {
 	}
 	return rest, 0, 0
 }
+
+// Term is a lexeme of a query, or the beginning of one.
+type Term struct {
+	Lexeme string
+	Prefix bool
+}
+
+// Required returns lists of terms. A vector that matches has a term of each list.
+func (q *Query) Required() [][]Term {
+	switch {
+	case q == nil:
+		return [][]Term{nil}
+	case q.op == operand:
+		return [][]Term{{{q.lexeme, q.prefix}}}
+	case q.op == Not:
+		return nil
+	}
+	left, right := q.left.Required(), q.right.Required()
+	switch {
+	case q.op != Or:
+		return append(left, right...)
+	case left == nil || right == nil:
+		return nil
+	}
+	return [][]Term{append(left[0], right[0]...)}
+}

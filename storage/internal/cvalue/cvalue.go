@@ -55,6 +55,20 @@ func resultBytes(tls *libc.TLS, result uintptr, data *byte, size int, give func(
 	return lib.SQLITE_OK
 }
 
+// ShortText returns a sqlite3_value if it is a short text. The result is no copy, and must not be kept.
+func ShortText(tls *libc.TLS, pointer uintptr) (text string, ok bool) {
+	v := cptr.At[lib.TMem](pointer)
+	if lib.Xsqlite3_value_type(tls, pointer) != lib.SQLITE_TEXT || v.Fenc != lib.SQLITE_UTF8 || v.Fn > shortResult {
+		return "", false
+	}
+	return unsafe.String(cptr.At[byte](v.Fz), v.Fn), true
+}
+
+// SetShortText is like [SetResult] for a short text, and allocates nothing.
+func SetShortText(tls *libc.TLS, result uintptr, text []byte) {
+	resultBytes(tls, result, unsafe.SliceData(text), len(text), lib.Xsqlite3_result_text)
+}
+
 // Size returns the length of a sqlite3_value that is text or a BLOB, and otherwise 0.
 func Size(tls *libc.TLS, pointer uintptr) int64 {
 	if kind := lib.Xsqlite3_value_type(tls, pointer); kind != lib.SQLITE_TEXT && kind != lib.SQLITE_BLOB {

@@ -13,8 +13,8 @@ import (
 // runs any statement. For a migration that is quadratic work, and statements that read only pages
 // or the definitions themselves do not need it.
 
-// program returns the instructions of a prepared statement.
-func program(statement uintptr) []lib.TVdbeOp {
+// Program returns the instructions of a prepared statement.
+func Program(statement uintptr) []lib.TVdbeOp {
 	v := cptr.At[lib.TVdbe](statement)
 	return unsafe.Slice(cptr.At[lib.TVdbeOp](v.FaOp), v.FnOp)
 }
@@ -22,7 +22,7 @@ func program(statement uintptr) []lib.TVdbeOp {
 // IgnoreSchema makes a prepared statement run without checking that the connection's schema is
 // current. The statement must not depend on that schema.
 func IgnoreSchema(statement uintptr) {
-	ops := program(statement)
+	ops := Program(statement)
 	for i := range ops {
 		if ops[i].Fopcode == lib.OP_Transaction {
 			ops[i].Fp5 = 0
@@ -44,5 +44,5 @@ func ReadsOnlyDefinitions(statement uintptr) bool {
 		}
 		return false
 	}
-	return slices.ContainsFunc(program(statement), definitions) && !slices.ContainsFunc(program(statement), other)
+	return slices.ContainsFunc(Program(statement), definitions) && !slices.ContainsFunc(Program(statement), other)
 }

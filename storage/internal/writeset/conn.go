@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"trivet/internal/pgsql/inverted"
 )
 
 // Database is the SQLite connection under a [Conn].
@@ -52,7 +54,7 @@ func NewConn(db Database) *Conn { return &Conn{db: db, room: MaxBlocks} }
 
 // Touch records that a row is about to be inserted, or else updated or deleted.
 func (c *Conn) Touch(table string, id int64, inserted bool) {
-	if strings.HasPrefix(table, "sqlite_") {
+	if strings.HasPrefix(table, "sqlite_") || inverted.Owns(table) {
 		return
 	}
 	c.record.changes++

@@ -106,7 +106,7 @@ func (s *Set) CatchUp(own, newest *Conn) error {
 	// As in a restore, all rows are deleted first.
 	err := own.each(rows, block.all, func(t *table, missed span) (err error) {
 		for id := range missed.ids {
-			err = errors.Join(err, s.atCopy(t, id, func(id int64) error { return own.db.Query(t.deleteRow, nil, id) }))
+			err = errors.Join(err, s.atCopy(t, id, func(id int64) error { return own.remove(t, id) }))
 		}
 		return err
 	})

@@ -62,7 +62,7 @@ func (s *Set) tryWithout(c *Conn, rows []Conflict, try func() bool) (_ bool, err
 	for _, r := range rows {
 		t, err := c.table(r.claim.table)
 		if err == nil && !t.opaque { // it is opaque also if only the holder has it
-			err = c.db.Query(t.deleteRow, nil, r.claim.id)
+			err = c.remove(t, r.claim.id)
 		}
 		if err != nil {
 			return false, err

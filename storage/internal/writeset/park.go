@@ -131,7 +131,7 @@ func (r *restorer) write(g *segment) error {
 
 func (r *restorer) delete(t *table, s span) error {
 	for id := range s.ids {
-		if err := r.db.Query(t.deleteRow, nil, r.rowid(t, id)); err != nil {
+		if err := r.remove(t, r.rowid(t, id)); err != nil {
 			return err
 		}
 	}
@@ -188,8 +188,30 @@ func (r *restorer) place(t *table, saved row, wanted int64) (int64, error) {
 
 // insert inserts a row with a given rowid.
 func (c *Conn) insert(t *table, id int64, values []any) error {
-	if t.keyed {
-		return c.db.Query(t.insertValues, nil, values...)
+	sql := t.insertValues
+	if !t.keyed {
+		sql, values = t.insertRow, append(values, id)
 	}
-	return c.db.Query(t.insertRow, nil, append(values, id)...)
+	if err := c.db.Query(sql, nil, values...); err != nil {
+		return err
+	}
+	return c.forRow(id, t.addEntries)
+}
+
+// remove deletes a row if it exists.
+func (c *Conn) remove(t *table, id int64) error {
+	if err := c.forRow(id, t.removeEntries); err != nil {
+		return err
+	}
+	return c.db.Query(t.deleteRow, nil, id)
+}
+
+// forRow runs statements that take a rowid.
+func (c *Conn) forRow(id int64, statements []string) error {
+	for _, sql := range statements {
+		if err := c.db.Query(sql, nil, id); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/inverted"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
@@ -21,6 +24,9 @@ type table struct {
 	selectFree   string // takes a span, and returns the next unused rowid if that has a row
 	insertValues string // takes the values
 	insertRow    string // takes the values and the rowid
+
+	// addEntries and removeEntries take a rowid, and do the work of the triggers of GIN indexes.
+	addEntries, removeEntries []string
 
 	// selectKeys takes a span. It returns the rowid, the row's key in each of indexes or NULL, and the
 	// rowid of the row that it refers to in each of parents or NULL.
@@ -72,6 +78,9 @@ func (c *Conn) describe(name string) (*table, error) {
 	t.insertValues = "INSERT INTO " + quoted + " (" + list + ") VALUES (" + marks + ")"
 	t.insertRow = "INSERT INTO " + quoted + " (" + list + ", _rowid_) VALUES (" + marks + ", ?)"
 	t.selectFree = "SELECT (SELECT max(_rowid_) + 1 FROM " + quoted + ")" + from + " LIMIT 1"
+	if err := c.invertedIndexes(t); err != nil {
+		return nil, err
+	}
 	keys, err := c.uniqueKeys(t)
 	if err != nil {
 		return nil, err
@@ -79,6 +88,20 @@ func (c *Conn) describe(name string) (*table, error) {
 	parents, err := c.references(t)
 	t.selectKeys = "SELECT " + strings.Join(slices.Concat([]string{"_rowid_"}, keys, parents), ", ") + from
 	return t, err
+}
+
+// invertedIndexes fills t.addEntries and t.removeEntries.
+func (c *Conn) invertedIndexes(t *table) (err error) {
+	defer pgsql.Recover(&err)
+	var triggers []schema.Object
+	for _, r := range pgsql.Must(c.all("SELECT name, sql FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ?", t.name)) {
+		triggers = append(triggers, schema.Object{Name: r[0].(string), Table: t.name, SQL: r[1].(string)})
+	}
+	for _, x := range inverted.Of(triggers) {
+		t.addEntries = append(t.addEntries, x.Add())
+		t.removeEntries = append(t.removeEntries, x.Remove())
+	}
+	return nil
 }
 
 // uniqueKeys fills t.indexes, and returns an expression for a row's key in each.
