@@ -1,9 +1,9 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchviews benchapps benchsites scale eval-spam eval-signs prior
+.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam eval-signs prior
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
-	$(LONG) '^TestBenchPeers$$' ./test/bench
+	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
 	$(TEST) -run '^$$' -bench . ./test/bench
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
 
@@ -21,6 +21,9 @@ benchoutbox: build ## measure mail by INSERT beside SMTP submission
 
 benchsql: build ## measure the databases, beside rqlite if TRIVET_BENCH_RQLITED names its server
 	$(LONG) '^TestBenchSQL$$' ./test/bench
+
+benchreports: build ## measure 22 analytical queries beside PostgreSQL, in processor time
+	$(LONG) '^TestBenchReports$$' ./test/bench
 
 benchviews: ## measure questions about a million messages beside plain SQLite tables
 	$(TEST) -run '^$$' -bench Questions -benchtime 5x ./storage/sql
