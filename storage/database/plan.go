@@ -12,6 +12,7 @@ import (
 	"trivet/internal/storage/vmsteps"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 	"trivet/storage/internal/cptr"
 )
 
@@ -79,7 +80,7 @@ func (s *tableSet) describe(n *syntax.Name) *schema.Table {
 		if c.Argument { // another table may supply it
 			return nil
 		}
-		t.Columns = append(t.Columns, &schema.Column{Name: c.Name})
+		t.Columns = append(t.Columns, &schema.Column{Name: c.Name, Type: types.Declared(c.Type)})
 	}
 	return t
 }

@@ -199,8 +199,8 @@ func (g *graph) index(r *relation, edges []equality) {
 			filters = append(filters, chain([]string{g.Text(e.key), g.tree.Text(e.constant)}, "="))
 		}
 		name := g.newName()
-		items = append(items, g.operand(e.key)+" AS "+name)
-		g.Replace(e, g.operand(e.value)+" "+e.Op+" "+alias+"."+name+g.collation(e.key))
+		items = append(items, g.operand(e, e.key)+" AS "+name)
+		g.Replace(e, g.operand(e, e.value)+" "+e.Op+" "+alias+"."+name+g.collation(e.key))
 	}
 	for _, n := range r.conditions() {
 		switch {
@@ -233,11 +233,29 @@ func (s *statement) hidesRepetition(b *block) bool {
 }
 
 // operand returns the SQL for a side of an equality. An affinity on only one side would make the index unusable.
-func (s *statement) operand(n syntax.Node) string {
-	if s.exact {
+func (s *statement) operand(e equality, n syntax.Node) string {
+	if s.exact || s.convertsNothing(e) {
 		return "+(" + s.Text(n) + ")"
 	}
 	return "(" + s.Text(n) + ")"
+}
+
+var (
+	textResults   = syntax.NewKeywords("|| lower upper trim ltrim rtrim substr substring date datetime strftime format printf")
+	numberResults = syntax.NewKeywords("+ - * / % length abs round")
+)
+
+// convertsNothing reports whether an equality compares a column with a key that already has its affinity.
+func (s *statement) convertsNothing(e equality) bool {
+	operation := ""
+	switch key := sqltree.Bare(e.key).(type) {
+	case *syntax.Call:
+		operation = key.Name.Name
+	case *syntax.Binary:
+		operation = key.Op
+	}
+	t := s.storedType(e.value)
+	return t.IsText() && textResults.Has(operation) || t.IsNumber() && numberResults.Has(operation)
 }
 
 // usedColumns returns the distinct, quoted names of columns.
