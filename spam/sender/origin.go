@@ -11,6 +11,7 @@ import (
 
 	"trivet/internal/base/textutil"
 	"trivet/spam"
+	"trivet/spam/internal/related"
 	"trivet/storage"
 )
 
@@ -23,6 +24,7 @@ func origin(m *spam.Message, ours []string, local bool) []spam.Reason {
 		out = append(out, reverse(m)...)
 	}
 	out = append(out, greeting(m, ours, local)...)
+	related.CountOnce(out) // both describe how the client is named
 	return append(out, proven(m)...)
 }
 

@@ -15,7 +15,6 @@ var implied = map[string][]string{
 	"phishing.link-look-alike": {"phishing.link-text"},
 	"phishing.display-address": {"sign.brand-mention"},
 	"phishing.reply-to":        {"sign.reply-freemail"},
-	"attachment.html-script":   {"sign.html"},
 }
 
 // withoutImplied removes the reasons that repeat another's fact.

@@ -9,6 +9,15 @@ import (
 
 // All messages in this file are made up.
 
+// untrained returns the filter of a new node, to which every sender is new.
+func untrained() *spam.Filter {
+	h, store := host(DefaultSettings()), &fake{}
+	return &spam.Filter{
+		Checks:   []spam.Check{&Guard{Host: h, Store: store, Rates: &Rates{}}},
+		Personal: []spam.Personal{&Acquaintance{Host: h, Store: store}},
+	}
+}
+
 // judgeNew returns the verdict of an untrained node on a first contact. Unless change says
 // otherwise, SPF and DMARC pass.
 func judgeNew(t *testing.T, author, fields, body string, change func(*spam.Message)) spam.Verdict {
@@ -63,6 +72,10 @@ func TestHonestMailHasRoom(t *testing.T) {
 		{"shell script", "Jo Lee <jo@firm.test>", "Content-Type: text/plain; name=rotate\r\n",
 			"#!/bin/sh\n", nil},
 		{"forwarded", "Jo Lee <jo@firm.test>", "", "Hello", func(m *spam.Message) { m.SPF = "fail" }},
+		{"badly named server", "Jo Lee <jo@firm.test>", "", "Hello", func(m *spam.Message) {
+			m.ReverseResult = "permerror"
+			m.Helo = "office"
+		}},
 		{"mailing service", "Shop <news@shop.test>", "", "Hello", func(m *spam.Message) {
 			m.Reverse = "mta-192-2-7.sparkpostmail.com"
 			m.Authentication = spam.Authentication{SPF: "none"}
@@ -105,7 +118,6 @@ func TestListFieldsAloneChangeNothing(t *testing.T) {
 
 func TestOneFactCountsOnce(t *testing.T) {
 	for _, test := range [][4]string{
-		{"Temu <a@temu-news.example>", "Subject: New at Temu\r\n", "", "sign.brand-domain"},
 		{"WaImart <a@b.example>", "Subject: Walmart\r\n", "", "phishing.brand"},
 		{"a@b.example", htmlType, `<a href="https://c.example">paypal.com</a>`, "phishing.link-brand"},
 		{`"help@paypal.com for Jo" <a@b.example>`, "", "", "phishing.display-address"},

@@ -55,13 +55,6 @@ func borrowedBrand(m *mail) string {
 	return ""
 }
 
-func brandInDomain(m *mail) string {
-	if b, plausible := m.posesAs(); plausible {
-		return fmt.Sprintf("comes from %s, which is not known as a domain of %s", m.domain, b.name)
-	}
-	return ""
-}
-
 // letterhead returns the first words of the text, in which a brand would name itself. A short note
 // has none.
 func (m *mail) letterhead() []string {
@@ -74,6 +67,9 @@ func (m *mail) letterhead() []string {
 
 func mentionedBrand(m *mail) string {
 	if m.identified || m.isReply() {
+		return ""
+	}
+	if _, plausible := m.posesAs(); plausible {
 		return ""
 	}
 	text, bill := m.letterhead(), m.targets == 0 && m.billsByPhone()

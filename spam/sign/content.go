@@ -141,20 +141,6 @@ func (m *mail) has(subtype string, extensions ...string) (found bool) {
 	return found
 }
 
-func pdfOnly(m *mail) string {
-	if len(m.body.Text) < hardlyAnyText && m.has("pdf", ".pdf") {
-		return "has a PDF and hardly any text"
-	}
-	return ""
-}
-
-func attachedPage(m *mail) string {
-	if m.has("xhtml+xml", ".html", ".htm", ".shtml", ".xhtml") {
-		return "has a web page attached, which can imitate a login form"
-	}
-	return ""
-}
-
 // calendarEntry detects an invitation that carries a lure or a bill. Other invitations are no sign.
 func calendarEntry(m *mail) string {
 	if m.has("calendar", ".ics") && (len(m.lures) > 0 || m.billsByPhone()) {
@@ -197,6 +183,7 @@ func undisclosedRecipients(m *mail) string {
 	return ""
 }
 
+// shortNote detects the operator's phrases in a short note from a free mailbox. None is built in.
 func shortNote(m *mail) string {
 	if len(m.body.Text) >= shortText || len(m.body.Links) > 0 || !m.lists.freemail.has(m.domain) {
 		return ""

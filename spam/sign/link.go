@@ -85,17 +85,6 @@ func linkSuffix(m *mail) string {
 		"a link leads to %s, under a suffix that is common for throwaway domains")
 }
 
-// encodedHost detects an IDN label under an ASCII domain, a trick to confuse link scanners.
-func encodedHost(m *mail) string {
-	for _, l := range m.foreign {
-		if strings.Contains(l.Host, "xn--") &&
-			!strings.Contains(threat.Organization(l.Host), "xn--") {
-			return "a link leads to " + l.Host + ", a name padded with unusual characters"
-		}
-	}
-	return ""
-}
-
 func openRedirect(m *mail) string {
 	for _, l := range m.foreign {
 		if m.lists.redirectors.has(l.Host) &&

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/spam"
+	"trivet/spam/internal/related"
 	"trivet/spam/threat"
 	"trivet/storage/message"
 )
@@ -18,11 +19,10 @@ type sign struct {
 	test func(*mail) string
 }
 
-// groups holds the signs, grouped by correlation. Only the strongest of a group counts in full.
+// groups holds the signs, grouped by correlation. A group has the points of its strongest.
 var groups = [][]sign{{
 	{"phishing.brand", borrowedBrand},
 	{"phishing.disguised-letters", disguisedLetters},
-	{"sign.brand-domain", brandInDomain},
 	{"sign.brand-mention", mentionedBrand},
 	{"sign.styled-letters", styledLetters},
 	{"sign.padded-name", paddedName},
@@ -48,14 +48,11 @@ var groups = [][]sign{{
 	{"sign.hosting", freeHosting},
 	{"sign.redirect", openRedirect},
 	{"sign.link-suffix", linkSuffix},
-	{"sign.link-encoded", encodedHost},
 	{"sign.link-recipient", recipientInLink},
 }, {
 	{"sign.picture", pictureOnly},
 	{"sign.filler", filler},
 	{"sign.qr", qrCode},
-	{"sign.pdf", pdfOnly},
-	{"sign.html", attachedPage},
 	{"sign.calendar", calendarEntry},
 	{"sign.undisclosed", undisclosedRecipients},
 	{"sign.subject-recipient", recipientInSubject},
@@ -63,7 +60,7 @@ var groups = [][]sign{{
 
 // alternatives holds sets of signs that describe one fact. Only the first match of a set counts.
 var alternatives = [][]string{
-	{"phishing.brand", "phishing.disguised-letters", "sign.brand-domain", "sign.brand-mention"},
+	{"phishing.brand", "phishing.disguised-letters", "sign.brand-mention"},
 	{"phishing.lures", "phishing.fraud", "sign.lure"},
 }
 
@@ -76,8 +73,6 @@ func repeats(name string, found []spam.Reason) bool {
 }
 
 const (
-	// lesser is the factor applied to all but the strongest sign of a group.
-	lesser = 0.25
 	// MaxPoints limits the sum of all signs. It is enough for Junk, but far from a rejection.
 	MaxPoints = 4
 	// maxField is how much of a name or subject is read, in bytes.
@@ -123,7 +118,7 @@ func (l *Lists) Find(m *spam.Message, author threat.Author, body threat.Body) []
 					spam.Reason{Name: s.name, Points: weights()[s.name], Text: text})
 			}
 		}
-		discount(reasons[first:])
+		related.CountOnce(reasons[first:])
 	}
 	bound(reasons)
 	return reasons

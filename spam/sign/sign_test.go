@@ -2,6 +2,7 @@ package sign
 
 import (
 	"encoding/base64"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -58,8 +59,8 @@ func examples(t testing.TB) [][2]string {
 		{"P a y P a l <x@paypal.com.a.example>", "phishing.brand"},
 		{"iCloud <x@icloud.com>", "phishing.brand"},
 		{"PayPal <x@mail.paypal.co.uk>\n\nVerify your account", ""},
-		{"PayPal <x@paypal-notice.example>", "sign.brand-domain"},
-		{"PayPal <x@paypal.tk>", "sign.brand-domain sign.suffix"},
+		{"PayPal <x@paypal-notice.example>", ""},
+		{"PayPal <x@paypal.tk>", "sign.suffix"},
 		{"A. Norton <x@gmail.com>", ""},
 		{"x@a.example\nList-Id: <a>\n\nClaim your gift: https://a.list-manage.com", ""},
 		{plain + "Claim your gift: https://a.list-manage.com", "sign.lure"},
@@ -73,8 +74,6 @@ func examples(t testing.TB) [][2]string {
 		{"x@t.onmicrosoft.com", "sign.tenant"},
 		{"Prize, <x@a.example>", "sign.broken-from"},
 		{`PayPal <"x@paypal.com">`, "phishing.brand sign.broken-from"},
-		{plain + "https://ü.b.example", "sign.link-encoded"},
-		{plain + "https://www.bücher.example", ""},
 		{"unproven@a.example\n\nYou have won, claim now: http://b.example",
 			"phishing.lures"},
 		{"x@𝗮.example", "sign.broken-from"},
@@ -95,14 +94,10 @@ func examples(t testing.TB) [][2]string {
 		{withCode(t, "https://bit.ly/x", 200), "sign.qr sign.shortener"},
 		{withCode(t, "https://bit.ly/x", 1025), ""},
 		{withCode(t, "TICKET 17", 200), ""},
-		{typed + "application/pdf", "sign.pdf"},
-		{typed + "application/octet-stream; name=a.HTM", "sign.html"},
 		{typed + "text/calendar", ""},
 		{typed + "text/calendar\n\nSUMMARY:Payment failed", "sign.calendar sign.lure"},
 		{plain + "For a refund of $499 call +1 (202) 555-0100", "sign.phone"},
 		{plain + "Regards, +1 (202) 555-0100", ""},
-		{"x@gmail.com\n\nI need a favour.", "sign.note"},
-		{"x@gmail.com\nIn-Reply-To: <a@b>\n\nI need a favour.", ""},
 
 		{"WaImart Rewards <x@a.example>", "phishing.brand"},
 		{"C0STC0 <x@a.example>", "phishing.brand"},
@@ -118,7 +113,7 @@ func examples(t testing.TB) [][2]string {
 		{"Lidi <x@a.example>", ""},
 		{"PayPal <x@paypal-notice.example>\n\nVerify your account: https://paypal-notice.example",
 			"phishing.brand sign.lure"},
-		{"Walgreens <x@reviews.example>\n\nhttps://walgreens.com" + catalogue, "sign.brand-domain"},
+		{"Walgreens <x@reviews.example>\n\nhttps://walgreens.com" + catalogue, ""},
 		{"Walgreens <unproven@a.example>\n\nhttps://walgreens.com" + catalogue, "phishing.brand"},
 		{"Tea Shop <x@tea.example>\nSubject: Shipped with DHL", ""},
 		{"Jo <x@gmail.com>\nSubject: Netflix tonight?", ""},
@@ -141,7 +136,7 @@ func examples(t testing.TB) [][2]string {
 		{html + `<div style="display:none">Preview` + strings.Repeat("&zwnj; ", 500), ""},
 		{"x@a.example\nSubject: Debt relief", "sign.pitch"},
 		{"x@gmail.com\nSubject: Casino night", ""},
-		{"x@gmail.com\n\nDear friend, I am the widow of a diplomat", "sign.lure sign.note"},
+		{"x@gmail.com\n\nDear friend, I am the widow of a diplomat", "sign.lure"},
 		{plain + "Good day. A deceased client left a consignment, and you are next of kin. God bless",
 			"phishing.fraud"},
 		{"x@a.example\nSubject: Re: odd mail\nIn-Reply-To: <a@b>\n\n> You have won a casino jackpot", ""},
@@ -154,7 +149,7 @@ func examples(t testing.TB) [][2]string {
 }
 
 func TestSigns(t *testing.T) {
-	var shown []string
+	shown := []string{"sign.note"} // see TestAddedRequestsStillCount
 	for _, e := range examples(t) {
 		names, _ := find(t, Shipped(), e[0]+"\n\n")
 		if got := strings.Join(names, " "); got != e[1] {
@@ -187,6 +182,27 @@ func TestAddedEntries(t *testing.T) {
 		if _, err := NewLists(bad); err == nil {
 			t.Errorf("%.40v is taken", bad)
 		}
+	}
+}
+
+func TestAddedRequestsStillCount(t *testing.T) {
+	const note = "x@gmail.com\n\nI need a favour."
+	l, err := NewLists(Entries{"requests": {"a favour"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	added, _ := find(t, l, note)
+	shipped, _ := find(t, Shipped(), note)
+	if !slices.Equal(added, []string{"sign.note"}) || shipped != nil {
+		t.Errorf("with the entry %v, without %v", added, shipped)
+	}
+}
+
+func TestRelatedSignsCountOnce(t *testing.T) {
+	_, one := find(t, Shipped(), plain+"https://bit.ly/x")
+	names, three := find(t, Shipped(), plain+"https://bit.ly/x https://x.pages.dev https://b.top")
+	if len(names) != 3 || math.Abs(three-one) > 1e-9 {
+		t.Errorf("%v have %g points, one of them has %g", names, three, one)
 	}
 }
 

@@ -1,7 +1,6 @@
 package sign
 
 import (
-	"cmp"
 	_ "embed"
 	"math"
 	"slices"
@@ -71,16 +70,6 @@ func readRow(line string) (name string, numbers []float64) {
 		numbers = append(numbers, n)
 	}
 	return fields[0], numbers
-}
-
-// discount lets only the strongest reason of a group count in full.
-func discount(group []spam.Reason) {
-	slices.SortStableFunc(group, func(a, b spam.Reason) int {
-		return cmp.Compare(b.Points, a.Points)
-	})
-	for i := 1; i < len(group); i++ {
-		group[i].Points *= lesser
-	}
 }
 
 // bound scales reasons down so that their sum is at most [MaxPoints].
