@@ -136,8 +136,11 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 // server-wide model counts.
 func opinion(host, own *Model, features Features) Opinion {
 	o := neutral()
-	taught := float64(min(own.Ham, own.Spam))
-	o.Shared = clip(host.judge(features), MaxShared) * dampingMessages / (taught + dampingMessages)
+	if len(host.weights)+len(own.weights) > 0 {
+		o.host, o.own = host, own
+	}
+	taught := min(own.Ham, own.Spam)
+	o.Shared = clip(host.judge(features), MaxShared) * own.reliance()
 	o.Personal = clip(own.judge(features), MaxPersonal)
 	if o.Shared > 0 && o.Personal > 0 { // the models share lessons, so only the stronger counts
 		o.Personal = max(0, o.Personal-o.Shared)
@@ -158,6 +161,11 @@ func opinion(host, own *Model, features Features) Opinion {
 		o.Text = fmt.Sprintf("it looks like %s mail, after %d wanted and %d unwanted messages of this server", what, host.Ham, host.Spam)
 	}
 	return o
+}
+
+// reliance returns how much the server-wide model counts beside this one, from 1 towards 0.
+func (m *Model) reliance() float64 {
+	return dampingMessages / (float64(min(m.Ham, m.Spam)) + dampingMessages)
 }
 
 // judge returns the model's points for a message. To a model that has seen little spam, every new
@@ -263,7 +271,7 @@ func Summarize(head []byte) (Summary, error) {
 	if len(head) == 0 {
 		return Summary{}, nil
 	}
-	if err := m.unmarshal(head); err != nil {
+	if err := m.unmarshalHead(head); err != nil {
 		return Summary{}, err
 	}
 	m.settle()

@@ -44,6 +44,19 @@ func (h *Head) unmarshal(b []byte) error {
 	return nil
 }
 
+// marshalHead serialises the head, followed by the weights. Releases before feature level 12 can
+// read it only if there are none.
+func (m *Model) marshalHead() []byte { return m.weights.appendTo(m.marshal()) }
+
+// unmarshalHead parses the output of marshalHead.
+func (m *Model) unmarshalHead(b []byte) (err error) {
+	if err := m.unmarshal(b[:min(len(b), headSize)]); err != nil {
+		return err
+	}
+	m.weights, err = readWeights(b[headSize:])
+	return err
+}
+
 // marshalSlots serialises the slots, each as a weight (int16, little endian) and two counters.
 func (m *Model) marshalSlots() []byte {
 	b := make([]byte, slotSize*len(m.slots))
@@ -61,7 +74,7 @@ func readModel(head, kept []byte) (*Model, error) {
 	if len(head) == 0 {
 		return m, nil
 	}
-	if err := m.unmarshal(head); err != nil {
+	if err := m.unmarshalHead(head); err != nil {
 		return m, err
 	}
 	if len(kept) != slots*slotSize {

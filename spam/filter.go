@@ -40,6 +40,8 @@ type Opinion struct {
 	// Junk. It is -Inf if unknown.
 	Floor float64
 	Text  string
+
+	host, own *Model // for their weights; nil if they have none
 }
 
 // Reviewer sees the verdicts of all recipients after scoring, and may change their actions and
@@ -206,7 +208,7 @@ func (f *Filter) opinions(ctx context.Context, m *Message) func(Recipient) Opini
 // neutral returns the opinion of an untrained model.
 func neutral() Opinion { return Opinion{Floor: math.Inf(-1)} }
 
-// settle adds up the reasons and the classifier's opinion, and sets the action.
+// settle adds up the reasons, the classifier's opinion and the learned weights, and sets the action.
 func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 	for _, r := range shared {
 		v.add(r)
@@ -224,6 +226,9 @@ func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 			refusing = v.Points
 		}
 	}
+	learned := o.reweigh(v.Reasons)
+	v.add(learned)
+	refusing += min(0, learned.Points) // a raised weight never refuses a message
 	v.Probability = Probability(v.Points)
 	v.Threshold = max(p.Junk, Probability(o.Floor))
 	v.Action = p.action(v.Probability, Probability(refusing), v.Threshold)

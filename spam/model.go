@@ -35,7 +35,8 @@ type slot struct {
 // Model is a trained classifier. It is immutable once shared, so scoring needs no lock.
 type Model struct {
 	Head
-	slots []slot // nil if untrained
+	slots   []slot  // nil if untrained
+	weights weights // of the other checks' reasons
 	// Derived from Head:
 	doubt     float64            // estimated label error rate
 	binPoints [scoreBins]float64 // calibrated points at the middle of each bin; set by settle

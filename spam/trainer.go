@@ -22,6 +22,8 @@ type Lesson struct {
 	Learned, WasUnwanted, Shared bool
 	// Private means that the label is inferred, so the server-wide model does not learn it.
 	Private bool
+	// Reasons are the checks' findings on the message, if known. Their weights are learned.
+	Reasons []Reason
 }
 
 // Training is the result of learning a batch of lessons.
@@ -125,7 +127,7 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 	for _, account := range c.order {
 		p := c.trainees[account]
 		p.after.Account, p.after.Ham, p.after.Spam = account, int64(p.model.Ham), int64(p.model.Spam)
-		p.after.Head, p.after.Slots = p.model.Head.marshal(), p.model.marshalSlots()
+		p.after.Head, p.after.Slots = p.model.marshalHead(), p.model.marshalSlots()
 		c.training.Changes = append(c.training.Changes, Change{p.before, p.after})
 	}
 	return len(lessons), t.Ledger.Train(ctx, c.training)
@@ -213,6 +215,11 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 		if l.Learned && (account == l.Account || l.Shared) {
 			m.unlearn(features, l.WasUnwanted, rng)
 		}
+		most := float64(MaxPersonal)
+		if account == Host {
+			most = MaxShared
+		}
+		m.learnWeights(l, features, most)
 		m.learn(features, l.Unwanted, rng)
 	}
 	c.training.Labels = append(c.training.Labels, label)

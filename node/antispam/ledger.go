@@ -54,6 +54,12 @@ func (l ledger) Model(ctx context.Context, account int64) (spam.Stored, error) {
 
 // Lessons implements [spam.Ledger].
 func (l ledger) Lessons(ctx context.Context, limit int) ([]spam.Lesson, error) {
+	return l.lessons(ctx, limit, func(context.Context, storage.SpamLesson) []spam.Reason { return nil })
+}
+
+func (l ledger) lessons(
+	ctx context.Context, limit int, reasons func(context.Context, storage.SpamLesson) []spam.Reason,
+) ([]spam.Lesson, error) {
 	lessons, err := l.store.Lessons(ctx, limit)
 	out := make([]spam.Lesson, len(lessons))
 	for i, x := range lessons {
@@ -68,6 +74,7 @@ func (l ledger) Lessons(ctx context.Context, limit int) ([]spam.Lesson, error) {
 			WasUnwanted: x.Before == storage.LearnedSpam,
 			Shared:      x.Shared,
 			Private:     x.Source == storage.LessonDeleted || x.Source == spamstate.LessonImported,
+			Reasons:     reasons(ctx, x),
 		}
 	}
 	return out, err

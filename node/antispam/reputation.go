@@ -12,7 +12,7 @@ import (
 	"trivet/storage/message"
 )
 
-// reputeLedger is a ledger whose training also counts for reputations.
+// reputeLedger is a ledger whose training also counts for reputations and weights.
 type reputeLedger struct {
 	ledger
 	service *Service
@@ -50,21 +50,30 @@ func (l reputeLedger) count(ctx context.Context, lesson storage.SpamLesson) erro
 	if err != nil || lesson.Unwanted && !relabelled && verdict.Action != spam.Accept.String() {
 		return err
 	}
-	body, err := l.store.OpenBody(ctx, lesson.Message)
-	if err != nil {
+	m, err := l.service.readRecorded(ctx, lesson.Message)
+	if err != nil || !recorded.Direct(m.Header) {
 		return err
+	}
+	return l.service.Senders.guard.Learn(ctx, m, lesson.Unwanted, relabelled && lesson.Shared)
+}
+
+// readRecorded returns the beginning of a stored message, with what its header says of its arrival.
+func (s *Service) readRecorded(ctx context.Context, id int64) (*spam.Message, error) {
+	body, err := s.Store.OpenBody(ctx, id)
+	if err != nil {
+		return nil, err
 	}
 	defer body.Close()
 	raw, err := io.ReadAll(io.NewSectionReader(body, 0, min(body.Size(), MaxChecked)))
-	if err != nil || !recorded.Direct(raw) {
-		return err
+	if err != nil {
+		return nil, err
 	}
 	structure, err := message.ScanParts(bytes.NewReader(raw))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	m := recorded.Read(raw[:structure.HeaderSize])
 	m.Structure = structure
 	m.Raw = bytes.NewReader(raw)
-	return l.service.Senders.guard.Learn(ctx, m, lesson.Unwanted, relabelled && lesson.Shared)
+	return m, nil
 }

@@ -13,6 +13,8 @@ type Stats struct {
 	storage.SpamStats
 	Mature bool    `json:"mature"` // trained enough to reject mail for its content
 	Floor  float64 `json:"floor"`  // spam probability that almost no ham exceeded; 0 if unknown
+	// Weights holds the learned factor of each reason's points.
+	Weights map[string]float64 `json:"weights,omitempty"`
 }
 
 // spamStats returns training statistics. They contain no message text.
@@ -32,6 +34,7 @@ func (s *Service) spamStats(ctx context.Context, in control.Named) ([]Stats, err
 			SpamStats: model,
 			Mature:    model.Address != "" && min(model.Ham, model.Spam) >= spam.MatureLessons,
 			Floor:     summary.Floor,
+			Weights:   spam.Weights(model.Head),
 		})
 	}
 	return out, err

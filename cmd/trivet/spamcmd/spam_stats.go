@@ -1,8 +1,11 @@
 package spamcmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 
 	"trivet/node/antispam"
 	"trivet/node/control"
@@ -14,14 +17,23 @@ func printStats(w io.Writer, stats []antispam.Stats) {
 	for _, s := range stats {
 		fmt.Fprintln(w, spamStatText(s))
 	}
+	heading := "\nMODEL\tREASON\tLEARNED FACTOR\n"
+	for _, s := range stats {
+		for _, name := range slices.Sorted(maps.Keys(s.Weights)) {
+			if factor := s.Weights[name]; factor != 1 {
+				fmt.Fprintf(w, "%s%s\t%s\t%.2f\n", heading, modelName(s), name, factor)
+				heading = ""
+			}
+		}
+	}
+}
+
+func modelName(s antispam.Stats) string {
+	return cmp.Or(s.Address, "(server)")
 }
 
 func spamStatText(s antispam.Stats) string {
-	who := s.Address
-	if who == "" {
-		who = "(server)"
-	}
-	text := fmt.Sprintf("%s\t%d ham\t%d spam\t%d waiting\t%d KiB", who, s.Ham, s.Spam, s.Waiting,
+	text := fmt.Sprintf("%s\t%d ham\t%d spam\t%d waiting\t%d KiB", modelName(s), s.Ham, s.Spam, s.Waiting,
 		s.Octets>>10)
 	switch {
 	case s.Ham == 0 || s.Spam == 0:

@@ -1,0 +1,49 @@
+package antispam
+
+import (
+	"testing"
+
+	"trivet/node/replica"
+	"trivet/storage"
+	"trivet/storage/storagetest"
+)
+
+func TestWhichLessonsTrainWeights(t *testing.T) {
+	t.Parallel()
+	f := storagetest.NewFixture(t)
+	ann := f.AddAccount("ann@example.org")
+	verdict := storage.SpamVerdict{Account: ann.ID, Action: "accept",
+		Reasons: []storage.SpamReason{{Name: "sign.lure", Points: 1.6}}}
+	_, err := f.Deliver(t.Context(), storage.Delivery{Transaction: [32]byte{1}, Received: f.Clock.Now(),
+		Content: f.Content([]byte("Subject: a\r\n\r\n")), Recipients: []int64{ann.ID},
+		Verdicts: []storage.SpamVerdict{verdict}})
+	f.Must(err)
+	inbox, err := f.Mailbox(t.Context(), ann.ID, storage.Inbox)
+	f.Must(err)
+	f.Must(f.Teach(t.Context(), inbox.ID, []storage.Range{{First: 1, Last: 1}}, true))
+	lessons, err := f.Lessons(t.Context(), 1)
+	f.Must(err)
+
+	for _, test := range []struct {
+		source      storage.LessonSource
+		unwanted    bool
+		level, want int
+	}{
+		{storage.LessonMoved, true, weightsLevel, 1},
+		{storage.LessonKept, false, weightsLevel, 1},
+		{storage.LessonKeyword, true, weightsLevel, 1},
+		{storage.LessonKeyword, false, weightsLevel, 0},
+		{storage.LessonDeleted, true, weightsLevel, 0},
+		{storage.LessonMoved, true, weightsLevel - 1, 0},
+	} {
+		if test.level != f.Level() {
+			f.SetLevel(test.level)
+		}
+		s := &Service{Replica: &replica.Replica{Store: f.Store}}
+		lessons[0].Source = test.source
+		lessons[0].Unwanted = test.unwanted
+		if got := s.reasonsToWeigh(t.Context(), lessons[0]); len(got) != test.want {
+			t.Errorf("%+v: %v", test, got)
+		}
+	}
+}
