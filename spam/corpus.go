@@ -9,9 +9,9 @@ import (
 	"trivet/storage/message"
 )
 
-// arrival returns when a message arrived. It prefers the newest Received field, since the sender
+// Arrival returns when a message arrived. It prefers the newest Received field, since the sender
 // controls Date.
-func arrival(header []byte) time.Time {
+func Arrival(header []byte) time.Time {
 	trace, _ := message.FindHeader(header, "Received")
 	if at, ok := message.ParseDate(trace[strings.LastIndexByte(trace, ';')+1:]); ok {
 		return at

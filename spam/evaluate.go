@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/mail/bogofilter"
 	"trivet/storage/message"
 )
 
@@ -254,7 +255,7 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 				return nil, took, err
 			}
 			all = append(all, labelled{slices.Clone(found[start:ends[i]]), s.Unwanted,
-				filepath.Join(t.Dir, s.Path), arrival(raw[i]), sketchOf(raw[i], m.Root)})
+				filepath.Join(t.Dir, s.Path), Arrival(raw[i]), sketchOf(raw[i], m.Root)})
 			start = ends[i]
 		}
 	}
@@ -263,20 +264,33 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 
 // compare runs the same evaluations with bogofilter.
 func (t Trial) compare(ctx context.Context, order []labelled, taught []bool, out *TrialResult) error {
-	feedback, err := bogofilterFeedback(ctx, order, taught)
+	messages := make([]bogofilter.Message, len(order))
+	for i, l := range order {
+		messages[i] = bogofilter.Message{Path: l.path, Unwanted: taught[i]}
+	}
+	feedback, err := bogofilter.Feedback(ctx, nil, messages)
 	if err != nil {
 		return err
 	}
-	split, err := bogofilterSplit(ctx, order, taught)
+	first := len(order) * 3 / 10
+	split, err := bogofilter.Split(ctx, messages[:first], messages[first:])
 	if err != nil {
 		return err
 	}
 	if out.BogofilterFeedback == nil {
 		out.BogofilterFeedback, out.BogofilterSplit = &Measured{}, &Measured{}
 	}
-	out.BogofilterFeedback.add(feedback, t.Seeds)
-	out.BogofilterSplit.add(split, t.Seeds)
+	out.BogofilterFeedback.add(outcomesOf(order, feedback), t.Seeds)
+	out.BogofilterSplit.add(outcomesOf(order[first:], split), t.Seeds)
 	return nil
+}
+
+func outcomesOf(order []labelled, scores []float64) []outcome {
+	out := make([]outcome, len(scores))
+	for i, score := range scores {
+		out[i] = outcome{score, order[i].unwanted}
+	}
+	return out
 }
 
 // FeaturesOf returns the features of a message in memory.

@@ -99,13 +99,6 @@ func TestOrder(t *testing.T) {
 
 func TestBogofilterBeside(t *testing.T) {
 	need.Program(t, "bogofilter")
-	b, err := newBogofilter()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := b.close(); err != nil {
-		t.Fatal(err)
-	}
 	r, err := Evaluate(t.Context(), Trial{Dir: corpus(t, 15), Duplicates: true, Bogofilter: true})
 	if err != nil || r.BogofilterFeedback == nil || r.BogofilterFeedback.Messages != 30 || r.BogofilterSplit.Messages != 21 {
 		t.Errorf("%+v %v", r.BogofilterFeedback, err)

@@ -1,6 +1,6 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam eval-signs prior
+.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
 	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
@@ -37,11 +37,8 @@ benchsites: build ## measure files and proxying beside Caddy and nginx: ONLY=req
 scale: build ## measure 10,000 accounts, 1,000 domains, 2,000 databases, and TRIVET_SCALE_MESSAGES (10 million: 30 GB) beside a tenth, kept in bin/scale
 	TRIVET_SCALE=$${TRIVET_SCALE:-$(CURDIR)/bin/scale} $(LONG) '^Test(Scale|Growth|IdleBrowsers)$$' ./test/bench
 
-eval-spam: build ## measure the filter on labelled mail: DIR=folder with ham/ and spam/, NOISE=0.05, SEEDS=4, BOGOFILTER=1
-	bin/trivet spam evaluate '$(DIR)' --seeds $(or $(SEEDS),4) --noise $(or $(NOISE),0) $(if $(BOGOFILTER),--bogofilter)
-
-eval-signs: ## count the signs of phishing in real mail: DIRS='folders of messages'
-	TRIVET_CORPORA='$(abspath $(DIRS))' $(TOOL) test ./spam/sender -run '^$$' -bench Signs -benchtime 1x
+eval-spam: build ## measure the filter on labelled mail: DIR=folder with ham/ and spam/, NOISE=0.05, SEEDS=4, BOGOFILTER=1, RSPAMD=URL
+	bin/trivet spam evaluate '$(DIR)' --seeds $(or $(SEEDS),4) --noise $(or $(NOISE),0) $(if $(BOGOFILTER),--bogofilter) $(if $(RSPAMD),--rspamd $(RSPAMD))
 
 prior: build ## teach the running server's filter, which is for all accounts, labelled mail: DIR=folder with ham/ and spam/
 	bin/trivet spam learn both '$(DIR)' --wait

@@ -246,7 +246,7 @@ func TestTeachingByFiles(t *testing.T) {
 		t.Errorf("with a policy that puts nothing aside: %+v", v)
 	}
 	result := n.Command("", "spam", "evaluate", dir, "--seeds", "1")
-	if !strings.Contains(string(result), `"ham":80`) {
+	if !strings.Contains(string(result), `"ham":80`) || !strings.Contains(string(result), `"verdict":{"untrained":{"ham":80,`) {
 		t.Errorf("evaluate says %s", result)
 	}
 	n.Verify()

@@ -1,13 +1,16 @@
 package spamcmd
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/mail/spamreplay"
 	"trivet/spam"
+	"trivet/spam/threat"
 )
 
 func (c spamCommands) spamEvaluateCommand() *cobra.Command {
@@ -21,21 +24,68 @@ func (c spamCommands) spamEvaluateCommand() *cobra.Command {
 	flags.Float64Var(&t.Noise, "noise", 0, "share of labels to flip in training, 0 to 0.5")
 	flags.BoolVar(&t.Bogofilter, "bogofilter", false,
 		"measure Debian's bogofilter beside it, on the same messages in the same order")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+	rspamd := flags.String("rspamd", "", "measure the rspamd at this `URL` beside it; it is sent every message")
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if t.Noise < 0 || t.Noise > 0.5 || t.Seeds < 1 {
 			return cli.UsageOf(cmd, fmt.Errorf("--noise must be from 0 to 0.5, and --seeds at least 1"))
 		}
+		if *rspamd != "" {
+			if *rspamd, err = threat.ParseRspamd(*rspamd); err != nil {
+				return cli.UsageOf(cmd, fmt.Errorf("--rspamd: %w", err))
+			}
+		}
 		t.Dir = args[0]
-		result, err := spam.Evaluate(cmd.Context(), t)
+		result, err := evaluate(cmd.Context(), t, *rspamd)
 		if err != nil {
 			return err
 		}
-		return c.Print(result, func(w io.Writer) { trialText(w, result) })
+		return c.Print(result, result.print)
 	}
 	return cmd
 }
 
-// trialText prints the results of an evaluation.
+// evaluation holds the figures of the classifier alone, and of the whole verdict.
+type evaluation struct {
+	spam.TrialResult
+	Verdict spamreplay.Result `json:"verdict"`
+}
+
+func evaluate(ctx context.Context, t spam.Trial, rspamd string) (e evaluation, err error) {
+	e.Verdict, err = spamreplay.Run(ctx, spamreplay.Trial{Dir: t.Dir, Bogofilter: t.Bogofilter, Rspamd: rspamd})
+	if err != nil {
+		return e, err
+	}
+	e.TrialResult, err = spam.Evaluate(ctx, t)
+	return e, err
+}
+
+func (e evaluation) print(w io.Writer) {
+	fmt.Fprintln(w, "The whole verdict, on every message in order, with its true label:")
+	replayText(w, e.Verdict)
+	fmt.Fprintln(w, "\nThe classifier alone:")
+	trialText(w, e.TrialResult)
+}
+
+// replayText prints the figures of the whole verdict.
+func replayText(w io.Writer, r spamreplay.Result) {
+	fmt.Fprintln(w, "\tham lost\tspam caught\tcaught if 0.1 % may be lost")
+	row := func(name string, a *spamreplay.Accuracy) {
+		if a != nil {
+			fmt.Fprintf(w, "%s\t%d of %d\t%d of %d\t%d\n", name, a.Lost, a.Ham, a.Caught, a.Spam, a.Best)
+		}
+	}
+	row("untrained", &r.Untrained)
+	row("rspamd", r.Rspamd)
+	row("later half, trained on every message", &r.Trained)
+	row("later half, bogofilter", r.Bogofilter)
+	row("later half, after an import", &r.Imported)
+	row("later half, with mistakes corrected", &r.Used)
+	if n := r.Untrained.Demanded; n > 0 {
+		fmt.Fprintf(w, "ham left out because its sender's DMARC policy demands Junk: %d\n", n)
+	}
+}
+
+// trialText prints the figures of the classifier.
 func trialText(w io.Writer, r spam.TrialResult) {
 	fmt.Fprintf(w, "%d ham and %d spam messages, mean of %d orders, %g of the labels wrong\n",
 		r.Ham, r.Spam, r.Seeds, r.Noise)

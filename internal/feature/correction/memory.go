@@ -57,3 +57,12 @@ func (c *Memory) add(account int64, all []state.Correction) {
 		c.senders[key] = append(c.senders[key], one)
 	}
 }
+
+// ImportLessons returns the messages that an import teaches the classifier, in the order in which it
+// does. Both arguments are in order of arrival.
+func ImportLessons[T any](inbox, junk []T) []T {
+	if len(junk) == 0 {
+		return nil
+	}
+	return interleave(inbox[max(0, len(inbox)-importLessons):], junk[max(0, len(junk)-importLessons):])
+}

@@ -1,4 +1,5 @@
-package spam
+// Package bogofilter runs the bogofilter program, as a baseline for evaluating the spam filter.
+package bogofilter
 
 import (
 	"bytes"
@@ -11,7 +12,7 @@ import (
 	"strings"
 )
 
-// bogofilter runs the bogofilter program, as a baseline for evaluation.
+// bogofilter runs the program with one database.
 type bogofilter struct{ home string }
 
 // newBogofilter returns a bogofilter with a temporary database, which close deletes.
@@ -78,57 +79,63 @@ func (b *bogofilter) judge(ctx context.Context, paths ...string) ([]float64, err
 	return scores, nil
 }
 
-// bogofilterFeedback has bogofilter score each message and then learn it.
-func bogofilterFeedback(ctx context.Context, order []labelled, taught []bool) ([]outcome, error) {
-	b, err := newBogofilter()
-	if err != nil {
-		return nil, err
-	}
-	defer b.close()
-	out := make([]outcome, 0, len(order))
-	for i, l := range order {
-		score := []float64{0.5}
-		if i > 0 {
-			if score, err = b.judge(ctx, l.path); err != nil {
-				return nil, err
-			}
-		}
-		out = append(out, outcome{score[0], l.unwanted})
-		if err := b.learn(ctx, taught[i], l.path); err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
+// Message is a message file with the label that bogofilter learns for it.
+type Message struct {
+	Path     string
+	Unwanted bool
 }
 
-// bogofilterSplit trains bogofilter on the first 30 % of the messages and scores the rest.
-func bogofilterSplit(ctx context.Context, order []labelled, taught []bool) ([]outcome, error) {
+// trained returns a bogofilter that has learned messages. The caller closes it.
+func trained(ctx context.Context, messages []Message) (*bogofilter, error) {
 	b, err := newBogofilter()
 	if err != nil {
 		return nil, err
 	}
-	defer b.close()
-	first := len(order) * 3 / 10
 	paths := map[bool][]string{}
-	for i, l := range order[:first] {
-		paths[taught[i]] = append(paths[taught[i]], l.path)
+	for _, m := range messages {
+		paths[m.Unwanted] = append(paths[m.Unwanted], m.Path)
 	}
 	for _, unwanted := range []bool{false, true} {
 		if err := b.learn(ctx, unwanted, paths[unwanted]...); err != nil {
-			return nil, err
+			return nil, errors.Join(err, b.close())
 		}
 	}
-	var rest []string
-	for _, l := range order[first:] {
-		rest = append(rest, l.path)
-	}
-	scores, err := b.judge(ctx, rest...)
+	return b, nil
+}
+
+// Feedback learns the earlier messages and returns the scores of the later ones, from 0 to 1. It
+// learns each of those after scoring it.
+func Feedback(ctx context.Context, earlier, later []Message) (scores []float64, err error) {
+	b, err := trained(ctx, earlier)
 	if err != nil {
 		return nil, err
 	}
-	out := make([]outcome, len(scores))
-	for i, score := range scores {
-		out[i] = outcome{score, order[first+i].unwanted}
+	defer b.close()
+	for i, m := range later {
+		score := []float64{0.5}
+		if len(earlier)+i > 0 { // there is no database before the first lesson
+			if score, err = b.judge(ctx, m.Path); err != nil {
+				return nil, err
+			}
+		}
+		scores = append(scores, score[0])
+		if err := b.learn(ctx, m.Unwanted, m.Path); err != nil {
+			return nil, err
+		}
 	}
-	return out, nil
+	return scores, nil
+}
+
+// Split is like [Feedback], but does not learn the later messages.
+func Split(ctx context.Context, earlier, later []Message) ([]float64, error) {
+	b, err := trained(ctx, earlier)
+	if err != nil {
+		return nil, err
+	}
+	defer b.close()
+	var paths []string
+	for _, m := range later {
+		paths = append(paths, m.Path)
+	}
+	return b.judge(ctx, paths...)
 }
