@@ -157,6 +157,13 @@ func TestDumpOfPostgreSQLDatabase(t *testing.T) {
 	renamed := p.contents(p.restored(p.contents(theirs)))
 	want, dump = p.contents(p.restored(renamed)), p.run("", "pg_dump", filled("fourth", renamed))
 	same("in another schema", dump)
+
+	// The script's objects twice, with references between the two schemas.
+	script += "CREATE SCHEMA \"Twin\"; SET search_path = \"Twin\", public;" +
+		regexp.MustCompile(`CREATE EXTENSION .*|COMMENT ON (SCHEMA|EXTENSION) .*|public\.`).ReplaceAllString(script, "") +
+		`CREATE VIEW public.across AS SELECT count(*) FROM "Visit", public."Visit" v;`
+	want, dump = p.contents(p.restored(p.contents(p.restored(script)))), p.run("", "pg_dump", filled("fifth", script))
+	same("two schemas", dump)
 }
 
 // TestDumpRefusals: what PostgreSQL cannot hold is named, and can be left out.

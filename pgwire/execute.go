@@ -117,6 +117,9 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	if err := e.renew(s); err != nil {
 		return "", err
 	}
+	if s.onPath && e.outdated() {
+		return "", errStale
+	}
 	if err := e.checkAccess(s); err != nil {
 		return "", err
 	}

@@ -1,8 +1,11 @@
 package pgwire
 
 import (
+	"slices"
+
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
@@ -14,12 +17,32 @@ func (e *executor) SearchPath() string {
 
 // currentSchemas implements current_schemas.
 func (e *executor) currentSchemas(implicit bool) []string {
-	searched := pgsql.Must(e.catalog.Schema()).Path.Searched
+	s := pgsql.Must(e.catalog.Schema())
+	searched := s.Path.Searched
+	if e.n.dumping() {
+		searched = withExtensions(s)
+	}
 	if implicit {
 		return append([]string{"pg_catalog"}, searched...)
 	}
 	return searched
 }
+
+// withExtensions returns the search path that pg_dump writes into its output. Definitions name the types
+// and functions of extensions without their schemas.
+func withExtensions(s *schema.Schema) []string {
+	searched := slices.Clone(s.Path.Searched)
+	for _, n := range pgsql.Must(s.Notes(schema.ExtensionNote)) {
+		if s.Path.Exists(n.Value) && !slices.Contains(searched, n.Value) {
+			searched = append(searched, n.Value)
+		}
+	}
+	return searched
+}
+
+// namesCurrentSchema reports whether a token may be current_schema. Its value is a part of the
+// translation, and a statement without tables would not notice that another session has changed it.
+func namesCurrentSchema(t syntax.Token) bool { return t.Is("current_schema") }
 
 // SetPath implements [plpgsql.Host].
 func (p *procedure) SetPath(path string) (restore func()) {

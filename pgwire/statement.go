@@ -56,6 +56,7 @@ type translation struct {
 	schema   *schema.Schema // nil: independent of the schema
 	dialect  pgsql.Dialect
 	zone     *time.Location
+	onPath   bool // see [namesCurrentSchema]
 	readOnly bool // SQLite has found it to be
 	valid    bool // SQLite has accepted it as a template
 	given    []types.Type
@@ -199,6 +200,7 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		return nil, err
 	}
 	t.Plan = *plan
+	t.onPath = t.schema.IsPostgreSQL() && slices.ContainsFunc(t.tree.Tokens, namesCurrentSchema)
 	return t, nil
 }
 
