@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -27,6 +28,10 @@ func (b *binder) change(n *syntax.Change) []column {
 	target := &relation{name: n.Table.Name, columns: b.columnsOf(t), table: t}
 	if b.standard() {
 		b.checkTargets(n, target)
+	}
+	if t.Kind == "view" && n.Alias == nil && t.Name != namespace.Bare(t.Name) { // SQLite loses the alias of a view
+		target.name = t.Name
+		b.Replace(n.Table, syntax.QuoteName(t.Name))
 	}
 	if n.Verb == "INSERT" {
 		b.insert(n, t)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -73,7 +74,10 @@ func (b *binder) returnsJoined(n *syntax.Change) bool {
 	}
 	names := map[string]bool{"*": true}
 	for _, r := range b.scope.relations[1:] {
-		names[r.name] = true
+		names[namespace.Bare(r.name)] = true
+		if r.table != nil && b.Schema.Path.SchemaOf(r.table.Name) != b.Schema.Path.SchemaOf(b.changing.Name) {
+			names[b.Schema.Path.SchemaOf(r.table.Name)] = true
+		}
 		for _, c := range r.columns {
 			names[c.name] = true
 		}

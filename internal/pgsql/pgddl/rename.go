@@ -2,13 +2,16 @@ package pgddl
 
 import (
 	"slices"
+	"strings"
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
+	"trivet/pgsql/bind"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 )
 
 // This file gives objects other names or schemas, and makes the definitions that use them follow.
@@ -21,6 +24,7 @@ func (m *migration) renameRelation(t *schema.Table, to string) {
 		views = m.renamedIn(t.Name, "", schema.Visible(name))
 	}
 	if t.Kind == "table" {
+		m.edit(t).unqualifyColumns()
 		m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME TO " + syntax.QuoteName(name))
 		m.edit(m.stored(name)).relabel()
 	} else {
@@ -29,6 +33,21 @@ func (m *migration) renameRelation(t *schema.Table, to string) {
 	}
 	m.notes().MoveComments(t.Name, name)
 	m.follow(namespace.Relation, t.Name, name, views)
+}
+
+// unqualifyColumns removes the table's name from the columns in its checks and indexes.
+func (t *table) unqualifyColumns() {
+	changed := false
+	for _, source := range t.sources() {
+		if strings.Contains(*source, ".") && t.Mentioned(*source) != nil {
+			b := t.m.bindStored(*source, t.Table, types.Type{})
+			*source = b.edited(func(r bind.Reference, _ string) string { return syntax.Identifier(r.Column) })[len(selectWord):]
+			changed = true
+		}
+	}
+	if changed {
+		t.relabel()
+	}
 }
 
 // moveRelation moves a relation to a schema, with its indexes and sequences.

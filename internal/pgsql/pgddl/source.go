@@ -143,7 +143,13 @@ func (b bound) frozen() string {
 // renamed returns the source after a table or its column has got another name. The names of result
 // columns and of the table within the query stay.
 func (b bound) renamed(table, column, to string) string {
+	hasNamesake := slices.ContainsFunc(b.references, func(r bind.Reference) bool {
+		return r.Table != table && namespace.Bare(r.Table) == namespace.Bare(table)
+	})
 	return b.edited(func(r bind.Reference, text string) string {
+		if column == "" && r.Table == table && r.Column != "" && r.Label == "" && r.To-r.From == 5 && !hasNamesake {
+			return b.tree.Text(syntax.Span{From: r.From + 2, To: r.To}) // the old name becomes an alias, without a schema
+		}
 		if !r.Is(table, column) || r.Empty() {
 			return ""
 		}
