@@ -50,7 +50,7 @@ sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET
 	TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(LONG) '^(TestSQLLogic|TestRandomSQL)$$' ./test/sql
 
 sqltools: build ## run ORMs and migration tools; needs npm and Debian's python3-asyncpg, python3-django, python3-sqlalchemy, pgcli, ruby-activerecord, ruby-pg
-	$(LONG) '^Test(SQLTools|RealApplications)$$' ./test/sql ./pgwire
+	$(LONG) '^Test(SQLTools|DrizzleThroughFailover|RealApplications)$$' ./test/sql ./pgwire
 
 davclients: build ## sync with Thunderbird and Evolution's data server, in a network of loopback only
 	$(GO) test -c -o bin/system.test ./test/web

@@ -106,6 +106,7 @@ type catalog struct {
 	rows        map[string]*rowSet // by relation
 	size        int64              // of the rows, in bytes
 	sequences   []schema.Sequence
+	counters    map[string]schema.SequenceOptions // by the name of a sequence
 	oids        map[string]int64
 	names       map[int64]string
 	stored      map[int64]storedName // of relations, types and functions; an array has that of its element
@@ -128,7 +129,7 @@ type catalog struct {
 func build(from source, s *schema.Schema, memory Memory) *catalog {
 	s = s.Home()
 	c := &catalog{source: from, exact: s.IsPostgreSQL(), path: s.Path,
-		stored: map[int64]storedName{}, parents: map[int64]int64{},
+		stored: map[int64]storedName{}, parents: map[int64]int64{}, counters: map[string]schema.SequenceOptions{},
 		schema: s, memory: memory, rows: map[string]*rowSet{},
 		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
 		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},

@@ -87,6 +87,7 @@ func (c *catalog) addDefault(t *schema.Table, column *schema.Column, typeName st
 		if identity == schema.Always {
 			row["identity_generation"] = "ALWAYS"
 		}
+		maps.Copy(row, c.identityOptions(column))
 	} else if value = c.defaultOf(t, column, typeName); value != "" {
 		row["column_default"] = value
 	}
@@ -96,6 +97,16 @@ func (c *catalog) addDefault(t *schema.Table, column *schema.Column, typeName st
 			"adbin": value, "adsrc": value})
 		c.mention(object{"pg_attrdef", oid}, value)
 	}
+}
+
+// identityOptions returns the columns of information_schema that describe the sequence of an identity.
+func (c *catalog) identityOptions(column *schema.Column) Row {
+	if column.Sequences == nil { // only postgresql databases have options
+		return nil
+	}
+	q := c.counters[column.Sequences[0]]
+	return Row{"identity_start": q.Start, "identity_increment": q.Increment, "identity_minimum": q.Min,
+		"identity_maximum": q.Max, "identity_cycle": yesNo(q.Cycle)}
 }
 
 func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName string) string {

@@ -33,6 +33,9 @@ func (c *catalog) addObjects() {
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		sorted = append(sorted, tables[name])
 		c.classes[c.oid("class", tables[name].Name)] = true
+		if t := tables[name]; t.Sequence != nil {
+			c.counters[t.Name] = *t.Sequence
+		}
 	}
 	if c.dumping && !c.exact {
 		portable.CountRowids(sorted)
