@@ -29,20 +29,24 @@ var sqliteShell = shellDialect{
 	isWhole: database.Complete,
 }
 
+// listedName is the name of a row c of pg_class, with its schema unless the search path finds it.
+const listedName = `CASE WHEN pg_table_is_visible(c.oid) THEN c.relname::text ELSE c.oid::regclass::text END`
+
 var postgreSQLShell = shellDialect{
-	tables: `SELECT CASE table_type WHEN 'VIEW' THEN 'view' ELSE 'table' END AS type, table_name AS name
-		FROM information_schema.tables WHERE table_schema = 'public' ORDER BY name`,
+	tables: `SELECT CASE relkind WHEN 'v' THEN 'view' ELSE 'table' END AS type, ` + listedName + ` AS name
+		FROM pg_class c WHERE relkind IN ('r', 'p', 'v') ORDER BY name`,
 	table: []string{
 		`SELECT a.attname AS name, format_type(a.atttypid, a.atttypmod) AS type,
 			CASE WHEN a.attnotnull THEN 'not null' ELSE '' END AS "null",
 			pg_get_expr(d.adbin, d.adrelid) AS "default"
 			FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
 			LEFT JOIN pg_attrdef d ON d.adrelid = c.oid AND d.adnum = a.attnum
-			WHERE a.attnum > 0 AND NOT a.attisdropped AND c.relname = `,
-		`SELECT indexname AS index, indexdef AS sql FROM pg_indexes WHERE tablename = `,
+			WHERE a.attnum > 0 AND NOT a.attisdropped AND ` + listedName + ` = `,
+		`SELECT i.relname AS index, pg_get_indexdef(i.oid) AS sql FROM pg_index x
+			JOIN pg_class i ON i.oid = x.indexrelid JOIN pg_class c ON c.oid = x.indrelid WHERE ` + listedName + ` = `,
 	},
-	names: `SELECT table_name FROM information_schema.tables WHERE table_schema = 'public' UNION
-		SELECT column_name FROM information_schema.columns WHERE table_schema = 'public'`,
+	names: `SELECT table_name FROM information_schema.tables UNION
+		SELECT column_name FROM information_schema.columns`,
 	isWhole: func(statement string) (whole bool) {
 		for t := range syntax.Scan(statement) {
 			whole = t.Is(";")

@@ -22,6 +22,9 @@ import (
 func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.Layout, error) {
 	o.Types = map[string]string{}
 	to, postgreSQL, err := prepare(ctx, to, true)
+	if err == nil {
+		file, err = file.withStoredTable(ctx, to)
+	}
 	if err != nil {
 		return nil, err
 	}

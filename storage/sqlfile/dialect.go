@@ -9,6 +9,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
@@ -44,6 +45,32 @@ func prepare(ctx context.Context, p Peer, csv bool) (_ Peer, postgreSQL bool, er
 		return translatingPeer{p.inferring()}, true, p.send(ctx, steps)
 	}
 	return p, true, p.send(ctx, append(steps, stored))
+}
+
+// withStoredTable returns the file with the stored name of its table, which may be given as SCHEMA.NAME.
+func (f File) withStoredTable(ctx context.Context, p Peer) (File, error) {
+	if _, translates := p.(translatingPeer); !translates {
+		return f, nil
+	}
+	var rows [][]string
+	err := p.ask(ctx, dialect.TableQuery(f.Table), func(row []string) { rows = append(rows, slices.Clone(row)) })
+	f.Table = dialect.StoredTable(f.Table, rows)
+	return f, err
+}
+
+// useStoredTable opens a CSV file again if its table has another name in the database.
+func (in *Import) useStoredTable(ctx context.Context, to Peer) error {
+	file, err := in.file.withStoredTable(ctx, to)
+	if err != nil || file.Table == in.file.Table {
+		return err
+	}
+	renamed, err := Open(ctx, file)
+	if err != nil {
+		return err
+	}
+	in.Close()
+	*in = *renamed
+	return nil
 }
 
 // translatingPeer takes statements in PostgreSQL's SQL, and questions in SQLite's.
@@ -171,8 +198,7 @@ func (s sqliteSchema) definitions() []string {
 // columnsQuery lists the columns of a relation in a postgresql database, with their types. The
 // name of the relation follows.
 const columnsQuery = `SELECT a.attname, format_type(a.atttypid, NULL) FROM pg_attribute a
-	JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-	WHERE n.nspname = 'public' AND a.attnum > 0 AND NOT a.attisdropped AND c.relname = `
+	WHERE a.attnum > 0 AND NOT a.attisdropped AND a.attrelid = `
 
 // numberTypes are the types whose values a spreadsheet gets as numbers.
 var numberTypes = []string{"smallint", "integer", "bigint", "numeric", "real", "double precision"}
@@ -181,7 +207,7 @@ var numberTypes = []string{"smallint", "integer", "bigint", "numeric", "real", "
 // read them as PostgreSQL's text.
 func (x *exporter) readColumns(p translatingPeer, table string) (names []string, err error) {
 	x.texts = map[string]string{}
-	err = p.Peer.ask(x.ctx, columnsQuery+quoteText(table)+" ORDER BY a.attnum", func(row []string) {
+	err = p.Peer.ask(x.ctx, columnsQuery+"to_regclass("+quoteText(namespace.SQL(table))+") ORDER BY a.attnum", func(row []string) {
 		kind, q := "text", syntax.QuoteName(row[0])
 		if slices.Contains(numberTypes, row[1]) {
 			kind = "numeric"

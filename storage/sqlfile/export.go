@@ -25,6 +25,9 @@ import (
 // not exist yet. It leaves the session in a transaction.
 func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, error) {
 	from, postgreSQL, err := prepare(ctx, from, to.Format == "csv")
+	if err == nil {
+		to, err = to.withStoredTable(ctx, from)
+	}
 	if err != nil {
 		return Copied{}, err
 	} else if postgreSQL && to.Format == "sql" {

@@ -122,6 +122,9 @@ func (in *Import) Unfinished() bool { return in.marked }
 // parts.
 func (in *Import) Run(ctx context.Context, to Peer, parts bool, bar Progress) error {
 	to, postgreSQL, err := prepare(ctx, to, in.append)
+	if err == nil {
+		err = in.useStoredTable(ctx, to)
+	}
 	if err != nil {
 		return err
 	}

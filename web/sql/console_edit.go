@@ -11,6 +11,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 )
 
@@ -24,7 +25,7 @@ const (
 
 var (
 	plainSelect = regexp.MustCompile(
-		`(?is)^\s*SELECT\s+\*\s+FROM\s+(\w+|"[^"]+")(\s+(WHERE|ORDER|LIMIT)\s.*)?$`)
+		`(?is)^\s*SELECT\s+\*\s+FROM\s+((?:(?:\w+|"[^"]+")\.)?(?:\w+|"[^"]+"))(\s+(WHERE|ORDER|LIMIT)\s.*)?$`)
 	compound    = regexp.MustCompile(`(?i)\b(UNION|GROUP)\b`)
 	numericType = regexp.MustCompile(`(?i)^((BIG|SMALL)?INT(EGER)?|REAL|FLOAT|DOUBLE)\b[^\[]*$`)
 )
@@ -61,7 +62,7 @@ func (a *execution) source() *table {
 	if found == nil || compound.MatchString(found[2]) {
 		return nil
 	}
-	if t := a.schema.named(strings.Trim(found[1], `"`)); t != nil && t.Kind == "table" {
+	if t := a.schema.named(a.schema.path.Stored(namespace.Parse(found[1]))); t != nil && t.Kind == "table" {
 		return t
 	}
 	return nil
@@ -81,7 +82,7 @@ func (a *execution) includeOpenRow(ctx context.Context, rows *pageSink, place st
 		return nil // a row without a key can only be found on the page
 	}
 	rows.limit++
-	st := storage.SQLStatement{SQL: "SELECT * FROM " + quoteName(source.Name) + where + " LIMIT 1", Named: values}
+	st := storage.SQLStatement{SQL: "SELECT * FROM " + tableSQL(source.Name) + where + " LIMIT 1", Named: values}
 	_, _, err = a.session.Run(ctx, st, rows)
 	return err
 }

@@ -19,6 +19,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -175,7 +176,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 func (c *Console) renderFiles(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, status int) error {
 	p.Limit, p.PGDump = c.maxImport, dialect.Translates(session)
 	err := inspectEach(r.Context(), session, `SELECT name FROM pragma_table_list WHERE schema = 'main' AND name NOT GLOB 'trivet_*' AND type IN ('table', 'view', 'virtual') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
-		func(row []storage.SQLValue) { p.Tables = append(p.Tables, text(row[0])) })
+		func(row []storage.SQLValue) { p.Tables = append(p.Tables, namespace.Label(text(row[0]))) })
 	if err != nil {
 		return consoleError(err)
 	}

@@ -189,7 +189,7 @@ func (a *execution) suggestKeys(ctx context.Context, c column) (rows []field) {
 		return nil
 	}
 	sql := fmt.Sprintf("SELECT %s, %s FROM %s ORDER BY 1 LIMIT %d",
-		quoteName(c.ToColumn), quoteName(to.caption().Name), quoteName(to.Name), suggestedKeys)
+		quoteName(c.ToColumn), quoteName(to.caption().Name), tableSQL(to.Name), suggestedKeys)
 	// After an error, the key can still be typed.
 	_ = each(ctx, a.session, sql, func(row []storage.SQLValue) {
 		if editable(row[0]) {

@@ -2,11 +2,13 @@ package sql
 
 import (
 	"context"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql/builtin"
 	"trivet/storage"
@@ -33,8 +35,9 @@ func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit
 	if err != nil {
 		return consoleError(err)
 	}
-	names := vocabulary{Schema: quoteName(s.namespace)}
-	names.Schemas = map[string]map[string][]string{mailview.Schema: mailColumns(), names.Schema: s.columnNames()}
+	names := vocabulary{Schema: quoteName(s.path.Main)}
+	names.Schemas = map[string]map[string][]string{mailview.Schema: mailColumns(), names.Schema: {}}
+	maps.Copy(names.Schemas, s.columnNames())
 	if names.Functions, err = a.functions(ctx); err != nil {
 		return consoleError(err)
 	}
@@ -42,14 +45,19 @@ func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit
 	return nil
 }
 
-func (s *schema) columnNames() map[string][]string {
-	tables := map[string][]string{}
+// columnNames returns the columns by schema and table.
+func (s *schema) columnNames() map[string]map[string][]string {
+	tables := map[string]map[string][]string{}
 	for _, t := range s.Tables {
 		columns := []string{}
 		for _, c := range t.Columns {
 			columns = append(columns, quoteName(c.Name))
 		}
-		tables[quoteName(t.Name)] = columns
+		space := quoteName(s.path.SchemaOf(t.Name))
+		if tables[space] == nil {
+			tables[space] = map[string][]string{}
+		}
+		tables[space][quoteName(namespace.Bare(t.Name))] = columns
 	}
 	return tables
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"trivet/internal/base/textutil"
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/storage/tally"
 	"trivet/storage"
 )
@@ -40,6 +41,9 @@ type outgoingMail struct{ Recipient, Subject string }
 
 // Count returns Rows as an int, for plural forms.
 func (c *change) Count() int { return int(c.Rows) }
+
+// Label returns the name by which people know a table.
+func (*change) Label(table string) string { return namespace.Label(table) }
 
 // Digest identifies the changed rows and the recipients of the mail.
 func (c *change) Digest() string {

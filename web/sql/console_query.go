@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -80,7 +81,7 @@ func parseQuery(database string, form url.Values) query {
 		Chart: cmp.Or(form.Get(keyChart), "bar"), X: form.Get(keyX), Y: form[keyY], Format: form.Get(keyFormat),
 		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != ""}
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
-		q.SQL = "SELECT * FROM " + quoteName(table)
+		q.SQL = "SELECT * FROM " + tableSQL(table)
 	}
 	if database == storage.MailDatabase && form.Get(keyDialect) == dialect.PostgreSQL {
 		q.Dialect = dialect.PostgreSQL
@@ -273,11 +274,19 @@ func (q query) Cell(value storage.SQLValue, column int) string {
 
 // Table returns the URL that shows a whole table of the same database.
 func (q query) Table(name string) string {
-	return query{Database: q.Database, Dialect: q.Dialect, SQL: "SELECT * FROM " + quoteName(name)}.url()
+	return query{Database: q.Database, Dialect: q.Dialect, SQL: "SELECT * FROM " + tableSQL(name)}.url()
 }
 
 func tableURL(database, table string) string {
 	return query{Database: database}.Table(table)
+}
+
+// tableSQL returns the SQL for the stored name of a table.
+func tableSQL(stored string) string {
+	if space, name := namespace.Split(stored); space != "" {
+		return syntax.Identifier(space) + "." + quoteName(name)
+	}
+	return quoteName(stored)
 }
 
 // quoteName quotes an SQL identifier if either dialect needs that.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage/storagetest"
 )
 
@@ -126,7 +127,17 @@ func TestTablesOfAnotherSchema(t *testing.T) {
 	makePostgreSQL(t, ann.store)
 	ann.exec("CREATE SCHEMA app; CREATE TABLE app.note (line text)")
 	ann.has(ann.get("/sql/shop/names", http.StatusOK), `"app":{"note":["line"]}`)
-	ann.get("/sql/shop", http.StatusOK, "_table", "note")
+	ann.exec(`CREATE TABLE item (id int PRIMARY KEY, name text); INSERT INTO item VALUES (1, 'common');
+		CREATE TABLE app.item (id int PRIMARY KEY, name text, up int REFERENCES app.item);
+		INSERT INTO app.item VALUES (1, 'special', 1); CREATE VIEW app.names AS SELECT name FROM app.item`)
+	const all = "SELECT * FROM app.item"
+	page := ann.get("/sql/shop", http.StatusOK, "sql", all)
+	ann.has(page, ">app.item</a>", ">item</a>", ">app.names</a>", "→ app.item", "special")
+	ann.lacks(page, "trivet:app", "trivet%3Aapp")
+	ann.post("/sql/shop/row", http.StatusOK, "table", namespace.Join("app", "item"),
+		"match", ann.match(all, "id=1/name"), "column", "name", "value", "edited")
+	ann.has(ann.get("/sql/shop", http.StatusOK, "sql", all), "edited")
+	ann.has(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "common")
 }
 
 func TestMailInBothDialects(t *testing.T) {

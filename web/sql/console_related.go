@@ -50,7 +50,7 @@ func (a *execution) rowsWith(table string, columns []string, values []storage.SQ
 		q.Params[name] = plainText(values[i])
 		conditions = append(conditions, quoteName(column)+" = :"+name)
 	}
-	q.SQL = "SELECT * FROM " + quoteName(table) + " WHERE " + strings.Join(conditions, " AND ")
+	q.SQL = "SELECT * FROM " + tableSQL(table) + " WHERE " + strings.Join(conditions, " AND ")
 	return q
 }
 
@@ -126,7 +126,7 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 		return nil
 	}
 	st.SQL = fmt.Sprintf("SELECT %s, %s FROM %s WHERE %[1]s IN (?%[4]s)", quoteName(c.ToColumn),
-		quoteName(to.caption().Name), quoteName(to.Name), strings.Repeat(", ?", len(st.Args)-1))
+		quoteName(to.caption().Name), tableSQL(to.Name), strings.Repeat(", ?", len(st.Args)-1))
 	names := map[string]string{}
 	// On an error, the keys are shown without captions.
 	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = textutil.Abbreviate(text(row[1]), nameText) }))
@@ -143,7 +143,7 @@ func (a *execution) references(ctx context.Context, g *grid) (all []reference) {
 			}
 			q := a.rowsWith(t.Name, key.from, values)
 			rows := execution{query: q, one: q.SQL, session: a.session}
-			all = append(all, reference{t.Name, strings.Join(key.from, ", "), rows.total(ctx), q.url()})
+			all = append(all, reference{t.Label(), strings.Join(key.from, ", "), rows.total(ctx), q.url()})
 		}
 	}
 	return all

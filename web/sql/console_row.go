@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
@@ -111,7 +112,7 @@ func (c *rowChange) preview(done *change) *change {
 }
 
 func (c *rowChange) sql() string {
-	name := syntax.QuoteName(c.table.Name)
+	name := namespace.Spell(syntax.QuoteName(c.table.Name))
 	do := c.form.Get("do")
 	switch do {
 	case "insert":
@@ -188,7 +189,7 @@ func (c *rowChange) newRow() string {
 	}
 	columns, row := " ("+strings.Join(names, ", ")+")", strings.Join(values, ", ")
 	if c.form.Has("match") {
-		return columns + " SELECT " + row + " FROM " + syntax.QuoteName(c.table.Name) + c.where()
+		return columns + " SELECT " + row + " FROM " + namespace.Spell(syntax.QuoteName(c.table.Name)) + c.where()
 	}
 	return columns + " VALUES (" + row + ")"
 }

@@ -1,12 +1,14 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 )
 
@@ -15,15 +17,15 @@ type schema struct {
 	Tables []*table
 	Cut    bool // there are more than MaxTables
 
-	namespace string             // the schema of the tables
-	enums     map[string][]field // the labels, by type
+	path  namespace.Path
+	enums map[string][]field // the labels, by type
 }
 
 // MaxTables is the largest number of tables that the console lists.
 const MaxTables = 300
 
 type table struct {
-	Name    string
+	Name    string // as it is stored
 	Kind    string // table, view or virtual
 	Columns []column
 	Indexes []index
@@ -50,6 +52,12 @@ type index struct {
 	Columns string
 	Unique  bool
 }
+
+// Label returns the table's name, with its schema unless that is the main one.
+func (t *table) Label() string { return namespace.Label(t.Name) }
+
+// ToLabel is like [table.Label] for the target of the column's foreign key.
+func (c column) ToLabel() string { return namespace.Label(c.ToTable) }
 
 // column returns the named column, or nil.
 func (t *table) column(name string) *column {
@@ -134,20 +142,22 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 			s.Cut = true
 			break
 		}
-		if shape, err := session.Describe(ctx, "SELECT * FROM "+quoteName(t.Name)); err == nil {
+		if shape, err := session.Describe(ctx, "SELECT * FROM "+tableSQL(t.Name)); err == nil {
 			for _, c := range shape.Columns {
 				t.Columns = append(t.Columns, column{Name: c.Name, Type: c.Declared})
 			}
 		}
 		s.Tables = append(s.Tables, t)
 	}
-	slices.SortFunc(s.Tables, func(a, b *table) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(s.Tables, func(a, b *table) int {
+		return cmp.Or(strings.Compare(namespace.Beside(a.Name, ""), namespace.Beside(b.Name, "")), strings.Compare(a.Name, b.Name))
+	})
 	return err
 }
 
 // readSchema reads a database's tables, views, foreign keys and indexes.
 func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error) {
-	s := &schema{namespace: "main"}
+	s := &schema{path: namespace.Path{Main: "main"}}
 	byName := map[string]*table{}
 	err := inspectEach(ctx, session, tablesSQL, func(row []storage.SQLValue) {
 		name := text(row[0])
@@ -194,14 +204,18 @@ const catalogueSQL = `SELECT c.relname, a.attname, format_type(a.atttypid, a.att
 
 // readCatalogue replaces the stored forms of a postgresql database by what its users see.
 func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) error {
-	s.namespace = "public"
+	s.path = namespace.Declared("")
 	if slices.ContainsFunc(s.Tables, func(t *table) bool { return t.Kind == "virtual" }) {
 		return nil // the database mail, whose views are described already
 	}
+	err := inspectEach(ctx, session, schemasSQL, func(row []storage.SQLValue) { s.path = namespace.Declared(text(row[0])) })
+	if err != nil {
+		return err
+	}
 	columns := map[string][]column{}
-	err := each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
-		s.namespace = text(row[6])
-		columns[text(row[0])] = append(columns[text(row[0])], column{Name: text(row[1]), Type: text(row[2]),
+	err = each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
+		name := s.path.Stored(namespace.Join(text(row[6]), text(row[0])))
+		columns[name] = append(columns[name], column{Name: text(row[1]), Type: text(row[2]),
 			NotNull: row[3] == true, Generated: row[4] == true, Default: text(row[5])})
 	})
 	s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return columns[t.Name] == nil })
@@ -222,6 +236,8 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 		s.enums[name] = append(s.enums[name], field{label, label})
 	})
 }
+
+const schemasSQL = "SELECT sql FROM sqlite_schema WHERE name = 'trivet_namespace'"
 
 const enumsSQL = "SELECT format_type(enumtypid, NULL), enumlabel FROM pg_enum ORDER BY enumsortorder"
 
@@ -284,7 +300,7 @@ func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 		if t.Kind != "table" {
 			continue
 		}
-		sql := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d) AS q", quoteName(t.Name), CountedRows+1)
+		sql := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d) AS q", tableSQL(t.Name), CountedRows+1)
 		if each(ctx, session, sql, func(row []storage.SQLValue) { t.Rows = number(row[0]) }) != nil {
 			return
 		}
@@ -305,7 +321,7 @@ func (s *schema) table(sql string) *table {
 	var found *table
 	for word := range strings.FieldsFuncSeq(strings.ToLower(sql), func(r rune) bool { return strings.ContainsRune(" \t\r\n,;()[]\"`'=<>!+-*/.", r) }) {
 		for _, t := range s.Tables {
-			if strings.ToLower(t.Name) == word && t != found {
+			if strings.ToLower(namespace.Bare(t.Name)) == word && t != found {
 				if found != nil {
 					return nil
 				}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"trivet/internal/base/match"
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -38,7 +39,7 @@ func (c *Console) findIn(ctx context.Context, v *web.Visit, database string, wor
 	matches := func(name string) bool { return words.In(database+"."+name) && (words.In(name) || !words.In(database)) }
 	tables, err := matchingTables(ctx, session, matches)
 	for _, name := range tables {
-		hits = append(hits, web.SearchHit{Title: name, Detail: database, Path: tableURL(database, name)})
+		hits = append(hits, web.SearchHit{Title: namespace.Label(name), Detail: database, Path: tableURL(database, name)})
 	}
 	queries, failed := c.savedQueries(ctx, v, database)
 	for _, q := range queries {
@@ -54,7 +55,7 @@ func (c *Console) findIn(ctx context.Context, v *web.Visit, database string, wor
 func matchingTables(ctx context.Context, session storage.SQLSession, matches func(string) bool) (names []string, _ error) {
 	possible := false
 	err := inspectEach(ctx, session, "SELECT name FROM pragma_table_list",
-		func(row []storage.SQLValue) { possible = possible || matches(text(row[0])) })
+		func(row []storage.SQLValue) { possible = possible || matches(namespace.Label(text(row[0]))) })
 	if err != nil || !possible {
 		return nil, err
 	}
@@ -63,7 +64,7 @@ func matchingTables(ctx context.Context, session storage.SQLSession, matches fun
 		return nil, err
 	}
 	for _, t := range s.Tables {
-		if matches(t.Name) {
+		if matches(t.Label()) {
 			names = append(names, t.Name)
 		}
 	}

@@ -61,8 +61,12 @@ func (p *filesPage) layout(
 	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // 0 means detect
 	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
 	o.SkipTotals = p.Form.Has("skip-totals")
+	named, err := s.Inspect(ctx, storage.SQLStatement{SQL: dialect.TableQuery(f.Table)})
+	if err != nil {
+		return nil, err
+	}
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
-		Args: []storage.SQLValue{f.Table}}
+		Args: []storage.SQLValue{dialect.StoredTable(f.Table, named)}}
 	rows, err := s.Inspect(ctx, types)
 	if err != nil {
 		return nil, err

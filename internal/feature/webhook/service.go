@@ -23,6 +23,7 @@ import (
 	"trivet/egress"
 	"trivet/internal/base/memory"
 	"trivet/internal/feature/webhook/state"
+	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
 )
 
@@ -168,8 +169,12 @@ func (s *Service) checkTables(ctx context.Context, a storage.Account, r Request)
 	}
 	defer session.Close()
 	for _, table := range r.Tables {
-		rows, err := session.Inspect(ctx, storage.SQLStatement{Args: []any{table},
-			SQL: "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE"})
+		stored := table
+		if space, name, dotted := strings.Cut(table, "."); dotted { // as the feed names a table outside public
+			stored = namespace.Join(space, name)
+		}
+		rows, err := session.Inspect(ctx, storage.SQLStatement{Args: []any{table, stored},
+			SQL: "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND name COLLATE NOCASE IN (?, ?)"})
 		if err != nil {
 			return err
 		} else if len(rows) == 0 || strings.Contains(table, "\n") {
