@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,21 +27,40 @@ func isVolatile(function string) bool {
 	return !isScalar && !isAggregate && name != routine.CallImmutable
 }
 
-// safeFunctions begin the names of the functions that accept any value of a column, overflows aside.
-var safeFunctions = strings.Fields(`lower upper btrim checked_ plus_ minus_ star_ like_ ilike_ date_trunc now
-	jsonb_object_field jsonb_contains jsonb_exists atgt_ andand_ atat_ inverted_`)
+// Functions that commonly refuse some values of a column.
+var (
+	casts     = regexp.MustCompile(`^pg_(cast|assign)_`)
+	divisions = regexp.MustCompile(`^pg_(quotient|remainder|slash|mod|div)_`)
+	refusing  = regexp.MustCompile(`^pg_(` + routine.CallImmutable + `|only_row|fail|enum_|to_(date|timestamp|number)_text|` +
+		`make_|decode|convert_|sqrt|ln_|log_|power|jsonb?_(array_length|array_elements|object_keys|each))`)
+	// parsedTypes matches the types from which a cast depends on the value.
+	parsedTypes = regexp.MustCompile(`text|char|json`)
+)
 
-// mayFail reports whether an expression calls one of Trivet's functions that refuses some values.
+// mayFail reports whether an expression calls such a function.
 func (s *statement) mayFail(n syntax.Node) bool {
-	tokens := sqltree.Tokens(s.tree, n)
-	for i, t := range tokens[1:] {
-		name, own := strings.CutPrefix(tokens[i].Text, builtin.Prefix)
-		begins := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if own && t.Is("(") && !slices.ContainsFunc(safeFunctions, begins) {
+	switch n := n.(type) {
+	case *syntax.Subquery:
+		return slices.ContainsFunc(sqltree.Tokens(s.tree, n), func(t syntax.Token) bool {
+			return casts.MatchString(t.Text) || divisions.MatchString(t.Text) || refusing.MatchString(t.Text)
+		})
+	case *syntax.Call:
+		if s.refuses(n) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(sqltree.Operands(n), s.mayFail)
+}
+
+func (s *statement) refuses(call *syntax.Call) bool {
+	switch name := call.Name.Name; {
+	case len(call.Args) > 1 && casts.MatchString(name):
+		return parsedTypes.MatchString(s.tree.Text(call.Args[1]))
+	case len(call.Args) > 1 && divisions.MatchString(name):
+		return s.dependencies(call.Args[1], nil) != dependencies{}
+	default:
+		return refusing.MatchString(name)
+	}
 }
 
 // set has a bit for each relation of a block.
