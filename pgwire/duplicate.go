@@ -47,8 +47,24 @@ func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, s
 				return t, x
 			}
 		}
+		return nil, e.partitionIndex(t, columns)
 	}
 	return nil, schema.Index{}
+}
+
+// partitionIndex returns the unique index on columns if exactly one partition of t has one.
+func (e *executor) partitionIndex(t *schema.Table, columns []string) (found schema.Index) {
+	if t.Partitioning == nil {
+		return found
+	}
+	for _, b := range t.Partitioning.Bounds {
+		if _, x := e.uniqueIndex(b.Table, columns); found.Name == "" {
+			found = x
+		} else if x.Name != "" {
+			return schema.Index{}
+		}
+	}
+	return found
 }
 
 // written returns the literal or parameter values that a single-row statement assigns to columns.

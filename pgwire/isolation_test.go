@@ -92,6 +92,29 @@ var isolationScripts = map[string]string{
 		B: COMMIT -> COMMIT
 		A: COMMIT -> COMMIT
 		C: SELECT tag, n FROM note ORDER BY 1 -> x -2, y 0, z 0`,
+	"deferred keys are locked": `
+		A: CREATE TABLE item (id int, pos int UNIQUE DEFERRABLE INITIALLY DEFERRED)
+		A: INSERT INTO item VALUES (1, 1), (2, 2)
+		A: BEGIN; UPDATE item SET pos = 2 WHERE id = 1; INSERT INTO item VALUES (3, 3)
+		B: INSERT INTO item VALUES (4, 3) -> 55P03
+		B: INSERT INTO item VALUES (4, 4)
+		C: BEGIN; INSERT INTO item VALUES (5, 4)
+		A: UPDATE item SET pos = 1 WHERE id = 2
+		A: COMMIT -> COMMIT
+		C: COMMIT -> 23505
+		C: SELECT id FROM item ORDER BY pos -> 2, 1, 3, 4`,
+	"a partition and its parent have the same locks": `
+		A: CREATE TABLE job (id int PRIMARY KEY) PARTITION BY RANGE (id)
+		A: CREATE TABLE part PARTITION OF job DEFAULT; INSERT INTO job VALUES (1), (2)
+		A: BEGIN; SELECT id FROM part WHERE id = 1 FOR UPDATE
+		B: SELECT id FROM job FOR UPDATE SKIP LOCKED -> 2
+		B: SELECT id FROM part FOR UPDATE SKIP LOCKED -> 2
+		A: LOCK part
+		B: INSERT INTO job VALUES (3) -> 55P03
+		A: ALTER TABLE job DETACH PARTITION part
+		B: INSERT INTO note VALUES (0, 'x')
+		A: COMMIT -> COMMIT
+		B: SELECT (SELECT count(*) FROM job), (SELECT count(*) FROM part) -> 0 2`,
 	"changed rows and new keys are locked": `
 		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; INSERT INTO parent VALUES (4, 'd')
 		A: INSERT INTO note VALUES (1, 'Tag'), (0, 'free')

@@ -40,7 +40,8 @@ func (e *executor) heldByOthers(ctx context.Context, key string, waits bool) (bo
 	}), err
 }
 
-// listLocks returns the rows of pg_locks: the advisory locks of this database, on all nodes.
+// listLocks returns the rows of pg_locks: the advisory locks of this database, on all nodes. Package
+// bind relies on there being no others.
 func (e *executor) listLocks() (rows []catalog.Row, err error) {
 	locks, err := e.askLocks(e.ctx, "", false)
 	for _, l := range locks {

@@ -1,7 +1,6 @@
 package pgwire
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -231,45 +230,4 @@ func (n *session) limitIdling(status byte) {
 		limit, _ := pgsetting.Duration(value) // it was checked when it was set
 		n.idling = time.AfterFunc(limit, func() { n.askToEnd("terminating connection due to " + name) })
 	}
-}
-
-// deferredViolation finds a table that violates a deferrable foreign key.
-const deferredViolation = `SELECT name FROM sqlite_schema t WHERE type = 'table' AND CASE
-	WHEN sql LIKE '%DEFERRABLE%' THEN EXISTS (SELECT 1 FROM pragma_foreign_key_check(t.name)) END
-	LIMIT 1`
-
-// setConstraints runs SET CONSTRAINTS. IMMEDIATE checks all deferred foreign keys now; later
-// violations are still reported by COMMIT.
-func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) error {
-	e, mode := n.in(ctx), tokens[len(tokens)-1]
-	switch {
-	case len(tokens) < 3 || !mode.Is("IMMEDIATE") && !mode.Is("DEFERRED"):
-		return pgsql.Errorf("42601", "write SET CONSTRAINTS ALL DEFERRED, or IMMEDIATE")
-	case n.sql.Status() == 'I':
-		n.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
-		return nil
-	case mode.Is("DEFERRED"):
-		return e.refuseDeferring()
-	}
-	row := lastRow{nil}
-	if _, err := e.exec(storage.SQLStatement{SQL: deferredViolation}, &row); err != nil || row[0] == nil {
-		return err
-	}
-	return pgsql.Errorf("23503", "a row of table %q violates a foreign key constraint", row[0])
-}
-
-// refuseDeferring fails if a foreign key is deferrable but not deferred, since the time at which a
-// key is checked cannot change.
-func (e *executor) refuseDeferring() (err error) {
-	defer pgsql.Recover(&err)
-	s := pgsql.Must(e.Schema())
-	for _, o := range pgsql.Must(s.Objects("type = 'table' AND sql LIKE '%DEFERRABLE%'")) {
-		for _, k := range s.Describe(o).Constraints {
-			if k.Kind == syntax.ForeignKey && k.Deferrable && !k.Deferred {
-				return pgsql.Unsupported("deferring the constraint "+syntax.QuoteName(k.Name),
-					"declare it DEFERRABLE INITIALLY DEFERRED")
-			}
-		}
-	}
-	return nil
 }

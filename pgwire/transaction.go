@@ -152,6 +152,9 @@ func (e *executor) lockTables(tokens []syntax.Token) error {
 		names, weak := lockedTables(tokens)
 		for _, name := range names {
 			t, err := e.table(name)
+			for err == nil && t.PartitionOf != "" { // its root has its rows
+				t, err = e.table(e.schema.Path.Full(t.PartitionOf))
+			}
 			if err != nil {
 				return err
 			} else if !weak {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/partition"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -30,7 +31,7 @@ func (v *violated) reword(kind string, s *statement) {
 		}
 	}
 	v.namespace, _ = namespace.Split(v.table)
-	v.table, v.constraint = schema.Visible(v.table), schema.Visible(v.constraint)
+	v.table, v.constraint = schema.Visible(v.table), schema.Visible(partition.OwnName(v.constraint))
 	switch {
 	case kind == "UNIQUE" && (s.verb == "CREATE" || s.verb == "ALTER"):
 		v.message, v.detail = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table), ""
@@ -99,8 +100,8 @@ func referencesOf(s *statement) (all []reference, err error) {
 		}
 	}
 	for i, child := range tables {
-		if child == nil {
-			continue // it has just been dropped
+		if child == nil || child.PartitionOf != "" {
+			continue // it has just been dropped, or its root has its keys
 		}
 		for _, c := range child.Constraints {
 			if c.Kind != syntax.ForeignKey || i == 0 && s.verb == "DELETE" || i > 0 && c.Parent != t.Name {
@@ -162,13 +163,14 @@ func (r reference) findKey(e *executor, s *statement, args []storage.SQLValue) (
 // violation describes the violation of the foreign key by the given values, which may be unknown.
 func (r reference) violation(err error, key []string) error {
 	child, parent := schema.Visible(r.child.Name), schema.Visible(r.parent.Name)
-	v := &violated{error: err, table: child, constraint: r.Name,
-		message: fmt.Sprintf(`insert or update on table "%s" violates foreign key constraint "%s"`, child, r.Name)}
+	name := partition.OwnName(r.Name)
+	v := &violated{error: err, table: child, constraint: name,
+		message: fmt.Sprintf(`insert or update on table "%s" violates foreign key constraint "%s"`, child, name)}
 	v.namespace, _ = namespace.Split(r.child.Name)
 	columns, problem := r.Columns, `is not present in table "`+parent+`".`
 	if r.incoming {
 		v.message = fmt.Sprintf(`update or delete on table "%s" violates foreign key constraint "%s" `+
-			`on table "%s"`, parent, r.Name, child)
+			`on table "%s"`, parent, name, child)
 		columns, problem = r.parentColumns(), `is still referenced from table "`+child+`".`
 	}
 	if key != nil {

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -44,4 +45,36 @@ func (b *binder) mustLockInside() bool {
 		}
 	}
 	return false
+}
+
+// seeksOtherLocks reports whether a subquery of EXISTS asks pg_locks for other locks than advisory
+// ones. It lists no others, so the answer needs no catalogue, and a write can have such a condition.
+func (b *binder) seeksOtherLocks(n *syntax.Subquery) bool {
+	s, ok := n.Query.Terms[0].(*syntax.Select)
+	if !ok || !b.checks() || n.Keyword != "EXISTS" || s.Span != n.Query.Span || s.Groups != nil ||
+		s.Having != nil || len(s.Items) != 1 || len(s.Sources) != 1 || len(s.Conditions) != 1 {
+		return false
+	}
+	_, constant := s.Items[0].X.(*syntax.Literal)
+	table, ok := s.Sources[0].Table.(*syntax.Name)
+	if !ok || !constant || table.Name != "pg_locks" || b.commonTable(table) != nil || b.userTable(table) != nil {
+		return false
+	}
+	isParameter := func(t syntax.Token) bool { return t.Kind == syntax.Parameter }
+	return !slices.ContainsFunc(b.tree.Tokens[n.From:n.To], isParameter) &&
+		excludesAdvisory(s.Conditions[0], cmp.Or(s.Sources[0].Alias, table).Name)
+}
+
+// excludesAdvisory reports whether a condition requires another locktype in the table with the alias.
+func excludesAdvisory(condition syntax.Node, alias string) bool {
+	x, ok := condition.(*syntax.Binary)
+	if !ok {
+		return false
+	} else if x.Op == "AND" {
+		return excludesAdvisory(x.X, alias) || excludesAdvisory(x.Y, alias)
+	}
+	column, isName := x.X.(*syntax.Name)
+	kind, isLiteral := x.Y.(*syntax.Literal)
+	return x.Op == "=" && isName && isLiteral && column.Name == "locktype" &&
+		cmp.Or(column.Qualifier, alias) == alias && kind.Value() != "advisory"
 }

@@ -177,7 +177,7 @@ func (b *binder) root() (err error) {
 }
 
 func (b *binder) statement(n syntax.Node) []column {
-	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging) {
+	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n)) {
 		return b.inSteps(n)
 	}
 	switch n := n.(type) {

@@ -86,7 +86,7 @@ func (b *binder) call(n *syntax.Call) value {
 	}
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
-		b.groupingCall, b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
+		b.groupingCall, b.userAggregate, b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {

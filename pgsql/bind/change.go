@@ -19,13 +19,14 @@ func (b *binder) change(n *syntax.Change) []column {
 	}
 	defer b.leave(b.enter())
 	b.with(n.With)
-	t := b.userTable(n.Table)
-	if b.checkTable(n.Table, t); t == nil {
-		t = &schema.Table{}
+	named := b.userTable(n.Table)
+	if b.checkTable(n.Table, named); named == nil {
+		named = &schema.Table{}
 	}
+	t := b.asWritten(named)
 	b.target(n, t)
 	b.plan.Written = map[string]syntax.Node{}
-	target := &relation{name: n.Table.Name, columns: b.columnsOf(t), table: t}
+	target := &relation{name: n.Table.Name, columns: b.columnsOf(named), table: b.rootOf(named), named: named}
 	if b.standard() {
 		b.checkTargets(n, target)
 	}
@@ -68,7 +69,7 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.materializeAll(b.scope)
 		b.writeFilter(n, f)
 		columns := b.standardReturning(n, target, f)
-		b.firing(n, t)
+		b.firing(n, target.table)
 		b.checkCopies(n)
 		return columns
 	}
@@ -96,15 +97,28 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 // conflict binds the target of ON CONFLICT, and brings the excluded row into scope. It returns the
 // conditions that remain to be bound.
 func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
-	b.conflictTarget(n, target.table)
+	b.refuseDeferrable(n, target.named)
+	b.conflictTarget(n, target.named)
+	var predicate syntax.Node // that of a partial index
 	conditions := n.Conditions
 	if b.standard() && conditions != nil &&
 		(n.Set == nil || conditions[0].Extent().From < n.Set[0].Columns[0].From) {
-		b.predicate(conditions[0], "WHERE") // that of a partial index
-		conditions = conditions[1:]
+		predicate, conditions = conditions[0], conditions[1:]
+		b.predicate(predicate, "WHERE")
 	}
+	b.conflictInPartition(n, target.named, predicate)
 	b.scope.relations = []*relation{target, {name: "excluded", columns: target.columns}}
 	return conditions
+}
+
+// refuseDeferrable aborts if ON CONFLICT would have to use a deferrable constraint.
+func (b *binder) refuseDeferrable(n *syntax.Change, t *schema.Table) {
+	for _, x := range t.Indexes() {
+		if x.Deferrable && (n.Keys == nil && n.Constraint == nil || namesIndex(n, x)) {
+			b.check(n.Table, &pgsql.Error{State: "55000", Hint: "name another key, or add this one without DEFERRABLE",
+				Message: "ON CONFLICT does not support deferrable unique constraints as arbiters"})
+		}
+	}
 }
 
 // mayRead reports whether tables include t, or a view that could read it.

@@ -117,7 +117,7 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 	if !b.standard() {
 		return
-	} else if t.Name == schema.Visible(t.Name) {
+	} else if t.Name == n.Name || t.Kind != "table" && t.Name == schema.Visible(t.Name) {
 		b.quoteReserved(n)
 		return
 	}

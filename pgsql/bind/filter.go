@@ -37,6 +37,9 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 		b.predicate(condition, "WHERE")
 		f.Where = "(" + b.Text(condition) + ")"
 	}
+	if rows := b.partitionFilter(n.Table, target.named, target.name); rows != "" {
+		f.Where = rows + " AND " + f.Where
+	}
 	if n.Sources != nil {
 		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
@@ -95,7 +98,7 @@ func (b *binder) writeFilter(n *syntax.Change, f *filter) {
 	if b.script != nil {
 		b.script.filters[n] = f
 	}
-	if n.Verb == "INSERT" || n.Filter.Empty() && b.script == nil {
+	if n.Verb == "INSERT" || n.Filter.Empty() && f.Where == "true" {
 		return
 	}
 	head := syntax.Span{From: n.From, To: n.Filter.From}

@@ -78,7 +78,7 @@ func (b *binder) lockedTable(s *syntax.Source) string {
 	} else if t.Kind == "view" {
 		b.check(s, pgsql.Unsupported("FOR UPDATE of a view", "name its tables in the query"))
 	}
-	return syntax.QuoteText(t.Name)
+	return syntax.QuoteText(b.rootOf(t).Name)
 }
 
 // lockable calls f for each source of a SELECT that a locking clause applies to.

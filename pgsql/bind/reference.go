@@ -45,7 +45,9 @@ func (b *binder) readTable(n, alias *syntax.Name, t *schema.Table) {
 		r.Label = n.Name
 	}
 	b.record(r)
-	b.translateName(n, alias, t)
+	if !b.readPartition(n, alias, t) {
+		b.translateName(n, alias, t)
+	}
 }
 
 func (b *binder) recordColumn(at syntax.Span, m match) {

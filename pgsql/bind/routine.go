@@ -167,6 +167,8 @@ func (b *binder) mustChoose(c invocation, procedure bool) *overload {
 		b.check(c, pgsql.Errorf("42883", "%s %s does not exist", kind, c))
 	case o.Procedure != procedure:
 		b.check(c, pgsql.Errorf("42809", "%s is not a %s", c, kind))
+	case o.Aggregate != nil:
+		b.check(c, pgsql.Errorf("42803", "aggregate functions are not allowed in this place"))
 	case o.Returns == routine.TriggerRow:
 		b.check(c, pgsql.Errorf("0A000", "trigger functions can only be called as triggers"))
 	case c.Clauses != nil || c.Order != nil || c.Distinct || c.Over:

@@ -44,6 +44,7 @@ type relation struct {
 	columns  []column      // nil if unknown
 	optional bool          // on the nullable side of an outer join
 	table    *schema.Table // the table or view, under PostgreSQL's rules
+	named    *schema.Table // the table that a change names, which may be a partition of table
 	fence    *fence        // set if it has effects
 }
 

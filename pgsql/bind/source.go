@@ -220,7 +220,7 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 	b.spend(lookupWork)
 	t := pgsql.Must(b.findTable(n))
 	if t != nil {
-		b.plan.Tables = append(b.plan.Tables, t)
+		b.plan.Tables = append(b.plan.Tables, b.rootOf(t))
 	}
 	return t
 }

@@ -178,21 +178,21 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			now, later := b.postponed(p, step, s.filters[p.change])
 			steps, last = append(steps, now...), append(last, later)
 		default:
-			steps = append(steps, recording(p, step))
+			steps = append(steps, recording(p, step, b.writtenRowID(s.filters[p.change].target.named)))
 		}
 	}
 	return append(steps, last...)
 }
 
 // recording makes the step of a write report the rows that it leaves in its table.
-func recording(p *part, step sqlfunc.Step) sqlfunc.Step {
+func recording(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
 	step.Table, step.Once = p.target.Name, p.change.Upsert && p.change.Set != nil
 	switch step.Marks = p.change.Verb != "DELETE"; {
 	case !step.Marks:
 	case p.change.Returning == nil:
-		step.SQL += " RETURNING " + pgrewrite.RowID
+		step.SQL += " RETURNING " + rowID
 	default:
-		step.SQL += ", " + pgrewrite.RowID
+		step.SQL += ", " + rowID
 	}
 	return step
 }

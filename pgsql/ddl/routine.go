@@ -36,6 +36,8 @@ func (m *migration) changeRoutine() {
 		c.switchTriggers()
 	case m.Object == "TRIGGER":
 		c.changeTrigger()
+	case m.Verb == "CREATE" && m.Object == "AGGREGATE":
+		c.createAggregate()
 	case m.Verb == "CREATE":
 		c.createRoutine()
 	case m.Verb == "DROP":
@@ -95,6 +97,9 @@ func (c routineChange) param() (p routine.Param) {
 }
 
 func (c routineChange) params() (params []routine.Param) {
+	if c.Object == "AGGREGATE" && c.Accept("(", "*", ")") {
+		return nil
+	}
 	for c.Expect("("); !c.Accept(")"); {
 		if params != nil {
 			c.Expect(",")
@@ -268,7 +273,7 @@ func (c routineChange) checkReplacement(old, r *routine.Routine) {
 	switch {
 	case !c.Replace:
 		fail("42723", "function %q already exists with same argument types", r.Name)
-	case old.Procedure != r.Procedure:
+	case old.Kind() != r.Kind():
 		fail("42809", "cannot change routine kind")
 	case old.ResultText() != r.ResultText(), old.Returns == routine.Record &&
 		!slices.Equal(old.Result(c.schema()).Fields, r.Result(c.schema()).Fields):
@@ -412,7 +417,8 @@ func (c routineChange) callers(r *routine.Routine) []schema.Object {
 	return pgsql.Must(c.schema().Objects("instr(sql, ?)", "("+syntax.QuoteText(r.Key())+", "))
 }
 
-func (c routineChange) dependents(r *routine.Routine) (all []dependent) {
+func (c routineChange) dependents(r *routine.Routine) []dependent {
+	all := c.dependentAggregates(r)
 	for _, o := range c.callers(r) {
 		if o.Kind == "view" || o.Kind == "index" {
 			all = append(all, dependent{description: o.Kind + " " + o.Name,

@@ -155,6 +155,8 @@ func (c routineChange) triggerAction(g *routine.Trigger) {
 
 func (c routineChange) checkTrigger(t *schema.Table, g *routine.Trigger) {
 	switch r, instead := g.Routine(c.schema()), g.Timing == routine.InsteadOf; {
+	case t.PartitionOf != "":
+		refuse("a trigger on a partition", "create it on the partitioned table")
 	case instead && t.Kind != "view", t.Kind == "view" && !instead && g.Row:
 		fail("42809", "%q is a %s, which cannot have this trigger", t.Name, t.Kind)
 	case instead && (!g.Row || g.When != "" || g.Columns != nil):

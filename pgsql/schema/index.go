@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/syntax"
 )
 
@@ -32,6 +33,9 @@ func (t *Table) Indexes() (indexes []Index) {
 		}
 	}
 	for _, o := range t.Dependents {
+		if strings.HasPrefix(o.Name, partition.Mark) {
+			continue
+		}
 		if tree, d := o.Definition(); d != nil && d.Index != nil {
 			indexes = append(indexes, indexOf(o, d.Index, tree))
 		}
@@ -49,6 +53,7 @@ func indexOf(o Object, d *syntax.Index, tree *syntax.Tree) Index {
 			x.Keys = append(x.Keys, cmp.Or(key.Column, key.Expr))
 			x.Descending = append(x.Descending, key.Desc)
 		}
+		x.Unique = x.Unique || x.Deferrable
 		x.Where, x.Source = x.Predicate, x.IndexInfo.String()
 		return x
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -25,6 +26,9 @@ type Info struct {
 	OnCommit    string           `json:",omitempty"` // DROP or DELETE, for a temporary table
 	// Slots is the number of SQLite's columns, which includes the dropped ones.
 	Slots int `json:",omitempty"`
+
+	Partitioning *partition.Scheme `json:",omitempty"` // set for a partitioned table
+	PartitionOf  string            `json:",omitempty"` // the parent of a partition
 }
 
 // ColumnInfo holds the properties of a column in a postgresql database.
@@ -64,6 +68,8 @@ type IndexInfo struct {
 	NullsNotDistinct bool     `json:",omitempty"`
 	Options          string   `json:",omitempty"` // the contents of WITH (…)
 	Predicate        string   `json:",omitempty"`
+	Deferrable       bool     `json:",omitempty"` // it implements a DEFERRABLE unique constraint
+	Deferred         bool     `json:",omitempty"`
 }
 
 // IndexKey is a column or an expression of an index.
@@ -248,7 +254,7 @@ const DomainMark = "domain:"
 // Internal reports whether the constraint implements a part of something else, such as a type.
 func (c *Constraint) Internal() bool {
 	return strings.HasPrefix(c.Name, EnumMark) || strings.HasPrefix(c.Name, DomainMark) ||
-		strings.HasPrefix(c.Name, MatchMark)
+		strings.HasPrefix(c.Name, MatchMark) || strings.HasPrefix(c.Name, partition.Mark)
 }
 
 // MatchMark begins the name of the CHECK that a foreign key with MATCH FULL needs.

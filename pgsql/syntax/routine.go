@@ -3,7 +3,7 @@ package syntax
 // The grammars of functions, procedures and triggers are in pgsql/ddl, and that of their bodies in
 // internal/pgsql/plpgsql. Here their statements are only recognised.
 
-var routineObjects = NewKeywords("FUNCTION PROCEDURE ROUTINE TRIGGER")
+var routineObjects = NewKeywords("FUNCTION PROCEDURE AGGREGATE ROUTINE TRIGGER")
 
 // routine skips a statement about functions or triggers after its verb, and reports whether it is
 // one.

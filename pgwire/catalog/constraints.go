@@ -33,7 +33,9 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 		}
 		if oid := c.addIndex(t, x); x.Constraint != "" {
 			k := syntax.Constraint{Kind: x.Constraint, Name: namespace.Bare(x.Name), Columns: x.Keys}
-			c.addConstraint(t, &schema.Constraint{Constraint: k}, keyOf(x), Row{"conindid": oid})
+			k.Deferred = x.Deferred
+			info := schema.ConstraintInfo{Deferrable: x.Deferrable}
+			c.addConstraint(t, &schema.Constraint{Constraint: k, ConstraintInfo: info}, keyOf(x), Row{"conindid": oid})
 		}
 	}
 	for _, k := range t.Constraints {
@@ -41,7 +43,7 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 			test := c.texts.Expression(t, k)
 			c.addConstraint(t, k, "("+test+")", Row{"conbin": test})
 			c.add("check_constraints", Row{"constraint_name": namespace.Beside(t.Name, k.Name), "check_clause": test})
-		} else if k.Kind == syntax.ForeignKey {
+		} else if k.Kind == syntax.ForeignKey && !k.Internal() {
 			c.addForeignKey(t, *k, cmp.Or(tables[strings.ToLower(k.Parent)], &schema.Table{}))
 		}
 	}
@@ -65,14 +67,18 @@ var indexMethods = map[string]int64{
 
 func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	all := slices.Concat(x.Keys, x.Include)
-	oid := c.addClass(x.Name, "i", Row{"relam": indexMethods[cmp.Or(x.Method, "btree")],
+	kind, on := "i", " ON "
+	if t.Partitioning != nil {
+		kind, on = "I", " ON ONLY "
+	}
+	oid := c.addClass(x.Name, kind, Row{"relam": indexMethods[cmp.Or(x.Method, "btree")],
 		"relnatts": len(all)})
 	keys, definition := c.texts.Index(t, x)
 	options := make([]int64, len(keys))
 	zeros := types.ArrayOf(options)
 	row := Row{"indexrelid": oid, "indrelid": c.oid("class", t.Name), "indnatts": len(all), "indnullsnotdistinct": x.NullsNotDistinct,
 		"indnkeyatts": len(keys), "indisunique": x.Unique, "indkey": places(t, all),
-		"indisprimary": x.Constraint == syntax.PrimaryKey, "indimmediate": true, "indisvalid": true,
+		"indisprimary": x.Constraint == syntax.PrimaryKey, "indimmediate": !x.Deferrable, "indisvalid": true,
 		"indisready": true, "indislive": true, "indcollation": zeros,
 		"indclass": types.ArrayOf(c.operatorClasses(t, x))}
 	for i, key := range x.Keys {
@@ -92,7 +98,7 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 	if x.Where != "" {
 		row["indpred"] = predicate(definition)
 	}
-	definition = "INDEX " + syntax.Identifier(namespace.Bare(x.Name)) + " ON " + c.qualified(t.Name) +
+	definition = "INDEX " + syntax.Identifier(namespace.Bare(x.Name)) + on + c.qualified(t.Name) +
 		" " + definition
 	if x.Unique {
 		definition = "UNIQUE " + definition
@@ -131,6 +137,15 @@ func spelled(t *schema.Table, columns []string) string {
 	return syntax.Identifiers(names)
 }
 
+func timing(k *schema.Constraint) string {
+	if k.Deferred {
+		return " DEFERRABLE INITIALLY DEFERRED"
+	} else if k.Deferrable {
+		return " DEFERRABLE"
+	}
+	return ""
+}
+
 func validity(notValid bool) string {
 	if notValid {
 		return " NOT VALID"
@@ -140,7 +155,7 @@ func validity(notValid bool) string {
 
 func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body string, row Row) {
 	oid, kind := c.oid("constraint", t.Name+"."+k.Name), string(k.Kind)
-	c.definitions[[2]int64{oid}] = kind + " " + body + validity(k.NotValid)
+	c.definitions[[2]int64{oid}] = kind + " " + body + timing(k) + validity(k.NotValid)
 	if k.Kind == syntax.PrimaryKey {
 		c.primaryKeys[c.oid("class", t.Name)] = oid
 	} else if k.Kind == syntax.Check {
@@ -187,11 +202,6 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 	}
 	if k.OnDelete != "" {
 		body += " ON DELETE " + k.OnDelete
-	}
-	if k.Deferred {
-		body += " DEFERRABLE INITIALLY DEFERRED"
-	} else if k.Deferrable {
-		body += " DEFERRABLE"
 	}
 	row := Row{"confrelid": c.oid("class", k.Parent), "confkey": places(parent, k.ParentColumns),
 		"confupdtype": actions[k.OnUpdate], "confdeltype": actions[k.OnDelete],

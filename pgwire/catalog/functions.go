@@ -31,7 +31,7 @@ var invariants = []struct {
 	{"int8", 0, "pg_my_temp_schema pg_stat_get_numscans pg_indexes_size"},
 	{"int4[]", "[]", "pg_blocking_pids"},
 	{"text", "", "pg_tablespace_location"},
-	{"text", nil, `shobj_description pg_get_partkeydef pg_get_ruledef inet_server_addr
+	{"text", nil, `shobj_description pg_get_ruledef inet_server_addr
 		inet_client_addr pg_last_wal_receive_lsn pg_last_wal_replay_lsn
 		pg_last_xact_replay_timestamp`},
 	// SQLite does not count pages by table.
@@ -74,6 +74,12 @@ func (c *query) functions() map[string]builtin.Function {
 	define("pg_get_constraintdef", "regclass any? -> text", c.constraintDefinition)
 	c.routineFunctions(define)
 	define("pg_get_viewdef", "regclass any? -> text", c.viewDefinition)
+	define("pg_get_partkeydef", "regclass -> text", func(a builtin.Args) any {
+		return c.definition(builtin.Args{a[0], int64(keyPart)})
+	})
+	define("pg_get_partition_constraintdef", "regclass -> text", func(a builtin.Args) any {
+		return c.definition(builtin.Args{a[0], int64(conditionPart)})
+	})
 	define("acldefault", "any oid -> text[]", c.defaultACL)
 	define("col_description", "oid int4 -> text", c.comment)
 	define("obj_description", "oid name? -> text", func(a builtin.Args) any {

@@ -109,6 +109,24 @@ func (c *catalog) routineType(by object, name string) int64 {
 
 var parameterModes = map[string]string{"IN": "i", "OUT": "o", "INOUT": "b", "VARIADIC": "v", "TABLE": "t"}
 
+func (c *catalog) addAggregate(self object, r *routine.Routine) {
+	a := r.Aggregate
+	row := Row{"aggfnoid": self.oid, "aggkind": "n", "aggtranstype": c.routineType(self, a.State),
+		"aggfinalmodify": "r", "aggmfinalmodify": "r"}
+	for i, f := range r.Supports(c.schema) {
+		column := []string{"aggtransfn", "aggfinalfn"}[i]
+		row[column] = namespace.SQL(f.Name)
+		if f.Routine != nil {
+			row[column] = c.qualified(f.Routine.Name)
+			c.depend(self, object{"pg_proc", c.find("function", f.Routine.Key())})
+		}
+	}
+	if a.Initial != nil {
+		row["agginitval"] = *a.Initial
+	}
+	c.add("pg_aggregate", row)
+}
+
 func (c *catalog) addRoutine(r *routine.Routine) {
 	self := object{"pg_proc", c.find("function", r.Key())}
 	row := Row{"oid": self.oid, "proname": r.Name, "proowner": c.owner(),
@@ -117,6 +135,9 @@ func (c *catalog) addRoutine(r *routine.Routine) {
 		"proretset": r.Set, "provolatile": strings.ToLower(r.Volatility[:1]),
 		"proparallel": strings.ToLower(cmp.Or(r.Parallel, "U")[:1]), "prosrc": r.Body,
 		"prorettype": c.routineType(self, r.Returns)}
+	if r.Aggregate != nil {
+		c.addAggregate(self, r)
+	}
 	if r.Set {
 		row["prorows"] = types.Float(cmp.Or(r.Rows, "1000"))
 	}

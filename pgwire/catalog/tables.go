@@ -44,7 +44,7 @@ func (c *catalog) addObjects() {
 	c.addRoutines()
 	for _, t := range sorted {
 		if t.Sequence == nil {
-			c.addTable(t)
+			c.addTable(t, tables[strings.ToLower(t.PartitionOf)])
 			c.addConstraints(t, tables)
 		}
 	}
@@ -91,20 +91,23 @@ func yesNo(yes bool) string {
 	return "NO"
 }
 
-func (c *catalog) addTable(t *schema.Table) {
+// addTable adds a table or a view. parent is nil unless it is a partition.
+func (c *catalog) addTable(t, parent *schema.Table) {
 	view, kind, tableType := t.Kind == "view" || c.allViews, t.RelKind(), "BASE TABLE"
 	if view {
 		kind, tableType = "v", "VIEW"
+	} else if t.Partitioning != nil {
+		kind = "p"
 	}
 	checks := slices.DeleteFunc(slices.Clone(t.Constraints), func(k *schema.Constraint) bool {
 		return !isCheck(k)
 	})
 	// Clients read relhastriggers as "may have triggers", and look for foreign keys only if it is
 	// set. They tell tables from indexes by reltype.
-	oid := c.addClass(t.Name, kind, Row{"relam": heapOID, "relnatts": len(t.Columns),
+	oid := c.addClass(t.Name, kind, c.withPartitioning(t, parent, Row{"relam": heapOID, "relnatts": len(t.Columns),
 		"reltype":     c.oid("row", t.Name),
 		"relhasrules": t.RelKind() != "r", "relispopulated": !t.Unpopulated,
-		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)})
+		"relhasindex": !view, "relhastriggers": true, "relchecks": len(checks)}))
 	row := Row{"table_name": t.Name, "table_type": tableType, "is_insertable_into": yesNo(!view),
 		"is_typed": "NO", "tablename": t.Name, "tableowner": c.ownerName,
 		"hasindexes": t.Indexes() != nil, "hastriggers": c.addTriggers(t, oid)}

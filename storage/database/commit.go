@@ -566,6 +566,9 @@ func (w *workspace) check(ctx context.Context, changesBefore int64) error {
 	if most := w.d.engine.Limits.RowsChanged; w.changes()-changesBefore > most {
 		return tooManyRows(most)
 	}
+	if err := w.checkUnique(beforeCommit); err != nil {
+		return err
+	}
 	if w.unresolved() {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 	}

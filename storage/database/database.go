@@ -377,6 +377,9 @@ func (w *workspace) placeOn(base pages.Source, moved bool) error {
 // commit checks the foreign keys, and commits the open transaction on the overlay.
 func (w *workspace) commit(ctx context.Context) error {
 	ctx = w.withStatementTime(ctx)
+	if err := w.checkUnique(beforeCommit); err != nil {
+		return err
+	}
 	if err := w.checkKeys(ctx); err != nil {
 		return err
 	}

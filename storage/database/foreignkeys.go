@@ -107,6 +107,8 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 		return w.renameInPlace(ctx, st, sink)
 	} else if err == nil && st.info.Needs == PrivilegeOwn && w.inTransaction() {
 		err = w.flush()
+	} else if err == nil {
+		err = w.checkUnique(afterStatement)
 	}
 	return out, err
 }

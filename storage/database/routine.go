@@ -127,7 +127,12 @@ func (h *routineHost) Run(s *plpgsql.Statement, args []any, row func([]any) erro
 		return 0, fail(StateUnsupported, "use DO or CALL, or SELECT the function by itself",
 			"a function that a statement or trigger calls cannot run this: %.60s", s.Text)
 	}
-	return h.c.invocation.Query(s.Plan.SQL, args, row)
+	unique := h.c.checkUnique(afterStatement) == nil // or the calling statement has yet to resolve a duplicate
+	changed, err := h.c.invocation.Query(s.Plan.SQL, args, row)
+	if err == nil && unique {
+		err = h.c.checkUnique(afterStatement)
+	}
+	return changed, err
 }
 
 // blockFunction names the SQL function that calls [routineHost.block].

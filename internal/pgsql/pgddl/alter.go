@@ -36,7 +36,7 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { m.renameRelation(t, m.beside(t.Name, to)) }
 	case r.accept("RENAME"):
-		rename := (*table).renameColumn
+		rename := (*table).renameOwnColumn
 		if !r.accept("COLUMN") && r.accept("CONSTRAINT") {
 			rename = (*table).renameConstraint
 		}
@@ -44,6 +44,10 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 		r.expect("TO")
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
+	case r.accept("ATTACH", "PARTITION"):
+		return readAttach(r)
+	case r.accept("DETACH", "PARTITION"):
+		return readDetach(r)
 	case r.accept("SET", "SCHEMA"):
 		space := r.identifier()
 		return func(m *migration, t *schema.Table) { m.moveRelation(t, space) }
@@ -137,9 +141,11 @@ func readStorageAction(r *reader) {
 		r.storage()
 	case r.seesAny("SET", "RESET", "CLUSTER", "REPLICA"), r.sees("DISABLE", "ROW"), r.sees("NO", "FORCE"):
 		r.until()
-	case r.seesAny("ENABLE", "DISABLE", "FORCE", "ATTACH", "DETACH", "INHERIT", "OF"):
+	case r.sees("ENABLE", "ROW"), r.sees("FORCE", "ROW"):
+		refuse("row-level security", rowSecurityHint)
+	case r.seesAny("ENABLE", "DISABLE", "INHERIT", "OF"):
 		refuse("ALTER TABLE … "+r.keyword()+" "+r.keyword(),
-			"there are no policies, rules, partitions or inheritance; triggers need a statement of their own")
+			"there are no rules or inheritance; triggers need a statement of their own")
 	default:
 		r.fail()
 	}
@@ -172,6 +178,11 @@ func (t *table) renameConstraint(from, to string) {
 	case c == nil || c.Kind == syntax.PrimaryKey:
 		t.renameIndex(from, to)
 	default:
+		for _, child := range t.m.partitionsOf(t.Table) {
+			if child.Constraint(from) != nil {
+				child.renameConstraint(from, to)
+			}
+		}
 		c.Name = to
 		t.relabel()
 	}
@@ -187,6 +198,12 @@ func (t *table) renameColumn(from, to string) {
 		fail("42701", "column %q of relation %q already exists", to, t.visible())
 	}
 	views := t.m.renamedIn(t.Name, from, to)
+	if t.PartitionOf != "" && len(t.m.readers(t.Name, "")) > 0 {
+		refuse("renaming a column while a view reads the partition "+syntax.QuoteName(t.visible()), "drop that view first")
+	}
+	for _, child := range t.m.partitionsOf(t.Table) {
+		child.renameColumn(from, to)
+	}
 	for _, source := range t.sources() {
 		if t.mentions(*source, from) {
 			b := t.m.bindStored(*source, t.Table, types.Type{})

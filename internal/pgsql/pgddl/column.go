@@ -33,6 +33,10 @@ func readColumn(r *reader) *columnDefinition {
 
 func readColumnType(r *reader, d *columnDefinition) {
 	d.typeName = r.typeName(clauseWords...)
+	readColumnClauses(r, d)
+}
+
+func readColumnClauses(r *reader, d *columnDefinition) {
 	for !r.atEnd() && !r.seesAny(",", ")") {
 		from := r.at
 		if r.accept("CONSTRAINT") {

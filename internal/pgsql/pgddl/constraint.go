@@ -144,9 +144,9 @@ func (t *table) addConstraint(c *constraint) {
 	if c.using != "" {
 		t.adoptIndex(c)
 	}
-	if c.Deferrable && c.Kind != syntax.ForeignKey {
+	if c.Deferrable && !t.canDefer(c) {
 		c.Deferrable, c.Deferred = false, false
-		t.m.Notice("01000", "a unique constraint cannot be deferred: each row is checked at once")
+		t.m.Notice("01000", "this key cannot be deferred: each row is checked at once")
 	}
 	c.NotValid = c.NotValid && t.old != nil
 	for _, name := range c.Columns {
@@ -194,6 +194,7 @@ func (t *table) addPrimaryKey(c *constraint) {
 func (t *table) addUnique(c *constraint) {
 	x := &index{IndexInfo: c.index, name: c.Name, unique: true, constraint: true}
 	x.Method = "btree"
+	x.Deferrable, x.Deferred = c.Deferrable, c.Deferred
 	for _, name := range c.Columns {
 		x.Parts = append(x.Parts, schema.IndexKey{Column: name})
 	}
@@ -227,7 +228,7 @@ func (t *table) isKey(columns []string) bool {
 	}
 	return t.PrimaryKey() != nil && same(t.PrimaryKey().Columns) ||
 		slices.ContainsFunc(t.indexes, func(x *index) bool {
-			return x.unique && !x.NullsNotDistinct && same(x.columns())
+			return x.unique && !x.Deferrable && !x.NullsNotDistinct && same(x.columns())
 		})
 }
 
@@ -235,6 +236,9 @@ func (t *table) addForeignKey(c *constraint) {
 	parent := t
 	if !t.isNamed(c.Parent) {
 		parent = t.m.read(t.m.relation(c.Parent, "r"))
+	}
+	if parent.PartitionOf != "" {
+		refuseKeyToPartition()
 	}
 	if reshape.IsTemporary(parent.Name) != reshape.IsTemporary(t.Name) {
 		fail("42P16", "constraints cannot join temporary and permanent tables")
@@ -281,7 +285,7 @@ func (m *migration) validateKey(table string, key *schema.Constraint) {
 		present = append(present, column+" NOT NULL")
 		equal = append(equal, "p."+syntax.QuoteName(key.ParentColumns[i])+" = +"+column)
 	}
-	if m.exec("SELECT 1 FROM "+syntax.QuoteName(table)+" AS c WHERE "+strings.Join(present, " AND ")+
+	if m.exec("SELECT 1 FROM (SELECT *"+m.rowsOf(table)+") AS c WHERE "+strings.Join(present, " AND ")+
 		" AND NOT EXISTS (SELECT 1 FROM "+syntax.QuoteName(key.Parent)+" AS p WHERE "+
 		strings.Join(equal, " AND ")+") LIMIT 1") != nil {
 		fail("23503", "insert or update on table %q violates foreign key constraint %q",
@@ -311,7 +315,7 @@ func (t *table) foreignKeysTo(is func(*schema.Constraint) bool) (dependents []de
 			child = t.Table
 		}
 		for _, key := range child.Constraints {
-			if key.Parent != t.Name || !is(key) || t.m.dropping[child.Name] {
+			if key.Parent != t.Name || key.Internal() || !is(key) || t.m.dropping[child.Name] {
 				continue
 			}
 			dependents = append(dependents, dependent{"constraint " + key.Name + " on " + describe(child), func() {

@@ -20,8 +20,10 @@ const maxParts = 4000
 
 func readTable(r *reader, c creation) statement {
 	switch {
-	case r.seesAny("PARTITION", "OF"):
-		refuse("a partition or a typed table", "use one ordinary table")
+	case r.accept("PARTITION", "OF"):
+		return readPartitionOf(r, c)
+	case r.sees("OF"):
+		refuse("a typed table", "list the columns")
 	case !r.sees("(") || r.peek(2).Is(",") || r.peek(2).Is(")"):
 		return readTableAs(r, c, false)
 	}
@@ -29,8 +31,11 @@ func readTable(r *reader, c creation) statement {
 	if !r.accept("(", ")") {
 		parts = enclosed(r, func() func(*table) []*constraint { return readTablePart(r) })
 	}
-	if r.seesAny("PARTITION", "INHERITS") {
-		refuse(r.keyword(), "use one ordinary table")
+	scheme := readScheme(r)
+	if r.sees("INHERITS") {
+		refuse("INHERITS", "use one table, or PARTITION BY")
+	} else if scheme != nil && c.temporary {
+		refuse("a temporary partitioned table", "omit PARTITION BY")
 	} else if len(parts) > maxParts {
 		fail("54011", "a table can have at most %d columns and constraints", maxParts)
 	}
@@ -42,6 +47,7 @@ func readTable(r *reader, c creation) statement {
 		}
 		t := m.newTable(name)
 		t.OnCommit = onCommit
+		t.Partitioning = scheme
 		var constraints []*constraint
 		for _, part := range parts {
 			constraints = append(constraints, part(t)...)

@@ -103,6 +103,7 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 		}
 		m.exec(deleteCounter, t.Sequence.ID)
 	}
+	m.releasePartitions(t, cascade)
 	pgsql.Must(m.Run(reshape.Step{SQL: "DROP " + t.Kind + " " + syntax.QuoteName(t.Name),
 		Unchecked: t.Kind == "table" && !reshape.IsTemporary(t.Name)}))
 	m.dropInverted(t)
@@ -149,7 +150,7 @@ func readTruncate(r *reader) statement {
 			emptied = append(emptied, m.stored(name))
 		}
 		for _, t := range slices.Backward(emptied) {
-			m.empty(t)
+			m.truncate(t)
 			for _, c := range t.Columns {
 				for i := 0; restart && i < len(c.Sequences); i++ {
 					m.alterSequence(m.stored(c.Sequences[i]), sequenceOptions{numbers: map[string]*int64{"RESTART": nil}})
@@ -159,13 +160,27 @@ func readTruncate(r *reader) statement {
 	}
 }
 
+func (m *migration) truncate(t *schema.Table) {
+	switch {
+	case t.Partitioning != nil && m.only:
+		fail("42809", "cannot truncate only a partitioned table; omit ONLY")
+	case t.PartitionOf != "":
+		m.execQuietly(m.root(t.Name).Name, "DELETE"+m.rowsOf(t.Name))
+	default:
+		m.empty(t)
+	}
+}
+
 // withReferrers adds the tables that have foreign keys to tables. Without cascade it fails if any
 // is missing.
 func (m *migration) withReferrers(tables []string, cascade bool) []string {
 	for i := 0; i < len(tables); i++ {
-		for _, child := range m.mentioning(tables[i]) {
-			refers := slices.ContainsFunc(child.Constraints, func(c *schema.Constraint) bool { return c.Parent == tables[i] })
-			if !refers || slices.Contains(tables, child.Name) {
+		root := m.root(tables[i]).Name
+		for _, child := range m.mentioning(root) {
+			refers := slices.ContainsFunc(child.Constraints, func(c *schema.Constraint) bool {
+				return c.Parent == root && !c.Internal()
+			})
+			if !refers || slices.Contains(tables, child.Name) || slices.Contains(tables, m.root(child.Name).Name) {
 				continue
 			} else if !cascade {
 				err := pgsql.Errorf("0A000", "cannot truncate a table referenced in a foreign key "+

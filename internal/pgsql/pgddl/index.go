@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/deferred"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -156,7 +157,7 @@ func (t *table) covers(x *index, column string) bool {
 		slices.ContainsFunc(x.sources(), func(source *string) bool { return t.mentions(*source, column) })
 }
 
-func (t *table) renderIndex(x *index) schema.Object {
+func (t *table) renderIndex(x *index, name string) schema.Object {
 	var keys []string
 	for _, k := range x.Parts {
 		keys = append(keys, t.renderKey(k, x.NullsNotDistinct && x.unique))
@@ -171,9 +172,11 @@ func (t *table) renderIndex(x *index) schema.Object {
 			keys = []string{"(0)"}
 		}
 	}
-	o := schema.Object{Kind: "index", Name: prefixOf(t.Name) + x.name, Table: t.Name}
+	o := schema.Object{Kind: "index", Name: name, Table: t.Name}
 	o.SQL = "INDEX " + syntax.Identifier(o.Name) + " "
-	if x.unique {
+	if x.Deferrable {
+		o.SQL += deferred.Mark + " "
+	} else if x.unique {
 		o.SQL = "UNIQUE " + o.SQL
 	}
 	if x.constraint {
@@ -251,6 +254,9 @@ func (m *migration) dropIndex(name string, optional, cascade bool) {
 }
 
 func readAlterIndex(r *reader, name string, optional bool) statement {
+	if r.accept("ATTACH", "PARTITION") {
+		return readAttachIndex(r, name)
+	}
 	to := ""
 	if r.accept("RENAME", "TO") {
 		to = r.partName()
@@ -278,4 +284,5 @@ func (t *table) renameIndex(from, to string) {
 	}
 	t.m.notes().MoveComments(prefixOf(t.Name)+from, prefixOf(t.Name)+to)
 	t.relabel()
+	t.m.refreshRoot(t)
 }

@@ -20,6 +20,8 @@ func (t *table) invertedFor(x *index, k schema.IndexKey) (_ inverted.Index, obst
 		obstacle = "the method " + x.Method + " is not supported; use btree"
 	case inverted.KindOf(of) == "":
 		obstacle = "the method " + x.Method + " is not supported for the type " + of.Unsized().String()
+	case t.PartitionOf != "":
+		obstacle = "its table is a partition; index and query the partitioned table"
 	case reshape.IsTemporary(t.Name):
 		obstacle = "its table is temporary"
 	case x.Predicate != "" && k.Column == "": // all rows get entries, and the expression may fail for the others

@@ -204,14 +204,8 @@ func (m *migration) dropSchema(space string, optional, cascade bool) {
 // dropRoutines drops the routines of a stored name. Package ddl drops those that have lost a type.
 func (m *migration) dropRoutines(name string) {
 	for _, r := range routine.Of(m.schema()).Named(name) {
-		s := m.searched()
-		var inputs []string
-		for _, p := range r.Inputs() {
-			inputs = append(inputs, routine.FullType(s, p.Type))
-		}
-		if !r.LacksType(s) {
-			pgsql.Abort(m.Define("DROP ROUTINE IF EXISTS " + namespace.SQL(s.Path.Full(name)) +
-				"(" + strings.Join(inputs, ", ") + ") CASCADE"))
+		if s := m.searched(); !r.LacksType(s) {
+			pgsql.Abort(m.Define(r.Drop(s)))
 		}
 	}
 }

@@ -3,6 +3,7 @@ package pgddl
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -46,6 +47,7 @@ type statement func(*migration)
 type migration struct {
 	Session
 	dropping map[string]bool // the relations that the statement drops
+	only     bool            // the statement has ONLY, so partitions do not inherit its change
 	counters uint64          // the number of counters that it has made
 }
 
@@ -55,6 +57,7 @@ func Run(s Session, sql string) (err error) {
 	r := &reader{source: sql, tokens: syntax.Tokens(sql), schema: pgsql.Must(s.Schema())}
 	execute := parse(r)
 	m := &migration{Session: s, dropping: map[string]bool{}}
+	m.only = slices.ContainsFunc(r.tokens, func(t syntax.Token) bool { return t.Is("ONLY") })
 	m.requireExtension(r.tokens)
 	execute(m)
 	return nil
@@ -90,11 +93,13 @@ func readStatement(r *reader) statement {
 	return readSelectInto(r)
 }
 
+const rowSecurityHint = "grants are for whole databases: give each tenant a database, or filter rows in the application"
+
 // absentObjects maps the objects that cannot be defined to a hint.
 var absentObjects = map[string]string{
 	"DATABASE": "use 'trivet database'", "ROLE": "use 'trivet account'", "USER": "use 'trivet account'",
-	"GROUP": "use 'trivet account'", "POLICY": "grants are for whole databases",
-	"RULE": "use a trigger", "AGGREGATE": "use a function over array_agg()",
+	"GROUP": "use 'trivet account'", "POLICY": rowSecurityHint,
+	"RULE":      "use a trigger",
 	"RECURSIVE": "use WITH RECURSIVE within the view", "STATISTICS": "omit it; results are the same",
 }
 

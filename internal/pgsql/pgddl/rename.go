@@ -27,6 +27,7 @@ func (m *migration) renameRelation(t *schema.Table, to string) {
 		m.edit(t).unqualifyColumns()
 		m.exec("ALTER TABLE " + syntax.QuoteName(t.Name) + " RENAME TO " + syntax.QuoteName(name))
 		m.edit(m.stored(name)).relabel()
+		m.followRename(t, name)
 	} else {
 		m.redefine(schema.Edit{Name: t.Name, NewName: name, Table: name,
 			SQL: "CREATE VIEW " + syntax.Identifier(name) + t.SQL[syntax.Tokens(t.SQL)[2].End():]})
@@ -144,6 +145,7 @@ func (m *migration) follow(kind namespace.Kind, from, to string, views map[strin
 		callers = slices.Concat(o.inDomains(), o.inRoutines())
 		o.inTriggers()
 	}
+	roots := o.inPartitions(slices.Concat(callers, m.mentioning(from)))
 	for i, user := range slices.Concat(callers, m.mentioning(from)) {
 		if reshape.IsTemporary(from) && !reshape.IsTemporary(user.Name) {
 			continue
@@ -152,13 +154,31 @@ func (m *migration) follow(kind namespace.Kind, from, to string, views map[strin
 		if views[user.Name] == "" && (calls && user.Source != "" || affects(o.edit, user.Source)) {
 			views[user.Name] = o.edit(user.Source)
 		}
-		if user.Slots > 0 && (o.inTable(m.read(user)) || calls) {
+		if user.Slots > 0 && user.PartitionOf == "" && (o.inTable(m.read(user)) || calls) {
 			t := m.edit(user)
 			o.inTable(t)
 			t.relabel()
 		}
 	}
+	for _, root := range roots {
+		m.edit(m.stored(root)).write()
+	}
 	m.replaceSources(views)
+}
+
+// inPartitions edits the partitions among some tables, and returns their roots. They come before other
+// tables, because the definition of a root is generated from theirs.
+func (o renamed) inPartitions(tables []*schema.Table) (roots []string) {
+	for _, stored := range tables {
+		if stored.PartitionOf != "" {
+			t := o.m.edit(stored)
+			o.inTable(t)
+			t.relabel()
+			roots = append(roots, o.m.root(t.Name).Name)
+		}
+	}
+	slices.Sort(roots)
+	return slices.Compact(roots)
 }
 
 // typeOrSequence returns the name that a type or a sequence has now.

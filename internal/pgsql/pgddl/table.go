@@ -91,16 +91,35 @@ func (t *table) isEmpty() bool {
 
 // save creates or changes the stored table.
 func (t *table) save() {
-	t.settleDefaults()
-	t.withInverted(t.store)
+	if t.PartitionOf != "" {
+		t.requireInherited()
+	}
+	t.prepareDeferredKeys()
+	t.store()
+	t.m.refreshRoot(t)
 	for _, f := range t.later {
 		f()
 	}
 }
 
+// store writes the table and its partitions.
 func (t *table) store() {
+	t.settleDefaults()
+	if t.Partitioning != nil {
+		t.checkScheme()
+		t.passOn()
+	}
+	t.write()
+}
+
+// write fits SQLite's table and its inverted indexes to the definition.
+func (t *table) write() { t.withInverted(t.fit) }
+
+func (t *table) fit() {
 	stored := t.render()
-	if t.old == nil {
+	if t.PartitionOf != "" {
+		reshape.Empty(t.m, stored)
+	} else if t.old == nil {
 		t.m.exec(stored.SQL)
 		for _, o := range stored.Dependents {
 			t.m.exec(o.SQL)
@@ -127,6 +146,23 @@ func (t *table) relabel() {
 		edits = append(edits, edit)
 	}
 	t.m.redefine(edits...)
+	t.renewKeyTriggers()
+	for _, edit := range edits[1:] {
+		if t.correctsOrder(edit) {
+			t.m.exec("REINDEX " + syntax.QuoteName(cmp.Or(edit.NewName, edit.Name)))
+		}
+	}
+}
+
+// correctsOrder reports whether an edit changes the rows of an index, because the release that
+// created it compared an enum as text.
+func (t *table) correctsOrder(edit schema.Edit) bool {
+	ranks := func(sql string) int {
+		return strings.Count(sql, "pg_enum_rank(") + strings.Count(sql, "pg_label_ranks_")
+	}
+	return slices.ContainsFunc(t.old.Dependents, func(o schema.Object) bool {
+		return o.Name == edit.Name && ranks(o.SQL) != ranks(edit.SQL)
+	})
 }
 
 // render returns the table as SQLite stores it, with its indexes and then its triggers.
@@ -137,7 +173,7 @@ func (t *table) render() *schema.Table {
 		if c.Declared = c.Type.String(); c.Type.Is(types.Int4, types.Int2) {
 			c.Declared = c.Type.Info().Name // "integer" would make it the rowid
 		}
-		if c == t.Key() && c.Type.Is(types.Int4, types.Int8) && c.Generated == "" {
+		if c == t.Key() && c.Type.Is(types.Int4, types.Int8) && c.Generated == "" && t.Partitioning == nil {
 			c.Declared = "INTEGER"
 		}
 		stored.Constraints = append(stored.Constraints, t.clauses(c)...)
@@ -147,13 +183,16 @@ func (t *table) render() *schema.Table {
 			stored.Constraints = append(stored.Constraints, t.renderConstraint(*c)...)
 		}
 	}
+	added := t.partitionAdditions()
+	stored.Constraints = append(stored.Constraints, added.constraints...)
 	stored.SQL = stored.Create()
 	for _, x := range t.indexes {
-		stored.Dependents = append(stored.Dependents, t.renderIndex(x))
+		stored.Dependents = append(stored.Dependents, t.renderIndex(x, prefixOf(t.Name)+x.name))
 	}
+	stored.Dependents = slices.Concat(stored.Dependents, added.indexes, t.keyTriggers())
 	if t.old != nil {
 		for _, o := range t.old.Dependents {
-			if o.Kind == "trigger" {
+			if o.Kind == "trigger" && !isKeyTrigger(o) {
 				stored.Dependents = append(stored.Dependents, o)
 			}
 		}
@@ -216,6 +255,9 @@ func (t *table) sources() (all []*string) {
 	}
 	for _, x := range t.indexes {
 		all = append(all, x.sources()...)
+	}
+	for i := 0; t.Partitioning != nil && i < len(t.Partitioning.Keys); i++ {
+		all = append(all, &t.Partitioning.Keys[i])
 	}
 	return slices.DeleteFunc(all, func(source *string) bool { return *source == "" })
 }

@@ -217,7 +217,7 @@ func (m *migration) usersOfType(name string) []*schema.Table {
 func (m *migration) retype(name string, change func(*table)) {
 	m.touch()
 	for _, stored := range m.usersOfType(name) {
-		if stored.Slots > 0 {
+		if stored.Slots > 0 && stored.PartitionOf == "" { // partitions follow their root
 			t := m.edit(m.stored(stored.Name))
 			change(t)
 			t.save()

@@ -34,6 +34,7 @@ var significant = map[string]parameter{
 	"application_name":      {"", nil},
 	"role":                  {"none", nil}, // see Check
 	"trivet.consistency":    {"session", nil},
+	"trivet.constraints":    {"", nil},
 	"trivet.dialect":        {"postgresql", nil},
 	Untranslated:            {"off", boolean},
 	"lock_timeout":          {"0", duration},
@@ -97,7 +98,8 @@ const harmless = `
 
 // fixed lists the parameters that describe the server, and that no session can change.
 const fixed = `
-	autovacuum=off block_size=8192 data_checksums=off fsync in_hot_standby=off integer_datetimes
+	autovacuum=off autovacuum_naptime=1min autovacuum_vacuum_scale_factor=0.2
+	autovacuum_vacuum_threshold=50 block_size=8192 data_checksums=off fsync in_hot_standby=off integer_datetimes
 	is_superuser=off lc_collate=C lc_ctype=C max_connections=500 max_function_args=100
 	max_identifier_length=63 max_index_keys=32 max_locks_per_transaction=64
 	max_prepared_transactions=0 server_encoding=UTF8 server_version=15.0 server_version_num=150000

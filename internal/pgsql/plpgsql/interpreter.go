@@ -140,7 +140,9 @@ func (in *Interpreter) call(key string, omitted int64, form routine.Form, args [
 	}
 	f := in.enter(p)
 	defer f.leave()
-	if f.pass(omitted, args) {
+	if p.Aggregate != nil && len(args) == 1 {
+		f.emit([]any{f.fold(args[0])})
+	} else if f.pass(omitted, args) {
 		f.run()
 	}
 	if f.rows == nil && !p.Set {
@@ -167,6 +169,8 @@ type frame struct {
 	rows      [][]any       // the result; a NULL row is nil
 	rowCount  int64
 	caught    error // by the running handler
+	portals   map[string]*portal
+	opened    int   // the number of portals so far
 	held      int64 // bytes of reserved memory
 }
 

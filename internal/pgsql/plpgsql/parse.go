@@ -28,6 +28,7 @@ type program struct {
 	slots    int
 	conflict string // what a name of both a column and a variable means: error, use_variable or use_column
 	result   resolved
+	folding  *folding // of an aggregate
 }
 
 // declaration declares a variable. It also stands for the scope in which that is the innermost one.
@@ -39,6 +40,7 @@ type declaration struct {
 	like              *target // of variable%TYPE
 	constant, notNull bool
 	initial           *query
+	cursor            *cursor // set for a cursor variable
 	resolved
 }
 
@@ -151,8 +153,6 @@ func (p *parser) fail(format string, args ...any) { p.Fail(pgsql.Errorf("42601",
 
 func (p *parser) refuse(feature, hint string) { p.Fail(pgsql.Unsupported(feature, hint)) }
 
-const cursorHint = "use FOR … IN SELECT … LOOP"
-
 // sql parses a statement in SQL, up to one of the words.
 func (p *parser) sql(until ...string) *query {
 	offset := p.Peek(0).Pos
@@ -245,8 +245,9 @@ func (p *parser) declaration(b *block, label string) {
 		p.scope = &alias
 		return
 	}
-	if p.SeesAny("CURSOR", "SCROLL", "NO", "refcursor") {
-		p.refuse("a cursor in a function", cursorHint)
+	if p.SeesAny("CURSOR", "SCROLL", "NO") {
+		b.declarations = append(b.declarations, p.boundCursor(label, name))
+		return
 	}
 	constant, from := p.Accept("CONSTANT"), p.At
 	typeName := p.Until("COLLATE", "NOT", "DEFAULT", ":", "=")
@@ -268,6 +269,9 @@ func (p *parser) declaration(b *block, label string) {
 		p.Fail(pgsql.Errorf("22004", "variable %q must have a default value, since it's declared NOT NULL", name))
 	}
 	d := p.declare(label, name, typeName)
+	if strings.EqualFold(typeName, "refcursor") {
+		d.typeName, d.cursor = "text", &cursor{}
+	}
 	d.like, d.constant, d.notNull, d.initial = like, constant, notNull, initial
 	b.declarations = append(b.declarations, d)
 }
@@ -380,8 +384,6 @@ func (p *parser) statement() statement {
 		p.Unexpected()
 	case next.Is(":") || next.Is("=") || next.Is(".") || next.Is("["):
 		return p.assignment()
-	case p.SeesAny("OPEN", "FETCH", "MOVE", "CLOSE"):
-		p.refuse("a cursor in a function", cursorHint)
 	case p.SeesAny("SAVEPOINT", "RELEASE", "START", "ABORT", "COPY", "PREPARE", "DISCARD"):
 		p.refuse(strings.ToUpper(p.Peek(0).Text)+" in a function", "send it by itself")
 	}
@@ -406,6 +408,12 @@ func (p *parser) command() statement {
 	case "ASSERT":
 		list := append(p.expressions(), nil)
 		return &assertion{list[0], list[1]}
+	case "OPEN":
+		return p.opening()
+	case "FETCH", "MOVE":
+		return p.fetching(word == "MOVE")
+	case "CLOSE":
+		return closing{p.cursorVariable()}
 	case "GET":
 		return p.diagnostics()
 	case "PERFORM":
@@ -493,6 +501,9 @@ func (p *parser) loop(name string) statement {
 }
 
 func (p *parser) forSteps(label string) steps {
+	if p.Peek(1).Is("IN") && p.isCursor(p.Peek(2)) {
+		return p.cursorRows(label)
+	}
 	from := p.At
 	p.Until("..", "LOOP")
 	ranges := p.Sees("..")
@@ -517,7 +528,7 @@ func (p *parser) forSteps(label string) steps {
 func (p *parser) source(until ...string) source {
 	if !p.Accept("EXECUTE") {
 		if p.seesVariable() && !dataVerbs.Has(p.Peek(0).Text) {
-			p.refuse("a cursor in a function", cursorHint)
+			p.Unexpected()
 		}
 		return source{query: p.sql(until...)}
 	}
@@ -643,6 +654,9 @@ func (p *parser) execution() statement {
 	e := &execution{source: source{query: p.sql()}}
 	end := p.At
 	for p.At = from + 1; data && p.At < end && e.into == nil; p.At++ {
+		if p.Sees("WHERE", "CURRENT", "OF") {
+			p.refuse("WHERE CURRENT OF", "fetch the row's key, and compare that")
+		}
 		if into := p.Peek(0); into.Is("INTO") && !p.Peek(-1).Is("INSERT") && !p.Peek(-1).Is("MERGE") {
 			p.At++
 			e.strict, e.into = p.Accept("STRICT"), p.targets()

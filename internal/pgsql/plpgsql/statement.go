@@ -61,6 +61,7 @@ func (b *block) run(f *frame) (j *jump) {
 			f.assign(&target{declaration: d}, d.initial)
 		}
 	}
+	opened := f.opened
 	if b.handlers == nil {
 		j = b.body.run(f)
 	} else if err := f.host.Undoable(func() (err error) {
@@ -70,6 +71,7 @@ func (b *block) run(f *frame) (j *jump) {
 		j = b.body.run(f)
 		return nil
 	}); err != nil {
+		f.closePortalsAfter(opened)
 		j = b.handle(f, err)
 	}
 	if j != nil && j.label == b.label {

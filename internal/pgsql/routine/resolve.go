@@ -115,6 +115,15 @@ func FullType(s *schema.Schema, canonical string) string {
 	return renamedType(canonical, s.Path.Full)
 }
 
+// Drop returns a statement that drops the routine and its dependents, on the path of s.
+func (r *Routine) Drop(s *schema.Schema) string {
+	var inputs []string
+	for _, p := range r.Inputs() {
+		inputs = append(inputs, FullType(s, p.Type))
+	}
+	return "DROP ROUTINE IF EXISTS " + namespace.SQL(s.Path.Full(r.Name)) + "(" + strings.Join(inputs, ", ") + ") CASCADE"
+}
+
 // renamedType applies rename to the stored name in the canonical name of a user's type.
 func renamedType(canonical string, rename func(string) string) string {
 	name := syntax.Tokens(canonical)[0]
@@ -143,6 +152,9 @@ func (r *Routine) RenameTypes(rename func(string) string) {
 		if isUserType(p.Type) {
 			r.Params[i].Type = renamedType(p.Type, rename)
 		}
+	}
+	if a := r.Aggregate; a != nil && isUserType(a.State) {
+		r.Aggregate = &Aggregate{State: renamedType(a.State, rename), Initial: a.Initial}
 	}
 	if isUserType(r.Returns) {
 		r.Returns = renamedType(r.Returns, rename)

@@ -28,6 +28,8 @@ type Routine struct {
 	Rows       string   `json:"rows,omitempty"`
 	SearchPath []string `json:"search_path,omitempty"`
 	Comment    string   `json:"comment,omitempty"`
+
+	Aggregate *Aggregate `json:"aggregate,omitempty"`
 }
 
 // Param is a parameter of a routine, or a column of RETURNS TABLE.
@@ -78,10 +80,12 @@ func (r *Routine) Key() string {
 	return syntax.Identifier(r.Name) + "(" + strings.Join(names, ",") + ")"
 }
 
-// Kind returns "function" or "procedure".
+// Kind returns "function", "procedure" or "aggregate".
 func (r *Routine) Kind() string {
 	if r.Procedure {
 		return "procedure"
+	} else if r.Aggregate != nil {
+		return "aggregate"
 	}
 	return "function"
 }

@@ -89,7 +89,9 @@ func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 		t.Type = types.Of(VoidOID)
 	case name == Record, name == TriggerRow:
 		t.Type = types.Of(RecordOID)
-	case strings.HasPrefix(name, "any") || name == "refcursor" || name == "event_trigger":
+	case name == "refcursor":
+		pgsql.Abort(pgsql.Unsupported("passing or returning a cursor", "use RETURNS TABLE and RETURN QUERY"))
+	case strings.HasPrefix(name, "any") || name == "event_trigger":
 		pgsql.Abort(pgsql.Unsupported("the type "+canonical, "define the function for each type"))
 	case c.Sees("%", "ROWTYPE") && pgsql.Must(s.Relation(name)) == nil:
 		pgsql.Abort(pgsql.Errorf("42P01", "relation %q does not exist", name))

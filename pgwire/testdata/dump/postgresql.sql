@@ -55,3 +55,12 @@ COMMENT ON FUNCTION mark() IS 'adds a mark';
 CREATE TABLE page (body text, words tsvector GENERATED ALWAYS AS (to_tsvector('english', body)) STORED, query tsquery);
 CREATE INDEX ON page USING gin (words);
 INSERT INTO page (body, query) VALUES ('Walruses swim', 'a & b');
+
+CREATE TABLE reading (id int, day date, n int DEFAULT 1 CHECK (n > 0), PRIMARY KEY (id, day)) PARTITION BY RANGE (day);
+CREATE INDEX ON reading (n);
+CREATE TABLE early PARTITION OF reading (UNIQUE (id)) FOR VALUES FROM (MINVALUE) TO ('2024-01-01');
+CREATE TABLE recent PARTITION OF reading DEFAULT;
+INSERT INTO reading VALUES (1, '2020-01-01'), (2, '2025-01-01');
+CREATE TABLE ranking (place int UNIQUE DEFERRABLE INITIALLY DEFERRED);
+CREATE FUNCTION times(int, int) RETURNS int LANGUAGE sql AS 'SELECT $1 * $2';
+CREATE AGGREGATE product(int) (SFUNC = times, STYPE = int, INITCOND = '1');

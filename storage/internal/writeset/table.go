@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/deferred"
 	"trivet/internal/pgsql/inverted"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -110,7 +111,8 @@ func (c *Conn) uniqueKeys(t *table) (keys []string, err error) {
 		t.indexes, keys = []string{""}, []string{"_rowid_"}
 	}
 	indexes, err := c.all(`SELECT name, ifnull((SELECT sql FROM sqlite_schema s
-		WHERE s.name = i.name), '') FROM pragma_index_list(?) i WHERE "unique" ORDER BY name`, t.name)
+		WHERE s.name = i.name), '') AS definition FROM pragma_index_list(?) i
+		WHERE "unique" OR instr(definition, ?) ORDER BY name`, t.name, deferred.Mark)
 	for _, index := range indexes {
 		name := index[0].(string)
 		columns, err := c.all("SELECT name, coll FROM pragma_index_xinfo(?) WHERE key", name)

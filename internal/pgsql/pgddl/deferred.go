@@ -1,0 +1,82 @@
+package pgddl
+
+import (
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/deferred"
+	"trivet/internal/pgsql/reshape"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// canDefer reports whether a constraint of the table can be checked later than with each row.
+func (t *table) canDefer(c *constraint) bool {
+	return c.Kind == syntax.ForeignKey || c.Kind == syntax.Unique && !c.index.NullsNotDistinct &&
+		t.Partitioning == nil && t.PartitionOf == "" && !reshape.IsTemporary(t.Name) && t.m.HasLevel(deferred.Level)
+}
+
+func (t *table) deferredKeys() (keys []deferred.Key) {
+	for _, x := range t.indexes {
+		if x.Deferrable {
+			keys = append(keys, deferred.Key{Table: t.Name, Index: prefixOf(t.Name) + x.name,
+				Relation: t.visible(), Name: x.name, Columns: x.columns(), Deferred: x.Deferred})
+		}
+	}
+	return keys
+}
+
+func isKeyTrigger(o schema.Object) bool { return strings.HasPrefix(o.Name, deferred.Table+":") }
+
+// keyTriggers returns the triggers that enforce the table's deferrable unique constraints.
+func (t *table) keyTriggers() (triggers []schema.Object) {
+	for _, key := range t.deferredKeys() {
+		for _, event := range deferred.Events {
+			name, sql := key.Trigger(event)
+			triggers = append(triggers, schema.Object{Kind: "trigger", Name: name, Table: t.Name, SQL: sql})
+		}
+	}
+	return triggers
+}
+
+// renewKeyTriggers replaces those triggers after a change of names.
+func (t *table) renewKeyTriggers() {
+	for _, o := range t.old.Dependents {
+		if isKeyTrigger(o) {
+			t.m.exec("DROP TRIGGER " + syntax.QuoteName(o.Name))
+		}
+	}
+	for _, o := range t.keyTriggers() {
+		t.m.exec(o.SQL)
+	}
+}
+
+// prepareDeferredKeys creates what the triggers need, and has the rows checked once the table is saved.
+func (t *table) prepareDeferredKeys() {
+	keys := t.deferredKeys()
+	if keys == nil {
+		return
+	}
+	if t.Partitioning != nil || reshape.IsTemporary(t.Name) {
+		refuse("a deferrable unique constraint in this table", "use LIKE … EXCLUDING INDEXES")
+	}
+	if t.m.stored(deferred.Table) == nil {
+		for _, sql := range deferred.Create {
+			t.m.exec(sql)
+		}
+	}
+	isNew := func(o schema.Object) bool { return !slices.Contains(t.old.Dependents, o) }
+	retyped := func(c *schema.Column) bool { return t.old.Column(c.Name) == nil || t.old.Column(c.Name).Type != c.Type }
+	if t.old != nil && (len(t.values) > 0 || slices.ContainsFunc(t.keyTriggers(), isNew) ||
+		slices.ContainsFunc(t.Columns, retyped)) {
+		t.later = append(t.later, func() { t.m.validateUnique(keys) })
+	}
+}
+
+func (m *migration) validateUnique(keys []deferred.Key) {
+	for _, key := range keys {
+		if m.hasRows(" FROM " + syntax.QuoteName(key.Table) + " AS pg_row WHERE " + key.Shared("pg_row")) {
+			fail("23505", "could not create unique index %q: table %q has duplicate keys", key.Name, key.Relation)
+		}
+	}
+}

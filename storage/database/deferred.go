@@ -1,0 +1,32 @@
+package database
+
+import (
+	"cmp"
+	"fmt"
+
+	"trivet/internal/pgsql/deferred"
+	"trivet/pgsql/types"
+)
+
+// The conditions for [conn.checkUnique].
+const (
+	afterStatement = "waits = 0"
+	beforeCommit   = "true"
+)
+
+// checkUnique returns an error if a deferrable unique constraint that is due now has a duplicate.
+func (c *conn) checkUnique(due string) error {
+	if !c.unresolved() {
+		return nil
+	}
+	found := false
+	err := c.Query("SELECT 1 FROM pragma_table_info(?) WHERE name = 'waits'", func([]Value) { found = true }, deferred.Table)
+	if !found {
+		return err
+	}
+	var violation error
+	err = c.Query(fmt.Sprintf(deferred.First, due), func(row []Value) {
+		violation = Translated(deferred.Violation(types.String(row[0]), types.String(row[1])))
+	})
+	return cmp.Or(err, violation)
+}
