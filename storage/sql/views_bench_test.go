@@ -13,6 +13,13 @@ import (
 	"trivet/storage/storagetest"
 )
 
+func awaitIndex(f *storagetest.Fixture) {
+	await.True(f.T, "the search index has all messages", func() bool {
+		status, err := f.SearchStatus(f.T.Context())
+		return err == nil && status.Waiting == 0
+	})
+}
+
 // crowded returns a session of an account with some messages, from 50 senders and in threads of
 // four, and with some cards and as many events. Every third message is seen.
 func crowded(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSession) {
@@ -38,10 +45,7 @@ func crowded(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSe
 	addObjects(f, alice, collection.Cards, cards, "BEGIN:VCARD VERSION:3.0 UID:# FN:Writer# END:VCARD ")
 	addObjects(f, alice, collection.Events, cards, "BEGIN:VCALENDAR BEGIN:VEVENT UID:# "+
 		"DTSTART:20270101 ATTENDEE:mailto:writer#@example.net END:VEVENT END:VCALENDAR ")
-	await.True(t, "the search index has all messages", func() bool {
-		status, err := f.SearchStatus(ctx)
-		return err == nil && status.Waiting == 0
-	})
+	awaitIndex(f)
 	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	t.Cleanup(s.Close)

@@ -15,6 +15,7 @@ import (
 // Neither an answer nor the work it takes may tell which is which.
 func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]func() error {
 	ctx := context.Background()
+	awaitIndex(f) // a search costs more until then
 	box := f.Inbox(bob)
 	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
