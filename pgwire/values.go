@@ -95,6 +95,8 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 		return append(into, raw...), err == nil && len(raw) == 16
 	case t.Is(types.Inet, types.CIDR):
 		return appendNetwork(into, types.String(v), t)
+	case t.IsBits():
+		return appendBits(into, types.String(v)), true
 	case t.Is(types.MacAddr):
 		raw, err := net.ParseMAC(types.String(v))
 		return append(into, raw...), err == nil
@@ -239,6 +241,8 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 		return t.Parse(number.String())
 	case t.Is(types.TSVector, types.TSQuery):
 		return decodeSearch(data, t)
+	case t.IsBits():
+		return decodeBits(data, t)
 	case t.Is(types.UUID):
 		return t.Parse(hex.EncodeToString(data))
 	case t.Is(types.Interval):

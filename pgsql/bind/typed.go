@@ -107,9 +107,12 @@ func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	return b.folded(n, constant, numeric)
 }
 
+// binaryLiteral binds B'…' and X'…', which are bit strings.
 func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
-	b.check(n, pgsql.Unsupported("a bit string", `write a bytea as '\x…'`))
-	return value{}
+	t := types.Of(types.Bit).Exact()
+	bits, err := t.Parse(n.Text[:1] + n.Text[2:len(n.Text)-1])
+	b.check(n, err)
+	return b.folded(n, bits, t)
 }
 
 func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
@@ -350,6 +353,8 @@ func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	case b.tree.Text(name) == `"char"`:
 		return types.Of(types.Byte).Exact(), ""
 	case t.Known():
+	case name.Name == "cstring": // the argument of uuid_in and the like
+		return text, ""
 	case b.isEnum(element, t) && isArray:
 		return text.Array(), ""
 	case b.isEnum(element, t):

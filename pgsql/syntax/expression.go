@@ -292,6 +292,9 @@ func (p expressions) named() Node {
 		p.at += 2
 		national := TypeName{Name: "bpchar"}
 		return &Cast{Span: p.since(from), X: &Literal{p.since(from + 1), text}, Type: national}
+	case p.PostgreSQL && t.Is("B") && text.Kind == String && text.Pos == t.End():
+		p.at += 2
+		return &Literal{p.since(from), Token{Blob, t.Text + text.Text, t.Pos}}
 	case (text.Kind == String || zoned) && literalTypes.Has(t.Text),
 		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.sees("double", "precision")):
 		return p.typedLiteral()
@@ -314,6 +317,9 @@ func (p expressions) typedLiteral() Node {
 		p.fail()
 	}
 	text := p.next()
+	if p.Tokens[to.To-1].Is("bit") { // the text gives the length
+		to.Name = "bit"
+	}
 	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.peek(0).Text) {
 		unit := p.next().Text
 		if !p.PostgreSQL || !p.accept("TO") {

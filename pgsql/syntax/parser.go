@@ -284,7 +284,11 @@ var typeWords = [][]string{
 func (p *parser) typeName(free bool) TypeName {
 	from := p.at
 	var name strings.Builder
+	oneBit := p.PostgreSQL && p.sees("bit") && !p.peek(1).Is("(") && !p.peek(1).Is("varying")
 	name.WriteString(p.name().Name)
+	if oneBit { // in quotes, it has any length
+		name.WriteString("(1)")
+	}
 	for {
 		at := p.at
 		switch {

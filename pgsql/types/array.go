@@ -234,7 +234,7 @@ func (t Type) FormatSize(v any) int {
 	if element.Is(Numeric) {
 		each += int(t.Scale)
 		size += exponentGrowth * (strings.Count(text, "e") + strings.Count(text, "E"))
-	} else if element.Is(Char) {
+	} else if element.Is(Char, Bit) {
 		each += int(t.Size)
 	} else if element.IsMoment() || element.Is(Time, Interval) {
 		each = momentGrowth

@@ -31,6 +31,8 @@ func Assign(v any, from, to Type) (any, error) {
 	case v == nil || !to.Sized:
 	case to.IsArray():
 		return convertArray(v, from.Element(), to.Element(), Assign)
+	case to.IsBits():
+		return assignBits(v, from, to)
 	case to.IsText():
 		text, err := convert(v, from, to)
 		if err == nil && to.tooLong(strings.TrimRight(String(text), " ")) {
@@ -92,6 +94,8 @@ func (t Type) fit(v any) (any, error) {
 	case !t.Sized:
 	case t.exact && t.Is(Numeric):
 		return t.fitNumeric(v)
+	case t.IsBits():
+		return t.fitBits(String(v)), nil
 	case t.exact && t.Is(Char):
 		return strings.TrimRight(String(v), " "), nil
 	case t.Is(Numeric):

@@ -26,6 +26,8 @@ var Additional = []Info{
 	{CIDR, 651, "cidr", "cidr", -1, "I"},
 	{MacAddr, 1040, "macaddr", "macaddr", 6, "U"},
 	{Inet, 1041, "inet", "inet", -1, "I"},
+	{Bit, 1561, "bit", "bit", -1, "V"},
+	{Varbit, 1563, "varbit", "bit varying", -1, "V"},
 	{TSVector, 3643, "tsvector", "tsvector", -1, "U"},
 	{TSQuery, 3645, "tsquery", "tsquery", -1, "U"},
 	{RegConfig, 3735, "regconfig", "regconfig", 4, "N"},
@@ -50,8 +52,9 @@ func (t Type) IsExact() bool { return t.exact }
 const textAffinity = "text_"
 
 var (
-	exactAliases = map[string]string{"dec": "numeric", "nchar": "char", "char varying": "varchar"}
-	floatBits    = regexp.MustCompile(`^float\((1?\d|2[0-4])\)$`)
+	exactAliases = map[string]string{"dec": "numeric", "nchar": "char", "char varying": "varchar",
+		"bit varying": "varbit"}
+	floatBits = regexp.MustCompile(`^float\((1?\d|2[0-4])\)$`)
 )
 
 // NamedExactly is like [Named] for a database of the dialect postgresql. It also accepts the result
@@ -69,8 +72,11 @@ func NamedExactly(name string) Type {
 		name = other + name[len(stem):]
 	}
 	for _, info := range Additional {
-		if info.Name == name {
-			return Of(info.OID).Exact()
+		t := Of(info.OID).Exact()
+		if suffix, ok := strings.CutPrefix(name, info.Name); ok && suffix == "" {
+			return t
+		} else if ok && t.IsBits() && suffix[0] == '(' {
+			return t.withLength(suffix)
 		}
 	}
 	switch t := Named(name); {
@@ -90,7 +96,7 @@ func NamedExactly(name string) Type {
 // Declaration returns the name to give SQLite for a column of an exact type, or "" if any name of
 // the type will do.
 func (t Type) Declaration() string {
-	if t.Is(Numeric, JSON, JSONB, Name, Byte, Inet, CIDR) {
+	if t.Is(Numeric, JSON, JSONB, Name, Byte, Inet, CIDR, Bit, Varbit) {
 		return textAffinity + strings.Trim(t.String(), `"`)
 	}
 	return ""
@@ -112,6 +118,8 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return parseBoolPrefix(text)
 	case t.Is(TSVector, TSQuery, RegConfig):
 		return t.normalSearch(text), checkEncoding(text)
+	case t.IsBits():
+		return parseBits(text)
 	case t.Is(JSONB):
 		return normalJSON(text)
 	case t.Is(Inet, CIDR, MacAddr):
@@ -206,6 +214,10 @@ func convertExact(v any, from, to Type) (_ any, err error) {
 		return convertScalar(String(v), to)
 	case from.IsNumber() && to.IsNumber():
 		return convertNumber(v, from, to)
+	case from.IsInteger() && to.Is(Bit):
+		return integerToBits(Int(v), max(int(to.Size), 1)), nil
+	case from.Is(Bit) && to.IsInteger():
+		return bitsToInteger(String(v), to)
 	case from.Is(Bool) && to.IsInteger():
 		return v, nil
 	case from.Is(Interval) && to.Is(Time):

@@ -220,7 +220,7 @@ func (t Type) Modifier() int32 {
 	switch {
 	case t.IsArray():
 		return t.Element().Modifier()
-	case t.Sized && t.Is(Time, Timestamp, Timestamptz):
+	case t.Sized && t.Is(Time, Timestamp, Timestamptz, Bit, Varbit):
 		return t.Size
 	case t.Size == 0:
 		return -1
@@ -256,7 +256,7 @@ func (t Type) String() string {
 		return t.Element().String() + "[]"
 	case t.Is(Numeric):
 		return fmt.Sprintf("%s(%d,%d)", name, t.Size, t.Scale)
-	case t.IsText():
+	case t.IsText(), t.IsBits():
 		return fmt.Sprintf("%s(%d)", name, t.Size)
 	}
 	return strings.Replace(name, " ", fmt.Sprintf("(%d) ", t.Size), 1)

@@ -108,7 +108,7 @@ func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName str
 // sizes returns the length and precision columns of information_schema for a type.
 func sizes(t types.Type) Row {
 	switch bits := 8 * t.Info().Size; {
-	case t.IsText() && t.Sized:
+	case (t.IsText() || t.IsBits()) && t.Sized:
 		return Row{"character_maximum_length": t.Size}
 	case t.Is(types.Numeric) && t.Size > 0:
 		return Row{"numeric_precision": t.Size, "numeric_scale": t.Scale,

@@ -210,6 +210,8 @@ func (c *query) formatType(a builtin.Args) any {
 		return nil
 	case !t.Exact().Listed():
 		return cmp.Or(c.nameOf(int64(t.OID)), "-")
+	case a.Int(1) < 0 && (t.Is(types.Bit) || t.Element().Is(types.Bit)): // without quotes, it is bit(1)
+		return strings.Replace(t.String(), "bit", `"bit"`, 1)
 	case a.At(1) != nil:
 		t = types.Modified(t.OID, int32(a.Int(1)))
 	}

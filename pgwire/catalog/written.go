@@ -31,6 +31,8 @@ func constant(path namespace.Path, sql string, to types.Type, typeName string) s
 	case len(tokens) == 0:
 	case len(tokens) == 1 && tokens[0].Kind == syntax.String:
 		return stringConstant(tokens[0].Value(), to, typeName)
+	case len(tokens) == 2 && tokens[0].Is("B") && to.IsBits():
+		return stringConstant(tokens[1].Value(), to, typeName)
 	case len(tokens) == 1 && tokens[0].Kind == syntax.Number:
 		return numberConstant(tokens[0].Text)
 	case len(tokens) == 2 && tokens[0].Is("-") && tokens[1].Kind == syntax.Number:
@@ -53,6 +55,10 @@ func constant(path namespace.Path, sql string, to types.Type, typeName string) s
 func stringConstant(text string, to types.Type, typeName string) string {
 	if to.Is(types.Char) {
 		typeName = "bpchar"
+	} else if to.IsBits() {
+		typeName = `"bit"`
+	} else if to.Element().Is(types.Bit) {
+		typeName = `"bit"[]`
 	}
 	if v, err := to.Unsized().Parse(text); err == nil && !to.IsText() && !strings.EqualFold(text, "now") {
 		text = to.Unsized().Format(v)

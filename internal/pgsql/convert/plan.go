@@ -183,7 +183,8 @@ func (p *plan) typeName(t *schema.Table, c *schema.Column, kind types.Type) stri
 	if mark := t.Marked(c, schema.EnumMark); mark != nil {
 		return quote(strings.TrimPrefix(mark.Name, schema.EnumMark))
 	}
-	if exact := types.NamedExactly(c.Declared); t.Strict && kind.IsText() && exact.Known() {
+	if exact := types.NamedExactly(c.Declared); t.Strict && kind.IsText() && exact.Known() &&
+		!exact.IsBits() && !exact.Element().IsBits() { // their text was never checked
 		return exact.String()
 	}
 	return kind.String()

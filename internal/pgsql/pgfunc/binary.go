@@ -96,10 +96,7 @@ var binaries = []entry{
 	}),
 	define("set_bit(bytea, int8, int4) bytea", func(a Args) any {
 		data, at := a.bytes(0), a.index(8)
-		if a.int(2)&^1 != 0 {
-			fail("22023", "new bit must be 0 or 1")
-		}
-		data[at/8] = data[at/8]&^(1<<(at%8)) | byte(a.int(2))<<(at%8)
+		data[at/8] = data[at/8]&^(1<<(at%8)) | a.bit(2)<<(at%8)
 		return data
 	}),
 	define("get_byte(bytea, int4) int4", func(a Args) any { return int(a.bytes(0)[a.index(1)]) }),

@@ -45,12 +45,13 @@ func CastContext(from, to types.Type) Context {
 		}
 	}
 	switch {
-	case to.IsText() && (from.IsText() || from.Is(types.CIText, types.Byte)):
+	case to.IsText() && (from.IsText() || from.Is(types.CIText, types.Byte)), from.IsBits() && to.IsBits():
 		return Implicit
 	case category(to) == "S", from.IsJSON() && to.IsJSON(), from.IsText() && to.Is(types.Byte),
 		from.Is(types.Timestamp, types.Timestamptz) && to.Is(types.Time):
 		return Assignment
 	case category(from) == "S", from.Is(types.JSONB) && (to.IsNumber() || to.Is(types.Bool)),
+		from.Is(types.Bit, types.Int4, types.Int8) && to.Is(types.Bit, types.Int4, types.Int8),
 		from.Is(types.Bool, types.Int4) && to.Is(types.Bool, types.Int4):
 		return Explicit
 	}
@@ -68,7 +69,7 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	case to.Sized:
 	case from.IsInteger() && to.Is(types.Int2, types.Int4) && CastContext(from, to) != Implicit:
 		return checked(to.Info().Name, x)
-	case from.IsInteger() && to.IsInteger(), printed && category(to) == "S",
+	case from.IsInteger() && to.IsInteger(), from.IsBits() && to.IsBits(), printed && category(to) == "S",
 		from.Is(types.Float4) && to.Is(types.Float8), from.Is(types.JSONB) && to.Is(types.JSON),
 		from.Is(types.Timestamp, types.Timestamptz) && to.Is(types.Timestamp, types.Timestamptz) &&
 			zone == UTC:
@@ -142,6 +143,19 @@ var conversions = []entry{
 	}).withNulls(),
 }
 
+// inputsAndOutputs returns the functions that read and print a type, such as uuid_in. Their cstring
+// is text here.
+func inputsAndOutputs() (all []entry) {
+	for prefix := range strings.FieldsSeq("uuid_ json_ jsonb_ inet_ text bool int2 int4 int8") {
+		name := strings.TrimSuffix(prefix, "_")
+		t := types.NamedExactly(name)
+		all = append(all,
+			inline(prefix+"in(text) "+name, "("+CastSQL("$1", types.Of(types.Text), t, Explicit, UTC)+")"),
+			inline(prefix+"out("+name+") text", "("+PrintSQL("$1", t, UTC)+")"))
+	}
+	return all
+}
+
 // PrintSQL returns the SQL that applies a type's output function to x.
 func PrintSQL(x string, t types.Type, zone string) string {
 	if t.Is(types.Bool, types.Char, types.Inet) {
@@ -166,6 +180,8 @@ func conversionSize(a Args) int {
 	switch {
 	case to.IsArray() || from.IsArray():
 		return built(from.Array().FormatSize(a[0])+to.Array().FormatSize(a[0])) + normalSize(text)
+	case to.IsBits():
+		return built(4*len(text) + int(to.Size))
 	case to.Is(types.JSONB):
 		return normalSize(text)
 	}

@@ -228,7 +228,7 @@ func count(is bool) int {
 func category(t types.Type) string { return t.Info().Category }
 
 func isPreferred(t types.Type) bool {
-	return t.Is(types.Text, types.Float8, types.Timestamptz, types.Interval, types.Bool, types.Inet)
+	return t.Is(types.Text, types.Float8, types.Timestamptz, types.Interval, types.Bool, types.Inet, types.Varbit)
 }
 
 // Common returns the type, without a size, to which CASE or UNION converts values of these types.
