@@ -182,7 +182,7 @@ func (s *statement) fit(
 ) (fitted []storage.SQLValue, err error) {
 	fitted = slices.Clone(args)
 	for i := 0; err == nil && i < min(len(args), len(s.Params)); i++ {
-		if now, told := &s.Params[i], &s.params[i]; now.OID != told.OID && now.Known() {
+		if now, told := &s.Params[i], &s.params[i]; now.Known() && (now.OID != told.OID || now.Descriptor() != told.Descriptor()) {
 			fitted[i], err = types.Assign(args[i], told.In(zone), now.In(zone))
 		} else if now.Sized {
 			fitted[i], err = now.Fit(args[i])

@@ -39,7 +39,11 @@ func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
 		if oid == pgtype.UnknownOID {
 			oid = 0
 		}
-		s.given = append(s.given, types.Of(types.OID(oid)))
+		t, err := n.in(ctx).declaredType(oid)
+		if err != nil {
+			return err
+		}
+		s.given = append(s.given, t)
 	}
 	err := n.prepare(ctx, m.Name, s)
 	if err == nil {
@@ -134,7 +138,7 @@ func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	}
 	oids := make([]uint32, len(s.params))
 	for i, t := range s.params {
-		oids[i] = uint32(t.OID)
+		oids[i] = clientOID(t)
 	}
 	n.send(&pgproto3.ParameterDescription{ParameterOIDs: oids})
 	n.send(description(s.columns, nil))

@@ -218,7 +218,7 @@ func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage
 	}
 	fields := make([]pgproto3.FieldDescription, len(columns))
 	for i, c := range columns {
-		fields[i] = pgproto3.FieldDescription{Name: []byte(c.Name), DataTypeOID: uint32(c.Type.OID),
+		fields[i] = pgproto3.FieldDescription{Name: []byte(c.Name), DataTypeOID: clientOID(c.Type),
 			DataTypeSize: c.Type.Info().Size, TypeModifier: c.Type.Modifier(),
 			Format: formatOf(formats, i)}
 	}

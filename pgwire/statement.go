@@ -327,7 +327,8 @@ func (e *executor) renew(s *statement) (err error) {
 		return err
 	}
 	same := func(a, b bind.Column) bool {
-		return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Type.Scale == b.Type.Scale
+		return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Type.Scale == b.Type.Scale &&
+			len(a.Type.Fields()) == len(b.Type.Fields())
 	}
 	if !slices.EqualFunc(s.shape, t.shapeOf(d.Columns), same) {
 		return errShape

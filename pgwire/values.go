@@ -97,6 +97,8 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 		return appendNetwork(into, types.String(v), t)
 	case t.IsBits():
 		return appendBits(into, types.String(v)), true
+	case t.Is(types.Composite):
+		return appendComposite(into, v, t)
 	case t.Is(types.MacAddr):
 		raw, err := net.ParseMAC(types.String(v))
 		return append(into, raw...), err == nil
@@ -160,14 +162,17 @@ func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err e
 
 func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, bool) {
 	start, count := len(into), 0
-	for _, n := range []uint32{1, 0, uint32(element.OID), 0, 1} { // dimensions, NULLs, type, length, origin
+	for _, n := range []uint32{1, 0, clientOID(element), 0, 1} { // dimensions, NULLs, type, length, origin
 		into = wire.AppendUint32(into, n)
 	}
 	err := types.EachElement(types.String(v), func(v any) (err error) {
 		if v == nil {
 			into[start+7] = 1
 		}
-		if v, err = types.Cast(v, types.Type{}, element); err == nil {
+		if !element.Is(types.Composite) { // its stored form is not its text
+			v, err = types.Cast(v, types.Type{}, element)
+		}
+		if err == nil {
 			into, err = appendField(into, v, element)
 		}
 		count++
@@ -243,6 +248,8 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 		return decodeSearch(data, t)
 	case t.IsBits():
 		return decodeBits(data, t)
+	case t.Is(types.Composite):
+		return decodeComposite(data, t)
 	case t.Is(types.UUID):
 		return t.Parse(hex.EncodeToString(data))
 	case t.Is(types.Interval):
@@ -281,22 +288,30 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 	}
 	var list []any
 	for data = data[head:]; len(data) > 0; {
-		if len(data) < 4 || readInt(data[:4]) > int64(len(data)-4) {
+		field, rest, ok := cutField(data)
+		if !ok {
 			return nil, malformed(t)
 		} else if len(list) == types.MaxElements {
 			return nil, types.ErrTooManyElements
-		}
-		var field []byte
-		if size := readInt(data[:4]); size >= 0 {
-			field = data[4 : 4+size]
 		}
 		v, err := decode(field, t.Element(), formatBinary)
 		if err != nil {
 			return nil, err
 		}
-		list, data = append(list, v), data[4+len(field):]
+		list, data = append(list, v), rest
 	}
 	return types.ArrayOf(list), nil
+}
+
+// cutField is the reverse of [appendField]. The field of NULL is nil.
+func cutField(data []byte) (field, rest []byte, ok bool) {
+	if len(data) < 4 || readInt(data[:4]) > int64(len(data)-4) {
+		return nil, nil, false
+	}
+	if size := readInt(data[:4]); size >= 0 {
+		field = data[4 : 4+size]
+	}
+	return field, data[4+len(field):], true
 }
 
 // codecs pools pgx's type maps, which are not safe for concurrent use.

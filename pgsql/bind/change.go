@@ -163,7 +163,13 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 
 // withElement returns the new value of a column of which an assignment changes one element.
 func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element value) value {
-	old, index := b.scope.relations[0].reference(column{value: value{name: c.Name}}), b.expr(a.Index)
+	old := b.scope.relations[0].reference(column{value: value{name: c.Name}})
+	if field, ok := a.Index.(*syntax.Field); ok && field.X == nil {
+		b.Replace(a.X, exactTyping{b}.withField(old, c.Type, field, element))
+		b.Replace(a.Subscript, "")
+		return value{Type: c.Type, node: a.X}
+	}
+	index := b.expr(a.Index)
 	switch {
 	case c.Type.IsArray():
 		exactTyping{b}.assignValue(index, integer)

@@ -20,9 +20,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Name:
 		v = b.variable(n)
 	case *syntax.Row:
-		if v.fields = b.exprs(n.Items); len(n.Items) == 1 {
-			v = v.fields[0]
-		}
+		v = b.row(n)
 	case *syntax.Unary:
 		v = b.rules.unary(n)
 	case *syntax.Binary:
@@ -66,6 +64,19 @@ func (b *binder) exprs(nodes []syntax.Node) []value {
 		values[i] = b.rules.frameOffset(v)
 	}
 	return values
+}
+
+// row binds ROW(…), or expressions in parentheses.
+func (b *binder) row(n *syntax.Row) value {
+	items := b.exprs(n.Items)
+	if len(items) != 1 {
+		return value{fields: items, items: items}
+	}
+	v := items[0]
+	if b.tree.Tokens[n.From].Is("ROW") {
+		v.items = items
+	}
+	return v
 }
 
 func (b *binder) condition(n syntax.Node) { b.truth(b.expr(n), "a condition") }

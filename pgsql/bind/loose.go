@@ -21,6 +21,8 @@ func (looseTyping) checkFunction(invocation)                      {}
 func (looseTyping) makeEditable(*syntax.Subquery, []column)       {}
 func (looseTyping) describe(*Plan)                                {}
 
+func (looseTyping) packRow(v value, _ types.Type, _ pgfunc.Context) value { return v }
+
 func (looseTyping) convertsEachRow(*syntax.Subquery) bool { return true }
 func (looseTyping) storedZone() string                    { return pgfunc.UTC }
 func (looseTyping) constantType(string) types.Type        { return text }

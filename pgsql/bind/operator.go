@@ -124,7 +124,7 @@ func (b *binder) compare(values []value) { b.compareBy(values, false) }
 
 // compareBy is like compare. If order is set, the forms also sort like the values.
 func (b *binder) compareBy(values []value, order bool) {
-	if width := len(values[0].fields); width > 0 {
+	if width := len(values[0].fields); width > 0 && !slices.ContainsFunc(values, value.isComposite) {
 		for i := range width {
 			var fields []value
 			for _, v := range values {

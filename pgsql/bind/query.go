@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -181,7 +182,15 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 	columns, byItem = slices.Grow(columns, len(items)), slices.Grow(byItem, len(items))
 	known, sets := true, b.listsSets(items)
 	for _, item := range items {
+		if field := allFields(item.X); field != nil {
+			columns = append(columns, b.listFields(field)...)
+			byItem = append(byItem, column{})
+			continue
+		}
 		c := column{value: b.expr(item.X)}
+		if _, star := item.X.(*syntax.Star); !star {
+			c.value = b.rules.packRow(c.value, types.Type{}, pgfunc.Implicit)
+		}
 		if b.standard() {
 			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
 			b.recordItem(item, c.name)
@@ -372,6 +381,7 @@ func (b *binder) onlyResultIsClear(name string) bool {
 // ordering makes a key sort as its type does in PostgreSQL.
 func (b *binder) ordering(key *syntax.Ordering, v value) {
 	b.checkComparable(key, column{value: v})
+	checkSortable(v.Type)
 	if _, isRow := v.node.(*syntax.Row); isRow && len(v.fields) > 1 && b.standard() {
 		b.Replace(key, b.sortedFields(v, key.Desc))
 		return
@@ -460,6 +470,7 @@ func (b *binder) finish(t term, q *syntax.Query) {
 func (b *binder) label(items []*syntax.Item, columns []column) {
 	for i, item := range items {
 		_, star := item.X.(*syntax.Star)
+		star = star || allFields(item.X) != nil
 		c := columns[i]
 		if !star && item.Alias == nil && (b.Changed(item) || b.strict() || b.named(c)) {
 			b.Wrap("", item, " AS "+syntax.QuoteName(cmp.Or(c.name, c.source)))

@@ -70,8 +70,10 @@ func conversionCost(v value, to routine.Type) (cost int, possible bool) {
 	switch {
 	case v.open && to.IsText() && to.Enum == "":
 		return cost - toPreferred, true
-	case v.open, !v.Known():
+	case v.open, !v.Known(), v.items != nil && to.IsRow():
 		return cost, true
+	case from.Is(types.Composite) && target.Is(types.Composite):
+		return 0, pgfunc.CastContext(from, target) == pgfunc.Implicit
 	case to.IsRow():
 		return cost, v.IsText() || v.Is(routine.RecordOID)
 	case from.OID == target.OID:
@@ -199,8 +201,11 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 			}
 			args = append(args, pgfunc.ArraySQL(elements))
 			casts = append(casts, "ARRAY["+b.tree.Text(through(o.rest[0].node, v.node))+"]::"+routine.FullType(b.Schema, p.Type))
-		case t.IsRow():
-			args, casts = append(args, b.sql(b.coerce(*v, text))), append(casts, b.tree.Text(v.node))
+		case t.Is(routine.RecordOID):
+			if !v.Is(routine.RecordOID) {
+				b.convert(*v, text)
+			}
+			args, casts = append(args, b.sql(*v)), append(casts, b.tree.Text(v.node))
 		default:
 			args = append(args, b.sql(b.convert(*v, t.Type)))
 			casts = append(casts, "("+b.tree.Text(v.node)+")::"+routine.FullType(b.Schema, p.Type))

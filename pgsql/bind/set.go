@@ -204,6 +204,9 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 	}
 	whole := columns[0] // the table's name also refers to its column
 	whole.name, whole.hidden = name, true
+	if len(columns) == 1 && whole.isComposite() && !recordFunctions.Has(n.Name.Name) {
+		columns = b.attributes(whole.sql, whole.Type)
+	}
 	if s.Ordinality {
 		place := value{Type: bigint, name: "ordinality"}
 		columns = append(columns, column{value: place, sql: "(" + table + ".key + 1)"})

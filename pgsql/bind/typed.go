@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
@@ -166,7 +167,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 }
 
 func (b exactTyping) castValue(v value, to types.Type) value {
-	return b.converted(v, to, pgfunc.Explicit)
+	return b.converted(b.packRow(v, to, pgfunc.Explicit), to, pgfunc.Explicit)
 }
 
 // converted converts a value whose cast to a type is allowed.
@@ -263,6 +264,7 @@ func typesOf(values []value) []types.Type {
 
 // toCommonType converts values to their common type, which has a size only if all of them have it.
 func (b exactTyping) toCommonType(values []value) types.Type {
+	b.packRows(values)
 	t, ok := pgfunc.Common(typesOf(values))
 	if !ok {
 		x, y := unlike(values)
@@ -319,7 +321,10 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
 		v = b.arrayOf(list, to.Element())
-	} else if v = b.coerce(b.expr(n.X), to); pgfunc.CastContext(v.Type, to) == pgfunc.Never {
+	} else {
+		v = b.coerce(b.packRow(b.expr(n.X), to, pgfunc.Explicit), to)
+	}
+	if pgfunc.CastContext(v.Type, to) == pgfunc.Never {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
 	if v = b.converted(v, to, pgfunc.Explicit); enum != "" && v.enum != enum {
@@ -359,6 +364,8 @@ func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 		return text.Array(), ""
 	case b.isEnum(element, t):
 		return text, element
+	case composite.Named(b.Schema, name.Name).Known():
+		return composite.Named(b.Schema, name.Name), ""
 	case absentTypes.Has(stem):
 		b.check(name, pgsql.Unsupported("the type "+name.Name, "use another type"))
 	default:
@@ -405,7 +412,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	}
 	constants := make([]any, 0, len(items))
 	for i, item := range items {
-		item = b.converted(b.converted(item, element, pgfunc.Explicit), element.Unsized(), pgfunc.Implicit)
+		item = b.converted(b.castValue(item, element), element.Unsized(), pgfunc.Implicit)
 		if items[i] = item; item.constant != nil {
 			constants = append(constants, item.constant)
 		}
@@ -436,32 +443,6 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	b.assignValue(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
 	return value{Type: x.Element(), name: x.name, enum: x.labels}
-}
-
-// field binds (x).name, where x is a table or a function that returns rows.
-func (b exactTyping) field(n *syntax.Field) value {
-	x := n.X
-	if row, ok := x.(*syntax.Row); ok && len(row.Items) == 1 {
-		x = row.Items[0]
-	}
-	var v value
-	switch x := x.(type) {
-	case *syntax.Name:
-		b.Replace(n, syntax.QuoteName(x.Name)+"."+syntax.QuoteName(n.Name))
-		return b.column(&syntax.Name{Span: n.Span, Qualifier: x.Name, Name: n.Name, Quoted: true})
-	case *syntax.Call:
-		c := b.invocation(x)
-		if c.field = n.Name; b.meansRoutine(c) {
-			v = b.routineField(c)
-		} else {
-			v, _ = b.setInList(c)
-		}
-	}
-	if !v.Known() {
-		b.check(n, pgsql.Errorf("42809", "column notation .%s applied to a value without it", n.Name))
-	}
-	b.Replace(n, b.Text(x))
-	return value{Type: v.Type, name: n.Name, enum: v.enum}
 }
 
 // SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or

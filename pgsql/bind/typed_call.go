@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/composite"
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -81,7 +83,9 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 }
 
 func (b exactTyping) argument(v value, p pgfunc.Param) value {
-	if fields, absent := b.rowOf(v); fields != nil {
+	if p.Type.Is(types.Composite) || p.Word == "printed" || p.Word == "scalar" {
+		v = b.packRow(v, p.Type, pgfunc.Implicit)
+	} else if fields, absent := b.rowOf(v); fields != nil {
 		v = b.rowArgument(v, p, fields, absent)
 	}
 	if v.open && v.isParam() && (p.Word == "document" || p.Word == "printed") {
@@ -109,6 +113,9 @@ func (b exactTyping) argument(v value, p pgfunc.Param) value {
 // rowOf returns the fields of a value that is a whole row, or nil. absent is the SQL that tests
 // whether an outer join has supplied no row, or "".
 func (b *binder) rowOf(v value) (fields []column, absent string) {
+	if v.isComposite() {
+		return nil, ""
+	}
 	var r *relation
 	switch n := v.node.(type) {
 	case *syntax.Star:
@@ -172,7 +179,7 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		return b.orderedSet(c), true
 	case c.name == "pg_typeof" && len(c.args) == 1:
 		x := c.args[0]
-		name := literal(cmp.Or(b.typeLabel(x.enum), x.Unsized().String(), "unknown"))
+		name := literal(cmp.Or(b.typeLabel(x.enum), namespace.Labels(x.Unsized().String()), "unknown"))
 		return b.yield(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
 	case c.name == "enum_range" && len(c.args) == 1 && c.args[0].enum != "":
 		b.Replace(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value))
@@ -190,6 +197,8 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		to, v.node = v.Type, c
 		to.Sized, to.Size = true, int32(min(max(types.Int(c.args[0].constant), 0), 6))
 		return b.converted(v, to, pgfunc.Explicit), true
+	case len(c.args) == 1 && hasField(c.args[0], c.name) && !pgfunc.Exists(c.name): // name(x) is (x).name
+		return b.selectField(&syntax.Field{Span: c.Span, Name: c.name}, c.args[0]), true
 	case pgfunc.Exists(c.name):
 		return b.overloaded(c, c.name, c.args...), true
 	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
@@ -238,6 +247,7 @@ func (b *binder) chosen(c invocation) value {
 		b.Replace(c, "("+sqls[0]+")")
 	case c.name == "greatest", c.name == "least":
 		t := v.Type
+		checkSortable(t)
 		if v.enum != "" {
 			t = integer
 		}
@@ -270,13 +280,16 @@ func (b *binder) aggregated(c invocation) value {
 		c.args = nil
 	}
 	x, extreme := c.arg(0), c.name == "min" || c.name == "max"
-	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB) {
+	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB, types.Composite) {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}
 	if fields, absent := b.rowOf(x); fields != nil && c.name == "array_agg" && c.From > 1 &&
 		encoders.Has(b.tree.Tokens[c.From-2].Text) {
 		c.args[0] = b.rowArgument(x, pgfunc.Param{Word: "encoded"}, fields, absent)
 		c.args[0].node, c.args[0].fields = x.node.Extent(), nil
+	} else if fields != nil && c.name == "array_agg" {
+		x = b.rules.packRow(x, types.Type{}, pgfunc.Implicit)
+		c.args[0] = x
 	}
 	if !c.Over && pgfunc.Has(c.name, pgfunc.Window) {
 		b.check(c, pgsql.Errorf("42809", "window function %s requires an OVER clause", c.name))
@@ -290,7 +303,7 @@ func (b *binder) aggregated(c invocation) value {
 		b.check(c, errDimensions)
 	case c.name == "array_agg" && x.Is(types.Bytea):
 		b.rules.argument(x, pgfunc.Param{Word: "printed"})
-	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray()): // they begin a line
+	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray() || x.isComposite()): // they begin a line
 		b.Wrap("iif("+b.sql(x)+" = 'null', '', char(10, 32)) || ", x.node, "")
 	}
 	if strings.HasSuffix(c.name, "_agg") && x.Known() {
@@ -423,7 +436,14 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 		cast, _ = n.Args[0].(*syntax.Cast)
 	}
 	if cast != nil && strings.EqualFold(b.tree.Text(cast.X), "NULL") {
-		if t := pgsql.Must(b.Schema.Table(b.withStoredType(cast).Type.Name)); t != nil {
+		cast = b.withStoredType(cast)
+		if t := composite.Named(b.Schema, cast.Type.Name); t.Is(types.Composite) {
+			for _, f := range t.Fields() {
+				columns = append(columns, fieldColumn(f))
+			}
+			return columns
+		}
+		if t := pgsql.Must(b.Schema.Table(cast.Type.Name)); t != nil {
 			for _, c := range b.columnsOf(t) {
 				columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
 			}

@@ -32,6 +32,9 @@ func (b exactTyping) unary(n *syntax.Unary) value {
 	case "NOT":
 		b.truth(x, n.Op)
 	case "ISNULL":
+		if x.isComposite() {
+			b.compositeNullTest(n, x, !b.tree.Tokens[n.To-1].Is("ISNULL"))
+		}
 	case "COLLATE":
 		if b.Text(syntax.Span{From: n.X.Extent().To, To: n.To}) != "" {
 			b.check(n, pgsql.Errorf("42704", `collation %s does not exist; text sorts as in "C"`,
@@ -124,6 +127,10 @@ func (b *binder) listRows(n *syntax.Binary) bool {
 
 // nullTest binds IS [NOT] NULL, which for a row tests all its fields.
 func (b *binder) nullTest(n *syntax.Binary, x value) {
+	if x.isComposite() && !b.tree.Tokens[n.To-2].Is("FROM") {
+		b.compositeNullTest(n, x, n.Not)
+		return
+	}
 	fields, _ := b.rowOf(x)
 	if fields == nil {
 		return
@@ -238,7 +245,13 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 }
 
 func (b exactTyping) compareScalars(values []value, order bool) {
+	if slices.ContainsFunc(values, value.isComposite) {
+		b.packRows(values)
+	}
 	t, enum := b.comparedAs(values, order), value{enum: enumOf(values)}
+	if order {
+		checkSortable(t)
+	}
 	for _, v := range values {
 		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
 			v = b.coerce(v, t)
@@ -297,6 +310,7 @@ func (b *binder) arrayOperands(n *syntax.Quantified, x, array value) (value, val
 	} else if !comparisons.Has(n.Op) {
 		return x, b.coerce(array, text.Array())
 	}
+	x = b.rules.packRow(x, array.Element(), pgfunc.Implicit)
 	t := b.comparedAs([]value{x, {Type: array.Element()}}, false)
 	return b.converted(x, t, pgfunc.Implicit), b.converted(array, t.Array(), pgfunc.Implicit)
 }

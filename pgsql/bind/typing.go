@@ -70,6 +70,7 @@ type conversionRules interface {
 	coerceOpen(v value, to types.Type) value
 	castValue(v value, to types.Type) value
 	assignValue(v value, to types.Type)
+	packRow(v value, to types.Type, context pgfunc.Context) value
 	toCommonType([]value) types.Type
 	compareScalars(values []value, order bool)
 	element(sql string, t types.Type) string

@@ -46,6 +46,7 @@ type value struct {
 	enum     string  // the name of its enum type
 	labels   string  // the name of the enum type of its elements
 	fields   []value // the fields of a row value
+	items    []value // the items of ROW(…), even if there is only one
 	// edit, if set, wraps a column that has no node of its own in a function.
 	edit  func(function func(sql string) string)
 	width *schema.Width
@@ -291,6 +292,9 @@ func (v value) isParam() bool { return v.param > 0 }
 
 // assign converts and checks a value for a column of type to.
 func (b *binder) assign(v value, to types.Type) {
+	if to.Is(types.Composite) {
+		v = b.rules.packRow(v, to, pgfunc.Assignment)
+	}
 	if v.open && v.isParam() && to.Known() && b.uses[b.tree.Text(v.node)] == 1 {
 		b.plan.Params[v.param-1] = to // it is checked when the parameter is bound
 		return

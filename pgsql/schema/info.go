@@ -35,6 +35,7 @@ type ColumnInfo struct {
 	Identity  string   `json:",omitempty"` // [Always] or [ByDefault]
 	Domain    string   `json:",omitempty"`
 	Enum      string   `json:",omitempty"` // the type of its values or of their elements
+	Composite string   `json:",omitempty"` // the [types.Type.Descriptor] of its type
 	Collation string   `json:",omitempty"`
 	Sequences []string `json:",omitempty"` // the sequences that it owns
 	// Fallback is the SQL literal for rows that are older than the column. SQLite reads those
@@ -166,6 +167,9 @@ func (t *Table) readInfo() {
 	}
 	for i, c := range t.Columns {
 		c.ColumnInfo = info.Columns[i+1]
+		if c.Composite != "" {
+			c.Type = types.Described(c.Composite)
+		}
 		if c.Position = i + 1; info.Key != "" && c == t.Key() {
 			t.Declare(c, info.Key)
 			c.Declared = "INTEGER"

@@ -98,6 +98,9 @@ func (p expressions) operation(x Node, level int) Node {
 	case "[":
 		return p.subscript(x)
 	case ".":
+		if p.PostgreSQL && p.accept("*") {
+			return &Field{Span: p.since(from), X: x}
+		}
 		name := p.identifier()
 		return &Field{p.since(from), x, name}
 	case "AT":

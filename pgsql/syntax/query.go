@@ -413,10 +413,16 @@ func (p queries) insertion(c *Change) {
 func (p queries) assignment() (a Assignment) {
 	if p.sees("(") {
 		a.Columns = enclosed(p.parser, p.name)
+	} else if from := p.at; p.PostgreSQL && p.peek(1).Is(".") { // a field of a column
+		a.Columns = []*Name{{Span: Span{from, from + 1}, Quoted: p.peek(0).Kind == Quoted, Name: p.identifier()}}
+		p.expect(".")
+		field := p.identifier()
+		a.Subscript = p.since(from + 1)
+		a.Index = &Field{Span: a.Subscript, Name: field}
 	} else {
 		a.Columns = []*Name{p.name()}
 	}
-	if from := p.at; p.PostgreSQL && len(a.Columns) == 1 && p.accept("[") {
+	if from := p.at; p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.accept("[") {
 		if a.Index = p.expr(); !p.accept("]") || p.sees("[") {
 			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")
 		}

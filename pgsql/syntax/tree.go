@@ -143,7 +143,7 @@ type (
 		Span
 		X, Low, High Node
 	}
-	// Field is (X).Name.
+	// Field is (X).Name, or (X).* if Name is empty. In an [Assignment] it has no X.
 	Field struct {
 		Span
 		X    Node

@@ -222,6 +222,8 @@ func (t Type) FormatSize(v any) int {
 		return exponentGrowth + int(t.Scale)
 	case !isText && blob == nil:
 		return momentGrowth
+	case t.descriptor != "":
+		return t.compositeSize(text)
 	case t.Is(Bytea):
 		return size + len(text) + elementGrowth
 	case t.exact && t.Is(Char):

@@ -32,6 +32,8 @@ func (t Type) Collation() string {
 	case !t.exact:
 	case t.Is(Numeric, Interval, JSONB, Inet, Char, CIText):
 		return "pg_" + t.Info().Name
+	case t.Is(Composite):
+		return "pg_composite"
 	case t.Is(CIDR):
 		return "pg_inet"
 	case element.Collation() != "":
@@ -102,20 +104,22 @@ func compareNetworks(a, b string) int {
 
 // arrayOrder returns the order of arrays whose elements have the given order. NULL comes last.
 func arrayOrder(order func(a, b string) int) func(a, b string) int {
-	text := func(item string) string {
-		if item[0] == '"' {
-			return JSONText(item)
-		}
-		return item
-	}
 	return ofJSON(func(a, b string) int {
 		return slices.CompareFunc(itemsOf(a), itemsOf(b), func(x, y string) int {
 			if x == "null" || y == "null" {
 				return compareBools(x == "null", y == "null")
 			}
-			return order(text(x), text(y))
+			return order(itemText(x), itemText(y))
 		})
 	})
+}
+
+// itemText returns a JSON value without the quotes of a string.
+func itemText(item string) string {
+	if item[0] == '"' {
+		return JSONText(item)
+	}
+	return item
 }
 
 // ofJSON extends an order of documents to all texts.

@@ -80,6 +80,8 @@ func NamedExactly(name string) Type {
 		}
 	}
 	switch t := Named(name); {
+	case name == compositeInfo.Name:
+		return Of(Composite).Exact()
 	case name == "interval(6)":
 		return Of(Interval).Exact()
 	case name == "char", name == "character":
@@ -96,6 +98,9 @@ func NamedExactly(name string) Type {
 // Declaration returns the name to give SQLite for a column of an exact type, or "" if any name of
 // the type will do.
 func (t Type) Declaration() string {
+	if t.descriptor != "" {
+		return textAffinity + t.Info().SQL
+	}
 	if t.Is(Numeric, JSON, JSONB, Name, Byte, Inet, CIDR, Bit, Varbit) {
 		return textAffinity + strings.Trim(t.String(), `"`)
 	}
@@ -120,6 +125,8 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return t.normalSearch(text), checkEncoding(text)
 	case t.IsBits():
 		return parseBits(text)
+	case t.Is(Composite):
+		return t.parseComposite(text)
 	case t.Is(JSONB):
 		return normalJSON(text)
 	case t.Is(Inet, CIDR, MacAddr):
@@ -200,6 +207,8 @@ func convertExact(v any, from, to Type) (_ any, err error) {
 	switch from = from.Exact(); {
 	case from.Is(Char) && to.Is(Char):
 		return from.padded(String(v)), nil
+	case from.Is(Composite) && to.Is(Composite) && from.descriptor != to.descriptor:
+		return convertComposite(v, from, to)
 	case from.OID == to.OID && !to.IsArray():
 		return v, nil
 	case to.IsArray() && from.IsArray():

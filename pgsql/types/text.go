@@ -124,6 +124,8 @@ func (t Type) Append(into []byte, v any) []byte {
 		} else if ok {
 			return at.AppendFormat(into, t.layout())
 		}
+	case t.Is(Composite):
+		return append(into, t.formatComposite(v)...)
 	case t.IsArray() && v == nil:
 		return t.Append(into, "[]")
 	case t.IsArray():

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -99,6 +100,7 @@ var byOID, byName = func() (map[OID]Info, map[string]OID) {
 	for _, t := range Additional {
 		oids[t.OID], oids[t.Array] = t, t
 	}
+	oids[Composite], oids[compositeInfo.Array] = compositeInfo, compositeInfo
 	names["char"], names["double"] = Char, Float8
 	return oids, names
 }()
@@ -122,8 +124,9 @@ type Type struct {
 	Size  int32 // for a numeric, 0 means that only the scale is known
 	Scale int32
 
-	zone  *time.Location // see [Type.In]
-	exact bool           // see [Type.Exact]
+	zone       *time.Location // see [Type.In]
+	exact      bool           // see [Type.Exact]
+	descriptor string         // see [Type.Descriptor]
 }
 
 // Of returns a type without a size.
@@ -203,7 +206,7 @@ func (t Type) Array() Type {
 
 // Unsized returns the type without its size.
 func (t Type) Unsized() Type {
-	return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone, exact: t.exact}
+	return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone, exact: t.exact, descriptor: t.descriptor}
 }
 
 // Info returns the type's entry in the catalogue.
@@ -250,6 +253,8 @@ func Modified(oid OID, modifier int32) Type {
 func (t Type) String() string {
 	name := t.Info().SQL
 	switch {
+	case t.descriptor != "":
+		return cmp.Or(t.CompositeName(), "record") + strings.TrimPrefix(name, compositeInfo.SQL)
 	case !t.Sized, t.Is(Float8):
 		return name
 	case t.IsArray():

@@ -20,8 +20,10 @@ func (t Type) In(zone *time.Location) Type {
 	return t
 }
 
-// IsZoned reports whether the type is timestamptz, or an array of it.
-func (t Type) IsZoned() bool { return t.Is(Timestamptz) || t.Element().Is(Timestamptz) }
+// IsZoned reports whether the type is timestamptz, or has elements or fields of that type.
+func (t Type) IsZoned() bool {
+	return t.Is(Timestamptz) || t.Element().Is(Timestamptz) || t.rowLayout().zoned
+}
 
 func (t Type) location() *time.Location {
 	if t.zone == nil {

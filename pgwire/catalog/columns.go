@@ -44,6 +44,11 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 		info = c.enumType(is.Enum, kind.IsArray())
 		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.path.Main, "attcollation": 0})
 	}
+	if name := kind.CompositeName(); name != "" {
+		info = c.compositeType(kind)
+		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.path.Main})
+		c.depend(object{"pg_class", table}, object{"pg_type", c.oid("type", name)})
+	}
 	maps.Copy(row, Row{"atttypid": int64(info.OID), "udt_name": info.Name, "attlen": info.Size,
 		"attstorage": storageOf(info)})
 	if kind.IsArray() {

@@ -25,6 +25,8 @@ func (c *catalog) addComments(tables map[string]*schema.Table) {
 			c.describePart(object{"pg_class", c.find("class", n.Name)}, place(t, n.Part), n.Value)
 		case ofConstraint:
 			c.describe(object{"pg_constraint", c.find("constraint", n.Name+"."+constraint)}, n.Value)
+		case kind == "type" && n.Part != "":
+			c.describeAttribute(name, n.Part, n.Value)
 		case n.Part != "":
 		case c.find("class", n.Name) != 0:
 			c.describe(object{"pg_class", c.find("class", n.Name)}, n.Value)

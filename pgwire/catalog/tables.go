@@ -48,6 +48,7 @@ func (c *catalog) addObjects() {
 	c.addSequences(sorted, tables)
 	c.addEnums()
 	c.addDomains()
+	c.addComposites()
 	c.addExtensions()
 	c.addComments(tables)
 }

@@ -89,9 +89,13 @@ func (c *catalog) userType(name string, like types.Type) types.Info {
 func (c *catalog) enumType(name string, array bool) types.Info {
 	info := c.userType(name, types.Of(types.Int4))
 	if info.Category = "E"; array {
-		return types.Info{OID: info.Array, Name: arrayName(name), SQL: info.SQL + "[]", Size: -1, Category: "A"}
+		return arrayOf(info)
 	}
 	return info
+}
+
+func arrayOf(t types.Info) types.Info {
+	return types.Info{OID: t.Array, Name: arrayName(t.Name), SQL: t.SQL + "[]", Size: -1, Category: "A"}
 }
 
 func (c *catalog) addEnums() {

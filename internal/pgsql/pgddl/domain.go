@@ -54,6 +54,9 @@ func (m *migration) saveDomain(d *schema.Domain) {
 	t := m.newTable("domain")
 	c := t.appendColumn("value")
 	m.declare(c, d.Base)
+	if c.Type.CompositeName() != "" {
+		refuse("a domain over a composite type", "put its checks on the columns")
+	}
 	m.notes().Put(d.Note())
 	c.Domain = d.Name
 	t.render()

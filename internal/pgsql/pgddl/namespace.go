@@ -187,6 +187,9 @@ func (m *migration) dropSchema(space string, optional, cascade bool) {
 		m.release("schema "+space, []dependent{{name: "another object"}}, false)
 	}
 	m.dropTogether(c.relations, true)
+	for _, name := range c.types {
+		m.dropping[name] = true
+	}
 	for _, name := range c.routines {
 		m.dropRoutines(name)
 	}

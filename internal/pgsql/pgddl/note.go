@@ -11,6 +11,7 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
 )
 
 func (m *migration) notes() note.Store {
@@ -48,6 +49,10 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 	case r.accept("COLUMN"):
 		table, column := readColumnName(r)
 		return func(m *migration) (string, string) {
+			owner := r.storedType(table)
+			if slices.ContainsFunc(m.composite(owner).Fields(), func(f types.Field) bool { return f.Name == column }) {
+				return typePrefix + owner, column
+			}
 			t := m.relation(table, "rvm")
 			if c := t.Column(column); c == nil || c.Name != column {
 				fail("42703", "column %q of relation %q does not exist", column, table)

@@ -149,6 +149,9 @@ func readCreate(r *reader) statement {
 	case "SEQUENCE":
 		return readSequence(r, c)
 	case "TYPE":
+		if r.sees("AS", "(") {
+			return readComposite(r, c.name)
+		}
 		return readEnum(r, c.name)
 	case "DOMAIN":
 		return readDomain(r, c.name)
@@ -268,7 +271,7 @@ func (m *migration) claim(c creation) string {
 	default:
 		name = Place(m, c.name)
 	}
-	if m.taken(name) {
+	if m.taken(name) || m.composite(name).Known() {
 		m.skip(c.ifMissing, "42P07", "relation %q already exists", schema.Visible(name))
 		return ""
 	}

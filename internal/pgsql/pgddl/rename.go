@@ -163,6 +163,9 @@ func (o renamed) inTable(t *table) (changed bool) {
 	for _, c := range t.Columns {
 		apply(o.typeOrSequence, &c.Enum)
 		apply(o.typeOrSequence, &c.Domain)
+		if o.kind == namespace.Type && c.Type.CompositeName() == o.from {
+			c.Type = o.m.compositeLike(c.Type, o.to)
+		}
 		for i := range c.Sequences {
 			apply(o.typeOrSequence, &c.Sequences[i])
 		}

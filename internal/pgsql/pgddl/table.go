@@ -130,6 +130,10 @@ func (t *table) render() *schema.Table {
 	stored := *t.Table
 	stored.Slots, stored.Constraints, stored.Dependents = max(t.Slots, 1), nil, nil
 	for _, c := range t.Columns {
+		t.m.renewComposite(c)
+		if c.Type.IsBits() || c.Type.Element().IsBits() {
+			t.m.requireTypesLevel("a column of bit strings")
+		}
 		if c.Declared = c.Type.String(); c.Type.Is(types.Int4, types.Int2) {
 			c.Declared = c.Type.Info().Name // "integer" would make it the rowid
 		}

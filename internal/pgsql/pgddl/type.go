@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/note"
 	"trivet/internal/pgsql/routine"
@@ -13,7 +14,7 @@ import (
 	"trivet/pgsql/types"
 )
 
-// declare gives a column a type, which may be an enum or a domain.
+// declare gives a column a type, which may be an enum, a domain or composite.
 func (m *migration) declare(c *schema.Column, name string) {
 	c.Domain, c.Enum = "", ""
 	if c.Type = types.NamedExactly(name); c.Type.Known() {
@@ -24,6 +25,10 @@ func (m *migration) declare(c *schema.Column, name string) {
 		c.Domain = name
 		return
 	}
+	c.Type = m.composite(name)
+	if c.Type.Known() {
+		return
+	}
 	element := strings.TrimRight(name, "[]")
 	switch {
 	case m.domain(element) != nil:
@@ -32,6 +37,15 @@ func (m *migration) declare(c *schema.Column, name string) {
 		fail("42704", "type %q does not exist", name)
 	}
 	c.Type, c.Enum = types.NamedExactly("text"+name[len(element):]), element
+}
+
+// typesLevel is the feature level from which all nodes know bit strings and composite types.
+const typesLevel = 12
+
+func (m *migration) requireTypesLevel(feature string) {
+	if !m.HasLevel(typesLevel) {
+		refuse(feature+" while a node runs an earlier release", "upgrade all nodes")
+	}
 }
 
 // orFail returns a condition for CHECK that fails with its own error.
@@ -86,8 +100,8 @@ func (m *migration) domains() []*schema.Domain { return pgsql.Must(m.schema().Do
 // claimType returns the stored name for a new type. It aborts if a type or a table has that name.
 func (m *migration) claimType(written string) string {
 	name := Place(m, routine.Permanent(written))
-	if pgsql.Must(m.schema().Enum(name)) != nil || m.find(m.schema().Path.Full(name)) != nil ||
-		slices.ContainsFunc(m.domains(), func(d *schema.Domain) bool { return strings.EqualFold(d.Name, name) }) {
+	taken := func(other string) bool { return strings.EqualFold(other, name) }
+	if slices.ContainsFunc(routine.UserTypes(m.schema()), taken) || m.find(m.schema().Path.Full(name)) != nil {
 		fail("42710", "type %q already exists", name)
 	} else if types.NamedExactly(namespace.Bare(name)).Known() {
 		refuse("a type with the name of the built-in type "+name, "choose another name")
@@ -105,7 +119,7 @@ func readLabel(r *reader) string {
 
 func readEnum(r *reader, name string) statement {
 	if !r.accept("AS", "ENUM") {
-		refuse("a type other than an ENUM", "use a domain, columns or jsonb")
+		refuse("a type that is neither an enum nor composite", "use a domain, columns or jsonb")
 	}
 	labels := []string{}
 	if !r.accept("(", ")") {
@@ -137,10 +151,13 @@ func readTypeChange(r *reader, name string) statement {
 	return nil
 }
 
-// typeNote returns the note of an enum or a domain.
+// typeNote returns the note of an enum, a domain or a composite type.
 func (m *migration) typeNote(name string) schema.Note {
 	if enum := m.enum(name); enum != nil {
 		return *enum
+	}
+	if t := m.composite(name); t.Known() {
+		return composite.Note(t)
 	}
 	d := m.domain(name)
 	if d == nil {
@@ -152,6 +169,9 @@ func (m *migration) typeNote(name string) schema.Note {
 func readAlterType(r *reader, name string) statement {
 	if s := readTypeChange(r, name); s != nil {
 		return s
+	}
+	if r.peek(1).Is("ATTRIBUTE") {
+		return readAttributeChanges(r, name)
 	}
 	renames, optional, beside, offset := r.accept("RENAME", "VALUE"), false, (*string)(nil), 0
 	if renames {
@@ -191,10 +211,11 @@ func readAlterType(r *reader, name string) statement {
 	}
 }
 
-// hasType reports whether a column has the named enum or domain, or a domain based on it.
+// hasType reports whether a column has the named type, or a domain based on it.
 func (m *migration) hasType(c *schema.Column, name string) bool {
-	return c.Enum == name || c.Domain != "" && slices.ContainsFunc(pgsql.Must(m.schema().Lineage(c.Domain)),
-		func(d *schema.Domain) bool { return d.Name == name })
+	return c.Enum == name || c.Type.CompositeName() == name ||
+		c.Domain != "" && slices.ContainsFunc(pgsql.Must(m.schema().Lineage(c.Domain)),
+			func(d *schema.Domain) bool { return d.Name == name })
 }
 
 // usersOfType returns the relations that may use a type, directly or through domains.
@@ -215,6 +236,7 @@ func (m *migration) usersOfType(name string) []*schema.Table {
 
 // retype translates everything again that may use a type whose definition has changed.
 func (m *migration) retype(name string, change func(*table)) {
+	m.renewContainers(name, name)
 	m.touch()
 	for _, stored := range m.usersOfType(name) {
 		if stored.Slots > 0 {
@@ -232,6 +254,9 @@ func (m *migration) retype(name string, change func(*table)) {
 
 // renameLabel renames a label of an enum. Rows store labels, so the tables that have it are rebuilt.
 func (m *migration) renameLabel(enum schema.Note, from, to string) {
+	if len(m.containers(enum.Name)) > 0 {
+		refuse("renaming a label of an enum in a composite type", "add the new label, and update the rows")
+	}
 	labels := note.Labels(&enum)
 	labels[slices.Index(labels, from)] = to
 	enum.Value = types.ArrayOf(labels)
@@ -258,7 +283,11 @@ func (m *migration) renameType(n schema.Note, to string) {
 	to = m.claimType(to)
 	m.notes().Forget(n)
 	n.Name = to
+	if n.Kind == composite.NoteKind {
+		n = composite.Note(pgsql.Must(types.CompositeOf(to, types.Described(n.Value).Fields())))
+	}
 	m.notes().Put(n)
+	m.renewContainers(from, to)
 	m.notes().MoveComments(typePrefix+from, typePrefix+to)
 	for _, d := range m.domains() {
 		if element := strings.TrimRight(d.Base, "[]"); element == from {
@@ -271,7 +300,7 @@ func (m *migration) renameType(n schema.Note, to string) {
 }
 
 func (m *migration) dropType(name string, domain, optional, cascade bool) {
-	if m.enum(name) == nil && m.domain(name) == nil {
+	if m.enum(name) == nil && m.domain(name) == nil && !m.composite(name).Known() {
 		m.skip(optional, "42704", "type %q does not exist", name)
 		return
 	}
@@ -279,7 +308,7 @@ func (m *migration) dropType(name string, domain, optional, cascade bool) {
 	if domain && n.Kind != schema.DomainNote {
 		fail("42809", "%q is not a domain", name)
 	}
-	var dependents []dependent
+	dependents := m.attributesOfType(name)
 	for _, d := range m.domains() {
 		if strings.TrimRight(d.Base, "[]") == name {
 			dependents = append(dependents, dependent{"type " + d.Name, func() { m.dropType(d.Name, true, true, true) }})

@@ -32,7 +32,9 @@ var ladders = [][]types.OID{
 
 // CastContext returns where a value of one type converts to another.
 func CastContext(from, to types.Type) Context {
-	if from.OID == to.OID || !from.Known() {
+	if from.OID == to.OID && from.Descriptor() != to.Descriptor() {
+		return compositeContext(from, to)
+	} else if from.OID == to.OID || !from.Known() {
 		return Implicit
 	} else if from.IsArray() && to.IsArray() {
 		return CastContext(from.Element(), to.Element())
@@ -64,7 +66,7 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	printed := from.IsText() && !from.Is(types.Char) || from.Is(types.Numeric, types.UUID,
 		types.JSON, types.JSONB, types.Date, types.Time, types.Timestamp, types.CIText, types.CIDR)
 	switch sized := from.Size == to.Size && from.Scale == to.Scale && from.Sized == to.Sized; {
-	case x == "NULL", from.OID == to.OID && (sized || !to.Sized && !to.Is(types.Char)):
+	case x == "NULL", sameLayout(from, to) && (sized || !to.Sized && !to.Is(types.Char)):
 		return x
 	case to.Sized:
 	case from.IsInteger() && to.Is(types.Int2, types.Int4) && CastContext(from, to) != Implicit:
@@ -92,7 +94,7 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	if context == Assignment {
 		function = "pg_assign_any_text_text_text("
 	}
-	if from.IsZoned() == to.IsZoned() {
+	if from.IsZoned() == to.IsZoned() && (!to.IsZoned() || to.Fields() == nil) {
 		zone = UTC
 	}
 	return function + x + ", " + TypeName(from) + ", " + TypeName(to) + ", " + zone + ")"
@@ -105,7 +107,9 @@ const UTC = "'UTC'"
 func TypeName(t types.Type) string { return syntax.QuoteText(nameOf(t)) }
 
 func nameOf(t types.Type) string {
-	if t.IsArray() && !t.IsVector() {
+	if t.Descriptor() != "" {
+		return t.Descriptor()
+	} else if t.IsArray() && !t.IsVector() {
 		return nameOf(t.Element()) + "[]"
 	} else if t.Sized || t.Is(types.Byte) {
 		return t.String()
@@ -125,6 +129,8 @@ var plainTypes = func() map[string]types.Type {
 func typeNamed(name string) types.Type {
 	if t, ok := plainTypes[name]; ok {
 		return t
+	} else if strings.HasPrefix(name, "{") {
+		return types.Described(name)
 	}
 	return types.NamedExactly(name)
 }
@@ -178,7 +184,7 @@ func convertBy(convert func(v any, from, to types.Type) (any, error)) func(Args)
 func conversionSize(a Args) int {
 	text, from, to := a.text(0), a.kind(1), a.kind(2)
 	switch {
-	case to.IsArray() || from.IsArray():
+	case to.IsArray() || from.IsArray() || to.Is(types.Composite):
 		return built(from.Array().FormatSize(a[0])+to.Array().FormatSize(a[0])) + normalSize(text)
 	case to.IsBits():
 		return built(4*len(text) + int(to.Size))

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
@@ -187,8 +188,8 @@ func FieldSQL(x, key string, t types.Type, zone string) string {
 	return "pg_field_json_text_text_text(" + x + ", " + key + ", " + TypeName(t) + ", " + zone + ")"
 }
 
-func documentOf(v any, t types.Type) document {
-	switch text := t.Format(v); {
+func documentOf(v any, t types.Type, zone *time.Location) document {
+	switch text := t.In(zone).Format(v); {
 	case v == nil:
 		return "null"
 	case t.IsArray():
@@ -197,9 +198,11 @@ func documentOf(v any, t types.Type) document {
 			if t.Element().Is(types.Bytea) && element != nil {
 				element = pgsql.Must(t.Element().Parse(types.String(element)))
 			}
-			elements = append(elements, documentOf(element, t.Element()))
+			elements = append(elements, documentOf(element, t.Element(), zone))
 		}
 		return compact.array(elements)
+	case t.Is(types.Composite):
+		return objectOf(v, t, zone)
 	case t.Is(types.Bool):
 		return document(strconv.FormatBool(text == "t"))
 	case t.IsJSON(), t.IsNumber() && text != "" && isDigit(text[len(text)-1]):
@@ -289,7 +292,7 @@ func documents() []entry {
 			"pg_json_object_keys_json($1); pg_values_json_bool($1, 1)").as(Set),
 		define(":field(json, text, text, text) T[]", func(a Args) any {
 			return mapped(a.elements(0), func(object document) any {
-				return object.expect('{').member(a.text(1)).convert(a.kind(2).In(a.zone(3)))
+				return object.expect('{').member(a.text(1)).convert(a.kind(2), a.zone(3))
 			})
 		}).needs(func(a Args) int {
 			return normalSize(a.text(0)) + built(elementsIn(a.text(0))*int(a.kind(2).Scale))
@@ -330,14 +333,16 @@ func (d document) expect(opening byte) document {
 }
 
 // convert returns a member of a record as a value of the type of its column.
-func (d document) convert(t types.Type) any {
+func (d document) convert(t types.Type, zone *time.Location) any {
 	v := d.text()
 	if t.IsArray() && d.is('[') {
-		return types.ArrayOf(mapped(d.elements(), func(e document) any { return e.convert(t.Element()) }))
+		return types.ArrayOf(mapped(d.elements(), func(e document) any { return e.convert(t.Element(), zone) }))
+	} else if t.Is(types.Composite) && d.is('{') {
+		return d.composite(t, zone)
 	} else if t.IsJSON() && v != nil {
 		v = d.value()
 	}
-	return pgsql.Must(types.Assign(v, types.Of(types.Text), t))
+	return pgsql.Must(types.Assign(v, types.Of(types.Text), t.In(zone)))
 }
 
 // contains implements @> below the top level.

@@ -19,7 +19,7 @@ func escaped(a Args) (bytes int) {
 
 var builders = []entry{
 	define(":document(any, text, text) json", func(a Args) any {
-		return documentOf(a[0], a.kind(1).In(a.zone(2))).value()
+		return documentOf(a[0], a.kind(1), a.zone(2)).value()
 	}).needs(func(a Args) int { return escaped(a) + built(a.kind(1).FormatSize(a[0])) }),
 	define(":row(any...) json", func(a Args) any {
 		return compact.object(paired(documentsIn(a))).value()
@@ -72,7 +72,7 @@ func objectOfTexts(a Args) any {
 	}
 	items := make([]document, len(texts))
 	for i, text := range texts {
-		items[i] = documentOf(text, types.Of(types.Text))
+		items[i] = documentOf(text, types.Of(types.Text), nil)
 	}
 	return spaced.object(paired(items)).value()
 }

@@ -240,7 +240,8 @@ func Common(all []types.Type) (common types.Type, ok bool) {
 			common = t
 		}
 	}
-	common = types.Of(cmp.Or(common.OID, types.Text)).Exact()
+	common.OID = cmp.Or(common.OID, types.Text)
+	common = common.Unsized().Exact()
 	return common, !slices.ContainsFunc(all, func(t types.Type) bool {
 		return t.Known() && (category(t) != category(common) || CastContext(t, common) != Implicit)
 	})

@@ -150,7 +150,7 @@ func (in *Interpreter) call(key string, omitted int64, form routine.Form, args [
 	for i, row := range f.rows {
 		switch {
 		case t.IsRow() && form != routine.AsRows:
-			f.rows[i] = []any{f.recordText(t.Fields, row)}
+			f.rows[i] = []any{f.pack(t, row)}
 		case row == nil:
 			f.rows[i] = make([]any, max(len(t.Fields), 1))
 		}
@@ -222,7 +222,8 @@ func (f *frame) pass(omitted int64, args []any) (runs bool) {
 		} else if omitted&1 != 0 || len(args) == 0 {
 			fail("42883", "function %s has no default for parameter %d", f.Key(), i+1)
 		} else if v.IsRow() {
-			f.setRow(v, v.Fields, f.parseRecord(args[0], v.Fields))
+			fields, row := f.unpack(args[0], v.Type.Type, v.Fields)
+			f.setRow(v, fields, row)
 			args = args[1:]
 		} else {
 			f.set(v, &v.value, f.checked(args[0], v.Type))
@@ -274,8 +275,14 @@ func (f *frame) resultType() routine.Type {
 // outputs returns the values of the output parameters.
 func (f *frame) outputs() (row []any) {
 	for i, d := range f.params {
-		if f.Params[i].IsOutput() {
-			row = append(row, f.variables[d.slot].value)
+		switch v := &f.variables[d.slot]; {
+		case !f.Params[i].IsOutput():
+		case !v.IsRow():
+			row = append(row, v.value)
+		case f.Returns != routine.Record: // the only output is the result itself
+			return slices.Clone(v.row)
+		default:
+			row = append(row, f.pack(v.Type, v.row))
 		}
 	}
 	return row

@@ -154,8 +154,8 @@ func (f *frame) row(q *query, expected []routine.Field) ([]routine.Field, []any)
 		q.spread = spread(q)
 	}
 	if q.spread == q {
-		v, _ := f.value(q)
-		return expected, f.parseRecord(v, expected)
+		v, t := f.value(q)
+		return f.unpack(v, t, expected)
 	}
 	r := f.fetch(q.spread, 1)
 	f.release(r)

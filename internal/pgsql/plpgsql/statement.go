@@ -380,10 +380,10 @@ func (b *sqlBody) run(f *frame) *jump {
 		case i < len(b.queries)-1 || f.Returns == routine.Void:
 			f.fetch(q, 0)
 		case f.Set:
-			f.emitAll(f.fetch(q, all))
+			f.emitAll(f.unpackResult(f.fetch(q, all), f.resultType()))
 		default:
 			q.firstRow = true
-			f.emitAll(f.fetch(q, 1))
+			f.emitAll(f.unpackResult(f.fetch(q, 1), f.resultType()))
 		}
 	}
 	return returned

@@ -231,7 +231,8 @@ func (t *translator) reference(d *declaration, part int) string {
 	case part == isPresent:
 		of, value = integer, func(f *frame) any { return int64(len(f.variables[slot].row)) }
 	case v.IsRow():
-		of, value = text, func(f *frame) any { return f.recordText(f.variables[slot].Fields, f.variables[slot].row) }
+		of = packedType(v.Type)
+		value = func(f *frame) any { return f.pack(f.variables[slot].Type, f.variables[slot].row) }
 	}
 	cast := ""
 	if enum != "" {
@@ -275,6 +276,8 @@ func (t *translator) expandRow(d *declaration, from, to int, starred bool) {
 	before := c.Peek(from - to - 1)
 	var sql string
 	switch {
+	case v.Is(types.Composite) && !starred:
+		sql = t.reference(d, wholeValue)
 	case c.Accept("IS", "NULL"), c.Accept("IS", "NOT", "NULL"):
 		test := " " + c.Since(to)
 		sql = "(" + list(" AND ", func(sql, _ string) string { return sql + test }) + ")"

@@ -2,7 +2,6 @@ package plpgsql
 
 import (
 	"slices"
-	"strings"
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgsetting"
@@ -41,7 +40,8 @@ func (f *frame) declare(d *declaration) {
 		*v = variable{Type: f.variables[d.like.slot].Type}
 		if d.like.field != "" {
 			field := v.Fields[v.index(d.like)]
-			v.Type = routine.Type{Type: field.Type, Enum: field.Enum}
+			v.Type = routine.TypeOf(field.Type)
+			v.Enum = field.Enum
 		}
 		return
 	}
@@ -120,6 +120,9 @@ func (f *frame) store(t *target, value any, from types.Type) {
 			v.row = make([]any, len(v.Fields))
 		}
 		f.set(v, &v.row[i], f.convert(value, from, v.Fields[i].Type))
+	case v.IsRow() && from.Is(types.Composite):
+		fields, row := f.unpack(value, from, nil)
+		f.storeRow([]*target{t}, fields, row)
 	case v.IsRow():
 		fail("42804", "cannot assign a value of type %s to the row %q", from, t.name)
 	case value == nil && t.notNull:
@@ -205,54 +208,4 @@ func (f *frame) format(v any, t types.Type) string {
 		return "<NULL>"
 	}
 	return t.In(f.env().Zone).Format(v)
-}
-
-var fieldEscapes = strings.NewReplacer(`"`, `""`, `\`, `\\`)
-
-// recordText returns a row in PostgreSQL's text format, or nil if it is NULL.
-func (f *frame) recordText(fields []routine.Field, row []any) any {
-	if row == nil {
-		return nil
-	}
-	parts := make([]string, len(row))
-	for i, v := range row {
-		if v == nil {
-			continue
-		}
-		if parts[i] = f.format(v, fields[i].Type); parts[i] == "" ||
-			strings.ContainsAny(parts[i], "(),\"\\ \t\r\n") {
-			parts[i] = `"` + fieldEscapes.Replace(parts[i]) + `"`
-		}
-	}
-	return "(" + strings.Join(parts, ",") + ")"
-}
-
-// parseRecord is the reverse of recordText.
-func (f *frame) parseRecord(value any, fields []routine.Field) (row []any) {
-	if value == nil {
-		return nil
-	}
-	s := types.String(value)
-	var field []byte
-	present, quoted, closed := false, false, false
-	for i := 1; i < len(s) && s[0] == '(' && len(row) < len(fields) && !closed; i++ {
-		switch c := s[i]; {
-		case i+1 < len(s) && (c == '\\' || quoted && c == '"' && s[i+1] == '"'):
-			i++
-			field, present = append(field, s[i]), true
-		case c == '"':
-			quoted, present = !quoted, true
-		case quoted || c != ',' && c != ')':
-			field, present = append(field, c), true
-		default:
-			if row = append(row, nil); present {
-				row[len(row)-1] = f.convert(string(field), text, fields[len(row)-1].Type)
-			}
-			field, present, closed = field[:0], false, c == ')'
-		}
-	}
-	if !closed || len(row) != len(fields) {
-		fail("42804", "the value %.40q is not a row of %d columns", s, len(fields))
-	}
-	return row
 }

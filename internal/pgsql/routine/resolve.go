@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -73,7 +74,7 @@ func exists(s *schema.Schema, kind namespace.Kind, stored string) bool {
 
 // UserTypes returns the stored names of the types that users have created.
 func UserTypes(s *schema.Schema) (names []string) {
-	for _, kind := range []string{schema.EnumNote, schema.DomainNote} {
+	for _, kind := range []string{composite.NoteKind, schema.EnumNote, schema.DomainNote} {
 		for _, n := range pgsql.Must(s.Notes(kind)) {
 			names = append(names, n.Name)
 		}

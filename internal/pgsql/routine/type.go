@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -35,7 +36,22 @@ type Field struct {
 }
 
 // IsRow reports whether a value consists of fields.
-func (t Type) IsRow() bool { return t.Is(RecordOID) }
+func (t Type) IsRow() bool { return t.Is(RecordOID, types.Composite) }
+
+// TypeOf returns a type with its fields, if it is composite.
+func TypeOf(t types.Type) Type {
+	row := Type{Type: t}
+	if !t.Is(types.Composite) {
+		return row
+	}
+	for _, f := range t.Fields() {
+		if f.Type.IsArray() {
+			f.Enum = ""
+		}
+		row.Fields = append(row.Fields, Field{f.Name, f.Type, f.Enum})
+	}
+	return row
+}
 
 // RowOf returns the type of a table's rows.
 func RowOf(t *schema.Table) Type {
@@ -91,10 +107,10 @@ func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 		t.Type = types.Of(RecordOID)
 	case strings.HasPrefix(name, "any") || name == "refcursor" || name == "event_trigger":
 		pgsql.Abort(pgsql.Unsupported("the type "+canonical, "define the function for each type"))
-	case c.Sees("%", "ROWTYPE") && pgsql.Must(s.Relation(name)) == nil:
+	case c.Sees("%", "ROWTYPE") && pgsql.Must(s.Relation(name)) == nil && !composite.Named(s, name).Known():
 		pgsql.Abort(pgsql.Errorf("42P01", "relation %q does not exist", name))
 	case array:
-		if t, _ = resolve(s, canonical); t.IsRow() {
+		if t, _ = resolve(s, canonical); t.Is(RecordOID) {
 			pgsql.Abort(pgsql.Unsupported("an array of rows", "use jsonb"))
 		}
 		return Type{Type: t.Array()}, canonical + "[]"
@@ -111,6 +127,9 @@ func builtinType(name string) types.Type {
 func userType(s *schema.Schema, name string) Type {
 	if enum := pgsql.Must(s.Enum(name)); enum != nil {
 		return Type{Type: builtinType("text"), Enum: enum.Name}
+	}
+	if t := composite.Named(s, name); t.Known() {
+		return TypeOf(t)
 	}
 	if lineage := pgsql.Must(s.Lineage(name)); lineage != nil {
 		t := TypeNamed(s, canonicalBase(lineage[len(lineage)-1]))
@@ -146,6 +165,8 @@ func columnType(s *schema.Schema, table string, c *Cursor) (Type, string) {
 	for _, f := range RowOf(t).Fields {
 		if f.Name == column && f.Enum != "" {
 			return Type{Type: f.Type, Enum: f.Enum}, syntax.Identifier(f.Enum)
+		} else if name := f.Type.CompositeName(); f.Name == column && name != "" {
+			return TypeOf(f.Type), syntax.Identifier(name) + strings.TrimPrefix(f.Type.String(), name)
 		} else if f.Name == column {
 			return Type{Type: f.Type}, f.Type.Unsized().String()
 		}
