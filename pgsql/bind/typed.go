@@ -358,7 +358,7 @@ func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	case b.tree.Text(name) == `"char"`:
 		return types.Of(types.Byte).Exact(), ""
 	case t.Known():
-	case name.Name == "cstring": // the argument of uuid_in and the like
+	case name.Name == "cstring", name.Name == "jsonpath": // they occur only as arguments
 		return text, ""
 	case b.isEnum(element, t) && isArray:
 		return text.Array(), ""

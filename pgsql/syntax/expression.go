@@ -46,6 +46,7 @@ var postgresLevels = map[string]int{
 	"=": levelLess, "<>": levelLess, "!=": levelLess, "IN": levelAmong, "BETWEEN": levelAmong,
 	"LIKE": levelAmong, "ILIKE": levelAmong, "OVERLAPS": levelAmong, "||": levelOther,
 	"->": levelOther, "->>": levelOther, "#>": levelOther, "#>>": levelOther, "#": levelOther,
+	"@?": levelOther,
 }
 
 func (p expressions) expr() Node { return p.above(0) }

@@ -145,7 +145,7 @@ func commentSize(s string) int {
 
 // operators lists the multi-character operators, each before any that is a prefix of it.
 var operators = strings.Fields(
-	"@@@ @@ <-> !! ~<=~ ~>=~ ~<~ ~>~ <<= >>= #- ^@ " +
+	"@@@ @@ @? <-> !! ~<=~ ~>=~ ~<~ ~>~ <<= >>= #- ^@ " +
 		"!~~* !~~ ~~* !~* !~ ~~ ~* <= >= <> != == || ->> -> #>> #> << >> :: @> <@ && ?| ?&")
 
 func scanOne(s string) (Kind, int) {

@@ -85,7 +85,7 @@ var (
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
 		patterns, times, formats, arrays, documents(), networks, similarities, ordered, aggregates(),
-		searches(), passwords, nestedArrays, bitStrings, composites, inputsAndOutputs()) {
+		searches(), passwords, nestedArrays, bitStrings, composites, jsonPaths, inputsAndOutputs()) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}
