@@ -132,6 +132,8 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		return d.Verb, e.doBlock(s.tree)
 	case d != nil:
 		return e.migrate(s.tree, args)
+	case s.Analyzes != "":
+		return e.explainAnalyze(s, args, out)
 	case s.System:
 		if e.n.sql.Status() == database.TxIdle {
 			e.tx.context.Began = time.Now().UnixMicro()

@@ -10,6 +10,7 @@ import (
 
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
+	"trivet/pgwire/catalog"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -221,6 +222,10 @@ func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage
 		fields[i] = pgproto3.FieldDescription{Name: []byte(c.Name), DataTypeOID: clientOID(c.Type),
 			DataTypeSize: c.Type.Info().Size, TypeModifier: c.Type.Modifier(),
 			Format: formatOf(formats, i)}
+		if c.Base.Table != "" {
+			fields[i].TableOID = uint32(catalog.OID("class", c.Base.Table))
+			fields[i].TableAttributeNumber = uint16(c.Base.Number)
+		}
 	}
 	return &pgproto3.RowDescription{Fields: fields}
 }

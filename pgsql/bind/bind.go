@@ -48,6 +48,8 @@ type Plan struct {
 
 	// Explains is set if the client gets only the last column of EXPLAIN QUERY PLAN.
 	Explains bool
+	// Analyzes is the statement that EXPLAIN ANALYZE must also run, or "".
+	Analyzes string
 	// HasEffects is set if the statement calls a function with a side effect, such as nextval.
 	HasEffects bool
 	// Call is set if the statement only calls a routine that a session should run itself.
@@ -71,6 +73,13 @@ type Column struct {
 	Name  string
 	Type  types.Type
 	Width *schema.Width // the width of the underlying table column, if any
+	Base  BaseColumn    // zero if it is computed
+}
+
+// BaseColumn identifies the column of a table or a view that a result shows unchanged.
+type BaseColumn struct {
+	Table  string
+	Number int // from 1
 }
 
 // binder holds the state of one pass over a syntax tree. The first error ends the pass through
@@ -190,6 +199,9 @@ func (b *binder) statement(n syntax.Node) []column {
 		if b.statement(n.Statement); b.standard() && !b.tree.Tokens[n.From+1].Is("QUERY") {
 			b.Replace(syntax.Span{From: n.From, To: n.Statement.Extent().From}, "EXPLAIN QUERY PLAN")
 			b.plan.Explains = true
+			if n.Analyze {
+				b.plan.Analyzes = b.tree.Text(n.Statement)
+			}
 			return []column{{value: value{Type: text, name: "QUERY PLAN"}}}
 		}
 	case *syntax.Transaction:
@@ -214,7 +226,7 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 		} else if !strict && c.source != "" && (c.name == "" || taken[c.name] > 1) {
 			c.name = c.source
 		}
-		result = append(result, Column{c.name, c.Type, c.width})
+		result = append(result, Column{c.name, c.Type, c.width, c.base})
 	}
 	return result
 }

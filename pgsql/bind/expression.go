@@ -168,7 +168,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
 		v.fields = append(v.fields,
-			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, edit: c.edit})
+			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, labels: c.labels, edit: c.edit})
 	}
 	if len(v.fields) == 1 {
 		v = v.fields[0]
@@ -239,7 +239,7 @@ func (b *binder) slice(n *syntax.Slice) value {
 		}
 	}
 	b.Replace(n, call("slice", b.sql(x), bounds[0], bounds[1]))
-	return value{Type: x.Element().Array(), name: x.name}
+	return value{Type: x.Element().Array(), name: x.name, labels: x.labels}
 }
 
 // affinities are the types whose names have their own meaning in SQLite's CAST.
@@ -251,6 +251,9 @@ func (b *binder) cast(n *syntax.Cast) value {
 		return v
 	}
 	if v, ok := b.referenceSet(n); ok {
+		return v
+	}
+	if v, ok := b.routineOID(n); ok {
 		return v
 	}
 	if v, ok := b.domainCast(n); ok {

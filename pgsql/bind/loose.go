@@ -41,7 +41,7 @@ var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512
 
 func (b looseTyping) usesFunction(c invocation) bool {
 	x := c.arg(0)
-	return borrowed.Has(c.name) || c.name == "hashtext" && b.standard() ||
+	return borrowed.Has(c.name) || b.standard() && (c.name == "hashtext" || types.Named(c.name).IsText() && !x.IsReference()) ||
 		c.name == "to_timestamp" && len(c.args) == 2 ||
 		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
 }

@@ -85,7 +85,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
 	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, labels: m.labels,
-		required: m.required && !m.relation.optional}
+		base: m.base, required: m.required && !m.relation.optional}
 }
 
 // checkUnknown refuses a name that is no column, unless it stands for the row of a table. Names in
@@ -155,7 +155,8 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 		}
 		list = append(list, sql)
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
-			column: true, width: m.width, enum: m.enum, required: m.required && !m.relation.optional}})
+			column: true, width: m.width, enum: m.enum, labels: m.labels, base: m.base,
+			required: m.required && !m.relation.optional}})
 	}
 	b.recordStar(n, members)
 	b.Replace(n, aliased(list, columns))

@@ -84,7 +84,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	b.noteShape(q)
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
-			enum: c.enum, labels: c.labels}
+			enum: c.enum, labels: c.labels, base: c.base}
 	}
 	return columns
 }
@@ -270,6 +270,8 @@ func (b *binder) results(rows [][]column, to destination) []column {
 		} else if columns[i].Type = values[0].Type; len(values) > 1 || values[0].open {
 			if len(values) > 1 && b.checks() {
 				columns[i].enum = enumOf(values)
+				columns[i].labels = labelsOf(values)
+				columns[i].base = BaseColumn{}
 			}
 			columns[i].Type, columns[i].width = b.unify(values), nil
 		}

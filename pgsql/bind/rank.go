@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"trivet/pgsql"
@@ -10,7 +11,7 @@ import (
 
 // ranked reports whether the stored form of v sorts differently from its value.
 func (v value) ranked() bool {
-	return v.enum != "" || !v.IsExact() &&
+	return v.enum != "" || v.labels != "" || !v.IsExact() &&
 		(v.Is(types.Interval) || v.isStrict() && (v.IsArray() || v.Is(types.JSONB)))
 }
 
@@ -20,6 +21,11 @@ func (b *binder) rank(like value) func(sql string) string {
 	switch {
 	case like.enum != "":
 		function, more = "enum_rank", []string{b.labels(like.enum)}
+	case like.labels != "":
+		labels := literal(pgsql.Must(b.Schema.Enum(like.labels)).Value)
+		return func(sql string) string {
+			return collated(call("label_ranks_texts_texts", sql, labels), integer.Array().Exact())
+		}
 	case like.Is(types.Interval):
 		function = "interval_length"
 	case like.IsArray():
@@ -50,6 +56,16 @@ func enumOf(values []value) (enum string) {
 	}
 	return enum
 }
+
+// labelsOf returns the enum of the elements of the arrays among values, or "".
+func labelsOf(values []value) (enum string) {
+	for _, v := range values {
+		enum = cmp.Or(enum, v.labels)
+	}
+	return enum
+}
+
+var errExtremeArray = pgsql.Unsupported("the least or greatest array of an enum", "use ORDER BY with LIMIT")
 
 // extreme binds min, max, greatest and least on ranked types other than interval.
 func (b *binder) extreme(c invocation) (value, bool) {

@@ -30,3 +30,16 @@ func (b *binder) referenceSet(n *syntax.Cast) (_ value, ok bool) {
 	b.useCatalog()
 	return b.yield(n, "json_array("+strings.Join(oids, ", ")+")", element.Array()), true
 }
+
+// routineOID binds name::regproc::oid and name::regprocedure::oid.
+func (b *binder) routineOID(n *syntax.Cast) (_ value, ok bool) {
+	inner, ok := n.X.(*syntax.Cast)
+	if !ok || !b.standard() || n.Type.Name != "oid" || inner.Type.Name != "regproc" && inner.Type.Name != "regprocedure" {
+		return value{}, false
+	} else if _, constant := inner.X.(*syntax.Literal); !constant {
+		return value{}, false
+	}
+	b.useCatalog()
+	b.Replace(n, call("reference", b.sql(b.expr(inner.X)), "'regproc'"))
+	return value{Type: types.Of(types.ObjectID), name: "oid"}, true
+}

@@ -231,6 +231,14 @@ type view struct {
 	sql     string // its translation if it has effects
 }
 
+// baseColumn identifies column i of a table, if the catalogue of a postgresql database lists that.
+func baseColumn(t *schema.Table, i int) BaseColumn {
+	if !t.Exact || t.Kind == mailview.Schema || strings.HasPrefix(t.Name, schema.TemporaryPrefix) {
+		return BaseColumn{}
+	}
+	return BaseColumn{Table: t.Name, Number: i + 1}
+}
+
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known.columns
@@ -243,6 +251,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
+		v.base = baseColumn(t, len(columns))
 		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		} else if c.Type.IsArray() {

@@ -117,7 +117,7 @@ func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
 }
 
 func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
-	v := value{name: "case", enum: enumOf(results)}
+	v := value{name: "case", enum: enumOf(results), labels: labelsOf(results)}
 	if otherwise := results[len(n.Whens):]; len(otherwise) > 0 {
 		if otherwise[0].column {
 			v.name = otherwise[0].name
@@ -403,6 +403,7 @@ func (b exactTyping) array(n *syntax.Array) value { return b.arrayOf(n, types.Ty
 // arrayOf binds ARRAY[…]. If element is known, each item is cast to it.
 func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	items := b.exprs(n.Items)
+	enum := enumOf(items)
 	if slices.ContainsFunc(items, value.IsArray) {
 		b.check(n, errDimensions)
 	} else if len(items) == 0 && !element.Known() {
@@ -426,6 +427,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 		b.Replace(n, pgrewrite.OverRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
 	}
 	v.name = "array"
+	v.labels = enum
 	return v
 }
 

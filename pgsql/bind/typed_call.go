@@ -40,7 +40,11 @@ func (b *binder) operation(name string, operands ...operand) (string, types.Type
 // overloaded replaces a node by a scalar function or an operator.
 func (b *binder) overloaded(n syntax.Node, name string, args ...value) value {
 	m := b.overload(n, name, args)
-	return b.rules.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
+	v := b.rules.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
+	if m.Results[0].Word == "T[]" {
+		v.labels = labelsOf(args)
+	}
+	return v
 }
 
 func (b exactTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
@@ -227,7 +231,7 @@ func (b *binder) clockWord(n *syntax.Name) (value, bool) {
 var choosers = syntax.NewKeywords("coalesce nullif greatest least")
 
 func (b *binder) chosen(c invocation) value {
-	v := value{enum: enumOf(c.args)}
+	v := value{enum: enumOf(c.args), labels: labelsOf(c.args)}
 	if c.name == "nullif" && len(c.args) == 2 {
 		x := b.coerce(c.args[0], b.comparedAs(c.args, false))
 		if v.Type = b.comparedAs([]value{x, c.args[1]}, false); x.IsInteger() && v.IsInteger() ||
@@ -248,6 +252,9 @@ func (b *binder) chosen(c invocation) value {
 	case c.name == "greatest", c.name == "least":
 		t := v.Type
 		checkSortable(t)
+		if v.labels != "" {
+			b.check(c, errExtremeArray)
+		}
 		if v.enum != "" {
 			t = integer
 		}
@@ -280,6 +287,9 @@ func (b *binder) aggregated(c invocation) value {
 		c.args = nil
 	}
 	x, extreme := c.arg(0), c.name == "min" || c.name == "max"
+	if extreme && x.labels != "" {
+		b.check(c, errExtremeArray)
+	}
 	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB, types.Composite) {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}

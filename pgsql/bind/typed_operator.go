@@ -248,7 +248,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 	if slices.ContainsFunc(values, value.isComposite) {
 		b.packRows(values)
 	}
-	t, enum := b.comparedAs(values, order), value{enum: enumOf(values)}
+	t, enum := b.comparedAs(values, order), value{enum: enumOf(values), labels: labelsOf(values)}
 	if order {
 		checkSortable(t)
 	}
@@ -260,7 +260,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 		if !v.Is(types.Char) || !t.Is(types.Char) { // the collation ignores the padding
 			v = b.converted(v, t, pgfunc.Implicit)
 		}
-		if order && enum.enum != "" && (v.node != nil || v.edit != nil) {
+		if order && enum.ranked() && (v.node != nil || v.edit != nil) {
 			b.rewrite(v, b.rank(enum))
 		}
 	}

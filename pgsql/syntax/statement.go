@@ -19,12 +19,10 @@ func (p definitions) statement() Node {
 		}
 	case "EXPLAIN":
 		p.at++
-		if p.PostgreSQL && (p.seesAny("ANALYZE", "ANALYSE", "VERBOSE") || p.sees("(") && !p.seesSubquery()) {
-			refuse("an option of EXPLAIN", "write EXPLAIN alone")
-		}
+		analyze := p.PostgreSQL && p.explainOptions()
 		p.accept("QUERY", "PLAN")
 		inner := p.manipulation()
-		return &Explain{p.since(from), inner}
+		return &Explain{p.since(from), inner, analyze}
 	case "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT":
 		return p.transaction()
 	case "CREATE", "ALTER", "DROP", "TRUNCATE", "COMMENT", "DO":
@@ -46,6 +44,30 @@ func (p definitions) statement() Node {
 		refuse(verb, "use 'trivet database grant'")
 	}
 	return nil
+}
+
+// explainOptions reads the options of EXPLAIN, and reports whether ANALYZE is on.
+func (p definitions) explainOptions() (analyze bool) {
+	const hint = "write EXPLAIN or EXPLAIN ANALYZE"
+	analyze = p.acceptAny("ANALYZE", "ANALYSE")
+	if p.sees("VERBOSE") {
+		refuse("the option VERBOSE of EXPLAIN", hint)
+	}
+	if analyze || p.seesSubquery() || !p.accept("(") {
+		return analyze
+	}
+	for more := true; more; more = p.accept(",") {
+		option := p.keyword()
+		off := p.acceptAny("FALSE", "OFF", "0")
+		if option == "ANALYZE" || option == "ANALYSE" {
+			analyze = !off
+			p.acceptAny("TRUE", "ON", "1")
+		} else if !off && (option != "FORMAT" || !p.accept("TEXT")) {
+			refuse("the option "+option+" of EXPLAIN", hint)
+		}
+	}
+	p.expect(")")
+	return analyze
 }
 
 var transactionVerbs = map[string]string{

@@ -276,6 +276,7 @@ type (
 	Explain struct {
 		Span
 		Statement Node
+		Analyze   bool
 	}
 	// Transaction is a statement that begins or ends a transaction, or ROLLBACK TO.
 	Transaction struct {

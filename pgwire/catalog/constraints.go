@@ -34,6 +34,8 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 		if oid := c.addIndex(t, x); x.Constraint != "" {
 			k := syntax.Constraint{Kind: x.Constraint, Name: namespace.Bare(x.Name), Columns: x.Keys}
 			c.addConstraint(t, &schema.Constraint{Constraint: k}, keyOf(x), Row{"conindid": oid})
+			c.add("pg_depend", Row{"classid": classOID, "objid": oid, "deptype": "i",
+				"refclassid": relations()["pg_constraint"].oid, "refobjid": c.oid("constraint", t.Name+"."+x.Name)})
 		}
 	}
 	for _, k := range t.Constraints {

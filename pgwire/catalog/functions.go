@@ -69,6 +69,7 @@ func (c *query) functions() map[string]builtin.Function {
 	})
 	define("to_regtype", "text -> regtype", func(a builtin.Args) any { return c.kind(a.Text(0)) })
 	define("format_type", "oid int4 => text", c.formatType)
+	define("oidvectortypes", "oidvector -> text", c.formatTypes)
 	define("pg_get_expr", "text oid bool? -> text", func(a builtin.Args) any { return c.onPath(a.Text(0)) })
 	define("pg_get_indexdef", "oid int4? bool? -> text", c.definition)
 	define("pg_get_constraintdef", "regclass any? -> text", c.constraintDefinition)
@@ -171,6 +172,8 @@ func (c *query) reference(a builtin.Args) (oid any) {
 		oid, state = c.class(name), "42P01"
 	case "regtype":
 		oid = c.kind(name)
+	case "regproc":
+		oid, state = c.routine(name), "42883"
 	case "regrole":
 		oid = c.find("pg_roles", "rolname", strings.Trim(name, `"`))["oid"]
 	default:
@@ -216,6 +219,15 @@ func (c *query) formatType(a builtin.Args) any {
 		t = types.Modified(t.OID, int32(a.Int(1)))
 	}
 	return t.String()
+}
+
+// formatTypes implements oidvectortypes.
+func (c *query) formatTypes(a builtin.Args) any {
+	var names []string
+	for _, oid := range pgsql.Must(types.Elements(a[0])) {
+		names = append(names, types.String(c.formatType(builtin.Args{oid})))
+	}
+	return strings.Join(names, ", ")
 }
 
 func part(a builtin.Args) [2]int64 { return [2]int64{types.Int(a[0]), types.Int(a.At(1))} }

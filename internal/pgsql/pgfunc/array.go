@@ -33,6 +33,7 @@ var arrays = []entry{
 	define(":float(any) any", func(a Args) any { return a.float(0) }),
 	define(":with_element(any, int4, any) T[]", withElement).withNulls().
 		needs(func(a Args) int { return 64*min(max(a.int(1), 0), types.MaxElements) + escaped(a) }),
+	define(":label_ranks(text[], text[]) int4[]", labelRanks),
 	inline("cardinality(T[]) int4", "json_array_length($1)"),
 	inline("array_length array_upper(T[], int4) int4",
 		"nullif(json_array_length($1) * ($2 = 1), 0)"),
@@ -113,6 +114,15 @@ func withElement(a Args) any {
 	list = append(list, make([]any, max(a.int(1)-len(list), 0))...)
 	list[a.int(1)-1] = a[2]
 	return list
+}
+
+// labelRanks replaces the elements of an array by their positions among the labels of an enum.
+func labelRanks(a Args) any {
+	ranks := map[any]any{}
+	for i, label := range a.list(1) {
+		ranks[label] = int64(i)
+	}
+	return mapped(a.list(0), func(label any) any { return ranks[label] })
 }
 
 func elementsIn(array string) int { return min(strings.Count(array, ","), types.MaxElements) + 1 }

@@ -15,7 +15,7 @@ import (
 
 // Functions whose names begin with pg_ and have no types are those of package builtin.
 var texts = []entry{
-	inline("||(text, text) text; ||(text, scalar) text; ||(scalar, text) text", "($1 || $2)"),
+	inline("|| textcat(text, text) text; ||(text, scalar) text; ||(scalar, text) text", "($1 || $2)"),
 	inline("length char_length character_length(text) int4; length octet_length(bytea) int4",
 		"length($1)"),
 	inline("octet_length(text) int4; octet_length(bpchar) int4", "octet_length($1)"),

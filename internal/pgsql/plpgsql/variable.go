@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -170,6 +171,9 @@ func (f *frame) assign(t *target, q *query) {
 func (f *frame) convert(v any, from, to types.Type) any {
 	if v == nil || from == to && !to.Sized || to.IsReference() {
 		return v
+	}
+	if from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment {
+		v, from = f.format(v, from), text // PL/pgSQL converts through text where SQL would need a cast
 	}
 	if text, ok := v.(string); ok && from.IsText() && pgsetting.ReadsByStyle(text, to) {
 		r := f.execute("SELECT $1::"+to.String(), []any{v}, []types.Type{from}, 1) // which knows DateStyle
