@@ -12,7 +12,6 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
-	"trivet/pgsql/types"
 	"trivet/storage"
 )
 

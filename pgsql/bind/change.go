@@ -78,8 +78,8 @@ func (b *binder) change(n *syntax.Change) []column {
 func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 	named := len(b.plan.Tables)
 	b.overriding = ""
-	for _, a := range n.Set {
-		b.assignment(a, t)
+	for i, a := range n.Set {
+		b.assignment(a, t, n.Set[:i])
 	}
 	reads := mayRead(b.plan.Tables[named:], t) || b.standard() && b.renames > 0 // a CTE may, too
 	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && reads {
@@ -139,7 +139,7 @@ func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 	}
 }
 
-func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
+func (b *binder) assignment(a syntax.Assignment, t *schema.Table, earlier []syntax.Assignment) {
 	if sub, ok := a.X.(*syntax.Subquery); ok && len(a.Columns) > 1 {
 		to := b.into(t, a.Columns)
 		b.convertRows(sub.Query, b.query(sub.Query, to), to.columns)
@@ -148,7 +148,7 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 	}
 	values := []value{b.expr(a.X)}
 	if a.Index != nil {
-		values[0] = b.withElement(a, t.Column(a.Columns[0].Name), values[0])
+		values[0] = b.withElement(a, t.Column(a.Columns[0].Name), b.valueSoFar(a.Columns[0].Name, earlier), values[0])
 	}
 	if len(a.Columns) > 1 {
 		values = values[0].fields
@@ -161,9 +161,22 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table) {
 	}
 }
 
-// withElement returns the new value of a column of which an assignment changes one element.
-func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element value) value {
-	old := b.scope.relations[0].reference(column{value: value{name: c.Name}})
+// valueSoFar returns the SQL of a column after the earlier assignments to its parts. It removes the
+// last of those from the SET list, because SQLite applies only one for each column.
+func (b *binder) valueSoFar(name string, earlier []syntax.Assignment) string {
+	b.spend(len(earlier))
+	for _, a := range slices.Backward(earlier) {
+		if a.Index != nil && a.Columns[0].Name == name {
+			sql := b.Text(a.X)
+			b.Replace(syntax.Span{From: a.Columns[0].From, To: a.X.Extent().To + 1}, "")
+			return sql
+		}
+	}
+	return b.scope.relations[0].reference(column{value: value{name: name}})
+}
+
+// withElement returns the new value of a column of which an assignment changes one element or field.
+func (b *binder) withElement(a syntax.Assignment, c *schema.Column, old string, element value) value {
 	if field, ok := a.Index.(*syntax.Field); ok && field.X == nil {
 		b.Replace(a.X, exactTyping{b}.withField(old, c.Type, field, element))
 		b.Replace(a.Subscript, "")
@@ -173,7 +186,7 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, element valu
 	switch {
 	case c.Type.IsArray():
 		exactTyping{b}.assignValue(index, integer)
-		exactTyping{b}.assignValue(element, c.Type.Element())
+		b.assign(element, c.Type.Element())
 		b.Replace(a.X, call("with_element_any_int4_any", old, b.sql(index), b.sql(element)))
 	case c.Type.Is(types.JSONB) && b.coerce(index, text).IsText():
 		exactTyping{b}.assignValue(element, jsonb)

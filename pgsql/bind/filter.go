@@ -154,8 +154,12 @@ func (b *binder) markUpdates(n *syntax.Change, target *relation, where []syntax.
 // checkTargets refuses the columns of an INSERT or UPDATE that are unknown or repeated.
 func (b *binder) checkTargets(n *syntax.Change, target *relation) {
 	assigned := []*syntax.Name(nil)
+	inParts := map[string]bool{} // several elements or fields of a column count once
 	for _, a := range n.Set {
-		assigned = append(assigned, a.Columns...)
+		if a.Index == nil || !inParts[a.Columns[0].Name] {
+			assigned = append(assigned, a.Columns...)
+		}
+		inParts[a.Columns[0].Name] = a.Index != nil
 	}
 	for state, names := range []([]*syntax.Name){n.Columns, assigned} {
 		seen := map[string]bool{}

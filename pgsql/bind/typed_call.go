@@ -377,7 +377,7 @@ var rowFunctions = syntax.NewKeywords(`json_each_text json_object_keys regexp_ma
 // returnsRows reports whether a name is that of a set-returning function.
 func (b *binder) returnsRows(name string) bool {
 	return setFunctions.Has(name) || rowFunctions.Has(name) ||
-		b.standard() && strings.EqualFold(name, "json_each")
+		b.standard() && pgfunc.Has(strings.ToLower(name), pgfunc.Set)
 }
 
 // cataloguedArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.

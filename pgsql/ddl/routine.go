@@ -237,7 +237,7 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 			fail("42P13", "VARIADIC parameter must be an array")
 		case p.Default != "" && !p.IsInput():
 			fail("42P13", "only input parameters can have default values")
-		case t.IsRow() && (p.IsOutput() || t.Fields == nil):
+		case t.Is(routine.RecordOID) && (p.IsOutput() || t.Fields == nil):
 			refuse("a parameter of the type "+p.Type+" here", "use one for each column")
 		}
 	}

@@ -47,6 +47,9 @@ func readDrop(r *reader) statement {
 			return
 		}
 		for _, name := range names {
+			m.dropping[name] = kind == "TYPE"
+		}
+		for _, name := range names {
 			switch kind {
 			case "INDEX":
 				m.dropIndex(name, optional, cascade)

@@ -221,7 +221,11 @@ func (e *elements) each(f *frame, yield func() bool) {
 	}
 	defer f.borrow(array)()
 	for _, v := range pgsql.Must(types.Elements(array)) {
-		if f.store(e.target, pgsql.Must(types.Cast(v, types.Type{}, t.Element())), t.Element()); !yield() {
+		if !t.Element().Is(types.Composite) { // its stored form is not its text
+			v = pgsql.Must(types.Cast(v, types.Type{}, t.Element()))
+		}
+		f.store(e.target, v, t.Element())
+		if !yield() {
 			return
 		}
 	}
