@@ -155,7 +155,7 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 		}
 		return value{Type: b.shared(oid), neutral: true}
 	}
-	if certain && n.Qualifier == "" {
+	if (certain || b.defining) && n.Qualifier == "" {
 		if _, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
 			b.Replace(n, b.constantSQL(word))
 			return value{Type: b.rules.constantType(word), name: word}

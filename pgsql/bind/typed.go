@@ -131,6 +131,12 @@ func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
 // days gives the dates that are words, as days from today.
 var days = map[string]string{"yesterday": "-1", "today": "0", "tomorrow": "1"}
 
+// namesPresent reports whether v is a constant such as 'now'::text, which older dumps have in defaults.
+func (v value) namesPresent() bool {
+	word, _ := v.constant.(string)
+	return v.IsText() && (word == "now" || days[word] != "")
+}
+
 // coerceOpen gives an open value a type.
 func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	if !to.Known() {
@@ -176,6 +182,8 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 		v.open, v.Type, context = false, text.Exact(), pgfunc.Explicit
 	} else if v.open {
 		v = b.coerce(v, to)
+	} else if v.namesPresent() && (to.IsMoment() || to.Is(types.Time)) {
+		v = b.rules.coerceOpen(v, to)
 	}
 	cast := func(sql string) string { return pgfunc.CastSQL(sql, v.Type, to, context, b.zoneSQL()) }
 	switch {

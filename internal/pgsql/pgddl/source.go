@@ -182,7 +182,7 @@ func isVolatile(name string) bool {
 
 var sessionFunctions = syntax.NewKeywords(`pg_now pg_statement_timestamp pg_clock_timestamp
 	pg_session_zone pg_styled pg_month_first pg_current_setting pg_nextval pg_currval pg_lastval
-	pg_call_reading pg_call_writing`)
+	pg_call_reading pg_call_writing pg_txid_current`)
 
 // requireImmutable aborts if an expression's value may differ between two evaluations for a row.
 func requireImmutable(sql, where string) string {

@@ -203,7 +203,14 @@ func (t *table) constantDefault(c *schema.Column) string {
 	if c.Identity != "" || len(c.Sequences) > 0 && c.Default == schema.Nextval(c.Sequences[0]) {
 		return ""
 	}
-	return constant(t.defaultValue(c))
+	value := t.defaultValue(c)
+	ofSession := t.m.Env().Constants
+	for token := range syntax.Scan(pgsql.Must(t.m.schema().DefaultOf(c))) {
+		if token.Kind != syntax.String && ofSession[token.Folded()] != "" { // such as current_user
+			return ""
+		}
+	}
+	return constant(value)
 }
 
 // sources returns the addresses of all expressions in the definition.

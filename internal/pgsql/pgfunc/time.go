@@ -17,6 +17,8 @@ var times = []entry{
 	inline("now transaction_timestamp current_timestamp() timestamptz", "pg_now()"),
 	inline("statement_timestamp() timestamptz", "pg_statement_timestamp()"),
 	inline("clock_timestamp() timestamptz", "pg_clock_timestamp()"),
+	inline("timeofday() text",
+		"pg_to_char_timestamptz_text_zone(pg_clock_timestamp(), 'Dy Mon DD HH24:MI:SS.US YYYY TZ', $z)"),
 	inline("localtimestamp() timestamp", "pg_to_zone($z, pg_now())"),
 	inline("localtime() time", "substr(pg_to_zone($z, pg_now()), 12)"),
 	inline("current_date() date", today),
