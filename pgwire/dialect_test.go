@@ -152,7 +152,7 @@ func TestStatementsThatPostgreSQLAnswersOtherwise(t *testing.T) {
 	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
 		{"CREATE TABLE t (n int); CREATE VIEW v AS TABLE t", ""},
 		{"EXPLAIN SELECT * FROM t", "SCAN t"},
-		{"EXPLAIN ANALYZE SELECT * FROM t", "0A000"},
+		{"EXPLAIN VERBOSE SELECT * FROM t", "0A000"},
 		{"DELETE FROM v", "0A000"},
 		{"ALTER TABLE t ADD m int; ALTER TABLE t RENAME n TO k; SELECT max(n) IS NULL FROM v", "t"},
 		// SQLite's functions would take minutes.

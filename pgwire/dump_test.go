@@ -138,6 +138,8 @@ func TestDumpOfPostgreSQLDatabase(t *testing.T) {
 	want, dump := p.contents(p.restored(p.contents(theirs))), p.run("", "pg_dump", ours)
 	same := func(what, dump string) { p.same(what, p.contents(p.restored(p.contents(p.restored(dump)))), want) }
 	same("plain", dump)
+	const source = "\\sf label_of\n\\sf label_of(x_parcel)\n\\d x_parcel"
+	p.same("psql", p.psql(ours, source), p.psql(theirs, source))
 	same("inserts", p.run("", "pg_dump", "--inserts", ours))
 	same("custom", p.run(p.run("", "pg_dump", "-Fc", ours), "pg_restore", "-f", "-"))
 	same("through Trivet", p.run("", "pg_dump", filled("second", dump)))

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
@@ -80,4 +81,54 @@ func TestExactValuesInBinaryAndCopy(t *testing.T) {
 	if text.String() != strings.Repeat(want, 4) {
 		t.Errorf("want four times\n%sgot\n%s", want, &text)
 	}
+}
+
+func TestResultsNameTheirTables(t *testing.T) {
+	t.Parallel()
+	c := newFixtureIn(t, "postgresql").open("")
+	must(c.Exec(t.Context(), `CREATE TABLE t (gone int, a int, b int); INSERT INTO t VALUES (1, 2, 3);
+		ALTER TABLE t DROP gone; CREATE VIEW v AS SELECT b FROM t`))
+	for sql, want := range map[string]string{
+		"SELECT b AS x, a + 1, a::text, * FROM t": "t.b,,,t.a,t.b",
+		"SELECT * FROM v, (SELECT a FROM t) s":    "v.b,t.a",
+		"SELECT a FROM t UNION SELECT b FROM t":   "",
+		"UPDATE t SET a = 1 RETURNING b":          "t.b",
+	} {
+		var names []string
+		for _, f := range must(c.PgConn().Prepare(t.Context(), "", sql, nil)).Fields {
+			names = append(names, valueOf(t, c, fmt.Sprintf("SELECT attrelid::regclass::text || '.' || attname "+
+				"FROM pg_attribute WHERE attrelid = %d AND attnum = %d", f.TableOID, f.TableAttributeNumber)))
+		}
+		if got := strings.Join(names, ","); got != want {
+			t.Errorf("%s: want %s, got %s", sql, want, got)
+		}
+	}
+}
+
+func TestExplainAnalyzeRunsOnlyQueries(t *testing.T) {
+	t.Parallel()
+	c := newFixtureIn(t, "postgresql").open("")
+	expectValues(t, c, [][2]string{
+		{"CREATE TABLE t (n int); INSERT INTO t VALUES (0), (1), (2)", ""},
+		{"EXPLAIN ANALYZE SELECT 1 / n FROM t", "22012"},
+		{"EXPLAIN (ANALYZE false, COSTS off, FORMAT text) SELECT 1 / n FROM t", "SCAN t"},
+		{"EXPLAIN (FORMAT json) SELECT 1", "0A000"},
+		{"EXPLAIN ANALYZE DELETE FROM t", "0A000"},
+		{"EXPLAIN ANALYZE WITH d AS (DELETE FROM t RETURNING n) SELECT * FROM d", "0A000"},
+	})
+	rows := must(c.Query(t.Context(), "EXPLAIN (ANALYZE) SELECT * FROM t WHERE n > $1", 0))
+	plan := strings.Join(must(pgx.CollectRows(rows, pgx.RowTo[string])), "\n")
+	if !strings.HasPrefix(plan, "SCAN t\nRows: 2\nExecution Time: ") {
+		t.Error(plan)
+	}
+}
+
+func TestDefaultUserIsNotFixedByTheDefinition(t *testing.T) {
+	t.Parallel()
+	f := newFixtureIn(t, "postgresql")
+	must(f.open("").Exec(t.Context(), `CREATE TABLE t (a text DEFAULT "current_user"(), b text DEFAULT session_user)`))
+	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "write"))
+	bob := must(f.connect("bob", "shop", ""))
+	defer bob.Close(t.Context())
+	expectValues(t, bob, [][2]string{{"INSERT INTO t DEFAULT VALUES RETURNING a = current_user AND b = a", "t"}})
 }

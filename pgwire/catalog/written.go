@@ -32,7 +32,7 @@ func constant(path namespace.Path, sql string, to types.Type, typeName string) s
 	case len(tokens) == 1 && tokens[0].Kind == syntax.String:
 		return stringConstant(tokens[0].Value(), to, typeName)
 	case len(tokens) == 2 && tokens[0].Is("B") && to.IsBits():
-		return stringConstant(tokens[1].Value(), to, typeName)
+		return tokens[1].Text + `::"bit"`
 	case len(tokens) == 1 && tokens[0].Kind == syntax.Number:
 		return numberConstant(tokens[0].Text)
 	case len(tokens) == 2 && tokens[0].Is("-") && tokens[1].Kind == syntax.Number:
@@ -55,7 +55,7 @@ func constant(path namespace.Path, sql string, to types.Type, typeName string) s
 func stringConstant(text string, to types.Type, typeName string) string {
 	if to.Is(types.Char) {
 		typeName = "bpchar"
-	} else if to.IsBits() {
+	} else if to.Is(types.Bit) {
 		typeName = `"bit"`
 	} else if to.Element().Is(types.Bit) {
 		typeName = `"bit"[]`

@@ -55,3 +55,13 @@ COMMENT ON FUNCTION mark() IS 'adds a mark';
 CREATE TABLE page (body text, words tsvector GENERATED ALWAYS AS (to_tsvector('english', body)) STORED, query tsquery);
 CREATE INDEX ON page USING gin (words);
 INSERT INTO page (body, query) VALUES ('Walruses swim', 'a & b');
+
+-- Composite types, whose names sort against their dependencies, and bit strings.
+CREATE TYPE z_unit AS ENUM ('kg');
+CREATE TYPE y_weight AS (amount numeric(6,2), unit z_unit);
+CREATE TYPE x_parcel AS (label text, "Weights" y_weight[]);
+COMMENT ON TYPE x_parcel IS 'a parcel';
+COMMENT ON COLUMN x_parcel.label IS 'as printed';
+CREATE TABLE shipment (parcel x_parcel, tare y_weight DEFAULT '(1,kg)', flags bit(3) DEFAULT B'010', route varbit DEFAULT '01');
+CREATE FUNCTION label_of(p x_parcel) RETURNS text LANGUAGE sql AS 'SELECT p.label';
+INSERT INTO shipment (parcel) VALUES (ROW('a "b"', ARRAY[(2.5, 'kg')::y_weight])), (NULL);

@@ -35,6 +35,15 @@ public class Jdbc {
         check(keys.next() && keys.getString("COLUMN_NAME").equals("id"), "getIndexInfo");
     }
 
+    /** The tables and types of a result in a postgresql database. */
+    static void describesResults(Connection c) throws Exception {
+        c.createStatement().execute("CREATE TYPE pair AS (name text, n int); CREATE TABLE tagged (id serial, tag pair)");
+        ResultSet r = c.createStatement().executeQuery("INSERT INTO tagged (tag) VALUES (('a', 1)) RETURNING *");
+        ResultSetMetaData m = r.getMetaData();
+        check(m.getTableName(1).equals("tagged") && m.isAutoIncrement(1), "getTableName");
+        check(m.getColumnTypeName(2).equals("pair") && r.next() && r.getObject(2).toString().equals("(a,1)"), "a composite");
+    }
+
     public static void main(String[] a) throws Exception {
         TimeZone.setDefault(TimeZone.getTimeZone("Asia/Kolkata"));
         Properties p = new Properties();
@@ -115,6 +124,9 @@ public class Jdbc {
                     check(e.getSQLState().equals("57014"), e.getSQLState());
                 }
             }
+        }
+        try (Connection c = DriverManager.getConnection("jdbc:postgresql://" + a[0] + ":" + a[1] + "/exact", p)) {
+            describesResults(c);
         }
         System.out.println("ok");
     }
