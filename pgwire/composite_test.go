@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"net"
 	"reflect"
 	"testing"
 
@@ -51,15 +52,20 @@ func TestCompositesAndBitsInBinary(t *testing.T) {
 
 func TestNewTypesWaitForAllNodes(t *testing.T) {
 	t.Parallel()
-	f := newFixtureIn(t, "postgresql")
-	levels := &storagetest.Fixture{Store: f.store, T: t}
-	c := f.open("")
-	levels.SetLevel(11)
+	store := storagetest.NewFixture(t)
+	must(store.CreateDatabaseIn(t.Context(), "postgresql", "shop", store.AddAccount("ann@example.org").Address, 0))
+	store.SetLevel(11)
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	server := New(Config{Databases: store.Store, Trusted: true})
+	go server.Serve(listener)
+	defer server.Shutdown(t.Context())
+	c := must(pgx.Connect(t.Context(), "postgres://ann@"+listener.Addr().String()+"/shop?sslmode=disable"))
+	defer c.Close(t.Context())
 	expectValues(t, c, [][2]string{
 		{"CREATE TYPE pair AS (n int)", "0A000"},
 		{"CREATE TABLE t (b bit(2))", "0A000"},
 		{"CREATE TABLE t AS SELECT ARRAY[B'1']", "0A000"},
 	})
-	levels.SetLevel(storage.Level)
+	store.SetLevel(storage.Level)
 	expectValues(t, c, [][2]string{{"CREATE TYPE pair AS (n int); CREATE TABLE t (b bit(2))", ""}})
 }

@@ -9,6 +9,7 @@ import (
 	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -407,6 +408,9 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 	}
 	for i, declared := range s.ColumnTypes {
 		t := types.NamedExactly(declared)
+		if !t.Known() {
+			t = composite.Named(b.Schema, routine.StoredType(b.Schema, declared))
+		}
 		if !t.Known() && !b.isEnum(declared, t) {
 			b.check(s, pgsql.Errorf("42704", "type %q does not exist", declared))
 		}

@@ -205,7 +205,7 @@ func (t *translator) resolve(n *syntax.Name, isColumn bool) (int, types.Type) {
 	case isColumn && t.f.conflict == "error":
 		pgsql.Abort(&pgsql.Error{State: "42702", Message: "column reference " + syntax.QuoteName(n.Name) +
 			" is ambiguous", Detail: "It could refer to either a PL/pgSQL variable or a table column."})
-	case part == wholeValue && t.f.variables[d.slot].IsRow():
+	case part == wholeValue && t.f.variables[d.slot].Is(routine.RecordOID):
 		t.expandRow(d, n.From, n.To, false)
 		pgsql.Abort(errExpanded)
 	}
