@@ -150,3 +150,12 @@ func duration(name, value string) (string, error) {
 	}
 	return "0", nil
 }
+
+// noTimeout accepts only 0, which every dump by pg_dump 17 or later sets for transaction_timeout.
+func noTimeout(name, value string) (string, error) {
+	value, err := duration(name, value)
+	if err == nil && value != "0" {
+		err = unsupported(name, value, "use statement_timeout and idle_in_transaction_session_timeout")
+	}
+	return value, err
+}

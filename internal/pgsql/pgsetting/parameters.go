@@ -56,6 +56,7 @@ var significant = map[string]parameter{
 	"transaction_deferrable":              {"off", boolean},
 	"transaction_isolation":               {"read committed", nil},
 	"transaction_read_only":               {"off", boolean},
+	"transaction_timeout":                 {"0", noTimeout},
 	"transform_null_equals":               {"off", only("off", "write IS NULL")},
 }
 
