@@ -27,8 +27,9 @@ func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
 	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens}}
 	m.Replace = c.Accept("OR", "REPLACE")
-	if c.Accept("ON"); c.Sees("CONSTRAINT") {
-		c.Fail(pgsql.Unsupported("a constraint trigger", "use an AFTER trigger"))
+	c.Accept("ON")
+	if m.Verb == "CREATE" && m.Object == "TRIGGER" && !m.Replace {
+		c.Accept("CONSTRAINT")
 	}
 	c.Expect(m.Object)
 	switch {

@@ -104,7 +104,8 @@ func (c routineChange) switchTriggers() {
 var triggerEvents = []string{"INSERT", "DELETE", "UPDATE", "TRUNCATE"}
 
 func (c routineChange) createTrigger() {
-	g := &routine.Trigger{Name: c.Name(), Timing: routine.InsteadOf, Enabled: "O"}
+	g := &routine.Trigger{Name: c.Name(), Timing: routine.InsteadOf, Enabled: "O",
+		Constraint: c.Tokens[0].Is("CONSTRAINT")}
 	if !c.Accept("INSTEAD", "OF") {
 		g.Timing = c.OneOf(routine.Before, routine.After)
 	}
@@ -119,6 +120,9 @@ func (c routineChange) createTrigger() {
 	})
 	c.Expect("ON")
 	t := c.triggerTable(c.ObjectName())
+	if g.Constraint {
+		c.constraintTiming(g)
+	}
 	if c.Sees("REFERENCING") {
 		c.Fail(pgsql.Unsupported("a transition table", "use a trigger FOR EACH ROW"))
 	}
@@ -137,6 +141,20 @@ func (c routineChange) createTrigger() {
 	}
 	others := slices.DeleteFunc(routine.Triggers(t), func(old *routine.Trigger) bool { return old.Name == g.Name })
 	c.execAll(routine.Install(t, append(others, g)))
+}
+
+// constraintTiming parses when a constraint trigger fires. Unless it is deferrable, it fires as any
+// other AFTER trigger does.
+func (c routineChange) constraintTiming(g *routine.Trigger) {
+	c.Accept("NOT", "DEFERRABLE")
+	c.Accept("INITIALLY", "IMMEDIATE")
+	if c.SeesAny("DEFERRABLE", "INITIALLY", "FROM") {
+		c.Fail(pgsql.Unsupported("a constraint trigger that is deferrable or has FROM",
+			"omit these clauses, so that it fires at the end of each statement"))
+	}
+	if g.Timing != routine.After || !c.Sees("FOR", "EACH", "ROW") {
+		fail("42601", "a constraint trigger must be AFTER and FOR EACH ROW")
+	}
 }
 
 func (c routineChange) triggerAction(g *routine.Trigger) {

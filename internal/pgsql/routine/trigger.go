@@ -35,6 +35,8 @@ type Trigger struct {
 	Args     []string `json:"args,omitempty"`
 	Enabled  string   `json:"enabled"` // as pg_trigger.tgenabled: O, D, R or A
 	Comment  string   `json:"comment,omitempty"`
+
+	Constraint bool `json:"constraint,omitempty"` // of CREATE CONSTRAINT TRIGGER
 }
 
 // Triggers returns the triggers of a table or view in the order of their names, in which they fire.
@@ -79,7 +81,12 @@ func (g *Trigger) Definition(table string) string {
 	if g.Columns != nil {
 		events = strings.Replace(events, "UPDATE", "UPDATE OF "+syntax.Identifiers(g.Columns), 1)
 	}
-	text := "CREATE TRIGGER " + syntax.Identifier(g.Name) + " " + g.Timing + " " + events + " ON " +
+	create := "CREATE TRIGGER "
+	if g.Constraint {
+		create = "CREATE CONSTRAINT TRIGGER "
+		table += " NOT DEFERRABLE INITIALLY IMMEDIATE"
+	}
+	text := create + syntax.Identifier(g.Name) + " " + g.Timing + " " + events + " ON " +
 		table + " FOR EACH " + g.Level() + " "
 	if g.When != "" {
 		text += "WHEN (" + g.When + ") "
