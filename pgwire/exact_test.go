@@ -3,6 +3,7 @@ package pgwire
 import (
 	"fmt"
 	"net/netip"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -51,6 +52,24 @@ func TestExactValuesUseIndexes(t *testing.T) {
 			t.Errorf("%s does not use an index on %s: %s", condition, key, plan)
 		}
 		must(c.Exec(t.Context(), "DROP INDEX wanted"))
+	}
+}
+
+func TestHstoreInBinary(t *testing.T) {
+	t.Parallel()
+	c := newFixtureIn(t, "postgresql").open("")
+	must(c.Exec(t.Context(), "CREATE EXTENSION hstore"))
+	registered := &pgtype.Type{Name: "hstore", Codec: pgtype.HstoreCodec{}}
+	if err := c.QueryRow(t.Context(), "SELECT oid FROM pg_type WHERE typname = 'hstore'").Scan(&registered.OID); err != nil {
+		t.Fatal(err)
+	}
+	c.TypeMap().RegisterType(registered)
+	var got pgtype.Hstore
+	sent := pgtype.Hstore{`"a"`: new("é"), "none": nil}
+	err := c.QueryRow(t.Context(), "SELECT $1 || hstore('b', '')", sent).Scan(&got)
+	sent["b"] = new("")
+	if err != nil || !reflect.DeepEqual(got, sent) {
+		t.Errorf("got %v, want %v: %v", got, sent, err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"trivet/internal/pgsql/decimal"
+	"trivet/internal/pgsql/hstore"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 	"trivet/storage"
@@ -99,6 +100,9 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 		return appendBits(into, types.String(v)), true
 	case t.Is(types.Composite):
 		return appendComposite(into, v, t)
+	case t.Is(types.Hstore):
+		data, err := hstore.Binary(types.String(v))
+		return append(into, data...), err == nil
 	case t.Is(types.MacAddr):
 		raw, err := net.ParseMAC(types.String(v))
 		return append(into, raw...), err == nil
@@ -250,6 +254,12 @@ func decodeBinary(data []byte, t types.Type) (storage.SQLValue, error) {
 		return decodeBits(data, t)
 	case t.Is(types.Composite):
 		return decodeComposite(data, t)
+	case t.Is(types.Hstore):
+		text, err := hstore.Text(data)
+		if err != nil {
+			return nil, err
+		}
+		return t.Parse(text)
 	case t.Is(types.UUID):
 		return t.Parse(hex.EncodeToString(data))
 	case t.Is(types.Interval):

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
@@ -375,9 +376,9 @@ func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	case composite.Named(b.Schema, name.Name).Known():
 		return composite.Named(b.Schema, name.Name), ""
 	case absentTypes.Has(stem):
-		b.check(name, pgsql.Unsupported("the type "+name.Name, "use another type"))
+		b.check(name, pgsql.Unsupported("the type "+name.Name, cmp.Or(alternative.Type(stem), "use another type")))
 	default:
-		b.check(name, pgsql.Errorf("42704", "type %q does not exist", name.Name))
+		b.check(name, alternative.MissingType(name.Name))
 	}
 	return t, ""
 }

@@ -164,7 +164,9 @@ func (p expressions) operator() string {
 	if !p.accept("OPERATOR", "(") {
 		return p.keyword()
 	}
-	p.accept("pg_catalog", ".")
+	if p.sees("pg_catalog", ".") || p.PostgreSQL && p.peek(1).Is(".") { // or an extension's schema
+		p.at += 2
+	}
 	p.noise(from)
 	op := p.keyword()
 	p.expect(")")
@@ -287,7 +289,7 @@ var (
 func (p expressions) named() Node {
 	from, t := p.at, p.peek(0)
 	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
-		!(p.PostgreSQL && columnWords.Has(t.Text) && !p.peek(1).Is("(")) {
+		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
 		p.fail()
 	}
 	zoned := p.peek(2).Is("TIME") && p.peek(3).Is("ZONE") && !p.peek(1).Is("AT")

@@ -9,16 +9,18 @@ import (
 	"unicode/utf8"
 
 	"trivet/internal/pgsql/decimal"
+	"trivet/internal/pgsql/hstore"
 	"trivet/pgsql"
 )
 
 // OIDs of the types that only databases of the dialect postgresql have. PostgreSQL numbers citext
-// when its extension is created.
+// and hstore when their extensions are created.
 const (
 	CIDR    OID = 650
 	MacAddr OID = 829
 	Inet    OID = 869
 	CIText  OID = 16000
+	Hstore  OID = 16004
 )
 
 // Additional lists the types that databases of the dialect postgresql have besides [All].
@@ -32,6 +34,7 @@ var Additional = []Info{
 	{TSQuery, 3645, "tsquery", "tsquery", -1, "U"},
 	{RegConfig, 3735, "regconfig", "regconfig", 4, "N"},
 	{CIText, 16001, "citext", "citext", -1, "S"},
+	{Hstore, 16005, "hstore", "hstore", -1, "U"},
 }
 
 // Exact returns the type as a database of the dialect postgresql has it. Its stored forms lose
@@ -127,6 +130,8 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return parseBits(text)
 	case t.Is(Composite):
 		return t.parseComposite(text)
+	case t.Is(Hstore):
+		return hstore.Parse(text).String(), checkEncoding(text)
 	case t.Is(JSONB):
 		return normalJSON(text)
 	case t.Is(Inet, CIDR, MacAddr):

@@ -37,7 +37,8 @@ func readConstraint(r *reader, column []string) *constraint {
 	case r.accept("CHECK"):
 		c.Kind, c.Source = syntax.Check, r.resolved(r.parenthesised())
 	case r.sees("EXCLUDE"):
-		refuse("an exclusion constraint", "use a unique index or a trigger")
+		refuse("an exclusion constraint",
+			"use a unique index, or a trigger that takes pg_advisory_xact_lock() and then looks for an overlapping row")
 	default:
 		if column == nil {
 			r.expect("FOREIGN", "KEY")

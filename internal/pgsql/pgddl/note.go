@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/note"
 	"trivet/internal/pgsql/reshape"
@@ -93,12 +94,18 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 }
 
 // extensions lists the extensions whose common types, functions and index methods are built in.
+// pg_stat_statements collects nothing, as in a PostgreSQL that has not preloaded it.
 var extensions = syntax.NewKeywords(
-	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch")
+	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch hstore pg_stat_statements")
 
 func (m *migration) hasExtension(name string) bool {
 	return name == "plpgsql" || slices.ContainsFunc(pgsql.Must(m.schema().Notes(schema.ExtensionNote)),
 		func(n schema.Note) bool { return n.Name == name })
+}
+
+// lacksExtension reports whether a built-in type needs an extension that has not been created.
+func (m *migration) lacksExtension(t types.Type) bool {
+	return (t.Is(types.Hstore) || t.Element().Is(types.Hstore)) && !m.hasExtension("hstore")
 }
 
 var uuidFunctions = syntax.NewKeywords(
@@ -124,12 +131,19 @@ func readExtension(r *reader, c creation) statement {
 		}
 	}
 	if !extensions.Has(c.name) {
-		refuse("the extension "+syntax.QuoteName(c.name), "see docs/howto/postgresql.md for what there is")
+		refuse("the extension "+syntax.QuoteName(c.name), alternative.Extension(c.name))
 	}
 	return func(m *migration) {
 		if m.hasExtension(c.name) {
 			m.skip(c.ifMissing, "42710", "extension %q already exists", c.name)
 			return
+		}
+		switch c.name {
+		case "hstore":
+			m.requireTypesLevel("the extension hstore")
+		case "pg_stat_statements":
+			m.Notice("01000", "pg_stat_statements collects no statistics, and queries of its view fail; "+
+				"pg_stat_activity shows the running statements")
 		}
 		m.noteExtension(c.name, cmp.Or(space, m.searched().Path.Current()))
 	}

@@ -1,6 +1,7 @@
 package pgddl
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -98,8 +99,27 @@ var absentObjects = map[string]string{
 	"RECURSIVE": "use WITH RECURSIVE within the view", "STATISTICS": "omit it; results are the same",
 }
 
-var otherObjects = syntax.NewKeywords(`ACCESS CAST COLLATION CONVERSION DEFAULT EVENT FOREIGN LANGUAGE
-	LARGE OPERATOR OWNED PUBLICATION SERVER SUBSCRIPTION SYSTEM TABLESPACE TEXT TRANSFORM`)
+// otherObjects maps rarer objects that cannot be defined to a hint.
+var otherObjects = map[string]string{
+	"ACCESS":       "omit it, and use btree or gin",
+	"CAST":         "call the cast's function",
+	"COLLATION":    "omit it: text sorts by code points; citext compares without case",
+	"CONVERSION":   "send and receive UTF-8",
+	"DEFAULT":      "send and receive UTF-8",
+	"EVENT":        "call the function at the end of each migration",
+	"FOREIGN":      "copy the rows with 'trivet database import'",
+	"LANGUAGE":     "omit it: SQL and PL/pgSQL are built in, and there are no others",
+	"LARGE":        "store the contents in a column of the type bytea",
+	"OPERATOR":     "call the operator's function",
+	"OWNED":        "drop the objects by name",
+	"PUBLICATION":  "omit it, and use 'trivet database feed'",
+	"SERVER":       "copy the rows with 'trivet database import'",
+	"SUBSCRIPTION": "copy the rows with 'trivet database import'",
+	"SYSTEM":       "use SET in each session",
+	"TABLESPACE":   "omit it; pg_dump does so with --no-tablespaces",
+	"TEXT":         "use a built-in configuration, such as english or simple, and unaccent()",
+	"TRANSFORM":    "write the functions in SQL or PL/pgSQL",
+}
 
 // objectKind reads the kind of object that a statement with this verb concerns.
 func objectKind(r *reader, verb string) string {
@@ -109,8 +129,9 @@ func objectKind(r *reader, verb string) string {
 	if r.seesAny("TABLE", "VIEW", "INDEX", "SEQUENCE", "TYPE", "DOMAIN", "EXTENSION", "SCHEMA") {
 		return r.keyword()
 	}
-	if word := strings.ToUpper(r.peek(0).Text); absentObjects[word] != "" || otherObjects.Has(word) {
-		refuse(verb+" "+word, absentObjects[word])
+	word := strings.ToUpper(r.peek(0).Text)
+	if hint := cmp.Or(absentObjects[word], otherObjects[word]); hint != "" {
+		refuse(verb+" "+word, hint)
 	}
 	r.fail()
 	return ""

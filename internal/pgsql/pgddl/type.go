@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/note"
@@ -17,7 +18,8 @@ import (
 // declare gives a column a type, which may be an enum, a domain or composite.
 func (m *migration) declare(c *schema.Column, name string) {
 	c.Domain, c.Enum = "", ""
-	if c.Type = types.NamedExactly(name); c.Type.Known() {
+	c.Type = types.NamedExactly(name)
+	if c.Type.Known() && !m.lacksExtension(c.Type) {
 		return
 	}
 	if lineage := pgsql.Must(m.schema().Lineage(name)); lineage != nil {
@@ -34,7 +36,7 @@ func (m *migration) declare(c *schema.Column, name string) {
 	case m.domain(element) != nil:
 		refuse("an array of a domain", "use an array of its base type")
 	case m.enum(element) == nil:
-		fail("42704", "type %q does not exist", name)
+		pgsql.Abort(alternative.MissingType(name))
 	}
 	c.Type, c.Enum = types.NamedExactly("text"+name[len(element):]), element
 }

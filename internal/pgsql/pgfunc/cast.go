@@ -54,6 +54,7 @@ func CastContext(from, to types.Type) Context {
 		return Assignment
 	case category(from) == "S", from.Is(types.JSONB) && (to.IsNumber() || to.Is(types.Bool)),
 		from.Is(types.Bit, types.Int4, types.Int8) && to.Is(types.Bit, types.Int4, types.Int8),
+		from.Is(types.Hstore) && to.IsJSON(),
 		from.Is(types.Bool, types.Int4) && to.Is(types.Bool, types.Int4):
 		return Explicit
 	}
@@ -69,6 +70,8 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	case x == "NULL", sameLayout(from, to) && (sized || !to.Sized && !to.Is(types.Char)):
 		return x
 	case to.Sized:
+	case from.Is(types.Hstore) && to.IsJSON():
+		return asJSONB(EncodedSQL(x, from, UTC))
 	case from.IsInteger() && to.Is(types.Int2, types.Int4) && CastContext(from, to) != Implicit:
 		return checked(to.Info().Name, x)
 	case from.IsInteger() && to.IsInteger(), from.IsBits() && to.IsBits(), printed && category(to) == "S",
@@ -188,6 +191,8 @@ func conversionSize(a Args) int {
 		return built(from.Array().FormatSize(a[0])+to.Array().FormatSize(a[0])) + normalSize(text)
 	case to.IsBits():
 		return built(4*len(text) + int(to.Size))
+	case to.Is(types.Hstore):
+		return built(2*len(text)) + pairsSize(text)
 	case to.Is(types.JSONB):
 		return normalSize(text)
 	}

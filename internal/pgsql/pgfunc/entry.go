@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/decimal"
+	"trivet/internal/pgsql/hstore"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -84,7 +85,7 @@ var (
 
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
-		patterns, times, formats, arrays, documents(), networks, similarities, ordered, aggregates(),
+		patterns, times, formats, arrays, hstores, documents(), networks, similarities, ordered, aggregates(),
 		searches(), passwords, nestedArrays, bitStrings, composites, jsonPaths, inputsAndOutputs()) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
@@ -163,6 +164,8 @@ func stored(result any, t types.Type) any {
 	case decimal.Number:
 		return v.String()
 	case types.Span:
+		return v.String()
+	case hstore.Map:
 		return v.String()
 	case time.Time:
 		return pgsql.Must(t.Stored(v.UTC()))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"trivet/internal/pgsql/decimal"
+	"trivet/internal/pgsql/hstore"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -203,6 +204,8 @@ func documentOf(v any, t types.Type, zone *time.Location) document {
 		return compact.array(elements)
 	case t.Is(types.Composite):
 		return objectOf(v, t, zone)
+	case t.Is(types.Hstore):
+		return objectOfPairs(hstore.Parse(text))
 	case t.Is(types.Bool):
 		return document(strconv.FormatBool(text == "t"))
 	case t.IsJSON(), t.IsNumber() && text != "" && isDigit(text[len(text)-1]):

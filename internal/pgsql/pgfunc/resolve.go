@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -126,6 +127,9 @@ func Mismatch(state, problem, name string, operator bool, args []types.Type) err
 			strings.Join(slices.Insert(names, len(names)-1, name), " ")
 	}
 	err.Hint = "check the name, or cast the arguments"
+	if !Exists(name) && !types.NamedExactly(name).Known() { // it may construct a missing type
+		err.Hint = cmp.Or(alternative.Type(name), err.Hint)
+	}
 	return err
 }
 
@@ -188,7 +192,8 @@ func narrow(found []Match, args []types.Type) []Match {
 			return count(ok)
 		})
 	}
-	return found
+	// Most databases lack the extension hstore, so its operators must not make others ambiguous.
+	return best(found, func(m Match) int { return count(!m.takesHstore()) })
 }
 
 // narrowUnknown prefers a string for argument i, and then the preferred type of a sole category.

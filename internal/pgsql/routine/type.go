@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
@@ -138,7 +139,7 @@ func userType(s *schema.Schema, name string) Type {
 	}
 	t := pgsql.Must(s.Relation(name))
 	if t == nil {
-		pgsql.Abort(pgsql.Errorf("42704", "type %q does not exist", name))
+		pgsql.Abort(alternative.MissingType(name))
 	}
 	return RowOf(t)
 }
