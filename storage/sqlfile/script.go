@@ -97,9 +97,24 @@ func readScript(path string) (string, error) {
 		return "", errLargeScript
 	}
 	if !utf8.ValidString(text.String()) || strings.ContainsRune(text.String(), 0) {
-		return "", explainForeign(f, errors.New("this is not SQL in UTF-8"))
+		return "", notText(text.String())
+	}
+	if strings.HasPrefix(text.String(), "--\r--") { // all of such a dump would be one comment
+		return "", errors.New("its lines end with CR; convert them to LF")
 	}
 	return strings.TrimPrefix(text.String(), "\ufeff"), nil
+}
+
+// notText returns the error for the contents of a script that are not text in UTF-8.
+func notText(contents string) error {
+	advice := "convert it, or make the dump with 'pg_dump --encoding UTF8 --file dump.sql'"
+	switch {
+	case strings.HasPrefix(contents, "PGDMP"):
+		advice = "it is an archive of pg_dump; convert it with 'pg_restore --no-owner --no-privileges --file dump.sql'"
+	case strings.HasPrefix(contents, "\x1f\x8b"):
+		advice = "unpack it with gunzip"
+	}
+	return errors.New("this is not SQL in UTF-8: " + advice)
 }
 
 // script is a file of statements that is being run.
@@ -109,6 +124,9 @@ type script struct {
 	text   string // what has not run yet
 	line   int    // on which text begins
 	copied Copied
+
+	database string // the one that the file has asked to create
+	escapes  bool   // the file has turned standard_conforming_strings off
 }
 
 func (s *script) exec(sql string) error {
@@ -141,20 +159,29 @@ func (s *script) skipSpace() bool {
 var (
 	copyFromFile = regexp.MustCompile(`(?is)^COPY\s+(.*?)\s+FROM\s+stdin\b\s*(.*);$`)
 	createsTable = regexp.MustCompile(`(?i)^CREATE\s+(UNLOGGED\s+)?TABLE\b`)
-	// harmlessCommand matches the commands for psql that protect it from a hostile dump.
-	harmlessCommand = regexp.MustCompile(`^\\((un)?restrict |set ON_ERROR_STOP\b)`)
 )
 
 // next runs the next statement.
 func (s *script) next() error {
 	if s.text[0] == '\\' {
-		if command := s.takeLine(); !harmlessCommand.MatchString(command) {
-			return refusedInScript(fmt.Sprintf("%.20q is a command of psql", command))
-		}
-		return nil
+		return s.command(s.takeLine())
 	}
 	sql, _, _ := syntax.Cut(s.text)
-	switch s.take(len(sql)); syntax.Verb(sql) {
+	s.take(len(sql))
+	if value := setsStrings.FindStringSubmatch(sql); value != nil {
+		s.escapes = strings.EqualFold(value[1], "off")
+		return nil
+	}
+	if s.escapes {
+		if err := checkBackslashes(sql); err != nil {
+			return err
+		}
+	}
+	return s.run(sql)
+}
+
+func (s *script) run(sql string) error {
+	switch syntax.Verb(sql) {
 	case "BEGIN", "START", "COMMIT", "END": // the whole file is one transaction
 		return nil
 	case "ROLLBACK", "ABORT":
@@ -163,6 +190,9 @@ func (s *script) next() error {
 		return s.copy(sql)
 	case "INSERT":
 		return s.insert(storage.SQLStatement{SQL: sql})
+	}
+	if aboutDatabase.MatchString(sql) {
+		return s.redirect(sql)
 	}
 	if createsTable.MatchString(sql) {
 		s.copied.Tables++
@@ -210,7 +240,7 @@ func (s *script) takeRows() (string, error) {
 		}
 	}
 	return "", &storage.SQLError{State: "22P04", Message: "the file ends within the rows of COPY",
-		Hint: "make the dump again"}
+		Hint: `the rows must end with a line that has only \. on it; make the dump again`}
 }
 
 // copyRows inserts lines into a table, which may have a list of columns.

@@ -41,7 +41,7 @@ type Warning struct {
 var (
 	createdName = regexp.MustCompile(`(?i)^CREATE\s[\w\s]*?\b(?:TABLE|VIEW|TYPE|DOMAIN|SEQUENCE|FUNCTION|` +
 		`PROCEDURE|AGGREGATE|SCHEMA|EXTENSION|INDEX)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:[\w"]+\.)?"?([\w-]+)`)
-	missingName = regexp.MustCompile(`([\w-]+)"?(?:\(.*\))? does not exist`)
+	missingName = regexp.MustCompile(`([\w-]+)(?:\[\])*"?(?:\(.*\))? does not exist`)
 	// literals matches from the first text or row on, which may hold passwords or personal data.
 	literals = regexp.MustCompile(`(?is)['$;\r\n].*|\bVALUES\b.*`)
 )
@@ -56,7 +56,7 @@ func (r *Report) Add(line int, statement string, refusal error) {
 	found := describe(refusal)
 	found.Line = line
 	found.Statement = strings.TrimRight(literals.ReplaceAllString(statement, ""), " (")
-	found.Hint = cmp.Or(r.dependency(found.Message), found.Hint, generalHint(found.State))
+	found.Hint = cmp.Or(r.dependency(found.Message), found.Hint, generalHint(found))
 	r.Refused = append(r.Refused, found)
 	if name := createdName.FindStringSubmatch(statement); name != nil {
 		if r.missing == nil {
@@ -104,8 +104,16 @@ func (r *Report) dependency(message string) string {
 }
 
 // generalHint returns the way round an error that has no hint of its own.
-func generalHint(state string) string {
-	switch {
+func generalHint(f Refusal) string {
+	switch state := f.State; {
+	case strings.HasPrefix(f.Message, "unrecognized configuration parameter"):
+		return "remove this setting"
+	case strings.Contains(f.Message, "already exists"):
+		return "remove or rename one of the two definitions"
+	case state == "42601":
+		return "correct the syntax; if PostgreSQL runs it, write the statement without the clause at that word"
+	case strings.HasPrefix(f.Statement, "DROP") && strings.HasSuffix(f.Message, "does not exist"):
+		return "make the dump without --clean, or add --if-exists"
 	case state == "42883":
 		return "define the function earlier in the file, or use another expression"
 	case state == "42704":

@@ -1,0 +1,71 @@
+package sqlfile
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+)
+
+// This file handles what pg_dump writes to prepare psql's session.
+
+var (
+	// harmlessCommand matches the commands that protect psql from a hostile dump or an odd name.
+	harmlessCommand = regexp.MustCompile(`^\\((un)?restrict |set ON_ERROR_STOP\b|encoding SQL_ASCII\b)`)
+	connectCommand  = regexp.MustCompile(`^\\c(?:onnect)? +(?:-reuse-previous=on "dbname='(.*)'"|"(.*)"|([^\s;]+))[\s;]*$`)
+	aboutDatabase   = regexp.MustCompile(`(?i)^(CREATE|ALTER)\s+DATABASE\b`)
+	setsStrings     = regexp.MustCompile(`(?i)^SET\s+standard_conforming_strings\s*(?:=|TO)\s*'?(on|off)'?\s*;$`)
+)
+
+var errOtherDatabase = &storage.SQLError{State: "0A000", Message: "an import cannot switch to another database",
+	Hint: "dump and import each database separately, or remove this line"}
+
+// command runs a command of psql.
+func (s *script) command(line string) error {
+	if name := connectCommand.FindStringSubmatch(line); name != nil {
+		if s.database == "" || strings.Join(name[1:], "") != s.database {
+			return errOtherDatabase
+		}
+		return nil
+	}
+	if !harmlessCommand.MatchString(line) {
+		return refusedInScript(strings.Fields(line)[0] + " is a command of psql")
+	}
+	return nil
+}
+
+// redirect runs CREATE or ALTER DATABASE. The import's database takes the place of the one that a
+// dump made with --create begins with.
+func (s *script) redirect(sql string) error {
+	switch words := syntax.Tokens(sql); {
+	case len(words) > 2 && words[0].Is("CREATE"):
+		if s.database != "" || s.copied.Tables > 0 {
+			return errOtherDatabase
+		}
+		s.database = words[2].Folded()
+		return s.warn(fmt.Sprintf("the database %q is not created: its contents go into the database of the import, "+
+			"which keeps its owner and locale", s.database))
+	case len(words) > 3 && words[2].Folded() == s.database && words[3].Is("OWNER"):
+		return nil
+	}
+	return s.exec(sql)
+}
+
+// warn has the peer send a warning, so that it reaches the user as those of statements do.
+func (s *script) warn(message string) error {
+	return s.exec("DO " + syntax.QuoteText("BEGIN RAISE WARNING '%', "+syntax.QuoteText(message)+"; END"))
+}
+
+// checkBackslashes refuses a statement whose meaning depends on standard_conforming_strings.
+func checkBackslashes(sql string) error {
+	for t := range syntax.Scan(sql) {
+		if strings.Contains(t.Text, `\`) && !strings.EqualFold(t.Text[:1], "E") {
+			return &storage.SQLError{State: "0A000",
+				Message: "a backslash outside E'…' is not supported while standard_conforming_strings is off",
+				Hint:    "make the dump again with PGOPTIONS='-c standard_conforming_strings=on'"}
+		}
+	}
+	return nil
+}
