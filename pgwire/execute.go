@@ -135,6 +135,8 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		return d.Verb, e.doBlock(s.tree)
 	case d != nil:
 		return e.migrate(s.tree, args)
+	case s.Analyzes != "":
+		return e.explainAnalyze(s, args, out)
 	case s.System:
 		if e.n.sql.Status() == database.TxIdle {
 			e.tx.context.Began = time.Now().UnixMicro()
@@ -185,7 +187,7 @@ func (s *statement) fit(
 ) (fitted []storage.SQLValue, err error) {
 	fitted = slices.Clone(args)
 	for i := 0; err == nil && i < min(len(args), len(s.Params)); i++ {
-		if now, told := &s.Params[i], &s.params[i]; now.OID != told.OID && now.Known() {
+		if now, told := &s.Params[i], &s.params[i]; now.Known() && (now.OID != told.OID || now.Descriptor() != told.Descriptor()) {
 			fitted[i], err = types.Assign(args[i], told.In(zone), now.In(zone))
 		} else if now.Sized {
 			fitted[i], err = now.Fit(args[i])

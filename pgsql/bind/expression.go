@@ -20,9 +20,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Name:
 		v = b.variable(n)
 	case *syntax.Row:
-		if v.fields = b.exprs(n.Items); len(n.Items) == 1 {
-			v = v.fields[0]
-		}
+		v = b.row(n)
 	case *syntax.Unary:
 		v = b.rules.unary(n)
 	case *syntax.Binary:
@@ -66,6 +64,19 @@ func (b *binder) exprs(nodes []syntax.Node) []value {
 		values[i] = b.rules.frameOffset(v)
 	}
 	return values
+}
+
+// row binds ROW(…), or expressions in parentheses.
+func (b *binder) row(n *syntax.Row) value {
+	items := b.exprs(n.Items)
+	if len(items) != 1 {
+		return value{fields: items, items: items}
+	}
+	v := items[0]
+	if b.tree.Tokens[n.From].Is("ROW") {
+		v.items = items
+	}
+	return v
 }
 
 func (b *binder) condition(n syntax.Node) { b.truth(b.expr(n), "a condition") }
@@ -157,7 +168,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
 		v.fields = append(v.fields,
-			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, edit: c.edit})
+			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, labels: c.labels, edit: c.edit})
 	}
 	if len(v.fields) == 1 {
 		v = v.fields[0]
@@ -228,7 +239,7 @@ func (b *binder) slice(n *syntax.Slice) value {
 		}
 	}
 	b.Replace(n, call("slice", b.sql(x), bounds[0], bounds[1]))
-	return value{Type: x.Element().Array(), name: x.name}
+	return value{Type: x.Element().Array(), name: x.name, labels: x.labels}
 }
 
 // affinities are the types whose names have their own meaning in SQLite's CAST.
@@ -240,6 +251,9 @@ func (b *binder) cast(n *syntax.Cast) value {
 		return v
 	}
 	if v, ok := b.referenceSet(n); ok {
+		return v
+	}
+	if v, ok := b.routineOID(n); ok {
 		return v
 	}
 	if v, ok := b.domainCast(n); ok {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
+	"trivet/internal/pgsql/composite"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
@@ -107,13 +109,16 @@ func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	return b.folded(n, constant, numeric)
 }
 
+// binaryLiteral binds B'…' and X'…', which are bit strings.
 func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
-	b.check(n, pgsql.Unsupported("a bit string", `write a bytea as '\x…'`))
-	return value{}
+	t := types.Of(types.Bit).Exact()
+	bits, err := t.Parse(n.Text[:1] + n.Text[2:len(n.Text)-1])
+	b.check(n, err)
+	return b.folded(n, bits, t)
 }
 
 func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
-	v := value{name: "case", enum: enumOf(results)}
+	v := value{name: "case", enum: enumOf(results), labels: labelsOf(results)}
 	if otherwise := results[len(n.Whens):]; len(otherwise) > 0 {
 		if otherwise[0].column {
 			v.name = otherwise[0].name
@@ -126,6 +131,12 @@ func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
 
 // days gives the dates that are words, as days from today.
 var days = map[string]string{"yesterday": "-1", "today": "0", "tomorrow": "1"}
+
+// namesPresent reports whether v is a constant such as 'now'::text, which older dumps have in defaults.
+func (v value) namesPresent() bool {
+	word, _ := v.constant.(string)
+	return v.IsText() && (word == "now" || days[word] != "")
+}
 
 // coerceOpen gives an open value a type.
 func (b exactTyping) coerceOpen(v value, to types.Type) value {
@@ -163,7 +174,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 }
 
 func (b exactTyping) castValue(v value, to types.Type) value {
-	return b.converted(v, to, pgfunc.Explicit)
+	return b.converted(b.packRow(v, to, pgfunc.Explicit), to, pgfunc.Explicit)
 }
 
 // converted converts a value whose cast to a type is allowed.
@@ -172,6 +183,8 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 		v.open, v.Type, context = false, text.Exact(), pgfunc.Explicit
 	} else if v.open {
 		v = b.coerce(v, to)
+	} else if v.namesPresent() && (to.IsMoment() || to.Is(types.Time)) {
+		v = b.rules.coerceOpen(v, to)
 	}
 	cast := func(sql string) string { return pgfunc.CastSQL(sql, v.Type, to, context, b.zoneSQL()) }
 	switch {
@@ -260,6 +273,7 @@ func typesOf(values []value) []types.Type {
 
 // toCommonType converts values to their common type, which has a size only if all of them have it.
 func (b exactTyping) toCommonType(values []value) types.Type {
+	b.packRows(values)
 	t, ok := pgfunc.Common(typesOf(values))
 	if !ok {
 		x, y := unlike(values)
@@ -316,7 +330,10 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 	var v value
 	if list, ok := n.X.(*syntax.Array); ok && to.IsArray() {
 		v = b.arrayOf(list, to.Element())
-	} else if v = b.coerce(b.expr(n.X), to); pgfunc.CastContext(v.Type, to) == pgfunc.Never {
+	} else {
+		v = b.coerce(b.packRow(b.expr(n.X), to, pgfunc.Explicit), to)
+	}
+	if pgfunc.CastContext(v.Type, to) == pgfunc.Never {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
 	if v = b.converted(v, to, pgfunc.Explicit); enum != "" && v.enum != enum {
@@ -350,14 +367,18 @@ func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	case b.tree.Text(name) == `"char"`:
 		return types.Of(types.Byte).Exact(), ""
 	case t.Known():
+	case name.Name == "cstring", name.Name == "jsonpath": // they occur only as arguments
+		return text, ""
 	case b.isEnum(element, t) && isArray:
 		return text.Array(), ""
 	case b.isEnum(element, t):
 		return text, element
+	case composite.Named(b.Schema, name.Name).Known():
+		return composite.Named(b.Schema, name.Name), ""
 	case absentTypes.Has(stem):
-		b.check(name, pgsql.Unsupported("the type "+name.Name, "use another type"))
+		b.check(name, pgsql.Unsupported("the type "+name.Name, cmp.Or(alternative.Type(stem), "use another type")))
 	default:
-		b.check(name, pgsql.Errorf("42704", "type %q does not exist", name.Name))
+		b.check(name, alternative.MissingType(name.Name))
 	}
 	return t, ""
 }
@@ -391,6 +412,7 @@ func (b exactTyping) array(n *syntax.Array) value { return b.arrayOf(n, types.Ty
 // arrayOf binds ARRAY[…]. If element is known, each item is cast to it.
 func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	items := b.exprs(n.Items)
+	enum := enumOf(items)
 	if slices.ContainsFunc(items, value.IsArray) {
 		b.check(n, errDimensions)
 	} else if len(items) == 0 && !element.Known() {
@@ -400,7 +422,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	}
 	constants := make([]any, 0, len(items))
 	for i, item := range items {
-		item = b.converted(b.converted(item, element, pgfunc.Explicit), element.Unsized(), pgfunc.Implicit)
+		item = b.converted(b.castValue(item, element), element.Unsized(), pgfunc.Implicit)
 		if items[i] = item; item.constant != nil {
 			constants = append(constants, item.constant)
 		}
@@ -414,6 +436,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 		b.Replace(n, pgrewrite.OverRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
 	}
 	v.name = "array"
+	v.labels = enum
 	return v
 }
 
@@ -431,32 +454,6 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	b.assignValue(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
 	return value{Type: x.Element(), name: x.name, enum: x.labels}
-}
-
-// field binds (x).name, where x is a table or a function that returns rows.
-func (b exactTyping) field(n *syntax.Field) value {
-	x := n.X
-	if row, ok := x.(*syntax.Row); ok && len(row.Items) == 1 {
-		x = row.Items[0]
-	}
-	var v value
-	switch x := x.(type) {
-	case *syntax.Name:
-		b.Replace(n, syntax.QuoteName(x.Name)+"."+syntax.QuoteName(n.Name))
-		return b.column(&syntax.Name{Span: n.Span, Qualifier: x.Name, Name: n.Name, Quoted: true})
-	case *syntax.Call:
-		c := b.invocation(x)
-		if c.field = n.Name; b.meansRoutine(c) {
-			v = b.routineField(c)
-		} else {
-			v, _ = b.setInList(c)
-		}
-	}
-	if !v.Known() {
-		b.check(n, pgsql.Errorf("42809", "column notation .%s applied to a value without it", n.Name))
-	}
-	b.Replace(n, b.Text(x))
-	return value{Type: v.Type, name: n.Name, enum: v.enum}
 }
 
 // SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or

@@ -27,8 +27,9 @@ func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
 	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens}}
 	m.Replace = c.Accept("OR", "REPLACE")
-	if c.Accept("ON"); c.Sees("CONSTRAINT") {
-		c.Fail(pgsql.Unsupported("a constraint trigger", "use an AFTER trigger"))
+	c.Accept("ON")
+	if m.Verb == "CREATE" && m.Object == "TRIGGER" && !m.Replace {
+		c.Accept("CONSTRAINT")
 	}
 	c.Expect(m.Object)
 	switch {
@@ -242,7 +243,7 @@ func (c routineChange) checkRoutine(r *routine.Routine, body syntax.Token) {
 			fail("42P13", "VARIADIC parameter must be an array")
 		case p.Default != "" && !p.IsInput():
 			fail("42P13", "only input parameters can have default values")
-		case t.IsRow() && (p.IsOutput() || t.Fields == nil):
+		case t.Is(routine.RecordOID) && (p.IsOutput() || t.Fields == nil):
 			refuse("a parameter of the type "+p.Type+" here", "use one for each column")
 		}
 	}

@@ -46,6 +46,7 @@ var postgresLevels = map[string]int{
 	"=": levelLess, "<>": levelLess, "!=": levelLess, "IN": levelAmong, "BETWEEN": levelAmong,
 	"LIKE": levelAmong, "ILIKE": levelAmong, "OVERLAPS": levelAmong, "||": levelOther,
 	"->": levelOther, "->>": levelOther, "#>": levelOther, "#>>": levelOther, "#": levelOther,
+	"@?": levelOther,
 }
 
 func (p expressions) expr() Node { return p.above(0) }
@@ -98,6 +99,9 @@ func (p expressions) operation(x Node, level int) Node {
 	case "[":
 		return p.subscript(x)
 	case ".":
+		if p.PostgreSQL && p.accept("*") {
+			return &Field{Span: p.since(from), X: x}
+		}
 		name := p.identifier()
 		return &Field{p.since(from), x, name}
 	case "AT":
@@ -160,7 +164,9 @@ func (p expressions) operator() string {
 	if !p.accept("OPERATOR", "(") {
 		return p.keyword()
 	}
-	p.accept("pg_catalog", ".")
+	if p.sees("pg_catalog", ".") || p.PostgreSQL && p.peek(1).Is(".") { // or an extension's schema
+		p.at += 2
+	}
 	p.noise(from)
 	op := p.keyword()
 	p.expect(")")
@@ -283,7 +289,7 @@ var (
 func (p expressions) named() Node {
 	from, t := p.at, p.peek(0)
 	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
-		!(p.PostgreSQL && columnWords.Has(t.Text) && !p.peek(1).Is("(")) {
+		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
 		p.fail()
 	}
 	zoned := p.peek(2).Is("TIME") && p.peek(3).Is("ZONE") && !p.peek(1).Is("AT")
@@ -292,6 +298,9 @@ func (p expressions) named() Node {
 		p.at += 2
 		national := TypeName{Name: "bpchar"}
 		return &Cast{Span: p.since(from), X: &Literal{p.since(from + 1), text}, Type: national}
+	case p.PostgreSQL && t.Is("B") && text.Kind == String && text.Pos == t.End():
+		p.at += 2
+		return &Literal{p.since(from), Token{Blob, t.Text + text.Text, t.Pos}}
 	case (text.Kind == String || zoned) && literalTypes.Has(t.Text),
 		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.sees("double", "precision")):
 		return p.typedLiteral()
@@ -314,6 +323,9 @@ func (p expressions) typedLiteral() Node {
 		p.fail()
 	}
 	text := p.next()
+	if p.Tokens[to.To-1].Is("bit") { // the text gives the length
+		to.Name = "bit"
+	}
 	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.peek(0).Text) {
 		unit := p.next().Text
 		if !p.PostgreSQL || !p.accept("TO") {

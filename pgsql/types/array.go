@@ -222,6 +222,8 @@ func (t Type) FormatSize(v any) int {
 		return exponentGrowth + int(t.Scale)
 	case !isText && blob == nil:
 		return momentGrowth
+	case t.descriptor != "":
+		return t.compositeSize(text)
 	case t.Is(Bytea):
 		return size + len(text) + elementGrowth
 	case t.exact && t.Is(Char):
@@ -234,7 +236,7 @@ func (t Type) FormatSize(v any) int {
 	if element.Is(Numeric) {
 		each += int(t.Scale)
 		size += exponentGrowth * (strings.Count(text, "e") + strings.Count(text, "E"))
-	} else if element.Is(Char) {
+	} else if element.Is(Char, Bit) {
 		each += int(t.Size)
 	} else if element.IsMoment() || element.Is(Time, Interval) {
 		each = momentGrowth

@@ -9,16 +9,18 @@ import (
 	"unicode/utf8"
 
 	"trivet/internal/pgsql/decimal"
+	"trivet/internal/pgsql/hstore"
 	"trivet/pgsql"
 )
 
 // OIDs of the types that only databases of the dialect postgresql have. PostgreSQL numbers citext
-// when its extension is created.
+// and hstore when their extensions are created.
 const (
 	CIDR    OID = 650
 	MacAddr OID = 829
 	Inet    OID = 869
 	CIText  OID = 16000
+	Hstore  OID = 16004
 )
 
 // Additional lists the types that databases of the dialect postgresql have besides [All].
@@ -26,10 +28,13 @@ var Additional = []Info{
 	{CIDR, 651, "cidr", "cidr", -1, "I"},
 	{MacAddr, 1040, "macaddr", "macaddr", 6, "U"},
 	{Inet, 1041, "inet", "inet", -1, "I"},
+	{Bit, 1561, "bit", "bit", -1, "V"},
+	{Varbit, 1563, "varbit", "bit varying", -1, "V"},
 	{TSVector, 3643, "tsvector", "tsvector", -1, "U"},
 	{TSQuery, 3645, "tsquery", "tsquery", -1, "U"},
 	{RegConfig, 3735, "regconfig", "regconfig", 4, "N"},
 	{CIText, 16001, "citext", "citext", -1, "S"},
+	{Hstore, 16005, "hstore", "hstore", -1, "U"},
 }
 
 // Exact returns the type as a database of the dialect postgresql has it. Its stored forms lose
@@ -50,8 +55,9 @@ func (t Type) IsExact() bool { return t.exact }
 const textAffinity = "text_"
 
 var (
-	exactAliases = map[string]string{"dec": "numeric", "nchar": "char", "char varying": "varchar"}
-	floatBits    = regexp.MustCompile(`^float\((1?\d|2[0-4])\)$`)
+	exactAliases = map[string]string{"dec": "numeric", "nchar": "char", "char varying": "varchar",
+		"bit varying": "varbit"}
+	floatBits = regexp.MustCompile(`^float\((1?\d|2[0-4])\)$`)
 )
 
 // NamedExactly is like [Named] for a database of the dialect postgresql. It also accepts the result
@@ -69,11 +75,16 @@ func NamedExactly(name string) Type {
 		name = other + name[len(stem):]
 	}
 	for _, info := range Additional {
-		if info.Name == name {
-			return Of(info.OID).Exact()
+		t := Of(info.OID).Exact()
+		if suffix, ok := strings.CutPrefix(name, info.Name); ok && suffix == "" {
+			return t
+		} else if ok && t.IsBits() && suffix[0] == '(' {
+			return t.withLength(suffix)
 		}
 	}
 	switch t := Named(name); {
+	case name == compositeInfo.Name:
+		return Of(Composite).Exact()
 	case name == "interval(6)":
 		return Of(Interval).Exact()
 	case name == "char", name == "character":
@@ -90,7 +101,10 @@ func NamedExactly(name string) Type {
 // Declaration returns the name to give SQLite for a column of an exact type, or "" if any name of
 // the type will do.
 func (t Type) Declaration() string {
-	if t.Is(Numeric, JSON, JSONB, Name, Byte, Inet, CIDR) {
+	if t.descriptor != "" {
+		return textAffinity + t.Info().SQL
+	}
+	if t.Is(Numeric, JSON, JSONB, Name, Byte, Inet, CIDR, Bit, Varbit) {
 		return textAffinity + strings.Trim(t.String(), `"`)
 	}
 	return ""
@@ -112,6 +126,12 @@ func (t Type) parseExact(text string) (v any, err error) {
 		return parseBoolPrefix(text)
 	case t.Is(TSVector, TSQuery, RegConfig):
 		return t.normalSearch(text), checkEncoding(text)
+	case t.IsBits():
+		return parseBits(text)
+	case t.Is(Composite):
+		return t.parseComposite(text)
+	case t.Is(Hstore):
+		return hstore.Parse(text).String(), checkEncoding(text)
 	case t.Is(JSONB):
 		return normalJSON(text)
 	case t.Is(Inet, CIDR, MacAddr):
@@ -192,6 +212,8 @@ func convertExact(v any, from, to Type) (_ any, err error) {
 	switch from = from.Exact(); {
 	case from.Is(Char) && to.Is(Char):
 		return from.padded(String(v)), nil
+	case from.Is(Composite) && to.Is(Composite) && from.descriptor != to.descriptor:
+		return convertComposite(v, from, to)
 	case from.OID == to.OID && !to.IsArray():
 		return v, nil
 	case to.IsArray() && from.IsArray():
@@ -206,6 +228,10 @@ func convertExact(v any, from, to Type) (_ any, err error) {
 		return convertScalar(String(v), to)
 	case from.IsNumber() && to.IsNumber():
 		return convertNumber(v, from, to)
+	case from.IsInteger() && to.Is(Bit):
+		return integerToBits(Int(v), max(int(to.Size), 1)), nil
+	case from.Is(Bit) && to.IsInteger():
+		return bitsToInteger(String(v), to)
 	case from.Is(Bool) && to.IsInteger():
 		return v, nil
 	case from.Is(Interval) && to.Is(Time):

@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -99,6 +100,7 @@ var byOID, byName = func() (map[OID]Info, map[string]OID) {
 	for _, t := range Additional {
 		oids[t.OID], oids[t.Array] = t, t
 	}
+	oids[Composite], oids[compositeInfo.Array] = compositeInfo, compositeInfo
 	names["char"], names["double"] = Char, Float8
 	return oids, names
 }()
@@ -122,8 +124,9 @@ type Type struct {
 	Size  int32 // for a numeric, 0 means that only the scale is known
 	Scale int32
 
-	zone  *time.Location // see [Type.In]
-	exact bool           // see [Type.Exact]
+	zone       *time.Location // see [Type.In]
+	exact      bool           // see [Type.Exact]
+	descriptor string         // see [Type.Descriptor]
 }
 
 // Of returns a type without a size.
@@ -203,7 +206,7 @@ func (t Type) Array() Type {
 
 // Unsized returns the type without its size.
 func (t Type) Unsized() Type {
-	return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone, exact: t.exact}
+	return Type{OID: t.OID, Rigor: t.Rigor, zone: t.zone, exact: t.exact, descriptor: t.descriptor}
 }
 
 // Info returns the type's entry in the catalogue.
@@ -220,7 +223,7 @@ func (t Type) Modifier() int32 {
 	switch {
 	case t.IsArray():
 		return t.Element().Modifier()
-	case t.Sized && t.Is(Time, Timestamp, Timestamptz):
+	case t.Sized && t.Is(Time, Timestamp, Timestamptz, Bit, Varbit):
 		return t.Size
 	case t.Size == 0:
 		return -1
@@ -250,13 +253,15 @@ func Modified(oid OID, modifier int32) Type {
 func (t Type) String() string {
 	name := t.Info().SQL
 	switch {
+	case t.descriptor != "":
+		return cmp.Or(t.CompositeName(), "record") + strings.TrimPrefix(name, compositeInfo.SQL)
 	case !t.Sized, t.Is(Float8):
 		return name
 	case t.IsArray():
 		return t.Element().String() + "[]"
 	case t.Is(Numeric):
 		return fmt.Sprintf("%s(%d,%d)", name, t.Size, t.Scale)
-	case t.IsText():
+	case t.IsText(), t.IsBits():
 		return fmt.Sprintf("%s(%d)", name, t.Size)
 	}
 	return strings.Replace(name, " ", fmt.Sprintf("(%d) ", t.Size), 1)

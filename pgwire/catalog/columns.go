@@ -44,6 +44,11 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 		info = c.enumType(is.Enum, kind.IsArray())
 		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.path.Main, "attcollation": 0})
 	}
+	if name := kind.CompositeName(); name != "" {
+		info = c.compositeType(kind)
+		maps.Copy(row, Row{"data_type": "USER-DEFINED", "udt_schema": c.path.Main})
+		c.depend(object{"pg_class", table}, object{"pg_type", c.oid("type", name)})
+	}
 	maps.Copy(row, Row{"atttypid": int64(info.OID), "udt_name": info.Name, "attlen": info.Size,
 		"attstorage": storageOf(info)})
 	if kind.IsArray() {
@@ -119,7 +124,7 @@ func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName str
 // sizes returns the length and precision columns of information_schema for a type.
 func sizes(t types.Type) Row {
 	switch bits := 8 * t.Info().Size; {
-	case t.IsText() && t.Sized:
+	case (t.IsText() || t.IsBits()) && t.Sized:
 		return Row{"character_maximum_length": t.Size}
 	case t.Is(types.Numeric) && t.Size > 0:
 		return Row{"numeric_precision": t.Size, "numeric_scale": t.Scale,

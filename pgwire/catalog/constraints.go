@@ -36,6 +36,8 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 			k.Deferred = x.Deferred
 			info := schema.ConstraintInfo{Deferrable: x.Deferrable}
 			c.addConstraint(t, &schema.Constraint{Constraint: k, ConstraintInfo: info}, keyOf(x), Row{"conindid": oid})
+			c.add("pg_depend", Row{"classid": classOID, "objid": oid, "deptype": "i",
+				"refclassid": relations()["pg_constraint"].oid, "refobjid": c.oid("constraint", t.Name+"."+x.Name)})
 		}
 	}
 	for _, k := range t.Constraints {

@@ -170,6 +170,10 @@ func (t *table) render() *schema.Table {
 	stored := *t.Table
 	stored.Slots, stored.Constraints, stored.Dependents = max(t.Slots, 1), nil, nil
 	for _, c := range t.Columns {
+		t.m.renewComposite(c)
+		if c.Type.IsBits() || c.Type.Element().IsBits() {
+			t.m.requireTypesLevel("a column of bit strings")
+		}
 		if c.Declared = c.Type.String(); c.Type.Is(types.Int4, types.Int2) {
 			c.Declared = c.Type.Info().Name // "integer" would make it the rowid
 		}
@@ -242,7 +246,14 @@ func (t *table) constantDefault(c *schema.Column) string {
 	if c.Identity != "" || len(c.Sequences) > 0 && c.Default == schema.Nextval(c.Sequences[0]) {
 		return ""
 	}
-	return constant(t.defaultValue(c))
+	value := t.defaultValue(c)
+	ofSession := t.m.Env().Constants
+	for token := range syntax.Scan(pgsql.Must(t.m.schema().DefaultOf(c))) {
+		if token.Kind != syntax.String && ofSession[token.Folded()] != "" { // such as current_user
+			return ""
+		}
+	}
+	return constant(value)
 }
 
 // sources returns the addresses of all expressions in the definition.

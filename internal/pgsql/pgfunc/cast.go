@@ -32,7 +32,9 @@ var ladders = [][]types.OID{
 
 // CastContext returns where a value of one type converts to another.
 func CastContext(from, to types.Type) Context {
-	if from.OID == to.OID || !from.Known() {
+	if from.OID == to.OID && from.Descriptor() != to.Descriptor() {
+		return compositeContext(from, to)
+	} else if from.OID == to.OID || !from.Known() {
 		return Implicit
 	} else if from.IsArray() && to.IsArray() {
 		return CastContext(from.Element(), to.Element())
@@ -45,12 +47,14 @@ func CastContext(from, to types.Type) Context {
 		}
 	}
 	switch {
-	case to.IsText() && (from.IsText() || from.Is(types.CIText, types.Byte)):
+	case to.IsText() && (from.IsText() || from.Is(types.CIText, types.Byte)), from.IsBits() && to.IsBits():
 		return Implicit
 	case category(to) == "S", from.IsJSON() && to.IsJSON(), from.IsText() && to.Is(types.Byte),
 		from.Is(types.Timestamp, types.Timestamptz) && to.Is(types.Time):
 		return Assignment
 	case category(from) == "S", from.Is(types.JSONB) && (to.IsNumber() || to.Is(types.Bool)),
+		from.Is(types.Bit, types.Int4, types.Int8) && to.Is(types.Bit, types.Int4, types.Int8),
+		from.Is(types.Hstore) && to.IsJSON(),
 		from.Is(types.Bool, types.Int4) && to.Is(types.Bool, types.Int4):
 		return Explicit
 	}
@@ -63,12 +67,14 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	printed := from.IsText() && !from.Is(types.Char) || from.Is(types.Numeric, types.UUID,
 		types.JSON, types.JSONB, types.Date, types.Time, types.Timestamp, types.CIText, types.CIDR)
 	switch sized := from.Size == to.Size && from.Scale == to.Scale && from.Sized == to.Sized; {
-	case x == "NULL", from.OID == to.OID && (sized || !to.Sized && !to.Is(types.Char)):
+	case x == "NULL", sameLayout(from, to) && (sized || !to.Sized && !to.Is(types.Char)):
 		return x
 	case to.Sized:
+	case from.Is(types.Hstore) && to.IsJSON():
+		return asJSONB(EncodedSQL(x, from, UTC))
 	case from.IsInteger() && to.Is(types.Int2, types.Int4) && CastContext(from, to) != Implicit:
 		return checked(to.Info().Name, x)
-	case from.IsInteger() && to.IsInteger(), printed && category(to) == "S",
+	case from.IsInteger() && to.IsInteger(), from.IsBits() && to.IsBits(), printed && category(to) == "S",
 		from.Is(types.Float4) && to.Is(types.Float8), from.Is(types.JSONB) && to.Is(types.JSON),
 		from.Is(types.Timestamp, types.Timestamptz) && to.Is(types.Timestamp, types.Timestamptz) &&
 			zone == UTC:
@@ -91,7 +97,7 @@ func CastSQL(x string, from, to types.Type, context Context, zone string) string
 	if context == Assignment {
 		function = "pg_assign_any_text_text_text("
 	}
-	if from.IsZoned() == to.IsZoned() {
+	if from.IsZoned() == to.IsZoned() && (!to.IsZoned() || to.Fields() == nil) {
 		zone = UTC
 	}
 	return function + x + ", " + TypeName(from) + ", " + TypeName(to) + ", " + zone + ")"
@@ -104,7 +110,9 @@ const UTC = "'UTC'"
 func TypeName(t types.Type) string { return syntax.QuoteText(nameOf(t)) }
 
 func nameOf(t types.Type) string {
-	if t.IsArray() && !t.IsVector() {
+	if t.Descriptor() != "" {
+		return t.Descriptor()
+	} else if t.IsArray() && !t.IsVector() {
 		return nameOf(t.Element()) + "[]"
 	} else if t.Sized || t.Is(types.Byte) {
 		return t.String()
@@ -124,6 +132,8 @@ var plainTypes = func() map[string]types.Type {
 func typeNamed(name string) types.Type {
 	if t, ok := plainTypes[name]; ok {
 		return t
+	} else if strings.HasPrefix(name, "{") {
+		return types.Described(name)
 	}
 	return types.NamedExactly(name)
 }
@@ -140,6 +150,19 @@ var conversions = []entry{
 	define("num_nonnulls(any...) int4", func(a Args) any {
 		return len(a) - countNulls(a).(int)
 	}).withNulls(),
+}
+
+// inputsAndOutputs returns the functions that read and print a type, such as uuid_in. Their cstring
+// is text here.
+func inputsAndOutputs() (all []entry) {
+	for prefix := range strings.FieldsSeq("uuid_ json_ jsonb_ inet_ text bool int2 int4 int8") {
+		name := strings.TrimSuffix(prefix, "_")
+		t := types.NamedExactly(name)
+		all = append(all,
+			inline(prefix+"in(text) "+name, "("+CastSQL("$1", types.Of(types.Text), t, Explicit, UTC)+")"),
+			inline(prefix+"out("+name+") text", "("+PrintSQL("$1", t, UTC)+")"))
+	}
+	return all
 }
 
 // PrintSQL returns the SQL that applies a type's output function to x.
@@ -164,8 +187,12 @@ func convertBy(convert func(v any, from, to types.Type) (any, error)) func(Args)
 func conversionSize(a Args) int {
 	text, from, to := a.text(0), a.kind(1), a.kind(2)
 	switch {
-	case to.IsArray() || from.IsArray():
+	case to.IsArray() || from.IsArray() || to.Is(types.Composite):
 		return built(from.Array().FormatSize(a[0])+to.Array().FormatSize(a[0])) + normalSize(text)
+	case to.IsBits():
+		return built(4*len(text) + int(to.Size))
+	case to.Is(types.Hstore):
+		return built(2*len(text)) + pairsSize(text)
 	case to.Is(types.JSONB):
 		return normalSize(text)
 	}

@@ -213,7 +213,11 @@ func (e *elements) each(f *frame, yield func() bool) {
 	}
 	defer f.borrow(array)()
 	for _, v := range pgsql.Must(types.Elements(array)) {
-		if f.store(e.target, pgsql.Must(types.Cast(v, types.Type{}, t.Element())), t.Element()); !yield() {
+		if !t.Element().Is(types.Composite) { // its stored form is not its text
+			v = pgsql.Must(types.Cast(v, types.Type{}, t.Element()))
+		}
+		f.store(e.target, v, t.Element())
+		if !yield() {
 			return
 		}
 	}
@@ -377,10 +381,10 @@ func (b *sqlBody) run(f *frame) *jump {
 		case i < len(b.queries)-1 || f.Returns == routine.Void:
 			f.fetch(q, 0)
 		case f.Set:
-			f.emitAll(f.fetch(q, all))
+			f.emitAll(f.unpackResult(f.fetch(q, all), f.resultType()))
 		default:
 			q.firstRow = true
-			f.emitAll(f.fetch(q, 1))
+			f.emitAll(f.unpackResult(f.fetch(q, 1), f.resultType()))
 		}
 	}
 	return returned

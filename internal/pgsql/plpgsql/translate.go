@@ -209,7 +209,7 @@ func (t *translator) resolve(n *syntax.Name, isColumn bool) (int, types.Type) {
 	case isColumn && t.f.conflict == "error":
 		pgsql.Abort(&pgsql.Error{State: "42702", Message: "column reference " + syntax.QuoteName(n.Name) +
 			" is ambiguous", Detail: "It could refer to either a PL/pgSQL variable or a table column."})
-	case part == wholeValue && t.f.variables[d.slot].IsRow():
+	case part == wholeValue && t.f.variables[d.slot].Is(routine.RecordOID):
 		t.expandRow(d, n.From, n.To, false)
 		pgsql.Abort(errExpanded)
 	}
@@ -235,7 +235,8 @@ func (t *translator) reference(d *declaration, part int) string {
 	case part == isPresent:
 		of, value = integer, func(f *frame) any { return int64(len(f.variables[slot].row)) }
 	case v.IsRow():
-		of, value = text, func(f *frame) any { return f.recordText(f.variables[slot].Fields, f.variables[slot].row) }
+		of = packedType(v.Type)
+		value = func(f *frame) any { return f.pack(f.variables[slot].Type, f.variables[slot].row) }
 	}
 	cast := ""
 	if enum != "" {
@@ -279,6 +280,8 @@ func (t *translator) expandRow(d *declaration, from, to int, starred bool) {
 	before := c.Peek(from - to - 1)
 	var sql string
 	switch {
+	case v.Is(types.Composite) && !starred:
+		sql = t.reference(d, wholeValue)
 	case c.Accept("IS", "NULL"), c.Accept("IS", "NOT", "NULL"):
 		test := " " + c.Since(to)
 		sql = "(" + list(" AND ", func(sql, _ string) string { return sql + test }) + ")"

@@ -2,9 +2,9 @@ package plpgsql
 
 import (
 	"slices"
-	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
@@ -43,7 +43,8 @@ func (f *frame) declare(d *declaration) {
 		*v = variable{Type: f.variables[d.like.slot].Type}
 		if d.like.field != "" {
 			field := v.Fields[v.index(d.like)]
-			v.Type = routine.Type{Type: field.Type, Enum: field.Enum}
+			v.Type = routine.TypeOf(field.Type)
+			v.Enum = field.Enum
 		}
 		return
 	}
@@ -122,6 +123,9 @@ func (f *frame) store(t *target, value any, from types.Type) {
 			v.row = make([]any, len(v.Fields))
 		}
 		f.set(v, &v.row[i], f.convert(value, from, v.Fields[i].Type))
+	case v.IsRow() && from.Is(types.Composite):
+		fields, row := f.unpack(value, from, nil)
+		f.storeRow([]*target{t}, fields, row)
 	case v.IsRow():
 		fail("42804", "cannot assign a value of type %s to the row %q", from, t.name)
 	case value == nil && t.notNull:
@@ -172,6 +176,9 @@ func (f *frame) convert(v any, from, to types.Type) any {
 	if v == nil || from == to && !to.Sized || to.IsReference() {
 		return v
 	}
+	if from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment {
+		v, from = f.format(v, from), text // PL/pgSQL converts through text where SQL would need a cast
+	}
 	if text, ok := v.(string); ok && from.IsText() && pgsetting.ReadsByStyle(text, to) {
 		r := f.execute("SELECT $1::"+to.String(), []any{v}, []types.Type{from}, 1) // which knows DateStyle
 		defer f.release(r)
@@ -209,54 +216,4 @@ func (f *frame) format(v any, t types.Type) string {
 		return "<NULL>"
 	}
 	return t.In(f.env().Zone).Format(v)
-}
-
-var fieldEscapes = strings.NewReplacer(`"`, `""`, `\`, `\\`)
-
-// recordText returns a row in PostgreSQL's text format, or nil if it is NULL.
-func (f *frame) recordText(fields []routine.Field, row []any) any {
-	if row == nil {
-		return nil
-	}
-	parts := make([]string, len(row))
-	for i, v := range row {
-		if v == nil {
-			continue
-		}
-		if parts[i] = f.format(v, fields[i].Type); parts[i] == "" ||
-			strings.ContainsAny(parts[i], "(),\"\\ \t\r\n") {
-			parts[i] = `"` + fieldEscapes.Replace(parts[i]) + `"`
-		}
-	}
-	return "(" + strings.Join(parts, ",") + ")"
-}
-
-// parseRecord is the reverse of recordText.
-func (f *frame) parseRecord(value any, fields []routine.Field) (row []any) {
-	if value == nil {
-		return nil
-	}
-	s := types.String(value)
-	var field []byte
-	present, quoted, closed := false, false, false
-	for i := 1; i < len(s) && s[0] == '(' && len(row) < len(fields) && !closed; i++ {
-		switch c := s[i]; {
-		case i+1 < len(s) && (c == '\\' || quoted && c == '"' && s[i+1] == '"'):
-			i++
-			field, present = append(field, s[i]), true
-		case c == '"':
-			quoted, present = !quoted, true
-		case quoted || c != ',' && c != ')':
-			field, present = append(field, c), true
-		default:
-			if row = append(row, nil); present {
-				row[len(row)-1] = f.convert(string(field), text, fields[len(row)-1].Type)
-			}
-			field, present, closed = field[:0], false, c == ')'
-		}
-	}
-	if !closed || len(row) != len(fields) {
-		fail("42804", "the value %.40q is not a row of %d columns", s, len(fields))
-	}
-	return row
 }

@@ -64,3 +64,13 @@ INSERT INTO reading VALUES (1, '2020-01-01'), (2, '2025-01-01');
 CREATE TABLE ranking (place int UNIQUE DEFERRABLE INITIALLY DEFERRED);
 CREATE FUNCTION times(int, int) RETURNS int LANGUAGE sql AS 'SELECT $1 * $2';
 CREATE AGGREGATE product(int) (SFUNC = times, STYPE = int, INITCOND = '1');
+
+-- Composite types, whose names sort against their dependencies, and bit strings.
+CREATE TYPE z_unit AS ENUM ('kg');
+CREATE TYPE y_weight AS (amount numeric(6,2), unit z_unit);
+CREATE TYPE x_parcel AS (label text, "Weights" y_weight[]);
+COMMENT ON TYPE x_parcel IS 'a parcel';
+COMMENT ON COLUMN x_parcel.label IS 'as printed';
+CREATE TABLE shipment (parcel x_parcel, tare y_weight DEFAULT '(1,kg)', flags bit(3) DEFAULT B'010', route varbit DEFAULT '01');
+CREATE FUNCTION label_of(p x_parcel) RETURNS text LANGUAGE sql AS 'SELECT p.label';
+INSERT INTO shipment (parcel) VALUES (ROW('a "b"', ARRAY[(2.5, 'kg')::y_weight])), (NULL);
