@@ -62,6 +62,9 @@ func TestNewTypesWaitForAllNodes(t *testing.T) {
 	c := must(pgx.Connect(t.Context(), "postgres://ann@"+listener.Addr().String()+"/shop?sslmode=disable"))
 	defer c.Close(t.Context())
 	expectValues(t, c, [][2]string{
+		{"CREATE TABLE p (n int) PARTITION BY LIST (n)", "0A000"},
+		{"CREATE AGGREGATE a(int) (SFUNC = int4pl, STYPE = int)", "0A000"},
+		{"CREATE TABLE d (n int UNIQUE DEFERRABLE); INSERT INTO d VALUES (1), (2); UPDATE d SET n = 3 - n", "23505"},
 		{"CREATE TYPE pair AS (n int)", "0A000"},
 		{"CREATE TABLE t (b bit(2))", "0A000"},
 		{"CREATE TABLE t AS SELECT ARRAY[B'1']", "0A000"},

@@ -1,10 +1,12 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
@@ -164,6 +166,10 @@ func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 }
 
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
+	if b.seeksOtherLocks(n) {
+		b.Replace(n, "(0 = 1)")
+		return value{Type: b.shared(types.Bool), name: "exists"}
+	}
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
@@ -264,6 +270,11 @@ func (b *binder) cast(n *syntax.Cast) value {
 
 func (b looseTyping) plainCast(n *syntax.Cast) value {
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
+	if bits := types.NamedExactly(n.Type.Name); bits.IsBits() && b.exact() {
+		return b.bitCast(n, v, bits)
+	} else if v.IsBits() && to.IsInteger() {
+		return b.bitCast(n, v, to)
+	}
 	enum := ""
 	if b.isEnum(n.Type.Name, to) {
 		enum = n.Type.Name
@@ -292,6 +303,16 @@ func (b looseTyping) plainCast(n *syntax.Cast) value {
 		v.name = to.Info().Name
 	}
 	return value{Type: v.Type, name: v.name, constant: v.constant, enum: enum}
+}
+
+// bitCast binds a cast to or from a bit string in a query on the catalogue. Programs make the keys of
+// advisory locks in this way.
+func (b looseTyping) bitCast(n *syntax.Cast, v value, to types.Type) value {
+	if v.open {
+		v = b.coerce(v, text)
+	}
+	b.Replace(n, pgfunc.CastSQL(b.sql(v), cmp.Or(v.Type, text).Exact(), to.Exact(), pgfunc.Explicit, pgfunc.UTC))
+	return value{Type: to, name: cmp.Or(v.name, to.Info().Name)}
 }
 
 func (b *binder) isEnum(name string, t types.Type) bool {

@@ -1,0 +1,158 @@
+// @ts-check
+// Runs four instances of pg-boss, each with one worker. The arguments are a connection URL and the
+// addresses of the nodes. It prints "working" when the leader is to be killed, and then waits for the end
+// of its input.
+import assert from "node:assert/strict";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import net from "node:net";
+import { setTimeout as pause } from "node:timers/promises";
+
+const library = await import(createRequire(import.meta.url).resolve("pg-boss"));
+const PgBoss = library.PgBoss ?? library.default;
+const [address, ...nodes] = process.argv.slice(2);
+
+/**
+ * Returns the URL of a load balancer that keeps to one node until that fails.
+ * @param {number} node
+ */
+async function balancer(node) {
+  const url = new URL(address);
+  const server = net.createServer((client) => {
+    const chosen = node;
+    const [host, port] = nodes[chosen % nodes.length].split(":");
+    const upstream = net.connect({ host, port: Number(port), noDelay: true });
+    upstream.on("error", () => {
+      node = chosen + 1;
+      client.destroy();
+    });
+    client.on("error", () => upstream.destroy());
+    client.setNoDelay().pipe(upstream).pipe(client);
+  });
+  await once(server.listen(0, url.hostname), "listening");
+  url.port = String(/** @type {net.AddressInfo} */ (server.address()).port);
+  return url.href;
+}
+
+/** @type {any[]} */
+const errors = [];
+
+/** @param {number} node */
+async function start(node) {
+  const boss = new PgBoss(await balancer(node));
+  boss.on("error", (/** @type {unknown} */ error) => errors.push(error));
+  await boss.start();
+  return boss;
+}
+
+/**
+ * Reports whether an error is that of a lost connection or leader, or of a lock that outlasts its node.
+ * @param {any} error
+ */
+const isOutage = (error) => /^(08|40|55P03|57|E)/.test(error.code) || /connect/i.test(error.message);
+
+/**
+ * Repeats an operation until it gets through.
+ * @param {() => Promise<any>} operation
+ */
+async function persist(operation) {
+  for (;;) {
+    try {
+      return await operation();
+    } catch (error) {
+      if (!isOutage(error)) throw error;
+      await pause(50);
+    }
+  }
+}
+
+/**
+ * Uses policies, retries, dead letters, schedules and maintenance.
+ * @param {any} boss
+ */
+async function useFeatures(boss) {
+  await boss.createQueue("dead");
+  await boss.createQueue("single", {
+    policy: "short",
+    partition: true,
+    retryLimit: 1,
+    deadLetter: "dead",
+  });
+  const id = await boss.send("single", { n: 1 });
+  assert.equal(await boss.send("single", { n: 2 }), null);
+  for (const state of ["retry", "failed"]) {
+    assert.equal((await boss.fetch("single", { ignoreStartAfter: true }))[0].id, id);
+    await boss.fail("single", id, { why: "test" });
+    assert.equal((await boss.getJobById("single", id)).state, state);
+  }
+  assert.deepEqual((await boss.fetch("dead", { ignoreStartAfter: true }))[0].data, { n: 1 });
+  await boss.schedule("dead", "0 3 1 1 *");
+  assert.equal((await boss.getSchedules()).length, 1);
+  await (boss.maintain ? boss.maintain() : boss.supervise());
+  await boss.deleteJob("single", id);
+  await boss.deleteQueue("single");
+}
+
+const bosses = await Promise.all([0, 1, 2, 3].map(start));
+const [first] = bosses;
+await useFeatures(first);
+for (const boss of bosses) await boss.createQueue("mail", { retryLimit: 100 });
+
+/** @type {{ id: string, attempt: number, worker: number }[]} */
+const runs = [];
+const workers = await Promise.all(
+  bosses.map((boss, worker) =>
+    boss.work("mail", { includeMetadata: true }, async (/** @type {any[]} */ [job]) => {
+      runs.push({ id: job.id, attempt: job.retryCount, worker });
+    }),
+  ),
+);
+
+/** @type {string[]} */
+const sent = [];
+
+/** Sends a job through each instance, and spares the workers their polling interval. */
+async function sendRound() {
+  for (const [i, boss] of bosses.entries()) {
+    const id = randomUUID();
+    await persist(() => boss.send("mail", {}, { id }));
+    sent.push(id);
+    boss.notifyWorker(workers[i]);
+  }
+}
+
+async function sendUntilAllWork() {
+  const before = runs.length;
+  while (new Set(runs.slice(before).map((run) => run.worker)).size < bosses.length)
+    await sendRound();
+}
+
+await sendUntilAllWork();
+console.log("working");
+process.stdin.resume();
+while (!process.stdin.readableEnded) await sendRound();
+await sendUntilAllWork();
+
+// A job whose claim was lost with its connection stays active until it expires, which fails it.
+for (const id of sent) {
+  for (
+    let polls = 1;
+    (await persist(() => first.getJobById("mail", id)))?.state !== "completed";
+    polls++
+  ) {
+    if (polls % 20 === 0) await persist(() => first.fail("mail", id));
+    for (const [i, boss] of bosses.entries()) boss.notifyWorker(workers[i]);
+    await pause(25);
+  }
+}
+assert.deepEqual(new Set(runs.map((run) => run.id)), new Set(sent));
+assert.equal(
+  new Set(runs.map((run) => `${run.id} ${run.attempt}`)).size,
+  runs.length,
+  "a job was claimed twice",
+);
+const unexpected = errors.filter((error) => !isOutage(error));
+assert.deepEqual(unexpected, []);
+await Promise.all(bosses.map((boss) => boss.stop()));
+process.exit(0);
