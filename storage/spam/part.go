@@ -47,7 +47,7 @@ func New(e *engine.Engine) *Store {
 		Triggers: []engine.Trigger{
 			engine.On(learnMove), engine.On(learnFlags), engine.On(relearnSpam),
 			engine.On(dropVerdicts), engine.On(removeAccount), engine.On(removeDomain),
-			engine.On(eraseAddress), engine.On(dropOrphanedShares), engine.On(dropVerdictReputations),
+			engine.On(eraseAddress), engine.On(dropOrphanedShares),
 		},
 		Housekeep: s.housekeep,
 	})

@@ -85,15 +85,3 @@ func authorOf(envelope []byte) string {
 	}
 	return ""
 }
-
-// dropVerdictReputations deletes the bad reputations of networks and linked hosts when the cluster
-// reaches level 12. Until then only the filter's own verdicts counted for those.
-func dropVerdictReputations(t *engine.Tx, raised engine.LevelRaised) error {
-	if raised.Level != 12 {
-		return nil
-	}
-	t.Changes(reputeChanged)
-	_, err := t.DB.Exec("DELETE FROM reputation WHERE kind IN (?, ?) AND unwanted > wanted",
-		ReputationNetwork, ReputationURLHost)
-	return err
-}

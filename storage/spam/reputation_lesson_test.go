@@ -69,18 +69,3 @@ func TestLessonsCountForReputation(t *testing.T) {
 		t.Error("a replay differs")
 	}
 }
-
-func TestUpgradeDropsReputationsOfVerdicts(t *testing.T) {
-	f := storagetest.NewFixture(t)
-	f.SetLevel(11)
-	f.Must(f.CountReputation(t.Context(), []spam.ReputationCount{
-		{Kind: spam.ReputationURLHost, Name: "dropped", Unwanted: 9000},
-		{Kind: spam.ReputationNetwork, Name: "kept", Wanted: 9000},
-		{Kind: spam.ReputationDomain, Name: "kept", Unwanted: 9000},
-	}))
-	f.Must(f.RaiseLevel(t.Context(), 12))
-	list, err := f.ListReputations(t.Context(), "", 10)
-	if err != nil || len(list) != 2 || list[0].Name != "kept" || list[1].Name != "kept" {
-		t.Error(list, err)
-	}
-}
