@@ -52,8 +52,9 @@ func (r *Report) Add(line int, statement string, refusal error) {
 	if refusal == nil {
 		return
 	}
-	statement = fmt.Sprintf("%.160s", statement)
 	found := describe(refusal)
+	found.Hint = cmp.Or(spellingHint(statement, found), found.Hint)
+	statement = fmt.Sprintf("%.160s", statement)
 	found.Line = line
 	found.Statement = strings.TrimRight(literals.ReplaceAllString(statement, ""), " (")
 	found.Hint = cmp.Or(r.dependency(found.Message), found.Hint, generalHint(found))
@@ -101,6 +102,19 @@ func (r *Report) dependency(message string) string {
 		return ""
 	}
 	return fmt.Sprintf("fix line %d first, which creates %s", line, name[1])
+}
+
+// spellingHint returns the way round a form that pg_dump writes and that is easy to edit, or "".
+func spellingHint(statement string, f Refusal) string {
+	switch {
+	case strings.HasPrefix(statement, "DROP DATABASE"):
+		return "remove this line, and import into an empty database"
+	case strings.HasSuffix(f.Message, `near "ARRAY"`) && strings.Contains(statement, "VARIADIC ARRAY["):
+		return "write f(a, b) in place of f(VARIADIC ARRAY[a, b])"
+	case strings.HasPrefix(f.Message, "SET NULL of some columns"):
+		return "omit the list after SET NULL if it has all columns of the key; otherwise use a trigger"
+	}
+	return ""
 }
 
 // generalHint returns the way round an error that has no hint of its own.
