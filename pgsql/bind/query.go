@@ -318,7 +318,7 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 		}
 		if single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
-		} else if c != nil && c.ranked() {
+		} else if c != nil && c.ranked() && c.labels == "" { // stored views may sort arrays of an enum as text
 			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
 				"move the UNION into a subquery in FROM"))
 		} else if c != nil {

@@ -65,8 +65,6 @@ func labelsOf(values []value) (enum string) {
 	return enum
 }
 
-var errExtremeArray = pgsql.Unsupported("the least or greatest array of an enum", "use ORDER BY with LIMIT")
-
 // extreme binds min, max, greatest and least on ranked types other than interval.
 func (b *binder) extreme(c invocation) (value, bool) {
 	if !slices.Contains([]string{"min", "max", "greatest", "least"}, c.name) {
@@ -74,7 +72,7 @@ func (b *binder) extreme(c invocation) (value, bool) {
 	}
 	v := value{Type: text, enum: enumOf(c.args)}
 	if x := c.arg(0); v.enum == "" {
-		if x.ranked() && x.IsArray() {
+		if x.ranked() && x.IsArray() && x.labels == "" {
 			b.check(c, pgsql.Unsupported(c.name+"() of arrays", "use ORDER BY with LIMIT"))
 		}
 		return value{}, false

@@ -86,3 +86,17 @@ func (b *binder) recordStar(n *syntax.Star, members []match) {
 	}
 	b.record(Reference{Span: n.Span, Expansion: list})
 }
+
+// recordFields is like [binder.recordStar] for (x).*.
+func (b *binder) recordFields(n *syntax.Field, columns []column) {
+	if !b.defining {
+		return
+	}
+	row := b.tree.Text(syntax.Span{From: n.From, To: n.To - 1})
+	names := make([]string, len(columns))
+	for i, c := range columns {
+		b.spend(len(row))
+		names[i] = row + syntax.Identifier(c.name)
+	}
+	b.record(Reference{Span: n.Span, Expansion: strings.Join(names, ", ")})
+}

@@ -253,9 +253,6 @@ func (b *binder) chosen(c invocation) value {
 	case c.name == "greatest", c.name == "least":
 		t := v.Type
 		checkSortable(t)
-		if v.labels != "" {
-			b.check(c, errExtremeArray)
-		}
 		if v.enum != "" {
 			t = integer
 		}
@@ -288,9 +285,6 @@ func (b *binder) aggregated(c invocation) value {
 		c.args = nil
 	}
 	x, extreme := c.arg(0), c.name == "min" || c.name == "max"
-	if extreme && x.labels != "" {
-		b.check(c, errExtremeArray)
-	}
 	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB, types.Composite) {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}
@@ -410,6 +404,9 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 		t := types.NamedExactly(declared)
 		if !t.Known() {
 			t = composite.Named(b.Schema, routine.StoredType(b.Schema, declared))
+		}
+		if !b.exact() && (t.Is(types.Bit, types.Varbit, types.Hstore) || t.Element().Is(types.Bit, types.Varbit, types.Hstore)) {
+			t = types.Type{}
 		}
 		if !t.Known() && !b.isEnum(declared, t) {
 			b.check(s, pgsql.Errorf("42704", "type %q does not exist", declared))

@@ -214,6 +214,7 @@ func (b *binder) listFields(n *syntax.Field) []column {
 		b.check(n, errNoFields(n))
 	}
 	columns := b.attributes(b.sql(row), row.Type)
+	b.recordFields(n, columns)
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = c.sql

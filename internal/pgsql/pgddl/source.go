@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -51,6 +52,7 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 		parts := bind.NewParts(b.tree, env)
 		b.sql = parts.Text(f(parts, b.tree))
 		b.references = parts.References()
+		m.requireKnownToAll(b)
 		return b, nil
 	}()
 	if e, ok := errors.AsType[*pgsql.Error](err); ok {
@@ -58,6 +60,24 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 	}
 	return pgsql.Must(b, err)
 }
+
+// requireKnownToAll refuses a source with a function or a cast that some node cannot evaluate.
+func (m *migration) requireKnownToAll(b bound) {
+	if calls(b.sql, func(name string) bool {
+		level := pgfunc.Bodies[strings.TrimPrefix(name, builtin.Prefix)].Level
+		return level > 0 && !m.HasLevel(level)
+	}) {
+		refuse("a function in this definition while a node runs an earlier release", "upgrade all nodes")
+	}
+	for i, t := range b.tree.Tokens[1:] {
+		if before := b.tree.Tokens[i]; laterTypes.Has(t.Text) && (before.Is("::") || before.Is("AS")) {
+			m.requireTypesLevel("a cast to " + t.Text + " in a definition")
+		}
+	}
+}
+
+// laterTypes are the built-in types that came with [typesLevel].
+var laterTypes = syntax.NewKeywords("bit varbit hstore")
 
 const selectWord = "SELECT "
 

@@ -45,6 +45,7 @@ type Param struct {
 // Body is a function in Go.
 type Body struct {
 	Params []string // the words of the signature
+	Level  int      // the feature level from which all nodes have it, or 0
 	Nulls  bool     // it is called even with NULL arguments
 	Call   func(Args) any
 	Extra  func(Args) int // the memory that it needs out of proportion to its arguments; may be nil
@@ -68,6 +69,20 @@ func (e entry) as(kind Kind) entry               { e.kind = kind; return e }
 func (e entry) withNulls() entry                 { e.body.Nulls = true; return e }
 func (e entry) needs(extra func(Args) int) entry { e.body.Extra = extra; return e }
 
+// since returns the entry with a [Body.Level].
+func (e entry) since(level int) entry {
+	e.body.Level = level
+	return e
+}
+
+// since returns the entries with a [Body.Level].
+func since(level int, groups ...[]entry) (all []entry) {
+	for _, e := range slices.Concat(groups...) {
+		all = append(all, e.since(level))
+	}
+	return all
+}
+
 // forEach repeats signatures for each of several words, which replace the character ?.
 func forEach(words, signatures string) string {
 	var all []string
@@ -85,9 +100,9 @@ var (
 
 func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
-		patterns, times, formats, arrays, hstores, documents(), networks, similarities, ordered, aggregates(),
+		patterns, times, formats, arrays, since(12, hstores), documents(), networks, similarities, ordered, aggregates(),
 		searches(), passwords, partitionHashes, invertedIndexes, nestedArrays,
-		bitStrings, composites, jsonPaths, inputsAndOutputs()) {
+		since(12, bitStrings, composites, jsonPaths), inputsAndOutputs()) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}
