@@ -72,7 +72,15 @@ func (a *array) element(at int64, t types.Type) any {
 	if a == nil || at < 1 || at > int64(len(a.items)) {
 		return nil
 	}
-	return pgsql.Must(types.Cast(a.items[at-1], types.Type{}, t))
+	return fromArray(a.items[at-1], t)
+}
+
+// fromArray returns the stored form of an element of the type t. A row has it already.
+func fromArray(item any, t types.Type) any {
+	if !t.Is(types.Composite) {
+		return pgsql.Must(types.Cast(item, types.Type{}, t))
+	}
+	return item
 }
 
 // editable returns the elements of a target if they can be changed in place, and otherwise nil.

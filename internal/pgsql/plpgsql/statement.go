@@ -213,9 +213,7 @@ func (e *elements) each(f *frame, yield func() bool) {
 	}
 	defer f.borrow(array)()
 	for _, v := range pgsql.Must(types.Elements(array)) {
-		if !t.Element().Is(types.Composite) { // its stored form is not its text
-			v = pgsql.Must(types.Cast(v, types.Type{}, t.Element()))
-		}
+		v = fromArray(v, t.Element())
 		f.store(e.target, v, t.Element())
 		if !yield() {
 			return
