@@ -202,7 +202,7 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 	if b.standard() && schema.Internal(n.Name) { // a function may have built the statement
 		b.check(n, pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", n.Name))
 	}
-	missing := t == nil || schema.Visible(t.Name) != n.Name
+	missing := t == nil || schema.Visible(t.Name) != namespace.Bare(n.Name)
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.standard() && missing && !isCall {
