@@ -105,7 +105,20 @@ func (m *migration) hasExtension(name string) bool {
 
 // lacksExtension reports whether a built-in type needs an extension that has not been created.
 func (m *migration) lacksExtension(t types.Type) bool {
-	return (t.Is(types.Hstore) || t.Element().Is(types.Hstore)) && !m.hasExtension("hstore")
+	return isHstore(t) && !m.hasExtension("hstore")
+}
+
+func isHstore(t types.Type) bool { return t.Is(types.Hstore) || t.Element().Is(types.Hstore) }
+
+// requireNoHstore fails while a column has that type, since a dump would not load without the extension.
+func (m *migration) requireNoHstore() {
+	for _, t := range m.mentioning("hstore") {
+		for _, c := range t.Columns {
+			if isHstore(c.Type) {
+				fail("2BP01", "column %q of %s needs the extension hstore; drop that column first", c.Name, describe(t))
+			}
+		}
+	}
 }
 
 var uuidFunctions = syntax.NewKeywords(
@@ -177,6 +190,9 @@ func (m *migration) dropExtension(name string, optional bool) {
 	if !m.hasExtension(name) {
 		m.skip(optional, "42704", "extension %q does not exist", name)
 		return
+	}
+	if name == "hstore" {
+		m.requireNoHstore()
 	}
 	m.notes().Forget(schema.Note{Kind: schema.ExtensionNote, Name: name})
 	m.touch()
