@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,11 +19,17 @@ import (
 	"trivet/storage/internal/writeset"
 )
 
+// replaceable returns the definition of an SQL function, and restores it after the test.
+func replaceable(t *testing.T, name string) *sqlfunc.Function {
+	f := &functions[slices.Index(functionNames, name)].contextual
+	was := *f
+	t.Cleanup(func() { *f = was })
+	return f
+}
+
 // onCall makes the SQL function pg_lastval call f, for one test.
 func onCall(t *testing.T, f func() bool) {
-	was := contextual["lastval"]
-	t.Cleanup(func() { contextual["lastval"] = was })
-	contextual["lastval"] = sqlfunc.Function{Signature: "-> bool", Kind: sqlfunc.Volatile,
+	*replaceable(t, "lastval") = sqlfunc.Function{Signature: "-> bool", Kind: sqlfunc.Volatile,
 		Body: func(sqlfunc.Connection, builtin.Args) any { return f() }}
 }
 
@@ -125,9 +132,7 @@ func TestSlowWriteIsNotStarved(t *testing.T) {
 // Each row is written about twice, however often others commit. An index counts the writes.
 func TestLongTransactionIsMergedOnce(t *testing.T) {
 	var writes atomic.Int64
-	was := contextual["now"]
-	defer func() { contextual["now"] = was }()
-	contextual["now"] = sqlfunc.Function{Signature: "any -> bool",
+	*replaceable(t, "now") = sqlfunc.Function{Signature: "any -> bool",
 		Body: func(sqlfunc.Connection, builtin.Args) any { return writes.Add(1) > 0 }}
 	for _, other := range []string{"INSERT INTO t (n) VALUES (0)", "INSERT INTO item VALUES (random())"} {
 		f := newFixture(t, Limits{})
