@@ -31,7 +31,7 @@ func (s *script) command(line string) error {
 		return nil
 	}
 	if !harmlessCommand.MatchString(line) {
-		return refusedInScript(strings.Fields(line)[0] + " is a command of psql")
+		return refusedInScript(fmt.Sprintf("%.20q is a command of psql", line))
 	}
 	return nil
 }
@@ -41,8 +41,11 @@ func (s *script) command(line string) error {
 func (s *script) redirect(sql string) error {
 	switch words := syntax.Tokens(sql); {
 	case len(words) > 2 && words[0].Is("CREATE"):
-		if s.database != "" || s.copied.Tables > 0 {
+		if s.database != "" {
 			return errOtherDatabase
+		}
+		if err := s.requireNoTables(); err != nil {
+			return err
 		}
 		s.database = words[2].Folded()
 		return s.warn(fmt.Sprintf("the database %q is not created: its contents go into the database of the import, "+
@@ -51,6 +54,16 @@ func (s *script) redirect(sql string) error {
 		return nil
 	}
 	return s.exec(sql)
+}
+
+// requireNoTables keeps statements that are meant for a new database away from existing tables.
+func (s *script) requireNoTables() error {
+	return s.exec(`DO $$ BEGIN
+		IF EXISTS (SELECT 1 FROM pg_catalog.pg_tables WHERE schemaname NOT IN ('pg_catalog', 'information_schema')) THEN
+			RAISE 'the file creates a database, but that of the import has tables'
+				USING ERRCODE = '0A000', HINT = 'import it into an empty database';
+		END IF;
+	END $$`)
 }
 
 // warn has the peer send a warning, so that it reaches the user as those of statements do.
