@@ -161,6 +161,8 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	pgsql.Abort(err)
 	switch _, reads := tree.Root.(*syntax.Query); {
 	case b.plan.Call != nil:
+	case b.plan.System && b.plan.Explains:
+		return nil, pgsql.Unsupported("EXPLAIN of a statement that uses the system catalogues", "run it without EXPLAIN")
 	case b.plan.System && (!reads || b.plan.Tables != nil && !onlyReads(tree)):
 		return setval(tree, env), nil
 	case b.plan.System && !b.strict():

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	pathToken = regexp.MustCompile(`\$?"(?:\\.|[^"\\])*"|\d+(?:\.\d+)?(?:[eE][-+]?\d+)?|\$?[\pL\d_]+|[=!<>]=|<>|&&|\|\||\*\*|\S`)
+	pathToken = regexp.MustCompile(`\$?"(?:\\.|[^"\\])*"|(?:\d*\.)?\d+(?:[eE][-+]?\d+)?|\$?[\pL\d_]+|[=!<>]=|<>|&&|\|\||\*\*|\S`)
 	pathWord  = regexp.MustCompile(`^[\pL_]`)
 	// pathLevels lists the binary operators, from the loosest.
 	pathLevels = [][]string{{"||"}, {"&&"}, {"==", "!=", "<>", "<", "<=", ">", ">=", "starts", "like_regex"},
@@ -177,6 +177,8 @@ func (p *pathParser) atom() pathExpr {
 		return func(s pathScope, emit func(document)) { emit(document(strconv.Itoa(s.last))) }
 	case token[0] == '$':
 		return variablePath(p.unquote(token[1:]))
+	case token[0] == '.': // JSON needs a digit before the point
+		token = "0" + token
 	}
 	p.require(json.Valid([]byte(token)))
 	return constantPath(document(types.String(document(token).normalised())))

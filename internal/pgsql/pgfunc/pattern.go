@@ -221,8 +221,16 @@ func (p *Pattern) mostMatches(bytes int) int {
 	return min(maxWork/(bytes+1)/(1+p.Cost/16), bytes, types.MaxElements) + 1
 }
 
-// find returns the positions of the first match, or of all.
+// find is like matches, for callers that may copy the text of each group.
 func (p *Pattern) find(text string, all bool) [][]int {
+	if all {
+		bound(len(text)*p.NumSubexp(), maxResult)
+	}
+	return p.matches(text, all)
+}
+
+// matches returns the positions of the first match, or of all.
+func (p *Pattern) matches(text string, all bool) [][]int {
 	if !all {
 		return p.FindAllStringSubmatchIndex(text, 1)
 	}
@@ -283,7 +291,7 @@ func (p *Pattern) Replace(text, replacement string, n int) string {
 	})
 	var out []byte
 	done := 0
-	for i, match := range p.find(text, n != 1) {
+	for i, match := range p.matches(text, n != 1) {
 		if n == 0 || n == i+1 {
 			out = p.ExpandString(append(out, text[done:match[0]]...), template, text, match)
 			done = match[1]
