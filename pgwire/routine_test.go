@@ -52,12 +52,12 @@ func TestErrorInBodyHasItsPosition(t *testing.T) {
 	t.Parallel()
 	c := newFixtureIn(t, "postgresql").open("").PgConn()
 	for _, sql := range []string{
-		"CREATE FUNCTION f() RETURNS void AS $body$ BEGIN\n OPEN c; END $body$ LANGUAGE plpgsql",
-		"SELECT 1; DO 'BEGIN OPEN c; END'",
+		"CREATE FUNCTION f() RETURNS void AS $body$ BEGIN\n SAVEPOINT c; END $body$ LANGUAGE plpgsql",
+		"SELECT 1; DO 'BEGIN SAVEPOINT c; END'",
 	} {
 		_, err := c.Exec(t.Context(), sql).ReadAll()
 		e, _ := errors.AsType[*pgconn.PgError](err)
-		if e == nil || e.Code != "0A000" || int(e.Position) != strings.Index(sql, "OPEN")+1 {
+		if e == nil || e.Code != "0A000" || int(e.Position) != strings.Index(sql, "SAVEPOINT")+1 {
 			t.Errorf("%s: %#v", sql, e)
 		}
 	}

@@ -22,7 +22,7 @@ var refusals = map[string]string{
 	"BEGIN IF n > §FROM THEN NULL; END IF; END":        "42601",
 	"BEGIN LOOP NULL; END LOOP §other; END":            "42601",
 	"BEGIN NULL; EXCEPTION WHEN §mishap THEN END":      "42704",
-	"DECLARE c §CURSOR FOR SELECT 1; BEGIN END":        "0A000",
+	"BEGIN DELETE FROM t §WHERE CURRENT OF c; END":     "0A000",
 	"BEGIN FOREACH n §SLICE 1 IN ARRAY a LOOP":         "0A000",
 	"BEGIN GET DIAGNOSTICS n = §PG_CONTEXT; END":       "0A000",
 	"BEGIN RETURN §NEXT 1; END":                        "42804",
@@ -47,6 +47,7 @@ func FuzzCheck(f *testing.F) {
 	f.Add(`<<a>> DECLARE r record; m n%TYPE; o ALIAS FOR $1; BEGIN FOR i IN 1..n LOOP EXIT a; END LOOP;
 		CASE n WHEN 1, 2 THEN RAISE '%', n USING HINT = 'h'; END CASE; EXECUTE 'x' INTO r USING 1;
 		UPDATE t SET a = 1 RETURNING a INTO STRICT r.a, m; EXCEPTION WHEN OTHERS THEN RAISE; END a`)
+	f.Add(`DECLARE c SCROLL CURSOR (k int) FOR SELECT k; BEGIN OPEN c(k := 1); FETCH ABSOLUTE 2 FROM c INTO n; END`)
 	f.Fuzz(func(t *testing.T, body string) {
 		if e, ok := errors.AsType[*pgsql.Error](Check(function(body))); ok && e.Offset > len(body)+1 {
 			t.Errorf("the error %q is at %d, beyond the body", e.Message, e.Offset)
