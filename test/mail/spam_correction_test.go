@@ -81,11 +81,22 @@ func (c *corrector) byJMAP(patch string) func(robotMail) {
 }
 
 func (c *corrector) byWeb(mailbox, action string) func(robotMail) {
-	return func(m robotMail) {
-		answer := c.SQL("ann@"+domain, "SELECT id FROM mailbox WHERE name = '"+mailbox+"'")
-		id := regexp.MustCompile(`\[\["?(\d+)`).FindStringSubmatch(answer)[1]
-		c.web.Ask("/mail/act", "do", action, "sel", id+"."+m.uid)
-	}
+	return func(m robotMail) { c.web.Ask("/mail/act", "do", action, "sel", c.mailboxID(mailbox)+"."+m.uid) }
+}
+
+func (c *corrector) mailboxID(name string) string {
+	answer := c.SQL("ann@"+domain, "SELECT id FROM mailbox WHERE name = '"+name+"'")
+	return regexp.MustCompile(`\[\["?(\d+)`).FindStringSubmatch(answer)[1]
+}
+
+// slip moves a message in the webmail, and presses Undo.
+func (c *corrector) slip(from, to string, m robotMail) {
+	status := "STATUS " + to + " (MESSAGES UIDNEXT)"
+	before := regexp.MustCompile(`(MESSAGES \d+ )UIDNEXT (\d+)`).FindStringSubmatch(c.peer.Must("%s", status))
+	source, dest := c.mailboxID(from), c.mailboxID(to)
+	c.web.Ask("/mail/act", "do", "move:"+dest, "sel", source+"."+m.uid)
+	c.web.Ask("/mail/act", "do", "undo", "undo", dest+"."+before[2]+"~"+source)
+	c.Has(c.peer.Must("%s", status), before[1], "!"+before[0]+")")
 }
 
 func (c *corrector) replyByJMAP(m robotMail) {
@@ -150,6 +161,23 @@ func TestCorrectionHoldsAtOnce(t *testing.T) {
 
 	c.Run("spam settings --local none") // now greylisting applies
 	c.arrives("INBOX", robotClient, "good1@app.example", listedLink)
+}
+
+func TestUndoneMoveCorrectsNothing(t *testing.T) {
+	t.Parallel()
+	c := newCorrector(t)
+	const list, friend = "spam correction list ann@" + domain, "friend@app.example"
+	c.slip("INBOX", "Junk", c.arrives("INBOX", robotClient, "a@app.example", "Hello."))
+	c.slip("Junk", "INBOX", c.arrives("Junk", robotClient, "b@app.example", listedLink))
+	c.slip("Junk", "Trash", c.arrives("Junk", robotClient, "c@app.example", listedLink))
+	c.Run(list, "!@app.example")
+
+	c.byIMAP("UID MOVE %s INBOX")(c.arrives("Junk", robotClient, friend, listedLink))
+	c.slip("INBOX", "Junk", c.arrives("INBOX", robotClient, friend, listedLink))
+	c.slip("INBOX", "Junk", c.arrives("INBOX", forgerClient, friend, "Hello."))
+	c.Run(list, "cloud.example", "!127.0.8.", `!"action":"junk"`)
+	c.arrives("INBOX", robotClient, friend, listedLink)
+	c.arrives("Junk", forgerClient, friend, listedLink)
 }
 
 func TestReputationComesFromPeople(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/feature/correction"
 	service "trivet/internal/mail"
 	"trivet/storage"
 	"trivet/web"
@@ -251,7 +252,7 @@ func (a *action) undo(ctx context.Context) error {
 				return r.First <= uid && uid <= r.Last
 			})
 		})
-		moves, err := a.mailUser.Move(ctx, parseID(origin), moved)
+		moves, err := a.moveBack(ctx, parseID(origin), moved)
 		if err != nil {
 			return err
 		}
@@ -260,4 +261,26 @@ func (a *action) undo(ctx context.Context) error {
 	err := a.recordMoves(ctx, all)
 	a.result.Undo = nil
 	return err
+}
+
+// moveBack returns messages to their origin. A plain move into or out of Junk would block or allow
+// their senders.
+func (a *action) moveBack(ctx context.Context, origin int64, s service.Selection) (moves []service.Moved, err error) {
+	if a.senders == nil {
+		return a.mailUser.Move(ctx, origin, s)
+	}
+	r := correction.Retraction{From: s.Mailbox, To: origin}
+	r.Messages = func() (ids []int64, _ error) {
+		messages, err := a.mailUser.Messages(ctx, s.Refs())
+		for _, m := range messages {
+			ids = append(ids, m.MessageID)
+		}
+		return ids, err
+	}
+	r.Move = func() (err error) {
+		moves, err = a.mailUser.Move(ctx, origin, s)
+		return err
+	}
+	err = a.senders.Retract(ctx, r)
+	return moves, err
 }

@@ -13,6 +13,7 @@ import (
 	"trivet/groupware"
 	"trivet/internal/base/memory"
 	"trivet/internal/base/work"
+	"trivet/internal/feature/correction"
 	service "trivet/internal/mail"
 	"trivet/internal/mail/imageproxy"
 	"trivet/internal/mail/later"
@@ -80,7 +81,8 @@ type backend struct {
 	store     settingsStore
 	basic     bool // the store is not a FullStore
 	calendars *groupware.Service
-	later     *later.Service // nil unless the store is a node's
+	later     *later.Service      // nil unless the store is a node's
+	senders   *correction.Service // likewise
 	budget    *memory.Budget
 	log       *slog.Logger
 	now       func() time.Time
@@ -122,6 +124,9 @@ func newRoom(cfg Config) *Room {
 	}
 	if b.now == nil {
 		b.now = time.Now
+	}
+	if store, ok := cfg.Store.(*storage.Store); ok {
+		b.senders = &correction.Service{Store: store, Now: b.now, Log: b.log}
 	}
 	r := &reader{backend: b, clean: sanitize.NewCleaner(), pdf: pdf.NewRenderer(),
 		unzipping: make(chan struct{}, maxUnzipping), images: cfg.Images}
