@@ -67,6 +67,8 @@ func TestNewTypesWaitForAllNodes(t *testing.T) {
 		{"CREATE TABLE d (n int UNIQUE DEFERRABLE); INSERT INTO d VALUES (1), (2); UPDATE d SET n = 3 - n", "23505"},
 		{"CREATE TYPE pair AS (n int)", "0A000"},
 		{"CREATE TABLE t (b bit(2))", "0A000"},
+		{"CREATE TABLE t AS SELECT 'a=>1'::hstore", "0A000"},
+		{"CREATE TABLE t AS SELECT hstore 'a=>1'", "0A000"},
 		{"CREATE TABLE t AS SELECT ARRAY[B'1']", "0A000"},
 	})
 	store.SetLevel(storage.Level)

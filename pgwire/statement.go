@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/pgddl"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
@@ -154,9 +155,9 @@ func (e *executor) translate(s *statement) (*translation, error) {
 	if short { // copy it, so that the cache does not retain a long script around it
 		s.text = strings.Clone(s.text)
 	}
-	t, err := e.read(s)
+	t, err := e.readWithArbiters(s)
 	if err != nil && e.outdated() {
-		t, err = e.read(s)
+		t, err = e.readWithArbiters(s)
 	}
 	if err == nil && short && len(t.SQL) <= keptTree {
 		if e.known == nil || len(e.known) >= keptTranslations {
@@ -182,6 +183,11 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
+		if s.verb == "CREATE" && e.schema.IsPostgreSQL() {
+			if err := pgddl.CheckImported(e.schema, s.text, e.n.server.hasLevel); err != nil {
+				return nil, err
+			}
+		}
 		return e.passOn(s, t)
 	}
 	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {

@@ -1,6 +1,9 @@
 package pgwire
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestNewFormsInDefinitionsWaitForAllNodes(t *testing.T) {
 	t.Parallel()
@@ -40,4 +43,48 @@ func TestAutoDatabaseHasNoBitStrings(t *testing.T) {
 	expectValues(t, newFixture(t).open(""), [][2]string{
 		{`SELECT * FROM json_to_record('{"a": "01"}') AS x(a bit(2))`, "42704"},
 	})
+}
+
+func TestCopiedHstoreNeedsItsExtension(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{"CREATE TABLE t AS SELECT 'a=>1'::hstore", "42704"},
+		{"CREATE EXTENSION hstore; CREATE TABLE t AS SELECT 'a=>1'::hstore", ""},
+	})
+}
+
+func TestImportsWaitForAllNodes(t *testing.T) {
+	t.Parallel()
+	for sql, waits := range map[string]bool{
+		"CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id serial PRIMARY KEY, bit e UNIQUE, hstore jsonb)": false,
+
+		"CREATE TABLE t (d jsonb); CREATE INDEX ON t USING gin (d)": true,
+		"CREATE TABLE t (n int UNIQUE DEFERRABLE)":                  true,
+		"CREATE TABLE t (n int) PARTITION BY LIST (n)":              true,
+		"CREATE TABLE t (b varbit(3))":                              true,
+		"CREATE TABLE t (b bit(3)[])":                               true,
+		"CREATE TABLE t (d jsonb CHECK (d @? '$.a'))":               true,
+		"CREATE EXTENSION hstore; CREATE TABLE t (h hstore)":        true,
+		"CREATE TYPE p AS (n int); CREATE TABLE t (p p)":            true,
+		"CREATE SCHEMA s; CREATE TABLE s.t (n int)":                 true,
+		"CREATE AGGREGATE a(text) (SFUNC = btrim, STYPE = text)":    true,
+	} {
+		from, to := newFixtureIn(t, "postgresql"), newFixtureIn(t, "postgresql")
+		store := &upgrading{Store: to.store}
+		store.level.Store(11)
+		to.server.cfg.Databases = store
+		source, target := from.open(""), to.open("")
+		from.must(source.Exec(t.Context(), sql))
+		from.must(source.Exec(t.Context(), "SET trivet.untranslated = on"))
+		to.must(target.Exec(t.Context(), "SET trivet.untranslated = on"))
+		stored := must(source.PgConn().Exec(t.Context(), "SELECT sql FROM sqlite_schema WHERE sql NOT NULL").ReadAll())
+		refused := false
+		for _, row := range stored[0].Rows {
+			_, err := target.Exec(t.Context(), string(row[0]))
+			refused = refused || err != nil && strings.Contains(err.Error(), "earlier release")
+		}
+		if refused != waits {
+			t.Errorf("%s: refused is %t for %s", sql, refused, stored[0].Rows)
+		}
+	}
 }

@@ -115,7 +115,8 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 func (b *binder) refuseDeferrable(n *syntax.Change, t *schema.Table) {
 	for _, x := range t.Indexes() {
 		if x.Deferrable && (n.Keys == nil && n.Constraint == nil || namesIndex(n, x)) {
-			b.check(n.Table, &pgsql.Error{State: "55000", Hint: "name another key, or add this one without DEFERRABLE",
+			b.check(n.Table, &pgsql.Error{State: "55000", Table: t.Name, Constraint: schema.Visible(x.Name),
+				Hint:    "name another key, or have the owner run ALTER TABLE … ALTER CONSTRAINT … NOT DEFERRABLE",
 				Message: "ON CONFLICT does not support deferrable unique constraints as arbiters"})
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
-	"trivet/pgsql/types"
 )
 
 // This file binds what the tables of a postgresql database add to a change: defaults, identities and
@@ -147,7 +146,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 
 // domainCast binds a cast to a domain.
 func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
-	if !b.exact() || types.NamedExactly(n.Type.Name).Known() {
+	if !b.exact() || routine.Builtin(b.Schema, n.Type.Name).Known() {
 		return v, false
 	}
 	lineage := pgsql.Must(b.Schema.Lineage(n.Type.Name))

@@ -8,6 +8,7 @@ import (
 
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -270,7 +271,7 @@ func (b *binder) cast(n *syntax.Cast) value {
 
 func (b looseTyping) plainCast(n *syntax.Cast) value {
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
-	if bits := types.NamedExactly(n.Type.Name); bits.IsBits() && b.exact() {
+	if bits := routine.Builtin(b.Schema, n.Type.Name); bits.IsBits() && b.exact() {
 		return b.bitCast(n, v, bits)
 	} else if v.IsBits() && to.IsInteger() {
 		return b.bitCast(n, v, to)

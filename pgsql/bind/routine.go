@@ -234,14 +234,14 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 }
 
 // meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
-// unless only the user's fits exactly.
+// unless only the user's fits exactly, or earlier releases lacked the built-in one.
 func (b *binder) meansRoutine(c invocation) bool {
 	if b.routines(c.Call) == nil || !pgfunc.Exists(c.name) {
 		return b.routines(c.Call) != nil
 	}
-	_, err := pgfunc.Resolve(c.name, typesOf(c.args))
+	builtIn, err := pgfunc.Resolve(c.name, typesOf(c.args))
 	o := b.choose(c)
-	return o != nil && (err != nil || o.cost < toPreferred)
+	return o != nil && (err != nil || builtIn.Level > 0 || o.cost < toPreferred)
 }
 
 // routineCall binds a call of a user's function in an expression.

@@ -13,6 +13,7 @@ import (
 	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/pgrewrite"
 	"trivet/internal/pgsql/pgsetting"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -347,7 +348,7 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 		v.name = castName(n)
 	}
 	result := value{Type: to, name: v.name, constant: v.constant, enum: enum}
-	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, types.NamedExactly(element)) {
+	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, routine.Builtin(b.Schema, element)) {
 		if result.labels = element; v.constant != nil {
 			for _, label := range pgsql.Must(types.Elements(v.constant)) {
 				if label != nil {
@@ -363,18 +364,18 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 func (b *binder) castTarget(name syntax.TypeName) (t types.Type, enum string) {
 	element, isArray := strings.CutSuffix(name.Name, "[]")
 	stem, _, _ := strings.Cut(strings.ReplaceAll(element, "(", " "), " ")
-	switch t = types.NamedExactly(name.Name); {
+	switch t = routine.Builtin(b.Schema, name.Name); {
 	case b.tree.Text(name) == `"char"`:
 		return types.Of(types.Byte).Exact(), ""
 	case t.Known():
-	case name.Name == "cstring", name.Name == "jsonpath": // they occur only as arguments
-		return text, ""
 	case b.isEnum(element, t) && isArray:
 		return text.Array(), ""
 	case b.isEnum(element, t):
 		return text, element
 	case composite.Named(b.Schema, name.Name).Known():
 		return composite.Named(b.Schema, name.Name), ""
+	case name.Name == "cstring", name.Name == "jsonpath": // they occur only as arguments
+		return text, ""
 	case absentTypes.Has(stem):
 		b.check(name, pgsql.Unsupported("the type "+name.Name, cmp.Or(alternative.Type(stem), "use another type")))
 	default:

@@ -222,11 +222,13 @@ func (t *table) adoptIndex(c *constraint) {
 	t.indexes = slices.DeleteFunc(t.indexes, func(other *index) bool { return other == x })
 }
 
+func sameColumns(a, b []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
+}
+
 // isKey reports whether these columns, in any order, are those of a unique index.
 func (t *table) isKey(columns []string) bool {
-	same := func(others []string) bool {
-		return slices.Equal(slices.Sorted(slices.Values(columns)), slices.Sorted(slices.Values(others)))
-	}
+	same := func(others []string) bool { return sameColumns(columns, others) }
 	return t.PrimaryKey() != nil && same(t.PrimaryKey().Columns) ||
 		slices.ContainsFunc(t.indexes, func(x *index) bool {
 			return x.unique && !x.Deferrable && !x.NullsNotDistinct && same(x.columns())
@@ -250,6 +252,7 @@ func (t *table) addForeignKey(c *constraint) {
 	for _, name := range c.ParentColumns {
 		parent.column(name)
 	}
+	parent = t.undeferParent(parent, c.ParentColumns)
 	switch {
 	case c.ParentColumns == nil:
 		fail("42704", "there is no primary key for referenced table %q", parent.visible())

@@ -80,3 +80,28 @@ func (m *migration) validateUnique(keys []deferred.Key) {
 		}
 	}
 }
+
+// undeferParent returns the parent with an ordinary key in place of a deferrable one that a foreign
+// key of t needs. PostgreSQL refuses such a foreign key, but earlier releases accepted it.
+func (t *table) undeferParent(parent *table, columns []string) *table {
+	at := slices.IndexFunc(parent.indexes, func(x *index) bool { return x.Deferrable && sameColumns(columns, x.columns()) })
+	switch {
+	case at < 0 || parent.isKey(columns):
+	case parent == t:
+		t.undefer(t.indexes[at])
+	default:
+		name := parent.indexes[at].name
+		parent = t.m.edit(parent.old)
+		parent.undefer(parent.index(name))
+		parent.save()
+	}
+	return parent
+}
+
+// undefer makes a deferrable key an ordinary one.
+func (t *table) undefer(x *index) {
+	if x != nil && x.Deferrable {
+		x.Deferrable, x.Deferred = false, false
+		t.m.Notice("01000", "the key "+syntax.QuoteName(x.name)+" can no longer be deferred: each row is checked at once")
+	}
+}

@@ -21,6 +21,9 @@ func readDomain(r *reader, name string) statement {
 	}
 	return func(m *migration) {
 		name := m.claimType(name)
+		if hides(name, definition.typeName) {
+			refuse("a domain with the name of its base type", "choose another name")
+		}
 		if len(pgsql.Must(m.schema().Lineage(definition.typeName))) >= maxLineage {
 			fail("54001", "at most %d domains can be based on one another", maxLineage)
 		}

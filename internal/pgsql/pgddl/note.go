@@ -110,6 +110,14 @@ func (m *migration) lacksExtension(t types.Type) bool {
 
 func isHstore(t types.Type) bool { return t.Is(types.Hstore) || t.Element().Is(types.Hstore) }
 
+// requireHstore fails unless a column may have that type.
+func (m *migration) requireHstore() {
+	m.requireTypesLevel("a column of hstore")
+	if !m.hasExtension("hstore") {
+		pgsql.Abort(alternative.MissingType("hstore"))
+	}
+}
+
 // requireNoHstore fails while a column has that type, since a dump would not load without the extension.
 func (m *migration) requireNoHstore() {
 	for _, t := range m.mentioning("hstore") {
@@ -154,6 +162,9 @@ func readExtension(r *reader, c creation) statement {
 		switch c.name {
 		case "hstore":
 			m.requireTypesLevel("the extension hstore")
+			if !routine.Builtin(m.schema(), c.name).Known() {
+				fail("42710", "type %q already exists; rename it first", c.name)
+			}
 		case "pg_stat_statements":
 			m.Notice("01000", "pg_stat_statements collects no statistics, and queries of its view fail; "+
 				"pg_stat_activity shows the running statements")

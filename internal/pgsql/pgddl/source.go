@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
-	"trivet/internal/pgsql/pgfunc"
+	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
@@ -64,13 +64,14 @@ func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *synt
 // requireKnownToAll refuses a source with a function or a cast that some node cannot evaluate.
 func (m *migration) requireKnownToAll(b bound) {
 	if calls(b.sql, func(name string) bool {
-		level := pgfunc.Bodies[strings.TrimPrefix(name, builtin.Prefix)].Level
+		level := levelOf(name)
 		return level > 0 && !m.HasLevel(level)
 	}) {
 		refuse("a function in this definition while a node runs an earlier release", "upgrade all nodes")
 	}
 	for i, t := range b.tree.Tokens[1:] {
-		if before := b.tree.Tokens[i]; laterTypes.Has(t.Text) && (before.Is("::") || before.Is("AS")) {
+		if before := b.tree.Tokens[i]; laterTypes.Has(t.Text) && (before.Is("::") || before.Is("AS")) &&
+			routine.Builtin(m.schema(), t.Folded()).Known() {
 			m.requireTypesLevel("a cast to " + t.Text + " in a definition")
 		}
 	}

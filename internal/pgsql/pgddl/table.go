@@ -174,6 +174,9 @@ func (t *table) render() *schema.Table {
 		if c.Type.IsBits() || c.Type.Element().IsBits() {
 			t.m.requireTypesLevel("a column of bit strings")
 		}
+		if isHstore(c.Type) {
+			t.m.requireHstore()
+		}
 		if c.Declared = c.Type.String(); c.Type.Is(types.Int4, types.Int2) {
 			c.Declared = c.Type.Info().Name // "integer" would make it the rowid
 		}

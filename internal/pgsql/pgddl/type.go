@@ -18,7 +18,7 @@ import (
 // declare gives a column a type, which may be an enum, a domain or composite.
 func (m *migration) declare(c *schema.Column, name string) {
 	c.Domain, c.Enum = "", ""
-	c.Type = types.NamedExactly(name)
+	c.Type = routine.Builtin(m.schema(), name)
 	if c.Type.Known() && !m.lacksExtension(c.Type) {
 		return
 	}
@@ -105,10 +105,23 @@ func (m *migration) claimType(written string) string {
 	taken := func(other string) bool { return strings.EqualFold(other, name) }
 	if slices.ContainsFunc(routine.UserTypes(m.schema()), taken) || m.find(m.schema().Path.Full(name)) != nil {
 		fail("42710", "type %q already exists", name)
-	} else if types.NamedExactly(namespace.Bare(name)).Known() {
+	} else if types.NamedExactly(namespace.Bare(name)).Known() && !m.mayHide(name) {
 		refuse("a type with the name of the built-in type "+name, "choose another name")
 	}
 	return name
+}
+
+// mayHide reports whether a new type may take the name of a built-in one.
+func (m *migration) mayHide(name string) bool {
+	t := types.NamedExactly(name)
+	return routine.Yields(t) && !t.IsArray() && !t.Sized && !(isHstore(t) && m.hasExtension("hstore")) &&
+		!slices.ContainsFunc(m.domains(), func(d *schema.Domain) bool { return hides(name, d.Base) })
+}
+
+// hides reports whether a user's type of that name could be taken for a built-in base type.
+func hides(name, base string) bool {
+	t := types.NamedExactly(name)
+	return t.Known() && types.NamedExactly(strings.TrimRight(base, "[]")).Is(t.OID)
 }
 
 func readLabel(r *reader) string {

@@ -26,6 +26,7 @@ const (
 
 // Overload is one form of a function or operator.
 type Overload struct {
+	Level    int // as in [Body]
 	Kind     Kind
 	Params   []Param
 	Variadic bool // the last parameter repeats
@@ -102,7 +103,7 @@ func init() {
 	for _, e := range slices.Concat(conversions, integers(), floats(), numerics, texts, binaries,
 		patterns, times, formats, arrays, since(12, hstores), documents(), networks, similarities, ordered, aggregates(),
 		searches(), passwords, partitionHashes, invertedIndexes, nestedArrays,
-		since(12, bitStrings, composites, jsonPaths), inputsAndOutputs()) {
+		since(12, bitStrings, composites, jsonPaths, inputsAndOutputs())) {
 		for signature := range strings.SplitSeq(e.signatures, ";") {
 			e.register(signature)
 		}
@@ -117,7 +118,7 @@ var operatorNames = strings.NewReplacer("+", "plus", "-", "minus", "*", "star", 
 func (e entry) register(signature string) {
 	head, rest, _ := strings.Cut(signature, "(")
 	list, results, _ := strings.Cut(rest, ")")
-	names, o := strings.Fields(head), Overload{Kind: e.kind, SQL: e.sql}
+	names, o := strings.Fields(head), Overload{Kind: e.kind, SQL: e.sql, Level: e.body.Level}
 	var words, args, defaults []string
 	for item := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
 		word, otherwise, optional := strings.Cut(strings.TrimSpace(item), "=")

@@ -176,7 +176,7 @@ func (f *frame) convert(v any, from, to types.Type) any {
 	if v == nil || from == to && !to.Sized || to.IsReference() {
 		return v
 	}
-	if from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment {
+	if from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment && !castsDirectly(from, to) {
 		v, from = f.format(v, from), text // PL/pgSQL converts through text where SQL would need a cast
 	}
 	if text, ok := v.(string); ok && from.IsText() && pgsetting.ReadsByStyle(text, to) {
@@ -186,6 +186,12 @@ func (f *frame) convert(v any, from, to types.Type) any {
 	}
 	zone := f.env().Zone
 	return pgsql.Must(types.Assign(v, from.In(zone), to.In(zone)))
+}
+
+// castsDirectly reports whether an assignment needs no cast here, as in earlier releases, although
+// PostgreSQL would fail to read some of the values as text.
+func castsDirectly(from, to types.Type) bool {
+	return (from.IsJSON() || from.IsNumber() || from.Is(types.Bool)) && (to.IsNumber() || to.Is(types.Bool))
 }
 
 // checked returns a value after checking it against the domain of its type, if there is one.

@@ -46,6 +46,7 @@ func (r *Routine) HasInputsOf(other *Routine) bool {
 // StoredType returns the stored name of a written type, which may be an array. A built-in type is in
 // every schema, as that of an extension may be.
 func StoredType(s *schema.Schema, written string) string {
+	written = ownBit(s, written)
 	space, bare := namespace.Split(written)
 	if !s.IsPostgreSQL() || space == "" && s.Path.IsHome() {
 		return written

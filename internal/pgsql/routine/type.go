@@ -88,7 +88,7 @@ func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 		c.At++
 		written = written[c.Peek(0).Pos:]
 	}
-	if t := builtinType(written); t.Known() {
+	if t := Builtin(s, strings.ToLower(written)); t.Known() {
 		return Type{Type: t}, t.Unsized().String()
 	}
 	name := namespace.Join(space, c.Name())
@@ -135,7 +135,7 @@ func userType(s *schema.Schema, name string) Type {
 		return TypeOf(t)
 	}
 	if lineage := pgsql.Must(s.Lineage(name)); lineage != nil {
-		t := TypeNamed(s, canonicalBase(lineage[len(lineage)-1]))
+		t := TypeNamed(s, canonicalBase(s, lineage[len(lineage)-1]))
 		t.Domain = name
 		return t
 	}
@@ -147,8 +147,8 @@ func userType(s *schema.Schema, name string) Type {
 }
 
 // canonicalBase returns the base type of a domain as SQL.
-func canonicalBase(d *schema.Domain) string {
-	if builtinType(d.Base).Known() {
+func canonicalBase(s *schema.Schema, d *schema.Domain) string {
+	if Builtin(s, d.Base).Known() {
 		return d.Base
 	}
 	element := strings.TrimRight(d.Base, "[]")
