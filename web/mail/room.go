@@ -125,9 +125,7 @@ func newRoom(cfg Config) *Room {
 	if b.now == nil {
 		b.now = time.Now
 	}
-	if store, ok := cfg.Store.(*storage.Store); ok {
-		b.senders = &correction.Service{Store: store, Now: b.now, Log: b.log}
-	}
+	b.senders = corrections(cfg.Store, b.now, b.log)
 	r := &reader{backend: b, clean: sanitize.NewCleaner(), pdf: pdf.NewRenderer(),
 		unzipping: make(chan struct{}, maxUnzipping), images: cfg.Images}
 	if r.images == nil {

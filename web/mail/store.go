@@ -3,8 +3,10 @@ package mail
 import (
 	"context"
 	"io"
+	"log/slog"
 	"time"
 
+	"trivet/internal/feature/correction"
 	"trivet/internal/mail/later"
 	"trivet/rule"
 	"trivet/storage"
@@ -111,6 +113,14 @@ var _ FullStore = (*storage.Store)(nil)
 func scheduledMail(s Store) *later.Service {
 	if store, ok := s.(*storage.Store); ok {
 		return later.New(store)
+	}
+	return nil
+}
+
+// corrections returns the spam corrections of a node's store, and nil for any other store.
+func corrections(s Store, now func() time.Time, log *slog.Logger) *correction.Service {
+	if store, ok := s.(*storage.Store); ok {
+		return &correction.Service{Store: store, Now: now, Log: log}
 	}
 	return nil
 }
