@@ -97,6 +97,11 @@ func (im *imported) learnAuthors(ctx context.Context) error {
 		}
 	}
 	junked = withoutTags(junked)
+	for author := range junked {
+		if err := im.withdraw(ctx, author); err != nil {
+			return err
+		}
+	}
 	for author, items := range withoutTags(wanted) {
 		decided, err := im.decided(ctx, author)
 		if err != nil {
@@ -108,6 +113,20 @@ func (im *imported) learnAuthors(ctx context.Context) error {
 		}
 	}
 	return im.Store.RememberSenders(ctx, known)
+}
+
+// withdraw ends what the import allowed before an author's junk arrived, unless the user has written to
+// that author.
+func (im *imported) withdraw(ctx context.Context, author string) error {
+	known, err := im.Store.Corrections.Sender(ctx, im.account, author)
+	if err != nil || !slices.ContainsFunc(known.Corrections, func(c state.Correction) bool { return c.Cause == state.Imported }) {
+		return err
+	}
+	how, err := im.Store.SenderKnownTo(ctx, im.account, author)
+	if err != nil || how == storage.SenderWritten {
+		return err
+	}
+	return im.Store.Corrections.Undo(ctx, im.account, author, state.Imported)
 }
 
 // withoutTags joins the messages of authors that differ only in their subaddress, newest first.
@@ -166,7 +185,7 @@ func (im *imported) infer(ctx context.Context, mark state.Mark) []state.Correcti
 	return all
 }
 
-// decided reports whether a sender has or had a correction, which an import never changes.
+// decided reports whether a sender has or had a correction, to which an import adds nothing.
 func (im *imported) decided(ctx context.Context, address string) (bool, error) {
 	known, err := im.Store.Corrections.Sender(ctx, im.account, address)
 	return known.Undone || len(known.Corrections) > 0, err

@@ -31,14 +31,14 @@ func (u *user) importInbox(folder string) {
 	u.put(folder, robot, forger, 0)
 	for i := range leastKept {
 		u.put(folder, fmt.Sprintf("robot+%d@app.example", i), usualOrigin, 0)
-		u.put(folder, "mixed@x.example", usualOrigin, 0)
+		u.put(folder, "mixed@x.example", usualOrigin, storage.FlagSeen)
 	}
 	u.put(folder, "marked@x.example", usualOrigin, 0, "$Junk")
 }
 
 func (u *user) importJunk(folder string) {
 	for range 3 {
-		u.put(folder, "mixed@x.example", usualOrigin, 0)
+		u.put(folder, "mixed@x.example", usualOrigin, storage.FlagSeen)
 	}
 }
 

@@ -20,7 +20,7 @@ func Read(header []byte) *spam.Message {
 	r.MailFrom = strings.Trim(r.Field("Return-Path"), "<> ")
 	for field := range message.Fields(header) {
 		switch {
-		case field.Is("Received") && !r.IP.IsValid():
+		case field.Is("Received") && r.Helo == "":
 			r.readHop(field.Value())
 		case field.Is("Authentication-Results"):
 			r.readResults(field.Value())
@@ -64,6 +64,10 @@ func (r *reader) readHop(value string) {
 	ip, reverse := clientOf(clauses[1])
 	h := hop{ip, clauses[2], reverse, reverseResult(clauses[1], reverse), strings.ToLower(clauses[3])}
 	switch {
+	case r.IP.IsValid(): // results above this field have named the client
+		if ip == r.IP {
+			r.Helo = h.helo
+		}
 	case r.hops == 1 && directHop.MatchString(value):
 		r.cross(h)
 	case !ip.IsGlobalUnicast() || ip.IsPrivate():

@@ -74,3 +74,12 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestGreetingBelowTheResults(t *testing.T) {
+	m := Read([]byte("Authentication-Results: spf=pass (sender IP is 192.0.2.7) smtp.mailfrom=esp.example\r\n" +
+		"Received: from out.esp.example (192.0.2.7) by c.outlook.com (10.0.0.1)\r\n" +
+		"Received: from forged.example (192.0.2.7) by out.esp.example\r\n\r\n"))
+	if m.Helo != "out.esp.example" {
+		t.Errorf("the client greeted as %q", m.Helo)
+	}
+}
