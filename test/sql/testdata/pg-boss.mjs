@@ -50,7 +50,8 @@ async function start(node) {
  * Reports whether an error is that of a lost connection or leader, or of a lock that outlasts its node.
  * @param {any} error
  */
-const isOutage = (error) => /^(08|40|55P03|57|E)/.test(error.code) || /connect/i.test(error.message);
+const isOutage = (error) =>
+  /^(08|40|55P03|57|E)/.test(error.code) || /connect/i.test(error.message);
 
 /**
  * Repeats an operation until it gets through.
