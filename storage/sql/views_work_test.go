@@ -79,8 +79,11 @@ func TestOthersCostNoWork(t *testing.T) {
 		}
 		return count
 	}
+	// All accounts share the search index, so finding a word in it costs a little (SECURITY.md).
+	// Reading a message would cost far more.
+	allowed := map[string]float64{"word": 10}
 	for name, pair := range oracles(f, alice, bob) {
-		if there, nowhere := least(name, pair[0]), least(name, pair[1]); there != nowhere {
+		if there, nowhere := least(name, pair[0]), least(name, pair[1]); math.Abs(there-nowhere) > allowed[name] {
 			t.Errorf("%s: %v allocations for what is there, %v for what is not", name,
 				there, nowhere)
 		}
