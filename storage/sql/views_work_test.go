@@ -65,8 +65,7 @@ func TestOthersCostNoWork(t *testing.T) {
 	f, alice, bob, _ := viewed(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
-	// Under the race detector a sync.Pool drops one item in four, and only one search in six
-	// finds all that it needs. That none of these runs does has a chance below 1e-15.
+	// The race stage omits this test, because a sync.Pool drops items at random there.
 	const runs = 200
 	least := func(name string, ask func() error) float64 {
 		count := math.Inf(1)
