@@ -37,6 +37,8 @@ async function balancer(node) {
 
 /** @type {any[]} */
 const errors = [];
+// Version 10 does not await the completion of a job, so a lost connection would end the process.
+process.on("unhandledRejection", (error) => errors.push(error));
 
 /** @param {number} node */
 async function start(node) {
