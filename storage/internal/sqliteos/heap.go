@@ -48,7 +48,7 @@ func init() {
 	must(lib.Xsqlite3_config(tls, lib.SQLITE_CONFIG_MALLOC, list))
 	must(lib.Xsqlite3_auto_extension(tls, cptr.OfFunc(vec.Xsqlite3_vec_init)))
 	must(retainLocks(tls))
-	bufferWALs()
+	replaceDefaultFS()
 }
 
 func charge(tls *libc.TLS, n int32) bool {

@@ -30,8 +30,8 @@ func RegisterFS(name string, asDefault bool, change func(*lib.Tsqlite3_vfs)) {
 	lib.Xsqlite3_vfs_register(tls, own, libc.Bool32(asDefault))
 }
 
-// StandardOpen opens a file as SQLite's standard VFS does.
-func StandardOpen(tls *libc.TLS, name, file uintptr, flags int32, outFlags uintptr) int32 {
+// standardOpen opens a file as SQLite's standard VFS does.
+func standardOpen(tls *libc.TLS, name, file uintptr, flags int32, outFlags uintptr) int32 {
 	open := cptr.At[lib.Tsqlite3_vfs](standardFS()).FxOpen
 	f := cptr.Func[func(*libc.TLS, uintptr, uintptr, uintptr, int32, uintptr) int32](open)
 	return f(tls, standardFS(), name, file, flags, outFlags)

@@ -11,12 +11,13 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// bufferWALs changes SQLite's default VFS in two ways. A commit writes its WAL frames with one
-// system call instead of two for each page, and a checkpoint is flushed to disk in steps.
-func bufferWALs() {
+// replaceDefaultFS changes SQLite's default VFS in three ways. A commit writes its WAL frames with one
+// system call instead of two for each page, a checkpoint is flushed to disk in steps, and files can be
+// encrypted.
+func replaceDefaultFS() {
 	RegisterFS("trivet", true, func(vfs *lib.Tsqlite3_vfs) {
 		vfs.FxOpen = cptr.OfFunc(walOpen)
-		vfs.FszOsFile += int32(unsafe.Sizeof(walFile{}))
+		vfs.FszOsFile += int32(unsafe.Sizeof(encryptedFile{}) + unsafe.Sizeof(walFile{}))
 	})
 }
 
@@ -29,7 +30,7 @@ const (
 	writeLock = 0
 )
 
-// walFile is stored after the standard sqlite3_file of one connection's WAL. Its buffer holds only
+// walFile is stored after the encryptedFile of one connection's WAL. Its buffer holds only
 // frames of the current transaction.
 type walFile struct {
 	wal, main hook
@@ -66,18 +67,18 @@ func walOf(file uintptr) *walFile {
 
 func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr) int32 {
 	if flags&lib.SQLITE_OPEN_WAL == 0 {
-		return StandardOpen(tls, name, file, flags, outFlags)
+		return openFile(tls, name, file, flags, outFlags)
 	}
 	main := lib.Xsqlite3_database_file_object(tls, name)
 	var stat unix.Stat_t
 	if unix.Fstat(int(cptr.At[lib.TunixFile](main).Fh), &stat) != nil {
 		return lib.SQLITE_IOERR_FSTAT
 	}
-	rc := StandardOpen(tls, name, file, flags, outFlags)
+	rc := openFile(tls, name, file, flags, outFlags)
 	if rc != lib.SQLITE_OK {
 		return rc
 	}
-	address := file + uintptr(cptr.At[lib.Tsqlite3_vfs](standardFS()).FszOsFile)
+	address := uintptr(unsafe.Pointer(encryptedOf(file))) + unsafe.Sizeof(encryptedFile{})
 	w := cptr.At[walFile](address)
 	*w = walFile{database: idOf(&stat)}
 	w.wal.install(file, address)
@@ -88,8 +89,11 @@ func walOpen(tls *libc.TLS, _, name, file uintptr, flags int32, outFlags uintptr
 	return rc
 }
 
-// transfer is the type of xRead and xWrite.
-type transfer = func(tls *libc.TLS, file, data uintptr, size int32, offset int64) int32
+// The types of xRead and xWrite, and of xClose.
+type (
+	transfer = func(tls *libc.TLS, file, data uintptr, size int32, offset int64) int32
+	closer   = func(tls *libc.TLS, file uintptr) int32
+)
 
 // walWrite buffers consecutive frames up to the commit frame. SQLite makes them visible to readers
 // only after that write has succeeded.
@@ -164,5 +168,5 @@ func walClose(tls *libc.TLS, file uintptr) int32 {
 	w := walOf(file)
 	w.main.remove()
 	libc.Xfree(tls, w.buffer)
-	return cptr.Func[func(*libc.TLS, uintptr) int32](w.wal.standard().FxClose)(tls, file)
+	return cptr.Func[closer](w.wal.standard().FxClose)(tls, file)
 }
