@@ -3,6 +3,7 @@ package raft
 import (
 	"cmp"
 	"context"
+	"crypto/cipher"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -120,6 +121,9 @@ type Config struct {
 	// DiskTimeout is how long a write of the log, the vote or the state may block before it counts
 	// as a fault. A leader with this fault stops sending heartbeats, so that another is elected.
 	DiskTimeout time.Duration
+	// Cipher encrypts the entries on this node's disk, and may be nil. Its nonces are random, so they
+	// must be long. See [Reencrypt] for a log that exists.
+	Cipher cipher.AEAD
 	// Failpoint is for tests: it is called at each of Sites, and an error it returns becomes that operation's error.
 	Failpoint func(site string) error
 

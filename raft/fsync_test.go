@@ -23,7 +23,7 @@ func TestWhatIsReadIsDurable(t *testing.T) {
 		after   int
 		write   func(*wal.WAL) error
 	}{
-		"entries": {"*-*.wal", 0, func(w *wal.WAL) error { return w.StoreLogs(stamp(entry)) }},
+		"entries": {"*-*.wal", 0, func(w *wal.WAL) error { return w.StoreLogs(plainEntries.encode(entry)) }},
 		"term":    {"wal-meta.db", 1, func(w *wal.WAL) error { return w.Set([]byte(keyCurrentTerm), term) }},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"log/slog"
 	"math"
 	"path/filepath"
@@ -38,6 +37,7 @@ const (
 type logStore struct {
 	dir       string
 	segment   int
+	format    entryFormat
 	logger    *slog.Logger
 	failpoint func(string) error
 	writing   stopwatch
@@ -72,6 +72,7 @@ func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore
 	s := &logStore{
 		dir: cfg.Dir, segment: cfg.SegmentBytes, logger: cfg.Logger, failpoint: cfg.Failpoint, faults: f, markers: m,
 		reserve: &reserve{dir: cfg.Dir, minimum: cfg.MinFreeBytes}, stop: stop, recent: newRecent(cfg),
+		format:    entryFormat{cfg.Cipher},
 		threshold: cfg.SnapshotBytes, growth: make(chan struct{}, 1), isLeader: func() bool { return true },
 	}
 	if err := s.open(); err != nil {
@@ -219,7 +220,7 @@ func (s *logStore) read(index uint64, entry *hraft.Log) error {
 	if err := s.using(func(w *wal.WAL) error { return w.GetLog(index, entry) }); err != nil {
 		return err
 	}
-	return verify(entry)
+	return s.format.decode(entry)
 }
 
 // StoreLog implements raft.LogStore.
@@ -278,7 +279,7 @@ func (s *logStore) append(entries []*hraft.Log) error {
 	if err := s.failpoint(siteAppendBefore); err != nil {
 		return err
 	}
-	if err := s.using(func(w *wal.WAL) error { return w.StoreLogs(stamp(entries)) }); err != nil {
+	if err := s.using(func(w *wal.WAL) error { return w.StoreLogs(s.format.encode(entries)) }); err != nil {
 		return err
 	}
 	return s.failpoint(siteAppendAfter)
@@ -335,40 +336,6 @@ type appendError struct {
 
 func (e *appendError) Error() string { return "append to log: " + e.cause.Error() }
 func (e *appendError) Unwrap() error { return e.cause }
-
-// stamp returns copies of the entries with checksums. raft-wal verifies batches during recovery,
-// but not on later reads.
-func stamp(entries []*hraft.Log) []*hraft.Log {
-	copies := make([]hraft.Log, len(entries))
-	stamped := make([]*hraft.Log, len(entries))
-	sums := make([]byte, 4*len(entries))
-	for i, e := range entries {
-		copies[i] = *e
-		sum := sums[4*i : 4*i+4 : 4*i+4]
-		binary.BigEndian.PutUint32(sum, checksum(e))
-		copies[i].Extensions = sum
-		stamped[i] = &copies[i]
-	}
-	return stamped
-}
-
-// verify checks and removes the checksum that stamp added.
-func verify(e *hraft.Log) error {
-	if len(e.Extensions) != 4 || binary.BigEndian.Uint32(e.Extensions) != checksum(e) {
-		return fmt.Errorf("%w: entry %d does not match its checksum", ErrCorrupt, e.Index)
-	}
-	e.Extensions = nil
-	return nil
-}
-
-// checksum covers the index, term and type of an entry as well as its data.
-func checksum(e *hraft.Log) uint32 {
-	var header [17]byte
-	binary.BigEndian.PutUint64(header[:], e.Index)
-	binary.BigEndian.PutUint64(header[8:], e.Term)
-	header[16] = byte(e.Type)
-	return crc32.Update(crc32.Checksum(header[:], castagnoli), castagnoli, e.Data)
-}
 
 // DeleteRange implements raft.LogStore. It deletes the oldest entries after a snapshot, or the
 // newest ones if they conflict with a new leader's.

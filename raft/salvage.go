@@ -24,21 +24,21 @@ type Salvaged struct {
 	OpenEnd bool      // the end of the log is lost, so there may have been entries after Last
 }
 
-// Salvage applies the entries that follow the state from the damaged log in dir, up to the first
-// that is unreadable. It needs only the segments, and changes no file in dir. The node must be stopped.
+// Salvage applies the entries that follow the state from the damaged log in cfg.Dir, up to the first
+// that is unreadable. It needs only the segments, and changes no file there. The node must be stopped.
 //
 // After a crash, the state's main file may be ahead of sm.Applied. ahead is its last entry, and
 // unreadable entries up to there are skipped.
-func Salvage(dir string, sm StateMachine, ahead uint64) (Salvaged, error) {
-	s := salvager{machine: sm, ahead: ahead, Salvaged: Salvaged{Through: sm.Applied(), OpenEnd: true}}
-	mark, err := readMarker(filepath.Join(dir, markerName))
+func Salvage(cfg Config, sm StateMachine, ahead uint64) (Salvaged, error) {
+	s := salvager{format: entryFormat{cfg.Cipher}, machine: sm, ahead: ahead, Salvaged: Salvaged{Through: sm.Applied(), OpenEnd: true}}
+	mark, err := readMarker(filepath.Join(cfg.Dir, markerName))
 	if err != nil {
 		mark = marker{} // lost with the log
 	}
 	if mark.State <= s.Through { // there are no commands between State and Index
 		s.Through = max(s.Through, mark.Index)
 	}
-	files, err := findSegments(dir)
+	files, err := findSegments(cfg.Dir)
 	for i := 0; err == nil && i < len(files); i++ {
 		err = s.read(files[i])
 	}
@@ -84,6 +84,7 @@ func findSegments(dir string) (files []foundSegment, _ error) {
 
 type salvager struct {
 	Salvaged
+	format  entryFormat
 	machine StateMachine
 	ahead   uint64
 }
@@ -103,7 +104,7 @@ func (s *salvager) read(f foundSegment) error {
 		return err
 	}
 	s.saw(min(f.base, f.limit)-1, time.Time{})
-	frames := salvageScanner{rest: data[min(len(data), segmentHeaderBytes):], index: f.base - 1}
+	frames := salvageScanner{format: s.format, rest: data[min(len(data), segmentHeaderBytes):], index: f.base - 1}
 	for frames.next() && frames.index < f.limit {
 		s.saw(frames.index, frames.entry.AppendedAt)
 		if !frames.intact || frames.derailed {
@@ -132,6 +133,7 @@ func (s *salvager) saw(index uint64, at time.Time) {
 
 // salvageScanner finds the entries of a damaged segment.
 type salvageScanner struct {
+	format entryFormat
 	rest   []byte
 	index  uint64 // of the current entry
 	entry  hraft.Log
@@ -168,7 +170,7 @@ func (s *salvageScanner) next() bool {
 
 // takeEntry consumes the body of an entry frame, and reports whether its index is known.
 func (s *salvageScanner) takeEntry(length uint32) bool {
-	s.entry, s.intact = decodeEntry(s.rest[:length])
+	s.entry, s.intact = s.decodeEntry(s.rest[:length])
 	s.rest = s.rest[padded(length):]
 	s.openEnd = !s.intact
 	switch {
@@ -184,10 +186,10 @@ func (s *salvageScanner) takeEntry(length uint32) bool {
 }
 
 // decodeEntry returns the entry in a frame if its checksum is right.
-func decodeEntry(frame []byte) (_ hraft.Log, intact bool) {
+func (s *salvageScanner) decodeEntry(frame []byte) (_ hraft.Log, intact bool) {
 	defer func() { _ = recover() }() // raft-wal's decoder panics on a number that overflows
 	var e hraft.Log
-	if new(wal.BinaryCodec).Decode(frame, &e) != nil || verify(&e) != nil {
+	if new(wal.BinaryCodec).Decode(frame, &e) != nil || s.format.decode(&e) != nil {
 		return hraft.Log{}, false
 	}
 	return e, true

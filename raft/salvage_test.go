@@ -52,7 +52,7 @@ func TestSalvage(t *testing.T) {
 		dir, segment, offsets := tenEntries(t)
 		overwrite(t, segment, offsets[c.entry]+c.offset, bytes.Repeat([]byte{0xff}, 12))
 		state := ledgerAt(t, c.applied)
-		got, err := Salvage(dir, state, 0)
+		got, err := Salvage(Config{Dir: dir}, state, 0)
 		if err != nil || got != c.want || state.Applied() != c.want.Through {
 			t.Errorf("%s: %+v, %v; the state has entry %d", name, got, err, state.Applied())
 		}
@@ -62,7 +62,7 @@ func TestSalvage(t *testing.T) {
 func TestSalvageSkipsWhatTheMainFileHas(t *testing.T) {
 	dir, segment, offsets := tenEntries(t)
 	overwrite(t, segment, offsets[5]+40, []byte("####"))
-	got, err := Salvage(dir, ledgerAt(t, 2), 5)
+	got, err := Salvage(Config{Dir: dir}, ledgerAt(t, 2), 5)
 	if err != nil || got != (Salvaged{Through: 10, Skipped: 1, Last: 10}) {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -77,14 +77,14 @@ func TestSalvageIgnoresReplacedEntries(t *testing.T) {
 	}
 	mustStore(t, log, entriesOf(3, 4, 2, 0))
 	state := newLedger(t, "")
-	got, err := Salvage(cfg.Dir, state, 0)
+	got, err := Salvage(cfg, state, 0)
 	if err != nil || got != (Salvaged{Through: 4, Last: 4}) || fmt.Sprint(state.data()) != "[1/1/ 1/2/ 2/3/ 2/4/]" {
 		t.Errorf("%+v, %v; the state has %q", got, err, state.data())
 	}
 }
 
 func TestSalvageNeedsAState(t *testing.T) {
-	if _, err := Salvage(t.TempDir(), newLedger(t, ""), 0); !errors.Is(err, ErrMismatch) {
+	if _, err := Salvage(Config{Dir: t.TempDir()}, newLedger(t, ""), 0); !errors.Is(err, ErrMismatch) {
 		t.Errorf("without log and state: %v", err)
 	}
 }

@@ -34,7 +34,7 @@ func TestRaftWALReadsATruncatedSegment(t *testing.T) {
 		plain, closePlain := openPlain(t, cfg.Dir)
 		for i := uint64(1); i <= 16; i++ {
 			var entry hraft.Log
-			if err := plain.GetLog(i, &entry); err != nil || entry.Index != i || verify(&entry) != nil {
+			if err := plain.GetLog(i, &entry); err != nil || entry.Index != i || plainEntries.decode(&entry) != nil {
 				t.Fatalf("entry %d: index %d, %v", i, entry.Index, err)
 			}
 		}
@@ -48,8 +48,8 @@ func TestSegmentWithoutAnIndexOpens(t *testing.T) {
 		t.Fatal(err)
 	}
 	plain, closePlain := openPlain(t, cfg.Dir)
-	err := errors.Join(plain.StoreLogs(stamp(entriesOf(1, 20, 1, 100))), plain.DeleteRange(16, 20),
-		plain.StoreLogs(stamp(entriesOf(16, 18, 2, 100))))
+	err := errors.Join(plain.StoreLogs(plainEntries.encode(entriesOf(1, 20, 1, 100))), plain.DeleteRange(16, 20),
+		plain.StoreLogs(plainEntries.encode(entriesOf(16, 18, 2, 100))))
 	if err != nil {
 		t.Fatal(err)
 	}

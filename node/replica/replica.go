@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/base/crypt"
 	"trivet/internal/base/memory"
 	"trivet/internal/base/work"
+	"trivet/internal/feature/encryption"
 	"trivet/internal/feature/gate"
 	"trivet/node/clock"
 	"trivet/node/config"
@@ -93,7 +95,7 @@ func (r *Replica) SalvageLog(ctx context.Context) (raft.Salvaged, error) {
 	if err != nil {
 		return raft.Salvaged{}, err
 	}
-	return raft.Salvage(r.Dir.Raft(), stateMachine{r.Store.Machine()}, ahead)
+	return raft.Salvage(RaftConfig(r.Dir, r.Settings, r.Log, nil), stateMachine{r.Store.Machine()}, ahead)
 }
 
 // OpenLog opens the Raft log, which replays the entries that the state lacks. network adds the peer
@@ -132,6 +134,7 @@ func RaftConfig(
 		LogBytes:      int64(s.LogKeep),
 		SnapshotBytes: int64(s.LogSnapshot),
 		SegmentBytes:  min(raft.DefaultSegmentBytes, int(s.LogSnapshot)),
+		Cipher:        encryption.LogCipher(crypt.Current()),
 		Failpoint:     failpoint,
 
 		DiskTimeout:      time.Duration(s.DiskTimeout),
