@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
+
+	"trivet/internal/base/crypt"
 )
 
 // Contents reads the parts of a backup in sequence. Each object is fetched once and verified.
@@ -26,9 +27,9 @@ type Contents struct {
 
 // opened holds a blob until its last piece has been read.
 type opened struct {
-	left int      // pieces not yet read
-	data []byte   // the blob, if only one piece of it is needed
-	file *os.File // the blob, if several pieces are needed
+	left int        // pieces not yet read
+	data []byte     // the blob, if only one piece of it is needed
+	file crypt.File // the blob, if several pieces are needed
 }
 
 // Read opens a backup for sequential reading. The directory folder needs a few hundred megabytes
@@ -155,10 +156,7 @@ func (c *Contents) load(o *opened, name sum) error {
 		o.data = data
 		return nil
 	}
-	if o.file, err = os.CreateTemp(c.folder, ""); err != nil {
-		return err
-	}
-	if err := os.Remove(o.file.Name()); err != nil {
+	if o.file, err = crypt.Spool(c.folder, ""); err != nil {
 		return err
 	}
 	_, err = o.file.Write(data)

@@ -6,6 +6,8 @@ import (
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+
+	"trivet/internal/base/crypt"
 )
 
 // downloads is the number of concurrent downloads.
@@ -58,8 +60,11 @@ func (r *Repository) planDownload(x *index, dir folder, needed func(blob uint32)
 }
 
 // Run fetches the missing objects, and makes later reads use the directory. It must not run
-// concurrently with a read.
+// concurrently with a read. A node that encrypts its files keeps no copy of a plain backup.
 func (d *Download) Run(ctx context.Context, progress func(done, of int64)) error {
+	if crypt.On() && len(d.index.Keys) == 0 {
+		return nil
+	}
 	var mu sync.Mutex
 	group, fetching := errgroup.WithContext(ctx)
 	group.SetLimit(downloads)

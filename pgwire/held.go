@@ -8,10 +8,10 @@ import (
 	"io"
 	"math"
 	"net"
-	"os"
 	"slices"
 	"sync/atomic"
 
+	"trivet/internal/base/crypt"
 	"trivet/pgsql/types"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -33,7 +33,7 @@ type held struct {
 	octets  int64
 	rows    int64
 	memory  []byte
-	file    *os.File // unlinked; nil if all rows are in memory
+	file    crypt.File // unlinked; nil if all rows are in memory
 	in      *bufio.Reader
 	scratch []byte
 }
@@ -79,14 +79,11 @@ func (h *held) put(row []storage.SQLValue) error {
 		return nil
 	}
 	if h.file == nil {
-		file, err := os.CreateTemp(h.dir, "sql-*")
+		file, err := crypt.Spool(h.dir, "sql-*")
 		if err != nil {
 			return fmt.Errorf("keep rows: %w", err)
 		}
 		h.file = file
-		if err := os.Remove(file.Name()); err != nil {
-			return fmt.Errorf("keep rows: %w", err)
-		}
 	}
 	_, err := (&net.Buffers{h.memory, b}).WriteTo(h.file)
 	h.memory = h.memory[:0]

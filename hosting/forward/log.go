@@ -10,6 +10,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"trivet/internal/base/crypt"
 )
 
 // maxDayBytes bounds the file of one day, so that no user can fill the disk that mail needs.
@@ -54,7 +56,7 @@ func (l *Log) Add(e Entry) error {
 	if err := os.MkdirAll(l.Dir, 0o700); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(l.file(e.Time), os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	file, err := crypt.OpenFile(l.file(e.Time), os.O_WRONLY|os.O_APPEND|os.O_CREATE)
 	if err != nil {
 		return err
 	}
@@ -93,7 +95,7 @@ func (l *Log) Last(user string, n int) (found []Entry, err error) {
 }
 
 func lastOfDay(name, user string, n int) (found []Entry, err error) {
-	file, err := os.Open(name)
+	file, err := crypt.Open(name)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"trivet/format/mailfile"
+	"trivet/internal/base/crypt"
 	"trivet/storage"
 )
 
@@ -173,7 +174,7 @@ func (c *catalog) file(path string, mh sequences) error {
 }
 
 func (c *catalog) mbox(path string) error {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return c.fail(path, err)
 	}

@@ -9,12 +9,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"trivet/internal/base/crypt"
 )
 
 // journal records an import's progress, one JSON line per message, so that the import can be
 // resumed or repeated for new mail.
 type journal struct {
-	file    *os.File
+	file    crypt.File
 	w       *bufio.Writer
 	folders map[folderKey]*folder
 	latest  map[string]*folder // by name, the folder that was last assigned a target
@@ -79,17 +81,17 @@ func openJournal(path string, readOnly bool) (*journal, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return nil, err
 	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_APPEND)
 	if err != nil {
 		return nil, fmt.Errorf("open the journal: %w", err)
 	}
 	j.file, j.w = f, bufio.NewWriter(f)
-	_, err = f.WriteString("\n") // ends a line that was cut short
+	_, err = io.WriteString(f, "\n") // ends a line that was cut short
 	return j, err
 }
 
 func (j *journal) read(path string) error {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -18,6 +18,7 @@ import (
 
 	"trivet/format/mailfile"
 	"trivet/imap/wire"
+	"trivet/internal/base/crypt"
 	"trivet/storage"
 )
 
@@ -207,7 +208,7 @@ func maildirMessage(path string, largest int64) Message {
 	case !info.Mode().IsRegular():
 		return Message{err: errLink}
 	default:
-		return Message{Size: info.Size(), Date: info.ModTime(),
+		return Message{Size: crypt.SizeOf(path, info), Date: info.ModTime(),
 			Open: func() (io.ReadCloser, error) { return openMaildirFile(path, largest) }}
 	}
 }
@@ -237,7 +238,7 @@ func maildirState(letters string, keywords map[rune]string, more []string) State
 // dovecotKeywords reads what the letters a to z stand for in a folder that Dovecot kept.
 func dovecotKeywords(dir string) map[rune]string {
 	names := map[rune]string{}
-	f, err := os.Open(filepath.Join(dir, "dovecot-keywords"))
+	f, err := crypt.Open(filepath.Join(dir, "dovecot-keywords"))
 	if err != nil {
 		return names
 	}
@@ -276,7 +277,7 @@ func courierKeywords(dir string) map[string][]string {
 
 // openMaildirFile reads a message, which may be compressed.
 func openMaildirFile(path string, largest int64) (io.ReadCloser, error) {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return nil, err
 	}

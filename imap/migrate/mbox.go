@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"trivet/format/mailfile"
+	"trivet/internal/base/crypt"
 	"trivet/storage"
 )
 
@@ -118,7 +119,7 @@ func (s Mbox) below(name string) string {
 
 // readFile returns up to limit bytes of a file.
 func readFile(path string, limit int64) ([]byte, error) {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return nil, err
 	}

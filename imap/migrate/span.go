@@ -3,11 +3,11 @@ package migrate
 import (
 	"bytes"
 	"io"
-	"os"
 	"slices"
 	"sync"
 
 	"trivet/format/mailfile"
+	"trivet/internal/base/crypt"
 )
 
 const spanWindow = 64 << 10
@@ -36,7 +36,7 @@ func (r *spanReader) ReadAt(p []byte, offset int64) (int, error) {
 	if at := offset - r.offset; at >= 0 && at+int64(len(p)) <= int64(len(r.window)) {
 		return copy(p, r.window[at:]), nil
 	}
-	f, err := os.Open(r.path)
+	f, err := crypt.Open(r.path)
 	if err != nil {
 		return 0, err
 	}

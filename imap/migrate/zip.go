@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"trivet/format/mailfile"
+	"trivet/internal/base/crypt"
 )
 
 const (
@@ -72,7 +73,7 @@ func (u unpacked) Close() error   { return os.RemoveAll(u.dir) }
 
 // meteredFile fails when more than left bytes are read.
 type meteredFile struct {
-	*os.File
+	crypt.File
 	left int64
 }
 
@@ -85,7 +86,7 @@ func (f *meteredFile) ReadAt(p []byte, offset int64) (int, error) {
 
 // unzip unpacks a file into dir, and returns the names of the entries that are damaged.
 func unzip(ctx context.Context, path, dir string, room int64) (damaged []string, _ error) {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +161,7 @@ func extract(entry *zip.File, dir string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	out, err := crypt.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY)
 	if errors.Is(err, os.ErrExist) || errors.Is(err, syscall.ENAMETOOLONG) {
 		return errEntry
 	} else if err != nil {

@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
-	"os"
 	"sync"
 
-	"trivet/node/datadir"
+	"trivet/internal/base/crypt"
 )
 
 const fileName = "alerts.json"
@@ -21,7 +20,7 @@ type ledgerFile struct {
 
 func (m *Monitor) load() {
 	var stored ledger
-	text, err := os.ReadFile(m.Dir.Path(fileName))
+	text, err := crypt.ReadFile(m.Dir.Path(fileName))
 	if err == nil {
 		err = json.Unmarshal(text, &stored)
 	}
@@ -38,7 +37,7 @@ func (m *Monitor) save() {
 	current := m.view().Ledger
 	text, err := json.Marshal(current)
 	if err == nil && len(current) > 0 && !bytes.Equal(text, m.file.saved) &&
-		datadir.WriteFile(m.Dir.Path(fileName), text) == nil {
+		crypt.WriteFile(m.Dir.Path(fileName), text) == nil {
 		m.file.saved = text
 	}
 }

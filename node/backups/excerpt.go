@@ -16,6 +16,7 @@ import (
 	"modernc.org/sqlite/vfs"
 
 	"trivet/backup"
+	"trivet/internal/base/crypt"
 	"trivet/internal/storage/pagepatch"
 	"trivet/internal/storage/reserve"
 	"trivet/internal/storage/tier/bucket"
@@ -164,7 +165,7 @@ func (e *excerpt) unpack(ctx context.Context, name, path string) (err error) {
 	if err := e.disk.Check(e.disk.Dir, from.Size()); err != nil {
 		return err
 	}
-	to, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	to, err := crypt.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return err
 	}
@@ -178,7 +179,7 @@ func (e *excerpt) unpack(ctx context.Context, name, path string) (err error) {
 }
 
 // unpackPart writes the whole copy of a file, or applies a patch to it.
-func (e *excerpt) unpackPart(name string, to *os.File) error {
+func (e *excerpt) unpackPart(name string, to crypt.File) error {
 	from, pageSize, err := e.pages(name)
 	if err != nil {
 		return err

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/crypt"
 	"trivet/node/datadir"
 	"trivet/node/pki"
 )
@@ -26,7 +26,7 @@ type identity struct {
 func (i *identity) load(dir datadir.Dir) error {
 	cluster := dir.Cluster()
 	read := func(name, kind string) ([]byte, error) {
-		data, err := os.ReadFile(cluster.Path(name))
+		data, err := crypt.ReadFile(cluster.Path(name))
 		if err != nil {
 			return nil, err
 		}
@@ -75,12 +75,13 @@ func (c *credentials) save(dir datadir.Dir) error {
 	for _, file := range []struct {
 		name    string
 		content []byte
+		write   func(path string, data []byte) error
 	}{
-		{datadir.AuthorityFile, pki.EncodePEM(pki.PEMCertificate, c.authority.Raw)},
-		{datadir.CertificateFile, pki.EncodePEM(pki.PEMCertificate, c.certificate.Raw)},
-		{datadir.KeyFile, pki.EncodePEM(pki.PEMKey, key)},
+		{datadir.AuthorityFile, pki.EncodePEM(pki.PEMCertificate, c.authority.Raw), datadir.WriteFile},
+		{datadir.CertificateFile, pki.EncodePEM(pki.PEMCertificate, c.certificate.Raw), datadir.WriteFile},
+		{datadir.KeyFile, pki.EncodePEM(pki.PEMKey, key), crypt.WriteFile},
 	} {
-		if err := datadir.WriteFile(cluster.Path(file.name), file.content); err != nil {
+		if err := file.write(cluster.Path(file.name), file.content); err != nil {
 			return fmt.Errorf("save this node's certificate: %w", err)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/crypt"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/node/clock"
@@ -165,7 +166,7 @@ func (m *Membership) readLoginKey(ctx context.Context) ([]byte, error) {
 	if err == nil || storage.KindOf(err) != storage.KindNotFound {
 		return key, err
 	}
-	key, err = os.ReadFile(m.Dir.SecretFile()) // where earlier releases kept it
+	key, err = crypt.ReadFile(m.Dir.SecretFile()) // where earlier releases kept it
 	if errors.Is(err, fs.ErrNotExist) {
 		return auth.NewSecret(), nil
 	}

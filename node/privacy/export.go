@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/storage/reserve"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -146,7 +147,7 @@ func (e exporter) addDatabase(ctx context.Context, name string, size int64) erro
 	if _, err := sqlfile.Export(ctx, sqlfile.Local(session), to, transfer.Silent{}); err != nil {
 		return err
 	}
-	copied, err := os.Open(to.Path)
+	copied, err := crypt.Open(to.Path)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"trivet/hosting/sitelog"
-	"trivet/node/datadir"
+	"trivet/internal/base/crypt"
 	"trivet/node/replica"
 	"trivet/storage"
 )
@@ -30,7 +30,7 @@ func (s *logs) of(site int64) *sitelog.Log {
 	log, known := s.open.Load(site)
 	if !known {
 		var saved sitelog.Snapshot
-		if text, err := os.ReadFile(s.file(site)); err == nil {
+		if text, err := crypt.ReadFile(s.file(site)); err == nil {
 			_ = json.Unmarshal(text, &saved) // a damaged log starts empty
 		}
 		log, _ = s.open.LoadOrStore(site, sitelog.Restore(saved))
@@ -58,7 +58,7 @@ func (s *logs) save(ctx context.Context) {
 		}
 		text, err := json.Marshal(log.(*sitelog.Log).Snapshot())
 		if err == nil {
-			err = datadir.WriteFile(file, text)
+			err = crypt.WriteFile(file, text)
 		}
 		if err != nil {
 			s.Log.Warn("cannot save a site's log", "error", err)

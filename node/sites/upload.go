@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path"
 
 	"trivet/app"
 	"trivet/hosting/archive"
 	"trivet/internal/app/project"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/crypt"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -24,16 +24,15 @@ const spoolStep = 16 << 20
 type upload struct {
 	*archive.Archive
 	project.Packed
-	spool *os.File
+	spool crypt.File
 }
 
 func notDeployed(cause error) error { return control.Invalid("nothing was deployed", "%w", cause) }
 
-// receive copies an upload to a file, which is unlinked first so that a crash cannot leave it
-// behind. The caller closes the file.
+// receive copies an upload to a file without a name, which the caller closes.
 func (s *Service) receive(zip io.Reader) (_ *upload, err error) {
 	u := new(upload)
-	if u.spool, err = os.CreateTemp(s.Dir.Path("local/spool"), "site-*"); err != nil {
+	if u.spool, err = crypt.Spool(s.Dir.Path("local/spool"), "site-*"); err != nil {
 		return nil, err
 	}
 	if err := s.fill(u, zip); err != nil {
@@ -44,7 +43,8 @@ func (s *Service) receive(zip io.Reader) (_ *upload, err error) {
 }
 
 func (s *Service) fill(u *upload, zip io.Reader) error {
-	size, err := int64(0), os.Remove(u.spool.Name())
+	var size int64
+	var err error
 	for err == nil && size <= archive.MaxBytes {
 		if err := s.Room(); err != nil {
 			return &storage.Error{Op: "deploy", Kind: storage.KindDiskFull, Err: err}

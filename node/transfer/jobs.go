@@ -18,6 +18,7 @@ import (
 
 	"trivet/imap/migrate"
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/crypt"
 	"trivet/internal/feature/fetch"
 	"trivet/node/replica"
 	"trivet/smtp/queue"
@@ -344,7 +345,7 @@ const uploadStep = 16 << 20
 
 // spoolUpload writes an upload to path, and fails before it would use the disk reserve.
 func (j *ImportJobs) spoolUpload(ctx context.Context, path string, file io.Reader) error {
-	out, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	out, err := crypt.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY)
 	if err != nil {
 		return err
 	}

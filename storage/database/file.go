@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 
+	"trivet/internal/base/crypt"
 	"trivet/storage/internal/pages"
 	"trivet/storage/internal/sqliteos"
 
@@ -70,7 +71,7 @@ func Create(path string, image []byte, index uint64) error {
 	}
 	page := append([]byte{}, image...)
 	pages.Stamp(page, 0, index)
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
 	if err != nil {
 		return err
 	}

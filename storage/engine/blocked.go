@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"sync"
 
+	"trivet/internal/base/crypt"
 	"trivet/storage/internal/disk"
 )
 
@@ -131,11 +132,8 @@ func (s *skips) keep(d *disk.Disk, e Entry) error {
 		return err
 	}
 	path := filepath.Join(s.dir, strconv.FormatUint(e.Index, 10))
-	if err := os.WriteFile(path+".new", e.Data, 0o600); err != nil {
+	if err := crypt.WriteFile(path, e.Data); err != nil {
 		return err
 	}
-	if err := errors.Join(d.Sync(path+".new"), os.Rename(path+".new", path)); err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(s.dir), d.Sync(filepath.Dir(s.dir)))
+	return d.Sync(filepath.Dir(s.dir))
 }

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"os"
 	"sync"
 
+	"trivet/internal/base/crypt"
 	"trivet/storage/message"
 )
 
@@ -34,7 +34,7 @@ type Content struct {
 	message *message.Message
 	header  []byte // part of buffer
 	buffer  *[]byte
-	file    *os.File // holds the message when it is large
+	file    crypt.File // holds the message when it is large
 
 	compressed []byte // nil until Compress
 
@@ -160,7 +160,7 @@ type spool struct {
 	scanner *message.Scanner // nil if the message was scanned before
 	hash    hash.Hash
 	memory  *[]byte
-	file    *os.File
+	file    crypt.File
 }
 
 func (sp *spool) write(p []byte) error {
@@ -182,16 +182,13 @@ func (sp *spool) write(p []byte) error {
 	return nil
 }
 
-// spill moves the buffered bytes to an unlinked file, so that a crash leaves nothing behind.
+// spill moves the buffered bytes to a file without a name.
 func (sp *spool) spill() error {
-	f, err := os.CreateTemp(sp.dir, "message-*")
+	f, err := crypt.Spool(sp.dir, "message-*")
 	if err != nil {
 		return err
 	}
 	sp.file = f
-	if err := os.Remove(f.Name()); err != nil {
-		return err
-	}
 	_, err = f.Write(*sp.memory)
 	return err
 }

@@ -109,8 +109,7 @@ func noFiles(dir string, disk *disk.Disk) *files {
 // process crashed.
 func checkQuickly(dir string) error {
 	path := mailFile(dir)
-	wal, err := os.Stat(path + "-wal")
-	if err != nil || wal.Size() == 0 {
+	if walSize(path) == 0 {
 		return nil
 	}
 	if info, err := os.Stat(path); err != nil || info.Size() > quickCheckBytes {

@@ -111,7 +111,7 @@ func (m *Machine) addSealed(incoming string, id int64) error {
 	if m.prepared[id].own {
 		from = filepath.Join(m.dir, packFileName(id))
 	}
-	if info, err := os.Stat(from + "-wal"); err == nil && info.Size() > 0 {
+	if walSize(from) > 0 {
 		return errors.New("the file is in use")
 	}
 	return disk.LinkOrCopy(from, filepath.Join(incoming, packFileName(id)))

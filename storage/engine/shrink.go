@@ -6,6 +6,8 @@ import (
 	"os"
 
 	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/base/crypt"
 )
 
 // shrinkPages is how many pages a pack shrinks by in one step. Each step writes as many to the WAL.
@@ -105,7 +107,7 @@ func walSize(path string) int64 {
 	if err != nil {
 		return 0
 	}
-	return info.Size()
+	return crypt.SizeOf(path+"-wal", info)
 }
 
 // writing calls do while no command is being applied.

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"trivet/internal/base/crypt"
 )
 
 // errReplaced interrupts indexing when another node's index has been received.
@@ -42,11 +44,11 @@ func (x *Index) Send(w io.Writer) error {
 }
 
 // reopenSegments opens the segments' files again, so that a merge does not affect them.
-func (x *Index) reopenSegments() (files []*os.File, err error) {
+func (x *Index) reopenSegments() (files []crypt.File, err error) {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, s := range x.segments {
-		f, err := os.Open(filepath.Join(x.dir, s.name()))
+		f, err := crypt.Open(filepath.Join(x.dir, s.name()))
 		if err != nil {
 			return files, err
 		}
@@ -55,7 +57,7 @@ func (x *Index) reopenSegments() (files []*os.File, err error) {
 	return files, nil
 }
 
-func sendFile(archive *tar.Writer, f *os.File) error {
+func sendFile(archive *tar.Writer, f crypt.File) error {
 	info, err := f.Stat()
 	if err == nil {
 		err = archive.WriteHeader(&tar.Header{Name: info.Name(), Size: info.Size()})
@@ -91,7 +93,7 @@ func (x *Index) receiveFile(archive *tar.Reader) error {
 	if _, ok := parseSpan(header.Name); !ok {
 		return fmt.Errorf("unexpected file %q in a search index", header.Name)
 	}
-	f, err := os.OpenFile(filepath.Join(x.incoming(), header.Name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := crypt.OpenFile(filepath.Join(x.incoming(), header.Name), os.O_WRONLY|os.O_CREATE|os.O_EXCL)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,8 @@ import (
 	"sort"
 	"strings"
 	"sync/atomic"
+
+	"trivet/internal/base/crypt"
 )
 
 // A segment file is, in this order:
@@ -56,7 +58,7 @@ func parseSpan(name string) (s span, ok bool) {
 // segment is an open index file, which covers one range of message IDs.
 type segment struct {
 	span
-	file   *os.File
+	file   crypt.File
 	size   int64
 	always int // number of messages that every search reads
 	docs   int
@@ -69,7 +71,7 @@ type segment struct {
 
 // segmentWriter writes a segment, key by key in ascending order.
 type segmentWriter struct {
-	file *os.File
+	file crypt.File
 	w    *bufio.Writer
 	crc  uint32
 	at   int64
@@ -81,7 +83,7 @@ type segmentWriter struct {
 }
 
 func newSegmentWriter(dir string, docs int) (*segmentWriter, error) {
-	f, err := os.CreateTemp(dir, "new-*.tmp")
+	f, err := crypt.CreateTemp(dir, "new-*.tmp")
 	if err != nil {
 		return nil, err
 	}
@@ -207,7 +209,7 @@ func (s *segment) footer(crc uint32) []byte {
 
 // openSegment opens a file and checks that all of it is there.
 func openSegment(dir string, want span) (*segment, error) {
-	f, err := os.Open(filepath.Join(dir, want.name()))
+	f, err := crypt.Open(filepath.Join(dir, want.name()))
 	if err != nil {
 		return nil, err
 	}
@@ -219,7 +221,7 @@ func openSegment(dir string, want span) (*segment, error) {
 	return seg, nil
 }
 
-func readSegment(f *os.File, want span) (*segment, error) {
+func readSegment(f crypt.File, want span) (*segment, error) {
 	info, err := f.Stat()
 	if err != nil || info.Size() < footerSize {
 		return nil, errors.Join(err, errDamaged)

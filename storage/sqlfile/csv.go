@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"os"
 	"strconv"
 	"strings"
 
@@ -13,6 +12,7 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/csvtype"
 	"trivet/pgsql/syntax"
@@ -33,7 +33,7 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	if err != nil {
 		return nil, err
 	}
-	in, err := os.Open(file.Path)
+	in, err := crypt.Open(file.Path)
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"zombiezen.com/go/sqlite"
 	"zombiezen.com/go/sqlite/sqlitex"
 
+	"trivet/internal/base/crypt"
 	pgschema "trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -76,7 +77,7 @@ func (x *exporter) table(to File) (err error) {
 	if err != nil {
 		return err
 	}
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
@@ -261,7 +262,7 @@ func realOf(value []byte) float64 {
 
 // writeDump writes a database as SQL, as sqlite3's .dump does.
 func writeDump(c *sqlite.Conn, schema sqliteSchema, path string) (err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY)
 	if err != nil {
 		return err
 	}

@@ -7,13 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/base/crypt"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -34,7 +34,7 @@ const importMarks = "trivet_import"
 const refusalStep = -1
 
 func digestOf(path string) (string, error) {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return "", err
 	}

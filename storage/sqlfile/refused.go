@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/crypt"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -186,7 +186,7 @@ func (in *Import) noteRefusals() error {
 	if in.refusals == nil || len(in.refusals.refused) == 0 || in.file.Layout == nil {
 		return nil
 	}
-	file, err := os.Open(in.file.Path)
+	file, err := crypt.Open(in.file.Path)
 	if err != nil {
 		return err
 	}

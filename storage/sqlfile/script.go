@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/mailview"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -26,7 +26,7 @@ func IsScript(ctx context.Context, to Peer, file File) (bool, error) {
 	if file.Format != "sql" {
 		return false, nil
 	}
-	f, err := os.Open(file.Path)
+	f, err := crypt.Open(file.Path)
 	if err != nil {
 		return false, err
 	}
@@ -81,7 +81,7 @@ var errLargeScript = fmt.Errorf("it is larger than %d MiB: %s; to check it, dump
 	maxScript>>20, psqlAdvice)
 
 func readScript(path string) (string, error) {
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return "", err
 	}

@@ -17,6 +17,7 @@ import (
 	"zombiezen.com/go/sqlite/sqlitex"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/crypt"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -61,11 +62,11 @@ func (f File) report(s sqliteSchema) error {
 func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 	switch f.Format {
 	case "csv":
-		return f.scratchOf(ctx, func(c *sqlite.Conn, in *os.File) error {
+		return f.scratchOf(ctx, func(c *sqlite.Conn, in crypt.File) error {
 			return fillFromCSV(c, in, f.Table, f.Layout)
 		})
 	case "sql":
-		return f.scratchOf(ctx, func(c *sqlite.Conn, in *os.File) error {
+		return f.scratchOf(ctx, func(c *sqlite.Conn, in crypt.File) error {
 			if err := confine(c); err != nil {
 				return err
 			}
@@ -89,7 +90,7 @@ func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 // read, and its schema cannot reach anything outside it.
 func openSQLite(ctx context.Context, path string) (*sqlite.Conn, error) {
 	head := make([]byte, 16)
-	f, err := os.Open(path)
+	f, err := crypt.Open(path)
 	if err != nil {
 		return nil, err
 	}
@@ -180,8 +181,8 @@ func soundSQLite(c *sqlite.Conn) error {
 }
 
 // scratchOf loads the file into a temporary database with fill. done removes the database.
-func (f File) scratchOf(ctx context.Context, fill func(c *sqlite.Conn, in *os.File) error) (c *sqlite.Conn, done func(), err error) {
-	in, err := os.Open(f.Path)
+func (f File) scratchOf(ctx context.Context, fill func(c *sqlite.Conn, in crypt.File) error) (c *sqlite.Conn, done func(), err error) {
+	in, err := crypt.Open(f.Path)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/namespace"
 	"trivet/storage"
@@ -235,7 +236,7 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 }
 
 // exported writes the export and returns it as an open, already unlinked file.
-func (c *Console) exported(ctx context.Context, session storage.SQLSession, d databaseEntry, f File) (*os.File, error) {
+func (c *Console) exported(ctx context.Context, session storage.SQLSession, d databaseEntry, f File) (crypt.File, error) {
 	folder, err := c.files.Folder(3 * d.Bytes) // a dump needs a copy of the database, and doubles the size of BLOBs
 	if err != nil {
 		return nil, err
@@ -247,7 +248,7 @@ func (c *Console) exported(ctx context.Context, session storage.SQLSession, d da
 	if err := c.files.Export(ctx, session, f); err != nil {
 		return nil, err
 	}
-	return os.Open(f.Path)
+	return crypt.Open(f.Path)
 }
 
 // takeFile imports a file into a database.
@@ -398,12 +399,12 @@ var (
 
 // spool writes an upload to path.
 func (c *Console) spool(part *multipart.Part, path string) (err error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	n, err := f.ReadFrom(io.LimitReader(part, c.maxImport+1))
+	n, err := io.Copy(f, io.LimitReader(part, c.maxImport+1))
 	var write *os.PathError
 	switch {
 	case errors.As(err, &write):

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/csvtype"
 	"trivet/storage"
@@ -129,7 +129,7 @@ func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
 }
 
 func inspect(ctx context.Context, path string, o sheet.Options) (*sheet.Layout, error) {
-	file, err := os.Open(path)
+	file, err := crypt.Open(path)
 	if err != nil {
 		return nil, err
 	}

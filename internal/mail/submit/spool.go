@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"os"
 	"sync"
 
+	"trivet/internal/base/crypt"
 	"trivet/storage/message"
 )
 
@@ -15,9 +15,9 @@ const spoolMemory = 256 << 10
 
 // spool holds a message that must be read more than once, to be signed or stored in several copies.
 type spool struct {
-	dir      string   // directory of the spool file; empty: the system's temporary directory
-	head     []byte   // the start of the message
-	file     *os.File // the rest; nil if head holds everything
+	dir      string     // directory of the spool file; empty: the system's temporary directory
+	head     []byte     // the start of the message
+	file     crypt.File // the rest; nil if head holds everything
 	size     int64
 	eightBit bool // the message has bytes above 127
 
@@ -64,12 +64,12 @@ func (s *spool) Write(p []byte) (int, error) {
 	return s.file.Write(p)
 }
 
-// open creates the file and unlinks it, so that a crash leaves nothing behind.
+// open creates the file.
 func (s *spool) open() (err error) {
-	if s.file, err = os.CreateTemp(s.dir, "smtp-*"); err != nil {
+	if s.file, err = crypt.Spool(s.dir, "smtp-*"); err != nil {
 		return fmt.Errorf("spool message: %w", err)
 	}
-	return os.Remove(s.file.Name())
+	return nil
 }
 
 // reset empties the spool.

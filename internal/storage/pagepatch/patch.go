@@ -9,7 +9,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
-	"os"
+
+	"trivet/internal/base/crypt"
 )
 
 // Table lists the pages of a patch.
@@ -62,7 +63,7 @@ func readTable(r io.Reader, size, pageSize int64) (Table, error) {
 }
 
 // Apply reads a patch of size bytes from r, and writes it into the file.
-func Apply(file *os.File, r io.Reader, size, pageSize int64) error {
+func Apply(file crypt.File, r io.Reader, size, pageSize int64) error {
 	t, err := readTable(r, size, pageSize)
 	if err != nil {
 		return err

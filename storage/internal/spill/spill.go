@@ -7,9 +7,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"sync"
+
+	"trivet/internal/base/crypt"
 )
 
 // BlockSize is the unit in which a [File] is kept in memory or on disk.
@@ -39,9 +40,9 @@ type File struct {
 	memory map[int]*[BlockSize]byte
 	held   int64 // bytes taken from the space
 
-	disk    *os.File // nil until it is needed
-	onDisk  []bool   // by block
-	spilled int      // the number of those blocks
+	disk    crypt.File // nil until it is needed
+	onDisk  []bool     // by block
+	spilled int        // the number of those blocks
 }
 
 var spare = sync.Pool{New: func() any { return new([BlockSize]byte) }}
@@ -183,12 +184,9 @@ func (f *File) readyDisk() error {
 	if f.disk != nil {
 		return nil
 	}
-	disk, err := os.CreateTemp(f.space.Dir, "transaction-")
-	if err != nil {
-		return err
-	}
-	f.disk = disk
-	return os.Remove(disk.Name())
+	var err error
+	f.disk, err = crypt.Spool(f.space.Dir, "transaction-")
+	return err
 }
 
 // smallMap is the size up to which an emptied map is reused. A map never shrinks, and each later loop

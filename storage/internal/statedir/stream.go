@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/storage/pagepatch"
 )
 
@@ -140,7 +141,7 @@ func receivePages(dir string, head FileHead, in io.Reader) error {
 	if patch == 0 {
 		flags |= os.O_CREATE | os.O_EXCL
 	}
-	f, err := os.OpenFile(path, flags, 0o600)
+	f, err := crypt.OpenFile(path, flags)
 	if err != nil {
 		return err
 	}
