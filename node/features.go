@@ -10,6 +10,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/feature/correction"
 	correctionpart "trivet/internal/feature/correction/part"
+	encryptionpart "trivet/internal/feature/encryption/part"
 	gatepart "trivet/internal/feature/gate/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
@@ -48,6 +49,7 @@ func (n *Node) declare() []feature.Part {
 		n.alerts.Feature(),
 		n.apps.Feature(),
 		n.backups.Feature(),
+		encryptionpart.Feature(n.Replica, n.backups),
 		n.certs.Feature(),
 		n.cluster.Feature(),
 		steering.Feature(n.cluster, n.front),

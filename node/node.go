@@ -14,6 +14,7 @@ import (
 	"trivet/auth"
 	"trivet/imap"
 	"trivet/internal/feature"
+	"trivet/internal/feature/encryption"
 	"trivet/internal/mail"
 	"trivet/internal/protocol/jmap/jmappush"
 	"trivet/internal/protocol/mailconn"
@@ -148,6 +149,9 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 			unlock()
 		}
 	}()
+	if err := openKey(ctx, o.Dir, o.Settings); err != nil {
+		return nil, err
+	}
 	if err := finishRecovery(ctx, o.Dir, o.Settings, o.Log); err != nil {
 		return nil, err
 	}
@@ -176,6 +180,12 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		unlock()
 	}
 	return n, nil
+}
+
+// openKey loads the data key of an encrypted directory. The caller holds the lock of the directory.
+func openKey(ctx context.Context, dir datadir.Dir, s config.Settings) error {
+	source := encryption.Source{File: s.EncryptionKeyFile, Command: s.EncryptionKeyCommand}
+	return encryption.Open(ctx, string(dir), source)
 }
 
 // openOffline opens a node without listeners. The caller holds the lock of the directory.

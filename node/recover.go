@@ -37,7 +37,7 @@ type Recovered struct {
 // Recover turns a stopped node into a single-node cluster, for when the other nodes are permanently
 // lost.
 func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
-	s, unlock, err := lockStopped(dir)
+	s, unlock, err := lockStopped(ctx, dir)
 	if err != nil {
 		return r, err
 	}
@@ -58,8 +58,8 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 	return endRecovery(ctx, dir, s, log)
 }
 
-// lockStopped locks the data directory of a stopped node and reads its settings.
-func lockStopped(dir datadir.Dir) (s config.Settings, unlock func(), err error) {
+// lockStopped locks the data directory of a stopped node, and reads its settings and its key.
+func lockStopped(ctx context.Context, dir datadir.Dir) (s config.Settings, unlock func(), err error) {
 	if err := dir.CheckSetUp(); err != nil {
 		return s, nil, err
 	}
@@ -67,7 +67,10 @@ func lockStopped(dir datadir.Dir) (s config.Settings, unlock func(), err error) 
 		return s, nil, err
 	}
 	s = config.Default()
-	if err := s.ReadFile(dir.SettingsFile()); err != nil {
+	if err = s.ReadFile(dir.SettingsFile()); err == nil {
+		err = openKey(ctx, dir, s)
+	}
+	if err != nil {
 		unlock()
 		return s, nil, err
 	}

@@ -30,7 +30,7 @@ func (l LogLoss) None() bool { return l.Entries == 0 && l.Skipped == 0 && !l.Ope
 // RecoverLog gives a stopped node a new log that continues from its state, and from the readable
 // entries after that. It refuses a node that has peers, unless othersLost is set.
 func RecoverLog(ctx context.Context, dir datadir.Dir, othersLost bool) (r Recovered, err error) {
-	s, unlock, err := lockStopped(dir)
+	s, unlock, err := lockStopped(ctx, dir)
 	if err != nil {
 		return r, err
 	}

@@ -13,7 +13,7 @@ import (
 // RecoverSnapshot makes a single node safe to run after its directory was rolled back to an earlier
 // state. It ensures that no UID or other identifier that clients have seen since is reused.
 func RecoverSnapshot(ctx context.Context, dir datadir.Dir) (Recovered, error) {
-	s, unlock, err := lockStopped(dir)
+	s, unlock, err := lockStopped(ctx, dir)
 	if err != nil {
 		return Recovered{}, err
 	}

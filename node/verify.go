@@ -26,6 +26,9 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	if err := s.ReadFile(dir.SettingsFile()); err != nil {
 		return storage.Verification{}, err
 	}
+	if err := openKey(ctx, dir, s); err != nil {
+		return storage.Verification{}, err
+	}
 	s.DiskReserve = 0 // no mail is accepted during the check
 	peers, err := dir.Peers()
 	if err != nil {

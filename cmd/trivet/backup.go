@@ -88,7 +88,7 @@ func (o *backupOptions) flags(cmd *cobra.Command) {
 		"public key (age1…) to encrypt the backup to, see 'trivet backup key'; "+
 			"may be repeated; without it, the backup is not encrypted")
 	flags.BoolVar(&o.plain, "plain", false,
-		"do not encrypt, although earlier backups there are encrypted")
+		"do not encrypt, although the node or earlier backups there are encrypted")
 	flags.Var(&o.rate, "rate", "maximum bytes written per second; 0: unlimited")
 }
 
@@ -127,6 +127,7 @@ func (c backupCommands) backUp(
 		State:      backups.ControlState{Client: client},
 		Repository: repository,
 		Keys:       keys,
+		Plain:      o.plain,
 		Rate:       int64(o.rate),
 		Disk:       transfer.Reserve(ctx, c.Dir),
 		Progress: func(p backup.Progress, of int64) {
@@ -370,14 +371,8 @@ func (c backupCommands) backupKeyCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			file, err := os.OpenFile(args[0], os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-			if err != nil {
+			if err := cli.WriteSecret(args[0], text); err != nil {
 				return err
-			}
-			_, err = file.Write(text)
-			if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-				// A failed write may leave a readable file that is not durable.
-				return errors.Join(err, os.Remove(args[0]))
 			}
 			return c.Print(generatedKey{args[0], recipient},
 				cli.Line("%s\n\nBack up with: trivet backup DEST --recipient %[1]s\n"+

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/encryption"
 	"trivet/node/backups"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -112,6 +113,7 @@ func (c backupCommands) drillHere(ctx context.Context, location string, o drillO
 	if err != nil {
 		return result, err
 	}
+	encryption.OpenForScratch(string(c.Dir))
 	private, err := os.MkdirTemp(o.Work, "trivet-drill-")
 	if err != nil {
 		return result, err

@@ -85,6 +85,9 @@ func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedul
 	if !p.Plain {
 		cli.Inherit(cmd, "recipient", &p.Recipients, before.Recipients)
 	}
+	if p.Where == before.Where {
+		cli.Inherit(cmd, "plain", &p.Plain, before.Plain)
+	}
 }
 
 // fillPlan completes p from the command line and the current schedule. The node tests the

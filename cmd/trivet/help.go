@@ -53,7 +53,7 @@ func examplesOf(cmd *cobra.Command) []string {
 
 // commonSettings lists the settings that operators usually choose when they set up a node.
 var commonSettings = []string{config.KeyNode, "hostname", "cluster-address", config.KeyListen,
-	"tls-cert", "tls-key", "log-level"}
+	"tls-cert", "tls-key", "encryption-key-file", "log-level"}
 
 // settingFlags adds the node settings as flags, like [config.AddFlags], and hides all but the
 // common settings from the help.

@@ -22,7 +22,8 @@ const serviceUser = "trivet"
 var (
 	installCommands = []string{"setup", "cluster join", "restore"} // may create the directory
 	writeCommands   = []string{"serve", "demo", "verify", "cluster recover", "backup", "backup claim",
-		"import imap", "import maildir", "import mbox"}
+		"import imap", "import maildir", "import mbox",
+		"encryption key", "encryption enable", "encryption disable", "encryption rotate"}
 )
 
 // runFunc is the body of a command.

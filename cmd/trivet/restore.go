@@ -16,6 +16,9 @@ import (
 
 	"trivet/backup"
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/base/crypt"
+	"trivet/internal/feature/encryption"
+	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	"trivet/internal/storage/reserve"
 	"trivet/node"
 	"trivet/node/backups"
@@ -96,6 +99,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			if *trial {
 				return cli.UsageOf(cmd, errors.New("--trial is only for restoring a whole node"))
 			}
+			encryption.OpenForScratch(string(c.Dir))
 			part.Dir, part.Repository, part.At = c.Dir, repository, *at
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
 			if err = c.restorePart(cmd.Context(), &part); err == nil {
@@ -109,9 +113,11 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
 		var r restored
-		err = disk.Guard(cmd.Context(), string(c.Dir), func(ctx context.Context) (err error) {
-			r, err = c.restore(ctx, repository, *at, flags, *quiet, disk)
-			return err
+		err = encryptioncmd.Creating(c.Invocation, cmd, func() error {
+			return disk.Guard(cmd.Context(), string(c.Dir), func(ctx context.Context) (err error) {
+				r, err = c.restore(ctx, repository, *at, flags, *quiet, disk)
+				return err
+			})
 		})
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", c.Dir, keyHint(err))
@@ -160,7 +166,7 @@ func (c backupCommands) restore(
 		return r, err
 	}
 	defer contents.Close()
-	s, err := restoredSettings(contents.Notes(), flags)
+	s, err := c.restoredSettings(contents.Notes(), flags)
 	if err != nil {
 		return r, err
 	}
@@ -241,9 +247,9 @@ func (c backupCommands) download(
 	return nil
 }
 
-// restoredSettings returns the settings of the backed-up node, with a new node ID and no cluster
-// address, overridden by the flags.
-func restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, error) {
+// restoredSettings returns the settings of the backed-up node, with a new node ID, and without its
+// cluster address and master key, overridden by the flags.
+func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, error) {
 	s := config.Default()
 	var beside backups.Metadata
 	if err := json.Unmarshal(notes, &beside); err != nil {
@@ -253,6 +259,11 @@ func restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, erro
 		return s, err
 	}
 	s.Node, s.ClusterAddress = config.NewNodeID(), ""
+	s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // a backup must not choose a command to run
+	if beside.Encrypted && !crypt.On() {
+		fmt.Fprintf(c.Err, "warning: the backed-up node was encrypted; without --%s, this one is not\n",
+			encryption.KeyFileSetting)
+	}
 	if err := s.Override(flags); err != nil {
 		return s, err
 	}

@@ -24,6 +24,7 @@ import (
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
 	"trivet/internal/base/printable"
+	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	"trivet/node/datadir"
 )
@@ -94,6 +95,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			backupCommands{c}.restoreCommand(),
 			gatecmd.Activate(c),
 			storageCommand(c),
+			encryptioncmd.Command(c),
 			nodeCommands{c}.upgradeCommand(),
 		}},
 		{"Domains and accounts", slices.Concat(
@@ -137,6 +139,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	}
 	root.AddCommand(settingsTopic())
 	nodeCommands{c}.spareReserve(root)
+	nodeCommands{c}.withKeys(root)
 	nodeCommands{c}.runAsOwner(root)
 	cli.PageLists(root)
 	unifyVerbs(root)

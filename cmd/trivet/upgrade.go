@@ -20,7 +20,8 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 	flags := cmd.Flags()
 	flags.BoolVar(&u.CheckOnly, "check", false, "only test the new release; change nothing")
 	flags.StringVar(&u.Backup, "backup", "", "test on the newest backup at this location instead")
-	flags.StringVar(&u.Identity, "identity", "", "file with the secret key of that backup")
+	flags.StringVar(&u.Identity, "identity", "", "file with the secret key of that backup; "+
+		"on an encrypted node, the key for the copy of the state")
 	flags.StringVar(&u.Work, "work", "",
 		"directory with space for two copies of the state; empty: the data directory")
 	flags.StringVar(&u.Install, "run", "", "shell command that installs the release on "+

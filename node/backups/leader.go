@@ -105,6 +105,7 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 		State:      nodeState{s},
 		Repository: repository,
 		Keys:       keys,
+		Plain:      schedule.Plain,
 		Rate:       schedule.Rate,
 		Disk:       s.reserve(),
 		Progress:   func(backup.Progress, int64) {},

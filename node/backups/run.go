@@ -32,6 +32,7 @@ type Metadata struct {
 	Mark        string `json:"mark,omitempty"`         // identifies the snapshot, for the next backup
 	WithoutTier bool   `json:"without_tier,omitempty"` // see [Job]
 	Applied     uint64 `json:"applied,omitempty"`
+	Encrypted   bool   `json:"encrypted,omitempty"` // the node's own files were
 	// Checksum and Schema are those of [storage.Checksum], if it was computed.
 	Checksum string `json:"checksum,omitempty"`
 	Schema   int    `json:"schema,omitempty"`
@@ -42,6 +43,7 @@ type Job struct {
 	State      StateSource
 	Repository *backup.Repository
 	Keys       backup.Keys
+	Plain      bool                                 // an encrypted node may be backed up without Keys
 	Rate       int64                                // bytes per second; 0 means unlimited
 	Progress   func(done backup.Progress, of int64) // called often
 	// Warn reports a problem that does not abort the backup.
@@ -88,6 +90,9 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	about, err := j.State.about(ctx, stateRequest{Encrypted: len(j.Keys.Recipients()) > 0})
 	if err != nil {
 		return backup.Backup{}, err
+	}
+	if about.Encrypted && len(j.Keys.Recipients()) == 0 && !j.Plain {
+		return backup.Backup{}, errPlainBackup
 	}
 	if about.Behind != "" {
 		j.Warn("backing up this node's state, which may be behind other nodes: %s", about.Behind)
@@ -144,7 +149,7 @@ func (j *Job) run(ctx context.Context) (backup.Backup, error) {
 	if err := j.addObjects(ctx, writer, &state, objects); err != nil {
 		return backup.Backup{}, err
 	}
-	notes, err := json.Marshal(Metadata{Settings: about.Settings, Mark: state.mark, WithoutTier: j.WithoutTier,
+	notes, err := json.Marshal(Metadata{Settings: about.Settings, Encrypted: about.Encrypted, Mark: state.mark, WithoutTier: j.WithoutTier,
 		Applied: state.applied, Checksum: state.check.Checksum, Schema: state.check.Schema})
 	if err != nil {
 		return backup.Backup{}, err

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"trivet/backup"
+	"trivet/internal/base/crypt"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/node/cluster"
@@ -83,6 +84,8 @@ type (
 		Continuous bool            `json:"continuous,omitempty"` // ship the log between the backups
 		// VerifyDays is the number of days in which everything is read back. In a [Plan], 0 keeps it.
 		VerifyDays int `json:"verify_days,omitempty"`
+		// Plain records [Plan.Plain] for a schedule without recipients.
+		Plain bool `json:"plain,omitempty"`
 	}
 	// Note records a successful backup, scheduled or manual.
 	Note struct {
@@ -149,7 +152,7 @@ type (
 	// Plan is a request to set the schedule.
 	Plan struct {
 		Schedule
-		Plain bool `json:"plain,omitempty"` // allow unencrypted backups after encrypted ones
+		Plain bool `json:"plain,omitempty"` // allow unencrypted backups of an encrypted node, or after encrypted ones
 	}
 	// listedBackups lists the backups at the scheduled destination, newest first.
 	listedBackups struct {
@@ -157,6 +160,12 @@ type (
 		Problems []string        `json:"problems"`
 	}
 )
+
+var errPlainBackup = config.Usagef("this node is encrypted, and the backup would not be: " +
+	"give --recipient with a key from 'trivet backup key', or --plain")
+
+// reveals reports whether this node is encrypted, and would write plain backups without being told to.
+func (s Schedule) reveals() bool { return crypt.On() && len(s.Recipients) == 0 && !s.Plain }
 
 // check validates the plan and opens its destination, so that the operator sees errors at once.
 func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
@@ -179,6 +188,10 @@ func (p *Plan) check(ctx context.Context) (*backup.Repository, error) {
 		return nil, err
 	}
 	p.Recipients = keys.Recipients()
+	p.Schedule.Plain = p.Plain && len(p.Recipients) == 0
+	if p.reveals() {
+		return nil, errPlainBackup
+	}
 	repository, err := Open(p.Where, &p.Access, keys)
 	if err != nil {
 		return nil, err

@@ -79,6 +79,9 @@ func (s *Scheduler) currentShipper(ctx context.Context, p *shipper) *shipper {
 	if !s.Leads() || s.LoadSetting(ctx, settingBackupSchedule, &schedule) != nil || !schedule.Continuous {
 		return nil
 	}
+	if schedule.reveals() {
+		return nil
+	}
 	status := s.Raft.Status()
 	at, err := s.recordedPosition(ctx, schedule)
 	if err != nil {

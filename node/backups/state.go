@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"trivet/backup"
+	"trivet/internal/base/crypt"
 	"trivet/internal/storage/pagepatch"
 	"trivet/node/control"
 	"trivet/storage"
@@ -62,6 +63,8 @@ type (
 		Seed     []byte               `json:"seed,omitempty"`   // see settingSigningKey
 		Drills   bool                 `json:"drills,omitempty"` // drills are scheduled
 		Claims   bool                 `json:"claims,omitempty"` // the node's release has judge and report
+
+		Encrypted bool `json:"encrypted,omitempty"` // the node's own files are
 
 		judge  claimJudge
 		report func(context.Context, outcome) (control.Nothing, error)
@@ -127,6 +130,7 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 		return a, err
 	}
 	a.Settings = string(file)
+	a.Encrypted = crypt.On()
 	a.Claims, a.judge, a.report = true, s.judgeClaims, s.noteOutcome
 	var drills DrillSchedule
 	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil {

@@ -14,6 +14,7 @@ import (
 	"trivet/dns"
 	"trivet/egress"
 	"trivet/imap"
+	"trivet/internal/feature/encryption"
 	"trivet/pgwire"
 	"trivet/raft"
 	"trivet/smtp"
@@ -42,6 +43,9 @@ type Settings struct {
 	ScrubHours      Hours
 	Heartbeat       Duration
 	DiskTimeout     Duration
+
+	EncryptionKeyFile    string
+	EncryptionKeyCommand string
 
 	Resolver          Text
 	ResolverValidates Toggle
@@ -198,6 +202,10 @@ func (s *Settings) Keys() []Key {
 		{"tls-cert", "PEM file of a certificate and its chain, read again when it changes; " +
 			"without it the cluster's own", &s.TLSCert},
 		{"tls-key", "PEM file of the certificate's key", &s.TLSKey},
+		{encryption.KeyFileSetting, "file with the master key that encrypts this node's files; " +
+			"see 'trivet encryption'", freeText{&s.EncryptionKeyFile, "FILE"}},
+		{encryption.KeyCommandSetting, "shell command that prints the master key, in place of a file",
+			freeText{&s.EncryptionKeyCommand, "COMMAND"}},
 		{"log-level", "minimum log level: debug, info, warn or error", &s.LogLevel},
 		{"log-format", "text or json", &s.LogFormat},
 		{"disk-reserve", "free disk space below which nothing is accepted; 0: no reserve",
@@ -329,6 +337,9 @@ func AddFlags(
 
 // Override applies the flags that were given.
 func (s *Settings) Override(flags *pflag.FlagSet) error {
+	if flags.Changed(encryption.KeyFileSetting) || flags.Changed(encryption.KeyCommandSetting) {
+		s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // either flag replaces both
+	}
 	for _, k := range s.Keys() {
 		if flag := flags.Lookup(k.Name); flag != nil && flag.Changed {
 			if err := k.Value.Set(flag.Value.String()); err != nil {

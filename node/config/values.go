@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -19,6 +20,22 @@ func (v *Text) Set(s string) error {
 }
 func (v *Text) String() string { return string(*v) }
 func (*Text) Type() string     { return "NAME" }
+
+// freeText is a path or a command, which may have any characters.
+type freeText struct {
+	text *string
+	kind string
+}
+
+func (v freeText) Set(s string) error {
+	if s == "" { // an unset variable must not turn encryption off
+		return errors.New("it is empty")
+	}
+	*v.text = s
+	return nil
+}
+func (v freeText) String() string { return *v.text }
+func (v freeText) Type() string   { return v.kind }
 
 // Number is a count of 0 or more.
 type Number int

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"trivet/internal/base/crypt"
 )
 
 // Dir is the path of a node's data directory.
@@ -103,31 +106,13 @@ func writeAt(file *os.File, text string) error {
 }
 
 // WriteFile writes a file atomically and durably: even after a power cut, it is either complete or
-// unchanged.
+// unchanged. It never encrypts.
 func WriteFile(path string, data []byte) error {
-	temporary := path + ".new"
-	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(data)
-	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(temporary, path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
+	return crypt.Plain.Replace(path, bytes.NewReader(data))
 }
 
 // SyncDir makes the entries of a directory durable.
-func SyncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
-}
+func SyncDir(path string) error { return crypt.SyncDir(path) }
 
 // Imports returns the directory for import journals and for files uploaded through the webmail.
 func (d Dir) Imports() string { return filepath.Join(string(d), "local", "import") }

@@ -1,11 +1,13 @@
 package datadir
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	"trivet/internal/feature/encryption"
 	"trivet/node/config"
 )
 
@@ -64,7 +66,11 @@ func (d Dir) Install(s config.Settings, make func(partial Dir) error) error {
 	if err := partial.Create(); err != nil {
 		return err
 	}
-	if err := make(partial); err != nil {
+	s, err := d.installKey(partial, s)
+	if err == nil {
+		err = make(partial)
+	}
+	if err != nil {
 		return errors.Join(err, os.RemoveAll(string(partial)))
 	}
 	entries, err := os.ReadDir(string(partial))
@@ -85,4 +91,15 @@ func (d Dir) Install(s config.Settings, make func(partial Dir) error) error {
 		return err
 	}
 	return SyncDir(filepath.Dir(filepath.Clean(string(d))))
+}
+
+// installKey stores the data key of a node that is to be encrypted, and returns its settings with a
+// source of the master key that later starts can use.
+func (d Dir) installKey(partial Dir, s config.Settings) (config.Settings, error) {
+	source := encryption.Source{File: s.EncryptionKeyFile, Command: s.EncryptionKeyCommand}
+	if err := encryption.Prepare(context.Background(), string(d), source); err != nil {
+		return s, err
+	}
+	s.EncryptionKeyFile = source.Lasting().File
+	return s, encryption.Install(string(partial))
 }

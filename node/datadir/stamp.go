@@ -3,6 +3,8 @@ package datadir
 import (
 	"errors"
 	"os"
+
+	"trivet/internal/base/crypt"
 )
 
 // stampName is a file that contains its own creation time. Copying cannot preserve a creation time,
@@ -12,7 +14,7 @@ const stampName = "stamp"
 // Stamp writes a new stamp file, which marks the directory as the original.
 func (d Dir) Stamp() error {
 	path := d.Path(stampName)
-	next := path + ".new" // WriteFile fills this file, and renames it
+	next := path + crypt.Unfinished // WriteFile fills this file, and renames it
 	err := errors.Join(os.RemoveAll(next), os.WriteFile(next, nil, 0o600))
 	if err == nil {
 		err = WriteFile(path, []byte(birthTime(next)))

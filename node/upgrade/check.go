@@ -12,7 +12,10 @@ import (
 	"path/filepath"
 	"strings"
 
+	"filippo.io/age"
+
 	"trivet/backup"
+	"trivet/internal/feature/encryption"
 	"trivet/internal/storage/reserve"
 	"trivet/node/backups"
 	"trivet/node/control"
@@ -22,6 +25,10 @@ import (
 // check makes this release and the new one restore and verify the same backup, and compares the
 // results. It returns the backup's ID.
 func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id string, err error) {
+	if encryption.InEffect(string(u.Dir)) {
+		u.trialKey = encryption.NewMasterKey()
+		defer func() { u.trialKey = nil }()
+	}
 	self, err := os.Executable()
 	if err == nil && u.Backup == "" {
 		err = u.copyState(ctx, disk)
@@ -53,13 +60,18 @@ func (u *Upgrade) check(ctx context.Context, r *Result, disk reserve.Disk) (id s
 func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 	u.Backup = filepath.Join(u.Work, "state")
 	u.say("copying the state to %s", u.Backup)
-	repository, err := backups.Open(u.Backup, nil, backup.Keys{})
+	keys, err := u.keysOfCopy()
+	if err != nil {
+		return err
+	}
+	repository, err := backups.Open(u.Backup, nil, keys)
 	if err != nil {
 		return err
 	}
 	job := &backups.Job{
 		State:      backups.ControlState{Client: control.NewClient(u.Dir)},
 		Repository: repository,
+		Keys:       keys,
 		Progress:   func(backup.Progress, int64) {},
 		Disk:       disk,
 		Copies:     1, // the trial restore
@@ -70,6 +82,33 @@ func (u *Upgrade) copyState(ctx context.Context, disk reserve.Disk) error {
 	}
 	_, err = job.Run(ctx)
 	return err
+}
+
+// keysOfCopy returns the keys of the copy. It stays as the way back, so that of an encrypted node
+// needs a key that the operator keeps.
+func (u *Upgrade) keysOfCopy() (backup.Keys, error) {
+	if !encryption.InEffect(string(u.Dir)) {
+		return backup.Keys{}, nil
+	}
+	if u.Identity == "" {
+		return backup.Keys{}, errors.New("this node is encrypted, so the copy of its state needs a key: " +
+			"give --identity with a file from 'trivet backup key'")
+	}
+	text, err := os.ReadFile(u.Identity)
+	if err != nil {
+		return backup.Keys{}, err
+	}
+	identities, err := age.ParseIdentities(bytes.NewReader(text))
+	if err != nil {
+		return backup.Keys{}, fmt.Errorf("%s has no key from 'trivet backup key'", u.Identity)
+	}
+	var recipients []string
+	for _, identity := range identities {
+		if own, ok := identity.(*age.X25519Identity); ok {
+			recipients = append(recipients, own.Recipient().String())
+		}
+	}
+	return backup.ParseRecipients(recipients)
 }
 
 // newestBackup selects the newest backup without the log after it, which grows between two restores.
@@ -125,7 +164,11 @@ func compare(before, after integrity.Verification) (databases int, err error) {
 // ask runs a command of a binary and decodes its JSON output, even if the command fails.
 func (u *Upgrade) ask(ctx context.Context, binary string, into any, args ...string) error {
 	var stderr bytes.Buffer
+	if u.trialKey != nil {
+		args = append(args, "--"+encryption.KeyFileSetting+"=/dev/stdin")
+	}
 	cmd := exec.CommandContext(ctx, binary, append(args, "--json")...)
+	cmd.Stdin = bytes.NewReader(u.trialKey)
 	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // so that a restore respects this node's disk reserve
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()

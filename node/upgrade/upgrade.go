@@ -26,6 +26,8 @@ type Upgrade struct {
 	Install   string // shell command for each node; empty: the operator does it
 	Patience  time.Duration
 	Progress  io.Writer
+
+	trialKey []byte // the master key of the trial restores of an encrypted node, while they run
 }
 
 // Release is the version and feature level that a binary reports.

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"trivet/auth"
+	"trivet/internal/base/crypt"
 	"trivet/node/config"
 	"trivet/storage"
 )
@@ -85,4 +88,18 @@ func (c *Invocation) ReadPasswordLine() (string, error) {
 		line = append(line, one[:n]...)
 	}
 	return "", config.Usagef("the password is longer than %d bytes", maxPasswordLine)
+}
+
+// WriteSecret durably creates a file that only its owner can read. It never replaces a file.
+func WriteSecret(path string, secret []byte) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(secret)
+	if err = errors.Join(err, file.Sync(), file.Close(), crypt.SyncDir(filepath.Dir(path))); err != nil {
+		// A failed write may leave a readable file that is not durable.
+		return errors.Join(err, os.Remove(path))
+	}
+	return nil
 }

@@ -76,3 +76,18 @@ func keepCapabilities() error {
 	}
 	return err
 }
+
+// WithoutCapabilities calls start on a thread from which programs inherit no capability. A command in
+// the owner's own settings must not get those that root has lent to this process.
+func WithoutCapabilities(start func() error) error {
+	result := make(chan error)
+	go func() {
+		runtime.LockOSThread() // the thread ends with the goroutine
+		if err := unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0); err != nil {
+			result <- os.NewSyscallError("prctl", err)
+			return
+		}
+		result <- start()
+	}()
+	return <-result
+}

@@ -12,3 +12,6 @@ func (u User) Become() error {
 	return errors.Join(syscall.Setgroups(u.Groups), syscall.Setgid(u.Groups[0]),
 		syscall.Setuid(u.UID))
 }
+
+// WithoutCapabilities calls start. This system has no capabilities.
+func WithoutCapabilities(start func() error) error { return start() }

@@ -30,7 +30,7 @@ type Disk struct {
 // Room returns how many bytes can be written at path, which need not exist yet, as far as the node
 // is concerned.
 func (d Disk) Room(path string) int64 {
-	if !d.shares(path) {
+	if !d.Shares(path) {
 		return math.MaxInt64
 	}
 	return d.room()
@@ -51,7 +51,7 @@ func (d Disk) Check(path string, size int64) error {
 
 // Guard runs a job that writes at path, and cancels it before it reaches the reserve.
 func (d Disk) Guard(ctx context.Context, path string, job func(context.Context) error) error {
-	if !d.shares(path) {
+	if !d.Shares(path) {
 		return job(ctx)
 	}
 	if err := d.Check(path, 0); err != nil {
@@ -115,8 +115,8 @@ const (
 	zfsMagic   = 0x2fc12fc1
 )
 
-// shares reports whether a file at path takes space from the node.
-func (d Disk) shares(path string) bool {
+// Shares reports whether a file at path takes space from the node.
+func (d Disk) Shares(path string) bool {
 	path, err := filepath.Abs(path)
 	var ours, theirs unix.Stat_t
 	if err != nil || unix.Stat(d.Dir, &ours) != nil {

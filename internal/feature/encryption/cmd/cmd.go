@@ -1,0 +1,166 @@
+// Package cmd is the command line of encryption at rest.
+package cmd
+
+import (
+	"context"
+	"crypto/cipher"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/encryption"
+	"trivet/node/config"
+	"trivet/node/replica"
+	"trivet/raft"
+)
+
+type commands struct{ *cli.Invocation }
+
+// Command returns 'trivet encryption'.
+func Command(invocation *cli.Invocation) *cobra.Command {
+	c := commands{invocation}
+	cmd := cli.Group("encryption", "Encrypt this node's files, so that a stolen disk reveals nothing")
+	cmd.AddCommand(c.keyCommand(), c.statusCommand(), c.enableCommand(), c.disableCommand(), c.rotateCommand())
+	return cmd
+}
+
+func (c commands) keyCommand() *cobra.Command {
+	return cli.Command("key FILE", "Generate a master key", 1, 1, func(_ *cobra.Command, args []string) error {
+		if err := cli.WriteSecret(args[0], encryption.NewMasterKey()); err != nil {
+			return err
+		}
+		return c.Print(struct {
+			File string `json:"file"`
+		}{args[0]}, cli.Line("%s has a new master key. Keep a copy away from this machine.\n\n"+
+			"Give --%s %[1]s to 'trivet setup', 'cluster join', 'restore' or 'encryption enable'.",
+			args[0], encryption.KeyFileSetting))
+	})
+}
+
+// status is the JSON output of 'trivet encryption status' and 'rotate'.
+type status struct {
+	State encryption.State `json:"state"`
+}
+
+func (c commands) statusCommand() *cobra.Command {
+	return cli.Command("status", "Show whether this node is encrypted; 'trivet doctor' checks all nodes", 0, 0,
+		func(*cobra.Command, []string) error {
+			if err := c.Dir.CheckSetUp(); err != nil {
+				return err
+			}
+			state, err := encryption.StateOf(string(c.Dir))
+			if err != nil {
+				return err
+			}
+			return c.Print(status{state}, cli.Line("encryption\t%s", state))
+		})
+}
+
+func (c commands) enableCommand() *cobra.Command {
+	cmd := cli.Command("enable", "Encrypt the files of this stopped node; repeat it after an interruption", 0, 0, nil)
+	AddKeyFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		done, source, err := c.convert(cmd, encryption.Conversion.Enable)
+		if err == nil {
+			err = saveSource(c.Dir, source.Lasting())
+		}
+		if err != nil {
+			return err
+		}
+		warnOfKey(c.Invocation, source)
+		return c.Print(done, func(w io.Writer) {
+			convertedText(w, done)
+			fmt.Fprintf(w, "\nFreed blocks of the disk still have plain data. Scheduled backups need --recipient or --plain now.\n"+
+				"Start the node, and check both it and the backups with: trivet doctor%s\n", c.Dir.Flag())
+		})
+	}
+	return cmd
+}
+
+func (c commands) disableCommand() *cobra.Command {
+	cmd := cli.Command("disable", "Decrypt the files of this stopped node; repeat it after an interruption", 0, 0, nil)
+	AddKeyFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		done, _, err := c.convert(cmd, encryption.Conversion.Disable)
+		if err == nil {
+			err = saveSource(c.Dir, encryption.Source{})
+		}
+		if err != nil {
+			return err
+		}
+		return c.Print(done, func(w io.Writer) {
+			convertedText(w, done)
+			fmt.Fprintln(w, "\nStart the node without a flag or a systemd credential for the key.")
+		})
+	}
+	return cmd
+}
+
+func convertedText(w io.Writer, done encryption.Converted) {
+	fmt.Fprintf(w, "encryption\t%s\nconverted\t%d files, %s\n", done.State, done.Files, config.Size(done.Bytes).Rounded())
+	for _, path := range done.Left {
+		fmt.Fprintf(w, "not converted\t%s: delete it if it has mail or data\n", path)
+	}
+}
+
+// convert locks the node and runs a conversion.
+func (c commands) convert(
+	cmd *cobra.Command, run func(encryption.Conversion, context.Context) (encryption.Converted, error),
+) (done encryption.Converted, source encryption.Source, err error) {
+	s, err := settingsOf(c.Dir, cmd)
+	if err != nil {
+		return done, source, err
+	}
+	unlock, err := c.Dir.Lock()
+	if err != nil {
+		return done, source, err
+	}
+	defer unlock()
+	bar := cli.NewProgressBar(c.Err, c.JSON)
+	defer bar.End()
+	source = sourceIn(s)
+	done, err = run(encryption.Conversion{
+		Dir:      string(c.Dir),
+		Source:   source,
+		Progress: func(done, of int64) { bar.Reach("converting files, MiB", int(done>>20), int(of>>20)) },
+		Log: func(from, to cipher.AEAD) error {
+			log := replica.RaftConfig(c.Dir, s, slog.New(slog.DiscardHandler), nil)
+			log.Cipher, log.MinFreeBytes = from, 0
+			return raft.Reencrypt(log, to, func(done, of uint64) {
+				bar.Reach("converting the log, entries", int(done), int(of))
+			})
+		},
+	}, cmd.Context())
+	return done, source, err
+}
+
+func (c commands) rotateCommand() *cobra.Command {
+	cmd := cli.Command("rotate", "Change the master key; the node may run", 0, 0, nil)
+	AddKeyFlags(cmd)
+	var to encryption.Source
+	cmd.Flags().StringVar(&to.File, "new-key-file", "", "`FILE` with the new master key")
+	cmd.Flags().StringVar(&to.Command, "new-key-command", "", "shell `COMMAND` that prints the new master key")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if (to.File == "") == (to.Command == "") {
+			return cli.UsageOf(cmd, errors.New("give either --new-key-file or --new-key-command"))
+		}
+		s, err := settingsOf(c.Dir, cmd)
+		if err == nil {
+			err = encryption.Rotate(cmd.Context(), string(c.Dir), sourceIn(s), to)
+		}
+		if err == nil {
+			err = saveSource(c.Dir, to.Lasting())
+		}
+		if err != nil {
+			return err
+		}
+		warnOfKey(c.Invocation, to)
+		return c.Print(status{encryption.On}, cli.Line("The master key is now %v. "+
+			"If a flag or a systemd credential gives the key, change it too. Then destroy the old key.", to))
+	}
+	return cmd
+}

@@ -1,0 +1,23 @@
+package cmd
+
+import (
+	"strings"
+	"testing"
+
+	"trivet/internal/feature/encryption"
+)
+
+func TestWithSource(t *testing.T) {
+	const rest = "# mine\r\nhostname = 'mx.example'\r\n[listen]\r\nsmtp = ':25'\r\n"
+	for _, before := range []string{"", "\ufeff", "encryption-key-file = '/old'\r\n", ` "encryption-key-command"="old" # why` + "\n"} {
+		for _, source := range []encryption.Source{{}, {File: `/a "b"`}, {Command: "echo 'a'\necho b"}} {
+			got, err := withSource([]byte(before+rest), source)
+			if err != nil || !strings.HasSuffix(string(got), rest) || strings.Contains(string(got), "old") {
+				t.Errorf("%q with %+v: %q, %v", before, source, got, err)
+			}
+		}
+	}
+	if got, err := withSource([]byte("encryption-key-command = '''\nold\n'''\n"), encryption.Source{}); err == nil {
+		t.Errorf("a value of several lines became %q", got)
+	}
+}

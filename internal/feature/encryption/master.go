@@ -1,0 +1,193 @@
+package encryption
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"trivet/internal/base/crypt"
+	"trivet/internal/storage/owner"
+	"trivet/internal/storage/reserve"
+)
+
+// The settings that name the master key, and the systemd credential that has it.
+const (
+	KeyFileSetting    = "encryption-key-file"
+	KeyCommandSetting = "encryption-key-command"
+	Credential        = "trivet-encryption-key"
+)
+
+// Source says where the master key is. The systemd credential takes the place of an empty Source, and
+// of a file that the service cannot open.
+type Source struct{ File, Command string }
+
+// credential returns the path of the systemd credential, or "" if there is none.
+func credential() string {
+	dir := os.Getenv("CREDENTIALS_DIRECTORY")
+	path := filepath.Join(dir, Credential)
+	if _, err := os.Stat(path); dir == "" || err != nil {
+		return ""
+	}
+	return path
+}
+
+// given reports whether there is a master key to read.
+func (s Source) given() bool { return s != Source{} || credential() != "" }
+
+// String names the source without a command's text, which may contain a secret.
+func (s Source) String() string {
+	switch {
+	case s.Command != "":
+		return "the output of " + KeyCommandSetting
+	case s.File != "":
+		return s.File
+	}
+	return "the systemd credential " + Credential
+}
+
+// Lasting returns the source as a later process can use it: with an absolute path, and without a
+// pipe or a descriptor.
+func (s Source) Lasting() Source {
+	if s.File == "" {
+		return s
+	}
+	info, err := os.Stat(s.File)
+	path, unknown := filepath.Abs(s.File)
+	if err != nil || unknown != nil || !info.Mode().IsRegular() || isDescriptor(path) {
+		return Source{}
+	}
+	return Source{File: path}
+}
+
+func isDescriptor(path string) bool {
+	return path == "/dev/stdin" || strings.HasPrefix(path, "/dev/fd/") || strings.HasPrefix(path, "/proc/")
+}
+
+// read returns the master key for a data directory.
+func (s Source) read(ctx context.Context, dir string) (key *crypt.Key, err error) {
+	var text []byte
+	switch {
+	case s.File != "" && s.Command != "":
+		return nil, fmt.Errorf("%s and %s are both set; keep one of them", KeyFileSetting, KeyCommandSetting)
+	case s.File != "" && isBelow(s.File, dir):
+		return nil, fmt.Errorf("the master key %s is in the data directory, where it protects nothing; "+
+			"move it to another disk", s.File)
+	case s.Command != "":
+		text, err = run(ctx, s.Command)
+	default:
+		text, err = readKeyFile(s.File)
+	}
+	if err == nil {
+		key, err = parseKey(text)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the master key from %v: %w", s, err)
+	}
+	return key, nil
+}
+
+// isBelow reports whether a file is in dir or a subdirectory, wherever symbolic links lead.
+func isBelow(file, dir string) bool {
+	top, err := os.Stat(dir)
+	if err != nil {
+		return false
+	}
+	path, err := filepath.Abs(file)
+	if err == nil {
+		path, err = filepath.EvalSymlinks(path)
+	}
+	for ; err == nil && path != filepath.Dir(path); path = filepath.Dir(path) {
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, top) {
+			return true
+		}
+	}
+	return false
+}
+
+// maxKeyText is more than any spelling of a key needs.
+const maxKeyText = 1 << 10
+
+func readKeyFile(path string) ([]byte, error) {
+	file, err := os.Open(path)
+	if err != nil && credential() != "" {
+		file, err = os.Open(credential())
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	return io.ReadAll(io.LimitReader(file, maxKeyText))
+}
+
+// run returns the output of a shell command. Its standard error is passed on, for a prompt or a cause.
+func run(ctx context.Context, command string) ([]byte, error) {
+	var out limitedBuffer
+	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	cmd.WaitDelay = time.Second // an agent that the command starts may keep the output open
+	err := owner.WithoutCapabilities(cmd.Run)
+	if errors.Is(err, exec.ErrWaitDelay) {
+		err = nil
+	}
+	return out, err
+}
+
+// limitedBuffer refuses more than maxKeyText bytes.
+type limitedBuffer []byte
+
+func (b *limitedBuffer) Write(p []byte) (int, error) {
+	if len(*b)+len(p) > maxKeyText {
+		return 0, errNoKey
+	}
+	*b = append(*b, p...)
+	return len(p), nil
+}
+
+var errNoKey = fmt.Errorf("it is not %d random bytes, as they are, in base64 or in hexadecimal; "+
+	"'trivet encryption key FILE' makes a key", crypt.KeySize)
+
+// parseKey accepts only what looks like a random key. A password could be guessed, because nothing
+// slows the guesses down.
+func parseKey(text []byte) (*crypt.Key, error) {
+	isControl := func(r rune) bool { return r < ' ' && r != '\t' && r != '\r' && r != '\n' }
+	if len(text) == crypt.KeySize && (!utf8.Valid(text) || bytes.ContainsFunc(text, isControl)) {
+		return crypt.KeyOf([crypt.KeySize]byte(text)), nil
+	}
+	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // what it garbles is no key below
+	spelled := strings.TrimRight(strings.Join(strings.Fields(string(text)), ""), "=")
+	for _, decode := range []func(string) ([]byte, error){
+		hex.DecodeString, base64.RawStdEncoding.DecodeString, base64.RawURLEncoding.DecodeString,
+	} {
+		if secret, err := decode(spelled); err == nil && len(secret) == crypt.KeySize {
+			return crypt.KeyOf([crypt.KeySize]byte(secret)), nil
+		}
+	}
+	return nil, errNoKey
+}
+
+// NewMasterKey returns the text of a new key file.
+func NewMasterKey() []byte {
+	secret := make([]byte, crypt.KeySize)
+	rand.Read(secret)
+	return append(base64.StdEncoding.AppendEncode(nil, secret), '\n')
+}
+
+// SharesDisk reports whether the master key is a file on the file system of the data directory.
+func (s Source) SharesDisk(dir string) bool {
+	path := s.Lasting().File
+	return path != "" && reserve.Disk{Dir: dir}.Shares(path)
+}
