@@ -62,7 +62,7 @@ func TestNemesisDestroysAllNodes(t *testing.T) {
 	for _, n := range c.Nodes {
 		reach(n, s3)
 	}
-	c.Nodes[0].RunAgainst(s3, "backup schedule --continuous "+where)
+	c.Nodes[0].RunAgainst(s3, "backup schedule --plain --continuous "+where)
 	harness.Office{Node: c.Leader()}.Until("backup schedule", `"from"`)
 	s3.Inject(unreliable())
 

@@ -19,11 +19,18 @@ import (
 // In the end all that was acknowledged is there. `make powercut` does it more often.
 func TestPowerCut(t *testing.T) {
 	t.Parallel()
+	t.Run("plain", func(t *testing.T) { cutPower(t, false) })
+	t.Run("encrypted", func(t *testing.T) { cutPower(t, true) })
+}
+
+func cutPower(t *testing.T, encrypted bool) {
+	t.Parallel()
 	cuts := harness.Size(10, 60)
 	disk := powercut.New(t)
 	c := harness.StartCluster(t, 1, harness.ClusterOptions{
-		Data:  func(int) string { return filepath.Join(disk.Dir, "data") },
-		Users: true,
+		Data:      func(int) string { return filepath.Join(disk.Dir, "data") },
+		Encrypted: func(int) bool { return encrypted },
+		Users:     true,
 		Flags: []string{"--delivery-port", harness.Port(harness.FreeAddr(t)), "--submission-messages", "0",
 			"--submission-recipients", "0", "--log-keep", "128KiB",
 			"--log-snapshot", "128KiB", "--pack-size", "1MiB", "--housekeeping", "1s"},

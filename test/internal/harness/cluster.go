@@ -58,6 +58,8 @@ type ClusterOptions struct {
 	Data  func(i int) string // where node i keeps its data; nil: in a folder of temporary files
 	Env   func(i int) []string
 	Flags []string // for serve
+	// Encrypted reports whether node i has a master key; nil: none has.
+	Encrypted func(i int) bool
 
 	Binary string   // empty: the one under test
 	Quiet  bool     // nobody reads their logs
@@ -105,8 +107,11 @@ func (c *Cluster) Add(invite ...string) *Node {
 	for _, name := range c.Options.More {
 		n.Listen[name] = FreeAddr(c.T)
 	}
+	if c.Options.Encrypted != nil && c.Options.Encrypted(i) {
+		n.KeyFile = NewKeyFile(c.T)
+	}
 	if i == 0 {
-		n.Command(Password, "setup", "admin@"+Domain, "--password-stdin", "--listen", n.ListenFlag())
+		n.SetUp()
 	} else {
 		c.Join(n, invite...)
 	}
@@ -125,7 +130,7 @@ func (c *Cluster) Join(n *Node, invite ...string) {
 	if err := json.Unmarshal(c.Nodes[0].Command("", append([]string{"cluster", "invite"}, invite...)...), &invitation); err != nil || invitation.Token == "" {
 		c.T.Fatalf("cluster invite gives no token: %v", err)
 	}
-	n.Command("", "cluster", "join", invitation.Token, "--listen", n.ListenFlag())
+	n.Command("", append([]string{"cluster", "join", invitation.Token}, n.setupFlags()...)...)
 }
 
 func (n *Node) Status() (ClusterStatus, error) {

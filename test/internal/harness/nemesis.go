@@ -31,7 +31,8 @@ func NemesisTime(t *testing.T) time.Duration {
 }
 
 // NewTormented starts three nodes with a network and disks that can fail as far as the machine
-// allows, and with small files, so that states are sent and packs sealed all the time.
+// allows, and with small files, so that states are sent and packs sealed all the time. The last
+// two nodes are encrypted.
 func NewTormented(t *testing.T, long time.Duration) (c *Cluster, clocks []string) {
 	t.Helper()
 	folder := t.TempDir()
@@ -39,9 +40,10 @@ func NewTormented(t *testing.T, long time.Duration) (c *Cluster, clocks []string
 		clocks = append(clocks, filepath.Join(folder, fmt.Sprintf("clock%d", i)))
 	}
 	o := ClusterOptions{
-		Env:   func(i int) []string { return []string{"TRIVET_CLOCK_FILE=" + clocks[i]} },
-		Users: true,
-		More:  []string{"sql"},
+		Env:       func(i int) []string { return []string{"TRIVET_CLOCK_FILE=" + clocks[i]} },
+		Encrypted: func(i int) bool { return i > 0 },
+		Users:     true,
+		More:      []string{"sql"},
 		Flags: []string{DefaultHeartbeat, "--delivery-port", Port(FreeAddr(t)), "--submission-messages", "0",
 			"--submission-recipients", "0", "--disk-reserve", "4MiB", "--log-keep", "4MiB",
 			"--log-snapshot", "4MiB", "--pack-size", "16MiB", "--housekeeping", "1s",

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/feature/encryption"
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/s3test"
 )
@@ -35,6 +36,8 @@ type Node struct {
 	Quiet  bool              // its log goes into a file beside its data, and not through this process
 	Dir    string            // working directory of the process; empty: that of the tests
 	Netns  string            // network namespace to run in; empty: this one
+	// KeyFile has the master key with which the node is set up or joins; empty: it is plain.
+	KeyFile string
 
 	Mu      sync.Mutex
 	Process *exec.Cmd
@@ -52,8 +55,28 @@ func SetUp(t testing.TB, data string) *Node {
 func SetUpWith(t testing.TB, binary, data string) *Node {
 	t.Helper()
 	n := &Node{T: t, Binary: binary, Data: data, Listen: UsualListeners(t)}
-	n.Command(Password, "setup", "admin@"+Domain, "--password-stdin", "--listen", n.ListenFlag())
+	n.SetUp()
 	return n
+}
+
+// SetUp makes n the first node of a cluster.
+func (n *Node) SetUp() {
+	n.T.Helper()
+	n.Command(Password, append([]string{"setup", "admin@" + Domain, "--password-stdin"}, n.setupFlags()...)...)
+}
+
+func (n *Node) setupFlags() []string {
+	flags := []string{"--listen", n.ListenFlag()}
+	if n.KeyFile != "" {
+		flags = append(flags, "--encryption-key-file", n.KeyFile)
+	}
+	return flags
+}
+
+// NewKeyFile returns the path of a new master key.
+func NewKeyFile(t testing.TB) string {
+	t.Helper()
+	return SiteFiles{"key": string(encryption.NewMasterKey())}.Folder(t) + "/key"
 }
 
 func UsualListeners(t testing.TB) map[string]string {
