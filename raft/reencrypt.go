@@ -44,23 +44,17 @@ func Reencrypt(cfg Config, to cipher.AEAD, progress func(done, of uint64)) error
 	return errors.Join(err, installCopy(cfg.Dir))
 }
 
+// CheckLog reads all entries of a stopped node's log.
+func CheckLog(cfg Config) error {
+	return offline("check", cfg, func(_ Config, log *logStore) error {
+		return log.eachBatch(func([]*hraft.Log) error { return nil }, func(_, _ uint64) {})
+	})
+}
+
 // copyTo copies the entries, the term and the vote into an empty log.
 func (s *logStore) copyTo(to *logStore, progress func(done, of uint64)) error {
-	first, err := s.FirstIndex()
-	if err != nil {
+	if err := s.eachBatch(to.StoreLogs, progress); err != nil {
 		return err
-	}
-	last := s.last.Load()
-	for next := first; next > 0 && next <= last; {
-		batch, err := s.readBatch(next)
-		if err == nil {
-			err = to.StoreLogs(batch)
-		}
-		if err != nil {
-			return err
-		}
-		next += uint64(len(batch))
-		progress(next-first, last-first+1)
 	}
 	for _, key := range stableKeys {
 		value, err := s.Get([]byte(key))
@@ -70,6 +64,27 @@ func (s *logStore) copyTo(to *logStore, progress func(done, of uint64)) error {
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// eachBatch passes all entries to use, in order.
+func (s *logStore) eachBatch(use func([]*hraft.Log) error, progress func(done, of uint64)) error {
+	first, err := s.FirstIndex()
+	if err != nil {
+		return err
+	}
+	last := s.last.Load()
+	for next := first; next > 0 && next <= last; {
+		batch, err := s.readBatch(next)
+		if err == nil {
+			err = use(batch)
+		}
+		if err != nil {
+			return err
+		}
+		next += uint64(len(batch))
+		progress(next-first, last-first+1)
 	}
 	return nil
 }

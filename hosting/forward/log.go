@@ -2,6 +2,7 @@ package forward
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"net/netip"
@@ -102,8 +103,8 @@ func lastOfDay(name, user string, n int) (found []Entry, err error) {
 	defer file.Close()
 	lines := bufio.NewScanner(file)
 	for lines.Scan() {
-		var e Entry // a crash may have cut a line short
-		if json.Unmarshal(lines.Bytes(), &e) == nil && (user == "" || e.User == user) {
+		var e Entry // a crash may have cut a line short, or left zeros after it
+		if json.Unmarshal(bytes.TrimLeft(lines.Bytes(), "\x00"), &e) == nil && (user == "" || e.User == user) {
 			found = append(found[max(0, len(found)+1-n):], e)
 		}
 	}

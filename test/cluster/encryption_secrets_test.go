@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"crypto/rand"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -48,6 +49,7 @@ func TestEncryptedNodeRevealsNothing(t *testing.T) {
 		t.Parallel()
 		p := plantSecrets(t, "")
 		p.Kill()
+		p.Must(errors.Join(os.RemoveAll(p.temporary), os.Mkdir(p.temporary, 0o700))) // as systemd does
 		p.Run("encryption enable --encryption-key-file "+harness.NewKeyFile(t), `"left":[]`)
 		p.checkHidden("after the conversion")
 		p.Start()
@@ -207,6 +209,7 @@ func (p *planted) beginUploads() {
 	_, err = io.WriteString(c.Conn, "Subject: x\r\n\r\n"+strings.Repeat(p.mark("a spooled message")+"\r\n", 20_000))
 	p.Must(err)
 	v := p.Visitor(secretOwner)
+	p.beginAttachment(v)
 	mailbox := anyMailbox(v)
 	for what, path := range map[string]string{"an uploaded mailbox": "/mail/import/file", "an uploaded database": "/sql/shop/files"} {
 		body, w := io.Pipe()
@@ -228,6 +231,21 @@ func (p *planted) beginUploads() {
 		}
 		return large >= 3
 	})
+}
+
+// beginAttachment sends more than net/http keeps in memory and the sockets hold.
+func (p *planted) beginAttachment(v harness.Visitor) {
+	body, w := io.Pipe()
+	p.T.Cleanup(func() { w.CloseWithError(io.ErrClosedPipe) })
+	form := multipart.NewWriter(w)
+	go http.DefaultTransport.RoundTrip(p.upload(v, "/mail/compose", form.FormDataContentType(), body))
+	file, err := form.CreateFormFile("files", "large.txt")
+	p.Must(err)
+	_, err = io.WriteString(file, strings.Repeat(p.mark("an attachment"), 1_200_000))
+	p.Must(err)
+	if p.KeyFile == "" {
+		p.Wait("the attachment on the disk", func() bool { return harness.DiskUse(p.temporary) > 1<<20 })
+	}
 }
 
 // anyMailbox returns the id of a mailbox that the form for uploads offers.

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"trivet/test/internal/harness"
 )
 
@@ -127,17 +125,35 @@ func TestUnfinishedConversion(t *testing.T) {
 	t.Parallel()
 	n := newEncryptedNode(t)
 	n.Kill()
-	lock, err := os.Open(filepath.Join(n.Data, "raft/lock"))
-	n.Must(err)
-	n.Must(unix.Flock(int(lock.Fd()), unix.LOCK_EX))
+	obstacle := filepath.Join(n.Data, "raft/copy.moving")
+	n.Must(os.WriteFile(obstacle, nil, 0o600))
 	n.Refuses("encryption disable", "until this command is repeated")
-	lock.Close()
+	n.Must(os.Remove(obstacle))
 	n.Run("encryption status", "decrypting")
 	n.Refuses("serve", "has not finished")
 	n.Run("encryption enable")
 	n.Start()
 	n.Has(n.SQL("ann@"+domain, "SELECT subject FROM message"), "the-subject")
 	noFileHas(t, n.Data, "the-row")
+}
+
+func TestDamagedLogIsNotConverted(t *testing.T) {
+	t.Parallel()
+	n := harness.Office{Node: harness.NewNode(t)}
+	n.Mail(harness.Stranger, "the-subject", "admin@"+domain)
+	n.Mail(harness.Stranger, "another", "admin@"+domain)
+	n.Stop()
+	segments, _ := filepath.Glob(n.Data + "/raft/*.wal")
+	content, err := os.ReadFile(segments[0])
+	n.Must(err)
+	n.Must(os.WriteFile(segments[0], bytes.ReplaceAll(content, []byte("the-subject"), []byte("the-sudject")), 0o600))
+	enable := "encryption enable --encryption-key-file " + harness.NewKeyFile(t)
+	n.Refuses(enable, "nothing was converted")
+	n.Run("cluster recover --damaged-log")
+	n.Must(os.Mkdir(n.Data+"/upgrade-1", 0o700))
+	n.Run(enable, "upgrade-1")
+	n.Start()
+	n.Has(doctor(n), n.Data+"/upgrade-1")
 }
 
 func TestEncryptedNodeSalvagesItsLog(t *testing.T) {

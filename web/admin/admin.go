@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/crypt"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -252,7 +253,7 @@ const maxFormMemory = 1 << 20
 // do runs the posted action, then shows or redirects to its page.
 func (a *Admin) do(w http.ResponseWriter, c *call, section *section) error {
 	r := c.req
-	if err := r.ParseMultipartForm(maxFormMemory); err != nil && !errors.Is(err, http.ErrNotMultipart) {
+	if err := r.ParseMultipartForm(crypt.FormMemory(maxFormMemory)); err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return err
 	}
 	f := form{r.PostForm, r.MultipartForm, c.Zone}

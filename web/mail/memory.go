@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/base/memory"
 	service "trivet/internal/mail"
 	"trivet/storage/message"
@@ -25,7 +26,8 @@ const (
 
 // withinBudget runs a handler once the node has the memory for its request.
 func (m *backend) withinBudget(w http.ResponseWriter, r *http.Request, v *web.Visit, maxBody int64, h web.Handler) error {
-	ctx, done, err := m.budget.Admit(r.Context(), v.Account.ID, memory.Base+memory.BodySize(r, min(maxBody, maxFormMemory)))
+	held := min(maxBody, crypt.FormMemory(maxFormMemory), MaxUpload)
+	ctx, done, err := m.budget.Admit(r.Context(), v.Account.ID, memory.Base+memory.BodySize(r, held))
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/mail/compose"
 )
 
@@ -19,7 +20,7 @@ func parseUpload(r *http.Request) (cleanup func() error, err error) {
 	if err := r.ParseForm(); err != nil {
 		return nil, err
 	}
-	if err = r.ParseMultipartForm(formMemory); errors.Is(err, http.ErrNotMultipart) {
+	if err = r.ParseMultipartForm(crypt.FormMemory(formMemory)); errors.Is(err, http.ErrNotMultipart) {
 		r.MultipartForm, err = &multipart.Form{}, nil
 	}
 	return r.MultipartForm.RemoveAll, cmp.Or(err, reserveForForm(r))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 )
@@ -53,7 +54,7 @@ func (k *Key) content(raw *os.File, flags int) (File, error) {
 	switch {
 	case err == ErrPlain && flags == os.O_RDONLY:
 		return raw, nil
-	case err == ErrPlain && neverWritten(raw):
+	case err == ErrPlain && NeverWritten(raw):
 		return k.begin(raw)
 	case err != nil:
 		return nil, err
@@ -65,9 +66,9 @@ func (k *Key) content(raw *os.File, flags int) (File, error) {
 	return f, nil
 }
 
-// neverWritten reports whether a file is empty, or has lost its header in a power cut before its
+// NeverWritten reports whether a file is empty, or has lost its header in a power cut before its
 // first fsync.
-func neverWritten(raw io.ReaderAt) bool {
+func NeverWritten(raw io.ReaderAt) bool {
 	header := make([]byte, headerSize)
 	_, err := raw.ReadAt(header, 0)
 	return (err == nil || err == io.EOF) && bytes.Count(header, []byte{0}) == headerSize
@@ -165,4 +166,13 @@ func SizeOf(path string, info fs.FileInfo) int64 {
 		return e.size.Load()
 	}
 	return info.Size()
+}
+
+// FormMemory returns the argument for [net/http.Request.ParseMultipartForm], which writes what exceeds
+// it to plain files. With a key the whole form stays in memory, so its body must be limited.
+func FormMemory(usual int64) int64 {
+	if On() {
+		return math.MaxInt32
+	}
+	return usual
 }

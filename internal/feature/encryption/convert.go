@@ -19,8 +19,9 @@ import (
 type Conversion struct {
 	Dir    string
 	Source Source
-	// Log rewrites the Raft log. Either cipher may be nil.
-	Log func(from, to cipher.AEAD) error
+	// CheckLog reads the Raft log, and Log rewrites it. The cipher to may be nil.
+	CheckLog func(from cipher.AEAD) error
+	Log      func(from, to cipher.AEAD) error
 	// Progress is called often, with bytes of the files.
 	Progress func(done, of int64)
 }
@@ -35,44 +36,61 @@ type Converted struct {
 }
 
 // Enable encrypts the node.
-func (c Conversion) Enable(ctx context.Context) (Converted, error) {
-	k, data, err := c.keys(ctx)
-	if err != nil || k.State == On {
-		return c.finish(k.State, Converted{}, err)
-	}
-	k.State = Encrypting
-	done, err := c.run(ctx, k, data, data)
-	if err == nil {
-		k.State = On
-		err = k.save(c.Dir)
-	}
-	return c.finish(On, done, err)
-}
+func (c Conversion) Enable(ctx context.Context) (Converted, error) { return c.reach(ctx, On) }
 
 // Disable decrypts the node.
-func (c Conversion) Disable(ctx context.Context) (Converted, error) {
-	if state, err := StateOf(c.Dir); err != nil || state == Off {
-		return c.finish(Off, Converted{}, err)
-	}
-	k, data, err := c.keys(ctx)
-	if err != nil {
-		return Converted{}, err
-	}
-	k.State = Decrypting
-	done, err := c.run(ctx, k, data, crypt.Plain)
-	if err == nil {
-		err = errors.Join(os.Remove(filepath.Join(c.Dir, keyringName)), crypt.SyncDir(c.Dir))
-	}
-	return c.finish(Off, done, err)
-}
+func (c Conversion) Disable(ctx context.Context) (Converted, error) { return c.reach(ctx, Off) }
 
-func (c Conversion) finish(state State, done Converted, err error) (Converted, error) {
+func (c Conversion) reach(ctx context.Context, goal State) (done Converted, err error) {
+	unlock, err := lockKeyring(c.Dir)
 	if err != nil {
 		return done, err
 	}
-	done.State = state
-	done.Left, err = foreignFiles(c.Dir)
+	defer unlock()
+	done.State = goal
+	if done.Left, err = foreignFiles(c.Dir); err != nil {
+		return done, err
+	}
+	if state, err := StateOf(c.Dir); err != nil || state == Off && goal == Off {
+		return done, err
+	}
+	k, data, err := c.keys(ctx)
+	if err != nil || k.State == goal {
+		return done, err
+	}
+	if k.settled() { // a damaged log would stop the conversion halfway
+		if err := c.CheckLog(LogCipher(data)); err != nil {
+			return done, fmt.Errorf("%w; nothing was converted; for a damaged log, "+
+				"run 'trivet cluster recover --damaged-log' first", err)
+		}
+	}
+	if goal == Off {
+		err = c.decrypt(ctx, k, data, &done)
+	} else {
+		err = c.encrypt(ctx, k, data, &done)
+	}
 	return done, err
+}
+
+func (c Conversion) encrypt(ctx context.Context, k keyring, data *crypt.Key, done *Converted) error {
+	k.State = Encrypting
+	if err := c.run(ctx, k, data, data, done); err != nil {
+		return err
+	}
+	k.State = On
+	k.Plain = nil
+	for _, path := range done.Left {
+		k.Plain = append(k.Plain, filepath.Base(path))
+	}
+	return k.save(c.Dir)
+}
+
+func (c Conversion) decrypt(ctx context.Context, k keyring, data *crypt.Key, done *Converted) error {
+	k.State = Decrypting
+	if err := c.run(ctx, k, data, crypt.Plain, done); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(filepath.Join(c.Dir, keyringName)), crypt.SyncDir(c.Dir))
 }
 
 // keys returns the keyring and its data key. For a plain node they are new, and not yet stored.
@@ -88,7 +106,7 @@ func (c Conversion) keys(ctx context.Context) (k keyring, data *crypt.Key, err e
 		return k, nil, fmt.Errorf("there is no master key; make one with 'trivet encryption key FILE', "+
 			"and give it with --%s FILE", KeyFileSetting)
 	}
-	master, err := c.Source.read(ctx, c.Dir)
+	master, err := c.Source.readNew(ctx, c.Dir)
 	if err != nil {
 		return k, nil, err
 	}
@@ -99,35 +117,36 @@ func (c Conversion) keys(ctx context.Context) (k keyring, data *crypt.Key, err e
 }
 
 // run stores k, which keeps the node from starting, and rewrites all files with to.
-func (c Conversion) run(ctx context.Context, k keyring, data, to *crypt.Key) (done Converted, err error) {
+func (c Conversion) run(ctx context.Context, k keyring, data, to *crypt.Key, done *Converted) error {
 	if err := removeScratch(c.Dir); err != nil {
-		return done, err
+		return err
 	}
 	files, err := pendingFiles(c.Dir, data, to)
 	if err != nil {
-		return done, err
+		return err
 	}
 	if err := c.checkRoom(files); err != nil {
-		return done, err
+		return err
 	}
 	if err := k.save(c.Dir); err != nil {
-		return done, err
+		return err
 	}
 	m := &meter{ctx: ctx, progress: c.Progress, total: totalSize(files)}
 	for _, f := range files {
 		if err := convertFile(f.path, data, to, m); err != nil {
-			return done, unfinished(err)
+			return unfinished(err)
 		}
 		done.Files++
 		done.Bytes = m.done
 	}
-	return done, unfinished(c.Log(LogCipher(data), LogCipher(to)))
+	if err := c.Log(LogCipher(data), LogCipher(to)); err != nil {
+		return fmt.Errorf("%w; if the log has been damaged since, move %s aside first, and finish with "+
+			"'trivet cluster recover --damaged-log'", unfinished(err), filepath.Join(c.Dir, "raft"))
+	}
+	return nil
 }
 
 func unfinished(cause error) error {
-	if cause == nil {
-		return nil
-	}
 	return fmt.Errorf("%w; the node cannot start until this command is repeated and succeeds", cause)
 }
 

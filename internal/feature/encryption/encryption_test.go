@@ -55,7 +55,8 @@ func FuzzParseKey(f *testing.F) {
 // stoppedNode returns a directory with files of several kinds, one of them on "another disk".
 func stoppedNode(t *testing.T) (c Conversion, files map[string][]byte) {
 	c = Conversion{Dir: t.TempDir(), Source: Source{File: filepath.Join(t.TempDir(), "key")},
-		Log: func(_, _ cipher.AEAD) error { return nil }, Progress: func(_, _ int64) {}}
+		CheckLog: func(cipher.AEAD) error { return nil },
+		Log:      func(_, _ cipher.AEAD) error { return nil }, Progress: func(_, _ int64) {}}
 	err := errors.Join(os.WriteFile(c.Source.File, NewMasterKey(), 0o600), os.Mkdir(c.Dir+"/state", 0o700),
 		os.Symlink(t.TempDir(), c.Dir+"/state/packs"))
 	files = map[string][]byte{}

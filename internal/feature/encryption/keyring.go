@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"golang.org/x/sys/unix"
+
 	"trivet/internal/base/crypt"
 )
 
@@ -36,6 +38,8 @@ type keyring struct {
 	ID      string `json:"id"` // of the data key
 	State   State  `json:"state"`
 	Wrapped []byte `json:"data_key"`
+	// Plain names the entries of the data directory that the conversion has left as they were.
+	Plain []string `json:"plain,omitempty"`
 }
 
 const keyringFormat = 1
@@ -89,6 +93,9 @@ func (k keyring) dataKey(ctx context.Context, dir string, s Source) (*crypt.Key,
 		return nil, fmt.Errorf("%s is encrypted; give its master key with --%s FILE or --%s COMMAND, "+
 			"or as the systemd credential %s", dir, KeyFileSetting, KeyCommandSetting, Credential)
 	}
+	if s.File != "" && !s.Readable() && credential() != "" {
+		s = Source{}
+	}
 	master, err := s.read(ctx, dir)
 	if err != nil {
 		return nil, err
@@ -101,9 +108,25 @@ func (k keyring) dataKey(ctx context.Context, dir string, s Source) (*crypt.Key,
 	return data, nil
 }
 
-// checkSettled returns an error while a conversion is unfinished.
+// lockKeyring keeps other commands from changing the keyring. The lock is not the node's, because the
+// master key may change while the node runs.
+func lockKeyring(dir string) (unlock func(), _ error) {
+	file, err := os.Open(dir)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		file.Close()
+		return nil, fmt.Errorf("another 'trivet encryption' may be working on %s; wait for its end: %w", dir, err)
+	}
+	return func() { file.Close() }, nil
+}
+
+// settled reports whether no conversion is unfinished.
+func (k keyring) settled() bool { return k.State == On || k.State == Off }
+
 func (k keyring) checkSettled(dir string) error {
-	if k.State == On || k.State == Off {
+	if k.settled() {
 		return nil
 	}
 	return fmt.Errorf("%s %s has not finished; run 'trivet encryption enable' or 'trivet encryption disable' "+
@@ -122,6 +145,17 @@ func use(k keyring, data *crypt.Key) {
 func StateOf(dir string) (State, error) {
 	k, err := loadKeyring(dir)
 	return k.State, err
+}
+
+// StillPlain returns the paths that the conversion has left plain, and that still exist.
+func StillPlain(dir string) (paths []string) {
+	k, _ := loadKeyring(dir) // the next start reports a damaged keyring
+	for _, name := range k.Plain {
+		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths
 }
 
 // Open makes this process use the data key of a directory, unless it does already. It changes no
@@ -167,7 +201,7 @@ func Prepare(ctx context.Context, dir string, s Source) error {
 	if !s.given() || inUse.Load() != nil {
 		return nil
 	}
-	master, err := s.read(ctx, dir)
+	master, err := s.readNew(ctx, dir)
 	if err != nil {
 		return err
 	}
@@ -186,6 +220,11 @@ func Install(dir string) error {
 
 // Rotate wraps the data key with another master key. The node may run. It can be repeated.
 func Rotate(ctx context.Context, dir string, from, to Source) error {
+	unlock, err := lockKeyring(dir)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	k, err := loadKeyring(dir)
 	if err == nil {
 		err = k.checkSettled(dir)
@@ -196,7 +235,7 @@ func Rotate(ctx context.Context, dir string, from, to Source) error {
 	if k.State == Off {
 		return fmt.Errorf("%s is not encrypted; run 'trivet encryption enable'", dir)
 	}
-	master, err := to.read(ctx, dir)
+	master, err := to.readNew(ctx, dir)
 	if err != nil {
 		return err
 	}

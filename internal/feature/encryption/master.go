@@ -2,6 +2,7 @@ package encryption
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
@@ -16,6 +17,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"golang.org/x/sys/unix"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
@@ -32,7 +34,7 @@ const (
 )
 
 // Source says where the master key is. The systemd credential takes the place of an empty Source, and
-// of a file that the service cannot open.
+// of a file with the current key that the service cannot read.
 type Source struct{ File, Command string }
 
 // credential returns the path of the systemd credential, or "" if there is none.
@@ -89,7 +91,7 @@ func (s Source) read(ctx context.Context, dir string) (key *crypt.Key, err error
 	case s.Command != "":
 		text, err = run(ctx, s.Command)
 	default:
-		text, err = readKeyFile(s.File)
+		text, err = readKeyFile(cmp.Or(s.File, credential()))
 	}
 	if err == nil {
 		key, err = parseKey(text)
@@ -99,6 +101,23 @@ func (s Source) read(ctx context.Context, dir string) (key *crypt.Key, err error
 	}
 	return key, nil
 }
+
+// readNew is like read for a key on which data is about to depend. It makes sure that a command does
+// not print another key each time.
+func (s Source) readNew(ctx context.Context, dir string) (*crypt.Key, error) {
+	key, err := s.read(ctx, dir)
+	if err != nil || s.Command == "" {
+		return key, err
+	}
+	again, err := s.read(ctx, dir)
+	if err == nil && *again != *key {
+		err = errors.New("the command prints another master key each time; it must fetch a stored key")
+	}
+	return key, err
+}
+
+// Readable reports whether this user can read the file without the capabilities that root has lent.
+func (s Source) Readable() bool { return unix.Access(s.File, unix.R_OK) == nil }
 
 // isBelow reports whether a file is in dir or a subdirectory, wherever symbolic links lead.
 func isBelow(file, dir string) bool {
@@ -123,9 +142,6 @@ const maxKeyText = 1 << 10
 
 func readKeyFile(path string) ([]byte, error) {
 	file, err := os.Open(path)
-	if err != nil && credential() != "" {
-		file, err = os.Open(credential())
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -83,8 +83,9 @@ func cipherFor(tls *libc.TLS, name, file uintptr, flags int32) (*crypt.Cipher, e
 	return nil, err
 }
 
-// begin writes the header of an empty file. A log without a valid header is emptied first: a power
-// cut has lost its first page, and SQLite would ignore a plain log in that condition too.
+// begin writes the header of a file that has no content. A log without a valid header is emptied: a
+// power cut has lost its first page, and SQLite would ignore a plain log in that condition too. The
+// header of a database is durable before any page is written, because no journal would restore it.
 func begin(raw descriptor, isLog bool) (*crypt.Cipher, error) {
 	headers.Lock()
 	defer headers.Unlock()
@@ -93,16 +94,23 @@ func begin(raw descriptor, isLog bool) (*crypt.Cipher, error) {
 		return c, invalid
 	}
 	size, err := raw.size()
-	switch {
-	case err == nil && size > 0 && !isLog:
-		return nil, invalid
-	case err == nil && size > 0:
-		err = unix.Ftruncate(int(raw), 0)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return crypt.Current().WriteHeader(raw)
+	if !isLog && (size > pageSize || !crypt.NeverWritten(raw)) {
+		return nil, invalid
+	}
+	if err := unix.Ftruncate(int(raw), 0); err != nil {
+		return nil, err
+	}
+	c, err = crypt.Current().WriteHeader(raw)
+	if err == nil && !isLog {
+		err = unix.Fsync(int(raw))
+	}
+	if err != nil {
+		_ = unix.Ftruncate(int(raw), 0) // a header may be readable without being durable
+	}
+	return c, err
 }
 
 func cipherOf(file uintptr) *crypt.Cipher { return ciphers.Of(encryptedOf(file).cipher) }

@@ -130,3 +130,21 @@ func TestWALWithoutItsHeader(t *testing.T) {
 		}
 	}
 }
+
+// A power cut may keep the size of a new database without its header.
+func TestDatabaseWithoutItsHeader(t *testing.T) {
+	useKey(t)
+	for size, want := range map[int]sqlite.ResultCode{4096: sqlite.ResultOK, 8192: sqlite.ResultNotADB} {
+		path := filepath.Join(t.TempDir(), "db")
+		if err := os.WriteFile(path, make([]byte, size), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		c, err := sqlite.OpenConn(path, sqlite.OpenReadWrite)
+		if err == nil {
+			err = errors.Join(sqlitex.ExecuteTransient(c, fill, nil), c.Close())
+		}
+		if sqlite.ErrCode(err) != want {
+			t.Errorf("%d zeros: %v", size, err)
+		}
+	}
+}

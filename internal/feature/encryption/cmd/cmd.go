@@ -122,15 +122,19 @@ func (c commands) convert(
 	defer unlock()
 	bar := cli.NewProgressBar(c.Err, c.JSON)
 	defer bar.End()
+	log := func(with cipher.AEAD) raft.Config {
+		cfg := replica.RaftConfig(c.Dir, s, slog.New(slog.DiscardHandler), nil)
+		cfg.Cipher, cfg.MinFreeBytes = with, 0
+		return cfg
+	}
 	source = sourceIn(s)
 	done, err = run(encryption.Conversion{
 		Dir:      string(c.Dir),
 		Source:   source,
 		Progress: func(done, of int64) { bar.Reach("converting files, MiB", int(done>>20), int(of>>20)) },
+		CheckLog: func(from cipher.AEAD) error { return raft.CheckLog(log(from)) },
 		Log: func(from, to cipher.AEAD) error {
-			log := replica.RaftConfig(c.Dir, s, slog.New(slog.DiscardHandler), nil)
-			log.Cipher, log.MinFreeBytes = from, 0
-			return raft.Reencrypt(log, to, func(done, of uint64) {
+			return raft.Reencrypt(log(from), to, func(done, of uint64) {
 				bar.Reach("converting the log, entries", int(done), int(of))
 			})
 		},

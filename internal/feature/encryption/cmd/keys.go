@@ -14,9 +14,11 @@ import (
 
 // AddKeyFlags gives the two settings of the master key to a command that does not take all settings.
 func AddKeyFlags(cmd *cobra.Command) {
-	flags := cmd.Flags()
-	flags.String(encryption.KeyFileSetting, "", "`FILE` with the node's master key; default: as in node.toml")
-	flags.String(encryption.KeyCommandSetting, "", "shell `COMMAND` that prints the node's master key")
+	for _, k := range new(config.Settings).Keys() {
+		if k.Name == encryption.KeyFileSetting || k.Name == encryption.KeyCommandSetting {
+			cmd.Flags().Var(k.Value, k.Name, k.Usage)
+		}
+	}
 }
 
 // flagSource returns the source that the command line names.
@@ -87,6 +89,10 @@ func Creating(c *cli.Invocation, cmd *cobra.Command, create func() error) error 
 func warnOfKey(c *cli.Invocation, source encryption.Source) {
 	fmt.Fprintf(c.Err, "warning: this node is encrypted. If its master key (%v) is lost, all data on this node "+
 		"is lost; keep a copy of the key elsewhere\n", source)
+	if lasting := source.Lasting(); lasting.File != "" && !lasting.Readable() {
+		fmt.Fprintf(c.Err, "warning: the node cannot start until the owner of %s can read %s, or has the key as a "+
+			"systemd credential\n", c.Dir, source.File)
+	}
 	if source.SharesDisk(string(c.Dir)) {
 		fmt.Fprintf(c.Err, "warning: %s is on the same file system as the data, so a thief gets both\n", source.File)
 	}

@@ -13,6 +13,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/feature/encryption"
 	"trivet/node/backups"
+	"trivet/node/config"
 	"trivet/node/health"
 	"trivet/node/replica"
 	"trivet/raft"
@@ -96,12 +97,15 @@ func (p part) findings(ctx context.Context) (found []health.Finding) {
 			Found: observed, Advice: advice})
 	}
 	if plain := nodes[encryption.Off]; len(plain) > 0 {
-		add(health.Warn, health.Say("encryption-plain-nodes", health.Listed(plain)),
+		add(health.Warn, health.Say("encryption-plain", health.Listed(plain)),
 			health.Say("encryption-nodes-advice"))
 	} else {
 		add(health.OK, health.Say("encryption-nodes", health.Listed(nodes[encryption.On])), health.Phrase{})
 	}
-	if source := (encryption.Source{File: p.Settings.EncryptionKeyFile}); source.SharesDisk(string(p.Dir)) {
+	if left := encryption.StillPlain(string(p.Dir)); len(left) > 0 {
+		add(health.Warn, health.Say("encryption-plain", health.Listed(left)), health.Say("encryption-files-advice"))
+	}
+	if source := p.keySource(); source.SharesDisk(string(p.Dir)) {
 		add(health.Warn, health.Say("encryption-key-beside", source.File), health.Say("encryption-key-advice"))
 	}
 	status, err := p.backups.Status(ctx)
@@ -116,6 +120,15 @@ func (p part) findings(ctx context.Context) (found []health.Finding) {
 			health.Say("encryption-backups-advice"))
 	}
 	return found
+}
+
+// keySource prefers node.toml, which names a master key that has changed since the start.
+func (p part) keySource() encryption.Source {
+	s := config.Default()
+	if s.ReadFile(p.Dir.SettingsFile()) != nil || s.EncryptionKeyFile+s.EncryptionKeyCommand == "" {
+		s = p.Settings
+	}
+	return encryption.Source{File: s.EncryptionKeyFile, Command: s.EncryptionKeyCommand}
 }
 
 // plainDestinations returns the places that have or get plain backups.
