@@ -182,8 +182,8 @@ func printRestoredDatabase(w io.Writer, back storage.Database) {
 
 func (c databaseCommands) databaseGrantCommand() *cobra.Command {
 	var revoke bool
-	cmd := cli.Command("grant NAME ADDRESS [read|write|own]", "Let an account use a database", 2, 3,
-		nil)
+	cmd := cli.Command("grant NAME ADDRESS [read|write|own]",
+		"Let an account read a database, also write its rows, or also change its schema", 2, 3, nil)
 	cmd.Flags().BoolVar(&revoke, "revoke", false, "revoke its privilege")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := manage.DatabaseGrant{Name: args[0], Address: args[1]}

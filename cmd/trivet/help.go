@@ -2,6 +2,8 @@ package main
 
 import (
 	_ "embed"
+	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -27,6 +29,16 @@ func showExamples(root *cobra.Command) {
 		}
 		help(cmd, args)
 	})
+}
+
+// explainArguments prints the examples of a command that was given too few or too many arguments.
+func explainArguments(w io.Writer, cmd *cobra.Command) {
+	if cmd.ValidateArgs(cmd.Flags().Args()) == nil {
+		return
+	}
+	for _, example := range examplesOf(cmd) {
+		fmt.Fprintln(w, "example:", example)
+	}
 }
 
 // examplesOf returns the examples of a command. For a group it returns one example for each of the

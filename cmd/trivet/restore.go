@@ -106,6 +106,9 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 		if *trial && !slices.Contains([]string{"", "keep"}, flags.Lookup("tier").Value.String()) {
 			return cli.UsageOf(cmd, errors.New("a trial writes to no tier; leave out --tier, or use --tier keep"))
 		}
+		if err := c.checkNotSetUp(); err != nil {
+			return err
+		}
 		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
 		var r restored
@@ -119,6 +122,16 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 		return c.Print(r, func(w io.Writer) { r.text(w, c.Dir.Flag()) })
 	}
 	return cmd
+}
+
+// checkNotSetUp refuses to restore a whole node over an existing one, and names both alternatives.
+func (c backupCommands) checkNotSetUp() error {
+	setUp, err := c.Dir.IsSetUp()
+	if !setUp {
+		return err
+	}
+	return fmt.Errorf("restore: %s is set up already; add --account, --database or --site to restore into it, "+
+		"or name an empty directory with --data to restore everything", c.Dir)
 }
 
 func (c backupCommands) note(notes []string) {
@@ -324,6 +337,10 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 	})
 	if err != nil {
 		return err
+	}
+	if result.Messages == 0 && result.Objects == 0 {
+		fmt.Fprintln(c.Err, "note: this backup added no mail, events or cards; "+
+			"to use one from before the loss, see 'trivet backup list' and add --at ID")
 	}
 	return transfer.Incomplete(result.Imported)
 }

@@ -49,9 +49,10 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 	root.SetIn(s.In)
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil {
 		fmt.Fprintf(s.Err, "trivet: %v\n", err)
+		explainArguments(s.Err, cmd)
 	}
 	return cli.ExitStatus(err)
 }

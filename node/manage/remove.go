@@ -55,8 +55,11 @@ func (d *Directory) mentions(ctx context.Context, name string) (*control.Mention
 	if err != nil {
 		return nil, err
 	}
-	out := control.Mentions{Cleared: []string{}}
+	var out control.Mentions
 	if out.Remaining, err = d.deployedMentions(ctx, name); err != nil {
+		return nil, err
+	}
+	if out.Cleared, err = d.ownerships(ctx, name); err != nil {
 		return nil, err
 	}
 	for _, m := range found {
@@ -76,6 +79,18 @@ func (d *Directory) mentions(ctx context.Context, name string) (*control.Mention
 	slices.Sort(out.Remaining)
 	out.Cleared, out.Remaining = slices.Compact(out.Cleared), slices.Compact(out.Remaining)
 	return &out, nil
+}
+
+// ownerships lists the databases that lose their owner when an address is removed.
+func (d *Directory) ownerships(ctx context.Context, address string) ([]string, error) {
+	databases, err := d.Store.Databases(ctx, false)
+	places := []string{}
+	for _, db := range databases {
+		if strings.EqualFold(db.Owner, address) {
+			places = append(places, "owner of the database "+db.Name)
+		}
+	}
+	return places, err
 }
 
 // deployedMentions lists the live deployments whose site.toml mentions name. Deployments are

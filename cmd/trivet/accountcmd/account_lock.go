@@ -42,7 +42,7 @@ func printLocked(w io.Writer, l access.Locked) {
 	if l.Held > 0 {
 		fmt.Fprintln(w, "\nSee the held mail with 'trivet queue list --state held'.")
 	}
-	fmt.Fprintf(w, "\nTo give it back: trivet account password %s && trivet account disable %[1]s --undo\n",
+	fmt.Fprintf(w, "\nTo give it back: trivet account password %s && trivet account enable %[1]s\n",
 		l.Address)
 }
 

@@ -18,7 +18,7 @@ type addressCommands struct{ *cli.Invocation }
 func (c addressCommands) aliasCommand() *cobra.Command {
 	alias := cli.Group("alias", "Aliases: further addresses for local or remote recipients")
 	alias.AddCommand(
-		cli.Declared(c.Invocation, manage.AddAlias, printAlias),
+		c.aliasAddCommand(),
 		cli.Declared(c.Invocation, manage.SetAlias, printAlias),
 		cli.Declared(c.Invocation, manage.ListAliases, func(w io.Writer, all []storage.Alias) {
 			for _, a := range all {
@@ -28,6 +28,19 @@ func (c addressCommands) aliasCommand() *cobra.Command {
 		cli.Declared(c.Invocation, manage.RemoveAlias, cli.PrintRemoved),
 	)
 	return alias
+}
+
+func (c addressCommands) aliasAddCommand() *cobra.Command {
+	cmd := cli.Declared(c.Invocation, manage.AddAlias, printAlias)
+	add := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := add(cmd, args)
+		if storage.KindOf(err) == storage.KindExists {
+			return fmt.Errorf("%w; 'trivet alias set' replaces the targets of an alias", err)
+		}
+		return err
+	}
+	return cmd
 }
 
 func printAlias(w io.Writer, a storage.Alias) {

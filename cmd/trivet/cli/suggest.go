@@ -20,6 +20,7 @@ var synonyms = map[string]string{
 	"cluster":     "node nodes",
 	"database":    "db",
 	"doctor":      "health diagnose",
+	"enable":      "unlock unblock",
 	"factor":      "2fa mfa totp",
 	"password":    "passwd reset-password",
 	"serve":       "start run",
