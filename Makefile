@@ -11,7 +11,7 @@ export CGO_ENABLED := 0
 # The compiler and the linters may use more memory, and then collect garbage less often.
 TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)
 
-.PHONY: help help-all run build check test test-all lint install package doc clean
+.PHONY: help help-all run build check test test-all lint install package reference doc clean
 .NOTPARALLEL:
 
 describe = awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / {printf "  %-14s%s\n", $$1, $$2}'
@@ -50,6 +50,9 @@ install: ## after build: install the binary below PREFIX, with a systemd service
 package: ## make archives, .deb, .rpm and an OCI image for amd64 and arm64 in bin/package
 	rm -rf bin/package
 	$(TOOL) -C packaging run . -version '$(VERSION)'
+
+reference: ## rewrite the tables of commands, settings and metrics in docs/reference.md
+	$(TOOL) test -vet=off -p 1 -run '^TestReferenceOf' ./cmd/trivet ./node -rewrite
 
 doc: ## print the documentation of every package
 	@for package in $(PACKAGES); do $(GO) doc -all $$package; echo; done

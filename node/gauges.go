@@ -12,17 +12,6 @@ import (
 	"trivet/storage"
 )
 
-// queueGauges maps the suffix of each trivet_queue_ metric to the function that reads its value.
-func queueGauges() map[string]func(storage.QueueTotals) float64 {
-	return map[string]func(storage.QueueTotals) float64{
-		"due":             func(q storage.QueueTotals) float64 { return float64(q.Due) },
-		"leased":          func(q storage.QueueTotals) float64 { return float64(q.Leased) },
-		"held":            func(q storage.QueueTotals) float64 { return float64(q.Held) },
-		"reports":         func(q storage.QueueTotals) float64 { return float64(q.Reports) },
-		"maybe_duplicate": func(q storage.QueueTotals) float64 { return float64(q.MaybeDuplicate) },
-	}
-}
-
 // queueTotals returns the queue's counts, or zeros if they cannot be read.
 func (n *Node) queueTotals() storage.QueueTotals {
 	ctx, cancel := context.WithTimeout(context.Background(), replica.StatusTimeout)
@@ -73,11 +62,16 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 		_, waiting := n.Memory.Usage()
 		return float64(waiting)
 	})
-	for state, count := range queueGauges() {
-		gauge("trivet_queue_"+state,
-			"Queued remote recipients in the category "+state+".",
-			func() float64 { return count(n.queueTotals()) })
-	}
+	gauge("trivet_queue_due", "Remote recipients that wait in the cluster's queue.",
+		func() float64 { return float64(n.queueTotals().Due) })
+	gauge("trivet_queue_leased", "Queued recipients that are being tried.",
+		func() float64 { return float64(n.queueTotals().Leased) })
+	gauge("trivet_queue_held", "Queued recipients that are on hold.",
+		func() float64 { return float64(n.queueTotals().Held) })
+	gauge("trivet_queue_reports", "Queued recipients whose report is not sent yet.",
+		func() float64 { return float64(n.queueTotals().Reports) })
+	gauge("trivet_queue_maybe_duplicate", "Recipients that may have got a message twice.",
+		func() float64 { return float64(n.queueTotals().MaybeDuplicate) })
 	gauge("trivet_queue_oldest_seconds", "Age of the oldest message in the queue.", func() float64 {
 		if oldest := n.queueTotals().Oldest; !oldest.IsZero() {
 			return n.Now().Sub(oldest).Seconds()

@@ -1,89 +1,80 @@
 package main
 
 import (
-	"io"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/testkit/reference"
 	"trivet/node/config"
 	"trivet/raft"
 	"trivet/storage"
 )
 
-func readDoc(t *testing.T, name string) string {
-	t.Helper()
-	data, err := os.ReadFile("../../docs/" + name)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(data)
-}
+const referencePage = "../../docs/reference.md"
 
-// The reference has every setting with the default it really has.
 func TestReferenceOfSettings(t *testing.T) {
-	reference := readDoc(t, "reference.md")
-	s := config.Default()
-	for _, k := range s.Keys() {
-		row := "| `" + k.Name + "` | "
-		if value := k.Value.String(); value != "" {
-			row += "`" + value + "` |"
-		}
-		if !strings.Contains(reference, row) {
-			t.Errorf("no row %q", row)
-		}
+	var rows [][]string
+	defaults := config.Default()
+	for _, k := range defaults.Keys() {
+		rows = append(rows, []string{reference.Code(k.Name), reference.Code(k.Value.String()), reference.Text(k.Usage)})
 	}
+	reference.Table(t, referencePage, []string{"setting", "default", "meaning"}, rows)
 }
 
-// The reference has every command and every flag of its own.
 func TestReferenceOfCommands(t *testing.T) {
-	reference := readDoc(t, "reference.md")
-	c := &cli.Invocation{Streams: cli.Streams{Out: io.Discard, Err: io.Discard}}
-	settings := config.Default()
-	var visit func(cmd *cobra.Command)
-	visit = func(cmd *cobra.Command) {
-		if cmd.Hidden {
-			return
+	rows := commandRows(rootCommand(new(cli.Invocation)))
+	reference.Table(t, referencePage, []string{"command", "purpose", "flags"}, rows)
+}
+
+// commandRows describes the commands below parent that the help lists.
+func commandRows(parent *cobra.Command) (rows [][]string) {
+	for _, cmd := range parent.Commands() {
+		if !cmd.IsAvailableCommand() {
+			continue
 		}
-		for _, sub := range cmd.Commands() {
-			visit(sub)
+		if !isGroup(cmd) {
+			synopsis := slices.Concat(strings.Fields(parent.CommandPath())[1:], []string{cmd.Use})
+			rows = append(rows, []string{reference.Code(synopsis...), reference.Text(cmd.Short), reference.Code(ownFlags(cmd)...)})
 		}
-		if len(cmd.Commands()) > 0 || cmd.Name() == "help" || !cmd.Runnable() {
-			return
-		}
-		// The row of a command begins with how it is used.
-		row := regexp.MustCompile("(?m)^\\| `" + regexp.QuoteMeta(cmd.CommandPath()) +
-			"[ `].*$").FindString(reference)
-		if row == "" {
-			t.Errorf("no row for %q", cmd.CommandPath())
-		}
-		if cmd.Flags().Lookup("offset") != nil {
-			row += "--search --offset --limit" // said once, for all lists
-		}
-		for _, flag := range strings.Fields(cmd.NonInheritedFlags().FlagUsages()) {
-			isSetting := slices.ContainsFunc(settings.Keys(), func(k config.Key) bool {
-				return "--"+k.Name == flag
-			})
-			if strings.HasPrefix(flag, "--") && flag != "--help" && !isSetting &&
-				!strings.Contains(row, strings.TrimSuffix(flag, ":")) {
-				t.Errorf("no %s in the row for %q", flag, cmd.CommandPath())
-			}
-		}
+		rows = append(rows, commandRows(cmd)...)
 	}
-	visit(rootCommand(c))
+	return rows
+}
+
+// ownFlags lists a command's flags, except the settings and the flags of all lists, which the
+// reference describes once.
+func ownFlags(cmd *cobra.Command) (names []string) {
+	flags := cmd.NonInheritedFlags()
+	shared := pflag.NewFlagSet("", pflag.ContinueOnError)
+	if flags.Lookup(config.KeyListen) != nil {
+		config.AddFlags(shared, config.Default())
+	}
+	if flags.Lookup("offset") != nil {
+		shared.AddFlagSet(cli.Paged(new(cobra.Command)).Flags())
+	}
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden && shared.Lookup(f.Name) == nil {
+			names = append(names, "--"+f.Name)
+		}
+	})
+	return names
 }
 
 func TestTestingNamesEveryFailpoint(t *testing.T) {
-	page := readDoc(t, "testing.md")
+	page, err := os.ReadFile("../../docs/testing.md")
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, site := range slices.Concat(storage.Sites(), raft.Sites()) {
 		step, _ := strings.CutSuffix(site, ".after")
 		step, _ = strings.CutSuffix(step, ".before")
-		if !strings.Contains(page, "`"+step+"`") {
+		if !strings.Contains(string(page), "`"+step+"`") {
 			t.Errorf("no row for %s", site)
 		}
 	}

@@ -71,28 +71,30 @@ func New(version string) *Metrics {
 		}),
 		proposals: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "trivet_propose_seconds",
-			Help:    "Time of a change through the log, by outcome.",
+			Help:    "Time of a change through the log. The outcome is done, or the kind of the error.",
 			Buckets: latencies(),
 		}, []string{"outcome"}),
 		jmapCalls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "trivet_jmap_calls_total", Help: "JMAP method calls, by result.",
+			Name: "trivet_jmap_calls_total", Help: "JMAP method calls. The result is ok, or the type of the error.",
 		}, []string{"method", "result"}),
 		logins: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "trivet_logins_total", Help: "Attempts to log in, by outcome."},
-			[]string{"outcome"}),
+			Name: "trivet_logins_total",
+			Help: "Attempts to log in: success, credentials, throttled, disabled, unavailable or malformed.",
+		}, []string{"outcome"}),
 	}
 	m.results = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_results_total",
-		Help: "Attempts to send to a remote recipient, by outcome.",
+		Help: "Attempts to send to a remote recipient: sent, deferred, failed, or released without an attempt.",
 	}, []string{"outcome"})
 	m.queueEnds = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_ended_total",
-		Help: "Recipients in the queue that are finished, by outcome.",
+		Help: "Finished recipients: sent, reported (bounced), postmaster (bounced there), " +
+			"untold (the bounce failed), not-wanted (no bounce was requested) or null-sender.",
 	}, []string{"end"})
 	m.Ended(queue.EndUntold, 0) // alert rules see no increase in a series that starts at 1
 	m.connections = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "trivet_queue_connections_total",
-		Help: "Connections to other mail servers, by outcome.",
+		Help: "Connections to other mail servers: connected or failed.",
 	}, []string{"outcome"})
 	m.transactions = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name:    "trivet_queue_transaction_seconds",

@@ -27,17 +27,17 @@ func newSpamMetrics() *Spam {
 	}
 	return &Spam{
 		verdicts: counter("trivet_spam_verdicts_total",
-			"Verdicts on messages from outside, one for each recipient, by action.", "action"),
+			"Verdicts, one for each recipient: accept, junk, defer or reject.", "action"),
 		lists: counter("trivet_spam_list_answers_total",
-			"Answers of block lists, by list and outcome.", "list", "outcome"),
+			"Answers of block lists: listed, absent, refused or failed.", "list", "outcome"),
 		senders: counter("trivet_spam_senders_total",
-			"Messages that were greylisted or challenged, and retried, by outcome.", "outcome"),
+			"Messages that were greylisted, returned (retried) or asked (challenged).", "outcome"),
 		scans: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "trivet_spam_scan_seconds",
-			Help:    "Time of asking clamd or rspamd about a message, by scanner and outcome.",
+			Help:    "Time of asking clamd or rspamd about a message: answered or failed.",
 			Buckets: latencies(),
 		}, []string{"scanner", "outcome"}),
-		digests: counter("trivet_spam_digests_total", "Digests of Junk, by outcome.", "outcome"),
+		digests: counter("trivet_spam_digests_total", "Digests of Junk: done or failed.", "outcome"),
 	}
 }
 

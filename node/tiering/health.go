@@ -63,6 +63,6 @@ func (s *Service) Collector() prometheus.Collector {
 		add("trivet_tier_cache_bytes", "Size of this node's cache of moved bodies.", gauge, cache.Bytes)
 		add("trivet_tier_cache_hits_total", "Reads of moved bodies from the cache.", counter, cache.Hits)
 		add("trivet_tier_fetches_total", "Reads of moved bodies from their destination.", counter, cache.Misses)
-		add("trivet_tier_fetch_failures_total", "Those reads that failed.", counter, cache.Failures)
+		add("trivet_tier_fetch_failures_total", "Failed reads of moved bodies.", counter, cache.Failures)
 	})
 }
