@@ -77,20 +77,68 @@ func TestAssignmentsNeedNoCast(t *testing.T) {
 
 func TestConflictOnDeferrableKey(t *testing.T) {
 	t.Parallel()
-	f := newFixtureIn(t, "postgresql")
-	c := f.open("")
-	const create = `DROP TABLE IF EXISTS s.t; CREATE SCHEMA IF NOT EXISTS s;
-		CREATE TABLE s.t (a int UNIQUE DEFERRABLE, b int UNIQUE DEFERRABLE INITIALLY DEFERRED);
-		INSERT INTO s.t VALUES (1, 1), (2, 2)`
-	expectValues(t, c, [][2]string{
-		{create, ""},
-		{"INSERT INTO s.t VALUES (1, 3) ON CONFLICT (a) DO UPDATE SET b = excluded.b RETURNING b", "3"},
-		{"UPDATE s.t SET b = 5 - b", ""}, // the other key is still deferred
-		{"INSERT INTO s.t VALUES (1, 9)", "23505"},
-		{create, ""},
-		{"BEGIN; INSERT INTO s.t VALUES (1, 3) ON CONFLICT ON CONSTRAINT t_a_key DO NOTHING; ROLLBACK", ""},
-		{"UPDATE s.t SET a = 3 - a", ""},
+	const (
+		upsert = " ON CONFLICT (a) DO UPDATE SET b = excluded.b"
+		rows   = "SELECT string_agg(concat_ws(' ', id, a, b), ', ' ORDER BY id) FROM s.t"
+	)
+	for _, id := range []string{"int", "int PRIMARY KEY", "numeric PRIMARY KEY"} {
+		f := newFixtureIn(t, "postgresql")
+		c := f.open("")
+		expectValues(t, c, [][2]string{
+			{`CREATE SCHEMA s;
+				CREATE TABLE s.t (id ` + id + `, a int UNIQUE DEFERRABLE, b int NOT NULL UNIQUE INITIALLY DEFERRED);
+				INSERT INTO s.t VALUES (1, 1, 1), (2, 2, 2)`, ""},
+			{"INSERT INTO s.t VALUES (9, 1, 3)" + upsert + " RETURNING concat(id, b, xmax)", "131"},
+			{"INSERT INTO s.t VALUES (3, 3, 4)" + upsert + " RETURNING concat(id, b, xmax)", "340"},
+			{"INSERT INTO s.t VALUES (4, 4, 4)" + upsert, "23505"},
+			{"INSERT INTO s.t VALUES (4, 1, NULL)" + upsert, "23502"},
+			{"INSERT INTO s.t VALUES (4, 4, 5), (5, 4, 6)" + upsert, "21000"},
+			{"INSERT INTO s.t SELECT 10 * n, n, 0 FROM generate_series(1, 3) n " +
+				"ON CONFLICT (a) DO UPDATE SET b = (SELECT excluded.id) WHERE t.id < 3", ""},
+			{"INSERT INTO s.t VALUES (4, 1, 5), (5, NULL, 6), (6, NULL, 7) ON CONFLICT ON CONSTRAINT t_a_key DO NOTHING", ""},
+			{rows, "1 1 10, 2 2 20, 3 3 4, 5 6, 6 7"},
+			{"DELETE FROM s.t WHERE id > 2", ""},
+			{"CREATE FUNCTION put(n int) RETURNS int LANGUAGE sql AS 'INSERT INTO s.t VALUES (n, 1, n)" + upsert + " RETURNING b'", ""},
+			{"SELECT sum(put(n)) FROM generate_series(5, 6) n", "11"},
+		})
+		f.must(c.Exec(t.Context(),
+			"INSERT INTO s.t VALUES (3, $1, 7), (4, 7, 20), (5, 8, 8), (6, 8, 9) ON CONFLICT DO NOTHING", 1))
+		expectValues(t, c, [][2]string{
+			{rows, "1 1 6, 2 2 20, 5 8 8"},
+			{"UPDATE s.t SET a = 3 - a, b = 26 - b", ""}, // both keys are still deferred
+			{"UPDATE s.t SET b = 0; INSERT INTO s.t VALUES (7, 7, 0) ON CONFLICT (b) DO UPDATE SET a = 7", "21000"},
+		})
+	}
+}
+
+func TestConflictOnDeferrableKeyBesideOtherRules(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{`CREATE TABLE t (id serial PRIMARY KEY, name text, price numeric DEFAULT 1.5, seen text,
+				code text GENERATED ALWAYS AS (lower(name)) STORED, UNIQUE (code, price) DEFERRABLE);
+			INSERT INTO t (name) VALUES ('a')`, ""},
+		{"INSERT INTO t (name, price) VALUES ('A', 1.50) ON CONFLICT (price, code) WHERE id > 0 " +
+			"DO UPDATE SET seen = excluded.id || excluded.code RETURNING id || seen", "12a"},
+		{"INSERT INTO t (id, name) VALUES (1, 'b') ON CONFLICT (code, price) DO UPDATE SET seen = 'wrong'", "23505"},
+		{"INSERT INTO t (id, name) VALUES (1, 'b') ON CONFLICT (code, price) DO NOTHING", "23505"},
+		{"INSERT INTO t (id, name) VALUES (1, 'b') ON CONFLICT DO NOTHING; SELECT count(*) FROM t", "1"},
+		{"INSERT INTO t DEFAULT VALUES ON CONFLICT (code, price) DO NOTHING RETURNING id", "3"},
+		{`CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS
+				'BEGIN NEW.name := trim(NEW.name); NEW.seen := concat(NEW.seen, left(TG_OP, 1)); RETURN NEW; END';
+			CREATE TRIGGER mark BEFORE INSERT OR UPDATE ON t FOR EACH ROW EXECUTE FUNCTION mark()`, ""},
+		{"WITH w AS (INSERT INTO t (name) VALUES (' a '), ('c') ON CONFLICT (code, price) " +
+			"DO UPDATE SET seen = excluded.id || excluded.seen RETURNING *) " +
+			"SELECT string_agg(id || ':' || seen, ' ' ORDER BY id) FROM w", "1:4IU 5:I"},
 	})
-	f.must(c.Exec(t.Context(), "INSERT INTO s.t VALUES ($1, 7), (7, $1), (8, 8), (8, 8) ON CONFLICT DO NOTHING", 1))
-	expectValues(t, c, [][2]string{{"SELECT count(*) FROM s.t", "3"}})
+}
+
+func TestConflictWaitsForDeferrableKey(t *testing.T) {
+	t.Parallel()
+	interleave(t, prepareIsolation(t, newFixture(t).sessions("postgresql", 2)), `
+		A: CREATE TABLE item (id int PRIMARY KEY, pos int UNIQUE DEFERRABLE INITIALLY DEFERRED)
+		A: BEGIN; INSERT INTO item VALUES (1, 1)
+		B: INSERT INTO item VALUES (2, 1) ON CONFLICT (pos) DO UPDATE SET pos = 5 -> 55P03
+		A: COMMIT -> COMMIT
+		B: INSERT INTO item VALUES (2, 1) ON CONFLICT (pos) DO UPDATE SET pos = 5
+		A: SELECT id, pos FROM item -> 1 5`)
 }

@@ -155,9 +155,9 @@ func (e *executor) translate(s *statement) (*translation, error) {
 	if short { // copy it, so that the cache does not retain a long script around it
 		s.text = strings.Clone(s.text)
 	}
-	t, err := e.readWithArbiters(s)
+	t, err := e.read(s)
 	if err != nil && e.outdated() {
-		t, err = e.readWithArbiters(s)
+		t, err = e.read(s)
 	}
 	if err == nil && short && len(t.SQL) <= keptTree {
 		if e.known == nil || len(e.known) >= keptTranslations {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -97,7 +98,6 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 // conflict binds the target of ON CONFLICT, and brings the excluded row into scope. It returns the
 // conditions that remain to be bound.
 func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
-	b.refuseDeferrable(n, target.named)
 	b.conflictTarget(n, target.named)
 	var predicate syntax.Node // that of a partial index
 	conditions := n.Conditions
@@ -107,19 +107,36 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 		b.predicate(predicate, "WHERE")
 	}
 	b.conflictInPartition(n, target.named, predicate)
-	b.scope.relations = []*relation{target, {name: "excluded", columns: target.columns}}
+	b.scope.relations = []*relation{target, excluded(n, target)}
 	return conditions
 }
 
-// refuseDeferrable aborts if ON CONFLICT would have to use a deferrable constraint.
-func (b *binder) refuseDeferrable(n *syntax.Change, t *schema.Table) {
+// deferrableArbiters returns the deferrable keys on which a statement looks for conflicts. PostgreSQL
+// refuses these, but earlier releases deferred no key, and accepted them.
+func deferrableArbiters(n *syntax.Change, t *schema.Table) (arbiters []schema.Index) {
+	if !n.Upsert || t == nil {
+		return nil
+	}
 	for _, x := range t.Indexes() {
 		if x.Deferrable && (n.Keys == nil && n.Constraint == nil || namesIndex(n, x)) {
-			b.check(n.Table, &pgsql.Error{State: "55000", Table: t.Name, Constraint: schema.Visible(x.Name),
-				Hint:    "name another key, or have the owner run ALTER TABLE … ALTER CONSTRAINT … NOT DEFERRABLE",
-				Message: "ON CONFLICT does not support deferrable unique constraints as arbiters"})
+			arbiters = append(arbiters, x)
 		}
 	}
+	return arbiters
+}
+
+// excluded returns the relation for the row that an upsert has proposed.
+func excluded(n *syntax.Change, target *relation) *relation {
+	r := &relation{name: "excluded", columns: target.columns}
+	if deferrableArbiters(n, target.table) != nil {
+		r.columns = slices.Clone(r.columns)
+		for i, c := range r.columns {
+			if stored := target.table.Column(c.name); stored != nil {
+				r.columns[i].sql = routine.Proposed(target.table, stored)
+			}
+		}
+	}
+	return r
 }
 
 // mayRead reports whether tables include t, or a view that could read it.

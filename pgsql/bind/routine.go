@@ -36,10 +36,11 @@ func (b *binder) variable(n *syntax.Name) value {
 	return v
 }
 
-// firing adds the calls that fire the triggers of its table to a statement that is bound.
+// firing adds the calls that fire the triggers of its table to a statement that is bound, and the
+// search for its conflicts on deferrable keys.
 func (b *binder) firing(n *syntax.Change, t *schema.Table) {
-	if routine.Triggers(t) != nil {
-		b.Replace(n, routine.Rewrite(b.Schema, t, b.Text(n)))
+	if arbiters := deferrableArbiters(n, t); arbiters != nil || routine.Triggers(t) != nil {
+		b.Replace(n, routine.Rewrite(b.Schema, t, b.Text(n), arbiters))
 	}
 }
 

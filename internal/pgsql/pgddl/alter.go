@@ -119,10 +119,6 @@ func readTableAction(r *reader) action {
 		name, changed := r.partName(), &constraint{}
 		changed.readAttributes(r)
 		return func(t *table) {
-			if x := t.index(name); x != nil && x.constraint && !changed.Deferrable {
-				t.undefer(x)
-				return
-			}
 			c := t.constraintOf(name, syntax.ForeignKey)
 			c.Deferrable, c.Deferred = changed.Deferrable, changed.Deferred
 		}

@@ -100,8 +100,6 @@ func (t *table) undeferParent(parent *table, columns []string) *table {
 
 // undefer makes a deferrable key an ordinary one.
 func (t *table) undefer(x *index) {
-	if x != nil && x.Deferrable {
-		x.Deferrable, x.Deferred = false, false
-		t.m.Notice("01000", "the key "+syntax.QuoteName(x.name)+" can no longer be deferred: each row is checked at once")
-	}
+	x.Deferrable, x.Deferred = false, false
+	t.m.Notice("01000", "the key "+syntax.QuoteName(x.name)+" can no longer be deferred: each row is checked at once")
 }

@@ -150,18 +150,17 @@ type rewriter struct {
 	schema   *schema.Schema
 	table    *schema.Table
 	triggers []*Trigger
+	arbiters []schema.Index
 }
 
 // Rewrite returns an INSERT, UPDATE or DELETE of t, which is in SQLite's dialect, with the calls
-// that fire the table's triggers. It fails through [pgsql.Abort].
-func Rewrite(s *schema.Schema, t *schema.Table, sql string) string {
+// that fire the table's triggers. arbiters are the deferrable keys that its ON CONFLICT covers. It
+// fails through [pgsql.Abort].
+func Rewrite(s *schema.Schema, t *schema.Table, sql string, arbiters []schema.Index) string {
 	triggers := Triggers(t)
-	if triggers == nil {
-		return sql
-	}
 	tree := pgsql.Must(syntax.Parse(sql))
 	tree.Noise = nil
-	w := rewriter{syntax.NewWriter(tree), tree.Root.(*syntax.Change), s, t, triggers}
+	w := rewriter{syntax.NewWriter(tree), tree.Root.(*syntax.Change), s, t, triggers, arbiters}
 	var assigned []string
 	for _, a := range w.Set {
 		for _, name := range a.Columns {
@@ -202,7 +201,7 @@ func (w rewriter) beginWhere(begin string) {
 }
 
 // insertion makes an INSERT with triggers before each row insert one row in each execution, so that
-// a trigger sees the rows before its own.
+// a trigger sees the rows before its own. The search for a conflict on a deferrable key needs the same.
 func (w rewriter) insertion(begin string) {
 	t, listed := w.table, w.table.Stored()
 	rows, replaced := "SELECT 1", w.Defaults
@@ -216,7 +215,7 @@ func (w rewriter) insertion(begin string) {
 		listed, replaced.From = append(listed, t.Column(name.Name)), w.Columns[0].From-1
 	}
 	if w.Rows != nil && !slices.ContainsFunc(w.triggers, firing("INSERT", Before, true)) &&
-		t.Kind != "view" {
+		t.Kind != "view" && w.arbiters == nil {
 		w.Replace(w.Rows, "SELECT * FROM ("+rows+") WHERE "+once(begin))
 		return
 	}
@@ -237,6 +236,9 @@ func (w rewriter) insertion(begin string) {
 	for _, c := range t.Stored() {
 		columns = append(columns, syntax.QuoteName(c.Name))
 		values = append(values, t.RequireKey(c, newValue(t, c)))
+	}
+	if w.arbiters != nil {
+		columns, values = w.conflictOnRowID(columns, values)
 	}
 	queue := fmt.Sprintf("CASE WHEN %s THEN (WITH pg_given(%s) AS (%s) SELECT count(%s) FROM pg_given) END",
 		begin, strings.Join(names, ", "), rows, holding(Queue, given))
