@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/pgsql/pgddl"
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
@@ -122,6 +124,11 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	}
 	if err := e.checkAccess(s); err != nil {
 		return "", err
+	}
+	if s.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
+		if err := pgddl.CheckImported(e.schema, s.text, args, e.n.server.hasLevel); err != nil {
+			return "", err
+		}
 	}
 	args, err := s.fit(args, e.Zone())
 	switch d := s.definition(); {

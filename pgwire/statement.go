@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"trivet/internal/pgsql/pgddl"
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
@@ -183,11 +182,6 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
-		if s.verb == "CREATE" && e.schema.IsPostgreSQL() {
-			if err := pgddl.CheckImported(e.schema, s.text, e.n.server.hasLevel); err != nil {
-				return nil, err
-			}
-		}
 		return e.passOn(s, t)
 	}
 	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {

@@ -70,8 +70,7 @@ func (m *migration) requireKnownToAll(b bound) {
 		refuse("a function in this definition while a node runs an earlier release", "upgrade all nodes")
 	}
 	for i, t := range b.tree.Tokens[1:] {
-		if before := b.tree.Tokens[i]; laterTypes.Has(t.Text) && (before.Is("::") || before.Is("AS")) &&
-			routine.Builtin(m.schema(), t.Folded()).Known() {
+		if castsToLaterType(b.tree.Tokens[i], t) && routine.Builtin(m.schema(), t.Folded()).Known() {
 			m.requireTypesLevel("a cast to " + t.Text + " in a definition")
 		}
 	}
