@@ -1,8 +1,11 @@
 package pgwire
 
 import (
+	"errors"
 	"strings"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // These tests run statements that release eb366cf accepted, although PostgreSQL refuses some.
@@ -141,4 +144,31 @@ func TestConflictWaitsForDeferrableKey(t *testing.T) {
 		A: COMMIT -> COMMIT
 		B: INSERT INTO item VALUES (2, 1) ON CONFLICT (pos) DO UPDATE SET pos = 5
 		A: SELECT id, pos FROM item -> 1 5`)
+}
+
+// In release eb366cf, the first schema of an empty database replaced public.
+func TestMissingRelationNamesItsSchema(t *testing.T) {
+	t.Parallel()
+	f := newFixtureIn(t, "postgresql")
+	c := f.open("")
+	f.must(c.Exec(t.Context(), `CREATE SCHEMA shop; CREATE TABLE shop.item (id serial); CREATE TABLE sale (id int);
+		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'`))
+	for sql, want := range map[string]string{
+		"SELECT * FROM item":            "options=-csearch_path=shop",
+		"INSERT INTO item VALUES (1)":   "write shop.item",
+		"ALTER TABLE item ADD n int":    "write shop.item",
+		"CREATE INDEX ON item (id)":     "write shop.item",
+		"DROP TABLE item":               "write shop.item",
+		"COPY item TO STDOUT":           "write shop.item",
+		"SELECT nextval('item_id_seq')": "write shop.item_id_seq",
+		"SELECT * FROM shop.sale":       "write public.sale",
+		"SELECT * FROM tem":             "",
+		"CREATE TRIGGER g BEFORE INSERT ON item FOR EACH ROW EXECUTE FUNCTION f()": "write shop.item",
+	} {
+		_, err := c.Exec(t.Context(), sql)
+		e, ok := errors.AsType[*pgconn.PgError](err)
+		if !ok || e.Code != "42P01" || !strings.Contains(e.Hint, want) || want == "" && e.Hint != "" {
+			t.Errorf("%s: got %#v, want the hint %q", sql, err, want)
+		}
+	}
 }

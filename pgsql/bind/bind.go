@@ -73,11 +73,11 @@ type Column struct {
 	Name  string
 	Type  types.Type
 	Width *schema.Width // the width of the underlying table column, if any
-	Base  BaseColumn    // zero if it is computed
+	Base  baseColumn    // zero if it is computed
 }
 
-// BaseColumn identifies the column of a table or a view that a result shows unchanged.
-type BaseColumn struct {
+// baseColumn identifies the column of a table or a view that a result shows unchanged.
+type baseColumn struct {
 	Table  string
 	Number int // from 1
 }
@@ -94,6 +94,7 @@ type binder struct {
 	uses    map[string]int  // number of occurrences of each parameter
 	fields  map[string]bool // names that follow a dot
 	stored  bool            // the SQL will be stored in the schema
+	perRow  bool            // the expression belongs to a table's definition, where SQLite allows no subquery
 	sets    int             // number of json_each tables generated so far
 	views   map[*schema.Table]view
 	nesting int // depth of the enclosing views

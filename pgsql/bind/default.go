@@ -134,7 +134,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
 			v.columns = append(v.columns,
 				column{value: value{Type: c.Type, name: c.name, enum: c.enum, labels: c.labels,
-					base: baseColumn(t, len(v.columns))}, pushdown: c.pushdown})
+					base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
 		}
 		if inner.plan.HasEffects {
 			v.sql = inner.Text(inner.tree.Root)

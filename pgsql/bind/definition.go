@@ -39,6 +39,7 @@ func (p Parts) within(t *schema.Table, names ...string) {
 // returns the expression's own type.
 func (p Parts) Expr(x syntax.Node, t *schema.Table, to types.Type) types.Type {
 	p.within(t, namespace.Bare(t.Name))
+	p.b.perRow = len(t.Mentioned(p.b.tree.Text(x))) > 0
 	v := p.b.expr(x)
 	p.b.assign(v, to)
 	return v.Type

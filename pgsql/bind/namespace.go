@@ -19,7 +19,7 @@ func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
 		return b.Schema.Relation(n.Name)
 	case !b.exact():
 		return nil, nil
-	case b.nesting > 0 && !schema.Internal(n.Name):
+	case b.nesting > 0 && !namespace.IsReserved(n.Name):
 		return b.Schema.Table(b.Schema.Path.Stored(namespace.Of(b.tree, n)))
 	}
 	return b.Schema.Relation(namespace.Of(b.tree, n))

@@ -271,7 +271,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 			if len(values) > 1 && b.checks() {
 				columns[i].enum = enumOf(values)
 				columns[i].labels = labelsOf(values)
-				columns[i].base = BaseColumn{}
+				columns[i].base = baseColumn{}
 			}
 			columns[i].Type, columns[i].width = b.unify(values), nil
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/mailview"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
@@ -199,14 +200,14 @@ func (b *binder) isMail(n *syntax.Name) bool {
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
-	if b.standard() && schema.Internal(n.Name) { // a function may have built the statement
+	if b.standard() && namespace.IsReserved(n.Name) { // a function may have built the statement
 		b.check(n, pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", n.Name))
 	}
 	missing := t == nil || schema.Visible(t.Name) != namespace.Bare(n.Name)
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
 	if b.standard() && missing && !isCall {
-		b.check(n, pgsql.Errorf("42P01", "relation %q does not exist", namespace.Of(b.tree, n)))
+		b.check(n, alternative.MissingRelation(b.Schema, "relation", namespace.Of(b.tree, n)))
 	}
 }
 
@@ -231,12 +232,12 @@ type view struct {
 	sql     string // its translation if it has effects
 }
 
-// baseColumn identifies column i of a table, if the catalogue of a postgresql database lists that.
-func baseColumn(t *schema.Table, i int) BaseColumn {
+// originOf identifies column i of a table, if the catalogue of a postgresql database lists that.
+func originOf(t *schema.Table, i int) baseColumn {
 	if !t.Exact || t.Kind == mailview.Schema || strings.HasPrefix(t.Name, schema.TemporaryPrefix) {
-		return BaseColumn{}
+		return baseColumn{}
 	}
-	return BaseColumn{Table: t.Name, Number: i + 1}
+	return baseColumn{Table: t.Name, Number: i + 1}
 }
 
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
@@ -251,7 +252,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
-		v.base = baseColumn(t, len(columns))
+		v.base = originOf(t, len(columns))
 		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		} else if c.Type.IsArray() {

@@ -294,6 +294,7 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 	if rank := b.rank(x); order && x.enum != "" && set.IsArray() {
 		test = rank(b.sql(x)) + " " + n.Op + " " + rank("pg_value")
 	}
+	searches := b.perRow && set.IsArray() && set.constant == nil
 	switch {
 	case !comparisons.Has(n.Op):
 		name, negated := operatorName(&n.Binary)
@@ -301,12 +302,29 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 		if test, _ = b.operation(name, operand{b.sql(x), x.Type}, element); negated {
 			test = "NOT " + test
 		}
+	case n.Op == "=" && !n.All && searches:
+		return b.yield(n, b.isElement(x, set), boolean)
+	case n.Op != "=" && n.All && !order && searches:
+		return b.yield(n, "NOT "+b.isElement(x, set), boolean)
 	case n.Op == "=" && !n.All:
 		return b.yield(n, b.sql(x)+" IN ("+list+")", boolean)
 	case n.Op != "=" && n.All && !order:
 		return b.yield(n, b.sql(x)+" NOT IN ("+list+")", boolean)
 	}
 	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
+}
+
+// isElement returns the SQL of x = ANY (array) without a subquery.
+func (b *binder) isElement(x, array value) string {
+	has := func(element string) string {
+		position, _ := b.operation("array_position", operand{b.sql(array), array.Type}, operand{element, array.Element()})
+		return position + " NOT NULL"
+	}
+	sql := "CASE WHEN json_array_length(" + b.sql(array) + ") = 0 THEN 0" +
+		" WHEN (" + b.sql(array) + ") IS NULL OR (" + b.sql(x) + ") IS NULL THEN NULL" +
+		" WHEN " + has(b.sql(x)) + " THEN 1 WHEN " + has("NULL") + " THEN NULL ELSE 0 END"
+	b.spend(len(sql))
+	return sql
 }
 
 // arrayOperands converts the operands of ANY or ALL, of which the second is an array.

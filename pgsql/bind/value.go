@@ -50,7 +50,7 @@ type value struct {
 	// edit, if set, wraps a column that has no node of its own in a function.
 	edit  func(function func(sql string) string)
 	width *schema.Width
-	base  BaseColumn
+	base  baseColumn
 }
 
 // shared returns a type that both dialects have, with the statement's default strictness.

@@ -21,7 +21,7 @@ func (c *catalog) addObjects() {
 	tables := map[string]*schema.Table{}
 	for _, o := range c.objects {
 		if o.Name == schema.NotesTable || o.Name == schema.DialectView ||
-			c.exact && o.Kind != "trigger" && schema.Internal(o.Name) {
+			c.exact && o.Kind != "trigger" && namespace.IsReserved(o.Name) {
 			continue
 		} else if t := tables[strings.ToLower(o.Table)]; t != nil {
 			t.Dependents = append(t.Dependents, o)

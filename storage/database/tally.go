@@ -9,9 +9,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/storage/guard"
 	"trivet/internal/storage/tally"
-	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 	"trivet/storage/internal/cptr"
 )
@@ -56,7 +56,7 @@ func (w *workspace) executeTallied(ctx context.Context, in Statement, st *stmt, 
 }
 
 func isUsersTable(name string) bool {
-	return !schema.Internal(name) && !strings.HasPrefix(name, "sqlite_")
+	return !namespace.IsReserved(name) && !strings.HasPrefix(name, "sqlite_")
 }
 
 // tallyRow counts a row that the running statement changes, unless [conn.Query] runs it.

@@ -1,5 +1,5 @@
 // Package alternative has the hints that say what to use in place of the types and extensions of
-// PostgreSQL that Trivet lacks.
+// PostgreSQL that Trivet lacks, and of a relation that is not found.
 package alternative
 
 import (
@@ -51,7 +51,6 @@ var extensionHints = hints{
 	"dblink postgres_fdw file_fdw":                "copy the rows with 'trivet database import'",
 	"plv8 plperl plpython3u":                      "write the functions in SQL or PL/pgSQL",
 
-	"intarray":    "omit it: @>, <@, && and array_remove() work on all arrays",
 	"ltree":       paths,
 	"moddatetime": "write a trigger function that sets the column to now()",
 	"pg_cron":     "use a scheduled query",

@@ -111,8 +111,6 @@ func spellingHint(statement string, f Refusal) string {
 		return "remove this line, and import into an empty database"
 	case strings.HasSuffix(f.Message, `near "ARRAY"`) && strings.Contains(statement, "VARIADIC ARRAY["):
 		return "write f(a, b) in place of f(VARIADIC ARRAY[a, b])"
-	case strings.HasPrefix(f.Message, "SET NULL of some columns"):
-		return "omit the list after SET NULL if it has all columns of the key; otherwise use a trigger"
 	}
 	return ""
 }

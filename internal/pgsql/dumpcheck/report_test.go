@@ -13,7 +13,6 @@ func TestHintsForSpellings(t *testing.T) {
 		{"DROP DATABASE shop;", "DROP DATABASE is not supported", "empty database"},
 		{long + "f(VARIADIC ARRAY[1]);", `syntax error at or near "ARRAY"`, "f(a, b)"},
 		{long + "f(VARIADIC ARRAY[1]);", `relation "v" already exists`, "the server's"},
-		{"ALTER TABLE t …", "SET NULL of some columns is not supported", "omit the list"},
 	} {
 		var r Report
 		r.Add(1, c.statement, &pgconn.PgError{Message: c.message, Hint: "the server's"})

@@ -24,6 +24,13 @@ const mark = "trivet:"
 // IsSystem reports whether a schema is one of the catalogue's.
 func IsSystem(space string) bool { return space == "pg_catalog" || space == "information_schema" }
 
+// IsReserved reports whether a name in a postgresql database is reserved for Trivet's own objects.
+func IsReserved(name string) bool {
+	const prefix = "trivet_"
+	bare := Bare(name)
+	return strings.EqualFold(bare[:min(len(bare), len(prefix))], prefix)
+}
+
 // Join returns a name with a schema, or the name itself if space is empty. Capital letters of the
 // schema are escaped too, because SQLite ignores their case.
 func Join(space, name string) string {

@@ -25,7 +25,7 @@ func readAlterRelation(r *reader, kind, name string, optional bool) statement {
 		case kind == "TABLE" && r.tokens[len(r.tokens)-3].Is("RENAME") && m.tableOfIndex(name) != nil:
 			m.edit(m.tableOfIndex(name)).renameIndex(namespace.Bare(name), r.tokens[len(r.tokens)-1].Folded())
 		default:
-			m.skip(optional, "42P01", "relation %q does not exist", name)
+			m.skipRelation(optional, "relation", name)
 		}
 	}
 }
@@ -194,7 +194,7 @@ func (t *table) renameConstraint(from, to string) {
 // in the sources itself.
 func (t *table) renameColumn(from, to string) {
 	c := t.column(from)
-	if t.has(to) != nil || schema.Internal(to) {
+	if t.has(to) != nil || namespace.IsReserved(to) {
 		fail("42701", "column %q of relation %q already exists", to, t.visible())
 	}
 	views := t.m.renamedIn(t.Name, from, to)

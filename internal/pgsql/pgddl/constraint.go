@@ -78,19 +78,27 @@ func (c *constraint) readReference(r *reader) {
 	for r.sees("ON") {
 		if r.accept("ON", "UPDATE") {
 			c.OnUpdate = readAction(r)
+			if r.sees("(") {
+				fail("0A000", "a column list with %s is only supported for ON DELETE actions", c.OnUpdate)
+			}
 		} else {
 			r.expect("ON", "DELETE")
 			c.OnDelete = readAction(r)
+			c.readSetColumns(r)
 		}
+	}
+}
+
+// readSetColumns reads the columns after ON DELETE SET NULL or SET DEFAULT. SQLite sets all of the key.
+func (c *constraint) readSetColumns(r *reader) {
+	if strings.HasPrefix(c.OnDelete, "SET ") && r.sees("(") && !sameColumns(enclosed(r, r.identifier), c.Columns) {
+		refuse(c.OnDelete+" of only some columns of the key", "use a trigger")
 	}
 }
 
 func readAction(r *reader) string {
 	for _, action := range []string{"CASCADE", "RESTRICT", "SET NULL", "SET DEFAULT"} {
 		if r.accept(strings.Fields(action)...) {
-			if r.sees("(") {
-				refuse(action+" of some columns", "use a trigger")
-			}
 			return action
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
@@ -265,7 +266,7 @@ func (t *table) appendColumn(name string) *schema.Column {
 		fail("42701", "column %q specified more than once", name)
 	case t.Slots >= maxColumns:
 		fail("54011", "tables can have at most %d columns", maxColumns)
-	case schema.Internal(name) || slices.Contains(systemColumns, name):
+	case namespace.IsReserved(name) || slices.Contains(systemColumns, name):
 		fail("42701", "column name %q conflicts with a system column name", name)
 	}
 	t.Slots++

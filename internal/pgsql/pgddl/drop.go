@@ -68,7 +68,7 @@ func (m *migration) dropRelations(names []string, kind string, optional, cascade
 	var found []string
 	for _, name := range names {
 		if m.find(name) == nil {
-			m.skip(optional, "42P01", "%s %q does not exist", kindNames[kind], name)
+			m.skipRelation(optional, kindNames[kind], name)
 		} else {
 			found = append(found, m.relation(name, kind).Name)
 		}

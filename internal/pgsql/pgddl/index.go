@@ -124,7 +124,7 @@ func (t *table) addIndex(x *index) {
 	}
 	if label := map[bool]string{true: "key", false: "idx"}[x.constraint]; x.name == "" {
 		x.name = chooseName(t.Name, strings.Join(words, "_"), label, t.hasRelation)
-	} else if t.hasRelation(x.name) || schema.Internal(x.name) {
+	} else if t.hasRelation(x.name) || namespace.IsReserved(x.name) {
 		fail("42P07", "relation %q already exists", x.name)
 	}
 	t.indexes = append(t.indexes, x)
@@ -274,7 +274,7 @@ func readAlterIndex(r *reader, name string, optional bool) statement {
 
 // renameIndex renames an index or the primary key.
 func (t *table) renameIndex(from, to string) {
-	if t.hasRelation(to) || schema.Internal(to) {
+	if t.hasRelation(to) || namespace.IsReserved(to) {
 		fail("42P07", "relation %q already exists", to)
 	}
 	if x := t.index(from); x != nil {

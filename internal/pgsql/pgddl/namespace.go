@@ -71,7 +71,7 @@ func (m *migration) contentsOf(space string) (c contents) {
 		}
 	}
 	for _, o := range pgsql.Must(s.Objects("type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'")) {
-		if !schema.Internal(o.Name) {
+		if !namespace.IsReserved(o.Name) {
 			add(&c.relations, o.Name)
 		}
 	}

@@ -96,7 +96,7 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 // extensions lists the extensions whose common types, functions and index methods are built in.
 // pg_stat_statements collects nothing, as in a PostgreSQL that has not preloaded it.
 var extensions = syntax.NewKeywords(
-	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch hstore pg_stat_statements")
+	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch hstore intarray pg_stat_statements")
 
 func (m *migration) hasExtension(name string) bool {
 	return name == "plpgsql" || slices.ContainsFunc(pgsql.Must(m.schema().Notes(schema.ExtensionNote)),
@@ -165,6 +165,9 @@ func readExtension(r *reader, c creation) statement {
 			if !routine.Builtin(m.schema(), c.name).Known() {
 				fail("42710", "type %q already exists; rename it first", c.name)
 			}
+		case "intarray":
+			m.Notice("01000", "of intarray, only @>, <@, && and their indexes work; "+
+				"its other operators and its functions fail, so use array_remove() and unnest()")
 		case "pg_stat_statements":
 			m.Notice("01000", "pg_stat_statements collects no statistics, and queries of its view fail; "+
 				"pg_stat_activity shows the running statements")

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/reshape"
 	"trivet/internal/pgsql/sqlfunc"
@@ -238,13 +239,21 @@ func (m *migration) skip(optional bool, state, format string, args ...any) {
 	m.Notice("00000", fmt.Sprintf(format, args...)+", skipping")
 }
 
+// skipRelation is like skip, for a relation that does not exist.
+func (m *migration) skipRelation(optional bool, kind, name string) {
+	if !optional {
+		pgsql.Abort(alternative.MissingRelation(m.schema(), kind, name))
+	}
+	m.skip(optional, "42P01", "%s %q does not exist", kind, name)
+}
+
 // stored returns the table or view that SQLite knows by this name, or nil.
 func (m *migration) stored(name string) *schema.Table { return pgsql.Must(m.schema().Table(name)) }
 
 // find returns the relation that the client means, or nil.
 func (m *migration) find(name string) *schema.Table {
 	t := pgsql.Must(m.searched().Relation(name))
-	if t == nil || schema.Visible(t.Name) != namespace.Bare(name) || schema.Internal(name) {
+	if t == nil || schema.Visible(t.Name) != namespace.Bare(name) || namespace.IsReserved(name) {
 		return nil
 	}
 	return t
@@ -255,7 +264,7 @@ func (m *migration) relation(name, kinds string) *schema.Table {
 	t := m.find(name)
 	if t == nil {
 		m.requireSchemaOf(name)
-		fail("42P01", "relation %q does not exist", name)
+		m.skipRelation(false, "relation", name)
 	} else if !strings.Contains(kinds, t.RelKind()) {
 		fail("42809", "%q is not a %s", name, kindNames[kinds[:1]])
 	}
@@ -285,7 +294,7 @@ func (m *migration) taken(name string) bool {
 // claim returns the stored name for a new relation, or "" if IF NOT EXISTS applies.
 func (m *migration) claim(c creation) string {
 	space, name := namespace.Split(c.name)
-	if schema.Internal(name) || strings.HasPrefix(strings.ToLower(name), "sqlite_") ||
+	if namespace.IsReserved(name) || strings.HasPrefix(strings.ToLower(name), "sqlite_") ||
 		strings.HasPrefix(name, "#") || name != namespace.Bare(name) {
 		fail("42939", "the name %q is reserved; choose another beginning", name)
 	}
@@ -351,7 +360,7 @@ func needle(name string) (longest string) {
 func (m *migration) mentioning(name string) (found []*schema.Table) {
 	for _, o := range pgsql.Must(m.schema().Objects(`type IN ('table', 'view') AND name IN (SELECT
 		tbl_name FROM sqlite_schema WHERE type <> 'trigger' AND instr(lower(sql), lower(?)))`, needle(name))) {
-		if prefix := prefixOf(o.Name); !schema.Internal(schema.Visible(o.Name)) &&
+		if prefix := prefixOf(o.Name); !namespace.IsReserved(schema.Visible(o.Name)) &&
 			!reshape.IsCopy(o.Name) && (!reshape.IsTemporary(o.Name) || prefix == m.schema().Temporary) {
 			found = append(found, m.stored(o.Name))
 		}

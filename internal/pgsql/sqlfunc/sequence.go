@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/pgsql/alternative"
 	"trivet/internal/pgsql/namespace"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
@@ -75,7 +76,7 @@ func relationNamed(s *schema.Schema, text string) (*schema.Table, error) {
 	}
 	t, err := s.Relation(written)
 	if err == nil && (t == nil || schema.Visible(t.Name) != name) {
-		return nil, pgsql.Errorf("42P01", "relation %.100q does not exist", cmp.Or(written, text))
+		return nil, alternative.MissingRelation(s, "relation", cmp.Or(written, text))
 	}
 	return t, err
 }
