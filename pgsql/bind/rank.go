@@ -22,7 +22,7 @@ func (b *binder) rank(like value) func(sql string) string {
 	case like.enum != "":
 		function, more = "enum_rank", []string{b.labels(like.enum)}
 	case like.labels != "":
-		labels := literal(pgsql.Must(b.Schema.Enum(like.labels)).Value)
+		labels := b.labelArray(like.labels)
 		return func(sql string) string {
 			return collated(call("label_ranks_texts_texts", sql, labels), integer.Array().Exact())
 		}
@@ -43,6 +43,11 @@ func (b *binder) labels(enum string) string {
 		return ""
 	}
 	return literal(builtin.Labels(pgsql.Must(types.Elements(note.Value))))
+}
+
+// labelArray returns the labels of an enum as the SQL of an array.
+func (b *binder) labelArray(enum string) string {
+	return literal(pgsql.Must(b.Schema.Enum(enum)).Value)
 }
 
 // enumOf returns the enum type that the values share, or "".

@@ -255,8 +255,10 @@ func (b *binder) chosen(c invocation) value {
 		checkSortable(t)
 		if v.enum != "" {
 			t = integer
+		} else if v.labels != "" {
+			t = integer.Array().Exact()
 		}
-		b.Replace(c, b.ofLabels(c, v.enum, func() string {
+		b.Replace(c, b.ofLabels(c, v, func() string {
 			return call("extreme_text_text_any", append([]string{literal(c.name), pgfunc.TypeName(t)},
 				b.sqls(c.args)...)...)
 		}))
@@ -265,15 +267,18 @@ func (b *binder) chosen(c invocation) value {
 }
 
 // ofLabels returns the SQL of a call that picks one of its arguments by their order. The labels of
-// an enum are replaced by their ranks meanwhile.
-func (b *binder) ofLabels(c invocation, enum string, sql func() string) string {
-	if enum == "" {
+// like's enum, also within arrays, are replaced by their ranks meanwhile.
+func (b *binder) ofLabels(c invocation, like value, sql func() string) string {
+	if like.enum == "" && like.labels == "" {
 		return sql()
 	}
 	for _, arg := range c.args {
-		b.Replace(arg.node, b.rank(value{enum: enum})(b.sql(arg)))
+		b.Replace(arg.node, b.rank(like)(b.sql(arg)))
 	}
-	return call("enum_label", sql(), b.labels(enum))
+	if like.enum == "" {
+		return collated(call("ranked_labels_int4s_texts", sql(), b.labelArray(like.labels)), like.Type)
+	}
+	return call("enum_label", sql(), b.labels(like.enum))
 }
 
 // encoders accept an array of rows, because they convert each to JSON anyway.
@@ -328,14 +333,15 @@ func (b *binder) aggregated(c invocation) value {
 		v.OID = types.Inet
 	}
 	if m.Results[0].Word == "T" {
-		v.enum = x.enum
+		v.enum, v.labels = x.enum, x.labels
 	} else if c.name == "array_agg" {
 		v.labels = x.enum
 	}
-	if !extreme {
-		x.enum = ""
+	if extreme {
+		b.Replace(c, b.ofLabels(c, v, sql))
+	} else {
+		b.Replace(c, sql())
 	}
-	b.Replace(c, b.ofLabels(c, x.enum, sql))
 	return v
 }
 

@@ -64,6 +64,9 @@ func (m *migration) moveRelation(t *schema.Table, space string) {
 	there := func(name string) string { return namespace.Join(space, schema.Visible(name)) }
 	for _, x := range t.Indexes() {
 		name := m.claim(creation{name: there(x.Name)})
+		if m.tableOfIndex(there(x.Name)) != nil { // SQLite does not know the name of a primary key
+			fail("42P07", "relation %q already exists in schema %q; rename one of them", schema.Visible(x.Name), space)
+		}
 		m.notes().MoveComments(namespace.Beside(t.Name, x.Name), name)
 	}
 	m.renameRelation(t, there(t.Name))

@@ -34,6 +34,7 @@ var arrays = []entry{
 	define(":with_element(any, int4, any) T[]", withElement).withNulls().
 		needs(func(a Args) int { return 64*min(max(a.int(1), 0), types.MaxElements) + escaped(a) }),
 	define(":label_ranks(text[], text[]) int4[]", labelRanks).since(12),
+	define(":ranked_labels(int4[], text[]) text[]", rankedLabels).since(12),
 	inline("cardinality(T[]) int4", "json_array_length($1)"),
 	inline("array_length array_upper(T[], int4) int4",
 		"nullif(json_array_length($1) * ($2 = 1), 0)"),
@@ -123,6 +124,20 @@ func labelRanks(a Args) any {
 		ranks[label] = int64(i)
 	}
 	return mapped(a.list(0), func(label any) any { return ranks[label] })
+}
+
+// rankedLabels undoes labelRanks.
+func rankedLabels(a Args) any {
+	labels := map[any]any{}
+	for i, label := range a.list(1) {
+		labels[int64(i)] = label
+	}
+	size := 0
+	return mapped(a.list(0), func(rank any) any {
+		size += len(types.String(labels[rank]))
+		bound(size, maxResult)
+		return labels[rank]
+	})
 }
 
 func elementsIn(array string) int { return min(strings.Count(array, ","), types.MaxElements) + 1 }
