@@ -209,7 +209,7 @@ func (p *planted) beginUploads() {
 	_, err = io.WriteString(c.Conn, "Subject: x\r\n\r\n"+strings.Repeat(p.mark("a spooled message")+"\r\n", 20_000))
 	p.Must(err)
 	v := p.Visitor(secretOwner)
-	p.beginAttachment(v)
+	p.beginAttachment()
 	mailbox := anyMailbox(v)
 	for what, path := range map[string]string{"an uploaded mailbox": "/mail/import/file", "an uploaded database": "/sql/shop/files"} {
 		body, w := io.Pipe()
@@ -234,7 +234,9 @@ func (p *planted) beginUploads() {
 }
 
 // beginAttachment sends more than net/http keeps in memory and the sockets hold.
-func (p *planted) beginAttachment(v harness.Visitor) {
+func (p *planted) beginAttachment() {
+	p.Run("account add dora@" + domain + " --password-stdin") // has her own share of the memory
+	v := p.Visitor("dora@" + domain)
 	body, w := io.Pipe()
 	p.T.Cleanup(func() { w.CloseWithError(io.ErrClosedPipe) })
 	form := multipart.NewWriter(w)

@@ -26,7 +26,10 @@ const (
 
 // withinBudget runs a handler once the node has the memory for its request.
 func (m *backend) withinBudget(w http.ResponseWriter, r *http.Request, v *web.Visit, maxBody int64, h web.Handler) error {
-	held := min(maxBody, crypt.FormMemory(maxFormMemory), MaxUpload)
+	held := min(maxBody, maxFormMemory)
+	if maxBody <= MaxUpload { // larger bodies are read as streams
+		held = min(maxBody, crypt.FormMemory(maxFormMemory))
+	}
 	ctx, done, err := m.budget.Admit(r.Context(), v.Account.ID, memory.Base+memory.BodySize(r, held))
 	if err != nil {
 		return err
