@@ -109,8 +109,8 @@ func printConversion(w io.Writer, r manage.DatabaseConverted) {
 		fmt.Fprintln(w, "note:", printable.Escape(line))
 	}
 	if r.Converted {
-		fmt.Fprintf(w, "database %s has the dialect %s; %d rows of %d tables were rewritten\n",
-			r.Name, r.Dialect, r.Rows, r.Tables)
+		fmt.Fprintf(w, "database %s has the dialect %s; %d rows of %s were rewritten\n",
+			r.Name, r.Dialect, r.Rows, tableCount(r.Tables))
 	} else if r.DryRun && len(r.Problems) == 0 {
 		fmt.Fprintf(w, "database %s fits the dialect %s; nothing has changed\n", r.Name, r.Dialect)
 	}

@@ -125,9 +125,17 @@ func (c databaseCommands) importDatabase(
 	return nil
 }
 
+// tableCount returns "1 table", "2 tables" and so on.
+func tableCount(n int) string {
+	if n == 1 {
+		return "1 table"
+	}
+	return fmt.Sprintf("%d tables", n)
+}
+
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
 	err := c.Print(r, func(w io.Writer) {
-		fmt.Fprintf(w, "%d rows of %d tables are in %s\n", r.Rows, r.Tables, r.Database)
+		fmt.Fprintf(w, "%d rows of %s are in %s\n", r.Rows, tableCount(r.Tables), r.Database)
 		if cli.PrintBalance(w, r.Imported, r.Already, r.Skipped); r.Layout != nil {
 			printSkipped(w, r.Layout)
 		}
@@ -208,7 +216,7 @@ func (c databaseCommands) exportDatabase(
 	}
 	result.Tables, result.Rows = done.Tables, done.Rows
 	err = c.Print(result,
-		cli.Line("%d rows of %d tables of %s are in %s", result.Rows, result.Tables,
+		cli.Line("%d rows of %s of %s are in %s", result.Rows, tableCount(result.Tables),
 			result.Database, path))
 	return errors.Join(err, result.Incomplete())
 }

@@ -51,15 +51,24 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 	for results.NextResult() {
 		if err := s.show(results.ResultReader()); err != nil {
 			results.Close()
-			return transfer.SQLError(err)
+			return s.explain(err)
 		}
 	}
 	err := results.Close()
 	s.printTiming(begun)
 	if err != nil {
-		return transfer.SQLError(err)
+		return s.explain(err)
 	}
 	return nil
+}
+
+// explain converts the error of a statement, and says how to create the outbox if that is missing.
+func (s *sqlShell) explain(err error) error {
+	var e *pgconn.PgError
+	if errors.As(err, &e) && e.Code == "42P01" && strings.Contains(e.Message, "mail_outbox") {
+		e.Hint = fmt.Sprintf("'trivet database outbox %s --send-from ADDRESS' creates it", s.o.database)
+	}
+	return transfer.SQLError(err)
 }
 
 // show prints one result.

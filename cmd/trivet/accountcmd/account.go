@@ -3,6 +3,8 @@ package accountcmd
 import (
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,7 +31,7 @@ func (c accountCommands) accountCommand() *cobra.Command {
 		cli.Declared(c.Invocation, manage.SetAccount, printProvisioned),
 		importCommand(c.Invocation),
 		cli.Declared(c.Invocation, manage.RenameAccount, printRenamed),
-		cli.Declared(c.Invocation, manage.RemoveAccount, c.PrintRestorable("account")),
+		c.accountRemoveCommand(),
 		cli.Declared(c.Invocation, manage.RestoreAccount, cli.PrintRestored),
 		cli.Command("export ADDRESS FILE", "Write everything about a person to a ZIP file", 2, 2,
 			c.accountExport),
@@ -48,6 +50,27 @@ func (c accountCommands) accountCommand() *cobra.Command {
 		c.accountLimitCommand(),
 	)
 	return account
+}
+
+// accountRemoveCommand removes an account, and names the aliases that prevent that.
+func (c accountCommands) accountRemoveCommand() *cobra.Command {
+	cmd := cli.Declared(c.Invocation, manage.RemoveAccount, c.PrintRestorable("account"))
+	remove := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := remove(cmd, args)
+		var aliases []storage.Alias
+		if storage.KindOf(err) != storage.KindInvalid ||
+			c.Ask(cmd.Context(), manage.ListAliases.Name, manage.Within{}, &aliases) != nil {
+			return err
+		}
+		for _, a := range aliases {
+			if slices.Contains(a.Targets, strings.ToLower(args[0])) {
+				err = fmt.Errorf("%w\n  %s leads to it; change that with 'trivet alias set'", err, a.Address)
+			}
+		}
+		return err
+	}
+	return cmd
 }
 
 // accountWithPassword is an account with its generated password, which is shown only once.

@@ -18,7 +18,7 @@ func (c flowCommands) secondaryCommand() *cobra.Command {
 		"Accept mail for a domain while its own servers are down, and relay it", printNewSecondary)
 	secondary.AddCommand(add,
 		cli.DeclaredAs[control.Nothing](c.Invocation, "secondary.list", "list",
-			"List these domains", printSecondaries),
+			"List the domains for which this server is a backup MX", printSecondaries),
 		cli.DeclaredAs[control.Named](c.Invocation, "secondary.remove", "remove DOMAIN",
 			"Stop accepting mail for a domain", cli.PrintRemoved))
 	return secondary

@@ -16,7 +16,7 @@ func (c flowCommands) senderCommand() *cobra.Command {
 	cmd := cli.Group("sender", "Exceptions to the DMARC policies of remote domains")
 	cmd.AddCommand(
 		cli.DeclaredAs[control.Nothing](c.Invocation, "sender.list", "list",
-			"List the exceptions", printSenders),
+			"List the domains with an exception for DMARC or ARC", printSenders),
 		cli.Command("policy DOMAIN none|quarantine|reject|default",
 			"Use this policy (DMARC) instead of what a domain publishes", 2, 2, c.senderPolicy),
 		cli.Command("trust DOMAIN", "Trust a domain's ARC seals", 1, 1, c.senderTrust),
