@@ -135,6 +135,32 @@ func TestConflictOnDeferrableKeyBesideOtherRules(t *testing.T) {
 	})
 }
 
+func TestConflictTargetOfDeferrableKey(t *testing.T) {
+	t.Parallel()
+	const insert = "INSERT INTO t VALUES (1, 1) ON CONFLICT "
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{"CREATE TABLE t (a int, b int, UNIQUE (a, b) DEFERRABLE); INSERT INTO t VALUES (1, 1)", ""},
+		{insert + "(a) DO NOTHING", "42P10"},
+		{insert + "(a, a) DO NOTHING", "42P10"},
+		{insert + "(a, (b + 1)) DO NOTHING", "42P10"},
+		{insert + "((b), (a)) DO UPDATE SET b = 2 RETURNING b", "2"},
+	})
+}
+
+func TestConflictOnDeferrableKeyLetsRowsReferAhead(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{`CREATE SCHEMA s; SET search_path = s;
+			CREATE TABLE tree (id int PRIMARY KEY, parent int REFERENCES tree, pos int UNIQUE DEFERRABLE)`, ""},
+		{"INSERT INTO tree VALUES (1, 2, 1), (2, 1, 2) ON CONFLICT (pos) DO NOTHING", ""},
+		{"INSERT INTO tree VALUES (3, 4, 3), (4, NULL, 1) ON CONFLICT DO NOTHING", "23503"},
+		{"INSERT INTO tree VALUES (3, 4, 3), (4, NULL, 4) ON CONFLICT (pos) DO UPDATE SET parent = NULL", ""},
+		{"INSERT INTO tree VALUES (5, 6, 5), (7, NULL, 5), (6, NULL, 6) ON CONFLICT DO NOTHING", ""},
+		{"INSERT INTO tree VALUES (8, NULL, 1) ON CONFLICT (pos) DO UPDATE SET parent = 6 RETURNING id", "1"},
+		{"SELECT string_agg(concat(id, parent), ' ' ORDER BY id) FROM tree", "16 21 34 4 56 6"},
+	})
+}
+
 func TestConflictWaitsForDeferrableKey(t *testing.T) {
 	t.Parallel()
 	interleave(t, prepareIsolation(t, newFixture(t).sessions("postgresql", 2)), `

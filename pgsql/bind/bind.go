@@ -189,7 +189,7 @@ func (b *binder) root() (err error) {
 }
 
 func (b *binder) statement(n syntax.Node) []column {
-	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n)) {
+	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n) || b.mayReferAhead(n)) {
 		return b.inSteps(n)
 	}
 	switch n := n.(type) {

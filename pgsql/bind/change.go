@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
-	"trivet/internal/pgsql/routine"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -109,34 +108,6 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	b.conflictInPartition(n, target.named, predicate)
 	b.scope.relations = []*relation{target, excluded(n, target)}
 	return conditions
-}
-
-// deferrableArbiters returns the deferrable keys on which a statement looks for conflicts. PostgreSQL
-// refuses these, but earlier releases deferred no key, and accepted them.
-func deferrableArbiters(n *syntax.Change, t *schema.Table) (arbiters []schema.Index) {
-	if !n.Upsert || t == nil {
-		return nil
-	}
-	for _, x := range t.Indexes() {
-		if x.Deferrable && (n.Keys == nil && n.Constraint == nil || namesIndex(n, x)) {
-			arbiters = append(arbiters, x)
-		}
-	}
-	return arbiters
-}
-
-// excluded returns the relation for the row that an upsert has proposed.
-func excluded(n *syntax.Change, target *relation) *relation {
-	r := &relation{name: "excluded", columns: target.columns}
-	if deferrableArbiters(n, target.table) != nil {
-		r.columns = slices.Clone(r.columns)
-		for i, c := range r.columns {
-			if stored := target.table.Column(c.name); stored != nil {
-				r.columns[i].sql = routine.Proposed(target.table, stored)
-			}
-		}
-	}
-	return r
 }
 
 // mayRead reports whether tables include t, or a view that could read it.
