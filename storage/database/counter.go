@@ -182,7 +182,7 @@ func (wr *writer) saveCounters(keys map[string]Value) {
 	if wr.writeCounters() != nil {
 		return // the next commit tries again
 	}
-	if _, err := wr.pipe.Add(context.Background(), wr.w.over, []RowChange{}); err != nil {
+	if _, err := wr.pass(context.Background(), []RowChange{}); err != nil {
 		wr.w.tainted = true
 	}
 	go wr.pipe.Flush()

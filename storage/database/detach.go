@@ -3,9 +3,12 @@ package database
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/storage/internal/pages"
 )
 
 // A transaction that is too large to park, or in the middle of a slow statement, takes the writer's
@@ -43,7 +46,7 @@ func (t *sharedTx) parkCost() time.Duration { return time.Duration(t.set.Rows())
 func (t *sharedTx) mergeable() bool { return !t.appending && !t.pinned && !t.set.Overflowed() }
 
 // mayDetach reports whether the resident transaction can continue on a workspace of its own.
-func (t *sharedTx) mayDetach() bool { return t.mergeable() && t.wr.detached < maxDetached }
+func (t *sharedTx) mayDetach() bool { return t.mergeable() && len(t.wr.detached) < maxDetached }
 
 // detach gives the writer's workspace to the transaction, which may be in a statement. The overlay
 // moves from the pipeline to a snapshot with the same content, or else the transaction ends.
@@ -55,7 +58,7 @@ func (t *sharedTx) detach() {
 	t.own.over.SetBase(t.own.snap)
 	t.set.Detach()
 	wr.w, wr.resident = nil, nil
-	wr.detached++
+	wr.detached = append(wr.detached, t)
 	if changed || failure != nil || err != nil {
 		t.own.tainted = true
 		wr.lost = true
@@ -66,9 +69,9 @@ func (t *sharedTx) detach() {
 // takeOwn takes the workspace from a detached transaction.
 func (t *sharedTx) takeOwn() *workspace {
 	w := t.own
-	t.own = nil
+	t.own, t.missedPages = nil, pages.Set{}
 	t.set.Attach()
-	t.wr.detached--
+	t.wr.detached = slices.DeleteFunc(t.wr.detached, func(other *sharedTx) bool { return other == t })
 	return w
 }
 
@@ -226,13 +229,16 @@ func (t *sharedTx) move() error {
 }
 
 // merge makes a detached transaction the resident one. If nobody has committed since it left, the
-// writer takes its workspace back.
+// writer takes its workspace back. One that is ready for [sharedTx.takeOver] stays detached.
 func (t *sharedTx) merge() error {
 	wr := t.wr
 	if err := wr.vacate(t); err != nil {
 		return err
 	}
 	if !wr.pipe.Equals(t.own.snap) || t.set.Aliased() {
+		if t.committing && t.worthTakeover() && t.includeOthers() {
+			return nil
+		}
 		if err := t.parkOwn(); err != nil {
 			return err
 		}

@@ -131,9 +131,7 @@ func TestSlowWriteIsNotStarved(t *testing.T) {
 
 // Each row is written about twice, however often others commit. An index counts the writes.
 func TestLongTransactionIsMergedOnce(t *testing.T) {
-	var writes atomic.Int64
-	*replaceable(t, "now") = sqlfunc.Function{Signature: "any -> bool",
-		Body: func(sqlfunc.Connection, builtin.Args) any { return writes.Add(1) > 0 }}
+	writes := countIndexed(t)
 	for _, other := range []string{"INSERT INTO t (n) VALUES (0)", "INSERT INTO item VALUES (random())"} {
 		f := newFixture(t, Limits{})
 		a, b := f.session(), f.session()
@@ -200,7 +198,8 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 	f, r := newFixture(t, Limits{}), rand.New(rand.NewPCG(seed, 55))
 	sessions := []*Session{f.session(), f.session(), f.session()}
 	f.must(sessions[0], `CREATE TABLE p (id INTEGER PRIMARY KEY, u UNIQUE); CREATE TABLE h (v);
-		CREATE TABLE c (k UNIQUE, p REFERENCES p ON DELETE CASCADE)`)
+		CREATE TABLE c (k UNIQUE, p REFERENCES p ON DELETE CASCADE);
+		CREATE INDEX wide ON p (printf('%*s', u * 1500, ''))`) // so that pages are allocated and freed
 	for n := range 1000 {
 		i, sql := r.IntN(3), randomStatements[r.IntN(len(randomStatements))]
 		switch dice := r.IntN(50); {
@@ -224,6 +223,10 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 		}
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, result))
 	}
+	for _, s := range sessions {
+		s.Close()
+	}
+	f.same()
 	return history
 }
 
@@ -235,9 +238,12 @@ func TestDetachedTransactionsActLikeParkedOnes(t *testing.T) {
 		lower(t, &parkTime, time.Hour)
 		want := randomHistory(t, seed)
 		parkTime = time.Duration(seed)*rowTime - 1
-		for i, got := range randomHistory(t, seed) {
-			if got != want[i] {
-				t.Fatalf("%s\ndetached: %s", strings.Join(want[max(i-40, 0):i+1], "\n"), got)
+		for _, saving := range []time.Duration{time.Hour, -time.Hour} {
+			lower(t, &takeoverTime, saving)
+			for i, got := range randomHistory(t, seed) {
+				if got != want[i] {
+					t.Fatalf("%s\ndetached: %s", strings.Join(want[max(i-40, 0):i+1], "\n"), got)
+				}
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"trivet/storage/internal/pages"
 	"trivet/storage/internal/writeset"
 )
 
@@ -25,25 +26,27 @@ type sharedTx struct {
 	cause     error         // why it has ended; guarded by wr.mu
 
 	// These concern the current statement.
-	seen      ticket // the commits before its end
-	overtaken bool   // it has met a conflict after it had stepped aside
-	steady    bool   // it must not step aside
-	polling   string // its session while it waits for a lease, or ""
-	confined  bool   // it must run on the writer's workspace
+	seen       ticket // the commits before its end
+	overtaken  bool   // it has met a conflict after it had stepped aside
+	steady     bool   // it must not step aside
+	polling    string // its session while it waits for a lease, or ""
+	confined   bool   // it must run on the writer's workspace
+	committing bool   // it is COMMIT
 
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
-	own       *workspace // nil unless it is detached
-	snapshot  bool       // it stays detached, and copies no commits
-	aside     bool       // it is at work without the turn
-	set       *writeset.Set
-	entered   bool          // it has seen the writer's state
-	changes   int64         // rows changed
-	replay    time.Duration // how long the statements take that a restore runs again
-	pinned    bool          // one of those would give other results
-	contended bool          // it has waited for a lock, so others probably wait for it
-	inserted  []string      // the tables that it has appended to
-	reserved  bool          // others will not take the keys of those rows
-	onEnd     func()        // may be nil; guarded by wr.mu
+	own         *workspace // nil unless it is detached
+	missedPages pages.Set  // that others have changed since the snapshot of own
+	snapshot    bool       // it stays detached, and copies no commits
+	aside       bool       // it is at work without the turn
+	set         *writeset.Set
+	entered     bool          // it has seen the writer's state
+	changes     int64         // rows changed
+	replay      time.Duration // how long the statements take that a restore runs again
+	pinned      bool          // one of those would give other results
+	contended   bool          // it has waited for a lock, so others probably wait for it
+	inserted    []string      // the tables that it has appended to
+	reserved    bool          // others will not take the keys of those rows
+	onEnd       func()        // may be nil; guarded by wr.mu
 }
 
 // Limits of shared transactions.
@@ -382,13 +385,17 @@ func (t *sharedTx) commit(ctx context.Context) (version uint64, _ error) {
 	defer t.forget()
 	var committed ticket
 	ctx = context.WithoutCancel(ctx)
-	t.confined = true
+	t.confined, t.committing = true, true
 	err := t.inTurn(ctx, Statement{}, func(w *workspace) (err error) {
 		defer t.end(errWriterLost)
-		if t.set.Open() {
-			if err := t.wr.commitWithCounters(func() error { return w.commit(ctx) }); err != nil {
-				return err
-			}
+		switch {
+		case t.own != nil:
+			err = t.takeOver(ctx)
+		case t.set.Open():
+			err = t.wr.commitWithCounters(func() error { return w.commit(ctx) })
+		}
+		if err != nil {
+			return err
 		}
 		t.set.Commit()
 		committed, err = t.wr.seal(ctx)

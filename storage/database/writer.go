@@ -26,7 +26,7 @@ type writer struct {
 	resident   *sharedTx                  // the transaction that is open on w, or nil
 	spares     []*workspace               // for when w is taken
 	generation int                        // of the workspaces
-	detached   int                        // transactions that have a workspace of their own
+	detached   []*sharedTx                // transactions that have a workspace of their own
 	lost       bool                       // the pipeline cannot be trusted
 	locking    bool                       // the database has had transactions that lock rows
 
@@ -110,7 +110,7 @@ func (wr *writer) rest() {
 	if wr.pipe != nil {
 		wr.pipe.Drop()
 	}
-	if wr.detached == 0 {
+	if len(wr.detached) == 0 {
 		wr.counters.each(func(_ int64, c *counter) bool { return c.changed })
 	}
 }
@@ -282,7 +282,7 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	}
 	var t ticket
 	if err == nil {
-		t, err = wr.pipe.Add(ctx, w.over, rows)
+		t, err = wr.pass(ctx, rows)
 	}
 	if err != nil {
 		w.tainted = true // it has seen a commit that did not happen
@@ -290,6 +290,14 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 		return t, clientError(ctx, w.explain(err))
 	}
 	return t, nil
+}
+
+// pass moves the workspace's committed pages to the pipeline. rows are the changed rows, or nil.
+func (wr *writer) pass(ctx context.Context, rows []RowChange) (ticket, error) {
+	for _, t := range wr.detached {
+		t.missedPages.AddChanges(wr.w.over)
+	}
+	return wr.pipe.Add(ctx, wr.w.over, rows)
 }
 
 // pause parks the resident transaction, and waits until the file has all commits. The caller holds

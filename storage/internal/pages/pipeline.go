@@ -88,10 +88,10 @@ func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
 		if g.changes.has(number) {
 			return g.changes.page(number, into)
 		}
-	}
-	if number > p.File.Size() { // the lock-byte page
-		clear(into)
-		return nil
+		if number > g.originals.count { // it was added without being written
+			clear(into)
+			return nil
+		}
 	}
 	return p.File.Page(number, into)
 }

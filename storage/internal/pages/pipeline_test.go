@@ -15,6 +15,34 @@ type emptyFile struct{ Empty }
 func (emptyFile) Refresh() error  { return nil }
 func (emptyFile) Version() uint64 { return 0 }
 
+// staleFile is a file of three pages that are not empty.
+type staleFile struct{ emptyFile }
+
+func (staleFile) Size() uint32 { return 3 }
+
+func (staleFile) Page(_ uint32, into []byte) error {
+	into[0] = 1
+	return nil
+}
+
+// A page that one group removes and the next adds without writing it is empty.
+func TestRemovedPageDoesNotComeBack(t *testing.T) {
+	p := &Pipeline[int]{File: staleFile{}}
+	o := NewOverlay(&spill.Space{Resident: 1, Take: func(int64) bool { return true }, Give: func(int64) {}})
+	page := make([]byte, Size)
+	for _, change := range []func(){func() { o.truncate(Size) }, func() { o.write(page, 2*Size) }} {
+		o.Rebase(p, 1, false)
+		change()
+		if _, err := p.Add(t.Context(), o, nil); err != nil {
+			t.Fatal(err)
+		}
+		p.open = nil // as if it were proposed
+	}
+	if err := p.Page(2, page); err != nil || page[0] != 0 {
+		t.Errorf("the page begins with %d: %v", page[0], err)
+	}
+}
+
 func TestGroupWaitsForComingCommits(t *testing.T) {
 	for name, c := range map[string]struct {
 		coming, commits int
