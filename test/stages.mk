@@ -22,7 +22,7 @@ STRICT := $(REPORT) $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS))
 CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(filter $(PACKAGES),$(sort $(shell \
 	grep -rlE --include='*.go' '^\s*go |\.(Go|Serve)\b' . | \
 	sed 's,^\.,trivet,; s,/[^/]*$$,,'))))
-SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*AsInNode|URLData|SchedulingModel|Search.*|LargeHTML|EndlessMessages|CostDoesNotGrow|OthersCostNoWork)$$
+SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*AsInNode|URLData|SchedulingModel|Search.*|LargeHTML|EndlessMessages|CostDoesNotGrow|OthersCostNoWork|WorkOfInsert)$$
 # SQLite and its libc are C turned into Go: the detector does not watch their heap, and makes them many
 # times slower. The Raft library reads a peer without its lock while the address changes (its issue 681).
 RACE := -race $(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')

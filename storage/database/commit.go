@@ -88,7 +88,7 @@ func (d *Database) resultOf(j *job) (JobResult, error) {
 // results, so that they share log entries.
 func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) {
 	results, errs := make([]JobResult, len(jobs)), make([]error, len(jobs))
-	queued := make([]*job, 0, eachJobs)
+	queued := make([]*job, 0, min(len(jobs), eachJobs))
 	first, memory := 0, &Reservation{}
 	defer memory.Release()
 	finish := func() {

@@ -65,8 +65,20 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	return answers
 }
 
+// forwarder is a [Host] that can tell in advance whether it would ask another node.
+type forwarder interface{ Forwards() bool }
+
+// mayForward reports whether a request to the leader is worth preparing.
+func (d *Database) mayForward() bool {
+	f, tells := d.host.(forwarder)
+	return !tells || f.Forwards()
+}
+
 // forward sends jobs to the leader, and returns those that must be executed locally.
 func (d *Database) forward(batch []*job) (here []*job) {
+	if !d.mayForward() {
+		return batch
+	}
 	var away []*job
 	for _, j := range batch {
 		if j.here || j.ctx.Err() != nil {

@@ -80,11 +80,12 @@ func (m *mailTables) close() {
 	tableSets.Drop(m.handle)
 }
 
-// withViewer returns a copy of statements with the session's viewer.
-func (s *Session) withViewer(ctx context.Context, statements []Statement) []Statement {
+// submitted returns a copy of statements with the fields that the session sets.
+func (s *Session) submitted(ctx context.Context, statements []Statement) []Statement {
 	statements = slices.Clone(statements)
 	for i := range statements {
 		statements[i].Viewer = s.Viewer.In(ctx)
+		statements[i].knownVerb = verbOf(statements[i].SQL)
 	}
 	return statements
 }

@@ -170,7 +170,7 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 	if s.db.tables != nil {
 		return s.runAllOnViews(ctx, statements, may)
 	}
-	return s.db.Do(ctx, Job{Statements: s.withViewer(ctx, statements), Privilege: may, LastID: s.lastID})
+	return s.db.Do(ctx, Job{Statements: s.submitted(ctx, statements), Privilege: may, LastID: s.lastID})
 }
 
 // Each executes statements in order, each as its own transaction. It is faster than calling Run for
@@ -196,9 +196,10 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 		}
 		return results, errs
 	}
+	statements = s.submitted(ctx, statements)
 	jobs := make([]Job, len(statements))
 	for i := range statements {
-		jobs[i] = Job{Statements: s.withViewer(ctx, statements[i:i+1]), Privilege: may, LastID: s.lastID}
+		jobs[i] = Job{Statements: statements[i : i+1 : i+1], Privilege: may, LastID: s.lastID}
 	}
 	return s.db.Each(ctx, jobs)
 }

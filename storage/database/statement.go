@@ -61,7 +61,7 @@ type Statement struct {
 	// Tally is set by the session, and asks for the Tally of the [Outcome].
 	Tally bool `cbor:"20,keyasint,omitempty"`
 
-	knownVerb string // set by [Session.Run], so that the text is scanned once
+	knownVerb string // set by the session, so that the text is scanned once
 }
 
 // clone returns a copy that does not share memory which the caller may reuse.

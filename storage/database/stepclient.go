@@ -63,15 +63,15 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 	s.Transaction, s.First, s.Appending = c.id, !c.begun, c.appending
 	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
 	asked := false
-	if s.First { // it may take longer than the lease
+	if s.First && c.d.mayForward() { // it may take longer than the lease
 		c.keepLease()
 	}
 	if c.stopLease != nil {
 		r, asked, err = c.ask(ctx, j, sink)
-	}
-	if s.First && !asked {
-		c.stopLease()
-		c.stopLease = nil
+		if s.First && !asked {
+			c.stopLease()
+			c.stopLease = nil
+		}
 	}
 	switch {
 	case !asked && c.stopLease != nil:

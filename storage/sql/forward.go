@@ -83,8 +83,8 @@ func mustAskDecoding() cbor.DecMode {
 	return m
 }
 
-// askable reports whether requests can be forwarded to a leader.
-func (h *host) askable() bool {
+// Forwards reports whether requests can be forwarded to a leader.
+func (h *host) Forwards() bool {
 	return h.store.elsewhere != nil && h.store.follows() &&
 		h.store.engine.Level() >= sqlElsewhereLevel
 }
@@ -95,7 +95,7 @@ func (h *host) askable() bool {
 func (h *host) defaultBarrier() func(context.Context) error {
 	name := ""
 	return func(ctx context.Context) (err error) {
-		if name == "" && h.askable() {
+		if name == "" && h.Forwards() {
 			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
 		}
 		if err != nil || name != dialect.PostgreSQL {
@@ -110,7 +110,7 @@ func (h *host) RunElsewhere(
 	ctx context.Context, jobs []database.Job,
 ) (answers []database.Answer, asked bool, err error) {
 	compares := slices.ContainsFunc(jobs, func(j database.Job) bool { return j.Answers != nil })
-	if !h.askable() || compares && h.store.engine.Level() < sqlAnswersLevel {
+	if !h.Forwards() || compares && h.store.engine.Level() < sqlAnswersLevel {
 		return nil, false, nil
 	}
 	if h.store.engine.Level() < sqlTranslatedLevel &&
@@ -163,7 +163,7 @@ type held struct {
 
 // HoldElsewhere implements [Database.Host].
 func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release func(), asked bool) {
-	if !h.askable() {
+	if !h.Forwards() {
 		return nil, false
 	}
 	var key [8]byte

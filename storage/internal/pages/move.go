@@ -47,14 +47,15 @@ func (s *Set) all(yield func(uint32) bool) {
 // in the given pages. The connection sees the same content as before, so the overlay's effect replaces
 // that version entirely. No transaction may be open.
 func (o *Overlay) Move(base Source, differing *Set) error {
+	page := make([]byte, Size)
 	for number := range differing.all {
 		if number > o.count || number == lockBytePage || o.has(number) {
 			continue
 		}
-		if err := o.page(number, o.scratch[:]); err != nil {
+		if err := o.page(number, page); err != nil {
 			return err
 		}
-		if _, err := o.pages.WriteAt(o.scratch[:], int64(number-1)*Size); err != nil {
+		if _, err := o.pages.WriteAt(page, int64(number-1)*Size); err != nil {
 			return err
 		}
 	}

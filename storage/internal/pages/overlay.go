@@ -28,7 +28,6 @@ type Overlay struct {
 	limit   int         // pages that may be written
 	refused error       // why a write has failed
 	err     error       // a read has failed, which is a fault of this node
-	scratch [Size]byte
 	handle  uintptr
 }
 
@@ -105,11 +104,13 @@ func (o *Overlay) read(into []byte, at int64) int32 {
 		clear(into)
 		return lib.SQLITE_IOERR_SHORT_READ
 	}
-	if err := o.page(number, o.scratch[:]); err != nil {
+	page := sparePages.Get().(*[Size]byte)
+	defer sparePages.Put(page)
+	if err := o.page(number, page[:]); err != nil {
 		o.err = errors.Join(o.err, err)
 		return lib.SQLITE_IOERR_READ
 	}
-	copy(into, o.scratch[from:])
+	copy(into, page[from:])
 	return lib.SQLITE_OK
 }
 
@@ -183,10 +184,12 @@ func (o *Overlay) compare(e *Effect, number uint32) error {
 		e.addNew(number, emptyPage[:], page[:])
 		return nil
 	}
-	if err := o.base.Page(number, o.scratch[:]); err != nil {
+	old := sparePages.Get().(*[Size]byte)
+	defer sparePages.Put(old)
+	if err := o.base.Page(number, old[:]); err != nil {
 		return err
 	}
-	e.add(number, o.scratch[:], page[:])
+	e.add(number, old[:], page[:])
 	return nil
 }
 
@@ -223,7 +226,9 @@ func (o *Overlay) Effect(send func(part *Effect) error) (*Effect, error) {
 
 // Frees reports whether fewer pages are in use than in the base, or the file is shorter.
 func (o *Overlay) Frees() bool {
-	page, size := o.scratch[:], o.base.Size()
+	buffer := sparePages.Get().(*[Size]byte)
+	defer sparePages.Put(buffer)
+	page, size := buffer[:], o.base.Size()
 	if !o.has(1) || o.page(1, page) != nil {
 		return false
 	}
