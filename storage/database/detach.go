@@ -164,7 +164,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 	case t.confined, !t.set.Open():
 		return t.merge()
 	case in.Snapshot: // ROLLBACK TO would take copied rows out of the snapshot
-		return t.move()
+		return t.move(0)
 	case outdated && in.Continues && !t.overtaken && !t.steady:
 		return nil
 	case rows && !outdated:
@@ -174,7 +174,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 		outdated = t.set.CatchUp(t.own.rows, t.wr.w.rows) != nil
 	}
 	if outdated || t.set.Aliased() && (in.redefines() || in.Edits != nil) {
-		return t.move()
+		return t.move(0)
 	}
 	return nil
 }
@@ -216,7 +216,8 @@ func (t *sharedTx) parkOwn() error {
 }
 
 // move writes the changes of a detached transaction on a new workspace, which has all commits.
-func (t *sharedTx) move() error {
+// gap is as for [writeset.Set.Restore].
+func (t *sharedTx) move(gap int64) error {
 	if err := t.parkOwn(); err != nil {
 		return err
 	}
@@ -225,7 +226,7 @@ func (t *sharedTx) move() error {
 	}
 	t.wr.w.set = t.set
 	t.detach()
-	return t.whileAside(func() error { return t.set.Restore(t.own.rows) })
+	return t.whileAside(func() error { return t.set.Restore(t.own.rows, gap) })
 }
 
 // merge makes a detached transaction the resident one. If nobody has committed since it left, the
@@ -236,8 +237,8 @@ func (t *sharedTx) merge() error {
 		return err
 	}
 	if !wr.pipe.Equals(t.own.snap) || t.set.Aliased() {
-		if t.committing && t.worthTakeover() && t.includeOthers() {
-			return nil
+		if ready, err := t.prepareTakeover(); ready || err != nil {
+			return err
 		}
 		if err := t.parkOwn(); err != nil {
 			return err

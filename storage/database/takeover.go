@@ -16,20 +16,40 @@ import (
 // takeoverTime is how much time replacing the workspace must save. Only tests change it.
 var takeoverTime = 100 * time.Millisecond
 
-// missedPageTime estimates what each page that others have changed adds to the commit.
-const missedPageTime = 10 * rowTime
+const (
+	// missedPageTime estimates what each page that others have changed adds to the commit.
+	missedPageTime = 10 * rowTime
+	// rowidGap is the number of hidden rowids that a transaction leaves to others while it writes its rows
+	// again for COMMIT.
+	rowidGap = 1 << 20
+)
 
-// worthTakeover reports whether the detached transaction is much larger than the commits beside it.
-func (t *sharedTx) worthTakeover() bool {
-	return t.parkCost()-time.Duration(t.missedPages.Len())*missedPageTime > takeoverTime
+// prepareTakeover reports whether the detached transaction is ready for [sharedTx.takeOver]. If it
+// cannot copy the others' commits, it tries once more on a new workspace, which it fills without the
+// turn. The writer must be vacant, and is so afterwards.
+func (t *sharedTx) prepareTakeover() (ready bool, err error) {
+	if !t.committing || !t.set.Open() || t.parkCost() <= takeoverTime || t.own.capturing() {
+		return false, nil
+	}
+	if t.includeOthers() {
+		return true, nil
+	}
+	if err := t.move(rowidGap); err != nil {
+		return false, err
+	}
+	if err := t.wr.vacate(t); err != nil {
+		return false, err
+	}
+	return !t.own.capturing() && t.includeOthers(), nil
 }
 
-// includeOthers copies the rows that a detached transaction lacks, and reports whether its workspace
-// then has all that the writer's has, under the same rowids. The writer must be vacant.
+// includeOthers copies the rows that the transaction lacks, if that is quicker than merging it. It
+// reports whether its workspace then has all that the writer's has, under the same rowids.
 func (t *sharedTx) includeOthers() bool {
 	own, newest := t.own, t.wr.w
 	rows, outdated := t.set.Missed()
-	if outdated || !t.set.Open() || own.capturing() { // the feed would report the copies again
+	saving := t.parkCost() - time.Duration(t.missedPages.Len())*missedPageTime
+	if outdated || saving <= takeoverTime {
 		return false
 	}
 	if rows && t.set.CatchUp(own.rows, newest.rows) != nil {
@@ -40,7 +60,8 @@ func (t *sharedTx) includeOthers() bool {
 	return err == nil && theirErr == nil && reflect.DeepEqual(mine, theirs) && !t.set.Aliased()
 }
 
-// capturing reports whether the workspace still records rows for the feed.
+// capturing reports whether the workspace still records rows for the feed, which would report copied
+// ones again.
 func (w *workspace) capturing() bool {
 	return w.session != 0 && lib.Xsqlite3session_enable(w.tls, w.session, -1) != 0
 }

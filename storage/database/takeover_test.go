@@ -62,6 +62,37 @@ func TestCommitBuildsNoIndexAgain(t *testing.T) {
 	f.same()
 }
 
+// A transaction that must write its rows again for COMMIT does that once, and lets others write meanwhile.
+func TestRewriteForCommitStopsNobody(t *testing.T) {
+	alwaysTakeOver(t)
+	for _, other := range [][]string{{"INSERT INTO log VALUES (0)"}, {"INSERT INTO log VALUES (0)", "CREATE TABLE u (n)"}} {
+		var ownWrites atomic.Int64
+		rewriting, resume := make(chan struct{}), make(chan struct{})
+		*replaceable(t, "now") = sqlfunc.Function{Signature: "any -> bool",
+			Body: func(_ sqlfunc.Connection, a builtin.Args) any {
+				if a[0] == int64(1) && ownWrites.Add(1) == 101 {
+					close(rewriting)
+					<-resume
+				}
+				return true
+			}}
+		f := newFixture(t, Limits{})
+		a, b := f.session(), f.session()
+		f.must(a, "CREATE TABLE log (n); CREATE INDEX counted ON log (pg_now(n))")
+		f.expect("[]", a, "BEGIN", numbers(100)+"INSERT INTO log SELECT 1 FROM n")
+		f.expect("[]", b, other...)
+		result := make(chan string)
+		go func() { result <- committed(a, "COMMIT", "SELECT count(*), sum(n) FROM log") }()
+		<-rewriting
+		f.expect("[]", b, "INSERT INTO log VALUES (0), (0)")
+		close(resume)
+		if got := <-result; got != "[[103 100]]" || ownWrites.Load() != 200 {
+			t.Errorf("%s after %d writes", got, ownWrites.Load())
+		}
+		f.same()
+	}
+}
+
 // Whatever another has committed survives, also if it is not a recorded row.
 func TestTakeoverLosesNothing(t *testing.T) {
 	alwaysTakeOver(t)
@@ -71,7 +102,7 @@ func TestTakeoverLosesNothing(t *testing.T) {
 		{"DELETE FROM wide", "SELECT count(*) FROM wide", "[[0]]"},
 		{"INSERT INTO wide SELECT * FROM wide", "SELECT sum(length(b)) FROM wide", "[[100000]]"},
 		{"INSERT INTO wide VALUES (zeroblob(90000)); DELETE FROM wide WHERE rowid = 2", "SELECT count(*) FROM wide", "[[1]]"},
-		{"INSERT INTO log VALUES (2)", "SELECT rowid, n FROM log", "[[1 2] [2 1]]"},
+		{"INSERT INTO log VALUES (2)", "SELECT n FROM log", "[[2] [1]]"},
 		{"INSERT INTO clustered VALUES (1)", "SELECT * FROM clustered", "[[1]]"},
 		{"INSERT INTO serial VALUES (5); DELETE FROM serial", "SELECT seq FROM sqlite_sequence", "[[5]]"},
 		{next + ";" + next, "SELECT last FROM " + sqlfunc.CounterTable, "[[2]]"},

@@ -72,7 +72,7 @@ func (wr *writer) enter(t *sharedTx) error {
 		return err
 	}
 	wr.resident, wr.w.set = t, t.set
-	if err := t.set.Restore(wr.w.rows); err != nil {
+	if err := t.set.Restore(wr.w.rows, 0); err != nil {
 		t.end(wr.w.notRestored(err))
 		return t.failure()
 	}

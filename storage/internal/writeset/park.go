@@ -71,11 +71,12 @@ func (c *Conn) each(all rowSet, pick func(block) uint64, f func(*table, span) er
 	return nil
 }
 
-// Restore writes the changes of a parked set on c, and continues to follow them there.
-func (s *Set) Restore(c *Conn) error {
+// Restore writes the changes of a parked set on c, and continues to follow them there. If others
+// have taken the hidden rowids of its new rows, it leaves them gap more in that table.
+func (s *Set) Restore(c *Conn, gap int64) error {
 	defer s.dropSaved()
 	c.Forget()
-	r := restorer{Conn: c, set: s}
+	r := restorer{Conn: c, set: s, gap: gap}
 	for i, g := range s.segments {
 		if err := begin(c, i); err != nil {
 			return err
@@ -99,9 +100,11 @@ func (s *Set) Restore(c *Conn) error {
 // transaction has taken its own.
 type restorer struct {
 	*Conn
-	set   *Set
-	later []*segment    // those after the current one
-	moved map[row]int64 // the rowids that new rows have got, if later segments change them
+	set    *Set
+	later  []*segment    // those after the current one
+	moved  map[row]int64 // the rowids that new rows have got, if later segments change them
+	gap    int64
+	gapped []string // the tables that have got their gap
 }
 
 // write writes one segment. It deletes all of its rows before it inserts any, so that their order
@@ -175,6 +178,10 @@ func (r *restorer) place(t *table, saved row, wanted int64) (int64, error) {
 	id, ok := found[0].(int64)
 	if !ok {
 		return 0, fmt.Errorf("the table %q has no rowid left", t.name)
+	}
+	if last == math.MaxInt64 && id <= last-r.gap && !slices.Contains(r.gapped, t.name) {
+		id += r.gap
+		r.gapped = append(r.gapped, t.name)
 	}
 	first, bit := position(saved.id)
 	if slices.ContainsFunc(r.later, func(g *segment) bool { return g.rows[t.name][first].changed&bit != 0 }) {
