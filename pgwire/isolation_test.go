@@ -271,6 +271,20 @@ var isolationScripts = map[string]string{
 		A: CREATE FUNCTION take(k int) RETURNS bool LANGUAGE plpgsql AS $$BEGIN RETURN pg_try_advisory_lock(k); END$$
 		A: BEGIN ISOLATION LEVEL SERIALIZABLE READ ONLY; SELECT take(1) -> t
 		B: SELECT take(id) FROM parent ORDER BY id -> f, t, t`,
+	"any error ends the locks of a transaction": `
+		A: BEGIN; SAVEPOINT s; UPDATE parent SET n = 1 WHERE id = 1; RELEASE s; SELECT pg_advisory_xact_lock(1), pg_advisory_lock(2)
+		A: SELEKT -> 42601
+		B: UPDATE parent SET n = n + 2 WHERE id = 1 RETURNING n -> 2
+		B: SELECT pg_try_advisory_xact_lock(1), pg_try_advisory_xact_lock(2) -> t f
+		A: SELECT 1 -> 25P02
+		A: COMMIT -> ROLLBACK`,
+	"an error keeps the locks before a savepoint": `
+		A: BEGIN; UPDATE parent SET n = 1 WHERE id = 1; SELECT pg_advisory_xact_lock(1); SAVEPOINT s; SELECT pg_advisory_xact_lock(2)
+		A: SELEKT -> 42601
+		B: UPDATE parent SET n = 2 WHERE id = 1 -> 55P03
+		B: SELECT pg_try_advisory_xact_lock(1), pg_try_advisory_xact_lock(2) -> f t
+		A: ROLLBACK TO s; COMMIT -> COMMIT
+		B: SELECT n FROM parent WHERE id = 1 -> 1`,
 	"advisory locks follow savepoints": `
 		A: BEGIN; SELECT pg_advisory_xact_lock(1); SAVEPOINT s; SELECT pg_advisory_xact_lock(1), pg_advisory_xact_lock(2), pg_advisory_lock(3)
 		A: UPDATE parent SET n = 1 WHERE pg_try_advisory_xact_lock(4)

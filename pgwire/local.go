@@ -106,7 +106,7 @@ func (l *local) Run(
 		out, err = l.run(ctx, s, text, in, to)
 	}
 	if err != nil {
-		l.n.sql.Fail()
+		l.n.abort()
 	}
 	l.n.settle()
 	out.Text, out.Warning, l.warnings = in.SQL[:len(in.SQL)-len(rest)], strings.Join(l.warnings, "; "), nil
@@ -293,7 +293,7 @@ func (l *local) Status() database.TxStatus { return l.n.sql.Status() }
 func (*local) SetAbortOnError() {}
 
 // Fail implements [storage.SQLSession].
-func (l *local) Fail() { l.n.sql.Fail() }
+func (l *local) Fail() { l.n.abort() }
 
 // Close implements [storage.SQLSession].
 func (l *local) Close() { l.n.release() }

@@ -40,6 +40,15 @@ func (e *executor) heldByOthers(ctx context.Context, key string, waits bool) (bo
 	}), err
 }
 
+// abort fails the open transaction, and releases the advisory locks that any rollback would. The others
+// in a deadlock so need not wait for the client.
+func (n *session) abort() {
+	n.sql.Fail()
+	if marks := n.block.marks; len(marks) > 0 && n.sql.Status() == database.TxFailed {
+		n.executor.unlockAfter(marks[len(marks)-1].holds)
+	}
+}
+
 // listLocks returns the rows of pg_locks: the advisory locks of this database, on all nodes. Package
 // bind relies on there being no others.
 func (e *executor) listLocks() (rows []catalog.Row, err error) {

@@ -358,7 +358,7 @@ func (n *session) ready() error {
 
 // fail tells the client of an error (ErrorResponse).
 func (n *session) fail(err error) {
-	n.sql.Fail()
+	n.abort()
 	n.send(errorResponse("ERROR", err))
 }
 

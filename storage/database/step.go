@@ -44,6 +44,7 @@ type stepResult struct {
 	Inserted    *Statement   `cbor:"4,keyasint,omitempty"` // inserts the appended row again
 	Description *Description `cbor:"5,keyasint,omitempty"`
 	Outcome     Outcome      `cbor:"6,keyasint"`
+	NoSavepoint bool         `cbor:"7,keyasint,omitempty"` // the transaction cannot survive an error
 }
 
 // Limits of steps.
@@ -130,7 +131,11 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 			return nil
 		}
 		rows := Rows{most: t.wr.d.engine.Limits.ReturnBytes}
-		err := t.attempt(ctx, j, expired, func(w *workspace) error { return t.execute(ctx, w, j, &rows, sink, r) })
+		err := t.attempt(ctx, j, expired, func(w *workspace) error {
+			err := t.execute(ctx, w, j, &rows, sink, r)
+			r.NoSavepoint = !t.set.HasSavepoint()
+			return err
+		})
 		if needsLease(err) {
 			time.Sleep(leasePause)
 			r.Blocked = true

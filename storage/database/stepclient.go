@@ -20,6 +20,7 @@ type stepClient struct {
 
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
+	noSavepoint bool               // it is known to have none
 	stopLease   context.CancelFunc // nil unless the transaction is on another node
 }
 
@@ -50,6 +51,7 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 			break
 		}
 	}
+	c.noSavepoint = r.NoSavepoint
 	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
 		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
 	}

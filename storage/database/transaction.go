@@ -78,13 +78,24 @@ func (t *transaction) release() {
 // SetAbortOnError makes any error abort the transaction, as in PostgreSQL.
 func (s *Session) SetAbortOnError() { s.abortOnError = true }
 
-// Fail marks the open transaction as aborted, if SetAbortOnError was called.
+// Fail marks the open transaction as aborted, if SetAbortOnError was called. Its locks end at once,
+// unless it has a savepoint to return to.
 func (s *Session) Fail() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.tx != nil && s.abortOnError {
-		s.tx.failed = true
+	if s.tx == nil || !s.abortOnError {
+		return
 	}
+	s.tx.failed = true
+	if c := s.lockingClient(); c != nil && c.noSavepoint {
+		s.tx.release()
+		s.tx.ended = errAborted()
+	}
+}
+
+func errAborted() *Error {
+	return fail(StateAborted, "ROLLBACK and begin it again",
+		"current transaction is aborted, commands ignored until end of transaction block")
 }
 
 // control executes a transaction control statement while no transaction is open.
@@ -197,7 +208,7 @@ func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error)
 	if t.ended != nil {
 		return out, "", t.ended
 	}
-	return out, "", fail(StateAborted, "ROLLBACK and begin it again", "current transaction is aborted, commands ignored until end of transaction block")
+	return out, "", errAborted()
 }
 
 // finish handles BEGIN, COMMIT or ROLLBACK within a transaction. A COMMIT returns once its effect

@@ -156,12 +156,16 @@ func TestLargeTransactions(t *testing.T) {
 	_, slowestMail := stopMail()
 	t.Logf("the slowest other write took %v, the slowest message %v", slowestWrite, slowestMail)
 
-	const sums = "SELECT sum(n) || ' and ' || (SELECT count(*) FROM beat) FROM event"
+	// The time limit of a read grows with the database only in a serializable transaction.
+	const begin = "BEGIN ISOLATION LEVEL SERIALIZABLE;"
+	const sums = begin + "SELECT sum(n) || ' and ' || (SELECT count(*) FROM beat) FROM event;"
 	want := fmt.Sprint(rows, " and ", beats)
 	c.Add()
 	c.Settle()
 	for i, n := range c.Nodes {
-		openSession(n, "big").want(sums, want)
+		reader := openSession(n, "big")
+		reader.want(sums, want)
+		reader.value("COMMIT")
 		peak := n.PeakMemory() >> 20
 		t.Logf("node %d: %d MiB of memory, %d MiB of disk", i, peak, harness.DiskUse(n.Data)>>20)
 		if peak > 512 {
@@ -169,7 +173,7 @@ func TestLargeTransactions(t *testing.T) {
 		}
 	}
 	c.Nodes[3].Verify() // checksums cannot be compared while the backup keeps changing the state
-	harness.WantAll(t, restoreLatest(c, backups).Outcome("sql", "-d", "big", "-c", sums), want)
+	harness.WantAll(t, restoreLatest(c, backups).Outcome("sql", "-d", "big", "-c", sums+"COMMIT"), want)
 }
 
 // restoreLatest replaces a cluster by a node that is restored from its continuous backup.
