@@ -3,9 +3,12 @@ package database
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	lib "modernc.org/sqlite/lib"
+
+	"trivet/storage/internal/pages"
 )
 
 // A transaction that is too large to park, or in the middle of a slow statement, takes the writer's
@@ -43,7 +46,7 @@ func (t *sharedTx) parkCost() time.Duration { return time.Duration(t.set.Rows())
 func (t *sharedTx) mergeable() bool { return !t.appending && !t.pinned && !t.set.Overflowed() }
 
 // mayDetach reports whether the resident transaction can continue on a workspace of its own.
-func (t *sharedTx) mayDetach() bool { return t.mergeable() && t.wr.detached < maxDetached }
+func (t *sharedTx) mayDetach() bool { return t.mergeable() && len(t.wr.detached) < maxDetached }
 
 // detach gives the writer's workspace to the transaction, which may be in a statement. The overlay
 // moves from the pipeline to a snapshot with the same content, or else the transaction ends.
@@ -55,7 +58,7 @@ func (t *sharedTx) detach() {
 	t.own.over.SetBase(t.own.snap)
 	t.set.Detach()
 	wr.w, wr.resident = nil, nil
-	wr.detached++
+	wr.detached = append(wr.detached, t)
 	if changed || failure != nil || err != nil {
 		t.own.tainted = true
 		wr.lost = true
@@ -66,9 +69,9 @@ func (t *sharedTx) detach() {
 // takeOwn takes the workspace from a detached transaction.
 func (t *sharedTx) takeOwn() *workspace {
 	w := t.own
-	t.own = nil
+	t.own, t.missedPages = nil, pages.Set{}
 	t.set.Attach()
-	t.wr.detached--
+	t.wr.detached = slices.DeleteFunc(t.wr.detached, func(other *sharedTx) bool { return other == t })
 	return w
 }
 
@@ -161,7 +164,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 	case t.confined, !t.set.Open():
 		return t.merge()
 	case in.Snapshot: // ROLLBACK TO would take copied rows out of the snapshot
-		return t.move()
+		return t.move(0)
 	case outdated && in.Continues && !t.overtaken && !t.steady:
 		return nil
 	case rows && !outdated:
@@ -171,7 +174,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 		outdated = t.set.CatchUp(t.own.rows, t.wr.w.rows) != nil
 	}
 	if outdated || t.set.Aliased() && (in.redefines() || in.Edits != nil) {
-		return t.move()
+		return t.move(0)
 	}
 	return nil
 }
@@ -213,7 +216,8 @@ func (t *sharedTx) parkOwn() error {
 }
 
 // move writes the changes of a detached transaction on a new workspace, which has all commits.
-func (t *sharedTx) move() error {
+// gap is as for [writeset.Set.Restore].
+func (t *sharedTx) move(gap int64) error {
 	if err := t.parkOwn(); err != nil {
 		return err
 	}
@@ -222,17 +226,20 @@ func (t *sharedTx) move() error {
 	}
 	t.wr.w.set = t.set
 	t.detach()
-	return t.whileAside(func() error { return t.set.Restore(t.own.rows) })
+	return t.whileAside(func() error { return t.set.Restore(t.own.rows, gap) })
 }
 
 // merge makes a detached transaction the resident one. If nobody has committed since it left, the
-// writer takes its workspace back.
+// writer takes its workspace back. One that is ready for [sharedTx.takeOver] stays detached.
 func (t *sharedTx) merge() error {
 	wr := t.wr
 	if err := wr.vacate(t); err != nil {
 		return err
 	}
 	if !wr.pipe.Equals(t.own.snap) || t.set.Aliased() {
+		if ready, err := t.prepareTakeover(); ready || err != nil {
+			return err
+		}
 		if err := t.parkOwn(); err != nil {
 			return err
 		}

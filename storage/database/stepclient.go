@@ -20,6 +20,7 @@ type stepClient struct {
 
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
+	noSavepoint bool               // it is known to have none
 	stopLease   context.CancelFunc // nil unless the transaction is on another node
 }
 
@@ -50,6 +51,7 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 			break
 		}
 	}
+	c.noSavepoint = r.NoSavepoint
 	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
 		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
 	}
@@ -63,15 +65,15 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 	s.Transaction, s.First, s.Appending = c.id, !c.begun, c.appending
 	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
 	asked := false
-	if s.First { // it may take longer than the lease
+	if s.First && c.d.mayForward() { // it may take longer than the lease
 		c.keepLease()
 	}
 	if c.stopLease != nil {
 		r, asked, err = c.ask(ctx, j, sink)
-	}
-	if s.First && !asked {
-		c.stopLease()
-		c.stopLease = nil
+		if s.First && !asked {
+			c.stopLease()
+			c.stopLease = nil
+		}
 	}
 	switch {
 	case !asked && c.stopLease != nil:
