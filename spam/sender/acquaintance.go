@@ -24,6 +24,10 @@ type Acquaintance struct {
 // KiB.
 const cachedAccounts = 256
 
+// cachePlace returns an account's index in the cache. An ID is a log index followed by 16 bits that
+// number the IDs of one command, so its low bits alone are the same for nearly all accounts.
+func cachePlace(account int64) uint64 { return uint64(account>>16+account) % cachedAccounts }
+
 type cachedContacts struct {
 	account    int64
 	generation uint64
@@ -79,7 +83,7 @@ func (a *Acquaintance) contactsOf(ctx context.Context, account int64) (threat.Kn
 	if !tells {
 		return a.readContacts(ctx, account)
 	}
-	generation, place := store.KnownGeneration(), &a.cache[uint64(account)%cachedAccounts]
+	generation, place := store.KnownGeneration(), &a.cache[cachePlace(account)]
 	if c := place.Load(); c != nil && c.account == account && c.generation == generation {
 		return c.known, nil
 	}

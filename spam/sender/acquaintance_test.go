@@ -2,6 +2,7 @@ package sender
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -45,4 +46,18 @@ func TestContactsAreReadWhenTheyChange(t *testing.T) {
 	remember("news@shop.example", storage.SenderSeen)
 	expect(ann, true, 2)
 	expect(ann+cachedAccounts, false, 3) // another account at the same place
+}
+
+func TestAccountsDoNotEvictEachOthersContacts(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	accounts := []int64{f.AddAccount("ann@example.org").ID, f.AddAccount("bob@example.org").ID}
+	store := &countingStore{Store: f.Store}
+	a := &Acquaintance{Host: host(DefaultSettings()), Store: store}
+	for _, account := range slices.Repeat(accounts, 3) {
+		m := mailFrom(t, "bea@friends.example", "", "")
+		f.Must(storagetest.ErrorOf(a.CheckFor(t.Context(), m, spam.Recipient{Account: account})))
+	}
+	if store.reads != len(accounts) {
+		t.Errorf("%d reads for %d accounts", store.reads, len(accounts))
+	}
 }

@@ -27,6 +27,9 @@ const (
 	laneWidth = 12 // concurrent fetches
 )
 
+// laneOf returns an account's lane. The low 16 bits of an ID are the same for nearly all accounts.
+func laneOf(account int64) uint64 { return uint64(account>>16+account) % lanes }
+
 // Proxy signs and serves the URLs of remote images.
 type Proxy struct {
 	client *http.Client
@@ -86,9 +89,10 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the URL is invalid or has expired; open the message again", http.StatusForbidden)
 		return
 	}
+	lane := p.lanes[laneOf(account)]
 	select {
-	case p.lanes[account%lanes] <- struct{}{}:
-		defer func() { <-p.lanes[account%lanes] }()
+	case lane <- struct{}{}:
+		defer func() { <-lane }()
 	case <-ctx.Done():
 		http.Error(w, "too many images are being fetched; try again", http.StatusServiceUnavailable)
 		return

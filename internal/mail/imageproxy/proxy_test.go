@@ -140,3 +140,13 @@ func TestSlowImagesDoNotDelayOtherAccounts(t *testing.T) {
 		t.Errorf("status %d beside %d slow fetches", w.Code, len(f.lanes[1]))
 	}
 }
+
+func TestAccountsSpreadOverLanes(t *testing.T) {
+	used := map[uint64]bool{}
+	for index := range int64(lanes) {
+		used[laneOf(index<<16)] = true // the first ID of each command
+	}
+	if len(used) != lanes {
+		t.Errorf("%d accounts use %d lanes", lanes, len(used))
+	}
+}
