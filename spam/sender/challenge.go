@@ -38,12 +38,15 @@ type Challenge struct {
 
 // Review implements [spam.Reviewer].
 func (c *Challenge) Review(ctx context.Context, m *spam.Message, verdicts []spam.Verdict) error {
-	if c.Monitor || m.Trial || !Askable(m) {
+	if c.Monitor || m.Trial {
 		return nil
 	}
 	modes, err := c.modes(ctx, verdicts)
 	if err != nil || !slices.ContainsFunc(modes, func(mode storage.ChallengeMode) bool { return mode != storage.ChallengeOff }) {
 		return err
+	}
+	if !Askable(m) {
+		return nil
 	}
 	transaction, err := digest(m, verdicts)
 	if err != nil {
@@ -182,9 +185,11 @@ func Askable(m *spam.Message) bool {
 	return true
 }
 
+var withoutSeparators = strings.NewReplacer("-", "", "_", "", ".", "")
+
 // automatic reports whether a local part suggests an automated sender.
 func automatic(local string) bool {
-	plain := strings.NewReplacer("-", "", "_", "", ".", "").Replace(local)
+	plain := withoutSeparators.Replace(local)
 	for _, word := range []string{"noreply", "donotreply", "mailerdaemon", "postmaster", "bounce", "bounces", "notification", "notifications"} {
 		if plain == word || strings.HasPrefix(plain, "noreply") || strings.HasPrefix(plain, "donotreply") {
 			return true

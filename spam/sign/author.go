@@ -66,7 +66,7 @@ func (m *mail) letterhead() []string {
 }
 
 func mentionedBrand(m *mail) string {
-	if m.identified || m.isReply() {
+	if m.identified || m.reply {
 		return ""
 	}
 	if _, plausible := m.posesAs(); plausible {

@@ -34,7 +34,7 @@ const opening = 120
 
 func lure(m *mail) string {
 	switch {
-	case len(m.lures) > 0 && !m.isReply():
+	case len(m.lures) > 0 && !m.reply:
 		return fmt.Sprintf("threatens a loss or promises a windfall (%q)", m.lures[0])
 	case len(m.frauds) >= someFraud:
 		return fmt.Sprintf("has phrases of fraud letters (%q, %q)", m.frauds[0], m.frauds[1])
@@ -47,7 +47,7 @@ func repeatedLures(m *mail) string {
 	case len(m.lures) >= 2 && !m.author.Proven && len(m.foreign) > 0:
 		return fmt.Sprintf("an unproven sender presses you to follow a link (%q, %q)",
 			m.lures[0], m.lures[1])
-	case len(m.lures) >= 3 && !m.identified && !m.isReply() && m.targets > 0:
+	case len(m.lures) >= 3 && !m.identified && !m.reply && m.targets > 0:
 		return fmt.Sprintf("presses you to follow a link (%q, %q, %q)",
 			m.lures[0], m.lures[1], m.lures[2])
 	}
@@ -57,7 +57,7 @@ func repeatedLures(m *mail) string {
 // pitch detects the goods of spam. People write about them too, so one mention counts only in a
 // mass mailing, or in the heading of a message that is not from a free mailbox.
 func pitch(m *mail) string {
-	if len(m.pitches) == 0 || m.identified || m.isReply() {
+	if len(m.pitches) == 0 || m.identified || m.reply {
 		return ""
 	}
 	inHeading := m.lists.pitches.find(m.nameWords, m.subjectWords) != nil
@@ -79,7 +79,7 @@ const (
 
 // findFrauds returns the stock phrases of fraud letters in a stranger's letter.
 func (m *mail) findFrauds() []string {
-	if m.identified || m.targets > fewTargets || m.isReply() {
+	if m.identified || m.targets > fewTargets || m.reply {
 		return nil
 	}
 	return m.lists.frauds.find(m.nameWords, m.subjectWords, m.textWords())
@@ -102,7 +102,7 @@ var answerPrefix = regexp.MustCompile(`(?i)^(\[[^]]*\]\s*)*(re|aw|sv|vs|antw|odp
 
 // recipientInSubject detects mail that has only the address to call its recipient by.
 func recipientInSubject(m *mail) string {
-	if m.identified || m.isReply() || m.MailFrom == "" || m.has("calendar", ".ics") {
+	if m.identified || m.reply || m.MailFrom == "" || m.has("calendar", ".ics") {
 		return ""
 	}
 	text := strings.ToLower(m.name + " " + m.subject)
@@ -168,7 +168,7 @@ func (m *mail) billsByPhone() bool {
 
 // phoneOnly detects fake invoices that ask for a phone call. A number in a signature is not enough.
 func phoneOnly(m *mail) string {
-	if !m.identified && !m.isReply() && (m.targets == 0 || m.has("calendar", ".ics")) &&
+	if !m.identified && !m.reply && (m.targets == 0 || m.has("calendar", ".ics")) &&
 		m.billsByPhone() {
 		return "speaks of a payment and gives a telephone number, but no link to it"
 	}

@@ -40,6 +40,9 @@ func (s shapes) imitated(word string) string {
 var oddSpelling = regexp.MustCompile(`[a-z]I|[A-Za-z]I[a-z]|[0135][A-Za-z]|[A-Za-z]{5}[01]$|` +
 	`[A-Za-z][\p{Cyrillic}\p{Greek}ɑɡ]|[\p{Cyrillic}\p{Greek}ɑɡ][A-Za-z]`)
 
+// mayImitate reports whether r can make a word match oddSpelling. Few words have such a character.
+func mayImitate(r rune) bool { return r == 'I' || r <= '9' || r > unicode.MaxASCII }
+
 // unmask returns the words of text, with oddly spelled imitations such as "WaImart" and "C0STC0"
 // replaced by the listed word that they imitate. It also returns one such imitation, or "".
 func (l *Lists) unmask(text string) (plain []string, imitation string) {
@@ -47,7 +50,7 @@ func (l *Lists) unmask(text string) (plain []string, imitation string) {
 		return !unicode.In(r, unicode.L, unicode.N, unicode.Mn, unicode.Cf)
 	}
 	for word := range strings.FieldsFuncSeq(strings.ReplaceAll(text, "™", " "), separates) {
-		if oddSpelling.MatchString(word) {
+		if strings.ContainsFunc(word, mayImitate) && oddSpelling.MatchString(word) {
 			if like := l.listedShapes.imitated(word); like != "" {
 				imitation, word = word, like
 			}

@@ -95,10 +95,12 @@ func (p *phrases) find(texts ...[]string) (found []string) {
 
 // words splits text into words, ignoring case, accents, styles and invisible characters.
 func words(text string) []string {
-	folded := make([]byte, 0, len(text))
-	for ; text != "" && text[0] < utf8.RuneSelf; text = text[1:] { // fast path for ASCII
-		folded = append(folded, foldedASCII[text[0]])
+	folded := make([]byte, len(text))
+	ascii := 0
+	for ; ascii < len(text) && text[ascii] < utf8.RuneSelf; ascii++ { // fast path
+		folded[ascii] = foldedASCII[text[ascii]]
 	}
+	folded, text = folded[:ascii], text[ascii:]
 	for _, r := range norm.NFKD.String(strings.ReplaceAll(text, "™", " ")) { // NFKD would turn ™ into TM
 		switch {
 		case r < utf8.RuneSelf:

@@ -104,6 +104,7 @@ type mail struct {
 	imitation               string        // see unmask
 	targets                 int           // see countTargets
 	linksHome, identified   bool          // see foreignLinks and isIdentified
+	reply                   bool          // see isReply
 }
 
 // Find returns a reason for each sign that the message matches.
@@ -139,6 +140,7 @@ func (l *Lists) read(m *spam.Message, author threat.Author, body threat.Body) *m
 	seen.nameWords, inName = l.unmask(seen.name)
 	seen.subjectWords, inSubject = l.unmask(seen.subject)
 	seen.imitation = cmp.Or(inName, inSubject)
+	seen.reply = seen.isReply()
 	seen.foreign, seen.linksHome = seen.foreignLinks()
 	seen.targets = seen.countTargets()
 	seen.identified = seen.isIdentified()
@@ -153,6 +155,22 @@ func (m *mail) textWords() []string {
 		m.text = words(m.body.Text)
 	}
 	return m.text
+}
+
+// wordsOutsideLinks returns the words of the body, except those of URLs.
+func (m *mail) wordsOutsideLinks() []string {
+	if !strings.Contains(m.body.Text, "://") {
+		return m.textWords()
+	}
+	var prose strings.Builder
+	prose.Grow(len(m.body.Text) + 1)
+	for field := range strings.FieldsSeq(m.body.Text) {
+		if !strings.Contains(field, "://") {
+			prose.WriteString(field)
+			prose.WriteByte(' ')
+		}
+	}
+	return words(prose.String())
 }
 
 func decoded(field string) string {

@@ -224,3 +224,26 @@ func BenchmarkQRCode(b *testing.B) {
 		find(b, Shipped(), raw)
 	}
 }
+
+// FuzzShortcuts checks that what spares work finds the same as the plain way.
+func FuzzShortcuts(f *testing.F) {
+	for _, e := range examples(f) {
+		f.Add(e[0])
+	}
+	f.Add("Caf\u00e9\u00a0e\u0301 https://a.example/x\u2003™ \xe2 \u0301b W\u0430lmart C0STC0 WaImart Amazon1")
+	f.Fuzz(func(t *testing.T, text string) {
+		var want []string
+		for field := range strings.FieldsSeq(text) {
+			if !strings.Contains(field, "://") {
+				want = append(want, words(field)...)
+			}
+			if oddSpelling.MatchString(field) && !strings.ContainsFunc(field, mayImitate) {
+				t.Errorf("the odd spelling of %q is overlooked", field)
+			}
+		}
+		m := &mail{body: threat.Body{Text: text}}
+		if got := m.wordsOutsideLinks(); !slices.Equal(got, want) {
+			t.Errorf("words %q, want %q", got, want)
+		}
+	})
+}

@@ -1,6 +1,7 @@
 package sign
 
 import (
+	"bytes"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,21 +63,29 @@ func (m *mail) namesDomain() bool {
 	if len(distinct) == 0 && strings.Join(m.nameWords, "") == label {
 		return false
 	}
-	text := slices.Concat(m.nameWords, m.subjectWords)
-	for field := range strings.FieldsSeq(m.body.Text) {
-		if !strings.Contains(field, "://") {
-			text = append(text, words(field)...)
+	return spells(label, m.nameWords, m.subjectWords, m.wordsOutsideLinks())
+}
+
+// spells reports whether texts have name as a word. A name of four bytes or more may also be
+// part of a word, or span several.
+func spells(name string, texts ...[]string) bool {
+	if len(name) < 4 {
+		has := func(text []string) bool { return slices.Contains(text, name) }
+		return len(name) > 1 && slices.ContainsFunc(texts, has)
+	}
+	joined := make([]byte, 0, threat.MaxBodyText+2*maxField)
+	for _, text := range texts {
+		for _, word := range text {
+			joined = append(joined, word...)
 		}
 	}
-	return len(label) > 1 && slices.Contains(text, label) ||
-		len(label) >= 4 && strings.Contains(strings.Join(text, ""), label)
+	return bytes.Contains(joined, []byte(name))
 }
 
 // throwawayDomain detects a campaign from a domain that is used only to pass SPF and DKIM: it has
 // one thing to click on, and never mentions the domain.
 func throwawayDomain(m *mail) string {
-	relayed := m.Field("List-Id")+m.Field("Mailing-List") != "" || slices.Contains(m.nameWords, "via")
-	if m.identified || m.isReply() || relayed || m.targets == 0 || m.targets > fewTargets ||
+	if m.identified || m.targets == 0 || m.targets > fewTargets || m.reply || m.isRelayed() ||
 		m.lists.Shared(m.domain) || m.has("calendar", ".ics") {
 		return ""
 	}
@@ -84,6 +93,11 @@ func throwawayDomain(m *mail) string {
 		return "is a mass mailing from " + m.origin() + ", a name that it never mentions"
 	}
 	return ""
+}
+
+// isRelayed reports whether a list or a service has passed the message on.
+func (m *mail) isRelayed() bool {
+	return m.Field("List-Id")+m.Field("Mailing-List") != "" || slices.Contains(m.nameWords, "via")
 }
 
 var (
@@ -122,9 +136,12 @@ var padding = regexp.MustCompile(`\S {5,}\S|["~*=_^#!]{2}\s*\pL|\pL\s*[~*=_^#]{2
 	`^"?\s*(--|[\x{2190}-\x{23ff}\x{2794}-\x{27bf}\x{2900}-\x{2bff}])|\pL_\pL+_\pL`)
 
 func paddedName(m *mail) string {
+	if m.identified {
+		return ""
+	}
 	from := m.Field("From") // as written: parsing collapses spaces and removes quotes
 	name := decoded(from[:max(0, strings.LastIndexByte(from, '<'))])
-	if !m.identified && !strings.Contains(name, "@") && padding.MatchString(name) {
+	if !strings.Contains(name, "@") && padding.MatchString(name) {
 		return "the sender's name is padded with spaces or symbols"
 	}
 	return ""
@@ -134,7 +151,7 @@ func paddedName(m *mail) string {
 const longFiller = 400
 
 func filler(m *mail) string {
-	if !m.identified && !m.isReply() && m.targets < manyTargets && m.body.Hidden >= longFiller {
+	if !m.identified && !m.reply && m.targets < manyTargets && m.body.Hidden >= longFiller {
 		return "has much text that the reader cannot see"
 	}
 	return ""

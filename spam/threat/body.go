@@ -33,6 +33,9 @@ func ReadBody(root *message.Part, raw io.ReaderAt) Body {
 
 // appendVisible appends text with its white space collapsed, up to [MaxBodyText].
 func appendVisible(dst, text []byte) []byte {
+	if dst == nil {
+		dst = make([]byte, 0, MaxBodyText)
+	}
 	for _, c := range text {
 		switch {
 		case len(dst) == MaxBodyText:

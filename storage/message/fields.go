@@ -160,8 +160,13 @@ func appendClean(dst, line []byte) []byte {
 
 // FindHeader returns the unfolded value of the first field with this name.
 func FindHeader(header []byte, name string) (string, bool) {
-	for f := range Fields(header) {
-		if f.Is(name) {
+	for len(header) > 0 && !startsEmpty(header) {
+		raw := header[:fieldEnd(header)]
+		header = header[len(raw):]
+		if len(raw) < len(name) || !equalFold(raw[:len(name)], name) { // spares splitting most fields
+			continue
+		}
+		if f := splitField(raw); f.Is(name) {
 			return f.Value(), true
 		}
 	}

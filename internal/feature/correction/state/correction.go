@@ -80,10 +80,27 @@ func scanCorrection(st *sqlite.Stmt) Correction {
 
 // Sender returns an account's corrections and marks for an address. The caller must not modify them.
 func (s *Store) Sender(ctx context.Context, account int64, address string) (Sender, error) {
+	generation := s.generation.Load()
+	if corrected, err := s.hasCorrected(ctx, generation, account); err != nil || !corrected {
+		return Sender{}, err
+	}
 	key := senderKey{account, address}
-	return s.senders.Get(s.generation.Load(), key, func() (found Sender, err error) {
+	return s.senders.Get(generation, key, func() (found Sender, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
 			found, err = readSender(c, key)
+			return err
+		})
+		return found, engine.ReadError("read spam corrections", err)
+	})
+}
+
+// hasCorrected reports whether an account has any correction or mark. For one that has none, a
+// delivery from a new sender needs no read.
+func (s *Store) hasCorrected(ctx context.Context, generation uint64, account int64) (bool, error) {
+	return s.corrected.Get(generation, account, func() (found bool, err error) {
+		err = s.engine.Read(ctx, func(c *engine.Conn) error {
+			found, err = c.Row(`SELECT 1 WHERE EXISTS (SELECT 1 FROM spam_mark WHERE account_id = ?1)
+				OR EXISTS (SELECT 1 FROM spam_correction WHERE account_id = ?1)`, nil, account)
 			return err
 		})
 		return found, engine.ReadError("read spam corrections", err)

@@ -16,6 +16,7 @@ type Store struct {
 	engine     *engine.Engine
 	generation *engine.Generation
 	senders    engine.Memo[senderKey, Sender]
+	corrected  engine.Memo[int64, bool] // by account
 }
 
 // New registers this part of the state.
