@@ -1,11 +1,22 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
+.PHONY: bench benchrelease benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
 	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
 	$(TEST) -run '^$$' -bench . ./test/bench
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
+
+RELEASE ?= eb366cf
+
+benchrelease: build bin/trivet-$(RELEASE) ## measure the main loads of mail and SQL beside the last release, or the commit RELEASE
+	TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$' ./test/bench
+
+bin/trivet-%:
+	rm -rf $@.source && mkdir -p $@.source
+	test/earlier/checkout $* $@.source
+	cd $@.source && $(TOOL) build -ldflags -w -o ../$(@F) ./cmd/trivet
+	rm -rf $@.source
 
 benchimap: build ## measure IMAP beside Dovecot, with 10,000 messages
 	$(LONG) '^TestBenchIMAP$$' ./test/bench

@@ -20,8 +20,9 @@ func BenchmarkCluster(b *testing.B) {
 	s.floors()
 	for _, size := range []int{1, 3} {
 		s.label = fmt.Sprintf("%d nodes: ", size)
-		c := harness.StartCluster(b, size, harness.ClusterOptions{Quiet: true, Flags: []string{harness.DefaultHeartbeat},
-			Data: func(i int) string { return filepath.Join(s.dir, fmt.Sprintf("%d-%d", size, i)) }})
+		c := harness.StartCluster(b, size, harness.ClusterOptions{Quiet: true,
+			Flags: []string{harness.DefaultHeartbeat, "--resolver", senderDNS(b)},
+			Data:  func(i int) string { return filepath.Join(s.dir, fmt.Sprintf("%d-%d", size, i)) }})
 		s.node = c.Leader()
 		s.followers = slices.DeleteFunc(slices.Clone(c.Nodes), func(n *harness.Node) bool { return n == s.node })
 		s.addAccounts()
@@ -49,7 +50,7 @@ func (s *system) besideLarge(connections int) {
 	sent := 0
 	go func() { ended <- s.sendLarge(stop, &sent) }()
 	s.measure(fmt.Sprintf("%sbeside 25 MB, %d", s.label, connections), connections, false, func(l *load, i int) error {
-		return l.connect(s.node.Listen["smtp"], newSending(&s.serials, receiver(i)), "EHLO client.example")
+		return l.connect(s.node.Listen["smtp"], newSending(&s.serials, receiver(i)), "EHLO "+clientName)
 	})
 	close(stop)
 	if err := <-ended; err != nil {

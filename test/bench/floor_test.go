@@ -224,7 +224,7 @@ func loopbackFloor(connections, count int, limit time.Duration) (measured, error
 	}
 	defer l.close()
 	for range connections {
-		if err := l.connect(listener.Addr().String(), newSending(&serials{}, "nobody@"+domain), "EHLO client.example"); err != nil {
+		if err := l.connect(listener.Addr().String(), newSending(&serials{}, "nobody@"+domain), "EHLO "+clientName); err != nil {
 			return measured{}, err
 		}
 	}

@@ -95,7 +95,7 @@ func benchedNode(t *testing.T, name, binary string) *benched {
 	n.Start()
 	t.Cleanup(n.Stop)
 	return &benched{name: name, addr: n.Listen["imap"], user: "admin@" + domain, secret: password,
-		pid: n.Process.Process.Pid}
+		pid: n.Process.Process.Pid, node: n}
 }
 
 // benchedPeer is Dovecot, or the binary of ours that TRIVET_BENCH_BESIDE names.
@@ -114,6 +114,7 @@ func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond)
 type benched struct {
 	name, addr, user, secret string
 	pid                      int
+	node                     *harness.Node // nil for Dovecot
 }
 
 // imapCost is what a command cost.

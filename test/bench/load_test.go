@@ -3,7 +3,6 @@ package bench
 import (
 	"bytes"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -12,37 +11,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// messageSize is the octets of every message of the benchmark, as sent.
-const messageSize = 5000
+// variants is how many different messages a connection sends, each from another sender. Each
+// message has a number of its own besides, or the server would take it for a retry.
+const variants = 32
 
-// variants is how many different texts a connection sends. Each message has a
-// number of its own besides, or the server would take it for a retry.
-const variants = 16
-
-// benchMessage is a message of messageSize octets. serial is where its number
-// stands, of serialDigits.
-func benchMessage(seed uint64, to string) (raw []byte, serial int) {
-	random := rand.New(rand.NewPCG(seed, 3))
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "From: Sender %d <sender@elsewhere.example>\r\nTo: %s\r\nSubject: Measured message with a subject of usual length\r\n"+
-		"Date: Sun, 22 Nov 2026 12:00:00 +0000\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\nMessage-ID: <", seed, to)
-	serial = b.Len()
-	fmt.Fprintf(&b, "%0*d@elsewhere.example>\r\n\r\n", serialDigits, 0)
-	words := strings.Fields("the of and to a in that is was he for it with as his on be at by had not are but from or have an they which one you were")
-	for b.Len() < messageSize {
-		for range 8 {
-			fmt.Fprintf(&b, "%s ", words[random.IntN(len(words))])
-		}
-		fmt.Fprintf(&b, "%08x\r\n", random.Uint32())
-	}
-	b.Truncate(messageSize - 2)
-	return append(bytes.ReplaceAll(b.Bytes(), []byte("\r\n."), []byte("\r\nx")), '\r', '\n'), serial
+// serials numbers the messages and the senders of one run of the benchmark.
+type serials struct {
+	last    int64
+	senders uint64
 }
-
-const serialDigits = 12
-
-// serials numbers the messages of one run of the benchmark.
-type serials struct{ last int64 }
 
 func (s *serials) stamp(digits []byte) {
 	s.last++
@@ -62,50 +39,68 @@ type dialogue interface {
 
 // stamped are the messages of one connection, with what the protocol puts around them.
 type stamped struct {
-	serials *serials
-	texts   [variants][]byte
-	places  [variants]int
-	next    int
+	serials    *serials
+	head, tail string
+	messages   [variants]variant
+	next       int
 }
 
-// newStamped wraps the messages in a head and a tail.
+// variant is one message of a connection.
+type variant struct {
+	mailFrom, text []byte
+	serial         int // offset in text
+}
+
+// newStamped wraps messages from new senders in a head and a tail.
 func newStamped(s *serials, to, head, tail string) *stamped {
-	m := &stamped{serials: s}
-	for i := range m.texts {
-		raw, serial := benchMessage(uint64(i), to)
-		m.texts[i] = slices.Concat([]byte(head), raw, []byte(tail))
-		m.places[i] = len(head) + serial
+	m := &stamped{serials: s, head: head, tail: tail}
+	for i := range m.messages {
+		s.senders++
+		m.compose(i, s.senders, to)
 	}
 	return m
 }
 
+// compose makes the message of a seed the variant i.
+func (m *stamped) compose(i int, seed uint64, to string) {
+	raw, serial := benchMessage(seed, to)
+	m.messages[i] = variant{
+		mailFrom: []byte("MAIL FROM:<" + sender(seed) + ">\r\n"),
+		text:     slices.Concat([]byte(m.head), raw, []byte(m.tail)),
+		serial:   len(m.head) + serial,
+	}
+}
+
 // take is the next message. It is valid until variants more are taken.
 func (m *stamped) take() []byte {
+	v := m.messages[m.next]
 	m.next = (m.next + 1) % variants
-	text, place := m.texts[m.next], m.places[m.next]
-	m.serials.stamp(text[place : place+serialDigits])
-	return text
+	m.serials.stamp(v.text[v.serial : v.serial+serialDigits])
+	return v.text
 }
 
 // sending is SMTP without pipelining, as swaks and smtp-source do it.
 type sending struct {
 	*stamped
-	commands [][]byte
+	commands [][]byte // between MAIL and the message
 }
 
 func newSending(s *serials, to ...string) *sending {
-	commands := [][]byte{[]byte("MAIL FROM:<sender@elsewhere.example>\r\n")}
+	var commands [][]byte
 	for _, address := range to {
 		commands = append(commands, []byte("RCPT TO:<"+address+">\r\n"))
 	}
 	return &sending{newStamped(s, to[0], "", ".\r\n"), append(commands, []byte("DATA\r\n"))}
 }
 
-func (s *sending) requests() int { return len(s.commands) + 1 }
+func (s *sending) requests() int { return len(s.commands) + 2 }
 
 func (s *sending) request(step int) []byte {
-	if step < len(s.commands) {
-		return s.commands[step]
+	switch {
+	case step == 0:
+		return s.messages[s.next].mailFrom
+	case step <= len(s.commands):
+		return s.commands[step-1]
 	}
 	return s.take()
 }
@@ -114,7 +109,7 @@ func (s *sending) answered(step int, reply []byte) (bool, error) {
 	if !bytes.HasSuffix(reply, []byte("\n")) {
 		return false, nil
 	}
-	if reply[0] == '2' || reply[0] == '3' && step == len(s.commands)-1 {
+	if reply[0] == '2' || reply[0] == '3' && step == len(s.commands) {
 		return true, nil
 	}
 	return false, fmt.Errorf("SMTP request %d is answered %q", step, reply)

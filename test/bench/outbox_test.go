@@ -16,7 +16,7 @@ func TestBenchOutbox(t *testing.T) {
 	need.Long(t, "make benchoutbox")
 	count := harness.Number(t, "TRIVET_BENCH_SIZE", 2000)
 	s := harness.NewMailShop(t)
-	raw, _ := benchMessage(1, "ann@far.example")
+	raw, _ := benchMessage(2, "ann@far.example")
 	_, body, _ := strings.Cut(string(raw), "\r\n\r\n")
 	for _, dialect := range []string{"postgresql", "sqlite"} {
 		d := s.Create(dialect, dialect)

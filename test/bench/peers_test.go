@@ -95,7 +95,7 @@ func inTurns[S any](t *testing.T, name string, ours, theirs S, measure func(S) f
 // settle waits for what a server does after its turn, which would slow the other's.
 func settle(server any) {
 	if p, is := server.(*mailPeer); is {
-		p.awaitIndex()
+		awaitIndex(p.nodes...)
 	}
 }
 

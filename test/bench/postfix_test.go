@@ -23,7 +23,7 @@ type mailPeer struct {
 }
 
 func besidePostfix(t *testing.T) {
-	theirs, ours := classicMailPeer(t), trivetMailPeer(t, 1)
+	theirs, ours := classicMailPeer(t), trivetMailPeer(t, "", 1)
 	for _, l := range []struct{ connections, recipients int }{{1, 1}, {10, 1}, {50, 1}, {10, 5}} {
 		name := fmt.Sprintf("delivered a second, %d at once, to %d", l.connections, l.recipients)
 		inTurns(t, name, ours, theirs,
@@ -49,21 +49,21 @@ func besidePostfix(t *testing.T) {
 		func(p *mailPeer) float64 {
 			return timesASecond(p.messages, func() {
 				p.deliver(t, 10, 1)
-				p.awaitIndex()
+				awaitIndex(p.nodes...)
 			})
 		})
 }
 
-// awaitIndex returns when less than a segment is left to index. The peer has no such index.
-func (p *mailPeer) awaitIndex() {
-	for _, n := range p.nodes {
+// awaitIndex returns when less than a segment is left to index. Postfix has no such index.
+func awaitIndex(nodes ...*harness.Node) {
+	for _, n := range nodes {
 		n.Wait("indexing", func() bool { return n.Metric("trivet_search_waiting_messages") < 200 })
 	}
 }
 
 func besideOneNode(t *testing.T) {
-	inTurns(t, "delivered a second by three nodes and by one, 10 at once", trivetMailPeer(t, 3),
-		trivetMailPeer(t, 1), func(p *mailPeer) float64 { return p.deliver(t, 10, 1) })
+	inTurns(t, "delivered a second by three nodes and by one, 10 at once", trivetMailPeer(t, "", 3),
+		trivetMailPeer(t, "", 1), func(p *mailPeer) float64 { return p.deliver(t, 10, 1) })
 }
 
 func (p *mailPeer) deliver(t *testing.T, connections, recipients int) float64 {
@@ -77,7 +77,7 @@ func (p *mailPeer) deliver(t *testing.T, connections, recipients int) float64 {
 		for j := range recipients {
 			to = append(to, receiver(i+j))
 		}
-		err := l.connect(p.smtp, newSending(&p.serials, to...), "EHLO client.example")
+		err := l.connect(p.smtp, newSending(&p.serials, to...), "EHLO "+clientName)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ func (p *mailPeer) deliver(t *testing.T, connections, recipients int) float64 {
 	})
 }
 
-// memory is a proportional set size of all its processes, in MiB.
+// memory is the sum of a field of smaps_rollup over all its processes, in MiB.
 func (p *mailPeer) memory(field string) (sum float64) {
 	for _, root := range p.pids {
 		for _, pid := range harness.Descendants(root) {
@@ -104,9 +104,11 @@ func (p *mailPeer) memory(field string) (sum float64) {
 	return sum
 }
 
-func trivetMailPeer(t *testing.T, nodes int) *mailPeer {
-	c := harness.StartCluster(t, nodes, harness.ClusterOptions{Quiet: true, Users: true,
-		Flags: []string{harness.DefaultHeartbeat, "--submission-messages", "0", "--submission-recipients", "0"}})
+// trivetMailPeer starts a cluster of binary, or of the one under test if that is empty.
+func trivetMailPeer(t *testing.T, binary string, nodes int) *mailPeer {
+	c := harness.StartCluster(t, nodes, harness.ClusterOptions{Binary: binary, Quiet: true, Users: true,
+		Flags: []string{harness.DefaultHeartbeat, "--resolver", senderDNS(t),
+			"--submission-messages", "0", "--submission-recipients", "0"}})
 	n := c.Leader()
 	for i := range receivers {
 		n.Command(password, "account", "add", receiver(i), "--password-stdin")

@@ -129,6 +129,7 @@ type submitter struct {
 	addr, user, to string
 	conn           *tls.Conn
 	in             *bufio.Reader
+	text           string // of its messages, once the first is sent
 }
 
 func (c *submitter) close() {
@@ -149,9 +150,12 @@ func (c *submitter) send() error {
 			return err
 		}
 	}
-	raw, _ := benchMessage(1, c.to)
-	text := strings.Replace(string(raw), "From: Sender 1 <sender@elsewhere.example>", "From: "+c.user, 1)
-	text = strings.Replace(text, "Message-ID: <", fmt.Sprintf("Message-ID: <%d.", submissions.Add(1)), 1)
+	if c.text == "" {
+		raw, _ := benchMessage(2, c.to)
+		_, rest, _ := strings.Cut(string(raw), "\r\n")
+		c.text = "From: " + c.user + "\r\n" + rest
+	}
+	text := strings.Replace(c.text, "Message-ID: <", fmt.Sprintf("Message-ID: <%d.", submissions.Add(1)), 1)
 	for _, step := range []struct{ say, want string }{
 		{"MAIL FROM:<" + c.user + ">\r\n", "250"}, {"RCPT TO:<" + c.to + ">\r\n", "250"}, {"DATA\r\n", "354"}, {text + ".\r\n", "250"},
 	} {

@@ -120,7 +120,7 @@ func (s *system) start() {
 		s.b.Fatal(err)
 	}
 	defer log.Close()
-	cmd := exec.Command(s.node.Program(), "serve", "--data", s.node.Data)
+	cmd := exec.Command(s.node.Program(), "serve", "--data", s.node.Data, "--resolver", senderDNS(s.b))
 	cmd.Stdout, cmd.Stderr = log, log
 	if err := cmd.Start(); err != nil {
 		s.b.Fatal(err)
@@ -156,7 +156,7 @@ func (s *system) floors() {
 func (s *system) deliver(connections int) {
 	s.b.Helper()
 	s.measure(fmt.Sprintf("%sdeliver, %d", s.label, connections), connections, true, func(l *load, i int) error {
-		return l.connect(s.node.Listen["smtp"], newSending(&s.serials, receiver(i)), "EHLO client.example")
+		return l.connect(s.node.Listen["smtp"], newSending(&s.serials, receiver(i)), "EHLO "+clientName)
 	})
 }
 
@@ -213,7 +213,7 @@ func (s *system) fill() {
 	}
 	defer l.close()
 	for range 10 {
-		if err := l.connect(s.node.Listen["smtp"], newSending(&s.serials, "reader@"+domain), "EHLO client.example"); err != nil {
+		if err := l.connect(s.node.Listen["smtp"], newSending(&s.serials, "reader@"+domain), "EHLO "+clientName); err != nil {
 			s.b.Fatal(err)
 		}
 	}

@@ -1,0 +1,173 @@
+package bench
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime"
+	"strconv"
+	"testing"
+
+	"trivet/auth"
+	"trivet/internal/testkit/sqlcount"
+	"trivet/node"
+	"trivet/node/config"
+	"trivet/node/datadir"
+	"trivet/storage"
+	"trivet/test/internal/harness"
+)
+
+// cost is what an operation takes that can be counted without a clock.
+type cost struct{ bytes, statements, entries uint64 }
+
+// TestCostOfMail bounds one delivery and one FETCH on a whole node. If a change needs more, measure
+// it with make benchrelease before you raise a bound. The test is not parallel, because it counts
+// for the whole process.
+func TestCostOfMail(t *testing.T) {
+	sqlcount.Start()
+	n := startInProcess(t)
+	var numbers serials
+	for _, kind := range []struct {
+		name  string
+		first uint64 // seed
+		bound cost
+	}{
+		{"delivery of text", 0, cost{bytes: 105_000, statements: 32, entries: 1}},
+		{"delivery of HTML", 1, cost{bytes: 115_000, statements: 33, entries: 1}},
+	} {
+		t.Run(kind.name, func(t *testing.T) {
+			l, err := newLoad()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer l.close()
+			d := newSending(&numbers, n.user)
+			for i := range variants { // each from a sender that the account does not know
+				d.compose(i, kind.first+2*uint64(i), n.user)
+			}
+			if err := l.connect(n.smtp, d, "EHLO "+clientName); err != nil {
+				t.Fatal(err)
+			}
+			n.checkCost(t, kind.bound, func() {
+				if _, err := l.run(1, patience); err != nil {
+					t.Fatal(err)
+				}
+			})
+		})
+	}
+	c := (&benched{addr: n.imap, user: n.user, secret: password}).dial(t)
+	defer c.Close()
+	c.do(t, "SELECT INBOX")
+	t.Run("FETCH of a message", func(t *testing.T) {
+		number := 0
+		n.checkCost(t, cost{bytes: 11_000, statements: 3}, func() {
+			number++ // one that is in no cache
+			c.do(t, fmt.Sprintf("FETCH %d (UID FLAGS ENVELOPE BODYSTRUCTURE BODY.PEEK[])", number))
+		})
+	})
+	t.Run("FETCH of a list", func(t *testing.T) {
+		n.checkCost(t, cost{bytes: 26_000, statements: 0}, func() {
+			c.do(t, fmt.Sprintf("FETCH 1:%d (UID FLAGS ENVELOPE)", 2*variants))
+		})
+	})
+}
+
+// inProcess is a node that runs in the test's process, with all filters and a resolver.
+type inProcess struct {
+	*node.Node
+	smtp, imap, user string
+}
+
+func startInProcess(t *testing.T) inProcess {
+	n := inProcess{smtp: harness.FreeAddr(t), imap: harness.FreeAddr(t), user: "admin@" + domain}
+	settings, dir := config.Default(), datadir.Dir(t.TempDir())
+	settings.Node, settings.Resolver = "one", config.Text(senderDNS(t))
+	settings.Listen = config.ListenMap{config.ListenSMTP: n.smtp, config.ListenIMAP: n.imap,
+		config.ListenHTTP: harness.FreeAddr(t)}
+	verifier, err := auth.NewVerifier(password)
+	if err != nil {
+		t.Fatal(err)
+	}
+	admin := node.FirstAdmin{NewAccount: storage.NewAccount{Address: n.user, Admin: true, Verifier: verifier}}
+	if _, err := node.SetUp(t.Context(), dir, admin, domain, settings); err != nil {
+		t.Fatal(err)
+	}
+	n.Node, err = node.Open(t.Context(),
+		node.Options{Dir: dir, Settings: settings, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	ready, ended := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(ended)
+		if err := n.Serve(ctx, func() { close(ready) }); err != nil {
+			t.Errorf("serve = %v", err)
+		}
+	}()
+	t.Cleanup(func() {
+		cancel()
+		<-ended
+		if err := n.Close(); err != nil {
+			t.Errorf("close = %v", err)
+		}
+	})
+	select {
+	case <-ready:
+	case <-ended:
+		t.FailNow()
+	}
+	return n
+}
+
+// checkCost compares the least cost of several runs of an operation with a bound. Background work
+// and empty pools only add to a run.
+func (n inProcess) checkCost(t *testing.T, bound cost, operation func()) {
+	least := cost{math.MaxUint64, math.MaxUint64, math.MaxUint64}
+	for range variants {
+		before := n.costSoFar()
+		operation()
+		after := n.costSoFar()
+		least.bytes = min(least.bytes, after.bytes-before.bytes)
+		least.statements = min(least.statements, after.statements-before.statements)
+		least.entries = min(least.entries, after.entries-before.entries)
+	}
+	t.Logf("%+v", least)
+	if least.bytes > bound.bytes || least.statements > bound.statements || least.entries != bound.entries {
+		t.Errorf("the cost is %+v, the bound %+v", least, bound)
+	}
+	if least.statements == 0 && bound.statements > 0 {
+		t.Error("no statement was counted")
+	}
+}
+
+func (n inProcess) costSoFar() cost {
+	var memory runtime.MemStats
+	runtime.ReadMemStats(&memory)
+	return cost{memory.TotalAlloc, sqlcount.Statements(), n.Store.Machine().Applied()}
+}
+
+// TestCostOfInitialization bounds what the packages allocate before main, which every command and
+// every node pays for all features. Use lazyregexp or sync.OnceValue to stay below it.
+func TestCostOfInitialization(t *testing.T) {
+	t.Parallel()
+	const bound = 5_500_000
+	cmd := exec.Command(harness.Binary, "version")
+	cmd.Env = append(os.Environ(), "GODEBUG=inittrace=1")
+	trace, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %s", err, trace)
+	}
+	sum := 0
+	for _, found := range regexp.MustCompile(`(?m)^init trivet/.* (\d+) bytes`).FindAllSubmatch(trace, -1) {
+		bytes, _ := strconv.Atoi(string(found[1]))
+		sum += bytes
+	}
+	if sum == 0 || sum > bound {
+		t.Errorf("Trivet's packages allocate %d bytes, the bound is %d; see GODEBUG=inittrace=1", sum, bound)
+	}
+}
