@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,6 +13,7 @@ import (
 	"trivet/hosting/rules"
 	"trivet/hosting/static"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -148,9 +148,9 @@ func (d *Deployment) checkLayout(root string) error {
 }
 
 var (
-	neverServed = regexp.MustCompile(
+	neverServed = lazyregexp.New(
 		`(?i)^(_redirects|_headers|migrations/.*\.sql|(.*/)?site\.toml)$`)
-	phpSource = regexp.MustCompile(`(?i)\.(php\d?|phtml)(~|\.(bak|old|orig|save))?$`)
+	phpSource = lazyregexp.New(`(?i)\.(php\d?|phtml)(~|\.(bak|old|orig|save))?$`)
 )
 
 func (d *Deployment) publish(root string, read ReadFile) error {

@@ -3,14 +3,14 @@ package hosting
 import (
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
-var validLabel = regexp.MustCompile(`^[a-z0-9_-]{1,63}$`)
+var validLabel = lazyregexp.New(`^[a-z0-9_-]{1,63}$`)
 
 // wildcardOver returns the wildcard that covers a host name, or "".
 func wildcardOver(host string) string {

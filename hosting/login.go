@@ -10,13 +10,13 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"trivet/auth"
 	"trivet/hosting/rules"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -43,9 +43,9 @@ const (
 var (
 	// cookieDomain matches the Domain attribute, which is removed from all cookies so that they
 	// cannot reach the webmail.
-	cookieDomain = regexp.MustCompile(`(?i);\s*domain\s*=[^;]*`)
-	ownCookie    = regexp.MustCompile(`^(__Host-)?trivet-(site|site-nonce|session)\s*=`)
-	localPath    = regexp.MustCompile(`^/([^/\\\s][^\\\s]*)?$`)
+	cookieDomain = lazyregexp.New(`(?i);\s*domain\s*=[^;]*`)
+	ownCookie    = lazyregexp.New(`^(__Host-)?trivet-(site|site-nonce|session)\s*=`)
+	localPath    = lazyregexp.New(`^/([^/\\\s][^\\\s]*)?$`)
 	sameOrigin   http.CrossOriginProtection
 
 	errInsecure = refuse(http.StatusForbidden, "logging in needs https")

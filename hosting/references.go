@@ -3,19 +3,20 @@ package hosting
 import (
 	"net/url"
 	"path"
-	"regexp"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
-	pageFile      = regexp.MustCompile(`(?i)\.html?$`)
-	browserScript = regexp.MustCompile(`(?i)\.m?js$`)
+	pageFile      = lazyregexp.New(`(?i)\.html?$`)
+	browserScript = lazyregexp.New(`(?i)\.m?js$`)
 	// reference matches links, imports and the scripts of workers. It omits the targets of fetch and
 	// of forms, which may be a server's functions.
-	reference = regexp.MustCompile(`(?i)\b(?:src|href|from|import|importScripts|register|\w*Worker|` +
+	reference = lazyregexp.New(`(?i)\b(?:src|href|from|import|importScripts|register|\w*Worker|` +
 		`Worker\(new URL)\s*[=(]?\s*(?:["'\x60]([^"'\x60?#\n<>]+)|=([\w./%-]+))`)
-	importMap    = regexp.MustCompile(`"imports"\s*:\s*\{[^}]*`)
-	mappedModule = regexp.MustCompile(`:\s*"([^"?#]+)`)
+	importMap    = lazyregexp.New(`"imports"\s*:\s*\{[^}]*`)
+	mappedModule = lazyregexp.New(`:\s*"([^"?#]+)`)
 )
 
 // referencesIn returns the paths that a page or a script refers to.

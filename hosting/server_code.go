@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/hosting/archive"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 )
 
 // This file detects server code that Trivet does not run, because it must not be served as static
@@ -20,36 +20,36 @@ const script = `\.([cm]?[jt]s|[jt]sx)`
 
 // Patterns for file names, relative to the top of a project.
 var (
-	wranglerFile = regexp.MustCompile(`(?i)(^|/)wrangler(\.[\w-]+)?\.(toml|jsonc?)$`)
-	workerBuild  = regexp.MustCompile(`(?i)(^|/)_worker(` + script + `|\.bundle)([./]|$)`)
-	appFile      = regexp.MustCompile(`(?i)^app` + script + `$`)
-	functionFile = regexp.MustCompile(`^((netlify/)?(edge-)?functions|api)/.*` + script + `$`)
-	entryFile    = regexp.MustCompile(`(?i)^((src|server|worker|backend)/)?` +
+	wranglerFile = lazyregexp.New(`(?i)(^|/)wrangler(\.[\w-]+)?\.(toml|jsonc?)$`)
+	workerBuild  = lazyregexp.New(`(?i)(^|/)_worker(` + script + `|\.bundle)([./]|$)`)
+	appFile      = lazyregexp.New(`(?i)^app` + script + `$`)
+	functionFile = lazyregexp.New(`^((netlify/)?(edge-)?functions|api)/.*` + script + `$`)
+	entryFile    = lazyregexp.New(`(?i)^((src|server|worker|backend)/)?` +
 		`(app|index|main|server|worker|entry|handler|manage|wsgi)(` + script + `|\.py)$`)
-	codeFolder  = regexp.MustCompile(`^(src|server|functions|netlify|api)/`)
-	serverBuild = regexp.MustCompile(`^server/(index|entry)\.m?js$`)
-	anySource   = regexp.MustCompile(`(?i)(` + script + `|\.py)$`)
+	codeFolder  = lazyregexp.New(`^(src|server|functions|netlify|api)/`)
+	serverBuild = lazyregexp.New(`^server/(index|entry)\.m?js$`)
+	anySource   = lazyregexp.New(`(?i)(` + script + `|\.py)$`)
 	// workerPlace matches the places where a project has its Worker, under any name.
-	workerPlace = regexp.MustCompile(`^(((src|server|workers?|backend|cloudflare|edge|dist|build)/)*[^/]+|` +
+	workerPlace = lazyregexp.New(`^(((src|server|workers?|backend|cloudflare|edge|dist|build)/)*[^/]+|` +
 		`functions/.*)$`)
-	serviceWorker   = regexp.MustCompile(`(?i)(\bsw|service[-_]?worker)\b[^/]*$`)
-	workerCompanion = regexp.MustCompile(`^(_routes\.json|worker-configuration\.d\.ts)$`)
+	serviceWorker   = lazyregexp.New(`(?i)(\bsw|service[-_]?worker)\b[^/]*$`)
+	workerCompanion = lazyregexp.New(`^(_routes\.json|worker-configuration\.d\.ts)$`)
 	// notForBrowsers matches what a browser cannot run, and the files that describe a project.
-	notForBrowsers = regexp.MustCompile(`(?i)\.([cm]?ts|[jt]sx|cjs|py|toml|jsonc|sql)$|` +
+	notForBrowsers = lazyregexp.New(`(?i)\.([cm]?ts|[jt]sx|cjs|py|toml|jsonc|sql)$|` +
 		`(^|/)(package(-lock)?|tsconfig)\.json$`)
-	sourceFile = regexp.MustCompile(`(?i)(` + script + `|\.(py|json|map|ya?ml))$`)
+	sourceFile = lazyregexp.New(`(?i)(` + script + `|\.(py|json|map|ya?ml))$`)
 )
 
 // Patterns for file contents.
 var (
-	wranglerMain = regexp.MustCompile(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"'\n]+)`)
-	wranglerCode = regexp.MustCompile(`\b(bindings?|vars|crons|entry-point|compatibility_flags)\b`)
-	fetchHandler = regexp.MustCompile(`(?s)\bfetch\b.*(new\s+Response\b|\bResponse\.\w+\(|\benv\.)`)
-	serverAPI    = regexp.MustCompile(`(?m)\b(Deno|Bun)\.serve\(|` +
+	wranglerMain = lazyregexp.New(`(?m)(?:^|[{,])\s*"?main"?\s*[=:]\s*["']([^"'\n]+)`)
+	wranglerCode = lazyregexp.New(`\b(bindings?|vars|crons|entry-point|compatibility_flags)\b`)
+	fetchHandler = lazyregexp.New(`(?s)\bfetch\b.*(new\s+Response\b|\bResponse\.\w+\(|\benv\.)`)
+	serverAPI    = lazyregexp.New(`(?m)\b(Deno|Bun)\.serve\(|` +
 		`\b(from|import|require)\s*\(?\s*["'](npm:|jsr:@hono/)?` +
 		`(hono|express|fastify|koa|itty-router|https?|node:\w+|cloudflare:\w+)["']|` +
 		`^(from|import) (flask|django|fastapi)\b`)
-	functionAPI = regexp.MustCompile(`\bexport\s+(async\s+)?(function|const)\s+` +
+	functionAPI = lazyregexp.New(`\bexport\s+(async\s+)?(function|const)\s+` +
 		`(onRequest\w*|handler|GET|POST)\b|\bexports\.handler\b|\b(process|Netlify)\.env\b|` +
 		`\bexport\s+default\s+(async\s+)?(function\s*\w*\s*)?\(\s*req(uest)?\b`)
 )

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"trivet/hosting/rules"
 	"trivet/hosting/static"
+	"trivet/internal/base/lazyregexp"
 )
 
 // A guard and what it guards must agree on the path. Rules match every spelling of it. An
@@ -75,8 +75,8 @@ func markVisitorRedirect(h http.Header) {
 }
 
 var (
-	pathParameters   = regexp.MustCompile(`;[^/]*`)
-	escapedSeparator = regexp.MustCompile(`(?i)%(2f|5c)`)
+	pathParameters   = lazyregexp.New(`;[^/]*`)
+	escapedSeparator = lazyregexp.New(`(?i)%(2f|5c)`)
 )
 
 // spellingsOf returns the paths that a file or an upstream may take a URL below prefix for. Some

@@ -6,11 +6,11 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/egress"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -93,9 +93,9 @@ func (s *Server) IsSite(ctx context.Context, name string) bool {
 
 // The paths by which clients find their accounts, starting from the domain of an address.
 var (
-	mailDiscovery = regexp.MustCompile(`(?i)^/(\.well-known/autoconfig/|autodiscover/|` +
+	mailDiscovery = lazyregexp.New(`(?i)^/(\.well-known/autoconfig/|autodiscover/|` +
 		`mail/config-v1\.1\.xml$|apple\.mobileconfig$)`)
-	serviceDiscovery = regexp.MustCompile(`^/\.well-known/(caldav|carddav|jmap)/?$`)
+	serviceDiscovery = lazyregexp.New(`^/\.well-known/(caldav|carddav|jmap)/?$`)
 )
 
 // Route returns the handler for a site's request. For any other request it returns nil and reports

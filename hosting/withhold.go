@@ -2,10 +2,10 @@ package hosting
 
 import (
 	"path"
-	"regexp"
 	"strings"
 
 	"trivet/hosting/static"
+	"trivet/internal/base/lazyregexp"
 )
 
 // Only deployments from earlier releases can contain server code. This file decides which of their
@@ -13,11 +13,11 @@ import (
 
 var (
 	// serverFolder matches the files in the folders where projects keep their code and its data.
-	serverFolder = regexp.MustCompile(`(?i)^(src|server|backend|workers?|functions|netlify|api|app|lib|` +
+	serverFolder = lazyregexp.New(`(?i)^(src|server|backend|workers?|functions|netlify|api|app|lib|` +
 		`utils?|routes|models|controllers|middlewares?|services|scripts|tests?|conf(ig)?|settings|` +
 		`secrets?|private|db|database|sql|schemas?|seeds?|backups?|prisma|drizzle|node_modules)/`)
-	mediaFile      = regexp.MustCompile(`(?i)\.(m3u8|mp[34]|m4[asv]|og[agv]|webm|vtt)$`)
-	relativeImport = regexp.MustCompile(`\b(?:from|import|require)\s*\(?\s*["'](\.\.?/[^"'\n]+)`)
+	mediaFile      = lazyregexp.New(`(?i)\.(m3u8|mp[34]|m4[asv]|og[agv]|webm|vtt)$`)
+	relativeImport = lazyregexp.New(`\b(?:from|import|require)\s*\(?\s*["'](\.\.?/[^"'\n]+)`)
 )
 
 // programLayout describes where a program's files are. The functions in one folder share theirs.

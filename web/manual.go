@@ -1,12 +1,14 @@
 package web
 
 import (
+	"context"
 	"html/template"
 	"io/fs"
 	"net/http"
 	"path"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // manualPath is the URL path of the manual.
@@ -124,8 +126,12 @@ func pageOf(file string) string {
 }
 
 func (s *Shell) mountManual(files fs.FS) {
-	m := newManual(files)
+	load := sync.OnceValue(func() *manual { return newManual(files) })
+	find := func(ctx context.Context, v *Visit, text string, limit int) ([]SearchHit, error) {
+		return load().find(ctx, v, text, limit)
+	}
 	show := func(w http.ResponseWriter, r *http.Request, v *Visit) error {
+		m := load()
 		const howto = manualPath + "/howto/"
 		if name, moved := movedPages[strings.TrimPrefix(r.URL.Path, howto)]; moved {
 			http.Redirect(w, r, howto+name, http.StatusMovedPermanently)
@@ -149,11 +155,12 @@ func (s *Shell) mountManual(files fs.FS) {
 	}
 	s.AddSearch(SearchSource{Order: 9, Commands: []NavItem{{Path: manualPath, Label: "layout.docs"}},
 		Action: NavItem{Path: manualPath + "/search?q=", Label: "search.in-manual"}})
-	s.AddSearch(SearchSource{Label: "layout.docs", Icon: "report", Order: 9, Find: m.find})
+	s.AddSearch(SearchSource{Label: "layout.docs", Icon: "report", Order: 9, Find: find})
 	s.Mount("GET "+manualPath, Access{}, show)
 	s.Mount("GET "+manualPath+"/", Access{}, show)
 	s.Mount("GET "+manualPath+"/components", Access{}, s.showComponents(files))
 	s.Mount("GET "+manualPath+"/search", Access{}, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
+		m := load()
 		asked := r.URL.Query().Get("q")
 		return s.Render(w, r, v, View{Title: "manual.search", Page: s.pages.manual, Data: manualPage{Parts: m.parts, Asked: asked, Found: m.search(asked)}})
 	})

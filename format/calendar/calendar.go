@@ -6,13 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/format/contentline"
 	"trivet/format/recur"
 	"trivet/format/textfile"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 )
 
@@ -120,7 +120,7 @@ func ReadFile(file io.Reader) (*Calendar, error) {
 	return Parse([]byte(message.DecodeCharset("", []byte(unfold.Replace(string(data))))))
 }
 
-var unquotedZone = regexp.MustCompile(`;TZID=([^";]*):(\d{8}T\d{6}[\dT,]*) *$`)
+var unquotedZone = lazyregexp.New(`;TZID=([^";]*):(\d{8}T\d{6}[\dT,]*) *$`)
 
 // parseLine parses a content line, accepting unquoted zone names like "(UTC+01:00) Bern, Rome".
 func parseLine(line string) *contentline.Property {

@@ -1,12 +1,12 @@
 package calendar
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"trivet/format/contentline"
+	"trivet/internal/base/lazyregexp"
 )
 
 // section holds the indexes of the first property and child of one VCALENDAR in a file.
@@ -37,7 +37,7 @@ func (c *Calendar) PinZones() (unknown []string) {
 	return unknown
 }
 
-var floatingUntil = regexp.MustCompile(`UNTIL=\d{8}T\d{6}\b`)
+var floatingUntil = lazyregexp.New(`UNTIL=\d{8}T\d{6}\b`)
 
 func pin(e *contentline.Component, l *time.Location) {
 	if start := e.Get("DTSTART"); start != nil && isFloatingTime(start) {

@@ -1,13 +1,13 @@
 package calendar
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
 	"trivet/format/contentline"
 	"trivet/format/recur"
+	"trivet/internal/base/lazyregexp"
 )
 
 const day = 24 * time.Hour
@@ -156,7 +156,7 @@ func (c *Calendar) timeIn(text, tzid string) Time {
 // duration consists of nominal days and exact seconds (RFC 5545, 3.3.6).
 type duration struct{ days, seconds int64 }
 
-var durationSyntax = regexp.MustCompile(
+var durationSyntax = lazyregexp.New(
 	`^([+-]?)P(?:(\d{1,4})W)?(?:(\d{1,5})D)?T?(?:(\d{1,6})H)?(?:(\d{1,8})M)?(?:(\d{1,9})S)?$`)
 
 func parseDuration(text string) (duration, bool) {

@@ -3,19 +3,20 @@ package calendar
 import (
 	"maps"
 	"path"
-	"regexp"
 	"strings"
 	"sync"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // This file reads the labels that Windows shows for zones, and that Outlook writes as a TZID:
 // "(UTC+01:00) Amsterdam, Berlin". Their wording depends on the version and the language.
 
 var (
-	zoneLabel      = regexp.MustCompile(`^\((?:UTC|GMT) ?(?:([+-]\d\d)[:.]?(\d\d))?\) ?(.{1,100})$`)
-	labelSeparator = regexp.MustCompile(`\s*\\?[,:;/]\s*`)
-	labelRegion    = regexp.MustCompile(` Time \((US|[CK]anada).*`)
+	zoneLabel      = lazyregexp.New(`^\((?:UTC|GMT) ?(?:([+-]\d\d)[:.]?(\d\d))?\) ?(.{1,100})$`)
+	labelSeparator = lazyregexp.New(`\s*\\?[,:;/]\s*`)
+	labelRegion    = lazyregexp.New(` Time \((US|[CK]anada).*`)
 )
 
 // labelPlaces has the places in labels that windows_zones.txt does not mention.

@@ -1,11 +1,11 @@
 package contacts
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/format/sheet"
+	"trivet/internal/base/lazyregexp"
 )
 
 // role identifies the content of a CSV column. The first five are the fields of the property N.
@@ -73,47 +73,47 @@ var headings = [...][]string{
 }
 
 var (
-	emailHeading = regexp.MustCompile(
+	emailHeading = lazyregexp.New(
 		`mail\b|e.?mail|mailadres|messagerie|courriel|correo|elettronica`)
-	phoneHeading = regexp.MustCompile(`phone\b|telefon|mobile number`)
-	aboutValue   = regexp.MustCompile(`typ|tipo|label|name|naam|nom|format`)
+	phoneHeading = lazyregexp.New(`phone\b|telefon|mobile number`)
+	aboutValue   = lazyregexp.New(`typ|tipo|label|name|naam|nom|format`)
 	// setHeading matches Google's headings for related columns, such as "Address 1 - City".
-	setHeading = regexp.MustCompile(`^(.+ \d+) - (.+)$`)
+	setHeading = lazyregexp.New(`^(.+ \d+) - (.+)$`)
 	// kindWords matches the words in a heading that give the type of a number or address.
-	kindWords = regexp.MustCompile(
+	kindWords = lazyregexp.New(
 		`\b(home|work|business|other|personal|privat|geschäftlich|dienstlich|` +
 			`weiter[a-z/]+|\d)\b|[:()]`)
 )
 
 // patterns recognise a heading without its kindWords.
-var patterns = map[role]*regexp.Regexp{
-	phone: regexp.MustCompile(`^(fax|pager|mobile?|cell|handy|tel\.?|callback|isdn|télécopie|` +
+var patterns = map[role]*lazyregexp.Regexp{
+	phone: lazyregexp.New(`^(fax|pager|mobile?|cell|handy|tel\.?|callback|isdn|télécopie|` +
 		`téléphone.*|teléfono.*|portable|móvil)([ -]?(number|nummer))?$`),
-	website:         regexp.MustCompile(`^(web ?(page|site|seite)|homepage|url)$`),
-	organization:    regexp.MustCompile(`^(organisation|company name|société|empresa)$`),
-	poBox:           regexp.MustCompile(`^((address )?po box|postfach)$`),
-	extendedAddress: regexp.MustCompile(`^extended address$`),
-	street: regexp.MustCompile(
+	website:         lazyregexp.New(`^(web ?(page|site|seite)|homepage|url)$`),
+	organization:    lazyregexp.New(`^(organisation|company name|société|empresa)$`),
+	poBox:           lazyregexp.New(`^((address )?po box|postfach)$`),
+	extendedAddress: lazyregexp.New(`^extended address$`),
+	street: lazyregexp.New(
 		`^(street( address)?|address( line)?|stra(ß|ss)e|adresse|rue|calle)$`),
-	city:   regexp.MustCompile(`^(city|town|ort|stadt|ville|ciudad)$`),
-	region: regexp.MustCompile(`^(state|county|province|region|bundesland(/kanton)?)$`),
-	postalCode: regexp.MustCompile(
+	city:   lazyregexp.New(`^(city|town|ort|stadt|ville|ciudad)$`),
+	region: lazyregexp.New(`^(state|county|province|region|bundesland(/kanton)?)$`),
+	postalCode: lazyregexp.New(
 		`^(zip ?(code)?|post(al)? ?code|plz|postleitzahl|code postal|código postal)$`),
-	country:          regexp.MustCompile(`^((country|land|pays)(/r[eé]gion)?|país)$`),
-	formattedAddress: regexp.MustCompile(`^formatted$`),
+	country:          lazyregexp.New(`^((country|land|pays)(/r[eé]gion)?|país)$`),
+	formattedAddress: lazyregexp.New(`^formatted$`),
 }
 
 // kinds maps words in a heading or label to a vCard TYPE.
 var kinds = []struct {
 	name string
-	sign *regexp.Regexp
+	sign *lazyregexp.Regexp
 }{
-	{"WORK", regexp.MustCompile(`work|business|company|office|geschäft|dienst|firma|arbeit|bureau`)},
-	{"HOME", regexp.MustCompile(`home\b|personal|privat|domicile`)},
-	{"CELL", regexp.MustCompile(`mobil|cell|handy|portable|móvil`)},
-	{"FAX", regexp.MustCompile(`fax|télécopie`)},
-	{"PAGER", regexp.MustCompile(`pager`)},
-	{"CAR", regexp.MustCompile(`\bcar\b|autotelefon`)},
+	{"WORK", lazyregexp.New(`work|business|company|office|geschäft|dienst|firma|arbeit|bureau`)},
+	{"HOME", lazyregexp.New(`home\b|personal|privat|domicile`)},
+	{"CELL", lazyregexp.New(`mobil|cell|handy|portable|móvil`)},
+	{"FAX", lazyregexp.New(`fax|télécopie`)},
+	{"PAGER", lazyregexp.New(`pager`)},
+	{"CAR", lazyregexp.New(`\bcar\b|autotelefon`)},
 }
 
 func typesIn(text string) (types []string) {

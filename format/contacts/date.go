@@ -2,9 +2,10 @@ package contacts
 
 import (
 	"errors"
-	"regexp"
 	"strconv"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
@@ -12,7 +13,7 @@ var (
 	errNoDate        = errors.New("is not a complete date")
 )
 
-var slashedDate = regexp.MustCompile(`^(\d\d?)[/-](\d\d?)[/-](\d{4})$`)
+var slashedDate = lazyregexp.New(`^(\d\d?)[/-](\d\d?)[/-](\d{4})$`)
 
 // dateOrder records whether the dates of a file put the day or the month first.
 type dateOrder struct{ dayFirst, monthFirst bool }

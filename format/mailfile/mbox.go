@@ -3,12 +3,12 @@ package mailfile
 import (
 	"bytes"
 	"io"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 )
 
@@ -76,13 +76,13 @@ const (
 )
 
 var (
-	datedLine = regexp.MustCompile(
+	datedLine = lazyregexp.New(
 		`^From ` + sender + `((?:` + ctime + `|` + rfcTime + `)` + zone +
 			`)(?: remote from \S+)?\s*$`)
-	bareLine = regexp.MustCompile(`^From -?\s*$`) // as Thunderbird writes it
+	bareLine = lazyregexp.New(`^From -?\s*$`) // as Thunderbird writes it
 	// senderLine matches a sender alone, or an address and a date that datedLine does not match.
-	senderLine = regexp.MustCompile(`^From (?:\S+|(?:\S+@\S+|MAILER-DAEMON|-)[ \t].*\d.*)\s*$`)
-	fieldLine  = regexp.MustCompile(`^[A-Za-z][\w.-]*:`)
+	senderLine = lazyregexp.New(`^From (?:\S+|(?:\S+@\S+|MAILER-DAEMON|-)[ \t].*\d.*)\s*$`)
+	fieldLine  = lazyregexp.New(`^[A-Za-z][\w.-]*:`)
 )
 
 // Split calls f for each message of an mbox (mboxo, mboxrd, mboxcl or mboxcl2). A message begins at

@@ -3,16 +3,17 @@ package mailfile
 import (
 	"bytes"
 	"errors"
-	"regexp"
 	"strconv"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
-	emlxLength = regexp.MustCompile(`^(\d{1,10}) *\n`)
-	emlxNumber = regexp.MustCompile(
+	emlxLength = lazyregexp.New(`^(\d{1,10}) *\n`)
+	emlxNumber = lazyregexp.New(
 		`<key>(flags|date-received)</key>\s*<(?:integer|real)>(\d{1,18})`)
-	mailField = regexp.MustCompile(`(?i)(?:^|[\r\n])(?:from|to|subject|received|message-id):`)
+	mailField = lazyregexp.New(`(?i)(?:^|[\r\n])(?:from|to|subject|received|message-id):`)
 )
 
 // IsSingle reports whether a file that begins with head is a message: .eml, .emlx or one of MH.

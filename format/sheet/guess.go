@@ -3,9 +3,10 @@ package sheet
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Cell identifies a cell that is cited as evidence for a decision.
@@ -93,10 +94,10 @@ type guess struct {
 }
 
 var (
-	amountName = regexp.MustCompile(
+	amountName = lazyregexp.New(
 		`(?i)price|amount|cost|total|balance|\b(fee|sum|rate|tax|net)\b|` +
 			`preis|betrag|kosten|summe|prix|montant|precio|importe|weight|gewicht|\p{Sc}`)
-	versionName = regexp.MustCompile(
+	versionName = lazyregexp.New(
 		`(?i)version|release|\b(ver|rev)\b|chapter|kapitel|section|clause`)
 )
 

@@ -4,9 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Options overrides the automatic detection.
@@ -24,7 +25,7 @@ type Options struct {
 	SkipTotals bool
 }
 
-var textType = regexp.MustCompile(`(?i)text|char|clob`)
+var textType = lazyregexp.New(`(?i)text|char|clob`)
 
 // Layout describes how a file is read.
 type Layout struct {

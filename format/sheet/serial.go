@@ -2,10 +2,11 @@ package sheet
 
 import (
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Spreadsheets store a date as a serial number of days, and export that number if the cell has lost
@@ -22,10 +23,10 @@ const (
 )
 
 var (
-	serialNumber = regexp.MustCompile(`^[1-9]\d*([.,]\d+)?$`)
-	dateName     = regexp.MustCompile(`(?i)date|datum|fecha|تاريخ|time|birth|geburt|naissance|deadline|` +
+	serialNumber = lazyregexp.New(`^[1-9]\d*([.,]\d+)?$`)
+	dateName     = lazyregexp.New(`(?i)date|datum|fecha|تاريخ|time|birth|geburt|naissance|deadline|` +
 		`expir|fällig|échéance|ed$|(^|[ _])(day|tag|jour|día|due|dob|born|start|end|since|until|when|month|at|on|am)$`)
-	numberName = regexp.MustCompile(`(?i)(^|[ _])(id|no|nr)\.?$|number|nummer|code|zip|plz|salary|gehalt`)
+	numberName = lazyregexp.New(`(?i)(^|[ _])(id|no|nr)\.?$|number|nummer|code|zip|plz|salary|gehalt`)
 )
 
 // parseSerial returns the days that a cell stands for, or 0 if it is no plain number.

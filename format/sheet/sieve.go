@@ -1,9 +1,10 @@
 package sheet
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Limits on the lookahead used to classify the rows below the header.
@@ -86,18 +87,18 @@ func (s *sieve) judge(r record, isLast bool) error {
 
 var (
 	// missingValue matches the texts that stand for no value.
-	missingValue = regexp.MustCompile(
+	missingValue = lazyregexp.New(
 		`(?i)^([-–—?./x*]*|#?n[./ ]?[ad]\.?|#.*|k\. ?a\.|nan|null|nil|` +
 			`none|\\N|tb[acd]|unknown|unbekannt|missing|pending|open|offen|` +
 			`error|free|absent|no .*|not .*)$`)
-	unitName = regexp.MustCompile(
+	unitName = lazyregexp.New(
 		`^(?:in )?(?:[kmcdµμnhMG]?(?:g|m|l|L|s|W|Wh|V|A|Ah|Hz|Pa|J|N|B|mol|bar)` +
 			`[²³23]?|t|h|d|K|°[CF]?|deg ?[CF]?|‰|ppm|ppb|rpm|dB|psi|mph|kcal|ha|oz|lbs?|ft|in|mi|min|sec|` +
 			`(?i:pcs?|pieces?|units?|count|stk|stück|std|days?|hours?|minutes?|seconds?|years?|tage|jahre|` +
 			`meters?|metres?|percent|prozent|euros?|dollars?|[kmt]eur|` +
 			`(?:yyyy|jjjj|dd|tt|mm|hh)(?:[-./: ](?:yyyy|jjjj|dd|tt|mm|hh|ss))+))\.?$`)
-	bracketed = regexp.MustCompile(`^[(\[].*[)\]]$`)
-	unitsName = regexp.MustCompile(`(?i)^(units?|einheit(en)?|unités?|unidad(es)?):?$`)
+	bracketed = lazyregexp.New(`^[(\[].*[)\]]$`)
+	unitsName = lazyregexp.New(`(?i)^(units?|einheit(en)?|unités?|unidad(es)?):?$`)
 )
 
 func isUnit(cell string) bool {
@@ -194,11 +195,11 @@ func (s *sieve) mayBeHeader(row []string, below []record) bool {
 }
 
 // textsName matches common names of text columns.
-var textsName = regexp.MustCompile(`(?i)^ *((first|last|full|sur|vor|nach)[ _]?name|name|e-?mail( address)?|` +
+var textsName = lazyregexp.New(`(?i)^ *((first|last|full|sur|vor|nach)[ _]?name|name|e-?mail( address)?|` +
 	`address|city|country|description|adresse|ort|stadt|beschreibung|nom|prénom|ville|nombre|apellidos?|ciudad) *$`)
 
 // numbersName matches common names of numeric columns.
-var numbersName = regexp.MustCompile(`(?i)^(quantity|qty|amount|price|value|number|weight|cost|` +
+var numbersName = lazyregexp.New(`(?i)^(quantity|qty|amount|price|value|number|weight|cost|` +
 	`menge|anzahl|betrag|preis|wert|gewicht|quantité|montant|prix|valeur|cantidad|importe|precio)\.?$`)
 
 // hasName reports whether a row repeats a header name or has a typical column name above numbers.

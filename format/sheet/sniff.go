@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"encoding/csv"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // sampleSize is the number of records used to detect the separator and header.
@@ -22,7 +23,7 @@ type candidate struct {
 	fitting   int  // records as wide as the header, if it has several columns
 }
 
-var separatorLine = regexp.MustCompile(`^"?sep=(.)"?\r?\n`) // for Excel
+var separatorLine = lazyregexp.New(`^"?sep=(.)"?\r?\n`) // for Excel
 
 // sniff picks the separator with which most records are as wide as their header.
 func sniff(head []byte, d Dialect) (best candidate, err error) {

@@ -1,10 +1,11 @@
 package sheet
 
 import (
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Reading is the format in which a column's cells are parsed.
@@ -60,10 +61,10 @@ func isDigit(r rune) bool { return '0' <= r && r <= '9' }
 func allDigits(s string) bool { return strings.TrimLeftFunc(s, isDigit) == "" }
 
 var (
-	grouped = regexp.MustCompile(
+	grouped = lazyregexp.New(
 		`^[1-9]\d{0,2}(?:(?:,\d\d)+,\d{3}|(?:,\d{3})+|(?:\.\d{3})+|(?:['’\p{Zs}]\d{3})+)$`)
-	exponent = regexp.MustCompile(`^[eE][+-]\d\d?$`) // 1e5 is a name
-	units    = regexp.MustCompile(
+	exponent = lazyregexp.New(`^[eE][+-]\d\d?$`) // 1e5 is a name
+	units    = lazyregexp.New(
 		`^(?:%|[A-Z]{0,2}\p{Sc}|EUR|USD|GBP|CHF|JPY|CAD|AUD|[SND][EOK]K|PLN|CZK|kr\.?|Fr\.|zł|Kč)$`)
 )
 

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net/mail"
-	"regexp"
 	"strings"
 	"time"
 
 	"trivet/hosting/rules"
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 )
 
@@ -46,8 +46,8 @@ func (s *Submission) Summary() string {
 }
 
 var (
-	addressField = regexp.MustCompile(`(?i)^(e[-_]?)?mail$`)
-	plainAddress = regexp.MustCompile(`^[\w.+'=-]{1,64}@[A-Za-z0-9.-]{3,253}$`)
+	addressField = lazyregexp.New(`(?i)^(e[-_]?)?mail$`)
+	plainAddress = lazyregexp.New(`^[\w.+'=-]{1,64}@[A-Za-z0-9.-]{3,253}$`)
 )
 
 // ReplyTo returns the visitor's address, if a field has one.

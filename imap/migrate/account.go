@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -26,7 +27,7 @@ const quotedName = `(?:"((?:[^"\\]|\\.)*)"|(\S+))`
 
 var (
 	listLine   = regexp.MustCompile(`^\* LIST \(([^)]*)\) "/" ` + quotedName)
-	statusLine = regexp.MustCompile(`^\* STATUS ` + quotedName +
+	statusLine = lazyregexp.New(`^\* STATUS ` + quotedName +
 		` \(MAILBOXID \((\S+)\) UIDVALIDITY (\d+)\)`)
 	unquoter = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
 )
@@ -119,8 +120,8 @@ func (c contents) bySize(wanted func(uid uint32) bool) map[int64][]uint32 {
 }
 
 var (
-	sizeLine  = regexp.MustCompile(`^\* \d+ FETCH \(UID (\d+) RFC822\.SIZE (\d+)\)`)
-	limitCode = regexp.MustCompile(`^\S+ OK \[MESSAGELIMIT \d+ (\d+)\]`)
+	sizeLine  = lazyregexp.New(`^\* \d+ FETCH \(UID (\d+) RFC822\.SIZE (\d+)\)`)
+	limitCode = lazyregexp.New(`^\S+ OK \[MESSAGELIMIT \d+ (\d+)\]`)
 )
 
 // open selects a mailbox with SELECT or EXAMINE, and lists its messages.

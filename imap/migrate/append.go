@@ -6,12 +6,12 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -181,7 +181,7 @@ func refusedBut(err error, codes ...string) bool {
 		func(code string) bool { return strings.Contains(no.Answer, code) })
 }
 
-var appendUIDs = regexp.MustCompile(`\[APPENDUID \d+ ([0-9:,]+)\]`)
+var appendUIDs = lazyregexp.New(`\[APPENDUID \d+ ([0-9:,]+)\]`)
 
 // begin sends an APPEND without the final line break. complete finishes the atomic command.
 func (a appender) begin(d *Session, messages []loaded) (complete func() error) {

@@ -8,12 +8,12 @@ import (
 	"io"
 	"maps"
 	"os"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -169,7 +169,7 @@ func (w written) claim(path string) error {
 	return nil
 }
 
-var bodyLine = regexp.MustCompile(`^\* \d+ FETCH \(UID (\d+) FLAGS \(([^)]*)\) INTERNALDATE "([^"]*)" RFC822\.SIZE (\d+) BODY\[\] \{(\d+)\}$`)
+var bodyLine = lazyregexp.New(`^\* \d+ FETCH \(UID (\d+) FLAGS \(([^)]*)\) INTERNALDATE "([^"]*)" RFC822\.SIZE (\d+) BODY\[\] \{(\d+)\}$`)
 
 // fetchBodies hands each message of a set of UIDs of the selected mailbox to f as it comes.
 func (d *Session) fetchBodies(set string, f func(outgoing, io.Reader) error) error {

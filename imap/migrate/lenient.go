@@ -7,10 +7,10 @@ import (
 	"errors"
 	"io"
 	"net"
-	"regexp"
 	"strings"
 
 	"trivet/imap/wire"
+	"trivet/internal/base/lazyregexp"
 )
 
 // lenientConn stands between a source and go-imap, which ends the session at a mailbox name or a
@@ -48,13 +48,13 @@ func unalias(name string) string {
 }
 
 var (
-	examineAlias = regexp.MustCompile(`^(\S+ EXAMINE) "(` + aliasPrefix + `[0-9a-f]+)"\r\n$`)
-	listResponse = regexp.MustCompile(
+	examineAlias = lazyregexp.New(`^(\S+ EXAMINE) "(` + aliasPrefix + `[0-9a-f]+)"\r\n$`)
+	listResponse = lazyregexp.New(
 		`(?i)^(\* LIST \([^)]*\) (?:NIL|"\\?.") )("(?:[^"\\]|\\.)*"|[^\s"]+)`)
-	fetchResponse = regexp.MustCompile(`(?i)^\* \d+ FETCH `)
-	flagsResponse = regexp.MustCompile(`(?i)^\* (?:OK \[PERMANENT)?FLAGS `)
-	flagList      = regexp.MustCompile(`(?i)FLAGS \([^)]*\)`)
-	flagName      = regexp.MustCompile(`[^ ()]+`)
+	fetchResponse = lazyregexp.New(`(?i)^\* \d+ FETCH `)
+	flagsResponse = lazyregexp.New(`(?i)^\* (?:OK \[PERMANENT)?FLAGS `)
+	flagList      = lazyregexp.New(`(?i)FLAGS \([^)]*\)`)
+	flagName      = lazyregexp.New(`[^ ()]+`)
 	quotedPair    = strings.NewReplacer(`\\`, `\`, `\"`, `"`)
 )
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strconv"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/emersion/go-sasl"
 
 	"trivet/internal/auth/remoteauth"
+	"trivet/internal/base/lazyregexp"
 )
 
 // logIn logs in with s.secret, which is a password or an access token.
@@ -70,8 +70,8 @@ func (b bearer) Next([]byte) ([]byte, error) {
 
 // Refusals by which Microsoft 365 means the session, not the command.
 var (
-	sessionLost = regexp.MustCompile(`AccessTokenExpired|authenticated but not connected`)
-	throttled   = regexp.MustCompile(`Suggested Backoff Time: (\d{1,9}) milliseconds`)
+	sessionLost = lazyregexp.New(`AccessTokenExpired|authenticated but not connected`)
+	throttled   = lazyregexp.New(`Suggested Backoff Time: (\d{1,9}) milliseconds`)
 )
 
 const maxBackoff = time.Hour

@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 	"trivet/node/sites"
 	"trivet/storage"
 )
@@ -26,7 +26,7 @@ func schedulesOf(s *storage.AppSettings, deployed bool) []string {
 }
 
 var (
-	weekdayNumber = regexp.MustCompile(`/?\d+`)
+	weekdayNumber = lazyregexp.New(`/?\d+`)
 	weekdays      = map[string]string{
 		"1": "SUN", "2": "MON", "3": "TUE", "4": "WED", "5": "THU", "6": "FRI", "7": "SAT",
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"trivet/hosting/sitelog"
 	"trivet/internal/app/d1"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -116,7 +116,7 @@ func (d d1Database) execute(
 	return d.batch(ctx, session, statements, into)
 }
 
-var foreignKeysOff = regexp.MustCompile(`(?i)^\s*PRAGMA\s+foreign_keys\s*=\s*(off|false|no|0)\b`)
+var foreignKeysOff = lazyregexp.New(`(?i)^\s*PRAGMA\s+foreign_keys\s*=\s*(off|false|no|0)\b`)
 
 // keepForeignKeys disarms a pragma that no statement of its transaction follows. D1 ignores it, and
 // the database would refuse it.

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 
 	"trivet/app"
 	"trivet/hosting/sitelog"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage"
 )
 
@@ -15,7 +15,7 @@ import (
 // are exempt: they are serialised anyway and benefit from batching.
 const maxReaders = 2
 
-var plainWrite = regexp.MustCompile(`(?i)^\s*(insert|update|delete|replace)\b`)
+var plainWrite = lazyregexp.New(`(?i)^\s*(insert|update|delete|replace)\b`)
 
 // openSQL opens the environment's database. An application cannot choose another.
 func (e *environment) openSQL(

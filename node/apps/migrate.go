@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"trivet/hosting"
 	"trivet/internal/app/d1"
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/control"
 	"trivet/node/journal"
@@ -37,7 +37,7 @@ const (
 	addRecord = `INSERT INTO _migrations VALUES (?, ?, ?, CURRENT_TIMESTAMP)`
 )
 
-var number = regexp.MustCompile(`\d+`)
+var number = lazyregexp.New(`\d+`)
 
 // inOrder compares file names with numbers in numeric order, so that 9.sql precedes 10.sql.
 func inOrder(a, b string) int {
@@ -61,7 +61,7 @@ func migrationsOf(d *hosting.Deployment) (names []string, size int64) {
 }
 
 var (
-	downFile = regexp.MustCompile(`(?i)[./]down\.sql$`)
+	downFile = lazyregexp.New(`(?i)[./]down\.sql$`)
 	// upFiles maps the suffix of a down migration to that of its up migration. Without its
 	// counterpart, a file such as 2-scale-down.sql is an ordinary migration.
 	upFiles = map[string]string{"-down.sql": "-up.sql", "_down.sql": "_up.sql", ".undo.sql": ".do.sql"}

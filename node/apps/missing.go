@@ -2,20 +2,20 @@ package apps
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/app/child/builtin"
+	"trivet/internal/base/lazyregexp"
 )
 
 // This file names what a program refers to and the runtime lacks.
 
 // runtimeImports matches what the bundler writes for imports that it leaves to the runtime.
-var runtimeImports = []*regexp.Regexp{
-	regexp.MustCompile(`exports = process\.getBuiltinModule\("(node:[\w/]+)"\)`),
-	regexp.MustCompile(`trivetLacks: "([ !#-~]{1,200})"`),
-	regexp.MustCompile(`import\("(cloudflare:\w{1,40}|[ !#-~]{1,200}\.wasm)(\?\w+)?"\)`),
+var runtimeImports = []*lazyregexp.Regexp{
+	lazyregexp.New(`exports = process\.getBuiltinModule\("(node:[\w/]+)"\)`),
+	lazyregexp.New(`trivetLacks: "([ !#-~]{1,200})"`),
+	lazyregexp.New(`import\("(cloudflare:\w{1,40}|[ !#-~]{1,200}\.wasm)(\?\w+)?"\)`),
 }
 
 func missingModules(program []byte) []string {

@@ -3,9 +3,9 @@ package apps
 import (
 	"context"
 	"iter"
-	"regexp"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql/syntax"
 	"trivet/storage/database"
 )
@@ -14,10 +14,10 @@ const comment = `--[^\n]*|/\*(?s:.*?)(?:\*/|$)`
 
 var (
 	// token matches a semicolon, or a string, quoted name or comment that may contain one.
-	token = regexp.MustCompile(`;|'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|` + comment)
+	token = lazyregexp.New(`;|'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|` + comment)
 	// tokenOrTag also matches the beginning of a string in dollar quotes.
-	tokenOrTag = regexp.MustCompile(token.String() + `|\B\$(?:[A-Za-z_]\w*)?\$`)
-	blank      = regexp.MustCompile(`^(?:[\s;]+|` + comment + `)*`)
+	tokenOrTag = lazyregexp.New(token.String() + `|\B\$(?:[A-Za-z_]\w*)?\$`)
+	blank      = lazyregexp.New(`^(?:[\s;]+|` + comment + `)*`)
 )
 
 // statementsOf yields the statements of a script with their line numbers, until ctx ends.
@@ -67,9 +67,9 @@ func statementEnd(ctx context.Context, script string) int {
 
 // The comments by which dbmate, goose, sql-migrate, tern and node-sqlite divide a file.
 var (
-	upMark   = regexp.MustCompile(`(?i)^--[ \t]*up[ \t]*$`)
-	bareDown = regexp.MustCompile(`(?i)^--[ \t]*down[ \t]*$`)
-	downMark = regexp.MustCompile(
+	upMark   = lazyregexp.New(`(?i)^--[ \t]*up[ \t]*$`)
+	bareDown = lazyregexp.New(`(?i)^--[ \t]*down[ \t]*$`)
+	downMark = lazyregexp.New(
 		`(?i)^--[ \t]*(migrate:down\b|\+(goose|migrate)[ \t]+down\b|-- create above / drop below)`)
 )
 

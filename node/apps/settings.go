@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 
 	"trivet/app"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 	"trivet/node/control"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -25,7 +25,7 @@ const (
 )
 
 var (
-	variableName = regexp.MustCompile(`^[A-Za-z_]\w{0,63}$`)
+	variableName = lazyregexp.New(`^[A-Za-z_]\w{0,63}$`)
 	bindings     = []string{"DB", "MAIL", "FILES", "CACHE", "user"}
 )
 

@@ -2,17 +2,18 @@ package project
 
 import (
 	"path"
-	"regexp"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Many projects name their entry point or their assets only on wrangler's command line.
 var (
-	deploysWorker = regexp.MustCompile(`\bwrangler (?:deploy|publish) (?:[^&;|]* )?([\w./-]+\.m?[jt]sx?)(?: |$)`)
-	deploysPages  = regexp.MustCompile(`\bwrangler pages (?:deploy|publish) (?:--[\w-]+[= ]\S+ )*([\w.][\w./-]*)(?: |$)`)
+	deploysWorker = lazyregexp.New(`\bwrangler (?:deploy|publish) (?:[^&;|]* )?([\w./-]+\.m?[jt]sx?)(?: |$)`)
+	deploysPages  = lazyregexp.New(`\bwrangler pages (?:deploy|publish) (?:--[\w-]+[= ]\S+ )*([\w.][\w./-]*)(?: |$)`)
 )
 
 // deployArgument returns the path that a command gets in the script "deploy" of package.json, or "".
-func (p *Project) deployArgument(command *regexp.Regexp) string {
+func (p *Project) deployArgument(command *lazyregexp.Regexp) string {
 	m := command.FindStringSubmatch(p.npmScript("deploy"))
 	if m == nil {
 		return ""

@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // assignment matches a line of a dotenv file, which may be blank. A quoted value may span lines.
-var assignment = regexp.MustCompile(`^[ \t]*(?:(?:export +)?(\w+)[ \t]*=[ \t]*` +
+var assignment = lazyregexp.New(`^[ \t]*(?:(?:export +)?(\w+)[ \t]*=[ \t]*` +
 	`(?:"((?:\\"|[^"])*)"|'([^']*)'|([^#\n]*?)))?[ \t]*(?:#.*)?(?:\n|$)`)
 
 // DevVars returns the values for development in a folder's .dev.vars, if it has that file.

@@ -4,16 +4,16 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"strings"
 
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
 	// mayExportHandler errs towards yes: the router looks at what a module really exports. It does
 	// not match the calls of Firebase's onRequest.
-	mayExportHandler = regexp.MustCompile(
+	mayExportHandler = lazyregexp.New(
 		`\bexport\b(?s:.*)\bonRequest(Get|Post|Put|Patch|Delete|Head|Options)?\s*[=:,}]`)
 )
 

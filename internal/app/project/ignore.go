@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // maxIgnore is the size limit in bytes of .assetsignore, whose lines are tried on every file.
@@ -55,7 +57,7 @@ func (l ignoreList) ignores(name string, folder bool) bool {
 }
 
 var (
-	globToken = regexp.MustCompile(`\*\*/|/\*\*$|\[[^\]]+\]|\\?.`)
+	globToken = lazyregexp.New(`\*\*/|/\*\*$|\[[^\]]+\]|\\?.`)
 	wildcards = map[string]string{"**/": "(.*/)?", "/**": "/.+", "*": "[^/]*", "?": "[^/]"}
 )
 

@@ -8,11 +8,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 )
 
 // lay finds the code, the assets and the migrations that a section names.
@@ -144,7 +144,7 @@ func (p *Project) noteUnusedWorkers() {
 	p.noteFiles("no Worker runs, because main does not name one of these", unused)
 }
 
-var usesFiles = regexp.MustCompile(`\.FILES\b|\bFILES\.fetch\b`)
+var usesFiles = lazyregexp.New(`\.FILES\b|\bFILES\.fetch\b`)
 
 // keepCodeFirst gives every request to an application in Trivet's own layout that serves its files
 // through env.FILES, unless run_worker_first is set. Such code expects to run first, and may guard them.
@@ -222,7 +222,7 @@ func (p *Project) findMigrations(s section) (err error) {
 	return err
 }
 
-var plainExtension = regexp.MustCompile(`^\.\w+$`)
+var plainExtension = lazyregexp.New(`^\.\w+$`)
 
 func (p *Project) setBundling(s section) (err error) {
 	b := &p.Bundling
@@ -266,7 +266,7 @@ func (p *Project) addRule(kind, glob string) {
 	}
 }
 
-var topListener = regexp.MustCompile(`(?m)^(self\.)?addEventListener\(`)
+var topListener = lazyregexp.New(`(?m)^(self\.)?addEventListener\(`)
 
 // onlyListens reports whether the entry point plainly has listeners in place of a default export.
 func (p *Project) onlyListens() bool {

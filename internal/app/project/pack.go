@@ -8,12 +8,12 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/hosting/archive"
 	"trivet/internal/app/workers"
+	"trivet/internal/base/lazyregexp"
 )
 
 // The hidden entries of a packed project.
@@ -116,10 +116,10 @@ func (p *Project) noteFiles(what string, names []string) {
 
 // Patterns for paths in the folder of the assets.
 var (
-	neverAsset = regexp.MustCompile(
+	neverAsset = lazyregexp.New(
 		`(?i)^_routes\.json$|(^|/)(_worker\.[^/]*|wrangler(\.[\w-]+)?\.(toml|json)[^/]*)$`)
-	scriptFile  = regexp.MustCompile(`\.([cm]?[jt]s|[jt]sx)$`)
-	projectFile = regexp.MustCompile(`(?i)^(node_modules|functions|migrations)$|` +
+	scriptFile  = lazyregexp.New(`\.([cm]?[jt]s|[jt]sx)$`)
+	projectFile = lazyregexp.New(`(?i)^(node_modules|functions|migrations)$|` +
 		`\.([cm]?ts|[jt]sx|cjs|toml|jsonc|sql|lockb?|env|vars|config\.m?js)$|` +
 		`(^|/)(package(-lock)?\.json|[jt]sconfig[\w.-]*\.json|pnpm-[\w-]+\.yaml)$`)
 )

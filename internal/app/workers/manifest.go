@@ -10,10 +10,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 const (
@@ -140,7 +141,7 @@ func Parse(text []byte) (*Manifest, error) {
 }
 
 var (
-	validName = regexp.MustCompile(`^[\w$.-]{1,64}$`)
+	validName = lazyregexp.New(`^[\w$.-]{1,64}$`)
 	kinds     = []string{Assets, D1, KV, R2, JSON, SiteFiles, Unsupported}
 )
 

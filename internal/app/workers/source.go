@@ -1,25 +1,25 @@
 package workers
 
-import "regexp"
+import "trivet/internal/base/lazyregexp"
 
 var (
-	defaultExport = regexp.MustCompile(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
-	handler       = regexp.MustCompile(`([{,/]|//.*\n)\s*(async\s+)?(fetch|scheduled|email)\s*` +
+	defaultExport = lazyregexp.New(`\bexport\s+default\b|\bexport\s*\{[^}]*\bdefault\b`)
+	handler       = lazyregexp.New(`([{,/]|//.*\n)\s*(async\s+)?(fetch|scheduled|email)\s*` +
 		`(\([^()]*\)\s*[{:]|:\s*(async\b|function\b|\(|\w+\s*=>))|` +
 		`\bdefault\s*\{\s*fetch\s*[:,}]`)
 	// namedHandler needs no other sign, because the handler's code may be in another file.
-	namedHandler = regexp.MustCompile(`\bexport\s+default\s*\{\s*fetch\s*:\s*[\w.]+\s*` +
+	namedHandler = lazyregexp.New(`\bexport\s+default\s*\{\s*fetch\s*:\s*[\w.]+\s*` +
 		`(,?\s*\}|,\s*(async\s+)?(scheduled|email|queue)\b)`)
-	responds      = regexp.MustCompile(`\bResponse\b|[^.]\benv\b|\bfetch\(req`)
-	workersImport = regexp.MustCompile(`(?m)\bfrom\s*["'](cloudflare:\w+|hono|itty-router)["']|` +
+	responds      = lazyregexp.New(`\bResponse\b|[^.]\benv\b|\bfetch\(req`)
+	workersImport = lazyregexp.New(`(?m)\bfrom\s*["'](cloudflare:\w+|hono|itty-router)["']|` +
 		`^from workers import\b|\bdef on_fetch\(`)
-	pagesHandler = regexp.MustCompile(`\bexport\s*((async\s+)?(function|const|let|var)\s+|\{[^}]*\b)` +
+	pagesHandler = lazyregexp.New(`\bexport\s*((async\s+)?(function|const|let|var)\s+|\{[^}]*\b)` +
 		`onRequest(Get|Post|Put|Patch|Delete|Head|Options)?\b`)
-	listener         = regexp.MustCompile(`addEventListener\s*\(\s*\W(fetch|scheduled)\W`)
-	usesEvent        = regexp.MustCompile(`\b(respondWith|waitUntil)\b|Listener\(\Wfetch\W,\s*[\w.]+\)`)
-	serviceWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\W(install|activate|push)\W|` +
+	listener         = lazyregexp.New(`addEventListener\s*\(\s*\W(fetch|scheduled)\W`)
+	usesEvent        = lazyregexp.New(`\b(respondWith|waitUntil)\b|Listener\(\Wfetch\W,\s*[\w.]+\)`)
+	serviceWorkerAPI = lazyregexp.New(`addEventListener\s*\(\s*\W(install|activate|push)\W|` +
 		`\b(importScripts|skipWaiting|caches\.match)\b`)
-	webWorkerAPI = regexp.MustCompile(`addEventListener\s*\(\s*\Wmessage\W|\b(onmessage|postMessage)\b`)
+	webWorkerAPI = lazyregexp.New(`addEventListener\s*\(\s*\Wmessage\W|\b(onmessage|postMessage)\b`)
 )
 
 // HasDefaultExport reports whether a script exports a default value.

@@ -3,18 +3,18 @@ package sqlmail
 import (
 	"cmp"
 	"net/mail"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/format/recipient"
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/submit"
 	"trivet/storage/queue"
 )
 
 // finalDot matches a domain that is written as in DNS.
-var finalDot = regexp.MustCompile(`(@[^\s@<>,;"]*[^\s@<>,;".])\.([\s>,;]|$)`)
+var finalDot = lazyregexp.New(`(@[^\s@<>,;"]*[^\s@<>,;".])\.([\s>,;]|$)`)
 
 // parseList parses addresses, and repairs a list that can mean only one thing.
 func parseList(field, value string) (list []mail.Address, _ error) {

@@ -4,16 +4,16 @@ import (
 	"cmp"
 	"mime"
 	"path"
-	"regexp"
 	"strings"
 
 	"golang.org/x/net/html"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 	"trivet/storage/message"
 )
 
-var validContentID = regexp.MustCompile(`^<?[!-;=?-~]{0,200}>?$`)
+var validContentID = lazyregexp.New(`^<?[!-;=?-~]{0,200}>?$`)
 
 func checkAttachments(list []Attachment) error {
 	if len(list) > maxAttachments {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/internal/mail/inbound"
 	"trivet/storage"
@@ -185,8 +185,8 @@ func (p *pass) answeredRow(ctx context.Context, db session, m *inbound.Message) 
 
 var (
 	// quotedOrComment matches the places of a verdict that can hold a sender's text.
-	quotedOrComment = regexp.MustCompile(`"(\\.|[^"\\])*("|$)|\((\\.|[^)\\])*(\)|$)`)
-	methodResult    = regexp.MustCompile(`(?:^|; )(spf|dkim|dmarc)=([a-z]+)`)
+	quotedOrComment = lazyregexp.New(`"(\\.|[^"\\])*("|$)|\((\\.|[^)\\])*(\)|$)`)
+	methodResult    = lazyregexp.New(`(?:^|; )(spf|dkim|dmarc)=([a-z]+)`)
 )
 
 // authentication returns this server's result for each method. One valid signature makes DKIM pass.

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"io"
 	"net/mail"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/msgid"
 )
@@ -70,7 +70,7 @@ func checkList(name string) error {
 }
 
 // bareID matches a Message-ID without its angle brackets.
-var bareID = regexp.MustCompile(`^\s*([^\s<>@]+@[^\s<>@]+)\s*$`)
+var bareID = lazyregexp.New(`^\s*([^\s<>@]+@[^\s<>@]+)\s*$`)
 
 // draft validates m, and returns it without an ID and a date. Sender must be set.
 func (m *Message) draft() (*compose.Message, error) {

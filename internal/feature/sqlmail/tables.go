@@ -3,9 +3,9 @@ package sqlmail
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/feature/sqlmail/state"
 	"trivet/internal/pgsql/dialect"
 	"trivet/pgsql/bind"
@@ -83,7 +83,7 @@ func (s session) creation(
 const senderConstraint = "sender_is_permitted"
 
 // permittedSender matches a table whose constraint has a pattern of [senderCondition].
-var permittedSender = regexp.MustCompile(`(?s)` + senderConstraint + `.*<[^<>\s]+@[^<>\s]+>'`)
+var permittedSender = lazyregexp.New(`(?s)` + senderConstraint + `.*<[^<>\s]+@[^<>\s]+>'`)
 
 // setUpOutbox creates mail_outbox, and makes it refuse other senders than the given ones. It holds the
 // pending rows of other senders, or all if holdAll is set.

@@ -1,8 +1,9 @@
 package bounce
 
 import (
-	"regexp"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // maxLocal is the longest local part that every server must accept (RFC 5321 section 4.5.3.1.1).
@@ -19,7 +20,7 @@ func ReturnPath(sender, delimiter, trace string) string {
 	return local + "@" + domain
 }
 
-var tagged = regexp.MustCompile(`.b-([a-z2-7]{26})@`)
+var tagged = lazyregexp.New(`.b-([a-z2-7]{26})@`)
 
 // TraceOf returns the trace that a [ReturnPath] names, or "".
 func TraceOf(address string) string {

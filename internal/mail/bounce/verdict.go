@@ -3,8 +3,9 @@
 package bounce
 
 import (
-	"regexp"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Verdict says whether a refused address exists. Its values are part of log commands.
@@ -27,7 +28,9 @@ const (
 	Data Command = "DATA"
 )
 
-func anyOf(patterns ...string) *regexp.Regexp { return regexp.MustCompile(strings.Join(patterns, "|")) }
+func anyOf(patterns ...string) *lazyregexp.Regexp {
+	return lazyregexp.New(strings.Join(patterns, "|"))
+}
 
 const (
 	address   = `[<(\["]*[^\s<>()\[\]",:;]*@[^\s<>()\[\]",:;]*[>)\]".,:;]*` // with its punctuation

@@ -1,33 +1,33 @@
 package inbound
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
 )
 
 // The parts of an attribution, such as "On 3 May 2027 at 10:00, Ann <ann@example.org> wrote:".
 var (
-	endsInColon = regexp.MustCompile(`[:：]\s*$`)
-	sentenceEnd = regexp.MustCompile(`[.!?]\s*$`)
-	wrote       = regexp.MustCompile(`(?i)\b(wrote|writes|schrieb|schreef|skrev|escribió|scritto|escreveu|napisał|pisze|` +
+	endsInColon = lazyregexp.New(`[:：]\s*$`)
+	sentenceEnd = lazyregexp.New(`[.!?]\s*$`)
+	wrote       = lazyregexp.New(`(?i)\b(wrote|writes|schrieb|schreef|skrev|escribió|scritto|escreveu|napisał|pisze|` +
 		`napsal|kirjoitti)|a écrit|пишет|написал|写道|كتب`)
-	dateOrTime = regexp.MustCompile(`\d:\d\d|\b20\d\d\b|\d[./]\d\d?[./]\d\d`)
-	dateFirst  = regexp.MustCompile(`^[> ]*((On|Am|Le|El|Il|Op|Em|Den|Dne|W dniu) |在|في |(\pL+\.?,? )?\d)`)
-	anAddress  = regexp.MustCompile(`<\s*[^\s<>]+@[^\s<>]+\s*>`)
-	nameFirst  = regexp.MustCompile(`^[> ]*(\p{Lu}\S* ){1,4}(wrote on|schrieb am|schreef op|a écrit le) `)
+	dateOrTime = lazyregexp.New(`\d:\d\d|\b20\d\d\b|\d[./]\d\d?[./]\d\d`)
+	dateFirst  = lazyregexp.New(`^[> ]*((On|Am|Le|El|Il|Op|Em|Den|Dne|W dniu) |在|في |(\pL+\.?,? )?\d)`)
+	anAddress  = lazyregexp.New(`<\s*[^\s<>]+@[^\s<>]+\s*>`)
+	nameFirst  = lazyregexp.New(`^[> ]*(\p{Lu}\S* ){1,4}(wrote on|schrieb am|schreef op|a écrit le) `)
 	// prose matches words that a writer puts where a mail program puts a name.
-	prose = regexp.MustCompile(` (the|my|your|our|I|it|he|she|we|you|they|die|das|mein\w*|Ihr\w*|ich|es|mon|votre) `)
+	prose = lazyregexp.New(` (the|my|your|our|I|it|he|she|we|you|they|die|das|mein\w*|Ihr\w*|ich|es|mon|votre) `)
 	// onlyName matches "Ann Bauer wrote:", but not "The installer wrote:".
-	onlyName = regexp.MustCompile(`^(On [^:]*, )?(\p{Lu}\S{2,} |\S+@\S+ ){1,3}(wrote|writes|schrieb|a écrit|escribió|ha scritto)\pZ*:\s*$`)
+	onlyName = lazyregexp.New(`^(On [^:]*, )?(\p{Lu}\S{2,} |\S+@\S+ ){1,3}(wrote|writes|schrieb|a écrit|escribió|ha scritto)\pZ*:\s*$`)
 )
 
 // maxMatched is the length of the longest line that a mail program writes to introduce a quotation.
 const maxMatched = 500
 
-func matches(pattern *regexp.Regexp, text string) bool {
+func matches(pattern *lazyregexp.Regexp, text string) bool {
 	return len(text) <= maxMatched && pattern.MatchString(text)
 }
 
@@ -77,7 +77,7 @@ func beginsWithAttribution(block []line) bool {
 
 // Outlook and others repeat the header of the answered message, and do not mark its lines.
 var (
-	originalLine = regexp.MustCompile(`(?i)^-{3,} ?(original.?(message|nachricht)|ursprüngliche nachricht|` +
+	originalLine = lazyregexp.New(`(?i)^-{3,} ?(original.?(message|nachricht)|ursprüngliche nachricht|` +
 		`message d.origine|mensaje original|messaggio originale) ?-{3,}\s*$`)
 	fromField = fieldNamed(`From|Von|De|Da|Van|Fra|Från|Od|От|من|发件人|差出人`)
 	dateField = fieldNamed(`Sent|Date|Gesendet|Datum|Envoyé|Enviad[oa]( el| em)?|Fecha|Inviato|Data|` +
@@ -87,8 +87,8 @@ var (
 	toField = fieldNamed(`To|An|À|Para|Aan|Til`)
 )
 
-func fieldNamed(names string) *regexp.Regexp {
-	return regexp.MustCompile(`^\*?(?:` + names + `)\pZ*[:：]`)
+func fieldNamed(names string) *lazyregexp.Regexp {
+	return lazyregexp.New(`^\*?(?:` + names + `)\pZ*[:：]`)
 }
 
 // maxHeaderLines limits a repeated header.
@@ -133,7 +133,7 @@ func quotationAfterHeader(lines []line) int {
 }
 
 // valueOf returns a field of the header with which some lines begin, or "".
-func valueOf(name *regexp.Regexp, lines []line) string {
+func valueOf(name *lazyregexp.Regexp, lines []line) string {
 	for i, l := range lines[:min(len(lines), maxHeaderLines)] {
 		if matches(name, l.text) {
 			return name.ReplaceAllString(l.text, "")

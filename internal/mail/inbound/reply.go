@@ -1,19 +1,20 @@
 package inbound
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"golang.org/x/net/html"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
-	replySubject   = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(re|aw|sv|antw|odp|res|r|回复|答复)\pZ*[:：]`)
-	forwardSubject = regexp.MustCompile(`(?i)^(\[[^\]]*\] *)*(fwd?|wg|tr|rv|enc|vb|pd|doorst|转发)\pZ*[:：]`)
-	postscript     = regexp.MustCompile(`(?i)^p\.? ?[sd]\b`)
-	forwardLine    = regexp.MustCompile(`(?i)^[> ]*(-{2,}.*(forwarded|weitergeleitet|transféré|reenviado|inoltrato|` +
+	replySubject   = lazyregexp.New(`(?i)^(\[[^\]]*\] *)*(re|aw|sv|antw|odp|res|r|回复|答复)\pZ*[:：]`)
+	forwardSubject = lazyregexp.New(`(?i)^(\[[^\]]*\] *)*(fwd?|wg|tr|rv|enc|vb|pd|doorst|转发)\pZ*[:：]`)
+	postscript     = lazyregexp.New(`(?i)^p\.? ?[sd]\b`)
+	forwardLine    = lazyregexp.New(`(?i)^[> ]*(-{2,}.*(forwarded|weitergeleitet|transféré|reenviado|inoltrato|` +
 		`doorgestuurd|encaminhada).*--|(begin forwarded|anfang der weitergeleiteten|début du message réexpédié).*:)\s*$`)
 )
 

@@ -3,10 +3,10 @@ package inbound
 import (
 	"cmp"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/bounce"
 	"trivet/storage/message"
 )
@@ -39,8 +39,8 @@ const (
 )
 
 var (
-	receivedID = regexp.MustCompile(`\sid ([\w-]{16,64})\b`)
-	localID    = regexp.MustCompile(`<([\w-]{16,64})@`)
+	receivedID = lazyregexp.New(`\sid ([\w-]{16,64})\b`)
+	localID    = lazyregexp.New(`<([\w-]{16,64})@`)
 )
 
 // Envelope describes how a message has arrived.
@@ -131,7 +131,7 @@ func (s *reportParts) report(e Envelope) Report {
 	return report
 }
 
-var otherAction = regexp.MustCompile(`(?im)^action: *(delayed|deliver|relayed|expanded)`)
+var otherAction = lazyregexp.New(`(?im)^action: *(delayed|deliver|relayed|expanded)`)
 
 // failures returns the failed recipients of a status part (RFC 3464). text is the part for people.
 func failures(status, text, sender string) (all []Failure) {

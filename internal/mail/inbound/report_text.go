@@ -1,10 +1,10 @@
 package inbound
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/bounce"
 	"trivet/storage/message"
 )
@@ -12,17 +12,17 @@ import (
 // This file reads bounces that have only a text for people.
 
 var (
-	mailSystem = regexp.MustCompile(`(?i)mailer.?daemon|post.?master|mail delivery`)
-	quotedLine = regexp.MustCompile(`(?m)^> .*`)
+	mailSystem = lazyregexp.New(`(?i)mailer.?daemon|post.?master|mail delivery`)
+	quotedLine = lazyregexp.New(`(?m)^> .*`)
 	// The patterns for subjects are anchored or specific, because the original subject may follow.
-	answerSubject = regexp.MustCompile(`(?i)^(auto(mati\w+)?[ -]?(:|repl|respon|antwort)|out of (the )?office|fwd?:)`)
-	delaySubject  = regexp.MustCompile(`(?i)^(warning|delayed|(delivery|message) delay)|notification\W+(delay|warning|success|relay)`)
-	notFailed     = regexp.MustCompile(`(?i)warning( message)? only|only a (warning|temporary)|not yet been delivered|` +
+	answerSubject = lazyregexp.New(`(?i)^(auto(mati\w+)?[ -]?(:|repl|respon|antwort)|out of (the )?office|fwd?:)`)
+	delaySubject  = lazyregexp.New(`(?i)^(warning|delayed|(delivery|message) delay)|notification\W+(delay|warning|success|relay)`)
+	notFailed     = lazyregexp.New(`(?i)warning( message)? only|only a (warning|temporary)|not yet been delivered|` +
 		`(is|has been) (delayed|postponed)|will (keep|continue) (to )?((re)?try|be made)|will (be retried|retry)|not need to resend|` +
 		`(was|been) successfully (delivered|relayed)|out of (the )?office`)
-	failed = regexp.MustCompile(`(?i)undeliver|(could ?n.t|can ?not|was not) (be )?deliver|failed recipient|(unable|failed) to deliver|` +
+	failed = lazyregexp.New(`(?i)undeliver|(could ?n.t|can ?not|was not) (be )?deliver|failed recipient|(unable|failed) to deliver|` +
 		`delivery (has )?fail|unzustellbar|nicht zugestellt`)
-	diagnostic = regexp.MustCompile(`(?i)\b5\d\d[ :-]+#?5\.\d\.\d|user unknown|no such user`)
+	diagnostic = lazyregexp.New(`(?i)\b5\d\d[ :-]+#?5\.\d\.\d|user unknown|no such user`)
 )
 
 // isBounce reports whether a message from the null sender, or to a return path, reports a permanent
@@ -42,9 +42,9 @@ func isBounce(header []byte, text string) bool {
 }
 
 var (
-	originalStart = regexp.MustCompile(`(?im)^(received|return-path|dkim-signature): |` +
+	originalStart = lazyregexp.New(`(?im)^(received|return-path|dkim-signature): |` +
 		`^\W*--.*(original|copy of|header|returned|unsent).*$`)
-	quotedID = regexp.MustCompile(`(?i)message-id:\s*` + localID.String())
+	quotedID = lazyregexp.New(`(?i)message-id:\s*` + localID.String())
 )
 
 // cutOriginal splits a bounce's text where it begins to quote the failed message.
@@ -63,9 +63,9 @@ func quotedTraces(text string) (ids []string) {
 }
 
 var (
-	quotedField = regexp.MustCompile(`(?im)^[ \t>]*(from|to|cc|reply-to|subject|message-id):.*$`)
-	smtpReply   = regexp.MustCompile(`(?:^|[\s(\[])([45][0-7]\d[ :-].*(\n.*\S.*)*)`) // to the end of its paragraph
-	anyAddress  = regexp.MustCompile(`\w[\w.+='-]*@[\w-]+(\.[\w-]+)+`)
+	quotedField = lazyregexp.New(`(?im)^[ \t>]*(from|to|cc|reply-to|subject|message-id):.*$`)
+	smtpReply   = lazyregexp.New(`(?:^|[\s(\[])([45][0-7]\d[ :-].*(\n.*\S.*)*)`) // to the end of its paragraph
+	anyAddress  = lazyregexp.New(`\w[\w.+='-]*@[\w-]+(\.[\w-]+)+`)
 )
 
 // textFailures returns a failure for each address that a bounce names, or one without an address. It
@@ -105,12 +105,12 @@ func namesAnother(text, address string) bool {
 }
 
 var (
-	afterMail = regexp.MustCompile(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?MAIL\s+FROM|sender\s+was\s+rejected`)
-	afterData = regexp.MustCompile(`(?i)(end\s+of|after|to|final)\s+DATA\b|after\s+I\s+sent\s+the\s+message|` +
+	afterMail = lazyregexp.New(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?MAIL\s+FROM|sender\s+was\s+rejected`)
+	afterData = lazyregexp.New(`(?i)(end\s+of|after|to|final)\s+DATA\b|after\s+I\s+sent\s+the\s+message|` +
 		`>>> DATA|\[BODY\]`)
-	afterRcpt = regexp.MustCompile(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?RCPT|\[RCPT_TO\]`)
+	afterRcpt = lazyregexp.New(`(?i)(after|to|our|>>>)\s+(pipelined\s+)?RCPT|\[RCPT_TO\]`)
 	// With pipelining, Sendmail's transcript shows the reply to RCPT after DATA, and then that to DATA.
-	noRecipient = regexp.MustCompile(`(?i)<<< (503|554) .*(RCPT|recipient)`)
+	noRecipient = lazyregexp.New(`(?i)<<< (503|554) .*(RCPT|recipient)`)
 )
 
 // refusedCommand returns the command that a bounce's text names as refused, or "".

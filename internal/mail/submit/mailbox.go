@@ -1,9 +1,9 @@
 package submit
 
 import (
-	"regexp"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 )
 
@@ -12,7 +12,7 @@ import (
 var mailboxFields = []string{"From", "Sender", "Reply-To", "Resent-From", "Resent-Sender"}
 
 // looseMailbox matches any display name followed by one address, with or without angle brackets.
-var looseMailbox = regexp.MustCompile(`^(?:([^<>]*)<+ *([^<>]+?) *>+|([^<>]*\s)?([^<>\s,;]+))[\s,;]*$`)
+var looseMailbox = lazyregexp.New(`^(?:([^<>]*)<+ *([^<>]+?) *>+|([^<>]*\s)?([^<>\s,;]+))[\s,;]*$`)
 
 // repairMailbox rewrites an invalid field that can mean only one mailbox, such as
 // "Smith, Ann <ann@example.org>". It returns any other field unchanged.
@@ -42,7 +42,7 @@ func RepairMailbox(value string) string { return repairMailbox(newField("From", 
 // maxRepairedName keeps a quoted name and its address within the limit of a line, in bytes.
 const maxRepairedName = 300
 
-var addressInName = regexp.MustCompile(`[^\s,;:"()\[\]]+@[^\s,;:"()\[\]]+`)
+var addressInName = lazyregexp.New(`[^\s,;:"()\[\]]+@[^\s,;:"()\[\]]+`)
 
 // namesAnother reports whether a display name contains an address other than the given one.
 func namesAnother(name, address string) bool {

@@ -5,10 +5,10 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
 	"trivet/internal/mail/sieve"
@@ -17,7 +17,7 @@ import (
 )
 
 // failedAuthentication matches Authentication-Results that show a forged sender.
-var failedAuthentication = regexp.MustCompile(`\b(spf=(soft)?|dmarc=)fail\b`)
+var failedAuthentication = lazyregexp.New(`\b(spf=(soft)?|dmarc=)fail\b`)
 
 // Reject sends a bounce (RFC 3464) which says that r.Sender has rejected the delivered message with
 // the given header. It ignores r.To and r.Message. Like an automatic reply, the bounce never goes to

@@ -7,10 +7,10 @@ import (
 	"io"
 	"mime"
 	"net/mail"
-	"regexp"
 	"slices"
 	"time"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
 	"trivet/storage"
 	"trivet/storage/message"
@@ -99,7 +99,7 @@ type parsedHeader struct {
 
 // filePrefix matches what precedes the header in a file: a byte order mark, or the separator line of
 // an mbox, as in a patch from Git.
-var filePrefix = regexp.MustCompile(`^\x{feff}?(From [^\s:].*\n)?`)
+var filePrefix = lazyregexp.New(`^\x{feff}?(From [^\s:].*\n)?`)
 
 // parseHeader parses and repairs a header, drops removedFields, and refuses what cannot be repaired.
 func parseHeader(header []byte) (*parsedHeader, error) {

@@ -6,11 +6,11 @@ import (
 	"context"
 	"io"
 	"net/mail"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
@@ -235,7 +235,7 @@ type headerSummary struct {
 const maxSummaryRecipients = 100
 
 // messageIDSyntax matches printable ASCII in angle brackets.
-var messageIDSyntax = regexp.MustCompile(`^<[!-~]{0,247}>$`)
+var messageIDSyntax = lazyregexp.New(`^<[!-~]{0,247}>$`)
 
 func summarize(header []byte) (s headerSummary) {
 	for f := range message.Fields(header) {
@@ -272,7 +272,7 @@ func equalsAny(value string, words ...string) bool {
 }
 
 // automatedSender matches the local parts of addresses that no person reads (RFC 3834 section 2).
-var automatedSender = regexp.MustCompile(`(?i)^(owner-|no-?reply)|-(request|owner|bounces)$|` +
+var automatedSender = lazyregexp.New(`(?i)^(owner-|no-?reply)|-(request|owner|bounces)$|` +
 	`-bounces\+|^(mailer-daemon|postmaster|listserv|majordomo)$`)
 
 func isAutomatedSender(local string) bool {

@@ -3,12 +3,12 @@ package pgfunc
 import (
 	"encoding/base64"
 	"fmt"
-	"regexp"
 	"strconv"
 
 	//lint:ignore SA1019 package bcrypt cannot hash with a given salt, which crypt() must
 	"golang.org/x/crypto/blowfish"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql"
 )
 
@@ -27,7 +27,7 @@ var passwords = []entry{
 
 var (
 	errAlgorithm   = pgsql.Unsupported("a password hash other than bcrypt", "use gen_salt('bf')")
-	bcryptSetting  = regexp.MustCompile(`^(\$2a\$(\d\d)\$)([./A-Za-z0-9]{22})`)
+	bcryptSetting  = lazyregexp.New(`^(\$2a\$(\d\d)\$)([./A-Za-z0-9]{22})`)
 	bcryptEncoding = base64.NewEncoding(
 		"./ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789").
 		WithPadding(base64.NoPadding)

@@ -2,19 +2,19 @@ package pgfunc
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
 
 var (
-	pathToken = regexp.MustCompile(`\$?"(?:\\.|[^"\\])*"|(?:\d*\.)?\d+(?:[eE][-+]?\d+)?|\$?[\pL\d_]+|[=!<>]=|<>|&&|\|\||\*\*|\S`)
-	pathWord  = regexp.MustCompile(`^[\pL_]`)
+	pathToken = lazyregexp.New(`\$?"(?:\\.|[^"\\])*"|(?:\d*\.)?\d+(?:[eE][-+]?\d+)?|\$?[\pL\d_]+|[=!<>]=|<>|&&|\|\||\*\*|\S`)
+	pathWord  = lazyregexp.New(`^[\pL_]`)
 	// pathLevels lists the binary operators, from the loosest.
 	pathLevels = [][]string{{"||"}, {"&&"}, {"==", "!=", "<>", "<", "<=", ">", ">=", "starts", "like_regex"},
 		{"+", "-"}, {"*", "/", "%"}}

@@ -1,9 +1,9 @@
 package pgfunc
 
 import (
-	"regexp"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -14,7 +14,7 @@ var nestedArrays = []entry{
 }
 
 // innermostArray matches an array literal without arrays in it.
-var innermostArray = regexp.MustCompile(`(?s)\{(?:[^{}"\\]|\\.|"(?:[^"\\]|\\.)*")*\}`)
+var innermostArray = lazyregexp.New(`(?s)\{(?:[^{}"\\]|\\.|"(?:[^"\\]|\\.)*")*\}`)
 
 // nestedArray converts the literal of a text array with any number of dimensions to JSON.
 func nestedArray(literal string) string {

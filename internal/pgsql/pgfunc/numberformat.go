@@ -2,16 +2,16 @@ package pgfunc
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/decimal"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
 
-var numberPart = regexp.MustCompile(`(?s)"(?:\\.|[^"])*"?|\\"|(?i:FM|MI|PL|SG|PR|RN|TH|EEEE)|.`)
+var numberPart = lazyregexp.New(`(?s)"(?:\\.|[^"])*"?|\\"|(?i:FM|MI|PL|SG|PR|RN|TH|EEEE)|.`)
 
 // numberFormat is a format of to_char or to_number.
 type numberFormat struct {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"unicode/utf8"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -110,15 +111,15 @@ func (a Args) start(i int) int {
 
 var (
 	// patternPart matches an escape, a bracket expression or a lookaround.
-	patternPart = regexp.MustCompile(
+	patternPart = lazyregexp.New(
 		`\\u[[:xdigit:]]{4}|\\.|\[\^?\]?(?:\[:\w+:\]|\\.|[^\]])*\]|\(\?<?[=!]`)
-	unicodeEscape = regexp.MustCompile(`\\u([[:xdigit:]]{4})`)
+	unicodeEscape = lazyregexp.New(`\\u([[:xdigit:]]{4})`)
 	unicodeWords  = strings.NewReplacer(`\\`, `\\`, `\w`, `_\pL\d`, "[:alpha:]", `\pL`,
 		"[:alnum:]", `\pL\d`, "[:upper:]", `\p{Lu}`, "[:lower:]", `\p{Ll}`, "[:word:]", `_\pL\d`)
 	escapes = map[string]string{`\w`: `[_\pL\d]`, `\W`: `[^_\pL\d]`, `\m`: `\b`, `\M`: `\b`,
 		`\y`: `\b`, `\Y`: `\B`, `\Z`: `\z`, `\b`: `\x08`, `\B`: `\\`, `\e`: `\x1b`,
 		"[[:<:]]": `\b`, "[[:>:]]": `\b`}
-	lazy = regexp.MustCompile(`[*+?}]\?`)
+	lazy = lazyregexp.New(`[*+?}]\?`)
 )
 
 // pattern compiles argument 1, a regular expression of PostgreSQL, to search so many bytes.
@@ -275,7 +276,7 @@ func splitByPattern(a Args, p *Pattern) any {
 	return append(parts, text[done:])
 }
 
-var groupReference = regexp.MustCompile(`\\[1-9&\\]|\$`)
+var groupReference = lazyregexp.New(`\\[1-9&\\]|\$`)
 
 // Replace replaces match n, counting from 1, or all matches if n is 0.
 func (p *Pattern) Replace(text, replacement string, n int) string {

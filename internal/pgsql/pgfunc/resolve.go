@@ -2,10 +2,10 @@ package pgfunc
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/alternative"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
@@ -69,7 +69,7 @@ func (m Match) Arrays(args []string, zone string) (arrays []string) {
 	return arrays
 }
 
-var callMark = regexp.MustCompile(`@\w+`)
+var callMark = lazyregexp.New(`@\w+`)
 
 // ExpandCall returns the SQL of an aggregate or a window function. call returns the call as it was
 // written, with its clauses, under another name.

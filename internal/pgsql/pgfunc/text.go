@@ -1,7 +1,6 @@
 package pgfunc
 
 import (
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -9,6 +8,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
@@ -136,7 +136,7 @@ var keywords = syntax.NewKeywords(`all analyse analyze and any array as asc asym
 	timestamp to trailing treat trim true union unique user using values varchar variadic verbose
 	when where window with`)
 
-var plainName = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
+var plainName = lazyregexp.New(`^[a-z_][a-z0-9_]*$`)
 
 func quoteName(name string) string {
 	if plainName.MatchString(name) && !keywords.Has(name) {
@@ -173,7 +173,7 @@ func overlay(a Args) any {
 	return text[:offsetOf(text, start)] + a.text(1) + text[offsetOf(text, start+length):]
 }
 
-var specifier = regexp.MustCompile(`^%(?:(\d{1,6})\$)?(-?)(\d{0,6}|\*)([sIL])`)
+var specifier = lazyregexp.New(`^%(?:(\d{1,6})\$)?(-?)(\d{0,6}|\*)([sIL])`)
 
 func formatSize(a Args) int {
 	longest := 0

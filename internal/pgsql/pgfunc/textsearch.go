@@ -2,10 +2,10 @@ package pgfunc
 
 import (
 	"encoding/json"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/textsearch"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
@@ -167,7 +167,7 @@ func ranking(
 }
 
 // quotedInJSON matches a string of a document, with the colon after it if it is a key.
-var quotedInJSON = regexp.MustCompile(`"(?:[^"\\]|\\.)*"\s*:?`)
+var quotedInJSON = lazyregexp.New(`"(?:[^"\\]|\\.)*"\s*:?`)
 
 // documentVector returns the vector of the strings in a document, apart from its keys.
 func documentVector(c *textsearch.Config, document string) string {

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/pgsql"
 	"trivet/pgsql/types"
 )
@@ -47,7 +47,7 @@ const timeKeys = `Y,YYY|YYYY|YYY|YY|Y|IYYY|IYY|IY|IDDD|IW|ID|I|MONTH|MON|MM|MI|M
 	`CC|RM|FX|Q|J`
 
 // timePart matches quoted text, or a key with its prefix and suffix, or any other character.
-var timePart = regexp.MustCompile(`(?s)"(?:\\.|[^"])*"?|\\"|(FM|fm|TM|tm)?(Month|Mon|Day|Dy|` +
+var timePart = lazyregexp.New(`(?s)"(?:\\.|[^"])*"?|\\"|(FM|fm|TM|tm)?(Month|Mon|Day|Dy|` +
 	timeKeys + "|" + strings.ToLower(timeKeys) + `)(TH|th)?|.`)
 
 func timeParts(format string) [][]string {
@@ -55,7 +55,7 @@ func timeParts(format string) [][]string {
 	return timePart.FindAllStringSubmatch(format, -1)
 }
 
-var quoting = regexp.MustCompile(`(?s)\\(.)|"`)
+var quoting = lazyregexp.New(`(?s)\\(.)|"`)
 
 // literalOf returns the text of a part of a format that has no key.
 func literalOf(part string) string {

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"encoding/base64"
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/base/pemtext"
 )
 
@@ -21,14 +21,14 @@ type credentials struct {
 var tsigAlgorithms = []string{"hmac-sha256", "hmac-sha384", "hmac-sha512", "hmac-sha224", "hmac-sha1"}
 
 var (
-	apiToken = regexp.MustCompile(`^[\w.~+/-]{8,512}$`)
+	apiToken = lazyregexp.New(`^[\w.~+/-]{8,512}$`)
 	// shortKey is the argument of nsupdate -y.
-	shortKey = regexp.MustCompile(`^(?:([\w-]+):)?([\w.-]+):([\w+/=]+)$`)
-	comment  = regexp.MustCompile(`(?m)^(#|//).*$`)
+	shortKey = lazyregexp.New(`^(?:([\w-]+):)?([\w.-]+):([\w+/=]+)$`)
+	comment  = lazyregexp.New(`(?m)^(#|//).*$`)
 	// The fields of a key in the configuration of BIND or Knot.
-	keyName      = regexp.MustCompile(`(?m)(?:^key\s+"?([\w.-]+)"?\s*\{|\bid:\s*"?([\w.-]+))`)
-	keyAlgorithm = regexp.MustCompile(`(?m)(?:^|[{;]\s*)algorithm:?\s+"?([\w.-]+)`)
-	keySecret    = regexp.MustCompile(`(?m)(?:^|[{;]\s*)secret:?\s+"?([^\s";]+)`)
+	keyName      = lazyregexp.New(`(?m)(?:^key\s+"?([\w.-]+)"?\s*\{|\bid:\s*"?([\w.-]+))`)
+	keyAlgorithm = lazyregexp.New(`(?m)(?:^|[{;]\s*)algorithm:?\s+"?([\w.-]+)`)
+	keySecret    = lazyregexp.New(`(?m)(?:^|[{;]\s*)secret:?\s+"?([^\s";]+)`)
 )
 
 // parseCredentials reads the credentials for a kind of provider. Its errors do not quote the text.

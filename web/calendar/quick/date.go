@@ -1,16 +1,17 @@
 package quick
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
-	isoDate    = regexp.MustCompile(`^(\d{4})-(\d\d)-(\d\d)$`)
-	dottedDate = regexp.MustCompile(`^(\d\d?)\.(\d\d?)\.(\d{4})?$`)
-	ordinal    = regexp.MustCompile(`^(\d\d?)(?:\.|st|nd|rd|th|er)?$`)
+	isoDate    = lazyregexp.New(`^(\d{4})-(\d\d)-(\d\d)$`)
+	dottedDate = lazyregexp.New(`^(\d\d?)\.(\d\d?)\.(\d{4})?$`)
+	ordinal    = lazyregexp.New(`^(\d\d?)(?:\.|st|nd|rd|th|er)?$`)
 
 	// daySets has the days of [Words.DaySets].
 	daySets = [][]time.Weekday{

@@ -1,9 +1,10 @@
 package quick
 
 import (
-	"regexp"
 	"strings"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Event is the result of parsing a line. Times are wall times represented as UTC.
@@ -105,7 +106,7 @@ func (p *parser) understand() int {
 // quote returns the next n words as they were typed.
 func (p *parser) quote(n int) string { return strings.TrimRight(strings.Join(p.rest[:n], " "), ",") }
 
-var address = regexp.MustCompile(`^[^@<]+@[^@]+\.\pL+$`)
+var address = lazyregexp.New(`^[^@<]+@[^@]+\.\pL+$`)
 
 func (p *parser) guest() int {
 	if !address.MatchString(p.word(0)) {
@@ -115,7 +116,7 @@ func (p *parser) guest() int {
 	return 1
 }
 
-var timeLike = regexp.MustCompile(`^@?\d+([-–/.]\d|:\d\d|h\d|([ap]m?|h|st|nd|rd|th|ish|x)$)|^(utc|gmt|[cepm][sd]t|ces?t|bst)\b`)
+var timeLike = lazyregexp.New(`^@?\d+([-–/.]\d|:\d\d|h\d|([ap]m?|h|st|nd|rd|th|ish|x)$)|^(utc|gmt|[cepm][sd]t|ces?t|bst)\b`)
 
 // concernsTime reports whether the current word, which no reader took, seems to be about the time.
 func (p *parser) concernsTime() bool {

@@ -2,16 +2,17 @@ package quick
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 var (
-	amount    = regexp.MustCompile(`^(\d{1,3}(?:[.,]\d\d?)?)(\pL*)$`)
-	clockTime = regexp.MustCompile(`^([01]?\d|2[0-4])(?:([:h.])([0-5]\d))?(am|pm|h)?$`)
+	amount    = lazyregexp.New(`^(\d{1,3}(?:[.,]\d\d?)?)(\pL*)$`)
+	clockTime = lazyregexp.New(`^([01]?\d|2[0-4])(?:([:h.])([0-5]\d))?(am|pm|h)?$`)
 	undotted  = strings.NewReplacer("a.m.", "am", "p.m.", "pm", "a.m", "am", "p.m", "pm")
 
 	units  = []time.Duration{time.Minute, time.Hour, day}

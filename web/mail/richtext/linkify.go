@@ -2,12 +2,13 @@ package richtext
 
 import (
 	"html/template"
-	"regexp"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // links matches URLs and email addresses in plain text.
-var links = regexp.MustCompile(`(?i)\b(?:https?://|www\.)[^\s<>"]+|\b[a-z0-9._%+-]{1,64}@[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63}){1,8}\b`)
+var links = lazyregexp.New(`(?i)\b(?:https?://|www\.)[^\s<>"]+|\b[a-z0-9._%+-]{1,64}@[a-z0-9-]{1,63}(?:\.[a-z0-9-]{1,63}){1,8}\b`)
 
 // quoteLines is the longest run of quoted lines that is not collapsed.
 const quoteLines = 4

@@ -6,12 +6,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"unicode"
 
 	"github.com/microcosm-cc/bluemonday"
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 	"trivet/web/mail/sanitize"
 )
@@ -23,7 +25,7 @@ const MaxHTML = 8 << 20
 const MaxMarkup = 512 << 10
 
 // writtenPolicy sanitises the output of [Tidy], as a second line of defence.
-var writtenPolicy = func() *bluemonday.Policy {
+var writtenPolicy = sync.OnceValue(func() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowElements("b", "i", "u", "s", "sub", "sup", "code", "br", "p", "div", "ul", "ol", "li", "blockquote", "pre", "h1", "h2", "h3", "hr", "table", "tbody", "tr", "td", "th")
 	p.AllowAttrs("href").Matching(regexp.MustCompile(`(?i)^(https?|mailto):`)).OnElements("a")
@@ -37,10 +39,10 @@ var writtenPolicy = func() *bluemonday.Policy {
 	})
 	p.RequireParseableURLs(true)
 	return p
-}()
+})
 
 // formatted matches the elements that plain text cannot express.
-var formatted = regexp.MustCompile(`<(?:b|i|u|s|sub|sup|code|a|ul|ol|pre|h[1-3]|hr|table|img|font)[ >/]`)
+var formatted = lazyregexp.New(`<(?:b|i|u|s|sub|sup|code|a|ul|ol|pre|h[1-3]|hr|table|img|font)[ >/]`)
 
 // Formatted reports whether the output of [Tidy] has formatting that plain text would lose.
 func Formatted(text string) bool { return formatted.MatchString(text) }
@@ -115,7 +117,7 @@ func Tidy(text string) string {
 	for _, n := range parseWritten(text) {
 		tidyNode(&b, n, false, true)
 	}
-	return strings.TrimSpace(writtenPolicy.Sanitize(b.String()))
+	return strings.TrimSpace(writtenPolicy().Sanitize(b.String()))
 }
 
 // tidyNode writes n, which may be within a pre element, and within a table that is only for layout.

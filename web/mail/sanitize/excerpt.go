@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -15,15 +14,17 @@ import (
 	"github.com/tdewolff/parse/v2/css"
 	"golang.org/x/net/html"
 	"golang.org/x/net/html/atom"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // excerptPolicy extends the display's allowlist by what has a meaning only in mail programs. Styles
 // and backgrounds have been rewritten before it is applied.
 var excerptPolicy = sync.OnceValue(func() *bluemonday.Policy {
-	p := NewCleaner().policy
+	p := newPolicy()
 	p.AllowURLSchemes("cid", "mailto", "tel")
 	p.AllowAttrs("style", "background", "nowrap").Globally()
-	p.AllowAttrs("type", "role", "hspace", "vspace", "bgcolor").Matching(simpleWords).Globally()
+	p.AllowAttrs("type", "role", "hspace", "vspace", "bgcolor").Matching(simpleWords.Compiled()).Globally()
 	return p
 })
 
@@ -98,7 +99,7 @@ func (e *excerpt) bodyAttributes(body *html.Token) []html.Attribute {
 	}
 }
 
-var excerptLink = regexp.MustCompile(`(?i)^\s*(https?|mailto|tel):`)
+var excerptLink = lazyregexp.New(`(?i)^\s*(https?|mailto|tel):`)
 
 // excerptAttributes rewrites styles and URLs, and drops those of which nothing is allowed.
 func excerptAttributes(all []html.Attribute) (kept []html.Attribute) {
@@ -164,7 +165,7 @@ func (e *excerpt) addSheet(text, media string) {
 }
 
 // rootSelector matches the start of a selector that names the whole document.
-var rootSelector = regexp.MustCompile(`(?i)^(?:html[ >]+body|html|:root|body)($|[^\w-])`)
+var rootSelector = lazyregexp.New(`(?i)^(?:html[ >]+body|html|:root|body)($|[^\w-])`)
 
 // scoped restricts a list of sanitised selectors to the inside of the enclosing element.
 func (e *excerpt) scoped(list string) string {

@@ -81,9 +81,8 @@ func FuzzFold(f *testing.F) {
 		f.Add(c.html)
 	}
 	added := regexp.MustCompile(`<details><summary aria-label="">…</summary>|</details>`)
-	policy := NewCleaner().policy
 	f.Fuzz(func(t *testing.T, in string) {
-		page := pageOf(t, &Cleaner{policy: policy, pages: map[pageKey]*Page{}}, in)
+		page := pageOf(t, NewCleaner(), in)
 		if got := added.ReplaceAll(page.Folded("").html, nil); !bytes.Equal(got, page.html) {
 			t.Errorf("%s\nbecomes %s", page.html, got)
 		}

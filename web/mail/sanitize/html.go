@@ -17,6 +17,7 @@ import (
 	"github.com/microcosm-cc/bluemonday"
 	"golang.org/x/net/html"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/message"
 )
 
@@ -29,8 +30,6 @@ const (
 // Cleaner sanitises the HTML of messages. It removes everything that runs, loads, submits or
 // overlays other content.
 type Cleaner struct {
-	policy *bluemonday.Policy
-
 	mu    sync.Mutex
 	pages map[pageKey]*Page
 	order []pageKey
@@ -62,32 +61,37 @@ type Page struct {
 const maxCleaned = 32 << 20
 
 // plainColour matches the colour values that attributes may have.
-var plainColour = regexp.MustCompile(`^(#[0-9a-fA-F]{3,8}|[a-zA-Z]{1,30}|rgba?\([0-9., %]{1,40}\))$`)
+var plainColour = lazyregexp.New(`^(#[0-9a-fA-F]{3,8}|[a-zA-Z]{1,30}|rgba?\([0-9., %]{1,40}\))$`)
 
 // safeStyle matches a style attribute as [stylist] writes it, with only known functions and image
 // URLs.
-var safeStyle = regexp.MustCompile(`^(?:[^()<>\\@{}]|(?:rgba?|hsla?|calc|min|max|clamp|(?:linear|radial)-gradient|[\s,(+*/-])\(|\)|` +
+var safeStyle = lazyregexp.New(`^(?:[^()<>\\@{}]|(?:rgba?|hsla?|calc|min|max|clamp|(?:linear|radial)-gradient|[\s,(+*/-])\(|\)|` +
 	`url\('(?:data:image/(?:png|jpeg|gif|webp);base64,[A-Za-z0-9+/=]*|https?://[^'"()<>\\]*)'\))*$`)
 
 // coloured matches HTML that sets colours, which hand-written mail usually does not.
-var coloured = regexp.MustCompile(`(?i)(?:color|background)[^<>]{0,20}[:=]`)
+var coloured = lazyregexp.New(`(?i)(?:color|background)[^<>]{0,20}[:=]`)
 
 // hiding matches HTML that may hide an image.
-var hiding = regexp.MustCompile(
+var hiding = lazyregexp.New(
 	`(?i)display\s*:\s*none|visibility|opacity|overflow\s*:|` +
 		`(?:width|height)\s*[:=]["' ]*[01][^\d.]`)
 
 // className matches the allowed values of class and id attributes.
-var className = regexp.MustCompile(`^[\w -]{1,300}$`)
+var className = lazyregexp.New(`^[\w -]{1,300}$`)
 
 // simpleWords matches values without functions such as url() or expression().
-var simpleWords = regexp.MustCompile(`^[a-zA-Z0-9#.,%' "-]{1,200}$`)
+var simpleWords = lazyregexp.New(`^[a-zA-Z0-9#.,%' "-]{1,200}$`)
 
 // dataPicture matches the part after the scheme of an image's data: URL.
-var dataPicture = regexp.MustCompile(`^image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=\s]*$`)
+var dataPicture = lazyregexp.New(`^image/(png|jpeg|gif|webp);base64,[A-Za-z0-9+/=\s]*$`)
 
 // NewCleaner returns a Cleaner, which caches its most recent pages.
-func NewCleaner() *Cleaner {
+func NewCleaner() *Cleaner { return &Cleaner{pages: map[pageKey]*Page{}} }
+
+// pagePolicy sanitises the HTML of messages.
+var pagePolicy = sync.OnceValue(newPolicy)
+
+func newPolicy() *bluemonday.Policy {
 	p := bluemonday.NewPolicy()
 	p.AllowElements("a", "abbr", "address", "article", "aside", "b", "bdi", "bdo", "big", "blockquote", "br", "caption", "center", "cite", "code", "col", "colgroup",
 		"dd", "del", "dfn", "div", "dl", "dt", "em", "figcaption", "figure", "font", "footer", "h1", "h2", "h3", "h4", "h5", "h6", "header", "hr", "i", "img", "ins",
@@ -96,9 +100,9 @@ func NewCleaner() *Cleaner {
 	p.AllowNoAttrs().OnElements("a", "font", "img", "span")
 	p.AllowAttrs("dir").Matching(regexp.MustCompile(`(?i)^(rtl|ltr|auto)$`)).Globally()
 	p.AllowAttrs("lang", "title", "align", "valign").Globally()
-	p.AllowAttrs("bgcolor", "color").Matching(plainColour).Globally()
+	p.AllowAttrs("bgcolor", "color").Matching(plainColour.Compiled()).Globally()
 	p.AllowAttrs("width", "height", "border", "cellpadding", "cellspacing", "colspan", "rowspan", "size", "start", "span").Matching(regexp.MustCompile(`^[0-9]{1,5}(px|%)?$`)).Globally()
-	p.AllowAttrs("face").Matching(simpleWords).OnElements("font")
+	p.AllowAttrs("face").Matching(simpleWords.Compiled()).OnElements("font")
 	p.AllowAttrs("type").Matching(regexp.MustCompile(`(?i)^cite$`)).OnElements("blockquote")
 	p.AllowAttrs("alt", "src").OnElements("img")
 	p.AllowAttrs("href").OnElements("a")
@@ -108,9 +112,9 @@ func NewCleaner() *Cleaner {
 	p.AllowRelativeURLs(true) // only our own, see link
 	// Not AllowDataURIImages: that takes SVG too, which is a document.
 	p.AllowURLSchemeWithCustomPolicy("data", func(u *url.URL) bool { return dataPicture.MatchString(u.Opaque) })
-	p.AllowAttrs("class", "id").Matching(className).Globally()
-	p.AllowAttrs("style").Matching(safeStyle).Globally()
-	return &Cleaner{policy: p, pages: map[pageKey]*Page{}}
+	p.AllowAttrs("class", "id").Matching(className.Compiled()).Globally()
+	p.AllowAttrs("style").Matching(safeStyle.Compiled()).Globally()
+	return p
 }
 
 // get returns a cached page, or nil.
@@ -151,7 +155,7 @@ func (c *Cleaner) Clean(
 	r := rewriter{images: images, inline: inlinePictures(root), body: body, left: MaxInline}
 	p := &Page{Cut: len(raw) > MaxHTML}
 	rewritten := r.rewrite(raw[:min(len(raw), MaxHTML)])
-	p.html, p.css, p.Remote, p.Height = c.policy.SanitizeReader(rewritten).Bytes(), r.sheets.String(), r.remote, r.height()
+	p.html, p.css, p.Remote, p.Height = pagePolicy().SanitizeReader(rewritten).Bytes(), r.sheets.String(), r.remote, r.height()
 	p.Native = !coloured.Match(p.html) && !coloured.MatchString(p.css)
 	if len(r.shown) > 0 && !hiding.Match(raw) {
 		p.Shown = r.shown

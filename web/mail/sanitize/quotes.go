@@ -2,28 +2,29 @@ package sanitize
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // How mail programs mark quotations. The first three match an element's class and id.
 var (
 	// quoteNames mark an element that contains the quotation.
-	quoteNames = regexp.MustCompile(`\b(yahoo_quoted|iosymail|tutanota_quote|OLK_SRC_BODY_SECTION)\b`)
+	quoteNames = lazyregexp.New(`\b(yahoo_quoted|iosymail|tutanota_quote|OLK_SRC_BODY_SECTION)\b`)
 	// attributionNames mark the line "On Monday, Ann wrote:".
-	attributionNames = regexp.MustCompile(`\b(gmail_attr|moz-cite-prefix)\b`)
+	attributionNames = lazyregexp.New(`\b(gmail_attr|moz-cite-prefix)\b`)
 	// Outlook and Zimbra do not enclose the quotation. It follows a separator.
-	separatorNames = regexp.MustCompile(
+	separatorNames = lazyregexp.New(
 		`\b(appendonsend|divRplyFwdMsg|stopSpelling|mail-editor-reference-message-container|zwchr)\b`)
-	separatorStyle = regexp.MustCompile(`border-top:[^;]*solid.*padding:3(\.0)?pt 0`)
-	separatorText  = regexp.MustCompile(`(?i)^-{3,} ?(original message|ursprüngliche nachricht|` +
+	separatorStyle = lazyregexp.New(`border-top:[^;]*solid.*padding:3(\.0)?pt 0`)
+	separatorText  = lazyregexp.New(`(?i)^-{3,} ?(original message|ursprüngliche nachricht|` +
 		`original-?nachricht|message d.origine|mensaje original|messaggio originale) ?-{3,}`)
 	// Without a separator, the quotation starts with two lines of the original's header.
-	firstField  = regexp.MustCompile(`^(From|Von|De|Da|Van|Fra|Från|Od|От|من|发件人|差出人)\pZ*[:：]`)
-	secondField = regexp.MustCompile(`^(Sent|Date|Gesendet|Datum|Envoyé|Enviado( el)?|Fecha|Inviato|` +
+	firstField  = lazyregexp.New(`^(From|Von|De|Da|Van|Fra|Från|Od|От|من|发件人|差出人)\pZ*[:：]`)
+	secondField = lazyregexp.New(`^(Sent|Date|Gesendet|Datum|Envoyé|Enviado( el)?|Fecha|Inviato|` +
 		`Verzonden|Sendt|Skickat|Wysłano|Отправлено|تاريخ الإرسال|发送时间|送信日時)\pZ*[:：]`)
 )
 

@@ -2,16 +2,17 @@ package sanitize
 
 import (
 	"bytes"
-	"regexp"
 
 	"golang.org/x/net/html"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // remoteURL matches a remote image in CSS as [stylist] writes it.
-var remoteURL = regexp.MustCompile(`(?i)url\('https?://[^']*'\)`)
+var remoteURL = lazyregexp.New(`(?i)url\('https?://[^']*'\)`)
 
 // plainHost matches a host and port that a Content-Security-Policy can name.
-var plainHost = regexp.MustCompile(`^[a-zA-Z0-9.-]+(:\d+)?$`)
+var plainHost = lazyregexp.New(`^[a-zA-Z0-9.-]+(:\d+)?$`)
 
 // Proxied returns a copy of the page that loads its remote images from the URLs that proxy returns,
 // which are paths on the given host. Without that, the page's policy blocks remote images.

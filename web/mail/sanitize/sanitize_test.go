@@ -165,11 +165,10 @@ func FuzzClean(f *testing.F) {
 	for _, seed := range []string{"<p><img src=https://x/ alt='a\"><script>'></p>", "<span style=mso-x:y>", "<script/><img src=https://x/>", "<<!---->img src=https://x/>", "<<title></title>a href=/logout>", "<</ >img src=https://x/>", "<style>a{background:url(http:"} {
 		f.Add(seed)
 	}
-	c := NewCleaner()
 	f.Fuzz(func(t *testing.T, in string) {
 		for _, images := range []bool{false, true} {
 			r := rewriter{images: images}
-			checkClean(t, fmt.Sprintf("%q", in), c.policy.SanitizeReader(r.rewrite([]byte(in))).String(), images)
+			checkClean(t, fmt.Sprintf("%q", in), pagePolicy().SanitizeReader(r.rewrite([]byte(in))).String(), images)
 			checkStyles(t, fmt.Sprintf("%q", in), r.sheets.String(), images)
 		}
 	})

@@ -1,18 +1,18 @@
 package jscontact
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"trivet/format/contacts"
 	"trivet/format/contentline"
+	"trivet/internal/base/lazyregexp"
 )
 
 const uuidPrefix = "urn:uuid:"
 
-var idSyntax = regexp.MustCompile(`^[\w-]{1,255}$`)
+var idSyntax = lazyregexp.New(`^[\w-]{1,255}$`)
 
 func same(s string) string { return s }
 

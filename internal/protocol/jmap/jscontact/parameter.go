@@ -1,13 +1,13 @@
 package jscontact
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"trivet/format/contacts"
 	"trivet/format/contentline"
+	"trivet/internal/base/lazyregexp"
 )
 
 // parameterRules maps an entry's properties to vCard parameters.
@@ -25,7 +25,7 @@ var typeRules = map[string]struct{ set, member string }{
 }
 
 // vCardName matches the name of a property, a parameter or a group.
-var vCardName = regexp.MustCompile(`^[\w-]+$`)
+var vCardName = lazyregexp.New(`^[\w-]+$`)
 
 // decodeParameters moves a line's parameters into its entry.
 func (r entryRule) decodeParameters(l *line, entry Object) {

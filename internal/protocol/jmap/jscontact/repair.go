@@ -2,12 +2,12 @@ package jscontact
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
 	"trivet/format/contacts"
 	"trivet/format/contentline"
+	"trivet/internal/base/lazyregexp"
 )
 
 // Repair returns a vCard without the JSPROP lines that only copy other lines, or nil if it has none.
@@ -59,7 +59,7 @@ func (p patch) entry() (_ part, adds bool) {
 	return part{property, key}, !inside && p.base == digest(nil)
 }
 
-var generatedKey = regexp.MustCompile(`^k\d+$`)
+var generatedKey = lazyregexp.New(`^k\d+$`)
 
 // needsLine reports whether an entry would count as a copy if it were in a patch: its key is one that
 // the decoder generates, and it can be read back from a line.

@@ -2,9 +2,10 @@ package jscontact
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // Valid reports whether a value suits a property of a Card (RFC 9553 section 2). nil stands for a
@@ -20,7 +21,7 @@ func Valid(property string, value any) bool {
 
 var (
 	mandatory      = []string{"@type", "version", "uid"}
-	propertySyntax = regexp.MustCompile(`^([[:alnum:]@]+|[\pL\d.-]+:[^\pC"/~]+)$`)
+	propertySyntax = lazyregexp.New(`^([[:alnum:]@]+|[\pL\d.-]+:[^\pC"/~]+)$`)
 )
 
 type (
