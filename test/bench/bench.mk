@@ -10,7 +10,7 @@ bench: build ## measure beside the peers that are installed, then the whole syst
 RELEASE ?= eb366cf
 
 benchrelease: build bin/trivet-$(RELEASE) ## measure the main loads of mail and SQL beside the last release, or the commit RELEASE
-	TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$' ./test/bench
+	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$' ./test/bench
 
 bin/trivet-%:
 	rm -rf $@.source && mkdir -p $@.source

@@ -24,11 +24,21 @@ type mailPeer struct {
 
 func besidePostfix(t *testing.T) {
 	theirs, ours := classicMailPeer(t), trivetMailPeer(t, "", 1)
+	t.Run("delivery", func(t *testing.T) { compareDelivery(t, ours, theirs) })
+	t.Run("submission", func(t *testing.T) { compareSubmission(t, ours, theirs) })
+	t.Run("memory", func(t *testing.T) { compareMemory(t, ours, theirs) })
+	t.Run("indexing", func(t *testing.T) { compareIndexing(t, ours, theirs) })
+}
+
+func compareDelivery(t *testing.T, ours, theirs *mailPeer) {
 	for _, l := range []struct{ connections, recipients int }{{1, 1}, {10, 1}, {50, 1}, {10, 5}} {
 		name := fmt.Sprintf("delivered a second, %d at once, to %d", l.connections, l.recipients)
 		inTurns(t, name, ours, theirs,
 			func(p *mailPeer) float64 { return p.deliver(t, l.connections, l.recipients) })
 	}
+}
+
+func compareSubmission(t *testing.T, ours, theirs *mailPeer) {
 	inTurns(t, "submitted a second with TLS and AUTH, 10 at once", ours, theirs,
 		func(p *mailPeer) float64 {
 			return timesASecond(p.messages, func() {
@@ -36,6 +46,9 @@ func besidePostfix(t *testing.T) {
 				p.drain()
 			})
 		})
+}
+
+func compareMemory(t *testing.T, ours, theirs *mailPeer) {
 	memory := func(name, field string) {
 		inTurns(t, name, ours, theirs, func(p *mailPeer) float64 { return p.memory(field) })
 	}
@@ -44,6 +57,9 @@ func besidePostfix(t *testing.T) {
 	time.Sleep(15 * time.Second)
 	memory("15 s later, MiB", "Pss")
 	memory("of that, mapped files such as the program", "Pss_File")
+}
+
+func compareIndexing(t *testing.T, ours, theirs *mailPeer) {
 	ours.messages *= 5
 	inTurns(t, "delivered and indexed a second, 10 at once", ours, theirs,
 		func(p *mailPeer) float64 {
