@@ -28,7 +28,7 @@ const (
 // cannot copy the others' commits, it tries once more on a new workspace, which it fills without the
 // turn. The writer must be vacant, and is so afterwards.
 func (t *sharedTx) prepareTakeover() (ready bool, err error) {
-	if !t.committing || !t.set.Open() || t.parkCost() <= takeoverTime || t.own.capturing() {
+	if !t.committing || !t.set.Open() || t.parkCost() <= takeoverTime || !t.own.takesCopies() {
 		return false, nil
 	}
 	if t.includeOthers() {
@@ -40,11 +40,12 @@ func (t *sharedTx) prepareTakeover() (ready bool, err error) {
 	if err := t.wr.vacate(t); err != nil {
 		return false, err
 	}
-	return !t.own.capturing() && t.includeOthers(), nil
+	return t.own.takesCopies() && t.includeOthers(), nil
 }
 
 // includeOthers copies the rows that the transaction lacks, if that is quicker than merging it. It
-// reports whether its workspace then has all that the writer's has, under the same rowids.
+// reports whether its workspace then has all that the writer's has, under the same rowids, and
+// its new rows last.
 func (t *sharedTx) includeOthers() bool {
 	own, newest := t.own, t.wr.w
 	rows, outdated := t.set.Missed()
@@ -55,15 +56,23 @@ func (t *sharedTx) includeOthers() bool {
 	if rows && t.set.CatchUp(own.rows, newest.rows) != nil {
 		return false
 	}
+	if t.set.Aliased() || !t.set.InOrder(own.rows) {
+		return false
+	}
 	mine, err := own.internalRows()
 	theirs, theirErr := newest.internalRows()
-	return err == nil && theirErr == nil && reflect.DeepEqual(mine, theirs) && !t.set.Aliased()
+	return err == nil && theirErr == nil && reflect.DeepEqual(mine, theirs)
 }
 
-// capturing reports whether the workspace still records rows for the feed, which would report copied
-// ones again.
-func (w *workspace) capturing() bool {
-	return w.session != 0 && lib.Xsqlite3session_enable(w.tls, w.session, -1) != 0
+// takesCopies reports whether copied rows can stand for the others' commits. The feed would report them
+// again, and what a virtual table writes during COMMIT is not recorded.
+func (w *workspace) takesCopies() bool {
+	if w.session != 0 && lib.Xsqlite3session_enable(w.tls, w.session, -1) != 0 {
+		return false
+	}
+	virtual := false
+	err := w.Query("SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0", func([]Value) { virtual = true })
+	return err == nil && !virtual
 }
 
 // internalRows returns the content of SQLite's own tables, whose changes are not recorded.

@@ -145,6 +145,32 @@ func TestTakeoversFollowEachOther(t *testing.T) {
 	f.same()
 }
 
+// Listeners rely on this order to read each notification.
+func TestHiddenRowidsFollowTheOrderOfTakeovers(t *testing.T) {
+	alwaysTakeOver(t)
+	f := newFixture(t, Limits{})
+	a, b, c := f.session(), f.session(), f.session()
+	f.must(a, "CREATE TABLE log (n)")
+	f.expect("[]", a, "BEGIN", "INSERT INTO log VALUES (2)")
+	f.expect("[]", c, "INSERT INTO log VALUES (1)")
+	f.expect("[]", b, "BEGIN", "INSERT INTO log VALUES (3)")
+	f.expect("[]", a, "COMMIT") // it leaves a gap, which has the rowid of b
+	f.expect("[[1] [2] [3]]", b, "COMMIT", "SELECT n FROM log ORDER BY rowid")
+	f.same()
+}
+
+// This kind of table writes nothing until COMMIT.
+func TestTakeoverKeepsVirtualTables(t *testing.T) {
+	alwaysTakeOver(t)
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, twoRows+"; CREATE VIRTUAL TABLE words USING fts5(body, content='', columnsize=0)")
+	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1")
+	f.expect("[]", b, "INSERT INTO words (rowid, body) VALUES (7, 'kept')")
+	f.expect("[[7]]", a, "COMMIT", "SELECT rowid FROM words('kept')")
+	f.same()
+}
+
 func TestFailedTakeoverChangesNothing(t *testing.T) {
 	alwaysTakeOver(t)
 	for statement, want := range map[string]string{

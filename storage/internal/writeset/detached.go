@@ -142,6 +142,34 @@ func (s *Set) atCopy(t *table, id int64, f func(id int64) error) error {
 // A statement that is to be replayed must not run there.
 func (s *Set) Aliased() bool { return s.aliased }
 
+// InOrder reports whether the hidden rowids of the set's new rows are above those of all copied rows,
+// so that rowids would follow the order of commits.
+func (s *Set) InOrder(c *Conn) bool {
+	var copied rowSet
+	for _, g := range s.segments {
+		copied.merge(g.copied)
+	}
+	for name, rows := range copied {
+		t, err := c.table(name)
+		if err != nil || !t.keyed && s.insertedBelow(name, rows.highest()) {
+			return false
+		}
+	}
+	return true
+}
+
+// insertedBelow reports whether a new row of a table has a rowid below id.
+func (s *Set) insertedBelow(table string, id int64) bool {
+	for _, g := range s.segments {
+		for added := range g.rows[table].spans(block.added) {
+			if added.first < id {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // committedRow returns the name by which other transactions know a row of the set's connection.
 func (s *Set) committedRow(t *table, id int64) row {
 	if s.aliased && !t.keyed && id < aliasOffset/2 {

@@ -3,6 +3,7 @@ package writeset
 import (
 	"iter"
 	"maps"
+	"math"
 	"math/bits"
 	"slices"
 )
@@ -93,4 +94,13 @@ func (rows tableRows) spans(pick func(block) uint64) iter.Seq[span] {
 			}
 		}
 	}
+}
+
+// highest returns the highest rowid, or the lowest possible one if there is none.
+func (rows tableRows) highest() int64 {
+	id := int64(math.MinInt64)
+	for s := range rows.spans(block.all) {
+		id = s.last
+	}
+	return id
 }
