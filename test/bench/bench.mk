@@ -1,6 +1,6 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchrelease benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
+.PHONY: bench benchrelease benchencryption benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
 
 bench: build ## measure beside the peers that are installed, then the whole system and the packages
 	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
@@ -11,6 +11,9 @@ RELEASE ?= eb366cf
 
 benchrelease: build bin/trivet-$(RELEASE) ## measure the main loads of mail and SQL beside the last release, or the commit RELEASE
 	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$' ./test/bench
+
+benchencryption: build ## measure the same loads beside an encrypted node
+	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-5} TRIVET_BENCH_BESIDE='$(CURDIR)/test/bench/testdata/encrypted/run' $(LONG) '^TestBenchRelease$$' ./test/bench
 
 bin/trivet-%:
 	rm -rf $@.source && mkdir -p $@.source
