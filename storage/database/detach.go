@@ -226,7 +226,12 @@ func (t *sharedTx) move(gap int64) error {
 	}
 	t.wr.w.set = t.set
 	t.detach()
-	return t.whileAside(func() error { return t.set.Restore(t.own.rows, gap) })
+	err := t.whileAside(func() error { return t.set.Restore(t.own.rows, gap) })
+	if err == nil && t.set.Overflowed() { // with its new rowids; a copied row could then replace one of its own
+		t.end(errOverflowed)
+		return t.failure()
+	}
+	return err
 }
 
 // merge makes a detached transaction the resident one. If nobody has committed since it left, the

@@ -37,9 +37,6 @@ func (t *sharedTx) prepareTakeover() (ready bool, err error) {
 	if err := t.move(rowidGap); err != nil {
 		return false, err
 	}
-	if t.set.Overflowed() { // the new rowids have filled its bitmaps
-		return false, errOverflowed
-	}
 	if err := t.wr.vacate(t); err != nil {
 		return false, err
 	}
