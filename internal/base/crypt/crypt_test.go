@@ -58,7 +58,7 @@ func BenchmarkXTS(b *testing.B) {
 	key, page := random(xtsKeySize), random(unitSize)
 	ours, theirs := newXTS(key), must(reference.NewCipher(aes.NewCipher, key))
 	for name, encrypt := range map[string]func(){
-		"crypt":  func() { ours.encrypt(page, 0) },
+		"crypt":    func() { ours.encrypt(page, 0) },
 		"x/crypto": func() { theirs.Encrypt(page, page, 0) },
 	} {
 		b.Run(name, func(b *testing.B) {
@@ -159,24 +159,29 @@ func TestTornWrite(t *testing.T) {
 	})
 }
 
+// memoryFile is a file that the race detector can watch.
+type memoryFile []byte
+
+func (m memoryFile) ReadAt(p []byte, offset int64) (int, error)  { return copy(p, m[offset:]), nil }
+func (m memoryFile) WriteAt(p []byte, offset int64) (int, error) { return copy(m[offset:], p), nil }
+
 // A WAL's frames end in the middle of a block, which the next frame writes again.
 func TestReadBesideAppend(t *testing.T) {
-	use(t, NewKey())
-	f := create(t, filepath.Join(t.TempDir(), "file"))
 	const size, records = 24, 3000
+	c, file := Ephemeral(), make(memoryFile, size*records)
 	record := func(n int) []byte { return bytes.Repeat([]byte{byte(n)}, size) }
 	written := make(chan int, records)
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		got := make([]byte, size)
 		for n := range written {
-			if _, err := f.ReadAt(got, int64(n*size)); err != nil || !bytes.Equal(got, record(n)) {
+			if _, err := c.ReadAt(file, got, int64(n*size)); err != nil || !bytes.Equal(got, record(n)) {
 				t.Errorf("record %d: %x, %v", n, got, err)
 			}
 		}
 	})
 	for n := range records {
-		must(f.Write(record(n)))
+		must(c.WriteAt(file, record(n), int64(n*size)))
 		written <- n
 	}
 	close(written)

@@ -140,8 +140,7 @@ func (c Conversion) run(ctx context.Context, k keyring, data, to *crypt.Key, don
 		done.Bytes = m.done
 	}
 	if err := c.Log(LogCipher(data), LogCipher(to)); err != nil {
-		return fmt.Errorf("%w; if the log has been damaged since, move %s aside first, and finish with "+
-			"'trivet cluster recover --damaged-log'", unfinished(err), filepath.Join(c.Dir, "raft"))
+		return unfinished(err)
 	}
 	return nil
 }

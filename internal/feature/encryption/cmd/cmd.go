@@ -134,9 +134,14 @@ func (c commands) convert(
 		Progress: func(done, of int64) { bar.Reach("converting files, MiB", int(done>>20), int(of>>20)) },
 		CheckLog: func(from cipher.AEAD) error { return raft.CheckLog(log(from)) },
 		Log: func(from, to cipher.AEAD) error {
-			return raft.Reencrypt(log(from), to, func(done, of uint64) {
+			err := raft.Reencrypt(log(from), to, func(done, of uint64) {
 				bar.Reach("converting the log, entries", int(done), int(of))
 			})
+			if errors.Is(err, raft.ErrCorrupt) {
+				return fmt.Errorf("%w; to go on without the log, which may lose the newest changes, move %s aside, "+
+					"repeat this command, and run 'trivet cluster recover --damaged-log'", err, c.Dir.Raft())
+			}
+			return err
 		},
 	}, cmd.Context())
 	return done, source, err
