@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"sort"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"trivet/internal/base/crypt"
@@ -248,9 +249,13 @@ func readSegment(f crypt.File, want span) (*segment, error) {
 	return s, nil
 }
 
+// entryBuffers saves an allocation for each step of a binary search.
+var entryBuffers = sync.Pool{New: func() any { return new([entrySize]byte) }}
+
 // entry reads the nth entry of the directory.
 func (s *segment) entry(n int) (key, int64, error) {
-	var b [entrySize]byte
+	b := entryBuffers.Get().(*[entrySize]byte)
+	defer entryBuffers.Put(b)
 	_, err := s.file.ReadAt(b[:], s.keysAt+int64(n)*entrySize)
 	return key(binary.LittleEndian.Uint32(b[:])), int64(binary.LittleEndian.Uint64(b[4:])), err
 }
