@@ -114,6 +114,9 @@ var remedies = map[string]remedy{
 	"finding.clamd-advice":       {"/admin/spam/checks", "admin.scanners", "admin.advise-clamd"},
 	"finding.rspamd-advice":      {"/admin/spam/checks", "admin.scanners", "admin.advise-rspamd"},
 
+	"finding.encryption-schedule-advice": {"/admin/backups", "admin.backups", ""},
+	"finding.encryption-backups-advice":  {"/admin/backups", "admin.backups", ""},
+
 	// No page does these, so the finding shows the command.
 	"finding.activation-advice": {"/docs/howto/backup#rehearse-a-restore", "layout.docs",
 		"finding.activation-advice"},
@@ -121,6 +124,10 @@ var remedies = map[string]remedy{
 		"finding.clock-jumped-advice"},
 	"finding.backup-ahead-advice": {"/docs/howto/backup#snapshots-and-copies", "layout.docs",
 		"finding.backup-ahead-advice"},
+	"finding.encryption-nodes-advice": {"/docs/howto/encryption#turn-it-on", "layout.docs",
+		"finding.encryption-nodes-advice"},
+	"finding.encryption-key-advice": {"/docs/howto/encryption#change-the-master-key", "layout.docs",
+		"finding.encryption-key-advice"},
 }
 
 // Remedy returns the link for the finding's advice. Its Path is empty if there is none.
