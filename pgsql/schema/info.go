@@ -268,6 +268,9 @@ const MatchMark = "match:"
 // an underscore follow it.
 const TemporaryPrefix = "trivet_temp_"
 
+// Internal reports whether a name in a postgresql database is reserved for Trivet's own objects.
+func Internal(name string) bool { return namespace.IsReserved(name) }
+
 // Visible returns a stored name without the prefix of its schema or of its session.
 func Visible(name string) string {
 	if rest, ok := strings.CutPrefix(name, TemporaryPrefix); ok {

@@ -75,10 +75,6 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 	from := flags.Float64("challenge-from", 0,
 		"probability from which senders are challenged, 0 to 1")
 	flags.Var(&copies, "challenge-keep", "how long a message is held for its sender's answer")
-	// A flag that is not given keeps the current setting, so the help must not call zero its default.
-	for _, name := range []string{"greylist", "greylist-delay", "greylist-window", "greylist-keep", "challenge-keep"} {
-		flags.Lookup(name).DefValue = ""
-	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var in antispam.SettingsChange
 		given := flags.Changed
