@@ -21,7 +21,7 @@ import (
 	"trivet/test/internal/harness"
 )
 
-// cost is what an operation takes that can be counted without a clock.
+// cost counts the work of an operation without a clock.
 type cost struct{ bytes, statements, entries uint64 }
 
 // TestCostOfMail bounds one delivery and one FETCH on a whole node. If a change needs more, measure
