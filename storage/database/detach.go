@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,6 +29,8 @@ var (
 const (
 	maxDetached = 64 // for each database
 	maxSpares   = 4
+	// maxCopiedRows limits the redefined tables that a transaction copies while others wait.
+	maxCopiedRows = 10_000
 	// yieldCalls is the number of calls of [progress] between two looks at the clock.
 	yieldCalls = 8
 	// yieldingTime is the default time limit of a write that keeps nobody waiting.
@@ -57,6 +60,7 @@ func (t *sharedTx) detach() {
 	t.own = wr.w
 	t.own.over.SetBase(t.own.snap)
 	t.set.Detach()
+	t.schemaSeen = t.own.snap.schemaVersion()
 	wr.w, wr.resident = nil, nil
 	wr.detached = append(wr.detached, t)
 	if changed || failure != nil || err != nil {
@@ -167,16 +171,36 @@ func (t *sharedTx) catchUp(in Statement) error {
 		return t.move(0)
 	case outdated && in.Continues && !t.overtaken && !t.steady:
 		return nil
-	case rows && !outdated:
+	case rows, outdated:
 		if err := t.wr.vacate(t); err != nil {
 			return err
 		}
-		outdated = t.set.CatchUp(t.own.rows, t.wr.w.rows) != nil
+		outdated = t.copyCommits(outdated) != nil
 	}
 	if outdated || t.set.Aliased() && (in.redefines() || in.Edits != nil) {
 		return t.move(0)
 	}
 	return nil
+}
+
+// copyCommits copies what others have committed from the writer, which must be vacant. After an error
+// the transaction must be parked.
+func (t *sharedTx) copyCommits(redefined bool) error {
+	own, newest := t.own, t.wr.w
+	most := min(int((t.parkCost()+graceTime)/rowTime), maxCopiedRows) // a move would cost about as much
+	if !redefined {
+		return t.set.CatchUp(own.rows, newest.rows, most)
+	}
+	if err := cmp.Or(own.refreshSchema(), newest.refreshSchema()); err != nil {
+		return err
+	}
+	// Sessions recognize a schema by its version, so that must be the one that a restore would give.
+	version := own.schemaVersion() + newest.schemaVersion() - t.schemaSeen
+	t.schemaSeen = newest.schemaVersion()
+	if err := t.set.CatchUp(own.rows, newest.rows, most); err != nil {
+		return err
+	}
+	return own.setSchemaVersion(version)
 }
 
 var errConcurrentUpdate = fail(StateConflict, "begin the transaction again",

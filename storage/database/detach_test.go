@@ -191,6 +191,7 @@ var randomStatements = []string{
 	"UPDATE c SET p = # WHERE k = #", "INSERT INTO h VALUES (#)", "INSERT INTO h VALUES (#), (#)",
 	"UPDATE h SET v = # WHERE v = #", "DELETE FROM h WHERE v = #", "DELETE FROM h WHERE v < #",
 	"SELECT * FROM p ORDER BY 1", "SELECT * FROM c ORDER BY 1", "SELECT * FROM h ORDER BY 1", "SAVEPOINT s",
+	"INSERT INTO d VALUES (#)", "UPDATE d SET v = # WHERE v < #", "SELECT * FROM d ORDER BY 1",
 }
 
 // randomHistory interleaves three sessions, and returns each statement with its result.
@@ -209,6 +210,8 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 			sql = []string{"COMMIT", "ROLLBACK TO s", "COMMIT", "ROLLBACK"}[dice%4]
 		case dice == 49:
 			sql = fmt.Sprintf("CREATE INDEX i%d ON h (v)", n)
+		case dice == 48:
+			sql = []string{"DROP TABLE IF EXISTS d", "CREATE TABLE IF NOT EXISTS d AS SELECT # AS v"}[min(n%3, 1)]
 		}
 		for strings.Contains(sql, "#") {
 			sql = strings.Replace(sql, "#", strconv.Itoa(1+r.IntN(6)), 1)

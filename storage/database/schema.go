@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -60,6 +61,16 @@ func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {
 func (c *conn) schemaVersion() int64 {
 	main := cptr.At[lib.TDb](cptr.At[lib.Tsqlite3](c.db).FaDb)
 	return int64(cptr.At[lib.TSchema](main.FpSchema).Fschema_cookie)
+}
+
+// setSchemaVersion changes the schema version within the open transaction.
+func (w *workspace) setSchemaVersion(version int64) error {
+	w.authorizer.internal = true
+	w.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 0)
+	err := w.script("PRAGMA schema_version = " + itoa(version))
+	w.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1)
+	w.authorizer.internal = false
+	return cmp.Or(err, w.refreshSchema())
 }
 
 // knows reports whether version is nil or the connection's schema version.

@@ -36,6 +36,7 @@ type sharedTx struct {
 	// The holder of the turn owns these, except that the transaction keeps own and set while it is aside.
 	own         *workspace // nil unless it is detached
 	missedPages pages.Set  // that others have changed since the snapshot of own
+	schemaSeen  int64      // the version of the committed schema that own has
 	snapshot    bool       // it stays detached, and copies no commits
 	aside       bool       // it is at work without the turn
 	set         *writeset.Set

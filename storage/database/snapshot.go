@@ -67,6 +67,9 @@ func (s *snapshot) end() error {
 // Version implements [pages.Snapshot].
 func (s *snapshot) Version() uint64 { return s.version }
 
+// schemaVersion returns the version of the schema in the file's header.
+func (s *snapshot) schemaVersion() int64 { return pages.SchemaVersion(s.first[:]) }
+
 // Size implements [pages.Source].
 func (s *snapshot) Size() uint32 { return s.pages }
 

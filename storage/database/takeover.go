@@ -50,10 +50,10 @@ func (t *sharedTx) includeOthers() bool {
 	own, newest := t.own, t.wr.w
 	rows, outdated := t.set.Missed()
 	saving := t.parkCost() - time.Duration(t.missedPages.Len())*missedPageTime
-	if outdated || saving <= takeoverTime {
+	if outdated || t.set.Redefined() || saving <= takeoverTime {
 		return false
 	}
-	if rows && t.set.CatchUp(own.rows, newest.rows) != nil {
+	if rows && t.copyCommits(false) != nil {
 		return false
 	}
 	if t.set.Aliased() || !t.set.InOrder(own.rows) {

@@ -15,6 +15,7 @@ const (
 	headerCounter = 24 // 4 bytes: SQLite's file change counter
 	headerPages   = 28 // 4 bytes: the number of pages
 	headerFree    = 36 // 4 bytes: the number of free pages
+	headerSchema  = 40 // 4 bytes: the version of the schema
 	headerVersion = 72 // 8 of the reserved bytes: the number of effects applied
 	headerIndex   = 80 // 8 more: the log index of the last effect
 	headerValid   = 92 // 4 bytes: the change counter for which headerPages is valid
@@ -31,6 +32,11 @@ func isLocalHeaderByte(i int) bool {
 // given its first page.
 func Header(page []byte) (version, index uint64, pages uint32) {
 	return binary.BigEndian.Uint64(page[headerVersion:]), binary.BigEndian.Uint64(page[headerIndex:]), binary.BigEndian.Uint32(page[headerPages:])
+}
+
+// SchemaVersion returns the version of a file's schema, given its first page.
+func SchemaVersion(page []byte) int64 {
+	return int64(int32(binary.BigEndian.Uint32(page[headerSchema:])))
 }
 
 // Stamp sets the number of effects and the log index in a file's first page.

@@ -2,20 +2,29 @@ package writeset
 
 import (
 	"errors"
+	"maps"
 	"slices"
+
+	"trivet/internal/pgsql/sqltree"
 )
 
 // A detached set is on a connection of its own, whose snapshot lacks what others commit afterwards.
 
 // missed describes the commits that the connection of a detached set lacks.
 type missed struct {
-	claims   claimSet // without a filter
-	rows     rowSet
-	outdated bool // the rows do not describe them
+	claims    claimSet // without a filter
+	rows      rowSet
+	tables    []string // that have changed in other ways, by their folded names
+	redefined bool     // the rows do not describe the commits
+	lost      bool     // nor do the tables
 }
 
-// maxMissed limits the blocks of [missed.rows].
-const maxMissed = 1 << 14
+const (
+	// maxMissed limits the blocks of [missed.rows].
+	maxMissed = 1 << 14
+	// maxMissedTables limits [missed.tables].
+	maxMissedTables = 256
+)
 
 var (
 	// ErrStale means that a statement depends on a row or key that a missed commit has changed.
@@ -37,12 +46,12 @@ func (s *Set) swapMissed(next *missed) (was *missed) {
 	return was
 }
 
-// Missed reports whether the connection of a detached set lacks rows that [Set.CatchUp] would copy,
-// and whether it lacks changes that need a new connection.
-func (s *Set) Missed() (rows, outdated bool) {
+// Missed reports whether the connection of a detached set lacks changes of rows, and whether it
+// lacks others, such as DDL.
+func (s *Set) Missed() (rows, others bool) {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
-	return s.missed.rows != nil, s.missed.outdated
+	return s.missed.rows != nil, s.missed.redefined || s.missed.lost
 }
 
 // Commit tells the detached sets of the transaction's changes, and closes the set.
@@ -59,10 +68,7 @@ func (s *Set) Commit() {
 
 func (m *missed) add(s *Set) {
 	for _, g := range s.segments {
-		m.outdated = m.outdated || g.replays != nil || g.overflowed || m.rows.blocks()+g.rows.blocks() > maxMissed
-		if !m.outdated {
-			m.rows.merge(g.rows)
-		}
+		m.addChanges(g)
 	}
 	for _, e := range s.claims.entries {
 		switch {
@@ -71,6 +77,21 @@ func (m *missed) add(s *Set) {
 			m.claims.add(tableClaim(e.table, Update, e.purpose))
 		default:
 			m.claims.add(e.claim)
+		}
+	}
+}
+
+func (m *missed) addChanges(g *segment) {
+	m.lost = m.lost || g.overflowed || m.rows.blocks()+g.rows.blocks() > maxMissed ||
+		len(m.tables)+len(g.rewritten) > maxMissedTables
+	if m.lost {
+		return
+	}
+	m.rows.merge(g.rows)
+	m.redefined = m.redefined || g.replays != nil
+	for _, name := range g.rewritten {
+		if name = sqltree.Fold(name); !slices.Contains(m.tables, name) {
+			m.tables = append(m.tables, name)
 		}
 	}
 }
@@ -85,24 +106,43 @@ func (m *missed) invalidates(c claim) bool {
 	})
 }
 
-// missAgain notes that copied rows have been rolled back.
-func (s *Set) missAgain(rows rowSet) {
+// missAgain notes that the copies in a segment have been rolled back.
+func (s *Set) missAgain(g *segment) {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	if s.missed != nil {
-		s.missed.rows.merge(rows)
+		s.missed.rows.merge(g.copied)
+		s.missed.lost = s.missed.lost || g.redefined
 	}
 }
 
-// CatchUp copies the rows that a detached, open set has missed from newest to its own connection.
-// Nobody may commit meanwhile. After an error the set must be parked.
-func (s *Set) CatchUp(own, newest *Conn) error {
-	rows := s.swapMissed(&missed{}).rows
-	if s.last().copied.blocks() > maxMissed {
+// CatchUp copies what a detached, open set has missed from newest to its own connection, including
+// redefined tables of up to most rows in all. Nobody may commit meanwhile. After an error the set must
+// be parked.
+func (s *Set) CatchUp(own, newest *Conn, most int) error {
+	m := s.swapMissed(&missed{})
+	if m.lost || s.last().copied.blocks() > maxMissed {
 		return errOutdated
 	}
-	s.last().copied.merge(rows)
 	defer own.Forget()
+	if m.redefined {
+		s.last().redefined = true
+		if err := copyTables(own, newest, m.tables, most); err != nil {
+			return err
+		}
+		maps.DeleteFunc(m.rows, func(name string, _ tableRows) bool { return slices.Contains(m.tables, sqltree.Fold(name)) })
+	}
+	return s.copyRows(own, newest, m.rows)
+}
+
+// Redefined reports whether [Set.CatchUp] has copied definitions. Their order then differs from that
+// in the database.
+func (s *Set) Redefined() bool {
+	return slices.ContainsFunc(s.segments, func(g *segment) bool { return g.redefined })
+}
+
+func (s *Set) copyRows(own, newest *Conn, rows rowSet) error {
+	s.last().copied.merge(rows)
 	// As in a restore, all rows are deleted first.
 	err := own.each(rows, block.all, func(t *table, missed span) (err error) {
 		for id := range missed.ids {

@@ -86,7 +86,7 @@ func (s *Set) Restore(c *Conn, gap int64) error {
 			return fmt.Errorf("restore the changes of a transaction: %w", err)
 		}
 		c.db.SetViolations(g.violations)
-		g.copied = nil
+		g.copied, g.redefined = nil, false
 		if written := c.take(); g.replays == nil {
 			s.follow(g, written)
 			g.overflowed = written.overflowed

@@ -47,9 +47,11 @@ type segment struct {
 	rows       rowSet
 	changes    int // how often rows were changed
 	replays    []Replay
-	claims     int    // the number of locks at its beginning
-	copied     rowSet // by [Set.CatchUp]
-	overflowed bool   // more rows were changed than can be recorded
+	rewritten  []string // the tables that the replays change or redefine
+	claims     int      // the number of locks at its beginning
+	copied     rowSet   // by [Set.CatchUp]
+	redefined  bool     // that has also copied definitions
+	overflowed bool     // more rows were changed than can be recorded
 
 	// While the set is parked:
 	saved      *io.SectionReader
@@ -107,7 +109,7 @@ func (s *Set) Begin(c *Conn, savepoint string) error {
 func (s *Set) Undo(c *Conn) error {
 	g := s.last()
 	s.release(g.claims)
-	s.missAgain(g.copied)
+	s.missAgain(g)
 	s.changes -= g.changes
 	s.blocks -= g.rows.blocks()
 	s.segments = s.segments[:len(s.segments)-1]
@@ -130,15 +132,17 @@ type Statement struct {
 // statement must be undone.
 func (s *Set) End(c *Conn, st Statement) (replays bool, err error) {
 	r := c.take()
-	tables, err := c.exclusive(r, st)
+	rewritten, replays, err := c.rewritten(r, st)
 	if err != nil {
 		return false, err
 	}
-	if tables == nil {
-		s.follow(s.last(), r)
-	} else {
-		s.last().replays = []Replay{st.Replay()}
+	var tables []string // that it needs exclusively
+	if replays {
+		s.last().replays, s.last().rewritten = []Replay{st.Replay()}, rewritten
+		tables = slices.DeleteFunc(slices.Concat(rewritten, st.Reads), isInternal)
 		r.rows = nil
+	} else {
+		s.follow(s.last(), r)
 	}
 	s.wanted = s.wanted[:0]
 	claimer := claimer{Conn: c, set: s}
@@ -149,7 +153,7 @@ func (s *Set) End(c *Conn, st Statement) (replays bool, err error) {
 		return false, err
 	}
 	s.last().overflowed = r.overflowed && !st.Redefined
-	return tables != nil, s.charge()
+	return replays, s.charge()
 }
 
 // Add is like [Set.End] for a statement that the caller begins and undoes itself. Such a set cannot
@@ -200,27 +204,28 @@ func (s *Set) charge() error {
 	return nil
 }
 
-// exclusive returns the tables that a statement needs exclusively, or nil if its changes can be
-// described by rows.
-func (c *Conn) exclusive(r record, st Statement) (tables []string, err error) {
-	tables, opaque := slices.Collect(maps.Keys(r.rows)), st.Redefined || r.overflowed
-	for _, name := range tables {
+// rewritten reports whether a statement must be replayed, because rows cannot describe its changes. It
+// then returns the tables that the statement has changed or redefined.
+func (c *Conn) rewritten(r record, st Statement) (tables []string, replays bool, err error) {
+	replays = st.Redefined || r.overflowed
+	for name := range r.rows {
 		t, err := c.table(name)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
-		opaque = opaque || t.opaque
+		replays = replays || t.opaque
 	}
-	if !opaque {
-		return nil, nil
+	if !replays {
+		return nil, false, nil
 	}
-	var redefined []string
 	if st.Redefined {
-		redefined, err = c.changedTables(st.Before)
+		tables, err = c.changedTables(st.Before)
 	}
-	return slices.DeleteFunc(append(append([]string{}, tables...), slices.Concat(st.Reads, redefined)...),
-		func(name string) bool { return strings.HasPrefix(name, "sqlite_") }), err
+	return slices.DeleteFunc(slices.AppendSeq(tables, maps.Keys(r.rows)), isInternal), true, err
 }
+
+// isInternal reports whether a table is one of SQLite's own.
+func isInternal(table string) bool { return strings.HasPrefix(table, "sqlite_") }
 
 // Keep makes the last statement a part of the transaction. It merges the last segments as far as
 // possible, because SQLite checks every open savepoint for each page that it changes.
@@ -247,6 +252,8 @@ func (s *Set) mergeLast() {
 	before.rows.merge(g.rows)
 	s.blocks += before.rows.blocks()
 	before.copied.merge(g.copied)
+	before.redefined = before.redefined || g.redefined
+	before.rewritten = append(before.rewritten, g.rewritten...)
 	before.overflowed = before.overflowed || g.overflowed
 	before.changes += g.changes
 	before.replays = append(before.replays, g.replays...)

@@ -1,0 +1,69 @@
+package database
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// Each row is written about twice, however often others change the schema. An index counts the writes.
+func TestLongTransactionBesideDDL(t *testing.T) {
+	writes := countIndexed(t)
+	for _, other := range []string{
+		"CREATE TABLE u# (id INTEGER PRIMARY KEY, n UNIQUE REFERENCES t)",
+		"CREATE TABLE scratch AS SELECT random() r FROM t; DROP TABLE scratch",
+		"ALTER TABLE t ADD c# DEFAULT #; UPDATE t SET n = c#",
+		"DROP VIEW IF EXISTS v; CREATE VIEW v AS SELECT #",
+		"CREATE INDEX i# ON t (n)",
+	} {
+		f := newFixture(t, Limits{})
+		a, b := f.session(), f.session()
+		f.must(a, twoRows)
+		writes.Store(0)
+		f.expect("[]", a, "BEGIN", "CREATE TABLE item (code UNIQUE)", "CREATE INDEX counted ON item (pg_now(code))")
+		for i := range 30 {
+			f.expect("[]", a, numbers(100)+"INSERT INTO item SELECT random() FROM n")
+			f.expect("[]", b, strings.Split(strings.ReplaceAll(other, "#", fmt.Sprint(i)), ";")...)
+		}
+		f.expect("[[3000]]", a, "COMMIT", "SELECT count(*) FROM item")
+		if n := writes.Load(); n < 3000 || n > 3*3000 {
+			t.Errorf("%d writes for 3000 rows beside %s", n, other)
+		}
+		f.same()
+	}
+}
+
+// A detached transaction sees what others have defined, also after a savepoint, and its commit keeps that.
+func TestDetachedTransactionSeesDefinitions(t *testing.T) {
+	alwaysTakeOver(t)
+	for _, c := range []struct{ other, check, want string }{
+		{"CREATE TABLE u AS SELECT 4; INSERT INTO u VALUES (5)", "SELECT rowid, * FROM u", "[[1 4] [2 5]]"},
+		{"DELETE FROM t WHERE id = 1; ALTER TABLE t RENAME TO u", "SELECT id FROM u", "[[2]]"},
+		{"ALTER TABLE t RENAME TO u; CREATE TABLE T (x)", "SELECT count(x) FROM t", "[[0]]"},
+		{"ALTER TABLE t ADD c DEFAULT 7", "SELECT sum(c) FROM t", "[[14]]"},
+		{"ALTER TABLE t ADD g AS (id * 2)", "SELECT sum(g) FROM t", "[[6]]"},
+		{"UPDATE t SET n = 1; DROP TABLE t", "SELECT count(*) FROM sqlite_schema WHERE name = 't'", "[[0]]"},
+		{"CREATE VIEW v AS SELECT sum(id) FROM t", "SELECT * FROM v", "[[3]]"},
+		{"CREATE TRIGGER up AFTER UPDATE ON T BEGIN SELECT 1; END", "SELECT name FROM sqlite_schema WHERE type = 'trigger'", "[[up]]"},
+		{"CREATE UNIQUE INDEX i ON t (-id)", "SELECT id FROM t INDEXED BY i WHERE -id = -2", "[[2]]"},
+		{"CREATE TABLE u (k PRIMARY KEY) WITHOUT ROWID; INSERT INTO u VALUES (1)", "SELECT * FROM u", "[[1]]"},
+		{"CREATE TABLE u (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO u VALUES (9); DELETE FROM u", "SELECT seq FROM sqlite_sequence", "[[9]]"},
+		{"CREATE VIRTUAL TABLE u USING fts5(body); INSERT INTO u VALUES ('kept')", "SELECT * FROM u('kept')", "[[kept]]"},
+		{numbers(20000) + "INSERT INTO t SELECT i + 2, 0 FROM n; ALTER TABLE t ADD c", "SELECT count(*), count(c) FROM t", "[[20002 0]]"},
+		{"PRAGMA user_version = 9", "PRAGMA user_version", "[[9]]"},
+	} {
+		t.Run(c.other, func(t *testing.T) {
+			f := newFixture(t, Limits{})
+			a, b := f.session(), f.session()
+			f.must(a, twoRows+"; CREATE TABLE log (n)")
+			f.expect("[]", a, "BEGIN", numbers(100)+"INSERT INTO log SELECT i FROM n", "SAVEPOINT s")
+			f.must(b, c.other)
+			f.expect(c.want, a, c.check)
+			f.expect(committed(b, "PRAGMA schema_version"), a, "PRAGMA schema_version")
+			f.expect(c.want, a, "ROLLBACK TO s", c.check)
+			f.expect(c.want, a, "COMMIT", c.check)
+			f.expect("[[100]]", b, "SELECT count(*) FROM log")
+			f.same()
+		})
+	}
+}
