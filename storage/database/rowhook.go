@@ -7,6 +7,7 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/inverted"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/storage/tally"
 	"trivet/pgsql"
@@ -56,12 +57,22 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	if c.observeRow(op, oldID, newID); c.changed != nil {
 		c.changed[rowEvent{c.table, rowVerbs[op]}]++
 	}
-	if c.recording && op != lib.SQLITE_INSERT {
+	if !c.recording || c.maintainsIndex() {
+		return
+	}
+	if op != lib.SQLITE_INSERT {
 		c.rows.Touch(c.table, oldID, false)
 	}
-	if c.recording && (op == lib.SQLITE_INSERT || op == lib.SQLITE_UPDATE && newID != oldID) {
+	if op == lib.SQLITE_INSERT || op == lib.SQLITE_UPDATE && newID != oldID {
 		c.rows.Touch(c.table, newID, true)
 	}
+}
+
+// maintainsIndex reports whether the pre-update hook is called for an entry of a GIN index that follows
+// from a row: it is written by a trigger, or by [conn.Query] in a trigger's place.
+func (c *conn) maintainsIndex() bool {
+	return inverted.Owns(c.table) && (lib.Xsqlite3_preupdate_depth(c.tls, c.db) > 0 ||
+		cptr.At[lib.Tsqlite3](c.db).Fflags&lib.SQLITE_EnableTrigger == 0)
 }
 
 // share makes the workspace the one of a writer.

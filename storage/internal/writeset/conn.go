@@ -3,9 +3,6 @@ package writeset
 import (
 	"cmp"
 	"slices"
-	"strings"
-
-	"trivet/internal/pgsql/inverted"
 )
 
 // Database is the SQLite connection under a [Conn].
@@ -54,7 +51,7 @@ func NewConn(db Database) *Conn { return &Conn{db: db, room: MaxBlocks} }
 
 // Touch records that a row is about to be inserted, or else updated or deleted.
 func (c *Conn) Touch(table string, id int64, inserted bool) {
-	if strings.HasPrefix(table, "sqlite_") || inverted.Owns(table) {
+	if isInternal(table) {
 		return
 	}
 	c.record.changes++
