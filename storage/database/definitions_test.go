@@ -67,3 +67,15 @@ func TestDetachedTransactionSeesDefinitions(t *testing.T) {
 		})
 	}
 }
+
+// The first ANALYZE creates a table, which concerns no other.
+func TestAnalyzeWaitsForNobody(t *testing.T) {
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, twoRows)
+	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1")
+	if _, _, err := b.Run(t.Context(), Statement{SQL: "ANALYZE", ReadCommitted: true, Patience: 1}, &Rows{}); err != nil {
+		t.Fatal(err)
+	}
+	f.expect("[[2 t]]", a, "COMMIT", "SELECT sum(n), (SELECT tbl FROM sqlite_stat1) FROM t")
+}

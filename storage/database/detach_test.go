@@ -185,6 +185,19 @@ func TestDetachedTransactionBecomesPinned(t *testing.T) {
 	}
 }
 
+// New rowids may need more room than a transaction has. A copied row could then replace one of its own.
+func TestTransactionOverflowsWhileItMoves(t *testing.T) {
+	lower(t, &parkTime, -1)
+	lower(t, &writeset.MaxBlocks, 1)
+	f := newFixture(t, Limits{})
+	a, b := f.session(), f.session()
+	f.must(a, "CREATE TABLE log (n)")
+	f.expect("[]", a, "BEGIN", numbers(63)+"INSERT INTO log SELECT 1 FROM n")
+	f.expect("[]", b, "INSERT INTO log VALUES (0)", "PRAGMA user_version = 1")
+	f.expect("40001", a, "SELECT count(*) FROM log")
+	f.expect("[[1]]", b, "SELECT count(*) FROM log")
+}
+
 var randomStatements = []string{
 	"INSERT INTO p VALUES (#, #)", "UPDATE p SET u = # WHERE id = #", "UPDATE p SET id = # WHERE id = #",
 	"DELETE FROM p WHERE id = #", "INSERT INTO c VALUES (#, #)", "DELETE FROM c WHERE k = #",

@@ -225,7 +225,7 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 	st := writeset.Statement{Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {
 		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
-		appends := in.verb() == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
+		appends := in.verb() == "ANALYZE" || in.verb() == "CREATE" && !slices.ContainsFunc(in.Edits, rewrites)
 		if st.Before, err = w.rows.Schema(appends); err != nil {
 			return nil, err
 		}
@@ -250,7 +250,7 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 // redefines reports whether the statement is known to change the schema or the connection.
 func (in Statement) redefines() bool {
 	switch in.verb() {
-	case "CREATE", "ALTER", "DROP", "PRAGMA":
+	case "CREATE", "ALTER", "DROP", "PRAGMA", "ANALYZE":
 		return true
 	}
 	return in.Rebuild
