@@ -216,6 +216,9 @@ func (b *binder) statement(n syntax.Node) []column {
 	return nil
 }
 
+// unnamedColumn is PostgreSQL's name for a result that has no other.
+const unnamedColumn = "?column?"
+
 // resultColumns names expressions as PostgreSQL does, such as count for count(*). Outside
 // PostgreSQL's dialect, an empty or duplicate name is replaced by SQLite's: the text of the
 // expression.
@@ -226,7 +229,7 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 	}
 	for _, c := range columns {
 		if strict && c.name == "" {
-			c.name = "?column?"
+			c.name = unnamedColumn
 		} else if !strict && c.source != "" && (c.name == "" || taken[c.name] > 1) {
 			c.name = c.source
 		}

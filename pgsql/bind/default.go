@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -133,7 +134,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 		inner.Variable = nil
 		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
 			v.columns = append(v.columns,
-				column{value: value{Type: c.Type, name: c.name, enum: c.enum, labels: c.labels,
+				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, labels: c.labels,
 					base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
 		}
 		if inner.plan.HasEffects {

@@ -68,7 +68,7 @@ func (p Parts) Result(q *syntax.Query, stored bool) (columns []*schema.Column) {
 		} else if c.Modifier() < 0 {
 			c.Type = c.Unsized()
 		}
-		columns = append(columns, &schema.Column{Name: cmp.Or(c.name, "?column?"), Type: c.Exact(),
+		columns = append(columns, &schema.Column{Name: cmp.Or(c.name, unnamedColumn), Type: c.Exact(),
 			ColumnInfo: schema.ColumnInfo{Enum: c.enum}})
 	}
 	return columns
