@@ -300,6 +300,17 @@ var isolationScripts = map[string]string{
 		B: SELECT id FROM task WHERE pg_try_advisory_lock(id) ORDER BY id LIMIT 1 -> 2
 		C: BEGIN READ ONLY; SELECT pg_try_advisory_lock(id * 50) FROM task WHERE id = 1 -> t
 		B: SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND pid = pg_backend_pid() -> 1`,
+	"a long transaction sees what others define": `
+		A: BEGIN; INSERT INTO note SELECT 0, 'x' || g FROM generate_series(1, 500) g; SAVEPOINT s
+		B: CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE diary (id serial PRIMARY KEY, m mood, note text UNIQUE CHECK (note <> ''))
+		B: CREATE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 1'; INSERT INTO diary (m) VALUES ('sad')
+		A: SELECT id, m, f() FROM diary -> 1 sad 1
+		B: CREATE OR REPLACE FUNCTION f() RETURNS int LANGUAGE sql AS 'SELECT 2'; ALTER TYPE mood ADD VALUE 'glad'
+		B: CREATE TEMP TABLE scratch AS SELECT 1 AS n; ANALYZE note -> ANALYZE
+		A: INSERT INTO diary (m) VALUES ('glad') RETURNING id, f() -> 2 2
+		A: INSERT INTO diary (note) VALUES ('') -> 23514
+		A: ROLLBACK TO s; INSERT INTO diary (m) VALUES ('glad'); COMMIT -> COMMIT
+		B: SELECT id, m, (SELECT count(*) FROM note WHERE tag LIKE 'x%') FROM diary ORDER BY id -> 1 sad 500, 4 glad 500`,
 	"LOCK takes no snapshot": `
 		A: BEGIN ISOLATION LEVEL REPEATABLE READ; LOCK note -> LOCK TABLE
 		B: INSERT INTO note VALUES (0, 'x') -> 55P03
