@@ -2,11 +2,14 @@ package pgwire
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
 	"maps"
+
+	"golang.org/x/sync/semaphore"
 
 	"trivet/internal/pgsql/pgsetting"
 	"trivet/pgsql/bind"
@@ -28,6 +31,7 @@ type copyReader struct {
 type chunk struct {
 	values []storage.SQLValue
 	rows   int
+	bytes  int
 	line   int64 // of the last row
 	err    error
 }
@@ -97,7 +101,7 @@ func (r *copyReader) row() ([]storage.SQLValue, error) {
 // chunk reads up to most rows, and reports whether more may follow.
 func (r *copyReader) chunk(most int) (c chunk, more bool) {
 	c.values = make([]storage.SQLValue, 0, most*len(r.columns))
-	for bytes := 0; c.rows < most && bytes < batchBytes; c.rows++ {
+	for ; c.rows < most && c.bytes < batchBytes; c.rows++ {
 		row, err := r.row()
 		if errors.Is(err, io.EOF) {
 			return c, false
@@ -107,7 +111,7 @@ func (r *copyReader) chunk(most int) (c chunk, more bool) {
 		c.values = append(c.values, row...)
 		c.line = r.line
 		for _, v := range row {
-			bytes += types.Type{}.FormatSize(v)
+			c.bytes += types.Type{}.FormatSize(v)
 		}
 	}
 	return c, true
@@ -124,25 +128,29 @@ func (r *copyReader) chunks(most int) iter.Seq[chunk] {
 	}
 }
 
-// readAhead produces each chunk in a goroutine while the one before is used. The goroutine ends with
-// the loop, which also gets its panic.
+// aheadChunks limits the chunks that are read ahead. With one, the reader and the inserter would take
+// turns, because waking a goroutine on another core takes about as long as a chunk.
+const aheadChunks = 16
+
+// readAhead produces chunks in a goroutine while earlier ones are used, up to batchBytes of them or one
+// large chunk. The goroutine ends with the loop, which also gets its panic.
 func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
-		ready, stop := make(chan chunk), make(chan struct{})
+		ready, room := make(chan chunk, aheadChunks), semaphore.NewWeighted(batchBytes)
+		ctx, stop := context.WithCancel(context.Background())
 		var panicked any
 		go func() {
 			defer close(ready)
 			defer func() { panicked = recover() }()
 			for c := range chunks {
-				select {
-				case ready <- c:
-				case <-stop:
+				if room.Acquire(ctx, c.weight()) != nil {
 					return
 				}
+				ready <- c
 			}
 		}()
 		defer func() {
-			close(stop)
+			stop()
 			for range ready {
 			}
 			if panicked != nil {
@@ -153,6 +161,9 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 			if !yield(c) {
 				return
 			}
+			room.Release(c.weight())
 		}
 	}
 }
+
+func (c chunk) weight() int64 { return int64(min(c.bytes, batchBytes)) }
