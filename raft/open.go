@@ -285,14 +285,17 @@ func (n *Node) shutdown() error {
 }
 
 func (n *Node) onlyVoter() bool {
-	voters := 0
+	votes := false
 	for _, s := range n.servers() {
-		if s.Suffrage == hraft.Voter {
-			voters++
+		if s.Suffrage != hraft.Voter {
+			continue
 		}
+		if string(s.ID) != n.cfg.NodeID {
+			return false
+		}
+		votes = true
 	}
-	self, known := n.member(n.cfg.NodeID)
-	return voters == 1 && known && self.Suffrage == hraft.Voter
+	return votes
 }
 
 func (n *Node) addressOf(id string) (string, bool) {
