@@ -35,12 +35,13 @@ type JobResult struct {
 // job is a queued Job.
 type job struct {
 	Job
-	ctx    context.Context
-	result JobResult
-	err    error
-	done   chan struct{}
-	failed bool // in the current attempt
-	here   bool // run on this node even if it is not the leader
+	ctx     context.Context
+	result  JobResult
+	err     error
+	done    chan struct{}
+	failed  bool   // in the current attempt
+	attempt uint64 // its last [conn.attempt], or 0
+	here    bool   // run on this node even if it is not the leader
 
 	memory *Reservation // the caller's reservation for the returned rows
 	kept   int64        // bytes taken from memory
@@ -324,6 +325,7 @@ func (w *workspace) runJobs(batch []*job) ([]*job, error) {
 		}
 	}
 again:
+	w.rewindCounters(batch)
 	if err := w.execInternal("BEGIN"); err != nil {
 		return batch, err
 	}
@@ -346,6 +348,15 @@ again:
 		}
 	}
 	return batch, w.commitJobs()
+}
+
+// rewindCounters takes back the values that jobs have drawn in a transaction that was rolled back.
+func (w *workspace) rewindCounters(batch []*job) {
+	for _, j := range batch {
+		if j.attempt != 0 {
+			w.writer.counters.rewind(j.attempt)
+		}
+	}
 }
 
 // runTogether executes jobs without savepoints, which would copy every changed page. If one of
@@ -398,6 +409,7 @@ func (j *job) run(w *workspace) {
 	w.set = w.writer.locks.NewSet(w.d.engine.space)
 	defer w.set.Close()
 	w.attempt = w.writer.counters.attempts.Add(1)
+	j.attempt = w.attempt
 	changes := w.changes()
 	w.setLastID(j.LastID)
 	left := w.d.engine.Limits.ReturnBytes

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/testkit/need"
 )
 
@@ -32,6 +33,23 @@ func TestFailureAmongJobsWithoutSavepoints(t *testing.T) {
 		}
 		f.same()
 	}
+}
+
+// A job that is executed again for another's failure draws the same values from its sequence.
+func TestRepeatedJobLeavesNoGap(t *testing.T) {
+	f := newFixture(t, Limits{})
+	s := f.session()
+	f.must(s, twoRows+"; CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
+		sqlfunc.CounterTable+" VALUES (1, 3, 0)")
+	var batch []*job
+	for _, sql := range []string{
+		"INSERT INTO t VALUES (pg_nextval('s', 1, 1, 1, 9999999, 0), 0)", "INSERT OR ROLLBACK INTO t VALUES (1, 0)",
+	} {
+		batch = append(batch, &job{Job: Job{Statements: []Statement{{SQL: sql}}, Privilege: PrivilegeWrite},
+			ctx: t.Context(), done: make(chan struct{}), memory: &Reservation{}})
+	}
+	f.runBatch(batch)
+	f.expect("[[3]]", s, "SELECT max(id) FROM t")
 }
 
 // TestReadersStayOpen, and none waits for ever behind those who have the turns.
