@@ -34,7 +34,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 			return out, "", err
 		}
 	}
-	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) {
+	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.changesRows(t.may) {
 		if s.Before != nil && in.readsLocally() {
 			if err := s.Before(ctx); err != nil {
 				return out, "", err
@@ -58,6 +58,12 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 func (in Statement) migrates(may Privilege) bool {
 	word := in.verb()
 	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
+}
+
+// changesRows reports whether the statement is a permitted write in a database that locks rows. Only the
+// writer then prepares it.
+func (in Statement) changesRows(may Privilege) bool {
+	return in.Alone && may >= PrivilegeWrite && !in.readsLocally() && in.verb() != "BEGIN"
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.

@@ -72,10 +72,11 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	if err != nil {
 		return out, "", err
 	}
-	writes := false
-	out, rest, writes, err = s.runReading(ctx, in, may, sink)
-	if err != nil || !writes {
-		return out, rest, err
+	if s.db.tables != nil || !in.changesRows(may) {
+		writes := false
+		if out, rest, writes, err = s.runReading(ctx, in, may, sink); err != nil || !writes {
+			return out, rest, err
+		}
 	}
 	in.SQL = in.SQL[:len(in.SQL)-len(rest)]
 	if out.Kind.Transaction != "" || out.Kind.Savepoint != "" {

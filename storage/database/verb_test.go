@@ -2,6 +2,27 @@ package database
 
 import "testing"
 
+// A write needs no reader to find out what it is.
+func TestWriteIsPreparedOnce(t *testing.T) {
+	f := newFixture(t, Limits{})
+	s := f.session()
+	f.must(s, twoRows)
+	f.expect("[]", s, "BEGIN")
+	for _, c := range f.readers {
+		c.close()
+	}
+	f.readers = nil
+	for _, sql := range []string{"UPDATE t SET n = 1", "COMMIT", "INSERT INTO t VALUES (3, 1)", "DELETE FROM t WHERE id = 1"} {
+		if _, _, err := s.Run(t.Context(), Statement{SQL: sql, ReadCommitted: true, Alone: true}, &Rows{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(f.readers) != 0 {
+		t.Error("a reader has prepared a write")
+	}
+	f.expect("[[2]]", s, "SELECT sum(n) FROM t")
+}
+
 func TestEnding(t *testing.T) {
 	for sql, want := range map[string]string{
 		"commit":                       "COMMIT",
