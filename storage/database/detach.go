@@ -29,7 +29,7 @@ var (
 const (
 	maxDetached = 64 // for each database
 	maxSpares   = 4
-	// maxCopiedRows limits the redefined tables that a transaction copies while others wait.
+	// maxCopiedRows limits the redefined tables that a transaction copies while others wait, in small rows.
 	maxCopiedRows = 10_000
 	// yieldCalls is the number of calls of [progress] between two looks at the clock.
 	yieldCalls = 8
@@ -185,10 +185,10 @@ func (t *sharedTx) catchUp(in Statement) error {
 
 // copyCommits copies what others have committed from the writer, which must be vacant. After an error
 // the transaction must be parked.
-func (t *sharedTx) copyCommits(redefined bool) error {
+func (t *sharedTx) copyCommits(outdated bool) error {
 	own, newest := t.own, t.wr.w
 	most := min(int((t.parkCost()+graceTime)/rowTime), maxCopiedRows) // a move would cost about as much
-	if !redefined {
+	if !outdated {
 		return t.set.CatchUp(own.rows, newest.rows, most)
 	}
 	if err := cmp.Or(own.refreshSchema(), newest.refreshSchema()); err != nil {

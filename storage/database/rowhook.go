@@ -265,6 +265,9 @@ func replayOf(in Statement, may Privilege) writeset.Replay {
 		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)
 		defer cancel()
 		_, err := w.statement(ctx, in, may, rowFunc(nil))
+		if err != nil && in.verb() == "ANALYZE" && StateOf(err) == StateUndefined { // it does not lock its table
+			return nil
+		}
 		return err
 	}
 }

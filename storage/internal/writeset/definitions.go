@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 
 	"trivet/internal/pgsql/inverted"
@@ -14,26 +15,44 @@ import (
 // again could give other rows or rowids. The set itself has no changes in those tables, because the
 // DDL has locked them.
 
-// definitionRows is the number of rows that take about as long to copy as one definition.
-const definitionRows = 8
+// Costs are counted in small rows without an index.
+const (
+	definitionCost = 8
+	bytesPerCost   = 256
+)
 
 // definition is a row of sqlite_schema.
-type definition struct{ kind, name, sql string }
+type definition struct {
+	kind, name, sql string
+	acts            bool // it has a foreign key with an action
+}
 
 // copyTables replaces tables and views on own by those of newest, with their indexes, triggers and rows.
-// It returns errOutdated if that would take longer than copying most rows, or would miss something.
-func copyTables(own, newest *Conn, names []string, most int) error {
+// It returns errOutdated if that would cost more than most, or would differ from a restore.
+func (s *Set) copyTables(own, newest *Conn, names []string, most int) error {
 	if err := sameHeader(own, newest); err != nil {
 		return err
 	}
-	old, oldCost, err := own.definitions(names, most)
+	old, err := own.definitions(names, most)
 	if err != nil {
 		return err
 	}
-	current, cost, err := newest.definitions(names, most)
-	if err != nil || max(oldCost, cost) > most {
-		return cmp.Or(err, errOutdated)
+	current, err := newest.definitions(names, most)
+	if err != nil {
+		return err
 	}
+	// SQLite runs actions in the order of the definitions, and applies an ALTER to views and triggers.
+	acts := func(d definition) bool { return d.acts }
+	refers := func(d definition) bool { return d.kind == "view" || d.kind == "trigger" }
+	alters := func(g *segment) bool { return g.alters }
+	if slices.ContainsFunc(old, acts) || slices.ContainsFunc(current, refers) && slices.ContainsFunc(s.segments, alters) {
+		return errOutdated
+	}
+	return replace(own, newest, old, current)
+}
+
+// replace drops the old definitions on own, and creates the current ones with the rows of newest.
+func replace(own, newest *Conn, old, current []definition) (err error) {
 	for _, d := range old {
 		if err := own.db.Query("DROP "+d.kind+" IF EXISTS "+syntax.QuoteName(d.name), nil); err != nil {
 			return err
@@ -45,16 +64,18 @@ func copyTables(own, newest *Conn, names []string, most int) error {
 		}
 	}
 	for _, d := range current {
-		if d.kind == "table" {
-			err = cmp.Or(err, fill(own, newest, d.name))
+		if d.kind == "table" && err == nil {
+			err = fill(own, newest, d.name)
 		}
 	}
 	return err
 }
 
-// sameHeader returns errOutdated if a pragma has changed the header of the file.
+// sameHeader returns errOutdated if a pragma has changed the header of the file, or SQLite has added a
+// table of its own.
 func sameHeader(own, newest *Conn) error {
-	const header = "SELECT * FROM pragma_user_version, pragma_application_id"
+	const header = `SELECT *, (SELECT count(*) FROM sqlite_schema WHERE tbl_name GLOB 'sqlite_*')
+		FROM pragma_user_version, pragma_application_id`
 	mine, err := own.one(header)
 	theirs, theirErr := newest.one(header)
 	if err == nil && !reflect.DeepEqual(mine, theirs) {
@@ -63,44 +84,48 @@ func sameHeader(own, newest *Conn) error {
 	return cmp.Or(theirErr, err)
 }
 
-// definitions returns the definitions that belong to some tables, in the order of their creation, and
-// the cost of copying them, in rows. It stops once that exceeds most.
-func (c *Conn) definitions(tables []string, most int) (all []definition, cost int, err error) {
-	for _, table := range tables {
-		rows, err := c.all(`SELECT type, name, sql FROM sqlite_schema
-			WHERE tbl_name = ? COLLATE NOCASE AND sql NOT NULL ORDER BY type IN ('index', 'trigger'), rowid`, table)
-		if err != nil {
-			return nil, 0, err
-		}
-		for _, r := range rows {
-			d := definition{r[0].(string), r[1].(string), r[2].(string)}
-			count, err := c.rowsOf(d, most)
-			if cost += definitionRows + count; err != nil || cost > most {
-				return nil, cost, err
-			}
-			all = append(all, d)
-		}
+// definitions returns the definitions that belong to some tables, in the order of their creation. It
+// returns errOutdated if copying them would cost more than most.
+func (c *Conn) definitions(tables []string, most int) (all []definition, err error) {
+	names := make([]any, len(tables))
+	for i, name := range tables {
+		names[i] = name
 	}
-	return all, cost, nil
+	rows, err := c.all(`SELECT type, name, sql, EXISTS (SELECT 1 FROM pragma_foreign_key_list(s.name)
+			WHERE on_delete <> 'NO ACTION' OR on_update <> 'NO ACTION')
+		FROM sqlite_schema s WHERE sql NOT NULL AND tbl_name COLLATE NOCASE IN (NULL`+strings.Repeat(", ?", len(names))+`)
+		ORDER BY type IN ('index', 'trigger'), s.rowid`, names...)
+	for _, r := range rows {
+		d := definition{r[0].(string), r[1].(string), r[2].(string), r[3] == int64(1)}
+		cost, err := c.costOfRows(d, most)
+		most -= definitionCost + cost
+		if err != nil || most < 0 {
+			return nil, cmp.Or(err, errOutdated)
+		}
+		all = append(all, d)
+	}
+	return all, err
 }
 
-// rowsOf counts up to most rows of a definition. It returns errOutdated if the definition has data
-// that cannot be copied as rows: entries of a GIN index, a counter, or rows without rowids.
-func (c *Conn) rowsOf(d definition, most int) (int, error) {
+// costOfRows returns the cost of copying the first most rows of a definition. It returns errOutdated if
+// the definition has data that is not rows: entries of a GIN index, a counter, or rows without rowids.
+func (c *Conn) costOfRows(d definition, most int) (int, error) {
 	if inverted.Owns(d.name) || strings.Contains(strings.ToUpper(d.sql), "AUTOINCREMENT") {
 		return 0, errOutdated
 	}
 	if d.kind != "table" {
 		return 0, nil
 	}
-	if t, err := c.table(d.name); err != nil || t.opaque {
+	t, err := c.table(d.name)
+	if err != nil || t.opaque {
 		return 0, cmp.Or(err, errOutdated)
 	}
-	count, err := c.one("SELECT count(*) FROM (SELECT 1 FROM "+syntax.QuoteName(d.name)+" LIMIT ?)", int64(most))
+	cost, err := c.one("SELECT (count(*) + ifnull(sum(size), 0) / ?) * (SELECT 1 + count(*) FROM pragma_index_list(?)) "+
+		"FROM (SELECT "+t.rowSize+" AS size FROM "+syntax.QuoteName(d.name)+" LIMIT ?)", int64(bytesPerCost), d.name, int64(most))
 	if err != nil {
 		return 0, err
 	}
-	return int(count[0].(int64)), nil
+	return int(cost[0].(int64)), nil
 }
 
 // fill fills an empty table of own from newest.

@@ -46,9 +46,9 @@ func (s *Set) swapMissed(next *missed) (was *missed) {
 	return was
 }
 
-// Missed reports whether the connection of a detached set lacks changes of rows, and whether it
-// lacks others, such as DDL.
-func (s *Set) Missed() (rows, others bool) {
+// Missed reports whether the connection of a detached set lacks changes of rows, and whether it is
+// outdated in other ways, as by DDL.
+func (s *Set) Missed() (rows, outdated bool) {
 	s.locks.mu.Lock()
 	defer s.locks.mu.Unlock()
 	return s.missed.rows != nil, s.missed.redefined || s.missed.lost
@@ -117,7 +117,7 @@ func (s *Set) missAgain(g *segment) {
 }
 
 // CatchUp copies what a detached, open set has missed from newest to its own connection, including
-// redefined tables of up to most rows in all. Nobody may commit meanwhile. After an error the set must
+// redefined tables that cost no more than most small rows. Nobody may commit meanwhile. After an error the set must
 // be parked.
 func (s *Set) CatchUp(own, newest *Conn, most int) error {
 	m := s.swapMissed(&missed{})
@@ -127,7 +127,7 @@ func (s *Set) CatchUp(own, newest *Conn, most int) error {
 	defer own.Forget()
 	if m.redefined {
 		s.last().redefined = true
-		if err := copyTables(own, newest, m.tables, most); err != nil {
+		if err := s.copyTables(own, newest, m.tables, most); err != nil {
 			return err
 		}
 		maps.DeleteFunc(m.rows, func(name string, _ tableRows) bool { return slices.Contains(m.tables, sqltree.Fold(name)) })

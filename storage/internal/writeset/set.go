@@ -48,9 +48,10 @@ type segment struct {
 	changes    int // how often rows were changed
 	replays    []Replay
 	rewritten  []string // the tables that the replays change or redefine
+	alters     bool     // a replay may change existing definitions
 	claims     int      // the number of locks at its beginning
 	copied     rowSet   // by [Set.CatchUp]
-	redefined  bool     // that has also copied definitions
+	redefined  bool     // [Set.CatchUp] has copied definitions
 	overflowed bool     // more rows were changed than can be recorded
 
 	// While the set is parked:
@@ -139,6 +140,7 @@ func (s *Set) End(c *Conn, st Statement) (replays bool, err error) {
 	var tables []string // that it needs exclusively
 	if replays {
 		s.last().replays, s.last().rewritten = []Replay{st.Replay()}, rewritten
+		s.last().alters = st.Before.tables != nil
 		tables = slices.DeleteFunc(slices.Concat(rewritten, st.Reads), isInternal)
 		r.rows = nil
 	} else {
@@ -252,6 +254,7 @@ func (s *Set) mergeLast() {
 	before.rows.merge(g.rows)
 	s.blocks += before.rows.blocks()
 	before.copied.merge(g.copied)
+	before.alters = before.alters || g.alters
 	before.redefined = before.redefined || g.redefined
 	before.rewritten = append(before.rewritten, g.rewritten...)
 	before.overflowed = before.overflowed || g.overflowed

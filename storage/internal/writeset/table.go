@@ -20,6 +20,7 @@ type table struct {
 	opaque bool
 	keyed  bool // the rowid is the primary key, and so must be preserved
 
+	rowSize      string // an expression for the bytes of a row's values
 	selectRows   string // takes a span, and returns the rowid and the values
 	deleteRow    string // takes a rowid
 	selectFree   string // takes a span, and returns the next unused rowid if that has a row
@@ -74,6 +75,7 @@ func (c *Conn) describe(name string) (*table, error) {
 	}
 	list, marks := strings.Join(columns, ", "), "?"+strings.Repeat(", ?", len(columns)-1)
 	from := " FROM " + quoted + " WHERE _rowid_ BETWEEN ? AND ?"
+	t.rowSize = "ifnull(octet_length(" + strings.Join(columns, "), 0) + ifnull(octet_length(") + "), 0)"
 	t.selectRows = "SELECT _rowid_, " + list + from
 	t.deleteRow = "DELETE FROM " + quoted + " WHERE _rowid_ = ?"
 	t.insertValues = "INSERT INTO " + quoted + " (" + list + ") VALUES (" + marks + ")"
