@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"trivet/storage/internal/pages"
@@ -352,7 +353,7 @@ again:
 
 // rewindCounters takes back the values that jobs have drawn in a transaction that was rolled back.
 func (w *workspace) rewindCounters(batch []*job) {
-	for _, j := range batch {
+	for _, j := range slices.Backward(batch) {
 		if j.attempt != 0 {
 			w.writer.counters.rewind(j.attempt)
 		}

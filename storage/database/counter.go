@@ -28,9 +28,19 @@ type counters struct {
 
 type counter struct {
 	sqlfunc.Counter
-	changed bool            // since it was written
-	attempt uint64          // that has set it last
-	before  sqlfunc.Counter // that attempt
+	changed bool   // since it was written
+	draws   []draw // the last ones, oldest first
+}
+
+// draw records the value that a counter had before an attempt set it.
+type draw struct {
+	attempt uint64
+	before  sqlfunc.Counter
+}
+
+// setBy reports whether an attempt was the last to set the counter.
+func (c *counter) setBy(attempt uint64) bool {
+	return len(c.draws) > 0 && c.draws[len(c.draws)-1].attempt == attempt
 }
 
 // each calls f for every counter, and forgets those for which it returns false.
@@ -61,8 +71,10 @@ func (cs *counters) markUnwritten() {
 // leaves no gap.
 func (cs *counters) rewind(attempt uint64) {
 	cs.each(func(_ int64, c *counter) bool {
-		if c.attempt == attempt {
-			c.Counter, c.changed = c.before, true
+		if c.setBy(attempt) {
+			last := len(c.draws) - 1
+			c.Counter, c.changed = c.draws[last].before, true
+			c.draws = c.draws[:last]
 		}
 		return true
 	})
@@ -125,8 +137,9 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 		wr.counters.all[id] = &counter{Counter: stored}
 	}
 	known := wr.counters.all[id]
-	if known.attempt != v.c.attempt {
-		known.attempt, known.before = v.c.attempt, known.Counter
+	if !known.setBy(v.c.attempt) {
+		kept := known.draws[max(len(known.draws)-batchJobs, 0):] // enough to rewind a batch
+		known.draws = append(kept, draw{v.c.attempt, known.Counter})
 	}
 	known.Counter, known.changed = c, true
 	return nil

@@ -54,6 +54,7 @@ func TestDetachedTransactionSeesDefinitions(t *testing.T) {
 		{"CREATE VIRTUAL TABLE u USING fts5(body); INSERT INTO u VALUES ('kept')", "SELECT * FROM u('kept')", "[[kept]]", false},
 		{numbers(20000) + "INSERT INTO t SELECT i + 2, 0 FROM n; ALTER TABLE t ADD c", "SELECT count(*), count(c) FROM t", "[[20002 0]]", false},
 		{"PRAGMA user_version = 9", "PRAGMA user_version", "[[9]]", false},
+		{"ALTER TABLE t ADD p REFERENCES t ON DELETE CASCADE", "SELECT count(p) FROM t", "[[0]]", false},
 		{"ANALYZE t", "SELECT tbl FROM sqlite_stat1", "[[t]]", false},
 		{"CREATE TABLE u AS SELECT zeroblob(900000) b", "SELECT length(b) FROM u", "[[900000]]", false},
 		{"CREATE TABLE u (a UNIQUE, b UNIQUE, c UNIQUE);" + numbers(99) + "INSERT INTO u SELECT i, i, i FROM n", "SELECT count(*) FROM u", "[[99]]", false},

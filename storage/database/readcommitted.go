@@ -34,7 +34,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 			return out, "", err
 		}
 	}
-	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.changesRows(t.may) {
+	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.skipsReader(t.may) {
 		if s.Before != nil && in.readsLocally() {
 			if err := s.Before(ctx); err != nil {
 				return out, "", err
@@ -60,10 +60,14 @@ func (in Statement) migrates(may Privilege) bool {
 	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
 }
 
-// changesRows reports whether the statement is a permitted write in a database that locks rows. Only the
-// writer then prepares it.
-func (in Statement) changesRows(may Privilege) bool {
-	return in.Alone && may >= PrivilegeWrite && !in.readsLocally() && in.verb() != "BEGIN"
+// skipsReader reports whether the statement is a permitted write under READ COMMITTED. Only the writer
+// then prepares it.
+func (in Statement) skipsReader(may Privilege) bool {
+	switch in.verb() {
+	case "INSERT", "UPDATE", "DELETE":
+		return in.ReadCommitted && in.Alone && may >= PrivilegeWrite && len(in.SQL) <= MaxStatement
+	}
+	return false
 }
 
 // readsLocally reports whether the statement's result may depend on this node's copy.

@@ -72,7 +72,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	if err != nil {
 		return out, "", err
 	}
-	if s.db.tables != nil || !in.changesRows(may) {
+	if s.db.tables != nil || !in.skipsReader(may) {
 		writes := false
 		if out, rest, writes, err = s.runReading(ctx, in, may, sink); err != nil || !writes {
 			return out, rest, err

@@ -42,14 +42,13 @@ func TestRepeatedJobLeavesNoGap(t *testing.T) {
 	f.must(s, twoRows+"; CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
 		sqlfunc.CounterTable+" VALUES (1, 3, 0)")
 	var batch []*job
-	for _, sql := range []string{
-		"INSERT INTO t VALUES (pg_nextval('s', 1, 1, 1, 9999999, 0), 0)", "INSERT OR ROLLBACK INTO t VALUES (1, 0)",
-	} {
+	const draws = "INSERT INTO t VALUES (pg_nextval('s', 1, 1, 1, 9999999, 0), 0)"
+	for _, sql := range []string{draws, draws, "INSERT OR ROLLBACK INTO t VALUES (1, 0)"} {
 		batch = append(batch, &job{Job: Job{Statements: []Statement{{SQL: sql}}, Privilege: PrivilegeWrite},
 			ctx: t.Context(), done: make(chan struct{}), memory: &Reservation{}})
 	}
 	f.runBatch(batch)
-	f.expect("[[3]]", s, "SELECT max(id) FROM t")
+	f.expect("[[4]]", s, "SELECT max(id) FROM t")
 }
 
 // TestReadersStayOpen, and none waits for ever behind those who have the turns.

@@ -30,7 +30,7 @@ type definition struct {
 // copyTables replaces tables and views on own by those of newest, with their indexes, triggers and rows.
 // It returns errOutdated if that would cost more than most, or would differ from a restore.
 func (s *Set) copyTables(own, newest *Conn, names []string, most int) error {
-	if err := sameHeader(own, newest); err != nil {
+	if err := compareInternals(own, newest); err != nil {
 		return err
 	}
 	old, err := own.definitions(names, most)
@@ -45,7 +45,8 @@ func (s *Set) copyTables(own, newest *Conn, names []string, most int) error {
 	acts := func(d definition) bool { return d.acts }
 	refers := func(d definition) bool { return d.kind == "view" || d.kind == "trigger" }
 	alters := func(g *segment) bool { return g.alters }
-	if slices.ContainsFunc(old, acts) || slices.ContainsFunc(current, refers) && slices.ContainsFunc(s.segments, alters) {
+	reorders := len(old) > 0 && slices.ContainsFunc(current, acts)
+	if reorders || slices.ContainsFunc(current, refers) && slices.ContainsFunc(s.segments, alters) {
 		return errOutdated
 	}
 	return replace(own, newest, old, current)
@@ -71,9 +72,9 @@ func replace(own, newest *Conn, old, current []definition) (err error) {
 	return err
 }
 
-// sameHeader returns errOutdated if a pragma has changed the header of the file, or SQLite has added a
+// compareInternals returns errOutdated if a pragma has changed the header of the file, or SQLite has added a
 // table of its own.
-func sameHeader(own, newest *Conn) error {
+func compareInternals(own, newest *Conn) error {
 	const header = `SELECT *, (SELECT count(*) FROM sqlite_schema WHERE tbl_name GLOB 'sqlite_*')
 		FROM pragma_user_version, pragma_application_id`
 	mine, err := own.one(header)

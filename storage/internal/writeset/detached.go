@@ -117,8 +117,8 @@ func (s *Set) missAgain(g *segment) {
 }
 
 // CatchUp copies what a detached, open set has missed from newest to its own connection, including
-// redefined tables that cost no more than most small rows. Nobody may commit meanwhile. After an error the set must
-// be parked.
+// redefined tables that cost no more than most small rows. Nobody may commit meanwhile. After an error
+// the set must be parked.
 func (s *Set) CatchUp(own, newest *Conn, most int) error {
 	m := s.swapMissed(&missed{})
 	if m.lost || s.last().copied.blocks() > maxMissed {
