@@ -9,20 +9,22 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/base/textutil"
+	"trivet/spam/internal/decoded"
 	"trivet/storage/message"
 )
 
 // Limits on how much of a message the classifier reads, so that the cost of a verdict does not grow
 // with the message.
 const (
-	maxHeader  = 16 << 10 // bytes of the header
-	maxRaw     = 2 << 10  // raw bytes each of header and body, for 4-grams
-	maxReadOut = 4 << 10  // bytes of decoded text, from all parts together
-	maxEncoded = 64 << 10 // encoded bytes read from one part
-	maxParts   = 24       // MIME parts examined
-	maxTokens  = 40       // tokens of one header field
-	maxURLs    = 40       // links in one part
-	minToken   = 2        // bytes of a token
+	maxHeader  = 16 << 10            // bytes of the header
+	maxRaw     = 2 << 10             // raw bytes each of header and body, for 4-grams
+	maxReadOut = decoded.MaxReadable // bytes of decoded text, from all parts together
+	maxEncoded = decoded.MaxPart     // encoded bytes read from one part
+	maxParts   = 24                  // MIME parts examined
+	maxTokens  = 40                  // tokens of one header field
+	maxURLs    = 40                  // links in one part
+	minToken   = 2                   // bytes of a token
 	maxToken   = 32
 )
 
@@ -332,7 +334,7 @@ func (x *extractor) part(r io.ReaderAt, p *message.Part, count *int) {
 
 // readOut appends the readable text of a part.
 func (x *extractor) readOut(r io.ReaderAt, p *message.Part) {
-	text := message.DecodeText(p, io.NewSectionReader(r, p.BodyOffset, min(p.BodySize, maxEncoded)))
+	text := decoded.Open(r, p, maxEncoded)
 	room := maxReadOut - len(x.text)
 	if p.Subtype != "html" {
 		n, _ := io.ReadFull(text, x.raw[:room])
@@ -341,7 +343,11 @@ func (x *extractor) readOut(r io.ReaderAt, p *message.Part) {
 	}
 	n, _ := io.ReadFull(text, x.raw[:maxEncoded])
 	x.links(x.raw[:n])
-	x.text = append(append(x.text, message.TextFromHTML(bytes.NewReader(x.raw[:n]), room)...), '\n')
+	readable, known := decoded.Readable(r, p)
+	if !known {
+		readable = message.TextFromHTML(bytes.NewReader(x.raw[:n]), room)
+	}
+	x.text = append(append(x.text, textutil.Truncate(readable, room)...), '\n')
 	x.text = x.text[:min(len(x.text), maxReadOut+1)]
 }
 

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"trivet/spam/internal/decoded"
 )
 
 // Check examines a message once for all recipients. Checks run concurrently and must return when
@@ -17,6 +19,9 @@ import (
 type Check interface {
 	Check(ctx context.Context, m *Message) ([]Reason, error)
 }
+
+// optional is implemented by a check that can be switched off. It then costs no goroutine.
+type optional interface{ Off(ctx context.Context) bool }
 
 // Personal is like [Check], but runs for each recipient in turn. Its reasons are private to that
 // recipient, and are left out of the header of a message with several recipients.
@@ -89,6 +94,9 @@ func (f *Filter) Judge(ctx context.Context, m *Message) []Verdict {
 	if !on {
 		return verdicts
 	}
+	texts := decoded.NewCache(m.Raw)
+	defer texts.Release()
+	m = m.withRaw(texts)
 	shared, temporary := f.shared(ctx, m)
 	opinion := f.opinions(ctx, m)
 	unanswered := temporary != nil
@@ -148,6 +156,9 @@ func (f *Filter) shared(ctx context.Context, m *Message) (all []Reason, temporar
 	problems := make([]error, len(f.Checks))
 	var wait sync.WaitGroup
 	for i, c := range f.Checks {
+		if o, ok := c.(optional); ok && o.Off(ctx) {
+			continue
+		}
 		if i == len(f.Checks)-1 { // the last check needs no goroutine of its own
 			found[i], problems[i] = c.Check(ctx, m)
 			break

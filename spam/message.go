@@ -76,6 +76,13 @@ func (m *Message) Sender() string {
 	return strings.ToLower(m.MailFrom)
 }
 
+// withRaw returns a copy of m whose bytes are read from raw.
+func (m *Message) withRaw(raw io.ReaderAt) *Message {
+	copied := *m
+	copied.Raw = raw
+	return &copied
+}
+
 // Field returns the unfolded value of the first header field with a name, or "".
 func (m *Message) Field(name string) string {
 	value, _ := message.FindHeader(m.Header, name)

@@ -17,7 +17,9 @@ import (
 	"golang.org/x/net/idna"
 	"golang.org/x/net/publicsuffix"
 
+	"trivet/internal/base/htmltext"
 	"trivet/internal/base/textutil"
+	"trivet/spam/internal/decoded"
 	"trivet/storage/message"
 )
 
@@ -56,9 +58,13 @@ func collect(root *message.Part, raw io.ReaderAt) *collector {
 		if parts++; parts > maxTextParts {
 			return false
 		}
-		text := &io.LimitedReader{R: message.DecodeText(p, io.NewSectionReader(raw, p.BodyOffset, p.BodySize)), N: c.budget}
+		text := &io.LimitedReader{R: decoded.Open(raw, p, p.BodySize), N: c.budget}
 		if p.Subtype == "html" {
-			c.html(text)
+			readable := htmltext.NewWriter(decoded.MaxReadable)
+			c.html(text, readable)
+			if text.N > 0 && len(c.links) < MaxLinks { // no limit has cut the part short
+				decoded.KeepReadable(raw, p, readable.String())
+			}
 		} else {
 			c.plain(text, p.Subtype == "calendar")
 		}
@@ -278,7 +284,8 @@ func indexURL(text []byte) int {
 }
 
 // html finds the links in HTML: anchors with their text, form actions, and URLs in the text.
-func (c *collector) html(r io.Reader) {
+// It also passes the tokens to readable, so that the classifier need not split the HTML again.
+func (c *collector) html(r io.Reader, readable *htmltext.Writer) {
 	z := html.NewTokenizer(r)
 	z.SetMaxBuf(message.MaxHTMLToken)
 	target, open := "", false
@@ -302,6 +309,7 @@ func (c *collector) html(r io.Reader) {
 			return
 		case html.TextToken:
 			b := z.Text()
+			readable.Text(b)
 			switch {
 			case code:
 			case elements.hidden():
@@ -317,6 +325,7 @@ func (c *collector) html(r io.Reader) {
 		case html.StartTagToken, html.SelfClosingTagToken:
 			name, more := z.TagName()
 			tag := atom.Lookup(name)
+			readable.Start(tag)
 			code = tag == atom.Script || tag == atom.Style || tag == atom.Title
 			address, linked, style := attributes(z, more, tag)
 			elements.start(tag, style)
@@ -339,7 +348,9 @@ func (c *collector) html(r io.Reader) {
 			code = false
 			name, _ := z.TagName()
 			tag := atom.Lookup(name)
-			if elements.end(tag); tag == atom.A {
+			readable.End(tag)
+			elements.end(tag)
+			if tag == atom.A {
 				end()
 			}
 		}

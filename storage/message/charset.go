@@ -69,8 +69,8 @@ func CharsetReader(label string, r io.Reader) io.Reader {
 	return transform.NewReader(r, d)
 }
 
-// lenientReader applies [lenientUTF8] to a stream. For speed it passes ASCII through, and starts
-// transforming at the first read with other bytes.
+// lenientReader applies [lenientUTF8] to a stream. For speed it passes valid UTF-8 through, and
+// starts transforming at the first read with an invalid or incomplete character.
 type lenientReader struct {
 	r           io.Reader
 	transformed bool
@@ -79,7 +79,7 @@ type lenientReader struct {
 // Read implements io.Reader.
 func (l *lenientReader) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
-	if l.transformed || !HasEightBit(p[:n]) {
+	if l.transformed || utf8.Valid(p[:n]) {
 		return n, err
 	}
 	rest := l.r

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/html"
+
+	"trivet/internal/base/htmltext"
 )
 
 // Documents extracts searchable text from the office documents of one message: Office Open XML
@@ -76,7 +78,7 @@ func (d *Documents) unzip(raw []byte) string {
 	if err != nil {
 		return ""
 	}
-	w := documentWriter{textWriter: textWriter{limit: MaxDocumentText}}
+	w := documentWriter{Writer: htmltext.NewWriter(MaxDocumentText)}
 	packed := uint64(len(raw)) // budget for all entries, which defeats overlapping entries
 	for _, pattern := range documentTexts {
 		for _, f := range z.File {
@@ -113,7 +115,7 @@ func (d *Documents) entry(f *zip.File, w *documentWriter) {
 // for well-formed XML, has bounded memory even for a million attributes, and does not allocate per
 // token.
 type documentWriter struct {
-	textWriter
+	*htmltext.Writer
 	open      bool // OpenDocument, with text in paragraphs; otherwise text is in t and v elements
 	within    int  // number of open text elements
 	reference bool // the cell's value is the number of a shared string
@@ -123,14 +125,15 @@ func (w *documentWriter) xml(r io.Reader, open bool) {
 	z := html.NewTokenizer(r)
 	z.SetMaxBuf(MaxHTMLToken)
 	z.AllowCDATA(true)
-	w.open, w.within, w.newline = open, 0, true
-	for w.out.Len() < w.limit {
+	w.open, w.within = open, 0
+	w.Newline()
+	for !w.Full() {
 		switch z.Next() {
 		case html.ErrorToken:
 			return
 		case html.TextToken:
 			if w.within > 0 {
-				w.text(z.Text())
+				w.Text(z.Text())
 			}
 		case html.StartTagToken:
 			w.start(z)
@@ -195,8 +198,8 @@ var documentBreaks = []string{"p", "h", "br", "cr", "line-break", "si", "c", "rp
 func (w *documentWriter) empty(name string) {
 	switch {
 	case slices.Contains(documentBreaks, name):
-		w.newline = true
+		w.Newline()
 	case name == "tab", name == "s" && w.open:
-		w.space = true
+		w.Space()
 	}
 }
