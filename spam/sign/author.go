@@ -22,7 +22,7 @@ func (m *mail) posesAs() (b *brand, plausible bool) {
 		return nil, false
 	}
 	for _, word := range name {
-		if !slices.Contains(named, word) && m.lists.roles[word] == nil {
+		if !slices.Contains(named, word) && !m.lists.roles.hasFirst(word) {
 			return nil, false
 		}
 	}

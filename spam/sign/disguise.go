@@ -15,8 +15,8 @@ type shapes map[string]string
 // minShape is the length of the shortest word whose imitations are recognised.
 const minShape = 4
 
-func (s shapes) add(p phrases) {
-	for _, list := range p {
+func (s shapes) add(p *phrases) {
+	for _, list := range p.byFirst {
 		for _, phrase := range list {
 			for _, word := range phrase {
 				shape := threat.Skeleton(word)
@@ -106,7 +106,7 @@ func disguisedLetters(m *mail) string {
 		return ""
 	case m.imitation != "":
 		return fmt.Sprintf("spells %q with look-alike letters", m.imitation)
-	case letteredAmount.MatchString(m.subject):
+	case strings.Contains(m.subject, "OO") && letteredAmount.MatchString(m.subject):
 		return "the subject has a number with letters in place of zeros"
 	}
 	hosts := []string{m.domain}

@@ -77,8 +77,8 @@ func NewLists(added Entries) (*Lists, error) {
 		}
 	}
 	l.brandShapes, l.listedShapes = shapes{}, shapes{}
-	l.brandShapes.add(l.brands.names)
-	for _, p := range []phrases{l.brands.names, l.roles, l.lures} {
+	l.brandShapes.add(&l.brands.names)
+	for _, p := range []*phrases{&l.brands.names, &l.roles, &l.lures} {
 		l.listedShapes.add(p)
 	}
 	return l, nil

@@ -61,18 +61,51 @@ func isDomain(name string) bool {
 	return true
 }
 
-// phrases holds sequences of words, indexed by their first word.
-type phrases map[string][][]string
+// phrases holds sequences of words.
+type phrases struct {
+	byFirst map[string][][]string // by their first word
+	// openings is a Bloom filter of the first word of each phrase, together with the second if there
+	// is one. It spares nearly all words of a text the lookup in byFirst.
+	openings [openingBits / 64]uint64
+}
+
+const openingBits = 1 << 14
+
+// sketch returns a cheap hash of a word.
+func sketch(word string) uint32 {
+	n := len(word)
+	return (uint32(word[0]) | uint32(word[n/2])<<8 | uint32(word[n-1])<<16 | uint32(n)<<24) * 0x9e3779b1
+}
+
+// openingOf returns the bit in openings for one word or two.
+func openingOf(words []string) uint32 {
+	hash := sketch(words[0])
+	if len(words) > 1 {
+		hash = hash*31 + sketch(words[1])
+	}
+	return hash >> 16 % openingBits
+}
+
+// mayOpen reports whether a phrase may begin at the first word of text.
+func (p *phrases) mayOpen(text []string) bool {
+	one, two := openingOf(text[:1]), openingOf(text)
+	return (p.openings[one/64]>>(one%64)|p.openings[two/64]>>(two%64))&1 != 0
+}
+
+// hasFirst reports whether a phrase begins with word.
+func (p *phrases) hasFirst(word string) bool { return p.byFirst[word] != nil }
 
 func (p *phrases) add(entry string) error {
 	phrase := words(entry)
 	if len(phrase) == 0 {
 		return fmt.Errorf("%q has no words", entry)
 	}
-	if *p == nil {
-		*p = phrases{}
+	if p.byFirst == nil {
+		p.byFirst = map[string][][]string{}
 	}
-	(*p)[phrase[0]] = append((*p)[phrase[0]], phrase)
+	p.byFirst[phrase[0]] = append(p.byFirst[phrase[0]], phrase)
+	bit := openingOf(phrase)
+	p.openings[bit/64] |= 1 << (bit % 64)
 	return nil
 }
 
@@ -80,7 +113,10 @@ func (p *phrases) add(entry string) error {
 func (p *phrases) find(texts ...[]string) (found []string) {
 	for _, text := range texts {
 		for i, word := range text {
-			for _, phrase := range (*p)[word] {
+			if !p.mayOpen(text[i:]) {
+				continue
+			}
+			for _, phrase := range p.byFirst[word] {
 				if !slices.Equal(phrase, text[i:min(len(text), i+len(phrase))]) {
 					continue
 				}
@@ -95,12 +131,42 @@ func (p *phrases) find(texts ...[]string) (found []string) {
 
 // words splits text into words, ignoring case, accents, styles and invisible characters.
 func words(text string) []string {
-	folded := make([]byte, len(text))
-	ascii := 0
-	for ; ascii < len(text) && text[ascii] < utf8.RuneSelf; ascii++ { // fast path
-		folded[ascii] = foldedASCII[text[ascii]]
+	folded := string(fold(text))
+	all := make([]string, 0, strings.Count(folded, " ")+1)
+	start := 0
+	for i := range len(folded) {
+		if folded[i] == ' ' {
+			if start < i {
+				all = append(all, folded[start:i])
+			}
+			start = i + 1
+		}
 	}
-	folded, text = folded[:ascii], text[ascii:]
+	if start < len(folded) {
+		all = append(all, folded[start:])
+	}
+	return all
+}
+
+// fold returns the letters and digits of text in their plainest form, and a space for any other
+// visible character. Normalisation does not reach across ASCII, so it sees only the runs between.
+func fold(text string) []byte {
+	folded := make([]byte, 0, len(text))
+	for i := 0; i < len(text); {
+		for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
+			folded = append(folded, foldedASCII[text[i]])
+		}
+		start := i
+		for i < len(text) && text[i] >= utf8.RuneSelf {
+			i++
+		}
+		folded = appendFolded(folded, text[start:i])
+	}
+	return folded
+}
+
+// appendFolded appends what [fold] returns for any text, without its shortcut.
+func appendFolded(folded []byte, text string) []byte {
 	for _, r := range norm.NFKD.String(strings.ReplaceAll(text, "™", " ")) { // NFKD would turn ™ into TM
 		switch {
 		case r < utf8.RuneSelf:
@@ -111,7 +177,7 @@ func words(text string) []string {
 			folded = append(folded, ' ')
 		}
 	}
-	return strings.Fields(string(folded))
+	return folded
 }
 
 var foldedASCII = func() (table [utf8.RuneSelf]byte) {

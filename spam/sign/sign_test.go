@@ -2,6 +2,7 @@ package sign
 
 import (
 	"encoding/base64"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -225,6 +226,20 @@ func BenchmarkQRCode(b *testing.B) {
 	}
 }
 
+func TestEveryPhraseIsFound(t *testing.T) {
+	l := Shipped()
+	for _, list := range []*phrases{&l.brands.names, &l.roles, &l.lures, &l.pitches, &l.frauds} {
+		for _, phrase := range slices.Concat(slices.Collect(maps.Values(list.byFirst))...) {
+			want := strings.Join(phrase, " ")
+			for _, text := range []string{want, "x " + want + " y"} {
+				if !slices.Contains(list.find(words(text)), want) {
+					t.Errorf("%q is not found in %q", want, text)
+				}
+			}
+		}
+	}
+}
+
 // FuzzShortcuts checks that what spares work finds the same as the plain way.
 func FuzzShortcuts(f *testing.F) {
 	for _, e := range examples(f) {
@@ -240,6 +255,10 @@ func FuzzShortcuts(f *testing.F) {
 			if oddSpelling.MatchString(field) && !strings.ContainsFunc(field, mayImitate) {
 				t.Errorf("the odd spelling of %q is overlooked", field)
 			}
+		}
+		plainly := strings.Fields(string(appendFolded(nil, text)))
+		if got := words(text); !slices.Equal(got, plainly) {
+			t.Errorf("words %q, want %q", got, plainly)
 		}
 		m := &mail{body: threat.Body{Text: text}}
 		if got := m.wordsOutsideLinks(); !slices.Equal(got, want) {

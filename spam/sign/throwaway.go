@@ -52,9 +52,7 @@ func (m *mail) namesDomain() bool {
 	label, _, _ := strings.Cut(threat.Organization(m.domain), ".")
 	parts := strings.Split(label, "-")
 	label = strings.Join(parts, "")
-	distinct := slices.DeleteFunc(slices.Clone(m.nameWords), func(word string) bool {
-		return m.lists.roles[word] != nil
-	})
+	distinct := slices.DeleteFunc(slices.Clone(m.nameWords), m.lists.roles.hasFirst)
 	if slices.ContainsFunc(distinct, func(word string) bool {
 		return slices.Contains(parts, word) || len(word) >= 4 && strings.Contains(label, word)
 	}) {
