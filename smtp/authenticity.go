@@ -7,9 +7,10 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"trivet/dns"
+	"trivet/internal/base/overlap"
 	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dkim"
@@ -100,36 +101,63 @@ type Authenticity struct {
 	sealer  string // domain of a trusted ARC sealer; set by Trust
 }
 
-// Examine runs all checks on the complete message concurrently. It returns when they finish or ctx
-// ends; an unfinished check yields a temporary error.
+// Examine runs all checks on the complete message; their waits for the DNS overlap. It returns when
+// they finish or ctx ends; an unfinished check yields a temporary error.
 func (e *Evidence) Examine(ctx context.Context, r Resolver, o Origin, now time.Time) *Authenticity {
 	a := &Authenticity{Origin: o, ARC: arc.Verdict{Status: arc.None}}
-	problem := e.splitter.Close()
+	if problem := e.splitter.Close(); problem != nil {
+		a.Problem = problem.Error()
+	}
 	a.authors = len(e.from)
 	e.bodies.Finish()
-	var all sync.WaitGroup
-	all.Go(func() { a.Reverse = reverseName(ctx, r, o.IP) })
-	all.Go(func() { a.Helo = spf.Check(ctx, r, spf.Query{IP: o.IP, Helo: o.Helo, Receiver: o.Receiver, Now: now}) })
-	if o.MailFrom != "" {
-		all.Go(func() {
-			a.SPF = spf.Check(ctx, r, spf.Query{IP: o.IP, Helo: o.Helo, MailFrom: o.MailFrom, Receiver: o.Receiver, Now: now})
-		})
+	checks := append(a.originChecks(r, now), e.signatureChecks(r, a)...)
+	if _, caches := r.(*dns.Resolver); caches {
+		checks = append(checks, func(ctx context.Context) { e.prefetchDMARC(ctx, r) })
+	} else { // it does not announce its waits
+		checks = slices.Insert(checks, 0, overlap.Waiting)
 	}
-	switch {
-	case problem != nil:
-		a.Problem = problem.Error()
-	default:
-		if e.arc.Sealed() {
-			all.Go(func() { a.ARC = e.arc.Verify(ctx, r) })
-		}
-		a.DKIM = e.dkim.Verify(ctx, r)
-	}
-	all.Wait()
+	overlap.Run(ctx, checks...)
 	if o.MailFrom == "" {
 		a.SPF = a.Helo // RFC 7208 section 2.4
 	}
 	a.DMARC = e.dmarc(ctx, r, a)
 	return a
+}
+
+// originChecks returns the checks of the client's address and names, which set their results in a.
+func (a *Authenticity) originChecks(r Resolver, now time.Time) []overlap.Task {
+	check := func(ctx context.Context, from string) spf.Verdict {
+		return spf.Check(ctx, r,
+			spf.Query{IP: a.IP, Helo: a.Origin.Helo, MailFrom: from, Receiver: a.Receiver, Now: now})
+	}
+	checks := []overlap.Task{
+		func(ctx context.Context) { a.Reverse = reverseName(ctx, r, a.IP) },
+		func(ctx context.Context) { a.Helo = check(ctx, "") },
+	}
+	if a.MailFrom != "" {
+		checks = append(checks, func(ctx context.Context) { a.SPF = check(ctx, a.MailFrom) })
+	}
+	return checks
+}
+
+// signatureChecks is like originChecks for DKIM and ARC.
+func (e *Evidence) signatureChecks(r Resolver, a *Authenticity) []overlap.Task {
+	if a.Problem != "" {
+		return nil
+	}
+	checks := []overlap.Task{func(ctx context.Context) { a.DKIM = e.dkim.Verify(ctx, r) }}
+	if e.arc.Sealed() {
+		checks = append(checks, func(ctx context.Context) { a.ARC = e.arc.Verify(ctx, r) })
+	}
+	return checks
+}
+
+// prefetchDMARC brings the first author's DMARC records into the resolver's cache while the other
+// checks wait. Their evaluation needs the results of those checks, but their lookup does not.
+func (e *Evidence) prefetchDMARC(ctx context.Context, r Resolver) {
+	if overlap.Concurrent(ctx) && len(e.from) > 0 {
+		dmarc.Evaluate(ctx, r, dmarc.Input{From: e.from[0]})
+	}
 }
 
 // dmarc evaluates the policy of each author's domain and returns the strictest verdict.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/netip"
+	"strconv"
 	"strings"
 
 	"trivet/internal/base/dnserr"
@@ -53,7 +54,8 @@ func (e *evaluation) checkHost(domain string) *outcome {
 		case failed != nil:
 			return failed
 		case matches:
-			return &outcome{d.result, fmt.Sprintf("%s matches %q of %s", e.ip, d.text, domain), d.text, policy, domain}
+			reason := e.ip.String() + " matches " + strconv.Quote(d.text) + " of " + domain
+			return &outcome{d.result, reason, d.text, policy, domain}
 		}
 	}
 	if policy.redirect == nil {

@@ -56,7 +56,10 @@ func parseRecord(text string) (*record, error) {
 var modifierName = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9_.-]*=`)
 
 func (r *record) addTerm(term string) error {
-	name := modifierName.FindString(term)
+	name := ""
+	if strings.Contains(term, "=") { // few terms are modifiers
+		name = modifierName.FindString(term)
+	}
 	if name == "" {
 		d, err := parseDirective(term)
 		r.directives = append(r.directives, d)
@@ -142,6 +145,9 @@ var dualCIDR = regexp.MustCompile(`(?:/([0-9]+))?(?://([0-9]+))?$`)
 
 // cutBits takes the prefix lengths from the end of an argument.
 func (d *directive) cutBits(argument string) (rest string, err error) {
+	if !strings.Contains(argument, "/") {
+		return argument, nil
+	}
 	m := dualCIDR.FindStringSubmatchIndex(argument)
 	if m[2] >= 0 {
 		if d.bits4, err = parseBits(argument[m[2]:m[3]], 32); err != nil {

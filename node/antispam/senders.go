@@ -66,7 +66,7 @@ func newSpamSenders(n *Service) *Senders {
 
 // equip adds the sender checks and reviewers to f. Reviewers run in the order given.
 func (s *Senders) equip(f *spam.Filter) {
-	f.Checks = append(f.Checks, s, s.guard)
+	f.Checks = append(f.Checks, scanners{s}, s.guard)
 	f.Personal = append(f.Personal, s.acquaintance)
 	f.Reviewers = append(f.Reviewers,
 		&senders.Greylist{
@@ -138,6 +138,15 @@ func (s *Senders) SpamChoiceOf(ctx context.Context, account int64) (storage.Spam
 	choice := known.choices[account]
 	choice.Account = account
 	return choice, err
+}
+
+// scanners is the check of [Senders], which the filter skips if it is off.
+type scanners struct{ *Senders }
+
+// Off reports whether the settings name no scanner.
+func (s scanners) Off(ctx context.Context) bool {
+	settings, err := s.Settings(ctx)
+	return err == nil && settings.Clamd == "" && settings.Rspamd == ""
 }
 
 // Check implements [spam.Check] by running the configured clamd and rspamd scanners.

@@ -113,6 +113,10 @@ func (v *Verifier) Verify(ctx context.Context, r Resolver) []Result {
 			results[i].fail(err)
 			continue
 		}
+		if i == len(v.signatures)-1 { // the last needs no goroutine of its own
+			v.verify(ctx, r, c.Signature, &results[i])
+			break
+		}
 		all.Go(func() { v.verify(ctx, r, c.Signature, &results[i]) })
 	}
 	all.Wait()

@@ -130,6 +130,9 @@ func policy(tags dkim.Tags, name string) (Policy, bool) {
 // uris parses a list of report URIs with their size limits (section 6.2). It skips schemes other
 // than mailto.
 func uris(list string) []URI {
+	if list == "" {
+		return nil
+	}
 	var out []URI
 	for item := range strings.SplitSeq(list, ",") {
 		text, size, _ := strings.Cut(item, "!")

@@ -1,0 +1,64 @@
+// Package overlap runs tasks that seldom wait, such as lookups that a cache usually answers. They
+// run in turn on the caller's goroutine, and concurrently from the moment that one has to wait.
+package overlap
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
+
+// Task is one of the functions that [Run] calls.
+type Task func(context.Context)
+
+type group struct {
+	ctx        context.Context
+	tasks      []Task
+	taken      atomic.Int32
+	concurrent atomic.Bool
+	running    sync.WaitGroup
+}
+
+type groupKey struct{}
+
+// Run calls the tasks, and returns when all have returned.
+func Run(ctx context.Context, tasks ...Task) {
+	g := &group{tasks: tasks}
+	g.ctx = context.WithValue(ctx, groupKey{}, g)
+	g.running.Add(len(tasks))
+	for task := g.take(); task != nil; task = g.take() {
+		g.run(task)
+	}
+	g.running.Wait()
+}
+
+// Waiting announces that the caller is about to wait. If ctx is that of a task, the tasks that have
+// not begun are started on their own goroutines.
+func Waiting(ctx context.Context) {
+	g, ok := ctx.Value(groupKey{}).(*group)
+	if !ok || g.concurrent.Swap(true) {
+		return
+	}
+	for task := g.take(); task != nil; task = g.take() {
+		go g.run(task)
+	}
+}
+
+// Concurrent reports whether ctx is that of a task, and any task of its group has had to wait.
+func Concurrent(ctx context.Context) bool {
+	g, ok := ctx.Value(groupKey{}).(*group)
+	return ok && g.concurrent.Load()
+}
+
+// take returns the next task that has not begun, or nil.
+func (g *group) take() Task {
+	if i := int(g.taken.Add(1)) - 1; i < len(g.tasks) {
+		return g.tasks[i]
+	}
+	return nil
+}
+
+func (g *group) run(task Task) {
+	defer g.running.Done()
+	task(g.ctx)
+}
