@@ -19,6 +19,7 @@ const (
 	MaxKnownSenders    = 5000
 	MaxReputationName  = 320  // bytes
 	maxReputationBatch = 2000 // rows of one command
+	maxReputationsRead = 8    // identities of one query
 	// ReputationHalfLife is the time in which a reputation's counts decay by half.
 	ReputationHalfLife = 30 * 24 * time.Hour
 	// ReputationUnit is the count of one message in a reputation.
@@ -126,13 +127,15 @@ func bounded(n int64) int64 { return max(0, min(n, maxReputation)) }
 func (s *Store) Reputations(ctx context.Context, wanted []ReputationCount) ([]Reputation, error) {
 	var found []Reputation
 	now := s.engine.Now().UnixMilli()
-	for _, w := range wanted {
-		row, err := s.counted(ctx, ReputationCount{Kind: w.Kind, Name: w.Name})
+	for some := range slices.Chunk(wanted, maxReputationsRead) {
+		rows, err := s.counted(ctx, some)
 		if err != nil {
 			return nil, engine.ReadError("read reputation", err)
 		}
-		if row != nil {
-			found = append(found, row.asOf(now))
+		for _, row := range rows {
+			if row != nil {
+				found = append(found, row.asOf(now))
+			}
 		}
 	}
 	return found, nil
@@ -144,17 +147,43 @@ type counted struct {
 	first, at int64
 }
 
-// counted returns the reputation row of an identity, or nil.
-func (s *Store) counted(ctx context.Context, who ReputationCount) (*counted, error) {
-	return s.reputations.Get(s.repute.Load(), who, func() (row *counted, err error) {
-		err = s.engine.Read(ctx, func(c *engine.Conn) error {
-			_, err := c.Row(`SELECT kind, name, wanted, unwanted, first, at FROM reputation
-				WHERE kind = ? AND name = ?`,
-				func(st *sqlite.Stmt) { row = scanCounted(st) }, who.Kind, who.Name)
-			return err
-		})
-		return row, err
+// identity returns c without its counts.
+func (c ReputationCount) identity() ReputationCount {
+	return ReputationCount{Kind: c.Kind, Name: c.Name}
+}
+
+// counted returns the row of each identity, or nil. One statement reads all that are not cached.
+func (s *Store) counted(ctx context.Context, wanted []ReputationCount) ([]*counted, error) {
+	asOf, rows := s.repute.Load(), make([]*counted, len(wanted))
+	var missing []int
+	var args []any
+	for i, w := range wanted {
+		if row, cached := s.reputations.Lookup(asOf, w.identity()); cached {
+			rows[i] = row
+		} else {
+			missing = append(missing, i)
+			args = append(args, i, w.Kind, w.Name)
+		}
+	}
+	if len(missing) == 0 {
+		return rows, nil
+	}
+	query := "SELECT kind, name, wanted, unwanted, first, at, column1 FROM (VALUES (?, ?, ?)" +
+		strings.Repeat(", (?, ?, ?)", len(missing)-1) +
+		") CROSS JOIN reputation ON kind = column2 AND name = column3"
+	err := s.engine.Read(ctx, func(c *engine.Conn) error {
+		return c.Rows(query, func(st *sqlite.Stmt) bool {
+			rows[st.ColumnInt(6)] = scanCounted(st)
+			return true
+		}, args...)
 	})
+	if err != nil {
+		return nil, err
+	}
+	for _, i := range missing {
+		s.reputations.Keep(asOf, wanted[i].identity(), rows[i])
+	}
+	return rows, nil
 }
 
 func scanCounted(st *sqlite.Stmt) *counted {

@@ -3,6 +3,7 @@ package spam_test
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -101,6 +102,31 @@ func TestReputation(t *testing.T) {
 		t.Errorf("%d rows are kept for ever", n)
 	}
 	f.Sound()
+}
+
+func TestManyReputationsAtOnce(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	var asked, stored []spam.ReputationCount
+	for i := range int64(20) {
+		name := fmt.Sprintf("%d.example", 20-i)
+		asked = append(asked, spam.ReputationCount{Kind: spam.ReputationDomain, Name: name})
+		if i%3 != 0 {
+			stored = append(stored, spam.ReputationCount{Kind: spam.ReputationDomain, Name: name, Wanted: 1000})
+		}
+	}
+	other := spam.ReputationCount{Kind: spam.ReputationURLHost, Name: asked[0].Name, Wanted: 1000}
+	f.Must(f.CountReputation(t.Context(), append([]spam.ReputationCount{other}, stored...)))
+	_, err := f.Reputations(t.Context(), asked[5:10])
+	f.Must(err)
+	for _, cached := range []string{"some", "all"} {
+		found, err := f.Reputations(t.Context(), asked)
+		f.Must(err)
+		if !slices.EqualFunc(found, stored, func(r spam.Reputation, c spam.ReputationCount) bool {
+			return r.Kind == c.Kind && r.Name == c.Name && r.Wanted > 0.9
+		}) {
+			t.Errorf("with %s cached: %+v", cached, found)
+		}
+	}
 }
 
 func TestKnownSenders(t *testing.T) {
