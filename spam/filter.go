@@ -21,7 +21,9 @@ type Check interface {
 }
 
 // optional is implemented by a check that can be switched off. It then costs no goroutine.
-type optional interface{ Off(ctx context.Context) bool }
+type optional interface {
+	Off(ctx context.Context) bool
+}
 
 // Personal is like [Check], but runs for each recipient in turn. Its reasons are private to that
 // recipient, and are left out of the header of a message with several recipients.

@@ -1,6 +1,7 @@
 package sign
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 
 	"golang.org/x/net/publicsuffix"
 	"golang.org/x/text/unicode/norm"
+
+	"trivet/spam/threat"
 )
 
 // domains is a set of domains that also matches their subdomains.
@@ -131,27 +134,31 @@ func (p *phrases) find(texts ...[]string) (found []string) {
 
 // words splits text into words, ignoring case, accents, styles and invisible characters.
 func words(text string) []string {
-	folded := string(fold(text))
-	all := make([]string, 0, strings.Count(folded, " ")+1)
-	start := 0
-	for i := range len(folded) {
-		if folded[i] == ' ' {
-			if start < i {
-				all = append(all, folded[start:i])
-			}
-			start = i + 1
-		}
+	var buffer [threat.MaxBodyText]byte
+	folded := collapse(fold(buffer[:0], text))
+	if len(folded) == 0 {
+		return []string{}
 	}
-	if start < len(folded) {
-		all = append(all, folded[start:])
-	}
-	return all
+	return strings.Split(string(folded), " ")
 }
 
-// fold returns the letters and digits of text in their plainest form, and a space for any other
+// collapse leaves one space between the words of folded text, in place. It writes every byte and
+// overwrites surplus spaces, which needs no jump.
+func collapse(text []byte) []byte {
+	n, last := 0, byte(' ')
+	for _, c := range text {
+		text[n] = c
+		if c|last != ' ' {
+			n++
+		}
+		last = c
+	}
+	return bytes.TrimSuffix(text[:n], []byte(" "))
+}
+
+// fold appends the letters and digits of text in their plainest form, and a space for any other
 // visible character. Normalisation does not reach across ASCII, so it sees only the runs between.
-func fold(text string) []byte {
-	folded := make([]byte, 0, len(text))
+func fold(folded []byte, text string) []byte {
 	for i := 0; i < len(text); {
 		for ; i < len(text) && text[i] < utf8.RuneSelf; i++ {
 			folded = append(folded, foldedASCII[text[i]])
@@ -165,7 +172,7 @@ func fold(text string) []byte {
 	return folded
 }
 
-// appendFolded appends what [fold] returns for any text, without its shortcut.
+// appendFolded is like [fold], without its shortcut.
 func appendFolded(folded []byte, text string) []byte {
 	for _, r := range norm.NFKD.String(strings.ReplaceAll(text, "™", " ")) { // NFKD would turn ™ into TM
 		switch {

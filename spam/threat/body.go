@@ -31,22 +31,26 @@ func ReadBody(root *message.Part, raw io.ReaderAt) Body {
 	return Body{Links: c.links, Text: string(text), LinkedImage: c.linkedImage, Hidden: c.hidden}
 }
 
-// appendVisible appends text with its white space collapsed, up to [MaxBodyText].
+// appendVisible appends text with its white space collapsed, up to [MaxBodyText]. Where a word ends
+// is unpredictable, so the loop writes every byte and overwrites surplus spaces.
 func appendVisible(dst, text []byte) []byte {
 	if dst == nil {
 		dst = make([]byte, 0, MaxBodyText)
 	}
-	for _, c := range text {
-		switch {
-		case len(dst) == MaxBodyText:
-			return dst
-		case c > ' ':
-			dst = append(dst, c)
-		case len(dst) > 0 && dst[len(dst)-1] != ' ':
-			dst = append(dst, ' ')
-		}
+	n, last := len(dst), ' '
+	if n > 0 {
+		last = rune(dst[n-1])
 	}
-	return dst
+	dst = dst[:MaxBodyText]
+	for i := 0; i < len(text) && n < len(dst); i++ {
+		c := max(rune(text[i]), ' ')
+		dst[n] = byte(c)
+		if c|last != ' ' {
+			n++
+		}
+		last = c
+	}
+	return dst[:n]
 }
 
 // countLetters returns the number of ASCII letters in text. Newsletters pad their hidden preview
