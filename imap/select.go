@@ -109,6 +109,9 @@ func (s *session) renameMailbox(c *command.Call) error {
 // Changed implements [selection.Observer].
 func (s *session) Changed(changed, expunged []uint32) { s.searcher.UpdateContexts(changed, expunged) }
 
+// FollowsFlags implements [selection.Observer].
+func (s *session) FollowsFlags() bool { return s.searcher.HasContexts() }
+
 // Announced implements [selection.Observer].
 func (s *session) Announced(last uint32) error {
 	s.searcher.AnnounceAdditions()

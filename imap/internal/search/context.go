@@ -107,6 +107,9 @@ type addition struct {
 	added   []hit
 }
 
+// HasContexts reports whether any search is kept up to date.
+func (s *Searcher) HasContexts() bool { return len(s.contexts) > 0 }
+
 // UpdateContexts reports messages that no longer match an updating search. It runs before the
 // EXPUNGE responses, while the client's sequence numbers are valid, and saves new matches for
 // [Searcher.AnnounceAdditions]. A search that cannot be updated is ended, and the client is told.

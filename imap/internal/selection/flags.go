@@ -14,7 +14,11 @@ func (s *Selection) ChangeFlags(change storage.FlagChange) (modified []uint32, e
 	change.Known = s.View.modseq
 	done, err := s.store.StoreFlags(ctx, s.View.Mailbox.ID, change)
 	s.View.Dirty = true
-	if err == nil && done.ModSeq != 0 {
+	switch {
+	case err != nil || done.ModSeq == 0:
+	case done.ModSeq == s.View.modseq+1 && !s.observer.FollowsFlags():
+		s.View.modseq = done.ModSeq // nothing came between, so the poll need not read these messages
+	default:
 		s.View.told = append(s.View.told, done.ModSeq)
 		s.View.news = append(s.View.news, done.News...)
 	}

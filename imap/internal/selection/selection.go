@@ -42,6 +42,8 @@ type Observer interface {
 	// Changed is called with the UIDs of new or changed messages and of expunged ones, before any
 	// EXPUNGE response changes the sequence numbers.
 	Changed(changed, expunged []uint32)
+	// FollowsFlags reports whether Changed needs the session's own changes of flags.
+	FollowsFlags() bool
 	// Announced is called once the client knows of the messages after the UID last.
 	Announced(last uint32) error
 }
