@@ -24,6 +24,7 @@ type Body struct {
 	n     int // index of the chunk in plain, or -1
 	plain []byte
 	ahead []byte // the compressed first chunk, if it was read ahead
+	arena *arena // holds ahead, or is nil
 }
 
 var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -59,12 +60,16 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 // Size returns the length of the body in bytes.
 func (b *Body) Size() int64 { return b.size }
 
-// Close releases the body's buffer for reuse.
+// Close releases the body's buffers for reuse.
 func (b *Body) Close() error {
 	if b.plain != nil {
 		plain := b.plain[:0]
 		bodyBuffers.Put(&plain)
 		b.plain, b.n = nil, -1
+	}
+	if b.arena != nil {
+		b.arena.release()
+		b.arena, b.ahead = nil, nil
 	}
 	if remote := b.remote; remote != nil {
 		b.remote = nil

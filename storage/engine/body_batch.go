@@ -2,6 +2,8 @@ package engine
 
 import (
 	"context"
+	"sync"
+	"sync/atomic"
 
 	"zombiezen.com/go/sqlite"
 )
@@ -42,8 +44,9 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 	if err := e.machine.Readable(); err != nil {
 		return nil, err
 	}
-	bodies := make([]*Body, 0, n)
-	for byteCount := 0; len(bodies) < n && byteCount < ReadAhead; {
+	bodies, a := make([]*Body, 0, n), newArena()
+	defer a.release()
+	for len(bodies) < n && !a.full() {
 		next := ref(len(bodies))
 		f, ok := e.machine.files.packs.find(next.MessageID)
 		if !ok || !next.oneChunk() {
@@ -51,7 +54,7 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 			continue
 		}
 		err := f.pool.snapshot(ctx, func(c *Conn) (err error) {
-			bodies, byteCount, err = e.openFrom(c, f, bodies, byteCount, n, ref)
+			bodies, err = e.openFrom(c, f, a, bodies, n, ref)
 			return err
 		})
 		if err != nil {
@@ -63,25 +66,61 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 
 // openFrom opens consecutive bodies that are in the same pack.
 func (e *Engine) openFrom(
-	c *Conn, f packFile, bodies []*Body, byteCount, n int, ref func(int) BodyRef,
-) ([]*Body, int, error) {
-	for len(bodies) < n {
+	c *Conn, f packFile, a *arena, bodies []*Body, n int, ref func(int) BodyRef,
+) ([]*Body, error) {
+	for len(bodies) < n && !a.full() {
 		it := ref(len(bodies))
-		if g, ok := e.machine.files.packs.find(it.MessageID); byteCount >= ReadAhead ||
-			!it.oneChunk() || !ok || g.id != f.id {
+		if g, ok := e.machine.files.packs.find(it.MessageID); !it.oneChunk() || !ok || g.id != f.id {
 			break
 		}
 		var body *Body
 		_, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
-			body = e.bodyOf(it, ColumnBytes(st, 0))
+			body = e.bodyOf(it, a.take(st))
+			body.arena = a
 		}, it.MessageID)
 		if err != nil {
-			return bodies, byteCount, err
-		}
-		if body != nil {
-			byteCount += len(body.ahead)
+			return bodies, err
 		}
 		bodies = append(bodies, body)
 	}
-	return bodies, byteCount, nil
+	return bodies, nil
+}
+
+// arena holds the compressed chunks of bodies that were opened together. It is reused once all of
+// them are closed.
+type arena struct {
+	chunks [ReadAhead]byte
+	taken  int // bytes, including those of a last chunk that did not fit
+	users  atomic.Int32
+}
+
+var arenas = sync.Pool{New: func() any { return new(arena) }}
+
+// newArena returns an empty arena, which the caller must release.
+func newArena() *arena {
+	a := arenas.Get().(*arena)
+	a.taken = 0
+	a.users.Store(1)
+	return a
+}
+
+func (a *arena) full() bool { return a.taken >= ReadAhead }
+
+// take returns a copy of the first column of a row, for one more user of the arena.
+func (a *arena) take(st *sqlite.Stmt) []byte {
+	start := a.taken
+	a.taken += st.ColumnLen(0)
+	a.users.Add(1)
+	if a.full() {
+		return ColumnBytes(st, 0)
+	}
+	chunk := a.chunks[start:a.taken]
+	st.ColumnBytes(0, chunk)
+	return chunk
+}
+
+func (a *arena) release() {
+	if a.users.Add(-1) == 0 {
+		arenas.Put(a)
+	}
 }

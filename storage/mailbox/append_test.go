@@ -56,3 +56,29 @@ func TestAppendAllLarge(t *testing.T) {
 		t.Fatal("replaying the log gives another state")
 	}
 }
+
+// Bodies that were opened together share a buffer, which must not be reused while one is open.
+func TestBodiesOutliveEachOther(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	box := f.Inbox(f.AddAccount("alice@example.org"))
+	var raws [][]byte
+	for i := range 4 {
+		raws = append(raws, storagetest.RawMessage(i, 2000))
+		_, err := f.Append(t.Context(), box.ID, f.Content(raws[i]), 0, nil, f.Clock.Now())
+		f.Must(err)
+	}
+	items := f.AllItems(box, 0)
+	first, err := f.OpenItems(t.Context(), items[:2])
+	f.Must(err)
+	first[1].Close()
+	first[1].Close()
+	second, err := f.OpenItems(t.Context(), items[2:])
+	f.Must(err)
+	for i, b := range append(first, second...) {
+		var out bytes.Buffer
+		f.Must(b.WriteRange(&out, 0, b.Size()))
+		if !bytes.Equal(out.Bytes(), raws[i]) {
+			t.Errorf("message %d is read as another one", i)
+		}
+	}
+}

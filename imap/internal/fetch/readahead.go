@@ -16,7 +16,7 @@ const (
 	// blockSize is the size of storage's chunks, so no chunk is decompressed twice.
 	blockSize = 128 << 10
 	// maxBlocks bounds the blocks in memory, also for a client that has stopped reading.
-	maxBlocks = 3
+	maxBlocks = 4
 )
 
 var blockBuffers = sync.Pool{New: func() any { return new([blockSize]byte) }}
@@ -42,12 +42,14 @@ type readAhead struct {
 	items   []storage.Item // messages not yet assigned to a block
 	offset  int64          // how much of items[0] is in blocks already
 	blocks  []*block
+	unread  chan *block // for the readers, which keep their grown stacks from block to block
+	readers int
 }
 
 // fetchWhole writes the responses of a request that needs each message's bytes once, in order.
 func (s *Fetcher) fetchWhole(f *Request, v *selection.View, items []storage.Item) error {
 	items = slices.DeleteFunc(items, func(it storage.Item) bool { return v.Sequence(it.UID) == 0 })
-	r := &readAhead{fetcher: s, items: items}
+	r := &readAhead{fetcher: s, items: items, unread: make(chan *block, maxBlocks)}
 	defer r.close()
 	for i := 0; i < len(items) && s.W.Err() == nil; i++ {
 		it := &items[i]
@@ -88,7 +90,7 @@ func (r *readAhead) next() piece {
 		if r.blocks = append(r.blocks, b); len(r.blocks) == 1 && len(r.items) == 0 {
 			r.fetcher.fill(b) // nothing else to do, so read the block on this goroutine
 		} else {
-			go r.fetcher.fill(b)
+			r.send(b)
 		}
 	}
 	b := r.blocks[0]
@@ -96,6 +98,19 @@ func (r *readAhead) next() piece {
 	p := b.pieces[0]
 	b.pieces = b.pieces[1:]
 	return p
+}
+
+// send has a block read on another goroutine.
+func (r *readAhead) send(b *block) {
+	r.unread <- b
+	if r.readers < maxBlocks {
+		r.readers++
+		go func() {
+			for b := range r.unread {
+				r.fetcher.fill(b)
+			}
+		}()
+	}
 }
 
 // cut takes the next block off the messages.
@@ -123,6 +138,7 @@ func (r *readAhead) release() {
 
 // close waits for the reads that are under way, which use the memory of the items.
 func (r *readAhead) close() {
+	close(r.unread)
 	for len(r.blocks) > 0 {
 		r.release()
 	}
