@@ -68,6 +68,12 @@ func releaseWhenIdle() {
 	}
 }
 
+// releaseStartup gives back the memory that only the start of the process needed.
+var releaseStartup = sync.OnceFunc(func() {
+	debug.FreeOSMemory()
+	unmapProgram()
+})
+
 func readMetric(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}
 	metrics.Read(sample)

@@ -110,6 +110,7 @@ func (c nodeCommands) serve(
 	allowForStopping(stopLimit(s))
 	context.AfterFunc(ctx, func() { exitIfStuck(log, c.Err, stopLimit(s), closed) })
 	err = n.Serve(ctx, func() {
+		releaseStartup()
 		if err := ready(n); err != nil {
 			cancel(err)
 		}
