@@ -24,9 +24,9 @@ import (
 // cost counts the work of an operation without a clock.
 type cost struct{ bytes, statements, entries uint64 }
 
-// TestCostOfMail bounds one delivery and one FETCH on a whole node. If a change needs more, measure
-// it with make benchrelease before you raise a bound. The test is not parallel, because it counts
-// for the whole process.
+// TestCostOfMail bounds one delivery, FETCH and STORE on a whole node. If a change needs more,
+// measure it with make benchrelease before you raise a bound. The test is not parallel, because it
+// counts for the whole process.
 func TestCostOfMail(t *testing.T) {
 	sqlcount.Start()
 	n := startInProcess(t)
@@ -36,8 +36,8 @@ func TestCostOfMail(t *testing.T) {
 		first uint64 // seed
 		bound cost
 	}{
-		{"delivery of text", 0, cost{bytes: 105_000, statements: 32, entries: 1}},
-		{"delivery of HTML", 1, cost{bytes: 115_000, statements: 33, entries: 1}},
+		{"delivery of text", 0, cost{bytes: 100_000, statements: 29, entries: 1}},
+		{"delivery of HTML", 1, cost{bytes: 110_000, statements: 29, entries: 1}},
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			l, err := newLoad()
@@ -72,6 +72,13 @@ func TestCostOfMail(t *testing.T) {
 	t.Run("FETCH of a list", func(t *testing.T) {
 		n.checkCost(t, cost{bytes: 26_000, statements: 0}, func() {
 			c.do(t, fmt.Sprintf("FETCH 1:%d (UID FLAGS ENVELOPE)", 2*variants))
+		})
+	})
+	t.Run("STORE on all", func(t *testing.T) {
+		round := 0
+		n.checkCost(t, cost{bytes: 7_500, statements: 9, entries: 1}, func() {
+			c.do(t, fmt.Sprintf(`STORE 1:* %cFLAGS.SILENT (\Flagged)`, "+-"[round%2]))
+			round++
 		})
 	})
 }

@@ -3,8 +3,10 @@ package bench
 import (
 	"bufio"
 	"bytes"
+	"encoding/base64"
 	"fmt"
 	"io"
+	"math"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -53,6 +55,7 @@ func TestBenchIMAP(t *testing.T) {
 		func(b imapBench) bool { return !only.MatchString(b.name) })
 	for _, s := range servers {
 		s.fill(t, count)
+		s.fillSizes(t)
 	}
 	time.Sleep(25 * time.Second) // indexing in the background would disturb the measurement
 	rounds := harness.Number(t, "TRIVET_BENCH_ROUNDS", 3)
@@ -115,6 +118,7 @@ type benched struct {
 	name, addr, user, secret string
 	pid                      int
 	node                     *harness.Node // nil for Dovecot
+	sizesRead                int           // calls of fetchSizes
 }
 
 // imapCost is what a command cost.
@@ -147,6 +151,7 @@ func imapBenches(count int) []imapBench {
 		{name: "FETCH BODYSTRUCTURE", prepare: []string{"SELECT INBOX"}, run: command("FETCH 1:* (BODYSTRUCTURE)")},
 		{name: "FETCH BODY.PEEK[] of 2000", prepare: []string{"SELECT INBOX"}, run: command(fmt.Sprintf("FETCH 1:%d (BODY.PEEK[])", min(count, 2000)))},
 		{name: "FETCH BODY.PEEK[] of 500", prepare: []string{"SELECT INBOX"}, run: command(fmt.Sprintf("FETCH 1:%d (BODY.PEEK[])", min(count, 500)))},
+		{name: "FETCH BODY.PEEK[] of 500 of mixed sizes", prepare: []string{"SELECT Sizes"}, run: fetchSizes},
 		{name: "SEARCH UNSEEN", prepare: []string{"SELECT INBOX"}, run: command("SEARCH UNSEEN")},
 		{name: "SEARCH SUBJECT", prepare: []string{"SELECT INBOX"}, run: command("SEARCH SUBJECT zebrafish")},
 		{name: "SEARCH BODY", prepare: []string{"SELECT INBOX"}, run: command("SEARCH BODY xylophonist")},
@@ -269,6 +274,43 @@ func (s *benched) fill(t *testing.T, count int) {
 	for range 10 {
 		c.do(t, "COPY 1:* Large")
 	}
+}
+
+// sizesSpacing is the distance between the messages that fetchSizes reads.
+const sizesSpacing = 8
+
+// fillSizes fills the mailbox Sizes with messages whose sizes are log-normal, with a median of 5 KB
+// and a mean of 15 KB. What a message has beyond 20 KB is an attachment that does not compress.
+func (s *benched) fillSizes(t *testing.T) {
+	t.Helper()
+	c := s.dial(t)
+	defer c.Close()
+	c.do(t, "CREATE Sizes")
+	random, noise := rand.New(rand.NewPCG(4, 4)), rand.NewChaCha8([32]byte{})
+	for i := range 500 * sizesSpacing {
+		size := int(min(5000*math.Exp(1.5*random.NormFloat64()), 1<<20))
+		var m bytes.Buffer
+		fmt.Fprintf(&m, "From: a@example.net\r\nSubject: %d\r\nMIME-Version: 1.0\r\n"+
+			"Content-Type: multipart/mixed; boundary=part\r\n\r\n--part\r\n", i)
+		writeLetter(&m, random, min(size, 20_000))
+		m.WriteString("--part\r\nContent-Type: image/jpeg\r\nContent-Transfer-Encoding: base64\r\n\r\n")
+		for line := make([]byte, 57); m.Len() < size; {
+			noise.Read(line)
+			m.WriteString(base64.StdEncoding.EncodeToString(line) + "\r\n")
+		}
+		m.WriteString("--part--\r\n")
+		c.do(t, fmt.Sprintf("APPEND Sizes {%d+}\r\n%s", m.Len(), &m))
+	}
+}
+
+// fetchSizes reads 500 messages from all over the mailbox Sizes, and others the next time.
+func fetchSizes(t *testing.T, s *benched, c *benchConn) {
+	s.sizesRead++
+	numbers := make([]string, 500)
+	for i := range numbers {
+		numbers[i] = strconv.Itoa(1 + i*sizesSpacing + s.sizesRead%sizesSpacing)
+	}
+	c.do(t, "FETCH "+strings.Join(numbers, ",")+" (BODY.PEEK[])")
 }
 
 var benchWords = func() []string {
