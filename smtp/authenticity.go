@@ -111,9 +111,7 @@ func (e *Evidence) Examine(ctx context.Context, r Resolver, o Origin, now time.T
 	a.authors = len(e.from)
 	e.bodies.Finish()
 	checks := append(a.originChecks(r, now), e.signatureChecks(r, a)...)
-	if _, caches := r.(*dns.Resolver); caches {
-		checks = append(checks, func(ctx context.Context) { e.prefetchDMARC(ctx, r) })
-	} else { // it does not announce its waits
+	if _, announces := r.(*dns.Resolver); !announces { // others do not announce their waits
 		checks = slices.Insert(checks, 0, overlap.Waiting)
 	}
 	overlap.Run(ctx, checks...)
@@ -150,14 +148,6 @@ func (e *Evidence) signatureChecks(r Resolver, a *Authenticity) []overlap.Task {
 		checks = append(checks, func(ctx context.Context) { a.ARC = e.arc.Verify(ctx, r) })
 	}
 	return checks
-}
-
-// prefetchDMARC brings the first author's DMARC records into the resolver's cache while the other
-// checks wait. Their evaluation needs the results of those checks, but their lookup does not.
-func (e *Evidence) prefetchDMARC(ctx context.Context, r Resolver) {
-	if overlap.Concurrent(ctx) && len(e.from) > 0 {
-		dmarc.Evaluate(ctx, r, dmarc.Input{From: e.from[0]})
-	}
 }
 
 // dmarc evaluates the policy of each author's domain and returns the strictest verdict.

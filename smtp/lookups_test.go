@@ -15,12 +15,11 @@ import (
 	"trivet/spf/dmarc"
 )
 
-// The server answers nothing until it has the first question of every check.
+// The server answers nothing until it has the first question of each check of the origin.
 func TestLookupsOverlap(t *testing.T) {
 	var unasked sync.WaitGroup
 	asked := map[string]func(){}
-	for _, name := range []string{"1.2.0.192.in-addr.arpa.", "client.example.", "sender.example.",
-		"_dmarc.author.example."} {
+	for _, name := range []string{"1.2.0.192.in-addr.arpa.", "client.example.", "sender.example."} {
 		unasked.Add(1)
 		asked[name] = sync.OnceFunc(unasked.Done)
 	}

@@ -16,6 +16,8 @@ import (
 // Check examines a message once for all recipients. Checks run concurrently and must return when
 // ctx ends. Reasons count even if returned with an error. An error that wraps [ErrTemporary] defers
 // the message; any other error is only logged.
+//
+// A check is skipped while its method Off(context.Context) bool, if it has one, returns true.
 type Check interface {
 	Check(ctx context.Context, m *Message) ([]Reason, error)
 }

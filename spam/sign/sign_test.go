@@ -228,7 +228,7 @@ func BenchmarkQRCode(b *testing.B) {
 
 func TestEveryPhraseIsFound(t *testing.T) {
 	l := Shipped()
-	for _, list := range []*phrases{&l.brands.names, &l.roles, &l.lures, &l.pitches, &l.frauds} {
+	for _, list := range []*phrases{&l.brands.names, &l.roles, &l.requests, &l.lures, &l.pitches, &l.frauds} {
 		for _, phrase := range slices.Concat(slices.Collect(maps.Values(list.byFirst))...) {
 			want := strings.Join(phrase, " ")
 			for _, text := range []string{want, "x " + want + " y"} {

@@ -74,9 +74,10 @@ func TestBodiesOutliveEachOther(t *testing.T) {
 	first[1].Close()
 	second, err := f.OpenItems(t.Context(), items[2:])
 	f.Must(err)
-	for i, b := range append(first, second...) {
+	for i, b := range map[int]*storage.Body{0: first[0], 2: second[0], 3: second[1]} {
 		var out bytes.Buffer
 		f.Must(b.WriteRange(&out, 0, b.Size()))
+		f.Must(b.Close())
 		if !bytes.Equal(out.Bytes(), raws[i]) {
 			t.Errorf("message %d is read as another one", i)
 		}

@@ -12,42 +12,40 @@ import (
 type Task func(context.Context)
 
 type group struct {
-	ctx        context.Context
-	tasks      []Task
-	taken      atomic.Int32
-	concurrent atomic.Bool
-	running    sync.WaitGroup
+	ctx      context.Context
+	tasks    []Task
+	taken    atomic.Int32
+	panicked atomic.Pointer[any]
+	running  sync.WaitGroup
 }
 
 type groupKey struct{}
 
-// Run calls the tasks, and returns when all have returned.
+// Run calls the tasks, and returns when all have returned. It panics if one has.
 func Run(ctx context.Context, tasks ...Task) {
 	g := &group{tasks: tasks}
 	g.ctx = context.WithValue(ctx, groupKey{}, g)
 	g.running.Add(len(tasks))
 	for task := g.take(); task != nil; task = g.take() {
-		g.run(task)
+		task(g.ctx)
+		g.running.Done()
 	}
 	g.running.Wait()
+	if cause := g.panicked.Load(); cause != nil {
+		panic(*cause)
+	}
 }
 
 // Waiting announces that the caller is about to wait. If ctx is that of a task, the tasks that have
 // not begun are started on their own goroutines.
 func Waiting(ctx context.Context) {
 	g, ok := ctx.Value(groupKey{}).(*group)
-	if !ok || g.concurrent.Swap(true) {
+	if !ok {
 		return
 	}
 	for task := g.take(); task != nil; task = g.take() {
-		go g.run(task)
+		go g.runApart(task)
 	}
-}
-
-// Concurrent reports whether ctx is that of a task, and any task of its group has had to wait.
-func Concurrent(ctx context.Context) bool {
-	g, ok := ctx.Value(groupKey{}).(*group)
-	return ok && g.concurrent.Load()
 }
 
 // take returns the next task that has not begun, or nil.
@@ -58,7 +56,13 @@ func (g *group) take() Task {
 	return nil
 }
 
-func (g *group) run(task Task) {
+// runApart runs a task on a goroutine of its own, and keeps its panic for [Run].
+func (g *group) runApart(task Task) {
 	defer g.running.Done()
+	defer func() {
+		if cause := recover(); cause != nil {
+			g.panicked.Store(&cause)
+		}
+	}()
 	task(g.ctx)
 }

@@ -11,11 +11,7 @@ import (
 func TestTasksRunInTurn(t *testing.T) {
 	var order []int
 	task := func(n int) Task {
-		return func(ctx context.Context) {
-			if !Concurrent(ctx) {
-				order = append(order, n)
-			}
-		}
+		return func(context.Context) { order = append(order, n) }
 	}
 	Run(t.Context(), task(1), task(2), task(3))
 	if !slices.Equal(order, []int{1, 2, 3}) {
@@ -37,4 +33,13 @@ func TestWaitsOverlap(t *testing.T) {
 			t.Errorf("the tasks took %v, want the time of the longest", took)
 		}
 	})
+}
+
+func TestPanicReachesTheCaller(t *testing.T) {
+	defer func() {
+		if cause := recover(); cause != "fault" {
+			t.Errorf("the panic is %v", cause)
+		}
+	}()
+	Run(t.Context(), Waiting, func(context.Context) { panic("fault") })
 }
