@@ -101,8 +101,8 @@ type Authenticity struct {
 	sealer  string // domain of a trusted ARC sealer; set by Trust
 }
 
-// Examine runs all checks on the complete message; their waits for the DNS overlap. It returns when
-// they finish or ctx ends; an unfinished check yields a temporary error.
+// Examine runs all checks on the complete message; their waits for the DNS overlap, and DMARC follows.
+// It returns when they finish or ctx ends; an unfinished check yields a temporary error.
 func (e *Evidence) Examine(ctx context.Context, r Resolver, o Origin, now time.Time) *Authenticity {
 	a := &Authenticity{Origin: o, ARC: arc.Verdict{Status: arc.None}}
 	if problem := e.splitter.Close(); problem != nil {

@@ -4,6 +4,8 @@ package overlap
 
 import (
 	"context"
+	"fmt"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 )
@@ -15,13 +17,13 @@ type group struct {
 	ctx      context.Context
 	tasks    []Task
 	taken    atomic.Int32
-	panicked atomic.Pointer[any]
+	panicked atomic.Pointer[string]
 	running  sync.WaitGroup
 }
 
 type groupKey struct{}
 
-// Run calls the tasks, and returns when all have returned. It panics if one has.
+// Run calls the tasks, and returns when all have returned. It panics if a task panics.
 func Run(ctx context.Context, tasks ...Task) {
 	g := &group{tasks: tasks}
 	g.ctx = context.WithValue(ctx, groupKey{}, g)
@@ -56,12 +58,13 @@ func (g *group) take() Task {
 	return nil
 }
 
-// runApart runs a task on a goroutine of its own, and keeps its panic for [Run].
+// runApart runs a task on a goroutine of its own, and keeps its panic and stack for [Run].
 func (g *group) runApart(task Task) {
 	defer g.running.Done()
 	defer func() {
 		if cause := recover(); cause != nil {
-			g.panicked.Store(&cause)
+			report := fmt.Sprintf("%v\n\n%s", cause, debug.Stack())
+			g.panicked.Store(&report)
 		}
 	}()
 	task(g.ctx)

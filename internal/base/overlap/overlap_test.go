@@ -3,6 +3,7 @@ package overlap
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,7 +38,7 @@ func TestWaitsOverlap(t *testing.T) {
 
 func TestPanicReachesTheCaller(t *testing.T) {
 	defer func() {
-		if cause := recover(); cause != "fault" {
+		if cause, _ := recover().(string); !strings.HasPrefix(cause, "fault\n") {
 			t.Errorf("the panic is %v", cause)
 		}
 	}()
