@@ -209,7 +209,8 @@ func TestScheduledBackups(t *testing.T) {
 	harness.SendAll(t, c.Nodes[0].At("smtp"), 4, mails)
 	c.Nodes[1].Command("", "backup", "schedule", to, "--rate", "1MiB")
 	leader := c.Leader()
-	leader.Wait("backed up in part", func() bool { return objectsIn(to) > 1 })
+	// The mail fits one piece. The second comes at the very end, when a kill may leave a backup unrecorded.
+	leader.Wait("backed up in part", func() bool { return objectsIn(to) > 0 })
 	leader.Kill()
 	next := c.Leader()
 	begun := objectsIn(to)
