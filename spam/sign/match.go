@@ -148,7 +148,7 @@ func collapse(text []byte) []byte {
 	n, last := 0, byte(' ')
 	for _, c := range text {
 		text[n] = c
-		if c|last != ' ' {
+		if c|last != ' ' { // not both are spaces
 			n++
 		}
 		last = c

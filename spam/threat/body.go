@@ -45,7 +45,7 @@ func appendVisible(dst, text []byte) []byte {
 	for i := 0; i < len(text) && n < len(dst); i++ {
 		c := max(rune(text[i]), ' ')
 		dst[n] = byte(c)
-		if c|last != ' ' {
+		if c|last != ' ' { // not both are spaces
 			n++
 		}
 		last = c

@@ -247,7 +247,8 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 	}, nil
 }
 
-// redefines reports whether the statement is known to change the schema or the connection.
+// redefines reports whether the statement may change the schema or the connection. The first ANALYZE
+// creates sqlite_stat1.
 func (in Statement) redefines() bool {
 	switch in.verb() {
 	case "CREATE", "ALTER", "DROP", "PRAGMA", "ANALYZE":

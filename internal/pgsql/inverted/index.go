@@ -4,8 +4,8 @@
 // exists as long as those triggers do. Keys are lossy, so a search returns candidates, and the
 // statement still tests its own condition.
 //
-// The entries have no rowids, and transactions do not record or lock those that the triggers write. Whoever writes a row
-// without triggers must use [Index.Add] and [Index.Remove].
+// The entries have no rowids, and transactions do not record or lock those that the triggers write.
+// Whoever writes a row without triggers must use [Index.Add] and [Index.Remove].
 package inverted
 
 import (

@@ -72,8 +72,8 @@ func replace(own, newest *Conn, old, current []definition) (err error) {
 	return err
 }
 
-// compareInternals returns errOutdated if a pragma has changed the header of the file, or SQLite has added a
-// table of its own.
+// compareInternals returns errOutdated if a pragma has changed the header of the file, or SQLite
+// has added a table of its own.
 func compareInternals(own, newest *Conn) error {
 	const header = `SELECT *, (SELECT count(*) FROM sqlite_schema WHERE tbl_name GLOB 'sqlite_*')
 		FROM pragma_user_version, pragma_application_id`
@@ -129,7 +129,7 @@ func (c *Conn) costOfRows(d definition, most int) (int, error) {
 	return int(cost[0].(int64)), nil
 }
 
-// fill fills an empty table of own from newest.
+// fill copies all rows of a table from newest to own, where it must be empty.
 func fill(own, newest *Conn, name string) error {
 	t, err := newest.table(name)
 	if err != nil {
