@@ -2,7 +2,7 @@
 
 GO      ?= go
 PREFIX  ?= /usr/local
-LDFLAGS := -w -X main.revision=$(shell git rev-parse --short=12 HEAD 2>/dev/null) $(if $(VERSION),-X main.release=$(VERSION))
+LDFLAGS := -w -X main.stamp=$(shell packaging/stamp) $(if $(VERSION),-X main.release=$(VERSION))
 # One set of flags for all, so that what one target has compiled the next one uses. Tables for
 # debuggers would take a fifth of the compiler's time; stack traces and profiles do not need them.
 FLAGS   := -trimpath -buildvcs=false -gcflags=all=-dwarf=false

@@ -15,7 +15,7 @@ import (
 
 func main() {
 	log.SetFlags(0)
-	version := flag.String("version", "", "version of the release; empty: the version in the source")
+	version := flag.String("version", "", "version of the release; empty: one that names the commit")
 	archs := flag.String("arch", "amd64,arm64", "architectures to build for")
 	out := flag.String("out", "../bin/package", "output directory, which must not exist")
 	flag.Parse()

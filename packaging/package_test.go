@@ -38,7 +38,7 @@ const mainJob = `
 	[ -z "$QEMU" ] || cp /usr/bin$QEMU .
 	chmod 755 .; ip link set lo up; echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start
 	trivet="chroot --userspec=${OWNER:-0} . $QEMU /usr/bin/trivet"
-	$trivet version | grep "1.2.3 .*linux/$ARCH"
+	$trivet version | grep "1.2.3 .*linux/$ARCH, commit [0-9a-f]\{12\})"
 	echo long-enough | $trivet setup you@example.org --password-stdin --resolver off
 	$trivet serve &` + sendMessage + readMessage
 

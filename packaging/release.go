@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,6 +16,7 @@ import (
 type release struct {
 	source, work, out string
 	version, revision string
+	stamp             string    // the output of packaging/stamp
 	time              time.Time // commit time, used for every file
 	archs             []string
 
@@ -36,14 +38,26 @@ func (r *release) run(env []string, program string, args ...string) ([]byte, err
 }
 
 func (r *release) identify() error {
-	out, err := r.run(nil, "git", "log", "-1", "--abbrev=12", "--format=%h %ct")
+	out, err := r.run(nil, "sh", "packaging/stamp")
 	if err != nil {
 		return err
 	}
+	r.stamp = strings.TrimSpace(string(out))
+
 	var seconds int64
-	_, err = fmt.Sscan(string(out), &r.revision, &seconds)
+	_, err = fmt.Sscan(strings.ReplaceAll(r.stamp, ",", " "), &r.revision, &seconds)
+	if err != nil {
+		return errors.New("the commit of this source is unknown; build in a clone, or in the output of git archive")
+	}
+
+	// The count of commits depends on the depth of the clone, and a numbered release must not.
+	if r.version != "" {
+		r.stamp = fmt.Sprintf("%s,%d,0", r.revision, seconds)
+	}
+
+	r.revision = r.revision[:12]
 	r.time = time.Unix(seconds, 0).UTC()
-	return err
+	return nil
 }
 
 // target returns the environment for a build that does not depend on this machine.
@@ -54,7 +68,7 @@ func target(system, arch string) []string {
 
 func (r *release) build(system, arch string) (path string, err error) {
 	path = filepath.Join(r.work, system+"-"+arch)
-	flags := "-s -w -X main.revision=" + r.revision
+	flags := "-s -w -X main.stamp=" + r.stamp
 	if r.version != "" {
 		flags += " -X main.release=" + r.version
 	}

@@ -73,7 +73,7 @@ func oldPackage(t *testing.T) string {
 	}
 	path := os.Getenv("TRIVET_OLD_BINARY")
 	if path == "" {
-		old := release{source: t.TempDir(), work: r.work, revision: oldRelease}
+		old := release{source: t.TempDir(), work: r.work}
 		shell(t, r.source, "test/earlier/checkout "+oldRelease+" "+old.source)
 		if path, err = old.build("linux", runtime.GOARCH); err != nil {
 			t.Fatal(err)

@@ -17,7 +17,7 @@ func (c nodeCommands) manCommand() *cobra.Command {
 			var page strings.Builder
 			root := cmd.Root()
 			fmt.Fprintf(&page, ".TH TRIVET 1 \"\" %q\n.SH NAME\ntrivet \\- %s\n",
-				release, root.Short)
+				currentVersion().Version, root.Short)
 			page.WriteString(".SH SYNOPSIS\n.B trivet\nCOMMAND [ARGUMENTS] [FLAGS]\n.SH OPTIONS\n")
 			manFlags(&page, root.PersistentFlags())
 			page.WriteString(".SH COMMANDS\n")

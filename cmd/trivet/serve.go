@@ -22,6 +22,8 @@ import (
 func (c nodeCommands) serveCommand() *cobra.Command {
 	cmd := cli.Command("serve", "Run this node until it gets SIGTERM or SIGINT", 0, 0, nil)
 	load := settingFlags(cmd, config.Default(), config.KeyNode)
+	cmd.Long += "\nThe file node.toml overrides the defaults, and flags override that file."
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		early, _ := load("") // flags only; the second load reports errors
 		log := config.NewLogger(c.Err, early)
@@ -88,7 +90,7 @@ func (c nodeCommands) serve(
 		Dir:       c.Dir,
 		Settings:  s,
 		Log:       log,
-		Version:   release,
+		Version:   currentVersion().Version,
 		AnyPort:   fallback,
 		Inherited: inherited,
 	})

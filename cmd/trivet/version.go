@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 
@@ -10,16 +11,13 @@ import (
 	"trivet/storage"
 )
 
-// The linker sets these; see the Makefile.
-var (
-	release  = "0.2.0-dev"
-	revision = "" // source commit; empty unless built by make
-)
+// release replaces the version that the commit gives. The linker sets it to make's VERSION.
+var release string
 
 // versionInfo is the JSON output of `trivet version`.
 type versionInfo struct {
 	Version string `json:"version"`
-	// Revision is the source commit, if the binary was built from a repository.
+	// Revision is the source commit, if it is known.
 	Revision string `json:"revision,omitempty"`
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
@@ -27,9 +25,10 @@ type versionInfo struct {
 }
 
 func currentVersion() versionInfo {
+	source := builtFrom()
 	return versionInfo{
-		Version:  release,
-		Revision: revision,
+		Version:  cmp.Or(release, source.version()),
+		Revision: fmt.Sprintf("%.12s", source.hash),
 		Level:    storage.Level,
 		Go:       runtime.Version(),
 		Platform: runtime.GOOS + "/" + runtime.GOARCH,
@@ -37,7 +36,7 @@ func currentVersion() versionInfo {
 }
 
 func (v versionInfo) String() string {
-	return fmt.Sprintf("trivet %s (%s, %s)", v.Version, v.Go, v.Platform)
+	return fmt.Sprintf("trivet %s (%s, %s, commit %s)", v.Version, v.Go, v.Platform, cmp.Or(v.Revision, "unknown"))
 }
 
 func (c nodeCommands) versionCommand() *cobra.Command {
