@@ -37,6 +37,8 @@ func (c backupCommands) backupDrillCommand() *cobra.Command {
 	flags.Var(&o.Every, "every", "have this node drill the scheduled backups at this interval, at least 1h")
 	flags.BoolVar(&o.off, "off", false, "turn scheduled drills off")
 	flags.BoolVar(&o.quiet, "quiet", false, "no progress bar")
+	cli.HideDefaults(cmd, "every")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := makeAbsolute(&o.Identity, &o.Work); err != nil {
 			return err

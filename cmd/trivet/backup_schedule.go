@@ -36,6 +36,8 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 	cmd.Flags().IntVar(&in.VerifyDays, "verify-days", backups.DefaultVerifyDays,
 		"read everything back within this many days, an equal share each day")
 	off := cmd.Flags().Bool("off", false, "turn scheduled backups off")
+	cli.ExplainInitialDefaults(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := refuseGuessedCommand(cmd, args); err != nil {
 			return err

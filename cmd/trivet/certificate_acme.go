@@ -37,6 +37,8 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 			"empty: its default")
 	root := flags.String("root", "",
 		"PEM file of root certificates for the directory; empty: the system's")
+	cli.ExplainInitialDefaults(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var change certs.ACMEChange
 		var err error

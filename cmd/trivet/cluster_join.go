@@ -16,11 +16,15 @@ import (
 func (c clusterCommands) joinCommand() *cobra.Command {
 	cmd := cli.Command("join TOKEN",
 		"Set up an empty data directory as a new node of the token's cluster", 1, 1, nil)
-	cmd.Long = `Joins, and warns if this machine and the nodes cannot connect to each other.
-Without --listen, the new node offers the services that the inviting node does.`
 	strict := cmd.Flags().Bool("strict", false,
 		"refuse, and leave the token unused, unless all connections are known to work")
 	load := newNodeFlags(cmd, cluster.JoinSettings())
+	cli.HideDefaults(cmd, config.KeyListen)
+	cmd.Long += `
+Without --listen, the new node also offers the services of the inviting node, and listens for
+the others on port 7000. Settings that should be equal on all nodes come from that node too.
+The command warns if this machine and the nodes cannot connect to each other.`
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		t, err := cluster.ParseToken(args[0])
 		if err != nil {

@@ -42,6 +42,8 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 		0, 0, nil)
 	load := settingFlags(cmd, demoSettings(), config.KeyNode)
 	nodes := cmd.Flags().Int("nodes", 1, "number of nodes, each in its own process")
+	cmd.Long += "\nWithout --data, the demo uses a temporary directory, and not the default one."
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		s, err := load("")
 		if err != nil {

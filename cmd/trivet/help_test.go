@@ -101,3 +101,31 @@ func TestRareSettingsAreOnTheirOwnPage(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpShowsOnlyDefaultsThatApply(t *testing.T) {
+	for _, command := range []string{"spam settings", "account limit", "domain set", "group set", "ban add", "backup drill"} {
+		own, _, _ := strings.Cut(helpOf(t, strings.Fields(command)...), "Global Flags:")
+		if strings.Contains(own, "(default ") {
+			t.Errorf("the help of %s has a default, want none:\n%s", command, own)
+		}
+	}
+
+	for command, want := range map[string]string{
+		"setup":            `--listen .*\(default .*sieve=:4190`,
+		"cluster join":     `(?s)inviting node.*--listen [^(\n]*\n`,
+		"group add":        `\(default "members"\)`,
+		"demo":             "Without --data",
+		"restore":          "backed-up node override",
+		"serve":            "node.toml overrides",
+		"backup schedule":  "first time",
+		"certificate acme": "first time",
+		"route set":        "first time",
+		"spam dnsbl add":   "first time",
+		"vacation set":     "first time",
+	} {
+		got := helpOf(t, strings.Fields(command)...)
+		if !regexp.MustCompile(want).MatchString(got) {
+			t.Errorf("the help of %s does not match %s:\n%s", command, want, got)
+		}
+	}
+}

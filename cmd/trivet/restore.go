@@ -79,6 +79,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	var part backups.Part
 	partFlags(cmd, &part)
 	settingFlags(cmd, config.Default())
+	cmd.Long += "\nThe settings of the backed-up node override the defaults, and flags override those."
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := part.Check(); err != nil {
 			return cli.UsageOf(cmd, err)

@@ -53,17 +53,10 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 // ManageSieve. That is not among the defaults of serve, because an upgrade must not open a port
 // that another program may have.
 func newNodeFlags(cmd *cobra.Command, defaults config.Settings) func() (config.Settings, error) {
-	const sieveAddress = ":4190"
+	defaults.Listen[config.ListenSieve] = ":4190"
 	load := settingFlags(cmd, defaults)
-	listen := cmd.Flags().Lookup(config.KeyListen)
-	listen.Usage += "; without this flag, also sieve=" + sieveAddress
-	return func() (config.Settings, error) {
-		s, err := load("")
-		if !listen.Changed {
-			s.Listen[config.ListenSieve] = sieveAddress
-		}
-		return s, err
-	}
+
+	return func() (config.Settings, error) { return load("") }
 }
 
 // installation is the JSON output of `trivet setup`.

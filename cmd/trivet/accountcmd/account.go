@@ -206,6 +206,8 @@ func (c accountCommands) accountLimitCommand() *cobra.Command {
 		"messages in an hour; 0: unlimited, -1: the server's default")
 	recipients := flags.Int64("recipients", -1,
 		"recipients in an hour; 0: unlimited, -1: the server's default")
+	cli.HideDefaults(cmd, "messages", "recipients")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {

@@ -140,6 +140,8 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 	f.register(cmd)
 	join := cmd.Flags().StringSlice("join", nil, "members to add")
 	leave := cmd.Flags().StringSlice("leave", nil, "members to remove")
+	cli.HideDefaults(cmd, "senders")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {

@@ -56,6 +56,8 @@ func (c addressCommands) vacationSetCommand() *cobra.Command {
 	flags.Var(&from, "from", "first day on which replies are sent")
 	flags.Var(&until, "until", "first day on which replies are no longer sent")
 	flags.Var(&days, "every", "minimum time between replies to one sender; at least 24h")
+	cli.ExplainInitialDefaults(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		address, err := cli.AddressArgument(args[0])
 		if err != nil {

@@ -61,6 +61,8 @@ func (c domainCommands) domainSetCommand() *cobra.Command {
 	catchAll := flags.String("catch-all", "",
 		`address that gets mail for unknown recipients; "": none`)
 	directory := flags.Bool("directory", true, "show its users the domain's accounts, aliases and groups")
+	cli.HideDefaults(cmd, "delimiter", "directory")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in, err := cli.DomainArgument(args[0])
 		if err != nil {

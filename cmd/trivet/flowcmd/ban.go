@@ -55,9 +55,11 @@ func (c flowCommands) banAddCommand() *cobra.Command {
 		1, 1, nil)
 	var length config.Duration
 	flags := cmd.Flags()
-	flags.Var(&length, "for", "how long; 0: permanently")
+	flags.Var(&length, "for", "how long; without it, permanently")
 	reason := flags.String("reason", "", "a note for the list")
 	force := flags.Bool("force", false, "even if somebody has logged in from there")
+	cli.HideDefaults(cmd, "for")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		network, err := networkArgument(args[0])
 		if err != nil {

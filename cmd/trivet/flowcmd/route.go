@@ -37,6 +37,8 @@ func (c flowCommands) routeSetCommand() *cobra.Command {
 	secure := cmd.Flags().String("tls", "verify",
 		"verify: require a valid certificate; starttls: accept any certificate; none")
 	fromStdin := cmd.Flags().Bool("password-stdin", false, "read the password from standard input")
+	cli.ExplainInitialDefaults(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := outbound.NewRoute{
 			QueueRoute: storage.QueueRoute{

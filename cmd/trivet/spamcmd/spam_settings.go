@@ -59,7 +59,7 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 	var grey config.Toggle
 	var delay, window, keep, copies config.Duration
 	var good, local networksFlag
-	flags.Var(&grey, "greylist", "greylist suspicious first contacts: on or off")
+	flags.Var(&grey, "greylist", "greylist suspicious first contacts: on or off; at first on")
 	flags.Var(&delay, "greylist-delay", "time after which a retry is accepted")
 	flags.Var(&window, "greylist-window", "time within which the retry must come")
 	flags.Var(&keep, "greylist-keep", "how long a successful retry is remembered")
@@ -75,6 +75,8 @@ func (c spamCommands) spamSettingsCommand() *cobra.Command {
 	from := flags.Float64("challenge-from", 0,
 		"probability from which senders are challenged, 0 to 1")
 	flags.Var(&copies, "challenge-keep", "how long a message is held for its sender's answer")
+	cli.HideDefaults(cmd, "greylist", "greylist-delay", "greylist-window", "greylist-keep", "challenge-keep")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var in antispam.SettingsChange
 		given := flags.Changed
@@ -166,6 +168,8 @@ func (c spamCommands) dnsblAddCommand() *cobra.Command {
 		"score of a listing, in log-odds")
 	codes := cmd.Flags().StringSlice("code", nil,
 		"score of a return code, as 127.0.0.2=4, or of a range, as 127.0.1.0/24=1")
+	cli.ExplainInitialDefaults(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		l := senders.List{
 			Zone:   strings.ToLower(strings.Trim(args[0], ".")),
