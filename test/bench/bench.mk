@@ -7,7 +7,7 @@ bench: build ## measure beside the peers that are installed, then the whole syst
 	$(TEST) -run '^$$' -bench . ./test/bench
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
 
-RELEASE ?= eb366cf
+RELEASE ?= 0c07adc
 
 benchrelease: build bin/trivet-$(RELEASE) ## measure the main loads of mail and SQL beside the last release, or the commit RELEASE
 	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) '^TestBenchRelease$$' ./test/bench

@@ -15,8 +15,8 @@ func (p *probe) connectPostgres(database string) (*pgconn.PgConn, error) {
 	return pgconn.ConnectConfig(p.t.Context(), config)
 }
 
-// postgres runs "DATABASE STATEMENT" over PostgreSQL's protocol, and returns the numbered rows and
-// the command tag, or the SQLSTATE.
+// postgres runs "DATABASE STATEMENTS" over PostgreSQL's protocol, and returns the numbered rows and
+// the command tags, or the SQLSTATE.
 func (p *probe) postgres(line string) (facts []string) {
 	database, statement, _ := strings.Cut(line, " ")
 	conn, err := p.connectPostgres(database)
@@ -27,8 +27,12 @@ func (p *probe) postgres(line string) (facts []string) {
 		return []string{"SQLSTATE " + refusal.Code}
 	}
 	p.must(err)
-	for i, row := range results[0].Rows {
-		facts = append(facts, fmt.Sprintf("%d %q", i+1, row))
+
+	for _, result := range results {
+		for i, row := range result.Rows {
+			facts = append(facts, fmt.Sprintf("%d %q", i+1, row))
+		}
+		facts = append(facts, result.CommandTag.String())
 	}
-	return append(facts, results[0].CommandTag.String())
+	return facts
 }

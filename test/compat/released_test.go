@@ -31,8 +31,11 @@ type release struct {
 	listeners string
 	// cold says that the state has a node with a storage tier and a continuous backup.
 	cold bool
+	// sealed says that it has an encrypted node, its signed backup, and a trial restore of that.
+	sealed bool
 }
 
+// releases are in the order of their age, the oldest first.
 var releases = []release{
 	{commit: "8e84b96", stored: time.Date(2026, 12, 23, 6, 34, 8, 0, time.UTC), port: 21871,
 		backups: "/tmp/trivet-made-up-backup"},
@@ -42,6 +45,9 @@ var releases = []release{
 	{commit: "eb366cf", stored: time.Unix(1798398741, 0), port: 21891,
 		backups: "/tmp/trivet-made-up-backup-eb366cf", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
 		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve", cold: true},
+	{commit: "0c07adc", stored: time.Unix(1798559263, 0), port: 21901,
+		backups: "/tmp/trivet-made-up-backup-0c07adc", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve", cold: true, sealed: true},
 }
 
 // file returns the path of a file in the release's directory.
@@ -51,8 +57,17 @@ func (r release) file(name string) string {
 
 // forEachRelease runs test as a parallel subtest for each release.
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {
+	forReleasesThat(t, func(release) bool { return true }, test)
+}
+
+// forReleasesThat is like forEachRelease for those that match.
+func forReleasesThat(t *testing.T, match func(release) bool, test func(*testing.T, release)) {
 	t.Parallel()
 	for _, r := range releases {
+		if !match(r) {
+			continue
+		}
+
 		t.Run(r.commit, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
@@ -135,7 +150,7 @@ func TestReleasedLogReplays(t *testing.T) {
 	})
 }
 
-// TestReleasedBackupRestores makes a node of the release's encrypted backup.
+// TestReleasedBackupRestores makes a node of the release's backup.
 func TestReleasedBackupRestores(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		p := r.newProbe(t, r.unpack(t, "backup"), "restored")
@@ -169,23 +184,18 @@ func TestReleasedClusterStarts(t *testing.T) {
 
 // TestReleasedTierAndContinuousBackup starts a node whose old mail and backup are in another directory.
 func TestReleasedTierAndContinuousBackup(t *testing.T) {
-	t.Parallel()
-	for _, r := range releases {
-		if !r.cold {
-			continue
-		}
-		t.Run(r.commit, func(t *testing.T) {
-			dir := r.unpack(t, "cold")
-			away := r.backups + "-cold" // the state has this path
-			t.Cleanup(func() { os.RemoveAll(away) })
-			p := r.newProbe(t, dir, "cold/data")
-			p.must(os.RemoveAll(away))
-			p.must(os.CopyFS(away, os.DirFS(filepath.Join(dir, "cold", "away"))))
-			p.node.Start()
-			p.play("cold.txt")
-			p.node.Verify()
-		})
-	}
+	hasCold := func(r release) bool { return r.cold }
+	forReleasesThat(t, hasCold, func(t *testing.T, r release) {
+		dir := r.unpack(t, "cold")
+		away := r.backups + "-cold" // the state has this path
+		t.Cleanup(func() { os.RemoveAll(away) })
+		p := r.newProbe(t, dir, "cold/data")
+		p.must(os.RemoveAll(away))
+		p.must(os.CopyFS(away, os.DirFS(filepath.Join(dir, "cold", "away"))))
+		p.node.Start()
+		p.play("cold.txt")
+		p.node.Verify()
+	})
 }
 
 // unpack unpacks some parts of the stored state into a new directory.

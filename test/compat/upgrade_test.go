@@ -2,39 +2,23 @@ package compat
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
 
 // newestLevel is storage.Level.
 const newestLevel = 12
 
-// TestUpgrade runs nodes of each release beside nodes of this one. It builds the releases from the
-// Git history, or the commit in TRIVET_UPGRADE_FROM; TRIVET_OLD_BINARY names a binary instead.
+// TestUpgrade runs nodes of an earlier release beside nodes of this one.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	if old := os.Getenv("TRIVET_OLD_BINARY"); old != "" {
-		upgradeFrom(t, old)
-		return
-	}
-	commits := strings.Fields(os.Getenv("TRIVET_UPGRADE_FROM"))
-	if len(commits) == 0 {
-		for _, r := range releases {
-			commits = append(commits, r.commit)
-		}
-	}
-	for _, commit := range commits {
+	for _, commit := range earlierCommits(t) {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			upgradeFrom(t, buildEarlier(t, commit))
+			upgradeFrom(t, earlierBinary(t, commit))
 		})
 	}
 }
@@ -146,25 +130,4 @@ func rollingUpgrade(t *testing.T, old string) {
 	if len(mails) == 0 {
 		t.Error("no mail came in")
 	}
-}
-
-// buildEarlier builds the binary of an earlier commit.
-func buildEarlier(t *testing.T, commit string) string {
-	t.Helper()
-	need.FullRun(t)
-	if need.Command(t, "git", "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		need.Missing(t, "the Git history", "git fetch --unshallow")
-	}
-	dir := t.TempDir()
-	if err := harness.Run(t, "../earlier/checkout", commit, dir); err != nil {
-		t.Fatal(err)
-	}
-	binary := filepath.Join(dir, "earlier-trivet")
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/trivet")
-	build.Dir = dir
-	build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOGC=400")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v %s", commit, err, out)
-	}
-	return binary
 }
