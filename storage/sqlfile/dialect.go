@@ -110,7 +110,7 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		return in.typeForPostgreSQL(&in.schema.tables[0])
 	case fromPostgreSQL && postgreSQL:
 		in.schema.createViewsEarly()
-		return nil
+		return in.fitIsolation()
 	case !fromPostgreSQL && !postgreSQL:
 		return nil
 	case postgreSQL:
@@ -121,6 +121,21 @@ func (in *Import) fitDialect(postgreSQL bool) error {
 		refusal.Hint = "import it into one made by 'trivet database add NAME --dialect postgresql'"
 	}
 	return refusal
+}
+
+// fitIsolation gives a database without tables the file's meaning of REPEATABLE READ. Any other keeps
+// its own, on which its programs rely.
+func (in *Import) fitIsolation() error {
+	snapshots := dialect.DeclareSnapshots(true)
+	declaration := dialect.DeclareSnapshots(slices.Contains(in.schema.numbers, snapshots))
+	in.schema.numbers = slices.DeleteFunc(in.schema.numbers, func(sql string) bool { return sql == snapshots })
+
+	tables, err := in.askNumber(`SELECT count(*) FROM sqlite_schema
+		WHERE type = 'table' AND name NOT GLOB 'sqlite_*' AND name NOT GLOB 'trivet_*'`)
+	if tables == 0 { // it commits with the first tables, so that a resumed import has it
+		in.schema.keys = append(in.schema.keys, declaration)
+	}
+	return err
 }
 
 // createViewsEarly creates the views before the rows. Some store the functions that checks call.
