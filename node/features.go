@@ -12,6 +12,7 @@ import (
 	correctionpart "trivet/internal/feature/correction/part"
 	encryptionpart "trivet/internal/feature/encryption/part"
 	gatepart "trivet/internal/feature/gate/part"
+	levelpart "trivet/internal/feature/level/part"
 	mailpart "trivet/internal/mail/part"
 	sievepart "trivet/internal/mail/sieve/part"
 	"trivet/node/control"
@@ -57,6 +58,7 @@ func (n *Node) declare() []feature.Part {
 		n.integrity.Feature(),
 		n.jobs.Feature(),
 		n.journal.Feature(),
+		levelpart.Feature(n.Store),
 		n.manifest.Feature(),
 		n.reports.Feature(),
 	}

@@ -8,6 +8,7 @@ import (
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	gatestate "trivet/internal/feature/gate/state"
+	"trivet/internal/feature/level"
 	schedulestate "trivet/internal/feature/querymail/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
 	hookstate "trivet/internal/feature/webhook/state"
@@ -129,6 +130,8 @@ type Store struct {
 	Gate *gatestate.Store
 	// Corrections holds the senders that users have allowed or blocked. It is for Trivet's own packages too.
 	Corrections *correctionstate.Store
+	// Levels holds the feature levels of stored programs. It is for Trivet's own packages too.
+	Levels *level.Store
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool
 }
@@ -191,6 +194,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.Submissions = submissions.New(e, s.queueStore)
 	s.SQLMail = sqlmailstate.New(e, s.queueStore)
 	s.Corrections = correctionstate.New(e)
+	s.Levels = level.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

@@ -26,6 +26,7 @@ import (
 	"trivet/internal/base/printable"
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
+	levelcmd "trivet/internal/feature/level/cmd"
 	"trivet/node/datadir"
 )
 
@@ -98,6 +99,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			storageCommand(c),
 			encryptioncmd.Command(c),
 			nodeCommands{c}.upgradeCommand(),
+			levelcmd.Command(c),
 		}},
 		{"Domains and accounts", slices.Concat(
 			domaincmd.Commands(c),

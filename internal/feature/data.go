@@ -56,8 +56,9 @@ func Records(tables string) Data {
 // Item is one thing that an account has. Name and Detail are shown, so they hold no secret.
 type Item struct {
 	Name, Detail string
-	Content      string `json:"-"` // whatever else tells two versions apart
-	Value        any    `json:"-"` // the input of [Add]; package gob must be able to encode it
+	Content      string `json:"-"`          // whatever else tells two versions apart
+	Value        any    `json:"-"`          // the input of [Add]; package gob must be able to encode it
+	Level        int    `json:",omitempty"` // of a program; a restore fills it in
 }
 
 // Lister returns an account's items from the live state or a backup.

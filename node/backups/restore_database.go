@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 
+	"trivet/internal/feature/level"
 	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/node/transfer"
@@ -95,7 +96,10 @@ func (p *Part) copyDatabase(
 		result, err = p.importDatabase(ctx, path, manage.NewDatabase{Name: name, Owner: owner, Quota: old.Quota})
 		return err
 	})
-	return result, err
+	if err != nil {
+		return result, err
+	}
+	return result, p.restoreLevel(ctx, e, level.Database(old.Name), name)
 }
 
 func (p *Part) importDatabase(

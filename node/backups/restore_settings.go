@@ -42,7 +42,7 @@ func (p *Part) restoreSettings(ctx context.Context, e *excerpt, old, now storage
 			continue
 		}
 		request.Kind = d.Kind
-		items, err := d.List(ctx, e.store, old)
+		items, err := listWithLevels(ctx, d, e.store, old)
 		for err == nil && len(items) > 0 {
 			var more []string
 			if request.Items, err = nextBatch(items, current); err == nil {
@@ -136,7 +136,7 @@ func restoreItem(ctx context.Context, d feature.Data, m feature.Missing) (string
 			return "not restored: it names an account that no longer exists", nil
 		}
 	}
-	outcome, err := d.Restore(ctx, m)
+	outcome, err := restoreWithLevel(ctx, d, m)
 	refusals := []storage.Kind{storage.KindInvalid, storage.KindExists, storage.KindNotFound, storage.KindTooLarge}
 	if err != nil && (errors.As(err, new(feature.Omission)) || slices.Contains(refusals, storage.KindOf(err))) {
 		return "not restored: " + err.Error(), nil

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"trivet/internal/feature/level"
 	"trivet/internal/storage/restore"
 	"trivet/node/control"
 	"trivet/storage"
@@ -59,6 +60,13 @@ func (r *siteRestore) run(ctx context.Context, e *excerpt) (err error) {
 	if err != nil {
 		return err
 	}
+
+	if len(r.now.Deployments) == 0 { // this attempt or an earlier one has recreated it
+		if err := r.restoreLevel(ctx, e, level.Site(r.Site), r.Site); err != nil {
+			return err
+		}
+	}
+
 	for _, env := range r.old.Environments {
 		if err := r.environment(ctx, env); err != nil {
 			return fmt.Errorf("restore %s of site %s: %w; what was restored stays, and a repeat resumes", env.Name, r.Site, err)

@@ -62,7 +62,7 @@ func (s *Service) Deploy(
 	if err := s.repack(ctx, source, environment); err != nil {
 		return nil, err
 	}
-	number, err := s.store(ctx, site, source)
+	number, err := s.store(ctx, site, environment, source)
 	if err != nil {
 		return nil, err
 	}
@@ -85,11 +85,15 @@ func (s *Service) ownSlot(ctx context.Context) (chan struct{}, error) {
 }
 
 // store validates, builds and stores an upload, and returns its deployment number.
-func (s *Service) store(ctx context.Context, site *storage.Site, source *upload) (int, error) {
+func (s *Service) store(ctx context.Context, site *storage.Site, environment string, source *upload) (int, error) {
 	d, err := s.examine(ctx, source)
 	if err != nil {
 		return 0, err
 	}
+	if err := s.keepLevel(ctx, site, environment, d, source); err != nil {
+		return 0, err
+	}
+
 	built, err := s.build(ctx, d, source)
 	if err != nil {
 		return 0, err

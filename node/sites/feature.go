@@ -17,10 +17,10 @@ func (s *Service) Feature() feature.Part {
 		Name:       "sites",
 		Operations: s.Operations(),
 		Reads: []string{
-			"proxy.log", "proxy.show", "site.list", "site.log", "site.settings.show", "site.show",
+			"proxy.log", "proxy.show", "site.level.show", "site.list", "site.log", "site.settings.show", "site.show",
 		},
 		Changes: []string{
-			"proxy.set", "site.add", "site.attach", "site.configure", "site.grant", "site.promote",
+			"proxy.set", "site.add", "site.attach", "site.configure", "site.grant", "site.level", "site.promote",
 			"site.recreate", "site.remove", "site.restore", "site.rollback", "site.settings",
 			"site.token.add", "site.token.remove",
 		},

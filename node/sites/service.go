@@ -84,6 +84,8 @@ func (s *Service) Operations() map[string]control.Operation {
 		RestoreRemoved.Name:  control.Op(restorer{s}.restoreRemoved),
 		"site.recreate":      control.Op(restorer{s}.recreate),
 		Attach.Name:          control.Op(restorer{s}.attach),
+		"site.level":         control.Op(s.setLevel),
+		"site.level.show":    control.Op(s.showLevel),
 		"site.promote":       control.Op(s.promote),
 		"site.rollback":      control.Op(s.rollback),
 		"site.grant":         control.Op(s.grant),

@@ -88,6 +88,9 @@ func (s *Service) switchTo(
 	if to.Deployment, err = s.Server.Load(ctx, site, number); err != nil {
 		return nil, err
 	}
+	if err := s.checkLevel(ctx, to); err != nil {
+		return nil, err
+	}
 	result, err := s.compare(ctx, to)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/level"
 	"trivet/rule"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -143,6 +144,12 @@ func applySetFilters(t *engine.Tx, b setFilters) (any, error) {
 	if !known {
 		return nil, engine.Fail("set filters", engine.KindNotFound, "the account no longer exists")
 	}
+
+	_, err = t.DB.Exec("UPDATE account SET rules_level = ? WHERE id = ? AND NOT "+hasRules, level.Now(t), b.Account)
+	if err != nil {
+		return nil, err
+	}
+
 	if _, err := t.DB.Exec("DELETE FROM mail_filter WHERE account_id = ?", b.Account); err != nil {
 		return nil, err
 	}

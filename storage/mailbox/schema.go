@@ -1,6 +1,9 @@
 package mailbox
 
-import "trivet/storage/engine"
+import (
+	"trivet/internal/feature/level"
+	"trivet/storage/engine"
+)
 
 // schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
@@ -96,6 +99,19 @@ var schema = []engine.Step{
 		(mailbox_id, internal_date, message_id, uid, thread) WHERE thread IS NOT NULL`,
 	}},
 }
+
+// hasRules is the condition that a row of account has rules.
+const hasRules = "(id IN (SELECT account_id FROM mail_filter) OR id IN (SELECT account_id FROM mail_rules))"
+
+// An account's rules are saved together, so they are one program, which its first rule makes.
+var _ = level.Declare(level.Kind{
+	Name:    "rule",
+	Table:   "account",
+	Added:   engine.Step{Version: 47, Piece: 270},
+	Column:  "rules_level",
+	Where:   hasRules,
+	Account: "id",
+})
 
 var tables = []engine.Table{
 	{Rank: 2, Name: "acl", Key: "mailbox_id, identifier", Names: []string{"identifier"},

@@ -1,6 +1,10 @@
 package site
 
-import "trivet/storage/engine"
+import (
+	"trivet/internal/app/workers"
+	"trivet/internal/feature/level"
+	"trivet/storage/engine"
+)
 
 // schema lists this part's schema steps. Times are Unix milliseconds.
 var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
@@ -32,6 +36,16 @@ var schema = []engine.Step{{Version: 36, Piece: 40, SQL: []string{
 		PRIMARY KEY (site_id, name)) STRICT, WITHOUT ROWID`,
 	`CREATE TABLE site_setting (name TEXT PRIMARY KEY, value TEXT NOT NULL) STRICT`,
 }}}
+
+var _ = level.Declare(level.Kind{
+	Name:  "site",
+	Table: "site",
+	Added: engine.Step{Version: 47, Piece: 350},
+	Label: "name",
+	Changes: []level.Change{
+		{Level: workers.WorkerdLevel, Text: "a Workers project gets Cloudflare's D1 values, headers and encodings"},
+	},
+})
 
 var tables = []engine.Table{
 	{Rank: 140, Name: "site", Key: "id",

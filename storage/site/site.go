@@ -8,6 +8,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/level"
 	"trivet/storage/engine"
 )
 
@@ -106,8 +107,8 @@ func integer(c *engine.Conn, sql string, args ...any) (n int64, err error) {
 
 func applyCreate(t *engine.Tx, b createSite) (any, error) {
 	id := t.NewID()
-	n, err := t.DB.Exec("INSERT OR IGNORE INTO site VALUES (?, ?, ?, ?, 0)",
-		id, b.Name, b.Rules, cmp.Or(b.Created, t.At))
+	n, err := t.DB.Exec("INSERT OR IGNORE INTO site VALUES (?, ?, ?, ?, 0, ?)",
+		id, b.Name, b.Rules, cmp.Or(b.Created, t.At), level.Now(t))
 	if err != nil {
 		return nil, err
 	}

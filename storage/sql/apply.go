@@ -3,6 +3,7 @@ package sql
 import (
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/level"
 	"trivet/internal/storage/removal"
 	"trivet/storage/database"
 	"trivet/storage/engine"
@@ -81,8 +82,8 @@ func insertDatabase(t *engine.Tx, b createDatabase, owner int64) (int64, error) 
 	id := t.NewID()
 	t.ChangeDatabase(engine.DatabaseChange{ID: id, Image: b.Image})
 	_, err = t.DB.Exec(`INSERT INTO database (id, name, owner_id, quota, version, pages, changed,
-		created, dropped) VALUES (?, ?, ?, ?, 0, 1, ?, ?, 0)`,
-		id, b.Name, owner, b.Quota, t.Index, t.At)
+		created, dropped, level) VALUES (?, ?, ?, ?, 0, 1, ?, ?, 0, ?)`,
+		id, b.Name, owner, b.Quota, t.Index, t.At, level.Now(t))
 	return id, err
 }
 

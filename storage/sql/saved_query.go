@@ -8,6 +8,7 @@ import (
 	"zombiezen.com/go/sqlite"
 
 	"trivet/internal/base/printable"
+	"trivet/internal/feature/level"
 	"trivet/storage/engine"
 )
 
@@ -134,9 +135,10 @@ func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
 			"an account can save at most 200 queries; remove one")
 	}
 	_, err := t.DB.Exec(`INSERT OR REPLACE INTO saved_query (account_id, database, name, sql,
-		changed, view, shared_in) VALUES (?1, ?2, ?3, ?4, ?5, ?6,
-		ifnull((SELECT id FROM database WHERE ?7 AND name = ?2 AND dropped = 0), 0))`,
-		b.Account, b.Database, b.Name, b.SQL, t.At, b.View, b.Shared)
+		changed, view, shared_in, level) VALUES (?1, ?2, ?3, ?4, ?5, ?6,
+		ifnull((SELECT id FROM database WHERE ?7 AND name = ?2 AND dropped = 0), 0),
+		ifnull((SELECT level FROM saved_query WHERE (account_id, database, name, sql) = (?1, ?2, ?3, ?4)), ?8))`,
+		b.Account, b.Database, b.Name, b.SQL, t.At, b.View, b.Shared, level.Now(t))
 	return nil, err
 }
 

@@ -1,6 +1,9 @@
 package sql
 
-import "trivet/storage/engine"
+import (
+	"trivet/internal/feature/level"
+	"trivet/storage/engine"
+)
 
 // schema holds this package's migrations. Times are Unix milliseconds unless noted.
 var schema = []engine.Step{
@@ -38,6 +41,22 @@ var schema = []engine.Step{
 		`CREATE INDEX saved_query_shared ON saved_query (shared_in)`,
 	}},
 }
+
+var _ = level.Declare(level.Kind{
+	Name:  "database",
+	Table: "database",
+	Added: engine.Step{Version: 47, Piece: 128},
+	Where: "dropped = 0",
+	Label: "name",
+})
+
+var _ = level.Declare(level.Kind{
+	Name:    "saved-query",
+	Table:   "saved_query",
+	Added:   engine.Step{Version: 47, Piece: 174},
+	Account: "account_id",
+	Label:   "database || ': ' || name",
+})
 
 var tables = []engine.Table{
 	{Rank: 10, Name: "saved_query", Key: "account_id, database, name", OfAccount: true},

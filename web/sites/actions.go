@@ -48,6 +48,10 @@ func inputOf(action string, form url.Values) input {
 		if number, err := strconv.Atoi(cmp.Or(form.Get("to"), "0")); err == nil {
 			return input{"environment": form.Get("on"), "deployment": number}
 		}
+	case "site.level":
+		if level, err := strconv.Atoi(form.Get("level")); err == nil {
+			return input{"level": level}
+		}
 	case "site.set":
 		return variableInput(form)
 	case "site.grant":

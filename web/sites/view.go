@@ -35,6 +35,7 @@ type view struct {
 	Site          *storage.Site
 	Tab           string
 	Deploys, Owns bool
+	Recorded      struct{ Level int }
 	App           application
 	Log           struct {
 		sitelog.Snapshot
@@ -49,8 +50,9 @@ type removedSite struct {
 	Removed time.Time
 }
 
-func (view) Tabs() []string { return tabs }
-func (view) Limit() int64   { return archive.MaxBytes }
+func (view) Tabs() []string   { return tabs }
+func (view) NewestLevel() int { return storage.Level }
+func (view) Limit() int64     { return archive.MaxBytes }
 
 func (view) Environments() []string {
 	return []string{storage.Production, storage.Staging, storage.Development}
@@ -106,6 +108,9 @@ func (p *pages) load(r *http.Request, v *web.Visit, data *view) error {
 	}
 	if data.Tab == appTab {
 		return p.loadApp(r, v, data)
+	}
+	if err := p.backend.Operate(r.Context(), v.Account, "site.level.show", in, &data.Recorded); err != nil {
+		return err
 	}
 	err := p.backend.Operate(r.Context(), v.Account, "site.log", in, &data.Log)
 	slices.Reverse(data.Log.Entries)

@@ -50,11 +50,16 @@ func resolveByRule(build api.PluginBuild, args api.OnResolveArgs, rule workers.R
 
 func hasRule(args api.OnLoadArgs) bool { return args.Suffix == asText || args.Suffix == asData }
 
+// dataModule is the format of a module with data. The site's level is not known yet, so the module
+// chooses its type when it runs: only workerd's global scope has ExtendableEvent.
+const dataModule = `const bytes = Uint8Array.fromBase64(%q)
+	export default "ExtendableEvent" in globalThis ? bytes.buffer : bytes`
+
 // loadByRule returns the module for the content of a file that a rule has matched.
 func loadByRule(args api.OnLoadArgs, content []byte) api.OnLoadResult {
 	if args.Suffix == asText {
 		return api.OnLoadResult{Contents: new(string(content)), Loader: api.LoaderText}
 	}
 	encoded := base64.StdEncoding.EncodeToString(content)
-	return api.OnLoadResult{Contents: new(fmt.Sprintf("export default Uint8Array.fromBase64(%q).buffer", encoded))}
+	return api.OnLoadResult{Contents: new(fmt.Sprintf(dataModule, encoded))}
 }

@@ -40,8 +40,8 @@ type Manifest struct {
 	Routing      Routing                `json:"routing"`
 	Environments map[string]Environment `json:"environments"`
 	Notes        []string               `json:"notes,omitempty"` // about what has no effect
-	// Workerd selects workerd's behaviour of D1, headers and encodings. The deployments of earlier
-	// releases lack it, and keep that of Trivet's own applications.
+	// Workerd selects workerd's behaviour of D1, headers and encodings. The deployments of sites below
+	// [WorkerdLevel] lack it, and keep that of Trivet's own applications.
 	Workerd bool `json:"workerd,omitempty"`
 }
 

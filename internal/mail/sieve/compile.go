@@ -64,12 +64,14 @@ var tests = map[string]definition[test]{
 
 // compiler holds what is known about the script so far.
 type compiler struct {
-	required   map[string]bool
-	isGlobal   map[string]bool // by the name of each variable that was assigned or declared
-	regexSize  int
-	recipients []string
-	stored     bool // see [ParseStored]
-	lacking    bool // an ihave has asked for an extension that is missing
+	required    map[string]bool
+	isGlobal    map[string]bool // by the name of each variable that was assigned or declared
+	regexSize   int
+	recipients  []string
+	syntax      Syntax
+	gnuLine     int  // see [Script.GNULine]
+	mentionsGNU bool // a variable may bring a [gnuToken] into an expression
+	lacking     bool // an ihave has asked for an extension that is missing
 }
 
 func newCompiler() *compiler {

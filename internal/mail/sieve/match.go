@@ -74,11 +74,13 @@ func (v *values) fold(r *run, c comparator) []string {
 	return v.folded[c]
 }
 
-// key is one of the values that a test looks for. Exactly one field applies.
+// key is one of the values that a test looks for. Exactly one of the first three fields applies.
 type key struct {
 	folded  string
 	pattern func(r *run, value, folded string) bool // for :matches and :regex
 	expand  func(*run) key                          // for a key with variables
+
+	usesGNU bool // see [Script.GNULine]
 }
 
 // matcher is the comparator, match type and keys of a test.
@@ -88,7 +90,7 @@ type matcher struct {
 	relation   [3]bool // whether less, equal and greater match
 	counts     bool
 	captures   bool // a match sets ${0}, ${1} and so on
-	stored     bool // see [ParseStored]
+	syntax     Syntax
 	keys       []key
 }
 
@@ -103,7 +105,7 @@ func (c *call) matcher() *matcher { return c.matcherFor(c.list("the values to lo
 func (c *call) matcherFor(keys []text) *matcher {
 	matchType, operator := c.oneOf(":is", ":contains", ":matches", ":regex", ":value", ":count")
 	m := &matcher{comparator: c.comparator(), matchType: matchType, relation: relations["eq"],
-		counts: matchType == ":count", captures: c.required["variables"], stored: c.stored}
+		counts: matchType == ":count", captures: c.required["variables"], syntax: c.syntax}
 	switch matchType {
 	case ":value", ":count":
 		var known bool
@@ -120,12 +122,17 @@ func (c *call) matcherFor(keys []text) *matcher {
 		if t.isConstant() {
 			k = m.key(c.line, t.source, &c.regexSize)
 		} else {
+			k.usesGNU = matchType == ":regex" && c.mentionsGNU
 			k.expand = func(r *run) key {
 				s, size := r.expand(t), 0
 				k := m.key(r.line, s, &size)
 				r.spend(len(s) + 20*size)
 				return k
 			}
+		}
+
+		if k.usesGNU && c.gnuLine == 0 {
+			c.gnuLine = c.line
 		}
 		m.keys = append(m.keys, k)
 	}

@@ -116,8 +116,12 @@ func (m *matcher) regexKey(line int, pattern string, totalSize *int) key {
 	if len(pattern) > maxRegexBytes {
 		failAt(line, "a regular expression can have at most %d KiB", maxRegexBytes>>10)
 	}
+	if m.syntax == Literal {
+		return m.compileRegex(line, pattern, pattern, totalSize)
+	}
+
 	k, err := m.posixKey(line, pattern, totalSize)
-	if err != nil && m.stored {
+	if err != nil && m.syntax == GNU {
 		return m.compileRegex(line, pattern, pattern, totalSize)
 	}
 	return must(k, err)

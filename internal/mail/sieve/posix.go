@@ -9,6 +9,9 @@ import (
 // regexToken matches a bracket expression, an escape, or an interval without a minimum.
 var regexToken = regexp.MustCompile(`(?s)\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]])*\]|\\.|\{,\d*\}`)
 
+// gnuToken matches the start of what [GNU] and [Literal] read differently.
+var gnuToken = regexp.MustCompile(`\\[<>]|\{,`)
+
 // collatingElement matches a bracket expression up to the end of a [.x.] or [=x=] in it.
 var collatingElement = regexp.MustCompile(`[^\\]\[(\..+\.|=.+=)\]$`)
 
@@ -16,7 +19,10 @@ var collatingElement = regexp.MustCompile(`[^\\]\[(\..+\.|=.+=)\]$`)
 func (m *matcher) posixKey(line int, pattern string, totalSize *int) (_ key, err error) {
 	defer catch(&err)
 	size := *totalSize
-	k := m.compileRegex(line, pattern, fromPOSIX(line, pattern, `\b`, `\b`), &size)
+	translated := fromPOSIX(line, pattern, `\b`, `\b`)
+	k := m.compileRegex(line, pattern, translated, &size)
+	k.usesGNU = translated != pattern
+
 	checkWordEdges(line, pattern)
 	*totalSize = size
 	return k, nil

@@ -85,6 +85,8 @@ func catch(err *error) {
 type Script struct {
 	// Recipients lists the addresses that redirect and notify name without variables.
 	Recipients []string
+	// GNULine is the first line that may mean something else in the syntax [Literal], or 0.
+	GNULine int
 
 	body command
 }
@@ -92,11 +94,22 @@ type Script struct {
 // Parse checks and compiles a script. Its error is an [*Error].
 func Parse(source string) (*Script, error) { return newCompiler().script(source) }
 
-// ParseStored is like Parse, but accepts the regular expressions that only earlier releases let users
-// store. They keep their meaning, in which \< and \> are brackets.
-func ParseStored(source string) (*Script, error) {
+// Syntax is a way to read regular expressions.
+type Syntax int
+
+const (
+	strictGNU Syntax = iota
+	// GNU reads \< and \> as the edges of a word and {,n} as a repetition, as Dovecot does. An
+	// expression that cannot be read so is read as in [Literal].
+	GNU
+	// Literal reads all three as text.
+	Literal
+)
+
+// ParseStored is like Parse, for a script that an earlier release may have accepted.
+func ParseStored(source string, syntax Syntax) (*Script, error) {
 	c := newCompiler()
-	c.stored = true
+	c.syntax = syntax
 	return c.script(source)
 }
 
@@ -105,6 +118,8 @@ func (c *compiler) script(source string) (_ *Script, err error) {
 	if len(source) > MaxScriptBytes {
 		failAt(1, "a script can have at most %d KiB", MaxScriptBytes>>10)
 	}
+
+	c.mentionsGNU = gnuToken.MatchString(source)
 	body := c.block(c.requirements(parse(source)))
-	return &Script{Recipients: c.recipients, body: body}, nil
+	return &Script{Recipients: c.recipients, GNULine: c.gnuLine, body: body}, nil
 }

@@ -193,7 +193,8 @@ func (s *Store) Grant(ctx context.Context, database int64, role Role, grants []G
 func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 	t.Note(Wake{b.Database, Configured})
 	revoke := func(t *engine.Tx) error {
-		return t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms) VALUES (?, 1, ? = 'forms')
+		return t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms, level)
+		VALUES (?1, 1, ?2 = 'forms', ifnull((SELECT level FROM database WHERE id = ?1), 0))
 		ON CONFLICT DO UPDATE SET revision = revision + 1, forms = forms OR excluded.forms`,
 			"DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ?"}, b.Database, string(b.Role))
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/feature/level"
 	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -83,6 +84,16 @@ var schema = []engine.Step{{Version: 44, Piece: 650, SQL: []string{
 	reason TEXT NOT NULL, detail TEXT NOT NULL, created INTEGER NOT NULL,
 	PRIMARY KEY (account_id, address, list)) STRICT, WITHOUT ROWID`,
 }}}
+
+// An outbox starts with the level of its database, because its table and triggers are copied with that.
+var _ = level.Declare(level.Kind{
+	Name:  "outbox",
+	Table: "sqlmail_link",
+	Added: engine.Step{Version: 47, Piece: 650},
+	Where: `database_id IN (SELECT id FROM sqlmail_grant g JOIN database ON id = g.database_id
+		WHERE role = 'send' AND dropped = 0)`,
+	Label: "(SELECT name FROM database WHERE id = database_id)",
+})
 
 var tables = []engine.Table{
 	{Rank: 650, Name: "sqlmail_link", Key: "database_id"},

@@ -9,6 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/level"
 	"trivet/storage/engine"
 )
 
@@ -171,10 +172,10 @@ func applyAdd(t *engine.Tx, b Settings) (any, error) {
 		return nil, err
 	}
 	return nil, t.ExecOr(engine.Fail(op, engine.KindExists, "choose another name"),
-		`INSERT OR IGNORE INTO webhook (id, account_id, name, url, secret, events, source, tables, no_attachments)
-		SELECT ?, id, ?, ?, ?, ?, ?, ?, ? FROM account WHERE id = ?`, t.NewID(), b.Name, b.URL,
+		`INSERT OR IGNORE INTO webhook (id, account_id, name, url, secret, events, source, tables, no_attachments, level)
+		SELECT ?, id, ?, ?, ?, ?, ?, ?, ?, ? FROM account WHERE id = ?`, t.NewID(), b.Name, b.URL,
 		strings.Join(b.Secrets, "\n"), strings.Join(b.Events, "\n"), b.Source, strings.Join(b.Tables, "\n"),
-		b.NoAttachments, b.Account)
+		b.NoAttachments, level.Now(t), b.Account)
 }
 
 type addPaused Settings

@@ -3,6 +3,7 @@
 package state
 
 import (
+	"trivet/internal/feature/level"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 )
@@ -43,6 +44,14 @@ var schema = []engine.Step{{Version: 44, Piece: 670, SQL: []string{
 }}, {Version: 46, Piece: 791, SQL: []string{
 	`ALTER TABLE webhook ADD COLUMN no_attachments INTEGER NOT NULL DEFAULT 0`,
 }}}
+
+var _ = level.Declare(level.Kind{
+	Name:    "webhook",
+	Table:   "webhook",
+	Added:   engine.Step{Version: 47, Piece: 670},
+	Account: "account_id",
+	Label:   "name",
+})
 
 var tables = []engine.Table{
 	{Rank: 670, Name: "webhook", Key: "id", OfAccount: true},

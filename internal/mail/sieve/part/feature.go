@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"trivet/internal/feature"
+	"trivet/node/health"
 	"trivet/storage"
 )
 
@@ -18,8 +19,23 @@ func Feature(store *storage.Store, barrier func(context.Context) error) feature.
 		Reads:      []string{"sieve.get", "sieve.list", "sieve.test"},
 		Changes:    []string{"sieve.activate", "sieve.deactivate", "sieve.put", "sieve.remove"},
 		Data:       accountData,
-		None:       feature.Findings | feature.Jobs,
+		Findings:   func(ctx context.Context) []health.Finding { return findings(ctx, store) },
+		None:       feature.Jobs,
 	}
+}
+
+// findings warns of each script that does not compile or has two readings.
+func findings(ctx context.Context, store *storage.Store) (all []health.Finding) {
+	problems, err := store.Sieve.Problems(ctx)
+	if err != nil {
+		return []health.Finding{{Check: health.Say("sieve"), Status: health.Warn, Found: health.Say("sieve-problem", err)}}
+	}
+
+	for _, p := range problems {
+		all = append(all, health.Finding{Check: health.Say("sieve-of", p.Address), Status: health.Warn,
+			Found: health.Say("sieve-problem", p.Err), Advice: health.Say("sieve-problem-advice")})
+	}
+	return all
 }
 
 var accountData = feature.Declare(

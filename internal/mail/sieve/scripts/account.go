@@ -3,7 +3,6 @@ package scripts
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"zombiezen.com/go/sqlite"
@@ -20,7 +19,7 @@ type owner struct {
 	active    string // the name of the active script, if any
 }
 
-// account implements [sieve.Account] for one run.
+// account gives one run access to the data of its owner.
 type account struct {
 	owner
 	store   *Store
@@ -48,22 +47,6 @@ func (s *Store) Addressee(ctx context.Context, account int64, written []string) 
 
 func (o owner) addressee(written []string) sieve.Addressee {
 	return sieve.Addressee{Address: o.address, Delimiter: o.delimiter, Written: written}
-}
-
-func (a *account) Script(name string) (*sieve.Script, error) {
-	s := a.store
-	c, err := s.compiled.Get(s.scriptsAsOf.Load(), named{a.id, name}, func() (c compiled, _ error) {
-		stored, err := s.Get(a.ctx, a.id, name)
-		if errors.Is(err, ErrNotFound) {
-			return c, nil
-		}
-		c.script, c.failure = sieve.ParseStored(stored.Source) // a newer release may have accepted it
-		if failure, ok := errors.AsType[*sieve.Error](c.failure); ok {
-			failure.Script = name
-		}
-		return c, err
-	})
-	return c.script, cmp.Or(err, c.failure)
 }
 
 func (a *account) Seen(key string) (bool, error) {

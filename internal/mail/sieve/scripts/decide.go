@@ -130,28 +130,12 @@ func (s *Store) Decide(ctx context.Context, in *Incoming, to Recipient) (Decisio
 	}
 	input.To, input.Spam = cmp.Or(to.To, owner.address), to.Spam
 	a := &account{owner, s, ctx, to.Account, to.Pending}
-	decided, err := a.runActive(d, input)
+	decided := d
+	_, err = a.runStored(&decided, owner.active, input)
 	if failure, failed := errors.AsType[*sieve.Error](err); failed {
 		d.Plan = &Plan{Account: to.Account}
 		d.Fail(failure)
 		return d, nil
 	}
 	return decided, err
-}
-
-// runActive returns the decision of the rules, extended by the active script.
-func (a *account) runActive(d Decision, in sieve.Input) (Decision, error) {
-	script, err := a.Script(a.active)
-	if err != nil {
-		return d, err
-	}
-	if script == nil {
-		return d, engine.Fail("run a script", engine.KindUnavailable, "it has just been renamed; try again")
-	}
-	o, err := script.Run(a.active, a, in)
-	if err != nil {
-		return d, err
-	}
-	err = a.resolve(&d, o, in)
-	return d, err
 }

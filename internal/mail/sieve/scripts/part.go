@@ -6,7 +6,7 @@
 package scripts
 
 import (
-	"trivet/internal/mail/sieve"
+	"trivet/internal/feature/level"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
@@ -27,17 +27,11 @@ type Store struct {
 	folders     engine.Memo[folderQuery, folder]
 }
 
-// compiled is the result of parsing a stored script. It is zero if there is no such script.
-type compiled struct {
-	script  *sieve.Script
-	failure error
-}
-
 // New registers this part of the state.
 func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands})
 	return &Store{engine: e, mailboxes: mailboxes,
-		scriptsAsOf: e.Follow(changed, directory.Changed),
+		scriptsAsOf: e.Follow(changed, directory.Changed, engine.LevelChanged),
 		foldersAsOf: e.Follow(mailbox.NamesChanged, directory.Changed)}
 }
 
@@ -56,6 +50,18 @@ var schema = []engine.Step{{Version: 40, Piece: 53, SQL: []string{
 }}, {Version: 44, Piece: 632, SQL: []string{
 	`ALTER TABLE sieve_script ADD COLUMN origin TEXT NOT NULL DEFAULT ''`,
 }}}
+
+var _ = level.Declare(level.Kind{
+	Name:    "sieve-script",
+	Table:   "sieve_script",
+	Added:   engine.Step{Version: 47, Piece: 530},
+	Topic:   changed,
+	Account: "account_id",
+	Label:   "name",
+	Changes: []level.Change{
+		{Level: gnuLevel, Text: `\< and \> in a regular expression are word edges, and {,n} repeats`},
+	},
+})
 
 var tables = []engine.Table{
 	{Rank: 530, Name: "sieve_script", Key: "account_id, name", OfAccount: true,

@@ -12,6 +12,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	"trivet/internal/feature/level"
 	"trivet/internal/mail/sieve"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -24,6 +25,8 @@ type Script struct {
 	Size     int64     `json:"size"`
 	Modified time.Time `json:"modified"`
 	Source   string    `json:"source,omitempty"` // exactly as it was put; List leaves it out
+
+	level int
 }
 
 type (
@@ -52,21 +55,21 @@ func (n named) checkName() error {
 	return nil
 }
 
-func scanScript(st *sqlite.Stmt) Script {
+func (s *Store) scanScript(st *sqlite.Stmt) Script {
 	return Script{st.ColumnText(0), st.ColumnBool(1), st.ColumnInt64(2),
-		engine.Millis(st.ColumnInt64(3)), st.ColumnText(4)}
+		engine.Millis(st.ColumnInt64(3)), st.ColumnText(4), level.Of(st.ColumnInt(5), s.engine.Level())}
 }
 
 // List returns an account's scripts by name.
 func (s *Store) List(ctx context.Context, account int64) ([]Script, error) {
-	return engine.List(ctx, s.engine, `SELECT name, active, octet_length(source), modified, ''
-		FROM sieve_script WHERE account_id = ? ORDER BY name`, scanScript, account)
+	return engine.List(ctx, s.engine, `SELECT name, active, octet_length(source), modified, '', level
+		FROM sieve_script WHERE account_id = ? ORDER BY name`, s.scanScript, account)
 }
 
 // Get returns a script with its source.
 func (s *Store) Get(ctx context.Context, account int64, name string) (Script, error) {
 	found, err := engine.List(ctx, s.engine, `SELECT name, active, octet_length(source), modified,
-		source FROM sieve_script WHERE account_id = ? AND name = ?`, scanScript, account, name)
+		source, level FROM sieve_script WHERE account_id = ? AND name = ?`, s.scanScript, account, name)
 	if err != nil || len(found) == 0 {
 		return Script{}, cmp.Or(err, withCause(named{account, name}.refuse(ErrNotFound)))
 	}
@@ -105,15 +108,17 @@ func (n named) checkSpace(c *engine.Conn, size int64) error {
 	return err
 }
 
-// Put stores or replaces a script. An active script stays active. If the script is invalid, the
-// error wraps a [*sieve.Error].
+// Put stores or replaces a script, at the present feature level. An active script stays active. If the
+// script is invalid, the error wraps a [*sieve.Error].
 func (s *Store) Put(ctx context.Context, account int64, name, source string) error {
 	return s.put(ctx, named{account, name}, source, sieve.Parse)
 }
 
 // Restore is like Put, for a script that an earlier release may have accepted.
 func (s *Store) Restore(ctx context.Context, account int64, name, source string) error {
-	return s.put(ctx, named{account, name}, source, sieve.ParseStored)
+	return s.put(ctx, named{account, name}, source, func(source string) (*sieve.Script, error) {
+		return sieve.ParseStored(source, sieve.GNU)
+	})
 }
 
 type parser func(source string) (*sieve.Script, error)
@@ -159,8 +164,9 @@ func applyPut(t *engine.Tx, b putScript) (any, error) {
 		origin = strconv.FormatInt(t.NewID(), 10)
 	}
 	err := t.ExecOr(engine.Fail(n.op(), engine.KindNotFound, "the account no longer exists"),
-		`INSERT INTO sieve_script SELECT id, ?2, 0, ?3, ?4, ?5 FROM account WHERE id = ?1
-		ON CONFLICT DO UPDATE SET modified = ?3, source = ?4`, n.Account, n.Name, t.At, b.Source, origin)
+		`INSERT INTO sieve_script SELECT id, ?2, 0, ?3, ?4, ?5, ?6 FROM account WHERE id = ?1
+		ON CONFLICT DO UPDATE SET modified = ?3, source = ?4, level = ?6`,
+		n.Account, n.Name, t.At, b.Source, origin, level.Now(t))
 	if err == nil {
 		_, err = t.DB.Exec(forgetFailure, n.Account)
 	}

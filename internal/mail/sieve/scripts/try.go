@@ -3,6 +3,7 @@ package scripts
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"regexp"
 	"strconv"
@@ -25,10 +26,6 @@ type Trial struct {
 // Try returns what a script would do, with the account's folders, other scripts and tracked IDs. It
 // changes nothing. If the script is invalid or fails, the error is a [*sieve.Error].
 func (s *Store) Try(ctx context.Context, id int64, t Trial) (sieve.Outcome, error) {
-	script, err := sieve.Parse(t.Source)
-	if err != nil {
-		return sieve.Outcome{}, err
-	}
 	owner, err := s.owner(ctx, id)
 	if err != nil {
 		return sieve.Outcome{}, err
@@ -40,14 +37,28 @@ func (s *Store) Try(ctx context.Context, id int64, t Trial) (sieve.Outcome, erro
 	in.To, in.Now = cmp.Or(in.To, owner.address), s.engine.Now()
 	in.Addressee = owner.addressee([]string{in.To})
 	a, d := &account{owner: owner, store: s, ctx: ctx, id: id}, Decision{}
-	o, err := script.Run(t.Name, a, in)
-	if err == nil {
-		err = a.resolve(&d, o, in)
-	}
+	o, err := a.try(&d, t, in)
 	if d.Failure != nil {
 		return sieve.Outcome{}, d.Failure
 	}
 	return o, err
+}
+
+// try runs a stored script at its level, and any other as if it were saved now.
+func (a *account) try(d *Decision, t Trial, in sieve.Input) (sieve.Outcome, error) {
+	stored, err := a.store.Get(a.ctx, a.id, t.Name)
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return sieve.Outcome{}, err
+	}
+	if err == nil && stored.Source == t.Source {
+		return a.runStored(d, t.Name, in)
+	}
+
+	script, err := sieve.Parse(t.Source)
+	if err != nil {
+		return sieve.Outcome{}, err
+	}
+	return a.run(d, compiled{name: t.Name, script: script}, in)
 }
 
 var (

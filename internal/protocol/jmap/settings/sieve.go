@@ -111,6 +111,14 @@ func (s *service) updateScript(ctx context.Context, c *jmap.Call, old jmap.Recor
 	return err
 }
 
+func (s *service) saveBlob(ctx context.Context, c *jmap.Call, oldName, name, blobID string) (string, error) {
+	source, err := s.readScript(ctx, c, blobID)
+	if err != nil {
+		return "", err
+	}
+	return s.store.Sieve.Save(ctx, c.Account, oldName, name, source)
+}
+
 // saveScript stores a script in place of old, which may be nil. It chooses a name if there is none.
 func (s *service) saveScript(ctx context.Context, c *jmap.Call, old jmap.Record, o jmap.Object) (string, error) {
 	oldName, _ := old["name"].(string)
@@ -122,10 +130,6 @@ func (s *service) saveScript(ctx context.Context, c *jmap.Call, old jmap.Record,
 	if err := o.Decode(jmap.Record{"name": &name, "blobId": &blobID}); err != nil {
 		return "", err
 	}
-	source, err := s.readScript(ctx, c, blobID)
-	if err != nil {
-		return "", err
-	}
 	all, err := s.scripts(ctx, c.User)
 	if err != nil {
 		return "", err
@@ -135,7 +139,13 @@ func (s *service) saveScript(ctx context.Context, c *jmap.Call, old jmap.Record,
 			name = &free
 		}
 	}
-	id, err := s.store.Sieve.Save(ctx, c.Account, oldName, *name, source)
+
+	var id string
+	if blobID == old["blobId"] && *name != oldName { // saving it would change its level
+		err = s.store.Sieve.Rename(ctx, c.Account, oldName, *name)
+	} else {
+		id, err = s.saveBlob(ctx, c, oldName, *name, blobID)
+	}
 	switch {
 	case errors.Is(err, scripts.ErrExists):
 		err = alreadyExists(err.Error(), find(all, "name", *name)["id"])

@@ -1,0 +1,94 @@
+package scripts
+
+import (
+	"context"
+	"errors"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/feature/level"
+	"trivet/internal/mail/sieve"
+	"trivet/storage/engine"
+)
+
+// gnuLevel is the feature level from which scripts have the syntax [sieve.GNU].
+const gnuLevel = 12
+
+// compiled is the result of parsing a stored script. It is zero if there is no such script.
+type compiled struct {
+	name    string
+	script  *sieve.Script
+	earlier *sieve.Script // the other reading of a script of unknown level, if that may differ
+	failure error         // a newer release may have accepted the script
+}
+
+func compile(s Script) compiled {
+	syntax := sieve.GNU
+	if s.level != level.Unknown && s.level < gnuLevel {
+		syntax = sieve.Literal
+	}
+
+	c := compiled{name: s.Name}
+	c.script, c.failure = sieve.ParseStored(s.Source, syntax)
+	if failure, ok := errors.AsType[*sieve.Error](c.failure); ok {
+		failure.Script = s.Name
+	}
+
+	if c.failure == nil && s.level == level.Unknown && c.script.GNULine > 0 {
+		c.earlier, _ = sieve.ParseStored(s.Source, sieve.Literal) // after an error, it has one reading
+	}
+	return c
+}
+
+func (s *Store) load(ctx context.Context, n named) (compiled, error) {
+	return s.compiled.Get(s.scriptsAsOf.Load(), n, func() (compiled, error) { return s.compileStored(ctx, n) })
+}
+
+func (s *Store) compileStored(ctx context.Context, n named) (compiled, error) {
+	stored, err := s.Get(ctx, n.Account, n.Name)
+	if errors.Is(err, ErrNotFound) {
+		return compiled{}, nil
+	}
+	return compile(stored), err
+}
+
+// ambiguity returns the message to the owner of a script with two readings.
+func (c compiled) ambiguity() *sieve.Error {
+	return &sieve.Error{Script: c.name, Line: c.script.GNULine,
+		Text: `it is unknown whether \<, \> or {,n} was meant as text, as before release 0.3.0, so mail is kept ` +
+			`where that matters; for text write <, > and [{], and in any case save the script again`}
+}
+
+// Problem is a stored script that does not compile, or has two readings.
+type Problem struct {
+	Address string
+	Err     error
+}
+
+// Problems compiles the scripts of all accounts.
+func (s *Store) Problems(ctx context.Context) (all []Problem, _ error) {
+	type owned struct {
+		named
+		address string
+	}
+	scripts, err := engine.List(ctx, s.engine, `SELECT a.id, s.name, a.address FROM sieve_script s
+		JOIN account a ON a.id = s.account_id ORDER BY 3, 2`,
+		func(st *sqlite.Stmt) owned {
+			return owned{named{st.ColumnInt64(0), st.ColumnText(1)}, st.ColumnText(2)}
+		})
+	if err != nil {
+		return nil, err
+	}
+
+	for _, script := range scripts {
+		switch c, err := s.compileStored(ctx, script.named); {
+		case err != nil:
+			return nil, err
+		case c.failure != nil:
+			all = append(all, Problem{script.address, c.failure})
+		case c.earlier != nil:
+			all = append(all, Problem{script.address, c.ambiguity()})
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,59 @@
+package submit
+
+import (
+	"testing"
+
+	"trivet/internal/feature/level"
+	"trivet/storage"
+)
+
+func TestScriptKeepsTheMeaningOfItsLevel(t *testing.T) {
+	const (
+		word    = `if header :regex "subject" "\\<offer\\>" `
+		bracket = `if header :regex "message-id" "^\\<1@far\\.example\\>$" `
+		told    = "ann:INBOX ann:INBOX" // the message, and a notice
+	)
+	for name, c := range map[string]struct {
+		made         int
+		script, want string
+	}{
+		"old word":         {10, word + `{ discard; }`, "ann:INBOX"},
+		"old bracket":      {10, bracket + `{ fileinto :create "Work"; }`, "ann:Work"},
+		"old repetition":   {10, `if header :regex "subject" "of{,2}er" { discard; }`, "ann:INBOX"},
+		"new word":         {13, word + `{ discard; }`, ""},
+		"unknown discard":  {12, word + `{ discard; }`, told},
+		"unknown reject":   {12, bracket + `{ reject "no"; }`, told},
+		"unknown redirect": {12, word + `{ redirect "bob@example.org"; }`, told},
+		"unknown folder":   {12, bracket + `{ fileinto :create "Work"; }`, told + " ann:Work"},
+		"unknown variable": {12, `set "w" "\\<offer"; if header :regex "subject" "${w}" { discard; }`, told},
+		"unknown, agreed":  {12, word + "{ discard; stop; }\ndiscard;", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			f.SetLevel(c.made)
+			f.script(f.ann, c.script)
+			f.Must(f.RaiseLevel(t.Context(), storage.Level))
+
+			f.receive(arrival{})
+			f.want(c.want)
+		})
+	}
+}
+
+func TestIncludedScriptHasItsOwnLevel(t *testing.T) {
+	f, ctx := newFixture(t), t.Context()
+	const source = `require "regex"; if header :regex "subject" "\\<offer\\>" { discard; }`
+	key := level.Key{Kind: "sieve-script", Account: f.ann.ID, Label: "old"}
+	f.Must(f.Sieve.Put(ctx, f.ann.ID, "old", source))
+	f.script(f.ann, `include "old";`)
+	f.receive(arrival{})
+	f.want("")
+
+	f.Must(f.Levels.Restore(ctx, key, level.Unknown))
+	f.receive(arrival{})
+	f.want("ann:INBOX ann:INBOX")
+
+	f.Must(f.Sieve.Put(ctx, f.ann.ID, "old", source))
+	f.receive(arrival{})
+	f.want("ann:INBOX ann:INBOX")
+}
