@@ -96,23 +96,42 @@ func runAlike(a, b *storage.AppSettings) bool {
 func (e *environment) newRunner(
 	ctx context.Context, d *hosting.Deployment, settings *storage.AppSettings,
 ) (*app.Runner, error) {
-	s := e.service
-	program, err := s.readFile(ctx, d, sites.BuildFolder+workers.Program)
+	c, err := e.programConfig(ctx, d, settings)
 	if err != nil {
 		return nil, err
 	}
+
+	s := e.service
+	c.Database = e
+	c.D1 = d1Database{e}
+	c.Storage = e.stores().Call
+	c.Send = e.send
+	c.Files = s.sites.Server.Files(d)
+	c.Transport = s.transport
+	c.Log = e.log
+	return s.pool.NewRunner(c), nil
+}
+
+// programConfig returns the configuration of a runner, without what reaches beyond its memory.
+func (e *environment) programConfig(
+	ctx context.Context, d *hosting.Deployment, settings *storage.AppSettings,
+) (app.Config, error) {
+	program, err := e.service.readFile(ctx, d, sites.BuildFolder+workers.Program)
+	if err != nil {
+		return app.Config{}, err
+	}
+
 	limits, err := e.limits(d.Manifest, settings)
 	deployed := notReplaced(d.Manifest.For(e.key.Name), settings)
 	variables := maps.Clone(settings.Variables)
 	maps.Copy(variables, deployed.Variables)
-	return s.pool.NewRunner(app.Config{
+
+	return app.Config{
 		Program: program, Deployment: d.Number,
 		Variables: variables, Bindings: deployed.Bindings, Secrets: settings.Secrets, Limits: limits,
-		Workerd: d.Manifest.AsWorkerd(), D1: d1Database{e},
-		ShowErrors: e.key.Name == storage.Development,
-		Database:   e, Send: e.send, Files: s.sites.Server.Files(d), Cache: &e.cache,
-		Split: statementsOf, Transport: s.transport, Log: e.log, Monitor: &e.monitor, Storage: e.stores().Call,
-	}), err
+		Workerd: d.Manifest.AsWorkerd(), ShowErrors: e.key.Name == storage.Development,
+		Cache: &e.cache, Split: statementsOf, Monitor: &e.monitor,
+	}, err
 }
 
 // notReplaced returns a deployment's configuration without the variables that the environment sets.

@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"trivet/hosting"
+	"trivet/node/apps"
 	"trivet/node/datadir"
+	"trivet/pgwire"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -16,8 +18,8 @@ import (
 // changesLevel is the feature level from which a release has `verify --changes`.
 const changesLevel = 11
 
-// Changes describes what this release treats differently than earlier ones did, in the state of a
-// node that is not running.
+// Changes describes what this release cannot compile, or treats differently than earlier ones did, in
+// the state of a node that is not running.
 func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 	unlock, err := dir.Lock()
 	if err != nil {
@@ -28,11 +30,55 @@ func Changes(ctx context.Context, dir datadir.Dir) (lines []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	changes, err := hosting.Changes(ctx, store)
+
+	lines, err = tryStored(ctx, store)
+	return lines, errors.Join(err, store.Close())
+}
+
+// trial compiles the programs of a state. It changes nothing.
+type trial struct {
+	store *storage.Store
+	lines []string
+}
+
+// tryStored returns a line for each stored program that would fail or differ.
+func tryStored(ctx context.Context, store *storage.Store) ([]string, error) {
+	translator := pgwire.New(pgwire.Config{Databases: store})
+	defer translator.Shutdown(ctx)
+	store.SetSQLTranslator(translator.Translate)
+
+	t := &trial{store: store}
+	err := errors.Join(t.sites(ctx), t.applications(ctx), t.scripts(ctx), t.databases(ctx), t.savedQueries(ctx))
+	return t.lines, errors.Join(err, ctx.Err())
+}
+
+// report adds a line for a problem, unless that is nil.
+func (t *trial) report(subject string, problem error) {
+	if problem != nil {
+		t.lines = append(t.lines, strings.Join(strings.Fields(fmt.Sprintf("%s: %.600s", subject, problem)), " "))
+	}
+}
+
+func (t *trial) sites(ctx context.Context) error {
+	changes, err := hosting.Changes(ctx, t.store)
 	for _, c := range changes {
 		key := "sites.finding-" + c.Kind
-		lines = append(lines, fmt.Sprintf("site %s (%s): %v; %v", c.Site, c.Environment,
+		t.lines = append(t.lines, fmt.Sprintf("site %s (%s): %v; %v", c.Site, c.Environment,
 			web.NewPhrase(key, strings.Join(c.Names, ", ")), web.NewPhrase(key+"-advice")))
 	}
-	return lines, errors.Join(err, store.Close())
+	return err
+}
+
+func (t *trial) applications(ctx context.Context) error {
+	return apps.TryAll(ctx, t.store, func(site, environment string, problem error) {
+		t.report(fmt.Sprintf("site %s (%s)", site, environment), problem)
+	})
+}
+
+func (t *trial) scripts(ctx context.Context) error {
+	problems, err := t.store.Sieve.Problems(ctx)
+	for _, p := range problems {
+		t.report("Sieve of "+p.Address, p.Err)
+	}
+	return err
 }

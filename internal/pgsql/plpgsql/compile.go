@@ -1,0 +1,186 @@
+package plpgsql
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"trivet/internal/pgsql/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/bind"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+)
+
+// Compiler translates every statement of stored routines, in all branches, and runs none. It leaves
+// out what only a run can tell, such as the text of EXECUTE.
+type Compiler struct {
+	Env     bind.Env
+	Prepare func(*Statement) error // checks a statement that was translated
+}
+
+// Routine returns the first error in a routine. A trigger function is only parsed, because its
+// statements depend on the table.
+func (c Compiler) Routine(r *routine.Routine) (err error) {
+	defer pgsql.Recover(&err)
+
+	switch {
+	case r.Aggregate != nil: // it consists of other routines
+	case r.Returns == routine.TriggerRow:
+		return unplaced(Check(r))
+	default:
+		c.begin(r).compile()
+	}
+	return nil
+}
+
+// Trigger returns the first error in a trigger's condition and function.
+func (c Compiler) Trigger(t *schema.Table, g *routine.Trigger) (err error) {
+	defer pgsql.Recover(&err)
+
+	r := g.Routine(c.Env.Schema)
+	if r == nil {
+		fail("42883", "function %s() does not exist", g.Function)
+	}
+
+	run := c.begin(r)
+	run.row = routine.RowOf(t)
+	if g.When != "" {
+		when := &query{text: "SELECT " + routine.FromHome(c.Env.Schema, g.When), scope: run.entry}
+		run.queries = append(run.queries, when)
+	}
+	run.compile()
+	return nil
+}
+
+// dryRun is the compilation of one routine.
+type dryRun struct {
+	Compiler
+	*parser
+	f       *frame
+	row     routine.Type            // of a trigger's table
+	fills   map[*query]*declaration // the variable that takes the rows of a query
+	dynamic map[*query]bool         // the expressions of EXECUTE
+}
+
+func (c Compiler) begin(r *routine.Routine) *dryRun {
+	p := parse(r.WithSources(func(source string) string { return routine.FromHome(c.Env.Schema, source) }))
+	if r.SearchPath != nil {
+		c.Env.Schema = c.Env.Schema.OnPath(syntax.Identifiers(r.SearchPath), c.Env.Constants["current_user"])
+	}
+	return &dryRun{Compiler: c, parser: p, f: New(idleHost{env: c.Env}).enter(p.program),
+		fills: map[*query]*declaration{}, dynamic: map[*query]bool{}}
+}
+
+func (r *dryRun) compile() {
+	r.findSources(r.body)
+
+	for _, d := range r.declarations {
+		r.attempt(func() { r.f.declare(d) })
+		if slices.Contains(r.implicit, d) && d.typeName == routine.Record { // NEW and OLD
+			r.f.variables[d.slot] = variable{Type: r.row}
+		}
+	}
+
+	for _, q := range r.queries {
+		var fields []routine.Field
+		r.attempt(func() { fields = r.compileQuery(q) })
+		if d := r.fills[q]; d != nil && r.f.variables[d.slot].loose {
+			r.f.variables[d.slot].Fields = fields
+		}
+	}
+}
+
+// compileQuery returns the fields of a query's rows, or nil if they are unknown.
+func (r *dryRun) compileQuery(q *query) []routine.Field {
+	if q.variable != nil {
+		return r.f.variables[q.variable.slot].Fields
+	}
+
+	isExpression := q.added > 0
+	if isExpression {
+		q = spread(q)
+	}
+	p := r.f.translate(q, r.Env, nil)
+	if p.Plan != nil {
+		pgsql.Abort(unplaced(r.Prepare(&p.Statement)))
+	}
+
+	if isExpression {
+		return nil
+	}
+	return p.fields
+}
+
+// attempt calls step, and passes its error on unless a run may not have that.
+func (r *dryRun) attempt(step func()) {
+	err := func() (err error) {
+		defer pgsql.Recover(&err)
+		step()
+		return nil
+	}()
+
+	if e, ok := errors.AsType[*pgsql.Error](err); !ok || !r.dependsOnRun(e) {
+		pgsql.Abort(err)
+	}
+}
+
+func (r *dryRun) dependsOnRun(e *pgsql.Error) bool {
+	defines := func(q *query) bool { return r.dynamic[q] || definingVerbs.Has(syntax.Verb(q.text)) }
+
+	switch {
+	case e.State == "55000": // the fields of a record are unknown
+		return true
+	case e.State == "42703" && strings.HasPrefix(e.Message, "record "): // the branch may be for another table
+		return true
+	}
+	return undefinedStates.Has(e.State) && slices.ContainsFunc(r.queries, defines)
+}
+
+var (
+	// definingVerbs begin the statements after which further names may be valid.
+	definingVerbs = syntax.NewKeywords("CREATE ALTER SET DO")
+	// undefinedStates are the errors for an unknown table, column, function, type or schema.
+	undefinedStates = syntax.NewKeywords("42P01 42703 42883 42704 3F000")
+)
+
+// findSources notes which queries give records their fields, and which are dynamic.
+func (r *dryRun) findSources(s statement) {
+	var nested []statements
+	switch s := s.(type) {
+	case *block:
+		nested = append(nested, s.body)
+		for _, h := range s.handlers {
+			nested = append(nested, h.body)
+		}
+	case *conditional:
+		nested = s.branches
+	case *choice:
+		nested = s.branches
+	case *loop:
+		nested = append(nested, s.body)
+		switch steps := s.steps.(type) {
+		case *rows:
+			r.noteTargets(steps.query, steps.targets...)
+		case *cursorRows:
+			r.fills[steps.query] = steps.record
+		}
+	case *execution:
+		r.dynamic[s.query] = s.dynamic
+		r.noteTargets(s.query, s.into...)
+	case *assignment:
+		r.noteTargets(s.value, s.target)
+	case *fetching:
+		r.noteTargets(s.variable.cursor.query, s.into...)
+	}
+
+	for _, inner := range slices.Concat(nested...) {
+		r.findSources(inner)
+	}
+}
+
+func (r *dryRun) noteTargets(q *query, targets ...*target) {
+	if len(targets) == 1 && targets[0].field == "" {
+		r.fills[q] = targets[0].declaration
+	}
+}

@@ -1,0 +1,206 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"trivet/internal/pgsql/mailview"
+	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/plpgsql"
+	"trivet/internal/pgsql/routine"
+	"trivet/pgsql"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/storage"
+	"trivet/storage/database"
+)
+
+func (t *trial) databases(ctx context.Context) error {
+	all, err := t.store.Databases(ctx, false)
+	for _, d := range all {
+		t.report("database "+d.Name+" was not tried", t.database(ctx, d.Name))
+	}
+	return err
+}
+
+// definitions compiles the definitions of one database. Its methods fail through [pgsql.Abort].
+type definitions struct {
+	*trial
+	name    string
+	session storage.SQLSession
+}
+
+// postgreSQLSession is a session of a database with the dialect postgresql.
+type postgreSQLSession interface {
+	Compiler(context.Context) (plpgsql.Compiler, error)
+}
+
+func (t *trial) database(ctx context.Context, name string) (err error) {
+	defer pgsql.Recover(&err)
+
+	session, err := t.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name, storage.ConsistencyLocal)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	d := definitions{t, name, session}
+	if translated, ok := session.(postgreSQLSession); ok {
+		d.compilePostgreSQL(ctx, pgsql.Must(translated.Compiler(ctx)))
+	} else {
+		d.compileSQLite(ctx)
+	}
+	return nil
+}
+
+func (d definitions) fails(object string, problem error) {
+	d.report(fmt.Sprintf("database %s: %s would fail", d.name, namespace.Labels(object)), problem)
+}
+
+func (d definitions) compile(ctx context.Context, object, sql string) (compiles bool) {
+	_, err := d.session.Describe(ctx, sql)
+	if database.StateOf(err) != "55000" { // a materialized view is not populated yet
+		d.fails(object, err)
+	}
+	return err == nil
+}
+
+// compileView also tries a condition, which may be refused on a view that has side effects.
+func (d definitions) compileView(ctx context.Context, s *schema.Schema, view *schema.Table) {
+	all := "SELECT * FROM " + namespace.SQL(s.Path.Full(view.Name))
+	if d.compile(ctx, "view "+view.Name, all) && len(view.Columns) > 0 {
+		d.compile(ctx, "a condition on the view "+view.Name, all+" WHERE "+syntax.QuoteName(view.Columns[0].Name)+" IS NULL")
+	}
+}
+
+func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) {
+	s := c.Env.Schema
+	for _, r := range routine.Of(s).All() {
+		d.fails(r.Kind()+" "+r.Key(), beside(c, r.Name).Routine(r))
+	}
+
+	for _, o := range pgsql.Must(s.Objects("type IN ('table', 'view')")) {
+		if schema.Internal(o.Name) {
+			continue
+		}
+		table, err := s.Table(o.Name)
+		if table == nil {
+			d.fails(o.Kind+" "+o.Name, err)
+			continue
+		}
+
+		switch table.RelKind() {
+		case "v":
+			d.compileView(ctx, s, table)
+		case "m":
+			d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, table.Source))
+		}
+		for _, g := range routine.Triggers(table) {
+			d.fails("trigger "+g.Name+" on "+o.Name, beside(c, o.Name).Trigger(table, g))
+		}
+	}
+}
+
+// beside returns c with the search_path that the callers of an object probably have: its schema, and
+// then all others.
+func beside(c plpgsql.Compiler, object string) plpgsql.Compiler {
+	s := c.Env.Schema
+	path := append([]string{s.Path.SchemaOf(object)}, s.Path.All...)
+	c.Env.Schema = s.OnPath(syntax.Identifiers(path), "")
+	return c
+}
+
+func (d definitions) compileSQLite(ctx context.Context) {
+	s := pgsql.Must(schema.Open(func(sql string, args ...any) ([][]any, error) {
+		return d.session.Inspect(ctx, storage.SQLStatement{SQL: sql, Args: args})
+	}))
+
+	for _, o := range pgsql.Must(s.Objects("type = 'view'")) {
+		d.compile(ctx, "view "+o.Name, "SELECT * FROM "+syntax.QuoteName(o.Name))
+	}
+
+	// SQLite compiles a trigger only with a statement that fires it, and so with that statement's others.
+	for _, o := range pgsql.Must(s.Objects("type = 'trigger'")) {
+		if schema.Internal(o.Name) {
+			continue
+		}
+		object := "statements that fire the trigger " + o.Name + " on " + o.Table
+		if sql, err := firingStatement(s, o); err != nil {
+			d.fails(object, err)
+		} else {
+			d.compile(ctx, object, sql)
+		}
+	}
+}
+
+// firingStatement returns a statement that would fire one of SQLite's triggers.
+func firingStatement(s *schema.Schema, trigger schema.Object) (string, error) {
+	table := syntax.QuoteName(trigger.Table)
+	for token := range syntax.Scan(trigger.SQL) {
+		switch {
+		case token.Is("INSERT"):
+			return "INSERT INTO " + table + " DEFAULT VALUES", nil
+		case token.Is("DELETE"):
+			return "DELETE FROM " + table, nil
+		case token.Is("UPDATE"):
+			columns, err := s.Read("SELECT name FROM pragma_table_info(?)", trigger.Table)
+			var assignments []string
+			for _, c := range columns {
+				assignments = append(assignments, syntax.QuoteName(fmt.Sprint(c[0]))+" = NULL")
+			}
+			return "UPDATE " + table + " SET " + strings.Join(assignments, ", "), err
+		}
+	}
+	return "", fmt.Errorf("its definition names no event: %.80s", trigger.SQL)
+}
+
+func (t *trial) savedQueries(ctx context.Context) error {
+	all, err := t.store.Levels.List(ctx, "saved-query")
+	for _, p := range all {
+		in, name, _ := strings.Cut(p.Label, ": ")
+		t.report(fmt.Sprintf("saved query %q would fail", p.Name), t.savedQuery(ctx, p.Account, in, name))
+	}
+	return err
+}
+
+func (t *trial) savedQuery(ctx context.Context, account int64, in, name string) error {
+	owner, err := t.store.Account(ctx, account)
+	if err != nil || owner.Disabled {
+		return err
+	}
+
+	queries, err := t.store.TeamQueries(ctx, account, in)
+	for _, q := range queries {
+		if q.Account == account && q.Name == name {
+			return t.compileQuery(ctx, owner, in, q)
+		}
+	}
+	return err
+}
+
+// compileQuery compiles the statements of a saved query with its owner's rights, up to the first
+// that changes the schema. No release runs one whose database is gone.
+func (t *trial) compileQuery(ctx context.Context, owner storage.Account, in string, q storage.TeamQuery) error {
+	view, _ := url.ParseQuery(q.View) // the console has encoded it
+	ctx = mailview.WithDialect(ctx, view.Get(mailview.DialectKey))
+	user := storage.SQLUser{AccountID: owner.ID, Admin: owner.Admin, Mail: true}
+
+	session, err := t.store.OpenSQL(ctx, user, in, storage.ConsistencyLocal)
+	if storage.KindOf(err) == storage.KindNotFound {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	for rest := q.SQL; ; {
+		d, err := session.Describe(ctx, rest)
+		if err != nil || d.Empty || d.Kind.Needs == database.PrivilegeOwn {
+			return err
+		}
+		rest = d.Rest
+	}
+}
