@@ -107,6 +107,9 @@ func openStored(t *testing.T, level int) {
 		findWeights(n)
 		findBackups(n)
 	}
+	if level >= 13 {
+		findLevels(n)
+	}
 	n.Verify()
 }
 
@@ -220,6 +223,7 @@ func storeState(t *testing.T, file string) {
 	storeHstore(n)
 	storeCorrection(n)
 	storeWeights(n)
+	storeLevels(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
 	ann.Command("CREATE Work/2026")
