@@ -40,12 +40,15 @@ func TestSiteRolesAndTokens(t *testing.T) {
 	n.Command("", "site", "grant", "club", "ann@"+domain, "deployer")
 	ann.Post(page, upload, kind).Is(303)
 	ann.Post(page+"/settings", "do=token.add&label=ci").Is(403)
+	ann.Post(page+"/settings", "do=level&level=10").Is(403)
 	ann.Post(page+"/settings", "do=grant&role=owner&account=ann@"+domain).Is(403)
 	n.Command("", "site", "grant", "club", "ann@"+domain, "owner")
 	for _, form := range []string{"configure&rules=", "configure&hosts=a.example",
 		"remove&name=club"} {
 		ann.Post(page+"/settings", "do="+form).Is(403)
 	}
+	ann.Post(page+"/settings", "do=level&level=10").Is(303)
+	ann.Get(page+"/settings").Is(200, `aria-labelledby="level" value="10"`)
 
 	bearer := "Authorization: Bearer " + regexp.MustCompile(`trivet_site_\w+`).
 		FindString(ann.Post(page+"/settings", "do=token.add&label=ci").Is(200).Text)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/node/control"
+	"trivet/node/datadir"
 	"trivet/test/internal/harness"
 )
 
@@ -90,12 +92,29 @@ func restoredSiteKeepsValues(n *harness.Node, backup string) {
 	harness.AppSays(n, deploy, "trivet level set site credit 12")
 	visitor.Get("http://credit.s.test").Is(200, "Uint8Array 50")
 
+	forgetLevel(n, "credit")
+	harness.AppSays(n, deploy, "the site keeps")
+	visitor.Get("http://credit.s.test").Is(200, "Uint8Array 50")
+
 	n.Command("", "level", "set", "site", "credit", "12")
 	harness.AppSays(n, deploy, "now gives D1")
 	visitor.Get("http://credit.s.test").Is(200, "ArrayBuffer null")
 
+	forgetLevel(n, "credit")
+	harness.AppSays(n, deploy, "credit")
+	visitor.Get("http://credit.s.test").Is(200, "ArrayBuffer null")
+
 	n.Command("", "level", "set", "site", "credit", "10")
 	harness.SiteRefused(n, "behaves as at Cloudflare", "site", "promote", "credit", "production", "staging")
+}
+
+// forgetLevel makes the level of a site unknown, as an upgrade from 0c07adc does.
+func forgetLevel(n *harness.Node, site string) {
+	request := map[string]any{"kind": "site", "name": site, "level": 0}
+	err := control.NewClient(datadir.Dir(n.Data)).Ask(n.T.Context(), "level.restore", request, &control.Nothing{})
+	if err != nil {
+		n.T.Fatal(err)
+	}
 }
 
 func TestCheckNamesAnApplicationThatDoesNotStart(t *testing.T) {

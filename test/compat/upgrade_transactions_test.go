@@ -1,6 +1,9 @@
 package compat
 
-import "trivet/test/internal/harness"
+import (
+	"trivet/internal/pgsql/dialect"
+	"trivet/test/internal/harness"
+)
 
 // mixedTransactions runs transactions through an old and the new node that two new ones would handle
 // in another way: one that spills to disk, a slow write, REPEATABLE READ and an advisory lock.
@@ -28,5 +31,10 @@ func mixedTransactions(c *harness.Cluster, name string) {
 		}
 	}
 	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SELECT sum(n) FROM t"), "40022")
-	harness.WantAll(c.T, newer.Outcome("sql", "-d", name, "-c", "SHOW trivet.repeatable_read"), "serializable")
+
+	want := "serializable"
+	if status.Level >= dialect.SnapshotLevel {
+		want = "snapshot"
+	}
+	wantIsolation(newer, name, want)
 }
