@@ -1,0 +1,198 @@
+package compat
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/need"
+	"trivet/test/internal/harness"
+)
+
+// program is something that people store, and that a node interprets later.
+type program struct {
+	name  string
+	store func(*session) // with the earlier release
+	run   func(*session) // with each release, on equal copies of what was stored
+}
+
+// programKinds has the functions that find the programs of each kind.
+var programKinds = map[string]func(*testing.T, inputs) []program{
+	"sql":          sqlPrograms,
+	"sieve":        sievePrograms,
+	"imports":      importPrograms,
+	"hooks":        hookPrograms,
+	"applications": applicationPrograms,
+}
+
+// TestUpgradeKeepsMeaning stores a release's own programs with that release, and compares what they
+// do with and without an upgrade. testdata/meaning/README.md describes the inputs and corrections.
+func TestUpgradeKeepsMeaning(t *testing.T) {
+	need.Long(t, "make release-meaning")
+	t.Parallel()
+
+	for _, commit := range earlierCommits(t) {
+		old := earlierBinary(t, commit)
+		in := readInputs(t, earlierSource(t, commit))
+
+		for kind, find := range programKinds {
+			t.Run(kind+"-"+commit, func(t *testing.T) {
+				t.Parallel()
+				file := filepath.Join("testdata", "meaning", "corrections", commit, kind+".txt")
+				corrections := readCorrections(t, file)
+				programs := find(t, in)
+
+				data := storePrograms(t, old, programs)
+				before := runPrograms(t, old, data, programs)
+				after := runPrograms(t, harness.Binary, data, programs)
+				t.Logf("%d programs, %d answers", len(programs), len(before))
+
+				for _, problem := range unexplained(before, after, corrections) {
+					t.Errorf("%s: %s", file, problem)
+				}
+			})
+		}
+	}
+}
+
+// storePrograms returns the data directory of a stopped node that has the programs.
+func storePrograms(t *testing.T, binary string, programs []program) string {
+	n := meaningNode(t, binary)
+	n.SetUp()
+	n.Start()
+	defer n.Stop()
+
+	inSessions(t, n, programs, func(s *session, p program) { p.store(s) })
+	return n.Data
+}
+
+// runPrograms runs the programs on a copy of a data directory.
+func runPrograms(t *testing.T, binary, data string, programs []program) []observation {
+	n := meaningNode(t, binary)
+
+	// Without its stamp, the copy opens as after an upgrade in place.
+	err := errors.Join(os.CopyFS(n.Data, os.DirFS(data)), os.RemoveAll(filepath.Join(n.Data, "stamp")))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	n.Start()
+	defer n.Stop()
+	n.Wait("at the level of its binary", func() bool { return isAtOwnLevel(n) })
+
+	return inSessions(t, n, programs, func(s *session, p program) { p.run(s) })
+}
+
+// inSessions calls do for several programs at a time, and returns the observations in their order.
+func inSessions(t *testing.T, n *harness.Node, programs []program, do func(*session, program)) []observation {
+	const workers = 5
+	observed := make([][]observation, len(programs))
+
+	var wg sync.WaitGroup
+	for first := range workers {
+		work := func(t *testing.T) {
+			client := &harness.Node{T: t, Binary: n.Binary, Data: n.Data, Listen: n.Listen}
+			for i := first; i < len(programs); i += workers {
+				s := &session{Node: client, name: programs[i].name, id: fmt.Sprintf("program%03d", i)}
+				do(s, programs[i])
+				observed[i] = s.observed
+			}
+		}
+		wg.Go(func() { t.Run("worker", work) })
+	}
+	wg.Wait()
+
+	if t.Failed() {
+		t.Fatalf("%s did not finish the programs\n%s", n.Program(), n.Tail())
+	}
+	return slices.Concat(observed...)
+}
+
+// meaningNode prepares a node that sends no mail out.
+func meaningNode(t *testing.T, binary string) *harness.Node {
+	n := &harness.Node{T: t, Binary: binary, Data: t.TempDir(), Listen: harness.UsualListeners(t)}
+	n.Listen["sql"] = harness.FreeAddr(t)
+	n.Flags = append([]string{"--queue-connections", "0", "--listen", n.ListenFlag()}, harness.AllowLoopback...)
+	return n
+}
+
+func isAtOwnLevel(n *harness.Node) bool {
+	own := decode[struct{ Level int }](n.T, n.Command("", "version"))
+	status, err := n.Status()
+	return err == nil && status.Level == own.Level
+}
+
+// session is one program's use of a node.
+type session struct {
+	*harness.Node
+	name     string // of the program
+	id       string // names the program's database, site or account
+	observed []observation
+}
+
+func (s *session) must(err error) {
+	s.T.Helper()
+	if err != nil {
+		s.T.Fatal(err)
+	}
+}
+
+func (s *session) address() string { return s.id + "@" + domain }
+
+func (s *session) addAccount() {
+	s.Command(password, "account", "add", s.address(), "--password-stdin")
+}
+
+const succeeded = "exit status 0"
+
+// try runs a command that may fail, and returns its output and exit status.
+func (s *session) try(stdin string, args ...string) (out []byte, status string) {
+	out, err := s.Try(stdin, args...)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return out, exit.Error()
+	}
+
+	s.must(err)
+	return out, succeeded
+}
+
+var (
+	randomUUID = regexp.MustCompile(`[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}`)
+	timestamp  = regexp.MustCompile(`\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d(\.\d+)?`)
+)
+
+// observe records the answer to a step, without what differs in each run.
+func (s *session) observe(step, answer string) {
+	answer = randomUUID.ReplaceAllString(answer, "UUID")
+	answer = timestamp.ReplaceAllStringFunc(answer, hidePresent)
+	answer = strings.NewReplacer(s.id, "ID", "\n", `\n`, "\r", `\r`).Replace(answer)
+
+	step = s.name + ": " + strings.Join(strings.Fields(step), " ")
+	s.observed = append(s.observed, observation{step: step, answer: strings.TrimSpace(answer)})
+}
+
+// hidePresent replaces a timestamp that can be the present in some time zone. It keeps the separator.
+func hidePresent(text string) string {
+	day, err := time.Parse(time.DateOnly, text[:10])
+	if err != nil || time.Since(day).Abs() > 48*time.Hour {
+		return text
+	}
+	return "<date>" + text[10:11] + "<time>"
+}
+
+func decode[T any](t testing.TB, text []byte) (value T) {
+	t.Helper()
+	if err := json.Unmarshal(text, &value); err != nil {
+		t.Fatalf("%v: %s", err, text)
+	}
+	return value
+}

@@ -1,0 +1,14 @@
+CREATE TABLE sale (id int PRIMARY KEY, currency text, amount numeric, large boolean);
+CREATE FUNCTION euros(a numeric, c text) RETURNS numeric LANGUAGE plpgsql AS $$ BEGIN IF c = 'EUR' THEN RETURN a; ELSIF c = 'USD' THEN RETURN a * 0.9; END IF; RAISE WARNING 'unknown currency %', c; RETURN NULL; END $$;
+CREATE FUNCTION mark() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.large := euros(NEW.amount, NEW.currency) NOT BETWEEN 0 AND 100; RETURN NEW; END $$;
+CREATE TRIGGER mark BEFORE INSERT ON sale FOR EACH ROW EXECUTE FUNCTION mark();
+INSERT INTO sale VALUES (1, 'EUR', 10), (2, 'USD', 300), (3, 'USD', 20);
+CREATE VIEW running AS SELECT id, sum(euros(amount, currency)) OVER (ORDER BY id) AS total FROM sale;
+CREATE VIEW converted AS SELECT id, euros(amount, currency) AS euros FROM sale;
+CREATE VIEW report AS SELECT * FROM converted;
+CREATE MATERIALIZED VIEW sizes AS SELECT euros(amount, currency) > 15 AS large, count(*) FROM sale GROUP BY 1;
+SELECT * FROM report WHERE id = 3;
+SELECT id FROM sale ORDER BY euros(amount, currency);
+INSERT INTO sale SELECT max(id) + 1, 'USD', 500 FROM sale;
+REFRESH MATERIALIZED VIEW sizes;
+SELECT * FROM sizes;
