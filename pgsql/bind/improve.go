@@ -19,10 +19,20 @@ func (b *binder) improve() {
 	if !b.checks() {
 		return
 	}
-	if sql := planner.Rewrite(b.plan.SQL, b.storedTable); sql != b.plan.SQL {
+	if sql := planner.Rewrite(b.plan.SQL, b.storedTable); sql != b.plan.SQL && b.compiles(sql) {
 		b.plan.SQL = sql
 		b.plan.Origin = func(int) int { return 0 }
 	}
+}
+
+// compiles reports whether SQLite accepts a rewritten statement, which may exceed one of its limits.
+func (b *binder) compiles(sql string) bool {
+	if syntax.Verb(sql) != "EXPLAIN" {
+		sql = "EXPLAIN QUERY PLAN " + sql
+	}
+
+	_, err := b.Schema.Read(sql, make([]any, len(b.plan.Params))...)
+	return err == nil
 }
 
 // storedTable returns the table or view that a name in a translation refers to, or nil.
@@ -35,21 +45,28 @@ func (b *binder) storedTable(n *syntax.Name) *schema.Table {
 
 // improveStep is like [binder.improve] for a step. When that runs, CTEs may stand in for its views and
 // for the tables that it reads, so the rewriting must not depend on those.
-func (b *binder) improveStep(step *sqlfunc.Step) {
+func (b *binder) improveStep(step sqlfunc.Step, earlier []sqlfunc.Step) sqlfunc.Step {
 	tables := func(n *syntax.Name) *schema.Table {
 		t := b.storedTable(n)
 		switch {
 		case t == nil, t.Kind == "view" && step.With != "":
 			return nil
 		case slices.Contains(step.Reads, t.Name):
-			earlier := *t
-			earlier.Options = "WITHOUT ROWID" // a lookup by rowids would find the present rows
-			return &earlier
+			old := *t
+			old.Options = "WITHOUT ROWID" // a lookup by rowids would find the present rows
+			return &old
 		}
 		return t
 	}
-	step.SQL = planner.Rewrite(step.SQL, tables)
+
 	const before, after = "WITH ", " SELECT 1"
 	with := planner.Rewrite(before+step.With+after, tables)
-	step.With = strings.TrimSuffix(strings.TrimPrefix(with, before), after)
+	faster := step
+	faster.With = strings.TrimSuffix(strings.TrimPrefix(with, before), after)
+	faster.SQL = planner.Rewrite(step.SQL, tables)
+
+	if faster.SQL == step.SQL && faster.With == step.With || !b.compiles(faster.Standalone(earlier)) {
+		return step
+	}
+	return faster
 }

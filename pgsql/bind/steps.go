@@ -169,7 +169,7 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
-		b.improveStep(&step)
+		step = b.improveStep(step, steps)
 		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, pgrewrite.Counted))
 		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":

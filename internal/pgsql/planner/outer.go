@@ -80,10 +80,21 @@ func (s *statement) trySplit(b *block, first, right *syntax.Source) bool {
 		operator = "LEFT JOIN"
 	}
 	left := s.Text(syntax.Span{From: first.From, To: right.Join.From})
-	s.Replace(whole, fmt.Sprintf("(SELECT %s FROM %s %s %s ON %s UNION ALL "+
+	s.Replace(b.withParentheses(whole), fmt.Sprintf("(SELECT %s FROM %s %s %s ON %s UNION ALL "+
 		"SELECT %s FROM %[4]s WHERE NOT EXISTS (SELECT 1 FROM %[2]s WHERE %[5]s)) AS %[7]s",
 		strings.Join(joined, ", "), left, operator, s.Text(right), s.Text(right.On), strings.Join(unmatched, ", "), alias))
 	return true
+}
+
+// withParentheses extends a join by the parentheses that hold nothing else. SQLite forgets the alias of a
+// subquery that is alone in them.
+func (b *block) withParentheses(join syntax.Span) syntax.Span {
+	for _, source := range flattened(b.sources) { // inner ones first
+		if source.Nested != nil && source.From == join.From-1 && source.To == join.To+1 {
+			join = source.Span
+		}
+	}
+	return join
 }
 
 // keepsName reports whether the references to a relation cannot all be replaced.

@@ -37,6 +37,22 @@ type Step struct {
 	Result bool   `json:",omitempty"` // its rows are those of the statement
 }
 
+// Standalone returns SQL by which a step can be compiled before the earlier ones have run.
+func (s Step) Standalone(earlier []Step) string {
+	with := []string{"pg_written AS (SELECT NULL AS value)"}
+	for _, e := range earlier {
+		if e.Name != "" {
+			nulls := strings.Join(slices.Repeat([]string{"NULL"}, len(e.Columns)), ", ")
+			with = append(with, fmt.Sprintf("%s(%s) AS MATERIALIZED (SELECT %s)", e.Name, syntax.Identifiers(e.Columns), nulls))
+		}
+	}
+
+	if s.With != "" {
+		with = append(with, s.With)
+	}
+	return syntax.PrependWith(strings.Join(with, ", "), s.SQL)
+}
+
 // NoColumn names the only column of a query that calls a [Writing] function and returns no row. The
 // client is told that the statement has no columns.
 const NoColumn = "pg_no_column"
