@@ -24,6 +24,9 @@ type Env struct {
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
 	// stands for, or 0. isColumn says whether a column has that name too.
 	Variable func(n *syntax.Name, isColumn bool) (number int, t types.Type)
+
+	// onlyLastingEffects lets functions that at most send a notice run any number of times.
+	onlyLastingEffects bool
 }
 
 // System describes the system catalogue, which is a separate database.
@@ -141,6 +144,15 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // Statement binds a statement other than DDL. given holds the parameter types that the client
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
+	plan, err = bindStatement(tree, env, given)
+	if isUnsupported(err) { // the number of notices is no reason to refuse a statement
+		env.onlyLastingEffects = true
+		return bindStatement(tree, env, given)
+	}
+	return plan, err
+}
+
+func bindStatement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
 	tree, merging := pgrewrite.Statement(tree)
 	b := newBinder(tree, env)
@@ -168,7 +180,7 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 		return setval(tree, env), nil
 	case b.plan.System && !b.strict():
 		env.Dialect = pgsql.PostgreSQL
-		return Statement(tree, env, given)
+		return bindStatement(tree, env, given)
 	}
 	for i, t := range b.plan.Params {
 		if t.Is(types.Unknown) || t.Is(types.Any) && b.strict() {

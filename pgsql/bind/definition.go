@@ -21,6 +21,7 @@ type Parts struct {
 // NewParts returns a binder for a DDL statement. The SQL that it writes is independent of the
 // session, because it is stored in the schema.
 func NewParts(tree *syntax.Tree, env Env) Parts {
+	env.onlyLastingEffects = true // a part cannot be bound again, as in [Statement]
 	b := newBinder(tree, env)
 	b.stored, b.defining = true, tree.PostgreSQL
 	return Parts{b.Writer, b}
@@ -62,6 +63,8 @@ func (p Parts) Value(x syntax.Node, t *schema.Table, to types.Type) {
 // that of a view.
 func (p Parts) Result(q *syntax.Query, stored bool) (columns []*schema.Column) {
 	p.b.stored = stored
+	p.b.onlyLastingEffects = stored || isUnsupported(p.tryAllEffects(q))
+
 	for _, c := range p.b.query(q, destination{}) {
 		if !c.Known() {
 			c.Type = text
@@ -72,6 +75,16 @@ func (p Parts) Result(q *syntax.Query, stored bool) (columns []*schema.Column) {
 			ColumnInfo: schema.ColumnInfo{Enum: c.enum}})
 	}
 	return columns
+}
+
+// tryAllEffects returns the error of binding a query so that it also sends each notice as often as in
+// PostgreSQL.
+func (p Parts) tryAllEffects(q *syntax.Query) (err error) {
+	defer pgsql.Recover(&err)
+	trial := newBinder(p.b.tree, p.b.Env)
+	trial.onlyLastingEffects = false
+	trial.query(q, destination{})
+	return nil
 }
 
 // References returns the references in what has been bound, inner ones first.

@@ -36,6 +36,22 @@ var volatiles = syntax.NewKeywords(`random nextval setval currval lastval clock_
 // left alone, since a statement binds the sources of its views again.
 func (b *binder) tracksEffects() bool { return b.effects.inlined || !b.stored && b.nesting == 0 }
 
+// countsCalls reports whether a user's function must run as often as in PostgreSQL.
+func (b *binder) countsCalls(r *routine.Routine, e routine.Effects) bool {
+	isVoid := r.Returns == routine.Void // so it is called for an effect or an error
+	isGuard := isVoid && (e.Fails || !e.Acts)
+	if b.onlyLastingEffects && !e.Lasts && !isGuard {
+		return false
+	}
+	return e.Writes || (e.Acts || isVoid) && r.Volatility == "VOLATILE"
+}
+
+// isUnsupported reports whether err refuses a valid statement.
+func isUnsupported(err error) bool {
+	e, ok := err.(*pgsql.Error)
+	return ok && e.State == "0A000"
+}
+
 // noteVolatile records a volatile call, and returns the mark to put before its SQL.
 func (b *binder) noteVolatile(n syntax.Node, hasEffect bool) (mark string) {
 	b.scope.volatile = b.scope.volatile || b.scope.listing

@@ -226,8 +226,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	}
 	args = append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
-	acts := effects.Acts || o.Returns == routine.Void // without a result, it is called for an effect or an error
-	hasEffect := effects.Writes || acts && o.Volatility == "VOLATILE"
+	hasEffect := b.countsCalls(o.Routine, effects)
 	if hasEffect || o.Volatility == "VOLATILE" {
 		return b.noteVolatile(c.Call, hasEffect) + call(function, args...)
 	}

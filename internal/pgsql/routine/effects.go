@@ -16,6 +16,10 @@ type Effects struct {
 	Locks   bool // it uses advisory locks, which is a write unless the session runs it
 	Session bool // it needs what only a session can do: DDL, settings or the system catalogue
 	Acts    bool // it sends a notice, or calls one of [BuiltinsWithEffects]
+	// Lasts is set if a call can leave more behind than a notice. Unlike Writes, it takes the EXECUTE of a
+	// variable to only read if the routine's literals spell a query and no change.
+	Lasts bool
+	Fails bool // it raises an exception
 }
 
 // BuiltinsWithEffects lists PostgreSQL's functions that do more than return a value.
@@ -29,6 +33,7 @@ var LockFunctions = syntax.NewKeywords(`pg_advisory_xact_lock pg_try_advisory_xa
 
 var (
 	writingWords = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
+	queryVerbs   = syntax.NewKeywords("SELECT WITH")
 	sessionVerbs = syntax.NewKeywords(`CREATE ALTER DROP TRUNCATE COMMENT REFRESH GRANT REVOKE ANALYZE
 		REINDEX LOCK SET RESET LISTEN UNLISTEN DO`)
 	sessionWords = syntax.NewKeywords("information_schema regclass to_regclass regtype to_regtype")
@@ -36,6 +41,7 @@ var (
 	portableWords = syntax.NewKeywords(`pg_catalog pg_notify pg_typeof pg_trigger_depth
 		pg_exception_detail pg_exception_hint pg_exception_context`)
 	noticeLevels    = syntax.NewKeywords("INFO NOTICE WARNING")
+	logLevels       = syntax.NewKeywords("DEBUG LOG")
 	beforeStatement = syntax.NewKeywords("; BEGIN ATOMIC THEN ELSE LOOP")
 )
 
@@ -59,49 +65,80 @@ func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
 		text += "\n, " + p.Default
 		e.Session = e.Session || sessionWords.Has(p.Type)
 	}
-	volatile := r.Volatility == "VOLATILE"
-	s.addText(text, volatile, e, seen)
-	for c := NewCursor(r.Body); volatile && !c.Done(); c.At++ {
+	s.addText(text, e, seen)
+
+	computes := false
+	for c := NewCursor(r.Body); r.Volatility == "VOLATILE" && !c.Done(); c.At++ {
 		if c.Sees("EXECUTE") {
-			s.addText(executedQuery(c), volatile, e, seen)
+			query := executedQuery(c)
+			s.addText(query, e, seen)
+			computes = computes || query == "" && atStatement(c)
 		}
+	}
+	if computes {
+		s.addComputed(r.Body, e, seen)
 	}
 }
 
 // addText adds the effects of some of a routine's code.
-func (s *Set) addText(text string, volatile bool, e *Effects, seen map[*Routine]bool) {
+func (s *Set) addText(text string, e *Effects, seen map[*Routine]bool) {
 	for c := NewCursor(text); !c.Done(); c.At++ {
 		if !isName(c.Peek(0)) {
 			continue
 		}
 		word := c.Peek(0).Folded()
-		e.Acts = e.Acts || BuiltinsWithEffects.Has(word) || word == "raise" && noticeLevels.Has(c.Peek(1).Text)
+		e.addMessage(word, c.Peek(1).Text)
 		if c.Peek(1).Is("(") {
 			function := sqlfunc.All[strings.TrimPrefix(word, builtin.Prefix)]
 			locks := LockFunctions.Has(word)
 			e.Locks = e.Locks || locks
 			e.Writes = e.Writes || function.Kind >= sqlfunc.Writing && !locks
+			e.Acts = e.Acts || BuiltinsWithEffects.Has(word)
+			e.Lasts = e.Lasts || function.Kind >= sqlfunc.Writing || BuiltinsWithEffects.Has(word)
 			for _, called := range s.callable(namespace.At(c.Tokens, c.At)) {
 				s.addEffects(called, e, seen)
 			}
 		}
-		e.addWord(c, word, volatile)
+		e.addWord(c, word)
 	}
 }
 
+// addMessage adds the effects of RAISE and ASSERT, given a word and the next one.
+func (e *Effects) addMessage(word, next string) {
+	switch {
+	case word == "raise" && noticeLevels.Has(next):
+		e.Acts = true
+	case word == "raise" && !logLevels.Has(next), word == "assert":
+		e.Fails = true
+	}
+}
+
+// addComputed adds the effects of executing a statement that a body computes. Its literals show what
+// that may be.
+func (s *Set) addComputed(body string, e *Effects, seen map[*Routine]bool) {
+	selects := false
+	for t := range syntax.Scan(body) {
+		if t.Kind == syntax.String {
+			s.addText(t.Value()+" x", e, seen) // x stands for a name that is appended
+			selects = selects || queryVerbs.Has(syntax.Verb(t.Value()))
+		}
+	}
+
+	e.Writes, e.Session = true, true
+	e.Lasts = e.Lasts || !selects
+}
+
 // addWord adds the effects of the word at the cursor.
-func (e *Effects) addWord(c *Cursor, word string, volatile bool) {
+func (e *Effects) addWord(c *Cursor, word string) {
 	begins := atStatement(c) && (c.Peek(1).Kind == syntax.Word || c.Peek(1).Kind == syntax.Quoted ||
 		c.Peek(1).Kind == syntax.String) && !c.Peek(1).Is("END") && !c.Peek(1).Is("ELSE")
 	switch {
 	case c.Peek(-1).Is(".") && !c.Peek(-2).Is("pg_catalog"):
 	case writingWords.Has(word), word == "share" && (c.Peek(-1).Is("FOR") || c.Peek(-1).Is("KEY")),
 		begins && word == "notify":
-		e.Writes = true
+		e.Writes, e.Lasts = true, true
 	case begins && sessionVerbs.Has(word):
-		e.Writes, e.Session = true, true
-	case word == "execute" && volatile && atStatement(c) && executedQuery(c) == "":
-		e.Writes, e.Session = true, true
+		e.Writes, e.Lasts, e.Session = true, true, true
 	case sessionWords.Has(word), strings.HasPrefix(word, "pg_") && !portableWords.Has(word):
 		e.Session = true
 	}
