@@ -44,6 +44,10 @@ func (s *Service) guards(id int64) (tables []guard.Table, _ error) {
 	return tables, err
 }
 
+// originColumn marks an outbox whose rows are checked as they are written. Tables from before feature level
+// 12 lack it until their owner adds it, because another column breaks statements with SELECT *.
+const originColumn = "origin_database"
+
 // markOrigin makes an unsent row the database's own. It holds one that another database may send too.
 const markOrigin = `UPDATE mail_outbox SET origin_database = ?2,
 	state = iif(state = 'pending' AND origin_database <> '', 'held', state),
@@ -56,16 +60,16 @@ const readPending = "SELECT state IS NULL OR token IS NULL, " + outboxColumns +
 
 // admitRows marks the rows that a statement has written, and refuses pending ones that cannot be sent.
 func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, rowids []int64) error {
-	marks, _ := db.Column("mail_outbox", "origin_database")
-	if !marks {
-		s.requestUpgrade(databaseID)
+	if checked, _ := db.Column("mail_outbox", originColumn); !checked {
+		s.requestIndex(databaseID)
+		return nil
 	}
+
 	for _, id := range rowids {
-		if marks {
-			if err := db.Query(markOrigin, nil, id, origin); err != nil {
-				return err
-			}
+		if err := db.Query(markOrigin, nil, id, origin); err != nil {
+			return err
 		}
+
 		var refusal error
 		if err := db.Query(readPending, func(v []any) { refusal = checkRow(v[0] == int64(1), v[1:]) }, id); err != nil {
 			return err
@@ -78,10 +82,10 @@ func (s *Service) admitRows(db guard.Database, databaseID int64, origin string, 
 	return nil
 }
 
-// requestUpgrade has an outdated outbox upgraded. That waits for a write, so that a new release by itself
+// requestIndex has an earlier outbox indexed. That waits for a write, so that a new release by itself
 // changes no database. The leader may not see a follower's INSERT, but it writes the row's result.
-func (s *Service) requestUpgrade(id int64) {
-	if _, requested := s.upgrades.LoadOrStore(id, true); !requested {
+func (s *Service) requestIndex(id int64) {
+	if _, requested := s.toIndex.LoadOrStore(id, true); !requested {
 		s.notify(state.Wake{Database: id, Cause: state.Configured})
 	}
 }

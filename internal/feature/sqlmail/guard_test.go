@@ -37,8 +37,6 @@ func TestParserDecidesAtInsert(t *testing.T) {
 			insertWith("cc", "NULL", "'a@far..test'"),
 			insertWith("in_reply_to", "'ticket 17'"),
 			"BEGIN;" + insertWith("bcc", "'a b@far.test'"),
-			"INSERT INTO mail_outbox (recipient, subject, text) VALUES ('a@far.test', 'Order', 'Dear ' || NULL)",
-			"INSERT INTO mail_outbox (recipient, subject, attachments) VALUES ('a@far.test', 'Order', '[]')",
 		} {
 			f.wantRefusal("23514", sql)
 		}
@@ -111,33 +109,45 @@ func (f *shop) downgrade(insert string) state.Link {
 	f.Must(err)
 	f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, nil))
 	f.sql(`ALTER TABLE mail_outbox DROP COLUMN origin_database; DROP INDEX mail_outbox_pending;
-		ALTER TABLE mail_outbox DROP CONSTRAINT text_or_html_is_given;
 		ALTER TABLE mail_outbox ADD CONSTRAINT recipient_is_one_address CHECK (recipient NOT LIKE '%@%@%')`)
 	f.sql(insert)
 	f.Must(f.SQLMail.Grant(f.T.Context(), link.Database, Send, link.Senders))
 	return link
 }
 
-func TestEarlierTableSendsASubjectAlone(t *testing.T) {
-	const insert = "INSERT INTO mail_outbox (recipient, subject) VALUES ('cy@customer.example', 'Disk full')"
-	f := newShop(t, "sqlite")
-	f.downgrade(insert) // like a follower's transaction, which the leader's guard does not see
-	f.want("delivered", f.orders.Address)
-	f.sql("SELECT origin_database FROM mail_outbox")
-	f.sql(insert)
-	f.want("delivered delivered", f.orders.Address, f.orders.Address)
+func TestSubjectAloneIsSent(t *testing.T) {
+	inEachDialect(t, func(f *shop) {
+		f.sql("INSERT INTO mail_outbox (recipient, subject) VALUES ('cy@customer.example', 'Disk full')")
+		f.want("delivered", f.orders.Address)
+	})
 }
 
-func TestEarlierTableIsUpgraded(t *testing.T) {
+func TestEarlierTableKeepsItsColumns(t *testing.T) {
 	inEachDialect(t, func(f *shop) {
-		link := f.downgrade(insertWith("cc", "NULL", "'nobody'"))
-		f.run("check")
-		f.wantRefusal("42703", "SELECT origin_database FROM mail_outbox")
+		f.downgrade(insertWith("cc", "NULL"))
+		f.sql("CREATE TABLE sent_mail AS SELECT * FROM mail_outbox WHERE false")
+
 		f.insert("")
 		f.run("check")
-		f.wantColumn("SELECT origin_database FROM mail_outbox WHERE id = 1", link.Origin)
-		f.sql(`UPDATE mail_outbox SET recipient = '"cy@home" <cy@customer.example>' WHERE id = 1`)
-		f.want("delivered failed delivered", f.orders.Address, f.orders.Address)
+		f.sql("DROP INDEX mail_outbox_pending") // which it has gained
+		f.connect(Send, f.orders.Address)
+
+		f.want("delivered delivered", f.orders.Address, f.orders.Address)
+		f.sql("INSERT INTO sent_mail SELECT * FROM mail_outbox")
+	})
+}
+
+func TestEarlierTableTakesBadRowsUntilItsOwnerAsks(t *testing.T) {
+	const bad = "INSERT INTO mail_outbox (recipient, subject, text) VALUES ('ann.@far.test', 'Order', 'Thanks')"
+	inEachDialect(t, func(f *shop) {
+		link := f.downgrade(insertWith("cc", "NULL"))
+		f.sql(bad)
+		f.want("delivered failed", f.orders.Address)
+
+		f.sql("ALTER TABLE mail_outbox ADD COLUMN origin_database text")
+		f.wantRefusal("23514", bad)
+		f.insert("")
+		f.wantColumn("SELECT origin_database FROM mail_outbox WHERE state = 'pending'", link.Origin)
 	})
 }
 

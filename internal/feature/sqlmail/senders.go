@@ -41,7 +41,7 @@ func removedAccounts(l state.Link) []string {
 	return problems
 }
 
-// checkSenders makes the outbox's constraint accept renamed senders, and upgrades its table. It fails if
+// checkSenders makes the outbox's constraint accept renamed senders, and indexes its table. It fails if
 // the outbox accepts rows for a default sender that is gone.
 func (p *pass) checkSenders(ctx context.Context) error {
 	db, err := p.open(ctx, p.link, time.Second)
@@ -50,11 +50,13 @@ func (p *pass) checkSenders(ctx context.Context) error {
 	}
 	defer db.Close()
 	table, err := db.definition(ctx, "mail_outbox")
-	_, requested := p.upgrades.Load(p.database)
-	if requested && outdated(table) && len(p.link.Senders) > 0 && p.cfg.Store.Level() >= state.VerdictLevel {
-		p.again = retryAfter
-		return db.upgradeOutbox(ctx, p.link.Origin)
+	_, requested := p.toIndex.Load(p.database)
+	if requested && table != "" && len(p.link.Senders) > 0 {
+		if err := db.addPendingIndex(ctx); err != nil {
+			return err
+		}
 	}
+
 	if !strings.Contains(table, senderConstraint) {
 		return err
 	}

@@ -45,10 +45,10 @@ type Config struct {
 
 // Service connects mail and databases. It is safe for concurrent use.
 type Service struct {
-	cfg      Config
-	state    *state.Store
-	wakes    sync.Map // of work.Signal, by workerKey
-	upgrades sync.Map // the databases whose outdated outbox has been written
+	cfg     Config
+	state   *state.Store
+	wakes   sync.Map // of work.Signal, by workerKey
+	toIndex sync.Map // the databases whose outbox without [originColumn] has been written
 
 	maxSuppressions int
 }

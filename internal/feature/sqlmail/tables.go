@@ -24,15 +24,15 @@ var outboxTables = []string{`CREATE TABLE IF NOT EXISTS mail_outbox (
   state text NOT NULL DEFAULT 'pending', reply text, message_id text,
   created_at timestamptz DEFAULT CURRENT_TIMESTAMP,
   token text NOT NULL UNIQUE DEFAULT (gen_random_uuid()::text), form text, origin_database text,
-  CONSTRAINT text_or_html_is_given CHECK (state <> 'pending' OR coalesce(text, html, form) IS NOT NULL
-    OR coalesce(CAST(attachments AS text), '') LIKE '%{%'),
   CONSTRAINT token_is_generated CHECK (length(token) BETWEEN 16 AND 100),
   CONSTRAINT state_is_known CHECK (state IN ('pending', 'held', 'queued', 'deferred', 'delivered',
     'bounced', 'complained', 'suppressed', 'failed')))`,
 	"CREATE INDEX IF NOT EXISTS mail_outbox_state ON mail_outbox (state, send_at)",
-	`CREATE INDEX IF NOT EXISTS mail_outbox_pending ON mail_outbox (state, send_at, id, token, sender, list)
-  WHERE state = 'pending'`,
+	pendingIndex,
 }
+
+const pendingIndex = `CREATE INDEX IF NOT EXISTS mail_outbox_pending ON mail_outbox (state, send_at, id, token, sender, list)
+  WHERE state = 'pending'`
 
 var inboxTables = []string{`CREATE TABLE IF NOT EXISTS mail_inbox (
   id bigint PRIMARY KEY, received_at timestamptz NOT NULL, recipient text NOT NULL,
@@ -92,7 +92,6 @@ func (s session) setUpOutbox(ctx context.Context, origin string, senders []state
 	if err != nil {
 		return err
 	}
-	steps = append(steps, outboxUpgrade(present)...)
 	if strings.Contains(present, senderConstraint) {
 		steps = append(steps, statement("ALTER TABLE mail_outbox DROP CONSTRAINT "+senderConstraint))
 	}
@@ -101,42 +100,28 @@ func (s session) setUpOutbox(ctx context.Context, origin string, senders []state
 	if permitted += senderCondition(senders); !holdAll {
 		staying = permitted
 	}
-	_, err = s.Transaction(ctx, append(steps,
-		statement("UPDATE mail_outbox SET state = 'held' WHERE NOT ("+staying+")"),
+	steps = append(steps, statement("UPDATE mail_outbox SET state = 'held' WHERE NOT ("+staying+")"))
+
+	if present == "" || strings.Contains(present, originColumn) {
 		// These wait for the user already, and need not be held again as rows of another database.
-		statement("UPDATE mail_outbox SET origin_database = NULL WHERE state IN ('held', 'failed') AND origin_database <> ?",
-			origin),
+		steps = append(steps, statement(
+			"UPDATE mail_outbox SET origin_database = NULL WHERE state IN ('held', 'failed') AND origin_database <> ?", origin))
+	}
+
+	_, err = s.Transaction(ctx, append(steps,
 		statement("ALTER TABLE mail_outbox ADD CONSTRAINT "+senderConstraint+" CHECK ("+permitted+")")))
 	return err
 }
 
-// outdated reports whether an earlier release has written a definition of mail_outbox.
-func outdated(definition string) bool {
-	return definition != "" && !strings.Contains(definition, "origin_database")
-}
-
-// outboxUpgrade returns the statements that bring such a table up to date. The guard replaces its
-// constraint on the recipient, which refused valid addresses.
-func outboxUpgrade(definition string) (steps []storage.SQLStatement) {
-	if outdated(definition) {
-		steps = append(steps, statement("ALTER TABLE mail_outbox ADD COLUMN origin_database text"))
-	}
-	if strings.Contains(definition, "recipient_is_one_address") {
-		steps = append(steps, statement("ALTER TABLE mail_outbox DROP CONSTRAINT recipient_is_one_address"))
-	}
-	return steps
-}
-
-// upgradeOutbox brings the table up to date, and marks its unsent rows as the database's own.
-func (s session) upgradeOutbox(ctx context.Context, origin string) error {
-	steps, present, err := s.creation(ctx, "mail_outbox", outboxColumns, outboxTables)
-	if err == nil {
-		_, err = s.Transaction(ctx, append(steps, outboxUpgrade(present)...))
-	}
-	if err != nil {
+// addPendingIndex creates that index if the outbox lacks it.
+func (s session) addPendingIndex(ctx context.Context) error {
+	present, err := s.definition(ctx, "mail_outbox_pending")
+	if err != nil || present != "" {
 		return err
 	}
-	return s.updateRows(ctx, "origin_database = "+syntax.QuoteText(origin), "state = 'pending'")
+
+	_, err = s.Transaction(ctx, []storage.SQLStatement{statement(pendingIndex)})
+	return err
 }
 
 // plainSender is the column sender without the spaces and the final dot that [parseList] ignores.
