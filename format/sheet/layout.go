@@ -114,7 +114,7 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	}
 	err = r.rows(add, l.skipInvalid)
 	if err == nil {
-		err = s.release(0)
+		err = s.finish()
 	}
 	if err == nil && !o.SkipInvalid {
 		err = l.errInvalid()

@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,8 @@ type sieve struct {
 	bytes   int
 	started bool // the first rows below the header have been classified
 	totals  totals
+
+	subtotals []record // they wait for the last row
 }
 
 func (s *sieve) add(row []string, line int) error {
@@ -73,7 +76,11 @@ func (s *sieve) judge(r record, isLast bool) error {
 		func(name, cell string) bool { return name == strings.TrimSpace(cell) }) {
 		return s.skip(r, HeaderRow)
 	}
-	switch s.totals.judge(r.fields, isLast) {
+
+	verdict, waits := s.totals.judge(r.fields, isLast)
+	switch verdict {
+	case isGrandTotal:
+		return cmp.Or(s.skipSubtotals(), s.skip(r, TotalRow))
 	case isTotal:
 		return s.skip(r, TotalRow)
 	case mayBeTotal:
@@ -81,6 +88,11 @@ func (s *sieve) judge(r record, isLast bool) error {
 			return s.skip(r, TotalRow)
 		}
 		s.layout.suspect(startOf(r.fields, r.line), isLast)
+	}
+
+	if waits {
+		s.subtotals = append(s.subtotals, r)
+		return nil
 	}
 	return s.keep(r.fields, r.line)
 }

@@ -21,7 +21,16 @@ func TestRowsThatAreNoData(t *testing.T) {
 		"day,n,qty_2026-01-01,A,4_2026-01-02,B,5_Total,,12":       "suspect 4",
 		"n,a,b_A,40,1_B,50,2_C,60,4_Yhteensä,150,7":               "suspect 5",
 		"n,qty_A,4_B,6_Total,10_Average,5":                        "suspect 4 suspect 5",
-		"r,n,q_N,A,1_N,B,2_N Total,,3_S,C,4_S Total,,4_Total,,7":  "suspect 4 suspect 6 suspect 7",
+		"r,n,q_N,A,1_N,B,2_N Total,,3_S,C,4_S Total,,4_Total,,7":  "total 4 total 6 total 7",
+		"i,n_a,1_b,2_Subtotal,3_c,4_d,5_Subtotal,9_Total,12":      "total 4 total 7 total 8",
+		"i,n_a,1_b,2_Subtotal,3_c,4_d,5_Subtotal,9_Total,13":      "suspect 4 suspect 7 suspect 8",
+		"i,n_a,1_b,2_Subtotal,3_c,4_d,5_Subtotal,9":               "suspect 4 suspect 7",
+		"i,n_a,1_b,2_Subtotal,4_c,4_Total,7":                      "suspect 6",
+		"i,n_a,1_A Total,1_b,2_c,-2_Subtotal,0_d,4_Total,5":       "total 3 total 6 total 8",
+		"i,n_a,1_Sum,1_b,2_Sum,2_Q1 Total,3_c,4_Total,7":          "total 3 total 5 total 6 total 8",
+		"i,n_a,1_Total Recall,5_Subtotal,6_c,4_Total,10":          "total 4 total 6",
+		"r,i,n_N,a,1_N,b,2_N,Subtotal,3_S,c,4_Total,,7":           "total 4 total 6",
+		"i;n_a;0,10 €_b;0,20 €_Summe;0,30 €_c;1 €_Gesamt;1,30 €":  "total 4 total 6",
 		"title,n_Alien,2_Heat,4_Mean Streets,3_Up,1":              "suspect 4",
 		"title,n_Alien,2_Heat,4_Mean Streets,3_Total,9":           "total 5 suspect 4",
 		"title,n_Alien,2_Heat,4_Total Recall,6":                   "suspect 4",
@@ -141,5 +150,17 @@ func TestNameTellsPricesFromVersions(t *testing.T) {
 		if err != nil || l.Columns[0].Type != want {
 			t.Errorf("%s: %+v, %v", name, l, err)
 		}
+	}
+}
+
+func TestSubtotalsDoNotDecideTypes(t *testing.T) {
+	l, rows, err := read(t, "id,n\n1,10\n2,20\nSubtotal,30\n3,5\nTotal,35\n", Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "INTEGER 1|10 2|20 3|5"
+	if got := l.Columns[0].Type + " " + rows; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -15,6 +15,7 @@ const (
 	isData verdict = iota
 	mayBeTotal
 	isTotal
+	isGrandTotal // a total that does not count the subtotals
 )
 
 // The labels of rows that sum up others, in lower case.
@@ -100,6 +101,8 @@ type columnSums struct {
 	group  [len(marks)]sum // since the last such row
 	misses [len(marks)]int // cells that are no number
 	texts  int             // with neither mark
+
+	subtotals subtotalSums
 }
 
 func (c *columnSums) add(cell string) {
@@ -136,15 +139,7 @@ func (c *columnSums) endGroup(cell string) {
 }
 
 // equals reports whether a cell is the exact sum of all numbers above it.
-func (c *columnSums) equals(cell string) bool {
-	for i, mark := range marks {
-		n, s := numberOf(cell, mark), c.all[i]
-		if n.ok && s.n > 0 && math.Abs(s.value-n.value) <= 1e-9+math.Abs(n.value)*1e-12 {
-			return true
-		}
-	}
-	return false
-}
+func (c *columnSums) equals(cell string) bool { return c.exceeds(cell, amounts{}) }
 
 func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 	for i, mark := range marks {
@@ -160,6 +155,8 @@ func (c *columnSums) gives(cell string, least int, orMean bool) bool {
 type totals struct {
 	columns []columnSums
 	rows    int // number of data rows
+
+	subtotals, subtotalBytes int
 }
 
 // evidence summarizes the cells of a row, apart from its label.
@@ -189,15 +186,28 @@ func (t *totals) evidenceOf(row []string, l label, least int) (e evidence) {
 	return e
 }
 
-// judge classifies the next row.
-func (t *totals) judge(row []string, isLast bool) verdict {
+// judge classifies the next row. waits is set if the last row may show it to be a subtotal.
+func (t *totals) judge(row []string, isLast bool) (v verdict, waits bool) {
 	if t.columns == nil {
 		t.columns = make([]columnSums, len(row))
 	}
-	switch l := labelOf(row); {
-	case isLast && t.isUnmistakable(row, l):
-		return isTotal
-	case t.rows > 0 && (isLast || l.isTotal) && t.resemblesTotal(row, l, isLast):
+
+	l := labelOf(row)
+	switch {
+	case isLast && t.isUnmistakable(row, l, (*columnSums).equals):
+		return isTotal, false
+	case isLast && t.isUnmistakable(row, l, (*columnSums).equalsData):
+		return isGrandTotal, false
+	}
+
+	isSubtotal := t.isSubtotal(row, l) // before the sums include the row
+	v = t.add(row, l, isLast)
+	return v, isSubtotal && t.addSubtotal(row)
+}
+
+// add adds a row to the sums, as data or as what may be a total.
+func (t *totals) add(row []string, l label, isLast bool) verdict {
+	if t.rows > 0 && (isLast || l.isTotal) && t.resemblesTotal(row, l, isLast) {
 		for i, cell := range row {
 			t.columns[i].endGroup(strings.TrimSpace(cell))
 		}
@@ -212,23 +222,27 @@ func (t *totals) judge(row []string, isLast bool) verdict {
 
 // isUnmistakable reports whether a row has only a word for a total and, after it, the exact sums of
 // several rows.
-func (t *totals) isUnmistakable(row []string, l label) bool {
+func (t *totals) isUnmistakable(row []string, l label, isSum func(*columnSums, string) bool) bool {
 	if !l.isExact || l.isMean || t.rows < 2 {
 		return false
 	}
 	hasSum := false
 	for i, cell := range row {
 		cell = strings.TrimSpace(cell)
-		if i == l.at || strings.Trim(cell, "-–—") == "" {
+		if i == l.at || isBlank(cell) {
 			continue
 		}
-		if i < l.at || !t.columns[i].equals(cell) {
+		if i < l.at || !isSum(&t.columns[i], cell) {
 			return false
 		}
-		hasSum = hasSum || strings.ContainsAny(cell, "123456789")
+		hasSum = hasSum || isNonZero(cell)
 	}
 	return hasSum
 }
+
+func isBlank(cell string) bool { return strings.Trim(cell, "-–—") == "" }
+
+func isNonZero(number string) bool { return strings.ContainsAny(number, "123456789") }
 
 // resemblesTotal reports whether a row is worth pointing out. A label alone is not enough, since a
 // company may be called Total, nor is one small number that happens to match a sum.
