@@ -2,11 +2,15 @@ package manage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/agnivade/levenshtein"
 
 	"trivet/format/sheet"
 	"trivet/internal/base/match"
@@ -55,7 +59,7 @@ func findHeader(file []byte) (*sheet.Reader, header, error) {
 			continue // a title, or data, whose cells must not be reported as headings
 		}
 		if h, err := readHeader(record, line); err != nil || slices.Contains(h.fields, "address") {
-			return r, h, err
+			return r, h, cmp.Or(err, h.checkSpelling())
 		}
 	}
 	return nil, header{}, errors.New("no line names the columns; begin the file with one such as: email,name")
@@ -86,6 +90,54 @@ func readHeader(record []string, line int) (header, error) {
 		}
 	}
 	return h, nil
+}
+
+// checkSpelling refuses an ignored heading that is close to one of a column which the file lacks.
+func (h header) checkSpelling() error {
+	for _, heading := range h.ignored {
+		meant := resembledColumns(plainHeading(heading))
+		isRead := func(field string) bool { return slices.Contains(h.fields, field) }
+		if meant != nil && !slices.ContainsFunc(meant, isRead) {
+			return fmt.Errorf("line %d: the column %.40q seems misspelt; call it %s, or remove it", h.line, heading, meant[0])
+		}
+	}
+	return nil
+}
+
+// otherWords are close to a known heading, but are headings of their own.
+var otherWords = strings.Fields("passport passeport pronom pronoms game quote")
+
+// resembledColumns returns the columns of which a plain heading may be a misspelling.
+func resembledColumns(heading string) (fields []string) {
+	if slices.Contains(otherWords, heading) {
+		return nil
+	}
+
+	for _, field := range slices.Sorted(maps.Keys(columnNames)) {
+		if slices.ContainsFunc(strings.Fields(columnNames[field]), func(name string) bool { return isClose(heading, name) }) {
+			fields = append(fields, field)
+		}
+	}
+	return fields
+}
+
+// isClose reports whether a heading is a name with two neighbours swapped, or with one wrong letter in
+// four, but at most two.
+func isClose(heading, name string) bool {
+	letters := []rune(name)
+	for i := 1; i < len(letters); i++ {
+		swapped := slices.Clone(letters)
+		slices.Reverse(swapped[i-1 : i+1])
+		if len(letters) > 3 && string(swapped) == heading {
+			return true
+		}
+	}
+
+	allowed := min(len(letters)/4, 2)
+	if strings.HasSuffix(heading, "name") { // "hostname" is no "lastname"
+		allowed = min(allowed, 1)
+	}
+	return len(heading) <= 2*len(name) && levenshtein.ComputeDistance(heading, name) <= allowed
 }
 
 // headingNoise keeps units: "Quota (MB)" must not be read as bytes.

@@ -35,6 +35,25 @@ func TestHeadingsOfAccounts(t *testing.T) {
 	}
 }
 
+func TestMisspeltHeadingIsRefused(t *testing.T) {
+	for headings, meant := range map[string]string{
+		"disabeld": "disabled", "Disable": "disabled", "is_disabled": "disabled", "Gespert": "disabled",
+		"pasword": "password", "passwd": "password", "qouta": "quota", "quota_mesages": "quota_messages",
+		"nmae": "name", "Frist Name": "first_name", "name,Surnme": "last_name",
+
+		"Department,Note,Date,No,Room,Number,Team,Nickname,Passport,Quota (MB)": "",
+		"Email 2,Username,name,Name 2":                                          "",
+	} {
+		_, _, err := ImportRequest{CSV: []byte("Names\nemail," + headings + "\nx@bar.test,yes")}.rows()
+		if meant == "" && err != nil {
+			t.Errorf("%s: got %v, want the columns ignored", headings, err)
+		}
+		if meant != "" && !strings.Contains(fmt.Sprint(err), "call it "+meant+",") {
+			t.Errorf("%s: got %v, want a refusal that names %s", headings, err, meant)
+		}
+	}
+}
+
 func FuzzAccountsCSV(f *testing.F) {
 	for _, seed := range []string{"", "address\n\na@b\nc@d", "address;quota;\na@b;1GiB;x",
 		"\ufeffname,address\n\"a\nb\",c@d\nshort", "address\tdisabled\na@b\tperhaps"} {
