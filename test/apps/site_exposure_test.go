@@ -17,6 +17,8 @@ func TestSiteRefusesServerCodeByEveryWay(t *testing.T) {
 	for advice, files := range map[string]harness.SiteFiles{
 		"--config api/wrangler.jsonc": {"index.html": "two", "api/a.js": worker,
 			"api/wrangler.jsonc": `{"main": "a.js"}`},
+		"asks for a Worker that would not run": {"public/index.html": "two", "guard/index.js": worker,
+			"wrangler.toml": "[site]\nbucket = 'public'\nentry-point = 'guard'"},
 		"the folder that contains it": {"index.html": "two", "dist/_worker.js/index.js": worker},
 		"add a file app.ts":           {"app.tsx": worker},
 		"name it as main":             {"index.js": "addEventListener('fetch', e => e.respondWith(answer))"},

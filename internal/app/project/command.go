@@ -41,9 +41,16 @@ func (p *Project) applyDeployScript(s *section) {
 	}
 }
 
-// npmScript returns a script of package.json, or "".
-func (p *Project) npmScript(name string) string {
-	var npm struct{ Scripts map[string]string }
-	_ = p.decode(path.Join(p.home, "package.json"), &npm) // the file is optional
-	return npm.Scripts[name]
+// npmPackage holds what matters of package.json.
+type npmPackage struct {
+	Main    string
+	Scripts map[string]string
 }
+
+func (p *Project) npmPackage() (npm npmPackage) {
+	_ = p.decode(path.Join(p.home, "package.json"), &npm) // the file is optional
+	return npm
+}
+
+// npmScript returns a script of package.json, or "".
+func (p *Project) npmScript(name string) string { return p.npmPackage().Scripts[name] }

@@ -129,7 +129,8 @@ func (p *Project) sectionNeededBy(part string) (*places, error) {
 		}
 		p.applyDeployScript(&s)
 		named := p.placesOf(s)
-		if named.overlap(part) && (s.Main != "" || built && s.hasBindings() || !built && p.functions() != nil) {
+		hasHandler := s.Main != "" || named.assets != "" && p.handlerOption(s) != ""
+		if named.overlap(part) && (hasHandler || built && s.hasBindings() || !built && p.functions() != nil) {
 			return &named, nil
 		}
 	}

@@ -47,8 +47,13 @@ func (p *Project) configure(c config, o Options) error {
 	if err := cmp.Or(err, p.checkEnvironments(c, o)); err != nil {
 		return err
 	}
-	if err = p.lay(target); err == nil && p.Entry+p.assets == "" {
-		return nil // not a project, so its options do not matter
+
+	err = p.lay(target)
+	if err == nil {
+		err = p.checkHandlers(c, c.choose(o.Target, o), target)
+	}
+	if err == nil && p.Entry+p.assets == "" {
+		return nil // not a project, so its other options do not matter
 	}
 	if refusal := target.refusal(); refusal != "" {
 		return errors.New(refusal)
@@ -65,6 +70,9 @@ func (p *Project) configure(c config, o Options) error {
 		e := p.environment(s)
 		if err := cmp.Or(err, e.Check()); err != nil {
 			return err
+		}
+		if err := p.checkHandlers(c, c.choose(name, o), s); err != nil {
+			e.Refusal = err.Error()
 		}
 		if !reflect.DeepEqual(s.build(), target.build()) {
 			e.Refusal = "it was built for " + o.Target + ", which has another main, assets, " +

@@ -92,6 +92,11 @@ func flatten(all map[string]any) map[string]any {
 	return flat
 }
 
+// isUnderstood reports whether Trivet knows what an option means, even if it does not apply it.
+func isUnderstood(key string, value any) bool {
+	return slices.Contains(applied, key) || slices.Contains(irrelevant, key) || advice[key] != "" || isBinding(key, value)
+}
+
 func isBinding(key string, value any) bool {
 	return slices.Contains(services, key) || key != "previews" && namesIn(value, "binding") != nil
 }

@@ -80,7 +80,7 @@ func Open(files fs.FS, o Options) (*Project, error) {
 	if o.Config+o.Env != "" {
 		return nil, fmt.Errorf("%s has neither main nor assets; add one", c.name)
 	}
-	return nil, nil
+	return nil, p.checkUnread()
 }
 
 // precedes reports whether an entry point of Trivet's own layout runs in place of a configuration's.

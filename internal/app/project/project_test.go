@@ -264,6 +264,7 @@ func TestPartOfAProjectNeverLosesItsCode(t *testing.T) {
 		{"main = 'w.js'\nassets.directory = './out/'", "", "would be lost"},
 		{"main = 'w.js'\nassets.directory = 'out/site/client'", "", "would be lost"},
 		{"main = 'w.js'\nsite.bucket = 'out/site'", "", whole},
+		{"site = {bucket = 'out/site', entry-point = 'guard'}", "", whole},
 		{"main = ", "", "line 1"},
 
 		{pages, "", alone},
