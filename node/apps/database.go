@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"trivet/app"
 	"trivet/hosting/sitelog"
+	"trivet/internal/app/workers"
 	"trivet/internal/base/lazyregexp"
+	"trivet/node/sites"
 	"trivet/storage"
 )
 
@@ -16,6 +19,23 @@ import (
 const maxReaders = 2
 
 var plainWrite = lazyregexp.New(`(?i)^\s*(insert|update|delete|replace)\b`)
+
+var mentionsDB = lazyregexp.New(`\bDB\b`)
+
+// prepareDB creates the database of a program that may use the built-in env.DB, so that a schema can be
+// loaded before the first request. A failure is only a note, since the program may not need it.
+func (e *environment) prepareDB(ctx context.Context, to sites.Switch, program []byte) (notes []string) {
+	replacesDB := func(b workers.Binding) bool { return b.Name == "DB" }
+	if to.Environment.Database != "" || slices.ContainsFunc(to.Deployment.Manifest.For(e.key.Name).Bindings, replacesDB) ||
+		!mentionsDB.Match(program) {
+		return nil
+	}
+
+	if _, err := e.service.store.Sites.Database(ctx, to.Site, e.key.Name); err != nil {
+		return []string{"env.DB has no database: " + err.Error()}
+	}
+	return nil
+}
 
 // openSQL opens the environment's database. An application cannot choose another.
 func (e *environment) openSQL(

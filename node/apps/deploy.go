@@ -65,6 +65,7 @@ func (s *Service) Prepare(ctx context.Context, to sites.Switch) ([]string, error
 			return nil, notDeployed(err)
 		}
 		warnings = append(missingModules(runner.Program), missingGlobals(runner.Program)...)
+		warnings = append(warnings, e.prepareDB(ctx, to, runner.Program)...)
 	}
 	changes, err := e.prepareD1(ctx, to)
 	if err != nil {

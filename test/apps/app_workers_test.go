@@ -236,3 +236,13 @@ func TestWorkersEnvironments(t *testing.T) {
 	awaitRuns("1s", 2)
 	harness.AppSays(n, "site set club", "0 0 1 1 *", "@every 1s", "SHOP")
 }
+
+func TestAppSchemaLoadsBeforeTheFirstRequest(t *testing.T) {
+	t.Parallel()
+	n := harness.NewSiteNode(t)
+	harness.SiteDeploy(n, harness.SiteFiles{"public/index.html": "home", "functions/name.js": `
+		export const onRequest = async ({ env }) => new Response(await env.DB.prepare("SELECT name FROM member").first("name"))`})
+
+	n.Command("CREATE TABLE member (name text); INSERT INTO member VALUES ('Ann');", "sql", "-d", "site_club_production")
+	harness.NewSiteVisitor(n).Get("/name").Is(200, "Ann")
+}
