@@ -53,12 +53,15 @@ func (t *table) renewKeyTriggers() {
 
 // prepareDeferredKeys creates what the triggers need, and has the rows checked once the table is saved.
 func (t *table) prepareDeferredKeys() {
+	for _, x := range t.indexes {
+		if x.Deferrable && (t.Partitioning != nil || reshape.IsTemporary(t.Name)) { // LIKE has copied it
+			t.undefer(x)
+		}
+	}
+
 	keys := t.deferredKeys()
 	if keys == nil {
 		return
-	}
-	if t.Partitioning != nil || reshape.IsTemporary(t.Name) {
-		refuse("a deferrable unique constraint in this table", "use LIKE … EXCLUDING INDEXES")
 	}
 	if t.m.stored(deferred.Table) == nil {
 		for _, sql := range deferred.Create {
