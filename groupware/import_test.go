@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/storage/collection"
 )
 
@@ -236,7 +237,7 @@ type piece struct {
 // items have to be stored, and the others named.
 func checkBalance(t *testing.T, kind collection.Kind, head, tail string, pieces []piece) {
 	f := newFixture(t)
-	for seed := range uint64(12) {
+	for _, seed := range seeds.List(12) {
 		random, file := rand.New(rand.NewPCG(seed, 0)), head
 		var sum piece
 		for i := range 1 + random.IntN(40) {

@@ -18,6 +18,7 @@ import (
 	"trivet/format/calendar"
 	"trivet/internal/base/textutil"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"
@@ -27,7 +28,7 @@ import (
 // TRIVET_SEED is the first seed, and TRIVET_MEETING_RUNS the number of meetings.
 func TestSchedulingModel(t *testing.T) {
 	need.FullRun(t)
-	first, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
+	first := seeds.First()
 	runs, err := strconv.ParseUint(os.Getenv("TRIVET_MEETING_RUNS"), 10, 64)
 	if err != nil {
 		runs = 9

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 )
 
@@ -421,8 +421,7 @@ func compareInterleavings(t *testing.T, p *peer, begin string, steps int, random
 	refused := func(state string) bool {
 		return state == "55P03" || strings.HasPrefix(state, "23") || state == "40001" && begin != "BEGIN"
 	}
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
-	r := rand.New(rand.NewPCG(seed, 35))
+	r := seeds.Rand(35)
 	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
 	theirs, waits := prepareIsolation(t, p.sessions(t, 3)), 0
 	var history []string

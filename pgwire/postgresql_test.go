@@ -15,6 +15,7 @@ import (
 
 	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/postgres"
+	"trivet/internal/testkit/seeds"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/types"
 )
@@ -174,7 +175,7 @@ type generator struct {
 }
 
 func newGenerator(seed uint64) *generator {
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), rules: map[string][]string{}}
+	g := &generator{Rand: rand.New(rand.NewPCG(seeds.First()+seed, 0)), rules: map[string][]string{}}
 	for _, line := range lines("testdata/postgresql/grammar.txt") {
 		name, choices, _ := strings.Cut(line, ":")
 		for choice := range strings.SplitSeq(choices, ";") {

@@ -13,6 +13,7 @@ import (
 
 	"trivet/groupware"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage/storagetest"
 )
 
@@ -86,7 +87,7 @@ func TestBalanceOfAPull(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	service := groupware.New(groupware.Config{Store: f.Store, Now: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})
-	for seed := range uint64(4) {
+	for _, seed := range seeds.List(4) {
 		s, good, bad := generate(rand.New(rand.NewPCG(seed, 0)))
 		server := httptest.NewServer(s)
 		defer server.Close()

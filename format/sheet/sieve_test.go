@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 )
 
 // In the files of these tests, _ ends a line.
@@ -104,7 +105,7 @@ func TestRowsThatAreNoData(t *testing.T) {
 // row is named.
 func TestBalanceOfTables(t *testing.T) {
 	need.FullRun(t)
-	for seed := range uint64(300) {
+	for _, seed := range seeds.List(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		lines, sum, invalid := []string{"item,place,weight"}, 0, 0
 		var rows, skipped []string

@@ -10,6 +10,7 @@ import (
 
 	"trivet/imap"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 )
 
@@ -18,7 +19,7 @@ func seeded(t *testing.T, property func(*testing.T, *trivet, *rand.Rand)) {
 	need.FullRun(t)
 	t.Parallel()
 	v := newTrivet(t, imap.Limits{})
-	for seed := range uint64(8) {
+	for _, seed := range seeds.List(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			property(t, v, rand.New(rand.NewPCG(seed, 0)))
 		})

@@ -8,13 +8,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strconv"
 	"testing"
 	"time"
 
 	"trivet/backup"
 	"trivet/internal/testkit/await"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/health"
@@ -141,8 +141,7 @@ func (f *shipping) randomSteps(random *rand.Rand) []func() {
 }
 
 func TestRestoreToRandomMoments(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
-	random := rand.New(rand.NewPCG(seed, 1))
+	random := seeds.Rand(1)
 	f := newShipping(t, func(s *config.Settings) { s.PackSize = 100_000 })
 	steps, moments := f.randomSteps(random), map[string]storage.Checksum{}
 	for i := range 8 {

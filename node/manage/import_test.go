@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/node/nodetest"
 )
 
@@ -18,7 +19,7 @@ func TestBalanceOfAccounts(t *testing.T) {
 	nodetest.AddDomain(t, d.Replica, "staff.example")
 	invalid := []string{"#@elsewhere.example,,", "#,,", "#@staff.example,,much", `#@staff.example,a"b,`,
 		"#@staff.example,,,extra"}
-	for seed := range uint64(10) {
+	for _, seed := range seeds.List(10) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		file, good := "address,name,quota\nfirst@staff.example,,much\n", 0
 		bad := []int{2}

@@ -15,6 +15,7 @@ import (
 
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/pgsql/builtin"
 	"trivet/storage/internal/writeset"
 )
@@ -250,7 +251,7 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 func TestDetachedTransactionsActLikeParkedOnes(t *testing.T) {
 	need.FullRun(t)
 	lower(t, &yieldTime, time.Hour)
-	for seed := range uint64(3) {
+	for _, seed := range seeds.List(3) {
 		lower(t, &parkTime, time.Hour)
 		want := randomHistory(t, seed)
 		parkTime = time.Duration(seed)*rowTime - 1

@@ -9,11 +9,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"trivet/internal/testkit/s3test"
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
 
@@ -31,12 +31,10 @@ type backupModel struct {
 // TestBackupsThatAreOKRestore inflicts mishaps in a random order. Whenever doctor then calls the backups
 // ok after a full check, a restore must give the node's state. Otherwise its advice must lead there.
 func TestBackupsThatAreOKRestore(t *testing.T) {
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
+	seed := seeds.First()
 	m := newBackupModel(t, seed)
-	mishaps, rounds := m.mishaps(), 1
-	if os.Getenv("TRIVET_LONG") != "" {
-		rounds = 10
-	}
+	mishaps := m.mishaps()
+	rounds := harness.Size(1, 10)
 	names := slices.Repeat(slices.Sorted(maps.Keys(mishaps)), rounds)
 	m.random.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	for some := range slices.Chunk(names, 3) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/raft"
 	"trivet/storage"
 	"trivet/test/internal/harness"
@@ -25,7 +26,7 @@ func TestKilledAtRandom(t *testing.T) {
 	messages, kills := 2000, 20
 	accounts := []string{"ann", "bob", "cy"}
 	n := harness.NewNode(t, accounts...)
-	random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 2))
+	random := seeds.Rand(2)
 	mails := make([]harness.Mail, messages)
 	for i := range mails {
 		mails[i] = harness.NewMail(uint64(i), randomSize(random), accounts[i%len(accounts)]+"@"+domain)

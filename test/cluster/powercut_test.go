@@ -2,13 +2,13 @@ package cluster
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"strconv"
 	"sync"
 	"testing"
 	"time"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 	"trivet/test/powercut"
 )
@@ -41,7 +41,7 @@ func cutPower(t *testing.T, encrypted bool) {
 	tr.start()
 	rows.start(tr.ended)
 	for cut := range cuts {
-		random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), uint64(cut)))
+		random := seeds.Rand(uint64(cut))
 		work := func() { time.Sleep(time.Duration(200+random.IntN(1200)) * time.Millisecond) }
 		work()
 		failing := "no file"

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
 
@@ -227,15 +226,8 @@ func setOf(uids []uint32) string {
 // is told that comes back by QRESYNC. TRIVET_IMAP_STEPS makes it longer, TRIVET_SEED another.
 func TestIMAPModel(t *testing.T) {
 	t.Parallel()
-	steps, seed := 150, uint64(time.Now().UnixNano())
-	if n, err := strconv.Atoi(os.Getenv("TRIVET_IMAP_STEPS")); err == nil {
-		steps = n
-	}
-	if n, err := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64); err == nil {
-		seed = n
-	}
-	t.Logf("TRIVET_SEED=%d", seed)
-	random := rand.New(rand.NewPCG(seed, 1))
+	steps := harness.Number(t, "TRIVET_IMAP_STEPS", 150)
+	random := seeds.Rand(1)
 	c := harness.NewCluster(t, 3, "ann")
 	first := c.Nodes[0].RawIMAP("ann")
 	first.Want("CREATE Model", "OK")

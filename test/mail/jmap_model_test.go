@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/protocol/jmap"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
 
@@ -19,7 +20,7 @@ func TestJMAPModel(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
 	m := &jmapModel{t: t, cluster: harness.NewCluster(t, 3, "ann"), records: map[any]any{}, states: map[string]any{},
-		Rand: rand.New(rand.NewPCG(uint64(harness.Number(t, "TRIVET_SEED", 1)), 0))}
+		Rand: seeds.Rand(0)}
 	m.connect()
 	m.records, m.states, m.list = m.everything()
 	for step := 1; step <= 120; step++ {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
 
@@ -22,11 +23,10 @@ import (
 func TestMailModel(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
-	seed := uint64(harness.Number(t, "TRIVET_SEED", 1))
 	for _, size := range []int{1, 3} {
 		t.Run(fmt.Sprintf("nodes=%d", size), func(t *testing.T) {
 			t.Parallel()
-			m := newMailModel(t, harness.NewCluster(t, size), rand.New(rand.NewPCG(seed, uint64(size))))
+			m := newMailModel(t, harness.NewCluster(t, size), seeds.Rand(uint64(size)))
 			m.fill()
 			for range 60 { // these stay outside the search index for now
 				m.change()

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/engine"
 	"trivet/storage/storagetest"
@@ -22,9 +23,8 @@ import (
 // TRIVET_SEED is the first seed, and TRIVET_DELIVERY_RUNS the number of directories.
 func TestDeliveryModel(t *testing.T) {
 	need.FullRun(t)
-	first, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
-	runs, _ := strconv.ParseUint(os.Getenv("TRIVET_DELIVERY_RUNS"), 10, 64)
-	for seed := first; seed < first+cmp.Or(runs, 8); seed++ {
+	runs, _ := strconv.Atoi(os.Getenv("TRIVET_DELIVERY_RUNS"))
+	for _, seed := range seeds.List(cmp.Or(runs, 8)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := newModel(t, seed)
 			changes := []func(){m.addAccount, m.addList, m.addList, m.setForward, m.setScript, m.setScript,

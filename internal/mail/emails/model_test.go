@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/objectid"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 )
@@ -20,7 +21,7 @@ var folders = []string{"INBOX", "Trash", "Sent", "Junk"} // the first two are sh
 // TestModel changes mail at random. The owner and a colleague each keep a cache by asking only for
 // changes, and it must equal what a scan of the mailboxes gives.
 func TestModel(t *testing.T) {
-	for seed := range uint64(3) {
+	for _, seed := range seeds.List(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := model{newFixture(t), rand.New(rand.NewPCG(seed, 0))}
 			m.share("INBOX", "lr")

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/mailindex"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/mailbox"
 	"trivet/storage/storagetest"
@@ -22,7 +23,7 @@ import (
 // must be what a scan of the mailboxes gives, no content may change its thread, a client that
 // follows the change log must know all mail, and a replay must give the same state.
 func TestModel(t *testing.T) {
-	for seed := range uint64(3) {
+	for _, seed := range seeds.List(3) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &model{fixture: newFixture(t, 7), random: rand.New(rand.NewPCG(seed, 0))}
 			m.bob = m.AddAccount("bob@example.org")

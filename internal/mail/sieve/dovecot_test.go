@@ -13,9 +13,10 @@ import (
 	"testing"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 )
 
-var dovecotRounds = flag.Uint64("rounds", 60, "scripts to compare with Dovecot's sieve-test")
+var dovecotRounds = flag.Int("rounds", 60, "scripts to compare with Dovecot's sieve-test")
 
 const comparedExtensions = `require ["body", "comparator-i;ascii-numeric", "copy", "date", "editheader",
 	"encoded-character", "enotify", "envelope", "fileinto", "imap4flags", "index", "mime", "regex",
@@ -27,7 +28,7 @@ const probe = `<CHANGE> if <TEST> { set "log" "${log}yes,${1},${2},${v}~"; } els
 
 func TestAgreesWithDovecot(t *testing.T) {
 	run := sieveTest(t)
-	for seed := range *dovecotRounds {
+	for _, seed := range seeds.List(*dovecotRounds) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		text, probes := generate(random, "<MESSAGE>"), generate(random, strings.Repeat(probe+"\n", 40))
 		if seed%2 == 0 { // after an edit, Dovecot's raw body is wrong

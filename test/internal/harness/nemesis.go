@@ -3,6 +3,7 @@ package harness
 import (
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"math/rand/v2"
 	"net/textproto"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/test/powercut"
 )
 
@@ -91,7 +93,8 @@ func SmallDisks(t *testing.T, count int, size string) (dirs []string) {
 // Torment does one bad thing after another to one node at a time, and returns
 // how often it did which.
 func (c *Cluster) Torment(long time.Duration, clocks []string) map[string]int {
-	random := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 3))
+	// A short test sees only the first few faults, so each test gets another order.
+	random := seeds.Rand(uint64(crc32.ChecksumIEEE([]byte(c.T.Name()))))
 	deeds := c.faults()
 	var next []string // each once before one again
 	did := map[string]int{}
@@ -306,5 +309,5 @@ const (
 var MovingBoxes = []string{"Here", "There"}
 
 func WorkerRandom(worker int) *rand.Rand {
-	return rand.New(rand.NewPCG(uint64(worker), uint64(time.Now().UnixNano())))
+	return seeds.Rand(uint64(worker))
 }
