@@ -21,7 +21,7 @@ func sample(t *testing.T, pattern, allowed string) (string, error) {
 	}
 	var out strings.Builder
 	err := run([]string{"go", "test", "-json", "-vet=off", "-run", pattern, "./testdata/sample"},
-		file, "", &out)
+		options{allowFile: file}, &out)
 	return out.String(), err
 }
 
@@ -60,7 +60,7 @@ func TestSkipsAreRecorded(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "bin", "skipped")
 	command := strings.Fields("go test -json -vet=off -run Pass|Skip ./testdata/sample")
-	if err := run(command, "", file, new(strings.Builder)); err != nil {
+	if err := run(command, options{recordFile: file}, new(strings.Builder)); err != nil {
 		t.Fatal(err)
 	}
 	got, err := os.ReadFile(file)
@@ -89,8 +89,50 @@ func TestRaceIsShownUnderAPassingTest(t *testing.T) {
 
 func TestOtherOutputAndTheStatusArePassedOn(t *testing.T) {
 	var out strings.Builder
-	err := run([]string{"/bin/sh", "-c", `echo plain; echo '{"a":1}'; exit 3`}, "", "", &out)
+	err := run([]string{"/bin/sh", "-c", `echo plain; echo '{"a":1}'; exit 3`}, options{}, &out)
 	if err == nil || !strings.HasPrefix(out.String(), "plain\n{\"a\":1}\n") {
 		t.Errorf("%v:\n%s", err, &out)
+	}
+}
+
+// replay runs a command that prints the given events.
+func replay(events string, o options) (string, error) {
+	var out strings.Builder
+	err := run([]string{"/bin/sh", "-c", `printf '%s\n' "$0"`, events}, o, &out)
+	return out.String(), err
+}
+
+func TestTimesIncludeParallelSubtests(t *testing.T) {
+	o := options{timesFile: filepath.Join(t.TempDir(), "times")}
+	for _, events := range []string{
+		`{"Action":"pass","Package":"p","Test":"TestA/part","Elapsed":7.5}
+		{"Action":"pass","Package":"p","Test":"TestA","Elapsed":0.1}`,
+		`{"Action":"pass","Package":"q","Test":"TestB","Elapsed":2}`,
+	} {
+		if _, err := replay(events, o); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	got, err := os.ReadFile(o.timesFile)
+	if want := "7.5 p TestA\n2.0 q TestB\n"; string(got) != want {
+		t.Errorf("times = %q (%v), want %q", got, err, want)
+	}
+}
+
+func TestRunWithoutTestsFails(t *testing.T) {
+	_, err := replay(`{"Action":"pass","Package":"p"}`, options{})
+	if err == nil || err.Error() != "no test ran" {
+		t.Errorf("error = %v, want no test ran", err)
+	}
+}
+
+func TestVerboseReportPrintsOutputOnce(t *testing.T) {
+	for _, outcome := range []string{"pass", "fail"} {
+		out, _ := replay(`{"Action":"output","Package":"p","Test":"TestA","Output":"chatter"}
+			{"Action":"`+outcome+`","Package":"p","Test":"TestA"}`, options{verbose: true})
+		if got := strings.Count(out, "chatter"); got != 1 {
+			t.Errorf("%s: the output appears %d times, want once", outcome, got)
+		}
 	}
 }

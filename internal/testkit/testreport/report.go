@@ -16,20 +16,23 @@ import (
 // event is a line of go test -json.
 type event struct {
 	Action, Package, Test, Output string
+	Elapsed                       float64 // seconds
 }
 
 // report turns events into text, and counts them.
 type report struct {
-	out io.Writer
+	out     io.Writer
+	verbose bool
 	// running has the output so far of each unfinished test, by package and test. The test "" is
 	// the package itself.
 	running        map[string]map[string][]string
 	passed, failed atomic.Int64
 	skips          []skip
+	times          times
 }
 
-func newReport(out io.Writer) *report {
-	return &report{out: out, running: map[string]map[string][]string{}}
+func newReport(out io.Writer, verbose bool) *report {
+	return &report{out: out, verbose: verbose, running: map[string]map[string][]string{}, times: times{}}
 }
 
 // read handles all events of in, and copies its other lines.
@@ -55,6 +58,9 @@ func (r *report) handle(e event) {
 	case "build-output":
 		fmt.Fprint(r.out, e.Output)
 	case "output":
+		if r.verbose {
+			fmt.Fprint(r.out, e.Output)
+		}
 		if r.running[e.Package] == nil {
 			r.running[e.Package] = map[string][]string{}
 		}
@@ -73,6 +79,8 @@ func (r *report) handle(e event) {
 func (r *report) endTest(e event) {
 	output := r.running[e.Package][e.Test]
 	delete(r.running[e.Package], e.Test)
+	r.times.add(e)
+
 	switch e.Action {
 	case "pass":
 		r.passed.Add(1)
@@ -81,9 +89,10 @@ func (r *report) endTest(e event) {
 	case "skip":
 		r.skips = append(r.skips, skip{test: e.Package + " " + e.Test, reason: skipReason(output)})
 	}
+
 	// go test files the report of a data race under whichever test wrote last.
 	if e.Action == "fail" || slices.Contains(output, "WARNING: DATA RACE\n") {
-		fmt.Fprint(r.out, strings.Join(output, ""))
+		r.show(output...)
 	}
 }
 
@@ -92,19 +101,31 @@ func (r *report) endPackage(e event) {
 	delete(r.running, e.Package)
 	switch own := tests[""]; {
 	case e.Action == "pass" && len(own) > 0:
-		fmt.Fprint(r.out, own[len(own)-1])
+		r.show(own[len(own)-1])
 	case e.Action == "fail":
 		// A panic or a timeout is in the output of a test that never ended.
 		names := slices.Sorted(maps.Keys(tests))
 		for _, name := range slices.Backward(names) {
-			fmt.Fprint(r.out, strings.Join(tests[name], ""))
+			r.show(tests[name]...)
 		}
 	}
 }
 
+// show prints output that was held back. A verbose report has printed it already.
+func (r *report) show(lines ...string) {
+	if !r.verbose {
+		fmt.Fprint(r.out, strings.Join(lines, ""))
+	}
+}
+
 // showProgress prints the counts at intervals until stop is called: the compiler and a package's
-// tests can be silent for minutes.
+// tests can be silent for minutes. A verbose report omits them, because they would break up the
+// tables of a benchmark.
 func (r *report) showProgress(out io.Writer) (stop func()) {
+	if r.verbose {
+		return func() {}
+	}
+
 	start := time.Now()
 	ticks := time.Tick(20 * time.Second)
 	done := make(chan struct{})
