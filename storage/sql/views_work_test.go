@@ -65,6 +65,10 @@ func TestOthersCostNoWork(t *testing.T) {
 	f, alice, bob, _ := viewed(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
+	for i := range 10 {
+		f.MustDeliver(fmt.Appendf(nil, "Subject: secret %d\r\n\r\nzanzibar\r\n", i), bob)
+	}
+
 	// The race stage omits this test, because a sync.Pool drops items at random there.
 	const runs = 200
 	least := func(name string, ask func() error) float64 {
@@ -79,8 +83,8 @@ func TestOthersCostNoWork(t *testing.T) {
 		return count
 	}
 	// All accounts share the search index, so finding a word in it costs a little (SECURITY.md).
-	// Reading a message would cost far more.
-	allowed := map[string]float64{"word": 10}
+	// That must not grow with the number of messages that have the word.
+	allowed := map[string]float64{"word": 5}
 	for name, pair := range oracles(f, alice, bob) {
 		if there, nowhere := least(name, pair[0]), least(name, pair[1]); math.Abs(there-nowhere) > allowed[name] {
 			t.Errorf("%s: %v allocations for what is there, %v for what is not", name,

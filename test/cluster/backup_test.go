@@ -46,6 +46,12 @@ func objectsIn(folder string) int {
 	return len(files)
 }
 
+// checkpointsIn counts the checkpoints of unfinished backups.
+func checkpointsIn(folder string) int {
+	files, _ := filepath.Glob(filepath.Join(folder, "unfinished", "*", "[0-9]"))
+	return len(files)
+}
+
 // ledgerOf is what was acknowledged at some moment.
 type ledgerOf struct {
 	mails []harness.Mail
@@ -199,26 +205,33 @@ func TestBackupToAFullDisk(t *testing.T) {
 // TestScheduledBackups: the leader makes them. What one has begun when it dies the next goes on with, and an order is carried out once.
 func TestScheduledBackups(t *testing.T) {
 	t.Parallel()
-	c := harness.StartCluster(t, 3, harness.ClusterOptions{}, "ann")
+	// The long heartbeat keeps a busy machine from ending the backup early by an election.
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{Flags: []string{"--heartbeat", "3s"}}, "ann")
 	c.Restart(c.Nodes, func(n *harness.Node) { n.Dir = t.TempDir() }) // so that one path is three folders
 	if out, err := c.Nodes[1].Try("", "backup", "schedule", "/proc/self/cwd/kept"); err == nil || !strings.Contains(err.Error(), "all nodes must share the directory") {
 		t.Errorf("each node has a folder of its own: %s, %v", out, err)
 	}
 	to := filepath.Join(t.TempDir(), "kept")
-	mails := harness.MailsTo("ann", 16, 1<<20)
+	mails := harness.MailsTo("ann", 34, 1<<20)
 	harness.SendAll(t, c.Nodes[0].At("smtp"), 4, mails)
-	c.Nodes[1].Command("", "backup", "schedule", to, "--rate", "1MiB")
-	leader := c.Leader()
-	// The mail fits one piece. The second comes at the very end, when a kill may leave a backup unrecorded.
-	leader.Wait("backed up in part", func() bool { return objectsIn(to) > 0 })
-	leader.Kill()
-	next := c.Leader()
-	begun := objectsIn(to)
 
+	// The mail compresses to two blobs and part of a third. At this rate the second blob follows
+	// after more than 30 s, so the backup records both in a checkpoint, long before it can end.
+	const blobSize = 4 << 20
+	c.Nodes[1].Command("", "backup", "schedule", to, "--rate", "128KiB")
+	leader := c.Leader()
+	leader.Wait("backing up", func() bool { return objectsIn(to) > 0 })
+	leader.Wait("backed up in part", func() bool { return checkpointsIn(to) > 1 })
+	leader.Kill()
+
+	next := c.Leader()
 	next.Wait("backed up by the next leader", func() bool { return schedule(next).Last.Backup.ID != "" })
 	made := schedule(next)
-	if made.Failure.Error != "" || made.Last.Backup.New >= 16<<20 {
-		t.Errorf("%d pieces were there already: %+v", begun, made)
+	if made.Failure.Error != "" {
+		t.Errorf("the backup failed: %s", made.Failure.Error)
+	}
+	if uploaded := made.Last.Backup.New; uploaded >= blobSize {
+		t.Errorf("the next leader uploaded %d bytes, want only the rest, which is less than %d", uploaded, blobSize)
 	}
 	if all := backups(next, to); len(all) != 1 {
 		t.Errorf("%d backups", len(all))

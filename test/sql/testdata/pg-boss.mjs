@@ -10,7 +10,8 @@ import net from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
 
 const library = await import(createRequire(import.meta.url).resolve("pg-boss"));
-const PgBoss = library.PgBoss ?? library.default;
+const isVersion10 = !library.PgBoss;
+const PgBoss = isVersion10 ? library.default : library.PgBoss;
 const [address, ...nodes] = process.argv.slice(2);
 
 /**
@@ -38,11 +39,11 @@ async function balancer(node) {
 /** @type {any[]} */
 const errors = [];
 // Version 10 does not await the completion of a job, so a lost connection would end the process.
-process.on("unhandledRejection", (error) => errors.push(error));
+if (isVersion10) process.on("unhandledRejection", (error) => errors.push(error));
 
 /** @param {number} node */
 async function start(node) {
-  const boss = new PgBoss(await balancer(node));
+  const boss = new PgBoss({ connectionString: await balancer(node), monitorIntervalSeconds: 1 });
   boss.on("error", (/** @type {unknown} */ error) => errors.push(error));
   await boss.start();
   return boss;
@@ -71,6 +72,12 @@ async function persist(operation) {
 }
 
 /**
+ * Runs the maintenance, which retries expired jobs, without waiting for its timer.
+ * @param {any} boss
+ */
+const maintain = (boss) => (isVersion10 ? boss.maintain() : boss.supervise());
+
+/**
  * Uses policies, retries, dead letters, schedules and maintenance.
  * @param {any} boss
  */
@@ -92,7 +99,7 @@ async function useFeatures(boss) {
   assert.deepEqual((await boss.fetch("dead", { ignoreStartAfter: true }))[0].data, { n: 1 });
   await boss.schedule("dead", "0 3 1 1 *");
   assert.equal((await boss.getSchedules()).length, 1);
-  await (boss.maintain ? boss.maintain() : boss.supervise());
+  await maintain(boss);
   await boss.deleteJob("single", id);
   await boss.deleteQueue("single");
 }
@@ -100,7 +107,7 @@ async function useFeatures(boss) {
 const bosses = await Promise.all([0, 1, 2, 3].map(start));
 const [first] = bosses;
 await useFeatures(first);
-for (const boss of bosses) await boss.createQueue("mail", { retryLimit: 100 });
+for (const boss of bosses) await boss.createQueue("mail");
 
 /** @type {{ id: string, attempt: number, worker: number }[]} */
 const runs = [];
@@ -112,44 +119,77 @@ const workers = await Promise.all(
   ),
 );
 
-/** @type {string[]} */
-const sent = [];
+/** Spares the workers their polling interval. */
+function wakeWorkers() {
+  for (const [i, boss] of bosses.entries()) boss.notifyWorker(workers[i]);
+}
 
-/** Sends a job through each instance, and spares the workers their polling interval. */
-async function sendRound() {
+/**
+ * Sends a job through each instance, and returns the ids.
+ * @param {object} options
+ */
+async function sendRound(options) {
+  const ids = [];
   for (const [i, boss] of bosses.entries()) {
     const id = randomUUID();
-    await persist(() => boss.send("mail", {}, { id }));
-    sent.push(id);
+    await persist(() => boss.send("mail", {}, { id, ...options }));
+    ids.push(id);
     boss.notifyWorker(workers[i]);
   }
+  return ids;
 }
 
-async function sendUntilAllWork() {
+/** Sends jobs until each worker has run one, and returns the ids. */
+async function sendUntilAllWork(options = {}) {
+  const ids = [];
   const before = runs.length;
   while (new Set(runs.slice(before).map((run) => run.worker)).size < bosses.length)
-    await sendRound();
+    ids.push(...(await sendRound(options)));
+  return ids;
 }
 
-await sendUntilAllWork();
-console.log("working");
-process.stdin.resume();
-while (!process.stdin.readableEnded) await sendRound();
-await sendUntilAllWork();
+/**
+ * Waits until a job is completed, and returns how often it was retried.
+ * @param {string} id
+ */
+async function retriesOf(id) {
+  for (let polls = 1; ; polls++) {
+    const job = await persist(() => first.getJobById("mail", id));
+    if (job?.state === "completed") return job.retryCount;
+    assert.notEqual(job?.state, "failed", `job ${id} has used up its retries`);
 
-// A job whose claim was lost with its connection stays active until it expires, which fails it.
-for (const id of sent) {
-  for (
-    let polls = 1;
-    (await persist(() => first.getJobById("mail", id)))?.state !== "completed";
-    polls++
-  ) {
-    if (polls % 20 === 0) await persist(() => first.fail("mail", id));
-    for (const [i, boss] of bosses.entries()) boss.notifyWorker(workers[i]);
+    if (polls % 40 === 0) await persist(() => maintain(first));
+    wakeWorkers();
     await pause(25);
   }
 }
-assert.deepEqual(new Set(runs.map((run) => run.id)), new Set(sent));
+
+/** @param {string[]} ids */
+async function expectOneRunEach(ids) {
+  for (const id of ids) {
+    assert.equal(await retriesOf(id), 0, `job ${id} was retried without an outage`);
+    assert.equal(runs.filter((run) => run.id === id).length, 1);
+  }
+}
+
+const before = await sendUntilAllWork();
+await expectOneRunEach(before);
+assert.deepEqual(errors, []);
+
+// A job whose claim or completion is lost with its connection stays active until it expires.
+const expiring = { expireInSeconds: 10 };
+const during = await sendRound(expiring);
+console.log("working");
+process.stdin.resume();
+while (!process.stdin.readableEnded) during.push(...(await sendRound(expiring)));
+during.push(...(await sendUntilAllWork(expiring)));
+for (const id of during)
+  assert.ok((await retriesOf(id)) <= 1, `one outage cost job ${id} several retries`);
+
+const after = await sendUntilAllWork();
+await expectOneRunEach([...before, ...after]);
+
+assert.deepEqual(new Set(runs.map((run) => run.id)), new Set([...before, ...during, ...after]));
 assert.equal(
   new Set(runs.map((run) => `${run.id} ${run.attempt}`)).size,
   runs.length,
