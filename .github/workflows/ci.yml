@@ -1,0 +1,30 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  ci:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      # .ci/install names the packages of Debian 12.
+      image: golang:1.26-bookworm
+      # The tests create network namespaces, mount file systems, and keep their files in /dev/shm.
+      options: --privileged --init --tmpfs /dev/shm:exec,size=10g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # TestUpgrade builds the last release
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
