@@ -11,10 +11,10 @@ export CGO_ENABLED := 0
 # The compiler and the linters may use more memory, and then collect garbage less often.
 TOOL := GOGC=400 GOMEMLIMIT=3GiB $(GO)
 
-.PHONY: help help-all run build check test test-all lint install package reference doc clean
+.PHONY: help help-all run build check test test-all test-release lint vuln install package reference doc clean
 .NOTPARALLEL:
 
-describe = awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / {printf "  %-14s%s\n", $$1, $$2}'
+describe = awk -F ':.*\#\# ' '/^[a-z0-9-]+:.*\#\# / {printf "  %-21s%s\n", $$1, $$2}'
 
 help:
 	@$(describe) Makefile
@@ -34,10 +34,16 @@ test: ## test the packages and the main jobs of the binary; needs only Go
 
 test-all: test lint test-slow test-system test-race ## also linters, outside clients, browsers, upgrades, faults and races
 
+test-release: ## on a throw-away Debian: what a release must pass besides .ci/run; STAGES chooses some
+	@.ci/release $(or $(STAGES),$(RELEASE_STAGES))
+
 lint: vet ## gofmt, go vet, the JavaScript checks and staticcheck
 	@$(STRICT) $(TEST) -json ./test/lint
 	$(TOOL) tool staticcheck ./...
 	staticcheck=$$($(GO) tool -n staticcheck) && cd packaging && $$staticcheck
+
+vuln: ## look for known vulnerabilities in Go and the dependencies; needs the network
+	$(TOOL) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
 install: ## after build: install the binary below PREFIX, with a systemd service and its user
 	install -Dm755 bin/trivet $(DESTDIR)$(PREFIX)/bin/trivet

@@ -55,14 +55,6 @@ func TestPackages(t *testing.T) {
 	if err := makeRelease("..", "1.2.3", []string{"amd64", "arm64"}, out); err != nil {
 		t.Fatal(err)
 	}
-	t.Run("reproducible", func(t *testing.T) {
-		t.Parallel()
-		again := filepath.Join(t.TempDir(), "again")
-		if err := makeRelease("..", "1.2.3", []string{"amd64", "arm64"}, again); err != nil {
-			t.Fatal(err)
-		}
-		shell(t, again, "sha256sum -c "+out+"/SHA256SUMS")
-	})
 	t.Run("service", func(t *testing.T) { testService(t, out) })
 	t.Run("upgrade", func(t *testing.T) { testUpgrade(t, out) })
 	for arch, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
@@ -83,6 +75,26 @@ func TestPackages(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestReproducible builds the last commit twice. The builds share neither a directory nor a cache.
+func TestReproducible(t *testing.T) {
+	build := func() (out string) {
+		clone := t.TempDir()
+		shell(t, "..", "git clone -q . "+clone)
+
+		out = filepath.Join(t.TempDir(), "out")
+		if err := makeRelease(clone, "1.2.3", []string{"amd64", "arm64"}, out); err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+
+	first := build()
+	t.Setenv("GOCACHE", t.TempDir())
+	second := build()
+
+	shell(t, second, "sha256sum -c "+first+"/SHA256SUMS")
 }
 
 func TestGoInstall(t *testing.T) {

@@ -38,8 +38,8 @@ func ask(t *testing.T, conn *pgconn.PgConn, sql string) string {
 	return ""
 }
 
-// TestGrowth runs everyday queries at two sizes, and compares the instructions that SQLite executes.
-func TestGrowth(t *testing.T) {
+// TestGrowthOfQueries runs everyday queries at two sizes, and compares the instructions that SQLite executes.
+func TestGrowthOfQueries(t *testing.T) {
 	script := readScript("testdata/postgresql/plans.txt")
 	measure := func(size int) (steps []int64) {
 		conn := connect(t, startTrivetIn(t, "postgresql"))

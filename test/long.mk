@@ -1,25 +1,76 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
-.PHONY: fuzz nemesis failover powercut queue big backups memory tier sqlbig sqllogic sqltools davclients dex samba h2spec wpt hono starters packages cldr
+# The stages of `make test-release`. Each is a target that runs alone, in under 30 minutes.
+RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster test-race-all \
+	upgrades meaning test-package reproducible \
+	sqltools davclients samba packages workerd \
+	models delivery sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
+	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
+	powercut queue backups memory tier big sqlbig \
+	try-mail-benchmarks try-benchmarks
 
-LONG := TRIVET_LONG=1 $(TEST) -timeout 4h -p 1 -parallel 1 -v -run
+.PHONY: $(RELEASE_STAGES) fuzz nemesis failover dex h2spec wpt hono starters cldr
+
+# These runs print their measurements, and keep their files on a disk.
+VERBOSE := $(STRICT) -v /usr/bin/env TMPDIR=$${TMPDIR:-/tmp}
+TIMEOUT := 4h
+LONG := TRIVET_LONG=1 $(VERBOSE) $(TEST) -json -timeout $(TIMEOUT) -p 1 -parallel 1 -run
+LOOPBACK_ONLY := -exec '/usr/bin/env -u GOGC -u GOMEMLIMIT $(CURDIR)/test/loopback-only'
 NPM_INSTALL := npm install --ignore-scripts --no-audit --no-fund --prefix
 # copy returns the absolute path in the variable $1, which names the user's copy of $2.
 copy = $(or $(realpath $($1)),$(error set $1 to the path of $2))
+# DEFERRED_HERE follows -run. It selects the tests that deferred.txt gives to the running target.
+DEFERRED_HERE = $(call exactly,$(call deferred,$@,3)) $(addprefix ./,$(call deferred,$@,2))
+# packages_with returns those of PACKAGES that have a file with a match of $1.
+packages_with = $(filter $(PACKAGES),$(sort $(shell grep -rlE --include='*.go' '$1' . | sed 's,^\.,trivet,; s,/[^/]*$$,,')))
 
-fuzz: ## run each fuzzer for FUZZTIME (20s)
-	@for file in $$(git grep -l '^func Fuzz' -- '*_test.go'); do \
-	  for name in $$(sed -nE 's/^func (Fuzz[A-Za-z0-9_]*)\(.*/\1/p' $$file); do \
-	    echo "== $$(dirname $$file) $$name"; \
-	    $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(or $(FUZZTIME),20s) ./$$(dirname $$file) || exit 1; \
-	  done; \
-	done
+more-mail more-sql more-web more-apps more-cluster: build
+	@$(SYSTEM_TEST) -run $(DEFERRED_HERE)
 
-nemesis: build ## torment three nodes for ten minutes while mail comes in, and again under SQL
-	TRIVET_NEMESIS=10m $(LONG) '^(TestNemesis|TestNemesisOfSQLMail|TestNemesisDestroysAllNodes|TestSQLHistory|TestTransactionHistory)$$' ./test/cluster ./test/sql
+# The code or the tests of these packages start a goroutine or a server. Two that mostly compute are left out.
+CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(call packages_with,^\s*go |\.(Go|Serve)\b))
 
-failover: build ## put each node through each fault, and report the clients' longest gaps (needs root): ONLY=haproxy, keepalived or dns
-	$(LONG) '^TestFailover$$/$(ONLY)' ./test/cluster
+test-race-all: ## all packages that start goroutines under the race detector, with their slow tests
+	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
+
+upgrades: build ## build each release before the last, and upgrade a cluster from it
+	TRIVET_UPGRADE_FROM=older $(LONG) '^TestUpgrade$$' ./test/compat
+
+meaning: build ## run the last release's scripts, imports, hooks and applications before and after an upgrade
+	$(LONG) $(DEFERRED_HERE)
+
+test-package: ## install each package for amd64 and arm64 into an empty root, and under systemd; needs root
+reproducible: ## build the packages again from another directory with an empty cache, and compare them
+test-package reproducible:
+	$(VERBOSE) $(PACKAGING_TEST) -run $(call exactly,$(call deferred,$@,3))
+
+SEEDED = $(call packages_with,internal/testkit/seeds"|pgregory.net/rapid")
+
+models: build ## run the randomized tests with the cases that TRIVET_SEED and RAPID_SEED choose
+	@$(STRICT) $(TEST) -json -p $(JOBS) $(SKIP_DEFERRED) $(SEEDED)
+	@$(SYSTEM_TEST) -run 'Model$$|AtRandom$$' $(addprefix ./test/,$(AREAS))
+
+fuzz: fuzz-internal fuzz-mail fuzz-storage fuzz-others ## run each fuzzer for FUZZTIME (20s)
+fuzz-internal: FUZZED := internal
+fuzz-mail: FUZZED := imap smtp spam spf
+fuzz-storage: FUZZED := backup format raft storage
+fuzz-others: FUZZED := $(addprefix :!,internal imap smtp spam spf backup format raft storage)
+fuzz-internal fuzz-mail fuzz-storage fuzz-others:
+	@status=0; for fuzzer in $$(git grep -Eo '^func Fuzz\w*' -- $(FUZZED) | sed 's,/[^/]*:func ,:,'); do \
+	  echo "== $$fuzzer"; \
+	  $(GO) test -vet=off -run '^$$' -fuzz "^$${fuzzer#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) ./$${fuzzer%:*} || status=1; \
+	done; exit $$status
+
+nemesis: nemesis-mail nemesis-sql nemesis-outbox ## torment three nodes for ten minutes under each load
+nemesis-mail: TORMENTED := TestNemesis|TestNemesisDestroysAllNodes
+nemesis-sql: TORMENTED := TestSQLHistory|TestTransactionHistory
+nemesis-outbox: TORMENTED := TestNemesisOfSQLMail
+nemesis-mail nemesis-sql nemesis-outbox: build
+	TRIVET_NEMESIS=10m $(LONG) '^($(TORMENTED))$$' ./test/cluster ./test/sql
+
+failover: failover-haproxy failover-keepalived failover-dns ## put each node through each fault, and report the clients' longest gaps (needs root)
+failover-haproxy failover-keepalived failover-dns: failover-%: build
+	$(LONG) '^TestFailover$$/$*' ./test/cluster
 
 powercut: build ## cut the power of a node 60 times under SMTP, IMAP and SQL
 	$(LONG) '^TestPowerCut$$' ./test/cluster
@@ -27,7 +78,6 @@ powercut: build ## cut the power of a node 60 times under SMTP, IMAP and SQL
 queue: build ## kill in the middle of DATA 50 times, one node and of three, and work through 100,000 recipients
 	$(LONG) '^(TestKilledInTheMiddleOfData|TestLeaseHolderKilledOfThree|TestLargeQueue)$$' ./test/mail
 
-.PHONY: delivery
 delivery: ## compare deliveries in 500 random directories with their model
 	TRIVET_DELIVERY_RUNS=500 $(LONG) '^TestDeliveryModel$$' ./internal/feature/sqlmail
 
@@ -41,7 +91,7 @@ backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doct
 	$(LONG) '^TestBackupsThatAreOKRestore$$' ./test/cluster
 
 tier: build ## store ten times more mail than a node's disk holds, with tiered storage (needs root)
-	$(LONG) '^TestTierBeyondTheDisk$$' ./test/cluster
+	$(LONG) $(DEFERRED_HERE)
 
 sqlbig: build ## load, update and index a table of TRIVET_SQL_MB (2000) on three nodes while mail comes in
 	TRIVET_SQL_MB=$${TRIVET_SQL_MB:-2000} $(LONG) '^TestLargeTransactions$$' ./test/sql
@@ -49,19 +99,17 @@ sqlbig: build ## load, update and index a table of TRIVET_SQL_MB (2000) on three
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
 	TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(LONG) '^(TestSQLLogic|TestRandomSQL)$$' ./test/sql
 
-sqltools: build ## run ORMs and migration tools; needs npm and Debian's python3-asyncpg, python3-django, python3-sqlalchemy, pgcli, ruby-activerecord, ruby-pg
-	$(LONG) '^Test(SQLTools|DrizzleThroughFailover|RealApplications)$$' ./test/sql ./pgwire
+sqltools: build ## run ORMs and migration tools
+	$(LONG) $(DEFERRED_HERE)
 
 davclients: build ## sync with Thunderbird and Evolution's data server, in a network of loopback only
-	$(GO) test -c -o bin/system.test ./test/web
-	cd test/web && TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_LONG=1 GIO_USE_NETWORK_MONITOR=base unshare -rn \
-	  sh -c 'ip link set lo up && ../../bin/system.test -test.timeout 10m -test.v -test.run "^Test(DAVWithDesktops|OAuthWithThunderbird)$$"'
+	GIO_USE_NETWORK_MONITOR=base $(LONG) $(DEFERRED_HERE) $(LOOPBACK_ONLY)
 
 dex: build ## log in through dex: DEX=its binary
 	TRIVET_DEX='$(call copy,DEX,the binary of dex)' $(LONG) '^TestSSOWithDex$$' ./test/web
 
 samba: build ## follow the recipe for Active Directory with Samba as the domain controller
-	$(LONG) '^TestSSORecipeWithSamba$$' ./test/web
+	$(LONG) $(DEFERRED_HERE)
 
 h2spec: build ## run the conformance suite of HTTP/2: H2SPEC=its binary
 	TRIVET_H2SPEC='$(call copy,H2SPEC,the binary of h2spec)' $(LONG) '^TestSiteH2spec$$' ./test/apps
@@ -77,17 +125,16 @@ starters: build ## deploy frameworks' starter projects; needs Node 22: TEMPLATES
 	test/apps/testdata/starters/create '$(STARTERS)' '$(call copy,TEMPLATES,a checkout of cloudflare/templates)'
 	TRIVET_STARTERS='$(STARTERS)' $(LONG) '^TestStarters$$' ./test/apps
 
+packages workerd: export PATH := $(CURDIR)/bin/tools/node22/bin:$(PATH)
+
 packages: build ## compare uses of popular npm packages in workerd and as applications; needs Node 22
 	$(NPM_INSTALL) bin/packages wrangler@4.173.1 $$(cat test/apps/testdata/packages/chosen.txt test/apps/testdata/packages/further.txt)
-	TRIVET_PACKAGES=$(CURDIR)/bin/packages $(LONG) '^TestAppPackages$$' ./test/apps
+	TRIVET_PACKAGES=$(CURDIR)/bin/packages $(LONG) $(DEFERRED_HERE) $(LOOPBACK_ONLY)
 
-.PHONY: workerd
 workerd: build ## compare Workers projects with wrangler dev; needs Node 22: PROJECTS=absolute paths of others, joined by colons
 	$(NPM_INSTALL) bin/wrangler wrangler@4.173.1
-	$(GO) test -c -o bin/apps.test ./test/apps
-	cd test/apps && TRIVET_BINARY=$(CURDIR)/bin/trivet TRIVET_PROJECTS='$(PROJECTS)' \
-	  TRIVET_WRANGLER=$(CURDIR)/bin/wrangler/node_modules/.bin/wrangler unshare -rn \
-	  sh -c 'ip link set lo up && ../../bin/apps.test -test.v -test.run "^TestBesideWorkerd$$"'
+	TRIVET_PROJECTS='$(PROJECTS)' TRIVET_WRANGLER=$(CURDIR)/bin/wrangler/node_modules/.bin/wrangler \
+	  $(LONG) '^TestBesideWorkerd$$' ./test/apps $(LOOPBACK_ONLY)
 
 cldr: ## regenerate the locale data of applications
 	$(NPM_INSTALL) bin/cldr $(patsubst %,cldr-%@48.2.0,core bcp47 dates-full numbers-full units-full misc-full localenames-full)

@@ -1,10 +1,13 @@
 # The stages of `make test-all`. Each test belongs to one of them by its directory:
 #
-#   ./test, PACKAGES   test; a test that it skips runs in test-race, or else in test-slow
+#   ./test, PACKAGES   test; a test that it skips runs in test-slow (raft: in test-race)
+#   ./packaging        test-slow
 #   ./test/lint        lint
 #   AREAS              test-system
+#
+# They omit the tests that deferred.txt gives to a stage of `make test-release`.
 
-.PHONY: vet test-events test-slow test-system test-race test-package precompile
+.PHONY: vet test-events test-slow test-system test-race precompile
 
 AREAS    := compat bench apps sql mail web cluster
 PACKAGES  = $(filter-out trivet/test $(addprefix trivet/test/,lint $(AREAS)),$(shell $(GO) list -e ./...))
@@ -14,18 +17,27 @@ JOBS     ?= $(shell echo $$((2 * $$(nproc 2>/dev/null || echo 2))))
 # Results are not cached: Go would keep a skip after the missing program has been installed.
 TEST   := /usr/bin/env TRIVET_BINARY='$(CURDIR)/bin/trivet' $(TOOL) test -vet=off -count=1 -timeout 30m \
 	-exec '/usr/bin/env -u GOGC -u GOMEMLIMIT'
-REPORT := $(GO) run ./internal/testkit/testreport
+PACKAGING_TEST := $(TOOL) -C packaging test -json -vet=off -count=1 -timeout 30m
+REPORT := $(GO) run ./internal/testkit/testreport $(if $(TIMES),-times $(TIMES))
 STRICT := $(REPORT) $(if $(ALLOWED_SKIPS),-allow $(ALLOWED_SKIPS))
 
-# The race detector watches the packages whose code or tests start a goroutine or a server, and all that these call.
-# Left out are two that mostly compute, and the long tests that do one thing at a time.
-CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(filter $(PACKAGES),$(sort $(shell \
-	grep -rlE --include='*.go' '^\s*go |\.(Go|Serve)\b' . | \
-	sed 's,^\.,trivet,; s,/[^/]*$$,,'))))
+# exactly returns a pattern for -run or -skip that matches the tests with the names $1.
+exactly = '^($(subst $() ,|,$1))$$'
+# deferred returns the packages ($2 = 2) or the tests (3) of deferred.txt whose stage matches $1.
+deferred = $(sort $(shell awk '$$1 ~ /^($1)$$/ {print $$$2}' test/deferred.txt))
+SKIP_DEFERRED = -skip $(call exactly,$(call deferred,[a-z].*,3))
+
+# In these packages the goroutines of many sessions share state. The race detector also watches all
+# that they call, and the tests of node start every part. test-race-all has the other packages.
+SHARING := $(addprefix ./,node node/cluster storage/engine storage/database storage/mailbox storage/search \
+	storage/internal/pages smtp smtp/queue imap pgwire internal/mail hosting backup dns \
+	internal/base/memory internal/base/work)
+# These long tests do one thing at a time, or count allocations.
 SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*AsInNode|URLData|SchedulingModel|Search.*|LargeHTML|EndlessMessages|CostDoesNotGrow|OthersCostNoWork|WorkOfInsert)$$
 # SQLite and its libc are C turned into Go: the detector does not watch their heap, and makes them many
 # times slower. The Raft library reads a peer without its lock while the address changes (its issue 681).
 RACE := -race $(foreach unwatched,modernc.org/... github.com/hashicorp/raft,'-gcflags=$(unwatched)=-dwarf=false -race=0')
+RACE_TEST = env CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -json $(RACE)
 
 vet: ## gofmt and go vet
 	@unformatted=$$(gofmt -l $(filter-out bin/,$(wildcard */))) && if [ -n "$$unformatted" ]; then echo "not gofmt-ed: $$unformatted"; exit 1; fi
@@ -39,23 +51,24 @@ test-events:
 	$(TEST) -json -short -p $(JOBS) ./test $(filter-out trivet/internal/base/%,$(PACKAGES))
 
 # remaining returns the packages (1) or the names (2) of the tests that test skipped and test-race omits.
-remaining = $(sort $(shell awk -v raced=' $(CONCURRENT) ' \
-	'{sub("/.*", "", $$2)} !index(raced, " " $$1 " ") || $$2 ~ /$(SEQUENTIAL)/ {print $$$1}' bin/skipped))
+remaining = $(sort $(shell awk '$$1 != "trivet/raft" {sub("/.*", "", $$2); print $$$1}' bin/skipped))
 
 test-slow: test ## the packages' tests that are slow or need outside programs
-	@$(STRICT) $(TEST) -json -p $(JOBS) -run '^($(subst $() ,|,$(call remaining,2)))$$' $(call remaining,1)
+	@$(STRICT) $(TEST) -json -p $(JOBS) -run $(call exactly,$(call remaining,2)) $(SKIP_DEFERRED) $(call remaining,1)
+	@$(STRICT) $(PACKAGING_TEST) $(SKIP_DEFERRED)
 
 # One area at a time, because a few tests need the machine to themselves.
+SYSTEM_TEST = $(STRICT) $(TEST) -json -p 1 -parallel $(JOBS)
+
 test-system: build ## the real binary with real clients; AREA=mail chooses one
-	@$(STRICT) $(TEST) -json -p 1 -parallel $(JOBS) $(addprefix ./test/,$(or $(AREA),$(AREAS)))
+	@$(SYSTEM_TEST) $(SKIP_DEFERRED) $(addprefix ./test/,$(or $(AREA),$(AREAS)))
 
-test-race: ## the concurrent packages under the race detector; needs a C compiler
-	@$(STRICT) env CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -json $(RACE) -skip '$(SEQUENTIAL)' $(CONCURRENT)
+test-race: ## raft, and the short tests of the packages that share state, under the race detector; needs a C compiler
+	@$(STRICT) $(RACE_TEST) ./raft
+	@$(REPORT) $(RACE_TEST) -short -skip '$(SEQUENTIAL)' $(SHARING)
 
-test-package: ## not in test-all: install each package into an empty root; needs root and .ci/install
-	@$(STRICT) env TMPDIR=$${TMPDIR:-/tmp} $(TOOL) -C packaging test -json -vet=off -count=1 -timeout 30m
-
-# CI compiles for the last two stages while earlier tests wait.
+# CI fills the caches of lint and test-race while earlier tests wait. lint reports the findings.
 precompile:
-	@CGO_ENABLED=1 $(TOOL) list -export -test $(RACE) $(CONCURRENT) >/dev/null
-	@GOARCH=arm64 $(TOOL) list -export ./cmd/trivet >/dev/null
+	-$(TOOL) vet ./...
+	-$(TOOL) tool staticcheck ./...
+	@CGO_ENABLED=1 $(TOOL) list -export -test $(RACE) ./raft $(SHARING) >/dev/null

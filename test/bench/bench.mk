@@ -21,6 +21,12 @@ bin/trivet-%:
 	cd $@.source && $(TOOL) build -ldflags -w -o ../$(@F) ./cmd/trivet
 	rm -rf $@.source
 
+try-mail-benchmarks: build ## run the comparisons of IMAP, JMAP, CalDAV and outboxes once and small, to show that they work
+	TRIVET_BENCH_ROUNDS=1 TRIVET_BENCH_SIZE=2000 $(LONG) $(DEFERRED_HERE)
+
+try-benchmarks: build bin/trivet-$(RELEASE) ## likewise the other comparisons
+	TRIVET_BENCH_ROUNDS=1 TRIVET_BENCH_BESIDE='$(CURDIR)/bin/trivet-$(RELEASE)' $(LONG) $(DEFERRED_HERE)
+
 benchimap: build ## measure IMAP beside Dovecot, with 10,000 messages
 	$(LONG) '^TestBenchIMAP$$' ./test/bench
 

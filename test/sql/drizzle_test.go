@@ -21,7 +21,6 @@ const drizzlePackages = "pg@8.23.1 drizzle-orm@0.45.4 drizzle-kit@0.31.11"
 // after the leader dies.
 func TestDrizzleThroughFailover(t *testing.T) {
 	t.Parallel()
-	need.Long(t, "make sqltools")
 	project, modules := t.TempDir(), filepath.Join(harness.NPMPackage(t, drizzlePackages), "node_modules")
 	if err := errors.Join(os.CopyFS(project, os.DirFS("testdata/drizzle")),
 		os.Symlink(modules, filepath.Join(project, "node_modules"))); err != nil {

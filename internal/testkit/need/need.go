@@ -139,6 +139,7 @@ func Variable(t testing.TB, name, command string) string {
 func IsLong() bool { return os.Getenv("TRIVET_LONG") != "" }
 
 // Long skips a test that is too slow or too large for CI, unless [IsLong]. command runs the test.
+// test/deferred.txt must name its stage of `make test-release`.
 func Long(t testing.TB, command string) {
 	t.Helper()
 	Variable(t, "TRIVET_LONG", command)
