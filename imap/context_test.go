@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"trivet/internal/testkit/seeds"
 )
 
 var (
@@ -64,7 +66,7 @@ func TestSortContexts(t *testing.T) {
 	c, other := f.login(), f.login()
 	c.ok("SELECT INBOX")
 	other.ok("SELECT INBOX")
-	random := rand.New(rand.NewPCG(5, 2))
+	random := rand.New(rand.NewPCG(seeds.First()+5, 2))
 	sorts := []string{
 		"(SUBJECT) UTF-8 UNFLAGGED", "(REVERSE SIZE FROM) UTF-8 UNFLAGGED",
 		"(REVERSE SUBJECT REVERSE ARRIVAL) UTF-8 ALL",

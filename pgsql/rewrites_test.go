@@ -3,15 +3,14 @@ package pgsql_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 )
 
 // queryMaker generates joins and subqueries. Each of their relations has the columns id, n and s.
@@ -144,10 +143,7 @@ func withColumn(sql, name string) string {
 // TestRewritesKeepAnswers compares generated queries. TRIVET_SEED chooses other ones.
 func TestRewritesKeepAnswers(t *testing.T) {
 	t.Parallel()
-	seed, _ := strconv.ParseUint(os.Getenv("TRIVET_SEED"), 10, 64)
-	t.Logf("TRIVET_SEED=%d", seed)
-
-	m := &queryMaker{Rand: rand.New(rand.NewPCG(seed, 0))}
+	m := &queryMaker{Rand: seeds.Rand(0)}
 	conn := connect(t, startTrivetIn(t, "postgresql"))
 	ask(t, conn, m.tables())
 

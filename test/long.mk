@@ -7,7 +7,7 @@ RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster test-race-a
 	models delivery sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
 	powercut queue backups memory tier big sqlbig \
-	try-mail-benchmarks try-benchmarks
+	try-small-benchmarks try-benchmarks
 
 .PHONY: $(RELEASE_STAGES) fuzz nemesis failover dex h2spec wpt hono starters cldr
 
@@ -34,7 +34,7 @@ test-race-all: ## all packages that start goroutines under the race detector, wi
 	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
 
 upgrades: build ## build each release before the last, and upgrade a cluster from it
-	TRIVET_UPGRADE_FROM=older $(LONG) '^TestUpgrade$$' ./test/compat
+	TRIVET_UPGRADE_FROM=older $(SYSTEM_TEST) -run '^TestUpgrade$$' ./test/compat
 
 meaning: build ## run the last release's scripts, imports, hooks and applications before and after an upgrade
 	$(LONG) $(DEFERRED_HERE)
@@ -56,7 +56,8 @@ fuzz-mail: FUZZED := imap smtp spam spf
 fuzz-storage: FUZZED := backup format raft storage
 fuzz-others: FUZZED := $(addprefix :!,internal imap smtp spam spf backup format raft storage)
 fuzz-internal fuzz-mail fuzz-storage fuzz-others:
-	@status=0; for fuzzer in $$(git grep -Eo '^func Fuzz\w*' -- $(FUZZED) | sed 's,/[^/]*:func ,:,'); do \
+	@found=$$(git grep -Eo '^func Fuzz\w*' -- $(FUZZED)) || exit 1; \
+	status=0; for fuzzer in $$(echo "$$found" | sed 's,/[^/]*:func ,:,'); do \
 	  echo "== $$fuzzer"; \
 	  $(GO) test -vet=off -run '^$$' -fuzz "^$${fuzzer#*:}\$$" -fuzztime $(or $(FUZZTIME),20s) ./$${fuzzer%:*} || status=1; \
 	done; exit $$status
@@ -68,7 +69,7 @@ nemesis-outbox: TORMENTED := TestNemesisOfSQLMail
 nemesis-mail nemesis-sql nemesis-outbox: build
 	TRIVET_NEMESIS=10m $(LONG) '^($(TORMENTED))$$' ./test/cluster ./test/sql
 
-failover: failover-haproxy failover-keepalived failover-dns ## put each node through each fault, and report the clients' longest gaps (needs root)
+failover: $(addprefix failover-,$(or $(ONLY),haproxy keepalived dns)) ## put each node through each fault, and report the clients' longest gaps (needs root): ONLY=haproxy, keepalived or dns
 failover-haproxy failover-keepalived failover-dns: failover-%: build
 	$(LONG) '^TestFailover$$/$*' ./test/cluster
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 )
 
 // series is a rule with the time to look at.
@@ -92,7 +93,7 @@ func (s series) explain(theirs []string) string {
 func TestAgainstDateutil(t *testing.T) {
 	need.FullRun(t)
 	need.PythonModules(t, "dateutil")
-	random, all := rand.New(rand.NewPCG(5, 545)), make([]series, 3000)
+	random, all := rand.New(rand.NewPCG(seeds.First()+5, 545)), make([]series, 3000)
 	var questions strings.Builder
 	for i := range all {
 		all[i] = randomSeries(random)

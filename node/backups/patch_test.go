@@ -15,6 +15,7 @@ import (
 	"trivet/backup"
 	"trivet/internal/storage/pagepatch"
 	"trivet/internal/testkit/need"
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/storagetest"
 )
@@ -164,7 +165,7 @@ func TestNoPatchesBesideOlderReleases(t *testing.T) {
 // and are rewritten.
 func TestPatchedBackupsRestore(t *testing.T) {
 	f, dirs := newPatchFixture(t), []string{t.TempDir(), t.TempDir()}
-	random, patches := rand.New(rand.NewPCG(39, 4)), 0
+	random, patches := rand.New(rand.NewPCG(seeds.First()+39, 4)), 0
 	for round := range 12 {
 		for range random.IntN(4) {
 			f.deliver(random.IntN(200_000))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/storage"
 	"trivet/storage/collection"
 	"trivet/storage/storagetest"
@@ -45,7 +46,7 @@ func (f *fixture) put(name, data string) {
 
 // A client that syncs in pages, while others write, has everything whenever there is no more.
 func TestSyncInPages(t *testing.T) {
-	f, random := newFixture(t), rand.New(rand.NewPCG(6, 578))
+	f, random := newFixture(t), rand.New(rand.NewPCG(seeds.First()+6, 578))
 	client, token, compared := map[string]string{}, "", 0
 	for step := range 300 {
 		f.put(fmt.Sprint(random.IntN(12)), strings.Repeat(fmt.Sprint(step), 700*random.IntN(3)))

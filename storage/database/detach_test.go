@@ -251,10 +251,10 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 func TestDetachedTransactionsActLikeParkedOnes(t *testing.T) {
 	need.FullRun(t)
 	lower(t, &yieldTime, time.Hour)
-	for _, seed := range seeds.List(3) {
+	for rows, seed := range seeds.List(3) {
 		lower(t, &parkTime, time.Hour)
 		want := randomHistory(t, seed)
-		parkTime = time.Duration(seed)*rowTime - 1
+		parkTime = time.Duration(rows)*rowTime - 1
 		for _, saving := range []time.Duration{time.Hour, -time.Hour} {
 			lower(t, &takeoverTime, saving)
 			for i, got := range randomHistory(t, seed) {

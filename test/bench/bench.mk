@@ -21,7 +21,7 @@ bin/trivet-%:
 	cd $@.source && $(TOOL) build -ldflags -w -o ../$(@F) ./cmd/trivet
 	rm -rf $@.source
 
-try-mail-benchmarks: build ## run the comparisons of IMAP, JMAP, CalDAV and outboxes once and small, to show that they work
+try-small-benchmarks: build ## run the comparisons of IMAP, JMAP, CalDAV, outboxes and applications once and small, to show that they work
 	TRIVET_BENCH_ROUNDS=1 TRIVET_BENCH_SIZE=2000 $(LONG) $(DEFERRED_HERE)
 
 try-benchmarks: build bin/trivet-$(RELEASE) ## likewise the other comparisons

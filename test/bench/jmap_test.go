@@ -11,10 +11,11 @@ import (
 )
 
 // TestBenchJMAP measures a client's first screen, and its sync after a new message, on Trivet and
-// Cyrus in turns. Trivet's medians must be at most half of Cyrus's.
+// Cyrus in turns. At the full size, Trivet's medians must be at most half of Cyrus's.
 func TestBenchJMAP(t *testing.T) {
 	need.Long(t, "make benchjmap")
-	size := harness.Number(t, "TRIVET_BENCH_SIZE", 100_000)
+	const fullSize = 100_000
+	size := harness.Number(t, "TRIVET_BENCH_SIZE", fullSize)
 	peers := []*harness.JMAPPeer{harness.TrivetJMAPPeer(harness.NewNode(t, "ann")), harness.CyrusJMAPPeer(t)}
 	for _, p := range peers {
 		for i := 0; i < size; i += 250 {
@@ -32,7 +33,8 @@ func TestBenchJMAP(t *testing.T) {
 	t.Logf("%d messages; the very first request: Trivet %v, Cyrus %v", size, screens[0][0], screens[1][0])
 	for name, times := range map[string][2][]time.Duration{"first screen": screens, "sync": syncs} {
 		trivet, cyrus := median(times[0]), median(times[1])
-		if t.Logf("%s: Trivet %v, Cyrus %v", name, trivet, cyrus); 2*trivet > cyrus {
+		t.Logf("%s: Trivet %v, Cyrus %v", name, trivet, cyrus)
+		if size >= fullSize && 2*trivet > cyrus {
 			t.Errorf("%s: Trivet is not twice as fast", name)
 		}
 	}

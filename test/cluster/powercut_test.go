@@ -46,7 +46,7 @@ func cutPower(t *testing.T, encrypted bool) {
 		work()
 		failing := "no file"
 		if cut%2 == 1 {
-			failing = harness.FilesOfNode[random.IntN(len(harness.FilesOfNode))]
+			failing = harness.FilesOfNode[cut/2%len(harness.FilesOfNode)]
 			disk.FailFsync(failing, 0)
 			work()
 			if n.Gone() && random.IntN(2) == 0 {

@@ -37,7 +37,7 @@ var programKinds = map[string]func(*testing.T, inputs) []program{
 // TestUpgradeKeepsMeaning stores a release's own programs with that release, and compares what they
 // do with and without an upgrade. testdata/meaning/README.md describes the inputs and corrections.
 func TestUpgradeKeepsMeaning(t *testing.T) {
-	need.Long(t, "make release-meaning")
+	need.Long(t, "make meaning")
 	t.Parallel()
 
 	for _, commit := range earlierCommits(t) {

@@ -22,8 +22,10 @@ func TestPgBoss(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			modules := filepath.Join(harness.NPMPackage(t, "pg-boss@"+version), "node_modules")
-			c := sqlCluster(t, 3)
-			c.Nodes[0].Command("", "database", "create", "jobs", "--dialect", "postgresql")
+
+			// The long heartbeat keeps a busy machine from causing a second outage.
+			c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}, Flags: []string{"--heartbeat", "3s"}})
+			createDatabaseIn(c, "postgresql", "jobs")
 			c.Settle()
 			runPgBoss(t, c, modules)
 		})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"trivet/internal/testkit/seeds"
 	"trivet/test/internal/harness"
 )
 
@@ -76,8 +77,8 @@ func randomTable(random *rand.Rand, name string) string {
 func TestDatabasesAreReadBack(t *testing.T) {
 	t.Parallel()
 	n := harness.NewNode(t)
-	const seeds = 5
-	for seed := range uint64(seeds) {
+	const runs = 5
+	for run, seed := range seeds.List(runs) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			n := &harness.Node{T: t, Data: n.Data}
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -86,7 +87,7 @@ func TestDatabasesAreReadBack(t *testing.T) {
 				name := fmt.Sprint("t", i)
 				tables[name] = randomTable(random, name)
 			}
-			for i := int(seed); i < len(awkwardSchemas); i += seeds {
+			for i := run; i < len(awkwardSchemas); i += runs {
 				name := fmt.Sprint("w", i)
 				tables[name] = fmt.Sprintf(awkwardSchemas[i], name)
 			}

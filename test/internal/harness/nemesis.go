@@ -91,14 +91,15 @@ func SmallDisks(t *testing.T, count int, size string) (dirs []string) {
 }
 
 // Torment does one bad thing after another to one node at a time, and returns
-// how often it did which.
+// how often it did which. It goes on beyond long until it has done each thing once.
 func (c *Cluster) Torment(long time.Duration, clocks []string) map[string]int {
-	// A short test sees only the first few faults, so each test gets another order.
+	// Each test gets the faults in another order.
 	random := seeds.Rand(uint64(crc32.ChecksumIEEE([]byte(c.T.Name()))))
 	deeds := c.faults()
 	var next []string // each once before one again
 	did := map[string]int{}
-	for end := time.Now().Add(long); time.Now().Before(end); {
+	end := time.Now().Add(long)
+	for count := 0; count < len(deeds) || time.Now().Before(end); count++ {
 		i := random.IntN(len(c.Nodes))
 		if random.IntN(3) == 0 {
 			i = slices.Index(c.Nodes, c.Leader())
@@ -115,7 +116,7 @@ func (c *Cluster) Torment(long time.Duration, clocks []string) map[string]int {
 		next = next[1:]
 		did[deed]++
 		i = c.place(deed, i)
-		undo := c.harm(deed, i, (i+1+random.IntN(len(c.Nodes)-1))%len(c.Nodes))
+		undo := c.harm(random, deed, i, (i+1+random.IntN(len(c.Nodes)-1))%len(c.Nodes))
 		time.Sleep(time.Duration(200+random.IntN(2500)) * time.Millisecond)
 		undo()
 		if c.T.Failed() {
@@ -154,7 +155,7 @@ func (c *Cluster) place(deed string, i int) int {
 }
 
 // harm does something to node i, or between it and j, and returns how to end it.
-func (c *Cluster) harm(deed string, i, j int) (undo func()) {
+func (c *Cluster) harm(random *rand.Rand, deed string, i, j int) (undo func()) {
 	n := c.Nodes[i]
 	switch deed {
 	case "kill":
@@ -182,8 +183,8 @@ func (c *Cluster) harm(deed string, i, j int) (undo func()) {
 			}
 		}
 	case "lie":
-		c.forgetful.FailFsync(FilesOfNode[rand.IntN(len(FilesOfNode))], 0)
-		return func() { c.cutPower(i) }
+		c.forgetful.FailFsync(FilesOfNode[random.IntN(len(FilesOfNode))], 0)
+		return func() { c.cutPower(random, i) }
 	default:
 		c.net.mute(i, j)
 		return func() { c.net.unmute(i, j) }
@@ -191,11 +192,11 @@ func (c *Cluster) harm(deed string, i, j int) (undo func()) {
 }
 
 // cutPower ends a node whose disk has lied, and takes away all that it had not written.
-func (c *Cluster) cutPower(i int) {
+func (c *Cluster) cutPower(random *rand.Rand, i int) {
 	n := c.Nodes[i]
 	n.Kill() // if it has not ended by itself
 	c.forgetful.FailFsync("none", 0)
-	c.forgetful.Cut(rand.Uint64(), float64(rand.IntN(2))/2)
+	c.forgetful.Cut(random.Uint64(), float64(random.IntN(2))/2)
 	c.forgetful.PowerOn()
 	if c.LostPower != nil {
 		c.LostPower(i)
