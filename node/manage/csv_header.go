@@ -105,7 +105,7 @@ func (h header) checkSpelling() error {
 }
 
 // otherWords are close to a known heading, but are headings of their own.
-var otherWords = strings.Fields("passport passeport pronom pronoms game quote")
+var otherWords = strings.Fields("passport passeport pronom pronoms game quote kontinent aktiviert unsuspended")
 
 // resembledColumns returns the columns of which a plain heading may be a misspelling.
 func resembledColumns(heading string) (fields []string) {
@@ -134,7 +134,7 @@ func isClose(heading, name string) bool {
 	}
 
 	allowed := min(len(letters)/4, 2)
-	if strings.HasSuffix(heading, "name") { // "hostname" is no "lastname"
+	if strings.HasSuffix(name, "name") { // "hostname" is no "lastname", and "fulltime" no "fullname"
 		allowed = min(allowed, 1)
 	}
 	return len(heading) <= 2*len(name) && levenshtein.ComputeDistance(heading, name) <= allowed

@@ -42,6 +42,8 @@ func TestMisspeltHeadingIsRefused(t *testing.T) {
 		"nmae": "name", "Frist Name": "first_name", "name,Surnme": "last_name",
 
 		"Department,Note,Date,No,Room,Number,Team,Nickname,Passport,Quota (MB)": "",
+		"First name,Last name,Full time":                                        "",
+		"Hostname,Last date,Kontinent,Aktiviert":                                "",
 		"Email 2,Username,name,Name 2":                                          "",
 	} {
 		_, _, err := ImportRequest{CSV: []byte("Names\nemail," + headings + "\nx@bar.test,yes")}.rows()
