@@ -122,6 +122,17 @@ func TestSubjectAloneIsSent(t *testing.T) {
 	})
 }
 
+func TestOwnerCanRequireABody(t *testing.T) {
+	const insert = "INSERT INTO mail_outbox (recipient, subject, text) VALUES ('cy@customer.example', 'Order', 'Dear ' || NULL)"
+	inEachDialect(t, func(f *shop) {
+		f.sql(insert)
+		f.want("delivered", f.orders.Address)
+
+		f.sql("ALTER TABLE mail_outbox ADD CONSTRAINT has_body CHECK (state <> 'pending' OR coalesce(text, html, form) IS NOT NULL)")
+		f.wantRefusal("23514", insert)
+	})
+}
+
 func TestEarlierTableKeepsItsColumns(t *testing.T) {
 	inEachDialect(t, func(f *shop) {
 		f.downgrade(insertWith("cc", "NULL"))

@@ -13,8 +13,9 @@ import (
 // stateTooLarge is the SQLSTATE for a value, a row or a transaction that exceeds its limit.
 const stateTooLarge = "54000"
 
-// omittedColumn is missing from the tables of earlier releases until a message needs it.
-const omittedColumn = "omitted boolean NOT NULL DEFAULT false"
+// omittedParameter marks a file in a table from before feature level 12, which lacks the column omitted.
+// Adding that would break statements with SELECT *.
+const omittedParameter = "; omitted=true"
 
 // minShrink is the size below which a message cannot be the reason for stateTooLarge.
 const minShrink = 64 << 10
@@ -77,27 +78,28 @@ func (m *inboxRow) cutTexts(size int) {
 
 // attachmentSteps returns the statements that insert the files of the row with an id.
 func (s session) attachmentSteps(ctx context.Context, id int64, m *inboxRow) (steps []storage.SQLStatement, err error) {
+	if len(m.omitted) > 0 {
+		_, err = s.query(ctx, "SELECT omitted FROM mail_inbox_attachment LIMIT 0")
+	}
+	lacksColumn := refused(err)
+	if err != nil && !lacksColumn {
+		return nil, err
+	}
+
 	for i, file := range m.Attachments {
+		if m.omitted[i] && lacksColumn {
+			file.ContentType += omittedParameter
+		}
+
 		columns := "inbox_id, number, filename, content_type, content_id, content"
 		values := []storage.SQLValue{id, int64(i + 1), file.Filename, file.ContentType, orNull(file.ContentID), file.Content}
-		if m.omitted[i] {
+		if m.omitted[i] && !lacksColumn {
 			columns += ", omitted"
 			values = append(values, true)
 		}
+
 		steps = append(steps, statement("INSERT INTO mail_inbox_attachment ("+columns+") VALUES "+
 			placeholders(len(values)), values...))
 	}
-	if len(m.omitted) > 0 {
-		err = s.addOmittedColumn(ctx)
-	}
-	return steps, err
-}
-
-func (s session) addOmittedColumn(ctx context.Context) error {
-	_, err := s.query(ctx, "SELECT omitted FROM mail_inbox_attachment LIMIT 0")
-	if refused(err) {
-		_, err = s.Transaction(ctx, []storage.SQLStatement{
-			statement("ALTER TABLE mail_inbox_attachment ADD COLUMN " + omittedColumn)})
-	}
-	return err
+	return steps, nil
 }

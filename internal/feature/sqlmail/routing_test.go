@@ -242,8 +242,6 @@ func TestLargePartsAreLeftOut(t *testing.T) {
 		"sqlite":     {"", "small:3:no :0:yes"},
 	} {
 		f := newShop(t, dialect)
-		f.sql(`CREATE TABLE mail_inbox_attachment (inbox_id bigint, number integer, filename text, content_type text,
-			content_id text, content bytea NOT NULL)`) // as an earlier release has made it
 		f.connect(Receive, f.orders.Address)
 		f.accept("Subject: film\nContent-Type: multipart/mixed; boundary=b\n\n--b\n"+test.fields+"\n"+large+
 			"--b\nContent-Type: text/csv; name=small\n\n1,2\n--b--\n", []string{f.orders.Address})
@@ -251,4 +249,20 @@ func TestLargePartsAreLeftOut(t *testing.T) {
 		f.wantColumn(`SELECT filename || ':' || length(content) || CASE WHEN omitted THEN ':yes' ELSE ':no' END
 			FROM mail_inbox_attachment ORDER BY number`, test.want)
 	}
+}
+
+func TestEarlierInboxKeepsItsColumns(t *testing.T) {
+	need.FullRun(t)
+	f := newShop(t, "postgresql")
+	f.sql(`CREATE TABLE mail_inbox_attachment (inbox_id bigint, number integer, filename text, content_type text,
+		content_id text, content bytea NOT NULL); CREATE TABLE archive (LIKE mail_inbox_attachment)`)
+	f.connect(Receive, f.orders.Address)
+
+	large := strings.Repeat(strings.Repeat("x", 899)+"\n", 34<<20/900)
+	f.accept("Subject: film\nContent-Type: multipart/mixed; boundary=b\n\n--b\nContent-Type: video/mp4; name=large\n\n"+large+
+		"--b\nContent-Type: text/csv; name=small\n\n1,2\n--b--\n", []string{f.orders.Address})
+	f.wantRows("film")
+
+	f.sql("INSERT INTO archive SELECT * FROM mail_inbox_attachment")
+	f.wantColumn("SELECT content_type FROM archive ORDER BY number", "video/mp4; omitted=true text/csv")
 }

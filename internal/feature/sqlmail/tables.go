@@ -43,7 +43,7 @@ var inboxTables = []string{`CREATE TABLE IF NOT EXISTS mail_inbox (
 	`CREATE TABLE IF NOT EXISTS mail_inbox_attachment (
   inbox_id bigint NOT NULL REFERENCES mail_inbox (id) ON DELETE CASCADE DEFERRABLE INITIALLY DEFERRED,
   number integer NOT NULL, filename text NOT NULL, content_type text NOT NULL, content_id text,
-  content bytea NOT NULL, ` + omittedColumn + `, PRIMARY KEY (inbox_id, number))`,
+  content bytea NOT NULL, omitted boolean NOT NULL DEFAULT false, PRIMARY KEY (inbox_id, number))`,
 	`CREATE TABLE IF NOT EXISTS mail_inbox_cursor (
   id bigint PRIMARY KEY, last_id bigint NOT NULL, delivery text NOT NULL)`,
 }
