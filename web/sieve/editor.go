@@ -107,10 +107,16 @@ func (p *page) save(e *editor) error {
 		}
 		e.Stored = e.Name
 	}
+
+	// Putting a script changes its level, which a user who only renames or activates it does not ask for.
 	source := withLineEndsOf(old.Source, e.Source)
-	if err := p.note("sieve.put", p.store.Put(p.ctx, p.account, e.Name, source)); err != nil {
-		return err
+	keepsLevel := e.Stored != "" && source == old.Source && (e.Name != old.Name || e.Active != old.Active)
+	if !keepsLevel {
+		if err := p.note("sieve.put", p.store.Put(p.ctx, p.account, e.Name, source)); err != nil {
+			return err
+		}
 	}
+
 	switch e.Stored, e.Version = e.Name, sieve.Digest(source); {
 	case e.Active == old.Active:
 		return nil

@@ -78,6 +78,21 @@ func TestScriptOfAnEarlierReleaseKeepsItsID(t *testing.T) {
 	f.Ann.Call(get).Want(`{"list": [{"id": "!{{old}}"}, {"id": "{{old}}", "name": "b"}]}`)
 }
 
+func TestRenamedScriptKeepsItsLevel(t *testing.T) {
+	f, ctx := mailtest.New(t), t.Context()
+	f.SetLevel(10)
+	f.Must(f.Sieve.Put(ctx, f.Ann.Account.ID, "a", "keep;"))
+	f.Must(f.RaiseLevel(ctx, storage.Level))
+
+	f.Ann.Call(`SieveScript/get {"accountId": "{{ann}}"}`).Want(`{"list": [{"id": "{{a}}"}]}`)
+	f.Ann.Call(`SieveScript/set {"accountId": "{{ann}}", "update": {"{{a}}": {"name": "b"}}}`).Want(`{"notUpdated": null}`)
+
+	got, err := f.Levels.List(ctx, "sieve-script")
+	if len(got) != 1 || got[0].Label != "b" || got[0].Level != 10 {
+		t.Errorf("scripts = %+v, %v; want b at level 10", got, err)
+	}
+}
+
 func TestStateOfManyRecordsIsShort(t *testing.T) {
 	f := mailtest.New(t)
 	for i := range 40 {
