@@ -40,7 +40,7 @@ func listWithLevels(ctx context.Context, d feature.Data, s *storage.Store, a sto
 }
 
 // restoreWithLevel restores an item. If that adds a program, under whatever name, the program gets the
-// item's level. It cannot run in between, because a [feature.Restorer] leaves it paused.
+// item's level. In between it is paused (see [feature.Restorer]), although a script may be included.
 func restoreWithLevel(ctx context.Context, d feature.Data, m feature.Missing) (string, error) {
 	before, err := m.Store.Levels.OfAccount(ctx, d.Kind, m.Account.ID)
 	if err != nil {

@@ -41,7 +41,7 @@ func (a Addressee) withDetailOf(written string) string {
 // cutDetail splits a local part at "+" or, in the recipient's domains, at their delimiter (RFC 5233).
 func (r *run) cutDetail(local, domain string) (user, detail string, found bool) {
 	delimiter := r.Addressee.Delimiter
-	if delimiter == "" || !strings.Contains(local, delimiter) || !r.isOwnDomain(domain) {
+	if r.ignoresAddressee || delimiter == "" || !strings.Contains(local, delimiter) || !r.isOwnDomain(domain) {
 		delimiter = "+"
 	}
 	return strings.Cut(local, delimiter)

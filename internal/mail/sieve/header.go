@@ -80,13 +80,13 @@ func (r *run) read(fields []field, name string, v view) (list []string) {
 // header returns a view of the message's fields with a name in lower case.
 func (r *run) header(name string, v view) *values {
 	for _, c := range r.cached {
-		if c.view == v && c.name == name {
+		if c.view == v && c.name == name && c.ignoresAddressee == r.ignoresAddressee {
 			return &c.values
 		}
 	}
-	c := &cachedField{name: name, view: v}
+	c := &cachedField{name: name, view: v, ignoresAddressee: r.ignoresAddressee}
 	c.list = r.read(r.fields, name, v)
-	if name == "delivered-to" || name == "x-original-to" {
+	if !r.ignoresAddressee && (name == "delivered-to" || name == "x-original-to") {
 		c.list = append(r.read(appendFields(nil, r.Addressee.Fields(), true), name, v), c.list...)
 	}
 	if name == "x-spam-flag" && r.Spam.Junk { // scripts from other servers expect this field
@@ -101,8 +101,9 @@ func (r *run) header(name string, v view) *values {
 const maxCachedFields = 32
 
 type cachedField struct {
-	name string
-	view view
+	name             string
+	view             view
+	ignoresAddressee bool
 	values
 }
 

@@ -75,12 +75,18 @@ type frame struct {
 	returned bool
 	locals   map[string]string
 	captures []string // ${0}, ${1} and so on
+
+	ignoresAddressee bool
+}
+
+func (s *Script) newFrame(name string) frame {
+	return frame{script: name, ignoresAddressee: s.IgnoresAddressee}
 }
 
 // Run executes the script, which has the given name. If the script fails, the error is an [*Error]
 // and none of its actions count. Other errors come from the account or from reading the message.
 func (s *Script) Run(name string, account Account, in Input) (Outcome, error) {
-	r := &run{Input: in, account: account, frame: frame{script: name},
+	r := &run{Input: in, account: account, frame: s.newFrame(name),
 		fields: in.Message.header(), size: in.Message.Size, cached: make([]*cachedField, 0, 8)}
 	if err := r.execute(s); err != nil {
 		if failure, ok := errors.AsType[*Error](err); ok && failure.Script == "" {
@@ -162,7 +168,7 @@ func (r *run) include(name string, s *Script) {
 		r.included = append(r.included, name)
 	}
 	caller := r.frame
-	r.frame, r.callers = frame{script: name}, append(r.callers, caller.script)
+	r.frame, r.callers = s.newFrame(name), append(r.callers, caller.script)
 	s.body(r)
 	r.frame, r.callers = caller, r.callers[:len(r.callers)-1]
 }

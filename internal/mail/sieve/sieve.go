@@ -87,6 +87,8 @@ type Script struct {
 	Recipients []string
 	// GNULine is the first line that may mean something else in the syntax [Literal], or 0.
 	GNULine int
+	// IgnoresAddressee makes the script run as if [Input.Addressee] were zero.
+	IgnoresAddressee bool
 
 	body command
 }

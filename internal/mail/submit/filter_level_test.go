@@ -11,6 +11,7 @@ func TestScriptKeepsTheMeaningOfItsLevel(t *testing.T) {
 	const (
 		word    = `if header :regex "subject" "\\<offer\\>" `
 		bracket = `if header :regex "message-id" "^\\<1@far\\.example\\>$" `
+		relayed = `if anyof (exists "delivered-to", header :contains "x-original-to" "@") `
 		told    = "ann:INBOX ann:INBOX" // the message, and a notice
 	)
 	for name, c := range map[string]struct {
@@ -20,6 +21,8 @@ func TestScriptKeepsTheMeaningOfItsLevel(t *testing.T) {
 		"old word":         {10, word + `{ discard; }`, "ann:INBOX"},
 		"old bracket":      {10, bracket + `{ fileinto :create "Work"; }`, "ann:Work"},
 		"old repetition":   {10, `if header :regex "subject" "of{,2}er" { discard; }`, "ann:INBOX"},
+		"old fields":       {10, relayed + `{ discard; }`, "ann:INBOX"},
+		"unknown fields":   {12, relayed + `{ discard; }`, ""},
 		"new word":         {13, word + `{ discard; }`, ""},
 		"unknown discard":  {12, word + `{ discard; }`, told},
 		"unknown reject":   {12, bracket + `{ reject "no"; }`, told},
@@ -56,4 +59,19 @@ func TestIncludedScriptHasItsOwnLevel(t *testing.T) {
 	f.Must(f.Sieve.Put(ctx, f.ann.ID, "old", source))
 	f.receive(arrival{})
 	f.want("ann:INBOX ann:INBOX")
+}
+
+func TestOldScriptHidesTheAddresseeOnlyFromItself(t *testing.T) {
+	f := newFixture(t)
+	f.SetLevel(10)
+	f.script(f.ann, `if exists "delivered-to" { fileinto :create "Before"; }
+		include "new";
+		if exists "delivered-to" { fileinto :create "After"; }`)
+
+	f.Must(f.RaiseLevel(t.Context(), storage.Level))
+	f.Must(f.Sieve.Put(t.Context(), f.ann.ID, "new",
+		`require ["fileinto", "mailbox"]; if exists "delivered-to" { fileinto :create "New"; }`))
+
+	f.receive(arrival{})
+	f.want("ann:New")
 }

@@ -11,8 +11,14 @@ import (
 	"trivet/storage/engine"
 )
 
-// gnuLevel is the feature level from which scripts have the syntax [sieve.GNU].
-const gnuLevel = 12
+// The feature levels that changed the meaning of scripts.
+const (
+	gnuLevel       = 12 // they have the syntax [sieve.GNU]
+	addresseeLevel = 12 // they see the fields and the delimiter of their [sieve.Addressee]
+)
+
+// precedes reports whether a script is known to be older than a feature level.
+func (s Script) precedes(change int) bool { return s.level != level.Unknown && s.level < change }
 
 // compiled is the result of parsing a stored script. It is zero if there is no such script.
 type compiled struct {
@@ -24,7 +30,7 @@ type compiled struct {
 
 func compile(s Script) compiled {
 	syntax := sieve.GNU
-	if s.level != level.Unknown && s.level < gnuLevel {
+	if s.precedes(gnuLevel) {
 		syntax = sieve.Literal
 	}
 
@@ -33,8 +39,12 @@ func compile(s Script) compiled {
 	if failure, ok := errors.AsType[*sieve.Error](c.failure); ok {
 		failure.Script = s.Name
 	}
+	if c.failure != nil {
+		return c
+	}
 
-	if c.failure == nil && s.level == level.Unknown && c.script.GNULine > 0 {
+	c.script.IgnoresAddressee = s.precedes(addresseeLevel)
+	if s.level == level.Unknown && c.script.GNULine > 0 {
 		c.earlier, _ = sieve.ParseStored(s.Source, sieve.Literal) // after an error, it has one reading
 	}
 	return c

@@ -60,6 +60,7 @@ var _ = level.Declare(level.Kind{
 	Label:   "name",
 	Changes: []level.Change{
 		{Level: gnuLevel, Text: `\< and \> in a regular expression are word edges, and {,n} repeats`},
+		{Level: addresseeLevel, Text: "all mail has Delivered-To and X-Original-To, and :detail uses the domain's delimiter"},
 	},
 })
 
