@@ -31,7 +31,7 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 		"finding.dkim-retired": true,
 	}
 	var files []string
-	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part"} {
+	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part", "../../internal/mail/sieve/part"} {
 		found, _ := filepath.Glob(folders + "/*.go")
 		files = append(files, found...)
 	}
