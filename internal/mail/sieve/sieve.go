@@ -94,12 +94,13 @@ type Script struct {
 }
 
 // Parse checks and compiles a script. Its error is an [*Error].
-func Parse(source string) (*Script, error) { return newCompiler().script(source) }
+func Parse(source string) (*Script, error) { return ParseStored(source, strictGNU) }
 
 // Syntax is a way to read regular expressions.
 type Syntax int
 
 const (
+	// strictGNU is for new scripts. Unlike [GNU], it refuses an expression that it cannot read.
 	strictGNU Syntax = iota
 	// GNU reads \< and \> as the edges of a word and {,n} as a repetition, as Dovecot does. An
 	// expression that cannot be read so is read as in [Literal].
