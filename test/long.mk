@@ -1,7 +1,7 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
 # The stages of `make test-release`. Each is a target that runs alone, in under 30 minutes.
-RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster test-race-all \
+RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states test-race-all \
 	upgrades meaning test-package reproducible \
 	sqltools davclients samba packages workerd \
 	models delivery sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
@@ -24,7 +24,7 @@ DEFERRED_HERE = $(call exactly,$(call deferred,$@,3)) $(addprefix ./,$(call defe
 # packages_with returns those of PACKAGES that have a file with a match of $1.
 packages_with = $(filter $(PACKAGES),$(sort $(shell grep -rlE --include='*.go' '$1' . | sed 's,^\.,trivet,; s,/[^/]*$$,,')))
 
-more-mail more-sql more-web more-apps more-cluster: build
+more-mail more-sql more-web more-apps more-cluster more-states: build
 	@$(SYSTEM_TEST) -run $(DEFERRED_HERE)
 
 # The code or the tests of these packages start a goroutine or a server. Two that mostly compute are left out.
