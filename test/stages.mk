@@ -63,9 +63,11 @@ SYSTEM_TEST = $(STRICT) $(TEST) -json -p 1 -parallel $(JOBS)
 test-system: build ## the real binary with real clients; AREA=mail chooses one
 	@$(SYSTEM_TEST) $(SKIP_DEFERRED) $(addprefix ./test/,$(or $(AREA),$(AREAS)))
 
+# The tests of raft mostly wait, so the others run beside them.
 test-race: ## raft, and the short tests of the packages that share state, under the race detector; needs a C compiler
-	@$(STRICT) $(RACE_TEST) ./raft
-	@$(REPORT) $(RACE_TEST) -short -skip '$(SEQUENTIAL)' $(SHARING)
+	@$(STRICT) $(RACE_TEST) ./raft & \
+	$(REPORT) $(RACE_TEST) -short -skip '$(SEQUENTIAL)' $(SHARING); \
+	others=$$?; wait $$! && exit $$others
 
 # CI fills the caches of lint and test-race while earlier tests wait. lint reports the findings.
 precompile:
