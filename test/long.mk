@@ -30,7 +30,7 @@ more-mail more-sql more-web more-apps more-cluster more-states: build
 # The code or the tests of these packages start a goroutine or a server. Two that mostly compute are left out.
 CONCURRENT = $(filter-out trivet/pgsql trivet/pgsql/builtin,$(call packages_with,^\s*go |\.(Go|Serve)\b))
 
-test-race-all: ## all packages that start goroutines under the race detector, with their slow tests
+test-race-all: ## the packages that start goroutines under the race detector, with their slow tests
 	@$(STRICT) $(RACE_TEST) $(SKIP_DEFERRED)'|$(SEQUENTIAL)' $(CONCURRENT)
 
 upgrades: build ## build each release before the last, and upgrade a cluster from it
