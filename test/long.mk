@@ -1,6 +1,6 @@
 # Runs that are too long for CI, or that need large programs or a copy of another project.
 
-# The stages of `make test-release`. Each is a target that runs alone, in under 30 minutes.
+# The stages of `make test-release`. Each is a target that runs alone; keep it under 30 minutes.
 RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states test-race-all \
 	upgrades meaning test-package reproducible \
 	sqltools davclients samba packages workerd \

@@ -12,7 +12,7 @@ import (
 const imapflow = "imapflow@2.10.2"
 
 // testImapflow plays testdata/imapflow_round.mjs, which asserts by itself. It needs node, and npm to get
-// the client once from its registry; without them it is skipped, in CI too.
+// the client once from its registry; without them it is skipped, which fails CI.
 func testImapflow(t *testing.T, d *demo) {
 	modules := harness.NPMPackage(t, imapflow)
 	c := harness.Client{T: t, Home: t.TempDir()}
