@@ -24,8 +24,9 @@ type module interface {
 // api is the backend for a provider's API. The modules of libdns differ in how they quote texts and
 // in what they delete, which the fields describe.
 type api struct {
-	module module
-	zone   string // with its final dot
+	provider Provider
+	module   module
+	zone     string // with its final dot
 	// deletedText returns the form of a listed text by which the module finds it for deletion.
 	// alone says that the name has no other TXT record.
 	deletedText func(listed string, alone bool) string
@@ -37,6 +38,7 @@ type api struct {
 func newAPI(p Provider) api {
 	if p.Kind == kindCloudflare {
 		return api{
+			provider:      p,
 			module:        &cloudflare.Provider{APIToken: p.credentials.Secret, HTTPClient: cloudflareClient{}},
 			zone:          p.Zone + ".",
 			deletedText:   func(listed string, _ bool) string { return `"` + listed + `"` },
@@ -44,6 +46,7 @@ func newAPI(p Provider) api {
 		}
 	}
 	return api{
+		provider: p,
 		module:   &gandi.Provider{BearerToken: p.credentials.Secret},
 		zone:     p.Zone + ".",
 		leastTTL: p.LeastTTL(),
@@ -75,7 +78,7 @@ func (a api) list(ctx context.Context, names []string) (records []Record, err er
 		rr := listed.RR()
 		name := strings.ToLower(strings.TrimSuffix(libdns.AbsoluteName(rr.Name, a.zone), "."))
 		if slices.Contains(names, name) && slices.Contains(types, rr.Type) {
-			records = append(records, Record{name, rr.Type, a.valueOf(rr), int(rr.TTL.Seconds()), rr})
+			records = append(records, Record{name, rr.Type, a.valueOf(rr), a.ttlOf(rr), rr})
 		}
 	}
 	return records, err
@@ -106,18 +109,20 @@ func (a api) change(ctx context.Context, present, remove, add []Record) error {
 	return err
 }
 
-// setTTL replaces the records one at a time, because the modules cannot update one record of a set.
+// setTTL changes records in place, which the modules cannot do, so that no failure removes one.
 func (a api) setTTL(ctx context.Context, records []Record, ttl int) error {
-	for _, r := range records {
-		if err := a.change(ctx, records, []Record{r}, nil); err != nil {
-			return err
-		}
-		r.TTL = ttl
-		if err := a.change(ctx, records, nil, []Record{r}); err != nil {
-			return err
-		}
+	if a.provider.Kind == kindCloudflare {
+		return a.provider.setCloudflareTTL(ctx, records[0].Name, ttl)
 	}
-	return nil
+	return a.provider.setGandiTTL(ctx, records, ttl)
+}
+
+// ttlOf returns the seconds for which a listed record may be cached.
+func (a api) ttlOf(rr libdns.RR) int {
+	if a.provider.Kind == kindCloudflare && rr.TTL == time.Second {
+		return cloudflareAutomaticTTL
+	}
+	return int(rr.TTL.Seconds())
 }
 
 // restore brings back the records that were present before a change, and removes the added ones.

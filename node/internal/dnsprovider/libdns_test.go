@@ -53,6 +53,7 @@ type cloudflareRecord struct {
 	Content  string `json:"content"`
 	Priority int    `json:"priority"`
 	TTL      int    `json:"ttl"`
+	Proxied  bool   `json:"proxied"`
 	Data     struct {
 		Priority, Weight, Port int
 		Target                 string
@@ -107,6 +108,11 @@ func cloudflareAPI() http.Handler {
 		c.ID, c.Name = strconv.Itoa(next), strings.TrimPrefix(c.Name+".example.org", "@.")
 		all, next = append(all, c), next+1
 		answer(w, c)
+	})
+	mux.HandleFunc("PATCH"+zones+"/z/dns_records/{id}", func(w http.ResponseWriter, r *http.Request) {
+		i := slices.IndexFunc(all, func(c cloudflareRecord) bool { return c.ID == r.PathValue("id") })
+		json.NewDecoder(r.Body).Decode(&all[i])
+		answer(w, all[i])
 	})
 	mux.HandleFunc("DELETE"+zones+"/z/dns_records/{id}", func(w http.ResponseWriter, r *http.Request) {
 		all = slices.DeleteFunc(all, func(c cloudflareRecord) bool { return c.ID == r.PathValue("id") })
@@ -194,6 +200,29 @@ func TestSetAddressTTL(t *testing.T) {
 				t.Errorf("%s, write %d: left %v, %v", kind, write, got, err)
 			}
 		}
+	}
+}
+
+func TestCloudflareDefaults(t *testing.T) {
+	const name = "mail.example.org"
+	ctx := t.Context()
+	p, _ := mocked(t, kindCloudflare, token)
+	must(t, p.Change(ctx, nil, records("mail A 192.0.2.1")))
+
+	before, base, err := p.cloudflareAddresses(ctx, name)
+	must(t, err)
+	must(t, p.call(ctx, http.MethodPatch, base+"/"+before[0].ID, map[string]any{"ttl": 1, "proxied": true}, nil))
+
+	if got, err := p.Records(ctx, []string{name}); err != nil || got[0].TTL != 300 {
+		t.Errorf("records = %#v, %v; want the TTL 300", got, err)
+	}
+	if got, err := p.Proxied(ctx, name); !slices.Equal(got, []string{"192.0.2.1"}) {
+		t.Errorf("proxied = %v, %v; want 192.0.2.1", got, err)
+	}
+
+	must(t, p.SetAddressTTL(ctx, name, 60))
+	if after, _, err := p.cloudflareAddresses(ctx, name); err != nil || after[0].ID != before[0].ID {
+		t.Errorf("after a change of the TTL: %v, %v; want the same record as in %v", after, err, before)
 	}
 }
 

@@ -72,8 +72,10 @@ func (p part) readSet(ctx context.Context, name string) (set addressSet, found b
 	records, err := set.provider.Records(ctx, []string{name})
 	for _, r := range records {
 		if ip, err := netip.ParseAddr(r.Value); err == nil && r.IsAddress() {
+			if len(set.published) == 0 || r.TTL > set.ttl { // clients may keep the longest
+				set.ttl = r.TTL
+			}
 			set.published = append(set.published, ip)
-			set.ttl = r.TTL
 		}
 	}
 	return set, true, err

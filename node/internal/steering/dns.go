@@ -29,6 +29,7 @@ type survey struct {
 	addressSet
 	connected bool // the name has a DNS provider
 	off       bool
+	proxied   []string // the addresses behind the provider's HTTP proxy
 	withdrawn []netip.Addr
 	nodes     map[netip.Addr]raft.Member
 }
@@ -68,6 +69,9 @@ func (p part) dns(ctx context.Context, in failover.DNSRequest) (out failover.DNS
 
 func (p part) survey(ctx context.Context) (s survey, err error) {
 	if s.addressSet, s.connected, err = p.readSet(ctx, p.ServiceName()); err != nil {
+		return s, providerError(err)
+	}
+	if s.proxied, err = s.provider.Proxied(ctx, s.name); err != nil {
 		return s, providerError(err)
 	}
 	stored, off, err := p.state(ctx)
@@ -131,6 +135,10 @@ func (s survey) addresses() []netip.Addr {
 func (s survey) obstacles() (steps []string) {
 	if !s.connected {
 		steps = append(steps, stepProvider)
+	}
+	for _, ip := range s.proxied {
+		steps = append(steps, fmt.Sprintf("the record of %s is proxied, so mail clients cannot connect; "+
+			"set it to \"DNS only\" at the provider", ip))
 	}
 	for _, ip := range s.published {
 		if _, ours := s.nodes[ip]; !ours {
