@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"net/netip"
+	"time"
 )
 
 // healthz reports only that the process is alive, so that a supervisor does not restart a node that
@@ -12,23 +13,43 @@ func healthz(w http.ResponseWriter, _ *http.Request) {
 	answer(w, http.StatusOK, "ok")
 }
 
+// A balancer that asks with stalled=404 is not told of an election, and keeps the open sessions
+// through a longer stall.
+const (
+	electionGrace = 1500 * time.Millisecond
+	stallGrace    = 7 * time.Second
+)
+
 // ifServing calls next if the node is ready, and otherwise answers with the reason. A balancer can
-// ask for 404 from a node that is stopping: HAProxy then lets its sessions finish.
+// ask for 404 from a node that is stopping or has just stalled: HAProxy then sends no new clients,
+// and leaves the sessions open.
 func (s *Server) ifServing(cfg Config, next http.HandlerFunc) http.HandlerFunc {
 	serving := cfg.Serving
 	if serving == nil {
 		serving = func(netip.Addr) error { return cfg.Ready() }
 	}
+
 	return func(w http.ResponseWriter, r *http.Request) {
 		switch err := serving(remoteIP(r)); {
 		case err == nil:
+			s.lastReady.Store(new(time.Now()))
 			next(w, r)
 		case s.draining.Load() && r.URL.Query().Get("stopping") == "404":
+			answer(w, http.StatusNotFound, err.Error())
+		case s.excusesStall(r, electionGrace):
+			next(w, r)
+		case s.excusesStall(r, stallGrace):
 			answer(w, http.StatusNotFound, err.Error())
 		default:
 			answer(w, http.StatusServiceUnavailable, err.Error())
 		}
 	}
+}
+
+// excusesStall reports whether a check tolerates stalls, and the node was ready less than grace ago.
+func (s *Server) excusesStall(r *http.Request, grace time.Duration) bool {
+	last := s.lastReady.Load()
+	return r.URL.Query().Get("stalled") == "404" && last != nil && time.Since(*last) < grace
 }
 
 // readyz reports that the node is ready. A node with a full disk counts as ready,

@@ -91,7 +91,8 @@ type Server struct {
 	keepalive   *keepalive.Server
 	shell       *Shell // nil without pages
 
-	draining atomic.Bool
+	draining  atomic.Bool
+	lastReady atomic.Pointer[time.Time] // when a check of readiness last succeeded
 
 	mu     sync.Mutex
 	silent map[net.Conn]struct{} // connections that have not sent anything
