@@ -41,6 +41,20 @@ func (c chain) continues(b Backup) bool {
 	return b.Lineage == c.first().Lineage && c.first().After <= b.Applied && b.Applied <= c.last().Last
 }
 
+// precedes reports whether c ended before its history had a backup, and a backup has followed. An
+// interrupted first backup leaves such a chain, which nothing needs.
+func (c chain) precedes(backups []Backup) (followed bool) {
+	for _, b := range backups {
+		own := b.Lineage == c.last().Lineage
+		if own && b.Applied <= c.last().Last {
+			return false
+		}
+
+		followed = followed || own || b.Time.After(c.last().Until)
+	}
+	return followed
+}
+
 // from returns the segments from the first that reaches index, which must be within the chain.
 func (c chain) from(index uint64) []Segment {
 	return c.segments[slices.IndexFunc(c.segments, func(s Segment) bool { return s.Last >= index }):]

@@ -218,7 +218,9 @@ func (v *inventory) judgeLog(segments []Segment, found *Checked) {
 		return slices.Contains(found.Damaged, b.ID)
 	}))
 	found.Ranges = all.ranges()
-	found.Problems = append(found.Problems, all.gaps()...)
+
+	needed := all.where(func(c chain) bool { return !c.precedes(v.backups) })
+	found.Problems = append(found.Problems, needed.gaps()...)
 }
 
 // Probe looks at a backup with three small requests. It says whether its manifest or its index is

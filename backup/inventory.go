@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -154,7 +155,7 @@ func (r *Repository) checkObject(ctx context.Context, it *item) (string, error) 
 // isLoss reports whether a read has failed because of the object, and not because of the network.
 // In a directory that includes a bad sector.
 func (r *Repository) isLoss(ctx context.Context, err error) bool {
-	return isDestroyed(err) || ctx.Err() == nil && !Remote(r.String())
+	return isDestroyed(err) || ctx.Err() == nil && !Remote(r.String()) && !errors.Is(err, ErrNoMarker)
 }
 
 // mark brings the markers of the backups, and of the objects that were read, up to date. A missing

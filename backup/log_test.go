@@ -237,3 +237,34 @@ func TestLogOfLastCompleteBackupIsKept(t *testing.T) {
 		t.Errorf("the log is kept after index %d", start)
 	}
 }
+
+func TestLogBeforeEveryBackupIsNoDamage(t *testing.T) {
+	for _, next := range []string{"a", "after a move"} {
+		w := newLogWorld(t)
+		w.ship(1, 3)
+
+		w.lineage = next
+		w.base(10)
+		w.ship(10, 12)
+		w.covers("10-12")
+	}
+}
+
+func TestMarker(t *testing.T) {
+	w := newLogWorld(t)
+	expect := func(origin string, want error) {
+		t.Helper()
+
+		if err := w.repository().WhileMarked(origin).SetHold(t.Context(), origin, true); !errors.Is(err, want) {
+			t.Errorf("a write by %s: %v, want %v", origin, err, want)
+		}
+	}
+	expect("a", ErrNoMarker)
+
+	w.base(10)
+	expect("a", nil)
+	expect("b", ErrNoMarker)
+
+	must[any](t)(nil, w.repository().Mark(t.Context(), "b"))
+	expect("b", nil)
+}

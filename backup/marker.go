@@ -38,7 +38,7 @@ func listNames(ctx context.Context, store Store, prefix string) (names []string,
 
 // putMarker stores an object of which only the name and the time matter.
 func (r *Repository) putMarker(ctx context.Context, name string) error {
-	if f, ok := r.store.(folder); ok {
+	if f, ok := r.folder(); ok {
 		info, err := os.Stat(string(f))
 		if err != nil {
 			return err

@@ -88,7 +88,7 @@ func (p *pruning) pruneLog(ctx context.Context, starts map[string]uint64, pruned
 		}
 	}
 	err := group.Wait()
-	if f, ok := p.r.store.(folder); ok {
+	if f, ok := p.r.folder(); ok {
 		for name := range directories {
 			_ = os.Remove(f.path(name)) // fails unless it is empty
 		}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/hmac"
@@ -185,7 +184,7 @@ func (r *Repository) readSegment(ctx context.Context, s Segment) ([]Entry, error
 	if err != nil {
 		return nil, err
 	}
-	if bytes.HasPrefix(data, []byte("age-encryption.org/")) {
+	if isSealed(data) {
 		data, err = r.keys.open(data)
 	}
 	if err == nil {
