@@ -2,15 +2,18 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/correction"
 	correctionpart "trivet/internal/feature/correction/part"
 	encryptionpart "trivet/internal/feature/encryption/part"
+	"trivet/internal/feature/gate"
 	gatepart "trivet/internal/feature/gate/part"
 	heldpart "trivet/internal/feature/heldmail/part"
 	levelpart "trivet/internal/feature/level/part"
@@ -66,14 +69,37 @@ func (n *Node) declare() []feature.Part {
 	}
 }
 
-// addFeatures collects the declarations, and informs the journal and the doctor.
+// addFeatures collects the declarations, and passes them to the parts that loop over them.
 func (n *Node) addFeatures() {
 	n.features = n.declare()
 	n.journal.Reads = nil
+	n.Gate.Declared = []gate.Hold{{List: n.heldJobs}}
+	n.cluster.Features = n.features
+
 	for _, f := range n.features {
 		n.journal.Reads = append(n.journal.Reads, f.Reads...)
-		n.doctor.Features = append(n.doctor.Features, f.Findings)
+		n.doctor.Declared = append(n.doctor.Declared, f.Findings...)
+		n.Gate.Declared = append(n.Gate.Declared, f.Holds...)
 	}
+}
+
+// heldJobs lists the background jobs that the gate holds. A node that does not serve has none.
+func (n *Node) heldJobs(context.Context) (all []gate.Waiting, _ error) {
+	jobs := n.started.Load()
+	if jobs == nil {
+		return nil, nil
+	}
+
+	expiry := work.Job{Name: "delete expired data", Effect: work.Destructive}
+	for _, j := range append(slices.Clip(*jobs), expiry) {
+		switch err := n.Gate.Check(j.Effect); {
+		case errors.Is(err, gate.ErrClock):
+			all = append(all, gate.Waiting{What: j.Name, Reason: gate.Manual, Why: "the clock is in doubt", Fix: "trivet clock show"})
+		case err != nil:
+			all = append(all, gate.UntilActivated("%s", j.Name))
+		}
+	}
+	return all, nil
 }
 
 // operations returns the operations of all features by name.

@@ -13,6 +13,7 @@ import (
 
 	"trivet/auth"
 	"trivet/imap"
+	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/encryption"
 	"trivet/internal/mail"
@@ -64,8 +65,9 @@ type Node struct {
 	parts
 	servers
 	features []feature.Part
-	unlock   func() // unlocks the data directory
-	resumed  bool   // the listeners were inherited, so clients may be waiting
+	started  atomic.Pointer[[]work.Job] // the background jobs; nil before Serve
+	unlock   func()                     // unlocks the data directory
+	resumed  bool                       // the listeners were inherited, so clients may be waiting
 }
 
 // parts holds the components from the subpackages, in dependency order.
@@ -176,6 +178,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	}
 	n.resumed = len(o.Inherited) > 0
 	n.unlock = func() {
+		leaveEmptyWALs(o.Dir, o.Log)
 		stamp(o.Dir, o.Log)
 		unlock()
 	}
@@ -257,7 +260,6 @@ func (n *Node) makeParts() {
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
 	n.doctor.SignOn = n.sso.Findings
-	n.doctor.Tier = n.tiering.Findings
 	n.doctor.CheckRoute = n.outbound.CheckRoute
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
 	n.directory.OnRename = n.alerts.FollowRename

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/feature/gate"
 	"trivet/node/config"
 	"trivet/node/datadir"
 	"trivet/node/replica"
@@ -29,7 +30,8 @@ type Recovered struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	Held         int    `json:"held"` // recipients whose messages the lost nodes may have sent
 
-	Loss *LogLoss `json:"loss,omitempty"` // set by [RecoverLog]
+	Waiting []gate.Waiting `json:"waiting,omitempty"`
+	Loss    *LogLoss       `json:"loss,omitempty"` // set by [RecoverLog]
 
 	First []storage.QueueEntry `json:"-"` // the first of the held recipients
 }
@@ -148,6 +150,9 @@ func (n *Node) recover(
 	if r.Held, err = n.Store.Recover(ctx, before); err != nil {
 		return r, 0, err
 	}
+	if r.Waiting, err = n.inherit(ctx); err != nil {
+		return r, 0, err
+	}
 	state := storage.StateHeld
 	if r.First, err = n.Store.ListQueue(ctx,
 		storage.QueueFilter{State: &state, Limit: heldShown}); err != nil {
@@ -156,6 +161,16 @@ func (n *Node) recover(
 	r.AppliedIndex = n.Raft.Status().Applied
 	durable, err = n.Store.Machine().Persist(ctx)
 	return r, durable, err
+}
+
+// inherit records the work that a restore or a recovery has paused, and lists it.
+func (n *Node) inherit(ctx context.Context) ([]gate.Waiting, error) {
+	if err := n.Gate.Inherit(ctx); err != nil {
+		return nil, err
+	}
+
+	waiting, _ := n.Gate.Waiting(ctx) // an unreadable outbox must not stop a recovery; doctor reports it
+	return waiting, nil
 }
 
 // finishRecovery completes an interrupted 'cluster recover', if there is one.

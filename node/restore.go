@@ -32,7 +32,8 @@ func Restore(
 func RestoreWith(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
 ) (held int, err error) {
-	return restoreAs(ctx, gatestate.Active, dir, s, state, step)
+	r, err := RestoreAs(ctx, gatestate.Active, dir, s, state, step)
+	return r.Held, err
 }
 
 // RestoreTrial is like [RestoreWith], but the cluster contacts nobody and lets nothing expire until
@@ -40,17 +41,19 @@ func RestoreWith(
 func RestoreTrial(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
 ) (held int, err error) {
-	return restoreAs(ctx, gatestate.Trial, dir, s, state, step)
+	r, err := RestoreAs(ctx, gatestate.Trial, dir, s, state, step)
+	return r.Held, err
 }
 
-func restoreAs(
+// RestoreAs is [RestoreWith] or [RestoreTrial], and also returns the work that waits.
+func RestoreAs(
 	ctx context.Context, mode gatestate.Mode, dir datadir.Dir, s config.Settings, state io.Reader,
 	step func(*storage.Store) error,
-) (held int, err error) {
+) (r Recovered, err error) {
 	log := slog.New(slog.DiscardHandler)
 	store, err := storage.Open(storage.Config{Dir: string(dir), Logger: log})
 	if err != nil {
-		return 0, err
+		return r, err
 	}
 	if err = store.Machine().Restore(state); err == nil {
 		err = step(store)
@@ -60,14 +63,14 @@ func restoreAs(
 		applied, err = store.Machine().Persist(ctx)
 	}
 	if err = errors.Join(err, store.Close()); err != nil {
-		return 0, err
+		return r, err
 	}
 	if err := raft.BootstrapWith(replica.RaftConfig(dir, s, log, nil), applied); err != nil {
-		return 0, err
+		return r, err
 	}
 	n, err := openOffline(dir, s, log)
 	if err != nil {
-		return 0, err
+		return r, err
 	}
 	limited, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
@@ -78,7 +81,7 @@ func restoreAs(
 		err = n.backups.BeginLineage(limited)
 	}
 	if err == nil {
-		held, err = n.Store.StandAlone(limited)
+		r.Held, err = n.Store.StandAlone(limited)
 	}
 	if err == nil {
 		err = n.cluster.EnsureShared(limited)
@@ -86,8 +89,11 @@ func restoreAs(
 	if err == nil { // the original cluster may still use the backup destination
 		err = n.backups.Unschedule(limited)
 	}
+	if err == nil {
+		r.Waiting, err = n.inherit(limited)
+	}
 	if err == nil { // the first start must find the mode before it replays the log
 		_, err = n.Store.Machine().Persist(limited)
 	}
-	return held, errors.Join(err, n.Close())
+	return r, errors.Join(err, n.Close())
 }

@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,6 +46,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	defer stop()
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	earlyJobs, lateJobs := n.backgroundJobs()
+	n.started.Store(new(slices.Concat(earlyJobs, lateJobs)))
 	run.wait.Go(func() { n.Work(background, earlyJobs...) })
 	n.waitForMail(ctx)
 	if ctx.Err() == nil {
@@ -88,7 +91,7 @@ func (n *Node) waitForMail(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
 	if err := n.WaitReady(limited); err != nil && ctx.Err() == nil {
-		n.Log.Warn("serving before the node is ready", "error", err)
+		n.Log.Warn("serving before the node is ready", "error", errors.Join(err, n.cluster.CheckAddress(ctx)))
 	}
 }
 

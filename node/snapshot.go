@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"os"
 
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -63,7 +65,7 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 		return fmt.Errorf("the data directory is a copy, and cannot be made safe: %w", err)
 	default:
 		log.Warn("the data directory is a copy: UIDs and sync tokens were advanced, and queued mail "+
-			"is held", "held", r.Held, "hint", "see 'trivet queue list --state held'")
+			"is held", "held", r.Held, "hint", "see 'trivet waiting'")
 	}
 	return nil
 }
@@ -81,5 +83,22 @@ func markCopy(d datadir.Dir) error {
 func stamp(d datadir.Dir, log *slog.Logger) {
 	if err := d.Stamp(); err != nil {
 		log.Warn("cannot write the stamp file; a restored copy of the data directory may go unnoticed", "error", err)
+	}
+}
+
+// leaveEmptyWALs gives each closed database an empty write-ahead log. When the directory is copied over
+// an earlier copy of the running node, these replace the old logs, which SQLite would apply to the
+// newer databases.
+func leaveEmptyWALs(d datadir.Dir, log *slog.Logger) {
+	for _, pattern := range []string{"state/*.db", "state/*/*.db"} {
+		names, _ := fs.Glob(os.DirFS(string(d)), pattern) // the patterns are valid
+		for _, name := range names {
+			wal, err := os.OpenFile(d.Path(name+"-wal"), os.O_CREATE|os.O_RDONLY, 0o600)
+			if err != nil {
+				log.Warn("cannot leave an empty write-ahead log; copy this directory only into an empty one", "error", err)
+				return
+			}
+			wal.Close()
+		}
 	}
 }

@@ -330,15 +330,42 @@ func (c backupCommands) backupPruneCommand() *cobra.Command {
 }
 
 func (c backupCommands) backupRemoveCommand() *cobra.Command {
-	return cli.Command("remove DEST ID...", "Remove backups, and the data that no other backup uses", 2, cli.Unlimited,
-		func(cmd *cobra.Command, args []string) error {
-			repository, err := openBackups(args[0], backup.Keys{})
-			if err != nil {
-				return err
-			}
-			defer c.afterRemoval(cmd.Context(), repository)
-			return c.printPruned(repository.Remove(cmd.Context(), args[1:]))
-		})
+	cmd := cli.Command("remove DEST [ID...]", "Remove backups, and the data that no other backup uses", 1, cli.Unlimited, nil)
+	plain := cmd.Flags().Bool("plain", false, "remove all backups and log segments that are not encrypted")
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *plain == (len(args) > 1) {
+			return cli.UsageOf(cmd, errors.New("give either IDs or --plain"))
+		}
+
+		repository, err := openBackups(args[0], backup.Keys{})
+		if err != nil {
+			return err
+		}
+		defer c.afterRemoval(cmd.Context(), repository)
+
+		if *plain {
+			return c.printPruned(c.removePlain(cmd.Context(), repository))
+		}
+		return c.printPruned(repository.Remove(cmd.Context(), args[1:]))
+	}
+	return cmd
+}
+
+// removePlain removes the plain copies at a destination, once an encrypted backup has replaced them.
+func (c backupCommands) removePlain(ctx context.Context, repository *backup.Repository) (backup.Pruned, error) {
+	var status backups.Status
+	if err := c.Ask(ctx, "backup.status", control.Nothing{}, &status); err != nil {
+		return backup.Pruned{}, err
+	}
+
+	switch {
+	case len(status.Last.Backup.Recipients) == 0:
+		return backup.Pruned{}, errors.New("nothing is removed, because the last backup is not encrypted; back up with --recipient first")
+	case status.Schedule.Where == repository.String() && len(status.Schedule.Recipients) == 0:
+		return backup.Pruned{}, errors.New("nothing is removed, because the schedule writes plain backups there; give it --recipient first")
+	}
+	return repository.RemovePlain(ctx)
 }
 
 // afterRemoval tells the node what is left, and warns if the bucket keeps what was removed.

@@ -35,6 +35,7 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 		"also ship every change within seconds, so that any second can be restored")
 	cmd.Flags().IntVar(&in.VerifyDays, "verify-days", backups.DefaultVerifyDays,
 		"read everything back within this many days, an equal share each day")
+	cmd.Flags().BoolVar(&in.NewDisk, "new-disk", false, "accept a new, empty disk at the scheduled directory")
 	off := cmd.Flags().Bool("off", false, "turn scheduled backups off")
 	cli.ExplainInitialDefaults(cmd)
 
@@ -72,7 +73,9 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 	return cmd
 }
 
-var scheduleFlags = []string{"every", "days", "weeks", "months", "rate", "recipient", "plain", "continuous", "verify-days"}
+var scheduleFlags = []string{
+	"every", "days", "weeks", "months", "rate", "recipient", "plain", "continuous", "verify-days", "new-disk",
+}
 
 // inheritSchedule fills in the settings that the command line omits from the current schedule.
 func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedule) {

@@ -27,7 +27,7 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 		cli.DeclaredAs[control.Nothing](c.Invocation, "status", "status",
 			"Show the leader, the listeners and the lag of each node", statusText),
 		cli.DeclaredAs[control.Named](c.Invocation, "cluster.remove", "remove NODE",
-			"Remove a node from the cluster permanently", cli.PrintRemoved),
+			"Remove a node from the cluster permanently", printRemovedNode),
 		cli.DeclaredAs[control.Named](c.Invocation, "cluster.transfer", "transfer [NODE]",
 			"Transfer leadership to a node, or to the most suitable one", printNewLeader),
 		failovercmd.Command(c.Invocation),
@@ -64,4 +64,18 @@ the same reason. Each node saves the skipped entry in a file, for debugging.`
 
 func printNewLeader(w io.Writer, done cluster.Transferred) {
 	fmt.Fprintf(w, "%s is now the leader\n", done.Leader)
+}
+
+func printRemovedNode(w io.Writer, r control.Removed) {
+	fmt.Fprintf(w, "%s is removed\n", r.Removed)
+	if r.Mentions == nil { // the node runs an earlier release
+		return
+	}
+
+	for _, step := range r.Mentions.Cleared {
+		fmt.Fprintln(w, "Done:", step)
+	}
+	for _, step := range r.Mentions.Remaining {
+		fmt.Fprintln(w, "To do:", step)
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/encryption"
 	"trivet/node/cluster"
 	"trivet/node/config"
 )
@@ -97,6 +98,10 @@ func invitationText(w io.Writer, i cluster.Invitation) {
 		i.Expires.Local().Format(time.DateTime), i.Command)
 	fmt.Fprintf(w, "\nAdd --hostname with that machine's own name, such as mx2.example.org.\n"+
 		"It must be able to connect to %s.\n", i.Address)
+	if i.Encrypted {
+		fmt.Fprintf(w, "This cluster is encrypted: run 'trivet encryption key FILE' there first, and add --%s FILE.\n",
+			encryption.KeyFileSetting)
+	}
 	if i.ServiceName == "" {
 		fmt.Fprintln(w, "Clients depend on one node until 'trivet cluster name HOST' names the service.")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/cmd/trivet/flowcmd"
+	gatecmd "trivet/internal/feature/gate/cmd"
 	"trivet/node"
 	"trivet/node/datadir"
 )
@@ -77,7 +78,7 @@ func lossText(w io.Writer, l node.LogLoss, dataFlag string) {
 	if l.Kept != "" {
 		fmt.Fprintf(w, "The damaged log is in %s. It contains mail: delete it when you no longer need it.\n", l.Kept)
 	}
-	fmt.Fprint(w, "As after a restore, web sessions have ended, and web hooks, outboxes and scheduled queries are paused.\n\n")
+	fmt.Fprint(w, "As after a restore, web sessions have ended.\n\n")
 }
 
 func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
@@ -87,6 +88,7 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	fmt.Fprintf(w,
 		"%s is a cluster of its own, with everything up to change %d\nThen run: trivet serve%s\n",
 		r.Node, r.AppliedIndex, dataFlag)
+	gatecmd.PrintStillWaiting(w, r.Waiting)
 	if r.Held == 0 {
 		return
 	}
@@ -97,15 +99,4 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	if more := r.Held - len(r.First); more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}
-	fmt.Fprintf(w, "\nOnce the node runs:\n\n")
-	heldCommands(w, dataFlag)
-}
-
-// heldCommands prints the commands that list, send or drop mail that is held because it may already
-// have been sent.
-func heldCommands(w io.Writer, dataFlag string) {
-	fmt.Fprintf(w, "  trivet queue list --state held%s\tlists it\n", dataFlag)
-	fmt.Fprintf(w, "  trivet queue retry --state held%s\tsends it\n", dataFlag)
-	fmt.Fprintf(w, "  trivet queue remove --state held%s\tdrops it, and tells the senders\n",
-		dataFlag)
 }

@@ -19,6 +19,9 @@ import (
 	"trivet/internal/base/crypt"
 	"trivet/internal/feature/encryption"
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
+	"trivet/internal/feature/gate"
+	gatecmd "trivet/internal/feature/gate/cmd"
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/storage/reserve"
 	"trivet/node"
 	"trivet/node/backups"
@@ -35,6 +38,8 @@ type restored struct {
 	backup.Point
 	Held  int  `json:"held"` // recipients whose messages were in the queue
 	Trial bool `json:"trial,omitempty"`
+
+	Waiting []gate.Waiting `json:"waiting,omitempty"`
 }
 
 func (r restored) text(w io.Writer, dataFlag string) {
@@ -44,13 +49,11 @@ func (r restored) text(w io.Writer, dataFlag string) {
 		fmt.Fprint(w, "\nIt is a trial: people can log in, but it sends nothing, contacts nobody and lets nothing expire.\n\n")
 		fmt.Fprintf(w, "  trivet serve%s\tstarts it\n", dataFlag)
 		fmt.Fprintf(w, "  trivet activate%s\tlets it replace the original\n", dataFlag)
+		gatecmd.PrintStillWaiting(w, r.Waiting)
 		return
 	}
-	if r.Held > 0 {
-		fmt.Fprintf(w, "\nMail to %d remote recipients was in the queue then. "+
-			"It may have been sent since, so it is held:\n\n", r.Held)
-		heldCommands(w, dataFlag)
-	}
+	gatecmd.PrintStillWaiting(w, r.Waiting)
+
 	continuous := ""
 	if r.Index > r.Backup.Applied {
 		continuous = " --continuous"
@@ -199,18 +202,23 @@ func (c backupCommands) restore(
 	if err != nil {
 		return r, err
 	}
-	restore := node.RestoreWith
+	mode := gatestate.Active
 	r.Trial, _ = flags.GetBool("trial") // false for a command without that flag
 	if r.Trial {
-		restore = node.RestoreTrial
+		mode = gatestate.Trial
 	}
-	return r, c.Dir.Install(s, func(partial datadir.Dir) (err error) {
-		r.Held, err = restore(ctx, partial, s, backups.Metered(contents, bar.Restoring),
+
+	var made node.Recovered
+	err = c.Dir.Install(s, func(partial datadir.Dir) (err error) {
+		made, err = node.RestoreAs(ctx, mode, partial, s, backups.Metered(contents, bar.Restoring),
 			func(store *storage.Store) error {
 				return c.adoptTier(ctx, moved, store, bar, func() error { return c.replay(ctx, repository, r.Point, store, bar) })
 			})
 		return err
 	})
+	r.Held = made.Held
+	r.Waiting = made.Waiting
+	return r, err
 }
 
 // replay advances a restored backup to p, and warns of databases that the log could not advance.

@@ -96,6 +96,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			backupCommands{c}.backupCommand(),
 			backupCommands{c}.restoreCommand(),
 			gatecmd.Activate(c),
+			gatecmd.Waiting(c),
 			storageCommand(c),
 			encryptioncmd.Command(c),
 			nodeCommands{c}.upgradeCommand(),

@@ -144,7 +144,7 @@ func (o *overview) problemLines() (lines []string) {
 		return []string{"none; 'trivet doctor' also checks the DNS and mail delivery"}
 	}
 	for _, p := range o.Problems {
-		lines = append(lines, fmt.Sprintf("%s  %s: %s", p.Status, p.Check, p.Found))
+		lines = append(lines, fmt.Sprintf("%s  %s: %s", p.Status, p.Subject(), p.Found))
 	}
 	return append(firstOf(lines, shownProblems), "'trivet doctor' says what to do")
 }

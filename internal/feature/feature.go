@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"trivet/internal/base/work"
+	"trivet/internal/feature/gate"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/web"
@@ -37,8 +38,12 @@ type Part struct {
 	// Handlers returns the routes of HTTP protocols that do their own authentication.
 	Handlers func() map[string]http.Handler
 
-	// Findings adds to the checks that package doctor makes by itself.
-	Findings func(context.Context) []health.Finding
+	// Findings declares the feature's checks. A finding that lasts becomes an alert.
+	Findings []Check
+	// Holds declares the work that can wait, as after a restore or a move.
+	Holds []gate.Hold
+	// NodeRemoved cleans up after a node. It adds to report what it has done, and what is left to do.
+	NodeRemoved func(ctx context.Context, node, host string, report *control.Mentions) error
 
 	// Jobs returns the background work, which starts with the mail services. EarlyJobs start before the
 	// node is ready.
@@ -92,6 +97,10 @@ func (p Part) Check() (err error) {
 	}
 	for _, name := range slices.Concat(p.Reads, p.Changes, slices.Sorted(maps.Keys(p.Effects))) {
 		need(p.Operations[name] != nil, name+" in Operations")
+	}
+	for _, c := range p.Findings {
+		kind, _ := c.Topic.Split()
+		need(slices.Contains(health.Kinds, kind), "a kind of alert for each of its Findings")
 	}
 	for _, d := range p.Data {
 		need(d.Lock != nil, "Lock for "+d.Kind)

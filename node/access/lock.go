@@ -111,18 +111,19 @@ func (l *lockout) holdOnce(ctx context.Context) error {
 		if err != nil || len(page) == 0 {
 			return err
 		}
-		var due []int64
+		var due, heldBefore []int64
 		for _, recipient := range page {
 			switch filter.After = recipient.ID; recipient.State {
 			case storage.StateDue:
 				due = append(due, recipient.ID)
 			case storage.StateHeld:
+				heldBefore = append(heldBefore, recipient.ID) // held again, so that no activation releases it
 				l.result.Held++
 			case storage.StateLeased:
 				l.result.InFlight++
 			}
 		}
-		held, err := l.Store.ChangeQueue(ctx, storage.QueueHold, due)
+		held, err := l.Store.ChangeQueue(ctx, storage.QueueHold, append(heldBefore, due...))
 		if err != nil {
 			return err
 		}

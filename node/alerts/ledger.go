@@ -16,7 +16,7 @@ const (
 	resolvedAge = 24 * time.Hour
 )
 
-// alert is the latest problem of a topic. Its fields are replaced, never modified in place, so
+// alert is the latest occurrence of a problem. Its fields are replaced, never modified in place, so
 // copies are independent.
 type alert struct {
 	Version  int             // incremented on each change; the higher version wins a merge
@@ -52,6 +52,7 @@ func (a alert) after(f *health.Finding, now time.Time) (next alert, news bool) {
 	return alert{Finding: f, Since: now}, true
 }
 
+// ledger holds the alerts by [keyOf].
 type ledger map[health.Topic]alert
 
 func (l ledger) put(topic health.Topic, a alert) {
@@ -75,7 +76,8 @@ type streaks map[health.Topic]int
 func (l ledger) observe(symptoms health.Symptoms, before streaks, now time.Time) streaks {
 	running := streaks{}
 	for topic, f := range symptoms {
-		if next, news := l[topic].after(f, now); news && before[topic]+1 >= confirmations {
+		if _, news := l[topic].after(f, now); news && before[topic]+1 >= confirmations {
+			next, _ := l[topic].after(f, l.unusedTime(now))
 			l.put(topic, next)
 		} else if news {
 			running[topic] = before[topic] + 1
@@ -96,7 +98,7 @@ func (l ledger) told(topic health.Topic, sent alert, to receiver) {
 // send.
 func (l ledger) tidy(muted []string, receivers []receiver, now time.Time) {
 	for topic, a := range l {
-		kind, _ := topic.Split()
+		kind, _ := topicOf(topic).Split()
 		awaited := slices.ContainsFunc(receivers, a.owed) && now.Sub(a.Resolved) < resolvedAge
 		if a.Finding != nil && (slices.Contains(muted, kind) || !a.firing() && !awaited) {
 			l.put(topic, alert{})

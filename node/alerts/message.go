@@ -21,19 +21,22 @@ type Message struct {
 	title, body string
 }
 
-func (m *Monitor) message(topic health.Topic, a alert) Message {
+func (m *Monitor) message(key health.Topic, a alert) Message {
+	topic := topicOf(key)
 	f := *a.Finding
 	if f.Advice.String() == "" {
 		f.Advice = health.Say("see-doctor")
 	}
 	out := Message{ID: string(topic) + "/" + a.event(), Topic: topic, State: "firing",
 		Host: m.Hostname(), Since: a.Since, Result: health.ResultOf(f)}
+
+	subject := out.Subject()
 	if a.firing() {
-		out.title = fmt.Sprintf("Alert: %s (%s)", f.Check, out.Host)
+		out.title = fmt.Sprintf("Alert: %s (%s)", subject, out.Host)
 		out.body = fmt.Sprintf("Found: %s\nNext step: %s", f.Found, f.Advice)
 	} else {
 		out.State, out.Status, out.Paste = "resolved", health.OK, nil
-		out.title = fmt.Sprintf("Resolved: %s (%s)", f.Check, out.Host)
+		out.title = fmt.Sprintf("Resolved: %s (%s)", subject, out.Host)
 		out.body = fmt.Sprintf("This problem is resolved. Found on %s: %s", a.Since.Format(time.RFC822), f.Found)
 	}
 	out.Text = strings.TrimSpace(

@@ -34,12 +34,13 @@ type Monitor struct {
 	// Only Run uses the following fields.
 	rounds  int
 	leading int // consecutive rounds in which this node was the sender
-	slow    health.Symptoms
+	slow    []health.Finding
 	streaks streaks
 
 	mu       sync.Mutex
 	ledger   ledger
 	symptoms health.Symptoms    // this node's; nil before the first check
+	problems []health.Finding   // this node's
 	attempts map[string]attempt // by the key of the receiver
 
 	file ledgerFile
@@ -75,53 +76,73 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 		return
 	}
 	m.look(ctx, s, members)
-	symptoms, first := m.exchange(ctx, members)
+	seen, first := m.exchange(ctx, members)
 	if m.leading++; !first {
 		m.leading, m.streaks = 0, nil
 	}
 	// A node that takes over sending alerts skips one round, so that the previous one can finish.
 	if m.leading > 1 && ctx.Err() == nil {
-		m.decide(s, symptoms, members)
-		for _, to := range m.receivers(s) {
+		receivers := m.receivers(ctx, s)
+		m.decide(s, seen, members, receivers)
+		for _, to := range receivers {
 			m.sending.Go(func() { m.serve(ctx, to, s.Every, members) })
 		}
 	}
 	m.save()
 }
 
-// look runs this node's checks and stores the symptoms.
+// look runs this node's checks and stores what they find.
 func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
 	if m.rounds%slowRounds == 0 {
-		var err error
-		m.slow, err = m.doctor.SlowSymptoms(ctx, doctor.Options{Offline: !s.Online, NTP: s.NTP,
-			NoBlocklists: slices.Contains(s.Mute, health.Blocklist)})
-		if err != nil && ctx.Err() == nil {
-			m.Log.Warn("block lists, DMARC and the time cannot be checked", "error", err)
-		}
+		m.lookSlowly(ctx, s)
 	}
 	m.rounds++
-	symptoms := m.doctor.Symptoms(ctx, members)
-	symptoms.Add(m.slow)
+
+	found := m.doctor.Observe(ctx, members)
+	ready := m.Raft.Ready() == nil
+	for _, f := range m.slow {
+		if ready || f.Node != "" { // as in Observe, a state that may be old changes no alert
+			found = append(found, f)
+		}
+	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.symptoms = symptoms
+	m.symptoms = health.SymptomsOf(found)
+	m.problems = m.ledger.problemsAmong(found)
 }
 
-func (m *Monitor) decide(s settings, symptoms health.Symptoms, members []raft.Member) {
+func (m *Monitor) lookSlowly(ctx context.Context, s settings) {
+	found, err := m.doctor.ObserveSlowly(ctx, doctor.Options{Offline: !s.Network, NTP: s.NTP,
+		NoBlocklists: !s.Online || slices.Contains(s.Mute, health.Blocklist)})
+	if err == nil {
+		m.slow = found
+	} else if ctx.Err() == nil {
+		m.Log.Warn("the slow checks cannot be made", "error", err)
+	}
+}
+
+func (m *Monitor) decide(s settings, seen view, members []raft.Member, receivers []receiver) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
+	symptoms := seen.Symptoms
+	if m.Store.Level() >= identityLevel {
+		symptoms = m.ledger.byIdentity(seen)
+	}
+
 	for topic := range m.ledger {
-		kind, node := topic.Split()
+		kind, node := topicOf(topic).Split()
 		if kind != health.Blocklist && node != "" &&
 			!slices.ContainsFunc(members, func(m raft.Member) bool { return m.ID == node }) {
 			symptoms[topic] = nil // the node was removed
 		}
 	}
 	for topic := range symptoms {
-		if kind, _ := topic.Split(); slices.Contains(s.Mute, kind) {
+		if kind, _ := topicOf(topic).Split(); slices.Contains(s.Mute, kind) {
 			delete(symptoms, topic)
 		}
 	}
 	m.streaks = m.ledger.observe(symptoms, m.streaks, m.Now().UTC())
-	m.ledger.tidy(s.Mute, m.receivers(s), m.Now())
+	m.ledger.tidy(s.Mute, receivers, m.Now())
 }

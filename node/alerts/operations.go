@@ -33,6 +33,10 @@ type Status struct {
 	Every   string    `json:"every"`
 	Firing  []Message `json:"firing"`
 	Unsent  []string  `json:"unsent"` // receivers with undelivered messages
+
+	Administrators []string `json:"administrators"` // who is mailed besides Mail
+	Network        bool     `json:"network"`
+	Kinds          []string `json:"kinds"` // that can be muted
 }
 
 // Tested lists the receivers that accepted a test alert.
@@ -69,8 +73,8 @@ func (m *Monitor) set(ctx context.Context, in Change) (Status, error) {
 func (m *Monitor) status(ctx context.Context) (Status, error) {
 	s, err := m.settings(ctx)
 	out := Status{Mail: s.Mail, Webhook: s.hookAddress(), Push: s.Push, Mute: s.Mute, NTP: s.NTP,
-		Every: s.Every.String()}
-	current, receivers := m.view().Ledger, m.receivers(s)
+		Every: s.Every.String(), Administrators: m.administrators(ctx, s), Network: s.Network, Kinds: health.Kinds}
+	current, receivers := m.view().Ledger, m.receivers(ctx, s)
 	for _, topic := range slices.Sorted(maps.Keys(current)) {
 		if current[topic].firing() {
 			out.Firing = append(out.Firing, m.message(topic, current[topic]))
@@ -92,7 +96,7 @@ func (m *Monitor) test(ctx context.Context) (out Tested, failed error) {
 	what := m.message("test", alert{Since: m.Now().UTC(), Finding: &health.Finding{
 		Check: web.Verbatim("test"), Status: health.Warn,
 		Found: web.Verbatim("alerts reach you"), Advice: web.Verbatim("none")}})
-	for _, to := range m.receivers(s) {
+	for _, to := range m.receivers(ctx, s) {
 		out.Sent = append(out.Sent, to.name)
 		if err := to.send(ctx, what); err != nil {
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", to.name, err))
@@ -110,11 +114,35 @@ func (m *Monitor) test(ctx context.Context) (out Tested, failed error) {
 // Firing returns the number of firing alerts of a kind.
 func (m *Monitor) Firing(kind string) (n int) {
 	for topic, a := range m.view().Ledger {
-		if its, _ := topic.Split(); its == kind && a.firing() {
+		if its, _ := topicOf(topic).Split(); its == kind && a.firing() {
 			n++
 		}
 	}
 	return n
+}
+
+// findings says where alerts go. It warns if nobody gets them, unless --administrators=false has said so.
+func (m *Monitor) findings(ctx context.Context) []health.Finding {
+	s, err := m.settings(ctx)
+	if err != nil {
+		return nil // other checks report an unreadable state
+	}
+
+	var names []string
+	for _, to := range m.receivers(ctx, s) {
+		names = append(names, to.name)
+	}
+
+	f := health.Finding{Check: health.Say("alerts"), Status: health.OK, Found: health.Say("alerts-nobody")}
+	declined := s.Administrators != nil && !*s.Administrators
+	switch {
+	case len(names) > 0:
+		f.Found = health.Say("alerts-to", health.Listed(names))
+	case !declined && !m.Settings.Demonstrates():
+		f.Status = health.Warn
+		f.Advice = health.Say("alerts-advice")
+	}
+	return []health.Finding{f}
 }
 
 // Feature declares alerts.
@@ -127,6 +155,7 @@ func (m *Monitor) Feature() feature.Part {
 		Effects:    map[string]work.Effect{"alert.test": work.Requested},
 		Peers:      m.PeerHandlers(),
 		Jobs:       feature.Loop("send alerts", work.Requested, m.Run),
-		None:       feature.Pages | feature.Findings,
+		Findings:   feature.Checks(health.Setup, m.findings),
+		None:       feature.Pages,
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +21,8 @@ const (
 // view holds one node's record of alerts (its ledger) and its current findings.
 type view struct {
 	Ledger   ledger
-	Symptoms health.Symptoms // nil before the node's first check
+	Symptoms health.Symptoms  // nil before the node's first check
+	Problems []health.Finding // each has its own alert from identityLevel
 }
 
 // learn merges another node's record of alerts into this node's, and returns the result.
@@ -28,7 +30,7 @@ func (m *Monitor) learn(theirs ledger) view {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.ledger.merge(theirs)
-	return view{maps.Clone(m.ledger), m.symptoms}
+	return view{maps.Clone(m.ledger), m.symptoms, m.problems}
 }
 
 func (m *Monitor) view() view { return m.learn(nil) }
@@ -39,9 +41,9 @@ func (m *Monitor) PeerHandlers() map[string]http.Handler {
 		func(_ *http.Request, theirs ledger) (view, error) { return m.learn(theirs), nil })}
 }
 
-// exchange swaps ledgers with the other nodes. It returns the combined symptoms of the nodes that
+// exchange swaps ledgers with the other nodes. It returns the combined findings of the nodes that
 // answered, and whether this node's name sorts first among them.
-func (m *Monitor) exchange(ctx context.Context, members []raft.Member) (health.Symptoms, bool) {
+func (m *Monitor) exchange(ctx context.Context, members []raft.Member) (view, bool) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
 	own, views := m.view(), make([]view, len(members))
@@ -55,10 +57,13 @@ func (m *Monitor) exchange(ctx context.Context, members []raft.Member) (health.S
 		}
 	}
 	asking.Wait()
-	all, first := maps.Clone(own.Symptoms), true
+
+	all := view{Symptoms: maps.Clone(own.Symptoms), Problems: slices.Clone(own.Problems)}
+	first := true
 	for i, v := range views {
 		m.learn(v.Ledger)
-		all.Add(v.Symptoms)
+		all.Symptoms.Add(v.Symptoms)
+		all.Problems = append(all.Problems, v.Problems...)
 		first = first && (v.Symptoms == nil || m.ID() < members[i].ID)
 	}
 	return all, first

@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"trivet/node/notify"
+	"trivet/storage/engine"
 	"trivet/web"
 )
 
@@ -30,8 +32,24 @@ func (r receiver) key() string {
 	return hex.EncodeToString(sum[:4])
 }
 
-func (m *Monitor) receivers(s settings) (all []receiver) {
-	for _, address := range s.Mail {
+// administrators returns the addresses of the enabled administrators, if alerts go to them. A demo
+// keeps its sample mailboxes as they are.
+func (m *Monitor) administrators(ctx context.Context, s settings) []string {
+	if !s.toAdministrators() || m.Settings.Demonstrates() && s.Administrators == nil {
+		return nil
+	}
+
+	addresses, err := engine.List(ctx, m.Store.Core.(*engine.Engine),
+		"SELECT address FROM account WHERE admin AND NOT disabled ORDER BY address", engine.FirstText)
+	if err != nil && ctx.Err() == nil {
+		m.Log.Warn("cannot find the administrators, who get the alerts", "error", err)
+	}
+	return addresses
+}
+
+func (m *Monitor) receivers(ctx context.Context, s settings) (all []receiver) {
+	listed := func(address string) bool { return slices.Contains(s.Mail, address) }
+	for _, address := range slices.Concat(s.Mail, slices.DeleteFunc(m.administrators(ctx, s), listed)) {
 		all = append(all, receiver{address, "", func(ctx context.Context, what Message) error {
 			return m.mail.SendUrgent(ctx, what.ID, address, what.title, what.Text)
 		}})
@@ -95,7 +113,7 @@ func (m *Monitor) pushToAdministrators(ctx context.Context, what Message) error 
 		} else if len(devices) > 0 {
 			outcome = nil
 			m.push.Notify(a.ID, notify.Notification{Title: web.Verbatim(what.title),
-				Body: web.Verbatim(what.body), Path: "/admin/alerts", Tag: string(what.Topic)})
+				Body: web.Verbatim(what.body), Path: "/admin/alerts", Tag: string(what.Topic) + " " + what.Finding})
 		}
 	}
 	return outcome

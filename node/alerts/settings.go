@@ -25,11 +25,13 @@ const (
 
 // settings holds the replicated alert settings.
 type settings struct {
-	Mail, Mute   []string
-	Webhook, NTP string
-	Push         bool
-	Every        time.Duration
-	Online       bool // set once alerts are configured; until then no outside service is queried
+	Mail, Mute     []string
+	Webhook, NTP   string
+	Push           bool
+	Every          time.Duration
+	Online         bool  // set once alerts are configured; until then no outside service is queried
+	Network        bool  // also make the checks of doctor that contact other servers
+	Administrators *bool // nil: as long as no other receiver was chosen
 }
 
 func defaults() settings { return settings{Every: time.Minute} }
@@ -48,6 +50,9 @@ type Change struct {
 	Mute    []string `json:"mute" help:"kind of alert not to raise"`
 	NTP     *string  `json:"ntp" help:"time server to compare the clocks with, HOST:PORT"`
 	Every   *string  `json:"every" help:"time between two checks; initially 1m"`
+
+	Administrators *bool `json:"administrators" help:"mail all administrators; initially on, until another receiver is set"`
+	Network        *bool `json:"network" help:"also check the DNS, the routes and port 25, as doctor does"`
 }
 
 func (s *settings) apply(in Change) (err error) {
@@ -60,6 +65,8 @@ func (s *settings) apply(in Change) (err error) {
 	control.Assign(&s.Webhook, in.Webhook)
 	control.Assign(&s.Push, in.Push)
 	control.Assign(&s.NTP, in.NTP)
+	control.Assign(&s.Network, in.Network)
+	s.Administrators = cmp.Or(in.Administrators, s.Administrators)
 	if in.Every != nil {
 		s.Every, _ = time.ParseDuration(*in.Every) // check refuses 0
 	}
@@ -70,6 +77,15 @@ func (s *settings) apply(in Change) (err error) {
 		}
 	}
 	return s.check()
+}
+
+// toAdministrators reports whether alerts are mailed to all administrators. Mail is empty, and not
+// nil, after the choice to mail nobody.
+func (s *settings) toAdministrators() bool {
+	if s.Administrators != nil {
+		return *s.Administrators
+	}
+	return s.Mail == nil && s.Webhook == "" && !s.Push
 }
 
 func (s *settings) check() error {

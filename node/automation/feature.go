@@ -8,8 +8,10 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
+	"trivet/node/health"
 	"trivet/storage"
 )
 
@@ -25,7 +27,8 @@ func (p *Part) Feature() feature.Part {
 			"webhook.resend", "webhook.rotate", "webhook.set", "webhook.skip", "webhook.test",
 		},
 		Effects:  map[string]work.Effect{"webhook.test": work.Resumed},
-		Findings: p.Findings,
+		Findings: feature.Checks(health.Automation, p.Findings),
+		Holds:    []gate.Hold{{List: p.waitingHooks}, {List: p.waitingSchedules, Activate: p.resumeSchedules}},
 		Jobs:     p.Jobs,
 		Data:     accountData,
 	}

@@ -177,3 +177,22 @@ func (s *Scheduler) drillIfDue(ctx context.Context) error {
 	}
 	return s.noteDrill(ctx, result)
 }
+
+// moveDrills gives the drills of a removed node to this one, or turns them off if it cannot make them.
+func (s *Scheduler) moveDrills(ctx context.Context, node, _ string, report *control.Mentions) error {
+	var drills DrillSchedule
+	if err := s.LoadSetting(ctx, settingDrills, &drills); err != nil || drills.Node != node {
+		return err
+	}
+
+	if node != s.ID() {
+		if _, err := s.scheduleDrills(ctx, drills); err == nil {
+			report.Cleared = append(report.Cleared, "its restore drills now run on node "+s.ID())
+			return nil
+		}
+	}
+
+	report.Remaining = append(report.Remaining, fmt.Sprintf("its restore drills are off: run 'trivet backup drill --every %s' "+
+		"on another node, with --identity and --work if they need those", drills.Every.String()))
+	return s.SaveSetting(ctx, settingDrills, DrillSchedule{})
+}

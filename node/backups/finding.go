@@ -1,7 +1,9 @@
 package backups
 
 import (
+	"cmp"
 	"context"
+	"slices"
 	"strconv"
 	"time"
 
@@ -30,17 +32,43 @@ func (s *Scheduler) describeBackups(ctx context.Context) (Status, error) {
 	return status, err
 }
 
-// Judge returns the health finding for the backups: whether they succeed, are recent enough, and
-// would restore as far as anybody knows.
+// Judge returns the most important of [Scheduler.Findings].
 func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
-	if rival := judgeRivals(status); rival != nil {
-		return *rival
+	return s.Findings(ctx, status)[0]
+}
+
+// Findings reports whether the backups succeed, are recent enough, and would restore as far as anybody
+// knows. It returns each problem, the most important first, or else one finding that is OK.
+func (s *Scheduler) Findings(ctx context.Context, status Status) (all []health.Finding) {
+	add := func(id string, f *health.Finding) {
+		if f != nil && f.Status != health.OK {
+			f.ID = id
+			all = append(all, *f)
+		}
 	}
-	f := s.judgeProgress(ctx, status)
-	if doubt := s.judgeRestorable(ctx, status); doubt != nil && f.Status != health.Fail {
-		return *doubt
+
+	progress := s.judgeProgress(ctx, status)
+	add("backup-writer", judgeRivals(status))
+	add("backup-destination "+s.ID(), s.judgeDestination(ctx, status))
+	if progress.Status == health.Fail {
+		add("backups", &progress)
 	}
-	return f
+	for _, where := range slices.Compact([]string{status.Schedule.Where, status.Last.Where}) {
+		add("backup-damage "+where, judgeDamage(status, where))
+	}
+	add("backup-incomplete", judgeIncomplete(status))
+	add("backup-drill", judgeDrills(status, s.Now()))
+	add("backup-coverage", s.judgeCoverage(ctx, status))
+	if progress.Status == health.Warn || all == nil {
+		progress.ID = "backups"
+		all = append(all, progress)
+	}
+
+	slices.SortStableFunc(all, func(a, b health.Finding) int { return cmp.Compare(a.Status, b.Status) }) // fail, then warn
+	for i := 1; i < len(all); i++ {
+		all[i].Check = health.Say("backups-further") // programs expect one finding of the check "backups"
+	}
+	return all
 }
 
 // judgeProgress reports whether backups succeed and are recent enough.

@@ -36,22 +36,6 @@ func judgeRivals(status Status) *health.Finding {
 	return nil
 }
 
-// judgeRestorable returns the worst reason to doubt that a restore would work, or nil.
-func (s *Scheduler) judgeRestorable(ctx context.Context, status Status) (worst *health.Finding) {
-	for _, f := range []*health.Finding{
-		judgeDamage(status, status.Schedule.Where),
-		judgeDamage(status, status.Last.Where),
-		judgeIncomplete(status),
-		judgeDrills(status, s.Now()),
-		s.judgeCoverage(ctx, status),
-	} {
-		if f != nil && (worst == nil || f.Status.Worse(worst.Status)) {
-			worst = f
-		}
-	}
-	return worst
-}
-
 func judgeDamage(status Status, where string) *health.Finding {
 	d, advice := status.damageAt(where), health.Say("backup-repair-advice", where)
 	if d.Lasting {
@@ -80,7 +64,8 @@ func judgeDrills(status Status, now time.Time) *health.Finding {
 	case last.Error != "":
 		return finding(health.Fail, health.Say("backup-drill-failed", last.Error), health.Say("backup-drill-advice"))
 	case drills.Every > 0 && status.Schedule.Where != "" && idle > 2*time.Duration(drills.Every):
-		return finding(health.Warn, health.Say("backup-drill-late", drills.Node), health.Say("backup-drill-advice"))
+		return finding(health.Warn, health.Say("backup-drill-late", drills.Node),
+			health.Say("backup-drill-late-advice", drills.Every.String()))
 	}
 	return nil
 }
@@ -90,7 +75,9 @@ func (s *Scheduler) judgeCoverage(ctx context.Context, status Status) *health.Fi
 	last := cmp.Or(status.Placed.Backup.Lineage, status.Last.Backup.Lineage)
 	switch held := s.Gate.Check(work.External); {
 	case held != nil && status.Schedule.Where != "":
-		return finding(health.Warn, health.Say("backup-held", held), health.Say("see-backups"))
+		f := finding(health.Warn, health.Say("backup-held", held), health.Say("see-backups"))
+		f.Echo = true // of the gate's finding
+		return f
 	case status.unscheduled != "" && status.Schedule.Where == "":
 		return finding(health.Warn, health.Say("backup-unscheduled", status.unscheduled), health.Say("backup-advice"))
 	case last != "" && last != status.History:
@@ -132,7 +119,7 @@ func (s *Scheduler) judgeEarlier(ctx context.Context) []health.Finding {
 	return []health.Finding{*f}
 }
 
-// findings returns what doctor shows besides the result of [Scheduler.Judge].
+// findings returns what doctor shows besides the result of [Scheduler.Findings].
 func (s *Scheduler) findings(ctx context.Context) []health.Finding {
 	return append(s.judgeEarlier(ctx), s.judgeVersioning(ctx)...)
 }

@@ -40,5 +40,7 @@ func (s *Scheduler) noteKept(ctx context.Context, kept Kept) error {
 func (c ControlState) NoteKept(ctx context.Context, r *backup.Repository) {
 	ctx, cancel := context.WithTimeout(ctx, barrierTimeout)
 	defer cancel()
-	_ = c.Do(ctx, "backup.report", outcome{Kept: new(keptAt(ctx, r))}, &control.Nothing{}) // the next check counts again
+
+	left := outcome{Kept: new(keptAt(ctx, r)), Plain: plainAt(ctx, r)}
+	_ = c.Do(ctx, "backup.report", left, &control.Nothing{}) // the next check counts again
 }

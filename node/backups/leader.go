@@ -34,6 +34,8 @@ func (s *Scheduler) Run(ctx context.Context) {
 			return
 		case status.Schedule.Continuous && status.shipped.Index == 0:
 			return // the backup must not precede the start of the log
+		case errors.Is(s.checkMarker(ctx, status.Schedule.Where), backup.ErrNoMarker):
+			return // the finding says so, and the work resumes as soon as the disk is back
 		case !s.Now().Before(status.Next):
 			err = s.backUpWhileLeading(ctx, status)
 		case check != checkNone:
@@ -120,7 +122,7 @@ func (s *Scheduler) backUp(ctx context.Context) error {
 	}
 	s.Log.Info("backed up", "to", schedule.Where, "backup", b.ID, "octets", b.Size, "new", b.New)
 	pruneErr := s.prune(ctx, schedule, repository) // incomplete backups must not pile up either
-	return cmp.Or(err, pruneErr, s.noteKept(ctx, keptAt(ctx, repository)))
+	return cmp.Or(err, pruneErr, s.noteKept(ctx, keptAt(ctx, repository)), s.notePlain(ctx, plainAt(ctx, repository)))
 }
 
 // prune removes old backups, unless another server may need them.

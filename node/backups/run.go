@@ -87,7 +87,7 @@ func (j *Job) checkSpace(ctx context.Context, size int64) error {
 }
 
 func (j *Job) run(ctx context.Context) (backup.Backup, error) {
-	about, err := j.State.about(ctx, stateRequest{Encrypted: len(j.Keys.Recipients()) > 0})
+	about, err := j.State.about(ctx, stateRequest{Encrypted: len(j.Keys.Recipients()) > 0, Where: j.Repository.String()})
 	if err != nil {
 		return backup.Backup{}, err
 	}

@@ -18,6 +18,7 @@ import (
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
 	"trivet/node/cluster"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -34,9 +35,10 @@ type Scheduler struct {
 	jobs    *jobs.Runner
 	shipped atomic.Pointer[position] // nil unless this node ships the log
 
-	claiming sync.Mutex                // guards this node's ledgers
-	tookOver atomic.Pointer[time.Time] // see takeoverPause
-	stating  singleflight.Group
+	claiming    sync.Mutex                // guards this node's ledgers
+	tookOver    atomic.Pointer[time.Time] // see takeoverPause
+	unreachable atomic.Pointer[failedLook]
+	stating     singleflight.Group
 }
 
 // New returns the scheduler of a replica.
@@ -152,7 +154,8 @@ type (
 	// Plan is a request to set the schedule.
 	Plan struct {
 		Schedule
-		Plain bool `json:"plain,omitempty"` // allow unencrypted backups of an encrypted node, or after encrypted ones
+		Plain   bool `json:"plain,omitempty"`    // allow unencrypted backups of an encrypted node, or after encrypted ones
+		NewDisk bool `json:"new_disk,omitempty"` // accept the scheduled directory although it lacks its marker
 	}
 	// listedBackups lists the backups at the scheduled destination, newest first.
 	listedBackups struct {
@@ -246,23 +249,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 		return tried, control.Invalid("schedule continuous backups", "upgrade all nodes first")
 	}
 	if in.Where != "" {
-		var before Schedule
-		if err := s.LoadSetting(ctx, settingBackupSchedule, &before); err != nil {
-			return tried, err
-		}
-		if in.Access == (backup.Access{}) && in.Where == before.Where {
-			in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
-		}
-		in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays)
-		repository, err := in.check(ctx)
-		if err != nil {
-			return tried, &storage.Error{
-				Op:   "schedule backups",
-				Kind: storage.KindInvalid,
-				Err:  err,
-			}
-		}
-		if tried, err = s.testDestination(ctx, in.Schedule, repository); err != nil {
+		if tried, err = s.prepare(ctx, &in); err != nil {
 			return tried, err
 		}
 	}
@@ -271,10 +258,45 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 			return tried, err
 		}
 	}
-	return tried, errors.Join(s.SaveSetting(ctx, settingBackupSchedule, in.Schedule),
+
+	err = errors.Join(s.SaveSetting(ctx, settingBackupSchedule, in.Schedule),
 		s.SaveSetting(ctx, settingVersioning, tried.Versioning),
 		s.SaveSetting(ctx, settingUnscheduled, ""),
 		s.SaveSetting(ctx, settingBackupFailure, Failure{}))
+	if err != nil || !in.NewDisk {
+		return tried, err
+	}
+	return tried, s.beginNewDisk(ctx)
+}
+
+// prepare completes and checks a plan, and tests and marks its destination.
+func (s *Scheduler) prepare(ctx context.Context, in *Plan) (Trial, error) {
+	var before Schedule
+	if err := s.LoadSetting(ctx, settingBackupSchedule, &before); err != nil {
+		return Trial{}, err
+	}
+
+	in.VerifyDays = cmp.Or(in.VerifyDays, before.VerifyDays)
+	if in.Access == (backup.Access{}) && in.Where == before.Where {
+		in.Access = before.Access // credentials are never displayed, so the caller cannot resend them
+	}
+
+	repository, err := in.check(ctx)
+	if err != nil {
+		return Trial{}, &storage.Error{Op: "schedule backups", Kind: storage.KindInvalid, Err: err}
+	}
+	if err := s.checkPolicy(ctx, len(in.Recipients) > 0); err != nil {
+		return Trial{}, err
+	}
+	if err := s.refuseUnmarked(ctx, in.Where); err != nil && !in.NewDisk {
+		return Trial{}, err
+	}
+
+	tried, err := s.testDestination(ctx, in.Schedule, repository)
+	if err != nil {
+		return tried, err
+	}
+	return tried, s.mark(ctx, repository)
 }
 
 // scheduledDestination returns the schedule and opens its destination.
@@ -293,6 +315,9 @@ func (s *Scheduler) scheduledDestination(
 	}
 	if keys, err = backup.ParseRecipients(schedule.Recipients); err == nil {
 		r, err = openWithClock(schedule.Where, &schedule.Access, keys, s.Now)
+	}
+	if err == nil {
+		r, err = s.guard(ctx, r)
 	}
 	return schedule, r, keys, err
 }
@@ -358,6 +383,16 @@ func (s *Scheduler) Unschedule(ctx context.Context) error {
 	return errors.Join(err, s.SaveSetting(ctx, settingUnscheduled, cmp.Or(status.Schedule.Where, status.unscheduled)))
 }
 
+// waiting lists the schedule if a restore has turned it off.
+func (s *Scheduler) waiting(ctx context.Context) ([]gate.Waiting, error) {
+	var where string
+	if err := s.LoadSetting(ctx, settingUnscheduled, &where); err != nil || where == "" {
+		return nil, err
+	}
+	return []gate.Waiting{{What: "scheduled backups", Reason: gate.Manual, Why: "the original may still write there",
+		Fix: "trivet backup schedule " + where}}, nil
+}
+
 func (s *Scheduler) backgroundJobs() []work.Job {
 	return []work.Job{
 		{Name: "make, check and prune backups", Effect: work.External, EveryNode: true, Run: work.Func(s.Run)},
@@ -384,9 +419,11 @@ func (s *Scheduler) Feature() feature.Part {
 			mux.HandleFunc("POST "+PathStream, s.ServeState)
 			mux.HandleFunc("POST "+PathTier, s.ServeTier)
 		},
-		Peers:    s.PeerHandlers(),
-		Jobs:     s.backgroundJobs,
-		Findings: s.findings,
-		None:     feature.Pages,
+		Peers:       s.PeerHandlers(),
+		Jobs:        s.backgroundJobs,
+		Findings:    []feature.Check{{Topic: health.Setup, Run: s.findings}},
+		Holds:       []gate.Hold{{List: s.waiting}},
+		NodeRemoved: s.moveDrills,
+		None:        feature.Pages,
 	}
 }

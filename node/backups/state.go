@@ -47,7 +47,8 @@ const (
 type (
 	// stateRequest asks for a description of the state to back up.
 	stateRequest struct {
-		Encrypted bool `json:"encrypted"` // also return the cluster's index key
+		Encrypted bool   `json:"encrypted"`       // also return the cluster's index key
+		Where     string `json:"where,omitempty"` // the destination, if a backup follows
 	}
 	// stateAbout is the response to a stateRequest.
 	stateAbout struct {
@@ -112,6 +113,12 @@ func (s nodeState) about(ctx context.Context, in stateRequest) (a stateAbout, er
 	if err := s.ReadBarrier(barrierCtx); err != nil {
 		a.Behind = err.Error()
 	}
+	if in.Where != "" {
+		if err := cmp.Or(s.checkPolicy(ctx, in.Encrypted), s.refuseUnmarked(ctx, in.Where)); err != nil {
+			return a, err
+		}
+	}
+
 	a.Node, a.Release = s.ID(), s.Version
 	if a.Lineage, _, err = s.lineage(ctx); err != nil {
 		return a, err

@@ -176,6 +176,7 @@ func (c ControlState) NoteCheck(ctx context.Context, r *backup.Repository, found
 type outcome struct {
 	Check      *checkReport   `json:"check,omitempty"`
 	Kept       *Kept          `json:"kept,omitempty"`
+	Plain      *PlainCopies   `json:"plain,omitempty"` // accompanies Kept
 	Drill      *Drilled       `json:"drill,omitempty"`
 	Incomplete *backup.Backup `json:"incomplete,omitempty"`
 }
@@ -185,7 +186,7 @@ func (s *Scheduler) noteOutcome(ctx context.Context, in outcome) (_ control.Noth
 	case in.Check != nil:
 		err = s.noteCheck(ctx, *in.Check)
 	case in.Kept != nil:
-		err = s.noteKept(ctx, *in.Kept)
+		err = errors.Join(s.noteKept(ctx, *in.Kept), s.notePlain(ctx, in.Plain))
 	case in.Drill != nil:
 		err = s.noteDrill(ctx, *in.Drill)
 	case in.Incomplete != nil:
@@ -214,13 +215,16 @@ func (s *Scheduler) noteCheck(ctx context.Context, in checkReport) error {
 	return s.SaveSetting(ctx, settingBackupChecked, status.checkedAfter(in, s.Now()))
 }
 
-// compareDestination looks for versioning, for a second writer, and for a log that has lost its end.
+// compareDestination looks for versioning, plain copies, a second writer, and a log that has lost its end.
 func (s *Scheduler) compareDestination(ctx context.Context, status Status) error {
 	_, repository, _, err := s.scheduledDestination(ctx)
 	if err != nil {
 		return err
 	}
 	if err := s.noteVersioning(ctx, repository); err != nil {
+		return err
+	}
+	if err := s.notePlain(ctx, plainAt(ctx, repository)); err != nil {
 		return err
 	}
 	if _, err := s.assertClaim(ctx, repository, claim.Look); err != nil || !status.canSurvey() {

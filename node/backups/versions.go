@@ -15,7 +15,7 @@ func (s *Scheduler) noteVersioning(ctx context.Context, r *backup.Repository) er
 	return s.SaveSetting(ctx, settingVersioning, r.Versioning(ctx))
 }
 
-// judgeVersioning reports a bucket that keeps deleted backups. That raises no alert.
+// judgeVersioning reports a bucket that keeps deleted backups.
 func (s *Scheduler) judgeVersioning(ctx context.Context) []health.Finding {
 	status, err := s.Status(ctx)
 	if err != nil || !status.Versioning.Enabled {

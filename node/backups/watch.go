@@ -2,10 +2,13 @@ package backups
 
 import (
 	"context"
+	"errors"
 	"time"
 
+	"trivet/backup"
 	"trivet/internal/base/claim"
 	"trivet/node/clock"
+	"trivet/storage"
 )
 
 // The longest intervals at which the leader looks for a second writer.
@@ -26,7 +29,8 @@ func (s *Scheduler) watch(ctx context.Context) {
 	clock.Every(ctx, time.Second, func(ctx context.Context) {
 		if !s.Leads() {
 			w = watcher{Scheduler: s}
-		} else if err := w.round(ctx); err != nil { // backups, checks and shipping report a failing destination
+			s.unreachable.Store(nil)
+		} else if err := w.round(ctx); err != nil {
 			s.Log.Debug("cannot look at the backups", "error", err)
 		}
 	})
@@ -57,7 +61,9 @@ func (w *watcher) round(ctx context.Context) error {
 		return err
 	}
 	mode := claim.ModeFor(w.renewed, interval)
-	if _, err := w.assertClaim(ctx, repository, mode); err != nil {
+	_, err = w.assertClaim(ctx, repository, mode)
+	w.noteLook(schedule.Where, err)
+	if err != nil {
 		return err
 	}
 	if mode == claim.Renew {
@@ -68,6 +74,22 @@ func (w *watcher) round(ctx context.Context) error {
 	}
 	w.probed = w.looked
 	return w.probe(ctx, repository, status)
+}
+
+// failedLook is the error of the leader's last request to a destination.
+type failedLook struct {
+	where string
+	err   error
+}
+
+// noteLook records the result of a look for the finding. That checks the marker by itself, and other
+// findings report the faults of the cluster.
+func (w *watcher) noteLook(where string, err error) {
+	if _, own := errors.AsType[*storage.Error](err); err == nil || own || errors.Is(err, backup.ErrNoMarker) {
+		w.unreachable.Store(nil)
+		return
+	}
+	w.unreachable.Store(&failedLook{where, err})
 }
 
 // claimBeforeShipping renews the claim, and reports whether this node has anything to ship. A clone

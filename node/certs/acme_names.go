@@ -51,13 +51,20 @@ func (m *Manager) wantedNames(
 	if hosts, err = m.cluster.Hosts(ctx); err != nil {
 		return nil, nil, err
 	}
+
+	names, err = m.namesFor(ctx, s, hosts)
+	return hosts, names, err
+}
+
+// namesFor returns the names that a cluster of some hosts wants.
+func (m *Manager) namesFor(ctx context.Context, s ACMESettings, hosts []cluster.Host) (names []wantedName, _ error) {
 	domains, err := m.Store.Domains(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	sites, err := m.Store.Sites.Catalogue(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	seen := map[string]bool{}
 	add := func(optional bool, some ...string) {
@@ -83,7 +90,7 @@ func (m *Manager) wantedNames(
 			add(true, prefix+d.Name)
 		}
 	}
-	return hosts, names, nil
+	return names, nil
 }
 
 // underWildcard reports whether name has no certificate of its own and needs none, because a

@@ -93,7 +93,28 @@ func (m *Manager) toRenew(
 	if err := m.ACME.askRenewal(ctx, c, name, leaf); err != nil && ctx.Err() == nil {
 		m.Log.Info("cannot get renewal information from the certificate authority", "error", err)
 	}
-	return m.Now().After(renewAt(leaf, m.ACME.renewal(ctx, c, name, leaf)))
+
+	due := renewAt(leaf, m.ACME.renewal(ctx, c, name, leaf))
+	return m.Now().After(due) && !m.justObtained(ctx, c, name, leaf, due)
+}
+
+const (
+	// reorderPause keeps the orders for one name below Let's Encrypt's limit of five a week.
+	reorderPause = 48 * time.Hour
+	// backdating is how long before its issue a certificate may begin.
+	backdating = 2 * time.Hour
+)
+
+// justObtained reports whether a certificate was stored lately, and looked old and due even then. This
+// node's clock is ahead of the CA's in that case, so the next certificate would be no better.
+func (m *Manager) justObtained(ctx context.Context, c *acmeClient, name string, leaf *x509.Certificate, due time.Time) bool {
+	file, err := m.ACME.storage.Stat(ctx, certmagic.StorageKeys.SiteCert(c.issuer.IssuerKey(), name))
+	if err != nil {
+		return false // the order reports it
+	}
+
+	stored := file.Modified
+	return stored.After(due) && stored.Sub(leaf.NotBefore) > backdating && m.Now().Sub(stored).Abs() < reorderPause
 }
 
 // orderOne orders one certificate and records the outcome.
@@ -148,6 +169,11 @@ func (m *Manager) forgetCertificate(
 	if m.Keyring.importedFor(in.Name) {
 		return control.Removed{Removed: in.Name}, m.keepImported(ctx, nil)
 	}
+	return m.forgetOrdered(ctx, in)
+}
+
+// forgetOrdered is like forgetCertificate, and leaves an imported certificate alone.
+func (m *Manager) forgetOrdered(ctx context.Context, in control.Named) (control.Removed, error) {
 	files, err := m.Store.CertificateFiles(ctx, certificateFolder)
 	if err != nil {
 		return control.Removed{}, err

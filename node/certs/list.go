@@ -23,6 +23,9 @@ type Entry struct {
 	NextTry  time.Time `json:"next_try,omitzero"`
 	// HeldUntil is set while the CA has asked not to be sent this order (Retry-After).
 	HeldUntil time.Time `json:"held_until,omitzero"`
+	// Unused means that nothing renews the certificate, because no node or site has its name.
+	// Only [Manager.Expected] sets it.
+	Unused bool `json:"-"`
 }
 
 // SourceNone marks a name that has no certificate.

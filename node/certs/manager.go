@@ -96,6 +96,7 @@ func (m *Manager) Feature() feature.Part {
 		EarlyJobs: feature.Loop("reload certificates", work.Internal, func(ctx context.Context) {
 			m.Keyring.Run(ctx)
 		}),
-		None: feature.Pages | feature.Findings,
+		NodeRemoved: m.forgetNode,
+		None:        feature.Pages | feature.Findings,
 	}
 }

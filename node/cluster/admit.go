@@ -29,6 +29,8 @@ type joinRequest struct {
 	Node    string `json:"node"`    // requested node name
 	Request []byte `json:"request"` // PKCS #10 with its public key
 	Level   int    `json:"level"`   // feature level of its release
+
+	Encrypted bool `json:"encrypted,omitempty"` // it has a master key
 }
 
 // joinAnswer carries the new node's credentials.
@@ -88,6 +90,10 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 				m.Store.Level()),
 		}
 	}
+	if err := m.refusePlain(ctx, in); err != nil {
+		return joinAnswer{}, err
+	}
+
 	request, err := x509.ParseCertificateRequest(in.Request)
 	if err == nil {
 		err = request.CheckSignature()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/crypt"
 	"trivet/node/config"
 	"trivet/node/replica"
 	"trivet/storage"
@@ -25,6 +26,8 @@ type Host struct {
 	// Key is the hexadecimal SHA-256 of the public key in the certificate served for Name.
 	Key     string `json:"key"`
 	Trusted bool   `json:"trusted"` // whether clients trust that certificate
+
+	Encrypted bool `json:"encrypted,omitempty"` // at rest
 }
 
 // Self returns this node's details.
@@ -33,6 +36,7 @@ func (m *Membership) Self() Host {
 		Node:      m.ID(),
 		Name:      strings.ToLower(m.Hostname()),
 		Addresses: slices.DeleteFunc(config.PublicAddresses(), m.Settings.VirtualAddress.Contains),
+		Encrypted: crypt.On(),
 	}
 	h.Key, h.Trusted = m.Certificates.Standing(h.Name)
 	return h

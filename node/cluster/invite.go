@@ -26,6 +26,7 @@ type Invitation struct {
 	Address     string   `json:"address"` // at which the other machine must reach this node
 	Listener    Listener `json:"listener"`
 	ServiceName string   `json:"service_name,omitempty"`
+	Encrypted   bool     `json:"encrypted,omitempty"` // the new node should have a master key
 }
 
 // invite opens the cluster listener if necessary, and creates a join token. Only the hash of its
@@ -45,6 +46,11 @@ func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitati
 	if err != nil {
 		return Invitation{}, err
 	}
+	encrypted, err := m.encrypted(ctx)
+	if err != nil {
+		return Invitation{}, err
+	}
+
 	t := Token{authority: a.hash(), expires: m.Now().Add(in.Valid)}
 	if t.addresses, err = m.memberAddresses(ctx); err != nil {
 		return Invitation{}, replica.StorageError(err)
@@ -65,6 +71,7 @@ func (m *Membership) invite(ctx context.Context, in InvitationRequest) (Invitati
 		Address:     m.address(),
 		Listener:    listener,
 		ServiceName: m.ServiceName(),
+		Encrypted:   encrypted,
 	}, nil
 }
 

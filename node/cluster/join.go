@@ -19,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/crypt"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
@@ -81,7 +82,7 @@ func askToJoin(ctx context.Context, t Token, name string) (*credentials, joinAns
 		return nil, joinAnswer{}, fmt.Errorf("make a certificate request: %w", err)
 	}
 	var answer joinAnswer
-	in := joinRequest{Secret: t.secret[:], Node: name, Request: request, Level: storage.Level}
+	in := joinRequest{Secret: t.secret[:], Node: name, Request: request, Level: storage.Level, Encrypted: crypt.On()}
 	if err := askAny(ctx, t, pathJoin, in, &answer); err != nil {
 		return nil, answer, err
 	}
@@ -203,6 +204,9 @@ func (options JoinOptions) prepare(
 	}
 	defaultAddress(s, o.From)
 	warnings, err = options.tolerate(checkReachable(ctx, t, *s, o.Members)...)
+	if o.Encrypted && !crypt.On() {
+		warnings = append(warnings, plainWarning)
+	}
 	return slices.Concat(warnings, o.differences(s.Listen)), err
 }
 

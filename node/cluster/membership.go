@@ -22,6 +22,7 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/datadir"
+	"trivet/node/health"
 	"trivet/node/pki"
 	"trivet/node/replica"
 	"trivet/raft"
@@ -36,6 +37,8 @@ type Membership struct {
 	// Certificates must be set before the node starts. It is not an argument of New because the
 	// certificate manager depends on the membership.
 	Certificates Certificates
+	// Features clean up after a removed node.
+	Features []feature.Part
 
 	identity  *identity
 	opening   sync.Mutex // serialises the opening of listeners
@@ -407,6 +410,7 @@ func (m *Membership) Feature() feature.Part {
 		Peers:     m.PeerHandlers(),
 		Jobs:      feature.Loop("publish this node's details", work.Internal, m.Run),
 		EarlyJobs: feature.Loop("follow the service name", work.Internal, m.followName),
-		None:      feature.Pages | feature.Findings,
+		Findings:  []feature.Check{{Topic: health.Node, Scope: feature.Machine, Run: m.addressFindings}},
+		None:      feature.Pages,
 	}
 }

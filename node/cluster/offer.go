@@ -32,6 +32,8 @@ type offer struct {
 	Members  []string          `json:"members"`  // cluster addresses of the nodes that are ready
 	From     string            `json:"from"`     // IP address from which the request came
 	Named    bool              `json:"named"`    // the service has a name
+
+	Encrypted bool `json:"encrypted,omitempty"` // see [Membership.encrypted]
 }
 
 // serveOffer answers the holder of an invitation, which stays unused.
@@ -62,7 +64,9 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 			o.Settings[k.Name] = k.Value.String()
 		}
 	}
-	return o, nil
+
+	o.Encrypted, err = m.encrypted(r.Context())
+	return o, err
 }
 
 // apply copies the offered listeners and settings to s, except those that the operator has given.

@@ -50,10 +50,34 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 	if err := m.setNodeRecord(ctx, in.Name, record); err != nil {
 		return control.Removed{}, err
 	}
+
+	out := control.Removed{Removed: in.Name}
+	if in.Name == m.ID() {
+		out.Mentions = m.cleanUp(ctx, in.Name)
+	}
 	if err := m.Raft.Remove(ctx, in.Name); err != nil && !m.left(ctx, in.Name, err) {
 		return control.Removed{}, replica.StorageError(err)
 	}
-	return control.Removed{Removed: in.Name}, nil
+	if in.Name != m.ID() {
+		out.Mentions = m.cleanUp(ctx, in.Name)
+	}
+	return out, nil
+}
+
+// cleanUp has each feature forget a node. A step that fails is among those that are left to do.
+func (m *Membership) cleanUp(ctx context.Context, node string) *control.Mentions {
+	report := &control.Mentions{Remaining: []string{"stop the node, and delete its data directory, which has all mail and keys"}}
+	h, _ := m.host(ctx, node) // a node that never ran has no host name
+
+	for _, f := range m.Features {
+		if f.NodeRemoved == nil {
+			continue
+		}
+		if err := f.NodeRemoved(ctx, node, h.Name, report); err != nil {
+			report.Remaining = append(report.Remaining, fmt.Sprintf("check its %s, which could not be cleaned up: %v", f.Name, err))
+		}
+	}
+	return report
 }
 
 // withoutMajority returns the unreachable voters if the reachable ones would not be a majority

@@ -70,6 +70,9 @@ func (m *Membership) Status(ctx context.Context, _ control.Nothing) (Status, err
 	problem := m.serving()
 	if problem != nil {
 		status.Ready, status.Problem = false, problem.Error()
+		if err := m.CheckAddress(ctx); err != nil {
+			status.Problem += "; " + err.Error()
+		}
 	} else if err := m.Room(); err != nil {
 		status.NoMail = err.Error()
 	}

@@ -14,7 +14,7 @@ import (
 
 // Limits of requests between nodes.
 const (
-	maxClusterMessage = 64 << 10 // bytes in a request or response
+	maxClusterMessage = 1 << 20 // bytes in a request or response
 	PeerTimeout       = 20 * time.Second
 )
 

@@ -31,19 +31,23 @@ func New(r *replica.Replica, hosted *sites.Service, submitter func() *submit.Ser
 }
 
 // Findings reports the databases whose mail needs attention.
-func (p *Part) Findings(ctx context.Context) []health.Finding {
+func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
 	names, total, err := p.Service.Troubled(ctx)
-	if err == nil && total == 0 {
-		return nil
+	check := health.Say("dbmail")
+	found := health.Say("fetch-found", len(names), total)
+
+	switch {
+	case err != nil:
+		return []health.Finding{{Check: check, Status: health.Fail, Found: web.Verbatim(err.Error())}}
+	case total > 0 && len(names) == 0:
+		return []health.Finding{{Check: check, Status: health.OK, Found: found}}
 	}
-	f := health.Finding{Check: health.Say("dbmail"), Status: health.OK,
-		Found: health.Say("fetch-found", len(names), total)}
-	if err != nil {
-		f.Status, f.Found = health.Fail, web.Verbatim(err.Error())
-	} else if len(names) > 0 {
-		f.Status, f.Advice = health.Warn, health.Say("dbmail-advice", names[0])
+
+	for _, name := range names {
+		all = append(all, health.Finding{ID: health.IDOf(check, name), Check: check, Status: health.Warn,
+			Found: found, Advice: health.Say("dbmail-advice", name)})
 	}
-	return []health.Finding{f}
+	return all
 }
 
 // unsubscribeURL returns a link to the page for leaving a group. In place of the group's address it has

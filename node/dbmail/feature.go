@@ -6,7 +6,9 @@ import (
 	"strings"
 
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
 	"trivet/internal/feature/sqlmail"
+	"trivet/node/health"
 	"trivet/storage"
 )
 
@@ -20,7 +22,8 @@ func (p *Part) Feature() feature.Part {
 			"database.inbox", "database.outbox", "database.retry", "suppression.add",
 			"suppression.remove",
 		},
-		Findings: p.Findings,
+		Findings: feature.Checks(health.Automation, p.Findings),
+		Holds:    []gate.Hold{p.Service.Hold()},
 		Jobs:     p.Service.Jobs,
 		Data:     accountData,
 	}

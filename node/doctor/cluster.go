@@ -3,34 +3,23 @@ package doctor
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"trivet/node/cluster"
 	"trivet/node/health"
-	"trivet/node/replica"
 	"trivet/raft"
 	"trivet/web"
 )
 
 // quorum reports how many more nodes may fail.
-func (d *checkup) quorum(ctx context.Context) []health.Finding {
-	f := health.Finding{Check: health.Say("quorum"), Status: health.OK}
-	if err := d.node.Raft.Serving(); errors.Is(err, raft.ErrRemoved) {
-		f.Status = health.Fail
-		f.Found = health.Say("removed")
-		f.Advice = health.Say("removed-advice")
-		return []health.Finding{f}
-	} else if err != nil {
-		f.Status = health.Fail
-		f.Found = web.Verbatim(err.Error())
-		f.Advice = health.Say("see-cluster")
-		return []health.Finding{f}
+func (d *checkup) quorum(context.Context) []health.Finding {
+	if err := d.node.Raft.Serving(); err != nil {
+		return []health.Finding{d.notServing(err)}
 	}
-	members, err := d.node.Raft.Members(ctx)
-	if err != nil {
-		return failing(health.Say("quorum"), replica.StorageError(err))(ctx)
-	}
-	q := cluster.QuorumOf(members)
+
+	f := health.Finding{Check: health.Say("quorum"), Status: health.Warn}
+	q := cluster.QuorumOf(d.members)
 	switch {
 	case q.Voters == 1:
 		f.Found = health.Say("quorum-one")
@@ -39,17 +28,69 @@ func (d *checkup) quorum(ctx context.Context) []health.Finding {
 	default:
 		f.Found = health.Say("quorum-of", q.Healthy, q.Voters, q.FailureTolerance)
 	}
+
+	f.Echo = len(q.Missing)+len(q.BrokenLinks) > 0
 	switch {
 	case len(q.Missing) > 0 && q.FailureTolerance == 0:
-		f.Status, f.Advice = health.Warn, health.Say("quorum-wait", health.Listed(q.Missing))
+		f.Advice = health.Say("quorum-wait", health.Listed(q.Missing))
 	case len(q.Missing) > 0:
-		f.Status, f.Advice = health.Warn, health.Say("look-at", health.Listed(q.Missing))
+		f.Advice = health.Say("look-at", health.Listed(q.Missing))
 	case len(q.BrokenLinks) > 0:
-		f.Status, f.Advice = health.Warn, health.Say("quorum-link", q.BrokenLinks[0].From, q.BrokenLinks[0].To)
-	case q.Voters > 1 && q.Voters%2 == 0:
-		f.Status, f.Advice = health.Warn, health.Say("quorum-even")
+		f.Advice = health.Say("quorum-link", q.BrokenLinks[0].From, q.BrokenLinks[0].To)
+	case q.Voters%2 == 0:
+		f.Topic = health.Setup
+		f.Advice = health.Say("quorum-even")
+	default:
+		f.Status = health.OK
 	}
 	return []health.Finding{f}
+}
+
+// notServing explains why this node serves no clients.
+func (d *checkup) notServing(err error) health.Finding {
+	f := health.Finding{Check: health.Say("quorum"), Status: health.Fail}
+	switch {
+	case errors.Is(err, raft.ErrRemoved):
+		f.Found = health.Say("removed")
+		f.Advice = health.Say("removed-advice")
+	case errors.Is(err, raft.ErrNoQuorum):
+		f.Found = health.Say("quorum-lost", d.node.ID())
+		f.Advice = health.Say("quorum-lost-advice")
+	default:
+		f.Echo = true
+		f.Found = web.Verbatim(err.Error())
+		f.Advice = health.Say("see-cluster")
+	}
+	return f
+}
+
+// nodes checks that each node answers and keeps up. Doctor only warns of one that does not, because
+// the others serve.
+func (d *checkup) nodes(context.Context) (all []health.Finding) {
+	broken := cluster.QuorumOf(d.members).BrokenLinks
+	noQuorum := errors.Is(d.node.Raft.Ready(), raft.ErrNoQuorum)
+
+	for _, m := range d.members {
+		f := health.Finding{Topic: health.About(health.Node, m.ID), Check: health.Say("member", m.ID),
+			Status: health.Warn, Urgent: true, Advice: health.Say("member-advice", m.ID)}
+
+		switch link := slices.IndexFunc(broken, func(l cluster.Link) bool { return l.From == m.ID }); {
+		case !m.InContact():
+			f.Found = health.Say("member-silent")
+		case m.Full, noQuorum:
+			continue // these have findings of their own
+		case len(cluster.QuorumOf([]raft.Member{m}).Missing) > 0:
+			f.Found = health.Say("member-unready")
+		case link >= 0:
+			f.Found = health.Say("quorum-link", m.ID, broken[link].To)
+		case m.ID == d.node.ID():
+			continue
+		default:
+			f = health.Finding{Topic: f.Topic, Check: f.Check, Status: health.OK, Found: health.Say("answers")}
+		}
+		all = append(all, f)
+	}
+	return all
 }
 
 const (
@@ -60,13 +101,9 @@ const (
 
 // links checks the round trip time to each other node.
 func (d *checkup) links(ctx context.Context) []health.Finding {
-	members, err := d.node.Raft.Members(ctx)
-	if err != nil {
-		return failing(health.Say("peer-links"), replica.StorageError(err))(ctx)
-	}
 	var findings []health.Finding
-	for _, m := range members {
-		if m.ID == d.node.ID() {
+	for _, m := range d.members {
+		if m.ID == d.node.ID() || !m.InContact() {
 			continue
 		}
 		took, err := d.node.cluster.RoundTrip(ctx, m)
@@ -93,18 +130,14 @@ func linkFinding(id string, took, heartbeat time.Duration) health.Finding {
 	return f
 }
 
-// peerClocks checks the clock skew of the other nodes.
-func (d *checkup) peerClocks(ctx context.Context) []health.Finding {
-	members, err := d.node.Raft.Members(ctx)
-	if err != nil {
-		return failing(health.Say("peer-clocks"), replica.StorageError(err))(ctx)
-	}
-	var findings []health.Finding
-	for _, m := range members {
-		if m.ID == d.node.ID() || m.LastContact < 0 {
-			continue
+// peerClocks compares the nodes' clocks with the leader's.
+func (d *checkup) peerClocks(context.Context) (findings []health.Finding) {
+	for _, m := range d.members {
+		f := clockFinding(health.Say("peer-clock", m.ID), m.ClockSkew)
+		f.Topic = health.About(health.Clock, m.ID)
+		if m.InContact() && (m.ID != d.node.ID() || f.Status != health.OK) {
+			findings = append(findings, f)
 		}
-		findings = append(findings, clockFinding(health.Say("peer-clock", m.ID), m.ClockSkew))
 	}
 	return findings
 }

@@ -14,7 +14,7 @@ func (d *checkup) phones(ctx context.Context) (findings []health.Finding) {
 	check, host := health.Say("dav"), d.node.WebHost()
 	warn := func(found, advice health.Phrase) {
 		findings = append(findings,
-			health.Finding{Check: check, Status: health.Warn, Found: found,
+			health.Finding{ID: health.IDOf(found), Check: check, Status: health.Warn, Found: found,
 				Advice: advice})
 	}
 	used, err := d.node.Store.Collections.Totals(ctx)
@@ -28,6 +28,7 @@ func (d *checkup) phones(ctx context.Context) (findings []health.Finding) {
 		warn(health.Say("dav-no-https"), health.Say("dav-no-https-advice"))
 	case !trusted:
 		warn(health.Say("dav-untrusted", name), health.Say("self-signed-advice"))
+		findings[0].Echo = true // of the finding on the certificate
 	case strings.Contains(host(), ":"):
 		warn(health.Say("dav-port", host()), health.Say("dav-port-advice"))
 	default:

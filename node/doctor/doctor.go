@@ -3,9 +3,11 @@ package doctor
 import (
 	"context"
 	"net"
+	"net/http"
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"trivet/hosting"
@@ -19,6 +21,7 @@ import (
 	"trivet/node/health"
 	"trivet/node/replica"
 	"trivet/node/zone"
+	"trivet/raft"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -30,21 +33,23 @@ type Node struct {
 	Sandbox func(context.Context) (landlock bool, err error) // probes the application sandbox
 	// SignOn returns the findings of single sign-on. It contacts the providers if live is set.
 	SignOn func(ctx context.Context, live bool) []health.Finding
-	// Tier returns the findings of tiered storage; it may be nil.
-	Tier func(context.Context) []health.Finding
 	// CheckRoute tries a route, and returns what it saw; it may be nil.
 	CheckRoute func(context.Context, storage.QueueRoute) ([]string, error)
-	// Features are the checks that features declare. If there are none, the check of published DNS
-	// records, Tier and the next three fields take their place; each field may be nil.
-	Features                           []func(context.Context) []health.Finding
-	Automation, DatabaseMail, Fetching func(context.Context) []health.Finding
+	// Declared has the checks of all features.
+	Declared []feature.Check
 
-	cluster *cluster.Membership
-	certs   *certs.Manager
-	zones   *zone.Zones
-	backups *backups.Scheduler
-	spam    *antispam.Service
-	terms   termHistory
+	// Features take the place of Declared if that is nil. If they are nil too, the check of published
+	// DNS records and the next four fields do; each may be nil.
+	Features                                 []func(context.Context) []health.Finding
+	Automation, DatabaseMail, Fetching, Tier func(context.Context) []health.Finding
+
+	cluster  *cluster.Membership
+	certs    *certs.Manager
+	zones    *zone.Zones
+	backups  *backups.Scheduler
+	spam     *antispam.Service
+	terms    termHistory
+	lastSlow atomic.Pointer[[]health.Finding] // the findings of the slow checks, for the overview
 }
 
 // New returns a Node that examines the given parts.
@@ -74,12 +79,13 @@ type Options struct {
 
 // checkup examines one node, its cluster and its domains.
 type checkup struct {
-	node  *Node
-	in    Options
-	dns   zone.Lookups
-	dial  func(ctx context.Context, network, address string) (net.Conn, error)
-	hosts []cluster.Host
-	ours  []netip.Addr // the cluster's IP addresses
+	node    *Node
+	in      Options
+	dns     zone.Lookups
+	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	members []raft.Member
+	hosts   []cluster.Host
+	ours    []netip.Addr // the cluster's IP addresses
 
 	ipv6 config.Automatic // whether mail leaves over IPv6
 	// smarthost is the route that all outgoing mail takes, or nil if mail is delivered directly.
@@ -94,26 +100,55 @@ const (
 	maxParallelQuestions = 8
 )
 
-// examine runs the checks of `trivet doctor`. The findings cover this machine first, then the
-// cluster, then the domains.
+// examine runs the checks of `trivet doctor`. The findings cover the cluster first, then the network
+// and the domains, and then the other nodes' machines.
 func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
+
+	if in.Offline || n.Gate.CheckConnect() != nil {
+		in = offline
+	}
+
 	d, err := n.newCheckup(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	return inParallel(ctx, d.questions(ctx)), nil
+
+	others := func(ctx context.Context) []health.Finding { return d.askOthers(ctx, true) }
+	return inParallel(ctx, []question{d.quick, d.slow, others}), nil
 }
 
+// examineQuickly is like an offline examine, but repeats the last findings of the slow checks.
+func (n *Node) examineQuickly(ctx context.Context, _ control.Nothing) ([]health.Finding, error) {
+	d, err := n.newCheckup(ctx, offline)
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(d.quick(ctx), n.recentSlow(), d.askOthers(ctx, false)), nil
+}
+
+func (n *Node) recentSlow() []health.Finding {
+	if last := n.lastSlow.Load(); last != nil {
+		return *last
+	}
+	return nil
+}
+
+// offline contacts nobody outside. Within a checkup, Offline leaves block lists and the time server to
+// their own options.
+var offline = Options{Offline: true, NoBlocklists: true}
+
 func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
-	in.Offline = in.Offline || n.Gate.CheckConnect() != nil
 	resolver, err := n.NewResolver()
 	if err != nil {
 		return nil, err
 	}
 	d := &checkup{node: n, in: in, dns: resolver, dial: n.Settings.Queue.Source.Dial,
 		ipv6: n.Settings.Queue.IPv6}
+	if d.members, err = n.Raft.Members(ctx); err != nil {
+		return nil, replica.StorageError(err)
+	}
 	if d.hosts, err = n.cluster.Hosts(ctx); err != nil {
 		return nil, err
 	}
@@ -122,7 +157,7 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 		return nil, err
 	}
 	d.smarthost = zone.SmarthostOf(d.routes, "")
-	if !in.Offline {
+	if !in.Offline || !in.NoBlocklists {
 		d.ours = n.cluster.Addresses(ctx, resolver, d.hosts)
 	}
 	return d, nil
@@ -130,55 +165,6 @@ func (n *Node) newCheckup(ctx context.Context, in Options) (*checkup, error) {
 
 // question is a single check.
 type question func(ctx context.Context) []health.Finding
-
-func (d *checkup) questions(ctx context.Context) []question {
-	all := []question{d.disk, d.quorum, d.queue, d.databases, d.searchIndex, d.backups,
-		d.certificates, d.phones, d.peerClocks, d.links, d.scanners, d.pages, d.sites,
-		d.elections, d.dmarc, d.archives, d.erasures, d.removals, d.owners, d.signOn, d.oauth,
-		d.scripts, d.pop3, d.manageSieve, d.jmap}
-	features := d.node.Features
-	if features == nil {
-		features = append(features, d.node.zones.PublishingFindings,
-			d.node.Automation, d.node.Tier, d.node.DatabaseMail, d.node.Fetching)
-	}
-	for _, check := range features {
-		if check != nil {
-			all = append(all, check)
-		}
-	}
-	if d.in.Offline {
-		return all
-	}
-	all = append(all, d.resolver, d.validation, d.clock, d.port25)
-	for _, r := range d.routes {
-		if d.node.CheckRoute != nil {
-			all = append(all, func(ctx context.Context) []health.Finding { return d.route(ctx, r) })
-		}
-	}
-	if d.smarthost == nil { // behind a smarthost, receivers do not see our addresses
-		for _, h := range d.hosts {
-			all = append(all, func(ctx context.Context) []health.Finding {
-				return d.reverse(ctx, h)
-			})
-		}
-		if !d.in.NoBlocklists {
-			all = append(all, d.blocklists)
-		}
-	}
-	if !d.in.NoBlocklists {
-		all = append(all, d.filterLists)
-	}
-	domains, err := d.node.Store.Domains(ctx)
-	if err != nil {
-		return append(all, failing(health.Say("domains"), err))
-	}
-	for _, domain := range domains {
-		all = append(all, func(ctx context.Context) []health.Finding {
-			return d.domain(ctx, domain.Name)
-		})
-	}
-	return all
-}
 
 func failing(check web.Phrase, err error) question {
 	return func(context.Context) []health.Finding {
@@ -206,10 +192,11 @@ func inParallel(ctx context.Context, questions []question) []health.Finding {
 	return slices.Concat(answers...)
 }
 
-// Operations returns the control operation of `trivet doctor`.
+// Operations returns the control operations of `trivet doctor` and the overview.
 func (n *Node) Operations() map[string]control.Operation {
 	return map[string]control.Operation{
-		"doctor": health.Op(n.examine),
+		"doctor":       health.Op(n.examine),
+		"doctor.quick": health.Op(n.examineQuickly),
 	}
 }
 
@@ -218,7 +205,8 @@ func (n *Node) Feature() feature.Part {
 	return feature.Part{
 		Name:       "doctor",
 		Operations: n.Operations(),
-		Reads:      []string{"doctor"},
+		Reads:      []string{"doctor", "doctor.quick"},
+		Peers:      map[string]http.Handler{pathFindings: control.PeerHandler(n.serveFindings)},
 		None:       feature.Pages | feature.Findings | feature.Jobs,
 	}
 }

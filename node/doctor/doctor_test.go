@@ -179,7 +179,7 @@ func TestDoctorAsksBlocklists(t *testing.T) {
 		d := testDoctor(nodetest.FakeDNS{Addresses: test.dns})
 		d.ours = ours
 		var got []health.Status
-		found := d.blocklists(t.Context())
+		found := allListings(t, d)
 		for _, f := range found {
 			got = append(got, f.Status)
 			if f.Status != health.OK && f.Found.String() == "not listed" {
@@ -194,9 +194,16 @@ func TestDoctorAsksBlocklists(t *testing.T) {
 	for i := range 20 {
 		d.ours = append(d.ours, netip.AddrFrom4([4]byte{192, 0, 2, byte(i)}))
 	}
-	if found := d.blocklists(t.Context()); len(found) != maxListed*len(lists) {
+	if found := allListings(t, d); len(found) != maxListed*len(lists) {
 		t.Errorf("%d questions", len(found))
 	}
+}
+
+func allListings(t *testing.T, d *checkup) (found []health.Finding) {
+	for _, l := range lists {
+		found = append(found, d.listings(t.Context(), l.zone, l.removal)...)
+	}
+	return found
 }
 
 func TestDoctorOnResolvers(t *testing.T) {

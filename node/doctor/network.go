@@ -218,10 +218,11 @@ func (d *checkup) clock(ctx context.Context) []health.Finding {
 	skew, err := d.skew(ctx)
 	if err != nil {
 		return []health.Finding{{
-			Check:  health.Say("clock"),
-			Status: health.Warn,
-			Found:  health.Say("unknown", err),
-			Advice: health.Say("clock-advice"),
+			Check:   health.Say("clock"),
+			Status:  health.Warn,
+			Found:   health.Say("unknown", err),
+			Advice:  health.Say("clock-advice"),
+			Unknown: true,
 		}}
 	}
 	return []health.Finding{clockFinding(health.Say("clock-beside", d.in.NTP), skew)}
@@ -289,15 +290,8 @@ var lists = [...]struct{ zone, removal string }{
 // maxListed bounds the addresses that blocklists are asked about.
 const maxListed = 8
 
-// blocklists looks up the nodes' public addresses in each blocklist (RFC 5782), after testing that
-// the list works.
-func (d *checkup) blocklists(ctx context.Context) (findings []health.Finding) {
-	for _, l := range lists {
-		findings = append(findings, d.listings(ctx, l.zone, l.removal)...)
-	}
-	return findings
-}
-
+// listings looks up the nodes' public addresses in a blocklist (RFC 5782), after testing that the list
+// works.
 func (d *checkup) listings(ctx context.Context, list, removal string) (findings []health.Finding) {
 	asked := slices.DeleteFunc(slices.Clone(d.ours), func(ip netip.Addr) bool {
 		return !ip.Is4() || ip.IsLoopback() || ip.IsPrivate()
@@ -308,10 +302,11 @@ func (d *checkup) listings(ctx context.Context, list, removal string) (findings 
 	if problem := senders.ListTest(ctx, d.dns,
 		senders.List{Zone: list, Kind: senders.ListAddresses}); problem != "" {
 		return []health.Finding{{
-			Check:  health.Say("we-in-list", list),
-			Status: health.Warn,
-			Found:  health.Say("unknown", problem),
-			Advice: health.Say("list-resolver"),
+			Check:   health.Say("we-in-list", list),
+			Status:  health.Warn,
+			Found:   health.Say("unknown", problem),
+			Advice:  health.Say("list-resolver"),
+			Unknown: true,
 		}}
 	}
 	for _, ip := range asked[:min(len(asked), maxListed)] {
@@ -345,5 +340,7 @@ func (d *checkup) blocklist(
 	default:
 		f.Status, f.Found = health.Warn, health.Say("list-nonsense", found[0])
 	}
+
+	f.Unknown = f.Status == health.Warn
 	return f
 }

@@ -85,7 +85,8 @@ func (d *checkup) siteChanges(ctx context.Context) (all []health.Finding) {
 		return failing(web.NewPhrase("sites.title"), err)(ctx)
 	}
 	for _, c := range changes {
-		f := health.Finding{Check: ofSites("name", c.Site+" ("+c.Environment+")"), Status: health.OK,
+		name := c.Site + " (" + c.Environment + ")"
+		f := health.Finding{ID: c.Kind + " " + name, Check: ofSites("name", name), Status: health.OK,
 			Found: ofSites(c.Kind, strings.Join(c.Names, ", "))}
 		if !c.Harmless {
 			f.Status, f.Advice = health.Warn, ofSites(c.Kind+"-advice")

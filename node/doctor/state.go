@@ -13,8 +13,8 @@ import (
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/health"
-	"trivet/node/replica"
 	"trivet/raft"
+	"trivet/storage"
 	"trivet/web"
 )
 
@@ -32,13 +32,8 @@ const (
 )
 
 // disk checks the free disk space of every node.
-func (d *checkup) disk(ctx context.Context) []health.Finding {
-	members, err := d.node.Raft.Members(ctx)
-	if err != nil {
-		return failing(health.Say("disk"), replica.StorageError(err))(ctx)
-	}
-	var findings []health.Finding
-	for _, m := range members {
+func (d *checkup) disk(context.Context) (findings []health.Finding) {
+	for _, m := range d.members {
 		findings = append(findings, d.diskOf(m)...)
 	}
 	return findings
@@ -46,9 +41,11 @@ func (d *checkup) disk(ctx context.Context) []health.Finding {
 
 func (d *checkup) diskOf(m raft.Member) []health.Finding {
 	f := health.Finding{
-		Check:  health.Say("disk-of", m.ID),
-		Status: health.OK,
-		Found:  health.Say("free", config.Size(m.FreeBytes).Rounded()),
+		Topic:   health.About(health.Disk, m.ID),
+		Unknown: !m.InContact(),
+		Check:   health.Say("disk-of", m.ID),
+		Status:  health.OK,
+		Found:   health.Say("free", config.Size(m.FreeBytes).Rounded()),
 	}
 	switch reserve := uint64(d.node.Settings.DiskReserve); {
 	case m.FreeBytes == 0 && !m.Full:
@@ -85,12 +82,16 @@ func (d *checkup) queue(ctx context.Context) []health.Finding {
 	if err != nil {
 		return failing(health.Say("queue"), err)(ctx)
 	}
-	if fault != "" {
-		f.Status = health.Warn
-		f.Found = health.Say("queue-route", totals.Due+totals.Leased, fault)
-		f.Advice = health.Say("route-advice")
+	if fault == "" {
+		return []health.Finding{f}
 	}
-	return []health.Finding{f}
+
+	route := health.Finding{ID: "route", Check: f.Check, Status: health.Warn,
+		Found: health.Say("queue-route", totals.Due+totals.Leased, fault), Advice: health.Say("queue-route-advice")}
+	if f.Status == health.OK {
+		return []health.Finding{route}
+	}
+	return []health.Finding{route, f}
 }
 
 // databases finds databases that are quarantined, or out of date on this node.
@@ -133,17 +134,21 @@ func (d *checkup) databases(ctx context.Context) []health.Finding {
 	return findings
 }
 
-// certificates checks the certificates served for the names of the nodes and domains.
+// hostCertificates checks the certificates that this node presents for its own names.
+func (d *checkup) hostCertificates(ctx context.Context) (findings []health.Finding) {
+	for _, name := range slices.Compact([]string{d.node.cluster.Self().Name, d.node.PublicName()}) {
+		findings = append(findings, d.hostCertificate(ctx, name))
+	}
+	return findings
+}
+
+// certificates checks that all certificates are obtained and renewed in time.
 func (d *checkup) certificates(ctx context.Context) []health.Finding {
-	list, err := d.node.certs.List(ctx, control.Nothing{})
+	list, err := d.node.certs.Expected(ctx)
 	if err != nil {
 		return failing(health.Say("certificates"), err)(ctx)
 	}
-	var presented []health.Finding
-	for _, name := range slices.Compact([]string{d.node.cluster.Self().Name, d.node.PublicName()}) {
-		presented = append(presented, d.hostCertificate(ctx, name))
-	}
-	return slices.Concat(presented, heldOrders(list), d.overdue(list))
+	return append(heldOrders(list), d.overdue(list)...)
 }
 
 // heldOrders returns a finding for each request of the CA to wait.
@@ -161,6 +166,8 @@ func heldOrders(list []certs.Entry) (findings []health.Finding) {
 			some = append(some[:mostNames], "…")
 		}
 		findings = append(findings, health.Finding{
+			Topic:  health.Setup,
+			ID:     "order " + some[0],
 			Check:  health.Say("certificate-of", health.Listed(some)),
 			Status: health.Warn,
 			Found:  web.Verbatim(problem),
@@ -183,6 +190,8 @@ func (d *checkup) overdue(list []certs.Entry) (findings []health.Finding) {
 		case l.Source == certs.SourceNone:
 			if !l.NextTry.IsZero() && l.HeldUntil.IsZero() {
 				findings = append(findings, health.Finding{
+					Topic:  health.Setup,
+					ID:     "order " + name,
 					Check:  health.Say("certificate-of", name),
 					Status: health.Warn,
 					Found:  web.Verbatim(l.Problem),
@@ -216,8 +225,11 @@ func renewalAdvice(l certs.Entry) web.Phrase {
 	case certs.SourceImported:
 		return health.Say("renew-imported")
 	case certs.SourceACME:
+		if l.Unused {
+			return health.Say("renew-unused", l.Names[0], l.Names[0])
+		}
 		if l.Problem != "" {
-			return health.Say("authority-says", l.Problem)
+			return health.Say("renew-refused", l.Problem, l.Names[0])
 		}
 		return health.Say("renew-acme", l.Names[0])
 	}
@@ -269,6 +281,16 @@ func clockFinding(check web.Phrase, skew time.Duration) health.Finding {
 	return f
 }
 
+func (d *checkup) domains(ctx context.Context) []health.Finding {
+	all, err := d.node.Store.Domains(ctx)
+	if err != nil {
+		return failing(health.Say("domains"), err)(ctx)
+	}
+
+	check := func(ctx context.Context, domain storage.Domain) []health.Finding { return d.domain(ctx, domain.Name) }
+	return forEach(all, check)(ctx)
+}
+
 // domain summarizes the findings of `domain check`.
 func (d *checkup) domain(ctx context.Context, name string) []health.Finding {
 	findings, err := d.node.zones.Check(ctx, control.Named{Name: name})
@@ -297,11 +319,11 @@ func (d *checkup) domain(ctx context.Context, name string) []health.Finding {
 	return []health.Finding{f}
 }
 
-// backups checks the age of the last successful backup.
+// backups checks that backups are made, and would restore.
 func (d *checkup) backups(ctx context.Context) []health.Finding {
 	status, err := d.node.backups.Status(ctx)
 	if err != nil {
 		return failing(health.Say("backups"), err)(ctx)
 	}
-	return []health.Finding{d.node.backups.Judge(ctx, status)}
+	return d.node.backups.Findings(ctx, status)
 }

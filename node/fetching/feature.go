@@ -5,6 +5,8 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
+	"trivet/node/health"
 	"trivet/storage"
 )
 
@@ -19,7 +21,8 @@ func (p *Part) Feature() feature.Part {
 			"fetch.set",
 		},
 		Effects:  map[string]work.Effect{"fetch.run": work.External},
-		Findings: p.Findings,
+		Findings: feature.Checks(health.Automation, p.Findings),
+		Holds:    []gate.Hold{{List: p.waiting}},
 		Jobs:     p.Jobs,
 		Data:     accountData,
 	}

@@ -9,6 +9,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature/fetch"
+	"trivet/internal/feature/gate"
 	"trivet/internal/mail/submit"
 	"trivet/node/antispam"
 	"trivet/node/health"
@@ -64,22 +65,35 @@ func (p *Part) notify(ctx context.Context, s fetch.Source) error {
 	return p.outbound.Notify(ctx, fmt.Sprint("fetch", s.ID, s.Checked), s.Address, t("fetch.notice", s.User), text)
 }
 
-// Findings reports the sources that have a problem. There is no finding if nobody fetches.
-func (p *Part) Findings(ctx context.Context) []health.Finding {
-	all, err := p.replica.Store.Fetching.All(ctx)
-	if err == nil && len(all) == 0 {
-		return nil
-	}
-	total := len(all)
-	failing := slices.DeleteFunc(all, func(s fetch.Source) bool {
-		return s.Problem == "" || s.Disabled || s.Paused && s.Problem != fetch.ProblemRestored
-	})
-	f := health.Finding{Check: health.Say("fetch"), Status: health.OK,
-		Found: health.Say("fetch-found", len(failing), total)}
+// Findings reports each source that has a problem. There is no finding if nobody fetches.
+func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
+	check := health.Say("fetch")
+	sources, err := p.replica.Store.Fetching.All(ctx)
 	if err != nil {
-		f.Status, f.Found = health.Fail, web.Verbatim(err.Error())
-	} else if len(failing) > 0 {
-		f.Status, f.Advice = health.Warn, health.Say("fetch-advice")
+		return []health.Finding{{Check: check, Status: health.Fail, Found: web.Verbatim(err.Error())}}
 	}
-	return []health.Finding{f}
+
+	total := len(sources)
+	failing := slices.DeleteFunc(sources, func(s fetch.Source) bool { return s.Problem == "" || s.Disabled || s.Paused })
+	found := health.Say("fetch-found", len(failing), total)
+	if total > 0 && len(failing) == 0 {
+		return []health.Finding{{Check: check, Status: health.OK, Found: found}}
+	}
+
+	for _, s := range failing {
+		all = append(all, health.Finding{ID: fmt.Sprint("fetch ", s.ID), Check: check, Status: health.Warn,
+			Found: found, Advice: health.Say("fetch-advice", s.Address)})
+	}
+	return all
+}
+
+// waiting lists the sources that a restore has paused.
+func (p *Part) waiting(ctx context.Context) (all []gate.Waiting, _ error) {
+	sources, err := p.replica.Store.Fetching.All(ctx)
+	for _, s := range sources {
+		if s.Paused && s.Problem == fetch.ProblemRestored {
+			all = append(all, gate.UntilActivated("fetching from %s for %s", s.Server, s.Address))
+		}
+	}
+	return all, err
 }

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -24,6 +25,25 @@ type Finding struct {
 	Found  web.Phrase // what was observed
 	Advice web.Phrase // what to do
 	Paste  []string   // lines to paste into the DNS zone
+
+	Topic Topic `json:",omitempty"` // of its alert; empty: that of its check
+	// ID tells the problems of a topic apart, and stays the same while one lasts. If it is empty,
+	// Check does that.
+	ID string `json:",omitempty"`
+	// Node names the node that has the problem, if only that node can see it.
+	Node string `json:",omitempty"`
+
+	Urgent  bool `json:",omitempty"` // the alert of this warning is a failure
+	Unknown bool `json:",omitempty"` // the check could not be made, so it neither raises nor ends an alert
+	Echo    bool `json:",omitempty"` // it follows from other findings, whose alerts suffice
+}
+
+// Identity returns the ID, or else one that is made of Check.
+func (f Finding) Identity() string { return cmp.Or(f.ID, IDOf(f.Check, f.Check.Args...)) }
+
+// IDOf returns an ID that is made of a phrase's code, and of the things that have the problem.
+func IDOf(p Phrase, subjects ...string) string {
+	return strings.TrimSpace(strings.TrimPrefix(p.Key, "finding.") + " " + strings.Join(subjects, " "))
 }
 
 // Result is the JSON form of a [Finding]: English texts, plus the message key of each text for
@@ -35,6 +55,18 @@ type Result struct {
 	Advice string            `json:"advice,omitempty"`
 	Paste  []string          `json:"paste,omitempty"`
 	Texts  map[string]Phrase `json:"texts"` // by the name of the field
+
+	Topic   Topic  `json:"topic,omitempty"`
+	Finding string `json:"finding,omitempty"` // see [Finding.Identity]
+	Node    string `json:"node,omitempty"`
+}
+
+// Subject returns what was checked, with the node that has the problem if only that can see it.
+func (r Result) Subject() string {
+	if r.Node == "" || r.Status == OK {
+		return r.Check
+	}
+	return r.Check + " on node " + r.Node
 }
 
 // Phrase is a text that can be translated.
@@ -61,6 +93,10 @@ func ResultOf(f Finding) Result {
 		Advice: f.Advice.String(),
 		Paste:  f.Paste,
 		Texts:  map[string]Phrase{"check": f.Check, "found": f.Found, "advice": f.Advice},
+
+		Topic:   f.Topic,
+		Finding: f.Identity(),
+		Node:    f.Node,
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"trivet/dns"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -60,7 +61,8 @@ func (s *Sender) Feature(receiving func() smtp.Config) feature.Part {
 		Jobs: feature.Loop("deliver queued mail", work.Requested, func(ctx context.Context) {
 			s.Run(ctx, receiving())
 		}),
-		None: feature.Pages | feature.Findings,
+		Holds: []gate.Hold{{List: s.waiting, Activate: s.decideInherited}, {List: s.stoppedMessages}},
+		None:  feature.Pages | feature.Findings,
 	}
 }
 

@@ -55,8 +55,8 @@ func (s *Service) problems(
 	ctx context.Context, at storage.IdentitySource, st status,
 ) (all []health.Finding) {
 	add := func(status health.Status, found, advice web.Phrase) {
-		all = append(all,
-			health.Finding{Check: checkOf(at), Status: status, Found: found, Advice: advice})
+		all = append(all, health.Finding{ID: health.IDOf(advice, at.Domain), Check: checkOf(at), Status: status,
+			Found: found, Advice: advice})
 	}
 	if failure := cmp.Or(st.Error, st.Refusal); failure != "" && at.Kind == kindLDAP {
 		add(health.Fail, web.Verbatim(failure), health.Say("sso-ldap-advice", at.Domain))

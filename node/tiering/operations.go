@@ -153,7 +153,7 @@ func (s *Service) Feature() feature.Part {
 			"tier.set":    work.External,
 		},
 		Peers:    s.PeerHandlers(),
-		Findings: s.Findings,
+		Findings: []feature.Check{{Topic: health.Tier, Scope: feature.Machine, Run: s.Findings}},
 		Jobs:     s.Jobs,
 		None:     feature.Pages,
 	}

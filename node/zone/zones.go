@@ -6,6 +6,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/gate"
 	"trivet/node/cluster"
 	"trivet/node/control"
 	"trivet/node/health"
@@ -82,8 +83,10 @@ func (z *Zones) Feature() feature.Part {
 			"domain.publish":      work.Requested,
 			"domain.publish.plan": work.Requested,
 		},
-		Findings: z.PublishingFindings,
-		Jobs:     z.backgroundJobs,
-		None:     feature.Pages,
+		Findings:    feature.Checks(health.Setup, z.PublishingFindings),
+		Holds:       []gate.Hold{{List: z.waiting}},
+		NodeRemoved: z.nodeRemoved,
+		Jobs:        z.backgroundJobs,
+		None:        feature.Pages,
 	}
 }

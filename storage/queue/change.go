@@ -86,6 +86,13 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 		if !found {
 			continue
 		}
+
+		if q.state == StateHeld && b.Change != QueueMute {
+			if err := forgetInherited(t, id); err != nil {
+				return nil, err
+			}
+		}
+
 		changed, err := r.change(b.Change, id, q)
 		if err != nil {
 			return nil, err

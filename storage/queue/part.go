@@ -55,6 +55,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 		Housekeep: s.housekeep,
 	})
 	e.Register(s.heldPart())
+	e.Register(inheritedPart)
 	return s
 }
 

@@ -1,6 +1,8 @@
 package queue
 
 import (
+	"math"
+
 	"trivet/storage/engine"
 	"trivet/storage/mailbox"
 )
@@ -8,6 +10,10 @@ import (
 // holdAll holds all unsent mail when a node is made to stand alone, because the lost part of the
 // log may have recorded that the mail was sent.
 func holdAll(t *engine.Tx, e *engine.StandingAlone) error {
+	if err := noteInherited(t, math.MaxInt64); err != nil {
+		return err
+	}
+
 	held, err := t.DB.Exec(
 		"UPDATE queue_recipient SET state = ?, lease = 0, doubtful = 1 WHERE state IN (?, ?)",
 		StateHeld, StateDue, StateLeased)

@@ -247,6 +247,15 @@ func TestAlertsOfANode(t *testing.T) {
 func TestAlertSettings(t *testing.T) {
 	t.Parallel()
 	a, n := newAlertee(t), harness.NewNode(t)
+	office := harness.Office{Node: n}
+	office.Run("alert set --every 100ms --mute blocklist", `"administrators":["admin@`)
+	n.Arrives("admin@"+domain, "Subject: Alert: backups")
+	n.BackUp(t.TempDir())
+	n.Arrives("admin@"+domain, "Subject: Resolved: backups")
+
+	n.Command("", "alert", "set", "--mail", "")
+	office.Has(doctor(office), "they go to nobody")
+
 	for says, args := range map[string][]string{
 		"no receiver":  {"test"},
 		"one of disk":  {"set", "--mute", "disc"},

@@ -201,3 +201,24 @@ func TestVersionedBucketIsNoticed(t *testing.T) {
 	n.RunAgainst(s3, "backup prune s3://shelf/mail --days 1")
 	n.Has(string(n.Plain("erasure", "list")), "in old versions of deleted backups", "s3://shelf/mail is versioned")
 }
+
+func TestCommandsLeaveAnEmptyMountPoint(t *testing.T) {
+	to := filepath.Join(t.TempDir(), "backups")
+	n := newBackupNode(t)
+	n.Run("backup schedule " + to)
+	awaitIdleSchedule(n)
+
+	n.Stop()
+	n.Must(os.Rename(to, to+".unmounted"))
+	n.Start()
+	for _, line := range []string{"doctor --offline", "backup " + to, "backup schedule " + to, "backup schedule --every 1h"} {
+		n.Refuses(line, "--new-disk")
+	}
+	if stray := filesIn(to, 0); len(stray) > 0 {
+		t.Errorf("the mount point has got %v", stray)
+	}
+
+	n.Run("backup schedule --new-disk")
+	n.Wait("backing up", func() bool { return len(filesIn(filepath.Join(to, "backups"), 0)) > 0 })
+	awaitFinding(n, "ok")
+}

@@ -151,6 +151,6 @@ func TestCopiedMembers(t *testing.T) {
 	first.Run("route set * " + smarthost.address + " --tls none")
 	first.Mail("admin@"+domain, "new", "new@far.example")
 	first.Wait("sending", smarthost.called.Load)
-	c.Nodes[1].Command("", "activate")
+	c.Nodes[1].Command("", "activate", "--release")
 	allSay(false)
 }

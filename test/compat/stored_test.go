@@ -111,6 +111,7 @@ func openStored(t *testing.T, level int) {
 		findLevels(n, level)
 	}
 	if level >= 14 {
+		findGate(n)
 		findHeld(n)
 		findRoutes(n)
 		findRepeats(n)
@@ -229,6 +230,7 @@ func storeState(t *testing.T, file string) {
 	storeCorrection(n)
 	storeWeights(n)
 	storeLevels(n)
+	storeGate(n)
 	storeHeld(n)
 	storeRoutes(n)
 	storeRepeats(n)

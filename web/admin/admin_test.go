@@ -109,6 +109,7 @@ func newBench(t *testing.T) *bench {
 		"status":             `{"node":"n1","leader":"n1","ready":true,"version":"0.1","level":3,"applied_index":9,"nodes":[{"id":"n1","role":"leader","ready":true},{"id":"n2","role":"voter","problem":"its disk is full"},{"id":"n3","role":"voter","ready":true,"in_contact":true,"disk_full":true}]}`,
 		"errand.show":        `{"began":"2026-12-18T00:00:00Z","ended":"2026-12-18T00:30:00Z","result":{"ok":false,"messages":7,"octets":9000,"problems":["pack 3 is torn"],"nodes":[{"node":"n2","checksum":"77aa","differs":["mailbox"]}]}}`,
 		"doctor":             `[{"status":"warn","texts":{"check":{"key":"finding.disk-of","args":["n1"]},"found":{"key":"finding.free","args":["3 MB"]}}}]`,
+		"doctor.quick":       `[{"status":"fail","texts":{"check":{"key":"finding.backups"},"found":{"key":"finding.backup-days","args":["9","s3://shelf/mail"]}}}]`,
 		"spam.policies":      `[{"scope":"*","mode":"on","junk":0.8},{"scope":"example.net","mode":"off"}]`,
 		"spam.scores":        `{"messages":7,"junk":2,"bins":[{"accepted":5},{"junk":2}],"reasons":[{"name":"content","messages":7,"points":-1.5}]}`,
 		"spam.stats":         `[{"ham":3,"spam":4},{"address":"eve@example.net","ham":1}]`,
@@ -253,7 +254,7 @@ func TestRooms(t *testing.T) {
 		}
 	}
 	if _, body := b.get("/admin"); !strings.Contains(body, `<span class="tick fail">`) ||
-		!strings.Contains(body, `<p>No backup for 9 days; the last is in s3://shelf/mail.`) {
+		!strings.Contains(body, `<p>Backups: no backup for 9 days; the last is in s3://shelf/mail.`) {
 		t.Errorf("nothing of backups in the overview:\n%s", body)
 	}
 	b.get("/admin/health?all=1&reach=mx.example.org+192.0.2.1:26")
@@ -623,21 +624,17 @@ func TestUntriedNodes(t *testing.T) {
 	}
 }
 
-func TestSelfSignedIsNotWell(t *testing.T) {
+func TestOverviewShowsTheFindings(t *testing.T) {
 	b := newBench(t).as("root@example.org")
-	b.answers["status"], b.answers["queue.list"] = `{"ready":true}`, ""
+	b.answers["status"] = `{"ready":true}`
 	b.answers["backup.status"] = `{"finding":{"status":"ok"}}`
-	const issued = `,"not_after":"2030-01-01T00:00:00Z"`
-	for other, well := range map[string]bool{
-		`["mail.example.org"]`: false, `["shop.example"]` + issued: false,
-		`["mail.example.org"]` + issued: true,
-	} {
-		b.answers["certificate.list"] = `[{"source":"self-signed","names":["mail.example.org"]` +
-			issued + `},{"source":"acme","names":` + other + `}]`
-		_, page := b.get("/admin")
-		if strings.Contains(page, "All is well") != well ||
-			strings.Contains(page, "is self-signed") == well {
-			t.Errorf("with %s:\n%s", other, page)
+
+	for status, want := range map[string]string{"ok": "All is well", "fail": "Master key (n2): gone."} {
+		b.answers["doctor.quick"] = `[{"status":"` + status +
+			`","node":"n2","texts":{"check":{"key":"finding.master-key"},"found":{"args":["gone"]}}}]`
+
+		if _, page := b.get("/admin"); !strings.Contains(page, want) {
+			t.Errorf("with a finding that is %s, want %q in:\n%s", status, want, page)
 		}
 	}
 }

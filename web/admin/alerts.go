@@ -13,7 +13,7 @@ var alertActions = map[string]action{
 	"alert-set": {op: "alert.set", input: func(_ *call, f form) (any, error) {
 		in := object{"mail": append([]string{}, f.list("mail")...), "push": f.on("push"),
 			"mute": append([]string{}, f.list("mute")...), "ntp": f.text("ntp"),
-			"every": f.text("every")}
+			"every": f.text("every"), "administrators": f.on("administrators")}
 		if f.text("webhook") != "" || f.on("no_webhook") { // the page never shows the stored URL, so empty keeps it
 			in["webhook"] = f.text("webhook")
 		}
@@ -22,10 +22,11 @@ var alertActions = map[string]action{
 }
 
 type alertsPage struct {
-	Mail, Mute, Unsent  []string
-	Webhook, NTP, Every string
-	Push                bool
-	Firing              findings
+	Mail, Mute, Unsent    []string
+	Administrators, Kinds []string
+	Webhook, NTP, Every   string
+	Push                  bool
+	Firing                findings
 }
 
 // Joined formats a list for a form field.

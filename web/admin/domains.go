@@ -41,6 +41,7 @@ func dkimChange(_ *call, f form) (any, error) {
 type (
 	finding struct {
 		Status string
+		Node   string
 		Paste  []string
 		Texts  struct{ Check, Found, Advice web.Phrase }
 	}

@@ -1,10 +1,13 @@
 package admin
 
 import (
+	"cmp"
+	"fmt"
 	"net"
-	"slices"
 	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"trivet/storage"
 )
@@ -44,13 +47,10 @@ func (c *call) summarize(all []warning, b backups) (summary, []warning) {
 	if len(all) == 0 {
 		return summary{"ok", c.T("admin.summary-well"), "admin.summary-check", "/admin/health"}, nil
 	}
-	if b.Finding.Bad() && b.Finding.Texts.Found.Key == "finding.backup-none" {
-		if len(all) == 1 {
-			return summary{"warn", c.T("admin.summary-no-backup"), "admin.summary-backups",
-				all[0].Path}, nil
-		}
-		all = append(all[1:], all[0]) // a current failure outranks a missing backup
+	if len(all) == 1 && b.Finding.Texts.Found.Key == "finding.backup-none" {
+		return summary{"warn", c.T("admin.summary-no-backup"), "admin.summary-backups", all[0].Path}, nil
 	}
+
 	s := summary{"warn", all[0].Text, "admin.look", all[0].Path}
 	if all[0].Fails {
 		s.Status = "fail"
@@ -58,21 +58,18 @@ func (c *call) summarize(all []warning, b backups) (summary, []warning) {
 	return s, all[1:]
 }
 
-// queueOld is the age of a queued message at which the overview warns.
-const queueOld = 4 * time.Hour
-
 func loadOverview(c *call) (any, error) {
 	var o overview
 	var directory storage.ListTotals
 	var databases storage.DatabaseTotals
-	var certificates []certificate
+	var found findings
 	var samples []Sample
 	err := c.askAll([]question{
 		{"status", object{}, &o.Status},
 		{"queue.list", object{"limit": 1}, &o.Queue},
 		{"directory.totals", object{}, &directory},
 		{"database.totals", object{}, &databases},
-		{"certificate.list", object{"issued": true}, &certificates},
+		{"doctor.quick", object{}, &found},
 		{"activity.list", object{}, &samples},
 		{"backup.status", object{}, &o.Backups},
 	})
@@ -89,62 +86,24 @@ func loadOverview(c *call) (any, error) {
 			o.Disk = n.FreeBytes
 		}
 	}
-	warnings := c.warnings(o, certificates)
-	for _, name := range databases.Quarantined {
-		warnings = append(warnings,
-			warning{c.T("admin.warn-database", name), "/admin/databases/" + name, true})
-	}
-	o.Summary, o.Warnings = c.summarize(warnings, o.Backups)
+	o.Summary, o.Warnings = c.summarize(c.warnings(found), o.Backups)
 	return o, nil
 }
 
-// warnings returns the problems that the overview reports.
-func (c *call) warnings(o overview, certificates []certificate) (all []warning) {
-	if f := o.Backups.Finding; f.Bad() {
-		all = append(all, warning{c.Say(f.Texts.Found) + ".", "/admin/backups", f.Status == "fail"})
-	}
-	for _, n := range o.Status.Nodes {
-		if !n.Ready {
-			all = append(all, warning{Text: c.T("admin.warn-node", n.ID), Path: "/admin/cluster"})
-		} else if n.Full {
-			all = append(all, warning{Text: c.T("admin.warn-disk", n.ID), Path: "/admin/cluster"})
+// warnings returns the problems among some findings, the worst first.
+func (c *call) warnings(found findings) (all []warning) {
+	found.sort()
+	for _, f := range found[:found.Bad()] {
+		subject := c.Say(f.Texts.Check)
+		if f.Node != "" {
+			subject += " (" + f.Node + ")"
 		}
-	}
-	if !o.Status.Ready {
-		all = append(all, warning{c.T("layout.problem"), "/admin/cluster", true})
-	}
-	if q := o.Status.Quorum; o.Status.Ready && q.Voters > 2 && q.FailureTolerance == 0 {
-		all = append(all, warning{Text: c.T("admin.warn-quorum"), Path: "/admin/cluster"})
-	}
-	if oldest := o.Queue.Totals.Oldest; !oldest.IsZero() && c.now.Sub(oldest) > queueOld {
-		all = append(all, warning{Text: c.T("admin.warn-queue", c.When(oldest, c.now)), Path: "/admin/queue"})
-	}
-	if n := o.Queue.Totals.MaybeDuplicate; n > 0 {
-		all = append(all, warning{Text: c.N("admin.maybe-twice", n), Path: "/admin/queue?maybe_duplicate=1"})
-	}
-	for _, l := range certificates {
-		if l.Source == "self-signed" && !slices.ContainsFunc(certificates, l.replacedBy) {
-			all = append(all,
-				warning{Text: c.T("admin.warn-self-signed"), Path: "/admin/certificates"})
-		}
-		late := !l.WarnAt.IsZero() && c.now.After(l.WarnAt)
-		if len(l.Names) > 0 && l.Source != "self-signed" && late {
-			all = append(all, warning{Text: c.T("admin.warn-certificate", l.Names[0], c.When(l.NotAfter, c.now)), Path: "/admin/certificates"})
-		}
+
+		first, size := utf8.DecodeRuneInString(subject)
+		text := fmt.Sprintf("%c%s: %s.", unicode.ToUpper(first), subject[size:], c.Say(f.Texts.Found))
+		all = append(all, warning{text, cmp.Or(f.Remedy().Path, "/admin/health"), f.Status == "fail"})
 	}
 	return all
-}
-
-// replacedBy reports whether clients get another certificate in place of the self-signed one, which
-// every node keeps. One that is only ordered, or is for a site, does not count.
-func (c certificate) replacedBy(other certificate) bool {
-	if other.Source == c.Source || other.NotAfter.IsZero() {
-		return false
-	}
-	return other.Source == "file" || slices.ContainsFunc(c.Names, func(name string) bool {
-		_, parent, _ := strings.Cut(name, ".")
-		return slices.Contains(other.Names, name) || slices.Contains(other.Names, "*."+parent)
-	})
 }
 
 type healthPage struct {

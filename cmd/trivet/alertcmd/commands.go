@@ -29,14 +29,15 @@ func Command(c *cli.Invocation) *cobra.Command {
 func joinOrNone(names ...string) string { return cmp.Or(strings.Join(names, ", "), "none") }
 
 func printStatus(w io.Writer, s alerts.Status) {
+	fmt.Fprintf(w, "administrators\t%s\n", joinOrNone(s.Administrators...))
 	fmt.Fprintf(w, "mail\t%s\nweb hook\t%s\npush\t%t\n",
 		joinOrNone(s.Mail...), joinOrNone(s.Webhook), s.Push)
-	fmt.Fprintf(w, "muted\t%s\ntime server\t%s\nchecked every\t%s\nfiring\t%d\n",
-		joinOrNone(s.Mute...), joinOrNone(s.NTP), s.Every, len(s.Firing))
+	fmt.Fprintf(w, "muted\t%s\ntime server\t%s\nnetwork checks\t%t\nchecked every\t%s\nfiring\t%d\n",
+		joinOrNone(s.Mute...), joinOrNone(s.NTP), s.Network, s.Every, len(s.Firing))
 	if len(s.Unsent) > 0 {
 		fmt.Fprintf(w, "not reached yet\t%s; try 'trivet alert test'\n", joinOrNone(s.Unsent...))
 	}
 	for _, a := range s.Firing {
-		fmt.Fprintf(w, "\n%-4s  %s: %s\n      %s\n", a.Status, a.Check, a.Found, a.Advice)
+		fmt.Fprintf(w, "\n%-4s  %s: %s\n      %s\n", a.Status, a.Subject(), a.Found, a.Advice)
 	}
 }

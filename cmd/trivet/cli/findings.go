@@ -28,7 +28,7 @@ func (c *Invocation) PrintFindings(findings []health.Result) error {
 
 func findingsText(w io.Writer, findings []health.Result) {
 	for _, f := range findings {
-		fmt.Fprintf(w, "%-4s  %s: %s\n", f.Status, f.Check, f.Found)
+		fmt.Fprintf(w, "%-4s  %s: %s\n", f.Status, f.Subject(), f.Found)
 		if f.Advice != "" {
 			fmt.Fprintf(w, "      %s\n", f.Advice)
 		}

@@ -75,6 +75,60 @@ groups:
         annotations:
           summary: Old mail cannot be read or moved
           description: "Run 'trivet storage tier'."
+      - alert: TrivetWaiting
+        expr: max by (job) (trivet_alerts{kind="waiting"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Work waits since a restore or a move
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetEncryption
+        expr: max by (job) (trivet_alerts{kind="encryption"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A master key is lost, or data is not encrypted
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetFailover
+        expr: max by (job) (trivet_alerts{kind="failover"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A node gets no clients, or the balancer hides them
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetDatabase
+        expr: max by (job) (trivet_alerts{kind="database"}) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: A database is quarantined or behind
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetAutomation
+        expr: max by (job) (trivet_alerts{kind="automation"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A web hook, an outbox, a schedule, a script or fetching fails
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetSpam
+        expr: max by (job) (trivet_alerts{kind="spam"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A scanner fails, or junk is passed on
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetSite
+        expr: max by (job) (trivet_alerts{kind="site"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A site has a problem
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetSetup
+        expr: max by (job) (trivet_alerts{kind="setup"}) > 0
+        labels: {severity: info}
+        annotations:
+          summary: The setup needs attention
+          description: "'trivet alert show' says what to do."
+      - alert: TrivetNetwork
+        expr: max by (job) (trivet_alerts{kind="network"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The DNS, a route or a link between nodes has a problem
+          description: "'trivet alert show' says what to do."
       - alert: TrivetDown
         expr: up{job=~"trivet.*"} == 0
         for: 2m

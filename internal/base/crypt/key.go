@@ -29,6 +29,9 @@ func NewKey() *Key { return KeyOf([KeySize]byte(random(KeySize))) }
 // KeyOf returns the key that consists of secret.
 func KeyOf(secret [KeySize]byte) *Key { return &Key{secret} }
 
+// Secret is the inverse of [KeyOf].
+func (k *Key) Secret() [KeySize]byte { return k.secret }
+
 var current atomic.Pointer[Key]
 
 // Use sets the key of this process.

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -38,6 +39,8 @@ type keyring struct {
 	ID      string `json:"id"` // of the data key
 	State   State  `json:"state"`
 	Wrapped []byte `json:"data_key"`
+	// Checksum tells a damaged Wrapped from a wrong master key. Earlier releases wrote none.
+	Checksum uint32 `json:"checksum,omitempty"`
 	// Plain names the entries of the data directory that the conversion has left as they were.
 	Plain []string `json:"plain,omitempty"`
 }
@@ -80,6 +83,7 @@ func isEncrypted(path string) bool {
 }
 
 func (k keyring) save(dir string) error {
+	k.Checksum = crc32.ChecksumIEEE(k.Wrapped)
 	text, err := json.MarshalIndent(k, "", "  ")
 	if err != nil {
 		return err
@@ -93,19 +97,25 @@ func (k keyring) dataKey(ctx context.Context, dir string, s Source) (*crypt.Key,
 		return nil, fmt.Errorf("%s is encrypted; give its master key with --%s FILE or --%s COMMAND, "+
 			"or as the systemd credential %s", dir, KeyFileSetting, KeyCommandSetting, Credential)
 	}
-	if s.File != "" && !s.Readable() && credential() != "" {
-		s = Source{}
-	}
+
+	s = s.effective()
 	master, err := s.read(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
+
 	data, ok := master.Unwrap(k.Wrapped)
-	if !ok {
-		return nil, fmt.Errorf("%v is not the master key of %s; give the right one with --%s FILE; %s",
-			s, dir, KeyFileSetting, adviceIfLost)
+	switch path := filepath.Join(dir, keyringName); {
+	case ok:
+		return data, nil
+	case k.Checksum == 0:
+		return nil, fmt.Errorf("%v is not the master key of %s, or %s is damaged; give the right key with --%s FILE; %s",
+			s, dir, path, KeyFileSetting, adviceIfLost)
+	case k.Checksum != crc32.ChecksumIEEE(k.Wrapped):
+		return nil, fmt.Errorf("%s is damaged; %s", path, adviceIfLost)
 	}
-	return data, nil
+	return nil, fmt.Errorf("%v is not the master key of %s; give the right one with --%s FILE; %s",
+		s, dir, KeyFileSetting, adviceIfLost)
 }
 
 // lockKeyring keeps other commands from changing the keyring. The lock is not the node's, because the
@@ -218,7 +228,7 @@ func Install(dir string) error {
 	return nil
 }
 
-// Rotate wraps the data key with another master key. The node may run. It can be repeated.
+// Rotate wraps the data key with another master key. It needs the old one, unlike [Adopt]. It can be repeated.
 func Rotate(ctx context.Context, dir string, from, to Source) error {
 	unlock, err := lockKeyring(dir)
 	if err != nil {

@@ -47,6 +47,14 @@ func credential() string {
 	return path
 }
 
+// effective returns the empty source if the systemd credential takes the place of s.
+func (s Source) effective() Source {
+	if s.File != "" && !s.Readable() && credential() != "" {
+		return Source{}
+	}
+	return s
+}
+
 // given reports whether there is a master key to read.
 func (s Source) given() bool { return s != Source{} || credential() != "" }
 

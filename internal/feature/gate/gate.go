@@ -28,6 +28,8 @@ type Gate struct {
 	Copied atomic.Bool
 	// Single means that the node has started without peers. A copy of such a node is recovered first.
 	Single bool
+	// Declared has the holds of all features. It is set before the node starts.
+	Declared []Hold
 }
 
 // Mode returns the mode in which this node runs.

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -72,6 +73,23 @@ func (s *Service) Set(ctx context.Context, in state.Schedule, sql string, paused
 	if err != nil {
 		return err
 	}
+	return s.Store.Schedules.Set(ctx, in)
+}
+
+// Restored returns the schedules that a restore or a copy has paused.
+func (s *Service) Restored(ctx context.Context) ([]Schedule, error) {
+	all, err := s.Store.Schedules.List(ctx, 0)
+	return slices.DeleteFunc(all, func(q Schedule) bool { return q.Problem != state.ProblemRestored }), err
+}
+
+// Resume lets a schedule run from its next time. It makes up for no missed run.
+func (s *Service) Resume(ctx context.Context, in Schedule) error {
+	due, err := next(in.Cron, in.Zone, s.Now())
+	if err != nil {
+		return err
+	}
+
+	in.Due = due.UnixMilli()
 	return s.Store.Schedules.Set(ctx, in)
 }
 

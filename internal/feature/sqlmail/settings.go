@@ -86,7 +86,7 @@ func (s *Service) Troubled(ctx context.Context) (names []string, total int, _ er
 			return nil, 0, err
 		}
 		unreadable := len(l.Senders) > 0 && s.addRows(ctx, l, &status) != nil
-		if unreadable || status.Paused || status.Failed+len(status.Problems) > 0 {
+		if unreadable || l.Locked || status.Failed+len(status.Problems) > 0 {
 			names = append(names, l.Name)
 		}
 	}
@@ -131,11 +131,20 @@ func (s *Service) setUp(ctx context.Context, l state.Link, role Role, grants []s
 	if role == Receive {
 		return db.setUpInbox(ctx)
 	}
-	if present, err := db.definition(ctx, "mail_outbox"); err != nil || present == "" && len(grants) == 0 {
+
+	present, err := db.definition(ctx, "mail_outbox")
+	if err != nil || present == "" && len(grants) == 0 {
 		return err
 	}
-	// The pending rows of a copy or a restored server may have been sent by the original.
-	return db.setUpOutbox(ctx, l.Origin, grants, l.Paused || len(l.Senders) == 0)
+
+	if l.Paused && present != "" {
+		if err := s.endPause(ctx, l, db); err != nil {
+			return err
+		}
+	}
+
+	// Without senders this may be a copy of a database, whose original sends the pending rows.
+	return db.setUpOutbox(ctx, l.Origin, grants, l.Locked || len(l.Senders) == 0)
 }
 
 // grantFor returns the present grant of an address, or a new one if the actor may give it.

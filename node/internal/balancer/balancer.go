@@ -26,10 +26,11 @@ type Front struct {
 	log       *slog.Logger
 
 	mu       sync.Mutex
-	checks   history // of readiness
-	sessions history // on all listeners but those of HTTP, which also get the checks
-	senders  history // on the SMTP listener
-	refused  refusal // the latest
+	checks   history   // of readiness
+	sessions history   // on all listeners but those of HTTP, which also get the checks
+	senders  history   // on the SMTP listener
+	refused  refusal   // the latest
+	contact  time.Time // when a listed balancer last connected
 }
 
 // refusal describes a connection from a balancer that had no valid header.
@@ -91,6 +92,13 @@ func (f *Front) noteSession(listener string, from netip.Addr) {
 	}
 }
 
+// noteContact records a connection from a listed balancer. Some check a node only by connecting.
+func (f *Front) noteContact() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.contact = time.Now()
+}
+
 // noteRefusal records a connection without a valid header, at most once a minute.
 func (f *Front) noteRefusal(listener string, from netip.Addr, err error) {
 	f.mu.Lock()
@@ -109,6 +117,9 @@ func (f *Front) NoteCheck(from netip.Addr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.checks.add(from)
+	if f.balancers.Contains(from) { // it may keep its connection open
+		f.contact = time.Now()
+	}
 }
 
 // Watched reports whether something directs clients by this node's readiness.

@@ -8,8 +8,11 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"trivet/egress"
+	"trivet/node/health"
 )
 
 const (
@@ -122,4 +125,22 @@ func TestFindings(t *testing.T) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
+}
+
+func TestSilentBalancerIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFront("192.0.2.9/32")
+		expect := func(checker string, want health.Status) {
+			t.Helper()
+
+			f.NoteCheck(netip.MustParseAddr(checker))
+			if got := f.Findings(nil); len(got) != 1 || got[0].Status != want {
+				t.Errorf("after a check by %s: %v, want %s", checker, got, want)
+			}
+		}
+
+		expect("192.0.2.9", health.OK)
+		time.Sleep(time.Minute)
+		expect("192.0.2.10", health.Warn)
+	})
 }

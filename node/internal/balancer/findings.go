@@ -11,6 +11,8 @@ import (
 const (
 	sessionMemory = 24 * time.Hour
 	refusalMemory = 10 * time.Minute
+	// longestSilence exceeds the 30 seconds between the checks of the slowest common balancers.
+	longestSilence = 45 * time.Second
 	// leastSenders is how many SMTP connections it takes to suspect an address that makes no checks.
 	leastSenders = 10
 )
@@ -19,12 +21,13 @@ const (
 func (f *Front) Findings(isDevice func(netip.Addr) bool) []health.Finding {
 	var findings []health.Finding
 	add := func(status health.Status, found, advice health.Phrase) {
-		findings = append(findings, health.Finding{Check: health.Say("balancer"), Status: status,
+		findings = append(findings, health.Finding{ID: health.IDOf(found), Check: health.Say("balancer"), Status: status,
 			Found: found, Advice: advice})
 	}
 	f.mu.Lock()
 	suspect, checks := f.suspect()
 	refused := f.refused
+	silence := time.Since(f.contact)
 	f.mu.Unlock()
 
 	if checks && isDevice(suspect) {
@@ -43,6 +46,9 @@ func (f *Front) Findings(isDevice func(netip.Addr) bool) []health.Finding {
 			add(health.Warn, health.Say("balancer-anyone", network.String()),
 				health.Say("balancer-anyone-advice"))
 		}
+	}
+	if len(f.balancers) > 0 && silence > longestSilence {
+		add(health.Warn, health.Say("balancer-silent", f.balancers.String()), health.Say("balancer-silent-advice"))
 	}
 	if len(findings) == 0 && len(f.balancers) > 0 {
 		return []health.Finding{{Check: health.Say("balancer"), Status: health.OK,

@@ -68,6 +68,7 @@ func (l *proxyListener) run() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err == nil && l.front.balancers.Contains(ipOf(conn.RemoteAddr())):
+			l.front.noteContact()
 			pending.Go(func() error {
 				l.receive(conn)
 				return nil

@@ -37,11 +37,15 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 			failover.OpKeepalived: control.Op(p.keepalived),
 			failover.OpDNS:        control.Op(p.dns),
 		},
-		Reads:    []string{failover.OpHAProxy, failover.OpKeepalived},
-		Changes:  []string{failover.OpDNS},
-		Effects:  map[string]work.Effect{failover.OpDNS: work.Requested},
-		Peers:    map[string]http.Handler{pathDescribe: control.PeerHandler(p.answerDescribe)},
-		Findings: p.findings,
+		Reads:   []string{failover.OpHAProxy, failover.OpKeepalived},
+		Changes: []string{failover.OpDNS},
+		Effects: map[string]work.Effect{failover.OpDNS: work.Requested},
+		Peers:   map[string]http.Handler{pathDescribe: control.PeerHandler(p.answerDescribe)},
+		Findings: []feature.Check{
+			{Topic: health.Failover, Scope: feature.Machine, Run: p.balancerFindings},
+			{Topic: health.Failover, Run: p.dnsFindings},
+		},
+		NodeRemoved: p.nodeRemoved,
 		Jobs: func() []work.Job {
 			return []work.Job{{Name: "keep dead nodes out of the DNS", Effect: work.External, Run: work.Func(p.watch)}}
 		},
@@ -49,12 +53,30 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 	}
 }
 
-func (p part) findings(ctx context.Context) []health.Finding {
+func (p part) balancerFindings(ctx context.Context) []health.Finding {
 	isDevice := func(ip netip.Addr) bool {
 		_, err := p.Store.DeviceAccount(ctx, ip)
 		return err == nil
 	}
-	return append(p.front.Findings(isDevice), p.dnsFindings(ctx)...)
+	return p.front.Findings(isDevice)
+}
+
+// nodeRemoved lists the places that may still lead clients to a removed node.
+func (p part) nodeRemoved(_ context.Context, _, _ string, report *control.Mentions) error {
+	var step string
+	switch {
+	case len(p.Settings.VirtualAddress) > 0:
+		step = "stop keepalived there, and renew its configuration on the others: 'trivet cluster failover keepalived IP'"
+	case p.front.Watched():
+		step = "take it out of the load balancer: 'trivet cluster failover haproxy' prints the new configuration"
+	case p.ServiceName() != "":
+		step = "delete its addresses from the records of " + p.ServiceName()
+	default:
+		return nil
+	}
+
+	report.Remaining = append(report.Remaining, step)
+	return nil
 }
 
 // clusterIP returns the IP address of a node's cluster address. It resolves a name as package raft does.

@@ -13,7 +13,9 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/feature/encryption"
+	"trivet/internal/feature/encryption/part"
 	"trivet/node/config"
+	"trivet/node/control"
 	"trivet/node/replica"
 	"trivet/raft"
 )
@@ -24,7 +26,8 @@ type commands struct{ *cli.Invocation }
 func Command(invocation *cli.Invocation) *cobra.Command {
 	c := commands{invocation}
 	cmd := cli.Group("encryption", "Encrypt this node's files, so that a stolen disk reveals nothing")
-	cmd.AddCommand(c.keyCommand(), c.statusCommand(), c.enableCommand(), c.disableCommand(), c.rotateCommand())
+	cmd.AddCommand(c.keyCommand(), c.statusCommand(), c.enableCommand(), c.disableCommand(), c.rotateCommand(),
+		cli.Declared(invocation, part.Require, printPolicy))
 	return cmd
 }
 
@@ -148,7 +151,7 @@ func (c commands) convert(
 }
 
 func (c commands) rotateCommand() *cobra.Command {
-	cmd := cli.Command("rotate", "Change the master key; the node may run", 0, 0, nil)
+	cmd := cli.Command("rotate", "Change the master key; a running node does not need the old one", 0, 0, nil)
 	AddKeyFlags(cmd)
 	var to encryption.Source
 	cmd.Flags().StringVar(&to.File, "new-key-file", "", "`FILE` with the new master key")
@@ -159,7 +162,7 @@ func (c commands) rotateCommand() *cobra.Command {
 		}
 		s, err := settingsOf(c.Dir, cmd)
 		if err == nil {
-			err = encryption.Rotate(cmd.Context(), string(c.Dir), sourceIn(s), to)
+			err = c.rotate(cmd.Context(), sourceIn(s), to)
 		}
 		if err == nil {
 			err = saveSource(c.Dir, to.Lasting())
@@ -172,4 +175,22 @@ func (c commands) rotateCommand() *cobra.Command {
 			"If a flag or a systemd credential gives the key, change it too. Then destroy the old key.", to))
 	}
 	return cmd
+}
+
+// rotate lets a running node change the key, because only that can tell whether the service can read
+// the new one. A node that is stopped, or of an earlier release, needs the old key.
+func (c commands) rotate(ctx context.Context, from, to encryption.Source) error {
+	if c.Ask(ctx, part.ShowPolicy.Name, control.Nothing{}, &encryption.Policy{}) != nil {
+		return encryption.Rotate(ctx, string(c.Dir), from, to)
+	}
+
+	key, err := encryption.ReadNewKey(ctx, string(c.Dir), to)
+	if err != nil {
+		return err
+	}
+	return c.Ask(ctx, part.Rotate.Name, key, &control.Nothing{})
+}
+
+func printPolicy(w io.Writer, p encryption.Policy) {
+	fmt.Fprintf(w, "required of joining nodes\t%t\nrequired of backups\t%t\n", p.Nodes, p.Backups)
 }

@@ -3,6 +3,7 @@
 package state
 
 import (
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
 )
@@ -16,7 +17,7 @@ type Store struct {
 // New registers this part of the state.
 func New(e *engine.Engine, q *queue.Store) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands,
-		Triggers: []engine.Trigger{engine.On(pauseDeleting)}})
+		Triggers: []engine.Trigger{engine.On(pauseDeleting), engine.On(resumeDeleting)}})
 	return &Store{e, q}
 }
 
@@ -59,5 +60,12 @@ const Restored = "restored"
 func pauseDeleting(t *engine.Tx, _ *engine.StandingAlone) error {
 	_, err := t.DB.Exec(`UPDATE fetch_source SET paused = 1, problem = ?, detail = '', failures = 0,
 		revision = revision + 1 WHERE deletes AND NOT paused`, Restored)
+	return err
+}
+
+// resumeDeleting undoes [pauseDeleting].
+func resumeDeleting(t *engine.Tx, _ gatestate.Activated) error {
+	_, err := t.DB.Exec(`UPDATE fetch_source SET paused = 0, problem = '', due = 0, revision = revision + 1
+		WHERE paused AND problem = ?`, Restored)
 	return err
 }

@@ -6,6 +6,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/storage/engine"
 )
 
@@ -160,10 +161,11 @@ func (s *Store) Change(ctx context.Context, c Change) error {
 }
 
 func applyChange(t *engine.Tx, b Change) (any, error) {
+	ownersChoice := b.Paused != nil && t.Level >= gatestate.InheritLevel // replaces the pause of a restore
 	return nil, t.ExecOr(errNoSource(), `UPDATE fetch_source SET minutes = ifnull(?, minutes),
-		deletes = ifnull(?, deletes), paused = ifnull(?, paused), revision = revision + 1, due = 0
-		WHERE account_id = ? AND id = ?`,
-		orNull(b.Minutes), orNull(b.Delete), orNull(b.Paused), b.Account, b.ID)
+		deletes = ifnull(?, deletes), paused = ifnull(?, paused), revision = revision + 1, due = 0,
+		problem = iif(? AND problem = ?, '', problem) WHERE account_id = ? AND id = ?`,
+		orNull(b.Minutes), orNull(b.Delete), orNull(b.Paused), ownersChoice, Restored, b.Account, b.ID)
 }
 
 func orNull[T any](value *T) any {

@@ -18,12 +18,37 @@ import (
 func Activate(c *cli.Invocation) *cobra.Command {
 	return cli.Declared(c, part.Activate, func(w io.Writer, a part.Activated) {
 		if a.Was == state.Active {
-			fmt.Fprintln(w, "this server is active already")
-			return
+			fmt.Fprintln(w, "this server is active")
+		} else {
+			fmt.Fprintf(w, "this server is no longer a %s; the original must not run any more\n", a.Was)
 		}
-		fmt.Fprintf(w, "this server is no longer a %s; the original must not run any more\n", a.Was)
-		fmt.Fprintf(w, "Mail and jobs that the original may have handled still wait for you: trivet doctor%s\n", c.Dir.Flag())
+		PrintStillWaiting(w, a.Waiting)
 	})
+}
+
+// Waiting returns 'trivet waiting'.
+func Waiting(c *cli.Invocation) *cobra.Command {
+	return cli.Declared(c, part.ListWaiting, printWaiting)
+}
+
+// PrintStillWaiting adds the work that waits, if there is any, to the output of a command.
+func PrintStillWaiting(w io.Writer, all []gate.Waiting) {
+	if len(all) > 0 {
+		fmt.Fprintln(w)
+		printWaiting(w, all)
+	}
+}
+
+func printWaiting(w io.Writer, all []gate.Waiting) {
+	if len(all) == 0 {
+		fmt.Fprintln(w, "nothing waits")
+		return
+	}
+
+	fmt.Fprintln(w, "WAITING\tWHY\tNEXT STEP")
+	for _, one := range all {
+		fmt.Fprintf(w, "%s\t%s\t%s\n", one.What, one.Why, one.Fix)
+	}
 }
 
 // Clock returns 'trivet clock'.

@@ -34,14 +34,30 @@ func (p *part) settleCopy(ctx context.Context, voters poll) error {
 // declareCopy makes the whole cluster a copy.
 func (p *part) declareCopy(ctx context.Context) error {
 	if p.Gate.HoldsQueue() {
+		if err := p.pauseInherited(ctx); err != nil {
+			return err
+		}
+
 		held, err := p.holdOldQueue(ctx)
 		if err != nil {
 			return err
 		}
 		p.Log.Warn("the cluster is a copy: queued mail is held", "held", held,
-			"hint", "see 'trivet queue list --state held'")
+			"hint", "see 'trivet waiting'")
 	}
 	return p.Store.Gate.SetMode(ctx, state.Copy)
+}
+
+// pauseInherited does for a cluster what the recovery does for the copy of a single node.
+func (p *part) pauseInherited(ctx context.Context) error {
+	if !p.tracksInherited() {
+		return nil
+	}
+
+	if err := p.Store.Gate.NoteCopy(ctx, p.started); err != nil {
+		return err
+	}
+	return p.Gate.Inherit(ctx)
 }
 
 // holdOldQueue holds the recipients that were queued before this start, and counts them.

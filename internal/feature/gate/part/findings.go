@@ -1,9 +1,12 @@
 package part
 
 import (
+	"context"
 	"net/http"
+	"strings"
 	"time"
 
+	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
 	"trivet/internal/feature/gate/state"
 	"trivet/node/control"
@@ -11,11 +14,61 @@ import (
 	"trivet/web"
 )
 
+func (p *part) checks() []feature.Check {
+	mode := func(context.Context) []health.Finding { return ModeFindings(p.Gate.Mode()) }
+	clock := func(context.Context) []health.Finding { return ClockFindings(p.Gate.Clock.Status()) }
+
+	return []feature.Check{
+		{Topic: health.Backup, Run: mode},
+		{Topic: health.Waiting, Run: p.waitingFindings},
+		{Topic: health.Clock, Scope: feature.Machine, Run: clock},
+	}
+}
+
+// mostNamed limits the items in a finding. 'trivet waiting' lists all.
+const mostNamed = 40
+
+// waitingFindings reports the work that waits for an activation, and the work that waits for a release.
+func (p *part) waitingFindings(ctx context.Context) (all []health.Finding) {
+	warn := func(found, advice health.Phrase) {
+		all = append(all, health.Finding{ID: health.IDOf(found), Check: health.Say("waiting"), Status: health.Warn,
+			Found: found, Advice: advice})
+	}
+
+	waiting, err := p.Gate.Waiting(ctx)
+	if err != nil {
+		warn(web.Verbatim(err.Error()), health.Say("see-doctor"))
+	}
+	if names := namesOf(waiting, gate.Inactive); names != "" {
+		warn(health.Say("waiting-inactive", names), health.Say("activation-advice"))
+	}
+	if names := namesOf(waiting, gate.Inherited); names != "" {
+		warn(health.Say("waiting-inherited", names), health.Say("waiting-advice"))
+	}
+	return all
+}
+
+// namesOf lists the work that waits for one reason.
+func namesOf(waiting []gate.Waiting, reason gate.Reason) string {
+	var names []string
+	for _, w := range waiting {
+		if w.Reason == reason {
+			names = append(names, w.What)
+		}
+	}
+
+	if len(names) > mostNamed {
+		names = append(names[:mostNamed], "…")
+	}
+	return strings.Join(names, "; ")
+}
+
+// findings returns the reasons for which the gate is closed.
 func (p *part) findings() []health.Finding {
 	return append(ModeFindings(p.Gate.Mode()), ClockFindings(p.Gate.Clock.Status())...)
 }
 
-// ModeFindings returns a warning unless the server is active.
+// ModeFindings returns a warning for a trial, and a failure for a copy.
 func ModeFindings(mode state.Mode) []health.Finding {
 	f := health.Finding{Check: health.Say("activation"), Status: health.Warn, Advice: health.Say("activation-advice")}
 	switch mode {
@@ -24,6 +77,7 @@ func ModeFindings(mode state.Mode) []health.Finding {
 	case state.Trial:
 		f.Found = health.Say("activation-trial")
 	default:
+		f.Status = health.Fail
 		f.Found = health.Say("activation-copy")
 	}
 	return []health.Finding{f}

@@ -11,22 +11,18 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/gate"
-	"trivet/internal/feature/gate/state"
 	"trivet/node/control"
 	"trivet/node/health"
 	"trivet/node/journal"
 	"trivet/node/replica"
 )
 
-// Activated is the JSON output of `trivet activate`.
-type Activated struct {
-	Was state.Mode `json:"was"`
-}
-
 // The operations.
 var (
-	Activate = control.Spec[control.Nothing, Activated]{Name: "activate",
-		Summary: "Let a trial restore or a copied data directory act as the original"}
+	Activate = control.Spec[Activation, Activated]{Name: "activate",
+		Summary: "Let a restored, recovered or moved server act as the original"}
+	ListWaiting = control.Spec[control.Nothing, []gate.Waiting]{Name: "waiting",
+		Summary: "List the work that is paused or held, and why"}
 	ShowClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock.show",
 		Summary: "Show whether data may expire by this node's clock"}
 	ConfirmClock = control.Spec[control.Nothing, gate.ClockStatus]{Name: "clock.confirm",
@@ -48,28 +44,15 @@ func Feature(r *replica.Replica, changes *journal.Journal) feature.Part {
 	r.Gate.Clock.SetVoters(nil, 1)
 	return feature.Part{
 		Name: "gate",
-		Operations: control.Merge(
-			Activate.Bind(p.activate), ShowClock.Bind(p.showClock), ConfirmClock.Bind(p.confirmClock)),
-		Reads:     []string{ShowClock.Name},
+		Operations: control.Merge(Activate.Bind(p.activate), ListWaiting.Bind(control.Listing(r.Gate.Waiting)),
+			ShowClock.Bind(p.showClock), ConfirmClock.Bind(p.confirmClock)),
+		Reads:     []string{ListWaiting.Name, ShowClock.Name},
 		Changes:   []string{Activate.Name, ConfirmClock.Name},
 		Peers:     map[string]http.Handler{pathReport: http.HandlerFunc(p.serveReport)},
 		Pages:     p.mount,
-		Findings:  func(context.Context) []health.Finding { return p.findings() },
+		Findings:  p.checks(),
 		EarlyJobs: feature.Loop("compare this node with the others", work.Internal, p.watch),
 	}
-}
-
-func (p *part) activate(ctx context.Context, _ control.Nothing) (Activated, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if err := p.ReadBarrier(ctx); err != nil {
-		return Activated{}, err
-	}
-	result := Activated{Was: p.Gate.Mode()}
-	if err := p.Store.Gate.SetMode(ctx, state.Active); err != nil {
-		return result, err
-	}
-	return result, p.unmark()
 }
 
 // unmark leaves this node's mode to the replicated state.

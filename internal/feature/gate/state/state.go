@@ -36,6 +36,7 @@ type cachedMode struct {
 
 // New returns the store of an engine that is not open yet.
 func New(e *engine.Engine) *Store {
+	e.Register(engine.Part{Commands: commands})
 	return &Store{engine: e, settings: e.Follow(engine.SettingsChanged)}
 }
 

@@ -8,6 +8,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/mail/held"
 	"trivet/node/control"
+	"trivet/node/health"
 	"trivet/paging"
 	"trivet/spam/sender"
 	"trivet/storage"
@@ -49,7 +50,7 @@ func Feature(store *storage.Store, settings func(context.Context) (sender.Settin
 		Operations: control.Merge(List.Bind(h.list), Release.Bind(h.release), Remove.Bind(h.remove)),
 		Reads:      []string{List.Name},
 		Changes:    []string{Release.Name, Remove.Name},
-		Findings:   h.findings,
+		Findings:   []feature.Check{{Topic: health.Spam, Slow: true, Run: h.findings}},
 		Data:       accountData,
 		None:       feature.Pages | feature.Jobs,
 	}

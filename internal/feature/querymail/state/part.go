@@ -2,6 +2,7 @@
 package state
 
 import (
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/storage/removal"
 	"trivet/storage/engine"
 	"trivet/storage/queue"
@@ -17,7 +18,8 @@ type Store struct {
 // New registers this part of the state.
 func New(e *engine.Engine, q *queue.Store) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands,
-		Triggers: []engine.Trigger{engine.On(pauseAll), engine.On(removeWithQuery),
+		Triggers: []engine.Trigger{engine.On(pauseAll[*engine.StandingAlone]), engine.On(pauseAll[gatestate.Copied]),
+			engine.On(removeWithQuery),
 			engine.On(bindAll[engine.LevelRaised]), engine.On(bindAll[removal.Restored]),
 			engine.On(bindAll[removal.DatabaseRestored])}})
 	return &Store{e, q}
@@ -52,9 +54,12 @@ var (
 	kindFinish = engine.Declare(&commands, 682, applyFinish).Since(10)
 )
 
+// ProblemRestored is the problem of a schedule that waits for the activation of the server.
+const ProblemRestored = "paused by a restore"
+
 // pauseAll keeps a restored copy, which may be a trial, from mailing old data.
-func pauseAll(t *engine.Tx, _ *engine.StandingAlone) error {
-	_, err := t.DB.Exec("UPDATE query_schedule SET due = 0, problem = 'paused by a restore' WHERE due")
+func pauseAll[Event any](t *engine.Tx, _ Event) error {
+	_, err := t.DB.Exec("UPDATE query_schedule SET due = 0, problem = ? WHERE due", ProblemRestored)
 	return err
 }
 

@@ -54,6 +54,7 @@ type Link struct {
 	Removed  map[Role][]Grant  // the grants of removed accounts that can still be restored
 	Forms    bool              // a site's forms use the outbox
 	Paused   bool              // by a restore of the server or the lock-out of a sender
+	Locked   bool              // the pause lasts until the senders are granted again
 	Problems map[string]string // by task
 }
 
@@ -109,6 +110,7 @@ func (l *Link) readGrants(c *engine.Conn) error {
 		}
 		l.Senders = append(l.Senders, g)
 		l.Paused = l.Paused || st.ColumnBool(5)
+		l.Locked = l.Locked || st.ColumnInt(5) == untilGranted
 		if st.ColumnInt(6) == 0 {
 			l.Default = g.Address
 		}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/feature/level"
 	"trivet/internal/storage/removal"
 	"trivet/storage/directory"
@@ -44,7 +45,8 @@ func New(e *engine.Engine, q *queue.Store) *Store {
 	e.Register(inboxPart)
 	e.Register(engine.Part{Schema: append(schema, doubtSchema), Tables: tables, Commands: commands, Cache: follower{s},
 		Housekeep: s.prune, Triggers: []engine.Trigger{engine.On(recordResult),
-			engine.On(pause), engine.On(erase), engine.On(eraseFromRequests), engine.On(holdOverdue),
+			engine.On(pauseAll[*engine.StandingAlone]), engine.On(pauseAll[gatestate.Copied]),
+			engine.On(erase), engine.On(eraseFromRequests), engine.On(holdOverdue),
 			engine.On(wakeAll[directory.Renamed]), engine.On(wakeAll[removal.Restored]),
 			engine.On(wakeAll[engine.LevelRaised])}})
 	return s
@@ -127,6 +129,7 @@ var (
 	kindUnlink     = engine.Declare(&commands, 660, applyUnlink).Since(Level).Freeing()
 	kindReopen     = engine.Declare(&commands, 790, applyReopen).Since(VerdictLevel)
 	kindRelease    = engine.Declare(&commands, 791, applyRelease).Since(VerdictLevel)
+	kindResume     = engine.Declare(&commands, 982, applyResume).Since(gatestate.InheritLevel)
 )
 
 // Wake says that there may be work for a database.
@@ -164,12 +167,6 @@ func (f follower) Follow(notes []any) {
 			(*wake)(Wake{note.ID, Committed})
 		}
 	}
-}
-
-// pause stops sending after a restore, because the lost history may have sent what is pending.
-func pause(t *engine.Tx, _ *engine.StandingAlone) error {
-	return t.ExecAll([]string{"UPDATE sqlmail_grant SET paused = 1 WHERE role = 'send'",
-		"UPDATE sqlmail_link SET revision = revision + 1", "UPDATE sqlmail_scheduled SET due = NULL"})
 }
 
 func erase(t *engine.Tx, e directory.Erased) error {

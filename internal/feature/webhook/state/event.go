@@ -44,10 +44,13 @@ func scanEvent(st *sqlite.Stmt) Event {
 		time.UnixMilli(st.GetInt64("occurred")).UTC(), st.GetText("data"), st.GetInt64("ref")}
 }
 
-// Backlog returns the first waiting events of a hook.
+// Backlog returns the first waiting events of a hook. A running hook passes over its held events.
 func (s *Store) Backlog(ctx context.Context, k Key, limit int) (list []Event, _ error) {
+	const query = "SELECT * FROM webhook_event" + ofHook +
+		"AND position > (SELECT iif(paused, 0, ifnull(inherited, 0)) FROM webhook WHERE id = ?2) ORDER BY position LIMIT ?3"
+
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
-		return c.Rows("SELECT * FROM webhook_event"+ofHook+"ORDER BY position LIMIT ?3", func(st *sqlite.Stmt) bool {
+		return c.Rows(query, func(st *sqlite.Stmt) bool {
 			list = append(list, scanEvent(st))
 			return true
 		}, k.Account, k.ID, limit)

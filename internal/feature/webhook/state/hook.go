@@ -9,6 +9,7 @@ import (
 
 	"zombiezen.com/go/sqlite"
 
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/feature/level"
 	"trivet/storage/engine"
 )
@@ -72,7 +73,8 @@ type Hook struct {
 	Status
 	Database string `json:"database,omitempty"` // empty if it has been dropped
 	Pending  int    `json:"pending"`
-	Dropped  int    `json:"dropped"` // events that found the backlog full, since it was last resumed
+	Held     int    `json:"held,omitempty"` // those of Pending that the original server may have sent
+	Dropped  int    `json:"dropped"`        // events that found the backlog full, since it was last resumed
 
 	Rotated         time.Time `json:"-"`
 	Revision        int64     `json:"-"` // counts the owner's changes
@@ -135,12 +137,13 @@ func (h Hook) Host() string {
 // Ready reports whether an attempt is due. A time that only a wrong clock explains counts as past.
 func (h Hook) Ready(now time.Time) bool {
 	wait := time.UnixMilli(h.Due).Sub(now)
-	return h.Pending > 0 && !h.Paused && !h.Disabled && (wait <= 0 || wait > 2*LongestWait)
+	return h.Pending > h.Held && !h.Paused && !h.Disabled && (wait <= 0 || wait > 2*LongestWait)
 }
 
 func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Hook, error) {
 	return engine.List(ctx, s.engine,
-		`SELECT h.*, a.address, a.admin, a.disabled, d.name AS database FROM webhook h
+		`SELECT h.*, a.address, a.admin, a.disabled, d.name AS database,
+		(SELECT count(*) `+inheritedEvents+`) AS held FROM webhook h
 		CROSS JOIN account a ON a.id = account_id LEFT JOIN database d ON d.id = h.source AND NOT d.dropped
 		WHERE `+condition, scanHook, args...)
 }
@@ -155,7 +158,7 @@ func scanHook(st *sqlite.Stmt) Hook {
 			lines("secret"), lines("events"), number("source"), lines("tables"), st.GetBool("no_attachments")},
 		Status:  Status{st.GetBool("paused"), number("due"), int(number("failures")), text("problem"), text("notice")},
 		Address: text("address"), Database: text("database"),
-		Pending: int(number("pending")), Dropped: int(number("dropped")),
+		Pending: int(number("pending")), Held: int(number("held")), Dropped: int(number("dropped")),
 		Rotated: time.UnixMilli(number("rotated")), Revision: number("revision"),
 		Admin: st.GetBool("admin"), Disabled: st.GetBool("disabled"),
 	}
@@ -208,11 +211,15 @@ func applyChange(t *engine.Tx, b Change) (any, error) {
 	if b.NoAttachments != nil {
 		noAttachments = *b.NoAttachments
 	}
+
+	ownersPause := b.Pause && t.Level >= gatestate.InheritLevel // replaces that of a restore
 	return nil, t.ExecOr(errNoHook(), `UPDATE webhook SET url = iif(?3 = '', url, ?3),
 		secret = iif(?4 = '', secret, ?4), rotated = iif(?4 = '', rotated, ?5), paused = ?6 OR paused AND NOT ?7,
-		problem = iif(?7, '', problem), failures = iif(?7, 0, failures), dropped = iif(?7, 0, dropped),
+		problem = iif(?7 OR ?9 AND problem = ?10, '', problem), inherited = iif(?7, NULL, inherited),
+		failures = iif(?7, 0, failures), dropped = iif(?7, 0, dropped),
 		no_attachments = ifnull(?8, no_attachments), due = 0, revision = revision + 1 WHERE account_id = ?1 AND id = ?2`,
-		b.Account, b.ID, b.URL, strings.Join(b.Secrets, "\n"), t.At, b.Pause, b.Resume, noAttachments)
+		b.Account, b.ID, b.URL, strings.Join(b.Secrets, "\n"), t.At, b.Pause, b.Resume, noAttachments,
+		ownersPause, ProblemRestored)
 }
 
 // Remove deletes a hook with its backlog and its log.

@@ -3,6 +3,7 @@
 package state
 
 import (
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/feature/level"
 	"trivet/storage/directory"
 	"trivet/storage/engine"
@@ -21,7 +22,8 @@ type Store struct {
 func New(e *engine.Engine) *Store {
 	e.Register(engine.Part{Schema: schema, Tables: tables, Commands: commands, Recounts: recounts,
 		Triggers: []engine.Trigger{engine.On(onReceived), engine.On(onResult), engine.On(onCommit),
-			engine.On(rescue), engine.On(pauseAll), engine.On(eraseAddress)}})
+			engine.On(rescue), engine.On(eraseAddress), engine.On(pauseAll[*engine.StandingAlone]),
+			engine.On(pauseAll[gatestate.Copied]), engine.On(resumeAll)}})
 	return &Store{e, e.Follow(changed)}
 }
 
@@ -43,6 +45,9 @@ var schema = []engine.Step{{Version: 44, Piece: 670, SQL: []string{
 	detail TEXT NOT NULL, PRIMARY KEY (account_id, webhook_id, id)) STRICT, WITHOUT ROWID`,
 }}, {Version: 46, Piece: 791, SQL: []string{
 	`ALTER TABLE webhook ADD COLUMN no_attachments INTEGER NOT NULL DEFAULT 0`,
+}}, {Version: 48, Piece: 981, SQL: []string{
+	// inherited is the position of the last event that the original server may have sent, or NULL.
+	`ALTER TABLE webhook ADD COLUMN inherited INTEGER`,
 }}}
 
 var _ = level.Declare(level.Kind{
@@ -73,13 +78,6 @@ var (
 
 	kindAddPaused = engine.Declare(&commands, 731, applyAddPaused).Since(11, 12)
 )
-
-// pauseAll keeps a restored copy, which may be a trial, from calling the original's receivers.
-func pauseAll(t *engine.Tx, _ *engine.StandingAlone) error {
-	_, err := t.DB.Exec(`UPDATE webhook SET problem = iif(paused, problem, ?), paused = 1, notice = '',
-		revision = revision + 1`, ProblemRestored)
-	return err
-}
 
 // eraseAddress blanks the logged and the waiting events about mail from or to an erased address.
 func eraseAddress(t *engine.Tx, e directory.Erased) error {

@@ -13,13 +13,15 @@ import (
 
 // Feature declares Sieve scripts.
 func Feature(store *storage.Store, barrier func(context.Context) error) feature.Part {
+	check := func(ctx context.Context) []health.Finding { return findings(ctx, store) }
+
 	return feature.Part{
 		Name:       "sieve",
 		Operations: Operations(store, barrier),
 		Reads:      []string{"sieve.get", "sieve.list", "sieve.test"},
 		Changes:    []string{"sieve.activate", "sieve.deactivate", "sieve.put", "sieve.remove"},
 		Data:       accountData,
-		Findings:   func(ctx context.Context) []health.Finding { return findings(ctx, store) },
+		Findings:   []feature.Check{{Topic: health.Automation, Slow: true, Run: check}},
 		None:       feature.Jobs,
 	}
 }

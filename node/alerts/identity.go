@@ -1,0 +1,100 @@
+package alerts
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/node/health"
+)
+
+const (
+	// identityLevel is the feature level from which each finding has its own alert. Earlier releases
+	// share a ledger with one alert for each topic.
+	identityLevel = 14
+	// mostOfTopic limits a topic's alerts, so that one cause sends no flood. Further findings get their
+	// turn as these end.
+	mostOfTopic = 10
+)
+
+// keyOf returns the key of a finding's alert in the ledger. Keys outlive their alerts, so the identity,
+// which may name a person, is hashed.
+func keyOf(f health.Finding) health.Topic {
+	sum := sha256.Sum256([]byte(f.Identity()))
+	return health.Topic(fmt.Sprintf("%s#%x", f.Topic, sum[:8]))
+}
+
+func topicOf(key health.Topic) health.Topic {
+	topic, _, _ := strings.Cut(string(key), "#")
+	return health.Topic(topic)
+}
+
+// problemsAmong returns the findings that deserve an alert: those that have one, and then the failures.
+func (l ledger) problemsAmong(findings []health.Finding) (problems []health.Finding) {
+	var firing, failures, warnings []health.Finding
+	for _, f := range findings {
+		switch f := f.Alert(); {
+		case f.Status == health.OK:
+		case l[keyOf(f)].firing():
+			firing = append(firing, f)
+		case f.Status == health.Fail:
+			failures = append(failures, f)
+		default:
+			warnings = append(warnings, f)
+		}
+	}
+
+	taken := health.Symptoms{}
+	counts := map[health.Topic]int{}
+	for _, f := range slices.Concat(firing, failures, warnings) {
+		if taken[keyOf(f)] == nil {
+			counts[f.Topic]++
+		}
+		if taken[keyOf(f)] != nil || counts[f.Topic] <= mostOfTopic {
+			taken.Note(keyOf(f), f)
+		}
+	}
+
+	for _, f := range taken {
+		problems = append(problems, *f)
+	}
+	return problems
+}
+
+// byIdentity returns what a round has seen, by the keys of the ledger. An alert is over if its topic was
+// checked and its finding is gone.
+func (l ledger) byIdentity(seen view) health.Symptoms {
+	symptoms := health.Symptoms{}
+	for _, f := range seen.Problems {
+		l.adopt(f)
+		symptoms.Note(keyOf(f), f)
+	}
+
+	for key := range l {
+		if _, checked := seen.Symptoms[topicOf(key)]; checked {
+			symptoms.Note(key)
+		}
+	}
+	return symptoms
+}
+
+// adopt gives a finding the alert that its topic had below identityLevel, so that an upgrade repeats none.
+func (l ledger) adopt(f health.Finding) {
+	if a := l[f.Topic]; a.firing() && a.Finding.Check.String() == f.Check.String() {
+		l.put(keyOf(f), a)
+		l.put(f.Topic, alert{})
+	}
+}
+
+// unusedTime returns now, or the next millisecond at which no alert began. The time is part of a
+// message's ID, by which receivers drop repeats.
+func (l ledger) unusedTime(now time.Time) time.Time {
+	for _, a := range l {
+		if a.Since.UnixMilli() == now.UnixMilli() {
+			return l.unusedTime(now.Add(time.Millisecond))
+		}
+	}
+	return now
+}

@@ -1,0 +1,61 @@
+package alerts
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"trivet/node/health"
+	"trivet/web"
+)
+
+func problem(id string) health.Finding {
+	return health.Finding{Topic: health.Backup, Check: web.Verbatim(id), Status: health.Warn}
+}
+
+// see shows findings to a ledger until they count, and returns the IDs of the firing alerts' events by finding.
+func (l ledger) see(found ...health.Finding) map[string]string {
+	var running streaks
+	for range confirmations {
+		seen := view{Symptoms: health.SymptomsOf(found), Problems: l.problemsAmong(found)}
+		running = l.observe(l.byIdentity(seen), running, time.Unix(1000, 0))
+	}
+
+	events := map[string]string{}
+	for _, a := range l {
+		if a.firing() {
+			events[a.Finding.Identity()] = a.event()
+		}
+	}
+	return events
+}
+
+func TestEachFindingHasItsAlert(t *testing.T) {
+	l := ledger{}
+	if got := l.see(problem("a"), problem("b")); len(got) != 2 || got["a"] == got["b"] {
+		t.Errorf("firing = %v, want two with different IDs", got)
+	}
+	if got := l.see(); len(got) != 2 {
+		t.Errorf("without a check, firing = %v, want both", got)
+	}
+	if got := l.see(problem("b")); len(got) != 1 || got["b"] == "" {
+		t.Errorf("firing = %v, want b", got)
+	}
+
+	var flood []health.Finding
+	for i := range 100 {
+		flood = append(flood, problem(fmt.Sprint(i)))
+	}
+	if got := l.see(append(flood, problem("b"))...); len(got) != mostOfTopic || got["b"] == "" {
+		t.Errorf("firing = %v, want %d with b", got, mostOfTopic)
+	}
+}
+
+func TestUpgradeRepeatsNoAlert(t *testing.T) {
+	to := receiver{name: "ann"}
+	l := ledger{health.Backup: {Finding: new(problem("a")), Told: []string{to.key()}}}
+
+	if got := l.see(problem("a")); len(got) != 1 || l[keyOf(problem("a"))].owed(to) || l[health.Backup].owed(to) {
+		t.Errorf("ledger = %+v, want one alert and nothing to send", l)
+	}
+}

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"trivet/internal/feature/encryption"
+	"trivet/node/control"
+)
+
+// encrypted reports whether any node is encrypted, or a joining one must be.
+func (m *Membership) encrypted(ctx context.Context) (bool, error) {
+	hosts, err := m.Hosts(ctx)
+	if err != nil {
+		return false, err
+	}
+
+	required, err := m.requiresEncryption(ctx)
+	return required || slices.ContainsFunc(hosts, func(h Host) bool { return h.Encrypted }), err
+}
+
+func (m *Membership) requiresEncryption(ctx context.Context) (bool, error) {
+	var policy encryption.Policy
+	err := m.LoadSetting(ctx, encryption.SettingPolicy, &policy)
+	return policy.Nodes, err
+}
+
+// refusePlain returns an error if a joining node lacks the encryption that the cluster requires.
+func (m *Membership) refusePlain(ctx context.Context, in joinRequest) error {
+	required, err := m.requiresEncryption(ctx)
+	if err != nil || in.Encrypted || !required {
+		return err
+	}
+	return control.Invalid("join", "this cluster requires encrypted nodes; the token is still unused: "+
+		"run 'trivet encryption key FILE', and join with --%s FILE", encryption.KeyFileSetting)
+}
+
+const plainWarning = "the cluster is encrypted, but this node is not, and its first start copies all mail and keys " +
+	"onto its disk; before that, run 'trivet encryption key FILE' and 'trivet encryption enable --" +
+	encryption.KeyFileSetting + " FILE'"
