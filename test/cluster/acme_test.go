@@ -308,3 +308,20 @@ func TestChallengePathIsEmptyForOthers(t *testing.T) {
 		conn.Close()
 	}
 }
+
+func TestClockAheadOrdersOnce(t *testing.T) {
+	t.Parallel()
+	node, authority := harness.NewACMENode(t, harness.NewZone(t, "mail."+domain+". A 127.0.0.1", renewedName+". A 127.0.0.1"))
+	n := harness.Office{Node: node}
+	n.WithClock()("2400h")
+	authority.Agree(node, "http-01")
+
+	const ordered = `["` + renewedName + `"],"source":"acme"`
+	n.Until("certificate list", ordered)
+	n.Run("certificate remove " + renewedName)
+	n.Until("certificate list", ordered) // by a later round, which has passed the host's name first
+
+	if got := authority.Orders(); got != 3 {
+		t.Errorf("%d orders, want one for the host and two for %s", got, renewedName)
+	}
+}

@@ -1,0 +1,203 @@
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"trivet/test/internal/harness"
+)
+
+// mishap is an event of [TestAdministratorsYears]. inflict returns a pattern for the finding that must
+// name the cause, or "" if the event does no harm.
+type mishap struct {
+	name    string
+	inflict func(*deployment, *machine) (cause string)
+	movable bool // the deployment can be moved before it is repaired
+}
+
+var mishaps = []mishap{
+	{"a crash", crash, false},
+	{"one node moves", moveOne, false},
+	{"all nodes move", moveAll, false},
+	{"a machine is lost", loseMachine, false},
+	{"all machines are lost", loseAll, false},
+	{"the backup disk is absent", unmountBackups, true},
+	{"the backup disk is replaced", replaceBackupDisk, true},
+	{"a disk is full", fillDisk, false},
+	{"a master key is lost", loseKey, false},
+	{"a certificate expires", expireCertificate, true},
+	{"the authority refuses", refuseOrders, false},
+	{"a clock is wrong", setClockAhead, false},
+	{"the smarthost's password changes", changeRelayPassword, true},
+}
+
+func restart(s *deployment, m *machine) {
+	m.Stop()
+	s.start(m)
+}
+
+func crash(s *deployment, m *machine) string {
+	m.Kill()
+	s.start(m)
+	return ""
+}
+
+// move copies a node to another disk in two passes, the first while it runs, and deletes nothing there.
+func (s *deployment) move(m *machine) {
+	to := s.newDataDirectory()
+	_ = harness.Run(s.t, "cp", "-aT", m.Data, to) // files come and go meanwhile
+
+	m.Stop()
+	m.Must(harness.Run(s.t, "cp", "-aT", "--remove-destination", m.Data, to))
+	m.Must(os.RemoveAll(m.Data))
+	m.Data = to
+}
+
+func moveOne(s *deployment, m *machine) string {
+	if len(s.machines) == 1 {
+		return moveAll(s, m)
+	}
+
+	s.move(m)
+	s.start(m)
+	return ""
+}
+
+func moveAll(s *deployment, _ *machine) string {
+	for _, m := range s.machines {
+		s.move(m)
+	}
+
+	s.start(s.machines...)
+	return "copied data directory"
+}
+
+func loseMachine(s *deployment, m *machine) string {
+	if len(s.machines) == 1 {
+		return loseAll(s, m)
+	}
+
+	m.Kill()
+	m.Must(os.RemoveAll(m.Data))
+	s.byHand["add one"] = func() bool {
+		s.first().Run("certificate list", `!["`+m.id+"."+domain+`"],"source":"acme"`)
+		s.join(m)
+		return true
+	}
+	return "does not answer.*" + m.id
+}
+
+func loseAll(s *deployment, _ *machine) string {
+	for _, m := range s.machines {
+		m.Kill()
+		m.Must(os.RemoveAll(m.Data))
+	}
+
+	s.install(s.machines[0], "restore "+s.disk+" --identity "+s.identity)
+	for _, m := range s.machines[1:] {
+		s.join(m)
+	}
+	return "since the restore"
+}
+
+// mount makes the mount point show a directory.
+func (s *deployment) mount(dir string) {
+	s.first().Must(os.Symlink(dir, s.mountPoint+".next"))
+	s.first().Must(os.Rename(s.mountPoint+".next", s.mountPoint))
+}
+
+func unmountBackups(s *deployment, _ *machine) string {
+	systemDisk := s.t.TempDir()
+	s.whileStopped(func() { s.mount(systemDisk) })
+
+	s.byHand["mount the disk"] = func() bool {
+		if stray := filesIn(systemDisk, 0); len(stray) > 0 {
+			s.t.Errorf("the empty mount point has got %v", stray)
+		}
+
+		s.mount(s.disk)
+		return true
+	}
+	return "not mounted"
+}
+
+func replaceBackupDisk(s *deployment, _ *machine) string {
+	s.disk = s.t.TempDir()
+	s.whileStopped(func() { s.mount(s.disk) })
+	return "was replaced"
+}
+
+func (s *deployment) whileStopped(do func()) {
+	for _, m := range s.machines {
+		m.Stop()
+	}
+
+	do()
+	s.start(s.machines...)
+}
+
+func fillDisk(s *deployment, m *machine) string {
+	disk := filepath.Dir(m.Data)
+	resize := func(size any) { m.Must(unix.Mount("", disk, "", unix.MS_REMOUNT, fmt.Sprint("size=", size))) }
+
+	resize(harness.DiskUse(disk) + 32<<20)
+	s.byHand["free some"] = func() bool {
+		resize(yearsDisk)
+		return true
+	}
+	return "free some disk space"
+}
+
+func loseKey(s *deployment, m *machine) string {
+	if s.random.IntN(2) == 0 {
+		m.Must(os.Remove(m.keyFile()))
+	} else {
+		m.Must(os.Rename(harness.NewKeyFile(s.t), m.keyFile()))
+	}
+
+	m.lostKey = m.keyFile()
+	return "master key"
+}
+
+func expireCertificate(s *deployment, m *machine) string {
+	m.Run("certificate import " + s.boughtCertificate(time.Hour))
+	return "import a newer one"
+}
+
+func refuseOrders(s *deployment, _ *machine) string {
+	s.authority.RefuseOrders(func(w http.ResponseWriter) {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprint(w, `{"type":"urn:ietf:params:acme:error:caa","detail":"CAA forbids it"}`)
+	})
+
+	s.byHand["certificate obtain"] = func() bool {
+		s.authority.RefuseOrders(nil)
+		return false
+	}
+	return "CAA forbids it"
+}
+
+func setClockAhead(s *deployment, m *machine) string {
+	offset := "2400h"
+	if len(s.machines) > 1 {
+		offset = "120h" // beyond the life of their certificates, nodes refuse each other
+	}
+
+	m.Must(os.WriteFile(m.clock, []byte(offset), 0o600))
+	s.byHand["(correct|synchronise) the clock"] = func() bool {
+		m.Must(os.WriteFile(m.clock, []byte("0s"), 0o600))
+		return true
+	}
+	return "the clock"
+}
+
+func changeRelayPassword(s *deployment, _ *machine) string {
+	s.relayPassword.Store(new(s.newToken()))
+	return "wrong password"
+}
