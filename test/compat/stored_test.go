@@ -48,7 +48,7 @@ func openStored(t *testing.T, level int) {
 	n.Flags = []string{"--listen", n.ListenFlag()}
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Command("", "activate") // unpacked files are a copy
+	n.Command("", "activate", "--release") // unpacked files are a copy
 	var mails []harness.Mail
 	for i := range storedMails {
 		mails = append(mails, storedMail(i))
