@@ -4,19 +4,24 @@ import (
 	"context"
 	"slices"
 
+	"trivet/internal/base/crypt"
 	"trivet/internal/feature/encryption"
 	"trivet/node/control"
 )
 
 // encrypted reports whether any node is encrypted, or a joining one must be.
 func (m *Membership) encrypted(ctx context.Context) (bool, error) {
-	hosts, err := m.Hosts(ctx)
+	if crypt.On() {
+		return true, nil
+	}
+
+	others, err := m.otherHosts(ctx)
 	if err != nil {
 		return false, err
 	}
 
 	required, err := m.requiresEncryption(ctx)
-	return required || slices.ContainsFunc(hosts, func(h Host) bool { return h.Encrypted }), err
+	return required || slices.ContainsFunc(others, func(h Host) bool { return h.Encrypted }), err
 }
 
 func (m *Membership) requiresEncryption(ctx context.Context) (bool, error) {

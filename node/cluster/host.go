@@ -84,14 +84,21 @@ func (m *Membership) hostAddresses(ctx context.Context, id string) []netip.Addr 
 // Hosts returns the details of all nodes: this node first, the others by name. It omits nodes that
 // have not published theirs yet.
 func (m *Membership) Hosts(ctx context.Context) ([]Host, error) {
+	others, err := m.otherHosts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return append([]Host{m.Self()}, others...), nil
+}
+
+func (m *Membership) otherHosts(ctx context.Context) ([]Host, error) {
 	members, err := m.Raft.Members(ctx)
 	if err != nil {
 		return nil, replica.StorageError(err)
 	}
-	self := m.Self()
 	var others []Host
 	for _, member := range members {
-		if member.ID == self.Node {
+		if member.ID == m.ID() {
 			continue
 		}
 		h, err := m.host(ctx, member.ID)
@@ -106,7 +113,7 @@ func (m *Membership) Hosts(ctx context.Context) ([]Host, error) {
 	slices.SortFunc(others, func(a, b Host) int {
 		return strings.Compare(a.Name+" "+a.Node, b.Name+" "+b.Node)
 	})
-	return append([]Host{self}, others...), nil
+	return others, nil
 }
 
 // refreshHosts publishes this node's details and caches those of all nodes.

@@ -254,7 +254,7 @@ func TestRooms(t *testing.T) {
 		}
 	}
 	if _, body := b.get("/admin"); !strings.Contains(body, `<span class="tick fail">`) ||
-		!strings.Contains(body, `<p>Backups: no backup for 9 days; the last is in s3://shelf/mail.`) {
+		!strings.Contains(body, `<p>Backups: No backup for 9 days; the last is in s3://shelf/mail.`) {
 		t.Errorf("nothing of backups in the overview:\n%s", body)
 	}
 	b.get("/admin/health?all=1&reach=mx.example.org+192.0.2.1:26")

@@ -6,8 +6,6 @@ import (
 	"net"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"trivet/storage"
 )
@@ -99,8 +97,7 @@ func (c *call) warnings(found findings) (all []warning) {
 			subject += " (" + f.Node + ")"
 		}
 
-		first, size := utf8.DecodeRuneInString(subject)
-		text := fmt.Sprintf("%c%s: %s.", unicode.ToUpper(first), subject[size:], c.Say(f.Texts.Found))
+		text := fmt.Sprintf("%s: %s.", subject, c.Say(f.Texts.Found))
 		all = append(all, warning{text, cmp.Or(f.Remedy().Path, "/admin/health"), f.Status == "fail"})
 	}
 	return all
