@@ -82,6 +82,7 @@ type Config struct {
 	Federation  Federation   // nil: only local passwords count
 	Issuer      TokenIssuer  // nil: only the Federation checks tokens
 	Connections *Connections // nil: connections outlast their credentials
+	History     History      // nil: a network's lock-out stops everybody, and each failure of SCRAM counts
 }
 
 // Attempt describes one credential check, successful or not.
@@ -113,6 +114,7 @@ type Authenticator struct {
 	secret     []byte
 	throttle   *throttle
 	guard      *Guard
+	history    History
 	remembered *remembered
 	observe    func(Outcome)
 	attempts   func(Attempt)
@@ -143,6 +145,7 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 		secret:     cfg.Secret,
 		throttle:   newThrottle(cfg.Throttle, cfg.Now),
 		guard:      cfg.Guard,
+		history:    cfg.History,
 		remembered: newRemembered(cfg.Now),
 		observe:    cfg.Observe,
 		attempts:   cfg.Attempts,
@@ -196,7 +199,7 @@ func (a *Authenticator) password(ctx context.Context, c Channel, user, password 
 	if a.federation != nil && len(user) <= MaxUserLength && a.federation.HasPassword(ctx, user) {
 		return a.federatedPassword(ctx, c, cred, own, user, password)
 	}
-	return a.guess(ctx, c, cred, own)
+	return a.guess(ctx, c, cred, offer{secret: a.fingerprint(c, cred, "local "+password)}, own)
 }
 
 // credential holds an account's credentials or, for an unknown user, a decoy that no password
@@ -266,8 +269,8 @@ type checker func() (storage.AppPassword, bool)
 
 // guess runs check unless the client is throttled. A slot is held from the throttle lookup until
 // the failure is counted, which limits how many concurrent guesses can slip through.
-func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, check checker) (Identity, error) {
-	id, err := a.decide(ctx, c, cred, func() (storage.AppPassword, bool) {
+func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, o offer, check checker) (Identity, error) {
+	id, err := a.decide(ctx, c, cred, a.newAttempt(c, cred, o), func() (storage.AppPassword, bool) {
 		used, ok := check() // a password that the service refuses fails like a wrong one
 		return used, ok && c.Service.admits(cred.Credentials, used.Name == "")
 	})
@@ -279,45 +282,37 @@ func (a *Authenticator) guess(ctx context.Context, c Channel, cred credential, c
 	return id, err
 }
 
-func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, check checker) (Identity, error) {
+func (a *Authenticator) decide(ctx context.Context, c Channel, cred credential, try attempt, check checker) (Identity, error) {
 	select {
 	case a.slots <- struct{}{}:
 	case <-ctx.Done():
 		return Identity{}, fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 	}
-	used, ok, wait := a.checked(c.Remote, cred, check)
+
+	var used storage.AppPassword
+	err := a.throttled(ctx, c, cred.AccountID, try, func() error {
+		if a.throttle.isRepeat(try) { // repeats are not limited, so they must not cost a key derivation
+			return ErrCredentials
+		}
+
+		var ok bool
+		used, ok = check()
+		if !ok || !cred.known {
+			return ErrCredentials
+		}
+		return nil
+	})
 	<-a.slots
-	a.report(c.Remote, cred, ok)
+
 	switch {
-	case wait > 0:
-		return Identity{}, &ThrottledError{RetryAfter: wait}
-	case !ok:
-		return Identity{}, ErrCredentials
+	case err != nil:
+		return Identity{}, err
 	case cred.Disabled:
 		return Identity{}, ErrDisabled
 	}
+
+	a.welcome(c.Remote, cred)
 	return a.identity(ctx, c, cred, passwordProof(used))
-}
-
-// report passes the result to the Guard. A throttled login counts as a failure.
-func (a *Authenticator) report(remote net.Addr, cred credential, ok bool) {
-	switch {
-	case a.guard == nil:
-	case !ok:
-		a.guard.Offend(remote, OffenceFailedLogin)
-	case !cred.Disabled:
-		a.guard.LoggedIn(remote, cred.AccountID)
-	}
-}
-
-func (a *Authenticator) checked(remote net.Addr, cred credential, check checker) (used storage.AppPassword, ok bool, wait time.Duration) {
-	if wait := a.throttle.wait(remote, cred.user); wait > 0 {
-		return used, false, wait
-	}
-	used, ok = check()
-	ok = ok && cred.known
-	a.throttle.record(remote, cred.user, ok)
-	return used, ok, 0
 }
 
 // identity rereads the account and returns its Identity. A SCRAM exchange may have read the

@@ -156,9 +156,9 @@ func TestObserve(t *testing.T) {
 	try := func(user, password string) { a.Password(t.Context(), Channel{Remote: at("192.0.2.1")}, user, password) }
 	try(ann, word)
 	try(bob, word)
-	try(ann, "wrong")
-	try(ann, "wrong")
-	try(ann, "wrong") // throttled
+	try(ann, NewPassword())
+	try(ann, NewPassword())
+	try(ann, NewPassword()) // throttled
 	d.err = errors.New("gone")
 	try(ann, word)
 	d.err = nil

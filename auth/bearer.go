@@ -73,7 +73,7 @@ func (a *Authenticator) token(ctx context.Context, c Channel, user, token string
 	if id, own, err := a.ownToken(ctx, c, claimed, token); own {
 		return id, err
 	}
-	return a.federated(ctx, c, claimed, func() (Voucher, error) {
+	return a.federated(ctx, c, claimed, "token "+token, func() (Voucher, error) {
 		return a.federation.Token(ctx, user, token)
 	})
 }

@@ -109,7 +109,7 @@ func cramResponse(challenge []byte) step {
 		if err != nil {
 			return nil, nil, ErrMalformed
 		}
-		e.identity, err = e.auth.guess(e.ctx, e.channel, cred, func() (storage.AppPassword, bool) {
+		e.identity, err = e.auth.guess(e.ctx, e.channel, cred, offer{}, func() (storage.AppPassword, bool) {
 			return storage.AppPassword{Verifier: cred.Verifier}, hmac.Equal(got, want)
 		})
 		return nil, nil, err

@@ -65,7 +65,7 @@ func (a *Authenticator) offers(ctx context.Context) (passwords, tokens bool) {
 func (a *Authenticator) federatedPassword(
 	ctx context.Context, c Channel, cred credential, own checker, user, password string,
 ) (Identity, error) {
-	return a.federated(ctx, c, cred, func() (Voucher, error) {
+	return a.federated(ctx, c, cred, "password "+password, func() (Voucher, error) {
 		if used, ok := own(); ok && cred.known {
 			return Voucher{Address: cred.Address, local: new(passwordProof(used))}, nil
 		}
@@ -78,7 +78,7 @@ func (a *Authenticator) federatedPassword(
 
 // federated is like guess, for a check that may ask an external system and create the account.
 func (a *Authenticator) federated(
-	ctx context.Context, c Channel, claimed credential, check func() (Voucher, error),
+	ctx context.Context, c Channel, claimed credential, secret string, check func() (Voucher, error),
 ) (id Identity, err error) {
 	release, err := a.waiting.take(ctx, claimed.user)
 	if err != nil {
@@ -86,19 +86,19 @@ func (a *Authenticator) federated(
 	}
 	defer release()
 	cred, voucher := claimed, Voucher{}
-	if wait := a.throttle.wait(c.Remote, claimed.user); wait > 0 {
-		err = &ThrottledError{RetryAfter: wait}
-	} else {
-		if voucher, err = check(); err == nil {
+	try := a.newAttempt(c, claimed, offer{secret: a.fingerprint(c, claimed, secret)})
+	err = a.throttled(ctx, c, claimed.AccountID, try, func() (err error) {
+		voucher, err = check() // even a repeat, since the password may have changed elsewhere
+		if err == nil {
 			cred, err = a.vouched(ctx, c.Service, claimed, voucher)
 		} else if !errors.Is(err, ErrCredentials) {
 			err = ErrUnavailable
 		}
-		// An outage counts too: it must not allow unlimited guesses at local passwords.
-		a.throttle.record(c.Remote, claimed.user, err == nil)
-	}
-	if err == nil || errors.Is(err, ErrCredentials) {
-		a.report(c.Remote, cred, err == nil)
+		return err
+	})
+
+	if err == nil {
+		a.welcome(c.Remote, cred)
 	}
 	if err == nil && cred.Disabled {
 		err = ErrDisabled

@@ -45,7 +45,7 @@ func TestFederationKeepsLocalRules(t *testing.T) {
 		try("remote", nil)
 		try("guess", failure)
 		for range 10 {
-			a.Password(ctx, c, ann.Address, "guess")
+			a.Password(ctx, c, ann.Address, NewPassword())
 		}
 		try("remote", ErrThrottled)
 	}

@@ -112,23 +112,55 @@ func (s *scramAttempt) final(e *Exchange, response []byte) ([]byte, step, error)
 			if !sameSalt(candidate.Verifier, s.cred.verifier) {
 				continue
 			}
-			conversation, _, err := s.begin(func(string) (storage.Verifier, error) { return candidate.Verifier, nil })
-			if err != nil {
-				continue
-			}
-			answer, err := conversation.Step(string(response))
-			if err == nil && conversation.Valid() {
-				proof = answer
+			proof = s.answer(candidate.Verifier, response)
+			if proof != "" {
 				return candidate, true
 			}
 		}
 		return storage.AppPassword{}, false
 	}
-	id, err := e.auth.guess(e.ctx, e.channel, s.cred, check)
+
+	identify := func() uint64 { return s.fingerprint(e, response) }
+	id, err := e.auth.guess(e.ctx, e.channel, s.cred, offer{identify: identify}, check)
 	if err != nil {
 		return nil, nil, err
 	}
 	return []byte(proof), scramEnd(id), nil
+}
+
+// answer returns server-final-message if the client has proved a verifier's password, and otherwise "".
+func (s *scramAttempt) answer(v storage.Verifier, response []byte) string {
+	conversation, _, err := s.begin(func(string) (storage.Verifier, error) { return v, nil })
+	if err != nil {
+		return ""
+	}
+
+	answer, err := conversation.Step(string(response))
+	if err != nil || !conversation.Valid() {
+		return ""
+	}
+	return answer
+}
+
+// fingerprint identifies the password of a failed proof, or returns 0. Proofs differ each time, so it can
+// only recognise a former password, or the main one where a second factor now rules it out.
+func (s *scramAttempt) fingerprint(e *Exchange, response []byte) uint64 {
+	if e.auth.history == nil {
+		return 0
+	}
+	former, err := e.auth.history.FormerPasswords(e.ctx, s.cred.AccountID)
+	if err != nil {
+		return 0 // the failure counts
+	}
+
+	for _, key := range append(former, s.cred.verifier.StoredKey) {
+		v := s.cred.verifier
+		v.StoredKey = key
+		if s.answer(v, response) != "" {
+			return e.auth.fingerprint(e.channel, s.cred, "key "+string(key))
+		}
+	}
+	return 0
 }
 
 // scramEnd returns the step for the empty message with which the client accepts the server's proof.

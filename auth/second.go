@@ -11,10 +11,7 @@ import (
 // password. Failures are throttled per account regardless of the client's address and separately
 // from password failures, so that an attacker with many addresses gets no extra guesses.
 func (a *Authenticator) SecondFactor(ctx context.Context, c Channel, who Identity, check func() bool) error {
-	err := a.second(ctx, c.Remote, who, check)
-	if err != nil && a.guard != nil {
-		a.guard.Offend(c.Remote, OffenceFailedLogin)
-	}
+	err := a.second(ctx, c, who, check)
 	a.observe(outcome(err))
 	a.attempts(Attempt{Remote: c.Remote, Service: c.Service, Account: who.AccountID, Address: who.Address, Outcome: outcome(err)})
 	return err
@@ -22,23 +19,21 @@ func (a *Authenticator) SecondFactor(ctx context.Context, c Channel, who Identit
 
 // second runs check while holding a slot, which limits how many concurrent guesses pass the
 // throttle.
-func (a *Authenticator) second(ctx context.Context, remote net.Addr, who Identity, check func() bool) error {
+func (a *Authenticator) second(ctx context.Context, c Channel, who Identity, check func() bool) error {
 	select {
 	case a.slots <- struct{}{}:
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 	}
 	defer func() { <-a.slots }()
-	from, name := secondRemote(remote, who.Address), who.Address+" second"
-	if wait := a.throttle.wait(from, name); wait > 0 {
-		return &ThrottledError{RetryAfter: wait}
-	}
-	ok := check()
-	a.throttle.record(from, name, ok)
-	if !ok {
-		return ErrCredentials
-	}
-	return nil
+
+	try := attempt{remote: secondRemote(c.Remote, who.Address), user: who.Address + " second", address: who.Address, second: true}
+	return a.throttled(ctx, c, who.AccountID, try, func() error {
+		if !check() {
+			return ErrCredentials
+		}
+		return nil
+	})
 }
 
 // secondRemote returns the address under which second-factor guesses are throttled: a unique local

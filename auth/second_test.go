@@ -39,7 +39,7 @@ func TestApartPassword(t *testing.T) {
 	}
 	for password, opens := range map[string]bool{word: false, program: true} {
 		if _, err := a.guess(t.Context(), Channel{Remote: at("192.0.2.1"), Service: ServiceIMAP}, credential{Credentials: d.accounts[ann], user: ann, verifier: verifierOfWord(), known: true},
-			func() (storage.AppPassword, bool) {
+			offer{}, func() (storage.AppPassword, bool) {
 				return verify([]storage.AppPassword{{Verifier: verifierOfWord()}, {Name: "phone", Verifier: app}}, password)
 			}); (err == nil) != opens {
 			t.Errorf("%q: %v", password, err)

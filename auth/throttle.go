@@ -6,6 +6,7 @@ import (
 	"hash/maphash"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,10 @@ import (
 // the free failures, each further one doubles the lock-out, from BaseDelay up to MaxDelay. A
 // success clears the account's count for that network. Successful logins are never counted. Zero
 // fields use the defaults below.
+//
+// A wrong password counts once, however often it is repeated. While a network is locked out, the accounts
+// that have logged in from there and have no failures may borrow its next guess: a success costs nothing,
+// and a failure adds its lock-out to the running one.
 type Throttle struct {
 	Off             bool
 	ExemptLoopback  bool          // do not count failures of 127.0.0.0/8 and ::1
@@ -35,7 +40,7 @@ const (
 	DefaultBaseDelay       = time.Second
 	DefaultMaxDelay        = 15 * time.Minute
 	DefaultForget          = time.Hour
-	DefaultThrottleEntries = 65536 // about 10 MiB when full
+	DefaultThrottleEntries = 65536 // about 20 MiB when full
 )
 
 // ipv6Network is the prefix length that identifies an IPv6 network. A site has at least a /64.
@@ -72,8 +77,35 @@ type throttleKey struct {
 type failures struct {
 	key   throttleKey
 	n     int
-	last  time.Time
+	last  time.Time // in the future after a borrowed guess
 	until time.Time // end of the lock-out
+
+	address  string   // of the account that failed last; empty if it does not exist
+	second   bool     // the failures are those of a second factor
+	password uint64   // as in attempt
+	wrong    []uint64 // the last wrong secrets for an account
+}
+
+// maxWrong limits the remembered wrong secrets for an account from a network.
+const maxWrong = 16
+
+// attempt describes a login to the throttle.
+type attempt struct {
+	remote   net.Addr
+	user     string
+	address  string // of the account; empty if it does not exist
+	second   bool   // it offers a second factor
+	password uint64 // a hash of the account's verifier, which changes with its password
+	borrowed bool   // its network is locked out
+	offer
+}
+
+// offer identifies the secret of an attempt, as far as its mechanism allows.
+type offer struct {
+	secret uint64 // its fingerprint; 0: unknown
+	// identify, if set, finds the fingerprint after a failure. During a lock-out, its duration would
+	// tell whether a guess is right.
+	identify func() uint64
 }
 
 func newThrottle(settings Throttle, now func() time.Time) *throttle {
@@ -86,59 +118,102 @@ func newThrottle(settings Throttle, now func() time.Time) *throttle {
 	}
 }
 
-// wait returns the remaining lock-out for user from remote, or 0.
-func (t *throttle) wait(remote net.Addr, user string) time.Duration {
-	account, network, counted := t.keys(remote, user)
+// wait returns the remaining lock-out for an attempt, or 0. mayBorrow means that only the failures of
+// others stand in its way, and that nobody has borrowed the network's next guess.
+func (t *throttle) wait(try attempt) (_ time.Duration, mayBorrow bool) {
+	account, network, counted := t.keys(try.remote, try.user)
 	if !counted {
-		return 0
+		return 0, false
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
+	own := t.find(account)
+	if own.password != try.password {
+		own.reset()
+	}
+
 	now := t.now()
-	return max(t.left(account, now), t.left(network, now))
+	shared := t.find(network)
+	blameless := own.n == 0 || now.Sub(own.last) > t.Forget && !own.until.After(now)
+	return max(0, own.until.Sub(now), shared.until.Sub(now)), blameless && !shared.last.After(now)
 }
 
-func (t *throttle) left(key throttleKey, now time.Time) time.Duration {
-	element, ok := t.counts[key]
-	if !ok {
-		return 0
+// find returns a counter, or an empty one that is not stored. t.mu is held.
+func (t *throttle) find(key throttleKey) *failures {
+	if element, ok := t.counts[key]; ok {
+		return element.Value.(*failures)
 	}
-	return max(0, element.Value.(*failures).until.Sub(now))
+	return &failures{key: key}
 }
 
-// record counts the outcome of a guess.
-func (t *throttle) record(remote net.Addr, user string, success bool) {
-	account, network, counted := t.keys(remote, user)
-	if !counted {
-		return
-	}
+// reset ends the lock-out. It keeps the wrong secrets, which an outdated device will send again.
+func (f *failures) reset() {
+	f.n = 0
+	f.until = time.Time{}
+}
+
+// isRepeat reports whether the secret of an attempt has failed before.
+func (t *throttle) isRepeat(try attempt) bool {
+	account, _, _ := t.keys(try.remote, try.user)
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	return slices.Contains(t.find(account).wrong, try.secret)
+}
+
+// record counts the outcome of an attempt, and reports whether it repeated a wrong secret.
+func (t *throttle) record(try attempt, success bool) (repeated bool) {
+	account, network, counted := t.keys(try.remote, try.user)
+	if !counted {
+		return false
+	}
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	own := t.find(account)
 	if success {
 		// Keep the network's count, or an attacker with an account could reset it at will.
-		t.forget(account)
-		return
+		own.reset()
+		return false
 	}
-	now := t.now()
-	t.fail(account, t.AccountFailures, now)
-	t.fail(network, t.NetworkFailures, now)
+	if slices.Contains(own.wrong, try.secret) {
+		return true
+	}
+	if try.secret != 0 {
+		own.wrong = append(own.wrong, try.secret)
+		own.wrong = own.wrong[max(0, len(own.wrong)-maxWrong):]
+	}
+
+	at := t.now()
+	t.fail(own, try, t.AccountFailures, at)
+
+	shared := t.find(network)
+	if try.borrowed && shared.until.After(at) {
+		at = shared.until
+	}
+	t.fail(shared, try, t.NetworkFailures, at)
+	return false
 }
 
-func (t *throttle) fail(key throttleKey, free int, now time.Time) {
-	element, ok := t.counts[key]
-	if !ok {
-		element = t.recent.PushFront(&failures{key: key})
-		t.counts[key] = element
-		t.shrink()
-	}
-	f := element.Value.(*failures)
-	if now.Sub(f.last) > t.Forget {
+// fail counts a failure, and stores the counter. t.mu is held.
+func (t *throttle) fail(f *failures, try attempt, free int, at time.Time) {
+	if at.Sub(f.last) > t.Forget {
 		f.n = 0
 	}
 	f.n++
-	f.last = now
-	f.until = now.Add(t.delay(f.n - free))
-	t.recent.MoveToFront(element)
+	f.last = at
+	f.until = at.Add(t.delay(f.n - free))
+
+	f.address = try.address
+	f.second = try.second
+	f.password = try.password
+
+	t.forget(f.key)
+	t.counts[f.key] = t.recent.PushFront(f)
+	t.shrink()
 }
 
 // delay returns the lock-out after over failures beyond the free ones.

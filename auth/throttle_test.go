@@ -22,9 +22,14 @@ func newTestThrottle(settings Throttle) (*throttle, *clock) {
 	return newThrottle(settings, c.now), c
 }
 
+func waitOf(th *throttle, remote net.Addr, user string) time.Duration {
+	wait, _ := th.wait(attempt{remote: remote, user: user})
+	return wait
+}
+
 func failTimes(th *throttle, n int, ip, user string) {
 	for range n {
-		th.record(at(ip), user, false)
+		th.record(attempt{remote: at(ip), user: user}, false)
 	}
 }
 
@@ -33,7 +38,7 @@ func TestThrottleDoublesUpToTheLockOut(t *testing.T) {
 	want := []time.Duration{0, 0, 0, 1, 2, 4, 8, 10, 10}
 	for i, seconds := range want {
 		failTimes(th, 1, "192.0.2.1", ann)
-		if got := th.wait(at("192.0.2.1"), ann); got != seconds*time.Second {
+		if got := waitOf(th, at("192.0.2.1"), ann); got != seconds*time.Second {
 			t.Errorf("after %d failures: wait %v, want %v", i+1, got, seconds*time.Second)
 		}
 	}
@@ -53,7 +58,7 @@ func TestThrottleIsOfAccountAndNetwork(t *testing.T) {
 		{"192.0.2.1", ann, false},
 	}
 	for _, test := range tests {
-		if got := th.wait(at(test.ip), test.user) > 0; got != test.wait {
+		if got := waitOf(th, at(test.ip), test.user) > 0; got != test.wait {
 			t.Errorf("%s from %s waits: %v", test.user, test.ip, got)
 		}
 	}
@@ -62,15 +67,15 @@ func TestThrottleIsOfAccountAndNetwork(t *testing.T) {
 func TestThrottleOfTheWholeNetwork(t *testing.T) {
 	th, _ := newTestThrottle(Throttle{NetworkFailures: 10})
 	for i := range 11 {
-		if wait := th.wait(at("192.0.2.1"), "new@example.org"); wait != 0 {
+		if wait := waitOf(th, at("192.0.2.1"), "new@example.org"); wait != 0 {
 			t.Fatalf("waits %v after %d failures", wait, i)
 		}
 		failTimes(th, 1, "192.0.2.1", fmt.Sprintf("user%d@example.org", i))
 	}
-	if th.wait(at("192.0.2.1"), "new@example.org") == 0 {
+	if waitOf(th, at("192.0.2.1"), "new@example.org") == 0 {
 		t.Error("spraying over accounts is not slowed down")
 	}
-	if th.wait(at("192.0.2.2"), "new@example.org") != 0 {
+	if waitOf(th, at("192.0.2.2"), "new@example.org") != 0 {
 		t.Error("the neighbour waits too")
 	}
 }
@@ -80,12 +85,12 @@ func TestThrottleForgets(t *testing.T) {
 	failTimes(th, 2, "192.0.2.1", ann)
 	c.advance(time.Minute + time.Nanosecond)
 	failTimes(th, 2, "192.0.2.1", ann)
-	if th.wait(at("192.0.2.1"), ann) != 0 {
+	if waitOf(th, at("192.0.2.1"), ann) != 0 {
 		t.Error("failures of long ago count")
 	}
 	c.advance(time.Minute)
 	failTimes(th, 1, "192.0.2.1", ann)
-	if th.wait(at("192.0.2.1"), ann) == 0 {
+	if waitOf(th, at("192.0.2.1"), ann) == 0 {
 		t.Error("failures are forgotten too early")
 	}
 }
@@ -93,18 +98,18 @@ func TestThrottleForgets(t *testing.T) {
 func TestSuccessClearsItsAccountOnly(t *testing.T) {
 	th, c := newTestThrottle(Throttle{AccountFailures: 2, NetworkFailures: 4})
 	failTimes(th, 2, "192.0.2.1", ann)
-	th.record(at("192.0.2.1"), ann, true)
+	th.record(attempt{remote: at("192.0.2.1"), user: ann}, true)
 	failTimes(th, 2, "192.0.2.1", ann)
-	if th.wait(at("192.0.2.1"), ann) != 0 {
+	if waitOf(th, at("192.0.2.1"), ann) != 0 {
 		t.Error("failures before the success count")
 	}
-	th.record(at("192.0.2.1"), ann, true)
+	th.record(attempt{remote: at("192.0.2.1"), user: ann}, true)
 	failTimes(th, 1, "192.0.2.1", ann) // the fifth of the network
-	if th.wait(at("192.0.2.1"), bob) == 0 {
+	if waitOf(th, at("192.0.2.1"), bob) == 0 {
 		t.Error("a success clears the network")
 	}
 	c.advance(DefaultBaseDelay)
-	if th.wait(at("192.0.2.1"), bob) != 0 {
+	if waitOf(th, at("192.0.2.1"), bob) != 0 {
 		t.Error("the delay does not end")
 	}
 }
@@ -125,7 +130,7 @@ func TestThrottleSwitches(t *testing.T) {
 	for _, test := range tests {
 		th, _ := newTestThrottle(test.settings)
 		failTimes(th, DefaultAccountFailures+1, test.ip, ann)
-		if got := th.wait(at(test.ip), ann) > 0; got != test.wait {
+		if got := waitOf(th, at(test.ip), ann) > 0; got != test.wait {
 			t.Errorf("%s: waits %v", test.name, got)
 		}
 	}
@@ -134,9 +139,9 @@ func TestThrottleSwitches(t *testing.T) {
 func TestThrottleOfClientsWithoutAddress(t *testing.T) {
 	th, _ := newTestThrottle(Throttle{AccountFailures: 1})
 	socket := &net.UnixAddr{Name: "@", Net: "unix"}
-	th.record(socket, ann, false)
-	th.record(socket, ann, false)
-	if th.wait(nil, ann) == 0 {
+	th.record(attempt{remote: socket, user: ann}, false)
+	th.record(attempt{remote: socket, user: ann}, false)
+	if waitOf(th, nil, ann) == 0 {
 		t.Error("a client without an address is not slowed down")
 	}
 }
@@ -148,7 +153,7 @@ func TestThrottleIsBounded(t *testing.T) {
 		for range rapid.IntRange(0, 50).Draw(t, "attempts") {
 			ip := net.IPv4(192, 0, 2, rapid.Byte().Draw(t, "ip"))
 			user := rapid.SampledFrom([]string{ann, bob, "eve", ""}).Draw(t, "user")
-			th.record(&net.TCPAddr{IP: ip}, user, rapid.Bool().Draw(t, "success"))
+			th.record(attempt{remote: &net.TCPAddr{IP: ip}, user: user}, rapid.Bool().Draw(t, "success"))
 			c.advance(time.Duration(rapid.Int64Range(0, int64(2*time.Hour)).Draw(t, "pause")))
 			if n := len(th.counts); n > limit || n != th.recent.Len() {
 				t.Fatalf("%d counts and %d in the list, limit %d", n, th.recent.Len(), limit)
@@ -165,7 +170,7 @@ func TestPlainIsThrottled(t *testing.T) {
 		return err
 	}
 	for range 3 {
-		if err := try("wrong"); !errors.Is(err, ErrCredentials) {
+		if err := try(NewPassword()); !errors.Is(err, ErrCredentials) {
 			t.Fatalf("free failure: %v", err)
 		}
 	}
@@ -213,7 +218,7 @@ func TestGuessesAtOnce(t *testing.T) {
 	})
 	var wg sync.WaitGroup
 	for range 50 {
-		wg.Go(func() { a.Password(t.Context(), Channel{Remote: at("192.0.2.1")}, ann, "wrong") })
+		wg.Go(func() { a.Password(t.Context(), Channel{Remote: at("192.0.2.1")}, ann, NewPassword()) })
 	}
 	wg.Wait()
 	if most := 3 + cap(a.slots); looked < 4 || looked > most {

@@ -38,7 +38,7 @@ func (a *Authenticator) Bearer(ctx context.Context, c Channel, token string) (Id
 	id, own, err := a.ownToken(ctx, c, credential{}, token)
 	if !own {
 		err = ErrCredentials
-		a.report(c.Remote, credential{}, false)
+		a.offend(c.Remote)
 		a.attempts(Attempt{Remote: c.Remote, Service: c.Service, Outcome: outcome(err)})
 	}
 	a.observe(outcome(err))
@@ -67,7 +67,7 @@ func (a *Authenticator) ownToken(
 		err = ErrScope
 	}
 	if err == nil {
-		a.report(c.Remote, cred, true)
+		a.welcome(c.Remote, cred)
 		id, err = a.identity(ctx, c, cred, voucher.proof())
 		id.scope = voucher.Scope
 	}

@@ -2,6 +2,7 @@ package imap
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"trivet/storage"
@@ -15,6 +16,17 @@ const WithheldSetting = "imap.withheld"
 type Withheld struct {
 	Accounts map[string][]string `json:"accounts,omitempty"` // withheld capabilities by account address
 	Clients  map[string][]string `json:"clients,omitempty"`  // withheld capabilities by case-insensitive substring of the client's ID name
+}
+
+// CanWithhold reports whether withholding a name can have an effect.
+func CanWithhold(name string) bool {
+	name = strings.ToUpper(name)
+	if strings.HasPrefix(name, "APPENDLIMIT=") || strings.HasPrefix(name, "MESSAGELIMIT=") {
+		return true
+	}
+
+	known := slices.Concat(always, afterLogin, []string{"JMAPACCESS", "URLAUTH", "LITERAL-"})
+	return slices.ContainsFunc(known, func(capability string) bool { return strings.EqualFold(capability, name) })
 }
 
 // withhold determines the capabilities to hide in this session. It hides none if the setting cannot

@@ -10,7 +10,6 @@ import (
 // onlyCommands are operations that the administration does not ask for, and what it has in their
 // place.
 var onlyCommands = map[string]string{
-	"account.show":       "the page of the account",
 	"activate":           "only whoever runs the machines knows that the original has stopped",
 	"waiting":            "the findings list the same",
 	"encryption.policy":  "keys belong to whoever runs the machines",
@@ -69,6 +68,7 @@ var onlyCommands = map[string]string{
 	"spam.key":           "the node looks at what is taught: spam.teach",
 	"spam.learn":         "the same",
 
+	"account.access.remove":  "account.entry.remove",
 	"spam.correction.list":   "users have a page for it",
 	"spam.correction.remove": "the same",
 

@@ -43,6 +43,7 @@ func (n *Node) declare() []feature.Part {
 		n.privacy.Feature(),
 		n.sso.Feature().WithPages(n.mountSignOn),
 		n.directory.Feature().WithPages(n.mountSetup),
+		n.accountsFeature(),
 		n.notifier.Feature(),
 		n.spam.Feature().WithPages(n.mountLinks),
 		correctionpart.Feature(correction.Service{Store: n.Store, Now: n.Now, Log: n.Log}),

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -15,6 +16,7 @@ import (
 	"trivet/backup"
 	"trivet/internal/auth/oauth"
 	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
@@ -39,6 +41,7 @@ import (
 // fates says for every kind of data what a lock-out and the restore of one account must do to it.
 var fates = map[string]struct{ lock, restore string }{
 	"account-setting":  {"kept", "listed"},
+	"account-share":    {"listed", "listed"},
 	"address":          {"kept", "listed"},
 	"administrator":    {"listed", "listed"},
 	"app-password":     {"revoked", "listed"},
@@ -171,6 +174,7 @@ func (l *life) addMailSettings(bob storage.Account) {
 		s.SetVacation(ctx, storage.Vacation{Address: annAddress, Text: "Away"}),
 		s.SetRules(ctx, id, []rule.Rule{{Name: "large", If: rule.Condition{Test: rule.Over, Size: 1},
 			Then: []rule.Action{{Do: rule.FileInto, Mailbox: inbox.ID}}}}),
+		s.ShareAccount(ctx, id, "admin@example.org", "lr"),
 		s.SetRights(ctx, inbox.ID, bob.Address, 0, "lr"),
 		s.SetMailDelegate(ctx, id, bob.ID, true),
 		storagetest.ErrorOf(s.MakeURLKey(ctx, id, inbox.ID, false)),
@@ -265,6 +269,80 @@ func TestEveryFeatureAtLockOut(t *testing.T) {
 	})
 	if !slices.Contains(locked.Review, access.Leftover{Kind: "outbox", Name: "shop", Detail: annAddress + ": paused"}) {
 		t.Errorf("the outbox is not paused: %v", locked.Review)
+	}
+}
+
+// unviewed gives the reasons why a lock-out lists some kinds that the view of an account does not.
+var unviewed = map[string]string{
+	"second-factor":   "it is shown with the credentials",
+	"listed-sender":   "it gives nobody mail or access",
+	"spam-correction": "the same",
+}
+
+func (l *life) entries() []accountpart.Entry {
+	return l.do("account.show", `"name":"ann@","details":true`).(accountpart.View).Entries
+}
+
+// addViewed gives Ann what only the view of an account shows.
+func (l *life) addViewed() {
+	l.do("alias.add", `"address":"sales@","targets":["ann@","bob@"]`)
+	l.do("alias.add", `"address":"office@","targets":["sales@"]`)
+	l.do("domain.set", `"name":"example.org","catch_all":"ann@"`)
+	l.do("forward.set", `"address":"admin@","targets":["ann@","x@example.net"],"keep":true`)
+	l.do("account.access.add", `"address":"bob@","colleague":"ann@","level":"send"`)
+	l.do("database.create", `"name":"own","owner":"ann@"`)
+
+	catalogue, err := l.node.Store.Sites.Catalogue(l.Context())
+	l.must(err, l.node.Store.Apps.Change(l.Context(), app.Change{
+		Of: app.Environment{Site: catalogue.Sites[0].ID, Name: "production"}, Inboxes: &[]app.Cursor{{Account: l.ann.ID}}}))
+}
+
+func TestEveryFeatureInTheView(t *testing.T) {
+	l := newLife(t)
+	l.addViewed()
+	entries := l.entries()
+
+	l.each(func(d feature.Data) {
+		if fates[d.Kind].lock == "listed" && (d.Views == nil) == (unviewed[d.Kind] == "") {
+			t.Errorf("give %s either Views or a reason in unviewed", d.Kind)
+		}
+		for _, v := range d.Views {
+			kind := cmp.Or(v.Kind, d.Kind)
+			if !slices.ContainsFunc(entries, func(e accountpart.Entry) bool { return e.Kind == kind }) {
+				t.Errorf("the view has no %s: %v", kind, entries)
+			}
+			if key := "lock.kind-" + kind; strings.Contains(new(web.Visit).T(key), key) {
+				t.Errorf("the message %s is missing", key)
+			}
+		}
+	})
+
+	for _, e := range entries {
+		if e.ID != "" {
+			l.do("account.entry.remove", `"address":"ann@","id":"`+e.ID+`"`)
+		}
+	}
+	if got, want := fmt.Sprint(l.entries()), "[database own]"; got != want {
+		t.Errorf("after removing each line: %s, want %s", got, want)
+	}
+}
+
+func TestLockOutSuspendsForwarding(t *testing.T) {
+	l := newLife(t)
+	ctx, s := t.Context(), l.node.Store
+	l.must(
+		s.Sieve.Put(ctx, l.ann.ID, "hidden", `require "variables"; set "to" "thief@example.net"; REDIRECT "${to}";`),
+		s.Sieve.Put(ctx, l.ann.ID, "main", `require "include"; include "hidden";`),
+		s.SetRules(ctx, l.ann.ID, []rule.Rule{{If: rule.Condition{Test: rule.Over, Size: 1},
+			Then: []rule.Action{{Do: rule.Forward, Value: "thief@example.net"}}}}),
+	)
+	if got := accountpart.Forwarding(l.entries()); len(got) != 6 {
+		t.Errorf("before the lock-out: %v, want 6 entries", got)
+	}
+
+	l.do("account.lock", `"name":"ann@"`)
+	if got, want := fmt.Sprint(accountpart.Forwarding(l.entries())), "[inbox shop ann@example.org]"; got != want {
+		t.Errorf("after the lock-out: %s, want %s", got, want)
 	}
 }
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"trivet/auth"
-	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	banpart "trivet/internal/feature/ban/part"
 )
 
 // guardConfig returns the rate limits and ban thresholds from the settings.
@@ -82,11 +82,5 @@ func (q *connQueue) push(conn net.Conn) {
 }
 
 func (n *Node) guardFeature() feature.Part {
-	return feature.Part{
-		Name: "bans",
-		EarlyJobs: feature.Loop("update bans", work.Internal, func(ctx context.Context) {
-			n.guard.Run(ctx)
-		}),
-		None: feature.Operations | feature.Pages | feature.Findings,
-	}
+	return banpart.Feature(n.sites, n.authenticator.Load, func(ctx context.Context) { n.guard.Run(ctx) })
 }

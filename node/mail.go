@@ -18,6 +18,8 @@ func (n *Node) newMailService() *mail.Service {
 		Now:    n.Now,
 
 		Submissions:      n.Store.Submissions,
+		AddressesTo:      n.Store.People.AddressesTo,
+		ShareAccount:     n.Store.ShareAccount,
 		DirectoryVersion: n.Store.Revocations.Rights,
 		Unsubscribe: func(ctx context.Context, url string) error {
 			q := n.outbound.Queue()

@@ -1,6 +1,11 @@
 package node
 
 import (
+	"context"
+
+	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
+	"trivet/node/control"
 	"trivet/web/sso"
 )
 
@@ -12,4 +17,12 @@ func (n *Node) mountProvisioning() error {
 func (n *Node) mountSignOn() error {
 	return sso.Mount(n.shell, sso.Config{Providers: n.sso, Issuer: n.sso.Issuer, Store: n.Store,
 		Now: n.Now, Barrier: n.ReadBarrier, Host: oauthHost{n}})
+}
+
+func (n *Node) accountsFeature() feature.Part {
+	lock := func(ctx context.Context, address string) (int, error) {
+		locked, err := n.access.Lock(ctx, control.Named{Name: address})
+		return locked.Held, err
+	}
+	return accountpart.Accounts{Replica: n.Replica, Mail: n.mail, Lock: lock}.Feature()
 }

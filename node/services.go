@@ -85,6 +85,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 		Throttle: n.Settings.Throttle(),
 		Observe:  n.metrics.Login,
 		Guard:    n.guard,
+		History:  n.Store,
 		Attempts: n.journal.NoteLogin,
 
 		Federation:  n.sso,

@@ -157,6 +157,7 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 func (c *connection) logIn(who auth.Identity) {
 	c.login.Release()
 	c.s.who, c.login = who, who.Watch(c.conn, nil)
+	c.s.device = false
 }
 
 // loginEnded returns the last reply of a session whose credential has been revoked.

@@ -13,6 +13,7 @@ func (s *session) logInDevice() bool {
 		return false
 	}
 	s.connection.logIn(who)
+	s.device = true
 	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "device logged in by its IP address",
 		slog.String("session", s.id),
 		slog.String("account", who.Address), slog.String("remote", s.remote.String()))

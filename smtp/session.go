@@ -22,6 +22,7 @@ type session struct {
 	ends       time.Time  // no command is read after this time; zero: no limit
 	tls        *tls.ConnectionState
 	who        auth.Identity // zero before a login
+	device     bool          // who is known only by its IP address
 	gateways   gateways      // nil unless the client is a trusted relay
 
 	helo     string // the client's name; empty before EHLO and again after STARTTLS
@@ -64,6 +65,7 @@ func (s *session) Logout() error { return nil }
 // source describes the client for Received fields and traces.
 func (s *session) source() submit.Source {
 	source := submit.Source{User: userOf(s.who), IP: s.remote, Helo: s.helo, Protocol: s.protocol()}
+	source.User.LoggedIn = s.who.AccountID != 0 && !s.device
 	if s.tls != nil {
 		source.Cipher = tls.CipherSuiteName(s.tls.CipherSuite)
 	}

@@ -43,6 +43,9 @@ func (c *Config) submitConfig() submit.Config {
 			Hourly: c.Submission,
 		},
 	}
+	if store, ok := c.Store.(delegatingStore); ok {
+		out.Delegators = store.MailDelegators
+	}
 	if c.Secondary != nil {
 		out.BackupMX = c.Secondary.backupMX
 	}
@@ -77,3 +80,8 @@ func SigningKeys(known []storage.DKIMKey) []dkim.PrivateKey { return submit.Sign
 
 // LeaveByMail returns the mailto URI that asks the owner of a group to remove a member.
 func LeaveByMail(g storage.Group) string { return submit.UnsubscribeMailto(g) }
+
+// delegatingStore is a store in which accounts can let colleagues send for them.
+type delegatingStore interface {
+	MailDelegators(ctx context.Context, delegate int64) ([]storage.Colleague, error)
+}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"trivet/auth"
+	"trivet/internal/auth/weak"
 	"trivet/internal/base/sidebar"
 	"trivet/storage"
 )
@@ -82,6 +83,9 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	verifier, err := auth.NewVerifierLike(next, have.Verifier) // keeps app passwords working with SCRAM
 	if err != nil {
 		return refuse(http.StatusBadRequest, passwordProblem(err))
+	}
+	if weak.Password(next, v.Account.Address) {
+		return refuse(http.StatusBadRequest, "account.password-weak")
 	}
 	if err := s.store.SetPassword(r.Context(), v.Account.Address, verifier); err != nil {
 		return err

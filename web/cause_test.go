@@ -15,7 +15,7 @@ import (
 func TestCausesExist(t *testing.T) {
 	joint := regexp.MustCompile(`"\s*\+\s*"`)
 	var source strings.Builder
-	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/feature/fetch/state",
+	for _, folder := range []string{"storage/*", "internal/feature/*", "internal/feature/fetch/state", "internal/feature/account/part",
 		"internal/mail/sieve/*", "node/*", "node/internal/*", "egress", "backup", "auth", "auth/*", "internal/auth/*",
 		"internal/storage/*", "internal/mail/submit", "spam/*", "groupware", "hosting", "hosting/*", "format/*", "web/admin"} {
 		names, _ := filepath.Glob("../" + folder + "/*.go")

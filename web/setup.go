@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/auth/weak"
 	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
@@ -181,6 +182,9 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	if password != "" {
 		if verifier, err = auth.NewVerifier(password); err != nil {
 			return refuse(passwordProblem(err))
+		}
+		if weak.Password(password, account.Address) {
+			return refuse("account.password-weak")
 		}
 	}
 	if store, ok := w.shell.store.(nameStore); ok && name != "" {

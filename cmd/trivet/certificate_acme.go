@@ -141,9 +141,6 @@ func (c certificateCommands) certificateObtainCommand() *cobra.Command {
 }
 
 func obtainedText(w io.Writer, results []certs.Obtained) {
-	if len(results) == 0 {
-		fmt.Fprintln(w, "no name resolves to this server; 'trivet certificate list' says why")
-	}
 	for _, o := range results {
 		if o.Problem != "" {
 			fmt.Fprintf(w, "%s\tno: %s\n", o.Name, o.Problem)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -41,6 +42,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 		cli.DeclaredAs[databaseRestore](c.Invocation, "database.restore", "restore NAME",
 			"Restore a dropped or quarantined database", printRestoredDatabase),
 		c.databaseGrantCommand(),
+		c.databaseSetCommand(),
 		c.databaseQuotaCommand(),
 		cli.Command("feed NAME on|off", "Turn the change feed of a database on or off", 2, 2,
 			c.databaseFeed),
@@ -201,6 +203,38 @@ func (c databaseCommands) databaseGrantCommand() *cobra.Command {
 			return c.Print(changed, cli.Line("%s no longer has access to %s", in.Address, in.Name))
 		}
 		return c.Print(changed, cli.Line("granted %s the %s privilege on %s", in.Address, in.Privilege, in.Name))
+	}
+	return cmd
+}
+
+func (c databaseCommands) databaseSetCommand() *cobra.Command {
+	cmd := cli.Command("set NAME", "Change the owner or the quota of a database", 1, 1, nil)
+
+	var quota config.Size
+	flags := cmd.Flags()
+	owner := flags.String("owner", "", "account that owns it")
+	flags.Var(&quota, "quota", "maximum size in bytes; 0: unlimited")
+	flags.Var(&quota, "size", "the same as --quota")
+	cli.HideDefaults(cmd, "quota", "size")
+
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		in := map[string]any{"name": args[0]}
+		if flags.Changed("quota") || flags.Changed("size") {
+			in["quota_bytes"] = int64(quota)
+		}
+
+		operation := "database.quota" // which a node of an earlier release knows too
+		if flags.Changed("owner") {
+			operation = "database.set"
+			in["owner"] = *owner
+		}
+
+		if len(in) == 1 {
+			return cli.UsageOf(cmd, errors.New("give --owner or --quota"))
+		}
+		return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, d storage.Database) {
+			printDatabases(w, []storage.Database{d})
+		})
 	}
 	return cmd
 }

@@ -43,6 +43,9 @@ func (c mailboxCommands) withholdCommand() *cobra.Command {
 			return cli.UsageOf(cmd, fmt.Errorf("give exactly one of --account and --client"))
 		}
 		for _, name := range args {
+			if !change.Undo && !imap.CanWithhold(name) {
+				fmt.Fprintf(c.Err, "trivet: warning: IMAP has no capability %q here, so this switches nothing off\n", name)
+			}
 			change.Capabilities = append(change.Capabilities, strings.ToUpper(name))
 		}
 		return cli.Call(c.Invocation, cmd, "imap.withhold", change, withheldText)

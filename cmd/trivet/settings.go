@@ -57,8 +57,12 @@ func appliedText(w io.Writer, a manifest.Applied) {
 	for _, s := range a.Changes {
 		fmt.Fprintln(w, s.Change)
 	}
+	for _, difference := range a.Unapplied {
+		fmt.Fprintln(w, "not applied:", difference)
+	}
+
 	switch {
-	case len(a.Changes) == 0:
+	case len(a.Changes)+len(a.Unapplied) == 0:
 		fmt.Fprintln(w, "no changes: the settings already match")
 	case a.DryRun:
 		fmt.Fprintln(w, "nothing was changed: run it without --dry-run")

@@ -26,7 +26,6 @@ var standardVerbs = map[string]string{
 var furtherVerbs = map[string][]string{
 	"certificate import":  {"add"},
 	"cluster status":      {"list", "show"},
-	"database quota":      {"set"},
 	"domain dkim rotate":  {"add"},
 	"domain provider set": {"add"},
 	"fetch client set":    {"add"},

@@ -16,8 +16,10 @@ type Data struct {
 	Tables string // separated by spaces; each table with rows of accounts belongs to one kind
 	List   Lister
 
-	// Lock does this kind's share of a lock-out. It is [Review], [Harmless], or a repeatable function
-	// that revokes or stops.
+	// Views put the items on the account's page and into 'trivet account show'.
+	Views []View
+	// Lock does this kind's share of a lock-out. It is [Review], [Suspend], [Harmless], or a repeatable
+	// function that revokes or stops.
 	Lock    func(context.Context, *Lockout, Data) error
 	Removal Removal
 	// Restore is called for each item that a backup has and the account lacks; see [Add] and [Omit].
@@ -59,6 +61,12 @@ type Item struct {
 	Content      string `json:"-"`          // whatever else tells two versions apart
 	Value        any    `json:"-"`          // the input of [Add]; package gob must be able to encode it
 	Level        int    `json:",omitempty"` // of a program; a restore fills it in
+
+	Forwards  bool `json:"-"` // it can pass the account's mail to others
+	Suspended bool `json:"-"` // it is switched off
+	// Scope is the address or domain that the item is part of, or [WholeSystem]. Only its administrators
+	// may remove the item. It is empty for what the account's owner decides.
+	Scope string `json:"-"`
 }
 
 // Lister returns an account's items from the live state or a backup.
@@ -67,11 +75,16 @@ type Lister func(context.Context, *storage.Store, storage.Account) ([]Item, erro
 // Unlisted is the [Lister] of what nobody misses after a restore, such as sessions.
 func Unlisted(context.Context, *storage.Store, storage.Account) ([]Item, error) { return nil, nil }
 
+// Query returns the rows of a query of mail.db.
+func Query[T any](ctx context.Context, s *storage.Store, query string, scan func(*sqlite.Stmt) T, args ...any) ([]T, error) {
+	return engine.List(ctx, s.Core.(*engine.Engine), query, scan, args...)
+}
+
 // Select returns a [Lister] for a query of mail.db. The query takes the account's ID, and returns a name
 // and optionally a detail.
 func Select(query string) Lister {
 	return func(ctx context.Context, s *storage.Store, a storage.Account) ([]Item, error) {
-		return engine.List(ctx, s.Core.(*engine.Engine), query, func(st *sqlite.Stmt) Item {
+		return Query(ctx, s, query, func(st *sqlite.Stmt) Item {
 			item := Item{Name: st.ColumnText(0)}
 			if st.ColumnCount() > 1 {
 				item.Detail = st.ColumnText(1)

@@ -12,7 +12,7 @@ type Lockout struct {
 	Store   *storage.Store
 	Account storage.Account
 	// Found lists something for the owner to review.
-	Found func(kind, name, detail string)
+	Found func(kind string, item Item)
 
 	// These count what was revoked or stopped.
 	Sessions, AppPasswords, Devices, Tokens, Links, Scheduled int
@@ -26,9 +26,25 @@ func Harmless(context.Context, *Lockout, Data) error { return nil }
 func Review(ctx context.Context, l *Lockout, d Data) error {
 	items, err := d.List(ctx, l.Store, l.Account)
 	for _, item := range items {
-		l.Found(d.Kind, item.Name, item.Detail)
+		l.Found(d.Kind, item)
 	}
 	return err
+}
+
+// Suspend returns the [Data.Lock] that switches off the items which forward mail, and lists all.
+func Suspend(switchOff Action) func(context.Context, *Lockout, Data) error {
+	return func(ctx context.Context, l *Lockout, d Data) error {
+		items, err := d.List(ctx, l.Store, l.Account)
+		for _, item := range items {
+			if item.Forwards && !item.Suspended {
+				failure := switchOff(ctx, l.Store, l.Account, item)
+				item.Suspended = failure == nil
+				err = errors.Join(err, failure)
+			}
+			l.Found(d.Kind, item)
+		}
+		return err
+	}
 }
 
 // RevokeEach calls revoke for each item, and counts those that it succeeds for. An item that has gone

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/mail/sendas"
 	"trivet/storage"
 )
 
@@ -172,7 +173,7 @@ func (s *Service) updateIdentity(
 	return err
 }
 
-// addressesOf returns an account's address, followed by the aliases that it may send from.
+// addressesOf returns an account's address, followed by the others that it may send from.
 func (s *Service) addressesOf(ctx context.Context, a storage.Colleague) ([]string, error) {
 	if s.directoryVersion == nil {
 		return s.findAddresses(ctx, a)
@@ -196,24 +197,39 @@ type cachedAddresses struct {
 }
 
 func (s *Service) findAddresses(ctx context.Context, a storage.Colleague) ([]string, error) {
-	aliases, err := s.store.Aliases(ctx)
+	candidates, err := s.candidates(ctx, a.Address)
 	if err != nil {
 		return nil, err
 	}
+
 	addresses := []string{a.Address}
-	for _, alias := range aliases {
-		if !slices.Contains(alias.Targets, a.Address) {
-			continue
-		}
-		resolved, err := s.store.Resolve(ctx, alias.Address)
+	for _, address := range candidates {
+		account, err := s.sendAs().Account(ctx, a.ID, address)
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(resolved.Owners, a.ID) {
-			addresses = append(addresses, alias.Address)
+		if account == a.ID {
+			addresses = append(addresses, address)
 		}
 	}
 	return addresses, nil
+}
+
+// candidates lists the addresses that may lead to an account.
+func (s *Service) candidates(ctx context.Context, account string) (addresses []string, _ error) {
+	if s.addressesTo != nil {
+		return s.addressesTo(ctx, account)
+	}
+
+	aliases, err := s.store.Aliases(ctx)
+	for _, alias := range aliases {
+		addresses = append(addresses, alias.Address)
+	}
+	return addresses, err
+}
+
+func (s *Service) sendAs() sendas.Rule {
+	return sendas.Rule{Directory: s.store, Delegators: s.store.MailDelegators}
 }
 
 // sendingAccount returns the account that sends for an author: the owner of the From address if
@@ -222,18 +238,9 @@ func (s *Service) findAddresses(ctx context.Context, a storage.Colleague) ([]str
 func (s *Service) sendingAccount(
 	ctx context.Context, author storage.Account, from string,
 ) (storage.Account, error) {
-	delegators, err := s.store.MailDelegators(ctx, author.ID)
-	if len(delegators) == 0 || author.Disabled {
+	account, err := s.sendAs().Account(ctx, author.ID, from)
+	if err != nil || account == 0 || account == author.ID || author.Disabled {
 		return author, err
 	}
-	resolved, err := s.store.Resolve(ctx, from)
-	if err != nil || slices.Contains(resolved.Owners, author.ID) {
-		return author, err
-	}
-	for _, d := range delegators {
-		if slices.Contains(resolved.Owners, d.ID) {
-			return s.store.Account(ctx, d.ID)
-		}
-	}
-	return author, nil
+	return s.store.Account(ctx, account)
 }

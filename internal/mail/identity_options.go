@@ -82,19 +82,15 @@ func (u *User) RemoveIdentity(ctx context.Context, address string) error {
 	return u.service.updateIdentity(ctx, u.Account, old, Identity{})
 }
 
-// ownerAmong returns the first account of some identities that may send from an address, or
+// ownerAmong returns the account by whose right the user of some identities may send from an address, or
 // [ErrNoIdentity].
 func (s *Service) ownerAmong(ctx context.Context, all Identities, address string) (storage.Colleague, error) {
-	resolved, err := s.store.Resolve(ctx, address)
-	for _, i := range all {
-		if slices.Contains(resolved.Owners, i.Account.ID) {
-			return i.Account, nil
-		}
+	account, err := s.sendAs().Account(ctx, all[0].Account.ID, address)
+	owned := all.Of(account)
+	if err != nil || len(owned) == 0 {
+		return storage.Colleague{}, cmp.Or(err, ErrNoIdentity)
 	}
-	if err == nil || storage.KindOf(err) == storage.KindInvalid {
-		err = ErrNoIdentity
-	}
-	return storage.Colleague{}, err
+	return owned[0].Account, nil
 }
 
 // withOptions gives identities their options, and appends the added ones that are still allowed.

@@ -56,7 +56,7 @@ func (u *User) Mailboxes(ctx context.Context) (Mailboxes, error) {
 	shared, err := u.store.SharedMailboxes(ctx, u.Account.ID, u.Account.Address)
 	for _, s := range shared {
 		if s.Rights.Has(MayRead) {
-			all = append(all, Mailbox(s))
+			all = append(all, Mailbox{s.Mailbox, s.Owner, s.Rights})
 		}
 	}
 	return all, err

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"trivet/internal/mail/route"
+	"trivet/internal/mail/sendas"
 	"trivet/storage"
 	"trivet/storage/message"
 )
@@ -126,17 +126,26 @@ func (s *Service) participants(ctx context.Context, own Identities, fields ...[]
 func (all Identities) participant(a message.Address, to storage.Recipient) participant {
 	for _, step := range to.Route {
 		if i, found := all.Find(step.Address); found && slices.Contains(to.Owners, i.Account.ID) {
-			return participant{a, &i, len(to.Owners) == 1 && reachesOnly(to.Route, i.Account)}
+			i.Address = to.Route[0].Address // also with a +detail, or that of a catch-all
+			return participant{a, &i, sendas.IsPersonal(to, i.Account.ID)}
 		}
 	}
 	return participant{Address: a}
 }
 
-// reachesOnly reports whether a route ends nowhere but in an account, and where that forwards its mail.
-func reachesOnly(r route.Route, a storage.Colleague) bool {
-	behind := map[string]bool{}
-	for _, s := range r.From(a.Address) {
-		behind[s.Address] = true
+// IdentityFor returns the identity of an address. One that is not listed, as with a +detail, has the name
+// and the signature of the identity that it leads to, if there is one.
+func (u *User) IdentityFor(ctx context.Context, all Identities, address string) (Identity, error) {
+	if listed, found := all.Find(address); found {
+		return listed, nil
 	}
-	return !slices.ContainsFunc(r, func(s route.Step) bool { return (s.Keeps || s.Leaves) && !behind[s.Address] })
+
+	to, err := u.store.Resolve(ctx, address)
+	if err != nil && storage.KindOf(err) != storage.KindInvalid {
+		return Identity{}, err
+	}
+	if p := all.participant(message.Address{}, to); mayUse(p) {
+		return *p.identity, nil
+	}
+	return Identity{Address: address}, nil
 }

@@ -37,6 +37,10 @@ type Config struct {
 	Submissions *submissions.Store
 	// DirectoryVersion, if set, grows whenever an address changes. It lets identities be cached.
 	DirectoryVersion func() uint64
+	// AddressesTo lists the addresses that may lead to an account. Without it, only aliases are identities.
+	AddressesTo func(ctx context.Context, account string) ([]string, error)
+	// ShareAccount shares all mailboxes of an account. Without it, a share does not include later ones.
+	ShareAccount func(ctx context.Context, account int64, colleague string, rights storage.Rights) error
 	// Unsubscribe sends a one-click request (RFC 8058) to a URL that a stranger has chosen.
 	Unsubscribe func(ctx context.Context, url string) error
 	Logger      *slog.Logger     // nil: slog.Default
@@ -55,6 +59,9 @@ type Service struct {
 	now         func() time.Time
 	recipients  recipientCache
 
+	shareAccount func(ctx context.Context, account int64, colleague string, rights storage.Rights) error
+
+	addressesTo      func(ctx context.Context, account string) ([]string, error)
 	directoryVersion func() uint64
 	addresses        sync.Map // of cachedAddresses, by account id
 
@@ -69,6 +76,7 @@ func New(cfg Config) *Service {
 	return &Service{store: cfg.Store, index: cfg.Index, sender: cfg.Sender,
 		views:       emails.NewViews(cfg.Index, cfg.Store),
 		submissions: cfg.Submissions, directoryVersion: cfg.DirectoryVersion,
+		addressesTo: cfg.AddressesTo, shareAccount: cfg.ShareAccount,
 		unsubscribe: cfg.Unsubscribe, log: cmp.Or(cfg.Logger, slog.Default()), now: cfg.Now}
 }
 

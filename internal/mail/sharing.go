@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"trivet/internal/mail/acl"
 	"trivet/storage"
 )
 
@@ -18,10 +19,29 @@ type Share struct {
 // Grant is a change of a colleague's access.
 type Grant struct {
 	Address string
-	Mailbox int64          // 0: all of the user's mailboxes
+	Mailbox int64          // 0: all of the user's mailboxes, including later ones
 	Rights  storage.Rights // empty: access ends
 	// Delegate lets the colleague send as the user. False withdraws that only if Mailbox is 0.
 	Delegate bool
+}
+
+// GrantAt returns the grant for a level of access: none, read, edit or send. Who edits all mailboxes may
+// also create, rename and delete them.
+func GrantAt(level, colleague string, mailbox int64) (_ Grant, known bool) {
+	g := Grant{Address: colleague, Mailbox: mailbox, Delegate: level == "send"}
+	switch level {
+	case "none":
+	case "read":
+		g.Rights = MayRead
+	case "edit", "send":
+		g.Rights = MayEdit
+		if mailbox == 0 {
+			g.Rights += acl.CreateChild + acl.RemoveMailbox
+		}
+	default:
+		return Grant{}, false
+	}
+	return g, true
 }
 
 // Shares returns who has access to the user's mail, by address.
@@ -82,6 +102,10 @@ func (u *User) Share(ctx context.Context, g Grant) error {
 			return err
 		}
 		g.Address = colleague.Address
+	}
+
+	if g.Mailbox == 0 && g.Address != storage.Anyone && u.service.shareAccount != nil {
+		return u.service.shareAccount(ctx, u.Account.ID, g.Address, g.Rights)
 	}
 	for _, b := range own {
 		if err := u.store.SetRights(ctx, b.ID, g.Address, 0, g.Rights); err != nil {

@@ -43,7 +43,7 @@ func New(peers *sites.Service, local *auth.Connections) *Service {
 
 // Operations returns this package's control operations by name.
 func (s *Service) Operations() map[string]control.Operation {
-	return control.Merge(LockAccount.Bind(s.lock), ListConnections.Bind(s.listOf),
+	return control.Merge(LockAccount.Bind(s.Lock), ListConnections.Bind(s.listOf),
 		EndConnection.Bind(s.endOf), ListDevices.Bind(s.listDevices), RevokeDevice.Bind(s.revokeDevice))
 }
 

@@ -70,7 +70,7 @@ var accountData = feature.Declare(
 		List:    listFactors,
 		Restore: feature.OmitAccess,
 	},
-	feature.Records("good_login journal"),
+	feature.Records("good_login journal former_password"),
 )
 
 // endSessions also revokes the OAuth tokens, site logins and push subscriptions that depend on them.
@@ -88,7 +88,14 @@ func revokeDevices(ctx context.Context, l *feature.Lockout, _ feature.Data) (err
 func revokePasswords(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
 	address := l.Account.Address
 	have, err := l.Store.Credentials(ctx, address)
-	return errors.Join(err, l.Store.SetPassword(ctx, address, auth.NoPassword()),
+
+	void := auth.NoPassword()
+	if err == nil { // with the same salt, the throttle recognises the owner's outdated devices
+		void.Salt = have.Verifier.Salt
+		void.Iterations = have.Verifier.Iterations
+	}
+
+	return errors.Join(err, l.Store.SetPassword(ctx, address, void),
 		feature.RevokeEach(have.AppPasswords, &l.AppPasswords, func(p storage.AppPassword) error {
 			return l.Store.RemoveAppPassword(ctx, address, p.Name)
 		}))

@@ -34,12 +34,14 @@ type Locked struct {
 	Silent []string   `json:"silent"` // nodes that have not confirmed it
 }
 
-// Leftover is a setting that a thief may have made, and that a lock-out leaves in effect: only the
+// Leftover is a setting that a thief may have made, and that a lock-out does not delete: only the
 // owner can tell it from their own.
 type Leftover struct {
 	Kind   string `json:"kind"`
 	Name   string `json:"name"`
 	Detail string `json:"detail,omitempty"`
+	// Suspended means that it is switched off, as a lock-out does with what forwards mail.
+	Suspended bool `json:"suspended,omitempty"`
 }
 
 // lockout is one run of [LockAccount].
@@ -49,10 +51,10 @@ type lockout struct {
 	result  Locked
 }
 
-// lock disables the account first, which alone keeps everybody out. The other steps make sure that
-// nothing a thief knows works once it is enabled again. Each can be repeated, and one that fails does
-// not stop the others.
-func (s *Service) lock(ctx context.Context, in control.Named) (Locked, error) {
+// Lock runs [LockAccount]. It disables the account first, which alone keeps everybody out. The other
+// steps make sure that nothing a thief knows works once it is enabled again. Each can be repeated, and
+// one that fails does not stop the others.
+func (s *Service) Lock(ctx context.Context, in control.Named) (Locked, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), control.Timeout)
 	defer cancel()
 	account, err := s.Store.AccountByAddress(ctx, in.Name)
@@ -82,8 +84,8 @@ func (l *lockout) disconnect(ctx context.Context) error {
 // lockFeatures has each kind of data revoked, stopped or listed, as its feature declares.
 func (l *lockout) lockFeatures(ctx context.Context) (err error) {
 	r := &l.result
-	f := &feature.Lockout{Store: l.Store, Account: l.account, Found: func(kind, name, detail string) {
-		r.Review = append(r.Review, Leftover{kind, name, detail})
+	f := &feature.Lockout{Store: l.Store, Account: l.account, Found: func(kind string, item feature.Item) {
+		r.Review = append(r.Review, Leftover{kind, item.Name, item.Detail, item.Suspended})
 	}}
 	for _, d := range feature.Declared() {
 		err = errors.Join(err, d.Lock(ctx, f, d))

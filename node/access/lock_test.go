@@ -88,7 +88,7 @@ func TestLockClosesOneAccount(t *testing.T) {
 		{Address: ann.Address, Sessions: 1, AppPasswords: 1, Tokens: 1, Held: 1, Review: review},
 		{Address: ann.Address, Held: 1, Review: review},
 	} {
-		got, err := f.service.lock(t.Context(), control.Named{Name: ann.Address})
+		got, err := f.service.Lock(t.Context(), control.Named{Name: ann.Address})
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v\nwant %+v", got, err, want)
 		}
@@ -102,7 +102,7 @@ func TestLockGoesOnAfterAFailureAndWithoutItsCaller(t *testing.T) {
 	stuck := f.addUser("stuck@example.org")
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
-	got, err := f.service.lock(gone, control.Named{Name: stuck.Address})
+	got, err := f.service.Lock(gone, control.Named{Name: stuck.Address})
 	if !errors.Is(err, errStuck) || len(got.Review) != 1 {
 		t.Errorf("got %+v, %v", got, err)
 	}

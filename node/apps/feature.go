@@ -20,8 +20,12 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "application-mail",
-		Tables:  "app_sender app_inbox",
+		Kind:   "application-mail",
+		Tables: "app_sender app_inbox",
+		Views: []feature.View{
+			{Section: feature.Access, Kind: "application-sender", List: listUsers("app_sender"), Remove: removeSender},
+			{Section: feature.Delivery, Kind: "application-inbox", List: listUsers("app_inbox"), Remove: removeInbox},
+		},
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List: feature.Select(`SELECT s.name, environment FROM site s JOIN (

@@ -11,6 +11,7 @@ import (
 	"trivet/internal/feature/gate"
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
+	hookstate "trivet/internal/feature/webhook/state"
 	"trivet/node/health"
 	"trivet/storage"
 )
@@ -38,7 +39,8 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "webhook",
 		Tables:  "webhook",
-		Lock:    feature.Review,
+		Views:   feature.Show(feature.Delivery, removeHookItem),
+		Lock:    feature.Suspend(pauseHook),
 		Removal: feature.Undoable,
 		List:    listHooks,
 		Restore: feature.Add("restored, paused; resume it with 'trivet webhook set'", restoreHook),
@@ -54,7 +56,8 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "scheduled-query",
 		Tables:  "query_schedule query_recipient",
-		Lock:    feature.Review,
+		Views:   feature.Show(feature.Delivery, removeScheduleItem),
+		Lock:    feature.Suspend(pauseSchedule),
 		Removal: feature.Undoable,
 		List:    listSchedules,
 		Restore: feature.Add("restored, paused; resume it with 'trivet schedule set'", restoreSchedule),
@@ -102,10 +105,19 @@ func (b bound[T]) check(ctx context.Context, s *storage.Store) error {
 func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	hooks, err := s.Webhooks.List(ctx, a.ID)
 	for _, h := range hooks {
-		items = append(items, feature.Item{Name: h.Name, Detail: h.Host(),
+		off := h.Paused && h.Problem != hookstate.ProblemRestored // activation ends that pause
+		items = append(items, feature.Item{Name: h.Name, Detail: h.Host(), Forwards: true, Suspended: off,
 			Content: fmt.Sprint(h.URL, h.Events, h.Tables), Value: bind(ctx, s, h, h.Database)})
 	}
 	return items, err
+}
+
+func pauseHook(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
+	return s.Webhooks.Change(ctx, webhook.Change{Key: item.Value.(bound[webhook.Hook]).Value.Key, Pause: true})
+}
+
+func removeHookItem(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
+	return s.Webhooks.Remove(ctx, item.Value.(bound[webhook.Hook]).Value.Key)
 }
 
 func restoreHook(ctx context.Context, m feature.Missing, h bound[webhook.Hook]) error {
@@ -156,9 +168,19 @@ func listSchedules(ctx context.Context, s *storage.Store, a storage.Account) (it
 	schedules, err := s.Schedules.List(ctx, a.ID)
 	for _, q := range schedules {
 		items = append(items, feature.Item{Name: q.Database + ": " + q.Name, Detail: strings.Join(q.To, ", "),
-			Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
+			Forwards: true, Suspended: q.Due == 0, Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
 	}
 	return items, err
+}
+
+func pauseSchedule(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
+	q := item.Value.(bound[querymail.Schedule]).Value
+	q.Due = 0
+	return s.Schedules.Set(ctx, q)
+}
+
+func removeScheduleItem(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
+	return s.Schedules.Remove(ctx, item.Value.(bound[querymail.Schedule]).Value.Key)
 }
 
 func restoreSchedule(ctx context.Context, m feature.Missing, q bound[querymail.Schedule]) error {

@@ -37,6 +37,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "collection-share",
 		Tables:  "collection_share",
+		Views:   feature.Show(feature.Access, removeShare),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listShares,
@@ -44,6 +45,7 @@ var accountData = feature.Declare(
 	},
 	feature.Data{
 		Kind:    "calendar-link",
+		Views:   feature.Show(feature.Access, removeLink),
 		Lock:    revokeLinks,
 		Removal: feature.Undoable,
 		List:    listLinks,
@@ -61,12 +63,16 @@ func listShares(ctx context.Context, s *storage.Store, a storage.Account) (items
 		shares, sharesErr := s.Collections.Shares(ctx, c.ID)
 		for _, share := range shares {
 			if share.Grantee != a.Address {
-				items = append(items, feature.Item{Name: c.Name(), Detail: share.Grantee + ": " + share.Access.String()})
+				items = append(items, feature.Item{Name: c.Name(), Detail: share.Grantee + ": " + share.Access.String(), Value: c.ID})
 			}
 		}
 		err = cmp.Or(err, sharesErr)
 	}
 	return items, err
+}
+
+func removeShare(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
+	return s.Collections.SetShare(ctx, item.Value.(int64), collection.Share{Grantee: item.Grantee()})
 }
 
 func listLinks(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
@@ -82,7 +88,10 @@ func listLinks(ctx context.Context, s *storage.Store, a storage.Account) (items 
 func revokeLinks(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
 	links, err := listLinks(ctx, l.Store, l.Account)
 	return errors.Join(err, feature.RevokeEach(links, &l.Links, func(link feature.Item) error {
-		return l.Store.Collections.Update(ctx,
-			collection.Update{ID: link.Value.(int64), Account: l.Account.ID, Link: new("")})
+		return removeLink(ctx, l.Store, l.Account, link)
 	}))
+}
+
+func removeLink(ctx context.Context, s *storage.Store, a storage.Account, link feature.Item) error {
+	return s.Collections.Update(ctx, collection.Update{ID: link.Value.(int64), Account: a.ID, Link: new("")})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/dns"
 	"trivet/node/cluster"
 	"trivet/storage"
 )
@@ -128,10 +129,10 @@ func (v validation) timeout() time.Duration {
 // automatic challenge, a DNS provider is used for names that the CA cannot reach, and for every
 // second retry, so that neither a closed port nor an expired token stops renewals.
 func (m *Manager) validationOf(
-	ctx context.Context, s ACMESettings, w wantedName, ours []netip.Addr,
+	ctx context.Context, resolver *dns.Resolver, s ACMESettings, w wantedName, ours []netip.Addr,
 ) (how validation, obstacle string) {
 	if !isWildcard(w.name) {
-		obstacle = m.elsewhere(ctx, w.name, ours)
+		obstacle = elsewhere(ctx, resolver, w.name, ours)
 	}
 	if obstacle != "" && w.optional {
 		return byListener, obstacle
@@ -160,11 +161,11 @@ func (m *Manager) needsOperator(ctx context.Context, s ACMESettings, name string
 }
 
 // elsewhere returns the reason why a CA would not reach this cluster at name, or "" if it would.
-func (m *Manager) elsewhere(ctx context.Context, name string, ours []netip.Addr) string {
+func elsewhere(ctx context.Context, resolver *dns.Resolver, name string, ours []netip.Addr) string {
 	if !strings.Contains(name, ".") {
 		return "the name is not fully qualified, so no certificate authority can validate it"
 	}
-	found, err := m.Resolver.LookupNetIP(ctx, "ip", name)
+	found, err := resolver.LookupNetIP(ctx, "ip", name)
 	if err != nil {
 		return err.Error()
 	}

@@ -70,7 +70,7 @@ func (m *Manager) orderDue(ctx context.Context) error {
 			held || mustWait(m.Now(), m.acmeProblem(ctx, w.name).next()) {
 			continue
 		}
-		how, obstacle := m.validationOf(ctx, s, w, ours)
+		how, obstacle := m.validationOf(ctx, m.Resolver, s, w, ours)
 		if obstacle != "" || how == byHand {
 			continue
 		}

@@ -72,7 +72,7 @@ func (m *Manager) page(ctx context.Context, in listRequest, r paging.Request) ([
 	list, ours := paging.Apply(r, list), m.cluster.Addresses(ctx, m.Resolver, hosts)
 	for i, e := range list {
 		if e.Source == SourceNone {
-			how, obstacle := m.validationOf(ctx, s, missing[e.Names[0]], ours)
+			how, obstacle := m.validationOf(ctx, m.Resolver, s, missing[e.Names[0]], ours)
 			list[i].explainMissing(s, how, obstacle, failed)
 		}
 	}

@@ -45,10 +45,16 @@ func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]O
 			return nil, err
 		}
 	}
-	results, ours := []Obtained{}, m.cluster.Addresses(ctx, m.Resolver, hosts)
+
+	resolver, err := m.NewResolver() // the records may have been published a moment ago
+	if err != nil {
+		return nil, err
+	}
+
+	results, ours := []Obtained{}, m.cluster.Addresses(ctx, resolver, hosts)
 	for _, w := range names {
 		name := w.name
-		how, obstacle := m.validationOf(ctx, s, w, ours)
+		how, obstacle := m.validationOf(ctx, resolver, s, w, ours)
 		if all && (obstacle != "" || m.underWildcard(s, name)) {
 			continue
 		}
@@ -64,6 +70,11 @@ func (m *Manager) obtainCertificates(ctx context.Context, in ObtainRequest) ([]O
 			return results, ctx.Err()
 		}
 		results = append(results, result)
+	}
+
+	if len(results) == 0 {
+		return nil, &storage.Error{Op: "order certificates", Kind: storage.KindInvalid,
+			Hint: "no name resolves to this server; 'trivet certificate list' says why"}
 	}
 	return results, nil
 }

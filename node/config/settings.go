@@ -40,6 +40,8 @@ type Settings struct {
 	LogSnapshot     Size
 	PackSize        Size
 	Housekeeping    Duration
+	EmptyTrashAfter Duration
+	QuotaNotice     Toggle
 	ScrubHours      Hours
 	Heartbeat       Duration
 	DiskTimeout     Duration
@@ -130,6 +132,7 @@ func Default() Settings {
 		LogSnapshot:     raft.DefaultSnapshotBytes,
 		PackSize:        storage.DefaultPackBytes,
 		Housekeeping:    Duration(defaultHousekeeping),
+		QuotaNotice:     true,
 		ScrubHours:      Hours{From: 3, To: 5},
 		Heartbeat:       Duration(raft.DefaultHeartbeat),
 		DiskTimeout:     Duration(raft.DefaultDiskTimeout),
@@ -221,6 +224,8 @@ func (s *Settings) Keys() []Key {
 		{"pack-size", "size at which a file of message bodies is sealed and the next one begun",
 			&s.PackSize},
 		{"housekeeping", "how often the leader deletes expired and unreferenced data", &s.Housekeeping},
+		{"empty-trash-after", "delete messages that have been in Trash or Junk for this long; 0: never", &s.EmptyTrashAfter},
+		{"quota-notice", "mail users whose mailbox is nine tenths full: on or off", &s.QuotaNotice},
 		{"scrub-hours", "local hours in which the node may rewrite its files after an erasure",
 			&s.ScrubHours},
 		{"heartbeat", "how long a node waits for its leader before it stands for election, " +

@@ -33,6 +33,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "outbox",
 		Tables:  "sqlmail_grant",
+		Views:   grantViews(feature.Access, sqlmail.Send),
 		Lock:    pauseOutboxes,
 		Removal: feature.Undoable,
 		List:    listGrants(sqlmail.Send),
@@ -40,6 +41,7 @@ var accountData = feature.Declare(
 	},
 	feature.Data{
 		Kind:    "inbox",
+		Views:   grantViews(feature.Delivery, sqlmail.Receive),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listGrants(sqlmail.Receive),
@@ -76,7 +78,7 @@ func pauseOutboxes(ctx context.Context, l *feature.Lockout, d feature.Data) erro
 		if link.Paused {
 			o.Detail += ": paused"
 		}
-		l.Found(d.Kind, o.Name, o.Detail)
+		l.Found(d.Kind, o)
 		err = cmp.Or(err, findErr, linkErr)
 	}
 	return cmp.Or(pauseErr, err)

@@ -5,6 +5,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/fetch/state"
 	"trivet/internal/feature/gate"
 	"trivet/node/health"
 	"trivet/storage"
@@ -32,6 +33,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "fetching",
 		Tables:  "fetch_source fetch_seen",
+		Views:   feature.Show(feature.Addresses, removeSource),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listSources,
@@ -42,7 +44,11 @@ var accountData = feature.Declare(
 func listSources(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	sources, err := s.Fetching.Sources(ctx, a.ID)
 	for _, source := range sources {
-		items = append(items, feature.Item{Name: source.User, Detail: source.Server})
+		items = append(items, feature.Item{Name: source.User, Detail: source.Server, Value: source.ID})
 	}
 	return items, err
+}
+
+func removeSource(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	return s.Fetching.Remove(ctx, state.Ref{Account: a.ID, ID: item.Value.(int64)})
 }

@@ -25,12 +25,13 @@ const (
 	Site        = "site"
 	Setup       = "setup"
 	Network     = "network"
+	Account     = "account"
 )
 
 // Kinds lists all kinds of alerts.
 var Kinds = []string{
 	Disk, Backup, Queue, Certificate, Node, Blocklist, DMARC, Clock, Elections, Search, SSO, Tier,
-	Waiting, Encryption, Failover, Database, Automation, Spam, Site, Setup, Network,
+	Waiting, Encryption, Failover, Database, Automation, Spam, Site, Setup, Network, Account,
 }
 
 // Topic says what an alert is about: KIND, KIND/NODE or blocklist/ZONE.

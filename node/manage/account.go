@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -30,6 +31,15 @@ type (
 		Targets []string `json:"targets" cli:"recipient"`
 	}
 )
+
+// showAccount returns an account, or on request its whole view, which is not for tokens of the API.
+func (d *Directory) showAccount(ctx context.Context, in accountpart.ViewRequest) (any, error) {
+	account, err := d.Store.AccountByAddress(ctx, in.Name)
+	if err != nil || !in.Details {
+		return account, err
+	}
+	return accountpart.ViewOf(ctx, d.Store, account)
+}
 
 func (d *Directory) setDisabled(ctx context.Context, in DisableChange) (storage.Account, error) {
 	if err := d.Store.SetDisabled(ctx, in.Address, in.Disabled); err != nil {

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"trivet/auth"
+	"trivet/internal/auth/weak"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -24,6 +26,8 @@ type (
 		QuotaBytes    *int64  `json:"quota_bytes" help:"bytes of mail; 0: unlimited"`
 		QuotaMessages *int64  `json:"quota_messages" help:"number of messages; 0: unlimited"`
 
+		strict              bool   // refuse a weak new password
+		admin               *bool  // not for the API or a CSV file
 		firstName, lastName string // from the CSV file
 		partialName         bool   // Name lacks one of the two
 
@@ -55,6 +59,7 @@ type (
 		Action   string   `json:"action" help:"create or update"`
 		Fields   []string `json:"fields" help:"what differs"`
 		Password string   `json:"password,omitempty" help:"generated, and shown only once"`
+		Weak     bool     `json:"weak_password,omitempty" help:"the new password is short, or the account's name"`
 	}
 )
 
@@ -63,7 +68,15 @@ const (
 	maxProblems = 10_000 // most problems listed in a result
 )
 
-func (d *Directory) setAccount(ctx context.Context, in AccountRequest) (Provisioned, error) {
+// accountRequest adds what tokens of the API must not change. The API refuses all keys that its own
+// request lacks.
+type accountRequest struct {
+	AccountRequest
+	Admin *bool `json:"admin"`
+}
+
+func (d *Directory) setAccount(ctx context.Context, in accountRequest) (Provisioned, error) {
+	in.admin = in.Admin
 	return d.provision(ctx, []Wanted{in.Wanted}, in.BulkOptions, false)
 }
 
@@ -179,6 +192,9 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	if err != nil && !create {
 		return err
 	}
+	if err := p.checkRole(ctx, now, w.admin); err != nil {
+		return err
+	}
 	if now.Disabled && w.Disabled != nil && *w.Disabled {
 		// Disabling a suspended account is a change: its directory can no longer enable it.
 		suspended, err := p.store.Identities.Suspended(ctx, now.ID)
@@ -195,6 +211,7 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	change := storage.AccountChange{Address: address, Create: create,
 		Name:          differing(&c, "name", name, now.Name),
 		Disabled:      differing(&c, "disabled", w.Disabled, now.Disabled),
+		Admin:         differing(&c, "admin", w.admin, now.Admin),
 		QuotaBytes:    differing(&c, "quota_bytes", w.QuotaBytes, now.QuotaBytes),
 		QuotaMessages: differing(&c, "quota_messages", w.QuotaMessages, now.QuotaMessages),
 	}
@@ -207,10 +224,29 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	if err != nil {
 		return err
 	}
+
+	c.Weak = change.Verifier != nil && w.Password != "" && weak.Password(w.Password, address)
+	if c.Weak && w.strict {
+		return fmt.Errorf("the password needs %d characters, and must not be the account's name", weak.MinLength)
+	}
+
 	if create || len(c.Fields) > 0 {
 		p.changes, p.result.Changes = append(p.changes, change), append(p.result.Changes, c)
 	} else {
 		p.result.Unchanged++
+	}
+	return nil
+}
+
+// checkRole refuses to promote a program, and to demote the last administrator.
+func (p *plan) checkRole(ctx context.Context, a storage.Account, admin *bool) error {
+	switch {
+	case admin == nil:
+		return nil
+	case !*admin:
+		return accountpart.KeepAdministrator(ctx, p.store, a)
+	case a.Service:
+		return fmt.Errorf("%s is a program's account, and cannot administer", a.Address)
 	}
 	return nil
 }

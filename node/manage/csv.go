@@ -23,11 +23,21 @@ type ImportRequest struct {
 	SkipInvalid bool `json:"skip_invalid" help:"import the valid rows even if others are invalid"`
 }
 
-func (d *Directory) importAccounts(ctx context.Context, in ImportRequest) (Provisioned, error) {
+// strictImport adds what the pages ask for.
+type strictImport struct {
+	ImportRequest
+	Strict bool `json:"strict"` // a row with a weak new password is invalid
+}
+
+func (d *Directory) importAccounts(ctx context.Context, in strictImport) (Provisioned, error) {
 	all, h, err := in.rows()
 	if err != nil {
 		return Provisioned{}, control.Invalid(opProvision, "%v", err)
 	}
+	for i := range all {
+		all[i].strict = in.Strict
+	}
+
 	done, err := d.provision(ctx, all, in.BulkOptions, in.SkipInvalid)
 	done.HeaderLine, done.Ignored = h.line, h.ignored
 	if err == nil && !done.DryRun {

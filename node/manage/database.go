@@ -54,6 +54,7 @@ type (
 func (d *Directory) sqlOperations() map[string]control.Operation {
 	into := ConvertDatabase.Bind(d.convertDatabase)
 	into["database.create"] = control.Op(d.createDatabase)
+	into["database.set"] = control.Op(d.setDatabase)
 	into["database.drop"] = control.Op(control.Removing(d.Store.DropDatabase))
 	into["database.restore"] = control.Op(func(
 		ctx context.Context, in DatabaseRestore,
@@ -110,4 +111,24 @@ func (d *Directory) createDatabase(ctx context.Context, in NewDatabase) (storage
 		}
 	}
 	return d.Store.CreateDatabaseIn(ctx, in.Dialect, in.Name, in.Owner, in.Quota)
+}
+
+// databaseChange is the request of `database set`. A nil field keeps its value.
+type databaseChange struct {
+	Name  string  `json:"name"`
+	Owner *string `json:"owner"`
+	Quota *int64  `json:"quota_bytes"`
+}
+
+func (d *Directory) setDatabase(ctx context.Context, in databaseChange) (storage.Database, error) {
+	if in.Owner != nil {
+		if err := d.Store.SetDatabaseOwner(ctx, in.Name, *in.Owner); err != nil {
+			return storage.Database{}, err
+		}
+	}
+
+	if in.Quota != nil {
+		return d.Store.SetDatabaseQuota(ctx, in.Name, *in.Quota)
+	}
+	return d.Store.DatabaseByName(ctx, in.Name)
 }

@@ -42,7 +42,6 @@ func (d *Directory) Operations() map[string]control.Operation {
 		d.groupOperations(),
 		d.forwardOperations(),
 		d.vacationOperations(),
-		d.banOperations(),
 		d.deviceOperations(),
 		d.sqlOperations(),
 	)

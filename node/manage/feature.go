@@ -15,7 +15,7 @@ func (d *Directory) Feature() feature.Part {
 		Operations: d.Operations(),
 		Reads: []string{
 			"account.limit.show", "account.list", "account.salt", "account.show", "alias.list",
-			"ban.list", "database.list", "database.totals", "device.list", "directory.totals",
+			"database.list", "database.totals", "device.list", "directory.totals",
 			"domain.list", "factor.list", "forward.list", "group.list", "group.show", "imap.submitters",
 			"imap.withheld", "password.list", "removal.final", "removal.list", "session.list",
 			"sql.limits.show", "token.list", "vacation.show",
@@ -23,8 +23,8 @@ func (d *Directory) Feature() feature.Part {
 		Changes: []string{
 			"account.add", "account.disable", "account.import", "account.limit", "account.password",
 			"account.quota", "account.remove", "account.rename", "account.restore", "account.set",
-			"alias.add", "alias.remove", "alias.set", "ban.add", "ban.lift", "database.convert", "database.create",
-			"database.drop", "database.feed", "database.grant", "database.quota", "database.restore",
+			"alias.add", "alias.remove", "alias.set", "database.convert", "database.create",
+			"database.drop", "database.feed", "database.grant", "database.quota", "database.restore", "database.set",
 			"device.add", "device.remove", "domain.add", "domain.administrator", "domain.remove",
 			"domain.rename", "domain.restore", "domain.set", "factor.remove", "forward.set",
 			"group.add", "group.remove", "group.set", "imap.submitter", "imap.withhold", "password.add",
@@ -39,6 +39,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "device",
 		Tables:  "device",
+		Views:   feature.Show(feature.Access, removeDevice),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listDevices,
@@ -47,6 +48,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "database-grant",
 		Tables:  "database_grant",
+		Views:   feature.Show(feature.Access, removeDatabaseGrant),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listDatabaseGrants,
@@ -55,6 +57,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "administrator",
 		Tables:  "domain_administrator",
+		Views:   roleViews,
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listAdministration,
@@ -62,6 +65,7 @@ var accountData = feature.Declare(
 	},
 	feature.Data{
 		Kind:    "database",
+		Views:   databaseViews,
 		Lock:    feature.Harmless,
 		Removal: feature.Undoable,
 		List: feature.Select(`SELECT name FROM database WHERE dropped = 0
@@ -71,6 +75,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "address",
 		Tables:  "alias mail_group",
+		Views:   addressViews,
 		Lock:    feature.Harmless,
 		Removal: feature.Undoable,
 		List: feature.Select(`SELECT l.address, 'alias' FROM alias l JOIN alias_target t ON t.alias_id = l.id
@@ -98,7 +103,7 @@ func listDevices(ctx context.Context, s *storage.Store, a storage.Account) (item
 	devices, err := s.Devices(ctx)
 	for _, d := range devices {
 		if d.Account == a.Address {
-			items = append(items, feature.Item{Name: d.Network.String()})
+			items = append(items, feature.Item{Name: d.Network.String(), Scope: feature.WholeSystem})
 		}
 	}
 	return items, err

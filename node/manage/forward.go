@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 
+	mailpart "trivet/internal/mail/part"
 	"trivet/node/control"
 	"trivet/storage"
 )
@@ -12,7 +13,7 @@ func (d *Directory) forwardOperations() map[string]control.Operation {
 		"forward.set": patching(d.currentForward, func(
 			ctx context.Context, in storage.Forward,
 		) (storage.Forward, error) {
-			return in, d.Store.SetForward(ctx, in)
+			return in, mailpart.SetForward(ctx, d.Store, in)
 		}),
 		"forward.list": control.Op(func(
 			ctx context.Context, _ control.Nothing,
@@ -23,15 +24,13 @@ func (d *Directory) forwardOperations() map[string]control.Operation {
 }
 
 func (d *Directory) currentForward(ctx context.Context, address string) (storage.Forward, error) {
-	account, err := d.Store.AccountByAddress(ctx, address)
+	return forwardOf(ctx, d.Store, address)
+}
+
+func forwardOf(ctx context.Context, s *storage.Store, address string) (storage.Forward, error) {
+	account, err := s.AccountByAddress(ctx, address)
 	if err != nil {
 		return storage.Forward{}, err
 	}
-	all, err := d.Store.Forwards(ctx)
-	for _, f := range all {
-		if f.Address == account.Address {
-			return f, err
-		}
-	}
-	return storage.Forward{}, err
+	return mailpart.CurrentForward(ctx, s, account)
 }

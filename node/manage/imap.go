@@ -44,8 +44,20 @@ func (d *Directory) withheld(ctx context.Context) (now imap.Withheld, err error)
 	return now, err
 }
 
+// strictWithholding adds what the pages ask for.
+type strictWithholding struct {
+	Withholding
+	Strict bool `json:"strict"` // refuse a name that is no capability
+}
+
 // withhold changes the disabled IMAP capabilities. The change affects only new sessions.
-func (d *Directory) withhold(ctx context.Context, in Withholding) (imap.Withheld, error) {
+func (d *Directory) withhold(ctx context.Context, in strictWithholding) (imap.Withheld, error) {
+	for _, name := range in.Capabilities {
+		if in.Strict && !in.Undo && !imap.CanWithhold(name) {
+			return imap.Withheld{}, control.Invalid("withhold "+name, "IMAP has no such capability here")
+		}
+	}
+
 	now, err := d.withheld(ctx)
 	if err != nil {
 		return now, err

@@ -33,13 +33,13 @@ func TestBalanceOfAccounts(t *testing.T) {
 			file += strings.Replace(row, "#", fmt.Sprintf("u%d.%d", seed, line), 1) + "\n"
 		}
 		in := ImportRequest{CSV: []byte(file), BulkOptions: BulkOptions{NoPassword: true}}
-		_, refusal := d.importAccounts(t.Context(), in)
+		_, refusal := d.importAccounts(t.Context(), strictImport{ImportRequest: in})
 		in.SkipInvalid = true
 		if readable, err := in.Accounts(); err != nil || len(readable) < good {
 			t.Fatalf("seed %d: the rights to %d accounts are checked, %v", seed, len(readable), err)
 		}
 		for _, changes := range []int{good, 0} {
-			r, err := d.importAccounts(t.Context(), in)
+			r, err := d.importAccounts(t.Context(), strictImport{ImportRequest: in})
 			if err != nil || r.Found != good+len(bad) || len(r.Changes) != changes ||
 				r.Unchanged != good-changes || r.Skipped != len(bad) {
 				t.Fatalf("seed %d: %+v, %v", seed, r, err)

@@ -3,6 +3,7 @@ package manage
 import (
 	"context"
 
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
 	"trivet/paging"
 	"trivet/storage"
@@ -17,10 +18,10 @@ type Within struct {
 func (d *Directory) listOperations() map[string]control.Operation {
 	lists := d.Store.Lists
 	return control.Merge(
-		ListAccounts.BindPaged(selecting(lists.Accounts)),
 		ListAliases.BindPaged(selecting(lists.Aliases)),
 		ListDomains.BindPaged(selecting(lists.Domains)),
 		map[string]control.Operation{
+			ListAccounts.Name:  control.PagedOp(d.listAccounts),
 			"directory.totals": control.PagedOp(selecting(lists.Totals)),
 			"database.list":    control.PagedOp(d.listDatabases),
 			"database.totals":  control.Op(control.Listing(d.Store.DatabaseTotals)),
@@ -38,6 +39,20 @@ func selecting[Out any](
 		}
 		return list(ctx, storage.ListSelection{Request: page, Domains: in.Domains})
 	}
+}
+
+// accountSelection adds what is not for tokens of the API.
+type accountSelection struct {
+	Within
+	accountpart.Columns
+}
+
+func (d *Directory) listAccounts(ctx context.Context, in accountSelection, page paging.Request) (any, error) {
+	accounts, err := selecting(d.Store.Lists.Accounts)(ctx, in.Within, page)
+	if err != nil || in.Columns == (accountpart.Columns{}) {
+		return accounts, err
+	}
+	return accountpart.Summarize(ctx, d.Store, accounts, in.Columns)
 }
 
 func (d *Directory) listDatabases(

@@ -46,11 +46,11 @@ var (
 func (d *Directory) provisioningOperations() map[string]control.Operation {
 	return control.Merge(
 		d.listOperations(),
-		ShowAccount.Bind(func(ctx context.Context, in control.Named) (storage.Account, error) {
-			return d.Store.AccountByAddress(ctx, in.Name)
-		}),
-		SetAccount.Bind(d.setAccount),
-		ImportAccounts.Bind(d.importAccounts),
+		map[string]control.Operation{
+			ShowAccount.Name:    control.Op(d.showAccount),
+			SetAccount.Name:     control.Op(d.setAccount),
+			ImportAccounts.Name: control.Op(d.importAccounts),
+		},
 		RenameAccount.Bind(d.renameAccount),
 		RemoveAccount.Bind(d.removeAccount),
 		AddAlias.Bind(func(ctx context.Context, in AliasChange) (storage.Alias, error) {

@@ -11,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 
 	"trivet/internal/feature"
+	mailpart "trivet/internal/mail/part"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/internal/operator"
@@ -60,6 +61,10 @@ type (
 		Disabled      bool   `toml:"disabled"`
 		QuotaBytes    int64  `toml:"quota_bytes"`
 		QuotaMessages int64  `toml:"quota_messages"`
+		Admin         bool   `toml:"admin"`
+		Service       bool   `toml:"service,omitempty"`
+		// Access has the level of each colleague: read, edit, send, or none to revoke it.
+		Access map[string]string `toml:"access,omitempty"`
 	}
 	settingsGroup struct {
 		Name    string   `toml:"name"`
@@ -102,6 +107,8 @@ type (
 	Applied struct {
 		Changes []Step `json:"changes"`
 		DryRun  bool   `json:"dry_run"`
+		// Unapplied names the differences that no step removes.
+		Unapplied []string `json:"unapplied,omitempty"`
 	}
 	Exported struct {
 		Text string `json:"text"`
@@ -158,8 +165,12 @@ func (a *Applier) settingsNow(ctx context.Context) (s settingsText, err error) {
 		return s, err
 	}
 	for _, account := range accounts {
+		access, err := mailpart.Levels(ctx, a.Store, account.ID)
+		if err != nil {
+			return s, err
+		}
 		s.Accounts[account.Address] = settingsAccount{account.Name, account.Disabled,
-			account.QuotaBytes, account.QuotaMessages}
+			account.QuotaBytes, account.QuotaMessages, account.Admin, account.Service, access}
 	}
 	return s, a.addressesNow(ctx, s)
 }
@@ -210,20 +221,21 @@ func (a *Applier) addressesNow(ctx context.Context, s settingsText) error {
 
 // trySettings returns the steps that applySettings would perform.
 func (a *Applier) trySettings(ctx context.Context, in Request) (Applied, error) {
-	steps, err := a.settingsSteps(ctx, in.Text)
-	return Applied{Changes: append([]Step{}, steps...), DryRun: true}, err
+	plan, err := a.plan(ctx, in.Text)
+	plan.DryRun = true
+	return plan, err
 }
 
 // applySettings performs the steps in dependency order and journals each one. It stops at the first
 // error; the document can then be applied again.
 func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error) {
-	out := Applied{Changes: []Step{}}
-	steps, err := a.settingsSteps(ctx, in.Text)
+	plan, err := a.plan(ctx, in.Text)
+	out := Applied{Changes: []Step{}, Unapplied: plan.Unapplied}
 	if err != nil {
 		return out, err
 	}
 	operations := a.all()
-	for _, s := range steps {
+	for _, s := range plan.Changes {
 		_, err := operations[s.Operation](ctx, s.Input)
 		a.journal.NoteChange(journal.Actor(ctx), s.Operation, control.SubjectOf(s.Input), err)
 		if err != nil {
@@ -239,14 +251,14 @@ func (a *Applier) applySettings(ctx context.Context, in Request) (Applied, error
 	return out, nil
 }
 
-// settingsSteps parses a document and returns the steps that make the state match it.
-func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error) {
+// plan parses a document and returns the steps that make the state match it.
+func (a *Applier) plan(ctx context.Context, text string) (Applied, error) {
 	var wanted settingsText
 	var keys given
 	text = strings.TrimPrefix(text, config.ByteOrderMark)
 	d := toml.NewDecoder(strings.NewReader(text)).DisallowUnknownFields()
 	if err := cmp.Or(d.Decode(&wanted), toml.Unmarshal([]byte(text), &keys)); err != nil {
-		return nil, &storage.Error{
+		return Applied{}, &storage.Error{
 			Op:   "apply settings",
 			Kind: storage.KindInvalid,
 			Err:  settingsProblem(err),
@@ -254,18 +266,20 @@ func (a *Applier) settingsSteps(ctx context.Context, text string) ([]Step, error
 		}
 	}
 	if err := keys.checkNames(); err != nil {
-		return nil, &storage.Error{Op: "apply settings", Kind: storage.KindInvalid, Err: err}
+		return Applied{}, &storage.Error{Op: "apply settings", Kind: storage.KindInvalid, Err: err}
 	}
 	now, err := a.settingsNow(ctx)
 	if err != nil {
-		return nil, err
+		return Applied{}, err
 	}
 	wanted.complete(now, keys)
 	accounts, err := a.Store.Accounts(ctx)
 	if err != nil {
-		return nil, err
+		return Applied{}, err
 	}
-	return stepsBetween(now, wanted, operator.Target(accounts), a.Store.Level())
+
+	steps, err := stepsBetween(now, wanted, operator.Target(accounts), a.Store.Level())
+	return Applied{Changes: steps, Unapplied: unapplied(now, wanted)}, err
 }
 
 // settingsProblem rewrites a TOML error to show its position in the document.

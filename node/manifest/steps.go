@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/auth"
 	"trivet/internal/base/textutil"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/antispam"
@@ -111,6 +112,9 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 		step(operation, manage.AliasChange{Address: address, Targets: targets}, "point the alias %s to %s",
 			address, strings.Join(targets, ", "))
 	}
+	if err := rightsSteps(now, wanted, step); err != nil {
+		return nil, err
+	}
 	if err := senderSteps(now, wanted, step); err != nil {
 		return nil, err
 	}
@@ -139,6 +143,10 @@ func creations(now, wanted settingsText, admin string, step func(string, any, st
 		domain := textutil.DomainOf(written)
 		if _, there := now.Domains[domain]; !there && !hosted[domain] {
 			return control.Invalid("apply settings", "the domain of %s is not hosted here", address)
+		}
+		if a.Service {
+			step("account.add", storage.NewAccount{Address: address, Service: true, Verifier: auth.NoPassword()},
+				"reserve %s for a program", address)
 		}
 		step(manage.SetAccount.Name, manage.AccountRequest{
 			Wanted: manage.Wanted{Address: address, Name: &a.Name, Disabled: &a.Disabled,

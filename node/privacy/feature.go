@@ -1,7 +1,10 @@
 package privacy
 
 import (
+	"context"
+
 	"trivet/internal/feature"
+	"trivet/storage"
 	"trivet/web"
 	"trivet/web/archive"
 )
@@ -29,12 +32,19 @@ func (s *Service) Feature() feature.Part {
 
 var accountData = feature.Declare(
 	feature.Data{
-		Kind:    "auditor",
-		Tables:  "archive_auditor",
+		Kind:   "auditor",
+		Tables: "archive_auditor",
+		Views: []feature.View{{Section: feature.Rights, Kind: "auditor-of", Remove: removeAuditor,
+			Leave: feature.Action(removeAuditor).AtDeparture}},
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
-		List:    feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?"),
+		List: feature.Select("SELECT name FROM archive_auditor JOIN domain d ON d.id = domain_id WHERE account_id = ?").
+			With(feature.OfSystem),
 		Restore: feature.OmitAccess,
 	},
 	feature.Records("legal_hold archived"),
 )
+
+func removeAuditor(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	return s.Archive.SetAuditor(ctx, item.Name, a.Address, true)
+}

@@ -39,6 +39,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "site-role",
 		Tables:  "site_role",
+		Views:   []feature.View{{Section: feature.Rights, List: listOwnRoles, Remove: removeRole, Leave: handOverSite}},
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listRoles,
@@ -68,6 +69,34 @@ func listRoles(ctx context.Context, s *storage.Store, a storage.Account) (items 
 		}
 	}
 	return items, nil
+}
+
+func listOwnRoles(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	catalogue, err := s.Sites.Catalogue(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, site := range catalogue.Sites {
+		if role := site.RoleOf(storage.Account{ID: a.ID}); role != "" {
+			items = append(items, feature.Item{Name: site.Name, Detail: string(role), Value: site.ID})
+		}
+	}
+	return items, nil
+}
+
+func removeRole(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	return s.Sites.Grant(ctx, item.Value.(int64), a.Address, "")
+}
+
+// handOverSite ends a leaver's role. Only that of an owner passes to the successor.
+func handOverSite(ctx context.Context, d feature.Departure, item feature.Item) error {
+	if item.Detail == string(storage.SiteOwner) {
+		if err := d.Store.Sites.Grant(ctx, item.Value.(int64), d.Successor.Address, storage.SiteOwner); err != nil {
+			return err
+		}
+	}
+	return removeRole(ctx, d.Store, d.Account, item)
 }
 
 func revokeSiteTokens(ctx context.Context, l *feature.Lockout, _ feature.Data) error {

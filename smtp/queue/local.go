@@ -22,10 +22,10 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 
 	switch {
 	case err != nil:
+	case !to.Known(), r.Notify&storedqueue.NotifyMissing != 0: // not even the catch-all gets that
+		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
 	case len(to.Groups) > 0:
 		return localReply(550, "5.2.4", "%s now expands to a local group; send the message again", r.Address)
-	case !to.Known():
-		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
 	case to.Full(0):
 		return mailboxFull
 	default:

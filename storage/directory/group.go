@@ -277,9 +277,10 @@ const groupsWithin = `WITH RECURSIVE within(id) AS (
 // GroupsOf lists the groups that contain a canonical address, directly or through nested groups.
 func (s *People) GroupsOf(ctx context.Context, address string) ([]string, error) {
 	return engine.List(ctx, s.engine, `WITH RECURSIVE around(address) AS (SELECT ?1
+		UNION SELECT wildcard FROM (`+wildcardMembers+`) WHERE address = ?1
 		UNION SELECT g.address FROM around a CROSS JOIN mail_group g
 		CROSS JOIN mail_group_member m ON m.group_id = g.id AND m.address = a.address)
-		SELECT address FROM around WHERE address <> ?1 ORDER BY 1`,
+		SELECT address FROM around JOIN mail_group USING (address) WHERE address <> ?1 ORDER BY 1`,
 		engine.FirstText, address)
 }
 

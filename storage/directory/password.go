@@ -118,6 +118,10 @@ func applyRemoveAppPassword(t *engine.Tx, b removeAppPassword) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := retirePassword(t, id, b.Name); err != nil {
+		return nil, err
+	}
+
 	Revoke(t, id)
 	n, err := t.DB.Exec("DELETE FROM app_password WHERE account_id = ? AND name = ?", id, b.Name)
 	if err == nil && n == 0 {

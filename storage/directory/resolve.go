@@ -21,7 +21,7 @@ type Recipient struct {
 	// Owners lists the accounts that may send as the address: it is theirs directly, through an
 	// alias or as a catch-all.
 	Owners []int64
-	// Away lists the Accounts that have a vacation reply, whether or not it is active.
+	// Away lists the accounts on the route that have a vacation reply, whether or not it is active.
 	Away []int64
 	// Missing lists alias and forward targets in hosted domains that do not exist.
 	Missing []string

@@ -141,10 +141,13 @@ func (r *resolver) account(v visit) (bool, error) {
 		step.Keeps = st.ColumnBool(0)
 		r.forwards = append(r.forwards, forwarding{v, strings.Fields(st.ColumnText(1))})
 	}, a.ID)
-	if err != nil || !step.Keeps {
+	if err != nil {
 		return true, err
 	}
-	r.out.Accounts = append(r.out.Accounts, a)
+	if step.Keeps {
+		r.out.Accounts = append(r.out.Accounts, a)
+	}
+
 	away, err := r.c.Row("SELECT 1 FROM vacation WHERE account_id = ? AND enabled", nil, a.ID)
 	if away {
 		r.out.Away = append(r.out.Away, a.ID)
@@ -190,10 +193,10 @@ func (r *resolver) group(v visit) (bool, error) {
 }
 
 // expandGroup sets the destinations of a group. They get its copy whatever else they get, so they
-// are searched afresh.
+// are searched afresh. A catch-all must not get the mail for a mistyped member.
 func (r *resolver) expandGroup(v visit, g *Group) error {
 	all := resolver{c: r.c, seen: map[string]finding{v.address: foundHere}, members: map[string]bool{},
-		out: Recipient{Route: r.out.Route}}
+		noCatchAll: true, out: Recipient{Route: r.out.Route}}
 	if err := all.passToMembers(v, *g); err != nil {
 		return err
 	}
@@ -211,11 +214,19 @@ func (r *resolver) expandGroup(v visit, g *Group) error {
 }
 
 func (r *resolver) passToMembers(v visit, g Group) error {
+	v.owns = false
 	for _, member := range g.Members {
 		r.members[member] = true
+
+		addresses, err := expandMember(r.c, member)
+		if err != nil {
+			return err
+		}
+		if err := r.passToAll(v, addresses); err != nil {
+			return err
+		}
 	}
-	v.owns = false
-	return r.passToAll(v, g.Members)
+	return nil
 }
 
 func uniqueAccounts(list []Account) []Account {

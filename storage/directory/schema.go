@@ -127,6 +127,11 @@ var schema = []engine.Step{
 	{Version: 45, Piece: 2, SQL: []string{
 		`CREATE TABLE searchable_domain (domain_id INTEGER PRIMARY KEY) STRICT`,
 	}},
+	// retired is the index in the log at which a password ended.
+	{Version: 48, Piece: 1001, SQL: []string{
+		`CREATE TABLE former_password (account_id INTEGER NOT NULL, stored_key BLOB NOT NULL, retired INTEGER NOT NULL,
+		PRIMARY KEY (account_id, stored_key)) STRICT, WITHOUT ROWID`,
+	}},
 }
 
 var tables = []engine.Table{
@@ -171,4 +176,5 @@ var tables = []engine.Table{
 	{Rank: 200, Name: "vacated_name", Key: "hash, account_id"},
 	{Rank: 265, Name: "unlisted_domain", Key: "domain_id"},
 	{Rank: 266, Name: "searchable_domain", Key: "domain_id"},
+	{Rank: 1001, Name: "former_password", Key: "account_id, stored_key", OfAccount: true},
 }

@@ -38,6 +38,20 @@ func (a Account) Over(size int64) bool {
 		a.QuotaMessages > 0 && a.UsedMessages+1 > a.QuotaMessages
 }
 
+// PercentUsed returns how much of the tighter quota is used, or 0 if there is no quota.
+func (a Account) PercentUsed() (percent int64) {
+	if a.QuotaBytes > 0 {
+		percent = 100 * a.UsedBytes / a.QuotaBytes
+	}
+	if a.QuotaMessages > 0 {
+		percent = max(percent, 100*a.UsedMessages/a.QuotaMessages)
+	}
+	return percent
+}
+
+// NearlyFull reports whether the owner should be warned of the quota.
+func (a Account) NearlyFull() bool { return a.PercentUsed() >= 90 }
+
 // Alias is an address whose mail goes to others.
 type Alias struct {
 	Address string `json:"address"`

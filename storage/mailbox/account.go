@@ -51,8 +51,10 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	if _, err := t.DB.Exec("DELETE FROM acl WHERE identifier = ?", a.Address); err != nil {
 		return err
 	}
-	_, err = t.DB.Exec("DELETE FROM annotation WHERE reader = ?", a.ID)
-	return err
+	return t.ExecAll([]string{
+		"DELETE FROM annotation WHERE reader = ?",
+		"DELETE FROM account_share WHERE grantee_id = ?",
+	}, a.ID)
 }
 
 // OthersPrefix starts the name of a shared mailbox and is followed by the owner's address.

@@ -102,6 +102,9 @@ type Shared struct {
 	Mailbox
 	Owner  string // address
 	Rights Rights // the requesting account's rights
+
+	// AccountRights are its rights on the owner's later mailboxes; see [Store.ShareAccount].
+	AccountRights Rights
 }
 
 // SharedMailboxes lists the mailboxes of other accounts that an account may see, by owner and name.
@@ -115,14 +118,14 @@ func (s *Store) SharedMailboxes(
 			return err
 		}
 		return c.Rows(`SELECT `+prefixed("m.", mailboxColumns)+`, o.address, group_concat(a.rights,
-			'') FROM acl a
+			''), (SELECT rights FROM account_share WHERE account_id = o.id AND grantee_id = ?2) FROM acl a
 			JOIN mailbox m ON m.id = a.mailbox_id JOIN account o ON o.id = m.account_id
-			WHERE a.identifier IN (?, 'anyone') AND m.account_id <> ? GROUP BY m.id
+			WHERE a.identifier IN (?1, 'anyone') AND m.account_id <> ?2 GROUP BY m.id
 			ORDER BY o.address, m.name`, func(st *sqlite.Stmt) bool {
 			rights, err := ParseRights(st.ColumnText(mailboxColumnCount + 1))
 			if err == nil && rights.Has(RightLookup) {
-				out = append(out,
-					Shared{scanMailbox(st), st.ColumnText(mailboxColumnCount), rights})
+				whole := Rights(st.ColumnText(mailboxColumnCount + 2))
+				out = append(out, Shared{scanMailbox(st), st.ColumnText(mailboxColumnCount), rights, whole})
 			}
 			return true
 		}, address, account)
@@ -195,6 +198,10 @@ func applySetRights(t *engine.Tx, b setRights) (any, error) {
 		}
 	}
 	if err != nil {
+		return nil, err
+	}
+
+	if err := endEmptyAccountShare(t, m.AccountID, b.Identifier); err != nil {
 		return nil, err
 	}
 	return nil, mailboxChanged(t, m.AccountID, m.ID)

@@ -217,6 +217,11 @@ func applyAppend(t *engine.Tx, b appendMessage) (any, error) {
 	if err := Charge(t, "append", m.AccountID, b.Content.Size, 1); err != nil {
 		return nil, err
 	}
+	return addCharged(t, m, b)
+}
+
+// addCharged appends a message that the account's usage already includes.
+func addCharged(t *engine.Tx, m Mailbox, b appendMessage) (any, error) {
 	id, err := t.AddContent(b.Content, 1)
 	if err != nil {
 		return nil, err

@@ -230,6 +230,11 @@ func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (in
 	if err != nil {
 		return 0, err
 	}
+
+	if err := extendAccountShares(t, account, id); err != nil {
+		return 0, err
+	}
+
 	t.Touch(id, account)
 	t.Changes(NamesChanged)
 	return id, changelog.AddMailbox(t, account, changelog.MailboxCreated, id)

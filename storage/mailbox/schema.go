@@ -98,6 +98,11 @@ var schema = []engine.Step{
 		`CREATE INDEX mailbox_message_date ON mailbox_message
 		(mailbox_id, internal_date, message_id, uid, thread) WHERE thread IS NOT NULL`,
 	}},
+	// The rights that colleagues get on an account's new mailboxes.
+	{Version: 48, Piece: 1000, SQL: []string{
+		`CREATE TABLE account_share (account_id INTEGER NOT NULL, grantee_id INTEGER NOT NULL, rights TEXT NOT NULL,
+		PRIMARY KEY (account_id, grantee_id)) STRICT, WITHOUT ROWID`,
+	}},
 }
 
 // hasRules is the condition that a row of account has rules.
@@ -137,6 +142,9 @@ var tables = []engine.Table{
 	{Rank: 80, Name: "url_key", Key: "account_id, mailbox_id", OfAccount: true},
 	{Rank: 81, Name: "url_submitter", Key: "account_id", OfAccount: true},
 	{Rank: 95, Name: "mail_rules", Key: "account_id", OfAccount: true, Mentions: ruleMentions},
+	{Rank: 1000, Name: "account_share", Key: "account_id, grantee_id", OfAccount: true,
+		Refers: map[string]string{"grantee_id": "account"},
+		Export: "SELECT * FROM account_share WHERE ? IN (account_id, grantee_id)"},
 }
 
 // recounts find rows whose counters are wrong.

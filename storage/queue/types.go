@@ -47,6 +47,9 @@ const (
 
 	flagMailbox // see [QueueRecipient.Mailbox]
 	flagJunk    // see [QueueRecipient.Junk]
+
+	// NotifyMissing marks a local target that did not exist. It is queued only to be reported.
+	NotifyMissing
 )
 
 // Reports returns n without the flags that concern one recipient alone.

@@ -175,6 +175,13 @@ func (s *Store) HasLoggedIn(ctx context.Context, network netip.Prefix) (bool, er
 	return found, engine.ReadError("look for logins", err)
 }
 
+// KnowsLogin reports whether an account has logged in from a network.
+func (s *Store) KnowsLogin(ctx context.Context, l GoodLogin) (bool, error) {
+	found, err := engine.List(ctx, s.engine, "SELECT network FROM good_login WHERE network = ? AND account_id = ?",
+		engine.FirstText, l.Network.String(), l.Account)
+	return len(found) > 0, err
+}
+
 // RememberLogins records successful logins.
 func (s *Store) RememberLogins(ctx context.Context, logins []GoodLogin) error {
 	for batch := range slices.Chunk(logins, maxLoginBatch) {

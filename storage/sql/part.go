@@ -120,7 +120,7 @@ func (s *Store) SQLEngine() *database.Engine { return s.executor }
 // erasure while the account owns a live database, which may still be in use.
 func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	err := t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
-		"it owns databases; drop them first, see 'trivet database list'"),
+		"it owns databases; drop them first, or hand them over with 'trivet database set NAME --owner ADDRESS'"),
 		"SELECT 1 FROM database WHERE owner_id = ? AND dropped = 0", e.Account)
 	if err == nil && t.Level >= 7 { // databases of removed sites are owned only by a grant
 		_, err = t.DB.Exec(`UPDATE database SET owner_id = ?1 WHERE dropped AND owner_id = 0

@@ -183,6 +183,21 @@ func TestACMEByHand(t *testing.T) {
 	}
 }
 
+func TestObtainLooksNamesUpAfresh(t *testing.T) {
+	t.Parallel()
+	z := harness.NewZone(t)
+	z.NegativeTTL.Store(300)
+	n, a := harness.NewACMENode(t, z)
+	a.Agree(n, "http-01")
+
+	o := harness.Office{Node: n}
+	o.Run("certificate list") // the node caches that the name does not exist
+	o.Refuses("certificate obtain", "no name resolves")
+
+	z.Set(t, "mail.test.example. A 127.0.0.1")
+	o.Run("certificate obtain", "mail.test.example", "not_after")
+}
+
 // What the authority refuses is said, and tried again later only.
 func TestACMERefusal(t *testing.T) {
 	t.Parallel()

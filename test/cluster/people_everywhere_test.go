@@ -97,7 +97,9 @@ func TestPeopleRenameEverywhere(t *testing.T) {
 
 	n.Run("domain administrator b.example boss@b.example")
 	boss := n.Visitor("boss@b.example")
-	for _, page := range []string{"/admin/accounts/" + peopleBob, "/admin/addresses", "/sites",
+	// Bob's page names Jo, with whom he shares his mail, but nothing of hers.
+	n.Has(boss.Get("/admin/accounts/"+peopleBob), jo, "!shared-mailbox", "!zelda", "!home.example", "!site_home", "!diagnosis")
+	for _, page := range []string{"/admin/addresses", "/sites",
 		"/admin/queue", "/admin/trace?q=" + harness.Stranger, "/calendar", "/contacts", "/sql"} {
 		n.Has(boss.Get(page), "!"+jo, "!zelda", "!home.example", "!site_home", "!diagnosis")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/pires/go-proxyproto"
 
+	"trivet/auth"
 	"trivet/internal/testkit/await"
 	"trivet/node/config"
 	"trivet/test/internal/harness"
@@ -116,7 +117,7 @@ func TestProxyProtocol(t *testing.T) {
 		return b.ask("https", from, "GET /.well-known/jmap HTTP/1.0\r\nHost: localhost\r\nAuthorization: Basic "+
 			harness.Base64Of("admin@"+domain+":"+secret)+"\r\n\r\n")
 	}
-	await.Success(t, "throttling", func() error { return harness.Contains(logIn(other, "wrong"), " 429 ") })
+	await.Success(t, "throttling", func() error { return harness.Contains(logIn(other, auth.NewPassword()), " 429 ") })
 	n.Has(logIn(client, password), "200 OK")
 
 	doctor := func() string {

@@ -114,6 +114,7 @@ func openStored(t *testing.T, level int) {
 		findGate(n)
 		findHeld(n)
 		findRoutes(n)
+		findStaff(n)
 		findRepeats(n)
 	}
 	n.Verify()
@@ -233,6 +234,7 @@ func storeState(t *testing.T, file string) {
 	storeGate(n)
 	storeHeld(n)
 	storeRoutes(n)
+	storeStaff(n)
 	storeRepeats(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/auth"
 	"trivet/internal/testkit/need"
 	"trivet/test/internal/harness"
 )
@@ -175,7 +176,7 @@ func TestBans(t *testing.T) {
 		}
 		return err != nil && strings.Contains(fmt.Sprint(string(out), err), "logged in")
 	})
-	if taken := together(40, func(i int) bool { taken, _ := p.imap(owner, c.Nodes[i%2], "wrong"); return taken }); taken < 40 {
+	if taken := together(40, func(i int) bool { taken, _ := p.imap(owner, c.Nodes[i%2], auth.NewPassword()); return taken }); taken < 40 {
 		t.Fatal("who has logged in well from there is kept out")
 	}
 	if taken, in := p.submission(owner, c.Nodes[1], password); !taken || !in {
@@ -222,7 +223,7 @@ func TestBans(t *testing.T) {
 		n.Wait("told that it is lifted", func() bool { return !hasBanned(n, p.address(guesser)) })
 	}
 	for range 2 { // a mistake or two do not bring it back
-		if taken, _ := p.imap(guesser, c.Nodes[0], "wrong"); !taken {
+		if taken, _ := p.imap(guesser, c.Nodes[0], auth.NewPassword()); !taken {
 			t.Fatal("banned again for what it was let off")
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"trivet/auth"
 	"trivet/test/internal/harness"
 )
 
@@ -91,7 +92,7 @@ func TestWebLoginIsThrottled(t *testing.T) {
 	for {
 		began := time.Now()
 		for tries := 0; ; tries++ {
-			if status, _ := logIn("wrong"); status == http.StatusTooManyRequests {
+			if status, _ := logIn(auth.NewPassword()); status == http.StatusTooManyRequests {
 				break
 			} else if tries > 20 {
 				t.Fatalf("guess %d is answered %d", tries, status)

@@ -33,13 +33,9 @@ var accountActions = map[string]action{
 		return in, err
 	}},
 	"account-name": {op: "account.set", subject: by("address"), scoped: true,
-		input: func(c *call, f form) (any, error) {
-			a, err := c.store.AccountByAddress(c.req.Context(), f.text("address"))
-			if err == nil && a.Address != f.text("address") { // account.set would create the account
-				err = web.ErrNotFound
-			}
-			return object{"address": f.text("address"), "name": f.text("name")}, err
-		}},
+		input: func(c *call, f form) (any, error) { return c.changedAccount(f, "name", f.text("name")) }},
+	"account-admin": {op: "account.set", subject: by("address"),
+		input: func(c *call, f form) (any, error) { return c.changedAccount(f, "admin", f.on("admin")) }},
 	"account-disable": {op: "account.disable", subject: by("address"), scoped: true, input: func(_ *call, f form) (any, error) {
 		return object{"address": f.text("address"), "disabled": f.on("disabled")}, nil
 	}},
@@ -76,6 +72,15 @@ var accountActions = map[string]action{
 	"spam-digest": {op: "spam.digest", subject: by("address"), scoped: true, input: named("address")},
 }
 
+// changedAccount builds the input that changes one field of an existing account.
+func (c *call) changedAccount(f form, field string, value any) (any, error) {
+	a, err := c.store.AccountByAddress(c.req.Context(), f.text("address"))
+	if err == nil && a.Address != f.text("address") { // account.set would create the account
+		err = web.ErrNotFound
+	}
+	return object{"address": f.text("address"), field: value}, err
+}
+
 func vacation(c *call, f form) (any, error) {
 	var before storage.Vacation
 	if err := c.ask("vacation.show", object{"name": f.text("address")}, &before); err != nil {
@@ -103,8 +108,14 @@ func (c *call) verifierWithSalt(f form) (v storage.Verifier, err error) {
 	return c.verifier(f, v)
 }
 
+type listedAccount struct {
+	storage.Account
+	LastLogin    time.Time `json:"last_login"`
+	SecondFactor bool      `json:"second_factor"`
+}
+
 type accountsPage struct {
-	Accounts []storage.Account
+	Accounts []listedAccount
 	Totals   storage.ListTotals
 	Domains  []storage.Domain
 	Query    string
@@ -123,10 +134,11 @@ func loadAccounts(c *call) (_ any, err error) {
 		}
 		in = inDomains(p.Domain)
 	}
+	in["logins"] = true
 	err = cmp.Or(c.askPage("account.list", page, in, &p.Accounts),
 		c.askPage("directory.totals", page, in, &p.Totals), c.loadRemoved("account"))
 	p.Accounts = slices.DeleteFunc(p.Accounts,
-		func(a storage.Account) bool { return !c.scope.has(a.Address) })
+		func(a listedAccount) bool { return !c.scope.has(a.Address) })
 	return p, err
 }
 
@@ -161,6 +173,7 @@ type oauthDevice struct {
 type accountPage struct {
 	storage.Account
 	Closed    bool // the visitor may not change the account, so its credentials are not listed
+	View      accountView
 	Passwords []storage.AppPassword
 	Factors   factors
 	Sending   sending
@@ -205,6 +218,12 @@ func loadAccount(c *call) (any, error) {
 	if p.Closed {
 		return p, nil
 	}
+
+	p.View, err = c.accountView(account.Address)
+	if err != nil {
+		return nil, err
+	}
+
 	about := object{"name": account.Address}
 	if err := c.askAll([]question{{"password.list", about, &p.Passwords}, {"factor.list", about, &p.Factors}, {"token.list", object{"address": account.Address}, &p.Tokens},
 		{"session.list", about, &p.Sessions}, {"connection.list", about, &p.Open}, {"oauth.device.list", about, &p.OAuth}}); err != nil || account.Service {

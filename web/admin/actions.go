@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"trivet/auth"
+	"trivet/internal/auth/weak"
 	"trivet/storage"
 )
 
@@ -36,7 +37,7 @@ type action struct {
 // allActions returns all actions, keyed by the value of the form field "do".
 func allActions() map[string]action {
 	all := map[string]action{}
-	for _, some := range []map[string]action{domainActions, accountActions, addressActions,
+	for _, some := range []map[string]action{domainActions, accountActions, entryActions, addressActions,
 		queueActions, routeActions, relayActions, restoreActions, spamActions, senderActions, verdictActions,
 		clusterActions, databaseActions, certificateActions, backupActions, storageActions, banActions,
 		provisioningActions, ssoActions, complianceActions, publishActions,
@@ -82,6 +83,9 @@ func (c *call) verifier(f form, like storage.Verifier) (storage.Verifier, error)
 	}
 	if err != nil {
 		return v, invalid("admin.form-password")
+	}
+	if weak.Password(password, f.text("address")) {
+		return v, invalid("account.password-weak")
 	}
 	return v, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"trivet/paging"
 	"trivet/storage"
+	"trivet/storage/directory"
 )
 
 // addressActions are the forms that change aliases, groups and forwards.
@@ -28,7 +29,7 @@ func changedAlias(_ *call, f form) (any, error) {
 
 // changedGroup builds a group from a form. Its owner, who receives bounces, defaults to the
 // domain's postmaster.
-func changedGroup(_ *call, f form) (any, error) {
+func changedGroup(c *call, f form) (any, error) {
 	g := storage.Group{Address: f.text("address"), Name: f.text("name"), Owner: f.text("owner"), SendAs: f.on("send_as"), Members: f.list("members"), Listed: f.list("listed")}
 	if g.Owner == "" {
 		g.Owner = "postmaster" + g.Address[max(strings.LastIndexByte(g.Address, '@'), 0):]
@@ -36,10 +37,19 @@ func changedGroup(_ *call, f form) (any, error) {
 	if err := g.Senders.UnmarshalText([]byte(f.text("senders"))); err != nil {
 		return nil, invalid("admin.form-choice", f.text("senders"))
 	}
+
+	for _, member := range g.Members {
+		address, _ := directory.NewRecipient(member) // the operation refuses an invalid one
+		if strings.HasPrefix(address, "*@") && !c.scope.has(address) {
+			return nil, denied()
+		}
+	}
+
 	return struct {
 		storage.Group
-		Name string `json:"name"` // sent even if empty, since omitting it keeps the old name
-	}{g, g.Name}, nil
+		Name   string `json:"name"` // sent even if empty, since omitting it keeps the old name
+		Strict bool   `json:"strict"`
+	}{g, g.Name, true}, nil
 }
 
 type addressesPage struct {

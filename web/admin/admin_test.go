@@ -57,7 +57,7 @@ func (b *bench) Operate(ctx context.Context, by storage.Account, name string, in
 		answer = "[]"
 	}
 	err = json.Unmarshal([]byte(answer), out)
-	if accounts, are := out.(*[]storage.Account); are {
+	if accounts, are := out.(*[]listedAccount); are {
 		*accounts = paging.Apply(paging.From(ctx), *accounts)
 	}
 	return err
@@ -468,6 +468,10 @@ func TestProblems(t *testing.T) {
 // TestScope: who administers a domain sees and does what belongs to it, and nobody else does anything.
 func TestScope(t *testing.T) {
 	root := newBench(t)
+	root.answers["account.show"] = `{"entries":[{"id":"rule","section":"delivery","kind":"rule"},
+		{"id":"foreign","section":"addresses","kind":"group","name":"team@example.net","scope":"team@example.net"},
+		{"id":"guarded","section":"addresses","kind":"forward-from","scope":"root@example.org"},
+		{"id":"system","section":"access","kind":"device","scope":"*"}]}`
 	dora, ann := root.as("dora@example.org"), root.as("ann@example.org")
 	for _, path := range []string{"/admin/health", "/admin/sso", "/admin/routes",
 		"/admin/provisioning", "/admin/compliance", "/admin/compliance/example.org",
@@ -512,6 +516,19 @@ func TestScope(t *testing.T) {
 		{true, []string{"message-check", "address", "ann@example.org", "text", "x"}},
 		{true, []string{"spf-check", "ip", "192.0.2.1", "from", "ann@example.org"}},
 		{true, []string{"spam-digest", "address", "ann@example.org"}},
+		{true, []string{"access-add", "address", "ann@example.org", "colleague", "root@example.org", "level", "read"}},
+		{false, []string{"access-add", "address", "ann@example.org", "colleague", "eve@example.net", "level", "read"}},
+		{false, []string{"access-add", "address", "root@example.org", "colleague", "dora@example.org", "level", "read"}},
+		{false, []string{"account-offboard", "address", "ann@example.org", "successor", "eve@example.net"}},
+		{false, []string{"account-offboard", "address", "nell@example.org", "successor", "dora@example.org"}},
+		{false, []string{"account-admin", "address", "dora@example.org", "admin", "1"}},
+		{false, []string{"group-add", "address", "all@example.org", "senders", "members", "members", "*@example.net"}},
+		{false, []string{"account-add", "address", "test@example.org", "password", "test"}},
+		{false, []string{"account-add", "address", "reception@example.org", "password", "Reception"}},
+		{true, []string{"entry-remove", "address", "ann@example.org", "id", "rule"}},
+		{false, []string{"entry-remove", "address", "ann@example.org", "id", "foreign"}},
+		{false, []string{"entry-remove", "address", "ann@example.org", "id", "guarded"}},
+		{false, []string{"entry-remove", "address", "ann@example.org", "id", "system"}},
 		{false, []string{"account-disable", "address", "eve@example.net"}},
 		{false, []string{"account-add", "address", "new@example.org", "admin", "1"}},
 		{false, []string{"account-add", "address", `"x@example.org"@example.net`}},
@@ -582,7 +599,7 @@ func (b *bench) changes() (n int) {
 	defer b.mu.Unlock()
 	for _, asked := range *b.asked {
 		if _, what, _ := strings.Cut(asked, " "); !strings.Contains(what, ".list ") && !strings.Contains(what, ".salt ") &&
-			!strings.Contains(what, ".totals ") {
+			!strings.Contains(what, ".totals ") && !strings.Contains(what, ".show ") {
 			n++
 		}
 	}

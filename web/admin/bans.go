@@ -20,7 +20,10 @@ var banActions = map[string]action{
 }
 
 func loadBans(c *call) (any, error) {
-	var list []storage.Ban
-	err := c.ask("ban.list", object{}, &list)
+	var list []struct {
+		storage.Ban
+		Lockout bool
+	}
+	err := c.ask("ban.list", object{"lockouts": true}, &list)
 	return list, err
 }

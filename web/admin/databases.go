@@ -20,6 +20,7 @@ var databaseActions = map[string]action{
 	}},
 	"database-drop":    {op: "database.drop", subject: by("name"), input: named("name"), sure: "admin.sure-database", gone: "/admin/databases"},
 	"database-restore": {op: "database.restore", input: texts("name", "as")},
+	"database-owner":   {op: "database.set", input: texts("name", "owner")},
 	"database-grant":   {op: "database.grant", input: texts("name", "address", "privilege")},
 	"database-attach": {op: "site.attach", subject: by("database"), input: texts("name", "database", "on"),
 		sure: "restore.sure-attach"},

@@ -87,6 +87,12 @@ type remedy struct {
 
 // remedies maps the catalogue key of an advice to its remedy.
 var remedies = map[string]remedy{
+	"finding.mailbox-full-advice":       {"/admin/accounts", "admin.accounts", ""},
+	"finding.sending-limit-advice":      {"/admin/accounts", "admin.accounts", ""},
+	"finding.member-missing-advice":     {"/admin/addresses", "admin.addresses", ""},
+	"finding.database-ownerless-advice": {"/admin/databases", "admin.databases", ""},
+	"finding.lockouts-advice":           {"/admin/bans", "admin.bans", ""},
+
 	"finding.see-cluster":        {"/admin/cluster", "admin.cluster", ""},
 	"finding.look-at":            {"/admin/cluster", "admin.cluster", ""},
 	"finding.quorum-wait":        {"/admin/cluster", "admin.cluster", "admin.warn-quorum"},

@@ -33,7 +33,7 @@ func importAction(dryRun bool) action {
 			f.Set("csv", file) // a browser cannot refill a file input
 		}
 		return object{"csv": []byte(cmp.Or(file, f.Get("csv"))), "dry_run": dryRun,
-			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid")}, err
+			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "strict": true}, err
 	}}
 }
 

@@ -58,7 +58,7 @@ func changedList(c *call, f form) (any, error) {
 	}
 	points, pointsErr := f.number("points")
 	codes, codesErr := f.codes("codes")
-	in = f.overlay(in, object{"kind": f.text("kind"), "points": points, "codes": codes})
+	in = f.overlay(in, object{"kind": f.text("kind"), "points": points, "codes": codes, "label": f.text("label")})
 	return object{"add_list": in}, cmp.Or(err, pointsErr, codesErr)
 }
 

@@ -7,7 +7,7 @@ var settingsActions = map[string]action{
 	"settings-try":   {op: "settings.try", show: true, input: settingsText},
 	"settings-apply": {op: "settings.apply", show: true, input: settingsText},
 	"withhold": {op: "imap.withhold", input: func(_ *call, f form) (any, error) {
-		return object{"account": f.text("account"), "client": f.text("client"), "capabilities": f.list("capabilities"), "undo": f.on("undo")}, nil
+		return object{"account": f.text("account"), "client": f.text("client"), "capabilities": f.list("capabilities"), "undo": f.on("undo"), "strict": true}, nil
 	}},
 }
 

@@ -214,9 +214,11 @@ func (m *composer) addChoices(ctx context.Context, v *web.Visit, c *composeForm)
 	if err != nil {
 		return err
 	}
-	from, known := identities.Find(cmp.Or(c.From.Address, v.Account.Address))
-	if !known {
-		from = service.Identity{Address: c.From.Address}
+	from, err := m.user(v).IdentityFor(ctx, identities, cmp.Or(c.From.Address, v.Account.Address))
+	if err != nil {
+		return err
+	}
+	if !identities.Has(from.Address) {
 		identities = append(identities, from)
 	}
 	c.From.Address, c.Identities = from.Address, identityViews(identities)

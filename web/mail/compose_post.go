@@ -115,8 +115,11 @@ func (m *composer) readForm(r *http.Request, v *web.Visit) (*postedDraft, error)
 	if err != nil {
 		return nil, err
 	}
-	from, found := identities.Find(d.From.Address)
-	if found {
+	from, err := m.user(v).IdentityFor(r.Context(), identities, d.From.Address)
+	if err != nil {
+		return nil, err
+	}
+	if from.Account.ID != 0 {
 		d.From = from.From()
 	}
 	if err := m.addParts(r, v, d); err != nil {

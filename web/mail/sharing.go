@@ -39,19 +39,10 @@ func (m *settingsPages) shares(
 	return all, err
 }
 
-// shareLevels are the levels of access that the form offers.
-var shareLevels = map[string]service.Grant{
-	"none": {},
-	"read": {Rights: service.MayRead},
-	"edit": {Rights: service.MayEdit},
-	"send": {Rights: service.MayEdit, Delegate: true},
-}
-
 // changeSharing gives a colleague a level of access to one folder, or to all if none is named.
 func (m *settingsPages) changeSharing(r *http.Request, v *web.Visit) error {
-	grant, known := shareLevels[r.PostFormValue("level")]
-	grant.Address = strings.TrimSpace(r.PostFormValue("address"))
-	grant.Mailbox = parseID(r.PostFormValue("mailbox"))
+	colleague := strings.TrimSpace(r.PostFormValue("address"))
+	grant, known := service.GrantAt(r.PostFormValue("level"), colleague, parseID(r.PostFormValue("mailbox")))
 	if !known || grant.Mailbox == 0 && r.PostFormValue("mailbox") != "" {
 		return web.ErrNotFound
 	}

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"trivet/hosting/rules"
 	"trivet/storage"
@@ -56,7 +57,11 @@ func inputOf(action string, form url.Values) input {
 		return variableInput(form)
 	case "site.grant":
 		return input{"account": strings.TrimSpace(form.Get("account")), "role": form.Get("role")}
-	case "site.token.add", "site.token.remove":
+	case "site.token.add":
+		if valid, err := time.ParseDuration(cmp.Or(form.Get("hours"), "0") + "h"); err == nil {
+			return input{"label": form.Get("label"), "valid": valid}
+		}
+	case "site.token.remove":
 		return input{"label": form.Get("label")}
 	case "site.remove":
 		return input{}

@@ -1,6 +1,7 @@
 package accountcmd
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/manage"
@@ -24,11 +26,12 @@ func (c accountCommands) accountCommand() *cobra.Command {
 	account := cli.Group("account", "Accounts, passwords and quotas")
 	account.AddCommand(
 		c.accountAddCommand(),
-		c.WithRemoved("account", cli.Declared(c.Invocation, manage.ListAccounts, printAccounts)),
-		cli.Declared(c.Invocation, manage.ShowAccount, func(w io.Writer, a storage.Account) {
-			printAccounts(w, []storage.Account{a})
-		}),
-		cli.Declared(c.Invocation, manage.SetAccount, printProvisioned),
+		c.WithRemoved("account", c.listCommand()),
+		c.showCommand(),
+		c.setCommand(),
+		c.entryCommand(),
+		c.accessCommand(),
+		cli.Declared(c.Invocation, accountpart.Offboard, printOffboarded),
 		importCommand(c.Invocation),
 		cli.Declared(c.Invocation, manage.RenameAccount, printRenamed),
 		c.accountRemoveCommand(),
@@ -124,12 +127,52 @@ func (c accountCommands) accountAddCommand() *cobra.Command {
 	return cmd
 }
 
-func printAccounts(w io.Writer, accounts []storage.Account) {
-	fmt.Fprintln(w, "ADDRESS\tMESSAGES\tSIZE\tQUOTA\tNOTES")
-	for _, a := range accounts {
-		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\n", a.Address, a.UsedMessages,
-			config.Size(a.UsedBytes).Rounded(), quotaOf(a), cli.Notes(a))
+// accountChange has the flags of 'account set', which include those of 'account add'.
+type accountChange struct {
+	manage.AccountRequest
+	Admin *bool `json:"admin" help:"may administer this system; =false takes that away"`
+}
+
+func (c accountCommands) setCommand() *cobra.Command {
+	spec := manage.SetAccount
+	cmd := cli.DeclaredAs[accountChange](c.Invocation, spec.Name, "set "+spec.Args, spec.Summary, printProvisioned)
+
+	var quota config.Size
+	flags := cmd.Flags()
+	flags.Var(&quota, "quota", "bytes of mail the account may keep, such as 10GiB; 0: unlimited")
+	cli.HideDefaults(cmd, "quota")
+
+	cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+		switch {
+		case !flags.Changed("quota"):
+			return nil
+		case flags.Changed("quota-bytes"):
+			return cli.UsageOf(cmd, errors.New("give either --quota or --quota-bytes"))
+		}
+		return flags.Set("quota-bytes", fmt.Sprint(int64(quota)))
 	}
+	cmd.PostRunE = func(cmd *cobra.Command, args []string) error { return c.confirmChange(cmd, args[0]) }
+	return cmd
+}
+
+// confirmChange fails if a node of an earlier release has ignored --admin, and warns as 'account disable' does.
+func (c accountCommands) confirmChange(cmd *cobra.Command, address string) error {
+	on := func(flag string) bool { return cmd.Flag(flag).Value.String() == "true" }
+	if on("dry-run") {
+		return nil
+	}
+	if on("disabled") {
+		c.warnOfForwarding(cmd, address)
+	}
+	if !cmd.Flags().Changed("admin") {
+		return nil
+	}
+
+	view, err := c.view(cmd, address)
+	if err == nil && view.Admin != on("admin") {
+		err = errors.New("the node has ignored --admin, because it runs an older release; upgrade it")
+	}
+	return err
 }
 
 func quotaOf(a storage.Account) string {
@@ -164,6 +207,7 @@ func (c accountCommands) setDisabled(cmd *cobra.Command, argument string, disabl
 		return err
 	}
 	if account.Disabled {
+		defer c.warnOfForwarding(cmd, address)
 		return c.Print(account, cli.Line("login disabled for %s", account.Address))
 	}
 	return c.Print(account, cli.Line("login enabled for %s", account.Address))

@@ -3,6 +3,7 @@ package accountcmd
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,17 +34,24 @@ func printLocked(w io.Writer, l access.Locked) {
 	fmt.Fprintf(w, "calendar links revoked\t%d\nscheduled messages stopped\t%d\n", l.Links, l.Scheduled)
 	fmt.Fprintf(w, "queued recipients held\t%d\n", l.Held)
 	printSilent(w, l.Silent)
-	if len(l.Review) > 0 {
-		fmt.Fprintln(w, "\nStill in effect; review with the owner:")
-	}
-	for _, left := range l.Review {
-		fmt.Fprintf(w, "  %s\t%s\t%s\n", left.Kind, escaped(left.Name), escaped(left.Detail))
-	}
+	printLeftovers(w, "Switched off; the owner can switch these on again:", l.Review, true)
+	printLeftovers(w, "Still in effect; review with the owner, and see 'trivet account show':", l.Review, false)
 	if l.Held > 0 {
 		fmt.Fprintln(w, "\nSee the held mail with 'trivet queue list --state held'.")
 	}
 	fmt.Fprintf(w, "\nTo give it back: trivet account password %s && trivet account enable %[1]s\n",
 		l.Address)
+}
+
+func printLeftovers(w io.Writer, title string, all []access.Leftover, suspended bool) {
+	some := slices.DeleteFunc(slices.Clone(all), func(left access.Leftover) bool { return left.Suspended != suspended })
+	if len(some) > 0 {
+		fmt.Fprintln(w, "\n"+title)
+	}
+
+	for _, left := range some {
+		fmt.Fprintf(w, "  %s\t%s\t%s\n", left.Kind, escaped(left.Name), escaped(left.Detail))
+	}
 }
 
 // escaped is a user's text with escapes for what would affect a terminal or a table.

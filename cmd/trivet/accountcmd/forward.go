@@ -8,7 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
+	"trivet/node/manage"
+	"trivet/paging"
 	"trivet/storage"
 )
 
@@ -16,8 +19,7 @@ func (c addressCommands) forwardCommand() *cobra.Command {
 	forward := cli.Group("forward", "Mail forwarding")
 	forward.AddCommand(
 		c.forwardAddCommand(),
-		cli.DeclaredAs[control.Nothing](c.Invocation, "forward.list", "list",
-			"List the accounts whose mail is forwarded", printForwards),
+		cli.Command("list", "List the accounts whose mail is forwarded", 0, 0, c.forwardList),
 		cli.Command("remove ADDRESS", "Stop forwarding the mail of an account", 1, 1,
 			c.forwardRemove),
 	)
@@ -50,6 +52,31 @@ func forwardText(f storage.Forward) string {
 	return text
 }
 
+// forwardList adds to its text the rules, scripts and hooks that pass mail on, unless a page is asked for.
+func (c addressCommands) forwardList(cmd *cobra.Command, _ []string) error {
+	var accounts []accountpart.Summary
+	if !c.JSON && paging.From(cmd.Context()) == (paging.Request{}) {
+		if err := c.Ask(cmd.Context(), manage.ListAccounts.Name, accountpart.Columns{Forwarding: true}, &accounts); err != nil {
+			return err
+		}
+	}
+
+	return cli.Call(c.Invocation, cmd, "forward.list", control.Nothing{}, func(w io.Writer, forwards []storage.Forward) {
+		printForwards(w, forwards)
+		printOtherForwarding(w, accounts)
+	})
+}
+
+func printOtherForwarding(w io.Writer, accounts []accountpart.Summary) {
+	for _, a := range accounts {
+		for _, e := range a.Forwarding {
+			if e.Kind != "forward" {
+				fmt.Fprintf(w, "%s\tby the %s\n", a.Address, escaped(e.String()))
+			}
+		}
+	}
+}
+
 func printForwards(w io.Writer, forwards []storage.Forward) {
 	for _, f := range forwards {
 		fmt.Fprintf(w, "%s\t%s\n", f.Address, forwardText(f))
@@ -65,6 +92,7 @@ func (c addressCommands) forwardRemove(cmd *cobra.Command, args []string) error 
 		&storage.Forward{}); err != nil {
 		return err
 	}
-	return c.Print(control.Removed{Removed: address},
-		cli.Line("mail for %s is no longer forwarded", address))
+
+	defer accountCommands(c).warnOfForwarding(cmd, address)
+	return c.Print(control.Removed{Removed: address}, cli.Line("the forward of %s is removed", address))
 }

@@ -104,7 +104,7 @@ func checkedArguments(args []string, check func(string) (string, error)) ([]stri
 
 func (c addressCommands) groupAddCommand() *cobra.Command {
 	var f groupFlags
-	cmd := cli.Command("add ADDRESS MEMBER...", "Create a group with local or remote members", 1,
+	cmd := cli.Command("add ADDRESS MEMBER...", "Create a group with local or remote members; *@DOMAIN is all of a domain's accounts", 1,
 		cli.Unlimited, nil)
 	f.register(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -121,14 +121,22 @@ func (c addressCommands) groupAddCommand() *cobra.Command {
 	return cmd
 }
 
-func (c addressCommands) changeGroup(ctx context.Context, operation string, g storage.Group) error {
-	var out storage.Group
+func (c addressCommands) changeGroup(ctx context.Context, operation string, g storage.Group, leaving ...string) error {
+	var out struct {
+		storage.Group
+		Warnings []string `json:"warnings,omitempty"`
+	}
 	in := struct {
 		storage.Group
-		Name string `json:"name"` // sent even if empty, to clear the name
-	}{g, g.Name}
+		Name  string   `json:"name"`  // sent even if empty, to clear the name
+		Leave []string `json:"leave"` // the node finds their other addresses
+	}{g, g.Name, leaving}
 	if err := c.Ask(ctx, operation, in, &out); err != nil {
 		return err
+	}
+
+	for _, warning := range out.Warnings {
+		fmt.Fprintln(c.Err, "trivet: warning:", warning)
 	}
 	return c.Print(out, cli.Line("mail for %s goes to %d members; %s may send to it", out.Address,
 		len(out.Members), out.Senders))
@@ -165,7 +173,7 @@ func (c addressCommands) groupSetCommand() *cobra.Command {
 		g.Members = slices.DeleteFunc(append(g.Members, joining...), func(m string) bool {
 			return slices.Contains(leaving, m)
 		})
-		return c.changeGroup(cmd.Context(), "group.set", g)
+		return c.changeGroup(cmd.Context(), "group.set", g, leaving...)
 	}
 	return cmd
 }

@@ -22,6 +22,9 @@ func printProvisioned(w io.Writer, p manage.Provisioned) {
 		if c.Password != "" {
 			fmt.Fprintf(w, "\tpassword (shown only now): %s", c.Password)
 		}
+		if c.Weak {
+			fmt.Fprint(w, "\twarning: the password can be guessed")
+		}
 		fmt.Fprintln(w)
 	}
 	verb := "changed"

@@ -12,13 +12,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/auth"
+	"trivet/internal/auth/weak"
 	"trivet/internal/base/crypt"
 	"trivet/node/config"
 	"trivet/storage"
 )
-
-// shortPassword is how many characters a password should have at least (NIST SP 800-63B).
-const shortPassword = 8
 
 // PasswordFlag adds --password-stdin.
 func PasswordFlag(cmd *cobra.Command) *bool {
@@ -49,10 +47,10 @@ func (c *Invocation) TakePassword(fromStdin bool) (password, made string, err er
 	if password, err = ReadPassword(c.In); err != nil {
 		return "", "", err
 	}
-	if utf8.RuneCountInString(password) < shortPassword {
+	if utf8.RuneCountInString(password) < weak.MinLength {
 		fmt.Fprintf(c.Err,
 			"trivet: warning: the password has less than %d characters and can be guessed\n",
-			shortPassword)
+			weak.MinLength)
 	}
 	return password, "", nil
 }

@@ -105,6 +105,12 @@ groups:
         annotations:
           summary: A web hook, an outbox, a schedule, a script or fetching fails
           description: "'trivet alert show' says what to do."
+      - alert: TrivetAccount
+        expr: max by (job) (trivet_alerts{kind="account"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: An account needs attention
+          description: "'trivet alert show' says what to do."
       - alert: TrivetSpam
         expr: max by (job) (trivet_alerts{kind="spam"}) > 0
         labels: {severity: warning}

@@ -9,19 +9,18 @@ import (
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
+	banpart "trivet/internal/feature/ban/part"
 	"trivet/node/config"
-	"trivet/node/control"
 	"trivet/node/manage"
 	"trivet/storage"
 )
 
 func (c flowCommands) banCommand() *cobra.Command {
-	ban := cli.Group("ban", "Networks whose connections are refused")
+	ban := cli.Group("ban", "Networks whose connections or logins are refused")
 	ban.AddCommand(
-		cli.DeclaredAs[control.Nothing](c.Invocation, "ban.list", "list",
-			"List the bans in force", printBans),
+		c.banListCommand(),
 		c.banAddCommand(),
-		cli.Command("lift NETWORK", "End a ban", 1, 1, c.banLift),
+		cli.Command("lift NETWORK", "End the ban and the lock-outs of a network", 1, 1, c.banLift),
 	)
 	return ban
 }
@@ -39,11 +38,25 @@ func networkArgument(text string) (netip.Prefix, error) {
 	return p.Masked(), nil
 }
 
-func printBans(w io.Writer, bans []storage.Ban) {
+func (c flowCommands) banListCommand() *cobra.Command {
+	cmd := cli.Command("list", "List the bans in force, and the lock-outs after failed logins", 0, 0, nil)
+	lockouts := cmd.Flags().Bool("lockouts", false, "include lock-outs in JSON too")
+
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		// A program may pass the JSON to a firewall, which would turn a lock-out into a ban.
+		return cli.Call(c.Invocation, cmd, "ban.list", banpart.Selection{Lockouts: *lockouts || !c.JSON}, printBans)
+	}
+	return cmd
+}
+
+func printBans(w io.Writer, bans []banpart.Entry) {
 	for _, b := range bans {
 		until := "permanent"
 		if !b.Expires.IsZero() {
 			until = "until " + b.Expires.Local().Format(time.DateTime)
+		}
+		if b.Lockout {
+			b.Reason = "lock-out on " + b.Node + ": " + b.Reason
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", b.Network, until, b.Reason)
 	}
@@ -82,7 +95,10 @@ func (c flowCommands) banLift(cmd *cobra.Command, args []string) error {
 		return err
 	}
 	return cli.Call(c.Invocation, cmd, "ban.lift", storage.Ban{Network: network},
-		func(w io.Writer, out control.Removed) {
-			fmt.Fprintf(w, "lifted the ban on %s\n", out.Removed)
+		func(w io.Writer, out banpart.Lifted) {
+			fmt.Fprintf(w, "lifted the ban on %s\n", out.Removed.Removed)
+			for _, node := range out.Silent {
+				fmt.Fprintf(w, "%s did not answer; a lock-out there ends by itself\n", node)
+			}
 		})
 }

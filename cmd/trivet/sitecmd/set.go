@@ -2,6 +2,7 @@ package sitecmd
 
 import (
 	_ "embed" // env.d.ts
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -24,22 +25,34 @@ const maxAssignments = 129
 
 func (c siteCommands) setCommand() *cobra.Command {
 	cmd := cli.Command("set NAME [KEY=VALUE…]",
-		"Show or change an application's variables, secrets, limits and triggers",
+		"Change a site's names and rules, or show or change its application's settings",
 		1, maxAssignments, nil)
 	var in apps.Change
 	cmd.Flags().StringVar(&in.Environment, "on", storage.Production, "the `ENVIRONMENT`")
 	cmd.Flags().StringArrayVar(&in.Unset, "unset", nil, "remove the variable or secret `KEY`")
 	complete := c.changeFlags(cmd, &in)
+	var setup setupFlags
+	setup.bind(cmd)
+	setup.bindShortRules(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]
 		if err := complete(args[1:]); err != nil {
 			return err
 		}
-		operation, request := "site.set", any(in)
-		if reflect.DeepEqual(in, apps.Change{Target: in.Target}) {
-			operation, request = "site.app.show", in.Target
+
+		changesApp := !reflect.DeepEqual(in, apps.Change{Target: in.Target})
+		changesSite := slices.ContainsFunc([]string{"host", "rules", "proxy", "allow"}, cmd.Flags().Changed)
+		switch {
+		case changesApp && changesSite:
+			return cli.UsageOf(cmd, errors.New("change the names and rules in one command, and the application in another"))
+		case changesSite:
+			setup.Environment = in.Environment
+			return c.configure(cmd, in.Name, setup)
+		case changesApp:
+			return cli.Call(c.Invocation, cmd, "site.set", in, writeAppSettings)
 		}
-		return cli.Call(c.Invocation, cmd, operation, request, writeAppSettings)
+		return cli.Call(c.Invocation, cmd, "site.app.show", in.Target, writeAppSettings)
 	}
 	return cmd
 }

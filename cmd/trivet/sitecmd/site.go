@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/pelletier/go-toml/v2"
 	"github.com/spf13/cobra"
 
 	"trivet/cmd/trivet/cli"
@@ -19,7 +21,8 @@ import (
 // setupFlags holds the flags that 'site add' and 'site configure' share.
 type setupFlags struct {
 	sites.Setup
-	file string
+	file         string
+	proxy, allow []string
 }
 
 func (f *setupFlags) bind(cmd *cobra.Command) {
@@ -28,6 +31,15 @@ func (f *setupFlags) bind(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.file, "rules", "",
 		"a `FILE` with rules like those of site.toml, which apply to all deployments")
 }
+
+// bindShortRules adds the flags that stand for one rule for all paths.
+func (f *setupFlags) bindShortRules(cmd *cobra.Command) {
+	cmd.Flags().StringArrayVar(&f.proxy, "proxy", nil, "pass all requests to the program at this `URL`")
+	cmd.Flags().StringSliceVar(&f.allow, "allow", nil,
+		"`WHO` may see it after a login: ADDRESS, group:ADDRESS, domain:NAME or accounts")
+}
+
+var errRulesTwice = errors.New("--rules cannot be combined with --proxy or --allow; put them in the rules file")
 
 func (f *setupFlags) read(name string) error {
 	if f.Name = name; f.file == "" {
@@ -42,16 +54,14 @@ func (c siteCommands) addCommand() *cobra.Command {
 	var in setupFlags
 	cmd := cli.Command("add NAME", "Add a site", 1, 1, nil)
 	in.bind(cmd)
-	proxy := cmd.Flags().StringArray("proxy", nil, "pass all requests to the program at this `URL`")
-	allow := cmd.Flags().StringSlice("allow", nil,
-		"`WHO` may see it after a login: ADDRESS, group:ADDRESS, domain:NAME or accounts")
+	in.bindShortRules(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in.Rules = new(rules.ForAll(*proxy, *allow))
+		in.Rules = new(rules.ForAll(in.proxy, in.allow))
 		switch {
 		case len(in.Hosts) == 0:
 			return cli.UsageOf(cmd, errors.New("--host is missing"))
 		case in.file != "" && *in.Rules != "":
-			return cli.UsageOf(cmd, errors.New("--rules cannot be combined with --proxy or --allow; put them in the rules file"))
+			return cli.UsageOf(cmd, errRulesTwice)
 		}
 		if err := in.read(args[0]); err != nil {
 			return err
@@ -76,15 +86,53 @@ func (c siteCommands) configureCommand() *cobra.Command {
 		if cmd.Flags().Changed("public") {
 			in.Public = public
 		}
-		if in.file != "" && cmd.Flags().Changed("on") {
-			return cli.UsageOf(cmd, errors.New("rules apply to all environments; leave out --on"))
-		}
-		if err := in.read(args[0]); err != nil {
-			return err
-		}
-		return c.printSite(cmd, "site.configure", in.Setup)
+		return c.configure(cmd, args[0], in)
 	}
 	return cmd
+}
+
+// configure changes the names and rules of a site.
+func (c siteCommands) configure(cmd *cobra.Command, name string, in setupFlags) error {
+	short := cmd.Flags().Changed("proxy") || cmd.Flags().Changed("allow")
+	switch {
+	case short && in.file != "":
+		return cli.UsageOf(cmd, errRulesTwice)
+	case (short || in.file != "") && cmd.Flags().Changed("on"):
+		return cli.UsageOf(cmd, errors.New("rules apply to all environments; leave out --on"))
+	}
+
+	err := in.read(name)
+	if err == nil && short {
+		in.Rules, err = c.changedShortRules(cmd, in)
+	}
+	if err != nil {
+		return err
+	}
+	return c.printSite(cmd, "site.configure", in.Setup)
+}
+
+// changedShortRules keeps the one of --proxy and --allow that is not given. It refuses to replace rules
+// that say more, which could open a private site.
+func (c siteCommands) changedShortRules(cmd *cobra.Command, in setupFlags) (*string, error) {
+	var site storage.Site
+	if err := c.Ask(cmd.Context(), "site.show", control.Named{Name: in.Name}, &site); err != nil {
+		return nil, err
+	}
+
+	var now struct {
+		Rule []struct{ Proxy, Allow []string }
+	}
+	err := toml.NewDecoder(strings.NewReader(site.Rules)).DisallowUnknownFields().Decode(&now)
+	if err != nil || len(now.Rule) > 1 {
+		return nil, fmt.Errorf("the rules of %s say more than --proxy and --allow can; change them with --rules", in.Name)
+	}
+
+	for _, rule := range now.Rule {
+		cli.Inherit(cmd, "proxy", &in.proxy, rule.Proxy)
+		cli.Inherit(cmd, "allow", &in.allow, rule.Allow)
+	}
+	upstreams := slices.DeleteFunc(in.proxy, func(url string) bool { return url == "" })
+	return new(rules.ForAll(upstreams, in.allow)), nil
 }
 
 func (c siteCommands) removeCommand() *cobra.Command {

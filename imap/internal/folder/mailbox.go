@@ -81,6 +81,10 @@ func (s *Folders) placeOf(ctx context.Context, name string) (place, error) {
 		return place{account: s.Who.AccountID, name: name}, nil
 	}
 	rest = strings.TrimSuffix(rest, storage.Delimiter)
+	if strings.Count(rest, storage.Delimiter) == 1 {
+		return s.topLevelPlace(ctx, rest)
+	}
+
 	above := name
 	if i := strings.LastIndex(name, storage.Delimiter); i > 0 {
 		above = name[:i]
@@ -88,10 +92,28 @@ func (s *Folders) placeOf(ctx context.Context, name string) (place, error) {
 	box, err := s.Find(ctx, above, acl.CreateChild)
 	if err != nil {
 		if storage.KindOf(err) == storage.KindNotFound || strings.Count(rest, storage.Delimiter) < 2 {
-			err = command.No("NOPERM", "You may not create mailboxes there")
+			err = errNoPlace
 		}
 		return place{}, err
 	}
 	_, inner, _ := strings.Cut(rest, storage.Delimiter)
 	return place{account: box.AccountID, name: inner, above: box}, nil
+}
+
+var errNoPlace = command.No("NOPERM", "You may not create mailboxes there")
+
+// topLevelPlace resolves OWNER/NAME. It has no parent, so it requires the create right on the whole account.
+func (s *Folders) topLevelPlace(ctx context.Context, path string) (place, error) {
+	shared, err := s.store.SharedMailboxes(ctx, s.Who.AccountID, s.Who.Address)
+	if err != nil {
+		return place{}, err
+	}
+
+	owner, name, _ := strings.Cut(path, storage.Delimiter)
+	for _, box := range shared {
+		if box.Owner == owner && box.AccountRights.Has(acl.CreateChild) {
+			return place{account: box.AccountID, name: name}, nil
+		}
+	}
+	return place{}, errNoPlace
 }

@@ -38,6 +38,7 @@ func (s *Folders) Names() (*Names, error) {
 		return nil, err
 	}
 	for _, m := range shared {
+		m.SpecialUse = storage.UseNone // or a client would file the user's own mail there
 		box := Mailbox{m.Mailbox, m.Owner, m.Rights}
 		n.Boxes[box.FullName()] = box
 		n.add(box.FullName())

@@ -2,7 +2,6 @@
 package part
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -34,7 +33,8 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "forward",
 		Tables:  "forward",
-		Lock:    feature.Review,
+		Views:   feature.Show(feature.Delivery, removeForward),
+		Lock:    feature.Suspend(suspendForward),
 		Removal: feature.Undoable,
 		List:    listForward,
 		Restore: feature.Omit("set it again if it is still wanted"),
@@ -42,7 +42,8 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "rule",
 		Tables:  "mail_rules mail_filter",
-		Lock:    feature.Review,
+		Views:   feature.Show(feature.Delivery, removeRule),
+		Lock:    feature.Suspend(suspendRule),
 		Removal: feature.Undoable,
 		List:    listRules,
 		Restore: restoreRule,
@@ -50,14 +51,29 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "automatic-reply",
 		Tables:  "vacation",
+		Views:   feature.Show(feature.Delivery, removeAutomaticReply),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listAutomaticReply,
 		Restore: feature.Omit("set it again if it is still wanted"),
 	},
 	feature.Data{
+		Kind:   "account-share",
+		Tables: "account_share",
+		Views: []feature.View{
+			{Section: feature.Access, Remove: removeAccountShare},
+			{Section: feature.Rights, Kind: "shared-mailbox", List: listSharedWith, Remove: leaveSharedMailbox,
+				Leave: feature.Action(leaveSharedMailbox).AtDeparture},
+		},
+		Lock:    feature.Review,
+		Removal: feature.Undoable,
+		List:    listAccountShares,
+		Restore: feature.OmitAccess,
+	},
+	feature.Data{
 		Kind:    "folder-share",
 		Tables:  "acl",
+		Views:   feature.Show(feature.Access, removeFolderShare),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listFolderShares,
@@ -66,6 +82,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "delegate",
 		Tables:  "mail_delegate",
+		Views:   feature.Show(feature.Access, removeDelegate),
 		Lock:    feature.Review,
 		Removal: feature.Undoable,
 		List:    listDelegates,
@@ -134,16 +151,6 @@ func revokeURLs(ctx context.Context, l *feature.Lockout, _ feature.Data) error {
 	return l.Store.RemoveURLKeys(ctx, l.Account.ID)
 }
 
-func listForward(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	forwards, err := s.Forwards(ctx)
-	for _, f := range forwards {
-		if f.Address == a.Address {
-			items = append(items, feature.Item{Name: strings.Join(f.Targets, ", ")})
-		}
-	}
-	return items, err
-}
-
 func listAutomaticReply(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	reply, err := s.Vacation(ctx, a.ID)
 	if reply.Text != "" {
@@ -153,22 +160,6 @@ func listAutomaticReply(ctx context.Context, s *storage.Store, a storage.Account
 	return items, err
 }
 
-func listFolderShares(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	folders, err := s.Mailboxes(ctx, a.ID)
-	for _, folder := range folders {
-		grants, grantsErr := s.Grants(ctx, folder.ID)
-		for _, g := range grants {
-			items = append(items, feature.Item{Name: folder.Name, Detail: g.Identifier + ": " + string(g.Rights)})
-		}
-		err = cmp.Or(err, grantsErr)
-	}
-	return items, err
-}
-
-func listDelegates(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
-	delegates, err := s.MailDelegates(ctx, a.ID)
-	for _, d := range delegates {
-		items = append(items, feature.Item{Name: d.Address})
-	}
-	return items, err
+func removeAutomaticReply(ctx context.Context, s *storage.Store, a storage.Account, _ feature.Item) error {
+	return s.SetVacation(ctx, storage.Vacation{Address: a.Address})
 }

@@ -32,9 +32,33 @@ func listRules(ctx context.Context, s *storage.Store, a storage.Account) (items 
 			saved.Folders[action.Mailbox] = findFolder(folders, action.Mailbox, "").Name
 		}
 		items = append(items, feature.Item{Name: cmp.Or(r.Name, "#"+strconv.Itoa(i+1)),
-			Detail: strings.Join(actions, ", "), Content: behaviour(r), Value: saved})
+			Detail: strings.Join(actions, ", "), Content: behaviour(r), Value: saved,
+			Forwards: r.Does(rule.Forward), Suspended: r.Disabled})
 	}
 	return items, cmp.Or(err, foldersErr)
+}
+
+func suspendRule(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	rules, err := s.Rules(ctx, a.ID)
+	if err != nil {
+		return err
+	}
+
+	for i, r := range rules {
+		rules[i].Disabled = r.Disabled || behaviour(r) == item.Content
+	}
+	return s.SetRules(ctx, a.ID, rules)
+}
+
+func removeRule(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	rules, err := s.Rules(ctx, a.ID)
+	if err != nil {
+		return err
+	}
+
+	name := item.Value.(savedRule).Rule.Name
+	rules = slices.DeleteFunc(rules, func(r rule.Rule) bool { return r.Name == name && behaviour(r) == item.Content })
+	return s.SetRules(ctx, a.ID, rules)
 }
 
 // behaviour returns a text that is equal for rules that do the same.
@@ -75,9 +99,15 @@ func restoreRule(ctx context.Context, m feature.Missing) (string, error) {
 	return "restored as the last rule, disabled", m.Store.SetRules(ctx, m.Account.ID, append(rules, r))
 }
 
+// PrefQuotaNotice is set while a user has been told that the mailbox is nearly full.
+const PrefQuotaNotice = "mail.quota-notice"
+
 func listPreferences(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	all, err := s.Preferences(ctx, a.ID)
-	delete(all, "mail.returned") // the state of snoozing, not a choice
+	for _, state := range []string{"mail.returned", prefSuspended, PrefQuotaNotice} { // these are no choices
+		delete(all, state)
+	}
+
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		items = append(items, feature.Item{Name: name, Content: all[name], Value: all[name]})
 	}

@@ -473,7 +473,7 @@ func TestScriptsCannotMultiplyALargeMessage(t *testing.T) {
 func TestFetchedMailIsNotRejected(t *testing.T) {
 	f := newFixture(t)
 	f.script(f.ann, `reject "no";`)
-	all, err := f.service.PrepareFetched(t.Context(), Fetched{User: User{f.ann.ID, f.ann.Address},
+	all, err := f.service.PrepareFetched(t.Context(), Fetched{User: User{ID: f.ann.ID, Address: f.ann.Address},
 		Text: []byte(received + crlf), Screen: func(context.Context, *Transaction, *Message) error { return nil }})
 	f.Must(err)
 	defer closeContents(all)

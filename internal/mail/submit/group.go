@@ -1,6 +1,7 @@
 package submit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -118,12 +119,19 @@ func (r *router) maySendTo(ctx context.Context, g storage.Group) (bool, error) {
 	return true, nil
 }
 
+// userMaySendTo reports whether a group accepts the user, or the account for which the user sends.
 func (r *router) userMaySendTo(ctx context.Context, g storage.Group) (bool, error) {
+	sender, err := r.service.sendAs(r.user).Account(ctx, r.user.ID, r.from.String())
+	if err != nil {
+		return false, err
+	}
+
+	account := cmp.Or(sender, r.user.ID)
 	if g.Senders == storage.SendersDomain ||
-		g.Senders == storage.SendersMembers && slices.Contains(accountIDs(g.Accounts), r.user.ID) {
+		g.Senders == storage.SendersMembers && slices.Contains(accountIDs(g.Accounts), account) {
 		return true, nil
 	}
-	return ownsAny(ctx, r.store, r.user.ID, g.Listed)
+	return r.service.sendAs(User{ID: account}).Allows(ctx, account, g.Listed...)
 }
 
 // addressMaySendTo reports whether a sender who has not logged in is an external member or listed

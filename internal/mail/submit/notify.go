@@ -53,7 +53,7 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 	if err != nil {
 		return err
 	}
-	return s.Send(ctx, Request{User: User{account.ID, account.Address}, Via: "Sieve",
+	return s.Send(ctx, Request{User: User{ID: account.ID, Address: account.Address}, Via: "Sieve",
 		Sender: account.Address, To: []string{r.Target}, Message: bytes.NewReader(text)})
 }
 
@@ -69,7 +69,7 @@ func (s *Service) author(ctx context.Context, id int64, choices ...string) (stor
 		if err != nil {
 			continue
 		}
-		if owned, err := owns(ctx, s.cfg.Store, id, from.Address); owned || err != nil {
+		if owned, err := s.sendAs(User{ID: id}).Allows(ctx, id, from.Address); owned || err != nil {
 			return account, *from, err
 		}
 	}

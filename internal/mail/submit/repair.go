@@ -69,7 +69,7 @@ func (t *Transaction) checkAuthors(
 	ctx context.Context, m *Message, h *parsedHeader,
 ) (resender *mail.Address, _ error) {
 	for _, address := range h.from {
-		owned, err := owns(ctx, t.service.cfg.Store, t.source.User.ID, address)
+		owned, err := t.service.sendAs(t.source.User).Allows(ctx, t.source.User.ID, address)
 		if err != nil {
 			return nil, err
 		}

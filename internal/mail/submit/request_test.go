@@ -34,7 +34,7 @@ func newFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) request(text string, to ...string) Request {
-	return Request{User: User{f.ann.ID, f.ann.Address}, Via: "HTTP", Sender: f.ann.Address, To: to,
+	return Request{User: User{ID: f.ann.ID, Address: f.ann.Address}, Via: "HTTP", Sender: f.ann.Address, To: to,
 		Message: strings.NewReader(text)}
 }
 

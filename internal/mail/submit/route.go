@@ -58,9 +58,9 @@ func (c *messageCopy) leavesSystem() bool {
 // of a group, and otherwise to the postmaster.
 func (c *messageCopy) missingRecipients() []storage.OutboundRecipient {
 	if c.forGroup && !c.sender.IsNull() {
-		return queueEntries(c.missing, storage.NotifyFailure)
+		return queueEntries(c.missing, storage.NotifyFailure|queue.NotifyMissing)
 	}
-	return queueEntries(c.missing, storage.NotifyNever|queue.NotifyPostmaster)
+	return queueEntries(c.missing, storage.NotifyNever|queue.NotifyPostmaster|queue.NotifyMissing)
 }
 
 // content returns the copy as it is stored below c.fields.

@@ -5,11 +5,11 @@ import (
 	"io"
 	"log/slog"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
 	"trivet/spf/dmarc"
@@ -52,6 +52,8 @@ type Config struct {
 
 	// RevealClient puts a user's IP address into the Received field. Traces always record it.
 	RevealClient bool
+	// Delegators, if set, lets users who have logged in send for their colleagues.
+	Delegators sendas.Delegators
 	// SRSKey returns the secret for rewritten senders. Without it, mail from other domains cannot
 	// be forwarded.
 	SRSKey func(context.Context) ([]byte, error)
@@ -118,23 +120,11 @@ func (s *Service) Ready(ctx context.Context) error {
 	return s.cfg.Healthy(ctx)
 }
 
-// owns reports whether an account may send as an address: its own address, with or without a
-// +detail or in an alias domain; an alias or catch-all that leads to it; or the address of a group
-// that lets its members send in its name.
-func owns(ctx context.Context, store Store, account int64, address string) (bool, error) {
-	to, err := store.Resolve(ctx, address)
-	if err != nil && storage.KindOf(err) == storage.KindInvalid {
-		return false, nil
+// sendAs returns the rule for the addresses that a user may send as.
+func (s *Service) sendAs(u User) sendas.Rule {
+	r := sendas.Rule{Directory: s.cfg.Store}
+	if u.LoggedIn {
+		r.Delegators = s.cfg.Delegators
 	}
-	return slices.Contains(to.Owners, account), err
-}
-
-// ownsAny reports whether an account owns at least one of the addresses.
-func ownsAny(ctx context.Context, store Store, account int64, addresses []string) (bool, error) {
-	for _, address := range addresses {
-		if owned, err := owns(ctx, store, account, address); owned || err != nil {
-			return owned, err
-		}
-	}
-	return false, nil
+	return r
 }

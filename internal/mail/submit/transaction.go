@@ -19,6 +19,8 @@ import (
 type User struct {
 	ID      int64
 	Address string
+	// LoggedIn marks a person at a mail program, who may also send as a delegate.
+	LoggedIn bool
 }
 
 // Source says who hands a message over, and how.
@@ -124,7 +126,7 @@ func (t *Transaction) fromUser() bool { return t.source.User.ID != 0 }
 
 // checkOwner refuses an address that the user may not send as.
 func (t *Transaction) checkOwner(ctx context.Context, address string) error {
-	owned, err := owns(ctx, t.service.cfg.Store, t.source.User.ID, address)
+	owned, err := t.service.sendAs(t.source.User).Allows(ctx, t.source.User.ID, address)
 	if err == nil && !owned {
 		return errNotOwner(t.source.User, address)
 	}

@@ -14,6 +14,7 @@ import (
 	"trivet/internal/base/textutil"
 	"trivet/internal/mail/compose"
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spf"
@@ -83,7 +84,7 @@ func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 	if had, err := store.Answered(ctx, r.account, sender, now.Add(-v.Every)); err != nil || had {
 		return err
 	}
-	if _, r.from, err = r.service.author(ctx, r.account, r.addressed(written)...); err != nil {
+	if err := r.chooseAuthor(ctx, "", written); err != nil {
 		return err
 	}
 	r.subject, r.body = v.Subject, compose.Text(v.Text)
@@ -100,8 +101,7 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	if _, had, err := r.service.scripts.Marked(ctx, r.account, mark.Key); err != nil || had {
 		return err
 	}
-	authors := append([]string{a.Mail.From}, r.addressed(a.to)...)
-	if _, r.from, err = r.service.author(ctx, r.account, authors...); err != nil {
+	if err := r.chooseAuthor(ctx, a.Mail.From, a.to); err != nil {
 		return err
 	}
 	r.subject, r.body, r.addresses = a.Mail.Subject, compose.Text(a.Text), a.Mail.Addresses
@@ -113,10 +113,32 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	return r.send(ctx, storage.Delivery{Marks: []scripts.Mark{mark}})
 }
 
-// addressed returns the addresses that the sender has used, beginning with an envelope recipient. A
-// reply from one of them does not reveal who is behind an alias.
-func (r *autoReply) addressed(written string) []string {
-	return append([]string{strings.ToLower(written)}, summarize(r.original.header).recipients...)
+// chooseAuthor sets the From of the reply to the wanted one, or else to an address that the sender has
+// used, beginning with an envelope recipient. So a reply does not reveal who is behind an alias.
+func (r *autoReply) chooseAuthor(ctx context.Context, wanted, written string) error {
+	used := append([]string{strings.ToLower(written)}, summarize(r.original.header).recipients...)
+	personal, err := r.firstPersonal(ctx, used)
+	if err != nil {
+		return err
+	}
+
+	_, r.from, err = r.service.author(ctx, r.account, wanted, personal)
+	return err
+}
+
+// firstPersonal returns the first address that is the account's alone, or "". One person's reply must
+// not speak for a team.
+func (r *autoReply) firstPersonal(ctx context.Context, addresses []string) (string, error) {
+	for _, address := range addresses {
+		to, err := r.service.cfg.Store.Resolve(ctx, address)
+		if err != nil && storage.KindOf(err) != storage.KindInvalid {
+			return "", err
+		}
+		if sendas.IsPersonal(to, r.account) {
+			return address, nil
+		}
+	}
+	return "", nil
 }
 
 // mimePart returns a part that a script has written out, in a form that any server accepts. Only its
@@ -143,7 +165,9 @@ func (r *autoReply) isAllowed(ctx context.Context, original headerSummary) (bool
 	if slices.ContainsFunc(original.recipients, func(a string) bool { return equalsAny(a, r.addresses...) }) {
 		return true, nil
 	}
-	return ownsAny(ctx, r.service.cfg.Store, r.account, original.recipients)
+
+	personal, err := r.firstPersonal(ctx, original.recipients)
+	return personal != "", err
 }
 
 // send stores the reply, if it is allowed. d says how the store remembers it.

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/letsencrypt/pebble/v2/ca"
@@ -30,9 +31,10 @@ func NewACMENode(t *testing.T, z *Zone) (*Node, *Authority) {
 
 // Zone is a DNS server on loopback whose records a test changes at will.
 type Zone struct {
-	Address string
-	mu      sync.Mutex
-	records []dns.RR
+	Address     string
+	NegativeTTL atomic.Uint32 // in seconds
+	mu          sync.Mutex
+	records     []dns.RR
 }
 
 func NewZone(t *testing.T, records ...string) *Zone {
@@ -105,7 +107,8 @@ func (z *Zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 		}
 	}
 	if len(answer.Answer) == 0 {
-		answer.Ns = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: 0}, Ns: ".", Mbox: ".", Minttl: 0}}
+		ttl := z.NegativeTTL.Load()
+		answer.Ns = []dns.RR{&dns.SOA{Hdr: dns.RR_Header{Name: ".", Rrtype: dns.TypeSOA, Class: dns.ClassINET, Ttl: ttl}, Ns: ".", Mbox: ".", Minttl: ttl}}
 	}
 	w.WriteMsg(answer)
 }

@@ -51,7 +51,7 @@ func reviewBlocked(ctx context.Context, l *feature.Lockout, d feature.Data) erro
 	all, err := l.Store.Corrections.List(ctx, l.Account.ID)
 	blocked := slices.DeleteFunc(correction.Group(all), func(e correction.Entry) bool { return e.Cause != state.Junk })
 	for _, e := range blocked[:min(len(blocked), maxReviewed)] {
-		l.Found(d.Kind, e.Sender, "")
+		l.Found(d.Kind, feature.Item{Name: e.Sender})
 	}
 	return err
 }

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
+	"trivet/internal/base/lazyregexp"
 	"trivet/internal/feature"
 	"trivet/node/health"
 	"trivet/storage"
@@ -44,7 +46,8 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "sieve-script",
 		Tables:  "sieve_script",
-		Lock:    reviewScript,
+		Views:   []feature.View{{Section: feature.Delivery, List: listActive, Remove: deactivateScript}},
+		Lock:    suspendScript,
 		Removal: feature.Undoable,
 		List:    listScripts,
 		Restore: restoreScript,
@@ -62,16 +65,39 @@ func listScripts(ctx context.Context, s *storage.Store, a storage.Account) (item
 	return items, err
 }
 
-// reviewScript lists the active Sieve script, with the addresses that the account's scripts send to.
-func reviewScript(ctx context.Context, l *feature.Lockout, d feature.Data) error {
-	scripts, listErr := l.Store.Sieve.List(ctx, l.Account.ID)
-	recipients, err := l.Store.Sieve.Recipients(ctx, l.Account.ID)
-	for _, s := range scripts {
-		if s.Active {
-			l.Found(d.Kind, s.Name, strings.Join(recipients, ", "))
+// A script can compute its recipients, but it must spell out these commands.
+var (
+	sendingCommand = lazyregexp.New(`(?i)\b(redirect|notify)\b`)
+	includeCommand = lazyregexp.New(`(?i)\binclude\b`)
+)
+
+// listActive lists the active Sieve script, with the addresses that the account's scripts send to.
+func listActive(ctx context.Context, s *storage.Store, a storage.Account) ([]feature.Item, error) {
+	active, err := feature.Select("SELECT name FROM sieve_script WHERE account_id = ? AND active")(ctx, s, a)
+	if err != nil || len(active) == 0 {
+		return nil, err
+	}
+
+	all, listErr := listScripts(ctx, s, a)
+	sends := func(script feature.Item) bool { return sendingCommand.MatchString(script.Content) }
+	for _, script := range all {
+		if script.Name == active[0].Name {
+			active[0].Forwards = sends(script) || includeCommand.MatchString(script.Content) && slices.ContainsFunc(all, sends)
 		}
 	}
-	return cmp.Or(listErr, err)
+
+	recipients, err := s.Sieve.Recipients(ctx, a.ID)
+	active[0].Detail = strings.Join(recipients, ", ")
+	return active, cmp.Or(listErr, err)
+}
+
+func suspendScript(ctx context.Context, l *feature.Lockout, d feature.Data) error {
+	d.List = listActive
+	return feature.Suspend(deactivateScript)(ctx, l, d)
+}
+
+func deactivateScript(ctx context.Context, s *storage.Store, a storage.Account, _ feature.Item) error {
+	return s.Sieve.Activate(ctx, a.ID, "")
 }
 
 // restoreScript activates nothing: the owner may have removed the script because it discards or

@@ -1,0 +1,176 @@
+package accountcmd
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature"
+	accountpart "trivet/internal/feature/account/part"
+	"trivet/node/config"
+	"trivet/node/manage"
+	"trivet/paging"
+	"trivet/storage"
+)
+
+var sectionTitles = map[feature.Section]string{
+	feature.Addresses: "Further addresses that reach it",
+	feature.Delivery:  "Where its mail goes",
+	feature.Access:    "Who may read its data or send as it",
+	feature.Rights:    "What it owns and may use",
+}
+
+func (c accountCommands) listCommand() *cobra.Command {
+	cmd := cli.Command("list", manage.ListAccounts.Summary, 0, 0, nil)
+	domains := cmd.Flags().StringArray("domain", nil, "list only what is in this domain; may be repeated")
+
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		named := slices.DeleteFunc(*domains, func(domain string) bool { return domain == "" })
+		return cli.Call(c.Invocation, cmd, manage.ListAccounts.Name, map[string]any{"domain": named, "logins": true}, printAccounts)
+	}
+	return cmd
+}
+
+func printAccounts(w io.Writer, accounts []accountpart.Summary) {
+	fmt.Fprintln(w, "ADDRESS\tMESSAGES\tSIZE\tQUOTA\tNOTES\tLAST LOGIN\tSECOND FACTOR")
+	for _, a := range accounts {
+		last := "-"
+		if !a.LastLogin.IsZero() {
+			last = a.LastLogin.Local().Format(time.DateOnly)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", accountRow(a.Account), last, yesOrNo(a.SecondFactor))
+	}
+}
+
+func accountRow(a storage.Account) string {
+	return fmt.Sprintf("%s\t%d\t%s\t%s\t%s", a.Address, a.UsedMessages, config.Size(a.UsedBytes).Rounded(), quotaOf(a), cli.Notes(a))
+}
+
+func yesOrNo(yes bool) string {
+	if yes {
+		return "yes"
+	}
+	return "no"
+}
+
+func (c accountCommands) view(cmd *cobra.Command, argument string) (v accountpart.View, _ error) {
+	address, err := cli.AddressArgument(argument)
+	if err != nil {
+		return v, err
+	}
+
+	err = c.Ask(cmd.Context(), manage.ShowAccount.Name, accountpart.ViewRequest{Name: address, Details: true}, &v)
+	return v, err
+}
+
+func (c accountCommands) showCommand() *cobra.Command {
+	return cli.Command("show ADDRESS", "Show an account with its addresses, forwarding, shares, property and logins", 1, 1,
+		func(cmd *cobra.Command, args []string) error {
+			v, err := c.view(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			return c.Print(v, func(w io.Writer) { printView(w, v) })
+		})
+}
+
+func printView(w io.Writer, v accountpart.View) {
+	fmt.Fprintf(w, "ADDRESS\tMESSAGES\tSIZE\tQUOTA\tNOTES\n%s\n", accountRow(v.Account))
+	if v.Entries == nil { // a node of an earlier release tells no more
+		return
+	}
+
+	for _, section := range feature.Sections {
+		fmt.Fprintln(w)
+		printSection(w, v, section)
+	}
+
+	fmt.Fprintf(w, "\nRecent logins (second factor: %s)\n", yesOrNo(v.SecondFactor))
+	for _, l := range v.Logins {
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", l.At.Local().Format(time.DateTime), l.Service, l.Remote, l.Outcome)
+	}
+	fmt.Fprintf(w, "\nRemove a line by its ID: trivet account entry remove %s ID\n", v.Address)
+}
+
+func printSection(w io.Writer, v accountpart.View, section feature.Section) {
+	fmt.Fprintln(w, sectionTitles[section])
+
+	entries := v.In(section)
+	if len(entries) == 0 {
+		fmt.Fprintln(w, "  none")
+	}
+	for _, e := range entries {
+		if e.Suspended {
+			e.Kind += " (off)"
+		}
+		fmt.Fprintf(w, "  %s\t%s\t%s\t%s\n", cmp.Or(e.ID, "-"), e.Kind, escaped(e.Name), escaped(e.Detail))
+	}
+}
+
+func (c accountCommands) entryCommand() *cobra.Command {
+	entry := cli.Group("entry", "The lines of 'account show'")
+	entry.AddCommand(
+		c.entryListCommand("List the lines of 'account show'", feature.Sections...),
+		cli.Declared(c.Invocation, accountpart.RemoveEntry, printView),
+	)
+	return entry
+}
+
+func (c accountCommands) accessCommand() *cobra.Command {
+	access := cli.Group("access", "Shared mailboxes: who may read an account's mail, or send as it")
+	access.AddCommand(
+		cli.Declared(c.Invocation, accountpart.GrantAccess, printAccess),
+		cli.Declared(c.Invocation, accountpart.RevokeAccess, printAccess),
+		c.entryListCommand("List who may read an account's data, or send as it", feature.Access),
+	)
+	return access
+}
+
+func (c accountCommands) entryListCommand(summary string, sections ...feature.Section) *cobra.Command {
+	return cli.Command("list ADDRESS", summary, 1, 1, func(cmd *cobra.Command, args []string) error {
+		page := paging.From(cmd.Context()) // of these sections, not of the node's answer
+		cmd.SetContext(paging.With(cmd.Context(), paging.Request{}))
+
+		v, err := c.view(cmd, args[0])
+		if err != nil {
+			return err
+		}
+
+		v.Entries = paging.Apply(page, v.In(sections...))
+		return c.Print(v.Entries, func(w io.Writer) {
+			for _, section := range sections {
+				printSection(w, v, section)
+			}
+		})
+	})
+}
+
+func printAccess(w io.Writer, v accountpart.View) { printSection(w, v, feature.Access) }
+
+func printOffboarded(w io.Writer, o accountpart.Offboarded) {
+	fmt.Fprintf(w, "%s is locked out, and keeps its mail until you remove it.\n", o.Address)
+	if o.Held > 0 {
+		fmt.Fprintf(w, "Its mail to %d recipients is held; see 'trivet queue list --state held'.\n", o.Held)
+	}
+
+	fmt.Fprintln(w)
+	printView(w, o.View)
+}
+
+// warnOfForwarding names all that still passes an account's mail to others.
+func (c accountCommands) warnOfForwarding(cmd *cobra.Command, address string) {
+	v, err := c.view(cmd, address)
+	if err != nil {
+		fmt.Fprintf(c.Err, "trivet: warning: cannot tell whether mail is still passed on: %v\n", err)
+	}
+
+	for _, e := range accountpart.Forwarding(v.Entries) {
+		fmt.Fprintf(c.Err, "trivet: warning: mail is still passed on by the %s; end that with 'trivet account entry remove %s %s'\n",
+			escaped(e.String()), v.Address, e.ID)
+	}
+}

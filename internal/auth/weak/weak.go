@@ -1,0 +1,20 @@
+// Package weak recognises new passwords that are among the first guesses. Pages refuse them, and
+// commands warn.
+package weak
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+)
+
+// MinLength is the least number of characters in a password (NIST SP 800-63B).
+const MinLength = 8
+
+// Password reports whether a password is short, or is the account's address or a side of it.
+func Password(password, address string) bool {
+	local, domain, _ := strings.Cut(address, "@")
+	isPassword := func(name string) bool { return strings.EqualFold(name, password) }
+
+	return utf8.RuneCountInString(password) < MinLength || slices.ContainsFunc([]string{address, local, domain}, isPassword)
+}

@@ -1,0 +1,125 @@
+package part
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"trivet/imap"
+	"trivet/internal/feature"
+	"trivet/node/health"
+	"trivet/storage"
+	"trivet/storage/engine"
+	"trivet/web"
+)
+
+// maxNamed limits the findings of one check. Further ones appear as these are dealt with.
+const maxNamed = 50
+
+func (p Accounts) checks() []feature.Check {
+	check := func(key string, list func(context.Context) ([]string, error)) func(context.Context) []health.Finding {
+		return func(ctx context.Context) []health.Finding { return warnings(ctx, key, list) }
+	}
+
+	return []feature.Check{
+		{Topic: health.Account, Run: check("mailbox-full", p.fullMailboxes)},
+		{Topic: health.Account, Run: check("sending-limit", p.limitedSenders)},
+		{Topic: health.Account, Run: check("database-ownerless", p.ownerlessDatabases)},
+		{Topic: health.Account, Run: check("member-missing", p.missingMembers), Slow: true},
+		{Topic: health.Setup, Run: check("capability-unknown", p.unknownCapabilities), Slow: true},
+	}
+}
+
+// warnings returns a finding for each name that list finds.
+func warnings(ctx context.Context, key string, list func(context.Context) ([]string, error)) (all []health.Finding) {
+	names, err := list(ctx)
+	if err != nil {
+		return []health.Finding{{Check: health.Say(key, "*"), Status: health.Warn, Unknown: true, Found: web.Verbatim(err.Error())}}
+	}
+
+	for _, name := range names[:min(len(names), maxNamed)] {
+		all = append(all, health.Finding{Check: health.Say(key, name), Status: health.Warn,
+			Found: health.Say(key + "-found"), Advice: health.Say(key+"-advice", name)})
+	}
+	return all
+}
+
+func (p Accounts) fullMailboxes(ctx context.Context) (names []string, _ error) {
+	accounts, err := p.Store.Accounts(ctx)
+	for _, a := range accounts {
+		if a.NearlyFull() {
+			names = append(names, a.Address)
+		}
+	}
+	return names, err
+}
+
+// limitedSenders lists the accounts that reached a limit in the last hour in which they sent, within a day.
+func (p Accounts) limitedSenders(ctx context.Context) ([]string, error) {
+	limit := p.Settings.SubmissionLimit()
+	return feature.Query(ctx, p.Store, `SELECT a.address FROM submission_count c JOIN account a ON a.id = c.account_id
+		LEFT JOIN submission_limit l USING (account_id) WHERE c.hour * 3600 > ? AND NOT a.disabled AND (
+		iif(l.messages >= 0, l.messages, ?) BETWEEN 1 AND c.messages OR
+		iif(l.recipients >= 0, l.recipients, ?) BETWEEN 1 AND c.recipients) ORDER BY 1`,
+		engine.FirstText, p.Now().Add(-24*time.Hour).Unix(), limit.Messages, limit.Recipients)
+}
+
+func (p Accounts) ownerlessDatabases(ctx context.Context) ([]string, error) {
+	return feature.Query(ctx, p.Store, `SELECT name FROM database WHERE dropped = 0 AND owner_id <> 0
+		AND owner_id NOT IN (SELECT id FROM account) ORDER BY 1`, engine.FirstText)
+}
+
+// unknownCapabilities lists the withheld names that switch nothing off.
+func (p Accounts) unknownCapabilities(ctx context.Context) (names []string, _ error) {
+	value, err := p.Store.Setting(ctx, imap.WithheldSetting)
+	if storage.KindOf(err) == storage.KindNotFound {
+		return nil, nil
+	}
+
+	var withheld imap.Withheld
+	err = cmp.Or(err, json.Unmarshal(value, &withheld))
+	for _, lists := range []map[string][]string{withheld.Accounts, withheld.Clients} {
+		for _, list := range lists {
+			names = append(names, slices.DeleteFunc(list, imap.CanWithhold)...)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+func (p Accounts) missingMembers(ctx context.Context) (names []string, _ error) {
+	groups, err := p.Store.Groups(ctx)
+	for _, g := range groups {
+		missing, err := MissingIn(ctx, p.Store, g)
+		if err != nil {
+			return nil, err
+		}
+		for _, address := range missing {
+			names = append(names, address+" ("+g.Address+")")
+		}
+	}
+	return names, err
+}
+
+// MissingIn returns the addresses among a group's members, listed senders and owner that lead to nobody.
+func MissingIn(ctx context.Context, s *storage.Store, g storage.Group) (missing []string, _ error) {
+	addresses := slices.Concat(g.Members, g.Listed)
+	if g.Owner != g.Address && !strings.HasPrefix(g.Owner, "postmaster@") { // the default has its own check
+		addresses = append(addresses, g.Owner)
+	}
+
+	for _, address := range addresses {
+		reached, err := s.People.Reached(ctx, address)
+		if err != nil {
+			return nil, err
+		}
+		if len(reached) == 0 {
+			missing = append(missing, address)
+		}
+	}
+	return missing, nil
+}

@@ -1,0 +1,70 @@
+package part
+
+import (
+	"testing"
+	"time"
+
+	"trivet/node/config"
+	"trivet/node/replica"
+	"trivet/storage"
+	"trivet/storage/storagetest"
+)
+
+func newAccounts(t *testing.T) (Accounts, *storagetest.Fixture, storage.Account) {
+	f := storagetest.NewFixture(t)
+	return Accounts{Replica: &replica.Replica{Store: f.Store, Now: f.Clock.Now}}, f, f.AddAccount("ann@example.org")
+}
+
+func TestQuotaNoticeComesOncePerFilling(t *testing.T) {
+	p, f, ann := newAccounts(t)
+	f.MustDeliver(storagetest.RawMessage(1, 90_000), ann)
+
+	for _, step := range []struct {
+		quota   int64
+		notices uint32
+		full    int
+	}{{110_000, 0, 0}, {95_000, 1, 1}, {110_000, 1, 0}, {95_000, 1, 1}, {0, 1, 0}, {1000, 2, 1}, {1000, 2, 1}} {
+		f.Must(f.SetQuota(t.Context(), ann.Address, step.quota, 0))
+		f.Must(p.warnOfQuotas(t.Context()))
+
+		full, err := p.fullMailboxes(t.Context())
+		f.Must(err)
+		if got := f.Inbox(ann).Messages - 1; got != step.notices || len(full) != step.full {
+			t.Errorf("%d notices and the findings %v, want %+v", got, full, step)
+		}
+	}
+	f.Sound()
+}
+
+func TestTrashIsEmptiedByTheTimeOfTheMove(t *testing.T) {
+	const month = 30 * 24 * time.Hour
+	p, f, ann := newAccounts(t)
+	if jobs := p.jobs(); jobs != nil {
+		t.Errorf("without settings there are the jobs %v, want none", jobs)
+	}
+	p.Settings.EmptyTrashAfter = config.Duration(month)
+
+	held := f.AddAccount("held@example.org")
+	f.Must(f.Archive.SetHold(t.Context(), held.Address, "a lawsuit"))
+	for i := range 4 {
+		f.MustDeliver(storagetest.RawMessage(i, 500), ann, held)
+	}
+	move := func(a storage.Account, uid uint32, name string) {
+		to, err := f.Mailbox(t.Context(), a.ID, name)
+		f.Must(err)
+		f.Must(storagetest.ErrorOf(f.Move(t.Context(), f.Inbox(a).ID, []storage.Range{{First: uid, Last: uid}}, to.ID)))
+	}
+
+	move(ann, 1, "Trash")
+	move(ann, 2, "Junk")
+	move(held, 1, "Trash")
+	f.Clock.Advance(month + time.Hour)
+	move(ann, 3, "Trash")
+	f.Must(p.emptyTrash(t.Context()))
+
+	for a, want := range map[int64]int64{ann.ID: 2, held.ID: 4} {
+		if got, err := f.Account(t.Context(), a); got.UsedMessages != want {
+			t.Errorf("%s has %d messages (%v), want %d", got.Address, got.UsedMessages, err, want)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package part
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"trivet/internal/feature"
+	mailpart "trivet/internal/mail/part"
+	"trivet/internal/mail/route"
+	"trivet/node/control"
+	"trivet/storage"
+)
+
+// OffboardRequest is the input of [Offboard].
+type OffboardRequest struct {
+	Address   string `json:"address"`
+	Successor string `json:"successor"`
+	Reply     string `json:"reply" help:"answer senders with this text"`
+	NoForward bool   `json:"no_forward" help:"keep new mail in the account"`
+	NoAccess  bool   `json:"no_access" help:"do not let the successor read the account's mail"`
+}
+
+// Offboarded is the result of [Offboard].
+type Offboarded struct {
+	View
+	Held int `json:"held"` // recipients of the leaver's mail in the queue
+}
+
+// offboard deletes no mail. Each step can be repeated, and after the lock-out one that fails does not stop
+// the others.
+func (p Accounts) offboard(ctx context.Context, in OffboardRequest) (out Offboarded, err error) {
+	out.View, err = p.change(ctx, in.Address, func(v View) error {
+		d, err := p.newDeparture(ctx, v.Account, in)
+		if err != nil {
+			return err
+		}
+
+		out.Held, err = p.Lock(ctx, v.Address)
+		if err != nil {
+			return err
+		}
+
+		if err := errors.Join(handOver(ctx, d, v.Entries), p.passMailOn(ctx, d, in)); err != nil {
+			return fmt.Errorf("%s is locked out, but the rest is incomplete; correct this and repeat: %w", v.Address, err)
+		}
+		return nil
+	})
+	return out, err
+}
+
+// newDeparture checks a request before anything is changed.
+func (p Accounts) newDeparture(ctx context.Context, a storage.Account, in OffboardRequest) (feature.Departure, error) {
+	op := "offboard " + a.Address
+	successor, err := p.Store.AccountByAddress(ctx, in.Successor)
+	d := feature.Departure{Store: p.Store, Account: a, Successor: successor}
+	switch {
+	case err != nil:
+		return d, err
+	case a.Service:
+		return d, control.Invalid(op, "a program's account has no mail")
+	case successor.ID == a.ID || successor.Disabled || successor.Service:
+		return d, control.Invalid(op, "the successor must be another person who can log in")
+	}
+
+	forward := storage.Forward{Address: a.Address, Targets: []string{successor.Address}, Keep: in.NoForward}
+	return d, cmp.Or(KeepAdministrator(ctx, p.Store, a), p.checkLoop(ctx, forward))
+}
+
+func handOver(ctx context.Context, d feature.Departure, entries []Entry) (err error) {
+	for _, e := range entries {
+		if e.view.Leave != nil {
+			err = errors.Join(err, e.view.Leave(ctx, d, e.item))
+		}
+	}
+	return err
+}
+
+func (p Accounts) passMailOn(ctx context.Context, d feature.Departure, in OffboardRequest) (err error) {
+	if !in.NoForward {
+		err = mailpart.SetForward(ctx, p.Store, storage.Forward{Address: d.Account.Address, Targets: []string{d.Successor.Address}})
+	}
+	if !in.NoAccess {
+		err = errors.Join(err, p.share(ctx, d.Account, d.Successor.Address, "edit"))
+	}
+	if in.Reply != "" {
+		err = errors.Join(err, p.Store.SetVacation(ctx, storage.Vacation{Address: d.Account.Address, Text: in.Reply}))
+	}
+	return err
+}
+
+// checkLoop refuses a forward that keeps no copy, and whose targets only lead back to the account.
+func (p Accounts) checkLoop(ctx context.Context, f storage.Forward) error {
+	if f.Keep || len(f.Targets) == 0 {
+		return nil
+	}
+
+	for _, target := range f.Targets {
+		to, err := p.Store.Resolve(ctx, target)
+		back := slices.IndexFunc(to.Route, func(s route.Step) bool { return s.Address == f.Address })
+		if err != nil || back < 0 {
+			return err
+		}
+
+		without := slices.Delete(slices.Clone(to.Route), back, back+1)
+		if accounts, leaves := without.From(to.Route[0].Address).Ends(); len(accounts) > 0 || leaves {
+			return nil
+		}
+	}
+	return control.Invalid("forward "+f.Address, "the mail would only come back; choose another address")
+}

@@ -1,0 +1,35 @@
+package state
+
+import (
+	"context"
+
+	"trivet/storage/engine"
+)
+
+// withdrawLevel is the feature level from which a single grant can be withdrawn.
+const withdrawLevel = 14
+
+var kindWithdraw = engine.Declare(&commands, 1003, applyWithdraw).Since(withdrawLevel).Changing(grantsChanged)
+
+type withdrawGrant struct {
+	Database int64  `cbor:"1,keyasint"`
+	Role     Role   `cbor:"2,keyasint"`
+	Address  string `cbor:"3,keyasint"`
+}
+
+// Withdraw ends the grant of one address. Unlike [Store.Grant], it neither resumes a paused outbox nor
+// makes another sender the default.
+func (s *Store) Withdraw(ctx context.Context, database int64, role Role, address string) error {
+	return s.engine.Decide(ctx, kindWithdraw, withdrawGrant{database, role, address})
+}
+
+func applyWithdraw(t *engine.Tx, b withdrawGrant) (any, error) {
+	const ofRole = " WHERE database_id = ?1 AND role = ?2"
+
+	t.Note(Wake{b.Database, Configured})
+	return nil, t.ExecAll([]string{
+		"UPDATE sqlmail_grant SET paused = ?4" + ofRole + " AND ?4 IN (SELECT paused FROM sqlmail_grant" + ofRole + ")",
+		"DELETE FROM sqlmail_grant" + ofRole + " AND address = ?3",
+		"UPDATE sqlmail_link SET revision = revision + 1 WHERE database_id = ?1",
+	}, b.Database, string(b.Role), b.Address, untilGranted)
+}

@@ -1,0 +1,91 @@
+package part
+
+import (
+	"context"
+	"errors"
+
+	"trivet/internal/feature"
+	"trivet/internal/mail"
+	"trivet/storage"
+)
+
+// levelOf names rights as [mail.GrantAt] does for a whole account.
+func levelOf(rights storage.Rights) string {
+	if mail.MayRead.Has(rights) {
+		return "read"
+	}
+	return "edit"
+}
+
+// Levels returns the level of access of each colleague with whom a whole account is shared.
+func Levels(ctx context.Context, s *storage.Store, account int64) (map[string]string, error) {
+	grants, err := s.AccountGrants(ctx, account)
+	if err != nil || len(grants) == 0 {
+		return nil, err
+	}
+
+	levels := map[string]string{}
+	for _, g := range grants {
+		levels[g.Identifier] = levelOf(g.Rights)
+	}
+
+	delegates, err := s.MailDelegates(ctx, account)
+	for _, d := range delegates {
+		if levels[d.Address] == "edit" {
+			levels[d.Address] = "send"
+		}
+	}
+	return levels, err
+}
+
+func listAccountShares(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	grants, err := s.AccountGrants(ctx, a.ID)
+	for _, g := range grants {
+		items = append(items, feature.Item{Name: g.Identifier, Detail: levelOf(g.Rights)})
+	}
+	return items, err
+}
+
+func removeAccountShare(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	return s.ShareAccount(ctx, a.ID, item.Name, "")
+}
+
+// listFolderShares leaves out what follows from a share of the whole account.
+var listFolderShares = feature.Select(`SELECT m.name, identifier || ': ' || acl.rights
+	FROM mailbox m JOIN acl ON mailbox_id = m.id WHERE m.account_id = ?1 AND NOT EXISTS (
+		SELECT 1 FROM account_share s JOIN account a ON a.id = s.grantee_id
+		WHERE s.account_id = ?1 AND a.address = identifier AND s.rights = acl.rights)
+	ORDER BY m.name, identifier`)
+
+func removeFolderShare(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	folder, err := s.Mailbox(ctx, a.ID, item.Name)
+	if err != nil {
+		return err
+	}
+	return s.SetRights(ctx, folder.ID, item.Grantee(), 0, "")
+}
+
+func listDelegates(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
+	delegates, err := s.MailDelegates(ctx, a.ID)
+	for _, d := range delegates {
+		items = append(items, feature.Item{Name: d.Address, Value: d.ID})
+	}
+	return items, err
+}
+
+func removeDelegate(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	return s.SetMailDelegate(ctx, a.ID, item.Value.(int64), false)
+}
+
+// listSharedWith lists the accounts whose mail an account may read, or as which it may send.
+var listSharedWith = feature.Select(`SELECT address FROM account WHERE id <> ?1 AND id IN (
+	SELECT m.account_id FROM account a JOIN acl ON identifier = a.address JOIN mailbox m ON m.id = mailbox_id WHERE a.id = ?1
+	UNION SELECT account_id FROM mail_delegate WHERE delegate_id = ?1) ORDER BY 1`).With(feature.OfName)
+
+func leaveSharedMailbox(ctx context.Context, s *storage.Store, a storage.Account, item feature.Item) error {
+	owner, err := s.AccountByAddress(ctx, item.Name)
+	if err != nil {
+		return err
+	}
+	return errors.Join(s.ShareAccount(ctx, owner.ID, a.Address, ""), s.SetMailDelegate(ctx, owner.ID, a.ID, false))
+}

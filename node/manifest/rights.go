@@ -1,0 +1,69 @@
+package manifest
+
+import (
+	"cmp"
+	"fmt"
+
+	accountpart "trivet/internal/feature/account/part"
+	"trivet/node/control"
+	"trivet/node/manage"
+)
+
+// rightsSteps adds the steps for administrators, access to mail, and the owners of databases.
+func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any)) error {
+	for address, a := range sorted(wanted.Accounts) {
+		old, there := now.Accounts[address]
+		if there && a.Service != old.Service {
+			return control.Invalid("apply settings", "the key service of %s cannot change; create another account", address)
+		}
+		if a.Admin && !old.Admin {
+			step(manage.SetAccount.Name, map[string]any{"address": address, "admin": true}, "make %s an administrator", address)
+		}
+
+		for colleague, level := range sorted(a.Access) {
+			if level != cmp.Or(old.Access[storedName(colleague)], "none") {
+				step(accountpart.GrantAccess.Name, accountpart.AccessRequest{Address: address, Colleague: colleague, Level: level},
+					"set the access of %s to the mail of %s to %s", colleague, address, level)
+			}
+		}
+	}
+
+	// Demotions follow promotions, because one administrator must remain.
+	for address, a := range sorted(wanted.Accounts) {
+		if !a.Admin && now.Accounts[address].Admin {
+			step(manage.SetAccount.Name, map[string]any{"address": address, "admin": false}, "%s is no longer an administrator", address)
+		}
+	}
+
+	for name, d := range sorted(wanted.Databases) {
+		if old, there := now.Databases[name]; there && d.Owner != "" && storedName(d.Owner) != old.Owner {
+			step("database.set", map[string]any{"name": name, "owner": d.Owner}, "give the database %s to %s", name, d.Owner)
+		}
+	}
+	return nil
+}
+
+// unapplied names the differences that stay: a right that a table leaves out is not revoked, and a
+// database cannot be without an owner.
+func unapplied(now, wanted settingsText) (all []string) {
+	for address, a := range sorted(wanted.Accounts) {
+		for colleague := range sorted(now.Accounts[address].Access) {
+			if !hasAddress(a.Access, colleague) {
+				all = append(all, fmt.Sprintf(`%s keeps access to the mail of %s; set it to "none" to revoke it`, colleague, address))
+			}
+		}
+	}
+
+	for name, d := range sorted(wanted.Databases) {
+		old := now.Databases[name]
+		if d.Owner == "" && old.Owner != "" {
+			all = append(all, fmt.Sprintf("the database %s stays with %s; name another owner", name, old.Owner))
+		}
+		for address := range sorted(old.Grants) {
+			if !hasAddress(d.Grants, address) {
+				all = append(all, fmt.Sprintf(`%s keeps its grant on the database %s; set it to "" to revoke it`, address, name))
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,38 @@
+package directory
+
+import (
+	"context"
+
+	"zombiezen.com/go/sqlite"
+
+	"trivet/storage/engine"
+)
+
+const (
+	// formerPasswordLevel is the feature level from which replaced and revoked passwords are remembered.
+	formerPasswordLevel = 14
+	// maxFormerPasswords limits them for each account.
+	maxFormerPasswords = 10
+)
+
+// FormerPasswords returns the [Verifier.StoredKey] of an account's last replaced or revoked passwords.
+// They open nothing. Package auth uses them to tell an outdated device from somebody who guesses.
+func (s *Store) FormerPasswords(ctx context.Context, account int64) ([][]byte, error) {
+	return engine.List(ctx, s.engine, "SELECT stored_key FROM former_password WHERE account_id = ?",
+		func(st *sqlite.Stmt) []byte { return engine.ColumnBytes(st, 0) }, account)
+}
+
+// retirePassword remembers an app password that is about to end, or the main password if name is empty.
+func retirePassword(t *engine.Tx, account int64, name string) error {
+	if t.Level < formerPasswordLevel {
+		return nil
+	}
+
+	return t.ExecAll([]string{
+		`INSERT OR REPLACE INTO former_password (account_id, stored_key, retired)
+		SELECT ?1, stored_key, ?3 FROM credential WHERE account_id = ?1 AND ?2 = ''
+		UNION ALL SELECT ?1, stored_key, ?3 FROM app_password WHERE account_id = ?1 AND name = ?2`,
+		`DELETE FROM former_password WHERE account_id = ?1 AND stored_key NOT IN (
+		SELECT stored_key FROM former_password WHERE account_id = ?1 ORDER BY retired DESC, stored_key LIMIT ?4)`,
+	}, account, name, t.Index, maxFormerPasswords)
+}
