@@ -328,7 +328,7 @@ func TestClockAheadOrdersOnce(t *testing.T) {
 	t.Parallel()
 	node, authority := harness.NewACMENode(t, harness.NewZone(t, "mail."+domain+". A 127.0.0.1", renewedName+". A 127.0.0.1"))
 	n := harness.Office{Node: node}
-	n.WithClock()("2400h")
+	authority.SetBehind(80 * 24 * time.Hour)
 	authority.Agree(node, "http-01")
 
 	const ordered = `["` + renewedName + `"],"source":"acme"`

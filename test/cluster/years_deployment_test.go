@@ -139,8 +139,7 @@ func (s *deployment) configure(receiver string) {
 		n.Run(s.blanks().Replace(line))
 	}
 
-	n.Command(receiver, "alert", "set", "--webhook", "-", "--every", "400ms", "--mute", "blocklist",
-		"--mute", "elections", "--mute", "network")
+	n.Command(receiver, "alert", "set", "--webhook", "-", "--every", "400ms", "--mute", "blocklist", "--mute", "elections")
 }
 
 // startRelay starts a smarthost that wants relayPassword.
@@ -247,7 +246,7 @@ type problem struct{ ID, Topic, Node, Status, Found, Advice string }
 func (s *deployment) firing() []problem {
 	var status struct{ Firing []problem }
 	s.first().Must(s.first().ask("alert.show", control.Nothing{}, &status))
-	return status.Firing
+	return slices.DeleteFunc(status.Firing, func(p problem) bool { return p.Topic == "network" }) // a busy machine
 }
 
 // problems returns those of doctor, without the two that come from living years in minutes on a busy machine.

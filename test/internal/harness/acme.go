@@ -14,6 +14,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/letsencrypt/pebble/v2/ca"
 	"github.com/letsencrypt/pebble/v2/db"
@@ -123,6 +124,7 @@ type Authority struct {
 
 	mu       sync.Mutex
 	requests map[string]int // by path without what is behind the second slash
+	behind   time.Duration
 	Before   func(path string)
 	refusal  func(http.ResponseWriter) // if not nil, answers all new orders
 }
@@ -170,11 +172,32 @@ func (a *Authority) ServeIn(t *testing.T, namespace string) {
 	go server.Serve(listener)
 }
 
+// SetBehind dates certificates as if the nodes' clocks were ahead by d. [Node.WithClock] cannot show
+// that, because certmagic reads the system's clock.
+func (a *Authority) SetBehind(d time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.behind = d
+}
+
+func (a *Authority) backdate(r *http.Request) {
+	id, finalizes := strings.CutPrefix(r.URL.Path, "/finalize-order/")
+	if !finalizes || a.behind == 0 {
+		return
+	}
+
+	order := a.Store.GetOrderByID(id)
+	order.Lock()
+	defer order.Unlock()
+	order.NotBefore = time.Now().Add(-a.behind).Format(time.RFC3339)
+}
+
 func (a *Authority) count(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := "/" + strings.Split(r.URL.Path+"/", "/")[1]
 		a.mu.Lock()
 		a.requests[path]++
+		a.backdate(r)
 		before, refusal := a.Before, a.refusal
 		a.mu.Unlock()
 		if before != nil {
