@@ -3,6 +3,8 @@ package pgsql_test
 import (
 	"strings"
 	"testing"
+
+	"trivet/internal/testkit/sqlscript"
 )
 
 // The expected answers in this file follow "Which dialect applies" in DESIGN.md. PostgreSQL cannot provide
@@ -14,12 +16,12 @@ func play(t *testing.T, steps [][2]string) {
 	t.Helper()
 	conn := connect(t, startTrivet(t))
 	for _, step := range steps {
-		answer := (&statement{sql: step[0]}).run(conn)
+		answer := (&sqlscript.Statement{SQL: step[0]}).Run(conn)
 		var rows []string
-		for _, row := range answer.rows {
-			rows = append(rows, strings.Join(row, separator))
+		for _, row := range answer.Rows {
+			rows = append(rows, strings.Join(row, sqlscript.Separator))
 		}
-		if got := answer.state() + strings.Join(rows, "; "); got != step[1] {
+		if got := answer.State() + strings.Join(rows, "; "); got != step[1] {
 			t.Errorf("%s: want %q, got\n%s", step[0], step[1], answer)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/pgsql/gin"
 	"trivet/internal/storage/sqlhook"
+	"trivet/internal/testkit/sqlscript"
 	"trivet/pgsql"
 	"trivet/storage/storagetest"
 )
@@ -40,16 +41,16 @@ func ask(t *testing.T, conn *pgconn.PgConn, sql string) string {
 
 // TestGrowthOfQueries runs everyday queries at two sizes, and compares the instructions that SQLite executes.
 func TestGrowthOfQueries(t *testing.T) {
-	script := readScript("testdata/postgresql/plans.txt")
+	script := sqlscript.Read("testdata/postgresql/plans.txt")
 	measure := func(size int) (steps []int64) {
 		conn := connect(t, startTrivetIn(t, "postgresql"))
-		script[0].sql = fmt.Sprintf("CREATE TABLE size AS SELECT %d AS n", size)
+		script[0].SQL = fmt.Sprintf("CREATE TABLE size AS SELECT %d AS n", size)
 		for _, s := range script {
 			ask(t, conn, "BEGIN")                            // outside a transaction, a write starts again if the machine is slow
-			_, _ = conn.Prepare(t.Context(), "", s.sql, nil) // reading the schema does not count
+			_, _ = conn.Prepare(t.Context(), "", s.SQL, nil) // reading the schema does not count
 			steps = append(steps, stepsOf(func() {
-				if got := s.run(conn); got.state() != "" {
-					t.Errorf("%s%s", s.sql, got)
+				if got := s.Run(conn); got.State() != "" {
+					t.Errorf("%s%s", s.SQL, got)
 				}
 			}))
 			ask(t, conn, "COMMIT")
@@ -59,11 +60,11 @@ func TestGrowthOfQueries(t *testing.T) {
 	small, large := measure(200), measure(800)
 	cost := ""
 	for i, s := range script {
-		if _, rest, ok := strings.Cut(s.source, "-- cost: "); ok {
+		if _, rest, ok := strings.Cut(s.Source, "-- cost: "); ok {
 			cost = strings.Fields(rest)[0]
 		}
 		if cost != "" && (small[i] == 0 || float64(large[i]) > allowedGrowth[cost]*float64(small[i])) {
-			t.Errorf("%s%d steps, and %d for four times the rows; want a %s cost", s.sql, small[i], large[i], cost)
+			t.Errorf("%s%d steps, and %d for four times the rows; want a %s cost", s.SQL, small[i], large[i], cost)
 		}
 	}
 	if cost == "" {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/internal/testkit/sqlscript"
 	"trivet/pgsql"
 )
 
@@ -27,7 +28,7 @@ func TestTextSearchInBinaryFormat(t *testing.T) {
 		if r := send(c.binary); r.Err != nil || string(r.Rows[0][0]) != c.text || string(r.Rows[0][1]) != c.binary {
 			t.Errorf("%s: got %q, %v; want %q", typ, r.Rows, r.Err, c)
 		}
-		if err := send(c.binary[:9]).Err; err == nil || failure(err).state() != "22P03" {
+		if err := send(c.binary[:9]).Err; err == nil || sqlscript.Failure(err).State() != "22P03" {
 			t.Errorf("a truncated %s: got %v, want 22P03", typ, err)
 		}
 	}
