@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/pgsql/gin"
 	"trivet/internal/storage/sqlhook"
+	"trivet/internal/testkit/need"
 	"trivet/internal/testkit/sqlscript"
 	"trivet/pgsql"
 	"trivet/storage/storagetest"
@@ -202,4 +203,32 @@ func TestGINWaitsForAllNodes(t *testing.T) {
 	store.SetLevel(gin.Level)
 	ask(t, conn, "REINDEX DATABASE test")
 	check("SEARCH")
+}
+
+// TestStepsOfMigrationsStayCheap compares the allocations of a step among few objects and among ten times as
+// many. It does not run in parallel, because they are counted for the whole process.
+func TestStepsOfMigrationsStayCheap(t *testing.T) {
+	need.FullRun(t)
+	for _, step := range []string{
+		"CREATE TABLE r_%[1]d PARTITION OF r FOR VALUES FROM (%[1]d) TO (%[1]d + 1)",
+		`CREATE TABLE t%[1]d (id serial PRIMARY KEY, a text UNIQUE, b int, c date, d numeric, e jsonb, f text);
+			SELECT * FROM information_schema.columns WHERE table_name = 't%[1]d'`,
+	} {
+		conn := connect(t, startTrivetIn(t, "postgresql"))
+		ask(t, conn, "CREATE TABLE r (n int) PARTITION BY RANGE (n); CREATE INDEX ON r (n)")
+
+		done := 0
+		allocations := func(steps int) float64 {
+			return testing.AllocsPerRun(steps-1, func() {
+				done++
+				ask(t, conn, fmt.Sprintf(step, done))
+			})
+		}
+
+		few := allocations(8)
+		allocations(36)
+		if many := allocations(8); many > 2.5*few {
+			t.Errorf("%s\ngot %.0f allocations among many objects, want little more than the %.0f among few", step, many, few)
+		}
+	}
 }

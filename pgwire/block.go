@@ -37,7 +37,7 @@ var standalone = syntax.NewKeywords("COPY VACUUM DISCARD")
 
 // mayBegin reports whether a statement begins an implicit transaction if others follow it.
 func (n *session) mayBegin(s *statement) bool {
-	return n.exact() && s.verb != "" && !transactionVerbs.Has(s.verb) && !standalone.Has(s.verb) &&
+	return n.databaseIsPostgreSQL() && s.Verb != "" && !transactionVerbs.Has(s.Verb) && !standalone.Has(s.Verb) &&
 		n.sql.Status() == database.TxIdle
 }
 
@@ -85,12 +85,12 @@ func (n *session) runPostponed(ctx context.Context, next pgproto3.FrontendMessag
 // controlBlock handles transaction control within an implicit transaction. done reports that the
 // statement must not run.
 func (n *session) controlBlock(s *statement) (done bool, err error) {
-	tokens := syntax.Tokens(s.text)
+	tokens := s.Tokens()
 	switch {
-	case s.verb == "BEGIN", s.verb == "START":
+	case s.Verb == "BEGIN", s.Verb == "START":
 		n.block.implicit = false
 		return true, n.set(append(syntax.Tokens("TRANSACTION"), tokens[1:]...))
-	case s.verb == "SAVEPOINT", s.verb == "RELEASE",
+	case s.Verb == "SAVEPOINT", s.Verb == "RELEASE",
 		slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("TO") }):
 		return true, pgsql.Errorf("25P01", "savepoints can only be used in transaction blocks")
 	}
@@ -101,7 +101,7 @@ func (n *session) controlBlock(s *statement) (done bool, err error) {
 
 // follow makes the session's settings and channels follow a statement that it has run.
 func (n *session) follow(sql string, done storage.SQLOutcome, err error) error {
-	if !n.exact() {
+	if !n.databaseIsPostgreSQL() {
 		return nil
 	}
 	n.followBlock(sql, done.Kind, err)

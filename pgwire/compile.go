@@ -8,7 +8,7 @@ import (
 
 // Compiler returns a compiler for the routines of the session's database.
 func (l *local) Compiler(ctx context.Context) (plpgsql.Compiler, error) {
-	if _, _, err := l.first(ctx, ""); err != nil {
+	if _, _, _, err := l.first(ctx, ""); err != nil {
 		return plpgsql.Compiler{}, err
 	}
 

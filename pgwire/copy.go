@@ -41,8 +41,9 @@ var errCopySyntax = &storage.SQLError{State: "42601", Message: "this form of COP
 	Hint: "write COPY table [(columns)] FROM STDIN or TO STDOUT, or COPY (query) TO STDOUT, [WITH (FORMAT csv, HEADER, DELIMITER ',', NULL '', QUOTE '\"', ESCAPE '\"', FORCE_QUOTE *)]"}
 
 // parseCopy reads a COPY statement.
-func parseCopy(sql string) (*copying, error) {
-	tokens, at := syntax.Tokens(sql), 0
+func parseCopy(s syntax.Statement) (*copying, error) {
+	sql := s.Text
+	tokens, at := s.Tokens(), 0
 	next := func() string {
 		if at == len(tokens) {
 			return ""
@@ -178,8 +179,8 @@ func (c *copying) options(tokens []syntax.Token) error {
 	return nil
 }
 
-func (n *session) copy(ctx context.Context, sql string) (rows int64, err error) {
-	c, err := parseCopy(sql)
+func (n *session) copy(ctx context.Context, s *statement) (rows int64, err error) {
+	c, err := parseCopy(s.Statement)
 	if err == nil {
 		err = c.omitGenerated(n.in(ctx))
 	}
@@ -287,14 +288,14 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 }
 
 // selection returns the query that selects the rows to copy.
-func (c *copying) selection() *statement {
+func (c *copying) selection() string {
 	list := cmp.Or(strings.Join(c.columns, ", "), "*")
-	return newStatement(cmp.Or(c.query, "SELECT "+list+" FROM "+c.table))
+	return cmp.Or(c.query, "SELECT "+list+" FROM "+c.table)
 }
 
 func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
 	out := &copySink{n: n, c: c}
-	if err := n.in(ctx).runDumped(c.selection(), out); err != nil {
+	if err := n.in(ctx).runDumped(n.newStatement(c.selection()), out); err != nil {
 		return 0, err
 	}
 	if c.binary {

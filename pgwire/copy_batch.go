@@ -31,12 +31,12 @@ type batch struct {
 
 // newBatch prepares the insertion of rows.
 func (c *copying) newBatch(e *executor) (*batch, error) {
-	selection := c.selection()
+	selection := e.n.newStatement(c.selection())
 	if err := e.prepare(selection); err != nil {
 		return nil, err
 	}
 	b := &batch{e: e, table: c.table, columns: selection.shape, most: 1}
-	if e.n.exact() {
+	if e.n.databaseIsPostgreSQL() {
 		b.most = max(batchValues/max(len(b.columns), 1), 1)
 	}
 	b.full = b.insertion(b.most)
@@ -45,10 +45,10 @@ func (c *copying) newBatch(e *executor) (*batch, error) {
 
 // omitGenerated lists the columns of a COPY without a list, if its table has generated ones.
 func (c *copying) omitGenerated(e *executor) error {
-	if c.columns != nil || c.query != "" || !e.n.exact() {
+	if c.columns != nil || c.query != "" || !e.n.databaseIsPostgreSQL() {
 		return nil
 	}
-	all := c.selection()
+	all := e.n.newStatement(c.selection())
 	if err := e.prepare(all); err != nil || len(all.Tables) == 0 {
 		return err
 	}
@@ -74,7 +74,7 @@ func (b *batch) insertion(rows int) *statement {
 	if b.e.dialect() == pgsql.SQLite {
 		overriding = ""
 	}
-	return newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
+	return b.e.n.newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
 		") " + overriding + "VALUES " + strings.Join(tuples, ", "))
 }
 
@@ -88,7 +88,7 @@ func (b *batch) insert(c chunk) (int64, error) {
 		return 0, fmt.Errorf("row %d: %w", c.line, err)
 	case err != nil:
 		return 0, fmt.Errorf("rows %d to %d: %w", c.line-int64(c.rows)+1, c.line, err)
-	case b.e.n.exact():
+	case b.e.n.databaseIsPostgreSQL():
 		return countOf(tag), nil
 	}
 	return int64(c.rows), nil

@@ -35,8 +35,8 @@ func (c *cursor) begin(columns []bind.Column) error {
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
 // declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
-func (n *session) declare(ctx context.Context, sql string) error {
-	tokens := syntax.Tokens(sql)
+func (n *session) declare(ctx context.Context, s *statement) error {
+	tokens := s.Tokens()
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("FOR") })
 	if at < 3 {
 		return &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
@@ -64,7 +64,7 @@ func (n *session) declare(ctx context.Context, sql string) error {
 		return tooMany("cursors")
 	}
 	c.rows = n.newHeld()
-	if err := n.in(ctx).runDumped(newStatement(sql[tokens[at].End():]), c); err != nil {
+	if err := n.in(ctx).runDumped(n.newStatement(s.Text[tokens[at].End():]), c); err != nil {
 		c.rows.Close()
 		return err
 	}
@@ -74,8 +74,8 @@ func (n *session) declare(ctx context.Context, sql string) error {
 
 // fetch runs FETCH or MOVE [NEXT | FORWARD | count | ALL | FORWARD count | FORWARD ALL] [FROM | IN]
 // name.
-func (n *session) fetch(ctx context.Context, sql string, out *stream) (int64, error) {
-	tokens := syntax.Tokens(sql)
+func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, error) {
+	tokens := s.Tokens()
 	verb := strings.ToUpper(tokens[0].Text)
 	if len(tokens) < 2 {
 		return 0, &storage.SQLError{State: "42601", Message: "write " + verb + " count FROM name"}
@@ -130,8 +130,8 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 }
 
 // closeCursor runs CLOSE name or CLOSE ALL.
-func (n *session) closeCursor(sql string) error {
-	tokens := syntax.Tokens(sql)
+func (n *session) closeCursor(s *statement) error {
+	tokens := s.Tokens()
 	if len(tokens) != 2 {
 		return &storage.SQLError{State: "42601", Message: "write CLOSE name"}
 	}
@@ -160,8 +160,8 @@ func (n *session) dropCursors(all bool) {
 }
 
 // prepareSQL runs PREPARE name [(types)] AS statement.
-func (n *session) prepareSQL(ctx context.Context, sql string) error {
-	tokens := syntax.Tokens(sql)
+func (n *session) prepareSQL(ctx context.Context, s *statement) error {
+	tokens := s.Tokens()
 	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
 		return &storage.SQLError{State: "0A000", Message: "prepared transactions are not supported", Hint: "COMMIT is durable on a majority of the nodes when it returns"}
 	}
@@ -169,11 +169,11 @@ func (n *session) prepareSQL(ctx context.Context, sql string) error {
 	if as < 2 {
 		return &storage.SQLError{State: "42601", Message: "write PREPARE name AS statement"}
 	}
-	text := sql[tokens[as].End():]
-	if as > 4 && n.exact() {
-		text = castParameters(text, sql[tokens[2].End():tokens[as-1].Pos])
+	text := s.Text[tokens[as].End():]
+	if as > 4 && n.databaseIsPostgreSQL() {
+		text = castParameters(text, s.Text[tokens[2].End():tokens[as-1].Pos])
 	}
-	return n.prepare(ctx, tokens[1].Value(), newStatement(text))
+	return n.prepare(ctx, tokens[1].Value(), n.newStatement(text))
 }
 
 // castParameters casts the parameters of a statement to a list of types.
@@ -205,10 +205,10 @@ func castParameters(sql, list string) string {
 // expand resolves EXECUTE name [(values)] to the prepared statement, with the values substituted
 // for its parameters. It returns any other statement unchanged.
 func (n *session) expand(s *statement) (*statement, error) {
-	if s.verb != "EXECUTE" {
+	if s.Verb != "EXECUTE" {
 		return s, nil
 	}
-	tree, err := syntax.Parse(s.text)
+	tree, err := syntax.Parse(s.Text)
 	if err != nil {
 		return nil, err
 	}
@@ -218,7 +218,7 @@ func (n *session) expand(s *statement) (*statement, error) {
 	}
 	var out strings.Builder
 	end := 0
-	for t := range syntax.Scan(s.text) {
+	for t := range syntax.Scan(s.Text) {
 		if t.Kind != syntax.Parameter || t.Is("?") || out.Len() > syntax.MaxSize {
 			continue
 		}
@@ -228,8 +228,8 @@ func (n *session) expand(s *statement) (*statement, error) {
 				"wrong number of parameters for prepared statement %q",
 				call.Name.Name)
 		}
-		out.WriteString(s.text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
+		out.WriteString(s.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
 		end = t.End()
 	}
-	return newStatement(out.String() + s.text[end:]), nil
+	return n.newStatement(out.String() + s.Text[end:]), nil
 }

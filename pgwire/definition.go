@@ -98,7 +98,7 @@ func (m *migration) sparesWriters() bool {
 		return d.Verb == "ALTER" && !m.imported
 	}
 	concurrently := slices.ContainsFunc(m.tree.Tokens, func(t syntax.Token) bool { return t.Is("CONCURRENTLY") })
-	return concurrently || !m.n.exact() && !m.imported
+	return concurrently || !m.n.databaseIsPostgreSQL() && !m.imported
 }
 
 // maxRepeated limits the statements that a transaction keeps in its history.

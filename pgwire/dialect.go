@@ -16,8 +16,8 @@ import (
 
 // This file applies the dialect that a database was created with.
 
-// exact reports whether the database had the dialect postgresql when its schema was last read.
-func (n *session) exact() bool { return n.executor.declared == pgsql.PostgreSQL }
+// databaseIsPostgreSQL reports whether the database had the dialect postgresql when its schema was last read.
+func (n *session) databaseIsPostgreSQL() bool { return n.executor.declared == pgsql.PostgreSQL }
 
 // adoptDialect reads the dialect of a new session's database, and checks the settings of the
 // StartupMessage against it.
@@ -30,7 +30,7 @@ func (n *session) adoptDialect(ctx context.Context) error {
 	if _, err := n.in(ctx).Schema(); err != nil {
 		return err
 	}
-	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.exact() {
+	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.databaseIsPostgreSQL() {
 		return err
 	}
 	if n.database == storage.MailDatabase {
@@ -57,25 +57,25 @@ func (n *session) untranslated() bool { return n.settings[pgsetting.Untranslated
 
 // refuseSQLite returns the error for a parsed statement that a postgresql database does not take.
 func (n *session) refuseSQLite(t *translation) error {
-	if !n.exact() {
+	if !n.databaseIsPostgreSQL() {
 		return nil
-	} else if t.unread != nil {
-		return t.unread
+	} else if t.parseErr != nil {
+		return t.parseErr
 	}
 	return dialect.RefuseSQLite(t.tree)
 }
 
-// passOn returns the translation of a statement in the dialect sqlite: the statement itself. In a
+// withoutTranslation returns the translation of a statement in the dialect sqlite: the statement itself. In a
 // database of that dialect, drivers must still be able to begin transactions and read the
 // catalogue.
-func (e *executor) passOn(s *statement, t *translation) (*translation, error) {
-	if e.n.exact() {
+func (e *executor) withoutTranslation(s *statement, t *translation) (*translation, error) {
+	if e.n.databaseIsPostgreSQL() {
 		return t, e.n.requireOwner(e.ctx, s)
 	}
-	if e.declared != pgsql.SQLite || !transactionVerbs.Has(s.verb) && !asksAboutServer(s) {
+	if e.declared != pgsql.SQLite || !transactionVerbs.Has(s.Verb) && !asksAboutServer(s) {
 		return t, nil
 	}
-	tree, err := syntax.Parse(s.text)
+	tree, err := s.Parse(e.namespace)
 	if err != nil || tree.Root == nil {
 		return t, nil
 	}
@@ -92,11 +92,11 @@ var serverWords = syntax.NewKeywords(`information_schema version current_setting
 
 // asksAboutServer reports whether a query has a name of PostgreSQL's catalogue.
 func asksAboutServer(s *statement) bool {
-	if s.verb != "SELECT" && s.verb != "WITH" {
+	if s.Verb != "SELECT" && s.Verb != "WITH" {
 		return false
 	}
-	for t := range syntax.Scan(s.text) {
-		if t.Kind == syntax.Word && (serverWords.Has(t.Text) || strings.HasPrefix(t.Text, "pg_")) {
+	for t := range syntax.Scan(s.Text) {
+		if t.Kind == syntax.Word && (serverWords.Has(t.Text) || strings.HasPrefix(t.Folded(), "pg_")) {
 			return true
 		}
 	}
@@ -108,8 +108,8 @@ func (n *session) requireOwner(ctx context.Context, s *statement) error {
 	if n.owns || n.identity.Admin || n.server.cfg.Trusted {
 		return nil
 	}
-	d, err := n.sql.Describe(ctx, s.text)
-	if err != nil || d.Kind.Needs <= database.PrivilegeRead || s.verb == "PRAGMA" {
+	d, err := n.sql.Describe(ctx, s.Text)
+	if err != nil || d.Kind.Needs <= database.PrivilegeRead || s.Verb == "PRAGMA" {
 		return err
 	}
 	all, err := n.server.cfg.Databases.Databases(ctx, false)

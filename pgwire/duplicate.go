@@ -110,7 +110,7 @@ func (e *executor) findDuplicate(
 // postgresql database, or "" unless the statement writes one row.
 func (e *executor) computedDuplicate(index string, s *statement, args []storage.SQLValue) (_ string, err error) {
 	defer pgsql.Recover(&err)
-	if !e.n.exact() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
+	if !e.n.databaseIsPostgreSQL() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
 		return "", nil
 	}
 	t := s.Tables[0]

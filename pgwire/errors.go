@@ -30,8 +30,8 @@ func mapOffset(err error, to func(offset int) int) error {
 func (t *translation) traced(err error) error {
 	e, ok := errors.AsType[*storage.SQLError](err)
 	switch {
-	case ok && t.unread != nil && e.State == "42601" && e.Offset > 0 && e.Offset < t.unread.Offset:
-		return t.unread
+	case ok && t.parseErr != nil && e.State == "42601" && e.Offset > 0 && e.Offset < t.parseErr.Offset:
+		return t.parseErr
 	case ok && t.Origin != nil:
 		return mapOffset(err, func(offset int) int { return t.Origin(offset-1) + 1 })
 	}
@@ -62,15 +62,15 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	}
 	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
 	switch {
-	case failure.Message == foreignKeyFailed && e.n.exact():
+	case failure.Message == foreignKeyFailed && e.n.databaseIsPostgreSQL():
 		err = e.brokenReference(err, s, args)
-	case !ofSQLite && e.n.exact():
+	case !ofSQLite && e.n.databaseIsPostgreSQL():
 		err = withNames(err, failure.Message)
 	default:
 		err = e.describeViolation(err, kind, what, s, args)
 	}
 	if v, ok := err.(*violated); ok {
-		if ofSQLite && e.n.exact() {
+		if ofSQLite && e.n.databaseIsPostgreSQL() {
 			v.reword(kind, s)
 		}
 		v.namespace = cmp.Or(v.namespace, e.namespace)

@@ -105,7 +105,7 @@ func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag st
 			return tag, err
 		}
 		if database.StateOf(err) != database.StateStale {
-			return "", e.violation(toCharOffset(err, s.text), s, args)
+			return "", e.violation(toCharOffset(err, s.Source), s, args)
 		}
 		e.schema = nil
 	}
@@ -126,7 +126,7 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		return "", err
 	}
 	if s.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
-		if err := pgddl.CheckImported(e.schema, s.text, args, e.n.server.hasLevel); err != nil {
+		if err := pgddl.CheckImported(e.schema, s.Text, args, e.n.server.hasLevel); err != nil {
 			return "", err
 		}
 	}
@@ -151,10 +151,10 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 		err := e.askCatalog(s.translation, args, out.Columns, out.Row)
 		return "SELECT " + strconv.FormatInt(out.count, 10), err
 	}
-	return e.askDatabase(s, args, out)
+	return e.runOnDatabase(s, args, out)
 }
 
-func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *result) (string, error) {
+func (e *executor) runOnDatabase(s *statement, args []storage.SQLValue, out *result) (string, error) {
 	if _, copies := out.to.(*copySink); !s.prepared && !copies { // COPY FROM reads 64 bits
 		out.narrow = narrowColumns(s.Columns, false)
 	}
@@ -167,7 +167,7 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 		err = nil
 	}
 	if err == nil && done.Kind.Transaction == "BEGIN" {
-		err = e.n.setAccess(syntax.Tokens(s.text), true)
+		err = e.n.setAccess(s.Tokens(), true)
 	}
 	tag := s.tag(done)
 	e.noteDrawn(s, tag, done)
@@ -178,7 +178,7 @@ func (e *executor) askDatabase(s *statement, args []storage.SQLValue, out *resul
 func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLStatement {
 	in := storage.SQLStatement{SQL: s.SQL, Args: append(args, s.keys...), Alone: true, Continues: s.continues}
 	switch {
-	case !e.n.exact() && s.beginsWriting():
+	case !e.n.databaseIsPostgreSQL() && s.beginsWriting():
 		in.Lock, in.Patience = true, e.n.timeLimit(false)
 	case s.tree == nil:
 	case s.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
@@ -189,7 +189,7 @@ func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLSta
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
 	}
-	in.Appends = s.verb == "INSERT" && e.n.sql.Status() == database.TxOpen && (!e.locksRows() || e.tx.validated) &&
+	in.Appends = s.Verb == "INSERT" && e.n.sql.Status() == database.TxOpen && (!e.locksRows() || e.tx.validated) &&
 		s.appends()
 	return in
 }
@@ -200,8 +200,8 @@ func (s *statement) fit(
 ) (fitted []storage.SQLValue, err error) {
 	fitted = slices.Clone(args)
 	for i := 0; err == nil && i < min(len(args), len(s.Params)); i++ {
-		if now, told := &s.Params[i], &s.params[i]; now.Known() && (now.OID != told.OID || now.Descriptor() != told.Descriptor()) {
-			fitted[i], err = types.Assign(args[i], told.In(zone), now.In(zone))
+		if now, described := &s.Params[i], &s.params[i]; now.Known() && (now.OID != described.OID || now.Descriptor() != described.Descriptor()) {
+			fitted[i], err = types.Assign(args[i], described.In(zone), now.In(zone))
 		} else if now.Sized {
 			fitted[i], err = now.Fit(args[i])
 		}
@@ -265,7 +265,7 @@ func (e *executor) end(err error) error {
 
 // tag returns the statement's command tag for CommandComplete.
 func (s *statement) tag(done storage.SQLOutcome) string {
-	verb := s.verb
+	verb := s.Verb
 	if s.tree != nil {
 		if change, ok := s.tree.Root.(*syntax.Change); ok {
 			verb = change.Verb
@@ -282,7 +282,7 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 	case "SELECT", "VALUES", "TABLE", "WITH", "(", "PRAGMA", "EXPLAIN":
 		return "SELECT " + strconv.FormatInt(done.Rows, 10)
 	case "CREATE", "DROP", "ALTER":
-		for t := range syntax.Scan(s.text) {
+		for t := range syntax.Scan(s.Text) {
 			if t.Is("TABLE") || t.Is("INDEX") || t.Is("VIEW") || t.Is("TRIGGER") {
 				return verb + " " + strings.ToUpper(t.Text)
 			}

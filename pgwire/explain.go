@@ -22,7 +22,7 @@ func (c *rowCounter) row([]storage.SQLValue) error {
 // explainAnalyze runs a query, and returns its plan with the number of its rows and its duration. It
 // refuses writes, because sessions and the console take every EXPLAIN for read-only.
 func (e *executor) explainAnalyze(s *statement, args []storage.SQLValue, out *result) (string, error) {
-	query := newStatement(s.Analyzes)
+	query := e.n.newStatement(s.Analyzes)
 	query.given = s.Params
 	if err := e.prepare(query); err != nil {
 		return "", err
@@ -35,7 +35,7 @@ func (e *executor) explainAnalyze(s *statement, args []storage.SQLValue, out *re
 		return "", err
 	}
 	elapsed := time.Since(start)
-	tag, err := e.askDatabase(s, args, out)
+	tag, err := e.runOnDatabase(s, args, out)
 	if err == nil {
 		err = out.Row([]storage.SQLValue{fmt.Sprint("Rows: ", rows.count)})
 	}

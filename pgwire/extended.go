@@ -11,7 +11,6 @@ import (
 
 	"trivet/pgsql"
 	"trivet/pgsql/bind"
-	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -33,7 +32,11 @@ func tooMany(what string) error {
 
 // parse answers Parse.
 func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
-	s := newStatement(m.Query)
+	s, rest := n.nextStatement(m.Query)
+	if n.hasStatement(rest) {
+		return errSeveral
+	}
+
 	for _, oid := range m.ParameterOIDs {
 		if oid == pgtype.UnknownOID {
 			oid = 0
@@ -53,13 +56,11 @@ func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
 
 // prepare prepares a statement and stores it under name.
 func (n *session) prepare(ctx context.Context, name string, s *statement) (err error) {
-	switch _, rest, _ := syntax.Cut(s.text); {
+	switch {
 	case len(n.statements) >= MaxPrepared:
 		return tooMany("prepared statements")
 	case name != "" && n.statements[name] != nil:
 		return pgsql.Errorf("42P05", "prepared statement %q already exists", name)
-	case syntax.Verb(rest) != "":
-		return errSeveral
 	}
 	if s, err = n.expand(s); err == nil && !s.isCommand() {
 		if err = n.in(ctx).prepare(s); err == nil {
@@ -174,7 +175,7 @@ func (n *session) execute(ctx context.Context, m *pgproto3.Execute) error {
 	}
 	out := &stream{n: n, columns: p.columns, formats: p.formats, quiet: true}
 	switch {
-	case p.s.verb == "":
+	case p.s.Verb == "":
 		n.send(&pgproto3.EmptyQueryResponse{})
 		return nil
 	case p.started:

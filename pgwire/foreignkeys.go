@@ -38,11 +38,11 @@ var (
 
 // concern reports whether a statement sets the pragma or depends on it.
 func (k *foreignKeys) concern(s *statement) bool {
-	if s.verb == "PRAGMA" {
-		return strings.Contains(strings.ToLower(s.text), "foreign_keys")
+	if s.Verb == "PRAGMA" {
+		return strings.Contains(strings.ToLower(s.Text), "foreign_keys")
 	}
-	return k.rebuilt && !transactionVerbs.Has(s.verb) &&
-		(k.off && !keylessVerbs.Has(s.verb) || k.orphans != "" || rebuildVerbs.Has(s.verb))
+	return k.rebuilt && !transactionVerbs.Has(s.Verb) &&
+		(k.off && !keylessVerbs.Has(s.Verb) || k.orphans != "" || rebuildVerbs.Has(s.Verb))
 }
 
 // ForeignKeysOff tells package ddl that a table may be dropped to be replaced.
@@ -64,7 +64,7 @@ func (e *executor) withKeys(s *statement, run func() error) error {
 	if !own {
 		return err
 	}
-	if err == nil && s.verb != "ALTER" && s.verb != "PRAGMA" {
+	if err == nil && s.Verb != "ALTER" && s.Verb != "PRAGMA" {
 		if err = e.findOrphans(s); err == nil && e.keys.orphans != "" {
 			return nil
 		}
@@ -98,7 +98,7 @@ const orphaned = `SELECT t.name, k."table" FROM sqlite_schema t, pragma_foreign_
 // findOrphans updates [foreignKeys.orphans], and tells the client when a transaction stays open.
 func (e *executor) findOrphans(s *statement) error {
 	before := e.keys.orphans
-	if s.verb != "DROP" && before == "" {
+	if s.Verb != "DROP" && before == "" {
 		return nil
 	}
 	var name storage.SQLValue

@@ -56,9 +56,9 @@ func (n *session) runChannelCommand(ctx context.Context, verb string, tokens []s
 	n.in(ctx).outdated() // the database may have been converted
 	payload := ""
 	switch {
-	case !n.exact() && verb == "UNLISTEN":
+	case !n.databaseIsPostgreSQL() && verb == "UNLISTEN":
 		return nil
-	case !n.exact():
+	case !n.databaseIsPostgreSQL():
 		return errNoChannels
 	case verb == "UNLISTEN" && len(tokens) == 1 && tokens[0].Is("*"):
 		n.listener.channels = nil

@@ -58,28 +58,32 @@ func (l *local) receive(m pgproto3.BackendMessage) {
 }
 
 // first returns the first statement of sql with numbered parameters, and the rest.
-func (l *local) first(ctx context.Context, sql string) (_ dialect.Numbered, rest string, err error) {
+func (l *local) first(ctx context.Context, sql string) (s *statement, text dialect.Numbered, rest string, err error) {
 	if !l.opened {
 		err = l.n.establish(ctx)
 		l.opened = err == nil
 	}
-	sql, rest, _ = syntax.Cut(sql)
-	return dialect.Number(sql), rest, err
+
+	s, rest = l.n.nextStatement(sql)
+	text = dialect.Number(&s.Statement)
+	if text.SQL != s.Source {
+		s = l.n.newStatement(text.SQL)
+	}
+	return s, text, rest, err
 }
 
 // Describe implements [storage.SQLSession].
 func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescription, err error) {
-	text, rest, err := l.first(ctx, sql)
-	s := newStatement(text.SQL)
+	s, text, rest, err := l.first(ctx, sql)
 	switch {
-	case err != nil, s.verb == "":
+	case err != nil, s.Verb == "":
 		d.Empty = err == nil
 	case s.isCommand():
-		d.Kind.ReadOnly, d.Columns = s.verb == "SHOW", localColumns(l.n.columns(s))
+		d.Kind.ReadOnly, d.Columns = s.Verb == "SHOW", localColumns(l.n.columns(s))
 	default:
 		var t *translation
 		if t, d, err = l.n.in(ctx).describe(s); err != nil {
-			err = toCharOffset(err, s.text)
+			err = toCharOffset(err, s.Source)
 			break
 		}
 		d.Columns = localColumns(t.shapeOf(d.Columns))
@@ -95,11 +99,10 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 func (l *local) Run(
 	ctx context.Context, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, rest string, err error) {
-	text, rest, err := l.first(ctx, in.SQL)
-	s := newStatement(text.SQL)
+	s, text, rest, err := l.first(ctx, in.SQL)
 	switch {
-	case err != nil, s.verb == "":
-	case in.Alone && syntax.Verb(rest) != "":
+	case err != nil, s.Verb == "":
+	case in.Alone && l.n.hasStatement(rest):
 		err = &storage.SQLError{State: "42601", Message: "there is more than one statement",
 			Hint: "send them one by one"}
 	default:
@@ -118,11 +121,11 @@ var changingTags = syntax.NewKeywords("INSERT UPDATE DELETE MERGE")
 func (l *local) run(
 	ctx context.Context, s *statement, text dialect.Numbered, in storage.SQLStatement, to storage.SQLSink,
 ) (out storage.SQLOutcome, err error) {
-	if s.verb == "COPY" {
+	if s.Verb == "COPY" {
 		return out, pgsql.Unsupported("COPY without a connection", "use INSERT or SELECT")
 	}
 	var args []storage.SQLValue
-	if text.Positional+len(text.Names) > 0 && !s.isCommand() && (s.verb != "CREATE" || len(in.Args) > 0) {
+	if text.Positional+len(text.Names) > 0 && !s.isCommand() && (s.Verb != "CREATE" || len(in.Args) > 0) {
 		if args, err = l.bind(ctx, s, text, in); err != nil {
 			return out, err
 		}
@@ -133,12 +136,12 @@ func (l *local) run(
 		out.Changed, _ = strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)
 	}
 	switch {
-	case s.verb == "SAVEPOINT", s.verb == "RELEASE":
-		out.Kind.Savepoint = s.verb
-	case transactionVerbs.Has(s.verb):
-		out.Kind.Transaction = cmp.Or(tag, s.verb)
+	case s.Verb == "SAVEPOINT", s.Verb == "RELEASE":
+		out.Kind.Savepoint = s.Verb
+	case transactionVerbs.Has(s.Verb):
+		out.Kind.Transaction = cmp.Or(tag, s.Verb)
 	}
-	if tag == "ROLLBACK" && (s.verb == "COMMIT" || s.verb == "END") && err == nil {
+	if tag == "ROLLBACK" && (s.Verb == "COMMIT" || s.Verb == "END") && err == nil {
 		err = pgsql.Errorf("25P02", "the transaction was rolled back, because a statement has failed")
 	}
 	return out, err
@@ -210,7 +213,7 @@ func (l *local) Transaction(ctx context.Context, all []storage.SQLStatement) (re
 		return result, &storage.SQLError{State: database.StateInTransaction, Message: "a transaction is open"}
 	}
 	for _, in := range all {
-		if transactionVerbs.Has(syntax.Verb(in.SQL)) {
+		if transactionVerbs.Has(syntax.VerbIn(pgsql.PostgreSQL, in.SQL)) {
 			return result, &storage.SQLError{State: database.StateInTransaction,
 				Message: "the statements are one transaction already", Hint: "leave out BEGIN and COMMIT"}
 		}

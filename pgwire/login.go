@@ -1,15 +1,15 @@
 package pgwire
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
-
-	"crypto/tls"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -227,6 +227,10 @@ func (n *session) open() error {
 			}
 		}
 	}
+	if n.database == mailview.PostgreSQLDatabase {
+		n.alias, n.database = n.database, storage.MailDatabase
+		n.settings[mailview.DialectSetting] = string(pgsql.PostgreSQL)
+	}
 	if err := checkSetting("trivet.dialect", n.settings["trivet.dialect"]); err != nil {
 		return err
 	}
@@ -245,7 +249,7 @@ func (n *session) open() error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.shown = activity{user: n.user, database: n.database, application: n.settings["application_name"], client: n.conn.RemoteAddr(), status: 'I', connected: time.Now()}
+	n.shown = activity{user: n.user, database: n.databaseAlias(), application: n.settings["application_name"], client: n.conn.RemoteAddr(), status: 'I', connected: time.Now()}
 	if !n.server.cfg.Trusted {
 		n.shown.user = n.identity.Address
 	}
@@ -261,13 +265,20 @@ func (n *session) attach(sql storage.SQLSession) {
 	n.executor.tx.context.Process = int64(n.pid)
 	n.executor.tx.context.Session = sessionName(n.pid)
 	n.executor.tx.context.Locks = map[string]int{}
+	n.setConstants()
+	n.statements, n.portals, n.cursors = map[string]*statement{}, map[string]*portal{}, map[string]*cursor{}
+}
+
+func (n *session) setConstants() {
 	n.constants = map[string]string{
 		"current_user": n.user, "session_user": n.user, "current_role": n.user, "user": n.user,
 		"current_database": n.database, "current_catalog": n.database, "current_schema": "public",
 		"version": "PostgreSQL " + serverVersion + " (Trivet " + n.server.cfg.Version + ", SQLite)",
 	}
-	n.statements, n.portals, n.cursors = map[string]*statement{}, map[string]*portal{}, map[string]*cursor{}
 }
+
+// databaseAlias returns the name by which the client knows its database.
+func (n *session) databaseAlias() string { return cmp.Or(n.alias, n.database) }
 
 // establish settles the dialect and the initial settings of an attached session.
 func (n *session) establish(ctx context.Context) error {
@@ -294,7 +305,7 @@ func (n *session) reported() map[string]string {
 	for _, name := range announced {
 		all[name] = n.announcedValue(name)
 	}
-	if n.exact() {
+	if n.databaseIsPostgreSQL() {
 		all["trivet.dialect"] = string(pgsql.PostgreSQL)
 	}
 	return all

@@ -17,14 +17,7 @@ func (e *executor) mailViews() func(string) *schema.Table {
 	if e.procedure != nil {
 		return nil
 	}
-	return func(name string) *schema.Table {
-		for _, view := range append(storage.MailViews(), helpView) {
-			if strings.EqualFold(view.Name, name) {
-				return mailTable(view, e.n.exact())
-			}
-		}
-		return nil
-	}
+	return e.mailView
 }
 
 // helpView describes the view that lists the others.
@@ -43,4 +36,21 @@ func mailTable(view storage.MailView, exact bool) *schema.Table {
 		t.Columns = append(t.Columns, column)
 	}
 	return t
+}
+
+// listedMailView implements [catalog.Session.Mail].
+func (e *executor) listedMailView(name string) *schema.Table {
+	if e.n.database != storage.MailDatabase || !e.n.databaseIsPostgreSQL() {
+		return nil
+	}
+	return e.mailView(name)
+}
+
+func (e *executor) mailView(name string) *schema.Table {
+	for _, view := range append(storage.MailViews(), helpView) {
+		if strings.EqualFold(view.Name, name) {
+			return mailTable(view, e.n.databaseIsPostgreSQL())
+		}
+	}
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"trivet/pgsql"
 	"trivet/pgsql/bind"
 	"trivet/pgsql/syntax"
 	"trivet/pgwire/catalog"
@@ -23,9 +24,8 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	first := n.pending == ""
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
 	sql, n.pending = n.pending+sql, ""
-	verb := syntax.Verb(sql)
-	_, rest, open := syntax.Cut(sql)
-	switch open = open && !n.exact(); {
+	s, rest := n.nextStatement(sql)
+	switch open := s.Open && !n.databaseIsPostgreSQL(); {
 	case open && stray:
 		return &storage.SQLError{State: "42601", Hint: "end its body with END;",
 			Message: "an earlier CREATE TRIGGER is not complete, so nothing since then has run"}
@@ -35,39 +35,37 @@ func (n *session) simple(ctx context.Context, sql string) error {
 		}
 		n.pending = sql + "\n"
 		fallthrough
-	case verb == "":
+	case s.Verb == "":
 		n.send(&pgproto3.EmptyQueryResponse{})
 		return nil
-	case n.exact() || syntax.Verb(rest) == "" || n.sql.Status() != 'I' || !oneTransaction(sql):
-		return n.script(ctx, sql, verb)
+	case n.databaseIsPostgreSQL() || !n.hasStatement(rest) || n.sql.Status() != 'I' || !oneTransaction(sql):
+		return n.script(ctx, sql, s)
 	}
 	if err := n.in(ctx).do("BEGIN"); err != nil {
 		return err
 	}
-	err := n.script(ctx, sql, verb)
+	err := n.script(ctx, sql, s)
 	return n.in(ctx).end(err)
 }
 
 // oneTransaction reports whether a batch can run as one transaction, that is, whether it has no
 // transaction control, VACUUM or COPY.
 func oneTransaction(sql string) bool {
-	for ; sql != ""; _, sql, _ = syntax.Cut(sql) {
-		if verb := syntax.Verb(sql); transactionVerbs.Has(verb) || verb == "VACUUM" ||
-			verb == "COPY" {
+	for s, rest := syntax.Next(pgsql.Mixed, sql); s.Verb != ""; s, rest = syntax.Next(pgsql.Mixed, rest) {
+		if transactionVerbs.Has(s.Verb) || s.Verb == "VACUUM" || s.Verb == "COPY" {
 			return false
 		}
 	}
 	return true
 }
 
-// script runs the statements of a Query, given the verb of the first.
-func (n *session) script(ctx context.Context, sql, verb string) error {
-	for at := 0; verb != ""; {
-		first, rest, _ := syntax.Cut(sql[at:])
-		s := &statement{text: first, verb: verb}
-		verb = syntax.Verb(rest)
+// script runs the statements of a Query, given the first.
+func (n *session) script(ctx context.Context, sql string, s *statement) error {
+	for at := 0; ; {
+		rest := sql[at+len(s.Source):]
+		more := n.hasStatement(rest)
 		n.settle()
-		if verb != "" && n.mayBegin(s) {
+		if more && n.mayBegin(s) {
 			if err := n.beginImplicit(ctx); err != nil {
 				return err
 			}
@@ -79,9 +77,13 @@ func (n *session) script(ctx context.Context, sql, verb string) error {
 			})
 		}
 		n.complete(tag)
-		at += len(first)
+		if !more {
+			return nil
+		}
+
+		at += len(s.Source)
+		s, _ = n.nextStatement(rest)
 	}
-	return nil
 }
 
 // run runs a statement and returns its command tag.
@@ -89,16 +91,16 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 	tag string, err error) {
 	ctx, cancel := n.limited(ctx)
 	defer cancel()
-	n.recordQuery(s.text)
+	n.recordQuery(s.Source)
 	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
-	if begins := s.verb == "BEGIN" || s.verb == "START"; begins && n.exact() && !n.block.implicit &&
+	if begins := s.Verb == "BEGIN" || s.Verb == "START"; begins && n.databaseIsPostgreSQL() && !n.block.implicit &&
 		n.sql.Status() == 'T' {
 		n.notice("25001", "there is already a transaction in progress")
 		_, err := n.controlBlock(s)
 		return "BEGIN", err
-	} else if n.block.implicit && transactionVerbs.Has(s.verb) {
+	} else if n.block.implicit && transactionVerbs.Has(s.Verb) {
 		if done, err := n.controlBlock(s); done {
 			return "BEGIN", err
 		}

@@ -45,8 +45,8 @@ func (n *session) checkWritable() error {
 // checkAccess refuses a write if the client has set READ ONLY.
 func (e *executor) checkAccess(s *statement) error {
 	refusal := e.n.checkWritable()
-	if refusal == nil || transactionVerbs.Has(s.verb) || s.System || s.readOnly ||
-		s.verb == "SELECT" && !s.schema.IsPostgreSQL() { // only there do functions write
+	if refusal == nil || transactionVerbs.Has(s.Verb) || s.System || s.readOnly ||
+		s.Verb == "SELECT" && !s.schema.IsPostgreSQL() { // only there do functions write
 		return nil
 	} else if s.definition() != nil {
 		return refusal

@@ -57,7 +57,7 @@ func (p *procedure) extend() { p.until = time.Now().Add(database.DefaultTransact
 // doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
 func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	defer pgsql.Recover(&err)
-	c := &routine.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
+	c := &syntax.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
 		At: tree.Root.Extent().From + 1}
 	var body syntax.Token
 	for !c.Done() || body.Kind == syntax.End {
@@ -128,7 +128,7 @@ func (f rowSink) row(values []storage.SQLValue) error {
 func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
 	s, ok := in.Prepared.(*statement)
 	if !ok {
-		s = newStatement(in.Text)
+		s = p.e.n.newStatement(in.Text)
 		s.given, s.params, in.Prepared = in.Params, in.Params, s
 	}
 	if !strings.Contains(in.Text, "$") {

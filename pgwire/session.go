@@ -29,12 +29,13 @@ type session struct {
 	crowded bool   // the connection limit was exceeded
 	counted bool   // counted against its user's limit
 
-	user      string // as the client wrote it
+	user      string // as the client wrote it; in a postgresql database, the account's address
 	identity  auth.Identity
 	watch     *auth.Connection // nil for the operator
 	database  string
-	owns      bool // the user is known to own the database
-	readsMail bool // fixed at the start, so that no script can change it
+	alias     string // the name by which the client has asked for it, if that differs
+	owns      bool   // the user is known to own the database
+	readsMail bool   // fixed at the start, so that no script can change it
 	sql       storage.SQLSession
 	settings  map[string]string // by SET and the StartupMessage, lower case
 	began     map[string]string // the settings from the StartupMessage
@@ -290,7 +291,7 @@ func (n *session) interrupt() {
 func (n *session) send(m pgproto3.BackendMessage) {
 	notice, _ := m.(*pgproto3.NoticeResponse)
 	switch {
-	case notice != nil && n.exact() && pgsetting.Hides(n.settings, notice.Severity):
+	case notice != nil && n.databaseIsPostgreSQL() && pgsetting.Hides(n.settings, notice.Severity):
 	case n.local != nil:
 		n.local.receive(m)
 	default:

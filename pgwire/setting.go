@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -33,8 +34,11 @@ var startupWords = syntax.NewKeywords("user database options")
 
 // adoptSettings checks the settings of the StartupMessage, and adds those that describe the session.
 func (n *session) adoptSettings() (err error) {
-	checked := map[string]string{"session_authorization": n.user,
-		"is_superuser": n.reported()["is_superuser"], "trivet_version": n.server.cfg.Version}
+	n.user = cmp.Or(n.identity.Address, n.user) // or another spelling of the login would pass a test of current_user
+	n.setConstants()
+
+	checked := map[string]string{pgsetting.User: n.user, pgsetting.Database: n.databaseAlias(),
+		"is_superuser": n.reported()["is_superuser"], pgsetting.Version: n.server.cfg.Version}
 	for name, value := range n.settings {
 		switch {
 		case startupWords.Has(name), strings.HasPrefix(name, "_pq_."):
@@ -105,11 +109,11 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 func (n *session) checked(name, value string) (string, error) {
 	if name == mailview.DialectSetting && n.database == storage.MailDatabase && value != n.began[name] {
 		return "", &pgsql.Error{State: "55P02", Message: name + " cannot be changed in a session",
-			Hint: "connect with options=-c" + name + "=postgresql"}
+			Hint: "for PostgreSQL's dialect, connect to the database " + mailview.PostgreSQLDatabase}
 	}
 	if name == "trivet.dialect" {
 		return value, n.checkDialect(value)
-	} else if n.exact() {
+	} else if n.databaseIsPostgreSQL() {
 		return pgsetting.Check(name, value, n.user)
 	} else if name == "intervalstyle" {
 		value = strings.ToLower(value)
@@ -128,7 +132,7 @@ func (n *session) withDefault(settings map[string]string, reset func(string) boo
 		case !reset(name):
 		case ok:
 			settings[name] = began
-		case n.exact() && pgsetting.Custom(name):
+		case n.databaseIsPostgreSQL() && pgsetting.Custom(name):
 			settings[name] = ""
 		default:
 			delete(settings, name)
@@ -155,7 +159,7 @@ func (n *session) applySettings(r *sqlfunc.Report) error {
 
 // styled returns a value and the type with which to send it as text.
 func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, types.Type) {
-	if n.exact() || !t.Is(types.Bytea) && (!t.IsArray() || !t.Element().Is(types.Bytea)) {
+	if n.databaseIsPostgreSQL() || !t.Is(types.Bytea) && (!t.IsArray() || !t.Element().Is(types.Bytea)) {
 		v, t = pgsetting.Restyle(v, t, n.settings)
 	}
 	return v, t.In(n.zone())
@@ -163,7 +167,7 @@ func (n *session) styled(v storage.SQLValue, t types.Type) (storage.SQLValue, ty
 
 // followsDateStyle reports whether DateStyle affects how a type is read.
 func (n *session) followsDateStyle(t types.Type) bool {
-	return n.exact() && (t.IsMoment() || t.Element().IsMoment())
+	return n.databaseIsPostgreSQL() && (t.IsMoment() || t.Element().IsMoment())
 }
 
 // monthFirst prepares a client's text to be read as a type, as DateStyle says.
@@ -177,7 +181,7 @@ func (n *session) monthFirst(text string, t types.Type) string {
 // checkDates refuses a definition whose dates would be read otherwise later.
 func (n *session) checkDates(tree *syntax.Tree) (err error) {
 	for _, t := range tree.Tokens {
-		if err == nil && t.Kind == syntax.String && n.exact() {
+		if err == nil && t.Kind == syntax.String && n.databaseIsPostgreSQL() {
 			err = pgsetting.CheckDefinition(t.Value(), n.settings)
 		}
 	}
@@ -198,7 +202,7 @@ var announced = []string{"application_name", "client_encoding", "DateStyle", "In
 // announcedValue returns the value of one of the announced settings.
 func (n *session) announcedValue(name string) string {
 	settings, key := n.settings, strings.ToLower(name)
-	if !n.exact() && key != "application_name" && settings[key] != "iso_8601" {
+	if !n.databaseIsPostgreSQL() && key != "application_name" && settings[key] != "iso_8601" {
 		settings = nil // it is ignored
 	}
 	value, _ := pgsetting.Value(settings, key)
@@ -226,7 +230,7 @@ func (n *session) limitIdling(status byte) {
 	if status == 'I' {
 		name = "idle_session_timeout"
 	}
-	if value := n.settings[name]; n.exact() && value != "" && value != "0" {
+	if value := n.settings[name]; n.databaseIsPostgreSQL() && value != "" && value != "0" {
 		limit, _ := pgsetting.Duration(value) // it was checked when it was set
 		n.idling = time.AfterFunc(limit, func() { n.askToEnd("terminating connection due to " + name) })
 	}

@@ -27,7 +27,7 @@ func (s *Server) hasLevel(level int) bool {
 
 // declaresSnapshots reports whether REPEATABLE READ is snapshot isolation in the database.
 func (e *executor) declaresSnapshots() (bool, error) {
-	if !e.n.exact() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
+	if !e.n.databaseIsPostgreSQL() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
 		return false, nil
 	}
 	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id"})
@@ -59,10 +59,10 @@ func takesSnapshot(in storage.SQLStatement) bool {
 
 // altersIsolation reports whether the statement is an ALTER DATABASE of [repeatableRead].
 func (s *statement) altersIsolation() bool {
-	if s.verb != "ALTER" || len(s.text) > syntax.MaxSize {
+	if s.Verb != "ALTER" || len(s.Text) > syntax.MaxSize {
 		return false
 	}
-	t := syntax.Tokens(s.text)
+	t := s.Tokens()
 	return len(t) > 6 && t[1].Is("DATABASE") && t[3].Is("SET") && settingName(t[4:7]) == repeatableRead
 }
 
@@ -75,7 +75,7 @@ func (e *executor) alterIsolation(tokens []syntax.Token) error {
 		return pgsql.Errorf("22023", "set %s to snapshot or serializable", repeatableRead)
 	case tokens[1].Folded() != e.n.database:
 		return pgsql.Unsupported("ALTER DATABASE of another database", "connect to that one")
-	case !e.n.exact():
+	case !e.n.databaseIsPostgreSQL():
 		return pgsql.Unsupported("snapshot isolation in this dialect", "see 'trivet database convert'")
 	case !e.n.server.hasLevel(dialect.SnapshotLevel):
 		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"trivet/pgsql"
@@ -33,8 +32,7 @@ const attempts = 20
 type statement struct {
 	continues bool // see [storage.SQLStatement.Continues]
 
-	text  string
-	verb  string
+	syntax.Statement
 	given []types.Type // parameter types that the client specified
 	*translation
 	keys []storage.SQLValue // its literals, if the translation is that of a template
@@ -48,7 +46,29 @@ type statement struct {
 	guessed  bool // Describe of a portal, with its parameters, may know the columns better
 }
 
-func newStatement(text string) *statement { return &statement{text: text, verb: syntax.Verb(text)} }
+// lexicalDialect returns the dialect by which the client's text is scanned. A connection to a sqlite
+// database has PostgreSQL's commands too.
+func (n *session) lexicalDialect() pgsql.Dialect {
+	if n.databaseIsPostgreSQL() && !n.untranslated() {
+		return pgsql.PostgreSQL
+	}
+	return pgsql.Mixed
+}
+
+// nextStatement returns the first statement of a script, and the rest.
+func (n *session) nextStatement(script string) (*statement, string) {
+	s, rest := syntax.Next(n.lexicalDialect(), script)
+	return &statement{Statement: s}, rest
+}
+
+// hasStatement reports whether a text has more than comments and semicolons.
+func (n *session) hasStatement(text string) bool {
+	return syntax.VerbIn(n.lexicalDialect(), text) != ""
+}
+
+func (n *session) newStatement(text string) *statement {
+	return &statement{Statement: syntax.Read(n.lexicalDialect(), text)}
+}
 
 // translation is a statement translated for one version of the schema.
 type translation struct {
@@ -61,7 +81,7 @@ type translation struct {
 	valid    bool // SQLite has accepted it as a template
 	given    []types.Type
 	tree     *syntax.Tree // nil: it was not parsed, and goes to SQLite unchanged
-	unread   *pgsql.Error // the syntax error if parsing failed
+	parseErr *pgsql.Error // the syntax error if parsing failed
 }
 
 func (t *translation) definition() *syntax.Definition {
@@ -74,20 +94,20 @@ func (t *translation) definition() *syntax.Definition {
 
 // executor is the part of a session that translates and runs statements.
 type executor struct {
-	n         *session
-	ctx       context.Context // the current statement's, for callbacks from the binder and the catalogue
-	schema    *schema.Schema  // cached; nil: not loaded
-	declared  pgsql.Dialect   // of the last schema that was loaded
-	namespace string          // likewise
-	migrated  bool            // the open transaction has changed the schema
-	imported  bool            // the session has run COPY FROM
-	known     map[string]*translation
-	catalog   *catalog.Session
-	locks     map[string]*advisoryLock
-	holds     int // counts the transaction-level holds of those, for savepoints
-	drawn     drawn
-	keys      foreignKeys
-	tx        transaction
+	n            *session
+	ctx          context.Context // the current statement's, for callbacks from the binder and the catalogue
+	schema       *schema.Schema  // cached; nil: not loaded
+	declared     pgsql.Dialect   // of the last schema that was loaded
+	namespace    string          // likewise
+	migrated     bool            // the open transaction has changed the schema
+	imported     bool            // the session has run COPY FROM
+	translations map[string]*translation
+	catalog      *catalog.Session
+	locks        map[string]*advisoryLock
+	holds        int // counts the transaction-level holds of those, for savepoints
+	drawn        drawn
+	keys         foreignKeys
+	tx           transaction
 
 	procedure *procedure // the running DO or CALL, or nil
 	history   history
@@ -147,22 +167,22 @@ func (e *executor) current(t *translation) bool {
 
 // translate translates a statement for the cached schema.
 func (e *executor) translate(s *statement) (*translation, error) {
-	if t := e.known[s.text]; e.current(t) && slices.Equal(t.given, s.given) {
+	if t := e.translations[s.Text]; e.current(t) && slices.Equal(t.given, s.given) {
 		return t, nil
 	}
-	short := len(s.text) <= keptText
-	if short { // copy it, so that the cache does not retain a long script around it
-		s.text = strings.Clone(s.text)
+	short := len(s.Text) <= keptText
+	if short {
+		s.Detach()
 	}
 	t, err := e.read(s)
 	if err != nil && e.outdated() {
 		t, err = e.read(s)
 	}
 	if err == nil && short && len(t.SQL) <= keptTree {
-		if e.known == nil || len(e.known) >= keptTranslations {
-			e.known = map[string]*translation{}
+		if e.translations == nil || len(e.translations) >= keptTranslations {
+			e.translations = map[string]*translation{}
 		}
-		e.known[s.text] = t
+		e.translations[s.Text] = t
 	}
 	return t, err
 }
@@ -174,17 +194,21 @@ var (
 )
 
 func (e *executor) read(s *statement) (t *translation, err error) {
-	t = &translation{Plan: bind.Plan{SQL: s.text}, dialect: e.dialect(), zone: e.Zone(),
+	t = &translation{Plan: bind.Plan{SQL: s.Text}, dialect: e.dialect(), zone: e.Zone(),
 		given: s.given}
-	if dataVerbs.Has(s.verb) {
+	if dataVerbs.Has(s.Verb) {
 		if t.schema, err = e.Schema(); err != nil {
 			return nil, err
 		}
 	}
 	if e.dialect() == pgsql.SQLite {
-		return e.passOn(s, t)
+		return e.withoutTranslation(s, t)
 	}
-	if t.tree, err = e.schema.Parse(s.text); errors.As(err, &t.unread) && t.unread.State == "42601" {
+	if s.Dialect != e.n.lexicalDialect() { // the database was converted after the statement was prepared
+		s.Statement = syntax.Read(e.n.lexicalDialect(), s.Source)
+	}
+	t.tree, err = s.Parse(e.namespace)
+	if errors.As(err, &t.parseErr) && t.parseErr.State == "42601" {
 		return t, e.n.refuseSQLite(t)
 	}
 	if err == nil {
@@ -249,7 +273,7 @@ func (e *executor) prepare(s *statement) error {
 	}
 	t, d, err := e.describe(s)
 	if err != nil {
-		return toCharOffset(err, s.text)
+		return toCharOffset(err, s.Source)
 	}
 	s.translation, s.prepared, s.shape = t, true, t.shapeOf(d.Columns)
 	s.params = make([]types.Type, max(len(s.given), len(t.Params), d.Parameters))
@@ -274,11 +298,11 @@ const tokenSize = 160
 
 // treeSize returns the memory that translating a long statement takes, if that is still to be done.
 func (e *executor) treeSize(s *statement) (bytes int64) {
-	if len(s.text) <= keptTree || len(s.text) > syntax.MaxSize || e.current(s.translation) ||
+	if len(s.Text) <= keptTree || len(s.Text) > syntax.MaxSize || e.current(s.translation) ||
 		e.dialect() == pgsql.SQLite {
 		return 0
 	}
-	for range syntax.Scan(s.text) {
+	for range syntax.Scan(s.Text) {
 		bytes += tokenSize
 	}
 	return bytes
@@ -288,7 +312,7 @@ func (e *executor) treeSize(s *statement) (bytes int64) {
 // definition is read again when it runs; others lose only details of their errors.
 func (s *statement) prune() {
 	switch {
-	case s.translation == nil || s.tree == nil || max(len(s.text), len(s.SQL)) <= keptTree:
+	case s.translation == nil || s.tree == nil || max(len(s.Text), len(s.SQL)) <= keptTree:
 	case s.definition() != nil:
 		s.translation = nil
 	default:
@@ -303,7 +327,7 @@ func (s *statement) prune() {
 // checkAborted returns the error of a failed transaction, so that it takes precedence over other
 // errors.
 func (e *executor) checkAborted(s *statement) error {
-	if e.n.sql.Status() != database.TxFailed || transactionVerbs.Has(s.verb) {
+	if e.n.sql.Status() != database.TxFailed || transactionVerbs.Has(s.Verb) {
 		return nil
 	}
 	return e.do("SELECT 1")

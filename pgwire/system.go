@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"trivet/pgsql/bind"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 	"trivet/pgwire/catalog"
 	"trivet/storage"
@@ -19,7 +21,7 @@ import (
 
 func (e *executor) newCatalog() *catalog.Session {
 	return &catalog.Session{
-		Database: e.n.database,
+		Database: e.n.databaseAlias(),
 		AllViews: e.n.database == storage.MailDatabase,
 		MaxTime:  database.DefaultReadTime,
 		Schema: func() (*schema.Schema, error) {
@@ -28,13 +30,15 @@ func (e *executor) newCatalog() *catalog.Session {
 		},
 		Rows: map[string]func() ([]catalog.Row, error){
 			"pg_database": e.databases, "pg_roles": e.roles, "pg_authid": e.roles,
-			"pg_user":     e.roles,
+			"pg_user": e.roles, "pg_shadow": e.roles, "pg_prepared_statements": e.n.listPrepared, "pg_cursors": e.n.listCursors,
 			"pg_settings": e.settings, "pg_show_all_settings": e.settings,
 			"pg_stat_activity": e.activities, "pg_timezone_names": catalog.TimeZones,
 			"pg_ts_config": e.n.searchConfigs, "pg_locks": e.listLocks,
 		},
 		Functions: e.functions(),
 		Sequences: e,
+		Grants:    e.grants,
+		Mail:      e.listedMailView,
 		Owner:     e.n.databaseOwner,
 		Dumping:   e.n.dumping,
 		Read:      e.readForCatalog,
@@ -50,6 +54,9 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	}
 	if t.Tables != nil && row != nil && (e.outdated() || t.schema != e.schema) {
 		return errStale
+	}
+	if warning := e.catalog.Incomplete(&t.Plan); warning != "" && row != nil {
+		e.n.notice("01000", warning)
 	}
 	if t.Arguments != "" && row != nil {
 		var last lastRow
@@ -70,7 +77,7 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 // readForCatalog implements [catalog.Session.Read]. The query may call a function that writes.
 func (e *executor) readForCatalog(sql string, args []any, row func([]any) error) error {
 	t := &translation{Plan: bind.Plan{SQL: sql}, schema: e.schema}
-	err := e.checkAccess(&statement{text: sql, verb: "SELECT", translation: t})
+	err := e.checkAccess(&statement{Statement: syntax.Read(pgsql.Mixed, sql), translation: t})
 	if err == nil {
 		_, err = e.exec(storage.SQLStatement{SQL: sql, Args: args}, rowFunc(row))
 	}
@@ -122,7 +129,7 @@ func (e *executor) functions() map[string]builtin.Function {
 		return pgsql.Must(e.signal(a.Int(0), true))
 	})
 	define("current_setting", "text bool? -> text", func(a builtin.Args) any {
-		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.n.exact() {
+		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.n.databaseIsPostgreSQL() {
 			return value
 		} else if a.Int(1) == 0 {
 			pgsql.Abort(pgsetting.Unknown(a.Text(0)))
@@ -143,7 +150,7 @@ func (e *executor) functions() map[string]builtin.Function {
 func (e *executor) databases() (rows []catalog.Row, err error) {
 	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
 	granted := func(g storage.DatabaseGrant) bool { return e.n.sees(g.Address) }
-	mail := storage.Database{Name: storage.MailDatabase, Owner: catalog.Owner}
+	mail := storage.Database{Name: cmp.Or(e.n.alias, storage.MailDatabase), Owner: catalog.Owner}
 	for _, d := range append(all, mail) {
 		if e.n.sees(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner {
 			rows = append(rows, catalog.Row{"oid": catalog.OID("database", d.Name),
@@ -173,7 +180,7 @@ func (e *executor) roles() (rows []catalog.Row, err error) {
 	accounts := []storage.Account{{Address: e.n.identity.Address}}
 	if user := e.n.sqlUser(); user.Admin || user.Operator {
 		accounts, err = e.n.server.cfg.Databases.Accounts(e.ctx)
-	} else if e.n.exact() {
+	} else if e.n.databaseIsPostgreSQL() {
 		var owner string
 		if owner, err = e.n.databaseOwner(); owner != e.n.identity.Address && owner != catalog.Owner {
 			accounts = append(accounts, storage.Account{Address: owner})
@@ -186,6 +193,48 @@ func (e *executor) roles() (rows []catalog.Row, err error) {
 			"usesysid": roleOID(a.Address), "usename": a.Address, "usesuper": a.Admin})
 	}
 	return rows, err
+}
+
+// grants implements [catalog.Session.Grants].
+func (e *executor) grants() (map[string]string, error) {
+	self := cmp.Or(e.n.identity.Address, e.n.user)
+	if e.n.database == storage.MailDatabase {
+		return map[string]string{self: "read"}, nil
+	}
+
+	all, err := e.n.server.cfg.Databases.Databases(e.ctx, false)
+	at := slices.IndexFunc(all, func(d storage.Database) bool { return d.Name == e.n.database })
+	if at < 0 {
+		return nil, err
+	}
+
+	d := all[at]
+	grants := map[string]string{}
+	for _, g := range d.Grants {
+		if e.n.sees(d.Owner) || e.n.sees(g.Address) {
+			grants[g.Address] = g.Privilege
+		}
+	}
+	if e.n.sees(d.Owner) {
+		grants[cmp.Or(d.Owner, catalog.Owner)] = "own"
+	}
+	return grants, nil
+}
+
+func (n *session) listPrepared() (rows []catalog.Row, err error) {
+	for name, s := range n.statements {
+		if name != "" {
+			rows = append(rows, catalog.Row{"name": name, "statement": s.Source})
+		}
+	}
+	return rows, nil
+}
+
+func (n *session) listCursors() (rows []catalog.Row, err error) {
+	for name, c := range n.cursors {
+		rows = append(rows, catalog.Row{"name": name, "is_holdable": c.hold, "is_binary": c.binary})
+	}
+	return rows, nil
 }
 
 func roleOID(address string) int64 {

@@ -11,14 +11,14 @@ import (
 // queries share one translation and one SQLite statement. It also returns the keys. It returns nil
 // if the query must be translated as written, which also gives errors their position.
 func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
-	if s.verb != "SELECT" || len(s.text) > keptText || e.dialect() == pgsql.SQLite {
+	if s.Verb != "SELECT" || len(s.Text) > keptText || e.dialect() == pgsql.SQLite {
 		return nil, nil
 	}
-	text, keys := syntax.Template(s.text)
+	text, keys := s.Template()
 	if keys == nil {
 		return nil, nil
 	}
-	template := &statement{text: text, verb: s.verb, given: make([]types.Type, len(keys))}
+	template := &statement{Statement: syntax.Read(s.Dialect, text), given: make([]types.Type, len(keys))}
 	for i, key := range keys {
 		if _, whole := key.(int64); whole {
 			template.given[i] = types.Of(types.Int8)

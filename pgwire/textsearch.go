@@ -28,7 +28,7 @@ func decodeSearch(data []byte, t types.Type) (_ storage.SQLValue, err error) {
 
 // searchConfigs returns the rows of pg_ts_config.
 func (n *session) searchConfigs() (rows []catalog.Row, err error) {
-	if !n.exact() {
+	if !n.databaseIsPostgreSQL() {
 		return nil, nil
 	}
 	const pgCatalog, defaultParser = 11, 3722

@@ -63,7 +63,7 @@ func (n *session) isolation() string {
 
 // showIsolation corrects the defaults of the isolation settings for a postgresql database.
 func (n *session) showIsolation(all map[string]string) {
-	if n.exact() {
+	if n.databaseIsPostgreSQL() {
 		const byDefault = "default_transaction_isolation"
 		all["transaction_isolation"] = n.isolation()
 		all[byDefault] = cmp.Or(n.settings[byDefault], "read committed")
@@ -71,7 +71,7 @@ func (n *session) showIsolation(all map[string]string) {
 }
 
 func (e *executor) readCommitted() bool {
-	return e.n.exact() && isolationLevels[e.n.isolation()]
+	return e.n.databaseIsPostgreSQL() && isolationLevels[e.n.isolation()]
 }
 
 // locksRows reports whether the transaction waits for the rows of others.
@@ -79,12 +79,12 @@ func (e *executor) locksRows() bool { return e.readCommitted() || e.snapshotIsol
 
 // locksAtAllLevels reports whether the leader's lock manager serves all isolation levels of the database.
 func (e *executor) locksAtAllLevels() bool {
-	return e.n.exact() && e.n.server.hasLevel(sqlfunc.LockingLevel)
+	return e.n.databaseIsPostgreSQL() && e.n.server.hasLevel(sqlfunc.LockingLevel)
 }
 
 // checkIsolation refuses a bad value of an isolation setting in a postgresql database.
 func (e *executor) checkIsolation(name, level string) error {
-	if !e.n.exact() || !strings.HasSuffix(name, "transaction_isolation") {
+	if !e.n.databaseIsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
 		return nil
 	}
 	level = strings.ToLower(level)
@@ -103,7 +103,7 @@ func (e *executor) checkIsolation(name, level string) error {
 // always serializable.
 func (n *session) setIsolation(modes []syntax.Token, this bool) error {
 	at := slices.IndexFunc(modes, func(t syntax.Token) bool { return t.Is("LEVEL") })
-	if !n.exact() || at < 0 || at+1 == len(modes) {
+	if !n.databaseIsPostgreSQL() || at < 0 || at+1 == len(modes) {
 		return nil
 	}
 	level := strings.ToLower(modes[at+1].Text)
@@ -122,7 +122,7 @@ var generators = syntax.NewKeywords("VALUES now nextval gen_random_uuid cast")
 // appends reports whether a statement inserts one row of plain values and returns something of it,
 // such as its key. See [database.Statement.Appends].
 func (s *statement) appends() bool {
-	if s.verb != "INSERT" || s.tree == nil || len(s.Tables) != 1 {
+	if s.Verb != "INSERT" || s.tree == nil || len(s.Tables) != 1 {
 		return false
 	}
 	t := s.Tables[0]
@@ -152,8 +152,8 @@ func (s *statement) appends() bool {
 
 // beginsWriting reports whether the statement is SQLite's BEGIN IMMEDIATE or BEGIN EXCLUSIVE.
 func (s *statement) beginsWriting() bool {
-	return s.verb == "BEGIN" &&
-		slices.ContainsFunc(syntax.Tokens(s.text), func(t syntax.Token) bool { return t.Is("IMMEDIATE") || t.Is("EXCLUSIVE") })
+	return s.Verb == "BEGIN" &&
+		slices.ContainsFunc(s.Tokens(), func(t syntax.Token) bool { return t.Is("IMMEDIATE") || t.Is("EXCLUSIVE") })
 }
 
 // lockStatement begins the translation of LOCK.

@@ -19,7 +19,7 @@ import (
 )
 
 func (s *statement) isCommand() bool {
-	switch s.verb {
+	switch s.Verb {
 	case "SET", "SHOW", "RESET", "DISCARD", "DEALLOCATE", "LISTEN", "UNLISTEN", "NOTIFY", "LOCK",
 		"CHECKPOINT", "DECLARE", "FETCH", "MOVE", "CLOSE", "PREPARE", "COPY":
 		return true
@@ -29,54 +29,54 @@ func (s *statement) isCommand() bool {
 
 // runCommand runs a utility statement and returns its command tag.
 func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (tag string, err error) {
-	if len(s.text) > syntax.MaxSize {
+	if len(s.Text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
-	if n.exact() {
-		if err := n.in(ctx).checkAborted(s); err != nil {
+	if n.databaseIsPostgreSQL() {
+		if err := cmp.Or(n.in(ctx).checkAborted(s), s.Err()); err != nil {
 			return "", err
 		}
 	}
-	switch tokens := syntax.Tokens(s.text)[1:]; s.verb {
+	switch tokens := s.Tokens()[1:]; s.Verb {
 	case "ALTER":
 		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
 	case "SHOW":
 		err = n.show(ctx, tokens, out)
 	case "SET":
-		if n.exact() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
+		if n.databaseIsPostgreSQL() && len(tokens) > 0 && tokens[0].Is("CONSTRAINTS") {
 			return "SET CONSTRAINTS", n.setConstraints(ctx, tokens)
 		}
-		if n.exact() && slices.ContainsFunc(tokens, namesPath) {
+		if n.databaseIsPostgreSQL() && slices.ContainsFunc(tokens, namesPath) {
 			n.in(ctx).outdated() // the schema may be new
 		}
 		err = n.set(tokens)
 	case "RESET":
 		err = n.reset(tokens)
 	case "COPY":
-		count, err := n.copy(ctx, s.text)
+		count, err := n.copy(ctx, s)
 		return "COPY " + strconv.FormatInt(count, 10), err
 	case "DECLARE":
-		return "DECLARE CURSOR", n.declare(ctx, s.text)
+		return "DECLARE CURSOR", n.declare(ctx, s)
 	case "FETCH", "MOVE":
-		count, err := n.fetch(ctx, s.text, out)
-		return s.verb + " " + strconv.FormatInt(count, 10), err
+		count, err := n.fetch(ctx, s, out)
+		return s.Verb + " " + strconv.FormatInt(count, 10), err
 	case "CLOSE":
-		return "CLOSE CURSOR", n.closeCursor(s.text)
+		return "CLOSE CURSOR", n.closeCursor(s)
 	case "PREPARE":
-		err = n.prepareSQL(ctx, s.text)
+		err = n.prepareSQL(ctx, s)
 	case "DISCARD":
 		return n.discard(ctx, tokens)
 	case "DEALLOCATE":
 		n.deallocate(tokens)
 	case "LISTEN", "UNLISTEN", "NOTIFY":
-		err = n.runChannelCommand(ctx, s.verb, tokens)
+		err = n.runChannelCommand(ctx, s.Verb, tokens)
 	case "LOCK":
 		if onlyReads(tokens) {
 			return "LOCK TABLE", n.in(ctx).lockToRead(tokens)
 		}
 		return "LOCK TABLE", n.in(ctx).lockTables(tokens)
 	}
-	return s.verb, err
+	return s.Verb, err
 }
 
 var discardable = syntax.NewKeywords("PLANS SEQUENCES TEMP TEMPORARY")
@@ -116,11 +116,11 @@ func (n *session) timeLimit(nowait bool) time.Duration {
 
 // columns returns the result columns of a utility statement, or nil.
 func (n *session) columns(s *statement) []bind.Column {
-	tokens := syntax.Tokens(s.text)
-	if s.verb == "SHOW" {
+	tokens := s.Tokens()
+	if s.Verb == "SHOW" {
 		return n.showColumns(settingName(tokens[1:]))
 	}
-	if c := n.cursors[tokens[len(tokens)-1].Value()]; s.verb == "FETCH" && c != nil {
+	if c := n.cursors[tokens[len(tokens)-1].Value()]; s.Verb == "FETCH" && c != nil {
 		return c.columns
 	}
 	return nil
@@ -141,10 +141,12 @@ func (n *session) reset(tokens []syntax.Token) error {
 	named := settingName(tokens)
 	named = cmp.Or(spelledSettings[named], named)
 	all := named == "all" || named == ""
-	if _, known := n.setting(named); n.exact() && !all && !known && !pgsetting.Custom(named) {
+	if _, known := n.setting(named); n.databaseIsPostgreSQL() && !all && !known && !pgsetting.Custom(named) {
 		return pgsetting.Unknown(named)
 	}
-	selected := func(name string) bool { return name == named || all && !(n.exact() && lasting.Has(name)) }
+	selected := func(name string) bool {
+		return name == named || all && !(n.databaseIsPostgreSQL() && lasting.Has(name))
+	}
 	n.settings, n.outside = n.withDefault(n.settings, selected), n.withDefault(n.outside, selected)
 	n.changed = true
 	return nil
@@ -162,7 +164,7 @@ var defaults = map[string]string{
 
 func (n *session) allSettings() map[string]string {
 	all := maps.Clone(defaults)
-	if n.exact() {
+	if n.databaseIsPostgreSQL() {
 		for name := range pgsetting.Defaults() {
 			all[name], _ = pgsetting.Value(n.settings, name)
 		}
@@ -201,7 +203,7 @@ func settingName(tokens []syntax.Token) string {
 // showColumns returns the result columns of SHOW name.
 func (n *session) showColumns(name string) (columns []bind.Column) {
 	names := []string{name}
-	if name == "all" && n.exact() {
+	if name == "all" && n.databaseIsPostgreSQL() {
 		names = []string{"name", "setting", "description"}
 	} else if name == "all" {
 		names = []string{"setting"}
@@ -254,7 +256,7 @@ func (n *session) set(tokens []syntax.Token) error {
 	if len(tokens) > 2 && tokens[0].Is("TIME") && tokens[1].Is("ZONE") {
 		name.WriteString("timezone")
 		into, tokens = &value, tokens[2:]
-	} else if n.exact() {
+	} else if n.databaseIsPostgreSQL() {
 		return n.setExactly(tokens, local)
 	} else if len(tokens) == 2 && settingWords[strings.ToUpper(tokens[0].Text)] != "" {
 		return n.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
@@ -280,7 +282,7 @@ func (n *session) configure(name, value string, local bool) (err error) {
 			return err
 		}
 	}
-	if !n.exact() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
+	if !n.databaseIsPostgreSQL() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
 		return nil // SET CONSTRAINTS …
 	}
 	if _, known := defaults[key]; !known && n.settings[key] == "" && len(n.settings) > pgsetting.MaxCount {
@@ -314,6 +316,9 @@ func (n *session) configure(name, value string, local bool) (err error) {
 		}
 		if n.outside == nil {
 			n.outside = n.settings
+		}
+		if _, known := n.outside[key]; !known && n.databaseIsPostgreSQL() && pgsetting.Custom(key) {
+			n.outside = with(n.outside, key, "") // its name stays known
 		}
 	} else if n.outside != nil {
 		n.outside = with(n.outside, key, value)

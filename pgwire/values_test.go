@@ -3,6 +3,8 @@ package pgwire
 import (
 	"testing"
 
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/pgsql/types"
 )
 
@@ -14,7 +16,7 @@ func FuzzValues(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		parseCopy("COPY " + string(data))
+		parseCopy(syntax.Read(pgsql.PostgreSQL, "COPY "+string(data)))
 		for _, info := range types.All {
 			kind := types.Of(info.OID)
 			decode(data, kind, formatBinary)

@@ -33,7 +33,7 @@ func (v *violated) reword(kind string, s *statement) {
 	v.namespace, _ = namespace.Split(v.table)
 	v.table, v.constraint = schema.Visible(v.table), schema.Visible(partition.OwnName(v.constraint))
 	switch {
-	case kind == "UNIQUE" && (s.verb == "CREATE" || s.verb == "ALTER"):
+	case kind == "UNIQUE" && (s.Verb == "CREATE" || s.Verb == "ALTER"):
 		v.message, v.detail = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table), ""
 	case kind == "UNIQUE":
 		v.message = fmt.Sprintf(`duplicate key value violates unique constraint "%s"`, v.constraint)
@@ -104,7 +104,7 @@ func referencesOf(s *statement) (all []reference, err error) {
 			continue // it has just been dropped, or its root has its keys
 		}
 		for _, c := range child.Constraints {
-			if c.Kind != syntax.ForeignKey || i == 0 && s.verb == "DELETE" || i > 0 && c.Parent != t.Name {
+			if c.Kind != syntax.ForeignKey || i == 0 && s.Verb == "DELETE" || i > 0 && c.Parent != t.Name {
 				continue
 			}
 			if parent := pgsql.Must(s.schema.Table(c.Parent)); parent != nil {
@@ -122,7 +122,7 @@ const referring = `type = 'table' AND
 // cascades reports whether the foreign key changes the child's rows, instead of refusing the statement.
 func (r reference) cascades(s *statement) bool {
 	action := r.OnUpdate
-	if s.verb == "DELETE" {
+	if s.Verb == "DELETE" {
 		action = r.OnDelete
 	}
 	return r.incoming && action != "" && action != "RESTRICT"

@@ -4,7 +4,7 @@
 RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states test-race-all \
 	upgrades meaning test-package reproducible \
 	sqltools davclients samba packages workerd \
-	models delivery postfix schedules sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
+	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
 	powercut queue backups years memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
@@ -105,6 +105,9 @@ sqlbig: build ## load, update and index a table of TRIVET_SQL_MB (2000) on three
 
 schedules: build ## compare 5,000 generated schedules of transactions with PostgreSQL
 	TRIVET_SCHEDULES=$${TRIVET_SCHEDULES:-5000} $(LONG) '^TestSchedulesBesidePostgreSQL$$' ./test/sql
+
+sqlforms: build ## send all recorded and 25,000 generated statements in forms that must not change their answers
+	$(LONG) '^TestFormsKeepAnswers$$' ./test/sql
 
 sqllogic: build ## compare with a plain SQLite: the sqllogictest files in TRIVET_SQLLOGIC if it is set, and 100 made-up databases
 	TRIVET_SQL_RANDOM=$${TRIVET_SQL_RANDOM:-100} $(LONG) '^(TestSQLLogic|TestRandomSQL)$$' ./test/sql

@@ -12,6 +12,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/dumpcheck"
+	"trivet/internal/pgsql/plpgsql"
 	"trivet/node"
 	"trivet/node/config"
 	"trivet/node/manage"
@@ -37,8 +38,12 @@ func (c databaseCommands) checkDump(ctx context.Context, path string) error {
 	var report dumpcheck.Report
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
-	err := nodeCommands(c).temporaryNode(serving, s, func(*node.Node) error {
-		if err := c.tryDump(ctx, path, &report); err != nil {
+	err := nodeCommands(c).temporaryNode(serving, s, func(n *node.Node) error {
+		err := c.tryDump(ctx, path, &report)
+		if err == nil {
+			err = checkBodies(ctx, n.Store, &report)
+		}
+		if err != nil {
 			return fmt.Errorf("%s was not checked completely: %w", path, err)
 		}
 		stop()
@@ -56,13 +61,33 @@ func (c databaseCommands) checkDump(ctx context.Context, path string) error {
 	if len(report.Refused) > 0 {
 		return fmt.Errorf("%s would not load; change the refused statements, and check it again", path)
 	}
+	if len(report.Failing) > 0 {
+		return fmt.Errorf("%s would load, but some of its functions would fail; change them, and check it again", path)
+	}
 	return nil
+}
+
+// dumpDatabase names the database into which a dump is loaded.
+const dumpDatabase = "dump"
+
+func checkBodies(ctx context.Context, store *storage.Store, report *dumpcheck.Report) error {
+	session, err := store.OpenSQL(ctx, storage.SQLUser{Operator: true}, dumpDatabase, storage.ConsistencySession)
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+
+	compiler, err := session.(plpgsql.Session).Compiler(ctx)
+	if err != nil {
+		return err
+	}
+	return report.CheckBodies(compiler)
 }
 
 // tryDump runs a dump in a new database, and adds each statement to report.
 func (c databaseCommands) tryDump(ctx context.Context, path string, report *dumpcheck.Report) error {
 	var made storage.Database
-	err := c.Ask(ctx, "database.create", manage.NewDatabase{Name: "dump", Dialect: dialect.PostgreSQL}, &made)
+	err := c.Ask(ctx, "database.create", manage.NewDatabase{Name: dumpDatabase, Dialect: dialect.PostgreSQL}, &made)
 	if err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/internal/pgsql/dialect"
+	"trivet/internal/pgsql/mailview"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/datadir"
@@ -83,9 +84,10 @@ func (d demonstration) sqlCommands(dir datadir.Dir) []string {
 		fmt.Sprintf("%s database add --data %s shop --dialect postgresql", os.Args[0], dir)}
 	if address, ok := d.Listen[config.ListenSQL]; ok {
 		if host, port, err := net.SplitHostPort(address); err == nil {
-			try = append(try,
-				fmt.Sprintf("PGPASSWORD='%s' psql 'host=%s port=%s user=%s dbname=%s'",
-					d.Accounts[0].Password, host, port, d.Accounts[0].Address, demoDatabase))
+			for _, database := range []string{demoDatabase, mailview.PostgreSQLDatabase} {
+				try = append(try, fmt.Sprintf("PGPASSWORD='%s' psql 'host=%s port=%s user=%s dbname=%s'",
+					d.Accounts[0].Password, host, port, d.Accounts[0].Address, database))
+			}
 		}
 	}
 	return try

@@ -1,17 +1,19 @@
 package main
 
 import (
+	"strings"
+
 	"trivet/internal/pgsql/dialect"
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
-	"trivet/storage/database"
 )
 
 // shellDialect holds the parts of the SQL shell that depend on the dialect.
 type shellDialect struct {
-	tables  string   // the query of \d
-	table   []string // the queries of \d NAME, which follows each as a literal
-	names   string   // the query of the names to complete
-	isWhole func(statement string) bool
+	tables string   // the query of \d
+	table  []string // the queries of \d NAME, which follows each as a literal
+	names  string   // the query of the names to complete
+	name   pgsql.Dialect
 }
 
 var sqliteShell = shellDialect{
@@ -26,7 +28,7 @@ var sqliteShell = shellDialect{
 	},
 	names: `SELECT name FROM pragma_table_list WHERE type <> 'shadow' UNION SELECT x.name
 		FROM pragma_table_list l, pragma_table_info(l.name) x WHERE l.type IN ('table', 'virtual')`,
-	isWhole: database.Complete,
+	name: pgsql.Mixed,
 }
 
 // listedName is the name of a row c of pg_class, with its schema unless the search path finds it.
@@ -47,12 +49,7 @@ var postgreSQLShell = shellDialect{
 	},
 	names: `SELECT table_name FROM information_schema.tables UNION
 		SELECT column_name FROM information_schema.columns`,
-	isWhole: func(statement string) (whole bool) {
-		for t := range syntax.Scan(statement) {
-			whole = t.Is(";")
-		}
-		return whole
-	},
+	name: pgsql.PostgreSQL,
 }
 
 // dialect returns the dialect of the shell's database.
@@ -61,4 +58,14 @@ func (s *sqlShell) dialect() shellDialect {
 		return postgreSQLShell
 	}
 	return sqliteShell
+}
+
+// isWhole reports whether the last statement of a text has its semicolon.
+func (d shellDialect) isWhole(text string) bool {
+	const next = "\nSELECT" // it is a statement of its own only then
+	s, rest := syntax.Next(d.name, text+next)
+	for rest != "" {
+		s, rest = syntax.Next(d.name, rest)
+	}
+	return s.Source[s.Start:] == next[1:] && strings.Contains(text, ";")
 }

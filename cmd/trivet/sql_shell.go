@@ -43,7 +43,7 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), `\`) {
 		return s.backslash(ctx, strings.Fields(text))
 	}
-	if _, _, open := syntax.Cut(text); open { // the server would wait for the rest
+	if first, _ := syntax.Next(s.dialect().name, text); first.Open { // the server would wait for the rest
 		return errors.New("CREATE TRIGGER is not complete, so nothing has run; its body must end with ; END")
 	}
 	begun := time.Now()

@@ -14,6 +14,8 @@ import (
 	"trivet/internal/base/lazyregexp"
 	"trivet/internal/pgsql/dialect"
 	"trivet/node/sites"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -155,9 +157,8 @@ func expand(
 }
 
 func splitScript(ctx context.Context, script string) (texts []string) {
-	inner := strings.Trim(script, "; \t\r\n")
-	if inner != "" && inner[0] != '-' && !strings.Contains(inner, ";") { // plainly one statement
-		return []string{script}
+	if s, rest := syntax.Next(pgsql.SQLite, script); s.Verb != "" && strings.Trim(rest, "; \t\r\n") == "" {
+		return []string{script} // the offsets of errors count from its beginning
 	}
 	for _, text := range statementsOf(ctx, script) {
 		texts = append(texts, text)

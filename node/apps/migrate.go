@@ -18,6 +18,7 @@ import (
 	"trivet/node/control"
 	"trivet/node/journal"
 	"trivet/node/sites"
+	"trivet/pgsql"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -237,14 +238,14 @@ func (p *plan) addMigration(ctx context.Context, name, script, done string, depl
 	}
 	p.notes = append(p.notes, fmt.Sprintf("migration %q has run", name))
 	if p.postgreSQL {
-		for line, statement := range postgreSQLStatements(upSection(script)) {
+		for line, statement := range split(ctx, pgsql.PostgreSQL, upSection(pgsql.PostgreSQL, script)) {
 			p.add(fmt.Sprint(name, ":", line), statement)
 		}
-		return nil
+		return ctx.Err()
 	}
 	p.add(name, database.RestrictDrops) // which also ends the PRAGMA foreign_keys of the last file
 	first := len(p.statements)
-	for line, statement := range statementsOf(ctx, upSection(script)) {
+	for line, statement := range statementsOf(ctx, upSection(pgsql.SQLite, script)) {
 		p.add(fmt.Sprint(name, ":", line), statement)
 	}
 	database.PrepareRebuild(p.statements[first:])

@@ -6,63 +6,28 @@ import (
 	"strings"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
-	"trivet/storage/database"
 )
 
-const comment = `--[^\n]*|/\*(?s:.*?)(?:\*/|$)`
-
-var (
-	// token matches a semicolon, or a string, quoted name or comment that may contain one.
-	token = lazyregexp.New(`;|'[^']*'?|"[^"]*"?|\x60[^\x60]*\x60?|\[[^\]]*\]?|` + comment)
-	// tokenOrTag also matches the beginning of a string in dollar quotes.
-	tokenOrTag = lazyregexp.New(token.String() + `|\B\$(?:[A-Za-z_]\w*)?\$`)
-	blank      = lazyregexp.New(`^(?:[\s;]+|` + comment + `)*`)
-)
-
-// statementsOf yields the statements of a script with their line numbers, until ctx ends.
+// statementsOf is [split] for SQLite's dialect.
 func statementsOf(ctx context.Context, script string) iter.Seq2[int, string] {
-	return split(script, func(script string) int { return statementEnd(ctx, script) })
+	return split(ctx, pgsql.SQLite, script)
 }
 
-// postgreSQLStatements is like statementsOf for PostgreSQL's SQL, which has other quotes.
-func postgreSQLStatements(script string) iter.Seq2[int, string] {
-	return split(script, func(script string) int {
-		first, _, _ := syntax.Cut(script)
-		return len(first)
-	})
-}
-
-// split yields the statements of a script. end returns the length of a script's first statement.
-func split(script string, end func(string) int) iter.Seq2[int, string] {
+// split yields the statements of a script with their line numbers, until ctx ends.
+func split(ctx context.Context, d pgsql.Dialect, script string) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
-		line := 1
-		take := func(n int) (taken string) {
-			taken, script = script[:n], script[n:]
-			line += strings.Count(taken, "\n")
-			return taken
-		}
-		for {
-			take(len(blank.FindString(script)))
-			if first := line; script == "" || !yield(first, take(end(script))) {
+		for line := 1; ctx.Err() == nil; {
+			s, rest := syntax.Next(d, script)
+			if s.Verb == "" || !yield(line+strings.Count(s.Source[:s.Start], "\n"), s.Source[s.Start:]) {
 				return
 			}
-		}
-	}
-}
 
-func statementEnd(ctx context.Context, script string) int {
-	for end := 0; ctx.Err() == nil; {
-		at := token.FindStringIndex(script[end:])
-		if at == nil {
-			break
-		}
-		semicolon := script[end+at[0]] == ';'
-		if end += at[1]; semicolon && database.Complete(script[:end]) { // not inside a trigger
-			return end
+			line += strings.Count(s.Source, "\n")
+			script = rest
 		}
 	}
-	return len(script)
 }
 
 // The comments by which dbmate, goose, sql-migrate, tern and node-sqlite divide a file.
@@ -74,19 +39,18 @@ var (
 )
 
 // upSection returns a migration script without its down section.
-func upSection(script string) string {
-	for at, up := 0, false; ; {
-		found := tokenOrTag.FindStringIndex(script[at:])
-		if found == nil {
-			return script
+func upSection(d pgsql.Dialect, script string) string {
+	up := false
+	for t := range syntax.Lex(d, script) {
+		if t.Kind != syntax.Comment {
+			continue
 		}
-		start, text := at+found[0], script[at+found[0]:at+found[1]]
+
+		text := strings.TrimSuffix(t.Text, "\r")
 		if downMark.MatchString(text) || up && bareDown.MatchString(text) {
-			return script[:start]
+			return script[:t.Pos]
 		}
-		at, up = at+found[1], up || upMark.MatchString(text)
-		if end := strings.Index(script[at:], text); text[0] == '$' && end >= 0 {
-			at += end + len(text)
-		}
+		up = up || upMark.MatchString(text)
 	}
+	return script
 }

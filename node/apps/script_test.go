@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"trivet/hosting"
+	"trivet/pgsql"
 	"trivet/storage"
 )
 
@@ -61,9 +62,11 @@ func TestUpSection(t *testing.T) {
 		{"-- Up\nA;\n", "-- Down\nB;"},
 		{"-- migrate:up\nSELECT $q$it's$q$;\n", "-- migrate:down\nB;"},
 		{"-- down\nA;", ""},
+		{"-- Up\r\nA;\r\n", "-- Down\r\nB;"},
+		{"/* /* */\n-- migrate:down\n*/ A;", ""},
 		{"INSERT INTO t VALUES ('\n-- migrate:down\n'); /*\n-- +goose Down\n*/ A;", ""},
 	} {
-		if got := upSection(c[0] + c[1]); got != c[0] {
+		if got := upSection(pgsql.PostgreSQL, c[0]+c[1]); got != c[0] {
 			t.Errorf("got %q, want %q", got, c[0])
 		}
 	}

@@ -32,11 +32,6 @@ type definitions struct {
 	session storage.SQLSession
 }
 
-// postgreSQLSession is a session of a database with the dialect postgresql.
-type postgreSQLSession interface {
-	Compiler(context.Context) (plpgsql.Compiler, error)
-}
-
 func (t *trial) database(ctx context.Context, name string) (err error) {
 	defer pgsql.Recover(&err)
 
@@ -47,7 +42,7 @@ func (t *trial) database(ctx context.Context, name string) (err error) {
 	defer session.Close()
 
 	d := definitions{t, name, session}
-	if translated, ok := session.(postgreSQLSession); ok {
+	if translated, ok := session.(plpgsql.Session); ok {
 		d.compilePostgreSQL(ctx, pgsql.Must(translated.Compiler(ctx)))
 	} else {
 		d.compileSQLite(ctx)
@@ -78,7 +73,7 @@ func (d definitions) compileView(ctx context.Context, s *schema.Schema, view *sc
 func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) {
 	s := c.Env.Schema
 	for _, r := range routine.Of(s).All() {
-		d.fails(r.Kind()+" "+r.Key(), beside(c, r.Name).Routine(r))
+		d.fails(r.Kind()+" "+r.Key(), c.Beside(r.Name).Routine(r))
 	}
 
 	for _, o := range pgsql.Must(s.Objects("type IN ('table', 'view')")) {
@@ -98,18 +93,9 @@ func (d definitions) compilePostgreSQL(ctx context.Context, c plpgsql.Compiler) 
 			d.compile(ctx, "materialized view "+o.Name, routine.FromHome(s, table.Source))
 		}
 		for _, g := range routine.Triggers(table) {
-			d.fails("trigger "+g.Name+" on "+o.Name, beside(c, o.Name).Trigger(table, g))
+			d.fails("trigger "+g.Name+" on "+o.Name, c.Beside(o.Name).Trigger(table, g))
 		}
 	}
-}
-
-// beside returns c with the search_path that the callers of an object probably have: its schema, and
-// then all others.
-func beside(c plpgsql.Compiler, object string) plpgsql.Compiler {
-	s := c.Env.Schema
-	path := append([]string{s.Path.SchemaOf(object)}, s.Path.All...)
-	c.Env.Schema = s.OnPath(syntax.Identifiers(path), "")
-	return c
 }
 
 func (d definitions) compileSQLite(ctx context.Context) {

@@ -31,7 +31,7 @@ func mayName(tokens []syntax.Token, column string) bool {
 // catalogue, because it writes, or may use a column that only the database can compare.
 func (b *binder) mustLockInside() bool {
 	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && inBoth(t.Value()) }
-	if !b.plan.System || !b.exact() || !slices.ContainsFunc(b.tree.Tokens, locks) {
+	if !b.plan.System || !b.databaseIsPostgreSQL() || !slices.ContainsFunc(b.tree.Tokens, locks) {
 		return false
 	}
 	if _, reads := b.tree.Root.(*syntax.Query); !reads || !onlyReads(b.tree) {
@@ -52,7 +52,7 @@ func (b *binder) mustLockInside() bool {
 // listed no others: pg-boss has one in a write.
 func (b *binder) seeksOtherLocks(n *syntax.Subquery) bool {
 	s, ok := n.Query.Terms[0].(*syntax.Select)
-	if !ok || !b.checks() || n.Keyword != "EXISTS" || s.Span != n.Query.Span || s.Groups != nil ||
+	if !ok || !b.hasExactTypes() || n.Keyword != "EXISTS" || s.Span != n.Query.Span || s.Groups != nil ||
 		s.Having != nil || len(s.Items) != 1 || len(s.Sources) != 1 || len(s.Conditions) != 1 {
 		return false
 	}

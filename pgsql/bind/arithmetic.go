@@ -26,7 +26,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 		return b.temporal(n, x, y)
 	}
 	if (n.Op == "<<" || n.Op == ">>") && (x.isNonNumericText() || y.isNonNumericText()) &&
-		(x.isStrict() || b.onStrictTables()) { // the operators of networks and ranges
+		(x.isStrict() || b.untypedIsPostgreSQL()) { // the operators of networks and ranges
 		return b.undefined(n, b.coerce(x, text), b.coerce(y, text))
 	}
 	operands := b.operands(x, y)
@@ -142,7 +142,7 @@ func (b *binder) temporal(n *syntax.Binary, x, y value) value {
 		return b.yield(n, "CAST("+days+" AS INTEGER)", integer)
 	case n.Op == "-" && (x.IsMoment() && y.IsMoment() || x.Is(types.Time) && y.Is(types.Time)):
 		return b.yield(n, call("timestamp_diff", left, right), interval)
-	case x.Is(types.Interval), y.Is(types.Interval), x.isStrict() && x.column, b.strict():
+	case x.Is(types.Interval), y.Is(types.Interval), x.isStrict() && x.column, b.sessionIsPostgreSQL():
 		return b.undefined(n, x, y)
 	}
 	return value{}

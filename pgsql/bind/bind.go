@@ -17,7 +17,7 @@ type Env struct {
 	Schema    *schema.Schema
 	Dialect   pgsql.Dialect
 	Zone      *time.Location    // the session's time zone; nil means UTC
-	Constants map[string]string // values such as current_user
+	Constants map[string]string // values such as current_user; but see [binder.sessionValue]
 	System    System            // nil if there is no system catalogue
 	// Mail, if set, returns the named mail view, or nil.
 	Mail func(name string) *schema.Table
@@ -27,6 +27,10 @@ type Env struct {
 
 	// onlyLastingEffects lets functions that at most send a notice run any number of times.
 	onlyLastingEffects bool
+	// accesses is shared with the binders of views and defaults.
+	accesses *accesses
+	// caller is the statement's Schema, while a view or a default is bound on the home path.
+	caller *schema.Schema
 }
 
 // System describes the system catalogue, which is a separate database.
@@ -44,6 +48,9 @@ type Plan struct {
 	Columns []Column        // nil if the binder could not determine them
 	Tables  []*schema.Table // the user tables that the statement names
 	Warning string          // sent to the client at each execution; may be empty
+
+	// Unplanned is SQL before it was rewritten for speed, or "" if it was not.
+	Unplanned string
 
 	System    bool     // the statement runs on the catalogue
 	Relations []string // the catalogue tables that it reads
@@ -109,6 +116,8 @@ type binder struct {
 	folding *syntax.Query // the last query with an aggregate or a window function
 	effects effects
 
+	columnUses map[int]*relation // by their tokens, if the statement has snapshots
+
 	masks  masks
 	probed *syntax.Query // set during the first pass over a query with grouping sets
 
@@ -118,6 +127,8 @@ type binder struct {
 	overriding string        // that change's OVERRIDING clause
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
+	usesPath                    bool // the translation has the value of current_schema
+	setsConfig                  bool // the text names set_config
 	wasTyped                    bool // an expression has been bound by [exactTyping]
 	locksInside                 bool // see [binder.mustLockInside]
 	inLike                      bool // the operands of LIKE are being bound
@@ -128,9 +139,13 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table]view{}}
 	b.plan = &Plan{Params: make([]types.Type, tree.Params), Origin: b.Origin}
 	b.rules = b.chooseTyping()
+	if b.accesses == nil {
+		b.accesses = &accesses{}
+	}
 	for i, t := range tree.Tokens {
 		if (t.Kind == syntax.Word || t.Kind == syntax.Quoted) && routine.BuiltinsWithEffects.Has(t.Value()) {
 			b.effects.named = true
+			b.setsConfig = b.setsConfig || t.Folded() == "set_config"
 		}
 		if t.Kind == syntax.Parameter {
 			b.uses[t.Text]++
@@ -152,9 +167,14 @@ func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err 
 	return plan, err
 }
 
-func bindStatement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
+func isExplain(n syntax.Node) bool {
+	_, explains := n.(*syntax.Explain)
+	return explains
+}
+
+func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
-	tree, merging := pgrewrite.Statement(tree)
+	tree, merging := pgrewrite.Statement(written)
 	b := newBinder(tree, env)
 	b.merging = merging
 	copy(b.plan.Params, given)
@@ -165,7 +185,7 @@ func bindStatement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, 
 		copy(b.plan.Params, given)
 		err = b.root()
 	}
-	if b.plan.System && b.standard() && (b.wasTyped || err != nil) { // the catalogue was named only later
+	if b.plan.System && b.parsedAsPostgreSQL() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
 		b.useCatalog()
 		copy(b.plan.Params, given)
@@ -178,12 +198,18 @@ func bindStatement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, 
 		return nil, pgsql.Unsupported("EXPLAIN of a statement that uses the system catalogues", "run it without EXPLAIN")
 	case b.plan.System && (!reads || b.plan.Tables != nil && !onlyReads(tree)):
 		return setval(tree, env), nil
-	case b.plan.System && !b.strict():
+	case b.plan.System && !b.sessionIsPostgreSQL():
 		env.Dialect = pgsql.PostgreSQL
 		return bindStatement(tree, env, given)
 	}
+	if env.accesses == nil && b.hasExactTypes() && b.plan.Call == nil && !isExplain(tree.Root) {
+		if p := b.choosePrecautions(); p.needed() {
+			env.accesses = &accesses{precautions: p}
+			return bindStatement(written, env, given)
+		}
+	}
 	for i, t := range b.plan.Params {
-		if t.Is(types.Unknown) || t.Is(types.Any) && b.strict() {
+		if t.Is(types.Unknown) || t.Is(types.Any) && b.sessionIsPostgreSQL() {
 			b.plan.Params[i] = text
 		}
 	}
@@ -196,23 +222,28 @@ func bindStatement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, 
 // root binds the whole statement.
 func (b *binder) root() (err error) {
 	defer pgsql.Recover(&err)
-	b.plan.Columns = resultColumns(b.statement(b.tree.Root), b.strict())
+	b.plan.Columns = resultColumns(b.statement(b.tree.Root), b.sessionIsPostgreSQL())
 	return nil
 }
 
 func (b *binder) statement(n syntax.Node) []column {
-	if b.standard() && !b.stored && (pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n) || b.mayReferAhead(n)) {
+	if b.parsedAsPostgreSQL() && !b.stored &&
+		(pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n) || b.mayReferAhead(n) || b.accesses.needSteps()) {
 		return b.inSteps(n)
 	}
 	switch n := n.(type) {
 	case *syntax.Query:
-		return b.query(n, destination{client: true})
+		columns := b.query(n, destination{client: true})
+		b.defineSnapshots(n)
+		return columns
 	case *syntax.Change:
-		return b.change(n)
+		columns := b.change(n)
+		b.defineSnapshots(n)
+		return columns
 	case *syntax.Call:
 		return b.procedure(n)
 	case *syntax.Explain:
-		if b.statement(n.Statement); b.standard() && !b.tree.Tokens[n.From+1].Is("QUERY") {
+		if b.statement(n.Statement); b.parsedAsPostgreSQL() && !b.tree.Tokens[n.From+1].Is("QUERY") {
 			b.Replace(syntax.Span{From: n.From, To: n.Statement.Extent().From}, "EXPLAIN QUERY PLAN")
 			b.plan.Explains = true
 			if n.Analyze {
@@ -250,16 +281,18 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 	return result
 }
 
-// strict reports whether syntax common to both dialects has PostgreSQL's meaning.
-func (b *binder) strict() bool { return b.Dialect == pgsql.PostgreSQL }
+// sessionIsPostgreSQL reports whether syntax common to both dialects has PostgreSQL's meaning.
+func (b *binder) sessionIsPostgreSQL() bool { return b.Dialect == pgsql.PostgreSQL }
 
-// exact reports whether the database has the dialect postgresql. Unlike the setting of that name,
+// databaseIsPostgreSQL reports whether the database has the dialect postgresql. Unlike the setting of that name,
 // it allows no difference from PostgreSQL, and may store values in other forms.
-func (b *binder) exact() bool { return b.Schema.IsPostgreSQL() }
+func (b *binder) databaseIsPostgreSQL() bool { return b.Schema.IsPostgreSQL() }
 
-// onStrictTables reports whether an expression without a typed operand, such as count(*), has
+// untypedIsPostgreSQL reports whether an expression without a typed operand, such as count(*), has
 // PostgreSQL's meaning. It does if the statement has so far named only strict tables.
-func (b *binder) onStrictTables() bool { return b.strict() || b.strictTables && !b.lenientTables }
+func (b *binder) untypedIsPostgreSQL() bool {
+	return b.sessionIsPostgreSQL() || b.strictTables && !b.lenientTables
+}
 
 // Limits for one statement.
 const (

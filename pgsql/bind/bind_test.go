@@ -93,19 +93,21 @@ func FuzzStatement(f *testing.F) {
 	env := env()
 	env.Zone = time.FixedZone("-02", 2*3600)
 	f.Fuzz(func(t *testing.T, text string) {
-		first, rest, _ := syntax.Cut(text)
+		statement, rest := syntax.Next(pgsql.Mixed, text)
+		first := statement.Source
 		if first+rest != text {
 			t.Fatalf("cut into %q and %q", first, rest)
 		}
 		tokens := slices.Collect(syntax.Scan(first))
 		for _, gone := range append(tokens[:min(len(tokens), 80)], syntax.Token{}) {
-			sql, _, _ := syntax.Cut(first[:gone.Pos] + first[gone.End():])
-			template, keys := syntax.Template(sql)
+			shortened, _ := syntax.Next(pgsql.Mixed, first[:gone.Pos]+first[gone.End():])
+			sql := shortened.Source
+			template, keys := shortened.Template()
 			if keys != nil && len(syntax.Tokens(template)) != len(syntax.Tokens(sql)) {
 				t.Fatalf("%q has the template %q", sql, template)
 			}
 			if plan, err := translate(sql, env); err == nil {
-				if _, rest, _ := syntax.Cut(plan.SQL); syntax.Verb(rest) != "" {
+				if _, rest := syntax.Next(pgsql.Mixed, plan.SQL); syntax.Verb(rest) != "" {
 					t.Fatalf("%q became %q", sql, plan.SQL)
 				}
 			}

@@ -118,8 +118,8 @@ func (b *binder) bySignature(c invocation) types.Type {
 		c.name = other
 		b.Replace(c.Name, other)
 	}
-	if _, ok := b.Constants[c.name]; ok && len(c.args) == 0 {
-		return b.yield(c, b.constantSQL(c.name), b.rules.constantType(c.name)).Type
+	if b.isSessionValue(c.name) && len(c.args) == 0 {
+		return b.yield(c, b.sessionValue(c.name), b.rules.constantType(c.name)).Type
 	}
 	if signature := natives[c.name]; signature != "" && signature.Takes(len(c.args)) {
 		return b.native(c, signature)
@@ -135,7 +135,7 @@ func (b *binder) bySignature(c invocation) types.Type {
 	if strings.Contains(c.name, "_advisory_") && strings.HasSuffix(c.name, "_shared") {
 		b.check(c, pgsql.Unsupported("a shared advisory lock", "take an exclusive one"))
 	}
-	if b.standard() { // the catalogue passes unquoted calls on to the database's internal functions
+	if b.parsedAsPostgreSQL() { // the catalogue passes unquoted calls on to the database's internal functions
 		b.Replace(c.Name, syntax.QuoteName(c.name))
 	}
 	for _, arg := range c.args {
@@ -151,7 +151,7 @@ func (b *binder) native(c invocation, signature builtin.Signature) types.Type {
 	}
 	if signature == "any... -> text" {
 		t.Rigor = types.Verbatim
-	} else if counters.Has(c.name) && b.onStrictTables() {
+	} else if counters.Has(c.name) && b.untypedIsPostgreSQL() {
 		t.Rigor = types.Strict
 	}
 	return t

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -27,7 +28,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	b.target(n, t)
 	b.plan.Written = map[string]syntax.Node{}
 	target := &relation{name: n.Table.Name, columns: b.columnsOf(named), table: b.rootOf(named), named: named}
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		b.checkTargets(n, target)
 	}
 	if t.Kind == "view" && n.Alias == nil && t.Name != namespace.Bare(t.Name) { // SQLite loses the alias of a view
@@ -37,6 +38,9 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
+	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
+	b.accesses.changes = append(b.accesses.changes, c)
+	b.protectRows(c)
 	if n.Alias != nil {
 		if target.name = n.Alias.Name; n.Alias.From == n.Table.To {
 			b.Wrap("AS ", n.Alias, "")
@@ -49,7 +53,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	}
 	b.scope.qualifies = true
 	f := &filter{target: target}
-	if b.standard() && n.Verb != "INSERT" {
+	if b.parsedAsPostgreSQL() && n.Verb != "INSERT" {
 		f, conditions = b.filter(n, target), nil
 	} else {
 		b.sources(n.Sources)
@@ -61,7 +65,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "UPDATE" && n.Sources == nil && n.With == nil {
 		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target, keys) }
 	}
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		if n.Verb != "INSERT" && n.With == nil && target.hasRowIDs() {
 			b.plan.OldKeys = func(keys []string) string { return f.OldKeys(n, keys) }
 		}
@@ -87,8 +91,8 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 	for i, a := range n.Set {
 		b.assignment(a, t, n.Set[:i])
 	}
-	reads := mayRead(b.plan.Tables[named:], t) || b.standard() && b.renames > 0 // a CTE may, too
-	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && reads {
+	reads := mayRead(b.plan.Tables[named:], t) || b.parsedAsPostgreSQL() && b.renames > 0 && b.readsAnywhere(t) // a CTE may, too
+	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && (reads || b.accesses.writesLast) {
 		// SQLite computes all rows before the first write only if there is a FROM.
 		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}
@@ -100,7 +104,7 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	b.conflictTarget(n, target.named)
 	var predicate syntax.Node // that of a partial index
 	conditions := n.Conditions
-	if b.standard() && conditions != nil &&
+	if b.parsedAsPostgreSQL() && conditions != nil &&
 		(n.Set == nil || conditions[0].Extent().From < n.Set[0].Columns[0].From) {
 		predicate, conditions = conditions[0], conditions[1:]
 		b.predicate(predicate, "WHERE")
@@ -108,6 +112,13 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	b.conflictInPartition(n, target.named, predicate)
 	b.scope.relations = []*relation{target, excluded(n, target)}
 	return conditions
+}
+
+// readsAnywhere reports whether the statement so far may read the table that it changes.
+func (b *binder) readsAnywhere(t *schema.Table) bool {
+	others := slices.Clone(b.plan.Tables)
+	target := slices.IndexFunc(others, func(other *schema.Table) bool { return other.Name == t.Name })
+	return target < 0 || mayRead(slices.Delete(others, target, target+1), t)
 }
 
 // mayRead reports whether tables include t, or a view that could read it.

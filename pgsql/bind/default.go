@@ -24,6 +24,7 @@ func nested[T any](b *binder, source string, f func(inner *binder) T) T {
 	}
 	env := b.Env
 	env.Dialect, env.System = pgsql.PostgreSQL, nil
+	env.caller = cmp.Or(env.caller, env.Schema)
 	env.Schema = env.Schema.Home()
 	inner := newBinder(pgsql.Must(syntax.ParseInSchema(source, env.Schema.Namespace)), env)
 	inner.views, inner.work, inner.nesting, inner.defining = b.views, b.work, b.nesting+1, b.defining
@@ -106,7 +107,7 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 	b.overriding, b.changing = n.Overriding, t
 	if t.RelKind() == "m" || t.RelKind() == "S" {
 		b.check(n.Table, pgsql.Errorf("42809", "cannot change %q, which is not a table", n.Table.Name))
-	} else if b.standard() && t.Kind == "view" && routine.Triggers(t) == nil {
+	} else if b.parsedAsPostgreSQL() && t.Kind == "view" && routine.Triggers(t) == nil {
 		b.check(n.Table, pgsql.Unsupported("changing a view", "change its table, or give it an INSTEAD OF trigger"))
 	}
 	b.translateName(n.Table, n.Alias, t)
@@ -115,7 +116,7 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 // translateName writes the stored name of a table if it has a prefix, and quotes a name that only
 // SQLite reserves.
 func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
-	if !b.standard() {
+	if !b.parsedAsPostgreSQL() {
 		return
 	} else if t.Name == n.Name || t.Kind != "table" && t.Name == schema.Visible(t.Name) {
 		b.quoteReserved(n)
@@ -132,13 +133,18 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 		inner.stored = true
 		inner.effects.inlined = b.tracksEffects()
 		inner.Variable = nil
+		snapshots := b.accesses.snapshots
 		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
 			v.columns = append(v.columns,
 				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, labels: c.labels,
 					base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
 		}
-		if inner.plan.HasEffects {
+
+		v.hasEffects = inner.plan.HasEffects
+		if v.hasEffects || inner.usesPath {
 			v.sql = inner.Text(inner.tree.Root)
+		} else {
+			b.accesses.snapshots = snapshots // the stored view uses none
 		}
 		return v
 	})
@@ -147,7 +153,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 
 // domainCast binds a cast to a domain.
 func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
-	if !b.exact() || routine.Builtin(b.Schema, n.Type.Name).Known() {
+	if !b.databaseIsPostgreSQL() || routine.Builtin(b.Schema, n.Type.Name).Known() {
 		return v, false
 	}
 	lineage := pgsql.Must(b.Schema.Lineage(n.Type.Name))

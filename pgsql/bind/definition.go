@@ -74,16 +74,18 @@ func (p Parts) Result(q *syntax.Query, stored bool) (columns []*schema.Column) {
 		columns = append(columns, &schema.Column{Name: cmp.Or(c.name, unnamedColumn), Type: c.Exact(),
 			ColumnInfo: schema.ColumnInfo{Enum: c.enum}})
 	}
+	p.b.defineSnapshots(q)
 	return columns
 }
 
 // tryAllEffects returns the error of binding a query so that it also sends each notice as often as in
-// PostgreSQL.
+// PostgreSQL. It also chooses the snapshots that the query needs.
 func (p Parts) tryAllEffects(q *syntax.Query) (err error) {
 	defer pgsql.Recover(&err)
 	trial := newBinder(p.b.tree, p.b.Env)
 	trial.onlyLastingEffects = false
 	trial.query(q, destination{})
+	p.b.accesses.copied = trial.choosePrecautions().copied
 	return nil
 }
 
@@ -101,8 +103,8 @@ func (p Parts) References() []Reference {
 func (p Parts) Rows(q *syntax.Query) []Column {
 	p.b.stored = false
 	columns := p.b.query(q, destination{})
-	if p.b.strict() || slices.ContainsFunc(p.b.plan.Tables, isStrict) {
-		return resultColumns(columns, p.b.strict())
+	if p.b.sessionIsPostgreSQL() || slices.ContainsFunc(p.b.plan.Tables, isStrict) {
+		return resultColumns(columns, p.b.sessionIsPostgreSQL())
 	}
 	return nil
 }
@@ -120,11 +122,25 @@ func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
 	}
 }
 
-// Columns returns the columns of a table or view, as SELECT * would.
+// Columns returns the columns of a table or view, as SELECT * would. A view that cannot be bound has the
+// types that SQLite declares, so that it does not keep its caller from listing other tables.
 func Columns(s *schema.Schema, t *schema.Table) []Column {
+	columns, err := boundColumns(s, t)
+	if _, refused := err.(*pgsql.Error); !refused {
+		return pgsql.Must(columns, err)
+	}
+
+	for _, c := range t.Columns {
+		columns = append(columns, Column{Name: c.Name, Type: c.Type})
+	}
+	return columns
+}
+
+func boundColumns(s *schema.Schema, t *schema.Table) (_ []Column, err error) {
+	defer pgsql.Recover(&err)
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})
 	b.stored, b.defining = true, true
-	return resultColumns(b.columnsOf(t), false)
+	return resultColumns(b.columnsOf(t), false), nil
 }
 
 // Reads reports whether a view refers to the named table or view, as far as it can be bound.

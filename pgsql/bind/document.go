@@ -14,7 +14,7 @@ import (
 // wholeRow binds the name of a table in array_to_json(array_agg(t)) and the like.
 func (b *binder) wholeRow(n *syntax.Name) (value, bool) {
 	feeds, indirect := feedsJSON(b.tree, n)
-	if !feeds || !indirect || !b.checks() || n.Qualifier != "" || b.visible(n.Name) == nil {
+	if !feeds || !indirect || !b.hasExactTypes() || n.Qualifier != "" || b.visible(n.Name) == nil {
 		return value{}, false
 	}
 	fields, absent := b.rowOf(value{node: n})
@@ -26,7 +26,7 @@ func (b *binder) wholeRow(n *syntax.Name) (value, bool) {
 func (b *binder) nestedArray(n *syntax.Cast) (value, bool) {
 	element, nested := strings.CutSuffix(n.Type.Name, "[][]")
 	_, isParam := n.X.(*syntax.Param)
-	if !nested || !isParam || !b.checks() || !types.NamedExactly(element).IsText() {
+	if !nested || !isParam || !b.hasExactTypes() || !types.NamedExactly(element).IsText() {
 		return value{}, false
 	} else if feeds, indirect := feedsJSON(b.tree, n); !feeds || indirect {
 		return value{}, false

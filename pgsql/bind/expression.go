@@ -152,7 +152,7 @@ func (b *binder) choice(n *syntax.Case) value {
 
 func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	for i, v := range results { // literals alone would get SQLite's semantics
-		if b.onStrictTables() && v.neutral && !v.open && !v.isParam() {
+		if b.untypedIsPostgreSQL() && v.neutral && !v.open && !v.isParam() {
 			results[i].Type, results[i].neutral = v.decimal(), false
 			results[i].Rigor = types.Strict
 		}
@@ -160,7 +160,7 @@ func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	v := value{enum: enumOf(results)}
 	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
 	v.Type = b.unify(results)
-	if untyped && b.onStrictTables() {
+	if untyped && b.untypedIsPostgreSQL() {
 		v.Rigor = types.Strict
 	}
 	return v
@@ -271,7 +271,7 @@ func (b *binder) cast(n *syntax.Cast) value {
 
 func (b looseTyping) plainCast(n *syntax.Cast) value {
 	v, to := b.expr(n.X), types.Named(n.Type.Name)
-	if bits := routine.Builtin(b.Schema, n.Type.Name); bits.IsBits() && b.exact() {
+	if bits := routine.Builtin(b.Schema, n.Type.Name); bits.IsBits() && b.databaseIsPostgreSQL() {
 		return b.bitCast(n, v, bits)
 	} else if v.IsBits() && to.IsInteger() {
 		return b.bitCast(n, v, to)
@@ -280,9 +280,9 @@ func (b looseTyping) plainCast(n *syntax.Cast) value {
 	if b.isEnum(n.Type.Name, to) {
 		enum = n.Type.Name
 	}
-	asPostgreSQL := !n.Standard || b.strict() || !slices.Contains(affinities, to.OID) ||
+	asPostgreSQL := !n.Standard || b.sessionIsPostgreSQL() || !slices.Contains(affinities, to.OID) ||
 		v.isStrict() && to.Known() || enum != "" ||
-		to.Is(types.Numeric) && (to.Sized || b.onStrictTables())
+		to.Is(types.Numeric) && (to.Sized || b.untypedIsPostgreSQL())
 	if !asPostgreSQL {
 		if to = types.Declared(n.Type.Name); v.isParam() && (to.IsNumber() || to.IsText()) {
 			b.coerce(v, to)

@@ -131,13 +131,19 @@ func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
 	return result
 }
 
-// inlineView replaces the name of a view with effects by a new translation of its source.
+// inlineView replaces the name of a view by a new translation of its source, if it has one.
 func (b *binder) inlineView(s *syntax.Source, name string, t *schema.Table) {
 	sql := b.views[t].sql
-	if sql == "" || !b.tracksEffects() {
+	if sql == "" || !b.tracksEffects() || b.plan.System && !b.views[t].hasEffects {
 		return
 	}
-	b.Replace(s.Table, b.noteVolatile(s.Table, true)+"("+sql+")")
+
+	b.Replace(s.Table, "("+sql+")")
+	if b.views[t].hasEffects {
+		b.Wrap(b.noteVolatile(s.Table, true), s.Table, "")
+	} else {
+		b.usesPath = true
+	}
 	if s.Alias == nil {
 		b.Wrap("", s.Table, " AS "+syntax.QuoteName(name))
 	}

@@ -29,6 +29,11 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	if target.hasRowIDs() {
 		f.Table = target.table.Name
 	}
+	if b.accesses.guarded[f.Table] {
+		b.accesses.addSnapshot(target, "main."+syntax.QuoteName(f.Table)+" AS "+syntax.QuoteName(f.Alias))
+		f.Access = " NOT INDEXED" // in an index, a row that a function moves would be found again
+		b.Wrap("", cmp.Or(n.Alias, n.Table), f.Access)
+	}
 	b.scope.first = len(b.scope.relations)
 	b.scope.joins = true
 	f.star = b.joins(n.Sources)
@@ -43,6 +48,7 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	if n.Sources != nil {
 		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
+	b.protectFilter(f)
 	if b.script != nil && target.hasRowIDs() {
 		f.Where += " AND " + target.rowID() + " NOT IN pg_written"
 	}

@@ -56,7 +56,7 @@ func (b *binder) onNumbers(c invocation) (value, bool) {
 		}
 		return value{}, true
 	case "random":
-		if b.strict() || b.onStrictTables() && !b.takenForInteger(c) {
+		if b.sessionIsPostgreSQL() || b.untypedIsPostgreSQL() && !b.takenForInteger(c) {
 			return b.yield(c, "((random() >> 11) / 9007199254740992.0 + 0.5)", float), true
 		}
 	}
@@ -121,12 +121,12 @@ func (b *binder) onTexts(c invocation) (value, bool) {
 	case "upper", "lower":
 		// The argument's dialect does not decide: both sides of lower(a) = lower($1) must fold case
 		// alike, and must match an index on that function. LIKE uses no index.
-		if b.strict() || b.inLike && b.onStrictTables() {
+		if b.sessionIsPostgreSQL() || b.inLike && b.untypedIsPostgreSQL() {
 			return b.builtin(c, c.name), true
 		}
 	case "format":
-		asPostgreSQL := b.strict() || formatWords.MatchString(types.String(x.constant))
-		if asPostgreSQL || b.onStrictTables() && onlyStrings.MatchString(types.String(x.constant)) {
+		asPostgreSQL := b.sessionIsPostgreSQL() || formatWords.MatchString(types.String(x.constant))
+		if asPostgreSQL || b.untypedIsPostgreSQL() && onlyStrings.MatchString(types.String(x.constant)) {
 			for i, arg := range c.args {
 				b.output(arg)
 				c.args[i] = value{Type: text, node: arg.node}
@@ -171,7 +171,7 @@ func (b *binder) onTexts(c invocation) (value, bool) {
 
 func (b *binder) substring(c invocation) value {
 	x, from := c.arg(0), c.arg(1)
-	asPostgreSQL := (c.Keywords || b.strict()) && !x.Is(types.Bytea)
+	asPostgreSQL := (c.Keywords || b.sessionIsPostgreSQL()) && !x.Is(types.Bytea)
 	if _, pattern := from.constant.(string); c.name == "substring" && (pattern || from.IsText()) {
 		if len(c.args) == 2 && (asPostgreSQL || x.isStrict()) {
 			return b.builtin(c, "regexp_group")
@@ -218,7 +218,7 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 
 // now returns the SQL for a function of the present time, in a statement without exact types.
 func (b *binder) now(function string) string {
-	if !b.standard() {
+	if !b.parsedAsPostgreSQL() {
 		return Now
 	} else if function != "statement_timestamp" && function != "clock_timestamp" {
 		function = "now"
@@ -255,9 +255,9 @@ func (b *binder) extract(c invocation) value {
 	b.inZone(c, function, x.IsZoned())
 	unit := strings.TrimSuffix(strings.ToLower(types.String(c.args[0].constant)), "s")
 	switch {
-	case !b.strict() && (!c.args[1].isStrict() || x.neutral) && fractions[unit] == 0 && unit != "":
+	case !b.sessionIsPostgreSQL() && (!c.args[1].isStrict() || x.neutral) && fractions[unit] == 0 && unit != "":
 		return value{Type: b.shared(types.Int8)}
-	case c.name == "date_part", !b.strict() && !c.args[1].isStrict():
+	case c.name == "date_part", !b.sessionIsPostgreSQL() && !c.args[1].isStrict():
 		return b.yield(c, conversion(b.Text(c), numeric, float), float)
 	case x.Is(types.Date):
 		return value{Type: scaled(numeric, 0)}

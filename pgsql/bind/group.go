@@ -60,9 +60,9 @@ func (s *scope) usesSince(n syntax.Node) int {
 	return i
 }
 
-// checks reports whether the binder reports the errors that SQLite misses. The catalogue is exempt,
+// hasExactTypes reports whether the binder reports the errors that SQLite misses. The catalogue is exempt,
 // because its keys and some of its types are not declared.
-func (b *binder) checks() bool { return b.standard() && !b.plan.System }
+func (b *binder) hasExactTypes() bool { return b.parsedAsPostgreSQL() && !b.plan.System }
 
 var standardAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_xor bool_and bool_or
 	corr count covar_pop covar_samp every json_agg json_object_agg jsonb_agg jsonb_object_agg max
@@ -71,7 +71,7 @@ var standardAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_xo
 
 // note records an expression that has just been bound.
 func (b *binder) note(v value) {
-	if !b.checks() {
+	if !b.hasExactTypes() {
 		return
 	}
 	s := b.scope
@@ -119,12 +119,13 @@ func (b *binder) predicate(n syntax.Node, clause string) {
 	bind := func() {
 		b.scope.condition = n
 		v := b.coerce(b.expr(n), b.shared(types.Bool))
-		if b.checks() && v.Known() && !v.isBool() {
+		if b.hasExactTypes() && v.Known() && !v.isBool() {
 			b.check(n, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
 				clause, v.Unsized()))
 		}
 		if clause == "WHERE" {
 			b.pushConditions(n)
+			b.narrowSnapshots(n)
 		}
 		b.testEffectsLast(n)
 	}
@@ -193,7 +194,7 @@ func (b *binder) normalForm(sql string) string {
 
 // checkGroups refuses a column that has no single value in a group.
 func (b *binder) checkGroups(n *syntax.Select, s *scope) {
-	if !b.checks() || !s.hasKeys && !s.aggregated && n.Having == nil || n.Sets != nil && b.probed == nil {
+	if !b.hasExactTypes() || !s.hasKeys && !s.aggregated && n.Having == nil || n.Sets != nil && b.probed == nil {
 		return
 	}
 	noKey := func(c compound) bool { return s.keys[b.normalForm(c.sql)] == 0 }
@@ -238,7 +239,7 @@ func (b *binder) aggregateAll(n *syntax.Select, t term) {
 
 // single makes a subquery that stands for a value fail if it has several rows.
 func (b *binder) single(n *syntax.Subquery) {
-	if b.checks() && n.Keyword == "" && !isSet(b.tree, n) && !b.hasOneRow(n.Query) {
+	if b.hasExactTypes() && n.Keyword == "" && !isSet(b.tree, n) && !b.hasOneRow(n.Query) {
 		b.Wrap("(SELECT * FROM (SELECT * FROM ", n,
 			" LIMIT 2) GROUP BY NULL HAVING "+call("only_row", "count(*)")+")")
 	}

@@ -16,10 +16,11 @@ import (
 
 // improve rewrites the plan's SQL for speed.
 func (b *binder) improve() {
-	if !b.checks() {
+	if !b.hasExactTypes() {
 		return
 	}
 	if sql := planner.Rewrite(b.plan.SQL, b.storedTable); sql != b.plan.SQL && b.compiles(sql) {
+		b.plan.Unplanned = b.plan.SQL
 		b.plan.SQL = sql
 		b.plan.Origin = func(int) int { return 0 }
 	}
@@ -46,6 +47,10 @@ func (b *binder) storedTable(n *syntax.Name) *schema.Table {
 // improveStep is like [binder.improve] for a step. When that runs, CTEs may stand in for its views and
 // for the tables that it reads, so the rewriting must not depend on those.
 func (b *binder) improveStep(step sqlfunc.Step, earlier []sqlfunc.Step) sqlfunc.Step {
+	if step.Source != "" { // it must remain a part of the SQL
+		return step
+	}
+
 	tables := func(n *syntax.Name) *schema.Table {
 		t := b.storedTable(n)
 		switch {

@@ -22,14 +22,14 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	}
 	to := b.into(t, n.Columns)
 	if n.Columns == nil {
-		to.columns, to.leading = leading(n, t), b.standard()
+		to.columns, to.leading = leading(n, t), b.parsedAsPostgreSQL()
 	}
 	b.defaultKeys(n, t, to.columns)
 	b.serials(n, t, to.columns)
 	given := b.query(n.Rows, to)
 	if to.leading && given != nil && len(given) < len(to.columns) {
 		to.columns = to.columns[:len(given)]
-	} else if b.standard() && given != nil && len(given) != len(to.columns) {
+	} else if b.parsedAsPostgreSQL() && given != nil && len(given) != len(to.columns) {
 		b.check(n.Rows, pgsql.Errorf("42601", "INSERT has %d expressions for %d target columns",
 			len(given), len(to.columns)))
 	}
@@ -41,7 +41,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		}
 	}
 	more, values := b.omitted(t, to.columns)
-	if (!n.Upsert || b.standard()) && n.With == nil && !slices.Contains(to.columns, nil) {
+	if (!n.Upsert || b.parsedAsPostgreSQL()) && n.With == nil && !slices.Contains(to.columns, nil) {
 		b.plan.Keys = b.insertedKeys(n, to.columns, more)
 	}
 	if more != nil {
@@ -50,7 +50,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
 	all := slices.Concat(to.columns, more)
-	if n.Columns == nil && (b.standard() || len(to.columns) < len(t.Stored())) {
+	if n.Columns == nil && (b.parsedAsPostgreSQL() || len(to.columns) < len(t.Stored())) {
 		b.Wrap("", cmp.Or(n.Alias, n.Table), " ("+columnList(all)+")")
 	} else if more != nil {
 		b.Wrap("", through(n.Columns[0], n.Columns[len(n.Columns)-1]), ", "+columnList(more))
@@ -61,7 +61,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 // where they can, because a default may write to a sequence.
 func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column) func([]string) string {
 	values, _ := n.Rows.Terms[0].(*syntax.Values)
-	oneRow := b.standard() && values != nil && values.Span == n.Rows.Span && len(values.Rows) == 1 &&
+	oneRow := b.parsedAsPostgreSQL() && values != nil && values.Span == n.Rows.Span && len(values.Rows) == 1 &&
 		len(values.Rows[0].Items) == len(given)
 	var rows string
 	var row []string
@@ -69,7 +69,7 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 		for _, x := range values.Rows[0].Items {
 			row = append(row, b.Text(x))
 		}
-	} else if omitted != nil && b.standard() {
+	} else if omitted != nil && b.parsedAsPostgreSQL() {
 		rows = b.Text(n.Rows)
 	}
 	return func(keys []string) string {
@@ -151,7 +151,7 @@ func (b *binder) defaultOf(t *schema.Table, c *schema.Column) string {
 		return b.suppliedDefault(t, c)
 	case clause == nil:
 		return "NULL"
-	case c.Type.Is(types.Date, types.Time, types.Timestamp) && (t.Strict || b.strict()):
+	case c.Type.Is(types.Date, types.Time, types.Timestamp) && (t.Strict || b.sessionIsPostgreSQL()):
 		return b.local(clause.Expr)
 	default:
 		return clause.Expr

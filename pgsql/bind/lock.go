@@ -17,7 +17,7 @@ import (
 // lockRows rewrites a bound query that has locking clauses.
 func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 	n, selects := q.Terms[0].(*syntax.Select)
-	if q.Locking == nil || !b.exact() || b.plan.System || len(terms) == 1 && !selects {
+	if q.Locking == nil || !b.databaseIsPostgreSQL() || b.plan.System || len(terms) == 1 && !selects {
 		return
 	}
 	if len(terms) > 1 || columns == nil || terms[0].scope.folds || terms[0].scope.set != "" ||

@@ -41,7 +41,7 @@ var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512
 
 func (b looseTyping) usesFunction(c invocation) bool {
 	x := c.arg(0)
-	return borrowed.Has(c.name) || b.standard() && (c.name == "hashtext" || types.Named(c.name).IsText() && !x.IsReference()) ||
+	return borrowed.Has(c.name) || b.parsedAsPostgreSQL() && (c.name == "hashtext" || types.Named(c.name).IsText() && !x.IsReference()) ||
 		c.name == "to_timestamp" && len(c.args) == 2 ||
 		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
 }
@@ -49,7 +49,7 @@ func (b looseTyping) usesFunction(c invocation) bool {
 func (looseTyping) usesSetFunction(name string) bool { return !setFunctions.Has(name) }
 
 func (b looseTyping) usesClockWord(name string) bool {
-	return b.standard() && name == "current_timestamp"
+	return b.parsedAsPostgreSQL() && name == "current_timestamp"
 }
 
 func (b looseTyping) argument(v value, p pgfunc.Param) value {

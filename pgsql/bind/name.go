@@ -62,6 +62,7 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 // standardColumn binds a name by PostgreSQL's rules.
 func (b *binder) standardColumn(n *syntax.Name) value {
 	m, certain := b.lookup(n)
+	b.noteColumn(n, m.relation)
 	if m.column == nil {
 		if v, ok := b.wholeRow(n); ok {
 			return v

@@ -15,9 +15,9 @@ import (
 func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
 	ofSQLite := strings.EqualFold(n.Qualifier, "main") && !b.hasSchema(n.Qualifier)
 	switch {
-	case ofSQLite, n.Qualifier == "" && !b.exact():
+	case ofSQLite, n.Qualifier == "" && !b.databaseIsPostgreSQL():
 		return b.Schema.Relation(n.Name)
-	case !b.exact():
+	case !b.databaseIsPostgreSQL():
 		return nil, nil
 	case b.nesting > 0 && !namespace.IsReserved(n.Name):
 		return b.Schema.Table(b.Schema.Path.Stored(namespace.Of(b.tree, n)))
@@ -26,12 +26,12 @@ func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
 }
 
 func (b *binder) hasSchema(space string) bool {
-	return b.standard() && b.exact() && b.Schema.Path.Exists(space)
+	return b.parsedAsPostgreSQL() && b.databaseIsPostgreSQL() && b.Schema.Path.Exists(space)
 }
 
 // withStoredType returns a cast whose type has its stored name.
 func (b *binder) withStoredType(n *syntax.Cast) *syntax.Cast {
-	if !b.standard() {
+	if !b.parsedAsPostgreSQL() {
 		return n
 	}
 	name := routine.StoredType(b.Schema, namespace.OfType(b.tree, n.Type))
@@ -51,17 +51,6 @@ func (b *binder) typeLabel(stored string) string {
 	return namespace.SQL(b.Schema.Path.Full(stored))
 }
 
-// constantSQL returns the SQL for one of [Env.Constants].
-func (b *binder) constantSQL(name string) string {
-	switch {
-	case name != "current_schema" || !b.exact() || b.defining || b.nesting > 0:
-		return literal(b.Constants[name])
-	case b.Schema.Path.Current() == "":
-		return "NULL"
-	}
-	return literal(b.Schema.Path.Current())
-}
-
 // nameApart gives a table in FROM another name in SQLite, if one of another schema has the same name
 // in the query.
 func (b *binder) nameApart(s *syntax.Source, r *relation) {
@@ -78,7 +67,7 @@ func (b *binder) nameApart(s *syntax.Source, r *relation) {
 
 // hasNamesake reports whether a table of another schema is in scope under the name of r.
 func (b *binder) hasNamesake(r *relation) bool {
-	if r.table == nil || !b.exact() || len(b.Schema.Path.All) == 1 {
+	if r.table == nil || !b.databaseIsPostgreSQL() || len(b.Schema.Path.All) == 1 {
 		return false
 	}
 	space := b.Schema.Path.SchemaOf(r.table.Name)

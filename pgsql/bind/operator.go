@@ -103,7 +103,7 @@ func (b looseTyping) binary(n *syntax.Binary) value {
 // precedence. x is the left operand of n.
 func (b *binder) checkPrecedence(n syntax.Node, x value) {
 	inner, ok := x.node.(*syntax.Binary)
-	if ok && x.isStrict() && !b.standard() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
+	if ok && x.isStrict() && !b.parsedAsPostgreSQL() && slices.Contains([]string{"=", "<>", "!="}, inner.Op) {
 		b.check(n, pgsql.Unsupported(inner.Op+" before IN, LIKE or BETWEEN without parentheses",
 			"write a = (b IN (…))"))
 	}
@@ -139,7 +139,19 @@ func (b *binder) compareBy(values []value, order bool) {
 	b.rules.compareScalars(values, order)
 }
 
+// compareAsOIDs converts a regproc, which the catalogue stores as a name, if it is compared with an OID.
+func (b looseTyping) compareAsOIDs(values []value) {
+	for i, v := range values {
+		if b.plan.System && v.Is(types.RegProc) && v.column && v.node != nil &&
+			slices.ContainsFunc(values, func(other value) bool { return other.Is(types.ObjectID) }) {
+			b.Replace(v.node, call("to_regproc", b.sql(v)))
+			values[i].Type = types.Of(types.ObjectID)
+		}
+	}
+}
+
 func (b looseTyping) compareScalars(values []value, order bool) {
+	b.compareAsOIDs(values)
 	if slices.ContainsFunc(values, value.computed) && !b.stored {
 		for i, v := range values {
 			values[i] = b.number(v)
@@ -189,7 +201,7 @@ func sortKey(t types.Type) string {
 func (b *binder) match(n *syntax.Binary, x value, operands []string) (sql string) {
 	op, not := strings.CutPrefix(n.Op, "!")
 	switch {
-	case op == "~~", op == "LIKE" && (b.strict() || x.isStrict()):
+	case op == "~~", op == "LIKE" && (b.sessionIsPostgreSQL() || x.isStrict()):
 		sql = call("like", operands...)
 	case op == "~~*", op == "ILIKE":
 		sql = call("ilike", operands...)

@@ -59,10 +59,33 @@ func (b *binder) listedAt(key syntax.Node, columns []column) int {
 // position.
 func (b *binder) keyExpression(key syntax.Node) value {
 	v := b.expr(key)
-	if _, whole := v.constant.(int64); whole {
+	if _, whole := v.constant.(int64); whole || b.mayBecomeInteger(v) {
 		b.Wrap("(0 + ", key, ")")
 	}
 	return v
+}
+
+// mayBecomeInteger reports whether SQLite's parser may reduce a bound expression to 0 or 1.
+func (b *binder) mayBecomeInteger(v value) bool {
+	if v.column || !v.isBool() && !v.IsInteger() {
+		return false
+	}
+
+	tree, err := syntax.Parse("SELECT " + b.sql(v))
+	return err == nil && isReduced(tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items[0].X)
+}
+
+// isReduced reports whether an expression is a literal, a test of one for NULL, or an AND with either.
+func isReduced(n syntax.Node) bool {
+	switch n := unparenthesized(n).(type) {
+	case *syntax.Literal:
+		return true
+	case *syntax.Unary:
+		return isReduced(n.X)
+	case *syntax.Binary:
+		return n.Op == "IS" && isReduced(n.X) || n.Op == "AND" && (isReduced(n.X) || isReduced(n.Y))
+	}
+	return false
 }
 
 // standardOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
@@ -72,7 +95,7 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 		v, sql := b.standardKey(key.X, columns, "ORDER BY", s.DistinctOn != nil)
 		form := b.normalForm(sql)
 		listed := func(c column) bool { return b.normalForm(c.origin) == form }
-		if s.Distinct && b.checks() && columns != nil && !slices.ContainsFunc(columns, listed) {
+		if s.Distinct && b.hasExactTypes() && columns != nil && !slices.ContainsFunc(columns, listed) {
 			b.check(key, pgsql.Errorf("42P10",
 				"for SELECT DISTINCT, ORDER BY expressions must appear in select list"))
 		}
@@ -148,7 +171,7 @@ func (b *binder) compoundKey(key syntax.Node, columns []column) *column {
 
 // rowCount makes LIMIT or OFFSET take NULL as no limit, and refuse a negative number.
 func (b *binder) rowCount(v value, clause string) {
-	if b.checks() {
+	if b.hasExactTypes() {
 		b.rules.assignValue(v, bigint)
 	}
 	if n, whole := v.constant.(int64); !whole || n < 0 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/pgrewrite"
+	"trivet/internal/pgsql/routine"
 	"trivet/pgsql/syntax"
 )
 
@@ -47,7 +48,7 @@ func (b *binder) noteInput(v value) {
 	switch n := v.node.(type) {
 	case *syntax.Call:
 		isInput = n.Over || n.Within != nil || standardAggregates.Has(n.Name.Name) ||
-			!b.standard() && sqliteAggregates.Has(n.Name.Name)
+			!b.parsedAsPostgreSQL() && sqliteAggregates.Has(n.Name.Name)
 	case *syntax.Subquery:
 		isInput = v.fields == nil && !isSet(b.tree, n) && b.callsIn(n) == nil
 	}
@@ -82,10 +83,21 @@ func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponeme
 		}
 		return nil
 	}
+
+	isComplete := p.separatesWrites()
 	for _, result := range late {
+		if isComplete {
+			b.notePostponed(result, q)
+		}
 		b.Replace(result, "NULL")
 	}
 	return p
+}
+
+// separatesWrites reports whether the outer query reads no table, and no input calls a function that writes.
+func (p *postponement) separatesWrites() bool {
+	reads := strings.Contains(strings.ToUpper(strings.Join(p.results, " ")), "FROM")
+	return !reads && !strings.Contains(strings.Join(p.inputs, " "), routine.CallWriting)
 }
 
 // isKey reports whether a single SELECT sorts or groups by its result column i.

@@ -71,7 +71,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	for _, t := range terms {
 		b.finish(t, q)
 	}
-	if b.standard() && to.common != nil && to.common.Recursive {
+	if b.parsedAsPostgreSQL() && to.common != nil && to.common.Recursive {
 		b.unenclose(q.Terms)
 	}
 	b.compound(q.Terms, columns)
@@ -111,7 +111,7 @@ func (b *binder) noteShape(q *syntax.Query) {
 // preventFlattening keeps SQLite from copying a subquery's volatile expressions to each use of their
 // columns.
 func (b *binder) preventFlattening(q *syntax.Query, terms []term, to destination) {
-	needed := b.checks() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
+	needed := b.hasExactTypes() && slices.ContainsFunc(terms, func(t term) bool { return t.scope.volatile })
 	if b.hasEffect(q) {
 		needed = !to.source
 	}
@@ -143,7 +143,7 @@ func (b *binder) term(n syntax.Node) term {
 	case *syntax.Subquery:
 		t.rows = [][]column{b.operandOfUnion(n)}
 	case *syntax.Values:
-		b.scope.listing, b.scope.clause = b.standard() && len(n.Rows) == 1, "VALUES"
+		b.scope.listing, b.scope.clause = b.parsedAsPostgreSQL() && len(n.Rows) == 1, "VALUES"
 		for _, row := range n.Rows {
 			columns := make([]column, len(row.Items))
 			for i, item := range row.Items {
@@ -163,7 +163,7 @@ func (b *binder) term(n syntax.Node) term {
 		b.scope.results, t.items = b.items(n.Items)
 		t.rows = [][]column{b.scope.results}
 		b.conditions(n)
-		if b.standard() {
+		if b.parsedAsPostgreSQL() {
 			if b.standardClauses(n); n.Distinct {
 				b.checkComparable(n, b.scope.results...)
 			}
@@ -191,12 +191,12 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 		if _, star := item.X.(*syntax.Star); !star {
 			c.value = b.rules.packRow(c.value, types.Type{}, pgfunc.Implicit)
 		}
-		if b.standard() {
+		if b.parsedAsPostgreSQL() {
 			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
 			b.recordItem(item, c.name)
 		}
 		if b.quoteReserved(item.Alias); item.Alias != nil {
-			if c.name = item.Alias.Name; b.strict() && !item.Alias.Quoted {
+			if c.name = item.Alias.Name; b.sessionIsPostgreSQL() && !item.Alias.Quoted {
 				c.name = strings.ToLower(c.name)
 			}
 		} else if _, plain := item.X.(*syntax.Name); !plain || c.name == "" {
@@ -219,7 +219,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 
 // star returns the columns of *, and expands it where SQLite would produce other columns.
 func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		return b.standardStar(n)
 	}
 	var list []string
@@ -250,7 +250,7 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 // type.
 func (b *binder) results(rows [][]column, to destination) []column {
 	if slices.ContainsFunc(rows, func(row []column) bool { return len(row) != len(rows[0]) }) {
-		if b.standard() && !slices.ContainsFunc(rows, func(row []column) bool { return row == nil }) {
+		if b.parsedAsPostgreSQL() && !slices.ContainsFunc(rows, func(row []column) bool { return row == nil }) {
 			pgsql.Abort(pgsql.Errorf("42601", "the rows of a UNION or VALUES differ in their length"))
 		}
 		return nil
@@ -268,7 +268,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 				return v.node == nil
 			})
 		} else if columns[i].Type = values[0].Type; len(values) > 1 || values[0].open {
-			if len(values) > 1 && b.checks() {
+			if len(values) > 1 && b.hasExactTypes() {
 				columns[i].enum = enumOf(values)
 				columns[i].labels = labelsOf(values)
 				columns[i].base = baseColumn{}
@@ -304,16 +304,16 @@ func (b *binder) result(key syntax.Node, columns []column) *column {
 func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	s, _ := q.Terms[0].(*syntax.Select)
 	single := len(terms) == 1 && s != nil
-	if single && b.standard() {
+	if single && b.parsedAsPostgreSQL() {
 		b.standardOrder(q, s, columns)
 		return
 	}
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		b.distinctTerms(terms)
 	}
 	for _, key := range q.Order {
 		c := b.result(key.X, columns)
-		if b.standard() {
+		if b.parsedAsPostgreSQL() {
 			c = b.compoundKey(key.X, columns)
 		}
 		if single {
@@ -346,7 +346,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
 	}
 	if named {
-		if _, source, _ := b.resolve(name); c.source != "" && !b.strict() && source != nil &&
+		if _, source, _ := b.resolve(name); c.source != "" && !b.sessionIsPostgreSQL() && source != nil &&
 			source.node == nil && !b.Changed(c.node) {
 			return b.expr(key) // SQLite does not name count(*) "count"
 		}
@@ -354,7 +354,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	}
 	// In SQLite, only an explicit alias hides a table's column.
 	if expand || c.ranked() || named && c.constant == nil &&
-		(c.source != "" || c.column && (b.strict() || b.onlyResultIsClear(name.Name))) {
+		(c.source != "" || c.column && (b.sessionIsPostgreSQL() || b.onlyResultIsClear(name.Name))) {
 		b.Replace(key, b.sql(c.value))
 	}
 	v := c.value
@@ -384,7 +384,7 @@ func (b *binder) onlyResultIsClear(name string) bool {
 func (b *binder) ordering(key *syntax.Ordering, v value) {
 	b.checkComparable(key, column{value: v})
 	checkSortable(v.Type)
-	if _, isRow := v.node.(*syntax.Row); isRow && len(v.fields) > 1 && b.standard() {
+	if _, isRow := v.node.(*syntax.Row); isRow && len(v.fields) > 1 && b.parsedAsPostgreSQL() {
 		b.Replace(key, b.sortedFields(v, key.Desc))
 		return
 	}
@@ -393,7 +393,7 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}
 	switch {
-	case key.Nulls || v.required || !b.strict() && !v.isStrict():
+	case key.Nulls || v.required || !b.sessionIsPostgreSQL() && !v.isStrict():
 	case key.Desc:
 		b.Wrap("", key, " NULLS FIRST")
 	default:
@@ -408,7 +408,7 @@ func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) 
 		if n == nil {
 			return otherwise
 		}
-		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.standard() {
+		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.parsedAsPostgreSQL() {
 			b.rowCount(v, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
 		} else if v.isParam() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
@@ -440,7 +440,7 @@ func (b *binder) finish(t term, q *syntax.Query) {
 		}
 	case *syntax.Select:
 		b.checkKeys(n, q.Order, t.scope.results)
-		if b.checkGroups(n, t.scope); b.checks() {
+		if b.checkGroups(n, t.scope); b.hasExactTypes() {
 			b.aggregateAll(n, t)
 		}
 		t.expanded = b.takeExpanded(n, t)
@@ -474,7 +474,7 @@ func (b *binder) label(items []*syntax.Item, columns []column) {
 		_, star := item.X.(*syntax.Star)
 		star = star || allFields(item.X) != nil
 		c := columns[i]
-		if !star && item.Alias == nil && (b.Changed(item) || b.strict() || b.named(c)) {
+		if !star && item.Alias == nil && (b.Changed(item) || b.sessionIsPostgreSQL() || b.named(c)) {
 			b.Wrap("", item, " AS "+syntax.QuoteName(cmp.Or(c.name, c.source)))
 		}
 	}

@@ -34,7 +34,7 @@ func (b *binder) referenceSet(n *syntax.Cast) (_ value, ok bool) {
 // routineOID binds name::regproc::oid and name::regprocedure::oid.
 func (b *binder) routineOID(n *syntax.Cast) (_ value, ok bool) {
 	inner, ok := n.X.(*syntax.Cast)
-	if !ok || !b.standard() || n.Type.Name != "oid" || inner.Type.Name != "regproc" && inner.Type.Name != "regprocedure" {
+	if !ok || !b.parsedAsPostgreSQL() || n.Type.Name != "oid" || inner.Type.Name != "regproc" && inner.Type.Name != "regprocedure" {
 		return value{}, false
 	} else if _, constant := inner.X.(*syntax.Literal); !constant {
 		return value{}, false

@@ -125,7 +125,7 @@ func (b *binder) typeOf(p routine.Param) routine.Type {
 
 // routines returns the routines that a call may mean.
 func (b *binder) routines(n *syntax.Call) []*routine.Routine {
-	if !b.standard() {
+	if !b.parsedAsPostgreSQL() {
 		return nil
 	}
 	return routine.OnPath(b.Schema, namespace.Of(b.tree, n.Name))
@@ -224,7 +224,8 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	} else if o.Volatility == "IMMUTABLE" {
 		function = routine.CallImmutable
 	}
-	args = append([]string{literal(o.Key()), literal(described.Omitted), literal(int64(form))}, args...)
+	b.noteCall(c.Call, o.Routine)
+	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
 	hasEffect := b.countsCalls(o.Routine, effects)
 	if hasEffect || o.Volatility == "VOLATILE" {
@@ -234,19 +235,37 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 }
 
 // meansRoutine reports whether a call is of a user's function. One of PostgreSQL's comes first,
-// unless only the user's fits exactly, or earlier releases lacked the built-in one.
+// unless the call has a schema, only the user's fits exactly, or earlier releases lacked the built-in one.
 func (b *binder) meansRoutine(c invocation) bool {
 	if b.routines(c.Call) == nil || !pgfunc.Exists(c.name) {
 		return b.routines(c.Call) != nil
 	}
 	builtIn, err := pgfunc.Resolve(c.name, typesOf(c.args))
 	o := b.choose(c)
-	return o != nil && (err != nil || builtIn.Level > 0 || o.cost < toPreferred)
+	if o == nil {
+		return false
+	}
+
+	isQualified := c.Name.To-c.Name.From > 1
+	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred && !b.hides(builtIn, c, o)
+}
+
+// ofExtensions lists built-in functions that PostgreSQL does not have in pg_catalog.
+var ofExtensions = syntax.NewKeywords(`crypt digest gen_random_bytes gen_salt hmac levenshtein similarity unaccent`)
+
+// hides reports whether a function of pg_catalog has the same parameters as a user's.
+func (b *binder) hides(builtIn pgfunc.Match, c invocation, o *overload) bool {
+	for i, p := range o.params[:min(len(o.params), len(c.args))] {
+		if t := b.typeOf(p); t.OID != builtIn.Param(i).Type.OID || t.Enum != "" || strings.HasPrefix(builtIn.Param(i).Word, "T") {
+			return false
+		}
+	}
+	return c.Names == nil && !ofExtensions.Has(c.name) && !strings.HasPrefix(c.name, "uuid")
 }
 
 // routineCall binds a call of a user's function in an expression.
 func (b *binder) routineCall(c invocation) (value, bool) {
-	if c.name == "pg_trigger_depth" && b.standard() {
+	if c.name == "pg_trigger_depth" && b.parsedAsPostgreSQL() {
 		return b.yield(c, call(routine.Depth), integer), true
 	}
 	if !b.meansRoutine(c) {

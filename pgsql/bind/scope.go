@@ -46,6 +46,7 @@ type relation struct {
 	table    *schema.Table // the table or view, under PostgreSQL's rules
 	named    *schema.Table // the table that a change names, which may be a partition of table
 	fence    *fence        // set if it has effects
+	snapshot *snapshot     // set if the statement reads a copy
 }
 
 // column is a column of a relation or of a result.
@@ -86,7 +87,7 @@ func (b *binder) find(columns []column, name string) *column {
 
 // resolve finds a column. certain is false if a table with unknown columns might have it.
 func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) {
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		m, certain := b.lookup(n)
 		return m.relation, m.column, certain
 	}
@@ -120,7 +121,7 @@ var keywordTypes = map[string]types.OID{
 var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path json root")
 
 func (b *binder) column(n *syntax.Name) value {
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		return b.standardColumn(n)
 	}
 	r, c, certain := b.resolve(n)
@@ -134,7 +135,7 @@ func (b *binder) column(n *syntax.Name) value {
 	case c.sql != "":
 		b.Replace(n, c.sql)
 	case n.Qualifier == "" && r.name != "" && b.sets > 0 && eachColumns.Has(n.Name),
-		b.effects.named && b.strict() && c.node == nil: // the rewriting of effects looks for this form
+		b.effects.named && b.sessionIsPostgreSQL() && c.node == nil: // the rewriting of effects looks for this form
 		b.Replace(n, r.reference(*c))
 	default:
 		b.quoteReserved(n)
@@ -157,8 +158,8 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 		return value{Type: b.shared(oid), neutral: true}
 	}
 	if (certain || b.defining) && n.Qualifier == "" {
-		if _, ok := b.Constants[word]; ok && word != "version" && !n.Quoted {
-			b.Replace(n, b.constantSQL(word))
+		if b.isSessionValue(word) && word != "version" && !n.Quoted {
+			b.Replace(n, b.sessionValue(word))
 			return value{Type: b.rules.constantType(word), name: word}
 		}
 		if word == "localtimestamp" {
@@ -187,9 +188,11 @@ func (r *relation) reference(c column) string {
 	return syntax.QuoteName(r.name) + "." + syntax.QuoteName(cmp.Or(c.stored, c.name))
 }
 
-// standard reports whether names and the structure of the statement follow PostgreSQL's rules. They
+// parsedAsPostgreSQL reports whether names and the structure of the statement follow PostgreSQL's rules. They
 // do for the SQL of users in a database of the dialect postgresql, but not for its translation.
-func (b *binder) standard() bool { return b.tree.PostgreSQL }
+func (b *binder) parsedAsPostgreSQL() bool { return b.tree.PostgreSQL }
 
 // same reports whether two names are equal.
-func (b *binder) same(x, y string) bool { return x == y || !b.standard() && strings.EqualFold(x, y) }
+func (b *binder) same(x, y string) bool {
+	return x == y || !b.parsedAsPostgreSQL() && strings.EqualFold(x, y)
+}

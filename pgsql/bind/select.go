@@ -29,7 +29,7 @@ func (b *binder) compound(terms []syntax.Node, columns []column) {
 			operators[len(operators)-1] += " ALL"
 		}
 	}
-	if !b.standard() || !slices.Contains(operators, "EXCEPT ALL") && !slices.Contains(operators, "INTERSECT ALL") {
+	if !b.parsedAsPostgreSQL() || !slices.Contains(operators, "EXCEPT ALL") && !slices.Contains(operators, "INTERSECT ALL") {
 		b.intersectFirst(terms)
 		return
 	}
@@ -47,7 +47,7 @@ func (b *binder) compound(terms []syntax.Node, columns []column) {
 // intersectFirst makes INTERSECT bind tighter than UNION and EXCEPT. SQLite evaluates left to
 // right.
 func (b *binder) intersectFirst(terms []syntax.Node) {
-	for first := 0; first < len(terms) && b.onStrictTables(); {
+	for first := 0; first < len(terms) && b.untypedIsPostgreSQL(); {
 		last := first
 		for last+1 < len(terms) && b.tree.Tokens[terms[last].Extent().To].Is("INTERSECT") {
 			last++
@@ -85,7 +85,7 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 }
 
 func (b *binder) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
-	if len(q.Terms) > 1 && !b.standard() || t.rows[0] == nil || t.scope.set != "" {
+	if len(q.Terms) > 1 && !b.parsedAsPostgreSQL() || t.rows[0] == nil || t.scope.set != "" {
 		b.check(n, pgsql.Unsupported("DISTINCT ON in this query", "put it into a subquery in FROM"))
 	}
 	var keys []string
@@ -183,7 +183,7 @@ func (b *binder) masked(v value) value {
 
 // groupingCall binds GROUPING(keys), which has a bit for each key that the row's set lacks.
 func (b *binder) groupingCall(c invocation) (value, bool) {
-	if c.name != "grouping" || !b.standard() {
+	if c.name != "grouping" || !b.parsedAsPostgreSQL() {
 		return value{}, false
 	}
 	sql := "0"
@@ -199,7 +199,7 @@ func (b *binder) groupingCall(c invocation) (value, bool) {
 
 func (b *binder) groupingSets(n *syntax.Select, q *syntax.Query, t term) {
 	star := func(c column) bool { return c.node == nil }
-	if n.DistinctOn != nil || n.Sources == nil || t.scope.set != "" || !b.checks() ||
+	if n.DistinctOn != nil || n.Sources == nil || t.scope.set != "" || !b.hasExactTypes() ||
 		slices.ContainsFunc(t.rows[0], star) {
 		b.check(n, pgsql.Unsupported("a grouping set in this query",
 			"move *, DISTINCT ON and functions that return rows into an outer query"))

@@ -21,7 +21,7 @@ var sequenceParams = map[string][]types.Type{
 func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 	name := n.Name.Name
 	params, ok := sequenceParams[name]
-	if !b.exact() || b.plan.System || !ok && name != "lastval" {
+	if !b.databaseIsPostgreSQL() || b.plan.System || !ok && name != "lastval" {
 		return v, false
 	}
 	v = value{Type: bigint.Exact(), name: name}

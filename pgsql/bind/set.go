@@ -165,13 +165,13 @@ func (b *binder) checkSets(n *syntax.Select) {
 	s := b.scope
 	grouped := func(key syntax.Node) bool {
 		c := b.result(key, s.results)
-		if i := b.listedAt(key, s.results); b.standard() && i >= 0 {
+		if i := b.listedAt(key, s.results); b.parsedAsPostgreSQL() && i >= 0 {
 			c = &s.results[i]
 		}
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
 	s.expandsLast = s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
-	if s.expandsLast && (!b.checks() || len(s.arrays) > 1) {
+	if s.expandsLast && (!b.hasExactTypes() || len(s.arrays) > 1) {
 		b.check(n, errSetAndAggregate)
 	}
 }

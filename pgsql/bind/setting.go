@@ -1,8 +1,10 @@
 package bind
 
 import (
+	"cmp"
 	"strings"
 
+	"trivet/internal/pgsql/pgsetting"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
@@ -16,7 +18,7 @@ var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify"
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
 	locks := inBoth(n.Name.Name) && (b.System == nil || b.locksInside) ||
 		n.Name.Name == "txid_current" && b.defining && !b.stored
-	if !b.exact() || !locks && !sessionFunctions.Has(n.Name.Name) {
+	if !b.databaseIsPostgreSQL() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}
 	c := b.invocation(n)
@@ -24,4 +26,51 @@ func (b *binder) onSession(n *syntax.Call) (value, bool) {
 	t := b.apply(c, sqlfunc.All[name].Signature, types.Strict)
 	b.Replace(c, call(name, b.sqls(c.args)...))
 	return value{Type: t, name: c.name}, true
+}
+
+// sessionValues has the SQL with which a postgresql database reads the session at run time.
+var sessionValues = func() map[string]string {
+	setting := func(name string) string { return call("current_setting", literal(name), "1") }
+	user, database := setting(pgsetting.User), setting(pgsetting.Database)
+	return map[string]string{
+		"current_user": user, "session_user": user, "current_role": user, "user": user,
+		"current_database": database, "current_catalog": database,
+		"version": "('PostgreSQL ' || " + setting("server_version") + " || ' (Trivet ' || " + setting(pgsetting.Version) +
+			" || ', SQLite)')",
+	}
+}()
+
+// isSessionValue reports whether a name is current_user or the like.
+func (b *binder) isSessionValue(name string) bool {
+	_, isConstant := b.Constants[name]
+	return isConstant || b.databaseIsPostgreSQL() && (sessionValues[name] != "" || name == "current_schema")
+}
+
+// sessionValue returns the SQL for such a name. The other dialects take it from [Env.Constants], since
+// their stored SQL must also work outside Trivet.
+func (b *binder) sessionValue(name string) string {
+	sql := sessionValues[name]
+	switch {
+	case !b.databaseIsPostgreSQL():
+		return literal(b.Constants[name])
+	case name == "current_schema":
+		return b.currentSchema()
+	case b.stored && sql == sessionValues["current_database"]: // the sessions of earlier releases lack the setting
+		sql = "coalesce(" + sql + ", " + literal(b.Constants[name]) + ")"
+	}
+
+	if b.scope.outer == nil { // it is not in a query, and a check may have no subquery
+		return sql
+	}
+	return "(SELECT " + sql + ")" // SQLite computes a subquery once, and can look it up in an index
+}
+
+// currentSchema returns the first schema of the search path. A translation is only used with one path.
+func (b *binder) currentSchema() string {
+	b.usesPath = true
+	current := cmp.Or(b.caller, b.Schema).Path.Current()
+	if current == "" {
+		return "NULL"
+	}
+	return literal(current)
 }

@@ -18,7 +18,7 @@ import (
 // sources brings the tables of FROM into scope, and then binds the join conditions.
 func (b *binder) sources(sources []*syntax.Source) {
 	b.scope.joins = b.scope.joins || len(sources) > 1 || len(sources) == 1 && sources[0].Table == nil
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		b.scope.star = b.joins(sources)
 		return
 	}
@@ -103,8 +103,10 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			b.Replace(n, b.Text(n.Name))
 		}
 	}
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
+		read := r.table
 		b.nameColumns(s, r, table)
+		b.noteScan(s, r, read)
 	} else if r.columns = renamed(r.columns, s.Columns); s.Columns != nil {
 		var names []string
 		for _, c := range r.columns {
@@ -122,13 +124,13 @@ func (b *binder) relation(s *syntax.Source) *relation {
 // isFunction distinguishes a PostgreSQL function from a virtual table with arguments.
 func (b *binder) isFunction(name string) bool {
 	name = strings.ToLower(name)
-	if name == "jsonb_each" && !b.onStrictTables() { // SQLite has one too
+	if name == "jsonb_each" && !b.untypedIsPostgreSQL() { // SQLite has one too
 		return false
 	} else if b.System != nil && b.System.Relation("", name) != nil { // a table with arguments
 		return false
 	}
-	known := b.returnsRows(name) || recordFunctions.Has(name) || b.standard() ||
-		builtin.All[name].Body != nil || b.Constants[name] != "" ||
+	known := b.returnsRows(name) || recordFunctions.Has(name) || b.parsedAsPostgreSQL() ||
+		builtin.All[name].Body != nil || b.isSessionValue(name) ||
 		b.System != nil && b.System.Signature(name) != ""
 	return known && pgsql.Must(b.Schema.Table(name)) == nil
 }
@@ -168,11 +170,11 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 // mailView returns the mail view that n names, or nil. Only a client's own text may name one.
 func (b *binder) mailView(n *syntax.Name) *schema.Table {
 	inMail := b.Constants["current_database"] == mailview.Schema // its views need no schema
-	if inMail && b.standard() && n.Qualifier == "" && b.Mail != nil && b.Mail(n.Name) != nil {
+	if inMail && b.parsedAsPostgreSQL() && n.Qualifier == "" && b.Mail != nil && b.Mail(n.Name) != nil {
 		b.Replace(n, mailview.Schema+"."+syntax.QuoteName(n.Name))
 		return b.Mail(n.Name)
 	}
-	if !b.isMail(n) || b.Mail == nil && !b.standard() {
+	if !b.isMail(n) || b.Mail == nil && !b.parsedAsPostgreSQL() {
 		return nil
 	} else if b.Mail == nil || b.stored || b.nesting > 0 {
 		b.check(n, mailview.ErrStored)
@@ -182,7 +184,7 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 
 // useLowerColumn replaces a call in a condition with a [mailview.LowerColumn] that has the same value.
 func (b *binder) useLowerColumn(n *syntax.Call) {
-	if n.Name.Name != "lower" || !b.standard() || !strings.HasPrefix(strings.TrimLeft(b.Text(n), "("), "pg_lower(") {
+	if n.Name.Name != "lower" || !b.parsedAsPostgreSQL() || !strings.HasPrefix(strings.TrimLeft(b.Text(n), "("), "pg_lower(") {
 		return
 	} else if name, ok := n.Args[0].(*syntax.Name); ok && mailview.LowerColumn(name.Name) != "" {
 		m, _ := b.lookup(name)
@@ -200,13 +202,13 @@ func (b *binder) isMail(n *syntax.Name) bool {
 
 // checkTable refuses a table that PostgreSQL would not find. t is the one that SQLite finds.
 func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
-	if b.standard() && namespace.IsReserved(n.Name) { // a function may have built the statement
+	if b.parsedAsPostgreSQL() && namespace.IsReserved(n.Name) { // a function may have built the statement
 		b.check(n, pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", n.Name))
 	}
 	missing := t == nil || schema.Visible(t.Name) != namespace.Bare(n.Name)
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
-	if b.standard() && missing && !isCall {
+	if b.parsedAsPostgreSQL() && missing && !isCall {
 		b.check(n, hint.MissingRelation(b.Schema, "relation", namespace.Of(b.tree, n)))
 	}
 }
@@ -228,8 +230,9 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 
 // view is a view that has been bound.
 type view struct {
-	columns []column
-	sql     string // its translation if it has effects
+	columns    []column
+	sql        string // its translation if it has effects, or depends on the search path
+	hasEffects bool
 }
 
 // originOf identifies column i of a table, if the catalogue of a postgresql database lists that.

@@ -24,6 +24,7 @@ type script struct {
 	parts   []*part // the CTEs, then the main statement
 	order   []*part // those that are steps
 	filters map[*syntax.Change]*filter
+	sources map[*syntax.Change]string // see [sqlfunc.Step.Source]
 }
 
 // part is a CTE or the main statement.
@@ -42,7 +43,7 @@ type part struct {
 // inSteps binds a statement that [pgrewrite.NeedsSteps].
 func (b *binder) inSteps(n syntax.Node) []column {
 	defer b.leave(b.enter())
-	s := &script{scope: b.scope, filters: map[*syntax.Change]*filter{}}
+	s := &script{scope: b.scope, filters: map[*syntax.Change]*filter{}, sources: map[*syntax.Change]string{}}
 	b.script = s
 	body, with := withoutWith(n)
 	b.declare(with)
@@ -169,7 +170,7 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
-		step = b.improveStep(step, steps)
+		step = b.improveStep(b.protectStep(step, p), steps)
 		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, pgrewrite.Counted))
 		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":
@@ -221,7 +222,8 @@ func (b *binder) postponed(
 ) (now []sqlfunc.Step, later sqlfunc.Step) {
 	ids := syntax.QuoteName(b.newSet())
 	rows := " FROM main." + syntax.QuoteName(p.target.Name) + " WHERE " + pgrewrite.RowID + " IN " + ids
-	now = []sqlfunc.Step{{With: step.With, Reads: step.Reads, Name: ids, Columns: []string{"id"},
+	now = []sqlfunc.Step{{With: step.With, Reads: step.Reads, Keeps: step.Keeps, Views: step.Views,
+		Name: ids, Columns: []string{"id"},
 		SQL:   "SELECT DISTINCT pg_row, pg_row FROM (" + f.Matching() + ")",
 		Table: p.target.Name, Marks: true}}
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
@@ -289,7 +291,9 @@ func (b *binder) runner(steps []sqlfunc.Step, columns []column) string {
 func withoutWith(n syntax.Node) (syntax.Node, []*syntax.CommonTable) {
 	if q, ok := n.(*syntax.Query); ok {
 		rest := *q
-		rest.With, rest.From = nil, q.With[len(q.With)-1].To
+		if q.With != nil {
+			rest.With, rest.From = nil, q.With[len(q.With)-1].To
+		}
 		return &rest, q.With
 	}
 	rest := *n.(*syntax.Change)

@@ -24,7 +24,7 @@ import (
 
 // finished completes the SQL of an expression that has just been bound.
 func (b *binder) finished(v value) value {
-	if b.standard() && needsParentheses(v) { // SQLite's precedence differs
+	if b.parsedAsPostgreSQL() && needsParentheses(v) { // SQLite's precedence differs
 		b.Wrap("(", v.node, ")")
 	}
 	return b.rules.complete(v)
@@ -75,9 +75,21 @@ func collated(sql string, t types.Type) string {
 	return sql + " COLLATE " + name
 }
 
-// zoneSQL returns the SQL of the session's time zone.
+// recollated is like [collated] for a converted value. The column of a subquery has a collation even
+// if its SQL names none.
+func recollated(sql string, from, to types.Type) string {
+	const binary = " COLLATE BINARY"
+	sql = collated(sql, to)
+	if from.Collation() != "" && to.Collation() == "" && to.IsText() && !strings.HasSuffix(sql, binary) {
+		return sql + binary
+	}
+	return sql
+}
+
+// zoneSQL returns the SQL of the session's time zone. A translation is only used in the zone that it was
+// made for, unless it is stored or changes the zone itself.
 func (b *binder) zoneSQL() string {
-	if b.stored {
+	if b.stored || b.setsConfig && b.hasExactTypes() {
 		return b.rules.storedZone()
 	} else if b.Zone == nil {
 		return pgfunc.UTC
@@ -203,7 +215,7 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 		pgsql.Abort(pgsql.Unsupported("converting this column from "+v.Unsized().String()+" to "+
 			to.String(), "cast it"))
 	default:
-		b.rewrite(v, func(sql string) string { return collated(cast(sql), to) })
+		b.rewrite(v, func(sql string) string { return recollated(cast(sql), v.Type, to) })
 		v.constant, v.column = nil, false
 	}
 	v.Type = to
@@ -244,7 +256,7 @@ func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
 	s, single := n.Query.Terms[0].(*syntax.Select)
-	if !b.checks() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
+	if !b.hasExactTypes() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
 		return columns
 	}
 	for i, item := range s.Items {

@@ -65,7 +65,7 @@ func (exactTyping) usesClockWord(string) bool    { return true }
 
 func (b exactTyping) checkFunction(c invocation) {
 	inCatalog := b.System != nil && b.System.Signature(c.name) != ""
-	if !inCatalog && b.Constants[c.name] == "" && !strings.Contains(c.name, "_advisory_") {
+	if !inCatalog && !b.isSessionValue(c.name) && !strings.Contains(c.name, "_advisory_") {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}
 }
@@ -84,7 +84,19 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 	for i, arg := range args {
 		args[i] = b.rules.argument(arg, m.Param(i))
 	}
+
+	if pgfunc.TakesPattern(name) && len(args) > 1 && m.Param(1).Type.IsText() {
+		b.useExactWords(args[1])
+	}
 	return m
+}
+
+// useExactWords adds [pgfunc.ExactWords] to a pattern that may need it, except in the definition of a table.
+func (b *binder) useExactWords(pattern value) {
+	text, isConstant := pattern.constant.(string)
+	if b.hasExactTypes() && !b.perRow && (!isConstant || pgfunc.HasBoundary(text)) {
+		b.Wrap("("+literal(pgfunc.ExactWords)+" || (", pattern.node, "))")
+	}
 }
 
 func (b exactTyping) argument(v value, p pgfunc.Param) value {
@@ -378,7 +390,7 @@ var rowFunctions = syntax.NewKeywords(`json_each_text json_object_keys regexp_ma
 // returnsRows reports whether a name is that of a set-returning function.
 func (b *binder) returnsRows(name string) bool {
 	return setFunctions.Has(name) || rowFunctions.Has(name) ||
-		b.standard() && pgfunc.Has(strings.ToLower(name), pgfunc.Set)
+		b.parsedAsPostgreSQL() && pgfunc.Has(strings.ToLower(name), pgfunc.Set)
 }
 
 // cataloguedArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.
@@ -411,7 +423,7 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 		if !t.Known() {
 			t = composite.Named(b.Schema, routine.StoredType(b.Schema, declared))
 		}
-		if !b.exact() && (t.Is(types.Bit, types.Varbit, types.Hstore) || t.Element().Is(types.Bit, types.Varbit, types.Hstore)) {
+		if !b.databaseIsPostgreSQL() && (t.Is(types.Bit, types.Varbit, types.Hstore) || t.Element().Is(types.Bit, types.Varbit, types.Hstore)) {
 			t = types.Type{}
 		}
 		if !t.Known() && !b.isEnum(declared, t) {

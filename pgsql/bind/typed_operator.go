@@ -3,6 +3,7 @@ package bind
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"trivet/internal/pgsql/pgfunc"
@@ -62,9 +63,9 @@ func (b exactTyping) binary(n *syntax.Binary) value {
 		b.truth(x, n.Op)
 		b.truth(y, n.Op)
 		b.shortCircuit(n)
-	case n.Op == "IS" && y.open && b.sql(y) == "NULL":
+	case n.Op == "IS" && isNull(n.Y):
 		b.nullTest(n, x)
-	case n.Op == "IS" && b.tree.Tokens[n.To-2].Text != "FROM" && (word.Is("TRUE") || word.Is("FALSE")):
+	case n.Op == "IS" && !n.Distinct && (word.Is("TRUE") || word.Is("FALSE")):
 		b.truth(x, "IS "+word.Text)
 	case n.Op == "IS" && b.listRows(n):
 	case n.Op == "IS", comparisons.Has(n.Op):
@@ -125,9 +126,14 @@ func (b *binder) listRows(n *syntax.Binary) bool {
 	return true
 }
 
+func isNull(n syntax.Node) bool {
+	word, ok := n.(*syntax.Literal)
+	return ok && word.Is("NULL")
+}
+
 // nullTest binds IS [NOT] NULL, which for a row tests all its fields.
 func (b *binder) nullTest(n *syntax.Binary, x value) {
-	if x.isComposite() && !b.tree.Tokens[n.To-2].Is("FROM") {
+	if x.isComposite() && !n.Distinct {
 		b.compositeNullTest(n, x, n.Not)
 		return
 	}
@@ -135,6 +141,11 @@ func (b *binder) nullTest(n *syntax.Binary, x value) {
 	if fields == nil {
 		return
 	}
+	if _, isRow := unparenthesized(n.X).(*syntax.Row); isRow && n.Distinct { // the row itself is never NULL
+		b.Replace(n, strconv.FormatBool(n.Not))
+		return
+	}
+
 	tests := make([]string, len(fields))
 	for i, field := range fields {
 		if tests[i] = field.sql + " ISNULL"; n.Not {

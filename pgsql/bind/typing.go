@@ -22,7 +22,7 @@ type looseTyping struct{ *binder }
 
 // chooseTyping returns the rules for the statement.
 func (b *binder) chooseTyping() typing {
-	if b.checks() {
+	if b.hasExactTypes() {
 		return exactTyping{b}
 	}
 	return looseTyping{b}

@@ -55,7 +55,7 @@ type value struct {
 
 // shared returns a type that both dialects have, with the statement's default strictness.
 func (b *binder) shared(oid types.OID) types.Type {
-	if b.strict() {
+	if b.sessionIsPostgreSQL() {
 		return types.Of(oid)
 	}
 	return types.Type{OID: oid, Rigor: types.Lenient}
@@ -389,7 +389,7 @@ func (b *binder) numberType(n any, written string) types.Type {
 	}
 	_, places, _ := strings.Cut(written, ".")
 	scale := int32(min(len(places), maxScale))
-	if b.strict() {
+	if b.sessionIsPostgreSQL() {
 		return scaled(numeric, scale)
 	}
 	return scaled(b.shared(types.Float8), scale)

@@ -51,7 +51,7 @@ func (b *binder) declare(tables []*syntax.CommonTable) {
 	taken := map[string]bool{}
 	for _, t := range tables {
 		c := &common{CommonTable: t, scope: b.scope}
-		if b.scope.common = append(b.scope.common, c); !b.standard() {
+		if b.scope.common = append(b.scope.common, c); !b.parsedAsPostgreSQL() {
 			continue
 		}
 		if b.rename(c); taken[t.Name] {
@@ -101,7 +101,7 @@ func (b *binder) checkRecursion(c *common, columns []column) {
 
 // headed returns the columns of a CTE's query under the names that the CTE gives them.
 func (b *binder) headed(c *common, columns []column) []column {
-	if !b.standard() || columns == nil {
+	if !b.parsedAsPostgreSQL() || columns == nil {
 		return renamed(columns, c.Columns)
 	}
 	b.checkAliases(c, columns, c.Columns)
@@ -113,7 +113,7 @@ func (b *binder) headed(c *common, columns []column) []column {
 
 // commonTable returns the CTE that a name in FROM refers to, or nil.
 func (b *binder) commonTable(n *syntax.Name) *common {
-	qualified := n.Qualifier != "" || b.standard() && n.To-n.From > 1
+	qualified := n.Qualifier != "" || b.parsedAsPostgreSQL() && n.To-n.From > 1
 	for s := b.scope; s != nil && !qualified; s = s.outer {
 		for _, c := range s.common {
 			if b.spend(1); b.same(c.Name, n.Name) && b.isVisible(c) {
@@ -126,7 +126,7 @@ func (b *binder) commonTable(n *syntax.Name) *common {
 
 // isVisible reports whether a CTE can be referred to from the place that is being bound.
 func (b *binder) isVisible(c *common) bool {
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		return c.Recursive || c.stage == bound
 	}
 	// SQLite's rule applies, except where it would report a circular reference.
@@ -140,7 +140,7 @@ func (b *binder) isVisible(c *common) bool {
 // refer binds a reference to a CTE, and returns its columns.
 func (b *binder) refer(s *syntax.Source, c *common) []column {
 	c.recurs = c.recurs || c.stage == recursing
-	if b.standard() {
+	if b.parsedAsPostgreSQL() {
 		b.define(c)
 		b.checkReference(s, c)
 	}

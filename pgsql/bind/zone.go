@@ -20,7 +20,7 @@ import (
 // or it is UTC, as in stored SQL and for the dates and times of lenient tables.
 func (b *binder) zoneOf(from, to types.Type) *time.Location {
 	universal := func(t types.Type) bool {
-		return t.Is(types.Date, types.Timestamp) && t.Rigor != types.Strict && !b.strict()
+		return t.Is(types.Date, types.Timestamp) && t.Rigor != types.Strict && !b.sessionIsPostgreSQL()
 	}
 	if b.Zone == nil || b.stored || from.IsZoned() == to.IsZoned() || universal(from) ||
 		universal(to) || !from.Known() {
@@ -31,7 +31,7 @@ func (b *binder) zoneOf(from, to types.Type) *time.Location {
 
 // forPostgreSQL reports whether the statement has so far named no lenient table.
 func (b *binder) forPostgreSQL() bool {
-	return b.strict() || !slices.ContainsFunc(b.plan.Tables, func(t *schema.Table) bool {
+	return b.sessionIsPostgreSQL() || !slices.ContainsFunc(b.plan.Tables, func(t *schema.Table) bool {
 		return !t.Strict && t.Kind != "view"
 	})
 }

@@ -81,7 +81,7 @@ func (m *migration) run() {
 		m.changeRoutine()
 		return
 	} else if m.Outline {
-		pgsql.Abort(pgddl.Run(m.session(), m.tree.Source))
+		pgsql.Abort(pgddl.Run(m.session(), m.tree))
 		return
 	}
 	for _, name := range m.Names {

@@ -4,4 +4,6 @@
 // statement in SQLite's own dialect runs unchanged. If SQLite cannot make a change, it is applied
 // to a [schema.Table], from which the table is rebuilt. The package accesses nothing but its
 // [Database].
+//
+// Apart from functions and triggers, this package serves the dialect auto, which gets fixes only.
 package ddl

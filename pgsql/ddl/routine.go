@@ -25,7 +25,7 @@ type routineChange struct {
 
 func (m *migration) changeRoutine() {
 	tokens := m.tree.Tokens[m.From+1 : m.To]
-	c := routineChange{m, &routine.Cursor{Source: m.tree.Source, Tokens: tokens}}
+	c := routineChange{m, &routine.Cursor{Cursor: syntax.Cursor{Source: m.tree.Source, Tokens: tokens}}}
 	m.Replace = c.Accept("OR", "REPLACE")
 	c.Accept("ON")
 	if m.Verb == "CREATE" && m.Object == "TRIGGER" && !m.Replace {

@@ -247,7 +247,7 @@ func (c routineChange) execAll(statements []string) {
 // adaptTriggers makes triggers follow the changes of their table, which was old.
 func (c routineChange) adaptTriggers(old *schema.Table) {
 	name, triggers := c.written(old.Name), routine.Triggers(old)
-	words := &routine.Cursor{Source: c.tree.Source, Tokens: c.tree.Tokens}
+	words := routine.CursorOn(c.tree)
 	if words.Until("RENAME", "SET"); words.Accept("RENAME", "TO") {
 		name = namespace.Beside(name, words.Name())
 	} else if words.Accept("SET", "SCHEMA") {

@@ -67,18 +67,18 @@ func (p expressions) above(level int) Node {
 
 // level returns the precedence of the next operator, or 0 if there is none.
 func (p expressions) level() int {
-	switch t := p.peek(0); {
+	switch t := p.Peek(0); {
 	case t.Is(","), t.Is(")"):
 		return 0
-	case p.PostgreSQL && (t.Is("NOT") && !p.peek(1).Is("NULL") || p.sees("SIMILAR", "TO")):
+	case p.PostgreSQL && (t.Is("NOT") && !p.Peek(1).Is("NULL") || p.Sees("SIMILAR", "TO")):
 		return levelAmong
 	case p.PostgreSQL && postgresLevels[strings.ToUpper(t.Text)] > 0:
 		return postgresLevels[strings.ToUpper(t.Text)]
-	case t.Is("NOT"), p.sees("SIMILAR", "TO"):
+	case t.Is("NOT"), p.Sees("SIMILAR", "TO"):
 		return levelEqual
-	case p.sees("AT", "TIME", "ZONE"):
+	case p.Sees("AT", "TIME", "ZONE"):
 		return levelZone
-	case p.sees("OPERATOR", "("):
+	case p.Sees("OPERATOR", "("):
 		return levelOther
 	default:
 		return levels[strings.ToUpper(t.Text)]
@@ -91,7 +91,7 @@ func (p expressions) operation(x Node, level int) Node {
 	if p.collation() {
 		return &Unary{p.since(from), "COLLATE", x}
 	}
-	not, op := p.accept("NOT"), p.operator()
+	not, op := p.Accept("NOT"), p.operator()
 	switch op {
 	case "::":
 		to := p.typeName(false)
@@ -99,23 +99,23 @@ func (p expressions) operation(x Node, level int) Node {
 	case "[":
 		return p.subscript(x)
 	case ".":
-		if p.PostgreSQL && p.accept("*") {
+		if p.PostgreSQL && p.Accept("*") {
 			return &Field{Span: p.since(from), X: x}
 		}
 		name := p.identifier()
 		return &Field{p.since(from), x, name}
 	case "AT":
-		p.expect("TIME", "ZONE")
+		p.Expect("TIME", "ZONE")
 		args := []Node{p.above(level), x}
 		return &Call{Span: p.since(from), Name: &Name{Name: "timezone"}, Args: args, Keywords: true}
 	case "ISNULL", "NOTNULL", "NULL":
 		return &Unary{p.since(from), "ISNULL", x}
 	case "BETWEEN":
 		if p.PostgreSQL {
-			p.acceptAny("SYMMETRIC", "ASYMMETRIC")
+			p.AcceptAny("SYMMETRIC", "ASYMMETRIC")
 		}
 		low := p.above(levelNot)
-		p.expect("AND")
+		p.Expect("AND")
 		bounds := []Node{low, p.above(level)}
 		return &Among{p.since(from), x, bounds, true}
 	case "IN":
@@ -125,17 +125,20 @@ func (p expressions) operation(x Node, level int) Node {
 		}
 		return &Among{p.since(from), x, set, false}
 	case "IS":
-		not = p.accept("NOT") != p.accept("DISTINCT", "FROM")
-		if p.PostgreSQL && p.accept("UNKNOWN") {
-			null := &Literal{p.since(p.at - 1), Token{Kind: Word, Text: "NULL"}}
+		not = p.Accept("NOT")
+		if p.Accept("DISTINCT", "FROM") {
+			return p.binary(Binary{Span: Span{From: from}, Op: op, Not: !not, Distinct: true, X: x}, level)
+		}
+		if p.PostgreSQL && p.Accept("UNKNOWN") {
+			null := &Literal{p.since(p.At - 1), Token{Kind: Word, Text: "NULL"}}
 			return &Binary{Span: p.since(from), Op: op, Not: not, X: x, Y: null}
 		}
 	case "SIMILAR":
-		p.expect("TO")
+		p.Expect("TO")
 	case "OVERLAPS":
 		first, _ := x.(*Row)
 		if first == nil {
-			p.fail()
+			p.Unexpected()
 		}
 		args := slices.Concat(first.Items, p.row().Items)
 		return &Call{Span: p.since(from), Name: &Name{Name: "overlaps"}, Args: args, Keywords: true}
@@ -146,101 +149,120 @@ func (p expressions) operation(x Node, level int) Node {
 // subscript reads what follows x[.
 func (p expressions) subscript(x Node) Node {
 	var low, high Node
-	if !p.sees(":") {
-		if low = p.expr(); p.accept("]") {
+	if !p.Sees(":") {
+		if low = p.expr(); p.Accept("]") {
 			return &Subscript{p.since(x.Extent().From), x, low}
 		}
 	}
-	if p.expect(":"); !p.sees("]") {
+	if p.Expect(":"); !p.Sees("]") {
 		high = p.expr()
 	}
-	p.expect("]")
+	p.Expect("]")
 	return &Slice{p.since(x.Extent().From), x, low, high}
 }
 
 // operator parses an operator, which may be written as OPERATOR(pg_catalog.~).
 func (p expressions) operator() string {
-	from := p.at
-	if !p.accept("OPERATOR", "(") {
-		return p.keyword()
+	from := p.At
+	if !p.Accept("OPERATOR", "(") {
+		return p.Keyword()
 	}
-	if p.sees("pg_catalog", ".") || p.PostgreSQL && p.peek(1).Is(".") { // or an extension's schema
-		p.at += 2
+	if p.Sees("pg_catalog", ".") || p.PostgreSQL && p.Peek(1).Is(".") { // or an extension's schema
+		p.At += 2
 	}
 	p.noise(from)
-	op := p.keyword()
-	p.expect(")")
-	p.noise(p.at - 1)
+	op := p.Keyword()
+	p.Expect(")")
+	p.noise(p.At - 1)
 	return op
 }
 
 func (p expressions) binary(b Binary, level int) Node {
-	if p.peek(1).Is("(") && p.seesAny("ANY", "SOME", "ALL") {
-		all := p.next().Is("ALL")
+	if p.Peek(1).Is("(") && p.SeesAny("ANY", "SOME", "ALL") {
+		all := p.Next().Is("ALL")
 		b.Y = p.operand()
-		b.To = p.at
+		b.To = p.At
 		return &Quantified{b, all}
 	}
-	if b.Y = p.above(level); (level == levelEqual || level == levelAmong) && p.accept("ESCAPE") {
+	if b.Y = p.above(level); (level == levelEqual || level == levelAmong) && p.Accept("ESCAPE") {
 		b.Escape = p.above(level)
 	}
-	b.To = p.at
+	b.To = p.At
 	return &b
 }
 
 func (p expressions) operand() Node {
-	from, t := p.at, p.peek(0)
+	from, t := p.At, p.Peek(0)
 	switch {
-	case t.Kind == Number, t.Kind == String, t.Kind == Blob, t.Is("NULL"), t.Is("DEFAULT"):
-		p.at++
+	case t.Kind == String:
+		t = p.continued()
+		return &Literal{p.since(from), t}
+	case t.Kind == Number, t.Kind == Blob, t.Is("NULL"), t.Is("DEFAULT"):
+		p.At++
 		return &Literal{p.since(from), t}
 	case t.Kind == Parameter:
 		return p.param()
-	case p.accept("*"):
+	case p.Accept("*"):
 		return &Star{Span: p.since(from)}
-	case p.PostgreSQL && p.acceptAny("~", "@", "!!"):
+	case p.PostgreSQL && p.AcceptAny("~", "@", "!!"):
 		x := p.above(levelOther)
 		return &Unary{p.since(from), t.Text, x}
-	case p.acceptAny("-", "+", "~", "~~"):
+	case p.AcceptAny("-", "+", "~", "~~"):
 		x := p.above(levelSign)
 		return &Unary{p.since(from), t.Text, x}
-	case p.accept("NOT"):
+	case p.Accept("NOT"):
 		x := p.above(levelNot)
 		return &Unary{p.since(from), "NOT", x}
-	case t.Is("("), p.sees("ROW", "("):
+	case t.Is("("), p.Sees("ROW", "("):
 		return p.parenthesized()
-	case p.accept("CASE"):
+	case p.Accept("CASE"):
 		return p.choice(from)
-	case p.accept("CAST", "("):
+	case p.Accept("CAST", "("):
 		x := p.expr()
-		p.expect("AS")
+		p.Expect("AS")
 		to := p.typeName(true)
-		p.expect(")")
+		p.Expect(")")
 		return &Cast{p.since(from), x, to, true}
-	case p.sees("EXISTS", "("), p.sees("ARRAY", "("):
-		keyword, sub := p.keyword(), queries{p}.subquery()
+	case p.Sees("EXISTS", "("), p.Sees("ARRAY", "("):
+		keyword, sub := p.Keyword(), queries{p}.subquery()
 		return &Subquery{p.since(from), keyword, sub.Query}
-	case p.accept("ARRAY", "[", "]"):
+	case p.Accept("ARRAY", "[", "]"):
 		return &Array{Span: p.since(from)}
-	case p.accept("ARRAY", "["):
+	case p.Accept("ARRAY", "["):
 		items := list(p.parser, p.expr)
-		p.expect("]")
+		p.Expect("]")
 		return &Array{p.since(from), items}
 	}
 	return p.named()
 }
 
+// continued reads a string. In PostgreSQL, strings on the following lines continue it.
+func (p expressions) continued() Token {
+	t := p.Next()
+	parts := []string{t.Text[:len(t.Text)-1]}
+	for p.PostgreSQL && t.Text[0] != '$' && strings.HasPrefix(p.Peek(0).Text, "'") &&
+		strings.ContainsAny(p.Tree.Source[p.Peek(-1).End():p.Peek(0).Pos], "\r\n") {
+		next := p.Next().Text
+		parts = append(parts, next[1:len(next)-1])
+	}
+
+	if len(parts) > 1 {
+		t.Text = strings.Join(parts, "") + "'"
+	}
+	return t
+}
+
 func (p expressions) param() Node {
 	number := p.Params + 1
-	if digits := p.peek(0).Text[1:]; digits != "" {
+	if digits := p.Peek(0).Text[1:]; digits != "" {
 		number, _ = strconv.Atoi(digits) // too many digits give the largest int
 	}
 	if number < 1 || number > maxParams {
-		p.fail()
+		p.Unexpected()
 	}
-	p.at++
+	p.At++
 	p.Params = max(p.Params, number)
-	return &Param{p.since(p.at - 1), number}
+	return &Param{p.since(p.At - 1), number}
 }
 
 func (p expressions) parenthesized() Node {
@@ -251,7 +273,7 @@ func (p expressions) parenthesized() Node {
 }
 
 func (p expressions) row() *Row {
-	from := p.at
+	from := p.At
 	p.acceptNoise("ROW")
 	items := enclosed(p.parser, p.expr)
 	return &Row{p.since(from), items}
@@ -259,18 +281,18 @@ func (p expressions) row() *Row {
 
 func (p expressions) choice(from int) Node {
 	c := &Case{}
-	if !p.sees("WHEN") {
+	if !p.Sees("WHEN") {
 		c.X = p.expr()
 	}
-	for p.accept("WHEN") {
+	for p.Accept("WHEN") {
 		c.Whens = append(c.Whens, p.expr())
-		p.expect("THEN")
+		p.Expect("THEN")
 		c.Results = append(c.Results, p.expr())
 	}
-	if p.accept("ELSE") {
+	if p.Accept("ELSE") {
 		c.Results = append(c.Results, p.expr())
 	}
-	p.expect("END")
+	p.Expect("END")
 	c.Span = p.since(from)
 	return c
 }
@@ -287,50 +309,50 @@ var (
 
 // named parses an expression that begins with a name: a column, a call, or a typed literal.
 func (p expressions) named() Node {
-	from, t := p.at, p.peek(0)
+	from, t := p.At, p.Peek(0)
 	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
-		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
-		p.fail()
+		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.Peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
+		p.Unexpected()
 	}
-	zoned := p.peek(2).Is("TIME") && p.peek(3).Is("ZONE") && !p.peek(1).Is("AT")
-	switch text := p.peek(1); {
+	zoned := p.Peek(2).Is("TIME") && p.Peek(3).Is("ZONE") && !p.Peek(1).Is("AT")
+	switch text := p.Peek(1); {
 	case text.Kind == String && text.Pos == t.End() && (t.Text == "N" || p.PostgreSQL && t.Is("n")):
-		p.at += 2
+		p.At += 2
 		national := TypeName{Name: "bpchar"}
 		return &Cast{Span: p.since(from), X: &Literal{p.since(from + 1), text}, Type: national}
 	case p.PostgreSQL && t.Is("B") && text.Kind == String && text.Pos == t.End():
-		p.at += 2
+		p.At += 2
 		return &Literal{p.since(from), Token{Blob, t.Text + text.Text, t.Pos}}
 	case (text.Kind == String || zoned) && literalTypes.Has(t.Text),
-		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.sees("double", "precision")):
+		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.Sees("double", "precision")):
 		return p.typedLiteral()
 	}
 	// In a column's name of two parts, the first is a table, even if it is named like the schema.
-	name := p.nameWith(p.seesNamespace() && (!p.PostgreSQL || p.peek(3).Is(".") || p.peek(3).Is("(")))
+	name := p.nameWith(p.seesNamespace() && (!p.PostgreSQL || p.Peek(3).Is(".") || p.Peek(3).Is("(")))
 	switch {
-	case p.accept(".", "*"):
+	case p.Accept(".", "*"):
 		return &Star{p.since(from), name.Name}
-	case p.sees("("):
+	case p.Sees("("):
 		return p.call(name)
 	}
 	return name
 }
 
 func (p expressions) typedLiteral() Node {
-	from := p.at
+	from := p.At
 	to := p.typeName(false)
-	if p.peek(0).Kind != String {
-		p.fail()
+	if p.Peek(0).Kind != String {
+		p.Unexpected()
 	}
-	text := p.next()
-	if p.Tokens[to.To-1].Is("bit") { // the text gives the length
+	text := p.continued()
+	if p.Tree.Tokens[to.To-1].Is("bit") { // the text gives the length
 		to.Name = "bit"
 	}
-	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.peek(0).Text) {
-		unit := p.next().Text
-		if !p.PostgreSQL || !p.accept("TO") {
+	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.Peek(0).Text) {
+		unit := p.Next().Text
+		if !p.PostgreSQL || !p.Accept("TO") {
 			text.Text = QuoteText(text.Value() + " " + unit)
-		} else if last := p.next(); !last.Is("month") || !strings.Contains(text.Text, "-") {
+		} else if last := p.Next(); !last.Is("month") || !strings.Contains(text.Text, "-") {
 			refuse("this range of an interval's fields", "write the units into the text")
 		}
 	}
@@ -339,22 +361,22 @@ func (p expressions) typedLiteral() Node {
 
 func (p expressions) call(name *Name) *Call {
 	c := &Call{Name: name}
-	p.expect("(")
-	c.Distinct = p.sees("DISTINCT")
-	if p.acceptAny("DISTINCT", "ALL"); !p.sees(")") {
+	p.Expect("(")
+	c.Distinct = p.Sees("DISTINCT")
+	if p.AcceptAny("DISTINCT", "ALL"); !p.Sees(")") {
 		p.arguments(c)
 	}
 	c.Order = p.orderBy()
-	p.expect(")")
-	if p.accept("WITHIN", "GROUP", "(", "ORDER", "BY") {
+	p.Expect(")")
+	if p.Accept("WITHIN", "GROUP", "(", "ORDER", "BY") {
 		c.Within = p.ordering()
-		p.expect(")")
+		p.Expect(")")
 	}
-	if p.accept("FILTER", "(", "WHERE") {
+	if p.Accept("FILTER", "(", "WHERE") {
 		c.Clauses = append(c.Clauses, p.expr())
-		p.expect(")")
+		p.Expect(")")
 	}
-	if c.Over = p.accept("OVER"); c.Over {
+	if c.Over = p.Accept("OVER"); c.Over {
 		c.Clauses = append(c.Clauses, p.window()...)
 	}
 	c.Span = p.since(name.From)
@@ -369,24 +391,24 @@ func (p expressions) arguments(c *Call) {
 	switch {
 	case name == "extract":
 		field := Token{Kind: String, Text: QuoteText(p.identifier())}
-		c.Args = []Node{&Literal{p.since(p.at - 1), field}}
+		c.Args = []Node{&Literal{p.since(p.At - 1), field}}
 	case name == "position":
 		c.Args = []Node{p.above(levelAmong)}
-	case name == "trim" && p.seesAny("BOTH", "LEADING", "TRAILING"):
-		c.Name.Name, c.Keywords = trimSides[p.keyword()], true
-		p.accept("FROM")
+	case name == "trim" && p.SeesAny("BOTH", "LEADING", "TRAILING"):
+		c.Name.Name, c.Keywords = trimSides[p.Keyword()], true
+		p.Accept("FROM")
 		fallthrough
 	default:
-		for p.argument(c); p.accept(","); {
+		for p.argument(c); p.Accept(","); {
 			p.argument(c)
 		}
 	}
-	if p.sees("FOR") && p.PostgreSQL {
-		c.Args = append(c.Args, &Literal{Span{p.at, p.at + 1}, Token{Kind: Number, Text: "1"}})
-	} else if p.sees("FOR") {
+	if p.Sees("FOR") && p.PostgreSQL {
+		c.Args = append(c.Args, &Literal{Span{p.At, p.At + 1}, Token{Kind: Number, Text: "1"}})
+	} else if p.Sees("FOR") {
 		c.Name.Name = "left"
 	}
-	for p.acceptAny("PLACING", "FROM", "FOR", "IN") {
+	for p.AcceptAny("PLACING", "FROM", "FOR", "IN") {
 		c.Args, c.Keywords = append(c.Args, p.expr()), true
 		if name == "trim" {
 			c.Args[0], c.Args[1] = c.Args[1], c.Args[0]
@@ -399,20 +421,20 @@ var frameWords = NewKeywords(`ROWS RANGE GROUPS BETWEEN AND UNBOUNDED PRECEDING 
 
 // window parses a window's name or definition, and returns its expressions and orderings.
 func (p expressions) window() (parts []Node) {
-	if !p.accept("(") {
+	if !p.Accept("(") {
 		p.identifier()
 		return nil
 	}
-	for !p.accept(")") {
+	for !p.Accept(")") {
 		switch {
-		case p.accept("PARTITION", "BY"):
+		case p.Accept("PARTITION", "BY"):
 			parts = append(parts, list(p.parser, p.expr)...)
-		case p.sees("ORDER", "BY"):
+		case p.Sees("ORDER", "BY"):
 			for _, key := range p.orderBy() {
 				parts = append(parts, key)
 			}
-		case frameWords.Has(p.peek(0).Text):
-			p.at++
+		case frameWords.Has(p.Peek(0).Text):
+			p.At++
 		default:
 			parts = append(parts, p.expr())
 		}
@@ -421,39 +443,39 @@ func (p expressions) window() (parts []Node) {
 }
 
 func (p expressions) orderBy() []*Ordering {
-	if !p.accept("ORDER", "BY") {
+	if !p.Accept("ORDER", "BY") {
 		return nil
 	}
 	return list(p.parser, p.ordering)
 }
 
 func (p expressions) ordering() *Ordering {
-	from := p.at
+	from := p.At
 	o := &Ordering{X: p.expr()}
-	if class := p.peek(0).Text; strings.HasSuffix(class, "_ops") {
+	if class := p.Peek(0).Text; strings.HasSuffix(strings.ToLower(class), "_ops") {
 		p.acceptNoise(class)
 	}
-	if using := p.at; p.accept("USING") {
-		if o.Desc = p.acceptAny(">", "~>~"); !o.Desc && !p.acceptAny("<", "~<~") {
+	if using := p.At; p.Accept("USING") {
+		if o.Desc = p.AcceptAny(">", "~>~"); !o.Desc && !p.AcceptAny("<", "~<~") {
 			refuse("this operator in ORDER BY … USING", "write ASC or DESC")
 		}
 		o.Using = p.since(using)
 	} else {
-		o.Desc = !p.accept("ASC") && p.accept("DESC")
+		o.Desc = !p.Accept("ASC") && p.Accept("DESC")
 	}
-	o.Nulls = p.accept("NULLS", "FIRST") || p.accept("NULLS", "LAST")
+	o.Nulls = p.Accept("NULLS", "FIRST") || p.Accept("NULLS", "LAST")
 	o.Span = p.since(from)
 	return o
 }
 
 // columnList parses the names that an alias gives to columns, and their types if it has any.
 func (p expressions) columnList(s *Source) {
-	if !p.sees("(") {
+	if !p.Sees("(") {
 		return
 	}
 	s.Columns = enclosed(p.parser, func() string {
 		name := p.identifier()
-		if _, isCall := s.Table.(*Call); isCall && !p.seesAny(",", ")") {
+		if _, isCall := s.Table.(*Call); isCall && !p.SeesAny(",", ")") {
 			s.ColumnTypes = append(s.ColumnTypes, p.typeName(false).Name)
 		}
 		return name

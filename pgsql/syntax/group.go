@@ -16,8 +16,8 @@ var errSets = pgsql.Errorf("54001", "a query has at most %d grouping sets, of %d
 
 // groupBy reads GROUP BY, if it comes next.
 func (p queries) groupBy(s *Select) {
-	from, sets, plain := p.at, []int64{0}, true
-	for more := p.accept("GROUP", "BY"); more; more = p.accept(",") {
+	from, sets, plain := p.At, []int64{0}, true
+	for more := p.Accept("GROUP", "BY"); more; more = p.Accept(",") {
 		plain = plain && !p.seesGroupingSets()
 		sets = product(sets, p.groupingSets(s))
 	}
@@ -46,7 +46,7 @@ func product(left, right []int64) (sets []int64) {
 
 func (p queries) seesGroupingSets() bool {
 	return p.PostgreSQL &&
-		(p.sees("GROUPING", "SETS") || p.sees("ROLLUP", "(") || p.sees("CUBE", "(") || p.sees("(", ")"))
+		(p.Sees("GROUPING", "SETS") || p.Sees("ROLLUP", "(") || p.Sees("CUBE", "(") || p.Sees("(", ")"))
 }
 
 // groupingSets reads an item of GROUP BY, and returns the sets that it stands for.
@@ -56,21 +56,21 @@ func (p queries) groupingSets(s *Select) []int64 {
 	switch {
 	case !p.seesGroupingSets():
 		sets[0] = keys()
-	case p.accept("ROLLUP"):
+	case p.Accept("ROLLUP"):
 		for _, set := range enclosed(p.parser, keys) {
 			sets = append(sets, sets[len(sets)-1]|set)
 		}
-	case p.accept("CUBE"):
+	case p.Accept("CUBE"):
 		for _, set := range enclosed(p.parser, keys) {
 			sets = product(sets, []int64{0, set})
 		}
-	case p.accept("GROUPING", "SETS", "("):
-		for sets = p.groupingSets(s); p.accept(",") && len(sets) <= maxSets; {
+	case p.Accept("GROUPING", "SETS", "("):
+		for sets = p.groupingSets(s); p.Accept(",") && len(sets) <= maxSets; {
 			sets = append(sets, p.groupingSets(s)...)
 		}
-		p.expect(")")
+		p.Expect(")")
 	default:
-		p.expect("(", ")")
+		p.Expect("(", ")")
 	}
 	return sets
 }

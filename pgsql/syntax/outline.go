@@ -16,20 +16,20 @@ var (
 // nil. Those are the DDL of a postgresql database, except for functions and triggers, and
 // PostgreSQL's forms of VACUUM in any database.
 func (p definitions) outline() *Definition {
-	from, d := p.at, &Definition{Verb: strings.ToUpper(p.peek(0).Text), Outline: true}
+	from, d := p.At, &Definition{Verb: strings.ToUpper(p.Peek(0).Text), Outline: true}
 	switch {
 	case p.atEnd(), !p.PostgreSQL && !p.seesForeignVacuum():
 		return nil
 	case p.selectsInto():
 		d.Verb = "SELECT"
-	case !outlinedVerbs.Has(p.next().Text) || p.routine(&Definition{Verb: d.Verb}):
-		p.at = from
+	case !outlinedVerbs.Has(p.Next().Text) || p.routine(&Definition{Verb: d.Verb}):
+		p.At = from
 		return nil
 	default:
 		p.outlineObject(d)
 	}
-	for ; !p.atEnd(); p.at++ {
-		if t := p.peek(0); t.Kind == Parameter {
+	for ; !p.atEnd() || d.Object == "RULE" && !p.Done(); p.At++ { // a rule may have several statements
+		if t := p.Peek(0); t.Kind == Parameter {
 			number, _ := strconv.Atoi(t.Text[1:]) // 0 for ?, which is an operator here
 			p.Params = max(p.Params, min(number, maxParams))
 		}
@@ -39,8 +39,8 @@ func (p definitions) outline() *Definition {
 }
 
 func (p definitions) seesForeignVacuum() bool {
-	next := p.peek(1)
-	return p.sees("VACUUM") && next.Kind != End &&
+	next := p.Peek(1)
+	return p.Sees("VACUUM") && next.Kind != End &&
 		!slices.ContainsFunc([]string{";", "INTO", "main", "temp"}, func(word string) bool {
 			return strings.EqualFold(next.Value(), word)
 		})
@@ -48,18 +48,18 @@ func (p definitions) seesForeignVacuum() bool {
 
 // selectsInto reports whether the statement is SELECT … INTO table.
 func (p definitions) selectsInto() bool {
-	if !p.seesAny("SELECT", "WITH") {
+	if !p.SeesAny("SELECT", "WITH") {
 		return false
 	}
 	depth := 0
-	for i, t := range p.Tokens[p.at:] {
+	for i, t := range p.Tree.Tokens[p.At:] {
 		switch {
 		case t.Is("("):
 			depth++
 		case t.Is(")"):
 			depth--
 		case depth == 0 && t.Is("INTO"):
-			before := p.peek(i - 1)
+			before := p.Peek(i - 1)
 			return !slices.ContainsFunc([]string{"INSERT", "MERGE", "AS", "."}, before.Is)
 		}
 	}
@@ -70,15 +70,15 @@ func (p definitions) selectsInto() bool {
 func (p definitions) outlineObject(d *Definition) {
 	switch d.Verb {
 	case "TRUNCATE":
-		p.accept("TABLE")
+		p.Accept("TABLE")
 		d.Object = "TABLE"
 	case "CREATE", "ALTER", "DROP", "COMMENT", "REFRESH":
-		d.Replace = p.accept("OR", "REPLACE")
-		for objectModifiers.Has(p.peek(0).Text) {
-			p.at++
+		d.Replace = p.Accept("OR", "REPLACE")
+		for objectModifiers.Has(p.Peek(0).Text) {
+			p.At++
 		}
-		if d.Object = p.keyword(); d.Object == "MATERIALIZED" || d.Object == "DEFAULT" {
-			d.Object += " " + p.keyword()
+		if d.Object = p.Keyword(); d.Object == "MATERIALIZED" || d.Object == "DEFAULT" {
+			d.Object += " " + p.Keyword()
 		}
 	}
 	if (d.Object == "TABLE" || d.Object == "VIEW") && (d.Verb != "CREATE" || d.Replace) && d.Verb != "COMMENT" {
@@ -88,15 +88,15 @@ func (p definitions) outlineObject(d *Definition) {
 
 // storage omits the clauses that affect only how PostgreSQL stores a table or an index.
 func (p definitions) storage() {
-	for from := p.at; ; from = p.at {
-		if p.sees("WITH", "(") {
-			for !p.next().Is(")") {
+	for from := p.At; ; from = p.At {
+		if p.Sees("WITH", "(") {
+			for !p.Next().Is(")") {
 			}
-		} else if p.accept("TABLESPACE") || p.accept("USING", "INDEX", "TABLESPACE") {
+		} else if p.Accept("TABLESPACE") || p.Accept("USING", "INDEX", "TABLESPACE") {
 			if name := p.identifier(); !strings.EqualFold(name, "pg_default") {
 				refuse("the tablespace "+QuoteName(name), "omit it, or use pg_default")
 			}
-		} else if !p.accept("WITHOUT", "OIDS") && !p.accept("USING", "heap") {
+		} else if !p.Accept("WITHOUT", "OIDS") && !p.Accept("USING", "heap") {
 			return
 		}
 		p.noise(from)

@@ -21,10 +21,14 @@ var ErrTooLong = pgsql.Errorf("54000", "the statement is longer than %d bytes", 
 // parser is a recursive descent parser. It stops at the first error, through [pgsql.Abort].
 type parser struct {
 	*Tree
-	at      int
+	Cursor
 	depth   int
 	deepest int // greatest leaf depth in the current expression
 	parts   int
+}
+
+func newParser(t *Tree) *parser {
+	return &parser{Tree: t, Cursor: Cursor{Source: t.Source, Tokens: t.Tokens}}
 }
 
 // The grammar has three parts, each of which uses the one before.
@@ -36,110 +40,62 @@ type (
 
 // Parse parses one statement. Errors have SQLSTATE 42601, 0A000 for a recognised but unsupported
 // feature, or 54000 for [ErrTooLong].
-func Parse(sql string) (tree *Tree, err error) { return parse(sql, false, "public") }
+func Parse(sql string) (tree *Tree, err error) {
+	s := Read(pgsql.Mixed, sql)
+	return s.Parse("public")
+}
 
 // ParsePostgreSQL is like [Parse] for a database of the dialect postgresql. It folds unquoted names
 // to lower case.
-func ParsePostgreSQL(sql string) (*Tree, error) { return parse(sql, true, "public") }
+func ParsePostgreSQL(sql string) (*Tree, error) { return ParseInSchema(sql, "public") }
 
 // ParseInSchema is like [ParsePostgreSQL] for a database with the given main schema.
-func ParseInSchema(sql, namespace string) (*Tree, error) { return parse(sql, true, namespace) }
+func ParseInSchema(sql, namespace string) (*Tree, error) {
+	s := Read(pgsql.PostgreSQL, sql)
+	return s.Parse(namespace)
+}
 
-func parse(sql string, postgres bool, namespace string) (tree *Tree, err error) {
+// Parse returns the statement's tree, with the errors of [Parse]. namespace is the database's main schema.
+func (s *Statement) Parse(namespace string) (tree *Tree, err error) {
 	defer pgsql.Recover(&err)
-	if len(sql) > MaxSize {
+	if len(s.Text) > MaxSize {
 		return nil, ErrTooLong
 	}
+
+	c := Cursor{Source: s.Text, Tokens: s.allTokens()}
+	postgres := s.Dialect == pgsql.PostgreSQL
 	if postgres {
-		sql = flattenComments(sql)
+		pgsql.Abort(checkClosed(c.Tokens))
 	}
-	tokens := slices.AppendSeq(make([]Token, 0, min(len(sql)/3, 256)), Scan(sql))
-	if postgres && slices.ContainsFunc(tokens, Token.isLongName) {
-		sql = truncateNames(sql, tokens)
-		tokens = slices.Collect(Scan(sql))
+	if postgres && slices.ContainsFunc(c.Tokens, Token.isLongName) {
+		truncated := Read(s.Dialect, truncateNames(c.Source, c.Tokens))
+		c = Cursor{Source: truncated.Text, Tokens: truncated.allTokens()}
 	}
-	p := &parser{Tree: &Tree{Source: sql, Tokens: tokens, PostgreSQL: postgres, Namespace: namespace}}
-	for p.accept(";") {
+
+	p := newParser(&Tree{Source: c.Source, Tokens: c.Tokens, PostgreSQL: postgres, Namespace: namespace})
+	for p.Accept(";") {
 	}
 	p.Root = definitions{queries{expressions{p}}}.statement()
-	for p.accept(";") {
+	for p.Accept(";") {
 	}
-	if p.Root != nil && p.peek(0).Kind != End {
-		p.fail()
+	if p.Root != nil && p.Peek(0).Kind != End {
+		p.Unexpected()
 	}
 	return p.Tree, nil
 }
 
-func (p *parser) peek(ahead int) Token {
-	if p.at+ahead < len(p.Tokens) {
-		return p.Tokens[p.at+ahead]
-	}
-	return Token{Pos: len(p.Source)}
-}
-
-func (p *parser) next() Token {
-	if p.peek(0).Kind == End {
-		p.fail()
-	}
-	p.at++
-	return p.Tokens[p.at-1]
-}
-
-// keyword consumes the next token and returns it in upper case.
-func (p *parser) keyword() string { return strings.ToUpper(p.next().Text) }
-
-// sees reports whether these words come next.
-func (p *parser) sees(words ...string) bool {
-	for i, word := range words {
-		if !p.peek(i).Is(word) {
-			return false
-		}
-	}
-	return true
-}
-
-func (p *parser) seesAny(words ...string) bool { return slices.ContainsFunc(words, p.peek(0).Is) }
-
-// accept consumes these words if they come next, and reports whether it did.
-func (p *parser) accept(words ...string) bool {
-	if !p.sees(words...) {
-		return false
-	}
-	p.at += len(words)
-	return true
-}
-
-func (p *parser) acceptAny(words ...string) bool {
-	return slices.ContainsFunc(words, func(word string) bool { return p.accept(word) })
-}
-
-func (p *parser) expect(words ...string) {
-	if !p.accept(words...) {
-		p.fail()
-	}
-}
-
 // acceptNoise is like accept, and marks the words to be omitted for SQLite.
 func (p *parser) acceptNoise(words ...string) {
-	if from := p.at; p.accept(words...) {
+	if from := p.At; p.Accept(words...) {
 		p.noise(from)
 	}
 }
 
 func (p *parser) noise(from int) { p.Noise = append(p.Noise, p.since(from)) }
 
-func (p *parser) since(from int) Span { return Span{from, p.at} }
+func (p *parser) since(from int) Span { return Span{from, p.At} }
 
-func (p *parser) atEnd() bool { return p.peek(0).Kind == End || p.sees(";") }
-
-func (p *parser) fail() {
-	err := pgsql.Errorf("42601", "syntax error at or near %.40q", p.peek(0).Text)
-	if p.peek(0).Kind == End {
-		err.Message = "syntax error at end of input"
-	}
-	err.Offset = p.peek(0).Pos + 1
-	pgsql.Abort(err)
-}
+func (p *parser) atEnd() bool { return p.Peek(0).Kind == End || p.Sees(";") }
 
 func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
 
@@ -162,7 +118,7 @@ func (p *parser) ascend(depth int) { p.depth = depth }
 // list reads one item or more, with commas between them.
 func list[T any](p *parser, item func() T) []T {
 	items := []T{item()}
-	for p.accept(",") {
+	for p.Accept(",") {
 		items = append(items, item())
 	}
 	return items
@@ -170,22 +126,22 @@ func list[T any](p *parser, item func() T) []T {
 
 // enclosed reads a list in parentheses, which may be empty.
 func enclosed[T any](p *parser, item func() T) (items []T) {
-	if p.expect("("); !p.sees(")") {
+	if p.Expect("("); !p.Sees(")") {
 		items = list(p, item)
 	}
-	p.expect(")")
+	p.Expect(")")
 	return items
 }
 
 // identifier parses an unqualified name. Like SQLite, it also accepts a string.
 func (p *parser) identifier() string {
-	if kind := p.peek(0).Kind; kind != Word && kind != Quoted && kind != String {
-		p.fail()
+	if kind := p.Peek(0).Kind; kind != Word && kind != Quoted && kind != String {
+		p.Unexpected()
 	}
 	if p.PostgreSQL {
-		return p.next().Folded()
+		return p.Next().Folded()
 	}
-	return p.next().Value()
+	return p.Next().Value()
 }
 
 // Folded returns the name that a token stands for in PostgreSQL, which converts the ASCII letters
@@ -235,7 +191,7 @@ func truncateNames(sql string, tokens []Token) string {
 
 // identifiers reads names in parentheses, if there are any.
 func (p *parser) identifiers() []string {
-	if !p.sees("(") {
+	if !p.Sees("(") {
 		return nil
 	}
 	return enclosed(p, p.identifier)
@@ -246,21 +202,21 @@ func (p *parser) name() *Name { return p.nameWith(p.seesNamespace()) }
 
 // seesNamespace reports whether the name of the database's schema and a dot come next.
 func (p *parser) seesNamespace() bool {
-	return p.peek(1).Is(".") &&
-		(p.peek(0).Folded() == p.Namespace || !p.PostgreSQL && strings.EqualFold(p.peek(0).Value(), p.Namespace))
+	return p.Peek(1).Is(".") &&
+		(p.Peek(0).Folded() == p.Namespace || !p.PostgreSQL && strings.EqualFold(p.Peek(0).Value(), p.Namespace))
 }
 
 // nameWith parses a qualified name, which begins with the database's schema if qualified is true.
 func (p *parser) nameWith(qualified bool) *Name {
-	from, n := p.at, &Name{}
+	from, n := p.At, &Name{}
 	if qualified {
-		p.at += 2
+		p.At += 2
 		p.noise(from)
 	}
 	for {
-		n.Quoted = p.peek(0).Kind != Word
+		n.Quoted = p.Peek(0).Kind != Word
 		n.Qualifier, n.Name = n.Name, p.identifier()
-		if p.sees(".", "*") || !p.accept(".") {
+		if p.Sees(".", "*") || !p.Accept(".") {
 			n.Span = p.since(from)
 			return n
 		}
@@ -269,7 +225,7 @@ func (p *parser) nameWith(qualified bool) *Name {
 
 // tableName reads [ONLY] name.
 func (p *parser) tableName() *Name {
-	if next := p.peek(1); next.Kind == Quoted || next.Kind == Word && !Reserved(next.Text) {
+	if next := p.Peek(1); next.Kind == Quoted || next.Kind == Word && !Reserved(next.Text) {
 		p.acceptNoise("ONLY")
 	}
 	return p.name()
@@ -282,32 +238,32 @@ var typeWords = [][]string{
 
 // typeName parses a type. If free is true, the name may consist of any words, as in SQLite.
 func (p *parser) typeName(free bool) TypeName {
-	from := p.at
+	from := p.At
 	var name strings.Builder
-	oneBit := p.PostgreSQL && p.sees("bit") && !p.peek(1).Is("(") && !p.peek(1).Is("varying")
+	oneBit := p.PostgreSQL && p.Sees("bit") && !p.Peek(1).Is("(") && !p.Peek(1).Is("varying")
 	name.WriteString(p.name().Name)
 	if oneBit { // in quotes, it has any length
 		name.WriteString("(1)")
 	}
 	for {
-		at := p.at
+		at := p.At
 		switch {
-		case p.accept("("):
-			for !p.next().Is(")") {
+		case p.Accept("("):
+			for !p.Next().Is(")") {
 			}
-		case p.accept("[", "]"):
+		case p.Accept("[", "]"):
 		case p.PostgreSQL && p.arraySuffix():
 			name.WriteString("[]")
 			continue
 		case slices.ContainsFunc(typeWords, func(words []string) bool {
-			return p.accept(words...)
+			return p.Accept(words...)
 		}):
 		case free && p.seesTypeWord():
-			p.at++
+			p.At++
 		default:
 			return TypeName{p.since(from), name.String()}
 		}
-		for _, t := range p.Tokens[at:p.at] {
+		for _, t := range p.Tree.Tokens[at:p.At] {
 			if t.Kind == Word {
 				name.WriteByte(' ')
 			}
@@ -318,16 +274,16 @@ func (p *parser) typeName(free bool) TypeName {
 
 // arraySuffix reads [3], ARRAY or ARRAY[3] after a type. PostgreSQL ignores the size.
 func (p *parser) arraySuffix() bool {
-	word := p.accept("ARRAY")
-	if p.sees("[") && p.peek(1).Kind == Number && p.peek(2).Is("]") {
-		p.at += 3
+	word := p.Accept("ARRAY")
+	if p.Sees("[") && p.Peek(1).Kind == Number && p.Peek(2).Is("]") {
+		p.At += 3
 		return true
 	}
 	return word
 }
 
 func (p *parser) seesTypeWord() bool {
-	return p.peek(0).Kind == Word && !Reserved(p.peek(0).Text) && !p.sees("GENERATED")
+	return p.Peek(0).Kind == Word && !Reserved(p.Peek(0).Text) && !p.Sees("GENERATED")
 }
 
 // bytewise lists the PostgreSQL collations that sort like SQLite's default.
@@ -335,8 +291,8 @@ var bytewise = NewKeywords("default C POSIX ucs_basic")
 
 // collation reads COLLATE name, if it comes next.
 func (p *parser) collation() bool {
-	from := p.at
-	if !p.accept("COLLATE") {
+	from := p.At
+	if !p.Accept("COLLATE") {
 		return false
 	}
 	if bytewise.Has(p.name().Name) {

@@ -8,19 +8,19 @@ import (
 func (p queries) seesSubquery() bool {
 	const most = 32 // each costs a look ahead
 	open := 0
-	for open < most && p.peek(open).Is("(") {
+	for open < most && p.Peek(open).Is("(") {
 		open++
 	}
-	if t := p.peek(open); open == 0 || !beginsQuery.Has(t.Text) {
+	if t := p.Peek(open); open == 0 || !beginsQuery.Has(t.Text) {
 		return false
 	}
 	// ((SELECT 1) UNION …) is one, ((SELECT 1) + 1) is not.
-	for i, depth := open, open; open > 1 && p.peek(i).Kind != End; i++ {
-		if p.peek(i).Is("(") {
+	for i, depth := open, open; open > 1 && p.Peek(i).Kind != End; i++ {
+		if p.Peek(i).Is("(") {
 			depth++
-		} else if p.peek(i).Is(")") {
+		} else if p.Peek(i).Is(")") {
 			if depth--; depth == 1 {
-				return continuesQuery.Has(p.peek(i + 1).Text)
+				return continuesQuery.Has(p.Peek(i + 1).Text)
 			}
 		}
 	}
@@ -33,33 +33,33 @@ var (
 )
 
 func (p queries) subquery() *Subquery {
-	from := p.at
-	p.expect("(")
+	from := p.At
+	p.Expect("(")
 	q := p.query()
-	p.expect(")")
+	p.Expect(")")
 	return &Subquery{Span: p.since(from), Query: q}
 }
 
 func (p queries) query() *Query {
 	defer p.ascend(p.descend())
-	from := p.at
+	from := p.At
 	return p.queryBody(from, p.with())
 }
 
 func (p queries) with() []*CommonTable {
-	if !p.accept("WITH") {
+	if !p.Accept("WITH") {
 		return nil
 	}
 	defer p.ascend(p.descend())
-	recursive := p.accept("RECURSIVE")
+	recursive := p.Accept("RECURSIVE")
 	return list(p.parser, func() *CommonTable {
-		from := p.at
+		from := p.At
 		c := &CommonTable{Name: p.identifier(), Columns: p.identifiers(), Recursive: recursive}
 		c.Head = p.since(from)
-		p.expect("AS")
-		p.accept("NOT")
-		p.accept("MATERIALIZED")
-		p.expect("(")
+		p.Expect("AS")
+		p.Accept("NOT")
+		p.Accept("MATERIALIZED")
+		p.Expect("(")
 		switch body := p.manipulation().(type) {
 		case *Query:
 			c.Query = body
@@ -67,7 +67,7 @@ func (p queries) with() []*CommonTable {
 			p.needsPostgreSQL(body.Verb+" within WITH", "send the statements one by one")
 			c.Change = body
 		}
-		p.expect(")")
+		p.Expect(")")
 		c.Span = p.since(from)
 		return c
 	})
@@ -82,8 +82,8 @@ func (p queries) needsPostgreSQL(feature, alternative string) {
 
 func (p queries) queryBody(from int, with []*CommonTable) *Query {
 	q := &Query{With: with, Terms: []Node{p.term()}}
-	for p.acceptAny("UNION", "EXCEPT", "INTERSECT") {
-		p.accept("ALL")
+	for p.AcceptAny("UNION", "EXCEPT", "INTERSECT") {
+		p.Accept("ALL")
 		p.acceptNoise("DISTINCT")
 		q.Terms = append(q.Terms, p.term())
 	}
@@ -96,45 +96,45 @@ func (p queries) queryBody(from int, with []*CommonTable) *Query {
 }
 
 func (p queries) term() Node {
-	from := p.at
+	from := p.At
 	switch {
-	case p.sees("("):
+	case p.Sees("("):
 		return p.subquery()
-	case p.accept("VALUES"):
+	case p.Accept("VALUES"):
 		rows := list(p.parser, p.row)
 		return &Values{p.since(from), rows}
-	case p.PostgreSQL && p.accept("TABLE"): // the word stands for SELECT * FROM
+	case p.PostgreSQL && p.Accept("TABLE"): // the word stands for SELECT * FROM
 		all, name := &Item{Span: p.since(from), X: &Star{Span: p.since(from)}}, p.tableName()
-		table := &Source{Span: name.Span, Table: name, Condition: p.since(p.at)}
+		table := &Source{Span: name.Span, Table: name, Condition: p.since(p.At)}
 		return &Select{Span: p.since(from), Items: []*Item{all}, Sources: []*Source{table},
-			SourcesEnd: p.at, Grouping: p.since(p.at)}
+			SourcesEnd: p.At, Grouping: p.since(p.At)}
 	}
 	return p.selection()
 }
 
 func (p queries) selection() *Select {
-	from, s := p.at, &Select{}
-	if p.expect("SELECT"); p.accept("DISTINCT", "ON") {
+	from, s := p.At, &Select{}
+	if p.Expect("SELECT"); p.Accept("DISTINCT", "ON") {
 		s.DistinctOn = p.row().Items
 	}
-	s.Distinct = p.sees("DISTINCT")
-	p.acceptAny("DISTINCT", "ALL")
-	if !p.sees("FROM") {
+	s.Distinct = p.Sees("DISTINCT")
+	p.AcceptAny("DISTINCT", "ALL")
+	if !p.Sees("FROM") {
 		s.Items = list(p.parser, p.item)
 	}
-	if p.accept("FROM") {
+	if p.Accept("FROM") {
 		s.Sources = p.sources()
 	}
-	s.SourcesEnd = p.at
+	s.SourcesEnd = p.At
 	s.Conditions = p.condition("WHERE", nil)
 	p.groupBy(s)
-	if p.accept("HAVING") {
+	if p.Accept("HAVING") {
 		s.Having = p.expr()
 		s.Conditions = append(s.Conditions, s.Having)
 	}
-	for more := p.accept("WINDOW"); more; more = p.accept(",") {
+	for more := p.Accept("WINDOW"); more; more = p.Accept(",") {
 		p.identifier()
-		p.expect("AS")
+		p.Expect("AS")
 		s.Groups = append(s.Groups, p.window()...)
 	}
 	s.Span = p.since(from)
@@ -143,14 +143,14 @@ func (p queries) selection() *Select {
 
 // condition appends the expression after keyword, if that keyword comes next.
 func (p queries) condition(keyword string, to []Node) []Node {
-	if p.accept(keyword) {
+	if p.Accept(keyword) {
 		return append(to, p.expr())
 	}
 	return to
 }
 
 func (p queries) item() *Item {
-	from := p.at
+	from := p.At
 	x, alias := p.expr(), p.alias()
 	return &Item{p.since(from), x, alias}
 }
@@ -161,13 +161,13 @@ var (
 )
 
 func (p queries) alias() *Name {
-	t := p.peek(0)
-	if p.PostgreSQL && (t.Kind == String || t.Is("AS") && p.peek(1).Kind == String) {
-		p.accept("AS")
-		p.fail()
+	t := p.Peek(0)
+	if p.PostgreSQL && (t.Kind == String || t.Is("AS") && p.Peek(1).Kind == String) {
+		p.Accept("AS")
+		p.Unexpected()
 	}
 	bare := t.Kind == Word && !Reserved(t.Text) && !joinWords.Has(t.Text) && !noAlias.Has(t.Text)
-	if bare || t.Kind == Quoted || t.Kind == String || p.accept("AS") {
+	if bare || t.Kind == Quoted || t.Kind == String || p.Accept("AS") {
 		return p.name()
 	}
 	return nil
@@ -177,20 +177,20 @@ func (p queries) sources() []*Source {
 	defer p.ascend(p.descend())
 	all := []*Source{p.source()}
 	for {
-		from := p.at
-		natural := p.accept("NATURAL")
-		left, right := p.seesAny("LEFT", "FULL"), p.seesAny("RIGHT", "FULL")
-		for joinWords.Has(p.peek(0).Text) {
-			p.at++
+		from := p.At
+		natural := p.Accept("NATURAL")
+		left, right := p.SeesAny("LEFT", "FULL"), p.SeesAny("RIGHT", "FULL")
+		for joinWords.Has(p.Peek(0).Text) {
+			p.At++
 		}
-		if !p.acceptAny(",", "JOIN") {
+		if !p.AcceptAny(",", "JOIN") {
 			return all
 		}
 		p.descend()
 		join, s := p.since(from), p.source()
-		if s.Natural, s.Left, s.Right = natural, left, right; p.accept("USING") {
+		if s.Natural, s.Left, s.Right = natural, left, right; p.Accept("USING") {
 			s.Using = p.identifiers()
-		} else if !p.sees("ON", "CONFLICT") && p.accept("ON") {
+		} else if !p.Sees("ON", "CONFLICT") && p.Accept("ON") {
 			s.On = p.expr()
 		}
 		s.Join, s.Condition = join, p.since(s.To)
@@ -199,59 +199,59 @@ func (p queries) sources() []*Source {
 }
 
 func (p queries) source() *Source {
-	s := &Source{Lateral: p.sees("LATERAL")}
+	s := &Source{Lateral: p.Sees("LATERAL")}
 	p.acceptNoise("LATERAL")
-	from := p.at
+	from := p.At
 	if p.seesSubquery() {
 		s.Table = p.subquery()
-	} else if p.accept("(") {
+	} else if p.Accept("(") {
 		s.Nested = p.sources()
-		p.expect(")")
-	} else if name := p.tableName(); p.sees("(") {
-		s.Table, s.Ordinality = p.call(name), p.accept("WITH", "ORDINALITY")
+		p.Expect(")")
+	} else if name := p.tableName(); p.Sees("(") {
+		s.Table, s.Ordinality = p.call(name), p.Accept("WITH", "ORDINALITY")
 	} else {
 		s.Table = name
 	}
 	if s.Alias = p.alias(); s.Alias != nil {
 		p.columnList(s)
 	}
-	s.Span, s.Condition = p.since(from), p.since(p.at)
+	s.Span, s.Condition = p.since(from), p.since(p.At)
 	p.indexedBy()
 	return s
 }
 
 func (p queries) indexedBy() {
-	if !p.accept("NOT", "INDEXED") && p.accept("INDEXED", "BY") {
+	if !p.Accept("NOT", "INDEXED") && p.Accept("INDEXED", "BY") {
 		p.identifier()
 	}
 }
 
 func (p queries) paging(q *Query) {
-	from := p.at
+	from := p.At
 	for {
 		switch {
-		case p.accept("LIMIT", "ALL"), p.accept("LIMIT", "NULL"):
-		case p.accept("LIMIT"):
+		case p.Accept("LIMIT", "ALL"), p.Accept("LIMIT", "NULL"):
+		case p.Accept("LIMIT"):
 			q.PlainPaging = q.Offset == nil
-			if q.Limit = p.expr(); p.accept(",") {
+			if q.Limit = p.expr(); p.Accept(",") {
 				q.Offset = q.Limit
 				q.Limit = p.expr()
 			}
-		case p.accept("OFFSET"):
+		case p.Accept("OFFSET"):
 			q.Offset = p.expr()
 			p.acceptNoise("ROWS")
 			p.acceptNoise("ROW")
-		case p.accept("FETCH", "FIRST"), p.accept("FETCH", "NEXT"):
-			if p.acceptAny("ROW", "ROWS") {
-				q.Limit = &Literal{p.since(p.at - 1), Token{Kind: Number, Text: "1"}}
+		case p.Accept("FETCH", "FIRST"), p.Accept("FETCH", "NEXT"):
+			if p.AcceptAny("ROW", "ROWS") {
+				q.Limit = &Literal{p.since(p.At - 1), Token{Kind: Number, Text: "1"}}
 			} else {
 				q.Limit = p.expr()
-				p.acceptAny("ROW", "ROWS")
+				p.AcceptAny("ROW", "ROWS")
 			}
-			if p.PostgreSQL && p.sees("WITH", "TIES") {
+			if p.PostgreSQL && p.Sees("WITH", "TIES") {
 				refuse("FETCH … WITH TIES", "select by rank() in a subquery")
 			}
-			p.expect("ONLY")
+			p.Expect("ONLY")
 		default:
 			q.Paging = p.since(from)
 			return
@@ -261,23 +261,23 @@ func (p queries) paging(q *Query) {
 
 // locking reads FOR UPDATE and its like.
 func (p queries) locking(q *Query) {
-	for from := p.at; p.accept("FOR"); from = p.at {
+	for from := p.At; p.Accept("FOR"); from = p.At {
 		l := Locking{Strength: 4}
 		switch {
-		case p.accept("KEY", "SHARE"):
+		case p.Accept("KEY", "SHARE"):
 			l.Strength = 1
-		case p.accept("SHARE"):
+		case p.Accept("SHARE"):
 			l.Strength = 2
-		case p.accept("NO", "KEY", "UPDATE"):
+		case p.Accept("NO", "KEY", "UPDATE"):
 			l.Strength = 3
 		default:
-			p.expect("UPDATE")
+			p.Expect("UPDATE")
 		}
-		if p.accept("OF") {
+		if p.Accept("OF") {
 			l.Of = list(p.parser, p.name)
 		}
-		p.Locks, p.NoWait = true, p.accept("NOWAIT") || p.NoWait
-		l.SkipLocked = p.accept("SKIP", "LOCKED")
+		p.Locks, p.NoWait = true, p.Accept("NOWAIT") || p.NoWait
+		l.SkipLocked = p.Accept("SKIP", "LOCKED")
 		q.Locking = append(q.Locking, l)
 		p.noise(from)
 	}
@@ -285,16 +285,16 @@ func (p queries) locking(q *Query) {
 
 // manipulation reads a query, or an INSERT, UPDATE, DELETE or MERGE.
 func (p queries) manipulation() Node {
-	from := p.at
+	from := p.At
 	with := p.with()
-	if !p.seesAny("INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE") {
+	if !p.SeesAny("INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE") {
 		return p.queryBody(from, with)
 	}
-	c := &Change{With: with, Verb: p.keyword()}
-	if p.accept("OR") {
-		p.next()
+	c := &Change{With: with, Verb: p.Keyword()}
+	if p.Accept("OR") {
+		p.Next()
 	}
-	p.acceptAny("INTO", "FROM")
+	p.AcceptAny("INTO", "FROM")
 	c.Table, c.Alias = p.tableName(), p.alias()
 	p.indexedBy()
 	switch c.Verb {
@@ -305,7 +305,7 @@ func (p queries) manipulation() Node {
 	default:
 		p.insertion(c)
 	}
-	if c.Verb != "MERGE" && p.accept("RETURNING") {
+	if c.Verb != "MERGE" && p.Accept("RETURNING") {
 		c.Returning = list(p.parser, p.item)
 	}
 	c.Span = p.since(from)
@@ -313,11 +313,11 @@ func (p queries) manipulation() Node {
 }
 
 func (p queries) modification(c *Change) {
-	if p.accept("SET") {
+	if p.Accept("SET") {
 		c.Set = list(p.parser, p.assignment)
 	}
-	from, using := p.at, p.sees("USING")
-	if p.acceptAny("FROM", "USING") {
+	from, using := p.At, p.Sees("USING")
+	if p.AcceptAny("FROM", "USING") {
 		c.Sources = p.sources()
 	}
 	if c.Conditions = p.condition("WHERE", nil); using {
@@ -328,37 +328,37 @@ func (p queries) modification(c *Change) {
 
 func (p queries) merge(c *Change) {
 	p.needsPostgreSQL("MERGE", "use INSERT … ON CONFLICT")
-	p.expect("USING")
+	p.Expect("USING")
 	c.Sources = p.sources()
-	p.expect("ON")
+	p.Expect("ON")
 	c.Conditions = []Node{p.expr()}
-	for c.Whens == nil || p.sees("WHEN") {
+	for c.Whens == nil || p.Sees("WHEN") {
 		c.Whens = append(c.Whens, p.when())
 	}
 }
 
 func (p queries) when() *When {
-	p.expect("WHEN")
-	w := &When{Matched: !p.accept("NOT")}
-	if p.expect("MATCHED"); p.accept("AND") {
+	p.Expect("WHEN")
+	w := &When{Matched: !p.Accept("NOT")}
+	if p.Expect("MATCHED"); p.Accept("AND") {
 		w.And = p.expr()
 	}
-	p.expect("THEN")
-	switch from := p.at + 1; {
-	case p.accept("DO", "NOTHING"):
+	p.Expect("THEN")
+	switch from := p.At + 1; {
+	case p.Accept("DO", "NOTHING"):
 		w.Verb = "NOTHING"
-	case w.Matched && p.accept("DELETE"):
+	case w.Matched && p.Accept("DELETE"):
 		w.Verb = "DELETE"
 	case w.Matched:
-		p.expect("UPDATE", "SET")
+		p.Expect("UPDATE", "SET")
 		list(p.parser, p.assignment)
 		w.Verb, w.Clause = "UPDATE", p.since(from)
 	default:
-		p.expect("INSERT")
+		p.Expect("INSERT")
 		p.identifiers()
 		p.overriding()
-		if w.Verb, w.Clause = "INSERT", p.since(from); !p.accept("DEFAULT", "VALUES") {
-			p.expect("VALUES")
+		if w.Verb, w.Clause = "INSERT", p.since(from); !p.Accept("DEFAULT", "VALUES") {
+			p.Expect("VALUES")
 			w.Values = p.row()
 		}
 	}
@@ -367,10 +367,10 @@ func (p queries) when() *When {
 
 // overriding reads OVERRIDING … VALUE, if it comes next, and returns the word in between.
 func (p queries) overriding() (whose string) {
-	if from := p.at; p.accept("OVERRIDING", "SYSTEM", "VALUE") ||
-		p.PostgreSQL && p.accept("OVERRIDING", "USER", "VALUE") {
+	if from := p.At; p.Accept("OVERRIDING", "SYSTEM", "VALUE") ||
+		p.PostgreSQL && p.Accept("OVERRIDING", "USER", "VALUE") {
 		p.noise(from)
-		return strings.ToUpper(p.Tokens[from+1].Text)
+		return strings.ToUpper(p.Tree.Tokens[from+1].Text)
 	}
 	return ""
 }
@@ -386,24 +386,24 @@ func (p queries) unenclosed(q *Query) *Query {
 }
 
 func (p queries) insertion(c *Change) {
-	if c.Verb = "INSERT"; p.sees("(") && !p.seesSubquery() {
+	if c.Verb = "INSERT"; p.Sees("(") && !p.seesSubquery() {
 		c.Columns = enclosed(p.parser, p.name)
 	}
 	c.Overriding = p.overriding()
-	if from := p.at; p.accept("DEFAULT", "VALUES") {
+	if from := p.At; p.Accept("DEFAULT", "VALUES") {
 		c.Defaults = p.since(from)
 	} else {
 		c.Rows = p.unenclosed(p.query())
 	}
-	for p.accept("ON", "CONFLICT") {
-		if c.Upsert = true; p.accept("ON", "CONSTRAINT") {
+	for p.Accept("ON", "CONFLICT") {
+		if c.Upsert = true; p.Accept("ON", "CONSTRAINT") {
 			c.Constraint = p.name()
-		} else if p.sees("(") {
+		} else if p.Sees("(") {
 			c.Keys = append(c.Keys, enclosed(p.parser, p.ordering)...)
 			c.Conditions = p.condition("WHERE", c.Conditions)
 		}
-		if !p.accept("DO", "NOTHING") {
-			p.expect("DO", "UPDATE", "SET")
+		if !p.Accept("DO", "NOTHING") {
+			p.Expect("DO", "UPDATE", "SET")
 			c.Set = append(c.Set, list(p.parser, p.assignment)...)
 			c.Conditions = p.condition("WHERE", c.Conditions)
 		}
@@ -411,24 +411,24 @@ func (p queries) insertion(c *Change) {
 }
 
 func (p queries) assignment() (a Assignment) {
-	if p.sees("(") {
+	if p.Sees("(") {
 		a.Columns = enclosed(p.parser, p.name)
-	} else if from := p.at; p.PostgreSQL && p.peek(1).Is(".") { // a field of a column
-		a.Columns = []*Name{{Span: Span{from, from + 1}, Quoted: p.peek(0).Kind == Quoted, Name: p.identifier()}}
-		p.expect(".")
+	} else if from := p.At; p.PostgreSQL && p.Peek(1).Is(".") { // a field of a column
+		a.Columns = []*Name{{Span: Span{from, from + 1}, Quoted: p.Peek(0).Kind == Quoted, Name: p.identifier()}}
+		p.Expect(".")
 		field := p.identifier()
 		a.Subscript = p.since(from + 1)
 		a.Index = &Field{Span: a.Subscript, Name: field}
 	} else {
 		a.Columns = []*Name{p.name()}
 	}
-	if from := p.at; p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.accept("[") {
-		if a.Index = p.expr(); !p.accept("]") || p.sees("[") {
+	if from := p.At; p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.Accept("[") {
+		if a.Index = p.expr(); !p.Accept("]") || p.Sees("[") {
 			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")
 		}
 		a.Subscript = p.since(from)
 	}
-	p.expect("=")
+	p.Expect("=")
 	a.X = p.expr()
 	return a
 }

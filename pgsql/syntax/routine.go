@@ -8,24 +8,24 @@ var routineObjects = NewKeywords("FUNCTION PROCEDURE AGGREGATE ROUTINE TRIGGER")
 // routine skips a statement about functions or triggers after its verb, and reports whether it is
 // one.
 func (p definitions) routine(d *Definition) bool {
-	from := p.at
-	if !p.accept("OR", "REPLACE") {
-		p.accept("ON")
+	from := p.At
+	if !p.Accept("OR", "REPLACE") {
+		p.Accept("ON")
 	}
-	p.accept("CONSTRAINT")
+	p.Accept("CONSTRAINT")
 	switch {
 	case d.Verb == "DO":
-	case routineObjects.Has(p.peek(0).Text):
-		d.Object = p.keyword()
-	case d.Verb == "ALTER" && p.accept("TABLE") && p.switchesTriggers():
+	case routineObjects.Has(p.Peek(0).Text):
+		d.Object = p.Keyword()
+	case d.Verb == "ALTER" && p.Accept("TABLE") && p.switchesTriggers():
 		d.Object = "TABLE"
 	default:
-		p.at = from
+		p.At = from
 		return false
 	}
-	d.Routine, p.at = true, len(p.Tokens)
-	for p.Tokens[p.at-1].Is(";") {
-		p.at--
+	d.Routine, p.At = true, len(p.Tree.Tokens)
+	for p.Tree.Tokens[p.At-1].Is(";") {
+		p.At--
 	}
 	return true
 }
@@ -33,24 +33,24 @@ func (p definitions) routine(d *Definition) bool {
 // switchesTriggers reports whether the first action of ALTER TABLE enables or disables triggers.
 func (p definitions) switchesTriggers() bool {
 	p.optional()
-	p.accept("ONLY")
-	for p.peek(1).Is(".") {
-		p.at += 2
+	p.Accept("ONLY")
+	for p.Peek(1).Is(".") {
+		p.At += 2
 	}
-	return (p.peek(1).Is("ENABLE") || p.peek(1).Is("DISABLE")) &&
-		(p.peek(2).Is("TRIGGER") || p.peek(3).Is("TRIGGER"))
+	return (p.Peek(1).Is("ENABLE") || p.Peek(1).Is("DISABLE")) &&
+		(p.Peek(2).Is("TRIGGER") || p.Peek(3).Is("TRIGGER"))
 }
 
 // argument parses an argument of a call, which may be written as name => value.
 func (p expressions) argument(c *Call) {
 	name := ""
-	if p.PostgreSQL && (p.peek(1).Is("=") && p.peek(2).Is(">") || p.peek(1).Is(":") && p.peek(2).Is("=")) {
-		name, p.at = p.peek(0).Folded(), p.at+3
+	if p.PostgreSQL && (p.Peek(1).Is("=") && p.Peek(2).Is(">") || p.Peek(1).Is(":") && p.Peek(2).Is("=")) {
+		name, p.At = p.Peek(0).Folded(), p.At+3
 	}
 	if name != "" && c.Names == nil {
 		c.Names = make([]string, len(c.Args))
 	} else if name == "" && c.Names != nil {
-		p.fail()
+		p.Unexpected()
 	}
 	if name != "" {
 		c.Names = append(c.Names, name)

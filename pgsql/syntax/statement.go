@@ -9,8 +9,8 @@ func (p definitions) statement() Node {
 	if d := p.outline(); d != nil {
 		return d
 	}
-	from := p.at
-	switch verb := strings.ToUpper(p.peek(0).Text); verb {
+	from := p.At
+	switch verb := strings.ToUpper(p.Peek(0).Text); verb {
 	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
 		return p.manipulation()
 	case "TABLE":
@@ -18,25 +18,25 @@ func (p definitions) statement() Node {
 			return p.query()
 		}
 	case "EXPLAIN":
-		p.at++
+		p.At++
 		analyze := p.PostgreSQL && p.explainOptions()
-		p.accept("QUERY", "PLAN")
+		p.Accept("QUERY", "PLAN")
 		inner := p.manipulation()
 		return &Explain{p.since(from), inner, analyze}
 	case "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT":
 		return p.transaction()
 	case "CREATE", "ALTER", "DROP", "TRUNCATE", "COMMENT", "DO":
-		if !p.peek(1).Is("VIRTUAL") {
+		if !p.Peek(1).Is("VIRTUAL") {
 			return p.definition()
 		}
 	case "CALL":
 		p.needsPostgreSQL(verb, "send the statements one by one")
-		p.at++
+		p.At++
 		return p.call(p.name())
 	case "EXECUTE":
-		p.at++
+		p.At++
 		c := &Call{Name: p.name()}
-		if p.sees("(") {
+		if p.Sees("(") {
 			c.Args = p.row().Items
 		}
 		return c
@@ -49,24 +49,24 @@ func (p definitions) statement() Node {
 // explainOptions reads the options of EXPLAIN, and reports whether ANALYZE is on.
 func (p definitions) explainOptions() (analyze bool) {
 	const hint = "write EXPLAIN or EXPLAIN ANALYZE"
-	analyze = p.acceptAny("ANALYZE", "ANALYSE")
-	if p.sees("VERBOSE") {
+	analyze = p.AcceptAny("ANALYZE", "ANALYSE")
+	if p.Sees("VERBOSE") {
 		refuse("the option VERBOSE of EXPLAIN", hint)
 	}
-	if analyze || p.seesSubquery() || !p.accept("(") {
+	if analyze || p.seesSubquery() || !p.Accept("(") {
 		return analyze
 	}
-	for more := true; more; more = p.accept(",") {
-		option := p.keyword()
-		off := p.acceptAny("FALSE", "OFF", "0")
+	for more := true; more; more = p.Accept(",") {
+		option := p.Keyword()
+		off := p.AcceptAny("FALSE", "OFF", "0")
 		if option == "ANALYZE" || option == "ANALYSE" {
 			analyze = !off
-			p.acceptAny("TRUE", "ON", "1")
-		} else if !off && (option != "FORMAT" || !p.accept("TEXT")) {
+			p.AcceptAny("TRUE", "ON", "1")
+		} else if !off && (option != "FORMAT" || !p.Accept("TEXT")) {
 			refuse("the option "+option+" of EXPLAIN", hint)
 		}
 	}
-	p.expect(")")
+	p.Expect(")")
 	return analyze
 }
 
@@ -80,25 +80,25 @@ var transactionModes = strings.Fields(`ISOLATION LEVEL SERIALIZABLE REPEATABLE R
 	WRITE ONLY NOT DEFERRABLE , DEFERRED IMMEDIATE EXCLUSIVE CONCURRENT TRANSACTION`)
 
 func (p definitions) transaction() Node {
-	from := p.at
-	t := &Transaction{Verb: transactionVerbs[p.keyword()]}
-	p.acceptAny("WORK", "TRANSACTION")
+	from := p.At
+	t := &Transaction{Verb: transactionVerbs[p.Keyword()]}
+	p.AcceptAny("WORK", "TRANSACTION")
 	switch {
 	case t.Verb == "BEGIN": // the session applies the modes
-		for p.acceptAny(transactionModes...) {
+		for p.AcceptAny(transactionModes...) {
 		}
-		if !p.PostgreSQL && p.at == len(p.Tokens)-1 && p.Tokens[p.at-1].Is("TRANSACTION") {
+		if !p.PostgreSQL && p.At == len(p.Tree.Tokens)-1 && p.Tree.Tokens[p.At-1].Is("TRANSACTION") {
 			p.skipRest() // SQLite's name of a transaction
 		}
-	case p.sees("PREPARED"):
+	case p.Sees("PREPARED"):
 		refuse("a prepared transaction", "COMMIT is durable on a majority when it returns")
-	case t.Verb == "ROLLBACK" && p.accept("TO"):
-		p.accept("SAVEPOINT")
+	case t.Verb == "ROLLBACK" && p.Accept("TO"):
+		p.Accept("SAVEPOINT")
 		t.Savepoint = p.identifier()
-	case p.sees("AND", "CHAIN"):
+	case p.Sees("AND", "CHAIN"):
 		refuse("AND CHAIN", "send BEGIN afterwards")
 	default:
-		p.accept("AND", "NO", "CHAIN")
+		p.Accept("AND", "NO", "CHAIN")
 	}
 	t.Span = p.since(from)
 	return t
@@ -106,13 +106,13 @@ func (p definitions) transaction() Node {
 
 func (p definitions) skipRest() {
 	for !p.atEnd() {
-		p.at++
+		p.At++
 	}
 }
 
 func (p definitions) definition() *Definition {
-	from := p.at
-	d := &Definition{Verb: p.keyword()}
+	from := p.At
+	d := &Definition{Verb: p.Keyword()}
 	if p.PostgreSQL && p.routine(d) {
 		d.Span = p.since(from)
 		return d
@@ -126,19 +126,19 @@ func (p definitions) definition() *Definition {
 		d.Actions = list(p.parser, func() *Action { return p.action(d.Object) })
 	case "DROP":
 		p.object(d)
-		if d.Names = list(p.parser, p.name); d.Object == "TRIGGER" && p.accept("ON") {
+		if d.Names = list(p.parser, p.name); d.Object == "TRIGGER" && p.Accept("ON") {
 			d.On = p.name()
 		}
 		d.Cascade = p.cascade()
 	case "TRUNCATE":
-		p.accept("TABLE")
+		p.Accept("TABLE")
 		d.Object, d.Names = "TABLE", list(p.parser, p.tableName)
-		d.Restart = !p.accept("CONTINUE", "IDENTITY") && p.accept("RESTART", "IDENTITY")
+		d.Restart = !p.Accept("CONTINUE", "IDENTITY") && p.Accept("RESTART", "IDENTITY")
 		d.Cascade = p.cascade()
 	case "COMMENT":
-		p.expect("ON")
-		d.Object, d.Names = p.keyword(), []*Name{p.name()}
-		if p.expect("IS"); !p.accept("NULL") {
+		p.Expect("ON")
+		d.Object, d.Names = p.Keyword(), []*Name{p.name()}
+		if p.Expect("IS"); !p.Accept("NULL") {
 			d.Texts = []string{p.identifier()}
 		}
 	case "DO":
@@ -148,7 +148,7 @@ func (p definitions) definition() *Definition {
 	return d
 }
 
-func (p definitions) cascade() bool { return !p.accept("RESTRICT") && p.accept("CASCADE") }
+func (p definitions) cascade() bool { return !p.Accept("RESTRICT") && p.Accept("CASCADE") }
 
 const orConvert = ", or convert the database to the dialect postgresql"
 
@@ -168,47 +168,47 @@ var (
 
 // object parses the kind of object that is created, altered or dropped, up to its name.
 func (p definitions) object(d *Definition) {
-	d.Object = strings.ToUpper(p.peek(0).Text)
+	d.Object = strings.ToUpper(p.Peek(0).Text)
 	if hint, absent := absentObjects[d.Object]; absent {
 		refuse(d.Verb+" "+d.Object, hint)
 	}
 	if !objects.Has(d.Object) {
-		p.fail()
+		p.Unexpected()
 	}
-	p.at++
+	p.At++
 	p.acceptNoise("CONCURRENTLY")
 	d.Optional = p.optional()
 }
 
 func (p definitions) optional() bool {
-	return p.accept("IF", "EXISTS") || p.accept("IF", "NOT", "EXISTS")
+	return p.Accept("IF", "EXISTS") || p.Accept("IF", "NOT", "EXISTS")
 }
 
 func (p definitions) create(d *Definition) {
-	d.Replace = p.sees("OR", "REPLACE")
+	d.Replace = p.Sees("OR", "REPLACE")
 	p.acceptNoise("OR", "REPLACE")
 	p.acceptNoise("UNLOGGED")
-	if p.seesAny("TEMP", "TEMPORARY") {
+	if p.SeesAny("TEMP", "TEMPORARY") {
 		refuse("a temporary table, view or trigger", "use a WITH clause, or an ordinary table"+orConvert)
 	}
-	unique := p.accept("UNIQUE")
-	if p.object(d); d.Object != "INDEX" || !p.sees("ON") {
+	unique := p.Accept("UNIQUE")
+	if p.object(d); d.Object != "INDEX" || !p.Sees("ON") {
 		d.Names = []*Name{p.name()}
 	}
 	switch {
-	case d.Object == "TABLE" && p.sees("("):
+	case d.Object == "TABLE" && p.Sees("("):
 		d.Table = p.table()
 	case d.Object == "TABLE", d.Object == "VIEW":
 		p.identifiers()
 		p.storage()
-		p.expect("AS")
+		p.Expect("AS")
 		d.Query = p.query()
 	case d.Object == "INDEX":
 		d.Index = p.index(unique)
 	case d.Object == "TRIGGER":
 		d.Trigger = p.trigger(d.Names[0].Name)
 	case d.Object == "TYPE":
-		if !p.accept("AS", "ENUM") {
+		if !p.Accept("AS", "ENUM") {
 			refuse("a type other than an ENUM", "use columns, or jsonb")
 		}
 		d.Texts = enclosed(p.parser, p.identifier)
@@ -221,16 +221,16 @@ func (p definitions) create(d *Definition) {
 
 // sequenceOptions skips the options of a sequence that counts from 1 by 1, and refuses any others.
 func (p definitions) sequenceOptions() {
-	for !p.atEnd() && !p.sees(")") {
+	for !p.atEnd() && !p.Sees(")") {
 		plain := true
-		switch p.keyword() {
+		switch p.Keyword() {
 		case "NO", "BY", "NAME": // NO CYCLE, OWNED BY column
 			p.name()
 		case "START", "INCREMENT", "MINVALUE":
-			p.acceptAny("WITH", "BY")
-			plain = p.accept("1")
+			p.AcceptAny("WITH", "BY")
+			plain = p.Accept("1")
 		case "MAXVALUE":
-			plain = p.acceptAny("32767", "2147483647", "9223372036854775807")
+			plain = p.AcceptAny("32767", "2147483647", "9223372036854775807")
 		case "RESTART", "CYCLE":
 			plain = false
 		}
@@ -241,11 +241,11 @@ func (p definitions) sequenceOptions() {
 }
 
 func (p definitions) index(unique bool) *Index {
-	p.expect("ON")
-	x := &Index{Unique: unique, On: p.since(p.at - 1)}
+	p.Expect("ON")
+	x := &Index{Unique: unique, On: p.since(p.At - 1)}
 	x.Table = p.tableName()
-	if from := p.at; p.accept("USING") { // the index method does not affect results
-		p.next()
+	if from := p.At; p.Accept("USING") { // the index method does not affect results
+		p.Next()
 		p.noise(from)
 	}
 	x.Keys = enclosed(p.parser, p.ordering)
@@ -254,28 +254,28 @@ func (p definitions) index(unique bool) *Index {
 			p.Noise = append(p.Noise, Span{key.To - 2, key.To})
 		}
 	}
-	for from := p.at; p.acceptAny("INCLUDE", "WITH"); from = p.at {
+	for from := p.At; p.AcceptAny("INCLUDE", "WITH"); from = p.At {
 		p.row()
 		p.noise(from)
 	}
-	if p.storage(); p.accept("WHERE") {
+	if p.storage(); p.Accept("WHERE") {
 		x.Where = p.expr()
 	}
 	return x
 }
 
 func (p definitions) trigger(name string) *Trigger {
-	for !p.next().Is("ON") {
+	for !p.Next().Is("ON") {
 	}
 	t := &Trigger{Table: p.name()}
-	if p.accept("FOR", "EACH", "ROW"); p.accept("WHEN") {
+	if p.Accept("FOR", "EACH", "ROW"); p.Accept("WHEN") {
 		t.When = p.expr()
 	}
 	executes := func(t Token) bool { return t.Is("EXECUTE") }
-	if !p.sees("BEGIN") && slices.ContainsFunc(p.Tokens[p.at:], executes) {
+	if !p.Sees("BEGIN") && slices.ContainsFunc(p.Tree.Tokens[p.At:], executes) {
 		refuse("trigger "+QuoteName(name)+": EXECUTE FUNCTION", triggerHint)
 	}
-	for p.expect("BEGIN"); !p.accept("END"); p.expect(";") {
+	for p.Expect("BEGIN"); !p.Accept("END"); p.Expect(";") {
 		t.Body = append(t.Body, p.manipulation())
 	}
 	return t
@@ -285,20 +285,20 @@ func (p definitions) trigger(name string) *Trigger {
 // BEGIN definitions [EXCEPTION WHEN condition THEN NULL;] END.
 func (p definitions) block(d *Definition) {
 	source := p.identifier()
-	p.accept("LANGUAGE", "plpgsql")
-	body := &parser{Tree: &Tree{Source: source, Tokens: slices.Collect(Scan(source))}}
-	plain := body.accept("BEGIN")
-	for plain && body.seesAny("CREATE", "ALTER", "DROP", "COMMENT") {
-		from := body.at
-		for !body.next().Is(";") {
+	p.Accept("LANGUAGE", "plpgsql")
+	body := newParser(&Tree{Source: source, Tokens: slices.Collect(Scan(source))})
+	plain := body.Accept("BEGIN")
+	for plain && body.SeesAny("CREATE", "ALTER", "DROP", "COMMENT") {
+		from := body.At
+		for !body.Next().Is(";") {
 		}
-		d.Texts = append(d.Texts, body.Text(body.since(from)))
+		d.Texts = append(d.Texts, body.Tree.Text(body.since(from)))
 	}
-	for body.accept("EXCEPTION"); plain && body.accept("WHEN"); {
+	for body.Accept("EXCEPTION"); plain && body.Accept("WHEN"); {
 		d.Ignored = append(d.Ignored, strings.ToLower(body.identifier()))
-		plain = body.accept("THEN", "NULL", ";")
+		plain = body.Accept("THEN", "NULL", ";")
 	}
-	if !plain || !body.accept("END") {
+	if !plain || !body.Accept("END") {
 		refuse("DO with procedural code", "send its statements one by one")
 	}
 }

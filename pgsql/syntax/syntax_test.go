@@ -111,3 +111,79 @@ func TestWriterChangesOnlyItsNodes(t *testing.T) {
 		t.Errorf("FROM is traced to byte %d", origin)
 	}
 }
+
+func TestNextKnowsTheDialect(t *testing.T) {
+	for _, c := range []struct {
+		dialect           pgsql.Dialect
+		first, rest, verb string
+	}{
+		{pgsql.PostgreSQL, "/* a /* b */ DELETE; */", "", ""},
+		{pgsql.Mixed, "/* a /* b */ DELETE;", " */", "DELETE"},
+		{pgsql.PostgreSQL, "-- a\rselect 1;", " END", "SELECT"},
+		{pgsql.SQLite, "-- a\rselect 1; END", "", ""},
+		{pgsql.SQLite, "\ufeffSELECT a[;], e'\\', $a$;", " $a$", "SELECT"},
+		{pgsql.SQLite, "CREATE TABLE trigger (begin);", " END", "CREATE"},
+		{pgsql.PostgreSQL, "SELECT a ['];'];", " END", "SELECT"},
+		{pgsql.PostgreSQL, "CREATE RULE r AS ON DELETE TO v DO (DELETE FROM a; DELETE FROM b;);", " END", "CREATE"},
+	} {
+		s, rest := Next(c.dialect, c.first+c.rest)
+		if s.Source != c.first || rest != c.rest || s.Verb != c.verb {
+			t.Errorf("got %q, %q and the verb %q; want %+v", s.Source, rest, s.Verb, c)
+		}
+	}
+}
+
+func FuzzScanner(f *testing.F) {
+	for _, seed := range []string{"a /* b /* c */ ; */ [1]; -- d\re", `E'\'' $x$;$x$ "`, "1..2 :a ?1 [b] /*/",
+		"CREATE TRIGGER t BEGIN a; END; b", "SELECT 'a'\n'b', (c) [ 1 ]"} {
+		f.Add(seed)
+	}
+
+	f.Fuzz(func(t *testing.T, script string) {
+		for _, d := range []pgsql.Dialect{pgsql.PostgreSQL, pgsql.SQLite, pgsql.Mixed} {
+			checkCoverage(t, d, script)
+
+			var got []string
+			for rest := script; rest != ""; {
+				var s Statement
+				s, rest = Next(d, rest)
+				checkStatement(t, s)
+				got = append(got, texts(s.allTokens())...)
+			}
+			if want := texts(slices.Collect(ScanIn(d, script))); !slices.Equal(got, want) {
+				t.Fatalf("%s: the statements have the tokens %q, want %q", d, got, want)
+			}
+		}
+	})
+}
+
+func texts(tokens []Token) (all []string) {
+	for _, t := range tokens {
+		all = append(all, t.Text)
+	}
+	return all
+}
+
+// checkCoverage checks that nothing but white space is skipped.
+func checkCoverage(t *testing.T, d pgsql.Dialect, script string) {
+	end := 0
+	for _, token := range append(slices.Collect(Lex(d, script)), Token{Pos: len(script)}) {
+		if skipped := strings.Trim(script[end:token.Pos], " \t\n\v\f\r\ufeff"); skipped != "" {
+			t.Fatalf("%s: skipped %q, want only white space", d, skipped)
+		}
+		token.Value()
+		end = token.End()
+	}
+}
+
+// checkStatement checks that a statement's text has its tokens, and leaves SQLite none of PostgreSQL's comments.
+func checkStatement(t *testing.T, s Statement) {
+	got := slices.Collect(ScanIn(s.Dialect, s.Text))
+	if s.Dialect == pgsql.PostgreSQL {
+		got = slices.Collect(Lex(s.Dialect, s.Text))
+	}
+	if !slices.Equal(got, s.allTokens()) || len(s.Text) != len(s.Source) {
+		t.Fatalf("%s: the text %q has the tokens %v, want %v", s.Dialect, s.Text, got, s.allTokens())
+	}
+	_, _ = s.Parse("public") // it must not panic
+}

@@ -1,26 +1,26 @@
 package syntax
 
 func (p definitions) table() *Table {
-	from, t := p.at, &Table{}
-	p.expect("(")
-	for more := true; more; more = p.accept(",") || p.seesConstraint() {
+	from, t := p.At, &Table{}
+	p.Expect("(")
+	for more := true; more; more = p.Accept(",") || p.seesConstraint() {
 		switch {
 		case p.seesConstraint():
 			t.Constraints = append(t.Constraints, p.constraint(nil))
-		case p.sees("LIKE") && (p.peek(2).Is("INCLUDING") || p.at == from+1 && p.peek(2).Is(")")):
+		case p.Sees("LIKE") && (p.Peek(2).Is("INCLUDING") || p.At == from+1 && p.Peek(2).Is(")")):
 			refuse("CREATE TABLE (LIKE …)", "name the columns")
 		default:
 			t.Columns = append(t.Columns, p.column())
 		}
 	}
-	p.expect(")")
+	p.Expect(")")
 	t.Span = p.since(from)
-	if p.seesAny("PARTITION", "INHERITS") {
-		refuse(p.keyword(), "use one table")
+	if p.SeesAny("PARTITION", "INHERITS") {
+		refuse(p.Keyword(), "use one table")
 	}
 	p.storage()
-	from = p.at
-	for p.acceptAny("STRICT", "WITHOUT", "ROWID", ",") {
+	from = p.At
+	for p.AcceptAny("STRICT", "WITHOUT", "ROWID", ",") {
 	}
 	t.Options = p.since(from)
 	return t
@@ -28,21 +28,21 @@ func (p definitions) table() *Table {
 
 func (p definitions) countPart() {
 	if p.parts++; p.parts > maxParts {
-		p.fail()
+		p.Unexpected()
 	}
 }
 
 func (p definitions) seesConstraint() bool {
-	return p.seesAny("CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN")
+	return p.SeesAny("CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN")
 }
 
 func (p definitions) column() *Column {
 	p.countPart()
 	c := &Column{Name: p.name()}
-	if p.seesTypeWord() || p.peek(0).Kind == Quoted {
+	if p.seesTypeWord() || p.Peek(0).Kind == Quoted {
 		c.Type = p.typeName(true)
 	}
-	for !p.atEnd() && !p.seesAny(",", ")") {
+	for !p.atEnd() && !p.SeesAny(",", ")") {
 		c.Constraints = append(c.Constraints, p.constraint([]string{c.Name.Name}))
 	}
 	c.Span = p.since(c.Name.From)
@@ -53,39 +53,39 @@ func (p definitions) column() *Column {
 func (p definitions) constraint(column []string) *Constraint {
 	p.countPart()
 	c := &Constraint{Columns: column}
-	if p.accept("CONSTRAINT") {
+	if p.Accept("CONSTRAINT") {
 		c.Name = p.identifier()
 	}
-	from := p.at
+	from := p.At
 	switch {
-	case p.accept("PRIMARY", "KEY"):
+	case p.Accept("PRIMARY", "KEY"):
 		p.key(c, PrimaryKey)
-	case p.accept("UNIQUE"):
+	case p.Accept("UNIQUE"):
 		p.key(c, Unique)
-	case p.accept("FOREIGN", "KEY"):
+	case p.Accept("FOREIGN", "KEY"):
 		c.Columns = p.identifiers()
 		fallthrough
-	case p.sees("REFERENCES"):
+	case p.Sees("REFERENCES"):
 		c.Kind, c.Reference = ForeignKey, p.reference()
-	case p.accept("CHECK"):
+	case p.Accept("CHECK"):
 		c.Kind, c.X = Check, p.row()
 	case column == nil:
-		p.fail()
-	case p.accept("NOT", "NULL"):
+		p.Unexpected()
+	case p.Accept("NOT", "NULL"):
 		c.Kind = NotNull
-	case p.accept("NULL"):
+	case p.Accept("NULL"):
 		c.Kind = Null
-	case p.accept("DEFAULT"):
+	case p.Accept("DEFAULT"):
 		c.Kind, c.X = Default, p.defaultValue()
 	case p.collation():
 		c.Kind = Collate
 	default:
 		p.generated(c)
 	}
-	if p.accept("ON", "CONFLICT") {
-		p.next()
+	if p.Accept("ON", "CONFLICT") {
+		p.Next()
 	}
-	c.Autoincrement = p.accept("AUTOINCREMENT") || c.Autoincrement
+	c.Autoincrement = p.Accept("AUTOINCREMENT") || c.Autoincrement
 	p.storage()
 	p.acceptNoise("NOT", "VALID")
 	c.Span = p.since(from)
@@ -96,7 +96,7 @@ func (p definitions) constraint(column []string) *Constraint {
 func (p definitions) defaultValue() Node {
 	defer p.ascend(p.descend())
 	x := p.operand()
-	for p.level() > levelLess && !p.sees("COLLATE") {
+	for p.level() > levelLess && !p.Sees("COLLATE") {
 		p.descend()
 		x = p.operation(x, p.level())
 	}
@@ -105,30 +105,30 @@ func (p definitions) defaultValue() Node {
 
 func (p definitions) key(c *Constraint, kind ConstraintKind) {
 	if c.Kind = kind; c.Columns != nil {
-		p.acceptAny("ASC", "DESC")
+		p.AcceptAny("ASC", "DESC")
 		return
 	}
 	c.Columns = enclosed(p.parser, func() string {
 		name := p.identifier()
 		p.collation()
-		p.acceptAny("ASC", "DESC")
-		c.Autoincrement = p.accept("AUTOINCREMENT")
+		p.AcceptAny("ASC", "DESC")
+		c.Autoincrement = p.Accept("AUTOINCREMENT")
 		return name
 	})
 }
 
 func (p definitions) reference() Reference {
-	p.expect("REFERENCES")
+	p.Expect("REFERENCES")
 	r := Reference{Parent: p.name().Name, ParentColumns: p.identifiers()}
 	for {
 		switch {
-		case p.accept("ON", "UPDATE"):
+		case p.Accept("ON", "UPDATE"):
 			r.OnUpdate = p.referentialAction()
-		case p.accept("ON", "DELETE"):
+		case p.Accept("ON", "DELETE"):
 			r.OnDelete = p.referentialAction()
-		case p.accept("MATCH"), p.accept("INITIALLY"):
-			r.Deferred = p.next().Is("DEFERRED")
-		case !p.accept("DEFERRABLE") && !p.accept("NOT", "DEFERRABLE"):
+		case p.Accept("MATCH"), p.Accept("INITIALLY"):
+			r.Deferred = p.Next().Is("DEFERRED")
+		case !p.Accept("DEFERRABLE") && !p.Accept("NOT", "DEFERRABLE"):
 			return r
 		}
 	}
@@ -137,44 +137,44 @@ func (p definitions) reference() Reference {
 // referentialAction parses the action of ON DELETE or ON UPDATE. NO ACTION gives "".
 func (p definitions) referentialAction() string {
 	switch {
-	case p.accept("NO", "ACTION"):
+	case p.Accept("NO", "ACTION"):
 		return ""
-	case p.accept("SET"):
-		return "SET " + p.keyword()
+	case p.Accept("SET"):
+		return "SET " + p.Keyword()
 	}
-	return p.keyword()
+	return p.Keyword()
 }
 
 func (p definitions) generated(c *Constraint) {
-	if p.accept("GENERATED") && !p.accept("ALWAYS") {
-		p.expect("BY", "DEFAULT")
+	if p.Accept("GENERATED") && !p.Accept("ALWAYS") {
+		p.Expect("BY", "DEFAULT")
 	}
-	if p.expect("AS"); !p.accept("IDENTITY") {
+	if p.Expect("AS"); !p.Accept("IDENTITY") {
 		c.Kind, c.X = Generated, p.row()
-		p.acceptAny("STORED", "VIRTUAL")
-	} else if c.Kind = Identity; p.accept("(") {
+		p.AcceptAny("STORED", "VIRTUAL")
+	} else if c.Kind = Identity; p.Accept("(") {
 		p.sequenceOptions()
-		p.expect(")")
+		p.Expect(")")
 	}
 }
 
 func (p definitions) action(object string) *Action {
-	from, a := p.at, &Action{}
+	from, a := p.At, &Action{}
 	switch {
-	case p.accept("OWNER", "TO"), p.accept("VALIDATE", "CONSTRAINT"):
+	case p.Accept("OWNER", "TO"), p.Accept("VALIDATE", "CONSTRAINT"):
 		p.name()
-	case p.sees("SET", "("), p.sees("RESET", "("): // storage parameters
-		for !p.next().Is(")") {
+	case p.Sees("SET", "("), p.Sees("RESET", "("): // storage parameters
+		for !p.Next().Is(")") {
 		}
-	case object == "SEQUENCE" && !p.sees("RENAME"):
+	case object == "SEQUENCE" && !p.Sees("RENAME"):
 		p.sequenceOptions()
-	case p.accept("RENAME", "TO"):
+	case p.Accept("RENAME", "TO"):
 		a.Kind, a.NewName = Rename, p.identifier()
-	case object == "TYPE" && p.accept("ADD", "VALUE"):
+	case object == "TYPE" && p.Accept("ADD", "VALUE"):
 		a.Kind, a.Optional, a.Name = AddLabel, p.optional(), p.identifier()
-		if p.accept("BEFORE") {
+		if p.Accept("BEFORE") {
 			a.Before = p.identifier()
-		} else if p.accept("AFTER") {
+		} else if p.Accept("AFTER") {
 			a.After = p.identifier()
 		}
 	case object != "TABLE":
@@ -188,30 +188,30 @@ func (p definitions) action(object string) *Action {
 
 func (p definitions) tableAction(a *Action) {
 	switch {
-	case p.accept("RENAME"):
+	case p.Accept("RENAME"):
 		a.Kind, a.Name = p.part(RenameColumn, RenameConstraint), p.identifier()
-		p.expect("TO")
+		p.Expect("TO")
 		a.NewName = p.identifier()
-	case p.accept("DROP"):
+	case p.Accept("DROP"):
 		a.Kind, a.Optional = p.part(DropColumn, DropConstraint), p.optional()
 		a.Name, a.Cascade = p.identifier(), p.cascade()
-	case p.accept("ALTER"):
-		p.accept("COLUMN")
+	case p.Accept("ALTER"):
+		p.Accept("COLUMN")
 		a.Name = p.identifier()
 		p.columnAction(a)
 	default:
-		if p.expect("ADD"); p.seesConstraint() {
+		if p.Expect("ADD"); p.seesConstraint() {
 			a.Kind, a.Constraint = AddConstraint, p.constraint(nil)
 			return
 		}
-		p.accept("COLUMN")
+		p.Accept("COLUMN")
 		a.Kind, a.Optional, a.Column = AddColumn, p.optional(), p.column()
 	}
 }
 
 // part parses whether an action applies to a column or a constraint, and returns the matching kind.
 func (p definitions) part(column, constraint ActionKind) ActionKind {
-	if !p.accept("COLUMN") && p.accept("CONSTRAINT") {
+	if !p.Accept("COLUMN") && p.Accept("CONSTRAINT") {
 		return constraint
 	}
 	return column
@@ -219,24 +219,24 @@ func (p definitions) part(column, constraint ActionKind) ActionKind {
 
 func (p definitions) columnAction(a *Action) {
 	switch {
-	case p.accept("TYPE"), p.accept("SET", "DATA", "TYPE"):
+	case p.Accept("TYPE"), p.Accept("SET", "DATA", "TYPE"):
 		a.Kind, a.Type = SetType, p.typeName(false)
-		if p.sees("COLLATE") {
+		if p.Sees("COLLATE") {
 			a.Constraint = p.constraint([]string{a.Name})
 		}
-		if p.accept("USING") {
+		if p.Accept("USING") {
 			a.Using = p.expr()
 		}
-	case p.accept("SET", "STATISTICS"), p.accept("SET", "STORAGE"):
-		p.next()
-	case p.acceptAny("SET", "ADD"):
+	case p.Accept("SET", "STATISTICS"), p.Accept("SET", "STORAGE"):
+		p.Next()
+	case p.AcceptAny("SET", "ADD"):
 		a.Kind, a.Constraint = SetClause, p.constraint([]string{a.Name})
-	case p.accept("DROP", "NOT", "NULL"):
+	case p.Accept("DROP", "NOT", "NULL"):
 		a.Kind, a.Constraint = DropClause, &Constraint{Kind: NotNull}
-	case p.accept("DROP", "DEFAULT"):
+	case p.Accept("DROP", "DEFAULT"):
 		a.Kind, a.Constraint = DropClause, &Constraint{Kind: Default}
 	default:
-		p.expect("DROP", "IDENTITY")
+		p.Expect("DROP", "IDENTITY")
 		a.Kind, a.Constraint, a.Optional = DropClause, &Constraint{Kind: Identity}, p.optional()
 	}
 }

@@ -11,7 +11,7 @@ var endsConditions = NewKeywords("( CASE GROUP ORDER LIMIT WINDOW UNION EXCEPT I
 
 // Template replaces the integers and strings in a query's outermost WHERE a = 1 AND b = 'x' by
 // parameters, and returns their values. If there are no values, the query has no template.
-func Template(sql string) (template string, values []any) {
+func (s *Statement) Template() (template string, values []any) {
 	var (
 		out          []byte
 		before, last Token
@@ -21,11 +21,11 @@ func Template(sql string) (template string, values []any) {
 	lift := func() {
 		if v := last.plainValue(); v != nil && before.Is("=") && where && !over {
 			values = append(values, v)
-			out = append(append(out, sql[done:last.Pos]...), '?')
+			out = append(append(out, s.Text[done:last.Pos]...), '?')
 			out, done = strconv.AppendInt(out, int64(len(values)), 10), last.End()
 		}
 	}
-	for t := range Scan(sql) {
+	for t := range ScanIn(s.Dialect, s.Text) {
 		switch {
 		case t.Kind == Parameter:
 			return "", nil
@@ -42,7 +42,7 @@ func Template(sql string) (template string, values []any) {
 		before, last = last, t
 	}
 	lift()
-	return string(out) + sql[done:], values
+	return string(out) + s.Text[done:], values
 }
 
 // plainValue returns the value of a decimal integer or a string without escapes, or else nil.

@@ -2,7 +2,6 @@ package syntax
 
 import (
 	"iter"
-	"regexp"
 	"strings"
 
 	"trivet/pgsql"
@@ -21,10 +20,11 @@ const (
 	Number                // 1, 1.5e3, 0xff
 	Parameter             // $1, ?1, ?
 	Symbol                // an operator or punctuation
-	Unclosed              // a quotation without its end
+	Unclosed              // a quotation, or a comment of PostgreSQL, without its end
+	Comment               // only [Lex] yields these
 )
 
-// Token is a lexical element of SQL. White space and comments are not tokens.
+// Token is a lexical element of SQL. White space is not a token.
 type Token struct {
 	Kind Kind
 	Text string
@@ -60,87 +60,103 @@ func (t Token) Value() string {
 
 var escapedQuotes = strings.NewReplacer(`\\`, `\\`, `\'`, `'`, `''`, `'`)
 
-// Scan yields the tokens of sql.
-func Scan(sql string) iter.Seq[Token] {
+// Scan is [ScanIn] for the mixed dialect, which also reads translations and [Statement.Text].
+func Scan(sql string) iter.Seq[Token] { return ScanIn(pgsql.Mixed, sql) }
+
+// ScanIn yields the tokens of sql, without comments.
+func ScanIn(d pgsql.Dialect, sql string) iter.Seq[Token] {
 	return func(yield func(Token) bool) {
-		var last Token
-		for at := skipSpace(sql, 0); at < len(sql); at = skipSpace(sql, last.End()) {
-			kind, size := Symbol, 1
-			if sql[at] != '[' || !opensSubscript(last, sql, at) {
-				kind, size = scanOne(sql[at:])
-			}
-			if last = (Token{kind, sql[at : at+size], at}); !yield(last) {
-				return
-			}
+		lex(d, sql, func(t Token) bool { return t.Kind == Comment || yield(t) })
+	}
+}
+
+// Lex yields the tokens and the comments of sql. The mixed dialect has the comments of SQLite, and the
+// quotations of both.
+func Lex(d pgsql.Dialect, sql string) iter.Seq[Token] {
+	return func(yield func(Token) bool) { lex(d, sql, yield) }
+}
+
+const byteOrderMark = "\ufeff"
+
+func lex(d pgsql.Dialect, sql string, yield func(Token) bool) {
+	postgres, sqlite := d == pgsql.PostgreSQL, d == pgsql.SQLite
+	var last Token
+	for at := 0; at < len(sql); {
+		kind, size := Symbol, 1
+		switch rest := sql[at:]; {
+		case rest[0] == ' ' || rest[0] >= '\t' && rest[0] <= '\r':
+			at++
+			continue
+		case sqlite && strings.HasPrefix(rest, byteOrderMark):
+			at += len(byteOrderMark)
+			continue
+		case strings.HasPrefix(rest, "--"):
+			kind, size = Comment, run(rest, func(c byte) bool { return c != '\n' && (c != '\r' || !postgres) })
+		case strings.HasPrefix(rest, "/*"):
+			kind, size = scanComment(rest, postgres)
+		case sqlite:
+			kind, size = scanSQLite(rest)
+		case rest[0] != '[' || !postgres && !opensSubscript(last, sql, at):
+			kind, size = scanOne(rest)
+		}
+
+		t := Token{kind, sql[at : at+size], at}
+		if !yield(t) {
+			return
+		}
+		if kind != Comment {
+			last = t
+		}
+		at += size
+	}
+}
+
+// scanComment scans the comment that s begins with. PostgreSQL's comments nest, and must be closed.
+func scanComment(s string, postgres bool) (Kind, int) {
+	if !postgres {
+		_, size := scanUntil(s, Comment, "*/")
+		return Comment, size
+	}
+
+	depth := 0
+	for at := 0; at+1 < len(s); at++ {
+		switch s[at : at+2] {
+		case "/*":
+			depth++
+			at++
+		case "*/":
+			depth--
+			at++
+		}
+		if depth == 0 {
+			return Comment, at + 1
 		}
 	}
+	return Unclosed, len(s)
+}
+
+// scanSQLite is like [scanOne] for SQLite, which has named parameters, and lacks E'…' and dollar quotes.
+func scanSQLite(s string) (Kind, int) {
+	switch c := s[0]; {
+	case c == '?':
+		return Parameter, 1 + run(s[1:], isDigit)
+	case (c == ':' || c == '@' || c == '$') && len(s) > 1 && isNameByte(s[1]):
+		return Parameter, 1 + run(s[1:], isNameByte)
+	case c|0x20 == 'e':
+		return Word, run(s, isNameByte)
+	case c == '<' && strings.HasPrefix(s, "<@"): // a comparison with a parameter
+		return Symbol, 1
+	}
+	return scanOne(s)
+}
+
+func (t Token) takesSubscript() bool {
+	return t.Kind == Word || t.Kind == Quoted || t.Is(")") || t.Is("]")
 }
 
 // opensSubscript distinguishes PostgreSQL's a[1] from SQLite's [name].
 func opensSubscript(last Token, sql string, at int) bool {
-	operand := last.Kind == Word || last.Kind == Quoted || last.Is(")") || last.Is("]")
-	return operand && last.End() == at || last.Is("ARRAY") || strings.HasPrefix(sql[at:], "[]")
-}
-
-func skipSpace(s string, at int) int {
-	for at < len(s) {
-		closer := "\n"
-		switch c := s[at]; {
-		case c == ' ' || c >= '\t' && c <= '\r':
-			at++
-			continue
-		case strings.HasPrefix(s[at:], "/*"):
-			closer = "*/"
-		case !strings.HasPrefix(s[at:], "--"):
-			return at
-		}
-		_, rest, _ := strings.Cut(s[at+2:], closer)
-		at = len(s) - len(rest)
-	}
-	return at
-}
-
-var nestedComment = regexp.MustCompile(`/\*([^*]|\*+[^*/])*\**/\*`)
-
-// flattenComments blanks the comments of a statement in which they may be nested, as only PostgreSQL
-// allows.
-func flattenComments(sql string) string {
-	if !strings.Contains(sql, "/*") || !nestedComment.MatchString(sql) {
-		return sql
-	}
-	out := []byte(sql)
-	for at := 0; at < len(sql); {
-		switch rest := sql[at:]; {
-		case strings.HasPrefix(rest, "/*"):
-			size := commentSize(rest)
-			copy(out[at:], strings.Repeat(" ", size))
-			at += size
-		case strings.HasPrefix(rest, "--"):
-			line, _, _ := strings.Cut(rest, "\n")
-			at += len(line)
-		case rest[0] == '[':
-			at++
-		default:
-			_, size := scanOne(rest)
-			at += size
-		}
-	}
-	return string(out)
-}
-
-// commentSize returns the length of the comment that s begins with, including those nested in it.
-func commentSize(s string) int {
-	for at, depth := 0, 0; at < len(s); at++ {
-		if strings.HasPrefix(s[at:], "/*") {
-			at, depth = at+1, depth+1
-		} else if strings.HasPrefix(s[at:], "*/") {
-			if at, depth = at+1, depth-1; depth == 0 {
-				return at + 1
-			}
-		}
-	}
-	pgsql.Abort(pgsql.Errorf("42601", "unterminated /* comment"))
-	return len(s)
+	return last.takesSubscript() && last.End() == at || last.Is("ARRAY") || strings.HasPrefix(sql[at:], "[]")
 }
 
 // operators lists the multi-character operators, each before any that is a prefix of it.
@@ -170,6 +186,8 @@ func scanOne(s string) (Kind, int) {
 		return Parameter, 1 + run(s[1:], isDigit)
 	case c == '$' && dollarTag(s) != "":
 		return scanUntil(s, String, dollarTag(s))
+	case c == '.' && next == '.': // a range in PL/pgSQL
+		return Symbol, 2
 	case isDigit(c), c == '.' && isDigit(next):
 		return Number, numberSize(s)
 	case isNameByte(c):
@@ -215,7 +233,11 @@ func dollarTag(s string) string {
 }
 
 func numberSize(s string) int {
-	n := run(s, func(c byte) bool { return c == '.' || isNameByte(c) })
+	n := 1
+	for n < len(s) && (isNameByte(s[n]) || s[n] == '.' && !strings.HasPrefix(s[n:], "..")) {
+		n++
+	}
+
 	signed := n+1 < len(s) && (s[n] == '+' || s[n] == '-') && isDigit(s[n+1])
 	if signed && s[n-1]|0x20 == 'e' && s[1]|0x20 != 'x' {
 		n += 1 + run(s[n+1:], isDigit)

@@ -77,6 +77,7 @@ type (
 		Span
 		Op           string
 		Not          bool
+		Distinct     bool // it is IS [NOT] DISTINCT FROM
 		X, Y, Escape Node
 	}
 	// Among is X IN (List) or X BETWEEN List[0] AND List[1], or their negation.

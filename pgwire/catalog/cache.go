@@ -42,22 +42,26 @@ func (s *Session) load(memory Memory) *catalog {
 		if s.Owner != nil && current.IsPostgreSQL() {
 			owner = pgsql.Must(s.Owner())
 		}
+		// Listing the tables compiles all views, and only the other dialects have shadow tables.
+		isShadow := "name IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')"
+		if current.IsPostgreSQL() {
+			isShadow = "false"
+		}
 		s.seen = seen{schema: current, owner: owner, objects: pgsql.Must(current.Objects(
-			`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT GLOB 'trivet_temp_*' AND
-			name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow')
+			`name NOT LIKE 'sqlite\_%' ESCAPE '\' AND name NOT GLOB 'trivet_temp_*' AND NOT ` + isShadow + `
 			ORDER BY type IN ('index', 'trigger')`))}
 	}
 	from := source{s.Database, s.seen.owner, s.AllViews, s.dumping(), current.Version, s.seen.objects,
 		s.seen.notes()}
 	if from.dumping {
 		if s.seen.dump == nil || !s.seen.dump.equal(from) {
-			s.seen.dump = build(from, current, memory)
+			s.seen.dump = s.build(from, current, nil, memory)
 		}
 		return s.seen.dump
 	}
-	c := shared.find(from)
-	if c == nil {
-		c = build(from, current, memory)
+	c := shared.find(s.Database)
+	if c == nil || !c.equal(from) {
+		c = s.build(from, current, c, memory)
 		shared.keep(c)
 	}
 	s.seen.objects = c.objects // the same strings compare quickly, and are in memory once
@@ -84,8 +88,8 @@ func (s seen) notes() []schema.Note {
 // maxCached limits the memory of the cached catalogues other than the newest, in bytes.
 const maxCached = 32 << 20
 
-// cache holds the latest catalogue of each database, the most recently used first. A session gets
-// one only by presenting all that it was built from, so the cache needs no access control.
+// cache holds the latest catalogue of each database, the most recently used first. A session uses
+// one, or a part, only if it has all that it was built from, so the cache needs no access control.
 type cache struct {
 	mu       sync.Mutex
 	catalogs []*catalog
@@ -93,11 +97,11 @@ type cache struct {
 
 var shared cache
 
-func (k *cache) find(from source) *catalog {
+func (k *cache) find(database string) *catalog {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i, c := range k.catalogs {
-		if c.equal(from) {
+		if c.database == database {
 			copy(k.catalogs[1:], k.catalogs[:i])
 			k.catalogs[0] = c
 			return c

@@ -48,6 +48,10 @@ type Session struct {
 	Sequences Sequences
 	// Owner, if set, returns the role that owns the objects of a postgresql database.
 	Owner func() (string, error)
+	// Grants, if set, returns the privilege (read, write or own) of each role that the client may see.
+	Grants func() (map[string]string, error)
+	// Mail, if set, returns the mail view that a table of the database stands for, or nil.
+	Mail func(name string) *schema.Table
 	// NewMemory returns the memory meter for a query. If it is nil, memory is unlimited.
 	NewMemory func() Memory
 	// Dumping, if set, reports whether the client is pg_dump, which needs definitions that
@@ -101,46 +105,48 @@ func OID(kind, name string) int64 {
 // methods that build it fail through [pgsql.Abort].
 type catalog struct {
 	source
-	exact       bool               // the database has the dialect postgresql
-	path        namespace.Path     // the home path
-	rows        map[string]*rowSet // by relation
-	size        int64              // of the rows, in bytes
-	sequences   []schema.Sequence
-	counters    map[string]schema.SequenceOptions // by the name of a sequence
-	oids        map[string]int64
-	names       map[int64]string
-	stored      map[int64]storedName // of relations, types and functions; an array has that of its element
-	parents     map[int64]int64      // the table that each foreign key refers to
-	definitions map[[2]int64]string  // by OID and index key number; 0 is the object itself
-	comments    map[[2]int64]string  // by OID and column number; 0 is the object itself
-	functions   map[string][]int64   // OIDs by lower-case name
-	primaryKeys map[int64]int64      // the OID of each table's constraint
-	refusals    map[int64]error      // why a view has no definition that PostgreSQL accepts
+	entries
+	tables    map[string]*schema.Table // by lower-case name
+	parts     map[string]*cachedPart
+	exact     bool           // the database has the dialect postgresql
+	path      namespace.Path // the home path
+	sequences []schema.Sequence
+	counters  map[string]schema.SequenceOptions // by the name of a sequence
+	oids      map[string]int64
+	names     map[int64]string
+	stored    map[int64]storedName // of relations, types and functions; an array has that of its element
+	functions map[string][]int64   // OIDs by lower-case name
 
 	// These are set only while the catalogue is built.
+	previous *catalog // has the tables and parts that may be used again
+	mail     func(name string) *schema.Table
 	schema   *schema.Schema
 	texts    printer
 	memory   Memory
-	mentions []mention
 	classes  map[int64]bool // the relations added so far
 }
 
-// build returns the catalogue of a schema.
-func build(from source, s *schema.Schema, memory Memory) *catalog {
-	s = s.Home()
-	c := &catalog{source: from, exact: s.IsPostgreSQL(), path: s.Path,
-		stored: map[int64]storedName{}, parents: map[int64]int64{}, counters: map[string]schema.SequenceOptions{},
-		schema: s, memory: memory, rows: map[string]*rowSet{},
-		oids: map[string]int64{}, names: map[int64]string{}, refusals: map[int64]error{},
-		definitions: map[[2]int64]string{}, comments: map[[2]int64]string{},
-		functions: map[string][]int64{}, primaryKeys: map[int64]int64{},
-		classes: map[int64]bool{}}
+// build returns the catalogue of a schema. previous is an earlier one of the database, or nil.
+func (s *Session) build(from source, current *schema.Schema, previous *catalog, memory Memory) *catalog {
+	current = current.Home()
+	c := &catalog{source: from, entries: newEntries(), exact: current.IsPostgreSQL(), path: current.Path,
+		tables: map[string]*schema.Table{}, parts: map[string]*cachedPart{},
+		stored: map[int64]storedName{}, counters: map[string]schema.SequenceOptions{},
+		oids: map[string]int64{}, names: map[int64]string{}, functions: map[string][]int64{},
+		previous: &catalog{}, mail: s.Mail, schema: current, memory: memory, classes: map[int64]bool{}}
+	if c.mayReuse(previous) {
+		c.previous = previous
+	}
 	c.texts = c.newPrinter()
+
 	c.addBuiltIn()
 	c.addObjects()
+	c.addShared()
 	c.addDependencies()
+
 	memory.Give(c.size)
-	c.schema, c.texts, c.memory, c.mentions, c.classes = nil, nil, nil, nil, nil
+	c.previous, c.mail, c.schema, c.texts, c.memory, c.classes = nil, nil, nil, nil, nil, nil
+	c.mentions, c.shared, c.numbered = nil, nil, nil
 	return c
 }
 
@@ -179,5 +185,5 @@ func (c *catalog) addBuiltIn() {
 		}
 	}
 	c.add("pg_tablespace", Row{"oid": 1663, "spcname": "pg_default", "spcowner": OwnerOID})
-	c.addBuiltInTypes()
+	c.addPart("types", nil, c.addBuiltInTypes)
 }

@@ -106,7 +106,9 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 		definition = "UNIQUE " + definition
 	}
 	definition = "CREATE " + definition
-	c.mention(object{"pg_class", oid}, definition)
+	if row["indexprs"] != nil || x.Where != "" {
+		c.mention(object{"pg_class", oid}, definition)
+	}
 	c.definitions[[2]int64{oid}], row["indoption"] = definition, types.ArrayOf(options)
 	c.add("pg_index", row)
 	c.add("pg_indexes", Row{"tablename": t.Name, "indexname": x.Name,
@@ -219,6 +221,9 @@ func (c *catalog) addForeignKey(t *schema.Table, k schema.Constraint, parent *sc
 	c.addConstraint(t, &k, body, row)
 	c.parents[c.find("constraint", t.Name+"."+k.Name)] = c.oid("class", k.Parent)
 	c.add("referential_constraints", row)
+	if index, ok := row["conindid"].(int64); ok && !c.dumping { // pg_dump knows that order
+		c.depend(object{"pg_constraint", c.oid("constraint", t.Name+"."+k.Name)}, object{"pg_class", index})
+	}
 	for _, column := range k.ParentColumns {
 		c.add("constraint_column_usage",
 			Row{"constraint_name": namespace.Beside(t.Name, k.Name), "table_name": k.Parent, "column_name": column})

@@ -137,7 +137,19 @@ func (c *query) kind(name string) any {
 	if t := cmp.Or(types.Named(name), types.NamedExactly(name), columnTypeOf(unqualified(name))); t.Known() {
 		return int64(t.OID)
 	}
-	return lookup(c.catalog().oids, "type "+c.parseName("type", name))
+	if oid := lookup(c.catalog().oids, "type "+c.parseName("type", name)); oid != nil {
+		return oid
+	}
+
+	for _, t := range types.Additional { // with a schema, or in quotes
+		switch unqualified(name) {
+		case t.Name:
+			return int64(t.OID)
+		case "_" + t.Name:
+			return int64(t.Array)
+		}
+	}
+	return nil
 }
 
 // columnTypeOf is like [columnType], but returns the zero type for an unknown name.

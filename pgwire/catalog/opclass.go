@@ -19,11 +19,9 @@ func (c *catalog) operatorClasses(t *schema.Table, x schema.Index) []int64 {
 		if x.Parts != nil {
 			name = cmp.Or(namedClass(x.Parts[i].Options), usual)
 		}
-		if oids[i] = c.find("opclass", method+" "+name); oids[i] == 0 {
-			oids[i] = c.oid("opclass", method+" "+name)
-			c.add("pg_opclass", Row{"oid": oids[i], "opcname": name, "opcmethod": indexMethods[method],
-				"opcnamespace": systemOID, "opcowner": OwnerOID, "opcdefault": name == usual})
-		}
+		oids[i] = c.oid("opclass", method+" "+name)
+		c.share("pg_opclass", Row{"oid": oids[i], "opcname": name, "opcmethod": indexMethods[method],
+			"opcnamespace": systemOID, "opcowner": OwnerOID, "opcdefault": name == usual})
 	}
 	return oids
 }

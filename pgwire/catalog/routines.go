@@ -44,6 +44,9 @@ func (c *query) routine(name string) any {
 	if oid, err := strconv.ParseInt(name, 10, 64); err == nil {
 		return oid
 	}
+	if oid := c.catalog().find("io", name); oid != 0 && c.catalog().functions[name] == nil {
+		return oid
+	}
 	name, list, hasTypes := strings.Cut(name, "(")
 	name = c.parseName("function", name)
 	if all := c.catalog().functions[name]; len(all) == 1 && !hasTypes {

@@ -40,7 +40,8 @@ func (c *catalog) addSequences(sorted []*schema.Table, byName map[string]*schema
 			kind := owner.Column(q.Column).Type.Info()
 			options.Type, options.Max = kind.Name, int64(1)<<(8*kind.Size-1)-1
 		}
-		c.addSequence(q, options, owner)
+		from := []*schema.Table{byName[strings.ToLower(q.Name)], owner}
+		c.addPart("sequence "+q.Name, from, func() { c.addSequence(q, options, owner) })
 	}
 }
 

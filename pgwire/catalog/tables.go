@@ -16,19 +16,32 @@ const (
 	classOID = 1259 // of pg_class
 )
 
-// addObjects adds the objects of the database.
-func (c *catalog) addObjects() {
-	tables := map[string]*schema.Table{}
+// describeTables fills c.tables.
+func (c *catalog) describeTables() {
+	var relations []schema.Object
+	dependents := map[string][]schema.Object{}
 	for _, o := range c.objects {
-		if o.Name == schema.NotesTable || o.Name == schema.DialectView ||
-			c.exact && o.Kind != "trigger" && namespace.IsReserved(o.Name) {
-			continue
-		} else if t := tables[strings.ToLower(o.Table)]; t != nil {
-			t.Dependents = append(t.Dependents, o)
-		} else if o.Kind == "table" || o.Kind == "view" {
-			tables[strings.ToLower(o.Name)] = c.schema.Describe(o)
+		switch table := strings.ToLower(o.Table); {
+		case o.Name == schema.NotesTable, o.Name == schema.DialectView:
+		case c.exact && o.Kind != "trigger" && namespace.IsReserved(o.Name):
+		case o.Kind == "table", o.Kind == "view":
+			relations = append(relations, o)
+		default:
+			dependents[table] = append(dependents[table], o)
 		}
 	}
+
+	for _, o := range relations {
+		name := strings.ToLower(o.Name)
+		c.tables[name] = c.describeTable(o, dependents[name])
+	}
+}
+
+// addObjects adds the objects of the database.
+func (c *catalog) addObjects() {
+	c.describeTables()
+	tables := c.tables
+
 	var sorted []*schema.Table
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		sorted = append(sorted, tables[name])
@@ -44,8 +57,10 @@ func (c *catalog) addObjects() {
 	c.addRoutines()
 	for _, t := range sorted {
 		if t.Sequence == nil {
-			c.addTable(t, tables[strings.ToLower(t.PartitionOf)])
-			c.addConstraints(t, tables)
+			c.addPart("table "+t.Name, c.relatedTo(t), func() {
+				c.addTable(t, tables[strings.ToLower(t.PartitionOf)])
+				c.addConstraints(t, tables)
+			})
 		}
 	}
 	c.addSequences(sorted, tables)
@@ -58,6 +73,14 @@ func (c *catalog) addObjects() {
 
 // oid returns the [OID] of a database object. After a hash collision, it uses the next free number.
 func (c *catalog) oid(kind, name string) int64 {
+	n := numberedName{storedName{kind, name}, c.assignOID(kind, name)}
+	if len(c.numbered) == 0 || c.numbered[len(c.numbered)-1] != n {
+		c.numbered = append(c.numbered, n)
+	}
+	return n.oid
+}
+
+func (c *catalog) assignOID(kind, name string) int64 {
 	key := kind + " " + strings.ToLower(name)
 	if c.oids[key] == 0 {
 		oid := OID(kind, name)

@@ -30,14 +30,14 @@ var collations = map[string]int64{"default": 100, "C": 950, "POSIX": 951}
 func (c *catalog) collation(name string, t types.Type) int64 {
 	if name = cmp.Or(name, "default"); !c.exact || !t.IsText() && !t.Element().IsText() {
 		return 0
-	} else if collations[name] == 0 && c.find("collation", name) == 0 {
+	} else if collations[name] == 0 {
 		c.addCollation(name, c.oid("collation", name))
 	}
 	return cmp.Or(collations[name], c.find("collation", name))
 }
 
 func (c *catalog) addCollation(name string, oid int64) {
-	c.add("pg_collation", Row{"oid": oid, "collname": name, "collnamespace": systemOID,
+	c.share("pg_collation", Row{"oid": oid, "collname": name, "collnamespace": systemOID,
 		"collowner": OwnerOID, "collprovider": "c", "collisdeterministic": true, "collencoding": -1})
 }
 
@@ -65,6 +65,9 @@ func (c *catalog) addType(t types.Info, given Row) {
 		"typinput": bare + "in", "typoutput": bare + "out", "typreceive": bare + "recv",
 		"typnamespace": given["typnamespace"], "typcollation": 0}
 	array := maps.Clone(row)
+	if prefix := ioPrefixes[given["typtype"]]; prefix != "" && c.exact {
+		maps.Copy(row, Row{"typinput": prefix + "in", "typoutput": prefix + "out", "typreceive": prefix + "recv"})
+	}
 	maps.Copy(row, given)
 	c.add("pg_type", row)
 	maps.Copy(array, Row{"oid": int64(t.Array), "typname": arrayName(t.Name), "typlen": -1, "typtype": "b",
@@ -72,6 +75,27 @@ func (c *catalog) addType(t types.Info, given Row) {
 		"typstorage": "x", "typoutput": "array_out", "typreceive": "array_recv",
 		"typcollation": row["typcollation"]})
 	c.add("pg_type", array)
+	c.addIOFunctions(row)
+	c.addIOFunctions(array)
+}
+
+// ioPrefixes begin the names of the input and output functions of users' types, by typtype.
+var ioPrefixes = map[any]string{"e": "enum_", "d": "domain_", "c": "record_"}
+
+// addIOFunctions lists the functions of a row of pg_type, by which drivers tell the kinds of types.
+func (c *catalog) addIOFunctions(of Row) {
+	if !c.exact || c.dumping {
+		return
+	}
+
+	for _, column := range []string{"typinput", "typoutput", "typreceive"} {
+		name := types.String(of[column])
+		if c.find("io", name) == 0 {
+			c.add("pg_proc", Row{"oid": c.oid("io", name), "proname": name, "pronamespace": systemOID,
+				"proowner": OwnerOID, "prokind": "f", "provolatile": "i", "proparallel": "s", "proisstrict": true, "prosrc": name,
+				"proargtypes": "[]"})
+		}
+	}
 }
 
 // userType returns the entry of an enum or a domain, or of an array of one, whose values are those

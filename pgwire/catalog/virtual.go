@@ -115,7 +115,7 @@ func (c *query) rowsOf(r *relation) *rowSet {
 		}
 	}
 	set := &rowSet{}
-	for _, row := range c.serverRows(r.Name) {
+	for _, row := range append(c.derivedRows(r.Name), c.serverRows(r.Name)...) {
 		values := r.values(row, c.Database, "public")
 		pgsql.Abort(c.memory.Take(sizeOf(values)))
 		set.rows = append(set.rows, values)

@@ -5,6 +5,7 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
+	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/cvalue"
@@ -12,10 +13,12 @@ import (
 
 // combination is a running call of Combine.
 type combination struct {
-	observer sqlfunc.Observer
-	caller   *stmt
-	outer    *combination
-	err      error
+	observer   sqlfunc.Observer
+	caller     *stmt
+	outer      *combination
+	err        error
+	defers     bool // foreign keys, which were immediate before
+	inVolatile bool // a statement of a VOLATILE function is running within it
 }
 
 // Combine implements [sqlfunc.Connection]. It sets SQLite's fields itself: PRAGMA
@@ -25,6 +28,7 @@ func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error
 	db := cptr.At[lib.Tsqlite3](c.db)
 	k := &combination{observer: observer, caller: c.nesting.current, outer: c.combining}
 	deferred, violations := db.Fflags&lib.SQLITE_DeferFKs, db.FnDeferredImmCons
+	k.defers = deferred == 0
 	c.combining = k
 	db.Fflags |= lib.SQLITE_DeferFKs
 	c.installHook()
@@ -43,19 +47,51 @@ func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error
 	return err
 }
 
+// queryInRoutine runs a statement of a function. Within Combine, that of a STABLE function sees the earlier
+// rows, and any other has its foreign keys checked when it ends.
+func (c *conn) queryInRoutine(s *plpgsql.Statement, args []any, row func([]any) error) (int64, error) {
+	switch k := c.combining; {
+	case k == nil, k.inVolatile:
+	case !s.Stable:
+		defer c.enterVolatile(k)()
+	default:
+		sql, params, err := k.observer.AsBefore(cmp.Or(s.Plan.Unplanned, s.Plan.SQL), args)
+		if err != nil {
+			return 0, err
+		}
+		if sql != "" {
+			return c.invocation.Query(sql, params, row)
+		}
+	}
+	return c.invocation.Query(s.Plan.SQL, args, row)
+}
+
+func (c *conn) enterVolatile(k *combination) (leave func()) {
+	db := cptr.At[lib.Tsqlite3](c.db)
+	k.inVolatile = true
+	if k.defers {
+		db.Fflags &^= lib.SQLITE_DeferFKs
+	}
+
+	return func() {
+		k.inVolatile = false
+		db.Fflags |= lib.SQLITE_DeferFKs
+	}
+}
+
 // observeRow tells the running calls of Combine of a change.
 func (c *conn) observeRow(op int32, from, to int64) {
 	for k := c.combining; k != nil; k = k.outer {
 		if k.err == nil && k.observer.Watches(c.table) {
-			k.err = c.showChange(k.observer, op, c.table, from, to)
+			k.err = c.showChange(k, op, c.table, from, to)
 		}
 	}
 }
 
 // showChange tells an observer of the row that is about to change, and of its new id.
-func (c *conn) showChange(observer sqlfunc.Observer, op int32, table string, from, to int64) error {
+func (c *conn) showChange(k *combination, op int32, table string, from, to int64) error {
 	if op == lib.SQLITE_INSERT {
-		return observer.Changing(table, to, nil)
+		return k.observer.Changing(table, to, nil, k.inVolatile)
 	}
 	pointer := c.tls.Alloc(8)
 	defer c.tls.Free(8)
@@ -66,8 +102,8 @@ func (c *conn) showChange(observer sqlfunc.Observer, op int32, table string, fro
 		}
 		old[i] = cvalue.Copy(c.tls, *cptr.At[uintptr](pointer))
 	}
-	if err := observer.Changing(table, from, old); err != nil || op == lib.SQLITE_DELETE {
+	if err := k.observer.Changing(table, from, old, k.inVolatile); err != nil || op == lib.SQLITE_DELETE {
 		return err
 	}
-	return observer.Changing(table, to, nil)
+	return k.observer.Changing(table, to, nil, k.inVolatile)
 }

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	lib "modernc.org/sqlite/lib"
 )
@@ -53,8 +52,7 @@ func PrepareRebuild(statements []Statement) bool {
 		return false
 	}
 	for i, in := range statements {
-		_, rest, _ := strings.Cut(in.SQL, ";")
-		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, in.verb()) && verbOf(rest) == "" {
+		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, in.verb()) && verbOf(in.following()) == "" {
 			statements[i].SQL = ""
 		}
 	}

@@ -6,6 +6,10 @@ import (
 	"encoding/hex"
 	"errors"
 
+	lib "modernc.org/sqlite/lib"
+
+	"trivet/internal/pgsql/sqlfunc"
+	"trivet/internal/storage/cptr"
 	"trivet/internal/storage/pages"
 )
 
@@ -64,6 +68,14 @@ func (f *Frozen) Each(do func(page []byte) error) error {
 func (f *Frozen) Problems(ctx context.Context) (problems []string, err error) {
 	f.s.c.running = ctx
 	defer func() { f.s.c.running = nil }()
+
+	// A check of a postgresql database may depend on the session, or be NOT VALID. Its violation is no damage.
+	if f.s.c.hasTable(sqlfunc.CounterTable) {
+		db := cptr.At[lib.Tsqlite3](f.s.c.db)
+		db.Fflags |= lib.SQLITE_IgnoreChecks
+		defer func() { db.Fflags &^= lib.SQLITE_IgnoreChecks }()
+	}
+
 	st, _, err := f.s.c.prepare("PRAGMA integrity_check", 0)
 	if err != nil {
 		return nil, err

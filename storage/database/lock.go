@@ -3,7 +3,6 @@ package database
 import (
 	"context"
 	"maps"
-	"regexp"
 	"time"
 
 	lib "modernc.org/sqlite/lib"
@@ -49,14 +48,12 @@ func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) erro
 	return nil
 }
 
-var beginsWriting = regexp.MustCompile(`(?i)^BEGIN\s+(IMMEDIATE|EXCLUSIVE)\b`)
-
 // lockAtBegin takes the write lock if the BEGIN of the new transaction asks for it.
 func (s *Session) lockAtBegin(ctx context.Context, in Statement) error {
 	if in.ReadCommitted || s.tx.may < PrivilegeWrite || s.db.tables != nil {
 		return nil
 	}
-	if first, _ := cutStatement(in.SQL); !in.Lock && !beginsWriting.MatchString(first) {
+	if !in.Lock && !in.has("IMMEDIATE", "EXCLUSIVE") {
 		return nil
 	}
 

@@ -7,7 +7,6 @@ import (
 
 	lib "modernc.org/sqlite/lib"
 
-	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/plpgsql"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
@@ -99,17 +98,11 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 		}
 		h.env.Schema.Temporary = v.Context().Temporary
 	}
-	settings := v.Context().Settings
-	if name := settings["timezone"]; name != h.zone {
+	if name, _ := sqlfunc.Setting(v, "timezone"); name != h.zone {
 		if h.env.Zone, err = types.NamedZone(name); h.env.Zone == time.UTC {
 			h.env.Zone = nil
 		}
 		h.zone = name
-	}
-	if user := settings["user"]; h.env.Constants == nil || user != h.env.Constants["user"] {
-		name := cmp.Or(settings["database"], user)
-		h.env.Constants = map[string]string{"current_user": user, "session_user": user, "current_role": user,
-			"user": user, "current_database": name, "current_catalog": name, "current_schema": namespace.Public}
 	}
 	h.env.Schema = sqlfunc.OnPath(v, h.env.Schema)
 	return h.env, err
@@ -132,7 +125,7 @@ func (h *routineHost) Run(s *plpgsql.Statement, args []any, row func([]any) erro
 	h.c.inRoutine = s.Text
 
 	unique := h.c.checkUnique(afterStatement) == nil // or the calling statement has yet to resolve a duplicate
-	changed, err := h.c.invocation.Query(s.Plan.SQL, args, row)
+	changed, err := h.c.queryInRoutine(s, args, row)
 	if err == nil && unique {
 		err = h.c.checkUnique(afterStatement)
 	}

@@ -191,7 +191,7 @@ func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error)
 	t := s.tx
 	word := in.verb()
 	out.Text = in.SQL
-	_, following := cutStatement(in.SQL)
+	following := in.following()
 	switch partial := word == "ROLLBACK" && in.ending() == ""; {
 	case partial && t.ended == nil:
 		t.failed = false

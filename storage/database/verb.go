@@ -1,8 +1,10 @@
 package database
 
 import (
-	"regexp"
-	"strings"
+	"slices"
+
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 )
 
 // This file classifies statements by their first words, without preparing them.
@@ -16,34 +18,18 @@ func (in Statement) verb() string {
 }
 
 // verbOf returns the first word of a statement in upper case, skipping comments.
-func verbOf(sql string) string {
-	for {
-		sql = strings.TrimLeft(sql, " \t\r\n\f;\ufeff")
-		switch {
-		case strings.HasPrefix(sql, "--"):
-			_, sql, _ = strings.Cut(sql, "\n")
-		case strings.HasPrefix(sql, "/*"):
-			_, sql, _ = strings.Cut(sql[2:], "*/")
-		default:
-			end := strings.IndexFunc(sql, func(r rune) bool { return r != '_' && (r < 'A' || r > 'Z') && (r < 'a' || r > 'z') })
-			if end < 0 {
-				end = len(sql)
-			}
-			return strings.ToUpper(sql[:end])
-		}
-	}
+func verbOf(sql string) string { return syntax.VerbIn(pgsql.SQLite, sql) }
+
+// following returns the text after the first statement.
+func (in Statement) following() string {
+	_, rest := syntax.Next(pgsql.SQLite, in.SQL)
+	return rest
 }
 
-var (
-	comments = regexp.MustCompile(`--.*|/\*(?s:.*?)\*/`)
-	wordTo   = regexp.MustCompile(`(?i)\bTO\b`)
-)
-
-// cutStatement returns the first statement and the following ones, without comments. The first must not
-// contain a string.
-func cutStatement(sql string) (first, following string) {
-	first, following, _ = strings.Cut(strings.TrimLeft(comments.ReplaceAllString(sql, " "), "; \t\r\n"), ";")
-	return first, following
+// has reports whether the first statement has one of the keywords.
+func (in Statement) has(keywords ...string) bool {
+	first, _ := syntax.Next(pgsql.SQLite, in.SQL)
+	return slices.ContainsFunc(first.Tokens(), func(t syntax.Token) bool { return slices.ContainsFunc(keywords, t.Is) })
 }
 
 // ending returns COMMIT or ROLLBACK if the first statement ends a transaction that way, and
@@ -53,7 +39,7 @@ func (in Statement) ending() string {
 	case "COMMIT", "END":
 		return "COMMIT"
 	case "ROLLBACK":
-		if first, _ := cutStatement(in.SQL); !wordTo.MatchString(first) {
+		if !in.has("TO") {
 			return "ROLLBACK"
 		}
 	}

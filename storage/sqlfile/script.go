@@ -13,6 +13,7 @@ import (
 
 	"trivet/internal/base/crypt"
 	"trivet/internal/pgsql/mailview"
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
@@ -99,7 +100,7 @@ func readScript(path string) (string, error) {
 	if !utf8.ValidString(text.String()) || strings.ContainsRune(text.String(), 0) {
 		return "", notText(text.String())
 	}
-	if strings.HasPrefix(text.String(), "--\r--") { // all of such a dump would be one comment
+	if strings.HasPrefix(text.String(), "--\r--") { // the rows of COPY are split at LF
 		return "", errors.New("its lines end with CR; convert them to LF")
 	}
 	return strings.TrimPrefix(text.String(), "\ufeff"), nil
@@ -147,7 +148,7 @@ func (s *script) takeLine() string {
 
 // skipSpace advances to the next statement, and reports whether there is one.
 func (s *script) skipSpace() bool {
-	for t := range syntax.Scan(s.text) {
+	for t := range syntax.ScanIn(pgsql.PostgreSQL, s.text) {
 		if !t.Is(";") {
 			s.take(t.Pos)
 			return true
@@ -166,7 +167,8 @@ func (s *script) next() error {
 	if s.text[0] == '\\' {
 		return s.command(s.takeLine())
 	}
-	sql, _, _ := syntax.Cut(s.text)
+	statement, _ := syntax.Next(pgsql.PostgreSQL, s.text)
+	sql := statement.Text
 	s.take(len(sql))
 	if value := setsStrings.FindStringSubmatch(sql); value != nil {
 		s.escapes = strings.EqualFold(value[1], "off")
@@ -177,11 +179,12 @@ func (s *script) next() error {
 			return err
 		}
 	}
-	return s.run(sql)
+	return s.run(statement)
 }
 
-func (s *script) run(sql string) error {
-	switch syntax.Verb(sql) {
+func (s *script) run(statement syntax.Statement) error {
+	sql := statement.Text
+	switch statement.Verb {
 	case "BEGIN", "START", "COMMIT", "END": // the whole file is one transaction
 		return nil
 	case "ROLLBACK", "ABORT":

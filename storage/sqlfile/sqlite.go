@@ -18,6 +18,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
+	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/syntax"
 	"trivet/storage"
@@ -268,34 +269,33 @@ func (d *dump) drop(n int) {
 
 // skip advances to the next statement, past white space and comments.
 func (d *dump) skip() error {
+	const window = 128 // a long comment need not be in memory
 	for {
-		d.drop(len(d.text) - len(bytes.TrimLeft(d.text, " \t\r\n\f;\ufeff")))
-		end := -1
-		switch {
-		case bytes.HasPrefix(d.text, []byte("--")):
-			end = bytes.IndexByte(d.text, '\n')
-		case bytes.HasPrefix(d.text, []byte("/*")):
-			if end = bytes.Index(d.text[2:], []byte("*/")); end >= 0 {
-				end += 4
+		for len(d.text) < window && !d.ended {
+			if err := d.read(); err != nil {
+				return err
 			}
-		case d.ended || len(d.text) > 1:
+		}
+
+		head := string(d.text[:min(len(d.text), window)])
+		first := syntax.Token{Pos: len(head)}
+		for first = range syntax.Lex(pgsql.SQLite, head) {
+			break
+		}
+
+		switch {
+		case first.Pos > 0:
+			d.drop(first.Pos)
+		case first.Kind == syntax.Comment && first.End() == window:
+			// Keep its opening, and the two bytes that may be its end.
+			shortened := d.text[window-len("/* */"):]
+			d.drop(window - len("*/"))
+			copy(shortened, head[:len("/*")]+" ")
+			d.text = shortened
+		case first.Kind == syntax.Comment, first.Is(";"):
+			d.drop(first.End())
+		default:
 			return nil
-		}
-		if end >= 0 {
-			d.drop(end)
-			continue
-		}
-		if d.ended {
-			d.drop(len(d.text))
-			return nil
-		}
-		if len(d.text) > dumpRead { // a long comment need not be in memory
-			begin := slices.Clone(d.text[:2])
-			d.drop(len(d.text) - 1) // keep the last byte, which may be half of the comment's end
-			d.text = append(begin, d.text...)
-		}
-		if err := d.read(); err != nil {
-			return err
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"trivet/pgsql"
 	"trivet/pgsql/syntax"
 )
 
@@ -120,7 +121,8 @@ func splitParams(line, separator string) [][]byte {
 
 func splitAtSemicolons(text string) (script []statement) {
 	for syntax.Verb(text) != "" {
-		first, rest, _ := syntax.Cut(text)
+		next, rest := syntax.Next(pgsql.Mixed, text)
+		first := next.Source
 		script = append(script, statement{sql: first})
 		text = rest
 	}

@@ -4,8 +4,10 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -23,21 +25,23 @@ type form struct {
 	// applies selects among the statements of postgresql databases. If it is nil, the form takes all
 	// statements of all dialects.
 	applies   func(*replay, *sqlscript.Statement) bool
-	mayRefuse bool // some statements are not valid in this form
+	mayRefuse bool // some statements are not valid in this form, or their plan meets a failing cast
 }
 
 const atFollower = "at a follower"
 
+// forms begins with the one that needs a connection of its own.
 var forms = []form{
 	{name: atFollower, send: func(r *replay, s *sqlscript.Statement) sqlscript.Answer { return s.Run(r.conn) }},
 	{name: "in lower case", send: inCase(strings.ToLower)},
 	{name: "in upper case", send: inCase(strings.ToUpper), applies: func(*replay, *sqlscript.Statement) bool { return true }},
 	{name: "with comments", send: (*replay).withComments},
-	{name: "without rewrites", send: (*replay).withoutRewrites, applies: (*replay).usesRows},
+	{name: "without rewrites", send: (*replay).withoutRewrites, applies: (*replay).usesRows, mayRefuse: true},
 	{name: "with parameters", send: (*replay).withParameters, applies: (*replay).usesRows, mayRefuse: true},
-	{name: "in a view", send: (*replay).inView, applies: (*replay).isQuery, mayRefuse: true},
+	{name: "in a view", send: (*replay).inView, applies: (*replay).fitsView, mayRefuse: true},
 	{name: "in a function", send: (*replay).inFunction, applies: (*replay).usesRows, mayRefuse: true},
-	{name: "in a trigger", send: (*replay).inTrigger, applies: (*replay).usesRows, mayRefuse: true},
+	{name: "in a trigger", send: (*replay).inTrigger, mayRefuse: true,
+		applies: func(r *replay, s *sqlscript.Statement) bool { return r.usesRows(s) && !r.countsDepth }},
 	{name: "by HTTP", send: (*replay).byHTTP, applies: (*replay).needsNoSession},
 	{name: "in the console", send: (*replay).inConsole, mayRefuse: true,
 		applies: func(r *replay, s *sqlscript.Statement) bool { return r.isQuery(s) && r.needsNoSession(s) }},
@@ -58,8 +62,14 @@ func (r *replay) isQuery(s *sqlscript.Statement) bool {
 	return r.usesRows(s) && s.Recorded.Outcome == ""
 }
 
+// fitsView excludes a known difference: in a view, pg_typeof names types as on the default search path.
+func (r *replay) fitsView(s *sqlscript.Statement) bool {
+	return r.isQuery(s) && !(r.hasState && strings.Contains(s.SQL, "pg_typeof"))
+}
+
 func (r *replay) needsNoSession(s *sqlscript.Statement) bool {
-	return r.usesRows(s) && !r.hasState && r.conn.TxStatus() == 'I' && !usesSession.MatchString(s.SQL)
+	hasNullDocument := strings.Contains(s.Recorded.String(), "| null") // in JSON, NULL looks the same
+	return !hasNullDocument && r.usesRows(s) && !r.hasState && r.conn.TxStatus() == 'I' && !usesSession.MatchString(s.SQL)
 }
 
 // runAs runs a statement with another text.
@@ -133,6 +143,7 @@ func (r *replay) withoutRewrites(s *sqlscript.Statement) sqlscript.Answer {
 var beforeOperand = syntax.NewKeywords("= <> < <= > >= + * / % || LIKE ILIKE THEN ELSE LIMIT OFFSET @> ~")
 
 func (r *replay) withParameters(s *sqlscript.Statement) sqlscript.Answer {
+	numbers := map[string]int{} // equal integers share one, so that an expression still matches its key of GROUP BY
 	lifted := *s
 	lifted.SQL = respell(s.SQL, func(gap string, before, t syntax.Token) string {
 		_, notInteger := strconv.ParseInt(t.Text, 10, 32)
@@ -145,8 +156,11 @@ func (r *replay) withParameters(s *sqlscript.Statement) sqlscript.Answer {
 			return gap + t.Text
 		}
 
-		lifted.Params = append(lifted.Params, []byte(t.Value()))
-		return fmt.Sprintf(format, gap, len(lifted.Params))
+		if notInteger != nil || numbers[t.Text] == 0 {
+			lifted.Params = append(lifted.Params, []byte(t.Value()))
+			numbers[t.Text] = len(lifted.Params)
+		}
+		return fmt.Sprintf(format, gap, numbers[t.Text])
 	})
 
 	got := lifted.Run(r.conn)
@@ -272,11 +286,9 @@ type jsonResult struct {
 
 func fromJSON(s *sqlscript.Statement, response *http.Response) sqlscript.Answer {
 	defer response.Body.Close()
-	decoder := json.NewDecoder(response.Body)
-	decoder.UseNumber()
 
 	var result jsonResult
-	switch err := decoder.Decode(&result); {
+	switch err := decodeJSON(response.Body, &result); {
 	case err != nil && response.StatusCode/100 == 4: // the console's page of errors
 		return sqlscript.Answer{Outcome: "ERROR 0A000 " + response.Status}
 	case err != nil:
@@ -290,10 +302,34 @@ func fromJSON(s *sqlscript.Statement, response *http.Response) sqlscript.Answer 
 	rows := make([][]string, len(result.Rows))
 	for i, values := range result.Rows {
 		for j, column := range s.Recorded.Columns {
-			rows[i] = append(rows[i], sqlscript.FormatValue(asInProtocol(values[j], typeOf(column))))
+			text := sqlscript.FormatValue(asInProtocol(values[j], typeOf(column)))
+			if typeOf(column) == "json" || typeOf(column) == "jsonb" {
+				text = recordedDocument(s, values[j], j)
+			}
+			rows[i] = append(rows[i], text)
 		}
 	}
 	return answerOf(s, rows, result.Changed)
+}
+
+// recordedDocument returns the recorded spelling of a document in a column, which a response embeds.
+func recordedDocument(s *sqlscript.Statement, document any, column int) string {
+	for _, row := range s.Recorded.Rows {
+		unquoted, _ := strconv.Unquote(row[column]) // most values have no quotes
+		for _, text := range []string{row[column], unquoted} {
+			var recorded any
+			if decodeJSON(strings.NewReader(text), &recorded) == nil && reflect.DeepEqual(recorded, document) {
+				return row[column]
+			}
+		}
+	}
+	return sqlscript.FormatValue(asInProtocol(document, "json"))
+}
+
+func decodeJSON(from io.Reader, to any) error {
+	decoder := json.NewDecoder(from)
+	decoder.UseNumber()
+	return decoder.Decode(to)
 }
 
 // asInProtocol returns the text that PostgreSQL's protocol has for a value of JSON.

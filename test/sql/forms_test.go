@@ -28,9 +28,10 @@ import (
 // scripts run, with a random form for each statement.
 func TestFormsKeepAnswers(t *testing.T) {
 	t.Parallel()
-	c := &formsTest{Cluster: harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}}),
+	options := harness.ClusterOptions{More: []string{"sql"}}
+	c := &formsTest{single: harness.StartCluster(t, 1, options).Nodes[0], cluster: harness.StartCluster(t, 3, options),
 		compared: map[string]int{}, refused: map[string]int{}}
-	c.console = c.Nodes[0].Caller(t).Enter("admin", password)
+	c.console = c.single.Caller(t).Enter("admin", password)
 	reference := postgres.Start(t).Address
 
 	const testdata = "../../pgsql/testdata/"
@@ -39,8 +40,8 @@ func TestFormsKeepAnswers(t *testing.T) {
 	batches := 50
 	if os.Getenv("TRIVET_LONG") == "" {
 		paths = []string{testdata + "postgresql/spelling.txt", testdata + "postgresql/own-writes.txt",
-			paths[seeds.Rand(0).IntN(len(paths))]}
-		runs = [][]form{forms}
+			testdata + "postgresql/triggers.txt"}
+		runs = [][]form{forms[:1], forms[1:]}
 		batches = 1
 	}
 
@@ -63,8 +64,9 @@ func TestFormsKeepAnswers(t *testing.T) {
 
 // formsTest holds what the runs of all scripts share.
 type formsTest struct {
-	*harness.Cluster
-	console *harness.Caller
+	single  *harness.Node
+	console *harness.Caller // at single
+	cluster *harness.Cluster
 
 	mu                sync.Mutex
 	databases         int
@@ -92,14 +94,16 @@ type replay struct {
 	*formsTest
 	*rand.Rand
 	t            *testing.T
+	node         *harness.Node
 	database     string
 	isPostgreSQL bool
 	conn         *pgconn.PgConn
 	hasState     bool     // another session might answer differently
+	countsDepth  bool     // a trigger would notice one more around it
 	raised       []string // the values that a function or a trigger has sent
 }
 
-// begin creates a database and connects to it, at a follower if one of the chosen forms asks for that.
+// begin creates a database and connects to it, at a follower if that is the chosen form.
 func (c *formsTest) begin(t *testing.T, dialect string, chosen []form) *replay {
 	c.mu.Lock()
 	c.databases++
@@ -107,13 +111,14 @@ func (c *formsTest) begin(t *testing.T, dialect string, chosen []form) *replay {
 		isPostgreSQL: dialect == "postgresql"}
 	c.mu.Unlock()
 
-	node := c.Nodes[0] // it has founded the cluster, and leads it
-	node.Command("", "database", "create", r.database, "--dialect", dialect)
-	if slices.ContainsFunc(chosen, func(f form) bool { return f.name == atFollower }) {
-		node = c.Nodes[1]
+	r.node = c.single
+	if chosen[0].name == atFollower {
+		leader := c.cluster.Leader()
+		r.node = c.cluster.Nodes[slices.IndexFunc(c.cluster.Nodes, func(n *harness.Node) bool { return n != leader })]
 	}
+	r.node.Command("", "database", "create", r.database, "--dialect", dialect)
 
-	config := pgsql.Must(node.ConfigSQL(r.database))
+	config := pgsql.Must(r.node.ConfigSQL(r.database))
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		if value, ok := strings.CutPrefix(n.Message, raisedPrefix); ok {
 			r.raised = append(r.raised, value)
@@ -128,7 +133,7 @@ func (c *formsTest) begin(t *testing.T, dialect string, chosen []form) *replay {
 
 func (r *replay) end() {
 	r.conn.Close(context.Background())
-	r.Nodes[0].Command("", "database", "drop", r.database, "--yes")
+	r.node.Command("", "database", "drop", r.database, "--yes")
 }
 
 func (r *replay) exec(sql string) error { return r.conn.Exec(r.t.Context(), sql).Close() }
@@ -154,7 +159,7 @@ func (c *formsTest) replayRecorded(t *testing.T, path string, chosen []form) {
 // compareGenerated asks PostgreSQL generated queries, and sends each in a random form.
 func (c *formsTest) compareGenerated(t *testing.T, address string, batch int) {
 	m := &sqlgen.Maker{Rand: seeds.Rand(uint64(1 + batch))}
-	r := c.begin(t, "postgresql", forms)
+	r := c.begin(t, "postgresql", forms[1:])
 	defer r.end()
 
 	first := pgsql.Must(pgconn.Connect(t.Context(), address))
@@ -176,17 +181,18 @@ func (c *formsTest) compareGenerated(t *testing.T, address string, batch int) {
 		// PostgreSQL refuses some FULL JOINs, and its plan decides whether it meets an overflow.
 		s.Recorded = s.Run(reference)
 		if s.Recorded.State() == "" {
-			r.compare(s, forms[m.IntN(len(forms))])
+			r.compare(s, forms[1+m.IntN(len(forms)-1)])
 		}
 	}
 }
 
 // changesSession matches the statements after which a session differs from a new one.
-var changesSession = regexp.MustCompile(`(?i)^SET (?:[^CLT]|TIME)|\b(TEMP|TEMPORARY|pg_temp|set_config)\b`)
+var changesSession = regexp.MustCompile(`(?i)^SET (SESSION|TIME|search_path|SCHEMA|\w+style|bytea|default_|\w+\.)|\b(TEMP|TEMPORARY|pg_temp|set_config)\b`)
 
 // compare runs a statement exactly once, in a form if that is possible, and checks its answer.
 func (r *replay) compare(s *sqlscript.Statement, f form) {
 	r.hasState = r.hasState || changesSession.MatchString(s.SQL)
+	r.countsDepth = r.countsDepth || strings.Contains(s.SQL, "pg_trigger_depth")
 	if s.Differs+s.Refused != "" || f.applies != nil && !f.applies(r, s) {
 		s.Run(r.conn)
 		return

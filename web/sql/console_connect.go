@@ -34,7 +34,7 @@ func (c *Console) connection(v *web.Visit, q query) *connection {
 	host, port := store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
 	if q.Dialect != "" {
-		options.Set("options", "-c"+mailview.DialectSetting+"="+q.Dialect)
+		q.Database = mailview.PostgreSQLDatabase
 	}
 	u := url.URL{Scheme: "postgresql", User: url.User(v.Account.Address), Path: "/" + q.Database,
 		Host: net.JoinHostPort(host, strconv.Itoa(cmp.Or(port, defaultPort))), RawQuery: options.Encode()}

@@ -24,7 +24,7 @@ func (e locatedError) Unwrap() error { return e.error }
 var missingName = regexp.MustCompile(`(?:^no such \w+: (?:\w+\.)?| has no column named )(.+)$`)
 
 // locate adds its place in script to an error of the first statement in rest, which ends script.
-func locate(err error, script, rest string) error {
+func (q query) locate(err error, script, rest string) error {
 	problem, ok := errors.AsType[*storage.SQLError](err)
 	if !ok {
 		return err
@@ -33,10 +33,10 @@ func locate(err error, script, rest string) error {
 	if problem.Offset > 0 {
 		return locatedError{err, min(start+problem.Offset-1, len(script))}
 	}
-	statement, following, _ := syntax.Cut(rest)
+	statement, following := syntax.Next(q.lexicalDialect(), rest)
 	name := missingName.FindStringSubmatch(problem.Message)
-	isOneOfSeveral := start > 0 || syntax.Verb(following) != ""
-	for t := range syntax.Scan(statement) {
+	isOneOfSeveral := start > 0 || syntax.VerbIn(statement.Dialect, following) != ""
+	for t := range syntax.Scan(statement.Text) {
 		if name == nil && isOneOfSeveral || name != nil && strings.EqualFold(t.Value(), name[1]) {
 			return locatedError{err, start + t.Pos}
 		}

@@ -14,6 +14,8 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 	"trivet/web"
@@ -254,9 +256,9 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	}
 	var err error
 	if a.about, err = a.session.Describe(ctx, a.SQL); err != nil || a.about.Empty {
-		return locate(err, a.SQL, a.SQL)
+		return a.locate(err, a.SQL, a.SQL)
 	}
-	a.one = trimStatement(a.SQL[:len(a.SQL)-len(a.about.Rest)])
+	a.one = trimStatement(syntax.Read(a.lexicalDialect(), a.SQL[:len(a.SQL)-len(a.about.Rest)]).Text)
 	p.Writes = !a.about.Kind.ReadOnly && !a.about.Kind.Explain || a.about.Kind.Transaction != "" || a.about.Kind.Savepoint != ""
 	if strings.Trim(a.about.Rest, " \t\r\n;") != "" && !p.Writes {
 		rest, err := a.session.Describe(ctx, a.about.Rest)
@@ -271,7 +273,7 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	for rest := a.about.Rest; p.Writes; {
 		next, err := a.session.Describe(ctx, rest)
 		if err != nil || next.Empty { // errors are reported when it runs: it may depend on earlier statements
-			names = append(names, dialect.Number(rest).Names...)
+			names = append(names, dialect.Number(new(syntax.Read(a.lexicalDialect(), rest))).Names...)
 			break
 		}
 		names, rest = append(names, next.Named...), next.Rest
@@ -360,34 +362,18 @@ func (a *execution) answer(ctx context.Context, p *page) error {
 // selects reports whether the statement can be a subquery: SELECT, VALUES or WITH, but not PRAGMA
 // or EXPLAIN.
 func (a *execution) selects() bool {
-	first, _, _ := strings.Cut(strings.ToUpper(strings.TrimLeft(skipComments(a.one), "( \t\r\n")), " ")
-	for _, word := range []string{"SELECT", "VALUES", "WITH"} {
-		if strings.HasPrefix(first, word) {
-			return !a.about.Kind.Explain
-		}
-	}
-	return false
+	return queryVerbs.Has(syntax.Verb(a.one)) && !a.about.Kind.Explain
 }
 
-// skipComments returns sql without leading white space and comments.
-func skipComments(sql string) string {
-	for {
-		sql = strings.TrimLeft(sql, " \t\r\n")
-		var end string
-		switch {
-		case strings.HasPrefix(sql, "--"):
-			end = "\n"
-		case strings.HasPrefix(sql, "/*"):
-			end = "*/"
-		default:
-			return sql
-		}
-		_, after, found := strings.Cut(sql[2:], end)
-		if !found {
-			return ""
-		}
-		sql = after
+var queryVerbs = syntax.NewKeywords("SELECT VALUES WITH (")
+
+// lexicalDialect returns the dialect by which the query's text is scanned. The mixed one stands for SQLite's,
+// since it leaves the colon of a parameter a token of its own.
+func (q query) lexicalDialect() pgsql.Dialect {
+	if q.postgreSQL {
+		return pgsql.PostgreSQL
 	}
+	return pgsql.Mixed
 }
 
 // download sends a whole result as a file, or a page of it in Markdown.

@@ -84,7 +84,7 @@ func (a *execution) runAll(ctx context.Context, done *change) error {
 			err = a.runFirst(ctx, rest, about, done)
 		}
 		if err != nil || about.Empty {
-			return locate(err, a.SQL, rest)
+			return a.locate(err, a.SQL, rest)
 		}
 		rest = about.Rest
 	}

@@ -3,10 +3,11 @@ package d1
 import (
 	"cmp"
 	"fmt"
-	"iter"
 	"strconv"
 	"strings"
 
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 )
 
@@ -44,8 +45,10 @@ func numberParameters(sql string) (_ string, count int, _ error) {
 	var numbered strings.Builder
 	copied := 0
 	positions := map[string]int{}
-	for at, name := range parameters(sql) {
+	for t := range syntax.ScanIn(pgsql.SQLite, sql) {
+		at, name := t.Pos, t.Text
 		switch {
+		case t.Kind != syntax.Parameter:
 		case name == "?":
 			count++
 		case name[0] == '?':
@@ -64,46 +67,4 @@ func numberParameters(sql string) (_ string, count int, _ error) {
 		}
 	}
 	return numbered.String() + sql[copied:], count, nil
-}
-
-// parameters yields the parameters of a statement with their offsets.
-func parameters(sql string) iter.Seq2[int, string] {
-	return func(yield func(int, string) bool) {
-		for at := 0; at < len(sql); {
-			token := sql[at : at+tokenLength(sql[at:])]
-			named := len(token) > 1 && strings.IndexByte(":@$", token[0]) >= 0
-			if (named || token[0] == '?') && !yield(at, token) {
-				return
-			}
-			at += len(token)
-		}
-	}
-}
-
-// tokenLength returns the length of the quotation, comment, word or other byte that begins a text.
-func tokenLength(sql string) int {
-	switch first := rune(sql[0]); {
-	case first == '\'' || first == '"' || first == '`':
-		return lengthThrough(sql, 1, sql[:1])
-	case first == '[':
-		return lengthThrough(sql, 1, "]")
-	case strings.HasPrefix(sql, "--"):
-		return lengthThrough(sql, 2, "\n")
-	case strings.HasPrefix(sql, "/*"):
-		return lengthThrough(sql, 2, "*/")
-	case first == '?':
-		return len(sql) - len(strings.TrimLeft(sql[1:], "0123456789"))
-	case first == ':' || first == '@' || inWord(first):
-		return len(sql) - len(strings.TrimLeftFunc(sql[1:], inWord))
-	}
-	return 1
-}
-
-func lengthThrough(sql string, from int, end string) int {
-	_, rest, _ := strings.Cut(sql[from:], end)
-	return len(sql) - len(rest)
-}
-
-func inWord(r rune) bool {
-	return 'a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '_' || r == '$' || r > 0x7f
 }

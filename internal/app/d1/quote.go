@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/storage/database"
 )
@@ -81,15 +83,14 @@ func requoteRows(sql string) string {
 	var result strings.Builder
 	var copied, depth int
 	inRows := false
-	for at := 0; at < len(sql); {
-		token := sql[at : at+tokenLength(sql[at:])]
-		at += len(token)
+	for t := range syntax.ScanIn(pgsql.SQLite, sql) {
+		token, at := t.Text, t.End()
 		switch {
 		case token == "(":
 			depth++
 		case token == ")":
 			depth--
-		case depth == 0 && inWord(rune(token[0])):
+		case depth == 0 && t.Kind == syntax.Word:
 			inRows = strings.EqualFold(token, "VALUES")
 		}
 		if !inRows || depth != 1 || token != "(" && token != "," {

@@ -23,12 +23,13 @@ type edit struct{ end, growth int }
 
 // Number rewrites the parameters ?, ?1 and :name, which clients of HTTP use. A ? after an operand
 // stays, because it is an operator of jsonb, and so does the colon of an array's slice.
-func Number(sql string) Numbered {
+func Number(s *syntax.Statement) Numbered {
+	sql := s.Text
 	n := Numbered{SQL: sql}
 	if !strings.ContainsAny(sql, "?:$") || len(sql) > syntax.MaxSize {
 		return n
 	}
-	found := n.find(syntax.Tokens(sql))
+	found := n.find(s.Tokens())
 	var out strings.Builder
 	done := 0
 	for _, p := range found {

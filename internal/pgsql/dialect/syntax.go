@@ -89,7 +89,7 @@ func (s statement) refuse(i int) *pgsql.Error {
 	switch {
 	case t.Is("=="):
 		return pgsql.Errorf("42883", "operator does not exist: ==")
-	case t.Kind == syntax.Quoted && (t.Text[0] == '`' || t.Text[0] == '['),
+	case t.Kind == syntax.Quoted && t.Text[0] == '`',
 		t.Kind == syntax.Number && len(t.Text) > 1 && t.Text[1]|0x20 == 'x',
 		t.Is(",") && s.at(i-2).Is("LIMIT"),
 		t.Kind == syntax.Word && s.isSQLiteKeyword(i):

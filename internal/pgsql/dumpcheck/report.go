@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,9 +19,14 @@ type Report struct {
 	Statements int        `json:"statements"`
 	Refused    []Refusal  `json:"refused"`
 	Warnings   []*Warning `json:"warnings"`
+	// Failing has the statements of functions that would fail, and Unchecked those of which only a run can
+	// tell. Their Statement names the function.
+	Failing   []Refusal `json:"failing"`
+	Unchecked []Refusal `json:"unchecked"`
 
-	missing map[string]int // by name, the line of each object whose creation was refused
-	warned  map[string]*Warning
+	definitions map[string][]definition // by name
+	missing     map[string]int          // by name, the line of each object whose creation was refused
+	warned      map[string]*Warning
 }
 
 // Refusal describes a statement that was refused.
@@ -50,6 +56,7 @@ var (
 func (r *Report) Add(line int, statement string, refusal error) {
 	r.Statements++
 	if refusal == nil {
+		r.noteDefinition(line, statement)
 		return
 	}
 	found := describe(refusal)
@@ -140,7 +147,7 @@ func generalHint(f Refusal) string {
 
 // Print writes the report about the file at path.
 func (r *Report) Print(w io.Writer, path string) {
-	for _, f := range r.Refused {
+	for _, f := range slices.Concat(r.Refused, r.Failing) {
 		fmt.Fprintf(w, "%s:%d: %s\n    %s (%s)\n    hint: %s\n", path, f.Line, f.Statement, f.Message, f.State, f.Hint)
 	}
 	for _, warning := range r.Warnings {
@@ -149,6 +156,13 @@ func (r *Report) Print(w io.Writer, path string) {
 			fmt.Fprintf(w, " (and %d more)", more)
 		}
 		fmt.Fprintln(w)
+	}
+	for _, f := range r.Unchecked {
+		fmt.Fprintf(w, "%s:%d: not checked: %s: %s\n", path, f.Line, f.Statement, f.Message)
+	}
+
+	if len(r.Failing)+len(r.Unchecked) > 0 {
+		fmt.Fprintf(w, "Statements in functions: %d would fail, %d not checked.\n", len(r.Failing), len(r.Unchecked))
 	}
 	fmt.Fprintf(w, "Statements: %d accepted, %d refused.\n", r.Statements-len(r.Refused), len(r.Refused))
 }

@@ -19,6 +19,10 @@ const Setting = "mail.views"
 // DialectSetting is the startup parameter that chooses the dialect of the database mail.
 const DialectSetting = "mail.dialect"
 
+// PostgreSQLDatabase names the database mail in the dialect postgresql, for clients that can pass no
+// options. No user's database has a dot in its name.
+const PostgreSQLDatabase = "mail.postgresql"
+
 // DialectKey names that dialect in the console's URLs and in saved queries.
 const DialectKey = "_dialect"
 

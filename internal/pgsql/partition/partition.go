@@ -92,7 +92,7 @@ func (s *Scheme) Condition(b Bound) string {
 	switch {
 	case b.Default:
 		var others []string
-		for _, other := range s.Bounds {
+		for _, other := range Merged(s.Bounds) {
 			if !other.Default {
 				others = append(others, s.Condition(other))
 			}
@@ -109,6 +109,38 @@ func (s *Scheme) Condition(b Bound) string {
 		hash = "partition_hash(" + hash + ", " + key + ")"
 	}
 	return fmt.Sprintf("(partition_remainder(%s, %d) = %d)", hash, b.Modulus, b.Remainder)
+}
+
+// Merged returns few bounds, without tables, that have the same rows as the given ones. It joins lists,
+// and ranges that touch.
+func Merged(bounds []Bound) (merged []Bound) {
+	var listed []string
+	starting := map[string]Bound{}
+	ending := map[string]bool{}
+	for _, b := range bounds {
+		if b.From != nil {
+			starting[enclosed(b.From)] = b
+			ending[enclosed(b.To)] = true
+		}
+	}
+
+	for _, b := range bounds {
+		switch {
+		case b.In != nil:
+			listed = append(listed, b.In...)
+		case !ending[enclosed(b.From)]:
+			for next := b; next.To != nil; next = starting[enclosed(next.To)] {
+				b.To = next.To
+			}
+			b.Table = ""
+			merged = append(merged, b)
+		}
+	}
+
+	if listed != nil {
+		merged = append(merged, Bound{In: listed})
+	}
+	return merged
 }
 
 // Any returns a condition that is true if one of the conditions is, and otherwise false. Unlike a

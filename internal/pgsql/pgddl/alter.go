@@ -22,8 +22,8 @@ func readAlterRelation(r *reader, kind, name string, optional bool) statement {
 		switch {
 		case m.find(name) != nil:
 			change(m, m.relation(name, kinds))
-		case kind == "TABLE" && r.tokens[len(r.tokens)-3].Is("RENAME") && m.tableOfIndex(name) != nil:
-			m.edit(m.tableOfIndex(name)).renameIndex(namespace.Bare(name), r.tokens[len(r.tokens)-1].Folded())
+		case kind == "TABLE" && r.Tokens[len(r.Tokens)-3].Is("RENAME") && m.tableOfIndex(name) != nil:
+			m.edit(m.tableOfIndex(name)).renameIndex(namespace.Bare(name), r.Tokens[len(r.Tokens)-1].Folded())
 		default:
 			m.skipRelation(optional, "relation", name)
 		}
@@ -32,30 +32,30 @@ func readAlterRelation(r *reader, kind, name string, optional bool) statement {
 
 func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) {
 	switch {
-	case r.accept("RENAME", "TO"):
+	case r.Accept("RENAME", "TO"):
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { m.renameRelation(t, m.beside(t.Name, to)) }
-	case r.accept("RENAME"):
+	case r.Accept("RENAME"):
 		rename := (*table).renameOwnColumn
-		if !r.accept("COLUMN") && r.accept("CONSTRAINT") {
+		if !r.Accept("COLUMN") && r.Accept("CONSTRAINT") {
 			rename = (*table).renameConstraint
 		}
 		from := r.identifier()
-		r.expect("TO")
+		r.Expect("TO")
 		to := r.newName()
 		return func(m *migration, t *schema.Table) { rename(m.edit(requireTable(t)), from, to) }
-	case r.accept("ATTACH", "PARTITION"):
+	case r.Accept("ATTACH", "PARTITION"):
 		return readAttach(r)
-	case r.accept("DETACH", "PARTITION"):
+	case r.Accept("DETACH", "PARTITION"):
 		return readDetach(r)
-	case r.accept("SET", "SCHEMA"):
+	case r.Accept("SET", "SCHEMA"):
 		space := r.identifier()
 		return func(m *migration, t *schema.Table) { m.moveRelation(t, space) }
-	case r.sees("OWNER", "TO") && r.peek(3).Kind == syntax.End:
-		r.at += 2
+	case r.Sees("OWNER", "TO") && r.Peek(3).Kind == syntax.End:
+		r.At += 2
 		owner := r.identifier()
 		return func(m *migration, _ *schema.Table) { m.setOwner(owner) }
-	case kind == "SEQUENCE" && !r.sees("SET"):
+	case kind == "SEQUENCE" && !r.Sees("SET"):
 		options := readSequenceOptions(r)
 		return func(m *migration, t *schema.Table) { m.alterSequence(t, options) }
 	}
@@ -65,8 +65,8 @@ func readRelationChange(r *reader, kind string) func(*migration, *schema.Table) 
 // readActions reads a list of actions. As in PostgreSQL, those that drop something run first.
 func readActions(r *reader) func(*migration, *schema.Table) {
 	var drops, others []action
-	for more := true; more; more = r.accept(",") {
-		if first, a := r.sees("DROP"), readTableAction(r); a != nil && first {
+	for more := true; more; more = r.Accept(",") {
+		if first, a := r.Sees("DROP"), readTableAction(r); a != nil && first {
 			drops = append(drops, a)
 		} else if a != nil {
 			others = append(others, a)
@@ -97,14 +97,14 @@ func requireTable(t *schema.Table) *schema.Table {
 // readTableAction returns nil for an action that affects only how PostgreSQL stores the table.
 func readTableAction(r *reader) action {
 	switch {
-	case r.accept("ADD"):
+	case r.Accept("ADD"):
 		return readAddition(r)
-	case r.accept("DROP", "CONSTRAINT"):
-		optional, name, cascade := r.accept("IF", "EXISTS"), r.partName(), r.cascade()
+	case r.Accept("DROP", "CONSTRAINT"):
+		optional, name, cascade := r.Accept("IF", "EXISTS"), r.partName(), r.cascade()
 		return func(t *table) { t.dropConstraint(name, optional, cascade) }
-	case r.accept("DROP"):
-		r.accept("COLUMN")
-		optional, name, cascade := r.accept("IF", "EXISTS"), r.identifier(), r.cascade()
+	case r.Accept("DROP"):
+		r.Accept("COLUMN")
+		optional, name, cascade := r.Accept("IF", "EXISTS"), r.identifier(), r.cascade()
 		return func(t *table) {
 			if c := t.has(name); c != nil {
 				t.dropColumn(c, cascade)
@@ -112,21 +112,21 @@ func readTableAction(r *reader) action {
 				t.m.skip(optional, "42703", "column %q of relation %q does not exist", name, t.visible())
 			}
 		}
-	case r.accept("VALIDATE", "CONSTRAINT"):
+	case r.Accept("VALIDATE", "CONSTRAINT"):
 		name := r.partName()
 		return func(t *table) { t.validate(name) }
-	case r.accept("ALTER", "CONSTRAINT"):
+	case r.Accept("ALTER", "CONSTRAINT"):
 		name, changed := r.partName(), &constraint{}
 		changed.readAttributes(r)
 		return func(t *table) {
 			c := t.constraintOf(name, syntax.ForeignKey)
 			c.Deferrable, c.Deferred = changed.Deferrable, changed.Deferred
 		}
-	case r.accept("ALTER"):
-		r.accept("COLUMN")
+	case r.Accept("ALTER"):
+		r.Accept("COLUMN")
 		name, change := r.identifier(), readColumnChange(r)
 		return func(t *table) { change(t, t.column(name)) }
-	case r.accept("OWNER", "TO"):
+	case r.Accept("OWNER", "TO"):
 		owner := r.identifier()
 		return func(t *table) { t.m.setOwner(owner) }
 	}
@@ -136,18 +136,18 @@ func readTableAction(r *reader) action {
 
 func readStorageAction(r *reader) {
 	switch {
-	case r.sees("SET", "TABLESPACE"):
-		r.next()
+	case r.Sees("SET", "TABLESPACE"):
+		r.Next()
 		r.storage()
-	case r.seesAny("SET", "RESET", "CLUSTER", "REPLICA"), r.sees("DISABLE", "ROW"), r.sees("NO", "FORCE"):
+	case r.SeesAny("SET", "RESET", "CLUSTER", "REPLICA"), r.Sees("DISABLE", "ROW"), r.Sees("NO", "FORCE"):
 		r.until()
-	case r.sees("ENABLE", "ROW"), r.sees("FORCE", "ROW"):
+	case r.Sees("ENABLE", "ROW"), r.Sees("FORCE", "ROW"):
 		refuse("row-level security", rowSecurityHint)
-	case r.seesAny("ENABLE", "DISABLE", "INHERIT", "OF"):
-		refuse("ALTER TABLE … "+r.keyword()+" "+r.keyword(),
+	case r.SeesAny("ENABLE", "DISABLE", "INHERIT", "OF"):
+		refuse("ALTER TABLE … "+r.Keyword()+" "+r.Keyword(),
 			"there are no rules or inheritance; triggers need a statement of their own")
 	default:
-		r.fail()
+		r.Unexpected()
 	}
 }
 
@@ -156,8 +156,8 @@ func readAddition(r *reader) action {
 		c := readConstraint(r, nil)
 		return func(t *table) { t.addConstraint(c) }
 	}
-	r.accept("COLUMN")
-	optional, d := r.accept("IF", "NOT", "EXISTS"), readColumn(r)
+	r.Accept("COLUMN")
+	optional, d := r.Accept("IF", "NOT", "EXISTS"), readColumn(r)
 	return func(t *table) {
 		if t.has(d.name) == nil {
 			t.extend(d)

@@ -37,32 +37,32 @@ func readColumnType(r *reader, d *columnDefinition) {
 }
 
 func readColumnClauses(r *reader, d *columnDefinition) {
-	for !r.atEnd() && !r.seesAny(",", ")") {
-		from := r.at
-		if r.accept("CONSTRAINT") {
+	for !r.Done() && !r.SeesAny(",", ")") {
+		from := r.At
+		if r.Accept("CONSTRAINT") {
 			r.identifier()
 		}
 		switch {
-		case r.accept("NOT", "NULL"):
+		case r.Accept("NOT", "NULL"):
 			d.notNull = true
-		case r.accept("NULL"):
+		case r.Accept("NULL"):
 			d.null = true
-		case r.accept("COMPRESSION"):
-			r.next()
-		case r.sees("COLLATE"):
+		case r.Accept("COMPRESSION"):
+			r.Next()
+		case r.Sees("COLLATE"):
 			d.Collation = r.collation()
-		case r.seesAny("DEFAULT", "GENERATED") && d.Default+d.Generated+d.Identity != "":
+		case r.SeesAny("DEFAULT", "GENERATED") && d.Default+d.Generated+d.Identity != "":
 			fail("42601", "multiple default values specified for column %q", d.name)
-		case r.accept("DEFAULT"):
+		case r.Accept("DEFAULT"):
 			d.Default = r.resolved(r.until(clauseWords...))
-		case r.accept("GENERATED", "ALWAYS", "AS", "("):
-			r.at--
+		case r.Accept("GENERATED", "ALWAYS", "AS", "("):
+			r.At--
 			d.Generated = r.resolved(r.parenthesised())
-			r.expect("STORED")
-		case r.sees("GENERATED"):
+			r.Expect("STORED")
+		case r.Sees("GENERATED"):
 			d.Identity, d.sequence = readIdentity(r)
 		default:
-			r.at = from
+			r.At = from
 			d.constraints = append(d.constraints, readConstraint(r, []string{d.name}))
 		}
 	}
@@ -72,18 +72,18 @@ func readColumnClauses(r *reader, d *columnDefinition) {
 }
 
 func readIdentityKind(r *reader) string {
-	if r.expect("GENERATED"); r.accept("ALWAYS") {
+	if r.Expect("GENERATED"); r.Accept("ALWAYS") {
 		return schema.Always
 	}
-	r.expect("BY", "DEFAULT")
+	r.Expect("BY", "DEFAULT")
 	return schema.ByDefault
 }
 
 func readIdentity(r *reader) (kind string, options sequenceOptions) {
 	kind = readIdentityKind(r)
-	if r.expect("AS", "IDENTITY"); r.accept("(") {
+	if r.Expect("AS", "IDENTITY"); r.Accept("(") {
 		options = readSequenceOptions(r)
-		r.expect(")")
+		r.Expect(")")
 	}
 	return kind, options
 }
@@ -226,31 +226,31 @@ func isCastOf(using, column, typeName string) bool {
 // readColumnChange reads what follows ALTER COLUMN name.
 func readColumnChange(r *reader) func(*table, *schema.Column) {
 	switch {
-	case r.accept("TYPE"), r.accept("SET", "DATA", "TYPE"):
+	case r.Accept("TYPE"), r.Accept("SET", "DATA", "TYPE"):
 		name, collation, using := r.typeName("COLLATE", "USING"), r.collation(), ""
-		if r.accept("USING") {
+		if r.Accept("USING") {
 			using = r.resolved(r.until())
 		}
 		return func(t *table, c *schema.Column) { t.setType(c, name, using, collation) }
-	case r.accept("SET", "DEFAULT"):
+	case r.Accept("SET", "DEFAULT"):
 		source := nonNull(r.resolved(r.until()))
 		return func(t *table, c *schema.Column) { t.setDefault(c, source) }
-	case r.accept("DROP", "DEFAULT"):
+	case r.Accept("DROP", "DEFAULT"):
 		return func(t *table, c *schema.Column) { t.setDefault(c, "") }
-	case r.accept("SET", "NOT", "NULL"):
+	case r.Accept("SET", "NOT", "NULL"):
 		return (*table).require
-	case r.accept("DROP", "NOT", "NULL"):
+	case r.Accept("DROP", "NOT", "NULL"):
 		return (*table).allowNull
-	case r.accept("DROP", "EXPRESSION"):
-		optional := r.accept("IF", "EXISTS")
+	case r.Accept("DROP", "EXPRESSION"):
+		optional := r.Accept("IF", "EXISTS")
 		return func(t *table, c *schema.Column) {
 			if c.Generated == "" {
 				t.m.skip(optional, "55000", "column %q is not a stored generated column", c.Name)
 			}
 			c.Generated = ""
 		}
-	case r.accept("SET", "STATISTICS"), r.accept("SET", "STORAGE"), r.accept("SET", "COMPRESSION"),
-		r.peek(1).Is("(") && r.acceptAny("SET", "RESET"):
+	case r.Accept("SET", "STATISTICS"), r.Accept("SET", "STORAGE"), r.Accept("SET", "COMPRESSION"),
+		r.Peek(1).Is("(") && r.AcceptAny("SET", "RESET"):
 		r.until()
 		return func(*table, *schema.Column) {}
 	}

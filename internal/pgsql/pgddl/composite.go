@@ -23,7 +23,7 @@ func readAttribute(r *reader) attribute {
 }
 
 func readComposite(r *reader, name string) statement {
-	r.expect("AS")
+	r.Expect("AS")
 	attributes := enclosed(r, func() attribute { return readAttribute(r) })
 	return func(m *migration) {
 		m.requireTypesLevel("a composite type")
@@ -39,8 +39,8 @@ func readComposite(r *reader, name string) statement {
 // readAttributeChanges reads the rest of ALTER TYPE for a composite type.
 func readAttributeChanges(r *reader, name string) statement {
 	var added []attribute
-	for more := true; more; more = r.accept(",") {
-		if !r.accept("ADD", "ATTRIBUTE") {
+	for more := true; more; more = r.Accept(",") {
+		if !r.Accept("ADD", "ATTRIBUTE") {
 			refuse("changing or dropping an attribute", "create a new type, and convert the columns with USING")
 		}
 		added = append(added, readAttribute(r))

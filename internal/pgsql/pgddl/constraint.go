@@ -19,29 +19,29 @@ type constraint struct {
 }
 
 func seesConstraint(r *reader) bool {
-	return r.seesAny("CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN") ||
-		r.sees("EXCLUDE", "USING") || r.sees("EXCLUDE", "(")
+	return r.SeesAny("CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN") ||
+		r.Sees("EXCLUDE", "USING") || r.Sees("EXCLUDE", "(")
 }
 
 // readConstraint reads a constraint of the given column, or of the table if column is nil.
 func readConstraint(r *reader, column []string) *constraint {
 	c := &constraint{}
-	if c.Columns = column; r.accept("CONSTRAINT") {
+	if c.Columns = column; r.Accept("CONSTRAINT") {
 		c.Name = r.partName()
 	}
 	switch {
-	case r.accept("PRIMARY", "KEY"):
+	case r.Accept("PRIMARY", "KEY"):
 		c.readKey(r, syntax.PrimaryKey)
-	case r.accept("UNIQUE"):
+	case r.Accept("UNIQUE"):
 		c.readKey(r, syntax.Unique)
-	case r.accept("CHECK"):
+	case r.Accept("CHECK"):
 		c.Kind, c.Source = syntax.Check, r.resolved(r.parenthesised())
-	case r.sees("EXCLUDE"):
+	case r.Sees("EXCLUDE"):
 		refuse("an exclusion constraint",
 			"use a unique index, or a trigger that takes pg_advisory_xact_lock() and then looks for an overlapping row")
 	default:
 		if column == nil {
-			r.expect("FOREIGN", "KEY")
+			r.Expect("FOREIGN", "KEY")
 			c.Columns = enclosed(r, r.identifier)
 		}
 		c.readReference(r)
@@ -52,37 +52,37 @@ func readConstraint(r *reader, column []string) *constraint {
 
 func (c *constraint) readKey(r *reader, kind syntax.ConstraintKind) {
 	c.Kind, c.index.NullsNotDistinct = kind, readNulls(r)
-	if c.Columns == nil && r.accept("USING", "INDEX") {
+	if c.Columns == nil && r.Accept("USING", "INDEX") {
 		c.using = r.partName()
 		return
 	} else if c.Columns == nil {
 		c.Columns = enclosed(r, r.identifier)
 	}
-	if r.accept("INCLUDE") {
+	if r.Accept("INCLUDE") {
 		c.index.Include = enclosed(r, r.identifier)
 	}
 	c.index.Options = r.storage()
 }
 
 func readNulls(r *reader) (notDistinct bool) {
-	return !r.accept("NULLS", "DISTINCT") && r.accept("NULLS", "NOT", "DISTINCT")
+	return !r.Accept("NULLS", "DISTINCT") && r.Accept("NULLS", "NOT", "DISTINCT")
 }
 
 func (c *constraint) readReference(r *reader) {
-	r.expect("REFERENCES")
+	r.Expect("REFERENCES")
 	c.Kind, c.Parent, c.ParentColumns = syntax.ForeignKey, r.name(), r.columns()
-	if r.accept("MATCH", "PARTIAL") {
+	if r.Accept("MATCH", "PARTIAL") {
 		refuse("MATCH PARTIAL", "use MATCH SIMPLE or FULL")
 	}
-	c.MatchFull = !r.accept("MATCH", "SIMPLE") && r.accept("MATCH", "FULL")
-	for r.sees("ON") {
-		if r.accept("ON", "UPDATE") {
+	c.MatchFull = !r.Accept("MATCH", "SIMPLE") && r.Accept("MATCH", "FULL")
+	for r.Sees("ON") {
+		if r.Accept("ON", "UPDATE") {
 			c.OnUpdate = readAction(r)
-			if r.sees("(") {
+			if r.Sees("(") {
 				fail("0A000", "a column list with %s is only supported for ON DELETE actions", c.OnUpdate)
 			}
 		} else {
-			r.expect("ON", "DELETE")
+			r.Expect("ON", "DELETE")
 			c.OnDelete = readAction(r)
 			c.readSetColumns(r)
 		}
@@ -91,31 +91,31 @@ func (c *constraint) readReference(r *reader) {
 
 // readSetColumns reads the columns after ON DELETE SET NULL or SET DEFAULT. SQLite sets all of the key.
 func (c *constraint) readSetColumns(r *reader) {
-	if strings.HasPrefix(c.OnDelete, "SET ") && r.sees("(") && !sameColumns(enclosed(r, r.identifier), c.Columns) {
+	if strings.HasPrefix(c.OnDelete, "SET ") && r.Sees("(") && !sameColumns(enclosed(r, r.identifier), c.Columns) {
 		refuse(c.OnDelete+" of only some columns of the key", "use a trigger")
 	}
 }
 
 func readAction(r *reader) string {
 	for _, action := range []string{"CASCADE", "RESTRICT", "SET NULL", "SET DEFAULT"} {
-		if r.accept(strings.Fields(action)...) {
+		if r.Accept(strings.Fields(action)...) {
 			return action
 		}
 	}
-	r.expect("NO", "ACTION")
+	r.Expect("NO", "ACTION")
 	return ""
 }
 
 func (c *constraint) readAttributes(r *reader) {
 	for {
 		switch {
-		case r.accept("DEFERRABLE"):
+		case r.Accept("DEFERRABLE"):
 			c.Deferrable = true
-		case r.accept("INITIALLY", "DEFERRED"):
+		case r.Accept("INITIALLY", "DEFERRED"):
 			c.Deferrable, c.Deferred = true, true
-		case r.accept("NOT", "VALID"):
+		case r.Accept("NOT", "VALID"):
 			c.NotValid = true
-		case r.accept("NOT", "DEFERRABLE"), r.accept("INITIALLY", "IMMEDIATE"), r.accept("NO", "INHERIT"):
+		case r.Accept("NOT", "DEFERRABLE"), r.Accept("INITIALLY", "IMMEDIATE"), r.Accept("NO", "INHERIT"):
 		case c.Deferrable && c.Kind == syntax.Check,
 			c.NotValid && (c.Kind == syntax.Unique || c.Kind == syntax.PrimaryKey):
 			fail("0A000", "%s constraints cannot be marked in this way", c.Kind)

@@ -21,19 +21,19 @@ const maxParts = 4000
 
 func readTable(r *reader, c creation) statement {
 	switch {
-	case r.accept("PARTITION", "OF"):
+	case r.Accept("PARTITION", "OF"):
 		return readPartitionOf(r, c)
-	case r.sees("OF"):
+	case r.Sees("OF"):
 		refuse("a typed table", "list the columns")
-	case !r.sees("(") || r.peek(2).Is(",") || r.peek(2).Is(")"):
+	case !r.Sees("(") || r.Peek(2).Is(",") || r.Peek(2).Is(")"):
 		return readTableAs(r, c, false)
 	}
 	var parts []func(*table) []*constraint
-	if !r.accept("(", ")") {
+	if !r.Accept("(", ")") {
 		parts = enclosed(r, func() func(*table) []*constraint { return readTablePart(r) })
 	}
 	scheme := readScheme(r)
-	if r.sees("INHERITS") {
+	if r.Sees("INHERITS") {
 		refuse("INHERITS", "use one table, or PARTITION BY")
 	} else if scheme != nil && c.temporary {
 		refuse("a temporary partitioned table", "omit PARTITION BY")
@@ -65,7 +65,7 @@ func readTablePart(r *reader) func(*table) []*constraint {
 	case seesConstraint(r):
 		c := readConstraint(r, nil)
 		return func(*table) []*constraint { return []*constraint{c} }
-	case r.accept("LIKE"):
+	case r.Accept("LIKE"):
 		return readLike(r)
 	}
 	d := readColumn(r)
@@ -79,15 +79,15 @@ func readTableOptions(r *reader, c creation) (onCommit string) {
 	r.storage()
 	defer r.storage()
 	switch {
-	case !r.accept("ON", "COMMIT"):
+	case !r.Accept("ON", "COMMIT"):
 	case !c.temporary:
 		fail("42P16", "ON COMMIT can only be used on temporary tables")
-	case r.accept("DROP"):
+	case r.Accept("DROP"):
 		return "DROP"
-	case r.accept("DELETE", "ROWS"):
+	case r.Accept("DELETE", "ROWS"):
 		return "DELETE"
 	default:
-		r.expect("PRESERVE", "ROWS")
+		r.Expect("PRESERVE", "ROWS")
 	}
 	return ""
 }
@@ -97,12 +97,12 @@ var likeOptions = strings.Fields(
 
 func readLike(r *reader) func(*table) []*constraint {
 	name, with := r.name(), map[string]bool{}
-	for r.seesAny("INCLUDING", "EXCLUDING") {
-		include := r.next().Is("INCLUDING")
-		if !r.sees("ALL") && !r.seesAny(likeOptions...) {
-			r.fail()
+	for r.SeesAny("INCLUDING", "EXCLUDING") {
+		include := r.Next().Is("INCLUDING")
+		if !r.Sees("ALL") && !r.SeesAny(likeOptions...) {
+			r.Unexpected()
 		}
-		word := r.keyword()
+		word := r.Keyword()
 		for _, option := range likeOptions {
 			if word == option || word == "ALL" {
 				with[option] = include
@@ -177,7 +177,7 @@ type selection struct {
 func readTableAs(r *reader, c creation, materialized bool) statement {
 	s := selection{creation: c, columns: r.columns(), materialized: materialized}
 	s.onCommit = readTableOptions(r, c)
-	r.expect("AS")
+	r.Expect("AS")
 	s.query, s.empty = readQuery(r, "WITH NO DATA", "WITH DATA")
 	return s.create
 }
@@ -185,33 +185,33 @@ func readTableAs(r *reader, c creation, materialized bool) statement {
 // readQuery reads the rest of a statement, which may have one of some endings. It reports whether
 // that is the first one.
 func readQuery(r *reader, endings ...string) (query string, first bool) {
-	from, end := r.at, len(r.tokens)
-	defer func() { r.at = len(r.tokens) }()
+	from, end := r.At, len(r.Tokens)
+	defer func() { r.At = len(r.Tokens) }()
 	for i, ending := range endings {
 		words := strings.Fields(ending)
-		if r.at = len(r.tokens) - len(words); r.at > from && r.sees(words...) {
-			end, first = r.at, i == 0
+		if r.At = len(r.Tokens) - len(words); r.At > from && r.Sees(words...) {
+			end, first = r.At, i == 0
 			break
 		}
 	}
-	if r.at = end; from == end {
-		r.fail()
+	if r.At = end; from == end {
+		r.Unexpected()
 	}
-	if query = r.since(from); r.tokens[from].Is("TABLE") {
+	if query = r.Since(from); r.Tokens[from].Is("TABLE") {
 		query = "SELECT * FROM" + query[len("TABLE"):]
 	}
 	return r.resolved(query), first
 }
 
 func readSelectInto(r *reader) statement {
-	for r.at = 0; !r.sees("INTO"); {
+	for r.At = 0; !r.Sees("INTO"); {
 		r.skipTerm()
 	}
-	s := selection{query: r.since(0)}
-	r.expect("INTO")
-	r.acceptAny("GLOBAL", "LOCAL", "UNLOGGED")
-	s.temporary = r.acceptAny("TEMP", "TEMPORARY")
-	r.accept("TABLE")
+	s := selection{query: r.Since(0)}
+	r.Expect("INTO")
+	r.AcceptAny("GLOBAL", "LOCAL", "UNLOGGED")
+	s.temporary = r.AcceptAny("TEMP", "TEMPORARY")
+	r.Accept("TABLE")
 	s.name = r.name()
 	s.query = r.resolved(s.query + " " + r.rest())
 	return s.create

@@ -13,7 +13,7 @@ import (
 const maxLineage = 32
 
 func readDomain(r *reader, name string) statement {
-	r.accept("AS")
+	r.Accept("AS")
 	definition := &columnDefinition{name: name}
 	readColumnType(r, definition)
 	if definition.Generated+definition.Identity != "" {
@@ -83,20 +83,20 @@ func readAlterDomain(r *reader, name string) statement {
 
 func readDomainChange(r *reader) func(*migration, *schema.Domain) {
 	const missing = "constraint %q of domain %q does not exist"
-	switch sets := r.sees("SET"); {
-	case r.accept("SET", "DEFAULT"), r.accept("DROP", "DEFAULT"):
+	switch sets := r.Sees("SET"); {
+	case r.Accept("SET", "DEFAULT"), r.Accept("DROP", "DEFAULT"):
 		source := ""
 		if sets {
 			source = nonNull(r.resolved(r.until()))
 		}
 		return func(_ *migration, d *schema.Domain) { d.Default = source }
-	case r.accept("SET", "NOT", "NULL"), r.accept("DROP", "NOT", "NULL"):
+	case r.Accept("SET", "NOT", "NULL"), r.Accept("DROP", "NOT", "NULL"):
 		return func(_ *migration, d *schema.Domain) { d.NotNull = sets }
-	case r.accept("ADD"):
+	case r.Accept("ADD"):
 		c := readConstraint(r, nil)
 		return func(_ *migration, d *schema.Domain) { addDomainCheck(d, c) }
-	case r.accept("DROP", "CONSTRAINT"):
-		optional, name, _ := r.accept("IF", "EXISTS"), r.partName(), r.cascade()
+	case r.Accept("DROP", "CONSTRAINT"):
+		optional, name, _ := r.Accept("IF", "EXISTS"), r.partName(), r.cascade()
 		return func(m *migration, d *schema.Domain) {
 			if i := checkIndex(d, name); i >= 0 {
 				d.Checks = slices.Delete(d.Checks, i, i+1)
@@ -105,14 +105,14 @@ func readDomainChange(r *reader) func(*migration, *schema.Domain) {
 			}
 		}
 	}
-	renames := r.accept("RENAME")
+	renames := r.Accept("RENAME")
 	if !renames {
-		r.expect("VALIDATE")
+		r.Expect("VALIDATE")
 	}
-	r.expect("CONSTRAINT")
+	r.Expect("CONSTRAINT")
 	name, to := r.partName(), ""
 	if renames {
-		r.expect("TO")
+		r.Expect("TO")
 		to = r.partName()
 	}
 	return func(_ *migration, d *schema.Domain) {

@@ -39,8 +39,8 @@ func (m *migration) dependentRelation(t *schema.Table) dependent {
 
 func readDrop(r *reader) statement {
 	kind := objectKind(r, "DROP")
-	r.accept("CONCURRENTLY")
-	optional, names, cascade := r.accept("IF", "EXISTS"), list(r, r.name), r.cascade()
+	r.Accept("CONCURRENTLY")
+	optional, names, cascade := r.Accept("IF", "EXISTS"), list(r, r.name), r.cascade()
 	return func(m *migration) {
 		if kindCodes[kind] != "" {
 			m.dropRelations(names, kindCodes[kind], optional, cascade)
@@ -137,9 +137,9 @@ func Discard(db altertable.Database, is func(schema.Object) bool) (err error) {
 }
 
 func readTruncate(r *reader) statement {
-	r.accept("TABLE")
+	r.Accept("TABLE")
 	names := list(r, r.tableName)
-	restart := !r.accept("CONTINUE", "IDENTITY") && r.accept("RESTART", "IDENTITY")
+	restart := !r.Accept("CONTINUE", "IDENTITY") && r.Accept("RESTART", "IDENTITY")
 	cascade := r.cascade()
 	return func(m *migration) {
 		var tables []string

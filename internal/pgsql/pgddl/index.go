@@ -18,14 +18,14 @@ import (
 var searchMethods = []string{"gin", "gist", "spgist", "brin"}
 
 func readIndex(r *reader, unique bool) statement {
-	r.accept("CONCURRENTLY")
-	x, optional := &index{unique: unique}, r.accept("IF", "NOT", "EXISTS")
-	if optional || !r.sees("ON") {
+	r.Accept("CONCURRENTLY")
+	x, optional := &index{unique: unique}, r.Accept("IF", "NOT", "EXISTS")
+	if optional || !r.Sees("ON") {
 		x.name = r.partName()
 	}
-	r.expect("ON")
+	r.Expect("ON")
 	name := r.tableName()
-	if x.Method = "btree"; r.accept("USING") {
+	if x.Method = "btree"; r.Accept("USING") {
 		x.Method = r.identifier()
 	}
 	if x.Method != "btree" && x.Method != "hash" && !slices.Contains(searchMethods, x.Method) {
@@ -33,10 +33,10 @@ func readIndex(r *reader, unique bool) statement {
 	} else if unique && x.Method != "btree" {
 		fail("0A000", "access method %q does not support unique indexes", x.Method)
 	}
-	if x.Parts = enclosed(r, func() schema.IndexKey { return readIndexKey(r) }); r.accept("INCLUDE") {
+	if x.Parts = enclosed(r, func() schema.IndexKey { return readIndexKey(r) }); r.Accept("INCLUDE") {
 		x.Include = enclosed(r, r.identifier)
 	}
-	if x.NullsNotDistinct, x.Options = readNulls(r), r.storage(); r.accept("WHERE") {
+	if x.NullsNotDistinct, x.Options = readNulls(r), r.storage(); r.Accept("WHERE") {
 		x.Predicate = r.resolved(r.until())
 	}
 	return func(m *migration) {
@@ -51,41 +51,41 @@ func readIndex(r *reader, unique bool) statement {
 }
 
 func readIndexKey(r *reader) (k schema.IndexKey) {
-	from := r.at
-	if r.peek(1).Is(".") {
-		r.at += 2
+	from := r.At
+	if r.Peek(1).Is(".") {
+		r.At += 2
 	}
 	switch {
-	case r.sees("("):
+	case r.Sees("("):
 		r.skipTerm()
-		k.Expr = r.resolved(r.since(from))
-		if r.at == from+3 && r.tokens[from+1].Kind != syntax.String && r.tokens[from+1].Kind != syntax.Number {
-			k = schema.IndexKey{Column: r.tokens[from+1].Folded()}
+		k.Expr = r.resolved(r.Since(from))
+		if r.At == from+3 && r.Tokens[from+1].Kind != syntax.String && r.Tokens[from+1].Kind != syntax.Number {
+			k = schema.IndexKey{Column: r.Tokens[from+1].Folded()}
 		}
-	case r.peek(1).Is("("):
-		r.next()
+	case r.Peek(1).Is("("):
+		r.Next()
 		r.skipTerm()
-		k.Expr = r.resolved(r.since(from))
+		k.Expr = r.resolved(r.Since(from))
 	default:
 		k.Column = r.identifier()
 	}
-	from = r.at
-	if r.collation(); !r.atEnd() && !r.seesAny(",", ")", "ASC", "DESC", "NULLS") {
+	from = r.At
+	if r.collation(); !r.Done() && !r.SeesAny(",", ")", "ASC", "DESC", "NULLS") {
 		readOperatorClass(r)
 	}
-	if k.Desc = !r.accept("ASC") && r.accept("DESC"); r.accept("NULLS") && !r.accept("FIRST") {
-		r.expect("LAST")
+	if k.Desc = !r.Accept("ASC") && r.Accept("DESC"); r.Accept("NULLS") && !r.Accept("FIRST") {
+		r.Expect("LAST")
 	}
-	k.Options = r.since(from)
+	k.Options = r.Since(from)
 	return k
 }
 
 // readOperatorClass reads an operator class. Those of PostgreSQL agree on which values are equal.
 func readOperatorClass(r *reader) {
-	r.accept("pg_catalog", ".")
+	r.Accept("pg_catalog", ".")
 	if name := r.name(); !strings.HasSuffix(name, "_ops") {
 		fail("42704", "operator class %q does not exist", name)
-	} else if r.sees("(") {
+	} else if r.Sees("(") {
 		r.skipTerm()
 	}
 }
@@ -254,16 +254,16 @@ func (m *migration) dropIndex(name string, optional, cascade bool) {
 }
 
 func readAlterIndex(r *reader, name string, optional bool) statement {
-	if r.accept("ATTACH", "PARTITION") {
+	if r.Accept("ATTACH", "PARTITION") {
 		return readAttachIndex(r, name)
 	}
 	to := ""
-	if r.accept("RENAME", "TO") {
+	if r.Accept("RENAME", "TO") {
 		to = r.partName()
-	} else if r.seesAny("SET", "RESET", "OWNER") || r.sees("ALTER", "COLUMN") {
+	} else if r.SeesAny("SET", "RESET", "OWNER") || r.Sees("ALTER", "COLUMN") {
 		r.rest()
 	} else {
-		r.fail()
+		r.Unexpected()
 	}
 	return func(m *migration) {
 		if t := m.editIndex(name, optional, "42P01"); t != nil && to != "" {

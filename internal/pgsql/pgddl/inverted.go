@@ -134,7 +134,7 @@ func (m *migration) reindex(tables []*schema.Table) {
 
 // readReindex reads what follows REINDEX INDEX.
 func readReindex(r *reader) statement {
-	r.accept("CONCURRENTLY")
+	r.Accept("CONCURRENTLY")
 	name := r.name()
 	return func(m *migration) {
 		m.Complete("REINDEX")

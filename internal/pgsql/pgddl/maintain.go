@@ -22,7 +22,7 @@ func (m *migration) setOwner(role string) {
 func readPrivileges(r *reader, verb string) statement {
 	const why = ": privileges are for whole databases; use 'trivet database grant'"
 	r.rest()
-	everybody := r.tokens[len(r.tokens)-1].Is("PUBLIC") && r.tokens[len(r.tokens)-2].Is("FROM")
+	everybody := r.Tokens[len(r.Tokens)-1].Is("PUBLIC") && r.Tokens[len(r.Tokens)-2].Is("FROM")
 	return func(m *migration) {
 		if verb == "GRANT" {
 			m.Notice("01007", "no privileges were granted"+why)
@@ -38,26 +38,26 @@ var maintenanceWords = strings.Fields("FULL FREEZE VERBOSE ANALYZE ANALYSE CONCU
 // indexes do not bloat, so VACUUM without FULL and CLUSTER have nothing to do. It serves all dialects.
 func readMaintenance(r *reader, verb string) statement {
 	options := map[string]bool{verb: true}
-	if r.sees("(") {
+	if r.Sees("(") {
 		for _, option := range enclosed(r, func() string { return r.until() }) {
 			name, value, _ := strings.Cut(strings.ToUpper(option), " ")
 			options[name] = !slices.Contains([]string{"FALSE", "OFF", "0"}, value)
 		}
 	}
-	for r.seesAny(maintenanceWords...) {
-		options[r.keyword()] = true
+	for r.SeesAny(maintenanceWords...) {
+		options[r.Keyword()] = true
 	}
 	var names []string
 	switch {
-	case verb == "REINDEX" && r.accept("INDEX"):
+	case verb == "REINDEX" && r.Accept("INDEX"):
 		return readReindex(r)
-	case verb == "REINDEX" && !r.accept("TABLE"):
+	case verb == "REINDEX" && !r.Accept("TABLE"):
 		r.rest()
-	case !r.atEnd():
-		r.accept("CONCURRENTLY")
+	case !r.Done():
+		r.Accept("CONCURRENTLY")
 		names = list(r, func() string { defer r.columns(); return r.name() })
 	}
-	if verb == "CLUSTER" && r.accept("USING") {
+	if verb == "CLUSTER" && r.Accept("USING") {
 		r.name()
 	}
 	return func(m *migration) {

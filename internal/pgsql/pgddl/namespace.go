@@ -93,21 +93,23 @@ func (c contents) isEmpty() bool { return len(c.relations)+len(c.routines)+len(c
 
 // declareSchemas stores the list of schemas.
 func (m *migration) declareSchemas(main string, all []string) {
-	m.exec("DROP VIEW IF EXISTS " + schema.NamespaceView)
+	if m.taken(schema.NamespaceView) { // with IF EXISTS, a reader would parse the whole schema to see whether this writes
+		m.exec("DROP VIEW " + schema.NamespaceView)
+	}
 	if main != namespace.Public || len(all) > 1 {
 		m.exec("CREATE VIEW " + schema.NamespaceView + " AS " + namespace.Path{Main: main, All: all}.Declaration())
 	}
 }
 
 func readSchema(r *reader, c creation) statement {
-	if !r.sees("AUTHORIZATION") {
+	if !r.Sees("AUTHORIZATION") {
 		c.name = r.identifier()
 	}
 	owner := ""
-	if r.accept("AUTHORIZATION") {
+	if r.Accept("AUTHORIZATION") {
 		owner = r.identifier()
 	}
-	if r.seesAny("CREATE", "GRANT") {
+	if r.SeesAny("CREATE", "GRANT") {
 		refuse("a definition within CREATE SCHEMA", "send it as a statement of its own")
 	}
 	return func(m *migration) {
@@ -137,11 +139,11 @@ func (m *migration) createSchema(space string, ifMissing bool) {
 }
 
 func readAlterSchema(r *reader, space string) statement {
-	if r.accept("RENAME", "TO") {
+	if r.Accept("RENAME", "TO") {
 		to := r.identifier()
 		return func(m *migration) { m.renameSchema(space, to) }
 	}
-	r.expect("OWNER", "TO")
+	r.Expect("OWNER", "TO")
 	owner := r.identifier()
 	return func(m *migration) {
 		m.requireSchema(space)

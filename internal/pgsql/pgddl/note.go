@@ -28,10 +28,10 @@ const (
 )
 
 func readComment(r *reader) statement {
-	r.expect("ON")
+	r.Expect("ON")
 	target, text := readCommented(r), ""
-	if r.expect("IS"); !r.accept("NULL") {
-		text = r.text()
+	if r.Expect("IS"); !r.Accept("NULL") {
+		text = r.Text()
 	}
 	return func(m *migration) {
 		m.Complete("COMMENT")
@@ -47,7 +47,7 @@ func readComment(r *reader) statement {
 // readCommented reads the object of COMMENT ON. The result finds the name and the part of its note.
 func readCommented(r *reader) func(*migration) (name, part string) {
 	switch {
-	case r.accept("COLUMN"):
+	case r.Accept("COLUMN"):
 		table, column := readColumnName(r)
 		return func(m *migration) (string, string) {
 			owner := r.storedType(table)
@@ -60,9 +60,9 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 			}
 			return t.Name, column
 		}
-	case r.accept("CONSTRAINT"):
+	case r.Accept("CONSTRAINT"):
 		name := r.partName()
-		r.expect("ON")
+		r.Expect("ON")
 		table := r.name()
 		return func(m *migration) (string, string) {
 			t := m.read(m.relation(table, "r"))
@@ -93,9 +93,9 @@ func readCommented(r *reader) func(*migration) (name, part string) {
 	}
 }
 
-// extensions lists the extensions whose common types, functions and index methods are built in.
+// Extensions lists the extensions whose common types, functions and index methods are built in.
 // pg_stat_statements collects nothing, as in a PostgreSQL that has not preloaded it.
-var extensions = syntax.NewKeywords(
+var Extensions = syntax.NewKeywords(
 	"plpgsql uuid-ossp pgcrypto btree_gin btree_gist pg_trgm citext unaccent fuzzystrmatch hstore intarray pg_stat_statements")
 
 func (m *migration) hasExtension(name string) bool {
@@ -146,12 +146,12 @@ func (m *migration) requireExtension(tokens []syntax.Token) {
 
 func readExtension(r *reader, c creation) statement {
 	space := ""
-	for !r.atEnd() {
-		if r.next().Is("SCHEMA") {
+	for !r.Done() {
+		if r.Next().Is("SCHEMA") {
 			space = r.identifier()
 		}
 	}
-	if !extensions.Has(c.name) {
+	if !Extensions.Has(c.name) {
 		refuse("the extension "+syntax.QuoteName(c.name), hint.Extension(c.name))
 	}
 	return func(m *migration) {
@@ -186,8 +186,8 @@ func (m *migration) noteExtension(name, space string) {
 }
 
 func readAlterExtension(r *reader, name string) statement {
-	if !r.accept("SET", "SCHEMA") {
-		r.expect("UPDATE")
+	if !r.Accept("SET", "SCHEMA") {
+		r.Expect("UPDATE")
 		r.rest()
 		return func(*migration) {}
 	}

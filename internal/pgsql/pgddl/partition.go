@@ -18,7 +18,7 @@ import (
 func readPartitionOf(r *reader, c creation) statement {
 	parentName := r.name()
 	var parts []action
-	if r.sees("(") {
+	if r.Sees("(") {
 		parts = enclosed(r, func() action { return readPartitionPart(r) })
 	}
 	bound := readBound(r)
@@ -48,7 +48,7 @@ func readPartitionPart(r *reader) action {
 		return readAddition(r)
 	}
 	d := &columnDefinition{name: r.identifier()}
-	r.accept("WITH", "OPTIONS")
+	r.Accept("WITH", "OPTIONS")
 	readColumnClauses(r, d)
 	if d.Generated+d.Identity != "" {
 		refuse("a column that is generated only in a partition", "declare it in the partitioned table")
@@ -75,7 +75,7 @@ func readAttach(r *reader) func(*migration, *schema.Table) {
 
 func readDetach(r *reader) func(*migration, *schema.Table) {
 	name := r.name()
-	r.accept("CONCURRENTLY")
+	r.Accept("CONCURRENTLY")
 	return func(m *migration, parent *schema.Table) {
 		m.editPartitioned(parent).detach(m.edit(m.relation(name, "r")))
 	}

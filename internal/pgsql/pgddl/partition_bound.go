@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"trivet/internal/pgsql/partition"
 	"trivet/pgsql/schema"
@@ -21,13 +22,13 @@ const (
 
 // readScheme reads PARTITION BY, if it comes next.
 func readScheme(r *reader) *partition.Scheme {
-	if !r.accept("PARTITION", "BY") {
+	if !r.Accept("PARTITION", "BY") {
 		return nil
 	}
-	if !r.seesAny(partition.List, partition.Range, partition.Hash) {
-		r.fail()
+	if !r.SeesAny(partition.List, partition.Range, partition.Hash) {
+		r.Unexpected()
 	}
-	s := &partition.Scheme{Strategy: r.keyword()}
+	s := &partition.Scheme{Strategy: r.Keyword()}
 	s.Keys = enclosed(r, func() string { return readIndexKey(r).String() })
 	if s.Strategy == partition.List && len(s.Keys) > 1 {
 		fail("42P17", `cannot use "list" partition strategy with more than one column`)
@@ -39,29 +40,29 @@ func readScheme(r *reader) *partition.Scheme {
 
 // readBound reads FOR VALUES or DEFAULT. The values are still expressions.
 func readBound(r *reader) (b partition.Bound) {
-	if r.accept("DEFAULT") {
+	if r.Accept("DEFAULT") {
 		return partition.Bound{Default: true}
 	}
 	value := func() string {
-		if r.seesAny(partition.MinValue, partition.MaxValue) {
-			return r.keyword()
+		if r.SeesAny(partition.MinValue, partition.MaxValue) {
+			return r.Keyword()
 		}
 		return r.resolved(r.until())
 	}
-	r.expect("FOR", "VALUES")
+	r.Expect("FOR", "VALUES")
 	switch {
-	case r.accept("IN"):
+	case r.Accept("IN"):
 		b.In = enclosed(r, value)
-	case r.accept("FROM"):
+	case r.Accept("FROM"):
 		b.From = enclosed(r, value)
-		r.expect("TO")
+		r.Expect("TO")
 		b.To = enclosed(r, value)
 	default:
-		r.expect("WITH", "(", "MODULUS")
+		r.Expect("WITH", "(", "MODULUS")
 		b.Modulus = r.integer()
-		r.expect(",", "REMAINDER")
+		r.Expect(",", "REMAINDER")
 		b.Remainder = r.integer()
-		r.expect(")")
+		r.Expect(")")
 	}
 	return b
 }
@@ -171,16 +172,18 @@ func (t *table) precedes(a, b []string) string {
 }
 
 func (t *table) refuseOverlap(b partition.Bound) {
-	cases := ""
-	for _, other := range t.Partitioning.Bounds {
-		cases += " WHEN " + t.overlaps(b, other) + " THEN " + syntax.QuoteText(schema.Visible(other.Table))
+	if all := t.Partitioning.Bounds; len(all) > 0 && t.firstOverlap(b, partition.Merged(all)) != nil {
+		fail("42P17", "partition %q would overlap partition %q", schema.Visible(b.Table), t.firstOverlap(b, all))
 	}
-	if cases == "" {
-		return
+}
+
+// firstOverlap returns the name of the first of the other bounds that overlaps b, or nil.
+func (t *table) firstOverlap(b partition.Bound, others []partition.Bound) any {
+	var cases strings.Builder
+	for _, other := range others {
+		cases.WriteString(" WHEN " + t.overlaps(b, other) + " THEN " + syntax.QuoteText(schema.Visible(other.Table)))
 	}
-	if other := t.evaluate("CASE" + cases + " END"); other != nil {
-		fail("42P17", "partition %q would overlap partition %q", schema.Visible(b.Table), other)
-	}
+	return t.evaluate("CASE" + cases.String() + " END")
 }
 
 // overlaps returns a condition for [table.evaluate] that is true if a row could be within both bounds.

@@ -3,7 +3,9 @@ package pgddl
 import (
 	"fmt"
 	"slices"
+	"strings"
 
+	"trivet/internal/pgsql/partition"
 	"trivet/pgsql"
 	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
@@ -70,11 +72,26 @@ func missing(rules, others []rule) []rule {
 	return slices.DeleteFunc(slices.Clone(rules), func(r rule) bool { return r.isAmong(others) })
 }
 
-// partitionsOf returns the definitions of a table's own partitions. It reads them in one query.
+// partitionsOf returns the definitions of a table's own partitions.
 func (m *migration) partitionsOf(t *schema.Table) (partitions []*table) {
+	for _, p := range m.storedPartitions(t) {
+		partitions = append(partitions, m.readPartition(p))
+	}
+	return partitions
+}
+
+// storedPartition is a partition whose definition has not been parsed.
+type storedPartition struct {
+	bound   partition.Bound
+	objects []schema.Object // the table, and then its indexes
+}
+
+// storedPartitions reads a table's own partitions in one query.
+func (m *migration) storedPartitions(t *schema.Table) (partitions []storedPartition) {
 	if t.Partitioning == nil {
 		return nil
 	}
+
 	var names []string
 	for _, b := range t.Partitioning.Bounds {
 		names = append(names, b.Table)
@@ -84,14 +101,33 @@ func (m *migration) partitionsOf(t *schema.Table) (partitions []*table) {
 		"tbl_name IN (SELECT value FROM json_each(?)) ORDER BY type <> 'table'", types.ArrayOf(names))) {
 		objects[o.Table] = append(objects[o.Table], o)
 	}
-	for _, name := range names {
-		if own := objects[name]; own != nil { // or the statement has dropped it
-			stored := m.schema().Describe(own[0])
-			stored.Dependents = own[1:]
-			partitions = append(partitions, m.read(stored))
+
+	for _, b := range t.Partitioning.Bounds {
+		if own := objects[b.Table]; own != nil { // or the statement has dropped it
+			partitions = append(partitions, storedPartition{b, own})
 		}
 	}
 	return partitions
+}
+
+func (m *migration) readPartition(p storedPartition) *table {
+	stored := m.schema().Describe(p.objects[0])
+	stored.Dependents = p.objects[1:]
+	return m.read(stored)
+}
+
+// shape returns a text that is equal for partitions whose definitions differ only in their names.
+func (p storedPartition) shape(parent *table) string {
+	var shape strings.Builder
+	for _, o := range p.objects {
+		shape.WriteString(o.SQL)
+	}
+
+	name := schema.Visible(p.bound.Table)
+	if slices.ContainsFunc(parent.Columns, func(c *schema.Column) bool { return strings.Contains(c.Name, name) }) {
+		return shape.String()
+	}
+	return strings.ReplaceAll(shape.String(), name, "\x00")
 }
 
 // passOn makes the unsaved changes of a partitioned table in its partitions too.

@@ -23,6 +23,7 @@ type additions struct {
 	root        *table
 	constraints []*schema.Constraint
 	indexes     []schema.Object
+	rules       int                  // counts the checks and indexes that were asked for
 	keys        []*schema.Constraint // the distinct foreign keys of partitions
 	leaves      [][]string           // the signatures of the foreign keys that apply to each leaf
 }
@@ -50,17 +51,38 @@ func (a *additions) addPartitions(parent *table, within string, keys []string) s
 		return "true"
 	}
 	var accepting []string
-	for _, t := range parent.m.partitionsOf(parent.Table) {
-		bound := parent.Partitioning.Condition(*parent.Partitioning.Bound(t.Name))
+	var leaves []partition.Bound
+	plain := map[string]bool{} // the shapes of partitions that add nothing; only the first of each is parsed
+	for _, p := range parent.m.storedPartitions(parent.Table) {
+		shape := p.shape(parent)
+		if plain[shape] {
+			leaves = append(leaves, p.bound)
+			continue
+		}
+
+		t := parent.m.readPartition(p)
+		bound := parent.Partitioning.Condition(p.bound)
 		rows := within + " AND " + bound
+		before := a.rules
 		a.addRules(t, parent, rows)
+		plain[shape] = a.rules == before && t.Partitioning == nil && keySignatures(t) == nil
 		for _, key := range t.foreignKeys() {
 			same := func(other *schema.Constraint) bool { return keySignature(other) == keySignature(key) }
 			if !slices.Contains(keys, keySignature(key)) && !slices.ContainsFunc(a.keys, same) {
 				a.keys = append(a.keys, key)
 			}
 		}
-		accepting = append(accepting, bound+" AND "+a.addPartitions(t, rows, slices.Concat(keys, keySignatures(t))))
+
+		accepted := a.addPartitions(t, rows, slices.Concat(keys, keySignatures(t)))
+		if t.Partitioning == nil {
+			leaves = append(leaves, p.bound)
+		} else {
+			accepting = append(accepting, bound+" AND "+accepted)
+		}
+	}
+
+	for _, b := range partition.Merged(leaves) {
+		accepting = append(accepting, parent.Partitioning.Condition(b))
 	}
 	return partition.Any(accepting)
 }
@@ -92,6 +114,7 @@ func (a *additions) translate(condition string) string {
 }
 
 func (a *additions) addCheck(condition string, notValid bool, state, message string) {
+	a.rules++
 	c := &schema.Constraint{Named: true, SQL: "CHECK (" + orFail(a.translate(condition), state, message) + ")"}
 	c.Kind = syntax.Check
 	c.Name = fmt.Sprint(partition.Mark, len(a.constraints))
@@ -102,6 +125,7 @@ func (a *additions) addCheck(condition string, notValid bool, state, message str
 // addIndex adds the index of a partition. A unique one covers only the rows within the partition.
 // Any other covers all rows, so that partitions share it, and queries of the root can use it.
 func (a *additions) addIndex(x index, prefix, within string) {
+	a.rules++
 	name := prefix + x.name
 	switch {
 	case !x.unique:

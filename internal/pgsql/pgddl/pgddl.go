@@ -54,27 +54,29 @@ type migration struct {
 }
 
 // Run executes one statement.
-func Run(s Session, sql string) (err error) {
+func Run(s Session, tree *syntax.Tree) (err error) {
 	defer pgsql.Recover(&err)
-	r := &reader{source: sql, tokens: syntax.Tokens(sql), schema: pgsql.Must(s.Schema())}
+	span := tree.Root.Extent()
+	r := &reader{Cursor: syntax.Cursor{Source: tree.Source, Tokens: tree.Tokens[span.From:span.To]},
+		schema: pgsql.Must(s.Schema())}
 	execute := parse(r)
 	m := &migration{Session: s, dropping: map[string]bool{}}
-	m.only = slices.ContainsFunc(r.tokens, func(t syntax.Token) bool { return t.Is("ONLY") })
-	m.requireExtension(r.tokens)
+	m.only = slices.ContainsFunc(r.Tokens, func(t syntax.Token) bool { return t.Is("ONLY") })
+	m.requireExtension(r.Tokens)
 	execute(m)
 	return nil
 }
 
 func parse(r *reader) statement {
 	s := readStatement(r)
-	if !r.atEnd() {
-		r.fail()
+	if !r.Done() {
+		r.Unexpected()
 	}
 	return s
 }
 
 func readStatement(r *reader) statement {
-	switch verb := r.keyword(); verb {
+	switch verb := r.Keyword(); verb {
 	case "CREATE":
 		return readCreate(r)
 	case "ALTER":
@@ -129,17 +131,17 @@ var otherObjects = map[string]string{
 
 // objectKind reads the kind of object that a statement with this verb concerns.
 func objectKind(r *reader, verb string) string {
-	if r.accept("MATERIALIZED", "VIEW") {
+	if r.Accept("MATERIALIZED", "VIEW") {
 		return "MATERIALIZED VIEW"
 	}
-	if r.seesAny("TABLE", "VIEW", "INDEX", "SEQUENCE", "TYPE", "DOMAIN", "EXTENSION", "SCHEMA") {
-		return r.keyword()
+	if r.SeesAny("TABLE", "VIEW", "INDEX", "SEQUENCE", "TYPE", "DOMAIN", "EXTENSION", "SCHEMA") {
+		return r.Keyword()
 	}
-	word := strings.ToUpper(r.peek(0).Text)
+	word := strings.ToUpper(r.Peek(0).Text)
 	if hint := cmp.Or(absentObjects[word], otherObjects[word]); hint != "" {
 		refuse(verb+" "+word, hint)
 	}
-	r.fail()
+	r.Unexpected()
 	return ""
 }
 
@@ -150,18 +152,18 @@ type creation struct {
 }
 
 func readCreate(r *reader) statement {
-	c := creation{replace: r.accept("OR", "REPLACE")}
-	r.acceptAny("GLOBAL", "LOCAL", "UNLOGGED")
-	c.temporary = r.acceptAny("TEMP", "TEMPORARY")
-	unique, kind := r.accept("UNIQUE"), objectKind(r, "CREATE")
+	c := creation{replace: r.Accept("OR", "REPLACE")}
+	r.AcceptAny("GLOBAL", "LOCAL", "UNLOGGED")
+	c.temporary = r.AcceptAny("TEMP", "TEMPORARY")
+	unique, kind := r.Accept("UNIQUE"), objectKind(r, "CREATE")
 	if unique && kind != "INDEX" || c.replace && kind != "VIEW" {
-		r.fail()
+		r.Unexpected()
 	}
 	if kind == "INDEX" {
 		return readIndex(r, unique)
 	}
-	c.ifMissing = r.accept("IF", "NOT", "EXISTS")
-	c.temporary = c.temporary || r.sees("pg_temp", ".")
+	c.ifMissing = r.Accept("IF", "NOT", "EXISTS")
+	c.temporary = c.temporary || r.Sees("pg_temp", ".")
 	if kind == "SCHEMA" {
 		return readSchema(r, c)
 	}
@@ -176,7 +178,7 @@ func readCreate(r *reader) statement {
 	case "SEQUENCE":
 		return readSequence(r, c)
 	case "TYPE":
-		if r.sees("AS", "(") {
+		if r.Sees("AS", "(") {
 			return readComposite(r, c.name)
 		}
 		return readEnum(r, c.name)
@@ -187,11 +189,11 @@ func readCreate(r *reader) statement {
 }
 
 func readAlter(r *reader) statement {
-	if r.accept("DEFAULT", "PRIVILEGES") {
+	if r.Accept("DEFAULT", "PRIVILEGES") {
 		return readPrivileges(r, "GRANT")
 	}
 	kind := objectKind(r, "ALTER")
-	optional := r.accept("IF", "EXISTS")
+	optional := r.Accept("IF", "EXISTS")
 	switch name := r.tableName(); kind {
 	case "TYPE":
 		return readAlterType(r, r.storedType(name))

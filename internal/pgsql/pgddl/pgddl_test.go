@@ -16,7 +16,7 @@ import (
 
 func read(sql string) (err error) {
 	defer pgsql.Recover(&err)
-	parse(&reader{source: sql, tokens: syntax.Tokens(sql), schema: &schema.Schema{}})
+	parse(&reader{Cursor: syntax.Cursor{Source: sql, Tokens: syntax.Tokens(sql)}, schema: &schema.Schema{}})
 	return nil
 }
 

@@ -14,91 +14,21 @@ import (
 
 // reader reads the tokens of a statement. It stops at the first error, through [pgsql.Abort].
 type reader struct {
-	source string
-	tokens []syntax.Token
-	at     int
+	syntax.Cursor
 	schema *schema.Schema // with the session's search path
-}
-
-func (r *reader) peek(ahead int) syntax.Token {
-	if r.at+ahead < len(r.tokens) {
-		return r.tokens[r.at+ahead]
-	}
-	return syntax.Token{Pos: len(r.source)}
-}
-
-func (r *reader) atEnd() bool { return r.at == len(r.tokens) }
-
-func (r *reader) fail() {
-	err := pgsql.Errorf("42601", "syntax error at or near %.40q", r.peek(0).Text)
-	if err.Offset = r.peek(0).Pos + 1; r.atEnd() {
-		err.Message = "syntax error at end of input"
-	}
-	pgsql.Abort(err)
-}
-
-func (r *reader) next() syntax.Token {
-	if r.atEnd() {
-		r.fail()
-	}
-	r.at++
-	return r.tokens[r.at-1]
-}
-
-func (r *reader) keyword() string { return strings.ToUpper(r.next().Text) }
-
-// sees reports whether these words come next.
-func (r *reader) sees(words ...string) bool {
-	for i, word := range words {
-		if !r.peek(i).Is(word) {
-			return false
-		}
-	}
-	return true
-}
-
-func (r *reader) seesAny(words ...string) bool { return slices.ContainsFunc(words, r.peek(0).Is) }
-
-// accept consumes these words if they come next, and reports whether it did.
-func (r *reader) accept(words ...string) bool {
-	found := r.sees(words...)
-	if found {
-		r.at += len(words)
-	}
-	return found
-}
-
-func (r *reader) acceptAny(words ...string) bool {
-	return slices.ContainsFunc(words, func(word string) bool { return r.accept(word) })
-}
-
-func (r *reader) expect(words ...string) {
-	for _, word := range words {
-		if !r.accept(word) {
-			r.fail()
-		}
-	}
-}
-
-// since returns the text from a token to the last one that was read.
-func (r *reader) since(from int) string {
-	if from >= r.at {
-		return ""
-	}
-	return r.source[r.tokens[from].Pos:r.tokens[r.at-1].End()]
 }
 
 // rest reads to the end of the statement.
 func (r *reader) rest() string {
-	from := r.at
-	r.at = len(r.tokens)
-	return r.since(from)
+	from := r.At
+	r.At = len(r.Tokens)
+	return r.Since(from)
 }
 
 // skipTerm reads one token, or all up to the end of the brackets or the CASE that it opens.
 func (r *reader) skipTerm() {
 	for depth := 0; ; {
-		switch t := r.next(); {
+		switch t := r.Next(); {
 		case t.Is("("), t.Is("["), t.Is("CASE"):
 			depth++
 		case t.Is(")"), t.Is("]"), t.Is("END"):
@@ -107,8 +37,8 @@ func (r *reader) skipTerm() {
 			depth = -1
 		}
 		if depth < 0 {
-			r.at--
-			r.fail()
+			r.At--
+			r.Unexpected()
 		} else if depth == 0 {
 			return
 		}
@@ -117,38 +47,38 @@ func (r *reader) skipTerm() {
 
 // until reads at least one term, up to a comma, a closing parenthesis or one of the words.
 func (r *reader) until(words ...string) string {
-	from := r.at
-	if r.sees(",") {
-		r.fail()
+	from := r.At
+	if r.Sees(",") {
+		r.Unexpected()
 	}
-	for r.skipTerm(); !r.atEnd() && !r.seesAny(",", ")") && !r.seesAny(words...); {
+	for r.skipTerm(); !r.Done() && !r.SeesAny(",", ")") && !r.SeesAny(words...); {
 		r.skipTerm()
 	}
-	return r.since(from)
+	return r.Since(from)
 }
 
 // parenthesised returns the text within the parentheses that come next.
 func (r *reader) parenthesised() string {
-	from := r.at
-	if !r.sees("(") || r.sees("(", ")") {
-		r.fail()
+	from := r.At
+	if !r.Sees("(") || r.Sees("(", ")") {
+		r.Unexpected()
 	}
 	r.skipTerm()
-	return r.source[r.tokens[from+1].Pos:r.tokens[r.at-2].End()]
+	return r.Source[r.Tokens[from+1].Pos:r.Tokens[r.At-2].End()]
 }
 
 func (r *reader) identifier() string {
-	t := r.peek(0)
+	t := r.Peek(0)
 	if t.Kind != syntax.Word && (t.Kind != syntax.Quoted || t.Text[0] != '"' || t.Value() == "") {
-		r.fail()
+		r.Unexpected()
 	}
-	return r.next().Folded()
+	return r.Next().Folded()
 }
 
 // refuseReserved fails if a reserved word comes next.
 func (r *reader) refuseReserved() {
-	if t := r.peek(0); t.Kind == syntax.Word && syntax.ReservedInPostgreSQL(t.Text) {
-		r.fail()
+	if t := r.Peek(0); t.Kind == syntax.Word && syntax.ReservedInPostgreSQL(t.Text) {
+		r.Unexpected()
 	}
 }
 
@@ -166,7 +96,7 @@ func truncated(name string) string { return strings.ToValidUTF8(name[:min(len(na
 // name reads a name that may have a schema, and returns it as a written name.
 func (r *reader) name() string {
 	name := r.identifier()
-	if !r.accept(".") {
+	if !r.Accept(".") {
 		return name
 	}
 	return namespace.Join(name, r.identifier())
@@ -179,28 +109,21 @@ func (r *reader) resolved(source string) string { return routine.ToHome(r.schema
 func (r *reader) storedType(written string) string { return routine.StoredType(r.schema, written) }
 
 func (r *reader) tableName() string {
-	r.accept("ONLY")
+	r.Accept("ONLY")
 	name := r.name()
-	r.accept("*")
+	r.Accept("*")
 	return name
-}
-
-func (r *reader) text() string {
-	if r.peek(0).Kind != syntax.String {
-		r.fail()
-	}
-	return r.next().Value()
 }
 
 func (r *reader) integer() int64 {
 	sign := ""
-	if r.seesAny("-", "+") {
-		sign = r.next().Text
+	if r.SeesAny("-", "+") {
+		sign = r.Next().Text
 	}
-	if r.peek(0).Kind != syntax.Number {
-		r.fail()
+	if r.Peek(0).Kind != syntax.Number {
+		r.Unexpected()
 	}
-	text := sign + r.next().Text
+	text := sign + r.Next().Text
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil {
 		fail("22003", "value %.40q is out of range for type bigint", text)
@@ -208,12 +131,12 @@ func (r *reader) integer() int64 {
 	return n
 }
 
-func (r *reader) cascade() bool { return !r.accept("RESTRICT") && r.accept("CASCADE") }
+func (r *reader) cascade() bool { return !r.Accept("RESTRICT") && r.Accept("CASCADE") }
 
 // list reads one item or more, with commas between them.
 func list[T any](r *reader, item func() T) []T {
 	items := []T{item()}
-	for r.accept(",") {
+	for r.Accept(",") {
 		items = append(items, item())
 	}
 	return items
@@ -221,15 +144,15 @@ func list[T any](r *reader, item func() T) []T {
 
 // enclosed reads a list in parentheses.
 func enclosed[T any](r *reader, item func() T) []T {
-	r.expect("(")
+	r.Expect("(")
 	items := list(r, item)
-	r.expect(")")
+	r.Expect(")")
 	return items
 }
 
 // columns reads names in parentheses, if there are any.
 func (r *reader) columns() []string {
-	if !r.sees("(") {
+	if !r.Sees("(") {
 		return nil
 	}
 	return enclosed(r, r.identifier)
@@ -237,8 +160,8 @@ func (r *reader) columns() []string {
 
 // typeName reads a type, up to one of the words, and returns its stored name.
 func (r *reader) typeName(words ...string) string {
-	if r.seesAny(words...) {
-		r.fail()
+	if r.SeesAny(words...) {
+		r.Unexpected()
 	}
 	text := r.until(words...)
 	tree := pgsql.Must(syntax.ParsePostgreSQL("SELECT NULL::" + text))
@@ -254,10 +177,10 @@ var bytewise = []string{"default", "C", "POSIX", "ucs_basic", "C.utf8", "C.UTF-8
 
 // collation reads COLLATE name, if it comes next.
 func (r *reader) collation() string {
-	if !r.accept("COLLATE") {
+	if !r.Accept("COLLATE") {
 		return ""
 	}
-	r.accept("pg_catalog", ".")
+	r.Accept("pg_catalog", ".")
 	name := r.identifier()
 	if !slices.Contains(bytewise, name) {
 		refuse("the collation "+syntax.QuoteName(name), `omit it: text sorts by code points, as "C"`)
@@ -270,11 +193,11 @@ func (r *reader) collation() string {
 func (r *reader) storage() (parameters string) {
 	for {
 		switch {
-		case r.accept("USING", "heap"), r.accept("WITHOUT", "OIDS"):
-		case r.sees("WITH", "("):
-			r.at++
+		case r.Accept("USING", "heap"), r.Accept("WITHOUT", "OIDS"):
+		case r.Sees("WITH", "("):
+			r.At++
 			parameters = r.parenthesised()
-		case r.accept("TABLESPACE"), r.accept("USING", "INDEX", "TABLESPACE"):
+		case r.Accept("TABLESPACE"), r.Accept("USING", "INDEX", "TABLESPACE"):
 			if name := r.identifier(); name != "pg_default" {
 				fail("42704", "tablespace %q does not exist; omit it, or use pg_default", name)
 			}

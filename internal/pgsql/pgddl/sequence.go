@@ -25,7 +25,7 @@ type sequenceOptions struct {
 }
 
 func readSequenceOptions(r *reader) (o sequenceOptions) {
-	for !r.atEnd() && !r.seesAny(")", ",") {
+	for !r.Done() && !r.SeesAny(")", ",") {
 		o.read(r)
 	}
 	return o
@@ -35,28 +35,28 @@ var sequenceWords = []string{"INCREMENT", "MINVALUE", "MAXVALUE", "START", "CACH
 
 // read reads one option.
 func (o *sequenceOptions) read(r *reader) {
-	switch no := r.accept("NO"); {
-	case r.accept("CYCLE"):
+	switch no := r.Accept("NO"); {
+	case r.Accept("CYCLE"):
 		o.cycle = new(!no)
-	case no && r.seesAny("MINVALUE", "MAXVALUE"):
-		o.set(r.keyword(), nil)
+	case no && r.SeesAny("MINVALUE", "MAXVALUE"):
+		o.set(r.Keyword(), nil)
 	case no:
-		r.fail()
-	case r.seesAny(sequenceWords...):
-		word := r.keyword()
-		if !r.acceptAny("BY", "WITH") && word == "RESTART" && r.peek(0).Kind != syntax.Number && !r.sees("-") {
+		r.Unexpected()
+	case r.SeesAny(sequenceWords...):
+		word := r.Keyword()
+		if !r.AcceptAny("BY", "WITH") && word == "RESTART" && r.Peek(0).Kind != syntax.Number && !r.Sees("-") {
 			o.set(word, nil)
 		} else {
 			o.set(word, new(r.integer()))
 		}
-	case r.accept("AS"):
+	case r.Accept("AS"):
 		o.typeName = r.typeName(append([]string{"NO", "CYCLE", "OWNED"}, sequenceWords...)...)
-	case r.accept("SEQUENCE", "NAME"):
+	case r.Accept("SEQUENCE", "NAME"):
 		o.name = r.name()
-	case r.accept("OWNED", "BY", "NONE"):
+	case r.Accept("OWNED", "BY", "NONE"):
 		o.owner = []string{}
 	default:
-		r.expect("OWNED", "BY")
+		r.Expect("OWNED", "BY")
 		table, column := readColumnName(r)
 		o.owner = []string{table, column}
 	}
@@ -64,12 +64,12 @@ func (o *sequenceOptions) read(r *reader) {
 
 // readColumnName reads [schema.]table.column.
 func readColumnName(r *reader) (table, column string) {
-	if r.peek(3).Is(".") {
+	if r.Peek(3).Is(".") {
 		table = r.name()
 	} else {
 		table = r.identifier()
 	}
-	r.expect(".")
+	r.Expect(".")
 	return table, r.identifier()
 }
 
@@ -278,7 +278,7 @@ func (t *table) addIdentity(c *schema.Column, kind string, o sequenceOptions) {
 
 // readIdentityChange reads the forms of ALTER COLUMN that concern an identity.
 func readIdentityChange(r *reader) func(*table, *schema.Column) {
-	if r.accept("ADD") {
+	if r.Accept("ADD") {
 		kind, options := readIdentity(r)
 		return func(t *table, c *schema.Column) {
 			if requireInteger(c); c.Default != "" || !t.Required(c) {
@@ -288,8 +288,8 @@ func readIdentityChange(r *reader) func(*table, *schema.Column) {
 		}
 	}
 	const plain = "column %q is not an identity column"
-	if r.accept("DROP", "IDENTITY") {
-		optional := r.accept("IF", "EXISTS")
+	if r.Accept("DROP", "IDENTITY") {
+		optional := r.Accept("IF", "EXISTS")
 		return func(t *table, c *schema.Column) {
 			if c.Identity == "" {
 				t.m.skip(optional, "55000", plain, c.Name)
@@ -301,11 +301,11 @@ func readIdentityChange(r *reader) func(*table, *schema.Column) {
 		}
 	}
 	kind, options := "", sequenceOptions{}
-	for more := true; more; more = r.seesAny("SET", "RESTART") {
-		if !r.sees("RESTART") {
-			r.expect("SET")
+	for more := true; more; more = r.SeesAny("SET", "RESTART") {
+		if !r.Sees("RESTART") {
+			r.Expect("SET")
 		}
-		if r.sees("GENERATED") {
+		if r.Sees("GENERATED") {
 			kind = readIdentityKind(r)
 		} else {
 			options.read(r)

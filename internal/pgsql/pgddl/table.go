@@ -148,20 +148,17 @@ func (t *table) relabel() {
 	t.m.redefine(edits...)
 	t.renewKeyTriggers()
 	for _, edit := range edits[1:] {
-		if t.correctsOrder(edit) {
+		if t.correctsIndex(edit) {
 			t.m.exec("REINDEX " + syntax.QuoteName(cmp.Or(edit.NewName, edit.Name)))
 		}
 	}
 }
 
-// correctsOrder reports whether an edit changes the rows of an index, because the release that
-// created it compared an enum as text.
-func (t *table) correctsOrder(edit schema.Edit) bool {
-	ranks := func(sql string) int {
-		return strings.Count(sql, "pg_enum_rank(") + strings.Count(sql, "pg_label_ranks_")
-	}
+// correctsIndex reports whether an edit may change the rows of an index, because the release that created it
+// translated it differently. New names leave the number of tokens as it is.
+func (t *table) correctsIndex(edit schema.Edit) bool {
 	return slices.ContainsFunc(t.old.Dependents, func(o schema.Object) bool {
-		return o.Name == edit.Name && ranks(o.SQL) != ranks(edit.SQL)
+		return o.Name == edit.Name && len(syntax.Tokens(o.SQL)) != len(syntax.Tokens(edit.SQL))
 	})
 }
 
@@ -250,9 +247,8 @@ func (t *table) constantDefault(c *schema.Column) string {
 		return ""
 	}
 	value := t.defaultValue(c)
-	ofSession := t.m.Env().Constants
 	for token := range syntax.Scan(pgsql.Must(t.m.schema().DefaultOf(c))) {
-		if token.Kind != syntax.String && ofSession[token.Folded()] != "" { // such as current_user
+		if token.Is("current_schema") { // its translation is a literal, but only for one search path
 			return ""
 		}
 	}

@@ -125,7 +125,7 @@ func hides(name, base string) bool {
 }
 
 func readLabel(r *reader) string {
-	label := r.text()
+	label := r.Text()
 	if len(label) > maxName {
 		fail("42602", "invalid enum label %.80q: labels must be %d bytes or less", label, maxName)
 	}
@@ -133,11 +133,11 @@ func readLabel(r *reader) string {
 }
 
 func readEnum(r *reader, name string) statement {
-	if !r.accept("AS", "ENUM") {
+	if !r.Accept("AS", "ENUM") {
 		refuse("a type that is neither an enum nor composite", "use a domain, columns or jsonb")
 	}
 	labels := []string{}
-	if !r.accept("(", ")") {
+	if !r.Accept("(", ")") {
 		labels = enclosed(r, func() string { return readLabel(r) })
 	}
 	if len(slices.Compact(slices.Sorted(slices.Values(labels)))) < len(labels) {
@@ -153,13 +153,13 @@ func readEnum(r *reader, name string) statement {
 // readTypeChange reads the changes that enums and domains share, or returns nil.
 func readTypeChange(r *reader, name string) statement {
 	switch {
-	case r.accept("RENAME", "TO"):
+	case r.Accept("RENAME", "TO"):
 		to := r.identifier()
 		return func(m *migration) { m.renameType(m.typeNote(name), m.beside(name, to)) }
-	case r.accept("OWNER", "TO"):
+	case r.Accept("OWNER", "TO"):
 		owner := r.identifier()
 		return func(m *migration) { m.typeNote(name); m.setOwner(owner) }
-	case r.accept("SET", "SCHEMA"):
+	case r.Accept("SET", "SCHEMA"):
 		space := r.identifier()
 		return func(m *migration) { m.moveType(m.typeNote(name), space) }
 	}
@@ -185,23 +185,23 @@ func readAlterType(r *reader, name string) statement {
 	if s := readTypeChange(r, name); s != nil {
 		return s
 	}
-	if r.peek(1).Is("ATTRIBUTE") {
+	if r.Peek(1).Is("ATTRIBUTE") {
 		return readAttributeChanges(r, name)
 	}
-	renames, optional, beside, offset := r.accept("RENAME", "VALUE"), false, (*string)(nil), 0
+	renames, optional, beside, offset := r.Accept("RENAME", "VALUE"), false, (*string)(nil), 0
 	if renames {
-		beside = new(r.text())
-		r.expect("TO")
+		beside = new(r.Text())
+		r.Expect("TO")
 	} else {
-		r.expect("ADD", "VALUE")
-		optional = r.accept("IF", "NOT", "EXISTS")
+		r.Expect("ADD", "VALUE")
+		optional = r.Accept("IF", "NOT", "EXISTS")
 	}
 	label := readLabel(r)
-	if !renames && r.seesAny("BEFORE", "AFTER") {
-		if r.next().Is("AFTER") {
+	if !renames && r.SeesAny("BEFORE", "AFTER") {
+		if r.Next().Is("AFTER") {
 			offset = 1
 		}
-		beside = new(r.text())
+		beside = new(r.Text())
 	}
 	return func(m *migration) {
 		enum := m.typeNote(name)

@@ -18,7 +18,7 @@ func readView(r *reader, c creation) statement {
 	}
 	columns := r.columns()
 	r.storage()
-	r.expect("AS")
+	r.Expect("AS")
 	// Views are read-only, so CHECK OPTION has nothing to check.
 	query, _ := readQuery(r, "WITH CHECK OPTION", "WITH LOCAL CHECK OPTION", "WITH CASCADED CHECK OPTION")
 	return func(m *migration) {
@@ -125,9 +125,9 @@ func (m *migration) replaceSources(sources map[string]string) {
 }
 
 func readRefresh(r *reader) statement {
-	r.expect("MATERIALIZED", "VIEW")
-	concurrently, name := r.accept("CONCURRENTLY"), r.name()
-	empty := !r.accept("WITH", "DATA") && r.accept("WITH", "NO", "DATA")
+	r.Expect("MATERIALIZED", "VIEW")
+	concurrently, name := r.Accept("CONCURRENTLY"), r.name()
+	empty := !r.Accept("WITH", "DATA") && r.Accept("WITH", "NO", "DATA")
 	if concurrently && empty {
 		fail("42601", "CONCURRENTLY and WITH NO DATA options cannot be used together")
 	}

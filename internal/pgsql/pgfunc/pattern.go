@@ -30,12 +30,15 @@ var patterns = []entry{
 	inline("~*(text, text) bool; ~*(bpchar, text) bool; ~(citext, text) bool",
 		"pg_regexp_like_text_text_text($1, $2, 'i')"),
 	searching("regexp_like(text, text, text='') bool", 2, func(a Args, p *Pattern) any {
+		if p.words != nil {
+			return p.matches(a.text(0), false) != nil
+		}
 		return p.MatchString(a.text(0))
 	}),
 	inline("substring(text, text) text", "pg_element(pg_regexp_match_text_text_text($*, ''), 1)"),
 	searching("regexp_match(text, text, text='') text[]", 2, func(a Args, p *Pattern) any {
-		if found := p.FindStringSubmatchIndex(a.text(0)); found != nil {
-			return groups(a.text(0), found)
+		if found := p.matches(a.text(0), false); found != nil {
+			return groups(a.text(0), found[0])
 		}
 		return nil
 	}),
@@ -126,7 +129,8 @@ var (
 func (a Args) pattern(flags, bytes int) *Pattern {
 	source, options := a.text(1), a.text(flags)
 	bound(len(source), maxFormat)
-	return cached(options+"\x00"+source, bytes, func() (string, bool) {
+	return cached(options+"\x00"+source, bytes, func() translated {
+		source, exact := strings.CutPrefix(source, ExactWords)
 		mode := "(?s)"
 		for _, flag := range options {
 			i := strings.IndexRune("icnmpwsgqt", flag)
@@ -136,10 +140,23 @@ func (a Args) pattern(flags, bytes int) *Pattern {
 			mode += []string{"(?i)", "(?-i)", "(?m-s)", "(?m-s)", "(?-s)", "(?m)", "", "", "", ""}[i]
 		}
 		if strings.Contains(options, "q") {
-			return mode + regexp.QuoteMeta(source), true
+			return translated{source: mode + regexp.QuoteMeta(source), longest: true}
 		}
-		return mode + patternPart.ReplaceAllStringFunc(source, translatePart), !lazy.MatchString(source)
+
+		t := translated{longest: !lazy.MatchString(source), exactWords: exact && HasBoundary(source)}
+		translate := translatePart
+		if t.exactWords {
+			translate = translateExactly
+		}
+		t.source = mode + patternPart.ReplaceAllStringFunc(source, translate)
+		return t
 	})
+}
+
+// translated is a pattern in Go's syntax.
+type translated struct {
+	source              string
+	longest, exactWords bool
 }
 
 func translatePart(part string) string {
@@ -155,8 +172,9 @@ func translatePart(part string) string {
 // Pattern is a compiled regular expression.
 type Pattern struct {
 	*regexp.Regexp
-	Cost int // work per input byte
-	key  string
+	Cost  int // work per input byte
+	key   string
+	words *wordMatcher // if set, it finds the matches
 }
 
 // Memory returns the bytes that the matcher needs.
@@ -171,24 +189,28 @@ var recent [32]atomic.Pointer[Pattern]
 // Compile compiles a regular expression in Go's syntax, and aborts if matching so many bytes would
 // be too much work.
 func Compile(source string, bytes int) *Pattern {
-	return cached(source, bytes, func() (string, bool) { return source, false })
+	return cached(source, bytes, func() translated { return translated{source: source} })
 }
 
-func cached(key string, bytes int, translate func() (source string, longest bool)) *Pattern {
+func cached(key string, bytes int, translate func() translated) *Pattern {
 	slot := &recent[crc32.ChecksumIEEE([]byte(key))%uint32(len(recent))]
 	p := slot.Load()
 	if p == nil || p.key != key {
-		source, longest := translate()
-		tree, err := resyntax.Parse(source, resyntax.Perl)
+		t := translate()
+		tree, err := resyntax.Parse(t.source, resyntax.Perl)
 		if err != nil {
 			fail("2201B", "invalid regular expression: %v", err)
 		}
 		bound(repeated(tree), maxProgram) // before the repeats are expanded
-		size := len(pgsql.Must(resyntax.Compile(tree.Simplify())).Inst)
+		program := pgsql.Must(resyntax.Compile(tree.Simplify()))
+		size := len(program.Inst)
 		bound(size, maxProgram)
 		// Each step may copy the positions of all groups.
-		p = &Pattern{pgsql.Must(regexp.Compile(source)), size * (1 + tree.MaxCap()/16), key}
-		if longest {
+		p = &Pattern{Regexp: pgsql.Must(regexp.Compile(t.source)), Cost: size * (1 + tree.MaxCap()/16), key: key}
+		if t.exactWords {
+			p.words = &wordMatcher{program, p.NumSubexp() + 1, t.longest}
+		}
+		if t.longest {
 			p.Longest()
 		}
 		slot.Store(p)
@@ -232,10 +254,15 @@ func (p *Pattern) find(text string, all bool) [][]int {
 
 // matches returns the positions of the first match, or of all.
 func (p *Pattern) matches(text string, all bool) [][]int {
-	if !all {
-		return p.FindAllStringSubmatchIndex(text, 1)
+	findAll := p.FindAllStringSubmatchIndex
+	if p.words != nil {
+		findAll = p.words.findAll
 	}
-	found := p.FindAllStringSubmatchIndex(text, p.mostMatches(len(text))+1)
+
+	if !all {
+		return findAll(text, 1)
+	}
+	found := findAll(text, p.mostMatches(len(text))+1)
 	bound(len(found), p.mostMatches(len(text)))
 	return found
 }

@@ -34,12 +34,13 @@ func NeedsSteps(n syntax.Node) bool {
 	case *syntax.Query:
 		return slices.ContainsFunc(n.With, writes)
 	case *syntax.Change:
-		return slices.ContainsFunc(n.With, writes) || n.Upsert && n.Set != nil && !isOneRow(n.Rows)
+		return slices.ContainsFunc(n.With, writes) || n.Upsert && n.Set != nil && !IsOneRow(n.Rows)
 	}
 	return false
 }
 
-func isOneRow(q *syntax.Query) bool {
+// IsOneRow reports whether the rows of an INSERT are one row of VALUES, or the defaults.
+func IsOneRow(q *syntax.Query) bool {
 	if q == nil {
 		return true
 	}

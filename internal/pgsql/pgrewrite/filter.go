@@ -14,6 +14,7 @@ const RowID = "_rowid_"
 type Filter struct {
 	Table   string   // the one that is changed; empty for a view, whose rows have no ids
 	Alias   string   // its name in the statement
+	Access  string   // follows the alias; may be empty
 	Tables  string   // of FROM or USING
 	Where   string   // the condition
 	Carried []string // the columns of Tables, if RETURNING needs them
@@ -23,7 +24,7 @@ func (f *Filter) rowID() string { return syntax.QuoteName(f.Alias) + "." + RowID
 
 // Matching returns a query for the ids of the selected rows, and further columns.
 func (f *Filter) Matching(more ...string) string {
-	tables := "main." + syntax.QuoteName(f.Table) + " AS " + syntax.QuoteName(f.Alias)
+	tables := "main." + syntax.QuoteName(f.Table) + " AS " + syntax.QuoteName(f.Alias) + f.Access
 	if f.Tables != "" {
 		tables += ", " + f.Tables
 	}

@@ -11,6 +11,13 @@ import (
 // database, in SQLite's SQL.
 const Untranslated = "trivet.untranslated"
 
+// The settings that describe a session. They are fixed when it begins.
+const (
+	User     = "session_authorization"
+	Database = "trivet.database"
+	Version  = "trivet_version"
+)
+
 // Limits of a session's settings.
 const (
 	MaxCount = 256

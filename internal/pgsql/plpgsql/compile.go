@@ -1,6 +1,7 @@
 package plpgsql
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -17,6 +18,30 @@ import (
 type Compiler struct {
 	Env     bind.Env
 	Prepare func(*Statement) error // checks a statement that was translated
+	// Report, if set, gets each error in a statement, and each statement that is left out. The compilation
+	// then goes on.
+	Report func(Finding)
+}
+
+// Session is a session of a database with the dialect postgresql.
+type Session interface {
+	Compiler(context.Context) (Compiler, error)
+}
+
+// Finding is about a statement of a body.
+type Finding struct {
+	Offset    int // in the body
+	Err       *pgsql.Error
+	Unchecked bool // only a run can tell whether it fails
+}
+
+// Beside returns c with the search_path that the callers of an object probably have: its schema, and
+// then all others.
+func (c Compiler) Beside(object string) Compiler {
+	s := c.Env.Schema
+	path := append([]string{s.Path.SchemaOf(object)}, s.Path.All...)
+	c.Env.Schema = s.OnPath(syntax.Identifiers(path), "")
+	return c
 }
 
 // Routine returns the first error in a routine. A trigger function is only parsed, because its
@@ -57,10 +82,9 @@ func (c Compiler) Trigger(t *schema.Table, g *routine.Trigger) (err error) {
 type dryRun struct {
 	Compiler
 	*parser
-	f       *frame
-	row     routine.Type            // of a trigger's table
-	fills   map[*query]*declaration // the variable that takes the rows of a query
-	dynamic map[*query]bool         // the expressions of EXECUTE
+	f     *frame
+	row   routine.Type            // of a trigger's table
+	fills map[*query]*declaration // the variable that takes the rows of a query
 }
 
 func (c Compiler) begin(r *routine.Routine) *dryRun {
@@ -69,14 +93,14 @@ func (c Compiler) begin(r *routine.Routine) *dryRun {
 		c.Env.Schema = c.Env.Schema.OnPath(syntax.Identifiers(r.SearchPath), c.Env.Constants["current_user"])
 	}
 	return &dryRun{Compiler: c, parser: p, f: New(idleHost{env: c.Env}).enter(p.program),
-		fills: map[*query]*declaration{}, dynamic: map[*query]bool{}}
+		fills: map[*query]*declaration{}}
 }
 
 func (r *dryRun) compile() {
 	r.findSources(r.body)
 
 	for _, d := range r.declarations {
-		r.attempt(func() { r.f.declare(d) })
+		r.attempt(0, func() { r.f.declare(d) })
 		if slices.Contains(r.implicit, d) && d.typeName == routine.Record { // NEW and OLD
 			r.f.variables[d.slot] = variable{Type: r.row}
 		}
@@ -84,7 +108,10 @@ func (r *dryRun) compile() {
 
 	for _, q := range r.queries {
 		var fields []routine.Field
-		r.attempt(func() { fields = r.compileQuery(q) })
+		r.attempt(q.offset, func() { fields = r.compileQuery(q) })
+		if q.computed {
+			r.leaveOut(q, "the text of EXECUTE is computed")
+		}
 		if d := r.fills[q]; d != nil && r.f.variables[d.slot].loose {
 			r.f.variables[d.slot].Fields = fields
 		}
@@ -102,7 +129,14 @@ func (r *dryRun) compileQuery(q *query) []routine.Field {
 		q = spread(q)
 	}
 	p := r.f.translate(q, r.Env, nil)
-	if p.Plan != nil {
+	switch {
+	case r.Report != nil && r.Returns == routine.TriggerRow && !r.bindsWithoutSession(q):
+		pgsql.Abort(pgsql.Unsupported("DDL, SET or a use of the catalogues in a trigger", "do it in DO or CALL"))
+	case p.Plan == nil:
+		r.leaveOut(q, p.verb+" is checked only when it runs")
+	case p.Plan.System && !r.bindsWithoutSession(q):
+		r.leaveOut(q, "it uses the catalogues, which works only in DO, in CALL, or if the function is selected by itself")
+	default:
 		pgsql.Abort(unplaced(r.Prepare(&p.Statement)))
 	}
 
@@ -113,20 +147,39 @@ func (r *dryRun) compileQuery(q *query) []routine.Field {
 }
 
 // attempt calls step, and passes its error on unless a run may not have that.
-func (r *dryRun) attempt(step func()) {
+func (r *dryRun) attempt(offset int, step func()) {
 	err := func() (err error) {
 		defer pgsql.Recover(&err)
 		step()
 		return nil
 	}()
 
-	if e, ok := errors.AsType[*pgsql.Error](err); !ok || !r.dependsOnRun(e) {
+	switch e, ok := errors.AsType[*pgsql.Error](err); {
+	case ok && r.Report != nil:
+		r.Report(Finding{Offset: offset, Err: e, Unchecked: r.dependsOnRun(e)})
+	case !ok || !r.dependsOnRun(e):
 		pgsql.Abort(err)
 	}
 }
 
+// bindsWithoutSession reports whether a valid statement can also run where there is no catalogue.
+func (r *dryRun) bindsWithoutSession(q *query) bool {
+	defer pgsql.Recover(new(error))
+	env := r.Env
+	env.System = nil
+
+	p := r.f.translate(q, env, nil)
+	return p.Plan != nil && !p.Plan.System
+}
+
+func (r *dryRun) leaveOut(q *query, reason string) {
+	if r.Report != nil {
+		r.Report(Finding{Offset: q.offset, Err: &pgsql.Error{Message: reason}, Unchecked: true})
+	}
+}
+
 func (r *dryRun) dependsOnRun(e *pgsql.Error) bool {
-	defines := func(q *query) bool { return r.dynamic[q] || definingVerbs.Has(syntax.Verb(q.text)) }
+	defines := func(q *query) bool { return q.computed || definingVerbs.Has(syntax.Verb(q.text)) }
 
 	switch {
 	case e.State == "55000": // the fields of a record are unknown
@@ -144,7 +197,7 @@ var (
 	undefinedStates = syntax.NewKeywords("42P01 42703 42883 42704 3F000")
 )
 
-// findSources notes which queries give records their fields, and which are dynamic.
+// findSources notes which queries give records their fields.
 func (r *dryRun) findSources(s statement) {
 	var nested []statements
 	switch s := s.(type) {
@@ -166,7 +219,6 @@ func (r *dryRun) findSources(s statement) {
 			r.fills[steps.query] = steps.record
 		}
 	case *execution:
-		r.dynamic[s.query] = s.dynamic
 		r.noteTargets(s.query, s.into...)
 	case *assignment:
 		r.noteTargets(s.value, s.target)

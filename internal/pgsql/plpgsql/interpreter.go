@@ -40,6 +40,7 @@ type Statement struct {
 	Text     string       // in PostgreSQL's dialect
 	Params   []types.Type // of Text
 	Plan     *bind.Plan   // nil unless the statement reads or changes rows
+	Stable   bool         // see [routine.Routine.IsStable]
 	Prepared any          // for the host's use
 }
 
@@ -105,6 +106,7 @@ func unplaced(err error) error {
 // Do runs the body of a DO block. The offset of a syntax error is that in the body.
 func (in *Interpreter) Do(body string) (err error) {
 	defer pgsql.Recover(&err)
+	requireClosed(body)
 	p := parse(&routine.Routine{Name: "inline_code_block", Procedure: true, Returns: routine.Void,
 		Language: "plpgsql", Body: body}).program
 	f := in.enter(p)

@@ -73,6 +73,7 @@ type parser struct {
 // Check parses a routine with the SQL in its body. The offset of an error is that in the body.
 func Check(r *routine.Routine) (err error) {
 	defer pgsql.Recover(&err)
+	requireClosed(r.Body)
 	for _, q := range parse(r).queries {
 		if !dataVerbs.Has(syntax.Verb(q.text)) {
 			continue
@@ -85,6 +86,12 @@ func Check(r *routine.Routine) (err error) {
 		}
 	}
 	return nil
+}
+
+// requireClosed aborts if a new body ends within a comment, which [routine.NewCursor] tolerates.
+func requireClosed(body string) {
+	s := syntax.Read(pgsql.PostgreSQL, body)
+	pgsql.Abort(s.Err())
 }
 
 func parse(r *routine.Routine) *parser {
@@ -533,6 +540,7 @@ func (p *parser) source(until ...string) source {
 		return source{query: p.sql(until...)}
 	}
 	s := source{query: p.expression(append(until, "USING")...), dynamic: true}
+	s.query.computed = true
 	if p.Accept("USING") {
 		s.using = p.expressions(until...)
 	}
@@ -626,6 +634,7 @@ func (p *parser) diagnostics() statement {
 // dynamic parses what follows EXECUTE.
 func (p *parser) dynamic() statement {
 	e := &execution{source: source{query: p.expression("INTO", "USING"), dynamic: true}, discards: true}
+	e.query.computed = true
 	for {
 		switch {
 		case e.into == nil && p.Accept("INTO"):

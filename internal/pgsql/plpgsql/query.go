@@ -22,6 +22,7 @@ type query struct {
 	scope    *declaration
 	variable *declaration // set if the expression is nothing but this variable
 	firstRow bool         // PostgreSQL computes only its first row
+	computed bool         // its value is the text of EXECUTE
 	plan     *plan
 	spread   *query // selects the fields of the expression ROW(…)
 }
@@ -83,14 +84,12 @@ func (p *plan) arguments(f *frame) []any {
 // execute runs the statements of EXECUTE, and returns the result of the last.
 func (f *frame) execute(sql string, args []any, given []types.Type, most int) *result {
 	r := &result{}
-	for syntax.Verb(sql) != "" {
-		var first string
-		first, sql, _ = syntax.Cut(sql)
-		if verb := syntax.Verb(first); !dataVerbs.Has(verb) && !sqlVerbs.Has(verb) {
-			pgsql.Abort(pgsql.Unsupported("EXECUTE of "+verb, "send it by itself"))
+	for s, rest := syntax.Next(pgsql.PostgreSQL, sql); s.Verb != ""; s, rest = syntax.Next(pgsql.PostgreSQL, rest) {
+		if !dataVerbs.Has(s.Verb) && !sqlVerbs.Has(s.Verb) {
+			pgsql.Abort(pgsql.Unsupported("EXECUTE of "+s.Verb, "send it by itself"))
 		}
 		f.release(r)
-		r = f.runPlan(f.translate(&query{text: first}, f.env(), append([]types.Type{}, given...)), args, most)
+		r = f.runPlan(f.translate(&query{text: s.Text}, f.env(), append([]types.Type{}, given...)), args, most)
 	}
 	return r
 }

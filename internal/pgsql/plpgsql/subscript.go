@@ -59,7 +59,8 @@ type part struct {
 
 // replacing returns the plan with parts replaced, or nil if that cannot be bound.
 func (n narrower) replacing(parts ...part) *plan {
-	p := &plan{Statement: Statement{Text: n.Text, Params: slices.Clone(n.Params)}, verb: n.verb, changes: n.changes,
+	p := &plan{Statement: Statement{Text: n.Text, Params: slices.Clone(n.Params), Stable: n.Stable},
+		verb: n.verb, changes: n.changes,
 		fields: n.fields, inputs: slices.Clone(n.inputs), env: n.env}
 	for _, x := range slices.Backward(parts) {
 		p.Params = append(p.Params, x.t)

@@ -36,8 +36,7 @@ func (p *plan) fits(f *frame, env bind.Env) bool {
 			return false
 		}
 	}
-	return p.env.Schema == env.Schema && p.env.Zone == env.Zone &&
-		p.env.Constants["current_user"] == env.Constants["current_user"]
+	return p.env.Schema == env.Schema && p.env.Zone == env.Zone
 }
 
 // translator turns the variables of a query into parameters. The binder says which names are values
@@ -74,6 +73,7 @@ var errExpanded = errors.New("the text has changed")
 func (f *frame) translate(q *query, env bind.Env, given []types.Type) *plan {
 	p := &plan{Statement: Statement{Text: q.text, Params: given}, verb: syntax.Verb(q.text), env: env,
 		rows: map[int][]routine.Field{}}
+	p.Stable = f.IsStable(env.Schema)
 	t := &translator{plan: p, f: f, scope: q.scope, numbers: map[input]int{}}
 	prefix := t.cutDefinition()
 	if !dataVerbs.Has(syntax.Verb(p.Text)) {
@@ -90,7 +90,7 @@ func (f *frame) translate(q *query, env bind.Env, given []types.Type) *plan {
 			fail("42P02", "there is no parameter $%d", tree.Params)
 		}
 		_, p.changes = tree.Root.(*syntax.Change)
-		t.cursor, t.edits = &routine.Cursor{Source: tree.Source, Tokens: tree.Tokens}, map[int]edit{}
+		t.cursor, t.edits = routine.CursorOn(tree), map[int]edit{}
 		if p.Plan, err = bind.Statement(tree, env, p.Params); err != errExpanded {
 			pgsql.Abort(unplaced(err))
 		}

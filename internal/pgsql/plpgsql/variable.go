@@ -176,7 +176,8 @@ func (f *frame) convert(v any, from, to types.Type) any {
 	if v == nil || from == to && !to.Sized || to.IsReference() {
 		return v
 	}
-	if from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment && !castsDirectly(from, to) {
+	needsCast := from.IsExact() && !from.IsText() && pgfunc.CastContext(from, to) > pgfunc.Assignment
+	if needsCast && !castsDirectly(from, to) || to.IsText() && isStyled(from) {
 		v, from = f.format(v, from), text // PL/pgSQL converts through text where SQL would need a cast
 	}
 	if text, ok := v.(string); ok && from.IsText() && pgsetting.ReadsByStyle(text, to) {
@@ -221,5 +222,15 @@ func (f *frame) format(v any, t types.Type) string {
 	if v == nil {
 		return "<NULL>"
 	}
+	if v != nil && isStyled(t) {
+		r := f.execute("SELECT $1::text", []any{v}, []types.Type{t}, 1) // which knows the settings
+		defer f.release(r)
+		return types.String(r.first()[0])
+	}
 	return t.In(f.env().Zone).Format(v)
+}
+
+// isStyled reports whether IntervalStyle or bytea_output decides how a type is printed.
+func isStyled(t types.Type) bool {
+	return t.Is(types.Interval, types.Bytea) || t.Element().Is(types.Interval)
 }

@@ -3,4 +3,6 @@
 // It gives each column a PostgreSQL type, and translates defaults, checks, indexes and views with a
 // small, typed subset of SQL. Whatever is outside that subset, and any value that does not fit its
 // column's type, is an error that names it.
+//
+// Like the dialect auto, this package gets fixes only.
 package portable

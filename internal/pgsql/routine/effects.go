@@ -5,7 +5,9 @@ import (
 
 	"trivet/internal/pgsql/namespace"
 	"trivet/internal/pgsql/sqlfunc"
+	"trivet/pgsql"
 	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
 	"trivet/pgsql/syntax"
 )
 
@@ -53,6 +55,12 @@ func (s *Set) Effects(r *Routine) Effects {
 		s.effects[r] = e
 	}
 	return e
+}
+
+// IsStable reports whether the routine sees the tables as they were before the statement that calls it.
+// r may be nil.
+func (r *Routine) IsStable(s *schema.Schema) bool {
+	return r != nil && (r.Volatility == "STABLE" || r.Volatility == "IMMUTABLE") && !Of(s).Effects(r).Writes
 }
 
 func (s *Set) addEffects(r *Routine, e *Effects, seen map[*Routine]bool) {
@@ -117,10 +125,10 @@ func (e *Effects) addMessage(word, next string) {
 // that may be.
 func (s *Set) addComputed(body string, e *Effects, seen map[*Routine]bool) {
 	selects := false
-	for t := range syntax.Scan(body) {
+	for _, t := range NewCursor(body).Tokens {
 		if t.Kind == syntax.String {
 			s.addText(t.Value()+" x", e, seen) // x stands for a name that is appended
-			selects = selects || queryVerbs.Has(syntax.Verb(t.Value()))
+			selects = selects || queryVerbs.Has(syntax.VerbIn(pgsql.PostgreSQL, t.Value()))
 		}
 	}
 
@@ -153,7 +161,7 @@ func executedQuery(c *Cursor) string {
 	if first.Is("format") {
 		first = c.Peek(3)
 	}
-	if first.Kind != syntax.String || syntax.Verb(first.Value()) != "SELECT" {
+	if first.Kind != syntax.String || syntax.VerbIn(pgsql.PostgreSQL, first.Value()) != "SELECT" {
 		return ""
 	}
 	return first.Value()

@@ -173,7 +173,9 @@ func Rewrite(s *schema.Schema, t *schema.Table, sql string, arbiters []schema.In
 	var assigned []string
 	for _, a := range w.Set {
 		for _, name := range a.Columns {
-			assigned = append(assigned, name.Name)
+			if c := t.Column(name.Name); c != nil { // the translation has the client's spelling
+				assigned = append(assigned, c.Name)
+			}
 		}
 	}
 	begin := call(Begin, syntax.QuoteText(t.Name), syntax.QuoteText(w.Verb),

@@ -25,6 +25,9 @@ type Set struct {
 	namesakes map[string][]string // the stored names, by the name without a schema
 	decoded   map[string][]*Routine
 	effects   map[*Routine]Effects
+
+	footprints map[any]Footprint
+	relations  map[string][]string // see [tracer.named]
 }
 
 // Of returns the routines of a schema, which may be nil.
@@ -35,8 +38,10 @@ func Of(s *schema.Schema) *Set {
 	if set, ok := s.Routines.(*Set); ok {
 		return set
 	}
-	set := &Set{map[string][]string{}, map[string][]string{}, map[string][]*Routine{}, map[*Routine]Effects{}}
-	for _, o := range pgsql.Must(s.Objects("name GLOB ? ORDER BY name", ViewPrefix+"*")) {
+	set := &Set{stored: map[string][]string{}, namesakes: map[string][]string{}, decoded: map[string][]*Routine{},
+		effects: map[*Routine]Effects{}, footprints: map[any]Footprint{}}
+	// With a parameter after GLOB, SQLite would prepare the query again, and parse the whole schema for that.
+	for _, o := range pgsql.Must(s.Objects("name GLOB '" + ViewPrefix + "*' ORDER BY name")) {
 		name := nameOf(o.Name[len(ViewPrefix):])
 		if bare := namespace.Bare(name); set.stored[name] == nil {
 			set.namesakes[bare] = append(set.namesakes[bare], name)

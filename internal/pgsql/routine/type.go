@@ -124,8 +124,11 @@ func resolve(s *schema.Schema, written string) (t Type, canonical string) {
 }
 
 func builtinType(name string) types.Type {
-	return types.NamedExactly(strings.Join(strings.Fields(name), " "))
+	name = strings.Join(strings.Fields(name), " ")
+	return types.NamedExactly(closeBrackets.Replace(name))
 }
+
+var closeBrackets = strings.NewReplacer(" [", "[", " ]", "]")
 
 func userType(s *schema.Schema, name string) Type {
 	if enum := pgsql.Must(s.Enum(name)); enum != nil {

@@ -28,12 +28,12 @@ var clock = map[string]Function{
 	}},
 	// styled prints a value of the named type as IntervalStyle and bytea_output say.
 	"styled": {"any text -> text", Stable, func(c Connection, a builtin.Args) any {
-		v, t := pgsetting.Restyle(a[0], types.NamedExactly(a.Text(1)), c.Context().Settings)
+		v, t := pgsetting.Restyle(a[0], types.NamedExactly(a.Text(1)), currentSettings(c))
 		return t.Format(v)
 	}},
 	// month_first prepares a text to be read as a date, as DateStyle says.
 	"month_first": {"text -> text", Stable, func(c Connection, a builtin.Args) any {
-		return pgsetting.MonthFirst(a.Text(0), c.Context().Settings)
+		return pgsetting.MonthFirst(a.Text(0), currentSettings(c))
 	}},
 }
 

@@ -1,6 +1,7 @@
 package sqlfunc
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -27,10 +28,24 @@ func Setting(c Connection, name string) (value string, known bool) {
 	return pgsetting.Value(c.Context().Settings, name)
 }
 
+// currentSettings returns the session's settings with the changes of the running statement.
+func currentSettings(c Connection) map[string]string {
+	if len(c.Report().Settings) == 0 {
+		return c.Context().Settings
+	}
+
+	all := map[string]string{}
+	maps.Copy(all, c.Context().Settings)
+	for _, change := range c.Report().Settings {
+		all[change.Name] = change.Value
+	}
+	return all
+}
+
 // OnPath returns a schema with the search path of the running statement.
 func OnPath(c Connection, s *schema.Schema) *schema.Schema {
 	path, _ := Setting(c, "search_path")
-	return s.OnPath(path, c.Context().Settings["session_authorization"])
+	return s.OnPath(path, c.Context().Settings[pgsetting.User])
 }
 
 // Override changes a parameter until restore is called.
@@ -62,7 +77,7 @@ func setConfig(c Connection, a builtin.Args) any {
 	if a.At(1) == nil {
 		value, _ = pgsetting.Value(nil, name)
 	}
-	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings["session_authorization"]))
+	value = pgsql.Must(pgsetting.Check(name, value, c.Context().Settings[pgsetting.User]))
 	// The session must not refuse the change once the statement has committed.
 	if name == "timezone" {
 		pgsql.Must(types.NamedZone(value))

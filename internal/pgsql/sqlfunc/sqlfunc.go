@@ -83,12 +83,15 @@ type Connection interface {
 	Combine(o Observer, run func() (changed int64, err error)) error
 }
 
-// Observer is told of changes to rows, including those by triggers and foreign keys. It must not
-// use the connection.
+// Observer is told of changes to rows, including those by triggers and foreign keys. Only AsBefore
+// may use the connection.
 type Observer interface {
 	Watches(table string) bool
 	// Changing is called before a row changes. old is nil if the id is that of a new row.
-	Changing(table string, id int64, old []any) error
+	Changing(table string, id int64, old []any, byFunction bool) error
+	// AsBefore returns a query of a STABLE function that sees the rows as they were before the statement,
+	// and its parameters. It returns "" if those are the present rows.
+	AsBefore(sql string, args []any) (string, []any, error)
 }
 
 // CounterTable stores the state of each sequence, in the columns id (the INTEGER PRIMARY KEY), last

@@ -35,6 +35,17 @@ type Step struct {
 	Once   bool   `json:",omitempty"` // marking a row again is an error
 	Counts bool   `json:",omitempty"` // its changed rows are those of the statement
 	Result bool   `json:",omitempty"` // its rows are those of the statement
+
+	// Earlier releases ignore the following, and run SQL without these precautions.
+
+	// Guarded makes it an error to change a row of Table after one of the step's functions has.
+	Guarded bool `json:",omitempty"`
+	// Source is the part of SQL that gives an INSERT its rows. Each is inserted before the next is computed.
+	Source string `json:",omitempty"`
+	// Keeps lists the tables whose earlier rows its STABLE functions read, and Views defines as CTEs the
+	// views through which they may do so.
+	Keeps []string `json:",omitempty"`
+	Views string   `json:",omitempty"`
 }
 
 // Standalone returns SQL by which a step can be compiled before the earlier ones have run.
@@ -86,6 +97,8 @@ const maxCarried = 30 << 20
 type execution struct {
 	Connection
 	params  []any
+	current Step
+	touched map[int64]bool            // the rows of a guarded table that functions have changed
 	pending []Step                    // the steps after the current one
 	named   []namedRows               // the rows of earlier steps
 	before  map[string]*history       // by table
@@ -125,17 +138,16 @@ func runSteps(c Connection, a builtin.Args) any {
 }
 
 func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
-	sql, args, err := x.statement(step)
-	if err != nil {
-		return 0, err
-	}
+	x.current = step
+	x.touched = map[int64]bool{}
+
 	marks := step.Once || slices.ContainsFunc(x.pending, func(s Step) bool {
 		return s.Table == step.Table
 	})
 	if x.marked[step.Table] == nil {
 		x.marked[step.Table] = map[int64]bool{}
 	}
-	changed, err = x.Query(sql, args, func(row []any) error {
+	changed, err = x.query(step, func(row []any) error {
 		if step.Marks {
 			id := types.Int(row[len(row)-1])
 			if row = row[:len(row)-1]; step.Once && x.marked[step.Table][id] {
@@ -155,6 +167,42 @@ func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
 	return changed, err
 }
 
+// query runs the SQL of a step, once for each row of its source if it has one.
+func (x *execution) query(step Step, row func([]any) error) (changed int64, err error) {
+	if step.Source == "" {
+		return x.queryOnce(step, x.params, row)
+	}
+
+	source := step
+	source.SQL = step.Source
+	_, err = x.queryOnce(source, x.params, func(values []any) error {
+		params := make([]string, len(values))
+		for i := range params {
+			params[i] = "?" + strconv.Itoa(len(x.params)+i+1)
+		}
+
+		single := step
+		single.SQL = strings.Replace(step.SQL, step.Source, "SELECT "+strings.Join(params, ", ")+" WHERE true", 1)
+		single.Reads = slices.DeleteFunc(slices.Clone(step.Reads), func(table string) bool { return table == step.Table })
+		count, err := x.queryOnce(single, slices.Concat(x.params, values), row)
+		changed += count
+		return err
+	})
+	return changed, err
+}
+
+func (x *execution) queryOnce(step Step, params []any, row func([]any) error) (changed int64, err error) {
+	sql, args, err := x.statement(step, params)
+	if err != nil {
+		return 0, err
+	}
+	return x.Query(sql, args, row)
+}
+
+var errTouched = &pgsql.Error{State: "27000",
+	Message: "tuple to be changed was already modified by an operation triggered by the current command",
+	Hint:    "call the function in a statement of its own, or in an AFTER trigger"}
+
 var errTwice = &pgsql.Error{State: "21000",
 	Message: "ON CONFLICT DO UPDATE command cannot affect row a second time",
 	Hint:    "remove the rows with duplicate keys from the statement"}
@@ -168,14 +216,29 @@ func (x *execution) carry(to *rowList, row []any) error {
 }
 
 // Watches implements [Observer].
-func (x *execution) Watches(table string) bool {
-	return slices.ContainsFunc(x.pending, func(s Step) bool {
+func (x *execution) Watches(table string) bool { return x.guards(table) || x.keeps(table) }
+
+func (x *execution) guards(table string) bool { return x.current.Guarded && x.current.Table == table }
+
+func (x *execution) keeps(table string) bool {
+	return slices.Contains(x.current.Keeps, table) || slices.ContainsFunc(x.pending, func(s Step) bool {
 		return slices.Contains(s.Reads, table)
 	})
 }
 
 // Changing implements [Observer].
-func (x *execution) Changing(table string, id int64, old []any) error {
+func (x *execution) Changing(table string, id int64, old []any, byFunction bool) error {
+	switch {
+	case old == nil || !x.guards(table):
+	case byFunction:
+		x.touched[id] = true
+	case x.touched[id]:
+		return errTouched
+	}
+	if !x.keeps(table) {
+		return nil
+	}
+
 	h := x.before[table]
 	if h == nil {
 		h = &history{changed: map[int64]bool{}}
@@ -190,9 +253,19 @@ func (x *execution) Changing(table string, id int64, old []any) error {
 	return x.carry(&h.old, append(old, id))
 }
 
+// AsBefore implements [Observer].
+func (x *execution) AsBefore(sql string, args []any) (string, []any, error) {
+	if !slices.ContainsFunc(x.current.Keeps, func(table string) bool { return x.before[table] != nil }) {
+		return "", nil, nil
+	}
+
+	function := &execution{Connection: x.Connection, before: x.before} // its CTEs are its own
+	return function.statement(Step{SQL: numbered(sql, new(int)), With: x.current.Views, Reads: x.current.Keeps}, args)
+}
+
 // statement returns a step's SQL with the definitions that it needs, and its parameters.
-func (x *execution) statement(step Step) (sql string, args []any, err error) {
-	args = slices.Clone(x.params)
+func (x *execution) statement(step Step, params []any) (sql string, args []any, err error) {
+	args = slices.Clone(params)
 	from := func(list string) string {
 		args = append(args, list)
 		return " FROM json_each(?" + strconv.Itoa(len(args)) + ")"
@@ -252,6 +325,7 @@ func StepsSQL(steps []Step) string {
 	params := 0
 	for i, s := range steps {
 		steps[i].With, steps[i].SQL = numbered(s.With, &params), numbered(s.SQL, &params)
+		steps[i].Source = numbered(s.Source, &params)
 	}
 	var program strings.Builder
 	encoder := json.NewEncoder(&program)

@@ -130,11 +130,11 @@ type Answer struct {
 	Exact           bool   // its values must have the same text as PostgreSQL's
 }
 
-// Failure returns the answer for an error of the server. It panics on any other error.
+// Failure returns the answer for an error. A lost connection counts as an internal error.
 func Failure(err error) Answer {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
-		panic(err)
+		return Answer{Outcome: "ERROR XX000 " + err.Error()}
 	}
 	return Answer{Outcome: "ERROR " + e.Code + " " + e.Message}
 }

@@ -1,0 +1,175 @@
+package pgfunc
+
+import (
+	resyntax "regexp/syntax"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"trivet/internal/base/lazyregexp"
+)
+
+// Package regexp knows only ASCII words, and cannot tell their beginnings from their ends. This file
+// runs the programs of patterns with word boundaries itself.
+
+// ExactWords is a prefix that gives a pattern PostgreSQL's word boundaries. Without it they are those of
+// package regexp, whose results indexes have stored. To earlier releases it is an empty group.
+const ExactWords = "(?:(?:))"
+
+// These noncharacters follow a word boundary in a program, and say which kind it must be.
+const (
+	wordStart = "\ufdd0"
+	wordEnd   = "\ufdd1"
+)
+
+var (
+	boundary   = lazyregexp.New(`\\[mMyY]|\[\[:[<>]:\]\]`)
+	boundaries = map[string]string{`\m`: wordStart, "[[:<:]]": wordStart, `\M`: wordEnd, "[[:>:]]": wordEnd}
+)
+
+// TakesPattern reports whether a text as the second argument of a function is a regular expression.
+func TakesPattern(function string) bool {
+	return function == "~" || function == "~*" || function == "substring" || strings.HasPrefix(function, "regexp_")
+}
+
+// HasBoundary reports whether a pattern may test for a word boundary.
+func HasBoundary(pattern string) bool { return boundary.MatchString(pattern) }
+
+func translateExactly(part string) string {
+	if kind, ok := boundaries[part]; ok {
+		return `(?:\b` + kind + ")"
+	}
+	return translatePart(part)
+}
+
+func isWordRune(r rune) bool { return r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r) }
+
+// wordMatcher simulates a program's threads in step, so its time is linear in the text.
+type wordMatcher struct {
+	*resyntax.Prog
+	groups  int // with the whole match
+	longest bool
+}
+
+// thread is at an instruction that consumes a rune or ends a match.
+type thread struct {
+	*resyntax.Inst
+	captures []int
+}
+
+// frontier has the threads at a position of the text, the preferred ones first.
+type frontier struct {
+	threads       []thread
+	visited       []bool
+	at, size      int  // in bytes; size is that of after
+	before, after rune // -1 beyond the text
+}
+
+func (f *frontier) moveTo(text string, at int) {
+	clear(f.visited)
+	*f = frontier{threads: f.threads[:0], visited: f.visited, at: at, before: -1, after: -1}
+	if at > 0 {
+		f.before, _ = utf8.DecodeLastRuneInString(text[:at])
+	}
+	if at < len(text) {
+		f.after, f.size = utf8.DecodeRuneInString(text[at:])
+	}
+}
+
+// asASCII returns a rune that is to package regexp what r is to PostgreSQL.
+func asASCII(r rune) rune {
+	if isWordRune(r) {
+		return 'a'
+	}
+	return r
+}
+
+// add follows the instructions from pc that consume nothing.
+func (m *wordMatcher) add(f *frontier, pc uint32, captures []int) {
+	if f.visited[pc] {
+		return
+	}
+	f.visited[pc] = true
+
+	inst := &m.Inst[pc]
+	passes := true
+	switch op := inst.Op; {
+	case op == resyntax.InstAlt, op == resyntax.InstAltMatch:
+		m.add(f, inst.Out, captures)
+		m.add(f, inst.Arg, captures)
+		return
+	case op == resyntax.InstCapture:
+		captures = slices.Clone(captures)
+		captures[inst.Arg] = f.at
+	case op == resyntax.InstEmptyWidth:
+		passes = inst.MatchEmptyWidth(asASCII(f.before), asASCII(f.after))
+	case op == resyntax.InstRune1 && string(inst.Rune[0]) == wordStart:
+		passes = isWordRune(f.after)
+	case op == resyntax.InstRune1 && string(inst.Rune[0]) == wordEnd:
+		passes = isWordRune(f.before)
+	case op != resyntax.InstNop:
+		f.threads = append(f.threads, thread{inst, captures})
+		return
+	}
+
+	if passes {
+		m.add(f, inst.Out, captures)
+	}
+}
+
+// find returns the positions of the first match that begins at or after from, or nil.
+func (m *wordMatcher) find(text string, from int) (found []int) {
+	now := &frontier{visited: make([]bool, len(m.Inst))}
+	next := &frontier{visited: make([]bool, len(m.Inst))}
+	for now.moveTo(text, from); found == nil || len(now.threads) > 0; now, next = next, now {
+		if found == nil {
+			captures := slices.Repeat([]int{-1}, 2*m.groups)
+			captures[0] = now.at
+			m.add(now, uint32(m.Start), captures)
+		}
+
+		next.moveTo(text, now.at+now.size)
+		found = m.step(now, next, found)
+		if now.size == 0 {
+			break
+		}
+	}
+	return found
+}
+
+// step moves the threads over one rune, and returns the best match so far.
+func (m *wordMatcher) step(now, next *frontier, found []int) []int {
+	for _, t := range now.threads {
+		switch {
+		case found != nil && t.captures[0] > found[0]:
+		case t.Op == resyntax.InstMatch:
+			found = slices.Clone(t.captures)
+			found[1] = now.at
+			if !m.longest {
+				return found
+			}
+		case t.MatchRune(now.after):
+			m.add(next, t.Out, t.captures)
+		}
+	}
+	return found
+}
+
+// findAll returns the positions of at most so many successive matches.
+func (m *wordMatcher) findAll(text string, most int) (all [][]int) {
+	for from := 0; from <= len(text) && len(all) < most; {
+		found := m.find(text, from)
+		if found == nil {
+			break
+		}
+
+		all = append(all, found)
+		from = found[1]
+		if found[0] == found[1] {
+			_, size := utf8.DecodeRuneInString(text[from:])
+			from += max(size, 1)
+		}
+	}
+	return all
+}
