@@ -49,7 +49,7 @@ var forms = []form{
 
 var (
 	rowVerbs    = syntax.NewKeywords("SELECT VALUES TABLE WITH ( INSERT UPDATE DELETE MERGE")
-	usesSession = regexp.MustCompile(`(?i)currval|lastval|nextval|setval|advisory|pg_locks|current_setting`)
+	usesSession = regexp.MustCompile(`(?i)currval|lastval|nextval|setval|advisory|pg_locks|pg_backend_pid|current_setting`)
 )
 
 // usesRows reports whether a statement reads or changes rows, and has no parameters.
@@ -99,7 +99,7 @@ var asciiLetters = regexp.MustCompile(`[A-Za-z]+`)
 func inCase(convert func(string) string) func(*replay, *sqlscript.Statement) sqlscript.Answer {
 	return func(r *replay, s *sqlscript.Statement) sqlscript.Answer {
 		return r.runAs(s, respell(s.SQL, func(gap string, _, t syntax.Token) string {
-			if t.Kind != syntax.Word {
+			if t.Kind != syntax.Word || t.Text == "N" && !r.isPostgreSQL { // to SQLite, n'a' is a column with an alias
 				return gap + t.Text
 			}
 			return gap + asciiLetters.ReplaceAllStringFunc(t.Text, convert)

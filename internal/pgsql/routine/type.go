@@ -128,7 +128,7 @@ func builtinType(name string) types.Type {
 	return types.NamedExactly(closeBrackets.Replace(name))
 }
 
-var closeBrackets = strings.NewReplacer(" [", "[", " ]", "]")
+var closeBrackets = strings.NewReplacer(" [", "[", " ]", "]", " ( ", "(", " (", "(", "( ", "(", " )", ")")
 
 func userType(s *schema.Schema, name string) Type {
 	if enum := pgsql.Must(s.Enum(name)); enum != nil {
