@@ -38,6 +38,7 @@ func (n *Node) mountConsole() error {
 		return err
 	}
 	n.sqlAPI.ExportBy(console)
+	console.ScheduleBy(n.automated.Schedules)
 	console.RestoreBy(n.backups.Console())
 	return nil
 }

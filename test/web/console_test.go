@@ -30,7 +30,7 @@ func TestBrowserConsole(t *testing.T) {
 	b.Shots("console")
 	b.Do("next page", chromedp.Click(`[rel="next"]`))
 	b.Text("Rows 101 to 120 of 120")
-	b.Do("count values", chromedp.Click(".result th:nth-child(2) .head"), chromedp.Click(".result th:nth-child(2) .drop a:last-of-type"), chromedp.WaitVisible(".facet"))
+	b.Do("count values", chromedp.Click(".result th:nth-child(2) .head"), chromedp.Click(".result th:nth-child(2) .drop a[href*=_facet]"), chromedp.WaitVisible(".facet"))
 	b.Do("pick one", chromedp.Click(".facet li:nth-child(2) a"))
 	b.Text("of 40")
 	b.Do("follow a foreign key", chromedp.Click(".result td:nth-child(2) a"))

@@ -63,6 +63,8 @@ type Console struct {
 	designer *template.Template
 	queries  map[string][]NamedQuery
 
+	scheduler scheduler // may be nil
+
 	files     Files
 	transfer  *template.Template
 	copies    copies

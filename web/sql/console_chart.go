@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
-	"trivet/internal/base/textutil"
 	"trivet/storage"
 )
 
@@ -18,6 +17,7 @@ import (
 type chart struct {
 	Kind    string // bar or line
 	X       string // the column on the x axis
+	By      string // the column of the categories, or empty
 	Columns []string
 	Numbers []string // columns that can be drawn
 	Series  []*series
@@ -27,17 +27,21 @@ type chart struct {
 	Labels  []label
 	Cut     bool // there are more rows than are drawn
 	Nothing bool // no column has numbers
+
+	OmittedSeries int
+	drawn         []string // the columns of the values
+	byKey         map[seriesKey]*series
 }
 
-// series is a column of numbers. All series of a chart have one scale.
+// series has the numbers of one column, or of one category in it. All series of a chart have one scale.
 type series struct {
 	Name   string
 	Colour int    // index into the style sheet's palette, from 1
 	Bars   []bar  // one for each row
 	Line   string // polyline points, within LineWidth by LineHeight
 	Dots   []dot
-	column int
-	values []float64 // NaN: the row has no number
+	weight float64         // the sum of the absolute values
+	values map[int]float64 // by the index in the chart's Names
 }
 
 type bar struct {
@@ -57,123 +61,110 @@ type tick struct {
 }
 
 type label struct {
-	X      float64
-	Anchor string // start, middle or end
-	Text   string
+	X     float64
+	Text  string
+	Below string // the date under a time of day
+	Minor bool   // a narrow chart omits it
 }
 
 // Measures of charts.
 const (
-	lineWidth   = 1000
-	lineHeight  = 280
-	lineTop     = 20 // above the highest value, for its tick
-	MaxBars     = 60
-	chartLabels = 3
-	maxSeries   = 6
-	maxDots     = 60
+	lineWidth  = 1000
+	lineHeight = 280
+	lineTop    = 20 // above the highest value, for its tick
+	MaxBars    = 60
+	maxSeries  = 6
+	maxDots    = 60
 )
 
 // LineWidth and LineHeight return the size of the coordinate space of a series' Line.
 func (c *chart) LineWidth() int  { return lineWidth }
 func (c *chart) LineHeight() int { return lineHeight }
 
-// newChart draws a result: bars, or a line through the values in the order of the rows.
+// newChart draws a result as bars or as lines.
 func newChart(q *query, g *grid) *chart {
-	c := &chart{Kind: q.Chart, Cut: g.More}
-	for _, h := range g.Columns {
-		c.Columns = append(c.Columns, h.Name)
-		if h.Numbers {
-			c.Numbers = append(c.Numbers, h.Name)
-		}
+	c := &chart{Kind: "bar", Cut: g.More, byKey: map[seriesKey]*series{}}
+	if q.Chart == "line" {
+		c.Kind = q.Chart
 	}
-	x := slices.Index(c.Columns, q.X)
-	if x < 0 {
-		x = max(0, slices.IndexFunc(g.Columns, func(h head) bool { return !h.Right }))
-	}
-	for i, column := range seriesColumns(q, g, x) {
-		c.Series = append(c.Series, &series{Name: c.Columns[column], Colour: i + 1, column: column})
-	}
-	if c.Kind != "line" {
-		c.Kind = "bar"
-	}
-	c.read(g, x)
-	if c.Nothing = len(c.Names) == 0; c.Nothing {
+
+	columns := chooseColumns(q, g)
+	rows := c.read(g, columns)
+	c.Nothing = len(rows) == 0
+	if c.Nothing {
 		return c
 	}
-	if c.X = c.Columns[x]; c.Kind == "line" {
-		c.drawLines()
+
+	c.nameColumns(g, columns)
+	x := c.placeRows(g, columns.x, rows)
+	if c.Kind == "line" {
+		c.drawLines(x)
 	} else {
 		c.drawBars()
 	}
 	return c
 }
 
-// seriesColumns returns the columns to draw: the requested ones; else the numeric ones other than
-// keys and the x axis; else the last numeric one.
-func seriesColumns(q *query, g *grid, x int) []int {
-	var execution, usual, last []int
+// nameColumns fills in what the form of the chart's options shows.
+func (c *chart) nameColumns(g *grid, columns chartColumns) {
 	for i, h := range g.Columns {
-		if !h.Numbers {
-			continue
+		c.Columns = append(c.Columns, h.Name)
+		if h.Numbers {
+			c.Numbers = append(c.Numbers, h.Name)
 		}
-		if slices.Contains(q.Y, h.Name) {
-			execution = append(execution, i)
-		}
-		if i != x && g.Rows[0][i].Link == "" {
-			usual = append(usual, i)
-		}
-		last = []int{i}
-	}
-	for _, columns := range [][]int{execution, usual} {
-		if columns != nil {
-			return columns[:min(len(columns), maxSeries)]
+		if slices.Contains(columns.values, i) {
+			c.drawn = append(c.drawn, h.Name)
 		}
 	}
-	return last
-}
 
-// read takes the rows that have a number for some series.
-func (c *chart) read(g *grid, x int) {
-	for r, row := range g.values {
-		has := func(s *series) bool { return !math.IsNaN(float(row[s.column])) }
-		if !slices.ContainsFunc(c.Series, has) {
-			continue
-		}
-		if c.Kind == "bar" && len(c.Names) == MaxBars {
-			c.Cut = true
-			return
-		}
-		name := cmp.Or(g.Rows[r][x].Name, g.Rows[r][x].Text)
-		if g.Rows[r][x].Null {
-			name = "NULL"
-		}
-		c.Names = append(c.Names, textutil.Abbreviate(name, nameText))
-		for _, s := range c.Series {
-			s.values = append(s.values, float(row[s.column]))
-		}
+	c.X = c.Columns[columns.x]
+	if columns.category >= 0 {
+		c.By = c.Columns[columns.category]
 	}
 }
 
-// Draws reports whether a column is one of the series.
-func (c *chart) Draws(column string) bool {
-	return slices.ContainsFunc(c.Series, func(s *series) bool { return s.Name == column })
+// placeRows names some rows after column x, and returns the axis that suits its type.
+func (c *chart) placeRows(g *grid, x int, rows []int) *axis {
+	times := g.times(x)
+	layout := shortestLayout(times)
+
+	var places []float64
+	for _, r := range rows {
+		name := g.Rows[r][x].caption()
+		place := float(g.values[r][x])
+		if times != nil && !g.Rows[r][x].Null {
+			name = times[r].Format(layout)
+			place = float64(times[r].UnixMilli())
+		}
+
+		c.Names = append(c.Names, name)
+		places = append(places, place)
+	}
+
+	switch {
+	case times != nil:
+		return timeAxis(places, layout)
+	case g.Columns[x].Right:
+		return numberAxis(places)
+	}
+	return textAxis(c.Names)
 }
 
-// Y returns the names of the series, separated by commas.
-func (c *chart) Y() string {
-	var names []string
-	for _, s := range c.Series {
-		names = append(names, s.Name)
-	}
-	return strings.Join(names, ", ")
-}
+// Draws reports whether a column's numbers are drawn.
+func (c *chart) Draws(column string) bool { return slices.Contains(c.drawn, column) }
+
+// Y returns the names of those columns, separated by commas.
+func (c *chart) Y() string { return strings.Join(c.drawn, ", ") }
 
 func (c *chart) extent() (low, high float64) {
 	var all []float64
 	for _, s := range c.Series {
-		all = append(all, s.values...)
+		all = slices.AppendSeq(all, maps.Values(s.values))
 	}
-	all = slices.DeleteFunc(all, math.IsNaN)
+
+	if all == nil {
+		return 0, 0
+	}
 	return slices.Min(all), slices.Max(all)
 }
 
@@ -200,91 +191,56 @@ func (c *chart) drawBars() {
 	at := func(v float64) float64 { return (v/2 - low/2) / max(high/2-low/2, math.SmallestNonzeroFloat64) * 100 } // halved, because the difference could overflow
 	c.Zero = at(0)
 	for _, s := range c.Series {
-		s.Bars = make([]bar, len(s.values))
+		s.Bars = make([]bar, len(c.Names))
 		for i, v := range s.values {
-			if !math.IsNaN(v) {
-				s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), short(v)}
-			}
+			s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), short(v)}
 		}
 	}
 }
 
-func (c *chart) drawLines() {
+func (c *chart) drawLines(x *axis) {
 	low, high := c.extent()
 	if low > 0 && low < high/2 {
 		low = 0
 	}
-	step := niceStep(high/4 - low/4)
+	step := niceStep(cmp.Or(high/4-low/4, math.Abs(high)/4))
 	low, high = math.Floor(low/step)*step, math.Ceil(high/step)*step
 	if high == low {
 		high = low + step
 	}
 	at := func(v float64) float64 { return lineHeight - (v/2-low/2)/(high/2-low/2)*(lineHeight-lineTop) }
 	for i := range 7 {
-		if v := low + float64(i)*step; v <= high+step/2 {
-			c.Ticks = append(c.Ticks, tick{at(v), short(v)})
+		if v := (math.Round(low/step) + float64(i)) * step; v <= high+step/2 {
+			c.Ticks = append(c.Ticks, tick{at(v), exact(v)})
 		}
 	}
+
 	for _, s := range c.Series {
-		var points []string
-		for i, v := range s.values {
-			if math.IsNaN(v) {
-				continue
-			}
-			points = append(points, fmt.Sprintf("%.1f,%.1f", c.along(i)*lineWidth/100, at(v)))
-			if len(s.values) <= maxDots {
-				s.Dots = append(s.Dots, dot{c.along(i), at(v), c.Names[i], short(v)})
-			}
-		}
-		s.Line = strings.Join(points, " ")
+		c.drawLine(s, x, at)
 	}
-	c.drawLabels()
-}
 
-// along returns a row's position on the x axis, in percent of the width.
-func (c *chart) along(row int) float64 {
-	return float64(row) / float64(max(len(c.Names)-1, 1)) * 100
-}
-
-func (c *chart) drawLabels() {
-	n, last := min(chartLabels, len(c.Names)), len(c.Names)-1
-	for i := range n {
-		row, anchor := i*last/max(n-1, 1), "middle"
-		if row == 0 {
-			anchor = "start"
-		} else if row == last {
-			anchor = "end"
-		}
-		c.Labels = append(c.Labels, label{c.along(row), anchor, textutil.Abbreviate(c.Names[row], 14)})
+	c.Labels = x.labels
+	for i := range c.Labels {
+		c.Labels[i].Minor = i%2 == 1 && len(c.Labels) > textLabels
 	}
 }
 
-// niceStep rounds n up to 1, 2 or 5 times a power of ten.
-func niceStep(n float64) float64 {
-	if n <= 0 || math.IsInf(n, 0) {
-		return 1
-	}
-	power := math.Pow(10, math.Floor(math.Log10(n)))
-	for _, factor := range []float64{1, 2, 5} {
-		if n <= factor*power {
-			return factor * power
-		}
-	}
-	return 10 * power
-}
+// drawLine connects the values of a series from left to right. height returns a value's vertical position.
+func (c *chart) drawLine(s *series, x *axis, height func(float64) float64) {
+	leftToRight := func(a, b int) int { return cmp.Or(cmp.Compare(x.places[a], x.places[b]), a-b) }
 
-// short formats a number compactly, with k, M, G or T for large ones.
-func short(v float64) string {
-	for _, unit := range []struct {
-		size float64
-		name string
-	}{{1e12, "T"}, {1e9, "G"}, {1e6, "M"}, {1e4, "k"}} {
-		if math.Abs(v) >= unit.size {
-			if unit.name == "k" {
-				unit.size = 1e3
-			}
-			return strconv.FormatFloat(v/unit.size, 'f', 1, 64) + " " + unit.name
+	var points []string
+	for _, i := range slices.SortedFunc(maps.Keys(s.values), leftToRight) {
+		if math.IsNaN(x.places[i]) {
+			c.Cut = true
+			continue
+		}
+
+		point := dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], short(s.values[i])}
+		points = append(points, fmt.Sprintf("%.1f,%.1f", point.X*lineWidth/100, point.Y))
+		if len(s.values) <= maxDots {
+			s.Dots = append(s.Dots, point)
 		}
 	}
-	return strconv.FormatFloat(math.Round(v*1000)/1000, 'f', -1, 64)
+	s.Line = strings.Join(points, " ")
 }

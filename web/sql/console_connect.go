@@ -33,7 +33,7 @@ func (c *Console) connection(v *web.Visit, q query) *connection {
 	}
 	host, port := store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
-	if q.Dialect != "" {
+	if q.Dialect != "" && q.postgreSQL {
 		q.Database = mailview.PostgreSQLDatabase
 	}
 	u := url.URL{Scheme: "postgresql", User: url.User(v.Account.Address), Path: "/" + q.Database,

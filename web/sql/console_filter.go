@@ -54,8 +54,10 @@ func labels(columns []storage.SQLColumn) (all []string) {
 // statement returns the SQL to run: the statement itself, or a SELECT around it that filters, sorts
 // and pages.
 func (a *execution) statement(limit, offset int) storage.SQLStatement {
-	if len(a.Is) == 0 && len(a.Has) == 0 && a.Sort == "" && offset == 0 {
-		return storage.SQLStatement{SQL: a.one, Named: a.arguments()}
+	sql, values := a.bound(a.one)
+	keepsNames := sql == a.one || !a.selects() || len(a.about.Columns) == 0 // SQLite names a column after its text
+	if len(a.Is)+len(a.Has)+len(a.NotNull) == 0 && a.Sort == "" && offset == 0 && keepsNames {
+		return storage.SQLStatement{SQL: sql, Named: values}
 	}
 	var list []string
 	for i, c := range a.about.Columns {
@@ -75,14 +77,6 @@ func (a *execution) statement(limit, offset int) storage.SQLStatement {
 	return st
 }
 
-func (a *execution) arguments() parameters {
-	values := parameters{}
-	for name, text := range a.Params {
-		values[name] = argumentOf(text)
-	}
-	return values
-}
-
 func resultColumn(i int) string { return fmt.Sprint("_c", i+1) }
 
 // selectFiltered selects a list of expressions from the rows that pass the filters. It renames the
@@ -92,7 +86,11 @@ func (a *execution) selectFiltered(list string) storage.SQLStatement {
 	for i := range a.about.Columns {
 		names = append(names, resultColumn(i))
 	}
-	values := a.arguments()
+	inner, values := a.bound(a.one)
+	for _, name := range a.NotNull {
+		column, _ := a.operand(name)
+		conditions = append(conditions, column+" IS NOT NULL")
+	}
 	for _, f := range a.Is {
 		column, _ := a.operand(f.Column)
 		conditions = append(conditions, equals(column, picked(f.Value), values))
@@ -100,7 +98,7 @@ func (a *execution) selectFiltered(list string) storage.SQLStatement {
 	for _, f := range a.Has {
 		conditions = append(conditions, a.condition(f, values))
 	}
-	sql := "WITH _result (" + strings.Join(names, ", ") + ") AS (\n" + a.one + "\n) SELECT " + list + " FROM _result"
+	sql := "WITH _result (" + strings.Join(names, ", ") + ") AS (\n" + inner + "\n) SELECT " + list + " FROM _result"
 	if conditions != nil {
 		sql += " WHERE " + strings.Join(conditions, " AND ")
 	}
@@ -142,7 +140,7 @@ func (a *execution) condition(f filter, values parameters) string {
 	start, end := period(operand)
 	switch {
 	case start == "", !isTime:
-		return column + " " + operator + " " + values.bind(argumentOf(operand))
+		return column + " " + operator + " " + a.comparand(column, declared, operand, values)
 	case len(start) > len(time.DateOnly) && !a.postgreSQL:
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
 	}
@@ -159,6 +157,24 @@ func (a *execution) condition(f filter, values parameters) string {
 		return "NOT " + within
 	}
 	return within
+}
+
+// comparand binds typed text for a comparison with a column, in that column's type.
+func (a *execution) comparand(column, declared, text string, values parameters) string {
+	switch number := numberOf(text); {
+	case number == nil, declared == "text":
+		return values.bind(text)
+	case a.postgreSQL && strings.Contains(declared, "int") && numericType.MatchString(declared):
+		if _, whole := number.(int64); whole {
+			return "CAST(" + values.bind(text) + " AS bigint)"
+		}
+		return "CAST(" + values.bind(text) + " AS numeric)"
+	case a.postgreSQL:
+		return values.bind(text)
+	case numericType.MatchString(declared):
+		return values.bind(number)
+	}
+	return values.bindLike(column, text)
 }
 
 // contains returns the condition that the displayed text of a column has a substring.

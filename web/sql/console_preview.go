@@ -26,6 +26,7 @@ type change struct {
 	Statements int
 	Schema     bool // the schema changes
 	Warnings   []string
+	Lost       []lostColumn
 	Tally      *sqlhook.Tally
 	Messages   int64          // that would be sent
 	Mail       []outgoingMail // the first of them
@@ -45,9 +46,13 @@ func (c *change) Count() int { return int(c.Rows) }
 // Label returns the name by which people know a table.
 func (*change) Label(table string) string { return namespace.Label(table) }
 
-// Digest identifies the changed rows and the recipients of the mail.
+// Digest identifies the changed rows, the number of lost values and the recipients of the mail.
 func (c *change) Digest() string {
-	return strconv.FormatUint(c.Tally.Digest()+c.recipients, 36)
+	sum := c.Tally.Digest() + c.recipients
+	for _, lost := range c.Lost {
+		sum += uint64(lost.Values)
+	}
+	return strconv.FormatUint(sum, 36)
 }
 
 func (c *change) confirmedBy(form url.Values) bool { return form.Get(keyEffects) == c.Digest() }

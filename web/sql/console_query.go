@@ -19,7 +19,8 @@ import (
 // options begin with an underscore.
 type query struct {
 	Database    string
-	Dialect     string // of the database mail: postgresql, or empty for SQLite's
+	Dialect     string // of the database mail: postgresql or sqlite; empty in released links
+	SavedAs     string // the visitor's saved query that the statement comes from
 	SQL         string
 	Params      map[string]string // by their names
 	Sort        string            // a column; empty: the statement's order
@@ -28,9 +29,11 @@ type query struct {
 	Facets      []string          // columns
 	Is          []filter          // columns that must have a value
 	Has         []filter          // columns that must pass a test
+	NotNull     []string          // columns that must have any value
 	View        string            // table, chart or plan
 	Chart       string            // bar or line
 	X           string            // the column on the x axis
+	By          string            // the column whose values split the rows into series, or noCategory
 	Y           []string          // the columns of the series
 	Consistency storage.Consistency
 	Write       bool
@@ -44,6 +47,7 @@ const (
 	keyView, keyChart, keyX, keyY, keyMode, keyWrite   = "_view", "_chart", "_x", "_y", "_consistency", "_write"
 	keyFormat, keyRow, keyColumn, keyChanged, keyTable = "_format", "_row", "_column", "_changed", "_table"
 	keyDialect, keyDigest                              = mailview.DialectKey, "_digest"
+	keySaved, keyBy, keyNotNull                        = "_saved", "_by", "_notnull"
 )
 
 // Encoding of facet values in a URL. An ambiguous text is prefixed with a quote.
@@ -79,12 +83,13 @@ func picked(text string) storage.SQLValue {
 func parseQuery(database string, form url.Values) query {
 	q := query{Database: database, SQL: form.Get(keySQL), Params: map[string]string{}, View: cmp.Or(form.Get(keyView), "table"),
 		Chart: cmp.Or(form.Get(keyChart), "bar"), X: form.Get(keyX), Y: form[keyY], Format: form.Get(keyFormat),
-		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != ""}
+		Consistency: storage.Consistency(form.Get(keyMode)), Write: form.Get(keyWrite) != "",
+		SavedAs: form.Get(keySaved), By: form.Get(keyBy), NotNull: slices.Clone(form[keyNotNull])}
 	if table := form.Get(keyTable); table != "" && q.SQL == "" {
 		q.SQL = "SELECT * FROM " + tableSQL(table)
 	}
-	if database == storage.MailDatabase && form.Get(keyDialect) == dialect.PostgreSQL {
-		q.Dialect = dialect.PostgreSQL
+	if name := form.Get(keyDialect); database == storage.MailDatabase && (name == dialect.PostgreSQL || name == dialect.SQLite) {
+		q.Dialect = name
 	}
 	q.Sort, q.Down = strings.CutPrefix(form.Get(keySort), "-")
 	q.Page, _ = strconv.Atoi(form.Get(keyPage)) // an invalid number gives the first page
@@ -166,6 +171,11 @@ func (q query) form() url.Values {
 	for _, f := range q.Has {
 		form.Add(keyHas+f.Column, f.Value)
 	}
+	for _, column := range q.NotNull {
+		form.Add(keyNotNull, column)
+	}
+	set(keySaved, q.SavedAs, "")
+	set(keyBy, q.By, "")
 	set(keyView, q.View, "table")
 	set(keyChart, q.Chart, "bar")
 	set(keyX, q.X, "")
@@ -222,25 +232,37 @@ func (q query) At(page int) string {
 
 // Faceted returns the URL of q with a column's facet toggled.
 func (q query) Faceted(column string) string {
-	if i := slices.Index(q.Facets, column); i >= 0 {
-		q.Facets = slices.Delete(slices.Clone(q.Facets), i, i+1)
-	} else {
-		q.Facets = append(slices.Clone(q.Facets), column)
-	}
+	q.Facets = toggled(q.Facets, column)
 	return q.url()
 }
 
 // Only returns the URL of q with the filter for a column's value toggled.
 func (q query) Only(column, value string) string {
-	f := filter{column, value}
-	if i := slices.Index(q.Is, f); i >= 0 {
-		q.Is = slices.Delete(slices.Clone(q.Is), i, i+1)
-	} else {
-		q.Is = append(slices.Clone(q.Is), f)
-	}
+	q.Is = toggled(q.Is, filter{column, value})
 	q.Page = 0
 	return q.url()
 }
+
+// WithoutNull returns the URL of q with the filter against a column's NULLs toggled.
+func (q query) WithoutNull(column string) string {
+	q.NotNull = toggled(q.NotNull, column)
+	q.Page = 0
+	return q.url()
+}
+
+// toggled returns a copy of list without item if it has that, and otherwise with it.
+func toggled[T comparable](list []T, item T) []T {
+	if i := slices.Index(list, item); i >= 0 {
+		return slices.Delete(slices.Clone(list), i, i+1)
+	}
+	return append(slices.Clone(list), item)
+}
+
+// Link returns the URL that runs q.
+func (q query) Link() string { return q.url() }
+
+// Emptied returns the URL of an empty console in the same database and dialect.
+func (q query) Emptied() string { return query{Database: q.Database, Dialect: q.Dialect}.url() }
 
 // Untested returns the URL of q without the test f.
 func (q query) Untested(f filter) string {
@@ -278,7 +300,7 @@ func (q query) Table(name string) string {
 }
 
 func tableURL(database, table string) string {
-	return query{Database: database}.Table(table)
+	return query{Database: database}.withDefaultDialect().Table(table)
 }
 
 // tableSQL returns the SQL for the stored name of a table.

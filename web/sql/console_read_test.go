@@ -152,12 +152,12 @@ func TestMailInBothDialects(t *testing.T) {
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", months, "_sort", "size"),
 		"2026-12-01T00:00:00+00:00", `"postgresql" selected`, "/mail/b/", "from_address")
 	ann.has(ann.as("bob").get("/sql/mail", http.StatusOK, "sql", months), "No rows")
-	ann.has(ann.get("/sql/mail", http.StatusBadRequest, "sql", months+" AND sen"), "<mark>sen</mark>")
+	ann.has(ann.get("/sql/mail", http.StatusBadRequest, "sql", months+" AND sen", "_dialect", "postgresql"), "<mark>sen</mark>")
 	const like = "SELECT 'n=' || count(*) FROM message WHERE subject LIKE 'inv%'"
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", like), "n=1")
 	ann.has(ann.get("/sql/mail", http.StatusOK, "sql", like, "_dialect", "postgresql"), "n=0")
 	ann.post("/sql/mail/saved?_view=chart&_dialect=postgresql", http.StatusOK, "name", "Months", "sql", months)
-	ann.has(ann.get("/sql/mail/dashboard", http.StatusOK), "2026-12-01T")
+	ann.has(ann.get("/sql/mail/dashboard", http.StatusOK), ">2026-12<")
 	ann.has(ann.get("/sql/mail/names", http.StatusOK, "_dialect", "postgresql"), "date_trunc")
 }
 

@@ -40,7 +40,7 @@ func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storag
 
 // rowsWith returns the query for the rows of a table in which columns have values.
 func (a *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
-	q := query{Database: a.Database, Params: map[string]string{}}
+	q := query{Database: a.Database, Dialect: a.Dialect, postgreSQL: a.postgreSQL, Params: map[string]string{}}
 	var conditions []string
 	for i, column := range columns {
 		name := "value"

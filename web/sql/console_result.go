@@ -54,7 +54,8 @@ type head struct {
 // cell is a value of a result.
 type cell struct {
 	Text  string
-	More  string // the longer form of a text that is truncated in Text
+	More  string // the whole of a text that Text shows as one short line
+	Cut   bool   // even More is truncated
 	Null  bool
 	File  string // download URL of a BLOB
 	Right bool
@@ -63,17 +64,6 @@ type cell struct {
 
 	Place  string  // see keyEdit; empty unless it can be edited
 	Editor *editor // if it is being edited
-}
-
-// Class returns the cell's CSS class: numbers are right-aligned, and long texts wrap.
-func (c cell) Class() string {
-	switch {
-	case c.Right:
-		return "number"
-	case len(c.Text) > lineText:
-		return "long"
-	}
-	return ""
 }
 
 // Blank reports whether the cell shows only white space.
@@ -183,6 +173,8 @@ func numbers(rows [][]storage.SQLValue, column int) bool {
 	return any
 }
 
+var onOneLine = strings.NewReplacer("\r\n", " ↵ ", "\n", " ↵ ", "\r", " ↵ ").Replace
+
 func cellOf(v storage.SQLValue) cell {
 	switch v := v.(type) {
 	case nil:
@@ -191,11 +183,11 @@ func cellOf(v storage.SQLValue) cell {
 		return cell{Text: "BLOB, " + web.Octets(int64(len(v)))}
 	case string:
 		all := strings.ToValidUTF8(v, "\ufffd")
-		short := textutil.Abbreviate(all, cellText)
+		short := onOneLine(textutil.Abbreviate(all, lineText))
 		if short == all {
 			return cell{Text: all}
 		}
-		return cell{Text: short, More: textutil.Abbreviate(all, moreText)}
+		return cell{Text: short, More: textutil.Abbreviate(all, moreText), Cut: len(all) > moreText}
 	}
 	return cell{Text: plainText(v)}
 }

@@ -33,9 +33,6 @@ type saved struct {
 	Author string // empty: the visitor
 }
 
-// Link returns the URL that runs the query.
-func (s saved) Link() string { return s.url() }
-
 // savedQueries returns the visitor's own saved queries and those that others share.
 func (c *Console) savedQueries(
 	ctx context.Context, v *web.Visit, database string,
@@ -44,14 +41,16 @@ func (c *Console) savedQueries(
 	if !shares {
 		own, err := c.store.SavedQueries(ctx, v.Account.ID, database)
 		for _, q := range own {
-			all = append(all, saved{query: query{Database: database, SQL: q.SQL}, Name: q.Name})
+			all = append(all, saved{query: query{Database: database, SQL: q.SQL, SavedAs: q.Name}, Name: q.Name})
 		}
 		return all, err
 	}
 	list, err := team.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
 		s := saved{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
-		if q.Account != v.Account.ID {
+		if q.Account == v.Account.ID {
+			s.SavedAs = q.Name
+		} else {
 			author, err := team.Account(ctx, q.Account)
 			if err != nil {
 				return nil, err
@@ -61,35 +60,6 @@ func (c *Console) savedQueries(
 		all = append(all, s)
 	}
 	return all, err
-}
-
-// save keeps a query under a name, or removes one.
-func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	database, name, sql := r.PathValue("database"), r.PostFormValue("name"), r.PostFormValue("sql")
-	session, err := c.open(r.Context(), v, database, storage.ConsistencyLocal)
-	if err != nil {
-		return err
-	}
-	session.Close()
-	execution := parseQuery(database, r.URL.Query())
-	view := execution
-	view.SQL, view.Page, view.Write, view.Format = "", 0, false, ""
-	switch team, shares := c.store.(teamStore); {
-	case r.PostFormValue("remove") != "":
-		err = c.store.RemoveSavedQuery(r.Context(), v.Account.ID, database, name)
-	case shares:
-		q := storage.TeamQuery{Account: v.Account.ID}
-		q.Name, q.SQL, q.View, q.Shared = name, sql, view.form().Encode(), r.PostForm.Has("shared")
-		err = team.SaveTeamQuery(r.Context(), database, q)
-	default:
-		err = c.store.SaveQuery(r.Context(), v.Account.ID, database, name, sql)
-	}
-	if err != nil {
-		return err
-	}
-	execution.SQL = sql
-	http.Redirect(w, r, execution.url(), http.StatusSeeOther)
-	return nil
 }
 
 // panel is a saved chart on the dashboard.
@@ -103,7 +73,7 @@ type panel struct {
 func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
-	a, err := c.ask(ctx, v, query{Database: r.PathValue("database")})
+	a, err := c.ask(ctx, v, query{Database: r.PathValue("database")}.withDefaultDialect())
 	if err != nil {
 		return err
 	}

@@ -307,6 +307,13 @@ func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 	}
 }
 
+// listFirst moves a table to the top of the list.
+func (s *schema) listFirst(name string) {
+	if i := slices.Index(s.Tables, s.named(name)); i > 0 {
+		s.Tables = slices.Concat(s.Tables[i:i+1], s.Tables[:i], s.Tables[i+1:])
+	}
+}
+
 // named returns the table with that name, or nil.
 func (s *schema) named(name string) *table {
 	if i := slices.IndexFunc(s.Tables, func(t *table) bool { return strings.EqualFold(t.Name, name) }); i >= 0 {

@@ -14,10 +14,7 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
-	"trivet/pgsql"
-	"trivet/pgsql/syntax"
 	"trivet/storage"
-	"trivet/storage/database"
 	"trivet/web"
 )
 
@@ -40,23 +37,26 @@ func (a *execution) close() {
 // page holds the data of the console's template.
 type page struct {
 	query
-	Fields   []field // parameters of the statement
-	Saved    []saved
-	Ready    []NamedQuery // the database's built-in queries
-	Schema   *schema
-	Grid     *grid
-	Facets   []facet
-	Plan     []*step
-	Chart    *chart
-	Writes   bool // the statement changes the database
-	MayWrite bool
-	Change   *change
-	Changed  string // rows that were changed, after a commit
-	Problem  *storage.SQLError
-	Mark     *mark  // of Problem; nil if its place is unknown
-	Refusal  string // why a row was not changed, unless its form says so
-	Took     time.Duration
-	Fresh    Freshness
+	Fields     []field // parameters of the statement
+	Unfilled   bool    // one of them has not been asked for yet
+	Offer      *offer
+	Saved      []saved
+	Ready      []NamedQuery // the database's built-in queries
+	Schema     *schema
+	Grid       *grid
+	Facets     []facet
+	Plan       []*step
+	Chart      *chart
+	Writes     bool // the statement changes the database
+	MayWrite   bool
+	Change     *change
+	Changed    string // rows that were changed, after a commit
+	Problem    *storage.SQLError
+	Mark       *mark  // of Problem; nil if its place is unknown
+	Translated string // the URL of the statement in the dialect that accepts it, or empty
+	Refusal    string // why a row was not changed, unless its form says so
+	Took       time.Duration
+	Fresh      Freshness
 
 	Entry      databaseEntry
 	Connection *connection
@@ -76,18 +76,35 @@ func (p page) Shown() bool { return p.Grid != nil || p.Plan != nil || p.Chart !=
 // PostgreSQL reports whether the console takes PostgreSQL's SQL, and not SQLite's.
 func (p page) PostgreSQL() bool { return p.postgreSQL }
 
+// Shape returns the requested kind of chart, also when none could be drawn.
+func (p page) Shape() string { return p.query.Chart }
+
 // Draft returns the text of a refused edit.
 func (p page) Draft() string { return p.editing.draft.Get("value") }
 
 // Milliseconds formats the statement's running time.
 func (p page) Milliseconds() string { return strconv.FormatFloat(p.Took.Seconds()*1000, 'f', 1, 64) }
 
-// Lines returns the editor's height in lines.
-func (p page) Lines() int { return min(max(strings.Count(p.SQL, "\n")+2, 3), 16) }
+// Lines returns the editor's height in lines. A result gets most of the window.
+func (p page) Lines() int {
+	lines := 0
+	for line := range strings.Lines(p.SQL) {
+		lines += len(line)/120 + 1
+	}
 
-// AskReady returns the URL that runs a built-in query.
+	if p.Shown() {
+		return min(lines, 8)
+	}
+	return min(max(lines+1, 5), 16)
+}
+
+// AskReady returns the URL that runs a built-in query. Those of mail are written in SQLite's dialect.
 func (p page) AskReady(q NamedQuery) string {
-	return query{Database: p.Database, SQL: q.SQL, Params: q.Params, Consistency: p.Consistency}.url()
+	ready := query{Database: p.Database, SQL: q.SQL, Params: q.Params, Consistency: p.Consistency}
+	if p.Entry.Views {
+		ready.Dialect = dialect.SQLite
+	}
+	return ready.url()
 }
 
 // Before and After return the numbers of the previous and next page.
@@ -107,6 +124,9 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 	q := parseQuery(r.PathValue("database"), r.URL.Query())
+	if q.SQL == "" {
+		q = q.withDefaultDialect()
+	}
 	a, err := c.ask(ctx, v, q)
 	if err != nil {
 		return err
@@ -127,6 +147,9 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 // showResult runs the statement unless it writes, and shows the page.
 func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, a *execution, p *page) error {
 	err := a.describe(ctx, p)
+	if err != nil {
+		p.Translated = c.offerDialect(ctx, v, a.query)
+	}
 	p.Writes = p.Writes && !a.explains()
 	if err != nil || p.Writes || a.one == "" {
 		return c.render(w, r, v, p, err)
@@ -134,6 +157,9 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	began := c.now()
 	err = a.answer(ctx, p)
 	p.Took = c.now().Sub(began)
+	if err != nil && p.Unfilled {
+		return c.render(w, r, v, p, nil)
+	}
 	if p.Grid != nil && p.MayWrite && !a.offerEditing(ctx, p) {
 		p.Refusal = v.T("sql.row-gone")
 	}
@@ -143,49 +169,12 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	return c.render(w, r, v, p, err)
 }
 
-// ask opens a session for a query. A statement on mail that SQLite refuses gets
-// PostgreSQL's dialect if that fits better.
+// ask opens a session for a query.
 func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, error) {
-	a, err := c.askInDialect(ctx, v, q)
-	if err != nil || q.Database != storage.MailDatabase || q.Dialect != "" {
-		return a, err
+	if q.Database == storage.MailDatabase && q.Dialect == "" {
+		return c.askWithoutDialect(ctx, v, q)
 	}
-	fit := a.fit(ctx)
-	if fit == accepted {
-		return a, nil
-	}
-	q.Dialect = dialect.PostgreSQL
-	other, err := c.askInDialect(ctx, v, q)
-	if err != nil {
-		a.close()
-		return nil, err
-	}
-	if other.fit(ctx) > fit {
-		a, other = other, a
-	}
-	other.close()
-	return a, nil
-}
 
-// How well a statement fits a dialect.
-const (
-	refused    = iota
-	misspelled // it names an unknown table or column
-	accepted
-)
-
-func (a *execution) fit(ctx context.Context) int {
-	_, err := a.session.Describe(ctx, a.SQL)
-	switch state := database.StateOf(err); {
-	case err == nil:
-		return accepted
-	case state == database.StateColumn, state == database.StateUndefined:
-		return misspelled
-	}
-	return refused
-}
-
-func (c *Console) askInDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
 	session, err := c.open(mailview.WithDialect(ctx, q.Dialect), v, q.Database, q.Consistency)
 	if err != nil {
 		return nil, err
@@ -203,6 +192,8 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*pag
 	}
 	if a.Database != storage.MailDatabase {
 		a.schema.count(ctx, a.session)
+	} else {
+		a.schema.listFirst("message")
 	}
 	p.Schema = a.schema
 	if p.Saved, err = c.savedQueries(ctx, v, a.Database); err != nil {
@@ -246,7 +237,7 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 			status = http.StatusBadRequest // the page exists; only an object in the statement does not
 		}
 	}
-	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js"}})
+	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
 }
 
 // describe determines the statement's kind and parameters.
@@ -259,26 +250,38 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 		return a.locate(err, a.SQL, a.SQL)
 	}
 	a.one = trimStatement(syntax.Read(a.lexicalDialect(), a.SQL[:len(a.SQL)-len(a.about.Rest)]).Text)
-	p.Writes = !a.about.Kind.ReadOnly && !a.about.Kind.Explain || a.about.Kind.Transaction != "" || a.about.Kind.Savepoint != ""
-	if strings.Trim(a.about.Rest, " \t\r\n;") != "" && !p.Writes {
-		rest, err := a.session.Describe(ctx, a.about.Rest)
-		if err != nil || !rest.Empty {
-			return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "select one to run it; several that change something can be run in write mode"}
-		}
-	}
 	if a.about.Parameters > len(a.about.Named) {
 		return &storage.SQLError{State: "22023", Message: "the statement has a parameter without a name", Hint: "write :name instead of ?"}
 	}
+
+	p.Writes = writes(a.about)
 	names := a.about.Named
-	for rest := a.about.Rest; p.Writes; {
+	several := false
+	for rest := a.about.Rest; strings.Trim(rest, " \t\r\n;") != ""; {
 		next, err := a.session.Describe(ctx, rest)
+		if err != nil && !p.Writes {
+			return a.locate(err, a.SQL, rest)
+		}
 		if err != nil || next.Empty { // errors are reported when it runs: it may depend on earlier statements
 			names = append(names, dialect.Number(new(syntax.Read(a.lexicalDialect(), rest))).Names...)
 			break
 		}
-		names, rest = append(names, next.Named...), next.Rest
+
+		several = true
+		p.Writes = p.Writes || writes(next)
+		names = append(names, next.Named...)
+		rest = next.Rest
+	}
+
+	if several && !p.Writes {
+		return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "select one to run it"}
 	}
 	return a.fields(p, names)
+}
+
+// writes reports whether a statement needs write mode.
+func writes(d storage.SQLDescription) bool {
+	return !d.Kind.ReadOnly && !d.Kind.Explain || d.Kind.Transaction != "" || d.Kind.Savepoint != ""
 }
 
 // fields adds a form field for each of the statement's parameters.
@@ -298,6 +301,8 @@ func (a *execution) fields(p *page, names []string) error {
 		}
 	}
 	for _, f := range p.Fields {
+		_, given := a.Params[f.Name]
+		p.Unfilled = p.Unfilled || !given
 		a.Params[f.Name] = f.Value
 	}
 	a.forgetColumns()
@@ -313,6 +318,7 @@ func (a *execution) forgetColumns() {
 		a.Sort = ""
 	}
 	a.Facets = slices.DeleteFunc(a.Facets, func(name string) bool { return !has(name) })
+	a.NotNull = slices.DeleteFunc(a.NotNull, func(name string) bool { return !has(name) })
 	a.Is = slices.DeleteFunc(a.Is, func(f filter) bool { return !has(f.Column) })
 	a.Has = slices.DeleteFunc(a.Has, func(f filter) bool { return !has(f.Column) })
 }
@@ -329,7 +335,7 @@ func (a *execution) answer(ctx context.Context, p *page) error {
 		return err
 	}
 	if !a.selects() {
-		a.Sort, a.Is, a.Has, a.Facets, a.Page = "", nil, nil, nil, 0
+		a.Sort, a.Is, a.Has, a.NotNull, a.Facets, a.Page = "", nil, nil, nil, nil, 0
 	}
 	limit := PageRows
 	if a.View == "chart" {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"html"
 	"io"
-	"math"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -312,32 +311,6 @@ func TestQuoteName(t *testing.T) {
 	for name, want := range map[string]string{"item": "item", "item_2": "item_2", "Item": `"Item"`, "user": `"user"`, "2nd": `"2nd"`, "select": `"select"`, `a"b`: `"a""b"`, "": `""`, "größe": `"größe"`} {
 		if got := quoteName(name); got != want {
 			t.Errorf("%q: %s", name, got)
-		}
-	}
-}
-
-func TestCharts(t *testing.T) {
-	for n, want := range map[float64]float64{0: 1, 0.3: 0.5, 1: 1, 1.1: 2, 4: 5, 70: 100, 2e9: 2e9} {
-		if got := niceStep(n); math.Abs(got-want) > want/1e9 {
-			t.Errorf("step of %v: %v", n, got)
-		}
-	}
-	g := &grid{Columns: []head{{Name: "k"}, {Name: "v", Numbers: true}}}
-	for _, v := range []storage.SQLValue{int64(-2), int64(4), nil, math.Inf(1)} {
-		g.values = append(g.values, []storage.SQLValue{"x", v})
-		g.Rows = append(g.Rows, []cell{cellOf("x"), cellOf(v)})
-	}
-	drawn := newChart(&query{Chart: "bar"}, g)
-	bars := drawn.Series[0]
-	if len(bars.Bars) != 2 || bars.Bars[0].X != 0 || bars.Bars[0].Width != drawn.Zero || bars.Bars[1].X != drawn.Zero || math.Abs(bars.Bars[1].Width-2*bars.Bars[0].Width) > 1e-9 {
-		t.Errorf("%+v", bars)
-	}
-	for _, values := range [][]float64{{1}, {5, 5, 5}, {-1e300, 1e300}, {0}, {1e-300}} {
-		s := &series{values: values}
-		c := &chart{Names: make([]string, len(values)), Series: []*series{s}}
-		c.drawLines()
-		if strings.Contains(s.Line, "NaN") || strings.Contains(s.Line, "Inf") || len(c.Ticks) > 50 {
-			t.Errorf("%v: %d ticks, %s", values, len(c.Ticks), s.Line)
 		}
 	}
 }

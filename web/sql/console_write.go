@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 
 	"trivet/internal/storage/sqlhook"
 	"trivet/pgsql/syntax"
@@ -25,6 +24,10 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
 	form := r.PostForm
+	if form.Has(keyRemove) {
+		return c.remove(w, r, v)
+	}
+
 	q := parseQuery(r.PathValue("database"), previewedOr(form))
 	q.Write = true
 	a, err := c.ask(ctx, v, q)
@@ -36,7 +39,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err != nil {
 		return err
 	}
-	if err := a.describe(ctx, p); err != nil {
+	if err := a.describe(ctx, p); err != nil || p.Unfilled && !form.Has("commit") {
 		return c.render(w, r, v, p, err)
 	}
 	if !p.Writes || q.View == "plan" {
@@ -99,17 +102,17 @@ func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 	if done.Statements > MaxWriteStatements {
 		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}
 	}
-	st := storage.SQLStatement{SQL: sql, Named: map[string]storage.SQLValue{}}
-	for _, name := range about.Named {
-		name = strings.TrimLeft(name, ":@$")
-		if value, given := a.Params[name]; given {
-			st.Named[name] = argumentOf(value)
+
+	sql = syntax.Read(a.lexicalDialect(), sql[:len(sql)-len(about.Rest)]).Text
+	if syntax.Verb(sql) == "ALTER" {
+		if err := done.countLosses(ctx, a.session, sql); err != nil {
+			return err
 		}
+		ctx = sqlhook.WithTally(ctx, nil) // it may move the rows to a new table, and drop the old one
 	}
-	if syntax.Verb(sql) == "ALTER" { // it may move the rows to a new table, and drop the old one
-		ctx = sqlhook.WithTally(ctx, nil)
-	}
-	out, _, err := a.session.Run(ctx, st, rowFunc(ignore))
+
+	sql, values := a.bound(sql)
+	out, _, err := a.session.Run(ctx, storage.SQLStatement{SQL: sql, Named: values}, rowFunc(ignore))
 	done.Rows += out.Changed
 	if out.Warning != "" {
 		done.Warnings = append(done.Warnings, out.Warning)

@@ -93,6 +93,11 @@ func (s *Service) Resume(ctx context.Context, in Schedule) error {
 	return s.Store.Schedules.Set(ctx, in)
 }
 
+// Get returns one schedule.
+func (s *Service) Get(ctx context.Context, k Key) (Schedule, error) {
+	return s.Store.Schedules.Get(ctx, k)
+}
+
 // recipients returns the canonical recipients of a schedule, by default its owner.
 func recipients(in state.Schedule) (list []string, _ error) {
 	if len(in.To) == 0 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
 	"trivet/internal/testkit/await"
@@ -184,6 +185,14 @@ func (b *Browser) inLooks(looks []Look, name string, check func(Look)) {
 		check(l)
 	}
 	b.Do("restore the size", chromedp.EmulateViewport(1280, 844))
+}
+
+// ForgetCookies ends the browser's session, as if it had expired.
+func (b *Browser) ForgetCookies() {
+	b.T.Helper()
+	if _, err := chromedp.Call(b.Ctx, network.ClearBrowserCookies, struct{}{}); err != nil {
+		b.T.Fatal(err)
+	}
 }
 
 // WithoutScript has pages be shown by a browser that runs none.

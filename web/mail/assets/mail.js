@@ -75,6 +75,7 @@ addEventListener("message", ({ source, data }) => {
   const frame = $$("iframe.html").find((f) => f.contentWindow === source);
   if (!frame || !Number.isInteger(data) || data < 0) return;
   frame.dataset.ready = "";
+  if (frame.clientWidth) frame.style.setProperty("--measured", frame.clientWidth + "px");
   heights.set(frame.src, (frame.height = Math.min(data, tallest)));
 });
 

@@ -1,5 +1,6 @@
 // @ts-check
-// Keeps the statements that were run. They stay in this browser, because they may hold personal data.
+// Keeps the statements that were run.
+import { load, store } from "asset:sql-browser-storage.js";
 
 const maxStatements = 100;
 const maxLength = 4000;
@@ -12,25 +13,22 @@ const shownLength = 200;
  * @returns {string[]}
  */
 export function remember(database, sql) {
-  const key = `trivet-sql:${database}`;
-  try {
-    const earlier = JSON.parse(localStorage.getItem(key) ?? "[]");
-    if (!sql || sql.length > maxLength) return earlier;
-    const all = [...new Set([sql, ...earlier])].slice(0, maxStatements);
-    localStorage.setItem(key, JSON.stringify(all));
-    return all;
-  } catch {
-    return []; // the browser stores nothing
-  }
+  const name = `history/${database}`;
+  const earlier = load(name) ?? [];
+  if (!sql || sql.length > maxLength) return earlier;
+
+  const all = [...new Set([sql, ...earlier])].slice(0, maxStatements);
+  store(name, all);
+  return all;
 }
 
 /**
- * historyMenu returns a menu that puts one of some statements into a field.
+ * historyMenu returns a menu of statements.
  * @param {string} title
  * @param {string[]} statements
- * @param {HTMLTextAreaElement} field
+ * @param {(sql: string) => void} choose
  */
-export function historyMenu(title, statements, field) {
+export function historyMenu(title, statements, choose) {
   const menu = Object.assign(document.createElement("details"), { className: "menu" });
   const summary = Object.assign(document.createElement("summary"), { className: "button quiet" });
   const box = document.createElement("div");
@@ -40,9 +38,7 @@ export function historyMenu(title, statements, field) {
     button.textContent = sql.length > shownLength ? `${sql.slice(0, shownLength)}…` : sql;
     button.addEventListener("click", () => {
       menu.open = false;
-      field.value = sql;
-      field.focus();
-      field.dispatchEvent(new Event("input"));
+      choose(sql);
     });
     box.append(button);
   }

@@ -2,17 +2,12 @@
 // The console's editor paints SQL, marks errors, and runs a part of a script. Without it the page
 // has a plain textarea.
 import { cancel, say } from "asset:app.js";
+import { Drafts } from "asset:sql-drafts.js";
 import { historyMenu, remember } from "asset:sql-history.js";
 import { statementAt, statementsOf, tokenize } from "asset:sql-lexer.js";
 import { Offers } from "asset:sql-offers.js";
 
 /** @typedef {import("./sql-lexer.js").Token} Token */
-
-/**
- * The server and the URL get only the part that runs. The next page's editor restores the rest.
- * @type {{text: string, from: number, to: number, start: number, end: number} | undefined}
- */
-let script;
 
 class Editor {
   paper = Object.assign(document.createElement("pre"), { className: "paint", ariaHidden: "true" });
@@ -27,6 +22,15 @@ class Editor {
     this.writes = this.form.getAttribute("method") === "post";
     element.prepend(this.paper);
     element.classList.add("live");
+
+    const { value, defaultValue } = this.field;
+    this.drafts = new Drafts(document.querySelector(".drafts"), defaultValue);
+    if (value !== defaultValue) {
+      // It was typed before this script had loaded.
+      this.drafts.add(value);
+      this.drafts.update({ typed: true });
+    }
+
     this.showHistory();
     this.restore();
     this.paint();
@@ -42,6 +46,8 @@ class Editor {
     this.field.addEventListener("input", () => {
       this.ran = { from: 0, to: Infinity };
       delete this.data.error;
+      this.drafts.update({ text: this.field.value, typed: true });
+      this.grow(16);
       this.paint();
     });
     this.field.addEventListener("scroll", () => this.paper.scrollTo(0, this.field.scrollTop));
@@ -52,10 +58,14 @@ class Editor {
     });
     // A preview holds only for the text and the parameters that it was made with.
     this.form.addEventListener("input", () => document.querySelector(".preview")?.remove(), true);
-    this.form.addEventListener("formdata", ({ formData }) => {
-      const { value: text, selectionStart: start, selectionEnd: end } = this.field;
-      script = { text, start, end, ...this.partToRun(formData.get("_view") === "plan") };
-      formData.set("sql", text.slice(script.from, script.to));
+    this.form.addEventListener("formdata", ({ formData }) => this.send(formData));
+    this.form._dialect?.addEventListener("change", () => {
+      this.drafts.update({ dialect: this.dialect });
+    });
+    // Save takes what the editor has now, even if that has not run.
+    document.forms.namedItem("save")?.addEventListener("formdata", ({ formData }) => {
+      const isPageStatement = this.ran.to !== Infinity || this.field.value === this.field.defaultValue;
+      if (!isPageStatement) this.send(formData);
     });
     const stop = /** @type {HTMLElement} */ (this.form.querySelector(".stop"));
     stop.addEventListener("click", () => {
@@ -78,16 +88,43 @@ class Editor {
     return { from: tokens[0].from, to: tokens.at(-1).to };
   }
 
+  /**
+   * send replaces the text of a form by the part that runs. The server and the URL get only that.
+   * @param {FormData} data
+   */
+  send(data) {
+    const { value, selectionStart: start, selectionEnd: end } = this.field;
+    const { from, to } = this.partToRun(data.get("_view") === "plan");
+    const sql = value.slice(from, to);
+
+    data.set("sql", sql);
+    const typed = this.drafts.current.typed || sql !== this.field.defaultValue;
+    this.drafts.update({ text: value, typed, sent: { sql, from, start, end }, dialect: undefined });
+  }
+
+  /** restore puts the rest of the draft around the page's statement. */
   restore() {
-    if (!script || script.text.slice(script.from, script.to) !== this.field.value) return;
-    const { text, from, to, start, end } = script;
-    const isPart = text !== this.field.value;
-    if (isPart) remember(this.data.database, text.trim());
-    this.ran = { from, to };
+    const { text, sql, sent, dialect } = this.drafts.current;
+    if (dialect && !sql) this.form._dialect.value = dialect;
     this.field.value = text;
-    this.field.rows = Math.max(this.field.rows, Math.min(text.split("\n").length + 1, 16));
-    if (this.writes && isPart) this.field.setSelectionRange(from, to);
-    else this.field.setSelectionRange(start, end);
+    this.grow(8);
+
+    if (sent?.sql !== sql || !text.startsWith(sql, sent.from)) {
+      if (text !== sql) delete this.data.error;
+      return;
+    }
+
+    const isPart = text !== sql;
+    if (isPart) remember(this.data.database, text.trim());
+    this.ran = { from: sent.from, to: sent.from + sql.length };
+    if (this.writes && isPart) this.field.setSelectionRange(this.ran.from, this.ran.to);
+    else this.field.setSelectionRange(sent.start, sent.end);
+  }
+
+  /** @param {number} most lines */
+  grow(most) {
+    const field = this.field;
+    while (field.rows < most && field.scrollHeight > field.clientHeight + 2) field.rows++;
   }
 
   paint() {
@@ -110,7 +147,14 @@ class Editor {
   showHistory() {
     const statements = remember(this.data.database, this.field.value.trim());
     const place = /** @type {HTMLElement} */ (this.form.querySelector(".history"));
-    place.replaceChildren(historyMenu(this.data.history, statements, this.field));
+    const choose = (/** @type {string} */ sql) => {
+      this.drafts.add(sql);
+      this.form._saved?.remove();
+      this.field.value = sql;
+      this.field.focus();
+      this.field.dispatchEvent(new Event("input"));
+    };
+    place.replaceChildren(historyMenu(this.data.history, statements, choose));
     place.hidden = !statements.length;
   }
 }

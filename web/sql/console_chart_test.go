@@ -1,0 +1,100 @@
+package sql
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+
+	"trivet/storage"
+)
+
+// chartOf draws rows whose columns are called a, b and so on.
+func chartOf(kind string, rows ...[]any) *chart {
+	sink := &pageSink{rows: rows}
+	for i := range rows[0] {
+		sink.columns = append(sink.columns, storage.SQLColumn{Name: string(rune('a' + i))})
+	}
+	return newChart(&query{Chart: kind}, (&execution{}).grid(sink))
+}
+
+func wantPrinted(t *testing.T, what string, got any, want string) {
+	t.Helper()
+	if fmt.Sprint(got) != want {
+		t.Errorf("%s: got %v, want %s", what, got, want)
+	}
+}
+
+func TestBarsBeginAtZero(t *testing.T) {
+	c := chartOf("bar", []any{"x", -1.0}, []any{"x", 3.0}, []any{"x", nil}, []any{"x", math.Inf(1)})
+	wantPrinted(t, "bars", c.Series[0].Bars, "[{0 25 -1} {25 75 3}]")
+}
+
+func TestLinesOfExtremeValues(t *testing.T) {
+	for _, values := range [][]float64{{1}, {5, 5, 5}, {-1e300, 1e300}, {0}, {1e-300}} {
+		var rows [][]any
+		for _, v := range values {
+			rows = append(rows, []any{v, v})
+		}
+		if line := chartOf("line", rows...).Series[0].Line; strings.ContainsAny(line, "NI") {
+			t.Errorf("%v: got the points %s, want finite ones", values, line)
+		}
+	}
+}
+
+func TestAxesHaveTheScaleOfTheirValues(t *testing.T) {
+	for _, test := range []struct {
+		x              []any
+		places, labels string
+	}{
+		{[]any{"2022-11-01T00:00:00+00:00", "2020-10-01T00:00:00+00:00", "2020-11-01T00:00:00+00:00"}, "[0 4 100]",
+			"[2021-01 2021-07 2022-01 2022-07]"},
+		{[]any{"2026-01", "2026-02", nil}, "[0 100]", "[2026-01 2026-02]"},
+		{[]any{"2026-03-01 08:10", "2026-03-01 08:20", "2026-03-01 09:50"}, "[0 10 100]", "[08:30 09:00 09:30]"},
+		{[]any{"2020", "2021", "2024"}, "[0 25 100]", "[2020 2021 2022 2023 2024]"},
+		{[]any{int64(2020), int64(2021), int64(2030)}, "[0 10 100]", "[2020 2022 2024 2026 2028 2030]"},
+		{[]any{"z", "y", "x"}, "[0 50 100]", "[z y x]"},
+	} {
+		var rows [][]any
+		for _, x := range test.x {
+			rows = append(rows, []any{x, 1.0})
+		}
+		c := chartOf("line", rows...)
+
+		var places []float64
+		for _, d := range c.Series[0].Dots {
+			places = append(places, math.Round(d.X))
+		}
+		wantPrinted(t, fmt.Sprint("places of ", test.x), places, test.places)
+
+		var labels []string
+		for _, l := range c.Labels {
+			labels = append(labels, l.Text)
+		}
+		wantPrinted(t, fmt.Sprint("labels of ", test.x), labels, test.labels)
+	}
+}
+
+func TestEachCategoryIsASeries(t *testing.T) {
+	for _, x := range [][2]any{{int64(2021), int64(2022)}, {int64(1), int64(2)}, {"north", "south"}} {
+		c := chartOf("bar", []any{x[0], "DE", 1.0}, []any{x[0], "FR", 2.0}, []any{x[1], "FR", 3.0})
+
+		got := []any{c.Names}
+		for _, s := range c.Series {
+			got = append(got, s.Name, s.values)
+		}
+		wantPrinted(t, "series", got, fmt.Sprintf("[%v DE map[0:1] FR map[0:2 1:3]]", x))
+	}
+}
+
+func TestValuesKeepSignificantDigits(t *testing.T) {
+	for v, want := range map[float64]string{0.0004: "0.0004", 1.0 / 3: "0.3333", 1234.56: "1234.56", -12345678: "-12.35 M", 0: "0"} {
+		wantPrinted(t, "short", short(v), want)
+	}
+
+	var ticks []string
+	for _, tick := range chartOf("line", []any{"a", 1000001.0}, []any{"b", 1000004.0}).Ticks {
+		ticks = append(ticks, tick.Value)
+	}
+	wantPrinted(t, "ticks", ticks, "[1.000001 M 1.000002 M 1.000003 M 1.000004 M]")
+}
