@@ -17,6 +17,7 @@ import (
 
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
+	"trivet/internal/base/csvfile"
 	"trivet/internal/base/printable"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
@@ -36,8 +37,10 @@ type transferOptions struct {
 func (o *transferOptions) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&o.format, "format", "",
-		"sqlite, csv or sql; default: from the file name extension")
-	f.StringVar(&o.table, "table", "", "table to read or write as CSV")
+		"sqlite, csv, xlsx or sql; default: from the file name extension")
+	f.StringVar(&o.table, "table", "", "table to read or write as CSV or as a workbook")
+	f.BoolVar(&o.csv.Lossless, "lossless", false,
+		"for CSV: the form that keeps every value; implied by a name that ends in "+csvfile.LosslessSuffix)
 	f.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	f.StringVar(&o.user, "user", "", "with --connect: account to log in as")
 	f.BoolVar(&o.stdin, "password-stdin", false,
@@ -63,19 +66,23 @@ func (o *transferOptions) resolve(
 		if at := slices.IndexFunc(csvFlags, cmd.Flags().Changed); at >= 0 {
 			return "", cli.UsageOf(cmd, fmt.Errorf("--%s applies only to CSV", csvFlags[at]))
 		}
-	case "csv":
+	case "csv", "xlsx":
+		o.csv.Lossless = o.csv.Lossless || csvfile.IsLossless(file) && !cmd.Flags().Changed("lossless")
+		if o.spreadsheet != "" && (o.csv.Lossless || o.format == "xlsx") {
+			return "", cli.UsageOf(cmd, errors.New("--spreadsheet applies neither to lossless CSV nor to a workbook"))
+		}
 		if o.table == "" {
-			return "", cli.UsageOf(cmd, errors.New("csv needs --table"))
+			return "", cli.UsageOf(cmd, errors.New(o.format+" needs --table"))
 		}
 	default:
-		return "", cli.UsageOf(cmd, errors.New("cannot tell the file format; give --format sqlite, csv or sql"))
+		return "", cli.UsageOf(cmd, errors.New("cannot tell the file format; give --format sqlite, csv, xlsx or sql"))
 	}
 	return loginPassword(cmd.Context(), c, o.sqlOptions, o.stdin)
 }
 
 func (c databaseCommands) databaseImportCommand() *cobra.Command {
 	var o transferOptions
-	cmd := cli.Command("import NAME FILE", "Import an SQLite, CSV or SQL file into a database", 2,
+	cmd := cli.Command("import NAME FILE", "Import an SQLite, CSV, Excel or SQL file into a database", 2,
 		2,
 		nil)
 	o.flags(cmd)
@@ -100,12 +107,15 @@ func (c databaseCommands) importDatabase(
 	file := sqlfile.File{Path: path, Format: o.format, Table: o.table}
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
 	target.Mail = false // the file may be somebody else's
-	if file.Format == "csv" {
+	if file.Table != "" {
 		if file.Layout, err = target.Inspect(ctx, file, o.csv.Options); err != nil {
 			return err
 		}
 		if o.csv.dryRun {
 			return c.Print(file.Layout, func(w io.Writer) { printLayout(w, file.Layout) })
+		}
+		if err := file.Layout.Undecided(); err != nil {
+			return fmt.Errorf("%w\nnothing was imported", err)
 		}
 		if err := c.confirmLayout(file.Layout); err != nil {
 			return err
@@ -164,7 +174,7 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 
 func (c databaseCommands) databaseExportCommand() *cobra.Command {
 	var o transferOptions
-	cmd := cli.Command("export NAME FILE", "Export a snapshot of a database as SQLite, CSV or SQL",
+	cmd := cli.Command("export NAME FILE", "Export a snapshot of a database as SQLite, CSV, Excel or SQL",
 		2,
 		2, nil)
 	o.flags(cmd)
@@ -201,7 +211,7 @@ func (c databaseCommands) exportDatabase(
 	bar := cli.NewProgressBar(c.Err, false)
 	whole := filepath.Join(dir, "whole")
 	result := transfer.Copied{Database: o.database}
-	file := sqlfile.File{Path: whole, Format: o.format, Table: o.table, Spreadsheet: o.spreadsheet,
+	file := sqlfile.File{Path: whole, Format: o.format, Table: o.table, Spreadsheet: o.spreadsheet, Lossless: o.csv.Lossless,
 		Omit: func(problem string) { result.Omitted = append(result.Omitted, problem) }}
 	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn), file, bar)
 	bar.End()
@@ -231,7 +241,7 @@ func syncFile(path string) error {
 
 // csvFlags lists the import and export flags that apply only to CSV.
 var csvFlags = []string{"column", "charset", "separator", "header-line", "dry-run", "spreadsheet",
-	"keep-all-rows", "skip-totals", "skip-invalid"}
+	"keep-all-rows", "skip-totals", "skip-invalid", "lossless", "all-types", "null", "sheet"}
 
 // csvOptions holds the flags that override the detected layout of a CSV file.
 type csvOptions struct {
@@ -253,6 +263,10 @@ func (o *csvOptions) flags(cmd *cobra.Command) {
 		"for CSV: also leave out the rows that only may be totals")
 	f.BoolVar(&o.SkipInvalid, "skip-invalid", false,
 		"for CSV: import the valid rows even if others are invalid")
+	f.BoolVar(&o.AllTypes, "all-types", false,
+		"for CSV: also recognise booleans, ISO times and written dates, and NA beside them as NULL")
+	f.StringArrayVar(&o.Nulls, "null", nil, "for CSV: a text that stands for NULL in every column; may be repeated")
+	f.StringVar(&o.Sheet, "sheet", "", "for a workbook: the sheet, if several have values")
 	f.BoolVar(&o.dryRun, "dry-run", false, "for CSV: only show how it would be read")
 }
 
@@ -272,8 +286,12 @@ func (f readingsFlag) Set(s string) error {
 }
 
 func printLayout(w io.Writer, l *sheet.Layout) {
-	fmt.Fprintf(w, "%d rows, column names in line %d, separator %q, charset %s\n",
-		l.Rows, l.HeaderLine, l.Separator, l.Charset)
+	fmt.Fprintf(w, "%d rows, column names in line %d", l.Rows, l.HeaderLine)
+	if l.Sheet != "" {
+		fmt.Fprintf(w, " of sheet %q\n", l.Sheet)
+	} else {
+		fmt.Fprintf(w, ", separator %q, charset %s\n", l.Separator, l.Charset)
+	}
 	if l.CharsetLine > 0 {
 		fmt.Fprintf(w, "line %d is not UTF-8; --charset selects another charset\n", l.CharsetLine)
 	}
@@ -283,13 +301,41 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 	printSkipped(w, l)
 	fmt.Fprintln(w, "COLUMN\tREAD AS\tTYPE\tBECAUSE")
 	for _, c := range l.Columns {
+		if c.Choices[0] != "" {
+			c.Reading = c.Choices[0] + " or " + c.Choices[1]
+		}
 		fmt.Fprintf(w, "%q\t%s\t%s\t%s", c.Name, c.Reading, c.Type, sql.Because(c))
 		if c.Unit != "" {
 			fmt.Fprintf(w, "; stored without %s", c.Unit)
 		}
+		if c.Missing != "" {
+			fmt.Fprintf(w, "; %q is NULL", c.Missing)
+		}
 		fmt.Fprintln(w)
 	}
 	fmt.Fprintf(w, "--column NAME=KIND reads a column as one of %s\n", sheet.Readings())
+	printPreview(w, l)
+}
+
+// printPreview prints the first values of each column as they will be stored.
+func printPreview(w io.Writer, l *sheet.Layout) {
+	fmt.Fprintln(w, "COLUMN\tFIRST VALUES")
+	for i, c := range l.Columns {
+		fmt.Fprintf(w, "%q", c.Name)
+		for _, value := range l.Preview(i, c.Reading) {
+			switch {
+			case value == nil:
+				fmt.Fprint(w, "\tNULL")
+			case c.Choices[0] != "":
+				fmt.Fprint(w, "\t?")
+			case c.Reading == sheet.Text:
+				fmt.Fprintf(w, "\t%q", *value)
+			default:
+				fmt.Fprint(w, "\t", *value)
+			}
+		}
+		fmt.Fprintln(w)
+	}
 }
 
 // confirmLayout prints the layout if any of it was guessed and, on a terminal, asks for

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,7 +21,7 @@ import (
 	"github.com/peterh/liner"
 
 	"trivet/cmd/trivet/cli"
-	"trivet/format/sheet"
+	"trivet/internal/base/csvfile"
 	"trivet/internal/base/printable"
 	"trivet/node/transfer"
 	"trivet/pgsql/syntax"
@@ -84,8 +83,6 @@ func (s *sqlShell) show(r *pgconn.ResultReader) error {
 		return err
 	case s.cli.JSON:
 		err = s.showJSON(r, columns)
-	case s.o.spreadsheet != "":
-		err = s.showSheet(r, columns)
 	case s.o.csv:
 		err = s.showCSV(r, columns)
 	default:
@@ -96,41 +93,31 @@ func (s *sqlShell) show(r *pgconn.ResultReader) error {
 }
 
 func (s *sqlShell) showCSV(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
-	w := csv.NewWriter(s.cli.Out)
-	row := make([]string, len(columns))
+	form := csvfile.Plain
+	value := func(v []byte, _ uint32) any { return string(v) }
+	if s.o.spreadsheet != "" {
+		form, _ = csvfile.Spreadsheet(s.o.spreadsheet) // the flag has been checked
+		value = sheetValue
+	}
+	w := csvfile.NewWriter(s.cli.Out, form)
+
+	row := make([]any, len(columns))
 	for i, c := range columns {
 		row[i] = c.Name
 	}
 	if err := w.Write(row); err != nil {
 		return err
 	}
+
 	for r.NextRow() {
 		for i, v := range r.Values() {
-			row[i] = string(v)
+			row[i] = value(v, columns[i].DataTypeOID)
 		}
 		if err := w.Write(row); err != nil {
 			return err
 		}
 	}
-	w.Flush()
-	return w.Error()
-}
-
-func (s *sqlShell) showSheet(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
-	w, err := sheet.NewWriter(s.cli.Out, s.o.spreadsheet)
-	if err != nil {
-		return err
-	}
-	row := make([]any, len(columns))
-	for i, c := range columns {
-		row[i] = c.Name
-	}
-	for err = w.Write(row); err == nil && r.NextRow(); err = w.Write(row) {
-		for i, v := range r.Values() {
-			row[i] = sheetValue(v, columns[i].DataTypeOID)
-		}
-	}
-	return cmp.Or(err, w.Flush())
+	return w.Flush()
 }
 
 // isNumber reports whether the values of a PostgreSQL type are numbers.

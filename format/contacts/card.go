@@ -12,6 +12,7 @@ import (
 	"trivet/format/contentline"
 	"trivet/format/recipient"
 	"trivet/format/textfile"
+	"trivet/internal/base/xlsx"
 )
 
 // Card is one entry of an address book.
@@ -64,7 +65,14 @@ var ErrFormat = errors.New("this is neither vCard nor CSV with a column of email
 
 // Read calls f for each card of a file, until f fails.
 func Read(file io.Reader, f func(Card) error) error {
-	text, err := textfile.NewReader(file, "")
+	complete := func(c Card) error { return f(c.completed()) }
+
+	stream := bufio.NewReader(file)
+	if signature, _ := stream.Peek(len(xlsx.Signature)); string(signature) == xlsx.Signature {
+		return readCSV(stream, complete)
+	}
+
+	text, err := textfile.NewReader(stream, "")
 	if err != nil {
 		return errors.Join(ErrFormat, err)
 	}
@@ -72,7 +80,6 @@ func Read(file io.Reader, f func(Card) error) error {
 	if err != nil {
 		return err
 	}
-	complete := func(c Card) error { return f(c.completed()) }
 	if bytes.Contains(bytes.ToUpper(head), []byte("BEGIN:VCARD")) {
 		return readVCards(text.Reader, text.Charset != "", complete)
 	}

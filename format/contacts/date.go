@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/xlsx"
 )
 
 var (
@@ -14,6 +15,9 @@ var (
 )
 
 var slashedDate = lazyregexp.New(`^(\d\d?)[/-](\d\d?)[/-](\d{4})$`)
+
+// serialDate matches a spreadsheet's number for a day from 1927 to 2036. Four digits would be a year.
+var serialDate = lazyregexp.New(`^[1-4]\d{4}$`)
 
 // dateOrder records whether the dates of a file put the day or the month first.
 type dateOrder struct{ dayFirst, monthFirst bool }
@@ -29,11 +33,17 @@ func (o *dateOrder) learn(cell string) {
 // parse parses a date. A date without a year gets the year 0.
 func (o dateOrder) parse(cell string) (time.Time, error) {
 	for _, layout := range []string{"2006-1-2", "--1-2", "--0102", "20060102", "2006/1/2",
-		"2.1.2006", "2.1.", "2 January 2006", "2 Jan 2006", "January 2, 2006", "Jan 2, 2006"} {
+		"2.1.2006", "2.1.", "2 January 2006", "2 Jan 2006", "January 2, 2006", "Jan 2, 2006", time.DateTime} {
 		if t, err := time.Parse(layout, cell); err == nil {
 			return t, nil
 		}
 	}
+	if serialDate.MatchString(cell) {
+		days, _ := strconv.ParseFloat(cell, 64) // the pattern has checked it
+		t, _ := xlsx.TimeOf(days)
+		return t, nil
+	}
+
 	dayFirst, dayErr := time.Parse("2006-1-2", reorder(cell, "$2-$1"))
 	monthFirst, monthErr := time.Parse("2006-1-2", reorder(cell, "$1-$2"))
 	switch {

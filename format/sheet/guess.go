@@ -24,6 +24,7 @@ type hypothesis struct {
 	Reading
 	unit        string
 	fine        bool
+	zoned       bool
 	bare        bool // a cell has no unit
 	amount      bool // the column name or a cell suggests amounts, not versions
 	version     bool // the column name suggests version numbers
@@ -43,12 +44,13 @@ func (h *hypothesis) admits(v value, cell string, line int) bool {
 	whole, fraction, _ := strings.Cut(v.text, ".")
 	h.amount = h.amount || len(whole) > 2 || strings.HasPrefix(whole, "-") || fraction == "00"
 	h.tenth = h.tenth || fraction == "10" || fraction == "20"
+	h.zoned = h.zoned || v.zoned
 	note(&h.changed, v.text != cell)
 	note(&h.unsure, v.unsure)
 	note(&h.short, len(fraction) == 1)
 	note(&h.zero, len(fraction) > 1 && strings.HasSuffix(fraction, "0"))
 	h.unit, h.fine, h.bare = cmp.Or(h.unit, v.unit), h.fine || v.fine, h.bare || v.unit == ""
-	return !v.code && (v.unit == "" || v.unit == h.unit) && !(h.unit == "%" && h.bare)
+	return (v.unit == "" || v.unit == h.unit) && !(h.unit == "%" && h.bare)
 }
 
 func (h *hypothesis) isDate() bool { return dateLayouts[h.Reading] != nil || h.Reading == serialDate }
@@ -68,6 +70,10 @@ func (h *hypothesis) sqlType() string {
 	switch {
 	case h.Reading == Text:
 		return "TEXT"
+	case h.Reading == boolean:
+		return "BOOLEAN"
+	case h.zoned:
+		return "TIMESTAMPTZ"
 	case h.isDate() && h.fine:
 		return "TIMESTAMP"
 	case h.isDate():
@@ -81,11 +87,16 @@ func (h *hypothesis) sqlType() string {
 // guess infers a column's reading by eliminating hypotheses cell by cell.
 type guess struct {
 	name     string
+	options  Options
+	target   target
 	fixed    Reason // why the reading was fixed in advance; empty if it is inferred
 	left     []*hypothesis
 	first    Cell
-	decisive Cell // the last cell that eliminated a reading
-	twofold  Cell // the first cell on which two readings differ
+	decisive Cell               // the last cell that eliminated a reading
+	twofold  Cell               // the first cell on which two readings differ
+	stray    Cell               // the first cell that has no reading in the type of the table's column
+	missing  string             // the first cell that stands for NULL unless the column is text
+	kinds    [bytesKind + 1]int // counts the other cells
 
 	sampled, numbers int // the first cells, and how many of them are numbers
 
@@ -102,13 +113,19 @@ var (
 )
 
 func newGuess(name string, o Options) *guess {
-	g := &guess{name: name, serials: serialRangeOf(name, o.Types[strings.ToLower(name)])}
-	readings := slices.DeleteFunc(Readings(), func(r Reading) bool { return r == serialDate })
-	if chosen, ok := o.Columns[name]; ok {
+	g := &guess{name: name, options: o, target: o.targetOf(name), serials: serialRangeOf(name, o.Types[strings.ToLower(name)])}
+
+	readings := g.target.readings()
+	typedFile := o.Lossless || o.Sheet != ""
+	switch chosen, ok := o.Columns[name]; {
+	case ok:
 		g.fixed, readings = Chosen, []Reading{chosen}
-	} else if textType.MatchString(o.Types[strings.ToLower(name)]) {
+	case g.target == textTarget:
 		g.fixed, readings = ByTable, []Reading{Text}
+	case o.Lossless && g.target != newColumn, typedFile && g.target != newColumn && !g.target.typed():
+		g.fixed, readings = asStored, []Reading{Text}
 	}
+
 	for _, r := range readings {
 		g.left = append(g.left, &hypothesis{Reading: r, amount: amountName.MatchString(name),
 			version: versionName.MatchString(name)})
@@ -116,49 +133,107 @@ func newGuess(name string, o Options) *guess {
 	return g
 }
 
+// isNull reports whether a cell says nothing about its column's reading.
+func (g *guess) isNull(cell string) bool {
+	return strings.TrimSpace(cell) == "" || slices.Contains(g.options.Nulls, cell) || g.isMissing(cell)
+}
+
+func (g *guess) isMissing(cell string) bool {
+	return g.options.AllTypes && !g.options.Lossless && g.target.isMissing(cell)
+}
+
 // check returns an error if a cell does not fit the reading chosen for its column.
-func (g *guess) check(cell string, line int) error {
-	if g.fixed != Chosen || strings.TrimSpace(cell) == "" {
+func (g *guess) check(cell string, kind kind, line int) error {
+	if g.fixed != Chosen || g.isNull(cell) {
 		return nil
 	}
-	if _, ok := g.left[0].read(cell); !ok {
+	if _, ok := g.left[0].readTyped(cell, kind); !ok {
 		return misfit(g.name, g.left[0].Reading, cell, line)
 	}
 	return nil
 }
 
 // add updates the hypotheses with a cell that has passed check.
-func (g *guess) add(cell string, line int) {
-	if strings.TrimSpace(cell) == "" {
+func (g *guess) add(cell string, kind kind, line int) {
+	if g.missing == "" && g.isMissing(cell) {
+		g.missing = cell
+	}
+	if g.isNull(cell) && (kind != textKind || !g.options.Lossless) {
 		return
 	}
-	g.noSerials = g.noSerials || !g.serials.contains(cell)
+
+	g.kinds[kind]++
+	g.noSerials = g.noSerials || g.options.Lossless || !g.serials.contains(cell)
 	if g.sampled < sampleSize {
-		if g.sampled++; isNumber(cell) {
+		g.sampled++
+		if isNumber(cell) {
 			g.numbers++
 		}
 	}
-	if g.first.Line != 0 && g.left[0].Reading == Text {
+
+	if g.first.Line == 0 || g.left[0].Reading != Text {
+		g.eliminate(cell, kind, line)
+	}
+}
+
+// eliminate drops the hypotheses that a cell contradicts.
+func (g *guess) eliminate(cell string, kind kind, line int) {
+	fits := func(r Reading) bool {
+		_, ok := r.readTyped(cell, kind)
+		return ok && r != Text
+	}
+	if g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits) {
+		g.stray = cmp.Or(g.stray, cellAt(line, cell))
 		return
 	}
-	before, other := len(g.left), ""
+
+	before := len(g.left)
+	other := ""
 	g.left = slices.DeleteFunc(g.left, func(h *hypothesis) bool {
 		if h.Reading == Text {
 			return false
 		}
-		v, ok := h.read(cell)
-		if !ok || !h.admits(v, cell, line) && g.fixed == "" {
+
+		v, ok := h.readTyped(cell, kind)
+		if !ok || !(h.admits(v, cell, line) && g.mayGuess(h, v, cell, kind)) && g.fixed == "" {
 			return true
 		}
-		if other = cmp.Or(other, v.text); other != v.text && g.twofold.Line == 0 {
+
+		other = cmp.Or(other, v.text)
+		if other != v.text && g.twofold.Line == 0 {
 			g.twofold = cellAt(line, cell)
 		}
 		return false
 	})
+
 	if len(g.left) < before || g.first.Line == 0 {
 		g.decisive = cellAt(line, cell)
 		g.first = cmp.Or(g.first, g.decisive)
 	}
+}
+
+// mayGuess reports whether a cell may become v without the user's choice.
+func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
+	switch {
+	case g.target.typed():
+		return true
+	case g.options.Lossless && kind == textKind:
+		return h.isDate() && v.text == cell
+	}
+	return !v.code && (!v.extended || g.options.AllTypes && g.target == newColumn)
+}
+
+// doubt is like [hypothesis.doubt], but knows the types of the table and of the file's cells.
+func (g *guess) doubt(h *hypothesis) Cell {
+	switch isNumber := h.Reading == DecimalPoint || h.Reading == DecimalComma; {
+	case g.fixed != "", g.target.typed():
+		return Cell{}
+	case isNumber && g.kinds[textKind] > 0:
+		return g.first
+	case isNumber && g.kinds[numberKind] > 0:
+		return Cell{}
+	}
+	return h.doubt()
 }
 
 func misfit(column string, r Reading, cell string, line int) error {
@@ -178,6 +253,8 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 		reason, cell = g.fixed, Cell{}
 	case g.first.Line == 0:
 		h, reason = text, Empty
+	case g.target.typed() && h == text && g.twofold.Line != 0: // other cells contradict each other
+		reason, cell = Ambiguous, g.twofold
 	case twofold && inFile[h.Reading] != inFile[g.left[1].Reading]:
 		if reason, cell = ByOthers, g.twofold; !inFile[h.Reading] {
 			h = g.left[1]
@@ -190,12 +267,33 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 	case h == text && (cell != g.first || 2*g.numbers > g.sampled && !isNumber(cell.Text)):
 		reason = Mixed
 	}
-	if doubt := h.doubt(); doubt.Line != 0 && g.fixed == "" {
+	if doubt := g.doubt(h); doubt.Line != 0 {
 		h, reason, cell = text, Ambiguous, doubt
 	}
-	if reason == ByCell && !g.noSerials {
-		reason, cell = maybeSerial, g.first
+	if g.stray.Line != 0 && (reason == ByCell || reason == Empty) {
+		reason, cell = Mixed, g.stray
 	}
-	return Column{Name: g.name, Reading: h.Reading, Type: h.sqlType(), Unit: h.unit,
-		Converted: h.changed.Line != 0, Reason: reason, Cell: cell}
+	if !g.noSerials && (reason == ByCell || reason == Mixed && g.first.Line == 0) {
+		reason, cell = maybeSerial, cmp.Or(g.first, g.stray)
+	}
+	return g.describe(h, reason, cell)
+}
+
+// describe returns the column for a decision.
+func (g *guess) describe(h *hypothesis, reason Reason, cell Cell) Column {
+	c := Column{Name: g.name, Reading: h.Reading, Type: h.sqlType(), Unit: h.unit, Converted: h.changed.Line != 0,
+		Reason: reason, Cell: cell, target: g.target}
+	c.binary = strings.EqualFold(g.options.Types[strings.ToLower(g.name)], "blob")
+
+	if h.Reading != Text || g.target.typed() {
+		c.Missing = g.missing
+	}
+	if g.kinds[bytesKind] > 0 {
+		c.Type = "BLOB"
+	}
+	if reason == Ambiguous && h.Reading == Text && g.target.typed() {
+		c.Choices = [2]Reading(g.target.readings())
+		c.Type = strings.ToUpper(g.options.Types[strings.ToLower(g.name)])
+	}
+	return c
 }

@@ -6,8 +6,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-
-	"trivet/internal/base/lazyregexp"
 )
 
 // Options overrides the automatic detection.
@@ -23,9 +21,12 @@ type Options struct {
 	SkipInvalid bool
 	// SkipTotals leaves out the rows that would be [Layout].Suspects.
 	SkipTotals bool
+	// AllTypes also guesses booleans, ISO 8601 times, more written dates and long fractions, and reads NA
+	// and the like as NULL beside them. It always holds for workbooks and lossless CSV.
+	AllTypes bool
+	// Nulls lists texts that stand for NULL in every column.
+	Nulls []string
 }
-
-var textType = lazyregexp.New(`(?i)text|char|clob`)
 
 // Layout describes how a file is read.
 type Layout struct {
@@ -45,8 +46,11 @@ type Layout struct {
 	// SkipInvalid is copied from the [Options].
 	SkipInvalid bool `json:"-"`
 
-	given   Dialect
-	renamed bool // a column name was missing, duplicated or numeric
+	given      Dialect
+	nulls      []string
+	emptyTexts bool // the file tells them from NULL by quotes, as PostgreSQL does
+	sample     []record
+	renamed    bool // a column name was missing, duplicated or numeric
 }
 
 // Column describes how a column is read, and why.
@@ -58,8 +62,15 @@ type Column struct {
 	Converted bool    `json:"converted"`      // conversion changes some cells
 	Reason    Reason  `json:"reason"`
 	Cell
+	// Missing is the first text, such as NA, that is read as NULL.
+	Missing string `json:"missing,omitempty"`
+	// Choices are two readings between which the user must choose, because the table's column would take
+	// one of them unasked. They are empty otherwise.
+	Choices [2]Reading `json:"choices,omitzero"`
 
-	field int
+	field  int
+	target target
+	binary bool // the table's column is a BLOB
 }
 
 // Reason explains the choice of a column's reading.
@@ -74,6 +85,7 @@ const (
 	maybeSerial Reason = "serial"    // the cell is read as a number, but may be a spreadsheet's date
 	Chosen      Reason = "chosen"    // by [Options].Columns
 	ByTable     Reason = "table"     // by [Options].Types
+	asStored    Reason = "stored"    // the file and the table both give the type, so nothing is converted
 	Empty       Reason = "empty"     // there are no cells
 )
 
@@ -87,7 +99,7 @@ func (l *Layout) Guessed() bool {
 	return l.CharsetLine != 0 || l.HeaderLine > max(l.given.HeaderLine, 1) || l.EmptyRows > 0 ||
 		len(l.Skipped) > 0 || len(l.Suspects) > 0 || l.Suspect.Line+l.SuspectHeader.Line != 0 || l.renamed ||
 		slices.ContainsFunc(l.Columns, func(c Column) bool {
-			return c.Doubtful() || c.Converted && c.Reason != Chosen
+			return c.Doubtful() || c.Missing != "" || c.Converted && c.Reason != Chosen
 		})
 }
 
@@ -97,19 +109,24 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	given := o.Dialect
+	o.Dialect = r.Dialect
+	o.AllTypes = o.AllTypes || o.Lossless || o.Sheet != ""
+
 	names := namesOf(header)
 	if err := o.check(names); err != nil {
 		return nil, err
 	}
-	l, guesses := &Layout{given: o.Dialect, SkipInvalid: o.SkipInvalid}, make([]*guess, len(names))
+	l, guesses := &Layout{given: given, nulls: o.Nulls, SkipInvalid: o.SkipInvalid}, make([]*guess, len(names))
 	for i, name := range names {
 		guesses[i] = newGuess(name, o)
 	}
-	s := &sieve{layout: l, header: header, skipsTotals: o.SkipTotals, keep: func(row []string, line int) error {
-		return l.addRow(guesses, row, line)
+	s := &sieve{layout: l, header: header, skipsTotals: o.SkipTotals, keep: func(row record) error {
+		return l.addRow(guesses, row)
 	}}
 	add := s.add
-	if o.KeepAllRows {
+	if o.KeepAllRows || o.Lossless {
 		add = s.keep
 	}
 	err = r.rows(add, l.skipInvalid)
@@ -123,20 +140,29 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 		return nil, err
 	}
 	l.Dialect, l.CharsetLine, l.EmptyRows = r.Dialect, r.CharsetLine, r.EmptyRows
+	l.emptyTexts = !r.overquoted && len(header) > 1
 	l.decide(header, guesses)
+	if len(l.Columns) == 0 {
+		return nil, errors.New("the file has no header row")
+	}
 	return l, nil
 }
 
 // addRow feeds a row to the guesses, or marks it invalid if a cell does not fit a chosen reading.
-func (l *Layout) addRow(guesses []*guess, row []string, line int) error {
+func (l *Layout) addRow(guesses []*guess, row record) error {
 	for i, g := range guesses {
-		if err := g.check(row[i], line); err != nil {
-			return l.skipInvalid(line, err)
+		if err := g.check(row.fields[i], row.kind(i), row.line); err != nil {
+			return l.skipInvalid(row.line, err)
 		}
 	}
+
 	l.Rows++
+	if len(l.sample) < sampleRows && row.size() < lookAheadBytes {
+		l.sample = append(l.sample, row.clone())
+	}
+
 	for i, g := range guesses {
-		g.add(row[i], line)
+		g.add(row.fields[i], row.kind(i), row.line)
 	}
 	return nil
 }
@@ -157,7 +183,10 @@ func open(file io.Reader, d Dialect) (r *Reader, header []string, err error) {
 		return nil, nil, fmt.Errorf("the file has more than %d columns", MaxColumns)
 	}
 	for _, name := range record {
-		header = append(header, strings.TrimSpace(name))
+		if !r.Lossless {
+			name = strings.TrimSpace(name)
+		}
+		header = append(header, name)
 	}
 	return r, header, err
 }
@@ -201,52 +230,11 @@ func (l *Layout) decide(header []string, guesses []*guess) {
 		}
 	}
 	for i, g := range guesses {
-		if header[i] != "" || g.first.Line != 0 {
+		if header[i] != "" || g.sampled > 0 || g.missing != "" {
 			c := g.column(inFile, l.Separator)
 			c.field = i
 			l.Columns = append(l.Columns, c)
 			l.renamed = l.renamed || c.Name != header[i] || isNumber(c.Name)
 		}
 	}
-}
-
-// Each reads the inspected file and calls f for each row, with one cell per entry of Columns. The
-// row is valid until f returns.
-func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
-	return l.EachLine(file, func(row []string, _ int) error { return f(row) })
-}
-
-// EachLine is like [Layout.Each] but also passes each row's line number.
-func (l *Layout) EachLine(file io.Reader, f func(row []string, line int) error) error {
-	r, header, err := open(file, l.given)
-	if err != nil {
-		return err
-	}
-	if len(header) <= l.Columns[len(l.Columns)-1].field {
-		return errors.New("the file changed while it was read")
-	}
-	out := make([]string, len(l.Columns))
-	return r.rows(func(row []string, line int) error {
-		if l.skips(line) {
-			return nil
-		}
-		for i, c := range l.Columns {
-			switch out[i] = row[c.field]; {
-			case c.Reading != Text && strings.TrimSpace(out[i]) == "":
-				out[i] = ""
-			case c.Converted:
-				v, ok := c.Reading.read(out[i])
-				if !ok {
-					return misfit(c.Name, c.Reading, out[i], line)
-				}
-				out[i] = v.text
-			}
-		}
-		return f(out, line)
-	}, func(line int, problem error) error {
-		if l.skips(line) {
-			return nil
-		}
-		return problem
-	})
 }

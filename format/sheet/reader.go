@@ -1,6 +1,7 @@
 package sheet
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/csv"
@@ -11,6 +12,8 @@ import (
 	"unicode/utf8"
 
 	"trivet/format/textfile"
+	"trivet/internal/base/csvfile"
+	"trivet/internal/base/xlsx"
 	"trivet/storage/message"
 )
 
@@ -24,8 +27,11 @@ const (
 // Dialect describes a CSV file's format. Unset fields are detected.
 type Dialect struct {
 	Charset    string `json:"charset"`
-	Separator  string `json:"separator"`   // one character, or "tab"
-	HeaderLine int    `json:"header_line"` // from 1; earlier lines are skipped
+	Separator  string `json:"separator"`       // one character, or "tab"
+	HeaderLine int    `json:"header_line"`     // from 1; earlier lines are skipped
+	Sheet      string `json:"sheet,omitempty"` // of a workbook
+	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped.
+	Lossless bool `json:"lossless,omitempty"`
 }
 
 // Reader reads the records of a file, from its header on.
@@ -35,16 +41,42 @@ type Reader struct {
 	EmptyRows   int   // empty rows skipped so far
 	MaxRecord   int64 // bytes; it may be lowered
 
-	csv   *csv.Reader
-	limit io.LimitedReader // bounds the size of one record
-	width int              // number of header fields
+	next  func() (record, error)
+	width int // number of header fields
+
+	// These are for CSV of other programs.
+	csv        *csv.Reader
+	input      *fieldLimiter
+	fenced     bool             // it is in a code block
+	overquoted bool             // a field has quotes that it does not need
+	limit      io.LimitedReader // bounds the size of one record
 }
 
-// NewReader detects the dialect from the beginning of a file and returns a reader.
+// NewReader detects the dialect from the beginning of a file and returns a reader. The file may
+// also be an Excel workbook.
 func NewReader(file io.Reader, d Dialect) (*Reader, error) {
+	stream := bufio.NewReader(file)
+	signature, _ := stream.Peek(len(xlsx.Signature)) // the next read meets the error again
+
+	switch {
+	case string(signature) == xlsx.Signature:
+		book, err := openWorkbook(file, stream)
+		if err != nil {
+			return nil, err
+		}
+		return newWorkbookReader(book, d)
+	case d.Sheet != "":
+		return nil, errors.New("the file is no workbook, so it has no sheets")
+	case d.Lossless:
+		return newLosslessReader(stream), nil
+	}
+	return newCSVReader(stream, d)
+}
+
+func newCSVReader(file io.Reader, d Dialect) (*Reader, error) {
 	text, err := textfile.NewReader(file, d.Charset)
 	if errors.Is(err, textfile.ErrBinary) {
-		err = fmt.Errorf("%w: save the spreadsheet as 'CSV UTF-8'", err)
+		err = fmt.Errorf("%w: save the spreadsheet as 'CSV UTF-8', or as .xlsx without a password", err)
 	}
 	if err != nil {
 		return nil, err
@@ -56,7 +88,8 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	if len(head) == 0 {
 		return nil, errors.New("the file is empty")
 	}
-	found, err := sniff(head, d)
+	opening := openingFence(head)
+	found, err := sniff(blankLines(head, opening), d)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +99,10 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 	r := &Reader{MaxRecord: maxRecord, limit: io.LimitedReader{R: io.MultiReader(blank, text)}}
 	r.Charset, r.HeaderLine = cmp.Or(text.Charset, "utf-8"), found.line
 	r.Separator = strings.Replace(string(found.separator), "\t", "tab", 1)
-	r.csv = csv.NewReader(&fieldLimiter{r: &r.limit, separator: string(found.separator)[0]})
+	r.next = r.nextCSV
+	r.fenced = opening > 0
+	r.input = &fieldLimiter{r: &r.limit, separator: string(found.separator)[0]}
+	r.csv = csv.NewReader(r.input)
 	r.csv.Comma, r.csv.TrimLeadingSpace = found.separator, found.spaced
 	r.csv.FieldsPerRecord, r.csv.ReuseRecord = -1, true
 	_, err = text.Discard(len(title))
@@ -77,41 +113,96 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 // call. Empty rows are skipped, except in a single-column table, which has no other way to write
 // NULL.
 func (r *Reader) Next() (record []string, line int, err error) {
-	for {
-		r.limit.N = r.MaxRecord
-		if record, err = r.csv.Read(); r.limit.N <= 0 {
-			err = fmt.Errorf("a record is longer than %d MiB; is a quotation mark missing?",
-				r.MaxRecord>>20)
-		}
-		if err != nil {
-			return nil, 0, err
-		}
-		if filled(record) > 0 || r.width == 1 {
-			break
-		}
-		r.EmptyRows++
-	}
-	line, _ = r.csv.FieldPos(0)
-	r.width = cmp.Or(r.width, len(record))
-	for i, field := range record {
-		if !utf8.ValidString(field) {
-			record[i] = message.DecodeRaw("", field)
-			r.Charset, r.CharsetLine = "windows-1252", cmp.Or(r.CharsetLine, line)
-		}
-	}
-	return record, line, nil
+	row, err := r.nextRecord()
+	return row.fields, row.line, err
 }
 
-// fieldLimiter fails on a record with too many fields, each of which costs csv.Reader 40 bytes.
+func (r *Reader) nextRecord() (record, error) {
+	row, err := r.next()
+	if err != nil {
+		return record{}, err
+	}
+
+	r.width = cmp.Or(r.width, len(row.fields))
+	return row, nil
+}
+
+func (r *Reader) nextCSV() (record, error) {
+	row, err := r.readCSV()
+	for err == nil && filled(row.fields) == 0 && r.width != 1 {
+		r.EmptyRows++
+		row, err = r.readCSV()
+	}
+	if err != nil {
+		return row, err
+	}
+
+	if r.fenced && len(row.fields) == 1 && fence.MatchString(row.fields[0]) {
+		if _, err := r.readCSV(); err != io.EOF {
+			return row, fmt.Errorf("text follows the code block that ends in line %d; remove it", row.line)
+		}
+		return row, io.EOF
+	}
+
+	for i, field := range row.fields {
+		if !utf8.ValidString(field) {
+			row.fields[i] = message.DecodeRaw("", field)
+			r.Charset, r.CharsetLine = "windows-1252", cmp.Or(r.CharsetLine, row.line)
+		}
+	}
+	return row, nil
+}
+
+func (r *Reader) readCSV() (row record, err error) {
+	r.limit.N = r.MaxRecord
+	row.fields, err = r.csv.Read()
+	text := r.input.take(r.csv.InputOffset())
+	if r.limit.N <= 0 {
+		err = fmt.Errorf("a record is longer than %d MiB; is a quotation mark missing?", r.MaxRecord>>20)
+	}
+	if err != nil {
+		return row, err
+	}
+
+	row.line, _ = r.csv.FieldPos(0)
+	if !r.overquoted && bytes.IndexByte(text, '"') >= 0 {
+		r.noteQuotes(&row, text)
+	}
+	return row, nil
+}
+
+// noteQuotes finds the quoted fields of a record in its text.
+func (r *Reader) noteQuotes(row *record, text []byte) {
+	quoted, _, err := csvfile.NewReader(bytes.NewReader(bytes.TrimLeft(text, "\r\n"))).Next()
+	if err != nil || r.Separator != "," || len(quoted) != len(row.fields) {
+		r.overquoted = true
+		return
+	}
+
+	row.kinds = make([]kind, len(quoted))
+	for i, f := range quoted {
+		if f.Quoted && f.Text == "" {
+			row.kinds[i] = quotedEmpty
+		}
+		r.overquoted = r.overquoted || f.Quoted && !csvfile.NeedsQuotes(f.Text)
+	}
+}
+
+// fieldLimiter fails on a record with too many fields, each of which costs csv.Reader 40 bytes. It also
+// keeps the text of the records, since csv.Reader does not tell which fields were quoted.
 type fieldLimiter struct {
 	r         io.Reader
 	separator byte
 	quoted    bool
 	fields    int
+
+	text   []byte // from offset on
+	offset int64
 }
 
 func (l *fieldLimiter) Read(p []byte) (int, error) {
 	n, err := l.r.Read(p)
+	l.text = append(l.text, p[:n]...)
 	for i, c := range p[:n] {
 		switch {
 		case c == '"':
@@ -128,6 +219,14 @@ func (l *fieldLimiter) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// take returns the text that is left before an offset.
+func (l *fieldLimiter) take(offset int64) []byte {
+	taken := l.text[:offset-l.offset]
+	l.text = l.text[len(taken):]
+	l.offset = offset
+	return taken
+}
+
 func filled(record []string) (n int) {
 	for _, field := range record {
 		if strings.TrimSpace(field) != "" {
@@ -140,10 +239,10 @@ func filled(record []string) (n int) {
 // rows calls f for each record below the header, and invalid for each line of a record that is
 // malformed or does not fit the header.
 func (r *Reader) rows(
-	f func(row []string, line int) error, invalid func(line int, problem error) error,
+	f func(record) error, invalid func(line int, problem error) error,
 ) error {
 	for {
-		row, line, err := r.Next()
+		row, err := r.nextRecord()
 		switch wrong, isWrong := errors.AsType[*csv.ParseError](err); {
 		case errors.Is(err, io.EOF):
 			return nil
@@ -154,12 +253,13 @@ func (r *Reader) rows(
 					wrong.StartLine))
 			}
 		case err != nil:
-		case len(row) < r.width || filled(row[r.width:]) > 0:
-			err = invalid(line, fmt.Errorf(
+		case len(row.fields) < r.width || filled(row.fields[r.width:]) > 0:
+			err = invalid(row.line, fmt.Errorf(
 				"wrong number of fields: line %d has %d, the header in line %d has %d",
-				line, len(row), r.HeaderLine, r.width))
+				row.line, len(row.fields), r.HeaderLine, r.width))
 		default:
-			err = f(row[:r.width], line)
+			row.fields = row.fields[:r.width]
+			err = f(row)
 		}
 		if err != nil {
 			return err

@@ -7,20 +7,11 @@ import (
 	"time"
 
 	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/xlsx"
 )
 
 // Spreadsheets store a date as a serial number of days, and export that number if the cell has lost
 // its format.
-
-// serialEpoch is day 0. Programs disagree about the days before firstSerial, because Excel counts a
-// 29 February 1900.
-var serialEpoch = time.Date(1899, 12, 30, 0, 0, 0, 0, time.UTC)
-
-const (
-	firstSerial = 61        // 1900-03-01
-	endSerial   = 2_958_466 // 10000-01-01
-	daySeconds  = 24 * 60 * 60
-)
 
 var (
 	serialNumber = lazyregexp.New(`^[1-9]\d*([.,]\d+)?$`)
@@ -41,10 +32,12 @@ func parseSerial(cell string) float64 {
 
 func readSerial(cell string) (value, bool) {
 	days := parseSerial(cell)
-	if days < firstSerial || days >= endSerial {
+	t, ok := xlsx.TimeOf(days)
+	if !ok {
 		return value{}, false
 	}
-	t := time.Unix(serialEpoch.Unix()+int64(math.Round(days*daySeconds)), 0).UTC()
+
+	t = t.Round(time.Second)
 	if days == math.Trunc(days) {
 		return value{text: t.Format(time.DateOnly)}, true
 	}

@@ -20,7 +20,7 @@ const (
 type sieve struct {
 	layout *Layout
 	header []string
-	keep   func(row []string, line int) error
+	keep   func(record) error
 
 	skipsTotals bool // also the doubtful ones
 
@@ -32,11 +32,9 @@ type sieve struct {
 	subtotals []record // they wait for the last row
 }
 
-func (s *sieve) add(row []string, line int) error {
-	s.held = append(s.held, record{slices.Clone(row), line})
-	for _, cell := range row {
-		s.bytes += len(cell)
-	}
+func (s *sieve) add(row record) error {
+	s.held = append(s.held, row.clone())
+	s.bytes += row.size()
 	if !s.started && len(s.held) < lookAheadRows && s.bytes < lookAheadBytes {
 		return nil
 	}
@@ -94,7 +92,7 @@ func (s *sieve) judge(r record, isLast bool) error {
 		s.subtotals = append(s.subtotals, r)
 		return nil
 	}
-	return s.keep(r.fields, r.line)
+	return s.keep(r)
 }
 
 var (
@@ -128,8 +126,8 @@ func isUnit(cell string) bool {
 // isValue reports whether a cell is a number or a date.
 func isValue(cell string) bool {
 	return slices.ContainsFunc(Readings(), func(r Reading) bool {
-		_, ok := r.read(cell)
-		return ok && r != Text
+		v, ok := r.read(cell)
+		return ok && r != Text && !v.extended
 	})
 }
 

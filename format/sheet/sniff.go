@@ -66,7 +66,28 @@ func onlyNumbers(head []byte) bool {
 
 type record struct {
 	fields []string
+	kinds  []kind // may be shorter than fields
 	line   int
+}
+
+func (r record) kind(field int) kind {
+	if field >= len(r.kinds) {
+		return unknownKind
+	}
+	return r.kinds[field]
+}
+
+func (r record) size() (bytes int) {
+	for _, cell := range r.fields {
+		bytes += len(cell)
+	}
+	return bytes
+}
+
+// clone returns a record that outlasts the next one.
+func (r record) clone() record {
+	r.fields = slices.Clone(r.fields)
+	return r
 }
 
 // sample returns the first records that are not empty.
@@ -79,7 +100,7 @@ func sample(head []byte, separator rune) (records []record) {
 			break
 		}
 		if line, _ := r.FieldPos(0); filled(fields) > 0 {
-			records = append(records, record{fields, line})
+			records = append(records, record{fields: fields, line: line})
 		}
 	}
 	return records

@@ -126,7 +126,7 @@ func (s *sieve) finish() error {
 	}
 
 	for _, r := range s.subtotals {
-		if err := s.keep(r.fields, r.line); err != nil {
+		if err := s.keep(r); err != nil {
 			return err
 		}
 	}

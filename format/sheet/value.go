@@ -1,6 +1,8 @@
 package sheet
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -20,11 +22,12 @@ const (
 	MonthFirst   Reading = "date-mdy"
 	YearFirst    Reading = "date-ymd"
 	serialDate   Reading = "date-serial" // 46095; never guessed
+	boolean      Reading = "boolean"
 )
 
 // Readings returns all readings.
 func Readings() []Reading {
-	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, Text}
+	return []Reading{DecimalPoint, DecimalComma, DayFirst, MonthFirst, YearFirst, serialDate, boolean, Text}
 }
 
 // value is a parsed cell.
@@ -34,6 +37,21 @@ type value struct {
 	fine   bool   // the value has a fraction or a time of day
 	code   bool   // converting to a number would lose data: 007, +49, twenty digits
 	unsure bool   // the text may not be this type: 555 123 456, 10.100.200.250, a two-digit year
+	zoned  bool   // the time has an offset from UTC
+	// extended marks a spelling that scripts get as text; see [Options].AllTypes.
+	extended bool
+}
+
+// readTyped is like read for a cell whose type the file may give. Its spelling then leaves no doubt.
+func (r Reading) readTyped(cell string, k kind) (value, bool) {
+	switch {
+	case k == numberKind && (r == DecimalPoint || r == DecimalComma):
+		_, err := strconv.ParseInt(cell, 10, 64)
+		return value{text: cell, fine: err != nil}, true
+	case k == timeKind && dateLayouts[r] != nil:
+		return YearFirst.read(cell)
+	}
+	return r.read(cell)
 }
 
 func (r Reading) read(cell string) (value, bool) {
@@ -42,12 +60,42 @@ func (r Reading) read(cell string) (value, bool) {
 		return value{text: cell}, true
 	case serialDate:
 		return readSerial(cell)
+	case boolean:
+		return readBoolean(cell)
 	case DecimalPoint:
 		return readNumber(strings.TrimSpace(cell), ".")
 	case DecimalComma:
 		return readNumber(strings.TrimSpace(cell), ",")
 	}
-	return readDate(cell, dateLayouts[r])
+
+	if v, ok := readDate(cell, dateLayouts[r]); ok {
+		return v, true
+	}
+	if r == YearFirst {
+		return readISOTime(strings.TrimSpace(cell))
+	}
+
+	v, ok := readDate(ordinal.ReplaceAllString(cell, "$1"), writtenDates[r])
+	v.extended = true
+	return v, ok
+}
+
+// falseAndTrue holds pairs of words. Those from clearBooleans on have other meanings too.
+var falseAndTrue = strings.Fields("false true  no yes  falsch wahr  faux vrai  falso verdadero  nein ja  non oui  f t  n y  0 1")
+
+const clearBooleans = 14
+
+func readBoolean(cell string) (value, bool) {
+	i := slices.Index(falseAndTrue, strings.ToLower(strings.TrimSpace(cell)))
+	return value{text: strconv.Itoa(i % 2), code: i >= clearBooleans, extended: true}, i >= 0
+}
+
+// missingTexts stand for NULL among numbers, dates and booleans.
+var missingTexts = strings.Fields(`NA N/A n/a #N/A n.a. NaN nan NULL null None \N - – ? .`)
+
+// isMissing reports whether a cell is one of missingTexts. An existing column may store NaN.
+func (t target) isMissing(cell string) bool {
+	return slices.Contains(missingTexts, strings.TrimSpace(cell)) && (cell != "NaN" || t != numberTarget)
 }
 
 func isNumber(cell string) bool {
@@ -70,6 +118,9 @@ var (
 
 // The number of digits that SQLite's integers and reals hold exactly.
 const integerDigits, realDigits = 18, 15
+
+// floatDigits is the most significant digits with which programs print a floating-point number.
+const floatDigits = 17
 
 func readNumber(cell, mark string) (v value, ok bool) {
 	start, end := strings.IndexFunc(cell, isDigit), strings.LastIndexFunc(cell, isDigit)+1
@@ -97,7 +148,8 @@ func readNumber(cell, mark string) (v value, ok bool) {
 		v.text = whole + "." + fraction + power
 	}
 	v.code = len(whole) > 1 && whole[0] == '0' || len(whole) > integerDigits ||
-		v.fine && len(whole)+len(fraction) > realDigits || cell == "-0"
+		v.fine && len(strings.TrimLeft(whole+fraction, "0")) > floatDigits || cell == "-0"
+	v.extended = v.fine && len(whole)+len(fraction) > realDigits
 	v.unsure = v.unsure || sign == "+" || sign != "" && end < len(cell)
 	switch sign {
 	case "-", "−", "–", "()":
@@ -131,7 +183,27 @@ var (
 		YearFirst:  {"2006-1-2", "2006/1/2", "2006.01.02"},
 	}
 	clockLayouts = []string{"15:04:05", "15:04", "3:04:05 PM", "3:04 PM"}
+
+	writtenDates = map[Reading][]string{
+		DayFirst: {"2 Jan 2006", "2 January 2006", "2. Jan 2006", "2. January 2006", "2 Jan, 2006", "2 January, 2006",
+			"2Jan2006", "2/Jan/2006", "Mon, 2 Jan 2006", "Mon 2 Jan 2006", "Monday, 2 January 2006"},
+		MonthFirst: {"Jan 2 2006", "January 2 2006", "Jan 2, 2006", "January 2, 2006", "Jan. 2, 2006", "Jan-2-2006",
+			"Mon Jan 2 2006", "Mon, Jan 2, 2006", "Monday, January 2, 2006"},
+	}
+	ordinal = lazyregexp.New(`(\d)(st|nd|rd|th)\b`)
+	isoTime = lazyregexp.New(`^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$`)
 )
+
+// readISOTime reads a time of ISO 8601, which SQL takes as it is.
+func readISOTime(cell string) (value, bool) {
+	parts := isoTime.FindStringSubmatch(cell)
+	if parts == nil {
+		return value{}, false
+	}
+
+	_, ok := readDate(parts[1]+" "+parts[2], dateLayouts[YearFirst])
+	return value{text: cell, fine: true, zoned: parts[3] != "", extended: true}, ok
+}
 
 func readDate(cell string, layouts []string) (value, bool) {
 	date, clock := strings.TrimSpace(cell), ""

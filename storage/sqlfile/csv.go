@@ -13,8 +13,10 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/csvfile"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/csvtype"
+	"trivet/internal/storage/tablefile"
 	"trivet/pgsql/syntax"
 )
 
@@ -40,13 +42,13 @@ func Inspect(ctx context.Context, to Peer, file File, o sheet.Options) (*sheet.L
 	defer in.Close()
 	defer context.AfterFunc(ctx, func() { in.Close() })()
 	l, err := sheet.Inspect(in, o)
-	if err == nil && !postgreSQL {
+	if err == nil && !postgreSQL && !o.AllTypes && l.Sheet == "" {
 		csvtype.KeepISODatesAsText(l)
 	}
 	return l, err
 }
 
-// fillFromCSV creates a table from a CSV file. An empty cell becomes NULL. Other cells stay text,
+// fillFromCSV creates a table from a CSV file or a workbook. Most cells stay text,
 // so that the final target table decides their types.
 func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout) (err error) {
 	if l == nil {
@@ -58,6 +60,10 @@ func fillFromCSV(c *sqlite.Conn, in io.ReadSeeker, table string, l *sheet.Layout
 			return err
 		}
 	}
+	if err := l.Undecided(); err != nil {
+		return err
+	}
+
 	var names, typed []string
 	for _, c := range l.Columns {
 		names, typed = append(names, syntax.QuoteName(c.Name)), append(typed, syntax.QuoteName(c.Name)+" "+c.Type)
@@ -87,28 +93,61 @@ func fillRows(c *sqlite.Conn, in io.Reader, table string, l *sheet.Layout) (err 
 	if err != nil {
 		return err
 	}
-	return l.Each(in, func(row []string) error {
-		for i, cell := range row {
-			if cell == "" {
-				st.BindNull(i + 1)
-			} else {
-				st.BindText(i+1, cell)
-			}
+	return l.EachValue(in, func(row []any, _ int) error {
+		for i, v := range row {
+			bindValue(st, i+1, v)
 		}
 		_, err := st.Step()
 		return errors.Join(err, st.Reset())
 	})
 }
 
-// spreadsheet writes a table as CSV for spreadsheets in the file's language.
-func (x *exporter) spreadsheet(out io.Writer, to File, names []string) error {
-	w, err := sheet.NewWriter(out, to.Spreadsheet)
+func bindValue(st *sqlite.Stmt, i int, v any) {
+	switch v := v.(type) {
+	case int64:
+		st.BindInt64(i, v)
+	case float64:
+		st.BindFloat(i, v)
+	case string:
+		st.BindText(i, v)
+	case []byte:
+		st.BindBytes(i, v)
+	default:
+		st.BindNull(i)
+	}
+}
+
+// oneTable reports whether the file's format holds a single table.
+func (f File) oneTable() bool { return f.Format == "csv" || f.Format == "xlsx" }
+
+// form returns the form of an exported CSV file.
+func (f File) form() (csvfile.Form, error) {
+	switch {
+	case f.Spreadsheet != "":
+		return csvfile.Spreadsheet(f.Spreadsheet)
+	case f.Lossless:
+		return csvfile.Lossless, nil
+	}
+	return csvfile.Copy, nil
+}
+
+// writeTable writes the rows of a table whose columns have some names and types.
+func (x *exporter) writeTable(out io.Writer, to File, names, types []string) error {
+	form, err := to.form()
 	if err != nil {
 		return err
+	}
+
+	var w tablefile.Writer = csvfile.NewWriter(out, form)
+	if to.Format == "xlsx" {
+		workbook := tablefile.NewWorkbook(out, types)
+		defer workbook.Close()
+		w = workbook
 	}
 	if err := w.Header(names); err != nil {
 		return err
 	}
+
 	cells := make([]any, len(names))
 	err = x.values(to.Table, names, func(row [][]byte) error {
 		for i := range cells {
@@ -117,7 +156,10 @@ func (x *exporter) spreadsheet(out io.Writer, to File, names []string) error {
 		x.rows++
 		return w.Write(cells)
 	})
-	return errors.Join(err, w.Flush())
+	if err != nil {
+		return err
+	}
+	return w.Flush()
 }
 
 // cellOf converts a value's bytes according to the name of its SQLite type.
@@ -135,6 +177,10 @@ func cellOf(kind string, value []byte) any {
 			return json.Number(value)
 		}
 		return string(value) // NaN or infinite
+	case "boolean":
+		return string(value) == "true"
+	case "bytea":
+		return csvfile.ValueOf(string(value))
 	case "text":
 		return string(value)
 	}

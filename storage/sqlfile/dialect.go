@@ -153,7 +153,7 @@ func (s *sqliteSchema) createViewsEarly() {
 
 // csvTypes maps the types of a CSV file's columns to PostgreSQL's.
 var csvTypes = map[string]string{"TEXT": "text", "DATE": "date", "TIMESTAMP": "timestamp",
-	"REAL": "numeric", "INTEGER": "bigint"}
+	"REAL": "numeric", "INTEGER": "bigint", "TIMESTAMPTZ": "timestamptz", "BOOLEAN": "boolean", "BLOB": "bytea"}
 
 // typeForPostgreSQL gives the table of a CSV file PostgreSQL's types.
 func (in *Import) typeForPostgreSQL(t *sqliteTable) error {
@@ -220,15 +220,20 @@ var numberTypes = []string{"smallint", "integer", "bigint", "numeric", "real", "
 
 // readColumns returns the columns of a table in a postgresql database, and makes [exporter.values]
 // read them as PostgreSQL's text.
-func (x *exporter) readColumns(p translatingPeer, table string) (names []string, err error) {
+func (x *exporter) readColumns(p translatingPeer, to File) (names, types []string, err error) {
 	x.texts = map[string]string{}
-	err = p.Peer.ask(x.ctx, columnsQuery+"to_regclass("+quoteText(namespace.SQL(table))+") ORDER BY a.attnum", func(row []string) {
+	err = p.Peer.ask(x.ctx, columnsQuery+"to_regclass("+quoteText(namespace.SQL(to.Table))+") ORDER BY a.attnum", func(row []string) {
 		kind, q := "text", syntax.QuoteName(row[0])
 		if slices.Contains(numberTypes, row[1]) {
 			kind = "numeric"
 		}
+		if (row[1] == "boolean" || row[1] == "bytea") && to.Spreadsheet == "" { // that form has them as text
+			kind = row[1]
+		}
+
 		names = append(names, row[0])
+		types = append(types, row[1])
 		x.texts[row[0]] = "CASE WHEN " + q + " IS NULL THEN 'null' ELSE '" + kind + "' END, " + q + "::text"
 	})
-	return names, err
+	return names, types, err
 }

@@ -3,7 +3,6 @@ package sqlfile
 import (
 	"bufio"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -25,7 +24,7 @@ import (
 // Export writes a consistent snapshot of a database, or of one table as CSV, to a file that must
 // not exist yet. It leaves the session in a transaction.
 func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, error) {
-	from, postgreSQL, err := prepare(ctx, from, to.Format == "csv")
+	from, postgreSQL, err := prepare(ctx, from, to.oneTable())
 	if err == nil {
 		to, err = to.withStoredTable(ctx, from)
 	}
@@ -37,7 +36,7 @@ func Export(ctx context.Context, from Peer, to File, bar Progress) (Copied, erro
 			Hint: "use pg_dump for SQL that PostgreSQL restores, or the format sqlite for a copy"}
 	}
 	x := &exporter{ctx: ctx, peer: from, bar: bar}
-	if to.Format == "csv" {
+	if to.oneTable() {
 		err = x.table(to)
 	} else {
 		err = x.database(to)
@@ -55,21 +54,21 @@ type exporter struct {
 	texts  map[string]string // by column, PostgreSQL's SQL for its two results in values; may be nil
 }
 
-// table writes one table, or view, as CSV.
+// table writes one table, or view, as CSV or as a workbook.
 func (x *exporter) table(to File) (err error) {
 	path, table := to.Path, to.Table
 	if err := x.ask("BEGIN", func([]string) {}); err != nil {
 		return err
 	}
-	var names, quoted []string
+	var names, types []string
 	if p, translates := x.peer.(translatingPeer); translates {
-		names, err = x.readColumns(p, table)
+		names, types, err = x.readColumns(p, to)
 	} else {
-		err = x.ask("SELECT name FROM pragma_table_xinfo("+quoteText(table)+") WHERE hidden <> 1 ORDER BY cid",
-			func(row []string) { names = append(names, row[0]) })
-	}
-	for _, name := range names {
-		quoted = append(quoted, csvField([]byte("text"), []byte(name)))
+		err = x.ask("SELECT name, type FROM pragma_table_xinfo("+quoteText(table)+") WHERE hidden <> 1 ORDER BY cid",
+			func(row []string) {
+				names = append(names, row[0])
+				types = append(types, row[1])
+			})
 	}
 	if err == nil && len(names) == 0 {
 		err = &storage.Error{Op: "export", Kind: storage.KindNotFound, Err: fmt.Errorf("there is no table %s", table)}
@@ -82,41 +81,9 @@ func (x *exporter) table(to File) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if x.tables = 1; to.Spreadsheet != "" {
-		return x.spreadsheet(f, to, names)
-	}
-	w := bufio.NewWriterSize(f, 1<<20)
-	fmt.Fprintln(w, strings.Join(quoted, ","))
-	err = x.values(table, names, func(row [][]byte) error {
-		for i := range names {
-			quoted[i] = csvField(row[2*i], row[2*i+1])
-		}
-		if len(quoted) == 1 && quoted[0] == "" {
-			quoted[0] = `""` // readers of CSV skip empty lines
-		}
-		x.rows++
-		_, err := fmt.Fprintln(w, strings.Join(quoted, ","))
-		return err
-	})
-	return errors.Join(err, w.Flush())
-}
 
-// csvField formats a value as COPY does: an empty text is quoted, NULL is empty, and a BLOB is
-// hexadecimal.
-func csvField(kind, value []byte) string {
-	text := string(value)
-	switch string(kind) {
-	case "null":
-		return ""
-	case "blob":
-		return `\x` + hex.EncodeToString(value)
-	case "real":
-		text = strconv.FormatFloat(realOf(value), 'g', -1, 64)
-	}
-	if text != "" && text != `\.` && !strings.ContainsAny(text, "\",\r\n") {
-		return text
-	}
-	return `"` + strings.ReplaceAll(text, `"`, `""`) + `"`
+	x.tables = 1
+	return x.writeTable(f, to, names, types)
 }
 
 // ask implements [asker] on the node.
@@ -222,29 +189,12 @@ func (x *exporter) copyRows(c *sqlite.Conn, t sqliteTable) error {
 	}
 	return x.values(t.name, names, func(row [][]byte) error {
 		for i := range names {
-			bindExported(insert, i+1, string(row[2*i]), row[2*i+1])
+			bindValue(insert, i+1, cellOf(string(row[2*i]), row[2*i+1]))
 		}
 		_, err := insert.Step()
 		x.bar.Step(1)
 		return errors.Join(err, insert.Reset())
 	})
-}
-
-// bindExported binds a value's bytes according to the name of its SQLite type.
-func bindExported(st *sqlite.Stmt, i int, kind string, value []byte) {
-	switch kind {
-	case "null":
-		st.BindNull(i)
-	case "integer":
-		n, _ := strconv.ParseInt(string(value), 10, 64) // SQLite wrote it
-		st.BindInt64(i, n)
-	case "real":
-		st.BindFloat(i, realOf(value))
-	case "text":
-		st.BindText(i, string(value))
-	default:
-		st.BindBytes(i, value)
-	}
 }
 
 // realOf reads a number as SQLite writes it.

@@ -88,7 +88,7 @@ type Import struct {
 
 // Open opens a file for import and reads its schema. Errors do not name the file.
 func Open(ctx context.Context, file File) (in *Import, err error) {
-	in = &Import{file: file, append: file.Format == "csv"}
+	in = &Import{file: file, append: file.oneTable()}
 	if in.source, in.done, err = file.open(ctx); err != nil {
 		return nil, err
 	}
@@ -220,6 +220,9 @@ func (in *Import) copy() error {
 		if err := in.table(int64(i+1), t); err != nil {
 			return fmt.Errorf("table %s: %w", t.name, err)
 		}
+	}
+	if err := in.advanceSequences(); err != nil {
+		return err
 	}
 	return in.finish(int64(len(in.schema.tables) + 1))
 }

@@ -27,8 +27,8 @@ import (
 // File describes the file of an import or export.
 type File struct {
 	Path   string
-	Format string // sqlite, csv or sql
-	Table  string // of csv
+	Format string // sqlite, csv, xlsx or sql
+	Table  string // of csv and xlsx
 	// Scratch is the directory for the temporary database into which CSV or SQL is loaded. The
 	// default is the system's temporary directory.
 	Scratch string
@@ -36,8 +36,10 @@ type File struct {
 	// Layout describes how to read a CSV file; see [Inspect]. If it is nil, the layout is detected.
 	Layout *sheet.Layout
 	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
-	// exported exactly.
+	// exported as COPY does.
 	Spreadsheet string
+	// Lossless exports CSV that an import reads back unchanged, whatever its values.
+	Lossless bool
 	// Omit is called for each item that cannot be copied, and the rest is copied. If it is nil,
 	// such an item is an error.
 	Omit func(problem string)
@@ -62,7 +64,7 @@ func (f File) report(s sqliteSchema) error {
 // the file.
 func (f File) open(ctx context.Context) (*sqlite.Conn, func(), error) {
 	switch f.Format {
-	case "csv":
+	case "csv", "xlsx":
 		return f.scratchOf(ctx, func(c *sqlite.Conn, in crypt.File) error {
 			return fillFromCSV(c, in, f.Table, f.Layout)
 		})

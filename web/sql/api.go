@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/csv"
 	"encoding/json"
 	"fmt"
 	"math"
@@ -12,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/base/csvfile"
 	"trivet/internal/pgsql/mailview"
 	"trivet/storage"
 	"trivet/storage/database"
@@ -76,7 +76,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	accept := r.Header.Get("Accept")
 	switch {
 	case len(statements) == 1 && strings.Contains(accept, "text/csv"):
-		return stream(r.Context(), w, session, statements[0], "text/csv; charset=utf-8", &csvSink{out: csv.NewWriter(w)})
+		return streamCSV(r.Context(), w, session, statements[0], csvfile.Plain)
 	case len(statements) == 1 && strings.Contains(accept, "ndjson"):
 		return stream(r.Context(), w, session, statements[0], "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
 	case database.PrepareRebuild(statements), in.Transaction:

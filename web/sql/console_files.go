@@ -19,8 +19,10 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/csvfile"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/namespace"
+	"trivet/internal/storage/tablefile"
 	"trivet/storage"
 	"trivet/web"
 )
@@ -37,25 +39,31 @@ const (
 // File describes the file of an import or export.
 type File struct {
 	Path   string // its directory is private to this job and may hold temporary files
-	Format string // sqlite, sql or csv
-	Table  string // the table, for csv
+	Format string // sqlite, sql, csv or xlsx
+	Table  string // the table, for csv and xlsx
 	Parts  bool   // commit an import in parts, so that the same file can resume it
 	// Layout describes how to read an imported CSV file.
 	Layout *sheet.Layout
 	// Spreadsheet, if set, exports CSV for spreadsheets in that language. Otherwise values are
-	// exported exactly.
+	// exported as COPY does.
 	Spreadsheet string
+	// Lossless selects the form of CSV that keeps every value.
+	Lossless bool
 }
+
+// oneTable reports whether the file's format holds a single table.
+func (f File) oneTable() bool { return f.Format == "csv" || f.Format == "xlsx" }
 
 // FileFormat returns the format that a file name's extension implies, or "".
 func FileFormat(name string) string {
-	return map[string]string{".csv": "csv", ".tsv": "csv", ".txt": "csv",
+	return map[string]string{".csv": "csv", ".tsv": "csv", ".txt": "csv", ".xlsx": "xlsx",
 		".sql": "sql", ".sqlite": "sqlite", ".sqlite3": "sqlite",
 		".db": "sqlite"}[strings.ToLower(path.Ext(name))]
 }
 
 // fileTypes are the media types of the formats.
-var fileTypes = map[string]string{"sqlite": "application/vnd.sqlite3", "sql": "application/sql", "csv": "text/csv; charset=utf-8"}
+var fileTypes = map[string]string{"sqlite": "application/vnd.sqlite3", "sql": "application/sql", "csv": "text/csv; charset=utf-8",
+	"xlsx": tablefile.MediaType}
 
 // Copied is the result of an import.
 type Copied struct {
@@ -182,12 +190,16 @@ func (c *Console) renderFiles(w http.ResponseWriter, r *http.Request, v *web.Vis
 		return consoleError(err)
 	}
 	return c.shell.Render(w, r, v, web.View{Title: v.T("sql.files-of", p.Name), Page: c.transfer,
-		Data: p, Narrow: true, Status: status, Styles: []string{"sql.css"}})
+		Data: p, Narrow: true, Status: status, Styles: []string{"sql.css"}, Modules: []string{"sql-import.js"}})
 }
 
 // export sends a database, or one of its tables, as a file.
 func (c *Console) export(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	f := File{Format: r.URL.Query().Get("format"), Table: r.URL.Query().Get("table")}
+	if r.URL.Query().Has("xlsx") { // the button of a form whose format is csv
+		f.Format = "xlsx"
+	}
+	f.Lossless = f.Format == "csv" && r.URL.Query().Has("lossless")
 	if r.URL.Query().Has("spreadsheet") {
 		f.Spreadsheet = v.Language
 	}
@@ -196,8 +208,8 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 		return err
 	}
 	defer session.Close()
-	if fileTypes[f.Format] == "" || (f.Format == "csv") != (f.Table != "") {
-		return &storage.Error{Op: "export", Kind: storage.KindInvalid, Hint: "the formats are sqlite and sql, and csv of a table"}
+	if fileTypes[f.Format] == "" || f.oneTable() != (f.Table != "") {
+		return &storage.Error{Op: "export", Kind: storage.KindInvalid, Hint: "the formats are sqlite and sql, and csv and xlsx of a table"}
 	}
 	return c.sendExport(w, r, v.Account.ID, session, d, f)
 }
@@ -227,8 +239,12 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 	if f.Table != "" {
 		name = f.Table
 	}
+	suffix := "." + f.Format
+	if f.Lossless {
+		suffix = csvfile.LosslessSuffix
+	}
 	w.Header().Set("Content-Type", fileTypes[f.Format])
-	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + "." + f.Format}))
+	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + suffix}))
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	w.Header().Set("Cache-Control", "no-store")
 	_, _ = io.Copy(w, out) // on failure, Content-Length lets the client detect truncation
@@ -319,15 +335,16 @@ func (c *Console) imported(w http.ResponseWriter, r *http.Request, session stora
 		return Copied{}, err
 	}
 	f := p.File // the form keeps what was typed
-	if f.Format == "csv" && f.Table == "" {
-		f.Table = strings.TrimSuffix(name, path.Ext(name))
+	f.Lossless = csvfile.IsLossless(name)
+	if f.oneTable() && f.Table == "" {
+		f.Table, _, _ = strings.Cut(strings.TrimSuffix(name, path.Ext(name)), ".lossless")
 	}
 	// Extend the deadlines, since the upload has used some time. If that fails, they stay.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), CopyTime)
 	defer cancel()
-	if f.Format == "csv" {
+	if f.oneTable() {
 		if f.Layout, err = p.layout(ctx, session, f); err != nil {
 			return Copied{}, err
 		}

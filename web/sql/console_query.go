@@ -38,7 +38,7 @@ type query struct {
 	Consistency storage.Consistency
 	Write       bool
 	postgreSQL  bool   // the database has that dialect
-	Format      string // csv, spreadsheet, json, ndjson, md; empty: a page
+	Format      string // csv, lossless, spreadsheet, xlsx, json, ndjson, md; empty: a page
 }
 
 // URL keys that are not statement parameters.

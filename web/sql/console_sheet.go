@@ -3,9 +3,9 @@ package sql
 import (
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/url"
 	"strconv"
 	"strings"
@@ -27,6 +27,31 @@ type review struct {
 
 // Readings returns the ways in which a column can be read.
 func (review) Readings() []sheet.Reading { return sheet.Readings() }
+
+// Asks reports whether the user must choose a column's reading.
+func (review) Asks(c sheet.Column) bool { return c.Reason == sheet.Ambiguous }
+
+// PreviewJSON returns [sheet.Layout.Preview] for the script that shows it.
+func (r review) PreviewJSON(column int, reading sheet.Reading) string {
+	encoded, _ := json.Marshal(r.Preview(column, reading)) // strings cannot fail
+	return string(encoded)
+}
+
+// PreviewRows returns the first rows as they will be stored. NULL is nil.
+func (r review) PreviewRows() (rows [][]*string) {
+	for i, c := range r.Columns {
+		for n, value := range r.Preview(i, c.Reading) {
+			if i == 0 {
+				rows = append(rows, nil)
+			}
+			if r.Asks(c) {
+				value = new("?")
+			}
+			rows[n] = append(rows[n], value)
+		}
+	}
+	return rows
+}
 
 // Because exposes [Because] to the template.
 func (review) Because(c sheet.Column) web.Phrase { return Because(c) }
@@ -61,6 +86,13 @@ func (p *filesPage) layout(
 	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // 0 means detect
 	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
 	o.SkipTotals = p.Form.Has("skip-totals")
+	o.Sheet = p.Form.Get("sheet")
+	o.Lossless = f.Lossless
+	o.AllTypes = p.Form.Has("review") || p.Form.Has("all-types")
+	if null := p.Form.Get("null"); null != "" {
+		o.Nulls = []string{null}
+	}
+
 	named, err := s.Inspect(ctx, storage.SQLStatement{SQL: dialect.TableQuery(f.Table)})
 	if err != nil {
 		return nil, err
@@ -79,13 +111,13 @@ func (p *filesPage) layout(
 		return nil, err
 	}
 	if !p.Form.Has("review") { // a program has sent the file
-		if !dialect.Translates(s) {
+		if !dialect.Translates(s) && !o.AllTypes && l.Sheet == "" {
 			csvtype.KeepISODatesAsText(l)
 		}
 		return l, nil
 	}
 	switch confirmed := confirms(ctx, p.Form.Get("confirmed"), l, f.Path, o); {
-	case p.Form.Has("preview"), l.Guessed() && !confirmed:
+	case p.Form.Has("preview"), l.Guessed() && !confirmed, confirmed && leavesOpen(l, p.Form):
 		p.Review = &review{l, layoutToken(l)}
 		return nil, errReview
 	case confirmed:
@@ -114,13 +146,27 @@ func confirms(ctx context.Context, token string, l *sheet.Layout, path string, o
 	return err == nil && token == layoutToken(shown)
 }
 
+// leavesOpen reports whether a form lacks the reading of a column.
+func leavesOpen(l *sheet.Layout, form url.Values) bool {
+	for i := range l.Columns {
+		if form.Get(fmt.Sprint("column-", i)) == "" {
+			return true
+		}
+	}
+	return false
+}
+
 // chosen returns the readings of all columns if the user changed any, so that the others are not
 // guessed again. Otherwise it returns nil.
 func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
 	all, changed := map[string]sheet.Reading{}, false
 	for i, c := range l.Columns {
 		all[c.Name] = sheet.Reading(form.Get(fmt.Sprint("column-", i)))
-		changed = changed || all[c.Name] != c.Reading
+		if l.Lossless && all[c.Name] == c.Reading {
+			delete(all, c.Name) // nothing was guessed
+			continue
+		}
+		changed = changed || all[c.Name] != c.Reading || c.Choices[0] != ""
 	}
 	if !changed {
 		return nil
@@ -140,47 +186,4 @@ func inspect(ctx context.Context, path string, o sheet.Options) (*sheet.Layout, 
 		return nil, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}
 	}
 	return l, nil
-}
-
-// sheetSink writes a result as CSV for the spreadsheets of a language.
-type sheetSink struct {
-	to       io.Writer
-	language string
-	out      *sheet.Writer
-	columns  []storage.SQLColumn
-}
-
-func (s *sheetSink) begun() bool { return s.out != nil }
-
-// Columns implements [storage.SQLSink].
-func (s *sheetSink) Columns(columns []storage.SQLColumn) (err error) {
-	s.columns = columns
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.Name
-	}
-	if s.out, err = sheet.NewWriter(s.to, s.language); err != nil {
-		return err
-	}
-	return s.out.Header(names)
-}
-
-// Row implements [storage.SQLSink].
-func (s *sheetSink) Row(row []storage.SQLValue) error {
-	return s.out.Write(exactNumbers(row, s.columns))
-}
-
-func exactNumbers(row []storage.SQLValue, columns []storage.SQLColumn) []any {
-	cells := make([]any, len(row))
-	for i, v := range row {
-		cells[i] = exactNumber(v, columns[i])
-	}
-	return cells
-}
-
-func (s *sheetSink) end(error) error {
-	if !s.begun() {
-		return nil
-	}
-	return s.out.Flush()
 }

@@ -3,8 +3,6 @@ package sql
 import (
 	"cmp"
 	"context"
-	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"slices"
@@ -380,66 +378,4 @@ func (q query) lexicalDialect() pgsql.Dialect {
 		return pgsql.PostgreSQL
 	}
 	return pgsql.Mixed
-}
-
-// download sends a whole result as a file, or a page of it in Markdown.
-func (a *execution) download(ctx context.Context, w http.ResponseWriter, language string) error {
-	p := &page{}
-	if err := a.describe(ctx, p); err != nil {
-		return consoleProblem(err)
-	}
-	if p.Writes || a.one == "" {
-		return &storage.Error{Op: "download", Kind: storage.KindInvalid, Hint: "only what a statement reads can be downloaded"}
-	}
-	extension := strings.Replace(a.Format, "spreadsheet", "csv", 1)
-	w.Header().Set("Content-Disposition", `attachment; filename="`+a.Database+"."+extension+`"`)
-	st := a.statement(0, 0)
-	var err error
-	switch a.Format {
-	case "csv":
-		err = stream(ctx, w, a.session, st, "text/csv; charset=utf-8", &csvSink{out: csv.NewWriter(w)})
-	case "spreadsheet":
-		err = stream(ctx, w, a.session, st, fileTypes["csv"], &sheetSink{to: w, language: language})
-	case "ndjson":
-		err = stream(ctx, w, a.session, st, "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
-	case "json":
-		err = a.sendJSON(ctx, w, st)
-	case "md":
-		err = a.sendMarkdown(ctx, w)
-	default:
-		err = &storage.Error{Op: "download", Kind: storage.KindInvalid,
-			Hint: "the formats are csv, spreadsheet, json, ndjson and md"}
-	}
-	if err != nil {
-		w.Header().Del("Content-Disposition")
-	}
-	return consoleProblem(err)
-}
-
-// consoleProblem converts an SQL error into a storage error, for the error page.
-func consoleProblem(err error) error {
-	is := &storage.SQLError{}
-	if err == nil || !errors.As(err, &is) {
-		return err
-	}
-	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Err: is}
-}
-
-func (a *execution) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
-	out, err := run(ctx, a.session, st, a.memory)
-	if err != nil {
-		return err
-	}
-	answer(w, http.StatusOK, out)
-	return nil
-}
-
-func (a *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) error {
-	sink, err := a.run(ctx, PageRows)
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
-	_, _ = w.Write([]byte(a.grid(sink).markdown())) // fails only when the client has gone away
-	return nil
 }

@@ -2,14 +2,12 @@ package sql
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/csv"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 
+	"trivet/internal/base/csvfile"
 	"trivet/storage"
 )
 
@@ -42,42 +40,42 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	return nil
 }
 
+// csvSink writes a result as CSV.
 type csvSink struct {
-	out   *csv.Writer
-	row   []string
-	start bool
+	out     *csvfile.Writer
+	columns []storage.SQLColumn // nil until the header is written
 }
 
-func (s *csvSink) begun() bool { return s.start }
+func streamCSV(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, st storage.SQLStatement, form csvfile.Form) error {
+	return stream(ctx, w, session, st, fileTypes["csv"], &csvSink{out: csvfile.NewWriter(w, form)})
+}
+
+func (s *csvSink) begun() bool { return s.columns != nil }
 
 // Columns implements [storage.SQLSink].
 func (s *csvSink) Columns(columns []storage.SQLColumn) error {
-	s.start = true
-	s.row = make([]string, len(columns))
-	for i, c := range columns {
-		s.row[i] = c.Name
-	}
-	return s.out.Write(s.row)
+	s.columns = columns
+	return s.out.Header(namesOf(columns))
 }
 
 // Row implements [storage.SQLSink].
-func (s *csvSink) Row(row []storage.SQLValue) error {
-	for i, v := range row {
-		switch v := v.(type) {
-		case nil:
-			s.row[i] = ""
-		case []byte:
-			s.row[i] = base64.StdEncoding.EncodeToString(v)
-		default:
-			s.row[i] = fmt.Sprint(v)
-		}
+func (s *csvSink) Row(row []storage.SQLValue) error { return s.out.Write(exactNumbers(row, s.columns)) }
+
+func (s *csvSink) end(error) error { return s.out.Flush() }
+
+func namesOf(columns []storage.SQLColumn) (names []string) {
+	for _, c := range columns {
+		names = append(names, c.Name)
 	}
-	return s.out.Write(s.row)
+	return names
 }
 
-func (s *csvSink) end(error) error {
-	s.out.Flush()
-	return s.out.Error()
+func exactNumbers(row []storage.SQLValue, columns []storage.SQLColumn) []any {
+	cells := make([]any, len(row))
+	for i, v := range row {
+		cells[i] = exactNumber(v, columns[i])
+	}
+	return cells
 }
 
 type ndjsonSink struct {

@@ -5,8 +5,13 @@ import "trivet/format/sheet"
 
 // KeepISODatesAsText gives the type TEXT to the columns whose dates need no conversion. Scripts that
 // import into SQLite's dialect rely on it: DATE has numeric affinity, under which day < '2027' is false.
+// They need not choose a reading for ambiguous dates either, which SQLite stores as they are written.
 func KeepISODatesAsText(l *sheet.Layout) {
 	for i, c := range l.Columns {
+		if c.Choices[0] == sheet.DayFirst {
+			l.Columns[i].Choices = [2]sheet.Reading{}
+			l.Columns[i].Type = "TEXT"
+		}
 		if !c.Converted && (c.Type == "DATE" || c.Type == "TIMESTAMP") {
 			l.Columns[i].Type = "TEXT"
 		}

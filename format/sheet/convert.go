@@ -1,0 +1,154 @@
+package sheet
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"trivet/internal/base/csvfile"
+)
+
+// sampleRows is the number of rows in a preview.
+const sampleRows = 5
+
+// Each reads the inspected file and calls f for each row, with one cell per entry of Columns. The
+// row is valid until f returns.
+func (l *Layout) Each(file io.Reader, f func(row []string) error) error {
+	return l.EachLine(file, func(row []string, _ int) error { return f(row) })
+}
+
+// EachLine is like [Layout.Each] but also passes each row's line number.
+func (l *Layout) EachLine(file io.Reader, f func(row []string, line int) error) error {
+	texts := make([]string, len(l.Columns))
+	return l.EachValue(file, func(row []any, line int) error {
+		for i, v := range row {
+			texts[i] = textOf(v)
+		}
+		return f(texts, line)
+	})
+}
+
+func textOf(v any) string {
+	switch v := v.(type) {
+	case nil:
+		return ""
+	case []byte:
+		return csvfile.Hex(v)
+	}
+	return fmt.Sprint(v)
+}
+
+// EachValue is like [Layout.EachLine], but tells NULL from an empty text. A value is nil or a string, or else
+// an int64, float64 or []byte where its column would not convert the string.
+func (l *Layout) EachValue(file io.Reader, f func(row []any, line int) error) error {
+	r, header, err := open(file, l.given)
+	if err != nil {
+		return err
+	}
+	if len(header) <= l.Columns[len(l.Columns)-1].field {
+		return errors.New("the file changed while it was read")
+	}
+
+	values := make([]any, len(l.Columns))
+	convert := func(row record) (err error) {
+		if l.skips(row.line) {
+			return nil
+		}
+		for i := range l.Columns {
+			if values[i], err = l.valueOf(&l.Columns[i], row); err != nil {
+				return err
+			}
+		}
+		return f(values, row.line)
+	}
+
+	return r.rows(convert, func(line int, problem error) error {
+		if l.skips(line) {
+			return nil
+		}
+		return problem
+	})
+}
+
+// valueOf returns a column's value in a row.
+func (l *Layout) valueOf(c *Column, row record) (any, error) {
+	cell, kind := row.fields[c.field], row.kind(c.field)
+	takesText := c.Reading == Text && (c.target == newColumn || c.target == anyTarget || c.target == textTarget)
+
+	switch {
+	case slices.Contains(l.nulls, cell):
+		return nil, nil
+	case l.Lossless && c.Reason != Chosen && kind != unknownKind:
+		return c.typedValue(cell, kind), nil
+	case cell == "" && takesText && (kind == textKind || kind == quotedEmpty && l.emptyTexts):
+		return "", nil
+	case cell == "", c.Reading != Text && strings.TrimSpace(cell) == "", !takesText && c.Missing != "" && c.target.isMissing(cell):
+		return nil, nil
+	case c.binary && strings.HasPrefix(cell, `\x`):
+		return csvfile.ValueOf(cell), nil
+	case !c.Converted:
+		return c.typedValue(cell, kind), nil
+	}
+
+	v, ok := c.Reading.readTyped(cell, kind)
+	switch {
+	case ok:
+		return v.text, nil
+	case c.target.typed(): // the table judges it
+		return cell, nil
+	}
+	return nil, misfit(c.Name, c.Reading, cell, row.line)
+}
+
+// typedValue returns a cell in the type that the file gives it, if its column would not convert the text.
+func (c *Column) typedValue(cell string, kind kind) any {
+	if kind != bytesKind && kind != numberKind && cell != "+Inf" && cell != "-Inf" {
+		return cell
+	}
+
+	v := csvfile.ValueOf(cell)
+	f, _ := v.(float64)
+	if kind == bytesKind || kind == numberKind && c.target == anyTarget || math.IsInf(f, 0) && c.target == numberTarget {
+		return v
+	}
+	return cell
+}
+
+// Preview returns the beginnings of the first values of column i, as they are stored under a reading. NULL
+// is nil, and a cell that does not fit is a question mark.
+func (l *Layout) Preview(i int, r Reading) (values []*string) {
+	c := l.Columns[i]
+	if r != c.Reading {
+		c.Reading, c.Reason, c.Converted = r, Chosen, true
+	}
+
+	for _, row := range l.sample {
+		v, err := l.valueOf(&c, row)
+		switch {
+		case err != nil:
+			values = append(values, new("?"))
+		case v == nil:
+			values = append(values, nil)
+		case r == boolean && (v == "0" || v == "1"):
+			values = append(values, new(fmt.Sprint(v == "1")))
+		default:
+			values = append(values, new(fmt.Sprintf("%.40s", textOf(v))))
+		}
+	}
+	return values
+}
+
+// Undecided returns an error if the table would give a column one of two readings that the user has not chosen.
+func (l *Layout) Undecided() error {
+	var errs []error
+	for _, c := range l.Columns {
+		if c.Choices[0] != "" {
+			errs = append(errs, fmt.Errorf("column %s: %q in line %d can be read in two ways; choose --column %q or %q",
+				c.Name, c.Text, c.Line, c.Name+"="+string(c.Choices[0]), c.Name+"="+string(c.Choices[1])))
+		}
+	}
+	return errors.Join(errs...)
+}
