@@ -13,7 +13,7 @@ import (
 const (
 	// identityLevel is the feature level from which each finding has its own alert. Earlier releases
 	// share a ledger with one alert for each topic.
-	identityLevel = 14
+	identityLevel = 15
 	// mostOfTopic limits a topic's alerts, so that one cause sends no flood. Further findings get their
 	// turn as these end.
 	mostOfTopic = 10

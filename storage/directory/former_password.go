@@ -10,7 +10,7 @@ import (
 
 const (
 	// formerPasswordLevel is the feature level from which replaced and revoked passwords are remembered.
-	formerPasswordLevel = 14
+	formerPasswordLevel = 15
 	// maxFormerPasswords limits them for each account.
 	maxFormerPasswords = 10
 )

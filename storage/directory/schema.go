@@ -128,7 +128,7 @@ var schema = []engine.Step{
 		`CREATE TABLE searchable_domain (domain_id INTEGER PRIMARY KEY) STRICT`,
 	}},
 	// retired is the index in the log at which a password ended.
-	{Version: 48, Piece: 1001, SQL: []string{
+	{Version: 49, Piece: 1001, SQL: []string{
 		`CREATE TABLE former_password (account_id INTEGER NOT NULL, stored_key BLOB NOT NULL, retired INTEGER NOT NULL,
 		PRIMARY KEY (account_id, stored_key)) STRICT, WITHOUT ROWID`,
 	}},

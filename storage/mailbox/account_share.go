@@ -10,7 +10,7 @@ import (
 )
 
 // accountShareLevel is the feature level from which a share can include later mailboxes.
-const accountShareLevel = 14
+const accountShareLevel = 15
 
 var kindShareAccount = engine.Declare(&commands, 1000, applyShareAccount).
 	Since(accountShareLevel).Changing(directory.RightsChanged)
@@ -22,7 +22,7 @@ type shareAccount struct {
 }
 
 // ShareAccount replaces a colleague's rights on all mailboxes of an account. Empty rights end the share.
-// From feature level 14, later mailboxes get these rights too, and the colleague is subscribed to all.
+// From feature level 15, later mailboxes get these rights too, and the colleague is subscribed to all.
 func (s *Store) ShareAccount(ctx context.Context, account int64, colleague string, rights Rights) error {
 	rights, err := ParseRights(string(rights))
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // NoticeLevel is the feature level from which [Store.AppendNotice] works.
-const NoticeLevel = 14
+const NoticeLevel = 15
 
 var kindAppendNotice = engine.Declare(&commands, 1002, applyAppendNotice).Since(NoticeLevel)
 

@@ -99,7 +99,7 @@ var schema = []engine.Step{
 		(mailbox_id, internal_date, message_id, uid, thread) WHERE thread IS NOT NULL`,
 	}},
 	// The rights that colleagues get on an account's new mailboxes.
-	{Version: 48, Piece: 1000, SQL: []string{
+	{Version: 49, Piece: 1000, SQL: []string{
 		`CREATE TABLE account_share (account_id INTEGER NOT NULL, grantee_id INTEGER NOT NULL, rights TEXT NOT NULL,
 		PRIMARY KEY (account_id, grantee_id)) STRICT, WITHOUT ROWID`,
 	}},

@@ -10,7 +10,7 @@ import (
 // inheritedPart records the recipients that are held only because the original of a restored or
 // copied server may have sent to them. Any decision about a held recipient ends that record.
 var inheritedPart = engine.Part{
-	Schema: []engine.Step{{Version: 48, Piece: 980, SQL: []string{
+	Schema: []engine.Step{{Version: 49, Piece: 980, SQL: []string{
 		"CREATE TABLE queue_inherited (id INTEGER PRIMARY KEY) STRICT",
 	}}},
 	Tables: []engine.Table{{Rank: 980, Name: "queue_inherited", Key: "id"}},

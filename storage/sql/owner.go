@@ -8,7 +8,7 @@ import (
 )
 
 // setOwnerLevel is the feature level from which a database can change its owner.
-const setOwnerLevel = 14
+const setOwnerLevel = 15
 
 var kindSetDatabaseOwner = engine.Declare(&commands, 1001, applySetDatabaseOwner).
 	Since(setOwnerLevel).Changing(catalogueChanged)

@@ -111,11 +111,13 @@ func openStored(t *testing.T, level int) {
 		findLevels(n, level)
 	}
 	if level >= 14 {
-		findGate(n)
 		findHeld(n)
 		findRoutes(n)
-		findStaff(n)
 		findRepeats(n)
+	}
+	if level >= 15 {
+		findGate(n)
+		findStaff(n)
 	}
 	n.Verify()
 }

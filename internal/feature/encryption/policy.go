@@ -4,7 +4,7 @@ const (
 	// SettingPolicy names the replicated setting that holds the [Policy].
 	SettingPolicy = "encryption.policy"
 	// PolicyLevel is the feature level from which all nodes enforce it.
-	PolicyLevel = 14
+	PolicyLevel = 15
 )
 
 // Policy says what a cluster requires to be encrypted.

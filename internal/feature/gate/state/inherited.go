@@ -9,7 +9,7 @@ import (
 
 // InheritLevel is the feature level from which the state records which waiting work a restored or
 // copied server has inherited. The original may have done that work since.
-const InheritLevel = 14
+const InheritLevel = 15
 
 // Decision says what becomes of inherited work.
 type Decision uint8

@@ -7,7 +7,7 @@ import (
 )
 
 // withdrawLevel is the feature level from which a single grant can be withdrawn.
-const withdrawLevel = 14
+const withdrawLevel = 15
 
 var kindWithdraw = engine.Declare(&commands, 1003, applyWithdraw).Since(withdrawLevel).Changing(grantsChanged)
 

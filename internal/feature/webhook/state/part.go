@@ -45,7 +45,7 @@ var schema = []engine.Step{{Version: 44, Piece: 670, SQL: []string{
 	detail TEXT NOT NULL, PRIMARY KEY (account_id, webhook_id, id)) STRICT, WITHOUT ROWID`,
 }}, {Version: 46, Piece: 791, SQL: []string{
 	`ALTER TABLE webhook ADD COLUMN no_attachments INTEGER NOT NULL DEFAULT 0`,
-}}, {Version: 48, Piece: 981, SQL: []string{
+}}, {Version: 49, Piece: 981, SQL: []string{
 	// inherited is the position of the last event that the original server may have sent, or NULL.
 	`ALTER TABLE webhook ADD COLUMN inherited INTEGER`,
 }}}
