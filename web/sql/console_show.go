@@ -12,6 +12,8 @@ import (
 
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/pgsql/mailview"
+	"trivet/pgsql"
+	"trivet/pgsql/syntax"
 	"trivet/storage"
 	"trivet/web"
 )
