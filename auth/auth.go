@@ -82,7 +82,7 @@ type Config struct {
 	Federation  Federation   // nil: only local passwords count
 	Issuer      TokenIssuer  // nil: only the Federation checks tokens
 	Connections *Connections // nil: connections outlast their credentials
-	History     History      // nil: a network's lock-out stops everybody, and each failure of SCRAM counts
+	History     History      // nil: a network's lock-out stops everybody, and each failure of SCRAM or CRAM-MD5 counts
 }
 
 // Attempt describes one credential check, successful or not.
@@ -140,10 +140,16 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 	if len(cfg.Secret) == 0 {
 		cfg.Secret = NewSecret()
 	}
+
+	throttle := newThrottle(cfg.Throttle, cfg.Now)
+	if cfg.History != nil {
+		throttle.NetworkFailures-- // this guess is kept back to be borrowed, so a borrower gains no time
+	}
+
 	return &Authenticator{
 		directory:  directory,
 		secret:     cfg.Secret,
-		throttle:   newThrottle(cfg.Throttle, cfg.Now),
+		throttle:   throttle,
 		guard:      cfg.Guard,
 		history:    cfg.History,
 		remembered: newRemembered(cfg.Now),

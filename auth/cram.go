@@ -54,6 +54,10 @@ const md5State = "md5\x01"
 
 // cramDigest returns the HMAC-MD5 of challenge under a secret from NewCRAMSecret.
 func cramDigest(secret, challenge []byte) ([]byte, error) {
+	if len(secret) != CRAMSecretLength {
+		return nil, fmt.Errorf("the CRAM-MD5 secret has %d bytes, not %d", len(secret), CRAMSecretLength)
+	}
+
 	inner, err := resumeMD5(secret[:md5.Size], challenge)
 	if err != nil {
 		return nil, err
@@ -109,7 +113,13 @@ func cramResponse(challenge []byte) step {
 		if err != nil {
 			return nil, nil, ErrMalformed
 		}
-		e.identity, err = e.auth.guess(e.ctx, e.channel, cred, offer{}, func() (storage.AppPassword, bool) {
+
+		proves := func(key []byte) bool {
+			digest, err := cramDigest(key, challenge)
+			return err == nil && hmac.Equal(got, digest)
+		}
+
+		e.identity, err = e.auth.guess(e.ctx, e.channel, cred, e.proofOffer(cred, secret, proves), func() (storage.AppPassword, bool) {
 			return storage.AppPassword{Verifier: cred.Verifier}, hmac.Equal(got, want)
 		})
 		return nil, nil, err

@@ -41,6 +41,28 @@ func (a *Authenticator) fingerprint(c Channel, cred credential, secret string) u
 	return h.Sum64() | 1 // never 0
 }
 
+// proofOffer returns the offer of a mechanism whose proofs differ each time. It can only recognise the key
+// of a former password, or the current key where a second factor now rules that out.
+func (e *Exchange) proofOffer(cred credential, current []byte, proves func(key []byte) bool) offer {
+	if e.auth.history == nil {
+		return offer{}
+	}
+
+	return offer{identify: func() uint64 {
+		former, err := e.auth.history.FormerPasswords(e.ctx, cred.AccountID)
+		if err != nil {
+			return 0 // the failure counts
+		}
+
+		for _, key := range append(former, current) {
+			if proves(key) {
+				return e.auth.fingerprint(e.channel, cred, "key "+string(key))
+			}
+		}
+		return 0
+	}}
+}
+
 // throttled runs check unless the attempt is locked out, and counts the result for the throttle and for
 // bans. Every secret that can be guessed passes through it.
 func (a *Authenticator) throttled(ctx context.Context, c Channel, account int64, try attempt, check func() error) error {

@@ -46,6 +46,15 @@ func (o *office) scram(user, password string) error {
 	return login(o.t, begin(o.t, o.Authenticator, MechanismSCRAM), user, password, "")
 }
 
+func (o *office) cram(user, password string) error {
+	e := begin(o.t, o.Authenticator, MechanismCRAM)
+	challenge, _, err := e.Next(nil)
+	o.Must(err)
+
+	_, _, err = e.Next(cramUser(challenge, user, password))
+	return err
+}
+
 func (o *office) want(user, password string, want error) {
 	o.t.Helper()
 	if err := o.plain(user, password); !errors.Is(err, want) {
@@ -56,7 +65,10 @@ func (o *office) want(user, password string, want error) {
 func (o *office) changePassword(user, password string) {
 	v, err := NewVerifierLike(password, verifierOfWord())
 	o.Must(err)
-	o.Must(o.SetPassword(o.t.Context(), user, v))
+	secret, err := NewCRAMSecret(password)
+	o.Must(err)
+
+	o.Must(o.SetPasswordCRAM(o.t.Context(), user, v, secret))
 }
 
 // lockOut guesses at one account until the whole network has the longest lock-out.
@@ -68,8 +80,10 @@ func (o *office) lockOut(user string) {
 }
 
 func TestOldPasswordLocksOutNobody(t *testing.T) {
-	for name, phone := range map[string]func(*office, string, string) error{"PLAIN": (*office).plain, "SCRAM": (*office).scram} {
+	phones := map[string]func(*office, string, string) error{"PLAIN": (*office).plain, "SCRAM": (*office).scram, "CRAM": (*office).cram}
+	for name, phone := range phones {
 		o := newOffice(t)
+		o.changePassword(o.staff[0], word)
 		o.changePassword(o.staff[0], "the new one")
 
 		for i := range 80 {
@@ -136,8 +150,8 @@ func (c *releasedCounter) admit(now time.Time, free int) time.Time {
 	return now
 }
 
-// Whatever a guesser in the office does, release 0.3.0 would have taken each new guess at an account as early.
-// Across accounts the guesser is never more than one borrowed guess ahead.
+// Whatever a guesser in the office does, release 0.3.0 would have taken each new guess as early, both at
+// one account and across accounts.
 func TestGuessingIsNoFaster(t *testing.T) {
 	o := newOffice(t)
 	for seed := range uint64(12) {
@@ -145,6 +159,7 @@ func TestGuessingIsNoFaster(t *testing.T) {
 		a := NewAuthenticator(o.Store, Config{Now: o.Clock.Now, History: o.Store})
 		accounts := make([]releasedCounter, 1+seed%3*9)
 		var network releasedCounter
+		var start, previous time.Time // of the guesses since the counts were last forgotten
 		guessed := map[[2]int]bool{}
 
 		for range 2000 {
@@ -159,10 +174,16 @@ func TestGuessingIsNoFaster(t *testing.T) {
 				}
 				guessed[[2]int{user, password}] = true
 
-				if earliest := accounts[user].admit(now, DefaultAccountFailures); earliest.After(now) || network.last.After(now) {
-					t.Fatalf("seed %d: guess %d came at %v, want not before %v and %v", seed, len(guessed), now, earliest, network.last)
+				if now.Sub(previous) > DefaultForget {
+					start = now
 				}
-				network.admit(now, DefaultNetworkFailures)
+				previous = now
+
+				ofAccount := accounts[user].admit(now, DefaultAccountFailures)
+				ofNetwork := network.admit(start, DefaultNetworkFailures)
+				if ofAccount.After(now) || ofNetwork.After(now) {
+					t.Fatalf("seed %d: guess %d came at %v, want not before %v and %v", seed, len(guessed), now, ofAccount, ofNetwork)
+				}
 			})
 		}
 

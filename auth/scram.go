@@ -120,8 +120,13 @@ func (s *scramAttempt) final(e *Exchange, response []byte) ([]byte, step, error)
 		return storage.AppPassword{}, false
 	}
 
-	identify := func() uint64 { return s.fingerprint(e, response) }
-	id, err := e.auth.guess(e.ctx, e.channel, s.cred, offer{identify: identify}, check)
+	proves := func(key []byte) bool {
+		v := s.cred.verifier
+		v.StoredKey = key
+		return s.answer(v, response) != ""
+	}
+
+	id, err := e.auth.guess(e.ctx, e.channel, s.cred, e.proofOffer(s.cred, s.cred.verifier.StoredKey, proves), check)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -140,27 +145,6 @@ func (s *scramAttempt) answer(v storage.Verifier, response []byte) string {
 		return ""
 	}
 	return answer
-}
-
-// fingerprint identifies the password of a failed proof, or returns 0. Proofs differ each time, so it can
-// only recognise a former password, or the main one where a second factor now rules it out.
-func (s *scramAttempt) fingerprint(e *Exchange, response []byte) uint64 {
-	if e.auth.history == nil {
-		return 0
-	}
-	former, err := e.auth.history.FormerPasswords(e.ctx, s.cred.AccountID)
-	if err != nil {
-		return 0 // the failure counts
-	}
-
-	for _, key := range append(former, s.cred.verifier.StoredKey) {
-		v := s.cred.verifier
-		v.StoredKey = key
-		if s.answer(v, response) != "" {
-			return e.auth.fingerprint(e.channel, s.cred, "key "+string(key))
-		}
-	}
-	return 0
 }
 
 // scramEnd returns the step for the empty message with which the client accepts the server's proof.
