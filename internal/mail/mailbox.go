@@ -1,11 +1,13 @@
 package mail
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"trivet/storage"
+	"trivet/storage/mailbox"
 )
 
 // UseInbox selects the inbox where a special use is expected. No mailbox is stored with it.
@@ -16,6 +18,8 @@ type Mailbox struct {
 	storage.Mailbox
 	Owner  string         // the address of the account that shares it; empty for the user's own
 	Rights storage.Rights // the user's
+	// Managed means that its whole account is shared, with the right to create, rename and delete mailboxes.
+	Managed bool
 }
 
 // Use returns the special use of the mailbox, or [UseInbox].
@@ -56,7 +60,8 @@ func (u *User) Mailboxes(ctx context.Context) (Mailboxes, error) {
 	shared, err := u.store.SharedMailboxes(ctx, u.Account.ID, u.Account.Address)
 	for _, s := range shared {
 		if s.Rights.Has(MayRead) {
-			all = append(all, Mailbox{s.Mailbox, s.Owner, s.Rights})
+			managed := s.AccountRights.Has(mayManage) && s.Rights.Has(mayManage)
+			all = append(all, Mailbox{s.Mailbox, s.Owner, s.Rights, managed})
 		}
 	}
 	return all, err
@@ -80,21 +85,59 @@ func (u *User) CreateMailbox(ctx context.Context, name string) (int64, error) {
 	return u.service.createMailbox(ctx, u.Account.ID, name)
 }
 
+// CreateSharedMailbox creates a mailbox in a colleague's account; see [Mailbox.Managed].
+func (u *User) CreateSharedMailbox(ctx context.Context, account int64, name string) error {
+	name, err := u.checkManaged(ctx, account, name)
+	if err != nil {
+		return err
+	}
+
+	_, err = u.service.createMailbox(ctx, account, name)
+	return err
+}
+
+// checkManaged returns a name in its canonical form if the user manages a colleague's account, and all of
+// its mailboxes at, above and below that name.
+func (u *User) checkManaged(ctx context.Context, account int64, name string) (string, error) {
+	name, nameErr := mailbox.CanonicalMailbox(name)
+	visible, visibleErr := u.Mailboxes(ctx)
+	all, err := u.service.mailboxesOf(ctx, account)
+	if err := cmp.Or(nameErr, visibleErr, err); err != nil {
+		return "", err
+	}
+
+	managed := func(b Mailbox) bool { return visible.ByID(b.ID).Managed }
+	withheld := func(b Mailbox) bool { return (isWithin(name, b.Name) || isWithin(b.Name, name)) && !managed(b) }
+	if !slices.ContainsFunc(all, managed) || slices.ContainsFunc(all, withheld) {
+		return "", ErrNoMailbox
+	}
+	return name, nil
+}
+
+// isWithin reports whether a mailbox's name equals another or is below it.
+func isWithin(name, above string) bool {
+	return strings.HasPrefix(name+storage.Delimiter, above+storage.Delimiter)
+}
+
 // EnsureMailbox returns the id of the user's mailbox with a name, and creates it if necessary.
 func (u *User) EnsureMailbox(ctx context.Context, name string) (int64, error) {
 	return u.service.ensureMailbox(ctx, u.Account.ID, name)
 }
 
-// RenameMailbox renames one of the user's ordinary mailboxes, with those below it.
+// RenameMailbox renames an own or managed ordinary mailbox, with those below it.
 func (u *User) RenameMailbox(ctx context.Context, id int64, name string) error {
 	b, err := u.ordinaryMailbox(ctx, id)
+	if err == nil && b.AccountID != u.Account.ID {
+		name, err = u.checkManaged(ctx, b.AccountID, name)
+	}
 	if err != nil {
 		return err
 	}
-	return u.store.RenameMailbox(ctx, u.Account.ID, b.Name, name)
+
+	return u.store.RenameMailbox(ctx, b.AccountID, b.Name, name)
 }
 
-// DeleteMailbox deletes one of the user's ordinary mailboxes, which must be empty.
+// DeleteMailbox deletes an own or managed ordinary mailbox, which must be empty.
 func (u *User) DeleteMailbox(ctx context.Context, id int64) error {
 	b, err := u.ordinaryMailbox(ctx, id)
 	if err != nil {
@@ -103,17 +146,25 @@ func (u *User) DeleteMailbox(ctx context.Context, id int64) error {
 	if b.Messages > 0 {
 		return ErrNotEmpty
 	}
-	return u.store.DeleteMailbox(ctx, u.Account.ID, b.Name)
+	return u.store.DeleteMailbox(ctx, b.AccountID, b.Name)
 }
 
 func (u *User) ordinaryMailbox(ctx context.Context, id int64) (Mailbox, error) {
-	b, err := u.OwnMailbox(ctx, id)
+	stored, err := u.authorize(ctx, id, MayRead)
+	if err == nil && stored.AccountID != u.Account.ID {
+		_, err = u.checkManaged(ctx, stored.AccountID, stored.Name)
+	}
+	if err != nil {
+		return Mailbox{}, err
+	}
+
+	b := Mailbox{Mailbox: stored}
 	switch b.Use() {
 	case UseInbox, storage.UseDrafts, storage.UseSent, storage.UseArchive, storage.UseJunk,
 		storage.UseTrash:
 		return b, ErrSpecialMailbox
 	}
-	return b, err
+	return b, nil
 }
 
 func (s *Service) mailboxesOf(ctx context.Context, account int64) (Mailboxes, error) {

@@ -25,8 +25,11 @@ type Grant struct {
 	Delegate bool
 }
 
-// GrantAt returns the grant for a level of access: none, read, edit or send. Who edits all mailboxes may
-// also create, rename and delete them.
+// mayManage holds the rights to create, rename and delete mailboxes.
+const mayManage = acl.CreateChild + acl.RemoveMailbox
+
+// GrantAt returns the grant for a level of access: none, read, edit or send. For a whole account, edit and
+// send include mayManage.
 func GrantAt(level, colleague string, mailbox int64) (_ Grant, known bool) {
 	g := Grant{Address: colleague, Mailbox: mailbox, Delegate: level == "send"}
 	switch level {
@@ -36,7 +39,7 @@ func GrantAt(level, colleague string, mailbox int64) (_ Grant, known bool) {
 	case "edit", "send":
 		g.Rights = MayEdit
 		if mailbox == 0 {
-			g.Rights += acl.CreateChild + acl.RemoveMailbox
+			g.Rights += mayManage
 		}
 	default:
 		return Grant{}, false

@@ -65,6 +65,8 @@ type (
 		Service       bool   `toml:"service,omitempty"`
 		// Access has the level of each colleague: read, edit, send, or none to revoke it.
 		Access map[string]string `toml:"access,omitempty"`
+
+		colleagues []string // all who have access now, also to single folders
 	}
 	settingsGroup struct {
 		Name    string   `toml:"name"`
@@ -165,12 +167,14 @@ func (a *Applier) settingsNow(ctx context.Context) (s settingsText, err error) {
 		return s, err
 	}
 	for _, account := range accounts {
-		access, err := mailpart.Levels(ctx, a.Store, account.ID)
-		if err != nil {
+		access, accessErr := mailpart.Levels(ctx, a.Store, account.ID)
+		colleagues, err := mailpart.Colleagues(ctx, a.Store, account.ID)
+		if err := cmp.Or(accessErr, err); err != nil {
 			return s, err
 		}
+
 		s.Accounts[account.Address] = settingsAccount{account.Name, account.Disabled,
-			account.QuotaBytes, account.QuotaMessages, account.Admin, account.Service, access}
+			account.QuotaBytes, account.QuotaMessages, account.Admin, account.Service, access, colleagues}
 	}
 	return s, a.addressesNow(ctx, s)
 }

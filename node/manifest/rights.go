@@ -1,8 +1,8 @@
 package manifest
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 
 	accountpart "trivet/internal/feature/account/part"
 	"trivet/node/control"
@@ -21,7 +21,7 @@ func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any
 		}
 
 		for colleague, level := range sorted(a.Access) {
-			if level != cmp.Or(old.Access[storedName(colleague)], "none") {
+			if !old.grants(storedName(colleague), level) {
 				step(accountpart.GrantAccess.Name, accountpart.AccessRequest{Address: address, Colleague: colleague, Level: level},
 					"set the access of %s to the mail of %s to %s", colleague, address, level)
 			}
@@ -31,7 +31,7 @@ func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any
 	// Demotions follow promotions, because one administrator must remain.
 	for address, a := range sorted(wanted.Accounts) {
 		if !a.Admin && now.Accounts[address].Admin {
-			step(manage.SetAccount.Name, map[string]any{"address": address, "admin": false}, "%s is no longer an administrator", address)
+			step(manage.SetAccount.Name, map[string]any{"address": address, "admin": false}, "end the administrator's role of %s", address)
 		}
 	}
 
@@ -41,6 +41,16 @@ func rightsSteps(now, wanted settingsText, step func(string, any, string, ...any
 		}
 	}
 	return nil
+}
+
+// grants reports whether a colleague has exactly a level of access to the account's mail.
+func (a settingsAccount) grants(colleague, level string) bool {
+	if !slices.Contains(a.colleagues, colleague) {
+		return level == "none"
+	}
+
+	whole, shared := a.Access[colleague]
+	return shared && whole == level
 }
 
 // unapplied names the differences that stay: a right that a table leaves out is not revoked, and a

@@ -82,12 +82,16 @@ func applyShareAccount(t *engine.Tx, b shareAccount) (any, error) {
 // subscribeGrantees needs a condition at its end. Many mail programs show only subscribed mailboxes.
 const subscribeGrantees = `INSERT OR IGNORE INTO subscription (account_id, name)
 	SELECT s.grantee_id, '` + OthersPrefix + `' || o.address || '/' || m.name FROM account_share s
-	JOIN account o ON o.id = s.account_id JOIN mailbox m ON m.account_id = o.id WHERE `
+	JOIN account o ON o.id = s.account_id JOIN mailbox m ON m.account_id = o.id
+	JOIN account g ON g.id = s.grantee_id JOIN acl ON acl.mailbox_id = m.id AND acl.identifier = g.address WHERE `
 
-// extendAccountShares adds a new mailbox to the shares of its whole account.
-func extendAccountShares(t *engine.Tx, account, mailbox int64) error {
-	added, err := t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights) SELECT ?, a.address, s.rights
-		FROM account_share s JOIN account a ON a.id = s.grantee_id WHERE s.account_id = ?`, mailbox, account)
+// extendAccountShares adds a new mailbox to the shares of its whole account. It leaves out the colleagues
+// from whom the owner has withheld a mailbox above it.
+func extendAccountShares(t *engine.Tx, account, mailbox int64, name string) error {
+	added, err := t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights) SELECT ?1, a.address, s.rights
+		FROM account_share s JOIN account a ON a.id = s.grantee_id WHERE s.account_id = ?2 AND NOT EXISTS (
+			SELECT 1 FROM mailbox above WHERE above.account_id = ?2 AND instr(?3, above.name || '/') = 1
+			AND NOT EXISTS (SELECT 1 FROM acl WHERE mailbox_id = above.id AND identifier = a.address))`, mailbox, account, name)
 	if err != nil || added == 0 {
 		return err
 	}

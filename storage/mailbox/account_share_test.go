@@ -31,6 +31,9 @@ func TestShareOfWholeAccount(t *testing.T) {
 	sharedAfterCreating("Revoked by IMAP", 0)
 
 	f.Must(f.ShareAccount(ctx, info.ID, ann.Address, "lr"))
+	f.Must(f.SetRights(ctx, f.Inbox(info).ID, ann.Address, 0, ""))
+	sharedAfterCreating("INBOX/Private/2026", 8)
+
 	f.Must(f.ShareAccount(ctx, info.ID, ann.Address, ""))
 	sharedAfterCreating("Revoked", 0)
 

@@ -231,7 +231,7 @@ func createMailbox(t *engine.Tx, account int64, name string, use SpecialUse) (in
 		return 0, err
 	}
 
-	if err := extendAccountShares(t, account, id); err != nil {
+	if err := extendAccountShares(t, account, id, name); err != nil {
 		return 0, err
 	}
 
@@ -411,13 +411,20 @@ func renameTree(t *engine.Tx, b renameMailbox) error {
 		AND (name = ?2 OR name > ?2 || '/' AND name < ?4) RETURNING id`,
 		func(st *sqlite.Stmt) bool { renamed = append(renamed, st.ColumnInt64(0)); return true },
 		b.Account, b.From, b.To, b.From+afterDelimiter, utf8.RuneCountInString(b.From)+1)
+	if err != nil {
+		return err
+	}
+
 	slices.Sort(renamed) // RETURNING promises no order
 	for _, id := range renamed {
-		if err == nil {
-			err = mailboxChanged(t, b.Account, id)
+		if _, err := t.DB.Exec(subscribeGrantees+"m.id = ?", id); err != nil {
+			return err
+		}
+		if err := mailboxChanged(t, b.Account, id); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // mailboxChanged logs a change of a mailbox's name, rights or subscription, and wakes its watchers.

@@ -162,6 +162,17 @@ func (all folderList) Own() folderList {
 	return all.where(func(f folder) bool { return f.Owner == "" })
 }
 
+// Editable returns the folders that the visitor may change, by owner. The visitor's own are under "".
+func (all folderList) Editable() map[string]folderList {
+	byOwner := map[string]folderList{}
+	for _, f := range all {
+		if f.Owner == "" || f.Managed {
+			byOwner[f.Owner] = append(byOwner[f.Owner], f)
+		}
+	}
+	return byOwner
+}
+
 // State returns a value that differs after any change, because modification sequences and ids only
 // grow.
 func (all folderList) State() string {

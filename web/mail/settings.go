@@ -231,6 +231,8 @@ func (m *settingsPages) changeFolders(r *http.Request, v *web.Visit) (err error)
 	switch verb, id, _ := strings.Cut(r.PostFormValue("do"), ":"); verb {
 	case "create":
 		_, err = u.CreateMailbox(ctx, name)
+	case "create-in":
+		err = u.CreateSharedMailbox(ctx, parseID(id), name)
 	case "rename":
 		err = u.RenameMailbox(ctx, parseID(id), name)
 	case "delete":

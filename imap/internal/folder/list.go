@@ -177,7 +177,7 @@ func (l *listing) selects(names *Names, name string) bool {
 	switch {
 	case l.subscribed && !names.Subscribed[name]:
 		return false
-	case l.specialUse && box.SpecialUse == storage.UseNone:
+	case l.specialUse && (box.SpecialUse == storage.UseNone || box.Owner != ""): // the client looks for its user's own
 		return false
 	}
 	// List a nonexistent name if it leads to children (RFC 9051 section 6.3.9.3).

@@ -38,7 +38,12 @@ func (s *Folders) Names() (*Names, error) {
 		return nil, err
 	}
 	for _, m := range shared {
-		m.SpecialUse = storage.UseNone // or a client would file the user's own mail there
+		// A client could file its user's own mail in a colleague's Sent. Mailboxes that are shared one
+		// by one keep the attributes that earlier releases gave them.
+		if m.AccountRights != "" {
+			m.SpecialUse = storage.UseNone
+		}
+
 		box := Mailbox{m.Mailbox, m.Owner, m.Rights}
 		n.Boxes[box.FullName()] = box
 		n.add(box.FullName())

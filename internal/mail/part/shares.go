@@ -7,6 +7,7 @@ import (
 	"trivet/internal/feature"
 	"trivet/internal/mail"
 	"trivet/storage"
+	"trivet/storage/engine"
 )
 
 // levelOf names rights as [mail.GrantAt] does for a whole account.
@@ -15,6 +16,12 @@ func levelOf(rights storage.Rights) string {
 		return "read"
 	}
 	return "edit"
+}
+
+// Colleagues returns the addresses with any right on an account's mail, or to send as it.
+func Colleagues(ctx context.Context, s *storage.Store, account int64) ([]string, error) {
+	return feature.Query(ctx, s, `SELECT identifier FROM mailbox m JOIN acl ON mailbox_id = m.id WHERE m.account_id = ?1
+		UNION SELECT address FROM mail_delegate JOIN account ON id = delegate_id WHERE account_id = ?1`, engine.FirstText, account)
 }
 
 // Levels returns the level of access of each colleague with whom a whole account is shared.
