@@ -238,11 +238,13 @@ func (p *plan) add(ctx context.Context, w Wanted) error {
 	return nil
 }
 
-// checkRole refuses to promote a program, and to demote the last administrator.
+// checkRole refuses a role for a new account or a program, and the demotion of the last administrator.
 func (p *plan) checkRole(ctx context.Context, a storage.Account, admin *bool) error {
 	switch {
 	case admin == nil:
 		return nil
+	case a.ID == 0: // a mistyped address must not become an administrator, or hide that one remains
+		return errors.New("there is no such account; check the address, or use 'trivet account add'")
 	case !*admin:
 		return accountpart.KeepAdministrator(ctx, p.store, a)
 	case a.Service:

@@ -78,9 +78,8 @@ func (d *Directory) checkGroup(ctx context.Context, in *groupChange) error {
 }
 
 // leaveGroup takes a person out of the members, under all addresses that are that person's alone. It fails
-// if the person would still get the group's mail.
+// if the person is a member only through an address that reaches others too.
 func (d *Directory) leaveGroup(ctx context.Context, in *groupChange, address string) error {
-	op := "take " + address + " out of " + in.Address
 	stored, groupErr := d.Store.Group(ctx, in.Address)
 	person, err := d.Store.People.Reached(ctx, address)
 	if err := cmp.Or(groupErr, err); err != nil {
@@ -94,10 +93,11 @@ func (d *Directory) leaveGroup(ctx context.Context, in *groupChange, address str
 	case listed && !slices.Equal(person, []string{address}):
 		return nil
 	case len(person) != 1:
-		return control.Invalid(op, "it is no member; see 'trivet group show %s'", in.Address)
+		in.Warnings = append(in.Warnings, address+" was no member")
+		return nil
 	}
 
-	var staying []string
+	var staying, through []string
 	for _, member := range in.Members {
 		reached, err := d.Store.People.Reached(ctx, member)
 		switch {
@@ -106,14 +106,21 @@ func (d *Directory) leaveGroup(ctx context.Context, in *groupChange, address str
 		case slices.Equal(reached, person) && !strings.HasPrefix(member, "*@"):
 			listed = true
 		case slices.Contains(reached, person[0]) && !slices.Contains(in.Leave, member):
-			return control.Invalid(op, "%s would still get its mail through %s; change that first", person[0], member)
+			through = append(through, member)
+			staying = append(staying, member)
 		default:
 			staying = append(staying, member)
 		}
 	}
 
 	in.Members = staying
-	if !listed {
+	indirect := person[0] + " still gets the group's mail through " + strings.Join(through, ", ")
+	switch {
+	case len(through) > 0 && !listed:
+		return control.Invalid("take "+address+" out of "+in.Address, "%s; change that instead", indirect)
+	case len(through) > 0:
+		in.Warnings = append(in.Warnings, indirect)
+	case !listed:
 		in.Warnings = append(in.Warnings, address+" was no member")
 	}
 	return nil

@@ -44,3 +44,16 @@ func TestNoMemberIsLeftOut(t *testing.T) {
 		t.Errorf("%d addresses, of which %d are members", len(g.Remote), len(g.Subscribed))
 	}
 }
+
+func TestWildcardMakesMembers(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	ann := f.AddAccount("ann@example.org")
+	all := directory.Group{Address: "all@example.org", Owner: ann.Address, Members: []string{"*@example.org"}}
+	f.Must(f.CreateGroup(t.Context(), all))
+
+	for address, want := range map[string]bool{ann.Address: true, "nobody@example.org": false, "ann@example.net": false} {
+		if _, err := f.MemberOf(t.Context(), all.Address, address); (err == nil) != want {
+			t.Errorf("MemberOf(%s): %v, want a member: %v", address, err, want)
+		}
+	}
+}

@@ -289,15 +289,15 @@ type leaveGroup struct {
 	Member string `cbor:"2,keyasint"`
 }
 
-// MemberOf returns group if member belongs to it, directly or through a nested group. Otherwise it
-// fails with KindNotFound.
+// MemberOf returns group if member belongs to it, directly, by a wildcard or through a nested group.
+// Otherwise it fails with KindNotFound.
 func (s *Store) MemberOf(ctx context.Context, group, member string) (Group, error) {
 	var g Group
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		sql := groupsWithin + "SELECT " + groupColumns + ` FROM mail_group WHERE address = ?1
 			AND EXISTS (
 			SELECT 1 FROM within w JOIN mail_group_member m ON m.group_id = w.id
-			AND m.address = ?2)`
+			AND m.address IN (?2, (SELECT wildcard FROM (` + wildcardMembers + `) WHERE address = ?2)))`
 		found, err := c.Row(sql, func(st *sqlite.Stmt) { g = scanGroup(st) }, group, member)
 		if err == nil && !found {
 			err = engine.Fail("find "+engine.Quote(member)+" in "+engine.Quote(group),

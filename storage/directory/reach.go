@@ -51,7 +51,7 @@ func (s *People) Reached(ctx context.Context, member string) ([]string, error) {
 		return nil, err
 	}
 
-	r := resolver{seen: map[string]finding{}, members: map[string]bool{}, noCatchAll: true}
+	r := resolver{seen: map[string]finding{}, members: map[string]bool{}}
 	r.out.Route = route.Route{{}} // the group
 	err = s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		r.c = c

@@ -84,7 +84,7 @@ func Owner(c *engine.Conn, address string) (int64, error) {
 		return 0, nil
 	}
 	r := resolver{c: c, seen: map[string]finding{}, ownersOnly: true}
-	if _, err := r.follow(address, 0, true); err != nil || len(r.out.Owners) != 1 {
+	if _, err := r.follow(visit{address: address, owns: true}); err != nil || len(r.out.Owners) != 1 {
 		return 0, err
 	}
 	return r.out.Owners[0], nil
@@ -97,7 +97,7 @@ func holderOf(c *engine.Conn, address string) (entry string, owner int64, err er
 		return "", 0, nil
 	}
 	r := resolver{c: c, seen: map[string]finding{}, ownersOnly: true, noCatchAll: true}
-	if _, err = r.follow(address, 0, true); len(r.out.Owners) == 1 {
+	if _, err = r.follow(visit{address: address, owns: true}); len(r.out.Owners) == 1 {
 		owner = r.out.Owners[0]
 	}
 	return r.entry, owner, err

@@ -42,6 +42,9 @@ type visit struct {
 	step    int // index in the route
 	depth   int
 	owns    bool // the owner of address also owns the address that the search began with
+	// member marks a group's member, or another spelling of it. A catch-all must not get the mail for a
+	// mistyped one. The targets of a member's alias or forward are resolved as usual.
+	member bool
 }
 
 type forwarding struct {
@@ -51,7 +54,7 @@ type forwarding struct {
 
 // expand adds all destinations of an address.
 func (r *resolver) expand(address string) error {
-	if _, err := r.follow(address, 0, true); err != nil {
+	if _, err := r.follow(visit{address: address, owns: true}); err != nil {
 		return err
 	}
 	return r.followForwards()
@@ -77,13 +80,14 @@ func (r *resolver) exhausted(depth int) bool {
 	return depth > MaxAliasDepth || len(r.out.Accounts)+len(r.out.Remote) >= MaxAliasAccounts
 }
 
-// follow adds the destinations of address, apart from forwards, and reports whether it exists.
-func (r *resolver) follow(address string, depth int, owns bool) (found bool, err error) {
-	if earlier := r.seen[address]; earlier != 0 || r.ownersOnly && r.exhausted(depth) {
+// follow adds the destinations of an address, apart from forwards, and reports whether it exists.
+func (r *resolver) follow(v visit) (found bool, err error) {
+	address := v.address
+	if earlier := r.seen[address]; earlier != 0 || r.ownersOnly && r.exhausted(v.depth) {
 		return earlier != foundNowhere || r.ownersOnly, nil
 	}
 	r.seen[address] = foundHere
-	v := visit{address, len(r.out.Route), depth, owns}
+	v.step = len(r.out.Route)
 	r.out.Route = append(r.out.Route, route.Step{Address: address})
 	for _, kind := range [...]func(visit) (bool, error){r.account, r.alias, r.group} {
 		if found, err = kind(v); found || err != nil {
@@ -99,7 +103,7 @@ func (r *resolver) follow(address string, depth int, owns bool) (found bool, err
 
 // passTo follows a target of an address, and reports whether the target exists.
 func (r *resolver) passTo(from visit, target string) (bool, error) {
-	found, err := r.follow(target, from.depth+1, from.owns)
+	found, err := r.follow(visit{address: target, depth: from.depth + 1, owns: from.owns, member: from.member})
 	switch step := &r.out.Route[from.step]; r.seen[target] {
 	case foundHere:
 		step.Next = append(step.Next, target)
@@ -137,6 +141,7 @@ func (r *resolver) account(v visit) (bool, error) {
 	step.Account = a.ID
 	step.Keeps = true
 	v.owns = false
+	v.member = false
 	_, err = r.c.Row("SELECT keep, targets FROM forward WHERE account_id = ?", func(st *sqlite.Stmt) {
 		step.Keeps = st.ColumnBool(0)
 		r.forwards = append(r.forwards, forwarding{v, strings.Fields(st.ColumnText(1))})
@@ -162,6 +167,7 @@ func (r *resolver) alias(v visit) (bool, error) {
 		return false, err
 	}
 	r.out.Route[v.step].List = true
+	v.member = false
 	return true, r.passToAll(v, targets)
 }
 
@@ -193,10 +199,10 @@ func (r *resolver) group(v visit) (bool, error) {
 }
 
 // expandGroup sets the destinations of a group. They get its copy whatever else they get, so they
-// are searched afresh. A catch-all must not get the mail for a mistyped member.
+// are searched afresh.
 func (r *resolver) expandGroup(v visit, g *Group) error {
 	all := resolver{c: r.c, seen: map[string]finding{v.address: foundHere}, members: map[string]bool{},
-		noCatchAll: true, out: Recipient{Route: r.out.Route}}
+		out: Recipient{Route: r.out.Route}}
 	if err := all.passToMembers(v, *g); err != nil {
 		return err
 	}
@@ -215,6 +221,8 @@ func (r *resolver) expandGroup(v visit, g *Group) error {
 
 func (r *resolver) passToMembers(v visit, g Group) error {
 	v.owns = false
+	v.member = true
+
 	for _, member := range g.Members {
 		r.members[member] = true
 
@@ -262,6 +270,10 @@ func (r *resolver) domain(v visit) (bool, error) {
 	case elsewhere:
 		r.out.Shared = v.address
 		return r.remote(v), nil
+	}
+
+	if v.member {
+		p.CatchAll = ""
 	}
 
 	candidates, err := r.candidates(v.address, p)
