@@ -42,7 +42,7 @@ var accountData = feature.Declare(
 	feature.Data{
 		Kind:    "inbox",
 		Views:   grantViews(feature.Delivery, sqlmail.Receive),
-		Lock:    feature.Review,
+		Lock:    suspendInboxes,
 		Removal: feature.Undoable,
 		List:    listGrants(sqlmail.Receive),
 		Restore: feature.OmitAccess,
@@ -62,10 +62,14 @@ var accountData = feature.Declare(
 // listGrants lists the connections of the account's addresses, and those of the databases that it can
 // write to, where a thief may have left rows or triggers.
 func listGrants(role sqlmail.Role) feature.Lister {
-	return feature.Select(`SELECT d.name, g.address FROM sqlmail_grant g JOIN database d ON d.id = g.database_id
-		WHERE role = '` + string(role) + `' AND d.dropped = 0 AND (?1 IN (g.account_id, d.owner_id)
-			OR d.id IN (SELECT database_id FROM database_grant WHERE account_id = ?1 AND privilege > 1))
-		ORDER BY 1, position`)
+	return selectGrants(role, `?1 IN (g.account_id, d.owner_id)
+		OR d.id IN (SELECT database_id FROM database_grant WHERE account_id = ?1 AND privilege > 1)`)
+}
+
+// suspendInboxes switches off the inboxes that a thief can have connected, and lists all.
+func suspendInboxes(ctx context.Context, l *feature.Lockout, d feature.Data) error {
+	err := l.Store.SQLMail.SuspendInboxes(ctx, l.Account.ID)
+	return cmp.Or(err, feature.Review(ctx, l, d))
 }
 
 // pauseOutboxes keeps pending rows from leaving in the account's name once it is enabled again.

@@ -79,6 +79,7 @@ func (p *Part) inbox(ctx context.Context, in inbox) (sqlmail.Status, error) {
 	switch i := slices.Index(now.Inboxes, in.Address); {
 	case err != nil:
 		return now, err
+	case in.Remove && slices.Contains(now.Suspended, in.Address): // the new list replaces it
 	case in.Remove && i < 0:
 		return now, control.Invalid("remove "+in.Address, "%s does not store its mail; see 'trivet database mail %[1]s'", in.Name)
 	case in.Remove:

@@ -3,6 +3,8 @@ package dbmail
 import (
 	"context"
 
+	"zombiezen.com/go/sqlite"
+
 	"trivet/internal/feature"
 	"trivet/internal/feature/sqlmail"
 	"trivet/storage"
@@ -10,12 +12,9 @@ import (
 
 // grantViews shows the databases that send as an account, or store its mail.
 func grantViews(section feature.Section, role sqlmail.Role) []feature.View {
-	list := feature.Select(`SELECT d.name, g.address FROM sqlmail_grant g JOIN database d ON d.id = g.database_id
-		WHERE role = '` + string(role) + `' AND d.dropped = 0 AND g.account_id = ? ORDER BY 1, position`)
-
 	return []feature.View{{
 		Section: section,
-		List:    list.With(func(item *feature.Item) { item.Forwards = role == sqlmail.Receive }),
+		List:    selectGrants(role, "g.account_id = ?1"),
 		Remove: func(ctx context.Context, s *storage.Store, _ storage.Account, item feature.Item) error {
 			database, err := s.DatabaseByName(ctx, item.Name)
 			if err != nil {
@@ -24,4 +23,20 @@ func grantViews(section feature.Section, role sqlmail.Role) []feature.View {
 			return s.SQLMail.Withdraw(ctx, database.ID, role, item.Detail)
 		},
 	}}
+}
+
+// selectGrants lists the grants g of databases d that meet a condition on the account ?1.
+func selectGrants(role sqlmail.Role, condition string) feature.Lister {
+	query := `SELECT d.name, g.address, g.paused FROM sqlmail_grant g JOIN database d ON d.id = g.database_id
+		WHERE role = ?2 AND d.dropped = 0 AND (` + condition + `) ORDER BY 1, position`
+
+	inbox := role == sqlmail.Receive
+	scan := func(st *sqlite.Stmt) feature.Item {
+		address := st.ColumnText(1)
+		return feature.Item{Name: st.ColumnText(0), Detail: address, Scope: address, Forwards: inbox, Suspended: inbox && st.ColumnBool(2)}
+	}
+
+	return func(ctx context.Context, s *storage.Store, a storage.Account) ([]feature.Item, error) {
+		return feature.Query(ctx, s, query, scan, a.ID, string(role))
+	}
 }

@@ -3,6 +3,9 @@ package admin
 import (
 	"slices"
 	"time"
+
+	"trivet/storage"
+	"trivet/web"
 )
 
 // entryActions are the forms that change the view of an account.
@@ -12,12 +15,7 @@ var entryActions = map[string]action{
 		in := object{"address": f.text("address"), "colleague": f.text("colleague"), "level": f.text("level")}
 		return in, c.mayName(f.text("colleague"))
 	}},
-	"account-offboard": {op: "account.offboard", subject: by("address"), scoped: true, sure: "offboard.sure", show: true,
-		input: func(c *call, f form) (any, error) {
-			in := object{"address": f.text("address"), "successor": f.text("successor"), "reply": f.text("reply"),
-				"no_forward": !f.on("forward"), "no_access": !f.on("access")}
-			return in, c.mayName(f.text("successor"))
-		}},
+	"account-offboard": {op: "account.offboard", subject: by("address"), scoped: true, sure: "offboard.sure", show: true, input: departure},
 }
 
 // mayName refuses an address outside the visitor's domains.
@@ -39,7 +37,7 @@ type accountView struct {
 
 type accountEntry struct {
 	ID, Section, Kind, Name, Detail, Scope string
-	Forwards, Suspended                    bool
+	Forwards, Suspended, Departs           bool
 }
 
 // Sections returns the sections in their order.
@@ -55,17 +53,26 @@ func (v accountView) Forwards() bool {
 	return slices.ContainsFunc(v.Entries, func(e accountEntry) bool { return e.Forwards && !e.Suspended })
 }
 
+// wholeSystem is the scope of the entries that no domain's administrator may change.
+const wholeSystem = "*"
+
+// mayChange reports whether the visitor administers the address or domain that an entry is part of.
+func (c *call) mayChange(e accountEntry) bool {
+	if c.scope.all || e.Scope == "" {
+		return true
+	}
+	return e.Scope != wholeSystem && c.scope.has(e.Scope) && c.mayTouch(e.Scope) == nil
+}
+
 // accountView leaves out the entries of others' domains, and the IDs of those that the visitor may not remove.
 func (c *call) accountView(address string) (v accountView, _ error) {
-	const wholeSystem = "*"
-
 	err := c.ask("account.show", object{"name": address, "details": true}, &v)
 	v.Entries = slices.DeleteFunc(v.Entries, func(e accountEntry) bool {
 		return e.Scope != "" && e.Scope != wholeSystem && !c.scope.has(e.Scope)
 	})
 
 	for i, e := range v.Entries {
-		if e.Scope == wholeSystem && !c.scope.all || c.mayTouch(e.Scope) != nil {
+		if !c.mayChange(e) {
 			v.Entries[i].ID = ""
 		}
 	}
@@ -83,4 +90,23 @@ func removedEntry(c *call, f form) (any, error) {
 		err = denied()
 	}
 	return in, err
+}
+
+// departure builds the input of account.offboard. It refuses a leaver with an entry that the visitor may
+// not end: skipping that would forward the mail of another domain's group to the successor.
+func departure(c *call, f form) (any, error) {
+	if err := c.mayName(f.text("successor")); err != nil {
+		return nil, err
+	}
+
+	var v accountView
+	if err := c.ask("account.show", object{"name": f.text("address"), "details": true}, &v); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(v.Entries, func(e accountEntry) bool { return e.Departs && !c.mayChange(e) }) {
+		return nil, web.Refusal(storage.KindDenied, "offboard.beyond")
+	}
+
+	return object{"address": f.text("address"), "successor": f.text("successor"), "reply": f.text("reply"),
+		"no_forward": !f.on("forward"), "no_access": !f.on("access")}, nil
 }

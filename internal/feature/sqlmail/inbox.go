@@ -45,6 +45,11 @@ func (c cursor) advance(d state.Delivery) storage.SQLStatement {
 
 // checkInboxes adds a problem to a link for each connected address whose mail no longer reaches it.
 func (s *Service) checkInboxes(ctx context.Context, l state.Link) error {
+	for _, address := range l.Suspended {
+		l.Problems[address] = fmt.Sprintf("mail to %s no longer becomes rows: its account was locked out; "+
+			"connect it again with 'trivet database inbox %s %[1]s', or add --remove", address, l.Name)
+	}
+
 	for _, g := range l.Inboxes {
 		to, err := s.cfg.Store.Resolve(ctx, g.Address)
 		if err != nil {

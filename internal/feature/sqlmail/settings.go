@@ -21,8 +21,9 @@ type Status struct {
 	Database   string          `json:"database"`
 	Senders    []string        `json:"senders"`
 	Inboxes    []string        `json:"inboxes"`
-	Paused     bool            `json:"paused"` // by a restore of the server or the lock-out of a sender
-	Held       int64           `json:"held"`   // rows of mail_outbox
+	Suspended  []string        `json:"suspended,omitempty"` // inboxes that a lock-out has switched off
+	Paused     bool            `json:"paused"`              // by a restore of the server or the lock-out of a sender
+	Held       int64           `json:"held"`                // rows of mail_outbox
 	Problems   []string        `json:"problems"`
 	Failed     int             `json:"failed"`
 	Failures   []state.Failure `json:"failures"`    // the oldest
@@ -61,7 +62,7 @@ func (s *Service) status(ctx context.Context, l state.Link) (Status, error) {
 	}
 	failures, total, err := s.state.Failures(ctx, l.Database)
 	return Status{Database: l.Name, Senders: addressesOf(l.Senders), Inboxes: addressesOf(l.Inboxes),
-		Paused: l.Paused, Failed: total, Failures: append([]state.Failure{}, failures...),
+		Paused: l.Paused, Suspended: l.Suspended, Failed: total, Failures: append([]state.Failure{}, failures...),
 		Problems: slices.Compact(append(removedAccounts(l), slices.Sorted(maps.Values(l.Problems))...))}, err
 }
 

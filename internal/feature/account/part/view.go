@@ -45,6 +45,7 @@ type Entry struct {
 	Forwards  bool            `json:"forwards,omitempty"`
 	Suspended bool            `json:"suspended,omitempty"`
 	Scope     string          `json:"scope,omitempty"`
+	Departs   bool            `json:"departs,omitempty"` // a departure can end it or hand it over
 
 	view feature.View
 	item feature.Item
@@ -95,7 +96,7 @@ func entriesOf(ctx context.Context, s *storage.Store, a storage.Account, section
 // newEntry derives the ID from the content, so that an outdated ID removes nothing else.
 func newEntry(v feature.View, item feature.Item) Entry {
 	e := Entry{Section: v.Section, Kind: v.Kind, Name: item.Name, Detail: item.Detail,
-		Forwards: item.Forwards, Suspended: item.Suspended, Scope: item.Scope, view: v, item: item}
+		Forwards: item.Forwards, Suspended: item.Suspended, Scope: item.Scope, Departs: v.Leave != nil, view: v, item: item}
 
 	if v.Remove != nil {
 		row, _ := item.Value.(int64) // tells namesakes apart

@@ -126,7 +126,7 @@ func (b bans) liftLocal(network netip.Prefix) bool {
 	return a != nil && a.Lift(network)
 }
 
-// findings warns of the lock-outs in networks from which users log in. The others are strangers' own fault.
+// findings warns of the lock-outs in networks from which users log in. Those of strangers need no attention.
 func (b bans) findings(ctx context.Context) []health.Finding {
 	var causes []string
 	for _, e := range b.lockouts(ctx) {

@@ -35,7 +35,7 @@ type Grant struct {
 func (g Grant) Names() []string { return append([]string{g.Address, g.Original}, g.Former...) }
 
 // inForce is the condition that a grant g holds.
-const inForce = `(NOT g.personal
+const inForce = `NOT (g.role = 'receive' AND g.paused) AND (NOT g.personal
 	OR EXISTS (SELECT 1 FROM database WHERE id = g.database_id AND owner_id = g.account_id)
 	OR EXISTS (SELECT 1 FROM database_grant WHERE database_id = g.database_id
 		AND account_id = g.account_id AND privilege = 3))`
@@ -56,6 +56,8 @@ type Link struct {
 	Paused   bool              // by a restore of the server or the lock-out of a sender
 	Locked   bool              // the pause lasts until the senders are granted again
 	Problems map[string]string // by task
+
+	Suspended []string // the addresses whose inboxes a lock-out has switched off
 }
 
 // Linked returns the live databases that have been connected to mail.
@@ -100,6 +102,12 @@ func (l *Link) readGrants(c *engine.Conn) error {
 		role := Role(row.Text("role"))
 		l.Removed[role] = append(l.Removed[role], Grant{Address: row.Text("address"), Original: row.Text("original")})
 	}
+
+	l.Suspended, err = c.Texts("SELECT address FROM sqlmail_grant WHERE database_id = ? AND role = 'receive' AND paused", l.Database)
+	if err != nil {
+		return err
+	}
+
 	return c.Rows(`SELECT account_id, address, original, personal, role, paused, position FROM sqlmail_grant g
 		WHERE database_id = ? AND `+inForce+" ORDER BY role, position", func(st *sqlite.Stmt) bool {
 		g := Grant{Account: st.ColumnInt64(0), Address: st.ColumnText(1), Original: st.ColumnText(2),

@@ -6,10 +6,13 @@ import (
 	"trivet/storage/engine"
 )
 
-// withdrawLevel is the feature level from which a single grant can be withdrawn.
+// withdrawLevel is the feature level from which a single grant can be withdrawn or suspended.
 const withdrawLevel = 15
 
-var kindWithdraw = engine.Declare(&commands, 1003, applyWithdraw).Since(withdrawLevel).Changing(grantsChanged)
+var (
+	kindWithdraw = engine.Declare(&commands, 1003, applyWithdraw).Since(withdrawLevel).Changing(grantsChanged)
+	kindSuspend  = engine.Declare(&commands, 1004, applySuspend).Since(withdrawLevel).Freeing()
+)
 
 type withdrawGrant struct {
 	Database int64  `cbor:"1,keyasint"`
@@ -28,8 +31,27 @@ func applyWithdraw(t *engine.Tx, b withdrawGrant) (any, error) {
 
 	t.Note(Wake{b.Database, Configured})
 	return nil, t.ExecAll([]string{
-		"UPDATE sqlmail_grant SET paused = ?4" + ofRole + " AND ?4 IN (SELECT paused FROM sqlmail_grant" + ofRole + ")",
+		"UPDATE sqlmail_grant SET paused = ?4" + ofRole + " AND role = 'send' AND ?4 IN (SELECT paused FROM sqlmail_grant" + ofRole + ")",
 		"DELETE FROM sqlmail_grant" + ofRole + " AND address = ?3",
 		"UPDATE sqlmail_link SET revision = revision + 1 WHERE database_id = ?1",
 	}, b.Database, string(b.Role), b.Address, untilGranted)
+}
+
+type suspendInboxes struct {
+	Account int64 `cbor:"1,keyasint"`
+}
+
+// SuspendInboxes switches off the inboxes that an account has connected itself, until they are granted
+// again. It does nothing below feature level 15; [Link.Suspended] shows the result.
+func (s *Store) SuspendInboxes(ctx context.Context, account int64) error {
+	if !s.engine.Allows(kindSuspend, 1) {
+		return nil
+	}
+	return s.engine.Decide(ctx, kindSuspend, suspendInboxes{account})
+}
+
+func applySuspend(t *engine.Tx, b suspendInboxes) (any, error) {
+	_, err := t.DB.Exec("UPDATE sqlmail_grant SET paused = ? WHERE role = 'receive' AND personal AND account_id = ?",
+		untilGranted, b.Account)
+	return nil, err
 }
