@@ -74,7 +74,7 @@ func (n *Node) declare() []feature.Part {
 func (n *Node) addFeatures() {
 	n.features = n.declare()
 	n.journal.Reads = nil
-	n.Gate.Declared = []gate.Hold{{List: n.heldJobs}}
+	n.Gate.Declared = nil
 	n.cluster.Features = n.features
 
 	for _, f := range n.features {
@@ -82,6 +82,7 @@ func (n *Node) addFeatures() {
 		n.doctor.Declared = append(n.doctor.Declared, f.Findings...)
 		n.Gate.Declared = append(n.Gate.Declared, f.Holds...)
 	}
+	n.Gate.Declared = append(n.Gate.Declared, gate.Hold{List: n.heldJobs})
 }
 
 // heldJobs lists the background jobs that the gate holds. A node that does not serve has none.

@@ -11,7 +11,6 @@ import (
 	"trivet/internal/feature/gate"
 	"trivet/internal/feature/querymail"
 	"trivet/internal/feature/webhook"
-	hookstate "trivet/internal/feature/webhook/state"
 	"trivet/node/health"
 	"trivet/storage"
 )
@@ -105,7 +104,7 @@ func (b bound[T]) check(ctx context.Context, s *storage.Store) error {
 func listHooks(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	hooks, err := s.Webhooks.List(ctx, a.ID)
 	for _, h := range hooks {
-		off := h.Paused && h.Problem != hookstate.ProblemRestored // activation ends that pause
+		off := h.Paused && !h.AwaitsActivation
 		items = append(items, feature.Item{Name: h.Name, Detail: h.Host(), Forwards: true, Suspended: off,
 			Content: fmt.Sprint(h.URL, h.Events, h.Tables), Value: bind(ctx, s, h, h.Database)})
 	}
@@ -167,8 +166,9 @@ func restoreQuery(ctx context.Context, m feature.Missing, q bound[storage.TeamQu
 func listSchedules(ctx context.Context, s *storage.Store, a storage.Account) (items []feature.Item, _ error) {
 	schedules, err := s.Schedules.List(ctx, a.ID)
 	for _, q := range schedules {
+		off := q.Due == 0 && !q.AwaitsActivation()
 		items = append(items, feature.Item{Name: q.Database + ": " + q.Name, Detail: strings.Join(q.To, ", "),
-			Forwards: true, Suspended: q.Due == 0, Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
+			Forwards: true, Suspended: off, Content: q.Cron + q.Zone, Value: bind(ctx, s, q, q.Database)})
 	}
 	return items, err
 }

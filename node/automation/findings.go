@@ -25,12 +25,12 @@ func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
 
 	var failing []string
 	for _, h := range hooks {
-		if h.Problem != "" && h.Problem != hookstate.ProblemRestored || h.Dropped > 0 {
+		if h.Problem != "" && !h.AwaitsActivation || h.Dropped > 0 {
 			failing = append(failing, describeHook(h))
 		}
 	}
 	for _, s := range schedules {
-		if s.Problem != "" && s.Problem != schedulestate.ProblemRestored {
+		if s.Problem != "" && !s.AwaitsActivation() {
 			failing = append(failing, describeSchedule(s))
 		}
 	}
@@ -60,11 +60,10 @@ func (p *Part) waitingHooks(ctx context.Context) (all []gate.Waiting, _ error) {
 	hooks, err := p.replica.Store.Webhooks.List(ctx, 0)
 	for _, h := range hooks {
 		switch {
-		case h.Problem == hookstate.ProblemRestored:
+		case h.AwaitsActivation:
 			all = append(all, gate.UntilActivated("%s", describeHook(h)))
 		case h.Paused:
-			all = append(all, gate.Waiting{What: describeHook(h), Reason: gate.Manual, Why: "it is paused",
-				Fix: fmt.Sprintf("trivet webhook set %s %s --paused=false", h.Address, h.Name)})
+			all = append(all, gate.Paused(describeHook(h), fmt.Sprintf("trivet webhook set %s %s --paused=false", h.Address, h.Name)))
 			continue
 		}
 
@@ -76,9 +75,14 @@ func (p *Part) waitingHooks(ctx context.Context) (all []gate.Waiting, _ error) {
 }
 
 func (p *Part) waitingSchedules(ctx context.Context) (all []gate.Waiting, _ error) {
-	schedules, err := p.Schedules.Restored(ctx)
+	schedules, err := p.replica.Store.Schedules.List(ctx, 0)
 	for _, s := range schedules {
-		all = append(all, gate.UntilActivated("%s", describeSchedule(s)))
+		switch {
+		case s.AwaitsActivation():
+			all = append(all, gate.UntilActivated("%s", describeSchedule(s)))
+		case s.Due == 0:
+			all = append(all, gate.Paused(describeSchedule(s), "trivet schedule list"))
+		}
 	}
 	return all, err
 }

@@ -87,12 +87,16 @@ func (p *Part) Findings(ctx context.Context) (all []health.Finding) {
 	return all
 }
 
-// waiting lists the sources that a restore has paused.
+// waiting lists the paused sources.
 func (p *Part) waiting(ctx context.Context) (all []gate.Waiting, _ error) {
 	sources, err := p.replica.Store.Fetching.All(ctx)
 	for _, s := range sources {
-		if s.Paused && s.Problem == fetch.ProblemRestored {
-			all = append(all, gate.UntilActivated("fetching from %s for %s", s.Server, s.Address))
+		what := fmt.Sprintf("fetching from %s for %s", s.Server, s.Address)
+		switch {
+		case s.Paused && s.Problem == fetch.ProblemRestored:
+			all = append(all, gate.UntilActivated("%s", what))
+		case s.Paused:
+			all = append(all, gate.Paused(what, fmt.Sprintf("trivet fetch set %s %d --paused=false", s.Address, s.ID)))
 		}
 	}
 	return all, err

@@ -36,6 +36,9 @@ func UntilReleased(format string, args ...any) Waiting {
 	return Waiting{fmt.Sprintf(format, args...), Inherited, "the original may have sent this", "trivet activate --release"}
 }
 
+// Paused describes work that a person, a lock-out or its own failures have paused.
+func Paused(what, fix string) Waiting { return Waiting{what, Manual, "it is paused", fix} }
+
 // Hold declares work of a feature that can wait. Only List is required.
 type Hold struct {
 	List func(context.Context) ([]Waiting, error)

@@ -79,7 +79,7 @@ func (s *Service) Set(ctx context.Context, in state.Schedule, sql string, paused
 // Restored returns the schedules that a restore or a copy has paused.
 func (s *Service) Restored(ctx context.Context) ([]Schedule, error) {
 	all, err := s.Store.Schedules.List(ctx, 0)
-	return slices.DeleteFunc(all, func(q Schedule) bool { return q.Problem != state.ProblemRestored }), err
+	return slices.DeleteFunc(all, func(q Schedule) bool { return !q.AwaitsActivation() }), err
 }
 
 // Resume lets a schedule run from its next time. It makes up for no missed run.

@@ -1,6 +1,7 @@
 package sqlmail
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -56,7 +57,7 @@ func (s *Service) eachOutbox(ctx context.Context, patience time.Duration, do fun
 func (s *Service) noteInherited(ctx context.Context) error {
 	last := map[int64]int64{}
 	err := s.eachOutbox(ctx, 0, func(l state.Link, db session) error {
-		id, err := db.number(ctx, "SELECT ifnull(max(id), 0) FROM mail_outbox WHERE state = 'pending'")
+		id, err := db.aggregate(ctx, "ifnull(max(id), 0)", "state = 'pending'")
 		if err == nil {
 			last[l.Database] = id
 		}
@@ -106,6 +107,10 @@ func (s *Service) holdInherited(ctx context.Context, l state.Link, db session) e
 		return err
 	}
 
+	if rows, err := db.aggregate(ctx, "count(*)", pending); rows == 0 {
+		return err
+	}
+
 	_, err = db.Transaction(ctx, []storage.SQLStatement{
 		statement("UPDATE mail_outbox SET state = 'held', reply = " + inheritedReply(l) + " WHERE " + pending),
 	})
@@ -123,9 +128,9 @@ func (s *Service) activate(ctx context.Context, inherited gatestate.Decision) er
 			}
 		}
 
-		switch {
-		case l.Locked, inherited == gatestate.Keep:
-			return nil
+		switch rows, err := db.aggregate(ctx, "count(*)", heldInherited(l)); {
+		case rows == 0, l.Locked, inherited == gatestate.Keep:
+			return err
 		case inherited == gatestate.Release:
 			return db.updateRows(ctx, "state = 'pending', reply = NULL", heldInherited(l))
 		}
@@ -148,35 +153,52 @@ func (s *Service) endPause(ctx context.Context, l state.Link, db session) error 
 
 func (s *Service) listWaiting(ctx context.Context) (all []gate.Waiting, _ error) {
 	err := s.eachOutbox(ctx, 0, func(l state.Link, db session) error {
-		if l.Locked {
-			all = append(all, gate.Waiting{What: "the outbox of " + l.Name, Reason: gate.Manual,
-				Why: "a lock-out or an earlier release has paused it", Fix: "trivet database mail " + l.Name})
-			return nil
-		}
-
-		inherited := heldInherited(l)
-		if l.Paused {
-			pending, err := s.pendingInherited(ctx, l)
-			if err != nil {
-				return err
-			}
-
-			inherited += " OR " + pending
-			all = append(all, gate.UntilActivated("the outbox of %s", l.Name))
-		}
-
-		rows, err := db.number(ctx, "SELECT count(*) FROM mail_outbox WHERE "+inherited)
-		if rows > 0 {
-			all = append(all, gate.UntilReleased("rows in the outbox of %s: %d", l.Name, rows))
-		}
+		some, err := s.waitingIn(ctx, l, db)
+		all = append(all, some...)
 		return err
 	})
 	return all, err
 }
 
-// number returns the result of a query for one integer.
-func (s session) number(ctx context.Context, sql string) (int64, error) {
-	rows, err := s.query(ctx, sql)
+// waitingIn lists the pause and the held rows of one outbox.
+func (s *Service) waitingIn(ctx context.Context, l state.Link, db session) (all []gate.Waiting, _ error) {
+	outbox := "the outbox of " + l.Name
+	inspect := "trivet database mail " + l.Name
+	if l.Locked {
+		return []gate.Waiting{gate.Paused(outbox, inspect)}, nil
+	}
+
+	isInherited := heldInherited(l)
+	if l.Paused {
+		pending, err := s.pendingInherited(ctx, l)
+		if err != nil {
+			return nil, err
+		}
+
+		isInherited += " OR " + pending
+		all = append(all, gate.UntilActivated("%s", outbox))
+	}
+
+	inherited, inheritedErr := db.aggregate(ctx, "count(*)", isInherited)
+	if inherited > 0 {
+		all = append(all, gate.UntilReleased("rows in %s: %d", outbox, inherited))
+	}
+
+	others, err := db.aggregate(ctx, "count(*)", "state = 'held' AND ifnull(reply, '') <> "+inheritedReply(l))
+	if others > 0 {
+		all = append(all, gate.Waiting{What: fmt.Sprintf("held rows in %s: %d", outbox, others), Reason: gate.Manual,
+			Why: "held by hand, as copies or to end a loop", Fix: inspect})
+	}
+	return all, cmp.Or(inheritedErr, err)
+}
+
+// aggregate computes an integer from some rows of the outbox. It returns 0 if there is no such table.
+func (s session) aggregate(ctx context.Context, expression, condition string) (int64, error) {
+	if present, err := s.definition(ctx, "mail_outbox"); present == "" {
+		return 0, err
+	}
+
+	rows, err := s.query(ctx, "SELECT "+expression+" FROM mail_outbox WHERE "+condition)
 	if err != nil {
 		return 0, err
 	}

@@ -14,6 +14,7 @@ import (
 	standard "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"trivet/egress"
+	gatestate "trivet/internal/feature/gate/state"
 	"trivet/internal/feature/webhook/state"
 	"trivet/storage"
 	"trivet/storage/storagetest"
@@ -239,6 +240,21 @@ func TestWaitingEventsNeedRights(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(ctx, "shop", f.ann.Address, 0)))
 	f.expect()
 	f.expectNotices(state.ProblemDenied, state.ProblemDenied)
+}
+
+func TestActivationLeavesAPauseAfterARestore(t *testing.T) {
+	for _, level := range []int{gatestate.InheritLevel - 1, gatestate.InheritLevel} {
+		f := newFixture(t)
+		f.SetLevel(level)
+		f.Must(storagetest.ErrorOf(f.StandAlone(t.Context())))
+		f.Must(f.service.Change(t.Context(), Change{Key: f.hook().Key, Pause: true}))
+
+		f.SetLevel(storage.Level)
+		f.Must(f.Store.Gate.NoteActivation(t.Context(), gatestate.Release))
+		if !f.hook().Paused {
+			t.Errorf("paused at level %d: the hook runs, want it paused", level)
+		}
+	}
 }
 
 func TestOverflowIsReported(t *testing.T) {

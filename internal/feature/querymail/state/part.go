@@ -54,12 +54,14 @@ var (
 	kindFinish = engine.Declare(&commands, 682, applyFinish).Since(10)
 )
 
-// ProblemRestored is the problem of a schedule that waits for the activation of the server.
-const ProblemRestored = "paused by a restore"
+const problemRestored = "paused by a restore"
+
+// AwaitsActivation reports whether only a restore or a copy has paused the schedule.
+func (s Schedule) AwaitsActivation() bool { return s.Problem == problemRestored }
 
 // pauseAll keeps a restored copy, which may be a trial, from mailing old data.
 func pauseAll[Event any](t *engine.Tx, _ Event) error {
-	_, err := t.DB.Exec("UPDATE query_schedule SET due = 0, problem = ? WHERE due", ProblemRestored)
+	_, err := t.DB.Exec("UPDATE query_schedule SET due = 0, problem = ? WHERE due", problemRestored)
 	return err
 }
 

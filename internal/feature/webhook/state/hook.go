@@ -76,6 +76,8 @@ type Hook struct {
 	Held     int    `json:"held,omitempty"` // those of Pending that the original server may have sent
 	Dropped  int    `json:"dropped"`        // events that found the backlog full, since it was last resumed
 
+	AwaitsActivation bool `json:"-"` // only a restore or a copy has paused it
+
 	Rotated         time.Time `json:"-"`
 	Revision        int64     `json:"-"` // counts the owner's changes
 	Admin, Disabled bool      `json:"-"` // of the owner
@@ -143,7 +145,7 @@ func (h Hook) Ready(now time.Time) bool {
 func (s *Store) where(ctx context.Context, condition string, args ...any) ([]Hook, error) {
 	return engine.List(ctx, s.engine,
 		`SELECT h.*, a.address, a.admin, a.disabled, d.name AS database,
-		(SELECT count(*) `+inheritedEvents+`) AS held FROM webhook h
+		(SELECT count(*) `+inheritedEvents+`) AS held, `+awaitsActivation+` AS inactive FROM webhook h
 		CROSS JOIN account a ON a.id = account_id LEFT JOIN database d ON d.id = h.source AND NOT d.dropped
 		WHERE `+condition, scanHook, args...)
 }
@@ -159,7 +161,7 @@ func scanHook(st *sqlite.Stmt) Hook {
 		Status:  Status{st.GetBool("paused"), number("due"), int(number("failures")), text("problem"), text("notice")},
 		Address: text("address"), Database: text("database"),
 		Pending: int(number("pending")), Held: int(number("held")), Dropped: int(number("dropped")),
-		Rotated: time.UnixMilli(number("rotated")), Revision: number("revision"),
+		Rotated: time.UnixMilli(number("rotated")), Revision: number("revision"), AwaitsActivation: st.GetBool("inactive"),
 		Admin: st.GetBool("admin"), Disabled: st.GetBool("disabled"),
 	}
 }

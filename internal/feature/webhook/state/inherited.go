@@ -9,24 +9,27 @@ import (
 const inheritedEvents = `FROM webhook_event e
 	WHERE e.account_id = h.account_id AND e.webhook_id = h.id AND e.position <= h.inherited`
 
+// awaitsActivation selects the hooks that only a restore or a copy has paused. It omits those of an
+// earlier release, which kept the problem when a lock-out paused the hook too.
+const awaitsActivation = "problem = '" + ProblemRestored + "' AND inherited IS NOT NULL"
+
 // pauseAll keeps a restored copy, which may be a trial, from calling the original's receivers.
 func pauseAll[Event any](t *engine.Tx, _ Event) error {
-	statements := []string{
-		"UPDATE webhook SET problem = iif(paused, problem, ?), paused = 1, notice = '', revision = revision + 1",
-	}
+	var statements []string
 	if t.Level >= gatestate.InheritLevel {
-		statements = append(statements, "UPDATE webhook SET inherited = events_added WHERE problem = ?")
+		statements = []string{"UPDATE webhook SET inherited = events_added WHERE NOT paused OR " + awaitsActivation}
 	}
-	return t.ExecAll(statements, ProblemRestored)
+
+	return t.ExecAll(append(statements,
+		"UPDATE webhook SET problem = iif(paused, problem, '"+ProblemRestored+"'), paused = 1, notice = '', revision = revision + 1"))
 }
 
-// resumeAll undoes [pauseAll] for new events. If an earlier release has paused a hook, its whole
-// backlog counts as inherited.
+// resumeAll undoes [pauseAll] for new events.
 func resumeAll(t *engine.Tx, e gatestate.Activated) error {
 	t.Changes(changed)
 
-	_, err := t.DB.Exec(`UPDATE webhook SET inherited = ifnull(inherited, events_added), paused = 0, problem = '',
-		failures = 0, due = 0, revision = revision + 1 WHERE problem = ?`, ProblemRestored)
+	_, err := t.DB.Exec(
+		"UPDATE webhook SET paused = 0, problem = '', failures = 0, due = 0, revision = revision + 1 WHERE " + awaitsActivation)
 	if err != nil || e.Inherited == gatestate.Keep {
 		return err
 	}
