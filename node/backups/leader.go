@@ -10,10 +10,10 @@ import (
 
 	"trivet/backup"
 	"trivet/internal/base/claim"
+	"trivet/internal/base/priority"
 	"trivet/internal/base/work"
 	"trivet/internal/storage/reserve"
 	"trivet/node/clock"
-	"trivet/storage/search"
 )
 
 // Run ships the log and performs backups and checks while this node is the leader, until ctx
@@ -52,6 +52,9 @@ func (s *Scheduler) Run(ctx context.Context) {
 // errLostLeadership cancels a backup or check, which the new leader then resumes.
 var errLostLeadership = errors.New("another node leads")
 
+// niceness gives a backup a third of another thread's share, so that it also ends on a busy machine.
+const niceness = 5
+
 // whileLeading runs do at low priority, so that mail comes first, and cancels it if this node loses
 // leadership.
 func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) error) error {
@@ -59,7 +62,7 @@ func (s *Scheduler) whileLeading(ctx context.Context, do func(context.Context) e
 	defer cancel(nil)
 	done := make(chan error, 1)
 	go func() {
-		search.LowerPriority()
+		priority.Lower(niceness)
 		done <- work.Recover(ctx, do)
 	}()
 	tick := time.NewTicker(backupPoll)

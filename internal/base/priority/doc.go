@@ -1,0 +1,2 @@
+// Package priority lets background work yield the processor to the clients' requests.
+package priority
