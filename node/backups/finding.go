@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"trivet/internal/base/work"
 	"trivet/node/health"
 	"trivet/web"
 )
@@ -40,35 +41,39 @@ func (s *Scheduler) Judge(ctx context.Context, status Status) health.Finding {
 // Findings reports whether the backups succeed, are recent enough, and would restore as far as anybody
 // knows. It returns each problem, the most important first, or else one finding that is OK.
 func (s *Scheduler) Findings(ctx context.Context, status Status) (all []health.Finding) {
-	add := func(id string, f *health.Finding) {
-		if f != nil && f.Status != health.OK {
-			f.ID = id
-			all = append(all, *f)
-		}
-	}
-
+	add := func(f *health.Finding, check health.Phrase) { all = append(all, identified(f, check)...) }
 	progress := s.judgeProgress(ctx, status)
-	add("backup-writer", judgeRivals(status))
-	add("backup-destination "+s.ID(), s.judgeDestination(ctx, status))
+
+	add(judgeRivals(status), health.Say("backup-writer"))
+	add(s.judgeDestination(ctx, status), health.Say("backup-destination", s.ID()))
 	if progress.Status == health.Fail {
-		add("backups", &progress)
+		add(&progress, health.Say("backup-progress"))
 	}
 	for _, where := range slices.Compact([]string{status.Schedule.Where, status.Last.Where}) {
-		add("backup-damage "+where, judgeDamage(status, where))
+		add(judgeDamage(status, where), health.Say("backup-integrity", where))
 	}
-	add("backup-incomplete", judgeIncomplete(status))
-	add("backup-drill", judgeDrills(status, s.Now()))
-	add("backup-coverage", s.judgeCoverage(ctx, status))
+	add(judgeIncomplete(status), health.Say("backup-contents"))
+	add(judgeDrills(status, s.Now()), health.Say("backup-drills"))
+	add(s.judgeCoverage(ctx, status), health.Say("backup-coverage"))
 	if progress.Status == health.Warn || all == nil {
-		progress.ID = "backups"
-		all = append(all, progress)
+		add(&progress, health.Say("backup-progress"))
 	}
 
 	slices.SortStableFunc(all, func(a, b health.Finding) int { return cmp.Compare(a.Status, b.Status) }) // fail, then warn
-	for i := 1; i < len(all); i++ {
-		all[i].Check = health.Say("backups-further") // programs expect one finding of the check "backups"
-	}
+
+	all[0].Check = health.Say("backups") // programs expect exactly one finding of this check
 	return all
+}
+
+// identified returns f under its own check and ID, or nothing if f is nil.
+func identified(f *health.Finding, check health.Phrase) []health.Finding {
+	if f == nil {
+		return nil
+	}
+
+	f.Check = check
+	f.ID = health.IDOf(check, check.Args...)
+	return []health.Finding{*f}
 }
 
 // judgeProgress reports whether backups succeed and are recent enough.
@@ -120,7 +125,7 @@ func (s *Scheduler) judgeProgress(ctx context.Context, status Status) health.Fin
 	case f.Status == health.OK:
 		f.Found = health.Say("backup-age", age.Round(time.Minute), status.Last.Where)
 		f.Advice = web.Phrase{}
-		if status.Schedule.Continuous {
+		if status.Schedule.Continuous && !s.Gate.Holds(work.External) { // judgeCoverage reports a held schedule
 			f = judgeLog(f, status)
 		}
 	case age < countedInDays:

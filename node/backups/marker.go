@@ -81,10 +81,27 @@ func (s *Scheduler) refuseUnmarked(ctx context.Context, where string) error {
 	return nil // the command meets any other fault itself
 }
 
-// beginNewDisk forgets what the former disk had, and asks for a backup.
-func (s *Scheduler) beginNewDisk(ctx context.Context) error {
-	return errors.Join(s.SaveSetting(ctx, settingBackupChecked, Checked{}), s.SaveSetting(ctx, settingDamage, struct{}{}),
-		s.orderBackup(ctx, Order{Backup: true}))
+// beginNewDisk forgets what the former disk had, which makes a backup due.
+func (s *Scheduler) beginNewDisk(ctx context.Context, where string) error {
+	var last Note
+	err := s.LoadSetting(ctx, settingBackupLast, &last)
+	if last.Where == where {
+		err = s.SaveSetting(ctx, settingBackupLast, Note{})
+	}
+
+	for _, name := range []string{settingBackupPlaced, settingKept, settingBackupChecked, settingDamage} {
+		err = errors.Join(err, s.SaveSetting(ctx, name, struct{}{}))
+	}
+	return err
+}
+
+// DestinationFindings returns that one of [Scheduler.Findings] which only this node can make.
+func (s *Scheduler) DestinationFindings(ctx context.Context) []health.Finding {
+	status, err := s.Status(ctx)
+	if err != nil {
+		return nil // other checks report an unreadable state
+	}
+	return identified(s.judgeDestination(ctx, status), health.Say("backup-destination", s.ID()))
 }
 
 // judgeDestination reports a scheduled destination that this node cannot use now, or returns nil. For

@@ -266,7 +266,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 	if err != nil || !in.NewDisk {
 		return tried, err
 	}
-	return tried, s.beginNewDisk(ctx)
+	return tried, s.beginNewDisk(ctx, in.Where)
 }
 
 // prepare completes and checks a plan, and tests and marks its destination.
@@ -288,9 +288,12 @@ func (s *Scheduler) prepare(ctx context.Context, in *Plan) (Trial, error) {
 	if err := s.checkPolicy(ctx, len(in.Recipients) > 0); err != nil {
 		return Trial{}, err
 	}
-	if err := s.refuseUnmarked(ctx, in.Where); err != nil && !in.NewDisk {
-		return Trial{}, err
+
+	unmarked := s.refuseUnmarked(ctx, in.Where)
+	if unmarked != nil && !in.NewDisk {
+		return Trial{}, unmarked
 	}
+	in.NewDisk = unmarked != nil // the known faults of the present disk must not be forgotten
 
 	tried, err := s.testDestination(ctx, in.Schedule, repository)
 	if err != nil {

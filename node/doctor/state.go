@@ -229,7 +229,7 @@ func renewalAdvice(l certs.Entry) web.Phrase {
 			return health.Say("renew-unused", l.Names[0], l.Names[0])
 		}
 		if l.Problem != "" {
-			return health.Say("renew-refused", l.Problem, l.Names[0])
+			return health.Say("authority-says", l.Problem)
 		}
 		return health.Say("renew-acme", l.Names[0])
 	}
