@@ -12,7 +12,7 @@ type Check struct {
 	// Topic is that of the findings that name none: one of [health.Kinds], or [health.About] one.
 	Topic health.Topic
 	Scope Scope
-	// Slow checks run for doctor, and in every thirtieth round of alerts.
+	// Slow checks run for doctor, and in every thirtieth round of alerts; in each while their topic has a problem.
 	Slow bool
 	Run  func(context.Context) []health.Finding
 }

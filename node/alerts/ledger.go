@@ -23,6 +23,7 @@ type alert struct {
 	Finding  *health.Finding `json:",omitempty"` // nil: resolved, and nothing is left to send
 	Since    time.Time       `json:",omitzero"`
 	Resolved time.Time       `json:",omitzero"`
+	Revision int             `json:",omitempty"` // counts the changes of a failure's fix
 	Told     []string        `json:",omitempty"` // keys of the receivers notified of the current state
 }
 
@@ -34,18 +35,23 @@ func (a alert) owed(to receiver) bool {
 
 // event returns an identifier of the alert's current state.
 func (a alert) event() string {
-	if a.firing() {
-		return fmt.Sprint(a.Since.UnixMilli(), "/", a.Finding.Status)
+	switch {
+	case !a.firing():
+		return fmt.Sprint(a.Since.UnixMilli(), "/resolved")
+	case a.Revision > 0:
+		return fmt.Sprint(a.Since.UnixMilli(), "/", a.Finding.Status, "/", a.Revision)
 	}
-	return fmt.Sprint(a.Since.UnixMilli(), "/resolved")
+	return fmt.Sprint(a.Since.UnixMilli(), "/", a.Finding.Status)
 }
 
 // after returns the alert's next state given a finding (nil if all is well), and whether receivers
-// must be notified of it.
+// must be notified of it: it has begun, ended or got worse, or its failure now needs another fix.
 func (a alert) after(f *health.Finding, now time.Time) (next alert, news bool) {
 	switch {
 	case f == nil:
 		return alert{Finding: a.Finding, Since: a.Since, Resolved: now}, a.firing()
+	case a.firing() && a.Finding.Status == health.Fail && f.Status == health.Fail:
+		return alert{Finding: f, Since: a.Since, Revision: a.Revision + 1}, f.Advice.Key != a.Finding.Advice.Key
 	case a.firing():
 		return alert{Finding: f, Since: a.Since}, f.Status.Worse(a.Finding.Status)
 	}

@@ -14,6 +14,7 @@ func TestWhatIsTold(t *testing.T) {
 		'.': {health.Disk: nil},
 		'w': {health.Disk: {Status: health.Warn}},
 		'f': {health.Disk: {Status: health.Fail}},
+		'g': {health.Disk: {Status: health.Fail, Advice: health.Say("see-doctor")}},
 		'?': {},
 	}
 	for rounds, want := range map[string]string{
@@ -21,6 +22,7 @@ func TestWhatIsTold(t *testing.T) {
 		"wwwwww..www":      "warn",
 		"www????":          "warn",
 		"wwwfffwwwfff....": "warn fail resolved",
+		"fffggfgggggg...":  "fail fail/1 resolved",
 		"fff...fff":        "fail resolved fail",
 	} {
 		l, to, told := ledger{}, receiver{name: "ann"}, []string{}

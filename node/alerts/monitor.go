@@ -93,8 +93,10 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 
 // look runs this node's checks and stores what they find.
 func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
-	if m.rounds%slowRounds == 0 {
-		m.lookSlowly(ctx, s)
+	if slow, err := m.lookSlowly(ctx, s); err == nil {
+		m.slow = slow
+	} else if ctx.Err() == nil {
+		m.Log.Warn("the slow checks cannot be made", "error", err)
 	}
 	m.rounds++
 
@@ -109,17 +111,18 @@ func (m *Monitor) look(ctx context.Context, s settings, members []raft.Member) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.symptoms = health.SymptomsOf(found)
-	m.problems = m.ledger.problemsAmong(found)
+	if m.Store.Level() >= identityLevel { // earlier releases read only 64 KiB of a view
+		m.problems = m.ledger.problemsAmong(found)
+	}
 }
 
-func (m *Monitor) lookSlowly(ctx context.Context, s settings) {
-	found, err := m.doctor.ObserveSlowly(ctx, doctor.Options{Offline: !s.Network, NTP: s.NTP,
-		NoBlocklists: !s.Online || slices.Contains(s.Mute, health.Blocklist)})
-	if err == nil {
-		m.slow = found
-	} else if ctx.Err() == nil {
-		m.Log.Warn("the slow checks cannot be made", "error", err)
+// lookSlowly returns the findings of the slow checks. In most rounds it repeats only those with a problem.
+func (m *Monitor) lookSlowly(ctx context.Context, s settings) ([]health.Finding, error) {
+	in := doctor.Options{Offline: !s.Network, NTP: s.NTP, NoBlocklists: !s.Online || slices.Contains(s.Mute, health.Blocklist)}
+	if m.rounds%slowRounds == 0 || m.slow == nil {
+		return m.doctor.ObserveSlowly(ctx, in)
 	}
+	return m.doctor.Recheck(ctx, in, m.slow)
 }
 
 func (m *Monitor) decide(s settings, seen view, members []raft.Member, receivers []receiver) {

@@ -9,8 +9,8 @@ import (
 	"trivet/node/health"
 )
 
-// checks returns the checks of the core, and those that the features declare.
-func (d *checkup) checks() []feature.Check {
+// localChecks returns the checks of the core, and those that the features declare.
+func (d *checkup) localChecks() []feature.Check {
 	all := []feature.Check{
 		{Topic: health.Disk, Scope: feature.Members, Run: d.disk},
 		{Topic: health.Node, Scope: feature.Members, Run: d.quorum},
@@ -36,7 +36,7 @@ func (d *checkup) checks() []feature.Check {
 	for _, run := range []question{d.phones, d.archives, d.erasures, d.removals, d.oauth, d.pop3, d.manageSieve, d.jmap} {
 		all = append(all, feature.Check{Topic: health.Setup, Slow: true, Run: run})
 	}
-	return slices.Concat(all, d.node.featureChecks(), d.outsideChecks())
+	return append(all, d.node.featureChecks()...)
 }
 
 // outsideChecks returns the checks that contact other people's servers, as far as the options allow.
@@ -76,7 +76,7 @@ func forEach[T any](items []T, check func(context.Context, T) []health.Finding) 
 }
 
 func (d *checkup) checksThat(are func(feature.Check) bool) []feature.Check {
-	return slices.DeleteFunc(d.checks(), func(c feature.Check) bool { return !are(c) })
+	return slices.DeleteFunc(append(d.localChecks(), d.outsideChecks()...), func(c feature.Check) bool { return !are(c) })
 }
 
 func isSlow(c feature.Check) bool  { return c.Slow }

@@ -114,18 +114,21 @@ func (n *Node) examine(ctx context.Context, in Options) ([]health.Finding, error
 	if err != nil {
 		return nil, err
 	}
-
-	others := func(ctx context.Context) []health.Finding { return d.askOthers(ctx, true) }
-	return inParallel(ctx, []question{d.quick, d.slow, others}), nil
+	return d.withOthers(ctx, true, d.quick, d.slow), nil
 }
 
 // examineQuickly is like an offline examine, but repeats the last findings of the slow checks.
 func (n *Node) examineQuickly(ctx context.Context, _ control.Nothing) ([]health.Finding, error) {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+
 	d, err := n.newCheckup(ctx, offline)
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(d.quick(ctx), n.recentSlow(), d.askOthers(ctx, false)), nil
+
+	recent := func(context.Context) []health.Finding { return n.recentSlow() }
+	return d.withOthers(ctx, false, d.quick, recent), nil
 }
 
 func (n *Node) recentSlow() []health.Finding {

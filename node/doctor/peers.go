@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"time"
 
 	"trivet/internal/feature"
 	"trivet/node/control"
@@ -12,6 +13,21 @@ import (
 )
 
 const pathFindings = "/findings"
+
+// withOthers asks some questions here, and adds the problems that only other nodes see.
+func (d *checkup) withOthers(ctx context.Context, withSlow bool, own ...question) []health.Finding {
+	others := make(chan []health.Finding, 1)
+	go func() { others <- d.askOthers(ctx, withSlow) }()
+
+	found := inParallel(ctx, own)
+	for _, theirs := range <-others {
+		isSame := func(f health.Finding) bool { return f.Topic == theirs.Topic && f.Identity() == theirs.Identity() }
+		if !slices.ContainsFunc(found, isSame) {
+			found = append(found, theirs)
+		}
+	}
+	return found
+}
 
 // askOthers returns the problems that the other nodes find on their machines.
 func (d *checkup) askOthers(ctx context.Context, withSlow bool) []health.Finding {
@@ -40,5 +56,29 @@ func (n *Node) serveFindings(r *http.Request, withSlow bool) ([]health.Finding, 
 	if !withSlow {
 		found = append(found, n.recentSlow()...)
 	}
-	return slices.DeleteFunc(found, func(f health.Finding) bool { return f.Status == health.OK || f.Node == "" }), nil
+
+	found = slices.DeleteFunc(found, func(f health.Finding) bool { return f.Node == "" })
+	found = append(found, d.ownFiles(r.Context())...)
+	return slices.DeleteFunc(found, func(f health.Finding) bool { return f.Status == health.OK }), nil
+}
+
+// catchUpTimeout limits a node's wait for the current state before it answers another.
+const catchUpTimeout = 2 * time.Second
+
+// ownFiles runs the checks of the state that also read this node's files, and can so fail here alone.
+// They are not of the scope [feature.Machine], because their released topics name no node.
+func (d *checkup) ownFiles(ctx context.Context) []health.Finding {
+	limited, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+
+	if d.node.Raft.Ready() != nil || d.node.ReadBarrier(limited) != nil {
+		return nil // the check of the nodes reports it
+	}
+
+	found := slices.Concat(d.run(ctx, feature.Check{Topic: health.Database, Run: d.databases}),
+		d.run(ctx, feature.Check{Topic: health.Certificate, Run: d.certificates}))
+	for i := range found {
+		found[i].Node = d.node.ID()
+	}
+	return append(found, d.run(ctx, feature.Check{Topic: health.Backup, Run: d.node.backups.DestinationFindings})...)
 }

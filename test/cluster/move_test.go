@@ -85,7 +85,8 @@ func TestReplaceAndRemoveByTheManual(t *testing.T) {
 	}
 	c.Settle()
 
-	mx2.Run("backup schedule " + t.TempDir())
+	backups := t.TempDir()
+	mx2.Run("backup schedule " + backups)
 	mx2.Run("backup drill --every 24h")
 	c.HandOver(mx1.Node)
 	mx2.Kill()
@@ -95,6 +96,9 @@ func TestReplaceAndRemoveByTheManual(t *testing.T) {
 	c.Nodes = []*harness.Node{mx1.Node, mx3.Node, mx4.Node}
 	c.Settle()
 	mx1.Has(doctor(mx1), `"finding":"balancer-silent","node":"mx4"`)
+
+	mx1.Must(os.Rename(backups, backups+".unmounted"))
+	mx1.Has(doctor(mx1), "node mx4 cannot use")
 
 	// mx3 moves to another port, and keeps its cluster-address.
 	mx3.Stop()
@@ -133,8 +137,9 @@ func newShop(t *testing.T, n *harness.Node) *shop {
 		s.Run("database outbox " + name + " --send-from " + address)
 		s.Run("webhook add ann@" + domain + " " + name + " " + receiver.URL + " --event mail.received")
 		s.Mail(address, "queued", name+"@far.example")
+		s.Command("", "schedule", "set", address, name, "Stock", "--sql", "SELECT 1", "--cron", "@yearly")
 	}
-	s.Command("", "schedule", "set", "ann@"+domain, "ann", "Stock", "--sql", "SELECT 1", "--cron", "@yearly")
+
 	s.write("old", "'2099-01-01'")
 	return s
 }
@@ -175,13 +180,14 @@ func TestActivationLeavesInheritedWork(t *testing.T) {
 
 			s.Run("activate", "rows in the outbox of ann: 1", "events for web hook ann", `!"inactive"`)
 			s.awaitSent("new")
-			s.Run("schedule list", `"paused":false`)
+			s.Run("schedule list --account ann@"+domain, `"paused":false`)
+			s.Run("schedule list --account eve@"+domain, `"paused":true`)
 			s.Run("queue list --state held", "ann@far", "eve@far")
 			if s.received.has("old-event") {
 				t.Error("an inherited event was sent without a release")
 			}
 
-			s.Run("activate "+decision, `!"inherited"`, "the outbox of eve", "web hook eve")
+			s.Run("activate "+decision, `!"inherited"`, "the outbox of eve", "web hook eve", "scheduled query")
 			s.Run("queue list --state held", "!ann@far", "eve@far")
 			if decision == "--release" {
 				s.awaitSent("old")
@@ -189,6 +195,7 @@ func TestActivationLeavesInheritedWork(t *testing.T) {
 			} else {
 				inDatabase(s.Office, "ann", "SELECT state FROM mail_outbox WHERE subject = 'old-row'", "held")
 				s.Run("queue list", "!ann@far")
+				s.Run("waiting", "held rows in the outbox of ann: 1")
 			}
 			c.Agree()
 		})

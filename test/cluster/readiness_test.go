@@ -104,7 +104,7 @@ func TestADeadNodeIsNotReady(t *testing.T) {
 		if _, text, _ := v.Ask("/admin/cluster"); !strings.Contains(text, "not in contact") {
 			t.Errorf("the administration shows\n%s", text)
 		}
-		if _, text, _ := v.Ask("/admin"); !strings.Contains(text, "No further node may fail") {
+		if _, text, _ := v.Ask("/admin"); !strings.Contains(text, "no further one may fail") {
 			t.Errorf("the overview shows\n%s", text)
 		}
 		own, err := n.Status()

@@ -95,6 +95,8 @@ type mailModel struct {
 }
 
 func newMailModel(t *testing.T, c *harness.Cluster, random *rand.Rand) *mailModel {
+	c.Nodes[0].Command("", "alert", "set", "--mail", "") // the model knows every message of the administrator
+
 	m := &mailModel{t: t, cluster: c, random: random, lastUID: map[string]int{}}
 	for _, n := range c.Nodes {
 		m.readers = append(m.readers, newMailReader(t, n))

@@ -101,6 +101,7 @@ var remedies = map[string]remedy{
 	"finding.quorum-lost-advice": {"/admin/cluster", "admin.cluster", ""},
 	"finding.see-reports":        {"/admin/reports", "admin.reports", ""},
 	"finding.see-doctor":         {"/admin/health", "admin.health", ""},
+	"finding.alerts-advice":      {"/admin/alerts", "alert.receivers", ""},
 	"finding.see-queue":          {"/admin/queue", "admin.queue", ""},
 	"finding.see-quarantine":     {"/admin/databases", "admin.databases", ""},
 	"finding.see-backups":        {"/admin/backups", "admin.backups", ""},
@@ -125,8 +126,14 @@ var remedies = map[string]remedy{
 	"finding.encryption-backups-advice":  {"/admin/backups", "admin.backups", ""},
 
 	// No page does these, so the finding shows the command.
-	"finding.activation-advice": {"/docs/howto/backup#rehearse-a-restore", "layout.docs",
+	"finding.activation-advice": {"/docs/howto/move#what-waits-after-a-move-or-a-restore", "layout.docs",
 		"finding.activation-advice"},
+	"finding.waiting-advice": {"/docs/howto/move#what-waits-after-a-move-or-a-restore", "layout.docs",
+		"finding.waiting-advice"},
+	"finding.backup-absent-advice": {"/docs/howto/backup#schedule", "layout.docs", "finding.backup-absent-advice"},
+	"finding.master-key-advice": {"/docs/howto/encryption#change-the-master-key", "layout.docs",
+		"finding.master-key-advice"},
+	"finding.balancer-silent-advice": {"/docs/howto/failover", "layout.docs", "finding.balancer-silent-advice"},
 	"finding.clock-jumped-advice": {"/docs/howto/monitor#a-wrong-clock", "layout.docs",
 		"finding.clock-jumped-advice"},
 	"finding.backup-ahead-advice": {"/docs/howto/backup#snapshots-and-copies", "layout.docs",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -88,6 +89,9 @@ func loadOverview(c *call) (any, error) {
 	return o, nil
 }
 
+// mostWarnings keeps the figures of the overview in sight.
+const mostWarnings = 10
+
 // warnings returns the problems among some findings, the worst first.
 func (c *call) warnings(found findings) (all []warning) {
 	found.sort()
@@ -99,6 +103,12 @@ func (c *call) warnings(found findings) (all []warning) {
 
 		text := fmt.Sprintf("%s: %s.", subject, c.Say(f.Texts.Found))
 		all = append(all, warning{text, cmp.Or(f.Remedy().Path, "/admin/health"), f.Status == "fail"})
+	}
+
+	all = slices.Compact(all) // the problems of one check may differ only in their advice
+	if len(all) > mostWarnings {
+		more := fmt.Sprintf("%s: +%d", c.T("admin.health"), len(all)-mostWarnings)
+		all = append(all[:mostWarnings], warning{Text: more, Path: "/admin/health"})
 	}
 	return all
 }

@@ -186,8 +186,8 @@ func (p part) dnsFindings(ctx context.Context) (findings []health.Finding) {
 	if p.Raft.Single() { // such as a restored server, which leaves the zone alone
 		return nil
 	}
-	warn := func(found web.Phrase) {
-		findings = append(findings, health.Finding{Check: health.Say("dns-failover"), Status: health.Warn,
+	warn := func(id string, found web.Phrase) {
+		findings = append(findings, health.Finding{ID: id, Check: health.Say("dns-failover"), Status: health.Warn,
 			Found: found, Advice: health.Say("dns-failover-advice")})
 	}
 	s, _, err := p.state(ctx)
@@ -195,11 +195,11 @@ func (p part) dnsFindings(ctx context.Context) (findings []health.Finding) {
 		s.Problem = err.Error()
 	}
 	if s.Problem != "" {
-		warn(web.Verbatim(s.Problem))
+		warn("dns-failover", web.Verbatim(s.Problem))
 		return findings
 	}
 	for _, ip := range s.Withdrawn[p.ServiceName()] {
-		warn(health.Say("dns-failover-withdrawn", ip.String(), p.ServiceName()))
+		warn("dns-failover "+ip.String(), health.Say("dns-failover-withdrawn", ip.String(), p.ServiceName()))
 	}
 	return findings
 }
