@@ -23,6 +23,8 @@ type release struct {
 	port int
 	// backups is where the stored state has its nodes put their scheduled backups.
 	backups string
+	// origin names the marker of that directory, if the transcripts expect its disk to be mounted.
+	origin string
 	// contents are the transcripts of what its state holds beside mail and databases.
 	contents []string
 	// flags are for every node that opens the state.
@@ -40,10 +42,12 @@ var releases = []release{
 	{commit: "8e84b96", stored: time.Date(2026, 12, 23, 6, 34, 8, 0, time.UTC), port: 21871,
 		backups: "/tmp/trivet-made-up-backup"},
 	{commit: "42b56b6", stored: time.Unix(1798285165, 0), port: 21881,
-		backups: "/tmp/trivet-made-up-backup-42b56b6", contents: []string{"calendars.txt", "sites.txt"},
+		backups: "/tmp/trivet-made-up-backup-42b56b6", origin: "6324b4505b80d0fa",
+		contents: []string{"calendars.txt", "sites.txt"},
 		flags: []string{"--scrub-hours", "off"}},
 	{commit: "eb366cf", stored: time.Unix(1798398741, 0), port: 21891,
-		backups: "/tmp/trivet-made-up-backup-eb366cf", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
+		backups: "/tmp/trivet-made-up-backup-eb366cf", origin: "51a5bb6a589194c1",
+		contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
 		flags: []string{"--scrub-hours", "off"}, listeners: "pop3 sieve", cold: true},
 	{commit: "0c07adc", stored: time.Unix(1798559263, 0), port: 21901,
 		backups: "/tmp/trivet-made-up-backup-0c07adc", contents: []string{"calendars.txt", "sites.txt", "protocols.txt"},
@@ -206,9 +210,27 @@ func (r release) unpack(t *testing.T, parts ...string) string {
 	return dir
 }
 
+// mountBackups stands in for the scheduled directory, which the stored state does not include.
+func (r release) mountBackups(t *testing.T) {
+	t.Helper()
+	if r.origin == "" {
+		return
+	}
+
+	markers := filepath.Join(r.backups, "destination")
+	if err := os.MkdirAll(markers, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(markers, r.origin), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // newProbe prepares a node on a data directory below dir. It sends no mail out.
 func (r release) newProbe(t *testing.T, dir, data string, listen ...string) *probe {
 	t.Helper()
+	r.mountBackups(t)
+
 	offset, clock := time.Until(r.stored), filepath.Join(t.TempDir(), "clock")
 	if err := os.WriteFile(clock, []byte(offset.String()), 0o600); err != nil {
 		t.Fatal(err)

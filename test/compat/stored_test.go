@@ -48,7 +48,10 @@ func openStored(t *testing.T, level int) {
 	n.Flags = []string{"--listen", n.ListenFlag()}
 	n.Start()
 	t.Cleanup(n.Stop)
-	n.Command("", "activate", "--release") // unpacked files are a copy
+
+	// Unpacked files are a copy. Whichever release has stored them, one command resumes the outboxes.
+	harness.Office{Node: n}.Run("activate --release", `!"what":"the outbox of desk"`, `!"inactive"`, `!"inherited"`)
+
 	var mails []harness.Mail
 	for i := range storedMails {
 		mails = append(mails, storedMail(i))
