@@ -139,7 +139,8 @@ func (s *deployment) configure(receiver string) {
 		n.Run(s.blanks().Replace(line))
 	}
 
-	n.Command(receiver, "alert", "set", "--webhook", "-", "--every", "400ms", "--mute", "blocklist", "--mute", "elections")
+	n.Command(receiver, "alert", "set", "--webhook", "-", "--administrators", "--every", "400ms",
+		"--mute", "blocklist", "--mute", "elections", "--mute", "network")
 }
 
 // startRelay starts a smarthost that wants relayPassword.
@@ -246,14 +247,14 @@ type problem struct{ ID, Topic, Node, Status, Found, Advice string }
 func (s *deployment) firing() []problem {
 	var status struct{ Firing []problem }
 	s.first().Must(s.first().ask("alert.show", control.Nothing{}, &status))
-	return slices.DeleteFunc(status.Firing, func(p problem) bool { return p.Topic == "network" }) // a busy machine
+	return status.Firing
 }
 
 // problems returns those of doctor, without the two that come from living years in minutes on a busy machine.
 func (s *deployment) problems() (all []problem) {
 	s.first().Must(s.first().ask("doctor", map[string]bool{"offline": true}, &all))
 	return slices.DeleteFunc(all, func(p problem) bool {
-		return p.Status == "ok" || strings.Contains(p.Found, "leader elections") || strings.Contains(p.Advice, "latency")
+		return p.Status == "ok" || p.Topic == "elections" || strings.HasPrefix(p.Topic, "network/")
 	})
 }
 

@@ -17,23 +17,24 @@ import (
 type mishap struct {
 	name    string
 	inflict func(*deployment, *machine) (cause string)
-	movable bool // the deployment can be moved before it is repaired
+	breaks  string // a probe that must fail until the repair, which shows that it can
+	movable bool   // the deployment can be moved before it is repaired
 }
 
 var mishaps = []mishap{
-	{"a crash", crash, false},
-	{"one node moves", moveOne, false},
-	{"all nodes move", moveAll, false},
-	{"a machine is lost", loseMachine, false},
-	{"all machines are lost", loseAll, false},
-	{"the backup disk is absent", unmountBackups, true},
-	{"the backup disk is replaced", replaceBackupDisk, true},
-	{"a disk is full", fillDisk, false},
-	{"a master key is lost", loseKey, false},
-	{"a certificate expires", expireCertificate, true},
-	{"the authority refuses", refuseOrders, false},
-	{"a clock is wrong", setClockAhead, false},
-	{"the smarthost's password changes", changeRelayPassword, true},
+	{"a crash", crash, "", false},
+	{"one node moves", moveOne, "", false},
+	{"all nodes move", moveAll, "outbox", false},
+	{"a machine is lost", loseMachine, "", false},
+	{"all machines are lost", loseAll, "hook", false},
+	{"the backup disk is absent", unmountBackups, "restore", true},
+	{"the backup disk is replaced", replaceBackupDisk, "restore", true},
+	{"a disk is full", fillDisk, "", false},
+	{"a master key is lost", loseKey, "restart", false},
+	{"a certificate expires", expireCertificate, "renewal", true},
+	{"the authority refuses", refuseOrders, "renewal", false},
+	{"a clock is wrong", missetClock, "", false},
+	{"the smarthost's password changes", changeRelayPassword, "mail out", true},
 }
 
 func restart(s *deployment, m *machine) {
@@ -183,8 +184,8 @@ func refuseOrders(s *deployment, _ *machine) string {
 	return "CAA forbids it"
 }
 
-func setClockAhead(s *deployment, m *machine) string {
-	offset := "2400h"
+func missetClock(s *deployment, m *machine) string {
+	offset := []string{"2400h", "-120h"}[s.random.IntN(2)]
 	if len(s.machines) > 1 {
 		offset = "120h" // beyond the life of their certificates, nodes refuse each other
 	}

@@ -31,9 +31,8 @@ func inSteps(begin func() error, done func() bool) func() bool {
 	}
 }
 
-func (s *deployment) newProbes() probeSet {
-	token := s.newToken()
-	received := inSteps(func() error { return s.deliver("ann", "in-"+token) }, func() bool { return true })
+// newProbes returns the probes of one event, whose messages have token in their subjects.
+func (s *deployment) newProbes(token string) probeSet {
 	forward := func() error { return s.deliver("away", "out-"+token) }
 	insert := func() error {
 		_, err := s.first().Try("", "sql", "-d", "shop", "-c",
@@ -42,12 +41,12 @@ func (s *deployment) newProbes() probeSet {
 	}
 
 	return probeSet{
-		"mail in":  received,
+		"mail in":  func() bool { return s.deliver("ann", "in-"+token) == nil },
 		"hook":     func() bool { return s.posts.has("in-" + token) },
 		"mail out": inSteps(forward, func() bool { return s.relayed.has("out-" + token) }),
 		"outbox":   inSteps(insert, func() bool { return s.relayed.has("row-" + token) }),
 		"renewal":  inSteps(s.dropCertificate, s.hasCertificates),
-		"restore":  inSteps(s.noteApplied, s.isShipped),
+		"restore":  inSteps(s.makeChange, s.isShipped),
 		"restart":  s.canRestart,
 	}
 }
@@ -91,7 +90,12 @@ func (s *deployment) hasCertificates() (renewed bool) {
 	return renewed
 }
 
-func (s *deployment) noteApplied() error {
+// makeChange stores a message, and notes the index that a restore must then reach.
+func (s *deployment) makeChange() error {
+	if err := s.deliver("ann", s.newToken()); err != nil {
+		return err
+	}
+
 	var status harness.ClusterStatus
 	err := s.first().ask("status", control.Nothing{}, &status)
 	s.applied = status.AppliedIndex
@@ -121,8 +125,8 @@ func (s *deployment) tryRestore() {
 	}
 }
 
-// canRestart reports whether any node could be restarted. One really is after the repair: before, it
-// might never return.
+// canRestart reports whether each node still has its key. The victim is really restarted only after the
+// repair, because a node without its key would never return.
 func (s *deployment) canRestart() bool {
 	return !slices.ContainsFunc(s.machines, func(m *machine) bool { return m.Gone() || m.keyFile() == m.lostKey })
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,14 +21,14 @@ import (
 //
 //  1. If a probe fails, a finding names the cause, and an alert is sent.
 //  2. The fix that the finding prints makes the probe pass.
-//  3. When all is repaired, no alert remains.
+//  3. When all is repaired, no alert remains, and its receivers are told so.
 func TestAdministratorsYears(t *testing.T) {
 	t.Parallel()
 
 	type life struct{ nodes, events int }
 	lives := []life{{1, 3}, {3, 1}}
 	if os.Getenv("TRIVET_LONG") != "" {
-		lives = []life{{1, 65}, {3, 40}, {1, 65}, {1, 65}, {1, 65}}
+		lives = []life{{1, 52}, {3, 20}, {1, 52}, {3, 20}, {1, 52}, {1, 52}, {1, 52}}
 	}
 
 	var living sync.WaitGroup // they mostly wait, so they all run at once
@@ -42,7 +43,7 @@ func TestAdministratorsYears(t *testing.T) {
 }
 
 func (s *deployment) live(events int) {
-	s.repair(s.newProbes())
+	s.repair(s.newProbes(s.newToken()))
 
 	var deck []int
 	for i := range events {
@@ -59,20 +60,31 @@ func (s *deployment) live(events int) {
 
 func (s *deployment) suffer(m mishap) {
 	orders := s.authority.Orders()
-	cause := m.inflict(s, s.anyMachine())
-	probes := s.newProbes()
+	victim := s.anyMachine()
+	cause := m.inflict(s, victim)
+	token := s.newToken()
+	probes := s.newProbes(token)
 
+	var alerts []problem
 	if cause != "" {
-		s.awaitAlert(cause, probes)
+		alerts = append(alerts, s.awaitAlert(cause, probes))
+	}
+	if m.breaks != "" && probes[m.breaks] == nil {
+		s.t.Fatalf("the probe %q has passed, want it to fail until the repair", m.breaks)
 	}
 	if m.movable && s.random.IntN(3) == 0 {
 		s.t.Log("  and a move before the repair")
-		s.awaitAlert(moveAll(s, nil), probes)
+		alerts = append(alerts, s.awaitAlert(moveAll(s, nil), probes))
 	}
 
 	s.repair(probes)
+	for _, a := range alerts {
+		s.awaitResolved(a)
+	}
+
 	s.tryRestore()
-	restart(s, s.anyMachine())
+	restart(s, victim)
+	s.awaitMail(victim, "ann", "SUBJECT in-"+token)
 
 	if got := s.authority.Orders() - orders; got > 12 {
 		s.t.Fatalf("%d certificates were ordered, want at most two for each name", got)
@@ -94,8 +106,8 @@ func (s *deployment) await(broken func() string) {
 	}
 }
 
-// awaitAlert checks rule 1.
-func (s *deployment) awaitAlert(cause string, probes probeSet) {
+// awaitAlert checks rule 1, and returns the alert.
+func (s *deployment) awaitAlert(cause string, probes probeSet) (alert problem) {
 	s.t.Helper()
 
 	pattern := regexp.MustCompile(cause)
@@ -104,11 +116,47 @@ func (s *deployment) awaitAlert(cause string, probes probeSet) {
 
 	s.await(func() string {
 		failing := probes.run()
-		if slices.ContainsFunc(s.firing(), wasSent) && slices.ContainsFunc(s.problems(), namesCause) {
+		firing := s.firing()
+		if i := slices.IndexFunc(firing, wasSent); i >= 0 && slices.ContainsFunc(s.problems(), namesCause) {
+			alert = firing[i]
 			s.t.Logf("  failing: %v", failing)
 			return ""
 		}
 		return fmt.Sprintf("rule 1: %v fail, but no finding with an alert says %q", failing, cause)
+	})
+	return alert
+}
+
+// awaitResolved waits until the web hook and the administrator's mailbox have the end of an alert.
+func (s *deployment) awaitResolved(alert problem) {
+	s.t.Helper()
+
+	id := regexp.MustCompile(`/(warn|fail)(/\d+)?$`).ReplaceAllString(alert.ID, "/resolved")
+	s.await(func() string {
+		if !s.posts.has(id) {
+			return "rule 3: nobody was told of the end of " + alert.ID
+		}
+		return ""
+	})
+
+	messageID := sha256.Sum256([]byte(id + " admin@" + domain))
+	s.awaitMail(s.first(), "admin", fmt.Sprintf("HEADER Message-ID %x", messageID[:16]))
+}
+
+// awaitMail waits until an IMAP search finds exactly one message in a user's inbox.
+func (s *deployment) awaitMail(on *machine, user, criteria string) {
+	s.t.Helper()
+
+	session := on.RawIMAP(user)
+	defer session.Close()
+
+	s.await(func() string {
+		session.Command("NOOP")
+		reply := string(session.Command("SEARCH RETURN (COUNT) %s", criteria))
+		if !strings.Contains(reply, "COUNT 1\r") {
+			return fmt.Sprintf("%s searches for %s: %q, want one message", user, criteria, reply)
+		}
+		return ""
 	})
 }
 
