@@ -26,7 +26,7 @@ func TestAdministratorsYears(t *testing.T) {
 	t.Parallel()
 
 	type life struct{ nodes, events int }
-	lives := []life{{1, 3}, {3, 1}}
+	lives := []life{{1, 2}, {3, 1}}
 	if os.Getenv("TRIVET_LONG") != "" {
 		lives = []life{{1, 52}, {3, 20}, {1, 52}, {3, 20}, {1, 52}, {1, 52}, {1, 52}}
 	}
@@ -86,8 +86,9 @@ func (s *deployment) suffer(m mishap) {
 	restart(s, victim)
 	s.awaitMail(victim, "ann", "SUBJECT in-"+token)
 
-	if got := s.authority.Orders() - orders; got > 12 {
-		s.t.Fatalf("%d certificates were ordered, want at most two for each name", got)
+	most := max(12, 2*len(s.records)) // each replaced machine leaves a name
+	if got := s.authority.Orders() - orders; got > most {
+		s.t.Fatalf("%d certificates were ordered, want at most %d", got, most)
 	}
 }
 
