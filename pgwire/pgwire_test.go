@@ -259,19 +259,46 @@ func TestTransactionStates(t *testing.T) {
 	f.must(a.Exec(ctx, "COMMIT"))
 }
 
+// connectInBubble starts a server within a bubble of package synctest, and connects to it.
+func connectInBubble(t *testing.T) *pgconn.PgConn {
+	ctx := context.WithoutCancel(t.Context())
+	store := storagetest.NewFixture(t)
+	must(store.CreateDatabase(ctx, "shop", store.AddAccount("ann@example.org").Address, 0))
+
+	server := New(Config{Databases: store.Store, Trusted: true})
+	listener := pipenet.Listen()
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Shutdown(ctx) })
+
+	config := must(pgconn.ParseConfig("host=127.0.0.1 user=ann dbname=shop sslmode=disable"))
+	config.DialFunc = func(context.Context, string, string) (net.Conn, error) { return listener.Dial() }
+	c := must(pgconn.ConnectConfig(ctx, config))
+	t.Cleanup(func() { c.Close(ctx) })
+	return c
+}
+
+func TestStalledClientIsDisconnected(t *testing.T) {
+	for _, size := range []int{flushAt, largeRow} {
+		synctest.Test(t, func(t *testing.T) {
+			c := connectInBubble(t)
+			ctx, cancel := context.WithTimeout(t.Context(), 10*writeTime)
+			defer cancel()
+
+			rows := c.Exec(ctx, fmt.Sprintf("SELECT zeroblob(%d)", size))
+			rows.NextResult()
+			time.Sleep(writeTime + time.Second)
+
+			if err := rows.Close(); !c.IsClosed() || ctx.Err() != nil {
+				t.Errorf("a row of %d bytes: got %v, want the end of the connection", size, err)
+			}
+		})
+	}
+}
+
 func TestIdleTransactionFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, store := t.Context(), storagetest.NewFixture(t)
-		must(store.CreateDatabase(ctx, "shop", store.AddAccount("ann@example.org").Address, 0))
-		server, listener := New(Config{Databases: store.Store, Trusted: true}), pipenet.Listen()
-		go server.Serve(listener)
-		defer server.Shutdown(ctx)
-		config := must(pgconn.ParseConfig("host=127.0.0.1 user=ann dbname=shop sslmode=disable"))
-		config.DialFunc = func(context.Context, string, string) (net.Conn, error) {
-			return listener.Dial()
-		}
-		c := must(pgconn.ConnectConfig(ctx, config))
-		defer c.Close(ctx)
+		ctx := t.Context()
+		c := connectInBubble(t)
 
 		must(c.Exec(ctx, "BEGIN").ReadAll())
 		time.Sleep(database.DefaultIdleTime - time.Second)

@@ -211,7 +211,7 @@ func (n *session) writeRow(values [][]byte) error {
 		return err
 	}
 	_, err := message.WriteTo(n.conn)
-	return err
+	return n.closeOnFailure(err)
 }
 
 // description returns the RowDescription for columns, or NoData if columns is nil.

@@ -324,7 +324,16 @@ func (n *session) flush() error {
 	n.confirmBind()
 	n.buffered = 0
 	n.conn.SetWriteDeadline(time.Now().Add(writeTime))
-	return n.back.Flush()
+	return n.closeOnFailure(n.back.Flush())
+}
+
+// closeOnFailure closes the connection if a write has failed, and returns its error. The client may have
+// a part of a message, and would take whatever follows for the rest.
+func (n *session) closeOnFailure(err error) error {
+	if err != nil {
+		n.conn.Close()
+	}
+	return err
 }
 
 // settle releases a finished transaction's cursors, advisory locks and local settings.
