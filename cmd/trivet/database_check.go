@@ -23,14 +23,15 @@ import (
 
 func (c databaseCommands) databaseCheckCommand() *cobra.Command {
 	cmd := cli.Command("check DUMP", "List the statements of a PostgreSQL dump that would be refused", 1, 1, nil)
+	strict := cmd.Flags().Bool("strict", false, "also exit with 1 if the dump loads, but one of its functions would fail")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return c.checkDump(cmd.Context(), args[0])
+		return c.checkDump(cmd.Context(), args[0], *strict)
 	}
 	return cmd
 }
 
 // checkDump loads a dump into a temporary node without listeners, and prints what was refused.
-func (c databaseCommands) checkDump(ctx context.Context, path string) error {
+func (c databaseCommands) checkDump(ctx context.Context, path string, strict bool) error {
 	s := demoSettings()
 	s.Listen = config.ListenMap{}
 	s.Resolver = "off"
@@ -61,7 +62,7 @@ func (c databaseCommands) checkDump(ctx context.Context, path string) error {
 	if len(report.Refused) > 0 {
 		return fmt.Errorf("%s would not load; change the refused statements, and check it again", path)
 	}
-	if len(report.Failing) > 0 {
+	if strict && len(report.Failing) > 0 {
 		return fmt.Errorf("%s would load, but some of its functions would fail; change them, and check it again", path)
 	}
 	return nil
