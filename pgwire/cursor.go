@@ -34,6 +34,14 @@ func (c *cursor) begin(columns []bind.Column) error {
 
 func (c *cursor) row(row []storage.SQLValue) error { return c.rows.put(row) }
 
+// objectName returns the name of a cursor or a prepared statement.
+func (n *session) objectName(t syntax.Token) string {
+	if n.lexicalDialect() == pgsql.PostgreSQL {
+		return t.Folded()
+	}
+	return t.Value()
+}
+
 // declare runs DECLARE name [BINARY] [INSENSITIVE] [[NO] SCROLL] CURSOR [WITH[OUT] HOLD] FOR query.
 func (n *session) declare(ctx context.Context, s *statement) error {
 	tokens := s.Tokens()
@@ -41,7 +49,7 @@ func (n *session) declare(ctx context.Context, s *statement) error {
 	if at < 3 {
 		return &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
 	}
-	c, name := &cursor{}, tokens[1].Value()
+	c, name := &cursor{}, n.objectName(tokens[1])
 	for i, t := range tokens[2:at] {
 		switch strings.ToUpper(t.Text) {
 		case "BINARY":
@@ -80,7 +88,7 @@ func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, 
 	if len(tokens) < 2 {
 		return 0, &storage.SQLError{State: "42601", Message: "write " + verb + " count FROM name"}
 	}
-	name, count := tokens[len(tokens)-1].Value(), int64(1)
+	name, count := n.objectName(tokens[len(tokens)-1]), int64(1)
 	for _, t := range tokens[1 : len(tokens)-1] {
 		switch up := strings.ToUpper(t.Text); up {
 		case "NEXT", "FORWARD", "FROM", "IN":
@@ -139,7 +147,7 @@ func (n *session) closeCursor(s *statement) error {
 		n.dropCursors(true)
 		return nil
 	}
-	name := tokens[1].Value()
+	name := n.objectName(tokens[1])
 	c := n.cursors[name]
 	if c == nil {
 		return &storage.SQLError{State: "34000", Message: fmt.Sprintf("cursor %q does not exist", name)}
@@ -173,7 +181,7 @@ func (n *session) prepareSQL(ctx context.Context, s *statement) error {
 	if as > 4 && n.databaseIsPostgreSQL() {
 		text = castParameters(text, s.Text[tokens[2].End():tokens[as-1].Pos])
 	}
-	return n.prepare(ctx, tokens[1].Value(), n.newStatement(text))
+	return n.prepare(ctx, n.objectName(tokens[1]), n.newStatement(text))
 }
 
 // castParameters casts the parameters of a statement to a list of types.
@@ -208,7 +216,7 @@ func (n *session) expand(s *statement) (*statement, error) {
 	if s.Verb != "EXECUTE" {
 		return s, nil
 	}
-	tree, err := syntax.Parse(s.Text)
+	tree, err := s.Parse(n.executor.namespace)
 	if err != nil {
 		return nil, err
 	}

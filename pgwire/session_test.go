@@ -1,6 +1,11 @@
 package pgwire
 
-import "testing"
+import (
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
 
 func TestCommentsNeverRun(t *testing.T) {
 	t.Parallel()
@@ -68,4 +73,36 @@ func TestMailForToolsWithoutOptions(t *testing.T) {
 			AND table_name = 'message' AND column_name = 'received'`, "timestamp with time zone"},
 		{"SELECT datname FROM pg_database WHERE datname = current_database()", "mail.postgresql"},
 	})
+}
+
+func TestNamesOfStatementsAndCursorsAreFolded(t *testing.T) {
+	t.Parallel()
+	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
+		{`PREPARE One AS SELECT 1; PREPARE "One" AS SELECT 2; EXECUTE ONE`, "1"},
+		{`DEALLOCATE oNE; EXECUTE "One"`, "2"},
+		{"EXECUTE one", "26000"},
+		{"BEGIN; DECLARE Three CURSOR FOR SELECT 3; FETCH three", "3"},
+		{"CLOSE THREE; COMMIT", ""},
+	})
+}
+
+func TestCataloguesWarnOfWhatTheyLack(t *testing.T) {
+	t.Parallel()
+	var got string
+	config := newFixtureIn(t, "postgresql").open("").Config().Config
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { got += n.Message }
+	c := must(pgconn.ConnectConfig(t.Context(), &config))
+	defer c.Close(t.Context())
+
+	for _, step := range []struct{ sql, want string }{
+		{"SELECT * FROM pg_operator", "does not fill pg_operator"},
+		{"CREATE TEMP TABLE t (n int); SELECT to_regclass('t')", "temporary tables"},
+		{"DROP TABLE t; SELECT * FROM pg_class", ""},
+	} {
+		got = ""
+		must(c.Exec(t.Context(), step.sql).ReadAll())
+		if !strings.Contains(got, step.want) || step.want == "" && got != "" {
+			t.Errorf("%s: got the warning %q, want %q", step.sql, got, step.want)
+		}
+	}
 }

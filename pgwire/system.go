@@ -55,8 +55,8 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 	if t.Tables != nil && row != nil && (e.outdated() || t.schema != e.schema) {
 		return errStale
 	}
-	if warning := e.catalog.Incomplete(&t.Plan); warning != "" && row != nil {
-		e.n.notice("01000", warning)
+	if row != nil {
+		e.warnIfIncomplete(t)
 	}
 	if t.Arguments != "" && row != nil {
 		var last lastRow
@@ -249,4 +249,22 @@ func (e *executor) settings() (rows []catalog.Row, err error) {
 		rows = append(rows, catalog.Row{"name": name, "setting": value})
 	}
 	return rows, nil
+}
+
+// listsRelations has the catalogues and functions through which programs look for a table.
+var listsRelations = syntax.NewKeywords("pg_class pg_attribute pg_tables pg_indexes tables columns to_regclass")
+
+// warnIfIncomplete warns if a query of the catalogue may miss something that exists.
+func (e *executor) warnIfIncomplete(t *translation) {
+	if warning := e.catalog.Incomplete(&t.Plan); warning != "" {
+		e.n.notice("01000", warning)
+	}
+
+	if e.temporary.prefix == "" || !slices.ContainsFunc(t.tree.Tokens, func(t syntax.Token) bool { return listsRelations.Has(t.Value()) }) {
+		return
+	}
+	tables, _ := t.schema.Objects("instr(name, ?) = 1 LIMIT 1", e.temporary.prefix) // the query reports an error itself
+	if len(tables) > 0 {
+		e.n.notice("01000", "the catalogues do not list this session's temporary tables")
+	}
 }

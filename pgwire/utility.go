@@ -120,7 +120,7 @@ func (n *session) columns(s *statement) []bind.Column {
 	if s.Verb == "SHOW" {
 		return n.showColumns(settingName(tokens[1:]))
 	}
-	if c := n.cursors[tokens[len(tokens)-1].Value()]; s.Verb == "FETCH" && c != nil {
+	if c := n.cursors[n.objectName(tokens[len(tokens)-1])]; s.Verb == "FETCH" && c != nil {
 		return c.columns
 	}
 	return nil
@@ -132,7 +132,7 @@ func (n *session) deallocate(tokens []syntax.Token) {
 			clear(n.statements)
 			return
 		}
-		delete(n.statements, t.Value())
+		delete(n.statements, n.objectName(t))
 	}
 }
 

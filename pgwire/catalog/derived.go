@@ -23,7 +23,7 @@ var unfilled = syntax.NewKeywords(`check_constraint_routine_usage collation_char
 	column_column_usage data_type_privileges element_types role_udt_grants role_usage_grants routine_column_usage
 	routine_routine_usage routine_sequence_usage routine_table_usage sql_features sql_implementation_info sql_parts
 	sql_sizing triggered_update_columns udt_privileges usage_privileges view_column_usage view_routine_usage
-	pg_amop pg_amproc pg_cast pg_get_keywords pg_operator pg_opfamily pg_shdepend pg_stat_replication pg_stat_ssl
+	pg_amop pg_amproc pg_get_keywords pg_operator pg_opfamily pg_shdepend pg_stat_replication pg_stat_ssl
 	pg_stat_sys_indexes pg_stat_sys_tables pg_statio_sys_indexes pg_statio_sys_tables pg_statistic pg_stats
 	pg_timezone_abbrevs pg_ts_config_map pg_ts_dict pg_ts_parser pg_ts_template`)
 
@@ -71,6 +71,8 @@ func (c *query) derivedRows(name string) []Row {
 		return c.viewTables()
 	case "pg_available_extensions", "pg_available_extension_versions":
 		return c.availableExtensions()
+	case "pg_cast":
+		return c.casts()
 	case "character_sets":
 		return []Row{{"character_set_name": "UTF8", "character_repertoire": "UCS", "form_of_use": "UTF8"}}
 	case "information_schema_catalog_name":

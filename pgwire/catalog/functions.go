@@ -209,6 +209,10 @@ func (c *query) referenceName(a builtin.Args) any {
 		return c.formatType(a[:1])
 	case "regrole":
 		return c.role(a)
+	case "regproc":
+		if all := c.builtInFunctions(); oid >= firstFunctionOID && oid < int64(firstFunctionOID+len(all)) {
+			return all[oid-firstFunctionOID].name
+		}
 	}
 	for name, number := range namespaces {
 		if number == oid {

@@ -25,6 +25,8 @@ type query struct {
 	current *catalog         // nil until it is needed
 	server  map[string][]Row // cache of Session.Rows
 	failure error            // of a function or a virtual table
+
+	builtIn []builtInFunction // see [query.builtInFunctions]
 }
 
 // Query runs a plan. It passes the column names to columns, and then each row to row unless that is

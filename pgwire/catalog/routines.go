@@ -47,6 +47,13 @@ func (c *query) routine(name string) any {
 	if oid := c.catalog().find("io", name); oid != 0 && c.catalog().functions[name] == nil {
 		return oid
 	}
+	if oid := c.userRoutine(name); oid != nil {
+		return oid
+	}
+	return c.builtInFunctionOID(name)
+}
+
+func (c *query) userRoutine(name string) any {
 	name, list, hasTypes := strings.Cut(name, "(")
 	name = c.parseName("function", name)
 	if all := c.catalog().functions[name]; len(all) == 1 && !hasTypes {

@@ -108,9 +108,13 @@ func withoutNamespaces(sql string) string {
 // rowsOf returns the rows of a catalogue relation.
 func (c *query) rowsOf(r *relation) *rowSet {
 	if c.Rows[r.Name] == nil {
-		if set := c.catalog().rows[r.Name]; set != nil && r.Name == "pg_sequences" {
+		switch set := c.catalog().rows[r.Name]; {
+		case set == nil:
+		case r.Name == "pg_sequences":
 			return c.withLastValues(r, set)
-		} else if set != nil {
+		case r.Name == "pg_proc":
+			return c.withBuiltInFunctions(set)
+		default:
 			return set
 		}
 	}

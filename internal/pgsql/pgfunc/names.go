@@ -9,3 +9,6 @@ func Names() (names []string) {
 	}
 	return names
 }
+
+// Overloads returns the forms of a function. The caller must not modify them.
+func Overloads(name string) []Overload { return overloads[name] }
