@@ -232,3 +232,24 @@ func TestStepsOfMigrationsStayCheap(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesRowByRowAreLinear(t *testing.T) {
+	for _, change := range []string{
+		"UPDATE t SET n = previous(t.id) + u.n FROM t u WHERE u.id = t.id",
+		"UPDATE t SET n = previous(id) + (SELECT n FROM t u WHERE u.id = t.id + 1)",
+		"UPDATE t SET n = previous(id) WHERE previous(id) > 0",
+	} {
+		conn := connect(t, startTrivetIn(t, "postgresql"))
+		ask(t, conn, `CREATE TABLE t (id int PRIMARY KEY, n int);
+			CREATE FUNCTION previous(int) RETURNS int LANGUAGE sql AS 'SELECT n FROM t WHERE id = $1 - 1'`)
+
+		measure := func(size int) int64 {
+			ask(t, conn, fmt.Sprintf("BEGIN; INSERT INTO t SELECT generate_series(1, %d), 1", size))
+			defer ask(t, conn, "ROLLBACK")
+			return stepsOf(func() { ask(t, conn, change) })
+		}
+		if small, large := measure(100), measure(400); float64(large) > allowedGrowth["linear"]*float64(small) {
+			t.Errorf("%s: got %d steps, and %d for four times the rows; want a linear cost", change, small, large)
+		}
+	}
+}

@@ -19,6 +19,9 @@ type Env struct {
 	Zone      *time.Location    // the session's time zone; nil means UTC
 	Constants map[string]string // values such as current_user; but see [binder.sessionValue]
 	System    System            // nil if there is no system catalogue
+	// Corrected gives checks, indexes and generated columns the results that earlier releases compute
+	// differently. Set it only if no node runs one of those.
+	Corrected bool
 	// Mail, if set, returns the named mail view, or nil.
 	Mail func(name string) *schema.Table
 	// Variable, if set, returns the number and the type of the parameter that a name in a function
@@ -127,7 +130,8 @@ type binder struct {
 	overriding string        // that change's OVERRIDING clause
 
 	strictTables, lenientTables bool // tables of each kind have been named so far
-	usesPath                    bool // the translation has the value of current_schema
+	usesPath                    bool // the translation depends on the caller's search path
+	namesIndex                  bool // the target of ON CONFLICT is being bound
 	setsConfig                  bool // the text names set_config
 	wasTyped                    bool // an expression has been bound by [exactTyping]
 	locksInside                 bool // see [binder.mustLockInside]

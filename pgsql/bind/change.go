@@ -38,7 +38,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
-	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
+	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows, b.scope}
 	b.accesses.changes = append(b.accesses.changes, c)
 	b.protectRows(c)
 	if n.Alias != nil {
@@ -92,7 +92,8 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 		b.assignment(a, t, n.Set[:i])
 	}
 	reads := mayRead(b.plan.Tables[named:], t) || b.parsedAsPostgreSQL() && b.renames > 0 && b.readsAnywhere(t) // a CTE may, too
-	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && (reads || b.accesses.writesLast) {
+	writesLast := (reads || b.accesses.writesLast) && !b.accesses.rowByRow[b.rootOf(t).Name]
+	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && writesLast {
 		// SQLite computes all rows before the first write only if there is a FROM.
 		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}
@@ -101,6 +102,9 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 // conflict binds the target of ON CONFLICT, and brings the excluded row into scope. It returns the
 // conditions that remain to be bound.
 func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
+	b.namesIndex = true
+	defer func() { b.namesIndex = false }()
+
 	b.conflictTarget(n, target.named)
 	var predicate syntax.Node // that of a partial index
 	conditions := n.Conditions

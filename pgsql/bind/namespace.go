@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
@@ -43,9 +44,13 @@ func (b *binder) withStoredType(n *syntax.Cast) *syntax.Cast {
 	return &resolved
 }
 
+// callersSchema returns the schema on the statement's search path, also within a view or a default.
+func (b *binder) callersSchema() *schema.Schema { return cmp.Or(b.caller, b.Schema) }
+
 // typeLabel returns the name of a user's type, with its schema unless the search path finds it.
 func (b *binder) typeLabel(stored string) string {
-	if bare := namespace.Bare(stored); bare == "" || routine.StoredType(b.Schema, bare) == stored {
+	b.usesPath = b.usesPath || stored != ""
+	if bare := namespace.Bare(stored); bare == "" || routine.StoredType(b.callersSchema(), bare) == stored {
 		return bare
 	}
 	return namespace.SQL(b.Schema.Path.Full(stored))

@@ -1,7 +1,6 @@
 package bind
 
 import (
-	"cmp"
 	"strings"
 
 	"trivet/internal/pgsql/pgsetting"
@@ -54,7 +53,7 @@ func (b *binder) sessionValue(name string) string {
 	case !b.databaseIsPostgreSQL():
 		return literal(b.Constants[name])
 	case name == "current_schema":
-		return b.currentSchema()
+		sql = b.currentSchema()
 	case b.stored && sql == sessionValues["current_database"]: // the sessions of earlier releases lack the setting
 		sql = "coalesce(" + sql + ", " + literal(b.Constants[name]) + ")"
 	}
@@ -65,12 +64,9 @@ func (b *binder) sessionValue(name string) string {
 	return "(SELECT " + sql + ")" // SQLite computes a subquery once, and can look it up in an index
 }
 
-// currentSchema returns the first schema of the search path. A translation is only used with one path.
+// currentSchema returns the SQL for the first schema of the search path. The catalogue and earlier releases
+// lack the setting, and take the path on which the statement was bound.
 func (b *binder) currentSchema() string {
-	b.usesPath = true
-	current := cmp.Or(b.caller, b.Schema).Path.Current()
-	if current == "" {
-		return "NULL"
-	}
-	return literal(current)
+	setting := call("current_setting", literal(sqlfunc.CurrentSchema), "1")
+	return "nullif(coalesce(" + setting + ", " + literal(b.callersSchema().Path.Current()) + "), '')"
 }

@@ -166,7 +166,7 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 		if p.change == nil && p.common != nil {
 			with, step.SQL = append(with, p.sql), "SELECT * FROM "+p.common.alias
 		}
-		if i > 0 {
+		if i > 0 || s.sources[p.change] != "" {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
@@ -229,6 +229,7 @@ func (b *binder) postponed(
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
 	if items := p.change.Returning; items != nil {
 		step.SQL, step.Counts = "SELECT "+b.Text(through(items[0], items[len(items)-1]))+rows, false
+		step.Source = ""
 		now = append(now, step)
 	}
 	return now, later

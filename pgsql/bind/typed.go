@@ -89,7 +89,7 @@ func recollated(sql string, from, to types.Type) string {
 // zoneSQL returns the SQL of the session's time zone. A translation is only used in the zone that it was
 // made for, unless it is stored or changes the zone itself.
 func (b *binder) zoneSQL() string {
-	if b.stored || b.setsConfig && b.hasExactTypes() {
+	if b.stored || (b.setsConfig || b.accesses.readsZone) && b.hasExactTypes() {
 		return b.rules.storedZone()
 	} else if b.Zone == nil {
 		return pgfunc.UTC
@@ -458,7 +458,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	if x.Is(types.JSONB) {
 		function := "jsonb_extract_path"
 		if index.IsInteger() {
-			function = "->"
+			function = "jsonb_array_element" // unlike ->, a subscript finds nothing in a scalar
 		}
 		return value{Type: b.overloaded(n, function, x, index).Type, name: x.name}
 	} else if !x.IsArray() {

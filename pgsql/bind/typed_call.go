@@ -35,6 +35,10 @@ func (b *binder) operation(name string, operands ...operand) (string, types.Type
 			sqls[i] = pgfunc.CastSQL(x.sql, x.Type, m.Param(i).Type, pgfunc.Implicit, b.zoneSQL())
 		}
 	}
+
+	if at, mark := m.Correction(name); mark != "" && b.corrects(m, mark, nil) {
+		sqls[at] = "(" + literal(mark) + " || (" + sqls[at] + "))"
+	}
 	return m.Expand(sqls, b.zoneSQL()), m.Result(0).Type
 }
 
@@ -85,18 +89,10 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 		args[i] = b.rules.argument(arg, m.Param(i))
 	}
 
-	if pgfunc.TakesPattern(name) && len(args) > 1 && m.Param(1).Type.IsText() {
-		b.useExactWords(args[1])
+	if at, mark := m.Correction(name); mark != "" && b.corrects(m, mark, args[at].constant) {
+		b.Wrap("("+literal(mark)+" || (", args[at].node, "))")
 	}
 	return m
-}
-
-// useExactWords adds [pgfunc.ExactWords] to a pattern that may need it, except in the definition of a table.
-func (b *binder) useExactWords(pattern value) {
-	text, isConstant := pattern.constant.(string)
-	if b.hasExactTypes() && !b.perRow && (!isConstant || pgfunc.HasBoundary(text)) {
-		b.Wrap("("+literal(pgfunc.ExactWords)+" || (", pattern.node, "))")
-	}
 }
 
 func (b exactTyping) argument(v value, p pgfunc.Param) value {

@@ -38,33 +38,32 @@ type scan struct {
 // routineUse is a call of a user's function.
 type routineUse struct {
 	*routine.Routine
-	token int         // 0 in a view or a default
+	token int // 0 in a view or a default
+	scope *scope
 	after syntax.Span // the part of the statement that is finished before the first call
-}
-
-// change is an INSERT, UPDATE or DELETE.
-type change struct {
-	*syntax.Change
-	table       *schema.Table
-	insertsMany bool
 }
 
 // precautions say how a translation keeps writes from the reads that must not see them.
 type precautions struct {
 	copied   routine.Tables // the statement reads a [snapshot] of these
 	guarded  routine.Tables // it changes these, and so do its functions; see [sqlfunc.Step.Guarded]
-	streamed routine.Tables // it inserts into these row by row; see [sqlfunc.Step.Source]
+	streamed routine.Tables // see [sqlfunc.Step.Source]
+	rowByRow routine.Tables // it updates these without FROM, with which SQLite would compute all rows first
 	kept     routine.Tables // see [sqlfunc.Step.Keeps]
 	// writesLast makes it compute all rows before it writes one, which is cheaper than kept.
 	writesLast bool
+	readsZone  bool // a function may change the time zone, so the translation must not contain it
 }
 
 func (p precautions) needSteps() bool { return len(p.guarded)+len(p.streamed)+len(p.kept) > 0 }
-func (p precautions) needed() bool    { return p.needSteps() || len(p.copied) > 0 || p.writesLast }
+
+func (p precautions) needed() bool {
+	return p.needSteps() || len(p.copied)+len(p.rowByRow) > 0 || p.writesLast || p.readsZone
+}
 
 // noteCall records a call of a user's function.
 func (b *binder) noteCall(n *syntax.Call, r *routine.Routine) {
-	use := &routineUse{Routine: r}
+	use := &routineUse{Routine: r, scope: b.scope}
 	if b.nesting == 0 {
 		use.token = n.From
 	}
@@ -88,14 +87,18 @@ func (s *scope) mayRepeat() bool { return s != nil && (s.repeats || s.outer.mayR
 // choosePrecautions returns the precautions for a statement that has been bound without any.
 func (b *binder) choosePrecautions() (p precautions) {
 	a := b.accesses
-	if a.calls == nil && (a.changes == nil || a.scans == nil) {
+	joins := slices.ContainsFunc(a.changes, func(c change) bool { return c.Sources != nil })
+	if a.calls == nil && !joins && (a.changes == nil || a.scans == nil) {
 		return p
 	}
 
-	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, streamed: routine.Tables{}}
+	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, streamed: routine.Tables{},
+		rowByRow: routine.Tables{}, kept: routine.Tables{}}
 	byFunctions := routine.Tables{}
 	for _, use := range a.calls {
-		if routine.Of(b.Schema).Effects(use.Routine).Writes {
+		effects := routine.Of(b.Schema).Effects(use.Routine)
+		p.readsZone = p.readsZone || effects.Acts && use.Footprint(b.Schema).SetsZone
+		if effects.Writes {
 			maps.Copy(byFunctions, use.Footprint(b.Schema).Writes)
 			b.protectScans(&p, use.Footprint(b.Schema).Writes, func(s scan) bool { return !within(s.token, use.after) })
 		}
@@ -120,41 +123,6 @@ func (b *binder) protectScans(p *precautions, written routine.Tables, exposed fu
 	}
 }
 
-func (b *binder) protectChange(p *precautions, c change, byFunctions routine.Tables) {
-	name := c.table.Name
-	isForStatement := func(g *routine.Trigger) bool { return !g.Row }
-
-	switch {
-	case c.table.Kind != "table":
-	case c.Verb != "INSERT" && byFunctions[name]:
-		p.guarded[name] = true
-	case c.insertsMany && b.readByVolatile(name) && !slices.ContainsFunc(routine.Triggers(c.table), isForStatement):
-		p.streamed[name] = true
-		b.protectScans(p, routine.WrittenBy(b.Schema, name, c.Verb), func(scan) bool { return true })
-	}
-
-	if c.Verb == "UPDATE" { // the other statements have read all rows before a trigger fires
-		b.protectScans(p, b.writtenByTriggers(c), func(s scan) bool { return s.scope.mayRepeat() })
-	}
-}
-
-func (b *binder) readByVolatile(table string) bool {
-	return slices.ContainsFunc(b.accesses.calls, func(use *routineUse) bool {
-		return !use.IsStable(b.Schema) && use.Footprint(b.Schema).Reads[table]
-	})
-}
-
-// writtenByTriggers returns the tables that triggers may write before a change is finished.
-func (b *binder) writtenByTriggers(c change) routine.Tables {
-	written := routine.Tables{}
-	for _, g := range routine.Triggers(c.table) {
-		if g.Timing != routine.After && g.Fires(c.Verb) {
-			maps.Copy(written, g.Routine(b.Schema).Footprint(b.Schema).Writes)
-		}
-	}
-	return written
-}
-
 // protectStable hides the statement's writes from its STABLE functions.
 func (b *binder) protectStable(p *precautions, byFunctions routine.Tables) {
 	written := maps.Clone(byFunctions)
@@ -172,10 +140,10 @@ func (b *binder) protectStable(p *precautions, byFunctions routine.Tables) {
 		}
 	}
 
-	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && b.canWriteLast(kept, lastCall) {
+	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && len(p.rowByRow)+len(p.streamed) == 0 && b.canWriteLast(kept, lastCall) {
 		p.writesLast = true
 	} else {
-		p.kept = kept
+		maps.Copy(p.kept, kept)
 	}
 }
 
@@ -188,7 +156,7 @@ func (b *binder) canWriteLast(tables routine.Tables, lastCall int) bool {
 
 	c := b.accesses.changes[0]
 	inReturning := c.Returning != nil && lastCall >= c.Returning[0].From
-	return !inReturning && !b.readByVolatile(c.table.Name) && len(tables.Intersect(b.writtenByTriggers(c))) == 0
+	return !inReturning && !b.readByVolatile(c, anyCall) && len(tables.Intersect(b.writtenByTriggers(c))) == 0
 }
 
 // protectStep applies the precautions to the step of a part.
@@ -200,6 +168,11 @@ func (b *binder) protectStep(step sqlfunc.Step, p *part) sqlfunc.Step {
 	if p.target != nil {
 		step.Guarded = a.guarded[p.target.Name] && p.change.Verb != "INSERT"
 		step.Source = b.script.sources[p.change]
+	}
+	if step.Source != "" && len(a.kept) == 0 { // the rest runs for each row, and needs no snapshots
+		before, after, _ := strings.Cut(step.SQL, step.Source)
+		skip := strings.NewReplacer(takeSnapshots, "true")
+		step.SQL = skip.Replace(before) + step.Source + skip.Replace(after)
 	}
 	if len(a.kept) == 0 {
 		return step
@@ -225,24 +198,29 @@ func (b *binder) protectStep(step sqlfunc.Step, p *part) sqlfunc.Step {
 // protectRows applies the precautions to the rows of an INSERT, once they are bound with their defaults.
 func (b *binder) protectRows(c change) {
 	switch {
-	case !c.insertsMany:
-	case b.accesses.streamed[c.table.Name]:
-		b.Wrap("SELECT * FROM (", c.Rows, ") AS pg_source WHERE true")
-		b.script.sources[c.Change] = b.Text(c.Rows)
-	case b.accesses.writesLast:
+	case c.Rows == nil:
+	case c.insertsMany && b.accesses.streamed[c.table.Name]:
+		b.script.sources[c.Change] = "SELECT * FROM (" + b.Text(c.Rows) + ") AS pg_source"
+		b.Replace(c.Rows, "SELECT * FROM ("+b.script.sources[c.Change]+") WHERE "+b.afterSnapshots("true"))
+	case b.accesses.copies() && (c.Set != nil || c.Returning != nil):
+		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE "+takeSnapshots)
+	case c.insertsMany && b.accesses.writesLast:
 		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE true")
 	}
 }
 
 // protectFilter applies the precautions to the bound condition of an UPDATE or DELETE.
-func (b *binder) protectFilter(f *filter) {
+func (b *binder) protectFilter(n *syntax.Change, f *filter) {
 	if s := f.target.snapshot; s != nil {
-		among := f.target.rowID() + " IN (SELECT " + pgrewrite.RowID + " FROM " + s.name + " AS " + syntax.QuoteName(f.Alias)
+		ids := "SELECT " + pgrewrite.RowID + " FROM " + s.name + " AS " + syntax.QuoteName(f.Alias)
 		if f.Tables == "" {
-			f.Where = among + " WHERE " + f.Where + ")"
-		} else {
-			f.Where = among + ") AND " + f.Where
+			ids += " WHERE " + f.Where
+			f.Where = "true"
 		}
+		if f.Tables == "" && n.With == nil && b.accesses.streamed[f.Table] {
+			b.script.sources[n] = ids
+		}
+		f.Where = f.target.rowID() + " IN (" + ids + ") AND " + f.Where
 	}
 
 	if b.accesses.copies() {

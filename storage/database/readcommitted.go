@@ -98,8 +98,12 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 // migrates reports whether the statement is an owner's write that was translated for one version of
 // the schema. No reader then needs to load that version to find out that it writes.
 func (in Statement) migrates(may Privilege) bool {
+	if in.Schema == nil || in.Alone || may < PrivilegeOwn {
+		return false
+	}
+
 	word := in.verb()
-	return in.Schema != nil && !in.Alone && may >= PrivilegeOwn && (word == "CREATE" || word == "INSERT")
+	return word == "CREATE" || word == "INSERT" || word == "DROP" && !in.has("EXISTS")
 }
 
 // skipsReader reports whether the statement is a permitted write under READ COMMITTED. Only the writer

@@ -42,8 +42,13 @@ func (v *invocation) Interpreter() *plpgsql.Interpreter {
 func (v *invocation) Firing() *plpgsql.Firing { return v.c.nesting.current.triggers() }
 
 func (s *stmt) triggers() *plpgsql.Firing {
-	if s.firing == nil {
-		s.firing = s.c.invocation.Interpreter().NewFiring()
+	if s.firing != nil {
+		return s.firing
+	}
+
+	s.firing = s.c.invocation.Interpreter().NewFiring()
+	if k := s.c.combining; k != nil && k.caller != s && !k.inVolatile {
+		s.firing.Whole = k.caller.triggers()
 	}
 	return s.firing
 }

@@ -37,4 +37,26 @@ func mixedTransactions(c *harness.Cluster, name string) {
 		want = "snapshot"
 	}
 	wantIsolation(newer, name, want)
+
+	mixedDefinitions(c, name)
+}
+
+// mixedDefinitions has the new node store SQL that reads the session or has corrected results. An old and
+// the new node then use it.
+func mixedDefinitions(c *harness.Cluster, database string) {
+	const define = `CREATE TABLE note (n int, body text, doc jsonb, author text DEFAULT current_user CHECK (author = current_user));
+		CREATE UNIQUE INDEX ON note (regexp_replace(body, '\mber', ''), (doc ->> 0));
+		CREATE VIEW mine AS SELECT n, current_database() || '.' || current_schema AS place FROM note WHERE author = current_user;
+		CREATE FUNCTION notes() RETURNS bigint LANGUAGE sql AS 'SELECT count(*) FROM note'`
+	const use = `DELETE FROM note WHERE notes() > 0;
+		INSERT INTO note VALUES (0, 'über', '[1]'), (notes(), 'ü', '[1]')
+			ON CONFLICT (regexp_replace(body, '\mber', ''), (doc ->> 0)) DO NOTHING;
+		UPDATE note SET n = notes() + (step ->> 0)::int FROM (VALUES ('[6]'::jsonb)) v (step);
+		SELECT place || '=' || sum(n) FROM mine GROUP BY place`
+
+	c.Nodes[2].Command("", "sql", "-d", database, "-c", define)
+	for _, n := range c.Nodes[1:] {
+		c.Settle()
+		harness.WantAll(c.T, n.Outcome("sql", "-d", database, "-c", use), database+".public=7")
+	}
 }

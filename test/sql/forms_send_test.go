@@ -38,7 +38,7 @@ var forms = []form{
 	{name: "with comments", send: (*replay).withComments},
 	{name: "without rewrites", send: (*replay).withoutRewrites, applies: (*replay).usesRows, mayRefuse: true},
 	{name: "with parameters", send: (*replay).withParameters, applies: (*replay).usesRows, mayRefuse: true},
-	{name: "in a view", send: (*replay).inView, applies: (*replay).fitsView, mayRefuse: true},
+	{name: "in a view", send: (*replay).inView, applies: (*replay).isQuery, mayRefuse: true},
 	{name: "in a function", send: (*replay).inFunction, applies: (*replay).usesRows, mayRefuse: true},
 	{name: "in a trigger", send: (*replay).inTrigger, mayRefuse: true,
 		applies: func(r *replay, s *sqlscript.Statement) bool { return r.usesRows(s) && !r.countsDepth }},
@@ -60,11 +60,6 @@ func (r *replay) usesRows(s *sqlscript.Statement) bool {
 
 func (r *replay) isQuery(s *sqlscript.Statement) bool {
 	return r.usesRows(s) && s.Recorded.Outcome == ""
-}
-
-// fitsView excludes a known difference: in a view, pg_typeof names types as on the default search path.
-func (r *replay) fitsView(s *sqlscript.Statement) bool {
-	return r.isQuery(s) && !(r.hasState && strings.Contains(s.SQL, "pg_typeof"))
 }
 
 func (r *replay) needsNoSession(s *sqlscript.Statement) bool {

@@ -246,13 +246,18 @@ func (t *table) constantDefault(c *schema.Column) string {
 	if c.Identity != "" || len(c.Sequences) > 0 && c.Default == schema.Nextval(c.Sequences[0]) {
 		return ""
 	}
-	value := t.defaultValue(c)
-	for token := range syntax.Scan(pgsql.Must(t.m.schema().DefaultOf(c))) {
-		if token.Is("current_schema") { // its translation is a literal, but only for one search path
-			return ""
-		}
+
+	value := constant(t.defaultValue(c))
+	if value == "" || constant(c.Default) != "" {
+		return value
 	}
-	return constant(value)
+
+	// A conversion may be constant only in the time zone of this session.
+	stored := t.m.bindStored(pgsql.Must(t.m.schema().DefaultOf(c)), &schema.Table{Strict: true}, c.Type)
+	if calls(stored.sql, func(name string) bool { return name == "pg_session_zone" }) {
+		return ""
+	}
+	return value
 }
 
 // sources returns the addresses of all expressions in the definition.

@@ -17,7 +17,8 @@ type Filter struct {
 	Access  string   // follows the alias; may be empty
 	Tables  string   // of FROM or USING
 	Where   string   // the condition
-	Carried []string // the columns of Tables, if RETURNING needs them
+	Carried []string // the columns of Tables, if RETURNING or LooksUp needs them
+	LooksUp bool     // SET finds the carried columns by itself, so the UPDATE needs no FROM
 }
 
 func (f *Filter) rowID() string { return syntax.QuoteName(f.Alias) + "." + RowID }
@@ -51,7 +52,7 @@ func (f *Filter) Apply(verb, head string) string {
 
 func (f *Filter) clauses(verb string) string {
 	switch id := f.rowID(); {
-	case f.Carried != nil && verb == "UPDATE":
+	case f.Carried != nil && verb == "UPDATE" && !f.LooksUp:
 		return " FROM pg_joined WHERE " + id + " = pg_joined.pg_row"
 	case f.Carried != nil:
 		return " WHERE " + id + " IN (SELECT pg_row FROM pg_joined)"

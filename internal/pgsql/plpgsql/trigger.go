@@ -148,6 +148,10 @@ type Firing struct {
 	events   []*event        // for the triggers after the statement
 	reserved int64
 
+	// Whole belongs to the statement of which this one is a step, or is nil. The triggers for a statement
+	// fire once for all its steps.
+	Whole *Firing
+
 	// Changed counts the rows of all executions, and Replaced those for which triggers ran instead
 	// of the change.
 	Changed, Replaced int64
@@ -173,8 +177,26 @@ func (s *Firing) Finish() error {
 
 // Adopt takes over the triggers that are to run after a step of the statement.
 func (s *Firing) Adopt(step *Firing) {
-	s.rows, s.events = append(s.rows, step.rows...), append(s.events, step.events...)
+	s.rows = append(s.rows, step.rows...)
 	s.reserved, step.reserved = s.reserved+step.reserved, 0
+
+	for _, e := range step.events {
+		if known := s.eventLike(e); known == nil {
+			s.events = append(s.events, e)
+		} else if known.assigned != nil {
+			known.assigned = slices.Compact(slices.Sorted(slices.Values(slices.Concat(known.assigned, e.assigned))))
+		}
+	}
+}
+
+// eventLike returns the statement's event with the same table and verb, or nil.
+func (s *Firing) eventLike(e *event) *event {
+	for _, known := range s.events {
+		if known.stored == e.stored && known.verb == e.verb {
+			return known
+		}
+	}
+	return nil
 }
 
 // Release releases the memory of the rows.
@@ -220,7 +242,9 @@ func (s *Firing) begin(t *table, verb string, assigned []string) {
 		s.events = slices.Insert(s.events, 0, &event{table: t, verb: "UPDATE", assigned: assigned})
 	}
 	for _, e := range slices.Backward(s.events) {
-		s.in.fire(e, routine.Before)
+		if s.Whole == nil || s.Whole.eventLike(e) == nil {
+			s.in.fire(e, routine.Before)
+		}
 	}
 }
 
@@ -281,7 +305,7 @@ func (s *Firing) changed(e *event) {
 		s.reserve(sizeOf(e.old...) + sizeOf(e.new...) + 4*sizeOf(nil))
 		s.rows = append(s.rows, e)
 	}
-	if !slices.ContainsFunc(s.events, func(o *event) bool { return o.table == e.table && o.verb == e.verb }) {
+	if s.eventLike(e) == nil {
 		s.events = append(s.events, &event{table: e.table, verb: e.verb}) // the action of a foreign key
 	}
 }

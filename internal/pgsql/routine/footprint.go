@@ -27,7 +27,10 @@ func (t Tables) Intersect(other Tables) Tables {
 // Footprint has the tables that some code may read and write, also through views, functions, triggers
 // and foreign keys. Like [Effects] it is found in the words of bodies, so it may have too many. Callers
 // must not modify it.
-type Footprint struct{ Reads, Writes Tables }
+type Footprint struct {
+	Reads, Writes Tables
+	SetsZone      bool // the code may change the session's time zone
+}
 
 // Footprint returns the footprint of a call. It fails through [pgsql.Abort], like the other functions
 // of this file.
@@ -59,7 +62,7 @@ type tracer struct {
 func trace(s *schema.Schema, key any, begin func(*tracer)) Footprint {
 	known := Of(s).footprints
 	if known[key].Reads == nil {
-		t := &tracer{Footprint{Tables{}, Tables{}}, s, map[any]bool{}}
+		t := &tracer{Footprint{Reads: Tables{}, Writes: Tables{}}, s, map[any]bool{}}
 		begin(t)
 		known[key] = t.Footprint
 	}
@@ -100,6 +103,9 @@ func (t *tracer) call(r *Routine) {
 	}
 	t.seen[r] = true
 	t.code(r.Body)
+	for _, p := range r.Params {
+		t.code(p.Default)
+	}
 
 	tokens := NewCursor(r.Body).Tokens
 	if !slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("EXECUTE") }) {
@@ -129,6 +135,9 @@ func (t *tracer) code(source string) {
 		case verb != "":
 			t.writeNamed(c, verb)
 			verb = ""
+		case c.Sees("set_config", "("):
+			name := c.Peek(2)
+			t.SetsZone = t.SetsZone || name.Kind != syntax.String || strings.EqualFold(name.Value(), "timezone")
 		case c.Peek(1).Is("("):
 			for _, called := range Of(t.schema).callable(namespace.At(c.Tokens, c.At)) {
 				t.call(called)
@@ -152,6 +161,9 @@ func (t *tracer) writeNamed(c *Cursor, verb string) {
 	for _, name := range t.named(c.Peek(0).Folded()) {
 		for _, verb := range verbs {
 			t.write(write{name, verb})
+			if verb != "INSERT" {
+				t.read(name)
+			}
 		}
 	}
 }
@@ -176,6 +188,11 @@ func (t *tracer) write(w write) {
 	t.seen[w] = true
 	t.Writes[table.Name] = true
 
+	if w.verb == "INSERT" {
+		for _, c := range table.Columns {
+			t.code(c.Default)
+		}
+	}
 	for _, g := range Triggers(table) {
 		if g.Fires(w.verb) {
 			t.call(g.Routine(t.schema))

@@ -59,7 +59,15 @@ func (r *Report) Override(name, value string) (restore func()) {
 	return func() { r.Settings = append(slices.DeleteFunc(r.Settings, named), before...) }
 }
 
+// CurrentSchema is the name by which current_setting returns the first existing schema of the search path,
+// or "". Earlier releases would fail on a function of its own, but return NULL for an unknown name.
+const CurrentSchema = "trivet.current_schema"
+
 func currentSetting(c Connection, a builtin.Args) any {
+	if a.Text(0) == CurrentSchema {
+		return schemaOf(c).Path.Current()
+	}
+
 	value, known := Setting(c, strings.ToLower(a.Text(0)))
 	if known {
 		return value
