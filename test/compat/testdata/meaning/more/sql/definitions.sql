@@ -4,7 +4,6 @@ create unique index on member (regexp_replace(name, '\mthe\M', ''));
 create unique index on member ((tags ->> 0));
 create function shout(name text) returns text language plpgsql as $$
 begin
-  /* files of the form dir/*.txt */
   for i in 1..2 loop name := name || '!'; end loop; -- twice
   return name;
 end $$;
@@ -20,3 +19,5 @@ insert into member values (2, 'Ann') on conflict (name) where left_at is null do
 insert into member values (3, 'Ann') on conflict (regexp_replace(name, '\mthe\M', '')) do nothing;
 insert into member values (4, 'Ann') on conflict ((tags ->> 0)) do nothing;
 select count(*) from member where author = current_user;
+create function one() returns int language plpgsql as $$ begin /* dir/*.txt */ return 1; end $$;
+select one();
