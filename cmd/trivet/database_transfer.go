@@ -19,6 +19,7 @@ import (
 	"trivet/format/sheet"
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/printable"
+	"trivet/internal/base/xlsx"
 	"trivet/node/transfer"
 	"trivet/storage/sqlfile"
 	"trivet/web/sql"
@@ -108,7 +109,11 @@ func (c databaseCommands) importDatabase(
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
 	target.Mail = false // the file may be somebody else's
 	if file.Table != "" {
-		if file.Layout, err = target.Inspect(ctx, file, o.csv.Options); err != nil {
+		file.Layout, err = target.Inspect(ctx, file, o.csv.Options)
+		if _, several := errors.AsType[*xlsx.ChoiceError](err); several {
+			return fmt.Errorf("%w, or choose it with --sheet", err)
+		}
+		if err != nil {
 			return err
 		}
 		if o.csv.dryRun {
@@ -314,6 +319,7 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 		fmt.Fprintln(w)
 	}
 	fmt.Fprintf(w, "--column NAME=KIND reads a column as one of %s\n", sheet.Readings())
+	fmt.Fprintln(w, "--all-types recognises booleans, ISO times, written dates and NA")
 	printPreview(w, l)
 }
 

@@ -3,6 +3,9 @@ package contacts
 import (
 	"strings"
 	"testing"
+	"time"
+
+	"trivet/internal/testkit/workbooks"
 )
 
 func cardsOf(t *testing.T, file string) (cards []Card) {
@@ -128,5 +131,21 @@ func TestUnreadLinesOfACardAreNamed(t *testing.T) {
 	c := cardsOf(t, "BEGIN:VCARD\nFN:A\nNOTE:one\nand two\n\nEND:VCARD\n")[0]
 	if len(c.Omissions) != 1 || !strings.Contains(c.Omissions[0], "line 4") {
 		t.Errorf("%q", c.Omissions)
+	}
+}
+
+func TestContactsAsPeopleHaveThem(t *testing.T) {
+	const file = "Name,Email,Birthday\nUli,u@x.example,1980-12-24\n"
+	want := linesOf(cardsOf(t, file)[0])
+
+	for name, variant := range map[string]string{
+		"a serial number": strings.Replace(file, "1980-12-24", "29579", 1),
+		"a code block":    "Here they are:\n\n```csv\n" + file + "```\n",
+		"a workbook": workbooks.New(t, workbooks.Sheet{{"Name", "Email", "Birthday"},
+			{"Uli", "u@x.example", time.Date(1980, 12, 24, 0, 0, 0, 0, time.UTC)}}),
+	} {
+		if cards := cardsOf(t, variant); len(cards) != 1 || linesOf(cards[0]) != want {
+			t.Errorf("%s: got %v, want one card with\n%s", name, cards, want)
+		}
 	}
 }

@@ -182,7 +182,11 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 		_, ok := r.readTyped(cell, kind)
 		return ok && r != Text
 	}
-	if g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits) {
+
+	switch {
+	case g.target == timeTarget && hasOpenOrder(cell): // the table would take the month first
+		g.twofold = cmp.Or(g.twofold, cellAt(line, cell))
+	case g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits):
 		g.stray = cmp.Or(g.stray, cellAt(line, cell))
 		return
 	}

@@ -2,17 +2,15 @@ package sheet
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"trivet/internal/base/csvfile"
 	"trivet/internal/base/xlsx"
 )
 
-// kind is what a file says about a cell's type.
+// kind is a cell's type according to its file.
 type kind uint8
 
 const (
@@ -85,38 +83,6 @@ func openWorkbook(file, stream io.Reader) (*xlsx.Workbook, error) {
 	return xlsx.Open(bytes.NewReader(data), int64(len(data)))
 }
 
-// chooseSheet returns the named sheet, or else the only visible one that has values.
-func chooseSheet(book *xlsx.Workbook, name string) (found xlsx.Sheet, _ error) {
-	var names []string
-	for _, s := range book.Sheets {
-		if name != "" && strings.EqualFold(s.Name, name) {
-			return s, nil
-		}
-		if !s.Hidden && !isEmpty(book, s) {
-			found = s
-			names = append(names, s.Name)
-		}
-	}
-
-	switch {
-	case name != "":
-		return found, fmt.Errorf("there is no sheet %q: the workbook has %.40q", name, names)
-	case len(names) == 0:
-		return found, errors.New("the workbook is empty")
-	case len(names) > 1:
-		return found, fmt.Errorf("the workbook has the sheets %.40q; name one, or save it alone", names)
-	}
-	return found, nil
-}
-
-func isEmpty(book *xlsx.Workbook, s xlsx.Sheet) bool {
-	rows, err := book.Rows(s)
-	if err == nil {
-		_, _, err = rows.Next()
-	}
-	return err == io.EOF
-}
-
 // worksheet reads the rows of a sheet as records of the same width.
 type worksheet struct {
 	rows  *xlsx.Rows
@@ -126,7 +92,7 @@ type worksheet struct {
 
 // newWorkbookReader returns a reader of a sheet, from its header on.
 func newWorkbookReader(book *xlsx.Workbook, d Dialect) (*Reader, error) {
-	chosen, err := chooseSheet(book, d.Sheet)
+	chosen, err := book.Choose(d.Sheet)
 	if err != nil {
 		return nil, err
 	}
@@ -165,6 +131,9 @@ func (s *worksheet) lookAhead(from int) error {
 
 	if s.ahead == nil {
 		return fmt.Errorf("there is no header in line %d", max(from, 1))
+	}
+	if s.width > MaxColumns {
+		return fmt.Errorf("the sheet has more than %d columns", MaxColumns)
 	}
 	return nil
 }

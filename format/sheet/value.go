@@ -194,6 +194,14 @@ var (
 	isoTime = lazyregexp.New(`^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$`)
 )
 
+var twoMonths = lazyregexp.New(`^\s*0?(\d|1[0-2])[-/. ]+0?(\d|1[0-2])[-/. ]`)
+
+// hasOpenOrder reports whether a date begins with two different numbers that could each be its month.
+func hasOpenOrder(cell string) bool {
+	numbers := twoMonths.FindStringSubmatch(cell)
+	return numbers != nil && numbers[1] != numbers[2]
+}
+
 // readISOTime reads a time of ISO 8601, which SQL takes as it is.
 func readISOTime(cell string) (value, bool) {
 	parts := isoTime.FindStringSubmatch(cell)

@@ -48,8 +48,8 @@ var typeSamples = map[string][]struct {
 	},
 }
 
-// randomTable returns the definition of a table with a column of each type, and its rows as a VALUES list.
-func randomTable(random *rand.Rand, dialect string, count int) (columns, values string) {
+// tableOfAllTypes returns the definition of a table with a column of each type, and its rows as a VALUES list.
+func tableOfAllTypes(random *rand.Rand, dialect string, count int) (columns, values string) {
 	columns = "id integer PRIMARY KEY"
 	for i, kind := range typeSamples[dialect] {
 		columns += fmt.Sprintf(", c%d %s", i, kind.name)
@@ -86,7 +86,7 @@ func roundTrip(n *harness.Node, database, columns, name string, edit func(path s
 
 // fillAtRandom creates the table "before" anew in the database that is named after its dialect.
 func fillAtRandom(n *harness.Node, random *rand.Rand, dialect string, rows int) (columns string) {
-	columns, values := randomTable(random, dialect, rows)
+	columns, values := tableOfAllTypes(random, dialect, rows)
 	n.Command("DROP TABLE IF EXISTS before; CREATE TABLE before ("+columns+"); INSERT INTO before VALUES "+values,
 		"sql", "-d", dialect)
 	return columns

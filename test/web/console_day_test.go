@@ -26,6 +26,8 @@ func TestBrowserConsoleDay(t *testing.T) {
 	s.browseTable()
 	s.saveAndUndo()
 	s.keepChart()
+	s.importWorkbook()
+	s.importAccounts()
 	s.keepDrafts()
 }
 

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"encoding/base64"
 	"fmt"
 	"strconv"
 	"unicode/utf8"
@@ -28,13 +29,33 @@ var provisioningActions = map[string]action{
 
 func importAction(dryRun bool) action {
 	return action{op: "account.import", show: true, input: func(_ *call, f form) (any, error) {
-		file, err := f.optional("file")
-		if file != "" && utf8.ValidString(file) {
-			f.Set("csv", file) // a browser cannot refill a file input
-		}
-		return object{"csv": []byte(cmp.Or(file, f.Get("csv"))), "dry_run": dryRun,
+		file, err := accountsFile(f)
+		return object{"csv": file, "dry_run": dryRun,
 			"no_password": f.on("no_password"), "skip_invalid": f.on("skip_invalid"), "strict": true}, err
 	}}
+}
+
+// accountsFile returns the uploaded or pasted accounts. It keeps an upload in the form, so that it can be
+// applied after a dry run: a browser cannot refill a file input.
+func accountsFile(f form) ([]byte, error) {
+	upload, err := f.optional("file")
+	if err != nil {
+		return nil, err
+	}
+
+	file := cmp.Or(upload, f.Get("csv"))
+	if file == "" {
+		return base64.StdEncoding.DecodeString(f.Get("kept"))
+	}
+
+	f.Del("csv")
+	f.Del("kept")
+	if utf8.ValidString(file) {
+		f.Set("csv", file)
+	} else {
+		f.Set("kept", base64.StdEncoding.EncodeToString([]byte(file)))
+	}
+	return []byte(file), nil
 }
 
 type provisioningPage struct {

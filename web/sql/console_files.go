@@ -128,6 +128,7 @@ type filesPage struct {
 	File     File               // as entered in the form
 	Form     url.Values         // its other fields
 	Review   *review
+	Sheets   []string // of a workbook, if the user must choose one
 	Problem  *fileProblem
 }
 

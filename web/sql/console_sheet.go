@@ -12,6 +12,7 @@ import (
 
 	"trivet/format/sheet"
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/xlsx"
 	"trivet/internal/pgsql/dialect"
 	"trivet/internal/storage/csvtype"
 	"trivet/storage"
@@ -26,7 +27,12 @@ type review struct {
 }
 
 // Readings returns the ways in which a column can be read.
-func (review) Readings() []sheet.Reading { return sheet.Readings() }
+func (review) Readings(c sheet.Column) []sheet.Reading {
+	if c.Choices[0] != "" {
+		return c.Choices[:]
+	}
+	return sheet.Readings()
+}
 
 // Asks reports whether the user must choose a column's reading.
 func (review) Asks(c sheet.Column) bool { return c.Reason == sheet.Ambiguous }
@@ -106,7 +112,12 @@ func (p *filesPage) layout(
 	for _, row := range rows {
 		o.Types[strings.ToLower(text(row[0]))] = dialect.TypeName(text(row[1]))
 	}
+
 	l, err := inspect(ctx, f.Path, o)
+	if choice, several := errors.AsType[*xlsx.ChoiceError](err); several && p.Form.Has("review") {
+		p.Sheets = choice.Sheets
+		return nil, errReview
+	}
 	if err != nil {
 		return nil, err
 	}

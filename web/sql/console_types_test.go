@@ -10,12 +10,7 @@ const sales = `WITH sale (customer, code, total) AS (VALUES ('Ann', '007', 40.75
 	('Dee', NULL, 3.0)) `
 
 func TestFiltersTakeTheTypeOfTheirColumn(t *testing.T) {
-	for _, postgreSQL := range []bool{false, true} {
-		ann := newDesk(t).as("ann")
-		if postgreSQL {
-			makePostgreSQL(t, ann.store)
-		}
-
+	inDialects(t, func(ann *desk, _ bool) {
 		const sql = sales + "SELECT code, CAST(sum(total) * 4 AS integer) + 0 AS n FROM sale GROUP BY 1 ORDER BY 2"
 		for _, test := range []struct{ key, value, want string }{
 			{"_has.n", "> 162.50", "007,163"},
@@ -29,10 +24,10 @@ func TestFiltersTakeTheTypeOfTheirColumn(t *testing.T) {
 			{"_notnull", "code", "7,50 1.10,162 007,163"},
 		} {
 			if got, want := ann.csv(sql, test.key, test.value), "code,n "+test.want; got != want {
-				t.Errorf("%s %s (PostgreSQL: %v): got %s, want %s", test.key, test.value, postgreSQL, got, want)
+				ann.t.Errorf("%s %s: got %s, want %s", test.key, test.value, got, want)
 			}
 		}
-	}
+	})
 }
 
 func TestParametersTakeTheTypeOfTheOtherOperand(t *testing.T) {
@@ -81,21 +76,16 @@ func TestOnlyTheUserChangesTheDialect(t *testing.T) {
 	ann.lacks(ann.get("/sql/mail", http.StatusBadRequest, "sql", "SELECT nothing_such", "_dialect", "sqlite"), "Run it as")
 }
 
-func TestNoWrongTurns(t *testing.T) {
-	for _, postgreSQL := range []bool{false, true} {
-		ann := newDesk(t).as("ann")
-		if postgreSQL {
-			makePostgreSQL(t, ann.store)
-		}
-		ann.post("/sql/shop", http.StatusOK, "commit", "1", "expected", "3",
-			"sql", "CREATE TABLE note (n integer, body text); INSERT INTO note VALUES (1, 'a'), (2, NULL), (3, 'c')")
+func TestPreviewsOfDropsScriptsAndParameters(t *testing.T) {
+	inDialects(t, func(ann *desk, _ bool) {
+		ann.exec("CREATE TABLE memo (n integer, body text); INSERT INTO memo VALUES (1, 'a'), (2, NULL), (3, 'c')")
 
-		dropping := ann.post("/sql/shop", http.StatusOK, "sql", "alter table note drop column body")
-		ann.has(dropping, "Column body of note is dropped. Values that are lost: 2.")
+		dropping := ann.post("/sql/shop", http.StatusOK, "sql", "alter table memo drop column body")
+		ann.has(dropping, "Column body of memo is dropped. Values that are lost: 2.")
 		ann.lacks(dropping, "0 rows will change")
 
-		ann.has(ann.post("/sql/shop", http.StatusOK, "sql", "SELECT * FROM note; DELETE FROM note"), "3 rows will change")
-		ann.has(ann.get("/sql/shop", http.StatusOK, "sql", "SELECT * FROM note WHERE n > :n LIMIT :m"), "Fill in the parameters")
-		ann.has(ann.post("/sql/shop", http.StatusOK, "sql", "DELETE FROM note WHERE n > :n"), "Fill in the parameters")
-	}
+		ann.has(ann.post("/sql/shop", http.StatusOK, "sql", "SELECT * FROM memo; DELETE FROM memo"), "3 rows will change")
+		ann.has(ann.get("/sql/shop", http.StatusOK, "sql", "SELECT * FROM memo WHERE n > :n LIMIT :m"), "Fill in the parameters")
+		ann.has(ann.post("/sql/shop", http.StatusOK, "sql", "DELETE FROM memo WHERE n > :n"), "Fill in the parameters")
+	})
 }

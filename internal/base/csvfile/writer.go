@@ -95,7 +95,7 @@ func copyText(text string) string { return quoteIf(text == "", text) }
 
 func losslessText(text string) string {
 	_, isText := ValueOf(text).(string)
-	return quoteIf(!isText, text)
+	return quoteIf(!isText || strings.HasPrefix(text, "\ufeff"), text)
 }
 
 // NeedsQuotes reports whether the form [Lossless] quotes a text.

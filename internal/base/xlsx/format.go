@@ -10,7 +10,7 @@ import (
 	"trivet/internal/base/lazyregexp"
 )
 
-// format is what a number format says about the meaning of a number.
+// format classifies a number format.
 type format struct {
 	date, clock bool
 	digits      int // of a code that is padded with zeros

@@ -2,6 +2,7 @@ package xlsx
 
 import (
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
@@ -13,48 +14,66 @@ import (
 // part reads one XML file of the archive. It holds nothing that must be closed.
 type part struct {
 	decoder *xml.Decoder
-	limited io.LimitedReader
+	limited io.LimitedReader // bounds a token
+	start   int64            // the offset of the element that maxElement bounds
+	depth   int
 }
 
 func (w *Workbook) openPart(name string) (*part, error) {
 	file, err := w.archive.Open(name)
 	if err != nil {
-		return nil, fmt.Errorf("the workbook is damaged: its part %.80q cannot be opened", name)
+		return nil, damaged(fmt.Errorf("its part %.80q cannot be opened", name))
 	}
 
-	p := &part{limited: io.LimitedReader{R: file, N: maxElement}}
+	p := &part{limited: io.LimitedReader{R: file}}
 	p.decoder = xml.NewDecoder(&p.limited)
 	return p, nil
 }
 
 // renew allows another maxElement bytes to be read.
-func (p *part) renew() { p.limited.N = maxElement }
+func (p *part) renew() { p.start = p.decoder.InputOffset() }
 
-// explain turns an error of the decoder into one for the user.
-func (p *part) explain(err error) error {
-	switch {
-	case err == nil:
-		return nil
-	case p.limited.N <= 0:
-		return fmt.Errorf("a row, a text or the styles of the workbook exceed %d MiB; save it as CSV", maxElement>>20)
-	case err == io.EOF:
-		return damaged(io.ErrUnexpectedEOF)
+var errLongElement = fmt.Errorf("a row or the styles of the workbook exceed %d MiB, or a text %d MiB; save it as CSV",
+	maxElement>>20, maxToken>>20)
+
+// Token implements [xml.TokenReader] within the limits. No caller reads beyond the root element, so the end of
+// the file is an error.
+func (p *part) Token() (xml.Token, error) {
+	p.limited.N = maxToken
+	token, err := p.decoder.RawToken()
+
+	switch token.(type) {
+	case xml.StartElement:
+		p.depth++
+	case xml.EndElement:
+		p.depth--
 	}
-	return damaged(err)
+
+	switch {
+	case p.limited.N <= 0, p.decoder.InputOffset()-p.start > maxElement:
+		return nil, errLongElement
+	case p.depth > maxDepth:
+		return nil, damaged(errors.New("its XML is nested too deeply"))
+	case err != nil:
+		return nil, damaged(err)
+	}
+	return token, nil
 }
 
 // finish reads the rest, which verifies the part's checksum.
 func (p *part) finish() error {
-	_, err := io.Copy(io.Discard, p.limited.R)
-	return p.explain(err)
+	if _, err := io.Copy(io.Discard, p.limited.R); err != nil {
+		return damaged(err)
+	}
+	return nil
 }
 
 // find advances to the next element of a name, or else to the end of the element parent.
 func (p *part) find(name, parent string) (element xml.StartElement, found bool, _ error) {
 	for {
-		token, err := p.decoder.RawToken()
+		token, err := p.Token()
 		if err != nil {
-			return element, false, p.explain(err)
+			return element, false, err
 		}
 
 		switch t := token.(type) {
@@ -70,9 +89,10 @@ func (p *part) find(name, parent string) (element xml.StartElement, found bool, 
 	}
 }
 
-// content is what a cell or a shared text contains.
+// content holds the children of a cell or of a shared text.
 type content struct {
 	text    string
+	hasText bool // even if it is empty
 	formula bool
 }
 
@@ -82,14 +102,15 @@ func (p *part) content(element string) (c content, _ error) {
 	inText := false
 
 	for {
-		token, err := p.decoder.RawToken()
+		token, err := p.Token()
 		if err != nil {
-			return c, p.explain(err)
+			return c, err
 		}
 
 		switch t := token.(type) {
 		case xml.StartElement:
 			inText = t.Name.Local == "v" || t.Name.Local == "t"
+			c.hasText = c.hasText || inText
 			c.formula = c.formula || t.Name.Local == "f"
 			if t.Name.Local == "rPh" { // a guide to pronunciation
 				if _, _, err := p.find("", "rPh"); err != nil {

@@ -3,6 +3,7 @@ package xlsx
 import (
 	"cmp"
 	"encoding/xml"
+	"errors"
 	"fmt"
 	"io"
 	"math"
@@ -38,7 +39,7 @@ type Rows struct {
 	workbook *Workbook
 	part     *part
 	number   int
-	bytes    int // of all cells so far, which may repeat a long shared text
+	bytes    int64 // of all cells so far, which may repeat a long shared text
 	ended    bool
 }
 
@@ -76,6 +77,8 @@ func (r *Rows) Next() (cells []Cell, number int, _ error) {
 }
 
 func (r *Rows) readCells() (cells []Cell, _ error) {
+	before := r.bytes
+
 	for column := 0; ; {
 		element, found, err := r.part.find("c", "row")
 		if !found {
@@ -95,10 +98,14 @@ func (r *Rows) readCells() (cells []Cell, _ error) {
 			continue
 		}
 
-		r.bytes += len(cell.Text) + column - len(cells)
-		if int64(r.bytes) > maxUnpacked {
-			return nil, fmt.Errorf("the sheet has more than %d MiB of values; split it", maxUnpacked>>20)
+		r.bytes += int64(len(cell.Text) + column - len(cells))
+		if r.bytes-before > maxElement {
+			return nil, errLongElement
 		}
+		if r.bytes > r.workbook.limit {
+			return nil, fmt.Errorf("the sheet has more than %d MiB of values; save it as CSV", r.workbook.limit>>20)
+		}
+
 		cells = append(cells, make([]Cell, column-len(cells))...)
 		cells[column-1] = cell
 	}
@@ -124,8 +131,8 @@ func (r *Rows) readCell(element xml.StartElement) (Cell, error) {
 	switch kind := attribute(element, "t"); {
 	case kind == "inlineStr", kind == "e", kind == "str" && c.text != "":
 		return Cell{Text, c.text}, nil
-	case c.text == "" && c.formula && kind != "str":
-		return Cell{}, fmt.Errorf("the formula has no result; open the workbook in a spreadsheet, and save it")
+	case c.text == "" && c.formula && (kind != "str" || !c.hasText):
+		return Cell{}, errors.New("the formula has no result; open the workbook in a spreadsheet, and save it")
 	case c.text == "":
 		return Cell{}, nil
 	case kind == "b":

@@ -24,23 +24,30 @@ const (
 	maxExpansion = 100      // times the size of the file, above maxElement
 	maxTexts     = 96 << 20 // the shared texts, which stay in memory
 	maxElement   = 16 << 20 // of XML for one row, one text, or the styles
+	maxToken     = 1 << 20
 	maxDirectory = 1 << 20
 )
 
+// maxDepth limits the nesting of XML, for which the decoder keeps a stack.
+const maxDepth = 100
+
+// unpackedLimit returns how many bytes a file of some size may unpack to.
+func unpackedLimit(size int64) int64 { return min(maxElement+maxExpansion*size, maxUnpacked) }
+
 // Workbook is an open file.
 type Workbook struct {
-	Sheets []Sheet
-
+	sheets   []Sheet
 	archive  *zip.Reader
 	texts    []string
 	formats  []format // by the index of a cell's style
 	from1904 bool
+	limit    int64 // of a sheet's values, in bytes
 }
 
 // Sheet is a worksheet.
 type Sheet struct {
 	Name   string
-	Hidden bool
+	hidden bool
 	part   string
 }
 
@@ -50,7 +57,7 @@ func Open(file io.ReaderAt, size int64) (*Workbook, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Workbook{archive: archive}
+	w := &Workbook{archive: archive, limit: unpackedLimit(size)}
 
 	top, err := w.relationships("")
 	main := top.target("officeDocument")
@@ -71,9 +78,10 @@ func Open(file io.ReaderAt, size int64) (*Workbook, error) {
 	return w, w.readTexts(parts.target("sharedStrings"))
 }
 
-var errNoWorkbook = errors.New("this is not an Excel workbook: save the spreadsheet as .xlsx or as 'CSV UTF-8'")
+var errNoWorkbook = errors.New("this is not a text file or an Excel workbook: save the spreadsheet as .xlsx or as 'CSV UTF-8'")
 
-func damaged(err error) error { return fmt.Errorf("the workbook is damaged: %w", err) }
+// damaged does not wrap err, which may be io.EOF.
+func damaged(err error) error { return fmt.Errorf("the workbook is damaged (%v); save it again", err) }
 
 // openArchive reads the directory, and checks the sizes in it. archive/zip holds each part to its size.
 func openArchive(file io.ReaderAt, size int64) (*zip.Reader, error) {
@@ -84,7 +92,7 @@ func openArchive(file io.ReaderAt, size int64) (*zip.Reader, error) {
 	}
 	directory.done = true
 
-	limit := uint64(min(maxElement+maxExpansion*size, maxUnpacked))
+	limit := uint64(unpackedLimit(size))
 	left := limit
 	for _, f := range archive.File {
 		if f.UncompressedSize64 > left {
@@ -116,7 +124,7 @@ func (w *Workbook) decode(name string, v any) error {
 	if err != nil {
 		return err
 	}
-	return p.explain(p.decoder.Decode(v))
+	return xml.NewTokenDecoder(p).Decode(v)
 }
 
 // relationships are the links from one part to others.
@@ -179,11 +187,11 @@ func (w *Workbook) readSheets(main string, parts relationships) error {
 	for _, s := range book.Sheets {
 		if part := worksheets[s.ID]; !taken[part] {
 			taken[part] = true
-			w.Sheets = append(w.Sheets, Sheet{s.Name, s.State != "" && s.State != "visible", part})
+			w.sheets = append(w.sheets, Sheet{s.Name, s.State != "" && s.State != "visible", part})
 		}
 	}
 
-	if w.Sheets == nil {
+	if w.sheets == nil {
 		return errNoWorkbook
 	}
 	return nil

@@ -19,13 +19,13 @@ import (
 	"trivet/storage/database"
 )
 
-// MediaType is that of a workbook.
+// MediaType is the MIME type of a workbook.
 const MediaType = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 
 const (
 	// maxUnpacked limits the XML of a workbook, which is built in memory, in bytes.
 	maxUnpacked = 64 << 20
-	// cellBytes is about what the XML adds to each value.
+	// cellBytes estimates the XML around each value.
 	cellBytes = 40
 	// exactDigits is how many digits of a number a spreadsheet keeps.
 	exactDigits = 15
@@ -33,7 +33,7 @@ const (
 	sheetName   = "Sheet1"
 )
 
-// Writer is what a [Workbook] has in common with a writer of CSV.
+// Writer writes a table. A [Workbook] and a [csvfile.Writer] implement it.
 type Writer interface {
 	Header(names []string) error
 	Write(row []any) error

@@ -23,6 +23,7 @@ var debianPackages = map[string]string{
 	"/usr/lib/dovecot/lmtp": "dovecot-lmtpd",
 	"/usr/lib/dovecot/pop3": "dovecot-pop3d",
 	"/usr/lib/dovecot/imap": "dovecot-imapd",
+	"soffice":               "libreoffice-calc-nogui",
 	"clamd":                 "clamav-daemon",
 	"dokuwiki-addsite":      "dokuwiki",
 	"sieve-test":            "dovecot-sieve",

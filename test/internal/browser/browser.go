@@ -187,6 +187,15 @@ func (b *Browser) inLooks(looks []Look, name string, check func(Look)) {
 	b.Do("restore the size", chromedp.EmulateViewport(1280, 844))
 }
 
+// AsPrinted lays the page out as for A4 with margins of 1 cm.
+func (b *Browser) AsPrinted() {
+	b.T.Helper()
+	if _, err := chromedp.Call(b.Ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Media: "print"}); err != nil {
+		b.T.Fatal(err)
+	}
+	b.Do("narrow the page", chromedp.EmulateViewport(718, 1047))
+}
+
 // ForgetCookies ends the browser's session, as if it had expired.
 func (b *Browser) ForgetCookies() {
 	b.T.Helper()

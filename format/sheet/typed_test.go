@@ -1,0 +1,94 @@
+package sheet
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"trivet/internal/testkit/workbooks"
+)
+
+// outcome returns the types and the rows of a file, or its error or question.
+func outcome(t *testing.T, file string, o Options) string {
+	t.Helper()
+	l, rows, err := read(t, file, o)
+	if err != nil {
+		return err.Error()
+	}
+	if l.Undecided() != nil {
+		return "a question"
+	}
+
+	var types []string
+	for _, c := range l.Columns {
+		types = append(types, c.Type)
+	}
+	return strings.Join(types, "|") + ": " + rows
+}
+
+// oneColumn returns a file whose column v has some cells, which are separated by underscores.
+func oneColumn(cells string) string { return "sep=;\nv\n" + strings.ReplaceAll(cells, "_", "\n") }
+
+func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
+	for cells, want := range map[string]string{
+		"2026-03-01T09:30:00Z":     "TIMESTAMPTZ: 2026-03-01T09:30:00Z",
+		"2026-03-01T09:30":         "TIMESTAMP: 2026-03-01T09:30",
+		"Mar 1 2026_June 2nd 2026": "DATE: 2026-03-01 2026-06-02",
+		"TRUE_no":                  "BOOLEAN: 1 0",
+		"950_NA_4200":              "INTEGER: 950  4200",
+		"DE_NA_NO":                 "TEXT: DE NA NO",
+		"f_t":                      "TEXT: f t",
+	} {
+		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
+			t.Errorf("%s: got %s, want %s", cells, got, want)
+		}
+
+		want = "TEXT: " + strings.ReplaceAll(cells, "_", " ")
+		if got := outcome(t, oneColumn(cells), Options{}); got != want {
+			t.Errorf("%s for a script: got %s, want %s", cells, got, want)
+		}
+	}
+}
+
+func TestTypeOfTheTargetDecides(t *testing.T) {
+	for _, test := range []struct{ declared, cells, want string }{
+		{"numeric", "1.234_2.500", "a question"},
+		{"integer", "1,234", "a question"},
+		{"numeric", "1.234_2,5", "REAL: 1234 2.5"},
+		{"numeric", "1.9_1.10", "REAL: 1.9 1.10"},
+		{"date", "03/04/2026", "a question"},
+		{"date", "03/04/26", "a question"},
+		{"date", "2026-01-01_03.04.2026", "a question"},
+		{"timestamptz", "03/04/2026 10:00 UTC", "a question"},
+		{"date", "03.04.2026", "DATE: 2026-04-03"},
+		{"timestamptz", "03/04/2026 10:00_infinity", "a question"},
+		{"date", "03/04/2026_13/04/2026", "DATE: 2026-04-03 2026-04-13"},
+		{"boolean", "ja_f", "BOOLEAN: 1 0"},
+		{"text", "1.234,5", "TEXT: 1.234,5"},
+	} {
+		got := outcome(t, oneColumn(test.cells), Options{Types: map[string]string{"v": test.declared}})
+		if got != test.want {
+			t.Errorf("%s into %s: got %s, want %s", test.cells, test.declared, got, test.want)
+		}
+	}
+}
+
+func TestWorkbookReadsLikeCSV(t *testing.T) {
+	noon := time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
+	file := workbooks.New(t, workbooks.Sheet{{"notes"}}, workbooks.Sheet{
+		{nil, "Sales"},
+		{},
+		{nil, "code", "amount", "at", "paid"},
+		{nil, "007", 1.234, noon, true},
+		{nil, "=1+1", "NA"},
+	})
+
+	for name, want := range map[string]string{
+		"sheet2": "TEXT|REAL|TIMESTAMP|BOOLEAN: 007|1.234|2026-03-04 12:00:00|1 =1+1|||",
+		"":       `the workbook has the sheets ["Sheet1" "Sheet2"]; save one of them alone`,
+	} {
+		if got := outcome(t, file, Options{Dialect: Dialect{Sheet: name}}); got != want {
+			t.Errorf("sheet %q: got %s, want %s", name, got, want)
+		}
+	}
+}
