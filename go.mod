@@ -95,7 +95,7 @@ require (
 require (
 	github.com/coder/websocket v1.8.17
 	github.com/go-json-experiment/json v0.0.0-20260213210345-44df1a37e875
-	github.com/xuri/excelize/v2 v2.11.1
+	github.com/xuri/excelize/v2 v2.11.0 // v2.11.1 cuts floats to 15 digits
 )
 
 require (

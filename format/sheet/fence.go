@@ -19,7 +19,7 @@ func openingFence(head []byte) int {
 	number := 0
 	for line := range bytes.Lines(head) {
 		number++
-		if fence.MatchString(string(line)) {
+		if fence.MatchString(string(line)) && (number == 1 || bytes.Contains(line, []byte("`"))) { // ~~~ may be a row
 			return number
 		}
 		if number > maxIntroduction || bytes.ContainsAny(line, "\";\t") || bytes.Count(line, []byte(",")) > bytes.Count(line, []byte(", ")) {

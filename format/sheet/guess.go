@@ -144,7 +144,7 @@ func (g *guess) isMissing(cell string) bool {
 
 // check returns an error if a cell does not fit the reading chosen for its column.
 func (g *guess) check(cell string, kind kind, line int) error {
-	if g.fixed != Chosen || g.isNull(cell) {
+	if g.fixed != Chosen || g.isNull(cell) || g.target.readsItself(cell) {
 		return nil
 	}
 	if _, ok := g.left[0].readTyped(cell, kind); !ok {
@@ -184,6 +184,8 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 	}
 
 	switch {
+	case g.fixed == Chosen && !fits(g.left[0].Reading) && g.target.readsItself(cell):
+		return
 	case g.target == timeTarget && hasOpenOrder(cell): // the table would take the month first
 		g.twofold = cmp.Or(g.twofold, cellAt(line, cell))
 	case g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits):
@@ -220,7 +222,7 @@ func (g *guess) eliminate(cell string, kind kind, line int) {
 func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 	switch {
 	case g.target.typed():
-		return true
+		return g.target == numberTarget || !v.extended || g.options.AllTypes
 	case g.options.Lossless && kind == textKind:
 		return h.isDate() && v.text == cell
 	}
@@ -230,9 +232,9 @@ func (g *guess) mayGuess(h *hypothesis, v value, cell string, kind kind) bool {
 // doubt is like [hypothesis.doubt], but knows the types of the table and of the file's cells.
 func (g *guess) doubt(h *hypothesis) Cell {
 	switch isNumber := h.Reading == DecimalPoint || h.Reading == DecimalComma; {
-	case g.fixed != "", g.target.typed():
+	case g.fixed != "", g.target.typed() && h.unsure.Line == 0:
 		return Cell{}
-	case isNumber && g.kinds[textKind] > 0:
+	case (isNumber || h.Reading == boolean) && g.kinds[textKind] > 0:
 		return g.first
 	case isNumber && g.kinds[numberKind] > 0:
 		return Cell{}
@@ -287,7 +289,7 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 func (g *guess) describe(h *hypothesis, reason Reason, cell Cell) Column {
 	c := Column{Name: g.name, Reading: h.Reading, Type: h.sqlType(), Unit: h.unit, Converted: h.changed.Line != 0,
 		Reason: reason, Cell: cell, target: g.target}
-	c.binary = strings.EqualFold(g.options.Types[strings.ToLower(g.name)], "blob")
+	c.binary = g.options.AllTypes && strings.EqualFold(g.options.Types[strings.ToLower(g.name)], "blob")
 
 	if h.Reading != Text || g.target.typed() {
 		c.Missing = g.missing
@@ -295,7 +297,7 @@ func (g *guess) describe(h *hypothesis, reason Reason, cell Cell) Column {
 	if g.kinds[bytesKind] > 0 {
 		c.Type = "BLOB"
 	}
-	if reason == Ambiguous && h.Reading == Text && g.target.typed() {
+	if reason == Ambiguous && g.twofold.Line != 0 && g.target.typed() && (h.Reading == Text || g.options.AllTypes) {
 		c.Choices = [2]Reading(g.target.readings())
 		c.Type = strings.ToUpper(g.options.Types[strings.ToLower(g.name)])
 	}

@@ -140,7 +140,7 @@ func Inspect(file io.Reader, o Options) (*Layout, error) {
 		return nil, err
 	}
 	l.Dialect, l.CharsetLine, l.EmptyRows = r.Dialect, r.CharsetLine, r.EmptyRows
-	l.emptyTexts = !r.overquoted && len(header) > 1
+	l.emptyTexts = o.AllTypes && !r.overquoted && len(header) > 1
 	l.decide(header, guesses)
 	if len(l.Columns) == 0 {
 		return nil, errors.New("the file has no header row")

@@ -30,7 +30,8 @@ type Dialect struct {
 	Separator  string `json:"separator"`       // one character, or "tab"
 	HeaderLine int    `json:"header_line"`     // from 1; earlier lines are skipped
 	Sheet      string `json:"sheet,omitempty"` // of a workbook
-	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped.
+	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped,
+	// unless another field is set.
 	Lossless bool `json:"lossless,omitempty"`
 }
 
@@ -67,7 +68,7 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 		return newWorkbookReader(book, d)
 	case d.Sheet != "":
 		return nil, errors.New("the file is no workbook, so it has no sheets")
-	case d.Lossless:
+	case d == Dialect{Lossless: true}:
 		return newLosslessReader(stream), nil
 	}
 	return newCSVReader(stream, d)

@@ -52,6 +52,16 @@ func (o Options) targetOf(name string) target {
 // typed reports whether the column's type limits its readings.
 func (t target) typed() bool { return t == numberTarget || t == timeTarget || t == booleanTarget }
 
+var (
+	notFinite = lazyregexp.New(`(?i)^([+-]?inf(inity)?|nan)$`)
+	isoDate   = lazyregexp.New(`^\d{4}-\d\d-\d\d`)
+)
+
+// readsItself reports whether a cell has one meaning for the column, whichever reading the user has chosen.
+func (t target) readsItself(cell string) bool {
+	return t.typed() && notFinite.MatchString(cell) || t == timeTarget && isoDate.MatchString(cell)
+}
+
 // readings returns the readings that may be guessed for the column. The last is Text.
 func (t target) readings() []Reading {
 	switch t {

@@ -108,7 +108,16 @@ func newWorkbookReader(book *xlsx.Workbook, d Dialect) (*Reader, error) {
 	if d.HeaderLine == 0 {
 		s.skipTitle()
 	}
-	return &Reader{Dialect: Dialect{Sheet: chosen.Name, HeaderLine: s.ahead[0].line}, next: s.next}, nil
+
+	last := s.ahead[0].line
+	r := &Reader{Dialect: Dialect{Sheet: chosen.Name, HeaderLine: last}}
+	r.next = func() (record, error) {
+		row, err := s.next()
+		r.EmptyRows += max(row.line-last-1, 0)
+		last = row.line
+		return row, err
+	}
+	return r, nil
 }
 
 // lookAhead reads the first records from a line on.

@@ -37,6 +37,9 @@ func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
 		"TRUE_no":                  "BOOLEAN: 1 0",
 		"950_NA_4200":              "INTEGER: 950  4200",
 		"DE_NA_NO":                 "TEXT: DE NA NO",
+		"0.30000000000000004":      "REAL: 0.30000000000000004",
+		"999999999999999.99":       "TEXT: 999999999999999.99",
+		"a_~~~_b":                  "TEXT: a ~~~ b",
 		"f_t":                      "TEXT: f t",
 	} {
 		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
@@ -63,13 +66,23 @@ func TestTypeOfTheTargetDecides(t *testing.T) {
 		{"date", "03.04.2026", "DATE: 2026-04-03"},
 		{"timestamptz", "03/04/2026 10:00_infinity", "a question"},
 		{"date", "03/04/2026_13/04/2026", "DATE: 2026-04-03 2026-04-13"},
-		{"boolean", "ja_f", "BOOLEAN: 1 0"},
+		{"boolean", "true_no", "TEXT: true no"},
+		{"date", "24.12.55", "TEXT: 24.12.55"},
+		{"integer", "10.100.200.250", "TEXT: 10.100.200.250"},
 		{"text", "1.234,5", "TEXT: 1.234,5"},
 	} {
 		got := outcome(t, oneColumn(test.cells), Options{Types: map[string]string{"v": test.declared}})
 		if got != test.want {
 			t.Errorf("%s into %s: got %s, want %s", test.cells, test.declared, got, test.want)
 		}
+	}
+}
+
+func TestChosenReadingLeavesClearValuesToTheTable(t *testing.T) {
+	o := Options{Types: map[string]string{"v": "date"}, Columns: map[string]Reading{"v": DayFirst}}
+	got := outcome(t, oneColumn("2026-01-02_03/04/2026_infinity"), o)
+	if want := "DATE: 2026-01-02 2026-04-03 infinity"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -119,8 +119,18 @@ var (
 // The number of digits that SQLite's integers and reals hold exactly.
 const integerDigits, realDigits = 18, 15
 
-// floatDigits is the most significant digits with which programs print a floating-point number.
-const floatDigits = 17
+// isPrintedFloat reports whether a number's digits survive as a floating-point number.
+func isPrintedFloat(text, digits string) bool {
+	const most = 17
+	digits = strings.Trim(digits, "0")
+	f, err := strconv.ParseFloat(text, 64)
+	if err != nil || len(digits) > most {
+		return false
+	}
+
+	printed := strconv.FormatFloat(f, 'e', len(digits)-1, 64)
+	return strings.HasPrefix(strings.Replace(printed, ".", "", 1), digits)
+}
 
 func readNumber(cell, mark string) (v value, ok bool) {
 	start, end := strings.IndexFunc(cell, isDigit), strings.LastIndexFunc(cell, isDigit)+1
@@ -147,9 +157,9 @@ func readNumber(cell, mark string) (v value, ok bool) {
 	if fraction != "" {
 		v.text = whole + "." + fraction + power
 	}
-	v.code = len(whole) > 1 && whole[0] == '0' || len(whole) > integerDigits ||
-		v.fine && len(strings.TrimLeft(whole+fraction, "0")) > floatDigits || cell == "-0"
 	v.extended = v.fine && len(whole)+len(fraction) > realDigits
+	v.code = len(whole) > 1 && whole[0] == '0' || len(whole) > integerDigits ||
+		v.extended && !isPrintedFloat(v.text, whole+fraction) || cell == "-0"
 	v.unsure = v.unsure || sign == "+" || sign != "" && end < len(cell)
 	switch sign {
 	case "-", "−", "–", "()":

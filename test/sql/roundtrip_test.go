@@ -23,7 +23,7 @@ var typeSamples = map[string][]struct {
 }{
 	"sqlite": {
 		{"INTEGER", []string{"0", "-1", "46095", "9223372036854775807"}},
-		{"REAL", []string{"1", "1.234", "-0.1", "1e300", "2.5e-7"}},
+		{"REAL", []string{"1", "1.234", "-0.1", "1e300", "2.5e-7", "0.30000000000000004", "1234567890123456"}},
 		{"TEXT", trickyTexts},
 		{"BLOB", []string{"", "a", "é"}},
 	},
@@ -124,4 +124,17 @@ func TestWorkbookThroughLibreOffice(t *testing.T) {
 		}
 		return filepath.Join(dir, "t.xlsx")
 	})
+}
+
+func TestSequenceContinuesAfterImportedKeys(t *testing.T) {
+	t.Parallel()
+	n := harness.NewNode(t)
+	n.Command("", "database", "add", "shop", "--dialect", "postgresql")
+	n.Command("CREATE TABLE before AS SELECT 41 AS id, pi() AS x", "sql", "-d", "shop")
+	roundTrip(n, "shop", "id serial PRIMARY KEY, x float8", "t.xlsx", func(path string) string { return path })
+
+	got := n.Command("INSERT INTO later DEFAULT VALUES RETURNING id", "sql", "-d", "shop", "--csv")
+	if !strings.HasPrefix(string(got), "id\n42\n") {
+		t.Errorf("the next row has %q, want the id 42", got)
+	}
 }

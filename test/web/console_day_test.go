@@ -90,6 +90,10 @@ func (s consoleShop) saveAndUndo() {
 	s.saveAs("")
 	wantSaved("222")
 
+	s.click(".history summary")
+	s.click(".history button:last-child")
+	s.Until(`document.querySelector("#save [name=replaces]").value === ""`)
+
 	s.Open("/sql/shop?sql=SELECT+333")
 	s.saveAs("report")
 	s.Text("You have another query called “report”")
@@ -107,7 +111,7 @@ func (s consoleShop) saveAndUndo() {
 }
 
 func (s consoleShop) keepChart() {
-	const sql = "SELECT date('2020-10-01', id / 3 * id / 3 || ' months') AS month, 'plant ' || (id % 3) AS plant, " +
+	const sql = "SELECT date('2020-10-01', concat((id / 3) * (id / 3), ' months')) AS month, concat('plant ', id % 3) AS plant, " +
 		"price / 9000 AS rate FROM item WHERE id < "
 	s.Open("/sql/shop?_view=chart&_chart=line&_by=plant&sql=" + url.QueryEscape(sql+"9"))
 	s.run(sql + "20|")

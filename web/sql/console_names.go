@@ -79,7 +79,7 @@ const boundFunctions = "coalesce nullif greatest least count now extract nextval
 func (a *execution) functions(ctx context.Context) (names []string, err error) {
 	if a.postgreSQL {
 		names = append(pgfunc.Names(), strings.Fields(boundFunctions)...)
-		err = each(ctx, a.session, "SELECT proname FROM pg_proc",
+		err = each(ctx, a.session, "SELECT proname FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace",
 			func(row []storage.SQLValue) { names = append(names, quoteName(text(row[0]))) })
 	} else {
 		err = inspectEach(ctx, a.session, "SELECT name FROM pragma_function_list WHERE name GLOB '[a-z]*'",

@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"context"
+	"encoding/json"
 	"math"
 	"regexp"
 	"slices"
@@ -35,6 +37,40 @@ func (p parameters) bindLike(operand, text string) string {
 		" ELSE " + p.bind(text) + " END"
 }
 
+// binding holds the facts about a statement that [execution.bound] needs.
+type binding struct {
+	declared  []string // the names of its tables' columns that have a type, in lower case
+	asWritten bool     // SQLite refuses it after typeComparisons, as when a column is named like a keyword
+}
+
+const declaredQuery = `SELECT lower(c.name) FROM json_each($1) AS t, pragma_table_info(t.value) AS c
+	GROUP BY 1 HAVING min(c.type NOT IN ('', 'BLOB', 'ANY'))`
+
+// prepareBinding examines the statement that is to be bound next.
+func (a *execution) prepareBinding(ctx context.Context, sql string) {
+	a.binding = binding{}
+	if typed, _ := a.bound(sql); typed == sql {
+		return
+	}
+
+	var names []string
+	for t := range syntax.Scan(sql) {
+		names = append(names, t.Value())
+	}
+	slices.Sort(names)
+	list, _ := json.Marshal(slices.Compact(names)) // strings cannot fail
+
+	// After a failure, the statement is only slower.
+	rows, _ := a.session.Inspect(ctx, storage.SQLStatement{SQL: declaredQuery, Args: []storage.SQLValue{string(list)}})
+	for _, row := range rows {
+		a.binding.declared = append(a.binding.declared, text(row[0]))
+	}
+
+	typed, _ := a.bound(sql)
+	_, err := a.session.Describe(ctx, typed)
+	a.binding.asWritten = err != nil
+}
+
 // bound returns a statement with the values of its parameters.
 func (a *execution) bound(sql string) (string, parameters) {
 	values := parameters{}
@@ -47,6 +83,9 @@ func (a *execution) bound(sql string) (string, parameters) {
 
 	for name, text := range a.Params {
 		values[name] = argumentOf(text)
+	}
+	if a.binding.asWritten {
+		return sql, values
 	}
 	return a.typeComparisons(sql, values), values
 }
@@ -64,7 +103,7 @@ func (a *execution) typeComparisons(sql string, values parameters) string {
 		}
 
 		operand := all.comparedWith(i, i+1)
-		if len(operand) == 0 || all.convertsItself(operand, text) {
+		if len(operand) == 0 || all.convertsItself(operand, text, a.binding.declared) {
 			continue
 		}
 
@@ -173,15 +212,15 @@ func (ts tokens) skipOperand(i, direction int) int {
 
 // convertsItself reports whether operand is a column of a table or view that can be left to convert text,
 // so that SQLite can use its index.
-func (ts tokens) convertsItself(operand tokens, text string) bool {
+func (ts tokens) convertsItself(operand tokens, text string, declared []string) bool {
+	name := strings.ToLower(operand[len(operand)-1].Value())
 	isName := len(operand) == 1 || len(operand) == 3 && operand[1].Is(".")
 	_, staysText := argumentOf(text).(string)
 	isCode := strings.Trim(text, "0123456789") == ""
-	if !isName || staysText && !isCode {
+	if !isName || staysText && !isCode && !slices.Contains(declared, name) {
 		return false
 	}
 
-	name := operand[len(operand)-1].Value()
 	for i, t := range ts {
 		if strings.EqualFold(t.Value(), name) && (ts.at(i-1).Is("AS") || ts.at(i-1).Is(")")) {
 			return false // the statement computes it

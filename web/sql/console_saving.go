@@ -118,7 +118,12 @@ func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form ur
 	}
 	schedule.Key = scheduleKey(v, q)
 	schedule.Address = v.Account.Address
-	return c.scheduler.Set(ctx, schedule, "", form.Has(fieldPaused))
+	if err := c.scheduler.Set(ctx, schedule, "", form.Has(fieldPaused)); err != nil {
+		return err
+	}
+
+	c.note(v, "schedule.set", q.Database, "done")
+	return nil
 }
 
 func scheduleKey(v *web.Visit, q query) schedules.Key {

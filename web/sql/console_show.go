@@ -24,6 +24,7 @@ type execution struct {
 	session storage.SQLSession
 	one     string // the first statement, trimmed
 	about   storage.SQLDescription
+	binding binding
 	schema  *schema
 	memory  *answerMemory // of the rows that are shown
 }
@@ -276,6 +277,8 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	if several && !p.Writes {
 		return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "select one to run it"}
 	}
+
+	a.prepareBinding(ctx, a.one)
 	return a.fields(p, names)
 }
 

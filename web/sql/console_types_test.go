@@ -62,6 +62,20 @@ func TestParametersTakeTheTypeOfTheOtherOperand(t *testing.T) {
 	}
 }
 
+func TestParametersKeepNamesAndIndexes(t *testing.T) {
+	ann := newDesk(t).as("ann")
+	ann.exec("CREATE TABLE span (start real UNIQUE, end real, offset real); INSERT INTO span VALUES (2.5, 9, 9)")
+
+	for _, condition := range []string{"end > :x", "end - start > :x", "offset * 2 > :x", "start IN (1, 2.5) = :x"} {
+		if got := ann.csv("SELECT start FROM span WHERE "+condition, "x", "1"); got != "start 2.5" {
+			t.Errorf("%s: got %s, want the row", condition, got)
+		}
+	}
+
+	plan := ann.get("/sql/shop", http.StatusOK, "sql", "SELECT * FROM span WHERE start = :x", "x", "2.50", "_view", "plan")
+	ann.has(plan, "SEARCH span")
+}
+
 func TestOnlyTheUserChangesTheDialect(t *testing.T) {
 	ann := newDesk(t).as("ann")
 	makePostgreSQL(t, ann.store)

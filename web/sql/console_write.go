@@ -111,6 +111,7 @@ func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 		ctx = sqlhook.WithTally(ctx, nil) // it may move the rows to a new table, and drop the old one
 	}
 
+	a.prepareBinding(ctx, sql)
 	sql, values := a.bound(sql)
 	out, _, err := a.session.Run(ctx, storage.SQLStatement{SQL: sql, Named: values}, rowFunc(ignore))
 	done.Rows += out.Changed

@@ -16,6 +16,7 @@ import (
 	"github.com/xuri/excelize/v2"
 
 	"trivet/internal/base/csvfile"
+	"trivet/internal/base/lazyregexp"
 	"trivet/storage/database"
 )
 
@@ -124,6 +125,8 @@ func tooMuch(format string, args ...any) error {
 	return &database.Error{State: database.StateTooLong, Message: fmt.Sprintf(format, args...), Hint: "export it as CSV"}
 }
 
+var overlappingEscapes = lazyregexp.New(`_(x[0-9A-Fa-f]{4}_){2}`)
+
 // problemOf says why the library would cut or change a text, or returns "".
 func problemOf(text string) string {
 	outsideXML := func(r rune) bool { return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == 0xfffe || r == 0xffff }
@@ -134,6 +137,8 @@ func problemOf(text string) string {
 		return fmt.Sprintf("has more than %d characters", excelize.TotalCellChars)
 	case !utf8.ValidString(text), strings.ContainsFunc(text, outsideXML):
 		return "has a control character"
+	case overlappingEscapes.MatchString(text):
+		return "has a text like _x0041_x0042_"
 	}
 	return ""
 }

@@ -2,8 +2,8 @@
 // Keeps drafts and the history in this browser, because they may hold personal data. They outlast an
 // expired login. Logging out deletes them, and so does another account's use of the console.
 
-const family = "trivet-sql/";
-const prefix = `${family}${document.documentElement.dataset.account}/`;
+const family = "trivet-sql";
+const prefix = `${family}/${document.documentElement.dataset.account}/`;
 
 /**
  * What the browser has refused to store lasts as long as the page.

@@ -20,6 +20,7 @@ class Editor {
     this.field = /** @type {HTMLTextAreaElement} */ (element.querySelector("textarea"));
     this.form = /** @type {HTMLFormElement} */ (this.field.form);
     this.writes = this.form.getAttribute("method") === "post";
+    this.saveForm = document.forms.namedItem("save");
     element.prepend(this.paper);
     element.classList.add("live");
 
@@ -62,11 +63,7 @@ class Editor {
     this.form._dialect?.addEventListener("change", () => {
       this.drafts.update({ dialect: this.dialect });
     });
-    // Save takes what the editor has now, even if that has not run.
-    document.forms.namedItem("save")?.addEventListener("formdata", ({ formData }) => {
-      const isPageStatement = this.ran.to !== Infinity || this.field.value === this.field.defaultValue;
-      if (!isPageStatement) this.send(formData);
-    });
+    this.saveForm?.addEventListener("formdata", ({ formData }) => this.save(formData));
     const stop = /** @type {HTMLElement} */ (this.form.querySelector(".stop"));
     stop.addEventListener("click", () => {
       cancel();
@@ -100,6 +97,31 @@ class Editor {
     data.set("sql", sql);
     const typed = this.drafts.current.typed || sql !== this.field.defaultValue;
     this.drafts.update({ text: value, typed, sent: { sql, from, start, end }, dialect: undefined });
+  }
+
+  /**
+   * save gives the form that saves the present text, dialect and parameters, even if they have not run.
+   * @param {FormData} data
+   */
+  save(data) {
+    const isPageStatement = this.ran.to !== Infinity || this.field.value === this.field.defaultValue;
+    if (!isPageStatement) this.send(data);
+
+    const url = new URL(this.saveForm.action);
+    for (const field of this.form.querySelectorAll("input:not([type=hidden]), select")) {
+      const { name, value } = /** @type {HTMLInputElement} */ (field);
+      url.searchParams.set(name, value);
+    }
+    this.saveForm.action = url.href;
+  }
+
+  /** leaveSavedQuery keeps the next text from replacing the page's saved query. */
+  leaveSavedQuery() {
+    this.form._saved?.remove();
+    for (const field of this.saveForm?.querySelectorAll("input") ?? []) {
+      if (field.name === "name" || field.name === "replaces") field.value = "";
+      field.checked = false;
+    }
   }
 
   /** restore puts the rest of the draft around the page's statement. */
@@ -149,7 +171,7 @@ class Editor {
     const place = /** @type {HTMLElement} */ (this.form.querySelector(".history"));
     const choose = (/** @type {string} */ sql) => {
       this.drafts.add(sql);
-      this.form._saved?.remove();
+      this.leaveSavedQuery();
       this.field.value = sql;
       this.field.focus();
       this.field.dispatchEvent(new Event("input"));
