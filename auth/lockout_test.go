@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -98,6 +99,19 @@ func TestOldPasswordLocksOutNobody(t *testing.T) {
 
 		o.changePassword(o.staff[0], word)
 		o.Must(phone(o, o.staff[0], word))
+	}
+}
+
+func TestSwitchingCRAMOffLeavesNoSecret(t *testing.T) {
+	o := newOffice(t)
+	a := o.AddAccount("printer@example.org")
+	o.changePassword(a.Address, "the first one")
+	o.changePassword(a.Address, word)
+	o.Must(o.SetPassword(t.Context(), a.Address, verifierOfWord()))
+
+	former, err := o.Store.FormerPasswords(t.Context(), a.ID)
+	if want := verifierOfWord().StoredKey; err != nil || len(former) != 1 || !bytes.Equal(former[0], want) {
+		t.Errorf("former keys = %x, %v; want only SCRAM's %x", former, err, want)
 	}
 }
 

@@ -226,6 +226,12 @@ func applySetPassword(t *engine.Tx, b setPassword) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	if len(b.CRAM) == 0 {
+		if err := forgetCRAM(t, id); err != nil {
+			return nil, err
+		}
+	}
 	if err := retirePassword(t, id, ""); err != nil {
 		return nil, err
 	}

@@ -37,3 +37,12 @@ func retirePassword(t *engine.Tx, account int64, name string) error {
 		SELECT stored_key FROM former_password WHERE account_id = ?1 ORDER BY retired DESC, stored_key LIMIT ?4)`,
 	}, account, name, t.Index, maxFormerPasswords)
 }
+
+// forgetCRAM deletes an account's present and former CRAM-MD5 secrets, from which a password is cheap to
+// guess. If the account has any, its other former keys go too, because they look the same.
+func forgetCRAM(t *engine.Tx, account int64) error {
+	return t.ExecAll([]string{
+		"DELETE FROM former_password WHERE account_id = ?1 AND EXISTS (SELECT 1 FROM cram_secret WHERE account_id = ?1)",
+		"DELETE FROM cram_secret WHERE account_id = ?1",
+	}, account)
+}
