@@ -20,9 +20,16 @@ func (d *checkup) withOthers(ctx context.Context, withSlow bool, own ...question
 	go func() { others <- d.askOthers(ctx, withSlow) }()
 
 	found := inParallel(ctx, own)
-	for _, theirs := range <-others {
-		isSame := func(f health.Finding) bool { return f.Topic == theirs.Topic && f.Identity() == theirs.Identity() }
-		if !slices.ContainsFunc(found, isSame) {
+	return appendUnseen(found, <-others)
+}
+
+// appendUnseen appends the problems that found lacks, or has only in a milder form.
+func appendUnseen(found, others []health.Finding) []health.Finding {
+	for _, theirs := range others {
+		covers := func(f health.Finding) bool {
+			return f.Topic == theirs.Topic && f.Identity() == theirs.Identity() && !theirs.Status.Worse(f.Status)
+		}
+		if !slices.ContainsFunc(found, covers) {
 			found = append(found, theirs)
 		}
 	}
