@@ -36,4 +36,11 @@ func TestPresentDiskKeepsItsDamage(t *testing.T) {
 
 	f.acceptNewDisk()
 	f.finds(health.Fail, "backup-unrestorable")
+
+	_, err := f.scheduleBackups(t.Context(), Plan{NewDisk: true})
+	f.must(err)
+	status := f.status()
+	if got := status.damageAt(f.schedule.Where); got.Problem != d.Problem {
+		t.Errorf("damage without a schedule = %+v, want %+v", got, d)
+	}
 }

@@ -263,7 +263,7 @@ func (s *Scheduler) scheduleBackups(ctx context.Context, in Plan) (tried Trial, 
 		s.SaveSetting(ctx, settingVersioning, tried.Versioning),
 		s.SaveSetting(ctx, settingUnscheduled, ""),
 		s.SaveSetting(ctx, settingBackupFailure, Failure{}))
-	if err != nil || !in.NewDisk {
+	if err != nil || !in.NewDisk || in.Where == "" {
 		return tried, err
 	}
 	return tried, s.beginNewDisk(ctx, in.Where)
