@@ -85,10 +85,14 @@ const subscribeGrantees = `INSERT OR IGNORE INTO subscription (account_id, name)
 	JOIN account o ON o.id = s.account_id JOIN mailbox m ON m.account_id = o.id
 	JOIN account g ON g.id = s.grantee_id JOIN acl ON acl.mailbox_id = m.id AND acl.identifier = g.address WHERE `
 
-// extendAccountShares adds a new mailbox to the shares of its whole account. It leaves out the colleagues
-// from whom the owner has withheld a mailbox above it.
+// extendAccountShares adds a new mailbox to the shares of its whole account, with each colleague's rights on
+// the nearest mailbox above it, if there is one. It leaves out the colleagues from whom the owner has
+// withheld a mailbox above it.
 func extendAccountShares(t *engine.Tx, account, mailbox int64, name string) error {
-	added, err := t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights) SELECT ?1, a.address, s.rights
+	added, err := t.DB.Exec(`INSERT INTO acl (mailbox_id, identifier, rights) SELECT ?1, a.address, ifnull((
+			SELECT acl.rights FROM mailbox above JOIN acl ON acl.mailbox_id = above.id
+			WHERE above.account_id = ?2 AND instr(?3, above.name || '/') = 1 AND acl.identifier = a.address
+			ORDER BY length(above.name) DESC LIMIT 1), s.rights)
 		FROM account_share s JOIN account a ON a.id = s.grantee_id WHERE s.account_id = ?2 AND NOT EXISTS (
 			SELECT 1 FROM mailbox above WHERE above.account_id = ?2 AND instr(?3, above.name || '/') = 1
 			AND NOT EXISTS (SELECT 1 FROM acl WHERE mailbox_id = above.id AND identifier = a.address))`, mailbox, account, name)

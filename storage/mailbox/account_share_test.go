@@ -43,3 +43,20 @@ func TestShareOfWholeAccount(t *testing.T) {
 	sharedAfterCreating("Namesake", 0)
 	f.Sound()
 }
+
+func TestNewMailboxGetsRightsOfNearestAncestor(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	ctx := t.Context()
+	info := f.AddAccount("info@example.org")
+	ann := f.AddAccount("ann@example.org")
+	f.Must(f.ShareAccount(ctx, info.ID, ann.Address, "lrs"))
+
+	staff, err := f.CreateMailbox(ctx, info.ID, "Office/Staff", storage.UseNone)
+	f.Must(err)
+	f.Must(f.SetRights(ctx, staff.ID, ann.Address, 0, "l"))
+	f.Must(storagetest.ErrorOf(f.CreateMailbox(ctx, info.ID, "Office/Staff/Pay/2026", storage.UseNone)))
+
+	if got := f.Count("SELECT count(*) FROM acl WHERE rights = 'l'"); got != 3 {
+		t.Errorf("%d mailboxes have only the right l, want 3", got)
+	}
+}
