@@ -39,3 +39,14 @@ func TestSlowCheckIsRepeatedWhileItFails(t *testing.T) {
 		t.Errorf("the check ran %d times, want 3", got)
 	}
 }
+
+func TestOnlineSiteFindingLastsWithoutRecheck(t *testing.T) {
+	n, _ := startNode(t)
+	d := doctor.New(n.Replica, n.cluster, n.certs, n.zones, n.backups, n.spam)
+	last := []health.Finding{{Topic: health.Site, ID: "lasting", Status: health.Warn}}
+
+	found, err := d.Recheck(t.Context(), doctor.Options{}, last)
+	if err != nil || len(found) != 1 || found[0].ID != "lasting" {
+		t.Errorf("findings = %v, %v; want %v", found, err, last)
+	}
+}

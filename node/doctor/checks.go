@@ -88,7 +88,7 @@ func (d *checkup) quick(ctx context.Context) []health.Finding {
 
 func (d *checkup) slow(ctx context.Context) []health.Finding {
 	found := forEach(d.checksThat(isSlow), d.run)(ctx)
-	d.node.lastSlow.Store(&found)
+	d.node.lastSlow.Store(&slowResult{found: found, online: !d.in.Offline})
 	return found
 }
 

@@ -49,7 +49,13 @@ type Node struct {
 	backups  *backups.Scheduler
 	spam     *antispam.Service
 	terms    termHistory
-	lastSlow atomic.Pointer[[]health.Finding] // the findings of the slow checks, for the overview
+	lastSlow atomic.Pointer[slowResult] // for the overview
+}
+
+// slowResult holds the findings of the slow checks.
+type slowResult struct {
+	found  []health.Finding
+	online bool // the checks asked the network
 }
 
 // New returns a Node that examines the given parts.
@@ -133,7 +139,7 @@ func (n *Node) examineQuickly(ctx context.Context, _ control.Nothing) ([]health.
 
 func (n *Node) recentSlow() []health.Finding {
 	if last := n.lastSlow.Load(); last != nil {
-		return *last
+		return last.found
 	}
 	return nil
 }

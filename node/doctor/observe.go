@@ -48,13 +48,17 @@ func (n *Node) ObserveSlowly(ctx context.Context, in Options) ([]health.Finding,
 
 // Recheck updates a result of [Node.ObserveSlowly]. It repeats the checks of each topic that has a problem
 // there, or had one when doctor last ran, so that a passing fault raises no alert and a repair soon ends one.
-// Block lists, the time server and the network are not asked again.
+// Block lists, the time server and the network are not asked again, so sites are rechecked only if in is
+// offline. Findings that are not rechecked stay in the result.
 func (n *Node) Recheck(ctx context.Context, in Options, last []health.Finding) ([]health.Finding, error) {
 	troubled := map[health.Topic]bool{}
 	for _, f := range slices.Concat(last, n.recentSlow()) {
 		if f.Status != health.OK {
 			troubled[f.Topic] = true
 		}
+	}
+	if !in.Offline {
+		delete(troubled, health.Site)
 	}
 	if len(troubled) == 0 {
 		return last, nil
@@ -63,26 +67,43 @@ func (n *Node) Recheck(ctx context.Context, in Options, last []health.Finding) (
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 
-	in.NoBlocklists = true
-	d, err := n.newCheckup(ctx, in)
+	d, err := n.newCheckup(ctx, offline)
 	if err != nil {
 		return nil, err
 	}
 
-	var fresh []health.Finding
-	kept := slices.Clone(last)
+	var fresh, checked []health.Finding
 	for _, c := range d.localChecks() {
-		passed := d.passed(c)
-		if !c.Slow || !troubled[passed.Topic] {
-			continue
+		if passed := d.passed(c); c.Slow && troubled[passed.Topic] {
+			fresh = append(fresh, d.run(ctx, c)...)
+			checked = append(checked, passed)
 		}
-
-		kept = slices.DeleteFunc(kept, func(f health.Finding) bool { return f.Topic == passed.Topic })
-		fresh = append(fresh, d.run(ctx, c)...)
-		fresh = append(fresh, passed)
 	}
 
-	found := append(kept, fresh...)
-	n.lastSlow.Store(&found)
-	return found, nil
+	n.updateSlow(checked, fresh)
+	return slices.Concat(withoutTopics(last, checked), fresh, checked), nil
+}
+
+// updateSlow replaces the overview's findings for the topics that were checked offline.
+func (n *Node) updateSlow(checked, fresh []health.Finding) {
+	last := n.lastSlow.Load()
+	if last == nil {
+		return
+	}
+
+	if last.online { // an offline check sees only some of the sites' problems
+		sites := []health.Finding{{Topic: health.Site}}
+		checked = withoutTopics(checked, sites)
+		fresh = withoutTopics(fresh, sites)
+	}
+
+	found := append(withoutTopics(last.found, checked), fresh...)
+	n.lastSlow.CompareAndSwap(last, &slowResult{found: found, online: last.online})
+}
+
+// withoutTopics returns a copy of found without the topics that occur in others.
+func withoutTopics(found, others []health.Finding) []health.Finding {
+	return slices.DeleteFunc(slices.Clone(found), func(f health.Finding) bool {
+		return slices.ContainsFunc(others, func(other health.Finding) bool { return other.Topic == f.Topic })
+	})
 }
