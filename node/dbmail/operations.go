@@ -79,15 +79,24 @@ func (p *Part) inbox(ctx context.Context, in inbox) (sqlmail.Status, error) {
 	switch i := slices.Index(now.Inboxes, in.Address); {
 	case err != nil:
 		return now, err
-	case in.Remove && slices.Contains(now.Suspended, in.Address): // the new list replaces it
-	case in.Remove && i < 0:
+	case in.Remove && i < 0 && !slices.Contains(now.Suspended, in.Address):
 		return now, control.Invalid("remove "+in.Address, "%s does not store its mail; see 'trivet database mail %[1]s'", in.Name)
+	case in.Remove && p.replica.Store.SQLMail.CanWithdraw():
+		return p.statusAfter(ctx, in.Name, p.withdrawInbox(ctx, in))
 	case in.Remove:
-		now.Inboxes = slices.Delete(now.Inboxes, i, i+1)
+		now.Inboxes = slices.DeleteFunc(now.Inboxes, func(address string) bool { return address == in.Address })
 	case i < 0:
 		now.Inboxes = append(now.Inboxes, in.Address)
 	}
 	return p.statusAfter(ctx, in.Name, p.Service.Connect(ctx, sqlmail.Operator, in.Name, sqlmail.Receive, now.Inboxes))
+}
+
+func (p *Part) withdrawInbox(ctx context.Context, in inbox) error {
+	database, err := p.replica.Store.DatabaseByName(ctx, in.Name)
+	if err != nil {
+		return err
+	}
+	return p.replica.Store.SQLMail.Withdraw(ctx, database.ID, sqlmail.Receive, in.Address)
 }
 
 func (p *Part) retry(ctx context.Context, in retry) (sqlmail.Status, error) {

@@ -63,6 +63,19 @@ func TestLockSuspendsInboxOfDatabase(t *testing.T) {
 	n.Has(rows(), "!secret")
 }
 
+func TestOtherSuspendedInboxesStay(t *testing.T) {
+	t.Parallel()
+	n := harness.NewOffice(t, staff("dan"))
+	n.Run("alias add orders@a.example dan@a.example")
+	n.Run("alias add returns@a.example dan@a.example")
+	n.Run("database add shop --owner " + staff("dan"))
+	n.Has(n.Visitor(staff("dan")).Post("/sql/shop/mail", "do=inbox&addresses=orders@a.example,returns@a.example,dan@a.example"), "200 OK")
+	n.Run("account lock " + staff("dan"))
+
+	n.Run("database inbox shop dan@a.example", `"inboxes":["dan@a.example"]`, "orders@", "returns@")
+	n.Run("database inbox shop returns@a.example --remove", `"inboxes":["dan@a.example"]`, `"suspended":["orders@a.example"]`)
+}
+
 func TestColleagueManagesSharedFolders(t *testing.T) {
 	t.Parallel()
 	const path = "/mail/settings/folders"

@@ -195,31 +195,55 @@ type grantAddresses struct {
 	Grants   []Grant `cbor:"3,keyasint"`
 }
 
-// Grant replaces the addresses of a database in one role.
+// Grant replaces the addresses of a database in one role. Suspended inboxes stay, unless grants names them.
 func (s *Store) Grant(ctx context.Context, database int64, role Role, grants []Grant) error {
 	return s.engine.Decide(ctx, kindGrant, grantAddresses{database, role, grants})
 }
 
 func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 	t.Note(Wake{b.Database, Configured})
-	revoke := func(t *engine.Tx) error {
-		return t.ExecAll([]string{`INSERT INTO sqlmail_link (database_id, revision, forms, level)
+
+	const revise = `INSERT INTO sqlmail_link (database_id, revision, forms, level)
 		VALUES (?1, 1, ?2 = 'forms', ifnull((SELECT level FROM database WHERE id = ?1), 0))
-		ON CONFLICT DO UPDATE SET revision = revision + 1, forms = forms OR excluded.forms`,
-			"DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ?"}, b.Database, string(b.Role))
+		ON CONFLICT DO UPDATE SET revision = revision + 1, forms = forms OR excluded.forms`
+	revoke := func(t *engine.Tx, keepSuspended bool) error {
+		return t.ExecAll([]string{revise, "DELETE FROM sqlmail_grant WHERE database_id = ? AND role = ? AND NOT (? AND paused)"},
+			b.Database, string(b.Role), keepSuspended)
 	}
-	err := revoke(t)
+
+	keepSuspended := b.Role == Receive && t.Level >= withdrawLevel
+	err := revoke(t, keepSuspended)
 	if err == nil && t.Level >= 11 { // a replaced grant must not return with its removed account
-		err = removal.ReplayOn(t, "sqlmail_grant", b.Database, revoke)
+		err = removal.ReplayOn(t, "sqlmail_grant", b.Database, func(t *engine.Tx) error { return revoke(t, false) })
 	}
+
+	first := 0
+	if err == nil && keepSuspended {
+		first, err = deleteNamedInboxes(t, b)
+	}
+
 	for i := 0; err == nil && i < len(b.Grants); i++ {
 		g := b.Grants[i]
 		err = t.ExecOr(engine.Fail("find the account of "+g.Address, engine.KindNotFound, ""),
 			`INSERT INTO sqlmail_grant (database_id, role, position, account_id, address, original, personal)
 			SELECT ?, ?, ?, id, ?, ?, ? FROM account WHERE id = ?`,
-			b.Database, string(b.Role), i, g.Address, g.Original, g.Personal, g.Account)
+			b.Database, string(b.Role), first+i, g.Address, g.Original, g.Personal, g.Account)
 	}
 	return nil, err
+}
+
+// deleteNamedInboxes deletes the inboxes that b grants again, and returns the position after the others.
+func deleteNamedInboxes(t *engine.Tx, b grantAddresses) (next int, _ error) {
+	const inboxes = " FROM sqlmail_grant WHERE database_id = ? AND role = 'receive'"
+
+	for _, g := range b.Grants {
+		if _, err := t.DB.Exec("DELETE"+inboxes+" AND address = ?", b.Database, g.Address); err != nil {
+			return 0, err
+		}
+	}
+
+	_, err := t.DB.Row("SELECT ifnull(max(position) + 1, 0)"+inboxes, func(st *sqlite.Stmt) { next = st.ColumnInt(0) }, b.Database)
+	return next, err
 }
 
 type pauseSender struct {

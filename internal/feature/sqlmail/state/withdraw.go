@@ -20,6 +20,9 @@ type withdrawGrant struct {
 	Address  string `cbor:"3,keyasint"`
 }
 
+// CanWithdraw reports whether the feature level allows [Store.Withdraw].
+func (s *Store) CanWithdraw() bool { return s.engine.Allows(kindWithdraw, 1) }
+
 // Withdraw ends the grant of one address. Unlike [Store.Grant], it neither resumes a paused outbox nor
 // makes another sender the default.
 func (s *Store) Withdraw(ctx context.Context, database int64, role Role, address string) error {
