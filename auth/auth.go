@@ -142,9 +142,7 @@ func NewAuthenticator(directory Directory, cfg Config) *Authenticator {
 	}
 
 	throttle := newThrottle(cfg.Throttle, cfg.Now)
-	if cfg.History != nil {
-		throttle.NetworkFailures-- // this guess is kept back to be borrowed, so a borrower gains no time
-	}
+	throttle.lends = cfg.History != nil
 
 	return &Authenticator{
 		directory:  directory,

@@ -128,6 +128,18 @@ func TestOneAccountDoesNotStopColleagues(t *testing.T) {
 	o.want(o.staff[0], "the new one", nil)
 }
 
+func TestNetworkHasAllItsFreeFailures(t *testing.T) {
+	o := newOffice(t)
+	for i := range DefaultNetworkFailures + 1 { // the last one begins the lock-out
+		o.want(fmt.Sprintf("unknown%d@example.org", i), word, ErrCredentials)
+	}
+	o.want(o.staff[0], word, ErrThrottled)
+
+	o.Clock.Advance(DefaultBaseDelay)
+	o.want(o.staff[0], word, nil)
+	o.want("unknown@example.org", word, ErrThrottled)
+}
+
 func TestLockoutsAreListedAndLifted(t *testing.T) {
 	o := newOffice(t)
 	o.lockOut(o.staff[0])

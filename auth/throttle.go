@@ -21,7 +21,8 @@ import (
 //
 // A wrong password counts once, however often it is repeated. While a network is locked out, the accounts
 // that have logged in from there and have no failures may borrow its next guess: a success costs nothing,
-// and a failure adds its lock-out to the running one.
+// and a failure adds its lock-out to the running one. To keep that guess in reserve, the first two lock-outs of
+// a network run as one, and borrowing begins after BaseDelay.
 type Throttle struct {
 	Off             bool
 	ExemptLoopback  bool          // do not count failures of 127.0.0.0/8 and ::1
@@ -59,8 +60,9 @@ func (t Throttle) withDefaults() Throttle {
 // throttle counts failures in bounded memory.
 type throttle struct {
 	Throttle
-	now  func() time.Time
-	seed maphash.Seed
+	now   func() time.Time
+	seed  maphash.Seed
+	lends bool // a network's next guess can be borrowed
 
 	mu     sync.Mutex
 	counts map[throttleKey]*list.Element // of *failures
@@ -77,7 +79,7 @@ type throttleKey struct {
 type failures struct {
 	key   throttleKey
 	n     int
-	last  time.Time // in the future after a borrowed guess
+	last  time.Time // in the future while no guess can be borrowed
 	until time.Time // end of the lock-out
 
 	address  string   // of the account that failed last; empty if it does not exist
@@ -195,7 +197,24 @@ func (t *throttle) record(try attempt, success bool) (repeated bool) {
 		at = shared.until
 	}
 	t.fail(shared, try, t.NetworkFailures, at)
+	if t.lends {
+		t.reserveGuess(shared)
+	}
 	return false
+}
+
+// reserveGuess extends a network's new lock-out, so that it stays one guess behind and a borrower gains
+// no time. t.mu is held.
+func (t *throttle) reserveGuess(f *failures) {
+	over := f.n - t.NetworkFailures
+	if over <= 0 {
+		return
+	}
+
+	if over == 1 { // no guess is in reserve until the first delay has passed
+		f.last = f.until
+	}
+	f.until = f.last.Add(t.delay(over + 1))
 }
 
 // fail counts a failure, and stores the counter. t.mu is held.
