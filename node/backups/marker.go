@@ -89,10 +89,21 @@ func (s *Scheduler) beginNewDisk(ctx context.Context, where string) error {
 		err = s.SaveSetting(ctx, settingBackupLast, Note{})
 	}
 
-	for _, name := range []string{settingBackupPlaced, settingKept, settingBackupChecked, settingDamage} {
+	for _, name := range []string{settingBackupPlaced, settingKept, settingBackupChecked} {
 		err = errors.Join(err, s.SaveSetting(ctx, name, struct{}{}))
 	}
-	return err
+	return errors.Join(err, s.forgetDamage(ctx, where))
+}
+
+// forgetDamage deletes the known damage of one destination.
+func (s *Scheduler) forgetDamage(ctx context.Context, where string) error {
+	all := map[string]damage{}
+	if err := s.LoadSetting(ctx, settingDamage, &all); err != nil {
+		return err
+	}
+
+	delete(all, where)
+	return s.SaveSetting(ctx, settingDamage, all)
 }
 
 // DestinationFindings returns that one of [Scheduler.Findings] which only this node can make.

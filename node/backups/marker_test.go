@@ -44,3 +44,16 @@ func TestPresentDiskKeepsItsDamage(t *testing.T) {
 		t.Errorf("damage without a schedule = %+v, want %+v", got, d)
 	}
 }
+
+func TestNewDiskKeepsDamageElsewhere(t *testing.T) {
+	f := newShipping(t)
+	other := t.TempDir()
+	d := damage{Problem: "a bad sector", Lasting: true}
+	f.must(f.SaveSetting(t.Context(), settingDamage, map[string]damage{f.schedule.Where: d, other: d}))
+	f.must(os.RemoveAll(f.schedule.Where))
+
+	f.acceptNewDisk()
+	if got := f.status().damage; len(got) != 1 || got[other].Problem != d.Problem {
+		t.Errorf("damage = %+v, want only that of %s", got, other)
+	}
+}
