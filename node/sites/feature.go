@@ -79,7 +79,7 @@ func listOwnRoles(ctx context.Context, s *storage.Store, a storage.Account) (ite
 
 	for _, site := range catalogue.Sites {
 		if role := site.RoleOf(storage.Account{ID: a.ID}); role != "" {
-			items = append(items, feature.Item{Name: site.Name, Detail: string(role), Value: site.ID})
+			items = append(items, feature.Item{Name: site.Name, Detail: string(role), Value: site.ID, Scope: feature.WholeSystem})
 		}
 	}
 	return items, nil

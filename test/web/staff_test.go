@@ -33,6 +33,11 @@ func TestDomainAdministratorStaysWithinDomains(t *testing.T) {
 		n.Run(remove)
 	}
 
+	n.Run("site add club --host www.b.example")
+	n.Run("site grant club kim@a.example owner")
+	n.Has(offboard(), "403 ", "that you do not administer")
+	n.Run("site remove club")
+
 	n.Has(offboard(), "Locked out and handed over")
 	n.Run("group show team@a.example", "!kim@")
 
