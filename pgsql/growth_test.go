@@ -233,23 +233,44 @@ func TestStepsOfMigrationsStayCheap(t *testing.T) {
 	}
 }
 
+const upsertFromItself = " ON CONFLICT (id) DO UPDATE SET n = (SELECT n FROM t u WHERE u.id = excluded.id)"
+
 func TestChangesRowByRowAreLinear(t *testing.T) {
-	for _, change := range []string{
+	checkGrowthOfChanges(t, "linear",
 		"UPDATE t SET n = previous(t.id) + u.n FROM t u WHERE u.id = t.id",
 		"UPDATE t SET n = previous(id) + (SELECT n FROM t u WHERE u.id = t.id + 1)",
 		"UPDATE t SET n = previous(id) WHERE previous(id) > 0",
-	} {
-		conn := connect(t, startTrivetIn(t, "postgresql"))
-		ask(t, conn, `CREATE TABLE t (id int PRIMARY KEY, n int);
-			CREATE FUNCTION previous(int) RETURNS int LANGUAGE sql AS 'SELECT n FROM t WHERE id = $1 - 1'`)
+		"UPDATE t SET n = (SELECT n FROM t u WHERE u.id = t.id) WHERE previous(id) > 0",
+		"INSERT INTO t SELECT id, n FROM t"+upsertFromItself,
+		"INSERT INTO t SELECT id, previous(id) FROM t"+upsertFromItself,
+		"INSERT INTO t SELECT -id, 1 FROM t RETURNING (SELECT n FROM t u WHERE u.id = t.n)")
+}
 
+func TestSmallChangesCopyNoTable(t *testing.T) {
+	checkGrowthOfChanges(t, "constant",
+		"INSERT INTO t VALUES (1, 1), (2, 2)"+upsertFromItself,
+		"UPDATE t SET n = 1 WHERE id IN (SELECT 5) AND previous(id) > 0",
+		"UPDATE t SET n = previous(id) + (SELECT n FROM t u WHERE u.id = t.id + 1) WHERE id IN (5, 6)",
+		"INSERT INTO t VALUES (0, 7) RETURNING (SELECT n FROM t u WHERE u.id = t.n)")
+}
+
+// checkGrowthOfChanges measures each change at two sizes of a table that has a trigger.
+func checkGrowthOfChanges(t *testing.T, growth string, changes ...string) {
+	t.Helper()
+	conn := connect(t, startTrivetIn(t, "postgresql"))
+	ask(t, conn, `CREATE TABLE t (id int PRIMARY KEY, n int);
+		CREATE FUNCTION previous(int) RETURNS int LANGUAGE sql AS 'SELECT n FROM t WHERE id = $1 - 1';
+		CREATE FUNCTION bump() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN NEW.n := NEW.n + 1; RETURN NEW; END';
+		CREATE TRIGGER bump BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION bump()`)
+
+	for _, change := range changes {
 		measure := func(size int) int64 {
-			ask(t, conn, fmt.Sprintf("BEGIN; INSERT INTO t SELECT generate_series(1, %d), 1", size))
-			defer ask(t, conn, "ROLLBACK")
+			ask(t, conn, fmt.Sprintf("INSERT INTO t SELECT generate_series(1, %d), 1", size))
+			defer ask(t, conn, "DELETE FROM t")
 			return stepsOf(func() { ask(t, conn, change) })
 		}
-		if small, large := measure(100), measure(400); float64(large) > allowedGrowth["linear"]*float64(small) {
-			t.Errorf("%s: got %d steps, and %d for four times the rows; want a linear cost", change, small, large)
+		if small, large := measure(100), measure(400); float64(large) > allowedGrowth[growth]*float64(small) {
+			t.Errorf("%s: got %d steps, and %d for four times the rows; want a %s cost", change, small, large, growth)
 		}
 	}
 }

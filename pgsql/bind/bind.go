@@ -19,9 +19,6 @@ type Env struct {
 	Zone      *time.Location    // the session's time zone; nil means UTC
 	Constants map[string]string // values such as current_user; but see [binder.sessionValue]
 	System    System            // nil if there is no system catalogue
-	// Corrected gives checks, indexes and generated columns the results that earlier releases compute
-	// differently. Set it only if no node runs one of those.
-	Corrected bool
 	// Mail, if set, returns the named mail view, or nil.
 	Mail func(name string) *schema.Table
 	// Variable, if set, returns the number and the type of the parameter that a name in a function

@@ -38,7 +38,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
-	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows, b.scope}
+	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
 	b.accesses.changes = append(b.accesses.changes, c)
 	b.protectRows(c)
 	if n.Alias != nil {
@@ -92,8 +92,7 @@ func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
 		b.assignment(a, t, n.Set[:i])
 	}
 	reads := mayRead(b.plan.Tables[named:], t) || b.parsedAsPostgreSQL() && b.renames > 0 && b.readsAnywhere(t) // a CTE may, too
-	writesLast := (reads || b.accesses.writesLast) && !b.accesses.rowByRow[b.rootOf(t).Name]
-	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && writesLast {
+	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && (reads || b.accesses.writesLast) {
 		// SQLite computes all rows before the first write only if there is a FROM.
 		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}

@@ -48,17 +48,14 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	if n.Sources != nil {
 		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
-	b.protectFilter(n, f)
+	b.protectFilter(f)
 	if b.script != nil && target.hasRowIDs() {
 		f.Where += " AND " + target.rowID() + " NOT IN pg_written"
 	}
-
-	returnsJoined := b.returnsJoined(n)
-	f.LooksUp = n.Verb == "UPDATE" && b.accesses.rowByRow[f.Table]
-	if !returnsJoined && !f.LooksUp {
+	if !b.returnsJoined(n) {
 		return f
 	}
-	if returnsJoined && (!target.hasRowIDs() || assignsKey(n, target)) {
+	if !target.hasRowIDs() || assignsKey(n, target) {
 		b.check(n.Returning[0], pgsql.Unsupported("RETURNING of other tables' columns in this statement",
 			"change a table, and leave its primary key as it is"))
 	}
@@ -68,21 +65,7 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 			f.Carried = append(f.Carried, fmt.Sprint(r.reference(c), " AS c", len(f.Carried)))
 		}
 	}
-	if f.LooksUp {
-		b.lookUpJoined("main." + target.rowID()) // a subquery may have a snapshot of the same name
-	}
 	return f
-}
-
-// lookUpJoined makes the columns of FROM or USING read the row of pg_joined with an id.
-func (b *binder) lookUpJoined(rowID string) {
-	position := 0
-	for _, r := range b.scope.relations[1:] {
-		for i := range r.columns {
-			r.columns[i].sql = fmt.Sprintf("(SELECT pg_joined.c%d FROM pg_joined WHERE pg_row = %s)", position, rowID)
-			position++
-		}
-	}
 }
 
 func (r *relation) hasRowIDs() bool { return r.table != nil && r.table.Kind == "table" }
@@ -148,7 +131,11 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	} else {
 		s.star = append(s.star, f.star...)
 	}
-	b.lookUpJoined(own.rowID())
+	for _, r := range s.relations[1:] {
+		for i, c := range r.columns {
+			r.columns[i].sql = "(SELECT " + c.sql + " FROM pg_joined WHERE pg_row = " + own.rowID() + ")"
+		}
+	}
 	var byItem []column
 	b.inClause("RETURNING", func() { columns, byItem = b.items(n.Returning) })
 	columns = b.results([][]column{columns}, destination{client: true})

@@ -247,24 +247,7 @@ func (b *binder) meansRoutine(c invocation) bool {
 	}
 
 	isQualified := c.Name.To-c.Name.From > 1
-	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred && !b.hides(builtIn, c, o)
-}
-
-// ofExtensions lists built-in functions that PostgreSQL does not have in pg_catalog.
-var ofExtensions = syntax.NewKeywords(`crypt digest gen_random_bytes gen_salt hmac levenshtein similarity unaccent`)
-
-// hides reports whether a function of pg_catalog has the same parameters as a user's, and comes first.
-func (b *binder) hides(builtIn pgfunc.Match, c invocation, o *overload) bool {
-	if b.Schema.Path.PrecedesCatalog(o.Name) {
-		return false
-	}
-
-	for i, p := range o.params[:min(len(o.params), len(c.args))] {
-		if t := b.typeOf(p); t.OID != builtIn.Param(i).Type.OID || t.Enum != "" || strings.HasPrefix(builtIn.Param(i).Word, "T") {
-			return false
-		}
-	}
-	return c.Names == nil && !ofExtensions.Has(c.name) && !strings.HasPrefix(c.name, "uuid")
+	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred
 }
 
 // routineCall binds a call of a user's function in an expression.

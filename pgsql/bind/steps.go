@@ -229,7 +229,6 @@ func (b *binder) postponed(
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
 	if items := p.change.Returning; items != nil {
 		step.SQL, step.Counts = "SELECT "+b.Text(through(items[0], items[len(items)-1]))+rows, false
-		step.Source = ""
 		now = append(now, step)
 	}
 	return now, later

@@ -458,7 +458,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	if x.Is(types.JSONB) {
 		function := "jsonb_extract_path"
 		if index.IsInteger() {
-			function = "jsonb_array_element" // unlike ->, a subscript finds nothing in a scalar
+			function = "->"
 		}
 		return value{Type: b.overloaded(n, function, x, index).Type, name: x.name}
 	} else if !x.IsArray() {

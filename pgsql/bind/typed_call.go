@@ -36,8 +36,8 @@ func (b *binder) operation(name string, operands ...operand) (string, types.Type
 		}
 	}
 
-	if at, mark := m.Correction(name); mark != "" && b.corrects(m, mark, nil) {
-		sqls[at] = "(" + literal(mark) + " || (" + sqls[at] + "))"
+	if b.wantsExactWords(name, m) {
+		sqls[1] = "(" + literal(pgfunc.ExactWords) + " || (" + sqls[1] + "))"
 	}
 	return m.Expand(sqls, b.zoneSQL()), m.Result(0).Type
 }
@@ -89,8 +89,8 @@ func (b *binder) overload(n syntax.Node, name string, args []value) pgfunc.Match
 		args[i] = b.rules.argument(arg, m.Param(i))
 	}
 
-	if at, mark := m.Correction(name); mark != "" && b.corrects(m, mark, args[at].constant) {
-		b.Wrap("("+literal(mark)+" || (", args[at].node, "))")
+	if b.wantsExactWords(name, m) {
+		b.useExactWords(args[0], args[1])
 	}
 	return m
 }

@@ -38,8 +38,7 @@ type scan struct {
 // routineUse is a call of a user's function.
 type routineUse struct {
 	*routine.Routine
-	token int // 0 in a view or a default
-	scope *scope
+	token int         // 0 in a view or a default
 	after syntax.Span // the part of the statement that is finished before the first call
 }
 
@@ -48,7 +47,6 @@ type precautions struct {
 	copied   routine.Tables // the statement reads a [snapshot] of these
 	guarded  routine.Tables // it changes these, and so do its functions; see [sqlfunc.Step.Guarded]
 	streamed routine.Tables // see [sqlfunc.Step.Source]
-	rowByRow routine.Tables // it updates these without FROM, with which SQLite would compute all rows first
 	kept     routine.Tables // see [sqlfunc.Step.Keeps]
 	// writesLast makes it compute all rows before it writes one, which is cheaper than kept.
 	writesLast bool
@@ -58,12 +56,12 @@ type precautions struct {
 func (p precautions) needSteps() bool { return len(p.guarded)+len(p.streamed)+len(p.kept) > 0 }
 
 func (p precautions) needed() bool {
-	return p.needSteps() || len(p.copied)+len(p.rowByRow) > 0 || p.writesLast || p.readsZone
+	return p.needSteps() || len(p.copied) > 0 || p.writesLast || p.readsZone
 }
 
 // noteCall records a call of a user's function.
 func (b *binder) noteCall(n *syntax.Call, r *routine.Routine) {
-	use := &routineUse{Routine: r, scope: b.scope}
+	use := &routineUse{Routine: r}
 	if b.nesting == 0 {
 		use.token = n.From
 	}
@@ -87,13 +85,11 @@ func (s *scope) mayRepeat() bool { return s != nil && (s.repeats || s.outer.mayR
 // choosePrecautions returns the precautions for a statement that has been bound without any.
 func (b *binder) choosePrecautions() (p precautions) {
 	a := b.accesses
-	joins := slices.ContainsFunc(a.changes, func(c change) bool { return c.Sources != nil })
-	if a.calls == nil && !joins && (a.changes == nil || a.scans == nil) {
+	if a.calls == nil && (a.changes == nil || a.scans == nil) {
 		return p
 	}
 
-	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, streamed: routine.Tables{},
-		rowByRow: routine.Tables{}, kept: routine.Tables{}}
+	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, streamed: routine.Tables{}}
 	byFunctions := routine.Tables{}
 	for _, use := range a.calls {
 		effects := routine.Of(b.Schema).Effects(use.Routine)
@@ -140,10 +136,10 @@ func (b *binder) protectStable(p *precautions, byFunctions routine.Tables) {
 		}
 	}
 
-	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && len(p.rowByRow)+len(p.streamed) == 0 && b.canWriteLast(kept, lastCall) {
+	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && len(p.streamed) == 0 && b.canWriteLast(kept, lastCall) {
 		p.writesLast = true
 	} else {
-		maps.Copy(p.kept, kept)
+		p.kept = kept
 	}
 }
 
@@ -155,6 +151,10 @@ func (b *binder) canWriteLast(tables routine.Tables, lastCall int) bool {
 	}
 
 	c := b.accesses.changes[0]
+	if c.Verb == "UPDATE" && c.Sources == nil && b.readByTriggers(c) {
+		return false
+	}
+
 	inReturning := c.Returning != nil && lastCall >= c.Returning[0].From
 	return !inReturning && !b.readByVolatile(c, anyCall) && len(tables.Intersect(b.writtenByTriggers(c))) == 0
 }
@@ -198,29 +198,24 @@ func (b *binder) protectStep(step sqlfunc.Step, p *part) sqlfunc.Step {
 // protectRows applies the precautions to the rows of an INSERT, once they are bound with their defaults.
 func (b *binder) protectRows(c change) {
 	switch {
-	case c.Rows == nil:
-	case c.insertsMany && b.accesses.streamed[c.table.Name]:
+	case !c.insertsMany:
+	case b.accesses.streamed[c.table.Name]:
 		b.script.sources[c.Change] = "SELECT * FROM (" + b.Text(c.Rows) + ") AS pg_source"
 		b.Replace(c.Rows, "SELECT * FROM ("+b.script.sources[c.Change]+") WHERE "+b.afterSnapshots("true"))
-	case b.accesses.copies() && (c.Set != nil || c.Returning != nil):
-		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE "+takeSnapshots)
-	case c.insertsMany && b.accesses.writesLast:
+	case b.accesses.writesLast:
 		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE true")
 	}
 }
 
 // protectFilter applies the precautions to the bound condition of an UPDATE or DELETE.
-func (b *binder) protectFilter(n *syntax.Change, f *filter) {
+func (b *binder) protectFilter(f *filter) {
 	if s := f.target.snapshot; s != nil {
-		ids := "SELECT " + pgrewrite.RowID + " FROM " + s.name + " AS " + syntax.QuoteName(f.Alias)
+		among := f.target.rowID() + " IN (SELECT " + pgrewrite.RowID + " FROM " + s.name + " AS " + syntax.QuoteName(f.Alias)
 		if f.Tables == "" {
-			ids += " WHERE " + f.Where
-			f.Where = "true"
+			f.Where = among + " WHERE " + f.Where + ")"
+		} else {
+			f.Where = among + ") AND " + f.Where
 		}
-		if f.Tables == "" && n.With == nil && b.accesses.streamed[f.Table] {
-			b.script.sources[n] = ids
-		}
-		f.Where = f.target.rowID() + " IN (" + ids + ") AND " + f.Where
 	}
 
 	if b.accesses.copies() {

@@ -15,7 +15,6 @@ const NamespaceView = "trivet_namespace"
 type variant struct {
 	setting, user, temporary string
 	resolved                 bool // setting lists exactly the searched schemas
-	beforeCatalog            int
 }
 
 // maxVariants limits the copies that a schema remembers.
@@ -30,8 +29,7 @@ func (s *Schema) OnPath(setting, user string) *Schema {
 	key := variant{setting: setting, user: user, temporary: s.Temporary}
 	found := s.variants[key]
 	if found == nil {
-		searched := s.Path.Search(setting, user)
-		found = s.searching(searched, namespace.CountBeforeCatalog(setting, searched))
+		found = s.searching(s.Path.Search(setting, user))
 		s.variants[key] = found
 	}
 	return found
@@ -42,18 +40,17 @@ func (s *Schema) Home() *Schema {
 	if !s.IsPostgreSQL() || s.Path.IsHome() {
 		return s
 	}
-	return s.searching([]string{s.Namespace}, 0)
+	return s.searching([]string{s.Namespace})
 }
 
-func (s *Schema) searching(spaces []string, beforeCatalog int) *Schema {
+func (s *Schema) searching(spaces []string) *Schema {
 	if s.variants == nil || len(s.variants) >= maxVariants {
 		s.variants = map[variant]*Schema{}
 	}
-	key := variant{setting: syntax.Identifiers(spaces), temporary: s.Temporary, resolved: true, beforeCatalog: beforeCatalog}
+	key := variant{setting: syntax.Identifiers(spaces), temporary: s.Temporary, resolved: true}
 	if s.variants[key] == nil {
 		other := *s
 		other.Path.Searched = spaces
-		other.Path.BeforeCatalog = beforeCatalog
 		s.variants[key] = &other
 	}
 	return s.variants[key]

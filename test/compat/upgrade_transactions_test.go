@@ -41,7 +41,7 @@ func mixedTransactions(c *harness.Cluster, name string) {
 	mixedDefinitions(c, name)
 }
 
-// mixedDefinitions has the new node store SQL that reads the session or has corrected results. An old and
+// mixedDefinitions has the new node store SQL that reads the session or has word boundaries. An old and
 // the new node then use it.
 func mixedDefinitions(c *harness.Cluster, database string) {
 	const define = `CREATE TABLE note (n int, body text, doc jsonb, author text DEFAULT current_user CHECK (author = current_user));

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"trivet/internal/pgsql/namespace"
-	"trivet/internal/pgsql/pgfunc"
 	"trivet/internal/pgsql/routine"
 	"trivet/internal/pgsql/sqlfunc"
 	"trivet/pgsql"
@@ -43,7 +42,6 @@ type bound struct {
 // of errors are dropped, because they are not those of the client's statement.
 func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *syntax.Tree) syntax.Node) bound {
 	env := m.Env()
-	env.Corrected = m.HasLevel(pgfunc.CorrectionLevel)
 	if env.Schema = m.schema(); !temporary {
 		permanent := *env.Schema
 		permanent.Temporary, env.Schema = "", &permanent

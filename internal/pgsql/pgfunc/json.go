@@ -257,14 +257,12 @@ func documents() []entry {
 		define(both("?_object_field_text ->>(?, text) text"), func(a Args) any {
 			return a.document(0).member(a.text(1)).text()
 		}),
-		define("json_array_element ->(json, int4) json", func(a Args) any {
+		define(both("?_array_element ->(?, int4) ?"), func(a Args) any {
 			return a.document(0).element(a.int(1)).value()
 		}),
-		define("json_array_element_text ->>(json, int4) text", func(a Args) any {
+		define(both("?_array_element_text ->>(?, int4) text"), func(a Args) any {
 			return a.document(0).element(a.int(1)).text()
 		}),
-		define("jsonb_array_element ->(jsonb, int4) jsonb", func(a Args) any { return a.jsonbElement().value() }),
-		define("jsonb_array_element_text ->>(jsonb, int4) text", func(a Args) any { return a.jsonbElement().text() }),
 		define(both("#>(?, text[]) ?"), func(a Args) any { return a.document(0).at(a.list(1)).value() }),
 		define(both("#>>(?, text[]) text"), func(a Args) any { return a.document(0).at(a.list(1)).text() }),
 		define(both("?_extract_path(?, text...) ?"), func(a Args) any {

@@ -3,6 +3,7 @@ package pgfunc
 import (
 	resyntax "regexp/syntax"
 	"slices"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 
@@ -11,6 +12,10 @@ import (
 
 // Package regexp knows only ASCII words, and cannot tell their beginnings from their ends. This file
 // runs the programs of patterns with word boundaries itself.
+
+// ExactWords is a prefix that gives a pattern PostgreSQL's word boundaries. Without it they are those of
+// package regexp, whose results indexes have stored. To earlier releases it is an empty group.
+const ExactWords = "(?:(?:))"
 
 // These noncharacters follow a word boundary in a program, and say which kind it must be.
 const (
@@ -22,6 +27,11 @@ var (
 	boundary   = lazyregexp.New(`\\[mMyY]|\[\[:[<>]:\]\]`)
 	boundaries = map[string]string{`\m`: wordStart, "[[:<:]]": wordStart, `\M`: wordEnd, "[[:>:]]": wordEnd}
 )
+
+// TakesPattern reports whether a text as the second argument of a function is a regular expression.
+func TakesPattern(function string) bool {
+	return function == "~" || function == "~*" || function == "substring" || strings.HasPrefix(function, "regexp_")
+}
 
 // HasBoundary reports whether a pattern may test for a word boundary.
 func HasBoundary(pattern string) bool { return boundary.MatchString(pattern) }

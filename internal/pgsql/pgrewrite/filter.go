@@ -17,8 +17,7 @@ type Filter struct {
 	Access  string   // follows the alias; may be empty
 	Tables  string   // of FROM or USING
 	Where   string   // the condition
-	Carried []string // the columns of Tables, if RETURNING or LooksUp needs them
-	LooksUp bool     // SET finds the carried columns by itself, so the UPDATE needs no FROM
+	Carried []string // the columns of Tables, if RETURNING needs them
 }
 
 func (f *Filter) rowID() string { return syntax.QuoteName(f.Alias) + "." + RowID }
@@ -52,7 +51,7 @@ func (f *Filter) Apply(verb, head string) string {
 
 func (f *Filter) clauses(verb string) string {
 	switch id := f.rowID(); {
-	case f.Carried != nil && verb == "UPDATE" && !f.LooksUp:
+	case f.Carried != nil && verb == "UPDATE":
 		return " FROM pg_joined WHERE " + id + " = pg_joined.pg_row"
 	case f.Carried != nil:
 		return " WHERE " + id + " IN (SELECT pg_row FROM pg_joined)"

@@ -40,11 +40,10 @@ type Step struct {
 
 	// Guarded makes it an error to change a row of Table after one of the step's functions has.
 	Guarded bool `json:",omitempty"`
-	// Source is the part of SQL that gives an INSERT its rows, or another change the ids of its rows. Each
-	// row is written before the next is computed.
+	// Source is the part of SQL that gives an INSERT its rows. Each is inserted before the next is computed.
 	Source string `json:",omitempty"`
-	// Keeps lists the tables whose earlier rows its STABLE functions read, or SQL after a row of Source.
-	// Views defines as CTEs the views through which the functions may do so.
+	// Keeps lists the tables whose earlier rows its STABLE functions read, and Views defines as CTEs the
+	// views through which they may do so.
 	Keeps []string `json:",omitempty"`
 	Views string   `json:",omitempty"`
 }
@@ -191,9 +190,7 @@ func (x *execution) query(step Step, row func([]any) error) (changed int64, err 
 
 		single := step
 		single.SQL = strings.Replace(step.SQL, step.Source, "SELECT "+strings.Join(params, ", ")+" WHERE true", 1)
-		single.Reads = slices.DeleteFunc(slices.Clone(step.Reads), func(table string) bool {
-			return table == step.Table && !slices.Contains(step.Keeps, table)
-		})
+		single.Reads = slices.DeleteFunc(slices.Clone(step.Reads), func(table string) bool { return table == step.Table })
 		count, err := x.queryOnce(single, slices.Concat(x.params, values), row)
 		changed += count
 		return err

@@ -51,7 +51,7 @@ var valueTypes = map[string]valueType{
 	"a": {"int[]", split("'{}'; '{1}'; '{2,10}'; '{10,NULL,2}'"), split(`ARRAY[{i}, {i}]; {a} || {a}; {a} || {i};
 		array_remove({a}, {i}); ({a})[1:2]; ARRAY(SELECT {i} FROM sample ORDER BY id)`)},
 	"j": {"jsonb", split(`'{"a": 1}'; '{"a": {"a": null}, "b": "x"}'; '[1, "a"]'; 'null'; '10'; '"a"'`), split(`{j} -> 'a';
-		{j} -> {i}; {j} || {j}; to_jsonb({x}); jsonb_build_object('a', {x}); jsonb_build_array({x}, {x})`)},
+		({j} || '[]') -> {i}; {j} || {j}; to_jsonb({x}); jsonb_build_object('a', {x}); jsonb_build_array({x}, {x})`)},
 }
 
 // generalForms have the type of their operands {y}.
