@@ -115,6 +115,9 @@ func TestWorkbookThroughLibreOffice(t *testing.T) {
 	n.Command("", "database", "add", "postgresql", "--dialect", "postgresql")
 	columns := fillAtRandom(n, seeds.Rand(0), "postgresql", 100)
 
+	// LibreOffice saves an empty text as an empty cell.
+	n.Command("UPDATE before SET c6 = NULL WHERE c6 = ''", "sql", "-d", "postgresql")
+
 	roundTrip(n, "postgresql", columns, "t.xlsx", func(path string) string {
 		dir := t.TempDir()
 		out, err := need.Command(t, "soffice", "-env:UserInstallation=file://"+dir, "--headless",
@@ -133,8 +136,8 @@ func TestSequenceContinuesAfterImportedKeys(t *testing.T) {
 	n.Command("CREATE TABLE before AS SELECT 41 AS id, pi() AS x", "sql", "-d", "shop")
 	roundTrip(n, "shop", "id serial PRIMARY KEY, x float8", "t.xlsx", func(path string) string { return path })
 
-	got := n.Command("INSERT INTO later DEFAULT VALUES RETURNING id", "sql", "-d", "shop", "--csv")
-	if !strings.HasPrefix(string(got), "id\n42\n") {
+	got := n.Command("INSERT INTO later DEFAULT VALUES RETURNING id", "sql", "-d", "shop")
+	if !strings.Contains(string(got), `{"id":42}`) {
 		t.Errorf("the next row has %q, want the id 42", got)
 	}
 }
