@@ -122,6 +122,8 @@ func (s consoleShop) keepChart() {
 func (s consoleShop) keepDrafts() {
 	const first, second = "SELECT secret, ", "SELECT other, "
 	s.Open("/sql/shop")
+	s.click(".drafts > button")
+	s.wantEditor("")
 	s.write(first + "|")
 	s.click(".side .table a")
 	s.wantEditor("SELECT * FROM item")
