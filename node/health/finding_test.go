@@ -30,6 +30,21 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 		"finding.dkim-next":    true,
 		"finding.dkim-retired": true,
 	}
+	say := func(key string, values int) {
+		key = "finding." + key
+		said[key] = true
+		if texts[key] == "" || strings.Count(texts[key], "%s") != values {
+			t.Errorf("%s is %q, want a text for %d values", key, texts[key], values)
+		}
+	}
+
+	// put together in the accounts' warnings
+	for key := range strings.FieldsSeq("mailbox-full sending-limit database-ownerless member-missing capability-unknown") {
+		say(key, 1)
+		say(key+"-found", 0)
+		say(key+"-advice", 1)
+	}
+
 	var files []string
 	for _, folders := range []string{"../*", "../internal/*", "../../internal/feature/*/part", "../../internal/mail/sieve/part"} {
 		found, _ := filepath.Glob(folders + "/*.go")
@@ -50,11 +65,7 @@ func TestFindingsAreInTheCatalogue(t *testing.T) {
 			}
 			if code, literal := call.Args[0].(*ast.BasicLit); literal {
 				key, _ := strconv.Unquote(code.Value)
-				key = "finding." + key
-				if said[key] = true; texts[key] == "" || strings.Count(texts[key],
-					"%s") != len(call.Args)-1 {
-					t.Errorf("%s: %s with %d values is %q", name, key, len(call.Args)-1, texts[key])
-				}
+				say(key, len(call.Args)-1)
 			}
 			return true
 		})
