@@ -32,4 +32,7 @@ func TestDefinitionsKeepTheirResults(t *testing.T) {
 	if got := ask(t, conn, `SELECT regexp_replace(b, '\mber', '') FROM t`); got != "über" {
 		t.Errorf("in a column without an index: got %q, want über", got)
 	}
+	if got := ask(t, conn, `SELECT regexp_replace('über', '\mber', '') FROM t`); got != "über" {
+		t.Errorf("beside the table with the index: got %q, want über", got)
+	}
 }

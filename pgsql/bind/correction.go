@@ -38,7 +38,7 @@ func (b *binder) indexesMatch(t *schema.Table, subject, pattern value) bool {
 	}
 	columns = append(columns, b.columnsNamedIn(subject.node, t)...)
 
-	return slices.ContainsFunc(t.Dependents, func(o schema.Object) bool {
+	return columns != nil && slices.ContainsFunc(t.Dependents, func(o schema.Object) bool {
 		b.spend(1 + len(o.SQL)/64)
 		if o.Kind != "index" || !strings.Contains(o.SQL, sql) {
 			return false
