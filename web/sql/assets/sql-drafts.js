@@ -50,9 +50,10 @@ export class Drafts {
     this.update(page);
   }
 
-  /** @returns {Draft[]} */
   stored() {
-    return loadAll(this.folder).sort((a, b) => a.id - b.id);
+    /** @type {Draft[]} */
+    const all = loadAll(this.folder);
+    return all.sort((a, b) => a.id - b.id);
   }
 
   /**
@@ -137,7 +138,7 @@ export class Drafts {
   /** @param {Draft} draft */
   tab(draft) {
     const words = draft.text.slice(0, 200).trim().replace(/\s+/g, " ");
-    const title = draft.name || words.replace(/^SELECT \* FROM /i, "") || this.bar.dataset.new;
+    const title = draft.name || words.replace(/^SELECT \* FROM /i, "") || `${this.bar.dataset.new}`;
     const short = title.length > titleLength ? `${title.slice(0, titleLength)}…` : title;
 
     const link = element("button", { textContent: short, title: words, dir: "auto" });

@@ -104,15 +104,17 @@ class Editor {
    * @param {FormData} data
    */
   save(data) {
-    const isPageStatement = this.ran.to !== Infinity || this.field.value === this.field.defaultValue;
+    const isPageStatement =
+      this.ran.to !== Infinity || this.field.value === this.field.defaultValue;
     if (!isPageStatement) this.send(data);
 
-    const url = new URL(this.saveForm.action);
+    const form = /** @type {HTMLFormElement} */ (this.saveForm);
+    const url = new URL(form.action);
     for (const field of this.form.querySelectorAll("input:not([type=hidden]), select")) {
       const { name, value } = /** @type {HTMLInputElement} */ (field);
       url.searchParams.set(name, value);
     }
-    this.saveForm.action = url.href;
+    form.action = url.href;
   }
 
   /** leaveSavedQuery keeps the next text from replacing the page's saved query. */
