@@ -144,10 +144,10 @@ func (g *guess) isMissing(cell string) bool {
 
 // check returns an error if a cell does not fit the reading chosen for its column.
 func (g *guess) check(cell string, kind kind, line int) error {
-	if g.fixed != Chosen || g.isNull(cell) || g.target.readsItself(cell) {
+	if g.fixed != Chosen || g.isNull(cell) {
 		return nil
 	}
-	if _, ok := g.left[0].readTyped(cell, kind); !ok {
+	if _, ok := g.left[0].readTyped(cell, kind); !ok && !g.leavesToTable(cell) {
 		return misfit(g.name, g.left[0].Reading, cell, line)
 	}
 	return nil
@@ -178,15 +178,19 @@ func (g *guess) add(cell string, kind kind, line int) {
 
 // eliminate drops the hypotheses that a cell contradicts.
 func (g *guess) eliminate(cell string, kind kind, line int) {
+	if g.target == numberTarget {
+		cell = strings.TrimPrefix(cell, "+") // here it begins no telephone number
+	}
+
 	fits := func(r Reading) bool {
 		_, ok := r.readTyped(cell, kind)
 		return ok && r != Text
 	}
 
 	switch {
-	case g.fixed == Chosen && !fits(g.left[0].Reading) && g.target.readsItself(cell):
+	case g.fixed == Chosen && !fits(g.left[0].Reading) && g.leavesToTable(cell):
 		return
-	case g.target == timeTarget && hasOpenOrder(cell): // the table would take the month first
+	case kind != numberKind && g.target.wouldGuess(cell):
 		g.twofold = cmp.Or(g.twofold, cellAt(line, cell))
 	case g.target.typed() && !fits(g.left[0].Reading) && !slices.ContainsFunc(g.target.readings(), fits):
 		g.stray = cmp.Or(g.stray, cellAt(line, cell))

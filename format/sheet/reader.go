@@ -30,8 +30,7 @@ type Dialect struct {
 	Separator  string `json:"separator"`       // one character, or "tab"
 	HeaderLine int    `json:"header_line"`     // from 1; earlier lines are skipped
 	Sheet      string `json:"sheet,omitempty"` // of a workbook
-	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped,
-	// unless another field is set.
+	// Lossless says that Trivet has exported the file as lossless CSV. Nothing is then detected or skipped.
 	Lossless bool `json:"lossless,omitempty"`
 }
 
@@ -68,7 +67,9 @@ func NewReader(file io.Reader, d Dialect) (*Reader, error) {
 		return newWorkbookReader(book, d)
 	case d.Sheet != "":
 		return nil, errors.New("the file is no workbook, so it has no sheets")
-	case d == Dialect{Lossless: true}:
+	case d.Lossless && (cmp.Or(d.Separator, ",") != "," || cmp.Or(strings.ToLower(d.Charset), "utf-8") != "utf-8" || d.HeaderLine > 1):
+		return nil, errors.New("lossless CSV has commas, UTF-8 and no title; if another program saved it, take .lossless out of its name")
+	case d.Lossless:
 		return newLosslessReader(stream), nil
 	}
 	return newCSVReader(stream, d)

@@ -53,13 +53,23 @@ func (o Options) targetOf(name string) target {
 func (t target) typed() bool { return t == numberTarget || t == timeTarget || t == booleanTarget }
 
 var (
-	notFinite = lazyregexp.New(`(?i)^([+-]?inf(inity)?|nan)$`)
-	isoDate   = lazyregexp.New(`^\d{4}-\d\d-\d\d`)
+	notFinite     = lazyregexp.New(`(?i)^([+-]?inf(inity)?|nan)$`)
+	threeDecimals = lazyregexp.New(`^\s*-?[1-9]\d{0,2}\.\d{3}\s*$`)
 )
 
-// readsItself reports whether a cell has one meaning for the column, whichever reading the user has chosen.
-func (t target) readsItself(cell string) bool {
-	return t.typed() && notFinite.MatchString(cell) || t == timeTarget && isoDate.MatchString(cell)
+// leavesToTable reports whether a cell has one meaning for its column, whichever reading the user has chosen.
+func (g *guess) leavesToTable(cell string) bool {
+	if notFinite.MatchString(cell) {
+		return g.options.AllTypes && (g.target == timeTarget || g.target == numberTarget)
+	}
+
+	v, isDate := YearFirst.read(cell)
+	return g.target == timeTarget && isDate && v.text == cell
+}
+
+// wouldGuess reports whether the table would give a cell one of two possible readings.
+func (t target) wouldGuess(cell string) bool {
+	return t == timeTarget && hasOpenOrder(cell) || t == numberTarget && threeDecimals.MatchString(cell)
 }
 
 // readings returns the readings that may be guessed for the column. The last is Text.

@@ -31,16 +31,16 @@ func oneColumn(cells string) string { return "sep=;\nv\n" + strings.ReplaceAll(c
 
 func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
 	for cells, want := range map[string]string{
-		"2026-03-01T09:30:00Z":     "TIMESTAMPTZ: 2026-03-01T09:30:00Z",
-		"2026-03-01T09:30":         "TIMESTAMP: 2026-03-01T09:30",
-		"Mar 1 2026_June 2nd 2026": "DATE: 2026-03-01 2026-06-02",
-		"TRUE_no":                  "BOOLEAN: 1 0",
-		"950_NA_4200":              "INTEGER: 950  4200",
-		"DE_NA_NO":                 "TEXT: DE NA NO",
-		"0.30000000000000004":      "REAL: 0.30000000000000004",
-		"999999999999999.99":       "TEXT: 999999999999999.99",
-		"a_~~~_b":                  "TEXT: a ~~~ b",
-		"f_t":                      "TEXT: f t",
+		"2026-03-01T09:30:00Z":          "TIMESTAMPTZ: 2026-03-01T09:30:00Z",
+		"2026-03-01T09:30":              "TIMESTAMP: 2026-03-01T09:30",
+		"Mar\u00a01 2026_June 2nd 2026": "DATE: 2026-03-01 2026-06-02",
+		"TRUE_no":                       "BOOLEAN: 1 0",
+		"950_NA_4200":                   "INTEGER: 950  4200",
+		"DE_NA_NO":                      "TEXT: DE NA NO",
+		"0.30000000000000004":           "REAL: 0.30000000000000004",
+		"999999999999999.99":            "TEXT: 999999999999999.99",
+		"a_~~~_b":                       "TEXT: a ~~~ b",
+		"f_t":                           "TEXT: f t",
 	} {
 		if got := outcome(t, oneColumn(cells), Options{AllTypes: true}); got != want {
 			t.Errorf("%s: got %s, want %s", cells, got, want)
@@ -56,6 +56,8 @@ func TestEverydayValuesGetTheirTypesOnRequest(t *testing.T) {
 func TestTypeOfTheTargetDecides(t *testing.T) {
 	for _, test := range []struct{ declared, cells, want string }{
 		{"numeric", "1.234_2.500", "a question"},
+		{"real", "2.000.000_1.234_+5", "INTEGER: 2000000 1234 5"},
+		{"real", "2.000.000_1.234_5 000", "a question"},
 		{"integer", "1,234", "a question"},
 		{"numeric", "1.234_2,5", "REAL: 1234 2.5"},
 		{"numeric", "1.9_1.10", "REAL: 1.9 1.10"},
@@ -79,10 +81,14 @@ func TestTypeOfTheTargetDecides(t *testing.T) {
 }
 
 func TestChosenReadingLeavesClearValuesToTheTable(t *testing.T) {
-	o := Options{Types: map[string]string{"v": "date"}, Columns: map[string]Reading{"v": DayFirst}}
+	o := Options{Types: map[string]string{"v": "date"}, Columns: map[string]Reading{"v": DayFirst}, AllTypes: true}
 	got := outcome(t, oneColumn("2026-01-02_03/04/2026_infinity"), o)
 	if want := "DATE: 2026-01-02 2026-04-03 infinity"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+
+	if got := outcome(t, oneColumn("2026-02-30"), o); !strings.Contains(got, "cannot be read") {
+		t.Errorf("got %s, want a refusal of the day", got)
 	}
 }
 

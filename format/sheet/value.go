@@ -75,7 +75,8 @@ func (r Reading) read(cell string) (value, bool) {
 		return readISOTime(strings.TrimSpace(cell))
 	}
 
-	v, ok := readDate(ordinal.ReplaceAllString(cell, "$1"), writtenDates[r])
+	words := strings.Join(strings.Fields(cell), " ") // without no-break spaces
+	v, ok := readDate(ordinal.ReplaceAllString(words, "$1"), writtenDates[r])
 	v.extended = true
 	return v, ok
 }
