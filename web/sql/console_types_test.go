@@ -92,6 +92,7 @@ func TestOnlyTheUserChangesTheDialect(t *testing.T) {
 
 func TestPreviewsOfDropsScriptsAndParameters(t *testing.T) {
 	inDialects(t, func(ann *desk, _ bool) {
+		ann.exec("DROP VIEW IF EXISTS over_gone") // SQLite alters no table beside a broken view
 		ann.exec("CREATE TABLE memo (n integer, body text); INSERT INTO memo VALUES (1, 'a'), (2, NULL), (3, 'c')")
 
 		dropping := ann.post("/sql/shop", http.StatusOK, "sql", "alter table memo drop column body")
