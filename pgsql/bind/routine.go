@@ -247,7 +247,20 @@ func (b *binder) meansRoutine(c invocation) bool {
 	}
 
 	isQualified := c.Name.To-c.Name.From > 1
-	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred
+	return err != nil || isQualified || builtIn.Level > 0 || o.cost < toPreferred && !b.isHidden(c, o.Routine)
+}
+
+// isHidden applies [routine.Routine.IsHidden] to a call, unless that is in a stored source or repeats one.
+func (b *binder) isHidden(c invocation, r *routine.Routine) bool {
+	if b.defining || b.stored || b.nesting > 0 || c.Names != nil {
+		return false
+	}
+
+	calls := func(o schema.Object) bool { return o.Kind == "index" && strings.Contains(o.SQL, literal(r.Key())) }
+	if b.namesIndex && slices.ContainsFunc(b.changing.Dependents, calls) {
+		return false
+	}
+	return r.IsHidden(b.Schema)
 }
 
 // routineCall binds a call of a user's function in an expression.

@@ -15,6 +15,7 @@ const NamespaceView = "trivet_namespace"
 type variant struct {
 	setting, user, temporary string
 	resolved                 bool // setting lists exactly the searched schemas
+	beforeCatalog            int
 }
 
 // maxVariants limits the copies that a schema remembers.
@@ -29,7 +30,8 @@ func (s *Schema) OnPath(setting, user string) *Schema {
 	key := variant{setting: setting, user: user, temporary: s.Temporary}
 	found := s.variants[key]
 	if found == nil {
-		found = s.searching(s.Path.Search(setting, user))
+		searched := s.Path.Search(setting, user)
+		found = s.searching(searched, namespace.CountBeforeCatalog(setting, searched))
 		s.variants[key] = found
 	}
 	return found
@@ -40,17 +42,18 @@ func (s *Schema) Home() *Schema {
 	if !s.IsPostgreSQL() || s.Path.IsHome() {
 		return s
 	}
-	return s.searching([]string{s.Namespace})
+	return s.searching([]string{s.Namespace}, 0)
 }
 
-func (s *Schema) searching(spaces []string) *Schema {
+func (s *Schema) searching(spaces []string, beforeCatalog int) *Schema {
 	if s.variants == nil || len(s.variants) >= maxVariants {
 		s.variants = map[variant]*Schema{}
 	}
-	key := variant{setting: syntax.Identifiers(spaces), temporary: s.Temporary, resolved: true}
+	key := variant{setting: syntax.Identifiers(spaces), temporary: s.Temporary, resolved: true, beforeCatalog: beforeCatalog}
 	if s.variants[key] == nil {
 		other := *s
 		other.Path.Searched = spaces
+		other.Path.BeforeCatalog = beforeCatalog
 		s.variants[key] = &other
 	}
 	return s.variants[key]

@@ -16,6 +16,22 @@ type Path struct {
 	Main     string
 	All      []string
 	Searched []string // those of search_path that exist
+	// BeforeCatalog counts the searched schemas that search_path lists before pg_catalog.
+	BeforeCatalog int
+}
+
+// PrecedesCatalog reports whether the schema of an object is searched before pg_catalog.
+func (p Path) PrecedesCatalog(stored string) bool {
+	return slices.Contains(p.Searched[:p.BeforeCatalog], p.SchemaOf(stored))
+}
+
+// CountBeforeCatalog returns [Path.BeforeCatalog] for a value of search_path and the schemas that it selects.
+func CountBeforeCatalog(setting string, searched []string) (count int) {
+	listed := List(setting)
+	for _, space := range listed[:max(slices.Index(listed, "pg_catalog"), 0)] {
+		count = max(count, slices.Index(searched, space)+1)
+	}
+	return count
 }
 
 // Declared returns the home path of a database, from the result of [Path.Declaration] or from "".

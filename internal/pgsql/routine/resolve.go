@@ -85,7 +85,12 @@ func UserTypes(s *schema.Schema) (names []string) {
 
 // ToHome returns a source that means on the home path what the given one means on that of s.
 func ToHome(s *schema.Schema, source string) string {
-	if !s.IsPostgreSQL() || s.Path.IsHome() {
+	if !s.IsPostgreSQL() {
+		return source
+	}
+
+	source = qualifyBuiltIns(s, source)
+	if s.Path.IsHome() {
 		return source
 	}
 	return namespace.Rewrite(source, func(kind namespace.Kind, written string) string {
