@@ -28,7 +28,7 @@ func stepsOf(f func()) int64 {
 }
 
 // ask runs statements, and returns the first value of the last one's result.
-func ask(t *testing.T, conn *pgconn.PgConn, sql string) string {
+func ask(t testing.TB, conn *pgconn.PgConn, sql string) string {
 	t.Helper()
 	results, err := conn.Exec(t.Context(), sql).ReadAll()
 	if err != nil {
@@ -241,6 +241,9 @@ func TestChangesRowByRowAreLinear(t *testing.T) {
 		"UPDATE t SET n = previous(id) + (SELECT n FROM t u WHERE u.id = t.id + 1)",
 		"UPDATE t SET n = previous(id) WHERE previous(id) > 0",
 		"UPDATE t SET n = (SELECT n FROM t u WHERE u.id = t.id) WHERE previous(id) > 0",
+		"UPDATE t SET n = previous(t.id) FROM t u WHERE u.id + 1 = t.id + 2",
+		"UPDATE t SET n = previous(id) + (SELECT max(n) FROM t)",
+		"DELETE FROM t WHERE previous(id) > 0",
 		"INSERT INTO t SELECT id, n FROM t"+upsertFromItself,
 		"INSERT INTO t SELECT id, previous(id) FROM t"+upsertFromItself,
 		"INSERT INTO t SELECT -id, 1 FROM t RETURNING (SELECT n FROM t u WHERE u.id = t.n)")

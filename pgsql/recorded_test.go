@@ -71,11 +71,11 @@ func recordScript(t *testing.T, path string) {
 // startTrivet serves an empty database in this process, and returns its connection string.
 func startTrivet(t *testing.T) string { return startTrivetIn(t, "auto") }
 
-func startTrivetIn(t *testing.T, dialect string) string {
+func startTrivetIn(t testing.TB, dialect string) string {
 	return serveDatabase(t, storagetest.NewFixture(t), dialect)
 }
 
-func serveDatabase(t *testing.T, store *storagetest.Fixture, dialect string) string {
+func serveDatabase(t testing.TB, store *storagetest.Fixture, dialect string) string {
 	owner := store.AddAccount("ann@example.org")
 	pgsql.Must(store.CreateDatabaseIn(t.Context(), dialect, "test", owner.Address, 0))
 	listener := pgsql.Must(net.Listen("tcp", "127.0.0.1:0"))
@@ -85,7 +85,7 @@ func serveDatabase(t *testing.T, store *storagetest.Fixture, dialect string) str
 	return fmt.Sprintf("postgres://ann@%s/test?sslmode=disable", listener.Addr())
 }
 
-func connect(t *testing.T, address string) *pgconn.PgConn {
+func connect(t testing.TB, address string) *pgconn.PgConn {
 	conn := pgsql.Must(pgconn.Connect(t.Context(), address))
 	t.Cleanup(func() { conn.Close(context.Background()) })
 	return conn

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"time"
 
 	"trivet/internal/pgsql/pgrewrite"
@@ -204,6 +205,9 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 		return bindStatement(tree, env, given)
 	}
 	if env.accesses == nil && b.hasExactTypes() && b.plan.Call == nil && !isExplain(tree.Root) {
+		if slices.ContainsFunc(b.accesses.changes, b.mustReturnApart) {
+			return bindStatement(pgrewrite.ReturnApart(tree), env, given)
+		}
 		if p := b.choosePrecautions(); p.needed() {
 			env.accesses = &accesses{precautions: p}
 			return bindStatement(written, env, given)

@@ -38,7 +38,7 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
-	c := change{n, target.table, !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
+	c := &change{Change: n, table: target.table, scope: b.scope, insertsMany: !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
 	b.accesses.changes = append(b.accesses.changes, c)
 	b.protectRows(c)
 	if n.Alias != nil {
@@ -54,11 +54,11 @@ func (b *binder) change(n *syntax.Change) []column {
 	b.scope.qualifies = true
 	f := &filter{target: target}
 	if b.parsedAsPostgreSQL() && n.Verb != "INSERT" {
-		f, conditions = b.filter(n, target), nil
+		f, conditions = b.filter(c, target), nil
 	} else {
 		b.sources(n.Sources)
 	}
-	b.inClause("UPDATE", func() { b.assignments(n, t) })
+	b.inClause("UPDATE", func() { b.assignments(c, t) })
 	for _, condition := range conditions {
 		b.predicate(condition, "WHERE")
 	}
@@ -72,6 +72,7 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.lockConflicting(n, target, conditions)
 		b.materializeAll(b.scope)
 		b.writeFilter(n, f)
+		c.returnsMore = f.returnsJoined || b.returnsSystemColumn(n)
 		columns := b.standardReturning(n, target, f)
 		b.firing(n, target.table)
 		b.checkCopies(n)
@@ -85,15 +86,21 @@ func (b *binder) change(n *syntax.Change) []column {
 }
 
 // assignments binds the SET list.
-func (b *binder) assignments(n *syntax.Change, t *schema.Table) {
+func (b *binder) assignments(c *change, t *schema.Table) {
+	n := c.Change
 	named := len(b.plan.Tables)
 	b.overriding = ""
 	for i, a := range n.Set {
 		b.assignment(a, t, n.Set[:i])
 	}
 	reads := mayRead(b.plan.Tables[named:], t) || b.parsedAsPostgreSQL() && b.renames > 0 && b.readsAnywhere(t) // a CTE may, too
-	if n.Verb == "UPDATE" && n.Sources == nil && t.Strict && (reads || b.accesses.writesLast) {
-		// SQLite computes all rows before the first write only if there is a FROM.
+	if n.Verb != "UPDATE" || b.accesses.of(n).streams {
+		return
+	}
+
+	// SQLite computes all rows before the first write only if there is a FROM.
+	c.computesFirst = n.Sources != nil || t.Strict && (reads || b.accesses.writesLast)
+	if c.computesFirst && n.Sources == nil {
 		b.Wrap("", through(n.Table, n.Set[len(n.Set)-1].X), " FROM (SELECT 1)")
 	}
 }

@@ -16,15 +16,18 @@ import (
 // filter selects the rows that an UPDATE or DELETE changes.
 type filter struct {
 	pgrewrite.Filter
-	target *relation
-	star   []match
+	target        *relation
+	star          []match
+	returnsJoined bool     // see [binder.returnsJoined]
+	lateTests     []string // see [pgrewrite.Stream.Tests]
 }
 
 // filter binds the clauses that select the rows.
 //
 // SQLite's RETURNING sees only the changed table. If it needs others, the join is computed first,
 // as the CTE pg_joined, in which RETURNING looks up each row.
-func (b *binder) filter(n *syntax.Change, target *relation) *filter {
+func (b *binder) filter(c *change, target *relation) *filter {
+	n := c.Change
 	f := &filter{target: target, Filter: pgrewrite.Filter{Alias: target.name, Where: "true"}}
 	if target.hasRowIDs() {
 		f.Table = target.table.Name
@@ -39,8 +42,7 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	f.star = b.joins(n.Sources)
 	b.scope.first = 0
 	for _, condition := range n.Conditions {
-		b.predicate(condition, "WHERE")
-		f.Where = "(" + b.Text(condition) + ")"
+		b.where(c, f, condition)
 	}
 	if rows := b.partitionFilter(n.Table, target.named, target.name); rows != "" {
 		f.Where = rows + " AND " + f.Where
@@ -52,10 +54,12 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 	if b.script != nil && target.hasRowIDs() {
 		f.Where += " AND " + target.rowID() + " NOT IN pg_written"
 	}
-	if !b.returnsJoined(n) {
+
+	f.returnsJoined = b.returnsJoined(n)
+	if !f.returnsJoined && !b.accesses.of(n).streams {
 		return f
 	}
-	if !target.hasRowIDs() || assignsKey(n, target) {
+	if f.returnsJoined && (!target.hasRowIDs() || assignsKey(n, target)) {
 		b.check(n.Returning[0], pgsql.Unsupported("RETURNING of other tables' columns in this statement",
 			"change a table, and leave its primary key as it is"))
 	}
@@ -66,6 +70,25 @@ func (b *binder) filter(n *syntax.Change, target *relation) *filter {
 		}
 	}
 	return f
+}
+
+// where binds the condition of a filter. A streamed change tests some conjuncts only when a row's turn has come.
+func (b *binder) where(c *change, f *filter, condition syntax.Node) {
+	if !b.accesses.of(c.Change).streams || c.Sources != nil {
+		b.predicate(condition, "WHERE")
+		f.Where = "(" + b.Text(condition) + ")"
+		return
+	}
+
+	for _, n := range conjuncts(condition) {
+		b.predicate(n, "WHERE")
+		sql := "(" + b.Text(n) + ")"
+		if b.isLateTest(c, n) || f.lateTests != nil && b.hasOwnEffect(n) {
+			f.lateTests = append(f.lateTests, sql)
+		} else {
+			f.Where += " AND " + sql
+		}
+	}
 }
 
 func (r *relation) hasRowIDs() bool { return r.table != nil && r.table.Kind == "table" }
@@ -81,7 +104,16 @@ func (b *binder) returnsJoined(n *syntax.Change) bool {
 	if n.Returning == nil || n.Sources == nil {
 		return false
 	}
-	names := map[string]bool{"*": true}
+
+	isStar := func(item *syntax.Item) bool {
+		star, ok := item.X.(*syntax.Star)
+		return ok && star.Table == ""
+	}
+	if slices.ContainsFunc(n.Returning, isStar) {
+		return true
+	}
+
+	names := map[string]bool{}
 	for _, r := range b.scope.relations[1:] {
 		names[namespace.Bare(r.name)] = true
 		if r.table != nil && b.Schema.Path.SchemaOf(r.table.Name) != b.Schema.Path.SchemaOf(b.changing.Name) {
@@ -107,8 +139,26 @@ func (b *binder) writeFilter(n *syntax.Change, f *filter) {
 	if n.Verb == "INSERT" || n.Filter.Empty() && f.Where == "true" {
 		return
 	}
-	head := syntax.Span{From: n.From, To: n.Filter.From}
-	b.Replace(syntax.Span{From: n.From, To: n.Filter.To}, f.Apply(n.Verb, b.Text(head)))
+
+	head := b.Text(syntax.Span{From: n.From, To: n.Filter.From})
+	whole := syntax.Span{From: n.From, To: n.Filter.To}
+	if b.accesses.of(n).streams {
+		b.Replace(whole, b.streamed(n, f, head))
+	} else {
+		b.Replace(whole, f.Apply(n.Verb, head))
+	}
+}
+
+// streamed returns an UPDATE or a DELETE that a step runs for one row at a time.
+func (b *binder) streamed(n *syntax.Change, f *filter, head string) string {
+	s := pgrewrite.Stream{Rows: "main." + syntax.QuoteName(f.Table), Tests: f.lateTests, ReturnsJoined: f.returnsJoined}
+	if f.target.snapshot != nil {
+		s.Rows = f.target.snapshot.name
+	}
+
+	statement, source := f.ApplyStream(n.Verb, head, s)
+	b.script.sources[n] = source
+	return statement + " AND " + b.afterSnapshots("true")
 }
 
 // standardReturning binds RETURNING.
@@ -126,7 +176,8 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 			sql: call("was_updated", own.rowID())})
 	}
 	s := b.scope
-	if s.star = target.members(); f.Carried == nil {
+	s.star = target.members()
+	if !f.returnsJoined {
 		s.relations = []*relation{target}
 	} else {
 		s.star = append(s.star, f.star...)
@@ -142,6 +193,15 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	b.label(n.Returning, byItem)
 	return columns
 }
+
+// returnsSystemColumn reports whether RETURNING may have a column that * omits.
+func (b *binder) returnsSystemColumn(n *syntax.Change) bool {
+	return n.Returning != nil && slices.ContainsFunc(b.tree.Tokens[n.Returning[0].From:n.To], func(t syntax.Token) bool {
+		return systemColumns.Has(t.Value())
+	})
+}
+
+var systemColumns = syntax.NewKeywords("ctid tableoid xmin xmax")
 
 // returnsXmax reports whether an INSERT returns the system column xmax. It is 0 for a new row, so
 // programs learn from it what an upsert has done.

@@ -47,10 +47,6 @@ func (b *binder) storedTable(n *syntax.Name) *schema.Table {
 // improveStep is like [binder.improve] for a step. When that runs, CTEs may stand in for its views and
 // for the tables that it reads, so the rewriting must not depend on those.
 func (b *binder) improveStep(step sqlfunc.Step, earlier []sqlfunc.Step) sqlfunc.Step {
-	if step.Source != "" { // it must remain a part of the SQL
-		return step
-	}
-
 	tables := func(n *syntax.Name) *schema.Table {
 		t := b.storedTable(n)
 		switch {
@@ -68,7 +64,12 @@ func (b *binder) improveStep(step sqlfunc.Step, earlier []sqlfunc.Step) sqlfunc.
 	with := planner.Rewrite(before+step.With+after, tables)
 	faster := step
 	faster.With = strings.TrimSuffix(strings.TrimPrefix(with, before), after)
-	faster.SQL = planner.Rewrite(step.SQL, tables)
+	if step.Source == "" {
+		faster.SQL = planner.Rewrite(step.SQL, tables)
+	} else { // the source must remain a part of the SQL
+		faster.Source = planner.Rewrite(step.Source, tables)
+		faster.SQL = strings.Replace(step.SQL, step.Source, faster.Source, 1)
+	}
 
 	if faster.SQL == step.SQL && faster.With == step.With || !b.compiles(faster.Standalone(earlier)) {
 		return step

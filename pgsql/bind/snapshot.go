@@ -38,9 +38,24 @@ func (b *binder) noteScan(s *syntax.Source, r *relation, t *schema.Table) {
 	}
 
 	// A view with effects is bound again, and has snapshots of its own tables.
-	if a.copies() && !b.hasEffect(s) && len(a.copied.Intersect(routine.ReadBy(b.Schema, t))) > 0 {
+	if !a.copies() || b.hasEffect(s) {
+		return
+	}
+
+	copied := a.copied.Intersect(routine.ReadBy(b.Schema, t))
+	if b.nesting == 0 {
+		delete(copied, a.restored[s.From])
+	}
+	if len(copied) > 0 {
 		a.addSnapshot(r, b.Text(s))
 		b.Replace(s, r.snapshot.name+" AS "+syntax.QuoteName(r.name))
+	}
+}
+
+// noteCommonScan records a CTE in FROM.
+func (b *binder) noteCommonScan(s *syntax.Source) {
+	if b.nesting == 0 {
+		b.accesses.commonScans = append(b.accesses.commonScans, s.From)
 	}
 }
 

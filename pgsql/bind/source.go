@@ -76,6 +76,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		r.name = cmp.Or(r.name, n.Name)
 		if c := b.commonTable(n); c != nil {
 			r.columns = b.refer(s, c)
+			b.noteCommonScan(s)
 			isCommon = true
 		} else {
 			r.columns, r.table = b.described(n)

@@ -166,7 +166,7 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 		if p.change == nil && p.common != nil {
 			with, step.SQL = append(with, p.sql), "SELECT * FROM "+p.common.alias
 		}
-		if i > 0 || s.sources[p.change] != "" {
+		if i > 0 || p.change != nil && b.accesses.of(p.change) != (changePrecautions{}) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
 		step.With = strings.Join(with, ", ")
@@ -202,7 +202,7 @@ func recording(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
 // actions of foreign keys at the end of the statement, and SQLite with each deleted row.
 func (s *script) postpones(p *part, later []*part) bool {
 	if p.change.Verb != "DELETE" || p.change.With != nil || s.filters[p.change].Carried != nil ||
-		routine.Triggers(p.target) != nil {
+		s.sources[p.change] != "" || routine.Triggers(p.target) != nil {
 		return false
 	}
 	refills := func(other *part) bool {

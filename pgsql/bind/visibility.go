@@ -20,9 +20,10 @@ import (
 
 // accesses records the uses of tables and users' functions in a statement, its views and its defaults.
 type accesses struct {
-	scans   []scan
-	calls   []*routineUse
-	changes []change
+	scans       []scan
+	commonScans []int // the tokens that name a CTE in FROM
+	calls       []*routineUse
+	changes     []*change
 
 	precautions
 	snapshots []*snapshot
@@ -38,22 +39,26 @@ type scan struct {
 // routineUse is a call of a user's function.
 type routineUse struct {
 	*routine.Routine
-	token int         // 0 in a view or a default
+	token int // 0 in a view or a default
+	scope *scope
 	after syntax.Span // the part of the statement that is finished before the first call
 }
 
 // precautions say how a translation keeps writes from the reads that must not see them.
 type precautions struct {
-	copied   routine.Tables // the statement reads a [snapshot] of these
-	guarded  routine.Tables // it changes these, and so do its functions; see [sqlfunc.Step.Guarded]
-	streamed routine.Tables // see [sqlfunc.Step.Source]
-	kept     routine.Tables // see [sqlfunc.Step.Keeps]
+	copied  routine.Tables // the statement reads a [snapshot] of these
+	guarded routine.Tables // it changes these, and so do its functions; see [sqlfunc.Step.Guarded]
+	kept    routine.Tables // see [sqlfunc.Step.Keeps]
+
+	byChange map[int]changePrecautions // by the token of the changed table
+	restored map[int]string            // the table that a scan reads restored, and so need not copy; by its token
+
 	// writesLast makes it compute all rows before it writes one, which is cheaper than kept.
 	writesLast bool
 	readsZone  bool // a function may change the time zone, so the translation must not contain it
 }
 
-func (p precautions) needSteps() bool { return len(p.guarded)+len(p.streamed)+len(p.kept) > 0 }
+func (p precautions) needSteps() bool { return len(p.guarded)+len(p.byChange)+len(p.kept) > 0 }
 
 func (p precautions) needed() bool {
 	return p.needSteps() || len(p.copied) > 0 || p.writesLast || p.readsZone
@@ -61,7 +66,7 @@ func (p precautions) needed() bool {
 
 // noteCall records a call of a user's function.
 func (b *binder) noteCall(n *syntax.Call, r *routine.Routine) {
-	use := &routineUse{Routine: r}
+	use := &routineUse{Routine: r, scope: b.scope}
 	if b.nesting == 0 {
 		use.token = n.From
 	}
@@ -85,11 +90,13 @@ func (s *scope) mayRepeat() bool { return s != nil && (s.repeats || s.outer.mayR
 // choosePrecautions returns the precautions for a statement that has been bound without any.
 func (b *binder) choosePrecautions() (p precautions) {
 	a := b.accesses
-	if a.calls == nil && (a.changes == nil || a.scans == nil) {
+	computesFirst := func(c *change) bool { return c.computesFirst }
+	if a.calls == nil && (a.changes == nil || a.scans == nil) && !slices.ContainsFunc(a.changes, computesFirst) {
 		return p
 	}
 
-	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, streamed: routine.Tables{}}
+	p = precautions{copied: routine.Tables{}, guarded: routine.Tables{}, kept: routine.Tables{},
+		byChange: map[int]changePrecautions{}, restored: map[int]string{}}
 	byFunctions := routine.Tables{}
 	for _, use := range a.calls {
 		effects := routine.Of(b.Schema).Effects(use.Routine)
@@ -136,10 +143,10 @@ func (b *binder) protectStable(p *precautions, byFunctions routine.Tables) {
 		}
 	}
 
-	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && len(p.streamed) == 0 && b.canWriteLast(kept, lastCall) {
+	if len(kept) > 0 && len(kept.Intersect(byFunctions)) == 0 && len(p.byChange) == 0 && b.canWriteLast(kept, lastCall) {
 		p.writesLast = true
 	} else {
-		p.kept = kept
+		maps.Copy(p.kept, kept)
 	}
 }
 
@@ -168,6 +175,11 @@ func (b *binder) protectStep(step sqlfunc.Step, p *part) sqlfunc.Step {
 	if p.target != nil {
 		step.Guarded = a.guarded[p.target.Name] && p.change.Verb != "INSERT"
 		step.Source = b.script.sources[p.change]
+		step.Restores = a.of(p.change).restores
+	}
+	if step.Source != "" && p.change.With != nil {
+		with := p.change.With
+		step.SourceWith = "WITH " + b.Text(through(with[0], with[len(with)-1])) + " "
 	}
 	if step.Source != "" && len(a.kept) == 0 { // the rest runs for each row, and needs no snapshots
 		before, after, _ := strings.Cut(step.SQL, step.Source)
@@ -196,13 +208,15 @@ func (b *binder) protectStep(step sqlfunc.Step, p *part) sqlfunc.Step {
 }
 
 // protectRows applies the precautions to the rows of an INSERT, once they are bound with their defaults.
-func (b *binder) protectRows(c change) {
+func (b *binder) protectRows(c *change) {
 	switch {
-	case !c.insertsMany:
-	case b.accesses.streamed[c.table.Name]:
+	case c.Rows == nil:
+	case b.accesses.of(c.Change).streams:
 		b.script.sources[c.Change] = "SELECT * FROM (" + b.Text(c.Rows) + ") AS pg_source"
 		b.Replace(c.Rows, "SELECT * FROM ("+b.script.sources[c.Change]+") WHERE "+b.afterSnapshots("true"))
-	case b.accesses.writesLast:
+	case b.accesses.copies() && (c.Set != nil || c.Returning != nil):
+		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE "+takeSnapshots)
+	case c.insertsMany && b.accesses.writesLast:
 		b.Replace(c.Rows, pgrewrite.MaterializedFence("("+b.Text(c.Rows)+")")+" WHERE true")
 	}
 }

@@ -17,12 +17,8 @@ const Counted = "pg_counted"
 
 // Statement returns the statement to bind in place of tree, and whether it stands for a MERGE.
 func Statement(tree *syntax.Tree) (_ *syntax.Tree, merges bool) {
-	switch n, ok := tree.Root.(*syntax.Change); {
-	case !ok || !tree.PostgreSQL:
-	case n.Verb == "MERGE":
+	if n, ok := tree.Root.(*syntax.Change); ok && tree.PostgreSQL && n.Verb == "MERGE" {
 		return expandMerge(tree, n), true
-	case n.Sources == nil && returnsOwnTable(tree, n):
-		return expandReturning(tree, n), false
 	}
 	return tree, false
 }
@@ -48,31 +44,15 @@ func IsOneRow(q *syntax.Query) bool {
 	return ok && len(q.Terms) == 1 && len(values.Rows) == 1
 }
 
-// returnsOwnTable reports whether a subquery in RETURNING may read the table that is changed.
-func returnsOwnTable(tree *syntax.Tree, n *syntax.Change) bool {
-	if n.Returning == nil {
-		return false
-	}
-	for i, tokens := n.Returning[0].From, tree.Tokens; i+1 < n.To; i++ {
-		name := tokens[i+1]
-		if i+3 < n.To && tokens[i+2].Is(".") {
-			name = tokens[i+3]
-		}
-		if (tokens[i].Is("FROM") || tokens[i].Is("JOIN")) && name.Folded() == n.Table.Name {
-			return true
-		}
-	}
-	return false
-}
-
-// expandReturning moves RETURNING into a query of its own, where subqueries see the old rows.
-func expandReturning(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
+// ReturnApart moves the RETURNING of a change into a query of its own, where subqueries see the old rows.
+func ReturnApart(tree *syntax.Tree) *syntax.Tree {
+	n := tree.Root.(*syntax.Change)
 	with, from, list := "WITH ", n.From, syntax.Span{From: n.Returning[0].From, To: n.To}
 	if n.With != nil {
 		from = n.With[len(n.With)-1].To
 		with = tree.Text(syntax.Span{From: n.From, To: from}) + ", "
 	}
-	return pgsql.Must(syntax.ParseInSchema(fmt.Sprintf("%s%s AS (%s *) SELECT %s FROM %[2]s AS %[5]s",
+	return pgsql.Must(syntax.ParseInSchema(fmt.Sprintf("%s%s AS (%s %[5]s.*) SELECT %[4]s FROM %[2]s AS %[5]s",
 		with, Counted, tree.Text(syntax.Span{From: from, To: list.From}), tree.Text(list),
 		syntax.QuoteName(cmp.Or(n.Alias, n.Table).Name)), tree.Namespace))
 }

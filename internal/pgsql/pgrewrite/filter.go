@@ -17,7 +17,7 @@ type Filter struct {
 	Access  string   // follows the alias; may be empty
 	Tables  string   // of FROM or USING
 	Where   string   // the condition
-	Carried []string // the columns of Tables, if RETURNING needs them
+	Carried []string // the columns of Tables, if RETURNING or a [Stream] needs them
 }
 
 func (f *Filter) rowID() string { return syntax.QuoteName(f.Alias) + "." + RowID }
@@ -46,15 +46,19 @@ func (f *Filter) Apply(verb, head string) string {
 	if f.Carried == nil {
 		return head + f.clauses(verb)
 	}
-	return syntax.PrependWith("pg_joined AS MATERIALIZED ("+f.Matching(f.Carried...)+" GROUP BY 1)", head+f.clauses(verb))
+	return syntax.PrependWith("pg_joined AS MATERIALIZED ("+f.Matching(f.Carried...)+" GROUP BY 1)", head+f.amongJoined(verb))
+}
+
+// amongJoined returns the clauses that select the rows of pg_joined.
+func (f *Filter) amongJoined(verb string) string {
+	if verb == "UPDATE" {
+		return " FROM pg_joined WHERE " + f.rowID() + " = pg_joined.pg_row"
+	}
+	return " WHERE " + f.rowID() + " IN (SELECT pg_row FROM pg_joined)"
 }
 
 func (f *Filter) clauses(verb string) string {
 	switch id := f.rowID(); {
-	case f.Carried != nil && verb == "UPDATE":
-		return " FROM pg_joined WHERE " + id + " = pg_joined.pg_row"
-	case f.Carried != nil:
-		return " WHERE " + id + " IN (SELECT pg_row FROM pg_joined)"
 	case f.Tables == "":
 		return " WHERE " + f.Where
 	case verb == "UPDATE":

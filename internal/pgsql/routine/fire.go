@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"trivet/internal/pgsql/pgrewrite"
 	"trivet/pgsql"
 	"trivet/pgsql/builtin"
 	"trivet/pgsql/schema"
@@ -263,21 +264,19 @@ func (w rewriter) assignments(tree *syntax.Tree) {
 	if w.Alias != nil {
 		alias = syntax.QuoteName(w.Alias.Name)
 	}
-	values, changed, whole := references(t, alias), map[string]bool{}, false
+	values := references(t, alias)
+	changed := map[string]bool{}
 	for _, a := range w.Set {
 		for i, name := range a.Columns {
 			if c := t.Column(name.Name); c != nil {
-				values[slices.Index(t.Columns, c)], changed[c.Name] = w.assigned(a, i), true
+				values[slices.Index(t.Columns, c)] = pgrewrite.AssignedValue(w.Writer, a, i)
+				changed[c.Name] = true
 			} else {
 				pgsql.Abort(pgsql.Errorf("42703", "column %q of relation %q does not exist", name.Name, t.Name))
 			}
 		}
 	}
-	for _, g := range w.triggers {
-		if r := g.Routine(w.schema); r != nil && firing("UPDATE", Before, true)(g) {
-			whole = assignedFields(r.Body, changed) || whole
-		}
-	}
+	whole := assignedByTriggers(w.schema, w.triggers, changed)
 	columns := slices.DeleteFunc(t.Stored(), func(c *schema.Column) bool { return !whole && !changed[c.Name] })
 	// The first value fires the triggers. SQLite computes the rowid first, and then the columns in
 	// the order of the table.
@@ -296,20 +295,29 @@ func (w rewriter) assignments(tree *syntax.Tree) {
 	w.Replace(list, strings.Join(set, ", "))
 }
 
-// assigned returns the SQL for column i of an assignment.
-func (w rewriter) assigned(a syntax.Assignment, i int) string {
-	if len(a.Columns) == 1 {
-		return w.Text(a.X)
+// UpdatedColumns returns the columns of t that a SET list may change, also through triggers and as generated ones.
+func UpdatedColumns(s *schema.Schema, t *schema.Table, n *syntax.Change) []*schema.Column {
+	if n.Set == nil {
+		return nil
 	}
-	if row, ok := a.X.(*syntax.Row); ok && len(row.Items) == len(a.Columns) {
-		return w.Text(row.Items[i])
+
+	byTriggers := map[string]bool{}
+	whole := assignedByTriggers(s, Triggers(t), byTriggers)
+	stored := t.Stored()
+	return slices.DeleteFunc(slices.Clone(t.Columns), func(c *schema.Column) bool {
+		return !whole && !byTriggers[c.Name] && !pgrewrite.Assigns(n, c.Name) && slices.Contains(stored, c)
+	})
+}
+
+// assignedByTriggers adds the columns that the triggers before an UPDATE may assign to a set, and reports
+// whether they may assign any.
+func assignedByTriggers(s *schema.Schema, triggers []*Trigger, columns map[string]bool) (whole bool) {
+	for _, g := range triggers {
+		if r := g.Routine(s); r != nil && firing("UPDATE", Before, true)(g) {
+			whole = assignedFields(r.Body, columns) || whole
+		}
 	}
-	names := make([]string, len(a.Columns))
-	for k := range names {
-		names[k] = "c" + strconv.Itoa(k)
-	}
-	return fmt.Sprintf("(WITH pg_given(%s) AS %s SELECT %s FROM pg_given)", strings.Join(names, ", "),
-		w.Text(a.X), names[i])
+	return whole
 }
 
 // FireTruncate returns the SQLite statement that fires the triggers before or after TRUNCATE.

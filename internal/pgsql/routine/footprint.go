@@ -48,6 +48,12 @@ func WrittenBy(s *schema.Schema, table, verb string) Tables {
 	return trace(s, write{table, verb}, func(t *tracer) { t.write(write{table, verb}) }).Writes
 }
 
+// WrittenByCascade returns the tables that the actions of foreign keys may write for an UPDATE or a DELETE.
+func WrittenByCascade(s *schema.Schema, table, verb string) Tables {
+	type cascadeOf write
+	return trace(s, cascadeOf{table, verb}, func(t *tracer) { t.cascade(write{table, verb}) }).Writes
+}
+
 // write is a statement that changes a table.
 type write struct{ table, verb string }
 

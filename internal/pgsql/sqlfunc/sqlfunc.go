@@ -58,7 +58,8 @@ type Report struct {
 	Notices     []Notice `cbor:"4,keyasint,omitempty"`
 	noticeBytes int
 
-	updating any // the rowid of the last row that an upsert has updated
+	updating any     // the rowid of the last row that an upsert has updated
+	undo     undoLog // of the running step
 }
 
 // Connection is the database connection that runs the calling statement.
@@ -134,7 +135,7 @@ func (f Function) Call(c Connection, args []any) (any, error) {
 // All holds every function, keyed by its name without [builtin.Prefix].
 var All = func() map[string]Function {
 	all := map[string]Function{}
-	for _, group := range []map[string]Function{steps, upserts, clock, settings, sequences, transactions} {
+	for _, group := range []map[string]Function{steps, restorations, upserts, clock, settings, sequences, transactions} {
 		maps.Copy(all, group)
 	}
 	return all

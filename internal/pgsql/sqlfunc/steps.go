@@ -40,10 +40,14 @@ type Step struct {
 
 	// Guarded makes it an error to change a row of Table after one of the step's functions has.
 	Guarded bool `json:",omitempty"`
-	// Source is the part of SQL that gives an INSERT its rows. Each is inserted before the next is computed.
-	Source string `json:",omitempty"`
-	// Keeps lists the tables whose earlier rows its STABLE functions read, and Views defines as CTEs the
-	// views through which they may do so.
+	// Source is the part of SQL that gives a change its rows. Each is written before the next is computed.
+	// SourceWith is the change's own WITH clause, which Source may need.
+	Source     string `json:",omitempty"`
+	SourceWith string `json:",omitempty"`
+	// Restores hides its own writes to Table from its queries.
+	Restores *Restoration `json:",omitempty"`
+	// Keeps lists the tables whose earlier rows its STABLE functions read, or SQL after a row of Source.
+	// Views defines as CTEs the views through which the functions may do so.
 	Keeps []string `json:",omitempty"`
 	Views string   `json:",omitempty"`
 }
@@ -104,6 +108,10 @@ type execution struct {
 	before  map[string]*history       // by table
 	marked  map[string]map[int64]bool // by table
 	carried int
+
+	// These are set for a step that restores its table.
+	undo    undoLog
+	earlier *history // of that table when the step began; may be nil
 }
 
 type namedRows struct {
@@ -140,6 +148,9 @@ func runSteps(c Connection, a builtin.Args) any {
 func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
 	x.current = step
 	x.touched = map[int64]bool{}
+	if step.Restores != nil {
+		defer x.beginRestoring()()
+	}
 
 	marks := step.Once || slices.ContainsFunc(x.pending, func(s Step) bool {
 		return s.Table == step.Table
@@ -180,17 +191,20 @@ func (x *execution) query(step Step, row func([]any) error) (changed int64, err 
 		return 0, err
 	}
 
+	single := step
+	if step.Restores == nil && !slices.Contains(step.Keeps, step.Table) { // then only the source reads the table
+		single.Reads = slices.DeleteFunc(slices.Clone(step.Reads), func(table string) bool { return table == step.Table })
+	}
+
 	source := step
-	source.SQL = step.Source
+	source.SQL = step.SourceWith + step.Source
 	_, err = x.queryOnce(source, x.params, func(values []any) error {
 		params := make([]string, len(values))
 		for i := range params {
 			params[i] = "?" + strconv.Itoa(len(x.params)+i+1)
 		}
 
-		single := step
 		single.SQL = strings.Replace(step.SQL, step.Source, "SELECT "+strings.Join(params, ", ")+" WHERE true", 1)
-		single.Reads = slices.DeleteFunc(slices.Clone(step.Reads), func(table string) bool { return table == step.Table })
 		count, err := x.queryOnce(single, slices.Concat(x.params, values), row)
 		changed += count
 		return err
@@ -223,7 +237,9 @@ func (x *execution) carry(to *rowList, row []any) error {
 }
 
 // Watches implements [Observer].
-func (x *execution) Watches(table string) bool { return x.guards(table) || x.keeps(table) }
+func (x *execution) Watches(table string) bool {
+	return x.guards(table) || x.keeps(table) || x.current.restores(table)
+}
 
 func (x *execution) guards(table string) bool { return x.current.Guarded && x.current.Table == table }
 
@@ -241,6 +257,12 @@ func (x *execution) Changing(table string, id int64, old []any, byFunction bool)
 		x.touched[id] = true
 	case x.touched[id]:
 		return errTouched
+	}
+
+	if x.current.restores(table) {
+		if err := x.logUndo(id, old); err != nil {
+			return err
+		}
 	}
 	if !x.keeps(table) {
 		return nil
@@ -291,11 +313,15 @@ func (x *execution) statement(step Step, params []any) (sql string, args []any, 
 		}
 	}
 	for _, table := range step.Reads {
-		if h := x.before[table]; h != nil && err == nil {
-			var definition string
-			definition, err = x.snapshot(table, h, from)
-			with = append(with, definition)
+		if x.before[table] == nil && !step.restores(table) {
+			continue
 		}
+
+		definition, err := x.snapshot(step, table, from)
+		if err != nil {
+			return "", nil, err
+		}
+		with = append(with, definition)
 	}
 	if step.With != "" {
 		with = append(with, step.With)
@@ -303,20 +329,30 @@ func (x *execution) statement(step Step, params []any) (sql string, args []any, 
 	if with == nil {
 		return step.SQL, args, nil
 	}
-	return syntax.PrependWith(strings.Join(with, ", "), step.SQL), args, err
+	return syntax.PrependWith(strings.Join(with, ", "), step.SQL), args, nil
 }
 
 // snapshot returns the definition of a CTE that shows a table as it was before the statement. from
 // returns the FROM clause for a JSON list.
-func (x *execution) snapshot(table string, h *history, from func(string) string) (string, error) {
+func (x *execution) snapshot(step Step, table string, from func(string) string) (string, error) {
+	rows := "main." + syntax.QuoteName(table)
+	h := x.before[table]
+	if step.restores(table) {
+		rows = "(" + step.Restores.Query + ")"
+		h = x.earlier
+	}
+	if h == nil {
+		return syntax.QuoteName(table) + " AS NOT MATERIALIZED " + rows, nil
+	}
+
 	var names []string
 	_, err := x.Query("SELECT name FROM pragma_table_xinfo(?)", []any{table}, func(row []any) error {
 		names = append(names, types.String(row[0]))
 		return nil
 	})
-	sql := fmt.Sprintf("%s(%s) AS NOT MATERIALIZED (SELECT %[2]s FROM main.%[1]s "+
+	sql := fmt.Sprintf("%s(%s) AS NOT MATERIALIZED (SELECT %[2]s FROM %[4]s "+
 		"WHERE _rowid_ NOT IN (SELECT value%[3]s)", syntax.QuoteName(table),
-		syntax.Identifiers(append(names, "_rowid_")), from(idList(h.changed)))
+		syntax.Identifiers(append(names, "_rowid_")), from(idList(h.changed)), rows)
 	if h.old.text != nil {
 		sql += " UNION ALL SELECT " + h.old.cells(len(names)+1) + from(h.old.String())
 	}
@@ -333,6 +369,7 @@ func StepsSQL(steps []Step) string {
 	for i, s := range steps {
 		steps[i].With, steps[i].SQL = numbered(s.With, &params), numbered(s.SQL, &params)
 		steps[i].Source = numbered(s.Source, &params)
+		steps[i].SourceWith = numbered(s.SourceWith, &params)
 	}
 	var program strings.Builder
 	encoder := json.NewEncoder(&program)

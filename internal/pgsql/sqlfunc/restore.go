@@ -1,0 +1,98 @@
+package sqlfunc
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"trivet/pgsql/builtin"
+	"trivet/pgsql/schema"
+	"trivet/pgsql/syntax"
+	"trivet/pgsql/types"
+)
+
+// Restoration shows a table as it was before the running step, which may insert rows and update some
+// columns, but neither deletes a row nor changes its id. It copies no table, and the indexes of the other
+// columns stay usable.
+type Restoration struct {
+	Query   string // returns the columns and _rowid_
+	Updated []int  `json:",omitempty"` // the positions of the columns that may change
+}
+
+// Restore returns the restoration of a table in which a step updates the given columns.
+func Restore(t *schema.Table, updated []*schema.Column) *Restoration {
+	r := &Restoration{}
+	var list []string
+	for position, c := range t.Columns {
+		name := syntax.QuoteName(c.Name)
+		if !slices.Contains(updated, c) {
+			list = append(list, name)
+			continue
+		}
+
+		old := fmt.Sprintf("pg_step_old_value(_rowid_, %d, %s)", len(r.Updated), name)
+		if collation := c.Type.Collation(); collation != "" {
+			old += " COLLATE " + collation
+		}
+		list = append(list, old+" AS "+name)
+		r.Updated = append(r.Updated, position)
+	}
+
+	r.Query = fmt.Sprintf("SELECT %s, _rowid_ AS _rowid_ FROM main.%s WHERE NOT pg_step_inserted(_rowid_)",
+		strings.Join(list, ", "), syntax.QuoteName(t.Name))
+	return r
+}
+
+// undoLog has the old values of [Restoration.Updated] for each row that a step has written, by its id. They
+// are nil for a new row.
+type undoLog map[int64][]any
+
+var restorations = map[string]Function{
+	// step_inserted(id) reports whether the running step has inserted a row.
+	"step_inserted": {"int8 -> bool", Volatile, func(c Connection, a builtin.Args) any {
+		old, isWritten := c.Report().undo[types.Int(a[0])]
+		return isWritten && old == nil
+	}},
+	// step_old_value(id, number, present value) returns a value as it was before the running step.
+	"step_old_value": {"int8 int8 any => any", Volatile, func(c Connection, a builtin.Args) any {
+		if old := c.Report().undo[types.Int(a[0])]; old != nil {
+			return old[types.Int(a[1])]
+		}
+		return a[2]
+	}},
+}
+
+// beginRestoring starts the undo log of the current step. A function of that step may run steps of its own.
+func (x *execution) beginRestoring() (end func()) {
+	x.undo = undoLog{}
+	x.earlier = nil
+	if h := x.before[x.current.Table]; h != nil {
+		x.earlier = &history{changed: maps.Clone(h.changed), old: h.old}
+	}
+
+	report := x.Report()
+	outer := report.undo
+	report.undo = x.undo
+	return func() { report.undo = outer }
+}
+
+func (s *Step) restores(table string) bool { return s.Restores != nil && s.Table == table }
+
+// logUndo records the first change of a row. old is nil for a new one.
+func (x *execution) logUndo(id int64, old []any) error {
+	if _, isLogged := x.undo[id]; isLogged {
+		return nil
+	}
+	if old == nil {
+		x.undo[id] = nil
+		return nil
+	}
+
+	values := make([]any, len(x.current.Restores.Updated))
+	for i, position := range x.current.Restores.Updated {
+		values[i] = old[position]
+	}
+	x.undo[id] = values
+	return x.carry(&rowList{}, values)
+}
