@@ -213,6 +213,8 @@ func TestStepsOfMigrationsStayCheap(t *testing.T) {
 		"CREATE TABLE r_%[1]d PARTITION OF r FOR VALUES FROM (%[1]d) TO (%[1]d + 1)",
 		`CREATE TABLE t%[1]d (id serial PRIMARY KEY, a text UNIQUE, b int, c date, d numeric, e jsonb, f text);
 			SELECT * FROM information_schema.columns WHERE table_name = 't%[1]d'`,
+		`CREATE SCHEMA s%[1]d; CREATE TABLE s%[1]d.t (id serial PRIMARY KEY); CREATE TABLE s%[1]d.u (id serial REFERENCES s%[1]d.t);
+			CREATE TABLE s%[1]d.e (id serial); DROP TABLE s%[1]d.e`,
 	} {
 		conn := connect(t, startTrivetIn(t, "postgresql"))
 		ask(t, conn, "CREATE TABLE r (n int) PARTITION BY RANGE (n); CREATE INDEX ON r (n)")

@@ -113,6 +113,14 @@ func (s *Schema) Describe(o Object) *Table {
 		return t
 	}
 	t.Opaque = true
+
+	// A sequence has fixed columns. Asking SQLite for them would make it parse the whole schema.
+	var info Info
+	if readComment(o.SQL, &info) && info.Sequence != nil {
+		t.readInfo()
+		return t
+	}
+
 	// A view of a dropped table has no columns. SQLite reports the error when it is used.
 	rows, _ := s.Read("SELECT name, type, hidden FROM pragma_table_xinfo(?)", o.Name)
 	for _, r := range rows {

@@ -130,13 +130,17 @@ type catalog struct {
 func (s *Session) build(from source, current *schema.Schema, previous *catalog, memory Memory) *catalog {
 	current = current.Home()
 	c := &catalog{source: from, entries: newEntries(), exact: current.IsPostgreSQL(), path: current.Path,
-		tables: map[string]*schema.Table{}, parts: map[string]*cachedPart{},
-		stored: map[int64]storedName{}, counters: map[string]schema.SequenceOptions{},
-		oids: map[string]int64{}, names: map[int64]string{}, functions: map[string][]int64{},
+		counters: map[string]schema.SequenceOptions{}, functions: map[string][]int64{},
 		previous: &catalog{}, mail: s.Mail, schema: current, memory: memory, classes: map[int64]bool{}}
 	if c.mayReuse(previous) {
 		c.previous = previous
 	}
+
+	c.tables = make(map[string]*schema.Table, len(c.previous.tables))
+	c.parts = make(map[string]*cachedPart, len(c.previous.parts))
+	c.stored = make(map[int64]storedName, len(c.previous.stored))
+	c.oids = make(map[string]int64, len(c.previous.oids))
+	c.names = make(map[int64]string, len(c.previous.names))
 	c.texts = c.newPrinter()
 
 	c.addBuiltIn()

@@ -307,7 +307,7 @@ func (m *migration) validateKey(table string, key *schema.Constraint) {
 
 // checkForeignKeys checks the keys from and to a column whose type has changed.
 func (t *table) checkForeignKeys(column string) {
-	for _, child := range t.m.mentioning(t.Name) {
+	for _, child := range t.m.mayReferTo(t.Name) {
 		for _, key := range child.Constraints {
 			if key.Kind != syntax.ForeignKey || !(child.Name == t.Name && key.Covers(column) ||
 				key.Parent == t.Name && slices.Contains(key.ParentColumns, column)) {
@@ -322,10 +322,8 @@ func (t *table) checkForeignKeys(column string) {
 
 // foreignKeysTo returns the foreign keys that refer to the table and satisfy is.
 func (t *table) foreignKeysTo(is func(*schema.Constraint) bool) (dependents []dependent) {
-	for _, child := range t.m.mentioning(t.Name) {
-		if child.Name == t.Name {
-			child = t.Table
-		}
+	others := slices.DeleteFunc(t.m.mayReferTo(t.Name), func(other *schema.Table) bool { return other.Name == t.Name })
+	for _, child := range slices.Insert(others, 0, t.Table) {
 		for _, key := range child.Constraints {
 			if key.Parent != t.Name || key.Internal() || !is(key) || t.m.dropping[child.Name] {
 				continue

@@ -179,7 +179,7 @@ func (m *migration) truncate(t *schema.Table) {
 func (m *migration) withReferrers(tables []string, cascade bool) []string {
 	for i := 0; i < len(tables); i++ {
 		root := m.root(tables[i]).Name
-		for _, child := range m.mentioning(root) {
+		for _, child := range m.mayReferTo(root) {
 			refers := slices.ContainsFunc(child.Constraints, func(c *schema.Constraint) bool {
 				return c.Parent == root && !c.Internal()
 			})

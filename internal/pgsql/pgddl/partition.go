@@ -230,7 +230,7 @@ func (m *migration) copyRows(to *schema.Table, rows string) {
 // deleteRows deletes the rows of a partition from its root. It fails if other rows refer to them.
 func (m *migration) deleteRows(root *schema.Table, rows string) {
 	m.execQuietly(root.Name, "DELETE"+rows)
-	for _, other := range m.mentioning(root.Name) {
+	for _, other := range m.mayReferTo(root.Name) {
 		for _, key := range other.Constraints {
 			if key.Parent == root.Name && !key.Internal() && !m.dropping[other.Name] {
 				m.validateKey(other.Name, key)
@@ -255,7 +255,8 @@ func (m *migration) execQuietly(table, sql string) {
 // translateViews translates the views of some tables again, since they contain the bounds of partitions.
 func (m *migration) translateViews(tables ...string) {
 	for _, name := range tables {
-		for _, o := range pgsql.Must(m.schema().Objects("type = 'view' AND instr(lower(sql), lower(?))", needle(name))) {
+		const mayRead = `type = 'view' AND instr(sql, '"Source"') AND instr(lower(sql), lower(?))`
+		for _, o := range pgsql.Must(m.schema().Objects(mayRead, needle(name))) {
 			if source := m.stored(o.Name).Source; source != "" && !m.dropping[o.Name] {
 				m.redefine(schema.Edit{Name: o.Name, Table: o.Name, SQL: m.viewSQL(o.Name, source)})
 			}

@@ -3,7 +3,6 @@ package pgddl
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -343,29 +342,4 @@ func chooseName(table, columns, label string, taken func(string) bool) string {
 			return name
 		}
 	}
-}
-
-var plainRun = regexp.MustCompile(`\w+`)
-
-// needle returns a text that is in every definition that has a name. Its other characters may be escaped.
-func needle(name string) (longest string) {
-	for _, run := range plainRun.FindAllString(schema.Visible(name), -1) {
-		if len(run) > len(longest) {
-			longest = run
-		}
-	}
-	return longest
-}
-
-// mentioning returns the relations whose definitions, or those of their indexes, may contain name.
-// Temporary tables of other sessions are omitted.
-func (m *migration) mentioning(name string) (found []*schema.Table) {
-	for _, o := range pgsql.Must(m.schema().Objects(`type IN ('table', 'view') AND name IN (SELECT
-		tbl_name FROM sqlite_schema WHERE type <> 'trigger' AND instr(lower(sql), lower(?)))`, needle(name))) {
-		if prefix := prefixOf(o.Name); !namespace.IsReserved(schema.Visible(o.Name)) &&
-			!altertable.IsCopy(o.Name) && (!altertable.IsTemporary(o.Name) || prefix == m.schema().Temporary) {
-			found = append(found, m.stored(o.Name))
-		}
-	}
-	return found
 }

@@ -203,7 +203,7 @@ func (m *migration) alterSequence(t *schema.Table, o sequenceOptions) {
 
 // ownerOf returns the table and the column that own a sequence, or nil.
 func (m *migration) ownerOf(sequence string) (*schema.Table, *schema.Column) {
-	for _, t := range m.mentioning(sequence) {
+	for _, t := range m.mentioningRelation(sequence) {
 		for _, c := range t.Columns {
 			if slices.Contains(c.Sequences, sequence) {
 				return t, c
@@ -333,7 +333,7 @@ func (m *migration) dropOwned(c *schema.Column, cascade bool) {
 func (m *migration) usersOfSequence(sequence *schema.Table) (dependents []dependent) {
 	name := schema.Visible(sequence.Name)
 	edit := m.renaming(namespace.Relation, sequence.Name, name+"_")
-	for _, user := range m.mentioning(name) {
+	for _, user := range m.mentioningRelation(sequence.Name) {
 		if m.dropping[user.Name] || altertable.IsTemporary(sequence.Name) && !altertable.IsTemporary(user.Name) {
 			continue
 		} else if affects(edit, user.Source) {

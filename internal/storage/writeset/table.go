@@ -71,9 +71,12 @@ func (c *Conn) table(name string) (*table, error) {
 	return t, nil
 }
 
-// hasRowid is a condition on the table with the given name.
+// hasRowid is a condition on the table with the given name. It is false for virtual tables and their shadow
+// tables. It avoids pragma_table_list, which compiles every view after a change of the schema.
 func hasRowid(name string) string {
-	return "EXISTS (SELECT 1 FROM pragma_table_list(" + name + ") WHERE type = 'table' AND NOT wr)" +
+	return "(SELECT min(rootpage) > 0 FROM sqlite_schema WHERE type = 'table' AND (name = " + name + " COLLATE NOCASE" +
+		" OR rootpage = 0 AND instr(" + name + ", name || '_') = 1))" +
+		" AND NOT EXISTS (SELECT 1 FROM pragma_index_info(" + name + "))" + // the key of a table WITHOUT ROWID
 		" AND NOT EXISTS (SELECT 1 FROM pragma_table_xinfo(" + name + ") " +
 		"WHERE lower(name) = '_rowid_')"
 }
