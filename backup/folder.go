@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"trivet/internal/base/durable"
 )
 
 // folder is a Store in a local directory. Its files are accessible only to their owner.
@@ -27,7 +29,7 @@ func (f folder) Put(ctx context.Context, name string, data []byte) error {
 		return err
 	}
 	for _, dir := range []string{f.path(tmpPrefix), filepath.Dir(f.path(name))} {
-		if err := makeFolder(dir); err != nil {
+		if err := durable.MkdirAll(dir); err != nil {
 			return err
 		}
 	}
@@ -42,29 +44,7 @@ func (f folder) Put(ctx context.Context, name string, data []byte) error {
 	if err != nil {
 		return errors.Join(err, os.Remove(file.Name()))
 	}
-	return syncFolder(filepath.Dir(f.path(name)))
-}
-
-// makeFolder is like [os.MkdirAll], and makes the new directories durable.
-func makeFolder(path string) error {
-	if _, err := os.Stat(path); !missing(err) {
-		return err
-	}
-	if err := makeFolder(filepath.Dir(path)); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return err
-	}
-	return syncFolder(filepath.Dir(path))
-}
-
-func syncFolder(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.Sync(filepath.Dir(f.path(name)))
 }
 
 // Get implements [Store].

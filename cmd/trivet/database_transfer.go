@@ -18,6 +18,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/format/sheet"
 	"trivet/internal/base/csvfile"
+	"trivet/internal/base/durable"
 	"trivet/internal/base/printable"
 	"trivet/internal/base/xlsx"
 	"trivet/node/transfer"
@@ -221,12 +222,12 @@ func (c databaseCommands) exportDatabase(
 	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn), file, bar)
 	bar.End()
 	if err == nil {
-		err = syncFile(whole)
+		err = durable.Sync(whole)
 	}
 	if err != nil {
 		return transfer.SQLError(err)
 	}
-	if err := os.Rename(whole, path); err != nil {
+	if err := durable.Replace(whole, path); err != nil {
 		return err
 	}
 	result.Tables, result.Rows = done.Tables, done.Rows
@@ -234,14 +235,6 @@ func (c databaseCommands) exportDatabase(
 		cli.Line("%d rows of %s of %s are in %s", result.Rows, tableCount(result.Tables),
 			result.Database, path))
 	return errors.Join(err, result.Incomplete())
-}
-
-func syncFile(path string) error {
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }
 
 // csvFlags lists the import and export flags that apply only to CSV.

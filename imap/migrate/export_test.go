@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"trivet/imap"
+	"trivet/internal/base/durable"
 	"trivet/internal/testkit/need"
 )
 
@@ -63,12 +64,12 @@ func TestExportBeyondMessageLimit(t *testing.T) {
 	}
 }
 
-// The test is not parallel, because it replaces syncFile.
+// The test is not parallel, because it replaces durable.SyncFile.
 func TestExportIsDurable(t *testing.T) {
 	a := newAccount(t)
 	a.do("CREATE Work/2026")
 	a.add("Work/2026", "later", letter("one"))
-	defer func(real func(*os.File) error) { syncFile = real }(syncFile)
+	defer func(real func(*os.File) error) { durable.SyncFile = real }(durable.SyncFile)
 	for _, format := range []string{"maildir", "mbox"} {
 		type state struct {
 			os.FileInfo
@@ -81,7 +82,7 @@ func TestExportIsDurable(t *testing.T) {
 			return state{info, len(entries)}
 		}
 		var synced []state
-		syncFile = func(f *os.File) error {
+		durable.SyncFile = func(f *os.File) error {
 			synced = append(synced, stateOf(f.Name()))
 			return nil
 		}
@@ -99,7 +100,7 @@ func TestExportIsDurable(t *testing.T) {
 			}
 			return err
 		}))
-		syncFile = func(*os.File) error { return fs.ErrInvalid }
+		durable.SyncFile = func(*os.File) error { return fs.ErrInvalid }
 		if _, err := a.export(format, filepath.Join(dir, "new", "ann")); err == nil {
 			t.Errorf("%s: a failed sync is not reported", format)
 		}

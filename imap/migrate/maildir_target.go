@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"trivet/imap/wire"
+	"trivet/internal/base/durable"
 	"trivet/storage"
 )
 
@@ -26,7 +27,7 @@ type maildirTarget struct {
 
 // NewMaildir writes a Maildir++: INBOX in the folder, other mailboxes below it as .Sent, .Work.2026.
 func NewMaildir(root string) (Target, error) {
-	return &maildirTarget{root: root, written: written{}}, makeDirs(root)
+	return &maildirTarget{root: root, written: written{}}, durable.MkdirAll(root)
 }
 
 // maildirName returns the name of a mailbox's directory, with dot in place of each dot of its own.
@@ -60,7 +61,7 @@ func (t *maildirTarget) begin(mailbox string, all []string, to *notes) error {
 		return err
 	}
 	for part := range maildirParts {
-		if err := makeDirs(filepath.Join(t.dir, part)); err != nil {
+		if err := durable.MkdirAll(filepath.Join(t.dir, part)); err != nil {
 			return err
 		}
 	}
@@ -128,7 +129,7 @@ func (t *maildirTarget) letter(name string) rune {
 }
 
 func (t *maildirTarget) end(bool) error {
-	return errors.Join(t.writeKeywords(), syncDir(filepath.Join(t.dir, "cur")), syncDir(t.dir))
+	return errors.Join(t.writeKeywords(), durable.Sync(filepath.Join(t.dir, "cur")), durable.Sync(t.dir))
 }
 
 func (t *maildirTarget) writeKeywords() error {
@@ -145,4 +146,14 @@ func (t *maildirTarget) writeKeywords() error {
 		return err
 	}
 	return os.Rename(tmp, filepath.Join(t.dir, name))
+}
+
+// writeSynced writes a file and syncs it, but not its directory. A zero date is the present.
+func writeSynced(path string, r io.Reader, date time.Time) error {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(f, r)
+	return errors.Join(err, os.Chtimes(path, date, date), durable.SyncFile(f), f.Close())
 }

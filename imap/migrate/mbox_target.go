@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"trivet/internal/base/durable"
 	"trivet/storage"
 )
 
@@ -47,7 +48,7 @@ type mboxTarget struct {
 
 // NewMbox writes an mbox file (mboxrd) for each mailbox into a folder.
 func NewMbox(root string) (Target, error) {
-	return &mboxTarget{root: root, written: written{}}, makeDirs(root)
+	return &mboxTarget{root: root, written: written{}}, durable.MkdirAll(root)
 }
 
 // escapeDirectory returns the directory for a level of a name. It differs where a file system or
@@ -80,7 +81,7 @@ func (t *mboxTarget) begin(mailbox string, _ []string, to *notes) (err error) {
 	}
 	levels[len(levels)-1] += ".mbox"
 	t.path = filepath.Join(t.root, filepath.Join(levels...))
-	if err := cmp.Or(t.written.claim(t.path), makeDirs(filepath.Dir(t.path))); err != nil {
+	if err := cmp.Or(t.written.claim(t.path), durable.MkdirAll(filepath.Dir(t.path))); err != nil {
 		return err
 	}
 	// No mailbox has a % of its own, so none has this name.
@@ -158,9 +159,9 @@ func (t mboxWriter) writeFlags(f State) {
 }
 
 func (t *mboxTarget) end(complete bool) error {
-	err := errors.Join(t.w.Flush(), syncFile(t.file), t.file.Close())
+	err := errors.Join(t.w.Flush(), durable.SyncFile(t.file), t.file.Close())
 	if err != nil || !complete {
 		return errors.Join(err, os.Remove(t.file.Name()))
 	}
-	return errors.Join(os.Rename(t.file.Name(), t.path), syncDir(filepath.Dir(t.path)))
+	return durable.Replace(t.file.Name(), t.path)
 }

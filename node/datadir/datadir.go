@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/durable"
 )
 
 // Dir is the path of a node's data directory.
@@ -112,7 +113,7 @@ func WriteFile(path string, data []byte) error {
 }
 
 // SyncDir makes the entries of a directory durable.
-func SyncDir(path string) error { return crypt.SyncDir(path) }
+func SyncDir(path string) error { return durable.Sync(path) }
 
 // Imports returns the directory for import journals and for files uploaded through the webmail.
 func (d Dir) Imports() string { return filepath.Join(string(d), "local", "import") }

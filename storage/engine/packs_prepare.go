@@ -19,6 +19,8 @@ import (
 	"trivet/internal/storage/statedir"
 
 	"zombiezen.com/go/sqlite"
+
+	"trivet/internal/base/durable"
 )
 
 // preparedPacks is the directory, beside DATA/state, for the full files of message bodies (sealed
@@ -69,7 +71,7 @@ func (m *Machine) Prepare(ctx context.Context, get Get) error {
 		}
 		m.prepared[id] = p
 	}
-	return disk.SyncDir(folder)
+	return durable.Sync(folder)
 }
 
 func askForPacks(ctx context.Context, get Get) (ids []int64, err error) {

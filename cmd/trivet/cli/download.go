@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"trivet/internal/base/durable"
 	"trivet/node/config"
 	"trivet/node/control"
 	"trivet/node/transfer"
@@ -43,7 +44,7 @@ func (c *Invocation) download(ctx context.Context, route string, in any, path st
 	if err := errors.Join(err, file.Sync()); err != nil {
 		return fmt.Errorf("%s was not written: %w; see the log of the node", path, err)
 	}
-	if err := os.Rename(file.Name(), path); err != nil {
+	if err := durable.Replace(file.Name(), path); err != nil {
 		return err
 	}
 	return c.Print(map[string]any{"file": path, "bytes": n},

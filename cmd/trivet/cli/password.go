@@ -13,7 +13,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/auth/weak"
-	"trivet/internal/base/crypt"
+	"trivet/internal/base/durable"
 	"trivet/node/config"
 	"trivet/storage"
 )
@@ -95,7 +95,7 @@ func WriteSecret(path string, secret []byte) error {
 		return err
 	}
 	_, err = file.Write(secret)
-	if err = errors.Join(err, file.Sync(), file.Close(), crypt.SyncDir(filepath.Dir(path))); err != nil {
+	if err = errors.Join(err, file.Sync(), file.Close(), durable.Sync(filepath.Dir(path))); err != nil {
 		// A failed write may leave a readable file that is not durable.
 		return errors.Join(err, os.Remove(path))
 	}

@@ -15,6 +15,7 @@ import (
 	"trivet/cmd/trivet/cli"
 	"trivet/hosting/archive"
 	"trivet/internal/app/project"
+	"trivet/internal/base/durable"
 	"trivet/node/config"
 	"trivet/node/sites"
 	"trivet/storage"
@@ -66,10 +67,10 @@ func packInto(name, dir string, o project.Options) error {
 		return err
 	}
 	defer os.Remove(file.Name())
-	if err := cmp.Or(pack(file, dir, o), file.Close()); err != nil {
+	if err := cmp.Or(pack(file, dir, o), file.Sync(), file.Close()); err != nil {
 		return err
 	}
-	return os.Rename(file.Name(), name)
+	return durable.Replace(file.Name(), name)
 }
 
 func contains(dir, name string) bool {

@@ -7,7 +7,8 @@ import (
 	"io/fs"
 	"math"
 	"os"
-	"path/filepath"
+
+	"trivet/internal/base/durable"
 )
 
 // Open is like [os.Open]. It also reads plain files, such as those that a user imports.
@@ -136,19 +137,7 @@ func (k *Key) Replace(path string, content io.Reader) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// SyncDir makes the entries of a directory durable.
-func SyncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return durable.Replace(f.Name(), path)
 }
 
 // SizeOf returns the length of the content of the file that info describes. With a key it opens the

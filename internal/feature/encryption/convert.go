@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"trivet/internal/base/crypt"
+	"trivet/internal/base/durable"
 	"trivet/internal/storage/reserve"
 )
 
@@ -90,7 +91,7 @@ func (c Conversion) decrypt(ctx context.Context, k keyring, data *crypt.Key, don
 	if err := c.run(ctx, k, data, crypt.Plain, done); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(filepath.Join(c.Dir, keyringName)), crypt.SyncDir(c.Dir))
+	return errors.Join(os.Remove(filepath.Join(c.Dir, keyringName)), durable.Sync(c.Dir))
 }
 
 // keys returns the keyring and its data key. For a plain node they are new, and not yet stored.

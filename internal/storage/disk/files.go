@@ -9,16 +9,6 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// SyncDir makes the entries of a directory durable.
-func SyncDir(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
-}
-
 // LinkOrCopy creates a hard link, or a copy if the file system has no links.
 func LinkOrCopy(from, to string) error {
 	if os.Link(from, to) == nil {

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"trivet/internal/base/durable"
 	"trivet/internal/storage/disk"
 )
 
@@ -21,14 +22,14 @@ const (
 // MarkComplete durably marks an incoming state as complete.
 func MarkComplete(dir string) error {
 	for _, d := range []string{filepath.Join(dir, "packs"), filepath.Join(dir, "databases"), dir} {
-		if err := disk.SyncDir(d); err != nil {
+		if err := durable.Sync(d); err != nil {
 			return err
 		}
 	}
 	if err := os.WriteFile(filepath.Join(dir, CompleteMark), nil, 0o600); err != nil {
 		return err
 	}
-	return disk.SyncDir(dir)
+	return durable.Sync(dir)
 }
 
 // Replace replaces the state in dir by the incoming one.
@@ -56,7 +57,7 @@ func Settle(dir string) error {
 		if err := os.Rename(from, dir); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
-		if err := disk.SyncDir(data); err != nil {
+		if err := durable.Sync(data); err != nil {
 			return err
 		}
 	}
