@@ -7,11 +7,14 @@ import (
 	"trivet/storage/engine"
 )
 
+// From followAccountsLevel on, applications follow the renaming and erasure of accounts.
+const followAccountsLevel = 7
+
 // permitNewAddress lets an application send from both names of a renamed account, since deployed
 // code uses the old one.
 func permitNewAddress(t *engine.Tx, r directory.Renamed) error {
 	at := strings.LastIndexByte(r.To, '@')
-	if t.Level < 7 || at < 0 {
+	if t.Level < followAccountsLevel || at < 0 {
 		return nil
 	}
 	_, err := t.DB.Exec(`INSERT OR REPLACE INTO app_sender

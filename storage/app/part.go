@@ -84,7 +84,7 @@ func removeSite(t *engine.Tx, gone site.Removed) error {
 }
 
 func eraseAuthor(t *engine.Tx, e directory.Erased) (err error) {
-	if t.Level >= 7 {
+	if t.Level >= followAccountsLevel {
 		_, err = t.DB.Exec("UPDATE app_switch SET author = 'erased' WHERE author = ?", e.Address)
 	}
 	return err

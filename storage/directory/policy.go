@@ -79,6 +79,9 @@ func applySetDomainPolicy(t *engine.Tx, b domainPolicy) (any, error) {
 	return nil, err
 }
 
+// From remoteTargetLevel on, an address may lead to a remote target.
+const remoteTargetLevel = 2
+
 // knows reports whether address is a valid target: an account, an alias other than except, a group,
 // or an address on another server.
 func knows(t *engine.Tx, address, except string) (bool, error) {
@@ -88,7 +91,7 @@ func knows(t *engine.Tx, address, except string) (bool, error) {
 	if known || err != nil {
 		return known, err
 	}
-	if t.Level < 2 {
+	if t.Level < remoteTargetLevel {
 		return false, nil // older releases refuse remote targets
 	}
 	hosted, err := t.DB.Row("SELECT 1 FROM domain WHERE name = ?", nil, DomainOf(address))

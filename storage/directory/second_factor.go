@@ -334,9 +334,12 @@ func dropFactors(t *engine.Tx, account int64) error {
 	return nil
 }
 
+// From loginsLevel on, the state stores web sessions and second factors.
+const loginsLevel = 3
+
 // dropLogins deletes the web sessions and second factors of a removed account.
 func dropLogins(t *engine.Tx, account int64) error {
-	if t.Level < 3 {
+	if t.Level < loginsLevel {
 		return nil
 	}
 	if _, err := t.DB.Exec("DELETE FROM web_session WHERE account_id = ?", account); err != nil {

@@ -146,6 +146,9 @@ func (e *Engine) hasMessage(ctx context.Context, hash []byte) (known bool, err e
 	return known, ReadError("find message", err)
 }
 
+// From threadLevel on, a message records its thread.
+const threadLevel = 2
+
 // AddContent stores a message unless its hash is known, adds refs references, and returns its ID.
 func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	var sent any
@@ -153,7 +156,7 @@ func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 		sent = c.Sent
 	}
 	var thread any // NULL below level 2
-	if t.Level >= 2 {
+	if t.Level >= threadLevel {
 		thread = c.Thread
 	}
 	id := t.NewID()

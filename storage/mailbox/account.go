@@ -60,10 +60,13 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 // OthersPrefix starts the name of a shared mailbox and is followed by the owner's address.
 const OthersPrefix = "Other Users" + Delimiter
 
+// From renameSubscriptionsLevel on, subscriptions follow a renamed account.
+const renameSubscriptionsLevel = 7
+
 // renameSubscriptions updates subscriptions to shared mailboxes after a rename, so that clients
 // keep showing them. An empty new name deletes the subscriptions.
 func renameSubscriptions(t *engine.Tx, r directory.Renamed) error {
-	if t.Level < 7 {
+	if t.Level < renameSubscriptionsLevel {
 		return nil
 	}
 	names, err := t.DB.Texts(`SELECT DISTINCT name FROM subscription

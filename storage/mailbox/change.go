@@ -34,6 +34,9 @@ type (
 	}
 )
 
+// From knownFlagsLevel on, apply reads [FlagChange.Known].
+const knownFlagsLevel = 2
+
 // StoreFlags changes the flags of messages; UIDs that are gone are skipped. All messages that
 // change get one modification sequence.
 func (s *Store) StoreFlags(ctx context.Context, mailbox int64, ch FlagChange) (Stored, error) {
@@ -45,7 +48,7 @@ func (s *Store) StoreFlags(ctx context.Context, mailbox int64, ch FlagChange) (S
 	if err := CheckRanges("store flags", ch.UIDs); err != nil {
 		return out, err
 	}
-	if s.engine.Level() < 2 {
+	if s.engine.Level() < knownFlagsLevel {
 		ch.Known = 0 // older releases ignore it
 	}
 	_, err = s.engine.Propose(ctx, kindStoreFlags, nil,
@@ -291,10 +294,13 @@ func transfer(t *engine.Tx, b transferBody, move bool) (any, error) {
 	return out, err
 }
 
+// From takeOutLevel on, a move leaves message.unreferenced alone.
+const takeOutLevel = 8
+
 // removeOriginals ends a move. The copies take over the references, which spares rewriting the rows
 // of the contents.
 func removeOriginals(t *engine.Tx, source Mailbox, moved []transferred) error {
-	if t.Level >= 8 {
+	if t.Level >= takeOutLevel {
 		return takeOut(t, source.ID, source.AccountID, moved)
 	}
 	// Older releases set message.unreferenced here, which the checksum includes.

@@ -310,6 +310,9 @@ func Ensure(t *engine.Tx, account int64, name string, use SpecialUse) (int64, er
 	return id, err
 }
 
+// From deleteParentLevel on, a mailbox with children can be deleted.
+const deleteParentLevel = 2
+
 func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 	op := "delete mailbox " + engine.Quote(b.Name)
 	if b.Name == Inbox {
@@ -319,7 +322,7 @@ func applyDeleteMailbox(t *engine.Tx, b mailboxName) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Level < 2 { // older releases refuse a mailbox with children
+	if t.Level < deleteParentLevel { // older releases refuse a mailbox with children
 		children, err := t.DB.Row(
 			"SELECT 1 FROM mailbox WHERE account_id = ? AND name > ? AND name < ? LIMIT 1", nil,
 			b.Account, b.Name+Delimiter, b.Name+afterDelimiter)

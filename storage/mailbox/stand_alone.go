@@ -17,6 +17,9 @@ const (
 	lastUID     = 1<<32 - 1
 )
 
+// From validityGapLevel on, a state that stands alone skips UIDVALIDITY values.
+const validityGapLevel = 5
+
 // standAlone advances the counters that clients cache and forces clients to refetch all flags.
 func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 	if e.Behind > 0 {
@@ -24,7 +27,7 @@ func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 			return err
 		}
 	}
-	if t.Level >= 5 {
+	if t.Level >= validityGapLevel {
 		const push = "UPDATE account SET uidvalidity = max(uidvalidity, ?) + ?"
 		if _, err := t.DB.Exec(push, t.At/1000, validityGap); err != nil {
 			return err

@@ -114,13 +114,16 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	return Delivered{Duplicate: repeated, MessageID: out.MessageID}, err
 }
 
+// From spamFilterLevel on, a delivery has a verdict for each recipient.
+const spamFilterLevel = 3
+
 // supported returns d without what the cluster's feature level does not support.
 func (s *Store) supported(d Delivery) Delivery {
 	d.Verdicts = spam.BoundVerdicts(d.Verdicts)
 	if s.engine.Level() < held.Level {
 		d.Route = d.Route.Marked(nil)
 	}
-	if s.engine.Level() < 3 {
+	if s.engine.Level() < spamFilterLevel {
 		d.Junk = d.Junk || len(d.Recipients) > 0 && !slices.ContainsFunc(d.Recipients, func(a int64) bool {
 			return !spam.JunkFor(d.Verdicts, a)
 		})

@@ -65,9 +65,12 @@ func parseForward(line string) (f forwardLine) {
 // waitsForSpace reports whether the line is no forward, but a copy queued for a full mailbox.
 func (f forwardLine) waitsForSpace() bool { return f.by == f.target }
 
+// From ownerDomainLevel on, a queued recipient records the domain that it is sent for.
+const ownerDomainLevel = 6
+
 // owner returns the domain that forwards to r, or "" if r belongs to the submitter's domain.
 func (r outboundRecipient) owner(t *engine.Tx, onFor string) string {
-	if t.Level < 6 {
+	if t.Level < ownerDomainLevel {
 		return ""
 	}
 	return ASCIILower(directory.DomainOf(cmp.Or(r.For, onFor)))

@@ -25,9 +25,12 @@ func eraseAuthor(t *engine.Tx, e directory.Erased) error {
 		"UPDATE site_release SET author = 'erased' WHERE author = ?1"}, e.Address)
 }
 
+// From heldSiteLevel on, a legal hold prevents the removal of a site.
+const heldSiteLevel = 7
+
 // refuseHeld prevents removing a site whose owner is under a legal hold.
 func refuseHeld(t *engine.Tx, site Removed) error {
-	if t.Level < 7 {
+	if t.Level < heldSiteLevel {
 		return nil
 	}
 	return t.RefuseIf(engine.Fail("remove the site", engine.KindDenied,

@@ -65,6 +65,9 @@ func (s *Store) Grant(ctx context.Context, site int64, address string, role Role
 	})
 }
 
+// From heldOwnerLevel on, a legal hold keeps the role of a site's owner.
+const heldOwnerLevel = 9
+
 func applyGrant(t *engine.Tx, b grantSite) (any, error) {
 	if err := Require(t, b.Site, Production); err != nil {
 		return nil, err
@@ -73,7 +76,7 @@ func applyGrant(t *engine.Tx, b grantSite) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Level >= 9 && b.Role != Owner {
+	if t.Level >= heldOwnerLevel && b.Role != Owner {
 		err := t.RefuseIf(engine.Fail("change the role of "+b.Address, engine.KindDenied,
 			"it owns the site and is under a legal hold; release the hold first"),
 			"SELECT 1 FROM legal_hold WHERE account_id = ?2 AND account_id IN ("+siteOwners+")", b.Site, account)

@@ -27,7 +27,7 @@ const (
 // LearnDeleted queues as spam the suspicious messages that reached the inbox and were deleted
 // unread, and returns their number. The leader calls it periodically.
 func (s *Store) LearnDeleted(ctx context.Context) (int, error) {
-	if s.engine.Level() < 6 { // an older release would train the server-wide model on these
+	if s.engine.Level() < personalLevel { // an older release would train the server-wide model on these
 		return 0, nil
 	}
 	var lessons []SpamLesson

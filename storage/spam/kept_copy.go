@@ -275,7 +275,7 @@ func dropCopy(t *engine.Tx, id int64) error {
 // dropCopiesOf removes a deleted account from all copies, and deletes those left without an
 // account.
 func dropCopiesOf(t *engine.Tx, account int64) error {
-	if t.Level < 3 {
+	if t.Level < filterLevel {
 		return nil
 	}
 	if _, err := t.DB.Exec("DELETE FROM kept_copy_account WHERE account_id = ?",

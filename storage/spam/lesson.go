@@ -112,7 +112,7 @@ func (left lessonQuota) add(t *engine.Tx, l SpamLesson) error {
 func addLessons(
 	t *engine.Tx, account int64, messages []int64, unwanted bool, source LessonSource,
 ) error {
-	if t.Level < 3 {
+	if t.Level < filterLevel {
 		return nil
 	}
 	remaining := lessonQuota{}
@@ -152,7 +152,7 @@ func taughtBy(b mailbox.StoringFlags) (flags mailbox.Flags, unwanted, teaches bo
 func learnFlags(t *engine.Tx, b mailbox.StoringFlags) error {
 	m := b.Mailbox
 	flags, unwanted, teaches := taughtBy(b)
-	if !teaches || t.Level < 3 || flags != 0 && m.SpecialUse == mailbox.UseJunk {
+	if !teaches || t.Level < filterLevel || flags != 0 && m.SpecialUse == mailbox.UseJunk {
 		return nil
 	}
 	var messages []int64
@@ -408,7 +408,7 @@ const (
 // and returns the number of lessons. Users never mark ordinary ham, but the model needs it. The
 // leader calls it periodically.
 func (s *Store) LearnKept(ctx context.Context) (int, error) {
-	if s.engine.Level() < 3 {
+	if s.engine.Level() < filterLevel {
 		return 0, nil
 	}
 	var lessons []SpamLesson

@@ -230,7 +230,7 @@ func foldModel(t *engine.Tx, account int64) error {
 // dropModel deletes an account's model, training history and queued lessons. Account 0 selects the
 // server-wide model.
 func dropModel(t *engine.Tx, account int64) error {
-	if t.Level < 3 {
+	if t.Level < filterLevel {
 		return nil
 	}
 	return t.DeleteRows("account_id", account,

@@ -71,7 +71,7 @@ func removeAccount(t *engine.Tx, a directory.AccountRemoved) error {
 	if err := dropSpamPolicy(t, a.Address); err != nil {
 		return err
 	}
-	if t.Level >= 6 {
+	if t.Level >= personalLevel {
 		if _, err := t.DB.Exec("DELETE FROM spam_share WHERE account_id = ?", a.ID); err != nil {
 			return err
 		}

@@ -105,7 +105,7 @@ func applySetSpamPolicy(t *engine.Tx, p SpamPolicy) (any, error) {
 
 // dropSpamPolicy deletes the policy of a removed account or domain.
 func dropSpamPolicy(t *engine.Tx, scope string) error {
-	if t.Level < 3 {
+	if t.Level < filterLevel {
 		return nil
 	}
 	_, err := t.DB.Exec("DELETE FROM spam_policy WHERE scope = ?", scope)

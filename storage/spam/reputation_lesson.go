@@ -43,7 +43,7 @@ func learnReputation(t *engine.Tx, l LearnedItem) error {
 		`SELECT text FROM spam_reason WHERE message_id = ? AND account_id = ?
 		AND (name = ? OR name = ? AND ?)`,
 		func(st *sqlite.Stmt) { text = st.ColumnText(0) },
-		id, l.Account, ReasonProven, ReasonSigned, t.Level >= 6)
+		id, l.Account, ReasonProven, ReasonSigned, t.Level >= personalLevel)
 	if err != nil || !proven {
 		return err
 	}
@@ -65,7 +65,7 @@ func learnReputation(t *engine.Tx, l LearnedItem) error {
 // repeatsVerdict reports whether a message's first lesson calls spam what the filter has put into Junk.
 // Clients set that keyword by themselves.
 func repeatsVerdict(t *engine.Tx, l LearnedItem, message int64) (bool, error) {
-	if t.Level < 12 || !l.Unwanted {
+	if t.Level < repeatedVerdictLevel || !l.Unwanted {
 		return false, nil
 	}
 	return t.DB.Row(`SELECT 1 FROM spam_verdict WHERE message_id = ?1 AND account_id = ?2 AND action = 'junk'

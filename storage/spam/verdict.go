@@ -85,7 +85,7 @@ func KeepVerdicts(t *engine.Tx, message int64, accounts []int64, verdicts []Spam
 
 // dropVerdicts deletes the verdicts on a garbage-collected message.
 func dropVerdicts(t *engine.Tx, gone engine.Collected) error {
-	if t.Level < 3 {
+	if t.Level < filterLevel {
 		return nil
 	}
 	for _, table := range [...]string{"spam_verdict", "spam_reason"} {

@@ -116,6 +116,9 @@ func applyRestoreDatabase(t *engine.Tx, b restoreDatabase) (any, error) {
 	return nil, engine.Emit(t, removal.DatabaseRestored{})
 }
 
+// From heldOwnerLevel on, a legal hold keeps the grant of a database's owner.
+const heldOwnerLevel = 9
+
 func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {
 	op := "grant on database " + engine.Quote(b.Name)
 	id, err := liveDatabase(t, op, b.Name)
@@ -126,7 +129,7 @@ func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if t.Level >= 9 && database.Privilege(b.Privilege) < database.PrivilegeOwn {
+	if t.Level >= heldOwnerLevel && database.Privilege(b.Privilege) < database.PrivilegeOwn {
 		err := t.RefuseIf(engine.Fail(op, engine.KindDenied,
 			b.Address+" owns it and is under a legal hold; release the hold first"),
 			`SELECT 1 FROM database_grant JOIN legal_hold USING (account_id) JOIN database ON id = database_id

@@ -116,13 +116,16 @@ func New(e *engine.Engine, cfg Config) *Store {
 // SQLEngine returns the engine that executes statements. It is for Trivet's own packages, and may change.
 func (s *Store) SQLEngine() *database.Engine { return s.executor }
 
+// From eraseGrantedLevel on, erasure includes the dropped databases that an account owns by a grant.
+const eraseGrantedLevel = 7
+
 // eraseDatabases marks an erased account's dropped databases for the next purge. It refuses the
 // erasure while the account owns a live database, which may still be in use.
 func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	err := t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
 		"it owns databases; drop them first, or hand them over with 'trivet database set NAME --owner ADDRESS'"),
 		"SELECT 1 FROM database WHERE owner_id = ? AND dropped = 0", e.Account)
-	if err == nil && t.Level >= 7 { // databases of removed sites are owned only by a grant
+	if err == nil && t.Level >= eraseGrantedLevel { // databases of removed sites are owned only by a grant
 		_, err = t.DB.Exec(`UPDATE database SET owner_id = ?1 WHERE dropped AND owner_id = 0
 			AND id IN (SELECT database_id FROM database_grant WHERE privilege = ?2
 			GROUP BY 1 HAVING count(*) = 1 AND min(account_id) = ?1)`,

@@ -200,6 +200,9 @@ func (s *Store) Grant(ctx context.Context, database int64, role Role, grants []G
 	return s.engine.Decide(ctx, kindGrant, grantAddresses{database, role, grants})
 }
 
+// From replacedGrantLevel on, a grant also replaces that of a removed account.
+const replacedGrantLevel = 11
+
 func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 	t.Note(Wake{b.Database, Configured})
 
@@ -213,7 +216,7 @@ func applyGrant(t *engine.Tx, b grantAddresses) (any, error) {
 
 	keepSuspended := b.Role == Receive && t.Level >= withdrawLevel
 	err := revoke(t, keepSuspended)
-	if err == nil && t.Level >= 11 { // a replaced grant must not return with its removed account
+	if err == nil && t.Level >= replacedGrantLevel { // a replaced grant must not return with its removed account
 		err = removal.ReplayOn(t, "sqlmail_grant", b.Database, func(t *engine.Tx) error { return revoke(t, false) })
 	}
 

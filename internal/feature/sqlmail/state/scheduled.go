@@ -113,9 +113,12 @@ func holdOverdue(t *engine.Tx, r removal.Restored) error {
 	return err
 }
 
+// From eraseRequestsLevel on, erasure removes an address from scheduled queries.
+const eraseRequestsLevel = 11
+
 // eraseFromRequests removes an erased address, with its name, from the address fields of requests.
 func eraseFromRequests(t *engine.Tx, e directory.Erased) error {
-	if t.Level < 11 {
+	if t.Level < eraseRequestsLevel {
 		return nil
 	}
 	var updates [][]any

@@ -79,9 +79,12 @@ var (
 	kindAddPaused = engine.Declare(&commands, 731, applyAddPaused).Since(11, 12)
 )
 
+// From eraseEventsLevel on, erasure blanks an address in events.
+const eraseEventsLevel = 11
+
 // eraseAddress blanks the logged and the waiting events about mail from or to an erased address.
 func eraseAddress(t *engine.Tx, e directory.Erased) error {
-	if t.Level < 11 {
+	if t.Level < eraseEventsLevel {
 		return nil
 	}
 	const blank = `data = json_replace(data, '$.trace', '', '$.sender', '', '$.from', '', '$.subject', '',
