@@ -69,10 +69,7 @@ func releaseWhenIdle() {
 }
 
 // releaseStartup gives back the memory that only the start of the process needed.
-var releaseStartup = sync.OnceFunc(func() {
-	debug.FreeOSMemory()
-	unmapProgram()
-})
+var releaseStartup = sync.OnceFunc(debug.FreeOSMemory)
 
 func readMetric(name string) uint64 {
 	sample := []metrics.Sample{{Name: name}}

@@ -3,5 +3,3 @@
 package main
 
 func slackenTimers() {}
-
-func unmapProgram() {}

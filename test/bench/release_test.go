@@ -28,10 +28,8 @@ func deliveriesBesideRelease(t *testing.T, release string) {
 	ours, theirs := trivetMailPeer(t, "", 1), trivetMailPeer(t, release, 1)
 	ours.messages, theirs.messages = 1000, 1000
 	memory := func(when string) {
-		for _, field := range []string{"Rss", "Anonymous"} {
-			our, their := ours.memory(field), theirs.memory(field)
-			fmt.Printf("| %s %s, MiB | %.0f | %.0f | %.2f | | |\n", field, when, our, their, our/their)
-		}
+		our, their := ours.memory("Anonymous"), theirs.memory("Anonymous")
+		fmt.Printf("| anonymous memory %s, MiB | %.0f | %.0f | %.2f | | |\n", when, our, their, our/their)
 	}
 	memory("before any mail")
 	for _, connections := range concurrency {
