@@ -112,7 +112,7 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 		if err != nil {
 			return err
 		}
-		features, err = Extract(nil, *key, m.Header, m.Raw, m.Structure)
+		features, err = extract(nil, *key, m)
 		return err
 	}
 	return func(to Recipient) (Opinion, error) {

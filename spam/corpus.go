@@ -45,7 +45,7 @@ func sketchOf(raw []byte, root *message.Part) (s sketch) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
 	x.raw, x.text = slices.Grow(x.raw[:0], maxEncoded), x.text[:0]
-	x.part(bytes.NewReader(raw), root, new(int))
+	x.part(&Message{Raw: bytes.NewReader(raw)}, root, new(int))
 	x.take(nil)
 	var first, second []byte
 	eachToken(x.text, func(third []byte) bool {

@@ -203,14 +203,19 @@ func (x *extractor) keyed(key Key) {
 
 // Extract appends to dst the features of a message, read from raw, whose structure is m.
 func Extract(dst Features, key Key, header []byte, raw io.ReaderAt, m *message.Message) (Features, error) {
+	return extract(dst, key, &Message{Header: header, Raw: raw, Structure: m})
+}
+
+func extract(dst Features, key Key, m *Message) (Features, error) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
 	x.keyed(key)
-	header = withoutOurs(header[:min(len(header), maxHeader)])
+	header := withoutOurs(m.Header[:min(len(m.Header), maxHeader)])
 	if cap(x.raw) < maxEncoded {
 		x.raw = make([]byte, maxEncoded)
 	}
-	n, err := raw.ReadAt(x.raw[:max(0, min(m.Size-m.HeaderSize, maxRaw))], m.HeaderSize)
+	bodySize := m.Structure.Size - m.Structure.HeaderSize
+	n, err := m.Raw.ReadAt(x.raw[:max(0, min(bodySize, maxRaw))], m.Structure.HeaderSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		x.take(nil)
 		return dst, err
@@ -219,7 +224,7 @@ func Extract(dst Features, key Key, header []byte, raw io.ReaderAt, m *message.M
 	x.grams(kindRaw, header[:min(len(header), maxRaw)])
 	x.grams(kindRaw, x.raw[:n])
 	x.text = x.text[:0]
-	x.part(raw, m.Root, new(int))
+	x.part(m, m.Structure.Root, new(int))
 	x.grams(kindText, x.text)
 	x.words(x.text)
 	x.links(x.text)
@@ -313,7 +318,7 @@ var inToken = func() (set [256]bool) {
 }()
 
 // part adds the structural features of a MIME part and its children, and collects their text.
-func (x *extractor) part(r io.ReaderAt, p *message.Part, count *int) {
+func (x *extractor) part(m *Message, p *message.Part, count *int) {
 	if *count++; *count > maxParts {
 		return
 	}
@@ -325,16 +330,16 @@ func (x *extractor) part(r io.ReaderAt, p *message.Part, count *int) {
 		}
 	}
 	for _, child := range p.Children {
-		x.part(r, child, count)
+		x.part(m, child, count)
 	}
 	if p.Type == "text" && len(x.text) < maxReadOut {
-		x.readOut(r, p)
+		x.readOut(m, p)
 	}
 }
 
 // readOut appends the readable text of a part.
-func (x *extractor) readOut(r io.ReaderAt, p *message.Part) {
-	text := decoded.Open(r, p, maxEncoded)
+func (x *extractor) readOut(m *Message, p *message.Part) {
+	text := m.Texts.Open(m.Raw, p, maxEncoded)
 	room := maxReadOut - len(x.text)
 	if p.Subtype != "html" {
 		n, _ := io.ReadFull(text, x.raw[:room])
@@ -343,7 +348,7 @@ func (x *extractor) readOut(r io.ReaderAt, p *message.Part) {
 	}
 	n, _ := io.ReadFull(text, x.raw[:maxEncoded])
 	x.links(x.raw[:n])
-	readable, known := decoded.Readable(r, p)
+	readable, known := m.Texts.Readable(p)
 	if !known {
 		readable = message.TextFromHTML(bytes.NewReader(x.raw[:n]), room)
 	}

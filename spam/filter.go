@@ -99,9 +99,10 @@ func (f *Filter) Judge(ctx context.Context, m *Message) []Verdict {
 	policies := f.policies(ctx, m)
 	found := &findings{filter: f, message: m, scored: slices.ContainsFunc(policies, func(p Policy) bool { return !p.Off })}
 
-	texts := decoded.NewCache(m.Raw)
-	defer texts.Release()
-	m = m.withRaw(texts)
+	m = new(*m) // the caller's message stays as it is
+	m.Texts = decoded.NewCache()
+	defer m.Texts.Release()
+
 	found.gather(ctx, m)
 
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(f.Time, DefaultTime))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/spam/decoded"
 	"trivet/storage/message"
 )
 
@@ -36,6 +37,9 @@ type Message struct {
 	Recipients []Recipient
 	// Trial marks a dry run. Checks record nothing, and contact no service that would.
 	Trial bool
+
+	// Texts lets the checks share the decoded text. [Filter.Judge] sets it; other callers leave it nil.
+	Texts *decoded.Cache
 }
 
 // Authentication holds the sender authentication results, with the values of RFC 8601.
@@ -74,13 +78,6 @@ func (m *Message) Sender() string {
 		return strings.ToLower(m.Author[0].Addr())
 	}
 	return strings.ToLower(m.MailFrom)
-}
-
-// withRaw returns a copy of m whose bytes are read from raw.
-func (m *Message) withRaw(raw io.ReaderAt) *Message {
-	copied := *m
-	copied.Raw = raw
-	return &copied
 }
 
 // Field returns the unfolded value of the first header field with a name, or "".

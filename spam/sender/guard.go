@@ -79,7 +79,7 @@ func (g *Guard) Check(ctx context.Context, m *spam.Message) ([]spam.Reason, erro
 	settings, err := g.Host.Settings(ctx)
 	names, nameErr := g.Host.Names(ctx)
 	domains, domainErr := g.Host.Domains(ctx)
-	lists, body := g.Host.lists(ctx), threat.ReadBody(m.Structure.Root, m.Raw)
+	lists, body := g.Host.lists(ctx), threat.BodyOf(m)
 	body.Links = lists.WithoutCountedClicks(m, body.Links)
 	links := body.Links
 	local := !m.IP.IsValid() || within(m.IP, settings.Local)
@@ -300,7 +300,7 @@ func (g *Guard) Learn(ctx context.Context, m *spam.Message, unwanted, relabelled
 		good, bad = bad, good
 	}
 	lists := g.Host.lists(ctx)
-	links := lists.WithoutCountedClicks(m, threat.ReadBody(m.Structure.Root, m.Raw).Links)
+	links := lists.WithoutCountedClicks(m, threat.BodyOf(m).Links)
 	for _, who := range named(m, lists, linkHosts(links, lists), within(m.IP, settings.Local)) {
 		if m.Domain == "" || who.Kind == storage.ReputationNetwork || who.Kind == storage.ReputationURLHost {
 			g.Ledger.count(who.Kind, who.Name, good, bad)

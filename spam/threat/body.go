@@ -3,6 +3,8 @@ package threat
 import (
 	"io"
 
+	"trivet/internal/spam/decoded"
+	"trivet/spam"
 	"trivet/storage/message"
 )
 
@@ -19,8 +21,13 @@ type Body struct {
 
 // ReadBody extracts the links and visible text of a message whose bytes are in raw. If the text has
 // no links, it also decodes QR codes, which phishers use to hide a link from filters.
-func ReadBody(root *message.Part, raw io.ReaderAt) Body {
-	c := collect(root, raw)
+func ReadBody(root *message.Part, raw io.ReaderAt) Body { return readBody(root, raw, nil) }
+
+// BodyOf is like [ReadBody], and shares the decoded text with the other checks of the message.
+func BodyOf(m *spam.Message) Body { return readBody(m.Structure.Root, m.Raw, m.Texts) }
+
+func readBody(root *message.Part, raw io.ReaderAt, texts *decoded.Cache) Body {
+	c := collect(root, raw, texts)
 	if len(c.links) == 0 {
 		c.codes(root, raw)
 	}

@@ -46,9 +46,9 @@ func (l Link) Claimed() string { return claimed(l.Text) }
 
 // Links returns the links in a message's text and HTML parts, in order. raw holds the message's
 // bytes.
-func Links(root *message.Part, raw io.ReaderAt) []Link { return collect(root, raw).links }
+func Links(root *message.Part, raw io.ReaderAt) []Link { return collect(root, raw, nil).links }
 
-func collect(root *message.Part, raw io.ReaderAt) *collector {
+func collect(root *message.Part, raw io.ReaderAt, texts *decoded.Cache) *collector {
 	c := &collector{budget: maxTextBytes}
 	parts := 0
 	root.Walk(func(p *message.Part) bool {
@@ -58,12 +58,12 @@ func collect(root *message.Part, raw io.ReaderAt) *collector {
 		if parts++; parts > maxTextParts {
 			return false
 		}
-		text := &io.LimitedReader{R: decoded.Open(raw, p, p.BodySize), N: c.budget}
+		text := &io.LimitedReader{R: texts.Open(raw, p, p.BodySize), N: c.budget}
 		if p.Subtype == "html" {
 			readable := htmltext.NewWriter(decoded.MaxReadable)
 			c.html(text, readable)
 			if text.N > 0 && len(c.links) < MaxLinks { // no limit has cut the part short
-				decoded.KeepReadable(raw, p, readable.String())
+				texts.KeepReadable(p, readable.String())
 			}
 		} else {
 			c.plain(text, p.Subtype == "calendar")

@@ -1,5 +1,4 @@
 // Package decoded decodes the text parts of a message once for all checks and the classifier.
-// Its functions take any reader of a message, and share their work if that reader is a [Cache].
 package decoded
 
 import (
@@ -17,10 +16,8 @@ const (
 	maxCached   = 64 << 10 // a cache that has this much text takes no further part
 )
 
-// Cache reads a message, and keeps the text of its small parts. It is safe for concurrent use.
+// Cache keeps the text of a message's small parts. It is safe for concurrent use. A nil cache keeps nothing.
 type Cache struct {
-	io.ReaderAt
-
 	mu     sync.Mutex
 	buffer *bytes.Buffer // holds the text of all parts; nil after Release
 	parts  map[*message.Part]part
@@ -34,12 +31,12 @@ type part struct {
 
 var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// NewCache returns a cache for the message in raw. The caller must release it.
-func NewCache(raw io.ReaderAt) *Cache {
-	return &Cache{ReaderAt: raw, buffer: buffers.Get().(*bytes.Buffer), parts: map[*message.Part]part{}}
+// NewCache returns a cache for one message. The caller must release it.
+func NewCache() *Cache {
+	return &Cache{buffer: buffers.Get().(*bytes.Buffer), parts: map[*message.Part]part{}}
 }
 
-// Release empties the cache for good. The readers that [Open] has returned become invalid.
+// Release empties the cache for good. The readers that [Cache.Open] has returned become invalid.
 func (c *Cache) Release() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -49,9 +46,9 @@ func (c *Cache) Release() {
 }
 
 // Open returns the text in UTF-8 of the first limit encoded bytes of a part.
-func Open(raw io.ReaderAt, p *message.Part, limit int64) io.Reader {
-	if c, ok := raw.(*Cache); ok && p.BodySize <= min(limit, MaxPart) {
-		if text, cached := c.text(p); cached {
+func (c *Cache) Open(raw io.ReaderAt, p *message.Part, limit int64) io.Reader {
+	if c != nil && p.BodySize <= min(limit, MaxPart) {
+		if text, cached := c.text(raw, p); cached {
 			return bytes.NewReader(text)
 		}
 	}
@@ -63,14 +60,14 @@ func decode(raw io.ReaderAt, p *message.Part, limit int64) io.Reader {
 }
 
 // text returns the whole text of a part, unless it does not fit or cannot be read.
-func (c *Cache) text(p *message.Part) (text []byte, cached bool) {
+func (c *Cache) text(raw io.ReaderAt, p *message.Part) (text []byte, cached bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if found, ok := c.parts[p]; ok || c.buffer == nil || c.buffer.Len() >= maxCached {
 		return found.text, ok
 	}
 	start := c.buffer.Len()
-	n, err := c.buffer.ReadFrom(io.LimitReader(decode(c.ReaderAt, p, p.BodySize), MaxPart+1))
+	n, err := c.buffer.ReadFrom(io.LimitReader(decode(raw, p, p.BodySize), MaxPart+1))
 	if err != nil || n > MaxPart {
 		return nil, false
 	}
@@ -81,9 +78,8 @@ func (c *Cache) text(p *message.Part) (text []byte, cached bool) {
 
 // KeepReadable stores the result of [message.TextFromHTML] for a whole part and the limit
 // MaxReadable, if the part is cached.
-func KeepReadable(raw io.ReaderAt, p *message.Part, readable string) {
-	c, ok := raw.(*Cache)
-	if !ok {
+func (c *Cache) KeepReadable(p *message.Part, readable string) {
+	if c == nil {
 		return
 	}
 	c.mu.Lock()
@@ -93,10 +89,9 @@ func KeepReadable(raw io.ReaderAt, p *message.Part, readable string) {
 	}
 }
 
-// Readable returns the text that [KeepReadable] has stored for a part.
-func Readable(raw io.ReaderAt, p *message.Part) (readable string, known bool) {
-	c, ok := raw.(*Cache)
-	if !ok {
+// Readable returns the text that [Cache.KeepReadable] has stored for a part.
+func (c *Cache) Readable(p *message.Part) (readable string, known bool) {
+	if c == nil {
 		return "", false
 	}
 	c.mu.Lock()

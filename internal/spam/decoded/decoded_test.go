@@ -37,17 +37,17 @@ func TestOnlySmallPartsAreShared(t *testing.T) {
 				t.Fatal(err)
 			}
 			raw := &counting{Reader: strings.NewReader(header + c.body)}
-			cache := NewCache(raw)
+			cache := NewCache()
 			read := func() {
 				t.Helper()
-				if got, err := io.ReadAll(Open(cache, m.Root, m.Size)); err != nil || string(got) != c.want {
+				if got, err := io.ReadAll(cache.Open(raw, m.Root, m.Size)); err != nil || string(got) != c.want {
 					t.Errorf("read %d bytes, want %d: %v", len(got), len(c.want), err)
 				}
 			}
 			read()
 			read()
-			KeepReadable(cache, m.Root, "text")
-			_, known := Readable(cache, m.Root)
+			cache.KeepReadable(m.Root, "text")
+			_, known := cache.Readable(m.Root)
 			if once := raw.bytes == len(c.body); once != c.shared || known != c.shared {
 				t.Errorf("read %d bytes for a body of %d; readable text kept: %v", raw.bytes, len(c.body), known)
 			}

@@ -1,4 +1,4 @@
-package threat
+package spam_test
 
 import (
 	"reflect"
@@ -8,29 +8,13 @@ import (
 
 	"trivet/internal/spam/decoded"
 	"trivet/spam"
+	"trivet/spam/threat"
 	"trivet/storage/message"
 )
 
-func FuzzAppendVisible(f *testing.F) {
-	f.Add(" \r\n a\x00b  ", "\t\xa0c !")
-	f.Add("a", " ")
-	f.Add(strings.Repeat("a", MaxBodyText-1), "  b")
-	f.Fuzz(func(t *testing.T, first, second string) {
-		var want []byte
-		for _, c := range []byte(first + second) {
-			if c > ' ' || len(want) > 0 && want[len(want)-1] != ' ' {
-				want = append(want, max(c, ' '))
-			}
-		}
-		want = want[:min(len(want), MaxBodyText)]
-		if got := appendVisible(appendVisible(nil, []byte(first)), []byte(second)); !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	})
-}
-
 // FuzzSharedText checks that links, text and features are the same with and without a cache.
 func FuzzSharedText(f *testing.F) {
+	const maxTextBytes = 1 << 20 // as in package threat
 	const (
 		html = "Content-Type: text/html; charset=utf-8\r\n\r\n"
 		page = `<title>T</title><p style="display:none">Caf&eacute; <a href="http://a.example/">€ 5</a>` +
@@ -44,7 +28,7 @@ func FuzzSharedText(f *testing.F) {
 		html + page,
 		html + strings.Repeat(page, 300),
 		html + strings.Repeat("<i></i>", decoded.MaxPart/7+1) + page,
-		html + strings.Repeat("<a href=//c.example></a>", MaxLinks+1) + page,
+		html + strings.Repeat("<a href=//c.example></a>", threat.MaxLinks+1) + page,
 		"Content-Transfer-Encoding: quoted-printable\r\n" + html + "<b>caf=C3=\r\n=A9</b>",
 		alternatives(strings.Repeat("a", maxTextBytes-20), page),
 		alternatives(strings.Repeat("a", decoded.MaxReadable-10), strings.Repeat("€", 10)),
@@ -58,16 +42,16 @@ func FuzzSharedText(f *testing.F) {
 			t.Fatal(err)
 		}
 		raw, header := strings.NewReader(text), []byte(text[:m.HeaderSize])
-		cache := decoded.NewCache(raw)
-		defer cache.Release()
-		if got, want := ReadBody(m.Root, cache), ReadBody(m.Root, raw); !reflect.DeepEqual(got, want) {
+		shared := &spam.Message{Header: header, Raw: raw, Structure: m, Texts: decoded.NewCache()}
+		defer shared.Texts.Release()
+		if got, want := threat.BodyOf(shared), threat.ReadBody(m.Root, raw); !reflect.DeepEqual(got, want) {
 			t.Errorf("body %+v, want %+v", got, want)
 		}
 		want, err := spam.Extract(nil, spam.Key{1}, header, raw, m)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := spam.Extract(nil, spam.Key{1}, header, cache, m)
+		got, err := spam.ExtractShared(nil, spam.Key{1}, shared)
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%d features differ from the %d without a cache: %v", len(got), len(want), err)
 		}

@@ -1,0 +1,3 @@
+package spam
+
+var ExtractShared = extract
