@@ -14,7 +14,6 @@ import (
 	"golang.org/x/net/idna"
 	"golang.org/x/sync/singleflight"
 
-	"trivet/internal/base/overlap"
 	"trivet/internal/base/textutil"
 )
 
@@ -128,7 +127,6 @@ func (r *Resolver) askOnce(ctx context.Context, q question) (*answer, error) {
 	if err := r.check(); err != nil {
 		return nil, failure(q.name, "", err)
 	}
-	overlap.Waiting(ctx)
 	flight := r.flight.DoChan(q.key(), func() (any, error) {
 		if a := r.cache.get(q); a != nil { // cached since the caller looked
 			return a, nil

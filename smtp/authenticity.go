@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"trivet/dns"
-	"trivet/internal/base/overlap"
 	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dkim"
@@ -119,10 +117,7 @@ func (e *Evidence) gather(ctx context.Context, r Resolver, policies dmarc.Resolv
 	a.authors = len(e.from)
 	e.bodies.Finish()
 	checks := slices.Concat(e.policyLookups(policies), a.originChecks(r, now), e.signatureChecks(r, a))
-	if _, announces := r.(*dns.Resolver); !announces { // others do not announce their waits
-		checks = slices.Insert(checks, 0, overlap.Waiting)
-	}
-	overlap.Run(ctx, checks...)
+	runConcurrently(ctx, checks)
 	if o.MailFrom == "" {
 		a.SPF = a.Helo // RFC 7208 section 2.4
 	}
@@ -130,7 +125,7 @@ func (e *Evidence) gather(ctx context.Context, r Resolver, policies dmarc.Resolv
 }
 
 // policyLookups returns the tasks that set e.policies.
-func (e *Evidence) policyLookups(r dmarc.Resolver) (tasks []overlap.Task) {
+func (e *Evidence) policyLookups(r dmarc.Resolver) (tasks []lookupTask) {
 	e.policies = make([]dmarc.Verdict, len(e.from))
 	for i, domain := range e.from {
 		tasks = append(tasks, func(ctx context.Context) { e.policies[i] = dmarc.Discover(ctx, r, domain) })
@@ -139,12 +134,12 @@ func (e *Evidence) policyLookups(r dmarc.Resolver) (tasks []overlap.Task) {
 }
 
 // originChecks returns the checks of the client's address and names, which set their results in a.
-func (a *Authenticity) originChecks(r Resolver, now time.Time) []overlap.Task {
+func (a *Authenticity) originChecks(r Resolver, now time.Time) []lookupTask {
 	check := func(ctx context.Context, from string) spf.Verdict {
 		return spf.Check(ctx, r,
 			spf.Query{IP: a.IP, Helo: a.Origin.Helo, MailFrom: from, Receiver: a.Receiver, Now: now})
 	}
-	checks := []overlap.Task{
+	checks := []lookupTask{
 		func(ctx context.Context) { a.Reverse = reverseName(ctx, r, a.IP) },
 		func(ctx context.Context) { a.Helo = check(ctx, "") },
 	}
@@ -155,11 +150,11 @@ func (a *Authenticity) originChecks(r Resolver, now time.Time) []overlap.Task {
 }
 
 // signatureChecks is like originChecks for DKIM and ARC.
-func (e *Evidence) signatureChecks(r Resolver, a *Authenticity) []overlap.Task {
+func (e *Evidence) signatureChecks(r Resolver, a *Authenticity) []lookupTask {
 	if a.Problem != "" {
 		return nil
 	}
-	checks := []overlap.Task{func(ctx context.Context) { a.DKIM = e.dkim.Verify(ctx, r) }}
+	checks := []lookupTask{func(ctx context.Context) { a.DKIM = e.dkim.Verify(ctx, r) }}
 	if e.arc.Sealed() {
 		checks = append(checks, func(ctx context.Context) { a.ARC = e.arc.Verify(ctx, r) })
 	}

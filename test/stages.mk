@@ -31,7 +31,7 @@ SKIP_DEFERRED = -skip $(call exactly,$(call deferred,[a-z].*,3))
 # that they call, and the tests of node start every part. test-race-all has the other packages.
 SHARING := $(addprefix ./,node node/cluster storage/engine storage/database storage/mailbox storage/search \
 	internal/storage/pages smtp smtp/queue imap pgwire internal/mail hosting backup dns \
-	hosting/priority hosting/proxy web web/keepalive internal/base/memory internal/base/overlap internal/base/work)
+	hosting/priority hosting/proxy web web/keepalive internal/base/memory internal/base/work)
 # These long tests do one thing at a time, or count allocations.
 SEQUENTIAL := ^Test(Scripts|Attacks|(Exactly|Reports)?BesidePostgreSQL|Dump.*|.*AsInNode|URLData|SchedulingModel|Search.*|LargeHTML|EndlessMessages|CostDoesNotGrow|OthersCostNoWork|WorkOfInsert)$$
 # SQLite and its libc are C turned into Go: the detector does not watch their heap, and makes them many
