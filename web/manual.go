@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"trivet/web/internal/docsearch"
 )
 
 // manualPath is the URL path of the manual.
@@ -40,8 +42,8 @@ type manualGroup struct {
 type manual struct {
 	files    fs.FS
 	parts    []manualPart
-	sections []manualSection
-	phrases  map[string]string // see indexedPhrases
+	sections []docsearch.Section
+	index    func() (*docsearch.Index, error) // built for the first search
 }
 
 type manualPart struct {
@@ -61,12 +63,17 @@ type manualPage struct {
 	Text  template.HTML
 	Moved []movedSection
 	Asked string // the search query
-	Found []manualHit
+	Found []docsearch.Hit
+}
+
+// OnlyNear reports whether no hit has all words of the query.
+func (p manualPage) OnlyNear() bool {
+	return !slices.ContainsFunc(p.Found, func(h docsearch.Hit) bool { return h.Complete })
 }
 
 // newManual builds the table of contents and the search index.
 func newManual(files fs.FS) *manual {
-	m := &manual{files: files, phrases: indexedPhrases()}
+	m := &manual{files: files}
 	for _, group := range manualParts {
 		part := manualPart{Label: group.label}
 		for _, name := range group.expand(files) {
@@ -81,6 +88,14 @@ func newManual(files fs.FS) *manual {
 		}
 		m.parts = append(m.parts, part)
 	}
+
+	phrases := indexedPhrases()
+	for i, s := range m.sections {
+		m.sections[i].Keywords = phrases[s.Path]
+		m.sections[i].IsReference = strings.HasPrefix(s.Path, manualPath+"/reference")
+	}
+
+	m.index = sync.OnceValues(func() (*docsearch.Index, error) { return docsearch.New(m.sections) })
 	return m
 }
 
@@ -162,7 +177,11 @@ func (s *Shell) mountManual(files fs.FS) {
 	s.Mount("GET "+manualPath+"/search", Access{}, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		m := load()
 		asked := r.URL.Query().Get("q")
-		return s.Render(w, r, v, View{Title: "manual.search", Page: s.pages.manual, Data: manualPage{Parts: m.parts, Asked: asked, Found: m.search(asked)}})
+		found, err := m.search(asked)
+		if err != nil {
+			return err
+		}
+		return s.Render(w, r, v, View{Title: "manual.search", Page: s.pages.manual, Data: manualPage{Parts: m.parts, Asked: asked, Found: found}})
 	})
 }
 

@@ -4,6 +4,8 @@ import (
 	_ "embed"
 	"slices"
 	"strings"
+
+	"trivet/web/internal/docsearch"
 )
 
 // movedPages maps the former names of pages in howto/ to the current ones.
@@ -39,8 +41,8 @@ func (m *manual) movedFrom(page string) (moved []movedSection) {
 		if !onPage {
 			continue
 		}
-		if i := slices.IndexFunc(m.sections, func(s manualSection) bool { return s.path == current }); i >= 0 {
-			moved = append(moved, movedSection{Anchor: anchor, Path: current, Title: m.sections[i].title})
+		if i := slices.IndexFunc(m.sections, func(s docsearch.Section) bool { return s.Path == current }); i >= 0 {
+			moved = append(moved, movedSection{Anchor: anchor, Path: current, Title: m.sections[i].Title})
 		}
 	}
 	return moved

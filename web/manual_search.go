@@ -1,19 +1,17 @@
 package web
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
 	"regexp"
 	"slices"
 	"strings"
+
+	"trivet/web/internal/docsearch"
 )
 
-const (
-	maxManualHits  = 30  // sections in a search result
-	maxManualWords = 8   // words of a query that are used
-	excerptText    = 220 // bytes in an excerpt
-)
+// maxManualHits limits the sections in a search result.
+const maxManualHits = 20
 
 // manualIndex lists, for sections of the manual, the everyday phrases by which people look for them.
 //
@@ -30,112 +28,58 @@ func indexedPhrases() map[string]string {
 	return all
 }
 
-// manualSection is the text under one heading.
-type manualSection struct {
-	path        string // with the heading's anchor
-	page, title string // titles of the page and of the section
-	text        string // without Markdown syntax
-}
-
-// manualHit is a section that has all words of a search.
-type manualHit struct {
-	Path, Page, Title     string
-	Before, Match, Behind string // an excerpt around the first of the words
-}
-
 var headingLine = regexp.MustCompile(`^(#{1,4}) +(.*)$`)
 
 // plainMarks removes Markdown syntax from searchable text.
-var plainMarks = strings.NewReplacer("`", "", "**", "", "|", " ", "](", " (")
+var plainMarks = strings.NewReplacer("`", "", "**", "", "|", " ")
+
+// linkTarget matches a link, with its text as the group.
+var linkTarget = regexp.MustCompile(`\[([^]]*)]\([^)]*\)`)
 
 // sectionsOf splits a page at its headings.
-func sectionsOf(e manualEntry, text string) []manualSection {
-	all := []manualSection{{path: e.Path, page: e.Title, title: e.Title}}
+func sectionsOf(e manualEntry, text string) []docsearch.Section {
+	all := []docsearch.Section{{Path: e.Path, Page: e.Title, Title: e.Title}}
 	fenced := false
 	for line := range strings.Lines(text) {
 		fenced = fenced != strings.HasPrefix(line, "```")
 		if heading := headingLine.FindStringSubmatch(strings.TrimRight(line, " \r\n")); heading != nil && !fenced {
 			title := plainMarks.Replace(heading[2])
-			all = append(all, manualSection{path: e.Path + "#" + anchor(heading[2]), page: e.Title, title: title})
+			all = append(all, docsearch.Section{Path: e.Path + "#" + anchor(heading[2]), Page: e.Title, Title: title})
 			continue
 		}
-		all[len(all)-1].text += plainMarks.Replace(line)
+		all[len(all)-1].Text += plainMarks.Replace(linkTarget.ReplaceAllString(line, "$1"))
 	}
 	return all
 }
 
-// search returns the sections that contain all words of the query. Those that the index lists for it
-// rank first, and then matches in headings.
-func (m *manual) search(asked string) (found []manualHit) {
-	words := strings.Fields(strings.ToLower(asked))
-	if len(words) == 0 {
-		return nil
+// search returns the sections that fit a question best. One that manualIndex lists for just these words is first.
+func (m *manual) search(question string) ([]docsearch.Hit, error) {
+	index, err := m.index()
+	if err != nil {
+		return nil, err
 	}
-	words = words[:min(len(words), maxManualWords)]
-	query := essence(strings.Join(words, " "))
-	type ranked struct {
-		manualHit
-		score int
+	found, err := index.Search(question, maxManualHits)
+	if err != nil {
+		return nil, err
 	}
-	var all []ranked
-	for _, s := range m.sections {
-		heading, text := strings.ToLower(s.page+" "+s.title), strings.ToLower(s.text)
-		score := 0
-		for _, word := range words {
-			if strings.Contains(heading, word) {
-				score += 2
-			} else if !strings.Contains(text, word) {
-				score = -2 * maxManualWords
-			}
-		}
-		switch fitOf(query, m.phrases[s.path]) {
-		case exactFit:
-			score = 2*maxManualWords + 1
-		case wideFit:
-			score = max(score, 2*len(words)-1) // below a heading that has all words
-		}
-		if score >= 0 {
-			all = append(all, ranked{s.hit(words), score})
-		}
+
+	words := essence(question)
+	at := slices.IndexFunc(found, func(h docsearch.Hit) bool { return fitOf(words, h.Keywords) == exactFit })
+	if at < 0 {
+		return found, nil
 	}
-	slices.SortStableFunc(all, func(a, b ranked) int { return cmp.Compare(b.score, a.score) })
-	for _, r := range all[:min(len(all), maxManualHits)] {
-		found = append(found, r.manualHit)
-	}
-	return found
+
+	found[at].Complete = true
+	return slices.Concat(found[at:at+1], found[:at], found[at+1:]), nil
 }
 
 // find returns the sections that the index lists for a text, for the search across sections.
 func (m *manual) find(_ context.Context, _ *Visit, text string, _ int) (hits []SearchHit, _ error) {
 	query := essence(text)
 	for _, s := range m.sections {
-		if fitOf(query, m.phrases[s.path]) == exactFit {
-			hits = append(hits, SearchHit{Title: s.title, Path: s.path})
+		if fitOf(query, s.Keywords) == exactFit {
+			hits = append(hits, SearchHit{Title: s.Title, Path: s.Path})
 		}
 	}
 	return hits, nil
-}
-
-// hit returns the section as a search result, with an excerpt.
-func (s manualSection) hit(words []string) manualHit {
-	h := manualHit{Path: s.path, Page: s.page, Title: s.title}
-	at, size, lower := 0, 0, strings.ToLower(s.text)
-	for _, word := range words {
-		// Lower-casing can change the length of some characters. The manual has none, and at worst
-		// the excerpt would be cut in the wrong place.
-		if i := strings.Index(lower, word); i >= 0 && i+len(word) <= len(s.text) {
-			at, size = i, len(word)
-			break
-		}
-	}
-	from, to := max(0, at-excerptText/3), min(len(s.text), at+excerptText)
-	// Cut at word boundaries.
-	if i := strings.IndexByte(s.text[from:at], ' '); from > 0 && i >= 0 {
-		from += i + 1
-	}
-	if i := strings.LastIndexByte(s.text[at+size:to], ' '); to < len(s.text) && i >= 0 {
-		to = at + size + i
-	}
-	h.Before, h.Match, h.Behind = s.text[from:at], s.text[at:at+size], s.text[at+size:to]
-	return h
 }

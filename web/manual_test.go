@@ -3,11 +3,23 @@ package web
 import (
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
 	"unicode/utf8"
+
+	"trivet/web/internal/docsearch"
 )
+
+func searchManual(t *testing.T, m *manual, question string) []docsearch.Hit {
+	t.Helper()
+	hits, err := m.search(question)
+	if err != nil {
+		t.Fatalf("%.40q: %v", question, err)
+	}
+	return hits
+}
 
 func TestManualSearch(t *testing.T) {
 	m := newManual(fstest.MapFS{
@@ -16,24 +28,29 @@ func TestManualSearch(t *testing.T) {
 		"reference.md":    {Data: []byte("# Reference\n| `copy` | copies |\n")},
 	})
 	for asked, want := range map[string]string{
-		"copy":                          "/docs#back-up /docs/howto/backup /docs/reference",
-		"COPY back":                     "/docs#back-up /docs/howto/backup",
-		"back":                          "/docs#back-up /docs/howto/backup",
-		"everything get":                "",
-		"heading":                       "/docs/howto/backup",
-		"  ":                            "",
-		strings.Repeat("copy ", 10_000): "/docs#back-up /docs/howto/backup /docs/reference",
+		"copying":                          "/docs#back-up /docs/howto/backup /docs/reference",
+		"everything first":                 "near /docs /docs#back-up",
+		"headings":                         "/docs/howto/backup",
+		`"heading* OR text:(`:              "near /docs/howto/backup",
+		"  ":                               "near",
+		strings.Repeat("heading ", 10_000): "/docs/howto/backup",
 	} {
+		hits := searchManual(t, m, asked)
 		var found []string
-		for _, hit := range m.search(asked) {
+		for _, hit := range hits {
 			found = append(found, hit.Path)
 			excerpt := hit.Before + hit.Match + hit.Behind
-			if !utf8.ValidString(excerpt) || len(excerpt) > 2*excerptText {
-				t.Errorf("%.20q: an excerpt of %d octets: %q", asked, len(excerpt), excerpt)
+			if !utf8.ValidString(excerpt) || hit.Match == "" || len(excerpt) > 400 {
+				t.Errorf("%.20q: got the excerpt %q, want a short one with a match", asked, excerpt)
 			}
 		}
+
+		slices.Sort(found)
+		if (manualPage{Found: hits}).OnlyNear() {
+			found = slices.Insert(found, 0, "near")
+		}
 		if got := strings.Join(found, " "); got != want {
-			t.Errorf("%.20q: %s, not %s", asked, got, want)
+			t.Errorf("%.20q: got %s, want %s", asked, got, want)
 		}
 	}
 	if len(m.parts) != len(manualParts) || m.parts[4].Entries[0].Title != "Back it up" {
@@ -63,6 +80,7 @@ func TestEverydayWordsFindTheManual(t *testing.T) {
 		"reset my password":          "credentials#a-forgotten-password",
 		"out of office":              "addresses#automatic-replies",
 		"Out-of-office reply":        "addresses#automatic-replies",
+		"DKIM key rotation":          "dns#rotate-the-dkim-key",
 		"catchall":                   "addresses#aliases",
 		"add user":                   "accounts#add-an-account",
 		"create a new email account": "accounts#add-an-account",
@@ -70,14 +88,16 @@ func TestEverydayWordsFindTheManual(t *testing.T) {
 		"ssl certificate":            "tls",
 		"continuous backup":          "backup#continuous-backup",
 	} {
-		if found := m.search(asked); len(found) == 0 || found[0].Path != "/docs/howto/"+want {
+		if found := searchManual(t, m, asked); len(found) == 0 || found[0].Path != "/docs/howto/"+want {
 			t.Errorf("%q finds %.40v, not %s", asked, found[:min(len(found), 1)], want)
 		}
 	}
+
+	phrases := indexedPhrases()
 	for _, s := range m.sections {
-		delete(m.phrases, s.path)
+		delete(phrases, s.Path)
 	}
-	for path := range m.phrases {
+	for path := range phrases {
 		t.Errorf("manual_index.txt names %s, which does not exist", path)
 	}
 }

@@ -43,8 +43,8 @@ func TestManualRenders(t *testing.T) {
 			t.Errorf("%s: %s", name, line)
 		}
 		for _, section := range sectionsOf(manualEntry{}, string(source))[1:] {
-			if !strings.Contains(page, ` id="`+section.path[1:]+`"`) {
-				t.Errorf("%s has no anchor %s", name, section.path)
+			if !strings.Contains(page, ` id="`+section.Path[1:]+`"`) {
+				t.Errorf("%s has no anchor %s", name, section.Path)
 			}
 		}
 	}
