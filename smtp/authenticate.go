@@ -99,6 +99,7 @@ func (c *connection) authenticate(arg []byte) *reply {
 	case mechanism == "":
 		return errAuthArgument
 	}
+
 	var response []byte
 	if hasInitial {
 		var ok bool
@@ -106,8 +107,10 @@ func (c *connection) authenticate(arg []byte) *reply {
 			return errAuthBase64
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(c.s.server.ctx, c.limits.authTime())
 	defer cancel()
+
 	exchange, err := c.s.server.cfg.Auth.Start(ctx, mechanism, c.s.channel())
 	if err != nil {
 		return c.s.authReply(err)
@@ -122,6 +125,7 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 		if err != nil {
 			return c.loginFailed(mechanism, err)
 		}
+
 		if done {
 			c.logIn(x.Identity())
 			c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "logged in",
@@ -131,14 +135,17 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 				slog.Bool("tls", c.tls != nil))
 			return authenticated
 		}
+
 		c.out = append(c.out, "334 "...)
 		c.out = base64.StdEncoding.AppendEncode(c.out, challenge)
 		c.out = append(c.out, "\r\n"...)
+
 		line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.s.ends), true)
 		if err != nil {
 			c.refuseLine(err)
 			return nil
 		}
+
 		text, ok := bytes.CutSuffix(line, []byte("\r\n"))
 		switch {
 		case !ok:
@@ -146,6 +153,7 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 		case string(text) == "*":
 			return errAuthCancel
 		}
+
 		if response, ok = decodeResponse(text); !ok {
 			return errAuthBase64
 		}
@@ -183,9 +191,11 @@ func (c *connection) loginFailed(mechanism string, err error) *reply {
 	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "login failed",
 		slog.String("session", c.s.id), slog.String("mechanism", mechanism), slog.String("remote",
 			c.s.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message))
+
 	if errors.Is(err, auth.ErrUnavailable) {
 		return r
 	}
+
 	c.pause(c.limits.AuthDelay)
 	c.logins++
 	if most := c.limits.MaxFailedLogins; most > 0 && c.logins >= most {
@@ -208,6 +218,7 @@ func (s *session) authReply(err error) *reply {
 		return newReply(454, 4, 7, 0, "Too many failed logins, try again in "+
 			throttled.RetryAfter.Round(time.Second).String())
 	}
+
 	for _, known := range authReplies {
 		if errors.Is(err, known.err) {
 			return known.reply

@@ -54,6 +54,7 @@ func NewEvidence() *Evidence {
 		e.arc.Begin(h, &e.bodies)
 		e.from = authorDomains(h)
 	}
+
 	e.splitter.Body = func(p []byte) { e.bodies.Write(p) }
 	return e
 }
@@ -114,10 +115,12 @@ func (e *Evidence) gather(ctx context.Context, r Resolver, policies dmarc.Resolv
 	if problem := e.splitter.Close(); problem != nil {
 		a.Problem = problem.Error()
 	}
+
 	a.authors = len(e.from)
 	e.bodies.Finish()
 	checks := slices.Concat(e.policyLookups(policies), a.originChecks(r, now), e.signatureChecks(r, a))
 	runConcurrently(ctx, checks)
+
 	if o.MailFrom == "" {
 		a.SPF = a.Helo // RFC 7208 section 2.4
 	}
@@ -139,10 +142,12 @@ func (a *Authenticity) originChecks(r Resolver, now time.Time) []lookupTask {
 		return spf.Check(ctx, r,
 			spf.Query{IP: a.IP, Helo: a.Origin.Helo, MailFrom: from, Receiver: a.Receiver, Now: now})
 	}
+
 	checks := []lookupTask{
 		func(ctx context.Context) { a.Reverse = reverseName(ctx, r, a.IP) },
 		func(ctx context.Context) { a.Helo = check(ctx, "") },
 	}
+
 	if a.MailFrom != "" {
 		checks = append(checks, func(ctx context.Context) { a.SPF = check(ctx, a.MailFrom) })
 	}
@@ -154,6 +159,7 @@ func (e *Evidence) signatureChecks(r Resolver, a *Authenticity) []lookupTask {
 	if a.Problem != "" {
 		return nil
 	}
+
 	checks := []lookupTask{func(ctx context.Context) { a.DKIM = e.dkim.Verify(ctx, r) }}
 	if e.arc.Sealed() {
 		checks = append(checks, func(ctx context.Context) { a.ARC = e.arc.Verify(ctx, r) })
@@ -166,6 +172,7 @@ func (e *Evidence) dmarc(ctx context.Context, r Resolver, a *Authenticity) dmarc
 	if len(e.from) == 0 {
 		return dmarc.Evaluate(ctx, r, dmarc.Input{})
 	}
+
 	var strictest dmarc.Verdict
 	for i, policy := range e.policies {
 		v := policy.Check(ctx, r, dmarc.Input{SPF: a.SPF, DKIM: a.DKIM, Sample: rand.IntN(100)})
@@ -183,14 +190,17 @@ func reverseName(ctx context.Context, r Resolver, ip netip.Addr) ReverseName {
 	if !ip.IsValid() {
 		return ReverseName{Result: "permerror"}
 	}
+
 	names, err := r.LookupAddr(ctx, ip.String())
 	if err != nil {
 		return ReverseName{Result: reverseFailure(err)}
 	}
+
 	network := "ip6"
 	if ip.Is4() {
 		network = "ip4"
 	}
+
 	result := "fail"
 	for _, name := range names[:min(len(names), maxReverseNames)] {
 		addresses, err := r.LookupNetIP(ctx, network, name)

@@ -69,6 +69,7 @@ func senders(t testing.TB) fakeDNS {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return fakeDNS{
 		"ptr 127.0.0.1": "localhost.example", "ip4 localhost.example": "127.0.0.1",
 		"txt here.example": "v=spf1 ip4:127.0.0.1 -all", "txt _dmarc.here.example": "v=DMARC1; p=reject",
@@ -85,6 +86,7 @@ func signedFor(t testing.TB, domain, message string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	io.WriteString(s, message)
 	fields, err := s.Fields(testClock())
 	if err != nil {
@@ -100,6 +102,7 @@ func sealedBy(t testing.TB, domain, results, message string) string {
 	split := dkim.Splitter{Begin: func(h dkim.Header) { s.Begin(h, &bodies) }, Body: func(p []byte) { bodies.Write(p) }}
 	io.WriteString(&split, message)
 	split.Close()
+
 	fields, err := s.Fields(testClock())
 	if err != nil {
 		t.Fatal(err)
@@ -112,6 +115,7 @@ func TestSendersAreChecked(t *testing.T) {
 	strict := plain("a@strict.example")
 	relayed := sealedBy(t, "relay.example", "mx.relay.example; dmarc=pass header.from=strict.example", strict)
 	overrides := Overrides{Sealers: []string{"relay.example"}, Policies: map[string]dmarc.Policy{"junk.example": dmarc.PolicyNone, "here.example": dmarc.PolicyReject}}
+
 	tests := []struct {
 		name, sender, message string
 		monitor, local        bool
@@ -145,6 +149,7 @@ func TestSendersAreChecked(t *testing.T) {
 		{name: "sealed as failing", sender: "a@relay.example", local: true, code: "550",
 			message: sealedBy(t, "relay.example", "mx.relay.example; dmarc=fail (dmarc=pass) header.from=strict.example", strict)},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			store := newFakeStore()
@@ -152,11 +157,13 @@ func TestSendersAreChecked(t *testing.T) {
 			if test.local {
 				v.Overrides = func(context.Context) (Overrides, error) { return overrides, nil }
 			}
+
 			_, addr := startServer(t, store, func(c *Config) { c.Verification = v })
 			answer := talk(t, addr, "EHLO c.example\r\nMAIL FROM:<"+test.sender+">\r\nRCPT TO:<alice@example.org>\r\nDATA\r\n"+test.message+".\r\nQUIT\r\n")
 			if got := codes(answer); got != "220 250 250 250 354 "+test.code+" 221" {
 				t.Fatalf("%s\n%s", got, answer)
 			}
+
 			messages := store.delivered()
 			if test.code != "250" {
 				if len(messages) != 0 {
@@ -164,10 +171,12 @@ func TestSendersAreChecked(t *testing.T) {
 				}
 				return
 			}
+
 			field := resultsOf(t, messages[0].data)
 			if messages[0].junk != test.junk || !strings.HasSuffix(messages[0].data, test.message) {
 				t.Errorf("junk %v\n%s", messages[0].junk, messages[0].data)
 			}
+
 			for _, want := range test.want {
 				if !strings.Contains(field, want) {
 					t.Errorf("no %q in\n%s", want, field)
@@ -188,6 +197,7 @@ func resultsOf(t *testing.T, data string) string {
 			ours = append(ours, string(f))
 		}
 	}
+
 	if len(ours) != 1 {
 		t.Fatalf("%d fields:\n%s", len(ours), data)
 	}
@@ -228,15 +238,18 @@ func TestForgedResultsAreRemoved(t *testing.T) {
 		"Authentication-Results: other-node.example.org; spf=pass\r\n",
 		"Authentication-Results: example.org(comment); spf=pass\r\n",
 	}
+
 	for _, f := range forged {
 		for name, header := range map[string]string{"first": f + others, "last": others + f, "twice": f + others + f} {
 			store := newFakeStore()
 			_, addr := startServer(t, store, func(c *Config) { c.Verification = &Verification{Resolver: senders(t)} })
 			talk(t, addr, opening+header+"From: a@none.example\r\n\r\nbody\r\n.\r\nQUIT\r\n")
+
 			messages := store.delivered()
 			if len(messages) != 1 {
 				t.Fatalf("%s %q: %d messages", name, f, len(messages))
 			}
+
 			resultsOf(t, messages[0].data)
 			if !strings.HasSuffix(messages[0].data, "\r\n"+others+"From: a@none.example\r\n\r\nbody\r\n") {
 				t.Errorf("%s %q:\n%s", name, f, messages[0].data)
@@ -261,6 +274,7 @@ func TestChecksHaveADeadline(t *testing.T) {
 		c.Verification = &Verification{Resolver: stuck{}, Time: 20 * time.Millisecond, Limit: 1,
 			Observe: func(a *Authenticity, d Decision) { mu.Lock(); defer mu.Unlock(); observed = append(observed, a) }}
 	})
+
 	var all sync.WaitGroup
 	for i := range 5 {
 		all.Go(func() {
@@ -270,6 +284,7 @@ func TestChecksHaveADeadline(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	if len(observed) != 5 || observed[0].SPF.Result != spf.TempError || observed[0].DMARC.Result != dmarc.TempError {
 		t.Errorf("%d observed: %+v", len(observed), observed[0])
@@ -283,9 +298,11 @@ func TestForwardedMailIsSealed(t *testing.T) {
 	h.giveKey(t, "example.org")
 	keys, err := h.store.DKIMKeys(t.Context(), "example.org")
 	h.must(err)
+
 	for _, k := range keys {
 		dns["txt "+k.Name()] = k.Record()
 	}
+
 	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 	for sets, message := range []string{
 		"From: a@strict.example\r\n\r\nHello\r\n",
@@ -296,8 +313,10 @@ func TestForwardedMailIsSealed(t *testing.T) {
 		if len(queue) != sets+1 {
 			t.Fatalf("%d queued", len(queue))
 		}
+
 		e := NewEvidence()
 		io.WriteString(e, h.body(t, queue[sets]))
+
 		a := e.Examine(t.Context(), dns, Origin{}, testClock())
 		if a.ARC.Status != arc.Pass || len(a.ARC.Domains) != sets+1 || a.ARC.Domains[sets] != "example.org" ||
 			!strings.Contains(a.ARC.Results[sets], "dmarc=pass (p=reject) header.from=strict.example") {
@@ -317,11 +336,13 @@ func TestReportsArePassedOn(t *testing.T) {
 			passed = append(passed, string(text))
 		}
 	})
+
 	report := "From: a@here.example\r\nSubject: report  domain: example.org\r\n\r\nx\r\n"
 	good := strings.Replace(report, "  ", " ", 1)
 	for _, message := range []string{good, report, strings.Replace(good, "here.example", "none.example", 1), strings.Replace(good, "report domain", "hello", 1)} {
 		talk(t, addr, "EHLO c.example\r\nMAIL FROM:<a@here.example>\r\nRCPT TO:<alice@example.org>\r\nDATA\r\n"+message+".\r\nQUIT\r\n")
 	}
+
 	if len(store.delivered()) != 4 || len(passed) != 1 || passed[0] != good {
 		t.Errorf("%q", passed)
 	}

@@ -22,6 +22,7 @@ func (a *Authenticity) Results() []string {
 		}
 		out = append(out, spfResult(a.Helo, "helo", a.Origin.Helo))
 	}
+
 	out = append(out, a.dkimResults()...)
 	if a.ARC.Status != arc.None {
 		out = append(out, a.arcResult())
@@ -41,6 +42,7 @@ func (a *Authenticity) dkimResults() []string {
 	if len(a.DKIM) == 0 {
 		return []string{"dkim=none"}
 	}
+
 	var out []string
 	for _, s := range a.DKIM {
 		note := s.Reason
@@ -50,6 +52,7 @@ func (a *Authenticity) dkimResults() []string {
 		if s.Testing {
 			note += ", test mode"
 		}
+
 		line := "dkim=" + string(s.Status) + comment(note)
 		for _, property := range [][2]string{{"header.d", s.Domain}, {"header.s", s.Selector}, {"header.a", string(s.Algorithm)}, {"header.b", s.Signature}} {
 			if property[1] != "" {
@@ -66,10 +69,12 @@ func (a *Authenticity) arcResult() string {
 	if a.ARC.Status == arc.Pass {
 		note = fmt.Sprintf("i=%d, sealed by %s", len(a.ARC.Domains), a.ARC.Domains[len(a.ARC.Domains)-1])
 	}
+
 	status := a.ARC.Status
 	if status == arc.TempError {
 		status = arc.Fail // RFC 8617 section 10.1 defines no temporary error
 	}
+
 	line := "arc=" + string(status) + comment(note)
 	if a.IP.IsValid() {
 		line += " smtp.remote-ip=" + propertyValue(a.IP.String())
@@ -82,6 +87,7 @@ func (a *Authenticity) dmarcResult() string {
 	if a.DMARC.Record != nil && a.DMARC.Result != dmarc.Fail {
 		note = "p=" + string(a.DMARC.Policy)
 	}
+
 	line := "dmarc=" + string(a.DMARC.Result) + comment(note)
 	if a.DMARC.Domain != "" {
 		line += " header.from=" + propertyValue(a.DMARC.Domain)
@@ -97,6 +103,7 @@ func comment(text string) string {
 	if text == "" {
 		return ""
 	}
+
 	text = strings.Map(func(r rune) rune {
 		switch {
 		case r < ' ' || r > '~':
@@ -106,6 +113,7 @@ func comment(text string) string {
 		}
 		return r
 	}, text)
+
 	return " (" + text[:min(len(text), maxComment)] + ")"
 }
 
@@ -114,9 +122,11 @@ func propertyValue(text string) string {
 	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
 		return r <= ' ' || r >= 0x7f && r < 0xa0
 	}) && !strings.ContainsAny(text, `()<>,;:\"/[]?=`)
+
 	if plain {
 		return text
 	}
+
 	var out strings.Builder
 	out.WriteByte('"')
 	for _, r := range text {
@@ -129,6 +139,7 @@ func propertyValue(text string) string {
 		}
 		out.WriteRune(r)
 	}
+
 	out.WriteByte('"')
 	return out.String()
 }

@@ -15,15 +15,18 @@ func (c *connection) bdat(arg []byte) ([]byte, *reply) {
 		c.finish(errChunkSize) // without a size, the next command cannot be found
 		return nil, nil
 	}
+
 	b := newBody(c)
 	b.chunked = true
 	b.startChunk(size, last)
+
 	switch {
 	case !c.s.inTransaction():
 		return nil, b.discardChunk(errNoMail)
 	case len(c.s.transaction.Recipients()) == 0:
 		return nil, b.discardChunk(errNoRecipients)
 	}
+
 	c.body, c.mute = b, true // suppresses go-smtp's 354
 	return dataCommand, nil
 }
@@ -42,19 +45,22 @@ func parseChunk(arg []byte) (size int64, last, ok bool) {
 	if len(fields) == 0 || len(fields) > 2 {
 		return 0, false, false
 	}
+
 	if len(fields) == 2 {
 		if !bytes.EqualFold(fields[1], []byte("LAST")) {
 			return 0, false, false
 		}
 		last = true
 	}
+
 	n, err := strconv.ParseUint(string(fields[0]), 10, 63)
 	return int64(n), last, err == nil
 }
 
 // startChunk records the size of the next chunk.
 func (b *body) startChunk(size int64, last bool) {
-	b.left, b.last = size, last
+	b.left = size
+	b.last = last
 	if limit := b.connection.limits.MaxMessageBytes; limit > 0 && size > limit-b.checker.Size() {
 		b.checker.Refuse(errTooLarge)
 	}
@@ -73,14 +79,18 @@ func (b *body) readChunk(p []byte) int {
 			b.err = errRefused
 			return 0
 		}
+
 		b.connection.reply(newReply(250, 2, 0, 0, strconv.FormatInt(b.checker.Size(), 10)+" octets received"))
-		if b.nextChunk(); b.err != nil {
+		b.nextChunk()
+		if b.err != nil {
 			return 0
 		}
 	}
+
 	if len(b.connection.input()) == 0 && !b.fill() {
 		return 0
 	}
+
 	in := b.connection.input()
 	n := copy(p, in[:min(int64(len(in)), b.left)])
 	b.connection.skip(n)
@@ -103,6 +113,7 @@ func (b *body) nextChunk() {
 				return
 			}
 		}
+
 		if b.connection.closing {
 			b.abandon(io.ErrUnexpectedEOF)
 		}
@@ -115,6 +126,7 @@ func (b *body) betweenChunks(line []byte) bool {
 	if refusal == nil {
 		refusal = errInChunks
 	}
+
 	switch string(verb) {
 	case "BDAT":
 		size, last, ok := parseChunk(arg)

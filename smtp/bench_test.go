@@ -52,10 +52,12 @@ func benchmark(b *testing.B, addr string, send func(*testing.B, net.Conn, *bufio
 	for range b.N {
 		work <- struct{}{}
 	}
+
 	close(work)
 	var before, after syscall.Rusage
 	syscall.Getrusage(syscall.RUSAGE_SELF, &before)
 	b.ResetTimer()
+
 	for range conns {
 		wg.Go(func() {
 			conn, r := dial(b, addr)
@@ -67,6 +69,7 @@ func benchmark(b *testing.B, addr string, send func(*testing.B, net.Conn, *bufio
 			}
 		})
 	}
+
 	wg.Wait()
 	b.StopTimer()
 	syscall.Getrusage(syscall.RUSAGE_SELF, &after)
@@ -124,7 +127,9 @@ func BenchmarkReceive(b *testing.B) {
 	b.Run("pipelined", func(b *testing.B) { benchmark(b, addr, sendPipelined) })
 	b.Run("chunk", func(b *testing.B) { benchmark(b, addr, sendByChunk) })
 	_, checked := startServer(b, nil, func(cfg *Config) {
-		cfg.Store, cfg.Healthy, cfg.Verification = nullStore{}, nil, &Verification{Resolver: fakeDNS{}}
+		cfg.Store = nullStore{}
+		cfg.Healthy = nil
+		cfg.Verification = &Verification{Resolver: fakeDNS{}}
 	})
 	b.Run("checked/data", func(b *testing.B) { benchmark(b, checked, sendByData) })
 	b.Run("go-smtp/data", func(b *testing.B) { benchmark(b, l.Addr().String(), sendByData) })

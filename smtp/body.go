@@ -62,6 +62,7 @@ func (b *body) next(p []byte) (n int, err error) {
 			n = b.readLines(p)
 		}
 	}
+
 	if n > 0 {
 		return n, nil
 	}
@@ -119,6 +120,7 @@ func (b *body) drain() {
 		}
 		b.next(scratch)
 	}
+
 	if !b.inSync() {
 		b.connection.closing = true
 	}

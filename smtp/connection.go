@@ -66,9 +66,11 @@ func (c *connection) Read(p []byte) (int, error) {
 	if len(c.pending) == 0 {
 		c.next()
 	}
+
 	if len(c.pending) == 0 {
 		return 0, io.EOF
 	}
+
 	n := copy(p, c.pending)
 	c.pending = c.pending[n:]
 	return n, nil
@@ -84,6 +86,7 @@ func (c *connection) next() {
 		}
 		c.closing = true // go-smtp did not call Data, so its state differs from ours
 	}
+
 	for len(c.pending) == 0 && !c.closing {
 		line, err := c.command()
 		if err != nil || c.login.Err() != nil {
@@ -101,6 +104,7 @@ func (c *connection) command() ([]byte, error) {
 		c.deferred = nil
 		return line, nil
 	}
+
 	line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.s.ends),
 		!c.s.inTransaction())
 	if wait := c.s.server.guard(c.s.gateways).Command(c.conn.RemoteAddr()); wait > 0 {
@@ -135,6 +139,7 @@ func (c *connection) execute(line []byte) []byte {
 		c.reply(refusal)
 		return nil
 	}
+
 	var forward []byte
 	switch string(verb) {
 	case "EHLO", "HELO":
@@ -166,6 +171,7 @@ func (c *connection) execute(line []byte) []byte {
 	default:
 		refusal = errUnknown
 	}
+
 	if refusal != nil {
 		c.reply(refusal)
 	}
@@ -178,15 +184,18 @@ func splitCommand(line []byte) (verb, arg []byte, refusal *reply) {
 	if !ok {
 		return nil, nil, errBareLineEnd
 	}
+
 	for _, b := range text {
 		if b < ' ' && b != '\t' || b == 0x7f {
 			return nil, nil, errControl
 		}
 	}
+
 	verb = text
 	if end := bytes.IndexAny(text, " \t"); end >= 0 {
 		verb, arg = text[:end], text[end:]
 	}
+
 	for i, b := range verb {
 		if 'a' <= b && b <= 'z' {
 			verb[i] = b - 'a' + 'A'
@@ -200,6 +209,7 @@ func (c *connection) Write(p []byte) (int, error) {
 	if !c.greeted && !c.greet() {
 		return len(p), nil
 	}
+
 	last := len(p) < 4 || p[3] != '-' // RFC 5321 section 4.2.1
 	if c.mute {
 		c.mute = !last
@@ -208,6 +218,7 @@ func (c *connection) Write(p []byte) (int, error) {
 	if c.s.tls != nil && bytes.Equal(p, startTLSLine) {
 		return len(p), nil // go-smtp does not know that TLS is active
 	}
+
 	if c.s.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.s.isSubmission() {
 		c.write(requireTLSLine) // RFC 8689 section 2: offered only over TLS
 	}
@@ -216,6 +227,7 @@ func (c *connection) Write(p []byte) (int, error) {
 		// line or all of them.
 		c.write(bindingLine)
 	}
+
 	c.write(p)
 	return len(p), nil
 }
@@ -241,6 +253,7 @@ func (c *connection) waitsForGreeting() bool {
 	if delay <= 0 || c.s.isSubmission() || c.s.gateways != nil || auth.Loopback(c.conn.RemoteAddr()) {
 		return true
 	}
+
 	switch err := c.fill(deadline(delay), true); {
 	case err == nil:
 		c.s.server.cfg.Guard.Offend(c.conn.RemoteAddr(), auth.OffenceEarlyTalk)
@@ -263,6 +276,7 @@ func (c *connection) reply(r *reply) {
 			c.s.server.guard(c.s.gateways).Offend(c.conn.RemoteAddr(), auth.OffenceProtocol)
 		}
 	}
+
 	if r.Code == 421 {
 		c.closing = true
 	}
@@ -280,6 +294,7 @@ func (c *connection) Close() error {
 	if c.closed {
 		return net.ErrClosed
 	}
+
 	c.closed = true
 	c.login.Release()
 	if c.closing {
@@ -287,6 +302,7 @@ func (c *connection) Close() error {
 	} else {
 		c.flush()
 	}
+
 	c.abort()
 	c.s.server.unregister(c)
 	return nil

@@ -25,6 +25,7 @@ func (c *connection) data(arg []byte) ([]byte, *reply) {
 	case len(c.s.transaction.Recipients()) == 0:
 		return nil, errNoRecipients // RFC 5321 section 3.3
 	}
+
 	c.body = newBody(c)
 	return dataCommand, nil
 }
@@ -49,6 +50,7 @@ func (b *body) readLines(p []byte) (n int) {
 				in = in[1:]
 			}
 		}
+
 		if b.afterBareLF && len(in) > 0 && in[0] == '.' {
 			// A dot after a bare LF never ends the message, but clients that send LF still double
 			// it.
@@ -59,12 +61,14 @@ func (b *body) readLines(p []byte) (n int) {
 				in = in[1:]
 			}
 		}
+
 		if len(in) == 0 {
 			if n > 0 || !b.fill() {
 				return n
 			}
 			continue
 		}
+
 		m := copy(p[n:], firstLine(in))
 		b.atLineStart = b.checker.CheckLine(p[n : n+m])
 		b.afterBareLF = !b.atLineStart && p[n+m-1] == '\n'
@@ -85,7 +89,8 @@ func firstLine(s []byte) []byte {
 // Data receives and delivers the message that DATA or BDAT has started. It ignores go-smtp's
 // reader; see [connection].
 func (s *session) Data(io.Reader) error {
-	remote, helo := s.remote, s.helo
+	remote := s.remote
+	helo := s.helo
 	defer func() { s.remote, s.helo = remote, helo }() // see lookBehindGateway
 
 	b := s.connection.body
@@ -102,12 +107,16 @@ func (s *session) Data(io.Reader) error {
 // receive reads, checks and stores a message. The reply is positive only if the message arrived
 // complete and is stored for every recipient.
 func (s *session) receive(b *body) (result *reply) {
-	ctx, t := s.server.ctx, s.transaction
-	content, evidence := io.Reader(b), (*Evidence)(nil)
+	ctx := s.server.ctx
+	t := s.transaction
+
+	content := io.Reader(b)
+	evidence := (*Evidence)(nil)
 	if !s.isSubmission() && s.server.cfg.Verification != nil {
 		evidence = NewEvidence()
 		content = io.TeeReader(b, evidence)
 	}
+
 	m, err := t.Read(ctx, content, &b.checker)
 	if err != nil {
 		return s.replyTo(cmp.Or(b.failure(), err))
@@ -118,21 +127,25 @@ func (s *session) receive(b *body) (result *reply) {
 			b.subject, b.author = mailtrace.Summarize(m.Header())
 		}
 	}()
+
 	if r := s.lookBehindGateway(m); r != nil {
 		return r
 	}
+
 	if evidence != nil && b.checker.ChangesHeader() { // check the From that readers will see
 		evidence = NewEvidence()
 		if _, err := io.Copy(evidence, m.Reader()); err != nil {
 			return s.replyTo(err)
 		}
 	}
+
 	if evidence != nil {
 		var refusal *reply
 		if b.authenticity, refusal = s.verifySender(m, evidence); refusal != nil {
 			return refusal
 		}
 	}
+
 	if err := t.Route(ctx, m); err != nil {
 		return s.replyTo(err)
 	}
@@ -142,6 +155,7 @@ func (s *session) receive(b *body) (result *reply) {
 	if err := t.Deliver(ctx, m); err != nil {
 		return s.replyTo(err)
 	}
+
 	s.server.passReport(m)
 	s.awaitNextCommand(m.Header())
 	return newReply(250, 2, 0, 0, "Ok: id="+t.ID())
@@ -153,10 +167,12 @@ func (s *Server) passReport(m *submit.Message) {
 	if a := m.Authentication; s.cfg.Report == nil || a == nil || a.DMARC.Result != dmarc.Pass {
 		return
 	}
+
 	subject, _ := message.FindHeader(m.Header(), "Subject")
 	if _, isReport := cutFold([]byte(strings.TrimSpace(subject)), "Report Domain:"); !isReport {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(s.ctx, cmp.Or(s.cfg.Limits.DeliverTime, time.Hour))
 	defer cancel()
 	s.cfg.Report(ctx, m.Reader())
@@ -165,13 +181,18 @@ func (s *Server) passReport(m *submit.Message) {
 // recordOutcome logs the outcome of a message without its content, and updates the metrics.
 func (s *session) recordOutcome(r *reply, b *body) {
 	recipients := s.transaction.Recipients()
-	text, level := "message refused", slog.LevelWarn
+	text := "message refused"
+	level := slog.LevelWarn
+
 	for _, to := range recipients {
 		s.reportRefusal(r, to, b)
 	}
+
 	if r.Code == 250 {
-		text, level = "message accepted", slog.LevelInfo
+		text = "message accepted"
+		level = slog.LevelInfo
 	}
+
 	took := time.Since(b.started)
 	attrs := []slog.Attr{slog.String("id", s.transaction.ID()),
 		slog.String("sender", s.sender.Path.String()), slog.Int("recipients", len(recipients)),
@@ -182,6 +203,7 @@ func (s *session) recordOutcome(r *reply, b *body) {
 			slog.String("dmarc", string(b.authenticity.DMARC.Result)),
 			slog.String("author", b.authenticity.DMARC.Domain))
 	}
+
 	s.server.log.LogAttrs(s.server.ctx, level, text, attrs...)
 	s.server.cfg.Metrics.Message(r.Code, b.checker.Size(), took)
 }

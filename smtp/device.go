@@ -8,10 +8,12 @@ func (s *session) logInDevice() bool {
 	if s.server.cfg.Device == nil || !s.remote.IsValid() {
 		return false
 	}
+
 	who, known := s.server.cfg.Device(s.server.ctx, s.remote)
 	if !known {
 		return false
 	}
+
 	s.connection.logIn(who)
 	s.device = true
 	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "device logged in by its IP address",

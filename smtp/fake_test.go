@@ -65,9 +65,11 @@ func newFakeStore() *fakeStore {
 func (f *fakeStore) Resolve(_ context.Context, address string) (storage.Recipient, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.resolveErr != nil {
 		return storage.Recipient{}, f.resolveErr
 	}
+
 	domain := address[strings.LastIndexByte(address, '@')+1:]
 	local := domain == "example.org" || domain == "xn--bcher-kva.example"
 	return storage.Recipient{Local: local, Accounts: f.accounts[strings.ToLower(address)]}, nil
@@ -81,17 +83,21 @@ func (f *fakeStore) PrepareScanned(_ context.Context, r io.Reader, _ *message.Me
 	f.mu.Lock()
 	fails := f.prepareErr
 	f.mu.Unlock()
+
 	if fails != nil {
 		io.CopyN(io.Discard, r, 10)
 		return nil, fails
 	}
+
 	data, err := io.ReadAll(r)
 	if err != nil {
 		return nil, err
 	}
+
 	c := new(storage.Content)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	f.spooled[c] = data
 	return c, nil
 }
@@ -112,11 +118,14 @@ func (f *fakeStore) Deliver(ctx context.Context, d storage.Delivery) (storage.De
 	f.mu.Lock()
 	hook := f.deliver
 	f.mu.Unlock()
+
 	if hook != nil {
 		hook(ctx)
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	f.attempts++
 	switch {
 	case ctx.Err() != nil:
@@ -126,6 +135,7 @@ func (f *fakeStore) Deliver(ctx context.Context, d storage.Delivery) (storage.De
 	case f.seen[d.Transaction]:
 		return storage.Delivered{Duplicate: true}, nil
 	}
+
 	f.seen[d.Transaction] = true
 	f.messages = append(f.messages, fakeMessage{string(f.spooled[d.Content]), slices.Compact(slices.Sorted(slices.Values(d.Recipients))), d.Received, d.Junk, d.Verdicts})
 	delete(f.spooled, d.Content)
@@ -188,6 +198,7 @@ func serveOn(t testing.TB, l net.Listener, store *fakeStore, change func(*Config
 	if change != nil {
 		change(&cfg)
 	}
+
 	srv := New(cfg)
 	served := make(chan error, 1)
 	go func() { served <- srv.Serve(l) }()
@@ -208,6 +219,7 @@ var testTLS = sync.OnceValues(func() (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"mx.example.org"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

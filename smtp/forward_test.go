@@ -24,6 +24,7 @@ func (h *fixture) addresses(t *testing.T) string {
 	for _, e := range h.queued(t) {
 		all = append(all, e.Address)
 	}
+
 	slices.Sort(all)
 	return strings.Join(all, " ")
 }
@@ -31,22 +32,27 @@ func (h *fixture) addresses(t *testing.T) string {
 func TestForwarding(t *testing.T) {
 	h := newFixture(t, nil)
 	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
+
 	text := "Subject: hello\r\n\r\nx"
 	if got := h.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	queue := h.queued(t)
 	if len(queue) != 1 || queue[0].Address != "me@far.example" || len(inbox(t, h.store, "bob@example.org")) != 0 || len(inbox(t, h.store, "alice@example.org")) != 1 {
 		t.Fatalf("queue %+v", queue)
 	}
+
 	sender := queue[0].Message.Sender
 	if !strings.HasPrefix(sender, "SRS0=") || !strings.HasSuffix(sender, "=elsewhere.example=ann@example.org") {
 		t.Errorf("sender %s", sender)
 	}
+
 	body := h.body(t, queue[0])
 	if !strings.HasPrefix(body, "Received: ") || !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\nSubject: hello\r\n\r\nx\r\n") {
 		t.Errorf("body %q", body)
 	}
+
 	// A returning message is a loop, a bounce goes to the original sender, and other mail to the
 	// rewritten address is refused.
 	_, back, _ := strings.Cut(body, "Delivered-To")
@@ -62,10 +68,12 @@ func TestForwarding(t *testing.T) {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
+
 	queue = h.queued(t)
 	if len(queue) != 3 || queue[1].Address != "ann@elsewhere.example" || queue[1].Message.Sender != "" {
 		t.Errorf("a failure went to %+v", queue[1:])
 	}
+
 	h.must(h.store.SetDomainPolicy(t.Context(), storage.Domain{Name: "example.org", CatchAll: "alice@example.org"}))
 	for text, want := range map[string]string{
 		send("", sender, "Subject: beside a catch-all\r\n\r\nx"):    "250 250 354 250",
@@ -75,6 +83,7 @@ func TestForwarding(t *testing.T) {
 			t.Errorf("beside a catch-all: %s, want %s", got, want)
 		}
 	}
+
 	if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
 		t.Errorf("who has all other addresses got %d messages that are not for them", n-1)
 	}
@@ -85,9 +94,11 @@ func TestForwardingOfSubmissions(t *testing.T) {
 	h := newFixture(t, nil)
 	_, err := h.store.CreateAlias(t.Context(), "far@example.org", []string{"me@far.example", "alice@example.org"})
 	h.must(err)
+
 	if got := h.session(t, send("alice@example.org", "far@example.org", "From: alice@example.org\r\n\r\nx")); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	queue := h.queued(t)
 	if len(queue) != 1 || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, h.store, "alice@example.org")) != 1 {
 		t.Errorf("queue %+v", queue)
@@ -99,23 +110,28 @@ func TestForwardingByFilter(t *testing.T) {
 	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
+
 	set := func(to string) {
 		h.must(h.store.SetFilters(t.Context(), bob.ID, []storage.Filter{{Subject: "invoice", Forward: to}, {From: "alice", Seen: true}}))
 	}
+
 	set("Books@far.example")
 	for _, subject := range []string{"Invoice 7", "other"} {
 		if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: "+subject+"\r\n\r\nx")); got != "250 250 354 250" {
 			t.Fatal(got)
 		}
 	}
+
 	queue := h.queued(t)
 	if len(queue) != 1 || queue[0].Address != "books@far.example" || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, h.store, "bob@example.org")) != 2 {
 		t.Fatalf("queue %+v", queue)
 	}
+
 	body := h.body(t, queue[0])
 	if !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\n") {
 		t.Errorf("body %q", body)
 	}
+
 	// Redirect to a local account. A message already redirected for bob is not redirected again.
 	set("alice@example.org")
 	for i, header := range []string{"", "Delivered-To: bob@example.org\r\n"} {
@@ -126,6 +142,7 @@ func TestForwardingByFilter(t *testing.T) {
 			t.Errorf("alice has %d", got)
 		}
 	}
+
 	if len(h.queued(t)) != 1 {
 		t.Error("more was queued")
 	}
@@ -141,6 +158,7 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 	h.must(h.store.SetPreference(t.Context(), bob.ID, "language", "de"))
 	filters := []storage.Filter{{Subject: "invoice", Forward: team.Address}}
 	h.must(h.store.SetFilters(t.Context(), bob.ID, filters))
+
 	for i, c := range []struct {
 		to      string
 		senders storage.GroupSenders
@@ -155,11 +173,14 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 		h.must(h.store.SetGroup(t.Context(), team))
 		text := "From: cat@far.example\r\nSubject: invoice\r\n\r\n" + c.senders.String() + c.to
 		h.fromOutside(t, send("cat@far.example", c.to, text))
-		member, owner := inbox(t, h.store, "alice@example.org"), inbox(t, h.store, bob.Address)
+
+		member := inbox(t, h.store, "alice@example.org")
+		owner := inbox(t, h.store, bob.Address)
 		if len(member) != c.alice || len(owner) != i+1+c.notices {
 			t.Fatalf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
 		}
 	}
+
 	notice := strings.ReplaceAll(inbox(t, h.store, bob.Address)[3], "=\r\n", "") // soft line breaks
 	for _, want := range []string{"Subject: Nicht an team@example.org weitergeleitet", "Subject: invoice",
 		"You may not send to this group"} {
@@ -174,27 +195,33 @@ func TestGroups(t *testing.T) {
 	h.giveKey(t, "example.org")
 	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Name: `The "A" team`, Owner: "alice@example.org",
 		Senders: storage.SendersMembers, Members: []string{"alice@example.org", "bob@example.org", "cat@far.example"}, Listed: []string{"boss@far.example"}}))
+
 	text := func(from string) string {
 		return "From: " + from + "\r\nTo: team@example.org\r\nSubject: " + from + "\r\n\r\nx"
 	}
+
 	if got := h.session(t, send("alice@example.org", "team@example.org", text("alice@example.org"))); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	box := inbox(t, h.store, "bob@example.org")
 	queue := h.queued(t)
 	if len(box) != 1 || len(inbox(t, h.store, "alice@example.org")) != 1 || len(queue) != 1 || queue[0].Address != "cat@far.example" {
 		t.Fatalf("bob %q, queue %+v", box, queue)
 	}
+
 	for _, want := range []string{"Return-Path: <alice@example.org>\r\n", "\r\nDelivered-To: team@example.org\r\n", "\r\nList-Id: \"The \\\"A\\\" team\" <team.example.org>\r\n",
 		"\r\nList-Post: <mailto:team@example.org>\r\n", "\r\nList-Unsubscribe: <mailto:alice@example.org?subject=unsubscribe%20team@example.org>\r\n", "\r\nPrecedence: list\r\n"} {
 		if !strings.Contains(box[0], want) {
 			t.Errorf("no %q in %q", want, box[0])
 		}
 	}
+
 	_, signed, _ := strings.Cut(box[0], "DKIM-Signature:")
 	if got := h.signedBy(t, "DKIM-Signature:"+signed); !slices.Equal(got, []string{"example.org"}) {
 		t.Errorf("signed by %v", got)
 	}
+
 	for _, test := range []struct{ name, text, want string }{
 		{"member elsewhere", send("cat@far.example", "team@example.org", text("Cat <CAT@far.example>")), "250 250 354 250"},
 		{"listed", send("boss@far.example", "team@example.org", text("boss@far.example")), "250 250 354 250"},
@@ -209,9 +236,11 @@ func TestGroups(t *testing.T) {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
+
 	if n := len(inbox(t, h.store, "bob@example.org")); n != 3 {
 		t.Errorf("bob has %d messages, want 3", n)
 	}
+
 	h.must(h.store.SetGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: "alice@example.org", Senders: storage.SendersAnyone, Members: []string{"bob@example.org"}}))
 	if got := h.fromOutside(t, send("", "team@example.org", text("eve@far.example"))); got != "250 250 354 250" {
 		t.Errorf("open to anyone: %s", got)
@@ -225,6 +254,7 @@ func TestVacation(t *testing.T) {
 	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
 	h.must(h.store.SetVacation(t.Context(), storage.Vacation{Address: "bob@example.org", Text: "Bin im Urlaub – bis bald.\n.\nBob\n"}))
+
 	n := 0
 	try := func(from, header string) {
 		t.Helper()
@@ -233,6 +263,7 @@ func TestVacation(t *testing.T) {
 			t.Fatalf("%s: %s", from, got)
 		}
 	}
+
 	to := "To: Bob <bob@example.org>\r\n"
 	for name, test := range map[string]struct{ from, header string }{
 		"null sender":      {"", to},
@@ -254,13 +285,16 @@ func TestVacation(t *testing.T) {
 			t.Fatalf("%s was answered: %s", name, got)
 		}
 	}
+
 	try("Cat@far.example", "Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\nAuto-Submitted: no\r\n"+to)
 	try("cat@FAR.example", to)
 	try("eve@far.example", "Subject: =?utf-8?q?x=0D=0ABcc:_victim@far.example?=\r\nMessage-ID: <a\x0bb>\r\n"+to)
 	try("dan@far.example", "Cc: bob+x@example.org\r\n")
+
 	if got := h.addresses(t); got != "Cat@far.example dan@far.example eve@far.example" {
 		t.Fatalf("answered: %s", got)
 	}
+
 	queue := h.queued(t)
 	text := h.body(t, queue[0])
 	for _, want := range []string{"DKIM-Signature: ", "\r\nFrom: <bob@example.org>\r\nTo: <Cat@far.example>\r\nSubject: =?utf-8?q?Auto:_Gr=C3=BC=C3=9Fe?=\r\n",
@@ -269,6 +303,7 @@ func TestVacation(t *testing.T) {
 			t.Errorf("no %q in %q", want, text)
 		}
 	}
+
 	if forged := h.body(t, queue[1]); strings.Contains(strings.ToLower(forged), "\r\nbcc:") || strings.Contains(forged, "\x0b") {
 		t.Errorf("a field was smuggled into %q", forged)
 	}
@@ -281,6 +316,7 @@ func TestVacation(t *testing.T) {
 	if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+to+"\r\nx")); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	if box := inbox(t, h.store, "alice@example.org"); len(box) != 1 || !strings.Contains(box[0], "Auto-Submitted: auto-replied") {
 		t.Errorf("alice has %q", box)
 	}
@@ -292,6 +328,7 @@ func TestDetailsAndCatchAll(t *testing.T) {
 	_, err := h.store.CreateDomain(ctx, "bücher.example")
 	h.must(err)
 	h.must(h.store.SetDomainPolicy(ctx, storage.Domain{Name: "bücher.example", CatchAll: "alice@example.org"}))
+
 	for _, test := range []struct{ to, params, want string }{
 		{"bob+lists@example.org", "", "250 250"},
 		{"bob-lists@example.org", "", "250 550"},
@@ -312,6 +349,7 @@ func TestForwardingByRawSubject(t *testing.T) {
 	h.must(err)
 	filters := []storage.Filter{{Subject: "да", Forward: "books@far.example"}}
 	h.must(h.store.SetFilters(t.Context(), bob.ID, filters))
+
 	got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+
 		"Subject: \xc4\xc1\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n"+
 		"--b\r\nContent-Type: text/plain; charset=koi8-r\r\n\r\nx\r\n--b--"))
@@ -324,6 +362,7 @@ func TestForwardingBySeveralRules(t *testing.T) {
 	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
+
 	var rules []rule.Rule
 	for _, to := range []string{"books@far.example", "alice@example.org"} {
 		rules = append(rules, rule.Rule{
@@ -331,11 +370,13 @@ func TestForwardingBySeveralRules(t *testing.T) {
 			Then: []rule.Action{{Do: rule.Forward, Value: to}, {Do: rule.Label, Value: "Tax"}},
 		})
 	}
+
 	h.must(h.store.SetRules(t.Context(), bob.ID, rules))
 	for _, field := range []string{"X-Invoice", "X-Other"} {
 		text := "From: cat@far.example\r\n" + field + ": 7\r\n\r\nText"
 		h.fromOutside(t, send("cat@far.example", bob.Address, text))
 	}
+
 	if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
 		t.Errorf("the second rule sent %d copies", n)
 	}

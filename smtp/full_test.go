@@ -43,6 +43,7 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 			if c.from == "alice@example.org" {
 				talk = h.session
 			}
+
 			command := strings.Replace(send(c.from, c.to, text), "\r\nSubject",
 				"\r\nMessage-ID: <1@x>\r\nSubject", 1)
 			for range 2 { // a repetition makes no second copy
@@ -50,6 +51,7 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 					t.Fatal(got)
 				}
 			}
+
 			if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
 				t.Errorf("alice has %d messages", n)
 			}
@@ -69,16 +71,19 @@ func TestFullMailboxAloneIsRefused(t *testing.T) {
 	if got := h.fromOutside(t, text); got != "250 250 354 452" || len(h.queued(t)) != 0 {
 		t.Errorf("%s, and %d are queued", got, len(h.queued(t)))
 	}
+
 	const declared = "MAIL FROM:<ann@shop.test> SIZE=100\r\nRCPT TO:<bob@example.org>\r\n" +
 		"RCPT TO:<office@example.org>\r\n"
 	if got := h.fromOutside(t, declared); got != "250 452 250" {
 		t.Errorf("with SIZE: %s", got)
 	}
+
 	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org",
 		Targets: []string{"me@far.example"}, Keep: true}))
 	if got := h.fromOutside(t, declared); got != "250 250 250" {
 		t.Errorf("with a forward and SIZE: %s", got)
 	}
+
 	h.accepts(t, "ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
 	if got := h.addresses(t); got != "bob@example.org me@far.example" {
 		t.Errorf("with a forward, queued for %q", got)
@@ -101,6 +106,7 @@ func TestNoReportOfSuccessForFullMailbox(t *testing.T) {
 	if got != "250 250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	queue := h.queued(t)
 	if len(queue) != 1 || queue[0].Notice != 0 || !queue[0].Notify.Wants(storage.NotifySuccess) {
 		t.Errorf("queued: %+v", queue)
@@ -114,6 +120,7 @@ func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
 	h.must(h.store.SetFilters(t.Context(), bob.ID,
 		[]storage.Filter{{Subject: "order", Forward: "gone@example.org"}}))
 	h.accepts(t, "ann@shop.test", bob.Address, "Subject: order\r\n\r\nx")
+
 	if e := h.last(t); e.Address != "gone@example.org" || toldOf(e) != "" {
 		t.Errorf("queued: %+v", e)
 	}
@@ -131,12 +138,14 @@ func TestMemberWhoIsGoneIsReported(t *testing.T) {
 	h.must(h.store.RemoveAccount(t.Context(), "bob@example.org"))
 	h.accepts(t, "ann@shop.test", "team@example.org", "Subject: x\r\n\r\nx")
 	h.accepts(t, "ann@shop.test", "alice@example.org", "Subject: x\r\n\r\nx")
+
 	var told []string
 	for _, e := range h.queued(t) {
 		if e.Address == "bob@example.org" {
 			told = append(told, toldOf(e))
 		}
 	}
+
 	if !slices.Equal(told, []string{"owner@far.example", ""}) {
 		t.Errorf("failures are reported to %q, want the owner and the postmaster", told)
 	}

@@ -25,9 +25,11 @@ func (c *scriptConn) Read(p []byte) (int, error) {
 	if len(c.script) == 0 {
 		return 0, io.EOF
 	}
+
 	if c.piece > 0 && len(p) > c.piece {
 		p = p[:c.piece]
 	}
+
 	n := copy(p, c.script)
 	c.script = c.script[n:]
 	return n, nil
@@ -66,10 +68,12 @@ func startScripts(t testing.TB, store *fakeStore, change func(*Config)) (run fun
 	if change != nil {
 		change(&cfg)
 	}
+
 	srv := New(cfg)
 	l := &scriptListener{conns: make(chan net.Conn), done: make(chan struct{})}
 	go srv.Serve(l)
 	t.Cleanup(func() { srv.Shutdown(context.Background()) })
+
 	return func(script []byte, piece int) string {
 		c := &scriptConn{script: script, piece: piece, closed: make(chan struct{})}
 		l.conns <- c
@@ -98,26 +102,32 @@ func FuzzSession(f *testing.F) {
 	} {
 		f.Add([]byte(seed), 3)
 	}
+
 	store := newFakeStore()
 	log := &lockedBuffer{}
 	run := startScripts(f, store, func(cfg *Config) {
-		cfg.Limits.MaxMessageBytes, cfg.Limits.MaxTextLine = 300, 100
+		cfg.Limits.MaxMessageBytes = 300
+		cfg.Limits.MaxTextLine = 100
 		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
 	})
+
 	f.Fuzz(func(t *testing.T, script []byte, piece int) {
 		store.forget()
 		whole := run(script, 0)
 		first := store.delivered()
 		store.forget()
+
 		if pieces := run(script, max(piece&15, 1)); variable.ReplaceAllString(pieces, "") != variable.ReplaceAllString(whole, "") {
 			t.Errorf("in pieces:\n%s\nas a whole:\n%s", pieces, whole)
 		}
 		if second := store.delivered(); len(second) != len(first) {
 			t.Errorf("in pieces %d messages, as a whole %d", len(second), len(first))
 		}
+
 		for _, m := range first {
 			checkTerminated(t, string(script), m.data)
 		}
+
 		if n := strings.Count(whole, " Ok: id="); n < len(first) {
 			t.Errorf("%d delivered, %d acknowledged", len(first), n)
 		}
@@ -141,6 +151,7 @@ func checkTerminated(t *testing.T, script, message string) {
 			return
 		}
 	}
+
 	if !chunked(essence(data), chunksOf(script), true) {
 		t.Errorf("delivered %q", data)
 	}
@@ -169,6 +180,7 @@ func chunked(data string, chunks []chunk, end bool) bool {
 	if data == "" && !end {
 		return true
 	}
+
 	for i := len(chunks) - 1; i >= 0; i-- {
 		if c := chunks[i]; c.last == end && strings.HasSuffix(data, c.data) && chunked(data[:len(data)-len(c.data)], chunks[:i], false) {
 			return true

@@ -55,15 +55,18 @@ func (w *watcher) seen() (offences []auth.Offence, points int) {
 func serveGuarded(t *testing.T, change func(*Config)) (*watcher, string) {
 	t.Helper()
 	w := new(watcher)
+
 	cfg := Config{Hostname: "mx.example.org", Store: newFakeStore(), Limits: DefaultLimits(), Guard: w, Logger: slog.New(slog.DiscardHandler)}
 	if change != nil {
 		change(&cfg)
 	}
+
 	srv := New(cfg)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	go srv.Serve(elsewhereListener{l})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -82,8 +85,10 @@ func TestHarvesting(t *testing.T) {
 	if offences, points := w.seen(); len(offences) != 4 || points != 3+int(auth.OffenceHarvest) {
 		t.Errorf("offences %v", offences)
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.commands != 6 {
 		t.Errorf("%d commands were counted, want 6", w.commands)
 	}
@@ -104,6 +109,7 @@ func TestRefusedByTheGuard(t *testing.T) {
 	w.mu.Lock()
 	w.refusal = errors.New("192.0.2.7/32 is banned here")
 	w.mu.Unlock()
+
 	if got := talk(t, addr, ""); got != "421 4.7.0 192.0.2.7/32 is banned here, closing connection\r\n" {
 		t.Errorf("%q", got)
 	}
@@ -117,11 +123,13 @@ func TestEarlyTalkers(t *testing.T) {
 	if offences, _ := w.seen(); len(offences) != 1 || offences[0] != auth.OffenceEarlyTalk {
 		t.Errorf("offences %v", offences)
 	}
+
 	_, addr = serveGuarded(t, func(cfg *Config) { cfg.GreetingDelay = 10 * time.Millisecond })
 	conn, r := dial(t, addr)
 	expectCode(t, r, "220")
 	io.WriteString(conn, "QUIT\r\n")
 	expectCode(t, r, "221")
+
 	// Loopback clients get no greeting delay; otherwise this would take a minute.
 	_, local := startServer(t, newFakeStore(), func(cfg *Config) { cfg.GreetingDelay = time.Hour })
 	if got := codes(talk(t, local, "QUIT\r\n")); got != "220 221" {

@@ -18,7 +18,8 @@ func (c *connection) hello(verb string, arg []byte) ([]byte, *reply) {
 	}
 
 	name, _, _ := strings.Cut(string(arg), " ")
-	c.s.helo, c.s.extended = helloName(name), verb == "EHLO"
+	c.s.helo = helloName(name)
+	c.s.extended = verb == "EHLO"
 	return []byte(verb + " " + c.s.helo + "\r\n"), nil
 }
 

@@ -15,6 +15,7 @@ func listFixture(t *testing.T, links bool) *fixture {
 	t.Helper()
 	dns := senders(t)
 	dns["txt _dmarc.example.org"] = "v=DMARC1; p=reject"
+
 	h := newFixture(t, func(c *Config) {
 		c.Resolver = dns
 		if c.Auth == nil {
@@ -22,9 +23,11 @@ func listFixture(t *testing.T, links bool) *fixture {
 		}
 		c.LeaveByLink = func() bool { return links }
 	})
+
 	const alice, inner = "alice@example.org", "inner@example.org"
 	forward := storage.Forward{Address: alice, Targets: []string{"alice@home.example"}, Keep: true}
 	h.must(h.store.SetForward(t.Context(), forward))
+
 	for _, g := range []storage.Group{
 		{Address: inner, Owner: alice, Members: []string{"dan@far.example"}},
 		{Address: "team@example.org", Name: "The team", Owner: alice, Senders: storage.SendersAnyone,
@@ -76,15 +79,18 @@ func TestListsKeepTheirMembers(t *testing.T) {
 			if got := h.fromOutside(t, post); got != "250 250 354 250" {
 				t.Fatal(got)
 			}
+
 			const above = "Precedence: list\r\n"
 			box := inbox(t, h.store, "bob@example.org")
 			if len(box) != 1 || !strings.HasSuffix(box[0], above+text) {
 				t.Errorf("bob has %q", box)
 			}
+
 			want := above + text
 			if test.renamed != "" {
 				want = above + test.renamed + rest
 			}
+
 			sent := h.sent(t)
 			for _, member := range []string{"cat@far.example", "dan@far.example", "alice@home.example"} {
 				got := sent[member]
@@ -103,6 +109,7 @@ func TestRenamedMessageIsScannedAnew(t *testing.T) {
 	h.fromOutside(t, send("a@here.example", "team@example.org", text))
 	m, err := message.Scan(strings.NewReader(h.sent(t)["cat@far.example"]))
 	h.must(err)
+
 	from, to := m.Envelope.From[0], m.Envelope.ReplyTo[0]
 	if from.Addr() != "team@example.org" || from.Name != "Ann Example via The team" ||
 		to.Addr() != "a@here.example" {
@@ -116,10 +123,12 @@ func TestMembersWithLinks(t *testing.T) {
 	h := listFixture(t, true)
 	h.giveKey(t, "example.org")
 	text := "From: alice@example.org\r\nSubject: Hello\r\n\r\nx"
+
 	post := send("alice@example.org", "team@example.org", text)
 	if got := h.session(t, post); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	sent := h.sent(t)
 	for member, link := range map[string]bool{
 		"cat@far.example": true, "dan@far.example": true, "alice@home.example": false,
@@ -139,10 +148,12 @@ func TestMembersWithLinks(t *testing.T) {
 func TestUnsignedUserOfAList(t *testing.T) {
 	h := listFixture(t, false)
 	text := "From: Alice <alice@example.org>\r\nSubject: Hello\r\n\r\nx"
+
 	post := send("alice@example.org", "team@example.org", text)
 	if got := h.session(t, post); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	want := "\r\nFrom: \"Alice via The team\" <team@example.org>\r\n" +
 		"Reply-To: \"Alice\" <alice@example.org>\r\n"
 	if got := h.sent(t)["cat@far.example"]; !strings.Contains(got, want) {

@@ -32,6 +32,7 @@ func (l *listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		c, refusal := l.server.admit(conn)
 		if refusal == nil {
 			c.implicitTLS = l.implicitTLS
@@ -51,8 +52,10 @@ func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	if err := s.guard(trusted).Admit(s.ctx, conn.RemoteAddr()); err != nil {
 		return nil, newReply(421, 4, 7, 0, submit.Printable(err.Error())+", closing connection")
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	l := &s.cfg.Limits
 	switch {
 	case s.draining:
@@ -62,6 +65,7 @@ func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	case l.MaxConnectionsPerAddress > 0 && s.perAddr[network] >= l.MaxConnectionsPerAddress:
 		return nil, errAddressBusy
 	}
+
 	c := newConnection(s, conn)
 	c.s.gateways = trusted
 	s.connections[c] = struct{}{}
@@ -75,10 +79,12 @@ func (s *Server) unregister(c *connection) {
 	network := networkOf(c.s.remote)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	delete(s.connections, c)
 	if s.perAddr[network]--; s.perAddr[network] == 0 {
 		delete(s.perAddr, network)
 	}
+
 	s.signalIfDrained()
 	s.cfg.Metrics.Session(-1)
 }
@@ -89,6 +95,7 @@ func networkOf(a netip.Addr) netip.Prefix {
 	if a.Is6() {
 		bits = networkBits
 	}
+
 	p, err := a.Prefix(bits)
 	if err != nil {
 		return netip.Prefix{} // all clients without an IP address count as one
@@ -100,10 +107,12 @@ func networkOf(a netip.Addr) netip.Prefix {
 // 3.1).
 func (s *Server) refuseConnection(conn net.Conn, r *reply) {
 	defer conn.Close()
+
 	s.cfg.Metrics.Refused()
 	s.log.LogAttrs(s.ctx, slog.LevelWarn, "connection refused",
 		slog.String("remote", ipAddress(conn.RemoteAddr()).String()), slog.Int("code", r.Code),
 		slog.String("reply", r.Message))
+
 	if conn.SetWriteDeadline(time.Now().Add(refusalTime)) == nil {
 		conn.Write(appendReply(nil, r))
 	}

@@ -19,14 +19,17 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 	if c.s.isSubmission() && c.s.who.AccountID == 0 && !c.s.logInDevice() {
 		return nil, errNeedAuth // RFC 6409 section 4.3
 	}
+
 	rest, ok := cutFold(arg, "FROM:")
 	if !ok {
 		return nil, errMailSyntax
 	}
+
 	from, params, ok := parsePath(string(rest))
 	if !ok || len(from.Local) > envelope.MaxLocalPart {
 		return nil, errSender
 	}
+
 	from = c.s.qualify(from)
 	m := submit.Sender{Path: from, UTF8: from.International}
 	if refusal := c.mailParameters(&m, params); refusal != nil {
@@ -36,6 +39,7 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 		}
 		return nil, refusal
 	}
+
 	c.s.sender = m
 	return []byte("MAIL FROM:<" + from.String() + ">\r\n"), nil
 }
@@ -50,11 +54,13 @@ func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
 		if strings.Contains(seen, " "+name+" ") {
 			return errParamValue
 		}
+
 		seen += " " + name + " "
 		if refusal := c.mailParameter(m, name, value); refusal != nil {
 			return refusal
 		}
 	}
+
 	if s != "" && s[0] != ' ' {
 		return errMailSyntax
 	}
@@ -85,6 +91,7 @@ func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply 
 		}
 		return nil
 	}
+
 	if c.s.isSubmission() {
 		return c.submissionParameter(m, name, value)
 	}
@@ -131,10 +138,12 @@ func decodeXtext(s string) (string, bool) {
 			if i+2 >= len(s) {
 				return "", false
 			}
+
 			n, err := strconv.ParseUint(s[i+1:i+3], 16, 8)
 			if err != nil || strings.ToUpper(s[i+1:i+3]) != s[i+1:i+3] {
 				return "", false
 			}
+
 			b.WriteByte(byte(n))
 			i += 2
 		case c < '!' || c > '~' || c == '=':
@@ -155,26 +164,31 @@ func declareSize(m *submit.Sender, value string, limits *Limits) *reply {
 	if value == "" || len(value) > 20 || strings.Trim(value, "0123456789") != "" {
 		return errParamValue
 	}
+
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil || limits.MaxMessageBytes > 0 && n > limits.MaxMessageBytes {
 		return errTooLarge
 	}
+
 	m.Size = n
 	return nil
 }
 
 // Mail begins a transaction for the MAIL command that the connection has parsed.
 func (s *session) Mail(string, *gosmtp.MailOptions) error {
-	ctx, submitter := s.server.ctx, s.server.submitter
+	ctx := s.server.ctx
+	submitter := s.server.submitter
 	if err := submitter.Ready(ctx); err != nil {
 		return s.replyTo(err)
 	}
+
 	t, err := submitter.Begin(ctx, s.id+"-"+strconv.Itoa(s.messages+1), s.source(), s.sender)
 	if err != nil {
 		refusal := s.replyTo(err)
 		s.reportRefusal(refusal, submit.Recipient{}, nil)
 		return refusal
 	}
+
 	s.transaction = t
 	s.messages++
 	if s.gateways != nil {

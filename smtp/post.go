@@ -72,6 +72,7 @@ func (s *Server) post(p Post, do func(submit.Request) error) error {
 	if s.cfg.Auth == nil {
 		return errors.New("smtp: posting requires a submission server; set Config.Auth")
 	}
+
 	err := do(submit.Request{User: userOf(p.Who), Via: p.Via, Sender: p.Sender, To: p.To,
 		Message: p.Message, NullSender: p.NullSender})
 	if e, ok := errors.AsType[*submit.Error](err); ok {

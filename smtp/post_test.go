@@ -17,6 +17,7 @@ func TestPost(t *testing.T) {
 	server := New(Config{Hostname: "mail.example.org", Store: h.store, Auth: auth.NewAuthenticator(h.store, auth.Config{}), SpoolDir: t.TempDir(), Node: "n1"})
 	alice, err := h.store.AccountByAddress(t.Context(), "alice@example.org")
 	h.must(err)
+
 	const text = "From: Alice <alice@example.org>\r\nTo: bob@example.org\r\nBcc: eve@far.example\r\nSubject: hello\r\nMessage-ID: <1@example.org>\r\n\r\nhello\r\n"
 	post := func(change func(*Post)) error {
 		p := Post{Who: auth.Identity{AccountID: alice.ID, Address: alice.Address}, Via: "HTTP", Sender: alice.Address,
@@ -26,28 +27,35 @@ func TestPost(t *testing.T) {
 		}
 		return server.Post(t.Context(), p)
 	}
+
 	h.must(post(nil))
 	h.must(post(nil)) // its repetition
+
 	queued := h.queued(t)
 	if len(queued) != 1 || queued[0].Address != "eve@far.example" {
 		t.Fatalf("queued %+v", queued)
 	}
+
 	body := h.body(t, queued[0])
 	for _, want := range []string{"DKIM-Signature:", " with HTTP id ", "Date: ", "Subject: hello\r\n"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("no %q in\n%s", want, body)
 		}
 	}
+
 	if strings.Contains(body, "Bcc") {
 		t.Error("the blind copy is shown")
 	}
+
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
 	inbox, err := h.store.Mailbox(t.Context(), bob.ID, storage.Inbox)
 	h.must(err)
+
 	if inbox.Messages != 1 {
 		t.Errorf("bob has %d", inbox.Messages)
 	}
+
 	for name, test := range map[string]struct {
 		change func(*Post)
 		says   string
@@ -66,6 +74,7 @@ func TestPost(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+
 	err = server.CheckPost(Post{Who: auth.Identity{AccountID: alice.ID, Address: alice.Address}, Sender: alice.Address, To: []string{"nobody@example.org"}})
 	var unknown *PostError
 	if !errors.As(err, &unknown) || unknown.Status != "5.1.1" || unknown.Recipient != "nobody@example.org" {

@@ -17,18 +17,22 @@ func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
 	if !c.s.inTransaction() {
 		return nil, errNoMail
 	}
+
 	rest, ok := cutFold(arg, "TO:")
 	if !ok {
 		return nil, errRcptSyntax
 	}
+
 	to, params, ok := parsePath(string(rest))
 	if !ok || to.Domain == "" && !strings.EqualFold(to.Local, "postmaster") {
 		return nil, errRecipient
 	}
+
 	r := submit.Recipient{Path: to}
 	if refusal := c.rcptParameters(&r, params); refusal != nil {
 		return nil, refusal
 	}
+
 	c.s.recipient = r
 	shown := to
 	if shown.Domain == "" {
@@ -42,11 +46,13 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 	if s != "" && s[0] != ' ' {
 		return errRcptSyntax
 	}
+
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
 		if !c.s.isSubmission() {
 			return errParameter
 		}
+
 		switch strings.ToUpper(name) {
 		case "NOTIFY":
 			if r.Notify != 0 {
@@ -78,6 +84,7 @@ func isOriginalRecipient(value string) bool {
 	if strings.EqualFold(kind, "utf-8") { // RFC 6533 section 3 defines its own encoding
 		return isPrintable(text)
 	}
+
 	decoded, ok := decodeXtext(text)
 	return ok && isPrintable(decoded)
 }
@@ -88,11 +95,13 @@ func (s *session) Rcpt(string, *gosmtp.RcptOptions) error {
 	if err == nil {
 		return nil
 	}
+
 	refusal := s.replyTo(err)
 	if refusal.Code >= 500 {
 		s.refusals++
 		refusal = s.slowDown(refusal)
 	}
+
 	s.reportRefusal(refusal, s.recipient, nil)
 	s.server.log.LogAttrs(s.server.ctx, slog.LevelInfo, "recipient refused",
 		slog.String("id", s.transaction.ID()), slog.String("sender", s.sender.Path.String()),
@@ -110,7 +119,8 @@ func (s *session) slowDown(refusal *reply) *reply {
 
 	offence := auth.OffenceUnknownRecipient
 	if limit := s.server.cfg.Limits.MaxRefusedRecipients; limit > 0 && s.refusals > limit {
-		refusal, offence = errHarvesting, auth.OffenceHarvest
+		refusal = errHarvesting
+		offence = auth.OffenceHarvest
 		s.connection.closing = true
 	}
 	if s.who.AccountID == 0 { // users are not delayed for a typo

@@ -23,12 +23,14 @@ func (s *session) reportRefusal(r *reply, to submit.Recipient, b *body) {
 	if s.server.cfg.Refused == nil || r.Code < 400 {
 		return
 	}
+
 	refusal := Refusal{Sender: s.sender.Path.String(), Recipient: to.Path.String(),
 		Account: s.who.AccountID, Remote: s.remote.String(),
 		Code: strconv.Itoa(r.Code), Reply: r.Message}
 	if b != nil {
 		refusal.Subject, refusal.Author = b.subject, b.author
 	}
+
 	// If the address leads to several accounts, only administrators see the refusal.
 	if refusal.Account == 0 && len(to.Target.Accounts) == 1 {
 		refusal.Account = to.Target.Accounts[0].ID

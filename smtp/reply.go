@@ -63,6 +63,7 @@ func (s *session) replyTo(err error) *reply {
 	if r, ok := err.(*reply); ok {
 		return r
 	}
+
 	id := s.id
 	if s.inTransaction() {
 		id = s.transaction.ID()
@@ -77,6 +78,7 @@ func appendReply(dst []byte, r *reply) []byte {
 		dst = append(dst, " .."[i])
 		dst = strconv.AppendInt(dst, int64(n), 10)
 	}
+
 	dst = append(dst, ' ')
 	dst = append(dst, r.Message...)
 	return append(dst, "\r\n"...)

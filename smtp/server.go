@@ -188,6 +188,7 @@ func New(cfg Config) *Server {
 	if cfg.Limits == (Limits{}) {
 		cfg.Limits = DefaultLimits()
 	}
+
 	cfg.Limits.MaxCommandLine = max(cfg.Limits.MaxCommandLine, minCommandLine)
 	if cfg.Auth != nil {
 		cfg.Limits.MaxCommandLine = max(cfg.Limits.MaxCommandLine, maxAuthLine)
@@ -198,9 +199,11 @@ func New(cfg Config) *Server {
 	if cfg.Guard == nil {
 		cfg.Guard = noGuard{}
 	}
+
 	if cfg.Clock == nil {
 		cfg.Clock = time.Now
 	}
+
 	s := &Server{
 		cfg:         cfg,
 		log:         cfg.Logger,
@@ -210,10 +213,12 @@ func New(cfg Config) *Server {
 		perAddr:     map[netip.Prefix]int{},
 		drained:     make(chan struct{}),
 	}
+
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if v := cfg.Verification; v != nil {
 		s.verifying = make(chan struct{}, cmp.Or(v.Limit, DefaultVerifying))
 	}
+
 	if cfg.TLS != nil {
 		s.tls = cfg.TLS.Clone()
 		// Between mail servers, session tickets save little and make sessions linkable.
@@ -221,6 +226,7 @@ func New(cfg Config) *Server {
 		s.tls.MinVersion = max(s.tls.MinVersion, tls.VersionTLS12)
 		s.tls = auth.RecordCertificate(s.tls)
 	}
+
 	s.goSMTP = s.newGoSMTP()
 	return s
 }
@@ -255,12 +261,15 @@ func (s *Server) serve(l net.Listener, implicitTLS bool) error {
 		s.listeners[l] = struct{}{}
 	}
 	s.mu.Unlock()
+
 	if draining {
 		return l.Close()
 	}
+
 	err := s.goSMTP.Serve(&listener{Listener: l, server: s, implicitTLS: implicitTLS})
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	delete(s.listeners, l)
 	if s.draining && errors.Is(err, net.ErrClosed) {
 		return nil
@@ -277,22 +286,27 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		s.draining = true
 		s.signalIfDrained()
 	}
+
 	for l := range s.listeners {
 		l.Close()
 	}
+
 	for c := range s.connections {
 		c.drain()
 	}
 	s.mu.Unlock()
 	defer s.cancel()
+
 	select {
 	case <-s.drained:
 		return nil
 	case <-ctx.Done():
 	}
+
 	s.cancel()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for c := range s.connections {
 		c.abort()
 	}

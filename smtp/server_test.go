@@ -17,6 +17,7 @@ func TestNetworkOf(t *testing.T) {
 			t.Errorf("%s is of %s", a, got)
 		}
 	}
+
 	if got := networkOf(netip.Addr{}); got != (netip.Prefix{}) {
 		t.Errorf("no address is of %s", got)
 	}
@@ -41,6 +42,7 @@ func TestNoLimits(t *testing.T) {
 		strings.Repeat("Received: x\r\n", 500) + strings.Repeat("x", 1<<20) + "\r\n.\r\nQUIT\r\n"
 	conn, r := dial(t, addr)
 	go io.WriteString(conn, text)
+
 	answer, err := io.ReadAll(r)
 	if err != nil || !strings.HasSuffix(codes(string(answer)), "354 250 221") {
 		t.Errorf("%s, %v", codes(string(answer)), err)
@@ -59,6 +61,7 @@ func TestTLSWithoutTickets(t *testing.T) {
 		readCodes(t, r, 2)
 		secure := tls.Client(conn, client)
 		io.WriteString(secure, "QUIT\r\n")
+
 		if answer, err := io.ReadAll(secure); err != nil || codes(string(answer)) != "221" {
 			t.Fatalf("%q, %v", answer, err)
 		}
@@ -66,10 +69,12 @@ func TestTLSWithoutTickets(t *testing.T) {
 			t.Error("resumed by a ticket")
 		}
 	}
+
 	client.MaxVersion = tls.VersionTLS11
 	conn, r := dial(t, addr)
 	io.WriteString(conn, "STARTTLS\r\n")
 	readCodes(t, r, 2)
+
 	if err := tls.Client(conn, client).Handshake(); err == nil {
 		t.Error("TLS 1.1 is taken")
 	}
@@ -80,9 +85,11 @@ func TestHandshakeTimeout(t *testing.T) {
 		withTLS(t)(cfg)
 		cfg.Limits.HandshakeTimeout = 100 * time.Millisecond
 	})
+
 	conn, r := dial(t, addr)
 	io.WriteString(conn, "STARTTLS\r\n")
 	readCodes(t, r, 2)
+
 	if answer, err := io.ReadAll(r); err != nil || len(answer) > 0 {
 		t.Errorf("%q, %v", answer, err)
 	}

@@ -84,6 +84,7 @@ func (s *session) protocol() string {
 	} else if !s.extended {
 		return "SMTP"
 	}
+
 	if s.tls != nil {
 		name += "S"
 	}

@@ -29,6 +29,7 @@ func talk(t *testing.T, addr, text string) string {
 	if _, err := io.WriteString(conn, text); err != nil {
 		t.Fatal(err)
 	}
+
 	answer, err := io.ReadAll(r)
 	if err != nil {
 		t.Fatalf("after %q: %v", answer, err)
@@ -80,13 +81,17 @@ func TestSmuggling(t *testing.T) {
 			store := newFakeStore()
 			_, addr := startServer(t, store, nil)
 			answer := talk(t, addr, opening+"Subject: x\r\n\r\nfirst"+test.end+hidden+".\r\nNOOP\r\nQUIT\r\n")
-			want, stored := "220 250 250 250 354 550 250 221", 0
+
+			want := "220 250 250 250 354 550 250 221"
+			stored := 0
 			if test.accepted {
-				want, stored = "220 250 250 250 354 250 250 221", 1
+				want = "220 250 250 250 354 250 250 221"
+				stored = 1
 			}
 			if got := codes(answer); got != want {
 				t.Errorf("codes %s, want %s\n%s", got, want, answer)
 			}
+
 			messages := store.delivered()
 			if len(messages) != stored {
 				t.Fatalf("%d messages, want %d: %+v", len(messages), stored, messages)
@@ -114,8 +119,10 @@ func TestRealEndAfterBareCR(t *testing.T) {
 // TestLinesInPieces splits a message at every offset; segment boundaries must not matter.
 func TestLinesInPieces(t *testing.T) {
 	const text = "Received: a\r\n\r\n.\r.x\r\n..\r\nb\r\n.\r\n"
-	store, l := newFakeStore(), pipenet.Listen()
+	store := newFakeStore()
+	l := pipenet.Listen()
 	serveOn(t, l, store, nil)
+
 	good := strings.Replace(text, ".\r.x", "..y", 1)
 	for message, want := range map[string]string{text: "550", good: "250"} {
 		for cut := 1; cut < len(message); cut++ {
@@ -128,6 +135,7 @@ func TestLinesInPieces(t *testing.T) {
 			conn.Close()
 		}
 	}
+
 	if m := store.delivered(); len(m) != 1 || !strings.HasSuffix(m[0].data, "\r\n\r\n.y\r\n.\r\nb\r\n") {
 		t.Errorf("delivered %+v", m)
 	}
@@ -141,6 +149,7 @@ func greeted(t *testing.T, l *pipenet.Listener) (net.Conn, *bufio.Reader) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
+
 	r := bufio.NewReader(conn)
 	readCodes(t, r, 1)
 	return conn, r
@@ -183,6 +192,7 @@ func TestDisconnectInDataLeavesNothing(t *testing.T) {
 			t.Errorf("%q: %s", text, rest)
 		}
 	}
+
 	if m := store.delivered(); len(m) != 0 {
 		t.Errorf("delivered %+v", m)
 	}
@@ -194,11 +204,13 @@ func TestSlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := pipenet.Listen()
 		serveOn(t, l, newFakeStore(), func(cfg *Config) { cfg.Limits.CommandTimeout = time.Second })
+
 		conn, r := beginData(t, l)
 		for range 12 {
 			io.WriteString(conn, "text\r\n")
 			time.Sleep(900 * time.Millisecond)
 		}
+
 		io.WriteString(conn, ".\r\n")
 		if got := readCodes(t, r, 1); got != "250" {
 			t.Error(got)
@@ -215,11 +227,13 @@ func TestDataTime(t *testing.T) {
 		var sender sync.WaitGroup
 		defer sender.Wait()
 		defer conn.Close()
+
 		sender.Go(func() {
 			for err := error(nil); err == nil; time.Sleep(7 * time.Second) {
 				_, err = io.WriteString(conn, "MAIL FROM:<b@example.net>\r\n")
 			}
 		})
+
 		if got := readCodes(t, r, 1); got != "421" || time.Since(start) != time.Minute {
 			t.Errorf("%s after %v", got, time.Since(start))
 		}
@@ -240,6 +254,7 @@ func TestDataDeadline(t *testing.T) {
 			t.Errorf("after %d octets: %v, want %v", test.size, got, test.want)
 		}
 	}
+
 	if !new(Limits).dataDeadline(start, 0).IsZero() {
 		t.Error("no limits, but a deadline")
 	}
@@ -248,6 +263,7 @@ func TestDataDeadline(t *testing.T) {
 func TestWriteTimeout(t *testing.T) {
 	_, addr := startServer(t, newFakeStore(), func(cfg *Config) { cfg.Limits.WriteTimeout = 200 * time.Millisecond })
 	conn, _ := dial(t, addr)
+
 	// Unread replies fill the buffers, so the server must close the connection.
 	chunk := strings.Repeat("NOOP\r\n", 10000)
 	for {
@@ -272,7 +288,8 @@ func TestDeliverTime(t *testing.T) {
 // TestNoEarlyReply blocks a delivery, and checks that the 250 waits for it.
 func TestNoEarlyReply(t *testing.T) {
 	store := newFakeStore()
-	entered, release := make(chan struct{}), make(chan struct{})
+	entered := make(chan struct{})
+	release := make(chan struct{})
 	store.deliver = func(context.Context) { close(entered); <-release }
 	_, addr := startServer(t, store, nil)
 	conn, r := dial(t, addr)
@@ -281,9 +298,11 @@ func TestNoEarlyReply(t *testing.T) {
 	io.WriteString(conn, "x\r\n.\r\n")
 	<-entered
 	conn.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+
 	if b, err := r.ReadByte(); err == nil {
 		t.Errorf("got %q before the delivery", b)
 	}
+
 	close(release)
 	conn.SetReadDeadline(time.Now().Add(replyTimeout))
 	if got := readCodes(t, r, 1); got != "250" {
@@ -307,6 +326,7 @@ func TestConnectionLimits(t *testing.T) {
 			readCodes(t, r, 1)
 			_, r = dial(t, addr)
 			readCodes(t, r, 1)
+
 			_, r = dial(t, addr)
 			if line, err := r.ReadString('\n'); err != nil || !strings.HasPrefix(line, test.text) {
 				t.Errorf("third connection: %q, %v", line, err)
@@ -317,8 +337,10 @@ func TestConnectionLimits(t *testing.T) {
 			if metrics.sessions.Load() != 2 || metrics.refused.Load() != 1 {
 				t.Errorf("metrics: %d sessions, %d refused", metrics.sessions.Load(), metrics.refused.Load())
 			}
+
 			first.Close()
 			await.True(t, "one session is left", func() bool { return metrics.sessions.Load() == 1 })
+
 			_, r = dial(t, addr)
 			if got := readCodes(t, r, 1); got != "220" {
 				t.Errorf("after one has left: %s", got)
@@ -338,7 +360,8 @@ func (m *countingMetrics) Message(code int, _ int64, _ time.Duration) { m.codes.
 
 func TestShutdown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		store, l := newFakeStore(), pipenet.Listen()
+		store := newFakeStore()
+		l := pipenet.Listen()
 		srv := serveOn(t, l, store, nil)
 		idleConn, idle := greeted(t, l)
 		conn, busy := beginData(t, l)
@@ -352,7 +375,8 @@ func TestShutdown(t *testing.T) {
 		if _, err := l.Dial(); err == nil {
 			t.Error("still listening")
 		}
-		if synctest.Wait(); len(done) > 0 {
+		synctest.Wait()
+		if len(done) > 0 {
 			t.Fatalf("Shutdown did not wait for the transaction: %v", <-done)
 		}
 		io.WriteString(conn, "x\r\n.\r\n")
@@ -379,6 +403,7 @@ func TestShutdownCutsOff(t *testing.T) {
 	io.WriteString(conn, "x\r\n.\r\n")
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
+
 	if err := srv.Shutdown(ctx); err != context.DeadlineExceeded {
 		t.Errorf("Shutdown: %v", err)
 	}
@@ -398,10 +423,12 @@ func (nopListener) Close() error { return nil }
 func TestPanicClosesTheSession(t *testing.T) {
 	store := newFakeStore()
 	store.deliver = func(context.Context) { panic("as the test wants it") }
+
 	_, addr := startServer(t, store, nil)
 	if got := codes(talk(t, addr, opening+"x\r\n.\r\nNOOP\r\n")); got != "220 250 250 250 354 421" {
 		t.Error(got)
 	}
+
 	store.deliver = nil
 	if got := codes(talk(t, addr, opening+"x\r\n.\r\nQUIT\r\n")); got != "220 250 250 250 354 250 221" {
 		t.Error(got)
@@ -412,8 +439,10 @@ func TestLogNamesTheMessageAndNotItsContent(t *testing.T) {
 	var log lockedBuffer
 	metrics := &countingMetrics{}
 	_, addr := startServer(t, newFakeStore(), func(cfg *Config) {
-		cfg.Logger, cfg.Metrics = slog.New(slog.NewJSONHandler(&log, nil)), metrics
+		cfg.Logger = slog.New(slog.NewJSONHandler(&log, nil))
+		cfg.Metrics = metrics
 	})
+
 	talk(t, addr, "EHLO c\r\nMAIL FROM:<a@example.net>\r\nRCPT TO:<x@example.org>\r\nRCPT TO:<alice@example.org>\r\nDATA\r\nSubject: secret\r\n.\r\n"+
 		"MAIL FROM:<a@example.net>\r\nRCPT TO:<alice@example.org>\r\nDATA\r\nsecret\n.\r\n.\r\nQUIT\r\n")
 	for _, want := range []string{`"message accepted"`, `"message refused"`, `"recipient refused"`, `"sender":"a@example.net"`,
@@ -422,9 +451,11 @@ func TestLogNamesTheMessageAndNotItsContent(t *testing.T) {
 			t.Errorf("no %s in\n%s", want, log.String())
 		}
 	}
+
 	if strings.Contains(log.String(), "secret") {
 		t.Error("the log has the content")
 	}
+
 	for _, code := range []int{250, 550} {
 		if _, ok := metrics.codes.Load(code); !ok {
 			t.Errorf("no metric for a message with %d", code)
@@ -440,6 +471,7 @@ func TestPostmasterOfAnotherDomain(t *testing.T) {
 	if got := codes(talk(t, addr, text)); got != "220 250 250 250 221" {
 		t.Error(got)
 	}
+
 	delete(store.accounts, "postmaster@example.org")
 	if got := codes(talk(t, addr, text)); got != "220 250 250 550 221" {
 		t.Errorf("without a postmaster: %s", got)
@@ -449,19 +481,23 @@ func TestPostmasterOfAnotherDomain(t *testing.T) {
 func TestNetSMTP(t *testing.T) {
 	store := newFakeStore()
 	_, addr := startServer(t, store, withTLS(t))
+
 	c, err := netsmtp.Dial(addr)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, err := range []error{c.StartTLS(insecure()), c.Mail("a@example.net"), c.Rcpt("alice@example.org")} {
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	w, err := c.Data()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fmt.Fprintf(w, "Subject: x\r\n\r\n.dot\r\n")
 	if err := w.Close(); err != nil {
 		t.Fatal(err)
@@ -469,6 +505,7 @@ func TestNetSMTP(t *testing.T) {
 	if err := c.Quit(); err != nil {
 		t.Error(err)
 	}
+
 	m := store.delivered()
 	if len(m) != 1 || !strings.HasSuffix(m[0].data, "Subject: x\r\n\r\n.dot\r\n") || !m[0].received.Equal(testClock()) {
 		t.Errorf("delivered %+v", m)
@@ -478,17 +515,20 @@ func TestNetSMTP(t *testing.T) {
 func TestGoSMTPClient(t *testing.T) {
 	store := newFakeStore()
 	_, addr := startServer(t, store, withTLS(t))
+
 	c, err := gosmtp.DialStartTLS(addr, insecure())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	for n := range 3 {
 		text := strings.NewReader(fmt.Sprintf("Subject: %d\r\n\r\n%s\r\n", n, strings.Repeat("line\r\n", 100000)))
 		if err := c.SendMail("a@example.net", []string{"alice@example.org", "bob@example.org"}, text); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if m := store.delivered(); len(m) != 3 || len(m[0].data) < 600000 {
 		t.Errorf("delivered %d", len(m))
 	}
@@ -498,6 +538,7 @@ func TestSwaks(t *testing.T) {
 	need.FullRun(t)
 	swaks := need.Program(t, "swaks")
 	store := newFakeStore()
+
 	_, addr := startServer(t, store, withTLS(t))
 	for _, args := range [][]string{{"--pipeline"}, {"--tls"}, {}} {
 		args = append(args, "--server", addr, "--to", "alice@example.org,bob@example.org", "--from", "a@example.net", "--helo", "c.example")
@@ -505,6 +546,7 @@ func TestSwaks(t *testing.T) {
 			t.Errorf("%v: %v\n%s", args, err, out)
 		}
 	}
+
 	if m := store.delivered(); len(m) != 3 {
 		t.Errorf("delivered %d", len(m))
 	}

@@ -17,19 +17,23 @@ func (s *session) filterSpam(m *submit.Message, authenticity *Authenticity) *rep
 	if s.isSubmission() || s.server.cfg.Judge == nil {
 		return nil
 	}
+
 	input := s.transaction.SpamInput(m)
 	if authenticity != nil {
 		input.Reverse, input.ReverseResult = authenticity.Reverse.Name, authenticity.Reverse.Result
 		input.Authentication = authenticity.Proven()
 	}
+
 	verdicts := s.server.cfg.Judge.Judge(s.server.ctx, input)
 	if len(verdicts) > 0 && !slices.ContainsFunc(verdicts, func(v spam.Verdict) bool { return !v.Had }) {
 		return newReply(250, 2, 0, 0, "Ok: already delivered, id="+s.transaction.ID())
 	}
+
 	m.Spam.Field = spam.Status(verdicts)
 	if refusal := combineVerdicts(verdicts); refusal != nil {
 		return refusal
 	}
+
 	m.Spam.Verdicts = verdicts
 	if m.Spam.Field != "" {
 		m.Spam.Summary = summarizeVerdicts(verdicts)
@@ -48,16 +52,22 @@ func (a *Authenticity) Proven() spam.Authentication {
 		SPFAligned:  a.DMARC.SPFAligned,
 		DKIMAligned: a.DMARC.DKIMAligned,
 	}
+
 	if a.MailFrom != "" {
 		out.SPF = string(a.SPF.Result)
 	}
+
 	for _, d := range a.DKIM {
 		out.DKIM = append(out.DKIM, spam.Signature{Domain: d.Domain, Result: string(d.Status)})
 	}
+
 	if a.DMARC.Result == dmarc.Pass {
-		out.Domain, out.Organization = a.DMARC.Domain, a.DMARC.Organization
+		out.Domain = a.DMARC.Domain
+		out.Organization = a.DMARC.Organization
 	} else if organization := a.signingOrganization(); organization != "" {
-		out.Domain, out.Organization, out.DKIMAligned = a.DMARC.Domain, organization, true
+		out.Domain = a.DMARC.Domain
+		out.Organization = organization
+		out.DKIMAligned = true
 	}
 	return out
 }
@@ -70,12 +80,14 @@ func combineVerdicts(verdicts []spam.Verdict) *reply {
 	for _, v := range verdicts {
 		mildest = min(mildest, v.Action)
 	}
+
 	if len(verdicts) == 0 || mildest < spam.Defer {
 		for i := range verdicts {
 			verdicts[i].Action = min(verdicts[i].Action, spam.Junk)
 		}
 		return nil
 	}
+
 	i := slices.IndexFunc(verdicts, func(v spam.Verdict) bool { return v.Action == mildest })
 	text := verdicts[i].Reply
 	if mildest == spam.Defer {
@@ -84,6 +96,7 @@ func combineVerdicts(verdicts []spam.Verdict) *reply {
 		}
 		return newReply(451, 4, 7, 1, replyText(text))
 	}
+
 	if text == "" {
 		text = "Message rejected as spam"
 		if blame := verdicts[i].Blame(); blame != "" {
@@ -119,11 +132,13 @@ func summarizeVerdicts(verdicts []spam.Verdict) string {
 		}
 		return fmt.Sprintf("spam=%d of %d recipients", junk, len(verdicts))
 	}
+
 	v := verdicts[0]
 	var reasons []string
 	for _, r := range v.Reasons {
 		reasons = append(reasons, fmt.Sprintf("%s %.1f", r.Name, r.Points))
 	}
+
 	return fmt.Sprintf("spam=%s%s policy.probability=%.3f", v.Action,
 		comment(strings.Join(reasons, ", ")), v.Probability)
 }

@@ -45,10 +45,12 @@ func TestVerdicts(t *testing.T) {
 			_, addr := startServer(t, store, func(cfg *Config) {
 				cfg.Judge = judgeFunc(func(*spam.Message) map[int64]spam.Action { return map[int64]spam.Action{1: c.alice, 2: c.bob} })
 			})
+
 			answer := talk(t, addr, toBoth+body+".\r\nQUIT\r\n")
 			if got := codes(answer); got != "220 250 250 250 250 354 "+c.code+" 221" {
 				t.Fatalf("%s\n%s", got, answer)
 			}
+
 			messages := store.delivered()
 			if c.kept == "" {
 				if len(messages) != 0 {
@@ -56,6 +58,7 @@ func TestVerdicts(t *testing.T) {
 				}
 				return
 			}
+
 			m := messages[0]
 			if got := m.verdicts[0].Action + " " + m.verdicts[1].Action; got != c.kept || m.verdicts[1].Junk != (c.bob != spam.Accept) {
 				t.Errorf("%s: %+v", got, m.verdicts)
@@ -83,6 +86,7 @@ func TestJudgeSeesWhatIsStored(t *testing.T) {
 					return nil
 				})
 			})
+
 			talk(t, addr, opening+body+".\r\nQUIT\r\n")
 			data := store.delivered()[0].data
 			from := strings.Index(data, spam.FieldStatus)

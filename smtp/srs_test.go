@@ -52,6 +52,7 @@ func TestForwardsAndBouncesForEverySender(t *testing.T) {
 	h.must(err)
 	h.must(h.store.SetFilters(t.Context(), alice.ID,
 		[]storage.Filter{{Subject: "order", Forward: "me@far.example"}}))
+
 	for i, sender := range foreignAddresses {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			for _, to := range []string{"bob@example.org", alice.Address} {
@@ -60,6 +61,7 @@ func TestForwardsAndBouncesForEverySender(t *testing.T) {
 				if !strings.HasSuffix(rewritten, "@example.org") {
 					t.Fatalf("forwarded from %s", rewritten)
 				}
+
 				h.accepts(t, "", rewritten, "Subject: failed for "+to+"\r\n\r\nx")
 				if got := h.last(t).Address; got != sender {
 					t.Errorf("the bounce goes to %s, want %s", got, sender)
@@ -67,6 +69,7 @@ func TestForwardsAndBouncesForEverySender(t *testing.T) {
 			}
 		})
 	}
+
 	h.accepts(t, "alice+"+strings.Repeat("x", 70)+"@example.org", "bob@example.org", "A: b\r\n\r\nx")
 }
 
@@ -74,11 +77,13 @@ func TestForwardOfPostmasterWithoutDomain(t *testing.T) {
 	h := newFixture(t, nil)
 	h.must(h.store.SetForward(t.Context(),
 		storage.Forward{Address: "alice@example.org", Targets: []string{"me@far.example"}}))
+
 	if to, _ := h.store.Resolve(t.Context(), "postmaster@example.org"); !to.Known() {
 		_, err := h.store.CreateAlias(t.Context(), "postmaster@example.org",
 			[]string{"alice@example.org"})
 		h.must(err)
 	}
+
 	h.accepts(t, "ann@shop.test", "postmaster", "Subject: x\r\n\r\nx")
 	if sender := h.last(t).Message.Sender; !strings.HasSuffix(sender, "@example.org") {
 		t.Errorf("forwarded from %q", sender)
@@ -89,6 +94,7 @@ func TestRepliesReachEverySender(t *testing.T) {
 	h := newFixture(t, nil)
 	h.must(h.store.SetVacation(t.Context(),
 		storage.Vacation{Address: "bob@example.org", Text: "Away."}))
+
 	for _, sender := range foreignAddresses[4:] { // the others look like robots
 		h.accepts(t, sender, "bob@example.org", "To: bob@example.org\r\n\r\nx")
 		if got := h.last(t).Address; got != sender {
@@ -105,8 +111,10 @@ func TestForeignTargetsAndMembers(t *testing.T) {
 	h := newFixture(t, nil)
 	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
 	h.must(err)
+
 	for i, target := range foreignAddresses[4:] {
-		team, alias := fmt.Sprint("team", i, "@example.org"), fmt.Sprint("alias", i, "@example.org")
+		team := fmt.Sprint("team", i, "@example.org")
+		alias := fmt.Sprint("alias", i, "@example.org")
 		targets := []string{target}
 		h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: team, Owner: target,
 			Members: targets, Senders: storage.SendersMembers}))
@@ -116,6 +124,7 @@ func TestForeignTargetsAndMembers(t *testing.T) {
 			storage.Forward{Address: "alice@example.org", Targets: targets}))
 		h.must(h.store.SetFilters(t.Context(), bob.ID,
 			[]storage.Filter{{Subject: "order", Forward: target}}))
+
 		for _, to := range []string{team, alias, "alice@example.org", bob.Address} {
 			before := len(h.queued(t))
 			h.accepts(t, target, to, "From: <"+target+">\r\nSubject: order\r\n\r\nx")
@@ -144,6 +153,7 @@ func TestTemporaryFailureHasItsCauseInTheLog(t *testing.T) {
 			cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
 			c.change(cfg)
 		})
+
 		h.must(h.store.SetForward(t.Context(),
 			storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 		got := h.fromOutside(t, send("ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx"))

@@ -18,15 +18,18 @@ func (c *connection) startTLS(arg []byte) ([]byte, *reply) {
 	case len(arg) > 0:
 		return nil, errTLSArgument
 	}
+
 	c.skip(len(c.input()))
 	c.reply(newReply(220, 2, 0, 0, "Ready to start TLS"))
 	if err := c.upgrade(); err != nil {
 		c.handshakeFailed(err)
 		return nil, nil
 	}
+
 	// The client must send EHLO and log in again (section 4.2).
 	c.logIn(auth.Identity{})
-	c.s.helo, c.mute = "", true
+	c.s.helo = ""
+	c.mute = true
 	return resetCommand, nil
 }
 
@@ -35,13 +38,15 @@ func (c *connection) handshakeFailed(err error) {
 	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "TLS handshake failed",
 		slog.String("session", c.s.id), slog.String("remote", c.s.remote.String()),
 		slog.Any("error", err))
-	c.closing, c.writeErr = true, err
+	c.closing = true
+	c.writeErr = err
 }
 
 func (c *connection) upgrade() error {
 	if err := c.flush(); err != nil {
 		return err
 	}
+
 	conn := auth.ServerTLS(c.conn, c.s.server.tls)
 	if err := c.conn.SetDeadline(deadline(c.limits.HandshakeTimeout)); err != nil {
 		return err
@@ -49,10 +54,13 @@ func (c *connection) upgrade() error {
 	if err := conn.HandshakeContext(c.s.server.ctx); err != nil {
 		return err
 	}
+
 	state := conn.ConnectionState()
 	c.s.tls, c.tls = &state, conn
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.conn = conn
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 func realStore(t testing.TB) (*storage.Store, string) {
 	t.Helper()
 	dir := t.TempDir()
+
 	s := storagetest.Open(t, storage.Config{Dir: dir})
 	ctx := context.Background()
 	_, err := s.CreateDomain(ctx, "example.org")
@@ -28,6 +29,7 @@ func realStore(t testing.TB) (*storage.Store, string) {
 			_, err = s.CreateAccount(ctx, a)
 		}
 	}
+
 	if err == nil {
 		_, err = s.CreateAlias(ctx, `"postmaster"@example.org`, []string{"alice@example.org"})
 	}
@@ -41,28 +43,34 @@ func realStore(t testing.TB) (*storage.Store, string) {
 func inbox(t *testing.T, s *storage.Store, address string) []string {
 	t.Helper()
 	ctx := context.Background()
+
 	a, err := s.AccountByAddress(ctx, address)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m, err := s.Mailbox(ctx, a.ID, storage.Inbox)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	items, err := s.Items(ctx, m.ID, []storage.Range{{First: 1, Last: 1<<32 - 1}}, 0, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var all []string
 	for _, item := range items {
 		b, err := s.OpenBody(ctx, item.MessageID)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		text, err := io.ReadAll(io.NewSectionReader(b, 0, b.Size()))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b.Close()
 		all = append(all, string(text))
 	}
@@ -87,6 +95,7 @@ func TestRealStorage(t *testing.T) {
 		for rcpt := range strings.FieldsSeq(test.rcpts) {
 			text += fmt.Sprintf("RCPT TO:<%s@example.org>\r\n", rcpt)
 		}
+
 		text += "DATA\r\n"
 		if !strings.HasPrefix(test.codes, "452") {
 			text += test.text + "\r\n.\r\n"
@@ -95,7 +104,9 @@ func TestRealStorage(t *testing.T) {
 			t.Errorf("%d: %s, want %s", i, got, want)
 		}
 	}
-	alice, bob := inbox(t, store, "alice@example.org"), inbox(t, store, "bob@example.org")
+
+	alice := inbox(t, store, "alice@example.org")
+	bob := inbox(t, store, "bob@example.org")
 	if len(alice) != 3 || len(bob) != 1 {
 		t.Fatalf("alice has %d messages, bob %d", len(alice), len(bob))
 	}

@@ -45,9 +45,11 @@ func newFixture(t testing.TB, change func(*Config)) *fixture {
 	h.must(store.SetQuota(ctx, "bob@example.org", 0, 0))
 	v, err := auth.NewVerifier(testPassword)
 	h.must(err)
+
 	for _, address := range []string{"alice@example.org", "bob@example.org"} {
 		h.must(store.SetPassword(ctx, address, v))
 	}
+
 	authenticator := auth.NewAuthenticator(store, auth.Config{Throttle: auth.Throttle{Off: true}})
 	both := func(cfg *Config) {
 		cfg.Store, cfg.Node, cfg.SpoolDir = store, "n1", t.TempDir()
@@ -58,6 +60,7 @@ func newFixture(t testing.TB, change func(*Config)) *fixture {
 			change(cfg)
 		}
 	}
+
 	_, h.incoming = startServer(t, newFakeStore(), both)
 	_, h.submit = startServer(t, newFakeStore(), func(cfg *Config) {
 		cfg.Auth = authenticator
@@ -102,6 +105,7 @@ func (h *fixture) body(t *testing.T, e storage.QueueEntry) string {
 	b, err := h.store.OpenBody(t.Context(), e.Message.MessageID)
 	h.must(err)
 	defer b.Close()
+
 	text, err := io.ReadAll(io.NewSectionReader(b, 0, b.Size()))
 	h.must(err)
 	return string(text)
@@ -136,6 +140,7 @@ func TestSubmissionNeedsLogin(t *testing.T) {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
+
 	if got := talk(t, h.incoming, "EHLO c\r\nQUIT\r\n"); strings.Contains(got, "AUTH") || strings.Contains(got, "DSN") {
 		t.Errorf("port 25 offers %s", got)
 	}
@@ -170,10 +175,12 @@ func (h *fixture) serveElsewhere(t *testing.T, implicit bool) string {
 		Auth: auth.NewAuthenticator(h.store, auth.Config{}), Logger: slog.New(slog.DiscardHandler)})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	h.must(err)
+
 	serve := srv.Serve
 	if implicit {
 		serve = srv.ServeTLS
 	}
+
 	go serve(elsewhereListener{l})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
@@ -203,6 +210,7 @@ func overTLS(t *testing.T, addr string, implicit bool) (*tls.Conn, *bufio.Reader
 		io.WriteString(conn, "STARTTLS\r\n")
 		expectCode(t, r, "220")
 	}
+
 	secure := tls.Client(conn, insecure())
 	r = bufio.NewReader(secure)
 	if err := secure.Handshake(); err != nil {
@@ -211,6 +219,7 @@ func overTLS(t *testing.T, addr string, implicit bool) (*tls.Conn, *bufio.Reader
 	if implicit {
 		expectCode(t, r, "220")
 	}
+
 	io.WriteString(secure, "EHLO c\r\n")
 	return secure, r
 }
@@ -229,10 +238,13 @@ func TestSubmissionOverTLS(t *testing.T) {
 					break
 				}
 			}
-			plus, others := slices.Index(offered, "AUTH SCRAM-SHA-256-PLUS"), slices.Index(offered, "AUTH SCRAM-SHA-256 PLAIN LOGIN")
+
+			plus := slices.Index(offered, "AUTH SCRAM-SHA-256-PLUS")
+			others := slices.Index(offered, "AUTH SCRAM-SHA-256 PLAIN LOGIN")
 			if plus < 0 || others < plus || !slices.Contains(offered, "REQUIRETLS") || slices.Contains(offered, "STARTTLS") {
 				t.Errorf("offered: %q", offered)
 			}
+
 			state := conn.ConnectionState()
 			binding, err := scram.NewTLSExporterBinding(&state)
 			h.must(err)
@@ -242,24 +254,30 @@ func TestSubmissionOverTLS(t *testing.T) {
 			first, err := conversation.Step("")
 			h.must(err)
 			fmt.Fprintf(conn, "AUTH SCRAM-SHA-256-PLUS %s\r\n", base64.StdEncoding.EncodeToString([]byte(first)))
+
 			for !conversation.Done() {
 				line, err := r.ReadString('\n')
 				h.must(err)
+
 				challenge, err := base64.StdEncoding.DecodeString(strings.TrimSpace(strings.TrimPrefix(line, "334 ")))
 				if err != nil {
 					t.Fatalf("%q: %v", line, err)
 				}
+
 				message, err := conversation.Step(string(challenge))
 				h.must(err)
 				fmt.Fprintf(conn, "%s\r\n", base64.StdEncoding.EncodeToString([]byte(message)))
 			}
+
 			expectCode(t, r, "235")
 			io.WriteString(conn, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: "+name+"\r\n\r\nx"))
 			for _, want := range []string{"250", "250", "354", "250"} {
 				expectCode(t, r, want)
 			}
+
 			io.WriteString(conn, "STARTTLS\r\nQUIT\r\n")
 			expectCode(t, r, "503")
+
 			box := inbox(t, h.store, "bob@example.org")
 			if m := box[len(box)-1]; !strings.Contains(m, "with ESMTPSA id ") || !strings.Contains(m, "Subject: "+name) {
 				t.Errorf("message %q", m)
@@ -281,6 +299,7 @@ func TestSubmissionInjectionBeforeTLS(t *testing.T) {
 	secure := tls.Client(conn, insecure())
 	h.must(secure.Handshake())
 	io.WriteString(secure, "QUIT\r\n")
+
 	answer, err := io.ReadAll(secure)
 	if err != nil || codes(string(answer)) != "221" {
 		t.Errorf("%q, %v", answer, err)
@@ -297,6 +316,7 @@ func TestSubmissionSenders(t *testing.T) {
 	h.must(h.store.SetDomainPolicy(ctx, storage.Domain{Name: "vanity.example", AliasOf: "example.org", Delimiter: "+"}))
 	h.must(h.store.CreateGroup(ctx, storage.Group{Address: "team@example.org", Owner: "bob@example.org", SendAs: true, Members: []string{"alice@example.org"}}))
 	h.must(h.store.CreateGroup(ctx, storage.Group{Address: "news@example.org", Owner: "bob@example.org", Members: []string{"alice@example.org"}}))
+
 	header := func(field string) string { return field + "\r\nSubject: x\r\n\r\nx" }
 	for i, test := range []struct{ name, from, text, want string }{
 		{"own", "alice@example.org", header("From: Alice <alice@example.org>"), "250 250 354 250"},
@@ -329,10 +349,12 @@ func TestSubmissionSenders(t *testing.T) {
 		} else {
 			text = send(test.from, "far@elsewhere.example", strings.Replace(text, "Subject: x", fmt.Sprintf("Subject: %d", i), 1))
 		}
+
 		if got := h.session(t, text); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
+
 	if n := len(h.queued(t)); n != 9 {
 		t.Errorf("%d messages are queued, want 9", n)
 	}
@@ -360,6 +382,7 @@ func (h *fixture) signedBy(t *testing.T, text string) []string {
 	split := dkim.Splitter{Begin: func(header dkim.Header) { verifier.Begin(header, &bodies) }, Body: func(p []byte) { bodies.Write(p) }}
 	io.WriteString(&split, text)
 	h.must(split.Close())
+
 	var domains []string
 	for _, r := range verifier.Verify(t.Context(), keyRecords{h.store}) {
 		if r.Status != dkim.Pass {
@@ -380,16 +403,19 @@ func (h *fixture) giveKey(t *testing.T, domain string) {
 func TestSubmissionRepairs(t *testing.T) {
 	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
+
 	raw := "Received: from old\r\nReturn-Path: <x@y>\r\nBcc: hidden@elsewhere.example,\r\n bob@example.org\r\nSubject: =?utf-8?q?caf=C3=A9?=\r\n" +
 		"Sender: bob@example.org\r\nTo: far@elsewhere.example\r\nX-Odd:   kept  \r\n\tas it is\r\n\r\nna\u00efve body\r\n..dot"
 	if got := h.session(t, send("alice@example.org", "far@elsewhere.example bob@example.org", raw)); got != "250 250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	entry := h.queued(t)[0]
 	box := inbox(t, h.store, "bob@example.org")
 	if len(box) != 1 || box[0] != h.body(t, entry) {
 		t.Fatalf("bob has %q", box)
 	}
+
 	text := box[0]
 	for _, want := range []string{"Return-Path: <alice@example.org>\r\nReceived: by mx.example.org with ESMTPA id ",
 		"\r\nReceived: from old\r\nSubject: =?utf-8?q?caf=C3=A9?=\r\nSender: <alice@example.org>\r\nTo: far@elsewhere.example\r\nX-Odd:   kept  \r\n\tas it is\r\n" +
@@ -398,12 +424,14 @@ func TestSubmissionRepairs(t *testing.T) {
 			t.Errorf("no %q in %q", want, text)
 		}
 	}
+
 	if strings.Contains(strings.ToLower(text), "hidden") || strings.Contains(text, "x@y") || strings.Contains(text, "c.example") || strings.Contains(text, "127.0.0.1") {
 		t.Errorf("a blind copy, a foreign Return-Path or the computer of the user is left: %q", text)
 	}
 	if !entry.Message.EightBit || entry.Message.UTF8 || entry.Message.Sender != "alice@example.org" {
 		t.Errorf("queued %+v", entry.Message)
 	}
+
 	_, signed, _ := strings.Cut(text, "DKIM-Signature:")
 	if got := h.signedBy(t, "DKIM-Signature:"+signed); !slices.Equal(got, []string{"example.org"}) {
 		t.Errorf("signed by %v", got)
@@ -419,6 +447,7 @@ func TestSubmissionRepetition(t *testing.T) {
 		h.session(t, with)
 		h.session(t, without)
 	}
+
 	if n := len(inbox(t, h.store, "bob@example.org")); n != 3 {
 		t.Errorf("bob has %d messages, want 3", n)
 	}
@@ -433,6 +462,7 @@ func TestSubmissionParameters(t *testing.T) {
 	if got := h.session(t, text); got != "250 250 250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	queue := h.queued(t)
 	if len(queue) != 3 {
 		t.Fatalf("queue %+v", queue)
@@ -440,6 +470,7 @@ func TestSubmissionParameters(t *testing.T) {
 	if m := queue[0].Message; m.EnvelopeID != "QQ+2B314159" || m.Return != storage.ReturnHeaders {
 		t.Errorf("message %+v", m)
 	}
+
 	for _, r := range queue {
 		switch r.Address {
 		case "far@elsewhere.example":
@@ -456,6 +487,7 @@ func TestSubmissionParameters(t *testing.T) {
 			}
 		}
 	}
+
 	for _, test := range []struct{ params, want string }{
 		{" RET=NONE", "501"}, {" ENVID=", "501"}, {" ENVID=a+zz", "501"}, {" ENVID=" + strings.Repeat("x", storage.MaxEnvelopeID), "250"},
 		{" ENVID=" + strings.Repeat("x", storage.MaxEnvelopeID+1), "501"}, {" REQUIRETLS", "501"}, {" HOLDFOR=100", "555"},
@@ -465,6 +497,7 @@ func TestSubmissionParameters(t *testing.T) {
 			t.Errorf("MAIL%s: %s, want %s", test.params, got, test.want)
 		}
 	}
+
 	for _, test := range []struct{ params, want string }{
 		{" NOTIFY=", "501"}, {" NOTIFY=NEVER,SUCCESS", "501"}, {" NOTIFY=SUCCESS,SUCCESS", "501"}, {" NOTIFY=DELAY NOTIFY=DELAY", "501"},
 		{" ORCPT=x", "501"}, {" ORCPT=rfc822;", "501"}, {" ORCPT=rfc822;a+0Db", "501"}, {" ORCPT=utf-8;j\\x{FC}r@x", "250"}, {"NOTIFY=NEVER", "501"}, {" BY=10;R", "555"},
@@ -473,6 +506,7 @@ func TestSubmissionParameters(t *testing.T) {
 			t.Errorf("RCPT%s: %s, want 250 %s", test.params, got, test.want)
 		}
 	}
+
 	if got := codes(talk(t, h.incoming, "EHLO c\r\nMAIL FROM:<a@x.example> RET=HDRS\r\nMAIL FROM:<a@x.example>\r\nRCPT TO:<bob@example.org> NOTIFY=NEVER\r\nQUIT\r\n")); got != "220 250 555 250 555 221" {
 		t.Errorf("port 25: %s", got)
 	}
@@ -504,6 +538,7 @@ func TestSubmissionLimits(t *testing.T) {
 	one := func(i, n int) string {
 		return send("alice@example.org", strings.Repeat("far@elsewhere.example ", n), fmt.Sprintf("From: alice@example.org\r\nSubject: %d\r\n\r\nx", i))
 	}
+
 	for _, test := range []struct{ text, want string }{
 		{one(1, 3), "250 250 250 250 354 250"},
 		{one(2, 2), "250 250 452 354 250"},
@@ -513,6 +548,7 @@ func TestSubmissionLimits(t *testing.T) {
 			t.Errorf("%s, want %s", got, test.want)
 		}
 	}
+
 	got := talk(t, h.submit, "EHLO c\r\n"+plain("alice@example.org", testPassword)+"MAIL FROM:<alice@example.org>\r\nQUIT\r\n")
 	if !strings.Contains(got, "450 4.7.1 You have sent as much as you may in an hour, try again after ") {
 		t.Errorf("no time in %q", got)
@@ -531,20 +567,24 @@ func TestSubmissionSmuggling(t *testing.T) {
 			want = "250 250 354 250"
 			taken++
 		}
+
 		text := "MAIL FROM:<alice@example.org>\r\nRCPT TO:<bob@example.org>\r\nDATA\r\nFrom: alice@example.org\r\n\r\nx" + end + hidden + "\r\n.\r\n"
 		if got := h.session(t, text); got != want {
 			t.Errorf("%q: %s, want %s", end, got, want)
 		}
 	}
+
 	got := inbox(t, h.store, "bob@example.org")
 	if len(h.queued(t)) != 0 || len(got) != taken {
 		t.Errorf("%d messages came through to bob, %d elsewhere", len(got), len(h.queued(t)))
 	}
+
 	for _, text := range got {
 		if !strings.Contains(text, "hidden\r\n") || strings.ContainsAny(strings.ReplaceAll(text, "\r\n", ""), "\r\n") {
 			t.Errorf("not all of it, or not mended: %q", text)
 		}
 	}
+
 	chunked := "From: alice@example.org\r\nBcc: x@y\r\n\r\nx\r\n"
 	if got := h.session(t, fmt.Sprintf("MAIL FROM:<alice@example.org>\r\nRCPT TO:<bob@example.org>\r\nBDAT %d LAST\r\n%s", len(chunked), chunked)); got != "250 250 250" {
 		t.Errorf("BDAT: %s", got)
@@ -555,14 +595,17 @@ func TestSubmissionSmuggling(t *testing.T) {
 func TestSubmissionOfALargeMessage(t *testing.T) {
 	h := newFixture(t, nil)
 	h.giveKey(t, "example.org")
+
 	large := "From: alice@example.org\r\nSubject: large\r\n\r\n" + strings.Repeat(strings.Repeat("x", 70)+"\r\n", 20000)
 	if got := h.session(t, send("alice@example.org", "far@elsewhere.example", large)); got != "250 250 354 250" {
 		t.Fatal(got)
 	}
+
 	text := h.body(t, h.queued(t)[0])
 	if !strings.HasPrefix(text, "Received: ") || !strings.HasSuffix(text, large[len("From: alice@example.org\r\nSubject: large\r\n"):]+"\r\n") {
 		t.Error("it is not as it was sent")
 	}
+
 	_, signed, _ := strings.Cut(text, "DKIM-Signature:")
 	if got := h.signedBy(t, "DKIM-Signature:"+signed); len(got) != 1 {
 		t.Errorf("signed by %v", got)
@@ -592,18 +635,21 @@ func TestLinesOfUsers(t *testing.T) {
 	h.giveKey(t, "example.org")
 	word := strings.Repeat("word ", 400)
 	ids := strings.Repeat("<0123456789@example.org> ", 60)
+
 	post := func(raw string) string {
 		t.Helper()
 		before := len(h.queued(t))
 		if got := h.session(t, send("alice@example.org", "far@elsewhere.example", raw)); got != "250 250 354 250" {
 			t.Fatalf("%.60q: %s", raw, got)
 		}
+
 		sent := h.queued(t)
 		if len(sent) != before+1 {
 			t.Fatalf("%d messages are queued, %d were", len(sent), before)
 		}
 		return h.body(t, slices.MaxFunc(sent, func(a, b storage.QueueEntry) int { return cmp.Compare(a.ID, b.ID) }))
 	}
+
 	for name, raw := range map[string]string{
 		"LF":              "From: alice@example.org\nSubject: lines\n\none\n..two dots, of which a program doubles one\nthree\n",
 		"long references": "From: alice@example.org\r\nReferences: " + ids + "\r\n\r\none\r\n",
@@ -613,10 +659,12 @@ func TestLinesOfUsers(t *testing.T) {
 		if !message.ShortLines([]byte(out)) || strings.Contains(strings.ReplaceAll(out, "\r\n", ""), "\n") {
 			t.Errorf("%s: goes out as %q", name, out)
 		}
+
 		m, err := message.Scan(strings.NewReader(out))
 		h.must(err)
 		text, err := io.ReadAll(message.DecodeText(m.Root, io.NewSectionReader(strings.NewReader(out), m.Root.BodyOffset, m.Root.BodySize)))
 		h.must(err)
+
 		if want := map[string]string{"LF": ".two dots", "long references": "one", "a long line": word + "ü\r\none"}[name]; !strings.Contains(string(text), want) {
 			t.Errorf("%s: says %q", name, text)
 		}
@@ -627,6 +675,7 @@ func TestLinesOfUsers(t *testing.T) {
 			t.Errorf("%s: not signed", name)
 		}
 	}
+
 	signed := "From: alice@example.org\r\nMIME-Version: 1.0\r\nContent-Type: multipart/signed; boundary=b; protocol=\"application/pgp-signature\"\r\n\r\n--b\r\n\r\n" +
 		word + "\r\n--b\r\nContent-Type: application/pgp-signature\r\n\r\nx\r\n--b--\r\n"
 	if out := post(signed); !strings.Contains(out, word) {

@@ -43,12 +43,14 @@ func (c *Config) submitConfig() submit.Config {
 			Hourly: c.Submission,
 		},
 	}
+
 	if store, ok := c.Store.(delegatingStore); ok {
 		out.Delegators = store.MailDelegators
 	}
 	if c.Secondary != nil {
 		out.BackupMX = c.Secondary.backupMX
 	}
+
 	if wrote := c.Wrote; wrote != nil {
 		out.Wrote = func(account int64, to []submit.Correspondent) {
 			converted := make([]Correspondent, len(to))

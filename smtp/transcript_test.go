@@ -44,6 +44,7 @@ func TestTranscripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)
 	}
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
@@ -51,6 +52,7 @@ func TestTranscripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			p := &player{t: t, store: newFakeStore(), limits: DefaultLimits()}
 			for i, line := range strings.Split(strings.TrimSuffix(string(text), "\n"), "\n") {
 				p.at = fmt.Sprintf("%s:%d: %s", filepath.Base(file), i+1, line)
@@ -136,6 +138,7 @@ func (p *player) limit(f []string) {
 		field.SetInt(int64(d))
 		return
 	}
+
 	n, err := strconv.ParseInt(f[1], 10, 64)
 	if err != nil {
 		p.fatal("%v", err)
@@ -152,8 +155,10 @@ func (p *player) fail(f []string) {
 		}
 		err = storageError(kind)
 	}
+
 	p.store.mu.Lock()
 	defer p.store.mu.Unlock()
+
 	switch f[0] {
 	case "resolve":
 		p.store.resolveErr = err
@@ -177,6 +182,7 @@ func (p *player) connect() {
 			}
 		})
 	}
+
 	if p.conn == nil {
 		p.conn, p.r = dial(p.t, p.addr)
 	}
@@ -189,6 +195,7 @@ func dial(t testing.TB, addr string) (net.Conn, *bufio.Reader) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
+
 	conn.SetDeadline(time.Now().Add(replyTimeout))
 	return conn, bufio.NewReader(conn)
 }
@@ -222,6 +229,7 @@ func (p *player) expect(pattern string) {
 		}
 		return
 	}
+
 	if line := p.line(); !match(pattern, line) {
 		p.fatal("got %q", line)
 	}
@@ -242,6 +250,7 @@ func match(pattern, s string) bool {
 	if !star || !ok {
 		return ok && s == ""
 	}
+
 	for i := range len(s) + 1 {
 		if match(rest, s[i:]) {
 			return true

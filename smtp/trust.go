@@ -19,10 +19,12 @@ func (a *Authenticity) signingOrganization() string {
 	if a.DMARC.Result != dmarc.None || a.authors != 1 {
 		return ""
 	}
+
 	organization, err := publicsuffix.EffectiveTLDPlusOne(a.DMARC.Domain)
 	if err != nil {
 		return ""
 	}
+
 	for _, signature := range a.DKIM {
 		// A sibling domain does not count: one provider's tenants could then vouch for each other.
 		signer := "." + strings.ToLower(signature.Domain)

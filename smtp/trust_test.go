@@ -11,9 +11,11 @@ func TestWhoVouches(t *testing.T) {
 	for _, domain := range []string{"own.example", "a.own.example", "relay.example"} {
 		dns["txt s._domainkey."+domain] = senders(t)["txt s._domainkey.strict.example"]
 	}
+
 	v := &Verification{Overrides: func(context.Context) (Overrides, error) {
 		return Overrides{Sealers: []string{"relay.example"}}, nil
 	}}
+
 	from := func(authors string) string { return "From: " + authors + "\r\n\r\nHello\r\n" }
 	const passed = "mx.example; dmarc=pass header.from=lax.example"
 	for name, c := range map[string]struct{ message, domain, sealer string }{

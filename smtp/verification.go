@@ -66,15 +66,19 @@ var errUndecided = newReply(451, 4, 7, 0,
 func (v *Verification) decide(ctx context.Context, a *Authenticity, log *slog.Logger) Decision {
 	d := Decision{Disposition: a.DMARC.Disposition}
 	if a.DMARC.Sampled {
-		d.Override, d.Note = "sampled_out", "pct= or t=y of the record"
+		d.Override = "sampled_out"
+		d.Note = "pct= or t=y of the record"
 	}
+
 	if a.DMARC.Result != dmarc.TempError && a.DMARC.Result != dmarc.Fail {
 		return d
 	}
+
 	v.override(ctx, a, &d, log)
 	if a.DMARC.Result == dmarc.TempError {
 		d = v.decideInOutage(ctx, a, d)
 	}
+
 	if v.Monitor && (d.Deferred || d.Disposition != dmarc.PolicyNone) {
 		d = Decision{
 			Disposition: dmarc.PolicyNone,
@@ -92,11 +96,13 @@ func (v *Verification) override(
 	if v.Overrides == nil {
 		return
 	}
+
 	local, err := v.Overrides(ctx)
 	if err != nil {
 		log.Warn("cannot read the local DMARC overrides", "error", err)
 		return
 	}
+
 	a.Trust(local.Sealers)
 	for _, domain := range []string{a.DMARC.Domain, a.DMARC.Organization} {
 		if policy, ok := local.Policies[domain]; ok {
@@ -108,6 +114,7 @@ func (v *Verification) override(
 			return
 		}
 	}
+
 	if a.sealer != "" {
 		*d = Decision{
 			Disposition: dmarc.PolicyNone,
@@ -124,6 +131,7 @@ func (a *Authenticity) trustedSealer(sealers []string) string {
 	if a.ARC.Status != arc.Pass || n == 0 || !slices.Contains(sealers, a.ARC.Domains[n-1]) {
 		return ""
 	}
+
 	for method := range strings.SplitSeq(a.ARC.Results[n-1], ";") {
 		result, _, _ := strings.Cut(strings.TrimSpace(method), " ")
 		if strings.EqualFold(result, "dmarc=pass") {
@@ -155,13 +163,16 @@ const maxReplyText = 480
 // verifySender checks who sent a message from another server, records the result in m, and applies
 // the sender's DMARC policy. The reply is nil unless the message is refused.
 func (s *session) verifySender(m *submit.Message, e *Evidence) (*Authenticity, *reply) {
-	v, hostname := s.server.cfg.Verification, s.server.cfg.Hostname
+	v := s.server.cfg.Verification
+	hostname := s.server.cfg.Hostname
 	origin := Origin{IP: s.remote, Helo: s.helo, MailFrom: s.sender.Path.Unquoted(), Receiver: hostname}
+
 	a := s.server.examine(e, origin, m.Received())
 	decision := v.decide(s.server.ctx, a, s.server.log)
 	if v.Observe != nil {
 		v.Observe(a, decision)
 	}
+
 	results := a.Results()
 	m.Authentication = &submit.Authentication{
 		SPF: a.SPF.Result, DKIM: a.DKIM, DMARC: a.DMARC, ARC: a.ARC.Status,

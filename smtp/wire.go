@@ -62,10 +62,12 @@ func (w *wire) fill(until time.Time, interruptible bool) error {
 	if err := w.flush(); err != nil {
 		return err
 	}
+
 	if w.r > 0 {
 		w.e = copy(w.in, w.in[w.r:w.e])
 		w.r = 0
 	}
+
 	conn, err := w.setReadDeadline(until, interruptible)
 	if err != nil {
 		return err
@@ -73,6 +75,7 @@ func (w *wire) fill(until time.Time, interruptible bool) error {
 	if err := w.login.Err(); err != nil {
 		return err
 	}
+
 	n, err := conn.Read(w.in[w.e:])
 	w.e += n
 	switch {
@@ -91,9 +94,11 @@ func (w *wire) fill(until time.Time, interruptible bool) error {
 func (w *wire) setReadDeadline(until time.Time, interruptible bool) (net.Conn, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if interruptible && w.draining {
 		return nil, errDraining
 	}
+
 	w.interruptible = interruptible
 	return w.conn, w.conn.SetReadDeadline(until)
 }
@@ -135,14 +140,18 @@ func (w *wire) readLine(until time.Time, interruptible bool) ([]byte, error) {
 			}
 			return line, nil
 		}
+
 		searched = w.e - w.r
 		if dropped+searched > w.limits.MaxCommandLine {
 			dropped += searched
-			searched, w.r, w.e = 0, 0, 0
+			searched = 0
+			w.r = 0
+			w.e = 0
 			if dropped > maxDiscardedLine {
 				return nil, errEndlessLine
 			}
 		}
+
 		if err := w.fill(until, interruptible); err != nil {
 			return nil, err
 		}
@@ -162,10 +171,12 @@ func (w *wire) flush() error {
 	if len(w.out) == 0 || w.writeErr != nil {
 		return w.writeErr
 	}
+
 	w.writeErr = w.conn.SetWriteDeadline(deadline(w.limits.WriteTimeout))
 	if w.writeErr == nil {
 		_, w.writeErr = w.conn.Write(w.out)
 	}
+
 	w.out = w.out[:0]
 	return w.writeErr
 }
@@ -177,6 +188,7 @@ func (w *wire) linger() {
 	if w.flush() != nil || !ok || half.CloseWrite() != nil {
 		return
 	}
+
 	w.conn.SetReadDeadline(deadline(lingerTime))
 	for total := 0; total < lingerBytes; {
 		n, err := w.conn.Read(w.in)

@@ -103,18 +103,22 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 	if err != nil {
 		return nil, err
 	}
+
 	var features Features // extracted when a trained model first needs them
 	look := func() error {
 		if features != nil {
 			return nil
 		}
+
 		key, err := c.keyOf(ctx)
 		if err != nil {
 			return err
 		}
+
 		features, err = extract(nil, *key, m)
 		return err
 	}
+
 	return func(to Recipient) (Opinion, error) {
 		own := &Model{}
 		if to.Account != Host {
@@ -122,6 +126,7 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 				return neutral(), err
 			}
 		}
+
 		if host.slots == nil && own.slots == nil {
 			return neutral(), nil
 		}
@@ -139,6 +144,7 @@ func opinion(host, own *Model, features Features) Opinion {
 	if len(host.weights)+len(own.weights) > 0 {
 		o.host, o.own = host, own
 	}
+
 	taught := min(own.Ham, own.Spam)
 	o.Shared = clip(host.judge(features), MaxShared) * own.reliance()
 	o.Personal = clip(own.judge(features), MaxPersonal)
@@ -146,17 +152,21 @@ func opinion(host, own *Model, features Features) Opinion {
 		o.confirmed = min(o.Shared, o.Personal)
 		o.Personal -= o.confirmed
 	}
+
 	o.Mature = min(own.Ham, own.Spam) >= MatureLessons
 	if taught > 0 {
 		o.Floor = own.floor()
 	}
+
 	if o.Shared == 0 && o.Personal == 0 {
 		return o // neither model has learned both kinds
 	}
+
 	what := "unwanted"
 	if o.Shared+o.Personal < 0 {
 		what = "wanted"
 	}
+
 	o.Text = fmt.Sprintf("it looks like %s mail, after %d wanted and %d unwanted messages of this account", what, own.Ham, own.Spam)
 	if taught == 0 {
 		o.Text = fmt.Sprintf("it looks like %s mail, after %d wanted and %d unwanted messages of this server", what, host.Ham, host.Spam)
@@ -183,13 +193,16 @@ func (c *Classifier) keyOf(ctx context.Context) (*Key, error) {
 	if key := c.key.Load(); key != nil {
 		return key, nil
 	}
+
 	key, err := c.ledger.Key(ctx)
 	if err == nil && key == nil {
 		err = errNoKey
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	c.key.Store(key)
 	return key, nil
 }
@@ -201,16 +214,20 @@ func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 	if s := l.model.Load(); s != nil && s.generation == generation {
 		return s.Model, nil
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	known := l.model.Load()
 	if known != nil && known.generation == generation {
 		return known.Model, nil
 	}
+
 	version, err := c.ledger.Version(ctx, account)
 	if err != nil {
 		return nil, err
 	}
+
 	next := &snapshot{version: version, generation: generation}
 	switch {
 	case known != nil && known.version == version:
@@ -227,6 +244,7 @@ func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 			next.Model = &Model{}
 		}
 	}
+
 	l.model.Store(next)
 	return next.Model, nil
 }
@@ -235,6 +253,7 @@ func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 func (c *Classifier) cacheEntry(account int64) *loaded {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.clock++
 	l := c.loaded[account]
 	if l == nil {
@@ -244,6 +263,7 @@ func (c *Classifier) cacheEntry(account int64) *loaded {
 		l = &loaded{}
 		c.loaded[account] = l
 	}
+
 	l.used = c.clock
 	return l
 }
@@ -275,6 +295,7 @@ func Summarize(head []byte) (Summary, error) {
 	if err := m.unmarshalHead(head); err != nil {
 		return Summary{}, err
 	}
+
 	m.settle()
 	return Summary{m.Ham, m.Spam, Probability(m.floor())}, nil
 }
@@ -285,6 +306,7 @@ func storedFeatures(key Key, body Body) (Features, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	header := make([]byte, min(m.HeaderSize, 2*maxHeader))
 	if n, err := body.ReadAt(header, 0); n < len(header) {
 		return nil, err

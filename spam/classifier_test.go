@@ -54,7 +54,9 @@ func (f *fakeLedger) Lessons(_ context.Context, limit int) ([]Lesson, error) {
 	var out []Lesson
 	for _, l := range f.lessons[:min(limit, len(f.lessons))] {
 		if label, ok := f.learned[fmt.Sprint(l.Account, l.Hash)]; ok {
-			l.Learned, l.WasUnwanted, l.Shared = true, label.Unwanted, label.Shared
+			l.Learned = true
+			l.WasUnwanted = label.Unwanted
+			l.Shared = label.Shared
 		}
 		out = append(out, l)
 	}
@@ -84,6 +86,7 @@ func (f *fakeLedger) Train(_ context.Context, t Training) error {
 	if f.refuse != nil {
 		return f.refuse
 	}
+
 	f.lessons = slices.DeleteFunc(f.lessons, func(l Lesson) bool { return slices.Contains(t.Done, l.ID) })
 	for _, l := range t.Labels {
 		f.learned[fmt.Sprint(l.Account, l.Hash)] = l
@@ -92,6 +95,7 @@ func (f *fakeLedger) Train(_ context.Context, t Training) error {
 			f.share[l.Account] = n - 1
 		}
 	}
+
 	f.generation++
 	for _, c := range t.Changes {
 		c.After.Version = int64(f.generation)
@@ -108,6 +112,7 @@ func (f *fakeLedger) teach(account int64, raw string, unwanted bool) {
 			id = known
 		}
 	}
+
 	f.bodies[id] = []byte(raw)
 	next := int64(1)
 	for _, l := range f.lessons {
@@ -133,9 +138,11 @@ func mail(n int, unwanted bool) string {
 	if unwanted {
 		words = strings.Fields("winner pills cheap replica casino lottery unsubscribe guaranteed cash prize click urgent")
 	}
+
 	common := strings.Fields("the a of and to in it is that for you with on this are we have be will not")
 	var b strings.Builder
 	fmt.Fprintf(&b, "From: person%d@host%d.example\r\nSubject: number %d\r\n\r\n", n, n%7, n)
+
 	for range 60 {
 		list := common
 		if random.IntN(3) == 0 {
@@ -143,6 +150,7 @@ func mail(n int, unwanted bool) string {
 		}
 		b.WriteString(list[random.IntN(len(list))] + " ")
 	}
+
 	b.WriteString("\r\n")
 	return b.String()
 }
@@ -159,6 +167,7 @@ func classify(t *testing.T, c *Classifier, raw string, account int64) Opinion {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, err := f(Recipient{Account: account})
 	if err != nil {
 		t.Fatal(err)
@@ -175,9 +184,11 @@ func TestItStartsNeutral(t *testing.T) {
 			t.Errorf("%+v of who knows nothing", o)
 		}
 	}
+
 	if f.keys+f.reads != 0 {
 		t.Errorf("the key was read %d times, models %d times", f.keys, f.reads)
 	}
+
 	f.teach(1, mail(2, true), true)
 	f.learnAll(t)
 	if o := classify(t, c, mail(1, true), 1); o != neutral() {
@@ -192,18 +203,23 @@ func TestItLearns(t *testing.T) {
 	for i := range 60 {
 		f.teach(1, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	f.learnAll(t)
-	bad, good := classify(t, c, mail(1000, true), 1), classify(t, c, mail(1001, false), 1)
+	bad := classify(t, c, mail(1000, true), 1)
+	good := classify(t, c, mail(1001, false), 1)
 	if bad.Personal < 1 || good.Personal > -1 || bad.Shared <= 0 || good.Shared >= 0 || bad.Mature {
 		t.Errorf("unwanted %+v, wanted %+v", bad, good)
 	}
+
 	other := classify(t, c, mail(1000, true), 2)
 	if other.Personal != 0 || other.Shared < 0.5 || other.Shared > MaxShared {
 		t.Errorf("who taught nothing: %+v", other)
 	}
+
 	for i := range 60 {
 		f.teach(2, mail(i, i%2 == 0), i%2 != 0)
 	}
+
 	f.learnAll(t)
 	if o := classify(t, c, mail(1000, true), 2); o.Personal > -1 {
 		t.Errorf("who finds the opposite: %+v", o)
@@ -219,31 +235,37 @@ func TestChangedMind(t *testing.T) {
 	for i := range 20 {
 		f.teach(1, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	f.learnAll(t)
 	raw := mail(0, true)
 	for range 5 { // the same again changes nothing
 		f.teach(1, raw, true)
 	}
+
 	before := f.models[1]
 	f.learnAll(t)
 	if f.models[1].Spam != 10 || !bytes.Equal(before.Slots, f.models[1].Slots) {
 		t.Errorf("learned again: %d unwanted", f.models[1].Spam)
 	}
+
 	c := NewClassifier(f)
 	was := classify(t, c, raw, 1).Personal
 	f.teach(1, raw, false)
 	f.learnAll(t)
+
 	if m := f.models[1]; m.Ham != 11 || m.Spam != 9 {
 		t.Errorf("%d wanted, %d unwanted", m.Ham, m.Spam)
 	}
 	if now := classify(t, c, raw, 1).Personal; now >= was {
 		t.Errorf("from %v to %v points", was, now)
 	}
+
 	// There and back within one course.
 	f.teach(1, raw, true)
 	f.teach(1, raw, false)
 	f.teach(1, raw, true)
 	f.learnAll(t)
+
 	if m, h := f.models[1], f.models[Host]; m.Ham != 10 || m.Spam != 10 || h.Ham != 10 || h.Spam != 10 {
 		t.Errorf("%d wanted, %d unwanted; of the server %d, %d", m.Ham, m.Spam, h.Ham, h.Spam)
 	}
@@ -269,9 +291,11 @@ func TestSameLessonsSameModel(t *testing.T) {
 		for i := range 160 {
 			f.teach(int64(i%2), mail(i, i%3 == 0), i%3 == 0)
 		}
+
 		for i := range 15 {
 			f.lessons = append(f.lessons, flood(i, i%2 == 0))
 		}
+
 		for len(f.lessons) > 0 {
 			trainer := Trainer{Ledger: f, Logger: slog.New(slog.DiscardHandler)}
 			if _, err := trainer.Step(t.Context(), batch); err != nil {
@@ -279,22 +303,27 @@ func TestSameLessonsSameModel(t *testing.T) {
 			}
 		}
 	}
+
 	for account, m := range all[0].models {
 		if other := all[1].models[account]; !bytes.Equal(m.Slots, other.Slots) || !bytes.Equal(m.Head, other.Head) {
 			t.Errorf("the models of %d differ", account)
 		}
 	}
+
 	host, err := readModel(all[0].models[Host].Head, all[0].models[Host].Slots)
 	if err != nil {
 		t.Fatal(err)
 	}
-	full, most := 0, uint8(0)
+
+	full := 0
+	most := uint8(0)
 	for i, s := range host.slots {
 		most = max(most, s.ham, s.spam)
 		if i >= grams && s.ham|s.spam != 0 {
 			full++
 		}
 	}
+
 	if most <= exact || full < (slots-grams)*3/4 {
 		t.Errorf("this tried little: %d tokens, the highest counter is %d", full, most)
 	}
@@ -307,6 +336,7 @@ func TestPoisoningIsBounded(t *testing.T) {
 	for i := range 400 {
 		f.teach(Host, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	f.learnAll(t)
 	c := NewClassifier(f)
 	judge := func() (wrong int) {
@@ -317,15 +347,19 @@ func TestPoisoningIsBounded(t *testing.T) {
 		}
 		return wrong
 	}
+
 	if n := judge(); n > 2 {
 		t.Fatalf("%d of 100 wrong to begin with", n)
 	}
+
 	const share = 40
 	f.share[7] = share
 	before := f.models[Host]
+
 	for i := range 400 {
 		f.teach(7, mail(10_000+i, i%2 == 0), i%2 != 0)
 	}
+
 	f.learnAll(t)
 	after := f.models[Host]
 	if f.models[7].Ham+f.models[7].Spam != 400 || f.share[7] != 0 {
@@ -337,6 +371,7 @@ func TestPoisoningIsBounded(t *testing.T) {
 	if most := moved(t, before, after); most > share*learnRate {
 		t.Errorf("a weight moved by %v points", most)
 	}
+
 	if n := judge(); n > 10 {
 		t.Errorf("%d of 100 wrong after it", n)
 	}
@@ -349,35 +384,43 @@ func TestFloodingIsBounded(t *testing.T) {
 	for i := range 400 {
 		f.teach(Host, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	f.learnAll(t)
 	before, err := readModel(f.models[Host].Head, f.models[Host].Slots)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 200 {
 		l := flood(i, i%2 == 0)
 		l.Account = 7
 		f.lessons = append(f.lessons, l)
 	}
+
 	f.learnAll(t)
 	if f.share[7] != 0 {
 		t.Fatalf("%d lessons of its share are left", f.share[7])
 	}
+
 	after, err := readModel(f.models[Host].Head, f.models[Host].Slots)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, s := range before.slots {
 		if i >= grams && s.ham+s.spam > 1 && after.slots[i].weight != s.weight {
 			t.Fatalf("a token that was seen %d times lost its place", s.ham+s.spam)
 		}
 	}
-	wrong, c := 0, NewClassifier(f)
+
+	wrong := 0
+	c := NewClassifier(f)
 	for i := range 100 {
 		if o := classify(t, c, mail(5000+i, i%2 == 0), 99); o.Shared > 0 != (i%2 == 0) {
 			wrong++
 		}
 	}
+
 	if wrong > 5 {
 		t.Errorf("%d of 100 wrong after it", wrong)
 	}
@@ -390,10 +433,12 @@ func moved(t *testing.T, before, after Stored) (most float64) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := readModel(after.Head, after.Slots)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range a.slots[:grams] {
 		most = max(most, math.Abs(float64(a.slots[i].weight)-float64(b.slots[i].weight))/weightUnit)
 	}
@@ -407,15 +452,19 @@ func TestModelsInMemoryAreBounded(t *testing.T) {
 	f.teach(Host, mail(1, true), true)
 	f.teach(Host, mail(2, false), false)
 	f.learnAll(t)
+
 	for account := range int64(3 * MaxLoaded) {
 		classify(t, c, mail(3, true), account)
 	}
+
 	if len(c.loaded) > MaxLoaded || c.loaded[Host] == nil {
 		t.Errorf("%d models, the server's %v", len(c.loaded), c.loaded[Host])
 	}
+
 	reads := f.reads
 	f.generation++ // something else changed
 	classify(t, c, mail(3, true), 1)
+
 	if f.reads != reads {
 		t.Error("a model that did not change was read again")
 	}
@@ -427,24 +476,29 @@ func TestDeliveredAndStoredLookTheSame(t *testing.T) {
 	raw := "Received: from a by b; Mon, 2 Nov 2026 10:00:00 +0000\r\n" + mail(1, true)
 	v := Verdict{Reasons: []Reason{{Name: "x", Points: 1}}}
 	kept := "Received: from a by b; Mon, 2 Nov 2026 10:00:00 +0000\r\n" + Status([]Verdict{v}) + "Status: RO\r\n" + mail(1, true)
+
 	a, err := FeaturesOf(Key{1}, []byte(raw))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b, err := FeaturesOf(Key{1}, []byte(kept))
 	if err != nil || !slices.Equal(a, b) || len(a) < 100 {
 		t.Errorf("%d and %d features, %v", len(a), len(b), err)
 	}
+
 	other, err := FeaturesOf(Key{2}, []byte(raw))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	same := 0
 	for _, x := range other {
 		if slices.Contains(a, x) {
 			same++
 		}
 	}
+
 	if same > len(a)/10 {
 		t.Errorf("with another key %d of %d features are the same", same, len(a))
 	}
@@ -458,6 +512,7 @@ func TestFeaturesAreKept(t *testing.T) {
 			t.Errorf("%v comes back as %v, %v", f, got, err)
 		}
 	}
+
 	for _, bad := range [][]byte{nil, {layout - 1}, {layout, 0x80}, {layout, 1, 0}, Features{grams}.Marshal(), Features{firstWays<<tagBits - 1}.Marshal(), {layout, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1}} {
 		if f, err := readFeatures(bad); err == nil {
 			t.Errorf("%v is read as %v", bad, f)
@@ -474,11 +529,13 @@ func TestModelIsKept(t *testing.T) {
 		}
 		m.learn(f, i%2 == 0, seeded(f))
 	}
+
 	m.settle()
 	got, err := readModel(m.marshal(), m.marshalSlots())
 	if err != nil || got.Head != m.Head || !slices.Equal(got.slots, m.slots) || got.binPoints != m.binPoints {
 		t.Errorf("comes back different: %v", err)
 	}
+
 	head := m.marshal()
 	head[0]++
 	if _, err := readModel(head, m.marshalSlots()); err == nil {
@@ -496,12 +553,15 @@ func TestCountersCount(t *testing.T) {
 	for range 20_000 {
 		c = counted(c, 1, rng)
 	}
+
 	if n := occurrences[c]; n < 12_000 || n > 32_000 {
 		t.Errorf("20,000 are counted as %v", n)
 	}
+
 	for range 19_990 {
 		c = counted(c, -1, rng)
 	}
+
 	if n := occurrences[c]; n > 12_000 {
 		t.Errorf("10 are counted as %v", n)
 	}
@@ -516,6 +576,7 @@ func TestLessonsThatCannotBeLearned(t *testing.T) {
 	f.lessons = []Lesson{{ID: 1, Account: 1, Message: 404}, {ID: 2, Account: 1, Features: []byte{99}}}
 	f.teach(1, mail(1, true), true)
 	f.learnAll(t)
+
 	if f.models[1].Spam != 1 {
 		t.Errorf("%d learned", f.models[1].Spam)
 	}
@@ -525,12 +586,15 @@ func TestSummary(t *testing.T) {
 	if s, err := Summarize(nil); err != nil || s != (Summary{}) {
 		t.Errorf("%+v %v", s, err)
 	}
+
 	h := Head{Ham: 5000, Spam: 10}
 	h.HamScores[bin(-3)], h.HamScores[bin(1)], h.SpamScores[bin(4)] = 995, 1, 10
+
 	s, err := Summarize(h.marshal())
 	if err != nil || s.Ham != 5000 || s.Floor >= Probability(1.1) {
 		t.Errorf("%+v %v", s, err)
 	}
+
 	h.HamScores[bin(6)] = 3 // more than one in a thousand
 	if s, err = Summarize(h.marshal()); err != nil || s.Floor < Probability(3) {
 		t.Errorf("wanted mail at 6 points, and from %v on mail is put aside", s.Floor)
@@ -542,15 +606,18 @@ func FuzzFeatures(f *testing.F) {
 		"Content-Type: text/html; charset=utf-16\r\nContent-Transfer-Encoding: base64\r\n\r\n////", "From: =?utf-8?q?=ff?= <a@b>, c@d\r\n://\r\n\r\nhttp://" + strings.Repeat("x.", 300)} {
 		f.Add([]byte(seed))
 	}
+
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		a, err := FeaturesOf(Key{3}, raw)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b, err := FeaturesOf(Key{3}, raw)
 		if err != nil || !slices.Equal(a, b) || len(a) > MaxFeatures {
 			t.Fatalf("%d and %d features of the same message, %v", len(a), len(b), err)
 		}
+
 		sorted := slices.Clone(a)
 		slices.Sort(sorted)
 		if len(slices.Compact(sorted)) != len(a) {
@@ -567,12 +634,14 @@ func BenchmarkVerdict(b *testing.B) {
 	for i := range 40 {
 		f.teach(1, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	trainer := Trainer{Ledger: f, Logger: slog.New(slog.DiscardHandler)}
 	for len(f.lessons) > 0 {
 		if _, err := trainer.Step(b.Context(), trainBatch); err != nil {
 			b.Fatal(err)
 		}
 	}
+
 	c := NewClassifier(f)
 	raw := mail(1, true)
 	raw += strings.Repeat("The quick brown fox jumps over the lazy dog, again and again.\r\n", 75)

@@ -16,6 +16,7 @@ func Arrival(header []byte) time.Time {
 	if at, ok := message.ParseDate(trace[strings.LastIndexByte(trace, ';')+1:]); ok {
 		return at
 	}
+
 	date, _ := message.FindHeader(header, "Date")
 	at, _ := message.ParseDate(date)
 	return at
@@ -44,9 +45,12 @@ const (
 func sketchOf(raw []byte, root *message.Part) (s sketch) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
-	x.raw, x.text = slices.Grow(x.raw[:0], maxEncoded), x.text[:0]
+
+	x.raw = slices.Grow(x.raw[:0], maxEncoded)
+	x.text = x.text[:0]
 	x.part(&Message{Raw: bytes.NewReader(raw)}, root, new(int))
 	x.take(nil)
+
 	var first, second []byte
 	eachToken(x.text, func(third []byte) bool {
 		h := withLower(withLower(withLower(fnvOffset, first), second), third)

@@ -68,12 +68,14 @@ func (v *Verdict) obey(r Reason) {
 		v.moveTo(min(v.Points, -correctionMargin), r)
 		return
 	case r.Name == ReasonRejected:
-		v.Action, v.Reply = Reject, "The recipient does not accept mail from this sender"
+		v.Action = Reject
+		v.Reply = "The recipient does not accept mail from this sender"
 	case r.Name == ReasonBlocked:
 		v.Action = max(v.Action, Junk)
 	default:
 		return
 	}
+
 	v.moveTo(max(v.Points, Points(v.Threshold)+correctionMargin), r)
 }
 

@@ -39,6 +39,7 @@ func TestCorrectionDecides(t *testing.T) {
 		for _, r := range v.Reasons {
 			sum += r.Points
 		}
+
 		if v.Action != test.want || math.Abs(sum-v.Points) > 1e-9 || v.Action == Accept && v.Probability > 0.5 {
 			t.Errorf("%+v: %+v", test, v)
 		}

@@ -33,6 +33,7 @@ func (h *Head) unmarshal(b []byte) error {
 	if len(b) != headSize || b[0] != layout {
 		return errStored
 	}
+
 	h.Ham, h.Spam = binary.LittleEndian.Uint32(b[1:]), binary.LittleEndian.Uint32(b[5:])
 	b = b[9:]
 	for _, bins := range [...]*[scoreBins]uint16{&h.HamScores, &h.SpamScores} {
@@ -80,11 +81,13 @@ func readModel(head, kept []byte) (*Model, error) {
 	if len(kept) != slots*slotSize {
 		return m, errStored
 	}
+
 	m.slots = make([]slot, slots)
 	for i := range m.slots {
 		at := kept[slotSize*i : slotSize*i+slotSize]
 		m.slots[i] = slot{int16(binary.LittleEndian.Uint16(at)), at[2], at[3]}
 	}
+
 	m.settle()
 	return m, nil
 }
@@ -93,6 +96,7 @@ func readModel(head, kept []byte) (*Model, error) {
 func (f Features) Marshal() []byte {
 	sorted := slices.Clone(f)
 	slices.Sort(sorted)
+
 	b := append(make([]byte, 0, len(f)*3/2+1), layout)
 	last := uint32(0)
 	for _, s := range slices.Compact(sorted) {
@@ -107,6 +111,7 @@ func readFeatures(b []byte) (Features, error) {
 	if len(b) == 0 || b[0] != layout {
 		return nil, errStored
 	}
+
 	var f Features
 	at := uint64(0)
 	for b = b[1:]; len(b) > 0; {
@@ -114,7 +119,8 @@ func readFeatures(b []byte) (Features, error) {
 		if n <= 0 || gap > math.MaxUint32-at || gap == 0 && len(f) > 0 || len(f) == MaxFeatures || at+gap >= grams && at+gap < firstWays<<tagBits {
 			return nil, errStored
 		}
-		at, b = at+gap, b[n:]
+		at = at + gap
+		b = b[n:]
 		f = append(f, uint32(at))
 	}
 	return f, nil

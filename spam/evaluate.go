@@ -88,12 +88,14 @@ func Samples(dir string) (found []Sample, ordered bool, err error) {
 		if err != nil {
 			return nil, false, fmt.Errorf("read labelled mail: %w", err)
 		}
+
 		for _, e := range entries {
 			if !e.IsDir() {
 				found = append(found, Sample{filepath.Join(label, e.Name()), label == "spam"})
 			}
 		}
 	}
+
 	order, err := os.ReadFile(filepath.Join(dir, "order"))
 	if os.IsNotExist(err) {
 		return found, false, nil
@@ -101,10 +103,12 @@ func Samples(dir string) (found []Sample, ordered bool, err error) {
 	if err != nil {
 		return nil, false, fmt.Errorf("read labelled mail: %w", err)
 	}
+
 	known := map[string]bool{}
 	for _, s := range found {
 		known[s.Path] = true
 	}
+
 	found = nil
 	lines := bufio.NewScanner(bytes.NewReader(order))
 	for lines.Scan() {
@@ -141,34 +145,43 @@ func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 	if len(samples) == 0 {
 		return TrialResult{}, fmt.Errorf("read labelled mail: %s has no messages", t.Dir)
 	}
+
 	all, looking, err := t.look(samples)
 	if err != nil {
 		return TrialResult{}, err
 	}
+
 	out := TrialResult{Order: "file", Noise: t.Noise, ModelSize: slots * slotSize}
 	if !ordered {
 		out.Order = "date"
 		byDate(all)
 	}
-	t.Seeds, t.Shuffle = max(1, t.Seeds), t.Shuffle && !ordered
+
+	t.Seeds = max(1, t.Seeds)
+	t.Shuffle = t.Shuffle && !ordered
 	out.AllInOrder, out.AllShuffled = t.feedback(ctx, all, false), t.feedback(ctx, all, true)
+
 	if !t.Duplicates {
 		all = distinct(all)
 	}
+
 	if t.Shuffle {
 		out.Order = "shuffled"
 	} else {
 		t.Seeds = 1
 	}
+
 	out.Seeds, out.Duplicates = t.Seeds, len(samples)-len(all)
 	return t.measure(ctx, all, looking/time.Duration(len(samples)), out)
 }
 
 // feedback measures by immediate feedback alone.
 func (t Trial) feedback(ctx context.Context, all []labelled, shuffle bool) (m Measured) {
-	if t.Shuffle = shuffle; !shuffle {
+	t.Shuffle = shuffle
+	if !shuffle {
 		t.Seeds = 1
 	}
+
 	for seed := uint64(0); seed < uint64(t.Seeds) && ctx.Err() == nil; seed++ {
 		order, taught := t.arrange(all, seed)
 		outcomes, _, _ := immediate(order, taught, newCalibration())
@@ -199,12 +212,14 @@ func (t Trial) measure(
 			out.Ham++
 		}
 	}
+
 	calibration := newCalibration()
 	var judging, learning time.Duration
 	for seed := range uint64(t.Seeds) {
 		if err := ctx.Err(); err != nil {
 			return out, err
 		}
+
 		order, taught := t.arrange(all, seed)
 		feedback, undamped, took := immediate(order, taught, calibration)
 		learning += took
@@ -213,12 +228,14 @@ func (t Trial) measure(
 		split, took := splitTrial(order, taught)
 		judging += took
 		out.Split.add(split, t.Seeds)
+
 		if t.Bogofilter {
 			if err := t.compare(ctx, order, taught, &out); err != nil {
 				return out, err
 			}
 		}
 	}
+
 	n, perMessage := float64(len(all)), looking.Seconds()
 	out.PerSecond = 1 / (perMessage + learning.Seconds()/n/float64(t.Seeds))
 	out.Judging = 1 / (perMessage + judging.Seconds()/float64(out.Split.Messages)/float64(t.Seeds))
@@ -233,12 +250,14 @@ const lookBatch = 64
 func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err error) {
 	found := make(Features, 0, lookBatch*MaxFeatures)
 	for batch := range slices.Chunk(samples, lookBatch) {
-		raw, ends := make([][]byte, len(batch)), make([]int, len(batch))
+		raw := make([][]byte, len(batch))
+		ends := make([]int, len(batch))
 		for i, s := range batch {
 			if raw[i], err = os.ReadFile(filepath.Join(t.Dir, s.Path)); err != nil {
 				return nil, took, fmt.Errorf("read labelled mail: %w", err)
 			}
 		}
+
 		found = found[:0]
 		began := cpuTime()
 		for i := range batch {
@@ -247,6 +266,7 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 			}
 			ends[i] = len(found)
 		}
+
 		took += cpuTime() - began
 		start := 0
 		for i, s := range batch {
@@ -268,18 +288,23 @@ func (t Trial) compare(ctx context.Context, order []labelled, taught []bool, out
 	for i, l := range order {
 		messages[i] = bogofilter.Message{Path: l.path, Unwanted: taught[i]}
 	}
+
 	feedback, err := bogofilter.Feedback(ctx, nil, messages)
 	if err != nil {
 		return err
 	}
+
 	first := len(order) * 3 / 10
 	split, err := bogofilter.Split(ctx, messages[:first], messages[first:])
 	if err != nil {
 		return err
 	}
+
 	if out.BogofilterFeedback == nil {
-		out.BogofilterFeedback, out.BogofilterSplit = &Measured{}, &Measured{}
+		out.BogofilterFeedback = &Measured{}
+		out.BogofilterSplit = &Measured{}
 	}
+
 	out.BogofilterFeedback.add(outcomesOf(order, feedback), t.Seeds)
 	out.BogofilterSplit.add(outcomesOf(order[first:], split), t.Seeds)
 	return nil
@@ -318,15 +343,19 @@ func immediate(
 	order []labelled, taught []bool, c *calibration,
 ) (out, undamped []outcome, took time.Duration) {
 	var m Model
-	out, undamped = make([]outcome, len(order)), make([]outcome, len(order))
+	out = make([]outcome, len(order))
+	undamped = make([]outcome, len(order))
 	heads := make([]Head, 0, len(order)) // calibrated outside the timed loop, since a node calibrates only when it loads a model
 	began := cpuTime()
+
 	for i, l := range order {
 		s := m.score(l.features)
-		out[i], undamped[i] = outcome{s.total, l.unwanted}, outcome{s.undamped, l.unwanted}
+		out[i] = outcome{s.total, l.unwanted}
+		undamped[i] = outcome{s.undamped, l.unwanted}
 		heads = append(heads, m.Head)
 		m.learn(l.features, taught[i], seeded(l.features))
 	}
+
 	took = cpuTime() - began
 	for i, o := range out {
 		then := Model{Head: heads[i]}
@@ -344,9 +373,11 @@ func splitTrial(order []labelled, taught []bool) ([]outcome, time.Duration) {
 	for i, l := range order[:first] {
 		m.learn(l.features, taught[i], seeded(l.features))
 	}
+
 	m.settle()
 	out := make([]outcome, 0, len(order)-first)
 	began := cpuTime()
+
 	for _, l := range order[first:] {
 		out = append(out, outcome{m.points(m.score(l.features).total), l.unwanted})
 	}
@@ -372,11 +403,17 @@ func curve(outcomes []outcome, shares ...float64) (above float64, recall []float
 			spam++
 		}
 	}
+
 	ham := len(outcomes) - spam
 	recall = make([]float64, len(shares))
-	caught, lost, sum := 0, 0, 0.0
+
+	caught := 0
+	lost := 0
+	sum := 0.0
 	for i := 0; i < len(outcomes); {
-		p, n, score := 0, 0, outcomes[i].score
+		p := 0
+		n := 0
+		score := outcomes[i].score
 		for ; i < len(outcomes) && outcomes[i].score == score; i++ {
 			if outcomes[i].unwanted {
 				p++
@@ -384,6 +421,7 @@ func curve(outcomes []outcome, shares ...float64) (above float64, recall []float
 				n++
 			}
 		}
+
 		sum += float64(n) * (float64(caught) + float64(p)/2)
 		caught, lost = caught+p, lost+n
 		for k, s := range shares {
@@ -392,6 +430,7 @@ func curve(outcomes []outcome, shares ...float64) (above float64, recall []float
 			}
 		}
 	}
+
 	return (1 - sum/float64(max(1, spam))/float64(max(1, ham))) * 100, recall
 }
 
@@ -414,9 +453,11 @@ func (c *calibration) add(probability float64, unwanted bool) {
 	for i < len(c.found)-1 && probability >= c.found[i].To {
 		i++
 	}
+
 	s := &c.found[i]
 	s.Messages++
 	s.Said += probability
+
 	if unwanted {
 		s.Were++
 	}

@@ -59,17 +59,21 @@ func TestEvaluate(t *testing.T) {
 	if r.Feedback.Area > 10 || r.Split.Area > 10 || r.Split.RecallHun < 50 {
 		t.Errorf("two sorts of mail are not told apart: %+v %+v", r.Feedback, r.Split)
 	}
+
 	again, err := Evaluate(t.Context(), Trial{Dir: dir, Shuffle: true, Duplicates: true, Seeds: 2})
 	if err != nil || again.Feedback != r.Feedback || again.Split != r.Split {
 		t.Errorf("another result of the same: %+v %v", again.Feedback, err)
 	}
+
 	n := 0
 	for _, s := range r.Calibrated {
 		n += s.Messages
 	}
+
 	if n != 2*120 {
 		t.Errorf("calibration of %d messages", n)
 	}
+
 	noisy, err := Evaluate(t.Context(),
 		Trial{Dir: dir, Shuffle: true, Duplicates: true, Seeds: 2, Noise: 0.4})
 	if err != nil || noisy.Feedback.Area <= r.Feedback.Area {
@@ -85,6 +89,7 @@ func TestOrder(t *testing.T) {
 		}
 		return Samples(dir)
 	}
+
 	samples, ordered, err := order("spam/001\nham/000\n./ham/001\n")
 	if err != nil || !ordered || fmt.Sprint(samples) != "[{spam/001 true} {ham/000 false} {ham/001 false}]" {
 		t.Errorf("%v %v %v", samples, ordered, err)
@@ -111,6 +116,7 @@ func TestByDateWithoutDuplicates(t *testing.T) {
 	for i := range 200 {
 		offer += fmt.Sprint("word", i, " ")
 	}
+
 	for path, raw := range map[string]string{
 		"ham/a":  "Date: 3 May 2026 10:00 +0000\n\nSee you at noon.",
 		"ham/b":  "Date: 1 May 2026 10:00 +0000\n\nThe minutes are attached.",
@@ -121,16 +127,20 @@ func TestByDateWithoutDuplicates(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	samples, _, _ := Samples(trial.Dir)
 	all, _, err := trial.look(samples)
 	byDate(all)
+
 	order := ""
 	for _, l := range distinct(all) {
 		order += filepath.Base(l.path)
 	}
+
 	if err != nil || order != "bda" {
 		t.Errorf("order %q, %v", order, err)
 	}
+
 	r, err := Evaluate(t.Context(), trial)
 	if err != nil || r.Order != "date" || r.Duplicates != 1 || r.Feedback.Messages != 3 ||
 		r.AllShuffled.Messages != 4 {

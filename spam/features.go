@@ -80,7 +80,9 @@ func (x *extractor) take(dst Features) Features {
 	dst = append(dst, x.found[:x.n]...)
 	clear(x.seen[:])
 	clear(x.tokens[:x.mask+1])
-	x.n, x.mask, x.entered = 0, fewTokens-1, 0
+	x.n = 0
+	x.mask = fewTokens - 1
+	x.entered = 0
 	return dst
 }
 
@@ -139,10 +141,12 @@ func appendLower(dst, name []byte) []byte {
 func (x *extractor) add(hash uint64) {
 	hash *= golden
 	bucket, _ := bits.Mul64(hash, buckets)
+
 	f := uint32(bucket+firstWays)<<tagBits | uint32(hash)>>(32-tagBits)
 	if x.n == MaxFeatures || !x.enter(f) {
 		return
 	}
+
 	x.found[x.n] = f
 	x.n++
 	if x.entered++; x.entered == fewTokens/2 {
@@ -177,12 +181,17 @@ func (x *extractor) grams(kind uint64, b []byte) {
 	if len(b) < 4 {
 		return
 	}
+
 	window := uint64(binary.BigEndian.Uint32(b)) >> 8
-	mark, multiply, n := kind<<32, x.multiply, x.n
+	mark := kind << 32
+	multiply := x.multiply
+	n := x.n
+
 	for _, c := range b[3:] {
 		if n >= MaxFeatures {
 			break
 		}
+
 		window = (window<<8 | uint64(c)) & 0xffffffff
 		place := (window | mark) * multiply >> (64 - gramBits)
 		word := x.seen[place/64]
@@ -190,6 +199,7 @@ func (x *extractor) grams(kind uint64, b []byte) {
 		x.found[n] = uint32(place)
 		n += int(^word >> (place % 64) & 1)
 	}
+
 	x.n = n
 }
 
@@ -209,17 +219,20 @@ func Extract(dst Features, key Key, header []byte, raw io.ReaderAt, m *message.M
 func extract(dst Features, key Key, m *Message) (Features, error) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
+
 	x.keyed(key)
 	header := withoutOurs(m.Header[:min(len(m.Header), maxHeader)])
 	if cap(x.raw) < maxEncoded {
 		x.raw = make([]byte, maxEncoded)
 	}
+
 	bodySize := m.Structure.Size - m.Structure.HeaderSize
 	n, err := m.Raw.ReadAt(x.raw[:max(0, min(bodySize, maxRaw))], m.Structure.HeaderSize)
 	if err != nil && !errors.Is(err, io.EOF) {
 		x.take(nil)
 		return dst, err
 	}
+
 	x.header(header)
 	x.grams(kindRaw, header[:min(len(header), maxRaw)])
 	x.grams(kindRaw, x.raw[:n])
@@ -233,17 +246,20 @@ func extract(dst Features, key Key, m *Message) (Features, error) {
 
 // header adds the tokens of each field under the field's name, and the order of the fields.
 func (x *extractor) header(header []byte) {
-	order, before := x.hash(kindShape), []byte(nil)
+	order := x.hash(kindShape)
+	before := []byte(nil)
 	for f := range message.Fields(header) {
 		if f.Name == nil {
 			continue
 		}
+
 		x.name = appendLower(x.name[:0], f.Name)
 		order = with(order, x.name)
 		x.add(with(with(x.hash(kindNames), before), f.Name)) // in the original case, which differs between mail programs
 		before = f.Name
 		field := with(x.hash(kindField), x.name)
 		x.add(field)
+
 		x.value = f.AppendText(x.value[:0])
 		mostly := numbered(x.name)
 		n := 0
@@ -256,6 +272,7 @@ func (x *extractor) header(header []byte) {
 			}
 			return true
 		})
+
 		switch string(x.name) {
 		case "from", "reply-to", "sender", "return-path":
 			for _, a := range message.ParseAddressList(f.Value()) {
@@ -265,6 +282,7 @@ func (x *extractor) header(header []byte) {
 			}
 		}
 	}
+
 	x.add(order)
 }
 
@@ -296,6 +314,7 @@ func eachToken(s []byte, use func([]byte) bool) {
 			}
 			continue
 		}
+
 		if start >= 0 {
 			if n := i - start; n >= minToken && n <= maxToken && !use(s[start:i]) {
 				return
@@ -303,6 +322,7 @@ func eachToken(s []byte, use func([]byte) bool) {
 			start = -1
 		}
 	}
+
 	if n := len(s) - start; start >= 0 && n >= minToken && n <= maxToken {
 		use(s[start:])
 	}
@@ -322,6 +342,7 @@ func (x *extractor) part(m *Message, p *message.Part, count *int) {
 	if *count++; *count > maxParts {
 		return
 	}
+
 	x.add(with(with(with(with(with(x.hash(kindShape), "type"), p.Type), p.Subtype), p.Encoding), p.Disposition))
 	x.add(with(with(x.hash(kindShape), "charset"), p.Charset()))
 	if name := p.Filename(); name != "" {
@@ -329,9 +350,11 @@ func (x *extractor) part(m *Message, p *message.Part, count *int) {
 			x.add(with(with(x.hash(kindShape), "extension"), strings.ToLower(name[dot:])))
 		}
 	}
+
 	for _, child := range p.Children {
 		x.part(m, child, count)
 	}
+
 	if p.Type == "text" && len(x.text) < maxReadOut {
 		x.readOut(m, p)
 	}
@@ -346,12 +369,15 @@ func (x *extractor) readOut(m *Message, p *message.Part) {
 		x.text = append(append(x.text, x.raw[:n]...), '\n')
 		return
 	}
+
 	n, _ := io.ReadFull(text, x.raw[:maxEncoded])
 	x.links(x.raw[:n])
+
 	readable, known := m.Texts.Readable(p)
 	if !known {
 		readable = message.TextFromHTML(bytes.NewReader(x.raw[:n]), room)
 	}
+
 	x.text = append(append(x.text, textutil.Truncate(readable, room)...), '\n')
 	x.text = x.text[:min(len(x.text), maxReadOut+1)]
 }
@@ -373,6 +399,7 @@ func (x *extractor) links(b []byte) {
 		if i < 0 {
 			return
 		}
+
 		b = b[i+3:]
 		name := b[:min(len(b), 256)]
 		for i, c := range name {
@@ -381,9 +408,11 @@ func (x *extractor) links(b []byte) {
 				break
 			}
 		}
+
 		if len(name) > 255 {
 			continue
 		}
+
 		x.add(withLower(with(host, "whole"), name))
 		for {
 			x.add(withLower(host, name))
@@ -412,6 +441,7 @@ func addedAfterArrival(f message.Field) bool {
 	if len(f.Name) == 0 || f.Name[0]|0x20 != 'x' && f.Name[0]|0x20 != 's' {
 		return false
 	}
+
 	for _, name := range [...]string{FieldStatus, fieldFlag, "Status", "X-Status", "X-Keywords", "X-UID", "X-Mozilla-Status", "X-Mozilla-Status2", "X-Mozilla-Keys"} {
 		if f.Is(name) {
 			return true

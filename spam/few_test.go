@@ -15,10 +15,12 @@ func BenchmarkFewLessons(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	all, _, err := trial.look(samples)
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	byDate(all)
 	all = distinct(all)
 	junk := Points(DefaultPolicy().Junk)
@@ -32,6 +34,7 @@ func BenchmarkFewLessons(b *testing.B) {
 				other.add(l.unwanted, opinion(&m, &Model{}, l.features).Shared >= 1)
 			}
 		}
+
 		fmt.Printf("%d spam, %d ham: in Junk %v; a point in other accounts %v\n",
 			taught[0], taught[1], own, other)
 	}
@@ -45,7 +48,9 @@ func (t *tally) add(unwanted, hit bool) {
 	if unwanted {
 		of = &t.spam
 	}
-	if of.all++; hit {
+
+	of.all++
+	if hit {
 		of.hits++
 	}
 }
@@ -61,6 +66,7 @@ func learnFirst(all []labelled, spam, ham uint32) (m Model, rest []labelled) {
 			m.learn(l.features, l.unwanted, seeded(l.features))
 		}
 	}
+
 	m.settle()
 	return m, all
 }

@@ -134,7 +134,8 @@ func followAccounts(verdicts []Verdict) {
 
 		for _, own := range verdicts {
 			if own.Recipient.Account != 0 && own.Recipient.Address == forward.Recipient.Address {
-				verdicts[i].Action, verdicts[i].Reply = own.Action, own.Reply
+				verdicts[i].Action = own.Action
+				verdicts[i].Reply = own.Reply
 			}
 		}
 	}
@@ -145,8 +146,10 @@ func (f *Filter) monitor(verdicts []Verdict) {
 	if !f.Monitor {
 		return
 	}
+
 	for i := range verdicts {
-		verdicts[i].Monitored, verdicts[i].Action = verdicts[i].Action, Accept
+		verdicts[i].Monitored = verdicts[i].Action
+		verdicts[i].Action = Accept
 	}
 }
 
@@ -162,6 +165,7 @@ func (f *Filter) policy(ctx context.Context, m *Message, to Recipient) Policy {
 	if f.Policies == nil {
 		return DefaultPolicy()
 	}
+
 	p, err := f.Policies(ctx, to)
 	if err != nil {
 		f.warn(m, err)
@@ -206,6 +210,7 @@ func (f *Filter) judged(m *Message, err error) error {
 	if err == nil {
 		return nil
 	}
+
 	f.warn(m, err)
 	if errors.Is(err, ErrTemporary) {
 		return err
@@ -220,11 +225,13 @@ func (f *Filter) opinions(ctx context.Context, m *Message) func(Recipient) Opini
 	if f.Content == nil {
 		return none
 	}
+
 	classified, err := f.Content.Classify(ctx, m)
 	if err != nil {
 		f.warn(m, err)
 		return none
 	}
+
 	return func(to Recipient) Opinion {
 		o, err := classified(to)
 		if err != nil {
@@ -243,7 +250,8 @@ func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 	for _, r := range shared {
 		v.add(r)
 	}
-	v.shared, v.common = slices.Clone(v.Reasons), v.Points
+	v.shared = slices.Clone(v.Reasons)
+	v.common = v.Points
 	for _, r := range personal {
 		if r.Name != note.OwnReputation {
 			v.add(r)

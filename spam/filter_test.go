@@ -38,6 +38,7 @@ func TestPointsAreLogOdds(t *testing.T) {
 			t.Errorf("%v comes back as %v", p, got)
 		}
 	}
+
 	if Points(1) != MaxPoints || Points(0) != -MaxPoints {
 		t.Error("certainty is bounded")
 	}
@@ -48,6 +49,7 @@ func TestJudge(t *testing.T) {
 	content := func(shared, personal float64, mature bool) Content {
 		return contentOf{Shared: shared, Personal: personal, Mature: mature, Floor: math.Inf(-1), Text: "learned"}
 	}
+
 	broken := checkFunc(func(*Message) ([]Reason, error) { return nil, errors.New("broken") })
 	later := checkFunc(func(*Message) ([]Reason, error) { return nil, fmt.Errorf("clamd: %w", ErrTemporary) })
 	for _, c := range []struct {
@@ -92,14 +94,17 @@ func TestReasonsAreBounded(t *testing.T) {
 	for i := range checks {
 		checks[i] = says("x", float64(i)/100)
 	}
+
 	checks[3] = checkFunc(func(*Message) ([]Reason, error) {
 		return []Reason{{strings.Repeat("A b\r\n", 20), math.Inf(1), strings.Repeat("ü\r\n", MaxText)}, {"nan", math.NaN(), "x"}}, nil
 	})
+
 	f := Filter{Checks: checks}
 	v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0]
 	if len(v.Reasons) != MaxReasons || v.Reasons[0].Points != MaxPoints || math.IsNaN(v.Points) || v.Action != Reject {
 		t.Fatalf("%d reasons, the first %+v", len(v.Reasons), v.Reasons[0])
 	}
+
 	for _, r := range v.Reasons {
 		if len(r.Name) > maxNameBytes || len(r.Text) > MaxText+2 || strings.ContainsAny(r.Name+r.Text, "\r\n") {
 			t.Errorf("%+v", r)
@@ -114,6 +119,7 @@ func TestStatusTellsNoneOfAnother(t *testing.T) {
 	if got, want := Status(one), "X-Spam-Status: Yes, score=7.5 required=2.2\r\n\tprobability=0.999 tests=classifier=4.5,\r\n\tmine=2.0,\r\n\tshared=1.0\r\n"; got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
+
 	two := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob, {Account: 2}}})
 	if got, want := Status(two), "X-Spam-Status: No, score=1.5 required=2.2\r\n\tprobability=0.818 tests=shared=1.0,\r\n\tclassifier=0.5\r\n"; got != want {
 		t.Errorf("got %q\nwant %q", got, want)
@@ -130,6 +136,7 @@ func TestSendersAreToldNothingPersonal(t *testing.T) {
 	if v.Action != Reject || v.Blame() != "shared" {
 		t.Errorf("%v for %q", v.Action, v.Blame())
 	}
+
 	f.Checks = nil
 	if blame := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0].Blame(); blame != "" {
 		t.Errorf("told: %q", blame)
@@ -143,6 +150,7 @@ func TestNobodyGetsWhatIsNotScanned(t *testing.T) {
 		p.Off = to.Account == 2
 		return p, nil
 	}}
+
 	for _, v := range f.Judge(t.Context(), &Message{Recipients: []Recipient{bob, {Account: 2}}}) {
 		if v.Action != Defer || v.Reply == "" {
 			t.Errorf("account %d: %v", v.Recipient.Account, v.Action)

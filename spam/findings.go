@@ -53,7 +53,8 @@ func (found *findings) verdicts(ctx context.Context, m *Message, policies []Poli
 
 	for i := range all { // DATA has a single reply
 		if found.unanswered && all[i].Action <= Defer {
-			all[i].Action, all[i].Reply = Defer, "A required check of the message did not answer: try again later"
+			all[i].Action = Defer
+			all[i].Reply = "A required check of the message did not answer: try again later"
 		}
 	}
 	return all

@@ -20,10 +20,12 @@ func TestLimitsOfFeatures(t *testing.T) {
 		}
 		return b.String()
 	}
+
 	html := fill + "Content-Type: text/html\r\n\r\n<!--" + strings.Repeat("%", maxRaw) + "-->"
 	parts := func(n int) string {
 		return fill + "Content-Type: multipart/mixed; boundary=b\r\n\r\n" + strings.Repeat("%", maxRaw) + "\r\n" + strings.Repeat("--b\r\nContent-Type: image/png\r\n\r\n\r\n", n-2) + "--b\r\nContent-Type: image/"
 	}
+
 	fields := strings.Repeat("X-F: wwwwwwwww\r\n", maxHeader/16+1)
 	for name, limit := range map[string]struct {
 		most int
@@ -55,6 +57,7 @@ func TestLimitsOfFeatures(t *testing.T) {
 				}
 				return f
 			}
+
 			if same := slices.Equal(features("q"), features("z")); same != (over > 0) {
 				t.Errorf("%s: the %dth counts: %v", name, limit.most+over, !same)
 			}
@@ -70,18 +73,24 @@ func TestFeaturesAreBounded(t *testing.T) {
 			x.add(i)
 		}
 	}
+
 	if x.n != MaxFeatures-1 {
 		t.Fatalf("%d features of %d", x.n, MaxFeatures-1)
 	}
+
 	x.multiply = golden
 	x.grams(kindText, []byte("two grams"))
 	x.add(math.MaxUint64)
+
 	if x.n != MaxFeatures {
 		t.Errorf("%d features", x.n)
 	}
-	if x.take(nil); x.n != 0 {
+
+	x.take(nil)
+	if x.n != 0 {
 		t.Error("it is not cleared")
 	}
+
 	x.add(1)
 	if f := x.take(nil); len(f) != 1 {
 		t.Errorf("what was seen before is taken for known: %v", f)
@@ -94,10 +103,12 @@ func TestLimitsOfOpinions(t *testing.T) {
 	for i := range m.binPoints {
 		m.binPoints[i] = 15
 	}
+
 	m.slots[0].weight = weightUnit
 	if o := opinion(&Model{}, m, make(Features, 100)); o.Personal != MaxPersonal || !o.Mature {
 		t.Errorf("%+v", o)
 	}
+
 	m.Ham--
 	if o := opinion(m, m, nil); o.Mature || o.Shared > MaxShared {
 		t.Errorf("one message less: %+v", o)

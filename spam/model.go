@@ -99,6 +99,7 @@ func (m *Model) score(features Features) score {
 	if m.slots == nil {
 		return score{}
 	}
+
 	var sum int64
 	b := m.bayes()
 	for _, f := range features {
@@ -108,6 +109,7 @@ func (m *Model) score(features Features) score {
 			b.add(occurrences[s.ham], occurrences[s.spam])
 		}
 	}
+
 	out := score{regression: float64(sum) / weightUnit}
 	ofGrams, ofTokens := out.regression+m.balance(), bayesWeight*b.deviation()
 	out.undamped = ofGrams + ofTokens
@@ -158,7 +160,9 @@ func (m *Model) tokenSlot(f uint32, rng *rng) *slot {
 	if s := m.token(f); s != nil {
 		return s
 	}
-	bucket, first := m.bucket(f), rng.way()
+
+	bucket := m.bucket(f)
+	first := rng.way()
 	var once *slot
 	for i := range bucket {
 		switch s := &bucket[(first+i)%ways]; int(s.ham) + int(s.spam) {
@@ -169,6 +173,7 @@ func (m *Model) tokenSlot(f uint32, rng *rng) *slot {
 			once = s
 		}
 	}
+
 	if once != nil {
 		*once = slot{weight: int16(f)}
 	}
@@ -199,15 +204,19 @@ func (m *Model) bayes() bayes {
 func (b *bayes) add(ham, spam float64) {
 	n := ham*b.hamTrust + spam*b.spamTrust
 	wrong := b.doubt * (ham + spam)
-	x, y := max(0, spam-wrong)*b.perSpam, max(0, ham-wrong)*b.perHam
+	x := max(0, spam-wrong) * b.perSpam
+	y := max(0, ham-wrong) * b.perHam
 	strong := bayesStrong * b.doubt
+
 	f := (strong*bayesPrior + n*x/(x+y)) / (strong + n)
 	if math.Abs(f-0.5) <= bayesClear {
 		return
 	}
+
 	b.n++
 	b.spam *= 1 - f
 	b.ham *= f
+
 	if b.spam < 1e-200 {
 		power := 0
 		b.spam, power = math.Frexp(b.spam)
@@ -227,11 +236,13 @@ func (b *bayes) deviation() float64 {
 	if b.n == 0 {
 		return 0
 	}
+
 	z := func(product float64, power int) float64 {
 		chi := -2 * (math.Log(product) + float64(power)*math.Ln2)
 		spread := 2 / (18 * b.n)
 		return (math.Cbrt(chi/(2*b.n)) - (1 - spread)) / math.Sqrt(spread)
 	}
+
 	d := z(b.spam, b.spamPower) - z(b.ham, b.hamPow)
 	if d > 0 && b.n > bayesEnough {
 		d *= math.Sqrt(bayesEnough / b.n)
@@ -245,11 +256,14 @@ func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 		m.slots = make([]slot, slots)
 		m.doubt = m.Head.doubt()
 	}
+
 	predicted := m.score(features)
 	if min(m.Ham, m.Spam) >= dampingMessages { // earlier scores are all near 0 and would distort the calibration
 		m.note(predicted.total, unwanted)
 	}
-	miss, right := -Probability(predicted.regression), Probability(-m.damped(predicted.undamped))
+
+	miss := -Probability(predicted.regression)
+	right := Probability(-m.damped(predicted.undamped))
 	if unwanted {
 		miss, right = 1+miss, 1-right
 	}
@@ -257,6 +271,7 @@ func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 		// The more certain the whole model was of the other label, the more likely this one is wrong.
 		m.updateWeights(features, learnRate*miss, (1-doubtTrust)*right/((1-doubtTrust)*right+doubtTrust*(1-right)), rng)
 	}
+
 	m.count(features, unwanted, 1, rng)
 }
 
@@ -270,14 +285,17 @@ func (m *Model) updateWeights(features Features, step, trust float64, rng *rng) 
 			whole += slowed(occurrences[s.ham] + occurrences[s.spam])
 		}
 	}
+
 	if math.Abs(step)*whole > learnStep {
 		step = math.Copysign(learnStep/whole, step)
 	}
+
 	step *= trust * weightUnit
 	for _, f := range features {
 		if f >= grams {
 			continue
 		}
+
 		s := &m.slots[f]
 		change := step * slowed(occurrences[s.ham]+occurrences[s.spam])
 		whole := math.Floor(change)
@@ -302,9 +320,11 @@ func (m *Model) count(features Features, unwanted bool, by int, rng *rng) {
 	if unwanted {
 		all = &m.Spam
 	}
+
 	if by < 0 && *all == 0 {
 		return
 	}
+
 	*all = uint32(int64(*all) + int64(by))
 	for _, f := range features {
 		var s *slot
@@ -316,19 +336,23 @@ func (m *Model) count(features Features, unwanted bool, by int, rng *rng) {
 		default:
 			s = m.token(f)
 		}
+
 		if s == nil {
 			continue
 		}
+
 		counter := &s.ham
 		if unwanted {
 			counter = &s.spam
 		}
+
 		if by > 0 && *counter < exact {
 			*counter++
 		} else {
 			*counter = counted(*counter, by, rng)
 		}
 	}
+
 	m.doubt = m.Head.doubt()
 }
 
@@ -354,11 +378,13 @@ func (h *Head) note(total float64, unwanted bool) {
 	if unwanted {
 		bins = &h.SpamScores
 	}
+
 	bins[bin(total)]++
 	sum := 0
 	for _, n := range bins {
 		sum += int(n)
 	}
+
 	if sum >= binsFull {
 		for i := range bins {
 			bins[i] /= 2
@@ -378,6 +404,7 @@ func (h *Head) doubt() float64 {
 			wrong, certain = wrong+spam, certain+ham+spam
 		}
 	}
+
 	return min(maxDoubt, float64(wrong)/float64(certain))
 }
 
@@ -406,11 +433,14 @@ const (
 func (h *Head) noted() (ham, spam [scoreBins]float64) {
 	hams, spams := 0.0, 0.0
 	for i := range scoreBins {
-		hams, spams = hams+float64(h.HamScores[i]), spams+float64(h.SpamScores[i])
+		hams = hams + float64(h.HamScores[i])
+		spams = spams + float64(h.SpamScores[i])
 	}
+
 	if min(hams, spams) < dampingMessages {
 		return ham, spam
 	}
+
 	each := (hams + spams) / (float64(h.Ham) + float64(h.Spam))
 	for i := range scoreBins {
 		ham[i] = float64(h.HamScores[i]) * each * float64(h.Ham) / hams
@@ -426,23 +456,33 @@ func (h *Head) fit(ham, spam *[scoreBins]float64) scale {
 	s := scale{1, unknown}
 	for range fitRounds {
 		// Newton's method on the log-likelihood, with a normal prior around slope 1 and that shift.
-		ga, gb := fitWeight*(1-s.slope), fitWeight*(unknown-s.shift)
-		haa, hab, hbb := float64(fitWeight), 0.0, float64(fitWeight)
+		ga := fitWeight * (1 - s.slope)
+		gb := fitWeight * (unknown - s.shift)
+
+		haa := float64(fitWeight)
+		hab := 0.0
+		hbb := float64(fitWeight)
 		for i := range scoreBins {
 			all := ham[i] + spam[i]
 			if all == 0 {
 				continue
 			}
+
 			x := middle(i)
 			p := Probability(s.slope*x + s.shift)
 			miss := spam[i] - all*p
 			ga, gb = ga+miss*x, gb+miss
 			v := all * p * (1 - p)
-			haa, hab, hbb = haa+v*x*x, hab+v*x, hbb+v
+			haa = haa + v*x*x
+			hab = hab + v*x
+			hbb = hbb + v
 		}
+
 		det := haa*hbb - hab*hab
-		slope, shift := max(-1, min(1, (hbb*ga-hab*gb)/det)), max(-1, min(1, (haa*gb-hab*ga)/det))
+		slope := max(-1, min(1, (hbb*ga-hab*gb)/det))
+		shift := max(-1, min(1, (haa*gb-hab*ga)/det))
 		s.slope, s.shift = s.slope+slope, s.shift+shift
+
 		if math.Abs(slope)+math.Abs(shift) < fitEnough {
 			break
 		}
@@ -458,6 +498,7 @@ func (h *Head) calibrate() (points [scoreBins]float64) {
 		spam, all float64
 		end       int
 	}
+
 	ham, spam := h.noted()
 	line := h.fit(&ham, &spam)
 	pools := make([]pool, 0, scoreBins)
@@ -469,6 +510,7 @@ func (h *Head) calibrate() (points [scoreBins]float64) {
 		}
 		pools = append(pools, p)
 	}
+
 	at := 0
 	for _, p := range pools {
 		for ; at < p.end; at++ {
@@ -503,6 +545,7 @@ func (m *Model) floor() float64 {
 	for _, n := range m.HamScores {
 		all += int(n)
 	}
+
 	allowed := all/1000 + 1
 	for i := scoreBins - 1; i >= 0; i-- {
 		if allowed -= int(m.HamScores[i]); allowed < 0 {

@@ -14,15 +14,18 @@ func TestTokensHavePlacesOfTheirOwn(t *testing.T) {
 			m.count(Features{token(tag)}, tag%2 == 0, 1, rng)
 		}
 	}
+
 	m.count(Features{token(99)}, true, 1, rng)
 	if m.token(token(99)) != nil {
 		t.Error("a new token took the place of a known one")
 	}
+
 	for tag := range uint32(ways) {
 		if s := m.token(token(tag)); s == nil || s.ham+s.spam != 2 || (s.spam == 2) != (tag%2 == 0) {
 			t.Errorf("token %d has %+v", tag, s)
 		}
 	}
+
 	m.count(Features{token(1)}, false, -1, rng) // now seen once
 	m.count(Features{token(99)}, true, 1, rng)
 	if s := m.token(token(99)); s == nil || s.spam != 1 || s.ham != 0 || m.token(token(1)) != nil {
@@ -40,6 +43,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 		}
 		return m.points(m.score(f).total)
 	}
+
 	for _, unwanted := range []bool{false, true} {
 		for i := range 150 {
 			f, err := FeaturesOf(Key{}, []byte(mail(2*i, unwanted)))
@@ -49,6 +53,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 			m.learn(f, unwanted, seeded(f))
 		}
 	}
+
 	m.settle()
 	wrong := 0
 	for i := range 50 {
@@ -59,6 +64,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 			wrong++
 		}
 	}
+
 	if wrong > 5 {
 		t.Errorf("%d of 100 wrong", wrong)
 	}
@@ -70,10 +76,12 @@ func TestDoubt(t *testing.T) {
 	if d := h.doubt(); d > 0.01 {
 		t.Errorf("%v before anything was learned", d)
 	}
+
 	h.HamScores[bin(-6)], h.SpamScores[bin(6)], h.HamScores[bin(6)], h.SpamScores[bin(1)] = 900, 900, 100, 500
 	if d := h.doubt(); d < 0.04 || d > 0.06 {
 		t.Errorf("%v of 1,900 certain labels, of which 100 say the opposite", d)
 	}
+
 	h.HamScores[bin(6)] = 60_000
 	if d := h.doubt(); d != maxDoubt {
 		t.Errorf("%v", d)
@@ -88,10 +96,12 @@ func TestCaution(t *testing.T) {
 	for i := range m.binPoints {
 		m.binPoints[i] = MaxPersonal
 	}
+
 	sixPoints := make(Features, 6)
 	if points := m.judge(sixPoints); points > 0 {
 		t.Errorf("a young model gives %g points", points)
 	}
+
 	m.Spam = 2000
 	points := m.judge(sixPoints)
 	if points < Points(DefaultPolicy().Junk) || points > 6 {

@@ -16,14 +16,17 @@ func TestModelsHaveNoWords(t *testing.T) {
 	f.teach(1, raw, true)
 	f.teach(1, mail(1, false), false)
 	f.learnAll(t)
+
 	features, err := FeaturesOf(Key{1}, []byte(raw))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	kept := [][]byte{features.Marshal()}
 	for _, m := range f.models {
 		kept = append(kept, m.Head, m.Slots)
 	}
+
 	for _, b := range kept {
 		for n := 4; n <= len(word); n++ {
 			if bytes.Contains(b, []byte(word[:n])) {
@@ -41,6 +44,7 @@ func TestOthersSeeTheServerAlone(t *testing.T) {
 	for i := range 60 {
 		f.teach(1, mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	f.learnAll(t)
 	c := NewClassifier(f)
 	if o := classify(t, c, mail(500, true), 2); o != neutral() {
@@ -87,6 +91,7 @@ func TestJudgingWhileLearning(t *testing.T) {
 	for i := range 60 {
 		l.teach(int64(i%3), mail(i, i%2 == 0), i%2 == 0)
 	}
+
 	c := NewClassifier(l)
 	done := make(chan struct{})
 	var judges sync.WaitGroup
@@ -98,10 +103,12 @@ func TestJudgingWhileLearning(t *testing.T) {
 					return
 				default:
 				}
+
 				verdict, err := c.Classify(t.Context(), asMessage(mail(i, true)))
 				if err == nil {
 					_, err = verdict(Recipient{Account: account})
 				}
+
 				if err != nil {
 					t.Error(err)
 					return
@@ -109,6 +116,7 @@ func TestJudgingWhileLearning(t *testing.T) {
 			}
 		})
 	}
+
 	trainer := Trainer{Ledger: l, Logger: slog.New(slog.DiscardHandler)}
 	for n := 1; n > 0; {
 		var err error
@@ -116,6 +124,7 @@ func TestJudgingWhileLearning(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	close(done)
 	judges.Wait()
 }
@@ -125,6 +134,7 @@ func TestGuessesStayInTheirAccount(t *testing.T) {
 	f.teach(1, mail(1, true), true)
 	f.lessons[0].Private = true
 	f.learnAll(t)
+
 	if f.models[1].Spam != 1 || f.models[Host].Spam != 0 {
 		t.Errorf("the account learned %d, the host %d", f.models[1].Spam, f.models[Host].Spam)
 	}

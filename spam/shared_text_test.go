@@ -24,6 +24,7 @@ func FuzzSharedText(f *testing.F) {
 		return "Content-Type: multipart/alternative; boundary=x\r\n\r\n--x\r\n\r\n" + text +
 			"\r\n--x\r\n" + html + markup + "\r\n--x--\r\n"
 	}
+
 	for _, raw := range []string{
 		html + page,
 		html + strings.Repeat(page, 300),
@@ -36,21 +37,27 @@ func FuzzSharedText(f *testing.F) {
 	} {
 		f.Add(raw)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		m, err := message.ScanParts(strings.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}
-		raw, header := strings.NewReader(text), []byte(text[:m.HeaderSize])
+
+		raw := strings.NewReader(text)
+		header := []byte(text[:m.HeaderSize])
 		shared := &spam.Message{Header: header, Raw: raw, Structure: m, Texts: decoded.NewCache()}
 		defer shared.Texts.Release()
+
 		if got, want := threat.BodyOf(shared), threat.ReadBody(m.Root, raw); !reflect.DeepEqual(got, want) {
 			t.Errorf("body %+v, want %+v", got, want)
 		}
+
 		want, err := spam.Extract(nil, spam.Key{1}, header, raw, m)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got, err := spam.ExtractShared(nil, spam.Key{1}, shared)
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("%d features differ from the %d without a cache: %v", len(got), len(want), err)

@@ -72,10 +72,12 @@ func (t *Trainer) Run(ctx context.Context) {
 			return
 		case <-time.After(pause):
 		}
+
 		pause = trainPause
 		if !t.Leads() {
 			continue
 		}
+
 		began := time.Now()
 		n, err := t.Step(ctx, trainBatch)
 		if err != nil && ctx.Err() == nil {
@@ -85,6 +87,7 @@ func (t *Trainer) Run(ctx context.Context) {
 				continue
 			}
 		}
+
 		if n == 0 && t.Idle != nil {
 			t.Idle(ctx)
 		}
@@ -100,15 +103,18 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 	if err != nil || len(lessons) == 0 {
 		return 0, err
 	}
+
 	if t.Ready != nil {
 		if err := t.Ready(ctx); err != nil {
 			return 0, err
 		}
 	}
+
 	key, err := t.Ledger.Key(ctx)
 	if err != nil {
 		return 0, err
 	}
+
 	c := &batch{ledger: t.Ledger, trainees: map[int64]*trainee{}, shares: map[int64]int64{}}
 	for _, l := range lessons {
 		c.training.Done = append(c.training.Done, l.ID)
@@ -124,12 +130,16 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 			return 0, err
 		}
 	}
+
 	for _, account := range c.order {
 		p := c.trainees[account]
-		p.after.Account, p.after.Ham, p.after.Spam = account, int64(p.model.Ham), int64(p.model.Spam)
+		p.after.Account = account
+		p.after.Ham = int64(p.model.Ham)
+		p.after.Spam = int64(p.model.Spam)
 		p.after.Head, p.after.Slots = p.model.marshalHead(), p.model.marshalSlots()
 		c.training.Changes = append(c.training.Changes, Change{p.before, p.after})
 	}
+
 	return len(lessons), t.Ledger.Train(ctx, c.training)
 }
 
@@ -143,11 +153,13 @@ func (t *Trainer) features(ctx context.Context, key *Key, l Lesson) (Features, e
 	if key == nil {
 		return nil, errNoKey
 	}
+
 	body, err := t.Ledger.Message(ctx, l.Message)
 	if err != nil {
 		return nil, err
 	}
 	defer body.Close()
+
 	features, err := storedFeatures(*key, body)
 	if errors.Is(err, io.EOF) {
 		err = nil
@@ -174,14 +186,17 @@ func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
 	if p := c.trainees[account]; p != nil {
 		return p.model, nil
 	}
+
 	stored, err := c.ledger.Model(ctx, account)
 	if err != nil {
 		return nil, err
 	}
+
 	m, err := readModel(stored.Head, stored.Slots)
 	if err != nil { // the model is from another release: start again
 		m = &Model{}
 	}
+
 	c.trainees[account] = &trainee{before: stored, model: m}
 	c.order = append(c.order, account)
 	return m, nil
@@ -193,6 +208,7 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 	if l = c.asOfNow(l); l.Learned && l.WasUnwanted == l.Unwanted {
 		return nil
 	}
+
 	label := Label{Account: l.Account, Hash: l.Hash, Unwanted: l.Unwanted, Shared: l.Shared}
 	models := []int64{l.Account}
 	if l.Account != Host && !l.Private {
@@ -200,28 +216,34 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 		if err != nil {
 			return err
 		}
+
 		if remaining > 0 {
 			c.shares[l.Account]--
 			label.Shared, label.Charged = true, true
 			models = append(models, Host)
 		}
 	}
+
 	for _, account := range models {
 		m, err := c.trainee(ctx, account)
 		if err != nil {
 			return err
 		}
+
 		rng := seeded(features)
 		if l.Learned && (account == l.Account || l.Shared) {
 			m.unlearn(features, l.WasUnwanted, rng)
 		}
+
 		most := float64(MaxPersonal)
 		if account == Host {
 			most = MaxShared
 		}
+
 		m.learnWeights(l, features, most)
 		m.learn(features, l.Unwanted, rng)
 	}
+
 	c.training.Labels = append(c.training.Labels, label)
 	return nil
 }
@@ -230,7 +252,9 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 func (c *batch) asOfNow(l Lesson) Lesson {
 	for _, before := range c.training.Labels {
 		if before.Account == l.Account && bytes.Equal(before.Hash, l.Hash) {
-			l.Learned, l.WasUnwanted, l.Shared = true, before.Unwanted, before.Shared
+			l.Learned = true
+			l.WasUnwanted = before.Unwanted
+			l.Shared = before.Shared
 		}
 	}
 	return l
@@ -240,6 +264,7 @@ func (c *batch) share(ctx context.Context, account int64) (int64, error) {
 	if remaining, ok := c.shares[account]; ok {
 		return remaining, nil
 	}
+
 	remaining, err := c.ledger.Share(ctx, account)
 	if err == nil {
 		c.shares[account] = remaining

@@ -141,6 +141,7 @@ func Status(verdicts []Verdict) string {
 	if len(verdicts) == 0 {
 		return ""
 	}
+
 	v := verdicts[0]
 	if len(verdicts) > 1 {
 		// A recipient whose filter is off has fewer reasons.
@@ -150,6 +151,7 @@ func Status(verdicts []Verdict) string {
 			v.Action = Junk
 		}
 	}
+
 	b := strings.Builder{}
 	b.WriteString(FieldStatus + ": ")
 	if v.Action == Accept && v.Monitored == Accept {
@@ -157,16 +159,19 @@ func Status(verdicts []Verdict) string {
 	} else {
 		b.WriteString("Yes")
 	}
+
 	fmt.Fprintf(&b, ", score=%.1f required=%.1f\r\n\tprobability=%.3f", v.Points, Points(v.Threshold), v.Probability)
 	if len(v.Reasons) > 0 {
 		b.WriteString(" tests=")
 	}
+
 	for i, r := range v.Reasons {
 		if i > 0 {
 			b.WriteString(",\r\n\t")
 		}
 		fmt.Fprintf(&b, "%s=%.1f", r.Name, r.Points)
 	}
+
 	b.WriteString("\r\n")
 	return b.String()
 }
@@ -179,15 +184,18 @@ func (r Reason) clean() Reason {
 		}
 		return '_'
 	}, r.Name[:min(len(r.Name), maxNameBytes)])
+
 	r.Text = strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f {
 			return ' '
 		}
 		return c
 	}, strings.ToValidUTF8(r.Text[:min(len(r.Text), MaxText)], "?"))
+
 	if math.IsNaN(r.Points) {
 		r.Points = 0
 	}
+
 	r.Points = max(-MaxPoints, min(MaxPoints, r.Points))
 	return r
 }

@@ -51,6 +51,7 @@ func (m *Model) learnWeights(l Lesson, features Features, most float64) {
 	if len(l.Reasons) == 0 {
 		return
 	}
+
 	m.settle()
 	points := clip(m.judge(features), most)
 	for _, r := range l.Reasons {
@@ -58,10 +59,12 @@ func (m *Model) learnWeights(l Lesson, features Features, most float64) {
 			points += r.Points * float64(1+m.weights[r.Name])
 		}
 	}
+
 	miss := -Probability(points)
 	if l.Unwanted {
 		miss++
 	}
+
 	for _, r := range l.Reasons {
 		m.moveWeight(r.Name, weightRate*miss*clip(r.Points, 1))
 	}
@@ -72,6 +75,7 @@ func (m *Model) moveWeight(name string, step float64) {
 	if !isLearnable(name) || !known && len(m.weights) >= maxWeights {
 		return
 	}
+
 	if m.weights == nil {
 		m.weights = weights{}
 	}
@@ -97,6 +101,7 @@ func (o Opinion) reweigh(reasons []Reason, ownShare float64) (_ Reason, fromOthe
 	if o.own == nil {
 		return Reason{}, 0
 	}
+
 	var personal, shared float64
 	for _, r := range reasons {
 		own := o.own.weight(r)
@@ -107,14 +112,17 @@ func (o Opinion) reweigh(reasons []Reason, ownShare float64) (_ Reason, fromOthe
 			fromOthers += own * r.Points * (1 - ownShare)
 		}
 	}
+
 	shift := personal + clip(o.Shared+shared, MaxShared) - o.Shared
 	if math.Abs(shift) < minShift {
 		return Reason{}, 0
 	}
+
 	what := "unwanted"
 	if shift < 0 {
 		what = "wanted"
 	}
+
 	return Reason{Name: nameWeights, Points: shift,
 		Text: fmt.Sprintf("mail with these findings was %s more often than their points say", what)}, fromOthers + shift - personal
 }
@@ -126,6 +134,7 @@ func Weights(head []byte) map[string]float64 {
 	if m.unmarshalHead(head) != nil || len(m.weights) == 0 {
 		return nil
 	}
+
 	factors := map[string]float64{}
 	for name, weight := range m.weights {
 		factors[name] = math.Round(100*float64(1+weight)) / 100
@@ -151,10 +160,12 @@ func readWeights(b []byte) (weights, error) {
 		if len(b) < end+4 {
 			return nil, errStored
 		}
+
 		weight := math.Float32frombits(binary.LittleEndian.Uint32(b[end:]))
 		if !(weight >= minWeight && weight <= maxWeight) {
 			return nil, errStored
 		}
+
 		w[string(b[1:end])] = weight
 		b = b[end+4:]
 	}

@@ -30,15 +30,18 @@ func judgeReasons(t *testing.T, content Content, account int64, reasons ...Reaso
 func TestMisleadingReasonsLoseWeight(t *testing.T) {
 	l := newFakeLedger()
 	c := NewClassifier(l)
+
 	before := judgeReasons(t, c, 1, robot...)
 	if before.Action != Junk || len(before.Reasons) != len(robot) {
 		t.Fatalf("untrained: %+v", before)
 	}
+
 	l.teachReasons(4, false, robot...)
 	l.learnAll(t)
 	if v := judgeReasons(t, c, 1, robot...); v.Action != Accept || v.Reasons[0].Name != nameWeights {
 		t.Errorf("after four lessons: %+v", v)
 	}
+
 	l.teachReasons(40, false, robot...)
 	l.learnAll(t)
 	if v := judgeReasons(t, c, 1, robot...); math.Abs(v.Points) > 1e-6 {
@@ -54,6 +57,7 @@ func TestReliableReasonsGainWeight(t *testing.T) {
 	lure := Reason{Name: "sign.lure", Points: 1.6}
 	l.teachReasons(50, true, lure)
 	l.learnAll(t)
+
 	if got := Weights(l.models[1].Head)[lure.Name]; got != 1.5 {
 		t.Errorf("the factor is %g", got)
 	}
@@ -65,10 +69,12 @@ func TestReliableReasonsGainWeight(t *testing.T) {
 func TestRaisedWeightsAreBounded(t *testing.T) {
 	raised := &Model{Head: Head{Ham: 1000}, weights: weights{"phishing.brand": maxWeight}}
 	brand := Reason{Name: "phishing.brand", Points: 6}
+
 	v := judgeReasons(t, contentOf{own: raised, host: &Model{}, Mature: true}, 1, brand)
 	if v.Points < 8.9 || v.Action != Junk {
 		t.Errorf("want more points, but no rejection: %+v", v)
 	}
+
 	v = judgeReasons(t, contentOf{own: &Model{}, host: raised, Shared: 1, Text: "unwanted"}, 1, brand)
 	if v.Points != brand.Points+MaxShared {
 		t.Errorf("want one bound for the server's classifier and weights: %+v", v)
@@ -92,6 +98,7 @@ func TestWeightsKeepToTheQuota(t *testing.T) {
 	l.share[1] = 1
 	l.teachReasons(20, false, robot...)
 	l.learnAll(t)
+
 	if got := Weights(l.models[Host].Head)["dmarc.fail"]; got != 0.9 {
 		t.Errorf("the server's factor is %g after one lesson", got)
 	}
@@ -104,6 +111,7 @@ func TestPrivateLessonsWeighForTheirAccountOnly(t *testing.T) {
 	l.lessons[0].Private = true
 	l.teachReasons(1, true)
 	l.learnAll(t)
+
 	if own, host := l.models[1].Head, l.models[Host].Head; Weights(own) == nil || len(host) != headSize {
 		t.Errorf("the account has %v, the server %v", Weights(own), Weights(host))
 	}
@@ -118,6 +126,7 @@ func TestWeightsDependOnlyOnEvidence(t *testing.T) {
 		single.teachReasons(1, i%2 == 0, append(results, robot...)...)
 		single.learnAll(t)
 	}
+
 	batched.learnAll(t)
 	if a, b := batched.models[1].Head, single.models[1].Head; !bytes.Equal(a, b) || Weights(a) == nil {
 		t.Errorf("%v and %v", Weights(a), Weights(b))
@@ -129,6 +138,7 @@ func TestWeightsFitInAHead(t *testing.T) {
 	for i := range 2 * maxWeights {
 		m.moveWeight(fmt.Sprintf("sign.%0*d", maxWeightName-len("sign."), i), 0.1)
 	}
+
 	if n := len(m.marshalHead()); n > 4096 || len(m.weights) != maxWeights {
 		t.Errorf("%d weights in %d bytes", len(m.weights), n)
 	}
@@ -138,6 +148,7 @@ func FuzzReadWeights(f *testing.F) {
 	f.Add(weights{"sign.lure": -0.25, "spf.none": 0.5}.appendTo(nil))
 	f.Add(weights{"sign.lure": float32(math.NaN())}.appendTo(nil))
 	f.Add([]byte{200, 'a'})
+
 	f.Fuzz(func(t *testing.T, b []byte) {
 		w, _ := readWeights(b)
 		if again, err := readWeights(w.appendTo(nil)); err != nil || !maps.Equal(w, again) {
@@ -152,6 +163,7 @@ func BenchmarkReweigh(b *testing.B) {
 	for _, r := range robot {
 		m.moveWeight(r.Name, -0.5)
 	}
+
 	o := Opinion{host: m, own: m}
 	for b.Loop() {
 		o.reweigh(robot, 0)

@@ -76,19 +76,23 @@ func Check(ctx context.Context, r Resolver, q Query) Verdict {
 	if sender == "" {
 		sender = "postmaster@" + q.Helo
 	}
+
 	var domain string
 	if at := strings.LastIndexByte(sender, '@'); at >= 0 {
 		e.local, domain = sender[:at], sender[at+1:]
 	} else {
 		domain = sender
 	}
+
 	if e.local == "" { // section 4.3
 		e.local = "postmaster"
 	}
+
 	domain, ok := checkable(domain)
 	if !ok || !e.ip.IsValid() {
 		return Verdict{Result: None, Reason: "there is no domain to check", Domain: domain}
 	}
+
 	e.sender = domain
 	out := e.checkHost(domain)
 	v := Verdict{Result: out.result, Reason: printable.ASCII(out.reason), Mechanism: out.mechanism, Domain: domain, Lookups: e.lookups}
@@ -108,10 +112,12 @@ func checkable(domain string) (string, bool) {
 		}
 		domain = ascii
 	}
+
 	domain = strings.TrimSuffix(domain, ".")
 	if len(domain) > maxName || strings.HasPrefix(domain, "[") {
 		return domain, false
 	}
+
 	labels := 0
 	for label := range strings.SplitSeq(domain, ".") {
 		if label == "" || len(label) > maxLabel {
@@ -128,14 +134,17 @@ func (e *evaluation) explain(exp macroString, domain string) string {
 	if !ok {
 		return ""
 	}
+
 	texts, err := e.resolver.LookupTXT(e.ctx, name)
 	if err != nil || len(texts) != 1 || len(texts[0]) > maxRecord {
 		return ""
 	}
+
 	text, err := parseMacros(texts[0], inExplanation)
 	if err != nil {
 		return ""
 	}
+
 	expanded := e.expand(text, domain)
 	if strings.ContainsFunc(expanded, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return "" // the sender's local part has characters that an SMTP reply cannot carry

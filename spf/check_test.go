@@ -30,6 +30,7 @@ func TestVerdictSaysWhy(t *testing.T) {
 		"long.example.org":   {txt: []string{"v=spf1 redirect=example.org"}},
 		"bad.example.org":    {txt: []string{"v=spf1 foo -all"}},
 	}
+
 	tests := []struct{ ip, from, want string }{
 		{"192.0.2.7", "a@example.org", "pass ip4:192.0.2.0/24 0"},
 		{"198.51.100.1", "a@example.org", "pass include:other.example 2"},
@@ -41,6 +42,7 @@ func TestVerdictSaysWhy(t *testing.T) {
 		{"::ffff:192.0.2.7", "a@example.org", "pass ip4:192.0.2.0/24 0"},
 		{"192.0.2.7", "", "pass ip4:192.0.2.0/24 0"},
 	}
+
 	for _, test := range tests {
 		v := check(t, z, test.ip, "example.org", test.from)
 		got := strings.TrimSpace(fmt.Sprint(v.Result, " ", v.Mechanism, " ", v.Lookups, " ", v.Explanation))
@@ -60,6 +62,7 @@ func TestLimits(t *testing.T) {
 		}
 		return mx
 	}
+
 	z["mx10.example"].mx, z["mx11.example"].mx = hosts(10), hosts(11)
 	repeat := func(term string, n int) string { return strings.Repeat(term+" ", n) }
 	tests := []struct {
@@ -82,6 +85,7 @@ func TestLimits(t *testing.T) {
 		{"longest record", "+all " + strings.Repeat("x", 0) + "ip4:192.0.2.1" + strings.Repeat(" ", maxRecord-len("v=spf1 +all ip4:192.0.2.1")), Pass},
 		{"longer record", "+all ip4:192.0.2.1" + strings.Repeat(" ", maxRecord+1-len("v=spf1 +all ip4:192.0.2.1")), PermError},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			policy("v=spf1 " + test.policy)
@@ -116,6 +120,7 @@ func TestInternationalised(t *testing.T) {
 		"local.example":                    {txt: []string{"v=spf1 exists:%{l}.ok.example ~all"}},
 		"redirect.example":                 {txt: []string{"v=spf1 redirect=%{l}.example"}},
 	}
+
 	for from, want := range map[string]Result{"a@bücher.example": Pass, "ü@local.example": SoftFail, "ü@redirect.example": PermError, "a@\xff.example": None} {
 		if v := check(t, z, "192.0.2.1", "x.example", from); v.Result != want {
 			t.Errorf("%q: %+v, want %s", from, v, want)
@@ -175,6 +180,7 @@ func (z theirs) LookupIPAddr(ctx context.Context, host string) (out []net.IPAddr
 			err = lookupErr
 		}
 	}
+
 	if err == nil && out == nil {
 		err = &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 	}
@@ -214,6 +220,7 @@ func genPolicy(t *rapid.T) string {
 			return q + "exists:" + name.Draw(t, "name")
 		}
 	})
+
 	policy := "v=spf1 " + strings.Join(rapid.SliceOfN(term, 0, 6).Draw(t, "terms"), " ")
 	if rapid.IntRange(0, 3).Draw(t, "redirect") == 0 {
 		policy += " redirect=" + name.Draw(t, "target")
@@ -234,9 +241,11 @@ func genZone(t *rapid.T) zone {
 				n.a = append(n.a, a)
 			}
 		}
+
 		for i := range rapid.IntRange(0, 2).Draw(t, "exchangers") {
 			n.mx = append(n.mx, &net.MX{Host: rapid.SampledFrom(exchangers).Draw(t, "mx") + ".", Pref: uint16(i)})
 		}
+
 		if !slices.Contains(exchangers, name) && rapid.IntRange(0, 4).Draw(t, "broken") == 0 {
 			*n = names{broken: true}
 		}
@@ -255,14 +264,17 @@ func TestAgainstBlitiri(t *testing.T) {
 		ours := check(t, z, ip, "b.example", from)
 		result, err := blitiri.CheckHostWithSender(net.ParseIP(ip), "b.example", from, blitiri.WithResolver(theirs{z}), blitiri.WithContext(t.Context()))
 		compared++
+
 		if string(ours.Result) == string(result) || differsKnowingly(ours) {
 			return
 		}
+
 		for name, n := range z {
 			rt.Logf("%s: %+v", name, *n)
 		}
 		rt.Errorf("%s from %s: ours %+v, theirs %s, %v", from, ip, ours, result, err)
 	})
+
 	if compared < 20 {
 		t.Errorf("only %d compared", compared)
 	}
@@ -278,10 +290,12 @@ func FuzzParseRecord(f *testing.F) {
 	for _, seed := range []string{"v=spf1 -all", "v=spf1 a:%{d2r.-+,/_=}.example/24//64 exp=%{p}.x.y redirect=%%%_%-.z", "v=spf1 ip6:::1/128 foo=bar"} {
 		f.Add(seed)
 	}
+
 	f.Fuzz(func(t *testing.T, text string) {
 		if !isRecord(text) {
 			return
 		}
+
 		z := zone{"p.example": {txt: []string{text}, a: []string{"192.0.2.1"}}}
 		v := Check(t.Context(), z, Query{IP: netip.MustParseAddr("192.0.2.1"), Helo: "x.example", MailFrom: "a@p.example"})
 		if v.Lookups > MaxLookups+1 || v.Reason == "" {
@@ -300,6 +314,7 @@ func FuzzMacros(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		e := &evaluation{ctx: t.Context(), resolver: zone{}, ip: netip.MustParseAddr("2001:db8::1"), local: from, sender: helo, helo: helo}
 		e.expand(macros, "d.example")
 		if name, ok := e.expandName(macros, "d.example"); ok && len(name) > maxName {

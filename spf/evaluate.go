@@ -48,6 +48,7 @@ func (e *evaluation) checkHost(domain string) *outcome {
 	if out != nil {
 		return out
 	}
+
 	for _, d := range policy.directives {
 		matches, failed := e.matches(d, domain)
 		switch {
@@ -58,6 +59,7 @@ func (e *evaluation) checkHost(domain string) *outcome {
 			return &outcome{d.result, reason, d.text, policy, domain}
 		}
 	}
+
 	if policy.redirect == nil {
 		return &outcome{result: Neutral, reason: "no mechanism of " + domain + " matches"} // section 4.7
 	}
@@ -69,13 +71,16 @@ func (e *evaluation) redirect(target macroString, domain string) *outcome {
 	if failed := e.count(); failed != nil {
 		return failed
 	}
+
 	name, ok := e.expandName(target, domain)
 	if ok {
 		name, ok = checkable(name)
 	}
+
 	if !ok {
 		return permError("redirect= of %s leads to no domain", domain)
 	}
+
 	out := e.checkHost(name)
 	if out.result == None {
 		return permError("redirect= of %s leads to %.100q, which has no policy", domain, name)
@@ -90,13 +95,16 @@ func (e *evaluation) find(domain string) (*record, *outcome) {
 	if err != nil && !dnserr.IsNotFound(err) {
 		return nil, tempError(domain)
 	}
-	policy, found := "", 0
+
+	policy := ""
+	found := 0
 	for _, text := range texts {
 		if isRecord(text) {
 			policy = text
 			found++
 		}
 	}
+
 	switch found {
 	case 0:
 		return nil, &outcome{result: None, reason: domain + " has no policy"}
@@ -104,6 +112,7 @@ func (e *evaluation) find(domain string) (*record, *outcome) {
 	default:
 		return nil, permError("%s has %d policies instead of one", domain, found)
 	}
+
 	parsed, err := parseRecord(policy)
 	if err != nil {
 		return nil, permError("policy of %s: %v", domain, err)
@@ -135,13 +144,16 @@ func (e *evaluation) matches(d directive, domain string) (bool, *outcome) {
 	case "ip4", "ip6":
 		return d.prefix.Contains(e.ip), nil
 	}
+
 	if failed := e.count(); failed != nil {
 		return false, failed
 	}
+
 	name, ok := e.expandName(d.domain, domain)
 	if !ok {
 		return false, nil
 	}
+
 	switch d.mechanism {
 	case "include":
 		return e.include(name, domain)
@@ -174,6 +186,7 @@ func (e *evaluation) include(name, domain string) (bool, *outcome) {
 	if !ok {
 		return false, permError("include: of %s names no domain: %.100q", domain, name)
 	}
+
 	out := e.checkHost(target)
 	switch out.result {
 	case Pass:
@@ -212,6 +225,7 @@ func (e *evaluation) anyIn(addresses []netip.Addr, d directive) bool {
 	if !e.ip.Is4() {
 		bits = d.bits6
 	}
+
 	for _, a := range addresses {
 		if prefix, err := a.Unmap().Prefix(bits); err == nil && prefix.Contains(e.ip) {
 			return true
@@ -231,6 +245,7 @@ func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	case len(exchangers) > maxHosts: // section 4.6.4
 		return false, permError("%.100q has more than %d mail exchangers", name, maxHosts)
 	}
+
 	for _, mx := range exchangers {
 		addresses, err := e.resolver.LookupNetIP(e.ctx, e.family(), mx.Host)
 		if err != nil && !dnserr.IsNotFound(err) {
@@ -249,6 +264,7 @@ func (e *evaluation) ptr(target string) (bool, *outcome) {
 	if void {
 		return false, e.void()
 	}
+
 	for _, name := range names {
 		if isWithin(name, target) {
 			return true, nil
@@ -269,11 +285,13 @@ func (e *evaluation) hostNames() (names []string, void bool) {
 	if e.namesKnown {
 		return e.names, false
 	}
+
 	e.namesKnown = true
 	found, err := e.resolver.LookupAddr(e.ctx, e.ip.String())
 	if dnserr.IsNotFound(err) {
 		return nil, true
 	}
+
 	for _, name := range found[:min(len(found), maxHosts)] {
 		addresses, _ := e.resolver.LookupNetIP(e.ctx, e.family(), name)
 		for _, a := range addresses {

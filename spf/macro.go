@@ -51,10 +51,12 @@ func parseMacros(text string, where place) (macroString, error) {
 			if literal < at {
 				out = append(out, macro{literal: text[literal:at]})
 			}
+
 			m, n, err := parseMacro(text[at:], where)
 			if err != nil {
 				return nil, err
 			}
+
 			out = append(out, m)
 			at += n
 			literal = at
@@ -64,6 +66,7 @@ func parseMacros(text string, where place) (macroString, error) {
 			return nil, fmt.Errorf("byte %#x is not allowed", c)
 		}
 	}
+
 	if literal < len(text) {
 		out = append(out, macro{literal: text[literal:]})
 	}
@@ -75,6 +78,7 @@ func parseMacro(text string, where place) (m macro, n int, err error) {
 	if len(text) < 2 {
 		return m, 0, fmt.Errorf("a percent sign stands alone")
 	}
+
 	switch text[1] {
 	case '%':
 		return macro{literal: "%", escaped: true}, 2, nil
@@ -86,10 +90,12 @@ func parseMacro(text string, where place) (m macro, n int, err error) {
 	default:
 		return m, 0, fmt.Errorf("%.2q is not a valid macro", text)
 	}
+
 	end := strings.IndexByte(text, '}')
 	if end < 3 {
 		return m, 0, fmt.Errorf("%.20q is not a valid macro", text)
 	}
+
 	m, err = parseTransformers(text[2:end], where)
 	return m, end + 1, err
 }
@@ -101,25 +107,32 @@ func parseTransformers(inner string, where place) (macro, error) {
 	if where == inExplanation {
 		letters = explanationLetters
 	}
+
 	if inner[0] < 'A' || strings.IndexByte(letters, m.letter) < 0 {
 		return m, fmt.Errorf("macro letter %q is not allowed here", inner[0])
 	}
+
 	rest := strings.TrimLeft(inner[1:], "0123456789")
 	if digits := inner[1 : len(inner)-len(rest)]; digits != "" {
 		n, err := strconv.ParseUint(digits, 10, 31)
 		if err != nil {
 			n = maxName // more than any name has labels
 		}
-		if m.keep = int(n); n == 0 {
+		m.keep = int(n)
+		if n == 0 {
 			return m, fmt.Errorf("a macro's label count must not be 0")
 		}
 	}
+
 	if rest != "" && rest[0]|0x20 == 'r' {
-		m.reverse, rest = true, rest[1:]
+		m.reverse = true
+		rest = rest[1:]
 	}
+
 	if strings.Trim(rest, delimiterLetters) != "" {
 		return m, fmt.Errorf("%.20q is not a valid delimiter", rest)
 	}
+
 	m.delimiters = rest
 	return m, nil
 }
@@ -151,6 +164,7 @@ func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 	if s.hasLocalPart() && !textutil.IsASCII(e.local) {
 		return "", false
 	}
+
 	name := strings.TrimSuffix(e.expand(s, domain), ".")
 	for len(name) > maxName {
 		_, rest, ok := strings.Cut(name, ".")
@@ -215,6 +229,7 @@ func (m macro) transform(value string) string {
 		if delimiters == "" {
 			delimiters = "."
 		}
+
 		labels := splitAny(value, delimiters)
 		if m.reverse {
 			slices.Reverse(labels)
@@ -222,8 +237,10 @@ func (m macro) transform(value string) string {
 		if m.keep > 0 && m.keep < len(labels) {
 			labels = labels[len(labels)-m.keep:]
 		}
+
 		value = strings.Join(labels, ".")
 	}
+
 	if m.urlEscape {
 		return urlEscape(value)
 	}

@@ -40,6 +40,7 @@ func parseRecord(text string) (*record, error) {
 	if len(text) > maxRecord {
 		return nil, fmt.Errorf("the record has more than %d bytes", maxRecord)
 	}
+
 	r := &record{}
 	for term := range strings.SplitSeq(text[len(version):], " ") {
 		if term == "" {
@@ -60,11 +61,13 @@ func (r *record) addTerm(term string) error {
 	if strings.Contains(term, "=") { // few terms are modifiers
 		name = modifierName.FindString(term)
 	}
+
 	if name == "" {
 		d, err := parseDirective(term)
 		r.directives = append(r.directives, d)
 		return err
 	}
+
 	value := term[len(name):]
 	switch strings.ToLower(name) {
 	case "redirect=":
@@ -72,6 +75,7 @@ func (r *record) addTerm(term string) error {
 	case "exp=":
 		return setModifier(&r.exp, value)
 	}
+
 	_, err := parseMacros(value, inRecord) // section 6: ignore unknown modifiers if they are well formed
 	return err
 }
@@ -91,12 +95,15 @@ var qualifiers = map[byte]Result{'+': Pass, '-': Fail, '~': SoftFail, '?': Neutr
 func parseDirective(term string) (directive, error) {
 	d := directive{text: term, result: Pass, bits4: 32, bits6: 128}
 	if result, ok := qualifiers[term[0]]; ok {
-		d.result, term = result, term[1:]
+		d.result = result
+		term = term[1:]
 	}
+
 	end := strings.IndexAny(term, ":/")
 	if end < 0 {
 		end = len(term)
 	}
+
 	d.mechanism = strings.ToLower(term[:end])
 	return d, d.setArgument(term[end:])
 }
@@ -119,6 +126,7 @@ func (d *directive) setArgument(argument string) error {
 		if err != nil {
 			return err
 		}
+
 		value, given = strings.CutPrefix(rest, ":")
 		if !given && rest != "" {
 			return fmt.Errorf("%.20q is not a prefix length", rest)
@@ -148,6 +156,7 @@ func (d *directive) cutBits(argument string) (rest string, err error) {
 	if !strings.Contains(argument, "/") {
 		return argument, nil
 	}
+
 	m := dualCIDR.FindStringSubmatchIndex(argument)
 	if m[2] >= 0 {
 		if d.bits4, err = parseBits(argument[m[2]:m[3]], 32); err != nil {
@@ -178,12 +187,14 @@ func (d *directive) setPrefix(value string) error {
 	if err != nil || addr.Is4() != is4 || addr.Zone() != "" {
 		return fmt.Errorf("%.50q is not a valid address for %s", text, d.mechanism)
 	}
+
 	bits := addr.BitLen()
 	if hasLength {
 		if bits, err = parseBits(length, bits); err != nil {
 			return err
 		}
 	}
+
 	d.prefix = netip.PrefixFrom(addr, bits).Masked()
 	return nil
 }
@@ -200,6 +211,7 @@ func parseDomain(text string) (macroString, error) {
 	if len(macros) == 0 {
 		return nil, fmt.Errorf("the domain is empty")
 	}
+
 	last := macros[len(macros)-1]
 	if last.letter == 0 && (last.escaped || !topLabel.MatchString(last.literal)) {
 		return nil, fmt.Errorf("invalid top-level label")

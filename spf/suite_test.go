@@ -47,11 +47,13 @@ func lookup[R any](z zone, name string, get func(*names) []R) ([]R, error) {
 			return records, nil
 		}
 	}
+
 	for label := range strings.SplitSeq(strings.TrimSuffix(name, "."), ".") {
 		if label == "" || len(label) > maxLabel {
 			n = nil
 		}
 	}
+
 	if n != nil && n.broken {
 		return nil, &net.DNSError{Err: "no answer", Name: name, IsTemporary: true}
 	}
@@ -83,6 +85,7 @@ func (z zone) LookupAddr(_ context.Context, addr string) ([]string, error) {
 	ip := netip.MustParseAddr(addr)
 	labels := strings.Split(dotted(ip), ".")
 	slices.Reverse(labels)
+
 	suffix := ".ip6.arpa"
 	if ip.Is4() {
 		suffix = ".in-addr.arpa"
@@ -124,6 +127,7 @@ func (s suite) zone() zone {
 	for name, records := range s.ZoneData {
 		n := &names{}
 		z[strings.ToLower(name)] = n
+
 		var old []string
 		ownTXT := false
 		for _, record := range records {
@@ -152,6 +156,7 @@ func (s suite) zone() zone {
 				}
 			}
 		}
+
 		if !ownTXT {
 			n.txt = old
 		}
@@ -166,11 +171,13 @@ func suites(t *testing.T, name string) []suite {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file, err := os.Open(filepath.Join(strings.TrimSpace(string(dir)), "testdata", name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	var all []suite
 	for decoder := yaml.NewDecoder(file); ; {
 		var s suite
@@ -178,6 +185,7 @@ func suites(t *testing.T, name string) []suite {
 		if errors.Is(err, io.EOF) {
 			return all
 		}
+
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -201,6 +209,7 @@ func TestPublicSuites(t *testing.T) {
 						if want := texts(test.Result); !slices.Contains(want, string(v.Result)) {
 							t.Errorf("%+v, want %v", v, want)
 						}
+
 						want := test.Explanation
 						if want == "DEFAULT" {
 							want = ""
@@ -211,6 +220,7 @@ func TestPublicSuites(t *testing.T) {
 					})
 				}
 			}
+
 			if cases < least {
 				t.Errorf("only %d cases were found", cases)
 			}

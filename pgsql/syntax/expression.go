@@ -54,6 +54,7 @@ func (p expressions) expr() Node { return p.above(0) }
 // above reads an expression whose operators bind more tightly than a level.
 func (p expressions) above(level int) Node {
 	defer p.ascend(p.descend())
+
 	beside := p.deepest
 	p.deepest = p.depth
 	x := p.operand()
@@ -61,6 +62,7 @@ func (p expressions) above(level int) Node {
 		p.reach(p.deepest + 1) // the operator pushes everything parsed so far one level down
 		x = p.operation(x, next)
 	}
+
 	p.reach(beside)
 	return x
 }
@@ -91,7 +93,9 @@ func (p expressions) operation(x Node, level int) Node {
 	if p.collation() {
 		return &Unary{p.since(from), "COLLATE", x}
 	}
-	not, op := p.Accept("NOT"), p.operator()
+
+	not := p.Accept("NOT")
+	op := p.operator()
 	switch op {
 	case "::":
 		to := p.typeName(false)
@@ -143,6 +147,7 @@ func (p expressions) operation(x Node, level int) Node {
 		args := slices.Concat(first.Items, p.row().Items)
 		return &Call{Span: p.since(from), Name: &Name{Name: "overlaps"}, Args: args, Keywords: true}
 	}
+
 	return p.binary(Binary{Span: Span{From: from}, Op: op, Not: not, X: x}, level)
 }
 
@@ -150,13 +155,17 @@ func (p expressions) operation(x Node, level int) Node {
 func (p expressions) subscript(x Node) Node {
 	var low, high Node
 	if !p.Sees(":") {
-		if low = p.expr(); p.Accept("]") {
+		low = p.expr()
+		if p.Accept("]") {
 			return &Subscript{p.since(x.Extent().From), x, low}
 		}
 	}
-	if p.Expect(":"); !p.Sees("]") {
+
+	p.Expect(":")
+	if !p.Sees("]") {
 		high = p.expr()
 	}
+
 	p.Expect("]")
 	return &Slice{p.since(x.Extent().From), x, low, high}
 }
@@ -167,9 +176,11 @@ func (p expressions) operator() string {
 	if !p.Accept("OPERATOR", "(") {
 		return p.Keyword()
 	}
+
 	if p.Sees("pg_catalog", ".") || p.PostgreSQL && p.Peek(1).Is(".") { // or an extension's schema
 		p.At += 2
 	}
+
 	p.noise(from)
 	op := p.Keyword()
 	p.Expect(")")
@@ -184,9 +195,12 @@ func (p expressions) binary(b Binary, level int) Node {
 		b.To = p.At
 		return &Quantified{b, all}
 	}
-	if b.Y = p.above(level); (level == levelEqual || level == levelAmong) && p.Accept("ESCAPE") {
+
+	b.Y = p.above(level)
+	if (level == levelEqual || level == levelAmong) && p.Accept("ESCAPE") {
 		b.Escape = p.above(level)
 	}
+
 	b.To = p.At
 	return &b
 }
@@ -224,7 +238,8 @@ func (p expressions) operand() Node {
 		p.Expect(")")
 		return &Cast{p.since(from), x, to, true}
 	case p.Sees("EXISTS", "("), p.Sees("ARRAY", "("):
-		keyword, sub := p.Keyword(), queries{p}.subquery()
+		keyword := p.Keyword()
+		sub := queries{p}.subquery()
 		return &Subquery{p.since(from), keyword, sub.Query}
 	case p.Accept("ARRAY", "[", "]"):
 		return &Array{Span: p.since(from)}
@@ -260,6 +275,7 @@ func (p expressions) param() Node {
 	if number < 1 || number > maxParams {
 		p.Unexpected()
 	}
+
 	p.At++
 	p.Params = max(p.Params, number)
 	return &Param{p.since(p.At - 1), number}
@@ -284,14 +300,17 @@ func (p expressions) choice(from int) Node {
 	if !p.Sees("WHEN") {
 		c.X = p.expr()
 	}
+
 	for p.Accept("WHEN") {
 		c.Whens = append(c.Whens, p.expr())
 		p.Expect("THEN")
 		c.Results = append(c.Results, p.expr())
 	}
+
 	if p.Accept("ELSE") {
 		c.Results = append(c.Results, p.expr())
 	}
+
 	p.Expect("END")
 	c.Span = p.since(from)
 	return c
@@ -314,6 +333,7 @@ func (p expressions) named() Node {
 		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.Peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
 		p.Unexpected()
 	}
+
 	zoned := p.Peek(2).Is("TIME") && p.Peek(3).Is("ZONE") && !p.Peek(1).Is("AT")
 	switch text := p.Peek(1); {
 	case text.Kind == String && text.Pos == t.End() && (t.Text == "N" || p.PostgreSQL && t.Is("n")):
@@ -327,6 +347,7 @@ func (p expressions) named() Node {
 		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.Sees("double", "precision")):
 		return p.typedLiteral()
 	}
+
 	// In a column's name of two parts, the first is a table, even if it is named like the schema.
 	name := p.nameWith(p.seesNamespace() && (!p.PostgreSQL || p.Peek(3).Is(".") || p.Peek(3).Is("(")))
 	switch {
@@ -344,10 +365,12 @@ func (p expressions) typedLiteral() Node {
 	if p.Peek(0).Kind != String {
 		p.Unexpected()
 	}
+
 	text := p.continued()
 	if p.Tree.Tokens[to.To-1].Is("bit") { // the text gives the length
 		to.Name = "bit"
 	}
+
 	if strings.EqualFold(to.Name, "interval") && intervalUnits.Has(p.Peek(0).Text) {
 		unit := p.Next().Text
 		if !p.PostgreSQL || !p.Accept("TO") {
@@ -356,6 +379,7 @@ func (p expressions) typedLiteral() Node {
 			refuse("this range of an interval's fields", "write the units into the text")
 		}
 	}
+
 	return &Cast{Span: p.since(from), X: &Literal{p.since(to.To), text}, Type: to}
 }
 
@@ -363,9 +387,12 @@ func (p expressions) call(name *Name) *Call {
 	c := &Call{Name: name}
 	p.Expect("(")
 	c.Distinct = p.Sees("DISTINCT")
-	if p.AcceptAny("DISTINCT", "ALL"); !p.Sees(")") {
+	p.AcceptAny("DISTINCT", "ALL")
+
+	if !p.Sees(")") {
 		p.arguments(c)
 	}
+
 	c.Order = p.orderBy()
 	p.Expect(")")
 	if p.Accept("WITHIN", "GROUP", "(", "ORDER", "BY") {
@@ -376,9 +403,11 @@ func (p expressions) call(name *Name) *Call {
 		c.Clauses = append(c.Clauses, p.expr())
 		p.Expect(")")
 	}
+
 	if c.Over = p.Accept("OVER"); c.Over {
 		c.Clauses = append(c.Clauses, p.window()...)
 	}
+
 	c.Span = p.since(name.From)
 	return c
 }
@@ -395,7 +424,8 @@ func (p expressions) arguments(c *Call) {
 	case name == "position":
 		c.Args = []Node{p.above(levelAmong)}
 	case name == "trim" && p.SeesAny("BOTH", "LEADING", "TRAILING"):
-		c.Name.Name, c.Keywords = trimSides[p.Keyword()], true
+		c.Name.Name = trimSides[p.Keyword()]
+		c.Keywords = true
 		p.Accept("FROM")
 		fallthrough
 	default:
@@ -403,13 +433,16 @@ func (p expressions) arguments(c *Call) {
 			p.argument(c)
 		}
 	}
+
 	if p.Sees("FOR") && p.PostgreSQL {
 		c.Args = append(c.Args, &Literal{Span{p.At, p.At + 1}, Token{Kind: Number, Text: "1"}})
 	} else if p.Sees("FOR") {
 		c.Name.Name = "left"
 	}
+
 	for p.AcceptAny("PLACING", "FROM", "FOR", "IN") {
-		c.Args, c.Keywords = append(c.Args, p.expr()), true
+		c.Args = append(c.Args, p.expr())
+		c.Keywords = true
 		if name == "trim" {
 			c.Args[0], c.Args[1] = c.Args[1], c.Args[0]
 		}
@@ -425,6 +458,7 @@ func (p expressions) window() (parts []Node) {
 		p.identifier()
 		return nil
 	}
+
 	for !p.Accept(")") {
 		switch {
 		case p.Accept("PARTITION", "BY"):
@@ -455,7 +489,9 @@ func (p expressions) ordering() *Ordering {
 	if class := p.Peek(0).Text; strings.HasSuffix(strings.ToLower(class), "_ops") {
 		p.acceptNoise(class)
 	}
-	if using := p.At; p.Accept("USING") {
+
+	using := p.At
+	if p.Accept("USING") {
 		if o.Desc = p.AcceptAny(">", "~>~"); !o.Desc && !p.AcceptAny("<", "~<~") {
 			refuse("this operator in ORDER BY … USING", "write ASC or DESC")
 		}
@@ -463,6 +499,7 @@ func (p expressions) ordering() *Ordering {
 	} else {
 		o.Desc = !p.Accept("ASC") && p.Accept("DESC")
 	}
+
 	o.Nulls = p.Accept("NULLS", "FIRST") || p.Accept("NULLS", "LAST")
 	o.Span = p.since(from)
 	return o
@@ -473,6 +510,7 @@ func (p expressions) columnList(s *Source) {
 	if !p.Sees("(") {
 		return
 	}
+
 	s.Columns = enclosed(p.parser, func() string {
 		name := p.identifier()
 		if _, isCall := s.Table.(*Call); isCall && !p.SeesAny(",", ")") {

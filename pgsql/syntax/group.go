@@ -16,15 +16,21 @@ var errSets = pgsql.Errorf("54001", "a query has at most %d grouping sets, of %d
 
 // groupBy reads GROUP BY, if it comes next.
 func (p queries) groupBy(s *Select) {
-	from, sets, plain := p.At, []int64{0}, true
+	from := p.At
+	sets := []int64{0}
+	plain := true
 	for more := p.Accept("GROUP", "BY"); more; more = p.Accept(",") {
 		plain = plain && !p.seesGroupingSets()
 		sets = product(sets, p.groupingSets(s))
 	}
-	if s.Groups, s.Grouping = s.GroupBy, p.since(from); plain {
+
+	s.Groups, s.Grouping = s.GroupBy, p.since(from)
+	if plain {
 		return
 	}
-	if s.Sets = sets; len(s.GroupBy) > maxSetKeys {
+
+	s.Sets = sets
+	if len(s.GroupBy) > maxSetKeys {
 		pgsql.Abort(errSets)
 	} else if i := slices.Index(sets, 0); i >= 0 && slices.Contains(sets[i+1:], 0) {
 		refuse("repeating the empty grouping set", "list it once")
@@ -36,6 +42,7 @@ func product(left, right []int64) (sets []int64) {
 	if len(left)*len(right) > maxSets {
 		pgsql.Abort(errSets)
 	}
+
 	for _, x := range left {
 		for _, y := range right {
 			sets = append(sets, x|y)
@@ -52,7 +59,9 @@ func (p queries) seesGroupingSets() bool {
 // groupingSets reads an item of GROUP BY, and returns the sets that it stands for.
 func (p queries) groupingSets(s *Select) []int64 {
 	defer p.ascend(p.descend())
-	sets, keys := []int64{0}, func() int64 { return p.groupKeys(s) }
+
+	sets := []int64{0}
+	keys := func() int64 { return p.groupKeys(s) }
 	switch {
 	case !p.seesGroupingSets():
 		sets[0] = keys()
@@ -82,8 +91,10 @@ func (p queries) groupKeys(s *Select) (set int64) {
 		p.Noise = append(p.Noise, Span{row.From, row.Items[0].Extent().From}, Span{row.To - 1, row.To})
 		keys = row.Items
 	}
+
 	for _, key := range keys {
-		set, s.GroupBy = set|1<<len(s.GroupBy), append(s.GroupBy, key)
+		set = set | 1<<len(s.GroupBy)
+		s.GroupBy = append(s.GroupBy, key)
 	}
 	return set
 }

@@ -28,12 +28,14 @@ func (p definitions) outline() *Definition {
 	default:
 		p.outlineObject(d)
 	}
+
 	for ; !p.atEnd() || d.Object == "RULE" && !p.Done(); p.At++ { // a rule may have several statements
 		if t := p.Peek(0); t.Kind == Parameter {
 			number, _ := strconv.Atoi(t.Text[1:]) // 0 for ?, which is an operator here
 			p.Params = max(p.Params, min(number, maxParams))
 		}
 	}
+
 	d.Span = p.since(from)
 	return d
 }
@@ -51,6 +53,7 @@ func (p definitions) selectsInto() bool {
 	if !p.SeesAny("SELECT", "WITH") {
 		return false
 	}
+
 	depth := 0
 	for i, t := range p.Tree.Tokens[p.At:] {
 		switch {
@@ -81,6 +84,7 @@ func (p definitions) outlineObject(d *Definition) {
 			d.Object += " " + p.Keyword()
 		}
 	}
+
 	if (d.Object == "TABLE" || d.Object == "VIEW") && (d.Verb != "CREATE" || d.Replace) && d.Verb != "COMMENT" {
 		d.Optional, d.Names = p.optional(), list(p.parser, p.tableName)
 	}
@@ -99,6 +103,7 @@ func (p definitions) storage() {
 		} else if !p.Accept("WITHOUT", "OIDS") && !p.Accept("USING", "heap") {
 			return
 		}
+
 		p.noise(from)
 	}
 }

@@ -86,7 +86,8 @@ func (s *Statement) Parse(namespace string) (tree *Tree, err error) {
 
 // acceptNoise is like accept, and marks the words to be omitted for SQLite.
 func (p *parser) acceptNoise(words ...string) {
-	if from := p.At; p.Accept(words...) {
+	from := p.At
+	if p.Accept(words...) {
 		p.noise(from)
 	}
 }
@@ -108,7 +109,8 @@ func (p *parser) descend() int {
 
 // reach records a leaf at depth, and aborts if that is too deep.
 func (p *parser) reach(depth int) {
-	if p.deepest = max(p.deepest, depth); depth > maxDepth {
+	p.deepest = max(p.deepest, depth)
+	if depth > maxDepth {
 		pgsql.Abort(pgsql.Errorf("42601", "the statement is nested too deeply"))
 	}
 }
@@ -126,7 +128,8 @@ func list[T any](p *parser, item func() T) []T {
 
 // enclosed reads a list in parentheses, which may be empty.
 func enclosed[T any](p *parser, item func() T) (items []T) {
-	if p.Expect("("); !p.Sees(")") {
+	p.Expect("(")
+	if !p.Sees(")") {
 		items = list(p, item)
 	}
 	p.Expect(")")
@@ -138,6 +141,7 @@ func (p *parser) identifier() string {
 	if kind := p.Peek(0).Kind; kind != Word && kind != Quoted && kind != String {
 		p.Unexpected()
 	}
+
 	if p.PostgreSQL {
 		return p.Next().Folded()
 	}
@@ -150,9 +154,11 @@ func (t Token) Folded() string {
 	if t.isLongName() {
 		t = t.truncated()
 	}
+
 	if t.Kind != Word {
 		return t.Value()
 	}
+
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {
 			return r | 0x20
@@ -171,7 +177,8 @@ func (t Token) isLongName() bool {
 
 func (t Token) truncated() Token {
 	name := strings.ToValidUTF8(t.Value()[:maxName], "")
-	if t.Text = name; t.Kind == Quoted {
+	t.Text = name
+	if t.Kind == Quoted {
 		t.Text = QuoteName(name)
 	}
 	return t
@@ -208,11 +215,13 @@ func (p *parser) seesNamespace() bool {
 
 // nameWith parses a qualified name, which begins with the database's schema if qualified is true.
 func (p *parser) nameWith(qualified bool) *Name {
-	from, n := p.At, &Name{}
+	from := p.At
+	n := &Name{}
 	if qualified {
 		p.At += 2
 		p.noise(from)
 	}
+
 	for {
 		n.Quoted = p.Peek(0).Kind != Word
 		n.Qualifier, n.Name = n.Name, p.identifier()
@@ -242,9 +251,11 @@ func (p *parser) typeName(free bool) TypeName {
 	var name strings.Builder
 	oneBit := p.PostgreSQL && p.Sees("bit") && !p.Peek(1).Is("(") && !p.Peek(1).Is("varying")
 	name.WriteString(p.name().Name)
+
 	if oneBit { // in quotes, it has any length
 		name.WriteString("(1)")
 	}
+
 	for {
 		at := p.At
 		switch {
@@ -263,6 +274,7 @@ func (p *parser) typeName(free bool) TypeName {
 		default:
 			return TypeName{p.since(from), name.String()}
 		}
+
 		for _, t := range p.Tree.Tokens[at:p.At] {
 			if t.Kind == Word {
 				name.WriteByte(' ')
@@ -295,6 +307,7 @@ func (p *parser) collation() bool {
 	if !p.Accept("COLLATE") {
 		return false
 	}
+
 	if bytewise.Has(p.name().Name) {
 		p.noise(from)
 	}

@@ -11,9 +11,11 @@ func (p queries) seesSubquery() bool {
 	for open < most && p.Peek(open).Is("(") {
 		open++
 	}
+
 	if t := p.Peek(open); open == 0 || !beginsQuery.Has(t.Text) {
 		return false
 	}
+
 	// ((SELECT 1) UNION …) is one, ((SELECT 1) + 1) is not.
 	for i, depth := open, open; open > 1 && p.Peek(i).Kind != End; i++ {
 		if p.Peek(i).Is("(") {
@@ -51,6 +53,7 @@ func (p queries) with() []*CommonTable {
 		return nil
 	}
 	defer p.ascend(p.descend())
+
 	recursive := p.Accept("RECURSIVE")
 	return list(p.parser, func() *CommonTable {
 		from := p.At
@@ -60,6 +63,7 @@ func (p queries) with() []*CommonTable {
 		p.Accept("NOT")
 		p.Accept("MATERIALIZED")
 		p.Expect("(")
+
 		switch body := p.manipulation().(type) {
 		case *Query:
 			c.Query = body
@@ -67,6 +71,7 @@ func (p queries) with() []*CommonTable {
 			p.needsPostgreSQL(body.Verb+" within WITH", "send the statements one by one")
 			c.Change = body
 		}
+
 		p.Expect(")")
 		c.Span = p.since(from)
 		return c
@@ -87,6 +92,7 @@ func (p queries) queryBody(from int, with []*CommonTable) *Query {
 		p.acceptNoise("DISTINCT")
 		q.Terms = append(q.Terms, p.term())
 	}
+
 	q.Order = p.orderBy()
 	p.locking(q)
 	p.paging(q)
@@ -113,10 +119,14 @@ func (p queries) term() Node {
 }
 
 func (p queries) selection() *Select {
-	from, s := p.At, &Select{}
-	if p.Expect("SELECT"); p.Accept("DISTINCT", "ON") {
+	from := p.At
+	s := &Select{}
+	p.Expect("SELECT")
+
+	if p.Accept("DISTINCT", "ON") {
 		s.DistinctOn = p.row().Items
 	}
+
 	s.Distinct = p.Sees("DISTINCT")
 	p.AcceptAny("DISTINCT", "ALL")
 	if !p.Sees("FROM") {
@@ -125,18 +135,22 @@ func (p queries) selection() *Select {
 	if p.Accept("FROM") {
 		s.Sources = p.sources()
 	}
+
 	s.SourcesEnd = p.At
 	s.Conditions = p.condition("WHERE", nil)
 	p.groupBy(s)
+
 	if p.Accept("HAVING") {
 		s.Having = p.expr()
 		s.Conditions = append(s.Conditions, s.Having)
 	}
+
 	for more := p.Accept("WINDOW"); more; more = p.Accept(",") {
 		p.identifier()
 		p.Expect("AS")
 		s.Groups = append(s.Groups, p.window()...)
 	}
+
 	s.Span = p.since(from)
 	return s
 }
@@ -151,7 +165,8 @@ func (p queries) condition(keyword string, to []Node) []Node {
 
 func (p queries) item() *Item {
 	from := p.At
-	x, alias := p.expr(), p.alias()
+	x := p.expr()
+	alias := p.alias()
 	return &Item{p.since(from), x, alias}
 }
 
@@ -166,6 +181,7 @@ func (p queries) alias() *Name {
 		p.Accept("AS")
 		p.Unexpected()
 	}
+
 	bare := t.Kind == Word && !Reserved(t.Text) && !joinWords.Has(t.Text) && !noAlias.Has(t.Text)
 	if bare || t.Kind == Quoted || t.Kind == String || p.Accept("AS") {
 		return p.name()
@@ -175,24 +191,35 @@ func (p queries) alias() *Name {
 
 func (p queries) sources() []*Source {
 	defer p.ascend(p.descend())
+
 	all := []*Source{p.source()}
 	for {
 		from := p.At
 		natural := p.Accept("NATURAL")
-		left, right := p.SeesAny("LEFT", "FULL"), p.SeesAny("RIGHT", "FULL")
+		left := p.SeesAny("LEFT", "FULL")
+		right := p.SeesAny("RIGHT", "FULL")
+
 		for joinWords.Has(p.Peek(0).Text) {
 			p.At++
 		}
+
 		if !p.AcceptAny(",", "JOIN") {
 			return all
 		}
+
 		p.descend()
-		join, s := p.since(from), p.source()
-		if s.Natural, s.Left, s.Right = natural, left, right; p.Accept("USING") {
+		join := p.since(from)
+		s := p.source()
+		s.Natural = natural
+		s.Left = left
+		s.Right = right
+
+		if p.Accept("USING") {
 			s.Using = p.identifiers()
 		} else if !p.Sees("ON", "CONFLICT") && p.Accept("ON") {
 			s.On = p.expr()
 		}
+
 		s.Join, s.Condition = join, p.since(s.To)
 		all = append(all, s)
 	}
@@ -202,19 +229,25 @@ func (p queries) source() *Source {
 	s := &Source{Lateral: p.Sees("LATERAL")}
 	p.acceptNoise("LATERAL")
 	from := p.At
+
 	if p.seesSubquery() {
 		s.Table = p.subquery()
 	} else if p.Accept("(") {
 		s.Nested = p.sources()
 		p.Expect(")")
-	} else if name := p.tableName(); p.Sees("(") {
-		s.Table, s.Ordinality = p.call(name), p.Accept("WITH", "ORDINALITY")
 	} else {
-		s.Table = name
+		name := p.tableName()
+		if p.Sees("(") {
+			s.Table, s.Ordinality = p.call(name), p.Accept("WITH", "ORDINALITY")
+		} else {
+			s.Table = name
+		}
 	}
+
 	if s.Alias = p.alias(); s.Alias != nil {
 		p.columnList(s)
 	}
+
 	s.Span, s.Condition = p.since(from), p.since(p.At)
 	p.indexedBy()
 	return s
@@ -233,7 +266,8 @@ func (p queries) paging(q *Query) {
 		case p.Accept("LIMIT", "ALL"), p.Accept("LIMIT", "NULL"):
 		case p.Accept("LIMIT"):
 			q.PlainPaging = q.Offset == nil
-			if q.Limit = p.expr(); p.Accept(",") {
+			q.Limit = p.expr()
+			if p.Accept(",") {
 				q.Offset = q.Limit
 				q.Limit = p.expr()
 			}
@@ -248,6 +282,7 @@ func (p queries) paging(q *Query) {
 				q.Limit = p.expr()
 				p.AcceptAny("ROW", "ROWS")
 			}
+
 			if p.PostgreSQL && p.Sees("WITH", "TIES") {
 				refuse("FETCH … WITH TIES", "select by rank() in a subquery")
 			}
@@ -273,9 +308,11 @@ func (p queries) locking(q *Query) {
 		default:
 			p.Expect("UPDATE")
 		}
+
 		if p.Accept("OF") {
 			l.Of = list(p.parser, p.name)
 		}
+
 		p.Locks, p.NoWait = true, p.Accept("NOWAIT") || p.NoWait
 		l.SkipLocked = p.Accept("SKIP", "LOCKED")
 		q.Locking = append(q.Locking, l)
@@ -290,13 +327,16 @@ func (p queries) manipulation() Node {
 	if !p.SeesAny("INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE") {
 		return p.queryBody(from, with)
 	}
+
 	c := &Change{With: with, Verb: p.Keyword()}
 	if p.Accept("OR") {
 		p.Next()
 	}
+
 	p.AcceptAny("INTO", "FROM")
 	c.Table, c.Alias = p.tableName(), p.alias()
 	p.indexedBy()
+
 	switch c.Verb {
 	case "UPDATE", "DELETE":
 		p.modification(c)
@@ -305,9 +345,11 @@ func (p queries) manipulation() Node {
 	default:
 		p.insertion(c)
 	}
+
 	if c.Verb != "MERGE" && p.Accept("RETURNING") {
 		c.Returning = list(p.parser, p.item)
 	}
+
 	c.Span = p.since(from)
 	return c
 }
@@ -316,11 +358,14 @@ func (p queries) modification(c *Change) {
 	if p.Accept("SET") {
 		c.Set = list(p.parser, p.assignment)
 	}
+
 	from, using := p.At, p.Sees("USING")
 	if p.AcceptAny("FROM", "USING") {
 		c.Sources = p.sources()
 	}
-	if c.Conditions = p.condition("WHERE", nil); using {
+
+	c.Conditions = p.condition("WHERE", nil)
+	if using {
 		c.Using = p.since(from)
 	}
 	c.Filter = p.since(from)
@@ -332,6 +377,7 @@ func (p queries) merge(c *Change) {
 	c.Sources = p.sources()
 	p.Expect("ON")
 	c.Conditions = []Node{p.expr()}
+
 	for c.Whens == nil || p.Sees("WHEN") {
 		c.Whens = append(c.Whens, p.when())
 	}
@@ -340,11 +386,15 @@ func (p queries) merge(c *Change) {
 func (p queries) when() *When {
 	p.Expect("WHEN")
 	w := &When{Matched: !p.Accept("NOT")}
-	if p.Expect("MATCHED"); p.Accept("AND") {
+	p.Expect("MATCHED")
+
+	if p.Accept("AND") {
 		w.And = p.expr()
 	}
+
 	p.Expect("THEN")
-	switch from := p.At + 1; {
+	from := p.At + 1
+	switch {
 	case p.Accept("DO", "NOTHING"):
 		w.Verb = "NOTHING"
 	case w.Matched && p.Accept("DELETE"):
@@ -357,7 +407,8 @@ func (p queries) when() *When {
 		p.Expect("INSERT")
 		p.identifiers()
 		p.overriding()
-		if w.Verb, w.Clause = "INSERT", p.since(from); !p.Accept("DEFAULT", "VALUES") {
+		w.Verb, w.Clause = "INSERT", p.since(from)
+		if !p.Accept("DEFAULT", "VALUES") {
 			p.Expect("VALUES")
 			w.Values = p.row()
 		}
@@ -367,7 +418,8 @@ func (p queries) when() *When {
 
 // overriding reads OVERRIDING … VALUE, if it comes next, and returns the word in between.
 func (p queries) overriding() (whose string) {
-	if from := p.At; p.Accept("OVERRIDING", "SYSTEM", "VALUE") ||
+	from := p.At
+	if p.Accept("OVERRIDING", "SYSTEM", "VALUE") ||
 		p.PostgreSQL && p.Accept("OVERRIDING", "USER", "VALUE") {
 		p.noise(from)
 		return strings.ToUpper(p.Tree.Tokens[from+1].Text)
@@ -386,22 +438,28 @@ func (p queries) unenclosed(q *Query) *Query {
 }
 
 func (p queries) insertion(c *Change) {
-	if c.Verb = "INSERT"; p.Sees("(") && !p.seesSubquery() {
+	c.Verb = "INSERT"
+	if p.Sees("(") && !p.seesSubquery() {
 		c.Columns = enclosed(p.parser, p.name)
 	}
+
 	c.Overriding = p.overriding()
-	if from := p.At; p.Accept("DEFAULT", "VALUES") {
+	from := p.At
+	if p.Accept("DEFAULT", "VALUES") {
 		c.Defaults = p.since(from)
 	} else {
 		c.Rows = p.unenclosed(p.query())
 	}
+
 	for p.Accept("ON", "CONFLICT") {
-		if c.Upsert = true; p.Accept("ON", "CONSTRAINT") {
+		c.Upsert = true
+		if p.Accept("ON", "CONSTRAINT") {
 			c.Constraint = p.name()
 		} else if p.Sees("(") {
 			c.Keys = append(c.Keys, enclosed(p.parser, p.ordering)...)
 			c.Conditions = p.condition("WHERE", c.Conditions)
 		}
+
 		if !p.Accept("DO", "NOTHING") {
 			p.Expect("DO", "UPDATE", "SET")
 			c.Set = append(c.Set, list(p.parser, p.assignment)...)
@@ -422,12 +480,15 @@ func (p queries) assignment() (a Assignment) {
 	} else {
 		a.Columns = []*Name{p.name()}
 	}
+
 	if from := p.At; p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.Accept("[") {
-		if a.Index = p.expr(); !p.Accept("]") || p.Sees("[") {
+		a.Index = p.expr()
+		if !p.Accept("]") || p.Sees("[") {
 			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")
 		}
 		a.Subscript = p.since(from)
 	}
+
 	p.Expect("=")
 	a.X = p.expr()
 	return a

@@ -97,10 +97,16 @@ func escape(s string) (text string, size int) {
 	if i := strings.IndexByte("bfnrtv", s[0]); i >= 0 {
 		return "\b\f\n\r\t\v"[i : i+1], 1
 	}
-	from, digits, base := 0, 3, 8
+
+	from := 0
+	digits := 3
+	base := 8
 	if i := strings.IndexByte("xuU", s[0]); i >= 0 {
-		from, digits, base = 1, 2<<i, 16
+		from = 1
+		digits = 2 << i
+		base = 16
 	}
+
 	for end := min(from+digits, len(s)); end > from; end-- {
 		if n, err := strconv.ParseUint(s[from:end], base, 31); err == nil && digits > 3 {
 			if rest := s[end:]; utf16.IsSurrogate(rune(n)) && len(rest) >= 6 && rest[:2] == `\u` {

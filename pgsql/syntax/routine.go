@@ -12,6 +12,7 @@ func (p definitions) routine(d *Definition) bool {
 	if !p.Accept("OR", "REPLACE") {
 		p.Accept("ON")
 	}
+
 	p.Accept("CONSTRAINT")
 	switch {
 	case d.Verb == "DO":
@@ -23,7 +24,9 @@ func (p definitions) routine(d *Definition) bool {
 		p.At = from
 		return false
 	}
-	d.Routine, p.At = true, len(p.Tree.Tokens)
+
+	d.Routine = true
+	p.At = len(p.Tree.Tokens)
 	for p.Tree.Tokens[p.At-1].Is(";") {
 		p.At--
 	}
@@ -37,6 +40,7 @@ func (p definitions) switchesTriggers() bool {
 	for p.Peek(1).Is(".") {
 		p.At += 2
 	}
+
 	return (p.Peek(1).Is("ENABLE") || p.Peek(1).Is("DISABLE")) &&
 		(p.Peek(2).Is("TRIGGER") || p.Peek(3).Is("TRIGGER"))
 }
@@ -45,13 +49,16 @@ func (p definitions) switchesTriggers() bool {
 func (p expressions) argument(c *Call) {
 	name := ""
 	if p.PostgreSQL && (p.Peek(1).Is("=") && p.Peek(2).Is(">") || p.Peek(1).Is(":") && p.Peek(2).Is("=")) {
-		name, p.At = p.Peek(0).Folded(), p.At+3
+		name = p.Peek(0).Folded()
+		p.At = p.At + 3
 	}
+
 	if name != "" && c.Names == nil {
 		c.Names = make([]string, len(c.Args))
 	} else if name == "" && c.Names != nil {
 		p.Unexpected()
 	}
+
 	if name != "" {
 		c.Names = append(c.Names, name)
 	}

@@ -107,6 +107,7 @@ func (s *Statement) Tokens() []Token {
 	for len(tokens) > 0 && tokens[0].Is(";") {
 		tokens = tokens[1:]
 	}
+
 	for len(tokens) > 0 && tokens[len(tokens)-1].Is(";") {
 		tokens = tokens[:len(tokens)-1]
 	}

@@ -9,6 +9,7 @@ func (p definitions) statement() Node {
 	if d := p.outline(); d != nil {
 		return d
 	}
+
 	from := p.At
 	switch verb := strings.ToUpper(p.Peek(0).Text); verb {
 	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
@@ -53,9 +54,11 @@ func (p definitions) explainOptions() (analyze bool) {
 	if p.Sees("VERBOSE") {
 		refuse("the option VERBOSE of EXPLAIN", hint)
 	}
+
 	if analyze || p.seesSubquery() || !p.Accept("(") {
 		return analyze
 	}
+
 	for more := true; more; more = p.Accept(",") {
 		option := p.Keyword()
 		off := p.AcceptAny("FALSE", "OFF", "0")
@@ -66,6 +69,7 @@ func (p definitions) explainOptions() (analyze bool) {
 			refuse("the option "+option+" of EXPLAIN", hint)
 		}
 	}
+
 	p.Expect(")")
 	return analyze
 }
@@ -83,6 +87,7 @@ func (p definitions) transaction() Node {
 	from := p.At
 	t := &Transaction{Verb: transactionVerbs[p.Keyword()]}
 	p.AcceptAny("WORK", "TRANSACTION")
+
 	switch {
 	case t.Verb == "BEGIN": // the session applies the modes
 		for p.AcceptAny(transactionModes...) {
@@ -100,6 +105,7 @@ func (p definitions) transaction() Node {
 	default:
 		p.Accept("AND", "NO", "CHAIN")
 	}
+
 	t.Span = p.since(from)
 	return t
 }
@@ -117,6 +123,7 @@ func (p definitions) definition() *Definition {
 		d.Span = p.since(from)
 		return d
 	}
+
 	switch d.Verb {
 	case "CREATE":
 		p.create(d)
@@ -126,7 +133,8 @@ func (p definitions) definition() *Definition {
 		d.Actions = list(p.parser, func() *Action { return p.action(d.Object) })
 	case "DROP":
 		p.object(d)
-		if d.Names = list(p.parser, p.name); d.Object == "TRIGGER" && p.Accept("ON") {
+		d.Names = list(p.parser, p.name)
+		if d.Object == "TRIGGER" && p.Accept("ON") {
 			d.On = p.name()
 		}
 		d.Cascade = p.cascade()
@@ -138,12 +146,14 @@ func (p definitions) definition() *Definition {
 	case "COMMENT":
 		p.Expect("ON")
 		d.Object, d.Names = p.Keyword(), []*Name{p.name()}
-		if p.Expect("IS"); !p.Accept("NULL") {
+		p.Expect("IS")
+		if !p.Accept("NULL") {
 			d.Texts = []string{p.identifier()}
 		}
 	case "DO":
 		p.block(d)
 	}
+
 	d.Span = p.since(from)
 	return d
 }
@@ -175,6 +185,7 @@ func (p definitions) object(d *Definition) {
 	if !objects.Has(d.Object) {
 		p.Unexpected()
 	}
+
 	p.At++
 	p.acceptNoise("CONCURRENTLY")
 	d.Optional = p.optional()
@@ -188,13 +199,17 @@ func (p definitions) create(d *Definition) {
 	d.Replace = p.Sees("OR", "REPLACE")
 	p.acceptNoise("OR", "REPLACE")
 	p.acceptNoise("UNLOGGED")
+
 	if p.SeesAny("TEMP", "TEMPORARY") {
 		refuse("a temporary table, view or trigger", "use a WITH clause, or an ordinary table"+orConvert)
 	}
+
 	unique := p.Accept("UNIQUE")
-	if p.object(d); d.Object != "INDEX" || !p.Sees("ON") {
+	p.object(d)
+	if d.Object != "INDEX" || !p.Sees("ON") {
 		d.Names = []*Name{p.name()}
 	}
+
 	switch {
 	case d.Object == "TABLE" && p.Sees("("):
 		d.Table = p.table()
@@ -234,6 +249,7 @@ func (p definitions) sequenceOptions() {
 		case "RESTART", "CYCLE":
 			plain = false
 		}
+
 		if !plain {
 			refuse("a sequence that does not count on from 1 by 1", "move it with setval()"+orConvert)
 		}
@@ -244,21 +260,26 @@ func (p definitions) index(unique bool) *Index {
 	p.Expect("ON")
 	x := &Index{Unique: unique, On: p.since(p.At - 1)}
 	x.Table = p.tableName()
+
 	if from := p.At; p.Accept("USING") { // the index method does not affect results
 		p.Next()
 		p.noise(from)
 	}
+
 	x.Keys = enclosed(p.parser, p.ordering)
 	for _, key := range x.Keys {
 		if key.Nulls {
 			p.Noise = append(p.Noise, Span{key.To - 2, key.To})
 		}
 	}
+
 	for from := p.At; p.AcceptAny("INCLUDE", "WITH"); from = p.At {
 		p.row()
 		p.noise(from)
 	}
-	if p.storage(); p.Accept("WHERE") {
+
+	p.storage()
+	if p.Accept("WHERE") {
 		x.Where = p.expr()
 	}
 	return x
@@ -267,14 +288,18 @@ func (p definitions) index(unique bool) *Index {
 func (p definitions) trigger(name string) *Trigger {
 	for !p.Next().Is("ON") {
 	}
+
 	t := &Trigger{Table: p.name()}
-	if p.Accept("FOR", "EACH", "ROW"); p.Accept("WHEN") {
+	p.Accept("FOR", "EACH", "ROW")
+	if p.Accept("WHEN") {
 		t.When = p.expr()
 	}
+
 	executes := func(t Token) bool { return t.Is("EXECUTE") }
 	if !p.Sees("BEGIN") && slices.ContainsFunc(p.Tree.Tokens[p.At:], executes) {
 		refuse("trigger "+QuoteName(name)+": EXECUTE FUNCTION", triggerHint)
 	}
+
 	for p.Expect("BEGIN"); !p.Accept("END"); p.Expect(";") {
 		t.Body = append(t.Body, p.manipulation())
 	}
@@ -286,6 +311,7 @@ func (p definitions) trigger(name string) *Trigger {
 func (p definitions) block(d *Definition) {
 	source := p.identifier()
 	p.Accept("LANGUAGE", "plpgsql")
+
 	body := newParser(&Tree{Source: source, Tokens: slices.Collect(Scan(source))})
 	plain := body.Accept("BEGIN")
 	for plain && body.SeesAny("CREATE", "ALTER", "DROP", "COMMENT") {
@@ -294,10 +320,12 @@ func (p definitions) block(d *Definition) {
 		}
 		d.Texts = append(d.Texts, body.Tree.Text(body.since(from)))
 	}
+
 	for body.Accept("EXCEPTION"); plain && body.Accept("WHEN"); {
 		d.Ignored = append(d.Ignored, strings.ToLower(body.identifier()))
 		plain = body.Accept("THEN", "NULL", ";")
 	}
+
 	if !plain || !body.Accept("END") {
 		refuse("DO with procedural code", "send its statements one by one")
 	}

@@ -67,6 +67,7 @@ func TestTemplate(t *testing.T) {
 		!reflect.DeepEqual(values, []any{int64(2), "it's"}) {
 		t.Errorf("got %q with %v", template, values)
 	}
+
 	for _, condition := range []string{
 		"a = 1.5", "a < 1", "a = 1 + b", "a = '1'::date", "a = 1 AND b = $1", `a = E'\n'`,
 		"a IN (SELECT a FROM u WHERE b = 1)", "a = 9223372036854775808",
@@ -103,6 +104,7 @@ func TestWriterChangesOnlyItsNodes(t *testing.T) {
 	a, sum := Span{From: 1, To: 2}, Span{From: 1, To: 4}
 	w.Replace(a, "longer")
 	w.Wrap("f(", sum, ")")
+
 	got := w.String()
 	if want := "select  /* keep */ f(longer+b), c FROM t"; got != want {
 		t.Fatalf("got %q, want %q", got, want)
@@ -185,5 +187,6 @@ func checkStatement(t *testing.T, s Statement) {
 	if !slices.Equal(got, s.allTokens()) || len(s.Text) != len(s.Source) {
 		t.Fatalf("%s: the text %q has the tokens %v, want %v", s.Dialect, s.Text, got, s.allTokens())
 	}
+
 	_, _ = s.Parse("public") // it must not panic
 }

@@ -1,8 +1,10 @@
 package syntax
 
 func (p definitions) table() *Table {
-	from, t := p.At, &Table{}
+	from := p.At
+	t := &Table{}
 	p.Expect("(")
+
 	for more := true; more; more = p.Accept(",") || p.seesConstraint() {
 		switch {
 		case p.seesConstraint():
@@ -13,15 +15,18 @@ func (p definitions) table() *Table {
 			t.Columns = append(t.Columns, p.column())
 		}
 	}
+
 	p.Expect(")")
 	t.Span = p.since(from)
 	if p.SeesAny("PARTITION", "INHERITS") {
 		refuse(p.Keyword(), "use one table")
 	}
+
 	p.storage()
 	from = p.At
 	for p.AcceptAny("STRICT", "WITHOUT", "ROWID", ",") {
 	}
+
 	t.Options = p.since(from)
 	return t
 }
@@ -42,9 +47,11 @@ func (p definitions) column() *Column {
 	if p.seesTypeWord() || p.Peek(0).Kind == Quoted {
 		c.Type = p.typeName(true)
 	}
+
 	for !p.atEnd() && !p.SeesAny(",", ")") {
 		c.Constraints = append(c.Constraints, p.constraint([]string{c.Name.Name}))
 	}
+
 	c.Span = p.since(c.Name.From)
 	return c
 }
@@ -56,6 +63,7 @@ func (p definitions) constraint(column []string) *Constraint {
 	if p.Accept("CONSTRAINT") {
 		c.Name = p.identifier()
 	}
+
 	from := p.At
 	switch {
 	case p.Accept("PRIMARY", "KEY"):
@@ -82,9 +90,11 @@ func (p definitions) constraint(column []string) *Constraint {
 	default:
 		p.generated(c)
 	}
+
 	if p.Accept("ON", "CONFLICT") {
 		p.Next()
 	}
+
 	c.Autoincrement = p.Accept("AUTOINCREMENT") || c.Autoincrement
 	p.storage()
 	p.acceptNoise("NOT", "VALID")
@@ -95,6 +105,7 @@ func (p definitions) constraint(column []string) *Constraint {
 // defaultValue reads an expression that NOT NULL or COLLATE may follow.
 func (p definitions) defaultValue() Node {
 	defer p.ascend(p.descend())
+
 	x := p.operand()
 	for p.level() > levelLess && !p.Sees("COLLATE") {
 		p.descend()
@@ -104,10 +115,12 @@ func (p definitions) defaultValue() Node {
 }
 
 func (p definitions) key(c *Constraint, kind ConstraintKind) {
-	if c.Kind = kind; c.Columns != nil {
+	c.Kind = kind
+	if c.Columns != nil {
 		p.AcceptAny("ASC", "DESC")
 		return
 	}
+
 	c.Columns = enclosed(p.parser, func() string {
 		name := p.identifier()
 		p.collation()
@@ -149,17 +162,23 @@ func (p definitions) generated(c *Constraint) {
 	if p.Accept("GENERATED") && !p.Accept("ALWAYS") {
 		p.Expect("BY", "DEFAULT")
 	}
-	if p.Expect("AS"); !p.Accept("IDENTITY") {
+
+	p.Expect("AS")
+	if !p.Accept("IDENTITY") {
 		c.Kind, c.X = Generated, p.row()
 		p.AcceptAny("STORED", "VIRTUAL")
-	} else if c.Kind = Identity; p.Accept("(") {
-		p.sequenceOptions()
-		p.Expect(")")
+	} else {
+		c.Kind = Identity
+		if p.Accept("(") {
+			p.sequenceOptions()
+			p.Expect(")")
+		}
 	}
 }
 
 func (p definitions) action(object string) *Action {
-	from, a := p.At, &Action{}
+	from := p.At
+	a := &Action{}
 	switch {
 	case p.Accept("OWNER", "TO"), p.Accept("VALIDATE", "CONSTRAINT"):
 		p.name()
@@ -182,6 +201,7 @@ func (p definitions) action(object string) *Action {
 	default:
 		p.tableAction(a)
 	}
+
 	a.Span = p.since(from)
 	return a
 }
@@ -200,7 +220,8 @@ func (p definitions) tableAction(a *Action) {
 		a.Name = p.identifier()
 		p.columnAction(a)
 	default:
-		if p.Expect("ADD"); p.seesConstraint() {
+		p.Expect("ADD")
+		if p.seesConstraint() {
 			a.Kind, a.Constraint = AddConstraint, p.constraint(nil)
 			return
 		}

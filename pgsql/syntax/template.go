@@ -25,6 +25,7 @@ func (s *Statement) Template() (template string, values []any) {
 			out, done = strconv.AppendInt(out, int64(len(values)), 10), last.End()
 		}
 	}
+
 	for t := range ScanIn(s.Dialect, s.Text) {
 		switch {
 		case t.Kind == Parameter:
@@ -39,8 +40,10 @@ func (s *Statement) Template() (template string, values []any) {
 		case t.Is("WHERE") && depth == 0:
 			where = true
 		}
+
 		before, last = last, t
 	}
+
 	lift()
 	return string(out) + s.Text[done:], values
 }
@@ -52,6 +55,7 @@ func (t Token) plainValue() any {
 	} else if t.Kind != Number {
 		return nil
 	}
+
 	if n, err := strconv.ParseInt(t.Text, 10, 64); err == nil {
 		return n
 	}

@@ -44,6 +44,7 @@ func (t Token) Value() string {
 	if t.Kind != Quoted && t.Kind != String {
 		return t.Text
 	}
+
 	inner := t.Text[1 : len(t.Text)-1]
 	switch quote := t.Text[:1]; quote {
 	case "[":
@@ -79,10 +80,12 @@ func Lex(d pgsql.Dialect, sql string) iter.Seq[Token] {
 const byteOrderMark = "\ufeff"
 
 func lex(d pgsql.Dialect, sql string, yield func(Token) bool) {
-	postgres, sqlite := d == pgsql.PostgreSQL, d == pgsql.SQLite
+	postgres := d == pgsql.PostgreSQL
+	sqlite := d == pgsql.SQLite
 	var last Token
 	for at := 0; at < len(sql); {
-		kind, size := Symbol, 1
+		kind := Symbol
+		size := 1
 		switch rest := sql[at:]; {
 		case rest[0] == ' ' || rest[0] >= '\t' && rest[0] <= '\r':
 			at++
@@ -128,6 +131,7 @@ func scanComment(s string, postgres bool) (Kind, int) {
 			depth--
 			at++
 		}
+
 		if depth == 0 {
 			return Comment, at + 1
 		}
@@ -169,6 +173,7 @@ func scanOne(s string) (Kind, int) {
 	if len(s) > 1 {
 		next = s[1]
 	}
+
 	switch {
 	case c == ',' || c == '(' || c == ')':
 		return Symbol, 1
@@ -193,6 +198,7 @@ func scanOne(s string) (Kind, int) {
 	case isNameByte(c):
 		return Word, run(s, isNameByte)
 	}
+
 	for _, operator := range operators {
 		if operator[0] == c && strings.HasPrefix(s, operator) {
 			return Symbol, len(operator)

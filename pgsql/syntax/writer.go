@@ -86,11 +86,13 @@ func (w *Writer) Origin(position int) int {
 // write returns the output for s, and calls note with each piece's output and source position.
 func (w *Writer) write(s Span, note func(written, read int)) string {
 	var out []byte
-	tokens, replaced := w.tree.Tokens, false
+	tokens := w.tree.Tokens
+	replaced := false
 	for i := s.From; i < s.To; {
 		if i > s.From {
 			out = append(out, w.tree.Source[tokens[i-1].End():tokens[i].Pos]...)
 		}
+
 		piece, found := w.edits[i]
 		if !found {
 			piece = edit{i + 1, tokens[i].Text}
@@ -98,8 +100,11 @@ func (w *Writer) write(s Span, note func(written, read int)) string {
 		if (found || replaced) && merges(out, piece.text) {
 			out = append(out, ' ')
 		}
+
 		note(len(out), tokens[i].Pos)
-		out, i, replaced = append(out, piece.text...), piece.to, found
+		out = append(out, piece.text...)
+		i = piece.to
+		replaced = found
 	}
 	return string(out)
 }
@@ -121,6 +126,7 @@ func PrependWith(definitions, sql string) string {
 		}
 		break
 	}
+
 	if rest == "" {
 		return "WITH " + definitions + " " + sql
 	}

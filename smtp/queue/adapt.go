@@ -69,11 +69,13 @@ func (t *transaction) limitSignatures() error {
 	}
 
 	var best []byte
-	author, highest := authorDomain(header), -1
+	author := authorDomain(header)
+	highest := -1
 	for f := range message.Fields(header) {
 		if !isSignature(f) {
 			continue
 		}
+
 		rank := 0
 		if strings.EqualFold(signatureTag(f, "d"), author) {
 			rank += 2
@@ -82,7 +84,8 @@ func (t *transaction) limitSignatures() error {
 			rank++
 		}
 		if rank > highest {
-			best, highest = f.Raw, rank
+			best = f.Raw
+			highest = rank
 		}
 	}
 

@@ -36,6 +36,7 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	if err != nil {
 		return answerOf(localReply(553, "5.1.3", "%v", err))
 	}
+
 	now := q.cfg.Now()
 	if n, known := q.memory.get("asked "+address, now); known {
 		return answerOf(n.response)
@@ -43,19 +44,23 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	if _, down := q.memory.whyDown(domain, now); down || q.memory.paused("mute "+domain, now) {
 		return Answer{}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, calloutTimeout)
 	defer cancel()
+
 	select {
 	case q.asking <- struct{}{}:
 	case <-ctx.Done():
 		return answerOf(localReply(451, "4.3.2", "too many recipient checks in progress, try again"))
 	}
+
 	mute := func() { q.memory.pause("mute "+domain, now.Add(q.cfg.Limits.DestinationPause)) }
 	result := make(chan reply, 1)
 	go func() { // may outlive the timeout, until its current SMTP step times out
 		defer func() { <-q.asking }()
 		result <- q.ask(ctx, domain, address)
 	}()
+
 	select {
 	case r := <-result:
 		if r.code == 0 {
@@ -80,10 +85,12 @@ func (q *Queue) ask(ctx context.Context, domain, address string) reply {
 	case refusal != nil || r.local:
 		return reply{}
 	}
+
 	for _, h := range r.hosts {
 		if h.pref != r.hosts[0].pref { // another backup MX does not know the recipients either
 			break
 		}
+
 		if c, err := q.connectHost(ctx, r, h, addressSet{}); err == nil {
 			defer c.quit()
 			response := c.verifyRecipient(address)
@@ -102,6 +109,7 @@ func (c *client) verifyRecipient(address string) reply {
 	if r, err := c.command(calloutTimeout, "MAIL FROM:<>"); err != nil || !r.positive() {
 		return reply{}
 	}
+
 	r, err := c.command(calloutTimeout, "RCPT TO:<"+c.path(address)+">")
 	if err != nil || r.passes(false) {
 		return reply{}

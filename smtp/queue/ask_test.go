@@ -19,6 +19,7 @@ func TestAsk(t *testing.T) {
 		&net.MX{Host: "us.example.", Pref: 20}, &net.MX{Host: "third.example.", Pref: 15})
 	f.zone.a["third.example"] = []netip.Addr{netip.MustParseAddr("192.0.2.3")}
 	f.zone.mx["ours.example"] = []*net.MX{{Host: "us.example.", Pref: 5}}
+
 	var away atomic.Bool
 	first := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
@@ -35,6 +36,7 @@ func TestAsk(t *testing.T) {
 			return ""
 		}
 	})
+
 	third := f.remote("192.0.2.3")
 	q := f.queue(func(c *Config) { c.Hostname = "us.example" })
 	for range 2 {
@@ -47,16 +49,19 @@ func TestAsk(t *testing.T) {
 			q.memory.forget("mute friend.example")
 		}
 	}
+
 	if len(first.got()) > 0 || first.connected() != 6 {
 		t.Errorf("it got %v over %d connections, want 6: what is final is not asked twice",
 			first.got(), first.connected())
 	}
+
 	away.Store(true)
 	for range 2 {
 		if a := q.Ask(ctx, "bob@friend.example"); a.Code != 0 {
 			t.Errorf("while it is away: %+v", a)
 		}
 	}
+
 	if first.connected() != 7 || third.connected() != 0 {
 		t.Errorf("%d connections to the one that is away, %d to the next", first.connected(),
 			third.connected())
@@ -66,8 +71,10 @@ func TestAsk(t *testing.T) {
 // TestWithoutReverseName: IPv6 is left out where others refuse it, unless there is no other way.
 func TestWithoutReverseName(t *testing.T) {
 	f := newFixture(t)
-	six, four := netip.MustParseAddr("2001:db8::1"), netip.MustParseAddr("192.0.2.1")
+	six := netip.MustParseAddr("2001:db8::1")
+	four := netip.MustParseAddr("192.0.2.1")
 	f.zone.a["both.example"], f.zone.a["six.example"] = []netip.Addr{four, six}, []netip.Addr{six}
+
 	for _, welcome := range []bool{true, false} {
 		q := f.queue(func(c *Config) {
 			c.AllowPrivate = true
@@ -75,10 +82,12 @@ func TestWithoutReverseName(t *testing.T) {
 				return welcome && to.Addr() == six
 			}
 		})
+
 		both := 1
 		if welcome {
 			both = 2
 		}
+
 		for name, want := range map[string]int{"both.example": both, "six.example": 1} {
 			found, refusal := q.addresses(context.Background(), &route{domain: name},
 				&host{name: name, port: 25})

@@ -42,7 +42,8 @@ func (w *worker) attempt(t *transaction) []storage.QueueResult {
 // split divides a finished transaction by whether another server may take the recipient.
 func (t *transaction) split() (settled, deferred *transaction) {
 	empty := *t
-	empty.recipients, empty.replies = nil, nil
+	empty.recipients = nil
+	empty.replies = nil
 	settled, deferred = new(empty), new(empty)
 
 	for i, r := range t.replies {
@@ -70,7 +71,8 @@ func (t *transaction) leftOver(r reply) bool {
 // transact runs a transaction with the worker's current server, and repeats it without what the
 // server could not take. It returns the connection that gave the replies.
 func (w *worker) transact(t *transaction) *client {
-	q, c := w.q, w.client
+	q := w.q
+	c := w.client
 	begun := time.Now()
 	c.ends = begun.Add(q.cfg.Limits.Transaction)
 	reused := c.messages > 0

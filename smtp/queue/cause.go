@@ -70,6 +70,7 @@ func causeOf(reply string) cause {
 		}
 		return causeUnreachable
 	}
+
 	code, text, _ := strings.Cut(reply, " ")
 	status, _, _ := strings.Cut(text, " ")
 	switch {
@@ -80,11 +81,13 @@ func causeOf(reply string) cause {
 	case !isEnhanced(status):
 		return causeByText(reply, causesByReply[code])
 	}
+
 	_, detail, _ := strings.Cut(status, ".")
 	c, known := causesByCode[detail]
 	if !known {
 		c = causesByCode[detail[:strings.IndexByte(detail, '.')+1]]
 	}
+
 	if slices.Contains(vagueCodes, detail) {
 		return causeByText(reply, c)
 	}

@@ -19,7 +19,9 @@ const checkTimeout = 8 * time.Second
 // what it saw, and an error if mail could not take the route.
 func CheckRoute(ctx context.Context, cfg Config, relay *storage.QueueRoute, from, to string) (seen []string, _ error) {
 	cfg.Limits = DefaultLimits()
-	cfg.Limits.Connect, cfg.Limits.Greeting, cfg.Limits.Command = checkTimeout, checkTimeout, checkTimeout
+	cfg.Limits.Connect = checkTimeout
+	cfg.Limits.Greeting = checkTimeout
+	cfg.Limits.Command = checkTimeout
 	q := New(cfg)
 	defer q.kill()
 

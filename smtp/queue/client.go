@@ -132,6 +132,7 @@ func (c *client) fault(doing string, err error) error {
 	case errors.Is(err, errReplySyntax), errors.Is(err, errReplyLong):
 		response = protocolErrorReply(doing, err)
 	}
+
 	return &sessionError{reply: response, err: err}
 }
 
@@ -148,10 +149,12 @@ func (c *client) read(d time.Duration) (reply, error) {
 	if err := c.conn.SetReadDeadline(c.within(d)); err != nil {
 		return reply{}, c.fault("wait for a reply", err)
 	}
+
 	r, err := readReply(c.r)
 	if err != nil {
 		return r, c.fault("wait for a reply", err)
 	}
+
 	if r.code == 421 { // RFC 5321 section 3.8: the server closes the connection
 		c.broken = true
 	}
@@ -176,11 +179,13 @@ func (c *client) write(line string) error {
 	if strings.ContainsAny(line, "\r\n") {
 		return fmt.Errorf("SMTP command contains a line break: %q", line)
 	}
+
 	if c.w.Available() < len(line)+2 {
 		if err := c.flush(); err != nil {
 			return err
 		}
 	}
+
 	c.w.WriteString(line)
 	c.w.WriteString("\r\n") // flush reports write errors
 	return nil
@@ -284,11 +289,13 @@ func (c *client) startTLS(ctx context.Context, config *tls.Config) error {
 func (c *client) handshake(ctx context.Context, config *tls.Config) error {
 	ctx, cancel := context.WithDeadline(ctx, c.within(c.limits.Command))
 	defer cancel()
+
 	conn := tls.Client(c.conn, config)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		c.broken = true
 		return &sessionError{reply: localReply(454, "4.7.5", "TLS with %s failed: %v", c.host, err), err: err, tls: tlsFailure(err)}
 	}
+
 	state := conn.ConnectionState()
 	c.tls = &state
 	c.attach(conn)

@@ -31,6 +31,7 @@ func (c *combiner[T]) work(ctx context.Context) {
 		case first := <-c.in:
 			some = append(some, first)
 		}
+
 		for more := true; more && len(some) < c.most; {
 			select {
 			case next := <-c.in:
@@ -39,6 +40,7 @@ func (c *combiner[T]) work(ctx context.Context) {
 				more = false
 			}
 		}
+
 		c.run(some)
 	}
 }
@@ -63,10 +65,12 @@ func (q *Queue) leaseFor(ctx context.Context, domain string, most int) ([]storag
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	answer := <-request.answer // takeLeases answers every request
 	if answer.err != nil || answer.token == 0 {
 		return nil, answer.err
 	}
+
 	found, err := q.cfg.Store.LeasedRecipients(context.WithoutCancel(ctx), answer.token, domain)
 	if err != nil || len(found) == 0 {
 		q.holders.add(answer.token, -1)
@@ -89,6 +93,7 @@ func (q *Queue) takeLeases(requests []leaseRequest) {
 			taken[r.want.Domain] = true
 			now = append(now, r)
 		}
+
 		q.takeLease(now)
 		requests = later
 	}
@@ -99,11 +104,14 @@ func (q *Queue) takeLease(requests []leaseRequest) {
 	for i, r := range requests {
 		wants[i] = r.want
 	}
+
 	q.holders.taking.Lock()
 	defer q.holders.taking.Unlock()
+
 	begun := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), leaseTimeout)
 	defer cancel()
+
 	token, _, err := q.cfg.Store.LeaseQueue(ctx, q.cfg.Node, wants, q.cfg.Limits.Lease)
 	if err == nil {
 		q.holdUntil(begun.Add(q.cfg.Limits.Lease))
@@ -111,6 +119,7 @@ func (q *Queue) takeLease(requests []leaseRequest) {
 	if err == nil && token != 0 {
 		q.holders.add(token, len(requests))
 	}
+
 	for _, r := range requests {
 		r.answer <- leaseAnswer{token, err}
 	}
@@ -145,11 +154,13 @@ func (q *Queue) putRecords(requests []recordRequest) {
 	for _, r := range requests {
 		all = append(all, r.results...)
 	}
+
 	for len(all) > 0 {
 		some := all[:min(len(all), storage.MaxResults)]
 		all = all[len(some):]
 		q.putResults(some)
 	}
+
 	for _, r := range requests {
 		close(r.done)
 		q.unrecorded.Done()
@@ -163,16 +174,19 @@ func (q *Queue) putResults(results []storage.QueueResult) {
 		ctx, cancel := context.WithTimeout(q.life, recordTimeout)
 		refused, err := q.cfg.Store.RecordQueue(ctx, request, q.cfg.Node, results)
 		cancel()
+
 		if err == nil {
 			if len(refused) > 0 {
 				q.log.Warn("lease lost before results were recorded; recipients will be retried", "recipients", refused)
 			}
 			return
 		}
+
 		if q.life.Err() != nil {
 			q.log.Error("cannot record delivery results; recipients will be retried", "recipients", len(results), "error", err)
 			return
 		}
+
 		q.log.Warn("cannot record delivery results; retrying", "recipients", len(results), "error", err)
 		work.Sleep(q.life, recordPause)
 	}

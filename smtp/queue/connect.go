@@ -53,6 +53,7 @@ func (w *worker) connect(t *transaction) error {
 	if w.client != nil && w.client.messages < w.q.cfg.Limits.MessagesPerConnection {
 		return w.switchHost(t)
 	}
+
 	w.drop()
 	if err := w.dial(t.tried); err != nil {
 		return err
@@ -101,18 +102,23 @@ func (w *worker) nextServer(t *transaction) error {
 // dial makes a connection to the first host that can be reached.
 func (w *worker) dial(tried addressSet) error {
 	q := w.q
-	now, retries := q.cfg.Now(), q.memory.retries()
+	now := q.cfg.Now()
+	retries := q.memory.retries()
+
 	if response, down := q.memory.whyDown(w.key, now); down {
 		return &sessionError{reply: response}
 	}
+
 	for _, h := range w.route.hosts {
 		if c := q.idle.get(w.route, h); c != nil {
 			w.client = c
 			return nil
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(q.life, q.cfg.Limits.Transaction)
 	defer cancel()
+
 	var worst error
 	for _, h := range w.route.hosts {
 		c, err := q.connectHost(ctx, w.route, h, tried)
@@ -121,15 +127,18 @@ func (w *worker) dial(tried addressSet) error {
 			w.client = c
 			return nil
 		}
+
 		q.cfg.Observer.Connection("failed")
 		q.memory.failed(h.name, now)
 		worst = worse(worst, err)
 		q.log.Info("cannot connect to mail server", "domain", w.domain, "host", h.name, "error", err)
 	}
+
 	if q.slots.workersOf(w.domain) > 1 && q.memory.paused("proven "+w.domain, now) {
 		q.memory.pause("busy "+w.domain, now.Add(crowdPause))
 		return errCrowded
 	}
+
 	response := replyOf(worst)
 	if relay := w.route.relay; relay != nil {
 		if response.throttles() {
@@ -137,6 +146,7 @@ func (w *worker) dial(tried addressSet) error {
 		}
 		response = routeFault(relay, response)
 	}
+
 	q.memory.pause("suspect "+w.domain, now.Add(suspicion))
 	if !response.permanent() {
 		q.memory.down(w.key, response, now.Add(q.cfg.Limits.DestinationPause), retries)
@@ -177,6 +187,7 @@ func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTL
 	if r.relay != nil && r.relay.TLS == "none" {
 		return nil
 	}
+
 	var err error
 	switch {
 	case !c.ext.startTLS && must:
@@ -187,6 +198,7 @@ func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTL
 	case useTLS || must:
 		err = c.startTLS(ctx, q.tlsConfig(h, r))
 	}
+
 	var session *sessionError
 	if errors.As(err, &session) {
 		q.tls.count(r.policyOf(h), session.tls, h.name, addressOf(c.conn))
@@ -195,6 +207,7 @@ func (q *Queue) encrypt(ctx context.Context, c *client, r *route, h *host, useTL
 	if err != nil {
 		return err
 	}
+
 	if c.tls != nil {
 		q.tls.count(r.policyOf(h), q.wouldFail(r, h, *c.tls), h.name, addressOf(c.conn))
 	}

@@ -25,6 +25,7 @@ func toSevenBit(raw []byte) ([]byte, error) {
 	if err != nil || textutil.IsASCII(string(out)) {
 		return out, err
 	}
+
 	return bytes.Map(func(r rune) rune { // bytes left in a MIME preamble or epilogue
 		if r >= 0x80 {
 			return '?'

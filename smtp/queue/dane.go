@@ -40,6 +40,7 @@ func (t TLSA) usable() bool {
 	if t.Usage != usageDANETA && t.Usage != usageDANEEE || t.Selector > 1 {
 		return false
 	}
+
 	switch t.MatchingType {
 	case 0:
 		return len(t.Data) > 0
@@ -57,6 +58,7 @@ func (t TLSA) matches(c *x509.Certificate) bool {
 	if t.Selector == 1 {
 		data = c.RawSubjectPublicKeyInfo
 	}
+
 	switch t.MatchingType {
 	case 1:
 		sum := sha256.Sum256(data)
@@ -77,6 +79,7 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	if !q.addressesSecure(ctx, h.name) {
 		return nil
 	}
+
 	name := fmt.Sprintf("_%d._tcp.%s", h.port, h.name)
 	records, err := q.cfg.Resolver.LookupTLSA(ctx, name)
 	if dnserr.IsNotFound(err) {
@@ -88,11 +91,13 @@ func (q *Queue) lookupTLSA(ctx context.Context, h *host, secure bool) error {
 	if ok, err := q.cfg.Resolver.Secure(ctx, "TLSA", name); err != nil || !ok {
 		return err
 	}
+
 	for _, t := range records {
 		if t.usable() {
 			h.tlsa = append(h.tlsa, t)
 		}
 	}
+
 	// RFC 7672 section 2.2: unusable records still make TLS mandatory.
 	h.encrypt = len(records) > 0
 	return nil
@@ -113,6 +118,7 @@ func verifyTLSA(h *host, domain string, state tls.ConnectionState, now time.Time
 	if len(chain) == 0 {
 		return errNoTLSAMatch
 	}
+
 	for _, t := range h.tlsa {
 		if t.Usage == usageDANEEE && t.matches(chain[0]) {
 			return nil // section 3.1.1: neither names nor dates count
@@ -137,15 +143,18 @@ func verifyAnchor(t TLSA, name, domain string, chain []*x509.Certificate, now ti
 			others.AddCert(c)
 		}
 	}
+
 	if !found && t.Selector == 0 && t.MatchingType == 0 { // the record is the certificate itself, which the server need not send
 		if anchor, err := x509.ParseCertificate(t.Data); err == nil {
 			roots.AddCert(anchor)
 			found = true
 		}
 	}
+
 	if !found {
 		return false
 	}
+
 	for _, dnsName := range []string{name, domain} {
 		_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: others, DNSName: dnsName, CurrentTime: now})
 		if err == nil {

@@ -32,6 +32,7 @@ func (f fullFixture) overflow(junk bool) {
 	content, err := f.Prepare(f.t.Context(), strings.NewReader("Subject: plans\r\n\r\nprivate\r\n"))
 	f.must(err)
 	defer content.Close()
+
 	d := storage.Delivery{Content: content, Received: f.clock.Now(), Junk: junk,
 		Recipients: []int64{f.full.ID}, Overflow: &storedqueue.Overflow{Always: true},
 		Trail: &storage.Trail{Sender: "stranger@example.net"}}
@@ -100,11 +101,14 @@ func TestWaitingCopyArrivesWhenThereIsRoom(t *testing.T) {
 	f.overflow(true)
 	f.deferred(2)
 	f.must(f.RetryMailboxes(t.Context()))
+
 	if e := f.list()[0]; e.Attempts != 1 || !e.Next.After(f.clock.Now()) {
 		t.Errorf("tried again without room: %+v", e)
 	}
+
 	f.makeRoom()
-	inbox, junk := f.count(f.full, storage.Inbox), f.count(f.full, "Junk")
+	inbox := f.count(f.full, storage.Inbox)
+	junk := f.count(f.full, "Junk")
 	if inbox != 1 || junk != 1 || len(f.inbox()) != 0 {
 		t.Errorf("%d in the inbox, %d in Junk, %d forwarded again", inbox, junk, len(f.inbox()))
 	}
@@ -116,6 +120,7 @@ func TestPostmasterHearsOfCopyThatExpired(t *testing.T) {
 	f.start(func(c *Config) { c.Limits.Expire = 1 })
 	f.overflow(false)
 	f.drained()
+
 	reports := f.inbox()
 	if len(reports) != 1 || stranger.connected() != 0 {
 		t.Fatalf("%d reports, %d connections to the sender", len(reports), stranger.connected())
@@ -144,10 +149,12 @@ func TestOwnBounceWaitsForRoom(t *testing.T) {
 	f.start()
 	f.send(sample, func(o *storage.Outbound) { o.Sender = f.full.Address }, "bob@example.net")
 	f.deferred(1)
+
 	if e := f.reportEvent("bob@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "waits") {
 		t.Errorf("while the bounce waits, the trace has %+v", e)
 	}
+
 	f.makeRoom()
 	e := f.reportEvent("bob@example.net")
 	if n := f.count(f.full, storage.Inbox); n != 1 || e.Kind != storage.EventReported {
@@ -161,6 +168,7 @@ func TestRefusedReportIsNotTracedAsReported(t *testing.T) {
 	f.start()
 	f.send(sample, func(o *storage.Outbound) { o.Sender = "ann@example.net" }, "bob@example.net")
 	f.drained()
+
 	if e := f.reportEvent("bob@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "could not be delivered") {
 		t.Errorf("the trace has %+v", e)
@@ -177,6 +185,7 @@ func TestQueuedForAliasThatIsHostedByNow(t *testing.T) {
 	f.start()
 	f.send(sample, nil, "all@example.org")
 	f.deferred(1)
+
 	if len(f.inbox()) != 1 || len(far.got()) != 1 {
 		t.Errorf("%d delivered here, %d elsewhere", len(f.inbox()), len(far.got()))
 	}
@@ -192,10 +201,12 @@ func TestForeignAddressesAreSentAndReported(t *testing.T) {
 	f.send(sample, func(o *storage.Outbound) { o.Sender = sender },
 		"bob@example.net", "ann,bob@mail_out.example.com")
 	f.drained()
+
 	var got []string
 	for _, m := range far.got() {
 		got = append(got, strings.Fields(m.rcpt[0])[0])
 	}
+
 	slices.Sort(got)
 	want := []string{`TO:<"ann,bob"@mail_out.example.com>`, "TO:<" + sender + ">"}
 	if !slices.Equal(got, want) {

@@ -14,6 +14,7 @@ func FuzzReply(f *testing.F) {
 		"220 \x00\xff\r\n", "421\r\n", "354-" + strings.Repeat("x", 3000) + "\r\n"} {
 		f.Add([]byte(seed))
 	}
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r, err := readReply(bufio.NewReaderSize(bytes.NewReader(data), 64))
 		if err != nil {
@@ -32,9 +33,11 @@ func FuzzDotWriter(f *testing.F) {
 	for _, seed := range []string{"a\r\n", ".\r\n", "..\r\n.\r\n", "a\n.\nb", "a\r.\rb", "\r\r\n.\r\n", "\n\n.", "x", ""} {
 		f.Add([]byte(seed), uint8(3))
 	}
+
 	f.Fuzz(func(t *testing.T, data []byte, piece uint8) {
 		var out bytes.Buffer
 		w := bufio.NewWriter(&out)
+
 		d := &dotWriter{w: w, step: func() error { return nil }}
 		for rest := data; len(rest) > 0; {
 			n := min(len(rest), int(piece)+1)
@@ -43,9 +46,11 @@ func FuzzDotWriter(f *testing.F) {
 			}
 			rest = rest[n:]
 		}
+
 		if err := d.end(); err != nil {
 			t.Fatal(err)
 		}
+
 		w.Flush()
 		wire := out.String()
 		if !strings.HasSuffix("\r\n"+wire, "\r\n.\r\n") || strings.Count("\r\n"+wire, "\r\n.\r\n") != 1 {
@@ -54,10 +59,12 @@ func FuzzDotWriter(f *testing.F) {
 		if strings.ContainsAny(strings.ReplaceAll(wire, "\r\n", ""), "\r\n") {
 			t.Fatalf("a line end by itself: %q", wire)
 		}
+
 		var text strings.Builder
 		for line := range strings.SplitAfterSeq(strings.TrimSuffix(wire, ".\r\n"), "\r\n") {
 			text.WriteString(strings.TrimPrefix(line, "."))
 		}
+
 		if got, want := lines(text.String()), lines(string(data)); got != want {
 			t.Fatalf("%q became %q", want, got)
 		}
@@ -120,6 +127,7 @@ func TestOutgoing(t *testing.T) {
 			t.Errorf("%q became %q (%v)", raw, b.String(), err)
 		}
 	}
+
 	for raw, want := range map[string][2]bool{"a: b\r\n\r\nc": {}, "To: ä@b\r\n\r\nc": {true, true}, "a: b\r\n\r\n\xe4": {false, true}, "a: b": {}} {
 		o, _ := newOutgoing(memorySource(raw))
 		if got := [2]bool{o.hasInternationalAddress(), o.hasEightBit()}; got != want {

@@ -45,6 +45,7 @@ func newZone() *zone {
 func find[T any](z *zone, m map[string][]T, name string) ([]T, error) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
+
 	if z.fail[name] {
 		return nil, &net.DNSError{Name: name, Err: "server failure", IsTemporary: true}
 	}
@@ -116,13 +117,16 @@ func (f *fixture) remote(address string, change ...func(*remote)) *remote {
 	for _, c := range change {
 		c(r)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	f.mu.Lock()
 	f.listeners[address] = l.Addr().String()
 	f.mu.Unlock()
+
 	f.t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -142,12 +146,15 @@ func (r *remote) serve(conn net.Conn) {
 	r.open++
 	r.most = max(r.most, r.open)
 	r.mu.Unlock()
+
 	if r.implicitTLS {
 		conn = tls.Server(conn, r.tls)
 	}
+
 	s := &remoteSession{remote: r, conn: conn, r: bufio.NewReader(conn)}
 	s.run()
 	s.conn.Close()
+
 	r.mu.Lock()
 	r.open--
 	r.mu.Unlock()
@@ -208,10 +215,12 @@ func (s *remoteSession) run() {
 		if !s.command(line) {
 			return
 		}
+
 		next, err := s.r.ReadString('\n')
 		if err != nil {
 			return
 		}
+
 		line = strings.TrimRight(next, "\r\n")
 		s.mu.Lock()
 		s.commands = append(s.commands, line)
@@ -225,6 +234,7 @@ func (s *remoteSession) command(line string) bool {
 		s.answering.Lock()
 		a := s.answer(line)
 		s.answering.Unlock()
+
 		switch a {
 		case "":
 		case "drop":
@@ -241,6 +251,7 @@ func (s *remoteSession) command(line string) bool {
 			return s.say(a)
 		}
 	}
+
 	verb, arg, _ := strings.Cut(line, " ")
 	switch verb {
 	case "CONNECT":
@@ -263,7 +274,8 @@ func (s *remoteSession) command(line string) bool {
 		s.conn, s.r, s.now.tls = conn, bufio.NewReader(conn), true
 		return true
 	case "MAIL":
-		s.now.mail, s.now.rcpt = arg, nil
+		s.now.mail = arg
+		s.now.rcpt = nil
 		s.body.Reset()
 	case "RCPT":
 		s.now.rcpt = append(s.now.rcpt, arg)
@@ -283,6 +295,7 @@ func (s *remoteSession) command(line string) bool {
 	case "BDAT":
 		var n int
 		fmt.Sscanf(arg, "%d", &n)
+
 		piece := make([]byte, n)
 		for got := 0; got < n; {
 			m, err := s.r.Read(piece[got:])
@@ -291,6 +304,7 @@ func (s *remoteSession) command(line string) bool {
 			}
 			got += m
 		}
+
 		s.body.Write(piece)
 		if strings.HasSuffix(arg, " LAST") {
 			return s.take()
@@ -310,6 +324,7 @@ func (s *remoteSession) take() bool {
 			response = a
 		}
 	}
+
 	switch response {
 	case "drop":
 		return false
@@ -317,6 +332,7 @@ func (s *remoteSession) take() bool {
 		s.r.ReadString(0)
 		return false
 	}
+
 	if strings.HasPrefix(response, "250") {
 		s.mu.Lock()
 		s.messages = append(s.messages, s.now)
@@ -387,7 +403,11 @@ func (f *fixture) Write(p []byte) (int, error) {
 func limits() Limits {
 	l := DefaultLimits()
 	const step = 5 * time.Second
-	l.Connect, l.Greeting, l.Command, l.Data, l.End = step, step, step, step, step
+	l.Connect = step
+	l.Greeting = step
+	l.Command = step
+	l.Data = step
+	l.End = step
 	l.Transaction, l.Idle = 10*step, 100*time.Millisecond
 	return l
 }
@@ -403,6 +423,7 @@ func (f *fixture) run(q *Queue) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { q.Run(ctx); close(ended) }()
+
 	stop = sync.OnceFunc(func() { cancel(); <-ended })
 	f.t.Cleanup(func() {
 		stop()
@@ -432,9 +453,11 @@ func (f *fixture) dial(ctx context.Context, network, address string) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
+
 	f.mu.Lock()
 	real, known := f.listeners[host]
 	f.mu.Unlock()
+
 	if !known {
 		return nil, fmt.Errorf("nobody is at %s", address)
 	}
@@ -449,13 +472,16 @@ func (f *fixture) send(raw string, change func(*storage.Outbound), addresses ...
 	content, err := f.Prepare(context.Background(), strings.NewReader(raw))
 	f.must(err)
 	defer content.Close()
+
 	o := &storage.Outbound{Sender: "alice@example.org"}
 	for _, a := range addresses {
 		o.Recipients = append(o.Recipients, storage.OutboundRecipient{Address: a})
 	}
+
 	if change != nil {
 		change(o)
 	}
+
 	var id [32]byte
 	rand.Read(id[:])
 	out, err := f.Deliver(context.Background(), storage.Delivery{Transaction: id, Content: content, Received: f.clock.Now(), Outbound: o})
@@ -472,6 +498,7 @@ func (f *fixture) wait(what string, holds func() bool) {
 			f.t.Logf("the queue has %+v", f.list())
 		}
 	}()
+
 	await.True(f.t, what, holds)
 	reached = true
 }
@@ -499,6 +526,7 @@ func (f *fixture) mailbox(name string) []string {
 	f.must(err)
 	items, err := f.Items(ctx, box.ID, []storage.Range{{First: 1, Last: 1<<32 - 1}}, 0, 0)
 	f.must(err)
+
 	var out []string
 	for _, it := range items {
 		b, err := f.OpenBody(ctx, it.MessageID)
@@ -517,6 +545,7 @@ func newCertificate(t testing.TB, names ...string) (tls.Certificate, *x509.CertP
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: names[0]}, DNSNames: names,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(240 * time.Hour), IsCA: true, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign}
@@ -524,10 +553,12 @@ func newCertificate(t testing.TB, names ...string) (tls.Certificate, *x509.CertP
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	leaf, err := x509.ParseCertificate(raw)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	pool := x509.NewCertPool()
 	pool.AddCert(leaf)
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key, Leaf: leaf}, pool

@@ -23,6 +23,7 @@ func TestNextHost(t *testing.T) {
 	f.zone.a["busy"] = []netip.Addr{netip.MustParseAddr("192.0.2.2")}
 	f.zone.a["good"] = []netip.Addr{netip.MustParseAddr("2001:db8::3"), netip.MustParseAddr("192.0.2.3")} // nobody is at the first
 	f.zone.a["last"] = []netip.Addr{netip.MustParseAddr("192.0.2.4")}
+
 	f.remote("192.0.2.2", func(r *remote) {
 		r.answer = func(line string) string {
 			if line == "CONNECT" {
@@ -31,10 +32,12 @@ func TestNextHost(t *testing.T) {
 			return ""
 		}
 	})
+
 	good, last := f.remote("192.0.2.3"), f.remote("192.0.2.4")
 	f.start(func(c *Config) { c.AllowPrivate = true }) // 2001:db8::/32 is none of the public networks
 	f.send(sample, nil, "bob@example.net")
 	f.drained()
+
 	if len(good.got()) != 1 || len(last.got()) != 0 {
 		t.Fatalf("the good host got %+v, the last one %+v", good.got(), last.got())
 	}
@@ -52,10 +55,12 @@ func TestNoMailHere(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	f.send(sample, nil, "bob@example.net")
 	f.send(sample, nil, "bob@nowhere.example") // which does not exist
 	f.drained()
+
 	box := strings.Join(f.inbox(), "\n")
 	if len(f.inbox()) != 2 || !strings.Contains(box, "521 this host takes no mail") || !strings.Contains(box, "Status: 5.1.2") {
 		t.Fatalf("reports: %s", box)
@@ -79,11 +84,14 @@ func TestRequireTLS(t *testing.T) {
 			f := newFixture(t)
 			f.zone.host("example.net", "192.0.2.1")
 			r := f.remote("192.0.2.1", func(r *remote) {
-				r.extensions, r.tls = c.extensions, &tls.Config{Certificates: []tls.Certificate{c.cert}}
+				r.extensions = c.extensions
+				r.tls = &tls.Config{Certificates: []tls.Certificate{c.cert}}
 			})
+
 			f.start(func(cfg *Config) { cfg.RootCAs = pool })
 			f.send(sample, func(o *storage.Outbound) { o.RequireTLS = true }, "bob@example.net")
 			f.drained()
+
 			if c.status == "" && (len(r.got()) != 1 || !strings.Contains(r.got()[0].mail, " REQUIRETLS")) {
 				t.Fatalf("got %+v", r.got())
 			}
@@ -106,13 +114,16 @@ func TestInternationalReport(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	f.send(strings.Replace(sample, "hello", "příliš", 1), func(o *storage.Outbound) { o.UTF8, o.Return = true, storage.ReturnFull }, "dvořák@example.net")
 	f.drained()
+
 	box := f.inbox()
 	if len(box) != 1 {
 		t.Fatalf("%d reports", len(box))
 	}
+
 	for _, want := range []string{"message/global-delivery-status", "Final-Recipient: utf-8; dvořák@example.net", "Content-Type: message/global\r\n", "550 5.1.1 není", "Subject: příliš"} {
 		if !strings.Contains(box[0], want) {
 			t.Errorf("no %q in\n%s", want, box[0])
@@ -132,6 +143,7 @@ func TestHostedByNow(t *testing.T) {
 	f.start()
 	f.drained()
 	f.wait("both came", func() bool { return len(f.inbox()) == 2 })
+
 	if box := strings.Join(f.inbox(), "\n"); !strings.Contains(box, ".hidden dot") || !strings.Contains(box, "Status: 5.1.1") {
 		t.Fatalf("alice has %s", box)
 	}
@@ -149,11 +161,13 @@ func TestReportsReachTheirEnd(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.must(f.SetQuota(context.Background(), f.alice.Address, 1, 0))
 	f.start(func(c *Config) { c.Limits.Expire = 1 })
 	f.send(sample, nil, "bob@example.net")
 	f.send(sample, func(o *storage.Outbound) { o.Sender = "gone@example.org" }, "bob@example.net")
 	f.drained()
+
 	f.wait("nothing is left", func() bool {
 		totals, err := f.QueueTotals(context.Background())
 		return err == nil && totals.Reports == 0 && totals.Oldest.IsZero()
@@ -189,6 +203,7 @@ func TestReturnedMessage(t *testing.T) {
 		f.must(errors.Join(err, about.body.Close()))
 		written, err := (&compose.Message{Body: part}).Bytes()
 		f.must(err)
+
 		header, body, _ := strings.Cut(string(written), "\r\n\r\n")
 		got := "something else"
 		switch text := body; {
@@ -199,6 +214,7 @@ func TestReturnedMessage(t *testing.T) {
 		case strings.HasPrefix(text, "Subject: hello\r\n") && strings.Contains(text, "xxxxxxxx") && len(text) < 2*maxReturnedText && strings.Contains(header, "message/rfc822"):
 			got = "text"
 		}
+
 		if got != c.as {
 			t.Errorf("%s: %s, %d bytes: %s, want %s", name, header, len(body), got, c.as)
 		}

@@ -28,10 +28,12 @@ func (i *idle) put(r *route, c *client, d time.Duration) {
 	key := idleKey(r, c.host)
 	i.mu.Lock()
 	defer i.mu.Unlock()
+
 	if i.closed {
 		i.ending.Go(c.quit)
 		return
 	}
+
 	i.kept[key] = append(i.kept[key], c)
 	time.AfterFunc(d, func() {
 		if i.remove(key, c) {
@@ -44,6 +46,7 @@ func (i *idle) put(r *route, c *client, d time.Duration) {
 func (i *idle) remove(key string, c *client) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+
 	for n, other := range i.kept[key] {
 		if other == c {
 			i.kept[key] = append(i.kept[key][:n], i.kept[key][n+1:]...)
@@ -68,6 +71,7 @@ func (i *idle) get(r *route, h *host) *client {
 		}
 	}
 	i.mu.Unlock()
+
 	if found == nil || !i.remove(key, found) {
 		return nil
 	}
@@ -85,5 +89,6 @@ func (i *idle) close() {
 		delete(i.kept, key)
 	}
 	i.mu.Unlock()
+
 	i.ending.Wait()
 }

@@ -100,6 +100,7 @@ func (rp *reporter) keep(ctx context.Context, d storage.Delivery, m storage.Queu
 		if err != nil {
 			return nil, err
 		}
+
 		for _, part := range report.Root.Children {
 			if part.Enclosed() {
 				text = io.NewSectionReader(about.body, part.BodyOffset, part.BodySize)

@@ -29,11 +29,13 @@ type leg struct {
 // routeOptionsOf returns the routing options of a message.
 func (w *worker) routeOptionsOf(m storage.QueueMessage) routeOptions {
 	var as routeOptions
-	if sender := strings.ToLower(asciiDomain(m.Sender)); len(w.senders) > 0 {
+	sender := strings.ToLower(asciiDomain(m.Sender))
+	if len(w.senders) > 0 {
 		if domain := textutil.DomainOf(sender); w.senders[domain] {
 			as.sender = domain
 		}
 	}
+
 	as.noTLS = m.TLSNo && !m.RequireTLS
 	return as
 }
@@ -44,20 +46,24 @@ func (w *worker) legOf(as routeOptions) *leg {
 	if l := w.legs[as]; l != nil {
 		return l
 	}
+
 	q := w.q
 	l := &leg{options: as, key: w.domain, retries: q.memory.retries()}
 	w.legs[as] = l
+
 	if as.sender != "" {
 		l.key += " from " + as.sender
 	}
 	if as.noTLS {
 		l.key += " without policy"
 	}
+
 	now := q.cfg.Now()
 	if response, down := q.memory.whyDown(l.key, now); down {
 		l.refusal = &response
 		return l
 	}
+
 	l.route, l.refusal = q.findRoute(w.ctx, w.domain, as)
 	switch {
 	case l.refusal != nil:
@@ -84,11 +90,13 @@ func (w *worker) finish() {
 		if l.route == nil || l.route.local || l.busy {
 			continue
 		}
+
 		if l.client != nil && w.ctx.Err() == nil && l.client.messages < w.q.cfg.Limits.MessagesPerConnection {
 			w.q.idle.put(l.route, l.client, w.q.cfg.Limits.Idle)
 		} else {
 			l.drop()
 		}
+
 		w.q.slots.releaseHop(l.route.hop())
 		if l.route.relay != nil {
 			time.AfterFunc(busyPause, w.q.awake) // other destinations may wait for the slot

@@ -71,16 +71,19 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	if err != nil {
 		return err
 	}
+
 	body, err := w.q.cfg.Store.OpenBody(w.ctx, m.MessageID)
 	if err != nil {
 		return err
 	}
 	defer body.Close()
+
 	content, err := w.q.cfg.Store.Prepare(w.ctx, io.NewSectionReader(body, 0, body.Size()))
 	if err != nil {
 		return err
 	}
 	defer content.Close()
+
 	d := storage.Delivery{Content: content, Received: w.q.cfg.Now(), Junk: r.Junk(), Route: to.Route,
 		Transaction: sha256.Sum256(fmt.Appendf(nil, "queued recipient %d", r.ID)),
 		Overflow:    &storedqueue.Overflow{},
@@ -89,14 +92,17 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	for _, a := range to.Accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}
+
 	if len(to.Remote) > 0 {
 		d.Outbound = &storage.Outbound{Sender: m.Sender, UTF8: m.UTF8, EightBit: m.EightBit,
 			RequireTLS: m.RequireTLS}
 	}
+
 	for _, address := range to.Remote {
 		d.Outbound.Recipients = append(d.Outbound.Recipients,
 			storage.OutboundRecipient{Address: address, Notify: r.Notify.Reports()})
 	}
+
 	_, err = w.q.cfg.Store.Deliver(w.ctx, d)
 	return err
 }

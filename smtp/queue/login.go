@@ -27,6 +27,7 @@ func (q *Queue) logIn(ctx context.Context, c *client, relay *storage.QueueRoute)
 	case c.offers("XOAUTH2"), c.offers("OAUTHBEARER"):
 		return &sessionError{reply: localReply(454, "4.7.11", "the server takes no password; set the route with --oauth")}
 	}
+
 	return &sessionError{reply: localReply(454, "4.7.11", "the server offers neither PLAIN nor LOGIN")}
 }
 
@@ -58,6 +59,7 @@ func (c *client) presentToken(user, token string) error {
 		name := strings.NewReplacer("=", "=3D", ",", "=2C").Replace(user)
 		return c.authenticate(token, "AUTH OAUTHBEARER "+encode64("n,a="+name+","+bearer), encode64("\x01"))
 	}
+
 	return &sessionError{reply: localReply(454, "4.7.11", "the server offers neither XOAUTH2 nor OAUTHBEARER")}
 }
 

@@ -38,6 +38,7 @@ func newMemory(retries func() uint64) *memory {
 func (m *memory) put(key string, n note) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if len(m.notes) >= maxMemory {
 		for old := range m.notes { // evict an arbitrary half
 			delete(m.notes, old)
@@ -46,12 +47,14 @@ func (m *memory) put(key string, n note) {
 			}
 		}
 	}
+
 	m.notes[key] = n
 }
 
 func (m *memory) get(key string, now time.Time) (note, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	n, ok := m.notes[key]
 	if ok && !n.until.After(now) {
 		delete(m.notes, key)

@@ -45,10 +45,12 @@ func parseSTSPolicy(text string) (stsPolicy, error) {
 		if !ok {
 			continue
 		}
+
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
 		if seen[key] && key != "mx" { // the first one counts
 			continue
 		}
+
 		seen[key] = true
 		switch key {
 		case "version":
@@ -67,6 +69,7 @@ func parseSTSPolicy(text string) (stsPolicy, error) {
 			p.maxAge = min(time.Duration(n)*time.Second, maxPolicyAge)
 		}
 	}
+
 	switch {
 	case version != "STSv1":
 		return p, fmt.Errorf("version is %q", version)
@@ -128,6 +131,7 @@ func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 	if err != nil || p.mode == "" || p.mode == "none" {
 		return nil
 	}
+
 	r.policy = stsReported(r.domain, p)
 	if p.mode == "testing" {
 		r.testing = true
@@ -136,14 +140,18 @@ func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 		}
 		return nil
 	}
+
 	allowed := slices.DeleteFunc(slices.Clone(r.hosts), func(h *host) bool {
 		return len(h.tlsa) == 0 && !p.allows(h.name)
 	})
+
 	if len(allowed) == 0 {
 		q.tls.count(r.policy, resultValidation, r.hosts[0].name, "")
 		return refuse(451, "4.7.5", "the MTA-STS policy of %s allows none of its hosts", r.domain)
 	}
-	r.hosts, r.needs = allowed, assuredName
+
+	r.hosts = allowed
+	r.needs = assuredName
 	return nil
 }
 
@@ -154,12 +162,14 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 	kept, err := q.cfg.Store.STSPolicy(ctx, domain)
 	has := err == nil && kept.Expires.After(now)
 	id := q.policyID(ctx, domain)
+
 	if id == "" || has && id == kept.ID || q.memory.paused("sts "+domain, now) {
 		if !has {
 			return stsPolicy{}, nil
 		}
 		return parseSTSPolicy(kept.Policy) // a cached policy applies until it expires
 	}
+
 	fetched, err := q.fetchPolicy(ctx, domain)
 	if err != nil {
 		q.memory.pause("sts "+domain, now.Add(policyRefetch))
@@ -170,6 +180,7 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 		}
 		return stsPolicy{}, nil
 	}
+
 	keep := storage.STSPolicy{Domain: domain, ID: id, Policy: fetched.text, Expires: now.Add(fetched.maxAge)}
 	if err := q.cfg.Store.KeepSTSPolicy(ctx, keep); err != nil {
 		q.log.Warn("cannot cache MTA-STS policy", "domain", domain, "error", err)
@@ -196,6 +207,7 @@ func (q *Queue) policyID(ctx context.Context, domain string) string {
 	if err != nil {
 		return ""
 	}
+
 	records = slices.DeleteFunc(records, func(s string) bool { return !strings.HasPrefix(s, stsRecordPrefix) })
 	if len(records) != 1 {
 		return ""
@@ -218,23 +230,28 @@ func tagValue(record, name string) string {
 func (q *Queue) fetchPolicy(ctx context.Context, domain string) (stsPolicy, error) {
 	ctx, cancel := context.WithTimeout(ctx, policyTimeout)
 	defer cancel()
+
 	url := "https://mta-sts." + domain + "/.well-known/mta-sts.txt"
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return stsPolicy{}, err
 	}
+
 	response, err := q.http.Do(request)
 	if err != nil {
 		return stsPolicy{}, err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode != http.StatusOK {
 		return stsPolicy{}, fmt.Errorf("%s: %s", url, response.Status)
 	}
+
 	given := response.Header.Get("Content-Type")
 	if kind, _, err := mime.ParseMediaType(given); err != nil || kind != "text/plain" {
 		return stsPolicy{}, fmt.Errorf("%w: %s is %q, not text/plain", errPolicyInvalid, url, given)
 	}
+
 	body, err := io.ReadAll(io.LimitReader(response.Body, storage.MaxSTSPolicy+1))
 	if err != nil {
 		return stsPolicy{}, err
@@ -243,6 +260,7 @@ func (q *Queue) fetchPolicy(ctx context.Context, domain string) (stsPolicy, erro
 		return stsPolicy{}, fmt.Errorf("%w: %s is longer than %d bytes",
 			errPolicyInvalid, url, storage.MaxSTSPolicy)
 	}
+
 	p, err := parseSTSPolicy(string(body))
 	if err != nil {
 		err = fmt.Errorf("%w: %s: %w", errPolicyInvalid, url, err)
@@ -258,29 +276,36 @@ func (q *Queue) newHTTP() *http.Client {
 		if err != nil {
 			return nil, err
 		}
+
 		n, err := strconv.ParseUint(port, 10, 16)
 		if err != nil {
 			return nil, err
 		}
+
 		if n == defaultSTSPort && q.cfg.HTTPSPort != 0 {
 			n = uint64(q.cfg.HTTPSPort)
 		}
+
 		found, err := q.cfg.Resolver.LookupNetIP(ctx, "ip", name)
 		if err != nil {
 			return nil, err
 		}
+
 		var usable []netip.AddrPort
 		for _, a := range interleave(found) {
 			if q.cfg.AllowPrivate || IsPublic(a) {
 				usable = append(usable, netip.AddrPortFrom(a, uint16(n)))
 			}
 		}
+
 		if len(usable) == 0 {
 			return nil, fmt.Errorf("%s has no public address", name)
 		}
+
 		conn, _, err := q.dial(ctx, usable[:min(len(usable), maxAddresses)])
 		return conn, err
 	}
+
 	return &http.Client{
 		Timeout: policyTimeout,
 		Transport: &http.Transport{DialContext: dial, TLSClientConfig: q.httpTLS(), MaxIdleConns: 10, IdleConnTimeout: policyTimeout,

@@ -18,6 +18,7 @@ type holders struct {
 func (h *holders) add(token uint64, n int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.workers == nil {
 		h.workers = map[uint64]int{}
 	}
@@ -56,8 +57,10 @@ func (q *Queue) revokeOrphans(ctx context.Context) {
 	if !ok {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, q.cfg.Limits.Lease/4)
 	defer cancel()
+
 	// After an error the next renewal tries again, and reports what is wrong with the log.
 	if n, _ := store.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
 		q.log.Warn("revoked a lease without a worker; recipients will be retried", "recipients", n)

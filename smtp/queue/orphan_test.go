@@ -36,6 +36,7 @@ func TestLeaseWithLostAnswerEndsOnABusyNode(t *testing.T) {
 	stalled := make(chan struct{})
 	resume := sync.OnceFunc(func() { close(stalled) })
 	defer resume()
+
 	slow := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
 			if strings.HasPrefix(line, "MAIL") {
@@ -44,16 +45,22 @@ func TestLeaseWithLostAnswerEndsOnABusyNode(t *testing.T) {
 			return ""
 		}
 	})
-	quick, store := f.remote("192.0.2.2"), &lossyStore{Store: f.Store}
+
+	quick := f.remote("192.0.2.2")
+	store := &lossyStore{Store: f.Store}
 	f.start(func(c *Config) {
-		c.Store, c.Limits.Lease = store, 8*time.Second
-		c.Limits.Command, c.Limits.Transaction = time.Hour, time.Hour
+		c.Store = store
+		c.Limits.Lease = 8 * time.Second
+		c.Limits.Command = time.Hour
+		c.Limits.Transaction = time.Hour
 	})
+
 	f.send(sample, nil, "ann@slow.example")
 	f.wait("the node is busy", func() bool { return slow.connected() == 1 })
 	store.lose.Store(true)
 	f.send(sample+"Again.\r\n", nil, "bob@quick.example")
 	f.wait("the second is sent", func() bool { return len(quick.got()) == 1 })
+
 	if first := f.list()[0]; first.State != storage.StateLeased || first.Attempts != 0 {
 		t.Errorf("the lease that is in use ended too: %+v", first)
 	}

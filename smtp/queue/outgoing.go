@@ -42,6 +42,7 @@ func returnPath(head []byte) int64 {
 	if len(head) < len(name) || !strings.EqualFold(string(head[:len(name)]), name) {
 		return 0
 	}
+
 	for i := 0; ; {
 		end := bytes.IndexByte(head[i:], '\n')
 		if end < 0 || i+end+1 >= len(head) {
@@ -101,6 +102,7 @@ func (d *dotWriter) Write(p []byte) (int, error) {
 	if err := d.step(); err != nil {
 		return 0, err
 	}
+
 	done := len(p)
 	for len(p) > 0 {
 		if d.cr {
@@ -110,22 +112,27 @@ func (d *dotWriter) Write(p []byte) (int, error) {
 			}
 			continue
 		}
+
 		if !d.line && p[0] == '.' {
 			d.w.WriteByte('.')
 		}
+
 		n := bytes.IndexAny(p, "\r\n")
 		if n < 0 {
 			n = len(p)
 		}
+
 		if n > 0 {
 			d.line = true
 			if _, err := d.w.Write(p[:n]); err != nil {
 				return 0, err
 			}
 		}
+
 		if n == len(p) {
 			break
 		}
+
 		if p[n] == '\r' {
 			d.cr = true
 		} else {

@@ -39,6 +39,7 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 	if err != nil {
 		return err
 	}
+
 	if rp.cfg.Sign != nil {
 		fields, err := rp.cfg.Sign(ctx, rp.cfg.Hostname, raw)
 		if err != nil {
@@ -46,14 +47,17 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 		}
 		raw = append([]byte(fields), raw...)
 	}
+
 	accounts, elsewhere, err := rp.readers(ctx, to)
 	if err != nil {
 		return err
 	}
+
 	resolved, err := rp.cfg.Store.Resolve(ctx, to)
 	if err != nil {
 		return err
 	}
+
 	d := storage.Delivery{Transaction: id, Received: m.Date, Reports: reports,
 		Route:    resolved.Route,
 		Trail:    &storage.Trail{ID: fmt.Sprintf("%x", id[:10]), Node: rp.cfg.Node, Via: storedqueue.ViaReport, Verdict: about},
@@ -61,12 +65,15 @@ func (rp *reporter) deliver(ctx context.Context, m *ownMessage, to, about string
 	if m.toPostmaster {
 		d.Trail.Via = storedqueue.ViaPostmasterReport
 	}
+
 	for _, a := range accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}
+
 	if len(elsewhere) > 0 {
 		d.Outbound = &storage.Outbound{UTF8: m.utf8, TLSNo: m.noTLS, EightBit: !textutil.IsASCII(string(raw))}
 	}
+
 	for _, address := range elsewhere {
 		d.Outbound.Recipients = append(d.Outbound.Recipients, storage.OutboundRecipient{Address: address, Notify: storage.NotifyNever}) // RFC 3461 section 6.1
 	}
@@ -84,23 +91,30 @@ func (rp *reporter) readers(ctx context.Context,
 	case !to.Local:
 		return nil, []string{address}, nil
 	}
+
 	accounts, elsewhere = slices.Clone(to.Accounts), slices.Clone(to.Remote) // the store's cache shares these slices
 	for _, g := range to.Groups {
 		owner, err := rp.cfg.Store.Resolve(ctx, g.Owner)
 		if err != nil {
 			return nil, nil, err
 		}
+
 		if !owner.Local {
 			elsewhere = append(elsewhere, g.Owner)
 		}
-		accounts, elsewhere = append(accounts, owner.Accounts...), append(elsewhere, owner.Remote...)
+
+		accounts = append(accounts, owner.Accounts...)
+		elsewhere = append(elsewhere, owner.Remote...)
 		for _, owners := range owner.Groups {
-			accounts, elsewhere = append(accounts, owners.Accounts...), append(elsewhere, owners.Remote...)
+			accounts = append(accounts, owners.Accounts...)
+			elsewhere = append(elsewhere, owners.Remote...)
 		}
 	}
+
 	if len(accounts) == 0 && len(elsewhere) == 0 {
 		err = errNobody
 	}
+
 	slices.SortFunc(accounts, func(a, b storage.Account) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.CompactFunc(accounts, func(a, b storage.Account) bool { return a.ID == b.ID }), elsewhere, err
 }

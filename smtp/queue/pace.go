@@ -99,6 +99,7 @@ func (w *worker) awaitTurn() bool {
 				p.interval -= p.interval / 50 // feel for a higher rate
 			}
 		})
+
 		if wait <= 0 {
 			return true
 		}

@@ -154,6 +154,7 @@ func New(cfg Config) *Queue {
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
+
 	if cfg.Dial == nil {
 		cfg.Dial = new(net.Dialer).DialContext
 	}
@@ -166,6 +167,7 @@ func New(cfg Config) *Queue {
 	if cfg.Held == nil {
 		cfg.Held = func(work.Effect) bool { return false }
 	}
+
 	if cfg.Nodes == nil {
 		cfg.Nodes = func() []string { return []string{cfg.Node} }
 	}
@@ -178,9 +180,11 @@ func New(cfg Config) *Queue {
 	if cfg.Ended == nil {
 		cfg.Ended = func(string, int) {}
 	}
+
 	if cfg.Observer == nil {
 		cfg.Observer = noopObserver{}
 	}
+
 	q := &Queue{cfg: cfg, log: cfg.Logger, slots: newSlots(cfg.Limits), memory: newMemory(cfg.Store.QueueRetries), idle: newIdle(), tls: newTLSCounts(cfg.Now),
 		wake: make(chan struct{}, 1), asking: make(chan struct{}, maxCallouts)}
 	q.http = q.newHTTP()
@@ -226,13 +230,16 @@ func (q *Queue) Run(ctx context.Context) {
 	for _, help := range []func(context.Context){q.leases.work, q.records.work, q.renew} {
 		helpers.Go(func() { help(background) })
 	}
+
 	helpers.Go(func() { q.watchLeases(ctx) })
 	helpers.Go(func() { q.watchMailboxes(ctx) })
 	helpers.Go(func() { q.reports.sendReports(ctx) })
 	helpers.Go(func() { q.reports.reportTLS(ctx) })
+
 	if q.recover(ctx) {
 		q.loop(ctx)
 	}
+
 	cut := time.AfterFunc(q.cfg.Grace, q.kill)
 	q.workers.Wait()
 	q.idle.close()
@@ -254,6 +261,7 @@ func (q *Queue) recover(ctx context.Context) bool {
 			}
 			return true
 		}
+
 		if !work.Sleep(ctx, pollEvery) {
 			return false
 		}
@@ -263,13 +271,16 @@ func (q *Queue) recover(ctx context.Context) bool {
 func (q *Queue) loop(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
+
 	for {
 		if q.cfg.Healthy() {
 			q.schedule(ctx)
 		}
+
 		if !work.Sleep(ctx, leastPoll) {
 			return
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -277,6 +288,7 @@ func (q *Queue) loop(ctx context.Context) {
 		case <-q.wake:
 		case <-q.cfg.Store.QueueChanged():
 		}
+
 		select {
 		case q.reports.notices <- struct{}{}:
 		default:
@@ -303,12 +315,14 @@ func (q *Queue) schedule(ctx context.Context) {
 			}
 			return
 		}
+
 		for _, d := range due {
 			if q.slots.full() {
 				return
 			}
 			q.consider(ctx, d, now, nodes)
 		}
+
 		if len(due) < destinationPage {
 			return
 		}
@@ -321,10 +335,12 @@ func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now ti
 	if q.memory.paused("busy "+d.Domain, now) || preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < courtesy {
 		return
 	}
+
 	suspect := q.memory.paused("suspect "+d.Domain, now)
 	if !q.slots.take(d.Domain, suspect, q.memory.paused("proven "+d.Domain, now)) {
 		return
 	}
+
 	q.workers.Go(func() {
 		defer q.awake()
 		defer q.slots.release(d.Domain, suspect)
@@ -343,12 +359,14 @@ func (q *Queue) awake() {
 // preferred picks the node for a destination by rendezvous hashing, so that nodes agree without
 // communicating and do not compete for each message.
 func preferred(domain string, nodes []string) string {
-	best, most := "", uint64(0)
+	best := ""
+	most := uint64(0)
 	for _, n := range nodes {
 		h := fnv.New64a()
 		h.Write([]byte(n + "\x00" + domain))
 		if sum := h.Sum64(); best == "" || sum > most {
-			best, most = n, sum
+			best = n
+			most = sum
 		}
 	}
 	return best
@@ -379,10 +397,12 @@ func (q *Queue) renew(ctx context.Context) {
 		if q.slots.count() == 0 {
 			continue
 		}
+
 		begun := time.Now()
 		limited, cancel := context.WithTimeout(ctx, q.cfg.Limits.Lease/4)
 		n, err := q.cfg.Store.RenewLeases(limited, q.cfg.Node, q.cfg.Limits.Lease)
 		cancel()
+
 		switch {
 		case err != nil && ctx.Err() == nil:
 			q.log.Warn("cannot renew leases", "error", err)
@@ -408,10 +428,12 @@ func (q *Queue) watchLeases(ctx context.Context) {
 			clear(missing)
 			continue
 		}
+
 		n, err := q.cfg.Store.ExpireLeases(ctx, q.cfg.Limits.Lease, 0)
 		if err == nil && n > 0 {
 			q.log.Warn("leases expired; recipients will be retried", "recipients", n)
 		}
+
 		holders, err := q.cfg.Store.LeaseNodes(ctx)
 		if err != nil {
 			continue
@@ -425,6 +447,7 @@ func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[st
 	for _, n := range q.cfg.Nodes() {
 		present[n] = true
 	}
+
 	for _, node := range holders {
 		if present[node] {
 			delete(missing, node)
@@ -433,6 +456,7 @@ func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[st
 		if missing[node]++; missing[node] < goneAfter {
 			continue
 		}
+
 		delete(missing, node)
 		if n, err := q.cfg.Store.RevokeLeases(ctx, node, 0); err == nil {
 			q.log.Warn("revoked the leases of an unreachable node; recipients will be retried", "node", node, "recipients", n)

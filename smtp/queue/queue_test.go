@@ -28,6 +28,7 @@ func TestMessageIsSentAsItIs(t *testing.T) {
 			f.start()
 			f.send(sample, nil, "bob@example.net", "carol@example.net")
 			f.drained()
+
 			got := r.got()
 			if len(got) != 1 || len(got[0].rcpt) != 2 {
 				t.Fatalf("got %+v", got)
@@ -50,9 +51,11 @@ func TestHELOForAnOldServer(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	f.send(sample, nil, "bob@example.net")
 	f.drained()
+
 	if got := r.got(); len(got) != 1 || got[0].mail != "FROM:<alice@example.org>" {
 		t.Fatalf("got %+v", got)
 	}
@@ -62,6 +65,7 @@ func TestHELOForAnOldServer(t *testing.T) {
 func TestEachRecipientHasItsReply(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+
 	later := "450 4.2.1 later"
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
@@ -74,9 +78,11 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	f.send(sample, nil, "bob@example.net", "no@example.net", "later@example.net")
 	f.wait("one is left", func() bool { l := f.list(); return len(l) == 1 && l[0].State == storage.StateDue && l[0].Attempts == 1 })
+
 	left := f.list()[0]
 	if left.Address != "later@example.net" || left.Reply != later || left.Next.Before(time.Now().Add(50*time.Second)) {
 		t.Fatalf("left: %+v", left)
@@ -84,6 +90,7 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 	if got := r.got(); len(got) != 1 || len(got[0].rcpt) != 1+0 && got[0].rcpt[0] != "TO:<bob@example.net>" {
 		t.Fatalf("got %+v", got)
 	}
+
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
 	report := f.inbox()[0]
 	for _, want := range []string{"Final-Recipient: rfc822; no@example.net", "Status: 5.1.1", "Action: failed", "Diagnostic-Code: smtp; 550 5.1.1 nobody",
@@ -92,12 +99,15 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 			t.Errorf("the report has no %q:\n%s", want, report)
 		}
 	}
+
 	if strings.Contains(report, "bob@example.net") || strings.Contains(report, "later@example.net") {
 		t.Errorf("the report tells too much:\n%s", report)
 	}
+
 	later = ""
 	f.clock.advance(2 * time.Minute)
 	f.drained()
+
 	if got := r.got(); len(got) != 2 {
 		t.Fatalf("got %+v", got)
 	}
@@ -110,6 +120,7 @@ func TestNoExpiryWhileHeld(t *testing.T) {
 		c.Limits.Expire = 1
 		c.Held = func(e work.Effect) bool { return e == work.Destructive }
 	})
+
 	f.send(sample, func(*storage.Outbound) {}, "bob@example.net")
 	for attempts := 1; attempts <= 3; attempts++ {
 		f.wait("another attempt", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts >= attempts })
@@ -124,10 +135,12 @@ func TestDelayedAndExpired(t *testing.T) {
 	f.zone.host("example.net", "192.0.2.1") // nobody listens there
 	f.start()
 	f.send(sample, func(o *storage.Outbound) { o.Return, o.EnvelopeID = storage.ReturnFull, "QQ+2B1" }, "bob@example.net")
+
 	tried := func(n int) {
 		t.Helper()
 		f.wait(fmt.Sprint(n, " attempts"), func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts >= n })
 	}
+
 	tried(1)
 	f.clock.advance(4 * time.Hour)
 	tried(2)
@@ -135,16 +148,19 @@ func TestDelayedAndExpired(t *testing.T) {
 	f.clock.advance(5 * time.Hour)
 	tried(3)
 	f.clock.advance(5 * 24 * time.Hour)
+
 	least := leastAttempts(DefaultLimits().Expire)
 	for n := 4; n < least; n++ {
 		tried(n)
 		f.clock.advance(5 * time.Hour)
 	}
+
 	f.drained()
 	box := f.inbox()
 	if len(box) != 2 {
 		t.Fatalf("%d reports", len(box))
 	}
+
 	for i, wants := range [][]string{{"Action: delayed", "Status: 4.4.1", "Will-Retry-Until:", "text/rfc822-headers"},
 		{"Action: failed", "Status: 4.4.7", "Original-Envelope-Id: QQ+1", "message/rfc822", ".hidden dot"}} {
 		for _, want := range wants {
@@ -168,16 +184,19 @@ func TestNotifyIsHonoured(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	set := func(n storage.Notify) func(*storage.Outbound) {
 		return func(o *storage.Outbound) { o.Recipients[0].Notify = n }
 	}
+
 	f.send(sample, set(storage.NotifyNever), "no@example.net")
 	f.send(sample, set(storage.NotifySuccess), "no@example.net")
 	f.send(sample, func(o *storage.Outbound) { o.Sender = "" }, "no@example.net")
 	f.drained()
 	f.send(sample, set(storage.NotifySuccess), "bob@example.net")
 	f.drained()
+
 	if box := f.inbox(); len(box) != 1 || !strings.Contains(box[0], "Action: relayed") {
 		t.Fatalf("reports: %q", box)
 	}
@@ -192,10 +211,15 @@ func TestDSNIsPassedOn(t *testing.T) {
 	f.zone.host("example.net", "192.0.2.1")
 	r := f.remote("192.0.2.1")
 	f.start()
+
 	f.send(sample, func(o *storage.Outbound) {
-		o.Return, o.EnvelopeID, o.EightBit = storage.ReturnHeaders, "id", true
-		o.Recipients[0].Notify, o.Recipients[0].Original = storage.NotifySuccess|storage.NotifyDelay, "rfc822;b+2Bb@example.net"
+		o.Return = storage.ReturnHeaders
+		o.EnvelopeID = "id"
+		o.EightBit = true
+		o.Recipients[0].Notify = storage.NotifySuccess | storage.NotifyDelay
+		o.Recipients[0].Original = "rfc822;b+2Bb@example.net"
 	}, "bob@example.net")
+
 	f.drained()
 	got := r.got()
 	size := len(sample) - strings.Index(sample, "Received")
@@ -236,12 +260,15 @@ func TestUnfitServer(t *testing.T) {
 			f := newFixture(t)
 			f.zone.host("example.net", "192.0.2.1")
 			f.zone.host("xn--bcher-kva.example", "192.0.2.1")
+
 			r := f.remote("192.0.2.1", func(r *remote) {
 				r.extensions = slices.DeleteFunc([]string{"PIPELINING", "8BITMIME", "SIZE 1000", "SMTPUTF8", "REQUIRETLS"}, func(e string) bool { return e == c.lacks })
 			})
+
 			f.start()
 			f.send(c.raw, c.change, c.to)
 			f.drained()
+
 			box := f.inbox()
 			switch {
 			case c.status == "" && (len(r.got()) != 1 || len(box) != 0):
@@ -249,6 +276,7 @@ func TestUnfitServer(t *testing.T) {
 			case c.status != "" && (len(r.got()) != 0 || len(box) != 1 || !strings.Contains(box[0], "Status: "+c.status)):
 				t.Fatalf("sent %+v, reported %q", r.got(), box)
 			}
+
 			if c.to == "bob@bücher.example" && r.got()[0].rcpt[0] != "TO:<bob@xn--bcher-kva.example>" {
 				t.Fatalf("sent to %q", r.got()[0].rcpt)
 			}
@@ -260,6 +288,7 @@ func TestUnfitServer(t *testing.T) {
 func TestManyRecipients(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+
 	count := 0
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.extensions = []string{"DSN"}
@@ -275,22 +304,27 @@ func TestManyRecipients(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start(func(c *Config) { c.Limits.PerDestination = 1 })
 	var to []string
 	for i := range 40 {
 		to = append(to, fmt.Sprintf("u%d@example.net", i))
 	}
+
 	f.send(sample, nil, to...)
 	f.drained()
+
 	var got []string
 	for _, m := range r.got() {
 		for _, rcpt := range m.rcpt {
 			got = append(got, strings.TrimSuffix(strings.TrimPrefix(rcpt, "TO:<"), ">"))
 		}
 	}
+
 	got = slices.DeleteFunc(got, func(s string) bool { return s == "" })
 	slices.Sort(got)
 	slices.Sort(to)
+
 	if unique := slices.Compact(slices.Clone(got)); !slices.Equal(unique, to) {
 		t.Fatalf("got %d recipients of %d: %v", len(unique), len(to), got)
 	}
@@ -303,6 +337,7 @@ func TestManyRecipients(t *testing.T) {
 func TestConnectionIsReused(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+
 	mails := 0
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
@@ -314,15 +349,19 @@ func TestConnectionIsReused(t *testing.T) {
 			return ""
 		}
 	})
+
 	for i := range 30 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, "bob@example.net")
 	}
+
 	f.start(func(c *Config) { c.Limits.PerDestination = 1; c.Limits.Idle = 10 * time.Second })
 	f.drained()
+
 	seen := map[string]bool{}
 	for _, m := range r.got() {
 		seen[m.data] = true
 	}
+
 	if len(seen) != 30 || len(r.got()) != 30 {
 		t.Fatalf("%d messages, %d different ones", len(r.got()), len(seen))
 	}
@@ -342,6 +381,7 @@ func TestRepliesNobodyCanTrust(t *testing.T) {
 				t.Parallel()
 				f := newFixture(t)
 				f.zone.host("example.net", "192.0.2.1")
+
 				broken := make(chan struct{}, 100)
 				mended := make(chan struct{})
 				bad := func() string {
@@ -353,6 +393,7 @@ func TestRepliesNobodyCanTrust(t *testing.T) {
 						return what
 					}
 				}
+
 				r := f.remote("192.0.2.1", func(r *remote) {
 					r.extensions = []string{"PIPELINING"}
 					r.answer = func(line string) string {
@@ -361,20 +402,25 @@ func TestRepliesNobodyCanTrust(t *testing.T) {
 						}
 						return ""
 					}
+
 					if step == "final" {
 						r.final = func(received) string { return bad() }
 					}
 				})
+
 				f.start()
 				f.send(sample, nil, "bob@example.net")
 				<-broken
 				f.wait("it is deferred", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 && l[0].State == storage.StateDue })
+
 				if doubtful := f.list()[0].MaybeDuplicate; doubtful != (step == "final" && !strings.HasPrefix(what, "421")) {
 					t.Errorf("perhaps a duplicate: %v", doubtful)
 				}
+
 				close(mended)
 				f.clock.advance(10 * time.Minute)
 				f.drained()
+
 				if len(r.got()) == 0 {
 					t.Fatal("it was lost")
 				}
@@ -406,6 +452,7 @@ func TestLiesAboutExtensions(t *testing.T) {
 			f.start()
 			f.send(sample, func(o *storage.Outbound) { o.EightBit = true }, "bob@example.net")
 			f.drained()
+
 			if len(r.got()) != 1 || len(f.inbox()) != 0 {
 				t.Fatalf("got %+v, reports %q", r.got(), f.inbox())
 			}
@@ -418,6 +465,7 @@ func TestGreedyDestination(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("greedy.example", "192.0.2.1")
 	f.zone.host("example.net", "192.0.2.2")
+
 	greedy := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
 			if line == "CONNECT" {
@@ -426,11 +474,13 @@ func TestGreedyDestination(t *testing.T) {
 			return ""
 		}
 	})
+
 	good := f.remote("192.0.2.2")
 	var many []string
 	for i := range 500 {
 		many = append(many, fmt.Sprintf("u%d@greedy.example", i))
 	}
+
 	f.send(sample, nil, many...)
 	for i := range 30 { // many domains behind the same host
 		domain := fmt.Sprintf("d%d.example", i)
@@ -439,16 +489,19 @@ func TestGreedyDestination(t *testing.T) {
 		f.zone.mu.Unlock()
 		f.send(sample, nil, "x@"+domain)
 	}
+
 	stop := f.start(func(c *Config) {
 		c.Limits.Workers, c.Limits.PerDestination = 6, 3
 		c.Limits.Greeting = time.Hour
 		c.Limits.Transaction = time.Hour
 		c.Grace = 0
 	})
+
 	f.wait("the greedy one has connections", func() bool { greedy.mu.Lock(); defer greedy.mu.Unlock(); return greedy.connections >= 3 })
 	for i := range 20 {
 		f.send(sample, nil, fmt.Sprintf("u%d@example.net", i))
 	}
+
 	f.wait("the others get their mail", func() bool { return len(good.got()) == 20 })
 	greedy.mu.Lock()
 	if greedy.most > 3 {
@@ -462,6 +515,7 @@ func TestGreedyDestination(t *testing.T) {
 func TestStopGivesBack(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+
 	reached := make(chan struct{}, 1)
 	goOn := make(chan struct{})
 	f.remote("192.0.2.1", func(r *remote) {
@@ -471,18 +525,22 @@ func TestStopGivesBack(t *testing.T) {
 			return ""
 		}
 	})
+
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { f.queue().Run(ctx) })
+
 	for i := range 10 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, "bob@example.net")
 	}
+
 	<-reached
 	stop()
 	close(goOn)
 	running.Wait()
 	totals, err := f.QueueTotals(context.Background())
 	f.must(err)
+
 	if totals.Leased != 0 || totals.MaybeDuplicate != 0 || totals.Due == 0 {
 		t.Fatalf("%+v", totals)
 	}
@@ -492,6 +550,7 @@ func TestStopGivesBack(t *testing.T) {
 func TestLeaseLostInTheMiddle(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
+
 	var q *Queue
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.extensions = nil
@@ -502,6 +561,7 @@ func TestLeaseLostInTheMiddle(t *testing.T) {
 			return ""
 		}
 	})
+
 	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial}
 	q = New(cfg)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -509,9 +569,11 @@ func TestLeaseLostInTheMiddle(t *testing.T) {
 	go func() { q.Run(ctx); close(ended) }()
 	f.send(sample, nil, "bob@example.net")
 	f.wait("it is deferred", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 && l[0].State == storage.StateDue })
+
 	if len(r.got()) != 0 {
 		t.Fatal("the message was ended although the lease was lost")
 	}
+
 	cancel()
 	<-ended
 }
@@ -522,33 +584,41 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 	r := f.remote("192.0.2.1")
+
 	for i := range 300 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, fmt.Sprintf("a%d@example.net", i), fmt.Sprintf("b%d@example.net", i))
 	}
+
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial})
 	same := []leaseRequest{}
 	for range 3 {
 		same = append(same, leaseRequest{storage.QueueWant{Domain: "example.net", Max: 10}, make(chan leaseAnswer, 1)})
 	}
+
 	q.takeLeases(same)
 	tokens := map[uint64]bool{}
 	for _, s := range same {
 		tokens[(<-s.answer).token] = true
 	}
+
 	if len(tokens) != 3 {
 		t.Fatalf("three workers got the leases %v", tokens)
 	}
+
 	f.start() // takes the leases back
 	f.drained()
+
 	times := map[string]int{}
 	for _, m := range r.got() {
 		for _, to := range m.rcpt {
 			times[to]++
 		}
 	}
+
 	if len(times) != 600 {
 		t.Fatalf("%d recipients", len(times))
 	}
+
 	for to, n := range times {
 		if n != 1 {
 			t.Errorf("%s got it %d times", to, n)
@@ -563,6 +633,7 @@ func TestServerWantsFewConnections(t *testing.T) {
 	f.zone.host("example.net", "192.0.2.1")
 	crowded, noteRefusal := context.WithCancel(t.Context())
 	defer noteRefusal()
+
 	r := f.remote("192.0.2.1", func(r *remote) {
 		r.answer = func(line string) string {
 			r.mu.Lock()
@@ -573,6 +644,7 @@ func TestServerWantsFewConnections(t *testing.T) {
 			}
 			return ""
 		}
+
 		r.final = func(received) string {
 			if len(r.got()) > 0 { // after a first success the queue opens further connections
 				<-crowded.Done()
@@ -580,15 +652,18 @@ func TestServerWantsFewConnections(t *testing.T) {
 			return ""
 		}
 	})
+
 	for i := range 400 {
 		f.send(fmt.Sprintf("Subject: %d\r\n\r\nx\r\n", i), nil, "bob@example.net")
 	}
+
 	q := f.queue(func(c *Config) { c.Limits.MessagesPerConnection = 400 })
 	f.run(q)
 	await.True(t, "a third connection is refused", func() bool {
 		q.awake() // or each further worker would wait for the next tick
 		return crowded.Err() != nil
 	})
+
 	f.drained()
 	if len(r.got()) != 400 {
 		t.Fatalf("got %d", len(r.got()))
@@ -603,9 +678,11 @@ func TestNoWorkers(t *testing.T) {
 	stop := f.start(func(c *Config) { c.Limits.Workers = 0 })
 	f.send(sample, nil, "bob@example.net")
 	stop()
+
 	if l := f.list(); len(l) != 1 || l[0].Attempts != 0 || len(r.got()) != 0 {
 		t.Fatalf("the queue has %+v, the remote %+v", l, r.got())
 	}
+
 	f.start()
 	f.drained()
 }

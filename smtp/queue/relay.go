@@ -28,13 +28,17 @@ func (q *Queue) relayRoute(r *route, relay *storage.QueueRoute) (*route, *reply)
 	if a, err := netip.ParseAddr(relay.Host); err == nil {
 		h.literal = a.Unmap()
 	}
+
 	switch relay.TLS {
 	case "verify":
 		r.needs = assuredName
 	case "starttls":
 		h.encrypt = true
 	}
-	r.relay, r.hosts, r.policy = relay, []*host{h}, policy{}
+
+	r.relay = relay
+	r.hosts = []*host{h}
+	r.policy = policy{}
 	return r, nil
 }
 

@@ -218,7 +218,8 @@ func TestAccountsOfARelayShareNoConnection(t *testing.T) {
 		return &route{relay: &storage.QueueRoute{Host: "relay.example", User: "apikey", Password: password}}
 	}
 
-	first, second := idleKey(account("first"), ""), idleKey(account("second"), "")
+	first := idleKey(account("first"), "")
+	second := idleKey(account("second"), "")
 	if first == second {
 		t.Errorf("both accounts use the pool %q, want one for each", first)
 	}

@@ -35,6 +35,7 @@ func readReply(r *bufio.Reader) (reply, error) {
 		if err != nil {
 			return out, err
 		}
+
 		code, rest, more, err := splitReply(line)
 		if err != nil && out.code == 0 {
 			return out, err
@@ -43,6 +44,7 @@ func readReply(r *bufio.Reader) (reply, error) {
 			out.lines = append(out.lines, line)
 			continue
 		}
+
 		out.code = code
 		out.lines = append(out.lines, rest)
 		if !more {
@@ -62,6 +64,7 @@ func readLine(r *bufio.Reader) (string, error) {
 		if len(line) > maxReplyLine {
 			return "", errReplyLong
 		}
+
 		switch {
 		case err == nil:
 			return strings.TrimRight(string(line), "\r\n"), nil
@@ -78,10 +81,12 @@ func splitReply(line string) (code int, rest string, more bool, err error) {
 	if len(line) < 3 {
 		return 0, "", false, errReplySyntax
 	}
+
 	code, err = strconv.Atoi(line[:3])
 	if err != nil || code < 200 || code > 599 {
 		return 0, "", false, errReplySyntax
 	}
+
 	switch {
 	case len(line) == 3:
 		return code, "", false, nil
@@ -99,6 +104,7 @@ func (r *reply) takeEnhanced() string {
 	if !isEnhanced(first) || first[0]-'0' != byte(r.code/100) {
 		return ""
 	}
+
 	for i, line := range r.lines {
 		if rest, ok := strings.CutPrefix(line, first); ok {
 			r.lines[i] = strings.TrimPrefix(rest, " ")
@@ -113,6 +119,7 @@ func isEnhanced(s string) bool {
 	if len(parts) != 3 || len(parts[0]) != 1 || !strings.Contains("245", parts[0]) {
 		return false
 	}
+
 	for _, p := range parts[1:] {
 		if len(p) < 1 || len(p) > 3 || strings.Trim(p, "0123456789") != "" {
 			return false
@@ -163,6 +170,7 @@ func printable(s string) string {
 	if len(s) > maxReplyText {
 		s = s[:maxReplyText]
 	}
+
 	return strings.Map(func(c rune) rune {
 		if c < ' ' || c == 0x7f {
 			return ' '

@@ -45,6 +45,7 @@ var errNobody = errors.New("the sender has no mailbox")
 func (rp *reporter) sendReports(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -66,6 +67,7 @@ func (rp *reporter) sendSomeReports(ctx context.Context) bool {
 		}
 		return false
 	}
+
 	sent, failed := false, false
 	for id, recipients := range pending {
 		for _, kind := range []storage.Notice{storage.NoticeFailed, storage.NoticeDelayed, storage.NoticeRelayed, storage.NoticeDelivered} {
@@ -99,6 +101,7 @@ func byReader(recipients []storage.QueueRecipient) (reports [][]storage.QueueRec
 		}
 		groups[key] = append(groups[key], r)
 	}
+
 	for _, group := range groups {
 		reports = slices.AppendSeq(reports, slices.Chunk(group, maxReported))
 	}
@@ -118,10 +121,12 @@ func (rp *reporter) readersOf(ctx context.Context, m storage.QueueMessage, kind 
 	if kind == storage.NoticeFailed && !mayBounce(m, r) { // and nobody can keep the message
 		return nil, nil
 	}
+
 	to, err := rp.cfg.ReturnTo(ctx, m.Sender)
 	if err != nil || kind != storage.NoticeFailed {
 		return []reportReader{{to, EndReported}}, err
 	}
+
 	postmaster, err := rp.postmaster(ctx, rp.cfg.Hostname, textutil.DomainOf(m.Sender))
 	return []reportReader{{to, EndReported}, {postmaster, EndPostmaster}}, err
 }
@@ -139,7 +144,8 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 	h := sha256.New()
 	fmt.Fprintf(h, "report %d %d", id, kind)
 	for i, r := range recipients {
-		ids[i], reports[i] = r.ID, storage.QueueReport{Recipient: r.ID, Notice: kind}
+		ids[i] = r.ID
+		reports[i] = storage.QueueReport{Recipient: r.ID, Notice: kind}
 		fmt.Fprintf(h, " %d", r.ID)
 	}
 
@@ -162,10 +168,12 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		if reader.address == "" {
 			continue
 		}
+
 		report, err := rp.compose(ctx, m, reader, kind, recipients)
 		if err != nil {
 			return err
 		}
+
 		err = rp.deliver(ctx, report, reader.address, actionOf(kind)+" "+m.TraceID, [32]byte(h.Sum(nil)), reports)
 		if err == nil {
 			rp.ended(kind, reader.end, len(recipients))
@@ -177,6 +185,7 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 		if !refusesReport(err) {
 			return err
 		}
+
 		rp.log.Warn("a report cannot be delivered", "to", reader.address, "about", m.TraceID, "error", err)
 	}
 	if _, err = rp.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err == nil {
@@ -218,12 +227,14 @@ func (rp *reporter) wordsFor(ctx context.Context, m storage.QueueMessage, about 
 	if m.Account != 0 {
 		tags[0] = rp.cfg.Language(ctx, m.Account)
 	}
+
 	header := about.header()
 	for _, name := range []string{"Content-Language", "Accept-Language"} {
 		value, _ := message.FindHeader(header, name)
 		first, _, _ := strings.Cut(value, ",")
 		tags = append(tags, first)
 	}
+
 	for _, tag := range tags {
 		if w := wordsIn(tag); w != nil {
 			return w

@@ -29,10 +29,12 @@ func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*
 	if err != nil {
 		return nil, err
 	}
+
 	o := &original{body: body}
 	if o.outgoing, err = newOutgoing(body); err == nil {
 		o.seen, err = message.Scan(io.NewSectionReader(body, o.skip, min(o.size(), maxReturned)))
 	}
+
 	if err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
@@ -47,9 +49,11 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 		return nil, err
 	}
 	defer about.body.Close()
+
 	if forPostmaster(recipients[0]) {
 		m.Return = storage.ReturnHeaders // the postmaster must not see the body
 	}
+
 	to := reader.address
 	utf8 := !textutil.IsASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !textutil.IsASCII(r.Address) })
 	until := m.Created.Add(rp.cfg.Limits.Expire)
@@ -58,18 +62,22 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 	out := rp.newMessage("postmaster@"+rp.cfg.Hostname, to, words.subject(), "auto-replied")
 	out.utf8 = utf8
 	thread(out, about.seen)
+
 	text := words.text()
 	if out.toPostmaster = reader.end == EndPostmaster; out.toPostmaster {
 		text = fmt.Sprintf(words.words.inPlaceOf, printable(m.Sender), m.TraceID) + "\n\n" + text
 	}
+
 	status := "message/delivery-status"
 	if utf8 {
 		status = "message/global-delivery-status"
 	}
+
 	returned, err := about.returned(m, kind)
 	if err != nil {
 		return nil, err
 	}
+
 	out.Body = compose.Report("delivery-status",
 		compose.Verbatim("text/plain; charset=utf-8", []byte(text)),
 		compose.Verbatim(status, rp.deliveryStatus(m, kind, recipients, until, utf8)),
@@ -86,6 +94,7 @@ func thread(out *ownMessage, about *message.Message) {
 	if len(own) != 1 {
 		return
 	}
+
 	out.InReplyTo = own[0]
 	ids := append(messageIDs(about.References), own[0])
 	if len(ids) > maxReferences {
@@ -125,6 +134,7 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 	if m.EnvelopeID != "" {
 		field("Original-Envelope-Id", decodeXtext(m.EnvelopeID))
 	}
+
 	field("Reporting-MTA", "dns; "+rp.cfg.Hostname)
 	field("Arrival-Date", m.Created.UTC().Format(time.RFC1123Z))
 	for _, r := range recipients {
@@ -132,12 +142,15 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 		if kindOf, original, ok := strings.Cut(r.Original, ";"); ok {
 			field("Original-Recipient", kindOf+";"+decodeXtext(original))
 		}
+
 		field("Final-Recipient", addressType(r.Address)+r.Address)
 		field("Action", actionOf(kind))
 		field("Status", statusOf(kind, r.Reply))
+
 		if host := remoteHost(r); host != "" {
 			field("Remote-MTA", "dns; "+host)
 		}
+
 		if r.Reply != "" {
 			response := strings.TrimPrefix(r.Reply, expired)
 			if !utf8 {
@@ -145,6 +158,7 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 			}
 			field("Diagnostic-Code", "smtp; "+response)
 		}
+
 		if !r.Attempted.IsZero() {
 			field("Last-Attempt-Date", r.Attempted.UTC().Format(time.RFC1123Z))
 		}
@@ -181,9 +195,11 @@ func statusOf(kind storage.Notice, response string) string {
 	case storage.NoticeDelayed:
 		class = "4"
 	}
+
 	if strings.HasPrefix(response, expired) {
 		return "4.4.7" // delivery time expired
 	}
+
 	fields := strings.Fields(response)
 	if len(fields) > 1 && isEnhanced(fields[1]) && fields[1][:1] == class {
 		return fields[1]
@@ -211,18 +227,22 @@ func decodeXtext(s string) string {
 // reduced to its header and text. Only the header is returned for RET=HDRS and in reports other
 // than failures.
 func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ compose.Part, err error) {
-	data, name := []byte(nil), "message/rfc822"
+	data := []byte(nil)
+	name := "message/rfc822"
 	switch {
 	case kind != storage.NoticeFailed || m.Return == storage.ReturnHeaders:
-		data, name = o.header(), "text/rfc822-headers"
+		data = o.header()
+		name = "text/rfc822-headers"
 	case o.size() <= maxReturned:
 		data, err = o.whole()
 	default:
 		data, err = o.textAlone()
 	}
+
 	if err != nil {
 		return compose.Part{}, err
 	}
+
 	if !textutil.IsASCII(string(headerOf(data))) { // RFC 6533 section 4
 		name = map[string]string{"message/rfc822": "message/global", "text/rfc822-headers": "message/global-headers"}[name]
 	}
@@ -236,6 +256,7 @@ func (o *original) whole() ([]byte, error) {
 	if err := o.writeTo(&b); err != nil {
 		return nil, err
 	}
+
 	data, err := message.ShortenLines(b.Bytes())
 	if err != nil || message.ShortLines(data) {
 		return data, err
@@ -260,6 +281,7 @@ func (o *original) textAlone() ([]byte, error) {
 			b.Write(f.Raw)
 		}
 	}
+
 	var decoded []byte
 	if text := o.firstText(); text != nil {
 		encoded := io.NewSectionReader(o.source, o.skip+text.BodyOffset, text.BodySize)
@@ -269,6 +291,7 @@ func (o *original) textAlone() ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	// The MIME fields of the text continue the header.
 	err := (&compose.Message{Body: compose.Text(string(decoded))}).Write(&b)
 	return b.Bytes(), err

@@ -61,6 +61,7 @@ func TestRepliesMeanWhatTheyMean(t *testing.T) {
 		response := reply{lines: []string{rest}}
 		fmt.Sscan(code, &response.code)
 		response.enhanced = response.takeEnhanced()
+
 		for _, others := range []bool{false, true} {
 			response.passing = response.passes(others)
 			got, want := final, c.alone
@@ -73,10 +74,12 @@ func TestRepliesMeanWhatTheyMean(t *testing.T) {
 			if others && got == later && response.tooMany(true) {
 				got = next
 			}
+
 			if got != want {
 				t.Errorf("%s: %q is %s, want %s (others accepted: %t)", c.who, c.reply, got, want, others)
 			}
 		}
+
 		if got := causeOf(c.reply); got != c.cause {
 			t.Errorf("%s: %q is explained as %d, want %d", c.who, c.reply, got, c.cause)
 		}
@@ -101,9 +104,11 @@ func TestReportIsForPeople(t *testing.T) {
 			return ""
 		}
 	})
+
 	f.start()
 	f.send(thought, nil, "full@example.net", "no@example.net")
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
+
 	report := f.inbox()[0]
 	for _, want := range []string{"In-Reply-To: <m3@example.org>\r\n", "References: <m1@example.org> <m2@example.org> <m3@example.org>\r\n",
 		"konnte an 2 Empfänger nicht zugestellt werden", "mx.example.net said: 552 5.2.2 over quota", "full@example.net:\r\nDas Postfach ist voll.", "no@example.net:\r\nDiese Adresse gibt es nicht.",
@@ -112,6 +117,7 @@ func TestReportIsForPeople(t *testing.T) {
 			t.Errorf("the report has no %q:\n%s", want, report)
 		}
 	}
+
 	subject, _, _ := strings.Cut(report[strings.Index(report, "Subject: ")+9:], "\r\n")
 	if got, err := new(mime.WordDecoder).DecodeHeader(subject); err != nil || got != "Nicht zugestellt: Grüße" {
 		t.Errorf("the subject is %q, %v", got, err)
@@ -146,6 +152,7 @@ func TestEveryRecipientEnds(t *testing.T) {
 			defer mu.Unlock()
 			ends[end] += n
 		}
+
 		c.ReturnTo = func(_ context.Context, sender string) (string, error) {
 			if strings.HasPrefix(sender, "SRS0=") {
 				return "stranger@example.net", nil
@@ -159,13 +166,18 @@ func TestEveryRecipientEnds(t *testing.T) {
 		{"gone@example.org", EndReported}, {"SRS0=x@example.org", EndReported}, {"", EndNullSender}}
 	for i := range 60 {
 		from := senders[seed.IntN(len(senders))]
-		to, notify, end := "yes", storage.Notify(0), EndSent
+		to := "yes"
+		notify := storage.Notify(0)
+		end := EndSent
+
 		if seed.IntN(2) == 0 {
 			to, end = "no", from.end
 			if seed.IntN(4) == 0 && from.address != "" {
-				notify, end = storage.NotifyNever, EndNotWanted
+				notify = storage.NotifyNever
+				end = EndNotWanted
 			}
 		}
+
 		want[end]++
 		if end == EndReported && from.address != f.alice.Address {
 			want[EndSent]++ // the report goes to another system
@@ -204,6 +216,7 @@ func TestReadersChangeNothing(t *testing.T) {
 	first := shared.Accounts[0].ID
 	got, _, err := f.queue().reports.readers(ctx, "both@example.org")
 	f.must(err)
+
 	if len(got) != 2 || shared.Accounts[0].ID != first {
 		t.Errorf("%d readers; what others read was sorted", len(got))
 	}

@@ -218,17 +218,21 @@ func (l *reportText) text() string {
 	} else {
 		fmt.Fprintf(&b, l.words.several[l.kind]+"\n", len(l.recipients))
 	}
+
 	fmt.Fprintf(&b, "\n    %s%s\n    %s%s\n",
 		l.words.subject, l.title(), l.words.sent, l.when(l.created))
 	l.explain(&b)
+
 	if end := l.words.ends[l.kind]; strings.Contains(end, "%s") {
 		fmt.Fprintf(&b, "\n"+end+"\n", l.when(l.until))
 	} else if end != "" {
 		b.WriteString("\n" + end + "\n")
 	}
+
 	if l.attached {
 		b.WriteString(l.words.attached + "\n")
 	}
+
 	fmt.Fprintf(&b, "\n-- \n%s (%s)\n", l.words.details, l.host)
 	for _, r := range l.recipients {
 		fmt.Fprintf(&b, "<%s>: %s\n", r.Address, cmp.Or(quoteReply(r), "-"))
@@ -244,6 +248,7 @@ func (l *reportText) explain(b *strings.Builder) {
 			of[text] = append(of[text], r.Address)
 		}
 	}
+
 	for _, text := range slices.Sorted(maps.Keys(of)) {
 		if len(l.recipients) > 1 {
 			b.WriteString("\n" + strings.Join(of[text], ",\n") + ":")

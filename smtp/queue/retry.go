@@ -60,6 +60,7 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 		if end := m.Created.Add(q.cfg.Limits.Expire); end.After(now) && next.After(end) {
 			next = end // one last attempt
 		}
+
 		result.Next = next.UnixMilli()
 		if age >= q.cfg.Limits.Delay && (r.Told|r.Notice)&storage.NoticeDelayed == 0 {
 			result.Notice = notice(m, r, storage.NotifyDelay, storage.NoticeDelayed)

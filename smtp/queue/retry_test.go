@@ -20,6 +20,7 @@ func (f *fixture) deferOne() (mend func()) {
 		l := f.list()
 		return len(l) == 1 && l[0].Attempts == 1 && l[0].State == storage.StateDue
 	})
+
 	id := f.list()[0].ID
 	return func() {
 		f.remote("192.0.2.1")
@@ -86,7 +87,8 @@ func TestRetryOfOperator(t *testing.T) {
 
 // TestRetryBeforeALease: so it is by a worker that began while the pause held.
 func TestRetryBeforeALease(t *testing.T) {
-	f, g := newFixture(t), newGate()
+	f := newFixture(t)
+	g := newGate()
 	f.start(func(c *Config) { c.Store = gatedLeases{c.Store, g} })
 	mend := f.deferOne()
 	g.armed.Store(true)
@@ -97,7 +99,8 @@ func TestRetryBeforeALease(t *testing.T) {
 
 // TestRetryDuringAnAttempt: an attempt that began before the retry does not pause what follows.
 func TestRetryDuringAnAttempt(t *testing.T) {
-	f, g := newFixture(t), newGate()
+	f := newFixture(t)
+	g := newGate()
 	f.start(func(c *Config) {
 		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 			if g.pass() {
@@ -106,6 +109,7 @@ func TestRetryDuringAnAttempt(t *testing.T) {
 			return f.dial(ctx, network, address)
 		}
 	})
+
 	mend := f.deferOne()
 	g.armed.Store(true)
 	f.clock.advance(limits().DestinationPause + time.Second)

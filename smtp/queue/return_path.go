@@ -19,10 +19,12 @@ func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage) (string,
 	if !m.OwnReturnPath {
 		return m.Sender, nil
 	}
+
 	sender, err := q.cfg.Store.Resolve(ctx, m.Sender)
 	if err != nil {
 		return "", err
 	}
+
 	for delimiter := range strings.SplitSeq(delimiters, "") {
 		// Without the trace, all messages of a sender share a cached answer.
 		to, err := q.cfg.Store.Resolve(ctx, bounce.ReturnPath(m.Sender, delimiter, ""))

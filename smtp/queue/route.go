@@ -79,6 +79,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (
 	if relay == nil && strings.HasPrefix(domain, "[") {
 		return q.literalRoute(r)
 	}
+
 	here, err := q.cfg.Store.Resolve(ctx, "postmaster@"+domain)
 	if err != nil {
 		return nil, refuse(451, "4.3.0", "look up %s: %v", domain, err)
@@ -90,6 +91,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (
 	if relay != nil {
 		return q.relayRoute(r, relay)
 	}
+
 	records, err := q.cfg.Resolver.LookupMX(ctx, domain)
 	switch {
 	case dnserr.IsNotFound(err):
@@ -97,14 +99,17 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (
 	case err != nil:
 		return nil, refuse(451, "4.4.3", "look up MX %s: %v", domain, err)
 	}
+
 	if len(records) == 1 && strings.Trim(records[0].Host, ".") == "" { // RFC 7505
 		return nil, refuse(556, "5.1.10", "%s takes no mail (null MX)", domain)
 	}
+
 	for _, record := range records {
 		if name := strings.ToLower(strings.TrimSuffix(record.Host, ".")); name != "" {
 			r.hosts = append(r.hosts, &host{name: name, port: q.cfg.Port, pref: record.Pref})
 		}
 	}
+
 	if refusal := q.order(r); refusal != nil {
 		return nil, refusal
 	}
@@ -128,10 +133,12 @@ func (q *Queue) literalRoute(r *route) (*route, *reply) {
 	if rest, ok := textutil.CutPrefixFold(text, "ipv6:"); ok {
 		text = rest
 	}
+
 	addr, err := netip.ParseAddr(text)
 	if err != nil || addr.Zone() != "" {
 		return nil, refuse(550, "5.1.2", "%s is not a valid address literal", r.domain)
 	}
+
 	r.hosts = []*host{{name: addr.Unmap().String(), port: q.cfg.Port, literal: addr.Unmap()}}
 	return r, nil
 }
@@ -147,6 +154,7 @@ func (q *Queue) order(r *route) *reply {
 		}
 		return boolCompare(q.memory.suspect(a.name, now), q.memory.suspect(b.name, now))
 	})
+
 	for i, h := range r.hosts {
 		if strings.EqualFold(h.name, q.cfg.Hostname) {
 			// This server is an MX itself, so only more preferred hosts may be used.
@@ -154,9 +162,11 @@ func (q *Queue) order(r *route) *reply {
 			break
 		}
 	}
+
 	if len(r.hosts) == 0 {
 		return refuse(554, "5.4.6", "mail for %s loops back to us", r.domain)
 	}
+
 	r.hosts = r.hosts[:min(len(r.hosts), maxHosts)]
 	return nil
 }
@@ -179,9 +189,11 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 		found, err = q.cfg.Resolver.LookupNetIP(ctx, "ip", h.name)
 		if err != nil && r.relay != nil {
 			if listed, _ := hostsFile.LookupNetIP(ctx, "ip", h.name); len(listed) > 0 {
-				found, err = listed, nil
+				found = listed
+				err = nil
 			}
 		}
+
 		switch {
 		case dnserr.IsNotFound(err):
 			return nil, refuse(550, "5.1.2", "%s has no address", h.name)
@@ -189,6 +201,7 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 			return nil, refuse(451, "4.4.3", "look up %s: %v", h.name, err)
 		}
 	}
+
 	var usable []netip.AddrPort
 	refusal := refuse(550, "5.1.2", "%s has no address", h.name)
 	for _, a := range interleave(found) {
@@ -202,9 +215,11 @@ func (q *Queue) addresses(ctx context.Context, r *route, h *host) ([]netip.AddrP
 			usable = append(usable, ap)
 		}
 	}
+
 	if len(usable) == 0 {
 		return nil, refusal
 	}
+
 	if r.relay == nil {
 		usable = q.omitRefusedIPv6(ctx, usable)
 	}
@@ -233,6 +248,7 @@ func interleave(all []netip.Addr) []netip.Addr {
 			six = append(six, a)
 		}
 	}
+
 	for i := range max(len(six), len(four)) {
 		if i < len(six) {
 			out = append(out, six[i])
@@ -255,11 +271,13 @@ const headStart = 250 * time.Millisecond
 func (q *Queue) dial(ctx context.Context, addresses []netip.AddrPort) (_ net.Conn, answered netip.AddrPort, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, q.cfg.Limits.Connect)
 	defer cancel()
+
 	type dialled struct {
 		conn    net.Conn
 		address netip.AddrPort
 		err     error
 	}
+
 	results := make(chan dialled)
 	begin := func(a netip.AddrPort) {
 		conn, err := q.cfg.Dial(ctx, "tcp", a.String())
@@ -271,10 +289,12 @@ func (q *Queue) dial(ctx context.Context, addresses []netip.AddrPort) (_ net.Con
 			}
 		}
 	}
+
 	var failed error
 	running, next := 0, 0
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for next < len(addresses) || running > 0 {
 		select {
 		case <-timer.C:

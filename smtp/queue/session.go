@@ -78,7 +78,8 @@ func (q *Queue) session(ctx context.Context, r *route, h *host, addresses []neti
 	}
 	// The connection may outlive the worker, so it uses the queue's context.
 	c := newClient(q.life, conn, &q.cfg.Limits, q.cfg.Hostname, h.name, remote)
-	c.server, c.address = h, address
+	c.server = h
+	c.address = address
 
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	err = q.prepare(ctx, c, r)

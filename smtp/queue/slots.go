@@ -42,15 +42,18 @@ func (s *slots) workersOf(domain string) int {
 func (s *slots) take(domain string, suspect, proven bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	n := s.domains[domain]
 	switch {
 	case s.total >= s.limits.Workers, n >= s.limits.PerDestination, n > 0 && !proven, s.starting[domain] > 0,
 		suspect && s.suspects >= max(1, s.limits.Workers/2):
 		return false
 	}
+
 	s.total++
 	s.domains[domain]++
 	s.starting[domain]++
+
 	if suspect {
 		s.suspects++
 	}
@@ -67,6 +70,7 @@ func (s *slots) started(domain string) {
 func (s *slots) release(domain string, suspect bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.total--
 	decrement(s.domains, domain)
 	if suspect {
@@ -78,9 +82,11 @@ func (s *slots) release(domain string, suspect bool) {
 func (s *slots) takeHop(name string, limit int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.hops[name] >= limit {
 		return false
 	}
+
 	s.hops[name]++
 	return true
 }

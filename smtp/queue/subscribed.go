@@ -24,6 +24,7 @@ func (q *Queue) address(ctx context.Context, o *outgoing, member string) (*outgo
 	if err != nil {
 		return nil, err
 	}
+
 	fields, err := q.cfg.LeaveFields(ctx, header, member)
 	if err != nil {
 		return nil, err
@@ -59,10 +60,12 @@ func (a *addressed) ReadAt(p []byte, off int64) (int, error) {
 	if off >= front {
 		return a.outgoing.ReadAt(p, a.skip+off-front)
 	}
+
 	n := copy(p, a.fields[off:])
 	if n == len(p) {
 		return n, nil
 	}
+
 	more, err := a.outgoing.ReadAt(p[n:], a.skip)
 	return n + more, err
 }
@@ -77,6 +80,7 @@ func (a *addressed) WriteRange(w io.Writer, off, n int64) error {
 		}
 		off, n = off+int64(len(fields)), n-int64(len(fields))
 	}
+
 	if n == 0 {
 		return nil
 	}

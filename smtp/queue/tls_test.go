@@ -29,6 +29,7 @@ func TestWhatTLSMustProve(t *testing.T) {
 	good, pool := newCertificate(t, "mx.example.net", "mta-sts.example.net")
 	other, _ := newCertificate(t, "mx.example.net")
 	wrongName, _ := newCertificate(t, "other.example.net")
+
 	for name, c := range map[string]struct {
 		cert       *tls.Certificate // of the server; nil: it has no TLS
 		tlsa       []TLSA
@@ -73,12 +74,14 @@ func TestWhatTLSMustProve(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t)
 			f.zone.host("example.net", "192.0.2.1")
+
 			if c.behindDANE {
 				f.zone.mx["example.net"] = append(f.zone.mx["example.net"], &net.MX{Host: "first.example.net"})
 				f.zone.a["first.example.net"] = []netip.Addr{netip.MustParseAddr("192.0.2.99")}
 				f.zone.tlsa["_25._tcp.first.example.net"] = []TLSA{{3, 1, 1, sumOf(other)}}
 				f.zone.secure["first.example.net"], f.zone.secure["_25._tcp.first.example.net"] = true, true
 			}
+
 			if c.signed {
 				for _, n := range []string{"example.net", "mx.example.net", "_25._tcp.mx.example.net"} {
 					f.zone.secure[n] = true
@@ -87,15 +90,18 @@ func TestWhatTLSMustProve(t *testing.T) {
 			if c.tlsa != nil {
 				f.zone.tlsa["_25._tcp.mx.example.net"] = c.tlsa
 			}
+
 			f.zone.fail[c.fail] = true
 			if c.sts != "" {
 				f.policyServer(good, c.sts, c.stsMX)
 			}
+
 			r := f.remote("192.0.2.1", func(r *remote) {
 				if c.cert != nil {
 					r.tls = &tls.Config{Certificates: []tls.Certificate{*c.cert}}
 				}
 			})
+
 			cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial,
 				RootCAs: pool, HTTPSPort: 443}
 			q := New(cfg)
@@ -103,6 +109,7 @@ func TestWhatTLSMustProve(t *testing.T) {
 			ended := make(chan struct{})
 			go func() { q.Run(ctx); close(ended) }()
 			f.send(sample, nil, "bob@example.net")
+
 			if c.sent {
 				f.drained()
 				if got := r.got(); len(got) != 1 || got[0].tls != c.tls {
@@ -114,8 +121,10 @@ func TestWhatTLSMustProve(t *testing.T) {
 					t.Errorf("got %+v", got)
 				}
 			}
+
 			cancel()
 			<-ended
+
 			counts := q.tls.take()
 			if c.result != "" && !slices.ContainsFunc(counts, func(n storage.TLSCount) bool { return n.Result == string(c.result) }) {
 				t.Errorf("no %s was counted: %+v", c.result, counts)
@@ -135,6 +144,7 @@ func (f *fixture) policyServer(cert tls.Certificate, mode, mx string) {
 			http.NotFound(w, r)
 			return
 		}
+
 		w.Header().Set("Content-Type", "text/plain")
 		text := "version: STSv1\nmode: " + mode + "\nmax_age: 86400\n"
 		if mx != "" {
@@ -142,6 +152,7 @@ func (f *fixture) policyServer(cert tls.Certificate, mode, mx string) {
 		}
 		w.Write([]byte(text))
 	}))
+
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{cert}}
 	server.StartTLS()
 	f.t.Cleanup(server.Close)
@@ -167,10 +178,12 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 	ended := make(chan struct{})
 	go func() { q.Run(running); close(ended) }()
 	defer func() { cancel(); <-ended }()
+
 	f.wait("the report arrives", func() bool { return len(r.got()) == 1 })
 	if got := r.got()[0]; got.tls || !strings.Contains(got.data, "TLS-Required: No\r\n") {
 		t.Errorf("got %+v", got)
 	}
+
 	f.drained()
 	if counts := q.tls.take(); len(counts) != 0 {
 		t.Errorf("the session of the report is reported: %+v", counts)
@@ -179,8 +192,10 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 
 // TestReportedTLSA: the records that a host was held to, as zone files have them.
 func TestReportedTLSA(t *testing.T) {
-	one, two := TLSA{3, 1, 1, []byte{0xab, 0xcd}}, TLSA{2, 0, 0, make([]byte, 2000)}
+	one := TLSA{3, 1, 1, []byte{0xab, 0xcd}}
+	two := TLSA{2, 0, 0, make([]byte, 2000)}
 	r := &route{domain: "example.net", hosts: []*host{{tlsa: []TLSA{one, two}}, {tlsa: []TLSA{one}}}}
+
 	report := newTLSReport("mail.example.org", "example.net", 20000, []storage.TLSCount{{PolicyType: policyTLSA, Domain: "example.net", Policy: daneReported(r).text, Count: 1}})
 	if got := report.Policies[0].Policy.Strings; !slices.Equal(got, []string{"2 0 0 " + strings.Repeat("00", 64), "3 1 1 abcd"}) {
 		t.Errorf("%q", got)
@@ -193,27 +208,33 @@ func TestPolicyIsKept(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 	f.policyServer(good, "enforce", "mx.example.net")
+
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now, Dial: f.dial, RootCAs: pool})
 	mode := func() string {
 		p, err := q.policyOf(context.Background(), "example.net")
 		f.must(err)
 		return p.mode
 	}
+
 	if mode() != "enforce" {
 		t.Fatal("no policy")
 	}
+
 	delete(f.listeners, "192.0.2.80")
 	if mode() != "enforce" {
 		t.Fatal("the policy is not kept")
 	}
+
 	f.zone.txt["_mta-sts.example.net"] = []string{"v=STSv1; id=2;"} // a new one, which cannot be fetched
 	if mode() != "enforce" {
 		t.Fatal("the old policy went with a new id")
 	}
+
 	delete(f.zone.txt, "_mta-sts.example.net")
 	if mode() != "enforce" {
 		t.Fatal("the old policy went with its record")
 	}
+
 	f.clock.advance(25 * time.Hour)
 	if mode() != "" {
 		t.Fatal("the policy outlives its max_age")
@@ -237,6 +258,7 @@ func TestParseSTSPolicy(t *testing.T) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
+
 	p := stsPolicy{mx: []string{"*.example.net", "mx.example.org"}}
 	for host, want := range map[string]bool{"mx.example.net": true, "a.b.example.net": false, "example.net": false, "mx.example.org": true, "x.example.org": false} {
 		if p.allows(host) != want {
@@ -257,6 +279,7 @@ func TestRoutes(t *testing.T) {
 	z.mx["us.example"] = []*net.MX{{Host: "mail.example.org.", Pref: 10}}
 	z.fail["broken.example"] = true
 	f.must(f.SetRoute(context.Background(), storage.QueueRoute{Domain: "relayed.example", Host: "10.0.0.1", Port: 2525, TLS: "none"}))
+
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: z, Limits: limits()})
 	for domain, want := range map[string]string{
 		"one.example": "mx.one.example", "bare.example": "bare.example", "null.example": "556 5.1.10", "pref.example": "a b c",
@@ -274,6 +297,7 @@ func TestRoutes(t *testing.T) {
 			}
 			got = strings.Join(names, " ")
 		}
+
 		if got != want && !(refusal != nil && want != "" && strings.HasPrefix(got, want)) {
 			t.Errorf("%s: %q, want %q", domain, got, want)
 		}
@@ -285,7 +309,9 @@ func TestAddressesFromTheDNS(t *testing.T) {
 	f := newFixture(t)
 	self := netip.MustParseAddrPort("203.0.113.9:25")
 	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Self: func(a netip.AddrPort) bool { return a == self }}
-	public, private := New(cfg), New(func() Config { c := cfg; c.AllowPrivate = true; return c }())
+
+	public := New(cfg)
+	private := New(func() Config { c := cfg; c.AllowPrivate = true; return c }())
 	for address, want := range map[string]bool{
 		"8.8.8.8": true, "2606:4700::1": true, "127.0.0.1": false, "10.1.2.3": false, "192.168.0.1": false, "169.254.1.1": false, "100.64.0.1": false,
 		"0.0.0.0": false, "224.0.0.1": false, "::1": false, "fe80::1": false, "fd00::1": false, "::ffff:127.0.0.1": false, "64:ff9b::7f00:1": false, "2002:7f00:1::": false,
@@ -299,6 +325,7 @@ func TestAddressesFromTheDNS(t *testing.T) {
 			t.Errorf("%s is refused although the setting permits it", address)
 		}
 	}
+
 	f.zone.a["host.example"] = []netip.Addr{self.Addr()}
 	if _, refusal := private.addresses(context.Background(), &route{}, &host{name: "host.example", port: 25}); refusal == nil || refusal.enhanced != "5.4.6" {
 		t.Errorf("a loop is not seen: %v", refusal)
@@ -311,19 +338,24 @@ func TestSmarthost(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
 	f.zone.a["smart.example"] = []netip.Addr{netip.MustParseAddr("10.9.9.9")}
+
 	r := f.remote("10.9.9.9", func(r *remote) {
 		r.tls = &tls.Config{Certificates: []tls.Certificate{good}}
 		r.takeLogins("LOGIN PLAIN")
 	})
+
 	f.must(f.SetRoute(ctx, storage.QueueRoute{Domain: "*", Host: "smart.example", Port: 587, TLS: "verify", User: "us", Password: "secret"}))
 	routes, err := f.Routes(ctx)
 	f.must(err)
+
 	if len(routes) != 1 || routes[0].Password != "" {
 		t.Fatalf("the password is listed: %+v", routes)
 	}
+
 	f.start(func(c *Config) { c.RootCAs = pool })
 	f.send(sample, nil, "bob@anywhere.example")
 	f.drained()
+
 	response := r.logins()
 	if len(r.got()) != 1 || !r.got()[0].tls || len(response) != 1 || response[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
 		t.Fatalf("got %+v, said %q", r.got(), response)
@@ -331,6 +363,7 @@ func TestSmarthost(t *testing.T) {
 	if err := f.SetRoute(ctx, storage.QueueRoute{Domain: "*", Host: "x", Port: 25, TLS: "none", User: "us", Password: "secret"}); err == nil {
 		t.Error("a password is to be sent in clear")
 	}
+
 	f.must(f.RemoveRoute(ctx, "*", false))
 	if err := f.RemoveRoute(ctx, "*", false); storage.KindOf(err) != storage.KindNotFound {
 		t.Errorf("removed twice: %v", err)
@@ -342,35 +375,43 @@ func TestTLSReport(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
 	f.zone.txt["_smtp._tls.example.net"] = []string{"v=TLSRPTv1; rua=mailto:alice@example.org"}
+
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
 	p := policy{"example.net", policySTS, "version: STSv1\nmode: enforce\nmx: mx.example.net"}
 	for range 3 {
 		q.tls.count(p, "", "mx.example.net", "192.0.2.1")
 	}
+
 	q.tls.count(p, resultExpired, "mx.example.net", "192.0.2.1")
 	q.tls.count(policy{domain: "silent.example", kind: policyNone}, "", "mx.silent.example", "192.0.2.2")
 	f.must(f.CountTLS(ctx, q.tls.take()))
 	today := dayOf(f.clock.Now())
 	q.reports.sendTLSReports(ctx, today)
+
 	if len(f.inbox()) != 0 {
 		t.Fatal("a day is reported before it is over")
 	}
+
 	q.reports.sendTLSReports(ctx, today+1)
 	box := f.inbox()
 	if len(box) != 1 {
 		t.Fatalf("%d reports", len(box))
 	}
+
 	for _, want := range []string{"TLS-Report-Domain: example.net", "application/tlsrpt+gzip", "report-type=tlsrpt", "Report-ID: <"} {
 		if !strings.Contains(strings.ReplaceAll(box[0], "\r\n ", " "), want) {
 			t.Errorf("no %q in\n%s", want, box[0])
 		}
 	}
+
 	if left, err := f.TLSDomains(ctx, today+1, 10); err != nil || len(left) != 0 {
 		t.Errorf("left: %v, %v", left, err)
 	}
+
 	report := newTLSReport("mail.example.org", "example.net", today, []storage.TLSCount{
 		{Day: today, Domain: "example.net", PolicyType: policySTS, Policy: p.text, Count: 3},
 		{Day: today, Domain: "example.net", PolicyType: policySTS, Policy: p.text, Result: "certificate-expired", Host: "mx.example.net", Count: 1}})
+
 	if len(report.Policies) != 1 || report.Policies[0].Summary != (tlsSummary{3, 1}) || !slices.Equal(report.Policies[0].Policy.MX, []string{"mx.example.net"}) {
 		t.Errorf("%+v", report.Policies[0])
 	}

@@ -58,14 +58,17 @@ func (rp *reporter) sendTLSReports(ctx context.Context, today int64) {
 		rp.log.Warn("cannot read TLS results", "error", err)
 		return
 	}
+
 	for _, domain := range domains {
 		if err := rp.reportDomain(ctx, today, domain); err != nil && ctx.Err() == nil {
 			rp.log.Info("cannot send TLS report; will retry", "domain", domain, "error", err)
 		}
 	}
+
 	if rp.cfg.Held(work.Destructive) {
 		return
 	}
+
 	if err := rp.cfg.Store.ForgetTLS(ctx, today-keepTLSDays, ""); err != nil {
 		rp.log.Warn("cannot delete old TLS results", "error", err)
 	}
@@ -77,11 +80,13 @@ func (rp *reporter) reportDomain(ctx context.Context, today int64, domain string
 	if err != nil {
 		return err
 	}
+
 	if len(targets) > 0 {
 		counts, err := rp.cfg.Store.TLSCounts(ctx, today, domain)
 		if err != nil {
 			return err
 		}
+
 		for day := range byDay(counts) {
 			of := slices.DeleteFunc(slices.Clone(counts), func(c storage.TLSCount) bool { return c.Day != day })
 			if err := rp.sendTLSReport(ctx, newTLSReport(rp.cfg.Hostname, domain, day, of), targets, day); err != nil {
@@ -89,6 +94,7 @@ func (rp *reporter) reportDomain(ctx context.Context, today int64, domain string
 			}
 		}
 	}
+
 	return rp.cfg.Store.ForgetTLS(ctx, today, domain)
 }
 
@@ -109,10 +115,12 @@ func (rp *reporter) reportTargets(ctx context.Context, domain string) ([]*url.UR
 	if err != nil {
 		return nil, err
 	}
+
 	records = slices.DeleteFunc(records, func(s string) bool { return !strings.HasPrefix(s, "v=TLSRPTv1") })
 	if len(records) != 1 {
 		return nil, nil
 	}
+
 	var targets []*url.URL
 	for text := range strings.SplitSeq(tagValue(records[0], "rua"), ",") {
 		u, err := url.Parse(strings.TrimSpace(text))
@@ -177,10 +185,12 @@ func newTLSReport(hostname, domain string, day int64, counts []storage.TLSCount)
 			entries[key] = e
 			r.Policies = append(r.Policies, e)
 		}
+
 		if c.Result == "" {
 			e.Summary.Good += c.Count
 			continue
 		}
+
 		e.Summary.Bad += c.Count
 		e.Failures = append(e.Failures, tlsDetail{c.Result, c.Host, c.Address, c.Count})
 	}
@@ -206,6 +216,7 @@ func (rp *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*
 	if err != nil {
 		return err
 	}
+
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	if _, err := w.Write(plain); err != nil {
@@ -214,6 +225,7 @@ func (rp *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*
 	if err := w.Close(); err != nil {
 		return err
 	}
+
 	var failed error
 	done := 0
 	for _, u := range targets {
@@ -222,12 +234,14 @@ func (rp *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*
 		} else {
 			err = rp.mailReport(ctx, r, u, packed.Bytes(), day)
 		}
+
 		if err != nil {
 			failed = err
 			continue
 		}
 		done++
 	}
+
 	if done > 0 {
 		return nil
 	}
@@ -242,8 +256,10 @@ func (rp *reporter) postReport(ctx context.Context, u *url.URL, packed []byte) e
 	if !errors.As(err, &unverified) {
 		return err
 	}
+
 	client := rp.queue.newHTTP()
 	defer client.CloseIdleConnections()
+
 	client.Transport.(*http.Transport).TLSClientConfig.InsecureSkipVerify = true
 	return postTo(ctx, client, u, packed)
 }
@@ -253,12 +269,14 @@ func postTo(ctx context.Context, client *http.Client, u *url.URL, packed []byte)
 	if err != nil {
 		return err
 	}
+
 	request.Header.Set("Content-Type", "application/tlsrpt+gzip")
 	response, err := client.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("%s: %s", u.Redacted(), response.Status)
 	}
@@ -272,14 +290,17 @@ func (rp *reporter) mailReport(ctx context.Context, r *tlsReport, u *url.URL, pa
 	if err != nil || !strings.Contains(to, "@") || strings.ContainsAny(to, "\r\n<>\x00 ") {
 		return fmt.Errorf("%s is not a mail address", u.Redacted())
 	}
+
 	subject := "Report Domain: " + r.domain + " Submitter: " + rp.cfg.Hostname + " Report-ID: <" + r.ID + ">"
 	m := rp.newMessage(r.Contact, to, subject, "auto-generated")
 	m.noTLS = true // RFC 8460 section 5.3.1: the failure that is reported must not block the report
+
 	m.Fields = []compose.Field{
 		{Name: "TLS-Required", Value: "No"}, // the same for a relay (RFC 8689 section 5)
 		{Name: "TLS-Report-Domain", Value: r.domain},
 		{Name: "TLS-Report-Submitter", Value: rp.cfg.Hostname},
 	}
+
 	name := fmt.Sprintf("%s!%s!%d!%d.json.gz", rp.cfg.Hostname, r.domain, r.Range.Start.Unix(), r.Range.End.Unix())
 	m.Body = compose.Report("tlsrpt",
 		compose.Text("This is a report of TLS sessions with the mail servers of "+r.domain+" (RFC 8460)."),

@@ -39,6 +39,7 @@ func ReadTLSReport(r io.Reader) (storage.TLSReport, error) {
 	if len(data) > MaxTLSReportBytes {
 		return storage.TLSReport{}, errTLSReportLarge
 	}
+
 	if bytes.HasPrefix(data, []byte("\x1f\x8b")) {
 		unpacked, err := gzip.NewReader(bytes.NewReader(data))
 		if err != nil {
@@ -51,9 +52,11 @@ func ReadTLSReport(r io.Reader) (storage.TLSReport, error) {
 			return storage.TLSReport{}, errTLSReportLarge
 		}
 	}
+
 	if !bytes.HasPrefix(bytes.TrimLeft(data, " \t\r\n\ufeff"), []byte("{")) {
 		return storage.TLSReport{}, errTLSReportNone
 	}
+
 	var in readReport
 	if err := json.Unmarshal(bytes.TrimLeft(data, "\ufeff"), &in); err != nil {
 		return storage.TLSReport{}, fmt.Errorf("TLS report: %w", err)
@@ -115,10 +118,12 @@ func (l *boundedList[T, B]) UnmarshalJSON(data []byte) error {
 	if string(data) == "null" {
 		return nil
 	}
+
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	if start, err := decoder.Token(); err != nil || start != json.Delim('[') {
 		return cmp.Or(err, errors.New("not a list"))
 	}
+
 	var most B
 	for decoder.More() && len(*l) < most.most() {
 		var element T
@@ -139,6 +144,7 @@ func (in *readReport) report() (storage.TLSReport, error) {
 		policy := storage.TLSReportPolicy{Type: cleaned(p.Policy.Type), Domain: domainOf(p.Policy.Domain), Good: max(0, p.Summary.Good), Bad: max(0, p.Summary.Bad)}
 		out.Domain = cmp.Or(out.Domain, policy.Domain)
 		slices.SortStableFunc(p.Failures, func(a, b readFailure) int { return cmp.Compare(b.Count, a.Count) })
+
 		for _, f := range p.Failures[:min(left, len(p.Failures))] {
 			policy.Failures = append(policy.Failures, storage.TLSReportFailure{Result: cleaned(f.Result), Sender: cleanedAddress(f.Sender), Host: domainOf(f.Host),
 				Address: cleanedAddress(f.Address), Reason: cleaned(f.Reason), Count: max(0, f.Count)})
@@ -146,6 +152,7 @@ func (in *readReport) report() (storage.TLSReport, error) {
 		}
 		out.Policies = append(out.Policies, policy)
 	}
+
 	switch {
 	case out.Domain == "" || out.Organization == "" || out.ReportID == "":
 		return out, errors.New("TLS report: organization-name, report-id or policy-domain is missing")

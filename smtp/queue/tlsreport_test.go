@@ -47,6 +47,7 @@ func TestReadTLSReport(t *testing.T) {
 			t.Errorf("%s: %v\n%s\n%s", name, err, got, want)
 		}
 	}
+
 	ours, err := json.Marshal(newTLSReport("mail.example.org", "example.net", 20000, []storage.TLSCount{
 		{PolicyType: policySTS, Domain: "example.net", Policy: "version: STSv1\nmx: a", Count: 2}, {PolicyType: policySTS, Domain: "example.net", Policy: "version: STSv1\nmx: a", Result: "certificate-expired", Count: 1}}))
 	if err != nil {
@@ -77,12 +78,15 @@ func TestHostileTLSReports(t *testing.T) {
 			t.Errorf("%s: %+v", name, r)
 		}
 	}
+
 	policy := others[strings.Index(others, `{"policy"`) : len(others)-2]
 	many := others[:at] + `"policies":[` + strings.Repeat(policy+",", 500) + strings.Repeat("{},", 100_000) + "{}]}"
+
 	r, err := ReadTLSReport(bytes.NewReader(gzipped(many)))
 	if err != nil || len(r.Policies) != storage.MaxTLSReportPolicies {
 		t.Errorf("many policies: %d, %v", len(r.Policies), err)
 	}
+
 	failures := strings.Replace(others, `"failure-details":[`, `"failure-details":[`+strings.Repeat(`{"failed-session-count":1},`, 100_000), 1)
 	if r, err := ReadTLSReport(strings.NewReader(failures)); err != nil || len(r.Policies[0].Failures) != storage.MaxTLSReportFailures {
 		t.Errorf("many failures: %v", err)
@@ -116,13 +120,16 @@ func TestTLSReportIsPosted(t *testing.T) {
 		w.WriteHeader(answer)
 	}))
 	defer server.Close()
+
 	f := newFixture(t)
 	ctx := context.Background()
 	u, err := url.Parse(server.URL)
 	f.must(err)
+
 	f.mu.Lock()
 	f.listeners["192.0.2.7"] = u.Host
 	f.mu.Unlock()
+
 	f.zone.a["example.com"] = []netip.Addr{netip.MustParseAddr("192.0.2.7")} // httptest's certificate is for this name
 	f.zone.txt["_smtp._tls.example.net"] = []string{"v=TLSRPTv1; rua=https://example.com/v1/tlsrpt"}
 	pool := server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
@@ -132,12 +139,15 @@ func TestTLSReportIsPosted(t *testing.T) {
 	q.reports.cfg.Held = func(e work.Effect) bool { return e == work.Destructive }
 	q.reports.sendTLSReports(ctx, tomorrow+700) // a doubtful clock drops no unreported count
 	answer = http.StatusCreated
+
 	for range 2 {
 		q.reports.sendTLSReports(ctx, tomorrow)
 	}
+
 	if len(posted) != 2 {
 		t.Fatalf("posted %d times: once in vain, once for good", len(posted))
 	}
+
 	r, err := ReadTLSReport(bytes.NewReader(posted[1]))
 	if err != nil || r.Domain != "example.net" || r.Policies[0].Good != 3 || r.End-r.Begin != int64(24*time.Hour/time.Second)-1 {
 		t.Fatalf("%+v, %v", r, err)
@@ -156,14 +166,17 @@ func TestReportsAreSigned(t *testing.T) {
 			return ""
 		}
 	})
+
 	sign := func(c *Config) {
 		c.Sign = func(_ context.Context, domain string, message []byte) (string, error) {
 			return fmt.Sprintf("DKIM-Signature: of %d octets for %s\r\n", len(message), domain), nil
 		}
 	}
+
 	f.start(sign)
 	f.send(sample, nil, "bob@example.net")
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
+
 	if got := f.inbox()[0]; !strings.HasPrefix(got, fmt.Sprintf("DKIM-Signature: of %d octets for mail.example.org\r\nFrom: \"Mail Delivery System\"", len(got)-strings.Index(got, "From:"))) {
 		t.Errorf("the report is not signed:\n%s", got)
 	}

@@ -42,6 +42,7 @@ func daneReported(r *route) policy {
 			lines = append(lines, t.String())
 		}
 	}
+
 	slices.Sort(lines)
 	lines = slices.Compact(lines)
 	return policy{r.domain, policyTLSA, strings.Join(lines[:min(len(lines), maxPolicyTLSA)], "\n")}
@@ -74,9 +75,11 @@ func (c *tlsCounts) count(p policy, result tlsResult, host, address string) {
 	if p.domain == "" {
 		return
 	}
+
 	key := storage.TLSCount{Day: dayOf(c.now()), Domain: p.domain, PolicyType: p.kind, Policy: p.text, Result: string(result), Host: host, Address: address}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if _, known := c.counts[key]; known || len(c.counts) < maxTLSKinds {
 		c.counts[key]++
 	}
@@ -86,11 +89,13 @@ func (c *tlsCounts) count(p policy, result tlsResult, host, address string) {
 func (c *tlsCounts) take() []storage.TLSCount {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	all := make([]storage.TLSCount, 0, len(c.counts))
 	for key, n := range c.counts {
 		key.Count = n
 		all = append(all, key)
 	}
+
 	clear(c.counts)
 	return all
 }

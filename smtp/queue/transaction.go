@@ -52,6 +52,7 @@ func (c *client) send(t *transaction) error {
 		t.answerAll(*refusal)
 		return nil
 	}
+
 	c.messages++
 	err := c.transact(t)
 	if err != nil {
@@ -63,6 +64,7 @@ func (c *client) send(t *transaction) error {
 		if !failed.temporary() {
 			failed = localReply(451, "4.5.0", "unexpected reply: %s", failed)
 		}
+
 		t.answerRest(failed)
 	}
 	return err
@@ -75,6 +77,7 @@ func (c *client) unfit(t *transaction) *reply {
 		r := localReply(code, enhanced, format, args...)
 		return &r
 	}
+
 	switch {
 	case c.ext.size > 0 && t.body.size() > c.ext.size: // RFC 1870 section 6.2
 		return refuse(552, "5.3.4", "the message has %d bytes, but %s accepts at most %d", t.body.size(), c.host, c.ext.size)
@@ -98,6 +101,7 @@ func (t *transaction) needsUTF8() bool {
 	if !textutil.IsASCII(asciiDomain(t.message.Sender)) || t.body.hasInternationalAddress() {
 		return true
 	}
+
 	for _, r := range t.recipients {
 		if !textutil.IsASCII(asciiDomain(r.Address)) {
 			return true
@@ -127,19 +131,23 @@ func (c *client) transact(t *transaction) error {
 	if err != nil || accepted == 0 {
 		return err
 	}
+
 	var final reply
 	if c.ext.chunking {
 		final, err = c.chunks(t)
 	} else {
 		final, err = c.data(t)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	if c.ext.chunking && (final.code == 500 || final.code == 502) { // BDAT was advertised but is not supported
 		t.confused = true
 		final = localReply(451, "4.5.0", "%s advertised CHUNKING but rejected BDAT: %s", c.host, final)
 	}
+
 	final.command = bounce.Data
 	final.passing = final.passes(false)
 	for i := range t.replies {
@@ -231,6 +239,7 @@ func (c *client) mailLine(t *transaction) string {
 	m := t.message
 	var b strings.Builder
 	b.WriteString("MAIL FROM:<" + c.path(t.sender()) + ">")
+
 	if c.ext.size > 0 && !c.plain {
 		b.WriteString(" SIZE=" + strconv.FormatInt(t.body.size(), 10))
 	}
@@ -243,6 +252,7 @@ func (c *client) mailLine(t *transaction) string {
 	if m.RequireTLS && c.ext.requireTLS {
 		b.WriteString(" REQUIRETLS")
 	}
+
 	if c.ext.dsn { // RFC 3461 sections 4.3 and 4.4
 		switch m.Return {
 		case storage.ReturnFull:
@@ -250,6 +260,7 @@ func (c *client) mailLine(t *transaction) string {
 		case storage.ReturnHeaders:
 			b.WriteString(" RET=HDRS")
 		}
+
 		if m.EnvelopeID != "" {
 			b.WriteString(" ENVID=" + m.EnvelopeID)
 		}
@@ -262,6 +273,7 @@ func (c *client) rcptLine(t *transaction, r storage.QueueRecipient) string {
 	if !c.ext.dsn {
 		return line
 	}
+
 	if names := notifyNames(r.Notify); names != "" {
 		line += " NOTIFY=" + names
 	}
@@ -284,6 +296,7 @@ func notifyNames(n storage.Notify) string {
 	if n&storage.NotifyNever != 0 {
 		return "NEVER"
 	}
+
 	var names []string
 	for _, k := range []struct {
 		bit  storage.Notify
@@ -312,6 +325,7 @@ func asciiDomain(address string) string {
 	if at < 0 || textutil.IsASCII(address[at:]) {
 		return address
 	}
+
 	domain, err := storage.CanonicalDomain(address[at+1:])
 	if err != nil {
 		return address
@@ -325,6 +339,7 @@ func (c *client) data(t *transaction) (reply, error) {
 	if err != nil {
 		return r, err
 	}
+
 	if r.code != 354 {
 		if r.positive() {
 			return r, c.fault("DATA", errReplySyntax)
@@ -332,6 +347,7 @@ func (c *client) data(t *transaction) (reply, error) {
 		c.reset()
 		return r, nil
 	}
+
 	w := &dotWriter{w: c.w, step: c.step}
 	if err := t.body.writeTo(w); err != nil {
 		return r, c.fault("send the message", err)
@@ -351,6 +367,7 @@ func (c *client) finalReply(t *transaction) (reply, error) {
 		t.unsure = true
 		return reply{}, err
 	}
+
 	r, err := c.read(c.limits.End)
 	if err != nil {
 		t.unsure = true
@@ -397,6 +414,7 @@ func (c *client) chunks(t *transaction) (reply, error) {
 				return reply{}, err
 			}
 		}
+
 		if err := c.write(line); err != nil {
 			return reply{}, err
 		}
@@ -406,6 +424,7 @@ func (c *client) chunks(t *transaction) (reply, error) {
 		if last {
 			return c.finalReply(t)
 		}
+
 		r, err := c.read(c.limits.Data)
 		if err != nil {
 			return r, err
@@ -414,6 +433,7 @@ func (c *client) chunks(t *transaction) (reply, error) {
 			c.reset()
 			return r, nil
 		}
+
 		off += n
 	}
 }

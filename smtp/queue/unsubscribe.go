@@ -18,12 +18,14 @@ func (q *Queue) Unsubscribe(ctx context.Context, address string) error {
 	if request.URL.Scheme != "https" {
 		return errors.New("the unsubscribe URL does not use https")
 	}
+
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	response, err := q.http.Do(request)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("%s: %s", request.URL.Host, response.Status)
 	}

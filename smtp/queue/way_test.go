@@ -28,11 +28,14 @@ func TestSenderRoute(t *testing.T) {
 	f.zone.a["smart.example"] = []netip.Addr{netip.MustParseAddr("10.9.9.9")}
 	f.zone.host("example.net", "192.0.2.1")
 	f.zone.fail["broken.example"] = true // whose DNS is of no interest to the smarthost's users
+
 	smart := f.remote("10.9.9.9", func(r *remote) {
 		r.tls = &tls.Config{Certificates: []tls.Certificate{cert}}
 		r.takeLogins("PLAIN")
 	})
-	direct, inside := f.remote("192.0.2.1"), f.remote("10.1.1.1")
+
+	direct := f.remote("192.0.2.1")
+	inside := f.remote("10.1.1.1")
 	f.must(f.SetRoute(ctx, storage.QueueRoute{Domain: "example.org", Host: "smart.example", Port: 587, TLS: "verify", User: "us", Password: "secret", Sender: true}))
 	f.must(f.SetRoute(ctx, storage.QueueRoute{Domain: "inside.example", Host: "10.1.1.1", Port: 25, TLS: "none"}))
 	other := func(o *storage.Outbound) { o.Sender = "x@example.com" }
@@ -42,12 +45,14 @@ func TestSenderRoute(t *testing.T) {
 	f.send(sample, nil, "f@inside.example")
 	f.start(func(c *Config) { c.RootCAs = pool })
 	f.drained()
+
 	count := func(r *remote) (n int) {
 		for _, m := range r.got() {
 			n += len(m.rcpt)
 		}
 		return n
 	}
+
 	auth := slices.Compact(smart.logins()) // one for each connection
 	if count(smart) != 4 || count(direct) != 1 || count(inside) != 1 ||
 		len(auth) != 1 || auth[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
@@ -61,10 +66,12 @@ func TestSmarthostDown(t *testing.T) {
 	f.zone.host("example.net", "192.0.2.1")
 	r := f.remote("192.0.2.1")
 	f.must(f.SetRoute(context.Background(), storage.QueueRoute{Domain: "example.org", Host: "10.9.9.9", Port: 587, TLS: "none", Sender: true}))
+
 	for range 3 {
 		f.send(sample, nil, "a@example.net")
 		f.send(sample, func(o *storage.Outbound) { o.Sender = "x@example.com" }, "b@example.net")
 	}
+
 	f.start()
 	f.wait("the others go", func() bool { return len(r.got()) == 3 })
 	f.wait("theirs waits", func() bool {
@@ -86,17 +93,21 @@ func TestRequireTLSTriesEveryHost(t *testing.T) {
 			f := newFixture(t)
 			f.zone.mx["example.net"] = []*net.MX{{Host: "mx1.example.", Pref: 10}, {Host: "mx2.example.", Pref: 20}}
 			f.zone.a["mx1.example"], f.zone.a["mx2.example"] = []netip.Addr{netip.MustParseAddr("192.0.2.1")}, []netip.Addr{netip.MustParseAddr("192.0.2.2")}
+
 			secure := func(extensions ...string) func(*remote) {
 				return func(r *remote) { r.extensions, r.tls = extensions, &tls.Config{Certificates: []tls.Certificate{cert}} }
 			}
+
 			first := f.remote("192.0.2.1", secure())
 			var second *remote
 			if up {
 				second = f.remote("192.0.2.2", secure("REQUIRETLS"))
 			}
+
 			f.send(sample, nil, "usual@example.net")
 			f.send(sample, func(o *storage.Outbound) { o.RequireTLS = true }, "bob@example.net")
 			f.start(func(c *Config) { c.RootCAs = pool })
+
 			if up {
 				f.drained()
 				if len(second.got()) != 1 || !strings.Contains(second.got()[0].mail, "REQUIRETLS") || len(first.got()) != 1 {
@@ -104,6 +115,7 @@ func TestRequireTLSTriesEveryHost(t *testing.T) {
 				}
 				return
 			}
+
 			f.wait("it waits", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 })
 			if len(first.got()) != 1 || len(f.inbox()) != 0 {
 				t.Fatalf("the first got %+v, reported %q", first.got(), f.inbox())
@@ -120,6 +132,7 @@ func TestTLSRequiredNo(t *testing.T) {
 	for _, name := range []string{"example.net", "mx.example.net", "_25._tcp.mx.example.net"} {
 		f.zone.secure[name] = true
 	}
+
 	f.zone.tlsa["_25._tcp.mx.example.net"] = []TLSA{{Usage: 3, Selector: 1, MatchingType: 1, Data: make([]byte, 32)}}
 	r := f.remote("192.0.2.1") // without TLS
 	f.start()
@@ -127,9 +140,11 @@ func TestTLSRequiredNo(t *testing.T) {
 	f.send(sample, func(o *storage.Outbound) { o.TLSNo = true }, "no@example.net")
 	f.wait("one goes", func() bool { return len(r.got()) == 1 })
 	f.wait("one waits", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 })
+
 	if r.got()[0].rcpt[0] != "TO:<no@example.net>" || f.list()[0].Address != "strict@example.net" {
 		t.Fatalf("got %+v, left %+v", r.got(), f.list())
 	}
+
 	f.send(sample, func(o *storage.Outbound) { o.TLSNo, o.RequireTLS = true, true }, "both@example.net")
 	f.wait("that waits too", func() bool { return len(f.list()) == 2 })
 }
@@ -143,6 +158,7 @@ func TestEightBitIsConverted(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 	r := f.remote("192.0.2.1", func(r *remote) { r.extensions = nil })
+
 	var signed []string
 	f.start(func(c *Config) {
 		c.Sign = func(_ context.Context, domain string, message []byte) (string, error) {
@@ -150,10 +166,12 @@ func TestEightBitIsConverted(t *testing.T) {
 			return "DKIM-Signature: anew\r\n", nil
 		}
 	})
+
 	f.send(raw, func(o *storage.Outbound) { o.EightBit, o.Account = true, f.alice.ID }, "bob@example.net")
 	f.drained()
 	f.send(raw, func(o *storage.Outbound) { o.EightBit = true }, "forwarded@example.net")
 	f.drained()
+
 	got := r.got()
 	if len(got) != 2 || len(signed) != 1 || signed[0] != "example.org" {
 		t.Fatalf("got %d, signed for %q, reports %q", len(got), signed, f.inbox())
@@ -164,6 +182,7 @@ func TestEightBitIsConverted(t *testing.T) {
 	if !strings.HasPrefix(got[1].data, "DKIM-Signature: v=1;") || !textutil.IsASCII(got[1].data) {
 		t.Errorf("another's:\n%s", got[1].data)
 	}
+
 	texts := partsOf(t, got[1].data)
 	for i, want := range []string{"quoted-printable|Grüße = .\r\n.", "base64|gP8=", "7bit|Subject: inner\r\nMIME-Version: 1.0\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\ninnen s=C3=BC=C3=9F", "|ascii"} {
 		if i >= len(texts) || strings.TrimSpace(texts[i]) != want {
@@ -179,20 +198,24 @@ func partsOf(t *testing.T, raw string) (out []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, params, err := mime.ParseMediaType(m.Header.Get("Content-Type"))
 	if err != nil || m.Header.Get("Content-Transfer-Encoding") != "7bit" {
 		t.Fatalf("%v, %v", m.Header, err)
 	}
+
 	for r := multipart.NewReader(m.Body, params["boundary"]); ; {
 		p, err := r.NextRawPart()
 		if err != nil {
 			return out
 		}
+
 		var body io.Reader = p
 		encoding := p.Header.Get("Content-Transfer-Encoding")
 		if encoding == "quoted-printable" {
 			body = quotedprintable.NewReader(p)
 		}
+
 		text, err := io.ReadAll(body)
 		if err != nil {
 			t.Fatal(err)
@@ -219,11 +242,13 @@ func FuzzToSevenBit(f *testing.F) {
 	f.Add([]byte(sample + "ä\r\n"))
 	f.Add([]byte("Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nö\r\n--b\r\nContent-Type: message/rfc822\r\n\r\nX: y\r\n\r\nß\r\n--b--\r\nend ä"))
 	f.Add([]byte("Content-Type: image/png\n\n\x80\x81\n"))
+
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		out, err := toSevenBit(raw)
 		if err != nil {
 			return
 		}
+
 		if !textutil.IsASCII(string(out)) {
 			t.Fatalf("%q", out)
 		}

@@ -17,6 +17,7 @@ const leaseSize = 50
 func (q *Queue) work(ctx context.Context, domain string) {
 	w := &worker{q: q, ctx: ctx, domain: domain, messages: map[int64]storage.QueueMessage{}, legs: map[routeOptions]*leg{}}
 	defer w.markStarted()
+
 	var err error
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		if ctx.Err() == nil {
@@ -24,6 +25,7 @@ func (q *Queue) work(ctx context.Context, domain string) {
 		}
 		return
 	}
+
 	if len(w.senders) == 0 { // common case: resolve the only route before leasing
 		w.leg = w.legOf(routeOptions{})
 		if ctx.Err() != nil {
@@ -34,6 +36,7 @@ func (q *Queue) work(ctx context.Context, domain string) {
 			return
 		}
 	}
+
 	w.run()
 	w.finish()
 }
@@ -62,12 +65,14 @@ func (w *worker) markStarted() {
 // lease returns up to most newly leased recipients, grouped by message.
 func (w *worker) lease(most int) []storage.QueueRecipient {
 	defer w.markStarted()
+
 	if w.ctx.Err() != nil || !w.q.cfg.Healthy() {
 		return nil
 	}
 	if n, err := w.q.cfg.Store.QueueBacklog(w.ctx, w.domain, w.q.cfg.Now(), 1); err == nil && n == 0 {
 		return nil
 	}
+
 	recipients, err := w.q.leaseFor(w.ctx, w.domain, most)
 	if err != nil {
 		if w.ctx.Err() == nil {
@@ -76,6 +81,7 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 		}
 		return nil
 	}
+
 	clear(w.messages)
 	return recipients
 }
@@ -87,10 +93,12 @@ func (w *worker) run() {
 		if w.leg != nil && w.refusal != nil {
 			most, rounds = storage.MaxLeased, 0 // no route: refuse all due recipients in bulk
 		}
+
 		recipients := w.lease(most)
 		if len(recipients) == 0 {
 			return
 		}
+
 		token := recipients[0].Lease
 		var recorded []<-chan struct{}
 		var results []storage.QueueResult
@@ -100,14 +108,17 @@ func (w *worker) run() {
 			results = append(results, some...)
 			recipients = recipients[n:]
 			rounds++
+
 			if tried || len(recipients) == 0 { // record a remote server's acceptance at once
 				recorded = append(recorded, w.q.record(results))
 				results = nil
 			}
 		}
+
 		for _, done := range recorded {
 			<-done
 		}
+
 		w.q.holders.add(token, -1)
 		w.q.awake()
 	}
@@ -128,6 +139,7 @@ func (w *worker) message(id int64) (storage.QueueMessage, error) {
 	if m, ok := w.messages[id]; ok {
 		return m, nil
 	}
+
 	m, err := w.q.cfg.Store.QueueMessage(context.WithoutCancel(w.ctx), id)
 	if err == nil {
 		w.messages[id] = m
@@ -142,6 +154,7 @@ func (w *worker) result(r storage.QueueRecipient, remote string, response reply)
 	if err != nil {
 		return released(r, now)
 	}
+
 	result := w.q.settle(m, r, remote, response, now)
 	w.q.cfg.Observer.Result(outcomeNames[result.Outcome])
 	if end := endOf(m, result); end != "" {
@@ -207,6 +220,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		if errors.As(err, &session) {
 			response = session.reply
 		}
+
 		if w.slowsDown(m, response) {
 			return releaseAll(recipients, q.cfg.Now().Add(throttlePause)), false
 		}

@@ -23,11 +23,13 @@ func emitSent(t *engine.Tx, b dispatch, message int64, delivered []string) error
 	if b.Submission == nil && b.Trail.For == "" && len(b.Trail.To) == 0 {
 		return nil
 	}
+
 	sent := Sent{Message: message, For: b.Trail.For, To: b.Trail.To,
 		Recipients: slices.Clone(delivered)}
 	if b.Submission != nil {
 		sent.Submitter = b.Submission.Account
 	}
+
 	if b.Outbound != nil {
 		for _, r := range b.Outbound.Recipients {
 			if !r.Delivered {
@@ -68,6 +70,7 @@ func eraseTenure(t *engine.Tx, e directory.TenureErased) error {
 	if err != nil {
 		return err
 	}
+
 	return t.ExecAll([]string{
 		"UPDATE queue_message SET sender = '' WHERE trail" + chosen,
 		"DELETE FROM trail_account WHERE trail" + chosen,

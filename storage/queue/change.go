@@ -42,12 +42,14 @@ func (s *Store) ChangeQueue(
 ) (int, error) {
 	total := 0
 	for len(recipients) > 0 {
-		n, some := 0, recipients[:min(len(recipients), maxQueueChange)]
+		n := 0
+		some := recipients[:min(len(recipients), maxQueueChange)]
 		if _, err := s.engine.Propose(ctx, kindChangeQueue, nil, changeQueue{change, some},
 			&n); err != nil {
 			return total, err
 		}
-		total, recipients = total+n, recipients[len(some):]
+		total = total + n
+		recipients = recipients[len(some):]
 	}
 	return total, nil
 }
@@ -67,6 +69,7 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 		return nil, engine.Fail("change the queue", engine.KindTooLarge,
 			fmt.Sprintf("at most %d recipients at a time", maxQueueChange))
 	}
+
 	r := &recording{Tx: t, done: map[int64]int{}}
 	count := 0
 	for _, id := range b.Recipients {
@@ -137,12 +140,15 @@ func (r *recording) change(change QueueChange, id int64, q queued) (bool, error)
 	default:
 		return false, nil
 	}
+
 	if err == nil && kind == EventDropped && !done {
 		err = emitResult(r.Tx, q.queue, Result{Recipient: q.address, Kind: ResultBounced, Reply: DroppedReply})
 	}
+
 	if err != nil {
 		return false, err
 	}
+
 	r.domains = append(r.domains, q.domain)
 	return true,
 		addEventOf(r.Tx, q.queue, Event{At: time.UnixMilli(r.At), Kind: kind, Address: q.address})

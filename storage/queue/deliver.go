@@ -108,6 +108,7 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 		len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0 {
 		return s.dispatch(ctx, d.Transaction, full)
 	}
+
 	var out delivered
 	body := deliver{full.Content, full.Accounts, full.Date, full.Zone}
 	repeated, err := s.engine.Propose(ctx, kindDeliver, d.Transaction[:], body, &out)
@@ -123,12 +124,14 @@ func (s *Store) supported(d Delivery) Delivery {
 	if s.engine.Level() < held.Level {
 		d.Route = d.Route.Marked(nil)
 	}
+
 	if s.engine.Level() < spamFilterLevel {
 		d.Junk = d.Junk || len(d.Recipients) > 0 && !slices.ContainsFunc(d.Recipients, func(a int64) bool {
 			return !spam.JunkFor(d.Verdicts, a)
 		})
 		d.Verdicts = nil
 	}
+
 	if !s.engine.Allows(kindDispatch, 1) {
 		d.Trail, d.Junk = nil, false // older nodes support neither
 	}
@@ -139,10 +142,12 @@ func applyDeliver(t *engine.Tx, b deliver) (any, error) {
 	if len(b.Accounts) == 0 {
 		return nil, engine.Fail("deliver", engine.KindInvalid, "no recipient")
 	}
+
 	id, err := t.AddContent(b.Content, len(b.Accounts))
 	if err != nil {
 		return nil, err
 	}
+
 	for _, account := range b.Accounts {
 		if err := mailbox.Charge(t, "deliver", account, b.Content.Size, 1); err != nil {
 			return nil, err

@@ -161,14 +161,17 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 		Trail: s.startOfTrail(d), Submission: d.Submission, Answer: d.Answer, Junk: d.Junk,
 		Verdicts: d.Verdicts}
 	s.addDecisions(&body, d)
+
 	if slices.ContainsFunc(d.Route, route.Step.Passes) && s.engine.Allows(kindDispatch, 7) {
 		body.Route = d.Route
 	}
+
 	body.Calendar = s.markCalendar(d)
 	body.Date, body.Zone = mailbox.DateAndZone(d.Received)
 	for _, r := range d.Reports {
 		body.Reports = append(body.Reports, reported(r))
 	}
+
 	var err error
 	if body.Feedback, err = s.readFeedback(d); err != nil {
 		return body, err
@@ -176,6 +179,7 @@ func (s *Store) dispatchOf(d Delivery) (dispatch, error) {
 	if body.Receipt, err = s.readReceipt(d); err != nil {
 		return body, err
 	}
+
 	err = s.addRecipients(&body, d.Outbound)
 	return body, err
 }
@@ -193,6 +197,7 @@ func (s *Store) startOfTrail(d Delivery) trailStart {
 	if t.Sender == "" && d.Outbound != nil {
 		t.Sender = d.Outbound.Sender
 	}
+
 	start := trailStart{ID: clip(t.ID), Node: clip(t.Node), Sender: clip(t.Sender),
 		Remote: clip(t.Remote), Via: clip(t.Via), Verdict: clip(t.Verdict)}
 	if s.engine.Allows(kindDispatch, 3) {
@@ -219,11 +224,13 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 		return nil, engine.Fail("queue message", engine.KindInvalid,
 			"the sender address or the envelope ID is too long")
 	}
+
 	out := &outbound{Sender: o.Sender, EnvelopeID: o.EnvelopeID, Options: o.options(),
 		Account: o.Account, NotBefore: o.NotBefore.UnixMilli()}
 	if now := s.engine.Now(); o.NotBefore.Before(now) {
 		out.NotBefore = now.UnixMilli()
 	}
+
 	seen := make(map[string]bool, len(o.Recipients))
 	for _, r := range o.Recipients {
 		domain, err := destinationOf(r.Address)
@@ -237,13 +244,16 @@ func (s *Store) encodeOutbound(o *Outbound) (*outbound, error) {
 		if r.Delivered && (!r.Notify.Wants(NotifySuccess) || o.Sender == "") || seen[r.Address] {
 			continue
 		}
+
 		seen[r.Address] = true
 		if !s.engine.Allows(kindDispatch, 4) {
 			r.For = ""
 		}
+
 		out.Recipients = append(out.Recipients,
 			outboundRecipient{r.Address, domain, r.Original, r.Notify, r.Delivered, r.For})
 	}
+
 	if len(out.Recipients) == 0 {
 		return nil, nil
 	}
@@ -269,10 +279,12 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	if err := mayDispatch(t, b); err != nil {
 		return nil, err
 	}
+
 	id, err := t.AddContent(b.Content, b.references())
 	if err != nil {
 		return nil, err
 	}
+
 	trail := t.NewID()
 	delivered := make([]string, len(b.Accounts))
 	var stored []landing
@@ -285,6 +297,7 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 			stored = append(stored, l)
 			err = b.tellCalendar(t, id, account, l.to.ID)
 		}
+
 		if err != nil {
 			return nil, err
 		}
@@ -293,24 +306,29 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 			return nil, err
 		}
 	}
+
 	if err := spam.KeepVerdicts(t, id, b.Accounts, b.Verdicts); err != nil {
 		return nil, err
 	}
+
 	out := dispatched{MessageID: id}
 	if b.Outbound != nil {
 		if out.QueueID, err = enqueue(t, id, trail, b); err != nil {
 			return nil, err
 		}
 	}
+
 	if err := b.hold(t, id, trail); err != nil {
 		return nil, err
 	}
 	if err := startTrail(t, trail, b, delivered); err != nil {
 		return nil, err
 	}
+
 	if b.Outbound != nil || len(b.Reports) > 0 {
 		t.Changes(queueChanged)
 	}
+
 	if err := noteForwards(t, b, trail, id); err != nil {
 		return nil, err
 	}
@@ -331,11 +349,13 @@ func mayDispatch(t *engine.Tx, b dispatch) error {
 			return err
 		}
 	}
+
 	for _, m := range b.Marks {
 		if err := m.Apply(t); err != nil {
 			return err
 		}
 	}
+
 	if b.Answer != nil {
 		return directory.NoteAutoReply(t, *b.Answer)
 	}
@@ -344,10 +364,12 @@ func mayDispatch(t *engine.Tx, b dispatch) error {
 
 // enqueue adds a message and its remote recipients to the queue and returns its queue ID.
 func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
-	o, size := b.Outbound, b.Content.Size
+	o := b.Outbound
+	size := b.Content.Size
 	if len(o.Recipients) > MaxOutbound {
 		return 0, engine.Fail("queue message", engine.KindTooLarge, "")
 	}
+
 	id := t.NewID()
 	_, err := t.DB.Exec(`INSERT INTO queue_message (id, message_id, trail, sender, envelope_id,
 		options, account_id, size, created, pending)
@@ -356,12 +378,16 @@ func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+
 	var domains []string
 	for _, r := range o.Recipients {
-		state, notice := StateDue, Notice(0)
+		state := StateDue
+		notice := Notice(0)
 		if r.Delivered {
-			state, notice = StateSent, NoticeDelivered
+			state = StateSent
+			notice = NoticeDelivered
 		}
+
 		_, err := t.DB.Exec(`INSERT INTO queue_recipient (id, queue_id, address, domain, original,
 			notify, state, attempts, next, lease,
 			notice, told, doubtful, attempted, node, remote, reply, owner)
@@ -371,10 +397,12 @@ func enqueue(t *engine.Tx, message, trail int64, b dispatch) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
+
 		if state == StateDue {
 			domains = append(domains, r.Domain)
 		}
 	}
+
 	slices.Sort(domains)
 	for _, domain := range slices.Compact(domains) {
 		_, err := t.DB.Exec(`INSERT INTO queue_destination (domain, next) VALUES (?, ?)

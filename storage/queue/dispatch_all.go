@@ -67,23 +67,29 @@ func (s *Store) deliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 			inline += int(d.Content.Size())
 		}
 	}
+
 	if len(all) == 1 || len(all) > MaxDeliveries || outbound > MaxOutbound ||
 		inline > mailbox.MaxAppendBytes || !s.engine.Allows(kindDispatchAll, 1) {
 		return s.deliverEach(ctx, all)
 	}
+
 	body, err := s.batch(all)
 	if err != nil {
 		return nil, err
 	}
+
 	var out []dispatched
 	repeated, err := s.propose(ctx, kindDispatchAll, requestID(all), body, &out)
 	if err != nil {
 		return nil, err
 	}
+
 	done := make([]Delivered, len(all))
 	for i := range done {
-		if done[i].Duplicate = repeated; i < len(out) {
-			done[i].MessageID, done[i].QueueID = out[i].MessageID, out[i].QueueID
+		done[i].Duplicate = repeated
+		if i < len(out) {
+			done[i].MessageID = out[i].MessageID
+			done[i].QueueID = out[i].QueueID
 		}
 	}
 	return done, nil
@@ -97,9 +103,11 @@ func requestID(all []Delivery) [32]byte {
 			ids = append(ids, string(d.Transaction[:]))
 		}
 	}
+
 	if len(ids) == 1 {
 		return [32]byte([]byte(ids[0]))
 	}
+
 	slices.Sort(ids)
 	return sha256.Sum256([]byte(strings.Join(ids, "")))
 }
@@ -113,6 +121,7 @@ func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
 	if err != nil {
 		return Batch{}, err
 	}
+
 	if len(all) > 0 {
 		if queued, err := s.queueOverflow(ctx, all); err != nil {
 			return Batch{}, err
@@ -157,6 +166,7 @@ func applyDispatchAll(t *engine.Tx, b dispatchAll) (any, error) {
 		return nil, engine.Fail(opDispatch, engine.KindTooLarge,
 			fmt.Sprintf("at most %d messages at a time", MaxDeliveries))
 	}
+
 	out := make([]dispatched, 0, len(b.Messages))
 	for _, m := range b.Messages {
 		done, err := applyDispatch(t, m)

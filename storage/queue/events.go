@@ -76,10 +76,12 @@ func (s *Store) readFeedback(d Delivery) (*feedback, error) {
 	if s.engine.Level() < eventLevel || len(d.Reports) > 0 || d.Trail != nil && d.Trail.Via == ViaQueue {
 		return nil, nil
 	}
+
 	report, err := inbound.ReadReport(d.Content, d.Content.Message().Root, s.envelopeOf(d))
 	if report == nil {
 		return nil, err
 	}
+
 	if s.engine.Level() < verdictLevel {
 		for i := range report.Failures {
 			report.Failures[i].Verdict = bounce.Unrelated
@@ -93,6 +95,7 @@ func (s *Store) envelopeOf(d Delivery) (e inbound.Envelope) {
 	if d.Trail == nil || s.engine.Level() < verdictLevel {
 		return e
 	}
+
 	e.NullSender = d.Trail.Sender == ""
 	for _, to := range d.Trail.To {
 		e.Trace = cmp.Or(e.Trace, bounce.TraceOf(to))
@@ -126,12 +129,14 @@ func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []landing, del
 	if err := b.emitReceived(t, message, stored); err != nil {
 		return err
 	}
+
 	for _, address := range b.reachedAtOnce(delivered) {
 		if err := engine.Emit(t, Result{Trace: b.Trail.ID, Account: b.Submission.Account,
 			Sender: b.Trail.Sender, Recipient: address, Kind: ResultDelivered}); err != nil {
 			return err
 		}
 	}
+
 	if b.Feedback == nil {
 		return nil
 	}
@@ -145,6 +150,7 @@ func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []landing) e
 			return err
 		}
 	}
+
 	for _, l := range stored {
 		if err := engine.Emit(t, Received{Account: l.account, Message: message, Mailbox: l.to.ID, Receipt: b.Receipt,
 			Junk: b.Junk || spam.JunkFor(b.Verdicts, l.account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
@@ -165,6 +171,7 @@ func (b *dispatch) reachedAtOnce(delivered []string) []string {
 	case b.Outbound == nil:
 		return b.Trail.To
 	}
+
 	queued := map[string]bool{}
 	for _, r := range b.Outbound.Recipients {
 		queued[ASCIILower(r.Address)] = !r.Delivered
@@ -178,12 +185,14 @@ func emitResult(t *engine.Tx, queue int64, r Result) error {
 	if t.Level < eventLevel {
 		return nil
 	}
+
 	written, err := t.DB.Row(`SELECT t.name, m.account_id, m.sender FROM queue_message m
 		JOIN trail t ON t.id = m.trail WHERE m.id = ? AND m.account_id AND t.on_for = '' AND (t.sent_to = ''
 		OR instr(char(10) || lower(t.sent_to) || char(10), char(10) || lower(?) || char(10)))`,
 		func(st *sqlite.Stmt) {
 			r.Trace, r.Account, r.Sender = st.ColumnText(0), st.ColumnInt64(1), st.ColumnText(2)
 		}, queue, r.Recipient)
+
 	if !written {
 		return err
 	}
@@ -205,11 +214,15 @@ func (f *feedback) apply(t *engine.Tx, report int64) error {
 				trail, r.Account, r.Sender = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2)
 				recipients = lines(st.ColumnText(3))
 			}, name)
+
 		failures := f.failures(recipients)
 		for i := 0; found && err == nil && i < len(failures); i++ {
-			r.Recipient, r.Reply, r.Verdict = failures[i].Address, failures[i].Reply, failures[i].Verdict
+			r.Recipient = failures[i].Address
+			r.Reply = failures[i].Reply
+			r.Verdict = failures[i].Verdict
 			err = f.record(t, trail, recipients, r)
 		}
+
 		if found || err != nil {
 			return err
 		}
@@ -222,18 +235,23 @@ func (f *feedback) record(t *engine.Tx, trail int64, recipients []string, r Resu
 	if f.Report.Complaint && len(recipients) == 1 { // providers redact the address
 		r.Recipient = recipients[0]
 	}
+
 	if !slices.Contains(recipients, r.Recipient) {
 		return nil
 	}
+
 	r.Unproven = len(recipients) > 1 && !strings.HasSuffix(r.Recipient, "@"+f.Proved)
-	if r.Kind = ResultComplained; f.Report.Complaint {
+	r.Kind = ResultComplained
+	if f.Report.Complaint {
 		return engine.Emit(t, r)
 	}
+
 	known, err := t.DB.Row("SELECT 1 FROM event WHERE trail = ? AND kind = ? AND lower(address) = ?",
 		nil, trail, int64(EventFailed), r.Recipient)
 	if known || err != nil {
 		return err
 	}
+
 	r.Kind = ResultBounced
 	if err := addEvent(t, trail, Event{At: time.UnixMilli(t.At), Kind: EventFailed, Address: r.Recipient,
 		Text: r.Reply}); err != nil {

@@ -40,6 +40,7 @@ type leaseAges struct {
 func (a *leaseAges) note(leases []oldLease, uptime, valid time.Duration) []oldLease {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	var over []oldLease
 	seen := make(map[oldLease]time.Duration, len(leases))
 	for _, l := range leases {
@@ -52,6 +53,7 @@ func (a *leaseAges) note(leases []oldLease, uptime, valid time.Duration) []oldLe
 			over = append(over, l)
 		}
 	}
+
 	a.seen = seen
 	return over
 }
@@ -68,22 +70,28 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 				return true
 			})
 	})
+
 	if err != nil {
 		return 0, engine.ReadError("find expired leases", err)
 	}
+
 	over := s.leases.note(leases, s.engine.Uptime(), valid)
-	next, total := s.engine.Now().Add(delay).UnixMilli(), 0
+	next := s.engine.Now().Add(delay).UnixMilli()
+	total := 0
 	if len(over) > 0 && !s.engine.Allows(kindRevokeTokens, 1) {
 		_, err := s.engine.Propose(ctx, kindRevokeLease, nil, revokeLease{"", next}, &total)
 		return total, err
 	}
+
 	for len(over) > 0 {
-		n, some := 0, over[:min(len(over), maxRevokedTokens)]
+		n := 0
+		some := over[:min(len(over), maxRevokedTokens)]
 		if _, err := s.engine.Propose(ctx, kindRevokeTokens, nil, revokeTokens{some, next},
 			&n); err != nil {
 			return total, err
 		}
-		total, over = total+n, over[len(some):]
+		total = total + n
+		over = over[len(some):]
 	}
 	return total, nil
 }
@@ -93,6 +101,7 @@ func applyRevokeTokens(t *engine.Tx, b revokeTokens) (any, error) {
 		return nil, engine.Fail("revoke leases", engine.KindTooLarge,
 			fmt.Sprintf("revoke at most %d leases at a time", maxRevokedTokens))
 	}
+
 	var tokens []int64
 	for _, l := range b.Leases {
 		same, err := t.DB.Row("SELECT 1 FROM queue_lease WHERE token = ? AND expires = ?",
@@ -120,6 +129,7 @@ func (s *Store) RevokeOrphans(
 	if err != nil || len(leases) == 0 || !s.engine.Allows(kindRevokeTokens, 1) {
 		return 0, err
 	}
+
 	_, err = s.engine.Propose(ctx, kindRevokeTokens, nil,
 		revokeTokens{leases[:min(len(leases), maxRevokedTokens)], s.engine.Now().UnixMilli()}, &n)
 	return n, err

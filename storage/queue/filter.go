@@ -44,11 +44,13 @@ func (s *Store) decideFor(
 			return decision, err
 		}
 	}
+
 	to := scripts.Recipient{Account: account, Spam: sieve.Spam{Junk: d.Junk || spam.JunkFor(d.Verdicts, account)}}
 	if len(d.Route) > 0 {
 		to.To = envelope.Quote(d.Route[0].Address)
 		to.Written = []string{to.To}
 	}
+
 	decision, err := s.scripts.Decide(ctx, in, to)
 	if decision.Plan != nil && decision.Plan.Cause != mailtrace.CauseScriptDiscard {
 		decision.Keep()
@@ -98,7 +100,8 @@ func (s *Store) addDecisions(b *dispatch, d Delivery) {
 			b.Marks = append(b.Marks, decision.Postpone(d.Content))
 		case filing.Account != 0 && now:
 			if !s.engine.Allows(kindDispatch, 5) {
-				filing.Filter, filing.Position = "", 0
+				filing.Filter = ""
+				filing.Position = 0
 			}
 			b.Filings = append(b.Filings, filing)
 		}
@@ -111,6 +114,7 @@ func withMarksLast(all []Delivery) []Delivery {
 	if len(all) < 2 {
 		return all
 	}
+
 	all = slices.Clone(all)
 	last := &all[len(all)-1]
 	last.Marks = slices.Clone(last.Marks)
@@ -130,6 +134,7 @@ func (b *dispatch) references() int {
 	for _, p := range b.Plans {
 		n += len(p.Copies) - 1
 	}
+
 	if b.Outbound != nil {
 		n++
 	}
@@ -146,6 +151,7 @@ func (b *dispatch) store(t *engine.Tx, message, account int64) (l landing, err e
 	if i := slices.IndexFunc(b.Plans, func(p scripts.Plan) bool { return p.Account == account }); i >= 0 {
 		return b.storePlanned(t, message, b.Plans[i], l.to)
 	}
+
 	if err = mailbox.Charge(t, opDispatch, account, b.Content.Size, 1); err == nil {
 		l.uid, err = mailbox.AddItem(t, l.to, b.item(message, l.filing.Flags, l.filing.Keywords))
 	}
@@ -158,19 +164,23 @@ func (b *dispatch) storePlanned(
 ) (landing, error) {
 	l := landing{account: p.Account, scriptCause: p.Cause,
 		filing: mailbox.Filing{Filter: p.Script, Position: p.Line}}
+
 	// Archives skip drafts. A script must not keep mail out of them in either way.
 	if len(p.Copies) == 0 || p.Copies[0].Flags&mailbox.FlagDraft != 0 {
 		if err := engine.Emit(t, mailbox.Added{Account: p.Account, Message: message}); err != nil {
 			return l, err
 		}
 	}
+
 	for i, c := range p.Copies {
 		to, uid, err := addCopy(t, p.Account, c, standard, b.item(message, c.Flags, c.Keywords))
 		if err != nil {
 			return l, err
 		}
+
 		if i == 0 {
-			l.to, l.uid = to, uid
+			l.to = to
+			l.uid = uid
 		}
 		if c.Mailbox != 0 && to.ID != c.Mailbox || c.Create != "" && to == standard {
 			l.scriptCause = mailtrace.CauseScriptFailed
@@ -186,14 +196,17 @@ func addCopy(
 	if err = mailbox.Charge(t, opDispatch, account, item.Size, 1); err == nil {
 		to.ID, err = c.Destination(t, account)
 	}
+
 	if err != nil {
 		return to, 0, err
 	}
+
 	if to.ID != 0 {
 		if uid, err = mailbox.AddItem(t, to, item); engine.KindOf(err) != engine.KindNotFound {
 			return to, uid, err
 		}
 	}
+
 	uid, err = mailbox.AddItem(t, standard, item)
 	return standard, uid, err
 }

@@ -102,7 +102,8 @@ func (b *dispatch) heldRecipients() (all []string) {
 // hold stores the held copies of a dispatch.
 func (b *dispatch) hold(t *engine.Tx, message, trail int64) error {
 	for _, c := range b.Held {
-		h, o := c.Hold, c.Outbound
+		h := c.Hold
+		o := c.Outbound
 		_, err := t.DB.Exec("INSERT INTO held_copy VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
 			t.NewID(), h.For, h.Virus, h.Spare, strings.Join(c.addresses(), "\n"), b.Trail.Author, b.Trail.Subject,
 			b.Content.Size, b.Trail.ID, t.At, message, trail, o.Sender, o.Options, int64(o.Recipients[0].Notify))

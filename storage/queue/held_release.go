@@ -69,6 +69,7 @@ func (s *Store) ReleaseHeld(ctx context.Context, c held.Copy, via route.Route) e
 		}
 		b.Recipients = append(b.Recipients, outboundRecipient{Address: address, Domain: domain})
 	}
+
 	return s.engine.Decide(ctx, kindReleaseHeld, b)
 }
 

@@ -67,6 +67,7 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 		return nil,
 			engine.Fail("lease recipients", engine.KindInvalid, "the node or a future expiry is missing")
 	}
+
 	count := 0
 	for _, w := range b.Wants {
 		n, err := t.DB.Exec(`UPDATE queue_recipient SET state = 1, lease = ?, node = ?,
@@ -80,6 +81,7 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 		if n == 0 {
 			continue
 		}
+
 		if err := settleDestination(t, w.Domain); err != nil {
 			return nil, err
 		}
@@ -87,9 +89,11 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 			break
 		}
 	}
+
 	if count == 0 {
 		return leased{}, nil
 	}
+
 	_, err := t.DB.Exec("INSERT INTO queue_lease (token, node, expires) VALUES (?, ?, ?)",
 		t.Index, b.Node, b.Expires)
 	return leased{t.Index, count}, err
@@ -103,6 +107,7 @@ func settleDestination(t *engine.Tx, domain string) error {
 		func(st *sqlite.Stmt) {
 			found, next = !st.ColumnIsNull(0), st.ColumnInt64(0)
 		}, domain)
+
 	if err != nil {
 		return err
 	}
@@ -110,6 +115,7 @@ func settleDestination(t *engine.Tx, domain string) error {
 		_, err = t.DB.Exec("DELETE FROM queue_destination WHERE domain = ?", domain)
 		return err
 	}
+
 	_, err = t.DB.Exec(`INSERT INTO queue_destination (domain, next) VALUES (?, ?)
 		ON CONFLICT (domain) DO UPDATE SET next = excluded.next`, domain, next)
 	return err
@@ -139,9 +145,11 @@ func (s *Store) RevokeLeases(ctx context.Context, node string, delay time.Durati
 		}, node)
 		return err
 	})
+
 	if err != nil || n == 0 {
 		return 0, engine.ReadError("find the leases of a node", err)
 	}
+
 	_, err = s.engine.Propose(ctx, kindRevokeLease, nil,
 		revokeLease{node, s.engine.Now().Add(delay).UnixMilli()}, &n)
 	return n, err
@@ -155,10 +163,13 @@ type revokedRecipient struct {
 }
 
 func applyRevokeLease(t *engine.Tx, b revokeLease) (any, error) {
-	where, arg := "node = ?", any(b.Node)
+	where := "node = ?"
+	arg := any(b.Node)
 	if b.Node == "" { // releases before level 3 expire leases by wall clock
-		where, arg = "expires < ?", t.At
+		where = "expires < ?"
+		arg = t.At
 	}
+
 	tokens, err := t.DB.Integers("SELECT token FROM queue_lease WHERE "+where+" ORDER BY token", arg)
 	if err != nil {
 		return nil, err
@@ -185,12 +196,14 @@ func revoke(t *engine.Tx, token, next int64) (int, error) {
 		return revokedRecipient{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
 			st.ColumnText(3), st.ColumnText(4)}
 	}, token)
+
 	if err != nil {
 		return 0, err
 	}
 	if _, err := t.DB.Exec("DELETE FROM queue_lease WHERE token = ?", token); err != nil {
 		return 0, err
 	}
+
 	var domains []string
 	for _, r := range all {
 		_, err := t.DB.Exec(`UPDATE queue_recipient SET state = 0, lease = 0, doubtful = 1,
@@ -198,12 +211,14 @@ func revoke(t *engine.Tx, token, next int64) (int, error) {
 		if err != nil {
 			return 0, err
 		}
+
 		domains = append(domains, r.domain)
 		if err := addEventOf(t, r.queue, Event{At: time.UnixMilli(t.At), Node: r.node,
 			Kind: EventLost, Address: r.address}); err != nil {
 			return 0, err
 		}
 	}
+
 	return len(all), settleDestinations(t, domains)
 }
 
@@ -223,6 +238,7 @@ func addEventOf(t *engine.Tx, queue int64, e Event) error {
 	found, err := t.DB.Row("SELECT trail FROM queue_message WHERE id = ?", func(st *sqlite.Stmt) {
 		trail = st.ColumnInt64(0)
 	}, queue)
+
 	if err != nil || !found {
 		return err
 	}

@@ -37,6 +37,7 @@ func (s *Store) QueueDestinations(
 	if !after.Next.IsZero() {
 		from = after.Next.UnixMilli()
 	}
+
 	return engine.List(ctx, s.engine,
 		`SELECT domain, next FROM queue_destination WHERE (next, domain) > (?, ?)
 		AND next <= ? ORDER BY next, domain LIMIT ?`,
@@ -120,6 +121,7 @@ func (s *Store) QueueMessage(ctx context.Context, id int64) (QueueMessage, error
 		}
 		return err
 	})
+
 	return m, engine.ReadError("read queued message", err)
 }
 
@@ -135,6 +137,7 @@ func (s *Store) QueueNotices(ctx context.Context, limit int) (map[int64][]QueueR
 			return true
 		}, limit)
 	})
+
 	return found, engine.ReadError("find reports to send", err)
 }
 
@@ -168,8 +171,10 @@ func (f QueueFilter) where() (string, []any) {
 	conditions := []string{"r.id > ?"}
 	args := []any{f.After}
 	add := func(condition string, arg ...any) {
-		conditions, args = append(conditions, condition), append(args, arg...)
+		conditions = append(conditions, condition)
+		args = append(args, arg...)
 	}
+
 	if f.Queue != 0 {
 		add("r.queue_id = ?", f.Queue)
 	}
@@ -182,6 +187,7 @@ func (f QueueFilter) where() (string, []any) {
 	if f.Sender != "" {
 		add("m.sender = ? COLLATE NOCASE", f.Sender)
 	}
+
 	if f.Address != "" {
 		add("r.address = ? COLLATE NOCASE", f.Address)
 	}
@@ -194,6 +200,7 @@ func (f QueueFilter) where() (string, []any) {
 	if f.State != nil {
 		add("r.state = ?", int64(*f.State))
 	}
+
 	if f.MaybeDuplicate {
 		add("r.doubtful <> 0")
 	} else if f.ID == 0 && f.Queue == 0 {
@@ -209,6 +216,7 @@ func (s *Store) ListQueue(ctx context.Context, f QueueFilter) ([]QueueEntry, err
 	if limit <= 0 || limit > MaxQueuePage {
 		limit = MaxQueuePage
 	}
+
 	return engine.List(ctx, s.engine, "SELECT "+recipientColumns+", "+messageColumns+
 		" FROM queue_recipient r JOIN queue_message m ON m.id = r.queue_id WHERE "+where+
 		" ORDER BY r.id LIMIT ?", func(st *sqlite.Stmt) QueueEntry {
@@ -244,6 +252,7 @@ func (s *Store) QueueTotals(ctx context.Context) (QueueTotals, error) {
 			})
 		return err
 	})
+
 	return q, engine.ReadError("count the queue", err)
 }
 
@@ -252,6 +261,7 @@ func (s *Store) QueueTotalsWithin(ctx context.Context, domains string) (q QueueT
 	if domains == "" {
 		return s.QueueTotals(ctx)
 	}
+
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row(`SELECT sum(state = 0), sum(lease <> 0), sum(state = 2), sum(notice <> 0),
 			sum(doubtful <> 0) FROM queue_message m JOIN queue_recipient r ON r.queue_id = m.id

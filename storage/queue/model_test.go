@@ -80,11 +80,13 @@ var modelDomains = []string{"a.example", "b.example", "c.example"}
 func (m *queueModel) Queue(t *rapid.T) {
 	m.t = t
 	m.queued++
+
 	var to []string
 	for i := range rapid.IntRange(1, 6).Draw(t, "recipients") {
 		to = append(to, fmt.Sprintf("u%d-%d@%s", m.queued, i,
 			rapid.SampledFrom(modelDomains).Draw(t, "domain")))
 	}
+
 	out := m.f.QueueMail(m.queued, to...)
 	for _, e := range m.f.Queued(queue.QueueFilter{Queue: out.QueueID}) {
 		m.recipients[e.ID] = &queuedModel{id: e.ID, domain: e.Domain}
@@ -97,29 +99,37 @@ func (m *queueModel) Lease(t *rapid.T) {
 	n := m.node("node")
 	valid := time.Duration(rapid.IntRange(1, 120).Draw(t, "seconds")) * time.Second
 	domain := rapid.SampledFrom(modelDomains).Draw(t, "domain")
+
 	m.as(n, func() {
 		token, count, err := m.f.LeaseQueue(context.Background(), n.name,
 			[]queue.QueueWant{{domain, rapid.IntRange(1, 5).Draw(t, "most")}}, valid)
 		m.must(err)
+
 		if token == 0 {
 			return
 		}
+
 		if token <= m.leased {
 			t.Fatalf("token %d after %d", token, m.leased)
 		}
+
 		m.leased = token
 		got, err := m.f.LeasedRecipients(context.Background(), token, domain)
 		m.must(err)
+
 		if len(got) != count || count == 0 {
 			t.Fatalf("%d recipients for a count of %d", len(got), count)
 		}
+
 		for _, r := range got {
 			q := m.recipients[r.ID]
 			if q == nil || q.done || q.held || q.token != 0 {
 				t.Fatalf("leased %+v, which is %+v", r, q)
 			}
-			q.token, q.node = token, n.name
+			q.token = token
+			q.node = n.name
 		}
+
 		n.held = append(n.held, got...)
 	})
 }
@@ -132,13 +142,16 @@ func (m *queueModel) Record(t *rapid.T) {
 	if len(n.held) == 0 {
 		return
 	}
+
 	r := n.held[0]
 	n.held = n.held[1:]
+
 	outcome := queue.QueueOutcome(rapid.IntRange(0, 3).Draw(t, "outcome"))
 	notice := queue.Notice(0)
 	if outcome == queue.OutcomeFailed && rapid.Bool().Draw(t, "report") {
 		notice = queue.NoticeFailed
 	}
+
 	m.as(n, func() {
 		refused := m.f.Settle(n.name, outcome, notice, r)
 		q := m.recipients[r.ID]
@@ -148,9 +161,11 @@ func (m *queueModel) Record(t *rapid.T) {
 		} else if !holds {
 			return
 		}
+
 		q.token = 0
-		q.done, q.notice = outcome == queue.OutcomeSent ||
-			outcome == queue.OutcomeFailed, notice != 0
+		q.done = outcome == queue.OutcomeSent ||
+			outcome == queue.OutcomeFailed
+		q.notice = notice != 0
 	})
 }
 
@@ -170,6 +185,7 @@ func (m *queueModel) Expire(t *rapid.T) {
 	uptime := m.clock.Uptime()
 	seen := map[queue.OldLease]time.Duration{}
 	over := map[uint64]bool{}
+
 	m.must(m.f.Engine().Read(context.Background(), func(c *engine.Conn) error {
 		return c.Rows("SELECT token, expires FROM queue_lease", func(st *sqlite.Stmt) bool {
 			l := queue.OldLease{st.ColumnInt64(0), st.ColumnInt64(1)}
@@ -177,18 +193,22 @@ func (m *queueModel) Expire(t *rapid.T) {
 			if !known {
 				since = uptime
 			}
-			seen[l], over[uint64(l.Token)] = since, uptime-since > time.Minute
+			seen[l] = since
+			over[uint64(l.Token)] = uptime-since > time.Minute
 			return true
 		})
 	}))
+
 	m.seen = seen
 	m.as(m.node("node"), func() {
 		_, err := m.f.ExpireLeases(context.Background(), time.Minute, 0)
 		m.must(err)
 	})
+
 	for _, q := range m.recipients {
 		if q.token != 0 && over[q.token] {
-			q.token, q.doubtful = 0, true
+			q.token = 0
+			q.doubtful = true
 		}
 	}
 }
@@ -201,11 +221,14 @@ func (m *queueModel) Restart(t *rapid.T) {
 		_, err := m.f.RevokeLeases(context.Background(), n.name, 0)
 		m.must(err)
 	})
+
 	for _, q := range m.recipients {
 		if q.token != 0 && q.node == n.name {
-			q.token, q.doubtful = 0, true
+			q.token = 0
+			q.doubtful = true
 		}
 	}
+
 	if rapid.Bool().Draw(t, "forgets") {
 		n.held = nil // else it is a node that was cut off, and will record in vain
 	}
@@ -218,12 +241,14 @@ func (m *queueModel) Operate(t *rapid.T) {
 	if len(entries) == 0 {
 		return
 	}
+
 	e := rapid.SampledFrom(entries).Draw(t, "recipient")
 	q := m.recipients[e.ID]
 	change := rapid.SampledFrom([]queue.QueueChange{queue.QueueHold, queue.QueueRetry}).Draw(t,
 		"change")
 	_, err := m.f.ChangeQueue(context.Background(), change, []int64{e.ID})
 	m.must(err)
+
 	if q.token == 0 && !q.done {
 		q.held = change == queue.QueueHold
 	}
@@ -242,6 +267,7 @@ func (m *queueModel) check(t *rapid.T) {
 			found[e.ID] = e
 		}
 	}
+
 	for id, q := range m.recipients {
 		e, there := found[id]
 		switch {
@@ -264,20 +290,25 @@ func TestQueueModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		clock := &skewedClock{Clock: storagetest.NewClock()}
 		f := storagetest.OpenFixture(t, storagetest.EmptyState(t), func(c *storage.Config) {
-			c.Now, c.Uptime = clock.Now, clock.Uptime
+			c.Now = clock.Now
+			c.Uptime = clock.Uptime
 		})
 		defer f.Store.Close()
+
 		f.Clock = clock.Clock
 		f.Must(f.RaiseLevel(context.Background(), storage.Level))
+
 		m := &queueModel{f: f, t: rt, clock: clock, recipients: map[int64]*queuedModel{}}
 		for i, skew := range []time.Duration{0, 45 * time.Second, -90 * time.Second} {
 			m.nodes = append(m.nodes, &queueNode{name: fmt.Sprint("n", i), skew: skew})
 		}
+
 		rt.Repeat(map[string]func(*rapid.T){
 			"queue": m.Queue, "lease": m.Lease, "record": m.Record, "renew": m.Renew,
 			"expire":  m.Expire,
 			"restart": m.Restart, "operate": m.Operate, "time": m.Time, "": m.check,
 		})
+
 		want := f.Sound()
 		if f.Replayed(3).Sum != want.Sum {
 			rt.Fatal("replaying the log gives another state")

@@ -26,6 +26,7 @@ func (r *TrailRow) Named(c *engine.Conn) (n Named, err error) {
 		n.Delivered = lines(r.Delivered)
 		return n, err
 	}
+
 	queued := lowerSet(n.Queued)
 	n.Delivered = slices.DeleteFunc(written, func(a string) bool { return queued[ASCIILower(a)] })
 	return n, nil
@@ -34,10 +35,14 @@ func (r *TrailRow) Named(c *engine.Conn) (n Named, err error) {
 // namedQueued returns the queued recipients that the sender addressed directly. In traces from
 // older releases, written lacks the remote recipients.
 func (r *TrailRow) namedQueued(c *engine.Conn, written []string) (named []string, err error) {
-	isWritten, forwarded, seen := lowerSet(written), map[string]bool{}, map[string]bool{}
+	isWritten := lowerSet(written)
+	forwarded := map[string]bool{}
+	seen := map[string]bool{}
+
 	for _, line := range lines(r.forwards) {
 		forwarded[parseForward(line).target] = true
 	}
+
 	for _, address := range lines(r.Queued) {
 		lower := ASCIILower(address)
 		hidden := forwarded[address]
@@ -49,8 +54,10 @@ func (r *TrailRow) namedQueued(c *engine.Conn, written []string) (named []string
 				return nil, err
 			}
 		}
+
 		if (!hidden || isWritten[lower]) && !seen[address] {
-			named, seen[address] = append(named, address), true
+			named = append(named, address)
+			seen[address] = true
 		}
 	}
 	return named, nil

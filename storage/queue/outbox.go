@@ -114,7 +114,9 @@ func (s *Store) Outbox(ctx context.Context, account int64) ([]Outgoing, error) {
 
 func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 	const op = "send"
-	there, waiting := false, 0
+	there := false
+	waiting := 0
+
 	if _, err := t.DB.Row(`SELECT 1 FROM mailbox_message i JOIN mailbox m ON m.id = i.mailbox_id
 		WHERE m.id = ? AND m.account_id = ? AND i.uid = ?`,
 		func(*sqlite.Stmt) { there = true }, b.Mailbox, b.Account, b.UID); err != nil {
@@ -127,10 +129,12 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 		func(st *sqlite.Stmt) { waiting = st.ColumnInt(0) }, b.Account); err != nil {
 		return nil, err
 	}
+
 	if waiting >= MaxOutbox {
 		return nil, engine.Fail(op, engine.KindTooLarge,
 			fmt.Sprintf("at most %d messages can be scheduled", MaxOutbox))
 	}
+
 	known, err := t.DB.Row("SELECT 1 FROM outbox WHERE mailbox_id = ? AND uid = ?",
 		nil, b.Mailbox, b.UID)
 	if err != nil {
@@ -139,6 +143,7 @@ func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 	if known {
 		return nil, engine.Fail(op, engine.KindExists, "the message is already scheduled")
 	}
+
 	t.Touch(-b.Account, b.Account) // for JMAP push
 	id := t.NewID()
 	_, err = t.DB.Exec(`INSERT INTO outbox (id, account_id, mailbox_id, uid, due, claimed,
@@ -160,26 +165,32 @@ func applyClaimOutbox(t *engine.Tx, b claimOutbox) (any, error) {
 	case claimed > b.Stale:
 		return nil, engine.Fail("send", engine.KindExists, "another node is sending the message")
 	}
+
 	_, err = t.DB.Exec("UPDATE outbox SET claimed = ? WHERE id = ?", t.At, b.ID)
 	return nil, err
 }
 
 func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
-	where, args := "id = ?", []any{b.ID}
+	where := "id = ?"
+	args := []any{b.ID}
 	if b.Account != 0 {
 		t.Touch(-b.Account, b.Account)
-		where, args = where+" AND account_id = ?", append(args, b.Account)
+		where = where + " AND account_id = ?"
+		args = append(args, b.Account)
 	}
 	if b.Unclaimed {
 		where += " AND (claimed = 0 OR problem <> '')"
 	}
-	n, err := 0, error(nil)
+
+	n := 0
+	err := error(nil)
 	if b.Problem != "" {
 		n, err = t.DB.Exec("UPDATE outbox SET claimed = 0, problem = ? WHERE "+where,
 			append([]any{b.Problem}, args...)...)
 	} else {
 		n, err = t.DB.Exec("DELETE FROM outbox WHERE "+where, args...)
 	}
+
 	if err == nil && n == 0 && b.Account != 0 {
 		err = engine.Fail("recall message", engine.KindNotFound, "it has already been sent")
 	}

@@ -49,18 +49,22 @@ func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) 
 				st.ColumnInt64(2)
 			a.UsedBytes, a.UsedMessages = st.ColumnInt64(3), st.ColumnInt64(4)
 		}, account)
+
 		if err != nil {
 			return false, err
 		}
 		q[account] = a
 	}
+
 	after := *a
 	for range copies {
 		if after.Over(size) {
 			return false, nil
 		}
-		after.UsedBytes, after.UsedMessages = after.UsedBytes+size, after.UsedMessages+1
+		after.UsedBytes = after.UsedBytes + size
+		after.UsedMessages = after.UsedMessages + 1
 	}
+
 	*a = after
 	return true, nil
 }
@@ -68,12 +72,15 @@ func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) 
 // queueOverflow returns the deliveries with the copies for full mailboxes queued. It returns nil if
 // the deliveries must be refused.
 func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, error) {
-	out, usage, accepted := slices.Clone(all), quotas{}, false
+	out := slices.Clone(all)
+	usage := quotas{}
+	accepted := false
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		for i, d := range all {
 			if d.Overflow == nil {
 				continue
 			}
+
 			out[i].Recipients = nil
 			for _, id := range d.accounts() {
 				switch fits, err := usage.take(c, id, d.Content.Size(), d.copiesFor(id)); {
@@ -85,10 +92,12 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 					out[i].Outbound = out[i].withWaiting(usage[id])
 				}
 			}
+
 			accepted = accepted || d.Overflow.Always || len(out[i].Recipients) > 0 || d.queuesMail()
 		}
 		return nil
 	})
+
 	if err != nil || !accepted {
 		return nil, engine.ReadError("read quotas", err)
 	}
@@ -109,6 +118,7 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 	} else if d.Trail != nil {
 		o.Sender = d.Trail.Sender
 	}
+
 	notify, mayHear := d.Overflow.Notify[a.ID]
 	switch {
 	case d.Junk || spam.JunkFor(d.Verdicts, a.ID):
@@ -120,10 +130,12 @@ func (d Delivery) withWaiting(a *directory.Account) *Outbound {
 	case notify == 0:
 		notify = NotifyFailure | NotifyDelay
 	}
+
 	// A success notification must also wait for the delivery.
 	o.Recipients = slices.DeleteFunc(slices.Clone(o.Recipients), func(r OutboundRecipient) bool {
 		return r.Delivered && strings.EqualFold(r.Address, a.Address)
 	})
+
 	o.Recipients = append(o.Recipients,
 		OutboundRecipient{Address: a.Address, For: a.Address, Notify: notify | flagMailbox})
 	return &o
@@ -144,6 +156,7 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 					st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)})
 				return true
 			}, s.engine.Now().UnixMilli(), int64(flagMailbox), MailboxFull)
+
 		usage := quotas{}
 		for i := 0; i < len(waiting) && err == nil; i++ {
 			var fits bool
@@ -153,9 +166,11 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 		}
 		return err
 	})
+
 	if err != nil {
 		return engine.ReadError("find mail queued for full mailboxes", err)
 	}
+
 	_, err = s.ChangeQueue(ctx, QueueRetry, due)
 	return err
 }

@@ -43,6 +43,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 
 		gatewaysVersion: e.Follow(gatewaysChanged),
 	}
+
 	e.Register(engine.Part{
 		Schema:   schema,
 		Tables:   tables,
@@ -54,6 +55,7 @@ func New(e *engine.Engine, mailboxes *mailbox.Store) *Store {
 		Recounts:  recounts,
 		Housekeep: s.housekeep,
 	})
+
 	e.Register(s.heldPart())
 	e.Register(inheritedPart)
 	return s

@@ -49,6 +49,7 @@ func TestOutboundIsChecked(t *testing.T) {
 	for i := range many {
 		many[i] = fmt.Sprintf("u%d@example.net", i)
 	}
+
 	for name, d := range map[string]queue.Delivery{
 		"no domain": f.Outbound(1, "bob"),
 		"control":   f.Outbound(1, "b\rob@example.net"),
@@ -76,6 +77,7 @@ func TestOutboundIsChecked(t *testing.T) {
 			t.Errorf("%s: accepted", name)
 		}
 	}
+
 	if out := f.QueueMail(2, many[:queue.MaxOutbound]...); len(
 		f.Queued(queue.QueueFilter{Queue: out.QueueID})) != queue.MaxQueuePage {
 		t.Fatal("the most recipients there may be are not queued")
@@ -87,10 +89,12 @@ func TestOutboundIsChecked(t *testing.T) {
 func TestLeaseFences(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.QueueMail(1, "a@example.net", "b@example.net", "c@example.net", "d@example.com")
+
 	first, mine := f.Lease("one", "example.net", 2)
 	if first == 0 || len(mine) != 2 {
 		t.Fatalf("leased %v", mine)
 	}
+
 	_, theirs := f.Lease("two", "example.net", 10)
 	if len(theirs) != 1 ||
 		slices.ContainsFunc(mine, func(r queue.QueueRecipient) bool {
@@ -98,25 +102,31 @@ func TestLeaseFences(t *testing.T) {
 		}) {
 		t.Fatalf("the other node got %v", theirs)
 	}
+
 	if again, _ := f.Lease("one", "example.net", 10); again != 0 {
 		t.Fatal("a recipient was leased twice")
 	}
+
 	n, err := f.ExpireLeases(context.Background(), time.Minute, time.Second)
 	f.Must(err)
 	f.Clock.Set(2 * time.Minute) // the clock jumps: that ends nothing
+
 	if early, err := f.ExpireLeases(context.Background(), time.Minute, time.Second); n+early != 0 ||
 		err != nil {
 		t.Fatalf("%d leases ended by a jump of the clock, %v", n+early, err)
 	}
+
 	f.Clock.Advance(2 * time.Minute)
 	n, err = f.ExpireLeases(context.Background(), time.Minute, time.Second)
 	f.Must(err)
+
 	if n != 3 {
 		t.Fatalf("%d recipients came back", n)
 	}
 	if refused := f.Settle("one", queue.OutcomeSent, 0, mine...); len(refused) != 2 {
 		t.Fatalf("a lost lease recorded: refused %v", refused)
 	}
+
 	f.Clock.Advance(time.Minute)
 	second, again := f.Lease("two", "example.net", 10)
 	if second <= first || len(again) != 3 || !again[0].MaybeDuplicate || again[0].Attempts != 1 {
@@ -129,6 +139,7 @@ func TestLeaseFences(t *testing.T) {
 	if refused := f.Settle("two", queue.OutcomeSent, 0, again...); len(refused) != 0 {
 		t.Fatalf("refused %v", refused)
 	}
+
 	if doubtful := f.Queued(queue.QueueFilter{MaybeDuplicate: true}); len(doubtful) != 3 ||
 		doubtful[0].State != queue.StateSent {
 		t.Fatalf("listed as perhaps duplicates: %+v", doubtful)
@@ -136,9 +147,11 @@ func TestLeaseFences(t *testing.T) {
 	if rest := f.Queued(queue.QueueFilter{}); len(rest) != 1 || rest[0].Domain != "example.com" {
 		t.Fatalf("left in the queue: %+v", rest)
 	}
+
 	f.Sound()
 	f.Clock.Advance(queue.DoubtfulAge + time.Hour)
 	f.Must(f.Housekeep(context.Background()))
+
 	if left := f.Queued(queue.QueueFilter{MaybeDuplicate: true}); len(left) != 0 {
 		t.Fatalf("still listed: %+v", left)
 	}
@@ -148,6 +161,7 @@ func TestLeaseFences(t *testing.T) {
 func TestRenewedLeaseLasts(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.QueueMail(1, "a@example.net")
+
 	_, mine := f.Lease("one", "example.net", 1)
 	for range 5 {
 		f.Clock.Advance(50 * time.Second)
@@ -158,6 +172,7 @@ func TestRenewedLeaseLasts(t *testing.T) {
 			t.Fatalf("expired %d, %v", n, err)
 		}
 	}
+
 	if refused := f.Settle("one", queue.OutcomeSent, 0, mine...); len(refused) != 0 {
 		t.Fatal("a renewed lease cannot record")
 	}
@@ -179,23 +194,29 @@ func TestContentGoesWithTheLastRecipient(t *testing.T) {
 		_, err := f.OpenBody(ctx, out.MessageID)
 		return storage.KindOf(err) == storage.KindNotFound && err != nil
 	}
+
 	_, both := f.Lease("one", "example.net", 10)
 	f.Settle("one", queue.OutcomeSent, 0, both[0])
 	f.Settle("one", queue.OutcomeFailed, queue.NoticeFailed, both[1])
+
 	if collected() {
 		t.Fatal("the body is gone before the report")
 	}
+
 	notices, err := f.QueueNotices(ctx, 10)
 	f.Must(err)
 	if len(notices[out.QueueID]) != 1 || notices[out.QueueID][0].Notice != queue.NoticeFailed {
 		t.Fatalf("reports to send: %+v", notices)
 	}
+
 	bounce := f.Outbound(2, "alice@example.org")
 	bounce.Outbound.Sender = ""
 	bounce.Reports = []queue.QueueReport{{both[1].ID, queue.NoticeFailed}}
+
 	if _, err := f.Deliver(ctx, bounce); err != nil {
 		t.Fatal(err)
 	}
+
 	bounce.Transaction[0]++
 	if _, err := f.Deliver(ctx, bounce); storage.KindOf(err) != storage.KindExists {
 		t.Fatalf("a second report: %v", err)
@@ -209,10 +230,12 @@ func TestOperatorsChanges(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	f.QueueMail(1, "a@example.net", "b@example.net", "c@example.net", "d@example.net")
+
 	var ids []int64
 	for _, e := range f.Queued(queue.QueueFilter{}) {
 		ids = append(ids, e.ID)
 	}
+
 	change := func(c queue.QueueChange, want int, ids ...int64) {
 		t.Helper()
 		n, err := f.ChangeQueue(ctx, c, ids)
@@ -222,23 +245,28 @@ func TestOperatorsChanges(t *testing.T) {
 		}
 		f.Sound()
 	}
+
 	change(queue.QueueHold, 2, ids[0], ids[1])
 	_, leased := f.Lease("one", "example.net", 10)
 	if len(leased) != 2 {
 		t.Fatalf("leased %+v", leased)
 	}
+
 	change(queue.QueueDrop, 0, ids[2]) // just being tried
 	f.Settle("one", queue.OutcomeDeferred, 0, leased...)
 	if _, early := f.Lease("one", "example.net", 10); len(early) != 0 {
 		t.Fatal("tried before its time")
 	}
+
 	change(queue.QueueRetry, 3, ids[0], ids[2], ids[3])
 	if _, now := f.Lease("two", "example.net", 10); len(now) != 3 {
 		t.Fatalf("retried: %+v", now)
 	}
+
 	change(queue.QueueErase, 1, ids[1], 12345)
 	f.Must(storagetest.ErrorOf(f.RevokeLeases(ctx, "two", 0)))
 	change(queue.QueueDrop, 3, ids...)
+
 	if n, err := f.QueueNotices(ctx, 10); err != nil || len(n) != 1 {
 		t.Fatalf("reports of what was dropped: %+v, %v", n, err)
 	}
@@ -257,27 +285,32 @@ func TestTraceTellsTheWay(t *testing.T) {
 	f.Clock.Advance(time.Hour)
 	_, r = f.Lease("two", "example.net", 10)
 	f.Settle("two", queue.OutcomeSent, 0, r...)
+
 	for _, what := range []string{"t7", "bob@EXAMPLE.net", "alice@example.org"} {
 		ways, err := f.Trace(ctx, what)
 		f.Must(err)
 		if len(ways) != 1 {
 			t.Fatalf("trace %s: %+v", what, ways)
 		}
+
 		var steps []string
 		for _, e := range ways[0].Events {
 			steps = append(steps, e.Kind.String()+" "+e.Address+" "+e.Node)
 		}
+
 		want := []string{"received alice@example.org ", "delivered alice@example.org ",
 			"queued Bob@example.net ", "deferred Bob@example.net one", "sent Bob@example.net two"}
 		if !slices.Equal(steps, want) {
 			t.Fatalf("trace %s: %q", what, steps)
 		}
 	}
+
 	f.Clock.Advance(queue.TrailAge + time.Hour)
 	f.Must(f.Housekeep(ctx))
 	if ways, err := f.Trace(ctx, "t7"); err != nil || len(ways) != 0 {
 		t.Fatalf("still remembered: %+v, %v", ways, err)
 	}
+
 	for _, table := range []string{"event", "trail", "trail_address"} {
 		if n := f.Count("SELECT count(*) FROM " + table); n != 0 {
 			t.Errorf("%d rows are left in %s", n, table)
@@ -291,15 +324,18 @@ func TestTraceTellsTheWay(t *testing.T) {
 func TestDestinationsAreFoundAlike(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
+
 	many := make([]string, 3000)
 	for i := range many {
 		many[i] = fmt.Sprintf("u%d@big.example", i)
 	}
+
 	f.QueueMail(1, many...)
 	f.QueueMail(2, "x@small.example", "y@other.example")
 	found, err := f.QueueDestinations(ctx, f.Clock.Now().Add(time.Second),
 		queue.QueueDestination{}, 10)
 	f.Must(err)
+
 	if len(found) != 3 {
 		t.Fatalf("destinations: %+v", found)
 	}
@@ -307,6 +343,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 		10); err != nil || !slices.Equal(rest, found[1:]) {
 		t.Fatalf("after the first: %+v, %v", rest, err)
 	}
+
 	for taken := 0; taken < len(many); {
 		_, r := f.Lease("one", "big.example", 400)
 		if len(r) == 0 {
@@ -315,6 +352,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 		taken += len(r)
 		f.Settle("one", queue.OutcomeSent, 0, r...)
 	}
+
 	if found, err = f.QueueDestinations(ctx, f.Clock.Now().Add(time.Second),
 		queue.QueueDestination{}, 10); err != nil || len(found) != 2 {
 		t.Fatalf("destinations: %+v, %v", found, err)
@@ -327,7 +365,9 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
-	a, b := f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")
+	a := f.AddAccount("ann@example.org")
+	b := f.AddAccount("bob@example.org")
+
 	some := func(n, size int, to storage.Account, elsewhere ...string) queue.Delivery {
 		d := f.Outbound(n, elsewhere...)
 		raw := storagetest.RawMessage(n, size)
@@ -337,6 +377,7 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 		}
 		return d
 	}
+
 	f.Must(f.SetQuota(ctx, b.Address, 1000, 0))
 	if _, err := f.DeliverAll(ctx, []queue.Delivery{some(1, 500, a, "x@example.net"),
 		some(2, 5000, b)}); storage.KindOf(err) != storage.KindOverQuota {
@@ -345,6 +386,7 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	if n := int(f.Inbox(a).Messages) + len(f.Queued(queue.QueueFilter{})); n != 0 {
 		t.Fatalf("%d are there of what was refused", n)
 	}
+
 	f.Must(f.SetQuota(ctx, b.Address, 0, 0))
 	for round := range 2 { // large bodies go ahead in parts
 		out, err := f.DeliverAll(ctx, []queue.Delivery{some(1, 300_000, a, "x@example.net"),
@@ -353,19 +395,23 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 			t.Fatalf("%+v, %v", out, err)
 		}
 	}
+
 	if f.Inbox(a).Messages != 2 || f.Inbox(b).Messages != 1 ||
 		len(f.Queued(queue.QueueFilter{})) != 2 {
 		t.Fatalf("%+v, %+v, %d queued", f.Inbox(a), f.Inbox(b), len(f.Queued(queue.QueueFilter{})))
 	}
+
 	want := f.Sound()
 	if f.Replayed(3).Sum != want.Sum {
 		t.Fatal("replaying the log gives another state")
 	}
+
 	f.SetLevel(2) // one after the other, then; the log cannot replay a lowered level
 	if out, err := f.DeliverAll(ctx,
 		[]queue.Delivery{some(4, 500, a), some(5, 500, b)}); err != nil || len(out) != 2 {
 		t.Fatalf("%+v, %v", out, err)
 	}
+
 	f.SetLevel(storage.Level)
 	f.Sound()
 }
@@ -381,19 +427,23 @@ func TestNothingIsForgottenWhenTheClockJumps(t *testing.T) {
 	f.Settle("one", queue.OutcomeSent, 0, mine...)
 	f.Must(f.Housekeep(ctx))
 	f.Clock.Set(10 * 365 * 24 * time.Hour)
+
 	kept := func() bool {
 		f.Must(f.Housekeep(ctx))
 		ways, err := f.Trace(ctx, "a@example.net")
 		f.Must(err)
 		return len(ways) == 1 && len(f.Queued(queue.QueueFilter{MaybeDuplicate: true})) == 1
 	}
+
 	if !kept() {
 		t.Fatal("forgotten because the clock jumped")
 	}
+
 	f.Clock.Advance(engine.TrustAgain)
 	if !kept() {
 		t.Fatal("forgotten too soon")
 	}
+
 	f.Clock.Advance(time.Minute)
 	if kept() {
 		t.Fatal("never forgotten")
@@ -407,19 +457,24 @@ func TestSenderRoutes(t *testing.T) {
 		return queue.QueueRoute{Domain: domain, Host: host, Port: 587, TLS: "verify", User: "us",
 			Password: "secret", Sender: sender}
 	}
+
 	f.Must(f.SetRoute(ctx, route("*", "all.example", false)))
 	f.Must(f.SetRoute(ctx, route("inside.example", "inside.example", false)))
 	f.Must(f.SetRoute(ctx, route("Example.ORG", "smart.example", true)))
+
 	if err := f.SetRoute(ctx, route("*", "all.example", true)); err == nil {
 		t.Error("a route of all senders was taken: that is a route to all destinations")
 	}
+
 	for _, c := range []struct{ sender, destination, want string }{
 		{"example.org", "example.net", "smart.example"}, {"example.org", "inside.example", ""},
 		{"example.com", "example.net", ""},
 	} {
 		r, err := f.SenderRouteFor(ctx, c.sender, c.destination)
 		f.Must(err)
-		if got := ""; r != nil {
+
+		got := ""
+		if r != nil {
 			if got = r.Host; got != c.want || r.Password != "secret" {
 				t.Errorf("%+v: %+v", c, r)
 			}
@@ -427,11 +482,13 @@ func TestSenderRoutes(t *testing.T) {
 			t.Errorf("%+v: none", c)
 		}
 	}
+
 	listed, err := f.Routes(ctx)
 	f.Must(err)
 	if len(listed) != 3 || !listed[2].Sender || listed[2].Password != "" {
 		t.Errorf("listed: %+v", listed)
 	}
+
 	f.Must(f.RemoveRoute(ctx, "example.org", true))
 	if err := f.RemoveRoute(ctx, "example.org", true); storage.KindOf(err) != storage.KindNotFound {
 		t.Errorf("removing it again: %v", err)
@@ -458,22 +515,26 @@ func TestTraceTellsOneStory(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.DeliverAll(ctx, []queue.Delivery{own, onward})))
 	_, r := f.Lease("one", "example.net", 10)
 	f.Settle("one", queue.OutcomeSent, 0, r...)
+
 	want := []string{"received eve@far.example", "delivered alice@example.org",
 		"forwarded bob@example.org", "queued bob@example.net", "sent bob@example.net"}
 	for _, what := range []string{"t-1", "eve@far.example", "info@example.org", "bob@example.org",
 		"bob@example.net", "alice@example.org", onward.Outbound.Sender} {
 		ways, err := f.Trace(ctx, what)
 		f.Must(err)
+
 		var steps []string
 		for _, way := range ways {
 			for _, e := range way.Events {
 				steps = append(steps, e.Kind.String()+" "+e.Address)
 			}
 		}
+
 		if len(ways) != 1 || ways[0].Sender != "eve@far.example" || !slices.Equal(steps, want) {
 			t.Errorf("trace %s: %d ways, %q", what, len(ways), steps)
 		}
 	}
+
 	f.Clock.Advance(queue.TrailAge + time.Hour)
 	f.Must(f.Housekeep(ctx))
 	if n := f.Count("SELECT count(*) FROM trail_address"); n != 0 {

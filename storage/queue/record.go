@@ -20,9 +20,11 @@ func (s *Store) RecordQueue(
 	for i := range results {
 		results[i].Reply, results[i].Remote = clip(results[i].Reply), clip(results[i].Remote)
 		if !s.engine.Allows(kindRecord, 2) {
-			results[i].Command, results[i].Verdict = "", bounce.Unrelated
+			results[i].Command = ""
+			results[i].Verdict = bounce.Unrelated
 		}
 	}
+
 	_, err = s.engine.Propose(ctx, kindRecord, request, record{node, results}, &refused)
 	return refused, err
 }
@@ -39,6 +41,7 @@ func applyRecord(t *engine.Tx, b record) (any, error) {
 	if len(b.Results) > MaxResults {
 		return nil, engine.Fail("record results", engine.KindTooLarge, "")
 	}
+
 	r := &recording{Tx: t, node: b.Node, done: map[int64]int{}}
 	refused := []int64{}
 	for _, result := range b.Results {
@@ -74,13 +77,17 @@ func (r *recording) result(q QueueResult) (bool, error) {
 		queue, address, domain, doubtful, trail = st.ColumnInt64(0), st.ColumnText(1),
 			st.ColumnText(2), st.ColumnBool(3), st.ColumnInt64(4)
 	}, q.Recipient, q.Token)
+
 	if err != nil || !found || q.Token == 0 {
 		return false, err
 	}
+
 	if !slices.Contains(r.tokens, q.Token) {
 		r.tokens = append(r.tokens, q.Token)
 	}
-	state, kind := StateDue, EventDeferred
+
+	state := StateDue
+	kind := EventDeferred
 	switch q.Outcome {
 	case OutcomeReleased:
 		r.domains = append(r.domains, domain)
@@ -91,10 +98,13 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	case OutcomeDeferred:
 		r.domains = append(r.domains, domain)
 	case OutcomeSent:
-		state, kind = StateSent, EventSent
+		state = StateSent
+		kind = EventSent
 	default:
-		state, kind = StateFailed, EventFailed
+		state = StateFailed
+		kind = EventFailed
 	}
+
 	doubtful = doubtful || q.Doubtful
 	_, err = r.DB.Exec(`UPDATE queue_recipient SET state = ?, lease = 0, attempts = attempts + 1,
 		next = ?, notice = notice | ?, attempted = ?,
@@ -103,6 +113,7 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	err = addEvent(r.Tx, trail, Event{At: time.UnixMilli(q.At), Node: r.node, Kind: kind,
 		Address: address, Remote: q.Remote, Text: q.Reply})
 	if err == nil {
@@ -123,6 +134,7 @@ func (r *recording) close(recipient, queue int64, doubtful bool) error {
 	if doubtful {
 		return nil
 	}
+
 	_, err := r.DB.Exec("DELETE FROM queue_recipient WHERE id = ?", recipient)
 	return err
 }
@@ -136,9 +148,11 @@ func (r *recording) finish() error {
 			return err
 		}
 	}
+
 	if err := settleDestinations(r.Tx, r.domains); err != nil {
 		return err
 	}
+
 	slices.Sort(r.order)
 	r.order = slices.Compact(r.order)
 	for _, queue := range r.order {
@@ -165,6 +179,7 @@ func countDone(t *engine.Tx, queue int64, n int) error {
 		queue); err != nil {
 		return err
 	}
+
 	_, err = t.DB.Exec("UPDATE message SET refs = refs - 1, unreferenced = ? WHERE id = ?",
 		t.At, message)
 	return err
@@ -192,12 +207,14 @@ func settleReports(t *engine.Tx, reports []reported) error {
 		var notice Notice
 		var address string
 		doubtful := false
+
 		found, err := t.DB.Row(`UPDATE queue_recipient SET notice = notice & ~?2, told = told | ?2
 			WHERE id = ?1 AND notice & ?2 <> 0
 			RETURNING queue_id, state, notice, address, doubtful`, func(st *sqlite.Stmt) {
 			queue, state, notice = st.ColumnInt64(0), st.ColumnInt64(1), Notice(st.ColumnInt64(2))
 			address, doubtful = st.ColumnText(3), st.ColumnBool(4)
 		}, b.Recipient, int64(b.Notice))
+
 		if err != nil {
 			return err
 		}
@@ -208,6 +225,7 @@ func settleReports(t *engine.Tx, reports []reported) error {
 			Address: address, Text: noticeText(b.Notice)}); err != nil {
 			return err
 		}
+
 		if notice == 0 && QueueState(state) >= StateSent {
 			if err := r.close(b.Recipient, queue, doubtful); err != nil {
 				return err

@@ -26,6 +26,7 @@ func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
 	if err != nil {
 		return e, err
 	}
+
 	state := ""
 	switch {
 	case report.Via == ViaPostmasterReport:
@@ -35,8 +36,10 @@ func checkReported(c *engine.Conn, id int64, e Event) (Event, error) {
 	case report.Delivered == "" && report.Queued != "":
 		state, err = report.undelivered(c)
 	}
+
 	if state != "" {
-		e.Kind, e.Text = EventNotice, e.Text+"; the report "+state+"; trace "+report.ID
+		e.Kind = EventNotice
+		e.Text = e.Text + "; the report " + state + "; trace " + report.ID
 	}
 	return e, err
 }

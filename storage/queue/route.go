@@ -39,11 +39,13 @@ func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 	if err != nil {
 		return err
 	}
+
 	r.Domain = domain
 	known := false
 	for _, name := range routeTLS {
 		known = known || name == r.TLS
 	}
+
 	if !known || r.Host == "" || len(r.Host) > directory.MaxDomain || engine.HasControl(r.Host) ||
 		r.Port == 0 {
 		return engine.Fail("set route of "+engine.Quote(r.Domain), engine.KindInvalid,
@@ -56,6 +58,7 @@ func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 		return engine.Fail("set route of "+engine.Quote(r.Domain), engine.KindInvalid,
 			"a route with a password must use TLS")
 	}
+
 	if problem := r.checkOptions(); problem != "" {
 		return engine.Fail("set route of "+engine.Quote(r.Domain), engine.KindInvalid, problem)
 	}
@@ -127,5 +130,6 @@ func (s *Store) RouteFor(ctx context.Context, domain string) (*QueueRoute, error
 		}, domain)
 		return err
 	})
+
 	return r, engine.ReadError("find route", err)
 }

@@ -37,14 +37,17 @@ func noteForwards(t *engine.Tx, b dispatch, trail, message int64) error {
 		lines = append(lines, line)
 		targets[r.For] = append(targets[r.For], r.Address)
 	}
+
 	for _, address := range slices.Sorted(maps.Keys(targets)) {
 		if err := engine.Emit(t, Sent{message, 0, address, targets[address], nil}); err != nil {
 			return err
 		}
 	}
+
 	if lines == nil {
 		return nil
 	}
+
 	_, err := t.DB.Exec("UPDATE trail SET forwards = ? WHERE id = ?",
 		strings.Join(lines, "\n"), trail)
 	return err
@@ -97,10 +100,12 @@ func (s scope) narrow(parts []TrailRow, asked string) (visible []TrailRow) {
 		if !own {
 			p.onFor = ""
 		}
+
 		p.only = s.recipients(p, own)
 		p.Queued = keepLines(p.Queued, func(address string) bool { return p.only[address] })
 		p.Delivered = keepLines(p.Delivered, s.has)
 		named := strings.Split(ASCIILower(p.Sender+"\n"+p.origin+"\n"+p.Queued), "\n")
+
 		found := !strings.Contains(asked, "@") || s.has(asked) || slices.Contains(named, asked)
 		if found && (own || p.Delivered+p.Queued != "") {
 			visible = append(visible, p)
@@ -115,6 +120,7 @@ func (s scope) recipients(p TrailRow, own bool) map[string]bool {
 	for address := range strings.SplitSeq(p.Queued, "\n") {
 		belongs[address] = own
 	}
+
 	for line := range strings.SplitSeq(p.forwards, "\n") {
 		f := parseForward(line)
 		belongs[f.target] = slices.Contains(s, f.domain)

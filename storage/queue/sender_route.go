@@ -61,6 +61,7 @@ func (s *Store) SenderRoutes(ctx context.Context) (map[string]bool, error) {
 			return true
 		})
 	})
+
 	return found, engine.ReadError("find routes of senders", err)
 }
 
@@ -80,5 +81,6 @@ func (s *Store) SenderRouteFor(
 			}, sender, destination)
 		return err
 	})
+
 	return r, engine.ReadError("find route", err)
 }

@@ -39,11 +39,13 @@ func applyKeepPolicy(t *engine.Tx, b keepPolicy) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM sts_policy WHERE expires < ?", t.At); err != nil {
 		return nil, err
 	}
+
 	_, err := t.DB.Exec(`INSERT OR REPLACE INTO sts_policy (domain, id, policy, fetched, expires)
 		VALUES (?, ?, ?, ?, ?)`, b.Domain, b.ID, b.Policy, t.At, b.Expires)
 	if err != nil {
 		return nil, err
 	}
+
 	_, err = t.DB.Exec(`DELETE FROM sts_policy WHERE domain IN (SELECT domain FROM sts_policy
 		ORDER BY expires DESC, domain LIMIT -1 OFFSET ?)`, maxSTSPolicies)
 	return nil, err
@@ -60,10 +62,12 @@ func (s *Store) STSPolicy(ctx context.Context, domain string) (STSPolicy, error)
 					time.UnixMilli(st.ColumnInt64(3)).UTC(),
 					time.UnixMilli(st.ColumnInt64(4)).UTC()}
 			}, domain)
+
 		if err == nil && !found {
 			err = engine.Fail("find the MTA-STS policy of "+engine.Quote(domain), engine.KindNotFound, "")
 		}
 		return err
 	})
+
 	return p, engine.ReadError("find policy", err)
 }

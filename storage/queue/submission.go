@@ -74,9 +74,11 @@ func readSubmission(
 				state.Recipients = n
 			}
 		}, account)
+
 	if err != nil {
 		return state, err
 	}
+
 	_, err = c.Row(
 		"SELECT messages, recipients FROM submission_count WHERE account_id = ? AND hour = ?",
 		func(st *sqlite.Stmt) {
@@ -92,6 +94,7 @@ func countSubmission(t *engine.Tx, b Submission) error {
 	if err != nil {
 		return err
 	}
+
 	messages, recipients := state.Left()
 	if messages < 1 || recipients < b.Recipients {
 		return engine.Fail("submit", engine.KindLimited,
@@ -99,6 +102,7 @@ func countSubmission(t *engine.Tx, b Submission) error {
 				"try again after %s",
 				state.Messages, state.Recipients, state.Until.Format("15:04 MST")))
 	}
+
 	_, err = t.DB.Exec(`INSERT OR REPLACE INTO submission_count (account_id, hour, messages,
 		recipients) VALUES (?, ?, ?, ?)`,
 		b.Account, t.At/hourMilli, state.Used.Messages+1, state.Used.Recipients+b.Recipients)
@@ -118,6 +122,7 @@ func (s *Store) SetSubmissionLimit(
 		return engine.Fail("limit "+engine.Quote(address), engine.KindInvalid,
 			"a limit must be positive, or 0 for no limit")
 	}
+
 	return directory.DecideFor(ctx, s.engine, kindSetSubmissionLimit, address, func(a string) any {
 		return setSubmissionLimit{a, limit}
 	})
@@ -132,6 +137,7 @@ func applySetSubmissionLimit(t *engine.Tx, b setSubmissionLimit) (any, error) {
 		_, err = t.DB.Exec("DELETE FROM submission_limit WHERE account_id = ?", id)
 		return nil, err
 	}
+
 	_, err = t.DB.Exec(`INSERT OR REPLACE INTO submission_limit (account_id, messages, recipients)
 		VALUES (?, ?, ?)`, id, b.Limit.Messages, b.Limit.Recipients)
 	return nil, err

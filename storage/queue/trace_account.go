@@ -47,12 +47,14 @@ func noteLanding(t *engine.Tx, trail int64, b dispatch, l landing) error {
 	if t.Level < detailLevel {
 		return nil
 	}
+
 	if l.uid == 0 {
 		_, err := t.DB.Exec(`INSERT OR IGNORE INTO trail_account (trail, account_id, address, cause,
 			filter, position) SELECT ?, id, address, ?, ?, ? FROM account WHERE id = ?`,
 			trail, l.scriptCause, l.filing.Filter, l.filing.Position, l.account)
 		return err
 	}
+
 	// With bare parameters in the join, SQLite would plan the statement again for each delivery.
 	_, err := t.DB.Exec(`INSERT OR IGNORE INTO trail_account (trail, account_id, address, mailbox,
 		cause, filter, position, message_id, thread)
@@ -98,12 +100,14 @@ func (r *TrailRow) storedOutcomes(c *engine.Conn) ([]mailtrace.Outcome, error) {
 		copies[o.Address] = storedCopy{o, st.ColumnInt64(5), st.ColumnInt64(6)}
 		return true
 	}, r.Trail)
+
 	var outcomes []mailtrace.Outcome
 	for _, address := range lines(r.Delivered) {
 		stored, known := copies[address]
 		if stored.Cause == mailtrace.CauseScriptEdited {
 			continue
 		}
+
 		if !known {
 			stored.Outcome = mailtrace.Stored(address, "", "")
 		}

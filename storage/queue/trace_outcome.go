@@ -17,19 +17,25 @@ func outcomesOf(c *engine.Conn, parts []TrailRow) ([]mailtrace.Outcome, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		remote, err := p.queueOutcomes(c)
 		if err != nil {
 			return nil, err
 		}
-		stored, queued = append(stored, local...), append(queued, remote...)
+
+		stored = append(stored, local...)
+		queued = append(queued, remote...)
 		forwarded = append(forwarded, p.forwardOutcomes()...)
+
 		for _, address := range lines(p.sentTo) { // without a copy, it has led to other addresses
 			others = append(others, mailtrace.Outcome{Address: address, State: mailtrace.Forwarded})
 		}
+
 		for _, address := range p.accepted {
 			others = append(others, mailtrace.Stored(address, "", ""))
 		}
 	}
+
 	markHeldBack(forwarded, queued)
 	all := slices.Concat(stored, forwarded, withoutKnown(queued, stored))
 	return append(all, withoutKnown(others, all)...), nil
@@ -41,9 +47,11 @@ func withoutKnown(candidates, known []mailtrace.Outcome) (rest []mailtrace.Outco
 	for _, o := range known {
 		seen[ASCIILower(o.Address)] = true
 	}
+
 	for _, o := range candidates {
 		if address := ASCIILower(o.Address); !seen[address] {
-			rest, seen[address] = append(rest, o), true
+			rest = append(rest, o)
+			seen[address] = true
 		}
 	}
 	return rest
@@ -55,15 +63,19 @@ func (r *TrailRow) forwardOutcomes() (all []mailtrace.Outcome) {
 		targets := slices.Concat(lines(r.Delivered), lines(r.Queued))
 		return []mailtrace.Outcome{{Address: r.onFor, State: mailtrace.Forwarded, Targets: targets}}
 	}
+
 	for _, line := range lines(r.forwards) {
 		f := parseForward(line)
 		if f.by == "" || f.waitsForSpace() {
 			continue
 		}
+
 		if len(all) == 0 || all[len(all)-1].Address != f.by {
 			all = append(all, mailtrace.Outcome{Address: f.by, State: mailtrace.Forwarded})
 		}
-		if last := &all[len(all)-1]; r.only == nil || r.only[f.target] {
+
+		last := &all[len(all)-1]
+		if r.only == nil || r.only[f.target] {
 			last.Targets = append(last.Targets, f.target)
 		}
 	}
@@ -83,6 +95,7 @@ func (r *TrailRow) queueOutcomes(c *engine.Conn) (all []mailtrace.Outcome, err e
 		}
 		return true
 	}, r.Trail, int64(EventReported))
+
 	if err == nil && r.Queued != "" { // a restore holds the queue without recording events
 		err = c.Rows(`SELECT r.address FROM queue_recipient r JOIN queue_message m
 			ON m.id = r.queue_id WHERE r.state = 2 AND m.trail = ?1
@@ -91,6 +104,7 @@ func (r *TrailRow) queueOutcomes(c *engine.Conn) (all []mailtrace.Outcome, err e
 			return true
 		}, r.Trail)
 	}
+
 	for _, address := range lines(r.Queued) {
 		all = append(all, queueOutcome(address, latest[address]))
 	}
@@ -101,7 +115,9 @@ func queueOutcome(address string, latest Event) mailtrace.Outcome {
 	o := mailtrace.Outcome{Address: address, State: mailtrace.Queued}
 	switch latest.Kind {
 	case EventSent:
-		if o.State, o.Remote = mailtrace.Sent, latest.Remote; o.Remote == "" {
+		o.State = mailtrace.Sent
+		o.Remote = latest.Remote
+		if o.Remote == "" {
 			o.State = mailtrace.Delivered
 		}
 	case EventDeferred:

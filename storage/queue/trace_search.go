@@ -29,10 +29,12 @@ func (s *Store) SearchTraces(ctx context.Context, q mailtrace.Query) ([]Traced, 
 		return nil, engine.Fail("trace", engine.KindInvalid,
 			fmt.Sprintf("a search can have at most %d bytes; use fewer words", maxQueryBytes))
 	}
+
 	v, err := s.viewerOf(ctx, q)
 	if err != nil {
 		return nil, err
 	}
+
 	var found []Traced
 	err = s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		search := traceSearch{q, v, c}
@@ -44,6 +46,7 @@ func (s *Store) SearchTraces(ctx context.Context, q mailtrace.Query) ([]Traced, 
 		found = append(accepted, refused...)
 		return err
 	})
+
 	slices.SortStableFunc(found, func(a, b Traced) int {
 		return b.Events[0].At.Compare(a.Events[0].At)
 	})
@@ -62,6 +65,7 @@ type traceSearch struct {
 func (s traceSearch) scan(sql string, args []any, columns string, row func(*sqlite.Stmt) bool) error {
 	words := s.query.Words()
 	filter := paging.Request{Search: strings.Join(words[:min(len(words), maxScanWords)], " ")}
+
 	condition, patterns, err := filter.Where("concat_ws(' ', " + columns + ")")
 	if err != nil {
 		return err
@@ -92,18 +96,22 @@ func (s traceSearch) appendMatch(found []Traced, name string) ([]Traced, error) 
 	if err == nil {
 		parts, err = s.viewer.redact(s.conn, parts)
 	}
+
 	if err != nil || len(parts) == 0 {
 		return found, err
 	}
+
 	var addresses []string
 	for _, p := range parts {
 		addresses = append(addresses, p.author, p.Sender, p.origin, p.onFor)
 		addresses = append(addresses, p.accepted...)
 		addresses = append(addresses, lines(p.Delivered+"\n"+p.Queued+"\n"+p.sentTo)...)
 	}
+
 	if !s.query.Matches(name, parts[0].subject, addresses) {
 		return found, nil
 	}
+
 	trace, err := mergeTrace(s.conn, parts)
 	if err == nil {
 		trace.Outcomes, err = outcomesOf(s.conn, parts)
@@ -125,7 +133,8 @@ func (s traceSearch) refused() (found []Traced, err error) {
 			switch i, again := retried[key]; {
 			case !s.query.Matches("", t.Subject, []string{t.Sender, t.Author, o.Address}):
 			case !again || o.State == mailtrace.Refused:
-				retried[key], found = len(found), append(found, t)
+				retried[key] = len(found)
+				found = append(found, t)
 			case len(found[i].Events) < maxAttempts:
 				found[i].Events = append(found[i].Events, t.Events...)
 			}

@@ -14,10 +14,12 @@ import (
 
 // traceFiled delivers a message to an account that has one rule, and returns the account's trace.
 func traceFiled(f *storagetest.Fixture, action rule.Action) queue.Traced {
-	ctx, ann := f.T.Context(), f.AddAccount("ann@example.org")
+	ctx := f.T.Context()
+	ann := f.AddAccount("ann@example.org")
 	f.Must(f.SetRules(ctx, ann.ID, []rule.Rule{
 		{Name: "Bills", If: rule.Condition{Test: rule.Over, Size: 1}, Then: []rule.Action{action}}}))
 	f.MustDeliver([]byte("From: a@example.net\r\nSubject: Invoice\r\n\r\nx\r\n"), ann)
+
 	traces, err := f.SearchTraces(ctx, mailtrace.Query{Account: ann.ID})
 	if err != nil || len(traces) != 1 || len(traces[0].Outcomes) != 1 {
 		f.T.Fatalf("got %+v, %v", traces, err)
@@ -34,6 +36,7 @@ func TestTraceNamesTheRule(t *testing.T) {
 		if o := traceFiled(f, action).Outcomes[0]; o.Cause != cause || o.Filter != "Bills" {
 			t.Errorf("want the cause %s, got %+v", cause, o)
 		}
+
 		f.Clock.Advance(queue.TrailAge + time.Hour)
 		f.Must(f.Housekeep(t.Context()))
 		if n := f.Count("SELECT count(*) FROM trail_account"); n != 0 {
@@ -45,10 +48,12 @@ func TestTraceNamesTheRule(t *testing.T) {
 func TestTraceAtAnOlderLevel(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.SetLevel(8)
+
 	got := traceFiled(f, rule.Action{Do: rule.Trash})
 	if o := got.Outcomes[0]; got.Subject != "" || o.State != mailtrace.Delivered || o.Mailbox != "" {
 		t.Errorf("got %+v", got)
 	}
+
 	f.Note(storage.JournalEntry{Kind: storage.JournalRefusal, Subject: "Invoice"})
 	f.Must(f.WriteJournal(t.Context()))
 }
@@ -60,6 +65,7 @@ func TestTraceMergesRetries(t *testing.T) {
 			Outcome: "452", Text: "Mailbox full"})
 		f.Must(f.WriteJournal(t.Context()))
 	}
+
 	traces, err := f.SearchTraces(t.Context(), mailtrace.Query{Text: "example.org"})
 	if err != nil || len(traces) != 1 || len(traces[0].Events) != 3 {
 		t.Errorf("got %+v, %v", traces, err)
@@ -71,10 +77,12 @@ func TestTraceSearchLimits(t *testing.T) {
 	for n := range mailtrace.MaxResults + 1 {
 		f.QueueMail(n, "bob@example.net")
 	}
+
 	traces, err := f.SearchTraces(t.Context(), mailtrace.Query{Text: strings.Repeat("bob ", 30)})
 	if err != nil || len(traces) != mailtrace.MaxResults || traces[0].ID != "t100" {
 		t.Errorf("got %d traces, %v", len(traces), err)
 	}
+
 	_, err = f.SearchTraces(t.Context(), mailtrace.Query{Text: strings.Repeat("x", 501)})
 	if storage.KindOf(err) != storage.KindInvalid {
 		t.Errorf("a long search: %v", err)

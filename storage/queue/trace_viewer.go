@@ -72,6 +72,7 @@ func (s scope) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ e
 				}
 				p.accepted = slices.DeleteFunc(named.Delivered, s.has)
 			}
+
 			p.sentTo, p.forwards = keepLines(p.sentTo, s.has), p.forwardsBy(s.has)
 			visible = append(visible, p)
 		}
@@ -97,19 +98,24 @@ func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 			LEFT JOIN forward f ON f.account_id = a.id WHERE a.id = ?`, func(st *sqlite.Stmt) {
 			u.address, targets = st.ColumnText(0), strings.Fields(st.ColumnText(1))
 		}, account)
+
 		if err != nil || !found {
 			return directory.OrNotFound(err, "trace", "the account")
 		}
+
 		u.since, err = directory.HeldSince(c, account, u.address)
 		return err
 	})
+
 	if err != nil {
 		return nil, engine.ReadError("trace", err)
 	}
+
 	scripted, err := s.scripts.Recipients(ctx, account)
 	if err != nil {
 		return nil, err
 	}
+
 	targets = append(targets, scripted...)
 	rules, err := s.mailboxes.Rules(ctx, account)
 	for _, r := range rules {
@@ -119,6 +125,7 @@ func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 			}
 		}
 	}
+
 	u.since, u.targets = max(u.since, account), lowerSet(targets)
 	return u, err
 }
@@ -139,9 +146,11 @@ func (u user) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ er
 	if err != nil {
 		return nil, err
 	}
+
 	if parts[len(parts)-1].Trail > u.since {
 		own = append(own, u.address)
 	}
+
 	isOwn := func(address string) bool { return slices.Contains(own, ASCIILower(address)) }
 	for _, whole := range parts {
 		p := u.asRecipient(whole, isOwn)
@@ -150,6 +159,7 @@ func (u user) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ er
 				return nil, err
 			}
 		}
+
 		p.Queued = keepLines(whole.Queued, func(address string) bool { return p.only[address] })
 		if p.Delivered+p.Queued+p.onFor+p.sentTo+p.forwards != "" || len(p.accepted) > 0 {
 			visible = append(visible, p)
@@ -171,9 +181,11 @@ func (u user) asRecipient(whole TrailRow, isOwn func(string) bool) TrailRow {
 		p.onFor, forwarded = whole.onFor, lines(whole.Queued)
 		p.accepted = lines(keepLines(whole.Delivered, u.forwardsTo))
 	}
+
 	for _, line := range lines(p.forwards) {
 		forwarded = append(forwarded, parseForward(line).target)
 	}
+
 	for _, address := range lines(whole.Queued) {
 		p.only[address] = isOwn(address) || u.forwardsTo(address) && slices.Contains(forwarded, address)
 	}
@@ -198,6 +210,7 @@ func (r *TrailRow) addNamed(c *engine.Conn, whole TrailRow) error {
 			}
 		}
 	}
+
 	for _, address := range named.Queued {
 		r.only[address] = true
 	}

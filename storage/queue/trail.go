@@ -140,6 +140,7 @@ func startTrail(t *engine.Tx, id int64, b dispatch, delivered []string) error {
 			}
 		}
 	}
+
 	s := b.Trail
 	_, err := t.DB.Exec(`INSERT INTO trail (id, name, at, node, sender, remote, via, verdict, size,
 		delivered, queued, origin, on_for, sent_to, subject, author)
@@ -150,6 +151,7 @@ func startTrail(t *engine.Tx, id int64, b dispatch, delivered []string) error {
 	if err != nil {
 		return err
 	}
+
 	senders := []string{s.Sender, s.Origin, s.For}
 	for _, address := range trailAddresses(senders, delivered, queued, s.To) {
 		if _, err := t.DB.Exec("INSERT INTO trail_address (address, trail) VALUES (?, ?)",
@@ -166,6 +168,7 @@ func trailAddresses(lists ...[]string) []string {
 	for i, a := range all {
 		all[i] = ASCIILower(a)
 	}
+
 	slices.Sort(all)
 	all = slices.Compact(all)
 	return slices.DeleteFunc(all, func(a string) bool { return a == "" })
@@ -205,12 +208,14 @@ func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced
 			WHERE a.address = ? ORDER BY a.trail DESC LIMIT 100`
 		what = ASCIILower(what)
 	}
+
 	found := []Traced{}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		parts, err := readParts(c, names, what)
 		if domains != "" {
 			parts = scope(strings.Fields(domains)).narrow(parts, what)
 		}
+
 		for len(parts) > 0 && len(found) < maxTraced && err == nil {
 			name := parts[0].ID
 			var trace Traced
@@ -236,18 +241,22 @@ func mergeTrace(c *engine.Conn, parts []TrailRow) (Traced, error) {
 	first := parts[0]
 	trace := Traced{ID: first.ID, Sender: cmp.Or(first.origin, first.Sender), Size: first.Size,
 		Subject: first.subject, Author: first.author}
+
 	via := first.Via
 	if first.Verdict != "" {
 		via = strings.TrimSpace(via + "; " + first.Verdict)
 	}
+
 	trace.Events = []Event{{At: first.At, Node: first.Node, Kind: EventReceived, Address: trace.Sender,
 		Remote: first.Remote, Text: via}}
 	begun := 1
 	for _, p := range parts {
-		if trace.Events = append(trace.Events, p.initialEvents()...); !p.late {
+		trace.Events = append(trace.Events, p.initialEvents()...)
+		if !p.late {
 			begun = len(trace.Events)
 		}
 	}
+
 	for _, p := range parts {
 		steps, err := p.Steps(c)
 		if err != nil {
@@ -255,6 +264,7 @@ func mergeTrace(c *engine.Conn, parts []TrailRow) (Traced, error) {
 		}
 		trace.Events = append(trace.Events, steps...)
 	}
+
 	slices.SortStableFunc(trace.Events[begun:], func(a, b Event) int { return a.At.Compare(b.At) })
 	trace.Events = trace.Events[:min(len(trace.Events), maxTraceEvents)]
 	return trace, nil
@@ -266,6 +276,7 @@ func (r *TrailRow) initialEvents() (events []Event) {
 		events = append(events, Event{At: r.At, Node: r.Node, Kind: EventForwarded,
 			Address: r.onFor, Text: "from <" + r.Sender + ">"})
 	}
+
 	for _, part := range []struct {
 		kind      EventKind
 		addresses string
@@ -294,6 +305,7 @@ func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
 		ids = append(ids, st.ColumnInt64(6))
 		return true
 	}, r.Trail, maxTraceEvents)
+
 	for i, e := range events {
 		if e.Kind == eventRepeated && r.Remote == "" { // the viewer may not see the client's address
 			events[i].Remote = ""
@@ -326,6 +338,7 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 	if !trusted {
 		b.Before, b.Doubtful = 0, 0
 	}
+
 	for {
 		n := 0
 		err := s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -334,6 +347,7 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 			if err != nil {
 				return err
 			}
+
 			_, err = c.Row(`SELECT (SELECT count(*) FROM (SELECT at, id FROM trail
 				ORDER BY id LIMIT 1) WHERE at < ?1 OR id <= ?2)
 				+ (SELECT count(*) FROM queue_recipient WHERE doubtful <> 0 AND state >= 3
@@ -341,6 +355,7 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 				func(st *sqlite.Stmt) { n = st.ColumnInt(0) }, b.Before, b.Through, b.Doubtful)
 			return err
 		})
+
 		if err != nil || n == 0 {
 			return engine.ReadError("find old delivery traces", err)
 		}
@@ -355,6 +370,7 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 		id        int64
 		addresses []string
 	}
+
 	var gone []old
 	err := t.DB.Rows(`SELECT id, at, concat_ws(char(10), sender, origin, on_for, delivered, queued,
 		sent_to) FROM trail ORDER BY id LIMIT ?`, func(st *sqlite.Stmt) bool {
@@ -364,9 +380,11 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 		gone = append(gone, old{st.ColumnInt64(0), strings.Split(st.ColumnText(2), "\n")})
 		return true
 	}, forgetTrails)
+
 	if err != nil {
 		return nil, err
 	}
+
 	for _, g := range gone {
 		for _, address := range trailAddresses(g.addresses) {
 			if _, err := t.DB.Exec("DELETE FROM trail_address WHERE address = ? AND trail = ?",
@@ -374,6 +392,7 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 				return nil, err
 			}
 		}
+
 		for _, sql := range []string{"DELETE FROM event WHERE trail = ?",
 			"DELETE FROM trail_account WHERE trail = ?", "DELETE FROM trail WHERE id = ?"} {
 			if _, err := t.DB.Exec(sql, g.id); err != nil {

@@ -144,6 +144,7 @@ func (s *QueueState) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
+
 	return engine.Fail("read state "+engine.Quote(string(text)), engine.KindInvalid,
 		"the states are due, leased, held, sent and failed")
 }

@@ -16,6 +16,7 @@ func (t *Transaction) writtenFor(account int64) (all []string) {
 			all = append(all, r.Path.String())
 		}
 	}
+
 	slices.Sort(all)
 	return slices.Compact(all)
 }
@@ -28,6 +29,7 @@ func (t *Transaction) addresseeFields(ctx context.Context, c *messageCopy) ([]by
 		len(c.external)+len(c.missing) > 0 || slices.Min(c.accounts) != slices.Max(c.accounts) {
 		return nil, nil
 	}
+
 	to, err := t.service.scripts.Addressee(ctx, c.accounts[0], t.writtenFor(c.accounts[0]))
 	return to.Fields(), err
 }

@@ -28,10 +28,12 @@ func TestFiltersSeeTheirOwnRecipients(t *testing.T) {
 		f := withAliases(t)
 		f.Must(f.SetDomainPolicy(t.Context(), storage.Domain{Name: "example.org", Delimiter: delimiter}))
 		f.flagBills()
+
 		for _, a := range []storage.Account{f.ann, f.bob} {
 			f.script(a, `if address :detail "Delivered-To" "shop" { fileinto :create "Shop"; }
 				if header :contains "X-Original-To" "bills@" { fileinto :create "Bills"; }`)
 		}
+
 		f.receive(arrival{to: "ann" + delimiter + "shop bills bob"})
 		f.want(`ann:Bills\Flagged ann:Shop\Flagged bob:INBOX`)
 	}
@@ -88,6 +90,7 @@ func TestWaitingCopiesBecomeOneThatFits(t *testing.T) {
 	all, err := f.service.Prepare(t.Context(), f.request(hello, f.ann.Address))
 	f.Must(err)
 	defer closeContents(all)
+
 	f.Exec("UPDATE account SET quota_messages = 1")
 	f.Must(storagetest.ErrorOf(f.DeliverAll(t.Context(), all)))
 	f.deliverWaiting()
@@ -105,9 +108,11 @@ func TestBareCROfAUserIsRepaired(t *testing.T) {
 }
 
 func TestOnlyAliasesGiveTheRightToSend(t *testing.T) {
-	f, ctx := withAliases(t), t.Context()
+	f := withAliases(t)
+	ctx := t.Context()
 	f.Must(f.CreateGroup(ctx, storage.Group{Address: "list@example.org", Owner: f.bob.Address, SendAs: true,
 		Members: []string{f.bob.Address}}))
+
 	for _, target := range []string{f.bob.Address, "list@example.org"} {
 		f.Must(f.SetForward(ctx, storage.Forward{Address: f.ann.Address, Targets: []string{target}}))
 		for address, want := range map[string]bool{"team@example.org": true, "list@example.org": true, f.ann.Address: false} {
@@ -125,6 +130,7 @@ func TestStoredExpressionsKeepTheirMeaning(t *testing.T) {
 		if allof(string :regex "don't" "don\\'t", string :regex "a sale" "\\<sale\\>", string :regex "a <Archive>" "\\<(.*)\\>") {
 			fileinto "${1}";
 		}`)
+
 	f.receive(arrival{to: "ann"})
 	f.want("ann:Archive")
 }

@@ -22,6 +22,7 @@ func (t *Transaction) reportCorrespondents(m *Message) {
 		!strings.EqualFold(strings.TrimSpace(auto), "no") {
 		return
 	}
+
 	names := map[string]string{}
 	for _, field := range [...]string{"To", "Cc"} {
 		for _, value := range message.AllHeaders(m.header, field) {
@@ -32,6 +33,7 @@ func (t *Transaction) reportCorrespondents(m *Message) {
 			}
 		}
 	}
+
 	to := make([]Correspondent, 0, len(t.recipients))
 	for _, r := range t.recipients {
 		address := strings.ToLower(r.Path.Unquoted())

@@ -26,25 +26,30 @@ func (t *Transaction) Deliver(ctx context.Context, m *Message) error {
 		ctx, cancel = context.WithTimeout(ctx, cfg.Limits.StoreTime)
 		defer cancel()
 	}
+
 	if err := t.filter(ctx, t.router(m)); err != nil {
 		return err
 	}
 	if refusal := m.rejection(); refusal != nil {
 		return refusal
 	}
+
 	all, err := t.deliveries(ctx, m)
 	if err != nil {
 		return err
 	}
 	defer closeContents(all)
+
 	if t.commit != nil {
 		err = t.commit(ctx, all)
 	} else {
 		err = t.store(ctx, all)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	t.sendAutoReplies(ctx, m)
 	t.sendNotifications(ctx, m)
 	t.reportCorrespondents(m)
@@ -76,9 +81,11 @@ func (t *Transaction) prepareCopies(ctx context.Context, m *Message) (all []stor
 		}
 		all = append(all, d)
 	}
+
 	if len(all) == 0 {
 		return nil, nil
 	}
+
 	all[0].Trail.To = t.writtenRecipients()
 	if m.copies[0].notice == nil {
 		m.addRoute(&all[0])
@@ -156,8 +163,10 @@ func (t *Transaction) outbound(m *Message, c *messageCopy) *storage.Outbound {
 		EnvelopeID: t.sender.EnvelopeID,
 		Return:     t.sender.Return,
 	}
+
 	required, _ := message.FindHeader(m.header, "TLS-Required") // RFC 8689 section 5
 	o.TLSNo = strings.EqualFold(strings.TrimSpace(required), "No") && !o.RequireTLS
+
 	o.UTF8 = t.sender.UTF8 && (message.HasEightBit(m.header) || !textutil.IsASCII(o.Sender))
 	for _, r := range c.external {
 		o.UTF8 = o.UTF8 || !textutil.IsASCII(r.Address)

@@ -82,6 +82,7 @@ func (s *Service) Refusal(id string, err error) *Error {
 		}
 		refusal = cmp.Or(storageErrors[storage.KindOf(err)], errTemporary).WithCause(err)
 	}
+
 	if refusal.cause != nil {
 		s.cfg.Logger.Warn("command failed", "id", id, "code", refusal.Code, "error", refusal.cause)
 	}

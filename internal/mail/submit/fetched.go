@@ -28,6 +28,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 	t := &Transaction{service: s, id: NewID() + "-1", source: Source{Helo: f.Host, Protocol: "IMAP"},
 		recipients: []Recipient{{Path: own,
 			Target: storage.Recipient{Local: true, Accounts: []storage.Account{account}}}}}
+
 	// Nobody can be asked to send the message again, so only its size is a reason to refuse it.
 	lines := LineChecker{limits: &Limits{MessageBytes: s.cfg.Limits.MessageBytes,
 		HeaderBytes: s.cfg.Limits.HeaderBytes}}
@@ -36,6 +37,7 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 		return nil, err
 	}
 	defer m.Close()
+
 	t.sender = Sender{Path: returnPath(m.header), UTF8: true}
 	m.header = message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
 	if err := t.Route(ctx, m); err != nil {
@@ -44,17 +46,21 @@ func (s *Service) PrepareFetched(ctx context.Context, f Fetched) ([]storage.Deli
 	if err := f.Screen(ctx, t, m); err != nil {
 		return nil, err
 	}
+
 	recipients, err := t.redirectFetched(ctx, m, own)
 	if err != nil {
 		return nil, err
 	}
+
 	all, err := t.prepareCopies(ctx, m)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, d := range all {
 		d.Overflow.Always = true
 	}
+
 	all[0].Overflow = nil
 	if recipients > 0 {
 		all[0].Submission = &storage.Submission{Account: f.User.ID, Recipients: recipients,
@@ -77,6 +83,7 @@ func (t *Transaction) redirectFetched(
 	router := t.router(m)
 	router.fetchedBy = own
 	err := t.filter(ctx, router)
+
 	for _, c := range m.copies {
 		if c.notice == nil && c.edit == "" && len(c.redirectors) > 0 {
 			sent++
@@ -88,7 +95,8 @@ func (t *Transaction) redirectFetched(
 // replaceUnprovenAuthor puts the fetching account into From, unless DMARC has passed.
 func (r *router) replaceUnprovenAuthor(c *messageCopy) (err error) {
 	if m := r.message; !r.fetchedBy.IsNull() && c.header == nil && m.provenDomain() == "" {
-		c.header, c.signers = HeaderVia(m.header, "", r.fetchedBy.Unquoted()), []string{r.fetchedBy.Domain}
+		c.header = HeaderVia(m.header, "", r.fetchedBy.Unquoted())
+		c.signers = []string{r.fetchedBy.Domain}
 		c.structure, err = m.scan(c.header)
 	}
 	return err

@@ -93,6 +93,7 @@ func (f *filtering) filterFor(
 	var all []scripts.Decision
 	var envelopes []string
 	to.Written, envelopes = f.addresses(c, account)
+
 	for _, to.To = range envelopes {
 		d, err := f.decide(ctx, in, to)
 		if err == nil {
@@ -103,15 +104,18 @@ func (f *filtering) filterFor(
 		}
 		all = append(all, d)
 	}
+
 	all, err := f.service.scripts.Merge(ctx, in, to, all)
 	if err != nil {
 		return none, err
 	}
+
 	for i := range all {
 		if err := f.finish(ctx, c, &all[i]); err != nil {
 			return none, err
 		}
 	}
+
 	for _, d := range all[1:] {
 		all[0].Join(d)
 	}
@@ -130,19 +134,25 @@ func (f *filtering) addresses(c *messageCopy, account int64) (written, envelopes
 
 // input returns a copy as it will be stored, apart from signatures.
 func (f *filtering) input(c *messageCopy) sieve.Input {
-	t, m := f.transaction, f.message
+	t := f.transaction
+	m := f.message
 	added := slices.Concat(t.traceFields(m.received, c), []byte(m.Spam.Field),
 		m.authentication().Field, c.fields)
-	structure, header := m.structure, m.header
+
+	structure := m.structure
+	header := m.header
 	if c.header != nil {
-		structure, header = c.structure, c.header
+		structure = c.structure
+		header = c.header
 	}
+
 	in := sieve.Input{From: c.sender.String(), Now: m.received, Host: t.service.cfg.Hostname,
 		Spent: &f.steps,
 		Message: &sieve.Message{
 			Added: added, Header: header, Size: int64(len(added)) + structure.Size, Root: structure.Root,
 			Content: headerAndBody{slices.Concat(header, []byte(m.separator)), m.spool, m.bodyOffset},
 		}}
+
 	if t.source.IP.IsValid() && !t.fromUser() { // a user's address is private
 		in.RemoteIP = t.source.IP.String()
 	}
@@ -167,10 +177,12 @@ func (f *filtering) decide(
 		}
 		return d, err
 	}
+
 	d := scripts.Decision{Account: to.Account}
 	target, err := f.store.FilterForward(ctx, to.Account, func() (*message.Envelope, error) {
 		return in.Summary.ReadEnvelope(), nil
 	})
+
 	if target != "" {
 		d.Sends = []sieve.Action{{Verb: sieve.Redirect, Target: target}}
 	}
@@ -204,14 +216,17 @@ func (f *filtering) finish(ctx context.Context, c *messageCopy, d *scripts.Decis
 		d.Fail(&sieve.Error{Script: d.Plan.Script, Line: max(d.Plan.Line, 1),
 			Text: "the header was not changed: " + tooManyCopies})
 	}
+
 	state.marks = append(state.marks, d.Marks...)
 	if d.Failure != nil && !state.told {
 		notice, err := f.failureNotice(ctx, d)
 		if err != nil {
 			return err
 		}
-		f.message.copies, state.told = append(f.message.copies, notice...), true
+		f.message.copies = append(f.message.copies, notice...)
+		state.told = true
 	}
+
 	if d.Header != nil && len(d.Plan.Copies) > 0 {
 		return f.addEdited(*c, d)
 	}
@@ -230,8 +245,13 @@ func (m *Message) addResponse(r response) {
 // addEdited moves a decision to a new copy with the edited header. The account stays a recipient of
 // the original, though it stores nothing of it, so that an archive gets the message as it was sent.
 func (f *filtering) addEdited(c messageCopy, d *scripts.Decision) (err error) {
-	c.accounts, c.external, c.missing, c.submission = []int64{d.Account}, nil, nil, nil
-	c.header, c.decisions, c.sealer = d.Header, []scripts.Decision{*d}, ""
+	c.accounts = []int64{d.Account}
+	c.external = nil
+	c.missing = nil
+	c.submission = nil
+	c.header = d.Header
+	c.decisions = []scripts.Decision{*d}
+	c.sealer = ""
 	state := f.accounts[d.Account]
 	c.scripted = true
 	c.edit = " edited for " + strconv.FormatInt(d.Account, 10) + strings.Repeat("+", state.edits)

@@ -44,7 +44,8 @@ func TestScriptKeepsTheMeaningOfItsLevel(t *testing.T) {
 }
 
 func TestIncludedScriptHasItsOwnLevel(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
+	f := newFixture(t)
+	ctx := t.Context()
 	const source = `require "regex"; if header :regex "subject" "\\<offer\\>" { discard; }`
 	key := level.Key{Kind: "sieve-script", Account: f.ann.ID, Label: "old"}
 	f.Must(f.Sieve.Put(ctx, f.ann.ID, "old", source))

@@ -42,19 +42,23 @@ func (f *fixture) try(a arrival) error {
 	from, _ := envelope.ParseAddress(cmp.Or(a.from, "cat@far.example"))
 	t, err := f.service.Begin(ctx, NewID(), Source{Helo: "far.example", Protocol: "ESMTP"}, Sender{Path: from})
 	f.Must(err)
+
 	for local := range strings.FieldsSeq(cmp.Or(a.to, "ann")) {
 		to, _ := envelope.ParseAddress(local + "@example.org")
 		f.Must(t.AddRecipient(ctx, &Recipient{Path: to}))
 	}
+
 	lines := f.service.NewLineChecker(false)
 	m, err := t.Read(ctx, &checkedReader{strings.NewReader(a.fields + "From: cat@far.example\r\n" +
 		"To: ann@example.org\r\nSubject: offer\r\nMessage-ID: <1@far.example>\r\n\r\n" +
 		cmp.Or(a.body, t.id) + crlf), &lines}, &lines)
 	f.Must(err)
 	defer m.Close()
+
 	if a.screen != nil {
 		a.screen(m)
 	}
+
 	f.Must(t.Route(ctx, m))
 	return t.Deliver(ctx, m)
 }
@@ -77,10 +81,13 @@ func (f *fixture) want(want string) {
 			}
 		}
 	}
+
 	for _, entry := range f.Queued(storage.QueueFilter{}) {
 		got = append(got, entry.Address)
 	}
-	if slices.Sort(got); strings.Join(got, " ") != want {
+
+	slices.Sort(got)
+	if strings.Join(got, " ") != want {
 		f.T.Errorf("got %v, want %s", got, want)
 	}
 	f.Sound()
@@ -210,6 +217,7 @@ func TestScriptsJudgeEachRecipient(t *testing.T) {
 				f.receive(arrival{to: test.to})
 				f.want(test.want)
 			})
+
 			reversed := strings.Fields(test.to)
 			slices.Reverse(reversed)
 			test.to = strings.Join(reversed, " ")
@@ -237,12 +245,15 @@ func TestFolderNamesOfOtherServers(t *testing.T) {
 	f := newFixture(t)
 	f.script(f.ann, `if header :matches "x" "*" { if mailboxexists "${1}" { fileinto "${1}"; } }`)
 	f.receive(arrival{fields: "X: a.b\r\n"})
+
 	for _, name := range []string{"a.b", "a/b", "Lists/Büro"} {
 		f.Must(storagetest.ErrorOf(f.CreateMailbox(t.Context(), f.ann.ID, name, "")))
 	}
+
 	for _, name := range []string{"a.b", "INBOX.Lists.B&APw-ro", "INBOX/Lists"} {
 		f.receive(arrival{fields: "X: " + name + crlf})
 	}
+
 	f.Must(f.RenameMailbox(t.Context(), f.ann.ID, "a.b", "c"))
 	f.receive(arrival{fields: "X: a.b\r\n"})
 	f.want("ann:INBOX ann:Lists ann:Lists/Büro ann:a/b ann:c")
@@ -265,16 +276,19 @@ func TestRulesComeFirst(t *testing.T) {
 			[]rule.Rule{{If: rule.Condition{Test: rule.Over}, Then: []rule.Action{{Do: do}}}}))
 		f.receive(arrival{})
 	}
+
 	f.want(`ann:Archive\Flagged ann:INBOX ann:Trash\Seen`)
 }
 
 func TestFiltersRunOnce(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
+	f := newFixture(t)
+	ctx := t.Context()
 	f.script(f.ann, `fileinto "Archive"; fileinto "Drafts";`)
 	f.Must(f.SetFilters(ctx, f.bob.ID, []storage.Filter{{Subject: "hello", Flag: true, Forward: "dan@far.example"}}))
 	all, err := f.service.Prepare(ctx, f.request(hello, f.ann.Address, f.bob.Address))
 	f.Must(err)
 	defer closeContents(all)
+
 	f.script(f.ann, "discard;")
 	f.Must(f.SetFilters(ctx, f.bob.ID, nil))
 	f.Must(f.DeleteMailbox(ctx, f.ann.ID, "Drafts")) // the inbox stands in for it
@@ -293,6 +307,7 @@ func TestFailureKeepsTheMessageAndTellsTheOwner(t *testing.T) {
 		for _, body := range []string{"first", "first", "second"} { // the retry has no notice
 			f.receive(arrival{body: body})
 		}
+
 		f.want("ann:INBOX ann:INBOX ann:INBOX")
 		f.wantText(f.inboxText(f.ann, 1), `"main" failed`, "Line 2: "+problem, "Subject: offer")
 		f.wantText(fmt.Sprint(f.Sieve.LastFailure(t.Context(), f.ann.ID)), problem)
@@ -378,7 +393,8 @@ func TestEditsReachOnlyTheOwnersCopy(t *testing.T) {
 }
 
 func TestRedirectFollowsItsTarget(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
+	f := newFixture(t)
+	ctx := t.Context()
 	f.script(f.ann, `redirect "Bob@example.org";`)
 	f.script(f.bob, `if not duplicate { fileinto "Archive"; }`)
 	f.Must(storagetest.ErrorOf(f.People.RenameAccount(ctx, f.bob.Address, "rob@example.org")))
@@ -398,7 +414,8 @@ func TestRedirectFollowsItsTarget(t *testing.T) {
 }
 
 func TestOddAddressesStopNobodyElsesMail(t *testing.T) {
-	f, sent := newFixture(t), uint32(0)
+	f := newFixture(t)
+	sent := uint32(0)
 	for _, address := range []string{"a@[192.0.2.1]", "a@[IPv6:2001:db8::1]", `"a b>"@far.example`, "ü@bücher.example",
 		"a@b", "a@-_.example", `"a b"@example.org`, "a@xn--0.example", strings.Repeat("a", 240) + "@far.example"} {
 		for _, source := range []string{`set "a" ` + strconv.Quote(address) + `; redirect "${a}";`,
@@ -411,9 +428,11 @@ func TestOddAddressesStopNobodyElsesMail(t *testing.T) {
 			if err := f.try(a); err != nil {
 				t.Errorf("%s from %q: %#v", source, a.from, err)
 			}
+
 			sent++
 		}
 	}
+
 	if n := f.Inbox(f.bob).Messages; n != sent {
 		t.Errorf("Bob got %d of %d messages", n, sent)
 	}
@@ -426,6 +445,7 @@ func TestScriptsCannotEvadeTheArchive(t *testing.T) {
 		f.script(f.ann, source)
 		f.receive(arrival{})
 	}
+
 	if n := f.Count(`SELECT count(*) FROM archived JOIN message m ON m.id = message_id
 		WHERE instr(CAST(envelope AS TEXT), 'offer')`); n != 3 {
 		t.Errorf("%d of 3 messages are archived as they were sent", n)
@@ -437,10 +457,12 @@ func TestScriptsSeeEachCopyAndTheirOwnVerdict(t *testing.T) {
 	f := newFixture(t)
 	f.Must(f.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: f.ann.Address,
 		Senders: storage.SendersAnyone, Members: []string{f.ann.Address, f.bob.Address}}))
+
 	for _, a := range []storage.Account{f.ann, f.bob} {
 		f.script(a, `if exists "x-spam-flag" { stop; } redirect :copy "dan@far.example";
 			if allof(duplicate, exists "list-id") { fileinto "Trash"; }`)
 	}
+
 	f.receive(arrival{to: "ann team", screen: func(m *Message) {
 		m.Spam.Verdicts = []spam.Verdict{{Recipient: spam.Recipient{Account: f.bob.ID}, Action: spam.Junk}}
 	}})
@@ -477,6 +499,7 @@ func TestFetchedMailIsNotRejected(t *testing.T) {
 		Text: []byte(received + crlf), Screen: func(context.Context, *Transaction, *Message) error { return nil }})
 	f.Must(err)
 	defer closeContents(all)
+
 	f.Must(storagetest.ErrorOf(f.DeliverAll(t.Context(), all)))
 	f.want("ann:INBOX")
 }
@@ -487,6 +510,7 @@ func TestInterruptedDeliveryIsNoDuplicate(t *testing.T) {
 	all, err := f.service.Prepare(t.Context(), f.request(hello, f.ann.Address))
 	f.Must(err)
 	defer closeContents(all)
+
 	// So many recipients make the copies go one by one, and the second fail.
 	all[1].Outbound.Recipients = make([]storage.OutboundRecipient, queue.MaxOutbound+1)
 	if done, err := f.DeliverAll(t.Context(), all); len(done) != 1 || err == nil {

@@ -19,10 +19,12 @@ func (s *Service) removeForgedFields(ctx context.Context, header []byte) (_ []by
 		domains, err = s.cfg.Store.Domains(ctx)
 		return domains
 	})
+
 	header = message.WithoutFields(header, func(f message.Field) bool {
 		if !f.Is("Authentication-Results") {
 			return f.Is(spam.FieldStatus) || f.Is("X-Spam-Flag")
 		}
+
 		// The other nodes have names within the hosted domains.
 		name := authservID(f.Value())
 		return strings.EqualFold(name, s.cfg.Hostname) ||
@@ -50,12 +52,15 @@ func authservID(text string) string {
 		case depth > 0 || c == ' ' || c == '\t':
 			continue
 		}
+
 		break
 	}
+
 	if rest, quoted := strings.CutPrefix(text, `"`); quoted {
 		name, _, _ := strings.Cut(rest, `"`)
 		return strings.ToLower(strings.ReplaceAll(name, `\`, ""))
 	}
+
 	end := strings.IndexAny(text, " \t;(")
 	if end < 0 {
 		end = len(text)

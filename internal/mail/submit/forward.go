@@ -34,12 +34,15 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 	if r.from.IsNull() {
 		return r.from, nil
 	}
+
 	sender := cmp.Or(r.fetchedBy, r.from)
 	to, err := r.store.Resolve(ctx, sender.String())
+
 	// A sender that is not a valid address is not local either.
 	if err == nil && !to.Local || storage.KindOf(err) == storage.KindInvalid {
 		sender, err = r.service.srs.Rewrite(ctx, sender, domain)
 	}
+
 	if err != nil {
 		return envelope.Path{}, Temporary(err)
 	}
@@ -60,10 +63,12 @@ func (r *router) forwards(ctx context.Context, recipients []Recipient) (all []me
 		if r.user.ID != 0 || len(to.Target.Remote) == 0 {
 			continue
 		}
+
 		c, err := r.forward(ctx, to)
 		if err != nil {
 			return nil, err
 		}
+
 		c.external = slices.DeleteFunc(c.external, func(r storage.OutboundRecipient) bool { return served[r.Address] })
 		for _, address := range to.Target.Remote {
 			served[address] = true
@@ -79,6 +84,7 @@ func (r *router) forward(ctx context.Context, to Recipient) (messageCopy, error)
 	if r.message.wasForwardedFor(address) {
 		return messageCopy{}, errLoop
 	}
+
 	sender, err := r.rewrittenSender(ctx, to.domain)
 	return messageCopy{
 		key:      "forward " + address,

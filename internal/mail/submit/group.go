@@ -22,16 +22,19 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 	if r.message.wasForwardedFor(g.Address) {
 		return nil, errLoop
 	}
+
 	if allowed, err := r.maySendTo(ctx, g); err != nil {
 		return nil, err
 	} else if !allowed {
 		return nil, errNotGroupSender
 	}
+
 	owner, ok := envelope.ParseAddress(envelope.Quote(g.Owner))
 	if !ok {
 		return nil, Temporary(fmt.Errorf("the owner %q of the group %s is not a valid address; "+
 			"change it with 'trivet group set --owner'", g.Owner, g.Address))
 	}
+
 	domain := textutil.DomainOf(g.Address)
 	c := messageCopy{key: "group " + g.Address, sender: owner, fields: listFields(g, true),
 		signers: slices.Compact(append(r.message.authorDomains(), domain)), sealer: domain,
@@ -39,6 +42,7 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 	if r.from.IsNull() {
 		c.sender = envelope.Path{} // a bounce must never cause another bounce
 	}
+
 	if len(g.Accounts)+len(g.Remote) == 0 {
 		return nil, errNoUser
 	}
@@ -52,24 +56,32 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 func (r *router) memberCopies(
 	ctx context.Context, g storage.Group, base messageCopy,
 ) ([]messageCopy, error) {
-	local, external, subscribed := base, base, base
-	local.accounts, local.missing = accountIDs(g.Accounts), g.Missing
+	local := base
+	external := base
+	subscribed := base
+	local.accounts = accountIDs(g.Accounts)
+	local.missing = g.Missing
+
 	external.key, external.external = base.key+" elsewhere", queueEntries(g.Remote, 0)
 	if links := r.service.cfg.UnsubscribeLinks; links != nil && links() {
 		external.external = queueEntries(without(g.Remote, g.Subscribed), 0)
 		subscribed.key, subscribed.external = base.key+" subscribed", queueEntries(g.Subscribed, 0)
 		subscribed.subscribed, subscribed.fields = true, listFields(g, false)
 	}
-	rewrite, err := len(g.Remote) > 0, error(nil)
+
+	rewrite := len(g.Remote) > 0
+	err := error(nil)
 	if rewrite {
 		rewrite, err = r.mustRewriteFrom(ctx)
 	}
 	if err == nil && rewrite {
 		err = r.message.rewriteFrom(g, &external, &subscribed)
 	}
+
 	if err != nil {
 		return nil, Temporary(err)
 	}
+
 	if !rewrite { // one copy serves both
 		local.external, external.external = external.external, nil
 	}
@@ -98,6 +110,7 @@ func (r *router) maySendTo(ctx context.Context, g storage.Group) (bool, error) {
 	case !r.fetchedBy.IsNull() && a.DMARC.Result != dmarc.Pass: // without SPF, a forgery does not fail
 		return false, nil
 	}
+
 	addresses := []string{r.from.String()}
 	for f := range message.Fields(r.message.header) {
 		if f.Is("From") {
@@ -108,9 +121,11 @@ func (r *router) maySendTo(ctx context.Context, g storage.Group) (bool, error) {
 			addresses = append(addresses, authors...)
 		}
 	}
+
 	if len(addresses) == 1 { // no author
 		return false, nil
 	}
+
 	for _, address := range addresses {
 		if allowed, err := r.addressMaySendTo(ctx, g, address); err != nil || !allowed {
 			return false, err
@@ -143,10 +158,12 @@ func (r *router) addressMaySendTo(
 	if err != nil {
 		return false, nil
 	}
+
 	to, err := r.store.Resolve(ctx, envelope.Quote(address))
 	if err != nil || to.Local {
 		return false, err
 	}
+
 	return slices.Contains(g.Listed, address) ||
 		g.Senders == storage.SendersMembers && slices.Contains(g.Remote, address), nil
 }
@@ -159,14 +176,17 @@ func listFields(g storage.Group, withUnsubscribe bool) []byte {
 	if g.Name != "" && textutil.IsASCII(g.Name) {
 		name = `"` + strings.NewReplacer(`"`, `\"`, `\`, `\\`).Replace(g.Name) + `" `
 	}
+
 	var b strings.Builder
 	b.WriteString(deliveredTo + ": " + g.Address + "\r\n")
 	b.WriteString("List-Id: " + name + "<" + listLabel(local) + "." + domain + ">\r\n")
 	b.WriteString("List-Post: <mailto:" + mailtoEscape(g.Address) + ">\r\n")
 	b.WriteString("List-Owner: <mailto:" + mailtoEscape(g.Owner) + ">\r\n")
+
 	if withUnsubscribe {
 		b.WriteString("List-Unsubscribe: <" + UnsubscribeMailto(g) + ">\r\n")
 	}
+
 	b.WriteString("Precedence: list\r\n")
 	return []byte(b.String())
 }

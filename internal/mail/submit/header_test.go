@@ -16,31 +16,38 @@ func FuzzRepair(f *testing.F) {
 	f.Add("From: a@x.example\r\nBcc: b@x.example\r\n c@x.example\r\nSubject: s\r\n")
 	f.Add("Sender: a@x\r\nFROM : \"a\" <a@x.example>, b@y.example\r\nX:\r\n")
 	f.Add("")
+
 	f.Fuzz(func(t *testing.T, header string) {
 		if strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\r") || strings.Contains(strings.ReplaceAll(header, "\r\n", ""), "\n") {
 			return // bare line ends are refused earlier
 		}
+
 		d, r := parseHeader([]byte(header))
 		if r != nil {
 			return
 		}
+
 		d.complete("ann@example.org", "id-1", time.Unix(0, 0))
 		d.replaceSender("ann@example.org")
+
 		out := d.bytes()
 		again, r := parseHeader(out)
 		if r != nil || !slices.Equal(again.from, d.from) || string(again.bytes()) != string(out) {
 			t.Fatalf("%q reads as %v (%v), then %v", out, d.from, r, again)
 		}
+
 		for _, name := range []string{"From", "Date", "Message-ID"} {
 			if !again.has[name] {
 				t.Errorf("no %s in %q", name, out)
 			}
 		}
+
 		for _, field := range again.fields {
 			if matchName(field, removedFields) != "" {
 				t.Errorf("%s is left in %q", field.Name, out)
 			}
 		}
+
 		if strings.Contains(string(out), "\r\n\r\n") {
 			t.Errorf("%q ends before its end", out)
 		}
@@ -51,11 +58,15 @@ func FuzzRepair(f *testing.F) {
 func TestSignaturesThatSurviveLists(t *testing.T) {
 	const ours, from = "strict.example", "From: a@strict.example\r\n"
 	found := &Authentication{DKIM: []dkim.Result{{Status: dkim.Pass, Domain: ours, Selector: "s"}}}
-	found.DMARC.Domain, found.DMARC.Organization, found.DMARC.DKIMAligned = ours, ours, true
+	found.DMARC.Domain = ours
+	found.DMARC.Organization = ours
+	found.DMARC.DKIMAligned = true
+
 	signature := func(domain, keys string) string {
 		return "DKIM-Signature: v=1; a=ed25519-sha256; c=relaxed/relaxed; s=s; bh=AAAA; b=AAAA;" +
 			" d=" + domain + "; h=" + keys + "\r\n"
 	}
+
 	const id = "List-Id: <x>\r\n"
 	for header, want := range map[string]bool{
 		signature(ours, "from:subject:from"):                            true,

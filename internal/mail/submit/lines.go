@@ -76,9 +76,11 @@ func (c *LineChecker) CheckLine(piece []byte) bool {
 	if !c.inBody {
 		c.checkHeader(piece)
 	}
+
 	c.lineLength += len(piece)
 	ended := c.checkLineEnd(piece)
 	c.hasLongLine = c.hasLongLine || c.lineLength > message.MaxLine+len(crlf)
+
 	c.hasNUL = c.hasNUL || bytes.IndexByte(piece, 0) >= 0
 	switch {
 	case !c.inBody && c.hasNUL: // readers would disagree about the fields
@@ -88,6 +90,7 @@ func (c *LineChecker) CheckLine(piece []byte) bool {
 	case c.limits.LineBytes > 0 && c.lineLength > c.limits.LineBytes:
 		c.Refuse(errLineTooLong)
 	}
+
 	if bytes.HasSuffix(piece, []byte("\n")) {
 		c.inBody = c.inBody || c.lineLength == len(crlf) && ended || c.lineLength == 1
 		c.lineLength = 0
@@ -108,9 +111,11 @@ func (c *LineChecker) checkLineEnd(piece []byte) (endsInCRLF bool) {
 			c.noteBare()
 		}
 	}
+
 	if lf && !afterCR {
 		c.noteBare()
 	}
+
 	c.afterCR = afterCR && !lf
 	return afterCR && lf
 }
@@ -129,14 +134,17 @@ func (c *LineChecker) checkHeader(piece []byte) {
 	if c.limits.HeaderBytes > 0 && c.headerSize > c.limits.HeaderBytes {
 		c.Refuse(errHeaderTooLarge)
 	}
+
 	if c.lineLength >= len(c.lineStart) {
 		return
 	}
+
 	n := copy(c.lineStart[c.lineLength:], piece)
 	if c.lineLength+n < len(c.lineStart) ||
 		!strings.EqualFold(string(c.lineStart[:]), receivedPrefix) {
 		return
 	}
+
 	if c.hops++; c.limits.Hops > 0 && c.hops > c.limits.Hops {
 		c.Refuse(errLoop)
 	}
@@ -176,7 +184,8 @@ func hasFalseEnd(text []byte, bare bool) bool {
 			continue
 		}
 
-		before, after := bytes.TrimRight(text[:i], "\x00"), bytes.TrimLeft(text[i+1:], "\x00")
+		before := bytes.TrimRight(text[:i], "\x00")
+		after := bytes.TrimLeft(text[i+1:], "\x00")
 		if len(before) == 0 || len(after) == 0 || !isBreak(before[len(before)-1]) || !isBreak(after[0]) {
 			continue
 		}
@@ -253,6 +262,7 @@ func withoutBare(text []byte) []byte {
 			}
 			fixed = append(fixed, c)
 		}
+
 		if line[len(line)-1] == '\n' {
 			fixed = append(fixed, crlf...)
 		}

@@ -20,14 +20,17 @@ func repairMailbox(f message.Field) message.Field {
 	if _, valid := parseAddressList(f.Value()); valid {
 		return f
 	}
+
 	match := looseMailbox.FindStringSubmatch(f.Value())
 	if match == nil {
 		return f
 	}
+
 	addresses, valid := parseAddressList("<" + match[2] + match[4] + ">")
 	if !valid {
 		return f
 	}
+
 	name := strings.NewReplacer(`\"`, `"`, `"`, "").Replace(match[1] + match[3])
 	name = singleLine(message.DecodeHeader(name))
 	if len(name) > maxRepairedName || namesAnother(name, addresses[0]) {

@@ -66,6 +66,7 @@ func (t *Transaction) Read(ctx context.Context, r io.Reader, lines *LineChecker)
 	if err == nil {
 		m.header, err = t.service.removeForgedFields(ctx, m.header)
 	}
+
 	if err != nil {
 		m.Close()
 		return nil, err
@@ -77,6 +78,7 @@ func (m *Message) read(r io.Reader, lines *LineChecker, h hash.Hash) (err error)
 	if _, err := io.CopyBuffer(m.spool, io.TeeReader(r, h), m.spool.buffers.copying); err != nil {
 		return err
 	}
+
 	h.Sum(m.id[:0])
 	if m.bodyOffset, err = fixLines(m.spool, lines); err != nil {
 		return err
@@ -84,8 +86,10 @@ func (m *Message) read(r io.Reader, lines *LineChecker, h hash.Hash) (err error)
 	if m.header, err = m.spool.prefix(m.bodyOffset); err != nil {
 		return Temporary(err)
 	}
+
 	if string(m.header) == crlf || bytes.HasSuffix(m.header, []byte(crlf+crlf)) {
-		m.header, m.separator = m.header[:len(m.header)-len(crlf)], crlf
+		m.header = m.header[:len(m.header)-len(crlf)]
+		m.separator = crlf
 	}
 	return nil
 }
@@ -113,6 +117,7 @@ func (m *Message) scan(header []byte) (*message.Message, error) {
 	s := message.NewScanner()
 	s.Write(header)
 	io.WriteString(s, m.separator)
+
 	if _, err := io.Copy(s, m.spool.readerFrom(m.bodyOffset)); err != nil {
 		return nil, Temporary(err)
 	}

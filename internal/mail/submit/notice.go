@@ -26,19 +26,24 @@ func (r *router) failureNotice(ctx context.Context, d *scripts.Decision) ([]mess
 	if _, had, err := r.service.scripts.Marked(ctx, d.Account, told.Key); had || err != nil {
 		return nil, err
 	}
+
 	owner, err := r.store.Account(ctx, d.Account)
 	if err != nil {
 		return nil, err
 	}
+
 	t := r.texts(ctx, owner)
 	outcome := t("script.kept")
 	if d.Plan == nil {
 		outcome = t("script.continued")
 	}
+
 	c, err := r.notice(owner, "failure "+owner.Address, t("script.subject"),
 		t("script.text", d.Failure.Script, r.message.describe(), d.Failure.Line, d.Failure.Text, outcome))
+
 	// With a decision of its own, the notice is not filtered.
-	c.scripted, c.decisions = true, []scripts.Decision{{Account: d.Account, Marks: []scripts.Mark{told}}}
+	c.scripted = true
+	c.decisions = []scripts.Decision{{Account: d.Account, Marks: []scripts.Mark{told}}}
 	return []messageCopy{c}, err
 }
 

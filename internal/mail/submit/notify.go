@@ -20,6 +20,7 @@ func (t *Transaction) sendNotifications(ctx context.Context, m *Message) {
 		if r.Verb != sieve.Notify {
 			continue
 		}
+
 		err := t.notify(ctx, m, r)
 		if err != nil {
 			err = t.reportFailure(ctx, m, r, t.service.Refusal(t.id, err))
@@ -37,10 +38,12 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 	if original.autoSubmitted || t.sender.Path.IsNull() {
 		return nil
 	}
+
 	account, from, err := s.author(ctx, r.account, r.Mail.From)
 	if err != nil || account.Disabled {
 		return err
 	}
+
 	text, err := (&compose.Message{
 		From:          from,
 		To:            compose.Addresses(r.Target),
@@ -50,9 +53,11 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 		Fields:        []compose.Field{{Name: "Importance", Value: r.Mail.Importance}},
 		Body:          compose.Text(cmp.Or(r.Text, "A message has arrived:\n\n"+m.describe())),
 	}).Bytes()
+
 	if err != nil {
 		return err
 	}
+
 	return s.Send(ctx, Request{User: User{ID: account.ID, Address: account.Address}, Via: "Sieve",
 		Sender: account.Address, To: []string{r.Target}, Message: bytes.NewReader(text)})
 }
@@ -64,6 +69,7 @@ func (s *Service) author(ctx context.Context, id int64, choices ...string) (stor
 	if err != nil {
 		return account, mail.Address{}, err
 	}
+
 	for _, choice := range choices {
 		from, err := mail.ParseAddress(choice)
 		if err != nil {
@@ -73,21 +79,25 @@ func (s *Service) author(ctx context.Context, id int64, choices ...string) (stor
 			return account, *from, err
 		}
 	}
+
 	return account, mail.Address{Address: account.Address}, nil
 }
 
 func (t *Transaction) reportFailure(ctx context.Context, m *Message, r response, cause error) error {
 	d := scripts.Decision{Account: r.account}
 	d.Fail(r.Failure("the notification to %s was not sent: %v", r.Target, cause))
+
 	notice, err := t.router(m).failureNotice(ctx, &d)
 	if len(notice) == 0 || err != nil {
 		return err
 	}
+
 	delivery, err := t.delivery(ctx, m, &notice[0])
 	if err != nil {
 		return err
 	}
 	defer delivery.Content.Close()
+
 	delivery.Marks = d.Marks
 	_, err = t.service.cfg.Store.Deliver(ctx, delivery)
 	return err

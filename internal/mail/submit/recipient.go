@@ -40,6 +40,7 @@ func ParseNotify(value string) (storage.Notify, bool) {
 		default:
 			return 0, false
 		}
+
 		if all&bit != 0 {
 			return 0, false
 		}
@@ -56,6 +57,7 @@ func (t *Transaction) AddRecipient(ctx context.Context, r *Recipient) error {
 	if err := t.resolve(ctx, r); err != nil {
 		return err
 	}
+
 	t.recipients = append(t.recipients, *r)
 	return nil
 }
@@ -65,6 +67,7 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 	if r.Path.HasLiteral() { // an address literal is never a hosted domain
 		return t.acceptExternal(ctx, r)
 	}
+
 	// Rewritten senders come first, so that a catch-all does not get their bounces.
 	original, err := t.service.srs.Restore(ctx, r.Path.Local)
 	switch {
@@ -75,6 +78,7 @@ func (t *Transaction) resolve(ctx context.Context, r *Recipient) error {
 	case !errors.Is(err, envelope.ErrNotRewritten) && !errors.Is(err, envelope.ErrNoKey):
 		return Temporary(err)
 	}
+
 	switch err := t.service.lookup(ctx, r); {
 	case err != nil:
 		return err
@@ -98,12 +102,14 @@ func (t *Transaction) acceptExternal(ctx context.Context, r *Recipient) error {
 	if t.service.cfg.BackupMX == nil || r.Path.HasLiteral() || hasRouting(r.Path.Unquoted()) {
 		return errNoRelay
 	}
+
 	switch isBackup, refusal := t.service.cfg.BackupMX(ctx, r.Path.String()); {
 	case !isBackup:
 		return errNoRelay
 	case refusal != nil:
 		return refusal
 	}
+
 	r.toPrimary = true
 	return nil
 }
@@ -115,10 +121,12 @@ func (t *Transaction) acceptSRSBounce(
 	if !t.sender.Path.IsNull() {
 		return errNoUser
 	}
+
 	// An error must not refuse the bounce permanently.
 	if to, err := t.service.cfg.Store.Resolve(ctx, "postmaster@"+r.domain); err == nil && !to.Local && to.Shared == "" {
 		return errNoUser
 	}
+
 	r.Target = storage.Recipient{Local: true, Remote: []string{original.String()}}
 	return nil
 }
@@ -130,23 +138,28 @@ func (s *Service) lookup(ctx context.Context, r *Recipient) (err error) {
 		r.Target, err = s.cfg.Store.Resolve(ctx, r.Path.String())
 		return err
 	}
+
 	var names []string
 	for name := s.cfg.Hostname; name != ""; _, name, _ = strings.Cut(name, ".") {
 		names = append(names, name)
 	}
+
 	hosted, err := s.cfg.Store.Domains(ctx)
 	if err != nil {
 		return err
 	}
+
 	for _, d := range hosted {
 		names = append(names, d.Name)
 	}
+
 	for _, r.domain = range names {
 		r.Target, err = s.cfg.Store.Resolve(ctx, r.Path.Local+"@"+r.domain)
 		if err != nil || r.Target.Known() {
 			return err
 		}
 	}
+
 	r.Target = storage.Recipient{Local: true}
 	return nil
 }
@@ -159,16 +172,19 @@ func (r *Recipient) queueRecipients() []storage.OutboundRecipient {
 	if !r.Target.Local {
 		return []storage.OutboundRecipient{itself}
 	}
+
 	original := r.Original
 	if original == "" && r.Notify != 0 {
 		original = "rfc822;" + address // RFC 3461 section 5.2.1
 	}
+
 	var list []storage.OutboundRecipient
 	for _, target := range r.Target.Remote {
 		list = append(list, storage.OutboundRecipient{
 			Address: target, For: address, Original: original, Notify: r.Notify,
 		})
 	}
+
 	if r.Notify&storage.NotifySuccess != 0 && len(r.Target.Accounts)+len(r.Target.Groups) > 0 {
 		itself.Delivered = true
 		list = append(list, itself)

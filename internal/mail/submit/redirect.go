@@ -34,6 +34,7 @@ func (f *filtering) carryOutRedirect(
 		d.Fail(a.Failure("not redirected: %s", tooManyCopies))
 		return nil
 	}
+
 	sent, err := f.addRedirect(ctx, c, d.Account, a)
 	if !sent && a.Script != "" {
 		d.Keep()
@@ -47,10 +48,12 @@ func (f *filtering) withinHourlyLimit(ctx context.Context, account int64, a siev
 	if !a.Computed {
 		return true, nil
 	}
+
 	state, err := f.store.Submitted(ctx, account, f.service.cfg.Limits.Hourly)
 	messages, recipients := state.Left()
 	if f.user.ID == account {
-		messages, recipients = messages-1, recipients-int64(len(f.transaction.recipients))
+		messages = messages - 1
+		recipients = recipients - int64(len(f.transaction.recipients))
 	}
 	return min(messages, recipients) > int64(len(f.accounts[account].redirects)), err
 }
@@ -60,8 +63,11 @@ func (f *filtering) withinHourlyLimit(ctx context.Context, account int64, a siev
 func (f *filtering) addRedirect(
 	ctx context.Context, from *messageCopy, account int64, a sieve.Action,
 ) (sent bool, _ error) {
-	state, byScript, hops := f.accounts[account], a.Script != "", len(from.redirectors)
+	state := f.accounts[account]
+	byScript := a.Script != ""
+	hops := len(from.redirectors)
 	sent, repeated := state.redirects[a.Target]
+
 	switch {
 	case repeated: // two accounts that redirect to each other must not both rely on the other
 		return sent && hops == 0, nil
@@ -69,10 +75,12 @@ func (f *filtering) addRedirect(
 		hops == maxLocalRedirects, slices.Contains(from.redirectors, account):
 		return false, nil
 	}
+
 	copies, err := f.redirect(ctx, account, a.Target, len(state.redirects))
 	if err != nil {
 		return false, err
 	}
+
 	m := f.message
 	for _, c := range copies {
 		if slices.ContainsFunc(m.copies, func(other messageCopy) bool { return other.key == c.key }) {
@@ -81,20 +89,25 @@ func (f *filtering) addRedirect(
 		if err := f.replaceUnprovenAuthor(&c); err != nil {
 			return false, err
 		}
+
 		if from.target != "" { // its Delivered-To fields reveal a loop through another server
 			c.fields = slices.Concat(c.fields, from.fields)
 		}
 		if a.Computed && !sent && c.leavesSystem() && f.fetchedBy.IsNull() { // fetching counts all copies
 			c.submission = &storage.Submission{Account: account, Recipients: 1, Limit: f.service.cfg.Limits.Hourly}
 		}
-		c.redirectors, c.scripted = append(slices.Clip(from.redirectors), account), byScript
+
+		c.redirectors = append(slices.Clip(from.redirectors), account)
+		c.scripted = byScript
 		c.viaGroup = from.forGroup || from.viaGroup
 		m.copies = append(m.copies, c)
 		sent = sent || c.notice == nil && len(c.accounts)+len(c.external) > 0
 	}
+
 	if state.redirects == nil {
 		state.redirects = map[string]bool{}
 	}
+
 	state.redirects[a.Target] = sent
 	return sent, nil
 }
@@ -109,18 +122,22 @@ func (r *router) redirect(
 	if err != nil || r.message.wasForwardedFor(account.Address) {
 		return nil, err
 	}
+
 	domain := textutil.DomainOf(account.Address)
 	sender, err := r.rewrittenSender(ctx, domain)
 	if err != nil {
 		return nil, err
 	}
+
 	if written, err := directory.WrittenRecipient(target); err == nil {
 		target = written // a rule stores the address as it was typed
 	}
+
 	to, err := r.store.Resolve(ctx, target)
 	if err != nil {
 		return nil, err
 	}
+
 	c := messageCopy{
 		key:    "filter " + account.Address + strings.Repeat("+", n),
 		sender: sender,
@@ -128,14 +145,20 @@ func (r *router) redirect(
 		sealer: domain,
 		target: target,
 	}
+
 	if !to.Local {
 		to.Remote = []string{target}
-	} else if c.missing = to.Missing; !to.Known() {
-		c.missing = []string{target}
+	} else {
+		c.missing = to.Missing
+		if !to.Known() {
+			c.missing = []string{target}
+		}
 	}
+
 	c.accounts = slices.DeleteFunc(accountIDs(to.Accounts), func(id int64) bool {
 		return id == accountID
 	})
+
 	c.external = queueEntries(to.Remote, 0)
 	copies, err := r.redirectToGroups(ctx, account, to.Groups)
 	copies = withoutEmpty(append(copies, c))
@@ -143,6 +166,7 @@ func (r *router) redirect(
 		copies[i].written = []string{target}
 		copies[i].route = to.Route
 	}
+
 	if slices.ContainsFunc(copies, func(c messageCopy) bool { return c.notice == nil }) {
 		r.message.routes = append(r.message.routes, to.Route)
 	}

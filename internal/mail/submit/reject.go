@@ -27,11 +27,13 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 	if !mayBounce(to, header) {
 		return refuse(550, 7, 1, "No bounce is sent for an automatic message or to a forged sender")
 	}
+
 	// Send adds the date, so a retry is recognised as a duplicate.
 	bounce, err := s.bounce(to, header, rejected{r.Sender, fmt.Sprintf("%.200s", singleLine(reason))}).Bytes()
 	if err != nil {
 		return refuse(501, 1, 0, "The bounce cannot be written: "+Printable(err.Error()))
 	}
+
 	r.To, r.NullSender, r.Message = []string{to.String()}, true, bytes.NewReader(bounce)
 	return s.Send(ctx, r)
 }
@@ -51,12 +53,14 @@ func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejected
 	quoted := message.WithoutFields(header, func(f message.Field) bool {
 		return matchName(f, singleFields) == ""
 	})
+
 	var texts []string
 	status := "Reporting-MTA: dns; " + s.cfg.Hostname + "\n"
 	for _, r := range recipients {
 		texts = append(texts, "Your message to "+r.address+" was rejected: "+r.reason)
 		status += "\nFinal-Recipient: rfc822; " + r.address + "\nAction: failed\nStatus: 5.7.1\n"
 	}
+
 	return &compose.Message{
 		From:          compose.Addresses(recipients[0].address)[0],
 		To:            compose.Addresses(to.String()),
@@ -77,6 +81,7 @@ func (m *Message) rejection() (refusal *Error) {
 		if c.key != "" || c.leavesSystem() || len(c.missing) > 0 {
 			return nil
 		}
+
 		for _, d := range c.decisions {
 			reject := d.Rejection()
 			if reject == nil {
@@ -111,13 +116,16 @@ func (t *Transaction) addBounce(ctx context.Context, m *Message, id int64) error
 	if err != nil {
 		return err
 	}
+
 	c, err := s.replyTo(ctx, t.sender.Path)
 	if err != nil || c.isEmpty() {
 		return err
 	}
+
 	bounce := s.bounce(t.sender.Path, m.header, m.rejectedBy(account)...)
 	bounce.Date = m.received
-	c.key, c.scripted = "reject "+account.Address, true
+	c.key = "reject " + account.Address
+	c.scripted = true
 	c.notice, err = s.signed(ctx, bounce)
 	m.copies = append(m.copies, c)
 	return err

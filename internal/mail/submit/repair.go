@@ -38,26 +38,32 @@ func (t *Transaction) repair(ctx context.Context, m *Message) error {
 	if err != nil {
 		return err
 	}
+
 	m.separator = crlf
 	resender, err := t.checkAuthors(ctx, m, h)
 	if err != nil {
 		return err
 	}
+
 	from := t.source.User.Address
 	if !t.sender.Path.IsNull() {
 		from = t.sender.Path.String()
 	}
+
 	h.complete(from, t.id, m.received)
 	if !h.has["Message-ID"] {
 		m.id = deriveID(m.id, t.id) // without an id, an identical message is not a retry
 	}
+
 	if resender != nil {
 		t.resend(ctx, m, h, resender)
 		return nil
 	}
+
 	if sender := h.mailbox("Sender"); sender == nil || t.checkOwner(ctx, sender.Address) != nil {
 		h.replaceSender(t.source.User.Address)
 	}
+
 	m.header = h.bytes()
 	m.setAuthor(h.from[0])
 	return nil
@@ -73,6 +79,7 @@ func (t *Transaction) checkAuthors(
 		if err != nil {
 			return nil, err
 		}
+
 		if !owned {
 			if resender, err = t.resender(ctx, m, h); resender == nil && err == nil {
 				err = errNotOwner(t.source.User, address)
@@ -112,16 +119,21 @@ func parseHeader(header []byte) (*parsedHeader, error) {
 		if matchName(f, removedFields) != "" || f.Is("From") && f.Value() == "" {
 			continue
 		}
+
 		if matchName(f, mailboxFields) != "" {
 			f = repairMailbox(f)
 		}
+
 		switch name := matchName(f, singleFields); {
 		case !h.has[name]:
-			h.has[name], first[name], h.fields = name != "", len(h.fields), append(h.fields, f)
+			h.has[name] = name != ""
+			first[name] = len(h.fields)
+			h.fields = append(h.fields, f)
 		case !merge(&h.fields[first[name]], f):
 			return nil, refuse(550, 6, 0, "The message has more than one "+name+" field (RFC 5322 section 3.6)")
 		}
 	}
+
 	if h.has["From"] {
 		var ok bool
 		if h.from, ok = parseAddressList(h.fields[first["From"]].Value()); !ok {
@@ -184,6 +196,7 @@ func parseAddressList(value string) (addresses []string, ok bool) {
 	if err != nil || len(list) == 0 {
 		return nil, false
 	}
+
 	for _, a := range list {
 		addresses = append(addresses, a.Address)
 	}

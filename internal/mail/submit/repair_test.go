@@ -18,6 +18,7 @@ func (f *fixture) sent(text string) string {
 	if err := f.service.Send(f.T.Context(), f.request(text, to)); err != nil {
 		return err.Error()
 	}
+
 	for _, entry := range f.Queued(storage.QueueFilter{}) {
 		if entry.Address == to {
 			return string(f.Body(entry.Message.MessageID))
@@ -81,6 +82,7 @@ func TestResendingForgesNobody(t *testing.T) {
 	record, err := dkim.Record(key)
 	f.Must(err)
 	f.service.cfg.Resolver = oneKey{record: record}
+
 	sign := func(domain, text string) string {
 		signer, err := dkim.NewSigner([]dkim.PrivateKey{{Domain: domain, Selector: "s", Key: key}}, 0)
 		f.Must(err)
@@ -89,6 +91,7 @@ func TestResendingForgesNobody(t *testing.T) {
 		f.Must(err)
 		return fields + text
 	}
+
 	const (
 		resent  = "Resent-From: Ann <ann@example.org>\r\n"
 		sender  = "Sender: Ann <ann@example.org>\r\n"
@@ -97,7 +100,8 @@ func TestResendingForgesNobody(t *testing.T) {
 		cat     = "From: Cat <cat@far.example>\r\n" + rest
 		via     = "From: \"Cat via Ann\" <ann@example.org>\r\nReply-To: \"Cat\" <cat@far.example>\r\n"
 	)
-	signed, withSender := sign("far.example", cat), sign("far.example", "Sender: x@far.example\r\n"+cat)
+	signed := sign("far.example", cat)
+	withSender := sign("far.example", "Sender: x@far.example\r\n"+cat)
 	for name, c := range map[string][2]string{
 		"signed":            {resent + signed, resent + signed},
 		"signed Sender":     {resent + withSender, resent + withSender},

@@ -71,6 +71,7 @@ func (s *Service) Prepare(ctx context.Context, r Request) (all []storage.Deliver
 		}
 		return err
 	})
+
 	for _, d := range all {
 		d.Overflow.Always = true
 	}
@@ -100,12 +101,14 @@ func (s *Service) process(
 	if err := s.Ready(ctx); err != nil {
 		return s.Refusal(t.id, err)
 	}
+
 	lines := s.NewLineChecker(true)
 	m, err := t.Read(ctx, &checkedReader{r.Message, &lines}, &lines)
 	if err == nil {
 		defer m.Close()
 		err = finish(t, m)
 	}
+
 	if err != nil {
 		return s.Refusal(t.id, err)
 	}
@@ -121,30 +124,38 @@ func (s *Service) open(ctx context.Context, r Request) (*Transaction, error) {
 	if r.User.ID == 0 { // it would be taken for another server, whose sender is not checked
 		return nil, errNotOwner(r.User, r.Sender)
 	}
+
 	id := cmp.Or(r.ID, NewID()+"-1")
 	source := Source{User: r.User, Helo: s.cfg.Hostname, Protocol: r.Via}
-	r.SenderOptions.Path, r.SenderOptions.UTF8 = from, true
+	r.SenderOptions.Path = from
+	r.SenderOptions.UTF8 = true
+
 	t, err := s.Begin(ctx, id, source, r.SenderOptions)
 	if err != nil {
 		return nil, s.Refusal(id, err)
 	}
+
 	t.alert = r.Alert
 	if r.NullSender {
 		t.sender.Path = envelope.Path{}
 	}
+
 	if limit := s.cfg.Limits.Recipients; limit > 0 && len(r.To) > limit || len(r.To) == 0 {
 		return nil, refuse(550, 5, 3, fmt.Sprintf("A message must have 1 to %d recipients", limit))
 	}
+
 	for _, address := range r.To {
 		to, ok := envelope.ParseAddress(address)
 		if !ok {
 			return nil, refuse(501, 1, 3, Printable(address)+" is not a valid address")
 		}
+
 		recipient := r.ToOptions[address]
 		recipient.Path = to
 		if err := t.AddRecipient(ctx, &recipient); err != nil {
 			refusal := *s.Refusal(id, err)
-			refusal.Text, refusal.Recipient = Printable(address)+": "+refusal.Text, address
+			refusal.Text = Printable(address) + ": " + refusal.Text
+			refusal.Recipient = address
 			return nil, &refusal
 		}
 	}

@@ -43,6 +43,7 @@ func TestSendDeliversARetryOnce(t *testing.T) {
 	for range 2 {
 		f.Must(f.service.Send(t.Context(), f.request(hello, f.bob.Address, "cat@far.example")))
 	}
+
 	if n, queued := f.Inbox(f.bob).Messages, f.Queued(storage.QueueFilter{}); n != 1 || len(queued) != 1 {
 		t.Errorf("%d delivered, %d queued", n, len(queued))
 	}
@@ -79,6 +80,7 @@ func TestSendRefuses(t *testing.T) {
 			t.Errorf("%s: got %#v, want %s", name, err, test.status)
 		}
 	}
+
 	if n := f.Inbox(f.bob).Messages; n != 0 {
 		t.Errorf("%d refused messages were delivered", n)
 	}
@@ -89,9 +91,11 @@ func TestPrepareLeavesStoringToTheCaller(t *testing.T) {
 	all, err := f.service.Prepare(t.Context(), f.request(hello, f.bob.Address))
 	f.Must(err)
 	defer closeContents(all)
+
 	if len(all) != 1 || !all[0].Overflow.Always || f.Inbox(f.bob).Messages != 0 {
 		t.Fatalf("got %+v", all)
 	}
+
 	f.Must(storagetest.ErrorOf(f.DeliverAll(t.Context(), all)))
 	if n := f.Inbox(f.bob).Messages; n != 1 {
 		t.Errorf("%d delivered", n)
@@ -107,6 +111,7 @@ func TestRedirectRewritesOnlyExternalSenders(t *testing.T) {
 		f := newFixture(t)
 		text := strings.ReplaceAll(received, "cat@far.example", sender) + "\r\nx\r\n"
 		f.Must(f.service.Redirect(t.Context(), f.request(text, "dan@other.example")))
+
 		m := f.Queued(storage.QueueFilter{})[0].Message
 		body := string(f.Body(m.MessageID))
 		if !strings.HasSuffix(m.Sender, want) || !strings.Contains(body, "From: "+sender) {
@@ -123,10 +128,12 @@ func TestRejectBouncesOnce(t *testing.T) {
 	for range 2 {
 		f.Must(f.service.Reject(t.Context(), f.request(""), []byte(received), "no\r\n\r\nthanks"))
 	}
+
 	queued := f.Queued(storage.QueueFilter{})
 	if len(queued) != 1 || queued[0].Address != "cat@far.example" || queued[0].Message.Sender != "" {
 		t.Fatalf("queued %+v", queued)
 	}
+
 	body := string(f.Body(queued[0].Message.MessageID))
 	for _, want := range []string{"rejected: no thanks\r\n", "Status: 5.7.1", "Subject: offer"} {
 		if !strings.Contains(body, want) {

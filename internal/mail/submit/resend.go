@@ -24,6 +24,7 @@ func (t *Transaction) resender(ctx context.Context, m *Message, h *parsedHeader)
 		}
 		by = h.mailbox("Sender")
 	}
+
 	if by == nil {
 		return nil, nil
 	}
@@ -39,6 +40,7 @@ func (t *Transaction) resend(ctx context.Context, m *Message, h *parsedHeader, b
 	if len(h.from) == 1 && len(groups) == 0 {
 		original := h.bytes()
 		h.replaceSender(by.Address)
+
 		// The original Sender stays only if the signature needs it, and so vouches for it.
 		for _, header := range slices.CompactFunc([][]byte{h.bytes(), original}, slices.Equal) {
 			if t.service.isSignedBy(ctx, textutil.DomainOf(h.from[0]), m.withHeader(header)) {
@@ -47,6 +49,7 @@ func (t *Transaction) resend(ctx context.Context, m *Message, h *parsedHeader, b
 			}
 		}
 	}
+
 	m.header = HeaderVia(h.bytes(), by.Name, by.Address)
 	m.setAuthor(by.Address)
 }
@@ -58,18 +61,22 @@ func (s *Service) isSignedBy(ctx context.Context, domain string, content io.Read
 	if s.cfg.Resolver == nil {
 		return false
 	}
+
 	var bodies dkim.Bodies
 	var verifier dkim.Verifier
 	split := dkim.Splitter{
 		Begin: func(h dkim.Header) { verifier.Begin(h, &bodies) },
 		Body:  func(b []byte) { bodies.Write(b) },
 	}
+
 	if _, err := io.Copy(&split, content); err != nil || split.Close() != nil {
 		return false
 	}
+
 	bodies.Finish()
 	ctx, cancel := context.WithTimeout(ctx, keyLookupTime)
 	defer cancel()
+
 	return slices.ContainsFunc(verifier.Verify(ctx, s.cfg.Resolver), func(r dkim.Result) bool {
 		return r.Status == dkim.Pass && strings.HasSuffix("."+strings.ToLower(domain), "."+r.Domain)
 	})

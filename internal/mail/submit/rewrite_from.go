@@ -23,13 +23,15 @@ var listFieldNames = []string{
 // the author in From: the author's domain enforces DMARC, and has no signature that is still valid
 // once the list fields are added.
 func (r *router) mustRewriteFrom(ctx context.Context) (bool, error) {
-	m, resolver := r.message, r.service.cfg.Resolver
+	m := r.message
+	resolver := r.service.cfg.Resolver
 	if a := m.Authentication; a != nil {
 		return isEnforced(a.DMARC) && !survivesListFields(m.header, a), nil
 	}
 	if m.authorDomain == "" || resolver == nil {
 		return false, nil
 	}
+
 	// A user's message is signed after the fields are added, if its domain has a key.
 	keys, err := r.service.signer.keys(ctx, m.authorDomain)
 	if err != nil || len(keys) > 0 {
@@ -43,7 +45,9 @@ func (m *Message) rewriteFrom(g storage.Group, copies ...*messageCopy) error {
 	header := HeaderVia(m.header, g.Name, g.Address)
 	structure, err := m.scan(header)
 	for _, c := range copies {
-		c.header, c.structure, c.signers = header, structure, []string{c.sealer}
+		c.header = header
+		c.structure = structure
+		c.signers = []string{c.sealer}
 	}
 	return err
 }
@@ -59,6 +63,7 @@ func survivesListFields(header []byte, a *Authentication) bool {
 	if !a.DMARC.DKIMAligned {
 		return false
 	}
+
 	h := dkim.ParseHeader(header)
 	return slices.ContainsFunc(h.All("DKIM-Signature"), func(f dkim.Field) bool {
 		signature, err := dkim.ParseSignature(f)
@@ -84,6 +89,7 @@ func oversignsListFields(s *dkim.Signature, h dkim.Header) bool {
 func (a *Authentication) passedAligned(s *dkim.Signature) bool {
 	d := a.DMARC
 	relaxed := d.Record == nil || !d.Record.StrictDKIM
+
 	aligned := s.Domain == d.Domain ||
 		relaxed && strings.HasSuffix("."+s.Domain, "."+d.Organization)
 	return aligned && slices.ContainsFunc(a.DKIM, func(r dkim.Result) bool {
@@ -118,10 +124,12 @@ func HeaderVia(header []byte, viaName, viaAddress string) []byte {
 			kept.Write(f.Raw)
 		}
 	}
+
 	for _, a := range authors {
 		if a.Kind != message.Mailbox || len(names) == maxNamedAuthors {
 			continue
 		}
+
 		name := shortName(message.DecodeHeader(a.Name))
 		if !slices.ContainsFunc(replyAddresses, func(to message.Address) bool {
 			return strings.EqualFold(to.Addr(), a.Addr())
@@ -130,6 +138,7 @@ func HeaderVia(header []byte, viaName, viaAddress string) []byte {
 		}
 		names = append(names, cmp.Or(name, a.Mailbox))
 	}
+
 	local, _, _ := strings.Cut(viaAddress, "@")
 	name := shortName(strings.Join(names, ", ")) + " via " + shortName(cmp.Or(viaName, local))
 	return []byte("From: " + formatMailbox(name, viaAddress) + "\r\n" +

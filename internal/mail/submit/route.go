@@ -152,6 +152,7 @@ func (t *Transaction) original(ctx context.Context, m *Message) (c messageCopy, 
 			c.external = append(c.external, r.queueRecipients()...)
 		}
 	}
+
 	c.addressee, err = t.addresseeFields(ctx, &c)
 	return c, err
 }

@@ -106,6 +106,7 @@ func New(cfg Config) *Service {
 		signer:  signer{store: cfg.Store, hostname: cfg.Hostname, log: cfg.Logger},
 		buffers: sync.Pool{New: newSpoolBuffers},
 	}
+
 	if store, ok := cfg.Store.(interface{ Scripts() *scripts.Store }); ok {
 		s.scripts = store.Scripts()
 	}

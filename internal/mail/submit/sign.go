@@ -51,9 +51,11 @@ func (s signer) signCopy(
 			return "", err
 		}
 	}
+
 	if c.sealer == "" || m.Authentication == nil {
 		return fields, nil
 	}
+
 	seal, err := s.seal(ctx, id, c.sealer, content(), m)
 	return fields + seal, err
 }
@@ -70,9 +72,11 @@ func (s signer) sign(
 		}
 		keys = append(keys, active...)
 	}
+
 	if len(keys) == 0 {
 		return "", nil
 	}
+
 	signatures, err := dkim.NewSigner(keys, 0)
 	if err != nil {
 		return "", err
@@ -92,12 +96,14 @@ func (s signer) seal(
 	if len(keys) == 0 || err != nil {
 		return "", err
 	}
+
 	key := keys[0]
 	for _, k := range keys { // prefer RSA, which every receiver supports
 		if algorithm, err := k.Algorithm(); err == nil && algorithm == dkim.RSA {
 			key = k
 		}
 	}
+
 	results := strings.Join(append([]string{s.hostname}, m.Authentication.Results...), ";\r\n\t")
 	sealer := &arc.Sealer{Key: key, Chain: m.Authentication.ARC, Results: results}
 	var bodies dkim.Bodies
@@ -105,12 +111,14 @@ func (s signer) seal(
 		Begin: func(h dkim.Header) { sealer.Begin(h, &bodies) },
 		Body:  func(b []byte) { bodies.Write(b) },
 	}
+
 	if _, err := io.Copy(&split, content); err != nil {
 		return "", fmt.Errorf("seal: %w", err)
 	}
 	if err := split.Close(); err != nil {
 		return "", fmt.Errorf("seal: %w", err)
 	}
+
 	fields, err := sealer.Fields(m.received)
 	if err != nil {
 		// The chain is full or the fields cannot be signed. Forward the message without a seal.

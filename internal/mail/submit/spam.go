@@ -25,6 +25,7 @@ func (t *Transaction) SpamInput(m *Message) *spam.Message {
 	if len(m.copies) > 0 {
 		added = append(added, m.copies[0].addressee...)
 	}
+
 	header := slices.Concat(added, m.header, []byte(m.separator))
 	return &spam.Message{
 		IP:          t.source.IP,
@@ -99,9 +100,11 @@ func (r headerAndBody) ReadAt(b []byte, off int64) (n int, err error) {
 	if off < int64(len(r.header)) {
 		n = copy(b, r.header[off:])
 	}
+
 	if n == len(b) {
 		return n, nil
 	}
+
 	more, err := r.body.ReadAt(b[n:], r.offset+off+int64(n)-int64(len(r.header)))
 	return n + more, err
 }
@@ -114,6 +117,7 @@ func StoredVerdicts(judged []spam.Verdict) []storage.SpamVerdict {
 		if v.Recipient.Account == 0 || len(v.Reasons) == 0 && v.Action == spam.Accept {
 			continue
 		}
+
 		kept := storage.SpamVerdict{
 			Account:     v.Recipient.Account,
 			Points:      v.Points,
@@ -121,6 +125,7 @@ func StoredVerdicts(judged []spam.Verdict) []storage.SpamVerdict {
 			Action:      v.Action.String(),
 			Junk:        v.Action != spam.Accept,
 		}
+
 		for _, r := range v.Reasons {
 			kept.Reasons = append(kept.Reasons, storage.SpamReason(r))
 		}

@@ -56,6 +56,7 @@ func (s *spool) Write(p []byte) (int, error) {
 		s.head = append(s.head, p...)
 		return len(p), nil
 	}
+
 	if s.file == nil {
 		if err := s.open(); err != nil {
 			return 0, err
@@ -77,7 +78,11 @@ func (s *spool) reset() {
 	if s.file != nil {
 		s.file.Close()
 	}
-	s.head, s.file, s.size, s.eightBit = s.head[:0], nil, 0, false
+
+	s.head = s.head[:0]
+	s.file = nil
+	s.size = 0
+	s.eightBit = false
 }
 
 // readerFrom returns a reader that starts at offset.
@@ -85,6 +90,7 @@ func (s *spool) readerFrom(offset int64) io.Reader {
 	if s.file == nil {
 		return bytes.NewReader(s.head[offset:])
 	}
+
 	memory := int64(len(s.head))
 	rest := io.NewSectionReader(s.file, max(0, offset-memory), s.size-max(memory, offset))
 	if offset >= memory {
@@ -119,12 +125,14 @@ func (s *spool) ReadAt(b []byte, off int64) (n int, err error) {
 	if off < int64(len(s.head)) {
 		n = copy(b, s.head[off:])
 	}
+
 	if n == len(b) {
 		return n, nil
 	}
 	if s.file == nil {
 		return n, io.EOF
 	}
+
 	more, err := s.file.ReadAt(b[n:], off+int64(n)-int64(len(s.head)))
 	return n + more, err
 }

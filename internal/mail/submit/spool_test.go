@@ -17,12 +17,14 @@ func TestSpool(t *testing.T) {
 			}
 			rest = rest[n:]
 		}
+
 		for _, offset := range []int{0, size / 2, size} {
 			got, err := io.ReadAll(s.readerFrom(int64(offset)))
 			if err != nil || string(got) != text[offset:] {
 				t.Errorf("%d bytes from %d: %d bytes, %v", size, offset, len(got), err)
 			}
 		}
+
 		if got, err := s.prefix(int64(size)); err != nil || string(got) != text {
 			t.Errorf("%d bytes: %d, %v", size, len(got), err)
 		}

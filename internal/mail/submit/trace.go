@@ -21,17 +21,21 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 			b = append(b, part...)
 		}
 	}
+
 	if len(c.accounts) > 0 {
 		add("Return-Path: <", c.sender.String(), ">\r\n")
 	}
+
 	add("Received: ")
 	if !t.fromUser() || t.service.cfg.RevealClient {
 		add("from ", t.source.Helo, " (", addressLiteral(t.source.IP), ")\r\n\t")
 	}
+
 	add("by ", t.service.cfg.Hostname, " with ", t.source.Protocol, " id ", t.id)
 	if t.source.Gateway.IsValid() {
 		add("\r\n\t(through the trusted relay ", t.source.Gateway.String(), ")")
 	}
+
 	// With several recipients, naming one would reveal it to the others.
 	if len(t.recipients) == 1 && t.recipients[0].Path.Domain != "" {
 		add("\r\n\tfor <", t.recipients[0].Path.String(), ">")
@@ -39,6 +43,7 @@ func (t *Transaction) traceFields(now time.Time, c *messageCopy) []byte {
 	if t.source.Cipher != "" { // RFC 8314 section 4.3
 		add("\r\n\ttls ", t.source.Cipher)
 	}
+
 	add(";\r\n\t")
 	return append(now.AppendFormat(b, time.RFC1123Z), crlf...)
 }
@@ -61,20 +66,24 @@ func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
 	if t.source.IP.IsValid() {
 		trail.Remote = t.source.IP.String()
 	}
+
 	if _, address, derived := strings.Cut(c.key, " "); derived {
 		trail.For = strings.TrimRight(address, "+") // the keys of a rule's further targets end so
 		if t.sender.Path != c.sender {
 			trail.Origin = t.sender.Path.String()
 		}
 	}
+
 	if t.source.Gateway.IsValid() {
 		trail.Via += " through " + t.source.Gateway.String()
 	}
+
 	for _, detail := range [...]string{t.source.Cipher, t.source.User.Address} {
 		if detail != "" {
 			trail.Via += " " + detail
 		}
 	}
+
 	if m.Spam.Summary != "" {
 		trail.Verdict = strings.TrimPrefix(trail.Verdict+"; "+m.Spam.Summary, "; ")
 	}
@@ -86,11 +95,14 @@ func (t *Transaction) trail(m *Message, c *messageCopy) *storage.Trail {
 func (t *Transaction) writtenRecipients() (list []string) {
 	expanded := false
 	for _, r := range t.recipients {
-		address, to := r.Path.String(), r.Target
+		address := r.Path.String()
+		to := r.Target
 		direct := len(to.Accounts) == 1 && strings.EqualFold(to.Accounts[0].Address, address) &&
 			len(to.Remote)+len(to.Missing) == 0
-		list, expanded = append(list, address), expanded || to.Local && !direct
+		list = append(list, address)
+		expanded = expanded || to.Local && !direct
 	}
+
 	if !expanded {
 		return nil
 	}

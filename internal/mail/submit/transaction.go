@@ -73,20 +73,24 @@ func (s *Service) Begin(
 	if !t.fromUser() {
 		return t, nil
 	}
+
 	if !sender.Path.IsNull() {
 		if err := t.checkOwner(ctx, sender.Path.String()); err != nil {
 			return nil, err
 		}
 	}
+
 	state, err := s.cfg.Store.Submitted(ctx, source.User.ID, s.cfg.Limits.Hourly)
 	if err != nil {
 		return nil, err
 	}
+
 	messages, recipients := state.Left()
 	if messages < 1 || recipients < 1 {
 		return nil, refuse(450, 7, 1, "You have sent as much as you may in an hour, try again after "+
 			state.Until.Format("15:04 MST"))
 	}
+
 	t.allowance = recipients
 	return t, nil
 }
@@ -111,6 +115,7 @@ func (t *Transaction) responseID(kind string) string {
 	if t.responses == nil {
 		t.responses = map[string]int{}
 	}
+
 	t.responses[kind]++
 	if n := t.responses[kind]; n > 1 {
 		kind += strconv.Itoa(n)
@@ -148,11 +153,13 @@ func (t *Transaction) newHash() hash.Hash {
 	for i, r := range t.recipients {
 		to[i] = r.Path.String()
 	}
+
 	slices.Sort(to)
 	b := appendCounted([]byte("trivet transaction 1\n"), t.sender.Path.String())
 	for _, address := range slices.Compact(to) {
 		b = appendCounted(b, address)
 	}
+
 	h := sha256.New()
 	h.Write(binary.AppendUvarint(b, 0))
 	return h

@@ -33,11 +33,13 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 	if t.sender.Path.IsNull() || a.DMARC.Result == dmarc.Fail || a.SPF == spf.Fail || m.isForged(t.sender.Path) {
 		return
 	}
+
 	done := map[int64]bool{}
 	reply := func(account int64, send func(*autoReply) error) {
 		if done[account] {
 			return
 		}
+
 		done[account] = true
 		err := send(&autoReply{service: t.service, id: t.responseID("vacation"), account: account,
 			to: t.sender.Path, original: m})
@@ -45,11 +47,13 @@ func (t *Transaction) sendAutoReplies(ctx context.Context, m *Message) {
 			t.service.cfg.Logger.Warn("automatic reply not sent", "id", t.id, "error", err)
 		}
 	}
+
 	for _, response := range m.responses { // a script's answer replaces the account's reply
 		if response.Verb == sieve.Vacation {
 			reply(response.account, func(r *autoReply) error { return r.sendForScript(ctx, response) })
 		}
 	}
+
 	for _, r := range t.sortedRecipients() {
 		for _, account := range r.Target.Away {
 			if !m.rejects(account, r.Path) && m.isWantedBy(account, r.Target.Route) {
@@ -75,11 +79,13 @@ type autoReply struct {
 
 // sendForAccount sends the reply of the account's settings, unless the sender has had it recently.
 func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
-	store, now := r.service.cfg.Store, r.original.received
+	store := r.service.cfg.Store
+	now := r.original.received
 	v, err := store.Vacation(ctx, r.account)
 	if err != nil || !v.Active(now) {
 		return err
 	}
+
 	sender := canonicalAddress(r.to)
 	if had, err := store.Answered(ctx, r.account, sender, now.Add(-v.Every)); err != nil || had {
 		return err
@@ -87,6 +93,7 @@ func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 	if err := r.chooseAuthor(ctx, "", written); err != nil {
 		return err
 	}
+
 	r.subject, r.body = v.Subject, compose.Text(v.Text)
 	if v.HTML != "" {
 		r.body = compose.Alternative(r.body, compose.HTML(v.HTML))
@@ -104,6 +111,7 @@ func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	if err := r.chooseAuthor(ctx, a.Mail.From, a.to); err != nil {
 		return err
 	}
+
 	r.subject, r.body, r.addresses = a.Mail.Subject, compose.Text(a.Text), a.Mail.Addresses
 	if a.Mail.MIME {
 		if r.body, err = mimePart(a.Text); err != nil {
@@ -153,6 +161,7 @@ func mimePart(text string) (compose.Part, error) {
 	if err == nil {
 		raw, err = message.ShortenLines(raw)
 	}
+
 	return compose.Stored(io.NewSectionReader(bytes.NewReader(raw), 0, int64(len(raw)))), err
 }
 
@@ -176,10 +185,12 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	if allowed, err := r.isAllowed(ctx, original); err != nil || !allowed {
 		return err
 	}
+
 	to, err := r.service.replyTo(ctx, r.to)
 	if err != nil || to.isEmpty() || slices.Contains(to.accounts, r.account) {
 		return err // the sender has no mailbox, or the account wrote to itself
 	}
+
 	reply, err := r.service.signed(ctx, r.compose(original))
 	if err != nil {
 		return err
@@ -188,6 +199,7 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 		return err
 	}
 	defer d.Content.Close()
+
 	d.Transaction = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
 	d.Received = r.original.received
 	d.Route = to.noticeRoute
@@ -195,6 +207,7 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	d.Outbound.UTF8 = d.Outbound.UTF8 || !textutil.IsASCII(r.to.Local)
 	d.Trail = &storage.Trail{ID: r.id, Node: cfg.Node}
 	d.Overflow = &queue.Overflow{Always: true, Silent: true}
+
 	if _, err = cfg.Store.Deliver(ctx, d); err != nil && storage.KindOf(err) == storage.KindExists {
 		return nil // another node has just replied to this sender
 	}
@@ -229,9 +242,11 @@ func (s *Service) replyTo(ctx context.Context, sender envelope.Path) (messageCop
 	if storage.KindOf(err) == storage.KindInvalid {
 		return messageCopy{}, nil
 	}
+
 	if !to.Local {
 		to.Remote = []string{sender.String()}
 	}
+
 	return messageCopy{accounts: accountIDs(to.Accounts), noticeRoute: to.Route,
 		external: queueEntries(to.Remote, storage.NotifyNever)}, err
 }
@@ -242,6 +257,7 @@ func (s *Service) signed(ctx context.Context, m *compose.Message) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+
 	signatures, err := s.signer.sign(ctx, []string{textutil.DomainOf(m.From.Address)},
 		bytes.NewReader(text), m.Date)
 	return append([]byte(signatures), text...), err
