@@ -72,7 +72,7 @@ func (s *session) offersBinding() bool {
 
 // AuthMechanisms returns the mechanisms that go-smtp lists in its reply to EHLO.
 func (s *session) AuthMechanisms() []string {
-	if !s.isSubmission() || s.who.AccountID != 0 {
+	if !s.isSubmission() || s.identity.AccountID != 0 {
 		return nil
 	}
 	return s.server.cfg.Auth.Mechanisms(s.server.ctx, s.channel())
@@ -88,13 +88,13 @@ var _ gosmtp.AuthSession = (*session)(nil)
 func (c *connection) authenticate(arg []byte) *reply {
 	mechanism, initial, hasInitial := strings.Cut(string(arg), " ")
 	switch {
-	case !c.s.isSubmission():
+	case !c.session.isSubmission():
 		return errNoAuth
-	case c.s.helo == "":
+	case c.session.helo == "":
 		return errHelloFirst
-	case c.s.who.AccountID != 0:
+	case c.session.identity.AccountID != 0:
 		return errAuthAlready
-	case c.s.inTransaction():
+	case c.session.inTransaction():
 		return errAuthNotNow
 	case mechanism == "":
 		return errAuthArgument
@@ -108,12 +108,12 @@ func (c *connection) authenticate(arg []byte) *reply {
 		}
 	}
 
-	ctx, cancel := context.WithTimeout(c.s.server.ctx, c.limits.authTime())
+	ctx, cancel := context.WithTimeout(c.session.server.ctx, c.limits.authTime())
 	defer cancel()
 
-	exchange, err := c.s.server.cfg.Auth.Start(ctx, mechanism, c.s.channel())
+	exchange, err := c.session.server.cfg.Auth.Start(ctx, mechanism, c.session.channel())
 	if err != nil {
-		return c.s.authReply(err)
+		return c.session.authReply(err)
 	}
 	return c.exchange(exchange, mechanism, response)
 }
@@ -128,10 +128,10 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 
 		if done {
 			c.logIn(x.Identity())
-			c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "logged in",
-				slog.String("session", c.s.id), slog.String("account", c.s.who.Address),
-				slog.String("app_password", c.s.who.AppPassword),
-				slog.String("mechanism", mechanism), slog.String("remote", c.s.remote.String()),
+			c.session.server.log.LogAttrs(c.session.server.ctx, slog.LevelInfo, "logged in",
+				slog.String("session", c.session.id), slog.String("account", c.session.identity.Address),
+				slog.String("app_password", c.session.identity.AppPassword),
+				slog.String("mechanism", mechanism), slog.String("remote", c.session.remote.String()),
 				slog.Bool("tls", c.tls != nil))
 			return authenticated
 		}
@@ -140,7 +140,7 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 		c.out = base64.StdEncoding.AppendEncode(c.out, challenge)
 		c.out = append(c.out, "\r\n"...)
 
-		line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.s.ends), true)
+		line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.session.commandDeadline), true)
 		if err != nil {
 			c.refuseLine(err)
 			return nil
@@ -164,8 +164,9 @@ func (c *connection) exchange(x *auth.Exchange, mechanism string, response []byt
 // out.
 func (c *connection) logIn(who auth.Identity) {
 	c.login.Release()
-	c.s.who, c.login = who, who.Watch(c.conn, nil)
-	c.s.device = false
+	c.login = who.Watch(c.conn, nil)
+	c.session.identity = who
+	c.session.device = false
 }
 
 // loginEnded returns the last reply of a session whose credential has been revoked.
@@ -187,18 +188,18 @@ func decodeResponse(text []byte) ([]byte, bool) {
 // loginFailed delays the reply to a failed login, and ends the session after too many. A failure on
 // the server's side does not count.
 func (c *connection) loginFailed(mechanism string, err error) *reply {
-	r := c.s.authReply(err)
-	c.s.server.log.LogAttrs(c.s.server.ctx, slog.LevelInfo, "login failed",
-		slog.String("session", c.s.id), slog.String("mechanism", mechanism), slog.String("remote",
-			c.s.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message))
+	r := c.session.authReply(err)
+	c.session.server.log.LogAttrs(c.session.server.ctx, slog.LevelInfo, "login failed",
+		slog.String("session", c.session.id), slog.String("mechanism", mechanism), slog.String("remote",
+			c.session.remote.String()), slog.Int("code", r.Code), slog.String("reply", r.Message))
 
 	if errors.Is(err, auth.ErrUnavailable) {
 		return r
 	}
 
 	c.pause(c.limits.AuthDelay)
-	c.logins++
-	if most := c.limits.MaxFailedLogins; most > 0 && c.logins >= most {
+	c.failedLogins++
+	if most := c.limits.MaxFailedLogins; most > 0 && c.failedLogins >= most {
 		c.out = appendReply(c.out, r)
 		return errAuthTooMany
 	}
@@ -207,7 +208,7 @@ func (c *connection) loginFailed(mechanism string, err error) *reply {
 
 // pause waits for d, or until the server is stopped.
 func (c *connection) pause(d time.Duration) {
-	ctx, cancel := context.WithTimeout(c.s.server.ctx, d)
+	ctx, cancel := context.WithTimeout(c.session.server.ctx, d)
 	defer cancel()
 	<-ctx.Done()
 }

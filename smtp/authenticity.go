@@ -54,7 +54,6 @@ func NewEvidence() *Evidence {
 		e.arc.Begin(h, &e.bodies)
 		e.from = authorDomains(h)
 	}
-
 	e.splitter.Body = func(p []byte) { e.bodies.Write(p) }
 	return e
 }
@@ -118,6 +117,7 @@ func (e *Evidence) gather(ctx context.Context, r Resolver, policies dmarc.Resolv
 
 	a.authors = len(e.from)
 	e.bodies.Finish()
+
 	checks := slices.Concat(e.policyLookups(policies), a.originChecks(r, now), e.signatureChecks(r, a))
 	runConcurrently(ctx, checks)
 
@@ -147,7 +147,6 @@ func (a *Authenticity) originChecks(r Resolver, now time.Time) []lookupTask {
 		func(ctx context.Context) { a.Reverse = reverseName(ctx, r, a.IP) },
 		func(ctx context.Context) { a.Helo = check(ctx, "") },
 	}
-
 	if a.MailFrom != "" {
 		checks = append(checks, func(ctx context.Context) { a.SPF = check(ctx, a.MailFrom) })
 	}

@@ -119,10 +119,8 @@ func comment(text string) string {
 
 // propertyValue formats the value of a property (RFC 8601 section 2.2), quoted if necessary.
 func propertyValue(text string) string {
-	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
-		return r <= ' ' || r >= 0x7f && r < 0xa0
-	}) && !strings.ContainsAny(text, `()<>,;:\"/[]?=`)
-
+	isSpaceOrControl := func(r rune) bool { return r <= ' ' || r >= 0x7f && r < 0xa0 }
+	plain := text != "" && !strings.ContainsFunc(text, isSpaceOrControl) && !strings.ContainsAny(text, `()<>,;:\"/[]?=`)
 	if plain {
 		return text
 	}

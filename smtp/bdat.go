@@ -21,13 +21,14 @@ func (c *connection) bdat(arg []byte) ([]byte, *reply) {
 	b.startChunk(size, last)
 
 	switch {
-	case !c.s.inTransaction():
+	case !c.session.inTransaction():
 		return nil, b.discardChunk(errNoMail)
-	case len(c.s.transaction.Recipients()) == 0:
+	case len(c.session.transaction.Recipients()) == 0:
 		return nil, b.discardChunk(errNoRecipients)
 	}
 
-	c.body, c.mute = b, true // suppresses go-smtp's 354
+	c.body = b
+	c.mute = true // suppresses go-smtp's 354
 	return dataCommand, nil
 }
 
@@ -59,8 +60,8 @@ func parseChunk(arg []byte) (size int64, last, ok bool) {
 
 // startChunk records the size of the next chunk.
 func (b *body) startChunk(size int64, last bool) {
-	b.left = size
-	b.last = last
+	b.chunkLeft = size
+	b.lastChunk = last
 	if limit := b.connection.limits.MaxMessageBytes; limit > 0 && size > limit-b.checker.Size() {
 		b.checker.Refuse(errTooLarge)
 	}
@@ -69,9 +70,9 @@ func (b *body) startChunk(size int64, last bool) {
 // readChunk copies bytes of a chunked message to p. At the end of a chunk it acknowledges the chunk
 // and reads the next BDAT command.
 func (b *body) readChunk(p []byte) int {
-	for b.left == 0 {
+	for b.chunkLeft == 0 {
 		switch {
-		case b.last:
+		case b.lastChunk:
 			b.checker.End()
 			b.err = io.EOF
 			return 0
@@ -92,9 +93,9 @@ func (b *body) readChunk(p []byte) int {
 	}
 
 	in := b.connection.input()
-	n := copy(p, in[:min(int64(len(in)), b.left)])
+	n := copy(p, in[:min(int64(len(in)), b.chunkLeft)])
 	b.connection.skip(n)
-	b.left -= int64(n)
+	b.chunkLeft -= int64(n)
 	b.checker.Check(p[:n])
 	return n
 }

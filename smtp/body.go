@@ -29,14 +29,14 @@ type body struct {
 	atLineStart bool // DATA: at the start of a line
 	afterBareLF bool // DATA: at the start of a line after a bare LF
 
-	chunked bool  // BDAT
-	left    int64 // BDAT: unread bytes of the current chunk
-	last    bool  // BDAT: the chunk is the last one
+	chunked   bool  // BDAT
+	chunkLeft int64 // BDAT: unread bytes of the current chunk
+	lastChunk bool  // BDAT: the chunk is the last one
 }
 
 func newBody(c *connection) *body {
 	return &body{
-		checker:     c.s.server.submitter.NewLineChecker(c.s.isSubmission()),
+		checker:     c.session.server.submitter.NewLineChecker(c.session.isSubmission()),
 		connection:  c,
 		started:     time.Now(),
 		atLineStart: true,

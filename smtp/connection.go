@@ -16,7 +16,7 @@ import (
 // connection is the net.Conn that go-smtp uses in place of the network connection; TLS is below it.
 // Each read returns one validated command in canonical form, and happens only after go-smtp has
 // finished the previous one. So the connection can answer a command itself, and replies stay in
-// order.
+// order. Only the session's goroutine uses it, apart from the methods of [wire] that say otherwise.
 //
 // It works around defects of go-smtp v0.25.1 that the Session interface cannot fix:
 //   - ReadTimeout is one deadline for all of DATA, and the input after it is executed as commands.
@@ -30,16 +30,16 @@ import (
 //     2^32 on, AUTH has no limit on attempts or line length, and bad parameters get the wrong codes.
 type connection struct {
 	*wire
-	s *session
+	session *session
 
-	pending  []byte // the input that go-smtp reads next
-	deferred []byte // a command that aborted a chunked message, or came before HELO; it runs next
-	body     *body  // the message being received; nil outside DATA and BDAT
-	mute     bool   // the next reply of go-smtp is not sent to the client
-	closing  bool   // no further command is read
-	closed   bool
-	errors   int // protocol errors so far
-	logins   int // failed logins so far
+	pending        []byte // the input that go-smtp reads next
+	deferred       []byte // a command that aborted a chunked message, or came before HELO; it runs next
+	body           *body  // the message being received; nil outside DATA and BDAT
+	mute           bool   // the next reply of go-smtp is not sent to the client
+	closing        bool   // no further command is read
+	closed         bool
+	protocolErrors int // protocol errors so far
+	failedLogins   int // failed logins so far
 
 	implicitTLS bool      // the handshake comes before the greeting
 	tls         *tls.Conn // nil before the handshake
@@ -66,7 +66,6 @@ func (c *connection) Read(p []byte) (int, error) {
 	if len(c.pending) == 0 {
 		c.next()
 	}
-
 	if len(c.pending) == 0 {
 		return 0, io.EOF
 	}
@@ -88,26 +87,26 @@ func (c *connection) next() {
 	}
 
 	for len(c.pending) == 0 && !c.closing {
-		line, err := c.command()
+		line, err := c.readCommand()
 		if err != nil || c.login.Err() != nil {
 			c.refuseLine(err)
 			continue
 		}
-		c.s.wentOn()
+		c.session.confirmLastMessage()
 		c.pending = c.execute(line)
 	}
 }
 
-// command reads a command line, CRLF included.
-func (c *connection) command() ([]byte, error) {
+// readCommand reads a command line, CRLF included.
+func (c *connection) readCommand() ([]byte, error) {
 	if line := c.deferred; line != nil {
 		c.deferred = nil
 		return line, nil
 	}
 
-	line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.s.ends),
-		!c.s.inTransaction())
-	if wait := c.s.server.guard(c.s.gateways).Command(c.conn.RemoteAddr()); wait > 0 {
+	line, err := c.readLine(earliest(deadline(c.limits.CommandTimeout), c.session.commandDeadline),
+		!c.session.inTransaction())
+	if wait := c.session.server.guard(c.session.gateways).Command(c.conn.RemoteAddr()); wait > 0 {
 		c.pause(wait)
 	}
 	return line, err
@@ -145,7 +144,7 @@ func (c *connection) execute(line []byte) []byte {
 	case "EHLO", "HELO":
 		forward, refusal = c.hello(string(verb), arg)
 	case "MAIL":
-		if c.s.helo == "" { // scripts leave HELO out, and go-smtp needs one
+		if c.session.helo == "" { // scripts leave HELO out, and go-smtp needs one
 			c.deferred = bytes.Clone(line)
 			c.mute = true
 			forward, _ = c.hello("HELO", []byte(unknownHello))
@@ -215,14 +214,14 @@ func (c *connection) Write(p []byte) (int, error) {
 		c.mute = !last
 		return len(p), nil
 	}
-	if c.s.tls != nil && bytes.Equal(p, startTLSLine) {
+	if c.session.tls != nil && bytes.Equal(p, startTLSLine) {
 		return len(p), nil // go-smtp does not know that TLS is active
 	}
 
-	if c.s.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.s.isSubmission() {
+	if c.session.tls != nil && bytes.HasPrefix(p, sizeCapability) && c.session.isSubmission() {
 		c.write(requireTLSLine) // RFC 8689 section 2: offered only over TLS
 	}
-	if bytes.HasPrefix(p, authCapability) && c.s.offersBinding() {
+	if bytes.HasPrefix(p, authCapability) && c.session.offersBinding() {
 		// On a separate line; see auth.Channel.BindingUnlisted. Clients use either the last AUTH
 		// line or all of them.
 		c.write(bindingLine)
@@ -239,7 +238,7 @@ func (c *connection) greet() bool {
 	if !c.implicitTLS {
 		return c.waitsForGreeting()
 	}
-	if err := c.upgrade(); err != nil {
+	if err := c.handshake(); err != nil {
 		c.handshakeFailed(err)
 		return false
 	}
@@ -249,14 +248,14 @@ func (c *connection) greet() bool {
 // waitsForGreeting reports whether the client stays silent until the greeting, as RFC 5321 section
 // 3.1 requires. Spam senders often do not.
 func (c *connection) waitsForGreeting() bool {
-	delay := c.s.server.cfg.GreetingDelay
-	if delay <= 0 || c.s.isSubmission() || c.s.gateways != nil || auth.Loopback(c.conn.RemoteAddr()) {
+	delay := c.session.server.cfg.GreetingDelay
+	if delay <= 0 || c.session.isSubmission() || c.session.gateways != nil || auth.Loopback(c.conn.RemoteAddr()) {
 		return true
 	}
 
 	switch err := c.fill(deadline(delay), true); {
 	case err == nil:
-		c.s.server.cfg.Guard.Offend(c.conn.RemoteAddr(), auth.OffenceEarlyTalk)
+		c.session.server.cfg.Guard.Offend(c.conn.RemoteAddr(), auth.OffenceEarlyTalk)
 		c.finish(errEarlyTalker)
 	case errors.Is(err, errDraining):
 		c.finish(errShutdown)
@@ -271,9 +270,9 @@ func (c *connection) waitsForGreeting() bool {
 // reply sends a reply without involving go-smtp, and counts protocol errors.
 func (c *connection) reply(r *reply) {
 	if isProtocolError(r.Code) {
-		if c.errors++; c.limits.MaxErrors > 0 && c.errors > c.limits.MaxErrors {
+		if c.protocolErrors++; c.limits.MaxErrors > 0 && c.protocolErrors > c.limits.MaxErrors {
 			r = errTooManyErrors
-			c.s.server.guard(c.s.gateways).Offend(c.conn.RemoteAddr(), auth.OffenceProtocol)
+			c.session.server.guard(c.session.gateways).Offend(c.conn.RemoteAddr(), auth.OffenceProtocol)
 		}
 	}
 
@@ -304,7 +303,7 @@ func (c *connection) Close() error {
 	}
 
 	c.abort()
-	c.s.server.unregister(c)
+	c.session.server.unregister(c)
 	return nil
 }
 
@@ -320,11 +319,11 @@ func (c *connection) SetWriteDeadline(time.Time) error { return nil }
 // newConnection returns a connection with a new session.
 func newConnection(srv *Server, conn net.Conn) *connection {
 	c := &connection{wire: newWire(conn, &srv.cfg.Limits)}
-	c.s = newSession(srv, c)
+	c.session = newSession(srv, c)
 	return c
 }
 
 // backend returns the session of a connection to go-smtp.
 func backend(c *gosmtp.Conn) (gosmtp.Session, error) {
-	return c.Conn().(*connection).s, nil
+	return c.Conn().(*connection).session, nil
 }

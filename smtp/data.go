@@ -20,9 +20,9 @@ func (c *connection) data(arg []byte) ([]byte, *reply) {
 	switch {
 	case len(arg) > 0:
 		return nil, errDataArgument
-	case !c.s.inTransaction():
+	case !c.session.inTransaction():
 		return nil, errNoMail
-	case len(c.s.transaction.Recipients()) == 0:
+	case len(c.session.transaction.Recipients()) == 0:
 		return nil, errNoRecipients // RFC 5321 section 3.3
 	}
 
@@ -89,9 +89,9 @@ func firstLine(s []byte) []byte {
 // Data receives and delivers the message that DATA or BDAT has started. It ignores go-smtp's
 // reader; see [connection].
 func (s *session) Data(io.Reader) error {
-	remote := s.remote
-	helo := s.helo
-	defer func() { s.remote, s.helo = remote, helo }() // see lookBehindGateway
+	// lookBehindGateway may replace the client for this message.
+	remote, helo := s.remote, s.helo
+	defer func() { s.remote, s.helo = remote, helo }()
 
 	b := s.connection.body
 	b.opened = true
@@ -111,7 +111,7 @@ func (s *session) receive(b *body) (result *reply) {
 	t := s.transaction
 
 	content := io.Reader(b)
-	evidence := (*Evidence)(nil)
+	var evidence *Evidence
 	if !s.isSubmission() && s.server.cfg.Verification != nil {
 		evidence = NewEvidence()
 		content = io.TeeReader(b, evidence)
@@ -181,13 +181,12 @@ func (s *Server) passReport(m *submit.Message) {
 // recordOutcome logs the outcome of a message without its content, and updates the metrics.
 func (s *session) recordOutcome(r *reply, b *body) {
 	recipients := s.transaction.Recipients()
-	text := "message refused"
-	level := slog.LevelWarn
-
 	for _, to := range recipients {
 		s.reportRefusal(r, to, b)
 	}
 
+	text := "message refused"
+	level := slog.LevelWarn
 	if r.Code == 250 {
 		text = "message accepted"
 		level = slog.LevelInfo

@@ -25,6 +25,10 @@
 //
 //	network > wire > body (dot-stuffing, chunks, line checks) > submit.Transaction
 //
+// A check of a connection belongs in Server.admit, and one of a command's syntax or order in that command's
+// file, such as rcpt.go. One of who may send what to whom belongs in package submit, where the webmail and
+// JMAP meet it too. A sign of spam is a [spam.Check].
+//
 // # What a 250 means
 //
 // A message gets a 250 only once it is stored durably for every recipient. An incomplete message is

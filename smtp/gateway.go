@@ -50,12 +50,15 @@ func (s *session) lookBehindGateway(m *submit.Message) *reply {
 	}
 
 	relay := s.remote
-	s.remote, s.helo = client.IP, helloName(client.Helo)
+	s.remote = client.IP
+	s.helo = helloName(client.Helo)
+
 	source := s.source()
 	source.Gateway = relay
 	s.transaction.SetSource(source)
 
-	guard, address := s.server.cfg.Guard, &net.TCPAddr{IP: client.IP.AsSlice()}
+	guard := s.server.cfg.Guard
+	address := &net.TCPAddr{IP: client.IP.AsSlice()}
 	for range s.refusals {
 		guard.Offend(address, auth.OffenceUnknownRecipient)
 	}

@@ -13,14 +13,14 @@ const maxHello = 255
 // hello records the client's name (RFC 5321 section 4.1.1.1). A false name is no reason to refuse
 // mail (section 4.1.4).
 func (c *connection) hello(verb string, arg []byte) ([]byte, *reply) {
-	if len(arg) == 0 && !c.s.isSubmission() {
+	if len(arg) == 0 && !c.session.isSubmission() {
 		return nil, errHello
 	}
 
 	name, _, _ := strings.Cut(string(arg), " ")
-	c.s.helo = helloName(name)
-	c.s.extended = verb == "EHLO"
-	return []byte(verb + " " + c.s.helo + "\r\n"), nil
+	c.session.helo = helloName(name)
+	c.session.extended = verb == "EHLO"
+	return []byte(verb + " " + c.session.helo + "\r\n"), nil
 }
 
 // unknownHello stands for a name that is missing or malformed.

@@ -67,7 +67,7 @@ func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 	}
 
 	c := newConnection(s, conn)
-	c.s.gateways = trusted
+	c.session.gateways = trusted
 	s.connections[c] = struct{}{}
 	s.perAddr[network]++
 	s.cfg.Metrics.Session(+1)
@@ -76,7 +76,7 @@ func (s *Server) admit(conn net.Conn) (*connection, *reply) {
 
 // unregister undoes admit.
 func (s *Server) unregister(c *connection) {
-	network := networkOf(c.s.remote)
+	network := networkOf(c.session.remote)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 

@@ -13,10 +13,10 @@ import (
 
 // mail parses MAIL into the session's sender, and passes only the path to go-smtp.
 func (c *connection) mail(arg []byte) ([]byte, *reply) {
-	if c.s.inTransaction() {
+	if c.session.inTransaction() {
 		return nil, errNested // RFC 5321 section 4.1.4
 	}
-	if c.s.isSubmission() && c.s.who.AccountID == 0 && !c.s.logInDevice() {
+	if c.session.isSubmission() && c.session.identity.AccountID == 0 && !c.session.logInDevice() {
 		return nil, errNeedAuth // RFC 6409 section 4.3
 	}
 
@@ -30,23 +30,23 @@ func (c *connection) mail(arg []byte) ([]byte, *reply) {
 		return nil, errSender
 	}
 
-	from = c.s.qualify(from)
-	m := submit.Sender{Path: from, UTF8: from.International}
-	if refusal := c.mailParameters(&m, params); refusal != nil {
+	from = c.session.qualify(from)
+	sender := submit.Sender{Path: from, UTF8: from.International}
+	if refusal := c.mailParameters(&sender, params); refusal != nil {
 		if refusal == errTooLarge {
-			c.s.sender = m
-			c.s.reportRefusal(refusal, submit.Recipient{}, nil)
+			c.session.sender = sender
+			c.session.reportRefusal(refusal, submit.Recipient{}, nil)
 		}
 		return nil, refusal
 	}
 
-	c.s.sender = m
+	c.session.sender = sender
 	return []byte("MAIL FROM:<" + from.String() + ">\r\n"), nil
 }
 
 // mailParameters parses the parameters of MAIL into m. BODY=BINARYMIME is not offered, and only
 // users may give the parameters that concern relaying.
-func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
+func (c *connection) mailParameters(sender *submit.Sender, s string) *reply {
 	seen := ""
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
@@ -56,7 +56,7 @@ func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
 		}
 
 		seen += " " + name + " "
-		if refusal := c.mailParameter(m, name, value); refusal != nil {
+		if refusal := c.mailParameter(sender, name, value); refusal != nil {
 			return refusal
 		}
 	}
@@ -67,10 +67,10 @@ func (c *connection) mailParameters(m *submit.Sender, s string) *reply {
 	return nil
 }
 
-func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply {
+func (c *connection) mailParameter(sender *submit.Sender, name, value string) *reply {
 	switch name {
 	case "SIZE": // RFC 1870
-		return declareSize(m, value, c.limits)
+		return declareSize(sender, value, c.limits)
 	case "BODY": // RFC 6152; the bytes are stored unchanged in either case
 		switch strings.ToUpper(value) {
 		case "7BIT", "8BITMIME":
@@ -85,44 +85,44 @@ func (c *connection) mailParameter(m *submit.Sender, name, value string) *reply 
 		}
 		return nil
 	case "SMTPUTF8":
-		m.UTF8 = true
+		sender.UTF8 = true
 		if value != "" {
 			return errParamValue
 		}
 		return nil
 	}
 
-	if c.s.isSubmission() {
-		return c.submissionParameter(m, name, value)
+	if c.session.isSubmission() {
+		return c.submissionParameter(sender, name, value)
 	}
 	return errParameter
 }
 
 // submissionParameter parses a MAIL parameter that only users may give.
-func (c *connection) submissionParameter(m *submit.Sender, name, value string) *reply {
+func (c *connection) submissionParameter(sender *submit.Sender, name, value string) *reply {
 	switch name {
 	case "RET":
 		switch strings.ToUpper(value) {
 		case "FULL":
-			m.Return = storage.ReturnFull
+			sender.Return = storage.ReturnFull
 		case "HDRS":
-			m.Return = storage.ReturnHeaders
+			sender.Return = storage.ReturnHeaders
 		default:
 			return errParamValue
 		}
 		return nil
 	case "ENVID":
-		if id, ok := decodeXtext(value); !ok || value == "" || len(value) > storage.MaxEnvelopeID ||
-			!isPrintable(id) {
+		id, ok := decodeXtext(value)
+		if !ok || value == "" || len(value) > storage.MaxEnvelopeID || !isPrintable(id) {
 			return errParamValue
 		}
-		m.EnvelopeID = value
+		sender.EnvelopeID = value
 		return nil
 	case "REQUIRETLS":
-		if c.s.tls == nil || value != "" {
+		if c.session.tls == nil || value != "" {
 			return errParamValue
 		}
-		m.RequireTLS = true
+		sender.RequireTLS = true
 		return nil
 	}
 	return errParameter
@@ -160,7 +160,7 @@ func isPrintable(s string) bool {
 }
 
 // declareSize parses the value of SIZE, which has up to 20 digits (RFC 1870 section 5).
-func declareSize(m *submit.Sender, value string, limits *Limits) *reply {
+func declareSize(sender *submit.Sender, value string, limits *Limits) *reply {
 	if value == "" || len(value) > 20 || strings.Trim(value, "0123456789") != "" {
 		return errParamValue
 	}
@@ -170,7 +170,7 @@ func declareSize(m *submit.Sender, value string, limits *Limits) *reply {
 		return errTooLarge
 	}
 
-	m.Size = n
+	sender.Size = n
 	return nil
 }
 

@@ -14,7 +14,7 @@ type Outage interface {
 	// Policies returns the resolver for the policies of mail from a client. It stands in for the DNS
 	// where this server knows a policy by itself.
 	Policies(client netip.Addr) dmarc.Resolver
-	// Waited records an attempt whose DMARC result is open, and returns how long ago the sender made its
+	// Waited records an attempt whose DMARC result is a temporary error, and returns how long ago the sender made its
 	// first. counted is false if the client is exempt.
 	Waited(ctx context.Context, a *Authenticity) (_ time.Duration, counted bool)
 }

@@ -42,7 +42,7 @@ func (s *session) qualify(sender envelope.Path) envelope.Path {
 	switch {
 	case sender.IsNull() || sender.Domain != "":
 	case s.isSubmission():
-		sender, _ = envelope.ParseAddress(envelope.Quote(s.who.Address)) // an account's address is valid
+		sender, _ = envelope.ParseAddress(envelope.Quote(s.identity.Address)) // an account's address is valid
 	default:
 		sender.Domain = noDomain
 	}

@@ -49,12 +49,6 @@ func (s *Server) Deliveries(ctx context.Context, p Post) (all []storage.Delivery
 	return all, err
 }
 
-// CheckPost returns the error that Post would return for the envelope of p. It does not read
-// p.Message.
-func (s *Server) CheckPost(p Post) error {
-	return s.post(p, func(r submit.Request) error { return s.submitter.Check(s.ctx, r) })
-}
-
 // Forward passes on a message that the user has received, as one of the user's rules would: the
 // author and the signatures stay, and the envelope sender is rewritten.
 func (s *Server) Forward(ctx context.Context, p Post) error {

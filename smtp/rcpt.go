@@ -14,7 +14,7 @@ import (
 
 // rcpt parses RCPT into the session's recipient, and passes only the path to go-smtp.
 func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
-	if !c.s.inTransaction() {
+	if !c.session.inTransaction() {
 		return nil, errNoMail
 	}
 
@@ -33,10 +33,10 @@ func (c *connection) rcpt(arg []byte) ([]byte, *reply) {
 		return nil, refusal
 	}
 
-	c.s.recipient = r
+	c.session.recipient = r
 	shown := to
 	if shown.Domain == "" {
-		shown.Domain = c.s.server.cfg.Hostname // go-smtp requires a domain
+		shown.Domain = c.session.server.cfg.Hostname // go-smtp requires a domain
 	}
 	return []byte("RCPT TO:<" + shown.String() + ">\r\n"), nil
 }
@@ -49,7 +49,7 @@ func (c *connection) rcptParameters(r *submit.Recipient, s string) *reply {
 
 	for field := range strings.FieldsSeq(s) {
 		name, value, _ := strings.Cut(field, "=")
-		if !c.s.isSubmission() {
+		if !c.session.isSubmission() {
 			return errParameter
 		}
 
@@ -123,7 +123,7 @@ func (s *session) slowDown(refusal *reply) *reply {
 		offence = auth.OffenceHarvest
 		s.connection.closing = true
 	}
-	if s.who.AccountID == 0 { // users are not delayed for a typo
+	if s.identity.AccountID == 0 { // users are not delayed for a typo
 		if wait := s.server.cfg.Guard.Offend(s.connection.conn.RemoteAddr(), offence); wait > 0 {
 			s.connection.flush() // earlier replies need not wait
 			s.connection.pause(wait)

@@ -25,7 +25,7 @@ func (s *session) reportRefusal(r *reply, to submit.Recipient, b *body) {
 	}
 
 	refusal := Refusal{Sender: s.sender.Path.String(), Recipient: to.Path.String(),
-		Account: s.who.AccountID, Remote: s.remote.String(),
+		Account: s.identity.AccountID, Remote: s.remote.String(),
 		Code: strconv.Itoa(r.Code), Reply: r.Message}
 	if b != nil {
 		refusal.Subject, refusal.Author = b.subject, b.author

@@ -24,8 +24,9 @@ func (s *session) awaitNextCommand(header []byte) {
 	}
 }
 
-// wentOn is called for each command. The first after such a message shows that no retry will come.
-func (s *session) wentOn() {
+// confirmLastMessage is called for each command. The first after a message that awaitNextCommand has noted shows that
+// the client has read the 250, so no retry will come.
+func (s *session) confirmLastMessage() {
 	id := s.unconfirmed
 	if id == "" {
 		return

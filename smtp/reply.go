@@ -74,9 +74,12 @@ func (s *session) replyTo(err error) *reply {
 // appendReply appends r as one line.
 func appendReply(dst []byte, r *reply) []byte {
 	dst = strconv.AppendInt(dst, int64(r.Code), 10)
-	for i, n := range r.EnhancedCode {
-		dst = append(dst, " .."[i])
+
+	separator := byte(' ')
+	for _, n := range r.EnhancedCode {
+		dst = append(dst, separator)
 		dst = strconv.AppendInt(dst, int64(n), 10)
+		separator = '.'
 	}
 
 	dst = append(dst, ' ')

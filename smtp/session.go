@@ -13,17 +13,17 @@ import (
 )
 
 // session is the state of one client. go-smtp calls its exported methods, after the connection has
-// validated each command.
+// validated each command. Only the connection's goroutine uses it.
 type session struct {
-	server     *Server
-	connection *connection
-	id         string     // random; transaction ids add a number to it
-	remote     netip.Addr // zero if the network is not IP
-	ends       time.Time  // no command is read after this time; zero: no limit
-	tls        *tls.ConnectionState
-	who        auth.Identity // zero before a login
-	device     bool          // who is known only by its IP address
-	gateways   gateways      // nil unless the client is a trusted relay
+	server          *Server
+	connection      *connection
+	id              string     // random; transaction ids add a number to it
+	remote          netip.Addr // zero if the network is not IP
+	commandDeadline time.Time  // no command is read after this time; zero: no limit
+	tls             *tls.ConnectionState
+	identity        auth.Identity // zero before a login
+	device          bool          // the user is known only by its IP address
+	gateways        gateways      // nil unless the client is a trusted relay
 
 	helo     string // the client's name; empty before EHLO and again after STARTTLS
 	extended bool   // the client sent EHLO, not HELO
@@ -33,14 +33,14 @@ type session struct {
 	transaction *submit.Transaction // nil until MAIL is accepted
 	messages    int                 // transactions so far, for their ids
 	refusals    int                 // recipients refused permanently in this session
-	unconfirmed string              // see awaitNextCommand
+	unconfirmed string              // the id of a message whose 250 the client may not have read
 }
 
 var _ gosmtp.Session = (*session)(nil)
 
 func newSession(srv *Server, c *connection) *session {
 	return &session{server: srv, connection: c, id: submit.NewID(),
-		remote: ipAddress(c.conn.RemoteAddr()), ends: deadline(srv.cfg.Limits.SessionTime)}
+		remote: ipAddress(c.conn.RemoteAddr()), commandDeadline: deadline(srv.cfg.Limits.SessionTime)}
 }
 
 // ipAddress returns the unmapped IP address in a, or the zero address.
@@ -64,8 +64,8 @@ func (s *session) Logout() error { return nil }
 
 // source describes the client for Received fields and traces.
 func (s *session) source() submit.Source {
-	source := submit.Source{User: userOf(s.who), IP: s.remote, Helo: s.helo, Protocol: s.protocol()}
-	source.User.LoggedIn = s.who.AccountID != 0 && !s.device
+	source := submit.Source{User: userOf(s.identity), IP: s.remote, Helo: s.helo, Protocol: s.protocol()}
+	source.User.LoggedIn = s.identity.AccountID != 0 && !s.device
 	if s.tls != nil {
 		source.Cipher = tls.CipherSuiteName(s.tls.CipherSuite)
 	}
@@ -88,7 +88,7 @@ func (s *session) protocol() string {
 	if s.tls != nil {
 		name += "S"
 	}
-	if s.who.AccountID != 0 {
+	if s.identity.AccountID != 0 {
 		name += "A"
 	}
 	return name

@@ -12,7 +12,7 @@ import (
 )
 
 // filterSpam runs the spam filter on a message from another server, and records the result in m.
-// found is nil if the sender was not checked. The reply is nil if the message is to be stored.
+// authenticity is nil if the sender was not checked. The reply is nil if the message is to be stored.
 func (s *session) filterSpam(m *submit.Message, authenticity *Authenticity) *reply {
 	if s.isSubmission() || s.server.cfg.Judge == nil {
 		return nil

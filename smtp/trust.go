@@ -1,10 +1,12 @@
 package smtp
 
 import (
+	"slices"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
 
+	"trivet/spf/arc"
 	"trivet/spf/dkim"
 	"trivet/spf/dmarc"
 )
@@ -31,6 +33,23 @@ func (a *Authenticity) signingOrganization() string {
 		if signature.Status == dkim.Pass && strings.HasSuffix("."+a.DMARC.Domain, signer) &&
 			strings.HasSuffix(signer, "."+organization) {
 			return organization
+		}
+	}
+	return ""
+}
+
+// trustedSealer returns the domain of the last ARC seal if it is one of sealers and attests a DMARC
+// pass. Otherwise it returns "".
+func (a *Authenticity) trustedSealer(sealers []string) string {
+	n := len(a.ARC.Domains)
+	if a.ARC.Status != arc.Pass || n == 0 || !slices.Contains(sealers, a.ARC.Domains[n-1]) {
+		return ""
+	}
+
+	for method := range strings.SplitSeq(a.ARC.Results[n-1], ";") {
+		result, _, _ := strings.Cut(strings.TrimSpace(method), " ")
+		if strings.EqualFold(result, "dmarc=pass") {
+			return a.ARC.Domains[n-1]
 		}
 	}
 	return ""

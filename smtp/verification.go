@@ -3,12 +3,9 @@ package smtp
 import (
 	"context"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"trivet/internal/mail/submit"
-	"trivet/spf/arc"
 	"trivet/spf/dmarc"
 )
 
@@ -122,23 +119,6 @@ func (v *Verification) override(
 			Note:        "sealed by " + a.sealer,
 		}
 	}
-}
-
-// trustedSealer returns the domain of the last ARC seal if it is one of sealers and attests a DMARC
-// pass. Otherwise it returns "".
-func (a *Authenticity) trustedSealer(sealers []string) string {
-	n := len(a.ARC.Domains)
-	if a.ARC.Status != arc.Pass || n == 0 || !slices.Contains(sealers, a.ARC.Domains[n-1]) {
-		return ""
-	}
-
-	for method := range strings.SplitSeq(a.ARC.Results[n-1], ";") {
-		result, _, _ := strings.Cut(strings.TrimSpace(method), " ")
-		if strings.EqualFold(result, "dmarc=pass") {
-			return a.ARC.Domains[n-1]
-		}
-	}
-	return ""
 }
 
 // reply returns the refusal that d calls for, or nil.

@@ -34,11 +34,11 @@ var (
 // wire buffers the input and output of a connection. Replies are sent when the input is used up.
 // Only drain and abort may be called from other goroutines.
 type wire struct {
-	limits   *Limits
-	in       []byte // in[r:e] is unread input
-	r, e     int
-	out      []byte
-	writeErr error // the first write error; nothing is sent after it
+	limits     *Limits
+	in         []byte // in[start:end] is unread input
+	start, end int
+	out        []byte
+	writeErr   error // the first write error; nothing is sent after it
 
 	login *auth.Connection // no read succeeds once it has ended; nil before a login
 
@@ -53,9 +53,9 @@ func newWire(conn net.Conn, limits *Limits) *wire {
 }
 
 // input returns the unread input.
-func (w *wire) input() []byte { return w.in[w.r:w.e] }
+func (w *wire) input() []byte { return w.in[w.start:w.end] }
 
-func (w *wire) skip(n int) { w.r += n }
+func (w *wire) skip(n int) { w.start += n }
 
 // fill sends pending replies, then reads at least one more byte before the deadline.
 func (w *wire) fill(until time.Time, interruptible bool) error {
@@ -63,9 +63,9 @@ func (w *wire) fill(until time.Time, interruptible bool) error {
 		return err
 	}
 
-	if w.r > 0 {
-		w.e = copy(w.in, w.in[w.r:w.e])
-		w.r = 0
+	if w.start > 0 {
+		w.end = copy(w.in, w.in[w.start:w.end])
+		w.start = 0
 	}
 
 	conn, err := w.setReadDeadline(until, interruptible)
@@ -76,8 +76,8 @@ func (w *wire) fill(until time.Time, interruptible bool) error {
 		return err
 	}
 
-	n, err := conn.Read(w.in[w.e:])
-	w.e += n
+	n, err := conn.Read(w.in[w.end:])
+	w.end += n
 	switch {
 	case n > 0:
 		return nil
@@ -132,21 +132,21 @@ func (w *wire) abort() {
 func (w *wire) readLine(until time.Time, interruptible bool) ([]byte, error) {
 	searched, dropped := 0, 0
 	for {
-		if i := bytes.IndexByte(w.in[w.r+searched:w.e], '\n'); i >= 0 {
-			line := w.in[w.r : w.r+searched+i+1]
-			w.r += len(line)
+		if i := bytes.IndexByte(w.in[w.start+searched:w.end], '\n'); i >= 0 {
+			line := w.in[w.start : w.start+searched+i+1]
+			w.start += len(line)
 			if dropped+len(line) > w.limits.MaxCommandLine {
 				return nil, errLongLine
 			}
 			return line, nil
 		}
 
-		searched = w.e - w.r
+		searched = w.end - w.start
 		if dropped+searched > w.limits.MaxCommandLine {
 			dropped += searched
 			searched = 0
-			w.r = 0
-			w.e = 0
+			w.start = 0
+			w.end = 0
 			if dropped > maxDiscardedLine {
 				return nil, errEndlessLine
 			}

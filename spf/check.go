@@ -79,21 +79,21 @@ func Check(ctx context.Context, r Resolver, q Query) Verdict {
 
 	var domain string
 	if at := strings.LastIndexByte(sender, '@'); at >= 0 {
-		e.local, domain = sender[:at], sender[at+1:]
+		e.localPart, domain = sender[:at], sender[at+1:]
 	} else {
 		domain = sender
 	}
 
-	if e.local == "" { // section 4.3
-		e.local = "postmaster"
+	if e.localPart == "" { // section 4.3
+		e.localPart = "postmaster"
 	}
 
-	domain, ok := checkable(domain)
+	domain, ok := checkableDomain(domain)
 	if !ok || !e.ip.IsValid() {
 		return Verdict{Result: None, Reason: "there is no domain to check", Domain: domain}
 	}
 
-	e.sender = domain
+	e.senderDomain = domain
 	out := e.checkHost(domain)
 	v := Verdict{Result: out.result, Reason: printable.ASCII(out.reason), Mechanism: out.mechanism, Domain: domain, Lookups: e.lookups}
 	if out.result == Fail && out.record.exp != nil {
@@ -102,9 +102,9 @@ func Check(ctx context.Context, r Resolver, q Query) Verdict {
 	return v
 }
 
-// checkable returns domain in A-labels without a final dot, and whether it can
+// checkableDomain returns domain in A-labels without a final dot, and whether it can
 // have a policy: section 4.3 asks for a name of more than one label.
-func checkable(domain string) (string, bool) {
+func checkableDomain(domain string) (string, bool) {
 	if !textutil.IsASCII(domain) {
 		ascii, err := idna.Lookup.ToASCII(domain) // RFC 8616 section 4
 		if err != nil {

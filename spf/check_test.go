@@ -315,7 +315,7 @@ func FuzzMacros(f *testing.F) {
 			return
 		}
 
-		e := &evaluation{ctx: t.Context(), resolver: zone{}, ip: netip.MustParseAddr("2001:db8::1"), local: from, sender: helo, helo: helo}
+		e := &evaluation{ctx: t.Context(), resolver: zone{}, ip: netip.MustParseAddr("2001:db8::1"), localPart: from, senderDomain: helo, helo: helo}
 		e.expand(macros, "d.example")
 		if name, ok := e.expandName(macros, "d.example"); ok && len(name) > maxName {
 			t.Errorf("a name of %d octets", len(name))

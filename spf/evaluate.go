@@ -12,13 +12,13 @@ import (
 
 // evaluation is the state of one check, across all included records.
 type evaluation struct {
-	ctx      context.Context
-	resolver Resolver
-	query    Query
-	ip       netip.Addr
-	helo     string
-	local    string // local part of the sender
-	sender   string // domain of the sender
+	ctx          context.Context
+	resolver     Resolver
+	query        Query
+	ip           netip.Addr
+	helo         string
+	localPart    string // local part of the sender
+	senderDomain string // domain of the sender
 
 	lookups, voids int
 	names          []string // validated reverse names of ip; see hostNames
@@ -44,7 +44,7 @@ func tempError(name string) *outcome {
 
 // checkHost evaluates the policy of a domain (section 4).
 func (e *evaluation) checkHost(domain string) *outcome {
-	policy, out := e.find(domain)
+	policy, out := e.findRecord(domain)
 	if out != nil {
 		return out
 	}
@@ -56,7 +56,7 @@ func (e *evaluation) checkHost(domain string) *outcome {
 			return failed
 		case matches:
 			reason := e.ip.String() + " matches " + strconv.Quote(d.text) + " of " + domain
-			return &outcome{d.result, reason, d.text, policy, domain}
+			return &outcome{result: d.result, reason: reason, mechanism: d.text, record: policy, domain: domain}
 		}
 	}
 
@@ -68,15 +68,14 @@ func (e *evaluation) checkHost(domain string) *outcome {
 
 // redirect continues with the record of another domain (section 6.1).
 func (e *evaluation) redirect(target macroString, domain string) *outcome {
-	if failed := e.count(); failed != nil {
+	if failed := e.countLookup(); failed != nil {
 		return failed
 	}
 
 	name, ok := e.expandName(target, domain)
 	if ok {
-		name, ok = checkable(name)
+		name, ok = checkableDomain(name)
 	}
-
 	if !ok {
 		return permError("redirect= of %s leads to no domain", domain)
 	}
@@ -88,9 +87,9 @@ func (e *evaluation) redirect(target macroString, domain string) *outcome {
 	return out
 }
 
-// find fetches and parses a domain's SPF record (sections 4.4 and 4.5). If there is no usable
+// findRecord fetches and parses a domain's SPF record (sections 4.4 and 4.5). If there is no usable
 // record, it returns the outcome instead.
-func (e *evaluation) find(domain string) (*record, *outcome) {
+func (e *evaluation) findRecord(domain string) (*record, *outcome) {
 	texts, err := e.resolver.LookupTXT(e.ctx, domain)
 	if err != nil && !dnserr.IsNotFound(err) {
 		return nil, tempError(domain)
@@ -120,16 +119,16 @@ func (e *evaluation) find(domain string) (*record, *outcome) {
 	return parsed, nil
 }
 
-// count counts a term that causes a DNS lookup, and fails if the limit is exceeded.
-func (e *evaluation) count() *outcome {
+// countLookup counts a term that causes a DNS lookup, and fails if the limit is exceeded.
+func (e *evaluation) countLookup() *outcome {
 	if e.lookups++; e.lookups > MaxLookups {
 		return permError("more than %d terms need DNS lookups", MaxLookups)
 	}
 	return nil
 }
 
-// void counts a lookup that found no records, and fails if the limit is exceeded.
-func (e *evaluation) void() *outcome {
+// countVoidLookup counts a lookup that found no records, and fails if the limit is exceeded.
+func (e *evaluation) countVoidLookup() *outcome {
 	if e.voids++; e.voids > MaxVoidLookups {
 		return permError("more than %d DNS lookups found no records", MaxVoidLookups)
 	}
@@ -145,7 +144,7 @@ func (e *evaluation) matches(d directive, domain string) (bool, *outcome) {
 		return d.prefix.Contains(e.ip), nil
 	}
 
-	if failed := e.count(); failed != nil {
+	if failed := e.countLookup(); failed != nil {
 		return false, failed
 	}
 
@@ -175,14 +174,14 @@ func (e *evaluation) exists(name string) (bool, *outcome) {
 	case err == nil:
 		return len(addresses) > 0, nil
 	case dnserr.IsNotFound(err):
-		return false, e.void()
+		return false, e.countVoidLookup()
 	}
 	return false, tempError(name)
 }
 
 // include evaluates the include mechanism (section 5.2).
 func (e *evaluation) include(name, domain string) (bool, *outcome) {
-	target, ok := checkable(name)
+	target, ok := checkableDomain(name)
 	if !ok {
 		return false, permError("include: of %s names no domain: %.100q", domain, name)
 	}
@@ -214,7 +213,7 @@ func (e *evaluation) addresses(name string) ([]netip.Addr, *outcome) {
 	case err == nil:
 		return addresses, nil
 	case dnserr.IsNotFound(err):
-		return nil, e.void()
+		return nil, e.countVoidLookup()
 	}
 	return nil, tempError(name)
 }
@@ -239,7 +238,7 @@ func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 	exchangers, err := e.resolver.LookupMX(e.ctx, name)
 	switch {
 	case dnserr.IsNotFound(err):
-		return false, e.void()
+		return false, e.countVoidLookup()
 	case err != nil:
 		return false, tempError(name)
 	case len(exchangers) > maxHosts: // section 4.6.4
@@ -262,7 +261,7 @@ func (e *evaluation) mx(d directive, name string) (bool, *outcome) {
 func (e *evaluation) ptr(target string) (bool, *outcome) {
 	names, void := e.hostNames()
 	if void {
-		return false, e.void()
+		return false, e.countVoidLookup()
 	}
 
 	for _, name := range names {

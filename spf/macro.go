@@ -107,7 +107,6 @@ func parseTransformers(inner string, where place) (macro, error) {
 	if where == inExplanation {
 		letters = explanationLetters
 	}
-
 	if inner[0] < 'A' || strings.IndexByte(letters, m.letter) < 0 {
 		return m, fmt.Errorf("macro letter %q is not allowed here", inner[0])
 	}
@@ -161,7 +160,7 @@ func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 	if s == nil {
 		return domain, true
 	}
-	if s.hasLocalPart() && !textutil.IsASCII(e.local) {
+	if s.hasLocalPart() && !textutil.IsASCII(e.localPart) {
 		return "", false
 	}
 
@@ -180,11 +179,11 @@ func (e *evaluation) expandName(s macroString, domain string) (string, bool) {
 func (e *evaluation) value(letter byte, domain string) string {
 	switch letter {
 	case 's':
-		return e.local + "@" + e.sender
+		return e.localPart + "@" + e.senderDomain
 	case 'l':
-		return e.local
+		return e.localPart
 	case 'o':
-		return e.sender
+		return e.senderDomain
 	case 'd':
 		return domain
 	case 'i':

@@ -171,10 +171,10 @@ func (d *directive) cutBits(argument string) (rest string, err error) {
 	return argument[:m[0]], nil
 }
 
-func parseBits(digits string, most int) (int, error) {
+func parseBits(digits string, limit int) (int, error) {
 	n, err := strconv.ParseUint(digits, 10, 16)
-	if err != nil || int(n) > most || len(digits) > 1 && digits[0] == '0' {
-		return 0, fmt.Errorf("%.20q is not a prefix length of up to %d", digits, most)
+	if err != nil || int(n) > limit || len(digits) > 1 && digits[0] == '0' {
+		return 0, fmt.Errorf("%.20q is not a prefix length of up to %d", digits, limit)
 	}
 	return int(n), nil
 }
