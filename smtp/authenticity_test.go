@@ -167,7 +167,7 @@ func TestSendersAreChecked(t *testing.T) {
 			messages := store.delivered()
 			if test.code != "250" {
 				if len(messages) != 0 {
-					t.Errorf("kept all the same: %+v", messages)
+					t.Errorf("kept all the same: %+v, want none", messages)
 				}
 				return
 			}
@@ -222,7 +222,7 @@ func TestReplySaysWhy(t *testing.T) {
 	answer := talk(t, addr, strings.Replace(opening, "a@example.net", "a@strict.example", 1)+"From: a@strict.example\r\n\r\n.\r\nQUIT\r\n")
 	want := "550 5.7.1 Refused by the policy of strict.example (DMARC): neither SPF nor DKIM passes for that domain; SPF explanation: not from 127.0.0.1\r\n"
 	if !strings.Contains(answer, want) {
-		t.Error(answer)
+		t.Errorf("got %v, want it to contain %v", answer, want)
 	}
 }
 
@@ -247,7 +247,7 @@ func TestForgedResultsAreRemoved(t *testing.T) {
 
 			messages := store.delivered()
 			if len(messages) != 1 {
-				t.Fatalf("%s %q: %d messages", name, f, len(messages))
+				t.Fatalf("%s %q: %d messages, want 1", name, f, len(messages))
 			}
 
 			resultsOf(t, messages[0].data)
@@ -280,7 +280,7 @@ func TestChecksHaveADeadline(t *testing.T) {
 		all.Go(func() {
 			message := fmt.Sprintf("From: a@strict.example\r\nX: %d\r\n\r\n.\r\nQUIT\r\n", i)
 			if got := codes(talk(t, addr, opening+message)); !strings.HasSuffix(got, "354 250 221") {
-				t.Error(got)
+				t.Errorf("got %v, want the suffix 354 250 221", got)
 			}
 		})
 	}

@@ -35,7 +35,7 @@ func TestForwarding(t *testing.T) {
 
 	text := "Subject: hello\r\n\r\nx"
 	if got := h.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
 
 	queue := h.queued(t)
@@ -96,7 +96,7 @@ func TestForwardingOfSubmissions(t *testing.T) {
 	h.must(err)
 
 	if got := h.session(t, send("alice@example.org", "far@example.org", "From: alice@example.org\r\n\r\nx")); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	queue := h.queued(t)
@@ -118,7 +118,7 @@ func TestForwardingByFilter(t *testing.T) {
 	set("Books@far.example")
 	for _, subject := range []string{"Invoice 7", "other"} {
 		if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: "+subject+"\r\n\r\nx")); got != "250 250 354 250" {
-			t.Fatal(got)
+			t.Fatalf("got %v, want 250 250 354 250", got)
 		}
 	}
 
@@ -129,14 +129,14 @@ func TestForwardingByFilter(t *testing.T) {
 
 	body := h.body(t, queue[0])
 	if !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\n") {
-		t.Errorf("body %q", body)
+		t.Errorf("body %q, want it to contain %q", body, "\r\nDelivered-To: bob@example.org\r\n")
 	}
 
 	// Redirect to a local account. A message already redirected for bob is not redirected again.
 	set("alice@example.org")
 	for i, header := range []string{"", "Delivered-To: bob@example.org\r\n"} {
 		if got := h.session(t, send("alice@example.org", "bob@example.org", header+"From: alice@example.org\r\nSubject: invoice\r\n\r\nx")); got != "250 250 354 250" {
-			t.Fatal(got)
+			t.Fatalf("got %v, want 250 250 354 250", got)
 		}
 		if got := len(inbox(t, h.store, "alice@example.org")); got != 1 || len(inbox(t, h.store, "bob@example.org")) != 3+i {
 			t.Errorf("alice has %d", got)
@@ -201,7 +201,7 @@ func TestGroups(t *testing.T) {
 	}
 
 	if got := h.session(t, send("alice@example.org", "team@example.org", text("alice@example.org"))); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	box := inbox(t, h.store, "bob@example.org")
@@ -243,10 +243,10 @@ func TestGroups(t *testing.T) {
 
 	h.must(h.store.SetGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: "alice@example.org", Senders: storage.SendersAnyone, Members: []string{"bob@example.org"}}))
 	if got := h.fromOutside(t, send("", "team@example.org", text("eve@far.example"))); got != "250 250 354 250" {
-		t.Errorf("open to anyone: %s", got)
+		t.Errorf("open to anyone: %s, want 250 250 354 250", got)
 	}
 	if box := inbox(t, h.store, "bob@example.org"); !strings.HasPrefix(box[len(box)-1], "Return-Path: <>\r\n") {
-		t.Errorf("a report has a sender: %.60q", box[len(box)-1])
+		t.Errorf("a report has a sender: %.60q, want the prefix %q", box[len(box)-1], "Return-Path: <>\r\n")
 	}
 }
 
@@ -260,7 +260,7 @@ func TestVacation(t *testing.T) {
 		t.Helper()
 		n++
 		if got := h.fromOutside(t, send(from, "bob@example.org", fmt.Sprintf("%sMessage-ID: <%d@x>\r\n\r\nx", header, n))); got != "250 250 354 250" {
-			t.Fatalf("%s: %s", from, got)
+			t.Fatalf("%s: %s, want 250 250 354 250", from, got)
 		}
 	}
 
@@ -282,7 +282,7 @@ func TestVacation(t *testing.T) {
 	} {
 		try(test.from, test.header)
 		if got := h.addresses(t); got != "" {
-			t.Fatalf("%s was answered: %s", name, got)
+			t.Fatalf("%s was answered: %s, want none", name, got)
 		}
 	}
 
@@ -292,7 +292,7 @@ func TestVacation(t *testing.T) {
 	try("dan@far.example", "Cc: bob+x@example.org\r\n")
 
 	if got := h.addresses(t); got != "Cat@far.example dan@far.example eve@far.example" {
-		t.Fatalf("answered: %s", got)
+		t.Fatalf("answered: %s, want Cat@far.example dan@far.example eve@far.example", got)
 	}
 
 	queue := h.queued(t)
@@ -311,10 +311,10 @@ func TestVacation(t *testing.T) {
 		t.Errorf("signed by %v", got)
 	}
 	if m := queue[0].Message; m.Sender != "" {
-		t.Errorf("an answer to the answer would go to %q", m.Sender)
+		t.Errorf("an answer to the answer would go to %q, want none", m.Sender)
 	}
 	if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+to+"\r\nx")); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	if box := inbox(t, h.store, "alice@example.org"); len(box) != 1 || !strings.Contains(box[0], "Auto-Submitted: auto-replied") {
@@ -378,7 +378,7 @@ func TestForwardingBySeveralRules(t *testing.T) {
 	}
 
 	if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
-		t.Errorf("the second rule sent %d copies", n)
+		t.Errorf("the second rule sent %d copies, want 1", n)
 	}
 }
 

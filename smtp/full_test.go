@@ -48,15 +48,15 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 				"\r\nMessage-ID: <1@x>\r\nSubject", 1)
 			for range 2 { // a repetition makes no second copy
 				if got := talk(t, command); !strings.HasSuffix(got, "250 354 250") {
-					t.Fatal(got)
+					t.Fatalf("got %v, want the suffix 250 354 250", got)
 				}
 			}
 
 			if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
-				t.Errorf("alice has %d messages", n)
+				t.Errorf("alice has %d messages, want 1", n)
 			}
 			if got := h.addresses(t); got != "bob@example.org" {
-				t.Fatalf("queued for %q", got)
+				t.Fatalf("queued for %q, want bob@example.org", got)
 			}
 			if told := toldOf(h.last(t)); told != c.told {
 				t.Errorf("a failure is reported to %q, want %q", told, c.told)
@@ -75,18 +75,18 @@ func TestFullMailboxAloneIsRefused(t *testing.T) {
 	const declared = "MAIL FROM:<ann@shop.test> SIZE=100\r\nRCPT TO:<bob@example.org>\r\n" +
 		"RCPT TO:<office@example.org>\r\n"
 	if got := h.fromOutside(t, declared); got != "250 452 250" {
-		t.Errorf("with SIZE: %s", got)
+		t.Errorf("with SIZE: %s, want 250 452 250", got)
 	}
 
 	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org",
 		Targets: []string{"me@far.example"}, Keep: true}))
 	if got := h.fromOutside(t, declared); got != "250 250 250" {
-		t.Errorf("with a forward and SIZE: %s", got)
+		t.Errorf("with a forward and SIZE: %s, want 250 250 250", got)
 	}
 
 	h.accepts(t, "ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
 	if got := h.addresses(t); got != "bob@example.org me@far.example" {
-		t.Errorf("with a forward, queued for %q", got)
+		t.Errorf("with a forward, queued for %q, want bob@example.org me@far.example", got)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestNoReportOfSuccessForFullMailbox(t *testing.T) {
 	got := h.session(t, "MAIL FROM:<alice@example.org>\r\nRCPT TO:<alice@example.org>\r\n"+
 		"RCPT TO:<Bob@example.org> NOTIFY=SUCCESS\r\nDATA\r\nSubject: x\r\n\r\nx\r\n.\r\n")
 	if got != "250 250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
 
 	queue := h.queued(t)

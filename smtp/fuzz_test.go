@@ -132,7 +132,7 @@ func FuzzSession(f *testing.F) {
 			t.Errorf("%d delivered, %d acknowledged", len(first), n)
 		}
 		if s := log.String(); s != "" {
-			t.Error(s)
+			t.Errorf("got %v, want none", s)
 		}
 	})
 }

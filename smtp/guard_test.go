@@ -80,7 +80,7 @@ func TestHarvesting(t *testing.T) {
 	w, addr := serveGuarded(t, func(cfg *Config) { cfg.Limits.MaxRefusedRecipients = 3 })
 	got := codes(talk(t, addr, "EHLO c\r\nMAIL FROM:<a@example.net>\r\n"+strings.Repeat("RCPT TO:<nobody@example.org>\r\n", 4)))
 	if got != "220 250 250 550 550 550 421" {
-		t.Errorf("codes %s", got)
+		t.Errorf("codes %s, want 220 250 250 550 550 550 421", got)
 	}
 	if offences, points := w.seen(); len(offences) != 4 || points != 3+int(auth.OffenceHarvest) {
 		t.Errorf("offences %v", offences)
@@ -97,7 +97,7 @@ func TestHarvesting(t *testing.T) {
 func TestTooManyErrorsAreAnOffence(t *testing.T) {
 	w, addr := serveGuarded(t, func(cfg *Config) { cfg.Limits.MaxErrors = 2 })
 	if got := codes(talk(t, addr, strings.Repeat("NONSENSE\r\n", 3))); got != "220 500 500 421" {
-		t.Errorf("codes %s", got)
+		t.Errorf("codes %s, want 220 500 500 421", got)
 	}
 	if offences, _ := w.seen(); len(offences) != 1 || offences[0] != auth.OffenceProtocol {
 		t.Errorf("offences %v", offences)
@@ -133,6 +133,6 @@ func TestEarlyTalkers(t *testing.T) {
 	// Loopback clients get no greeting delay; otherwise this would take a minute.
 	_, local := startServer(t, newFakeStore(), func(cfg *Config) { cfg.GreetingDelay = time.Hour })
 	if got := codes(talk(t, local, "QUIT\r\n")); got != "220 221" {
-		t.Errorf("on loopback: %s", got)
+		t.Errorf("on loopback: %s, want 220 221", got)
 	}
 }

@@ -77,7 +77,7 @@ func TestListsKeepTheirMembers(t *testing.T) {
 			h := listFixture(t, false)
 			post := send(test.from, "team@example.org", strings.TrimSuffix(text, "\r\n"))
 			if got := h.fromOutside(t, post); got != "250 250 354 250" {
-				t.Fatal(got)
+				t.Fatalf("got %v, want 250 250 354 250", got)
 			}
 
 			const above = "Precedence: list\r\n"
@@ -126,7 +126,7 @@ func TestMembersWithLinks(t *testing.T) {
 
 	post := send("alice@example.org", "team@example.org", text)
 	if got := h.session(t, post); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	sent := h.sent(t)
@@ -151,12 +151,12 @@ func TestUnsignedUserOfAList(t *testing.T) {
 
 	post := send("alice@example.org", "team@example.org", text)
 	if got := h.session(t, post); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	want := "\r\nFrom: \"Alice via The team\" <team@example.org>\r\n" +
 		"Reply-To: \"Alice\" <alice@example.org>\r\n"
 	if got := h.sent(t)["cat@far.example"]; !strings.Contains(got, want) {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want it to contain %v", got, want)
 	}
 }

@@ -53,7 +53,7 @@ func TestPost(t *testing.T) {
 	h.must(err)
 
 	if inbox.Messages != 1 {
-		t.Errorf("bob has %d", inbox.Messages)
+		t.Errorf("bob has %d, want 1", inbox.Messages)
 	}
 
 	for name, test := range map[string]struct {

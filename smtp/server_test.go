@@ -45,7 +45,7 @@ func TestNoLimits(t *testing.T) {
 
 	answer, err := io.ReadAll(r)
 	if err != nil || !strings.HasSuffix(codes(string(answer)), "354 250 221") {
-		t.Errorf("%s, %v", codes(string(answer)), err)
+		t.Errorf("got %s, %v, want the suffix 354 250 221", codes(string(answer)), err)
 	}
 	if m := store.delivered(); len(m) != 1 || len(m[0].data) < 1<<20 {
 		t.Error("not delivered")
@@ -91,6 +91,6 @@ func TestHandshakeTimeout(t *testing.T) {
 	readCodes(t, r, 2)
 
 	if answer, err := io.ReadAll(r); err != nil || len(answer) > 0 {
-		t.Errorf("%q, %v", answer, err)
+		t.Errorf("got %q, %v, want none", answer, err)
 	}
 }

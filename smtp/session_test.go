@@ -194,7 +194,7 @@ func TestDisconnectInDataLeavesNothing(t *testing.T) {
 	}
 
 	if m := store.delivered(); len(m) != 0 {
-		t.Errorf("delivered %+v", m)
+		t.Errorf("delivered %+v, want none", m)
 	}
 }
 
@@ -213,7 +213,7 @@ func TestSlowClient(t *testing.T) {
 
 		io.WriteString(conn, ".\r\n")
 		if got := readCodes(t, r, 1); got != "250" {
-			t.Error(got)
+			t.Errorf("got %v, want 250", got)
 		}
 	})
 }
@@ -238,7 +238,7 @@ func TestDataTime(t *testing.T) {
 			t.Errorf("%s after %v", got, time.Since(start))
 		}
 		if rest, err := io.ReadAll(r); len(rest) > 0 || err != nil {
-			t.Errorf("the text was taken for commands: %q, %v", rest, err)
+			t.Errorf("the text was taken for commands: %q, %v, want none", rest, err)
 		}
 	})
 }
@@ -281,7 +281,7 @@ func TestDeliverTime(t *testing.T) {
 	store.deliver = func(ctx context.Context) { <-ctx.Done() }
 	_, addr := startServer(t, store, func(cfg *Config) { cfg.Limits.DeliverTime = 50 * time.Millisecond })
 	if got := codes(talk(t, addr, opening+"x\r\n.\r\nQUIT\r\n")); got != "220 250 250 250 354 451 221" {
-		t.Error(got)
+		t.Errorf("got %v, want 220 250 250 250 354 451 221", got)
 	}
 }
 
@@ -306,7 +306,7 @@ func TestNoEarlyReply(t *testing.T) {
 	close(release)
 	conn.SetReadDeadline(time.Now().Add(replyTimeout))
 	if got := readCodes(t, r, 1); got != "250" {
-		t.Error(got)
+		t.Errorf("got %v, want 250", got)
 	}
 }
 
@@ -329,7 +329,7 @@ func TestConnectionLimits(t *testing.T) {
 
 			_, r = dial(t, addr)
 			if line, err := r.ReadString('\n'); err != nil || !strings.HasPrefix(line, test.text) {
-				t.Errorf("third connection: %q, %v", line, err)
+				t.Errorf("third connection: %q, %v, want the prefix %v", line, err, test.text)
 			}
 			if _, err := r.ReadByte(); err == nil {
 				t.Error("third connection stays open")
@@ -343,7 +343,7 @@ func TestConnectionLimits(t *testing.T) {
 
 			_, r = dial(t, addr)
 			if got := readCodes(t, r, 1); got != "220" {
-				t.Errorf("after one has left: %s", got)
+				t.Errorf("after one has left: %s, want 220", got)
 			}
 		})
 	}
@@ -369,7 +369,7 @@ func TestShutdown(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- srv.Shutdown(context.Background()) }()
 		if got := readCodes(t, idle, 1); got != "421" {
-			t.Errorf("idle session: %s", got)
+			t.Errorf("idle session: %s, want 421", got)
 		}
 		idleConn.Close()
 		if _, err := l.Dial(); err == nil {
@@ -381,7 +381,7 @@ func TestShutdown(t *testing.T) {
 		}
 		io.WriteString(conn, "x\r\n.\r\n")
 		if got := readCodes(t, busy, 2); got != "250 421" {
-			t.Errorf("busy session: %s", got)
+			t.Errorf("busy session: %s, want 250 421", got)
 		}
 		conn.Close()
 		if err := <-done; err != nil {
@@ -405,7 +405,7 @@ func TestShutdownCutsOff(t *testing.T) {
 	defer cancel()
 
 	if err := srv.Shutdown(ctx); err != context.DeadlineExceeded {
-		t.Errorf("Shutdown: %v", err)
+		t.Errorf("Shutdown: %v, want %v", err, context.DeadlineExceeded)
 	}
 	if rest, _ := io.ReadAll(r); strings.Contains(string(rest), "250") {
 		t.Errorf("got %q", rest)
@@ -426,12 +426,12 @@ func TestPanicClosesTheSession(t *testing.T) {
 
 	_, addr := startServer(t, store, nil)
 	if got := codes(talk(t, addr, opening+"x\r\n.\r\nNOOP\r\n")); got != "220 250 250 250 354 421" {
-		t.Error(got)
+		t.Errorf("got %v, want 220 250 250 250 354 421", got)
 	}
 
 	store.deliver = nil
 	if got := codes(talk(t, addr, opening+"x\r\n.\r\nQUIT\r\n")); got != "220 250 250 250 354 250 221" {
-		t.Error(got)
+		t.Errorf("got %v, want 220 250 250 250 354 250 221", got)
 	}
 }
 
@@ -469,12 +469,12 @@ func TestPostmasterOfAnotherDomain(t *testing.T) {
 	_, addr := startServer(t, store, func(cfg *Config) { cfg.Hostname = "host.elsewhere.example" })
 	const text = "EHLO c\r\nMAIL FROM:<a@example.net>\r\nRCPT TO:<postmaster>\r\nQUIT\r\n"
 	if got := codes(talk(t, addr, text)); got != "220 250 250 250 221" {
-		t.Error(got)
+		t.Errorf("got %v, want 220 250 250 250 221", got)
 	}
 
 	delete(store.accounts, "postmaster@example.org")
 	if got := codes(talk(t, addr, text)); got != "220 250 250 550 221" {
-		t.Errorf("without a postmaster: %s", got)
+		t.Errorf("without a postmaster: %s, want 220 250 250 550 221", got)
 	}
 }
 
@@ -548,6 +548,6 @@ func TestSwaks(t *testing.T) {
 	}
 
 	if m := store.delivered(); len(m) != 3 {
-		t.Errorf("delivered %d", len(m))
+		t.Errorf("delivered %d, want 3", len(m))
 	}
 }

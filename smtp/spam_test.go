@@ -54,7 +54,7 @@ func TestVerdicts(t *testing.T) {
 			messages := store.delivered()
 			if c.kept == "" {
 				if len(messages) != 0 {
-					t.Errorf("kept all the same: %+v", messages)
+					t.Errorf("kept all the same: %+v, want none", messages)
 				}
 				return
 			}

@@ -40,7 +40,7 @@ func (h *fixture) accepts(t *testing.T, from, to, text string) {
 	t.Helper()
 	want := "250 " + strings.Repeat("250 ", len(strings.Fields(to))) + "354 250"
 	if got := h.fromOutside(t, send(from, to, text)); got != want {
-		t.Fatalf("from %s to %s: %s", from, to, got)
+		t.Fatalf("from %s to %s: %s, want %v", from, to, got, want)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestForwardsAndBouncesForEverySender(t *testing.T) {
 				h.accepts(t, sender, to, "Subject: order\r\n\r\nx")
 				rewritten := h.last(t).Message.Sender
 				if !strings.HasSuffix(rewritten, "@example.org") {
-					t.Fatalf("forwarded from %s", rewritten)
+					t.Fatalf("forwarded from %s, want the suffix @example.org", rewritten)
 				}
 
 				h.accepts(t, "", rewritten, "Subject: failed for "+to+"\r\n\r\nx")
@@ -86,7 +86,7 @@ func TestForwardOfPostmasterWithoutDomain(t *testing.T) {
 
 	h.accepts(t, "ann@shop.test", "postmaster", "Subject: x\r\n\r\nx")
 	if sender := h.last(t).Message.Sender; !strings.HasSuffix(sender, "@example.org") {
-		t.Errorf("forwarded from %q", sender)
+		t.Errorf("forwarded from %q, want the suffix @example.org", sender)
 	}
 }
 
@@ -102,7 +102,7 @@ func TestRepliesReachEverySender(t *testing.T) {
 		}
 		text := send("alice@example.org", sender, "From: alice@example.org\r\n\r\nx")
 		if got := h.session(t, text); got != "250 250 354 250" {
-			t.Errorf("a user writes to %s: %s", sender, got)
+			t.Errorf("a user writes to %s: %s, want 250 250 354 250", sender, got)
 		}
 	}
 }

@@ -114,7 +114,7 @@ func TestRealStorage(t *testing.T) {
 		t.Error("the large message is not as it was sent")
 	}
 	if left, err := os.ReadDir(filepath.Join(dir, "local", "spool")); err != nil || len(left) > 0 {
-		t.Errorf("spool: %v, %v", left, err)
+		t.Errorf("spool: %v, %v, want none", left, err)
 	}
 }
 

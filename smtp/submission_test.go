@@ -386,7 +386,7 @@ func (h *fixture) signedBy(t *testing.T, text string) []string {
 	var domains []string
 	for _, r := range verifier.Verify(t.Context(), keyRecords{h.store}) {
 		if r.Status != dkim.Pass {
-			t.Errorf("signature of %s: %s %s", r.Domain, r.Status, r.Reason)
+			t.Errorf("signature of %s: %s %s, want %v", r.Domain, r.Status, r.Reason, dkim.Pass)
 		}
 		domains = append(domains, r.Domain)
 	}
@@ -407,7 +407,7 @@ func TestSubmissionRepairs(t *testing.T) {
 	raw := "Received: from old\r\nReturn-Path: <x@y>\r\nBcc: hidden@elsewhere.example,\r\n bob@example.org\r\nSubject: =?utf-8?q?caf=C3=A9?=\r\n" +
 		"Sender: bob@example.org\r\nTo: far@elsewhere.example\r\nX-Odd:   kept  \r\n\tas it is\r\n\r\nna\u00efve body\r\n..dot"
 	if got := h.session(t, send("alice@example.org", "far@elsewhere.example bob@example.org", raw)); got != "250 250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
 
 	entry := h.queued(t)[0]
@@ -460,12 +460,12 @@ func TestSubmissionParameters(t *testing.T) {
 		"RCPT TO:<quiet@elsewhere.example> NOTIFY=NEVER\r\nRCPT TO:<bob@example.org> NOTIFY=SUCCESS\r\n" +
 		"DATA\r\nFrom: alice@example.org\r\n\r\nx\r\n.\r\n"
 	if got := h.session(t, text); got != "250 250 250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 250 250 354 250", got)
 	}
 
 	queue := h.queued(t)
 	if len(queue) != 3 {
-		t.Fatalf("queue %+v", queue)
+		t.Fatalf("queue %+v, want length 3", queue)
 	}
 	if m := queue[0].Message; m.EnvelopeID != "QQ+2B314159" || m.Return != storage.ReturnHeaders {
 		t.Errorf("message %+v", m)
@@ -479,7 +479,7 @@ func TestSubmissionParameters(t *testing.T) {
 			}
 		case "quiet@elsewhere.example":
 			if r.Notify != storage.NotifyNever {
-				t.Errorf("recipient %+v", r)
+				t.Errorf("recipient %+v, want Notify %v", r, storage.NotifyNever)
 			}
 		case "bob@example.org":
 			if r.State != storage.StateSent || r.Notice != storage.NoticeDelivered {
@@ -508,7 +508,7 @@ func TestSubmissionParameters(t *testing.T) {
 	}
 
 	if got := codes(talk(t, h.incoming, "EHLO c\r\nMAIL FROM:<a@x.example> RET=HDRS\r\nMAIL FROM:<a@x.example>\r\nRCPT TO:<bob@example.org> NOTIFY=NEVER\r\nQUIT\r\n")); got != "220 250 555 250 555 221" {
-		t.Errorf("port 25: %s", got)
+		t.Errorf("port 25: %s, want 220 250 555 250 555 221", got)
 	}
 }
 
@@ -528,7 +528,7 @@ func TestSubmissionUTF8(t *testing.T) {
 		}
 		queue := h.queued(t)
 		if last := queue[len(queue)-1]; last.Message.UTF8 != test.utf8 {
-			t.Errorf("%q: SMTPUTF8 is asked of %s: %v", test.text, last.Address, last.Message.UTF8)
+			t.Errorf("%q: SMTPUTF8 is asked of %s: %v, want %v", test.text, last.Address, last.Message.UTF8, test.utf8)
 		}
 	}
 }
@@ -587,7 +587,7 @@ func TestSubmissionSmuggling(t *testing.T) {
 
 	chunked := "From: alice@example.org\r\nBcc: x@y\r\n\r\nx\r\n"
 	if got := h.session(t, fmt.Sprintf("MAIL FROM:<alice@example.org>\r\nRCPT TO:<bob@example.org>\r\nBDAT %d LAST\r\n%s", len(chunked), chunked)); got != "250 250 250" {
-		t.Errorf("BDAT: %s", got)
+		t.Errorf("BDAT: %s, want 250 250 250", got)
 	}
 }
 
@@ -598,7 +598,7 @@ func TestSubmissionOfALargeMessage(t *testing.T) {
 
 	large := "From: alice@example.org\r\nSubject: large\r\n\r\n" + strings.Repeat(strings.Repeat("x", 70)+"\r\n", 20000)
 	if got := h.session(t, send("alice@example.org", "far@elsewhere.example", large)); got != "250 250 354 250" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	text := h.body(t, h.queued(t)[0])
@@ -608,7 +608,7 @@ func TestSubmissionOfALargeMessage(t *testing.T) {
 
 	_, signed, _ := strings.Cut(text, "DKIM-Signature:")
 	if got := h.signedBy(t, "DKIM-Signature:"+signed); len(got) != 1 {
-		t.Errorf("signed by %v", got)
+		t.Errorf("signed by %v, want length 1", got)
 	}
 }
 
@@ -640,7 +640,7 @@ func TestLinesOfUsers(t *testing.T) {
 		t.Helper()
 		before := len(h.queued(t))
 		if got := h.session(t, send("alice@example.org", "far@elsewhere.example", raw)); got != "250 250 354 250" {
-			t.Fatalf("%.60q: %s", raw, got)
+			t.Fatalf("%.60q: %s, want 250 250 354 250", raw, got)
 		}
 
 		sent := h.queued(t)

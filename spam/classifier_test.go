@@ -225,7 +225,7 @@ func TestItLearns(t *testing.T) {
 		t.Errorf("who finds the opposite: %+v", o)
 	}
 	if o := classify(t, c, mail(1000, true), 1); o.Personal < 1 {
-		t.Errorf("what one teaches moves another's verdict: %+v", o)
+		t.Errorf("what one teaches moves another's verdict: %+v, want Personal at least 1", o)
 	}
 }
 
@@ -349,7 +349,7 @@ func TestPoisoningIsBounded(t *testing.T) {
 	}
 
 	if n := judge(); n > 2 {
-		t.Fatalf("%d of 100 wrong to begin with", n)
+		t.Fatalf("%d of 100 wrong to begin with, want at most 2", n)
 	}
 
 	const share = 40
@@ -373,7 +373,7 @@ func TestPoisoningIsBounded(t *testing.T) {
 	}
 
 	if n := judge(); n > 10 {
-		t.Errorf("%d of 100 wrong after it", n)
+		t.Errorf("%d of 100 wrong after it, want at most 10", n)
 	}
 }
 
@@ -399,7 +399,7 @@ func TestFloodingIsBounded(t *testing.T) {
 
 	f.learnAll(t)
 	if f.share[7] != 0 {
-		t.Fatalf("%d lessons of its share are left", f.share[7])
+		t.Fatalf("%d lessons of its share are left, want 0", f.share[7])
 	}
 
 	after, err := readModel(f.models[Host].Head, f.models[Host].Slots)
@@ -422,7 +422,7 @@ func TestFloodingIsBounded(t *testing.T) {
 	}
 
 	if wrong > 5 {
-		t.Errorf("%d of 100 wrong after it", wrong)
+		t.Errorf("%d of 100 wrong after it, want at most 5", wrong)
 	}
 }
 
@@ -563,7 +563,7 @@ func TestCountersCount(t *testing.T) {
 	}
 
 	if n := occurrences[c]; n > 12_000 {
-		t.Errorf("10 are counted as %v", n)
+		t.Errorf("10 are counted as %v, want at most 12_000", n)
 	}
 	if counted(255, 1, rng) != 255 || counted(0, -1, rng) != 0 {
 		t.Error("counters wrap")
@@ -578,7 +578,7 @@ func TestLessonsThatCannotBeLearned(t *testing.T) {
 	f.learnAll(t)
 
 	if f.models[1].Spam != 1 {
-		t.Errorf("%d learned", f.models[1].Spam)
+		t.Errorf("%d learned, want 1", f.models[1].Spam)
 	}
 }
 

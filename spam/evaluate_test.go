@@ -138,7 +138,7 @@ func TestByDateWithoutDuplicates(t *testing.T) {
 	}
 
 	if err != nil || order != "bda" {
-		t.Errorf("order %q, %v", order, err)
+		t.Errorf("order %q, %v, want bda", order, err)
 	}
 
 	r, err := Evaluate(t.Context(), trial)

@@ -139,7 +139,7 @@ func TestSendersAreToldNothingPersonal(t *testing.T) {
 
 	f.Checks = nil
 	if blame := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0].Blame(); blame != "" {
-		t.Errorf("told: %q", blame)
+		t.Errorf("told: %q, want none", blame)
 	}
 }
 
@@ -181,7 +181,7 @@ func TestContentIsJudgedAllTheSame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := Filter{Checks: []Check{silent{}}, Content: inTime{contentOf{Personal: 4, Floor: math.Inf(-1), Text: "learned"}}}
 		if v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0]; v.Action != Junk {
-			t.Errorf("%+v", v)
+			t.Errorf("got %+v, want Action %v", v, Junk)
 		}
 	})
 }

@@ -83,7 +83,7 @@ func TestFeaturesAreBounded(t *testing.T) {
 	x.add(math.MaxUint64)
 
 	if x.n != MaxFeatures {
-		t.Errorf("%d features", x.n)
+		t.Errorf("%d features, want %v", x.n, MaxFeatures)
 	}
 
 	x.take(nil)
@@ -93,7 +93,7 @@ func TestFeaturesAreBounded(t *testing.T) {
 
 	x.add(1)
 	if f := x.take(nil); len(f) != 1 {
-		t.Errorf("what was seen before is taken for known: %v", f)
+		t.Errorf("what was seen before is taken for known: %v, want length 1", f)
 	}
 }
 

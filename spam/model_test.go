@@ -66,7 +66,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 	}
 
 	if wrong > 5 {
-		t.Errorf("%d of 100 wrong", wrong)
+		t.Errorf("%d of 100 wrong, want at most 5", wrong)
 	}
 }
 
@@ -74,7 +74,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 func TestDoubt(t *testing.T) {
 	var h Head
 	if d := h.doubt(); d > 0.01 {
-		t.Errorf("%v before anything was learned", d)
+		t.Errorf("%v before anything was learned, want at most 0.01", d)
 	}
 
 	h.HamScores[bin(-6)], h.SpamScores[bin(6)], h.HamScores[bin(6)], h.SpamScores[bin(1)] = 900, 900, 100, 500
@@ -84,7 +84,7 @@ func TestDoubt(t *testing.T) {
 
 	h.HamScores[bin(6)] = 60_000
 	if d := h.doubt(); d != maxDoubt {
-		t.Errorf("%v", d)
+		t.Errorf("got %v, want %v", d, maxDoubt)
 	}
 }
 
@@ -99,7 +99,7 @@ func TestCaution(t *testing.T) {
 
 	sixPoints := make(Features, 6)
 	if points := m.judge(sixPoints); points > 0 {
-		t.Errorf("a young model gives %g points", points)
+		t.Errorf("a young model gives %g points, want none", points)
 	}
 
 	m.Spam = 2000

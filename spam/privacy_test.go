@@ -51,7 +51,7 @@ func TestOthersSeeTheServerAlone(t *testing.T) {
 		t.Errorf("another account is told %+v", o)
 	}
 	if o := classify(t, c, mail(500, true), 1); o.Personal < 1 {
-		t.Errorf("the account itself is told %+v", o)
+		t.Errorf("the account itself is told %+v, want Personal at least 1", o)
 	}
 }
 

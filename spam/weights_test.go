@@ -59,10 +59,10 @@ func TestReliableReasonsGainWeight(t *testing.T) {
 	l.learnAll(t)
 
 	if got := Weights(l.models[1].Head)[lure.Name]; got != 1.5 {
-		t.Errorf("the factor is %g", got)
+		t.Errorf("the factor is %g, want 1.5", got)
 	}
 	if v := judgeReasons(t, NewClassifier(l), 1, lure); v.Points != lure.Points {
-		t.Errorf("a weight counts before any ham is known: %+v", v)
+		t.Errorf("a weight counts before any ham is known: %+v, want Points %v", v, lure.Points)
 	}
 }
 
@@ -88,7 +88,7 @@ func TestSetPointsStay(t *testing.T) {
 		l.teachReasons(5, false, r)
 		l.learnAll(t)
 		if v := judgeReasons(t, NewClassifier(l), 1, r); v.Points != r.Points {
-			t.Errorf("%s: %+v", name, v)
+			t.Errorf("%s: %+v, want Points %v", name, v, r.Points)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestWeightsKeepToTheQuota(t *testing.T) {
 	l.learnAll(t)
 
 	if got := Weights(l.models[Host].Head)["dmarc.fail"]; got != 0.9 {
-		t.Errorf("the server's factor is %g after one lesson", got)
+		t.Errorf("the server's factor is %g after one lesson, want 0.9", got)
 	}
 }
 

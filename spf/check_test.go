@@ -106,7 +106,7 @@ func TestTenNames(t *testing.T) {
 		}
 		z["1.2.0.192.in-addr.arpa"] = &names{ptr: append(ptr, "right.example.")}
 		if v := check(t, z, "192.0.2.1", "x.example", "a@p.example"); v.Result != want {
-			t.Errorf("%d before: %+v", before, v)
+			t.Errorf("%d before: %+v, want Result %v", before, v, want)
 		}
 	}
 }
@@ -153,7 +153,7 @@ func TestCancelled(t *testing.T) {
 	cancel()
 	gone := failing{ctx.Err()}
 	if v := Check(ctx, gone, Query{IP: netip.MustParseAddr("192.0.2.1"), MailFrom: "a@p.example"}); v.Result != TempError {
-		t.Errorf("%+v", v)
+		t.Errorf("got %+v, want Result %v", v, TempError)
 	}
 }
 
@@ -276,7 +276,7 @@ func TestAgainstBlitiri(t *testing.T) {
 	})
 
 	if compared < 20 {
-		t.Errorf("only %d compared", compared)
+		t.Errorf("only %d compared, want at least 20", compared)
 	}
 }
 

@@ -222,7 +222,7 @@ func TestPublicSuites(t *testing.T) {
 			}
 
 			if cases < least {
-				t.Errorf("only %d cases were found", cases)
+				t.Errorf("only %d cases were found, want at least %v", cases, least)
 			}
 		})
 	}

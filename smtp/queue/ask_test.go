@@ -58,7 +58,7 @@ func TestAsk(t *testing.T) {
 	away.Store(true)
 	for range 2 {
 		if a := q.Ask(ctx, "bob@friend.example"); a.Code != 0 {
-			t.Errorf("while it is away: %+v", a)
+			t.Errorf("while it is away: %+v, want Code 0", a)
 		}
 	}
 

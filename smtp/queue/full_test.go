@@ -210,7 +210,7 @@ func TestForeignAddressesAreSentAndReported(t *testing.T) {
 	slices.Sort(got)
 	want := []string{`TO:<"ann,bob"@mail_out.example.com>`, "TO:<" + sender + ">"}
 	if !slices.Equal(got, want) {
-		t.Errorf("sent %q", got)
+		t.Errorf("sent %q, want %v", got, want)
 	}
 }
 

@@ -131,7 +131,7 @@ func TestOutgoing(t *testing.T) {
 	for raw, want := range map[string][2]bool{"a: b\r\n\r\nc": {}, "To: ä@b\r\n\r\nc": {true, true}, "a: b\r\n\r\n\xe4": {false, true}, "a: b": {}} {
 		o, _ := newOutgoing(memorySource(raw))
 		if got := [2]bool{o.hasInternationalAddress(), o.hasEightBit()}; got != want {
-			t.Errorf("%q: %v", raw, got)
+			t.Errorf("%q: %v, want %v", raw, got, want)
 		}
 	}
 }

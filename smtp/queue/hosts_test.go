@@ -121,7 +121,7 @@ func TestInternationalReport(t *testing.T) {
 
 	box := f.inbox()
 	if len(box) != 1 {
-		t.Fatalf("%d reports", len(box))
+		t.Fatalf("%d reports, want 1", len(box))
 	}
 
 	for _, want := range []string{"message/global-delivery-status", "Final-Recipient: utf-8; dvořák@example.net", "Content-Type: message/global\r\n", "550 5.1.1 není", "Subject: příliš"} {

@@ -109,7 +109,7 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 	f.drained()
 
 	if got := r.got(); len(got) != 2 {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want length 2", got)
 	}
 }
 
@@ -158,7 +158,7 @@ func TestDelayedAndExpired(t *testing.T) {
 	f.drained()
 	box := f.inbox()
 	if len(box) != 2 {
-		t.Fatalf("%d reports", len(box))
+		t.Fatalf("%d reports, want 2", len(box))
 	}
 
 	for i, wants := range [][]string{{"Action: delayed", "Status: 4.4.1", "Will-Retry-Until:", "text/rfc822-headers"},
@@ -201,7 +201,7 @@ func TestNotifyIsHonoured(t *testing.T) {
 		t.Fatalf("reports: %q", box)
 	}
 	if len(r.got()) != 1 {
-		t.Fatalf("got %+v", r.got())
+		t.Fatalf("got %+v, want length 1", r.got())
 	}
 }
 
@@ -329,7 +329,7 @@ func TestManyRecipients(t *testing.T) {
 		t.Fatalf("got %d recipients of %d: %v", len(unique), len(to), got)
 	}
 	if r.connected() > 2 {
-		t.Errorf("%d connections", r.connected())
+		t.Errorf("%d connections, want at most 2", r.connected())
 	}
 }
 
@@ -366,7 +366,7 @@ func TestConnectionIsReused(t *testing.T) {
 		t.Fatalf("%d messages, %d different ones", len(r.got()), len(seen))
 	}
 	if r.connected() > 5 {
-		t.Errorf("%d connections for 30 messages", r.connected())
+		t.Errorf("%d connections for 30 messages, want at most 5", r.connected())
 	}
 }
 
@@ -505,7 +505,7 @@ func TestGreedyDestination(t *testing.T) {
 	f.wait("the others get their mail", func() bool { return len(good.got()) == 20 })
 	greedy.mu.Lock()
 	if greedy.most > 3 {
-		t.Errorf("the greedy host has %d connections, the limit is 3", greedy.most)
+		t.Errorf("the greedy host has %d connections, the limit is 3, want at most 3", greedy.most)
 	}
 	greedy.mu.Unlock()
 	stop()
@@ -602,7 +602,7 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 	}
 
 	if len(tokens) != 3 {
-		t.Fatalf("three workers got the leases %v", tokens)
+		t.Fatalf("three workers got the leases %v, want length 3", tokens)
 	}
 
 	f.start() // takes the leases back
@@ -616,12 +616,12 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 	}
 
 	if len(times) != 600 {
-		t.Fatalf("%d recipients", len(times))
+		t.Fatalf("%d recipients, want 600", len(times))
 	}
 
 	for to, n := range times {
 		if n != 1 {
-			t.Errorf("%s got it %d times", to, n)
+			t.Errorf("%s got it %d times, want 1", to, n)
 		}
 	}
 }
@@ -666,7 +666,7 @@ func TestServerWantsFewConnections(t *testing.T) {
 
 	f.drained()
 	if len(r.got()) != 400 {
-		t.Fatalf("got %d", len(r.got()))
+		t.Fatalf("got %d, want 400", len(r.got()))
 	}
 }
 

@@ -120,7 +120,7 @@ func TestReportIsForPeople(t *testing.T) {
 
 	subject, _, _ := strings.Cut(report[strings.Index(report, "Subject: ")+9:], "\r\n")
 	if got, err := new(mime.WordDecoder).DecodeHeader(subject); err != nil || got != "Nicht zugestellt: Grüße" {
-		t.Errorf("the subject is %q, %v", got, err)
+		t.Errorf("the subject is %q, %v, want Nicht zugestellt: Grüße", got, err)
 	}
 }
 

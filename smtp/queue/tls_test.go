@@ -118,7 +118,7 @@ func TestWhatTLSMustProve(t *testing.T) {
 			} else {
 				f.wait("it is deferred", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 })
 				if got := r.got(); len(got) != 0 {
-					t.Errorf("got %+v", got)
+					t.Errorf("got %+v, want none", got)
 				}
 			}
 
@@ -186,7 +186,7 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 
 	f.drained()
 	if counts := q.tls.take(); len(counts) != 0 {
-		t.Errorf("the session of the report is reported: %+v", counts)
+		t.Errorf("the session of the report is reported: %+v, want none", counts)
 	}
 }
 
@@ -366,7 +366,7 @@ func TestSmarthost(t *testing.T) {
 
 	f.must(f.RemoveRoute(ctx, "*", false))
 	if err := f.RemoveRoute(ctx, "*", false); storage.KindOf(err) != storage.KindNotFound {
-		t.Errorf("removed twice: %v", err)
+		t.Errorf("removed twice: %v, want kind %v", err, storage.KindNotFound)
 	}
 }
 
@@ -395,7 +395,7 @@ func TestTLSReport(t *testing.T) {
 	q.reports.sendTLSReports(ctx, today+1)
 	box := f.inbox()
 	if len(box) != 1 {
-		t.Fatalf("%d reports", len(box))
+		t.Fatalf("%d reports, want 1", len(box))
 	}
 
 	for _, want := range []string{"TLS-Report-Domain: example.net", "application/tlsrpt+gzip", "report-type=tlsrpt", "Report-ID: <"} {
@@ -405,7 +405,7 @@ func TestTLSReport(t *testing.T) {
 	}
 
 	if left, err := f.TLSDomains(ctx, today+1, 10); err != nil || len(left) != 0 {
-		t.Errorf("left: %v, %v", left, err)
+		t.Errorf("left: %v, %v, want none", left, err)
 	}
 
 	report := newTLSReport("mail.example.org", "example.net", today, []storage.TLSCount{

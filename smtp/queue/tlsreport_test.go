@@ -84,7 +84,7 @@ func TestHostileTLSReports(t *testing.T) {
 
 	r, err := ReadTLSReport(bytes.NewReader(gzipped(many)))
 	if err != nil || len(r.Policies) != storage.MaxTLSReportPolicies {
-		t.Errorf("many policies: %d, %v", len(r.Policies), err)
+		t.Errorf("many policies: %d, %v, want %v", len(r.Policies), err, storage.MaxTLSReportPolicies)
 	}
 
 	failures := strings.Replace(others, `"failure-details":[`, `"failure-details":[`+strings.Repeat(`{"failed-session-count":1},`, 100_000), 1)
@@ -145,7 +145,7 @@ func TestTLSReportIsPosted(t *testing.T) {
 	}
 
 	if len(posted) != 2 {
-		t.Fatalf("posted %d times: once in vain, once for good", len(posted))
+		t.Fatalf("posted %d times: once in vain, once for good, want 2", len(posted))
 	}
 
 	r, err := ReadTLSReport(bytes.NewReader(posted[1]))

@@ -41,7 +41,7 @@ func TestUnsubscribe(t *testing.T) {
 	f.must(q.Unsubscribe(t.Context(), "https://example.com/off?u=1"))
 
 	if asked != "POST /off?u=1 List-Unsubscribe=One-Click" {
-		t.Errorf("asked %q", asked)
+		t.Errorf("asked %q, want POST /off?u=1 List-Unsubscribe=One-Click", asked)
 	}
 
 	for _, address := range []string{"https://example.com/gone", "https://inside.example.com/off", "http://example.com/off", "https://127.0.0.1/off", ":"} {
@@ -88,6 +88,6 @@ func TestMembersOfAList(t *testing.T) {
 	}
 
 	if len(r.got()) != 3 {
-		t.Errorf("%d transactions", len(r.got()))
+		t.Errorf("%d transactions, want 3", len(r.got()))
 	}
 }

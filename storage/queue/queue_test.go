@@ -113,7 +113,7 @@ func TestLeaseFences(t *testing.T) {
 
 	if early, err := f.ExpireLeases(context.Background(), time.Minute, time.Second); n+early != 0 ||
 		err != nil {
-		t.Fatalf("%d leases ended by a jump of the clock, %v", n+early, err)
+		t.Fatalf("%d leases ended by a jump of the clock, %v, want 0", n+early, err)
 	}
 
 	f.Clock.Advance(2 * time.Minute)
@@ -121,10 +121,10 @@ func TestLeaseFences(t *testing.T) {
 	f.Must(err)
 
 	if n != 3 {
-		t.Fatalf("%d recipients came back", n)
+		t.Fatalf("%d recipients came back, want 3", n)
 	}
 	if refused := f.Settle("one", queue.OutcomeSent, 0, mine...); len(refused) != 2 {
-		t.Fatalf("a lost lease recorded: refused %v", refused)
+		t.Fatalf("a lost lease recorded: refused %v, want length 2", refused)
 	}
 
 	f.Clock.Advance(time.Minute)
@@ -134,10 +134,10 @@ func TestLeaseFences(t *testing.T) {
 	}
 	if refused := f.Settle("one", queue.OutcomeFailed, queue.NoticeFailed,
 		mine...); len(refused) != 2 {
-		t.Fatalf("a superseded lease recorded: refused %v", refused)
+		t.Fatalf("a superseded lease recorded: refused %v, want length 2", refused)
 	}
 	if refused := f.Settle("two", queue.OutcomeSent, 0, again...); len(refused) != 0 {
-		t.Fatalf("refused %v", refused)
+		t.Fatalf("refused %v, want none", refused)
 	}
 
 	if doubtful := f.Queued(queue.QueueFilter{MaybeDuplicate: true}); len(doubtful) != 3 ||
@@ -153,7 +153,7 @@ func TestLeaseFences(t *testing.T) {
 	f.Must(f.Housekeep(context.Background()))
 
 	if left := f.Queued(queue.QueueFilter{MaybeDuplicate: true}); len(left) != 0 {
-		t.Fatalf("still listed: %+v", left)
+		t.Fatalf("still listed: %+v, want none", left)
 	}
 	f.Sound()
 }
@@ -169,7 +169,7 @@ func TestRenewedLeaseLasts(t *testing.T) {
 			t.Fatal(err)
 		}
 		if n, err := f.ExpireLeases(context.Background(), time.Minute, 0); n != 0 || err != nil {
-			t.Fatalf("expired %d, %v", n, err)
+			t.Fatalf("expired %d, %v, want 0", n, err)
 		}
 	}
 
@@ -177,7 +177,7 @@ func TestRenewedLeaseLasts(t *testing.T) {
 		t.Fatal("a renewed lease cannot record")
 	}
 	if n := f.Count("SELECT count(*) FROM queue_lease"); n != 0 {
-		t.Fatalf("%d leases are left without recipients", n)
+		t.Fatalf("%d leases are left without recipients, want 0", n)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestContentGoesWithTheLastRecipient(t *testing.T) {
 
 	bounce.Transaction[0]++
 	if _, err := f.Deliver(ctx, bounce); storage.KindOf(err) != storage.KindExists {
-		t.Fatalf("a second report: %v", err)
+		t.Fatalf("a second report: %v, want kind %v", err, storage.KindExists)
 	}
 	if !collected() {
 		t.Fatal("the body stays")
@@ -249,7 +249,7 @@ func TestOperatorsChanges(t *testing.T) {
 	change(queue.QueueHold, 2, ids[0], ids[1])
 	_, leased := f.Lease("one", "example.net", 10)
 	if len(leased) != 2 {
-		t.Fatalf("leased %+v", leased)
+		t.Fatalf("leased %+v, want length 2", leased)
 	}
 
 	change(queue.QueueDrop, 0, ids[2]) // just being tried
@@ -260,7 +260,7 @@ func TestOperatorsChanges(t *testing.T) {
 
 	change(queue.QueueRetry, 3, ids[0], ids[2], ids[3])
 	if _, now := f.Lease("two", "example.net", 10); len(now) != 3 {
-		t.Fatalf("retried: %+v", now)
+		t.Fatalf("retried: %+v, want length 3", now)
 	}
 
 	change(queue.QueueErase, 1, ids[1], 12345)
@@ -268,7 +268,7 @@ func TestOperatorsChanges(t *testing.T) {
 	change(queue.QueueDrop, 3, ids...)
 
 	if n, err := f.QueueNotices(ctx, 10); err != nil || len(n) != 1 {
-		t.Fatalf("reports of what was dropped: %+v, %v", n, err)
+		t.Fatalf("reports of what was dropped: %+v, %v, want length 1", n, err)
 	}
 }
 
@@ -290,7 +290,7 @@ func TestTraceTellsTheWay(t *testing.T) {
 		ways, err := f.Trace(ctx, what)
 		f.Must(err)
 		if len(ways) != 1 {
-			t.Fatalf("trace %s: %+v", what, ways)
+			t.Fatalf("trace %s: %+v, want length 1", what, ways)
 		}
 
 		var steps []string
@@ -301,19 +301,19 @@ func TestTraceTellsTheWay(t *testing.T) {
 		want := []string{"received alice@example.org ", "delivered alice@example.org ",
 			"queued Bob@example.net ", "deferred Bob@example.net one", "sent Bob@example.net two"}
 		if !slices.Equal(steps, want) {
-			t.Fatalf("trace %s: %q", what, steps)
+			t.Fatalf("trace %s: %q, want %v", what, steps, want)
 		}
 	}
 
 	f.Clock.Advance(queue.TrailAge + time.Hour)
 	f.Must(f.Housekeep(ctx))
 	if ways, err := f.Trace(ctx, "t7"); err != nil || len(ways) != 0 {
-		t.Fatalf("still remembered: %+v, %v", ways, err)
+		t.Fatalf("still remembered: %+v, %v, want none", ways, err)
 	}
 
 	for _, table := range []string{"event", "trail", "trail_address"} {
 		if n := f.Count("SELECT count(*) FROM " + table); n != 0 {
-			t.Errorf("%d rows are left in %s", n, table)
+			t.Errorf("%d rows are left in %s, want 0", n, table)
 		}
 	}
 	f.Sound()
@@ -337,7 +337,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 	f.Must(err)
 
 	if len(found) != 3 {
-		t.Fatalf("destinations: %+v", found)
+		t.Fatalf("destinations: %+v, want length 3", found)
 	}
 	if rest, err := f.QueueDestinations(ctx, f.Clock.Now().Add(time.Second), found[0],
 		10); err != nil || !slices.Equal(rest, found[1:]) {
@@ -355,7 +355,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 
 	if found, err = f.QueueDestinations(ctx, f.Clock.Now().Add(time.Second),
 		queue.QueueDestination{}, 10); err != nil || len(found) != 2 {
-		t.Fatalf("destinations: %+v, %v", found, err)
+		t.Fatalf("destinations: %+v, %v, want length 2", found, err)
 	}
 	f.Sound()
 }
@@ -381,10 +381,10 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	f.Must(f.SetQuota(ctx, b.Address, 1000, 0))
 	if _, err := f.DeliverAll(ctx, []queue.Delivery{some(1, 500, a, "x@example.net"),
 		some(2, 5000, b)}); storage.KindOf(err) != storage.KindOverQuota {
-		t.Fatalf("over quota says %v", err)
+		t.Fatalf("over quota says %v, want kind %v", err, storage.KindOverQuota)
 	}
 	if n := int(f.Inbox(a).Messages) + len(f.Queued(queue.QueueFilter{})); n != 0 {
-		t.Fatalf("%d are there of what was refused", n)
+		t.Fatalf("%d are there of what was refused, want 0", n)
 	}
 
 	f.Must(f.SetQuota(ctx, b.Address, 0, 0))
@@ -409,7 +409,7 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	f.SetLevel(2) // one after the other, then; the log cannot replay a lowered level
 	if out, err := f.DeliverAll(ctx,
 		[]queue.Delivery{some(4, 500, a), some(5, 500, b)}); err != nil || len(out) != 2 {
-		t.Fatalf("%+v, %v", out, err)
+		t.Fatalf("got %+v, %v, want length 2", out, err)
 	}
 
 	f.SetLevel(storage.Level)
@@ -479,7 +479,7 @@ func TestSenderRoutes(t *testing.T) {
 				t.Errorf("%+v: %+v", c, r)
 			}
 		} else if c.want != "" {
-			t.Errorf("%+v: none", c)
+			t.Errorf("%+v: none, want want none", c)
 		}
 	}
 
@@ -491,7 +491,7 @@ func TestSenderRoutes(t *testing.T) {
 
 	f.Must(f.RemoveRoute(ctx, "example.org", true))
 	if err := f.RemoveRoute(ctx, "example.org", true); storage.KindOf(err) != storage.KindNotFound {
-		t.Errorf("removing it again: %v", err)
+		t.Errorf("removing it again: %v, want kind %v", err, storage.KindNotFound)
 	}
 	f.Sound()
 }
@@ -538,6 +538,6 @@ func TestTraceTellsOneStory(t *testing.T) {
 	f.Clock.Advance(queue.TrailAge + time.Hour)
 	f.Must(f.Housekeep(ctx))
 	if n := f.Count("SELECT count(*) FROM trail_address"); n != 0 {
-		t.Errorf("%d addresses are left", n)
+		t.Errorf("%d addresses are left, want 0", n)
 	}
 }

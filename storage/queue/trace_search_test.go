@@ -40,7 +40,7 @@ func TestTraceNamesTheRule(t *testing.T) {
 		f.Clock.Advance(queue.TrailAge + time.Hour)
 		f.Must(f.Housekeep(t.Context()))
 		if n := f.Count("SELECT count(*) FROM trail_account"); n != 0 {
-			t.Errorf("%d rows outlive their trace", n)
+			t.Errorf("%d rows outlive their trace, want 0", n)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func TestTraceSearchLimits(t *testing.T) {
 
 	_, err = f.SearchTraces(t.Context(), mailtrace.Query{Text: strings.Repeat("x", 501)})
 	if storage.KindOf(err) != storage.KindInvalid {
-		t.Errorf("a long search: %v", err)
+		t.Errorf("a long search: %v, want kind %v", err, storage.KindInvalid)
 	}
 }
 

@@ -117,7 +117,7 @@ func TestOnlyAliasesGiveTheRightToSend(t *testing.T) {
 		f.Must(f.SetForward(ctx, storage.Forward{Address: f.ann.Address, Targets: []string{target}}))
 		for address, want := range map[string]bool{"team@example.org": true, "list@example.org": true, f.ann.Address: false} {
 			if got, err := f.service.sendAs(User{}).Allows(ctx, f.bob.ID, address); got != want {
-				t.Errorf("Ann forwards to %s; Bob may send as %s: %v, %v", target, address, got, err)
+				t.Errorf("Ann forwards to %s; Bob may send as %s: %v, %v, want %v", target, address, got, err, want)
 			}
 		}
 	}

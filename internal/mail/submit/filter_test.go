@@ -448,7 +448,7 @@ func TestScriptsCannotEvadeTheArchive(t *testing.T) {
 
 	if n := f.Count(`SELECT count(*) FROM archived JOIN message m ON m.id = message_id
 		WHERE instr(CAST(envelope AS TEXT), 'offer')`); n != 3 {
-		t.Errorf("%d of 3 messages are archived as they were sent", n)
+		t.Errorf("%d of 3 messages are archived as they were sent, want 3", n)
 	}
 	f.Sound()
 }
@@ -517,6 +517,6 @@ func TestInterruptedDeliveryIsNoDuplicate(t *testing.T) {
 		t.Fatalf("got %v, %v", done, err)
 	}
 	if n := f.Count("SELECT count(*) FROM sieve_mark"); n != 0 {
-		t.Errorf("%d IDs are tracked", n)
+		t.Errorf("%d IDs are tracked, want 0", n)
 	}
 }

@@ -79,7 +79,7 @@ func TestSignaturesThatSurviveLists(t *testing.T) {
 		"": false,
 	} {
 		if got := survivesListFields([]byte(header+from), found); got != want {
-			t.Errorf("%q: %v", header, got)
+			t.Errorf("%q: %v, want %v", header, got, want)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func FuzzAuthservID(f *testing.F) {
 	f.Fuzz(func(t *testing.T, rest string) {
 		authservID(rest)
 		if got := authservID(" (a (nested) comment) MX.example.org;" + rest); got != "mx.example.org" {
-			t.Errorf("got %q", got)
+			t.Errorf("got %q, want mx.example.org", got)
 		}
 	})
 }

@@ -82,7 +82,7 @@ func TestSendRefuses(t *testing.T) {
 	}
 
 	if n := f.Inbox(f.bob).Messages; n != 0 {
-		t.Errorf("%d refused messages were delivered", n)
+		t.Errorf("%d refused messages were delivered, want 0", n)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestPrepareLeavesStoringToTheCaller(t *testing.T) {
 
 	f.Must(storagetest.ErrorOf(f.DeliverAll(t.Context(), all)))
 	if n := f.Inbox(f.bob).Messages; n != 1 {
-		t.Errorf("%d delivered", n)
+		t.Errorf("%d delivered, want 1", n)
 	}
 }
 
