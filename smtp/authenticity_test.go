@@ -161,7 +161,7 @@ func TestSendersAreChecked(t *testing.T) {
 			_, addr := startServer(t, store, func(c *Config) { c.Verification = v })
 			answer := talk(t, addr, "EHLO c.example\r\nMAIL FROM:<"+test.sender+">\r\nRCPT TO:<alice@example.org>\r\nDATA\r\n"+test.message+".\r\nQUIT\r\n")
 			if got := codes(answer); got != "220 250 250 250 354 "+test.code+" 221" {
-				t.Fatalf("%s\n%s", got, answer)
+				t.Fatalf("got %s, want %s for the message:\n%s", got, test.code, answer)
 			}
 
 			messages := store.delivered()
@@ -174,7 +174,7 @@ func TestSendersAreChecked(t *testing.T) {
 
 			field := resultsOf(t, messages[0].data)
 			if messages[0].junk != test.junk || !strings.HasSuffix(messages[0].data, test.message) {
-				t.Errorf("junk %v\n%s", messages[0].junk, messages[0].data)
+				t.Errorf("junk %v\n%s\nwant the unchanged message in the case's folder", messages[0].junk, messages[0].data)
 			}
 
 			for _, want := range test.want {
@@ -199,7 +199,7 @@ func resultsOf(t *testing.T, data string) string {
 	}
 
 	if len(ours) != 1 {
-		t.Fatalf("%d fields:\n%s", len(ours), data)
+		t.Fatalf("%d fields:\n%s\nwant one", len(ours), data)
 	}
 	return ours[0]
 }
@@ -252,16 +252,16 @@ func TestForgedResultsAreRemoved(t *testing.T) {
 
 			resultsOf(t, messages[0].data)
 			if !strings.HasSuffix(messages[0].data, "\r\n"+others+"From: a@none.example\r\n\r\nbody\r\n") {
-				t.Errorf("%s %q:\n%s", name, f, messages[0].data)
+				t.Errorf("%s %q:\n%s\nwant only the other servers' fields", name, f, messages[0].data)
 			}
 		}
 	}
 }
 
-// stuck is a DNS that never answers.
-type stuck struct{ fakeDNS }
+// silentDNS is a DNS that never answers.
+type silentDNS struct{ fakeDNS }
 
-func (stuck) LookupTXT(ctx context.Context, name string) ([]string, error) {
+func (silentDNS) LookupTXT(ctx context.Context, name string) ([]string, error) {
 	<-ctx.Done()
 	return nil, &net.DNSError{Err: "timeout", Name: name, IsTemporary: true, IsTimeout: true}
 }
@@ -271,7 +271,7 @@ func TestChecksHaveADeadline(t *testing.T) {
 	var observed []*Authenticity
 	var mu sync.Mutex
 	_, addr := startServer(t, store, func(c *Config) {
-		c.Verification = &Verification{Resolver: stuck{}, Time: 20 * time.Millisecond, Limit: 1,
+		c.Verification = &Verification{Resolver: silentDNS{}, Time: 20 * time.Millisecond, Limit: 1,
 			Observe: func(a *Authenticity, d Decision) { mu.Lock(); defer mu.Unlock(); observed = append(observed, a) }}
 	})
 
@@ -287,40 +287,40 @@ func TestChecksHaveADeadline(t *testing.T) {
 
 	all.Wait()
 	if len(observed) != 5 || observed[0].SPF.Result != spf.TempError || observed[0].DMARC.Result != dmarc.TempError {
-		t.Errorf("%d observed: %+v", len(observed), observed[0])
+		t.Errorf("%d observed: %+v, want 5 with temporary errors", len(observed), observed[0])
 	}
 }
 
 // A forwarded message carries this server's results under a valid seal, and each hop adds one.
 func TestForwardedMailIsSealed(t *testing.T) {
 	dns := senders(t)
-	h := newFixture(t, func(c *Config) { c.Verification = &Verification{Resolver: dns} })
-	h.giveKey(t, "example.org")
-	keys, err := h.store.DKIMKeys(t.Context(), "example.org")
-	h.must(err)
+	f := newFixture(t, func(c *Config) { c.Verification = &Verification{Resolver: dns} })
+	f.giveKey(t, "example.org")
+	keys, err := f.store.DKIMKeys(t.Context(), "example.org")
+	f.must(err)
 
 	for _, k := range keys {
 		dns["txt "+k.Name()] = k.Record()
 	}
 
-	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
+	f.must(f.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 	for sets, message := range []string{
 		"From: a@strict.example\r\n\r\nHello\r\n",
 		sealedBy(t, "relay.example", "mx.relay.example; dmarc=pass", "From: a@strict.example\r\n\r\nHello\r\n"),
 	} {
-		h.fromOutside(t, send("a@else.example", "bob@example.org", signedFor(t, "strict.example", message)))
-		queue := h.queued(t)
+		f.fromOutside(t, send("a@else.example", "bob@example.org", signedFor(t, "strict.example", message)))
+		queue := f.queued(t)
 		if len(queue) != sets+1 {
-			t.Fatalf("%d queued", len(queue))
+			t.Fatalf("%d queued, want one more for each hop", len(queue))
 		}
 
 		e := NewEvidence()
-		io.WriteString(e, h.body(t, queue[sets]))
+		io.WriteString(e, f.body(t, queue[sets]))
 
 		a := e.Examine(t.Context(), dns, Origin{}, testClock())
 		if a.ARC.Status != arc.Pass || len(a.ARC.Domains) != sets+1 || a.ARC.Domains[sets] != "example.org" ||
 			!strings.Contains(a.ARC.Results[sets], "dmarc=pass (p=reject) header.from=strict.example") {
-			t.Errorf("%+v\n%s", a.ARC, h.body(t, queue[sets]))
+			t.Errorf("got %+v\n%s\nwant a valid chain whose last seal is ours and says dmarc=pass", a.ARC, f.body(t, queue[sets]))
 		}
 	}
 }
@@ -344,7 +344,7 @@ func TestReportsArePassedOn(t *testing.T) {
 	}
 
 	if len(store.delivered()) != 4 || len(passed) != 1 || passed[0] != good {
-		t.Errorf("%q", passed)
+		t.Errorf("got %q, want only the authentic report, and 4 deliveries", passed)
 	}
 }
 
@@ -357,7 +357,7 @@ func FuzzResults(f *testing.F) {
 		field := string(resultsField("mx.example.org", a.Results()))
 		fields := dkim.ParseHeader([]byte(field + "\r\n"))
 		if len(fields) != 1 || string(fields[0]) != field || !strings.HasPrefix(field, "Authentication-Results: mx.example.org;") {
-			t.Errorf("%q", field)
+			t.Errorf("got %q, want one field in this server's name", field)
 		}
 	})
 }

@@ -11,17 +11,17 @@ import (
 )
 
 // fromOutside delivers from another server and returns the codes after EHLO's.
-func (h *fixture) fromOutside(t *testing.T, text string) string {
+func (f *fixture) fromOutside(t *testing.T, text string) string {
 	t.Helper()
-	got := codes(talk(t, h.incoming, "EHLO c.example\r\n"+text+"QUIT\r\n"))
+	got := codes(talk(t, f.incoming, "EHLO c.example\r\n"+text+"QUIT\r\n"))
 	return strings.TrimSuffix(strings.TrimPrefix(got, "220 250 "), " 221")
 }
 
 // addresses returns the recipients in the queue.
-func (h *fixture) addresses(t *testing.T) string {
+func (f *fixture) addresses(t *testing.T) string {
 	t.Helper()
 	var all []string
-	for _, e := range h.queued(t) {
+	for _, e := range f.queued(t) {
 		all = append(all, e.Address)
 	}
 
@@ -30,27 +30,27 @@ func (h *fixture) addresses(t *testing.T) string {
 }
 
 func TestForwarding(t *testing.T) {
-	h := newFixture(t, nil)
-	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
+	f := newFixture(t, nil)
+	f.must(f.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org", Targets: []string{"me@far.example"}}))
 
 	text := "Subject: hello\r\n\r\nx"
-	if got := h.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
+	if got := f.fromOutside(t, send("ann@elsewhere.example", "bob@example.org alice@example.org", text)); got != "250 250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
 
-	queue := h.queued(t)
-	if len(queue) != 1 || queue[0].Address != "me@far.example" || len(inbox(t, h.store, "bob@example.org")) != 0 || len(inbox(t, h.store, "alice@example.org")) != 1 {
-		t.Fatalf("queue %+v", queue)
+	queue := f.queued(t)
+	if len(queue) != 1 || queue[0].Address != "me@far.example" || len(inbox(t, f.store, "bob@example.org")) != 0 || len(inbox(t, f.store, "alice@example.org")) != 1 {
+		t.Fatalf("queue %+v, want only me@far.example, and a copy for alice but not for bob", queue)
 	}
 
 	sender := queue[0].Message.Sender
 	if !strings.HasPrefix(sender, "SRS0=") || !strings.HasSuffix(sender, "=elsewhere.example=ann@example.org") {
-		t.Errorf("sender %s", sender)
+		t.Errorf("sender %s, want ann's address rewritten by SRS", sender)
 	}
 
-	body := h.body(t, queue[0])
+	body := f.body(t, queue[0])
 	if !strings.HasPrefix(body, "Received: ") || !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\nSubject: hello\r\n\r\nx\r\n") {
-		t.Errorf("body %q", body)
+		t.Errorf("body %q, want Received and Delivered-To before the message", body)
 	}
 
 	// A returning message is a loop, a bounce goes to the original sender, and other mail to the
@@ -64,70 +64,70 @@ func TestForwarding(t *testing.T) {
 		{"forged", "MAIL FROM:<>\r\nRCPT TO:<" + strings.Replace(sender, "=ann@", "=eve@", 1) + ">\r\n", "250 550"},
 		{"cut short", "MAIL FROM:<>\r\nRCPT TO:<SRS0=x@example.org>\r\n", "250 550"},
 	} {
-		if got := h.fromOutside(t, test.text); got != test.want {
+		if got := f.fromOutside(t, test.text); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
 
-	queue = h.queued(t)
+	queue = f.queued(t)
 	if len(queue) != 3 || queue[1].Address != "ann@elsewhere.example" || queue[1].Message.Sender != "" {
 		t.Errorf("a failure went to %+v", queue[1:])
 	}
 
-	h.must(h.store.SetDomainPolicy(t.Context(), storage.Domain{Name: "example.org", CatchAll: "alice@example.org"}))
+	f.must(f.store.SetDomainPolicy(t.Context(), storage.Domain{Name: "example.org", CatchAll: "alice@example.org"}))
 	for text, want := range map[string]string{
 		send("", sender, "Subject: beside a catch-all\r\n\r\nx"):    "250 250 354 250",
 		"MAIL FROM:<x@far.example>\r\nRCPT TO:<" + sender + ">\r\n": "250 550",
 	} {
-		if got := h.fromOutside(t, text); got != want {
+		if got := f.fromOutside(t, text); got != want {
 			t.Errorf("beside a catch-all: %s, want %s", got, want)
 		}
 	}
 
-	if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
-		t.Errorf("who has all other addresses got %d messages that are not for them", n-1)
+	if n := len(inbox(t, f.store, "alice@example.org")); n != 1 {
+		t.Errorf("the catch-all account got %d messages for the rewritten address", n-1)
 	}
 }
 
 // A user's message to a forwarded address is queued together with the other recipients.
 func TestForwardingOfSubmissions(t *testing.T) {
-	h := newFixture(t, nil)
-	_, err := h.store.CreateAlias(t.Context(), "far@example.org", []string{"me@far.example", "alice@example.org"})
-	h.must(err)
+	f := newFixture(t, nil)
+	_, err := f.store.CreateAlias(t.Context(), "far@example.org", []string{"me@far.example", "alice@example.org"})
+	f.must(err)
 
-	if got := h.session(t, send("alice@example.org", "far@example.org", "From: alice@example.org\r\n\r\nx")); got != "250 250 354 250" {
+	if got := f.session(t, send("alice@example.org", "far@example.org", "From: alice@example.org\r\n\r\nx")); got != "250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
-	queue := h.queued(t)
-	if len(queue) != 1 || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, h.store, "alice@example.org")) != 1 {
-		t.Errorf("queue %+v", queue)
+	queue := f.queued(t)
+	if len(queue) != 1 || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, f.store, "alice@example.org")) != 1 {
+		t.Errorf("queue %+v, want one entry from alice, and a copy in her inbox", queue)
 	}
 }
 
 // A rule redirects a copy, and its owner keeps the message.
 func TestForwardingByFilter(t *testing.T) {
-	h := newFixture(t, nil)
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
+	f := newFixture(t, nil)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
 
 	set := func(to string) {
-		h.must(h.store.SetFilters(t.Context(), bob.ID, []storage.Filter{{Subject: "invoice", Forward: to}, {From: "alice", Seen: true}}))
+		f.must(f.store.SetFilters(t.Context(), bob.ID, []storage.Filter{{Subject: "invoice", Forward: to}, {From: "alice", Seen: true}}))
 	}
 
 	set("Books@far.example")
 	for _, subject := range []string{"Invoice 7", "other"} {
-		if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: "+subject+"\r\n\r\nx")); got != "250 250 354 250" {
+		if got := f.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\nSubject: "+subject+"\r\n\r\nx")); got != "250 250 354 250" {
 			t.Fatalf("got %v, want 250 250 354 250", got)
 		}
 	}
 
-	queue := h.queued(t)
-	if len(queue) != 1 || queue[0].Address != "books@far.example" || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, h.store, "bob@example.org")) != 2 {
-		t.Fatalf("queue %+v", queue)
+	queue := f.queued(t)
+	if len(queue) != 1 || queue[0].Address != "books@far.example" || queue[0].Message.Sender != "alice@example.org" || len(inbox(t, f.store, "bob@example.org")) != 2 {
+		t.Fatalf("queue %+v, want one entry from alice to books@far.example, while bob keeps his copy", queue)
 	}
 
-	body := h.body(t, queue[0])
+	body := f.body(t, queue[0])
 	if !strings.Contains(body, "\r\nDelivered-To: bob@example.org\r\n") {
 		t.Errorf("body %q, want it to contain %q", body, "\r\nDelivered-To: bob@example.org\r\n")
 	}
@@ -135,29 +135,29 @@ func TestForwardingByFilter(t *testing.T) {
 	// Redirect to a local account. A message already redirected for bob is not redirected again.
 	set("alice@example.org")
 	for i, header := range []string{"", "Delivered-To: bob@example.org\r\n"} {
-		if got := h.session(t, send("alice@example.org", "bob@example.org", header+"From: alice@example.org\r\nSubject: invoice\r\n\r\nx")); got != "250 250 354 250" {
+		if got := f.session(t, send("alice@example.org", "bob@example.org", header+"From: alice@example.org\r\nSubject: invoice\r\n\r\nx")); got != "250 250 354 250" {
 			t.Fatalf("got %v, want 250 250 354 250", got)
 		}
-		if got := len(inbox(t, h.store, "alice@example.org")); got != 1 || len(inbox(t, h.store, "bob@example.org")) != 3+i {
-			t.Errorf("alice has %d", got)
+		if got := len(inbox(t, f.store, "alice@example.org")); got != 1 || len(inbox(t, f.store, "bob@example.org")) != 3+i {
+			t.Errorf("alice has %d, want 1, while bob keeps each message", got)
 		}
 	}
 
-	if len(h.queued(t)) != 1 {
+	if len(f.queued(t)) != 1 {
 		t.Error("more was queued")
 	}
 }
 
 func TestForwardingByFilterToAGroup(t *testing.T) {
-	h := newFixture(t, nil)
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
+	f := newFixture(t, nil)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
 	team := storage.Group{Address: "team@example.org", Owner: "alice@example.org",
 		Members: []string{"alice@example.org"}}
-	h.must(h.store.CreateGroup(t.Context(), team))
-	h.must(h.store.SetPreference(t.Context(), bob.ID, "language", "de"))
+	f.must(f.store.CreateGroup(t.Context(), team))
+	f.must(f.store.SetPreference(t.Context(), bob.ID, "language", "de"))
 	filters := []storage.Filter{{Subject: "invoice", Forward: team.Address}}
-	h.must(h.store.SetFilters(t.Context(), bob.ID, filters))
+	f.must(f.store.SetFilters(t.Context(), bob.ID, filters))
 
 	for i, c := range []struct {
 		to      string
@@ -170,18 +170,18 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 		{"bob@example.org", storage.SendersListed, 2, 1},
 	} {
 		team.Senders = c.senders
-		h.must(h.store.SetGroup(t.Context(), team))
+		f.must(f.store.SetGroup(t.Context(), team))
 		text := "From: cat@far.example\r\nSubject: invoice\r\n\r\n" + c.senders.String() + c.to
-		h.fromOutside(t, send("cat@far.example", c.to, text))
+		f.fromOutside(t, send("cat@far.example", c.to, text))
 
-		member := inbox(t, h.store, "alice@example.org")
-		owner := inbox(t, h.store, bob.Address)
+		member := inbox(t, f.store, "alice@example.org")
+		owner := inbox(t, f.store, bob.Address)
 		if len(member) != c.alice || len(owner) != i+1+c.notices {
 			t.Fatalf("%+v: the member has %d, the filter's owner %d", c, len(member), len(owner))
 		}
 	}
 
-	notice := strings.ReplaceAll(inbox(t, h.store, bob.Address)[3], "=\r\n", "") // soft line breaks
+	notice := strings.ReplaceAll(inbox(t, f.store, bob.Address)[3], "=\r\n", "") // soft line breaks
 	for _, want := range []string{"Subject: Nicht an team@example.org weitergeleitet", "Subject: invoice",
 		"You may not send to this group"} {
 		if !strings.Contains(notice, want) {
@@ -191,23 +191,23 @@ func TestForwardingByFilterToAGroup(t *testing.T) {
 }
 
 func TestGroups(t *testing.T) {
-	h := newFixture(t, nil)
-	h.giveKey(t, "example.org")
-	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Name: `The "A" team`, Owner: "alice@example.org",
+	f := newFixture(t, nil)
+	f.giveKey(t, "example.org")
+	f.must(f.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org", Name: `The "A" team`, Owner: "alice@example.org",
 		Senders: storage.SendersMembers, Members: []string{"alice@example.org", "bob@example.org", "cat@far.example"}, Listed: []string{"boss@far.example"}}))
 
 	text := func(from string) string {
 		return "From: " + from + "\r\nTo: team@example.org\r\nSubject: " + from + "\r\n\r\nx"
 	}
 
-	if got := h.session(t, send("alice@example.org", "team@example.org", text("alice@example.org"))); got != "250 250 354 250" {
+	if got := f.session(t, send("alice@example.org", "team@example.org", text("alice@example.org"))); got != "250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
-	box := inbox(t, h.store, "bob@example.org")
-	queue := h.queued(t)
-	if len(box) != 1 || len(inbox(t, h.store, "alice@example.org")) != 1 || len(queue) != 1 || queue[0].Address != "cat@far.example" {
-		t.Fatalf("bob %q, queue %+v", box, queue)
+	box := inbox(t, f.store, "bob@example.org")
+	queue := f.queued(t)
+	if len(box) != 1 || len(inbox(t, f.store, "alice@example.org")) != 1 || len(queue) != 1 || queue[0].Address != "cat@far.example" {
+		t.Fatalf("bob %q, queue %+v, want one copy each for bob, alice and cat@far.example", box, queue)
 	}
 
 	for _, want := range []string{"Return-Path: <alice@example.org>\r\n", "\r\nDelivered-To: team@example.org\r\n", "\r\nList-Id: \"The \\\"A\\\" team\" <team.example.org>\r\n",
@@ -218,8 +218,8 @@ func TestGroups(t *testing.T) {
 	}
 
 	_, signed, _ := strings.Cut(box[0], "DKIM-Signature:")
-	if got := h.signedBy(t, "DKIM-Signature:"+signed); !slices.Equal(got, []string{"example.org"}) {
-		t.Errorf("signed by %v", got)
+	if got := f.signedBy(t, "DKIM-Signature:"+signed); !slices.Equal(got, []string{"example.org"}) {
+		t.Errorf("signed by %v, want example.org", got)
 	}
 
 	for _, test := range []struct{ name, text, want string }{
@@ -232,34 +232,34 @@ func TestGroups(t *testing.T) {
 		{"no author", send("cat@far.example", "team@example.org", "Subject: x\r\n\r\nx"), "250 250 354 550"},
 		{"loop", send("cat@far.example", "team@example.org", "Delivered-To: team@example.org\r\n"+text("cat@far.example")), "250 250 354 554"},
 	} {
-		if got := h.fromOutside(t, test.text); got != test.want {
+		if got := f.fromOutside(t, test.text); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
 
-	if n := len(inbox(t, h.store, "bob@example.org")); n != 3 {
+	if n := len(inbox(t, f.store, "bob@example.org")); n != 3 {
 		t.Errorf("bob has %d messages, want 3", n)
 	}
 
-	h.must(h.store.SetGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: "alice@example.org", Senders: storage.SendersAnyone, Members: []string{"bob@example.org"}}))
-	if got := h.fromOutside(t, send("", "team@example.org", text("eve@far.example"))); got != "250 250 354 250" {
+	f.must(f.store.SetGroup(t.Context(), storage.Group{Address: "team@example.org", Owner: "alice@example.org", Senders: storage.SendersAnyone, Members: []string{"bob@example.org"}}))
+	if got := f.fromOutside(t, send("", "team@example.org", text("eve@far.example"))); got != "250 250 354 250" {
 		t.Errorf("open to anyone: %s, want 250 250 354 250", got)
 	}
-	if box := inbox(t, h.store, "bob@example.org"); !strings.HasPrefix(box[len(box)-1], "Return-Path: <>\r\n") {
+	if box := inbox(t, f.store, "bob@example.org"); !strings.HasPrefix(box[len(box)-1], "Return-Path: <>\r\n") {
 		t.Errorf("a report has a sender: %.60q, want the prefix %q", box[len(box)-1], "Return-Path: <>\r\n")
 	}
 }
 
 func TestVacation(t *testing.T) {
-	h := newFixture(t, nil)
-	h.giveKey(t, "example.org")
-	h.must(h.store.SetVacation(t.Context(), storage.Vacation{Address: "bob@example.org", Text: "Bin im Urlaub – bis bald.\n.\nBob\n"}))
+	f := newFixture(t, nil)
+	f.giveKey(t, "example.org")
+	f.must(f.store.SetVacation(t.Context(), storage.Vacation{Address: "bob@example.org", Text: "Bin im Urlaub – bis bald.\n.\nBob\n"}))
 
 	n := 0
 	try := func(from, header string) {
 		t.Helper()
 		n++
-		if got := h.fromOutside(t, send(from, "bob@example.org", fmt.Sprintf("%sMessage-ID: <%d@x>\r\n\r\nx", header, n))); got != "250 250 354 250" {
+		if got := f.fromOutside(t, send(from, "bob@example.org", fmt.Sprintf("%sMessage-ID: <%d@x>\r\n\r\nx", header, n))); got != "250 250 354 250" {
 			t.Fatalf("%s: %s, want 250 250 354 250", from, got)
 		}
 	}
@@ -281,7 +281,7 @@ func TestVacation(t *testing.T) {
 		"unknown of ours":  {"nobody@example.org", to},
 	} {
 		try(test.from, test.header)
-		if got := h.addresses(t); got != "" {
+		if got := f.addresses(t); got != "" {
 			t.Fatalf("%s was answered: %s, want none", name, got)
 		}
 	}
@@ -291,12 +291,12 @@ func TestVacation(t *testing.T) {
 	try("eve@far.example", "Subject: =?utf-8?q?x=0D=0ABcc:_victim@far.example?=\r\nMessage-ID: <a\x0bb>\r\n"+to)
 	try("dan@far.example", "Cc: bob+x@example.org\r\n")
 
-	if got := h.addresses(t); got != "Cat@far.example dan@far.example eve@far.example" {
+	if got := f.addresses(t); got != "Cat@far.example dan@far.example eve@far.example" {
 		t.Fatalf("answered: %s, want Cat@far.example dan@far.example eve@far.example", got)
 	}
 
-	queue := h.queued(t)
-	text := h.body(t, queue[0])
+	queue := f.queued(t)
+	text := f.body(t, queue[0])
 	for _, want := range []string{"DKIM-Signature: ", "\r\nFrom: <bob@example.org>\r\nTo: <Cat@far.example>\r\nSubject: =?utf-8?q?Auto:_Gr=C3=BC=C3=9Fe?=\r\n",
 		"\r\nIn-Reply-To: <14@x>\r\nReferences: <14@x>\r\nAuto-Submitted: auto-replied (vacation)\r\n", "\r\n\r\nBin im Urlaub =E2=80=93 bis bald.\r\n.\r\nBob\r\n"} {
 		if !strings.Contains(text, want) {
@@ -304,30 +304,30 @@ func TestVacation(t *testing.T) {
 		}
 	}
 
-	if forged := h.body(t, queue[1]); strings.Contains(strings.ToLower(forged), "\r\nbcc:") || strings.Contains(forged, "\x0b") {
+	if forged := f.body(t, queue[1]); strings.Contains(strings.ToLower(forged), "\r\nbcc:") || strings.Contains(forged, "\x0b") {
 		t.Errorf("a field was smuggled into %q", forged)
 	}
-	if got := h.signedBy(t, text); !slices.Equal(got, []string{"example.org"}) {
-		t.Errorf("signed by %v", got)
+	if got := f.signedBy(t, text); !slices.Equal(got, []string{"example.org"}) {
+		t.Errorf("signed by %v, want example.org", got)
 	}
 	if m := queue[0].Message; m.Sender != "" {
 		t.Errorf("an answer to the answer would go to %q, want none", m.Sender)
 	}
-	if got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+to+"\r\nx")); got != "250 250 354 250" {
+	if got := f.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+to+"\r\nx")); got != "250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
-	if box := inbox(t, h.store, "alice@example.org"); len(box) != 1 || !strings.Contains(box[0], "Auto-Submitted: auto-replied") {
-		t.Errorf("alice has %q", box)
+	if box := inbox(t, f.store, "alice@example.org"); len(box) != 1 || !strings.Contains(box[0], "Auto-Submitted: auto-replied") {
+		t.Errorf("alice has %q, want one automatic reply", box)
 	}
 }
 
 func TestDetailsAndCatchAll(t *testing.T) {
-	h := newFixture(t, nil)
+	f := newFixture(t, nil)
 	ctx := t.Context()
-	_, err := h.store.CreateDomain(ctx, "bücher.example")
-	h.must(err)
-	h.must(h.store.SetDomainPolicy(ctx, storage.Domain{Name: "bücher.example", CatchAll: "alice@example.org"}))
+	_, err := f.store.CreateDomain(ctx, "bücher.example")
+	f.must(err)
+	f.must(f.store.SetDomainPolicy(ctx, storage.Domain{Name: "bücher.example", CatchAll: "alice@example.org"}))
 
 	for _, test := range []struct{ to, params, want string }{
 		{"bob+lists@example.org", "", "250 250"},
@@ -337,31 +337,31 @@ func TestDetailsAndCatchAll(t *testing.T) {
 		{"jürgen@bücher.example", " SMTPUTF8", "250 250"},
 		{"jürgen@bücher.example", "", "250 250"},
 	} {
-		if got := h.fromOutside(t, "MAIL FROM:<x@far.example>"+test.params+"\r\nRCPT TO:<"+test.to+">\r\n"); got != test.want {
+		if got := f.fromOutside(t, "MAIL FROM:<x@far.example>"+test.params+"\r\nRCPT TO:<"+test.to+">\r\n"); got != test.want {
 			t.Errorf("%s: %s, want %s", test.to, got, test.want)
 		}
 	}
 }
 
 func TestForwardingByRawSubject(t *testing.T) {
-	h := newFixture(t, nil)
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
+	f := newFixture(t, nil)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
 	filters := []storage.Filter{{Subject: "да", Forward: "books@far.example"}}
-	h.must(h.store.SetFilters(t.Context(), bob.ID, filters))
+	f.must(f.store.SetFilters(t.Context(), bob.ID, filters))
 
-	got := h.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+
+	got := f.session(t, send("alice@example.org", "bob@example.org", "From: alice@example.org\r\n"+
 		"Subject: \xc4\xc1\r\nContent-Type: multipart/mixed; boundary=b\r\n\r\n"+
 		"--b\r\nContent-Type: text/plain; charset=koi8-r\r\n\r\nx\r\n--b--"))
-	if len(h.queued(t)) != 1 {
+	if len(f.queued(t)) != 1 {
 		t.Errorf("not forwarded: %s", got)
 	}
 }
 
 func TestForwardingBySeveralRules(t *testing.T) {
-	h := newFixture(t, nil)
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
+	f := newFixture(t, nil)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
 
 	var rules []rule.Rule
 	for _, to := range []string{"books@far.example", "alice@example.org"} {
@@ -371,32 +371,32 @@ func TestForwardingBySeveralRules(t *testing.T) {
 		})
 	}
 
-	h.must(h.store.SetRules(t.Context(), bob.ID, rules))
+	f.must(f.store.SetRules(t.Context(), bob.ID, rules))
 	for _, field := range []string{"X-Invoice", "X-Other"} {
 		text := "From: cat@far.example\r\n" + field + ": 7\r\n\r\nText"
-		h.fromOutside(t, send("cat@far.example", bob.Address, text))
+		f.fromOutside(t, send("cat@far.example", bob.Address, text))
 	}
 
-	if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
+	if n := len(inbox(t, f.store, "alice@example.org")); n != 1 {
 		t.Errorf("the second rule sent %d copies, want 1", n)
 	}
 }
 
 func TestMailboxOnASharingServerGetsOneCopy(t *testing.T) {
 	t.Parallel()
-	h := newFixture(t, nil)
+	f := newFixture(t, nil)
 	route := storage.QueueRoute{Domain: "example.org", Host: "old.example", Port: 25, TLS: "none"}
 	route.Shared = true
 	forward := storage.Forward{Address: "bob@example.org", Targets: []string{"bob@example.org", "dan@example.org"}}
-	h.must(h.store.SetRoute(t.Context(), route))
-	h.must(h.store.SetForward(t.Context(), forward))
+	f.must(f.store.SetRoute(t.Context(), route))
+	f.must(f.store.SetForward(t.Context(), forward))
 
-	h.fromOutside(t, "MAIL FROM:<x@far.example>\r\nRCPT TO:<bob@example.org>\r\nRCPT TO:<dan@example.org>\r\n"+
+	f.fromOutside(t, "MAIL FROM:<x@far.example>\r\nRCPT TO:<bob@example.org>\r\nRCPT TO:<dan@example.org>\r\n"+
 		"DATA\r\nSubject: x\r\n\r\ntext\r\n.\r\n")
 
 	// A forward would add Delivered-To, which the other server takes for a loop.
-	queue := h.queued(t)
-	if len(queue) != 2 || strings.Contains(h.body(t, queue[0])+h.body(t, queue[1]), "Delivered-To") {
+	queue := f.queued(t)
+	if len(queue) != 2 || strings.Contains(f.body(t, queue[0])+f.body(t, queue[1]), "Delivered-To") {
 		t.Errorf("queued %+v, want one copy each, without Delivered-To", queue)
 	}
 }

@@ -13,14 +13,14 @@ import (
 // withFullMember creates an alias and a group for alice and bob, and leaves bob's mailbox few free
 // bytes.
 func withFullMember(t *testing.T, room int64) *fixture {
-	h := newFixture(t, nil)
+	f := newFixture(t, nil)
 	both := []string{"alice@example.org", "bob@example.org"}
-	_, err := h.store.CreateAlias(t.Context(), "office@example.org", both)
-	h.must(err)
-	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
+	_, err := f.store.CreateAlias(t.Context(), "office@example.org", both)
+	f.must(err)
+	f.must(f.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
 		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))
-	h.must(h.store.SetQuota(t.Context(), "bob@example.org", room, 0))
-	return h
+	f.must(f.store.SetQuota(t.Context(), "bob@example.org", room, 0))
+	return f
 }
 
 func TestFullMailboxBlocksNobodyElse(t *testing.T) {
@@ -38,10 +38,10 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 		{"alice@example.org", "team@example.org", "owner@far.example"},
 	} {
 		t.Run(c.from+" "+c.to, func(t *testing.T) {
-			h := withFullMember(t, 10)
-			talk := h.fromOutside
+			f := withFullMember(t, 10)
+			talk := f.fromOutside
 			if c.from == "alice@example.org" {
-				talk = h.session
+				talk = f.session
 			}
 
 			command := strings.Replace(send(c.from, c.to, text), "\r\nSubject",
@@ -52,13 +52,13 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 				}
 			}
 
-			if n := len(inbox(t, h.store, "alice@example.org")); n != 1 {
+			if n := len(inbox(t, f.store, "alice@example.org")); n != 1 {
 				t.Errorf("alice has %d messages, want 1", n)
 			}
-			if got := h.addresses(t); got != "bob@example.org" {
+			if got := f.addresses(t); got != "bob@example.org" {
 				t.Fatalf("queued for %q, want bob@example.org", got)
 			}
-			if told := toldOf(h.last(t)); told != c.told {
+			if told := bounceRecipient(f.last(t)); told != c.told {
 				t.Errorf("a failure is reported to %q, want %q", told, c.told)
 			}
 		})
@@ -66,83 +66,83 @@ func TestFullMailboxBlocksNobodyElse(t *testing.T) {
 }
 
 func TestFullMailboxAloneIsRefused(t *testing.T) {
-	h := withFullMember(t, 10)
+	f := withFullMember(t, 10)
 	text := send("ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
-	if got := h.fromOutside(t, text); got != "250 250 354 452" || len(h.queued(t)) != 0 {
-		t.Errorf("%s, and %d are queued", got, len(h.queued(t)))
+	if got := f.fromOutside(t, text); got != "250 250 354 452" || len(f.queued(t)) != 0 {
+		t.Errorf("%s, and %d are queued", got, len(f.queued(t)))
 	}
 
 	const declared = "MAIL FROM:<ann@shop.test> SIZE=100\r\nRCPT TO:<bob@example.org>\r\n" +
 		"RCPT TO:<office@example.org>\r\n"
-	if got := h.fromOutside(t, declared); got != "250 452 250" {
+	if got := f.fromOutside(t, declared); got != "250 452 250" {
 		t.Errorf("with SIZE: %s, want 250 452 250", got)
 	}
 
-	h.must(h.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org",
+	f.must(f.store.SetForward(t.Context(), storage.Forward{Address: "bob@example.org",
 		Targets: []string{"me@far.example"}, Keep: true}))
-	if got := h.fromOutside(t, declared); got != "250 250 250" {
+	if got := f.fromOutside(t, declared); got != "250 250 250" {
 		t.Errorf("with a forward and SIZE: %s, want 250 250 250", got)
 	}
 
-	h.accepts(t, "ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
-	if got := h.addresses(t); got != "bob@example.org me@far.example" {
+	f.accepts(t, "ann@shop.test", "bob@example.org", "Subject: x\r\n\r\nx")
+	if got := f.addresses(t); got != "bob@example.org me@far.example" {
 		t.Errorf("with a forward, queued for %q, want bob@example.org me@far.example", got)
 	}
 }
 
 func TestRoomForOneOfTwoCopies(t *testing.T) {
-	h := withFullMember(t, 0)
-	h.must(h.store.SetQuota(t.Context(), "bob@example.org", 0, 1))
-	h.accepts(t, "ann@shop.test", "office@example.org team@example.org", "Subject: x\r\n\r\nx")
-	if n := len(inbox(t, h.store, "bob@example.org")); n != 1 || len(h.queued(t)) != 1 {
-		t.Errorf("bob has %d messages, and %d wait", n, len(h.queued(t)))
+	f := withFullMember(t, 0)
+	f.must(f.store.SetQuota(t.Context(), "bob@example.org", 0, 1))
+	f.accepts(t, "ann@shop.test", "office@example.org team@example.org", "Subject: x\r\n\r\nx")
+	if n := len(inbox(t, f.store, "bob@example.org")); n != 1 || len(f.queued(t)) != 1 {
+		t.Errorf("bob has %d messages, and %d wait", n, len(f.queued(t)))
 	}
 }
 
 func TestNoReportOfSuccessForFullMailbox(t *testing.T) {
-	h := withFullMember(t, 10)
-	got := h.session(t, "MAIL FROM:<alice@example.org>\r\nRCPT TO:<alice@example.org>\r\n"+
+	f := withFullMember(t, 10)
+	got := f.session(t, "MAIL FROM:<alice@example.org>\r\nRCPT TO:<alice@example.org>\r\n"+
 		"RCPT TO:<Bob@example.org> NOTIFY=SUCCESS\r\nDATA\r\nSubject: x\r\n\r\nx\r\n.\r\n")
 	if got != "250 250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 250 354 250", got)
 	}
 
-	queue := h.queued(t)
+	queue := f.queued(t)
 	if len(queue) != 1 || queue[0].Notice != 0 || !queue[0].Notify.Wants(storage.NotifySuccess) {
-		t.Errorf("queued: %+v", queue)
+		t.Errorf("queued: %+v, want one entry that still waits for its report", queue)
 	}
 }
 
 func TestRuleWhoseTargetIsGoneTellsThePostmaster(t *testing.T) {
-	h := newFixture(t, nil)
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
-	h.must(h.store.SetFilters(t.Context(), bob.ID,
+	f := newFixture(t, nil)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
+	f.must(f.store.SetFilters(t.Context(), bob.ID,
 		[]storage.Filter{{Subject: "order", Forward: "gone@example.org"}}))
-	h.accepts(t, "ann@shop.test", bob.Address, "Subject: order\r\n\r\nx")
+	f.accepts(t, "ann@shop.test", bob.Address, "Subject: order\r\n\r\nx")
 
-	if e := h.last(t); e.Address != "gone@example.org" || toldOf(e) != "" {
-		t.Errorf("queued: %+v", e)
+	if e := f.last(t); e.Address != "gone@example.org" || bounceRecipient(e) != "" {
+		t.Errorf("queued: %+v, want gone@example.org with a bounce for the postmaster", e)
 	}
 }
 
 // An account that was removed below feature level 8 stays in its groups and forwards.
 func TestMemberWhoIsGoneIsReported(t *testing.T) {
-	h := newFixture(t, nil)
-	(&storagetest.Fixture{Store: h.store, T: t, Dir: h.dir}).SetLevel(7)
+	f := newFixture(t, nil)
+	(&storagetest.Fixture{Store: f.store, T: t, Dir: f.dir}).SetLevel(7)
 	both := []string{"bob@example.org", "me@far.example"}
-	h.must(h.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
+	f.must(f.store.CreateGroup(t.Context(), storage.Group{Address: "team@example.org",
 		Owner: "owner@far.example", Members: both, Senders: storage.SendersAnyone}))
-	h.must(h.store.SetForward(t.Context(),
+	f.must(f.store.SetForward(t.Context(),
 		storage.Forward{Address: "alice@example.org", Targets: both}))
-	h.must(h.store.RemoveAccount(t.Context(), "bob@example.org"))
-	h.accepts(t, "ann@shop.test", "team@example.org", "Subject: x\r\n\r\nx")
-	h.accepts(t, "ann@shop.test", "alice@example.org", "Subject: x\r\n\r\nx")
+	f.must(f.store.RemoveAccount(t.Context(), "bob@example.org"))
+	f.accepts(t, "ann@shop.test", "team@example.org", "Subject: x\r\n\r\nx")
+	f.accepts(t, "ann@shop.test", "alice@example.org", "Subject: x\r\n\r\nx")
 
 	var told []string
-	for _, e := range h.queued(t) {
+	for _, e := range f.queued(t) {
 		if e.Address == "bob@example.org" {
-			told = append(told, toldOf(e))
+			told = append(told, bounceRecipient(e))
 		}
 	}
 
@@ -151,8 +151,8 @@ func TestMemberWhoIsGoneIsReported(t *testing.T) {
 	}
 }
 
-// toldOf returns who gets the bounce for a recipient, or "" for the postmaster.
-func toldOf(e storage.QueueEntry) string {
+// bounceRecipient returns who gets the bounce for a recipient, or "" for the postmaster.
+func bounceRecipient(e storage.QueueEntry) string {
 	switch {
 	case e.Notify.Wants(storage.NotifyFailure):
 		return e.Message.Sender

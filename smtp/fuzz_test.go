@@ -129,7 +129,7 @@ func FuzzSession(f *testing.F) {
 		}
 
 		if n := strings.Count(whole, " Ok: id="); n < len(first) {
-			t.Errorf("%d delivered, %d acknowledged", len(first), n)
+			t.Errorf("%d delivered, %d acknowledged, want a 250 for each delivery", len(first), n)
 		}
 		if s := log.String(); s != "" {
 			t.Errorf("got %v, want none", s)
@@ -139,21 +139,21 @@ func FuzzSession(f *testing.F) {
 
 var dataLine = regexp.MustCompile(`(?i)DATA[ \t]*\r\n`)
 
-// essence removes what dot-stuffing and the repair of line ends may change.
-var essence = strings.NewReplacer("\r", "", "\n", "", " ", "", ".", "").Replace
+// withoutFraming removes what dot-stuffing and the repair of line ends may change.
+var withoutFraming = strings.NewReplacer("\r", "", "\n", "", " ", "", ".", "").Replace
 
 // checkTerminated fails unless the script contains the message and its terminator.
 func checkTerminated(t *testing.T, script, message string) {
 	_, data, _ := strings.Cut(message, "\r\n\tSun, 22 Nov 2026 14:30:00 +0000\r\n")
 	for _, at := range dataLine.FindAllStringIndex(script, -1) {
 		raw, _, ended := strings.Cut(script[at[1]-2:], "\r\n.\r\n")
-		if ended && essence(raw) == essence(data) {
+		if ended && withoutFraming(raw) == withoutFraming(data) {
 			return
 		}
 	}
 
-	if !chunked(essence(data), chunksOf(script), true) {
-		t.Errorf("delivered %q", data)
+	if !chunked(withoutFraming(data), chunksOf(script), true) {
+		t.Errorf("delivered %q, want only what the client has terminated", data)
 	}
 }
 
@@ -169,7 +169,7 @@ func chunksOf(script string) (all []chunk) {
 	for _, at := range chunkLine.FindAllStringSubmatchIndex(script, -1) {
 		rest := script[at[1]:]
 		if n, err := strconv.Atoi(script[at[2]:at[3]]); err == nil && n <= len(rest) {
-			all = append(all, chunk{essence(rest[:n]), at[4] >= 0})
+			all = append(all, chunk{withoutFraming(rest[:n]), at[4] >= 0})
 		}
 	}
 	return all

@@ -14,35 +14,35 @@ import (
 	"trivet/auth"
 )
 
-// watcher is a Guard that records its calls.
-type watcher struct {
+// recordingGuard is a Guard that records its calls.
+type recordingGuard struct {
 	mu       sync.Mutex
 	offences []auth.Offence
 	commands int
 	refusal  error
 }
 
-func (w *watcher) Admit(context.Context, net.Addr) error {
+func (w *recordingGuard) Admit(context.Context, net.Addr) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.refusal
 }
 
-func (w *watcher) Command(net.Addr) time.Duration {
+func (w *recordingGuard) Command(net.Addr) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.commands++
 	return 0
 }
 
-func (w *watcher) Offend(_ net.Addr, what auth.Offence) time.Duration {
+func (w *recordingGuard) Offend(_ net.Addr, what auth.Offence) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.offences = append(w.offences, what)
 	return time.Millisecond
 }
 
-func (w *watcher) seen() (offences []auth.Offence, points int) {
+func (w *recordingGuard) seen() (offences []auth.Offence, points int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, o := range w.offences {
@@ -52,9 +52,9 @@ func (w *watcher) seen() (offences []auth.Offence, points int) {
 }
 
 // serveGuarded serves clients that appear to have remote addresses.
-func serveGuarded(t *testing.T, change func(*Config)) (*watcher, string) {
+func serveGuarded(t *testing.T, change func(*Config)) (*recordingGuard, string) {
 	t.Helper()
-	w := new(watcher)
+	w := new(recordingGuard)
 
 	cfg := Config{Hostname: "mx.example.org", Store: newFakeStore(), Limits: DefaultLimits(), Guard: w, Logger: slog.New(slog.DiscardHandler)}
 	if change != nil {
@@ -67,7 +67,7 @@ func serveGuarded(t *testing.T, change func(*Config)) (*watcher, string) {
 		t.Fatal(err)
 	}
 
-	go srv.Serve(elsewhereListener{l})
+	go srv.Serve(remoteListener{l})
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -83,7 +83,7 @@ func TestHarvesting(t *testing.T) {
 		t.Errorf("codes %s, want 220 250 250 550 550 550 421", got)
 	}
 	if offences, points := w.seen(); len(offences) != 4 || points != 3+int(auth.OffenceHarvest) {
-		t.Errorf("offences %v", offences)
+		t.Errorf("offences %v, want three unknown recipients and a harvest", offences)
 	}
 
 	w.mu.Lock()
@@ -100,7 +100,7 @@ func TestTooManyErrorsAreAnOffence(t *testing.T) {
 		t.Errorf("codes %s, want 220 500 500 421", got)
 	}
 	if offences, _ := w.seen(); len(offences) != 1 || offences[0] != auth.OffenceProtocol {
-		t.Errorf("offences %v", offences)
+		t.Errorf("offences %v, want one protocol offence", offences)
 	}
 }
 
@@ -111,17 +111,17 @@ func TestRefusedByTheGuard(t *testing.T) {
 	w.mu.Unlock()
 
 	if got := talk(t, addr, ""); got != "421 4.7.0 192.0.2.7/32 is banned here, closing connection\r\n" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want 421 with the guard's reason", got)
 	}
 }
 
 func TestEarlyTalkers(t *testing.T) {
 	w, addr := serveGuarded(t, func(cfg *Config) { cfg.GreetingDelay = time.Minute })
 	if got := talk(t, addr, "EHLO c\r\nMAIL FROM:<a@example.net>\r\n"); !strings.HasPrefix(got, "554 5.5.1 Data received before") || codes(got) != "554" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want 554 for talking early", got)
 	}
 	if offences, _ := w.seen(); len(offences) != 1 || offences[0] != auth.OffenceEarlyTalk {
-		t.Errorf("offences %v", offences)
+		t.Errorf("offences %v, want one for talking early", offences)
 	}
 
 	_, addr = serveGuarded(t, func(cfg *Config) { cfg.GreetingDelay = 10 * time.Millisecond })

@@ -16,7 +16,7 @@ func listFixture(t *testing.T, links bool) *fixture {
 	dns := senders(t)
 	dns["txt _dmarc.example.org"] = "v=DMARC1; p=reject"
 
-	h := newFixture(t, func(c *Config) {
+	f := newFixture(t, func(c *Config) {
 		c.Resolver = dns
 		if c.Auth == nil {
 			c.Verification = &Verification{Resolver: dns}
@@ -26,24 +26,24 @@ func listFixture(t *testing.T, links bool) *fixture {
 
 	const alice, inner = "alice@example.org", "inner@example.org"
 	forward := storage.Forward{Address: alice, Targets: []string{"alice@home.example"}, Keep: true}
-	h.must(h.store.SetForward(t.Context(), forward))
+	f.must(f.store.SetForward(t.Context(), forward))
 
 	for _, g := range []storage.Group{
 		{Address: inner, Owner: alice, Members: []string{"dan@far.example"}},
 		{Address: "team@example.org", Name: "The team", Owner: alice, Senders: storage.SendersAnyone,
 			Members: []string{alice, "bob@example.org", "cat@far.example", inner}},
 	} {
-		h.must(h.store.CreateGroup(t.Context(), g))
+		f.must(f.store.CreateGroup(t.Context(), g))
 	}
-	return h
+	return f
 }
 
 // sent returns the queued messages by recipient.
-func (h *fixture) sent(t *testing.T) map[string]string {
+func (f *fixture) sent(t *testing.T) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, e := range h.queued(t) {
-		text := h.body(t, e)
+	for _, e := range f.queued(t) {
+		text := f.body(t, e)
 		if e.Message.Subscribed {
 			text = "subscribed\n" + text
 		}
@@ -74,16 +74,16 @@ func TestListsKeepTheirMembers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := strings.TrimSuffix(test.header, rest) + rest
-			h := listFixture(t, false)
+			f := listFixture(t, false)
 			post := send(test.from, "team@example.org", strings.TrimSuffix(text, "\r\n"))
-			if got := h.fromOutside(t, post); got != "250 250 354 250" {
+			if got := f.fromOutside(t, post); got != "250 250 354 250" {
 				t.Fatalf("got %v, want 250 250 354 250", got)
 			}
 
 			const above = "Precedence: list\r\n"
-			box := inbox(t, h.store, "bob@example.org")
+			box := inbox(t, f.store, "bob@example.org")
 			if len(box) != 1 || !strings.HasSuffix(box[0], above+text) {
-				t.Errorf("bob has %q", box)
+				t.Errorf("bob has %q, want one copy with its From unchanged", box)
 			}
 
 			want := above + text
@@ -91,11 +91,11 @@ func TestListsKeepTheirMembers(t *testing.T) {
 				want = above + test.renamed + rest
 			}
 
-			sent := h.sent(t)
+			sent := f.sent(t)
 			for _, member := range []string{"cat@far.example", "dan@far.example", "alice@home.example"} {
 				got := sent[member]
 				if !strings.HasSuffix(got, want) || strings.Count(got, "\r\nList-Unsubscribe: <mailto:") != 1 {
-					t.Errorf("%s gets %q", member, got)
+					t.Errorf("%s gets %q, want the case's From and one List-Unsubscribe", member, got)
 				}
 			}
 		})
@@ -104,59 +104,59 @@ func TestListsKeepTheirMembers(t *testing.T) {
 
 // The stored structure of a rewritten message matches its content.
 func TestRenamedMessageIsScannedAnew(t *testing.T) {
-	h := listFixture(t, false)
+	f := listFixture(t, false)
 	text := "From: Ann Example <a@here.example>\r\nSubject: Hello\r\n\r\nx"
-	h.fromOutside(t, send("a@here.example", "team@example.org", text))
-	m, err := message.Scan(strings.NewReader(h.sent(t)["cat@far.example"]))
-	h.must(err)
+	f.fromOutside(t, send("a@here.example", "team@example.org", text))
+	m, err := message.Scan(strings.NewReader(f.sent(t)["cat@far.example"]))
+	f.must(err)
 
 	from, to := m.Envelope.From[0], m.Envelope.ReplyTo[0]
 	if from.Addr() != "team@example.org" || from.Name != "Ann Example via The team" ||
 		to.Addr() != "a@here.example" {
-		t.Errorf("%+v", m.Envelope)
+		t.Errorf("got %+v, want From naming the group, and the author's address for replies", m.Envelope)
 	}
 }
 
 // External members get a copy without the mailto List-Unsubscribe, because they get a link.
 // Forwarded addresses keep it.
 func TestMembersWithLinks(t *testing.T) {
-	h := listFixture(t, true)
-	h.giveKey(t, "example.org")
+	f := listFixture(t, true)
+	f.giveKey(t, "example.org")
 	text := "From: alice@example.org\r\nSubject: Hello\r\n\r\nx"
 
 	post := send("alice@example.org", "team@example.org", text)
-	if got := h.session(t, post); got != "250 250 354 250" {
+	if got := f.session(t, post); got != "250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
-	sent := h.sent(t)
+	sent := f.sent(t)
 	for member, link := range map[string]bool{
 		"cat@far.example": true, "dan@far.example": true, "alice@home.example": false,
 	} {
 		text, subscribed := strings.CutPrefix(sent[member], "subscribed\n")
 		if subscribed != link || strings.Contains(text, "List-Unsubscribe:") == link ||
 			!strings.Contains(text, "\r\nFrom: alice@example.org\r\n") {
-			t.Errorf("%s gets %q", member, text)
+			t.Errorf("%s gets %q, want From unchanged, and either the link or List-Unsubscribe", member, text)
 		}
-		if got := h.signedBy(t, text); !slices.Equal(got, []string{"example.org"}) {
-			t.Errorf("signed by %v", got)
+		if got := f.signedBy(t, text); !slices.Equal(got, []string{"example.org"}) {
+			t.Errorf("signed by %v, want example.org", got)
 		}
 	}
 }
 
 // From is also rewritten for a local user whose domain has no DKIM key.
 func TestUnsignedUserOfAList(t *testing.T) {
-	h := listFixture(t, false)
+	f := listFixture(t, false)
 	text := "From: Alice <alice@example.org>\r\nSubject: Hello\r\n\r\nx"
 
 	post := send("alice@example.org", "team@example.org", text)
-	if got := h.session(t, post); got != "250 250 354 250" {
+	if got := f.session(t, post); got != "250 250 354 250" {
 		t.Fatalf("got %v, want 250 250 354 250", got)
 	}
 
 	want := "\r\nFrom: \"Alice via The team\" <team@example.org>\r\n" +
 		"Reply-To: \"Alice\" <alice@example.org>\r\n"
-	if got := h.sent(t)["cat@far.example"]; !strings.Contains(got, want) {
+	if got := f.sent(t)["cat@far.example"]; !strings.Contains(got, want) {
 		t.Errorf("got %q, want it to contain %v", got, want)
 	}
 }

@@ -12,11 +12,11 @@ import (
 // A Post is handled like a submitted message: sender check, repair, signing, queueing and duplicate
 // detection.
 func TestPost(t *testing.T) {
-	h := newFixture(t, nil)
-	h.giveKey(t, "example.org")
-	server := New(Config{Hostname: "mail.example.org", Store: h.store, Auth: auth.NewAuthenticator(h.store, auth.Config{}), SpoolDir: t.TempDir(), Node: "n1"})
-	alice, err := h.store.AccountByAddress(t.Context(), "alice@example.org")
-	h.must(err)
+	f := newFixture(t, nil)
+	f.giveKey(t, "example.org")
+	server := New(Config{Hostname: "mail.example.org", Store: f.store, Auth: auth.NewAuthenticator(f.store, auth.Config{}), SpoolDir: t.TempDir(), Node: "n1"})
+	alice, err := f.store.AccountByAddress(t.Context(), "alice@example.org")
+	f.must(err)
 
 	const text = "From: Alice <alice@example.org>\r\nTo: bob@example.org\r\nBcc: eve@far.example\r\nSubject: hello\r\nMessage-ID: <1@example.org>\r\n\r\nhello\r\n"
 	post := func(change func(*Post)) error {
@@ -28,15 +28,15 @@ func TestPost(t *testing.T) {
 		return server.Post(t.Context(), p)
 	}
 
-	h.must(post(nil))
-	h.must(post(nil)) // its repetition
+	f.must(post(nil))
+	f.must(post(nil)) // its repetition
 
-	queued := h.queued(t)
+	queued := f.queued(t)
 	if len(queued) != 1 || queued[0].Address != "eve@far.example" {
-		t.Fatalf("queued %+v", queued)
+		t.Fatalf("queued %+v, want only eve@far.example", queued)
 	}
 
-	body := h.body(t, queued[0])
+	body := f.body(t, queued[0])
 	for _, want := range []string{"DKIM-Signature:", " with HTTP id ", "Date: ", "Subject: hello\r\n"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("no %q in\n%s", want, body)
@@ -47,10 +47,10 @@ func TestPost(t *testing.T) {
 		t.Error("the blind copy is shown")
 	}
 
-	bob, err := h.store.AccountByAddress(t.Context(), "bob@example.org")
-	h.must(err)
-	inbox, err := h.store.Mailbox(t.Context(), bob.ID, storage.Inbox)
-	h.must(err)
+	bob, err := f.store.AccountByAddress(t.Context(), "bob@example.org")
+	f.must(err)
+	inbox, err := f.store.Mailbox(t.Context(), bob.ID, storage.Inbox)
+	f.must(err)
 
 	if inbox.Messages != 1 {
 		t.Errorf("bob has %d, want 1", inbox.Messages)
@@ -71,7 +71,7 @@ func TestPost(t *testing.T) {
 		err := post(test.change)
 		var refused *PostError
 		if !errors.As(err, &refused) || refused.Temporary || !strings.Contains(err.Error(), test.says) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want a permanent refusal with the case's reason", name, err)
 		}
 	}
 
@@ -80,10 +80,10 @@ func TestPost(t *testing.T) {
 	if !errors.As(err, &unknown) || unknown.Status != "5.1.1" || unknown.Recipient != "nobody@example.org" {
 		t.Errorf("the check says %#v", err)
 	}
-	if len(h.queued(t)) != 1 {
+	if len(f.queued(t)) != 1 {
 		t.Error("what was refused is queued")
 	}
-	if incoming := New(Config{Store: h.store}); incoming.Post(t.Context(), Post{}) == nil {
+	if incoming := New(Config{Store: f.store}); incoming.Post(t.Context(), Post{}) == nil {
 		t.Error("a server for mail from outside posts")
 	}
 }

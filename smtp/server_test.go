@@ -14,7 +14,7 @@ func TestNetworkOf(t *testing.T) {
 		"192.0.2.1": "192.0.2.1/32", "2001:db8:1:2:3:4:5:6": "2001:db8:1:2::/64",
 	} {
 		if got := networkOf(netip.MustParseAddr(a)); got.String() != want {
-			t.Errorf("%s is of %s", a, got)
+			t.Errorf("networkOf(%s) = %s, want %s", a, got, want)
 		}
 	}
 
@@ -33,7 +33,7 @@ func TestIsHello(t *testing.T) {
 	}
 }
 
-// TestNoLimits switches every limit off that can be.
+// TestNoLimits disables every optional limit.
 func TestNoLimits(t *testing.T) {
 	store := newFakeStore()
 	_, addr := startServer(t, store, func(cfg *Config) { cfg.Limits = Limits{MaxCommandLine: 1} })
@@ -63,7 +63,7 @@ func TestTLSWithoutTickets(t *testing.T) {
 		io.WriteString(secure, "QUIT\r\n")
 
 		if answer, err := io.ReadAll(secure); err != nil || codes(string(answer)) != "221" {
-			t.Fatalf("%q, %v", answer, err)
+			t.Fatalf("got %q, %v, want only 221", answer, err)
 		}
 		if secure.ConnectionState().DidResume {
 			t.Error("resumed by a ticket")

@@ -97,13 +97,13 @@ func TestSmuggling(t *testing.T) {
 				t.Fatalf("%d messages, want %d: %+v", len(messages), stored, messages)
 			}
 			if stored == 1 && !strings.HasSuffix(messages[0].data, hidden) {
-				t.Errorf("message is %q", messages[0].data)
+				t.Errorf("message is %q, want the smuggled commands as its text", messages[0].data)
 			}
 		})
 	}
 }
 
-// TestRealEndAfterBareCR covers go-smtp defects b and l: \r\r\n.\r\n has the
+// TestRealEndAfterBareCR covers two defects of go-smtp: \r\r\n.\r\n has the
 // end in it, and the CR of ".\rx" is not lost.
 func TestRealEndAfterBareCR(t *testing.T) {
 	for text, code := range map[string]string{"x\r\r\n.\r\n": "250", "\r\n.\rx\r\n.\r\n": "550"} {
@@ -111,7 +111,7 @@ func TestRealEndAfterBareCR(t *testing.T) {
 		_, addr := startServer(t, store, nil)
 		answer := talk(t, addr, opening+text+"QUIT\r\n")
 		if got := codes(answer); got != "220 250 250 250 354 "+code+" 221" {
-			t.Errorf("%q: %s", text, answer)
+			t.Errorf("%q: got %s, want %s for the message", text, answer, code)
 		}
 	}
 }
@@ -137,7 +137,7 @@ func TestLinesInPieces(t *testing.T) {
 	}
 
 	if m := store.delivered(); len(m) != 1 || !strings.HasSuffix(m[0].data, "\r\n\r\n.y\r\n.\r\nb\r\n") {
-		t.Errorf("delivered %+v", m)
+		t.Errorf("delivered %+v, want one message with its dots unstuffed", m)
 	}
 }
 
@@ -189,7 +189,7 @@ func TestDisconnectInDataLeavesNothing(t *testing.T) {
 		readCodes(t, r, 5)
 		conn.(*net.TCPConn).CloseWrite()
 		if rest, _ := io.ReadAll(r); strings.Contains(string(rest), "250 2.0.0 Ok") {
-			t.Errorf("%q: %s", text, rest)
+			t.Errorf("%q: %s, want no 250 for the message", text, rest)
 		}
 	}
 
@@ -199,7 +199,7 @@ func TestDisconnectInDataLeavesNothing(t *testing.T) {
 }
 
 // TestSlowClient takes longer for a message than CommandTimeout, but not
-// between two pieces of it (go-smtp defect a).
+// between two pieces of it.
 func TestSlowClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := pipenet.Listen()
@@ -235,7 +235,7 @@ func TestDataTime(t *testing.T) {
 		})
 
 		if got := readCodes(t, r, 1); got != "421" || time.Since(start) != time.Minute {
-			t.Errorf("%s after %v", got, time.Since(start))
+			t.Errorf("%s after %v, want 421 after a minute", got, time.Since(start))
 		}
 		if rest, err := io.ReadAll(r); len(rest) > 0 || err != nil {
 			t.Errorf("the text was taken for commands: %q, %v, want none", rest, err)
@@ -408,7 +408,7 @@ func TestShutdownCutsOff(t *testing.T) {
 		t.Errorf("Shutdown: %v, want %v", err, context.DeadlineExceeded)
 	}
 	if rest, _ := io.ReadAll(r); strings.Contains(string(rest), "250") {
-		t.Errorf("got %q", rest)
+		t.Errorf("got %q, want no 250", rest)
 	}
 	if err := srv.Serve(nopListener{}); err != nil {
 		t.Errorf("Serve after Shutdown: %v", err)
@@ -508,7 +508,7 @@ func TestNetSMTP(t *testing.T) {
 
 	m := store.delivered()
 	if len(m) != 1 || !strings.HasSuffix(m[0].data, "Subject: x\r\n\r\n.dot\r\n") || !m[0].received.Equal(testClock()) {
-		t.Errorf("delivered %+v", m)
+		t.Errorf("delivered %+v, want one unstuffed message with the clock's time", m)
 	}
 }
 
@@ -530,7 +530,7 @@ func TestGoSMTPClient(t *testing.T) {
 	}
 
 	if m := store.delivered(); len(m) != 3 || len(m[0].data) < 600000 {
-		t.Errorf("delivered %d", len(m))
+		t.Errorf("delivered %d, want 3, the first of at least 600 kB", len(m))
 	}
 }
 

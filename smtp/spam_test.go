@@ -48,7 +48,7 @@ func TestVerdicts(t *testing.T) {
 
 			answer := talk(t, addr, toBoth+body+".\r\nQUIT\r\n")
 			if got := codes(answer); got != "220 250 250 250 250 354 "+c.code+" 221" {
-				t.Fatalf("%s\n%s", got, answer)
+				t.Fatalf("got %s, want %s for the message:\n%s", got, c.code, answer)
 			}
 
 			messages := store.delivered()
@@ -61,10 +61,10 @@ func TestVerdicts(t *testing.T) {
 
 			m := messages[0]
 			if got := m.verdicts[0].Action + " " + m.verdicts[1].Action; got != c.kept || m.verdicts[1].Junk != (c.bob != spam.Accept) {
-				t.Errorf("%s: %+v", got, m.verdicts)
+				t.Errorf("stored actions %s, want %s: %+v", got, c.kept, m.verdicts)
 			}
 			if !strings.HasSuffix(m.data, "\r\nSubject: x\r\n\r\nbody\r\n") || strings.Count(m.data, spam.FieldStatus) != 1 || !strings.Contains(m.data, "\r\nX-Spam-Status: No, score=0.0") {
-				t.Error(m.data)
+				t.Errorf("got %v, want the message with one status field, which says No", m.data)
 			}
 		})
 	}
@@ -96,7 +96,7 @@ func TestJudgeSeesWhatIsStored(t *testing.T) {
 			}
 			if m := message; m.MailFrom != "a@example.net" || m.Helo != "c.example" || m.IP.String() != "127.0.0.1" || m.Structure.Size != int64(len(seen)) ||
 				m.Structure.HeaderSize != int64(len(m.Header)) || name != "no header" && m.Sender() != "ann@example.net" {
-				t.Errorf("%+v", m)
+				t.Errorf("got %+v, want the client, envelope and structure of the stored message", m)
 			}
 		})
 	}

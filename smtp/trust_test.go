@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestWhoVouches(t *testing.T) {
+func TestProvenDomainAndSealer(t *testing.T) {
 	dns := fakeDNS{"txt _dmarc.lax.example": "v=DMARC1; p=none"}
 	for _, domain := range []string{"own.example", "a.own.example", "relay.example"} {
 		dns["txt s._domainkey."+domain] = senders(t)["txt s._domainkey.strict.example"]
@@ -34,7 +34,7 @@ func TestWhoVouches(t *testing.T) {
 		found := e.Examine(t.Context(), dns, Origin{}, testClock())
 		v.decide(t.Context(), found, nil)
 		if got := found.Proven(); got.Domain != c.domain || got.Sealer != c.sealer {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: got %+v, want the domain %q and the sealer %q", name, got, c.domain, c.sealer)
 		}
 	}
 }

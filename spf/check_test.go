@@ -96,7 +96,7 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// Of the names of an address ten are looked at.
+// Only the first ten PTR names of an address count.
 func TestTenNames(t *testing.T) {
 	z := zone{"p.example": {txt: []string{"v=spf1 ptr:right.example -all"}}, "right.example": {a: []string{"192.0.2.1"}}}
 	for want, before := range map[Result]int{Pass: 9, Fail: 10} {
@@ -128,7 +128,7 @@ func TestInternationalised(t *testing.T) {
 	}
 }
 
-// The text for the sender cannot harm who reads the reply.
+// An explanation is short and printable, since it goes into an SMTP reply.
 func TestExplanationIsHarmless(t *testing.T) {
 	z := zone{"p.example": {txt: []string{"v=spf1 -all exp=why.example"}}, "why.example": {}}
 	for text, want := range map[string]string{
@@ -143,7 +143,7 @@ func TestExplanationIsHarmless(t *testing.T) {
 	} {
 		z["why.example"].txt = []string{text}
 		if v := check(t, z, "192.0.2.1", "x.example", "\"\r\n\"@p.example"); v.Explanation != want || v.Result != Fail {
-			t.Errorf("%.40q: %+v", text, v)
+			t.Errorf("%.40q: got %+v, want fail with the explanation %q", text, v, want)
 		}
 	}
 }
@@ -167,10 +167,10 @@ func (f failing) LookupNetIP(context.Context, string, string) ([]netip.Addr, err
 	return nil, f.err
 }
 
-// theirs gives a zone the interface that blitiri.com.ar/go/spf wants.
-type theirs struct{ zone }
+// libraryResolver gives a zone the interface that blitiri.com.ar/go/spf wants.
+type libraryResolver struct{ zone }
 
-func (z theirs) LookupIPAddr(ctx context.Context, host string) (out []net.IPAddr, err error) {
+func (z libraryResolver) LookupIPAddr(ctx context.Context, host string) (out []net.IPAddr, err error) {
 	for _, network := range []string{"ip4", "ip6"} {
 		addresses, lookupErr := z.LookupNetIP(ctx, network, host)
 		for _, a := range addresses {
@@ -189,7 +189,7 @@ func (z theirs) LookupIPAddr(ctx context.Context, host string) (out []net.IPAddr
 
 var (
 	zoneNames = []string{"a.example", "b.example", "c.example", "d.example", "none.example"}
-	// exchangers always answer: theirs asks for all of them before it looks at the first.
+	// Mail exchangers always resolve, because the library looks all of them up before it tests the first.
 	exchangers = []string{"a.example", "b.example", "none.example"}
 	addresses  = []string{"192.0.2.1", "192.0.2.9", "192.0.2.200", "2001:db8::1", "2001:db8::ff00"}
 )
@@ -262,7 +262,7 @@ func TestAgainstBlitiri(t *testing.T) {
 		ip := rapid.SampledFrom(addresses).Draw(rt, "ip")
 		from := rapid.SampledFrom([]string{"a", "b", "a.b-c"}).Draw(rt, "local") + "@" + rapid.SampledFrom(zoneNames[:4]).Draw(rt, "domain")
 		ours := check(t, z, ip, "b.example", from)
-		result, err := blitiri.CheckHostWithSender(net.ParseIP(ip), "b.example", from, blitiri.WithResolver(theirs{z}), blitiri.WithContext(t.Context()))
+		result, err := blitiri.CheckHostWithSender(net.ParseIP(ip), "b.example", from, blitiri.WithResolver(libraryResolver{z}), blitiri.WithContext(t.Context()))
 		compared++
 
 		if string(ours.Result) == string(result) || differsKnowingly(ours) {
@@ -280,8 +280,8 @@ func TestAgainstBlitiri(t *testing.T) {
 	}
 }
 
-// differsKnowingly reports whether the two may differ: they count what gets no
-// answer otherwise.
+// differsKnowingly reports whether the two may differ: the library counts void lookups
+// by other rules.
 func differsKnowingly(v Verdict) bool {
 	return v.Result == PermError && strings.Contains(v.Reason, "more than")
 }
@@ -299,10 +299,10 @@ func FuzzParseRecord(f *testing.F) {
 		z := zone{"p.example": {txt: []string{text}, a: []string{"192.0.2.1"}}}
 		v := Check(t.Context(), z, Query{IP: netip.MustParseAddr("192.0.2.1"), Helo: "x.example", MailFrom: "a@p.example"})
 		if v.Lookups > MaxLookups+1 || v.Reason == "" {
-			t.Errorf("%+v", v)
+			t.Errorf("got %+v, want a reason, within the limit on lookups", v)
 		}
 		if _, err := parseRecord(text); (err != nil) != (v.Result == PermError && strings.Contains(v.Reason, "policy of")) && !slices.Contains([]Result{PermError}, v.Result) {
-			t.Errorf("%v, %+v", err, v)
+			t.Errorf("got %v, %+v, want a permanent error for an invalid record", err, v)
 		}
 	})
 }
