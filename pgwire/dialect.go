@@ -33,7 +33,7 @@ func (n *session) adoptDialect(ctx context.Context) error {
 	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.databaseIsPostgreSQL() {
 		return err
 	}
-	if n.database == storage.MailDatabase {
+	if n.database == storage.MailDatabase || n.confined {
 		return n.adoptSettings()
 	}
 	if err := n.provideNotifications(ctx); err != nil { // reading must work without a quorum

@@ -43,6 +43,9 @@ func (s *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, 
 	s.mu.Unlock()
 	n.local = &local{n: n}
 	n.attach(raw)
+	if user.Confined {
+		n.confine()
+	}
 	return n.local
 }
 
@@ -69,7 +72,7 @@ func (l *local) first(ctx context.Context, sql string) (s *statement, text diale
 	if text.SQL != s.Source {
 		s = l.n.newStatement(text.SQL)
 	}
-	return s, text, rest, err
+	return s, text, rest, cmp.Or(err, l.n.checkConfined(s))
 }
 
 // Describe implements [storage.SQLSession].

@@ -32,6 +32,7 @@ type session struct {
 	user      string // as the client wrote it; in a postgresql database, the account's address
 	identity  auth.Identity
 	watch     *auth.Connection // nil for the operator
+	confined  bool             // see [session.confine]
 	database  string
 	alias     string // the name by which the client has asked for it, if that differs
 	owns      bool   // the user is known to own the database

@@ -152,7 +152,11 @@ func (e *executor) databases() (rows []catalog.Row, err error) {
 	granted := func(g storage.DatabaseGrant) bool { return e.n.sees(g.Address) }
 	mail := storage.Database{Name: cmp.Or(e.n.alias, storage.MailDatabase), Owner: catalog.Owner}
 	for _, d := range append(all, mail) {
-		if e.n.sees(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner {
+		visible := e.n.sees(d.Owner) || slices.ContainsFunc(d.Grants, granted) || d.Owner == catalog.Owner
+		if e.n.confined {
+			visible = d.Name == e.n.database
+		}
+		if visible {
 			rows = append(rows, catalog.Row{"oid": catalog.OID("database", d.Name),
 				"datname": d.Name,
 				"datdba":  roleOID(d.Owner), "size": d.Bytes, "encoding": 6, "datlocprovider": "c",

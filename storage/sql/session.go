@@ -173,6 +173,10 @@ type SQLUser struct {
 	// Mail lets statements in a user's database read the mail views. Set it only if the user has
 	// written those statements.
 	Mail bool
+	// Confined lets the session only read, and only the database with the ID ConfinedTo. Mail then adds
+	// the account's own messages and no more, even for an administrator.
+	Confined   bool
+	ConfinedTo int64
 }
 
 // OpenSQL opens a session on the named database. It fails with KindNotFound if the database does
@@ -197,6 +201,9 @@ func (s *Store) openSQL(
 	if err != nil {
 		return nil, err
 	}
+	if name == MailDatabase && user.Confined && !user.Mail {
+		return nil, errConfined
+	}
 	if name == MailDatabase {
 		return s.openViews(ctx, user, before, consistency == ConsistencyLinearizable)
 	}
@@ -217,7 +224,15 @@ func (s *Store) openSQL(
 			"'trivet database list' shows the existing ones; its owner can grant access")
 	}
 
-	session := s.host(found.id).NewSession(s.accessCheck(user, found, asOf))
+	access := s.accessCheck(user, found, asOf)
+	if user.Confined {
+		if found.id != user.ConfinedTo {
+			return nil, errConfined
+		}
+		access = readOnly(access)
+	}
+
+	session := s.host(found.id).NewSession(access)
 	session.Viewer = user.viewer()
 	session.Account = user.AccountID
 	session.Before = before

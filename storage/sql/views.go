@@ -29,6 +29,8 @@ type viewer struct {
 	store *Store
 	all   bool  // an administrator: the rows of all accounts
 	id    int64 // of the account; 0: the operator
+	// confined is [mailview.Viewer.Confined]. It excludes all.
+	confined bool
 	// address is the account's address; others are the aliases that lead only to it.
 	address string
 	others  []string
@@ -40,7 +42,7 @@ type viewer struct {
 }
 
 func newViewer(s *Store, user SQLUser) *viewer {
-	return &viewer{store: s, all: user.Operator || user.Admin, id: user.AccountID,
+	return &viewer{store: s, all: (user.Operator || user.Admin) && !user.Confined, id: user.AccountID, confined: user.Confined,
 		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
 }
 
@@ -303,6 +305,10 @@ func (t *viewTable) table(v *viewer) database.Table {
 			Searchable: t == &viewMessage && searchedColumns[c.name] != 0})
 	}
 	out.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
+		if err := v.checkView(t.name); err != nil {
+			return nil, err
+		}
+
 		next, err := v.scan(ctx, t, viewQuery{q, t.name, t.columns})
 		return &viewRows{ctx: ctx, next: next, at: -1}, SQLErrorOf(err)
 	}
@@ -449,6 +455,9 @@ func (v *viewer) owner() int64 {
 func (v *viewer) readable() (from string, args []any) {
 	if v.all {
 		return "mailbox m", nil
+	}
+	if v.confined {
+		return "(SELECT id FROM mailbox WHERE account_id = ?3) r CROSS JOIN mailbox m ON m.id = r.id", []any{v.id}
 	}
 	return `(SELECT id FROM mailbox WHERE account_id = ?3 UNION SELECT mailbox_id FROM acl
 		WHERE identifier IN (?4, 'anyone')

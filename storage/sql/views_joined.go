@@ -20,6 +20,9 @@ func (u SQLUser) viewer() *mailview.Viewer {
 	if !u.Mail {
 		return nil
 	}
+	if u.Confined {
+		return &mailview.Viewer{Account: u.AccountID, Confined: true}
+	}
 	return &mailview.Viewer{Account: u.AccountID, Admin: u.Admin, Operator: u.Operator}
 }
 
@@ -64,7 +67,11 @@ func (j *joined) admit(ctx context.Context) error {
 	case who == nil:
 		return database.Translated(mailview.ErrNoViewer)
 	}
-	if j.id, j.all = who.Account, who.Admin || who.Operator; !who.Operator {
+
+	j.id = who.Account
+	j.all = who.Admin || who.Operator
+	j.confined = who.Confined
+	if !who.Operator {
 		if err := j.recheck(ctx); err != nil {
 			return err
 		}
@@ -90,7 +97,7 @@ func threadTable() *viewTable {
 
 // threads queries the view thread in the database mail.
 func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
-	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.all, Operator: v.id == 0}, nil, false)
+	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.all, Operator: v.id == 0, Confined: v.confined}, nil, false)
 	if err != nil {
 		return nil, err
 	}

@@ -45,7 +45,12 @@ type Viewer struct {
 	Account  int64 `cbor:"1,keyasint,omitempty"`
 	Admin    bool  `cbor:"2,keyasint,omitempty"`
 	Operator bool  `cbor:"3,keyasint,omitempty"`
+	// Confined limits the viewer to the account's own mailboxes, and to the views in [OfMessages].
+	Confined bool `cbor:"4,keyasint,omitempty"`
 }
+
+// OfMessages lists the views that show only stored messages: no logs, calendars or contacts.
+var OfMessages = []string{"mailbox", "message", "recipient", "header", "attachment", "body", "search", "thread"}
 
 type withoutKey struct{}
 
