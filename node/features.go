@@ -10,6 +10,7 @@ import (
 
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	assistantpart "trivet/internal/feature/assistant/part"
 	"trivet/internal/feature/correction"
 	correctionpart "trivet/internal/feature/correction/part"
 	encryptionpart "trivet/internal/feature/encryption/part"
@@ -42,6 +43,7 @@ func (n *Node) declare() []feature.Part {
 		n.provision.Feature().WithPages(n.mountProvisioning),
 		n.privacy.Feature(),
 		n.sso.Feature().WithPages(n.mountSignOn),
+		assistantpart.Feature(n.Replica, n.sso, n.mail, n.connections),
 		n.directory.Feature().WithPages(n.mountSetup),
 		n.accountsFeature(),
 		n.notifier.Feature(),

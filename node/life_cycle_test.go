@@ -17,6 +17,7 @@ import (
 	"trivet/internal/auth/oauth"
 	"trivet/internal/feature"
 	accountpart "trivet/internal/feature/account/part"
+	assistantstate "trivet/internal/feature/assistant/state"
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	sqlmailstate "trivet/internal/feature/sqlmail/state"
@@ -46,6 +47,7 @@ var fates = map[string]struct{ lock, restore string }{
 	"administrator":    {"listed", "listed"},
 	"app-password":     {"revoked", "listed"},
 	"application-mail": {"listed", "listed"},
+	"assistant":        {"revoked", "listed"},
 	"auditor":          {"listed", "listed"},
 	"automatic-reply":  {"listed", "listed"},
 	"calendar-link":    {"revoked", "listed"},
@@ -127,6 +129,7 @@ func newLife(t *testing.T) *life {
 	l.addMailSettings(bob)
 	l.addDatabase()
 	l.addSite()
+	l.addAssistant()
 	l.do("calendar.add", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
 	l.do("calendar.publish", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
 	l.do("calendar.share", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work","share":%s`, eventKind, bobReads))
@@ -205,6 +208,14 @@ func (l *life) addDatabase() {
 	l.do("database.outbox", `"name":"shop","send_from":["ann@"]`)
 	l.do("database.inbox", `"name":"shop","address":"ann@"`)
 	l.do("schedule.set", `"address":"ann@","database":"shop","name":"sum","sql":"SELECT 1","cron":"0 7 29 2 *","to":["bob@"]`)
+}
+
+func (l *life) addAssistant() {
+	ctx, s := l.Context(), l.node.Store.Assistants
+	l.must(s.Allow(ctx))
+
+	id, _, err := s.AddToken(ctx, l.ann.ID, "helper", "mcp mcp:mail")
+	l.must(err, s.Record(ctx, assistantstate.Call{Account: l.ann.ID, Assistant: id, Tool: "query"}))
 }
 
 func (l *life) addSite() {

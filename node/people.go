@@ -5,6 +5,7 @@ import (
 
 	"trivet/internal/feature"
 	accountpart "trivet/internal/feature/account/part"
+	assistantpart "trivet/internal/feature/assistant/part"
 	"trivet/node/control"
 	"trivet/web/sso"
 )
@@ -16,7 +17,7 @@ func (n *Node) mountProvisioning() error {
 
 func (n *Node) mountSignOn() error {
 	return sso.Mount(n.shell, sso.Config{Providers: n.sso, Issuer: n.sso.Issuer, Store: n.Store,
-		Now: n.Now, Barrier: n.ReadBarrier, Host: oauthHost{n}})
+		Now: n.Now, Barrier: n.ReadBarrier, Host: oauthHost{n}, Assistants: assistantpart.NewConsent(n.shell, n.Store)})
 }
 
 func (n *Node) accountsFeature() feature.Part {

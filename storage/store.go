@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	assistantstate "trivet/internal/feature/assistant/state"
 	correctionstate "trivet/internal/feature/correction/state"
 	fetchstate "trivet/internal/feature/fetch/state"
 	gatestate "trivet/internal/feature/gate/state"
@@ -132,6 +133,8 @@ type Store struct {
 	Corrections *correctionstate.Store
 	// Levels holds the feature levels of stored programs. It is for Trivet's own packages too.
 	Levels *level.Store
+	// Assistants holds the calls of assistants. It is for Trivet's own packages too.
+	Assistants *assistantstate.Store
 	// MayExpire reports whether data may be deleted because of its age.
 	MayExpire func() bool
 }
@@ -195,6 +198,7 @@ func assemble(e *engine.Engine, cfg Config) *Store {
 	s.SQLMail = sqlmailstate.New(e, s.queueStore)
 	s.Corrections = correctionstate.New(e)
 	s.Levels = level.New(e)
+	s.Assistants = assistantstate.New(e)
 	s.Revocations = directory.NewRevocations(e, sql.CatalogueChanged, site.Changed) // stays last
 	return s
 }

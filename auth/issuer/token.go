@@ -112,8 +112,14 @@ func (i *Issuer) sign(ctx context.Context, kind Kind, claims any) (string, error
 	if err != nil {
 		return "", err
 	}
+
+	audience := url
+	if g, ok := claims.(Grant); ok && g.Has(oauth.MCP) {
+		audience += oauth.MCPPath
+	}
+
 	now := i.now()
-	return jwt.Signed(signer).Claims(jwt.Claims{Issuer: url, Audience: jwt.Audience{url},
+	return jwt.Signed(signer).Claims(jwt.Claims{Issuer: url, Audience: jwt.Audience{audience},
 		IssuedAt: jwt.NewNumericDate(now), Expiry: jwt.NewNumericDate(now.Add(lives[kind]))}).
 		Claims(claims).Serialize()
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/assistant"
 	"trivet/internal/feature/sqlmail"
 	"trivet/internal/feature/webhook"
 	"trivet/internal/mail/sieve/scripts"
@@ -61,6 +62,8 @@ var creatables = map[string]creatable{
 	"account app-password": {storage.AppPassword{}, "admin/templates/account.html", "", nil,
 		map[string]string{"* set": isIssued, "* file": hasSecret, "password-stdin show": isSecret}},
 	"api token": {storage.APIToken{}, "admin/templates/provisioning.html", "", map[string]string{"days": "expires"},
+		map[string]string{"* set": isIssued, "* file": hasSecret}},
+	"assistant": {assistant.Assistant{}, "../internal/feature/assistant/part/templates/*", "", map[string]string{"database": "databases"},
 		map[string]string{"* set": isIssued, "* file": hasSecret}},
 	"ban": {storage.Ban{}, "admin/templates/bans.html", "", map[string]string{"for": "expires hours"},
 		map[string]string{"* set": addsAgain, "* file": "bans come and go by themselves", "force show": isOption}},

@@ -24,6 +24,7 @@ import (
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
 	"trivet/internal/base/printable"
+	assistantcmd "trivet/internal/feature/assistant/cmd"
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
@@ -122,6 +123,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			databaseCommands{c}.sqlCommand(),
 			databaseCommands{c}.databaseCommand(),
 			automationcmd.Schedule(c),
+			assistantcmd.Command(c),
 			automationcmd.Webhook(c),
 		}},
 		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},

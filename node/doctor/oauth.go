@@ -8,16 +8,19 @@ import (
 
 	"trivet/auth"
 	"trivet/auth/issuer"
+	"trivet/internal/auth/oauth"
 	"trivet/node/cluster"
 	"trivet/node/health"
 	"trivet/storage"
 	"trivet/web"
 )
 
-// oauth checks that mail programs can reach the issuer, which they do every hour.
+// oauth checks that mail programs and assistants can reach the issuer, which they do every hour.
 func (d *checkup) oauth(ctx context.Context) []health.Finding {
 	clients, err := d.node.Store.Identities.Clients(ctx)
-	if err == nil && !slices.ContainsFunc(clients, func(c storage.OAuthClient) bool { return c.Public && c.Mail }) {
+	mail := slices.ContainsFunc(clients, func(c storage.OAuthClient) bool { return c.Public && c.Mail })
+	assistants := slices.ContainsFunc(clients, func(c storage.OAuthClient) bool { return c.Name == oauth.AssistantClient })
+	if err == nil && !mail && !assistants {
 		return nil
 	}
 	var finding health.Finding
@@ -27,7 +30,14 @@ func (d *checkup) oauth(ctx context.Context) []health.Finding {
 	if err != nil {
 		finding = health.Finding{Status: health.Warn, Found: web.Verbatim(err.Error())}
 	}
+
 	finding.Check = health.Say("oauth")
+	if assistants && !mail { // the usual advice would also admit mail programs
+		finding.Check = health.Say("assistants")
+		if finding.Status != health.OK {
+			finding.Advice = health.Say("assistants-advice")
+		}
+	}
 	return []health.Finding{finding}
 }
 

@@ -97,7 +97,7 @@ func (s *Service) listClients(ctx context.Context, _ control.Nothing) (c Clients
 		c.Issuer, err = s.Issuer.URL(ctx)
 	}
 	c.OAuth = slices.ContainsFunc(c.Clients, isOpen)
-	c.Clients = slices.DeleteFunc(slices.Clone(c.Clients), isOpen)
+	c.Clients = slices.DeleteFunc(slices.Clone(c.Clients), isBuiltIn)
 	return c, err
 }
 

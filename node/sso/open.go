@@ -28,19 +28,31 @@ func (s *Service) enableOAuth(ctx context.Context, in OAuth) (out Registered, er
 	if !s.Store.Identities.KeepsDevices() {
 		return out, control.Invalid(op, "this needs feature level %d; upgrade all nodes", newLevel)
 	}
-	now, err := s.listClients(ctx, control.Nothing{})
+
+	out.ID = oauth.OpenClient
+	out.Issuer, err = s.ChooseIssuer(ctx, op, in.Issuer)
 	if err != nil {
 		return out, err
 	}
-	if len(now.Clients) == 0 && in.Issuer != "" {
-		now.Issuer = "" // devices keep working as long as the former name does
-	}
-	if out.Issuer, err = s.settleIssuer(ctx, op, now.Issuer, in.Issuer); err != nil {
-		return out, err
-	}
-	out.ID = oauth.OpenClient
 	return out, s.Store.Identities.SetOpenClient(ctx, true)
 }
+
+// ChooseIssuer sets and returns the issuer for programs that register themselves. An empty url stands
+// for the present issuer, or else the public name. It is for Trivet's own packages, and may change.
+func (s *Service) ChooseIssuer(ctx context.Context, op, url string) (string, error) {
+	now, err := s.listClients(ctx, control.Nothing{})
+	if err != nil {
+		return "", err
+	}
+
+	if len(now.Clients) == 0 && url != "" {
+		now.Issuer = "" // devices keep working as long as the former name does
+	}
+	return s.settleIssuer(ctx, op, now.Issuer, url)
+}
+
+// isBuiltIn reports whether a client stands for programs that register themselves.
+func isBuiltIn(c storage.OAuthClient) bool { return isOpen(c) || c.Name == oauth.AssistantClient }
 
 func isOpen(c storage.OAuthClient) bool { return c.Name == oauth.OpenClient }
 

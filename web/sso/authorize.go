@@ -108,6 +108,10 @@ func (p *pages) grant(
 }
 
 func (p *pages) refuse(w http.ResponseWriter, r *http.Request, q request, e *oauthError) error {
+	// A redirect that needs no click would lend this server's name to phishing (RFC 9700 section 4.11.2).
+	if q.leadsToStranger() && r.Method != http.MethodPost {
+		return web.Refusal(storage.KindInvalid, "assistant.bad-request", e.Code+": "+e.Description)
+	}
 	return p.respond(w, r, q, url.Values{"error": {e.Code}, "error_description": {e.Description}})
 }
 

@@ -22,6 +22,9 @@ func remoteIP(r *http.Request) string {
 }
 
 func grantOf(d identity.Device) issuer.Grant {
+	if oauth.Has(d.Scope, oauth.MCP) {
+		d.Scope = oauth.MCP
+	}
 	return issuer.Grant{Account: d.Account, Device: d.ID, AuthTime: d.AuthTime, Client: d.Client,
 		Registration: d.Registration, Scope: d.Scope}
 }
@@ -31,7 +34,7 @@ func (p *pages) addDevice(
 	r *http.Request, by client, c code, hash [sha256.Size]byte,
 ) (tokens issuer.Tokens, err error) {
 	d := identity.Device{Account: c.Account, Name: c.DeviceName, Program: by.program, Client: by.id,
-		Scope: c.Scope, Remote: remoteIP(r), Registration: by.ID, AuthTime: c.AuthTime}
+		Scope: c.Scope, Remote: remoteIP(r), Registration: c.Registration, AuthTime: c.AuthTime}
 	if err := p.makeRoom(r, d.Account); err != nil {
 		return tokens, err
 	}
@@ -79,8 +82,15 @@ func (p *pages) refreshDevice(r *http.Request, by client) (tokens issuer.Tokens,
 	if err := p.checkAge(r, d); err != nil {
 		return tokens, err
 	}
+	if wrongTarget(d.Scope, r.PostForm["resource"]) {
+		return tokens, errTarget
+	}
+
 	grant := grantOf(d)
-	if grant.Scope = oauth.Within(cmp.Or(r.PostFormValue("scope"), d.Scope), d.Scope); grant.Scope == "" {
+	if grant.Scope != oauth.MCP {
+		grant.Scope = oauth.Within(cmp.Or(r.PostFormValue("scope"), d.Scope), d.Scope)
+	}
+	if grant.Scope == "" {
 		return tokens, refusal("invalid_scope", "the user has granted only "+d.Scope)
 	}
 	if tokens, err = p.Issuer.Issue(ctx, grant, ""); err != nil {

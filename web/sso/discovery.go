@@ -1,6 +1,7 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -34,10 +35,15 @@ func (p *pages) discovery(r *http.Request) (any, error) {
 		"revocation_endpoint_auth_methods_supported":     methods,
 		"authorization_response_iss_parameter_supported": true,
 	}
-	if p.openIssuer(r.Context()) != "" {
+
+	assistants, unreadable := p.allowsAssistants(r.Context())
+	if assistants {
+		metadata["scopes_supported"] = append(strings.Fields(oauth.Supported), oauth.MCP)
+	}
+	if assistants || p.openIssuer(r.Context()) != "" {
 		metadata["registration_endpoint"] = self + "/oauth/register"
 	}
-	return metadata, err
+	return metadata, cmp.Or(err, unreadable)
 }
 
 // resource returns the metadata of the resource whose path follows the well-known one (RFC 9728).
@@ -49,6 +55,8 @@ func (p *pages) resource(r *http.Request) (any, error) {
 		scopes = oauth.Within(scopes, oauth.Calendars+" "+oauth.Contacts)
 	} else if strings.Contains(path, "/jmap") {
 		scopes = oauth.Within(scopes, oauth.Mail+" "+oauth.Contacts)
+	} else if oauth.IsMCP(path) {
+		scopes = oauth.MCP
 	}
 	return map[string]any{
 		"resource":                 oauth.Origin(r) + path,

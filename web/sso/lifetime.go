@@ -29,9 +29,10 @@ func (p *pages) checkAge(r *http.Request, d identity.Device) error {
 }
 
 // abandoned reports whether a device's first access token has expired without a refresh. A program
-// that ignores refresh tokens leaves one such device at each login.
+// that ignores refresh tokens leaves one such device at each login. A device without a client is an
+// assistant's token, which never expires.
 func (p *pages) abandoned(d identity.Device) bool {
-	return d.Used.Equal(d.Created) && p.Now().Sub(d.Created) > time.Hour
+	return d.Client != "" && d.Used.Equal(d.Created) && p.Now().Sub(d.Created) > time.Hour
 }
 
 // makeRoom revokes the oldest abandoned device of an account that has reached its limit.

@@ -21,17 +21,28 @@ type registered struct {
 // register gives a program a client ID. It stores nothing.
 func (p *pages) register(r *http.Request) (any, error) {
 	const invalid = "invalid_client_metadata"
-	if p.openIssuer(r.Context()) == "" {
-		return nil, refusal("access_denied", "ask the administrator to run 'trivet sso oauth on'")
+	open := p.openIssuer(r.Context()) != ""
+	assistants, err := p.allowsAssistants(r.Context())
+	if err != nil {
+		return nil, err
 	}
+
 	var self oauth.Registration
-	if json.NewDecoder(r.Body).Decode(&self) != nil {
+	malformed := json.NewDecoder(r.Body).Decode(&self) != nil
+	assistant := assistants && registersAssistant(self, open)
+	switch {
+	case !open && !assistant:
+		return nil, refusal("access_denied", "ask the administrator to run 'trivet sso oauth on', or 'trivet assistant on' for an assistant")
+	case malformed:
 		return nil, refusal(invalid, "send the metadata of RFC 7591 as JSON of at most 16 KiB")
-	}
-	if self.Scope != "" && len(oauth.Data(self.Scope)) == 0 {
+	case assistant:
+		self.Scope = oauth.MCP
+	case self.Scope != "" && len(oauth.Data(self.Scope)) == 0:
 		return nil, refusal(invalid, "the scope needs one or more of "+oauth.AllData)
+	default:
+		self.Scope = oauth.Within(self.Scope, oauth.Supported)
 	}
-	self.Scope = oauth.Within(self.Scope, oauth.Supported)
+
 	id, err := self.ClientID()
 	if errors.Is(err, oauth.ErrRedirect) {
 		return nil, refusal("invalid_redirect_uri", err.Error())

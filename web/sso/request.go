@@ -31,14 +31,25 @@ type client struct {
 	id      string
 	program string // its name for users; may be empty
 	scope   string // the scopes that it has registered for; empty: any
+	// asAssistant replaces ID in the grants for [oauth.MCP]. It is 0 if the client can get none.
+	asAssistant int64
 }
 
 // client returns the client with an ID. An unknown one has no redirect URI and no valid secret.
 func (p *pages) client(ctx context.Context, id string) (c client, err error) {
 	c.id = id
-	if c.OAuthClient, err = p.Store.Identities.Client(ctx, oauth.ClientName(id)); !c.open() {
+	self, registered := oauth.ParseClientID(id)
+	if self.Scope != oauth.MCP {
+		c.OAuthClient, err = p.Store.Identities.Client(ctx, oauth.ClientName(id))
+	}
+	if err == nil && (registered || id == oauth.AssistantClient) {
+		err = p.admitAsAssistant(ctx, &c)
+	}
+
+	switch {
+	case !c.open() && c.asAssistant == 0:
 		c.program = c.Name
-	} else if self, ok := oauth.ParseClientID(id); ok {
+	case registered:
 		c.program, c.Redirects, c.scope = self.Name, self.Redirects, self.Scope
 	}
 	return c, err
@@ -73,6 +84,14 @@ func (p *pages) readRequest(r *http.Request) (q request, err error) {
 	if !q.client.redirectsTo(redirect) {
 		return q, web.Refusal(storage.KindInvalid, "sso.unknown-client")
 	}
+
+	if q.client.asAssistant != 0 && q.asksForMCP() {
+		q.client.ID = q.client.asAssistant
+		q.scope = oauth.MCP
+		q.device = true
+		return q, nil
+	}
+
 	q.scope = oauth.Within(cmp.Or(q.Get("scope"), q.client.scope), cmp.Or(q.client.scope, oauth.Supported))
 	// An administrator's client can do without consent, at exactly the URI that was registered.
 	silent := q.prompts("none") && !q.client.open() && slices.Contains(q.client.Redirects, redirect)
@@ -100,6 +119,10 @@ func (p *pages) objection(ctx context.Context, q request) *oauthError {
 		return refusal("unsupported_response_type", "use response_type=code")
 	case q.Has("request") || q.Has("request_uri"):
 		return refusal("request_not_supported", "send the parameters in the query")
+	case q.client.Name == oauth.AssistantClient && q.scope != oauth.MCP:
+		return refusal("invalid_scope", "this client can get only the scope "+oauth.MCP)
+	case wrongTarget(q.scope, q.Values["resource"]):
+		return errTarget
 	case q.client.open() && !q.device:
 		return refusal("invalid_scope", "register and ask for one or more of "+oauth.AllData)
 	case mail && !q.client.Mail:

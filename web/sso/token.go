@@ -79,6 +79,9 @@ func (p *pages) redeem(r *http.Request, by client) (none issuer.Tokens, err erro
 		return none, err
 	}
 	valid := c.matches(r, by)
+	if valid && wrongTarget(c.Scope, r.PostForm["resource"]) {
+		return none, errTarget
+	}
 	if valid && c.DeviceName != "" {
 		return p.addDevice(r, by, c, hash)
 	}
@@ -94,7 +97,7 @@ func (c code) matches(r *http.Request, by client) bool {
 	if verifier := r.PostFormValue("code_verifier"); verifier != "" {
 		challenge = oauth2.S256ChallengeFromVerifier(verifier)
 	}
-	return c.Client == by.id && c.Registration == by.ID && c.Challenge == challenge &&
+	return c.Client == by.id && (c.Registration == by.ID || c.Registration == by.asAssistant) && c.Challenge == challenge &&
 		c.Redirect == r.PostFormValue("redirect_uri")
 }
 

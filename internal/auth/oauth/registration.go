@@ -14,7 +14,7 @@ import (
 )
 
 // OpenClient names the public client that stands for all programs which no administrator has
-// registered. No other client's name can begin with an underscore.
+// registered. No administrator's client can begin with an underscore.
 const OpenClient = "_open"
 
 // Limits of a registration.
@@ -23,9 +23,9 @@ const (
 	maxClientID = 2048 // bytes
 )
 
-// ErrRedirect refuses a registration whose codes could leave the user's device.
+// ErrRedirect refuses a registration whose codes could leave the user's device. Only those for [MCP] may.
 var ErrRedirect = errors.New("give redirect_uris on loopback, such as http://127.0.0.1/callback, " +
-	"or with a private scheme, such as com.example.mail:/callback")
+	"or with a private scheme, such as com.example.mail:/callback; where assistants are allowed, they may use https")
 
 // Registration is a program's description of itself (RFC 7591). It is encoded in the client ID, so
 // anonymous requests store nothing. The ID needs no signature: anybody may register any valid
@@ -44,7 +44,7 @@ func ValidName(name string) bool {
 
 // ClientID validates the registration and returns its ID.
 func (r Registration) ClientID() (string, error) {
-	remote := func(uri string) bool { return !Native(uri) }
+	remote := func(uri string) bool { return !Native(uri) && (r.Scope != MCP || HostOfRedirect(uri) == "") }
 	data, err := json.Marshal(r)
 	id := OpenClient + "." + base64.RawURLEncoding.EncodeToString(data)
 	switch {

@@ -88,3 +88,24 @@ func (a OAuthApp) LogIn(scope, name string) (access, refresh string) {
 func XOAuth2(user, token string) string {
 	return Base64Of("user=" + user + "\x01auth=Bearer " + token + "\x01\x01")
 }
+
+// ListByMCP calls the tool list_databases with a bearer token.
+func (n Office) ListByMCP(token string) string {
+	return n.CallByMCP(token, `{"name":"list_databases"}`)
+}
+
+// CallByMCP calls a tool, given its name and arguments in JSON.
+func (n Office) CallByMCP(token, call string) string {
+	r, err := http.NewRequest(http.MethodPost, n.URL("/mcp"),
+		strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"tools/call","params":`+call+"}"))
+	n.Must(err)
+
+	r.Header.Set("Authorization", "Bearer "+token)
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("Accept", "application/json, text/event-stream")
+	answer, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		return "no response: " + err.Error()
+	}
+	return n.Visitor("").Read(answer, nil)
+}
