@@ -89,7 +89,7 @@ func (r *request) send(kind collection.Kind, etag string, write func(io.Writer) 
 
 // published serves a published calendar to anyone who has its link.
 func (r *request) published() error {
-	if !r.secure() && r.cfg.Host != nil { // some programs read webcal: as http:
+	if !r.secure() && r.hasHost() { // some programs read webcal: as http:
 		http.Redirect(r.w, r.Request, "https://"+r.cfg.Host()+r.URL.EscapedPath(),
 			http.StatusMovedPermanently)
 		return nil

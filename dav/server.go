@@ -42,8 +42,8 @@ type Config struct {
 	Barrier func(context.Context) error
 	// CutOff reports whether this node has had no quorum for longer than an election takes.
 	CutOff func() bool
-	// Host returns this node's host name, with the HTTPS port unless it is 443. It is nil if the
-	// node does not serve HTTPS.
+	// Host returns this node's host name, with the HTTPS port unless it is 443. It is nil or
+	// returns "" if nothing serves HTTPS.
 	Host func() string
 	// Observe is called for each response.
 	Observe func(method string, status int)
@@ -136,13 +136,16 @@ func (r *request) remote() net.Addr {
 
 func (r *request) secure() bool { return r.TLS != nil || auth.Loopback(r.remote()) }
 
+// hasHost reports whether clients can reach the server by HTTPS.
+func (r *request) hasHost() bool { return r.cfg.Host != nil && r.cfg.Host() != "" }
+
 // wellKnown redirects to the DAV root (RFC 6764). A request to a bare hosted domain, which may be a
 // web site, is redirected to the mail host.
 func (r *request) wellKnown() error {
 	host, _, _ := strings.Cut(r.Host, ":")
 	hosted, _ := r.cfg.Store.Resolve(r.ctx, "postmaster@"+host) // an invalid domain is not local
 	target := rootPath
-	if r.cfg.Host != nil && (hosted.Local || !r.secure()) {
+	if r.hasHost() && (hosted.Local || !r.secure()) {
 		target = "https://" + r.cfg.Host() + rootPath
 	}
 	http.Redirect(r.w, r.Request, target, http.StatusMovedPermanently)

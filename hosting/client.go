@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
@@ -32,9 +33,34 @@ func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 		if hop = strings.TrimSpace(hop); hop == "" || !t.proxies.Contains(client) {
 			break
 		}
-		client = parseHop(hop)
+
+		next := parseHop(hop)
+		if next.IsLoopback() && !client.IsLoopback() {
+			break // that is the proxy's machine; only this one has the rights of loopback
+		}
+		client = next
 	}
 	return client, scheme
+}
+
+// Forwarded returns a request of a trusted proxy as its client has made it: RemoteAddr is the
+// client's, and TLS is not nil if the client has used HTTPS. It returns other requests unchanged.
+func (s *Server) Forwarded(r *http.Request) *http.Request {
+	t := s.table(r.Context())
+	if len(t.proxies) == 0 || !t.proxies.Contains(peerOf(r)) {
+		return r
+	}
+
+	client, scheme := t.client(r)
+	forwarded := *r
+	forwarded.RemoteAddr = netip.AddrPortFrom(client, 0).String()
+
+	// Passwords are accepted from loopback, so a proxy there has never had to name the scheme.
+	implied := r.Header["X-Forwarded-Proto"] == nil && peerOf(r).IsLoopback() && !client.IsLoopback()
+	if r.TLS == nil && (scheme == "https" || implied) {
+		forwarded.TLS = &tls.ConnectionState{}
+	}
+	return &forwarded
 }
 
 // parseHop parses an X-Forwarded-For entry. An invalid entry becomes 0.0.0.0 rather than the
@@ -91,6 +117,8 @@ func (s *Server) webmailOrigin(t *table, r *http.Request) string {
 	switch own := s.cfg.Node.WebHost(); {
 	case len(t.webmail) > 0:
 		return s.origin(t, r, t.webmail[0])
+	case own == nil && scheme == "https" && s.cfg.PublicName != nil: // a proxy does the TLS
+		return s.origin(t, r, s.cfg.PublicName())
 	case own == nil || scheme == "http" && client.IsLoopback():
 		return s.origin(t, r, "localhost")
 	default:

@@ -45,6 +45,8 @@ type Config struct {
 	Connections *auth.Connections
 	// IsNode reports whether a host name is a node's, which no wildcard may cover. It may be nil.
 	IsNode func(host string) bool
+	// PublicName returns the name under which clients reach the node. It may be nil.
+	PublicName func() string
 	// Trusted connects to the upstreams of administrators, Untrusted to those of others.
 	Trusted, Untrusted proxy.Dial
 	// App serves requests for a deployment that has an application.

@@ -23,7 +23,7 @@ func (n *Node) davServer() *dav.Server {
 		Auth:    n.authenticator.Load,
 		Barrier: n.ReadBarrier,
 		CutOff:  n.calendars.CutOff,
-		Host:    n.WebHost(),
+		Host:    n.LinkHost,
 		Observe: n.calendars.Metrics.Request,
 	})
 }

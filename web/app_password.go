@@ -77,7 +77,7 @@ func (s *Shell) applePicture(w http.ResponseWriter, r *http.Request, v *Visit) e
 // AppleURL returns the URL of the Apple configuration profile for address.
 func (s *Shell) AppleURL(r *http.Request, address string) string {
 	u := url.URL{Scheme: "https", Host: r.Host, Path: mobileConfigPath, RawQuery: url.Values{"email": {address}}.Encode()}
-	if s.host != nil {
+	if s.hasHost() {
 		u.Host = s.host()
 	} else if r.TLS == nil {
 		u.Scheme = "http"

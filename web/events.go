@@ -67,6 +67,7 @@ func (s *Shell) MountEvents(path string, a Access, watch Watcher, tell Teller) {
 			return err
 		}
 		w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
+		w.Header().Set("X-Accel-Buffering", "no") // or nginx holds the events back
 		closeAfter(w, r)
 		wake, stop := watch(v)
 		defer stop()

@@ -15,7 +15,7 @@ type Names interface {
 func (v *Visit) PublicHost() string { return v.host }
 
 func (s *Shell) publicHost(r *http.Request) string {
-	if s.names == nil || s.host == nil {
+	if s.names == nil || !s.hasHost() {
 		return r.Host
 	}
 	if service := s.names.ServiceName(); service == "" || service == hostname(r.Host) {
@@ -23,3 +23,6 @@ func (s *Shell) publicHost(r *http.Request) string {
 	}
 	return s.host()
 }
+
+// hasHost reports whether clients can reach the pages by HTTPS.
+func (s *Shell) hasHost() bool { return s.host != nil && s.host() != "" }

@@ -20,7 +20,7 @@ import (
 // address. For any other name it returns nil.
 func (s *Shell) relyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 	name := hostname(r.Host)
-	own := s.host != nil && name == hostname(s.host())
+	own := s.hasHost() && name == hostname(s.host())
 	if !own && !(name == "localhost" && remoteIP(r).IsLoopback()) {
 		return nil, nil
 	}
@@ -30,7 +30,7 @@ func (s *Shell) relyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
 // loginParty is like relyingParty for a login. It also accepts the names that were public before,
 // because a passkey works only under the name for which it was made.
 func (s *Shell) loginParty(r *http.Request) (*webauthn.WebAuthn, error) {
-	if s.host != nil && s.names != nil && s.names.HasName(hostname(r.Host)) {
+	if s.hasHost() && s.names != nil && s.names.HasName(hostname(r.Host)) {
 		return newRelyingParty(r)
 	}
 	return s.relyingParty(r)

@@ -36,7 +36,7 @@ func (s *Shell) requireTLS(w http.ResponseWriter, r *http.Request) bool {
 	if secure(r) {
 		return false
 	}
-	if r.Method != http.MethodGet && r.Method != http.MethodHead || s.host == nil {
+	if r.Method != http.MethodGet && r.Method != http.MethodHead || !s.hasHost() {
 		answer(w, http.StatusForbidden, "this needs https")
 		return true
 	}

@@ -77,7 +77,7 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 		return err
 	}
 	page.Passkeys = relyingParty != nil
-	if s.host != nil {
+	if s.hasHost() {
 		page.Host = s.host()
 	}
 	return s.Render(w, r, v, View{Title: "security.title", Page: s.pages.security, Data: page, Refusal: refusalOf(page.Problem), Status: status})
@@ -135,7 +135,7 @@ type enrolPage struct {
 // totpKey builds the visitor's TOTP key from secret.
 func (s *Shell) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, error) {
 	issuer := hostname(r.Host)
-	if s.host != nil {
+	if s.hasHost() {
 		issuer = hostname(s.host())
 	}
 	return totp.Generate(totp.GenerateOpts{Issuer: issuer, AccountName: v.Account.Address, Secret: secret})

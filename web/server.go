@@ -63,13 +63,16 @@ type Config struct {
 	Directory Directory
 	// Hosts routes the host names of sites. If nil, every name serves the pages.
 	Hosts Hosts
+	// Forwarded, if set, replaces the request of a trusted proxy by that of its client. It applies to
+	// all requests but those for sites.
+	Forwarded func(*http.Request) *http.Request
 
 	// Store keeps the sessions. If nil, no pages are served.
 	Store Store
 	// Connections, if set, cancels a request when its session ends.
 	Connections *auth.Connections
 	// Host returns the public name, with the HTTPS port unless it is 443. Plaintext requests are
-	// redirected there, or refused if Host is nil.
+	// redirected there, or refused if Host is nil or returns "".
 	Host func() string
 	// Names, if set, knows the names of the installation beside Host.
 	Names Names
@@ -129,7 +132,7 @@ func NewServer(cfg Config) (*Server, error) {
 		protection.AddInsecureBypassPattern("POST /oauth/" + name)
 	}
 	protection.AddInsecureBypassPattern("POST /jmap/") // nor does JMAP
-	protect := protection.Handler
+	protect := func(h http.Handler) http.Handler { return cfg.behindProxies(protection.Handler(h)) }
 	handler := protect(mux)
 	if cfg.Hosts != nil {
 		pageless := s.newMux(cfg, registry)
@@ -155,6 +158,14 @@ func NewServer(cfg Config) (*Server, error) {
 		s.http.RegisterOnShutdown(sync.OnceFunc(func() { close(s.shell.closing) }))
 	}
 	return s, nil
+}
+
+// behindProxies lets next see the clients of trusted proxies.
+func (cfg Config) behindProxies(next http.Handler) http.Handler {
+	if cfg.Forwarded == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { next.ServeHTTP(w, cfg.Forwarded(r)) })
 }
 
 // isFrequent reports whether r is for one of the Frequent paths. Requests for sites never are,

@@ -23,6 +23,7 @@ func (d *checkup) phones(ctx context.Context) (findings []health.Finding) {
 	}
 	name := d.node.cluster.Self().Name
 	switch _, trusted := d.node.certs.Standing(name); {
+	case d.node.ProxyServesHTTPS(): // its certificate is unknown here
 	case host == nil && len(used) == 0:
 	case host == nil:
 		warn(health.Say("dav-no-https"), health.Say("dav-no-https-advice"))

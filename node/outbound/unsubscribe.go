@@ -20,7 +20,7 @@ import (
 // LeaveByLink reports whether remote list members can unsubscribe by link. That needs a feature
 // level at which every node serves the page, and an HTTPS listener.
 func (s *Sender) LeaveByLink() bool {
-	return s.Store.Level() >= storage.GroupLinkLevel && s.WebHost() != nil
+	return s.Store.Level() >= storage.GroupLinkLevel && s.LinkHost() != ""
 }
 
 // maxLeaveLink is the maximum length of an unsubscribe link, in bytes. A header line is limited to

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"trivet/hosting"
 	"trivet/node/config"
 	"trivet/web"
 	pages "trivet/web/release"
@@ -19,16 +20,16 @@ func (r *Replica) Links(ctx context.Context) (pages.Links, error) {
 	return pages.NewLinks(key), err
 }
 
-// errNoPages reports that no link can be built because there is no HTTPS listener.
-var errNoPages = errors.New("there is no listener for https, so nobody can be given a link")
+// errNoPages reports that no link can be built because nothing serves HTTPS.
+var errNoPages = errors.New("there is no listener for https and no trusted proxy, so nobody can be given a link")
 
 // PageURL returns the public URL of a path.
 func (r *Replica) PageURL(path string) (string, error) {
-	host := r.WebHost()
-	if host == nil {
+	host := r.LinkHost()
+	if host == "" {
 		return "", errNoPages
 	}
-	return "https://" + host() + path, nil
+	return "https://" + host + path, nil
 }
 
 // settingLinkKey holds the secret that signs links.
@@ -36,6 +37,11 @@ const settingLinkKey = "spam.link-key"
 
 // Ports returns the ports of this node's listeners for mail and DAV clients.
 func (r *Replica) Ports() web.Services {
+	https := r.port(config.ListenHTTPS)
+	if r.ProxyServesHTTPS() {
+		https = defaultHTTPS
+	}
+
 	return web.Services{
 		IMAPS:       r.port(config.ListenIMAPS),
 		IMAP:        r.port(config.ListenIMAP),
@@ -44,7 +50,7 @@ func (r *Replica) Ports() web.Services {
 		POP3S:       r.port(config.ListenPOP3S),
 		POP3:        r.port(config.ListenPOP3),
 		Sieve:       r.port(config.ListenSieve),
-		DAV:         r.port(config.ListenHTTPS),
+		DAV:         https,
 	}
 }
 
@@ -75,6 +81,27 @@ func (r *Replica) WebHost() func() string {
 		}
 		return net.JoinHostPort(r.PublicName(), strconv.Itoa(port))
 	}
+}
+
+// ProxyServesHTTPS reports whether the node leaves HTTPS to a trusted proxy, on the standard port.
+func (r *Replica) ProxyServesHTTPS() bool {
+	if r.Settings.Listen[config.ListenHTTPS] != "" || r.Settings.Listen[config.ListenHTTP] == "" {
+		return false
+	}
+
+	catalogue, err := r.Store.Sites.Catalogue(context.Background())
+	return err == nil && catalogue.Settings[hosting.SettingTrustedProxies] != ""
+}
+
+// LinkHost returns the host of HTTPS links to the node or its proxy, or "" if neither serves HTTPS.
+func (r *Replica) LinkHost() string {
+	if own := r.WebHost(); own != nil {
+		return own()
+	}
+	if r.ProxyServesHTTPS() {
+		return r.PublicName()
+	}
+	return ""
 }
 
 // defaultHTTPS is the port that an https URL omits.

@@ -66,6 +66,7 @@ func New(r *replica.Replica, parts Parts) *Service {
 	s.Server = hosting.New(hosting.Config{Node: s, Store: r.Store, Auth: parts.Auth,
 		Connections: parts.Connections,
 		IsNode:      s.isNode,
+		PublicName:  r.PublicName,
 		Trusted:     s.upstreams.dialTrusted, Untrusted: s.upstreams.dialUntrusted,
 		App: s.serveApp, FinishSwitch: s.finishSwitch, Submit: s.forms.submit})
 	s.forwarder = newForwarder(s)

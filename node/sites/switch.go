@@ -176,8 +176,12 @@ func (s *Service) compare(ctx context.Context, to Switch) (*Result, error) {
 	return r, err
 }
 
-// URL returns the root URL of a host name on this node's listeners.
+// URL returns the root URL of a host name on this node's listeners, or on its proxy.
 func (s *Service) URL(host string) string {
+	if s.ProxyServesHTTPS() {
+		return "https://" + host + "/"
+	}
+
 	scheme := config.ListenHTTPS
 	if s.Listeners[scheme] == nil {
 		scheme = config.ListenHTTP

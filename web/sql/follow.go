@@ -56,6 +56,7 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 		return err
 	}
 	w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
+	w.Header().Set("X-Accel-Buffering", "no") // or nginx holds the events back
 	w.Header().Set("Cache-Control", "no-store")
 	if err := writeEvent(w, out, ": from version %d\n\n", after); err != nil {
 		return nil // the client has gone

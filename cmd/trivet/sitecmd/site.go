@@ -147,7 +147,7 @@ func (c siteCommands) settingsCommand() *cobra.Command {
 	cmd.Flags().StringSliceVar(&in.WebmailNames, "webmail-names", nil,
 		"`NAMES` that show the webmail, besides those of the nodes and their certificates")
 	cmd.Flags().StringSliceVar(&in.TrustedProxies, "trusted-proxies", nil,
-		"`NETWORKS` of reverse proxies whose X-Forwarded-For header is trusted")
+		"`NETWORKS` of reverse proxies whose X-Forwarded-For header is trusted, for all of HTTP")
 	cmd.Flags().StringSliceVar(&in.LoginNames, "login-names", nil,
 		"`NAMES` under a site's wildcard at which visitors can log in; *.DOMAIN: all of them")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
