@@ -23,8 +23,8 @@ import (
 	"trivet/storage"
 )
 
-// settingACME names the replicated setting that holds the [ACMESettings].
-const settingACME = "acme"
+// SettingACME names the replicated setting that holds the [ACMESettings].
+const SettingACME = "acme"
 
 // ACME challenge types (RFC 8555 section 8, RFC 8737).
 const (
@@ -63,7 +63,7 @@ type ACMESettings struct {
 // acmeSettings returns the ACME settings with defaults filled in.
 func (m *Manager) acmeSettings(ctx context.Context) (ACMESettings, error) {
 	s := ACMESettings{Directory: LetsEncrypt, Challenge: ChallengeAuto, Names: []string{}}
-	value, err := m.Store.Setting(ctx, settingACME)
+	value, err := m.Store.Setting(ctx, SettingACME)
 	if err == nil {
 		err = json.Unmarshal(value, &s)
 	}

@@ -91,7 +91,7 @@ func (m *Manager) changeACME(ctx context.Context, change ACMEChange) (ACMESettin
 	if err != nil {
 		return s, err
 	}
-	if err := m.Store.SetSetting(ctx, settingACME, value); err != nil {
+	if err := m.Store.SetSetting(ctx, SettingACME, value); err != nil {
 		return s, err
 	}
 	return m.acmeSettings(ctx)

@@ -46,6 +46,9 @@ type settingsText struct {
 	Spam      map[string]settingsSpam     `toml:"spam,omitempty" comment:"For the server (*), a domain or an account: from which probability on mail goes to Junk, is deferred or refused; 0 leaves it to the wider one."`
 	Senders   map[string]settingsSenders  `toml:"senders,omitempty" comment:"For the server (*), a domain or an account: the addresses and domains whose mail goes to the inbox, goes to Junk or is refused."`
 	Databases map[string]settingsDatabase `toml:"database,omitempty"`
+
+	Web  *settingsWeb  `toml:"web,omitempty"`
+	ACME *settingsACME `toml:"acme,omitempty"`
 }
 
 type (
@@ -141,15 +144,19 @@ func (a *Applier) exportSettings(ctx context.Context, _ control.Nothing) (Export
 // settingsNow reads the current settings from the store.
 func (a *Applier) settingsNow(ctx context.Context) (s settingsText, err error) {
 	s = settingsText{
-		map[string]settingsDomain{},
-		map[string]settingsAccount{},
-		map[string][]string{},
-		map[string]settingsGroup{},
-		map[string]settingsForward{},
-		map[string]settingsSpam{},
-		map[string]settingsSenders{},
-		map[string]settingsDatabase{},
+		Domains:   map[string]settingsDomain{},
+		Accounts:  map[string]settingsAccount{},
+		Aliases:   map[string][]string{},
+		Groups:    map[string]settingsGroup{},
+		Forwards:  map[string]settingsForward{},
+		Spam:      map[string]settingsSpam{},
+		Senders:   map[string]settingsSenders{},
+		Databases: map[string]settingsDatabase{},
 	}
+	if err := a.serverNow(ctx, &s); err != nil {
+		return s, err
+	}
+
 	domains, err := a.Store.Domains(ctx)
 	if err != nil {
 		return s, err

@@ -1,6 +1,7 @@
 package manifest
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -116,6 +117,9 @@ func stepsBetween(now, wanted settingsText, admin string, level int) (steps []St
 		return nil, err
 	}
 	if err := senderSteps(now, wanted, step); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(webSteps(now.Web, wanted.Web, step), acmeSteps(now.ACME, wanted.ACME, step)); err != nil {
 		return nil, err
 	}
 	steps = append(steps, laterSteps(now, wanted, &err)...)
