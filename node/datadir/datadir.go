@@ -18,10 +18,12 @@ import (
 type Dir string
 
 func (d Dir) Path(name string) string { return filepath.Join(string(d), name) }
-func (d Dir) SettingsFile() string    { return d.Path("node.toml") }
+func (d Dir) SettingsFile() string    { return d.Path(settingsName) }
 func (d Dir) Raft() string            { return d.Path("raft") }
 func (d Dir) Socket() string          { return d.Path("control.sock") }
 func (d Dir) SecretFile() string      { return d.Path("login.key") }
+
+const settingsName = "node.toml"
 
 // These names are allowed in an otherwise empty directory, because an interrupted setup or restore
 // leaves them behind.
@@ -29,7 +31,11 @@ const (
 	lockName     = "lock"
 	partialName  = "setup.partial"
 	downloadName = "download.partial"
+	newcomerName = "newcomer.json"
 )
+
+// NewcomerFile returns the file in which an empty node keeps what it has told the others.
+func (d Dir) NewcomerFile() string { return d.Path(newcomerName) }
 
 // Downloads returns the directory in which a restore keeps what it has fetched so far.
 func (d Dir) Downloads() string { return d.Path(downloadName) }
