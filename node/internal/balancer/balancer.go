@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"trivet/egress"
+	"trivet/internal/base/container"
 	"trivet/node/config"
 )
 
@@ -24,6 +25,7 @@ const (
 type Front struct {
 	balancers egress.Networks
 	log       *slog.Logger
+	relays    func() []netip.Addr // of the container's network
 
 	mu       sync.Mutex
 	checks   history   // of readiness
@@ -41,7 +43,7 @@ type refusal struct {
 
 // New returns a Front that requires a PROXY header from balancers, and accepts none from others.
 func New(balancers egress.Networks, log *slog.Logger) *Front {
-	return &Front{balancers: balancers, log: log}
+	return &Front{balancers: balancers, log: log, relays: container.Relays}
 }
 
 // Listen wraps the listener with the given name, so that RemoteAddr of its connections is the client's

@@ -26,13 +26,17 @@ func (f *Front) Findings(isDevice func(netip.Addr) bool) []health.Finding {
 	}
 	f.mu.Lock()
 	suspect, checks := f.suspect()
+	senders := f.senders.within(sessionMemory)
 	refused := f.refused
 	silence := time.Since(f.contact)
 	f.mu.Unlock()
 
+	relay := senders.relay(f.relays())
 	if checks && isDevice(suspect) {
 		add(health.Fail, health.Say("balancer-relays", suspect.String()),
 			health.Say("balancer-relays-advice"))
+	} else if !checks && relay.IsValid() {
+		findings = append(findings, containerFinding(relay, isDevice(relay)))
 	} else if suspect.IsValid() {
 		add(health.Warn, health.Say("balancer-hides", suspect.String()),
 			health.Say("balancer-hides-advice"))

@@ -1,0 +1,66 @@
+// Package container tells a process about the container in which it runs.
+package container
+
+import (
+	"encoding/binary"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/procfs"
+)
+
+// inside reports whether the process runs in a container, by the marks that images and engines leave.
+func inside() bool {
+	_, docker := os.Stat("/.dockerenv")
+	return docker == nil || os.Getenv("container") != "" || os.Getenv("KUBERNETES_SERVICE_HOST") != ""
+}
+
+// Relays returns the addresses from which an engine's port forwarder connects: the IPv4 gateways,
+// and the container's own. It omits those that it cannot read, and has none outside a container.
+func Relays() (relays []netip.Addr) {
+	if !inside() {
+		return nil
+	}
+
+	interfaces, _ := net.InterfaceAddrs()
+	for _, a := range interfaces {
+		if own, err := netip.ParsePrefix(a.String()); err == nil {
+			relays = append(relays, own.Addr().Unmap())
+		}
+	}
+
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
+		return relays
+	}
+
+	routes, _ := proc.NetRoute()
+	for _, route := range routes {
+		if route.Gateway != 0 {
+			relays = append(relays, netip.AddrFrom4([4]byte(binary.NativeEndian.AppendUint32(nil, route.Gateway))))
+		}
+	}
+	return relays
+}
+
+// OnVolume reports whether a path, which need not exist, lies on another mount than the root.
+func OnVolume(path string) (bool, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return false, err
+	}
+	if real, err := filepath.EvalSymlinks(path); err == nil {
+		path = real
+	}
+
+	mounts, err := procfs.GetMounts()
+	return slices.ContainsFunc(mounts, func(m *procfs.MountInfo) bool {
+		point, err := strconv.Unquote(`"` + m.MountPoint + `"`) // a space is \040
+		return err == nil && point != "/" && strings.HasPrefix(path+"/", point+"/")
+	}), err
+}
