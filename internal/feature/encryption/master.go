@@ -159,15 +159,34 @@ func readKeyFile(path string) ([]byte, error) {
 
 // run returns the output of a shell command. Its standard error is passed on, for a prompt or a cause.
 func run(ctx context.Context, command string) ([]byte, error) {
+	words, err := commandWords("/bin/sh", command)
+	if err != nil {
+		return nil, err
+	}
+
 	var out limitedBuffer
-	cmd := exec.CommandContext(ctx, "/bin/sh", "-c", command)
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Stdout, cmd.Stderr = &out, os.Stderr
 	cmd.WaitDelay = time.Second // an agent that the command starts may keep the output open
-	err := owner.WithoutCapabilities(cmd.Run)
+	err = owner.WithoutCapabilities(cmd.Run)
 	if errors.Is(err, exec.ErrWaitDelay) {
 		err = nil
 	}
 	return out, err
+}
+
+// commandWords returns the program and the arguments that run a command. Without the shell, as in the
+// image, the command must be plain words.
+func commandWords(shell, command string) ([]string, error) {
+	if _, err := os.Stat(shell); err == nil {
+		return []string{shell, "-c", command}, nil
+	}
+
+	words := strings.Fields(command)
+	if len(words) == 0 || strings.ContainsAny(command, "|&;<>()$`\\\"'*?[#~\n") {
+		return nil, fmt.Errorf("there is no %s; give a program and plain arguments, or use %s", shell, KeyFileSetting)
+	}
+	return words, nil
 }
 
 // limitedBuffer refuses more than maxKeyText bytes.
