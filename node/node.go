@@ -16,6 +16,7 @@ import (
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
 	"trivet/internal/feature/encryption"
+	"trivet/internal/feature/founding"
 	"trivet/internal/mail"
 	"trivet/internal/protocol/jmap/jmappush"
 	"trivet/internal/protocol/mailconn"
@@ -135,6 +136,8 @@ type Options struct {
 	AnyPort  bool   // fall back to a free port if one is in use
 
 	Inherited []net.Listener // listeners handed over by the previous process
+
+	Description *founding.Description // if not nil, the node admits the machines that have it too
 }
 
 // Open locks a data directory that was set up or joined, and opens its listeners, state and log.
@@ -151,6 +154,9 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 			unlock()
 		}
 	}()
+	if err := o.Dir.CheckHasNode(); err != nil {
+		return nil, err
+	}
 	if err := openKey(ctx, o.Dir, o.Settings); err != nil {
 		return nil, err
 	}
@@ -211,6 +217,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 		return nil, err
 	}
 	n.makeParts()
+	n.cluster.Description = o.Description
 	n.addFeatures()
 	if err := n.OpenLog(n.network); err != nil {
 		return nil, errors.Join(adviseOnLog(o.Dir, err), n.Store.Close())

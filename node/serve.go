@@ -48,6 +48,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	earlyJobs, lateJobs := n.backgroundJobs()
 	n.started.Store(new(slices.Concat(earlyJobs, lateJobs)))
 	run.wait.Go(func() { n.Work(background, earlyJobs...) })
+	n.cluster.Gather(ctx)
 	n.waitForMail(ctx)
 	if ctx.Err() == nil {
 		// Publish this node's details before it reports that it is ready.

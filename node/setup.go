@@ -43,16 +43,24 @@ func SetUpNamed(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
 ) (records []zone.Record, err error) {
 	err = dir.Install(s, func(partial datadir.Dir) (err error) {
-		records, err = firstState(ctx, partial, admin, domain, service, s)
+		records, err = firstState(ctx, partial, firstData{admin: admin, domain: domain, service: service}, s)
 		return err
 	})
 	return records, err
 }
 
+// firstData holds the contents of a new cluster.
+type firstData struct {
+	admin    FirstAdmin
+	domain   string
+	service  string // the service name, if any
+	settings string // a settings text, if any
+}
+
 // firstState bootstraps a single-node cluster, creates the domain and its administrator, and
 // returns the domain's DNS records.
 func firstState(
-	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
+	ctx context.Context, dir datadir.Dir, first firstData, s config.Settings,
 ) (records []zone.Record, err error) {
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Bootstrap(replica.RaftConfig(dir, s, log, nil)); err != nil {
@@ -68,16 +76,19 @@ func firstState(
 		err = n.cluster.RaiseLevel(limited)
 	}
 	if err == nil {
-		err = n.createInitialData(limited, admin, domain)
+		err = n.createInitialData(limited, first.admin, first.domain)
 	}
-	if err == nil && service != "" {
-		_, err = n.cluster.SetName(limited, cluster.NameRequest{Name: service})
+	if err == nil && first.service != "" {
+		_, err = n.cluster.SetName(limited, cluster.NameRequest{Name: first.service})
 	}
 	if err == nil {
 		err = n.certs.Load()
 	}
 	if err == nil {
-		records, err = n.zones.Records(limited, control.Named{Name: domain})
+		records, err = n.zones.Records(limited, control.Named{Name: first.domain})
+	}
+	if err == nil && first.settings != "" {
+		err = n.applySettings(ctx, first.settings) // a long text may take longer than setupTimeout
 	}
 	return records, errors.Join(err, n.Close())
 }

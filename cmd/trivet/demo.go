@@ -104,7 +104,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 		return err
 	}
 	log := config.NewLogger(c.Err, s)
-	return c.serve(ctx, s, log, fallback, func(n *node.Node) error {
+	return c.serve(ctx, node.Options{Settings: s, Log: log, AnyPort: fallback}, func(n *node.Node) error {
 		if err := addDemoAccount(ctx, n, accounts[1]); err != nil {
 			return err
 		}

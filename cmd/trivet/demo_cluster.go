@@ -309,7 +309,7 @@ func (c nodeCommands) serveDemoNode(ctx context.Context, s config.Settings, remo
 		_, _ = io.Copy(io.Discard, c.In) // only the end of the input matters
 		cancel()
 	}()
-	err := c.serve(ctx, s, config.NewLogger(c.Err, s), true, func(n *node.Node) error {
+	err := c.serve(ctx, node.Options{Settings: s, Log: config.NewLogger(c.Err, s), AnyPort: true}, func(n *node.Node) error {
 		_, err := n.SaveSelfSigned(ctx)
 		return err
 	})

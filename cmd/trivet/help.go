@@ -91,7 +91,7 @@ func settingsTopic() *cobra.Command {
 		Use:   "node.toml",
 		Short: "All settings of a node",
 		Long: "Each setting is a key of node.toml in the data directory, and a flag of serve, " +
-			"setup,\n" +
+			"start, setup,\n" +
 			"restore, demo and cluster join.\n\n" + flags.FlagUsages(),
 	}
 }

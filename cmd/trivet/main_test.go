@@ -46,8 +46,14 @@ func TestScripts(t *testing.T) {
 			"listen": listen,
 			"set":    setFrom,
 			"voters": voters,
+			"write":  write,
 		},
 	})
+}
+
+// write puts its second argument into the file that the first names.
+func write(ts *testscript.TestScript, _ bool, args []string) {
+	ts.Check(os.WriteFile(ts.MkAbs(args[0]), []byte(args[1]), 0o600))
 }
 
 // ready waits until the node on TRIVET_DATA, or the folder named, is ready.

@@ -20,7 +20,7 @@ const serviceUser = "trivet"
 
 // Commands that create files which the service must be able to use.
 var (
-	installCommands = []string{"setup", "cluster join", "restore"} // may create the directory
+	installCommands = []string{"setup", "start", "cluster join", "restore"} // may create the directory
 	writeCommands   = []string{"serve", "demo", "verify", "cluster recover", "backup", "backup claim",
 		"import imap", "import maildir", "import mbox",
 		"encryption key", "encryption enable", "encryption disable", "encryption rotate"}

@@ -90,6 +90,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			nodeCommands{c}.demoCommand(),
 			nodeCommands{c}.setupCommand(),
 			nodeCommands{c}.serveCommand(),
+			nodeCommands{c}.startCommand(),
 			clusterCommands{c}.clusterCommand(),
 			clusterCommands{c}.listenCommand(),
 			certificateCommands{c}.certificateCommand(),
@@ -129,6 +130,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},
 		{"Checks", []*cobra.Command{
 			nodeCommands{c}.statusCommand(),
+			nodeCommands{c}.healthCommand(),
 			nodeCommands{c}.doctorCommand(),
 			alertcmd.Command(c),
 			gatecmd.Clock(c),
@@ -147,6 +149,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	nodeCommands{c}.spareReserve(root)
 	nodeCommands{c}.withKeys(root)
 	nodeCommands{c}.runAsOwner(root)
+	nodeCommands{c}.requireVolume(root)
 	cli.PageLists(root)
 	unifyVerbs(root)
 	addShowCommands(c, root)

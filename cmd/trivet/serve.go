@@ -27,11 +27,8 @@ func (c nodeCommands) serveCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		early, _ := load("") // flags only; the second load reports errors
 		log := config.NewLogger(c.Err, early)
-		inherited, err := handover.Inherit() // first, so that the listeners close on failure
-		if err != nil {
-			log.Warn("systemd may keep the ports open if this process fails", "error", err)
-		}
-		err = node.WaitFor(cmd.Context(), log, c.Dir.CheckSetUp)
+		inherited := inheritListeners(log)
+		err := node.WaitFor(cmd.Context(), log, c.Dir.CheckSetUp)
 		if err != nil || cmd.Context().Err() != nil {
 			return err
 		}
@@ -43,11 +40,20 @@ func (c nodeCommands) serveCommand() *cobra.Command {
 		if remove := os.Getenv(demoNodeVariable); remove != "" {
 			return c.serveDemoNode(cmd.Context(), s, remove)
 		}
-		return c.serve(cmd.Context(), s, log, false, func(*node.Node) error {
-			return notifyReady(log)
-		}, inherited...)
+		options := node.Options{Settings: s, Log: log, Inherited: inherited}
+		return c.serve(cmd.Context(), options, func(*node.Node) error { return notifyReady(log) })
 	}
 	return cmd
+}
+
+// inheritListeners takes over the listeners that systemd has kept. A command calls it first, so that
+// they close if it fails.
+func inheritListeners(log *slog.Logger) []net.Listener {
+	inherited, err := handover.Inherit()
+	if err != nil {
+		log.Warn("systemd may keep the ports open if this process fails", "error", err)
+	}
+	return inherited
 }
 
 // notifyReady tells systemd, if it started the process, that the node is ready.
@@ -81,19 +87,12 @@ func exitIfStuck(log *slog.Logger, stacks io.Writer, limit time.Duration, closed
 
 // serve runs the node on the data directory until ctx ends. It calls ready once the node is ready;
 // an error from ready stops the node.
-func (c nodeCommands) serve(
-	ctx context.Context, s config.Settings, log *slog.Logger, fallback bool,
-	ready func(*node.Node) error, inherited ...net.Listener,
-) error {
+func (c nodeCommands) serve(ctx context.Context, o node.Options, ready func(*node.Node) error) error {
 	tuneRuntime()
-	n, err := node.Open(ctx, node.Options{
-		Dir:       c.Dir,
-		Settings:  s,
-		Log:       log,
-		Version:   currentVersion().Version,
-		AnyPort:   fallback,
-		Inherited: inherited,
-	})
+	o.Dir = c.Dir
+	o.Version = currentVersion().Version
+
+	n, err := node.Open(ctx, o)
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -109,8 +108,8 @@ func (c nodeCommands) serve(
 	}()
 	closed := make(chan struct{})
 	defer close(closed)
-	allowForStopping(stopLimit(s))
-	context.AfterFunc(ctx, func() { exitIfStuck(log, c.Err, stopLimit(s), closed) })
+	allowForStopping(stopLimit(o.Settings))
+	context.AfterFunc(ctx, func() { exitIfStuck(o.Log, c.Err, stopLimit(o.Settings), closed) })
 	err = n.Serve(ctx, func() {
 		releaseStartup()
 		if err := ready(n); err != nil {
@@ -121,6 +120,6 @@ func (c nodeCommands) serve(
 		err = cause
 	}
 	err = errors.Join(err, n.Close())
-	log.Info("stopped")
+	o.Log.Info("stopped")
 	return err
 }

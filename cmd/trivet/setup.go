@@ -35,10 +35,9 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if *service != "" {
-			if *service, err = storage.CanonicalDomain(*service); err != nil {
-				return config.Usagef("--service-name: %w", err)
-			}
+		*service, err = canonicalServiceName(*service)
+		if err != nil {
+			return err
 		}
 		made, err := c.setup(cmd.Context(), admin, *service, s, *fromStdin)
 		if err != nil {
@@ -49,14 +48,18 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 	return cmd
 }
 
-// newNodeFlags is settingFlags for a command that creates a node, which also gets a listener for
-// ManageSieve. That is not among the defaults of serve, because an upgrade must not open a port
-// that another program may have.
+// newNodeFlags is settingFlags for a command that creates a node.
 func newNodeFlags(cmd *cobra.Command, defaults config.Settings) func() (config.Settings, error) {
-	defaults.Listen[config.ListenSieve] = ":4190"
-	load := settingFlags(cmd, defaults)
+	load := settingFlags(cmd, withSieve(defaults))
 
 	return func() (config.Settings, error) { return load("") }
+}
+
+// withSieve adds the listener for ManageSieve, which a new node gets. It is not among the defaults
+// of serve, because an upgrade must not open a port that another program may have.
+func withSieve(defaults config.Settings) config.Settings {
+	defaults.Listen[config.ListenSieve] = ":4190"
+	return defaults
 }
 
 // installation is the JSON output of `trivet setup`.

@@ -50,7 +50,7 @@ func (c nodeCommands) temporaryNode(ctx context.Context, s config.Settings, read
 	if err := c.prepareDemo(ctx, &s, demoAccounts()[0]); err != nil {
 		return err
 	}
-	return c.serve(ctx, s, config.NewLogger(c.Err, s), true, ready)
+	return c.serve(ctx, node.Options{Settings: s, Log: config.NewLogger(c.Err, s), AnyPort: true}, ready)
 }
 
 func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {

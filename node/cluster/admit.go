@@ -39,6 +39,10 @@ type joinAnswer struct {
 	Authority   []byte `json:"authority"`   // DER
 	Replica     bool   `json:"replica"`
 	From        string `json:"from"` // IP address from which the request came
+
+	// These are as in an [offer], which a node that repeats its request can no longer get.
+	Settings  map[string]string `json:"settings,omitempty"`
+	Encrypted bool              `json:"encrypted,omitempty"`
 }
 
 // nodeName matches the node names that are safe in certificates and file names.
@@ -118,6 +122,11 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 	if err != nil {
 		return joinAnswer{}, err
 	}
+	encrypted, err := m.encrypted(ctx)
+	if err != nil {
+		return joinAnswer{}, err
+	}
+
 	from, _, _ := net.SplitHostPort(r.RemoteAddr) // if empty, the new node determines its own address
 	m.Log.Info("a node joined", "node", in.Node, "from", from)
 	return joinAnswer{
@@ -125,6 +134,8 @@ func (m *Membership) admit(r *http.Request, in joinRequest) (joinAnswer, error) 
 		Authority:   a.certificate.Raw,
 		Replica:     replica,
 		From:        from,
+		Settings:    m.inheritedSettings(),
+		Encrypted:   encrypted,
 	}, nil
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/ecdsa"
 	"crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
@@ -71,11 +72,7 @@ var errOtherCluster = errors.New("the server does not belong to the token's clus
 	"the hash of its certificate authority differs")
 
 // askToJoin exchanges a token for credentials at the first node that answers.
-func askToJoin(ctx context.Context, t Token, name string) (*credentials, joinAnswer, error) {
-	key, err := pki.NewKey()
-	if err != nil {
-		return nil, joinAnswer{}, err
-	}
+func askToJoin(ctx context.Context, t Token, name string, key *ecdsa.PrivateKey) (*credentials, joinAnswer, error) {
 	template := &x509.CertificateRequest{Subject: pkix.Name{CommonName: name}}
 	request, err := x509.CreateCertificateRequest(rand.Reader, template, key)
 	if err != nil {
@@ -103,13 +100,18 @@ func askAny(ctx context.Context, t Token, path string, in, out any) error {
 			return nil
 		case kind == storage.KindDenied && time.Now().After(t.expires):
 			return fmt.Errorf("the token expired at %s: %w", t.expires.Format(time.RFC3339), err)
-		case kind != storage.KindUnavailable && kind != storage.KindNoQuorum &&
-			kind != storage.KindUnknown:
+		case !isPassing(err):
 			return err
 		}
 		failures = append(failures, err)
 	}
 	return fmt.Errorf("no node of the cluster admitted this node: %w", errors.Join(failures...))
+}
+
+// isPassing reports whether a request has failed, and may succeed later or at another node.
+func isPassing(err error) bool {
+	kind := storage.KindOf(err)
+	return err != nil && (kind == storage.KindUnavailable || kind == storage.KindNoQuorum || kind == storage.KindUnknown)
 }
 
 // JoinSettings returns the default settings plus a cluster listener.
@@ -174,7 +176,12 @@ func JoinWith(
 		warnings = append(warnings, fmt.Sprintf("the host name %q cannot be used in DNS records; "+
 			"set hostname in %s", host, dir.SettingsFile()))
 	}
-	credentials, answer, err := askToJoin(ctx, t, string(s.Node))
+
+	key, err := pki.NewKey()
+	if err != nil {
+		return JoinResult{}, err
+	}
+	credentials, answer, err := askToJoin(ctx, t, string(s.Node), key)
 	if err != nil {
 		return JoinResult{}, err
 	}

@@ -18,6 +18,7 @@ import (
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/work"
 	"trivet/internal/feature"
+	"trivet/internal/feature/founding"
 	"trivet/node/clock"
 	"trivet/node/config"
 	"trivet/node/control"
@@ -39,7 +40,10 @@ type Membership struct {
 	Certificates Certificates
 	// Features clean up after a removed node.
 	Features []feature.Part
+	// Description, if not nil, admits the machines that have it too. It must be set before the node starts.
+	Description *founding.Description
 
+	admitting atomic.Bool // set by Gather; the cluster port opens before the store can write
 	identity  *identity
 	opening   sync.Mutex // serialises the opening of listeners
 	loginKey  []byte
@@ -298,6 +302,9 @@ func (m *Membership) settle(ctx context.Context) error {
 	if err := m.Dir.WritePeers(members, id); err != nil {
 		return err
 	}
+	if err := m.reclaimAddress(ctx); err != nil {
+		return err
+	}
 	if m.Dir.Joining() {
 		if err := m.Dir.EndJoining(); err != nil {
 			return err
@@ -342,6 +349,7 @@ func (m *Membership) Configure(to *raft.Config) (err error) {
 		pathJoin:     control.PeerHandler(m.admit),
 		pathOffer:    control.PeerHandler(m.serveOffer),
 		pathCallBack: control.PeerHandler(m.callBack),
+		pathFounding: foundingHandler(m.answerNewcomer),
 	}
 	return nil
 }

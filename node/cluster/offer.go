@@ -45,7 +45,7 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 	if err != nil {
 		return offer{}, replica.StorageError(err)
 	}
-	o := offer{Listen: m.Listening().Addresses(), Settings: map[string]string{}, Named: m.ServiceName() != ""}
+	o := offer{Listen: m.Listening().Addresses(), Settings: m.inheritedSettings(), Named: m.ServiceName() != ""}
 	for name, address := range m.Settings.Listen {
 		if portOf(address) == "0" { // any free port will do
 			o.Listen[name] = address
@@ -59,24 +59,38 @@ func (m *Membership) serveOffer(r *http.Request, in offerRequest) (offer, error)
 			o.Members = append(o.Members, member.Address)
 		}
 	}
-	for _, k := range m.Settings.Keys() {
-		if slices.Contains(inheritedKeys, k.Name) {
-			o.Settings[k.Name] = k.Value.String()
-		}
-	}
 
 	o.Encrypted, err = m.encrypted(r.Context())
 	return o, err
 }
 
-// apply copies the offered listeners and settings to s, except those that the operator has given.
-func (o offer) apply(s *config.Settings, given func(key string) bool) error {
+// inheritedSettings returns this node's values of inheritedKeys.
+func (m *Membership) inheritedSettings() map[string]string {
+	values := map[string]string{}
+	for _, k := range m.Settings.Keys() {
+		if slices.Contains(inheritedKeys, k.Name) {
+			values[k.Name] = k.Value.String()
+		}
+	}
+	return values
+}
+
+// inherit copies the cluster's values to s, except those that the operator has given.
+func inherit(s *config.Settings, values map[string]string, given func(key string) bool) error {
 	for _, k := range s.Keys() {
-		if value := o.Settings[k.Name]; value != "" && !given(k.Name) {
+		if value := values[k.Name]; value != "" && !given(k.Name) {
 			if err := k.Value.Set(value); err != nil {
 				return fmt.Errorf("the cluster's setting %s: %w", k.Name, err)
 			}
 		}
+	}
+	return nil
+}
+
+// apply copies the offered listeners and settings to s, except those that the operator has given.
+func (o offer) apply(s *config.Settings, given func(key string) bool) error {
+	if err := inherit(s, o.Settings, given); err != nil {
+		return err
 	}
 	if given(config.KeyListen) {
 		return nil

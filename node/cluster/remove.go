@@ -20,9 +20,8 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 	if err != nil {
 		return control.Removed{}, replica.StorageError(err)
 	}
-	if !slices.ContainsFunc(members, func(member raft.Member) bool {
-		return member.ID == in.Name
-	}) {
+	index := slices.IndexFunc(members, func(member raft.Member) bool { return member.ID == in.Name })
+	if index < 0 {
 		return control.Removed{}, &storage.Error{
 			Op:   op,
 			Kind: storage.KindNotFound,
@@ -41,13 +40,10 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 			Hint: "bring back or remove " + strings.Join(missing, ", ") + " first"}
 	}
 	// Mark the node as removed first, because a node that removes itself cannot write afterwards.
-	// The mark takes effect only once the node is no longer a member.
-	record, err := m.nodeRecord(ctx, in.Name)
-	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+	if err := m.SaveSetting(ctx, settingRemovedAt(members[index].Address), in.Name); err != nil {
 		return control.Removed{}, err
 	}
-	record.Removed = true
-	if err := m.setNodeRecord(ctx, in.Name, record); err != nil {
+	if err := m.bar(ctx, in.Name); err != nil {
 		return control.Removed{}, err
 	}
 
@@ -64,16 +60,32 @@ func (m *Membership) removeNode(ctx context.Context, in control.Named) (control.
 	return out, nil
 }
 
-// cleanUp has each feature forget a node. A step that fails is among those that are left to do.
+// bar marks a node as removed. The mark takes effect only once the node is no longer a member.
+func (m *Membership) bar(ctx context.Context, node string) error {
+	record, err := m.nodeRecord(ctx, node)
+	if err != nil && storage.KindOf(err) != storage.KindNotFound {
+		return err
+	}
+
+	record.Removed = true
+	return m.setNodeRecord(ctx, node, record)
+}
+
+// cleanUp forgets a node together with its host name.
 func (m *Membership) cleanUp(ctx context.Context, node string) *control.Mentions {
-	report := &control.Mentions{Remaining: []string{"stop the node, and delete its data directory, which has all mail and keys"}}
 	h, _ := m.host(ctx, node) // a node that never ran has no host name
+	return m.forget(ctx, node, h.Name)
+}
+
+// forget has each feature forget a node. A step that fails is among those that are left to do.
+func (m *Membership) forget(ctx context.Context, node, host string) *control.Mentions {
+	report := &control.Mentions{Remaining: []string{"stop the node, and delete its data directory, which has all mail and keys"}}
 
 	for _, f := range m.Features {
 		if f.NodeRemoved == nil {
 			continue
 		}
-		if err := f.NodeRemoved(ctx, node, h.Name, report); err != nil {
+		if err := f.NodeRemoved(ctx, node, host, report); err != nil {
 			report.Remaining = append(report.Remaining, fmt.Sprintf("check its %s, which could not be cleaned up: %v", f.Name, err))
 		}
 	}

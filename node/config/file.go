@@ -12,6 +12,8 @@ import (
 
 	"github.com/agnivade/levenshtein"
 	"github.com/pelletier/go-toml/v2"
+
+	"trivet/internal/base/tomlflag"
 )
 
 // ReadFile applies the settings in a node.toml. A missing file is not an error.
@@ -37,7 +39,7 @@ func (s *Settings) Read(data []byte, path string) error {
 	}
 	for _, k := range s.Keys() {
 		if value, ok := values[k.Name]; ok {
-			if err := k.Value.Set(flagForm(value)); err != nil {
+			if err := k.Value.Set(tomlflag.Format(value)); err != nil {
 				return fmt.Errorf("read settings %s: %s: %w", path, k.Name, err)
 			}
 			delete(values, k.Name)
@@ -56,19 +58,6 @@ func (s *Settings) closestKey(name string) string {
 		return levenshtein.ComputeDistance(strings.ToLower(name), k.Name)
 	}
 	return slices.MinFunc(s.Keys(), func(a, b Key) int { return distance(a) - distance(b) }).Name
-}
-
-// flagForm formats a TOML value in the syntax of the corresponding flag.
-func flagForm(value any) string {
-	table, ok := value.(map[string]any)
-	if !ok {
-		return fmt.Sprint(value)
-	}
-	var items []string
-	for name, address := range table {
-		items = append(items, name+"="+fmt.Sprint(address))
-	}
-	return strings.Join(items, ",")
 }
 
 // File returns a node.toml with the listeners and all settings that differ from the defaults.

@@ -73,6 +73,14 @@ func TestUpdate(t *testing.T) {
 	must(p.SaveSetting(ctx, settingOff, false))
 	step(down, up, b, stranger)
 
+	// While a wiped node is not a member, its address is remembered.
+	must(p.SaveSetting(ctx, "cluster.replacing", "a:7000"))
+	must(p.update(ctx, map[string]failover.Health{"b": up}, func() (map[string][]netip.Addr, error) {
+		return map[string][]netip.Addr{"b": ips(b)}, nil
+	}))
+	step(up, up, a, b, stranger)
+	step(down, up, b, stranger)
+
 	set, _, err := p.readSet(ctx, name)
 	must(errors.Join(err, set.change(ctx, nil, ips(a)))) // somebody publishes it again
 	step(down, up, b, stranger)

@@ -126,11 +126,16 @@ func (u *zoneUpdate) updateName(ctx context.Context, name string, mayWithdraw bo
 	if err != nil || !found {
 		return err
 	}
+	replacing, err := u.Replacing(ctx) // first: a returning node publishes its addresses before this ends
+	if err != nil {
+		return err
+	}
 	health, err := u.health()
 	if err != nil {
 		return err
 	}
-	owed := stillOwed(u.state.Withdrawn[name], set.published, health)
+
+	owed := stillOwed(u.state.Withdrawn[name], set.published, health, replacing != "")
 	withdraw, restore := failover.Decide(set.published, owed, health)
 	if !mayWithdraw {
 		withdraw = nil
@@ -160,8 +165,9 @@ func (u *zoneUpdate) health() (map[netip.Addr]failover.Health, error) {
 }
 
 // stillOwed returns the withdrawn addresses that are still a node's. It returns none if the name no
-// longer leads to any node, because the administrator has then pointed it elsewhere.
-func stillOwed(withdrawn, published []netip.Addr, health map[netip.Addr]failover.Health) []netip.Addr {
+// longer leads to any node, because the administrator has then pointed it elsewhere. While a
+// node is being replaced, the addresses of no member may be its own, and are kept.
+func stillOwed(withdrawn, published []netip.Addr, health map[netip.Addr]failover.Health, replacing bool) []netip.Addr {
 	ours := func(ip netip.Addr) bool {
 		_, known := health[ip]
 		return known
@@ -169,7 +175,7 @@ func stillOwed(withdrawn, published []netip.Addr, health map[netip.Addr]failover
 	if !slices.ContainsFunc(published, ours) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(withdrawn), func(ip netip.Addr) bool { return !ours(ip) })
+	return slices.DeleteFunc(slices.Clone(withdrawn), func(ip netip.Addr) bool { return !ours(ip) && !replacing })
 }
 
 // record stores the withdrawn addresses of a name if they have changed.

@@ -1,0 +1,201 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"trivet/cmd/trivet/cli"
+	"trivet/internal/feature/founding"
+	"trivet/node"
+	"trivet/node/cluster"
+	"trivet/node/config"
+	"trivet/storage"
+)
+
+// starter holds the flags of `trivet start`.
+type starter struct {
+	nodeCommands
+	flags *pflag.FlagSet
+	load  func(file string) (config.Settings, error)
+
+	plan       founding.Plan
+	members    []string
+	secretFile string
+}
+
+func (c nodeCommands) startCommand() *cobra.Command {
+	cmd := cli.Command("start", "Set up or join if the data directory is empty, then serve", 0, 0, nil)
+	flags := cmd.Flags()
+	st := &starter{nodeCommands: c, flags: flags}
+
+	flags.String(configFlag, "", "TOML `FILE` whose keys are the names of these flags")
+	flags.StringVar(&st.plan.Admin, "admin", "", "at founding: `ADDRESS` of the first administrator, whose domain is hosted")
+	flags.StringVar(&st.plan.AdminPasswordFile, "admin-password-file", "", "at founding: `FILE` with that administrator's password")
+	flags.StringVar(&st.plan.ServiceName, "service-name", "", "at founding: host `NAME` under which clients reach any node")
+	flags.StringVar(&st.plan.SettingsFile, "settings-file", "", "at founding: `FILE` to apply, as by 'trivet settings apply'")
+	flags.StringSliceVar(&st.members, "members", nil, "the three `NAMES` of a cluster, each HOST or HOST:PORT; the same on all")
+	flags.StringVar(&st.secretFile, "cluster-secret-file", "", "`FILE` with the members' secret of at least 32 random characters")
+	flags.StringVar(&st.plan.InvitationFile, "invitation-file", "", "`FILE` with a token of 'trivet cluster invite', to join with")
+	st.load = settingFlags(cmd, config.Default())
+
+	cmd.Long += `
+Every flag is also a variable, such as TRIVET_ADMIN_PASSWORD_FILE, and a key of --config.
+Flags override variables, these override --config, and that overrides node.toml.
+The command can be killed and repeated at any time.`
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return st.run(cmd.Context()) }
+	return cmd
+}
+
+func (st *starter) run(ctx context.Context) error {
+	if err := fillFlags(st.flags); err != nil {
+		return err
+	}
+
+	early, _ := st.load("") // later loads report errors
+	log := config.NewLogger(st.Err, early)
+	inherited := inheritListeners(log)
+	for _, name := range unknownVariables(st.flags, os.Environ()) {
+		log.Warn("ignoring a variable that is no flag of 'trivet start'", "name", name)
+	}
+
+	err := node.WaitFor(ctx, log, func() error { return st.setUpIfEmpty(ctx, log) })
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	s, err := st.settings(config.Default())
+	if err != nil {
+		return err
+	}
+
+	log = config.NewLogger(st.Err, s)
+	options := node.Options{Settings: s, Log: log, Inherited: inherited, Description: st.plan.Description}
+	return st.serve(ctx, options, func(*node.Node) error { return notifyReady(log) })
+}
+
+func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
+	return st.Dir.IfEmpty(func() error {
+		if err := st.checkPlan(); err != nil {
+			return err
+		}
+
+		s, err := st.settings(withSieve(config.Default()))
+		if err != nil {
+			return err
+		}
+		if st.plan.Description != nil && s.Node != "" {
+			return config.Usagef("leave out node: a member gets a new ID whenever it joins")
+		}
+
+		st.plan.Given = st.chosen(s)
+		return node.SetUpByPlan(ctx, st.Dir, s, log, st.plan)
+	})
+}
+
+// chosen returns a function that reports whether a flag or a prepared node.toml has set a key of s.
+func (st *starter) chosen(s config.Settings) func(key string) bool {
+	defaults := config.Default()
+	standard := defaults.Keys()
+
+	differs := map[string]bool{}
+	for i, k := range s.Keys() {
+		differs[k.Name] = k.Value.String() != standard[i].Value.String()
+	}
+	return func(key string) bool { return differs[key] || st.flags.Changed(key) }
+}
+
+// checkPlan checks the names in the plan, and makes them canonical.
+func (st *starter) checkPlan() (err error) {
+	if st.plan.Admin != "" {
+		st.plan.Admin, err = cli.NewAddressArgument(st.plan.Admin)
+		if err != nil {
+			return fmt.Errorf("admin: %w", err)
+		}
+	}
+
+	st.plan.ServiceName, err = canonicalServiceName(st.plan.ServiceName)
+	return err
+}
+
+// settings overrides s with node.toml and the flags, and adds what a member of a cluster needs.
+func (st *starter) settings(s config.Settings) (config.Settings, error) {
+	if err := s.ReadFile(st.Dir.SettingsFile()); err != nil {
+		return s, err
+	}
+
+	stored := s
+	if err := s.Override(st.flags); err != nil {
+		return s, err
+	}
+	if stored.Node != "" && s.Node != stored.Node {
+		return s, config.Usagef("node is %s, but %s belongs to node %s, which cannot be renamed", s.Node, st.Dir, stored.Node)
+	}
+
+	// The cluster listener outlasts a list of listeners that omits it: 'cluster invite' may have opened it.
+	defaultClusterListener(s.Listen, stored.Listen[config.ListenCluster])
+
+	switch {
+	case len(st.members) > 0 || st.secretFile != "":
+		if err := st.describe(&s); err != nil {
+			return s, err
+		}
+	case st.plan.InvitationFile != "":
+		defaultClusterListener(s.Listen, cluster.JoinSettings().Listen[config.ListenCluster])
+	}
+	return s, s.Check()
+}
+
+func defaultClusterListener(listen config.ListenMap, address string) {
+	if listen[config.ListenCluster] == "" && address != "" {
+		listen[config.ListenCluster] = address
+	}
+}
+
+// describe puts the description into the plan, and makes this node's name in it the cluster address.
+func (st *starter) describe(s *config.Settings) error {
+	if len(st.members) == 0 || st.secretFile == "" {
+		return config.Usagef("members and cluster-secret-file must be set together")
+	}
+
+	secret, err := founding.ReadSecret(st.secretFile)
+	if err != nil {
+		return fmt.Errorf("cluster-secret-file: %w", err)
+	}
+
+	machine, _ := os.Hostname() // an empty name matches no member
+	self := cmp.Or(string(s.ClusterAddress), string(s.Hostname), machine)
+	st.plan.Description, err = founding.Describe(st.members, self, strings.TrimSpace(secret))
+	if err != nil {
+		return config.Usagef("%w", err)
+	}
+
+	name := st.plan.Description.Self()
+	_, port, _ := net.SplitHostPort(name)
+	s.ClusterAddress = config.Text(name)
+	s.Hostname = cmp.Or(s.Hostname, config.Text(machine))
+	defaultClusterListener(s.Listen, ":"+port)
+	return nil
+}
+
+func canonicalServiceName(name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+
+	canonical, err := storage.CanonicalDomain(name)
+	if err != nil {
+		return "", config.Usagef("--service-name: %w", err)
+	}
+	return canonical, nil
+}

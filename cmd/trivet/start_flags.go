@@ -1,0 +1,106 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+	"github.com/spf13/pflag"
+
+	"trivet/internal/base/lazyregexp"
+	"trivet/internal/base/tomlflag"
+	"trivet/node/config"
+)
+
+const (
+	configFlag     = "config"
+	variablePrefix = "TRIVET_"
+)
+
+// commandLineOnly lists the flags that take effect before fillFlags runs.
+var commandLineOnly = []string{"data", "json", "help"}
+
+// fillFlags sets the flags that the command line omits from the environment, or else from --config.
+// An empty variable counts as unset, because compose files pass on unset ones like that.
+func fillFlags(flags *pflag.FlagSet) error {
+	for _, entry := range os.Environ() {
+		name, value, _ := strings.Cut(entry, "=")
+		flag := flagOfVariable(flags, name)
+		if flag == nil || flag.Changed || value == "" {
+			continue
+		}
+
+		if err := flags.Set(flag.Name, value); err != nil {
+			return config.Usagef("%s: %w", name, err)
+		}
+	}
+
+	path, _ := flags.GetString(configFlag)
+	if path == "" {
+		return nil
+	}
+	if err := fillFromFile(flags, path); err != nil {
+		return config.Usagef("config %s: %w", path, err)
+	}
+	return nil
+}
+
+// flagOfVariable returns the flag that a variable sets, or nil.
+func flagOfVariable(flags *pflag.FlagSet, variable string) *pflag.Flag {
+	name, ours := strings.CutPrefix(variable, variablePrefix)
+	name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
+	if !ours || slices.Contains(commandLineOnly, name) {
+		return nil
+	}
+	return flags.Lookup(name)
+}
+
+func fillFromFile(flags *pflag.FlagSet, path string) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+
+	var values map[string]any
+	err = toml.Unmarshal(bytes.TrimPrefix(text, []byte(config.ByteOrderMark)), &values)
+	if syntax, is := errors.AsType[*toml.DecodeError](err); is {
+		line, _ := syntax.Position()
+		return fmt.Errorf("line %d: %w", line, err)
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if flags.Lookup(key) == nil || key == configFlag || slices.Contains(commandLineOnly, key) {
+			return fmt.Errorf("%q is not a key of this file; see 'trivet start --help'", key)
+		}
+		if flags.Changed(key) {
+			continue
+		}
+
+		if err := flags.Set(key, tomlflag.Format(values[key])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// otherVariables matches those that are read elsewhere, and those that Kubernetes sets for a service.
+var otherVariables = lazyregexp.New(`^TRIVET_(DATA|REQUIRE_VOLUME|FAILPOINT|CLOCK_FILE)$|_SERVICE_HOST$|_PORT(_|$)`)
+
+// unknownVariables returns the names in an environment that look like Trivet's, but have no effect.
+func unknownVariables(flags *pflag.FlagSet, environment []string) (names []string) {
+	for _, entry := range environment {
+		name, _, _ := strings.Cut(entry, "=")
+		if strings.HasPrefix(name, variablePrefix) && flagOfVariable(flags, name) == nil && !otherVariables.MatchString(name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

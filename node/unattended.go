@@ -1,0 +1,102 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"trivet/auth"
+	"trivet/internal/auth/weak"
+	"trivet/internal/base/textutil"
+	"trivet/internal/feature/encryption"
+	"trivet/internal/feature/founding"
+	"trivet/node/cluster"
+	"trivet/node/config"
+	"trivet/node/datadir"
+	"trivet/node/manifest"
+	"trivet/storage"
+)
+
+// SetUpByPlan founds or joins a cluster in an empty directory, whose lock the caller must hold. It
+// waits for other machines until ctx ends.
+func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *slog.Logger, plan founding.Plan) error {
+	source := encryption.Source{File: s.EncryptionKeyFile, Command: s.EncryptionKeyCommand}
+	if err := encryption.Prepare(ctx, string(dir), source); err != nil {
+		return err
+	}
+
+	found := func(partial datadir.Dir, s config.Settings) error {
+		first, err := readFirstData(plan)
+		if err != nil {
+			return err
+		}
+
+		log.Info("founding a cluster", "admin", plan.Admin, "hint", "'trivet domain dns "+first.domain+"' lists its DNS records")
+		_, err = firstState(ctx, partial, first, s)
+		return err
+	}
+	if !plan.Alone() {
+		return cluster.Enter(ctx, dir, s, log, plan, found)
+	}
+
+	s.Node = cmp.Or(s.Node, config.NewNodeID())
+	s.Hostname = cmp.Or(s.Hostname, config.Text("mail."+textutil.DomainOf(plan.Admin)))
+	return dir.Install(s, func(partial datadir.Dir) error { return found(partial, s) })
+}
+
+// readFirstData reads the files that a plan names for the founding.
+func readFirstData(plan founding.Plan) (firstData, error) {
+	if plan.Admin == "" || plan.AdminPasswordFile == "" {
+		return firstData{}, config.Usagef("the data directory is empty: to found a cluster, set admin and " +
+			"admin-password-file (TRIVET_ADMIN, TRIVET_ADMIN_PASSWORD_FILE); to join one, set invitation-file")
+	}
+
+	verifier, err := readVerifier(plan.AdminPasswordFile)
+	if err != nil {
+		return firstData{}, fmt.Errorf("admin-password-file: %w", err)
+	}
+
+	first := firstData{domain: textutil.DomainOf(plan.Admin), service: plan.ServiceName}
+	first.admin.NewAccount = storage.NewAccount{Address: plan.Admin, Admin: true, Verifier: verifier}
+	if plan.SettingsFile == "" {
+		return first, nil
+	}
+
+	text, err := os.ReadFile(plan.SettingsFile)
+	if err != nil {
+		return firstData{}, fmt.Errorf("settings-file: %w", err)
+	}
+	first.settings = string(text)
+	return first, nil
+}
+
+func readVerifier(passwordFile string) (storage.Verifier, error) {
+	password, err := founding.ReadSecret(passwordFile)
+	if err != nil {
+		return storage.Verifier{}, err
+	}
+
+	if utf8.RuneCountInString(password) < weak.MinLength {
+		return storage.Verifier{}, fmt.Errorf("the password must have at least %d characters", weak.MinLength)
+	}
+	return auth.NewVerifier(password)
+}
+
+// applySettings applies a settings text, and fails unless all of it has taken effect.
+func (n *Node) applySettings(ctx context.Context, text string) error {
+	request, _ := json.Marshal(manifest.Request{Text: text}) // a string always encodes
+	result, err := n.operations()["settings.apply"](ctx, request)
+	if err != nil {
+		return fmt.Errorf("settings-file: %w", err)
+	}
+
+	if left := result.(manifest.Applied).Unapplied; len(left) > 0 {
+		return fmt.Errorf("settings-file: cannot apply: %s", strings.Join(left, "; "))
+	}
+	return nil
+}
