@@ -2,7 +2,10 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"os"
+	"time"
 
 	"github.com/opencontainers/go-digest"
 	"github.com/opencontainers/image-spec/specs-go"
@@ -13,6 +16,38 @@ import (
 const imageUser = 65532
 
 var schema = specs.Versioned{SchemaVersion: 2}
+
+// These types add Docker's health check to OCI's configuration of an image.
+type (
+	dockerImage struct {
+		oci.Image
+		Config dockerConfig `json:"config"`
+	}
+	dockerConfig struct {
+		oci.ImageConfig
+		Healthcheck healthcheck
+	}
+	healthcheck struct {
+		Test                  []string
+		Interval, StartPeriod time.Duration
+	}
+)
+
+// runConfig says how the image runs; the Dockerfile repeats it. It declares no volume, because an
+// engine would then make an anonymous one, which is easily lost with its container.
+var runConfig = dockerConfig{
+	ImageConfig: oci.ImageConfig{
+		User:       fmt.Sprintf("%d:%[1]d", imageUser),
+		Env:        []string{"PATH=/usr/bin", "container=oci", "TRIVET_REQUIRE_VOLUME=1"},
+		Entrypoint: []string{"/usr/bin/trivet"},
+		Cmd:        []string{"start"},
+	},
+	Healthcheck: healthcheck{
+		Test:        []string{"CMD", "/usr/bin/trivet", "health"},
+		Interval:    10 * time.Second,
+		StartPeriod: 5 * time.Minute,
+	},
+}
 
 // writeImage writes an OCI image layout as a tar file, with one tag for all architectures.
 func (r *release) writeImage() error {
@@ -38,23 +73,53 @@ func (r *release) writeImage() error {
 	return r.write("trivet-"+r.version+".oci.tar", archive)
 }
 
-func (r *release) addImage(layout tree, arch string) (oci.Descriptor, error) {
-	root, err := tree{
-		"usr/bin/trivet":   {mode: 0o755, data: r.binaries[arch]},
+// imageRoot returns the only layer of the image, as a tar file.
+func (r *release) imageRoot(binary []byte) ([]byte, error) {
+	return tree{
+		"usr/bin/trivet":   {mode: 0o755, data: binary},
 		"usr/" + copyright: {mode: 0o644, data: r.shared[copyright]},
 		"tmp/":             {mode: 0o1777},
-		"var/lib/trivet/":  {mode: 0o700, owner: imageUser},
+		"var/lib/trivet/":  {mode: 0o770, owner: imageUser},
 	}.tar("", r.time)
+}
+
+// writeImageParts writes the layer and the configuration of an image around a binary that exists.
+func (r *release) writeImageParts(binaryFile string) error {
+	binary, err := os.ReadFile(binaryFile)
+	if err != nil {
+		return err
+	}
+
+	licences, err := r.licences()
+	if err != nil {
+		return err
+	}
+	r.shared = map[string][]byte{copyright: licences}
+
+	root, err := r.imageRoot(binary)
+	if err != nil {
+		return err
+	}
+
+	if err := r.makeOut(); err != nil {
+		return err
+	}
+	return errors.Join(r.write("root.tar", root), r.write("config.json", encode(runConfig)))
+}
+
+func (r *release) addImage(layout tree, arch string) (oci.Descriptor, error) {
+	root, err := r.imageRoot(r.binaries[arch])
 	if err != nil {
 		return oci.Descriptor{}, err
 	}
-	image := oci.Image{Created: &r.time, Platform: oci.Platform{OS: "linux", Architecture: arch},
-		RootFS: oci.RootFS{Type: "layers", DiffIDs: []digest.Digest{digest.FromBytes(root)}},
-		Config: oci.ImageConfig{User: fmt.Sprintf("%d:%[1]d", imageUser),
-			Entrypoint: []string{"/usr/bin/trivet"}, Cmd: []string{"serve"},
-			Volumes: map[string]struct{}{"/var/lib/trivet": {}},
-			Labels: map[string]string{oci.AnnotationDescription: description,
-				oci.AnnotationVersion: r.version, oci.AnnotationRevision: r.revision}}}
+
+	image := dockerImage{Config: runConfig}
+	image.Created = &r.time
+	image.Platform = oci.Platform{OS: "linux", Architecture: arch}
+	image.RootFS = oci.RootFS{Type: "layers", DiffIDs: []digest.Digest{digest.FromBytes(root)}}
+	image.Config.Labels = map[string]string{oci.AnnotationDescription: description,
+		oci.AnnotationVersion: r.version, oci.AnnotationRevision: r.revision}
+
 	manifest := addBlob(layout, oci.MediaTypeImageManifest, encode(oci.Manifest{Versioned: schema,
 		MediaType: oci.MediaTypeImageManifest,
 		Config:    addBlob(layout, oci.MediaTypeImageConfig, encode(image)),

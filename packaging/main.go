@@ -18,8 +18,16 @@ func main() {
 	version := flag.String("version", "", "version of the release; empty: one that names the commit")
 	archs := flag.String("arch", "amd64,arm64", "architectures to build for")
 	out := flag.String("out", "../bin/package", "output directory, which must not exist")
+	binary := flag.String("image-of", "", "write only the image's root.tar and config.json, for this binary")
 	flag.Parse()
-	if err := makeRelease("..", *version, strings.Split(*archs, ","), *out); err != nil {
+
+	var err error
+	if *binary != "" {
+		err = (&release{source: "..", out: *out}).writeImageParts(*binary)
+	} else {
+		err = makeRelease("..", *version, strings.Split(*archs, ","), *out)
+	}
+	if err != nil {
 		log.Fatal("packaging: ", err)
 	}
 }

@@ -6,7 +6,7 @@ RELEASE_STAGES := more-mail more-sql more-web more-apps more-cluster more-states
 	sqltools davclients samba packages workerd \
 	models delivery postfix schedules sqlforms sqllogic fuzz-internal fuzz-mail fuzz-storage fuzz-others \
 	nemesis-mail nemesis-sql nemesis-outbox failover-haproxy failover-keepalived failover-dns \
-	powercut queue backups years memory tier big sqlbig \
+	powercut queue backups years founding memory tier big sqlbig \
 	try-small-benchmarks try-benchmarks
 
 .PHONY: $(RELEASE_STAGES) fuzz nemesis failover dex h2spec wpt hono starters cldr
@@ -93,6 +93,9 @@ memory: build ## let four accounts send the heaviest requests of each protocol, 
 
 backups: build ## inflict 90 mishaps on backups in S3, and restore whenever doctor calls them ok
 	$(LONG) '^TestBackupsThatAreOKRestore$$' ./test/cluster
+
+founding: build ## found 20 clusters in containers, and wipe a node of each, under kills and partitions (needs root)
+	$(LONG) $(DEFERRED_HERE)
 
 years: build ## inflict 300 mishaps on installations, and repair them as their alerts say (needs root)
 	$(LONG) '^TestAdministratorsYears$$' ./test/cluster

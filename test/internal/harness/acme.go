@@ -158,6 +158,9 @@ func NewAuthority(t *testing.T, z *Zone, http, https string, profiles ...ca.Prof
 	return a
 }
 
+// Directory returns the authority's URL, and the file with the root certificate for that URL.
+func (a *Authority) Directory() (url, rootFile string) { return a.directory, a.root }
+
 // ServeIn makes the authority's address on loopback work in another network namespace too.
 func (a *Authority) ServeIn(t *testing.T, namespace string) {
 	t.Helper()

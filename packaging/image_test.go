@@ -1,0 +1,23 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestDockerfileRunsLikeTheImage(t *testing.T) {
+	text, err := os.ReadFile("../Dockerfile")
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c := runConfig
+	check := c.Healthcheck
+	want := fmt.Sprintf("\n\nUSER %s\nENV %s\nHEALTHCHECK --interval=%v --start-period=%v CMD %s\nENTRYPOINT %s\nCMD %s\n",
+		c.User, strings.Join(c.Env, " "), check.Interval, check.StartPeriod, encode(check.Test[1:]), encode(c.Entrypoint), encode(c.Cmd))
+	if !strings.HasSuffix(string(text), want) {
+		t.Errorf("the Dockerfile is\n%s\nwant it to end with%s", text, want)
+	}
+}
