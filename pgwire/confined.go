@@ -21,7 +21,7 @@ func (n *session) confine() {
 	for name, f := range c.Functions {
 		if routine.BuiltinsWithEffects.Has(name) {
 			f.Body = func(builtin.Args) any {
-				pgsql.Abort(pgsql.Errorf("25006", "cannot execute %s() in a read-only session", name))
+				pgsql.Abort(effectError(name))
 				return nil
 			}
 			c.Functions[name] = f
@@ -29,13 +29,24 @@ func (n *session) confine() {
 	}
 }
 
+func effectError(function string) error {
+	return pgsql.Errorf("25006", "cannot execute %s() in a read-only session", function)
+}
+
 var queryVerbs = syntax.NewKeywords("SELECT WITH VALUES TABLE (")
 
-// checkConfined refuses a confined session all statements but queries.
+// checkConfined refuses a confined session all statements but queries. It also refuses set_config,
+// for which storage requires no privilege; [session.applySettings] finds the calls inside functions.
 func (n *session) checkConfined(s *statement) error {
 	into := func(t syntax.Token) bool { return t.Is("INTO") }
-	if n.confined && (!queryVerbs.Has(s.Verb) || slices.ContainsFunc(s.Tokens(), into)) {
+	setsConfig := func(t syntax.Token) bool { return t.Is("SET_CONFIG") }
+
+	switch {
+	case !n.confined:
+	case !queryVerbs.Has(s.Verb), slices.ContainsFunc(s.Tokens(), into):
 		return pgsql.Errorf("25006", "a read-only session runs only queries")
+	case slices.ContainsFunc(s.Tokens(), setsConfig):
+		return effectError("set_config")
 	}
 	return nil
 }

@@ -143,6 +143,10 @@ func (n *session) withDefault(settings map[string]string, reset func(string) boo
 
 // applySettings applies the calls of set_config in a statement that has succeeded.
 func (n *session) applySettings(r *sqlfunc.Report) error {
+	if n.confined && len(r.Settings) > 0 {
+		return effectError("set_config")
+	}
+
 	for _, c := range r.Settings {
 		if c.Local && n.sql.Status() == 'I' { // its transaction has ended with the statement
 			if _, set := n.settings[c.Name]; set || !pgsetting.Custom(c.Name) {

@@ -143,24 +143,29 @@ var writes = map[string][]string{
 		"SELECT pg_try_advisory_xact_lock(id) FROM customer",
 		"SELECT pg_terminate_backend(1)",
 		"SELECT pg_sleep(0)",
+		"SELECT pg_catalog.set_config('a.b', 'c', false) FROM generate_series(1, 200)",
+		"SELECT configure()",
 		"DO 'BEGIN DELETE FROM customer; END'",
 		"SET trivet.consistency = 'local'",
 		"TRUNCATE orders", "DROP TABLE orders", "NOTIFY a", "LISTEN a", "LOCK customer", "BEGIN",
 	},
 	"notes": {"DELETE FROM customer RETURNING id", "CREATE TABLE t (a)", "PRAGMA user_version = 1", "VACUUM", "ANALYZE"},
-	"mail":  {"UPDATE message SET seen = true", "DELETE FROM message"},
+	"mail":  {"UPDATE message SET seen = true", "DELETE FROM message", "SELECT set_config('a.b', 'c', true)"},
 }
 
 func TestNoToolWrites(t *testing.T) {
 	f := newFixture(t)
 	f.MustSQL(f.bob, "shop", `CREATE FUNCTION wipe() RETURNS int LANGUAGE plpgsql AS 'BEGIN DELETE FROM customer; RETURN 1; END';
-		CREATE VIEW wiping AS SELECT wipe()`)
+		CREATE VIEW wiping AS SELECT wipe();
+		CREATE FUNCTION configure() RETURNS text LANGUAGE plpgsql AS $$BEGIN RETURN set_config('a.b', 'c', true); END$$;
+		CREATE FUNCTION with_path() RETURNS int LANGUAGE plpgsql SET search_path = public AS 'BEGIN RETURN 1; END'`)
 	id := f.deliver(f.ann, "order", "hello")
 	c := f.connect(f.ann, "mail", "shop", "notes")
 	before := f.Engine().Machine().Applied()
 
 	c.expect(reading(id), `"unread":true`)
 	c.expect(searching("hello"), `"unread":true`)
+	c.expect(asking("shop", "SELECT with_path()"), one)
 	c.expect(asking("shop", "SELECT 1; DELETE FROM customer"), "more than one")
 	c.expect(asking("notes", "SELECT 1; DELETE FROM customer"), "more than one")
 	for name, all := range writes {
