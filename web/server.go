@@ -140,7 +140,7 @@ func NewServer(cfg Config) (*Server, error) {
 		handler = byHost(cfg.Hosts, handler, protect(pageless))
 	}
 	s.http = &http.Server{
-		Handler:           s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, handler)),
+		Handler:           closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, handler))),
 		ReadHeaderTimeout: ReadHeaderTimeout,
 		ReadTimeout:       ReadTimeout,
 		WriteTimeout:      WriteTimeout,
