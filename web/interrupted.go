@@ -3,7 +3,11 @@ package web
 import (
 	"context"
 	"net/http"
+	"time"
 )
+
+// unwatchedTime limits a request whose client may have left unnoticed, such as one for a stream of events.
+const unwatchedTime = time.Minute
 
 // closeIfInterrupted serves a request that arrives canceled, and then closes its connection.
 //
@@ -16,7 +20,7 @@ func closeIfInterrupted(next http.Handler) http.Handler {
 			return
 		}
 
-		ctx, cancel := context.WithCancel(context.WithoutCancel(r.Context()))
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), unwatchedTime)
 		defer cancel()
 
 		if r.Header.Get("Upgrade") == "" {
