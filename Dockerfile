@@ -12,6 +12,7 @@ FROM scratch
 COPY --from=build /src/bin/root/ /
 COPY --from=build --chown=65532:65532 /src/bin/root/var/lib/ /var/lib/
 
+VOLUME ["/var/lib/trivet"]
 USER 65532:65532
 ENV PATH=/usr/bin container=oci TRIVET_REQUIRE_VOLUME=1
 HEALTHCHECK --interval=10s --start-period=5m0s CMD ["/usr/bin/trivet","health"]

@@ -33,12 +33,12 @@ type (
 	}
 )
 
-// runConfig says how the image runs; the Dockerfile repeats it. It declares no volume, because an
-// engine would then make an anonymous one, which is easily lost with its container.
+// runConfig says how the image runs; the Dockerfile repeats it.
 var runConfig = dockerConfig{
 	ImageConfig: oci.ImageConfig{
 		User:       fmt.Sprintf("%d:%[1]d", imageUser),
 		Env:        []string{"PATH=/usr/bin", "container=oci", "TRIVET_REQUIRE_VOLUME=1"},
+		Volumes:    map[string]struct{}{"/var/lib/trivet": {}},
 		Entrypoint: []string{"/usr/bin/trivet"},
 		Cmd:        []string{"start"},
 	},

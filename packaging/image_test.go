@@ -2,7 +2,9 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -15,8 +17,9 @@ func TestDockerfileRunsLikeTheImage(t *testing.T) {
 
 	c := runConfig
 	check := c.Healthcheck
-	want := fmt.Sprintf("\n\nUSER %s\nENV %s\nHEALTHCHECK --interval=%v --start-period=%v CMD %s\nENTRYPOINT %s\nCMD %s\n",
-		c.User, strings.Join(c.Env, " "), check.Interval, check.StartPeriod, encode(check.Test[1:]), encode(c.Entrypoint), encode(c.Cmd))
+	want := fmt.Sprintf("\n\nVOLUME %s\nUSER %s\nENV %s\nHEALTHCHECK --interval=%v --start-period=%v CMD %s\nENTRYPOINT %s\nCMD %s\n",
+		encode(slices.Sorted(maps.Keys(c.Volumes))), c.User, strings.Join(c.Env, " "),
+		check.Interval, check.StartPeriod, encode(check.Test[1:]), encode(c.Entrypoint), encode(c.Cmd))
 	if !strings.HasSuffix(string(text), want) {
 		t.Errorf("the Dockerfile is\n%s\nwant it to end with%s", text, want)
 	}

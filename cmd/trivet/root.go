@@ -149,7 +149,6 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	nodeCommands{c}.spareReserve(root)
 	nodeCommands{c}.withKeys(root)
 	nodeCommands{c}.runAsOwner(root)
-	nodeCommands{c}.requireVolume(root)
 	cli.PageLists(root)
 	unifyVerbs(root)
 	addShowCommands(c, root)

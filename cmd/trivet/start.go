@@ -86,6 +86,9 @@ func (st *starter) run(ctx context.Context) error {
 
 func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 	return st.Dir.IfEmpty(func() error {
+		if err := st.checkVolume(); err != nil {
+			return err
+		}
 		if err := st.checkPlan(); err != nil {
 			return err
 		}

@@ -65,10 +65,7 @@ func (c *container) wantFailure(reason string) {
 func TestContainerOfOneNode(t *testing.T) {
 	t.Parallel()
 	withEngine(t, 1, func(e *engine) {
-		bare := e.create(0, "compose.yaml")
-		bare.service.Volumes = nil
-		bare.service.ReadOnly = false
-		bare.wantFailure("no volume is mounted at /var/lib/trivet")
+		e.checkVolumes()
 
 		c := e.create(0, "compose.yaml")
 		e.Write("settings.toml", "[alias]\n'info@test.example' = ['admin@test.example']\n")
@@ -92,6 +89,26 @@ func TestContainerOfOneNode(t *testing.T) {
 		c.checkHiddenSenders()
 		c.stop()
 	})
+}
+
+// checkVolumes checks that start sets up only on a named volume, but serves from an anonymous one too.
+func (e *engine) checkVolumes() {
+	const refusal = "no named volume is mounted at /var/lib/trivet"
+
+	c := e.create(0, "compose.yaml")
+	c.service.Volumes = nil
+	c.service.ReadOnly = false
+	c.wantFailure(refusal)
+
+	anonymous := c.bundle + "/volumes/" + strings.Repeat("5f", 32) + "/_data"
+	e.Run("install", "-d", "-m", "777", anonymous)
+	c.service.Volumes = []string{anonymous + ":/var/lib/trivet:rw"}
+	c.wantFailure(refusal)
+
+	c.runOnce("setup", "admin@"+harness.Domain)
+	c.start()
+	c.awaitHealth()
+	c.stop()
 }
 
 // checkHiddenSenders connects from the container's gateway, as a port forwarder does.

@@ -7,11 +7,12 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/prometheus/procfs"
+
+	"trivet/internal/base/lazyregexp"
 )
 
 // inside reports whether the process runs in a container, by the marks that images and engines leave.
@@ -48,7 +49,10 @@ func Relays() (relays []netip.Addr) {
 	return relays
 }
 
-// OnVolume reports whether a path, which need not exist, lies on another mount than the root.
+// anonymousVolume matches the directory of a volume that Docker or Podman has named itself.
+var anonymousVolume = lazyregexp.New(`/[0-9a-f]{64}/_data$`)
+
+// OnVolume reports whether a path lies on a mount other than the root or an anonymous volume.
 func OnVolume(path string) (bool, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -59,8 +63,17 @@ func OnVolume(path string) (bool, error) {
 	}
 
 	mounts, err := procfs.GetMounts()
-	return slices.ContainsFunc(mounts, func(m *procfs.MountInfo) bool {
+	if err != nil {
+		return false, err
+	}
+
+	var nearest, source string
+	for _, m := range mounts {
 		point, err := strconv.Unquote(`"` + m.MountPoint + `"`) // a space is \040
-		return err == nil && point != "/" && strings.HasPrefix(path+"/", point+"/")
-	}), err
+		if err == nil && point != "/" && len(point) >= len(nearest) && strings.HasPrefix(path+"/", point+"/") {
+			nearest = point
+			source = m.Root
+		}
+	}
+	return nearest != "" && !anonymousVolume.MatchString(source), nil
 }
