@@ -57,6 +57,11 @@ func (c *container) wantPublishedPorts() {
 func (c *container) wantFailure(reason string) {
 	c.T.Helper()
 	c.start()
+	c.awaitFailure(reason)
+}
+
+func (c *container) awaitFailure(reason string) {
+	c.T.Helper()
 	if err := c.process.Wait(); err == nil || !strings.Contains(c.process.Printed(), reason) {
 		c.T.Fatalf("the container ended with %v, want a failure with %q", err, reason)
 	}
@@ -205,6 +210,36 @@ func TestContainersOfThreeNodes(t *testing.T) {
 				t.Errorf("a wiped node has kept the ID %s", id)
 			}
 		}
+	})
+}
+
+// Nodes without a key refuse an encrypted cluster, whose founder serves nobody while it is alone.
+func TestContainersOfAnEncryptedFounder(t *testing.T) {
+	t.Parallel()
+	withEngine(t, 3, func(e *engine) {
+		e.secret("key", "9c1e5a7730b2d4f8e6015b3c8a47d92f6e0b1c35a8d7f4290c6e3b51d8a2f704")
+		encrypt := func(c *container) {
+			c.service.Volumes = append(c.service.Volumes, e.Home+"/secrets/key:/key:ro")
+			c.service.Environment["TRIVET_ENCRYPTION_KEY_FILE"] = "/key"
+		}
+
+		all := e.createMembers()
+		founder := all[0]
+		encrypt(founder)
+		all.each((*container).start)
+		all[1:].each(func(c *container) { c.awaitFailure("the cluster is encrypted, but this node is not") })
+
+		founder.end("KILL")
+		founder.start()
+		founder.awaitLog("waiting for a second node")
+		all[1].wantFailure("the cluster is encrypted") // so the founder leads again
+		if founder.checkHealth() == nil || strings.Contains(founder.process.Printed(), "msg=ready") {
+			t.Fatal("the founder is ready without a second voter")
+		}
+
+		encrypt(all[1])
+		all[1].start()
+		all[:2].wantOneCluster()
 	})
 }
 
