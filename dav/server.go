@@ -16,6 +16,7 @@ import (
 	"trivet/groupware"
 	"trivet/internal/auth/oauth"
 	"trivet/internal/base/memory"
+	"trivet/internal/base/plaintext"
 	"trivet/storage"
 )
 
@@ -134,7 +135,7 @@ func (r *request) remote() net.Addr {
 	return net.TCPAddrFromAddrPort(from)
 }
 
-func (r *request) secure() bool { return r.TLS != nil || auth.Loopback(r.remote()) }
+func (r *request) secure() bool { return r.TLS != nil || plaintext.Allowed(r.Request) }
 
 // hasHost reports whether clients can reach the server by HTTPS.
 func (r *request) hasHost() bool { return r.cfg.Host != nil && r.cfg.Host() != "" }

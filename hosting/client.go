@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/hosting/proxy"
+	"trivet/internal/base/plaintext"
 )
 
 func peerOf(r *http.Request) netip.Addr {
@@ -33,12 +34,7 @@ func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 		if hop = strings.TrimSpace(hop); hop == "" || !t.proxies.Contains(client) {
 			break
 		}
-
-		next := parseHop(hop)
-		if next.IsLoopback() && !client.IsLoopback() {
-			break // that is the proxy's machine; only this one has the rights of loopback
-		}
-		client = next
+		client = parseHop(hop)
 	}
 	return client, scheme
 }
@@ -52,15 +48,22 @@ func (s *Server) Forwarded(r *http.Request) *http.Request {
 	}
 
 	client, scheme := t.client(r)
-	forwarded := *r
-	forwarded.RemoteAddr = netip.AddrPortFrom(client, 0).String()
+	local := peerOf(r).IsLoopback()
+	if client.IsLoopback() && !local {
+		client = peerOf(r) // only this machine has the rights of loopback
+	}
 
-	// Passwords are accepted from loopback, so a proxy there has never had to name the scheme.
-	implied := r.Header["X-Forwarded-Proto"] == nil && peerOf(r).IsLoopback() && !client.IsLoopback()
-	if r.TLS == nil && (scheme == "https" || implied) {
+	ctx := r.Context()
+	if local && r.TLS == nil {
+		ctx = plaintext.WithLocalProxy(ctx)
+	}
+
+	forwarded := r.WithContext(ctx)
+	forwarded.RemoteAddr = netip.AddrPortFrom(client, 0).String()
+	if r.TLS == nil && scheme == "https" {
 		forwarded.TLS = &tls.ConnectionState{}
 	}
-	return &forwarded
+	return forwarded
 }
 
 // parseHop parses an X-Forwarded-For entry. An invalid entry becomes 0.0.0.0 rather than the

@@ -3,6 +3,8 @@ package hosting
 import (
 	"net/http/httptest"
 	"testing"
+
+	"trivet/internal/base/plaintext"
 )
 
 func TestForwarded(t *testing.T) {
@@ -19,9 +21,9 @@ func TestForwarded(t *testing.T) {
 		{"10.0.0.2", "10.1.1.1, 2001:db8::7, 10.0.0.3", "http", "2001:db8::7", false},
 		{"10.0.0.2", "198.51.100.7", "", "198.51.100.7", false},
 		{"10.0.0.2", "127.0.0.1", "", "10.0.0.2", false},
-		{"127.0.0.1", "::1, 10.0.0.2", "http", "10.0.0.2", false},
+		{"127.0.0.1", "198.51.100.7", "http", "198.51.100.7", false},
 		{"127.0.0.1", "unknown", "https", "0.0.0.0", true},
-		{"127.0.0.1", "198.51.100.7", "", "198.51.100.7", true},
+		{"127.0.0.1", "198.51.100.7", "", "198.51.100.7", false},
 		{"127.0.0.1", "", "", "127.0.0.1", false},
 	} {
 		r := httptest.NewRequest("GET", "/", nil)
@@ -34,6 +36,9 @@ func TestForwarded(t *testing.T) {
 		got := f.server.Forwarded(r)
 		if peerOf(got).String() != test.client || (got.TLS != nil) != test.secure {
 			t.Errorf("got client %s, secure %t; want %+v", got.RemoteAddr, got.TLS != nil, test)
+		}
+		if plaintext.Allowed(got) != plaintext.Allowed(r) {
+			t.Errorf("%+v: plaintext is allowed: %t, want it as for the proxy", test, plaintext.Allowed(got))
 		}
 		if r.RemoteAddr != test.peer+":4711" || r.TLS != nil {
 			t.Errorf("%+v: the connection's own request was changed", test)

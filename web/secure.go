@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+
+	"trivet/internal/base/plaintext"
 )
 
 // policy is the Content-Security-Policy of every page. It allows only files from this origin, and
@@ -47,7 +49,7 @@ func (s *Shell) requireTLS(w http.ResponseWriter, r *http.Request) bool {
 
 // secure reports whether the request came over TLS or from a loopback address.
 func secure(r *http.Request) bool {
-	return r.TLS != nil || remoteIP(r).IsLoopback()
+	return r.TLS != nil || plaintext.Allowed(r)
 }
 
 // remoteIP returns the client's IP address, or the zero value if it cannot be parsed.

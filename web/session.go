@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"trivet/auth"
+	"trivet/internal/base/plaintext"
 	"trivet/internal/mail/notice"
 	"trivet/storage"
 )
@@ -44,6 +45,16 @@ func cookieName(r *http.Request) string {
 	return plainSessionCookie
 }
 
+// sessionCookieOf returns the request's session cookie. Behind a proxy on loopback, earlier releases
+// set the plain one over HTTPS too.
+func sessionCookieOf(r *http.Request) (*http.Cookie, error) {
+	c, err := r.Cookie(cookieName(r))
+	if err != nil && plaintext.FromLocalProxy(r) {
+		return r.Cookie(plainSessionCookie)
+	}
+	return c, err
+}
+
 // visit identifies the request's user, language and time zone.
 func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
@@ -57,7 +68,7 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 			v.Problem = err.Error()
 		}
 	}
-	c, err := r.Cookie(cookieName(r))
+	c, err := sessionCookieOf(r)
 	if err != nil {
 		return v, nil
 	}
@@ -279,6 +290,10 @@ func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
 // forget deletes the session cookie and the browser's cached data.
 func (s *Shell) forget(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+	if r.TLS != nil && plaintext.FromLocalProxy(r) {
+		http.SetCookie(w, &http.Cookie{Name: plainSessionCookie, Path: "/", MaxAge: -1})
+	}
+
 	w.Header().Set("Clear-Site-Data", `"cache", "storage"`)
 }
 

@@ -63,6 +63,42 @@ func TestBehindAReverseProxy(t *testing.T) {
 	}
 }
 
+// forwarding sets the fields of a proxy whose client has used this scheme. "" names no scheme.
+type forwarding string
+
+func (scheme forwarding) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("X-Forwarded-For", "198.51.100.7")
+	if scheme != "" {
+		r.Header.Set("X-Forwarded-Proto", string(scheme))
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
+
+// Releases took the clients of a proxy on loopback for local ones. Their sessions and plaintext still work.
+func TestProxyOnLoopbackWorksAsReleased(t *testing.T) {
+	t.Parallel()
+	n := harness.NewNode(t)
+	n.Command("", "site", "settings", "--trusted-proxies", "127.0.0.1")
+
+	for _, proxy := range []forwarding{"", "http", "https"} {
+		browser := n.Caller(t).Enter("admin", harness.Password)
+		browser.Client.Transport = proxy
+		browser.Client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+		if status, _, where := browser.Ask("/account"); status != http.StatusOK || where != "/account" {
+			t.Errorf("scheme %q: an earlier session got %d at %s, want its account", proxy, status, where)
+		}
+
+		for path, method := range map[string]string{"/.well-known/jmap": "GET", "/status": "GET", "/dav/": "PROPFIND"} {
+			got := harness.DAVAsk(proxy, proxiedAdmin, method, browser.URL+path, "", "Depth: 0")
+			if got.Status/100 != 2 {
+				t.Errorf("scheme %q: %s got %d, want success: %s", proxy, path, got.Status, got.Body)
+			}
+		}
+	}
+}
+
 // recipe returns a configuration from the manual.
 func (p *proxied) recipe(language string) string {
 	page, err := os.ReadFile("../../docs/howto/containers.md")
@@ -140,7 +176,10 @@ func (p *proxied) want(got harness.DAVAnswer, status int, texts ...string) {
 // checkStranger leaves the stranger locked out, which the owner's later logins must not notice.
 func (p *proxied) checkStranger() {
 	p.want(harness.DAVAsk(p.from(2), "", "GET", proxiedURL+"/metrics", "", "X-Forwarded-For: 127.0.0.1"), http.StatusForbidden)
-	p.want(harness.DAVAsk(p.from(2), "", "GET", "http://"+proxiedName+"/login", ""), http.StatusMovedPermanently, proxiedURL+"/login")
+
+	plain := harness.DAVAsk(p.from(2), "", "GET", "http://"+proxiedName+"/login", "")
+	p.want(plain, http.StatusMovedPermanently)
+	harness.WantAll(p.T, plain.Header.Get("Location"), proxiedURL+"/login")
 
 	stranger := p.browser(2)
 	await.True(p.T, "the stranger's lock-out", func() bool {

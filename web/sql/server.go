@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 
 	"trivet/auth"
+	"trivet/internal/base/plaintext"
 	"trivet/storage"
 )
 
@@ -179,7 +180,7 @@ var errStarting = &storage.SQLError{State: "57P03", Message: "this node is start
 func (s *Server) user(r *http.Request) (auth.Identity, error) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http always sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceSQL}
-	if r.TLS == nil && !auth.Loopback(channel.Remote) {
+	if r.TLS == nil && !plaintext.Allowed(r) {
 		return auth.Identity{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
 	}
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")

@@ -12,6 +12,7 @@ import (
 	"trivet/auth"
 	"trivet/auth/issuer"
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/plaintext"
 	"trivet/internal/feature/assistant/state"
 	"trivet/storage"
 	"trivet/storage/identity"
@@ -36,7 +37,7 @@ type caller struct {
 func (s *Server) login(r *http.Request) (*caller, error) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: service}
-	if r.TLS == nil && !auth.Loopback(channel.Remote) {
+	if r.TLS == nil && !plaintext.Allowed(r) {
 		return nil, errNoTLS
 	}
 

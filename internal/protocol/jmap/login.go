@@ -11,6 +11,7 @@ import (
 
 	"trivet/auth"
 	"trivet/internal/auth/oauth"
+	"trivet/internal/base/plaintext"
 )
 
 // Level is the feature level that JMAP needs.
@@ -49,7 +50,7 @@ func (s *Server) login(r *http.Request) (*User, error) {
 	from, _ := netip.ParseAddrPort(r.RemoteAddr) // net/http sets a valid address
 	channel := auth.Channel{Remote: net.TCPAddrFromAddrPort(from), Secure: true, Service: auth.ServiceJMAP}
 	switch {
-	case r.TLS == nil && !auth.Loopback(channel.Remote):
+	case r.TLS == nil && !plaintext.Allowed(r):
 		return nil, errNoTLS
 	case r.Header.Get("Authorization") == "":
 		return nil, errLogin

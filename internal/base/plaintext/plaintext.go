@@ -1,0 +1,24 @@
+// Package plaintext decides which HTTP requests may carry credentials without TLS.
+package plaintext
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+)
+
+type proxiedKey struct{}
+
+// Allowed reports whether a request has come over loopback, from a client or from a proxy.
+func Allowed(r *http.Request) bool {
+	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is not loopback
+	return from.Addr().IsLoopback() || FromLocalProxy(r)
+}
+
+// WithLocalProxy marks the context of a request that a proxy has sent over loopback without TLS.
+func WithLocalProxy(ctx context.Context) context.Context {
+	return context.WithValue(ctx, proxiedKey{}, true)
+}
+
+// FromLocalProxy reports whether a request has the mark of [WithLocalProxy].
+func FromLocalProxy(r *http.Request) bool { return r.Context().Value(proxiedKey{}) != nil }
