@@ -24,7 +24,7 @@ type Restoration struct {
 func Restore(t *schema.Table, updated []*schema.Column) *Restoration {
 	r := &Restoration{}
 	var list []string
-	for position, c := range t.Columns {
+	for i, c := range t.Columns {
 		name := syntax.QuoteName(c.Name)
 		if !slices.Contains(updated, c) {
 			list = append(list, name)
@@ -36,7 +36,7 @@ func Restore(t *schema.Table, updated []*schema.Column) *Restoration {
 			old += " COLLATE " + collation
 		}
 		list = append(list, old+" AS "+name)
-		r.Updated = append(r.Updated, position)
+		r.Updated = append(r.Updated, max(i, c.Position-1)) // a dropped column keeps its place
 	}
 
 	r.Query = fmt.Sprintf("SELECT %s, _rowid_ AS _rowid_ FROM main.%s WHERE NOT pg_step_inserted(_rowid_)",
