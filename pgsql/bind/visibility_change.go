@@ -61,12 +61,19 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
-	if c.selectsByKey() {
+	if c.selectsByKey() || slices.ContainsFunc(c.Set, sharesSubquery) {
 		return false
 	}
 
 	isAssigned := func(use *routineUse) bool { return use.token == 0 || within(use.token, c.assignments()) }
 	return b.lateTests(c) != nil || c.computesFirst && (b.readByVolatile(c, isAssigned) || b.readByTriggers(c))
+}
+
+// sharesSubquery reports whether several columns take their values from one subquery. A streamed change
+// would run that once for each column.
+func sharesSubquery(a syntax.Assignment) bool {
+	_, isSubquery := a.X.(*syntax.Subquery)
+	return isSubquery && len(a.Columns) > 1
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,
