@@ -251,6 +251,14 @@ func TestChangesRowByRowAreLinear(t *testing.T) {
 		"INSERT INTO t SELECT -id, 1 FROM t RETURNING (SELECT n FROM t u WHERE u.id = t.n)")
 }
 
+func TestLookupsByAnUpdatedColumnAreLinear(t *testing.T) {
+	const prepare = "CREATE INDEX IF NOT EXISTS t_n ON t (n); DROP TRIGGER IF EXISTS bump ON t; UPDATE t SET n = id; "
+	const lookup = "(SELECT max(u.id) FROM t u WHERE u.n = t.n + 1)"
+	checkGrowthOfChanges(t, "linear",
+		prepare+"UPDATE t SET n = previous(id) + "+lookup,
+		prepare+"INSERT INTO t SELECT id, n FROM t ON CONFLICT (id) DO UPDATE SET n = "+lookup)
+}
+
 func TestSmallChangesCopyNoTable(t *testing.T) {
 	checkGrowthOfChanges(t, "constant",
 		"INSERT INTO t VALUES (1, 1), (2, 2)"+upsertFromItself,

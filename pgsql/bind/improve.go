@@ -55,6 +55,9 @@ func (b *binder) improveStep(step sqlfunc.Step, earlier []sqlfunc.Step) sqlfunc.
 		case slices.Contains(step.Reads, t.Name):
 			old := *t
 			old.Options = "WITHOUT ROWID" // a lookup by rowids would find the present rows
+			if step.Restores != nil && step.Restores.Table == t.Name {
+				old.Dependents = step.Restores.UsableDependents(t)
+			}
 			return &old
 		}
 		return t

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -198,15 +199,14 @@ func (s *statement) change(n *syntax.Change) {
 		if n.Rows != nil {
 			s.query(n.Rows, in)
 		}
+		if n.Set != nil && !pgrewrite.IsOneRow(n.Rows) {
+			s.upsert(n, in)
+		}
 		return
 	}
+
 	b := &block{sources: n.Sources}
-	target := &relation{name: sqltree.Fold(n.Table.Name), block: b, pinned: true}
-	if n.Alias != nil {
-		target.name = sqltree.Fold(n.Alias.Name)
-	}
-	s.describe(target, n.Table)
-	b.relations = []*relation{target}
+	s.addTarget(b, n, cmp.Or(n.Alias, n.Table).Name)
 	in.block = b
 	s.from(in)
 	for _, a := range n.Set {
@@ -217,6 +217,27 @@ func (s *statement) change(n *syntax.Change) {
 	}
 	s.expressions(in, b.where)
 	s.blocks = append(s.blocks, b)
+}
+
+// upsert resolves the subqueries of DO UPDATE, which run for each conflict.
+func (s *statement) upsert(n *syntax.Change, in scope) {
+	in.block = &block{}
+	s.addTarget(in.block, n, cmp.Or(n.Alias, n.Table).Name)
+	s.addTarget(in.block, n, "excluded")
+
+	for _, a := range n.Set {
+		s.expressions(in, a.X)
+	}
+	for _, condition := range n.Conditions {
+		s.expressions(in, condition)
+	}
+}
+
+// addTarget adds the table of a change to a block, under a name.
+func (s *statement) addTarget(b *block, n *syntax.Change, name string) {
+	target := &relation{name: sqltree.Fold(name), block: b, pinned: true}
+	s.describe(target, n.Table)
+	b.relations = append(b.relations, target)
 }
 
 // from adds the relations of the scope's block, and resolves the conditions that join them.

@@ -16,13 +16,16 @@ import (
 // columns, but neither deletes a row nor changes its id. It copies no table, and the indexes of the other
 // columns stay usable.
 type Restoration struct {
+	Table   string
 	Query   string // returns the columns and _rowid_
 	Updated []int  `json:",omitempty"` // the positions of the columns that may change
+
+	columns []*schema.Column // those columns, while the step is bound
 }
 
 // Restore returns the restoration of a table in which a step updates the given columns.
 func Restore(t *schema.Table, updated []*schema.Column) *Restoration {
-	r := &Restoration{}
+	r := &Restoration{Table: t.Name, columns: updated}
 	var list []string
 	for i, c := range t.Columns {
 		name := syntax.QuoteName(c.Name)
@@ -42,6 +45,17 @@ func Restore(t *schema.Table, updated []*schema.Column) *Restoration {
 	r.Query = fmt.Sprintf("SELECT %s, _rowid_ AS _rowid_ FROM main.%s WHERE NOT pg_step_inserted(_rowid_)",
 		strings.Join(list, ", "), syntax.QuoteName(t.Name))
 	return r
+}
+
+// UsableDependents returns the dependents of the table without the indexes that begin with an updated column.
+func (r *Restoration) UsableDependents(t *schema.Table) []schema.Object {
+	unusable := map[string]bool{}
+	for _, x := range t.Indexes() {
+		for _, c := range r.columns {
+			unusable[x.Name] = unusable[x.Name] || x.Keys[0] == c.Name
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(t.Dependents), func(o schema.Object) bool { return unusable[o.Name] })
 }
 
 // undoLog has the old values of [Restoration.Updated] for each row that a step has written, by its id. They
@@ -77,7 +91,7 @@ func (x *execution) beginRestoring() (end func()) {
 	return func() { report.undo = outer }
 }
 
-func (s *Step) restores(table string) bool { return s.Restores != nil && s.Table == table }
+func (s *Step) restores(table string) bool { return s.Restores != nil && s.Restores.Table == table }
 
 // logUndo records the first change of a row. old is nil for a new one.
 func (x *execution) logUndo(id int64, old []any) error {
