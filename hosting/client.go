@@ -1,6 +1,7 @@
 package hosting
 
 import (
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/netip"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"trivet/hosting/proxy"
+	"trivet/internal/base/plaintext"
 )
 
 func peerOf(r *http.Request) netip.Addr {
@@ -35,6 +37,33 @@ func (t *table) client(r *http.Request) (client netip.Addr, scheme string) {
 		client = parseHop(hop)
 	}
 	return client, scheme
+}
+
+// Forwarded returns a request of a trusted proxy as its client has made it: RemoteAddr is the
+// client's, and TLS is not nil if the client has used HTTPS. It returns other requests unchanged.
+func (s *Server) Forwarded(r *http.Request) *http.Request {
+	t := s.table(r.Context())
+	if len(t.proxies) == 0 || !t.proxies.Contains(peerOf(r)) {
+		return r
+	}
+
+	client, scheme := t.client(r)
+	local := peerOf(r).IsLoopback()
+	if client.IsLoopback() && !local {
+		client = peerOf(r) // only this machine has the rights of loopback
+	}
+
+	ctx := r.Context()
+	if local && r.TLS == nil {
+		ctx = plaintext.WithLocalProxy(ctx)
+	}
+
+	forwarded := r.WithContext(ctx)
+	forwarded.RemoteAddr = netip.AddrPortFrom(client, 0).String()
+	if r.TLS == nil && scheme == "https" {
+		forwarded.TLS = &tls.ConnectionState{}
+	}
+	return forwarded
 }
 
 // parseHop parses an X-Forwarded-For entry. An invalid entry becomes 0.0.0.0 rather than the
@@ -91,6 +120,8 @@ func (s *Server) webmailOrigin(t *table, r *http.Request) string {
 	switch own := s.cfg.Node.WebHost(); {
 	case len(t.webmail) > 0:
 		return s.origin(t, r, t.webmail[0])
+	case own == nil && scheme == "https" && s.cfg.PublicName != nil: // a proxy does the TLS
+		return s.origin(t, r, s.cfg.PublicName())
 	case own == nil || scheme == "http" && client.IsLoopback():
 		return s.origin(t, r, "localhost")
 	default:

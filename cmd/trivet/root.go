@@ -24,6 +24,7 @@ import (
 	"trivet/cmd/trivet/spamcmd"
 	"trivet/cmd/trivet/ssocmd"
 	"trivet/internal/base/printable"
+	assistantcmd "trivet/internal/feature/assistant/cmd"
 	encryptioncmd "trivet/internal/feature/encryption/cmd"
 	gatecmd "trivet/internal/feature/gate/cmd"
 	levelcmd "trivet/internal/feature/level/cmd"
@@ -89,6 +90,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			nodeCommands{c}.demoCommand(),
 			nodeCommands{c}.setupCommand(),
 			nodeCommands{c}.serveCommand(),
+			nodeCommands{c}.startCommand(),
 			clusterCommands{c}.clusterCommand(),
 			clusterCommands{c}.listenCommand(),
 			certificateCommands{c}.certificateCommand(),
@@ -122,11 +124,13 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			databaseCommands{c}.sqlCommand(),
 			databaseCommands{c}.databaseCommand(),
 			automationcmd.Schedule(c),
+			assistantcmd.Command(c),
 			automationcmd.Webhook(c),
 		}},
 		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},
 		{"Checks", []*cobra.Command{
 			nodeCommands{c}.statusCommand(),
+			nodeCommands{c}.healthCommand(),
 			nodeCommands{c}.doctorCommand(),
 			alertcmd.Command(c),
 			gatecmd.Clock(c),
