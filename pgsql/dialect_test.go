@@ -50,6 +50,7 @@ func TestWhichTablesAreStrict(t *testing.T) {
 			[2]string{"INSERT INTO t (n) VALUES (5000000000) -- " + table[0], table[1]},
 			[2]string{"DROP TABLE t", ""})
 	}
+
 	play(t, steps)
 }
 

@@ -52,6 +52,7 @@ func TestSortedEffectsInSQLiteSyntax(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, startTrivetIn(t, "auto"))
 	lastValue(t, conn, "CREATE TABLE t (k int, name text); INSERT INTO t VALUES (20, 'a'), (10, 'b'), (10, 'c')")
+
 	for sql, want := range map[string]string{
 		`SELECT set_config('my.a', group_concat(name), false) FROM t GROUP BY k ORDER BY k`:        "b,c",
 		`SELECT set_config('my.a', json_group_array(name), false) FROM t GROUP BY k ORDER BY k`:    `["b","c"]`,
@@ -69,6 +70,7 @@ func TestUnreadLockGuardsCounter(t *testing.T) {
 	address := startTrivetIn(t, "postgresql")
 	conn := connect(t, address)
 	pgsql.Must(conn.Exec(t.Context(), "CREATE TABLE counter (n int); INSERT INTO counter VALUES (0)").ReadAll())
+
 	var clients sync.WaitGroup
 	for range 4 {
 		client := connect(t, address)
@@ -80,6 +82,7 @@ func TestUnreadLockGuardsCounter(t *testing.T) {
 			}
 		})
 	}
+
 	clients.Wait()
 	if n := lastValue(t, conn, "SELECT n FROM counter"); n != "60" {
 		t.Errorf("the counter is %s, want 60", n)

@@ -34,6 +34,7 @@ func ask(t testing.TB, conn *pgconn.PgConn, sql string) string {
 	if err != nil {
 		t.Fatalf("%s: %v", sql, err)
 	}
+
 	if rows := results[len(results)-1].Rows; len(rows) > 0 {
 		return string(rows[0][0])
 	}
@@ -58,6 +59,7 @@ func TestGrowthOfQueries(t *testing.T) {
 		}
 		return steps
 	}
+
 	small, large := measure(200), measure(800)
 	cost := ""
 	for i, s := range script {
@@ -68,6 +70,7 @@ func TestGrowthOfQueries(t *testing.T) {
 			t.Errorf("%s%d steps, and %d for four times the rows; want a %s cost", s.SQL, small[i], large[i], cost)
 		}
 	}
+
 	if cost == "" {
 		t.Error("the script states no cost")
 	}
@@ -78,6 +81,7 @@ func TestPlansFollowTheData(t *testing.T) {
 	conn := connect(t, startTrivetIn(t, "postgresql"))
 	const query = "SELECT count(*) FROM t WHERE a = 1 AND b = 1"
 	ask(t, conn, "CREATE TABLE t (a int, b int); CREATE INDEX ON t (a); CREATE INDEX ON t (b)")
+
 	for _, rows := range []string{"1, g FROM generate_series(1, 3000) g", "g, 1 FROM generate_series(1, 9000) g"} {
 		ask(t, conn, query)
 		ask(t, conn, "DELETE FROM t; INSERT INTO t SELECT "+rows)
@@ -85,7 +89,7 @@ func TestPlansFollowTheData(t *testing.T) {
 			ask(t, conn, query)
 		}
 		if steps := stepsOf(func() { ask(t, conn, query) }); steps > 200 {
-			t.Errorf("with the rows %s the query takes %d steps", rows, steps)
+			t.Errorf("with the rows %s the query takes %d steps, want at most 200", rows, steps)
 		}
 	}
 }
@@ -100,6 +104,7 @@ func TestArrayLoopsAreLinear(t *testing.T) {
 		runtime.ReadMemStats(&after)
 		return float64(after.TotalAlloc - before.TotalAlloc)
 	}
+
 	for _, body := range []string{
 		"b := array_append(b, i)", "b := b || a[i] || i", "b := array_cat(b, ARRAY[i, i])", "b := i || b",
 		"b[i] := i", "b[coalesce(array_length(b, 1), 0) + 1] := i", "a[i] := a[n - i + 1] + a[a[1] % n]",
@@ -119,8 +124,9 @@ func TestArrayLoopsAreLinear(t *testing.T) {
 			END $$`)
 		const bytesPerPass = 3000 // one copy of the array has more
 		allocated(1)
+
 		if got := allocated(2000) / 2000; got > bytesPerPass {
-			t.Errorf("%s: a pass allocates %.0f bytes", body, got)
+			t.Errorf("%s: a pass allocates %.0f bytes, want at most %v", body, got, bytesPerPass)
 		}
 	}
 }
@@ -136,15 +142,18 @@ func TestGINInConcurrentTransactions(t *testing.T) {
 			t.Errorf("%s rows have the tag %s, want %d", got, tag, want)
 		}
 	}
+
 	ask(t, ann, "CREATE TABLE other (n int); CREATE TABLE t (tags text[]); INSERT INTO t VALUES ('{first}')")
 	ask(t, ann, "BEGIN; CREATE INDEX ON t USING gin (tags)")
 	ask(t, bob, "INSERT INTO other VALUES (1)")
 	ask(t, ann, "COMMIT")
 	check(bob, "first", 1)
+
 	for _, rows := range []int{2, 100} {
 		insert := func(tag string) string {
 			return fmt.Sprintf("INSERT INTO t SELECT '{%s}' FROM generate_series(1, %d)", tag, rows)
 		}
+
 		ask(t, ann, "TRUNCATE t;"+insert("old"))
 		ask(t, ann, "BEGIN;"+insert("ann"))
 		ask(t, bob, "BEGIN;"+insert("bob"))
@@ -154,23 +163,28 @@ func TestGINInConcurrentTransactions(t *testing.T) {
 		ask(t, ann, "ROLLBACK TO s")
 		check(ann, "bob", rows)
 		ask(t, ann, "COMMIT")
+
 		for _, tag := range []string{"ann", "bob", "new"} {
 			check(bob, tag, rows)
 		}
+
 		if steps := stepsOf(func() { check(bob, "old", 0) }); steps > 500 {
-			t.Errorf("the search for a removed tag takes %d steps", steps)
+			t.Errorf("the search for a removed tag takes %d steps, want at most 500", steps)
 		}
 	}
 }
 
 func TestUnbuiltIndexesWarn(t *testing.T) {
 	t.Parallel()
-	config, warned := pgsql.Must(pgconn.ParseConfig(startTrivetIn(t, "postgresql"))), false
+	config := pgsql.Must(pgconn.ParseConfig(startTrivetIn(t, "postgresql")))
+	warned := false
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		warned = warned || n.Severity == "WARNING" && strings.Contains(n.Message, "not built")
 	}
+
 	conn := pgsql.Must(pgconn.ConnectConfig(t.Context(), config))
 	defer conn.Close(t.Context())
+
 	ask(t, conn, "CREATE EXTENSION pg_trgm; CREATE TABLE t (n int, s text, doc jsonb, v tsvector); CREATE TEMP TABLE u (doc jsonb)")
 	for index, want := range map[string]bool{
 		"t (n)": false, "t USING hash (n)": false, "t USING gin (doc) WHERE n > 0": false, "t USING gist (v)": false,
@@ -189,6 +203,7 @@ func TestGINWaitsForAllNodes(t *testing.T) {
 	t.Parallel()
 	store := storagetest.NewFixture(t)
 	store.SetLevel(gin.Level - 1)
+
 	conn := connect(t, serveDatabase(t, store, "postgresql"))
 	const query = "SELECT count(*) FROM t WHERE doc ? 'a'"
 	check := func(want string) {
@@ -197,6 +212,7 @@ func TestGINWaitsForAllNodes(t *testing.T) {
 			t.Errorf("%s finds %s rows; want one by %s", plan, rows, want)
 		}
 	}
+
 	ask(t, conn, `CREATE TABLE t AS SELECT jsonb_build_object(chr(g), 1) AS doc FROM generate_series(1, 900) g`)
 	ask(t, conn, "CREATE INDEX ON t USING gin (doc)")
 	check("SCAN")

@@ -25,6 +25,7 @@ func TestTextSearchInBinaryFormat(t *testing.T) {
 			return conn.ExecParams(t.Context(), fmt.Sprintf("SELECT $1::%s, $1::%[1]s", typ),
 				[][]byte{[]byte(data)}, nil, []int16{1}, []int16{0, 1}).Read()
 		}
+
 		if r := send(c.binary); r.Err != nil || string(r.Rows[0][0]) != c.text || string(r.Rows[0][1]) != c.binary {
 			t.Errorf("%s: got %q, %v; want %q", typ, r.Rows, r.Err, c)
 		}
@@ -38,17 +39,20 @@ func TestUpsertWithManyParameters(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, startTrivetIn(t, "postgresql"))
 	pgsql.Must(conn.Exec(t.Context(), "CREATE TABLE t (id int PRIMARY KEY, n int)").ReadAll())
+
 	var rows []string
 	var params [][]byte
 	for i := range 1500 {
 		rows = append(rows, fmt.Sprintf("($%d, %d)", i+1, i))
 		params = append(params, fmt.Append(nil, i))
 	}
+
 	r := conn.ExecParams(t.Context(), "INSERT INTO t VALUES "+strings.Join(rows, ", ")+
 		" ON CONFLICT (id) DO UPDATE SET n = excluded.n", params, nil, nil, nil).Read()
 	if r.Err != nil || r.CommandTag.String() != "INSERT 0 1500" {
 		t.Fatalf("got %q, %v", r.CommandTag, r.Err)
 	}
+
 	results := pgsql.Must(conn.Exec(t.Context(),
 		"WITH d AS (DELETE FROM t WHERE id = n RETURNING id) DELETE FROM t WHERE id NOT IN (SELECT id FROM d);"+
 			"SELECT count(*) FROM t").ReadAll())

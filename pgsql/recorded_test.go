@@ -29,20 +29,24 @@ func TestRecorded(t *testing.T) {
 	if len(paths) == 0 {
 		t.Fatal("testdata has no scripts")
 	}
+
 	for _, path := range paths {
 		name, exact := strings.CutPrefix(strings.TrimPrefix(path, "testdata/"), "postgresql/")
 		if exact {
 			name = "postgresql-" + name
 		}
+
 		t.Run(strings.TrimSuffix(name, ".txt"), func(t *testing.T) {
 			t.Parallel()
 			if *record {
 				recordScript(t, path)
 			}
+
 			dialect := "auto"
 			if exact {
 				dialect = "postgresql"
 			}
+
 			conn := connect(t, startTrivetIn(t, dialect))
 			for _, s := range sqlscript.Read(path) {
 				got := s.Run(conn)
@@ -63,6 +67,7 @@ func recordScript(t *testing.T, path string) {
 	for _, s := range sqlscript.Read(path) {
 		text.WriteString(s.Source + s.Run(conn).String())
 	}
+
 	if err := os.WriteFile(path, []byte(text.String()), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -37,6 +37,7 @@ func (b *binder) mustLockInside() bool {
 	if _, reads := b.tree.Root.(*syntax.Query); !reads || !onlyReads(b.tree) {
 		return true
 	}
+
 	for _, table := range b.plan.Tables {
 		for _, c := range table.Columns {
 			if c.Type.Collation() != "" && mayName(b.tree.Tokens, c.Name) {
@@ -78,6 +79,7 @@ func excludesAdvisory(condition syntax.Node, alias string) bool {
 	} else if x.Op == "AND" {
 		return excludesAdvisory(x.X, alias) || excludesAdvisory(x.Y, alias)
 	}
+
 	column, isName := x.X.(*syntax.Name)
 	kind, isLiteral := x.Y.(*syntax.Literal)
 	return x.Op == "=" && isName && isLiteral && column.Name == "locktype" &&

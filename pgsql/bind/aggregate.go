@@ -15,10 +15,12 @@ func (b *binder) statistic(c invocation) (value, bool) {
 	if !statistics.Has(c.name) || len(c.args) != 1 {
 		return value{}, false
 	}
+
 	t := float
 	if x := b.coerce(c.args[0], float); x.isStrict() && (x.IsInteger() || x.Is(types.Numeric)) {
 		t = numeric
 	}
+
 	b.scope.folds = true
 	b.Replace(c.Name, "json_group_array")
 	return b.yield(c, call("statistic", literal(c.name), b.Text(c)), t), true
@@ -29,8 +31,10 @@ func (b *binder) withinGroup(c invocation) (value, bool) {
 	if c.Within == nil {
 		return value{}, false
 	}
+
 	x := b.expr(c.Within.X)
-	result, args := value{Type: x.Type, enum: x.enum}, []string(nil)
+	result := value{Type: x.Type, enum: x.enum}
+	args := []string(nil)
 	switch fraction := len(c.args) == 1 && !c.args[0].IsArray(); {
 	case c.name == "percentile_cont" && fraction && (x.IsNumber() || !x.Known()):
 		result.Type = float
@@ -41,11 +45,13 @@ func (b *binder) withinGroup(c invocation) (value, bool) {
 		b.check(c, pgsql.Unsupported("this form of "+c.name+"() WITHIN GROUP",
 			"use mode(), percentile_disc(fraction), or percentile_cont(fraction) of numbers"))
 	}
+
 	b.scope.folds = true
 	element := b.sql(x)
 	b.ordering(c.Within, x)
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+b.Text(c.Within))
 	b.Replace(c, call("sorted_"+c.name, append([]string{b.Text(c)}, args...)...))
+
 	if name := literal(result.String()); b.stored && result.isStrict() { // the cast records the type in a view's definition
 		b.Replace(c, call("cast", b.Text(c), name, name))
 	}
@@ -58,6 +64,7 @@ func (b *binder) sortDistinct(c invocation, key string) {
 	if !c.Distinct || c.Order != nil || len(c.args) == 0 {
 		return
 	}
+
 	if x := c.args[0]; x.ranked() {
 		key = b.rank(x)(key)
 	}
@@ -66,7 +73,8 @@ func (b *binder) sortDistinct(c invocation, key string) {
 
 // joinDistinct binds string_agg(DISTINCT x, separator), for which SQLite allows no second argument.
 func (b *binder) joinDistinct(c invocation) value {
-	x, separator := b.sql(b.coerce(c.args[0], text)), b.sql(b.coerce(c.args[1], text))
+	x := b.sql(b.coerce(c.args[0], text))
+	separator := b.sql(b.coerce(c.args[1], text))
 	b.Replace(c.Name, "json_group_array")
 	b.Replace(through(c.Args[0], c.Args[1]), x)
 	b.sortDistinct(c, x)

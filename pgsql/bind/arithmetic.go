@@ -16,12 +16,14 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 		}
 		return b.yield(n, call("jsonb_delete", b.sql(x), b.sql(b.coerce(y, text))), jsonb)
 	}
+
 	for _, v := range []value{x, y} { // || binds tighter than arithmetic in SQLite, looser in PostgreSQL
 		if inner, ok := v.node.(*syntax.Binary); ok && inner.Op == "||" && v.isStrict() {
 			b.check(n, pgsql.Unsupported("|| beside "+n.Op+" without parentheses",
 				"write a || (b + c)"))
 		}
 	}
+
 	if x.temporal() || y.temporal() {
 		return b.temporal(n, x, y)
 	}
@@ -29,6 +31,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 		(x.isStrict() || b.untypedIsPostgreSQL()) { // the operators of networks and ranges
 		return b.undefined(n, b.coerce(x, text), b.coerce(y, text))
 	}
+
 	operands := b.operands(x, y)
 	t := b.unify(operands)
 	x, y = operands[0], operands[1]
@@ -40,6 +43,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 	if n.Op == "/" && t.Is(types.Float4, types.Float8) && t.Rigor == types.Strict {
 		b.Wrap("CAST(", x.node, " AS REAL)") // it may hold an integer, as in coalesce(f, 1)
 	}
+
 	switch {
 	case !t.IsNumber():
 		return value{}
@@ -52,6 +56,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 	case t.IsInteger() && t.Rigor != types.Strict && !(x.small() && y.small() && n.Op != "<<"):
 		t.OID = types.Int8 // SQLite computes with 64 bits
 	}
+
 	return value{Type: t, neutral: x.neutral && y.neutral}
 }
 
@@ -73,7 +78,9 @@ func (b *binder) operands(x, y value) []value {
 		} else if v.open && !other.IsNumber() {
 			v = b.coerce(v, types.Type{})
 		}
-		if both[i] = v; v.member != nil {
+
+		both[i] = v
+		if v.member != nil {
 			both[i] = b.coerce(v, numeric)
 		}
 	}
@@ -94,11 +101,13 @@ func (b *binder) decimal(n *syntax.Binary, x, y value, t types.Type) value {
 	if t.Rigor != types.Strict && !declared(x) && !declared(y) && !x.isStrict() && !y.isStrict() {
 		return value{Type: t.Unsized()} // NUMERIC without a precision is SQLite's own type
 	}
+
 	if n.Op == "*" && t.Sized {
 		t.Scale = min(x.Scale+y.Scale, maxScale)
 	} else if n.Op == "/" {
 		t = t.Unsized()
 	}
+
 	switch {
 	case n.Op == "/" && b.stored:
 		b.Wrap("CAST(", x.node, " AS REAL)")
@@ -106,6 +115,7 @@ func (b *binder) decimal(n *syntax.Binary, x, y value, t types.Type) value {
 	case t.Sized && t.Scale <= maxPlaces && n.Op != "%":
 		return b.rounded(n, t)
 	}
+
 	return b.yield(n, call("decimal", b.sql(x), literal(n.Op), b.sql(y)), t)
 }
 
@@ -127,7 +137,10 @@ func (b *binder) temporal(n *syntax.Binary, x, y value) value {
 	if x.IsZoned() || y.IsZoned() {
 		x, y = b.instant(x), b.instant(y)
 	}
-	left, right, adds := b.sql(x), b.sql(y), n.Op == "+" || n.Op == "-"
+
+	left := b.sql(x)
+	right := b.sql(y)
+	adds := n.Op == "+" || n.Op == "-"
 	switch {
 	case x.Is(types.Interval) && n.Op == "*" && !y.temporal():
 		return b.yield(n, call("interval_mul", left, right), interval)
@@ -154,6 +167,7 @@ func (b *binder) temporalOperands(op string, x, y value) (value, value) {
 	if op == "+" && (x.Is(types.Interval) && !y.open || y.IsMoment()) || op == "*" && y.temporal() {
 		x, y = y, x
 	}
+
 	switch {
 	case op == "*" || op == "/":
 		return x, b.coerce(y, float)
@@ -172,11 +186,14 @@ func (b *binder) shift(n *syntax.Binary, x value, by string) value {
 	if n.Op == "-" {
 		by = call("interval_mul", by, "-1")
 	}
-	function, t := "timestamp_add", types.Of(x.OID)
+
+	function := "timestamp_add"
+	t := types.Of(x.OID)
 	if x.Is(types.Interval, types.Time) {
 		function = x.Info().Name + "_add"
 	} else if !x.Is(types.Timestamptz) {
 		t = timestamp
 	}
+
 	return b.yield(n, callIn(b.zoneOf(t, timestamp), function, b.sql(x), by), t)
 }

@@ -141,14 +141,17 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 		uses: map[string]int{}, fields: map[string]bool{}, views: map[*schema.Table]view{}}
 	b.plan = &Plan{Params: make([]types.Type, tree.Params), Origin: b.Origin}
 	b.rules = b.chooseTyping()
+
 	if b.accesses == nil {
 		b.accesses = &accesses{}
 	}
+
 	for i, t := range tree.Tokens {
 		if (t.Kind == syntax.Word || t.Kind == syntax.Quoted) && routine.BuiltinsWithEffects.Has(t.Value()) {
 			b.effects.named = true
 			b.setsConfig = b.setsConfig || t.Folded() == "set_config"
 		}
+
 		if t.Kind == syntax.Parameter {
 			b.uses[t.Text]++
 		} else if i > 0 && tree.Tokens[i-1].Is(".") {
@@ -176,10 +179,12 @@ func isExplain(n syntax.Node) bool {
 
 func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
+
 	tree, merging := pgrewrite.Statement(written)
 	b := newBinder(tree, env)
 	b.merging = merging
 	copy(b.plan.Params, given)
+
 	err = b.root()
 	if b.mustLockInside() {
 		b = newBinder(tree, env)
@@ -187,12 +192,14 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 		copy(b.plan.Params, given)
 		err = b.root()
 	}
+
 	if b.plan.System && b.parsedAsPostgreSQL() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
 		b.useCatalog()
 		copy(b.plan.Params, given)
 		err = b.root()
 	}
+
 	pgsql.Abort(err)
 	switch _, reads := tree.Root.(*syntax.Query); {
 	case b.plan.Call != nil:
@@ -204,6 +211,7 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 		env.Dialect = pgsql.PostgreSQL
 		return bindStatement(tree, env, given)
 	}
+
 	if env.accesses == nil && b.hasExactTypes() && b.plan.Call == nil && !isExplain(tree.Root) {
 		if slices.ContainsFunc(b.accesses.changes, b.mustReturnApart) {
 			return bindStatement(pgrewrite.ReturnApart(tree), env, given)
@@ -213,11 +221,13 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 			return bindStatement(written, env, given)
 		}
 	}
+
 	for i, t := range b.plan.Params {
 		if t.Is(types.Unknown) || t.Is(types.Any) && b.sessionIsPostgreSQL() {
 			b.plan.Params[i] = text
 		}
 	}
+
 	b.rules.describe(b.plan)
 	b.plan.SQL = b.String()
 	b.improve()
@@ -236,6 +246,7 @@ func (b *binder) statement(n syntax.Node) []column {
 		(pgrewrite.NeedsSteps(n) || b.merging || b.mayLeaveBounds(n) || b.mayReferAhead(n) || b.accesses.needSteps()) {
 		return b.inSteps(n)
 	}
+
 	switch n := n.(type) {
 	case *syntax.Query:
 		columns := b.query(n, destination{client: true})
@@ -248,7 +259,8 @@ func (b *binder) statement(n syntax.Node) []column {
 	case *syntax.Call:
 		return b.procedure(n)
 	case *syntax.Explain:
-		if b.statement(n.Statement); b.parsedAsPostgreSQL() && !b.tree.Tokens[n.From+1].Is("QUERY") {
+		b.statement(n.Statement)
+		if b.parsedAsPostgreSQL() && !b.tree.Tokens[n.From+1].Is("QUERY") {
 			b.Replace(syntax.Span{From: n.From, To: n.Statement.Extent().From}, "EXPLAIN QUERY PLAN")
 			b.plan.Explains = true
 			if n.Analyze {
@@ -257,7 +269,8 @@ func (b *binder) statement(n syntax.Node) []column {
 			return []column{{value: value{Type: text, name: "QUERY PLAN"}}}
 		}
 	case *syntax.Transaction:
-		if b.Replace(n, n.Verb); n.Savepoint != "" {
+		b.Replace(n, n.Verb)
+		if n.Savepoint != "" {
 			b.Wrap("", n, " TO "+syntax.QuoteName(n.Savepoint))
 		}
 	}
@@ -275,6 +288,7 @@ func resultColumns(columns []column, strict bool) (result []Column) {
 	for _, c := range columns {
 		taken[c.name]++
 	}
+
 	for _, c := range columns {
 		if strict && c.name == "" {
 			c.name = unnamedColumn

@@ -90,6 +90,7 @@ func FuzzStatement(f *testing.F) {
 			f.Add(line)
 		}
 	}
+
 	env := env()
 	env.Zone = time.FixedZone("-02", 2*3600)
 	f.Fuzz(func(t *testing.T, text string) {
@@ -98,6 +99,7 @@ func FuzzStatement(f *testing.F) {
 		if first+rest != text {
 			t.Fatalf("cut into %q and %q", first, rest)
 		}
+
 		tokens := slices.Collect(syntax.Scan(first))
 		for _, gone := range append(tokens[:min(len(tokens), 80)], syntax.Token{}) {
 			shortened, _ := syntax.Next(pgsql.Mixed, first[:gone.Pos]+first[gone.End():])

@@ -68,9 +68,11 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	c.name = b.rules.functionName(c.name)
 	b.exprs(n.Clauses)
 	b.scope.folds = b.scope.folds || n.Clauses != nil || aggregates.Has(c.name)
+
 	for _, key := range n.Order {
 		b.expr(key)
 	}
+
 	if n.Name.Qualifier != "" {
 		b.Replace(n.Name, syntax.Identifier(c.name))
 	}
@@ -84,6 +86,7 @@ func (b *binder) call(n *syntax.Call) value {
 	if v, ok := b.onSession(n); ok {
 		return v
 	}
+
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
 		b.groupingCall, b.userAggregate, b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
@@ -94,12 +97,14 @@ func (b *binder) call(n *syntax.Call) value {
 			return value{Type: v.Type, name: c.name, enum: v.enum, labels: v.labels}
 		}
 	}
+
 	v := value{name: c.name}
 	if c.name == "coalesce" {
 		v.enum = enumOf(c.args)
 	} else if selectors.Has(c.name) {
 		v.enum = c.arg(0).enum
 	}
+
 	v.Type = b.bySignature(c)
 	return v
 }
@@ -118,6 +123,7 @@ func (b *binder) bySignature(c invocation) types.Type {
 		c.name = other
 		b.Replace(c.Name, other)
 	}
+
 	if b.isSessionValue(c.name) && len(c.args) == 0 {
 		return b.yield(c, b.sessionValue(c.name), b.rules.constantType(c.name)).Type
 	}
@@ -132,12 +138,14 @@ func (b *binder) bySignature(c invocation) types.Type {
 		t := b.apply(c, b.System.Signature(c.name), types.Strict)
 		return b.yield(c, call(c.name, b.sqls(c.args)...), t).Type
 	}
+
 	if strings.Contains(c.name, "_advisory_") && strings.HasSuffix(c.name, "_shared") {
 		b.check(c, pgsql.Unsupported("a shared advisory lock", "take an exclusive one"))
 	}
 	if b.parsedAsPostgreSQL() { // the catalogue passes unquoted calls on to the database's internal functions
 		b.Replace(c.Name, syntax.QuoteName(c.name))
 	}
+
 	for _, arg := range c.args {
 		b.coerce(arg, types.Type{})
 	}
@@ -149,6 +157,7 @@ func (b *binder) native(c invocation, signature builtin.Signature) types.Type {
 	if c.Keywords {
 		b.Replace(c, c.name+"("+strings.Join(b.sqls(c.args), ", ")+")")
 	}
+
 	if signature == "any... -> text" {
 		t.Rigor = types.Verbatim
 	} else if counters.Has(c.name) && b.untypedIsPostgreSQL() {
@@ -161,10 +170,12 @@ func (b *binder) native(c invocation, signature builtin.Signature) types.Type {
 func (b *binder) builtin(c invocation, name string) value {
 	t := b.apply(c, builtin.All[name].Signature, types.Strict)
 	if strings.HasPrefix(name, "regexp_") {
-		if b.pattern(c.args[1]); c.arg(3).IsNumber() {
+		b.pattern(c.args[1])
+		if c.arg(3).IsNumber() {
 			b.check(c, pgsql.Unsupported("a start position in "+c.name+"()", "use substring()"))
 		}
 	}
+
 	if name == "cast" { // as stored in a view
 		t = types.Named(types.String(c.arg(2).constant))
 	}
@@ -176,6 +187,7 @@ func (b *binder) apply(c invocation, signature builtin.Signature, rigor types.Ri
 	if !signature.Takes(len(c.args)) {
 		b.check(c, pgsql.Errorf("42883", "wrong number of arguments to function %s()", c.name))
 	}
+
 	params, result := signature.Parts()
 	param := func(i int) string { return strings.TrimRight(params[min(i, len(params)-1)], ".?") }
 	var alike []value
@@ -186,6 +198,7 @@ func (b *binder) apply(c invocation, signature builtin.Signature, rigor types.Ri
 			alike = append(alike, value{Type: arg.Element()})
 		}
 	}
+
 	generic := b.unify(alike)
 	named := func(name string) types.Type {
 		switch name {
@@ -196,6 +209,7 @@ func (b *binder) apply(c invocation, signature builtin.Signature, rigor types.Ri
 		}
 		return types.Type{OID: types.Named(name).OID, Rigor: rigor}
 	}
+
 	for i, arg := range c.args {
 		if t := named(param(i)); t.IsReference() || t.IsText() && arg.IsReference() {
 			b.convert(arg, t)

@@ -19,14 +19,19 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.check(n, pgsql.Unsupported("MERGE in this place", "send it as a statement of its own"))
 	}
 	defer b.leave(b.enter())
+
 	b.with(n.With)
 	named := b.userTable(n.Table)
-	if b.checkTable(n.Table, named); named == nil {
+	b.checkTable(n.Table, named)
+
+	if named == nil {
 		named = &schema.Table{}
 	}
+
 	t := b.asWritten(named)
 	b.target(n, t)
 	b.plan.Written = map[string]syntax.Node{}
+
 	target := &relation{name: n.Table.Name, columns: b.columnsOf(named), table: b.rootOf(named), named: named}
 	if b.parsedAsPostgreSQL() {
 		b.checkTargets(n, target)
@@ -38,37 +43,47 @@ func (b *binder) change(n *syntax.Change) []column {
 	if n.Verb == "INSERT" {
 		b.insert(n, t)
 	}
+
 	c := &change{Change: n, table: target.table, scope: b.scope, insertsMany: !pgrewrite.IsOneRow(n.Rows) && b.oneRow != n.Rows}
 	b.accesses.changes = append(b.accesses.changes, c)
 	b.protectRows(c)
+
 	if n.Alias != nil {
-		if target.name = n.Alias.Name; n.Alias.From == n.Table.To {
+		target.name = n.Alias.Name
+		if n.Alias.From == n.Table.To {
 			b.Wrap("AS ", n.Alias, "")
 		}
 	}
+
 	b.scope.relations = []*relation{target}
 	conditions := n.Conditions
 	if n.Upsert {
 		conditions = b.conflict(n, target)
 	}
+
 	b.scope.qualifies = true
 	f := &filter{target: target}
 	if b.parsedAsPostgreSQL() && n.Verb != "INSERT" {
-		f, conditions = b.filter(c, target), nil
+		f = b.filter(c, target)
+		conditions = nil
 	} else {
 		b.sources(n.Sources)
 	}
+
 	b.inClause("UPDATE", func() { b.assignments(c, t) })
 	for _, condition := range conditions {
 		b.predicate(condition, "WHERE")
 	}
+
 	if n.Verb == "UPDATE" && n.Sources == nil && n.With == nil {
 		b.plan.Keys = func(keys []string) string { return b.updatedKeys(n, target, keys) }
 	}
+
 	if b.parsedAsPostgreSQL() {
 		if n.Verb != "INSERT" && n.With == nil && target.hasRowIDs() {
 			b.plan.OldKeys = func(keys []string) string { return f.OldKeys(n, keys) }
 		}
+
 		b.lockConflicting(n, target, conditions)
 		b.materializeAll(b.scope)
 		b.writeFilter(n, f)
@@ -78,6 +93,7 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.checkCopies(n)
 		return columns
 	}
+
 	if !n.Using.Empty() {
 		rest := b.Text(syntax.Span{From: n.Using.From + 1, To: n.Using.To})
 		b.Replace(n.Using, "WHERE EXISTS (SELECT 1 FROM "+rest+")")
@@ -116,7 +132,8 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 	conditions := n.Conditions
 	if b.parsedAsPostgreSQL() && conditions != nil &&
 		(n.Set == nil || conditions[0].Extent().From < n.Set[0].Columns[0].From) {
-		predicate, conditions = conditions[0], conditions[1:]
+		predicate = conditions[0]
+		conditions = conditions[1:]
 		b.predicate(predicate, "WHERE")
 	}
 	b.conflictInPartition(n, target.named, predicate)
@@ -160,10 +177,12 @@ func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 		case c == nil, t.Kind == "view" && c.Type.Is(types.Bytea): // SQLite reports BLOB for a view column without a type
 			b.coerce(v, types.Type{})
 		default:
-			if b.assign(v, c.Type); len(values) == 1 {
+			b.assign(v, c.Type)
+			if len(values) == 1 {
 				b.plan.Written[strings.ToLower(c.Name)] = v.node
 			}
 		}
+
 		b.guard(v, t, c)
 	}
 }
@@ -175,6 +194,7 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table, earlier []synt
 		b.single(sub)
 		return
 	}
+
 	values := []value{b.expr(a.X)}
 	if a.Index != nil {
 		values[0] = b.withElement(a, t.Column(a.Columns[0].Name), b.valueSoFar(a.Columns[0].Name, earlier), values[0])
@@ -182,8 +202,10 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table, earlier []synt
 	if len(a.Columns) > 1 {
 		values = values[0].fields
 	}
+
 	for i, name := range a.Columns {
-		if b.quoteReserved(name); i < len(values) {
+		b.quoteReserved(name)
+		if i < len(values) {
 			b.spend(len(t.Columns))
 			b.store(values[i:i+1], t, t.Column(name.Name))
 		}
@@ -201,6 +223,7 @@ func (b *binder) valueSoFar(name string, earlier []syntax.Assignment) string {
 			return sql
 		}
 	}
+
 	return b.scope.relations[0].reference(column{value: value{name: name}})
 }
 
@@ -211,6 +234,7 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, old string, 
 		b.Replace(a.Subscript, "")
 		return value{Type: c.Type, node: a.X}
 	}
+
 	index := b.expr(a.Index)
 	switch {
 	case c.Type.IsArray():
@@ -223,6 +247,7 @@ func (b *binder) withElement(a syntax.Assignment, c *schema.Column, old string, 
 	default:
 		b.check(a.Index, pgsql.Unsupported("assigning to this subscript", "use jsonb_set"))
 	}
+
 	b.Replace(a.Subscript, "")
 	return value{Type: c.Type.Unsized(), node: a.X}
 }
@@ -240,6 +265,7 @@ func (b *binder) updatedKeys(n *syntax.Change, target *relation, keys []string) 
 			}
 		}
 	}
+
 	sql := fmt.Sprintf("SELECT %s FROM %s AS %s WHERE (%[1]s) IS NOT (%[4]s)",
 		strings.Join(values, ", "), syntax.QuoteName(target.table.Name), syntax.QuoteName(target.name),
 		syntax.Identifiers(keys))
@@ -253,9 +279,11 @@ func (b *binder) conflictTarget(n *syntax.Change, t *schema.Table) {
 	for _, key := range n.Keys {
 		b.expr(key.X)
 	}
+
 	if b.conflictOnNulls(n, t) || n.Constraint == nil {
 		return
 	}
+
 	for _, x := range t.Indexes() {
 		if strings.EqualFold(schema.Visible(x.Name), n.Constraint.Name) {
 			words := syntax.Span{From: n.Constraint.From - 2, To: n.Constraint.To}
@@ -263,6 +291,7 @@ func (b *binder) conflictTarget(n *syntax.Change, t *schema.Table) {
 			return
 		}
 	}
+
 	b.check(n.Constraint, pgsql.Errorf("42704", "constraint %q for table %q does not exist",
 		n.Constraint.Name, n.Table.Name))
 }
@@ -275,10 +304,12 @@ func (b *binder) returning(n *syntax.Change, target *relation) []column {
 			target.columns[i].sql = (&relation{name: n.Table.Name}).reference(c)
 		}
 	}
+
 	b.scope.relations = []*relation{target}
 	columns, byItem := b.items(n.Returning)
 	columns = b.results([][]column{columns}, destination{client: true})
 	b.label(n.Returning, byItem)
+
 	for _, item := range n.Returning {
 		if star, ok := item.X.(*syntax.Star); ok && strings.EqualFold(star.Table, target.name) {
 			b.Replace(star, "*")

@@ -22,12 +22,17 @@ func nested[T any](b *binder, source string, f func(inner *binder) T) T {
 	if b.nesting == maxNesting {
 		pgsql.Abort(pgsql.Errorf("54001", "views, defaults or domains are nested too deeply"))
 	}
+
 	env := b.Env
-	env.Dialect, env.System = pgsql.PostgreSQL, nil
+	env.Dialect = pgsql.PostgreSQL
+	env.System = nil
 	env.caller = cmp.Or(env.caller, env.Schema)
 	env.Schema = env.Schema.Home()
 	inner := newBinder(pgsql.Must(syntax.ParseInSchema(source, env.Schema.Namespace)), env)
-	inner.views, inner.work, inner.nesting, inner.defining = b.views, b.work, b.nesting+1, b.defining
+	inner.views = b.views
+	inner.work = b.work
+	inner.nesting = b.nesting + 1
+	inner.defining = b.defining
 	defer func() { b.work = inner.work }()
 	return f(inner)
 }
@@ -53,6 +58,7 @@ func (b *binder) suppliedDefault(t *schema.Table, c *schema.Column) string {
 			return sequenceCall("nextval", sequence) // the usual case, which needs no conversion
 		}
 	}
+
 	return requireKey(b.nestedExpr(source, func(inner *binder, x syntax.Node) {
 		inner.assign(inner.expr(x), c.Type)
 	}), t, c)
@@ -104,12 +110,14 @@ func (b *binder) guard(v value, t *schema.Table, c *schema.Column) {
 
 // target prepares the table of a change.
 func (b *binder) target(n *syntax.Change, t *schema.Table) {
-	b.overriding, b.changing = n.Overriding, t
+	b.overriding = n.Overriding
+	b.changing = t
 	if t.RelKind() == "m" || t.RelKind() == "S" {
 		b.check(n.Table, pgsql.Errorf("42809", "cannot change %q, which is not a table", n.Table.Name))
 	} else if b.parsedAsPostgreSQL() && t.Kind == "view" && routine.Triggers(t) == nil {
 		b.check(n.Table, pgsql.Unsupported("changing a view", "change its table, or give it an INSTEAD OF trigger"))
 	}
+
 	b.translateName(n.Table, n.Alias, t)
 }
 
@@ -122,7 +130,9 @@ func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 		b.quoteReserved(n)
 		return
 	}
-	if b.Replace(n, syntax.QuoteName(t.Name)); alias == nil {
+
+	b.Replace(n, syntax.QuoteName(t.Name))
+	if alias == nil {
 		b.Wrap("", n, " AS "+syntax.QuoteName(n.Name))
 	}
 }
@@ -156,18 +166,22 @@ func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
 	if !b.databaseIsPostgreSQL() || routine.Builtin(b.Schema, n.Type.Name).Known() {
 		return v, false
 	}
+
 	lineage := pgsql.Must(b.Schema.Lineage(n.Type.Name))
 	if lineage == nil {
 		return v, false
 	}
+
 	base := *n
 	base.Type.Name = lineage[len(lineage)-1].Base
+
 	v = b.cast(&base)
 	x, cases := "("+b.Text(n)+")", ""
 	for _, d := range slices.Backward(lineage) {
 		if d.NotNull {
 			cases += " WHEN " + x + " IS NULL THEN " + schema.Failure("23502", "domain "+d.Name+" does not allow null values")
 		}
+
 		for _, check := range d.Checks {
 			cases += " WHEN NOT " + b.nestedExpr(check.Source, func(inner *binder, condition syntax.Node) {
 				checked := column{value: value{Type: v.Type, name: "value", enum: v.enum}, sql: x}
@@ -176,6 +190,7 @@ func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
 			}) + " THEN " + schema.Failure("23514", check.Violation(d))
 		}
 	}
+
 	if cases != "" {
 		b.Replace(n, "CASE"+cases+" ELSE "+x+" END")
 		v.constant = nil
@@ -192,12 +207,14 @@ func (b *binder) conflictOnNulls(n *syntax.Change, t *schema.Table) bool {
 	if !slices.ContainsFunc(t.Dependents, func(o schema.Object) bool { return strings.Contains(o.SQL, "ifnull(") }) {
 		return false
 	}
+
 	var named []string
 	for _, key := range n.Keys {
 		if name, ok := key.X.(*syntax.Name); ok {
 			named = append(named, name.Name)
 		}
 	}
+
 	for _, x := range t.Indexes() {
 		var keys []string
 		for _, key := range x.Parts {
@@ -205,7 +222,9 @@ func (b *binder) conflictOnNulls(n *syntax.Change, t *schema.Table) bool {
 				keys = append(keys, schema.EqualNulls(syntax.Identifier(c.Name), c.Type))
 			}
 		}
-		switch list := strings.Join(keys, ", "); {
+
+		list := strings.Join(keys, ", ")
+		switch {
 		case !x.Unique || !x.NullsNotDistinct || len(keys) < len(x.Parts):
 		case n.Constraint != nil && n.Constraint.Name == schema.Visible(x.Name):
 			b.Replace(syntax.Span{From: n.Constraint.From - 2, To: n.Constraint.To}, "("+list+")")

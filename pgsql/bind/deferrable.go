@@ -15,6 +15,7 @@ func deferrableArbiters(n *syntax.Change, t *schema.Table) (arbiters []schema.In
 	if !n.Upsert || t == nil {
 		return nil
 	}
+
 	for _, x := range t.Indexes() {
 		if x.Deferrable && coversKey(n, x) {
 			arbiters = append(arbiters, x)
@@ -29,6 +30,7 @@ func coversKey(n *syntax.Change, x schema.Index) bool {
 	if n.Keys == nil {
 		return n.Constraint == nil || namesIndex(n, x)
 	}
+
 	named := map[string]bool{}
 	for _, key := range n.Keys {
 		name, ok := unparenthesized(key.X).(*syntax.Name)
@@ -47,6 +49,7 @@ func (b *binder) mayReferAhead(statement syntax.Node) bool {
 	if !ok || !n.Upsert {
 		return false
 	}
+
 	t := pgsql.Must(b.findTable(n.Table))
 	return deferrableArbiters(n, t) != nil &&
 		slices.ContainsFunc(t.Constraints, func(c *schema.Constraint) bool { return c.Parent == t.Name })

@@ -114,9 +114,11 @@ func (p Parts) Query(q *syntax.Query) { p.b.query(q, destination{}) }
 
 // Trigger binds the condition and the body of a trigger on t.
 func (p Parts) Trigger(trigger *syntax.Trigger, t *schema.Table) {
-	if p.within(t, "new", "old"); trigger.When != nil {
+	p.within(t, "new", "old")
+	if trigger.When != nil {
 		p.b.condition(trigger.When)
 	}
+
 	for _, statement := range trigger.Body {
 		p.b.statement(statement)
 	}

@@ -17,6 +17,7 @@ func (b *binder) wholeRow(n *syntax.Name) (value, bool) {
 	if !feeds || !indirect || !b.hasExactTypes() || n.Qualifier != "" || b.visible(n.Name) == nil {
 		return value{}, false
 	}
+
 	fields, absent := b.rowOf(value{node: n})
 	v := b.rowArgument(value{node: n}, pgfunc.Param{Word: "document"}, fields, absent)
 	return value{Type: v.Type, name: n.Name}, true
@@ -31,6 +32,7 @@ func (b *binder) nestedArray(n *syntax.Cast) (value, bool) {
 	} else if feeds, indirect := feedsJSON(b.tree, n); !feeds || indirect {
 		return value{}, false
 	}
+
 	return b.overloaded(n, ":nested_array", b.expr(n.X)), true
 }
 

@@ -58,13 +58,16 @@ func (b *binder) noteVolatile(n syntax.Node, hasEffect bool) (mark string) {
 	if !b.tracksEffects() {
 		return ""
 	}
+
 	if b.effects.calls == nil {
 		b.effects.calls = map[int]*volatileCall{}
 	}
+
 	b.effects.calls[n.Extent().From] = &volatileCall{scope: b.scope, hasEffect: hasEffect, copies: 1}
 	if !hasEffect {
 		return ""
 	}
+
 	b.plan.HasEffects = true
 	return b.effectMark(n.Extent().From)
 }
@@ -77,6 +80,7 @@ func (b *binder) callsIn(n syntax.Node) (calls []*volatileCall) {
 	if b.effects.calls == nil {
 		return nil
 	}
+
 	span := n.Extent()
 	b.spend(span.To - span.From)
 	for token := span.From; token < span.To; token++ {
@@ -112,7 +116,9 @@ func (b *binder) checkCopies(n syntax.Node) {
 	if !b.hasEffect(n) {
 		return
 	}
-	sql, copies := b.Text(n), map[string]int{}
+
+	sql := b.Text(n)
+	copies := map[string]int{}
 	end := 0
 	for t := range syntax.Scan(sql) {
 		for _, comment := range strings.SplitAfter(sql[end:t.Pos], "*/") {
@@ -122,6 +128,7 @@ func (b *binder) checkCopies(n syntax.Node) {
 		}
 		end = t.End()
 	}
+
 	for token := n.Extent().From; token < n.Extent().To; token++ {
 		if c := b.effects.calls[token]; c != nil && copies[b.effectMark(token)] > c.copies {
 			b.refuseEffect(syntax.Span{From: token, To: token + 1}, "in this place")
@@ -134,9 +141,11 @@ func (b *binder) shieldEffects(n syntax.Node) {
 	if c, ok := n.(*syntax.Call); ok {
 		b.noteBuiltin(c)
 	}
+
 	if !b.hasEffect(n) {
 		return
 	}
+
 	switch n := n.(type) {
 	case *syntax.Binary:
 		b.checkRowComparison(n, n.X)
@@ -192,6 +201,7 @@ func (b *binder) checkAmong(n *syntax.Among) {
 		}
 		return true
 	}
+
 	if b.hasOwnEffect(n) && (n.Between || len(n.List) > 1 && slices.ContainsFunc(n.List, isComputed)) {
 		b.refuseEffect(n, "in BETWEEN or IN")
 	}
@@ -239,9 +249,11 @@ func (b *binder) testEffectsLast(condition syntax.Node) {
 	if !b.hasOwnEffect(condition) {
 		return
 	}
+
 	var outside, first, last []string
 	for _, n := range conjuncts(condition) {
-		switch sql := "(" + b.Text(n) + ")"; {
+		sql := "(" + b.Text(n) + ")"
+		switch {
 		case b.hasOwnEffect(n):
 			last = append(last, sql)
 		case b.callsIn(n) != nil:
@@ -251,6 +263,7 @@ func (b *binder) testEffectsLast(condition syntax.Node) {
 			outside = append(outside, sql)
 		}
 	}
+
 	ordered := "CASE WHEN " + strings.Join(append(first, last...), " AND ") + " THEN 1 END"
 	b.Replace(condition, strings.Join(append(outside, ordered), " AND "))
 	b.scope.filtersByEffect = true
@@ -269,6 +282,7 @@ func (b *binder) checkKeys(n *syntax.Select, order []*syntax.Ordering, results [
 	if !b.plan.HasEffects {
 		return
 	}
+
 	for _, key := range n.GroupBy {
 		b.refuseEffect(key, "in GROUP BY")
 		for i, c := range results {
@@ -277,6 +291,7 @@ func (b *binder) checkKeys(n *syntax.Select, order []*syntax.Ordering, results [
 			}
 		}
 	}
+
 	for _, key := range order {
 		if b.hasOwnEffect(key) {
 			b.refuseEffect(key, "in a sort key that is not a result")

@@ -52,6 +52,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 		key := b.expr(n.X)
 		b.ordering(n, b.rules.frameKey(n, key))
 	}
+
 	v.node = n
 	b.shieldEffects(n)
 	b.noteInput(v)
@@ -75,6 +76,7 @@ func (b *binder) row(n *syntax.Row) value {
 	if len(items) != 1 {
 		return value{fields: items, items: items}
 	}
+
 	v := items[0]
 	if b.tree.Tokens[n.From].Is("ROW") {
 		v.items = items
@@ -86,10 +88,12 @@ func (b *binder) condition(n syntax.Node) { b.truth(b.expr(n), "a condition") }
 
 func (b *binder) literal(n *syntax.Literal) value {
 	if n.Text != b.tree.Text(n) || n.Kind == syntax.String && n.Text[0] != '\'' {
-		if b.Replace(n, n.Text); n.Kind == syntax.String {
+		b.Replace(n, n.Text)
+		if n.Kind == syntax.String {
 			b.Replace(n, literal(n.Value()))
 		}
 	}
+
 	switch n.Kind {
 	case syntax.String:
 		return value{open: true, constant: n.Value()}
@@ -131,6 +135,7 @@ func (b *binder) param(n *syntax.Param) value {
 	if b.tree.Text(n) == "?" { // number it, because the rewrite may repeat or reorder it
 		b.Replace(n, "?"+strconv.Itoa(n.Number))
 	}
+
 	t := b.plan.Params[n.Number-1]
 	if t.Rigor == types.Strict && (t.IsNumber() && !t.Is(types.Numeric) || t.IsText()) {
 		t.Rigor = b.shared(t.OID).Rigor
@@ -146,6 +151,7 @@ func (b *binder) choice(n *syntax.Case) value {
 			b.condition(when)
 		}
 	}
+
 	results := b.exprs(n.Results)
 	return b.rules.caseResult(n, results)
 }
@@ -153,13 +159,16 @@ func (b *binder) choice(n *syntax.Case) value {
 func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 	for i, v := range results { // literals alone would get SQLite's semantics
 		if b.untypedIsPostgreSQL() && v.neutral && !v.open && !v.isParam() {
-			results[i].Type, results[i].neutral = v.decimal(), false
+			results[i].Type = v.decimal()
+			results[i].neutral = false
 			results[i].Rigor = types.Strict
 		}
 	}
+
 	v := value{enum: enumOf(results)}
 	untyped := !slices.ContainsFunc(results, func(v value) bool { return !v.open })
 	v.Type = b.unify(results)
+
 	if untyped && b.untypedIsPostgreSQL() {
 		v.Rigor = types.Strict
 	}
@@ -171,15 +180,18 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		b.Replace(n, "(0 = 1)")
 		return value{Type: b.shared(types.Bool), name: "exists"}
 	}
+
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
 		v.fields = append(v.fields,
 			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, labels: c.labels, edit: c.edit})
 	}
+
 	if len(v.fields) == 1 {
 		v = v.fields[0]
 	}
+
 	switch n.Keyword {
 	case "EXISTS":
 		b.fenceExists(n.Query)
@@ -191,6 +203,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		b.Replace(n, pgrewrite.OverRows(b.Text(n.Query), "json_group_array(pg_value)"))
 		return value{Type: v.Array(), name: "array"}
 	}
+
 	b.single(n)
 	return v
 }
@@ -204,12 +217,14 @@ func (b looseTyping) array(n *syntax.Array) value {
 	if t.IsArray() {
 		b.check(n, errDimensions)
 	}
+
 	if len(elements) <= maxArguments {
 		b.Replace(n, "json_array("+strings.Join(b.sqls(elements), ", ")+")")
 	} else {
 		rows := "VALUES (" + strings.Join(b.sqls(elements), "), (") + ")"
 		b.Replace(n, pgrewrite.OverRows(rows, "json_group_array(pg_value)"))
 	}
+
 	t.Rigor = types.Strict
 	return value{Type: t.Unsized().Array(), name: "array"}
 }
@@ -219,24 +234,29 @@ func (b looseTyping) subscript(n *syntax.Subscript) value {
 	if x.IsJSON() {
 		return b.member(n, x, index, "->")
 	}
+
 	place := b.sql(b.coerce(index, integer))
 	if x.Is(types.Name) { // its characters, from 0
 		return b.yield(n, "substr("+b.sql(x)+", ("+place+") + 1, 1)", text)
 	}
+
 	if x.IsVector() {
 		place = "(" + place + ") + 1"
 	}
+
 	b.Replace(n, call("element", b.sql(x), place))
 	return value{Type: x.Element(), name: x.name}
 }
 
 func (b *binder) slice(n *syntax.Slice) value {
-	x, bounds := b.expr(n.X), []string{"0", strconv.Itoa(types.MaxElements)}
+	x := b.expr(n.X)
+	bounds := []string{"0", strconv.Itoa(types.MaxElements)}
 	if _, nested := n.X.(*syntax.Slice); nested {
 		b.rules.reject(n, errDimensions)
 	} else if !x.IsArray() {
 		b.rules.reject(n, pgsql.Errorf("42804", "cannot slice type %s", x.Unsized()))
 	}
+
 	for i, bound := range []syntax.Node{n.Low, n.High} {
 		if bound != nil {
 			bounds[i] = b.sql(b.coerce(b.expr(bound), integer))
@@ -245,6 +265,7 @@ func (b *binder) slice(n *syntax.Slice) value {
 			bounds[i] = "(" + bounds[i] + ") + 1"
 		}
 	}
+
 	b.Replace(n, call("slice", b.sql(x), bounds[0], bounds[1]))
 	return value{Type: x.Element().Array(), name: x.name, labels: x.labels}
 }
@@ -266,20 +287,24 @@ func (b *binder) cast(n *syntax.Cast) value {
 	if v, ok := b.domainCast(n); ok {
 		return v
 	}
+
 	return b.rulesFor(types.Named(n.Type.Name)).plainCast(n)
 }
 
 func (b looseTyping) plainCast(n *syntax.Cast) value {
-	v, to := b.expr(n.X), types.Named(n.Type.Name)
+	v := b.expr(n.X)
+	to := types.Named(n.Type.Name)
 	if bits := routine.Builtin(b.Schema, n.Type.Name); bits.IsBits() && b.databaseIsPostgreSQL() {
 		return b.bitCast(n, v, bits)
 	} else if v.IsBits() && to.IsInteger() {
 		return b.bitCast(n, v, to)
 	}
+
 	enum := ""
 	if b.isEnum(n.Type.Name, to) {
 		enum = n.Type.Name
 	}
+
 	asPostgreSQL := !n.Standard || b.sessionIsPostgreSQL() || !slices.Contains(affinities, to.OID) ||
 		v.isStrict() && to.Known() || enum != "" ||
 		to.Is(types.Numeric) && (to.Sized || b.untypedIsPostgreSQL())
@@ -291,15 +316,18 @@ func (b looseTyping) plainCast(n *syntax.Cast) value {
 		}
 		return value{Type: to.Unsized(), name: v.name}
 	}
+
 	if !to.Known() { // an enum, or another type that is stored as text
 		to = text
 	}
+
 	v = b.convert(v, to)
 	if n.Standard {
 		b.Replace(n, "("+b.sql(v)+")")
 	} else {
 		b.Replace(n, b.sql(v))
 	}
+
 	if v.name == "" {
 		v.name = to.Info().Name
 	}
@@ -337,10 +365,13 @@ func (b looseTyping) castValue(v value, to types.Type) value {
 	if v.IsReference() && to.IsText() {
 		v = b.referenceName(v)
 	}
-	from, x := v.decimal(), b.sql(v)
+
+	from := v.decimal()
+	x := b.sql(v)
 	if to.Is(types.Numeric) && !to.Sized && from.Is(types.Numeric) && from.Sized {
 		to = scaled(to, from.Scale)
 	}
+
 	switch zone := b.zoneOf(from, to); {
 	case to.IsReference() && !from.IsReference():
 		b.useCatalog()
@@ -359,7 +390,10 @@ func (b looseTyping) castValue(v value, to types.Type) value {
 	case x != "NULL":
 		b.rewrite(v, func(x string) string { return conversion(x, from, to) })
 	}
-	v.Type, v.member, v.neutral = to, nil, false
+
+	v.Type = to
+	v.member = nil
+	v.neutral = false
 	return v
 }
 
@@ -388,6 +422,7 @@ func conversion(x string, from, to types.Type) string {
 	case to.IsMoment() && from.Is(types.Date):
 		return "datetime(" + x + ", 'auto')"
 	}
+
 	return call("cast", x, literal(from.String()), literal(to.String()))
 }
 
@@ -408,7 +443,9 @@ func unparenthesized(n syntax.Node) syntax.Node {
 
 // isSet reports whether a subquery is the operand of IN, ANY or ALL.
 func isSet(tree *syntax.Tree, n *syntax.Subquery) bool {
-	tokens, from, to := tree.Tokens, n.From-1, n.To
+	tokens := tree.Tokens
+	from := n.From - 1
+	to := n.To
 	for from > 0 && to < len(tokens) && tokens[from].Is("(") && tokens[to].Is(")") {
 		from, to = from-1, to+1
 	}

@@ -44,10 +44,12 @@ func (b *binder) writeFence(r *relation, condition string) {
 	if b.scope.joins && b.scope.repeats { // SQLite would compute it again for each row of the join
 		b.refuseEffect(f.source, "in a join within a correlated subquery")
 	}
+
 	enclose := pgrewrite.Fence
 	if b.scope.joins {
 		enclose = pgrewrite.MaterializedFence
 	}
+
 	f.written = "(" + enclose(f.original+" WHERE "+condition) + ")"
 	if r.name != "" {
 		f.written += " AS " + syntax.QuoteName(r.name)
@@ -62,12 +64,14 @@ func (b *binder) pushConditions(where syntax.Node) {
 		if r.fence == nil || r.optional || b.Text(r.fence.source) != r.fence.written {
 			continue
 		}
+
 		var tests []string
 		for _, n := range conjuncts(where) {
 			if b.canPush(n, r) {
 				tests = append(tests, "("+b.Text(n)+")")
 			}
 		}
+
 		if tests != nil {
 			b.writeFence(r, strings.Join(tests, " AND "))
 		}
@@ -81,11 +85,13 @@ func (b *binder) canPush(n syntax.Node, r *relation) bool {
 		return other != r && (other.columns == nil || b.pushdowns(sql, other) != nil ||
 			strings.Contains(sql, other.rowID()))
 	}
+
 	used := b.pushdowns(sql, r)
 	if used == nil || slices.Contains(used, afterCalls) || b.callsIn(n) != nil ||
 		slices.ContainsFunc(b.scope.relations, isJoined) {
 		return false
 	}
+
 	if slices.Contains(used, beforeNestedCalls) {
 		b.check(n, pgsql.Unsupported("this condition on a subquery or view with side effects",
 			"move it into the query that calls the function"))
@@ -113,12 +119,14 @@ func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
 		if isValues || !q.Paging.Empty() || c.node != nil && b.callsIn(c.node) != nil {
 			return afterCalls
 		}
+
 		var inner []pushdown
 		for _, r := range t.scope.relations {
 			if r.fence != nil {
 				inner = append(inner, b.pushdowns(c.origin, r)...)
 			}
 		}
+
 		stops := slices.Contains(inner, afterCalls)
 		switch {
 		case c.folds:
@@ -159,6 +167,7 @@ func (b *binder) fenceExists(q *syntax.Query) {
 	if !b.hasEffect(q) {
 		return
 	}
+
 	s, selects := q.Terms[0].(*syntax.Select)
 	if !selects || len(q.Terms) > 1 || q.Offset != nil || q.Locking != nil || s.Having != nil ||
 		b.folding == q || b.listsSets(s.Items) {
@@ -187,9 +196,11 @@ func (b *binder) materialize(c *common) {
 			repeats = repeats || s.repeats
 		}
 	}
+
 	if repeats && stopsEarly && !c.oneRow {
 		b.refuseEffect(c, "in a WITH query that a query with LIMIT joins or reads repeatedly")
 	}
+
 	c.materialized = repeats
 	words := syntax.Span{From: c.Head.To, To: c.Query.From - 1}
 	if repeats {

@@ -167,14 +167,17 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	if target.table != nil {
 		own.name = cmp.Or(target.table.Name, own.name)
 	}
+
 	target.columns = slices.Clone(target.columns)
 	for i, c := range target.columns {
 		target.columns[i].sql = own.reference(c)
 	}
+
 	if b.returnsXmax(n, target) {
 		target.columns = append(target.columns, column{value: value{Type: bigint, name: "xmax"}, hidden: true,
 			sql: call("was_updated", own.rowID())})
 	}
+
 	s := b.scope
 	s.star = target.members()
 	if !f.returnsJoined {
@@ -182,11 +185,13 @@ func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter
 	} else {
 		s.star = append(s.star, f.star...)
 	}
+
 	for _, r := range s.relations[1:] {
 		for i, c := range r.columns {
 			r.columns[i].sql = "(SELECT " + c.sql + " FROM pg_joined WHERE pg_row = " + own.rowID() + ")"
 		}
 	}
+
 	var byItem []column
 	b.inClause("RETURNING", func() { columns, byItem = b.items(n.Returning) })
 	columns = b.results([][]column{columns}, destination{client: true})
@@ -222,6 +227,7 @@ func (b *binder) checkTargets(n *syntax.Change, target *relation) {
 		}
 		inParts[a.Columns[0].Name] = a.Index != nil
 	}
+
 	for state, names := range []([]*syntax.Name){n.Columns, assigned} {
 		seen := map[string]bool{}
 		for _, name := range names {
@@ -235,6 +241,7 @@ func (b *binder) checkTargets(n *syntax.Change, target *relation) {
 			seen[name.Name] = true
 		}
 	}
+
 	if n.Upsert && n.Set != nil && n.Keys == nil && n.Constraint == nil {
 		b.check(n.Set[0].Columns[0], pgsql.Errorf("42601",
 			"ON CONFLICT DO UPDATE requires inference specification or constraint name"))

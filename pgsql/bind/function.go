@@ -68,13 +68,15 @@ func (b *binder) takenForInteger(c invocation) bool {
 	if c.To == len(b.tree.Tokens) {
 		return false
 	}
-	outer, next := b.tree.Tokens[max(c.From-2, 0)], b.tree.Tokens[c.To]
+	outer := b.tree.Tokens[max(c.From-2, 0)]
+	next := b.tree.Tokens[c.To]
 	return outer.Is("abs") && next.Is(")") || next.Is("%") || next.Is("&") || next.Is(">>")
 }
 
 // total binds sum and avg.
 func (b *binder) total(c invocation, x value) value {
-	switch t := x.Unsized(); {
+	t := x.Unsized()
+	switch {
 	case x.Is(types.Numeric) && c.name == "sum" && x.Sized:
 		return b.rounded(c, scaled(t, x.Scale))
 	case x.Is(types.Numeric) && (x.isStrict() || x.Sized && !b.stored):
@@ -101,6 +103,7 @@ func (b *binder) round(c invocation, x value) value {
 	case x.isStrict(), x.Sized && !b.stored:
 		b.Replace(c, call("round", b.sqls(c.args)...))
 	}
+
 	t := types.Type{OID: types.Numeric, Rigor: x.Rigor}
 	if places.constant != nil || len(c.args) == 1 {
 		t = scaled(t, int32(min(max(types.Int(places.constant), 0), maxScale)))
@@ -132,6 +135,7 @@ func (b *binder) onTexts(c invocation) (value, bool) {
 				c.args[i] = value{Type: text, node: arg.node}
 			}
 		}
+
 		if asPostgreSQL {
 			return b.builtin(c, c.name), true
 		}
@@ -177,6 +181,7 @@ func (b *binder) substring(c invocation) value {
 			return b.builtin(c, "regexp_group")
 		}
 	}
+
 	if asPostgreSQL {
 		return b.builtin(c, "substring")
 	}
@@ -231,9 +236,11 @@ func (b *binder) truncate(c invocation) value {
 	if c.arg(1).Is(types.Interval, types.Time) {
 		b.check(c, pgsql.Unsupported("date_trunc of an interval or a time of day", "use EXTRACT"))
 	}
+
 	if !c.arg(1).Is(types.Timestamptz, types.Date) && len(c.args) != 3 {
 		return b.builtin(c, c.name)
 	}
+
 	c.args[1] = b.instant(b.coerce(c.args[1], zoned))
 	b.inZone(c, c.name, c.args[1].IsZoned() && len(c.args) == 2)
 	return value{Type: zoned}
@@ -243,7 +250,8 @@ func (b *binder) truncate(c invocation) value {
 var fractions = map[string]int32{"epoch": 6, "second": 6, "millisecond": 3}
 
 func (b *binder) extract(c invocation) value {
-	x, function := c.arg(1), "date_part"
+	x := c.arg(1)
+	function := "date_part"
 	if difference := subtraction(x.node); difference != nil && !x.Known() {
 		// The operands are declared as text or untyped. Only EXTRACT shows that they are times.
 		b.Replace(x.node, call("timestamp_diff", b.Text(difference.X), b.Text(difference.Y)))
@@ -252,6 +260,7 @@ func (b *binder) extract(c invocation) value {
 	if x.Is(types.Interval) {
 		function = "interval_part"
 	}
+
 	b.inZone(c, function, x.IsZoned())
 	unit := strings.TrimSuffix(strings.ToLower(types.String(c.args[0].constant)), "s")
 	switch {
@@ -262,17 +271,22 @@ func (b *binder) extract(c invocation) value {
 	case x.Is(types.Date):
 		return value{Type: scaled(numeric, 0)}
 	}
+
 	return value{Type: scaled(numeric, fractions[unit])}
 }
 
 // zone binds AT TIME ZONE.
 func (b *binder) zone(c invocation) value {
-	x, function, t := c.arg(1), "to_zone", timestamp
+	x := c.arg(1)
+	function := "to_zone"
+	t := timestamp
 	if x.Is(types.Timestamp) {
-		function, t = "from_zone", zoned
+		function = "from_zone"
+		t = zoned
 	} else if x.Is(types.Date) {
 		b.instant(x)
 	}
+
 	if strings.EqualFold(types.String(c.arg(0).constant), "UTC") && !x.open && !x.Is(types.Date) {
 		t.Rigor = b.common(x).Rigor
 		return b.yield(c, "("+b.sql(x)+")", t)
@@ -287,10 +301,12 @@ var constructors = map[string]string{
 }
 
 func (b *binder) onDocuments(c invocation) (value, bool) {
-	name, t := strings.Replace(c.name, "jsonb", "json", 1), jsonb
+	name := strings.Replace(c.name, "jsonb", "json", 1)
+	t := jsonb
 	if name == c.name {
 		t = types.Of(types.JSON)
 	}
+
 	switch {
 	case name == "array_agg":
 		x := b.coerce(c.arg(0), text)
@@ -302,10 +318,13 @@ func (b *binder) onDocuments(c invocation) (value, bool) {
 		for _, arg := range c.args {
 			b.Replace(arg.node, b.document(arg))
 		}
+
 		if c.arg(0).Known() { // not a whole row
 			b.sortDistinct(c, key)
 		}
-		if b.Replace(c.Name, constructors[name]); strings.HasSuffix(name, "_agg") {
+
+		b.Replace(c.Name, constructors[name])
+		if strings.HasSuffix(name, "_agg") {
 			b.Wrap("nullif(nullif(", c, ", '[]'), '{}')") // NULL if there are no rows
 		}
 		return value{Type: t}, true
@@ -340,6 +359,7 @@ func (b *binder) document(v value) string {
 	} else if name, ok := v.node.(*syntax.Name); ok && name.Qualifier == "" && !v.Known() {
 		table = name.Name
 	}
+
 	for _, r := range b.scope.relations {
 		if table != "" && strings.EqualFold(r.name, table) && r.columns != nil {
 			var pairs []string
@@ -350,6 +370,7 @@ func (b *binder) document(v value) string {
 			return "json_object(" + strings.Join(pairs, ", ") + ")"
 		}
 	}
+
 	v = b.coerce(v, text)
 	return b.asJSON(b.sql(v), v.Type)
 }

@@ -39,7 +39,8 @@ type compound struct {
 }
 
 func (s *scope) use(at syntax.Span, r *relation, c *column) {
-	if s.lastUse = at.From; s.outputs {
+	s.lastUse = at.From
+	if s.outputs {
 		s.uses = append(s.uses, columnUse{compound{at, r.reference(*c)}, c.name, cmp.Or(c.owner, r)})
 	}
 }
@@ -74,6 +75,7 @@ func (b *binder) note(v value) {
 	if !b.hasExactTypes() {
 		return
 	}
+
 	s := b.scope
 	switch c, isCall := v.node.(*syntax.Call); {
 	case isCall && c.Over && s.clause != "":
@@ -96,22 +98,28 @@ func (b *binder) noteAggregate(c *syntax.Call) {
 			break
 		}
 	}
+
 	if owner.clause != "" {
 		b.check(c, pgsql.Errorf("42803", "aggregate functions are not allowed in %s", owner.clause))
 	} else if owner.foldsIn(c) {
 		b.check(c, pgsql.Errorf("42803", "aggregate function calls cannot be nested"))
 	}
+
 	owner.uses = owner.uses[:owner.usesSince(c)]
-	owner.aggregated, owner.lastAggregate = true, c.From
+	owner.aggregated = true
+	owner.lastAggregate = c.From
 }
 
 // inClause binds a clause that sees single rows.
 func (b *binder) inClause(name string, bind func()) {
 	s := b.scope
-	clause, outputs := s.clause, s.outputs
-	s.clause, s.outputs = name, false
+	clause := s.clause
+	outputs := s.outputs
+	s.clause = name
+	s.outputs = false
 	bind()
-	s.clause, s.outputs = clause, outputs
+	s.clause = clause
+	s.outputs = outputs
 }
 
 // predicate binds the condition of a clause.
@@ -127,8 +135,10 @@ func (b *binder) predicate(n syntax.Node, clause string) {
 			b.pushConditions(n)
 			b.narrowSnapshots(n)
 		}
+
 		b.testEffectsLast(n)
 	}
+
 	if clause == "HAVING" {
 		bind()
 	} else {
@@ -168,12 +178,14 @@ func (b *binder) groupKey(key syntax.Node) string {
 			return b.sql(v)
 		}
 	}
+
 	c := b.position(key, b.scope.results, "GROUP BY")
 	if c == nil {
 		return b.sql(b.keyExpression(key))
 	} else if c.folds {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
 	}
+
 	b.checkComparable(key, *c)
 	return c.origin
 }
@@ -197,8 +209,10 @@ func (b *binder) checkGroups(n *syntax.Select, s *scope) {
 	if !b.hasExactTypes() || !s.hasKeys && !s.aggregated && n.Having == nil || n.Sets != nil && b.probed == nil {
 		return
 	}
+
 	noKey := func(c compound) bool { return s.keys[b.normalForm(c.sql)] == 0 }
-	covered, keyed := slices.DeleteFunc(s.compounds, noKey), []compound(nil)
+	covered := slices.DeleteFunc(s.compounds, noKey)
+	keyed := []compound(nil)
 	for _, u := range s.uses {
 		b.spend(len(covered))
 		use := u.compound
@@ -207,11 +221,14 @@ func (b *binder) checkGroups(n *syntax.Select, s *scope) {
 				use = c
 			}
 		}
-		if keyed = append(keyed, use); use == u.compound && noKey(use) && (n.Sets != nil || !b.groupedByKey(s, u.owner)) {
+
+		keyed = append(keyed, use)
+		if use == u.compound && noKey(use) && (n.Sets != nil || !b.groupedByKey(s, u.owner)) {
 			b.check(u, pgsql.Errorf("42803", "column %q must appear in the "+
 				"GROUP BY clause or be used in an aggregate function", u.owner.name+"."+u.name))
 		}
 	}
+
 	if n.Sets != nil {
 		b.noteMasks(n, s, keyed)
 	}
@@ -223,6 +240,7 @@ func (b *binder) groupedByKey(s *scope, r *relation) bool {
 	if r.table != nil {
 		key = r.table.PrimaryKey()
 	}
+
 	return key != nil && !slices.ContainsFunc(key.Columns, func(name string) bool {
 		return s.keys[b.normalForm(r.reference(column{value: value{name: name}}))] == 0
 	})

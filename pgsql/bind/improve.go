@@ -19,6 +19,7 @@ func (b *binder) improve() {
 	if !b.hasExactTypes() {
 		return
 	}
+
 	if sql := planner.Rewrite(b.plan.SQL, b.storedTable); sql != b.plan.SQL && b.compiles(sql) {
 		b.plan.Unplanned = b.plan.SQL
 		b.plan.SQL = sql

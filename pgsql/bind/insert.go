@@ -20,12 +20,15 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		}
 		return
 	}
+
 	to := b.into(t, n.Columns)
 	if n.Columns == nil {
 		to.columns, to.leading = leading(n, t), b.parsedAsPostgreSQL()
 	}
+
 	b.defaultKeys(n, t, to.columns)
 	b.serials(n, t, to.columns)
+
 	given := b.query(n.Rows, to)
 	if to.leading && given != nil && len(given) < len(to.columns) {
 		to.columns = to.columns[:len(given)]
@@ -33,6 +36,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		b.check(n.Rows, pgsql.Errorf("42601", "INSERT has %d expressions for %d target columns",
 			len(given), len(to.columns)))
 	}
+
 	enclosed := b.convertRows(n.Rows, given, to.columns)
 	if slices.ContainsFunc(to.columns, isGenerated) {
 		to.columns = slices.DeleteFunc(slices.Clone(to.columns), isGenerated)
@@ -40,10 +44,12 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 			b.Replace(through(n.Columns[0], n.Columns[len(n.Columns)-1]), columnList(to.columns))
 		}
 	}
+
 	more, values := b.omitted(t, to.columns)
 	if (!n.Upsert || b.parsedAsPostgreSQL()) && n.With == nil && !slices.Contains(to.columns, nil) {
 		b.plan.Keys = b.insertedKeys(n, to.columns, more)
 	}
+
 	if more != nil {
 		b.Wrap("SELECT *, "+values+" FROM (", n.Rows, ") WHERE true")
 	} else if n.Upsert && b.hasEffect(n.Rows) && endsWithTable(n.Rows) { // the translation may end with a condition
@@ -51,6 +57,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	} else if !enclosed && n.Upsert && endsWithTable(n.Rows) && !b.stored {
 		b.Wrap("", n.Rows, " WHERE true") // or SQLite parses ON CONFLICT as a join condition
 	}
+
 	all := slices.Concat(to.columns, more)
 	if n.Columns == nil && (b.parsedAsPostgreSQL() || len(to.columns) < len(t.Stored())) {
 		b.Wrap("", cmp.Or(n.Alias, n.Table), " ("+columnList(all)+")")
@@ -67,6 +74,7 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 		len(values.Rows[0].Items) == len(given)
 	var rows string
 	var row []string
+
 	if oneRow {
 		for _, x := range values.Rows[0].Items {
 			row = append(row, b.Text(x))
@@ -74,6 +82,7 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 	} else if omitted != nil && b.parsedAsPostgreSQL() {
 		rows = b.Text(n.Rows)
 	}
+
 	return func(keys []string) string {
 		var list []string
 		for i, c := range given[:min(len(row), len(given))] {
@@ -81,12 +90,15 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 				list = append(list, row[i]+" AS "+syntax.Identifier(c.Name))
 			}
 		}
-		columns, query := given, rows
+
+		columns := given
+		query := rows
 		if len(list) == len(keys) {
 			return "SELECT " + syntax.Identifiers(keys) + " FROM (SELECT " + strings.Join(list, ", ") + ")"
 		} else if rows == "" {
 			columns, query = slices.Concat(given, omitted), b.Text(n.Rows)
 		}
+
 		return "WITH pg_new(" + columnList(columns) + ") AS (" + query + ") SELECT " +
 			syntax.Identifiers(keys) + " FROM pg_new"
 	}
@@ -122,6 +134,7 @@ func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 	if t.Slots > 0 { // a generated column has its place, and takes DEFAULT
 		columns = t.Columns
 	}
+
 	if values, ok := n.Rows.Terms[0].(*syntax.Values); ok && t.Strict && n.Alias == nil {
 		return columns[:min(len(values.Rows[0].Items), len(columns))]
 	}
@@ -134,12 +147,14 @@ func (b *binder) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Col
 	if t.Slots > 0 {
 		return b.supplied(t, given)
 	}
+
 	var columns []*schema.Column
 	var values []string
 	for _, k := range t.Constraints {
 		if b.Zone != nil && k.Kind == syntax.Default && !slices.Contains(given, k.Owner) {
 			if sql := b.defaultOf(t, k.Owner); sql != k.Expr {
-				columns, values = append(columns, k.Owner), append(values, sql)
+				columns = append(columns, k.Owner)
+				values = append(values, sql)
 			}
 		}
 	}
@@ -165,24 +180,33 @@ func isGenerated(c *schema.Column) bool { return c != nil && c.Generated != "" }
 // convertRows wraps q in a query that converts the columns coming from * and omits generated ones. It
 // reports whether that was needed.
 func (b *binder) convertRows(q *syntax.Query, from []column, to []*schema.Column) (found bool) {
-	names, values := make([]string, len(from)), make([]string, len(from))
+	names := make([]string, len(from))
+	values := make([]string, len(from))
 	for i, c := range from {
 		names[i] = fmt.Sprint("c", i)
-		switch values[i] = names[i]; {
+		values[i] = names[i]
+		switch {
 		case !c.starred || b.stored || to[i] == nil || c.Type == to[i].Type:
 		case to[i].Type.Rigor == types.Strict:
 			zone := b.zoneOf(c.Type, to[i].Type)
-			values[i], found = Assignment(names[i], c.Type, to[i].Type, zone), true
+			values[i] = Assignment(names[i], c.Type, to[i].Type, zone)
+			found = true
 		case to[i].Type.Is(types.Numeric) && to[i].Type.Sized:
-			values[i], found = call("round", names[i], fmt.Sprint(to[i].Type.Scale)), true
+			values[i] = call("round", names[i], fmt.Sprint(to[i].Type.Scale))
+			found = true
 		}
+
 		if c.starred && isRowID(to[i]) {
-			values[i], found = requireKey(values[i], b.changing, to[i]), true
+			values[i] = requireKey(values[i], b.changing, to[i])
+			found = true
 		} else if i < len(to) && isGenerated(to[i]) {
-			values[i], found = "", true
+			values[i] = ""
+			found = true
 		}
 	}
-	if values = slices.DeleteFunc(values, func(sql string) bool { return sql == "" }); found {
+
+	values = slices.DeleteFunc(values, func(sql string) bool { return sql == "" })
+	if found {
 		b.Wrap("WITH pg_rows("+strings.Join(names, ", ")+") AS (", q,
 			") SELECT "+strings.Join(values, ", ")+" FROM pg_rows WHERE true")
 	}
@@ -206,10 +230,12 @@ func leftToDefault(n *syntax.Change, at int) bool {
 	if at < 0 {
 		return true
 	}
+
 	values, ok := n.Rows.Terms[0].(*syntax.Values)
 	if !ok || at >= len(values.Rows[len(values.Rows)-1].Items) {
 		return false
 	}
+
 	word, ok := values.Rows[len(values.Rows)-1].Items[at].(*syntax.Literal)
 	return ok && word.Is("DEFAULT")
 }

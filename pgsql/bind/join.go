@@ -20,8 +20,12 @@ func (b *binder) joins(sources []*syntax.Source) (star []match) {
 		for n < len(sources) && !b.tree.Tokens[sources[n].Join.From].Is(",") {
 			n++
 		}
-		tree, follows := sources[:n], len(b.scope.relations) > 0
-		star, sources = append(star, b.joinTree(tree)...), sources[n:]
+
+		tree := sources[:n]
+		follows := len(b.scope.relations) > 0
+		star = append(star, b.joinTree(tree)...)
+		sources = sources[n:]
+
 		if follows && slices.ContainsFunc(tree, func(s *syntax.Source) bool { return s.Right }) {
 			b.Wrap("(", through(tree[0], tree[n-1].Condition), ")")
 		}
@@ -39,11 +43,13 @@ func (b *binder) joinTree(sources []*syntax.Source) (star []match) {
 			r := scope.relations[i]
 			r.optional = r.optional || s.Left && i >= before || s.Right && i < before
 		}
+
 		if s.Natural || s.Using != nil {
 			star = b.joinUsing(s, star, right)
 		} else {
 			star = append(star, right...)
 		}
+
 		if s.On != nil {
 			outer := scope.first
 			scope.first = first
@@ -59,13 +65,16 @@ func (b *binder) joined(s *syntax.Source) []match {
 	if s.Table == nil && s.Alias == nil {
 		return b.joins(s.Nested)
 	}
+
 	scope, first := b.scope, b.scope.first
 	if _, call := s.Table.(*syntax.Call); !call && !s.Lateral {
 		scope.first = len(scope.relations)
 	}
+
 	r := b.relation(s)
 	scope.first = first
 	b.spend(copyWork*len(r.columns) + len(scope.relations))
+
 	for _, other := range scope.relations {
 		if other.name == r.name && r.name != "" {
 			b.check(s, pgsql.Errorf("42712", "table name %q specified more than once", r.name))
@@ -74,6 +83,7 @@ func (b *binder) joined(s *syntax.Source) []match {
 				"give one another alias"))
 		}
 	}
+
 	scope.relations = append(scope.relations, r)
 	return r.members()
 }
@@ -81,14 +91,18 @@ func (b *binder) joined(s *syntax.Source) []match {
 // namedJoin binds (a JOIN b) AS name as a subquery, and returns its columns.
 func (b *binder) namedJoin(s *syntax.Source) []column {
 	defer b.leave(b.enter())
+
 	inner := through(s.Nested[0], s.Nested[len(s.Nested)-1].Condition)
 	b.scope.joins = true
 	b.scope.star = b.joins(s.Nested)
-	tables, open := b.Text(inner), syntax.Span{From: s.From, To: s.From + 1}
+	tables := b.Text(inner)
+	open := syntax.Span{From: s.From, To: s.From + 1}
+
 	columns := b.standardStar(&syntax.Star{Span: open})
 	if columns == nil {
 		b.check(s, pgsql.Errorf("42P01", "a table of the join %q does not exist", s.Alias.Name))
 	}
+
 	b.Replace(syntax.Span{From: s.From, To: inner.To + 1},
 		"(SELECT "+b.Text(open)+" FROM "+tables+")")
 	return columns
@@ -99,17 +113,20 @@ func (b *binder) namedJoin(s *syntax.Source) []column {
 func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
 	b.checkAliases(s, r.columns, s.Columns)
 	r.columns = renamed(r.columns, s.Columns)
+
 	list := "*"
 	if r.table != nil && s.Columns == nil {
 		return
 	} else if r.table != nil { // it may have dropped columns
 		list = columnList(r.table.Columns)
 	}
+
 	rows := "SELECT " + list + " FROM " + b.Text(table)
 	if r.name == "" {
 		r.name = b.newSet()
 		b.Wrap("", s, " AS "+r.name)
 	}
+
 	_, isTable := s.Table.(*syntax.Name) // a CTE has its own list of names
 	if names, changed := storeApart(r.columns); s.Columns != nil || changed && !isTable {
 		r.table = nil
@@ -123,24 +140,34 @@ func (b *binder) joinUsing(s *syntax.Source, left, right []match) []match {
 	if slices.ContainsFunc(slices.Concat(left, right), func(m match) bool { return m.column == nil }) {
 		return []match{{}} // SQLite decides
 	}
-	names, tests, merged := s.Using, []string{"true"}, &relation{columns: []column{}}
+
+	names := s.Using
+	tests := []string{"true"}
+	merged := &relation{columns: []column{}}
+
 	if s.Natural {
 		names = b.commonNames(left, right)
 		b.Replace(syntax.Span{From: s.Join.From, To: s.Join.From + 1}, "")
 	}
+
 	for _, name := range names {
-		x, y := b.joinColumn(s, left, name), b.joinColumn(s, right, name)
+		x := b.joinColumn(s, left, name)
+		y := b.joinColumn(s, right, name)
 		c, test := b.mergeColumns(s, x, y)
-		tests, merged.columns = append(tests, test), append(merged.columns, c)
+		tests = append(tests, test)
+		merged.columns = append(merged.columns, c)
 		x.merged, y.merged = true, true
 		b.recordColumn(syntax.Span{}, x)
 		b.recordColumn(syntax.Span{}, y)
 	}
-	if on := " ON " + strings.Join(tests, " AND "); s.Natural {
+
+	on := " ON " + strings.Join(tests, " AND ")
+	if s.Natural {
 		b.Wrap("", s, on)
 	} else {
 		b.Replace(s.Condition, on)
 	}
+
 	b.scope.relations = append(b.scope.relations, merged)
 	return slices.DeleteFunc(slices.Concat(merged.members(), left, right),
 		func(m match) bool { return m.merged })
@@ -174,7 +201,8 @@ func (b *binder) joinColumn(s *syntax.Source, side []match, name string) match {
 // mergeColumns returns the column that USING makes of two, and the condition that compares them.
 func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test string) {
 	c = column{value: value{Type: x.Type, name: x.name, enum: x.enum}, owner: x.relation}
-	left, right := x.relation.reference(*x.column), y.relation.reference(*y.column)
+	left := x.relation.reference(*x.column)
+	right := y.relation.reference(*y.column)
 	if x.OID != y.OID && x.Known() && y.Known() && !b.plan.System {
 		t, ok := pgfunc.Common([]types.Type{x.Type, y.Type})
 		if !ok {
@@ -185,11 +213,15 @@ func (b *binder) mergeColumns(s *syntax.Source, x, y match) (c column, test stri
 		left = collated(pgfunc.CastSQL(left, x.Type, c.Type, pgfunc.Implicit, b.zoneSQL()), c.Type)
 		right = collated(pgfunc.CastSQL(right, y.Type, c.Type, pgfunc.Implicit, b.zoneSQL()), c.Type)
 	}
-	switch c.sql = left; {
+
+	c.sql = left
+	switch {
 	case s.Left && s.Right:
-		c.sql, c.owner = "coalesce("+left+", "+right+")", nil
+		c.sql = "coalesce(" + left + ", " + right + ")"
+		c.owner = nil
 	case s.Right:
-		c.sql, c.owner = right, y.relation
+		c.sql = right
+		c.owner = y.relation
 	}
 	return c, left + " = " + right
 }

@@ -46,9 +46,11 @@ func (b *binder) member(n syntax.Node, x, key value, op string) value {
 	} else if key = b.coerce(key, text); strings.HasPrefix(types.String(key.constant), "$") {
 		asPostgreSQL = false // a path in SQLite's syntax
 	}
+
 	if !x.IsJSON() {
 		x.Type = types.Type{OID: types.JSON, Rigor: types.Verbatim}
 	}
+
 	m := &member{b.sql(x), b.sql(key)}
 	loose := types.Type{OID: types.Text, Rigor: types.Verbatim}
 	switch _, written := n.(*syntax.Binary); {

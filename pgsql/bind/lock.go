@@ -20,22 +20,26 @@ func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 	if q.Locking == nil || !b.databaseIsPostgreSQL() || b.plan.System || len(terms) == 1 && !selects {
 		return
 	}
+
 	if len(terms) > 1 || columns == nil || terms[0].scope.folds || terms[0].scope.set != "" ||
 		n.Groups != nil || b.tree.Tokens[n.From+1].Is("DISTINCT") {
 		b.check(q, pgsql.Unsupported("FOR UPDATE with UNION, DISTINCT, GROUP BY, aggregates or "+
 			"set-returning functions", "lock the rows in a subquery"))
 	}
+
 	var names, results, rowids, locks, free []string
 	for i, c := range columns {
 		names = append(names, fmt.Sprint("c", i))
 		results = append(results, names[i]+" AS "+syntax.QuoteName(c.name))
 	}
+
 	for _, l := range q.Locking {
 		b.checkLocked(l, terms[0].scope)
 		lockable(n.Sources, l, func(s *syntax.Source, name string) {
 			if table := b.lockedTable(s); table != "" {
 				rowid, column := syntax.QuoteName(name)+"._rowid_", fmt.Sprint("r", len(rowids))
-				names, rowids = append(names, column), append(rowids, rowid)
+				names = append(names, column)
+				rowids = append(rowids, rowid)
 				locks = append(locks, call("lock_row", table, column, fmt.Sprint(l.Strength)))
 				if l.SkipLocked {
 					free = append(free, call("row_is_free", table, rowid, fmt.Sprint(l.Strength)))
@@ -43,15 +47,19 @@ func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 			}
 		})
 	}
+
 	if locks == nil {
 		return
 	}
+
 	b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(rowids, ", "))
-	if condition := strings.Join(free, " AND "); free != nil && n.Conditions != nil {
+	condition := strings.Join(free, " AND ")
+	if free != nil && n.Conditions != nil {
 		b.Wrap("(", n.Conditions[0], ") AND "+condition)
 	} else if free != nil {
 		b.Wrap("", syntax.Span{From: n.From, To: n.SourcesEnd}, " WHERE "+condition)
 	}
+
 	// SQLite evaluates a correlated subquery last, after the conditions of an enclosing query.
 	b.Wrap("WITH pg_locked("+strings.Join(names, ", ")+") AS MATERIALIZED (", q, ") SELECT "+
 		strings.Join(results, ", ")+" FROM pg_locked WHERE (SELECT "+strings.Join(locks, " AND ")+")")
@@ -73,6 +81,7 @@ func (b *binder) lockedTable(s *syntax.Source) string {
 	if !ok || b.commonTable(name) != nil {
 		return ""
 	}
+
 	t := b.userTable(name)
 	if t == nil {
 		return ""
@@ -90,6 +99,7 @@ func lockable(sources []*syntax.Source, l syntax.Locking, f func(s *syntax.Sourc
 		if s.Alias != nil {
 			name = s.Alias
 		}
+
 		named := func(n *syntax.Name) bool { return n.Name == name.Name }
 		if name != nil && (l.Of == nil || slices.ContainsFunc(l.Of, named)) {
 			f(s, name.Name)

@@ -69,6 +69,7 @@ func (b looseTyping) recordColumn(objects string, c column) column {
 	if stored.Is(types.Numeric) {
 		stored = float
 	}
+
 	c.sql = pgfunc.FieldSQL(objects, literal(c.name), stored, b.zoneSQL())
 	c.Type = types.Modified(c.OID, c.Modifier())
 	return c

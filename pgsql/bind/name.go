@@ -29,10 +29,12 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 		b.spend(len(s.relations))
 		for _, r := range s.relations[s.first:] {
 			if n.Qualifier == "" || b.isNamed(r, table) {
-				named, certain = n.Qualifier != "", certain && r.columns != nil
+				named = n.Qualifier != ""
+				certain = certain && r.columns != nil
 				found = b.better(n, found, match{scope: s, relation: r})
 			}
 		}
+
 		if found.column != nil || named {
 			break
 		}
@@ -53,6 +55,7 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 			found, found.column = next, c
 		}
 	}
+
 	if n.Name == "ctid" && found.column == nil && next.relation.hasRowIDs() {
 		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: pgrewrite.RowID}
 	}
@@ -73,6 +76,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 		}
 		return v
 	}
+
 	sql := m.relation.reference(*m.column)
 	if s := m.scope; s == b.scope && !s.qualifies && m.sql == "" && m.stored == "" {
 		b.quoteReserved(n)
@@ -82,6 +86,7 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 	} else {
 		b.Replace(n, sql)
 	}
+
 	m.scope.use(n.Span, m.relation, m.column)
 	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
@@ -139,26 +144,31 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 	} else if members == nil {
 		b.check(n, pgsql.Errorf("42601", "SELECT * with no tables specified is not valid"))
 	}
+
 	var list []string
 	for _, m := range members {
 		if m.column == nil {
 			return nil
 		}
+
 		b.spend(copyWork + len(m.relation.name) + len(m.name))
 		if slices.Contains(b.scope.relations, m.relation) {
 			b.scope.use(n.Span, m.relation, m.column)
 		}
+
 		sql := b.rules.withCollation(m.relation.reference(*m.column), m.Type)
 		at := len(list)
 		edit := func(function func(string) string) {
 			list[at] = function(list[at])
 			b.Replace(n, aliased(list, columns))
 		}
+
 		list = append(list, sql)
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
 			column: true, width: m.width, enum: m.enum, labels: m.labels, base: m.base,
 			required: m.required && !m.relation.optional}})
 	}
+
 	b.recordStar(n, members)
 	b.Replace(n, aliased(list, columns))
 	return columns
@@ -169,6 +179,7 @@ func (r *relation) members() (all []match) {
 	if r.columns == nil {
 		return []match{{relation: r}}
 	}
+
 	for i := range r.columns {
 		if !r.columns[i].hidden {
 			all = append(all, match{relation: r, column: &r.columns[i]})
@@ -183,8 +194,10 @@ func storeApart(columns []column) (names []string, changed bool) {
 	taken := map[string]bool{"": true, "true": true, "false": true}
 	for i, c := range columns {
 		name := c.name
-		if columns[i].stored = ""; taken[strings.ToLower(name)] {
-			name, changed = fmt.Sprint("pg_column", i+1), true
+		columns[i].stored = ""
+		if taken[strings.ToLower(name)] {
+			name = fmt.Sprint("pg_column", i+1)
+			changed = true
 			columns[i].stored = name
 		}
 		names, taken[strings.ToLower(name)] = append(names, name), true

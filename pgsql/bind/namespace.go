@@ -23,6 +23,7 @@ func (b *binder) findTable(n *syntax.Name) (*schema.Table, error) {
 	case b.nesting > 0 && !namespace.IsReserved(n.Name):
 		return b.Schema.Table(b.Schema.Path.Stored(namespace.Of(b.tree, n)))
 	}
+
 	return b.Schema.Relation(namespace.Of(b.tree, n))
 }
 
@@ -35,10 +36,12 @@ func (b *binder) withStoredType(n *syntax.Cast) *syntax.Cast {
 	if !b.parsedAsPostgreSQL() {
 		return n
 	}
+
 	name := routine.StoredType(b.Schema, namespace.OfType(b.tree, n.Type))
 	if name == n.Type.Name {
 		return n
 	}
+
 	resolved := *n
 	resolved.Type.Name = name
 	return &resolved
@@ -62,6 +65,7 @@ func (b *binder) nameApart(s *syntax.Source, r *relation) {
 	if !b.hasNamesake(r) {
 		return
 	}
+
 	r.name = namespace.Join(b.Schema.Path.SchemaOf(r.table.Name), r.name)
 	if s.Alias != nil {
 		b.Replace(s.Alias, syntax.QuoteName(r.name))
@@ -75,6 +79,7 @@ func (b *binder) hasNamesake(r *relation) bool {
 	if r.table == nil || !b.databaseIsPostgreSQL() || len(b.Schema.Path.All) == 1 {
 		return false
 	}
+
 	space := b.Schema.Path.SchemaOf(r.table.Name)
 	for s := b.scope; s != nil; s = s.outer {
 		b.spend(len(s.relations))

@@ -38,9 +38,11 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 	case n.Op[0] == '~' && !x.IsInteger():
 		return value{Type: b.shared(types.Int8)}
 	}
+
 	if x = b.coerce(x, b.shared(types.Numeric)); !x.IsNumber() {
 		return value{}
 	}
+
 	v := value{Type: x.Type, neutral: x.neutral, column: n.Op == "+"}
 	if whole, ok := x.constant.(int64); ok && n.Op == "-" {
 		v.constant = -whole
@@ -56,10 +58,14 @@ func (b looseTyping) binary(n *syntax.Binary) value {
 	if borrowed.Has(n.Op) {
 		return b.operator(n, b.expr(n.X), b.expr(n.Y))
 	}
+
 	outside := b.inLike
 	b.inLike = n.Op == "LIKE" || outside && n.Op == "||"
-	x, y, truth := b.expr(n.X), b.expr(n.Y), b.shared(types.Bool)
+	x := b.expr(n.X)
+	y := b.expr(n.Y)
+	truth := b.shared(types.Bool)
 	b.inLike = outside
+
 	switch n.Op {
 	case "AND", "OR":
 		b.coerce(x, truth)
@@ -86,12 +92,14 @@ func (b looseTyping) binary(n *syntax.Binary) value {
 		if n.Escape != nil {
 			operands = append(operands, b.coerce(b.expr(n.Escape), text))
 		}
+
 		b.checkPrecedence(n, x)
 		if strings.Count(n.Op, "~") == 1 {
 			b.pattern(operands[1])
 		} else if x.open {
 			x = y
 		}
+
 		if sql := b.match(n, x, b.sqls(operands)); sql != "" {
 			b.Replace(n, sql)
 		}
@@ -128,7 +136,8 @@ func (b *binder) compareBy(values []value, order bool) {
 		for i := range width {
 			var fields []value
 			for _, v := range values {
-				if b.spend(1); len(v.fields) == width {
+				b.spend(1)
+				if len(v.fields) == width {
 					fields = append(fields, v.fields[i])
 				}
 			}
@@ -136,6 +145,7 @@ func (b *binder) compareBy(values []value, order bool) {
 		}
 		return
 	}
+
 	b.rules.compareScalars(values, order)
 }
 
@@ -157,10 +167,12 @@ func (b looseTyping) compareScalars(values []value, order bool) {
 			values[i] = b.number(v)
 		}
 	}
+
 	texts := slices.ContainsFunc(values, value.wantsText)
 	numbers := slices.ContainsFunc(values, value.IsNumber)
 	t := value{enum: enumOf(values)}
 	t.Type = b.unify(values)
+
 	for _, v := range values {
 		if numbers && v.Is(types.Interval) && v.node != nil { // the numbers are seconds
 			b.rewrite(v, func(sql string) string { return call(sortKey(interval), sql) + " / 1e6" })
@@ -168,6 +180,7 @@ func (b looseTyping) compareScalars(values []value, order bool) {
 		if texts && v.looseMember() {
 			b.Replace(v.node, v.member.text())
 		}
+
 		if order && t.ranked() {
 			if v.node == nil {
 				pgsql.Abort(pgsql.Unsupported("comparing the row of this subquery",
@@ -212,6 +225,7 @@ func (b *binder) match(n *syntax.Binary, x value, operands []string) (sql string
 	default:
 		return ""
 	}
+
 	if not || n.Not {
 		return "(NOT " + sql + ")"
 	}
@@ -241,21 +255,25 @@ func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
 
 // quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
 func (b looseTyping) quantified(n *syntax.Quantified) value {
-	x, in := b.expr(n.X), ""
+	x := b.expr(n.X)
+	in := ""
 	if n.Op == "=" && !n.All {
 		in = " IN ("
 	} else if (n.Op == "<>" || n.Op == "!=") && n.All {
 		in = " NOT IN ("
 	}
+
 	if items, ok := b.listed(n.Y); ok && in != "" { // a list, because a CHECK may have no subquery
 		values := append([]value{x}, b.exprs(items)...)
 		b.compare(values)
 		return b.yield(n, b.sql(x)+in+strings.Join(b.sqls(values[1:]), ", ")+")", boolean)
 	}
+
 	rows := b.candidates(x, n.Y, slices.Contains([]string{"<", "<=", ">", ">="}, n.Op))
 	if in != "" {
 		return b.yield(n, b.sql(x)+in+rows+")", boolean)
 	}
+
 	test := b.match(&n.Binary, value{Type: text}, []string{b.sql(x), "pg_value"})
 	if test == "" {
 		test = "(" + b.sql(x) + ") " + n.Op + " pg_value"
@@ -269,11 +287,15 @@ func (b *binder) candidates(x value, set syntax.Node, order bool) string {
 		b.compareBy([]value{x, b.expr(sub)}, order)
 		return "SELECT * FROM " + b.Text(sub)
 	}
+
 	b.sets++
-	array, element := b.coerce(b.expr(set), types.Of(x.OID).Array()), "value"
+	array := b.coerce(b.expr(set), types.Of(x.OID).Array())
+	element := "value"
+
 	if x.IsZoned() || array.IsZoned() {
 		x, array = b.instant(x), b.instant(array)
 	}
+
 	if x = b.coerce(x, array.Element()); x.Is(types.Bytea) {
 		element = "unhex(substr(value, 3))"
 	} else if order && x.ranked() {
@@ -283,6 +305,7 @@ func (b *binder) candidates(x value, set syntax.Node, order bool) string {
 		b.Replace(x.node, call(key, b.sql(x)))
 		element = call(key, element)
 	}
+
 	return "SELECT " + element + " FROM json_each(coalesce(" + b.elements(array) + ", '[null]'))"
 }
 
@@ -311,6 +334,7 @@ func (b *binder) concat(n *syntax.Binary, x, y value) value {
 		b.unify(both)
 		return b.yield(n, "CAST("+b.Text(n)+" AS BLOB)", t)
 	}
+
 	b.castToText(x)
 	b.castToText(y)
 	return b.derived(types.Text, x, y)
@@ -339,6 +363,7 @@ func (b *binder) containment(n *syntax.Binary, x, y value) value {
 	if n.Op == "&&" || n.Op == "?|" {
 		function = "array_overlaps"
 	}
+
 	if n.Op[0] == '?' {
 		keys := call("jsonb_keys", b.sql(b.coerce(x, jsonb)))
 		if n.Op == "?" {
@@ -347,12 +372,14 @@ func (b *binder) containment(n *syntax.Binary, x, y value) value {
 		}
 		return b.yield(n, call(function, keys, b.sql(b.coerce(y, text.Array()))), boolean)
 	}
+
 	both := []value{x, y}
 	if t := b.unify(both); t.IsJSON() && n.Op != "&&" {
 		function = "jsonb_contains"
 	} else if !t.IsArray() {
 		return b.undefined(n, x, y)
 	}
+
 	if n.Op == "<@" {
 		slices.Reverse(both)
 	}

@@ -36,9 +36,11 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 	default:
 		at = b.listedAt(key, columns)
 	}
+
 	if at < 0 || columns == nil {
 		return nil
 	}
+
 	b.Replace(key, strconv.Itoa(at+1))
 	return &columns[at]
 }
@@ -48,6 +50,7 @@ func (b *binder) listedAt(key syntax.Node, columns []column) int {
 	tokens := func(n syntax.Node) []syntax.Token {
 		return b.tree.Tokens[n.Extent().From:n.Extent().To]
 	}
+
 	same := func(s, t syntax.Token) bool { return s.Kind == t.Kind && s.Folded() == t.Folded() }
 	return slices.IndexFunc(columns, func(c column) bool {
 		b.spend(len(tokens(key)))
@@ -94,22 +97,27 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 	for _, key := range q.Order {
 		v, sql := b.standardKey(key.X, columns, "ORDER BY", s.DistinctOn != nil)
 		form := b.normalForm(sql)
+
 		listed := func(c column) bool { return b.normalForm(c.origin) == form }
 		if s.Distinct && b.hasExactTypes() && columns != nil && !slices.ContainsFunc(columns, listed) {
 			b.check(key, pgsql.Errorf("42P10",
 				"for SELECT DISTINCT, ORDER BY expressions must appear in select list"))
 		}
+
 		b.ordering(key, v)
 		sorted = append(sorted, form)
 	}
+
 	for _, key := range s.DistinctOn {
 		_, sql := b.standardKey(key, columns, "DISTINCT ON", true)
 		distinct = append(distinct, b.normalForm(sql))
 	}
+
 	b.spend(len(sorted) * len(distinct))
 	other := slices.IndexFunc(sorted, func(form string) bool {
 		return !slices.Contains(distinct, form)
 	})
+
 	late := func(form string) bool { return !slices.Contains(sorted[:other], form) }
 	if other >= 0 && slices.ContainsFunc(distinct, late) {
 		b.check(s.DistinctOn[0], pgsql.Errorf("42P10",
@@ -120,6 +128,7 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 // distinctTerms binds DISTINCT ON in the terms of a compound query.
 func (b *binder) distinctTerms(terms []term) {
 	defer b.leave(b.scope)
+
 	for _, t := range terms {
 		if s, ok := t.node.(*syntax.Select); ok && s.DistinctOn != nil {
 			b.scope = t.scope
@@ -152,9 +161,11 @@ func (b *binder) standardKey(
 		v := b.keyExpression(key)
 		return v, b.sql(v)
 	}
+
 	if expand || c.ranked() {
 		b.Replace(key, c.origin)
 	}
+
 	v := c.value
 	v.node = key
 	return v, c.origin

@@ -51,6 +51,7 @@ func (b *binder) readPartition(n, alias *syntax.Name, t *schema.Table) bool {
 	if filter == "" {
 		return false
 	}
+
 	b.Replace(n, "(SELECT *, "+pgrewrite.RowID+" AS "+pgrewrite.RowID+" FROM "+
 		syntax.QuoteName(b.rootOf(t).Name)+" WHERE "+filter+")")
 	if alias == nil {
@@ -65,6 +66,7 @@ func (b *binder) asWritten(t *schema.Table) *schema.Table {
 	if root == t {
 		return t
 	}
+
 	written := *root
 	written.Columns = nil
 	for _, own := range t.Columns {
@@ -72,6 +74,7 @@ func (b *binder) asWritten(t *schema.Table) *schema.Table {
 		if c == nil {
 			continue // the schema has changed, so the statement will be bound again
 		}
+
 		if c.Default != own.Default && c.Identity == "" {
 			c = new(*c)
 			c.Default = cmp.Or(own.Default, "NULL")
@@ -87,10 +90,12 @@ func (b *binder) mayLeaveBounds(statement syntax.Node) bool {
 	if !ok {
 		return false
 	}
+
 	t := pgsql.Must(b.findTable(n.Table))
 	if t == nil || t.PartitionOf == "" {
 		return false
 	}
+
 	_, condition := b.Schema.Root(t)
 	return n.Verb == "INSERT" ||
 		slices.ContainsFunc(t.Mentioned(condition), func(key string) bool { return pgrewrite.Assigns(n, key) })
@@ -115,6 +120,7 @@ func (b *binder) conflictInPartition(n *syntax.Change, t *schema.Table, predicat
 		return namesIndex(n, x) && (x.Where == "" || predicate != nil) &&
 			slices.ContainsFunc(b.rootOf(t).Dependents, enforces)
 	}
+
 	switch {
 	case t.PartitionOf == "" || !slices.ContainsFunc(t.Indexes(), isTarget):
 	case predicate != nil:
@@ -133,6 +139,7 @@ func namesIndex(n *syntax.Change, x schema.Index) bool {
 	if n.Constraint != nil {
 		return n.Constraint.Name == schema.Visible(x.Name)
 	}
+
 	return len(n.Keys) == len(x.Keys) && !slices.ContainsFunc(n.Keys, func(key *syntax.Ordering) bool {
 		if name, ok := key.X.(*syntax.Name); ok {
 			return !slices.Contains(x.Keys, name.Name)

@@ -52,6 +52,7 @@ func (b *binder) noteInput(v value) {
 	case *syntax.Subquery:
 		isInput = v.fields == nil && !isSet(b.tree, n) && b.callsIn(n) == nil
 	}
+
 	if isInput && b.scope.listing {
 		b.scope.inputs = append(b.scope.inputs, b.sql(v))
 	}
@@ -125,6 +126,7 @@ func (b *binder) overInputs(p *postponement, sql string) string {
 			inputs = append(inputs, r.reference(c))
 		}
 	}
+
 	var result strings.Builder
 	end := 0
 	for t := range syntax.Scan(sql) {
@@ -146,6 +148,7 @@ func (b *binder) isSelfContained(sql string) bool {
 	if !slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("SELECT") }) {
 		return true
 	}
+
 	b.spend(len(tokens) * len(b.scope.relations))
 	return !b.scope.aggregated && !slices.ContainsFunc(tokens, func(t syntax.Token) bool {
 		return t.Kind != syntax.String && slices.ContainsFunc(b.scope.relations, func(r *relation) bool {

@@ -41,45 +41,58 @@ type term struct {
 // query binds a query and returns its columns, or nil if they are unknown.
 func (b *binder) query(q *syntax.Query, to destination) []column {
 	defer b.leave(b.enter())
+
 	b.with(q.With)
 	passLocks(q)
 	b.findMasks(q)
+
 	terms := make([]term, len(q.Terms))
 	var rows [][]column
 	for i, n := range q.Terms {
 		terms[i] = b.term(n)
-		if rows = append(rows, terms[i].rows...); i == 0 && to.common != nil {
-			to.common.columns, to.common.stage = widened(b.headed(to.common, rows[0])), recursing
+		rows = append(rows, terms[i].rows...)
+		if i == 0 && to.common != nil {
+			to.common.columns = widened(b.headed(to.common, rows[0]))
+			to.common.stage = recursing
 		}
 	}
+
 	columns := b.results(rows, to)
 	b.checkRecursion(to.common, columns)
 	noteTerms(q, terms, to.common)
 	declaring := b.scope
+
 	if len(terms) == 1 {
 		b.scope = terms[0].scope
 	}
+
 	for i := 0; b.plan.HasEffects && i < len(columns); i++ {
 		columns[i].pushdown = b.pushdownOf(q, terms, i)
 	}
+
 	b.order(q, columns, terms)
 	recurs := to.common != nil && to.common.recurs
 	offset := b.paging(q, !recurs && slices.ContainsFunc(terms, b.listsEffects))
 	b.materializeAll(declaring)
 	postponed := b.postpone(q, terms[0], columns)
 	terms[0].postponed = postponed
+
 	for _, t := range terms {
 		b.finish(t, q)
 	}
+
 	if b.parsedAsPostgreSQL() && to.common != nil && to.common.Recursive {
 		b.unenclose(q.Terms)
 	}
+
 	b.compound(q.Terms, columns)
 	b.lockRows(q, terms, postponed.withInputs(columns))
 	b.computeLast(q, postponed, columns, offset)
+
 	if !to.client && to.table == nil && !recurs {
 		b.preventFlattening(q, terms, to)
 	}
+
 	b.checkCopies(q)
 	b.noteShape(q)
 	for i, c := range columns {
@@ -129,7 +142,8 @@ func through(first, last syntax.Node) syntax.Span {
 // grow.
 func widened(columns []column) []column {
 	for i, c := range columns {
-		if columns[i].width = nil; c.IsInteger() && !c.isStrict() {
+		columns[i].width = nil
+		if c.IsInteger() && !c.isStrict() {
 			columns[i].OID = types.Int8
 		}
 	}
@@ -138,16 +152,19 @@ func widened(columns []column) []column {
 
 func (b *binder) term(n syntax.Node) term {
 	defer b.leave(b.enter())
+
 	t := term{node: n, scope: b.scope}
 	switch n := n.(type) {
 	case *syntax.Subquery:
 		t.rows = [][]column{b.operandOfUnion(n)}
 	case *syntax.Values:
-		b.scope.listing, b.scope.clause = b.parsedAsPostgreSQL() && len(n.Rows) == 1, "VALUES"
+		b.scope.listing = b.parsedAsPostgreSQL() && len(n.Rows) == 1
+		b.scope.clause = "VALUES"
 		for _, row := range n.Rows {
 			columns := make([]column, len(row.Items))
 			for i, item := range row.Items {
-				if columns[i].value = b.expr(item); t.rows == nil {
+				columns[i].value = b.expr(item)
+				if t.rows == nil {
 					columns[i].name = fmt.Sprint("column", i+1)
 				}
 			}
@@ -157,19 +174,23 @@ func (b *binder) term(n syntax.Node) term {
 		if b.listsSets(n.Items) {
 			b.sets++
 		}
+
 		b.scope.qualifies = true
 		b.sources(n.Sources)
 		b.scope.outputs, b.scope.hasKeys = true, !n.Grouping.Empty()
 		b.scope.results, t.items = b.items(n.Items)
 		t.rows = [][]column{b.scope.results}
 		b.conditions(n)
+
 		if b.parsedAsPostgreSQL() {
-			if b.standardClauses(n); n.Distinct {
+			b.standardClauses(n)
+			if n.Distinct {
 				b.checkComparable(n, b.scope.results...)
 			}
 		} else {
 			b.exprs(n.Groups)
 		}
+
 		b.checkSets(n)
 	}
 	return t
@@ -179,6 +200,7 @@ func (b *binder) term(n syntax.Node) term {
 func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 	b.scope.listing = true
 	defer func() { b.scope.listing = false }()
+
 	columns, byItem = slices.Grow(columns, len(items)), slices.Grow(byItem, len(items))
 	known, sets := true, b.listsSets(items)
 	for _, item := range items {
@@ -187,6 +209,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 			byItem = append(byItem, column{})
 			continue
 		}
+
 		c := column{value: b.expr(item.X)}
 		if _, star := item.X.(*syntax.Star); !star {
 			c.value = b.rules.packRow(c.value, types.Type{}, pgfunc.Implicit)
@@ -195,22 +218,31 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
 			b.recordItem(item, c.name)
 		}
-		if b.quoteReserved(item.Alias); item.Alias != nil {
-			if c.name = item.Alias.Name; b.sessionIsPostgreSQL() && !item.Alias.Quoted {
+
+		b.quoteReserved(item.Alias)
+		if item.Alias != nil {
+			c.name = item.Alias.Name
+			if b.sessionIsPostgreSQL() && !item.Alias.Quoted {
 				c.name = strings.ToLower(c.name)
 			}
 		} else if _, plain := item.X.(*syntax.Name); !plain || c.name == "" {
 			c.source = b.tree.Text(item)
 		}
+
 		more := []column{c}
 		if star, ok := item.X.(*syntax.Star); ok {
 			more = b.star(star, sets || b.plan.System)
 		}
-		columns, byItem, known = append(columns, more...), append(byItem, c), known && more != nil
+
+		columns = append(columns, more...)
+		byItem = append(byItem, c)
+		known = known && more != nil
+
 		if len(columns) > maxColumns {
 			b.check(item, pgsql.Errorf("54011", "a result has at most %d columns", maxColumns))
 		}
 	}
+
 	if !known {
 		return nil, byItem
 	}
@@ -222,6 +254,7 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 	if b.parsedAsPostgreSQL() {
 		return b.standardStar(n)
 	}
+
 	var list []string
 	for _, r := range b.scope.relations {
 		if n.Table != "" && !strings.EqualFold(r.name, n.Table) {
@@ -229,17 +262,20 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 		} else if r.columns == nil {
 			return nil
 		}
+
 		for _, c := range r.columns {
 			b.spend(copyWork + len(r.name) + len(c.name))
 			if !c.hidden && (!c.merged || n.Table != "") {
 				list = append(list, r.reference(c)+" AS "+syntax.QuoteName(c.name))
 				v := value{Type: c.Type, name: c.name, column: true, width: c.width, enum: c.enum,
 					required: c.required && !r.optional}
-				columns, expand = append(columns, column{value: v, source: c.source}), expand ||
+				columns = append(columns, column{value: v, source: c.source})
+				expand = expand ||
 					c.sql != ""
 			}
 		}
 	}
+
 	if expand {
 		b.Replace(n, strings.Join(list, ", "))
 	}
@@ -255,26 +291,34 @@ func (b *binder) results(rows [][]column, to destination) []column {
 		}
 		return nil
 	}
-	columns, values := slices.Clone(rows[0]), make([]value, len(rows))
+
+	columns := slices.Clone(rows[0])
+	values := make([]value, len(rows))
 	for i := range columns {
 		for j, row := range rows {
 			if values[j] = row[i].value; to.client && values[j].looseMember() {
 				b.Replace(values[j].node, values[j].member.printed())
 			}
 		}
+
 		if len(to.columns) == len(columns) || to.leading && len(to.columns) > len(columns) {
 			b.store(values, to.table, to.columns[i])
 			columns[i].starred = slices.ContainsFunc(values, func(v value) bool {
 				return v.node == nil
 			})
-		} else if columns[i].Type = values[0].Type; len(values) > 1 || values[0].open {
-			if len(values) > 1 && b.hasExactTypes() {
-				columns[i].enum = enumOf(values)
-				columns[i].labels = labelsOf(values)
-				columns[i].base = baseColumn{}
+		} else {
+			columns[i].Type = values[0].Type
+			if len(values) > 1 || values[0].open {
+				if len(values) > 1 && b.hasExactTypes() {
+					columns[i].enum = enumOf(values)
+					columns[i].labels = labelsOf(values)
+					columns[i].base = baseColumn{}
+				}
+				columns[i].Type = b.unify(values)
+				columns[i].width = nil
 			}
-			columns[i].Type, columns[i].width = b.unify(values), nil
 		}
+
 		if to.client && columns[i].IsReference() {
 			for _, v := range values {
 				if v.node != nil && v.IsReference() {
@@ -308,14 +352,17 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 		b.standardOrder(q, s, columns)
 		return
 	}
+
 	if b.parsedAsPostgreSQL() {
 		b.distinctTerms(terms)
 	}
+
 	for _, key := range q.Order {
 		c := b.result(key.X, columns)
 		if b.parsedAsPostgreSQL() {
 			c = b.compoundKey(key.X, columns)
 		}
+
 		if single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
 		} else if c != nil && c.ranked() && c.labels == "" { // stored views may sort arrays of an enum as text
@@ -327,6 +374,7 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 			b.expr(key.X)
 		}
 	}
+
 	if single {
 		for _, key := range s.DistinctOn {
 			b.sortValue(key, b.result(key, columns), true)
@@ -345,6 +393,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	case c.node == nil && (expand || c.ranked()):
 		b.check(key, pgsql.Unsupported("the position of this column of *", "write its name"))
 	}
+
 	if named {
 		if _, source, _ := b.resolve(name); c.source != "" && !b.sessionIsPostgreSQL() && source != nil &&
 			source.node == nil && !b.Changed(c.node) {
@@ -352,11 +401,13 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 		}
 		b.quoteReserved(name)
 	}
+
 	// In SQLite, only an explicit alias hides a table's column.
 	if expand || c.ranked() || named && c.constant == nil &&
 		(c.source != "" || c.column && (b.sessionIsPostgreSQL() || b.onlyResultIsClear(name.Name))) {
 		b.Replace(key, b.sql(c.value))
 	}
+
 	v := c.value
 	v.node = key
 	return v
@@ -373,6 +424,7 @@ func (b *binder) onlyResultIsClear(name string) bool {
 		}
 		return n
 	}
+
 	inTables := 0
 	for _, r := range b.scope.relations {
 		inTables += count(r.columns)
@@ -388,10 +440,12 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 		b.Replace(key, b.sortedFields(v, key.Desc))
 		return
 	}
+
 	b.Replace(key.Using, map[bool]string{true: "DESC", false: "ASC"}[key.Desc])
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}
+
 	switch {
 	case key.Nulls || v.required || !b.sessionIsPostgreSQL() && !v.isStrict():
 	case key.Desc:
@@ -408,6 +462,7 @@ func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) 
 		if n == nil {
 			return otherwise
 		}
+
 		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.parsedAsPostgreSQL() {
 			b.rowCount(v, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
 		} else if v.isParam() {
@@ -415,11 +470,13 @@ func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) 
 		}
 		return b.Text(n)
 	}
+
 	limit, offset := count(q.Limit, "-1"), count(q.Offset, "0")
 	if computesSkipped && q.Offset != nil {
 		b.Replace(q.Paging, fmt.Sprintf("LIMIT iif((%s) > 0, min((%[1]s) + (%s), %d), %[1]s)", limit, offset, int64(math.MaxInt64)))
 		return offset
 	}
+
 	if !q.PlainPaging {
 		b.Replace(q.Paging, "LIMIT "+limit+" OFFSET "+offset)
 	}
@@ -432,7 +489,8 @@ func (b *binder) finish(t term, q *syntax.Query) {
 	case *syntax.Subquery:
 		b.Wrap("SELECT * FROM ", n, "")
 	case *syntax.Values:
-		if row := n.Rows[0]; t.scope.set != "" {
+		row := n.Rows[0]
+		if t.scope.set != "" {
 			b.Replace(n, "SELECT "+b.Text(syntax.Span{From: row.From + 1, To: row.To - 1})+" FROM "+
 				t.scope.expansion()+" WHERE true")
 		} else if len(q.Order) > 0 || !q.Paging.Empty() {
@@ -440,14 +498,17 @@ func (b *binder) finish(t term, q *syntax.Query) {
 		}
 	case *syntax.Select:
 		b.checkKeys(n, q.Order, t.scope.results)
-		if b.checkGroups(n, t.scope); b.hasExactTypes() {
+		b.checkGroups(n, t.scope)
+		if b.hasExactTypes() {
 			b.aggregateAll(n, t)
 		}
+
 		t.expanded = b.takeExpanded(n, t)
 		b.label(n.Items, t.items)
 		if p := t.postponed; p != nil && p.inputs != nil {
 			b.Wrap("", n.Items[len(n.Items)-1], ", "+strings.Join(p.inputs, ", "))
 		}
+
 		head := syntax.Span{From: n.From, To: n.SourcesEnd}
 		switch {
 		case b.tree.Tokens[n.From].Is("TABLE"):

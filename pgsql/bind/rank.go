@@ -17,7 +17,8 @@ func (v value) ranked() bool {
 
 // rank returns a function that produces the SQL of the sort key for values of like's type.
 func (b *binder) rank(like value) func(sql string) string {
-	function, more := "jsonb_rank", []string(nil)
+	function := "jsonb_rank"
+	more := []string(nil)
 	switch {
 	case like.enum != "":
 		function, more = "enum_rank", []string{b.labels(like.enum)}
@@ -31,6 +32,7 @@ func (b *binder) rank(like value) func(sql string) string {
 	case like.IsArray():
 		function = "array_rank"
 	}
+
 	return func(sql string) string { return call(function, append([]string{sql}, more...)...) }
 }
 
@@ -75,18 +77,22 @@ func (b *binder) extreme(c invocation) (value, bool) {
 	if !slices.Contains([]string{"min", "max", "greatest", "least"}, c.name) {
 		return value{}, false
 	}
+
 	v := value{Type: text, enum: enumOf(c.args)}
-	if x := c.arg(0); v.enum == "" {
+	x := c.arg(0)
+	if v.enum == "" {
 		if x.ranked() && x.IsArray() && x.labels == "" {
 			b.check(c, pgsql.Unsupported(c.name+"() of arrays", "use ORDER BY with LIMIT"))
 		}
 		return value{}, false
 	}
+
 	rank := b.rank(v)
 	for i, arg := range c.args {
 		b.Replace(arg.node, rank(b.sql(b.coerce(arg, text))))
 		c.args[i] = value{Type: integer, node: arg.node}
 	}
+
 	b.bySignature(c)
 	b.Replace(c, call("enum_label", b.Text(c), b.labels(v.enum)))
 	return v, true

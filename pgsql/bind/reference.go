@@ -26,7 +26,8 @@ type Reference struct {
 func (r Reference) Is(table, column string) bool { return r.Table == table && r.Column == column }
 
 func (b *binder) record(r Reference) {
-	if b.spend(len(b.references)); b.defining && b.nesting == 0 && !slices.Contains(b.references, r) {
+	b.spend(len(b.references))
+	if b.defining && b.nesting == 0 && !slices.Contains(b.references, r) {
 		b.references = append(b.references, r)
 	}
 }
@@ -40,10 +41,12 @@ func (b *binder) readTable(n, alias *syntax.Name, t *schema.Table) {
 		err.Hint = "use REFRESH MATERIALIZED VIEW"
 		pgsql.Abort(err)
 	}
+
 	r := Reference{Span: n.Span, Table: t.Name}
 	if alias == nil {
 		r.Label = n.Name
 	}
+
 	b.record(r)
 	if !b.readPartition(n, alias, t) {
 		b.translateName(n, alias, t)
@@ -71,6 +74,7 @@ func (b *binder) recordStar(n *syntax.Star, members []match) {
 	if !b.defining || !word.Is("*") && !word.Is("TABLE") {
 		return
 	}
+
 	names := make([]string, len(members))
 	for i, m := range members {
 		names[i] = syntax.Identifier(m.name)
@@ -80,6 +84,7 @@ func (b *binder) recordStar(n *syntax.Star, members []match) {
 			names[i] = syntax.Identifier(table) + "." + names[i]
 		}
 	}
+
 	list := strings.Join(names, ", ")
 	if word.Is("TABLE") {
 		list = "SELECT " + list + " FROM "
@@ -92,6 +97,7 @@ func (b *binder) recordFields(n *syntax.Field, columns []column) {
 	if !b.defining {
 		return
 	}
+
 	row := b.tree.Text(syntax.Span{From: n.From, To: n.To - 1})
 	names := make([]string, len(columns))
 	for i, c := range columns {

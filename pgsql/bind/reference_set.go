@@ -17,16 +17,20 @@ func (b *binder) referenceSet(n *syntax.Cast) (_ value, ok bool) {
 	if quantifier := b.tree.Tokens[n.From-2]; !quantifier.Is("ANY") && !quantifier.Is("ALL") {
 		return value{}, false
 	}
+
 	written, ok := b.expr(n.X).constant.(string)
 	if !ok {
 		return value{}, false
 	}
+
 	names, err := types.Elements(written)
 	b.check(n, err)
+
 	oids := make([]string, len(names))
 	for i, name := range names {
 		oids[i] = call("reference", literal(name), literal(element.String()))
 	}
+
 	b.useCatalog()
 	return b.yield(n, "json_array("+strings.Join(oids, ", ")+")", element.Array()), true
 }
@@ -39,6 +43,7 @@ func (b *binder) routineOID(n *syntax.Cast) (_ value, ok bool) {
 	} else if _, constant := inner.X.(*syntax.Literal); !constant {
 		return value{}, false
 	}
+
 	b.useCatalog()
 	b.Replace(n, call("reference", b.sql(b.expr(inner.X)), "'regproc'"))
 	return value{Type: types.Of(types.ObjectID), name: "oid"}, true

@@ -23,11 +23,13 @@ func (b *binder) variable(n *syntax.Name) value {
 	if b.Variable == nil {
 		return b.column(n)
 	}
+
 	m, _ := b.lookup(n)
 	number, t := b.Variable(n, m.column != nil)
 	if number == 0 {
 		return b.column(n)
 	}
+
 	b.plan.Params = append(b.plan.Params, make([]types.Type, max(number-len(b.plan.Params), 0))...)
 	b.plan.Params[number-1] = t
 	b.Replace(n, "$"+strconv.Itoa(number))
@@ -65,9 +67,12 @@ func conversionCost(v value, to routine.Type) (cost int, possible bool) {
 	if from.IsArray() && to.IsArray() {
 		from, target = from.Element(), to.Element()
 	}
-	if cost = toOther; to.Enum == "" && target.Is(types.Text, types.Float8, types.Timestamptz) {
+
+	cost = toOther
+	if to.Enum == "" && target.Is(types.Text, types.Float8, types.Timestamptz) {
 		cost = toPreferred
 	}
+
 	switch {
 	case v.open && to.IsText() && to.Enum == "":
 		return cost - toPreferred, true
@@ -80,6 +85,7 @@ func conversionCost(v value, to routine.Type) (cost int, possible bool) {
 	case from.OID == target.OID:
 		return 0, v.enum == to.Enum || v.IsArray()
 	}
+
 	return cost, v.enum == "" && to.Enum == "" &&
 		(pgfunc.CastContext(from, target) == pgfunc.Implicit || to.IsReference() && v.IsText())
 }
@@ -90,6 +96,7 @@ func (b *binder) fit(r *routine.Routine, c invocation) *overload {
 	if r.Procedure {
 		o.params = r.Params
 	}
+
 	o.args = make([]*value, len(o.params))
 	for i := range c.args {
 		at := i
@@ -98,18 +105,25 @@ func (b *binder) fit(r *routine.Routine, c invocation) *overload {
 		} else if last := len(o.params) - 1; i > last && last >= 0 && o.params[last].Mode == "VARIADIC" {
 			at = last
 		}
+
 		if at < 0 || at >= len(o.params) || o.args[at] != nil && o.rest == nil {
 			return nil
 		}
+
 		t := b.typeOf(o.params[at])
-		if o.args[at] = &c.args[i]; o.params[at].Mode == "VARIADIC" {
-			t.Type, o.rest = t.Element(), append(o.rest, c.args[i])
+		o.args[at] = &c.args[i]
+		if o.params[at].Mode == "VARIADIC" {
+			t.Type = t.Element()
+			o.rest = append(o.rest, c.args[i])
 		}
+
 		cost, possible := conversionCost(c.args[i], t)
-		if o.cost += cost; !possible {
+		o.cost += cost
+		if !possible {
 			return nil
 		}
 	}
+
 	for i, p := range o.params {
 		if o.args[i] == nil && p.Default == "" {
 			return nil
@@ -138,11 +152,13 @@ func (b *binder) choose(c invocation) (best *overload) {
 		switch o := b.fit(r, c); {
 		case o == nil:
 		case best == nil || o.cost < best.cost:
-			best, tied = o, false
+			best = o
+			tied = false
 		case o.cost == best.cost:
 			tied = true
 		}
 	}
+
 	if tied {
 		b.check(c, &pgsql.Error{State: "42725", Message: "function " + c.String() + " is not unique",
 			Hint: "add explicit type casts"})
@@ -154,10 +170,12 @@ func (b *binder) choose(c invocation) (best *overload) {
 func (c invocation) String() string {
 	names := make([]string, len(c.args))
 	for i, v := range c.args {
-		if names[i] = cmp.Or(v.enum, v.Unsized().String()); v.open || !v.Known() {
+		names[i] = cmp.Or(v.enum, v.Unsized().String())
+		if v.open || !v.Known() {
 			names[i] = "unknown"
 		}
 	}
+
 	return c.Name.Name + "(" + strings.Join(names, ", ") + ")"
 }
 
@@ -191,6 +209,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 		if p.IsOutput() && v != nil {
 			described.Targets = append(described.Targets, b.tree.Text(v.node))
 		}
+
 		switch {
 		case !p.IsInput():
 			b.coerce(*v, t.Type)
@@ -213,20 +232,26 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 			args = append(args, b.sql(b.convert(*v, t.Type)))
 			casts = append(casts, "("+b.tree.Text(v.node)+")::"+routine.FullType(b.Schema, p.Type))
 		}
+
 		input <<= 1
 	}
-	effects, function := routine.Of(b.Schema).Effects(o.Routine), routine.CallReading
+
+	effects := routine.Of(b.Schema).Effects(o.Routine)
+	function := routine.CallReading
 	if o.Procedure || effects.Session && b.System != nil && isOnlyCall(b.tree, c.Call) {
 		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
 	}
+
 	if effects.Writes || effects.Locks && b.plan.Call != described {
 		function = routine.CallWriting
 	} else if o.Volatility == "IMMUTABLE" {
 		function = routine.CallImmutable
 	}
+
 	b.noteCall(c.Call, o.Routine)
 	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
 	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
+
 	hasEffect := b.countsCalls(o.Routine, effects)
 	if hasEffect || o.Volatility == "VOLATILE" {
 		return b.noteVolatile(c.Call, hasEffect) + call(function, args...)
@@ -268,12 +293,14 @@ func (b *binder) routineCall(c invocation) (value, bool) {
 	if c.name == "pg_trigger_depth" && b.parsedAsPostgreSQL() {
 		return b.yield(c, call(routine.Depth), integer), true
 	}
+
 	if !b.meansRoutine(c) {
 		if c.Names != nil {
 			return b.namedInterval(c), true
 		}
 		return value{}, false
 	}
+
 	o := b.mustChoose(c, false)
 	t := o.Result(b.Schema)
 	if !o.Set {
@@ -283,6 +310,7 @@ func (b *binder) routineCall(c invocation) (value, bool) {
 	} else {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}
+
 	return value{Type: t.Type, enum: t.Enum, name: c.name}, true
 }
 
@@ -296,14 +324,17 @@ func (b *binder) namedInterval(c invocation) value {
 		if c.Names[i] != "" {
 			at = slices.Index(names, c.Names[i])
 		}
+
 		if c.name != "make_interval" || at < 0 || at >= len(names) {
 			b.check(c, pgsql.Errorf("42883", "function %s does not exist with these names of arguments", c))
 		} else if names[at] == "secs" {
 			v = b.coerce(v, float)
 		}
+
 		v = b.coerce(v, integer)
 		operands[at] = operand{b.sql(v), v.Type}
 	}
+
 	sql, t := b.operation(c.name, operands...)
 	return b.yield(c, sql, t)
 }
@@ -328,6 +359,7 @@ func (b *binder) routineRows(c invocation, o *overload, name string) (sql, table
 		}
 		fields = []routine.Field{{Name: name, Type: t.Type, Enum: t.Enum}}
 	}
+
 	for i, f := range fields {
 		columns = append(columns, column{value: value{Type: f.Type, name: f.Name, enum: f.Enum},
 			sql: decoded(field(table, i), f.Type)})
@@ -341,11 +373,13 @@ func (b *binder) routineField(c invocation) value {
 	if o.Set {
 		b.check(c, pgsql.Unsupported("a field of a function that returns rows", "move it into FROM"))
 	}
+
 	sql, _, columns := b.routineRows(c, o, "")
 	field := b.find(columns, c.field)
 	if field == nil {
 		return value{}
 	}
+
 	b.Replace(c, "(SELECT "+field.sql+" FROM "+sql+")")
 	return field.value
 }
@@ -357,12 +391,16 @@ func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []
 	sql, table, columns := b.routineRows(c, o, name)
 	b.Replace(s, sql)
 	whole := columns[0] // the name of a table with one column also refers to that
-	whole.name, whole.hidden = name, true
+	whole.name = name
+	whole.hidden = true
+
 	if s.Ordinality {
 		columns = append(columns, column{value: value{Type: bigint, name: "ordinality"},
 			sql: fmt.Sprintf("(%s.key + 1)", table)})
 	}
-	if columns = renamed(columns, s.Columns); o.Returns != routine.Record && !o.Result(b.Schema).IsRow() {
+
+	columns = renamed(columns, s.Columns)
+	if o.Returns != routine.Record && !o.Result(b.Schema).IsRow() {
 		columns = append(columns, whole)
 	}
 	return columns
@@ -372,11 +410,13 @@ func (b *binder) routineInFrom(s *syntax.Source, n *syntax.Call, name string) []
 func (b *binder) procedure(n *syntax.Call) []column {
 	c := b.invocation(n)
 	o := b.mustChoose(c, true)
+
 	sql, _, columns := b.routineRows(c, o, "")
 	var list []string
 	for _, c := range columns {
 		list = append(list, c.sql)
 	}
+
 	b.Replace(syntax.Span{To: n.To}, "SELECT "+strings.Join(list, ", ")+" FROM "+sql)
 	if o.Outputs() == nil {
 		return nil
@@ -390,6 +430,7 @@ func isOnlyCall(tree *syntax.Tree, n *syntax.Call) bool {
 	if !ok {
 		return false
 	}
+
 	s, ok := q.Terms[0].(*syntax.Select)
 	if !ok || s.Span != q.Span || s.SourcesEnd != s.To || len(s.Items) != 1 || len(s.Sources) > 1 {
 		return false
@@ -397,5 +438,6 @@ func isOnlyCall(tree *syntax.Tree, n *syntax.Call) bool {
 	if _, star := s.Items[0].X.(*syntax.Star); star && s.Sources != nil {
 		return s.Sources[0].Table == syntax.Node(n) && !s.Sources[0].Ordinality
 	}
+
 	return s.Sources == nil && s.Items[0].X == syntax.Node(n)
 }

@@ -14,13 +14,16 @@ func (b *binder) userAggregate(c invocation) (value, bool) {
 	if star, ok := c.arg(0).node.(*syntax.Star); ok && star.Table == "" && len(c.args) == 1 {
 		c.args = nil
 	}
+
 	if !b.meansRoutine(c) {
 		return value{}, false
 	}
+
 	o := b.choose(c)
 	if o == nil || o.Aggregate == nil {
 		return value{}, false
 	}
+
 	switch {
 	case c.Args == nil || c.Within != nil || c.Names != nil:
 		b.check(c, pgsql.Errorf("42809", "aggregate %s must be called with * or with plain arguments", c))
@@ -29,12 +32,15 @@ func (b *binder) userAggregate(c invocation) (value, bool) {
 	case routine.Of(b.Schema).Effects(o.Routine).Writes:
 		b.check(c, pgsql.Unsupported("an aggregate that writes", "write in a statement of its own"))
 	}
+
 	b.collect(c, o)
 	b.Replace(c, call(routine.CallReading, literal(o.Key()), "0", literal(int64(routine.AsValue)), b.Text(c)))
 	b.scope.folds = true
+
 	if !c.Over && !standardAggregates.Has(c.name) { // [binder.note] records those
 		b.noteAggregate(c.Call)
 	}
+
 	t := o.Result(b.Schema)
 	return value{Type: t.Type, enum: t.Enum}, true
 }
@@ -50,7 +56,9 @@ func (b *binder) collect(c invocation, o *overload) {
 			b.Replace(v.node, collated("("+b.sql(v)+" || '')", t.Type))
 		}
 	}
-	switch all := through(c.Args[0], c.Args[len(c.Args)-1]); len(c.args) {
+
+	all := through(c.Args[0], c.Args[len(c.Args)-1])
+	switch len(c.args) {
 	case 0:
 		b.Replace(all, "'[]'")
 	case 1:
@@ -58,6 +66,7 @@ func (b *binder) collect(c invocation, o *overload) {
 	default:
 		b.Replace(all, pgfunc.ArraySQL(b.sqls(c.args))+" || ''")
 	}
+
 	b.separateAggregate(c)
 	b.Replace(c.Name, "json_group_array")
 }

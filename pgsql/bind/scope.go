@@ -91,10 +91,12 @@ func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) 
 		m, certain := b.lookup(n)
 		return m.relation, m.column, certain
 	}
+
 	for s, certain := b.scope, true; ; s = s.outer {
 		if s == nil || !certain {
 			return nil, nil, certain
 		}
+
 		b.spend(len(s.relations))
 		for _, r := range s.relations {
 			if n.Qualifier == "" || strings.EqualFold(r.name, n.Qualifier) {
@@ -105,6 +107,7 @@ func (b *binder) resolve(n *syntax.Name) (r *relation, c *column, certain bool) 
 				certain = certain && r.columns != nil
 			}
 		}
+
 		if c := b.find(s.results, n.Name); c != nil && n.Qualifier == "" && certain {
 			return &relation{}, c, true
 		}
@@ -124,6 +127,7 @@ func (b *binder) column(n *syntax.Name) value {
 	if b.parsedAsPostgreSQL() {
 		return b.standardColumn(n)
 	}
+
 	r, c, certain := b.resolve(n)
 	switch {
 	case c == nil:
@@ -140,6 +144,7 @@ func (b *binder) column(n *syntax.Name) value {
 	default:
 		b.quoteReserved(n)
 	}
+
 	return value{Type: c.Type, name: c.name, column: true, required: c.required && !r.optional,
 		width: c.width, enum: c.enum}
 }
@@ -149,6 +154,7 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 	if v, ok := b.clockWord(n); ok {
 		return v
 	}
+
 	word := strings.ToLower(n.Name)
 	if oid, ok := keywordTypes[word]; ok && !n.Quoted {
 		if oid == types.Date && b.zoneOf(zoned, date) != nil && b.forPostgreSQL() {
@@ -157,6 +163,7 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 		}
 		return value{Type: b.shared(oid), neutral: true}
 	}
+
 	if (certain || b.defining) && n.Qualifier == "" {
 		if b.isSessionValue(word) && word != "version" && !n.Quoted {
 			b.Replace(n, b.sessionValue(word))

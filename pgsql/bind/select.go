@@ -25,14 +25,17 @@ func (b *binder) compound(terms []syntax.Node, columns []column) {
 	var operators []string
 	for _, term := range terms[:len(terms)-1] {
 		words := b.tree.Tokens[term.Extent().To:]
-		if operators = append(operators, strings.ToUpper(words[0].Text)); words[1].Is("ALL") {
+		operators = append(operators, strings.ToUpper(words[0].Text))
+		if words[1].Is("ALL") {
 			operators[len(operators)-1] += " ALL"
 		}
 	}
+
 	if !b.parsedAsPostgreSQL() || !slices.Contains(operators, "EXCEPT ALL") && !slices.Contains(operators, "INTERSECT ALL") {
 		b.intersectFirst(terms)
 		return
 	}
+
 	texts := make([]string, len(terms))
 	for i, term := range terms {
 		texts[i] = b.Text(term)
@@ -40,6 +43,7 @@ func (b *binder) compound(terms []syntax.Node, columns []column) {
 			texts[i] = "SELECT * FROM (" + pgrewrite.Unflattened("("+texts[i]+")") + ")"
 		}
 	}
+
 	b.spend(len(terms) * (len(b.tree.Source) + copyWork*len(terms)*len(columns)))
 	b.Replace(through(terms[0], terms[len(terms)-1]), pgrewrite.Compound(texts, operators, columnNames(columns)))
 }
@@ -65,8 +69,11 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 	if n.Items == nil || t.rows[0] == nil {
 		b.check(n, pgsql.Unsupported("this query without known columns", "list its columns"))
 	}
+
 	between := func(from, to int) string { return b.Text(syntax.Span{From: from, To: to}) }
-	items, end := through(n.Items[0], n.Items[len(n.Items)-1]), n.Grouping.To
+	items := through(n.Items[0], n.Items[len(n.Items)-1])
+
+	end := n.Grouping.To
 	s = pgrewrite.Select{Names: columnNames(t.postponed.withInputs(t.rows[0])),
 		Distinct: n.Distinct, Items: b.Text(items),
 		From: between(items.To, n.SourcesEnd), Where: between(n.SourcesEnd, n.Grouping.From),
@@ -74,12 +81,16 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 	if n.Having != nil {
 		s.Having, end = b.Text(n.Having), n.Having.Extent().To
 	}
-	if s.Window = between(end, n.To); len(q.Terms) > 1 {
+
+	s.Window = between(end, n.To)
+	if len(q.Terms) > 1 {
 		return s, n.Span
 	}
+
 	for _, key := range q.Order {
 		s.Order = append(s.Order, b.Text(key))
 	}
+
 	s.Paging = b.Text(q.Paging)
 	return s, through(n, q)
 }
@@ -88,12 +99,15 @@ func (b *binder) distinctOn(n *syntax.Select, q *syntax.Query, t term) {
 	if len(q.Terms) > 1 && !b.parsedAsPostgreSQL() || t.rows[0] == nil || t.scope.set != "" {
 		b.check(n, pgsql.Unsupported("DISTINCT ON in this query", "put it into a subquery in FROM"))
 	}
+
 	var keys []string
 	for _, key := range n.DistinctOn {
 		keys = append(keys, b.Text(key))
 	}
+
 	s, all := b.parts(n, q, t)
-	if b.Replace(all, s.DistinctOn(keys)); len(q.Terms) > 1 {
+	b.Replace(all, s.DistinctOn(keys))
+	if len(q.Terms) > 1 {
 		b.Wrap("SELECT * FROM (", all, ") WHERE true")
 	}
 }
@@ -104,11 +118,13 @@ func (b *binder) takeExpanded(n *syntax.Select, t term) map[int]string {
 	if !t.scope.expandsLast {
 		return nil
 	}
+
 	expanded := map[int]string{}
 	for i, c := range t.rows[0] {
 		if c.node == nil || !strings.Contains(b.sql(c.value), t.scope.set+".") {
 			continue
 		}
+
 		expanded[i] = b.sql(c.value)
 		if slices.ContainsFunc(syntax.Tokens(expanded[i]), func(t syntax.Token) bool {
 			return t.Kind == syntax.Quoted || t.Is("OVER") || standardAggregates.Has(t.Text)
@@ -142,13 +158,19 @@ func (b *binder) findMasks(q *syntax.Query) {
 	}) {
 		return
 	}
+
 	if b.masks.uses == nil {
 		b.masks = masks{map[syntax.Span]pgrewrite.Mask{}, map[*syntax.Select][]string{}}
 	}
-	probe, plan, body := *b, *b.plan, *q
+
+	probe := *b
+	plan := *b.plan
+	body := *q
 	b.spend(copyWork * (len(b.tree.Noise) + q.To - q.From))
 	plan.Params, body.With, body.From = slices.Clone(plan.Params), nil, q.Terms[0].Extent().From
-	probe.Writer, probe.plan, probe.probed = syntax.NewWriter(b.tree), &plan, &body
+	probe.Writer = syntax.NewWriter(b.tree)
+	probe.plan = &plan
+	probe.probed = &body
 	probe.rules = probe.chooseTyping()
 	probe.query(&body, destination{})
 }
@@ -161,9 +183,11 @@ func (b *binder) noteMasks(n *syntax.Select, s *scope, uses []compound) {
 	mask := func(sql string) pgrewrite.Mask {
 		return pgrewrite.Mask{Table: setsTable(n), Bits: s.keys[b.normalForm(sql)]}
 	}
+
 	for _, use := range uses {
 		b.masks.uses[use.Span] = mask(use.sql)
 	}
+
 	b.masks.keys[n] = nil
 	for _, key := range s.keySQL {
 		b.masks.keys[n] = append(b.masks.keys[n], mask(key).Choose(key, "NULL"))
@@ -176,6 +200,7 @@ func (b *binder) masked(v value) value {
 	if _, isKey := v.node.(*syntax.Ordering); !ok || isKey || b.probed != nil {
 		return v
 	}
+
 	b.Replace(v.node, m.Choose(b.sql(v), "NULL"))
 	v.required, v.column = false, false
 	return v
@@ -186,6 +211,7 @@ func (b *binder) groupingCall(c invocation) (value, bool) {
 	if c.name != "grouping" || !b.parsedAsPostgreSQL() {
 		return value{}, false
 	}
+
 	sql := "0"
 	for _, key := range c.Args {
 		m, ok := b.masks.uses[key.Extent()]
@@ -204,6 +230,7 @@ func (b *binder) groupingSets(n *syntax.Select, q *syntax.Query, t term) {
 		b.check(n, pgsql.Unsupported("a grouping set in this query",
 			"move *, DISTINCT ON and functions that return rows into an outer query"))
 	}
+
 	s, all := b.parts(n, q, t)
 	b.Replace(all, s.GroupingSets(setsTable(n), n.Sets, b.masks.keys[n]))
 }

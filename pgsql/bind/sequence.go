@@ -24,6 +24,7 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 	if !b.databaseIsPostgreSQL() || b.plan.System || !ok && name != "lastval" {
 		return v, false
 	}
+
 	v = value{Type: bigint.Exact(), name: name}
 	switch given := len(n.Args) - 1; {
 	case name == "lastval" && given < 0:
@@ -32,19 +33,24 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 	case name == "lastval", given != len(params) && (name != "setval" || given != 1):
 		b.check(n, pgsql.Errorf("42883", "wrong number of arguments to function %s()", name))
 	}
-	first, rest := b.expr(uncast(n.Args[0])), []string{}
+
+	first := b.expr(uncast(n.Args[0]))
+	rest := []string{}
 	for i, arg := range b.exprs(n.Args[1:]) {
 		b.assign(arg, params[i].Exact())
 		rest = append(rest, b.sql(arg))
 	}
+
 	if name == "setval" && len(rest) == 1 {
 		rest = append(rest, "1")
 	}
+
 	if written, constant := first.constant.(string); name == "pg_get_serial_sequence" {
 		name, v.Type = "serial_sequence", text.Exact()
 	} else if constant {
 		sequence, err := sqlfunc.SequenceNamed(b.Schema, written)
-		if b.check(first.node, err); !b.stored { // a view must follow ALTER SEQUENCE
+		b.check(first.node, err)
+		if !b.stored { // a view must follow ALTER SEQUENCE
 			b.Replace(n, sequenceCall(name, sequence, rest...))
 			return v, true
 		} else if !strings.HasPrefix(sequence.Name, schema.TemporaryPrefix) {
@@ -53,6 +59,7 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 			return v, true
 		}
 	}
+
 	b.Replace(n, call(name, append([]string{b.sql(b.coerce(first, text.Exact()))}, rest...)...))
 	return v, true
 }
@@ -86,6 +93,7 @@ func (b *binder) defaultKeys(n *syntax.Change, t *schema.Table, columns []*schem
 	if !ok || at < 0 || t.Key() == nil || t.Counter(t.Key()) == nil {
 		return
 	}
+
 	for _, row := range values.Rows {
 		if at < len(row.Items) && b.drawsFor(row.Items[at], t) {
 			row.Items[at] = &syntax.Literal{Span: row.Items[at].Extent(),
@@ -100,10 +108,12 @@ func (b *binder) drawsFor(x syntax.Node, t *schema.Table) bool {
 	if !ok || !strings.EqualFold(c.Name.Name, "nextval") || len(c.Args) != 1 {
 		return false
 	}
+
 	written, ok := uncast(c.Args[0]).(*syntax.Literal)
 	if !ok {
 		return false
 	}
+
 	name := namespace.Bare(namespace.Parse(written.Value()))
 	return slices.ContainsFunc(pgsql.Must(b.Schema.Sequences([]*schema.Table{t})), func(q schema.Sequence) bool {
 		return q.Table == t.Name && strings.EqualFold(q.Name, name)

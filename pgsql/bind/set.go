@@ -23,10 +23,13 @@ func (b *binder) arrays(c invocation) (columns []column) {
 	if columns = b.cataloguedArrays(c); columns != nil {
 		return columns
 	}
+
 	add := func(sql string, t types.Type, name string) {
 		columns = append(columns, column{value: value{Type: t, name: name}, sql: sql})
 	}
-	switch x := c.arg(0); c.name {
+
+	x := c.arg(0)
+	switch c.name {
 	case "unnest":
 		for _, arg := range c.args {
 			arg = b.coerce(arg, text.Array())
@@ -36,7 +39,8 @@ func (b *binder) arrays(c invocation) (columns []column) {
 		t := b.series(c)
 		add(b.Text(c), t, "")
 	case "generate_subscripts":
-		if count := call("cardinality", b.sql(x)); x.IsVector() {
+		count := call("cardinality", b.sql(x))
+		if x.IsVector() {
 			add(call("series", "0", count+" - 1"), integer, "")
 		} else {
 			add(call("series", "1", count), integer, "")
@@ -49,7 +53,8 @@ func (b *binder) arrays(c invocation) (columns []column) {
 	case "jsonb_each", "jsonb_each_text":
 		document := b.sql(b.coerce(x, jsonb))
 		add(call("jsonb_keys", document), text, "key")
-		if values := call("jsonb_values", document); c.name == "jsonb_each" {
+		values := call("jsonb_values", document)
+		if c.name == "jsonb_each" {
 			add(call("jsonb_elements", values, "0"), jsonb, "value")
 		} else {
 			add(call("jsonb_elements", values, "1"), text, "value")
@@ -62,6 +67,7 @@ func (b *binder) arrays(c invocation) (columns []column) {
 		x = b.coerce(x, jsonb)
 		add(call("jsonb_elements", b.sql(x), "0"), x.Type, "value")
 	}
+
 	if len(c.args) == 0 {
 		b.check(c, pgsql.Errorf("42883", "function %s() needs an argument", c.name))
 	}
@@ -75,12 +81,15 @@ func (b *binder) series(c invocation) types.Type {
 			b.builtin(c, "time_series")
 			return timestamp
 		}
+
 		for i, arg := range c.args[:min(2, len(c.args))] {
 			c.args[i] = b.instant(b.coerce(arg, zoned))
 		}
+
 		b.inZone(c, "time_series", c.args[0].IsZoned())
 		return zoned
 	}
+
 	for i, arg := range c.args {
 		c.args[i] = b.coerce(arg, integer)
 	}
@@ -107,14 +116,17 @@ func (s *scope) level(depth int) string { return s.set + strings.Repeat("_", dep
 func (b *binder) expand(array string) string {
 	s := b.scope
 	s.set = cmp.Or(s.set, b.newSet())
+
 	depth := len(s.arrays)
 	for depth > 0 && !strings.Contains(array, s.level(depth-1)+".") {
 		b.spend(len(array))
 		depth--
 	}
+
 	if depth == len(s.arrays) {
 		s.arrays = append(s.arrays, nil)
 	}
+
 	s.arrays[depth] = append(s.arrays[depth], array)
 	return field(s.level(depth), len(s.arrays[depth])-1)
 }
@@ -133,6 +145,7 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	if !b.returnsRows(c.name) {
 		return value{}, false
 	}
+
 	s, columns := b.scope, b.arrays(c)
 	if c.field != "" {
 		columns = slices.DeleteFunc(columns, func(k column) bool { return k.name != c.field })
@@ -143,13 +156,16 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	if !s.listing {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}
+
 	var pairs []string
 	for _, column := range columns {
 		pairs = append(pairs, literal(column.name), b.rules.element(b.expand(column.sql), column.Type))
 	}
+
 	if len(columns) > 1 {
 		return b.yield(c, "json_object("+strings.Join(pairs, ", ")+")", text), true
 	}
+
 	b.Replace(c, pairs[1])
 	return columns[0].value, true
 }
@@ -170,6 +186,7 @@ func (b *binder) checkSets(n *syntax.Select) {
 		}
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
+
 	s.expandsLast = s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
 	if s.expandsLast && (!b.hasExactTypes() || len(s.arrays) > 1) {
 		b.check(n, errSetAndAggregate)
@@ -197,13 +214,17 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 		v := b.expr(n)
 		columns = []column{{value: value{Type: v.Type}, sql: "json_array(" + b.sql(v) + ")"}}
 	}
+
 	var arrays []string
 	for i, c := range columns {
 		arrays = append(arrays, b.onceForArguments(n, c.sql))
 		columns[i].sql, columns[i].name = b.rules.element(field(table, i), c.Type), cmp.Or(c.name, name)
 	}
+
 	whole := columns[0] // the table's name also refers to its column
-	whole.name, whole.hidden = name, true
+	whole.name = name
+	whole.hidden = true
+
 	if len(columns) == 1 && whole.isComposite() && !recordFunctions.Has(n.Name.Name) {
 		columns = b.attributes(whole.sql, whole.Type)
 	}
@@ -211,6 +232,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 		place := value{Type: bigint, name: "ordinality"}
 		columns = append(columns, column{value: place, sql: "(" + table + ".key + 1)"})
 	}
+
 	b.Replace(s, each(arrays, table))
 	return append(renamed(columns, s.Columns), whole)
 }
@@ -220,16 +242,21 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 func (b *binder) lateral(s *syntax.Source, q *syntax.Query, columns []column) []column {
 	b.checkMerged(q)
 	table := b.newSet()
-	names, values := make([]string, len(columns)), make([]string, len(columns))
+	names := make([]string, len(columns))
+	values := make([]string, len(columns))
+
 	for i, c := range columns {
 		names[i] = fmt.Sprint("c", i)
-		switch values[i], columns[i].sql = names[i], field(table, i); {
+		values[i], columns[i].sql = names[i], field(table, i)
+		switch {
 		case c.Is(types.Bytea):
-			values[i], columns[i].sql = "quote("+names[i]+")", "unhex("+columns[i].sql+", 'X''')"
+			values[i] = "quote(" + names[i] + ")"
+			columns[i].sql = "unhex(" + columns[i].sql + ", 'X''')"
 		case c.IsJSON():
 			values[i] += " || ''"
 		}
 	}
+
 	b.Replace(s, fmt.Sprintf("json_each((WITH pg_rows(%s) AS (%s) "+
 		"SELECT json_group_array(json_array(%s)) FROM pg_rows)) AS %s",
 		strings.Join(names, ", "), b.Text(q), strings.Join(values, ", "), table))

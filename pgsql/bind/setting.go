@@ -20,6 +20,7 @@ func (b *binder) onSession(n *syntax.Call) (value, bool) {
 	if !b.databaseIsPostgreSQL() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false
 	}
+
 	c := b.invocation(n)
 	name := strings.TrimPrefix(c.name, builtin.Prefix)
 	t := b.apply(c, sqlfunc.All[name].Signature, types.Strict)
@@ -30,7 +31,8 @@ func (b *binder) onSession(n *syntax.Call) (value, bool) {
 // sessionValues has the SQL with which a postgresql database reads the session at run time.
 var sessionValues = func() map[string]string {
 	setting := func(name string) string { return call("current_setting", literal(name), "1") }
-	user, database := setting(pgsetting.User), setting(pgsetting.Database)
+	user := setting(pgsetting.User)
+	database := setting(pgsetting.Database)
 	return map[string]string{
 		"current_user": user, "session_user": user, "current_role": user, "user": user,
 		"current_database": database, "current_catalog": database,

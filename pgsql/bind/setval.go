@@ -27,18 +27,23 @@ func setval(tree *syntax.Tree, env Env) *Plan {
 		pgsql.Abort(apart)
 		return nil
 	}
+
 	part := func(sql string) *Plan {
 		return pgsql.Must(Statement(pgsql.Must(syntax.Parse(sql)), env, nil))
 	}
+
 	plan := part("SELECT setval(" + tree.Text(call.Args[0]) +
 		strings.Repeat(", ?", len(call.Args)-1) + ")")
 	w := syntax.NewWriter(tree)
 	w.Replace(call, tree.Text(syntax.Span{From: call.Args[1].Extent().From, To: call.To - 1}))
+
 	values := part(w.String())
 	if values.System {
 		pgsql.Abort(apart)
 	}
-	plan.Params, plan.Arguments = nil, values.SQL
+
+	plan.Params = nil
+	plan.Arguments = values.SQL
 	return plan
 }
 

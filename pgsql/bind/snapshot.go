@@ -90,6 +90,7 @@ func (b *binder) noteColumn(n *syntax.Name, r *relation) {
 	if !b.accesses.copies() {
 		return
 	}
+
 	if b.columnUses == nil {
 		b.columnUses = map[int]*relation{}
 	}

@@ -22,11 +22,13 @@ func (b *binder) sources(sources []*syntax.Source) {
 		b.scope.star = b.joins(sources)
 		return
 	}
+
 	for _, s := range sources {
 		before := len(b.scope.relations)
 		b.spend(before)
 		if s.Table == nil {
-			if b.sources(s.Nested); s.Natural || s.Using != nil {
+			b.sources(s.Nested)
+			if s.Natural || s.Using != nil {
 				b.scope.relations = append(b.scope.relations, &relation{})
 			}
 		} else {
@@ -37,10 +39,12 @@ func (b *binder) sources(sources []*syntax.Source) {
 			}
 			b.scope.relations = append(b.scope.relations, r)
 		}
+
 		for i, r := range b.scope.relations {
 			r.optional = r.optional || s.Left && i >= before || s.Right && i < before
 		}
 	}
+
 	for _, s := range sources {
 		if s.On != nil {
 			b.condition(s.On)
@@ -50,7 +54,8 @@ func (b *binder) sources(sources []*syntax.Source) {
 
 // merges reports whether a NATURAL or USING join merges the named column.
 func (b *binder) merges(s *syntax.Source, name string) bool {
-	if b.spend(len(s.Using) + 1); s.Natural {
+	b.spend(len(s.Using) + 1)
+	if s.Natural {
 		return slices.ContainsFunc(b.scope.relations, func(r *relation) bool {
 			return b.find(r.columns, name) != nil
 		})
@@ -60,12 +65,14 @@ func (b *binder) merges(s *syntax.Source, name string) bool {
 
 func (b *binder) relation(s *syntax.Source) *relation {
 	r := &relation{}
-	if b.quoteReserved(s.Alias); s.Alias != nil {
+	b.quoteReserved(s.Alias)
+	if s.Alias != nil {
 		r.name = s.Alias.Name
 	}
 	if s.Lateral {
 		b.sets++
 	}
+
 	table := s.Table
 	isCommon := false
 	switch n := s.Table.(type) {
@@ -90,32 +97,41 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			return r
 		}
 	case *syntax.Call:
-		if r.name = cmp.Or(r.name, n.Name.Name); !b.isMail(n.Name) && b.routines(n) != nil {
+		r.name = cmp.Or(r.name, n.Name.Name)
+		if !b.isMail(n.Name) && b.routines(n) != nil {
 			r.columns = b.routineInFrom(s, n, r.name)
 			return r
 		} else if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}
+
 		for _, arg := range b.exprs(n.Args) {
 			b.coerce(arg, types.Type{})
 		}
-		if r.columns, _ = b.described(n.Name); b.plan.System && len(n.Args) == 0 {
+
+		r.columns, _ = b.described(n.Name)
+		if b.plan.System && len(n.Args) == 0 {
 			b.Replace(n, b.Text(n.Name))
 		}
 	}
+
 	if b.parsedAsPostgreSQL() {
 		read := r.table
 		b.nameColumns(s, r, table)
 		b.noteScan(s, r, read)
-	} else if r.columns = renamed(r.columns, s.Columns); s.Columns != nil {
-		var names []string
-		for _, c := range r.columns {
-			names = append(names, c.name)
+	} else {
+		r.columns = renamed(r.columns, s.Columns)
+		if s.Columns != nil {
+			var names []string
+			for _, c := range r.columns {
+				names = append(names, c.name)
+			}
+			b.Replace(s, "(WITH pg_rows("+syntax.Identifiers(names)+") AS (SELECT * FROM "+
+				b.Text(s.Table)+") SELECT * FROM pg_rows) AS "+syntax.QuoteName(r.name))
 		}
-		b.Replace(s, "(WITH pg_rows("+syntax.Identifiers(names)+") AS (SELECT * FROM "+
-			b.Text(s.Table)+") SELECT * FROM pg_rows) AS "+syntax.QuoteName(r.name))
 	}
+
 	if !isCommon {
 		b.fenceSource(s, r)
 	}
@@ -130,6 +146,7 @@ func (b *binder) isFunction(name string) bool {
 	} else if b.System != nil && b.System.Relation("", name) != nil { // a table with arguments
 		return false
 	}
+
 	known := b.returnsRows(name) || recordFunctions.Has(name) || b.parsedAsPostgreSQL() ||
 		builtin.All[name].Body != nil || b.isSessionValue(name) ||
 		b.System != nil && b.System.Signature(name) != ""
@@ -157,6 +174,7 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 		b.checkTable(n, t)
 		return b.columnsOf(t), t
 	}
+
 	if b.System != nil {
 		if t := b.System.Relation(n.Qualifier, n.Name); t != nil {
 			b.useCatalog()
@@ -164,6 +182,7 @@ func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
 			return b.columnsOf(t), t
 		}
 	}
+
 	b.checkTable(n, nil)
 	return nil, nil
 }
@@ -175,6 +194,7 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 		b.Replace(n, mailview.Schema+"."+syntax.QuoteName(n.Name))
 		return b.Mail(n.Name)
 	}
+
 	if !b.isMail(n) || b.Mail == nil && !b.parsedAsPostgreSQL() {
 		return nil
 	} else if b.Mail == nil || b.stored || b.nesting > 0 {
@@ -206,6 +226,7 @@ func (b *binder) checkTable(n *syntax.Name, t *schema.Table) {
 	if b.parsedAsPostgreSQL() && namespace.IsReserved(n.Name) { // a function may have built the statement
 		b.check(n, pgsql.Errorf("42939", "names that begin with trivet_ are reserved: %.70q", n.Name))
 	}
+
 	missing := t == nil || schema.Visible(t.Name) != namespace.Bare(n.Name)
 	isCall := n.To < len(b.tree.Tokens) && b.tree.Tokens[n.To].Is("(") &&
 		!b.tree.Tokens[n.From-1].Is("INTO")
@@ -221,6 +242,7 @@ func (b *binder) userTable(n *syntax.Name) *schema.Table {
 	if namespace.IsSystem(n.Qualifier) || b.isMail(n) {
 		return nil
 	}
+
 	b.spend(lookupWork)
 	t := pgsql.Must(b.findTable(n))
 	if t != nil {
@@ -250,13 +272,16 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	} else if t.RelKind() == "v" && t.Source != "" {
 		return b.viewColumns(t)
 	}
+
 	b.strictTables = b.strictTables || t.Strict
 	b.lenientTables = b.lenientTables || !t.Strict && t.Kind != "view"
+
 	columns = slices.Grow(columns, len(t.Columns))
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
 		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
 		v.base = originOf(t, len(columns))
+
 		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		} else if c.Type.IsArray() {
@@ -264,19 +289,25 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 		} else {
 			v.enum = c.Enum // a table has no marks while it is being defined
 		}
+
 		columns = append(columns, column{value: v, hidden: c.Hidden})
 	}
+
 	if t.RelKind() == "v" && columns != nil {
 		b.views[t] = view{} // ends the recursion for a circular view, which SQLite rejects
+
 		// A view that cannot be bound has no column types, and runs as stored.
 		results, tables, _ := b.viewResults(t)
 		b.warnOfZone(t, tables)
 		for i := range columns {
-			if columns[i].Type = (types.Type{}); len(results) == len(columns) {
-				columns[i].Type, columns[i].width = results[i].Type, results[i].width
+			columns[i].Type = (types.Type{})
+			if len(results) == len(columns) {
+				columns[i].Type = results[i].Type
+				columns[i].width = results[i].width
 				columns[i].enum = results[i].enum
 			}
 		}
+
 		b.views[t] = view{columns: columns}
 	}
 	return columns
@@ -286,14 +317,20 @@ func (b *binder) viewResults(
 	t *schema.Table,
 ) (columns []column, tables []*schema.Table, err error) {
 	defer pgsql.Recover(&err)
+
 	b.spend(len(t.SQL))
 	tree, d := t.Definition()
 	if d == nil || b.nesting == maxNesting {
 		return nil, nil, nil
 	}
+
 	inner := newBinder(tree, Env{Schema: b.Schema, Zone: b.Zone})
-	inner.views, inner.stored, inner.work, inner.nesting = b.views, true, b.work, b.nesting+1
+	inner.views = b.views
+	inner.stored = true
+	inner.work = b.work
+	inner.nesting = b.nesting + 1
 	defer func() { b.work = inner.work }()
+
 	columns = inner.query(d.Query, destination{})
 	b.plan.Warning = cmp.Or(b.plan.Warning, inner.plan.Warning)
 	b.strictTables = b.strictTables || inner.strictTables

@@ -43,17 +43,21 @@ type part struct {
 // inSteps binds a statement that [pgrewrite.NeedsSteps].
 func (b *binder) inSteps(n syntax.Node) []column {
 	defer b.leave(b.enter())
+
 	s := &script{scope: b.scope, filters: map[*syntax.Change]*filter{}, sources: map[*syntax.Change]string{}}
 	b.script = s
 	body, with := withoutWith(n)
 	b.declare(with)
+
 	for _, c := range b.scope.common {
 		b.define(c)
 	}
+
 	main := b.part(nil, body)
 	s.parts = append(s.parts, main)
 	b.link(s.parts)
 	b.materializeAll(s.scope)
+
 	// Like PostgreSQL, run the writes that nothing reads after the main statement, the last first.
 	s.visit(main)
 	for _, p := range slices.Backward(s.parts) {
@@ -61,17 +65,22 @@ func (b *binder) inSteps(n syntax.Node) []column {
 			s.visit(p)
 		}
 	}
+
 	if b.merging {
 		main.columns = nil
 	}
+
 	b.Replace(n, b.runner(b.steps(s), main.columns))
-	b.script, b.plan.Keys, b.plan.OldKeys = nil, nil, nil
+	b.script = nil
+	b.plan.Keys = nil
+	b.plan.OldKeys = nil
 	return main.columns
 }
 
 // part binds a CTE of the script, or its main statement if c is nil.
 func (b *binder) part(c *common, n syntax.Node) *part {
-	p, from := &part{common: c}, len(b.plan.Tables)
+	p := &part{common: c}
+	from := len(b.plan.Tables)
 	switch n := n.(type) {
 	case *syntax.Query:
 		p.columns = b.query(n, destination{client: c == nil, common: c})
@@ -80,10 +89,12 @@ func (b *binder) part(c *common, n syntax.Node) *part {
 		}
 	case *syntax.Change:
 		p.change, p.columns = n, b.change(n)
-		if p.target = b.script.filters[n].target.table; p.columns == nil && n.Returning != nil {
+		p.target = b.script.filters[n].target.table
+		if p.columns == nil && n.Returning != nil {
 			b.check(n, b.undescribed(n))
 		}
 	}
+
 	p.sql, p.reads = b.Text(n), slices.Clone(b.plan.Tables[from:])
 	if i := slices.Index(p.reads, p.target); i >= 0 {
 		p.reads = slices.Delete(p.reads, i, i+1)
@@ -103,8 +114,10 @@ func (b *binder) definePart(c *common) {
 	if c.Change != nil {
 		body = c.Change
 	}
+
 	p := b.part(c, body)
-	if c.columns = b.headed(c, p.columns); c.Change == nil {
+	c.columns = b.headed(c, p.columns)
+	if c.Change == nil {
 		p.sql = b.Text(c)
 	}
 	b.script.parts = append(b.script.parts, p)
@@ -114,9 +127,11 @@ func (b *binder) definePart(c *common) {
 func (b *binder) link(parts []*part) {
 	for _, p := range parts {
 		for _, other := range parts {
-			if b.spend(len(p.sql)/8 + 1); other != p && other.common != nil {
+			b.spend(len(p.sql)/8 + 1)
+			if other != p && other.common != nil {
 				if n := strings.Count(p.sql, other.common.alias); n > 0 {
-					p.needs, other.readers = append(p.needs, other), other.readers+n
+					p.needs = append(p.needs, other)
+					other.readers = other.readers + n
 				}
 			}
 		}
@@ -131,10 +146,12 @@ func (s *script) visit(p *part) {
 	if p.visited {
 		return
 	}
+
 	p.visited = true
 	for _, other := range p.needs {
 		s.visit(other)
 	}
+
 	if !p.isInlined() {
 		s.order = append(s.order, p)
 	}
@@ -147,7 +164,8 @@ func (p *part) inlined() (with []string, reads []*schema.Table) {
 	for _, other := range p.needs {
 		if other.isInlined() {
 			more, tables := other.inlined()
-			with, reads = append(append(with, more...), other.sql), append(reads, tables...)
+			with = append(append(with, more...), other.sql)
+			reads = append(reads, tables...)
 		}
 	}
 	return with, reads
@@ -164,14 +182,18 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			step.Columns, _ = storeApart(slices.Clone(p.common.columns))
 		}
 		if p.change == nil && p.common != nil {
-			with, step.SQL = append(with, p.sql), "SELECT * FROM "+p.common.alias
+			with = append(with, p.sql)
+			step.SQL = "SELECT * FROM " + p.common.alias
 		}
+
 		if i > 0 || p.change != nil && b.accesses.of(p.change) != (changePrecautions{}) {
 			step.Reads, with = b.throughViews(reads, with)
 		}
+
 		step.With = strings.Join(with, ", ")
 		step = b.improveStep(b.protectStep(step, p), steps)
 		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, pgrewrite.Counted))
+
 		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":
 			steps = append(steps, step)
@@ -187,7 +209,8 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 
 // recording makes the step of a write report the rows that it leaves in its table.
 func recording(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
-	step.Table, step.Once = p.target.Name, p.change.Upsert && p.change.Set != nil
+	step.Table = p.target.Name
+	step.Once = p.change.Upsert && p.change.Set != nil
 	switch step.Marks = p.change.Verb != "DELETE"; {
 	case !step.Marks:
 	case p.change.Returning == nil:
@@ -205,9 +228,11 @@ func (s *script) postpones(p *part, later []*part) bool {
 		s.sources[p.change] != "" || routine.Triggers(p.target) != nil {
 		return false
 	}
+
 	refills := func(other *part) bool {
 		return other.target == p.target && other.change.Verb != "DELETE"
 	}
+
 	mayRefer := func(other *part) bool {
 		return other.target != nil && slices.ContainsFunc(other.target.Constraints,
 			func(c *schema.Constraint) bool { return c.Kind == syntax.ForeignKey })
@@ -227,8 +252,10 @@ func (b *binder) postponed(
 		SQL:   "SELECT DISTINCT pg_row, pg_row FROM (" + f.Matching() + ")",
 		Table: p.target.Name, Marks: true}}
 	later = sqlfunc.Step{SQL: "DELETE" + rows, Counts: step.Counts}
+
 	if items := p.change.Returning; items != nil {
-		step.SQL, step.Counts = "SELECT "+b.Text(through(items[0], items[len(items)-1]))+rows, false
+		step.SQL = "SELECT " + b.Text(through(items[0], items[len(items)-1])) + rows
+		step.Counts = false
 		now = append(now, step)
 	}
 	return now, later
@@ -243,21 +270,28 @@ func (b *binder) throughViews(reads []*schema.Table, with []string) (tables, _ [
 		t := reads[0]
 		if seen[t.Name] {
 			continue
-		} else if seen[t.Name] = true; t.Kind != "view" {
+		}
+
+		seen[t.Name] = true
+		if t.Kind != "view" {
 			tables = append(tables, t.Name)
 			continue
 		}
+
 		if names == nil {
 			names = b.relationNames()
 		}
+
 		b.spend(len(t.SQL))
 		tokens := syntax.Tokens(t.SQL)
+
 		query := tokens[slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("AS") })+1:]
 		for _, token := range query {
 			if names[strings.ToLower(token.Value())] && token.Kind != syntax.String {
 				reads = append(reads, pgsql.Must(b.Schema.Table(token.Value())))
 			}
 		}
+
 		reads = slices.DeleteFunc(reads, func(t *schema.Table) bool { return t == nil })
 		with = append(with, fmt.Sprintf("%s(%s) AS NOT MATERIALIZED (%s)", syntax.QuoteName(t.Name),
 			columnList(t.Columns), t.SQL[query[0].Pos:query[len(query)-1].End()]))
@@ -280,6 +314,7 @@ func (b *binder) runner(steps []sqlfunc.Step, columns []column) string {
 	if columns == nil {
 		return "SELECT NULL AS " + sqlfunc.NoColumn + " WHERE " + run + " IS NULL"
 	}
+
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = sqlfunc.Cell(i, c.Is(types.Bytea)) + " AS " + syntax.QuoteName(c.name)
@@ -296,9 +331,12 @@ func withoutWith(n syntax.Node) (syntax.Node, []*syntax.CommonTable) {
 		}
 		return &rest, q.With
 	}
+
 	rest := *n.(*syntax.Change)
 	with := rest.With
-	if rest.With = nil; with != nil {
+	rest.With = nil
+
+	if with != nil {
 		rest.From = with[len(with)-1].To
 	}
 	return &rest, with

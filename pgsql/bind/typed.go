@@ -57,6 +57,7 @@ func (b *binder) collate(v value) {
 	if !v.Known() || v.IsInteger() || v.isBool() || isQuery && isSet(b.tree, sub) {
 		return
 	}
+
 	if sql := b.sql(v); collated(sql, v.Type) != sql {
 		b.Replace(v.node, collated(sql, v.Type))
 	}
@@ -69,6 +70,7 @@ func collated(sql string, t types.Type) string {
 	if name == "" && !t.IsNumber() && !t.Is(types.Bool) && strings.Contains(sql, " COLLATE pg_") {
 		name = "BINARY"
 	}
+
 	if name == "" || strings.HasSuffix(sql, " COLLATE "+name) {
 		return sql
 	}
@@ -117,6 +119,7 @@ func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	} else if err == nil {
 		return b.folded(n, whole, bigint)
 	}
+
 	constant, err := numeric.Exact().Parse(written)
 	b.check(n, err)
 	return b.folded(n, constant, numeric)
@@ -138,6 +141,7 @@ func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
 		}
 		results = slices.Concat(otherwise, results[:len(n.Whens)]) // among equally good types, that of ELSE wins
 	}
+
 	v.Type = b.unify(results)
 	return v
 }
@@ -156,6 +160,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	if !to.Known() {
 		to = text
 	}
+
 	v.open, v.Type = false, to.Unsized().Exact()
 	written, isText := v.constant.(string)
 	switch word := strings.ToLower(written); {
@@ -182,6 +187,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 		v = b.folded(v.node, constant, v.Type)
 		v.name = name
 	}
+
 	b.collate(v)
 	return v
 }
@@ -199,6 +205,7 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 	} else if v.namesPresent() && (to.IsMoment() || to.Is(types.Time)) {
 		v = b.rules.coerceOpen(v, to)
 	}
+
 	cast := func(sql string) string { return pgfunc.CastSQL(sql, v.Type, to, context, b.zoneSQL()) }
 	switch {
 	case !v.Known(), cast("x") == "x" && v.Collation() == to.Collation():
@@ -216,8 +223,10 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 			to.String(), "cast it"))
 	default:
 		b.rewrite(v, func(sql string) string { return recollated(cast(sql), v.Type, to) })
-		v.constant, v.column = nil, false
+		v.constant = nil
+		v.column = false
 	}
+
 	v.Type = to
 	return v
 }
@@ -235,6 +244,7 @@ func (b exactTyping) makeEditable(n *syntax.Subquery, columns []column) {
 				}
 				list = slices.Clone(names)
 			}
+
 			list[i] = function(list[i])
 			b.Replace(n, "(WITH pg_rows("+strings.Join(names, ", ")+") AS "+original+" SELECT "+
 				aliased(list, columns)+" FROM pg_rows)")
@@ -255,13 +265,16 @@ func aliased(list []string, columns []column) string {
 func (b *binder) operandOfUnion(n *syntax.Subquery) []column {
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
+
 	s, single := n.Query.Terms[0].(*syntax.Select)
 	if !b.hasExactTypes() || !single || len(n.Query.Terms) > 1 || len(s.Items) != len(columns) {
 		return columns
 	}
+
 	for i, item := range s.Items {
 		if word, ok := item.X.(*syntax.Literal); ok && word.Kind != syntax.Number {
-			columns[i].open, columns[i].Type = true, types.Type{}
+			columns[i].open = true
+			columns[i].Type = types.Type{}
 		}
 	}
 	return columns
@@ -292,10 +305,12 @@ func (b exactTyping) toCommonType(values []value) types.Type {
 		x, y := unlike(values)
 		pgsql.Abort(pgsql.Errorf("42804", "types %s and %s cannot be matched", x, y))
 	}
+
 	if len(values) > 0 && values[0].Known() &&
 		!slices.ContainsFunc(values, func(v value) bool { return v.Type != values[0].Type }) {
 		return values[0].Type
 	}
+
 	for i, v := range values {
 		values[i] = b.converted(v, t, pgfunc.Implicit)
 	}
@@ -318,6 +333,7 @@ func (b exactTyping) assignValue(v value, to types.Type) {
 		b.coerce(v, text)
 		return
 	}
+
 	if v = b.coerce(v, to); pgfunc.CastContext(v.Type, to) > pgfunc.Assignment {
 		b.check(v.node, errAssignment(v.Type, to))
 	}
@@ -346,22 +362,27 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 	} else {
 		v = b.coerce(b.packRow(b.expr(n.X), to, pgfunc.Explicit), to)
 	}
+
 	if pgfunc.CastContext(v.Type, to) == pgfunc.Never {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
 	if v = b.converted(v, to, pgfunc.Explicit); enum != "" && v.enum != enum {
 		b.checkLabel(v, enum)
 	}
-	if b.Replace(n, b.sql(v)); n.Standard && v.constant == nil {
+
+	b.Replace(n, b.sql(v))
+	if n.Standard && v.constant == nil {
 		b.Wrap("(", n, ")")
 	}
 	if inner, chained := unparenthesized(n.X).(*syntax.Cast); v.name == "" || v.name == "case" ||
 		chained && v.name == castName(inner) {
 		v.name = castName(n)
 	}
+
 	result := value{Type: to, name: v.name, constant: v.constant, enum: enum}
 	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, routine.Builtin(b.Schema, element)) {
-		if result.labels = element; v.constant != nil {
+		result.labels = element
+		if v.constant != nil {
 			for _, label := range pgsql.Must(types.Elements(v.constant)) {
 				if label != nil {
 					b.checkLabel(value{node: n, constant: label}, element)
@@ -433,21 +454,26 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	} else if !element.Known() {
 		element = b.unify(items)
 	}
+
 	constants := make([]any, 0, len(items))
 	for i, item := range items {
 		item = b.converted(b.castValue(item, element), element.Unsized(), pgfunc.Implicit)
-		if items[i] = item; item.constant != nil {
+		items[i] = item
+		if item.constant != nil {
 			constants = append(constants, item.constant)
 		}
 	}
+
 	v := value{Type: element.Unsized().Array().Exact(), node: n}
-	if sqls := b.sqls(items); len(constants) == len(items) {
+	sqls := b.sqls(items)
+	if len(constants) == len(items) {
 		v = b.folded(n, types.ArrayOf(constants), v.Type)
 	} else if len(items) <= maxArguments {
 		b.Replace(n, pgfunc.ArraySQL(sqls))
 	} else {
 		b.Replace(n, pgrewrite.OverRows("VALUES ("+strings.Join(sqls, "), (")+")", "json_group_array(pg_value)"))
 	}
+
 	v.name = "array"
 	v.labels = enum
 	return v
@@ -464,6 +490,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 	} else if !x.IsArray() {
 		b.check(n, pgsql.Errorf("42804", "cannot subscript type %s", x.Unsized()))
 	}
+
 	b.assignValue(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
 	return value{Type: x.Element(), name: x.name, enum: x.labels}
@@ -476,10 +503,12 @@ func isFrameEdge(t syntax.Token) bool { return t.Is("PRECEDING") || t.Is("FOLLOW
 
 // frameKey converts the key of a window if a RANGE frame with an offset follows it.
 func (b exactTyping) frameKey(key *syntax.Ordering, v value) value {
-	rest, measured := b.tree.Tokens[key.To:], false
+	rest := b.tree.Tokens[key.To:]
+	measured := false
 	for i := 1; i < len(rest) && rest[0].Is("RANGE") && !rest[i].Is(")") && !measured; i++ {
 		measured = rest[i].Is("(") || isFrameEdge(rest[i]) && !rest[i-1].Is("UNBOUNDED")
 	}
+
 	switch {
 	case !measured || v.IsInteger():
 		return v
@@ -488,6 +517,7 @@ func (b exactTyping) frameKey(key *syntax.Ordering, v value) value {
 	case v.IsZoned() && b.zoneSQL() != pgfunc.UTC, !v.IsMoment():
 		b.check(key, pgsql.Unsupported("RANGE with an offset for this key", "order by a timestamp"))
 	}
+
 	b.Replace(v.node, call("interval_length", call("timestamp_diff", b.sql(v), "'1970-01-01'")))
 	return value{Type: bigint, node: v.node}
 }
@@ -497,9 +527,11 @@ func (b exactTyping) frameOffset(v value) value {
 	if rest := b.tree.Tokens[v.node.Extent().To:]; len(rest) == 0 || !isFrameEdge(rest[0]) {
 		return v
 	}
+
 	if written, ok := v.constant.(string); ok && v.open && strings.ContainsFunc(written, isLetter) {
 		v = b.coerce(v, interval)
 	}
+
 	switch v = b.coerce(v, bigint); {
 	case v.Is(types.Numeric):
 		return b.converted(v, float, pgfunc.Explicit)

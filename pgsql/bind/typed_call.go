@@ -25,13 +25,15 @@ type operand struct {
 
 // operation returns the SQL and the type of a function or operator applied to operands.
 func (b *binder) operation(name string, operands ...operand) (string, types.Type) {
-	given, sqls := make([]types.Type, len(operands)), make([]string, len(operands))
+	given := make([]types.Type, len(operands))
+	sqls := make([]string, len(operands))
 	for i, x := range operands {
 		given[i] = x.Type
 	}
 	m := pgsql.Must(pgfunc.Resolve(name, given))
 	for i, x := range operands {
-		if sqls[i] = x.sql; m.Param(i).Type.Known() {
+		sqls[i] = x.sql
+		if m.Param(i).Type.Known() {
 			sqls[i] = pgfunc.CastSQL(x.sql, x.Type, m.Param(i).Type, pgfunc.Implicit, b.zoneSQL())
 		}
 	}
@@ -101,13 +103,16 @@ func (b exactTyping) argument(v value, p pgfunc.Param) value {
 	} else if fields, absent := b.rowOf(v); fields != nil {
 		v = b.rowArgument(v, p, fields, absent)
 	}
+
 	if v.open && v.isParam() && (p.Word == "document" || p.Word == "printed") {
 		b.check(v.node, pgsql.Errorf("42P18", "could not determine data type of parameter $%d", v.param))
 	} else if v.open && p.Word == "encoded" {
 		b.check(v.node, pgsql.Errorf("42804", "could not determine polymorphic type because input "+
 			"has type unknown"))
 	}
-	switch v = b.coerce(v, p.Type); p.Word {
+
+	v = b.coerce(v, p.Type)
+	switch p.Word {
 	case "any":
 	case "scalar":
 		return b.converted(v, text, pgfunc.Explicit)
@@ -129,6 +134,7 @@ func (b *binder) rowOf(v value) (fields []column, absent string) {
 	if v.isComposite() {
 		return nil, ""
 	}
+
 	var r *relation
 	switch n := v.node.(type) {
 	case *syntax.Star:
@@ -141,6 +147,7 @@ func (b *binder) rowOf(v value) (fields []column, absent string) {
 		if v.fields == nil && b.tree.Tokens[n.From].Is("ROW") {
 			v.fields = []value{v}
 		}
+
 		for i, field := range v.fields {
 			if field = b.coerce(field, text); field.node != nil {
 				field.name = fmt.Sprint("f", i+1)
@@ -148,16 +155,21 @@ func (b *binder) rowOf(v value) (fields []column, absent string) {
 			}
 		}
 	}
+
 	if r == nil {
 		return fields, ""
 	}
+
 	var tests []string
 	for _, c := range r.columns {
-		if b.spend(copyWork); !c.hidden {
+		b.spend(copyWork)
+		if !c.hidden {
 			c.sql = r.reference(c)
-			fields, tests = append(fields, c), append(tests, c.sql+" ISNULL")
+			fields = append(fields, c)
+			tests = append(tests, c.sql+" ISNULL")
 		}
 	}
+
 	if r.optional {
 		absent = strings.Join(tests, " AND ")
 	}
@@ -169,12 +181,15 @@ func (b *binder) rowArgument(v value, p pgfunc.Param, fields []column, absent st
 	if p.Word != "document" && p.Word != "encoded" && p.Word != "any" {
 		b.check(v.node, pgsql.Unsupported("a whole row in this place", "use to_jsonb(row)"))
 	}
+
 	var pairs []string
 	for _, c := range fields {
 		pairs = append(pairs, literal(types.JSONString(c.name)),
 			pgfunc.DocumentSQL(c.sql, c.Type, b.zoneSQL()))
 	}
-	if b.Replace(v.node, pgfunc.RowSQL(pairs)); absent != "" {
+
+	b.Replace(v.node, pgfunc.RowSQL(pairs))
+	if absent != "" {
 		b.Wrap("iif("+absent+", NULL, ", v.node, ")")
 	}
 	return value{Type: types.Of(types.JSON).Exact(), node: v.node, fields: []value{v}}
@@ -185,6 +200,7 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 	if !b.rules.usesFunction(c) || pgfunc.Has(c.name, pgfunc.Set) {
 		return value{}, false
 	}
+
 	switch to := types.NamedExactly(c.name); {
 	case c.Names != nil && pgfunc.Exists(c.name):
 		b.check(c, pgsql.Unsupported("naming the arguments of "+c.name, "give them in order"))
@@ -207,7 +223,8 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		}
 	case clockWords.Has(c.name) && len(c.args) == 1 && c.args[0].constant != nil:
 		v := b.overloaded(c, c.name)
-		to, v.node = v.Type, c
+		to = v.Type
+		v.node = c
 		to.Sized, to.Size = true, int32(min(max(types.Int(c.args[0].constant), 0), 6))
 		return b.converted(v, to, pgfunc.Explicit), true
 	case len(c.args) == 1 && hasField(c.args[0], c.name) && !pgfunc.Exists(c.name): // name(x) is (x).name
@@ -233,6 +250,7 @@ func (b *binder) clockWord(n *syntax.Name) (value, bool) {
 	} else if !clockWords.Has(n.Name) {
 		return value{}, false
 	}
+
 	return value{Type: b.overloaded(n, n.Name).Type, name: n.Name}, true
 }
 
@@ -243,17 +261,22 @@ func (b *binder) chosen(c invocation) value {
 	v := value{enum: enumOf(c.args), labels: labelsOf(c.args)}
 	if c.name == "nullif" && len(c.args) == 2 {
 		x := b.coerce(c.args[0], b.comparedAs(c.args, false))
-		if v.Type = b.comparedAs([]value{x, c.args[1]}, false); x.IsInteger() && v.IsInteger() ||
+		v.Type = b.comparedAs([]value{x, c.args[1]}, false)
+		if x.IsInteger() && v.IsInteger() ||
 			x.Is(types.Float4) || x.IsMoment() {
 			v.Type = x.Type // these have operators that compare them with their kin
 		}
+
 		first := b.sql(b.converted(x, v.Type, pgfunc.Implicit))
 		b.compare([]value{{Type: v.Type, node: x.node}, c.args[1]})
-		if b.Replace(c, "nullif("+strings.Join(b.sqls(c.args), ", ")+")"); b.sql(x) != first {
+		b.Replace(c, "nullif("+strings.Join(b.sqls(c.args), ", ")+")")
+
+		if b.sql(x) != first {
 			b.Replace(c, "iif("+b.Text(c)+" ISNULL, NULL, "+first+")")
 		}
 		return v
 	}
+
 	v.Type = b.unify(c.args)
 	switch sqls := b.sqls(c.args); {
 	case len(sqls) == 1:
@@ -266,6 +289,7 @@ func (b *binder) chosen(c invocation) value {
 		} else if v.labels != "" {
 			t = integer.Array().Exact()
 		}
+
 		b.Replace(c, b.ofLabels(c, v, func() string {
 			return call("extreme_text_text_any", append([]string{literal(c.name), pgfunc.TypeName(t)},
 				b.sqls(c.args)...)...)
@@ -280,9 +304,11 @@ func (b *binder) ofLabels(c invocation, like value, sql func() string) string {
 	if like.enum == "" && like.labels == "" {
 		return sql()
 	}
+
 	for _, arg := range c.args {
 		b.Replace(arg.node, b.rank(like)(b.sql(arg)))
 	}
+
 	if like.enum == "" {
 		return collated(call("ranked_labels_int4s_texts", sql(), b.labelArray(like.labels)), like.Type)
 	}
@@ -297,23 +323,31 @@ func (b *binder) aggregated(c invocation) value {
 	if star, ok := c.arg(0).node.(*syntax.Star); ok && star.Table == "" && len(c.args) == 1 {
 		c.args = nil
 	}
-	x, extreme := c.arg(0), c.name == "min" || c.name == "max"
+
+	x := c.arg(0)
+	extreme := c.name == "min" || c.name == "max"
 	if extreme && x.Is(types.Bool, types.UUID, types.Bytea, types.JSON, types.JSONB, types.Composite) {
 		b.check(c, pgfunc.Mismatch("42883", "does not exist", c.name, false, typesOf(c.args)))
 	}
+
 	if fields, absent := b.rowOf(x); fields != nil && c.name == "array_agg" && c.From > 1 &&
 		encoders.Has(b.tree.Tokens[c.From-2].Text) {
 		c.args[0] = b.rowArgument(x, pgfunc.Param{Word: "encoded"}, fields, absent)
-		c.args[0].node, c.args[0].fields = x.node.Extent(), nil
+		c.args[0].node = x.node.Extent()
+		c.args[0].fields = nil
 	} else if fields != nil && c.name == "array_agg" {
 		x = b.rules.packRow(x, types.Type{}, pgfunc.Implicit)
 		c.args[0] = x
 	}
+
 	if !c.Over && pgfunc.Has(c.name, pgfunc.Window) {
 		b.check(c, pgsql.Errorf("42809", "window function %s requires an OVER clause", c.name))
 	}
+
 	b.scope.folds = true
-	key, m := b.sql(x), b.overload(c, c.name, c.args)
+	key := b.sql(x)
+
+	m := b.overload(c, c.name, c.args)
 	switch {
 	case c.name == "string_agg" && c.Distinct && m.Result(0).Type.IsText():
 		return b.joinDistinct(c)
@@ -324,9 +358,11 @@ func (b *binder) aggregated(c invocation) value {
 	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray() || x.isComposite()): // they begin a line
 		b.Wrap("iif("+b.sql(x)+" = 'null', '', char(10, 32)) || ", x.node, "")
 	}
+
 	if strings.HasSuffix(c.name, "_agg") && x.Known() {
 		b.sortDistinct(c, key)
 	}
+
 	b.separateAggregate(c)
 	sql := func() string {
 		return m.ExpandCall(c.Over, func(name string) string {
@@ -334,17 +370,20 @@ func (b *binder) aggregated(c invocation) value {
 			return b.Text(c)
 		})
 	}
+
 	v := value{Type: m.Result(0).Type}
 	if extreme && v.Is(types.Varchar, types.Name) {
 		v.Type = text
 	} else if extreme && v.Is(types.CIDR) {
 		v.OID = types.Inet
 	}
+
 	if m.Results[0].Word == "T" {
 		v.enum, v.labels = x.enum, x.labels
 	} else if c.name == "array_agg" {
 		v.labels = x.enum
 	}
+
 	if extreme {
 		b.Replace(c, b.ofLabels(c, v, sql))
 	} else {
@@ -359,19 +398,24 @@ func (b *binder) orderedSet(c invocation) value {
 	if c.name == "percentile_cont" && x.IsNumber() {
 		x = b.converted(x, float, pgfunc.Implicit)
 	}
+
 	element := b.sql(x)
 	b.scope.folds = true
 	b.ordering(c.Within, x)
 	order := b.Text(c.Within)
+
 	if len(c.args) == 1 && !strings.HasPrefix(types.String(c.args[0].constant), "{") {
 		c.args[0] = b.coerce(c.args[0], float)
 	}
+
 	args := append(slices.Clone(c.args), value{Type: x.Array()})
 	m, err := pgfunc.Resolve(":"+c.name, typesOf(args))
 	b.check(c, err)
+
 	for i, arg := range c.args {
 		b.rules.argument(arg, m.Param(i))
 	}
+
 	sqls := b.sqls(c.args)
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+order)
 	v := b.rules.resultOf(c, m, m.Expand(append(sqls, b.Text(c)), b.zoneSQL()))
@@ -395,6 +439,7 @@ func (b *binder) cataloguedArrays(c invocation) (columns []column) {
 		c.name == "unnest" && len(c.args) > 1 {
 		return nil
 	}
+
 	m := b.overload(c, c.name, c.args)
 	for i, sql := range m.Arrays(b.sqls(c.args), b.zoneSQL()) {
 		result := m.Result(i)
@@ -410,10 +455,13 @@ var recordFunctions = syntax.NewKeywords(`json_to_record json_to_recordset jsonb
 
 // records returns the columns of a function in FROM that makes rows of JSON objects.
 func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
-	name, arguments := strings.ToLower(n.Name.Name), 1
+	name := strings.ToLower(n.Name.Name)
+	arguments := 1
 	if strings.Contains(name, "populate") {
-		columns, arguments = b.rowType(n), 2
+		columns = b.rowType(n)
+		arguments = 2
 	}
+
 	for i, declared := range s.ColumnTypes {
 		t := types.NamedExactly(declared)
 		if !t.Known() {
@@ -425,20 +473,25 @@ func (b *binder) records(s *syntax.Source, n *syntax.Call) (columns []column) {
 		if !t.Known() && !b.isEnum(declared, t) {
 			b.check(s, pgsql.Errorf("42704", "type %q does not exist", declared))
 		}
+
 		columns = append(columns, column{value: value{Type: cmp.Or(t, text), name: s.Columns[i]}})
 	}
+
 	if columns == nil || len(n.Args) != arguments {
 		b.check(n, pgsql.Errorf("42601", "%s needs a document, and columns with their types", name))
 	}
+
 	kind := types.Of(types.Named(name[:strings.Index(name, "_")]).OID)
 	x := b.coerce(b.expr(n.Args[arguments-1]), kind)
 	if x.OID != kind.OID {
 		b.rules.reject(n, pgfunc.Mismatch("42883", "does not exist", name, false, []types.Type{x.Type}))
 	}
+
 	objects := b.sql(x)
 	if !strings.HasSuffix(name, "set") {
 		objects = "'[' || coalesce(" + objects + ", '{}') || ']'"
 	}
+
 	for i, c := range columns {
 		columns[i] = b.rules.recordColumn(objects, c)
 	}
@@ -460,6 +513,7 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 	if len(n.Args) > 0 {
 		cast, _ = n.Args[0].(*syntax.Cast)
 	}
+
 	if cast != nil && strings.EqualFold(b.tree.Text(cast.X), "NULL") {
 		cast = b.withStoredType(cast)
 		if t := composite.Named(b.Schema, cast.Type.Name); t.Is(types.Composite) {
@@ -468,6 +522,7 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 			}
 			return columns
 		}
+
 		if t := pgsql.Must(b.Schema.Table(cast.Type.Name)); t != nil {
 			for _, c := range b.columnsOf(t) {
 				columns = append(columns, column{value: value{Type: c.Type, name: c.name, enum: c.enum}})
@@ -475,6 +530,7 @@ func (b *binder) rowType(n *syntax.Call) (columns []column) {
 			return columns
 		}
 	}
+
 	b.check(n, pgsql.Unsupported("this first argument of "+n.Name.Name, "write NULL::table"))
 	return nil
 }

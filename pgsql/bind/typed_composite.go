@@ -26,6 +26,7 @@ func (b *binder) rowColumns(v value) (columns []column, absent string) {
 		}
 		return b.rowOf(value{node: unparenthesized(v.node)})
 	}
+
 	for _, item := range v.items {
 		more := []column{{value: item}}
 		if _, starred := item.node.(*syntax.Star); starred {
@@ -33,6 +34,7 @@ func (b *binder) rowColumns(v value) (columns []column, absent string) {
 		}
 		columns = append(columns, more...)
 	}
+
 	for i := range columns {
 		columns[i].name = fmt.Sprint("f", i+1)
 	}
@@ -46,20 +48,24 @@ func (b exactTyping) packRow(v value, to types.Type, context pgfunc.Context) val
 	if columns == nil {
 		return v
 	}
+
 	if !to.Is(types.Composite) || to.CompositeName() == "" {
 		to = b.anonymousType(columns)
 	}
 	if len(columns) != len(to.Fields()) {
 		b.check(v.node, pgsql.Errorf("42846", "cannot cast a row of %d columns to type %s", len(columns), to))
 	}
+
 	args := []string{pgfunc.TypeName(to)}
 	for i, f := range to.Fields() {
 		args = append(args, b.fieldValue(columns[i], f.Type, max(context, pgfunc.Assignment)))
 	}
+
 	sql := call("composite_text_any", args...)
 	if absent != "" {
 		sql = "iif(" + absent + ", NULL, " + sql + ")"
 	}
+
 	b.Replace(v.node, collated(sql, to))
 	if v.items != nil {
 		v.name = "row"
@@ -79,6 +85,7 @@ func (b exactTyping) anonymousType(columns []column) types.Type {
 			fields[i].Labels = note.Labels(pgsql.Must(b.Schema.Enum(fields[i].Enum)))
 		}
 	}
+
 	return pgsql.Must(types.CompositeOf("", fields))
 }
 
@@ -91,6 +98,7 @@ func (b exactTyping) fieldValue(c column, to types.Type, context pgfunc.Context)
 	if pgfunc.CastContext(c.Type, to) > context {
 		pgsql.Abort(pgsql.Errorf("42846", "cannot cast type %s to %s in a row", c.Unsized(), to.Unsized()))
 	}
+
 	return pgfunc.CastSQL(c.sql, c.Type, to, context, b.zoneSQL())
 }
 
@@ -100,6 +108,7 @@ func (b exactTyping) packRows(values []value) {
 	if i := slices.IndexFunc(values, value.isComposite); i >= 0 {
 		to = values[i].Type
 	}
+
 	for i, v := range values {
 		values[i] = b.packRow(v, to, pgfunc.Implicit)
 	}
@@ -151,6 +160,7 @@ func (b exactTyping) field(n *syntax.Field) value {
 	if n.Name == "" {
 		b.check(n, pgsql.Unsupported("(value).* outside a SELECT list", "name the fields"))
 	}
+
 	switch x := unparenthesized(n.X).(type) {
 	case *syntax.Name:
 		if m, _ := b.lookup(x); m.column == nil && x.Qualifier == "" && b.visible(x.Name) != nil {
@@ -162,6 +172,7 @@ func (b exactTyping) field(n *syntax.Field) value {
 			return b.resultField(n, x)
 		}
 	}
+
 	return b.selectField(n, b.packRow(b.expr(n.X), types.Type{}, pgfunc.Implicit))
 }
 
@@ -191,9 +202,11 @@ func (b *binder) resultField(n *syntax.Field, function *syntax.Call) (v value) {
 	} else {
 		v, _ = b.setInList(c)
 	}
+
 	if !v.Known() {
 		b.check(n, errNoFields(n))
 	}
+
 	b.Replace(n, b.Text(function))
 	return value{Type: v.Type, name: n.Name, enum: v.enum}
 }
@@ -213,8 +226,10 @@ func (b *binder) listFields(n *syntax.Field) []column {
 	if !row.Is(types.Composite) {
 		b.check(n, errNoFields(n))
 	}
+
 	columns := b.attributes(b.sql(row), row.Type)
 	b.recordFields(n, columns)
+
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = c.sql
@@ -224,6 +239,7 @@ func (b *binder) listFields(n *syntax.Field) []column {
 			b.Replace(n, aliased(list, columns))
 		}
 	}
+
 	b.Replace(n, aliased(list, columns))
 	return columns
 }

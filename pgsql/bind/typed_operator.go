@@ -29,7 +29,9 @@ func (b exactTyping) unary(n *syntax.Unary) value {
 	if number, ok := n.X.(*syntax.Literal); ok && number.Kind == syntax.Number && n.Op == "-" {
 		return b.numberLiteral(n, "-"+number.Text)
 	}
-	switch x := b.expr(n.X); n.Op {
+
+	x := b.expr(n.X)
+	switch n.Op {
 	case "NOT":
 		b.truth(x, n.Op)
 	case "ISNULL":
@@ -87,6 +89,7 @@ func (b *binder) shortCircuit(n *syntax.Binary) {
 	if !b.scope.listing || b.scope.hasKeys { // a key of GROUP BY must keep its translation
 		return
 	}
+
 	if y := b.Text(n.Y); len(y) <= longest && strings.Contains(y, builtin.Prefix) && !b.hasEffect(n.Y) {
 		b.evaluateLazily(n)
 	}
@@ -112,15 +115,18 @@ func (b *binder) listRows(n *syntax.Binary) bool {
 		default:
 			return false
 		}
+
 		fields, _ := b.rowOf(value{node: side})
 		for _, c := range fields {
 			b.checkComparable(n, c)
 			lists[i], shapes[i] = append(lists[i], collated(c.sql, c.Exact())), append(shapes[i], c.Info().Name)
 		}
 	}
+
 	if lists[0] == nil || !slices.Equal(shapes[0], shapes[1]) {
 		return false
 	}
+
 	b.Replace(n.X, "("+strings.Join(lists[0], ", ")+")")
 	b.Replace(n.Y, "("+strings.Join(lists[1], ", ")+")")
 	return true
@@ -148,7 +154,8 @@ func (b *binder) nullTest(n *syntax.Binary, x value) {
 
 	tests := make([]string, len(fields))
 	for i, field := range fields {
-		if tests[i] = field.sql + " ISNULL"; n.Not {
+		tests[i] = field.sql + " ISNULL"
+		if n.Not {
 			tests[i] = field.sql + " NOTNULL"
 		}
 	}
@@ -161,6 +168,7 @@ func (b *binder) operator(n *syntax.Binary, x, y value) value {
 	if n.Escape != nil {
 		args = append(args, b.expr(n.Escape))
 	}
+
 	name, negated := operatorName(n)
 	v := b.overloaded(n, name, args...)
 	if negated {
@@ -187,9 +195,11 @@ func (b *binder) localBounds(op string, column, instant value) (sql string) {
 		column.Is(types.Timestamp) && b.zoneSQL() == pgfunc.UTC {
 		return ""
 	}
+
 	bound := func(direction string) string {
 		return call("local_bound_timestamptz_text_int4", b.sql(instant), b.zoneSQL(), direction)
 	}
+
 	if op == "=" || op == ">" || op == ">=" {
 		sql += " AND " + b.sql(column) + " >= " +
 			pgfunc.CastSQL(bound("-1"), timestamp, column.Unsized(), pgfunc.Explicit, pgfunc.UTC)
@@ -209,16 +219,22 @@ func (b exactTyping) among(n *syntax.Among) value {
 		b.compare(values)
 		return value{Type: boolean}
 	}
+
 	after := b.tree.Tokens[n.X.Extent().To:]
 	negated := after[0].Is("NOT")
 	bounds := b.localBounds(">=", values[0], values[1]) + b.localBounds("<=", values[0], values[2])
 	b.compareBy(values, true)
-	x, low, high := b.sql(values[0]), b.sql(values[1]), b.sql(values[2])
+	x := b.sql(values[0])
+
+	low := b.sql(values[1])
+	high := b.sql(values[2])
 	sql := x + " BETWEEN " + low + " AND " + high
 	if after[1].Is("SYMMETRIC") || negated && after[2].Is("SYMMETRIC") {
 		sql, bounds = sql+" OR "+x+" BETWEEN "+high+" AND "+low, ""
 	}
-	if b.Replace(n, sql+bounds); negated {
+
+	b.Replace(n, sql+bounds)
+	if negated {
 		b.Wrap("NOT (", n, ")")
 	}
 	return value{Type: boolean}
@@ -230,6 +246,7 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 	if common, _ := pgfunc.Common(typesOf(values)); common.Is(types.Float4) && len(values) > 2 && !order {
 		t = common // the items of IN get a common type first
 	}
+
 	if !ok {
 		x, y := unlike(values)
 		op := "="
@@ -245,13 +262,17 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 	if slices.ContainsFunc(values, value.isComposite) {
 		b.packRows(values)
 	}
-	t, enum := b.comparedAs(values, order), value{enum: enumOf(values), labels: labelsOf(values)}
+
+	t := b.comparedAs(values, order)
+	enum := value{enum: enumOf(values), labels: labelsOf(values)}
 	if order {
 		checkSortable(t)
 	}
+
 	if t.Is(types.Timestamp) && b.comparedAsDates(values) {
 		return
 	}
+
 	for _, v := range values {
 		if v.open && enum.enum != "" && (v.isParam() || v.constant != nil) {
 			v = b.coerce(v, t)
@@ -275,6 +296,7 @@ func (b exactTyping) comparedAsDates(values []value) bool {
 	if b.stored || !slices.ContainsFunc(values, isColumn) || slices.ContainsFunc(values, isOther) {
 		return false
 	}
+
 	for _, v := range values {
 		if v.Is(types.Timestamp) {
 			b.rewrite(v, func(x string) string { return "rtrim(replace((" + x + ") || '$', ' 00:00:00$', ''), '$')" })
@@ -285,8 +307,12 @@ func (b exactTyping) comparedAsDates(values []value) bool {
 
 // quantified binds ANY and ALL. Where possible it uses IN and NOT IN, which can use indexes.
 func (b exactTyping) quantified(n *syntax.Quantified) value {
-	x, set, order := b.expr(n.X), b.expr(n.Y), orders.Has(n.Op)
-	element, rows := operand{"pg_value", set.Type}, ""
+	x := b.expr(n.X)
+	set := b.expr(n.Y)
+
+	order := orders.Has(n.Op)
+	element := operand{"pg_value", set.Type}
+	rows := ""
 	if _, ok := n.Y.(*syntax.Subquery); !ok {
 		x, set = b.arrayOperands(n, x, set)
 		element.Type = set.Element()
@@ -298,19 +324,24 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 		}
 		rows = "SELECT * FROM " + b.sql(set)
 	}
+
 	test, list := b.sql(x)+" "+n.Op+" pg_value", rows
 	if array, ok := set.constant.(string); ok { // a CHECK may have no subquery
 		list = elementList(array, element.Type)
 	}
-	if rank := b.rank(x); order && x.enum != "" && set.IsArray() {
+
+	rank := b.rank(x)
+	if order && x.enum != "" && set.IsArray() {
 		test = rank(b.sql(x)) + " " + n.Op + " " + rank("pg_value")
 	}
+
 	searches := b.perRow && set.IsArray() && set.constant == nil
 	switch {
 	case !comparisons.Has(n.Op):
 		name, negated := operatorName(&n.Binary)
 		x = b.coerce(x, text)
-		if test, _ = b.operation(name, operand{b.sql(x), x.Type}, element); negated {
+		test, _ = b.operation(name, operand{b.sql(x), x.Type}, element)
+		if negated {
 			test = "NOT " + test
 		}
 	case n.Op == "=" && !n.All && searches:
@@ -322,6 +353,7 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 	case n.Op != "=" && n.All && !order:
 		return b.yield(n, b.sql(x)+" NOT IN ("+list+")", boolean)
 	}
+
 	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
 }
 
@@ -331,6 +363,7 @@ func (b *binder) isElement(x, array value) string {
 		position, _ := b.operation("array_position", operand{b.sql(array), array.Type}, operand{element, array.Element()})
 		return position + " NOT NULL"
 	}
+
 	sql := "CASE WHEN json_array_length(" + b.sql(array) + ") = 0 THEN 0" +
 		" WHEN (" + b.sql(array) + ") IS NULL OR (" + b.sql(x) + ") IS NULL THEN NULL" +
 		" WHEN " + has(b.sql(x)) + " THEN 1 WHEN " + has("NULL") + " THEN NULL ELSE 0 END"
@@ -340,11 +373,13 @@ func (b *binder) isElement(x, array value) string {
 
 // arrayOperands converts the operands of ANY or ALL, of which the second is an array.
 func (b *binder) arrayOperands(n *syntax.Quantified, x, array value) (value, value) {
-	if b.sets++; array.Known() && !array.IsArray() {
+	b.sets++
+	if array.Known() && !array.IsArray() {
 		b.check(n, pgsql.Errorf("42809", "op ANY/ALL (array) requires array on right side"))
 	} else if !comparisons.Has(n.Op) {
 		return x, b.coerce(array, text.Array())
 	}
+
 	x = b.rules.packRow(x, array.Element(), pgfunc.Implicit)
 	t := b.comparedAs([]value{x, {Type: array.Element()}}, false)
 	return b.converted(x, t, pgfunc.Implicit), b.converted(array, t.Array(), pgfunc.Implicit)

@@ -163,10 +163,12 @@ func (b looseTyping) coerceOpen(v value, to types.Type) value {
 	default:
 		constant, err := to.In(b.Zone).Accept(written)
 		b.check(v.node, err)
-		if v = b.set(v, constant); !to.Holds(constant) {
+		v = b.set(v, constant)
+		if !to.Holds(constant) {
 			v.Type = types.Type{}
 		}
 	}
+
 	if to.IsReference() {
 		v.Type = text
 		return b.convert(v, to)
@@ -187,11 +189,13 @@ func wider(a, b types.Type) types.Type {
 	if a.IsArray() && b.IsArray() && a.OID != b.OID {
 		return wider(a.Element(), b.Element()).Array()
 	}
+
 	for _, ladder := range ladders {
 		if i, j := slices.Index(ladder, a.OID), slices.Index(ladder, b.OID); i >= 0 && j >= 0 {
 			return types.Of(ladder[max(i, j)])
 		}
 	}
+
 	if a.OID == b.OID {
 		return types.Of(a.OID)
 	}
@@ -223,6 +227,7 @@ func decimals(values []value) {
 	}) {
 		return
 	}
+
 	for i, v := range values {
 		if v.neutral && v.Is(types.Float8) && v.Sized {
 			values[i].OID = types.Numeric
@@ -233,26 +238,39 @@ func decimals(values []value) {
 // common returns the common type of values, which is text if all are open.
 func (b *binder) common(values ...value) types.Type {
 	decimals(values)
-	t, typed := b.shared(types.Text), false
-	rigor, ruled := t.Rigor, false
-	places, sized := int32(0), true
+	t := b.shared(types.Text)
+	typed := false
+	rigor := t.Rigor
+
+	ruled := false
+	places := int32(0)
+	sized := true
 	for _, v := range values {
 		scale, known := v.scale()
-		places, sized = max(places, scale), sized && known
+		places = max(places, scale)
+		sized = sized && known
+
 		if v.open {
 			continue
 		}
+
 		if !v.Known() {
 			v.Rigor = b.shared(v.OID).Rigor
 		}
 		if !typed {
-			t, typed = v.Type, true
+			t = v.Type
+			typed = true
 		}
-		if t = wider(t, v.Type); !v.neutral && (!ruled || v.Rigor > rigor) {
-			rigor, ruled = v.Rigor, true
+
+		t = wider(t, v.Type)
+		if !v.neutral && (!ruled || v.Rigor > rigor) {
+			rigor = v.Rigor
+			ruled = true
 		}
 	}
-	if t.Rigor = rigor; t.Is(types.Numeric) && sized {
+
+	t.Rigor = rigor
+	if t.Is(types.Numeric) && sized {
 		return scaled(t, places)
 	}
 	return t
@@ -269,10 +287,12 @@ func (b looseTyping) toCommonType(values []value) types.Type {
 			}
 		}
 	}
+
 	t := b.common(values...)
 	if t.Is(types.Int4) && t.Rigor != types.Strict && slices.ContainsFunc(values, value.isParam) {
 		t.OID = types.Int8
 	}
+
 	result := t
 	for i, v := range values {
 		if t.IsZoned() && !v.open && b.zoneOf(v.Type, t) != nil {
@@ -281,6 +301,7 @@ func (b looseTyping) toCommonType(values []value) types.Type {
 			v.node != nil {
 			v = b.convert(v, t)
 		}
+
 		if values[i] = b.coerce(v, t); !values[i].Known() {
 			result = types.Type{}
 		}
@@ -296,6 +317,7 @@ func (b *binder) assign(v value, to types.Type) {
 	if to.Is(types.Composite) {
 		v = b.rules.packRow(v, to, pgfunc.Assignment)
 	}
+
 	if v.open && v.isParam() && to.Known() && b.uses[b.tree.Text(v.node)] == 1 {
 		b.plan.Params[v.param-1] = to // it is checked when the parameter is bound
 		return
@@ -303,6 +325,7 @@ func (b *binder) assign(v value, to types.Type) {
 	if v.open && !v.isParam() && v.constant == nil {
 		return
 	}
+
 	b.rules.assignValue(v, to)
 }
 
@@ -310,8 +333,10 @@ func (b looseTyping) assignValue(v value, to types.Type) {
 	if to.Is(types.Numeric) && to.Sized && v.constant != nil {
 		v = b.number(v)
 	}
+
 	v = b.coerce(v, to)
 	places, known := v.scale()
+
 	rounds := to.Is(types.Numeric) && to.Sized && (!known || places > to.Scale)
 	zone := b.zoneOf(v.Type, to)
 	switch checks := to.Known() && to.Rigor == types.Strict; {
@@ -339,6 +364,7 @@ func Assignment(sql string, from, to types.Type, zone *time.Location) string {
 	if from.IsZoned() == to.IsZoned() {
 		zone = nil
 	}
+
 	if to.IsExact() {
 		if pgfunc.CastContext(from, to) > pgfunc.Assignment {
 			pgsql.Abort(errAssignment(from, to))
@@ -384,9 +410,11 @@ func (b *binder) numberType(n any, written string) types.Type {
 	} else if ok {
 		return b.shared(types.Int8)
 	}
+
 	if strings.ContainsAny(written, "eE") {
 		written = numeric.Format(n)
 	}
+
 	_, places, _ := strings.Cut(written, ".")
 	scale := int32(min(len(places), maxScale))
 	if b.sessionIsPostgreSQL() {

@@ -73,6 +73,7 @@ func (b *binder) noteCall(n *syntax.Call, r *routine.Routine) {
 	if b.nesting == 0 && !b.scope.hasRows() { // it runs once, after its arguments
 		use.after = n.Span
 	}
+
 	b.accesses.calls = append(b.accesses.calls, use)
 }
 

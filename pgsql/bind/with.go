@@ -51,10 +51,13 @@ func (b *binder) declare(tables []*syntax.CommonTable) {
 	taken := map[string]bool{}
 	for _, t := range tables {
 		c := &common{CommonTable: t, scope: b.scope}
-		if b.scope.common = append(b.scope.common, c); !b.parsedAsPostgreSQL() {
+		b.scope.common = append(b.scope.common, c)
+		if !b.parsedAsPostgreSQL() {
 			continue
 		}
-		if b.rename(c); taken[t.Name] {
+
+		b.rename(c)
+		if taken[t.Name] {
 			b.check(t, pgsql.Errorf("42712", "WITH query name %q specified more than once", t.Name))
 		}
 		taken[t.Name] = true
@@ -74,16 +77,20 @@ func (b *binder) define(c *common) {
 	if c.stage != unbound {
 		return
 	}
+
 	if b.probed != nil && !within(c.From, b.probed) {
 		b.check(c, pgsql.Unsupported("a grouping set over a later part of WITH", "reorder the parts"))
 	}
 	defer b.leave(b.scope)
-	b.scope, c.stage = c.scope, starting
+
+	b.scope = c.scope
+	c.stage = starting
 	if b.script != nil && c.scope == b.script.scope {
 		b.definePart(c)
 	} else {
 		c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
 	}
+
 	c.stage = bound
 	c.oneRow = b.oneRow == c.Query
 }
@@ -104,6 +111,7 @@ func (b *binder) headed(c *common, columns []column) []column {
 	if !b.parsedAsPostgreSQL() || columns == nil {
 		return renamed(columns, c.Columns)
 	}
+
 	b.checkAliases(c, columns, c.Columns)
 	columns = renamed(columns, c.Columns)
 	names, _ := storeApart(columns)
@@ -116,7 +124,8 @@ func (b *binder) commonTable(n *syntax.Name) *common {
 	qualified := n.Qualifier != "" || b.parsedAsPostgreSQL() && n.To-n.From > 1
 	for s := b.scope; s != nil && !qualified; s = s.outer {
 		for _, c := range s.common {
-			if b.spend(1); b.same(c.Name, n.Name) && b.isVisible(c) {
+			b.spend(1)
+			if b.same(c.Name, n.Name) && b.isVisible(c) {
 				return c
 			}
 		}
@@ -129,10 +138,12 @@ func (b *binder) isVisible(c *common) bool {
 	if b.parsedAsPostgreSQL() {
 		return c.Recursive || c.stage == bound
 	}
+
 	// SQLite's rule applies, except where it would report a circular reference.
 	if c.stage != starting || c.Recursive || pgsql.Must(b.Schema.Table(c.Name)) == nil {
 		return true
 	}
+
 	b.rename(c)
 	return false
 }
@@ -148,6 +159,7 @@ func (b *binder) refer(s *syntax.Source, c *common) []column {
 		c.readers = append(c.readers, b.scope)
 		b.noteVolatile(s.Table, true)
 	}
+
 	if c.alias != "" && s.Alias == nil && s.Columns == nil {
 		b.Replace(s.Table, c.alias+" AS "+syntax.QuoteName(c.Name))
 	} else if c.alias != "" {

@@ -22,6 +22,7 @@ func (b *binder) zoneOf(from, to types.Type) *time.Location {
 	universal := func(t types.Type) bool {
 		return t.Is(types.Date, types.Timestamp) && t.Rigor != types.Strict && !b.sessionIsPostgreSQL()
 	}
+
 	if b.Zone == nil || b.stored || from.IsZoned() == to.IsZoned() || universal(from) ||
 		universal(to) || !from.Known() {
 		return nil
@@ -92,6 +93,7 @@ func withPresent(sql, now string) string {
 	words := map[string]string{
 		Now: now, "CURRENT_DATE": "date(" + now + ")", "CURRENT_TIME": "time(" + now + ")",
 	}
+
 	var out strings.Builder
 	done := 0
 	for t := range syntax.Scan(sql) {

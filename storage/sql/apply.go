@@ -52,6 +52,7 @@ func liveAccount(t *engine.Tx, op, address string) (id int64, err error) {
 	found, err := t.DB.Row("SELECT id FROM account WHERE address = ?", func(st *sqlite.Stmt) {
 		id = st.ColumnInt64(0)
 	}, address)
+
 	if err == nil && !found {
 		err = engine.Fail(op, engine.KindNotFound, "there is no account "+address)
 	}
@@ -79,6 +80,7 @@ func insertDatabase(t *engine.Tx, b createDatabase, owner int64) (int64, error) 
 	if len(b.Image) != database.ImageBytes {
 		return 0, engine.Fail(op, engine.KindInvalid, "the initial content must be one page")
 	}
+
 	id := t.NewID()
 	t.ChangeDatabase(engine.DatabaseChange{ID: id, Image: b.Image})
 	_, err = t.DB.Exec(`INSERT INTO database (id, name, owner_id, quota, version, pages, changed,
@@ -105,6 +107,7 @@ func applyRestoreDatabase(t *engine.Tx, b restoreDatabase) (any, error) {
 	if taken {
 		return nil, engine.Fail(op, engine.KindExists, "give it another name with --as")
 	}
+
 	n, err := t.DB.Exec("UPDATE database SET dropped = 0, name = ? WHERE id = ? AND dropped <> 0",
 		b.Name, b.ID)
 	if err != nil {
@@ -113,6 +116,7 @@ func applyRestoreDatabase(t *engine.Tx, b restoreDatabase) (any, error) {
 	if n == 0 {
 		return nil, engine.Fail(op, engine.KindNotFound, "it has been deleted permanently")
 	}
+
 	return nil, engine.Emit(t, removal.DatabaseRestored{})
 }
 
@@ -125,10 +129,12 @@ func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	account, err := liveAccount(t, op, b.Address)
 	if err != nil {
 		return nil, err
 	}
+
 	if t.Level >= heldOwnerLevel && database.Privilege(b.Privilege) < database.PrivilegeOwn {
 		err := t.RefuseIf(engine.Fail(op, engine.KindDenied,
 			b.Address+" owns it and is under a legal hold; release the hold first"),
@@ -139,6 +145,7 @@ func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {
 			return nil, err
 		}
 	}
+
 	if b.Privilege == 0 {
 		_, err = t.DB.Exec("DELETE FROM database_grant WHERE database_id = ? AND account_id = ?",
 			id, account)
@@ -147,6 +154,7 @@ func applyGrantDatabase(t *engine.Tx, b grantDatabase) (any, error) {
 	if database.Privilege(b.Privilege) > database.PrivilegeOwn {
 		return nil, engine.Fail(op, engine.KindInvalid, "the privileges are read, write and own")
 	}
+
 	_, err = t.DB.Exec(`INSERT INTO database_grant (database_id, account_id, privilege)
 		VALUES (?, ?, ?)
 		ON CONFLICT DO UPDATE SET privilege = excluded.privilege`, id, account, int(b.Privilege))
@@ -182,6 +190,7 @@ func applyPurgeDatabases(t *engine.Tx, b purgeDatabases) (any, error) {
 		if err == nil {
 			_, err = t.DB.Exec("DELETE FROM database WHERE id = ?", id)
 		}
+
 		t.ChangeDatabase(engine.DatabaseChange{ID: id, Purged: true})
 	}
 	return nil, err

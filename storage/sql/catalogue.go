@@ -33,13 +33,16 @@ func (s *Store) CreateDatabaseIn(
 		return Database{},
 			engine.Fail(op, engine.KindInvalid, "this name is reserved; choose another")
 	}
+
 	if quota < 0 {
 		return Database{}, engine.Fail(op, engine.KindInvalid, "a quota is 0 (none) or more")
 	}
+
 	owner, err := directory.Canonical(owner)
 	if err != nil {
 		return Database{}, err
 	}
+
 	count, err := engine.List(ctx, s.engine, "SELECT count(*) FROM database",
 		func(st *sqlite.Stmt) int { return st.ColumnInt(0) })
 	if err != nil {
@@ -49,6 +52,7 @@ func (s *Store) CreateDatabaseIn(
 		return Database{},
 			engine.Fail(op, engine.KindTooLarge, "the maximum number of databases is reached")
 	}
+
 	image, err := Image(s.engine, op, dialect)
 	if err != nil {
 		return Database{}, err
@@ -72,26 +76,31 @@ func (s *Store) RestoreDatabase(ctx context.Context, name, as string) (Database,
 	if as == "" {
 		as = name
 	}
+
 	if !databaseName.MatchString(as) || slices.Contains(reservedDatabases, as) {
 		return Database{}, engine.Fail("restore database "+engine.Quote(name), engine.KindInvalid,
 			"a name begins with a letter and has up to 63 of a-z, 0-9, _ and -")
 	}
+
 	all, err := s.Databases(ctx, true)
 	if err != nil {
 		return Database{}, err
 	}
+
 	if i := slices.IndexFunc(all, func(d Database) bool {
 		return d.Name == name &&
 			d.Dropped == nil && d.Quarantine != ""
 	}); i >= 0 && as == name {
 		return s.releaseDatabase(ctx, all[i])
 	}
+
 	var last *Database
 	for i, d := range all {
 		if d.Name == name && d.Dropped != nil && (last == nil || d.Dropped.After(*last.Dropped)) {
 			last = &all[i]
 		}
 	}
+
 	if last == nil {
 		return Database{}, engine.Fail("restore database "+engine.Quote(name), engine.KindNotFound,
 			"'trivet database list --dropped' shows the databases that can be restored")
@@ -110,6 +119,7 @@ func (s *Store) GrantDatabase(
 	if err != nil {
 		return Database{}, err
 	}
+
 	p := database.PrivilegeNone
 	if privilege != "" {
 		var ok bool
@@ -118,6 +128,7 @@ func (s *Store) GrantDatabase(
 				engine.Fail("grant", engine.KindInvalid, "the privileges are read, write and own")
 		}
 	}
+
 	if err := s.engine.Decide(ctx, kindGrantDatabase,
 		grantDatabase{name, address, uint8(p)}); err != nil {
 		return Database{}, err
@@ -174,6 +185,7 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 		dropped = s.engine.Now().Add(-DropKeeps).UnixMilli()
 		parts = s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
 	}
+
 	var purge, forget bool
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true },
@@ -184,6 +196,7 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 		}
 		return err
 	})
+
 	if err == nil && purge {
 		err = s.engine.Decide(ctx, kindPurgeDatabases, purgeDatabases{dropped})
 	}
@@ -193,6 +206,7 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 	if err == nil {
 		err = s.dropAbandoned(ctx)
 	}
+
 	return engine.ReadError("prune databases", err)
 }
 

@@ -18,9 +18,11 @@ func Image(e *engine.Engine, op, name string) ([]byte, error) {
 	} else if name != "" && name != dialect.Auto {
 		statements = append(statements, dialect.Declaration(name))
 	}
+
 	if name == dialect.PostgreSQL && e.Level() >= dialect.SnapshotLevel {
 		statements = append(statements, dialect.DeclareSnapshots(true))
 	}
+
 	image, err := database.ImageAfter(statements)
 	return image, engine.ReadError(op, err)
 }
@@ -56,22 +58,27 @@ func (s *Store) dialectOf(ctx context.Context, id int64, since uint64) (string, 
 	if known, ok := s.dialects.known.Load(id); ok && known.(knownDialect).asOf >= since {
 		return known.(knownDialect).name, nil
 	}
+
 	now := knownDialect{name: dialect.Auto, asOf: s.engine.Machine().Applied()}
 	s.mu.Lock()
 	h := s.open[id]
 	s.mu.Unlock()
+
 	if h == nil { // a list of all databases must not leave each of them open
 		h = newHost(s, id)
 		defer h.Close()
 	}
+
 	reader := func(context.Context) (Privilege, error) { return database.PrivilegeRead, nil }
 	rows, err := h.NewSession(reader).Inspect(ctx, SQLStatement{SQL: dialect.Query})
 	if err != nil {
 		return "", err
 	}
+
 	if len(rows) > 0 {
 		now.name = dialect.Declared(fmt.Sprint(rows[0][0]))
 	}
+
 	s.dialects.known.Store(id, now)
 	return now.name, nil
 }
@@ -93,10 +100,12 @@ func translated(
 	if name == MailDatabase {
 		return s.translatedViews(ctx, session, user)
 	}
+
 	found, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
 	if err == nil {
 		name, err = s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
 	}
+
 	if err != nil {
 		session.Close()
 		return nil, err
@@ -104,5 +113,6 @@ func translated(
 	if name != dialect.PostgreSQL {
 		return session, nil
 	}
+
 	return s.translator(session, user, found.login, found.name), nil
 }

@@ -18,6 +18,7 @@ func TestDatabaseHasTheDialectOfItsCreation(t *testing.T) {
 		}
 		f.MustSQL(ann, name, "CREATE TABLE t (n integer)")
 	}
+
 	all, err := f.Databases(t.Context(), false)
 	f.Must(err)
 	for _, d := range all {
@@ -25,17 +26,19 @@ func TestDatabaseHasTheDialectOfItsCreation(t *testing.T) {
 			t.Errorf("database %s is listed with the dialect %q", d.Name, d.Dialect)
 		}
 	}
+
 	_, err = f.CreateDatabaseIn(t.Context(), "mysql", "other", ann.Address, 0)
 	if storage.KindOf(err) != storage.KindInvalid {
-		t.Errorf("an unknown dialect: %v", err)
+		t.Errorf("an unknown dialect: %v, want kind %v", err, storage.KindInvalid)
 	}
+
 	for name, sql := range map[string]string{
 		dialect.Auto:       dialect.Declaration(dialect.PostgreSQL),
 		dialect.SQLite:     "DROP VIEW main.TRIVET_DIALECT",
 		dialect.PostgreSQL: "BEGIN; DROP VIEW IF EXISTS trivet_dialect",
 	} {
 		if _, err := f.SQL(ann, name, sql); database.StateOf(err) != database.StateDenied {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want SQLSTATE %v", sql, err, database.StateDenied)
 		}
 	}
 }
@@ -44,13 +47,15 @@ func TestDialectNeedsItsFeatureLevel(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ann := f.AddAccount("ann@example.org")
 	f.SetLevel(dialect.Level - 1)
+
 	_, err := f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "shop", ann.Address, 0)
 	if storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("postgresql: %v", err)
+		t.Errorf("postgresql: %v, want kind %v", err, storage.KindUnavailable)
 	}
+
 	d, err := f.CreateDatabaseIn(t.Context(), dialect.Auto, "shop", ann.Address, 0)
 	if err != nil || d.Dialect != dialect.Auto {
-		t.Errorf("auto: %+v, %v", d, err)
+		t.Errorf("auto: %+v, %v, want Dialect %v", d, err, dialect.Auto)
 	}
 }
 
@@ -61,9 +66,10 @@ func TestOnlyNewDatabasesHaveSnapshotIsolation(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "old", owner.Address, 0)))
 	f.Must(f.RaiseLevel(t.Context(), dialect.SnapshotLevel))
 	f.Must(storagetest.ErrorOf(f.CreateDatabaseIn(t.Context(), dialect.PostgreSQL, "new", owner.Address, 0)))
+
 	for name, want := range map[string]int64{"old": 0, "new": dialect.SnapshotID} {
 		if got := f.MustSQL(owner, name, "PRAGMA application_id")[0][0]; got != want {
-			t.Errorf("%s has the application_id %v", name, got)
+			t.Errorf("%s has the application_id %v, want %v", name, got, want)
 		}
 	}
 }

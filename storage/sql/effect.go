@@ -63,22 +63,27 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 	if version != b.Base {
 		return uint64(0), nil
 	}
+
 	parts, err := storedParts(t.DB, b.Key, b.Staged)
 	if err != nil {
 		return nil, err
 	}
+
 	packed, err := b.whole(t.DB)
 	if err != nil {
 		return nil, err
 	}
+
 	effect, err := database.DecodeEffect(packed)
 	// Older releases accepted some effects that Check refuses.
 	if err == nil && t.Level >= quarantineLevel {
 		err = effect.Check()
 	}
+
 	if err != nil { // deterministic: depends only on the command
 		return uint64(0), setQuarantine(t, b.ID, err.Error())
 	}
+
 	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base, Effect: effect, Parts: parts})
 	t.Note(Committed{b.ID})
 	if _, err = t.DB.Exec(
@@ -89,6 +94,7 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 	if err := engine.Emit(t, Committed{b.ID}); err != nil {
 		return nil, err
 	}
+
 	return version + 1, recordChange(t, b.ID, version+1, b.Changes)
 }
 
@@ -101,6 +107,7 @@ func writableVersion(t *engine.Tx, id int64) (uint64, error) {
 		func(st *sqlite.Stmt) {
 			version, quarantine = uint64(st.ColumnInt64(0)), st.ColumnText(1)
 		}, id)
+
 	if err != nil {
 		return 0, err
 	}
@@ -118,6 +125,7 @@ func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 	if b.Parts == 0 {
 		return b.Effect, nil
 	}
+
 	var effect []byte
 	n := 0
 	err := mail.Rows("SELECT data FROM database_part WHERE effect = ? ORDER BY n",
@@ -126,6 +134,7 @@ func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 			effect = append(effect, engine.ColumnBytes(st, 0)...)
 			return true
 		}, b.Key)
+
 	if err == nil && n != b.Parts {
 		err = errPartsExpired
 	}
@@ -155,6 +164,7 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 	if known, err := r.DB.Row("SELECT 1 FROM database WHERE id = ?", nil, b.ID); !known {
 		return err
 	}
+
 	var version uint64
 	if err := r.Answer(&version); err != nil || version == 0 {
 		return err
@@ -162,14 +172,17 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 	if lacks, err := r.Lacks(b.ID, b.Base); !lacks {
 		return err
 	}
+
 	parts, err := storedParts(r.DB, b.Key, b.Staged)
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
 	}
+
 	packed, err := b.whole(r.DB)
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
 	}
+
 	effect, err := database.DecodeEffect(packed)
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)

@@ -57,6 +57,7 @@ func applySetDatabaseFeed(t *engine.Tx, b setDatabaseFeed) (any, error) {
 	if _, err := t.DB.Exec("DELETE FROM database_change WHERE database_id = ?", id); err != nil {
 		return nil, err
 	}
+
 	_, err = t.DB.Exec("UPDATE database SET feed = 0 WHERE id = ?", id)
 	return nil, err
 }
@@ -67,19 +68,23 @@ func recordChange(t *engine.Tx, id int64, version uint64, data []byte) error {
 	if err != nil || !on {
 		return err
 	}
+
 	total := int64(len(data))
 	if _, err := t.DB.Row(
 		"SELECT total FROM database_change WHERE database_id = ? ORDER BY version DESC LIMIT 1",
 		func(st *sqlite.Stmt) { total += st.ColumnInt64(0) }, id); err != nil {
 		return err
 	}
+
 	if data == nil {
 		data = []byte{}
 	}
+
 	if _, err := t.DB.Exec(`INSERT INTO database_change (database_id, version, at, total, data)
 		VALUES (?, ?, ?, ?, ?)`, id, version, t.At, total, data); err != nil {
 		return err
 	}
+
 	_, err = t.DB.Exec(`DELETE FROM database_change WHERE database_id = ?1 AND version IN
 		(SELECT version FROM database_change WHERE database_id = ?1 ORDER BY version LIMIT ?2)
 		AND (version <= ?3 OR total <= ?4)`, id, feedForget, int64(version)-FeedCommits,
@@ -102,6 +107,7 @@ func (s *Store) DatabaseChanges(
 ) ([]DatabaseChange, error) {
 	tick := time.NewTicker(feedPoll)
 	defer tick.Stop()
+
 	seen := uint64(0)
 	for {
 		if applied := s.engine.Machine().Applied(); applied != seen {
@@ -112,10 +118,12 @@ func (s *Store) DatabaseChanges(
 			} else if errors.Is(err, errNoVersion) {
 				found, err = s.databaseChanges(context.WithoutCancel(ctx), user, name, after)
 			}
+
 			if err != nil || len(found) > 0 {
 				return found, err
 			}
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil, nil
@@ -150,6 +158,7 @@ func (s *Store) databaseChanges(
 				"see 'trivet database list'; the database's owner can grant access")
 			return nil
 		}
+
 		var feed, version, first int64
 		if _, err := c.Row("SELECT feed, version FROM database WHERE id = ?",
 			func(st *sqlite.Stmt) {
@@ -157,11 +166,13 @@ func (s *Store) databaseChanges(
 			}, id); err != nil {
 			return err
 		}
+
 		if _, err := c.Row(
 			"SELECT version FROM database_change WHERE database_id = ? ORDER BY version LIMIT 1",
 			func(st *sqlite.Stmt) { first = st.ColumnInt64(0) }, id); err != nil {
 			return err
 		}
+
 		switch {
 		case feed == 0:
 			problem = &SQLError{State: "55000",
@@ -174,9 +185,11 @@ func (s *Store) databaseChanges(
 				Message: "the changes after that version have expired from the feed",
 				Hint:    "read the whole database again, then follow from its current version"}
 		}
+
 		if problem != nil {
 			return nil
 		}
+
 		var failed error
 		err = c.Rows(`SELECT version, at, data FROM database_change WHERE database_id = ?
 			AND version > ? ORDER BY version LIMIT ?`, func(st *sqlite.Stmt) bool {
@@ -187,14 +200,17 @@ func (s *Store) databaseChanges(
 					return false
 				}
 			}
+
 			found = append(found, change)
 			return true
 		}, id, int64(after), maxFeedPage)
+
 		if err == nil {
 			err = failed
 		}
 		return err
 	})
+
 	if problem != nil {
 		return nil, problem
 	}
@@ -215,6 +231,7 @@ func (s *Store) DatabaseVersion(
 		}
 		return err
 	})
+
 	if err == nil && may == database.PrivilegeNone {
 		return 0, engine.Fail("follow database "+engine.Quote(name), engine.KindNotFound,
 			"see 'trivet database list'; the database's owner can grant access")

@@ -22,6 +22,7 @@ func followed(f *storagetest.Fixture, a storage.Account, after uint64) string {
 	cancel() // what there is, without waiting
 	changes, err := f.DatabaseChanges(ctx, sql.SQLUser{AccountID: a.ID}, "shop", after)
 	f.Must(err)
+
 	var lines []string
 	for _, c := range changes {
 		lines = append(lines, fmt.Sprintf("%d %s", c.Version, c.Rows))
@@ -32,7 +33,8 @@ func followed(f *storagetest.Fixture, a storage.Account, after uint64) string {
 func TestFeed(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
-	alice, bob := f.AddAccount("alice@example.org"), f.AddAccount("bob@example.org")
+	alice := f.AddAccount("alice@example.org")
+	bob := f.AddAccount("bob@example.org")
 	_, err := f.CreateDatabase(ctx, "shop", alice.Address, 0)
 	f.Must(err)
 	f.MustSQL(alice, "shop", "CREATE TABLE t (id INTEGER PRIMARY KEY, a, "+
@@ -40,13 +42,16 @@ func TestFeed(t *testing.T) {
 		"CREATE VIRTUAL TABLE w USING fts5(x)")
 	stop, cancel := context.WithCancel(ctx)
 	cancel()
+
 	if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: alice.ID}, "shop", 0); err == nil ||
 		!strings.Contains(err.Error(), "feed of this database is off") {
 		t.Errorf("before it is on: %v", err)
 	}
+
 	d, err := f.SetDatabaseFeed(ctx, "shop", true)
 	f.Must(err)
 	from := d.Version
+
 	tests := []struct{ sql, want string }{
 		{"INSERT INTO t (a) VALUES ('x'), (x'00ff')",
 			`[{"table":"t","op":"insert","row":{"a":"x","id":1}},{"table":"t","op":"insert","row":{"a":{"base64":"AP8="},"id":2}}]`},
@@ -63,6 +68,7 @@ func TestFeed(t *testing.T) {
 		{"INSERT INTO w VALUES ('word')", ""},
 		{"INSERT INTO later VALUES ('k')", `[{"table":"later","op":"insert","row":{"k":"k"}}]`},
 	}
+
 	for i, test := range tests {
 		f.MustSQL(alice, "shop", test.sql)
 		if got, want := followed(f, alice, from+uint64(i)),
@@ -70,16 +76,19 @@ func TestFeed(t *testing.T) {
 			t.Errorf("%s:\n%s\nwant\n%s", test.sql, got, want)
 		}
 	}
+
 	if _, err := f.SQL(alice, "shop", "INSERT INTO t (id) VALUES (50), (1)"); err == nil {
 		t.Error("a row twice")
 	}
+
 	last := from + uint64(len(tests))
 	if got := followed(f, alice, last); got != "" {
-		t.Errorf("of a statement that failed: %s", got)
+		t.Errorf("of a statement that failed: %s, want none", got)
 	}
 	if got := followed(f, alice, from); strings.Count(got, "\n") != len(tests)-1 {
 		t.Errorf("from the beginning: %s", got)
 	}
+
 	for after, words := range map[uint64]string{from - 1: "have expired from the feed",
 		last + 1: "no such version"} {
 		if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: alice.ID}, "shop",
@@ -87,21 +96,25 @@ func TestFeed(t *testing.T) {
 			t.Errorf("after %d: %v", after, err)
 		}
 	}
+
 	if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: bob.ID}, "shop",
 		from); storage.KindOf(err) != storage.KindNotFound {
-		t.Errorf("somebody else: %v", err)
+		t.Errorf("somebody else: %v, want kind %v", err, storage.KindNotFound)
 	}
+
 	_, err = f.GrantDatabase(ctx, "shop", bob.Address, "read")
 	f.Must(err)
 	if got := followed(f, bob, last-1); !strings.Contains(got, "later") {
-		t.Errorf("with a grant: %s", got)
+		t.Errorf("with a grant: %s, want it to contain later", got)
 	}
+
 	f.Sound()
 	f.Replayed(3)
 	_, err = f.SetDatabaseFeed(ctx, "shop", false)
 	f.Must(err)
+
 	if n := f.Count("SELECT count(*) FROM database_change"); n != 0 {
-		t.Errorf("%d changes are left", n)
+		t.Errorf("%d changes are left, want 0", n)
 	}
 }
 
@@ -116,33 +129,40 @@ func TestFeedOfTheFuture(t *testing.T) {
 	f.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 	d, err := f.SetDatabaseFeed(ctx, "shop", true)
 	f.Must(err)
+
 	follow := func(after uint64) ([]sql.DatabaseChange, error) {
 		return f.DatabaseChanges(ctx, sql.SQLUser{AccountID: alice.ID}, "shop", after)
 	}
+
 	asked := make(chan struct{})
 	var once sync.Once
 	f.SetSQLBarrier(func(context.Context) error {
 		once.Do(func() { close(asked) })
 		return engine.Fail("ask the leader", storage.KindNoQuorum, "there is none")
 	})
+
 	type answer struct {
 		changes []sql.DatabaseChange
 		err     error
 	}
+
 	got := make(chan answer)
 	go func() {
 		changes, err := follow(d.Version + 1)
 		got <- answer{changes, err}
 	}()
+
 	<-asked
 	f.MustSQL(alice, "shop", "INSERT INTO t VALUES (1)")
 	f.MustSQL(alice, "shop", "INSERT INTO t VALUES (2)")
+
 	if a := <-got; a.err != nil || len(a.changes) != 1 || a.changes[0].Version != d.Version+2 {
 		t.Errorf("behind the others: %+v", a)
 	}
+
 	f.SetSQLBarrier(func(context.Context) error { return nil })
 	if _, err := follow(d.Version + 3); !errors.Is(err, sql.ErrNoVersion) {
-		t.Errorf("a version that there is nowhere: %v", err)
+		t.Errorf("a version that there is nowhere: %v, want %v", err, sql.ErrNoVersion)
 	}
 }
 
@@ -156,22 +176,27 @@ func TestFeedForgets(t *testing.T) {
 	f.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 	_, err = f.SetDatabaseFeed(ctx, "shop", true)
 	f.Must(err)
+
 	for i := range 20 {
 		f.MustSQL(alice, "shop", "INSERT INTO t VALUES (?)", int64(i))
 	}
+
 	f.Exec("UPDATE database_change SET total = total + ? WHERE version = (SELECT max(version) "+
 		"FROM database_change)", int64(sql.FeedBytes))
 	for range 2 {
 		f.MustSQL(alice, "shop", "INSERT INTO t SELECT randomblob(20000)")
 	}
+
 	if n := f.Count("SELECT count(*) FROM database_change"); n != 3 {
-		t.Errorf("%d changes are left", n)
+		t.Errorf("%d changes are left, want 3", n)
 	}
+
 	// What is too much for a feed is said to have changed, without its rows.
 	f.MustSQL(alice, "shop", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "+
 		"WHERE i < 100) INSERT INTO t SELECT randomblob(10000) FROM n")
 	d, err := f.DatabaseByName(ctx, "shop")
 	f.Must(err)
+
 	if got := followed(f, alice, d.Version-1); got != fmt.Sprintf("%d ", d.Version) {
 		t.Errorf("too much: %.100s", got)
 	}

@@ -51,7 +51,8 @@ const (
 // SetSQLElsewhere sets the functions that forward requests to the leader and that report whether
 // this node is a follower. Without them, all statements run locally.
 func (s *Store) SetSQLElsewhere(ask SQLElsewhere, follows func() bool) {
-	s.elsewhere, s.follows = ask, follows
+	s.elsewhere = ask
+	s.follows = follows
 }
 
 // askedJobs is the body of SQLRun.
@@ -98,9 +99,11 @@ func (h *host) defaultBarrier() func(context.Context) error {
 		if err := h.store.waitSettled(ctx); err != nil {
 			return err
 		}
+
 		if name == "" && h.Forwards() {
 			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
 		}
+
 		if err != nil || name != dialect.PostgreSQL {
 			return err
 		}
@@ -152,6 +155,7 @@ func explainMissingMail(answers []database.Answer) {
 		if a.Err == nil {
 			continue
 		}
+
 		name := mailview.Missing(errors.New(a.Err.Message))
 		if name == "help" || slices.ContainsFunc(MailViews(), func(v MailView) bool { return v.Name == name }) {
 			a.Err.State = database.StateUnavailable
@@ -174,16 +178,20 @@ func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release f
 	if !h.Forwards() {
 		return nil, false
 	}
+
 	var key [8]byte
 	rand.Read(key[:])
+
 	body, err := askEncoding.Marshal(held{h.id, binary.NativeEndian.Uint64(key[:]), most})
 	if err != nil {
 		return nil, false
 	}
+
 	_, asked, err = h.store.elsewhere(ctx, SQLHold, body)
 	if !asked || err != nil {
 		return nil, asked
 	}
+
 	return func() {
 		// If this request fails, the hold soon expires by itself.
 		go func() { _, _, _ = h.store.elsewhere(context.WithoutCancel(ctx), SQLRelease, body) }()
@@ -210,6 +218,7 @@ func (h *holds) release(key held) {
 	release := h.all[key]
 	delete(h.all, key)
 	h.mu.Unlock()
+
 	if release != nil {
 		release()
 	}
@@ -223,6 +232,7 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 	if path == SQLRun {
 		return s.serveJobs(ctx, body)
 	}
+
 	var key held
 	if err := askDecoding.Unmarshal(body, &key); err != nil {
 		return nil, engine.Fail("run SQL for another node", engine.KindInvalid,
@@ -232,10 +242,12 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 		s.holds.release(key)
 		return nil, nil
 	}
+
 	release, err := s.host(key.ID).Hold(ctx, key.Most)
 	if err != nil {
 		return nil, err
 	}
+
 	s.holds.put(key, release)
 	time.AfterFunc(min(key.Most, database.MaxHold), func() { s.holds.release(key) })
 	return nil, nil
@@ -252,12 +264,14 @@ func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 			Message: "the leader gets a new copy of the database", Hint: "try again in a moment"}}
 		return askEncoding.Marshal(slices.Repeat([]database.Answer{refused}, len(in.Jobs)))
 	}
+
 	answers := s.host(in.Database).Here(ctx, in.Jobs)
 	rows := int64(0)
 	for i, a := range answers {
 		for _, r := range a.Result.Rows {
 			rows += r.Size()
 		}
+
 		if rows > maxSQLRows {
 			answers[i] = database.Answer{Err: &SQLError{State: database.StateUnknown,
 				Message: "it was done, but the rows that it returned are too large together with " +

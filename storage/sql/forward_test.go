@@ -22,9 +22,11 @@ func TestOlderLeader(t *testing.T) {
 		sent.CompareAndSwap(false, path == sql.SQLRun)
 		return nil, false, nil
 	}, func() bool { return true })
+
 	alice := f.AddAccount("alice@example.org")
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", alice.Address, 0)))
 	f.MustSQL(alice, "shop", "CREATE TABLE t (a)")
+
 	for _, test := range []struct {
 		level int
 		value string
@@ -44,12 +46,14 @@ func TestOlderLeaderLacksMailViews(t *testing.T) {
 	alice := f.AddAccount("alice@example.org")
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", alice.Address, 0)))
 	f.SetLevel(7)
+
 	for table, needsUpgrade := range map[string]bool{"mail.message": true, "mail.none": false, "message": false} {
 		f.SetSQLElsewhere(func(context.Context, string, []byte) ([]byte, bool, error) {
 			missing := &database.Error{State: database.StateUndefined, Message: "no such table: " + table}
 			answer, err := cbor.Marshal([]database.Answer{{Err: missing}})
 			return answer, true, err
 		}, func() bool { return true })
+
 		_, err := f.SQL(alice, "shop", "CREATE TABLE j AS SELECT uid FROM "+table)
 		e, ok := errors.AsType[*database.Error](err)
 		if !ok || strings.Contains(e.Hint, "upgrade") != needsUpgrade || (e.State == database.StateUndefined) == needsUpgrade {

@@ -18,12 +18,14 @@ import (
 func (s sessions) Hold(ids []int64) (release func()) {
 	ctx, cancel := context.WithTimeout(context.Background(), database.HoldTime)
 	defer cancel()
+
 	var held []func()
 	for _, id := range ids {
 		if letGo, err := s.host(id).Hold(ctx, database.HoldTime); err == nil {
 			held = append(held, letGo)
 		}
 	}
+
 	return func() {
 		for _, letGo := range held {
 			letGo()
@@ -53,6 +55,7 @@ func (s *Store) SetSQLBarrier(f func(ctx context.Context) error) { s.barrier = f
 func (s *Store) host(id int64) *host {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	h := s.open[id]
 	if h == nil {
 		h = newHost(s, id)
@@ -85,6 +88,7 @@ func (s *Store) closeAtEnd(ctx context.Context) {
 	open := s.open
 	s.open = map[int64]*host{}
 	s.mu.Unlock()
+
 	for _, h := range open {
 		h.Close()
 	}
@@ -112,12 +116,14 @@ func (h *host) look() {
 	if h.asOf == asOf {
 		return
 	}
+
 	err := h.store.engine.Read(context.Background(), func(c *engine.Conn) error {
 		_, err := c.Row("SELECT quota, feed FROM database WHERE id = ?", func(st *sqlite.Stmt) {
 			h.quota, h.feed = (st.ColumnInt64(0)+4095)/4096, st.ColumnBool(1)
 		}, h.id)
 		return err
 	})
+
 	if err == nil {
 		h.asOf = asOf
 	}
@@ -155,6 +161,7 @@ func (h *host) commit(ctx context.Context, change changeDatabase, bytes int) err
 	if h.store.observer != nil {
 		h.store.observer.Effect(bytes)
 	}
+
 	var version uint64
 	if _, err := h.store.engine.Propose(ctx, kindChangeDatabase, nil, change,
 		&version); err != nil {
@@ -172,6 +179,7 @@ func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []b
 	change.Key = make([]byte, 16)
 	rand.Read(change.Key)
 	slots := make(chan struct{}, engine.PartsInFlight)
+
 	var wait sync.WaitGroup
 	var mu sync.Mutex
 	var first error
@@ -179,6 +187,7 @@ func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []b
 		n := change.Parts
 		change.Parts++
 		slots <- struct{}{}
+
 		wait.Go(func() {
 			defer func() { <-slots }()
 			if err := h.store.engine.Decide(ctx, kindPutEffectPart,
@@ -189,6 +198,7 @@ func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []b
 			}
 		})
 	}
+
 	wait.Wait()
 	return first
 }

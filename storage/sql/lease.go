@@ -20,12 +20,14 @@ func (h *host) Leases(key string) (map[string]string, error) {
 		return nil, &SQLError{State: database.StateUnsupported, Hint: "upgrade all nodes",
 			Message: "beside an older release, only a simple query can take an advisory lock"}
 	}
+
 	leases := map[string]string{}
 	err := e.Read(context.Background(), func(c *engine.Conn) error {
 		names, err := c.Texts("SELECT name FROM database WHERE id = ?", h.id)
 		if len(names) == 0 {
 			return err
 		}
+
 		prefix := sqlfunc.LeasePrefix(names[0])
 		const afterAllKeys = "]"
 		return c.Rows("SELECT name, holder FROM certificate_lock WHERE name BETWEEN ? AND ? AND expires > ?",
@@ -34,5 +36,6 @@ func (h *host) Leases(key string) (map[string]string, error) {
 				return true
 			}, prefix+key, prefix+cmp.Or(key, afterAllKeys), e.Now().UnixMilli())
 	})
+
 	return leases, SQLErrorOf(engine.ReadError("read advisory locks", err))
 }

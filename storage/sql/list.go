@@ -34,7 +34,9 @@ func (s *Store) databasesWhere(
 	if err != nil {
 		return nil, engine.Fail("list databases", engine.KindInvalid, err.Error())
 	}
-	all, changed := []Database{}, []uint64{}
+
+	all := []Database{}
+	changed := []uint64{}
 	err = s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		err := c.Rows(`SELECT d.id, d.name, ifnull(a.address, ''), d.quota, d.pages * 4096,
 			d.version, d.created, d.dropped, d.feed <> 0, d.quarantine, d.changed FROM database d
@@ -46,18 +48,22 @@ func (s *Store) databasesWhere(
 				Quarantine: st.ColumnText(9), Created: time.UnixMilli(st.ColumnInt64(6)).UTC(),
 				Grants: []DatabaseGrant{}}
 			d.Behind = s.engine.Machine().BehindCopies()[d.ID].Reason
+
 			if at := st.ColumnInt64(7); at != 0 {
 				gone := time.UnixMilli(at).UTC()
 				d.Dropped = &gone
 			}
+
 			all, changed = append(all, d), append(changed, uint64(st.ColumnInt64(10)))
 			return true
 		}, slices.Concat(args, words, page.Bounds())...)
+
 		for i := 0; err == nil && i < len(all); i++ {
 			err = readGrants(c, &all[i])
 		}
 		return err
 	})
+
 	for i, d := range all {
 		if err == nil && d.Behind == "" { // one unreadable file must not hide the other databases
 			all[i].Dialect, _ = s.dialectOf(ctx, d.ID, changed[i])
@@ -92,5 +98,6 @@ func (s *Store) DatabaseTotals(ctx context.Context) (t Totals, err error) {
 			return false
 		})
 	})
+
 	return t, engine.ReadError("count databases", err)
 }

@@ -52,6 +52,7 @@ func (o observed) Transaction(ctx context.Context, statements []SQLStatement) (S
 func (o observed) Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error) {
 	began := time.Now()
 	done, errs := o.SQLSession.Each(ctx, statements)
+
 	// The statements share log entries, so divide the time evenly.
 	each := time.Since(began) / time.Duration(max(len(errs), 1))
 	for _, err := range errs {

@@ -95,11 +95,13 @@ func New(e *engine.Engine, cfg Config) *Store {
 		catalogue: e.Follow(catalogueChanged, engine.BehindChanged,
 			directory.Changed, directory.FactorsChanged),
 	}
+
 	s.executor.SetSpool(e.LocalDir("spool"), cfg.Short)
 	s.executor.Checkpoint = e.RequestCheckpoint
 	s.executor.Mail = func(sql string, who func() (*mailview.Viewer, error)) []database.Table {
 		return joinedViews(s, sql, who)
 	}
+
 	e.Register(engine.Part{
 		Schema:    schema,
 		Tables:    tables,
@@ -131,6 +133,7 @@ func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 			GROUP BY 1 HAVING count(*) = 1 AND min(account_id) = ?1)`,
 			e.Account, int(database.PrivilegeOwn))
 	}
+
 	if err == nil {
 		err = assignToRemoved(t, e.Account)
 	}
@@ -150,6 +153,7 @@ func assignToRemoved(t *engine.Tx, account int64) error {
 			owners[id] = append(owners[id], c.Before.Int("account_id"))
 		}
 	}
+
 	for id, accounts := range owners {
 		if err == nil && len(accounts) == 1 && accounts[0] == account {
 			_, err = t.DB.Exec(`UPDATE database SET owner_id = ? WHERE id = ? AND dropped AND owner_id = 0

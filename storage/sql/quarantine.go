@@ -43,12 +43,14 @@ func applyQuarantineDatabase(t *engine.Tx, b quarantineDatabase) (any, error) {
 	if err := setQuarantine(t, b.ID, b.Reason); err != nil || b.Was == 0 {
 		return nil, err
 	}
+
 	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Was: b.Was})
 	const set = `UPDATE database SET version = ?1, pages = ?2, changed = ?3,
 		feed = CASE feed WHEN 0 THEN 0 ELSE ?1 + 1 END WHERE id = ?4`
 	if _, err := t.DB.Exec(set, b.Version, b.Pages, b.Was, b.ID); err != nil {
 		return nil, err
 	}
+
 	// The feed must not offer the discarded versions.
 	_, err = t.DB.Exec("DELETE FROM database_change WHERE database_id = ?", b.ID)
 	return nil, err
@@ -94,6 +96,7 @@ func (s *Store) releaseDatabase(ctx context.Context, d Database) (Database, erro
 				"restore --database " +
 				d.Name + "'"}
 	}
+
 	if err := s.engine.Decide(ctx, kindReleaseDatabase, releaseDatabase{d.ID}); err != nil {
 		return Database{}, err
 	}

@@ -32,6 +32,7 @@ func newTrio(t *testing.T) *trio {
 		c.nodes[i] = storagetest.OpenFixture(t, storagetest.EmptyState(t), c.failing(i))
 		t.Cleanup(func() { c.nodes[i].Store.Close() })
 	}
+
 	c.nodes[0].Must(c.nodes[0].RaiseLevel(context.Background(), storage.Level))
 	return c
 }
@@ -54,6 +55,7 @@ func (c *trio) follow() {
 		if c.away[i+1] {
 			continue
 		}
+
 		for _, e := range c.nodes[0].Log.Entries {
 			if e.Index > n.Machine().Applied() {
 				_, err := n.Machine().Apply([]storage.Entry{e})
@@ -70,7 +72,9 @@ func (c *trio) restart(i int, meanwhile func()) {
 	c.nodes[i].Must(c.nodes[i].Store.Close())
 	meanwhile()
 	n := storagetest.OpenFixture(c.t, c.nodes[i].Dir, c.failing(i))
-	c.nodes[i], n.Log.Entries = n, entries
+	c.nodes[i] = n
+	n.Log.Entries = entries
+
 	for _, e := range entries {
 		_, err := n.Machine().Apply([]storage.Entry{e})
 		n.Must(err)
@@ -99,6 +103,7 @@ func (c trioCopies) Ask(
 	if c.away[i] || c.nodes[i].Machine().Applied() < applied {
 		return nil, errors.New("it does not answer")
 	}
+
 	var answer bytes.Buffer
 	err := c.nodes[i].SendDatabase(id, &answer)
 	return io.NopCloser(&answer), err
@@ -131,6 +136,7 @@ func (c *trio) alike() sql.Database {
 			c.t.Fatalf("node %d has another state than the first", i)
 		}
 	}
+
 	d, err := c.nodes[0].DatabaseByName(context.Background(), "shop")
 	c.nodes[0].Must(err)
 	return d
@@ -153,6 +159,7 @@ func TestQuarantine(t *testing.T) {
 			quarantined: true},
 		"one is away, and has one": {fails: [3]bool{true, true, false}, away: true},
 	}
+
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := newTrio(t)
@@ -162,7 +169,8 @@ func TestQuarantine(t *testing.T) {
 			first.Must(err)
 			first.MustSQL(alice, "shop", "CREATE TABLE t (a); INSERT INTO t VALUES (1)")
 			c.follow()
-			c.fails, c.away[2] = test.fails, test.away
+			c.fails = test.fails
+			c.away[2] = test.away
 			if _, err = first.SQL(alice, "shop",
 				"INSERT INTO t VALUES (2)"); (err != nil) != test.fails[0] {
 				t.Fatalf("a change: %v", err)
@@ -199,12 +207,13 @@ func TestQuarantine(t *testing.T) {
 					!strings.Contains(err.Error(), "trivet database restore shop") {
 					t.Errorf("in quarantine: %v", err)
 				}
+
 				_, err = first.RestoreDatabase(ctx, "shop", "")
 				if err != nil || !strings.Contains(d.Quarantine, "input/output error") {
-					t.Fatalf("restore from quarantine %q: %v", d.Quarantine, err)
+					t.Fatalf("restore from quarantine %q: %v, want it to contain input/output error", d.Quarantine, err)
 				}
 			} else if d.Quarantine != "" {
-				t.Errorf("quarantined: %s", d.Quarantine)
+				t.Errorf("quarantined: %s, want none", d.Quarantine)
 			}
 			if got := first.MustSQL(alice, "shop", "SELECT count(*) FROM t"); got[0][0] != rows {
 				t.Errorf("%v rows, not %d", got[0][0], rows)
@@ -236,10 +245,12 @@ func TestStateWithoutDatabase(t *testing.T) {
 	first.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 	c.follow()
 	c.fails[0] = true
+
 	_, err = first.SQL(alice, "shop", "INSERT INTO t VALUES (2)")
 	if database.StateOf(err) != database.StateUnknown {
-		t.Fatalf("a change: %v", err)
+		t.Fatalf("a change: %v, want SQLSTATE %v", err, database.StateUnknown)
 	}
+
 	c.follow()
 	c.away[1] = true // the third has the only copy that is whole, and gets a state without it
 	state, err := first.Machine().Stream(ctx)
@@ -249,14 +260,15 @@ func TestStateWithoutDatabase(t *testing.T) {
 	first.Must(errors.Join(err, state.Close()))
 	c.nodes[2].Must(c.nodes[2].Machine().Restore(&stream))
 	c.away[1] = false
+
 	if !c.mend() {
 		t.Fatal("a copy is not mended")
 	}
 	if d := c.alike(); d.Quarantine != "" {
-		t.Errorf("quarantined: %s", d.Quarantine)
+		t.Errorf("quarantined: %s, want none", d.Quarantine)
 	}
 	if got := first.MustSQL(alice, "shop", "SELECT a FROM t"); len(got) != 1 {
-		t.Errorf("%d rows", len(got))
+		t.Errorf("%d rows, want 1", len(got))
 	}
 }
 
@@ -270,27 +282,33 @@ func TestDamagedDatabase(t *testing.T) {
 	first.Must(err)
 	first.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 	c.follow()
+
 	damage := func(i int) {
 		path := c.nodes[i].Engine().DatabasePath(d.ID)
 		garbage := bytes.Repeat([]byte("no database "), 2000)
 		c.restart(i, func() { first.Must(os.WriteFile(path, garbage, 0o600)) })
 	}
+
 	damage(1)
 	if !c.mend() || c.alike().Quarantine != "" {
 		t.Fatal("the copy is not mended")
 	}
+
 	for i := range c.nodes {
 		damage(i)
 	}
+
 	first = c.nodes[0]
 	if c.mend() {
 		t.Fatal("a copy came from nowhere")
 	}
+
 	_, err = first.RestoreDatabase(ctx, "shop", "")
 	if storage.KindOf(err) != storage.KindUnavailable ||
 		!strings.Contains(err.Error(), "trivet restore --database shop") {
 		t.Errorf("restore without a copy: %v", err)
 	}
+
 	first.Must(first.DropDatabase(ctx, "shop"))
 	_, err = first.CreateDatabase(ctx, "shop", alice.Address, 0)
 	first.Must(err)
@@ -308,14 +326,17 @@ func TestMalformedEffect(t *testing.T) {
 	first.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 	malformed := sql.ChangeDatabase{ID: d.ID, Base: 1, Pages: 2, Effect: []byte("nothing")}
 	first.Must(first.Engine().Decide(ctx, sql.KindChangeDatabase, malformed))
+
 	_, err = first.SQL(alice, "shop", "INSERT INTO t VALUES (1)")
 	if database.StateOf(err) != database.StateDamaged {
-		t.Errorf("in quarantine: %v", err)
+		t.Errorf("in quarantine: %v, want SQLSTATE %v", err, database.StateDamaged)
 	}
+
 	c.follow()
 	if d := c.alike(); d.Quarantine == "" || d.Version != 1 {
 		t.Errorf("version %d, quarantine %q", d.Version, d.Quarantine)
 	}
+
 	_, err = first.RestoreDatabase(ctx, "shop", "")
 	first.Must(err)
 	first.MustSQL(alice, "shop", "INSERT INTO t VALUES (1)")

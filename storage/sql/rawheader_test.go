@@ -13,6 +13,7 @@ func TestRawHeadersInViewsAndFilters(t *testing.T) {
 	f.Must(f.SetFilters(t.Context(), ann.ID, []storage.Filter{{From: "да", Flag: true}}))
 	f.MustDeliver([]byte("From: \xc4\xc1 <i@x.example>\r\nSubject: \xc4\xc1\r\n"+
 		"Content-Type: text/plain; charset=koi8-r\r\n\r\nx\r\n"), ann)
+
 	for _, query := range []string{
 		"SELECT subject FROM message WHERE flagged",
 		"SELECT name FROM recipient WHERE kind = 'from'",

@@ -51,11 +51,13 @@ func (s *Store) repairDatabase(ctx context.Context, from Copies, id int64) (whol
 	if whole || err != nil {
 		return whole, err
 	}
+
 	reason := best.Reason
 	others, leads, err := from.Others(ctx)
 	if err != nil {
 		return false, err
 	}
+
 	var unreachable error // a voting member may have a copy
 	for _, o := range others {
 		head, err := s.askForCopy(ctx, from, o.Node, id, known.Changed)
@@ -70,14 +72,17 @@ func (s *Store) repairDatabase(ctx context.Context, from Copies, id int64) (whol
 			best = engine.BehindCopy{Version: head.Version, Index: head.Index, Pages: head.Pages}
 		}
 	}
+
 	// A node that already has the latest version detects that itself.
 	if unreachable != nil || !leads || best.Index == known.Changed || known.Quarantined &&
 		best.Index == 0 {
 		return false, unreachable
 	}
+
 	if best.Index == 0 {
 		reason += "; no node has a copy that can be read"
 	}
+
 	s.engine.Logger().Error("no node could apply the last change of a database: it is quarantined",
 		"database", id, "version", best.Version, "reason", reason)
 	return false, s.engine.Decide(ctx, kindQuarantineDatabase,
@@ -93,6 +98,7 @@ func (s *Store) askForCopy(ctx context.Context, from Copies, node string, id int
 		return head, err
 	}
 	defer answer.Close()
+
 	in := bufio.NewReader(answer)
 	line, err := in.ReadSlice('\n')
 	if err == nil {

@@ -100,6 +100,7 @@ func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery)
 	if !s.engine.Allows(kindSaveQuery, 2) {
 		q.View = ""
 	}
+
 	name, sql := strings.TrimSpace(q.Name), q.SQL
 	switch {
 	case len(q.View) > MaxSavedQuerySQL || !utf8.ValidString(q.View):
@@ -112,6 +113,7 @@ func (s *Store) SaveTeamQuery(ctx context.Context, database string, q TeamQuery)
 		return engine.Fail("save a query", engine.KindInvalid,
 			"the query must be text of 1 to 65,536 bytes")
 	}
+
 	return s.engine.Decide(ctx, kindSaveQuery,
 		saveQuery{q.Account, database, name, sql, q.View, q.Shared})
 }
@@ -122,7 +124,8 @@ func (s *Store) RemoveSavedQuery(ctx context.Context, account int64, database, n
 }
 
 func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
-	n, replaces := 0, false
+	n := 0
+	replaces := false
 	if _, err := t.DB.Row(`SELECT count(*), ifnull(max(database = ? AND name = ?), 0)
 		FROM saved_query WHERE account_id = ?`,
 		func(st *sqlite.Stmt) {
@@ -130,10 +133,12 @@ func applySaveQuery(t *engine.Tx, b saveQuery) (any, error) {
 		}, b.Database, b.Name, b.Account); err != nil {
 		return nil, err
 	}
+
 	if n >= MaxSavedQueries && !replaces {
 		return nil, engine.Fail("save a query", engine.KindOverQuota,
 			"an account can save at most 200 queries; remove one")
 	}
+
 	_, err := t.DB.Exec(`INSERT OR REPLACE INTO saved_query (account_id, database, name, sql,
 		changed, view, shared_in, level) VALUES (?1, ?2, ?3, ?4, ?5, ?6,
 		ifnull((SELECT id FROM database WHERE ?7 AND name = ?2 AND dropped = 0), 0),

@@ -149,6 +149,7 @@ func SQLErrorOf(err error) error {
 	if errors.Is(err, precondition.ErrTermEnded) {
 		return database.ErrVersion
 	}
+
 	e := &SQLError{State: database.StateInternal, Message: err.Error(), Err: err}
 	var typed *engine.Error
 	if errors.As(err, &typed) {
@@ -188,6 +189,7 @@ func (s *Store) OpenSQL(
 	if err != nil {
 		return nil, err
 	}
+
 	if s.observer != nil {
 		session = observed{session, s.observer}
 	}
@@ -251,6 +253,7 @@ func (s *Store) KeepsPrivilege(
 	if name == MailDatabase {
 		return nil, nil
 	}
+
 	had, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
 	return func(ctx context.Context) (kept bool, err error) {
 		err = s.engine.Read(ctx, func(c *engine.Conn) error {
@@ -283,6 +286,7 @@ func (s *Store) barrierFor(c Consistency) (func(context.Context) error, error) {
 		}
 		return func(ctx context.Context) error { return SQLErrorOf(s.barrier(ctx)) }, nil
 	}
+
 	return nil, engine.Fail("open a session", engine.KindInvalid,
 		"the consistency is local, session or linearizable")
 }
@@ -302,6 +306,7 @@ func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sql
 			a.may != database.PrivilegeNone {
 			a.problem, err = s.problemOf(c, a.id)
 		}
+
 		if err == nil {
 			_, err = c.Row(`SELECT d.name, ifnull(a.address, d.name) FROM database d
 				LEFT JOIN account a ON a.id = ? WHERE d.id = ?`, func(st *sqlite.Stmt) {
@@ -310,6 +315,7 @@ func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sql
 		}
 		return err
 	})
+
 	return a, engine.ReadError("open database", err)
 }
 
@@ -320,7 +326,9 @@ func databaseOf(c *engine.Conn, user SQLUser, name string) (id int64, may Privil
 	if name == "" {
 		which = "?1 = '' LIMIT 2"
 	}
-	sql, args := "SELECT d.id, 3 FROM database d WHERE d.dropped = 0 AND "+which, []any{name}
+
+	sql := "SELECT d.id, 3 FROM database d WHERE d.dropped = 0 AND " + which
+	args := []any{name}
 	if !user.Operator && !user.Admin {
 		sql = `SELECT d.id, m.may FROM (SELECT id, max(may) AS may FROM (SELECT id, 3 AS may
 			FROM database WHERE owner_id = ?2 UNION ALL
@@ -329,12 +337,14 @@ func databaseOf(c *engine.Conn, user SQLUser, name string) (id int64, may Privil
 			WHERE d.dropped = 0 AND ` + which
 		args = append(args, user.AccountID)
 	}
+
 	count := 0
 	err = c.Rows(sql, func(st *sqlite.Stmt) bool {
 		id, may = st.ColumnInt64(0), Privilege(st.ColumnInt64(1))
 		count++
 		return true
 	}, args...)
+
 	if count > 1 {
 		return 0, database.PrivilegeNone, err
 	}
@@ -349,6 +359,7 @@ func privilege(c *engine.Conn, user SQLUser, id int64) (may Privilege, err error
 		}, id)
 		return may, err
 	}
+
 	_, err = c.Row(`SELECT CASE d.owner_id WHEN a.id THEN 3 ELSE ifnull(g.privilege, 0) END
 		FROM database d JOIN account a ON a.id = ?2 AND a.disabled = 0
 		LEFT JOIN database_grant g ON g.database_id = d.id AND g.account_id = ?2 WHERE d.id = ?1
@@ -360,12 +371,14 @@ func privilege(c *engine.Conn, user SQLUser, id int64) (may Privilege, err error
 // accessCheck returns a function that rechecks a user's privilege whenever the catalogue changes.
 // found is the result at generation asOf.
 func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database.Access {
-	id, known := found.id, found.may
+	id := found.id
+	known := found.may
 	return func(ctx context.Context) (Privilege, error) {
 		now := s.catalogue.Load()
 		if now == asOf {
 			return known, nil
 		}
+
 		var problem error
 		err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
 			if known, err = privilege(c, user, id); err == nil {
@@ -373,6 +386,7 @@ func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database
 			}
 			return err
 		})
+
 		if err != nil {
 			return known, SQLErrorOf(engine.ReadError("check privileges", err))
 		}
@@ -383,6 +397,7 @@ func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database
 			return known, &SQLError{State: database.StateDenied,
 				Message: "the database was dropped, or your grant was taken away"}
 		}
+
 		asOf = now
 		return known, nil
 	}

@@ -54,10 +54,12 @@ func (s *Store) AddToken(
 		return "", engine.Fail("make a token", engine.KindInvalid,
 			"the name must have 1 to 64 bytes, without control characters")
 	}
+
 	raw := make([]byte, 24)
 	rand.Read(raw)
 	secret = tokenPrefix + base64.RawURLEncoding.EncodeToString(raw)
 	hash := sha256.Sum256([]byte(secret))
+
 	expires := int64(0)
 	if valid > 0 {
 		expires = s.engine.Now().Add(valid).UnixMilli()
@@ -92,6 +94,7 @@ func (s *Store) Tokens(ctx context.Context, address string) ([]Token, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	return engine.List(ctx, s.engine,
 		"SELECT "+tokenColumns+fromTokens+" WHERE a.address = ? ORDER BY t.name",
 		scanToken, address)
@@ -117,13 +120,16 @@ func (s *Store) validToken(ctx context.Context, secret string) (knownToken, erro
 	if !strings.HasPrefix(secret, tokenPrefix) || len(secret) > 100 {
 		return knownToken{}, errNoToken
 	}
+
 	hash := sha256.Sum256([]byte(secret))
 	known, err := s.tokens.Get(s.catalogue.Load(), hash, func() (knownToken, error) {
 		return s.tokenAccount(ctx, hash[:])
 	})
+
 	if err == nil && known.token.Expires != nil && !known.token.Expires.After(s.engine.Now()) {
 		err = errNoToken
 	}
+
 	if err != nil {
 		return knownToken{}, err
 	}
@@ -138,12 +144,14 @@ func (s *Store) tokenAccount(ctx context.Context, hash []byte) (known knownToken
 			func(st *sqlite.Stmt) { known.token, id = scanToken(st), st.ColumnInt64(4) }, hash)
 		return err
 	})
+
 	if err != nil {
 		return known, engine.ReadError("log in", err)
 	}
 	if id == 0 {
 		return known, errNoToken
 	}
+
 	known.account, err = s.directory.Account(ctx, id)
 	if err == nil && known.account.Disabled {
 		err = errNoToken
@@ -156,7 +164,9 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	count, taken := 0, false
+
+	count := 0
+	taken := false
 	if _, err := t.DB.Row(
 		"SELECT count(*), ifnull(sum(name = ?2), 0) FROM token WHERE account_id = ?1",
 		func(st *sqlite.Stmt) {
@@ -164,6 +174,7 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 		}, account, b.Name); err != nil {
 		return nil, err
 	}
+
 	if taken {
 		return nil, engine.Fail("make a token", engine.KindExists,
 			"a token with this name exists; remove it first")
@@ -172,6 +183,7 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 		return nil,
 			engine.Fail("make a token", engine.KindTooLarge, "an account can have at most 100 tokens")
 	}
+
 	_, err = t.DB.Exec(`INSERT INTO token (id, account_id, name, hash, created, expires)
 		VALUES (?, ?, ?, ?, ?, ?)`,
 		t.NewID(), account, b.Name, b.Hash, t.At, b.Expires)
@@ -185,6 +197,7 @@ func applyRemoveToken(t *engine.Tx, b removeToken) (any, error) {
 		return nil, cmp.Or(err,
 			error(engine.Fail("remove token "+engine.Quote(b.Name), engine.KindNotFound, "")))
 	}
+
 	_, err = t.DB.Exec(`DELETE FROM token WHERE name = ? AND account_id = (SELECT id FROM account
 		WHERE address = ?)`, b.Name, b.Address)
 	return nil, err

@@ -48,20 +48,24 @@ func applyStagePart(t *engine.Tx, b stagePart) (any, error) {
 	if version, err := writableVersion(t, b.ID); err != nil || version != b.Base {
 		return false, err
 	}
+
 	part, err := database.DecodeEffect(b.Data)
 	if err != nil || part.Check() != nil || len(b.Key) != uploadKeyBytes {
 		return nil, engine.Fail("change a database", engine.KindInvalid, "a part of the change is malformed")
 	}
+
 	earlier, err := storedParts(t.DB, b.Key, b.N)
 	if err != nil {
 		return nil, err
 	}
+
 	load := func(n int) (*database.Effect, error) {
 		if n == b.N {
 			return part, nil
 		}
 		return earlier.Load(n)
 	}
+
 	t.ChangeDatabase(engine.DatabaseChange{ID: b.ID, Base: b.Base,
 		Parts: dbpages.Parts{Key: string(b.Key), Count: b.N + 1, Load: load}})
 	_, err = applyPutEffectPart(t, putEffectPart{Key: b.Key, N: b.N, Data: b.Data})
@@ -73,11 +77,13 @@ func storedParts(mail *engine.Conn, key []byte, count int) (dbpages.Parts, error
 	if count == 0 {
 		return dbpages.Parts{}, nil
 	}
+
 	// Parts are added and deleted in ascending order, so there is no gap.
 	ends, err := mail.Integers("SELECT n FROM database_part WHERE effect = ? AND n IN (0, ?)", key, count-1)
 	if err == nil && len(ends) != min(count, 2) {
 		err = errPartsExpired
 	}
+
 	load := func(n int) (*database.Effect, error) {
 		var data []byte
 		_, err := mail.Row("SELECT data FROM database_part WHERE effect = ? AND n = ?",
@@ -87,6 +93,7 @@ func storedParts(mail *engine.Conn, key []byte, count int) (dbpages.Parts, error
 		}
 		return database.DecodeEffect(data)
 	}
+
 	return dbpages.Parts{Key: string(key), Count: count, Load: load}, err
 }
 
@@ -117,6 +124,7 @@ func (h *host) Uploads() bool { return h.store.engine.Allows(kindStagePart, 1) }
 func (h *host) Upload(base uint64, size int64, frees bool) dbpages.Upload {
 	key := make([]byte, uploadKeyBytes)
 	rand.Read(key)
+
 	kind := kindStagePart
 	if frees {
 		kind = kindStageFreeingPart
@@ -141,10 +149,12 @@ func (u *upload) Send(ctx context.Context, part *database.Effect) (err error) {
 			return err
 		}
 	}
+
 	command := u.next
 	if command.Data, err = u.encode(part); err != nil {
 		return err
 	}
+
 	u.next.N++
 	u.sending.Go(func() error {
 		var stored bool
@@ -170,6 +180,7 @@ func (u *upload) Commit(ctx context.Context, rest *database.Effect, changes []by
 	if err := u.checkDisks(ctx); err != nil {
 		return err
 	}
+
 	return u.host.commit(ctx, changeDatabase{ID: u.next.ID, Base: u.next.Base, Pages: rest.Pages, Effect: data,
 		Key: u.next.Key, Staged: u.next.N, Changes: changes, frees: u.frees}, u.bytes)
 }
@@ -214,6 +225,7 @@ func (s *Store) dropAbandoned(ctx context.Context) error {
 				return true
 			}, uploadKeyBytes)
 	})
+
 	var abandoned []string
 	s.mu.Lock()
 	for u, since := range s.uploads {
@@ -224,8 +236,10 @@ func (s *Store) dropAbandoned(ctx context.Context) error {
 			}
 		}
 	}
+
 	s.uploads = seen
 	s.mu.Unlock()
+
 	for _, key := range abandoned {
 		if err == nil {
 			err = s.dropUpload(ctx, []byte(key))

@@ -25,6 +25,7 @@ func (u *upload) checkDisks(ctx context.Context) error {
 	if s.freeBytes == nil || u.size <= database.DefaultEffectBytes {
 		return nil
 	}
+
 	needed := u.neededBytes()
 	for node, free := range s.freeBytes(ctx) {
 		if free < needed {

@@ -43,6 +43,7 @@ func newUploaded(t *testing.T) uploaded {
 	u := newShop(t)
 	u.first = len(u.Log.Entries)
 	u.MustSQL(u.owner, "shop", largeInsert)
+
 	u.commit = int(u.Count("SELECT changed FROM database") - int64(u.Log.Entries[0].Index))
 	if u.commit-u.first < 10 || u.Count(countParts) != 0 {
 		t.Fatalf("%d parts, of which %d are left", u.commit-u.first, u.Count(countParts))
@@ -100,11 +101,13 @@ func TestUploadSurvivesCrashesAndSnapshots(t *testing.T) {
 		u.Must(state.Close())
 		joined := u.follower(0)
 		u.Must(joined.Machine().Restore(&stream))
+
 		for _, f := range []*storagetest.Fixture{u.crashed(running, running), joined, running} {
 			u.hasRows(f, rows)
 			u.catchUp(f)
 		}
 	}
+
 	// A power cut takes the commit from the database's file, but not from mail.db.
 	ahead := u.follower(u.commit + 1)
 	ahead.Exec("UPDATE applied SET databases = 0")
@@ -115,10 +118,12 @@ func TestUploadSurvivesCrashesAndSnapshots(t *testing.T) {
 func TestPartsAreWrittenAhead(t *testing.T) {
 	u := newUploaded(t)
 	f := u.follower(u.commit)
+
 	wal, err := os.Stat(f.Engine().DatabasePath(f.Count("SELECT id FROM database")) + "-wal")
 	if err != nil || wal.Size() < 6<<20 {
 		t.Fatalf("the WAL before the commit: %v, %v", wal, err)
 	}
+
 	f.MustSQL(u.owner, "shop", "INSERT INTO t VALUES (1, 2)")
 	commit := u.Log.Entries[u.commit]
 	f.Must(storagetest.ErrorOf(f.Log.Propose(t.Context(), commit.Data)))
@@ -136,6 +141,7 @@ func TestAbandonedUploadIsDeleted(t *testing.T) {
 		}
 		f.Clock.Advance(time.Minute)
 	}
+
 	f.Must(storagetest.ErrorOf(f.Log.Propose(t.Context(), u.Log.Entries[u.commit].Data)))
 	u.hasRows(f, 0)
 	f.Sound()
@@ -157,6 +163,7 @@ func TestFailedUploadLeavesNothing(t *testing.T) {
 			return nil
 		}
 	})
+
 	for _, entry := range []int{1, 5, whole.commit - whole.first + 1} {
 		countdown = entry
 		if _, err := u.SQL(u.owner, "shop", largeInsert); err == nil || u.Count(countParts) != 0 {
@@ -164,6 +171,7 @@ func TestFailedUploadLeavesNothing(t *testing.T) {
 		}
 		u.hasRows(u.Fixture, 0)
 	}
+
 	u.MustSQL(u.owner, "shop", largeInsert)
 	u.hasRows(u.Fixture, 100)
 	u.Sound()
@@ -175,6 +183,7 @@ func TestLimitsOfLargeTransactions(t *testing.T) {
 	older := newShop(t)
 	older.SetLevel(11)
 	older.MustSQL(older.owner, "shop", largeInsert)
+
 	for hint, u := range map[string]uploaded{"sql-effect-size": limited, "upgrade all nodes": older} {
 		_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
 		if !strings.Contains(fmt.Sprint(err), hint) {
@@ -186,11 +195,13 @@ func TestLimitsOfLargeTransactions(t *testing.T) {
 // Another node's disk fills before the upload, during it, or just before its commit.
 func TestUploadAsksAllDisks(t *testing.T) {
 	need.FullRun(t)
-	u, checks := newShop(t), 0
+	u := newShop(t)
+	checks := 0
 	u.SetSQLDisks(1<<20, func(context.Context) map[string]int64 {
 		checks--
 		return map[string]int64{"roomy": 1 << 40, "tight": int64(max(checks, 0)) << 30}
 	})
+
 	for _, failing := range []int{1, 2, 4} {
 		checks = failing
 		_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
@@ -198,6 +209,7 @@ func TestUploadAsksAllDisks(t *testing.T) {
 			t.Fatalf("check %d: %v, and %d parts are left", failing, err, u.Count(countParts))
 		}
 	}
+
 	u.MustSQL(u.owner, "shop", largeInsert)
 	u.hasRows(u.Fixture, 100)
 }

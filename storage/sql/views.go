@@ -188,6 +188,7 @@ func (q viewQuery) between(name string, low, high int64) (int64, int64) {
 		if c.Column != at || !ok {
 			continue
 		}
+
 		if c.Op == database.OpEqual || c.Op == database.OpGreater || c.Op == database.OpAtLeast {
 			low = max(low, n)
 		}
@@ -216,10 +217,12 @@ func (q viewQuery) times(name string) (low, high time.Time) {
 		if c.Column != at || !ok {
 			continue
 		}
+
 		t, ok := readViewTime(text)
 		if !ok {
 			continue
 		}
+
 		if c.Op != database.OpLess && c.Op != database.OpAtMost && t.After(low) {
 			low = t
 		}
@@ -245,6 +248,7 @@ func shown(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
+
 	// Package time formats this layout several times as fast as viewTime.
 	text := t.UTC().AppendFormat(make([]byte, 0, 32), time.RFC3339)
 	text[len(text)-len("T15:04:05Z")] = ' '
@@ -278,6 +282,7 @@ func (r *viewRows) Next() (bool, error) {
 	if r.at++; r.at < len(r.page) {
 		return true, nil
 	}
+
 	var err error
 	r.at = 0
 	r.page, err = r.next(r.ctx)
@@ -304,6 +309,7 @@ func (t *viewTable) table(v *viewer) database.Table {
 			Sortable:   t == &viewMessage && c.name == sortedColumn,
 			Searchable: t == &viewMessage && searchedColumns[c.name] != 0})
 	}
+
 	out.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
 		if err := v.checkView(t.name); err != nil {
 			return nil, err
@@ -341,10 +347,12 @@ func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow)
 					return true
 				}, append([]any{after, int64(viewPage)}, args...)...)
 			})
+
 			if err != nil || after == last {
 				break
 			}
 		}
+
 		return page, engine.ReadError("read a view", err)
 	}
 }
@@ -370,16 +378,19 @@ func (s *Store) openViews(
 	if err != nil {
 		return nil, err
 	}
+
 	v := newViewer(s, user)
 	if !user.Operator {
 		if err := v.look(ctx); err != nil {
 			return nil, err
 		}
 	}
+
 	var tables []database.Table
 	for _, t := range append(viewsOfMail(), &viewHelp) {
 		tables = append(tables, t.table(v))
 	}
+
 	views := s.executor.Views(tables, definitions)
 	session := views.NewSession(v.access(user))
 	session.Before = before
@@ -395,11 +406,16 @@ func (v *viewer) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	since, err := directory.NewPeople(v.store.directory).HeldSince(ctx, v.id, a.Address)
 	if err != nil {
 		return err
 	}
-	v.address, v.others, v.since = a.Address, nil, max(since, v.id)
+
+	v.address = a.Address
+	v.others = nil
+	v.since = max(since, v.id)
+
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
 		return c.Rows(`SELECT a.address FROM alias a JOIN alias_target t ON t.alias_id = a.id
 			WHERE t.target = ?
@@ -409,6 +425,7 @@ func (v *viewer) look(ctx context.Context) error {
 			return true
 		}, v.address)
 	})
+
 	return engine.ReadError("open the views", err)
 }
 
@@ -423,6 +440,7 @@ func (v *viewer) access(user SQLUser) database.Access {
 		if err := v.recheck(ctx); err != nil {
 			return database.PrivilegeNone, SQLErrorOf(err)
 		}
+
 		asOf = now
 		return database.PrivilegeRead, nil
 	}
@@ -459,6 +477,7 @@ func (v *viewer) readable() (from string, args []any) {
 	if v.confined {
 		return "(SELECT id FROM mailbox WHERE account_id = ?3) r CROSS JOIN mailbox m ON m.id = r.id", []any{v.id}
 	}
+
 	return `(SELECT id FROM mailbox WHERE account_id = ?3 UNION SELECT mailbox_id FROM acl
 		WHERE identifier IN (?4, 'anyone')
 		GROUP BY mailbox_id HAVING instr(group_concat(rights, ''), 'l')

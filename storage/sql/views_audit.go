@@ -23,17 +23,22 @@ func (v *viewer) audit(operation string, owner int64, address string) {
 	if !v.all || owner == v.id {
 		return
 	}
+
 	owners := v.statement.audited[operation]
 	if slices.Contains(owners, owner) || len(owners) > maxAuditedOwners {
 		return
 	}
-	if v.statement.audited[operation] = append(owners, owner); len(owners) == maxAuditedOwners {
+
+	v.statement.audited[operation] = append(owners, owner)
+	if len(owners) == maxAuditedOwners {
 		owner, address = 0, fmt.Sprintf("more than %d accounts", maxAuditedOwners)
 	}
+
 	who := v.address
 	if v.id == 0 {
 		who = "operator"
 	}
+
 	v.store.journal.Note(journal.JournalEntry{Kind: journal.JournalChange, Node: v.store.node,
 		Account: owner, Address: who, Service: operation, Outcome: "done", Text: address})
 }

@@ -24,14 +24,17 @@ func awaitIndex(f *storagetest.Fixture) {
 // four, and with some cards and as many events. Every third message is seen.
 func crowded(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSession) {
 	f := storagetest.NewFixture(t, func(c *storage.Config) { c.SearchSettle = time.Millisecond })
-	alice, ctx := f.AddAccount("alice@example.org"), t.Context()
+	alice := f.AddAccount("alice@example.org")
+	ctx := t.Context()
 	var batch []storage.NewMessage
+
 	for i := range messages {
 		raw := fmt.Sprintf("From: Writer <writer%d@example.net>\r\nTo: alice@example.org\r\n"+
 			"Subject: Café number %d.\r\nMessage-ID: <%d@x>\r\n", i%50, i, i)
 		if i%4 > 0 {
 			raw += fmt.Sprintf("In-Reply-To: <%d@x>\r\n", i-1)
 		}
+
 		m := storage.NewMessage{Content: f.Content(fmt.Appendf(nil, "%s\r\nbody %d\r\n", raw, i)),
 			Date: time.Date(2026, 1, 1, 0, i, 0, 0, time.UTC)}
 		if i%3 == 0 {
@@ -42,6 +45,7 @@ func crowded(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSe
 			batch = nil
 		}
 	}
+
 	addObjects(f, alice, collection.Cards, cards, "BEGIN:VCARD VERSION:3.0 UID:# FN:Writer# END:VCARD ")
 	addObjects(f, alice, collection.Events, cards, "BEGIN:VCALENDAR BEGIN:VEVENT UID:# "+
 		"DTSTART:20270101 ATTENDEE:mailto:writer#@example.net END:VEVENT END:VCALENDAR ")
@@ -57,6 +61,7 @@ func addObjects(f *storagetest.Fixture, a storage.Account, kind collection.Kind,
 	ctx := f.T.Context()
 	c, err := f.Collections.Create(ctx, collection.Creation{Owner: a.ID, Kind: kind, Slug: "c"})
 	f.Must(err)
+
 	var change collection.Change
 	for i := range n {
 		id := fmt.Sprint(i)

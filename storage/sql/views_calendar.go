@@ -22,9 +22,11 @@ func (v *viewer) collections(
 			return nil, err
 		}
 	}
+
 	owner, _ := q.text("account")
 	for _, c := range v.statement.collections[owner] {
-		if v.work.overhead++; slices.Contains(kinds, c.Kind) {
+		v.work.overhead++
+		if slices.Contains(kinds, c.Kind) {
 			found = append(found, c)
 		}
 	}
@@ -39,9 +41,12 @@ func (v *viewer) listCollections(ctx context.Context) (_ map[string][]collection
 	} else {
 		all, err = v.store.groupware.List(ctx, v.id)
 	}
-	if v.work.read(len(all)); err != nil {
+
+	v.work.read(len(all))
+	if err != nil {
 		return nil, err
 	}
+
 	byOwner := map[string][]collection.Collection{"": all}
 	for _, c := range all {
 		byOwner[c.OwnerAddress] = append(byOwner[c.OwnerAddress], c)
@@ -67,28 +72,34 @@ func (v *viewer) objects(
 	rest, err := v.collections(ctx, q, kind)
 	which.UID, _ = q.text("uid")
 	which.Data = true
+
 	operation := readCalendar
 	if kind == collection.Cards {
 		operation = readContacts
 	}
+
 	return func(ctx context.Context) (page []record, _ error) {
 		for ; len(rest) > 0; rest, which.After = rest[1:], "" {
 			c := rest[0]
 			if c.Objects > 0 {
 				v.audit(operation, c.Owner, c.OwnerAddress)
 			}
+
 			v.work.overhead += readCost
 			for o, err := range v.store.groupware.Objects(ctx, c.ID, which) {
 				if err := cmp.Or(err, ctx.Err()); err != nil {
 					return nil, err
 				}
+
 				v.work.rows++
 				made := rows(c, o)
 				for i, row := range made {
 					made[i] = append(viewRow{c.OwnerAddress, c.ID, c.Name(), o.UID}, row...)
 				}
+
 				page = appendRecords(page, made, o.ID, 0)
-				if which.After = o.Name; len(page) >= viewPage {
+				which.After = o.Name
+				if len(page) >= viewPage {
 					return page, nil
 				}
 			}
@@ -237,12 +248,14 @@ var viewOccurrence = viewTable{name: "occurrence",
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		since, _ := q.text("since")
 		until, _ := q.text("until")
+
 		from, hasFrom := readViewTime(since)
 		to, hasTo := readViewTime(until)
 		if !hasFrom || !hasTo {
 			return nil, engine.Fail("occurrence", engine.KindInvalid,
 				"give two times, as in occurrence('2026-12-24', '2026-12-31 18:00')")
 		}
+
 		return v.objects(ctx, q, collection.Events, collection.Query{From: from, To: to},
 			func(c collection.Collection, o collection.Object) (rows []viewRow) {
 				instances, err := shownObject(c, o).Instances(from, to, maxViewedInstances)
@@ -279,6 +292,7 @@ func contactRows(_ collection.Collection, o collection.Object) (rows []viewRow) 
 	if err != nil || card.IsGroup() {
 		return nil
 	}
+
 	rest := viewRow{orNull(card.Name), orNull(strings.Trim(card.Text("ORG"), ";")),
 		orNull(card.Text("TITLE")), orNull(strings.TrimPrefix(card.Text("TEL"), "tel:")),
 		orNull(card.Text("BDAY")), orNull(card.Text("NOTE"))}

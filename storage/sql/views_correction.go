@@ -36,6 +36,7 @@ func (v *viewer) corrections() pages {
 	if v.all {
 		after.account, lastAccount = 0, math.MaxInt64
 	}
+
 	return func(ctx context.Context) ([]record, error) {
 		v.work.overhead += readCost
 		return engine.List(ctx, v.store.engine, `SELECT account_id, c.address, c.kind, c.name, a.address,

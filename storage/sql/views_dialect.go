@@ -20,6 +20,7 @@ func viewDefinitions(name string) ([]string, error) {
 	case dialect.PostgreSQL, dialect.SQLite:
 		return append(slices.Clip(mailViewStatements), dialect.Declaration(name)), nil
 	}
+
 	return nil, engine.Fail("open database mail in the dialect "+engine.Quote(name), engine.KindInvalid,
 		"choose postgresql or sqlite")
 }
@@ -29,6 +30,7 @@ func (s *Store) translatedViews(ctx context.Context, session SQLSession, user SQ
 	if mailview.Dialect(ctx) != dialect.PostgreSQL {
 		return session, nil
 	}
+
 	login := MailDatabase
 	if !user.Operator {
 		account, err := s.directory.Account(ctx, user.AccountID)
@@ -38,5 +40,6 @@ func (s *Store) translatedViews(ctx context.Context, session SQLSession, user SQ
 		}
 		login = account.Address
 	}
+
 	return s.translator(session, user, login, MailDatabase), nil
 }

@@ -17,6 +17,7 @@ func TestJoinsOfViewsAreNotQuadratic(t *testing.T) {
 	for i := range size {
 		f.MustDeliver(fmt.Appendf(nil, "From: c%d@far.test\r\nSubject: Offer %[1]d\r\n\r\nhello\r\n", i), ann)
 	}
+
 	for _, query := range []string{
 		"count(*) FROM message a JOIN message b ON lower(a.subject) = lower(b.subject)",
 		"count(b.id) FROM message a LEFT JOIN message b ON a.subject = trim(b.subject) AND b.size > 0",

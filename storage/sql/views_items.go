@@ -27,14 +27,19 @@ type viewedMailbox struct {
 func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMailbox, err error) {
 	id, oneID := q.number("mailbox_id")
 	name, oneName := q.text("mailbox")
+
 	address, oneAddress := q.text("account")
-	which, key := "m.id > ?1", any(0)
+	which := "m.id > ?1"
+	key := any(0)
 	switch {
 	case oneID:
-		which, key = "m.id = ?1", id
+		which = "m.id = ?1"
+		key = id
 	case oneAddress && v.all:
-		which, key = "a.address = ?1", address
+		which = "a.address = ?1"
+		key = address
 	}
+
 	from, args := v.readable()
 	v.work.overhead += readCost
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
@@ -51,6 +56,7 @@ func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMail
 				return true
 			}, append([]any{key, -1}, args...)...)
 	})
+
 	return found, engine.ReadError("list mailboxes", err)
 }
 
@@ -73,6 +79,7 @@ func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 	if it.parsed != nil {
 		return it.parsed, nil
 	}
+
 	structure := it.Structure
 	if len(structure) == 0 && !utf8.Valid(it.Envelope) { // it has the charset of raw headers
 		items, err := it.v.store.mailboxes.Items(context.Background(), it.in.id,
@@ -84,6 +91,7 @@ func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
 			structure = items[0].Structure
 		}
 	}
+
 	it.parsed, err = message.ReadEnvelope(it.Envelope, structure)
 	return it.parsed, err
 }
@@ -114,6 +122,7 @@ func (it *viewedItem) attachments() (files []*message.Part, _ error) {
 	if err != nil {
 		return nil, err
 	}
+
 	root.Walk(func(p *message.Part) bool {
 		if p.Attachment() {
 			files = append(files, p)
@@ -129,6 +138,7 @@ func (it *viewedItem) withBody(read func(*engine.Body, *message.Part) error) err
 	if err != nil {
 		return err
 	}
+
 	it.v.work.overhead += bodyCost
 	body, err := it.v.store.engine.OpenBody(context.Background(), it.MessageID)
 	if err != nil {
@@ -193,6 +203,7 @@ func (r itemRow) value(column int) (SQLValue, error) {
 	if column < len(viewItemColumns) {
 		return r.head(column), nil
 	}
+
 	value := r.more[column-len(viewItemColumns)]
 	if compute, lazy := value.(func() (SQLValue, error)); lazy {
 		return compute()
@@ -212,6 +223,7 @@ var viewSpamReason = viewTable{name: "spam_reason",
 			if !it.judged() {
 				return nil, nil
 			}
+
 			v.work.overhead += readCost
 			verdict, err := v.store.spam.SpamVerdict(ctx, it.MessageID, it.in.owner)
 			for i, r := range verdict.Reasons {
@@ -232,6 +244,7 @@ var viewHeader = viewTable{name: "header", text: "Fields of the headers of messa
 			if err != nil {
 				return nil, err
 			}
+
 			charset := it.root.BodyCharset()
 			for f := range message.Fields(header) {
 				rows = append(rows, it.with(int64(len(rows)+1), string(f.Name),
@@ -254,6 +267,7 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 		if address, ok := q.text("address"); ok && kind == "from" {
 			authors = literalParts(filter.From, database.OpEqual, address)
 		}
+
 		var rows []row
 		return v.items(ctx, q, authors, mailbox.FieldEnvelope, func(it *viewedItem) ([]row, error) {
 			lists, err := it.addresses()
@@ -264,6 +278,7 @@ var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers
 					if list[i].Kind != message.Mailbox {
 						continue
 					}
+
 					position++
 					var r row // nil for another kind, so that each row keeps its place
 					if !oneKind || kind == addressKinds[field] {
@@ -286,6 +301,7 @@ func (it *viewedItem) addresses() (addressLists, error) {
 	if it.from != nil {
 		return addressLists{it.from.From}, nil
 	}
+
 	e, err := it.envelope()
 	if err != nil {
 		return addressLists{}, err
@@ -372,6 +388,7 @@ func bodyText(body *engine.Body, root *message.Part) (_ string, err error) {
 			}
 			return err == nil && b.Len() < MaxViewBody
 		})
+
 		if err != nil || b.Len() > 0 {
 			return strings.ToValidUTF8(b.String(), "\ufffd"), err
 		}
@@ -438,6 +455,7 @@ var viewAccount = viewTable{name: "account", text: "Accounts, and what they use 
 			}
 			return n
 		}
+
 		return v.byID(`SELECT id, address, name, admin, disabled, used_messages, used_bytes,
 			quota_messages, quota_bytes, created FROM account
 			WHERE id > ?1 AND (?3 = 0 OR id = ?3) ORDER BY id LIMIT ?2`, []any{v.owner()},

@@ -82,6 +82,7 @@ func (v *viewer) scan(ctx context.Context, t *viewTable, q viewQuery) (pages, er
 	} else if rows, found, err := r.lookUp(ctx, v, t, q); found || err != nil {
 		return once(rows), err
 	}
+
 	r.scans++
 	return v.metered(ctx, t, q, &r.spent)
 }
@@ -108,6 +109,7 @@ func (q viewQuery) planKey() string {
 			key = append(key, byte(i))
 		}
 	}
+
 	for _, c := range q.Constraints {
 		key = append(key, 0xff, byte(c.Column), byte(c.Op))
 		if q.partitions(c.Column) {
@@ -129,21 +131,26 @@ func (r *repeatedScan) lookUp(
 		}
 		hashed = hashed && (!r.varies[i] || isEquality(c.Op))
 	}
+
 	if r.tooLarge || r.scans < directLookups && q.namesMessage() {
 		return nil, false, nil
 	}
+
 	if r.index == nil {
 		if r.index, err = r.newIndex(ctx, v, t); err != nil {
 			return nil, false, err
 		}
 	}
+
 	if err := r.advance(ctx, v); err != nil || r.tooLarge || r.index.next != nil {
 		return nil, false, err
 	}
+
 	var key []byte
 	for _, i := range r.index.constraints {
 		key = appendJoinKey(key, q.Constraints[i].Value)
 	}
+
 	rows = r.index.rows[string(key)]
 	return rows, hashed || int64(len(rows)) <= r.spent/r.scans, nil
 }
@@ -173,11 +180,13 @@ func (r *repeatedScan) newIndex(ctx context.Context, v *viewer, t *viewTable) (x
 			x.constraints = append(x.constraints, i)
 		}
 	}
+
 	for i := range all.columns {
 		if all.Needs(i) {
 			x.columns = append(x.columns, i)
 		}
 	}
+
 	x.next, err = v.metered(ctx, t, all, &x.spent)
 	return x, err
 }
@@ -189,23 +198,28 @@ func (r *repeatedScan) advance(ctx context.Context, v *viewer) error {
 		if err != nil {
 			return err
 		}
+
 		if len(page) == 0 {
 			x.next = nil
 		}
+
 		before := v.work.total() // columns may be computed only now
 		for _, rec := range page {
 			key, copied, err := x.copyOf(rec, r.first)
 			if err != nil {
 				return err
 			}
+
 			size := len(key) + copied.size()
 			if r.tooLarge = !v.reserve(size); r.tooLarge {
 				r.dropIndex(v)
 				return nil
 			}
+
 			x.bytes += size
 			x.rows[key] = append(x.rows[key], record{rec.id, copied})
 		}
+
 		x.spent += v.work.total() - before
 	}
 	return nil
@@ -226,6 +240,7 @@ func (x *joinIndex) copyOf(from row, q viewQuery) (_ string, _ *copiedRow, err e
 			return "", nil, err
 		}
 	}
+
 	var key []byte
 	for _, i := range x.constraints {
 		value, err := from.value(q.Constraints[i].Column)
@@ -258,6 +273,7 @@ func appendJoinKey(key []byte, value SQLValue) []byte {
 	default:
 		return append(key, 0xff)
 	}
+
 	if number == 0 {
 		number = 0 // not -0
 	}

@@ -37,6 +37,7 @@ func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (ta
 				t.Columns = append(t.Columns, database.TableColumn{Name: name, Type: c.kind, LowerOf: &i})
 			}
 		}
+
 		rows := t.Rows
 		t.Rows = func(ctx context.Context, q database.TableQuery) (database.TableRows, error) {
 			if err := j.admit(ctx); err != nil {
@@ -44,6 +45,7 @@ func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (ta
 			}
 			return rows(j.ctx, q)
 		}
+
 		t.Done = func() { j.cancel(); j.endStatement() }
 		tables = append(tables, t)
 	}
@@ -102,12 +104,15 @@ func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
 		return nil, err
 	}
 	defer session.Close()
+
 	in := SQLStatement{SQL: "SELECT * FROM thread WHERE true"}
 	for _, name := range threadKeys {
 		if value, ok := q.text(name); ok {
-			in.SQL, in.Args = in.SQL+" AND "+name+" = ?", append(in.Args, value)
+			in.SQL = in.SQL + " AND " + name + " = ?"
+			in.Args = append(in.Args, value)
 		}
 	}
+
 	rows := threadRows{v: v}
 	_, _, err = session.Run(ctx, in, &rows)
 	v.work.overhead += sessionCost + session.(viewSession).viewer.work.total()
@@ -127,6 +132,7 @@ func (r *threadRows) Row(values []SQLValue) error {
 		return &SQLError{State: database.StateMemory, Message: "mail.thread has too many rows for one statement",
 			Hint: "select one account, or group mail.message by thread"}
 	}
+
 	id := xxhash.Sum64(fmt.Appendln(nil, values[:len(threadKeys)]...))
 	r.all = append(r.all, record{int64(id), viewRow(slices.Clone(values))})
 	return nil

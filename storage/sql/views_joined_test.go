@@ -14,13 +14,17 @@ import (
 func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 	const size = 200
 	f := storagetest.NewFixture(t)
-	ann, rows := f.AddAccount("ann@example.org"), f.CountJoinedRows()
+	ann := f.AddAccount("ann@example.org")
+	rows := f.CountJoinedRows()
+
 	for i := range size {
 		f.MustDeliver(fmt.Appendf(nil, "From: c%d@far.test\r\nMessage-ID: <%[1]d@far.test>\r\n\r\nhello\r\n", i), ann)
 	}
+
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", ann.Address, 0)))
 	f.MustSQL(ann, "shop", "CREATE TABLE c AS SELECT from_address AS email, thread FROM mail.message")
 	f.MustSQL(ann, "shop", "CREATE INDEX folded ON c (lower(email))")
+
 	for _, from := range []string{
 		"c JOIN mail.message m ON m.from_address = c.email",
 		"c LEFT JOIN mail.message m ON m.from_address = c.email AND m.received > '2000-01-01'",
@@ -38,17 +42,21 @@ func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 			t.Errorf("%s: %v rows from %d", from, got, *rows)
 		}
 	}
+
 	if held := f.JoinBytes().Load(); held != 0 {
-		t.Errorf("%d bytes are still reserved", held)
+		t.Errorf("%d bytes are still reserved, want 0", held)
 	}
 }
 
 func TestSharedConnectionsKeepViewersApart(t *testing.T) {
 	f := storagetest.NewFixture(t)
-	ctx, ann, bob := t.Context(), f.AddAccount("ann@example.org"), f.AddAccount("bob@example.org")
+	ctx := t.Context()
+	ann := f.AddAccount("ann@example.org")
+	bob := f.AddAccount("bob@example.org")
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(ctx, "shop", ann.Address, 0)))
 	f.Must(storagetest.ErrorOf(f.GrantDatabase(ctx, "shop", bob.Address, "write")))
 	f.MustSQL(ann, "shop", "CREATE TABLE log (line)")
+
 	statements := []string{"SELECT address FROM mail.account",
 		"INSERT INTO log SELECT address FROM mail.account RETURNING line"}
 	var wait sync.WaitGroup
@@ -61,14 +69,16 @@ func TestSharedConnectionsKeepViewersApart(t *testing.T) {
 			}
 		})
 	}
+
 	wait.Wait()
 	application, err := f.OpenSQL(ctx, sql.SQLUser{Operator: true}, "shop", "")
 	f.Must(err)
 	defer application.Close()
+
 	for _, text := range statements {
 		_, _, err := application.Run(ctx, sql.SQLStatement{SQL: text}, &sql.SQLRows{})
 		if database.StateOf(err) != database.StateDenied {
-			t.Errorf("an application: %s: %v", text, err)
+			t.Errorf("an application: %s: %v, want SQLSTATE %v", text, err, database.StateDenied)
 		}
 	}
 }

@@ -18,6 +18,7 @@ func (v *viewer) journalEntries(
 ) pages {
 	low, high := q.times("at")
 	from := v.store.firstOfJournal(low)
+
 	sql := `SELECT id, at, node, account_id, address, sender, remote, service, outcome, text, count
 		FROM journal WHERE kind = ?3 AND id > max(?1, ?4) ORDER BY id LIMIT ?2`
 	args := []any{int64(kind), from}
@@ -27,11 +28,13 @@ func (v *viewer) journalEntries(
 			ORDER BY id LIMIT ?2`
 		args = append(args, v.id)
 	}
+
 	return v.byID(sql, args, func(st *sqlite.Stmt) viewRow {
 		at := st.ColumnInt64(1)
 		if outside(at, low, high) {
 			return nil
 		}
+
 		return row(journal.JournalEntry{Kind: kind, Node: st.ColumnText(2),
 			Account: st.ColumnInt64(3), Address: st.ColumnText(4), Sender: st.ColumnText(5),
 			Remote: st.ColumnText(6), Service: st.ColumnText(7), Outcome: st.ColumnText(8),
@@ -52,14 +55,18 @@ func (s *Store) firstOfJournal(since time.Time) (id int64) {
 			}); err != nil {
 			return err
 		}
+
 		for low < high {
-			middle, at, next := low+(high-low)/2, int64(math.MaxInt64), int64(0)
+			middle := low + (high-low)/2
+			at := int64(math.MaxInt64)
+			next := int64(0)
 			if _, err := c.Row("SELECT id, at FROM journal WHERE id > ? ORDER BY id LIMIT 1",
 				func(st *sqlite.Stmt) {
 					next, at = st.ColumnInt64(0), st.ColumnInt64(1)
 				}, middle); err != nil {
 				return err
 			}
+
 			if at >= ms {
 				high = middle
 			} else {
@@ -69,6 +76,7 @@ func (s *Store) firstOfJournal(since time.Time) (id int64) {
 		}
 		return nil
 	})
+
 	if err != nil {
 		return 0 // fall back to a full scan
 	}

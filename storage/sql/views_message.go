@@ -18,12 +18,14 @@ var viewMessage = viewTable{name: "message",
 		if q.needsOnly(countedColumns) {
 			return v.counted(ctx, q)
 		}
+
 		var fields mailbox.Fields
 		for _, c := range messageColumns {
 			if q.needs(c.name) {
 				fields |= c.fields
 			}
 		}
+
 		one := make([]row, 1)
 		return v.items(ctx, q, q.textFilter(), fields, func(it *viewedItem) ([]row, error) {
 			one[0] = messageRow{it}
@@ -156,6 +158,7 @@ func (it *viewedItem) spam() (SQLValue, error) {
 	if !it.judged() {
 		return nil, nil
 	}
+
 	it.v.work.overhead += readCost
 	verdict, err := it.v.store.spam.SpamVerdict(context.Background(), it.MessageID, it.in.owner)
 	if err != nil {

@@ -35,6 +35,7 @@ func MailQueries() []MailQuery {
 	since := func(column string) string {
 		return column + " >= datetime('now', '-' || CAST(:days AS INTEGER) || ' days')"
 	}
+
 	limit := " LIMIT CAST(:limit AS INTEGER)"
 	const own = "mailbox_id IN (SELECT id FROM mailbox WHERE NOT shared)"
 	return []MailQuery{
@@ -114,10 +115,12 @@ func FindMailQuery(name string) (MailQuery, error) {
 	if i := slices.IndexFunc(all, func(q MailQuery) bool { return q.Name == name }); i >= 0 {
 		return all[i], nil
 	}
+
 	var names []string
 	for _, q := range all {
 		names = append(names, q.Name)
 	}
+
 	return MailQuery{}, engine.Fail("find query "+engine.Quote(name), engine.KindNotFound,
 		"there are "+strings.Join(names, ", "))
 }
@@ -133,6 +136,7 @@ func (q MailQuery) With(values map[string]string) (string, error) {
 				"it has no parameter "+strconv.Quote(name))
 		}
 	}
+
 	pairs := make([]string, 0, 2*len(q.Parameters))
 	for _, p := range q.Parameters {
 		value, given := values[p.Name]
@@ -144,6 +148,7 @@ func (q MailQuery) With(values map[string]string) (string, error) {
 		}
 		pairs = append(pairs, ":"+p.Name, "'"+strings.ReplaceAll(value, "'", "''")+"'")
 	}
+
 	// Replace in one pass, so that inserted values are not expanded again.
 	return strings.NewReplacer(pairs...).Replace(q.SQL), nil
 }

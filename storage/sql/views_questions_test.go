@@ -27,6 +27,7 @@ func generateMail(f *storagetest.Fixture, count int) {
 		f.Clock.Advance(time.Second)
 		f.MustDeliver(storagetest.RawMessage(i, 500), f.AddAccount(fmt.Sprintf("user%d@example.org", i)))
 	}
+
 	const numbers = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?1) "
 	first := f.Count("SELECT min(id) FROM message")
 	f.Exec(numbers+`INSERT INTO message (id, hash, size, refs, unreferenced, chunks, preview, envelope, bodystructure, structure)
@@ -78,27 +79,33 @@ func besidePlain(f *storagetest.Fixture, count int) (views, plain func(query str
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{Operator: true}, sql.MailDatabase, "")
 	f.Must(err)
 	t.Cleanup(s.Close)
+
 	run := func(query string, sink sql.SQLSink) {
 		_, _, err := s.Run(t.Context(), sql.SQLStatement{SQL: query}, sink)
 		f.Must(err)
 	}
+
 	c, err := sqlite.OpenConn(filepath.Join(t.TempDir(), "plain.db"), sqlite.OpenReadWrite, sqlite.OpenCreate)
 	f.Must(err)
 	t.Cleanup(func() { c.Close() })
+
 	commit := sqlitex.Save(c)
 	for _, table := range plainTables {
 		f.Must(sqlitex.ExecuteTransient(c, "CREATE TABLE "+table.name+" ("+table.columns+")", nil))
 		insert := "INSERT INTO " + table.name + " VALUES (?" + strings.Repeat(", ?", strings.Count(table.columns, ",")) + ")"
 		run("SELECT "+table.columns+" FROM "+table.name+" WHERE "+table.where, copier{c, insert})
 	}
+
 	err = sqlitex.ExecuteScript(c, plainIndexes, nil)
 	commit(&err)
 	f.Must(err)
+
 	views = func(query string) string {
 		var rows sql.SQLRows
 		run(query, &rows)
 		return storagetest.Lines(rows.Data)
 	}
+
 	plain = func(query string) string {
 		var rows [][]sql.SQLValue
 		f.Must(sqlitex.Execute(c, query, &sqlitex.ExecOptions{ResultFunc: func(st *sqlite.Stmt) error {
@@ -131,6 +138,7 @@ func questions(t testing.TB) [][2]string {
 		{"volume", "SELECT strftime('%Y-%m', received), count(*) FROM message GROUP BY 1"},
 		{"space", "SELECT account, sum(size) FROM message GROUP BY 1"},
 	}
+
 	for _, name := range []string{"writers", "months", "quota", "unanswered"} {
 		q, err := sql.FindMailQuery(name)
 		if err != nil {
@@ -159,17 +167,20 @@ func BenchmarkQuestions(b *testing.B) {
 	if testing.Short() {
 		count /= 20
 	}
+
 	f := storagetest.NewFixture(b, withoutTimeLimit)
 	views, plain := besidePlain(f, count)
 	for _, q := range questions(b) {
 		b.Run(q[0], func(b *testing.B) {
 			f.ClearSummaries()
 			first := millisOf(views, q[1])
+
 			var byViews, byTables float64
 			for b.Loop() {
 				byViews += millisOf(views, q[1])
 				byTables += millisOf(plain, q[1])
 			}
+
 			b.ReportMetric(first, "first-ms")
 			b.ReportMetric(byViews/float64(b.N), "views-ms")
 			b.ReportMetric(byTables/float64(b.N), "plain-ms")

@@ -49,6 +49,7 @@ func (v *viewer) items(
 			if err != nil || len(items) == 0 {
 				return nil, err
 			}
+
 			for i := range items {
 				it := &items[i]
 				made, err := rows(it)
@@ -69,6 +70,7 @@ func (v *viewer) newItemScan(
 	if s.boxes, err = v.mailboxes(ctx, q); err != nil {
 		return nil, err
 	}
+
 	s.first, s.last = q.between("uid", 1, math.MaxUint32)
 	if s.last-s.first < viewPage { // reading them is quicker than asking an index
 		return s, nil
@@ -77,11 +79,14 @@ func (v *viewer) newItemScan(
 		s.thread, err = v.threadUIDs(ctx, s.boxes, root)
 		return s, err
 	}
+
 	if f != nil {
 		s.index = filter.Compile(f).Index().Once()
 	}
+
 	if id, ok := q.number("id"); ok {
-		s.where, s.args = "message_id = ?", []any{id}
+		s.where = "message_id = ?"
+		s.args = []any{id}
 	} else if low, high := q.times("received"); low.After(earliest) || high.Before(latest) {
 		s.where, s.args = "internal_date BETWEEN ? AND ?", []any{low.Unix(), high.Unix()}
 	}
@@ -96,6 +101,7 @@ func (v *viewer) threadUIDs(
 	for _, box := range boxes {
 		byOwner[box.owner] = append(byOwner[box.owner], box.id)
 	}
+
 	uids := map[int64][]uint32{}
 	for owner, ids := range byOwner {
 		v.work.overhead += readCost
@@ -104,10 +110,12 @@ func (v *viewer) threadUIDs(
 		if err != nil {
 			return nil, err
 		}
+
 		for _, e := range found[0].Entries {
 			uids[e.Mailbox] = append(uids[e.Mailbox], e.UID)
 		}
 	}
+
 	for _, list := range uids {
 		slices.Sort(list)
 	}
@@ -123,7 +131,8 @@ func (s *itemScan) next(ctx context.Context) (items []viewedItem, err error) {
 		case len(s.ranges) > 0:
 			items, err = s.read(ctx)
 		case len(s.boxes) > 0:
-			s.box, s.boxes = &s.boxes[0], s.boxes[1:]
+			s.box = &s.boxes[0]
+			s.boxes = s.boxes[1:]
 			s.v.audit(readMail, s.box.owner, s.box.account)
 			s.ranges, err = s.candidates(ctx)
 		default:
@@ -141,15 +150,18 @@ func (s *itemScan) read(ctx context.Context) ([]viewedItem, error) {
 		s.items, err = s.v.store.mailboxes.AppendItems(ctx, s.items, s.box.id, batch, s.fields, viewPage)
 		items = s.view()
 	}
+
 	s.v.work.read(len(items))
 	if len(items) == 0 {
 		s.ranges = s.ranges[len(batch):]
 		return nil, err
 	}
+
 	last := items[len(items)-1].UID
 	for len(s.ranges) > 0 && s.ranges[0].Last <= last {
 		s.ranges = s.ranges[1:]
 	}
+
 	if len(s.ranges) > 0 {
 		s.ranges[0].First = max(s.ranges[0].First, last+1)
 	}
@@ -170,7 +182,8 @@ const narrowedPerCost = 8
 
 // candidates returns the UIDs of s.box that cannot be ruled out.
 func (s *itemScan) candidates(ctx context.Context) (ranges []mailbox.Range, err error) {
-	uids, narrowed := s.thread[s.box.id], s.thread != nil
+	uids := s.thread[s.box.id]
+	narrowed := s.thread != nil
 	if !narrowed && s.index.Narrows() {
 		s.v.work.overhead += readCost + s.box.messages/narrowedPerCost
 		uids, narrowed, err = s.v.store.mailboxes.Narrow(ctx, s.box.id, s.index)
@@ -179,9 +192,11 @@ func (s *itemScan) candidates(ctx context.Context) (ranges []mailbox.Range, err 
 		uids, err = s.selected(ctx, uids, narrowed)
 		narrowed = true
 	}
+
 	if !narrowed && s.first <= s.last {
 		return []mailbox.Range{{First: uint32(s.first), Last: uint32(s.last)}}, err
 	}
+
 	for _, uid := range uids {
 		switch n := len(ranges); {
 		case int64(uid) < s.first || int64(uid) > s.last:
@@ -207,6 +222,7 @@ func (s *itemScan) selected(ctx context.Context, among []uint32, narrowed bool) 
 		if _, err := c.Row(allThreaded, func(*sqlite.Stmt) { where += " AND thread IS NOT NULL" }, s.box.id); err != nil {
 			return err
 		}
+
 		return c.Rows("SELECT uid FROM mailbox_message WHERE mailbox_id = ? AND "+where,
 			func(st *sqlite.Stmt) bool {
 				uid := uint32(st.ColumnInt64(0))
@@ -216,6 +232,7 @@ func (s *itemScan) selected(ctx context.Context, among []uint32, narrowed bool) 
 				return true
 			}, append([]any{s.box.id}, s.args...)...)
 	})
+
 	slices.Sort(uids)
 	return uids, engine.ReadError("select messages", err)
 }
@@ -245,6 +262,7 @@ func (q viewQuery) textFilter() filter.Filter {
 			all = append(all, literalParts(in, c.Op, c.Value))
 		}
 	}
+
 	if len(all) == 0 {
 		return nil
 	}
@@ -262,6 +280,7 @@ func literalParts(in filter.Place, op database.Op, value SQLValue) (parts filter
 		text, _, _ = strings.Cut(text, "[")
 		wildcards += "*?"
 	}
+
 	isWildcard := func(r rune) bool { return strings.ContainsRune(wildcards, r) }
 	for part := range strings.FieldsFuncSeq(text, isWildcard) {
 		if !strings.Contains(part, "=?") { // the index has an encoded word in an address decoded
@@ -277,11 +296,13 @@ var countedColumns = []string{"account", "mailbox_id", "mailbox", "seen"}
 // counted returns a row for each message that a query is about, with only the countedColumns.
 func (v *viewer) counted(ctx context.Context, q viewQuery) (pages, error) {
 	boxes, err := v.mailboxes(ctx, q)
-	page, done := make([]record, 0, viewPage), int64(0)
+	page := make([]record, 0, viewPage)
+	done := int64(0)
 	return func(ctx context.Context) ([]record, error) {
 		if len(boxes) == 0 || ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
+
 		box := &boxes[0]
 		unseen := messageRow{&viewedItem{Item: &mailbox.Item{}, in: box}}
 		seen := messageRow{&viewedItem{Item: &mailbox.Item{Flags: mailbox.FlagSeen}, in: box}}
@@ -292,8 +313,10 @@ func (v *viewer) counted(ctx context.Context, q viewQuery) (pages, error) {
 			}
 			page = append(page, record{rowID(box.id, done, 0), r})
 		}
+
 		if done == box.messages {
-			boxes, done = boxes[1:], 0
+			boxes = boxes[1:]
+			done = 0
 		}
 		return page, nil
 	}, err

@@ -13,6 +13,7 @@ func ask(t *testing.T, s sql.SQLSession, query string) (string, int64) {
 	t.Helper()
 	var rows sql.SQLRows
 	before := sql.RowsRead(s)
+
 	if _, _, err := s.Run(t.Context(), sql.SQLStatement{SQL: query}, &rows); err != nil {
 		t.Errorf("%s: %v", query, err)
 	}
@@ -71,12 +72,14 @@ func TestViewsReadOnlyWhatIsNeeded(t *testing.T) {
 				test.sql, got, read, test.want, test.most)
 		}
 	}
+
 	if held := f.JoinBytes().Load(); held != 0 {
-		t.Errorf("%d bytes are held after the statements", held)
+		t.Errorf("%d bytes are held after the statements, want 0", held)
 	}
+
 	f.JoinBytes().Store(1 << 40)
 	if got, _ := ask(t, s, count+"attendee a JOIN contact c USING (address) WHERE a.uid < '2'"); got != "12" {
-		t.Errorf("a join without memory: %s", got)
+		t.Errorf("a join without memory: %s, want 12", got)
 	}
 }
 
@@ -86,6 +89,7 @@ func TestJoinsOfAllViews(t *testing.T) {
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{AccountID: admin.ID, Admin: true}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
+
 	for _, view := range sql.MailViews() {
 		for _, c := range view.Columns {
 			const join = `SELECT count(*) FROM %[1]s a LEFT JOIN %[1]s b ON b."%[2]s" = a."%[2]s"`
@@ -104,6 +108,7 @@ func TestThreadsCountCopiesOnce(t *testing.T) {
 	const query = "SELECT subject, messages, unseen, bytes FROM thread"
 	before := storagetest.Lines(f.MustSQL(alice, sql.MailDatabase, query))
 	f.MustAppend(f.Inbox(alice), []byte(withFile), 0)
+
 	want := fmt.Sprint("The café plan 2 1 ", len(withFile)+len(answerToIt))
 	if got := storagetest.Lines(f.MustSQL(alice, sql.MailDatabase, query)); got != want || before != want {
 		t.Errorf("%s, with a copy %s, want %s", before, got, want)

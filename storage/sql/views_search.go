@@ -20,7 +20,9 @@ var viewSearch = viewTable{name: "search", text: "search('words') finds the mess
 		if len(words) == 0 {
 			return once(nil), nil
 		}
-		matcher, reader := filter.Compile(words), find.Reader{Open: v.store.engine.OpenBody}
+
+		matcher := filter.Compile(words)
+		reader := find.Reader{Open: v.store.engine.OpenBody}
 		return v.items(ctx, q, words, find.Fields(matcher.Needs()), func(it *viewedItem) ([]row, error) {
 			v.work.overhead += bodyCost
 			if found, err := reader.Match(ctx, matcher, it.Item); !found {
@@ -37,6 +39,7 @@ func searchWords(text string) (words filter.And) {
 		if i%2 == 0 {
 			phrases = strings.Fields(part)
 		}
+
 		for _, phrase := range phrases {
 			if phrase != "" {
 				words = append(words, filter.Text{In: filter.Anywhere, Value: phrase})

@@ -54,6 +54,7 @@ func (s *senderScan) next(ctx context.Context) ([]record, error) {
 			return nil, err
 		}
 	}
+
 	address := s.left[0]
 	row := &senderRow{orNull(address)}
 	s.page = s.page[:0]
@@ -61,6 +62,7 @@ func (s *senderScan) next(ctx context.Context) ([]record, error) {
 		s.rows++
 		s.page = append(s.page, record{s.rows, row})
 	}
+
 	s.counts[address] -= int64(len(s.page))
 	if s.counts[address] == 0 {
 		s.left = s.left[1:]
@@ -72,16 +74,19 @@ func (s *senderScan) next(ctx context.Context) ([]record, error) {
 func (s *senderScan) count(ctx context.Context) error {
 	s.from, s.below = s.below, ""
 	s.counts = map[string]int64{}
+
 	scan, err := s.v.newItemScan(ctx, s.q, nil, mailbox.FieldEnvelope)
 	if err != nil {
 		return err
 	}
+
 	for {
 		items, err := scan.next(ctx)
 		if err != nil || len(items) == 0 {
 			s.left = slices.Sorted(maps.Keys(s.counts))
 			return err
 		}
+
 		for i := range items {
 			author, err := items[i].author()
 			if err != nil {
@@ -97,11 +102,13 @@ func (s *senderScan) add(address string) {
 	if s.from != "" && address < s.from || s.below != "" && address >= s.below {
 		return
 	}
+
 	known := len(s.counts)
 	s.counts[address]++
 	if len(s.counts) == known {
 		return
 	}
+
 	if size := rowBytes + len(address); s.v.reserve(size) {
 		s.bytes += size
 	} else if known >= minSenders {

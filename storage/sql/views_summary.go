@@ -56,8 +56,10 @@ func (s *itemScan) readSummaries(ctx context.Context) ([]viewedItem, error) {
 	if s.needs == nil || s.box.messages < viewPage || !dense {
 		return nil, nil
 	}
+
 	rows, err := s.v.store.summaries.Read(ctx, s.box.id, span.First, span.Last, *s.needs)
 	s.items = slices.Grow(s.items[:0], len(rows))[:len(rows)]
+
 	page := s.view()
 	for i, r := range rows {
 		it := &page[i]

@@ -33,12 +33,14 @@ func summarised(t *testing.T) (*storagetest.Fixture, sql.SQLSession, storage.Mai
 		if i < len(oddHeaders) {
 			header = oddHeaders[i]
 		}
+
 		batch = append(batch, storage.NewMessage{Content: f.Content([]byte(header + "\r\n\r\nx\r\n"))})
 		if len(batch) == 50 {
 			f.Must(storagetest.ErrorOf(f.AppendAll(t.Context(), inbox.ID, batch, 0, 0)))
 			batch = nil
 		}
 	}
+
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{Operator: true}, sql.MailDatabase, "")
 	f.Must(err)
 	t.Cleanup(s.Close)
@@ -143,6 +145,6 @@ func TestSendersNeedNoSort(t *testing.T) {
 		t.Errorf("%d rows were read without memory, want two passes", read)
 	}
 	if held := f.JoinBytes().Load() - full; held != 0 {
-		t.Errorf("%d bytes are held after the statements", held)
+		t.Errorf("%d bytes are held after the statements, want 0", held)
 	}
 }

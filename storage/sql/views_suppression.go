@@ -36,6 +36,7 @@ func (v *viewer) suppressions() pages {
 	if v.all {
 		after.account, lastAccount = 0, math.MaxInt64
 	}
+
 	return func(ctx context.Context) ([]record, error) {
 		v.work.overhead += readCost
 		return engine.List(ctx, v.store.engine, `SELECT account_id, s.address, list, a.address, reason, detail,

@@ -48,14 +48,17 @@ func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Acc
 	f.MustAppend(f.Inbox(alice), []byte(answerToIt), storage.FlagSeen|storage.FlagFlagged, "$Work")
 	f.MustDeliver([]byte("From: eve@example.net\r\nTo: bob@example.org\r\nSubject: "+
 		"secret of bob\r\n\r\nzanzibar\r\n"), bob)
+
 	for i, from := range []storage.Account{alice, bob} {
 		d := f.Outbound(10+i, "far@elsewhere.test")
-		d.Outbound.Sender, d.Outbound.Account = from.Address, from.ID
+		d.Outbound.Sender = from.Address
+		d.Outbound.Account = from.ID
 		d.Trail = &storage.Trail{ID: fmt.Sprintf("trail%d", i), Node: "n1", Sender: from.Address,
 			Remote: "192.0.2.9", Via: "ESMTPSA " + from.Address}
 		_, err := f.Deliver(ctx, d)
 		f.Must(err)
 	}
+
 	// Somebody from outside writes to bob in alice's name: that is no business of hers.
 	d := storage.Delivery{Content: f.Content([]byte("From: alice@example.org\r\n\r\nforged\r\n")),
 		Received: f.Clock.Now(), Recipients: []int64{bob.ID},
@@ -64,6 +67,7 @@ func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Acc
 	d.Transaction[0] = 99
 	_, err = f.Deliver(ctx, d)
 	f.Must(err)
+
 	for _, a := range []storage.Account{alice, bob} {
 		f.Note(storage.JournalEntry{Kind: storage.JournalLogin, Account: a.ID, Address: a.Address,
 			Service: "imap", Remote: "192.0.2.1", Outcome: "success"})
@@ -72,6 +76,7 @@ func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Acc
 		f.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: a.ID, Address: "operator",
 			Service: "account.quota", Outcome: "done", Text: a.Address})
 	}
+
 	f.Note(storage.JournalEntry{Kind: storage.JournalLogin, Account: alice.ID,
 		Address: alice.Address, Service: "imap", Remote: "192.0.2.1", Outcome: "success"})
 	f.Must(f.WriteJournal(ctx))
@@ -173,6 +178,7 @@ func TestViews(t *testing.T) {
 				"event header help login mailbox message occurrence queue recipient refusal " +
 				"search spam_correction spam_reason suppression task thread", alice},
 	}
+
 	for _, test := range tests {
 		rows, err := f.SQL(test.who, sql.MailDatabase, test.sql)
 		if got := storagetest.Lines(rows); err != nil || got != test.want {
@@ -191,6 +197,7 @@ func TestViewsOfSharedMailboxes(t *testing.T) {
 	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
+
 	ask := func(query string) string {
 		t.Helper()
 		var rows sql.SQLRows
@@ -198,6 +205,7 @@ func TestViewsOfSharedMailboxes(t *testing.T) {
 		f.Must(err)
 		return storagetest.Lines(rows.Data)
 	}
+
 	const shared = "SELECT (SELECT count(*) FROM mailbox WHERE shared), " +
 		"(SELECT count(*) FROM message WHERE account = 'bob@example.org'), " +
 		"(SELECT count(*) FROM search('zanzibar')), (SELECT count(*) FROM body WHERE text LIKE " +
@@ -211,30 +219,34 @@ func TestViewsOfSharedMailboxes(t *testing.T) {
 			t.Errorf("with %q for %s: %s, not %s", step.rights, step.who, got, step.want)
 		}
 	}
+
 	if got := ask(fmt.Sprintf("SELECT subject, spam FROM message WHERE mailbox_id = %d AND uid = 1",
 		inbox.ID)); got != "secret of bob <nil>" {
-		t.Errorf("one message: %s", got)
+		t.Errorf("one message: %s, want secret of bob <nil>", got)
 	}
 	if got := ask("SELECT (SELECT count(*) FROM account), " +
 		"(SELECT count(*) FROM spam_reason WHERE account <> 'alice@example.org'), " +
 		"(SELECT count(*) FROM delivery WHERE recipient LIKE 'bob%')"); got != "1 0 0" {
-		t.Errorf("beside the mailbox: %s", got)
+		t.Errorf("beside the mailbox: %s, want 1 0 0", got)
 	}
+
 	q, err := sql.FindMailQuery("writers")
 	f.Must(err)
 	query, err := q.With(map[string]string{"days": "100000"})
 	f.Must(err)
+
 	if got := ask(query); strings.Contains(got, "eve@") {
 		t.Errorf("who writes to alice: %s", got)
 	}
+
 	f.Must(f.SetRights(ctx, inbox.ID, alice.Address, '-', "r"))
 	if got := ask(shared); got != "0 0 0 0" {
-		t.Errorf("without r: %s", got)
+		t.Errorf("without r: %s, want 0 0 0 0", got)
 	}
 	if rows, err := f.SQL(admin, sql.MailDatabase,
 		"SELECT count(*), sum(shared) FROM mailbox WHERE messages > 0"); err != nil ||
 		storagetest.Lines(rows) != "2 0" {
-		t.Errorf("an administrator: %s %v", storagetest.Lines(rows), err)
+		t.Errorf("an administrator: %s %v, want 2 0", storagetest.Lines(rows), err)
 	}
 }
 
@@ -248,16 +260,20 @@ func TestViewsFollowRights(t *testing.T) {
 			&sql.SQLRows{})
 		return err
 	}
+
 	a, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: admin.ID, Admin: true}, sql.MailDatabase, "")
 	f.Must(err)
 	defer a.Close()
+
 	b, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	defer b.Close()
+
 	f.Must(count(a))
 	f.Must(count(b))
 	f.Must(f.SetDisabled(ctx, admin.Address, true))
 	f.Must(f.SetDisabled(ctx, alice.Address, true))
+
 	if count(a) == nil || count(b) == nil {
 		t.Error("they still see mail")
 	}
@@ -278,9 +294,11 @@ func TestViewsAreReadOnly(t *testing.T) {
 			}
 		}
 	}
+
 	s, err := f.OpenSQL(context.Background(), sql.SQLUser{Operator: true}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
+
 	if _, err := s.Transaction(context.Background(),
 		[]sql.SQLStatement{{SQL: "SELECT count(*) FROM message"},
 			{SQL: "DELETE FROM message"}}); err == nil {
@@ -304,6 +322,7 @@ func TestMailQueries(t *testing.T) {
 			}
 		}
 	}
+
 	ask := func(name string, values map[string]string) string {
 		q, err := sql.FindMailQuery(name)
 		f.Must(err)
@@ -311,23 +330,26 @@ func TestMailQueries(t *testing.T) {
 		f.Must(err)
 		return storagetest.Lines(f.MustSQL(alice, sql.MailDatabase, query))
 	}
+
 	if got := ask("find-file", map[string]string{"from": "bob", "file": "PDF"}); !strings.Contains(
 		got, "plan.pdf") {
-		t.Errorf("Bob's file: %q", got)
+		t.Errorf("Bob's file: %q, want it to contain plan.pdf", got)
 	}
 	if got := ask("find-file", map[string]string{"from": "' OR 1 --"}); got != "" {
-		t.Errorf("a value that looks like SQL: %q", got)
+		t.Errorf("a value that looks like SQL: %q, want none", got)
 	}
 	if got := ask("find", map[string]string{"words": "trivet"}); !strings.Contains(got, "café") {
-		t.Errorf("words: %q", got)
+		t.Errorf("words: %q, want it to contain café", got)
 	}
+
 	if got := ask("writers", map[string]string{"days": "100000"}); !strings.Contains(got,
 		"bob@example.net Bob Baker 1") {
-		t.Errorf("writers: %q", got)
+		t.Errorf("writers: %q, want it to contain bob@example.net Bob Baker 1", got)
 	}
 	if _, err := sql.FindMailQuery("x"); storage.KindOf(err) != storage.KindNotFound {
-		t.Errorf("no such query: %v", err)
+		t.Errorf("no such query: %v, want kind %v", err, storage.KindNotFound)
 	}
+
 	if q, _ := sql.FindMailQuery("find"); q.Parameters != nil {
 		if _, err := q.With(map[string]string{"x": ""}); storage.KindOf(
 			err) != storage.KindInvalid {
@@ -346,6 +368,7 @@ func TestViewsAreDocumented(t *testing.T) {
 		}
 		manual = append(manual, page...)
 	}
+
 	for _, v := range sql.MailViews() {
 		if !strings.Contains(string(manual), "### "+v.Name+"\n") {
 			t.Errorf("view %s is not in the manual", v.Name)
@@ -356,6 +379,7 @@ func TestViewsAreDocumented(t *testing.T) {
 			}
 		}
 	}
+
 	for _, q := range sql.MailQueries() {
 		if !strings.Contains(string(manual), "`"+q.Name+"`") {
 			t.Errorf("query %s is not in the manual", q.Name)
@@ -369,8 +393,10 @@ func TestViewsEnd(t *testing.T) {
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
+
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
+
 	_, _, err = s.Run(ctx, sql.SQLStatement{SQL: "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL " +
 		"SELECT i + 1 FROM n) SELECT count(*) FROM n, message"}, &sql.SQLRows{})
 	if e := (*sql.SQLError)(nil); err == nil || !asSQL(err, &e) ||
@@ -392,17 +418,20 @@ func TestJournal(t *testing.T) {
 		f.Note(storage.JournalEntry{Kind: storage.JournalRefusal, Sender: fmt.Sprint(i),
 			Text: strings.Repeat("x", 2*storage.MaxJournalText)})
 	}
+
 	f.Must(f.WriteJournal(context.Background()))
 	if got := storagetest.Lines(f.MustSQL(admin, sql.MailDatabase,
 		"SELECT count(*), max(length(reason)) FROM refusal WHERE recipient IS NULL")); got != fmt.Sprint(journal.MaxJournalWaiting, storage.MaxJournalText) {
 		t.Errorf("entries: %s", got)
 	}
+
 	f.Clock.Advance(storage.JournalAge + time.Hour)
 	for range 4 {
 		f.Must(f.Housekeep(context.Background()))
 	}
+
 	if got := f.Count("SELECT count(*) FROM journal"); got != 0 {
-		t.Errorf("%d entries are left", got)
+		t.Errorf("%d entries are left, want 0", got)
 	}
 }
 

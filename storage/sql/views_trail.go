@@ -19,12 +19,15 @@ func (v *viewer) trails(
 	addresses := append([]string{v.address}, v.others...)
 	start := v.since
 	if v.all {
-		addresses, start = []string{""}, 0
+		addresses = []string{""}
+		start = 0
 	}
+
 	name, oneName := q.text("id")
 	low, high := q.times("at")
 	seen := map[int64]bool{} // trails found by another address of the viewer
 	after := start
+
 	return func(ctx context.Context) (page []record, err error) {
 		for len(addresses) > 0 && len(page) == 0 {
 			var found []queue.TrailRow
@@ -32,10 +35,14 @@ func (v *viewer) trails(
 			if err != nil {
 				return nil, err
 			}
-			if v.work.read(len(found)); len(found) == 0 {
-				addresses, after = addresses[1:], start
+
+			v.work.read(len(found))
+			if len(found) == 0 {
+				addresses = addresses[1:]
+				after = start
 				continue
 			}
+
 			after = found[len(found)-1].Trail
 			for i := range found {
 				t := &found[i]
@@ -43,9 +50,11 @@ func (v *viewer) trails(
 					seen[t.Trail] {
 					continue
 				}
+
 				if len(v.others) > 0 && !v.all {
 					seen[t.Trail] = true
 				}
+
 				more, err := rows(ctx, t)
 				if err != nil {
 					return nil, err
@@ -60,14 +69,15 @@ func (v *viewer) trails(
 func (v *viewer) trailPage(
 	ctx context.Context, address, name string, after int64,
 ) ([]queue.TrailRow, error) {
-	sql, args := "SELECT "+queue.TrailColumns+
-		" FROM trail t WHERE t.id > ?1 ORDER BY t.id LIMIT ?2", []any{after, int64(viewPage)}
+	sql := "SELECT " + queue.TrailColumns +
+		" FROM trail t WHERE t.id > ?1 ORDER BY t.id LIMIT ?2"
+	args := []any{after, int64(viewPage)}
 	switch {
 	case name != "" && v.all:
-		sql, args = "SELECT "+
-			queue.TrailColumns+
-			" FROM trail t WHERE t.name = ?3 AND t.id > ?1 ORDER BY t.id LIMIT ?2",
-			append(args, name)
+		sql = "SELECT " +
+			queue.TrailColumns +
+			" FROM trail t WHERE t.name = ?3 AND t.id > ?1 ORDER BY t.id LIMIT ?2"
+		args = append(args, name)
 	case name != "":
 		sql = "SELECT " + queue.TrailColumns + ` FROM trail t JOIN trail_address a ON a.trail = t.id
 			AND a.address = ?4 WHERE t.name = ?3 AND t.id > ?1 ORDER BY t.id LIMIT ?2`
@@ -77,6 +87,7 @@ func (v *viewer) trailPage(
 			WHERE a.address = ?3 AND a.trail > ?1 ORDER BY a.trail LIMIT ?2`
 		args = append(args, queue.ASCIILower(address))
 	}
+
 	return engine.List(ctx, v.store.engine, sql, queue.ScanTrail, args...)
 }
 
@@ -93,12 +104,14 @@ func (v *viewer) recipients(ctx context.Context, t *queue.TrailRow) (n queue.Nam
 	if v.all {
 		return queue.Named{Delivered: delivered, Queued: lines(t.Queued)}, nil
 	}
+
 	if v.submitted(t) {
 		err = v.store.engine.Read(ctx, func(c *engine.Conn) (err error) {
 			n, err = t.Named(c)
 			return err
 		})
 	}
+
 	isViewer := func(address string) bool { return strings.EqualFold(address, v.address) }
 	if slices.Contains(delivered, v.address) && !slices.ContainsFunc(n.Delivered, isViewer) {
 		n.Delivered = append(n.Delivered, v.address)
@@ -145,6 +158,7 @@ var viewDelivery = viewTable{name: "delivery", text: "Deliveries of messages " +
 					if !here && events && err == nil {
 						err = v.lastEvent(ctx, t.Trail, address, row)
 					}
+
 					rows = append(rows, row)
 				}
 				return rows, err
@@ -161,6 +175,7 @@ func (v *viewer) lastEvent(ctx context.Context, trail int64, address string, row
 		}, trail, address, int64(queue.EventReported))
 		return err
 	})
+
 	return engine.ReadError("read delivery traces", err)
 }
 
@@ -183,18 +198,22 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 				if !v.submitted(t) {
 					return nil, nil
 				}
+
 				known, err := v.recipients(ctx, t)
 				if err != nil {
 					return nil, err
 				}
+
 				var steps []queue.Event
 				err = v.store.engine.Read(ctx, func(c *engine.Conn) (err error) {
 					steps, err = t.Steps(c)
 					return err
 				})
+
 				if err != nil {
 					return nil, engine.ReadError("read delivery traces", err)
 				}
+
 				for _, e := range steps {
 					if !v.all && !slices.Contains(known.Queued, e.Address) {
 						continue
@@ -237,6 +256,7 @@ var viewQueue = viewTable{name: "queue",
 					orNull(st.ColumnText(9)), st.ColumnInt64(10), shownMillis(st.ColumnInt64(11)),
 					st.ColumnInt64(12)}
 			})
+
 		if v.all {
 			return next, nil
 		}
@@ -255,6 +275,7 @@ func (v *viewer) onlyNamed(next pages) pages {
 			if err != nil || len(page) == 0 {
 				return nil, err
 			}
+
 			for _, rec := range page {
 				row := rec.row.(viewRow)
 				if id := row[trailID].(int64); id != trail {
@@ -263,6 +284,7 @@ func (v *viewer) onlyNamed(next pages) pages {
 						return nil, err
 					}
 				}
+
 				if slices.Contains(named, row[recipient].(string)) {
 					kept = append(kept, rec)
 				}
@@ -281,16 +303,19 @@ func (v *viewer) namedInTrail(ctx context.Context, id int64) (named []string, er
 		if err != nil {
 			return err
 		}
+
 		if !found { // it has expired: only addresses elsewhere are surely no targets of aliases
 			named, err = c.Texts(`SELECT r.address FROM queue_message q JOIN queue_recipient r
 				ON r.queue_id = q.id WHERE q.trail = ? AND r.domain NOT IN (SELECT name FROM domain)`,
 				id)
 			return err
 		}
+
 		n, err := t.Named(c)
 		named = n.Queued
 		return err
 	})
+
 	return named, engine.ReadError("read the queue", err)
 }
 

@@ -20,6 +20,7 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	f.T.Cleanup(s.Close)
+
 	asks := func(format string, there, nowhere any) [2]func() error {
 		var pair [2]func() error
 		for i, about := range []any{there, nowhere} {
@@ -31,6 +32,7 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 		}
 		return pair
 	}
+
 	all := map[string][2]func() error{
 		"account": asks("SELECT count(*) FROM message WHERE account = '%s'",
 			"bob@example.org", "abc@example.org"),
@@ -46,6 +48,7 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 			"SELECT abs(-9223372036854775808) FROM message WHERE mailbox_id = %d", box.ID,
 			box.ID+1000),
 	}
+
 	open := func(name string) func() error {
 		return func() error {
 			a, err := f.SQLAccess(ctx, sql.SQLUser{AccountID: alice.ID}, name)
@@ -55,6 +58,7 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 			return err
 		}
 	}
+
 	all["database"] = [2]func() error{open("private"), open("nowhere")}
 	return all
 }
@@ -98,6 +102,7 @@ func BenchmarkOthers(b *testing.B) {
 	f, alice, bob, _ := viewed(b)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
+
 	for name, pair := range oracles(f, alice, bob) {
 		for i, what := range []string{"there", "nowhere"} {
 			b.Run(name+"/"+what, func(b *testing.B) {

@@ -49,12 +49,15 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	if err := read(r, &in); err != nil {
 		return err
 	}
+
 	if in.SQL != "" {
 		in.Statements = append([]statement{{in.SQL, in.Args}}, in.Statements...)
 	}
+
 	if len(in.Statements) == 0 || len(in.Statements) > MaxStatements {
 		return &storage.SQLError{State: "22023", Message: fmt.Sprintf("give 1 to %d statements", MaxStatements)}
 	}
+
 	statements := make([]storage.SQLStatement, len(in.Statements))
 	for i, st := range in.Statements {
 		var err error
@@ -62,17 +65,21 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 			return err
 		}
 	}
+
 	if in.Dialect != "" && in.Database != storage.MailDatabase {
 		return &storage.SQLError{State: "22023", Message: "only the database mail has a choice of dialect", Hint: `leave out "dialect"`}
 	}
+
 	inDialect := r.WithContext(mailview.WithDialect(r.Context(), in.Dialect))
 	session, err := s.open(inDialect, user, in.Database, in.Consistency)
 	if err != nil {
 		return err
 	}
 	defer session.Close()
+
 	var memory answerMemory
 	defer memory.Release()
+
 	accept := r.Header.Get("Accept")
 	switch {
 	case len(statements) == 1 && strings.Contains(accept, "text/csv"):
@@ -82,6 +89,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	case database.PrepareRebuild(statements), in.Transaction:
 		return transaction(r.Context(), w, session, statements, &memory)
 	}
+
 	results, errs := runEach(r.Context(), session, statements, &memory)
 	for i, err := range errs {
 		if err != nil && len(statements) == 1 {
@@ -91,6 +99,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 			results[i].Error = &p
 		}
 	}
+
 	answer(w, http.StatusOK, map[string]any{"results": results})
 	return nil
 }
@@ -104,7 +113,8 @@ func runEach(
 	ctx context.Context, session storage.SQLSession, statements []storage.SQLStatement,
 	memory *answerMemory,
 ) ([]result, []error) {
-	results, errs := make([]result, len(statements)), make([]error, len(statements))
+	results := make([]result, len(statements))
+	errs := make([]error, len(statements))
 	ended := 0
 	for i, st := range statements {
 		st.FinalInsertID = &results[i].LastInsertID
@@ -113,6 +123,7 @@ func runEach(
 			ended = i + 1
 		}
 	}
+
 	for i := ended; i < len(statements); i++ {
 		results[i], errs[i] = result{}, cmp.Or(errs[i], error(errLeftOpen))
 	}
@@ -126,6 +137,7 @@ const maxAnswer = 64 << 20
 func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatement, memory *answerMemory) (result, error) {
 	rows := &limited{memory: memory}
 	st.Alone = true
+
 	out, _, err := session.Run(ctx, st, rows)
 	if err != nil {
 		return result{}, err
@@ -151,6 +163,7 @@ func (l *limited) Row(row []storage.SQLValue) error {
 			l.size += len(v)
 		}
 	}
+
 	if l.size > maxAnswer {
 		return &storage.SQLError{State: "54000", Message: "the result is more than 64 MiB", Hint: "ask for it with Accept: application/x-ndjson or text/csv, or add a LIMIT"}
 	}
@@ -165,12 +178,15 @@ func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
 	if out.Kind.ReadOnly {
 		r.LastInsertID = 0
 	}
+
 	for _, c := range rows.Names {
 		r.Columns, r.Types = append(r.Columns, c.Name), append(r.Types, strings.ToLower(c.Declared))
 	}
+
 	if len(rows.Names) > 0 {
 		r.Rows = make([][]any, 0, len(rows.Data))
 	}
+
 	for _, row := range rows.Data {
 		for i, v := range row {
 			row[i] = typedValue(v, rows.Names[i])
@@ -218,13 +234,16 @@ func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQL
 	if err == nil {
 		err = memory.keepCommitted(done.Rows)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	results := make([]result, len(done.Outcomes))
 	for i, out := range done.Outcomes {
 		results[i] = resultOf(out, &done.Rows[i])
 	}
+
 	answer(w, http.StatusOK, map[string]any{"results": results})
 	return nil
 }
@@ -235,12 +254,15 @@ func withArgs(sql string, raw json.RawMessage) (storage.SQLStatement, error) {
 	if len(raw) == 0 || string(raw) == "null" {
 		return st, nil
 	}
+
 	d := json.NewDecoder(strings.NewReader(string(raw)))
 	d.UseNumber()
+
 	var v any
 	if err := d.Decode(&v); err != nil {
 		return st, &storage.SQLError{State: "22023", Message: "the parameters are not valid JSON"}
 	}
+
 	switch v := v.(type) {
 	case []any:
 		for _, a := range v {
@@ -288,5 +310,6 @@ func argument(a any) (storage.SQLValue, error) {
 	case nil, string, bool:
 		return v, nil
 	}
+
 	return nil, &storage.SQLError{State: "22023", Message: `a parameter must be null, a boolean, a number, a text or {"base64": "…"}`}
 }

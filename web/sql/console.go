@@ -84,6 +84,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
+
 	c.list = shell.LazyPage(templates, "templates/databases.html")
 	c.page = shell.LazyPage(templates, "templates/console.html", "templates/result.html",
 		"templates/chart.html", "templates/schema.html", "templates/edit.html", "templates/preview.html")
@@ -138,6 +139,7 @@ func (c *Console) databaseEntry(ctx context.Context, v *web.Visit, name string) 
 	if err != nil {
 		return databaseEntry{}, err
 	}
+
 	i := slices.IndexFunc(databaseEntries, func(s databaseEntry) bool { return s.Name == name })
 	if i < 0 {
 		return databaseEntry{}, &storage.Error{Op: "open database " + name, Kind: storage.KindNotFound}

@@ -16,28 +16,34 @@ import (
 func (c *Console) cell(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	form := r.URL.Query()
 	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), form))
 	if err != nil {
 		return err
 	}
 	defer a.close()
+
 	p := &page{}
 	if err := a.describe(ctx, p); err != nil || p.Writes {
 		return consoleProblem(err)
 	}
+
 	sink, err := a.run(ctx, PageRows)
 	if err != nil {
 		return consoleProblem(err)
 	}
+
 	row, column := sink.find(form)
 	if row < 0 {
 		return web.Refusal(storage.KindNotFound, "sql.row-gone")
 	}
+
 	data, isBlob := sink.rows[row][column].([]byte)
 	if !isBlob {
 		data = []byte(plainText(sink.rows[row][column]))
 	}
+
 	w.Header().Set("Content-Type", "application/octet-stream")
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.bin"`, a.Database, row+1, column+1))
 	_, _ = w.Write(data) // fails only when the client has gone away
@@ -55,6 +61,7 @@ func (s *pageSink) find(form url.Values) (row, column int) {
 		isNamed := func(row []storage.SQLValue) bool { return digest(row[column]) == form.Get(keyDigest) }
 		return slices.IndexFunc(s.rows, isNamed), column
 	}
+
 	row, err = strconv.Atoi(form.Get(keyRow))
 	if err != nil || row >= len(s.rows) {
 		return -1, 0

@@ -27,6 +27,7 @@ func inDialects(t *testing.T, test func(ann *desk, postgreSQL bool)) {
 			if postgreSQL {
 				makePostgreSQL(t, ann.store)
 			}
+
 			ann.exec(`CREATE TABLE customer (id integer PRIMARY KEY, name text);
 				CREATE TABLE orders (id integer PRIMARY KEY, customer integer REFERENCES customer ON DELETE CASCADE, state text);
 				INSERT INTO customer VALUES (1, 'Ann'), (2, 'Carl');
@@ -50,23 +51,29 @@ func (d *desk) formOf(response *http.Response, err error) pageForm {
 		d.t.Fatal(err)
 	}
 	defer response.Body.Close()
-	f, inside := pageForm{desk: d, fields: url.Values{}}, false
+
+	f := pageForm{desk: d, fields: url.Values{}}
+	inside := false
 	var body strings.Builder
 	for tokens := html.NewTokenizer(response.Body); tokens.Next() != html.ErrorToken; {
 		body.Write(tokens.Raw())
-		token, attributes := tokens.Token(), map[string]string{}
+		token := tokens.Token()
+		attributes := map[string]string{}
 		for _, a := range token.Attr {
 			attributes[a.Key] = a.Val
 		}
+
 		if token.Data == "form" {
 			inside = attributes["id"] == "edit" || strings.HasSuffix(attributes["class"], "preview")
 		}
+
 		if inside && token.Data == "form" {
 			f.action = attributes["action"]
 		} else if inside && attributes["type"] == "hidden" {
 			f.fields.Set(attributes["name"], attributes["value"])
 		}
 	}
+
 	f.body = html.UnescapeString(body.String())
 	return f
 }
@@ -175,8 +182,9 @@ func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
 	_, link, _ := strings.Cut(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "/cell?")
 	link, _, _ = strings.Cut(link, `"`)
 	ann.exec("INSERT INTO item (id, name, picture) VALUES (0, 'first', x'01')")
+
 	if _, got := ann.read(ann.client.Get(ann.url + "/sql/shop/cell?" + link)); got != "\x00\xff" {
-		t.Errorf("downloaded %q", got)
+		t.Errorf("downloaded %q, want %q", got, "\x00\xff")
 	}
 }
 
@@ -227,6 +235,7 @@ func TestEachTypeHasItsEditor(t *testing.T) {
 			{"double precision", "1234567.5", `value="1234567.5"`, "2.5", "2.5"},
 			{"text", "NULL", `type="text"`, "", ""},
 		}
+
 		if postgreSQL {
 			ann.exec(`CREATE TYPE "Mood" AS ENUM ('sad', 'glad')`)
 			examples = append(examples, []example{
@@ -246,6 +255,7 @@ func TestEachTypeHasItsEditor(t *testing.T) {
 			examples = append(examples, example{"boolean", "1", `value="1" selected`, "0", "0"},
 				example{"date", "'soon'", `value="soon" type="text"`, "later", "later"})
 		}
+
 		for _, e := range examples {
 			ann.exec("DROP TABLE IF EXISTS t; CREATE TABLE t (id integer PRIMARY KEY, v " + e.declared +
 				"); INSERT INTO t VALUES (1, " + e.stored + ")")

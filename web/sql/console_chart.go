@@ -188,6 +188,7 @@ func float(v storage.SQLValue) float64 {
 func (c *chart) drawBars() {
 	low, high := c.extent()
 	low, high = min(0, low), max(0, high)
+
 	at := func(v float64) float64 { return (v/2 - low/2) / max(high/2-low/2, math.SmallestNonzeroFloat64) * 100 } // halved, because the difference could overflow
 	c.Zero = at(0)
 	for _, s := range c.Series {

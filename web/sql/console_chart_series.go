@@ -35,6 +35,7 @@ func chooseColumns(q *query, g *grid) chartColumns {
 		if !h.Numbers {
 			continue
 		}
+
 		if slices.Contains(q.Y, h.Name) {
 			chosen.values = append(chosen.values, i)
 		}
@@ -59,6 +60,7 @@ func (g *grid) usualAxis() int {
 			return i
 		}
 	}
+
 	for i := range g.Columns {
 		if g.groups(i) {
 			return i

@@ -31,11 +31,13 @@ func (c *Console) connection(v *web.Visit, q query) *connection {
 	if !ok {
 		return nil
 	}
+
 	host, port := store.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
 	if q.Dialect != "" && q.postgreSQL {
 		q.Database = mailview.PostgreSQLDatabase
 	}
+
 	u := url.URL{Scheme: "postgresql", User: url.User(v.Account.Address), Path: "/" + q.Database,
 		Host: net.JoinHostPort(host, strconv.Itoa(cmp.Or(port, defaultPort))), RawQuery: options.Encode()}
 	return &connection{URL: u.String(), Off: port == 0}

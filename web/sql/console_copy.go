@@ -36,16 +36,19 @@ func (a *execution) duplicateForm(ctx context.Context, g *grid, row []storage.SQ
 		if c == nil || c.Generated {
 			continue
 		}
+
 		automatic := c == g.Source.key() && (c.Default != "" || numericType.MatchString(c.Type))
 		hint := ""
 		switch {
 		case automatic:
-			value, hint = nil, c.Default
+			value = nil
+			hint = c.Default
 		case value == nil:
 			hint = nullValue
 		case !editable(value):
 			value, hint = nil, cellOf(value).Text
 		}
+
 		in := a.input(ctx, valuePrefix+c.Name, *c, value)
 		in.Hint = hint
 		if !automatic {

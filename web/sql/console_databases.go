@@ -31,6 +31,7 @@ func (c *Console) renderDatabases(w http.ResponseWriter, r *http.Request, v *web
 	if p.Databases, err = c.databaseEntries(r.Context(), v); err != nil {
 		return err
 	}
+
 	for i := range p.Databases {
 		p.Databases[i].Grants = nil // a search of the list would reveal other users' grants
 	}
@@ -43,15 +44,18 @@ func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.
 	if !creates {
 		return web.ErrNotFound
 	}
+
 	p := databasesPage{Name: strings.TrimSpace(r.PostFormValue("name")), Dialect: r.PostFormValue("dialect")}
 	_, err := store.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
 	if err == nil {
 		c.note(v, "database.create", p.Name, "done")
 		http.Redirect(w, r, query{Database: p.Name}.url(), http.StatusSeeOther)
 	}
+
 	if err == nil || web.StatusOf(err) == http.StatusInternalServerError {
 		return err
 	}
+
 	problem, detail := v.Wrong(err)
 	p.Problem = problem + " " + detail
 	p.refusal = err

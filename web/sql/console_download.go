@@ -81,6 +81,7 @@ func (a *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) err
 	if err != nil {
 		return err
 	}
+
 	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
 	_, _ = w.Write([]byte(a.grid(sink).markdown())) // fails only when the client has gone away
 	return nil

@@ -74,13 +74,16 @@ func (a *execution) includeOpenRow(ctx context.Context, rows *pageSink, place st
 	if place == "" || source == nil {
 		return nil
 	}
+
 	name, _, _ := strings.Cut(place, "/")
 	values := parameters{}
+
 	where, err := source.where(name, values)
 	isOpen := func(row []storage.SQLValue) bool { return source.rowName(rows.columns, row) == name }
 	if err != nil || slices.ContainsFunc(rows.rows, isOpen) {
 		return nil // a row without a key can only be found on the page
 	}
+
 	rows.limit++
 	st := storage.SQLStatement{SQL: "SELECT * FROM " + tableSQL(source.Name) + where + " LIMIT 1", Named: values}
 	_, _, err = a.session.Run(ctx, st, rows)
@@ -99,6 +102,7 @@ func (t *table) rowName(columns []storage.SQLColumn, row []storage.SQLValue) str
 			key.Set(c.Name, pick(value))
 		}
 	}
+
 	if len(key) == 0 {
 		return digest(row...)
 	}
@@ -116,23 +120,28 @@ func digest(values ...storage.SQLValue) string {
 		fmt.Fprintln(hash, isBlob, len(data))
 		hash.Write(data)
 	}
+
 	return base64.RawURLEncoding.EncodeToString(hash.Sum(nil)[:12])
 }
 
 // offerEditing adds the forms that change rows in write mode. It reports whether the place that was
 // asked for, if any, still exists.
 func (a *execution) offerEditing(ctx context.Context, p *page) (found bool) {
-	g, open := p.Grid, p.editing
+	g := p.Grid
+	open := p.editing
+
 	g.Source = a.source()
 	if g.Source == nil || !a.Write {
 		return true
 	}
+
 	r, i := g.namePlaces(open.place)
 	if r >= 0 && open.inserts {
 		g.NewRow = a.duplicateForm(ctx, g, g.values[r], open.place)
 	} else {
 		g.NewRow = a.newRowForm(ctx, g.Source)
 	}
+
 	switch {
 	case open.inserts:
 		g.NewRow.Problem, p.Refusal = p.Refusal, ""
@@ -171,12 +180,14 @@ func (a *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue,
 	c := g.Source.column(g.Columns[i].Name)
 	in := a.input(ctx, "value", *c, row[i])
 	in.Focus = open.place
+
 	if row[i] != nil {
 		in.Shown = new(in.Value)
 	}
 	if open.draft.Get("do") != "delete" {
 		in.resume(open.draft)
 	}
+
 	match := g.match(row, c).Encode()
 	changed := open.draft != nil && open.draft.Get("match") != match // whatever the form was refused for
 	return &editor{Action: a.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
@@ -192,15 +203,19 @@ func editable(v storage.SQLValue) bool {
 
 // match identifies a row by its primary key, or by all its values if it has none.
 func (g *grid) match(row []storage.SQLValue, edited *column) url.Values {
-	all, key, keyed := url.Values{}, url.Values{}, false
+	all := url.Values{}
+	key := url.Values{}
+	keyed := false
 	for i, h := range g.Columns {
 		if c := g.Source.column(h.Name); c != nil && editable(row[i]) {
 			all.Set(c.Name, pick(row[i]))
-			if keyed = keyed || c.Key > 0; c.Key > 0 || c == edited {
+			keyed = keyed || c.Key > 0
+			if c.Key > 0 || c == edited {
 				key.Set(c.Name, pick(row[i]))
 			}
 		}
 	}
+
 	if keyed {
 		return key
 	}

@@ -10,6 +10,7 @@ import (
 func (d *desk) match(sql, place string) string {
 	d.t.Helper()
 	body := d.get("/sql/shop", http.StatusOK, "sql", sql, "_write", "1", "_edit", place)
+
 	found := regexp.MustCompile(`name="match" value="(.*?)"`).FindStringSubmatch(body)
 	if found != nil {
 		return found[1]
@@ -29,7 +30,9 @@ func TestEditCells(t *testing.T) {
 		return d.post("/sql/shop/row", status,
 			"table", "item", "match", match, "column", column, "value", value, "do", do)
 	}
-	name, price := ann.match("SELECT * FROM item", "id=3/name"), ann.match("select * from item", "id=3/price")
+
+	name := ann.match("SELECT * FROM item", "id=3/name")
+	price := ann.match("select * from item", "id=3/price")
 	edit(ann.as("bob"), http.StatusBadRequest, name, "name", "read only", "")
 	edit(ann.as("eve"), http.StatusNotFound, name, "name", "no grant", "")
 	ann.has(edit(ann, http.StatusBadRequest, name, "name", "thing 1", ""), "UNIQUE")
@@ -41,6 +44,7 @@ func TestEditCells(t *testing.T) {
 	ann.has(edit(ann, http.StatusBadRequest, "maker=1", "", "", "delete"), "Several rows")
 	edit(ann, http.StatusOK, ann.match("SELECT * FROM item", "id=3/name"), "", "", "delete")
 	ann.has(ann.rows("SELECT count(*) FROM item"), "249")
+
 	for _, sql := range []string{
 		"SELECT id + 1 AS id, name FROM maker",
 		"SELECT * FROM maker WHERE 0 UNION SELECT id, name FROM item",
@@ -60,6 +64,7 @@ func TestTableByForm(t *testing.T) {
 	ann.as("bob").post("/sql/shop/table", http.StatusBadRequest, form...)
 	ann.has(ann.post("/sql/shop/table", http.StatusOK, form...), "Add a row", "→ item")
 	ann.has(ann.post("/sql/shop/table", http.StatusBadRequest, form...), "already exists")
+
 	for due, status := range map[string]int{"soon": http.StatusBadRequest, "2027-01-31": 200} {
 		ann.post("/sql/shop/row", status,
 			"table", "order", "do", "insert", `value.a "b"`, "2.5", "value.due", due)
@@ -78,6 +83,7 @@ func TestSharedQueriesAndDashboard(t *testing.T) {
 	} {
 		bob.post(save, 0, "name", name, "sql", sql, "shared", "on")
 	}
+
 	bob.post(save, http.StatusOK, "name", "Secret", "sql", "SELECT 1")
 	ann.post(save, 0, "name", "Prices", "remove", "1") // not hers
 	body := ann.get(dashboard, http.StatusOK)
@@ -85,6 +91,7 @@ func TestSharedQueriesAndDashboard(t *testing.T) {
 	ann.lacks(body, "Secret")
 	ann.has(ann.rows("SELECT count(*) FROM item"), "250")
 	ann.as("eve").get(dashboard, http.StatusNotFound)
+
 	_, err := ann.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "")
 	if err != nil {
 		t.Fatal(err)

@@ -100,9 +100,11 @@ type copies struct {
 func (c *copies) begin(account int64) (done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.all >= MaxCopies || c.own[account] >= MaxOwnCopies {
 		return nil, &storage.Error{Op: "copy the database", Kind: storage.KindUnavailable, Hint: "wait until another import or export has ended, and try again", Err: errors.New("too many are running")}
 	}
+
 	c.all++
 	c.own[account]++
 	return func() {
@@ -155,10 +157,12 @@ func (c *Console) openFiles(r *http.Request, v *web.Visit) (storage.SQLSession, 
 	if name == storage.MailDatabase {
 		return nil, databaseEntry{}, web.ErrNotFound
 	}
+
 	session, err := c.open(r.Context(), v, name, storage.ConsistencyLocal)
 	if err != nil {
 		return nil, databaseEntry{}, err
 	}
+
 	d, err := c.databaseEntry(r.Context(), v, name)
 	if err != nil {
 		session.Close()
@@ -172,6 +176,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 		return err
 	}
 	defer session.Close()
+
 	p := &filesPage{databaseEntry: d}
 	form := r.URL.Query()
 	tables, err := strconv.Atoi(form.Get("tables"))
@@ -180,6 +185,7 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
 		p.Copied, p.At = &Copied{tables, rows, already}, form.Get("at")
 	}
+
 	return c.renderFiles(w, r, v, session, p, http.StatusOK)
 }
 
@@ -190,6 +196,7 @@ func (c *Console) renderFiles(w http.ResponseWriter, r *http.Request, v *web.Vis
 	if err != nil {
 		return consoleError(err)
 	}
+
 	return c.shell.Render(w, r, v, web.View{Title: v.T("sql.files-of", p.Name), Page: c.transfer,
 		Data: p, Narrow: true, Status: status, Styles: []string{"sql.css"}, Modules: []string{"sql-import.js"}})
 }
@@ -200,15 +207,18 @@ func (c *Console) export(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 	if r.URL.Query().Has("xlsx") { // the button of a form whose format is csv
 		f.Format = "xlsx"
 	}
+
 	f.Lossless = f.Format == "csv" && r.URL.Query().Has("lossless")
 	if r.URL.Query().Has("spreadsheet") {
 		f.Spreadsheet = v.Language
 	}
+
 	session, d, err := c.openFiles(r, v)
 	if err != nil {
 		return err
 	}
 	defer session.Close()
+
 	if fileTypes[f.Format] == "" || f.oneTable() != (f.Table != "") {
 		return &storage.Error{Op: "export", Kind: storage.KindInvalid, Hint: "the formats are sqlite and sql, and csv and xlsx of a table"}
 	}
@@ -223,27 +233,33 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 		return err
 	}
 	defer done()
+
 	out, err := c.exported(r.Context(), session, d, f)
 	if err != nil {
 		return consoleError(err)
 	}
 	defer out.Close()
+
 	session.Close() // release its resources before the download
 	size, err := out.Seek(0, io.SeekEnd)
 	if err == nil {
 		_, err = out.Seek(0, io.SeekStart)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	name := d.Name
 	if f.Table != "" {
 		name = f.Table
 	}
+
 	suffix := "." + f.Format
 	if f.Lossless {
 		suffix = csvfile.LosslessSuffix
 	}
+
 	w.Header().Set("Content-Type", fileTypes[f.Format])
 	w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name + suffix}))
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
@@ -259,9 +275,11 @@ func (c *Console) exported(ctx context.Context, session storage.SQLSession, d da
 		return nil, err
 	}
 	defer os.RemoveAll(folder)
+
 	f.Path = filepath.Join(folder, "whole")
 	ctx, cancel := context.WithTimeout(ctx, CopyTime)
 	defer cancel()
+
 	if err := c.files.Export(ctx, session, f); err != nil {
 		return nil, err
 	}
@@ -275,28 +293,34 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 		return err
 	}
 	defer session.Close()
+
 	p := &filesPage{databaseEntry: d}
 	done, err := c.admit(v, p)
 	if err != nil {
 		return c.refuse(w, r, v, session, p, err)
 	}
 	defer done()
+
 	copied, err := c.imported(w, r, session, p)
 	if errors.Is(err, errReview) {
 		p.At = p.Form.Get("review") // keeps the form in place, with its chosen file
 		return c.renderFiles(w, r, v, session, p, http.StatusOK)
 	}
+
 	if err == nil || p.File.Parts { // else nothing was changed
 		c.noteImport(v, d.Name, err)
 	}
+
 	if err != nil {
 		return c.refuse(w, r, v, session, p, err)
 	}
+
 	at := strconv.FormatInt(c.now().UnixMilli(), 36)
 	if l := p.File.Layout; l != nil && len(l.Skipped)+len(l.Suspects) > 0 { // too much for a redirect's URL
 		done := &filesPage{databaseEntry: d, Copied: &copied, Skipped: l.Skipped, Suspects: l.Suspects, At: at}
 		return c.renderFiles(w, r, v, session, done, http.StatusOK)
 	}
+
 	back := url.Values{"already": {strconv.FormatInt(copied.Already, 10)}, "tables": {strconv.Itoa(copied.Tables)}, "rows": {strconv.FormatInt(copied.Rows, 10)}, "at": {at}}
 	http.Redirect(w, r, "/sql/"+d.Name+"/files?"+back.Encode(), http.StatusSeeOther)
 	return nil
@@ -329,22 +353,27 @@ func (c *Console) imported(w http.ResponseWriter, r *http.Request, session stora
 		return Copied{}, err
 	}
 	defer os.RemoveAll(folder)
+
 	p.File.Path = filepath.Join(folder, "file")
 	p.Form = url.Values{}
+
 	name, err := c.receive(r, &p.File, p.Form)
 	if err != nil {
 		return Copied{}, err
 	}
+
 	f := p.File // the form keeps what was typed
 	f.Lossless = csvfile.IsLossless(name)
 	if f.oneTable() && f.Table == "" {
 		f.Table, _, _ = strings.Cut(strings.TrimSuffix(name, path.Ext(name)), ".lossless")
 	}
+
 	// Extend the deadlines, since the upload has used some time. If that fails, they stay.
 	_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(CopyTime + web.WriteTimeout))
 	ctx, cancel := context.WithTimeout(r.Context(), CopyTime)
 	defer cancel()
+
 	if f.oneTable() {
 		if f.Layout, err = p.layout(ctx, session, f); err != nil {
 			return Copied{}, err
@@ -365,6 +394,7 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 	if err != nil {
 		return "", &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
+
 	for {
 		part, err := parts.NextPart()
 		if errors.Is(err, io.EOF) {
@@ -373,6 +403,7 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 		if err != nil {
 			return "", cutForm(err)
 		}
+
 		if part.FormName() == "file" {
 			name, err = part.FileName(), c.spool(part, f.Path)
 		} else {
@@ -389,10 +420,12 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 				}
 			}
 		}
+
 		if err != nil {
 			return "", err
 		}
 	}
+
 	_, _ = io.Copy(io.Discard, r.Body) // net/http detects a disconnect only after the whole body is read
 	if name == "" {
 		return "", errNoFile
@@ -422,6 +455,7 @@ func (c *Console) spool(part *multipart.Part, path string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	n, err := io.Copy(f, io.LimitReader(part, c.maxImport+1))
 	var write *os.PathError
 	switch {
@@ -447,16 +481,19 @@ func (c *Console) refuse(w http.ResponseWriter, r *http.Request, v *web.Visit, s
 	case errors.Is(err, errNoPreview):
 		p.Problem.Text = "sql.file-no-preview"
 	case errors.Is(err, errLongFile):
-		p.Problem.Text, status = "sql.file-large", http.StatusRequestEntityTooLarge
+		p.Problem.Text = "sql.file-large"
+		status = http.StatusRequestEntityTooLarge
 	default:
 		if p.File.Parts {
 			p.Problem.After = "sql.file-goes-on"
 		}
 		status = p.Problem.explain(err)
 	}
+
 	if status == http.StatusInternalServerError {
 		return err
 	}
+
 	_, _ = io.Copy(io.Discard, r.Body) // browsers read the response only after sending the whole body
 	return c.renderFiles(w, r, v, session, p, status)
 }
@@ -474,6 +511,7 @@ func (p *fileProblem) explain(err error) (status int) {
 		p.Text, p.Detail = "sql.file-bad", fmt.Sprint(typed.Err)
 		return http.StatusBadRequest
 	}
+
 	said, status := problemOf(err)
 	p.Detail = err.Error()
 	if p.Text = fileTexts[said.State]; p.Text == "" {

@@ -35,6 +35,7 @@ func (d *desk) upload(status int, name string, octets int) string {
 	d.t.Helper()
 	var b bytes.Buffer
 	form := multipart.NewWriter(&b)
+
 	part, err := form.CreateFormFile("file", name)
 	if err == nil {
 		_, err = part.Write(make([]byte, octets))
@@ -42,6 +43,7 @@ func (d *desk) upload(status int, name string, octets int) string {
 	if err = errors.Join(err, form.Close()); err != nil {
 		d.t.Fatal(err)
 	}
+
 	response, body := d.read(d.client.Post(d.url+"/sql/shop/files", form.FormDataContentType(), &b))
 	if response.StatusCode != status {
 		d.t.Fatalf("%d octets: %s\n%s", octets, response.Status, body)
@@ -76,16 +78,20 @@ func TestCopiesAreLimited(t *testing.T) {
 			}
 			ends = append(ends, done)
 		}
+
 		if _, err := c.begin(account); err == nil || !strings.Contains(err.Error(), "wait until") {
 			t.Errorf("one more of the same account: %v", err)
 		}
 	}
+
 	if _, err := c.begin(99); storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("one more: %v", err)
+		t.Errorf("one more: %v, want kind %v", err, storage.KindUnavailable)
 	}
+
 	for _, done := range ends {
 		done()
 	}
+
 	if c.all != 0 || len(c.own) != 0 {
 		t.Errorf("left: %d %v", c.all, c.own)
 	}
@@ -96,11 +102,13 @@ func TestISODatesStayTextForPrograms(t *testing.T) {
 	if err := os.WriteFile(file.Path, []byte("day\n2026-03-14\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	session, err := newDesk(t).store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer session.Close()
+
 	for want, form := range map[string]url.Values{"TEXT": {}, "DATE": {"review": {""}}} {
 		l, err := (&filesPage{Form: form}).layout(t.Context(), session, file)
 		if err != nil || l.Columns[0].Type != want {

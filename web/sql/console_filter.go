@@ -59,10 +59,12 @@ func (a *execution) statement(limit, offset int) storage.SQLStatement {
 	if len(a.Is)+len(a.Has)+len(a.NotNull) == 0 && a.Sort == "" && offset == 0 && keepsNames {
 		return storage.SQLStatement{SQL: sql, Named: values}
 	}
+
 	var list []string
 	for i, c := range a.about.Columns {
 		list = append(list, resultColumn(i)+" AS "+syntax.QuoteName(c.Name))
 	}
+
 	st := a.selectFiltered(strings.Join(list, ", "))
 	if a.Sort != "" {
 		column, _ := a.operand(a.Sort)
@@ -71,6 +73,7 @@ func (a *execution) statement(limit, offset int) storage.SQLStatement {
 			st.SQL += " DESC"
 		}
 	}
+
 	if limit > 0 {
 		st.SQL += fmt.Sprintf(" LIMIT %d OFFSET %d", limit, offset)
 	}
@@ -86,18 +89,22 @@ func (a *execution) selectFiltered(list string) storage.SQLStatement {
 	for i := range a.about.Columns {
 		names = append(names, resultColumn(i))
 	}
+
 	inner, values := a.bound(a.one)
 	for _, name := range a.NotNull {
 		column, _ := a.operand(name)
 		conditions = append(conditions, column+" IS NOT NULL")
 	}
+
 	for _, f := range a.Is {
 		column, _ := a.operand(f.Column)
 		conditions = append(conditions, equals(column, picked(f.Value), values))
 	}
+
 	for _, f := range a.Has {
 		conditions = append(conditions, a.condition(f, values))
 	}
+
 	sql := "WITH _result (" + strings.Join(names, ", ") + ") AS (\n" + inner + "\n) SELECT " + list + " FROM _result"
 	if conditions != nil {
 		sql += " WHERE " + strings.Join(conditions, " AND ")
@@ -136,6 +143,7 @@ func (a *execution) condition(f filter, values parameters) string {
 	if operator == "" {
 		return a.contains(column, declared, operand, values)
 	}
+
 	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
 	start, end := period(operand)
 	switch {
@@ -144,6 +152,7 @@ func (a *execution) condition(f filter, values parameters) string {
 	case len(start) > len(time.DateOnly) && !a.postgreSQL:
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
 	}
+
 	switch operator {
 	case "<", ">=":
 		return column + " " + operator + " " + values.bind(start)
@@ -152,6 +161,7 @@ func (a *execution) condition(f filter, values parameters) string {
 	case ">":
 		return column + " >= " + values.bind(end)
 	}
+
 	within := "(" + column + " >= " + values.bind(start) + " AND " + column + " < " + values.bind(end) + ")"
 	if operator == "!=" {
 		return "NOT " + within
@@ -186,6 +196,7 @@ func (a *execution) contains(column, declared, part string, values parameters) s
 	case a.postgreSQL:
 		like = column + "::text ILIKE "
 	}
+
 	return like + values.bind("%"+escapeLike(part)+"%") + ` ESCAPE '\'`
 }
 

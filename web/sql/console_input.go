@@ -78,9 +78,11 @@ func (a *execution) input(ctx context.Context, name string, c column, v storage.
 	if strings.ContainsAny(in.Value, "\r\n") || len(in.Value) > cellText {
 		in.Kind = asLines
 	}
+
 	choices := a.choices(c)
 	if choices != nil && (v == nil || slices.ContainsFunc(choices, func(f field) bool { return f.Value == in.Value })) {
-		in.Kind, in.Choices = asChoice, choices
+		in.Kind = asChoice
+		in.Choices = choices
 	} else if kind, text, fits := a.typedControl(strings.ToLower(c.Type), in.Value); kind != "" && v == nil {
 		in.Kind = kind
 	} else if fits {
@@ -158,6 +160,7 @@ func arrayLiteral(lines string) string {
 	if strings.HasPrefix(lines, "{") {
 		return lines
 	}
+
 	var elements []string
 	for line := range strings.SplitSeq(lines, "\n") {
 		if line != "" {
@@ -188,8 +191,10 @@ func (a *execution) suggestKeys(ctx context.Context, c column) (rows []field) {
 	if to == nil || to.caption() == nil {
 		return nil
 	}
+
 	sql := fmt.Sprintf("SELECT %s, %s FROM %s ORDER BY 1 LIMIT %d",
 		quoteName(c.ToColumn), quoteName(to.caption().Name), tableSQL(to.Name), suggestedKeys)
+
 	// After an error, the key can still be typed.
 	_ = each(ctx, a.session, sql, func(row []storage.SQLValue) {
 		if editable(row[0]) {

@@ -25,18 +25,22 @@ func (c *Console) linkMessages(ctx context.Context, reader storage.Account, g *g
 	if !lists || g.places == nil {
 		return nil
 	}
+
 	own, err := store.Mailboxes(ctx, reader.ID)
 	if err != nil {
 		return err
 	}
+
 	readable := map[int64]bool{}
 	for _, m := range own {
 		readable[m.ID] = true
 	}
+
 	shared, err := store.SharedMailboxes(ctx, reader.ID, reader.Address)
 	for _, m := range shared {
 		readable[m.ID] = m.Rights.Has(storage.RightRead)
 	}
+
 	g.Messages = map[int]string{}
 	for row, at := range g.places {
 		if readable[at.mailbox] && at.uid > 0 {
@@ -55,23 +59,29 @@ func (a *execution) runWithPlaces(ctx context.Context, limit int) (*pageSink, []
 	position := func(name string) int {
 		return slices.IndexFunc(a.about.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
 	}
+
 	wider, width, mailbox, uid := *a, len(a.about.Columns), position("mailbox_id"), position("uid")
 	isMail := a.Database == storage.MailDatabase
 	if isMail && min(mailbox, uid) < 0 {
 		sql := selectPlaces(a.one)
 		if about, err := a.session.Describe(ctx, sql); err == nil && len(about.Columns) == width+2 {
-			wider.one, wider.about = sql, about
+			wider.one = sql
+			wider.about = about
 			mailbox, uid = width, width+1
 		}
 	}
+
 	sink, err := wider.run(ctx, limit)
 	if err != nil || !isMail || min(mailbox, uid) < 0 {
 		return sink, nil, err
 	}
+
 	places := make([]messagePlace, len(sink.rows))
 	for i, row := range sink.rows {
-		places[i], sink.rows[i] = messagePlace{number(row[mailbox]), number(row[uid])}, row[:width]
+		places[i] = messagePlace{number(row[mailbox]), number(row[uid])}
+		sink.rows[i] = row[:width]
 	}
+
 	sink.columns = sink.columns[:width]
 	return sink, places, nil
 }
@@ -96,11 +106,15 @@ func selectPlaces(sql string) string {
 	if from < 0 || !tokens[0].Is("SELECT") || slices.ContainsFunc(tokens, anyOf("DISTINCT UNION INTERSECT EXCEPT")) {
 		return sql
 	}
-	view, columns := messageView(tokens[from:]), sql[:tokens[from].Pos]
+
+	view := messageView(tokens[from:])
+	columns := sql[:tokens[from].Pos]
+
 	single := !slices.ContainsFunc(slices.Collect(syntax.Scan(columns)), isAggregate)
 	if group := slices.IndexFunc(tokens, anyOf("GROUP")); group >= 0 {
 		single = groupsByMessage(tokens[group:], view)
 	}
+
 	if view == "" || !single {
 		return sql
 	}
@@ -143,10 +157,12 @@ func groupsByMessage(tokens []syntax.Token, view string) bool {
 	if end := slices.IndexFunc(tokens, anyOf("HAVING ORDER LIMIT WINDOW")); end >= 0 {
 		tokens = tokens[:end]
 	}
+
 	var clause strings.Builder
 	for _, t := range tokens[min(2, len(tokens)):] {
 		clause.WriteString(strings.ToLower(t.Text))
 	}
+
 	terms := strings.Split(clause.String(), ",")
 	has := func(name string) bool {
 		return slices.Contains(terms, name) || slices.Contains(terms, strings.ToLower(view)+"."+name)

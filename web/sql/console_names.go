@@ -26,21 +26,26 @@ type vocabulary struct {
 func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
 	if err != nil {
 		return err
 	}
 	defer a.close()
+
 	s, err := readSchema(ctx, a.session)
 	if err != nil {
 		return consoleError(err)
 	}
+
 	names := vocabulary{Schema: quoteName(s.path.Main)}
 	names.Schemas = map[string]map[string][]string{mailview.Schema: mailColumns(), names.Schema: {}}
 	maps.Copy(names.Schemas, s.columnNames())
+
 	if names.Functions, err = a.functions(ctx); err != nil {
 		return consoleError(err)
 	}
+
 	answer(w, http.StatusOK, names)
 	return nil
 }
@@ -53,6 +58,7 @@ func (s *schema) columnNames() map[string]map[string][]string {
 		for _, c := range t.Columns {
 			columns = append(columns, quoteName(c.Name))
 		}
+
 		space := quoteName(s.path.SchemaOf(t.Name))
 		if tables[space] == nil {
 			tables[space] = map[string][]string{}
@@ -86,6 +92,7 @@ func (a *execution) functions(ctx context.Context) (names []string, err error) {
 			func(row []storage.SQLValue) { names = append(names, text(row[0])) })
 		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, builtin.Prefix) })
 	}
+
 	slices.Sort(names)
 	return slices.Compact(names), err
 }

@@ -21,6 +21,7 @@ func (s *step) Kind() string {
 			return kind
 		}
 	}
+
 	if strings.Contains(s.Detail, "TEMP B-TREE") {
 		return "sort"
 	}
@@ -40,6 +41,7 @@ func (a *execution) plan(ctx context.Context) ([]*step, error) {
 	steps := map[int64]*step{0: {Below: []*step{}}}
 	st := a.statement(0, 0)
 	st.SQL = "EXPLAIN QUERY PLAN " + st.SQL
+
 	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 		s := &step{Detail: text(row[3])}
 		steps[number(row[0])] = s

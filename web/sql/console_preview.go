@@ -75,14 +75,17 @@ func (a *execution) transact(
 	if err := each(ctx, a.session, "BEGIN", ignore); err != nil {
 		return nil, err
 	}
+
 	done := &change{Tally: sqlhook.NewTally()}
 	err := work(sqlhook.WithTally(ctx, done.Tally), done)
 	if err == nil {
 		err = cmp.Or(done.sumRows(ctx, a.session), done.readMail(ctx, a.session))
 	}
+
 	if err != nil || !accept(done) {
 		return done, cmp.Or(err, each(ctx, a.session, "ROLLBACK", ignore))
 	}
+
 	err = each(ctx, a.session, "COMMIT", ignore)
 	done.committed = err == nil
 	return done, err
@@ -96,6 +99,7 @@ func (c *change) sumRows(ctx context.Context, session storage.SQLSession) error 
 	for _, rows := range c.Tally.Tables {
 		total += rows.Total()
 	}
+
 	c.Rows = max(c.Rows, total) // the tally lacks the rows of virtual tables
 	return err
 }
@@ -106,11 +110,13 @@ func (c *change) readMail(ctx context.Context, session storage.SQLSession) error
 	if written == nil {
 		return nil
 	}
+
 	rowids, _ := json.Marshal(written) // numbers cannot fail
 	rows, err := session.Inspect(ctx, storage.SQLStatement{Args: []storage.SQLValue{string(rowids)},
 		SQL: `SELECT concat_ws(', ', recipient, nullif(cc, ''), nullif(bcc, '')), substr(subject, 1, 200)
 		FROM mail_outbox WHERE _rowid_ IN (SELECT value FROM json_each(?)) AND +state = 'pending'`})
 	c.Messages = int64(len(rows))
+
 	for _, row := range rows {
 		c.recipients += xxhash.Sum64String(text(row[0]))
 		if len(c.Mail) < previewedMail {

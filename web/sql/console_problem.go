@@ -29,10 +29,12 @@ func (q query) locate(err error, script, rest string) error {
 	if !ok {
 		return err
 	}
+
 	start := len(script) - len(rest)
 	if problem.Offset > 0 {
 		return locatedError{err, min(start+problem.Offset-1, len(script))}
 	}
+
 	statement, following := syntax.Next(q.lexicalDialect(), rest)
 	name := missingName.FindStringSubmatch(problem.Message)
 	isOneOfSeveral := start > 0 || syntax.VerbIn(statement.Dialect, following) != ""
@@ -56,6 +58,7 @@ func markAt(script string, position int) *mark {
 	m := &mark{Line: strings.Count(before, "\n") + 1, Index: len(utf16.Encode([]rune(before)))}
 	m.Before = before[strings.LastIndexByte(before, '\n')+1:]
 	m.Column = utf8.RuneCountInString(m.Before) + 1
+
 	m.After, _, _ = strings.Cut(script[position:], "\n")
 	for t := range syntax.Scan(m.After) {
 		m.Token, m.After = m.After[:t.End()], m.After[t.End():]

@@ -91,14 +91,17 @@ func parseQuery(database string, form url.Values) query {
 	if name := form.Get(keyDialect); database == storage.MailDatabase && (name == dialect.PostgreSQL || name == dialect.SQLite) {
 		q.Dialect = name
 	}
+
 	q.Sort, q.Down = strings.CutPrefix(form.Get(keySort), "-")
 	q.Page, _ = strconv.Atoi(form.Get(keyPage)) // an invalid number gives the first page
 	q.Page = min(max(q.Page, 0), 1<<30/PageRows)
+
 	for _, column := range form[keyFacet] {
 		if !slices.Contains(q.Facets, column) && len(q.Facets) < MaxFacets {
 			q.Facets = append(q.Facets, column)
 		}
 	}
+
 	for key, values := range form {
 		column, is := strings.CutPrefix(key, keyIs)
 		tested, has := strings.CutPrefix(key, keyHas)
@@ -117,6 +120,7 @@ func parseQuery(database string, form url.Values) query {
 			q.Params[key] = values[0]
 		}
 	}
+
 	for _, filters := range [][]filter{q.Is, q.Has} {
 		slices.SortFunc(filters, func(a, b filter) int { return cmp.Or(cmp.Compare(a.Column, b.Column), cmp.Compare(a.Value, b.Value)) })
 	}
@@ -151,41 +155,51 @@ func (q query) form() url.Values {
 			form.Set(key, value)
 		}
 	}
+
 	set(keySQL, q.SQL, "")
 	set(keyDialect, q.Dialect, "")
 	for name, value := range q.Params {
 		form.Set(name, value)
 	}
+
 	sort := q.Sort
 	if q.Down && sort != "" {
 		sort = "-" + sort
 	}
+
 	set(keySort, sort, "")
 	set(keyPage, strconv.Itoa(q.Page), "0")
 	for _, column := range q.Facets {
 		form.Add(keyFacet, column)
 	}
+
 	for _, f := range q.Is {
 		form.Add(keyIs+f.Column, f.Value)
 	}
+
 	for _, f := range q.Has {
 		form.Add(keyHas+f.Column, f.Value)
 	}
+
 	for _, column := range q.NotNull {
 		form.Add(keyNotNull, column)
 	}
+
 	set(keySaved, q.SavedAs, "")
 	set(keyBy, q.By, "")
 	set(keyView, q.View, "table")
 	set(keyChart, q.Chart, "bar")
 	set(keyX, q.X, "")
+
 	for _, column := range q.Y {
 		form.Add(keyY, column)
 	}
+
 	set(keyMode, string(q.Consistency), "")
 	if q.Write {
 		form.Set(keyWrite, "1")
 	}
+
 	set(keyFormat, q.Format, "")
 	for key, values := range form {
 		if len(values) == 1 && values[0] == "" && key != keySQL && strings.HasPrefix(key, "_") {
@@ -206,6 +220,7 @@ func (q query) Kept(but ...string) (fields []field) {
 			}
 		}
 	}
+
 	slices.SortFunc(fields, func(a, b field) int { return cmp.Compare(a.Name, b.Name) })
 	return fields
 }
@@ -214,13 +229,17 @@ func (q query) Kept(but ...string) (fields []field) {
 
 // Sorted returns the URL of q sorted by a column, descending if down is true.
 func (q query) Sorted(column string, down bool) string {
-	q.Sort, q.Down, q.Page = column, down, 0
+	q.Sort = column
+	q.Down = down
+	q.Page = 0
 	return q.url()
 }
 
 // Unsorted returns the URL of q in the statement's own order.
 func (q query) Unsorted() string {
-	q.Sort, q.Down, q.Page = "", false, 0
+	q.Sort = ""
+	q.Down = false
+	q.Page = 0
 	return q.url()
 }
 
@@ -266,7 +285,8 @@ func (q query) Emptied() string { return query{Database: q.Database, Dialect: q.
 
 // Untested returns the URL of q without the test f.
 func (q query) Untested(f filter) string {
-	q.Has, q.Page = slices.DeleteFunc(slices.Clone(q.Has), func(other filter) bool { return other == f }), 0
+	q.Has = slices.DeleteFunc(slices.Clone(q.Has), func(other filter) bool { return other == f })
+	q.Page = 0
 	return q.url()
 }
 
@@ -317,6 +337,7 @@ func quoteName(name string) string {
 	for _, c := range name {
 		plain = plain && (c == '_' || c >= '0' && c <= '9' || c >= 'a' && c <= 'z')
 	}
+
 	if plain && !reservedWords[strings.ToUpper(name)] {
 		return name
 	}

@@ -31,6 +31,7 @@ func TestHeadersNameTheirOwnColumn(t *testing.T) {
 				ann.t.Errorf("%v: %s, want %s", options, got, want)
 			}
 		}
+
 		page := ann.get("/sql/shop", http.StatusOK, "sql", "SELECT 'n' || id FROM orders ORDER BY id DESC", "_page", "1")
 		ann.has(page, "<tbody><tr><td>n100<")
 	})
@@ -114,6 +115,7 @@ func TestVocabularyAndConnection(t *testing.T) {
 		if postgreSQL {
 			dialect, function = "PostgreSQL", `"date_trunc"`
 		}
+
 		ann.has(ann.get("/sql/shop/names", http.StatusOK), `"customer":["id","name"]`, `"from_address"`, `"coalesce"`, function)
 		ann.as("eve").get("/sql/shop/names", http.StatusNotFound)
 		page := ann.get("/sql/shop", http.StatusOK)
@@ -170,12 +172,14 @@ func TestFirstLoadOfTheConsoleIsSmall(t *testing.T) {
 		w := gzip.NewWriter(&zipped)
 		w.Write([]byte(body))
 		w.Close()
+
 		for _, path := range regexp.MustCompile(`/assets/[\w.-]+`).FindAllString(body, -1) {
 			if !slices.Contains(paths, path) {
 				paths = append(paths, path)
 			}
 		}
 	}
+
 	t.Logf("%d bytes in %d files", zipped.Len(), len(paths))
 	if zipped.Len() > 60_000 {
 		t.Error("the first load exceeds 60 kB")

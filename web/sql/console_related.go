@@ -50,6 +50,7 @@ func (a *execution) rowsWith(table string, columns []string, values []storage.SQ
 		q.Params[name] = plainText(values[i])
 		conditions = append(conditions, quoteName(column)+" = :"+name)
 	}
+
 	q.SQL = "SELECT * FROM " + tableSQL(table) + " WHERE " + strings.Join(conditions, " AND ")
 	return q
 }
@@ -60,10 +61,13 @@ func (a *execution) link(g *grid, row []storage.SQLValue, i int) string {
 	if g.from == nil {
 		return ""
 	}
+
 	keys := g.from.foreignKeys
-	if own := g.from.keyNames(); len(g.values) > 1 {
+	own := g.from.keyNames()
+	if len(g.values) > 1 {
 		keys = append(slices.Clip(keys), &foreignKey{from: own, table: g.from.Name, to: own})
 	}
+
 	isColumn := func(name string) bool { return strings.EqualFold(name, g.Columns[i].Name) }
 	for _, key := range keys {
 		if !slices.ContainsFunc(key.from, isColumn) {
@@ -82,13 +86,16 @@ func (a *execution) related(ctx context.Context, g *grid) {
 	if g.from == nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
+
 	for i := range g.Columns {
 		if c := g.from.column(g.Columns[i].Name); c != nil && c.ToColumn != "" {
 			a.nameKeys(ctx, g, i, c)
 		}
 	}
+
 	if g.One() {
 		g.Of = a.references(ctx, g)
 	}
@@ -100,10 +107,12 @@ func (a *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 	for r, row := range g.values {
 		keys[r] = row[at]
 	}
+
 	names := a.names(ctx, c, keys)
 	for r, row := range g.Rows {
 		if name := names[fmt.Sprint(keys[r])]; name != "" {
-			row[at].Name, g.Columns[at].Right = name, false
+			row[at].Name = name
+			g.Columns[at].Right = false
 		}
 		row[at].Right = g.Columns[at].Right
 	}
@@ -115,6 +124,7 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 	if c.ToColumn == "" || to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
 		return nil
 	}
+
 	var st storage.SQLStatement
 	for _, key := range keys {
 		switch key.(type) {
@@ -122,12 +132,15 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 			st.Args = append(st.Args, key)
 		}
 	}
+
 	if st.Args == nil {
 		return nil
 	}
+
 	st.SQL = fmt.Sprintf("SELECT %s, %s FROM %s WHERE %[1]s IN (?%[4]s)", quoteName(c.ToColumn),
 		quoteName(to.caption().Name), tableSQL(to.Name), strings.Repeat(", ?", len(st.Args)-1))
 	names := map[string]string{}
+
 	// On an error, the keys are shown without captions.
 	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = textutil.Abbreviate(text(row[1]), nameText) }))
 	return names

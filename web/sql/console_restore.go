@@ -43,22 +43,26 @@ func (s restorer) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 }
 
 func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	name, p := r.PathValue("database"), restorePage{At: r.PostFormValue("at")}
+	name := r.PathValue("database")
+	p := restorePage{At: r.PostFormValue("at")}
 	at, err := restore.ParseLocal(p.At, v.Zone)
 	if err != nil {
 		p.refusal = web.NewPhrase("continuous.outside")
 		p.Problem = v.T("continuous.outside")
 		return s.render(w, r, v, p, http.StatusBadRequest)
 	}
+
 	key := strings.TrimSpace(r.PostFormValue("identity"))
 	key = key[max(strings.LastIndex(key, "AGE-SECRET-KEY-"), 0):] // a whole key file may be pasted
 	if err = s.databases.CopyAsOf(r.Context(), v.Account.ID, name, at, key); err == nil {
 		s.console.note(v, "backup.restore", name, "done")
 		http.Redirect(w, r, r.URL.Path, http.StatusSeeOther)
 	}
+
 	if err == nil || storage.KindOf(err) == storage.KindInternal {
 		return err
 	}
+
 	p.refusal = err
 	problem, detail := v.Wrong(err)
 	p.Problem = problem + " " + detail

@@ -104,10 +104,12 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 	if err := s.memory.keep(s.columns, row); err != nil {
 		return err
 	}
+
 	row = slices.Clone(row)
 	for i, v := range row {
 		row[i] = exactNumber(v, s.columns[i])
 	}
+
 	s.rows = append(s.rows, row)
 	return nil
 }
@@ -131,6 +133,7 @@ func (a *execution) grid(s *pageSink) *grid {
 	if a.schema != nil {
 		g.from = cmp.Or(a.source(), a.schema.table(a.one))
 	}
+
 	for i, label := range labels(s.columns) {
 		c := s.columns[i]
 		h := head{Name: label, Title: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(a.Facets, label), Numbers: numbers(s.rows, i)}
@@ -140,6 +143,7 @@ func (a *execution) grid(s *pageSink) *grid {
 		h.Right = h.Numbers
 		g.Columns = append(g.Columns, h)
 	}
+
 	for _, row := range s.rows {
 		cells := make([]cell, len(row))
 		for i, v := range row {
@@ -150,8 +154,10 @@ func (a *execution) grid(s *pageSink) *grid {
 			cells[i].Right = g.Columns[i].Numbers
 			cells[i].Link = a.link(g, row, i)
 		}
+
 		g.Rows = append(g.Rows, cells)
 	}
+
 	if !s.more {
 		g.Total = int64(a.Page*PageRows + len(s.rows))
 	}
@@ -208,9 +214,11 @@ func plainText(v storage.SQLValue) string {
 func (a *execution) total(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
+
 	st := a.statement(0, 0)
 	st.SQL = fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM (\n%s\n) AS q LIMIT %d) AS q", st.SQL, CountedRows+1)
 	total := int64(-1)
+
 	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { total = number(row[0]) }))
 	if err != nil {
 		return -1
@@ -238,6 +246,7 @@ type facetValue struct {
 func (a *execution) facets(ctx context.Context, from *table) []facet {
 	ctx, cancel := context.WithTimeout(ctx, facetTime)
 	defer cancel()
+
 	var all []facet
 	for _, name := range a.Facets {
 		f := facet{Column: name}
@@ -245,6 +254,7 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 		column, _ := a.operand(name)
 		st := a.selectFiltered(column + ", count(*)")
 		st.SQL += fmt.Sprintf(" GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", FacetValues+1)
+
 		_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 			if _, blob := row[0].([]byte); blob || len(f.Values) == FacetValues {
 				f.More = true
@@ -252,8 +262,10 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 			}
 			v := facetValue{cell: cellOf(row[0]), Pick: pick(row[0]), Count: number(row[1])}
 			v.Picked = slices.Contains(a.Is, filter{name, v.Pick})
-			f.Values, values = append(f.Values, v), append(values, row[0])
+			f.Values = append(f.Values, v)
+			values = append(values, row[0])
 		}))
+
 		f.Late = err != nil
 		if from != nil && from.column(name) != nil {
 			names := a.names(ctx, from.column(name), values)
@@ -261,6 +273,7 @@ func (a *execution) facets(ctx context.Context, from *table) []facet {
 				f.Values[i].Name = names[fmt.Sprint(v)]
 			}
 		}
+
 		all = append(all, f)
 	}
 	return all
@@ -275,9 +288,11 @@ func (g *grid) markdown() string {
 		}
 		b.WriteString("|\n")
 	}
+
 	escape := strings.NewReplacer("|", `\|`, "\n", " ", "\r", "", `\`, `\\`, "<", "&lt;").Replace
 	line(len(g.Columns), func(i int) string { return escape(g.Columns[i].Title) })
 	line(len(g.Columns), func(i int) string { return map[bool]string{false: "---", true: "---:"}[g.Columns[i].Numbers] })
+
 	for r, row := range g.Rows {
 		line(len(row), func(i int) string {
 			switch v := g.values[r][i].(type) {

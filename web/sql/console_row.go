@@ -24,36 +24,45 @@ var errStale = web.Refusal(storage.KindExists, "sql.edit-stale")
 func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
 	if err != nil {
 		return err
 	}
 	defer a.close()
+
 	if a.schema, err = readSchema(ctx, a.session); err != nil {
 		return consoleError(err)
 	}
+
 	row := rowChange{execution: a, table: a.schema.named(r.PostFormValue("table")), values: parameters{}}
 	row.form = r.PostForm
+
 	done, refusal := a.transact(ctx, row.apply, row.accepts)
 	if refusal == nil && done.committed {
 		http.Redirect(w, r, a.url(), http.StatusSeeOther)
 		return nil
 	}
+
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return cmp.Or(consoleProblem(refusal), err)
 	}
 	if refusal == nil {
-		p.Change, p.status = row.preview(done), http.StatusConflict
+		p.Change = row.preview(done)
+		p.status = http.StatusConflict
 		return c.showResult(ctx, w, r, v, a, p)
 	}
+
 	p.status = web.StatusOf(consoleProblem(refusal))
 	p.editing = editing{place: row.form.Get("place"), inserts: row.form.Get("do") == "insert", draft: row.form,
 		conflict: errors.Is(refusal, errStale)}
+
 	summary, detail := v.Wrong(refusal)
 	if _, isSQL := errors.AsType[*storage.SQLError](refusal); isSQL {
 		summary, detail = v.T("sql.edit-refused"), refusal.Error()
 	}
+
 	p.Refusal = summary + " " + detail
 	return c.showResult(ctx, w, r, v, a, p)
 }
@@ -72,13 +81,16 @@ func (c *rowChange) apply(ctx context.Context, done *change) error {
 	if c.table == nil {
 		return errStale
 	}
+
 	sql := c.sql()
 	if c.err != nil {
 		return c.err
 	}
+
 	deleted := &pageSink{limit: PageRows, memory: c.memory}
 	out, _, err := c.session.Run(ctx, storage.SQLStatement{SQL: sql, Named: c.values}, deleted)
 	done.Rows = out.Changed
+
 	switch {
 	case out.Changed > 1, deleted.more:
 		return web.Refusal(storage.KindInvalid, "sql.edit-ambiguous")
@@ -120,6 +132,7 @@ func (c *rowChange) sql() string {
 	case "delete":
 		return "DELETE FROM " + name + c.where() + " RETURNING *"
 	}
+
 	target := c.column(c.form.Get("column"))
 	value := "NULL"
 	if do != "null" {
@@ -178,15 +191,18 @@ func (c *rowChange) takesDefault(field, shown string) bool {
 func (c *rowChange) newRow() string {
 	var names, values []string
 	for _, target := range c.table.Columns {
-		field, shown := valuePrefix+target.Name, shownPrefix+target.Name
+		field := valuePrefix + target.Name
+		shown := shownPrefix + target.Name
 		if !c.takesDefault(field, shown) {
 			names = append(names, syntax.QuoteName(target.Name))
 			values = append(values, c.value(target, field, shown))
 		}
 	}
+
 	if names == nil {
 		return " DEFAULT VALUES"
 	}
+
 	columns, row := " ("+strings.Join(names, ", ")+")", strings.Join(values, ", ")
 	if c.form.Has("match") {
 		return columns + " SELECT " + row + " FROM " + namespace.Spell(syntax.QuoteName(c.table.Name)) + c.where()
@@ -206,6 +222,7 @@ func (t *table) where(encoded string, values parameters) (string, error) {
 	if err != nil || len(match) == 0 {
 		return "", errStale
 	}
+
 	var all []string
 	for name := range match {
 		c := t.column(name)
@@ -214,5 +231,6 @@ func (t *table) where(encoded string, values parameters) (string, error) {
 		}
 		all = append(all, equals(withEquality(syntax.QuoteName(c.Name), c.Type), picked(match.Get(name)), values))
 	}
+
 	return " WHERE " + strings.Join(all, " AND "), nil
 }

@@ -68,10 +68,13 @@ func TestRowsOpenTheirMessages(t *testing.T) {
 	f := &storagetest.Fixture{Store: d.store, T: t, Clock: storagetest.NewClock()}
 	account, err := d.store.AccountByAddress(t.Context(), "ann@example.org")
 	f.Must(err)
+
 	for _, subject := range []string{"one", "two"} {
 		f.MustDeliver([]byte("From: bob@example.org\r\nSubject: "+subject+"\r\n\r\ntext\r\n"), account)
 	}
-	ann, link := d.as("ann"), regexp.MustCompile(fmt.Sprintf(`href="/mail/b/%d/(\d)"`, f.Inbox(account).ID))
+
+	ann := d.as("ann")
+	link := regexp.MustCompile(fmt.Sprintf(`href="/mail/b/%d/(\d)"`, f.Inbox(account).ID))
 	for sql, want := range map[string]string{
 		"SELECT * FROM message ORDER BY uid":                                                    "12",
 		"select subject -- from\nfrom message order by 1 desc":                                  "21",
@@ -84,7 +87,8 @@ func TestRowsOpenTheirMessages(t *testing.T) {
 		"SELECT subject FROM message WHERE 0":                                                   "",
 		"SELECT id FROM mailbox":                                                                "",
 	} {
-		body, got := ann.get("/sql/mail", http.StatusOK, "sql", sql), ""
+		body := ann.get("/sql/mail", http.StatusOK, "sql", sql)
+		got := ""
 		for _, found := range link.FindAllStringSubmatch(body, -1) {
 			got += found[1]
 		}
@@ -92,18 +96,21 @@ func TestRowsOpenTheirMessages(t *testing.T) {
 			t.Errorf("%s links to the UIDs %q, want %q and no added column", sql, got, want)
 		}
 	}
+
 	d.lacks(d.asAdministrator().get("/sql/mail", http.StatusOK, "_table", "message"), "/mail/b/")
 	for _, q := range storage.MailQueries() {
 		want := slices.Contains(strings.Fields("find find-file largest unanswered old-files junk"), q.Name)
 		if got := selectPlaces(q.SQL) != q.SQL; got != want {
-			t.Errorf("the query %s has links: %v", q.Name, got)
+			t.Errorf("the query %s has links: %v, want %v", q.Name, got, want)
 		}
 	}
 }
 
 func TestSearchFindsOnlyUsableDatabases(t *testing.T) {
 	d := newDesk(t)
-	ann, bob, eve := d.as("ann"), d.as("bob"), d.as("eve")
+	ann := d.as("ann")
+	bob := d.as("bob")
+	eve := d.as("eve")
 	ann.post("/sql/shop/saved", http.StatusOK, "name", "Best makers", "sql", "SELECT 1")
 	d.has(ann.get("/search", http.StatusOK, "q", "shop MAKER"), "FROM+maker", "Best makers")
 	d.has(bob.get("/search", http.StatusOK, "q", "sho"), `href="/sql/shop"`)

@@ -45,6 +45,7 @@ func (c *Console) savedQueries(
 		}
 		return all, err
 	}
+
 	list, err := team.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
 		s := saved{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
@@ -57,6 +58,7 @@ func (c *Console) savedQueries(
 			}
 			s.Author = author.Address
 		}
+
 		all = append(all, s)
 	}
 	return all, err
@@ -73,20 +75,24 @@ type panel struct {
 func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	a, err := c.ask(ctx, v, query{Database: r.PathValue("database")}.withDefaultDialect())
 	if err != nil {
 		return err
 	}
 	defer a.close()
+
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return err
 	}
+
 	p.Dashboard = true
 	for _, s := range p.Saved {
 		if s.View != "chart" {
 			continue
 		}
+
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
 			if next.Chart, err = c.draw(ctx, v, s.query, a.schema); err != nil {
@@ -103,16 +109,19 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 func (c *Console) draw(ctx context.Context, v *web.Visit, q query, s *schema) (*chart, error) {
 	ctx, cancel := context.WithTimeout(ctx, panelTime)
 	defer cancel()
+
 	a, err := c.ask(ctx, v, q)
 	if err != nil {
 		return nil, err
 	}
 	defer a.close()
+
 	a.schema = s
 	var p page
 	if err := a.describe(ctx, &p); err != nil || p.Writes || !a.selects() {
 		return nil, err
 	}
+
 	a.Facets = nil
 	err = a.answer(ctx, &p)
 	return p.Chart, err
@@ -123,12 +132,14 @@ func (c *Console) draw(ctx context.Context, v *web.Visit, q query, s *schema) (*
 func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQuery, sink storage.SQLSink) error {
 	a := execution{query: savedQuery("", q), session: session}
 	a.postgreSQL = dialect.Translates(session)
+
 	var p page
 	if err := a.describe(ctx, &p); err != nil {
 		return err
 	} else if p.Writes || !a.selects() {
 		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
 	}
+
 	_, _, err := session.Run(ctx, a.statement(0, 0), &exactSink{to: sink})
 	return err
 }

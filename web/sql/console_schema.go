@@ -101,6 +101,7 @@ func (t *table) caption() *column {
 			return c
 		}
 	}
+
 	if len(t.Columns) == 2 && t.key() != nil {
 		return &t.Columns[slices.IndexFunc(t.Columns, func(c column) bool { return c.Key == 0 })]
 	}
@@ -137,11 +138,13 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 	err := inspectEach(ctx, session, viewsSQL, func(row []storage.SQLValue) {
 		views = append(views, &table{Name: text(row[0]), Kind: text(row[1]), Rows: -1})
 	})
+
 	for _, t := range views {
 		if len(s.Tables) == MaxTables {
 			s.Cut = true
 			break
 		}
+
 		if shape, err := session.Describe(ctx, "SELECT * FROM "+tableSQL(t.Name)); err == nil {
 			for _, c := range shape.Columns {
 				t.Columns = append(t.Columns, column{Name: c.Name, Type: c.Declared})
@@ -149,6 +152,7 @@ func (s *schema) readViews(ctx context.Context, session storage.SQLSession) erro
 		}
 		s.Tables = append(s.Tables, t)
 	}
+
 	slices.SortFunc(s.Tables, func(a, b *table) int {
 		return cmp.Or(strings.Compare(namespace.Beside(a.Name, ""), namespace.Beside(b.Name, "")), strings.Compare(a.Name, b.Name))
 	})
@@ -171,9 +175,11 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 			byName[name] = t
 			s.Tables = append(s.Tables, t)
 		}
+
 		t.Columns = append(t.Columns, column{Name: text(row[2]), Type: text(row[3]), NotNull: number(row[4]) != 0, Key: int(number(row[5])),
 			Generated: number(row[6]) > 1, Default: text(row[7])})
 	})
+
 	if err == nil {
 		err = s.readViews(ctx, session)
 	}
@@ -183,9 +189,11 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 	if err == nil {
 		err = s.readForeignKeys(ctx, session)
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	err = inspectEach(ctx, session, indexesSQL, func(row []storage.SQLValue) {
 		if t := byName[text(row[0])]; t != nil {
 			t.Indexes = append(t.Indexes, index{text(row[1]), text(row[3]), number(row[2]) != 0})
@@ -208,16 +216,19 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 	if slices.ContainsFunc(s.Tables, func(t *table) bool { return t.Kind == "virtual" }) {
 		return nil // the database mail, whose views are described already
 	}
+
 	err := inspectEach(ctx, session, schemasSQL, func(row []storage.SQLValue) { s.path = namespace.Declared(text(row[0])) })
 	if err != nil {
 		return err
 	}
+
 	columns := map[string][]column{}
 	err = each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
 		name := s.path.Stored(namespace.Join(text(row[6]), text(row[0])))
 		columns[name] = append(columns[name], column{Name: text(row[1]), Type: text(row[2]),
 			NotNull: row[3] == true, Generated: row[4] == true, Default: text(row[5])})
 	})
+
 	s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return columns[t.Name] == nil })
 	for _, t := range s.Tables {
 		for i, c := range columns[t.Name] {
@@ -227,9 +238,11 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 		}
 		t.Columns = columns[t.Name]
 	}
+
 	if err != nil {
 		return err
 	}
+
 	s.enums = map[string][]field{}
 	return each(ctx, session, enumsSQL, func(row []storage.SQLValue) {
 		name, label := text(row[0]), text(row[1])
@@ -244,17 +257,21 @@ const enumsSQL = "SELECT format_type(enumtypid, NULL), enumlabel FROM pg_enum OR
 // readForeignKeys adds the foreign keys to the tables.
 func (s *schema) readForeignKeys(ctx context.Context, session storage.SQLSession) error {
 	err := inspectEach(ctx, session, keysSQL, func(row []storage.SQLValue) {
-		t, position := s.named(text(row[0])), int(number(row[4]))+1
+		t := s.named(text(row[0]))
+		position := int(number(row[4])) + 1
 		if t == nil {
 			return
 		}
+
 		if position == 1 {
 			t.foreignKeys = append(t.foreignKeys, &foreignKey{table: text(row[2])})
 		}
+
 		key := t.foreignKeys[len(t.foreignKeys)-1]
 		key.from = append(key.from, text(row[1]))
 		key.to = append(key.to, keyOf(s.named(key.table), text(row[3]), position))
 	})
+
 	for _, t := range s.Tables {
 		t.markForeignKeys()
 	}
@@ -284,6 +301,7 @@ func keyOf(t *table, named string, position int) string {
 	if named != "" || t == nil {
 		return named
 	}
+
 	for _, c := range t.Columns {
 		if c.Key == position {
 			return c.Name
@@ -296,6 +314,7 @@ func keyOf(t *table, named string, position int) string {
 func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
+
 	for _, t := range s.Tables {
 		if t.Kind != "table" {
 			continue

@@ -20,6 +20,7 @@ func (c *Console) find(ctx context.Context, v *web.Visit, text string, limit int
 	for _, d := range match.Best(words, all, func(d databaseEntry) string { return d.Name }) {
 		hits = append(hits, web.SearchHit{Title: d.Name, Detail: d.Owner, Path: query{Database: d.Name}.url()})
 	}
+
 	for i := 0; i < len(all) && len(hits) < limit; i++ {
 		if i == maxSearched {
 			return hits, &storage.Error{Op: "search all databases", Kind: storage.KindTooLarge}
@@ -36,11 +37,13 @@ func (c *Console) findIn(ctx context.Context, v *web.Visit, database string, wor
 		return nil, err
 	}
 	defer session.Close()
+
 	matches := func(name string) bool { return words.In(database+"."+name) && (words.In(name) || !words.In(database)) }
 	tables, err := matchingTables(ctx, session, matches)
 	for _, name := range tables {
 		hits = append(hits, web.SearchHit{Title: namespace.Label(name), Detail: database, Path: tableURL(database, name)})
 	}
+
 	queries, failed := c.savedQueries(ctx, v, database)
 	for _, q := range queries {
 		if matches(q.Name) {
@@ -59,10 +62,12 @@ func matchingTables(ctx context.Context, session storage.SQLSession, matches fun
 	if err != nil || !possible {
 		return nil, err
 	}
+
 	s, err := readSchema(ctx, session)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, t := range s.Tables {
 		if matches(t.Label()) {
 			names = append(names, t.Name)

@@ -152,6 +152,7 @@ func confirms(ctx context.Context, token string, l *sheet.Layout, path string, o
 	case layoutToken(l):
 		return true
 	}
+
 	o.SkipTotals = !o.SkipTotals
 	shown, err := inspect(ctx, path, o)
 	return err == nil && token == layoutToken(shown)
@@ -170,7 +171,8 @@ func leavesOpen(l *sheet.Layout, form url.Values) bool {
 // chosen returns the readings of all columns if the user changed any, so that the others are not
 // guessed again. Otherwise it returns nil.
 func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
-	all, changed := map[string]sheet.Reading{}, false
+	all := map[string]sheet.Reading{}
+	changed := false
 	for i, c := range l.Columns {
 		all[c.Name] = sheet.Reading(form.Get(fmt.Sprint("column-", i)))
 		if l.Lossless && all[c.Name] == c.Reading {
@@ -179,6 +181,7 @@ func chosen(l *sheet.Layout, form url.Values) map[string]sheet.Reading {
 		}
 		changed = changed || all[c.Name] != c.Reading || c.Choices[0] != ""
 	}
+
 	if !changed {
 		return nil
 	}
@@ -192,6 +195,7 @@ func inspect(ctx context.Context, path string, o sheet.Options) (*sheet.Layout, 
 	}
 	defer file.Close()
 	defer context.AfterFunc(ctx, func() { file.Close() })()
+
 	l, err := sheet.Inspect(file, o)
 	if err != nil {
 		return nil, &storage.Error{Op: "read the file", Kind: storage.KindInvalid, Err: err}

@@ -124,22 +124,27 @@ func (p page) Seconds() int { return int(ConsoleTime / time.Second) }
 func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	q := parseQuery(r.PathValue("database"), r.URL.Query())
 	if q.SQL == "" {
 		q = q.withDefaultDialect()
 	}
+
 	a, err := c.ask(ctx, v, q)
 	if err != nil {
 		return err
 	}
 	defer a.close()
+
 	if q.Format != "" {
 		return a.download(ctx, w, v.Language)
 	}
+
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return err
 	}
+
 	p.Changed = r.URL.Query().Get(keyChanged)
 	p.editing = parseEditing(r.URL.Query())
 	return c.showResult(ctx, w, r, v, a, p)
@@ -151,16 +156,20 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	if err != nil {
 		p.Translated = c.offerDialect(ctx, v, a.query)
 	}
+
 	p.Writes = p.Writes && !a.explains()
 	if err != nil || p.Writes || a.one == "" {
 		return c.render(w, r, v, p, err)
 	}
+
 	began := c.now()
 	err = a.answer(ctx, p)
 	p.Took = c.now().Sub(began)
+
 	if err != nil && p.Unfilled {
 		return c.render(w, r, v, p, nil)
 	}
+
 	if p.Grid != nil && p.MayWrite && !a.offerEditing(ctx, p) {
 		p.Refusal = v.T("sql.row-gone")
 	}
@@ -191,15 +200,18 @@ func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*pag
 	if a.schema, err = readSchema(ctx, a.session); err != nil {
 		return nil, consoleError(err)
 	}
+
 	if a.Database != storage.MailDatabase {
 		a.schema.count(ctx, a.session)
 	} else {
 		a.schema.listFirst("message")
 	}
+
 	p.Schema = a.schema
 	if p.Saved, err = c.savedQueries(ctx, v, a.Database); err != nil {
 		return nil, err
 	}
+
 	p.Connection = c.connection(v, a.query)
 	p.Entry, err = c.databaseEntry(ctx, v, a.Database)
 	p.MayWrite = p.Entry.Writes()
@@ -213,6 +225,7 @@ func consoleError(err error) error {
 	if errors.As(err, &typed) {
 		return err
 	}
+
 	p, status := problemOf(err)
 	kind := map[int]storage.Kind{http.StatusForbidden: storage.KindDenied, http.StatusNotFound: storage.KindNotFound}[status]
 	if status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout {
@@ -229,15 +242,18 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 		if !errors.As(storage.SQLErrorOf(err), &is) {
 			return err
 		}
+
 		p.Problem = is
 		if located, ok := errors.AsType[locatedError](err); ok {
 			p.Mark = markAt(p.SQL, located.position)
 		}
+
 		_, status = problemOf(err)
 		if status == http.StatusUnauthorized || status == http.StatusNotFound {
 			status = http.StatusBadRequest // the page exists; only an object in the statement does not
 		}
 	}
+
 	return c.shell.Render(w, r, v, web.View{Title: p.Database, Page: c.page, Data: p, Status: status, App: true, Styles: []string{"sql.css"}, Modules: []string{"sql.js", "sql-rows.js", "sql-grid.js"}})
 }
 
@@ -298,16 +314,19 @@ func (a *execution) fields(p *page, names []string) error {
 			p.Fields = append(p.Fields, field{name, a.Params[name]})
 		}
 	}
+
 	for name := range a.Params { // drop those left over from a previous statement
 		if !slices.ContainsFunc(p.Fields, func(f field) bool { return f.Name == name }) {
 			delete(a.Params, name)
 		}
 	}
+
 	for _, f := range p.Fields {
 		_, given := a.Params[f.Name]
 		p.Unfilled = p.Unfilled || !given
 		a.Params[f.Name] = f.Value
 	}
+
 	a.forgetColumns()
 	return nil
 }
@@ -320,6 +339,7 @@ func (a *execution) forgetColumns() {
 	if !has(a.Sort) {
 		a.Sort = ""
 	}
+
 	a.Facets = slices.DeleteFunc(a.Facets, func(name string) bool { return !has(name) })
 	a.NotNull = slices.DeleteFunc(a.NotNull, func(name string) bool { return !has(name) })
 	a.Is = slices.DeleteFunc(a.Is, func(f filter) bool { return !has(f.Column) })
@@ -337,33 +357,47 @@ func (a *execution) answer(ctx context.Context, p *page) error {
 		p.Plan, err = a.plan(ctx)
 		return err
 	}
+
 	if !a.selects() {
-		a.Sort, a.Is, a.Has, a.NotNull, a.Facets, a.Page = "", nil, nil, nil, nil, 0
+		a.Sort = ""
+		a.Is = nil
+		a.Has = nil
+		a.NotNull = nil
+		a.Facets = nil
+		a.Page = 0
 	}
+
 	limit := PageRows
 	if a.View == "chart" {
 		limit, a.Page = ChartRows, 0
 	}
+
 	sink, places, err := a.runWithPlaces(ctx, limit)
 	if err == nil {
 		err = a.includeOpenRow(ctx, sink, p.editing.place)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	p.query = a.query
 	p.Grid = a.grid(sink)
 	p.Grid.places = places
 	a.related(ctx, p.Grid)
+
 	if a.View == "chart" {
 		p.Chart = newChart(&p.query, p.Grid)
 	}
+
 	if !a.selects() {
 		return nil
 	}
+
 	if p.Grid.Total < 0 {
 		p.Grid.Total = a.total(ctx)
 	}
+
 	p.Facets = a.facets(ctx, p.Grid.from)
 	return nil
 }

@@ -39,12 +39,15 @@ func (c *Console) sideBar(r *http.Request, v *web.Visit) []sidebar.Group {
 	if !ours {
 		return nil
 	}
+
 	name, _, _ := strings.Cut(rest, "/")
 	d, err := c.databaseEntry(r.Context(), v, name)
 	if err != nil {
 		return nil // the page reports it
 	}
-	base, owns := "/sql/"+name, d.May == "own"
+
+	base := "/sql/" + name
+	owns := d.May == "own"
 	group := sidebar.Group{Label: name}
 	for _, page := range []struct {
 		path, label, icon string

@@ -37,20 +37,24 @@ func newDesk(t *testing.T) *desk {
 	t.Helper()
 	ctx := context.Background()
 	store := storagetest.Open(t, storage.Config{})
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	_, err := store.CreateDomain(ctx, "example.org")
 	must(err)
 	verifier, err := auth.NewVerifier("secret word")
 	must(err)
+
 	for _, name := range []string{"ann", "bob", "eve"} {
 		_, err = store.CreateAccount(ctx, storage.NewAccount{Address: name + "@example.org", Verifier: verifier})
 		must(err)
 	}
+
 	_, err = store.CreateDatabase(ctx, "shop", "ann@example.org", 0)
 	must(err)
 	_, err = store.GrantDatabase(ctx, "shop", "bob@example.org", "read")
@@ -66,9 +70,11 @@ func newDesk(t *testing.T) *desk {
 	must(err)
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Shutdown(context.Background()) })
+
 	session, err := store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "shop", storage.ConsistencyLocal)
 	must(err)
 	defer session.Close()
+
 	_, err = session.Transaction(ctx, []storage.SQLStatement{{SQL: "CREATE TABLE maker (id INTEGER PRIMARY KEY, name TEXT)"},
 		{SQL: "CREATE TABLE item (id INTEGER PRIMARY KEY, maker INTEGER REFERENCES maker, name TEXT NOT NULL, price REAL, picture BLOB)"},
 		{SQL: "CREATE TABLE gone (a)"}, {SQL: "CREATE VIEW over_gone AS SELECT a FROM gone"}, {SQL: "DROP TABLE gone"},
@@ -86,6 +92,7 @@ func (d *desk) as(name string) *desk {
 	if err != nil {
 		d.t.Fatal(err)
 	}
+
 	in := *d
 	in.client = &http.Client{Jar: jar}
 	in.post("/login", 0, "address", name+"@example.org", "password", "secret word") // to /sql, then on
@@ -98,6 +105,7 @@ func (d *desk) read(response *http.Response, err error) (*http.Response, string)
 		d.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		d.t.Fatal(err)
@@ -112,6 +120,7 @@ func (d *desk) get(path string, status int, pairs ...string) string {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		form.Add(pairs[i], pairs[i+1])
 	}
+
 	response, body := d.read(d.client.Get(d.url + path + "?" + form.Encode()))
 	if response.StatusCode != status {
 		d.t.Fatalf("GET %s %v: %s\n%s", path, pairs, response.Status, body)
@@ -125,6 +134,7 @@ func (d *desk) post(path string, status int, pairs ...string) string {
 	for i := 0; i+1 < len(pairs); i += 2 {
 		form.Add(pairs[i], pairs[i+1])
 	}
+
 	response, body := d.read(d.client.PostForm(d.url+path, form))
 	if status != 0 && response.StatusCode != status {
 		d.t.Fatalf("POST %s %v: %s\n%s", path, pairs, response.Status, body)
@@ -257,22 +267,26 @@ func TestConsoleWrites(t *testing.T) {
 func TestConsoleDownloads(t *testing.T) {
 	d := newDesk(t).as("ann")
 	ask := []string{"sql", "SELECT id, name, picture FROM item WHERE id < 3 ORDER BY id", "_sort", "-id"}
+
 	with := func(format string) string { return d.get("/sql/shop", 200, append(ask, "_format", format)...) }
 	if got := with("csv"); got != "id,name,picture\n2,thing 2,\n1,thing 1,AP8=\n" {
-		t.Errorf("csv: %q", got)
+		t.Errorf("csv: %q, want %q", got, "id,name,picture\n2,thing 2,\n1,thing 1,AP8=\n")
 	}
 	if got := with("ndjson"); got != `{"id":2,"name":"thing 2","picture":null}`+"\n"+`{"id":1,"name":"thing 1","picture":"AP8="}`+"\n" {
 		t.Errorf("ndjson: %q", got)
 	}
+
 	d.has(with("json"), `[2,"thing 2",null]`)
 	if got := with("md"); got != "| id | name | picture |\n| ---: | --- | --- |\n| 2 | thing 2 | NULL |\n| 1 | thing 1 | BLOB of 2 octets |\n" {
 		t.Errorf("md: %q", got)
 	}
+
 	d.get("/sql/shop", 400, append(ask, "_format", "exe")...)
 	d.get("/sql/shop", 400, "sql", "DELETE FROM item", "_format", "csv")
 	if got := d.get("/sql/shop/cell", 200, append(ask, "_row", "1", "_column", "2")...); got != "\x00\xff" {
-		t.Errorf("cell: %q", got)
+		t.Errorf("cell: %q, want %q", got, "\x00\xff")
 	}
+
 	d.get("/sql/shop/cell", 404, append(ask, "_row", "5", "_column", "2")...)
 	d.get("/sql/shop/cell", 404, append(ask, "_row", "x", "_column", "2")...)
 }
@@ -300,6 +314,7 @@ func TestQueryURL(t *testing.T) {
 	if got := parseQuery("shop", u.Query()); fmt.Sprint(got) != fmt.Sprint(q) {
 		t.Errorf("%+v\n%+v", got, q)
 	}
+
 	for value, want := range map[storage.SQLValue]string{nil: "NULL", "NULL": "'NULL", "007": "007", "7": "'7", int64(7): "7", 0.5: "0.5", "'x": "''x", "": ""} {
 		if got := pick(value); got != want || picked(got) != value {
 			t.Errorf("%v: %q, back %v", value, got, picked(got))
@@ -310,7 +325,7 @@ func TestQueryURL(t *testing.T) {
 func TestQuoteName(t *testing.T) {
 	for name, want := range map[string]string{"item": "item", "item_2": "item_2", "Item": `"Item"`, "user": `"user"`, "2nd": `"2nd"`, "select": `"select"`, `a"b`: `"a""b"`, "": `""`, "größe": `"größe"`} {
 		if got := quoteName(name); got != want {
-			t.Errorf("%q: %s", name, got)
+			t.Errorf("%q: %s, want %v", name, got, want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestTimeLimitIsAnswered(t *testing.T) {
 	}
 	for _, path := range []string{"/db/query", "/db/request"} { // which report errors with status 200
 		if _, body := f.post(path+"?db=mail", `["`+endless+`"]`); !strings.Contains(body, "time") {
-			t.Errorf("%s: %s", path, body)
+			t.Errorf("%s: %s, want it to contain time", path, body)
 		}
 	}
 }

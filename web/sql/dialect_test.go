@@ -23,6 +23,7 @@ func makePostgreSQL(t *testing.T, store *storage.Store) {
 func TestAPIInPostgreSQL(t *testing.T) {
 	f := newFixture(t)
 	makePostgreSQL(t, f.store)
+
 	const api, all = "/api/v1/sql", `"SELECT ok, price, doc, at FROM t"`
 	const row = `true,1.50,{"a":[1]},"2026-01-02T03:04:05+00:00"`
 	for _, step := range []struct{ path, body, want string }{

@@ -40,27 +40,34 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 	if err := watch.RequireDatabase(r.Context(), user, name); err != nil {
 		return err
 	}
+
 	after, err := s.followFrom(r, user, name)
 	if err != nil {
 		return err
 	}
+
 	// Check the version first, so that an error can still set the HTTP status.
 	look, cancel := context.WithCancel(r.Context())
 	cancel()
+
 	first, err := s.databases.DatabaseChanges(look, user, name, after)
 	if err != nil {
 		return err
 	}
+
 	out := http.NewResponseController(w)
 	if err := errors.Join(out.SetReadDeadline(time.Time{}), out.SetWriteDeadline(time.Now().Add(followWrite))); err != nil {
 		return err
 	}
+
 	w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
 	w.Header().Set("X-Accel-Buffering", "no") // or nginx holds the events back
 	w.Header().Set("Cache-Control", "no-store")
+
 	if err := writeEvent(w, out, ": from version %d\n\n", after); err != nil {
 		return nil // the client has gone
 	}
+
 	for changes := first; ; {
 		for _, c := range changes {
 			if err := writeCommit(w, out, c); err != nil {
@@ -68,14 +75,17 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 			}
 			after = c.Version
 		}
+
 		wait, cancel := context.WithTimeout(r.Context(), followBeat)
 		stop := context.AfterFunc(s.stopping, cancel)
 		changes, err = s.databases.DatabaseChanges(wait, user, name, after)
 		stop()
 		cancel()
+
 		if watch.Err() != nil {
 			err = loginError(watch.Err())
 		}
+
 		switch {
 		case watch.Err() == nil && r.Context().Err() != nil, s.stopping.Err() != nil:
 			return nil
@@ -98,9 +108,11 @@ func (s *Server) followFrom(r *http.Request, user storage.SQLUser, name string) 
 	if from == "" {
 		from = r.URL.Query().Get("after")
 	}
+
 	if from == "" {
 		return s.databases.DatabaseVersion(r.Context(), user, name)
 	}
+
 	version, err := strconv.ParseUint(from, 10, 63)
 	if err != nil {
 		return 0, &storage.SQLError{State: "22023", Message: "after must be a version number"}
@@ -113,6 +125,7 @@ func writeCommit(w http.ResponseWriter, out *http.ResponseController, c storage.
 	if event.Rows == nil {
 		event.Rows = unknownRows
 	}
+
 	data, err := json.Marshal(event)
 	if err != nil {
 		return err

@@ -65,9 +65,11 @@ func (k *known) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) 
 func (k *known) remember(asOf uint64, sum [sha256.Size]byte, user auth.Identity) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	if !k.at(asOf) {
 		return
 	}
+
 	if len(k.logins) >= maxKnown {
 		clear(k.logins)
 	}

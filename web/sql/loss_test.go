@@ -27,10 +27,12 @@ func (f *fixture) script(path, script string) string {
 		}
 		body = map[string]any{"statements": statements}
 	}
+
 	raw, err := json.Marshal(body)
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	_, answer := f.post(path, string(raw))
 	return answer
 }
@@ -49,10 +51,10 @@ func TestRebuildKeepsRowsOfOtherTables(t *testing.T) {
 		} {
 			f.script(path, "DROP TABLE IF EXISTS payment; DROP TABLE IF EXISTS member;"+club)
 			if got := f.script(path, c.script); !strings.Contains(got, c.answer) {
-				t.Errorf("%s %s: %s", path, c.script, got)
+				t.Errorf("%s %s: %s, want it to contain %v", path, c.script, got, c.answer)
 			}
 			if got := f.script(path, "SELECT count(*) FROM payment"); !strings.Contains(got, c.payments) {
-				t.Errorf("%s after %s: %s", path, c.script, got)
+				t.Errorf("%s after %s: %s, want it to contain %v", path, c.script, got, c.payments)
 			}
 		}
 	}
@@ -64,6 +66,7 @@ func TestRowsOfAnAnswerCountAsMemory(t *testing.T) {
 	for others.Take(1<<20) == nil {
 	}
 	defer others.Release()
+
 	script := strings.Repeat("SELECT zeroblob(1000000);", 19) + "SELECT 1"
 	for _, path := range []string{"/api/v1/sql", "/db/execute", "/db/request"} {
 		if got := f.script(path, script); !strings.Contains(got, "need more than 512 MiB") {
@@ -76,6 +79,7 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 	const api, insert = "/api/v1/sql", `{"sql": "INSERT INTO t VALUES (1)"}`
 	f := newFixture(t)
 	f.script(api, "CREATE TABLE t (a UNIQUE)")
+
 	for _, c := range [][3]string{
 		{api, `{"statements": [{"sql": "BEGIN"}, ` + insert + `]}`, "ended within a transaction"},
 		{"/db/request", `["BEGIN", "INSERT INTO t VALUES (1)"]`, "ended within a transaction"},
@@ -88,9 +92,10 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 			t.Errorf("%s: %s", c[1], got)
 		}
 	}
+
 	_, got := f.post(api, `{"sql": "SELECT 1 AS id, 2 AS id"}`, "Accept", "application/x-ndjson")
 	if got != `{"id":2,"id:1":1}` {
-		t.Errorf("two columns with one name: %s", got)
+		t.Errorf("two columns with one name: %s, want %q", got, `{"id":2,"id:1":1}`)
 	}
 }
 

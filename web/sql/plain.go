@@ -25,6 +25,7 @@ func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
 			statements = append(statements, st)
 			return ok
 		}
+
 		first := true
 		good := p.list(func() bool {
 			if first {
@@ -36,9 +37,11 @@ func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
 			st.Args = append(st.Args, v)
 			return ok
 		})
+
 		statements = append(statements, st)
 		return good && !first
 	})
+
 	return statements, ok && p.peek() == 0 && p.at == len(p.in)
 }
 
@@ -65,11 +68,13 @@ func (p *plain) list(each func() bool) bool {
 	if p.peek() != '[' {
 		return false
 	}
+
 	p.at++
 	if p.peek() == ']' {
 		p.at++
 		return true
 	}
+
 	for each() {
 		switch p.peek() {
 		case ',':
@@ -89,6 +94,7 @@ func (p *plain) text() (string, bool) {
 	if p.peek() != '"' {
 		return "", false
 	}
+
 	from := p.at + 1
 	for i := from; i < len(p.in); i++ {
 		switch c := p.in[i]; {
@@ -132,6 +138,7 @@ func (p *plain) integer() (storage.SQLValue, bool) {
 	if negative {
 		p.at++
 	}
+
 	var n int64
 	digits := p.at
 	for ; p.at < len(p.in) && p.in[p.at] >= '0' && p.in[p.at] <= '9'; p.at++ {
@@ -140,6 +147,7 @@ func (p *plain) integer() (storage.SQLValue, bool) {
 			return nil, false
 		}
 	}
+
 	count := p.at - digits
 	if count == 0 || count > 1 && p.in[digits] == '0' {
 		return nil, false
@@ -147,6 +155,7 @@ func (p *plain) integer() (storage.SQLValue, bool) {
 	if p.at < len(p.in) && (p.in[p.at] == '.' || p.in[p.at] == 'e' || p.in[p.at] == 'E') {
 		return nil, false
 	}
+
 	if negative {
 		n = -n
 	}
@@ -162,6 +171,7 @@ func rqliteAnswer(w http.ResponseWriter, results []rqliteResult) {
 		}
 		b = results[i].appendTo(b)
 	}
+
 	b = append(b, "]}\n"...)
 	h := w.Header()
 	h["Content-Type"], h["Cache-Control"] = jsonType, noStore
@@ -182,12 +192,14 @@ func (r *rqliteResult) appendTo(b []byte) []byte {
 		b = append(b, name...)
 		b = append(b, `":`...)
 	}
+
 	if len(r.Columns) > 0 {
 		field("columns")
 		b = appendTexts(b, r.Columns)
 		field("types")
 		b = appendTexts(b, r.Types)
 	}
+
 	if len(r.Values) > 0 {
 		field("values")
 		b = append(b, '[')
@@ -197,8 +209,10 @@ func (r *rqliteResult) appendTo(b []byte) []byte {
 			}
 			b = appendRow(b, row)
 		}
+
 		b = append(b, ']')
 	}
+
 	if r.LastInsertID != 0 {
 		field("last_insert_id")
 		b = strconv.AppendInt(b, r.LastInsertID, 10)
@@ -211,6 +225,7 @@ func (r *rqliteResult) appendTo(b []byte) []byte {
 		field("warning")
 		b = appendText(b, r.Warning)
 	}
+
 	if r.Error != "" {
 		field("error")
 		b = appendText(b, r.Error)
@@ -274,6 +289,7 @@ func appendText(b []byte, s string) []byte {
 			return append(b, quoted...)
 		}
 	}
+
 	b = append(b, '"')
 	b = append(b, s...)
 	return append(b, '"')

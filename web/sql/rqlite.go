@@ -39,6 +39,7 @@ func rqliteStatements(r *http.Request) ([]storage.SQLStatement, error) {
 	if statements, ok := plainStatements(body); ok && len(statements) <= MaxStatements {
 		return statements, nil
 	}
+
 	var list []json.RawMessage
 	if err := decode(body, &list); err != nil {
 		return nil, err
@@ -46,6 +47,7 @@ func rqliteStatements(r *http.Request) ([]storage.SQLStatement, error) {
 	if len(list) > MaxStatements {
 		return nil, &storage.SQLError{State: "54000", Message: "there are too many statements"}
 	}
+
 	statements := make([]storage.SQLStatement, 0, len(list))
 	for _, raw := range list {
 		st, err := rqliteStatement(raw)
@@ -62,10 +64,12 @@ func rqliteStatement(raw json.RawMessage) (storage.SQLStatement, error) {
 	if json.Unmarshal(raw, &text) == nil {
 		return storage.SQLStatement{SQL: text}, nil
 	}
+
 	var parts []json.RawMessage
 	if json.Unmarshal(raw, &parts) != nil || len(parts) == 0 || json.Unmarshal(parts[0], &text) != nil {
 		return storage.SQLStatement{}, &storage.SQLError{State: "22023", Message: "a statement is a text, or an array of a text and its parameters"}
 	}
+
 	args := json.RawMessage("[]")
 	if len(parts) == 2 && strings.HasPrefix(strings.TrimSpace(string(parts[1])), "{") {
 		args = parts[1]
@@ -86,6 +90,7 @@ func rqliteShape(w http.ResponseWriter, options url.Values, results []rqliteResu
 		rqliteAnswer(w, results)
 		return
 	}
+
 	took := time.Since(began).Seconds()
 	shaped := make([]any, 0, len(results))
 	for _, r := range results {
@@ -98,6 +103,7 @@ func rqliteShape(w http.ResponseWriter, options url.Values, results []rqliteResu
 			shaped = append(shaped, r)
 		}
 	}
+
 	out := map[string]any{"results": shaped}
 	if options.Has("timings") {
 		out["time"] = took
@@ -105,8 +111,10 @@ func rqliteShape(w http.ResponseWriter, options url.Values, results []rqliteResu
 	if options.Has("queue") {
 		out["sequence_number"] = began.UnixNano()
 	}
+
 	h := w.Header()
 	h["Content-Type"], h["Cache-Control"] = jsonType, noStore
+
 	encoder := json.NewEncoder(w)
 	if options.Has("pretty") {
 		encoder.SetIndent("", "    ")
@@ -126,6 +134,7 @@ func (r rqliteResult) associative() rqliteObjects {
 	for i, name := range r.Columns {
 		out.Types[name] = r.Types[i]
 	}
+
 	for _, values := range r.Values {
 		row := make(map[string]any, len(values))
 		for i, v := range values {
@@ -133,7 +142,9 @@ func (r rqliteResult) associative() rqliteObjects {
 		}
 		out.Rows = append(out.Rows, row)
 	}
-	out.Columns, out.Values = nil, nil
+
+	out.Columns = nil
+	out.Values = nil
 	return out
 }
 
@@ -143,23 +154,28 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 	if err != nil {
 		return err
 	}
+
 	options := r.URL.Query()
 	if database.PrepareRebuild(statements) || options.Has("transaction") {
 		return s.rqlite(w, r, user, options, statements, "")
 	}
+
 	session, err := s.open(r, user, options.Get("db"), "")
 	if err != nil {
 		return err
 	}
 	defer session.Close()
+
 	done, errs := session.Each(r.Context(), statements)
 	memory := answerMemory{objects: options.Has("associative")}
 	defer memory.Release()
+
 	results := make([]rqliteResult, len(statements))
 	for i := range statements {
 		if errs[i] == nil {
 			errs[i] = memory.keepCommitted(done[i].Rows)
 		}
+
 		switch {
 		case errs[i] != nil:
 			results[i].Error = errs[i].Error()
@@ -167,6 +183,7 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 			results[i] = rqliteOf(resultOf(done[i].Outcomes[0], &done[i].Rows[0]))
 		}
 	}
+
 	rqliteShape(w, options, results, began)
 	return nil
 }
@@ -185,6 +202,7 @@ func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user storag
 			return err
 		}
 	}
+
 	return s.rqlite(w, r, user, options, statements, rqliteLevels[options.Get("level")])
 }
 
@@ -195,8 +213,10 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 		return err
 	}
 	defer session.Close()
+
 	memory := answerMemory{objects: options.Has("associative")}
 	defer memory.Release()
+
 	results := make([]rqliteResult, 0, len(statements))
 	if database.PrepareRebuild(statements) || options.Has("transaction") {
 		done, err := session.Transaction(r.Context(), statements)
@@ -206,6 +226,7 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 		if err != nil {
 			done, results = storage.SQLResult{}, append(results, rqliteResult{Error: err.Error()})
 		}
+
 		for i, out := range done.Outcomes {
 			results = append(results, rqliteOf(resultOf(out, &done.Rows[i])))
 		}
@@ -219,6 +240,7 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 			results = append(results, rq)
 		}
 	}
+
 	rqliteShape(w, options, results, began)
 	return nil
 }

@@ -17,12 +17,15 @@ var shellQuery = regexp.MustCompile(`^(SELECT \w+ FROM sqlite_master WHERE type=
 func (s *Server) ExportBy(c *Console) { s.console.Store(c) }
 
 func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
-	c, options := s.console.Load(), r.URL.Query()
+	c := s.console.Load()
+	options := r.URL.Query()
 	if c == nil {
 		return errStarting
 	}
+
 	format := map[string]string{"": "sqlite", "binary": "sqlite", "sql": "sql"}[options.Get("fmt")]
 	login, _, _ := r.BasicAuth()
+
 	_, name := splitLogin(login)
 	name = cmp.Or(options.Get("db"), name)
 	if format == "" || options.Has("tables") || options.Has("compress") ||
@@ -30,16 +33,19 @@ func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user stora
 		return &storage.SQLError{State: "0A000", Message: "this backup is not supported",
 			Hint: "ask for a whole database other than mail, uncompressed, with fmt=sql or without"}
 	}
+
 	session, err := s.open(r, user, name, "")
 	if err != nil {
 		return err
 	}
 	defer session.Close()
+
 	size, err := session.Inspect(r.Context(), storage.SQLStatement{
 		SQL: "SELECT page_count * page_size FROM pragma_page_count, pragma_page_size"})
 	if err != nil {
 		return err
 	}
+
 	var d databaseEntry
 	d.Name = cmp.Or(name, "backup")
 	d.Bytes, _ = size[0][0].(int64)

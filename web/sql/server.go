@@ -83,6 +83,7 @@ func (s *Server) Handlers() map[string]http.Handler {
 
 		"GET /api/v1/databases/{database}/changes": s.authenticated(s.following, s.follow),
 	}
+
 	for pattern, run := range statementRoutes {
 		handlers[pattern] = s.authenticated(s.running,
 			untimed(func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
@@ -113,13 +114,16 @@ func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handle
 			fail(w, &storage.SQLError{State: "53300", Message: "too many requests are running", Hint: "try again later"})
 			return
 		}
+
 		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // another site must not use a password that the browser remembers
 			fail(w, &storage.SQLError{State: "42501", Message: "requests from pages of other sites are refused"})
 			return
 		}
+
 		if s.fresh != nil && s.fresh() != nil {
 			w.Header().Set(staleHeader, "no quorum")
 		}
+
 		who, err := s.user(r)
 		if err == nil {
 			r.Body = http.MaxBytesReader(w, r.Body, MaxBody)
@@ -138,8 +142,10 @@ type watchKey struct{}
 func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer answerer) error {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
+
 	watch := who.Watch(http.NewResponseController(w), cancel)
 	defer watch.Release()
+
 	r = r.WithContext(context.WithValue(ctx, watchKey{}, watch))
 	err := answer(w, r, storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin, Mail: true})
 	if err != nil && watch.Err() != nil {
@@ -164,6 +170,7 @@ func loginError(err error) error {
 	case errors.Is(err, auth.ErrRevoked):
 		return &storage.SQLError{State: errLogin.State, Message: err.Error()}
 	}
+
 	if failed, is := errors.AsType[*storage.Error](err); is && failed.Kind != storage.KindDenied {
 		return err
 	}
@@ -183,15 +190,18 @@ func (s *Server) user(r *http.Request) (auth.Identity, error) {
 	if r.TLS == nil && !plaintext.Allowed(r) {
 		return auth.Identity{}, &storage.SQLError{State: "28000", Message: "from other machines use https"}
 	}
+
 	token, ok := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	if !ok {
 		return s.basic(r, channel, from.Addr())
 	}
+
 	token = strings.TrimSpace(token)
 	account, err := s.databases.AccountByToken(r.Context(), token)
 	if err != nil {
 		return auth.Identity{}, loginError(err)
 	}
+
 	who, err := s.connections.Token(r.Context(), account, channel, token)
 	return who, loginError(err)
 }
@@ -202,14 +212,18 @@ func (s *Server) basic(r *http.Request, channel auth.Channel, from netip.Addr) (
 	if !ok {
 		return auth.Identity{}, errLogin
 	}
+
 	authenticator := s.auth()
 	if authenticator == nil {
 		return auth.Identity{}, errStarting
 	}
-	asOf, sum := s.databases.Catalogue(), s.known.hash(from, r.Header.Get("Authorization"))
+
+	asOf := s.databases.Catalogue()
+	sum := s.known.hash(from, r.Header.Get("Authorization"))
 	if who, ok := s.known.login(asOf, sum); ok {
 		return who, loginError(s.connections.Available())
 	}
+
 	name, _ = splitLogin(name)
 	who, err := authenticator.Password(r.Context(), channel, name, password)
 	if err == nil {
@@ -238,6 +252,7 @@ func problemOf(err error) (problem, int) {
 	if !errors.As(storage.SQLErrorOf(err), &e) {
 		return problem{Message: err.Error(), State: "XX000"}, http.StatusInternalServerError
 	}
+
 	state := string(e.State)
 	status, ok := statuses[state]
 	if !ok && len(state) == 5 {
@@ -246,6 +261,7 @@ func problemOf(err error) (problem, int) {
 	if !ok {
 		status = http.StatusBadRequest
 	}
+
 	return problem{e.Message, state, e.Hint, e.Offset}, status
 }
 
@@ -280,6 +296,7 @@ func (s *Server) open(r *http.Request, user storage.SQLUser, name string, consis
 		login, _, _ := r.BasicAuth()
 		_, name = splitLogin(login)
 	}
+
 	if err := watchOf(r).RequireDatabase(r.Context(), user, name); err != nil {
 		return nil, err
 	}

@@ -28,12 +28,14 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	ctx := context.Background()
 	store := storagetest.Open(t, storage.Config{})
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	_, err := store.CreateDomain(ctx, "example.org")
 	must(err)
 	verifier, err := auth.NewVerifier("secret word")
@@ -45,11 +47,13 @@ func newFixture(t *testing.T) *fixture {
 	token, err := store.AddToken(ctx, "ann@example.org", "t", 0)
 	must(err)
 	a := auth.NewAuthenticator(store, auth.Config{})
+
 	mux := http.NewServeMux()
 	answers := New(store, func() *auth.Authenticator { return a }, nil)
 	for pattern, h := range answers.Handlers() {
 		mux.Handle(pattern, h)
 	}
+
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 	return &fixture{server, t, token, store, answers}
@@ -62,12 +66,14 @@ func (f *fixture) get(path string) (int, string) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	r.Header.Set("Authorization", "Bearer "+f.token)
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	data, _ := io.ReadAll(response.Body)
 	return response.StatusCode, strings.TrimSpace(string(data))
 }
@@ -79,15 +85,18 @@ func (f *fixture) post(path, body string, header ...string) (int, string) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	r.Header.Set("Authorization", "Bearer "+f.token)
 	for i := 0; i+1 < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+
 	response, err := http.DefaultClient.Do(r)
 	if err != nil {
 		f.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	data, _ := io.ReadAll(response.Body)
 	return response.StatusCode, strings.TrimSpace(string(data))
 }
@@ -128,6 +137,7 @@ func TestAPI(t *testing.T) {
 		{"rqlite indented", "/db/query?pretty", `["SELECT 1 AS one"]`, "", 200, "\n    \"results\": ["},
 		{"rqlite query", "/db/query?db=shop", `[["SELECT n FROM t WHERE id > ? ORDER BY id", 3]]`, "", 200, `{"results":[{"columns":["n"],"types":["text"],"values":[["b"],["c"]]}]}`},
 	}
+
 	for _, test := range tests {
 		status, got := f.post(test.path, test.body, "Accept", test.accept)
 		if status != test.status || !strings.Contains(got, test.want) {
@@ -143,31 +153,35 @@ func TestWhoMayAsk(t *testing.T) {
 		r.SetBasicAuth("ann@example.org", password)
 		return r.Header.Get("Authorization")
 	}
+
 	for header, want := range map[string]int{"": 401, "Bearer x": 401, "Bearer trivet_x": 401, basic("secret word"): 200, basic("wrong"): 401} {
 		if status, got := f.post("/api/v1/sql", `{"sql": "SELECT 1"}`, "Authorization", header); status != want {
-			t.Errorf("%q: %d %s", header, status, got)
+			t.Errorf("%q: %d %s, want %v", header, status, got, want)
 		}
 	}
+
 	if status, _ := f.post("/api/v1/sql", `{"sql": "SELECT 1"}`, "Sec-Fetch-Site", "cross-site"); status != 403 {
-		t.Errorf("from another site: %d", status)
+		t.Errorf("from another site: %d, want 403", status)
 	}
 }
 
 func TestLimits(t *testing.T) {
 	f := newFixture(t)
 	if status, got := f.post("/api/v1/sql", `{"sql": "`+strings.Repeat(" ", MaxBody)+`"}`); status != 413 {
-		t.Errorf("a long body: %d %.100s", status, got)
+		t.Errorf("a long body: %d %.100s, want 413", status, got)
 	}
+
 	var many bytes.Buffer
 	json.NewEncoder(&many).Encode(map[string]any{"statements": make([]map[string]string, MaxStatements+1)})
 	if status, got := f.post("/api/v1/sql", many.String()); status != 400 {
-		t.Errorf("many statements: %d %.100s", status, got)
+		t.Errorf("many statements: %d %.100s, want 400", status, got)
 	}
+
 	status, got := f.post("/api/v1/sql", fmt.Sprintf(`{"sql": "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT hex(zeroblob(%d)) FROM n"}`, 1<<20))
 	if status != 413 || !strings.Contains(got, "54000") {
 		t.Errorf("a large result: %d %.100s", status, got)
 	}
 	if _, status := problemOf(&storage.SQLError{State: "57014"}); status != 504 { // after a 408 browsers ask once more
-		t.Errorf("a statement that ran into its time limit: %d", status)
+		t.Errorf("a statement that ran into its time limit: %d, want 504", status)
 	}
 }

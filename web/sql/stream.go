@@ -25,14 +25,17 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	w.Header().Set("Content-Type", kind)
 	w.Header().Set("Cache-Control", "no-store")
 	st.Alone = true
+
 	out, _, err := session.Run(ctx, st, metered{sink})
 	if out.Warning != "" { // only statements without rows warn, so nothing has been sent
 		w.Header().Set("Trivet-Warning", out.Warning)
 	}
+
 	if err != nil && !sink.begun() {
 		w.Header().Del("Content-Type")
 		return err
 	}
+
 	if end := sink.end(err); end != nil || err != nil {
 		_ = http.NewResponseController(w).Flush() // deliver the error before aborting
 		panic(http.ErrAbortHandler)               // so that a partial result is never mistaken for a whole one
@@ -93,14 +96,19 @@ func (s *ndjsonSink) Columns(columns []storage.SQLColumn) error {
 	for _, c := range columns {
 		taken[c.Name] = true
 	}
-	s.names, s.types = make([]string, len(columns)), columns
+
+	s.names = make([]string, len(columns))
+	s.types = columns
+
 	seen := map[string]bool{}
 	for i, c := range slices.Backward(columns) { // among columns with the same name, the last keeps it
 		name := c.Name
 		for seen[c.Name] && taken[name] {
 			name += ":" + strconv.Itoa(i+1)
 		}
-		s.names[i], seen[c.Name], taken[name] = name, true, true
+		s.names[i] = name
+		seen[c.Name] = true
+		taken[name] = true
 	}
 	return nil
 }

@@ -38,9 +38,11 @@ func (f *fixture) leastWork(body string) work {
 		before := f.workSoFar()
 		handler.ServeHTTP(w, r)
 		after := f.workSoFar()
+
 		if answer := w.Body.String(); !strings.Contains(answer, `"rows_affected":1`) || strings.Contains(answer, "error") {
 			f.t.Fatal(answer)
 		}
+
 		least.bytes = min(least.bytes, after.bytes-before.bytes)
 		least.steps = min(least.steps, after.steps-before.steps)
 		least.entries = min(least.entries, after.entries-before.entries)
@@ -61,11 +63,13 @@ func TestWorkOfInsert(t *testing.T) {
 		{"auto", 100, work{bytes: 305_000, steps: 1500, entries: 10}},
 		{"postgresql", 1, work{bytes: 85_000, steps: 400, entries: 1}}, // each request translates its statements
 	} {
-		f, key := newFixture(t), "INTEGER"
+		f := newFixture(t)
+		key := "INTEGER"
 		if c.dialect == "postgresql" {
 			makePostgreSQL(t, f.store)
 			key = "serial"
 		}
+
 		f.post("/db/execute", `["CREATE TABLE item (id `+key+` PRIMARY KEY, k text, v text)"]`)
 		got := f.leastWork("[" + strings.Repeat(insert+",", c.rows-1) + insert + "]")
 		if got.bytes > c.most.bytes || got.steps > c.most.steps || got.entries > c.most.entries {
