@@ -8,10 +8,11 @@ import (
 )
 
 // Cursor reads tokens for a parser. Its methods fail through [pgsql.Abort].
+// It is not safe for concurrent use.
 type Cursor struct {
 	Source string
 	Tokens []Token
-	At     int
+	At     int // the index of the next token
 }
 
 // Peek returns a token before or after the cursor, or an empty one.

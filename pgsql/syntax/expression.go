@@ -49,26 +49,26 @@ var postgresLevels = map[string]int{
 	"@?": levelOther,
 }
 
-func (p expressions) expr() Node { return p.above(0) }
+func (p expressionParser) expr() Node { return p.exprAbove(0) }
 
-// above reads an expression whose operators bind more tightly than a level.
-func (p expressions) above(level int) Node {
+// exprAbove reads an expression whose operators bind more tightly than a level.
+func (p expressionParser) exprAbove(level int) Node {
 	defer p.ascend(p.descend())
 
-	beside := p.deepest
+	outerDeepest := p.deepest
 	p.deepest = p.depth
 	x := p.operand()
-	for next := p.level(); next > level; next = p.level() {
-		p.reach(p.deepest + 1) // the operator pushes everything parsed so far one level down
+	for next := p.nextLevel(); next > level; next = p.nextLevel() {
+		p.recordDepth(p.deepest + 1) // the operator pushes everything parsed so far one level down
 		x = p.operation(x, next)
 	}
 
-	p.reach(beside)
+	p.recordDepth(outerDeepest)
 	return x
 }
 
-// level returns the precedence of the next operator, or 0 if there is none.
-func (p expressions) level() int {
+// nextLevel returns the precedence of the next operator, or 0 if there is none.
+func (p expressionParser) nextLevel() int {
 	switch t := p.Peek(0); {
 	case t.Is(","), t.Is(")"):
 		return 0
@@ -88,10 +88,10 @@ func (p expressions) level() int {
 }
 
 // operation parses the operator after x, and its remaining operands.
-func (p expressions) operation(x Node, level int) Node {
+func (p expressionParser) operation(x Node, level int) Node {
 	from := x.Extent().From
 	if p.collation() {
-		return &Unary{p.since(from), "COLLATE", x}
+		return &Unary{p.spanFrom(from), "COLLATE", x}
 	}
 
 	not := p.Accept("NOT")
@@ -99,43 +99,43 @@ func (p expressions) operation(x Node, level int) Node {
 	switch op {
 	case "::":
 		to := p.typeName(false)
-		return &Cast{Span: p.since(from), X: x, Type: to}
+		return &Cast{Span: p.spanFrom(from), X: x, Type: to}
 	case "[":
 		return p.subscript(x)
 	case ".":
 		if p.PostgreSQL && p.Accept("*") {
-			return &Field{Span: p.since(from), X: x}
+			return &Field{Span: p.spanFrom(from), X: x}
 		}
 		name := p.identifier()
-		return &Field{p.since(from), x, name}
+		return &Field{p.spanFrom(from), x, name}
 	case "AT":
 		p.Expect("TIME", "ZONE")
-		args := []Node{p.above(level), x}
-		return &Call{Span: p.since(from), Name: &Name{Name: "timezone"}, Args: args, Keywords: true}
+		args := []Node{p.exprAbove(level), x}
+		return &Call{Span: p.spanFrom(from), Name: &Name{Name: "timezone"}, Args: args, Keywords: true}
 	case "ISNULL", "NOTNULL", "NULL":
-		return &Unary{p.since(from), "ISNULL", x}
+		return &Unary{p.spanFrom(from), "ISNULL", x}
 	case "BETWEEN":
 		if p.PostgreSQL {
 			p.AcceptAny("SYMMETRIC", "ASYMMETRIC")
 		}
-		low := p.above(levelNot)
+		low := p.exprAbove(levelNot)
 		p.Expect("AND")
-		bounds := []Node{low, p.above(level)}
-		return &Among{p.since(from), x, bounds, true}
+		bounds := []Node{low, p.exprAbove(level)}
+		return &Among{p.spanFrom(from), x, bounds, true}
 	case "IN":
 		set := []Node{p.operand()}
 		if row, ok := set[0].(*Row); ok {
 			set = row.Items
 		}
-		return &Among{p.since(from), x, set, false}
+		return &Among{p.spanFrom(from), x, set, false}
 	case "IS":
 		not = p.Accept("NOT")
 		if p.Accept("DISTINCT", "FROM") {
 			return p.binary(Binary{Span: Span{From: from}, Op: op, Not: !not, Distinct: true, X: x}, level)
 		}
 		if p.PostgreSQL && p.Accept("UNKNOWN") {
-			null := &Literal{p.since(p.At - 1), Token{Kind: Word, Text: "NULL"}}
-			return &Binary{Span: p.since(from), Op: op, Not: not, X: x, Y: null}
+			null := &Literal{p.spanFrom(p.At - 1), Token{Kind: Word, Text: "NULL"}}
+			return &Binary{Span: p.spanFrom(from), Op: op, Not: not, X: x, Y: null}
 		}
 	case "SIMILAR":
 		p.Expect("TO")
@@ -145,19 +145,19 @@ func (p expressions) operation(x Node, level int) Node {
 			p.Unexpected()
 		}
 		args := slices.Concat(first.Items, p.row().Items)
-		return &Call{Span: p.since(from), Name: &Name{Name: "overlaps"}, Args: args, Keywords: true}
+		return &Call{Span: p.spanFrom(from), Name: &Name{Name: "overlaps"}, Args: args, Keywords: true}
 	}
 
 	return p.binary(Binary{Span: Span{From: from}, Op: op, Not: not, X: x}, level)
 }
 
 // subscript reads what follows x[.
-func (p expressions) subscript(x Node) Node {
+func (p expressionParser) subscript(x Node) Node {
 	var low, high Node
 	if !p.Sees(":") {
 		low = p.expr()
 		if p.Accept("]") {
-			return &Subscript{p.since(x.Extent().From), x, low}
+			return &Subscript{p.spanFrom(x.Extent().From), x, low}
 		}
 	}
 
@@ -167,11 +167,11 @@ func (p expressions) subscript(x Node) Node {
 	}
 
 	p.Expect("]")
-	return &Slice{p.since(x.Extent().From), x, low, high}
+	return &Slice{p.spanFrom(x.Extent().From), x, low, high}
 }
 
 // operator parses an operator, which may be written as OPERATOR(pg_catalog.~).
-func (p expressions) operator() string {
+func (p expressionParser) operator() string {
 	from := p.At
 	if !p.Accept("OPERATOR", "(") {
 		return p.Keyword()
@@ -181,14 +181,15 @@ func (p expressions) operator() string {
 		p.At += 2
 	}
 
-	p.noise(from)
+	p.markNoise(from)
 	op := p.Keyword()
 	p.Expect(")")
-	p.noise(p.At - 1)
+	p.markNoise(p.At - 1)
 	return op
 }
 
-func (p expressions) binary(b Binary, level int) Node {
+// binary parses the right operand of b, with ANY, ALL or ESCAPE.
+func (p expressionParser) binary(b Binary, level int) Node {
 	if p.Peek(1).Is("(") && p.SeesAny("ANY", "SOME", "ALL") {
 		all := p.Next().Is("ALL")
 		b.Y = p.operand()
@@ -196,63 +197,64 @@ func (p expressions) binary(b Binary, level int) Node {
 		return &Quantified{b, all}
 	}
 
-	b.Y = p.above(level)
+	b.Y = p.exprAbove(level)
 	if (level == levelEqual || level == levelAmong) && p.Accept("ESCAPE") {
-		b.Escape = p.above(level)
+		b.Escape = p.exprAbove(level)
 	}
 
 	b.To = p.At
 	return &b
 }
 
-func (p expressions) operand() Node {
+// operand parses a primary expression, or a prefix operator with its operand.
+func (p expressionParser) operand() Node {
 	from, t := p.At, p.Peek(0)
 	switch {
 	case t.Kind == String:
-		t = p.continued()
-		return &Literal{p.since(from), t}
+		t = p.stringLiteral()
+		return &Literal{p.spanFrom(from), t}
 	case t.Kind == Number, t.Kind == Blob, t.Is("NULL"), t.Is("DEFAULT"):
 		p.At++
-		return &Literal{p.since(from), t}
+		return &Literal{p.spanFrom(from), t}
 	case t.Kind == Parameter:
 		return p.param()
 	case p.Accept("*"):
-		return &Star{Span: p.since(from)}
+		return &Star{Span: p.spanFrom(from)}
 	case p.PostgreSQL && p.AcceptAny("~", "@", "!!"):
-		x := p.above(levelOther)
-		return &Unary{p.since(from), t.Text, x}
+		x := p.exprAbove(levelOther)
+		return &Unary{p.spanFrom(from), t.Text, x}
 	case p.AcceptAny("-", "+", "~", "~~"):
-		x := p.above(levelSign)
-		return &Unary{p.since(from), t.Text, x}
+		x := p.exprAbove(levelSign)
+		return &Unary{p.spanFrom(from), t.Text, x}
 	case p.Accept("NOT"):
-		x := p.above(levelNot)
-		return &Unary{p.since(from), "NOT", x}
+		x := p.exprAbove(levelNot)
+		return &Unary{p.spanFrom(from), "NOT", x}
 	case t.Is("("), p.Sees("ROW", "("):
 		return p.parenthesized()
 	case p.Accept("CASE"):
-		return p.choice(from)
+		return p.caseExpr(from)
 	case p.Accept("CAST", "("):
 		x := p.expr()
 		p.Expect("AS")
 		to := p.typeName(true)
 		p.Expect(")")
-		return &Cast{p.since(from), x, to, true}
+		return &Cast{p.spanFrom(from), x, to, true}
 	case p.Sees("EXISTS", "("), p.Sees("ARRAY", "("):
 		keyword := p.Keyword()
-		sub := queries{p}.subquery()
-		return &Subquery{p.since(from), keyword, sub.Query}
+		sub := queryParser{p}.subquery()
+		return &Subquery{p.spanFrom(from), keyword, sub.Query}
 	case p.Accept("ARRAY", "[", "]"):
-		return &Array{Span: p.since(from)}
+		return &Array{Span: p.spanFrom(from)}
 	case p.Accept("ARRAY", "["):
 		items := list(p.parser, p.expr)
 		p.Expect("]")
-		return &Array{p.since(from), items}
+		return &Array{p.spanFrom(from), items}
 	}
-	return p.named()
+	return p.nameOperand()
 }
 
-// continued reads a string. In PostgreSQL, strings on the following lines continue it.
-func (p expressions) continued() Token {
+// stringLiteral reads a string. In PostgreSQL, strings on the following lines continue it.
+func (p expressionParser) stringLiteral() Token {
 	t := p.Next()
 	parts := []string{t.Text[:len(t.Text)-1]}
 	for p.PostgreSQL && t.Text[0] != '$' && strings.HasPrefix(p.Peek(0).Text, "'") &&
@@ -267,7 +269,8 @@ func (p expressions) continued() Token {
 	return t
 }
 
-func (p expressions) param() Node {
+// param parses a parameter. A bare ? gets the number after the highest so far.
+func (p expressionParser) param() Node {
 	number := p.Params + 1
 	if digits := p.Peek(0).Text[1:]; digits != "" {
 		number, _ = strconv.Atoi(digits) // too many digits give the largest int
@@ -278,24 +281,24 @@ func (p expressions) param() Node {
 
 	p.At++
 	p.Params = max(p.Params, number)
-	return &Param{p.since(p.At - 1), number}
+	return &Param{p.spanFrom(p.At - 1), number}
 }
 
-func (p expressions) parenthesized() Node {
-	if (queries{p}).seesSubquery() {
-		return queries{p}.subquery()
+func (p expressionParser) parenthesized() Node {
+	if (queryParser{p}).seesSubquery() {
+		return queryParser{p}.subquery()
 	}
 	return p.row()
 }
 
-func (p expressions) row() *Row {
+func (p expressionParser) row() *Row {
 	from := p.At
 	p.acceptNoise("ROW")
-	items := enclosed(p.parser, p.expr)
-	return &Row{p.since(from), items}
+	items := parenList(p.parser, p.expr)
+	return &Row{p.spanFrom(from), items}
 }
 
-func (p expressions) choice(from int) Node {
+func (p expressionParser) caseExpr(from int) Node {
 	c := &Case{}
 	if !p.Sees("WHEN") {
 		c.X = p.expr()
@@ -312,7 +315,7 @@ func (p expressions) choice(from int) Node {
 	}
 
 	p.Expect("END")
-	c.Span = p.since(from)
+	c.Span = p.spanFrom(from)
 	return c
 }
 
@@ -322,12 +325,12 @@ var (
 	intervalUnits = NewKeywords("year month day hour minute second")
 	// unreserved lists words that SQLite reserves but PostgreSQL allows as names.
 	unreserved = NewKeywords("index transaction commit")
-	// columnWords lists further ones, which only a postgresql database takes for columns.
+	// columnWords lists further reserved words, which only a postgresql database accepts as columns.
 	columnWords = NewKeywords("add alter autoincrement delete drop escape exists insert nothing set update values")
 )
 
-// named parses an expression that begins with a name: a column, a call, or a typed literal.
-func (p expressions) named() Node {
+// nameOperand parses an expression that begins with a name: a column, a call, or a typed literal.
+func (p expressionParser) nameOperand() Node {
 	from, t := p.At, p.Peek(0)
 	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
 		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.Peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
@@ -339,10 +342,10 @@ func (p expressions) named() Node {
 	case text.Kind == String && text.Pos == t.End() && (t.Text == "N" || p.PostgreSQL && t.Is("n")):
 		p.At += 2
 		national := TypeName{Name: "bpchar"}
-		return &Cast{Span: p.since(from), X: &Literal{p.since(from + 1), text}, Type: national}
+		return &Cast{Span: p.spanFrom(from), X: &Literal{p.spanFrom(from + 1), text}, Type: national}
 	case p.PostgreSQL && t.Is("B") && text.Kind == String && text.Pos == t.End():
 		p.At += 2
-		return &Literal{p.since(from), Token{Blob, t.Text + text.Text, t.Pos}}
+		return &Literal{p.spanFrom(from), Token{Blob, t.Text + text.Text, t.Pos}}
 	case (text.Kind == String || zoned) && literalTypes.Has(t.Text),
 		p.PostgreSQL && t.Kind == Word && (text.Kind == String || p.Sees("double", "precision")):
 		return p.typedLiteral()
@@ -352,21 +355,22 @@ func (p expressions) named() Node {
 	name := p.nameWith(p.seesNamespace() && (!p.PostgreSQL || p.Peek(3).Is(".") || p.Peek(3).Is("(")))
 	switch {
 	case p.Accept(".", "*"):
-		return &Star{p.since(from), name.Name}
+		return &Star{p.spanFrom(from), name.Name}
 	case p.Sees("("):
 		return p.call(name)
 	}
 	return name
 }
 
-func (p expressions) typedLiteral() Node {
+// typedLiteral parses a type and a string, such as DATE '2026-01-31', as a cast.
+func (p expressionParser) typedLiteral() Node {
 	from := p.At
 	to := p.typeName(false)
 	if p.Peek(0).Kind != String {
 		p.Unexpected()
 	}
 
-	text := p.continued()
+	text := p.stringLiteral()
 	if p.Tree.Tokens[to.To-1].Is("bit") { // the text gives the length
 		to.Name = "bit"
 	}
@@ -380,10 +384,10 @@ func (p expressions) typedLiteral() Node {
 		}
 	}
 
-	return &Cast{Span: p.since(from), X: &Literal{p.since(to.To), text}, Type: to}
+	return &Cast{Span: p.spanFrom(from), X: &Literal{p.spanFrom(to.To), text}, Type: to}
 }
 
-func (p expressions) call(name *Name) *Call {
+func (p expressionParser) call(name *Name) *Call {
 	c := &Call{Name: name}
 	p.Expect("(")
 	c.Distinct = p.Sees("DISTINCT")
@@ -408,21 +412,21 @@ func (p expressions) call(name *Name) *Call {
 		c.Clauses = append(c.Clauses, p.window()...)
 	}
 
-	c.Span = p.since(name.From)
+	c.Span = p.spanFrom(name.From)
 	return c
 }
 
 var trimSides = map[string]string{"BOTH": "trim", "LEADING": "ltrim", "TRAILING": "rtrim"}
 
 // arguments parses a call's arguments, which the standard separates by keywords for some functions.
-func (p expressions) arguments(c *Call) {
+func (p expressionParser) arguments(c *Call) {
 	name := strings.ToLower(c.Name.Name)
 	switch {
 	case name == "extract":
 		field := Token{Kind: String, Text: QuoteText(p.identifier())}
-		c.Args = []Node{&Literal{p.since(p.At - 1), field}}
+		c.Args = []Node{&Literal{p.spanFrom(p.At - 1), field}}
 	case name == "position":
-		c.Args = []Node{p.above(levelAmong)}
+		c.Args = []Node{p.exprAbove(levelAmong)}
 	case name == "trim" && p.SeesAny("BOTH", "LEADING", "TRAILING"):
 		c.Name.Name = trimSides[p.Keyword()]
 		c.Keywords = true
@@ -453,7 +457,7 @@ var frameWords = NewKeywords(`ROWS RANGE GROUPS BETWEEN AND UNBOUNDED PRECEDING 
 	ROW EXCLUDE NO OTHERS GROUP TIES`)
 
 // window parses a window's name or definition, and returns its expressions and orderings.
-func (p expressions) window() (parts []Node) {
+func (p expressionParser) window() (parts []Node) {
 	if !p.Accept("(") {
 		p.identifier()
 		return nil
@@ -476,14 +480,14 @@ func (p expressions) window() (parts []Node) {
 	return parts
 }
 
-func (p expressions) orderBy() []*Ordering {
+func (p expressionParser) orderBy() []*Ordering {
 	if !p.Accept("ORDER", "BY") {
 		return nil
 	}
 	return list(p.parser, p.ordering)
 }
 
-func (p expressions) ordering() *Ordering {
+func (p expressionParser) ordering() *Ordering {
 	from := p.At
 	o := &Ordering{X: p.expr()}
 	if class := p.Peek(0).Text; strings.HasSuffix(strings.ToLower(class), "_ops") {
@@ -495,23 +499,23 @@ func (p expressions) ordering() *Ordering {
 		if o.Desc = p.AcceptAny(">", "~>~"); !o.Desc && !p.AcceptAny("<", "~<~") {
 			refuse("this operator in ORDER BY … USING", "write ASC or DESC")
 		}
-		o.Using = p.since(using)
+		o.Using = p.spanFrom(using)
 	} else {
 		o.Desc = !p.Accept("ASC") && p.Accept("DESC")
 	}
 
 	o.Nulls = p.Accept("NULLS", "FIRST") || p.Accept("NULLS", "LAST")
-	o.Span = p.since(from)
+	o.Span = p.spanFrom(from)
 	return o
 }
 
 // columnList parses the names that an alias gives to columns, and their types if it has any.
-func (p expressions) columnList(s *Source) {
+func (p expressionParser) columnList(s *Source) {
 	if !p.Sees("(") {
 		return
 	}
 
-	s.Columns = enclosed(p.parser, func() string {
+	s.Columns = parenList(p.parser, func() string {
 		name := p.identifier()
 		if _, isCall := s.Table.(*Call); isCall && !p.SeesAny(",", ")") {
 			s.ColumnTypes = append(s.ColumnTypes, p.typeName(false).Name)

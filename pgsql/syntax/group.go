@@ -12,10 +12,10 @@ const (
 	maxSetKeys = 63
 )
 
-var errSets = pgsql.Errorf("54001", "a query has at most %d grouping sets, of %d keys", maxSets, maxSetKeys)
+var errTooManySets = pgsql.Errorf("54001", "a query has at most %d grouping sets, of %d keys", maxSets, maxSetKeys)
 
 // groupBy reads GROUP BY, if it comes next.
-func (p queries) groupBy(s *Select) {
+func (p queryParser) groupBy(s *Select) {
 	from := p.At
 	sets := []int64{0}
 	plain := true
@@ -24,14 +24,14 @@ func (p queries) groupBy(s *Select) {
 		sets = product(sets, p.groupingSets(s))
 	}
 
-	s.Groups, s.Grouping = s.GroupBy, p.since(from)
+	s.Groups, s.Grouping = s.GroupBy, p.spanFrom(from)
 	if plain {
 		return
 	}
 
 	s.Sets = sets
 	if len(s.GroupBy) > maxSetKeys {
-		pgsql.Abort(errSets)
+		pgsql.Abort(errTooManySets)
 	} else if i := slices.Index(sets, 0); i >= 0 && slices.Contains(sets[i+1:], 0) {
 		refuse("repeating the empty grouping set", "list it once")
 	}
@@ -40,7 +40,7 @@ func (p queries) groupBy(s *Select) {
 // product returns the unions of each set of one list with each of another.
 func product(left, right []int64) (sets []int64) {
 	if len(left)*len(right) > maxSets {
-		pgsql.Abort(errSets)
+		pgsql.Abort(errTooManySets)
 	}
 
 	for _, x := range left {
@@ -51,13 +51,13 @@ func product(left, right []int64) (sets []int64) {
 	return sets
 }
 
-func (p queries) seesGroupingSets() bool {
+func (p queryParser) seesGroupingSets() bool {
 	return p.PostgreSQL &&
 		(p.Sees("GROUPING", "SETS") || p.Sees("ROLLUP", "(") || p.Sees("CUBE", "(") || p.Sees("(", ")"))
 }
 
 // groupingSets reads an item of GROUP BY, and returns the sets that it stands for.
-func (p queries) groupingSets(s *Select) []int64 {
+func (p queryParser) groupingSets(s *Select) []int64 {
 	defer p.ascend(p.descend())
 
 	sets := []int64{0}
@@ -66,11 +66,11 @@ func (p queries) groupingSets(s *Select) []int64 {
 	case !p.seesGroupingSets():
 		sets[0] = keys()
 	case p.Accept("ROLLUP"):
-		for _, set := range enclosed(p.parser, keys) {
+		for _, set := range parenList(p.parser, keys) {
 			sets = append(sets, sets[len(sets)-1]|set)
 		}
 	case p.Accept("CUBE"):
-		for _, set := range enclosed(p.parser, keys) {
+		for _, set := range parenList(p.parser, keys) {
 			sets = product(sets, []int64{0, set})
 		}
 	case p.Accept("GROUPING", "SETS", "("):
@@ -85,7 +85,7 @@ func (p queries) groupingSets(s *Select) []int64 {
 }
 
 // groupKeys reads a key, or in PostgreSQL several in parentheses, and returns their bits.
-func (p queries) groupKeys(s *Select) (set int64) {
+func (p queryParser) groupKeys(s *Select) (set int64) {
 	keys := []Node{p.expr()}
 	if row, ok := keys[0].(*Row); ok && p.PostgreSQL && len(row.Items) > 1 {
 		p.Noise = append(p.Noise, Span{row.From, row.Items[0].Extent().From}, Span{row.To - 1, row.To})

@@ -15,10 +15,10 @@ var (
 // outline reads only the kind of a statement that has a grammar of its own, and otherwise returns
 // nil. Those are the DDL of a postgresql database, except for functions and triggers, and
 // PostgreSQL's forms of VACUUM in any database.
-func (p definitions) outline() *Definition {
+func (p statementParser) outline() *Definition {
 	from, d := p.At, &Definition{Verb: strings.ToUpper(p.Peek(0).Text), Outline: true}
 	switch {
-	case p.atEnd(), !p.PostgreSQL && !p.seesForeignVacuum():
+	case p.atEnd(), !p.PostgreSQL && !p.seesPostgreSQLVacuum():
 		return nil
 	case p.selectsInto():
 		d.Verb = "SELECT"
@@ -36,11 +36,11 @@ func (p definitions) outline() *Definition {
 		}
 	}
 
-	d.Span = p.since(from)
+	d.Span = p.spanFrom(from)
 	return d
 }
 
-func (p definitions) seesForeignVacuum() bool {
+func (p statementParser) seesPostgreSQLVacuum() bool {
 	next := p.Peek(1)
 	return p.Sees("VACUUM") && next.Kind != End &&
 		!slices.ContainsFunc([]string{";", "INTO", "main", "temp"}, func(word string) bool {
@@ -49,7 +49,7 @@ func (p definitions) seesForeignVacuum() bool {
 }
 
 // selectsInto reports whether the statement is SELECT … INTO table.
-func (p definitions) selectsInto() bool {
+func (p statementParser) selectsInto() bool {
 	if !p.SeesAny("SELECT", "WITH") {
 		return false
 	}
@@ -70,7 +70,7 @@ func (p definitions) selectsInto() bool {
 }
 
 // outlineObject reads the kind of object, and the names of tables.
-func (p definitions) outlineObject(d *Definition) {
+func (p statementParser) outlineObject(d *Definition) {
 	switch d.Verb {
 	case "TRUNCATE":
 		p.Accept("TABLE")
@@ -86,12 +86,12 @@ func (p definitions) outlineObject(d *Definition) {
 	}
 
 	if (d.Object == "TABLE" || d.Object == "VIEW") && (d.Verb != "CREATE" || d.Replace) && d.Verb != "COMMENT" {
-		d.Optional, d.Names = p.optional(), list(p.parser, p.tableName)
+		d.Optional, d.Names = p.ifExists(), list(p.parser, p.tableName)
 	}
 }
 
-// storage omits the clauses that affect only how PostgreSQL stores a table or an index.
-func (p definitions) storage() {
+// storageClauses omits the clauses that affect only how PostgreSQL stores a table or an index.
+func (p statementParser) storageClauses() {
 	for from := p.At; ; from = p.At {
 		if p.Sees("WITH", "(") {
 			for !p.Next().Is(")") {
@@ -104,6 +104,6 @@ func (p definitions) storage() {
 			return
 		}
 
-		p.noise(from)
+		p.markNoise(from)
 	}
 }

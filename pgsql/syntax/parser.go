@@ -22,9 +22,9 @@ var ErrTooLong = pgsql.Errorf("54000", "the statement is longer than %d bytes", 
 type parser struct {
 	*Tree
 	Cursor
-	depth   int
+	depth   int // of the node that is being parsed
 	deepest int // greatest leaf depth in the current expression
-	parts   int
+	parts   int // columns and constraints so far
 }
 
 func newParser(t *Tree) *parser {
@@ -33,9 +33,9 @@ func newParser(t *Tree) *parser {
 
 // The grammar has three parts, each of which uses the one before.
 type (
-	expressions struct{ *parser }
-	queries     struct{ expressions }
-	definitions struct{ queries }
+	expressionParser struct{ *parser }
+	queryParser      struct{ expressionParser }
+	statementParser  struct{ queryParser }
 )
 
 // Parse parses one statement. Errors have SQLSTATE 42601, 0A000 for a recognised but unsupported
@@ -75,7 +75,7 @@ func (s *Statement) Parse(namespace string) (tree *Tree, err error) {
 	p := newParser(&Tree{Source: c.Source, Tokens: c.Tokens, PostgreSQL: postgres, Namespace: namespace})
 	for p.Accept(";") {
 	}
-	p.Root = definitions{queries{expressions{p}}}.statement()
+	p.Root = statementParser{queryParser{expressionParser{p}}}.statement()
 	for p.Accept(";") {
 	}
 	if p.Root != nil && p.Peek(0).Kind != End {
@@ -84,31 +84,33 @@ func (s *Statement) Parse(namespace string) (tree *Tree, err error) {
 	return p.Tree, nil
 }
 
-// acceptNoise is like accept, and marks the words to be omitted for SQLite.
+// acceptNoise is like [Cursor.Accept], and marks the words to be omitted for SQLite.
 func (p *parser) acceptNoise(words ...string) {
 	from := p.At
 	if p.Accept(words...) {
-		p.noise(from)
+		p.markNoise(from)
 	}
 }
 
-func (p *parser) noise(from int) { p.Noise = append(p.Noise, p.since(from)) }
+// markNoise adds the tokens from the index from up to the cursor to [Tree.Noise].
+func (p *parser) markNoise(from int) { p.Noise = append(p.Noise, p.spanFrom(from)) }
 
-func (p *parser) since(from int) Span { return Span{from, p.At} }
+func (p *parser) spanFrom(from int) Span { return Span{from, p.At} }
 
 func (p *parser) atEnd() bool { return p.Peek(0).Kind == End || p.Sees(";") }
 
+// refuse aborts because a feature is not supported. hint names the alternative.
 func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
 
 // descend enters a level of the tree, and returns the depth to restore.
 func (p *parser) descend() int {
 	p.depth++
-	p.reach(p.depth)
+	p.recordDepth(p.depth)
 	return p.depth - 1
 }
 
-// reach records a leaf at depth, and aborts if that is too deep.
-func (p *parser) reach(depth int) {
+// recordDepth records a leaf at depth, and aborts if that is too deep.
+func (p *parser) recordDepth(depth int) {
 	p.deepest = max(p.deepest, depth)
 	if depth > maxDepth {
 		pgsql.Abort(pgsql.Errorf("42601", "the statement is nested too deeply"))
@@ -126,8 +128,8 @@ func list[T any](p *parser, item func() T) []T {
 	return items
 }
 
-// enclosed reads a list in parentheses, which may be empty.
-func enclosed[T any](p *parser, item func() T) (items []T) {
+// parenList reads a list in parentheses, which may be empty.
+func parenList[T any](p *parser, item func() T) (items []T) {
 	p.Expect("(")
 	if !p.Sees(")") {
 		items = list(p, item)
@@ -170,6 +172,7 @@ func (t Token) Folded() string {
 // maxName is the length in bytes to which PostgreSQL cuts a name.
 const maxName = 63
 
+// isLongName reports whether the token is a name that must be truncated. Trivet's own names are exempt.
 func (t Token) isLongName() bool {
 	return len(t.Text) > maxName && (t.Kind == Word || t.Text[0] == '"' && t.Kind == Quoted) &&
 		len(t.Value()) > maxName && !strings.HasPrefix(t.Value(), "trivet_") && !strings.HasPrefix(t.Value(), "trivet:")
@@ -201,7 +204,7 @@ func (p *parser) identifiers() []string {
 	if !p.Sees("(") {
 		return nil
 	}
-	return enclosed(p, p.identifier)
+	return parenList(p, p.identifier)
 }
 
 // name parses a qualified name. The schema [Tree.Namespace] is the database itself, so it is dropped.
@@ -219,14 +222,14 @@ func (p *parser) nameWith(qualified bool) *Name {
 	n := &Name{}
 	if qualified {
 		p.At += 2
-		p.noise(from)
+		p.markNoise(from)
 	}
 
 	for {
 		n.Quoted = p.Peek(0).Kind != Word
 		n.Qualifier, n.Name = n.Name, p.identifier()
 		if p.Sees(".", "*") || !p.Accept(".") {
-			n.Span = p.since(from)
+			n.Span = p.spanFrom(from)
 			return n
 		}
 	}
@@ -245,14 +248,14 @@ var typeWords = [][]string{
 	{"PRECISION"}, {"VARYING"}, {"WITH", "TIME", "ZONE"}, {"WITHOUT", "TIME", "ZONE"},
 }
 
-// typeName parses a type. If free is true, the name may consist of any words, as in SQLite.
-func (p *parser) typeName(free bool) TypeName {
+// typeName parses a type. If anyWords is true, the name may consist of any words, as in SQLite.
+func (p *parser) typeName(anyWords bool) TypeName {
 	from := p.At
 	var name strings.Builder
 	oneBit := p.PostgreSQL && p.Sees("bit") && !p.Peek(1).Is("(") && !p.Peek(1).Is("varying")
 	name.WriteString(p.name().Name)
 
-	if oneBit { // in quotes, it has any length
+	if oneBit { // bit means bit(1), whereas "bit" in quotes has any length
 		name.WriteString("(1)")
 	}
 
@@ -269,10 +272,10 @@ func (p *parser) typeName(free bool) TypeName {
 		case slices.ContainsFunc(typeWords, func(words []string) bool {
 			return p.Accept(words...)
 		}):
-		case free && p.seesTypeWord():
+		case anyWords && p.seesTypeWord():
 			p.At++
 		default:
-			return TypeName{p.since(from), name.String()}
+			return TypeName{p.spanFrom(from), name.String()}
 		}
 
 		for _, t := range p.Tree.Tokens[at:p.At] {
@@ -298,8 +301,8 @@ func (p *parser) seesTypeWord() bool {
 	return p.Peek(0).Kind == Word && !Reserved(p.Peek(0).Text) && !p.Sees("GENERATED")
 }
 
-// bytewise lists the PostgreSQL collations that sort like SQLite's default.
-var bytewise = NewKeywords("default C POSIX ucs_basic")
+// bytewiseCollations lists the PostgreSQL collations that sort like SQLite's default.
+var bytewiseCollations = NewKeywords("default C POSIX ucs_basic")
 
 // collation reads COLLATE name, if it comes next.
 func (p *parser) collation() bool {
@@ -308,8 +311,8 @@ func (p *parser) collation() bool {
 		return false
 	}
 
-	if bytewise.Has(p.name().Name) {
-		p.noise(from)
+	if bytewiseCollations.Has(p.name().Name) {
+		p.markNoise(from)
 	}
 	return true
 }

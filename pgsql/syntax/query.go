@@ -5,10 +5,10 @@ import (
 )
 
 // seesSubquery reports whether the parenthesis that comes next encloses a query.
-func (p queries) seesSubquery() bool {
-	const most = 32 // each costs a look ahead
+func (p queryParser) seesSubquery() bool {
+	const maxParentheses = 32 // each costs a look ahead
 	open := 0
-	for open < most && p.Peek(open).Is("(") {
+	for open < maxParentheses && p.Peek(open).Is("(") {
 		open++
 	}
 
@@ -16,7 +16,7 @@ func (p queries) seesSubquery() bool {
 		return false
 	}
 
-	// ((SELECT 1) UNION …) is one, ((SELECT 1) + 1) is not.
+	// ((SELECT 1) UNION …) is a subquery, but ((SELECT 1) + 1) is not.
 	for i, depth := open, open; open > 1 && p.Peek(i).Kind != End; i++ {
 		if p.Peek(i).Is("(") {
 			depth++
@@ -34,21 +34,21 @@ var (
 	continuesQuery = NewKeywords("UNION EXCEPT INTERSECT ORDER LIMIT")
 )
 
-func (p queries) subquery() *Subquery {
+func (p queryParser) subquery() *Subquery {
 	from := p.At
 	p.Expect("(")
 	q := p.query()
 	p.Expect(")")
-	return &Subquery{Span: p.since(from), Query: q}
+	return &Subquery{Span: p.spanFrom(from), Query: q}
 }
 
-func (p queries) query() *Query {
+func (p queryParser) query() *Query {
 	defer p.ascend(p.descend())
 	from := p.At
 	return p.queryBody(from, p.with())
 }
 
-func (p queries) with() []*CommonTable {
+func (p queryParser) with() []*CommonTable {
 	if !p.Accept("WITH") {
 		return nil
 	}
@@ -58,13 +58,13 @@ func (p queries) with() []*CommonTable {
 	return list(p.parser, func() *CommonTable {
 		from := p.At
 		c := &CommonTable{Name: p.identifier(), Columns: p.identifiers(), Recursive: recursive}
-		c.Head = p.since(from)
+		c.Head = p.spanFrom(from)
 		p.Expect("AS")
 		p.Accept("NOT")
 		p.Accept("MATERIALIZED")
 		p.Expect("(")
 
-		switch body := p.manipulation().(type) {
+		switch body := p.queryOrChange().(type) {
 		case *Query:
 			c.Query = body
 		case *Change:
@@ -73,19 +73,19 @@ func (p queries) with() []*CommonTable {
 		}
 
 		p.Expect(")")
-		c.Span = p.since(from)
+		c.Span = p.spanFrom(from)
 		return c
 	})
 }
 
 // needsPostgreSQL refuses a feature that only databases of the dialect postgresql have.
-func (p queries) needsPostgreSQL(feature, alternative string) {
+func (p queryParser) needsPostgreSQL(feature, alternative string) {
 	if !p.PostgreSQL {
 		refuse(feature, alternative+", or convert the database to the dialect postgresql")
 	}
 }
 
-func (p queries) queryBody(from int, with []*CommonTable) *Query {
+func (p queryParser) queryBody(from int, with []*CommonTable) *Query {
 	q := &Query{With: with, Terms: []Node{p.term()}}
 	for p.AcceptAny("UNION", "EXCEPT", "INTERSECT") {
 		p.Accept("ALL")
@@ -97,28 +97,30 @@ func (p queries) queryBody(from int, with []*CommonTable) *Query {
 	p.locking(q)
 	p.paging(q)
 	p.locking(q)
-	q.Span = p.since(from)
+	q.Span = p.spanFrom(from)
 	return q
 }
 
-func (p queries) term() Node {
+// term parses an operand of UNION, EXCEPT or INTERSECT.
+func (p queryParser) term() Node {
 	from := p.At
 	switch {
 	case p.Sees("("):
 		return p.subquery()
 	case p.Accept("VALUES"):
 		rows := list(p.parser, p.row)
-		return &Values{p.since(from), rows}
+		return &Values{p.spanFrom(from), rows}
 	case p.PostgreSQL && p.Accept("TABLE"): // the word stands for SELECT * FROM
-		all, name := &Item{Span: p.since(from), X: &Star{Span: p.since(from)}}, p.tableName()
-		table := &Source{Span: name.Span, Table: name, Condition: p.since(p.At)}
-		return &Select{Span: p.since(from), Items: []*Item{all}, Sources: []*Source{table},
-			SourcesEnd: p.At, Grouping: p.since(p.At)}
+		all, name := &Item{Span: p.spanFrom(from), X: &Star{Span: p.spanFrom(from)}}, p.tableName()
+		table := &Source{Span: name.Span, Table: name, Condition: p.spanFrom(p.At)}
+		return &Select{Span: p.spanFrom(from), Items: []*Item{all}, Sources: []*Source{table},
+			SourcesEnd: p.At, Grouping: p.spanFrom(p.At)}
 	}
-	return p.selection()
+	return p.selectCore()
 }
 
-func (p queries) selection() *Select {
+// selectCore parses a SELECT up to its WINDOW clause.
+func (p queryParser) selectCore() *Select {
 	from := p.At
 	s := &Select{}
 	p.Expect("SELECT")
@@ -151,23 +153,23 @@ func (p queries) selection() *Select {
 		s.Groups = append(s.Groups, p.window()...)
 	}
 
-	s.Span = p.since(from)
+	s.Span = p.spanFrom(from)
 	return s
 }
 
 // condition appends the expression after keyword, if that keyword comes next.
-func (p queries) condition(keyword string, to []Node) []Node {
+func (p queryParser) condition(keyword string, to []Node) []Node {
 	if p.Accept(keyword) {
 		return append(to, p.expr())
 	}
 	return to
 }
 
-func (p queries) item() *Item {
+func (p queryParser) item() *Item {
 	from := p.At
 	x := p.expr()
 	alias := p.alias()
-	return &Item{p.since(from), x, alias}
+	return &Item{p.spanFrom(from), x, alias}
 }
 
 var (
@@ -175,7 +177,7 @@ var (
 	noAlias   = NewKeywords("WINDOW OFFSET FETCH FOR INDEXED WITH OVERRIDING")
 )
 
-func (p queries) alias() *Name {
+func (p queryParser) alias() *Name {
 	t := p.Peek(0)
 	if p.PostgreSQL && (t.Kind == String || t.Is("AS") && p.Peek(1).Kind == String) {
 		p.Accept("AS")
@@ -189,7 +191,8 @@ func (p queries) alias() *Name {
 	return nil
 }
 
-func (p queries) sources() []*Source {
+// sources parses the tables of a FROM clause, with their joins.
+func (p queryParser) sources() []*Source {
 	defer p.ascend(p.descend())
 
 	all := []*Source{p.source()}
@@ -208,7 +211,7 @@ func (p queries) sources() []*Source {
 		}
 
 		p.descend()
-		join := p.since(from)
+		join := p.spanFrom(from)
 		s := p.source()
 		s.Natural = natural
 		s.Left = left
@@ -220,12 +223,12 @@ func (p queries) sources() []*Source {
 			s.On = p.expr()
 		}
 
-		s.Join, s.Condition = join, p.since(s.To)
+		s.Join, s.Condition = join, p.spanFrom(s.To)
 		all = append(all, s)
 	}
 }
 
-func (p queries) source() *Source {
+func (p queryParser) source() *Source {
 	s := &Source{Lateral: p.Sees("LATERAL")}
 	p.acceptNoise("LATERAL")
 	from := p.At
@@ -248,18 +251,19 @@ func (p queries) source() *Source {
 		p.columnList(s)
 	}
 
-	s.Span, s.Condition = p.since(from), p.since(p.At)
+	s.Span, s.Condition = p.spanFrom(from), p.spanFrom(p.At)
 	p.indexedBy()
 	return s
 }
 
-func (p queries) indexedBy() {
+func (p queryParser) indexedBy() {
 	if !p.Accept("NOT", "INDEXED") && p.Accept("INDEXED", "BY") {
 		p.identifier()
 	}
 }
 
-func (p queries) paging(q *Query) {
+// paging parses LIMIT, OFFSET and FETCH, in any order.
+func (p queryParser) paging(q *Query) {
 	from := p.At
 	for {
 		switch {
@@ -277,7 +281,7 @@ func (p queries) paging(q *Query) {
 			p.acceptNoise("ROW")
 		case p.Accept("FETCH", "FIRST"), p.Accept("FETCH", "NEXT"):
 			if p.AcceptAny("ROW", "ROWS") {
-				q.Limit = &Literal{p.since(p.At - 1), Token{Kind: Number, Text: "1"}}
+				q.Limit = &Literal{p.spanFrom(p.At - 1), Token{Kind: Number, Text: "1"}}
 			} else {
 				q.Limit = p.expr()
 				p.AcceptAny("ROW", "ROWS")
@@ -288,14 +292,14 @@ func (p queries) paging(q *Query) {
 			}
 			p.Expect("ONLY")
 		default:
-			q.Paging = p.since(from)
+			q.Paging = p.spanFrom(from)
 			return
 		}
 	}
 }
 
 // locking reads FOR UPDATE and its like.
-func (p queries) locking(q *Query) {
+func (p queryParser) locking(q *Query) {
 	for from := p.At; p.Accept("FOR"); from = p.At {
 		l := Locking{Strength: 4}
 		switch {
@@ -316,12 +320,12 @@ func (p queries) locking(q *Query) {
 		p.Locks, p.NoWait = true, p.Accept("NOWAIT") || p.NoWait
 		l.SkipLocked = p.Accept("SKIP", "LOCKED")
 		q.Locking = append(q.Locking, l)
-		p.noise(from)
+		p.markNoise(from)
 	}
 }
 
-// manipulation reads a query, or an INSERT, UPDATE, DELETE or MERGE.
-func (p queries) manipulation() Node {
+// queryOrChange reads a query, or an INSERT, UPDATE, DELETE or MERGE.
+func (p queryParser) queryOrChange() Node {
 	from := p.At
 	with := p.with()
 	if !p.SeesAny("INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE") {
@@ -339,22 +343,22 @@ func (p queries) manipulation() Node {
 
 	switch c.Verb {
 	case "UPDATE", "DELETE":
-		p.modification(c)
+		p.updateOrDelete(c)
 	case "MERGE":
 		p.merge(c)
 	default:
-		p.insertion(c)
+		p.insert(c)
 	}
 
 	if c.Verb != "MERGE" && p.Accept("RETURNING") {
 		c.Returning = list(p.parser, p.item)
 	}
 
-	c.Span = p.since(from)
+	c.Span = p.spanFrom(from)
 	return c
 }
 
-func (p queries) modification(c *Change) {
+func (p queryParser) updateOrDelete(c *Change) {
 	if p.Accept("SET") {
 		c.Set = list(p.parser, p.assignment)
 	}
@@ -366,12 +370,12 @@ func (p queries) modification(c *Change) {
 
 	c.Conditions = p.condition("WHERE", nil)
 	if using {
-		c.Using = p.since(from)
+		c.Using = p.spanFrom(from)
 	}
-	c.Filter = p.since(from)
+	c.Filter = p.spanFrom(from)
 }
 
-func (p queries) merge(c *Change) {
+func (p queryParser) merge(c *Change) {
 	p.needsPostgreSQL("MERGE", "use INSERT … ON CONFLICT")
 	p.Expect("USING")
 	c.Sources = p.sources()
@@ -379,11 +383,11 @@ func (p queries) merge(c *Change) {
 	c.Conditions = []Node{p.expr()}
 
 	for c.Whens == nil || p.Sees("WHEN") {
-		c.Whens = append(c.Whens, p.when())
+		c.Whens = append(c.Whens, p.mergeWhen())
 	}
 }
 
-func (p queries) when() *When {
+func (p queryParser) mergeWhen() *When {
 	p.Expect("WHEN")
 	w := &When{Matched: !p.Accept("NOT")}
 	p.Expect("MATCHED")
@@ -402,12 +406,12 @@ func (p queries) when() *When {
 	case w.Matched:
 		p.Expect("UPDATE", "SET")
 		list(p.parser, p.assignment)
-		w.Verb, w.Clause = "UPDATE", p.since(from)
+		w.Verb, w.Clause = "UPDATE", p.spanFrom(from)
 	default:
 		p.Expect("INSERT")
 		p.identifiers()
 		p.overriding()
-		w.Verb, w.Clause = "INSERT", p.since(from)
+		w.Verb, w.Clause = "INSERT", p.spanFrom(from)
 		if !p.Accept("DEFAULT", "VALUES") {
 			p.Expect("VALUES")
 			w.Values = p.row()
@@ -417,38 +421,38 @@ func (p queries) when() *When {
 }
 
 // overriding reads OVERRIDING … VALUE, if it comes next, and returns the word in between.
-func (p queries) overriding() (whose string) {
+func (p queryParser) overriding() (kind string) {
 	from := p.At
 	if p.Accept("OVERRIDING", "SYSTEM", "VALUE") ||
 		p.PostgreSQL && p.Accept("OVERRIDING", "USER", "VALUE") {
-		p.noise(from)
+		p.markNoise(from)
 		return strings.ToUpper(p.Tree.Tokens[from+1].Text)
 	}
 	return ""
 }
 
-// unenclosed omits the parentheses around a whole query.
-func (p queries) unenclosed(q *Query) *Query {
+// stripParentheses omits the parentheses around a whole query.
+func (p queryParser) stripParentheses(q *Query) *Query {
 	inner, ok := q.Terms[0].(*Subquery)
 	if !ok || inner.Span != q.Span {
 		return q
 	}
 	p.Noise = append(p.Noise, Span{q.From, q.From + 1}, Span{q.To - 1, q.To})
-	return p.unenclosed(inner.Query)
+	return p.stripParentheses(inner.Query)
 }
 
-func (p queries) insertion(c *Change) {
+func (p queryParser) insert(c *Change) {
 	c.Verb = "INSERT"
 	if p.Sees("(") && !p.seesSubquery() {
-		c.Columns = enclosed(p.parser, p.name)
+		c.Columns = parenList(p.parser, p.name)
 	}
 
 	c.Overriding = p.overriding()
 	from := p.At
 	if p.Accept("DEFAULT", "VALUES") {
-		c.Defaults = p.since(from)
+		c.Defaults = p.spanFrom(from)
 	} else {
-		c.Rows = p.unenclosed(p.query())
+		c.Rows = p.stripParentheses(p.query())
 	}
 
 	for p.Accept("ON", "CONFLICT") {
@@ -456,7 +460,7 @@ func (p queries) insertion(c *Change) {
 		if p.Accept("ON", "CONSTRAINT") {
 			c.Constraint = p.name()
 		} else if p.Sees("(") {
-			c.Keys = append(c.Keys, enclosed(p.parser, p.ordering)...)
+			c.Keys = append(c.Keys, parenList(p.parser, p.ordering)...)
 			c.Conditions = p.condition("WHERE", c.Conditions)
 		}
 
@@ -468,14 +472,14 @@ func (p queries) insertion(c *Change) {
 	}
 }
 
-func (p queries) assignment() (a Assignment) {
+func (p queryParser) assignment() (a Assignment) {
 	if p.Sees("(") {
-		a.Columns = enclosed(p.parser, p.name)
+		a.Columns = parenList(p.parser, p.name)
 	} else if from := p.At; p.PostgreSQL && p.Peek(1).Is(".") { // a field of a column
 		a.Columns = []*Name{{Span: Span{from, from + 1}, Quoted: p.Peek(0).Kind == Quoted, Name: p.identifier()}}
 		p.Expect(".")
 		field := p.identifier()
-		a.Subscript = p.since(from + 1)
+		a.Subscript = p.spanFrom(from + 1)
 		a.Index = &Field{Span: a.Subscript, Name: field}
 	} else {
 		a.Columns = []*Name{p.name()}
@@ -486,7 +490,7 @@ func (p queries) assignment() (a Assignment) {
 		if !p.Accept("]") || p.Sees("[") {
 			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")
 		}
-		a.Subscript = p.since(from)
+		a.Subscript = p.spanFrom(from)
 	}
 
 	p.Expect("=")

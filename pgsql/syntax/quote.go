@@ -15,7 +15,7 @@ func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 
 // Identifier returns name as an identifier, quoted only if necessary.
 func Identifier(name string) string {
-	plain := run(name, func(c byte) bool { return c >= 'a' && c <= 'z' || c == '_' || isDigit(c) })
+	plain := prefixLen(name, func(c byte) bool { return c >= 'a' && c <= 'z' || c == '_' || isDigit(c) })
 	if name == "" || plain < len(name) || isDigit(name[0]) || Reserved(name) || ReservedInPostgreSQL(name) {
 		return QuoteName(name)
 	}
@@ -45,7 +45,7 @@ func NewKeywords(words string) Keywords {
 
 // Has reports whether word is in the set.
 func (k Keywords) Has(word string) bool {
-	var buffer [32]byte // longer than any of them
+	var buffer [32]byte // longer than any keyword
 	lower := buffer[:copy(buffer[:], word)]
 	for i, c := range lower {
 		if c >= 'A' && c <= 'Z' {
@@ -92,7 +92,7 @@ func Unescape(s string) string {
 	}
 }
 
-// escape reads what follows a backslash.
+// escape decodes the escape sequence that s begins with, after its backslash, and returns its length.
 func escape(s string) (text string, size int) {
 	if i := strings.IndexByte("bfnrtv", s[0]); i >= 0 {
 		return "\b\f\n\r\t\v"[i : i+1], 1

@@ -7,7 +7,7 @@ var routineObjects = NewKeywords("FUNCTION PROCEDURE AGGREGATE ROUTINE TRIGGER")
 
 // routine skips a statement about functions or triggers after its verb, and reports whether it is
 // one.
-func (p definitions) routine(d *Definition) bool {
+func (p statementParser) routine(d *Definition) bool {
 	from := p.At
 	if !p.Accept("OR", "REPLACE") {
 		p.Accept("ON")
@@ -34,8 +34,8 @@ func (p definitions) routine(d *Definition) bool {
 }
 
 // switchesTriggers reports whether the first action of ALTER TABLE enables or disables triggers.
-func (p definitions) switchesTriggers() bool {
-	p.optional()
+func (p statementParser) switchesTriggers() bool {
+	p.ifExists()
 	p.Accept("ONLY")
 	for p.Peek(1).Is(".") {
 		p.At += 2
@@ -46,7 +46,7 @@ func (p definitions) switchesTriggers() bool {
 }
 
 // argument parses an argument of a call, which may be written as name => value.
-func (p expressions) argument(c *Call) {
+func (p expressionParser) argument(c *Call) {
 	name := ""
 	if p.PostgreSQL && (p.Peek(1).Is("=") && p.Peek(2).Is(">") || p.Peek(1).Is(":") && p.Peek(2).Is("=")) {
 		name = p.Peek(0).Folded()

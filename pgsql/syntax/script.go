@@ -22,8 +22,8 @@ type Statement struct {
 	tokens []Token // nil if they are not known
 }
 
-// keptSize is the length in bytes up to which a statement keeps its tokens, which take far more memory.
-const keptSize = 16 << 10
+// maxCachedSize is the length in bytes up to which a statement keeps its tokens, which take far more memory.
+const maxCachedSize = 16 << 10
 
 // Next returns the first statement of a script, and the rest.
 func Next(d pgsql.Dialect, script string) (s Statement, rest string) { return read(d, script, true) }
@@ -34,7 +34,8 @@ func Read(d pgsql.Dialect, sql string) Statement {
 	return s
 }
 
-func read(d pgsql.Dialect, sql string, cut bool) (s Statement, rest string) {
+// read scans sql as one statement. With firstOnly, it stops after the semicolon that ends the first.
+func read(d pgsql.Dialect, sql string, firstOnly bool) (s Statement, rest string) {
 	s = Statement{Dialect: d, Source: sql, Text: sql}
 	if first := firstToken(d, sql); first.Kind != End {
 		s.Verb = strings.ToUpper(first.Text)
@@ -54,10 +55,10 @@ func read(d pgsql.Dialect, sql string, cut bool) (s Statement, rest string) {
 			continue
 		}
 
-		if t.End() <= keptSize {
+		if t.End() <= maxCachedSize {
 			s.tokens = append(s.tokens, t)
 		}
-		if end.add(t) && cut {
+		if end.add(t) && firstOnly {
 			s.Source, rest = sql[:t.End()], sql[t.End():]
 			break
 		}
@@ -65,7 +66,7 @@ func read(d pgsql.Dialect, sql string, cut bool) (s Statement, rest string) {
 
 	s.Text = text.upTo(len(s.Source))
 	s.Open = end.inBody
-	if len(s.Source) > keptSize {
+	if len(s.Source) > maxCachedSize {
 		s.tokens = nil
 	}
 	return s, rest
@@ -95,7 +96,7 @@ func (s *Statement) allTokens() []Token {
 	}
 
 	tokens := slices.AppendSeq(make([]Token, 0, min(len(s.Text)/3, 256)), ScanIn(s.Dialect, s.Text))
-	if len(s.Text) <= keptSize {
+	if len(s.Text) <= maxCachedSize {
 		s.tokens = tokens
 	}
 	return tokens

@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-func (p definitions) statement() Node {
+// statement parses any statement. It returns nil for a statement that has nothing to translate.
+func (p statementParser) statement() Node {
 	if d := p.outline(); d != nil {
 		return d
 	}
@@ -13,7 +14,7 @@ func (p definitions) statement() Node {
 	from := p.At
 	switch verb := strings.ToUpper(p.Peek(0).Text); verb {
 	case "SELECT", "VALUES", "WITH", "(", "INSERT", "REPLACE", "UPDATE", "DELETE", "MERGE":
-		return p.manipulation()
+		return p.queryOrChange()
 	case "TABLE":
 		if p.PostgreSQL {
 			return p.query()
@@ -22,8 +23,8 @@ func (p definitions) statement() Node {
 		p.At++
 		analyze := p.PostgreSQL && p.explainOptions()
 		p.Accept("QUERY", "PLAN")
-		inner := p.manipulation()
-		return &Explain{p.since(from), inner, analyze}
+		inner := p.queryOrChange()
+		return &Explain{p.spanFrom(from), inner, analyze}
 	case "BEGIN", "START", "COMMIT", "END", "ROLLBACK", "ABORT":
 		return p.transaction()
 	case "CREATE", "ALTER", "DROP", "TRUNCATE", "COMMENT", "DO":
@@ -48,7 +49,7 @@ func (p definitions) statement() Node {
 }
 
 // explainOptions reads the options of EXPLAIN, and reports whether ANALYZE is on.
-func (p definitions) explainOptions() (analyze bool) {
+func (p statementParser) explainOptions() (analyze bool) {
 	const hint = "write EXPLAIN or EXPLAIN ANALYZE"
 	analyze = p.AcceptAny("ANALYZE", "ANALYSE")
 	if p.Sees("VERBOSE") {
@@ -83,7 +84,7 @@ var transactionVerbs = map[string]string{
 var transactionModes = strings.Fields(`ISOLATION LEVEL SERIALIZABLE REPEATABLE READ COMMITTED UNCOMMITTED
 	WRITE ONLY NOT DEFERRABLE , DEFERRED IMMEDIATE EXCLUSIVE CONCURRENT TRANSACTION`)
 
-func (p definitions) transaction() Node {
+func (p statementParser) transaction() Node {
 	from := p.At
 	t := &Transaction{Verb: transactionVerbs[p.Keyword()]}
 	p.AcceptAny("WORK", "TRANSACTION")
@@ -106,21 +107,21 @@ func (p definitions) transaction() Node {
 		p.Accept("AND", "NO", "CHAIN")
 	}
 
-	t.Span = p.since(from)
+	t.Span = p.spanFrom(from)
 	return t
 }
 
-func (p definitions) skipRest() {
+func (p statementParser) skipRest() {
 	for !p.atEnd() {
 		p.At++
 	}
 }
 
-func (p definitions) definition() *Definition {
+func (p statementParser) definition() *Definition {
 	from := p.At
 	d := &Definition{Verb: p.Keyword()}
 	if p.PostgreSQL && p.routine(d) {
-		d.Span = p.since(from)
+		d.Span = p.spanFrom(from)
 		return d
 	}
 
@@ -151,14 +152,14 @@ func (p definitions) definition() *Definition {
 			d.Texts = []string{p.identifier()}
 		}
 	case "DO":
-		p.block(d)
+		p.doBlock(d)
 	}
 
-	d.Span = p.since(from)
+	d.Span = p.spanFrom(from)
 	return d
 }
 
-func (p definitions) cascade() bool { return !p.Accept("RESTRICT") && p.Accept("CASCADE") }
+func (p statementParser) cascade() bool { return !p.Accept("RESTRICT") && p.Accept("CASCADE") }
 
 const orConvert = ", or convert the database to the dialect postgresql"
 
@@ -166,8 +167,8 @@ const triggerHint = "write a trigger as SQLite does: CREATE TRIGGER … BEGIN st
 
 var (
 	objects = NewKeywords("TABLE INDEX VIEW TRIGGER TYPE SCHEMA EXTENSION SEQUENCE")
-	// absentObjects maps unsupported PostgreSQL objects to a hint about the alternative.
-	absentObjects = map[string]string{
+	// unsupportedObjects maps unsupported PostgreSQL objects to a hint about the alternative.
+	unsupportedObjects = map[string]string{
 		"FUNCTION": triggerHint, "PROCEDURE": triggerHint, "RULE": triggerHint,
 		"CONSTRAINT": triggerHint, "MATERIALIZED": "use a view or a table" + orConvert,
 		"DOMAIN": "use its type with a CHECK" + orConvert, "DATABASE": "use 'trivet database'",
@@ -177,9 +178,9 @@ var (
 )
 
 // object parses the kind of object that is created, altered or dropped, up to its name.
-func (p definitions) object(d *Definition) {
+func (p statementParser) object(d *Definition) {
 	d.Object = strings.ToUpper(p.Peek(0).Text)
-	if hint, absent := absentObjects[d.Object]; absent {
+	if hint, absent := unsupportedObjects[d.Object]; absent {
 		refuse(d.Verb+" "+d.Object, hint)
 	}
 	if !objects.Has(d.Object) {
@@ -188,14 +189,15 @@ func (p definitions) object(d *Definition) {
 
 	p.At++
 	p.acceptNoise("CONCURRENTLY")
-	d.Optional = p.optional()
+	d.Optional = p.ifExists()
 }
 
-func (p definitions) optional() bool {
+// ifExists consumes IF EXISTS or IF NOT EXISTS, and reports whether it did.
+func (p statementParser) ifExists() bool {
 	return p.Accept("IF", "EXISTS") || p.Accept("IF", "NOT", "EXISTS")
 }
 
-func (p definitions) create(d *Definition) {
+func (p statementParser) create(d *Definition) {
 	d.Replace = p.Sees("OR", "REPLACE")
 	p.acceptNoise("OR", "REPLACE")
 	p.acceptNoise("UNLOGGED")
@@ -215,7 +217,7 @@ func (p definitions) create(d *Definition) {
 		d.Table = p.table()
 	case d.Object == "TABLE", d.Object == "VIEW":
 		p.identifiers()
-		p.storage()
+		p.storageClauses()
 		p.Expect("AS")
 		d.Query = p.query()
 	case d.Object == "INDEX":
@@ -226,7 +228,7 @@ func (p definitions) create(d *Definition) {
 		if !p.Accept("AS", "ENUM") {
 			refuse("a type other than an ENUM", "use columns, or jsonb")
 		}
-		d.Texts = enclosed(p.parser, p.identifier)
+		d.Texts = parenList(p.parser, p.identifier)
 	case d.Object == "SEQUENCE":
 		p.sequenceOptions()
 	case d.Object == "EXTENSION":
@@ -235,7 +237,7 @@ func (p definitions) create(d *Definition) {
 }
 
 // sequenceOptions skips the options of a sequence that counts from 1 by 1, and refuses any others.
-func (p definitions) sequenceOptions() {
+func (p statementParser) sequenceOptions() {
 	for !p.atEnd() && !p.Sees(")") {
 		plain := true
 		switch p.Keyword() {
@@ -256,17 +258,17 @@ func (p definitions) sequenceOptions() {
 	}
 }
 
-func (p definitions) index(unique bool) *Index {
+func (p statementParser) index(unique bool) *Index {
 	p.Expect("ON")
-	x := &Index{Unique: unique, On: p.since(p.At - 1)}
+	x := &Index{Unique: unique, On: p.spanFrom(p.At - 1)}
 	x.Table = p.tableName()
 
 	if from := p.At; p.Accept("USING") { // the index method does not affect results
 		p.Next()
-		p.noise(from)
+		p.markNoise(from)
 	}
 
-	x.Keys = enclosed(p.parser, p.ordering)
+	x.Keys = parenList(p.parser, p.ordering)
 	for _, key := range x.Keys {
 		if key.Nulls {
 			p.Noise = append(p.Noise, Span{key.To - 2, key.To})
@@ -275,17 +277,17 @@ func (p definitions) index(unique bool) *Index {
 
 	for from := p.At; p.AcceptAny("INCLUDE", "WITH"); from = p.At {
 		p.row()
-		p.noise(from)
+		p.markNoise(from)
 	}
 
-	p.storage()
+	p.storageClauses()
 	if p.Accept("WHERE") {
 		x.Where = p.expr()
 	}
 	return x
 }
 
-func (p definitions) trigger(name string) *Trigger {
+func (p statementParser) trigger(name string) *Trigger {
 	for !p.Next().Is("ON") {
 	}
 
@@ -301,14 +303,14 @@ func (p definitions) trigger(name string) *Trigger {
 	}
 
 	for p.Expect("BEGIN"); !p.Accept("END"); p.Expect(";") {
-		t.Body = append(t.Body, p.manipulation())
+		t.Body = append(t.Body, p.queryOrChange())
 	}
 	return t
 }
 
-// block reads the one form of DO that needs no procedural language:
+// doBlock reads the one form of DO that needs no procedural language:
 // BEGIN definitions [EXCEPTION WHEN condition THEN NULL;] END.
-func (p definitions) block(d *Definition) {
+func (p statementParser) doBlock(d *Definition) {
 	source := p.identifier()
 	p.Accept("LANGUAGE", "plpgsql")
 
@@ -318,7 +320,7 @@ func (p definitions) block(d *Definition) {
 		from := body.At
 		for !body.Next().Is(";") {
 		}
-		d.Texts = append(d.Texts, body.Tree.Text(body.since(from)))
+		d.Texts = append(d.Texts, body.Tree.Text(body.spanFrom(from)))
 	}
 
 	for body.Accept("EXCEPTION"); plain && body.Accept("WHEN"); {

@@ -65,7 +65,7 @@ func TestTemplate(t *testing.T) {
 	template, values := Template("SELECT a = 1 FROM t WHERE b = 2 AND c = 'it''s' ORDER BY d = 3")
 	if template != "SELECT a = 1 FROM t WHERE b = ?1 AND c = ?2 ORDER BY d = 3" ||
 		!reflect.DeepEqual(values, []any{int64(2), "it's"}) {
-		t.Errorf("got %q with %v", template, values)
+		t.Errorf("got %q with %v, want parameters only for b and c, with [2 it's]", template, values)
 	}
 
 	for _, condition := range []string{
@@ -73,7 +73,7 @@ func TestTemplate(t *testing.T) {
 		"a IN (SELECT a FROM u WHERE b = 1)", "a = 9223372036854775808",
 	} {
 		if template, values := Template("SELECT * FROM t WHERE " + condition); values != nil {
-			t.Errorf("%s has the template %s", condition, template)
+			t.Errorf("%s has the template %s, want none", condition, template)
 		}
 	}
 }
@@ -93,7 +93,7 @@ func TestSyntaxErrorPointsAtTheToken(t *testing.T) {
 		_, err := Parse(strings.Replace(marked, "▸", "", 1))
 		e, ok := errors.AsType[*pgsql.Error](err)
 		if !ok || e.State != "42601" || e.Offset != strings.Index(marked, "▸")+1 {
-			t.Errorf("%s: got %#v", marked, err)
+			t.Errorf("%s: got %#v, want error 42601 at the mark", marked, err)
 		}
 	}
 }
@@ -110,11 +110,11 @@ func TestWriterChangesOnlyItsNodes(t *testing.T) {
 		t.Fatalf("got %q, want %q", got, want)
 	}
 	if origin := w.Origin(strings.Index(got, "FROM")); origin != strings.Index(sql, "FROM") {
-		t.Errorf("FROM is traced to byte %d", origin)
+		t.Errorf("origin of FROM = %d, want %d", origin, strings.Index(sql, "FROM"))
 	}
 }
 
-func TestNextKnowsTheDialect(t *testing.T) {
+func TestNextSplitsByDialect(t *testing.T) {
 	for _, c := range []struct {
 		dialect           pgsql.Dialect
 		first, rest, verb string
@@ -150,16 +150,16 @@ func FuzzScanner(f *testing.F) {
 				var s Statement
 				s, rest = Next(d, rest)
 				checkStatement(t, s)
-				got = append(got, texts(s.allTokens())...)
+				got = append(got, tokenTexts(s.allTokens())...)
 			}
-			if want := texts(slices.Collect(ScanIn(d, script))); !slices.Equal(got, want) {
+			if want := tokenTexts(slices.Collect(ScanIn(d, script))); !slices.Equal(got, want) {
 				t.Fatalf("%s: the statements have the tokens %q, want %q", d, got, want)
 			}
 		}
 	})
 }
 
-func texts(tokens []Token) (all []string) {
+func tokenTexts(tokens []Token) (all []string) {
 	for _, t := range tokens {
 		all = append(all, t.Text)
 	}
@@ -173,12 +173,13 @@ func checkCoverage(t *testing.T, d pgsql.Dialect, script string) {
 		if skipped := strings.Trim(script[end:token.Pos], " \t\n\v\f\r\ufeff"); skipped != "" {
 			t.Fatalf("%s: skipped %q, want only white space", d, skipped)
 		}
-		token.Value()
+		token.Value() // it must not panic
 		end = token.End()
 	}
 }
 
-// checkStatement checks that a statement's text has its tokens, and leaves SQLite none of PostgreSQL's comments.
+// checkStatement checks that scanning s.Text gives the statement's tokens again, and in the dialect
+// postgresql no comments, which SQLite would read differently.
 func checkStatement(t *testing.T, s Statement) {
 	got := slices.Collect(ScanIn(s.Dialect, s.Text))
 	if s.Dialect == pgsql.PostgreSQL {

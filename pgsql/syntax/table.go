@@ -1,6 +1,6 @@
 package syntax
 
-func (p definitions) table() *Table {
+func (p statementParser) table() *Table {
 	from := p.At
 	t := &Table{}
 	p.Expect("(")
@@ -17,31 +17,31 @@ func (p definitions) table() *Table {
 	}
 
 	p.Expect(")")
-	t.Span = p.since(from)
+	t.Span = p.spanFrom(from)
 	if p.SeesAny("PARTITION", "INHERITS") {
 		refuse(p.Keyword(), "use one table")
 	}
 
-	p.storage()
+	p.storageClauses()
 	from = p.At
 	for p.AcceptAny("STRICT", "WITHOUT", "ROWID", ",") {
 	}
 
-	t.Options = p.since(from)
+	t.Options = p.spanFrom(from)
 	return t
 }
 
-func (p definitions) countPart() {
+func (p statementParser) countPart() {
 	if p.parts++; p.parts > maxParts {
 		p.Unexpected()
 	}
 }
 
-func (p definitions) seesConstraint() bool {
+func (p statementParser) seesConstraint() bool {
 	return p.SeesAny("CONSTRAINT", "PRIMARY", "UNIQUE", "CHECK", "FOREIGN")
 }
 
-func (p definitions) column() *Column {
+func (p statementParser) column() *Column {
 	p.countPart()
 	c := &Column{Name: p.name()}
 	if p.seesTypeWord() || p.Peek(0).Kind == Quoted {
@@ -52,12 +52,12 @@ func (p definitions) column() *Column {
 		c.Constraints = append(c.Constraints, p.constraint([]string{c.Name.Name}))
 	}
 
-	c.Span = p.since(c.Name.From)
+	c.Span = p.spanFrom(c.Name.From)
 	return c
 }
 
 // constraint parses a column clause, or a table constraint if column is nil.
-func (p definitions) constraint(column []string) *Constraint {
+func (p statementParser) constraint(column []string) *Constraint {
 	p.countPart()
 	c := &Constraint{Columns: column}
 	if p.Accept("CONSTRAINT") {
@@ -96,32 +96,32 @@ func (p definitions) constraint(column []string) *Constraint {
 	}
 
 	c.Autoincrement = p.Accept("AUTOINCREMENT") || c.Autoincrement
-	p.storage()
+	p.storageClauses()
 	p.acceptNoise("NOT", "VALID")
-	c.Span = p.since(from)
+	c.Span = p.spanFrom(from)
 	return c
 }
 
 // defaultValue reads an expression that NOT NULL or COLLATE may follow.
-func (p definitions) defaultValue() Node {
+func (p statementParser) defaultValue() Node {
 	defer p.ascend(p.descend())
 
 	x := p.operand()
-	for p.level() > levelLess && !p.Sees("COLLATE") {
+	for p.nextLevel() > levelLess && !p.Sees("COLLATE") {
 		p.descend()
-		x = p.operation(x, p.level())
+		x = p.operation(x, p.nextLevel())
 	}
 	return x
 }
 
-func (p definitions) key(c *Constraint, kind ConstraintKind) {
+func (p statementParser) key(c *Constraint, kind ConstraintKind) {
 	c.Kind = kind
 	if c.Columns != nil {
 		p.AcceptAny("ASC", "DESC")
 		return
 	}
 
-	c.Columns = enclosed(p.parser, func() string {
+	c.Columns = parenList(p.parser, func() string {
 		name := p.identifier()
 		p.collation()
 		p.AcceptAny("ASC", "DESC")
@@ -130,7 +130,7 @@ func (p definitions) key(c *Constraint, kind ConstraintKind) {
 	})
 }
 
-func (p definitions) reference() Reference {
+func (p statementParser) reference() Reference {
 	p.Expect("REFERENCES")
 	r := Reference{Parent: p.name().Name, ParentColumns: p.identifiers()}
 	for {
@@ -148,7 +148,7 @@ func (p definitions) reference() Reference {
 }
 
 // referentialAction parses the action of ON DELETE or ON UPDATE. NO ACTION gives "".
-func (p definitions) referentialAction() string {
+func (p statementParser) referentialAction() string {
 	switch {
 	case p.Accept("NO", "ACTION"):
 		return ""
@@ -158,7 +158,7 @@ func (p definitions) referentialAction() string {
 	return p.Keyword()
 }
 
-func (p definitions) generated(c *Constraint) {
+func (p statementParser) generated(c *Constraint) {
 	if p.Accept("GENERATED") && !p.Accept("ALWAYS") {
 		p.Expect("BY", "DEFAULT")
 	}
@@ -176,7 +176,7 @@ func (p definitions) generated(c *Constraint) {
 	}
 }
 
-func (p definitions) action(object string) *Action {
+func (p statementParser) action(object string) *Action {
 	from := p.At
 	a := &Action{}
 	switch {
@@ -190,7 +190,7 @@ func (p definitions) action(object string) *Action {
 	case p.Accept("RENAME", "TO"):
 		a.Kind, a.NewName = Rename, p.identifier()
 	case object == "TYPE" && p.Accept("ADD", "VALUE"):
-		a.Kind, a.Optional, a.Name = AddLabel, p.optional(), p.identifier()
+		a.Kind, a.Optional, a.Name = AddLabel, p.ifExists(), p.identifier()
 		if p.Accept("BEFORE") {
 			a.Before = p.identifier()
 		} else if p.Accept("AFTER") {
@@ -202,18 +202,18 @@ func (p definitions) action(object string) *Action {
 		p.tableAction(a)
 	}
 
-	a.Span = p.since(from)
+	a.Span = p.spanFrom(from)
 	return a
 }
 
-func (p definitions) tableAction(a *Action) {
+func (p statementParser) tableAction(a *Action) {
 	switch {
 	case p.Accept("RENAME"):
-		a.Kind, a.Name = p.part(RenameColumn, RenameConstraint), p.identifier()
+		a.Kind, a.Name = p.columnOrConstraint(RenameColumn, RenameConstraint), p.identifier()
 		p.Expect("TO")
 		a.NewName = p.identifier()
 	case p.Accept("DROP"):
-		a.Kind, a.Optional = p.part(DropColumn, DropConstraint), p.optional()
+		a.Kind, a.Optional = p.columnOrConstraint(DropColumn, DropConstraint), p.ifExists()
 		a.Name, a.Cascade = p.identifier(), p.cascade()
 	case p.Accept("ALTER"):
 		p.Accept("COLUMN")
@@ -226,19 +226,19 @@ func (p definitions) tableAction(a *Action) {
 			return
 		}
 		p.Accept("COLUMN")
-		a.Kind, a.Optional, a.Column = AddColumn, p.optional(), p.column()
+		a.Kind, a.Optional, a.Column = AddColumn, p.ifExists(), p.column()
 	}
 }
 
-// part parses whether an action applies to a column or a constraint, and returns the matching kind.
-func (p definitions) part(column, constraint ActionKind) ActionKind {
+// columnOrConstraint parses whether an action applies to a column or a constraint, and returns the matching kind.
+func (p statementParser) columnOrConstraint(column, constraint ActionKind) ActionKind {
 	if !p.Accept("COLUMN") && p.Accept("CONSTRAINT") {
 		return constraint
 	}
 	return column
 }
 
-func (p definitions) columnAction(a *Action) {
+func (p statementParser) columnAction(a *Action) {
 	switch {
 	case p.Accept("TYPE"), p.Accept("SET", "DATA", "TYPE"):
 		a.Kind, a.Type = SetType, p.typeName(false)
@@ -258,6 +258,6 @@ func (p definitions) columnAction(a *Action) {
 		a.Kind, a.Constraint = DropClause, &Constraint{Kind: Default}
 	default:
 		p.Expect("DROP", "IDENTITY")
-		a.Kind, a.Constraint, a.Optional = DropClause, &Constraint{Kind: Identity}, p.optional()
+		a.Kind, a.Constraint, a.Optional = DropClause, &Constraint{Kind: Identity}, p.ifExists()
 	}
 }

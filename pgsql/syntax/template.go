@@ -13,16 +13,16 @@ var endsConditions = NewKeywords("( CASE GROUP ORDER LIMIT WINDOW UNION EXCEPT I
 // parameters, and returns their values. If there are no values, the query has no template.
 func (s *Statement) Template() (template string, values []any) {
 	var (
-		out          []byte
-		before, last Token
-		depth, done  int
-		where, over  bool
+		out                         []byte
+		beforeLast, last            Token
+		depth, copiedTo             int
+		afterWhere, conditionsEnded bool
 	)
-	lift := func() {
-		if v := last.plainValue(); v != nil && before.Is("=") && where && !over {
+	replaceLiteral := func() {
+		if v := last.plainValue(); v != nil && beforeLast.Is("=") && afterWhere && !conditionsEnded {
 			values = append(values, v)
-			out = append(append(out, s.Text[done:last.Pos]...), '?')
-			out, done = strconv.AppendInt(out, int64(len(values)), 10), last.End()
+			out = append(append(out, s.Text[copiedTo:last.Pos]...), '?')
+			out, copiedTo = strconv.AppendInt(out, int64(len(values)), 10), last.End()
 		}
 	}
 
@@ -30,22 +30,22 @@ func (s *Statement) Template() (template string, values []any) {
 		switch {
 		case t.Kind == Parameter:
 			return "", nil
-		case where && (t.Is("AND") || endsConditions.Has(t.Text)):
-			lift()
-			over = over || !t.Is("AND")
+		case afterWhere && (t.Is("AND") || endsConditions.Has(t.Text)):
+			replaceLiteral()
+			conditionsEnded = conditionsEnded || !t.Is("AND")
 		case t.Is("("):
 			depth++
 		case t.Is(")"):
 			depth--
 		case t.Is("WHERE") && depth == 0:
-			where = true
+			afterWhere = true
 		}
 
-		before, last = last, t
+		beforeLast, last = last, t
 	}
 
-	lift()
-	return string(out) + s.Text[done:], values
+	replaceLiteral()
+	return string(out) + s.Text[copiedTo:], values
 }
 
 // plainValue returns the value of a decimal integer or a string without escapes, or else nil.

@@ -94,7 +94,7 @@ func lex(d pgsql.Dialect, sql string, yield func(Token) bool) {
 			at += len(byteOrderMark)
 			continue
 		case strings.HasPrefix(rest, "--"):
-			kind, size = Comment, run(rest, func(c byte) bool { return c != '\n' && (c != '\r' || !postgres) })
+			kind, size = Comment, prefixLen(rest, func(c byte) bool { return c != '\n' && (c != '\r' || !postgres) })
 		case strings.HasPrefix(rest, "/*"):
 			kind, size = scanComment(rest, postgres)
 		case sqlite:
@@ -143,11 +143,11 @@ func scanComment(s string, postgres bool) (Kind, int) {
 func scanSQLite(s string) (Kind, int) {
 	switch c := s[0]; {
 	case c == '?':
-		return Parameter, 1 + run(s[1:], isDigit)
+		return Parameter, 1 + prefixLen(s[1:], isDigit)
 	case (c == ':' || c == '@' || c == '$') && len(s) > 1 && isNameByte(s[1]):
-		return Parameter, 1 + run(s[1:], isNameByte)
+		return Parameter, 1 + prefixLen(s[1:], isNameByte)
 	case c|0x20 == 'e':
-		return Word, run(s, isNameByte)
+		return Word, prefixLen(s, isNameByte)
 	case c == '<' && strings.HasPrefix(s, "<@"): // a comparison with a parameter
 		return Symbol, 1
 	}
@@ -168,6 +168,7 @@ var operators = strings.Fields(
 	"@@@ @@ @? <-> !! ~<=~ ~>=~ ~<~ ~>~ <<= >>= #- ^@ " +
 		"!~~* !~~ ~~* !~* !~ ~~ ~* <= >= <> != == || ->> -> #>> #> << >> :: @> <@ && ?| ?&")
 
+// scanOne returns the kind and the length of the token that s begins with.
 func scanOne(s string) (Kind, int) {
 	c, next := s[0], byte(0)
 	if len(s) > 1 {
@@ -188,7 +189,7 @@ func scanOne(s string) (Kind, int) {
 	case c == '[':
 		return scanUntil(s, Quoted, "]")
 	case c == '$' && isDigit(next), c == '?' && next != '&' && (next != '|' || startsConcat(s)):
-		return Parameter, 1 + run(s[1:], isDigit)
+		return Parameter, 1 + prefixLen(s[1:], isDigit)
 	case c == '$' && dollarTag(s) != "":
 		return scanUntil(s, String, dollarTag(s))
 	case c == '.' && next == '.': // a range in PL/pgSQL
@@ -196,7 +197,7 @@ func scanOne(s string) (Kind, int) {
 	case isDigit(c), c == '.' && isDigit(next):
 		return Number, numberSize(s)
 	case isNameByte(c):
-		return Word, run(s, isNameByte)
+		return Word, prefixLen(s, isNameByte)
 	}
 
 	for _, operator := range operators {
@@ -209,6 +210,7 @@ func scanOne(s string) (Kind, int) {
 
 func startsConcat(s string) bool { return strings.HasPrefix(s, "?||") }
 
+// scanQuoted scans a quotation whose opening quote is s[open]. A doubled quote does not end it.
 func scanQuoted(s string, kind Kind, open int, backslashes bool) (Kind, int) {
 	for i := open + 1; i < len(s); i++ {
 		switch {
@@ -231,7 +233,7 @@ func scanUntil(s string, kind Kind, closer string) (Kind, int) {
 
 // dollarTag returns the $tag$ that s begins with, if any.
 func dollarTag(s string) string {
-	end := 1 + run(s[1:], func(c byte) bool { return c != '$' && isNameByte(c) })
+	end := 1 + prefixLen(s[1:], func(c byte) bool { return c != '$' && isNameByte(c) })
 	if end < len(s) && s[end] == '$' {
 		return s[:end+1]
 	}
@@ -246,7 +248,7 @@ func numberSize(s string) int {
 
 	signed := n+1 < len(s) && (s[n] == '+' || s[n] == '-') && isDigit(s[n+1])
 	if signed && s[n-1]|0x20 == 'e' && s[1]|0x20 != 'x' {
-		n += 1 + run(s[n+1:], isDigit)
+		n += 1 + prefixLen(s[n+1:], isDigit)
 	}
 	return n
 }
@@ -257,8 +259,8 @@ func isNameByte(c byte) bool {
 	return c|0x20 >= 'a' && c|0x20 <= 'z' || isDigit(c) || c == '_' || c == '$' || c >= 0x80
 }
 
-// run counts the bytes at the beginning of s that are in a class.
-func run(s string, in func(byte) bool) int {
+// prefixLen counts the bytes at the beginning of s that are in a class.
+func prefixLen(s string, in func(byte) bool) int {
 	n := 0
 	for n < len(s) && in(s[n]) {
 		n++

@@ -167,7 +167,7 @@ type (
 	}
 	// Locking is FOR UPDATE or the like.
 	Locking struct {
-		Strength   int     // from 1 for KEY SHARE, over SHARE and NO KEY UPDATE, to 4 for UPDATE
+		Strength   int     // 1: KEY SHARE, 2: SHARE, 3: NO KEY UPDATE, 4: UPDATE
 		Of         []*Name // nil: all tables
 		SkipLocked bool
 	}

@@ -12,13 +12,14 @@ const maxWritten = 64 * MaxSize
 
 // Writer writes a tree with some nodes replaced. Replace nodes from the leaves up: once a node is
 // replaced, changes to the nodes inside it have no effect. It aborts if the statement grows too
-// large.
+// large. It is not safe for concurrent use.
 type Writer struct {
 	tree    *Tree
 	edits   map[int]edit // by the first token
 	written int
 }
 
+// edit replaces the tokens from its key in Writer.edits up to, but not including, the index to.
 type edit struct {
 	to   int
 	text string
@@ -41,6 +42,7 @@ func (w *Writer) Replace(n Node, text string) {
 	}
 }
 
+// count adds text to the bytes written, aborts if they exceed the limits, and returns text.
 func (w *Writer) count(text string) string {
 	if w.written += len(text); w.written > maxWritten || len(text) > 2*MaxSize {
 		pgsql.Abort(pgsql.Errorf("54001", "the statement is too complex"))
@@ -83,8 +85,8 @@ func (w *Writer) Origin(position int) int {
 	return origin
 }
 
-// write returns the output for s, and calls note with each piece's output and source position.
-func (w *Writer) write(s Span, note func(written, read int)) string {
+// write returns the output for s, and calls onPiece with each piece's output and source position.
+func (w *Writer) write(s Span, onPiece func(written, read int)) string {
 	var out []byte
 	tokens := w.tree.Tokens
 	replaced := false
@@ -97,11 +99,11 @@ func (w *Writer) write(s Span, note func(written, read int)) string {
 		if !found {
 			piece = edit{i + 1, tokens[i].Text}
 		}
-		if (found || replaced) && merges(out, piece.text) {
+		if (found || replaced) && needsSpace(out, piece.text) {
 			out = append(out, ' ')
 		}
 
-		note(len(out), tokens[i].Pos)
+		onPiece(len(out), tokens[i].Pos)
 		out = append(out, piece.text...)
 		i = piece.to
 		replaced = found
@@ -109,10 +111,10 @@ func (w *Writer) write(s Span, note func(written, read int)) string {
 	return string(out)
 }
 
-// merges reports whether two texts might become one token, or a comment, without a space.
-func merges(before []byte, after string) bool {
-	sticky := func(c byte) bool { return isNameByte(c) || strings.IndexByte(`'"-`, c) >= 0 }
-	return len(before) > 0 && after != "" && sticky(before[len(before)-1]) && sticky(after[0])
+// needsSpace reports whether two texts might become one token, or a comment, without a space.
+func needsSpace(before []byte, after string) bool {
+	canJoin := func(c byte) bool { return isNameByte(c) || strings.IndexByte(`'"-`, c) >= 0 }
+	return len(before) > 0 && after != "" && canJoin(before[len(before)-1]) && canJoin(after[0])
 }
 
 // PrependWith returns a statement with further definitions at the beginning of its WITH clause. It
