@@ -453,6 +453,26 @@ func (p expressionParser) arguments(c *Call) {
 	}
 }
 
+// argument parses an argument of a call, which may be written as name => value.
+func (p expressionParser) argument(c *Call) {
+	name := ""
+	if p.PostgreSQL && (p.Peek(1).Is("=") && p.Peek(2).Is(">") || p.Peek(1).Is(":") && p.Peek(2).Is("=")) {
+		name = p.Peek(0).Folded()
+		p.At = p.At + 3
+	}
+
+	if name != "" && c.Names == nil {
+		c.Names = make([]string, len(c.Args))
+	} else if name == "" && c.Names != nil {
+		p.Unexpected()
+	}
+
+	if name != "" {
+		c.Names = append(c.Names, name)
+	}
+	c.Args = append(c.Args, p.expr())
+}
+
 var frameWords = NewKeywords(`ROWS RANGE GROUPS BETWEEN AND UNBOUNDED PRECEDING FOLLOWING CURRENT
 	ROW EXCLUDE NO OTHERS GROUP TIES`)
 
