@@ -6,6 +6,8 @@ import (
 	gosmtp "github.com/emersion/go-smtp"
 
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/notice"
+	"trivet/internal/mail/sieve/scripts"
 	"trivet/internal/mail/submit"
 	"trivet/spf/dkim"
 	"trivet/storage"
@@ -59,6 +61,12 @@ func (c *Config) submitConfig() submit.Config {
 			}
 			wrote(account, converted)
 		}
+	}
+
+	// The released Store interface lacks these methods.
+	out.Preferences, _ = out.Store.(notice.Store)
+	if store, ok := out.Store.(interface{ Scripts() *scripts.Store }); ok {
+		out.Scripts = store.Scripts()
 	}
 	return out
 }

@@ -195,12 +195,11 @@ func (c *Classifier) keyOf(ctx context.Context) (*Key, error) {
 	}
 
 	key, err := c.ledger.Key(ctx)
-	if err == nil && key == nil {
-		err = errNoKey
-	}
-
 	if err != nil {
 		return nil, err
+	}
+	if key == nil {
+		return nil, errNoKey
 	}
 
 	c.key.Store(key)

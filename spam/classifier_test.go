@@ -484,7 +484,7 @@ func TestDeliveredAndStoredLookTheSame(t *testing.T) {
 
 	b, err := FeaturesOf(Key{1}, []byte(kept))
 	if err != nil || !slices.Equal(a, b) || len(a) < 100 {
-		t.Errorf("%d and %d features, %v", len(a), len(b), err)
+		t.Errorf("%d and %d features, %v, want the same, at least 100", len(a), len(b), err)
 	}
 
 	other, err := FeaturesOf(Key{2}, []byte(raw))
@@ -584,7 +584,7 @@ func TestLessonsThatCannotBeLearned(t *testing.T) {
 
 func TestSummary(t *testing.T) {
 	if s, err := Summarize(nil); err != nil || s != (Summary{}) {
-		t.Errorf("%+v %v", s, err)
+		t.Errorf("%+v %v, want the zero Summary", s, err)
 	}
 
 	h := Head{Ham: 5000, Spam: 10}
@@ -592,7 +592,7 @@ func TestSummary(t *testing.T) {
 
 	s, err := Summarize(h.marshal())
 	if err != nil || s.Ham != 5000 || s.Floor >= Probability(1.1) {
-		t.Errorf("%+v %v", s, err)
+		t.Errorf("%+v %v, want 5000 ham and a floor below 1.1 points", s, err)
 	}
 
 	h.HamScores[bin(6)] = 3 // more than one in a thousand
@@ -624,7 +624,7 @@ func FuzzFeatures(f *testing.F) {
 			t.Fatal("a feature twice")
 		}
 		if back, err := readFeatures(a.Marshal()); err != nil || len(back) != len(a) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want as many features as were encoded", err)
 		}
 	})
 }

@@ -41,7 +41,7 @@ func TestCorrectionDecides(t *testing.T) {
 		}
 
 		if v.Action != test.want || math.Abs(sum-v.Points) > 1e-9 || v.Action == Accept && v.Probability > 0.5 {
-			t.Errorf("%+v: %+v", test, v)
+			t.Errorf("%+v: %+v, want the case's action, and reasons that add up to the points", test, v)
 		}
 	}
 }

@@ -116,10 +116,17 @@ func readFeatures(b []byte) (Features, error) {
 	at := uint64(0)
 	for b = b[1:]; len(b) > 0; {
 		gap, n := binary.Uvarint(b)
-		if n <= 0 || gap > math.MaxUint32-at || gap == 0 && len(f) > 0 || len(f) == MaxFeatures || at+gap >= grams && at+gap < firstWays<<tagBits {
+		if n <= 0 || gap > math.MaxUint32-at || len(f) == MaxFeatures {
 			return nil, errStored
 		}
-		at = at + gap
+
+		at += gap
+		repeated := gap == 0 && len(f) > 0
+		noSlot := at >= grams && at < firstWays<<tagBits // neither a 4-gram nor a token
+		if repeated || noSlot {
+			return nil, errStored
+		}
+
 		b = b[n:]
 		f = append(f, uint32(at))
 	}

@@ -159,7 +159,8 @@ func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 
 	t.Seeds = max(1, t.Seeds)
 	t.Shuffle = t.Shuffle && !ordered
-	out.AllInOrder, out.AllShuffled = t.feedback(ctx, all, false), t.feedback(ctx, all, true)
+	out.AllInOrder = t.feedback(ctx, all, false)
+	out.AllShuffled = t.feedback(ctx, all, true)
 
 	if !t.Duplicates {
 		all = distinct(all)
@@ -171,7 +172,8 @@ func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 		t.Seeds = 1
 	}
 
-	out.Seeds, out.Duplicates = t.Seeds, len(samples)-len(all)
+	out.Seeds = t.Seeds
+	out.Duplicates = len(samples) - len(all)
 	return t.measure(ctx, all, looking/time.Duration(len(samples)), out)
 }
 
@@ -225,6 +227,7 @@ func (t Trial) measure(
 		learning += took
 		out.Feedback.add(feedback, t.Seeds)
 		out.Undamped.add(undamped, t.Seeds)
+
 		split, took := splitTrial(order, taught)
 		judging += took
 		out.Split.add(split, t.Seeds)
@@ -236,7 +239,8 @@ func (t Trial) measure(
 		}
 	}
 
-	n, perMessage := float64(len(all)), looking.Seconds()
+	n := float64(len(all))
+	perMessage := looking.Seconds()
 	out.PerSecond = 1 / (perMessage + learning.Seconds()/n/float64(t.Seeds))
 	out.Judging = 1 / (perMessage + judging.Seconds()/float64(out.Split.Messages)/float64(t.Seeds))
 	out.Calibrated = calibration.steps()
@@ -423,7 +427,8 @@ func curve(outcomes []outcome, shares ...float64) (above float64, recall []float
 		}
 
 		sum += float64(n) * (float64(caught) + float64(p)/2)
-		caught, lost = caught+p, lost+n
+		caught += p
+		lost += n
 		for k, s := range shares {
 			if float64(lost) <= s*float64(ham) {
 				recall[k] = float64(caught) / float64(max(1, spam)) * 100

@@ -42,7 +42,7 @@ func TestCurve(t *testing.T) {
 	} {
 		above, recall := curve(c.scores, 0.5)
 		if math.Abs(above-c.above) > 1e-9 || recall[0] != c.recall {
-			t.Errorf("%s: %v above, recall %v", c.name, above, recall)
+			t.Errorf("%s: %v above, recall %v, want %v and %v", c.name, above, recall, c.above, c.recall)
 		}
 	}
 }
@@ -54,7 +54,7 @@ func TestEvaluate(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r.Ham != 60 || r.Spam != 60 || r.Seeds != 2 || r.Feedback.Messages != 120 || r.Split.Messages != 84 || r.ModelSize != 1<<20 {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want 60 ham, 60 spam, 2 seeds, 120 and 84 judged, and 1 MiB", r)
 	}
 	if r.Feedback.Area > 10 || r.Split.Area > 10 || r.Split.RecallHun < 50 {
 		t.Errorf("two sorts of mail are not told apart: %+v %+v", r.Feedback, r.Split)
@@ -92,10 +92,10 @@ func TestOrder(t *testing.T) {
 
 	samples, ordered, err := order("spam/001\nham/000\n./ham/001\n")
 	if err != nil || !ordered || fmt.Sprint(samples) != "[{spam/001 true} {ham/000 false} {ham/001 false}]" {
-		t.Errorf("%v %v %v", samples, ordered, err)
+		t.Errorf("%v %v %v, want spam/001, ham/000 and ham/001 in order", samples, ordered, err)
 	}
 	if _, _, err := order("../ham/000\n"); err == nil || !strings.Contains(err.Error(), "in neither") {
-		t.Errorf("outside: %v", err)
+		t.Errorf("outside: %v, want an error with \"in neither\"", err)
 	}
 	if _, _, err := Samples(filepath.Join(dir, "ham")); err == nil {
 		t.Error("a folder without ham and spam")
@@ -106,7 +106,7 @@ func TestBogofilterBeside(t *testing.T) {
 	need.Program(t, "bogofilter")
 	r, err := Evaluate(t.Context(), Trial{Dir: corpus(t, 15), Duplicates: true, Bogofilter: true})
 	if err != nil || r.BogofilterFeedback == nil || r.BogofilterFeedback.Messages != 30 || r.BogofilterSplit.Messages != 21 {
-		t.Errorf("%+v %v", r.BogofilterFeedback, err)
+		t.Errorf("%+v %v, want 30 and 21 judged messages", r.BogofilterFeedback, err)
 	}
 }
 
@@ -144,6 +144,6 @@ func TestByDateWithoutDuplicates(t *testing.T) {
 	r, err := Evaluate(t.Context(), trial)
 	if err != nil || r.Order != "date" || r.Duplicates != 1 || r.Feedback.Messages != 3 ||
 		r.AllShuffled.Messages != 4 {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("got %+v, %v, want date order, and 1 duplicate among 4", r, err)
 	}
 }

@@ -149,7 +149,8 @@ func (x *extractor) add(hash uint64) {
 
 	x.found[x.n] = f
 	x.n++
-	if x.entered++; x.entered == fewTokens/2 {
+	x.entered++
+	if x.entered == fewTokens/2 {
 		x.widen()
 	}
 }
@@ -247,7 +248,7 @@ func extract(dst Features, key Key, m *Message) (Features, error) {
 // header adds the tokens of each field under the field's name, and the order of the fields.
 func (x *extractor) header(header []byte) {
 	order := x.hash(kindShape)
-	before := []byte(nil)
+	var before []byte
 	for f := range message.Fields(header) {
 		if f.Name == nil {
 			continue
@@ -264,7 +265,8 @@ func (x *extractor) header(header []byte) {
 		mostly := numbered(x.name)
 		n := 0
 		eachToken(x.value, func(token []byte) bool {
-			if n++; n > maxTokens {
+			n++
+			if n > maxTokens {
 				return false
 			}
 			if !mostly || !isUniqueToken(x.name, token) {
@@ -339,7 +341,8 @@ var inToken = func() (set [256]bool) {
 
 // part adds the structural features of a MIME part and its children, and collects their text.
 func (x *extractor) part(m *Message, p *message.Part, count *int) {
-	if *count++; *count > maxParts {
+	*count++
+	if *count > maxParts {
 		return
 	}
 

@@ -184,6 +184,7 @@ func (f *Filter) warn(m *Message, err error) {
 func (f *Filter) run(ctx context.Context, m *Message, checks []Check) (_ [][]Reason, temporary error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(f.Time, DefaultTime))
 	defer cancel()
+
 	found := make([][]Reason, len(checks))
 	problems := make([]error, len(checks))
 	var wait sync.WaitGroup
@@ -252,11 +253,14 @@ func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 	}
 	v.shared = slices.Clone(v.Reasons)
 	v.common = v.Points
+
 	for _, r := range personal {
 		if r.Name != note.OwnReputation {
 			v.add(r)
 		}
 	}
+
+	// Only these points may reject or defer the message. An immature classifier can only lower them.
 	refusing := v.Points
 	if o.Text != "" {
 		v.common += o.Shared
@@ -284,7 +288,8 @@ const nameClassifier = "classifier"
 
 // add counts a reason.
 func (v *Verdict) add(r Reason) {
-	if r = r.clean(); r.Points != 0 || r.Text != "" {
+	r = r.clean()
+	if r.Points != 0 || r.Text != "" {
 		v.Points += r.Points
 		v.Reasons = append(v.Reasons, r)
 	}

@@ -80,7 +80,7 @@ func TestJudge(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			v := c.filter.Judge(t.Context(), &Message{Recipients: []Recipient{bob}, Quarantined: c.quar})
 			if len(v) != 1 || v[0].Action != c.want || v[0].Points != c.points {
-				t.Errorf("got %+v", v)
+				t.Errorf("got %+v, want %v with %v points", v, c.want, c.points)
 			}
 			if c.filter.Monitor && v[0].Monitored != Reject {
 				t.Errorf("what would have been done: %v", v[0].Monitored)
@@ -107,7 +107,7 @@ func TestReasonsAreBounded(t *testing.T) {
 
 	for _, r := range v.Reasons {
 		if len(r.Name) > maxNameBytes || len(r.Text) > MaxText+2 || strings.ContainsAny(r.Name+r.Text, "\r\n") {
-			t.Errorf("%+v", r)
+			t.Errorf("got %+v, want a bounded name and text without line breaks", r)
 		}
 	}
 }
@@ -134,7 +134,7 @@ func TestSendersAreToldNothingPersonal(t *testing.T) {
 	f := Filter{Checks: []Check{says("good", -9), says("shared", 2)}, Personal: []Personal{says("mine", 18)}}
 	v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0]
 	if v.Action != Reject || v.Blame() != "shared" {
-		t.Errorf("%v for %q", v.Action, v.Blame())
+		t.Errorf("%v for %q, want reject for \"shared\"", v.Action, v.Blame())
 	}
 
 	f.Checks = nil
@@ -153,7 +153,7 @@ func TestNobodyGetsWhatIsNotScanned(t *testing.T) {
 
 	for _, v := range f.Judge(t.Context(), &Message{Recipients: []Recipient{bob, {Account: 2}}}) {
 		if v.Action != Defer || v.Reply == "" {
-			t.Errorf("account %d: %v", v.Recipient.Account, v.Action)
+			t.Errorf("account %d: %v, want defer with a reply", v.Recipient.Account, v.Action)
 		}
 	}
 }
@@ -194,6 +194,6 @@ func TestReviewersHaveTheLastWord(t *testing.T) {
 	f := Filter{Reviewers: []Reviewer{reviewFunc(func(v []Verdict) { v[1].Action, v[1].Reply = Defer, "come again" })}}
 	v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob, {Account: 2}}})
 	if v[0].Action != Accept || v[1].Action != Defer || v[1].Reply != "come again" {
-		t.Errorf("%+v", v)
+		t.Errorf("got %+v, want accept, and defer with \"come again\"", v)
 	}
 }

@@ -106,7 +106,7 @@ func TestLimitsOfOpinions(t *testing.T) {
 
 	m.slots[0].weight = weightUnit
 	if o := opinion(&Model{}, m, make(Features, 100)); o.Personal != MaxPersonal || !o.Mature {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want MaxPersonal points from a mature model", o)
 	}
 
 	m.Ham--

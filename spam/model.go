@@ -111,7 +111,8 @@ func (m *Model) score(features Features) score {
 	}
 
 	out := score{regression: float64(sum) / weightUnit}
-	ofGrams, ofTokens := out.regression+m.balance(), bayesWeight*b.deviation()
+	ofGrams := out.regression + m.balance()
+	ofTokens := bayesWeight * b.deviation()
 	out.undamped = ofGrams + ofTokens
 	out.total = m.damped(m.credited(ofGrams) + ofTokens - hamBias)
 	return out
@@ -265,11 +266,13 @@ func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 	miss := -Probability(predicted.regression)
 	right := Probability(-m.damped(predicted.undamped))
 	if unwanted {
-		miss, right = 1+miss, 1-right
+		miss++
+		right = 1 - right
 	}
 	if math.Abs(miss) > learnMargin {
 		// The more certain the whole model was of the other label, the more likely this one is wrong.
-		m.updateWeights(features, learnRate*miss, (1-doubtTrust)*right/((1-doubtTrust)*right+doubtTrust*(1-right)), rng)
+		trust := (1 - doubtTrust) * right / ((1-doubtTrust)*right + doubtTrust*(1-right))
+		m.updateWeights(features, learnRate*miss, trust, rng)
 	}
 
 	m.count(features, unwanted, 1, rng)
@@ -357,7 +360,10 @@ func (m *Model) count(features Features, unwanted bool, by int, rng *rng) {
 }
 
 // settle recomputes the fields derived from the head. It must be called before points.
-func (m *Model) settle() { m.binPoints, m.doubt = m.calibrate(), m.Head.doubt() }
+func (m *Model) settle() {
+	m.binPoints = m.calibrate()
+	m.doubt = m.Head.doubt()
+}
 
 // counted returns c incremented or decremented. Above exact, the counter changes probabilistically.
 func counted(c uint8, by int, rng *rng) uint8 {
@@ -399,9 +405,11 @@ func (h *Head) doubt() float64 {
 		ham, spam := int(h.HamScores[i]), int(h.SpamScores[i])
 		switch x := middle(i); {
 		case x > doubtPoints:
-			wrong, certain = wrong+ham, certain+ham+spam
+			wrong += ham
+			certain += ham + spam
 		case x < -doubtPoints:
-			wrong, certain = wrong+spam, certain+ham+spam
+			wrong += spam
+			certain += ham + spam
 		}
 	}
 
@@ -433,8 +441,8 @@ const (
 func (h *Head) noted() (ham, spam [scoreBins]float64) {
 	hams, spams := 0.0, 0.0
 	for i := range scoreBins {
-		hams = hams + float64(h.HamScores[i])
-		spams = spams + float64(h.SpamScores[i])
+		hams += float64(h.HamScores[i])
+		spams += float64(h.SpamScores[i])
 	}
 
 	if min(hams, spams) < dampingMessages {
@@ -456,6 +464,7 @@ func (h *Head) fit(ham, spam *[scoreBins]float64) scale {
 	s := scale{1, unknown}
 	for range fitRounds {
 		// Newton's method on the log-likelihood, with a normal prior around slope 1 and that shift.
+		// g is the gradient and h the negated Hessian; a stands for the slope and b for the shift.
 		ga := fitWeight * (1 - s.slope)
 		gb := fitWeight * (unknown - s.shift)
 
@@ -471,11 +480,13 @@ func (h *Head) fit(ham, spam *[scoreBins]float64) scale {
 			x := middle(i)
 			p := Probability(s.slope*x + s.shift)
 			miss := spam[i] - all*p
-			ga, gb = ga+miss*x, gb+miss
+			ga += miss * x
+			gb += miss
+
 			v := all * p * (1 - p)
-			haa = haa + v*x*x
-			hab = hab + v*x
-			hbb = hbb + v
+			haa += v * x * x
+			hab += v * x
+			hbb += v
 		}
 
 		det := haa*hbb - hab*hab
@@ -548,7 +559,8 @@ func (m *Model) floor() float64 {
 
 	allowed := all/1000 + 1
 	for i := scoreBins - 1; i >= 0; i-- {
-		if allowed -= int(m.HamScores[i]); allowed < 0 {
+		allowed -= int(m.HamScores[i])
+		if allowed < 0 {
 			return m.calibrated(middle(i) + binWidth/2)
 		}
 	}

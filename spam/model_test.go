@@ -22,7 +22,7 @@ func TestTokensHavePlacesOfTheirOwn(t *testing.T) {
 
 	for tag := range uint32(ways) {
 		if s := m.token(token(tag)); s == nil || s.ham+s.spam != 2 || (s.spam == 2) != (tag%2 == 0) {
-			t.Errorf("token %d has %+v", tag, s)
+			t.Errorf("token %d has %+v, want two occurrences under its label", tag, s)
 		}
 	}
 

@@ -205,7 +205,8 @@ func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
 // learn trains the account's model on a message and, within the account's quota, the server-wide
 // model. A message learned before is relabelled if its label differs, and skipped otherwise.
 func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
-	if l = c.asOfNow(l); l.Learned && l.WasUnwanted == l.Unwanted {
+	l = c.asOfNow(l)
+	if l.Learned && l.WasUnwanted == l.Unwanted {
 		return nil
 	}
 

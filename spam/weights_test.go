@@ -33,7 +33,7 @@ func TestMisleadingReasonsLoseWeight(t *testing.T) {
 
 	before := judgeReasons(t, c, 1, robot...)
 	if before.Action != Junk || len(before.Reasons) != len(robot) {
-		t.Fatalf("untrained: %+v", before)
+		t.Fatalf("untrained: %+v, want junk with only the given reasons", before)
 	}
 
 	l.teachReasons(4, false, robot...)
@@ -129,7 +129,7 @@ func TestWeightsDependOnlyOnEvidence(t *testing.T) {
 
 	batched.learnAll(t)
 	if a, b := batched.models[1].Head, single.models[1].Head; !bytes.Equal(a, b) || Weights(a) == nil {
-		t.Errorf("%v and %v", Weights(a), Weights(b))
+		t.Errorf("%v and %v, want equal, non-empty weights", Weights(a), Weights(b))
 	}
 }
 
@@ -152,7 +152,7 @@ func FuzzReadWeights(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		w, _ := readWeights(b)
 		if again, err := readWeights(w.appendTo(nil)); err != nil || !maps.Equal(w, again) {
-			t.Errorf("%v became %v: %v", w, again, err)
+			t.Errorf("%v became %v: %v, want no change", w, again, err)
 		}
 	})
 }

@@ -92,7 +92,7 @@ func TestWithoutReverseName(t *testing.T) {
 			found, refusal := q.addresses(context.Background(), &route{domain: name},
 				&host{name: name, port: 25})
 			if refusal != nil || len(found) != want {
-				t.Errorf("%s, welcome %v: %v, %v", name, welcome, found, refusal)
+				t.Errorf("%s, welcome %v: %v, %v, want %d addresses", name, welcome, found, refusal, want)
 			}
 		}
 	}

@@ -24,10 +24,15 @@ func (w *worker) attempt(t *transaction) []storage.QueueResult {
 		}
 
 		settled, deferred := t.split()
-		if len(deferred.recipients) == 0 || sessions == maxSessions || w.ctx.Err() != nil || w.q.fence() != nil ||
-			w.route.relay != nil && deferred.replies[0].throttles() {
+		if len(deferred.recipients) == 0 || sessions == maxSessions {
 			return w.results(t, c)
 		}
+
+		mustStop := w.ctx.Err() != nil || w.q.fence() != nil
+		if mustStop || w.route.relay != nil && deferred.replies[0].throttles() {
+			return w.results(t, c)
+		}
+
 		if len(settled.recipients) > 0 {
 			<-w.q.record(w.results(settled, c)) // now, because the next server may take minutes
 		}

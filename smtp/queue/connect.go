@@ -21,11 +21,13 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 	if err != nil {
 		return nil, err
 	}
+
 	if m.Subscribed && w.q.cfg.LeaveFields != nil {
 		if out, err = w.q.address(w.ctx, out, recipients[0].Address); err != nil {
 			return nil, err
 		}
 	}
+
 	path, err := w.q.returnPath(context.WithoutCancel(w.ctx), m)
 	if err != nil {
 		return nil, err

@@ -18,11 +18,13 @@ func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 	if err != nil {
 		return err
 	}
+
 	domain := textutil.DomainOf(canonical)
 	w := &worker{q: q, ctx: ctx, domain: domain, legs: map[routeOptions]*leg{}}
 	if w.senders, err = q.cfg.Store.SenderRoutes(ctx); err != nil {
 		return err
 	}
+
 	t := &transaction{
 		message:    storage.QueueMessage{Sender: from, UTF8: !textutil.IsASCII(to)},
 		recipients: []storage.QueueRecipient{{Address: to, Domain: domain}},
@@ -31,12 +33,14 @@ func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 	w.leg = w.legOf(w.routeOptionsOf(t.message))
 	defer w.finish()
 	defer w.drop()
+
 	switch {
 	case w.refusal != nil:
 		return errors.New(w.refusal.String())
 	case w.route.local:
 		return errors.New(domain + " is hosted here")
 	}
+
 	if err := q.adapt(ctx, t, w.route.relay); err != nil {
 		return err
 	}
@@ -45,7 +49,10 @@ func (q *Queue) SendNow(ctx context.Context, from, to, message string) error {
 	}
 
 	w.transact(t)
-	for sessions := 1; sessions < maxSessions && t.mayGoElsewhere(t.replies[0]) && w.nextServer(t) == nil; sessions++ {
+	for sessions := 1; sessions < maxSessions && t.mayGoElsewhere(t.replies[0]); sessions++ {
+		if w.nextServer(t) != nil {
+			break
+		}
 		w.transact(t)
 	}
 	if !t.replies[0].positive() {

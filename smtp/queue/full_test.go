@@ -127,7 +127,7 @@ func TestPostmasterHearsOfCopyThatExpired(t *testing.T) {
 	}
 	if r := reports[0]; !strings.Contains(r, "Final-Recipient: rfc822; full@example.org") ||
 		!strings.Contains(r, "The mailbox is full") || strings.Contains(r, "private") {
-		t.Error(r)
+		t.Errorf("got %v, want a report of the full mailbox without the body", r)
 	}
 	if e := f.reportEvent("stranger@example.net"); e.Kind != storedqueue.EventNotice ||
 		!strings.Contains(e.Text, "postmaster") {

@@ -22,7 +22,7 @@ func FuzzReply(f *testing.F) {
 		}
 		text := r.String()
 		if r.code < 200 || r.code > 599 || len(r.lines) > maxReplyLines || len(text) > 4*maxReplyText || strings.ContainsAny(text, "\r\n\x00") {
-			t.Fatalf("%+v, %q", r, text)
+			t.Fatalf("got %+v, %q, want a valid code and one bounded line", r, text)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func FuzzSTSPolicy(f *testing.F) {
 			return
 		}
 		if p.maxAge < 0 || p.maxAge > maxPolicyAge || len(p.mx) > maxPolicyMX || p.mode == "enforce" && len(p.mx) == 0 {
-			t.Fatalf("%+v", p)
+			t.Fatalf("got %+v, want a policy within the limits", p)
 		}
 		p.allows("mx.example.net")
 	})
@@ -124,7 +124,7 @@ func TestOutgoing(t *testing.T) {
 		}
 		var b strings.Builder
 		if err := o.writeTo(&b); err != nil || b.String() != want || o.size() != int64(len(want)) {
-			t.Errorf("%q became %q (%v)", raw, b.String(), err)
+			t.Errorf("%q became %q (%v), want %q", raw, b.String(), err, want)
 		}
 	}
 

@@ -63,7 +63,7 @@ func TestNoMailHere(t *testing.T) {
 
 	box := strings.Join(f.inbox(), "\n")
 	if len(f.inbox()) != 2 || !strings.Contains(box, "521 this host takes no mail") || !strings.Contains(box, "Status: 5.1.2") {
-		t.Fatalf("reports: %s", box)
+		t.Fatalf("reports: %s, want two, with 521 and 5.1.2", box)
 	}
 }
 
@@ -93,10 +93,10 @@ func TestRequireTLS(t *testing.T) {
 			f.drained()
 
 			if c.status == "" && (len(r.got()) != 1 || !strings.Contains(r.got()[0].mail, " REQUIRETLS")) {
-				t.Fatalf("got %+v", r.got())
+				t.Fatalf("got %+v, want one message with REQUIRETLS", r.got())
 			}
 			if c.status != "" && (len(r.got()) != 0 || len(f.inbox()) != 1 || !strings.Contains(f.inbox()[0], "Status: "+c.status)) {
-				t.Fatalf("got %+v, reports %q", r.got(), f.inbox())
+				t.Fatalf("got %+v, reports %q, want nothing sent and one bounce", r.got(), f.inbox())
 			}
 		})
 	}
@@ -145,7 +145,7 @@ func TestHostedByNow(t *testing.T) {
 	f.wait("both came", func() bool { return len(f.inbox()) == 2 })
 
 	if box := strings.Join(f.inbox(), "\n"); !strings.Contains(box, ".hidden dot") || !strings.Contains(box, "Status: 5.1.1") {
-		t.Fatalf("alice has %s", box)
+		t.Fatalf("alice has %s, want the message and a bounce with 5.1.1", box)
 	}
 }
 
@@ -230,7 +230,7 @@ func TestNextAttempt(t *testing.T) {
 		wait := nextAttempt(now, r).Sub(now)
 		least := waits[min(attempts, len(waits)-1)]
 		if wait < least || wait > least+least*jitterPercent/100 || wait != nextAttempt(now, other).Sub(now) {
-			t.Errorf("after %d attempts: %v", attempts, wait)
+			t.Errorf("after %d attempts: %v, want the scheduled wait plus jitter, equal for a message's recipients", attempts, wait)
 		}
 	}
 }

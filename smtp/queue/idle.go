@@ -66,7 +66,9 @@ func (i *idle) get(r *route, h *host) *client {
 	i.mu.Lock()
 	var found *client
 	for _, c := range i.kept[key] {
-		if c.assured >= r.needs && (len(h.tlsa) == 0 || c.assured == assuredDANE) && (!h.encrypt || c.tls != nil) {
+		meetsDANE := len(h.tlsa) == 0 || c.assured == assuredDANE
+		meetsEncryption := !h.encrypt || c.tls != nil
+		if c.assured >= r.needs && meetsDANE && meetsEncryption {
 			found = c
 		}
 	}

@@ -22,21 +22,27 @@ func (w *worker) deliverOne(r storage.QueueRecipient) reply {
 
 	switch {
 	case err != nil:
+		return w.localFailure(r, err)
 	case !to.Known(), r.Notify&storedqueue.NotifyMissing != 0: // not even the catch-all gets that
 		return localReply(550, "5.1.1", "there is no mailbox %s", r.Address)
 	case len(to.Groups) > 0:
 		return localReply(550, "5.2.4", "%s now expands to a local group; send the message again", r.Address)
 	case to.Full(0):
 		return mailboxFull
-	default:
-		err = w.put(r, to)
 	}
-	switch {
-	case err == nil:
-		return localReply(250, "2.0.0", "delivered here")
-	case storage.KindOf(err) == storage.KindOverQuota:
+
+	if err := w.put(r, to); err != nil {
+		return w.localFailure(r, err)
+	}
+	return localReply(250, "2.0.0", "delivered here")
+}
+
+// localFailure returns the reply that defers a local recipient after an error of the store.
+func (w *worker) localFailure(r storage.QueueRecipient, err error) reply {
+	if storage.KindOf(err) == storage.KindOverQuota {
 		return mailboxFull
 	}
+
 	w.q.log.Warn("cannot deliver queued mail locally", "queue", r.QueueID, "error", err)
 	return localReply(451, "4.3.0", "%v", err)
 }
@@ -133,12 +139,15 @@ var _ mailboxStore = (*storage.Store)(nil)
 // watchMailboxes retries queued copies as soon as their mailboxes have space, instead of at the
 // next scheduled attempt. Only the leader acts.
 func (q *Queue) watchMailboxes(ctx context.Context) {
-	store, ok := q.cfg.Store.(mailboxStore)
-	for ok && work.Sleep(ctx, quotaPollInterval) {
+	if q.mailboxes == nil {
+		return
+	}
+
+	for work.Sleep(ctx, quotaPollInterval) {
 		if !q.cfg.Leader() || !q.cfg.Healthy() {
 			continue
 		}
-		if err := store.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
+		if err := q.mailboxes.RetryMailboxes(ctx); err != nil && ctx.Err() == nil {
 			q.log.Warn("cannot retry mail for full mailboxes", "error", err)
 		}
 	}

@@ -22,7 +22,9 @@ func (h *holders) add(token uint64, n int) {
 	if h.workers == nil {
 		h.workers = map[uint64]int{}
 	}
-	if h.workers[token] += n; h.workers[token] == 0 {
+
+	h.workers[token] += n
+	if h.workers[token] == 0 {
 		delete(h.workers, token)
 	}
 }
@@ -53,8 +55,7 @@ var _ orphanStore = (*storage.Store)(nil)
 // revokeOrphans revokes this node's leases that no worker holds. Renewal would otherwise keep them
 // alive with the others.
 func (q *Queue) revokeOrphans(ctx context.Context) {
-	store, ok := q.cfg.Store.(orphanStore)
-	if !ok {
+	if q.orphans == nil {
 		return
 	}
 
@@ -62,7 +63,7 @@ func (q *Queue) revokeOrphans(ctx context.Context) {
 	defer cancel()
 
 	// After an error the next renewal tries again, and reports what is wrong with the log.
-	if n, _ := store.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
+	if n, _ := q.orphans.RevokeOrphans(ctx, q.cfg.Node, q.holders.inUse); n > 0 {
 		q.log.Warn("revoked a lease without a worker; recipients will be retried", "recipients", n)
 	}
 }

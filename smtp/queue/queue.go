@@ -127,6 +127,10 @@ type Queue struct {
 
 	reports *reporter
 
+	// Methods that the released Store interface lacks; nil if cfg.Store does not have them.
+	mailboxes mailboxStore
+	orphans   orphanStore
+
 	leases     *combiner[leaseRequest]
 	records    *combiner[recordRequest]
 	holders    holders
@@ -140,8 +144,8 @@ type Queue struct {
 	kill context.CancelFunc
 }
 
-// New returns a Queue. Call [Queue.Run] to start it.
-func New(cfg Config) *Queue {
+// setDefaults fills in the optional fields.
+func (cfg *Config) setDefaults() {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
@@ -184,9 +188,25 @@ func New(cfg Config) *Queue {
 	if cfg.Observer == nil {
 		cfg.Observer = noopObserver{}
 	}
+}
 
-	q := &Queue{cfg: cfg, log: cfg.Logger, slots: newSlots(cfg.Limits), memory: newMemory(cfg.Store.QueueRetries), idle: newIdle(), tls: newTLSCounts(cfg.Now),
-		wake: make(chan struct{}, 1), asking: make(chan struct{}, maxCallouts)}
+// New returns a Queue. Call [Queue.Run] to start it.
+func New(cfg Config) *Queue {
+	cfg.setDefaults()
+
+	q := &Queue{
+		cfg:    cfg,
+		log:    cfg.Logger,
+		slots:  newSlots(cfg.Limits),
+		memory: newMemory(cfg.Store.QueueRetries),
+		idle:   newIdle(),
+		tls:    newTLSCounts(cfg.Now),
+		wake:   make(chan struct{}, 1),
+		asking: make(chan struct{}, maxCallouts),
+	}
+	q.mailboxes, _ = cfg.Store.(mailboxStore)
+	q.orphans, _ = cfg.Store.(orphanStore)
+
 	q.http = q.newHTTP()
 	q.reports = &reporter{queue: q, cfg: &q.cfg, log: q.log, notices: make(chan struct{}, 1)}
 	q.leases = newCombiner(maxCombined, q.takeLeases)
@@ -240,11 +260,13 @@ func (q *Queue) Run(ctx context.Context) {
 		q.loop(ctx)
 	}
 
+	// Lease renewal and recording must outlast the workers, or their results would be lost.
 	cut := time.AfterFunc(q.cfg.Grace, q.kill)
 	q.workers.Wait()
 	q.idle.close()
 	q.unrecorded.Wait()
 	cut.Stop()
+
 	stop()
 	q.kill()
 	helpers.Wait()
@@ -332,7 +354,10 @@ func (q *Queue) schedule(ctx context.Context) {
 
 // consider starts a worker for a destination if its limits allow.
 func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now time.Time, nodes []string) {
-	if q.memory.paused("busy "+d.Domain, now) || preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < courtesy {
+	if q.memory.paused("busy "+d.Domain, now) {
+		return
+	}
+	if preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < courtesy {
 		return
 	}
 
@@ -453,7 +478,9 @@ func (q *Queue) revokeGone(ctx context.Context, holders []string, missing map[st
 			delete(missing, node)
 			continue
 		}
-		if missing[node]++; missing[node] < goneAfter {
+
+		missing[node]++
+		if missing[node] < goneAfter {
 			continue
 		}
 

@@ -31,7 +31,7 @@ func TestMessageIsSentAsItIs(t *testing.T) {
 
 			got := r.got()
 			if len(got) != 1 || len(got[0].rcpt) != 2 {
-				t.Fatalf("got %+v", got)
+				t.Fatalf("got %+v, want one message to two recipients", got)
 			}
 			if want := sample[strings.Index(sample, "Received"):]; got[0].data != want {
 				t.Fatalf("got %q, want %q", got[0].data, want)
@@ -57,7 +57,7 @@ func TestHELOForAnOldServer(t *testing.T) {
 	f.drained()
 
 	if got := r.got(); len(got) != 1 || got[0].mail != "FROM:<alice@example.org>" {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want one message without MAIL parameters", got)
 	}
 }
 
@@ -85,10 +85,10 @@ func TestEachRecipientHasItsReply(t *testing.T) {
 
 	left := f.list()[0]
 	if left.Address != "later@example.net" || left.Reply != later || left.Next.Before(time.Now().Add(50*time.Second)) {
-		t.Fatalf("left: %+v", left)
+		t.Fatalf("left: %+v, want later@example.net, deferred for a minute", left)
 	}
 	if got := r.got(); len(got) != 1 || len(got[0].rcpt) != 1+0 && got[0].rcpt[0] != "TO:<bob@example.net>" {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want one message to bob", got)
 	}
 
 	f.wait("the sender hears", func() bool { return len(f.inbox()) == 1 })
@@ -198,7 +198,7 @@ func TestNotifyIsHonoured(t *testing.T) {
 	f.drained()
 
 	if box := f.inbox(); len(box) != 1 || !strings.Contains(box[0], "Action: relayed") {
-		t.Fatalf("reports: %q", box)
+		t.Fatalf("reports: %q, want one with Action: relayed", box)
 	}
 	if len(r.got()) != 1 {
 		t.Fatalf("got %+v, want length 1", r.got())
@@ -278,7 +278,7 @@ func TestUnfitServer(t *testing.T) {
 			}
 
 			if c.to == "bob@bücher.example" && r.got()[0].rcpt[0] != "TO:<bob@xn--bcher-kva.example>" {
-				t.Fatalf("sent to %q", r.got()[0].rcpt)
+				t.Fatalf("sent to %q, want the domain in A-labels", r.got()[0].rcpt)
 			}
 		})
 	}
@@ -454,7 +454,7 @@ func TestLiesAboutExtensions(t *testing.T) {
 			f.drained()
 
 			if len(r.got()) != 1 || len(f.inbox()) != 0 {
-				t.Fatalf("got %+v, reports %q", r.got(), f.inbox())
+				t.Fatalf("got %+v, reports %q, want one message and no report", r.got(), f.inbox())
 			}
 		})
 	}
@@ -542,7 +542,7 @@ func TestStopGivesBack(t *testing.T) {
 	f.must(err)
 
 	if totals.Leased != 0 || totals.MaybeDuplicate != 0 || totals.Due == 0 {
-		t.Fatalf("%+v", totals)
+		t.Fatalf("got %+v, want some due, none leased and no possible duplicate", totals)
 	}
 }
 

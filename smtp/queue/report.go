@@ -53,7 +53,11 @@ func (rp *reporter) sendReports(ctx context.Context) {
 		case <-tick.C:
 		case <-rp.notices:
 		}
-		for rp.cfg.Leader() && rp.cfg.Healthy() && ctx.Err() == nil && rp.sendSomeReports(ctx) {
+
+		for rp.cfg.Leader() && rp.cfg.Healthy() && ctx.Err() == nil {
+			if !rp.sendSomeReports(ctx) {
+				break
+			}
 		}
 	}
 }
@@ -139,6 +143,7 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 	if err != nil {
 		return err
 	}
+
 	ids := make([]int64, len(recipients))
 	reports := make([]storage.QueueReport, len(recipients))
 	h := sha256.New()
@@ -188,11 +193,13 @@ func (rp *reporter) report(ctx context.Context, id int64, kind storage.Notice,
 
 		rp.log.Warn("a report cannot be delivered", "to", reader.address, "about", m.TraceID, "error", err)
 	}
-	if _, err = rp.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err == nil {
-		rp.log.Error("discarded a delivery report that nobody can receive", "about", m.TraceID, "action", actionOf(kind))
-		rp.ended(kind, EndUntold, len(recipients))
+
+	if _, err := rp.cfg.Store.ChangeQueue(ctx, storage.QueueMute, ids); err != nil {
+		return err
 	}
-	return err
+	rp.log.Error("discarded a delivery report that nobody can receive", "about", m.TraceID, "action", actionOf(kind))
+	rp.ended(kind, EndUntold, len(recipients))
+	return nil
 }
 
 // refusesReport reports whether err permanently prevents delivering a report to an address.

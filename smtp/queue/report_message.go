@@ -31,10 +31,12 @@ func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*
 	}
 
 	o := &original{body: body}
-	if o.outgoing, err = newOutgoing(body); err == nil {
-		o.seen, err = message.Scan(io.NewSectionReader(body, o.skip, min(o.size(), maxReturned)))
+	o.outgoing, err = newOutgoing(body)
+	if err != nil {
+		return nil, errors.Join(err, body.Close())
 	}
 
+	o.seen, err = message.Scan(io.NewSectionReader(body, o.skip, min(o.size(), maxReturned)))
 	if err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
@@ -57,14 +59,17 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 	to := reader.address
 	utf8 := !textutil.IsASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !textutil.IsASCII(r.Address) })
 	until := m.Created.Add(rp.cfg.Limits.Expire)
-	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.seen, created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
+	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.seen,
+		created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
+
 	out := rp.newMessage("postmaster@"+rp.cfg.Hostname, to, words.subject(), "auto-replied")
 	out.utf8 = utf8
 	thread(out, about.seen)
 
 	text := words.text()
-	if out.toPostmaster = reader.end == EndPostmaster; out.toPostmaster {
+	out.toPostmaster = reader.end == EndPostmaster
+	if out.toPostmaster {
 		text = fmt.Sprintf(words.words.inPlaceOf, printable(m.Sender), m.TraceID) + "\n\n" + text
 	}
 
@@ -109,7 +114,10 @@ const maxMessageID = 500
 // messageIDs returns the well-formed message IDs in a header field.
 func messageIDs(field string) []string {
 	return slices.DeleteFunc(strings.Fields(field), func(id string) bool {
-		return len(id) < 3 || len(id) > maxMessageID || id[0] != '<' || id[len(id)-1] != '>' || !textutil.IsASCII(id) || strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c == 0x7f })
+		if len(id) < 3 || len(id) > maxMessageID || id[0] != '<' || id[len(id)-1] != '>' {
+			return true
+		}
+		return !textutil.IsASCII(id) || strings.ContainsFunc(id, func(c rune) bool { return c < ' ' || c == 0x7f })
 	})
 }
 
@@ -227,24 +235,25 @@ func decodeXtext(s string) string {
 // reduced to its header and text. Only the header is returned for RET=HDRS and in reports other
 // than failures.
 func (o *original) returned(m storage.QueueMessage, kind storage.Notice) (_ compose.Part, err error) {
-	data := []byte(nil)
+	var data []byte
 	name := "message/rfc822"
+	globalName := "message/global"
 	switch {
 	case kind != storage.NoticeFailed || m.Return == storage.ReturnHeaders:
 		data = o.header()
 		name = "text/rfc822-headers"
+		globalName = "message/global-headers"
 	case o.size() <= maxReturned:
 		data, err = o.whole()
 	default:
 		data, err = o.textAlone()
 	}
-
 	if err != nil {
 		return compose.Part{}, err
 	}
 
 	if !textutil.IsASCII(string(headerOf(data))) { // RFC 6533 section 4
-		name = map[string]string{"message/rfc822": "message/global", "text/rfc822-headers": "message/global-headers"}[name]
+		name = globalName
 	}
 	return compose.Verbatim(name, data), nil
 }

@@ -174,7 +174,13 @@ var german = words{
 // wordsIn returns the texts for a language tag such as de-AT, or nil if there are none.
 func wordsIn(tag string) *words {
 	primary, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(tag)), "-")
-	return map[string]*words{"en": &english, "de": &german}[primary]
+	switch primary {
+	case "en":
+		return &english
+	case "de":
+		return &german
+	}
+	return nil
 }
 
 // reportText builds the human-readable part of a report.

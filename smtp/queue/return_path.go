@@ -38,10 +38,15 @@ func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage) (string,
 // refusesReturnPath reports whether the server has taken nothing, and blames the message's own return
 // path. Some relays accept only the exact addresses that they know.
 func (t *transaction) refusesReturnPath() bool {
-	return t.sendAs == "" && t.sender() != t.message.Sender && !t.unsure && !slices.ContainsFunc(t.replies, reply.positive) &&
-		slices.ContainsFunc(t.replies, func(r reply) bool {
-			return r.permanent() && bounce.BlamesSender(r.command, r.String(), t.message.Sender)
-		})
+	ownPath := t.sendAs == "" && t.sender() != t.message.Sender
+	maybeAccepted := t.unsure || slices.ContainsFunc(t.replies, reply.positive)
+	if !ownPath || maybeAccepted {
+		return false
+	}
+
+	return slices.ContainsFunc(t.replies, func(r reply) bool {
+		return r.permanent() && bounce.BlamesSender(r.command, r.String(), t.message.Sender)
+	})
 }
 
 // sender returns the address for MAIL.

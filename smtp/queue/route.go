@@ -242,7 +242,8 @@ func (q *Queue) omitRefusedIPv6(ctx context.Context, all []netip.AddrPort) []net
 func interleave(all []netip.Addr) []netip.Addr {
 	var six, four, out []netip.Addr
 	for _, a := range all {
-		if a = a.Unmap(); a.Is4() {
+		a = a.Unmap()
+		if a.Is4() {
 			four = append(four, a)
 		} else {
 			six = append(six, a)
@@ -300,7 +301,8 @@ func (q *Queue) dial(ctx context.Context, addresses []netip.AddrPort) (_ net.Con
 		case <-timer.C:
 			if next < len(addresses) {
 				go begin(addresses[next])
-				next, running = next+1, running+1
+				next++
+				running++
 				timer.Reset(headStart)
 			}
 		case d := <-results:

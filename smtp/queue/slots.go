@@ -98,7 +98,8 @@ func (s *slots) releaseHop(name string) {
 }
 
 func decrement(m map[string]int, key string) {
-	if m[key]--; m[key] <= 0 {
+	m[key]--
+	if m[key] <= 0 {
 		delete(m, key)
 	}
 }

@@ -78,7 +78,8 @@ func (a *addressed) WriteRange(w io.Writer, off, n int64) error {
 		if _, err := w.Write(fields); err != nil {
 			return err
 		}
-		off, n = off+int64(len(fields)), n-int64(len(fields))
+		off += int64(len(fields))
+		n -= int64(len(fields))
 	}
 
 	if n == 0 {

@@ -113,7 +113,7 @@ func TestWhatTLSMustProve(t *testing.T) {
 			if c.sent {
 				f.drained()
 				if got := r.got(); len(got) != 1 || got[0].tls != c.tls {
-					t.Errorf("got %+v", got)
+					t.Errorf("got %+v, want one message with TLS = %v", got, c.tls)
 				}
 			} else {
 				f.wait("it is deferred", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 })
@@ -181,7 +181,7 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 
 	f.wait("the report arrives", func() bool { return len(r.got()) == 1 })
 	if got := r.got()[0]; got.tls || !strings.Contains(got.data, "TLS-Required: No\r\n") {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want cleartext with TLS-Required: No", got)
 	}
 
 	f.drained()
@@ -198,7 +198,7 @@ func TestReportedTLSA(t *testing.T) {
 
 	report := newTLSReport("mail.example.org", "example.net", 20000, []storage.TLSCount{{PolicyType: policyTLSA, Domain: "example.net", Policy: daneReported(r).text, Count: 1}})
 	if got := report.Policies[0].Policy.Strings; !slices.Equal(got, []string{"2 0 0 " + strings.Repeat("00", 64), "3 1 1 abcd"}) {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want both records, sorted and truncated", got)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestParseSTSPolicy(t *testing.T) {
 		"<html>not found</html>":                                              false,
 	} {
 		if _, err := parseSTSPolicy(text); (err == nil) != good {
-			t.Errorf("%q: %v", text, err)
+			t.Errorf("%q: %v, want valid = %v", text, err, good)
 		}
 	}
 
@@ -319,7 +319,7 @@ func TestAddressesFromTheDNS(t *testing.T) {
 		f.zone.a["host.example"] = []netip.Addr{netip.MustParseAddr(address)}
 		h := &host{name: "host.example", port: 25}
 		if found, refusal := public.addresses(context.Background(), &route{}, h); (len(found) == 1) != want || (refusal == nil) != want {
-			t.Errorf("%s: %v, %v", address, found, refusal)
+			t.Errorf("%s: %v, %v, want usable = %v", address, found, refusal, want)
 		}
 		if found, _ := private.addresses(context.Background(), &route{}, h); len(found) != 1 {
 			t.Errorf("%s is refused although the setting permits it", address)
@@ -358,7 +358,7 @@ func TestSmarthost(t *testing.T) {
 
 	response := r.logins()
 	if len(r.got()) != 1 || !r.got()[0].tls || len(response) != 1 || response[0] != "AUTH PLAIN "+encode64("\x00us\x00secret") {
-		t.Fatalf("got %+v, said %q", r.got(), response)
+		t.Fatalf("got %+v, said %q, want one message over TLS after AUTH PLAIN", r.got(), response)
 	}
 	if err := f.SetRoute(ctx, storage.QueueRoute{Domain: "*", Host: "x", Port: 25, TLS: "none", User: "us", Password: "secret"}); err == nil {
 		t.Error("a password is to be sent in clear")
@@ -413,6 +413,6 @@ func TestTLSReport(t *testing.T) {
 		{Day: today, Domain: "example.net", PolicyType: policySTS, Policy: p.text, Result: "certificate-expired", Host: "mx.example.net", Count: 1}})
 
 	if len(report.Policies) != 1 || report.Policies[0].Summary != (tlsSummary{3, 1}) || !slices.Equal(report.Policies[0].Policy.MX, []string{"mx.example.net"}) {
-		t.Errorf("%+v", report.Policies[0])
+		t.Errorf("got %+v, want 3 successes and 1 failure for mx.example.net", report.Policies[0])
 	}
 }

@@ -234,7 +234,6 @@ func (rp *reporter) sendTLSReport(ctx context.Context, r *tlsReport, targets []*
 		} else {
 			err = rp.mailReport(ctx, r, u, packed.Bytes(), day)
 		}
-
 		if err != nil {
 			failed = err
 			continue

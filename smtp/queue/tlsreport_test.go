@@ -54,7 +54,7 @@ func TestReadTLSReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	if r, err := ReadTLSReport(bytes.NewReader(ours)); err != nil || r.Domain != "example.net" || r.Policies[0].Good != 2 || r.Policies[0].Bad != 1 {
-		t.Errorf("our own: %+v, %v", r, err)
+		t.Errorf("our own: %+v, %v, want 2 successes and 1 failure for example.net", r, err)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestHostileTLSReports(t *testing.T) {
 		"deep":            []byte(others[:at] + `"x":` + strings.Repeat("[", 100_000) + strings.Repeat("]", 100_000) + "}"),
 	} {
 		if r, err := ReadTLSReport(bytes.NewReader(data)); err == nil {
-			t.Errorf("%s: %+v", name, r)
+			t.Errorf("%s: %+v, want an error", name, r)
 		}
 	}
 
@@ -89,7 +89,7 @@ func TestHostileTLSReports(t *testing.T) {
 
 	failures := strings.Replace(others, `"failure-details":[`, `"failure-details":[`+strings.Repeat(`{"failed-session-count":1},`, 100_000), 1)
 	if r, err := ReadTLSReport(strings.NewReader(failures)); err != nil || len(r.Policies[0].Failures) != storage.MaxTLSReportFailures {
-		t.Errorf("many failures: %v", err)
+		t.Errorf("many failures: %v, want MaxTLSReportFailures of them", err)
 	}
 }
 
@@ -102,7 +102,7 @@ func FuzzReadTLSReport(f *testing.F) {
 			return
 		}
 		if r.Domain == "" || len(r.ReportID) > maxTLSReportText || len(r.Policies) > storage.MaxTLSReportPolicies || r.End < r.Begin {
-			t.Errorf("%+v", r)
+			t.Errorf("got %+v, want a report within the limits", r)
 		}
 	})
 }
@@ -150,7 +150,7 @@ func TestTLSReportIsPosted(t *testing.T) {
 
 	r, err := ReadTLSReport(bytes.NewReader(posted[1]))
 	if err != nil || r.Domain != "example.net" || r.Policies[0].Good != 3 || r.End-r.Begin != int64(24*time.Hour/time.Second)-1 {
-		t.Fatalf("%+v, %v", r, err)
+		t.Fatalf("got %+v, %v, want 3 successes for example.net in one day", r, err)
 	}
 }
 

@@ -73,11 +73,6 @@ func (c *client) send(t *transaction) error {
 // unfit returns a refusal if the server cannot accept the message at all, and otherwise nil.
 func (c *client) unfit(t *transaction) *reply {
 	m := t.message
-	refuse := func(code int, enhanced, format string, args ...any) *reply {
-		r := localReply(code, enhanced, format, args...)
-		return &r
-	}
-
 	switch {
 	case c.ext.size > 0 && t.body.size() > c.ext.size: // RFC 1870 section 6.2
 		return refuse(552, "5.3.4", "the message has %d bytes, but %s accepts at most %d", t.body.size(), c.host, c.ext.size)
@@ -138,7 +133,6 @@ func (c *client) transact(t *transaction) error {
 	} else {
 		final, err = c.data(t)
 	}
-
 	if err != nil {
 		return err
 	}

@@ -142,7 +142,7 @@ func TestTLSRequiredNo(t *testing.T) {
 	f.wait("one waits", func() bool { l := f.list(); return len(l) == 1 && l[0].Attempts == 1 })
 
 	if r.got()[0].rcpt[0] != "TO:<no@example.net>" || f.list()[0].Address != "strict@example.net" {
-		t.Fatalf("got %+v, left %+v", r.got(), f.list())
+		t.Fatalf("got %+v, left %+v, want no@ sent and strict@ queued", r.got(), f.list())
 	}
 
 	f.send(sample, func(o *storage.Outbound) { o.TLSNo, o.RequireTLS = true, true }, "both@example.net")
@@ -177,10 +177,10 @@ func TestEightBitIsConverted(t *testing.T) {
 		t.Fatalf("got %d, signed for %q, reports %q", len(got), signed, f.inbox())
 	}
 	if ours := got[0].data; !strings.HasPrefix(ours, "DKIM-Signature: anew\r\nFrom:") || !textutil.IsASCII(ours) || strings.Contains(got[0].mail, "8BITMIME") {
-		t.Errorf("ours: %q\n%s", got[0].mail, ours)
+		t.Errorf("ours: %q\n%s\nwant ASCII with a new signature", got[0].mail, ours)
 	}
 	if !strings.HasPrefix(got[1].data, "DKIM-Signature: v=1;") || !textutil.IsASCII(got[1].data) {
-		t.Errorf("another's:\n%s", got[1].data)
+		t.Errorf("another's:\n%s\nwant ASCII with the old signature", got[1].data)
 	}
 
 	texts := partsOf(t, got[1].data)
@@ -201,7 +201,7 @@ func partsOf(t *testing.T, raw string) (out []string) {
 
 	_, params, err := mime.ParseMediaType(m.Header.Get("Content-Type"))
 	if err != nil || m.Header.Get("Content-Transfer-Encoding") != "7bit" {
-		t.Fatalf("%v, %v", m.Header, err)
+		t.Fatalf("got %v, %v, want 7bit", m.Header, err)
 	}
 
 	for r := multipart.NewReader(m.Body, params["boundary"]); ; {
@@ -250,10 +250,10 @@ func FuzzToSevenBit(f *testing.F) {
 		}
 
 		if !textutil.IsASCII(string(out)) {
-			t.Fatalf("%q", out)
+			t.Fatalf("got %q, want ASCII", out)
 		}
 		if again, err := toSevenBit(out); err != nil || string(again) != string(out) {
-			t.Fatalf("%q again is %q, %v", out, again, err)
+			t.Fatalf("%q again is %q, %v, want no change", out, again, err)
 		}
 	})
 }

@@ -91,7 +91,8 @@ func (w *worker) run() {
 	for rounds := 0; !w.over && rounds < w.q.cfg.Limits.MessagesPerConnection; {
 		most := leaseSize
 		if w.leg != nil && w.refusal != nil {
-			most, rounds = storage.MaxLeased, 0 // no route: refuse all due recipients in bulk
+			most = storage.MaxLeased // no route: refuse all due recipients in bulk
+			rounds = 0
 		}
 
 		recipients := w.lease(most)
@@ -178,6 +179,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	if w.ctx.Err() != nil || q.fence() != nil {
 		return releaseAll(recipients, now), false
 	}
+
 	m, err := w.message(recipients[0].QueueID)
 	if err != nil {
 		return releaseAll(recipients, now.Add(pollEvery)), false
@@ -185,6 +187,7 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	if recipients[0].Mailbox() { // local copies ignore the domain's route
 		return w.sendHere(recipients), false
 	}
+
 	w.leg = w.legOf(w.routeOptionsOf(m))
 	switch {
 	case w.ctx.Err() != nil:
@@ -201,32 +204,39 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	case w.route.local:
 		return w.sendHere(recipients), false
 	}
+
 	if !w.awaitTurn() {
 		w.over = true
 		return releaseAll(recipients, now), false
 	}
 
 	t, err := w.transaction(m, recipients)
-	if err == nil {
-		err = w.connect(t)
+	if err != nil {
+		return w.notAttempted(m, recipients, err), false
 	}
+
+	err = w.connect(t)
 	if errors.Is(err, errCrowded) {
 		w.over = true
 		return releaseAll(recipients, now), false
 	}
 	if err != nil {
-		response := localReply(451, "4.3.0", "%v", err)
-		var session *sessionError
-		if errors.As(err, &session) {
-			response = session.reply
-		}
-
-		if w.slowsDown(m, response) {
-			return releaseAll(recipients, q.cfg.Now().Add(throttlePause)), false
-		}
-		return w.replyAll(recipients, response), false
+		return w.notAttempted(m, recipients, err), false
 	}
 	return w.attempt(t), true
+}
+
+// notAttempted returns the results for recipients whose message or connection could not be opened.
+func (w *worker) notAttempted(m storage.QueueMessage, recipients []storage.QueueRecipient, err error) []storage.QueueResult {
+	response := localReply(451, "4.3.0", "%v", err)
+	if session, ok := errors.AsType[*sessionError](err); ok {
+		response = session.reply
+	}
+
+	if w.slowsDown(m, response) {
+		return releaseAll(recipients, w.q.cfg.Now().Add(throttlePause))
+	}
+	return w.replyAll(recipients, response)
 }
 
 // releaseAll releases recipients without an attempt and schedules them for next.

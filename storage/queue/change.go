@@ -48,7 +48,7 @@ func (s *Store) ChangeQueue(
 			&n); err != nil {
 			return total, err
 		}
-		total = total + n
+		total += n
 		recipients = recipients[len(some):]
 	}
 	return total, nil
@@ -127,26 +127,29 @@ func (r *recording) change(change QueueChange, id int64, q queued) (bool, error)
 	case change == QueueMute:
 		_, err = r.DB.Exec(
 			"UPDATE queue_recipient SET told = told | notice, notice = 0 WHERE id = ?", id)
-		if err == nil && done {
-			err = r.close(id, q.queue, q.doubtful)
+		if err != nil || !done {
+			return true, err
 		}
-		return true, err
+		return true, r.close(id, q.queue, q.doubtful)
 	case change == QueueDrop || change == QueueErase:
 		kind = EventDropped
-		if _, err = r.DB.Exec("DELETE FROM queue_recipient WHERE id = ?", id); err == nil && !done {
+		_, err = r.DB.Exec("DELETE FROM queue_recipient WHERE id = ?", id)
+		if err == nil && !done {
 			err = r.close(id, q.queue, false)
 		}
 		r.order = append(r.order, q.queue)
 	default:
 		return false, nil
 	}
-
-	if err == nil && kind == EventDropped && !done {
-		err = emitResult(r.Tx, q.queue, Result{Recipient: q.address, Kind: ResultBounced, Reply: DroppedReply})
-	}
-
 	if err != nil {
 		return false, err
+	}
+
+	if kind == EventDropped && !done {
+		bounced := Result{Recipient: q.address, Kind: ResultBounced, Reply: DroppedReply}
+		if err := emitResult(r.Tx, q.queue, bounced); err != nil {
+			return false, err
+		}
 	}
 
 	r.domains = append(r.domains, q.domain)

@@ -103,9 +103,11 @@ func (s *Store) deliver(ctx context.Context, d Delivery) (Delivered, error) {
 	if err != nil {
 		return Delivered{}, err
 	}
-	if d.Outbound != nil || d.Trail != nil || len(d.Reports) > 0 || d.Submission != nil ||
-		d.Answer != nil || d.Junk || full.Route != nil ||
-		len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0 {
+
+	// The basic command only stores a message in inboxes.
+	filtered := d.Junk || len(d.Verdicts)+len(full.Filings)+len(full.Plans)+len(full.Marks) > 0
+	recorded := d.Trail != nil || len(d.Reports) > 0 || d.Submission != nil || d.Answer != nil || full.Route != nil
+	if d.Outbound != nil || filtered || recorded {
 		return s.dispatch(ctx, d.Transaction, full)
 	}
 
@@ -133,7 +135,9 @@ func (s *Store) supported(d Delivery) Delivery {
 	}
 
 	if !s.engine.Allows(kindDispatch, 1) {
-		d.Trail, d.Junk = nil, false // older nodes support neither
+		// Older nodes support neither.
+		d.Trail = nil
+		d.Junk = false
 	}
 	return d
 }

@@ -201,7 +201,9 @@ func (s *Store) startOfTrail(d Delivery) trailStart {
 	start := trailStart{ID: clip(t.ID), Node: clip(t.Node), Sender: clip(t.Sender),
 		Remote: clip(t.Remote), Via: clip(t.Via), Verdict: clip(t.Verdict)}
 	if s.engine.Allows(kindDispatch, 3) {
-		start.Origin, start.For, start.To = clip(t.Origin), clip(t.For), t.To
+		start.Origin = clip(t.Origin)
+		start.For = clip(t.For)
+		start.To = t.To
 	}
 	if s.engine.Allows(kindDispatch, 5) {
 		start.Subject, start.Author = mailtrace.Summarize(d.Content.Header())
@@ -290,17 +292,20 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	var stored []landing
 	for i, account := range b.Accounts {
 		l, err := b.store(t, id, account)
-		if err == nil {
-			err = noteLanding(t, trail, b, l)
-		}
-		if err == nil && l.uid != 0 {
-			stored = append(stored, l)
-			err = b.tellCalendar(t, id, account, l.to.ID)
-		}
-
 		if err != nil {
 			return nil, err
 		}
+		if err := noteLanding(t, trail, b, l); err != nil {
+			return nil, err
+		}
+
+		if l.uid != 0 {
+			stored = append(stored, l)
+			if err := b.tellCalendar(t, id, account, l.to.ID); err != nil {
+				return nil, err
+			}
+		}
+
 		if _, err := t.DB.Row("SELECT address FROM account WHERE id = ?",
 			func(st *sqlite.Stmt) { delivered[i] = st.ColumnText(0) }, account); err != nil {
 			return nil, err

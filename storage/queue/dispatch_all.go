@@ -39,6 +39,7 @@ func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 	if err != nil {
 		return nil, err
 	}
+
 	// Quotas are read only after a refusal, which is rare. A concurrent delivery may use up the
 	// free space, hence several attempts.
 	const attempts = 5
@@ -50,8 +51,12 @@ func (s *Store) DeliverAll(ctx context.Context, all []Delivery) ([]Delivered, er
 		}
 		done, err = s.deliverAll(ctx, queued)
 	}
+	if err != nil {
+		return done, err
+	}
 
-	if err == nil && len(done) > 0 && !slices.ContainsFunc(done, func(d Delivered) bool { return !d.Duplicate }) {
+	anyNew := slices.ContainsFunc(done, func(d Delivered) bool { return !d.Duplicate })
+	if len(done) > 0 && !anyNew {
 		done[0].Repeats, err = s.traceRepeat(ctx, all)
 	}
 	return done, err
@@ -123,9 +128,11 @@ func (s *Store) Batch(ctx context.Context, all []Delivery) (Batch, error) {
 	}
 
 	if len(all) > 0 {
-		if queued, err := s.queueOverflow(ctx, all); err != nil {
+		queued, err := s.queueOverflow(ctx, all)
+		if err != nil {
 			return Batch{}, err
-		} else if queued != nil {
+		}
+		if queued != nil {
 			all = queued
 		}
 	}

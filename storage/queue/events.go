@@ -214,18 +214,22 @@ func (f *feedback) apply(t *engine.Tx, report int64) error {
 				trail, r.Account, r.Sender = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2)
 				recipients = lines(st.ColumnText(3))
 			}, name)
-
-		failures := f.failures(recipients)
-		for i := 0; found && err == nil && i < len(failures); i++ {
-			r.Recipient = failures[i].Address
-			r.Reply = failures[i].Reply
-			r.Verdict = failures[i].Verdict
-			err = f.record(t, trail, recipients, r)
-		}
-
-		if found || err != nil {
+		if err != nil {
 			return err
 		}
+		if !found {
+			continue
+		}
+
+		for _, failure := range f.failures(recipients) {
+			r.Recipient = failure.Address
+			r.Reply = failure.Reply
+			r.Verdict = failure.Verdict
+			if err := f.record(t, trail, recipients, r); err != nil {
+				return err
+			}
+		}
+		return nil
 	}
 	return nil
 }

@@ -70,7 +70,6 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 				return true
 			})
 	})
-
 	if err != nil {
 		return 0, engine.ReadError("find expired leases", err)
 	}
@@ -90,7 +89,7 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 			&n); err != nil {
 			return total, err
 		}
-		total = total + n
+		total += n
 		over = over[len(some):]
 	}
 	return total, nil

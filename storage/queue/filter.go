@@ -121,7 +121,8 @@ func withMarksLast(all []Delivery) []Delivery {
 	for i := range all {
 		decisions := slices.Clone(all[i].Decisions)
 		for j := range decisions {
-			last.Marks, decisions[j].Marks = append(last.Marks, decisions[j].Marks...), nil
+			last.Marks = append(last.Marks, decisions[j].Marks...)
+			decisions[j].Marks = nil
 		}
 		all[i].Decisions = decisions
 	}
@@ -152,9 +153,10 @@ func (b *dispatch) store(t *engine.Tx, message, account int64) (l landing, err e
 		return b.storePlanned(t, message, b.Plans[i], l.to)
 	}
 
-	if err = mailbox.Charge(t, opDispatch, account, b.Content.Size, 1); err == nil {
-		l.uid, err = mailbox.AddItem(t, l.to, b.item(message, l.filing.Flags, l.filing.Keywords))
+	if err := mailbox.Charge(t, opDispatch, account, b.Content.Size, 1); err != nil {
+		return l, err
 	}
+	l.uid, err = mailbox.AddItem(t, l.to, b.item(message, l.filing.Flags, l.filing.Keywords))
 	return l, err
 }
 
@@ -193,10 +195,11 @@ func (b *dispatch) storePlanned(
 func addCopy(
 	t *engine.Tx, account int64, c scripts.Copy, standard mailbox.Target, item mailbox.NewItem,
 ) (to mailbox.Target, uid int64, err error) {
-	if err = mailbox.Charge(t, opDispatch, account, item.Size, 1); err == nil {
-		to.ID, err = c.Destination(t, account)
+	if err := mailbox.Charge(t, opDispatch, account, item.Size, 1); err != nil {
+		return to, 0, err
 	}
 
+	to.ID, err = c.Destination(t, account)
 	if err != nil {
 		return to, 0, err
 	}

@@ -22,8 +22,10 @@ func (s *Store) housekeep(ctx context.Context, clockTrusted bool) error {
 func (s *Store) retryStranded(ctx context.Context) error {
 	stranded, err := engine.List(ctx, s.engine, "SELECT id FROM queue_recipient WHERE state = 0 AND next > ? LIMIT ?",
 		engine.FirstInteger, s.engine.Now().Add(strandedAfter).UnixMilli(), maxQueueChange)
-	if err == nil {
-		_, err = s.ChangeQueue(ctx, QueueRetry, stranded)
+	if err != nil {
+		return err
 	}
+
+	_, err = s.ChangeQueue(ctx, QueueRetry, stranded)
 	return err
 }

@@ -85,7 +85,9 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 		if err := settleDestination(t, w.Domain); err != nil {
 			return nil, err
 		}
-		if count += n; count >= MaxLeased {
+
+		count += n
+		if count >= MaxLeased {
 			break
 		}
 	}
@@ -107,7 +109,6 @@ func settleDestination(t *engine.Tx, domain string) error {
 		func(st *sqlite.Stmt) {
 			found, next = !st.ColumnIsNull(0), st.ColumnInt64(0)
 		}, domain)
-
 	if err != nil {
 		return err
 	}
@@ -145,7 +146,6 @@ func (s *Store) RevokeLeases(ctx context.Context, node string, delay time.Durati
 		}, node)
 		return err
 	})
-
 	if err != nil || n == 0 {
 		return 0, engine.ReadError("find the leases of a node", err)
 	}
@@ -196,7 +196,6 @@ func revoke(t *engine.Tx, token, next int64) (int, error) {
 		return revokedRecipient{st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnText(2),
 			st.ColumnText(3), st.ColumnText(4)}
 	}, token)
-
 	if err != nil {
 		return 0, err
 	}
@@ -238,7 +237,6 @@ func addEventOf(t *engine.Tx, queue int64, e Event) error {
 	found, err := t.DB.Row("SELECT trail FROM queue_message WHERE id = ?", func(st *sqlite.Stmt) {
 		trail = st.ColumnInt64(0)
 	}, queue)
-
 	if err != nil || !found {
 		return err
 	}

@@ -112,11 +112,15 @@ func (s *Store) QueueMessage(ctx context.Context, id int64) (QueueMessage, error
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		found, err := c.Row("SELECT "+messageColumns+" FROM queue_message m WHERE m.id = ?",
 			func(st *sqlite.Stmt) { m = scanQueueMessage(st, 0) }, id)
-		if err == nil && !found {
-			err = engine.Fail(fmt.Sprintf("read queued message %d", id), engine.KindNotFound,
+		if err != nil {
+			return err
+		}
+		if !found {
+			return engine.Fail(fmt.Sprintf("read queued message %d", id), engine.KindNotFound,
 				"see 'trivet queue list'")
 		}
-		if err == nil && m.Account == 0 {
+
+		if m.Account == 0 {
 			m.Custody, err = custodyOf(c, id)
 		}
 		return err

@@ -110,7 +110,7 @@ func (m *queueModel) Lease(t *rapid.T) {
 		}
 
 		if token <= m.leased {
-			t.Fatalf("token %d after %d", token, m.leased)
+			t.Fatalf("token %d after %d, want a larger token", token, m.leased)
 		}
 
 		m.leased = token

@@ -175,15 +175,15 @@ func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
 	args := []any{b.ID}
 	if b.Account != 0 {
 		t.Touch(-b.Account, b.Account)
-		where = where + " AND account_id = ?"
+		where += " AND account_id = ?"
 		args = append(args, b.Account)
 	}
 	if b.Unclaimed {
 		where += " AND (claimed = 0 OR problem <> '')"
 	}
 
-	n := 0
-	err := error(nil)
+	var n int
+	var err error
 	if b.Problem != "" {
 		n, err = t.DB.Exec("UPDATE outbox SET claimed = 0, problem = ? WHERE "+where,
 			append([]any{b.Problem}, args...)...)

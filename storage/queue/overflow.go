@@ -49,7 +49,6 @@ func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) 
 				st.ColumnInt64(2)
 			a.UsedBytes, a.UsedMessages = st.ColumnInt64(3), st.ColumnInt64(4)
 		}, account)
-
 		if err != nil {
 			return false, err
 		}
@@ -61,8 +60,8 @@ func (q quotas) take(c *engine.Conn, account, size, copies int64) (bool, error) 
 		if after.Over(size) {
 			return false, nil
 		}
-		after.UsedBytes = after.UsedBytes + size
-		after.UsedMessages = after.UsedMessages + 1
+		after.UsedBytes += size
+		after.UsedMessages++
 	}
 
 	*a = after
@@ -97,7 +96,6 @@ func (s *Store) queueOverflow(ctx context.Context, all []Delivery) ([]Delivery, 
 		}
 		return nil
 	})
-
 	if err != nil || !accepted {
 		return nil, engine.ReadError("read quotas", err)
 	}
@@ -156,17 +154,22 @@ func (s *Store) RetryMailboxes(ctx context.Context) error {
 					st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)})
 				return true
 			}, s.engine.Now().UnixMilli(), int64(flagMailbox), MailboxFull)
+		if err != nil {
+			return err
+		}
 
 		usage := quotas{}
-		for i := 0; i < len(waiting) && err == nil; i++ {
-			var fits bool
-			if fits, err = usage.take(c, waiting[i].account, waiting[i].size, 1); fits {
-				due = append(due, waiting[i].id)
+		for _, w := range waiting {
+			fits, err := usage.take(c, w.account, w.size, 1)
+			if err != nil {
+				return err
+			}
+			if fits {
+				due = append(due, w.id)
 			}
 		}
-		return err
+		return nil
 	})
-
 	if err != nil {
 		return engine.ReadError("find mail queued for full mailboxes", err)
 	}

@@ -74,7 +74,7 @@ func TestOutboundIsChecked(t *testing.T) {
 		}(),
 	} {
 		if _, err := f.Deliver(context.Background(), d); err == nil {
-			t.Errorf("%s: accepted", name)
+			t.Errorf("%s: accepted, want an error", name)
 		}
 	}
 
@@ -92,7 +92,7 @@ func TestLeaseFences(t *testing.T) {
 
 	first, mine := f.Lease("one", "example.net", 2)
 	if first == 0 || len(mine) != 2 {
-		t.Fatalf("leased %v", mine)
+		t.Fatalf("leased %v, want two recipients and a token", mine)
 	}
 
 	_, theirs := f.Lease("two", "example.net", 10)
@@ -347,7 +347,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 	for taken := 0; taken < len(many); {
 		_, r := f.Lease("one", "big.example", 400)
 		if len(r) == 0 {
-			t.Fatalf("%d were leased", taken)
+			t.Fatalf("%d were leased, want more", taken)
 		}
 		taken += len(r)
 		f.Settle("one", queue.OutcomeSent, 0, r...)
@@ -392,13 +392,13 @@ func TestDeliverAllIsAllOrNothing(t *testing.T) {
 		out, err := f.DeliverAll(ctx, []queue.Delivery{some(1, 300_000, a, "x@example.net"),
 			some(2, 5000, b), some(3, 400, a, "y@example.net")})
 		if err != nil || len(out) != 3 || out[1].Duplicate != (round > 0) {
-			t.Fatalf("%+v, %v", out, err)
+			t.Fatalf("got %+v, %v, want three results, duplicates after the first round", out, err)
 		}
 	}
 
 	if f.Inbox(a).Messages != 2 || f.Inbox(b).Messages != 1 ||
 		len(f.Queued(queue.QueueFilter{})) != 2 {
-		t.Fatalf("%+v, %+v, %d queued", f.Inbox(a), f.Inbox(b), len(f.Queued(queue.QueueFilter{})))
+		t.Fatalf("%+v, %+v, %d queued, want 2 and 1 messages, and 2 queued", f.Inbox(a), f.Inbox(b), len(f.Queued(queue.QueueFilter{})))
 	}
 
 	want := f.Sound()
@@ -476,7 +476,7 @@ func TestSenderRoutes(t *testing.T) {
 		got := ""
 		if r != nil {
 			if got = r.Host; got != c.want || r.Password != "secret" {
-				t.Errorf("%+v: %+v", c, r)
+				t.Errorf("%+v: %+v, want the case's route, with its password", c, r)
 			}
 		} else if c.want != "" {
 			t.Errorf("%+v: none, want want none", c)
@@ -486,7 +486,7 @@ func TestSenderRoutes(t *testing.T) {
 	listed, err := f.Routes(ctx)
 	f.Must(err)
 	if len(listed) != 3 || !listed[2].Sender || listed[2].Password != "" {
-		t.Errorf("listed: %+v", listed)
+		t.Errorf("listed: %+v, want three routes, the last a sender's without its password", listed)
 	}
 
 	f.Must(f.RemoveRoute(ctx, "example.org", true))
@@ -531,7 +531,7 @@ func TestTraceTellsOneStory(t *testing.T) {
 		}
 
 		if len(ways) != 1 || ways[0].Sender != "eve@far.example" || !slices.Equal(steps, want) {
-			t.Errorf("trace %s: %d ways, %q", what, len(ways), steps)
+			t.Errorf("trace %s: %d ways, %q, want one trace from eve@far.example with all steps", what, len(ways), steps)
 		}
 	}
 

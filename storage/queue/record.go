@@ -74,10 +74,12 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	found, err := r.DB.Row(`SELECT r.queue_id, r.address, r.domain, r.doubtful, m.trail
 		FROM queue_recipient r JOIN queue_message m ON m.id = r.queue_id
 		WHERE r.id = ? AND r.lease = ? AND r.state = 1`, func(st *sqlite.Stmt) {
-		queue, address, domain, doubtful, trail = st.ColumnInt64(0), st.ColumnText(1),
-			st.ColumnText(2), st.ColumnBool(3), st.ColumnInt64(4)
+		queue = st.ColumnInt64(0)
+		address = st.ColumnText(1)
+		domain = st.ColumnText(2)
+		doubtful = st.ColumnBool(3)
+		trail = st.ColumnInt64(4)
 	}, q.Recipient, q.Token)
-
 	if err != nil || !found || q.Token == 0 {
 		return false, err
 	}
@@ -116,15 +118,21 @@ func (r *recording) result(q QueueResult) (bool, error) {
 
 	err = addEvent(r.Tx, trail, Event{At: time.UnixMilli(q.At), Node: r.node, Kind: kind,
 		Address: address, Remote: q.Remote, Text: q.Reply})
-	if err == nil {
-		err = emitResult(r.Tx, queue,
-			Result{Recipient: address, Kind: resultKinds[kind], Remote: q.Remote, Reply: q.Reply,
-				Command: q.Command, Verdict: q.Verdict})
+	if err != nil {
+		return true, err
 	}
-	if err == nil && state != StateDue && q.Notice == 0 {
-		err = r.close(q.Recipient, queue, doubtful)
+
+	err = emitResult(r.Tx, queue,
+		Result{Recipient: address, Kind: resultKinds[kind], Remote: q.Remote, Reply: q.Reply,
+			Command: q.Command, Verdict: q.Verdict})
+	if err != nil {
+		return true, err
 	}
-	return true, err
+
+	if state != StateDue && q.Notice == 0 {
+		return true, r.close(q.Recipient, queue, doubtful)
+	}
+	return true, nil
 }
 
 // close deletes a finished recipient. A possible duplicate is kept so that it can be listed.
@@ -214,7 +222,6 @@ func settleReports(t *engine.Tx, reports []reported) error {
 			queue, state, notice = st.ColumnInt64(0), st.ColumnInt64(1), Notice(st.ColumnInt64(2))
 			address, doubtful = st.ColumnText(3), st.ColumnBool(4)
 		}, b.Recipient, int64(b.Notice))
-
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package queue
 
 import (
 	"context"
+	"slices"
 
 	"zombiezen.com/go/sqlite"
 
@@ -41,13 +42,8 @@ func (s *Store) SetRoute(ctx context.Context, r QueueRoute) error {
 	}
 
 	r.Domain = domain
-	known := false
-	for _, name := range routeTLS {
-		known = known || name == r.TLS
-	}
-
-	if !known || r.Host == "" || len(r.Host) > directory.MaxDomain || engine.HasControl(r.Host) ||
-		r.Port == 0 {
+	validHost := r.Host != "" && len(r.Host) <= directory.MaxDomain && !engine.HasControl(r.Host)
+	if !validHost || r.Port == 0 || !slices.Contains(routeTLS[:], r.TLS) {
 		return engine.Fail("set route of "+engine.Quote(r.Domain), engine.KindInvalid,
 			"give a host, a port, and verify, starttls or none for TLS")
 	}

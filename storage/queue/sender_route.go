@@ -28,6 +28,7 @@ func putRoute(t *engine.Tx, table string, r QueueRoute) error {
 		}
 		return err
 	}
+
 	n := 0
 	if _, err := t.DB.Row("SELECT count(*) FROM "+table+" WHERE domain <> ?",
 		func(st *sqlite.Stmt) { n = st.ColumnInt(0) }, r.Domain); err != nil {
@@ -37,12 +38,14 @@ func putRoute(t *engine.Tx, table string, r QueueRoute) error {
 		return engine.Fail("set route", engine.KindTooLarge,
 			fmt.Sprintf("at most %d routes are allowed", MaxRoutes))
 	}
+
 	mode := 0
 	for i, name := range routeTLS {
 		if name == r.TLS {
 			mode = i
 		}
 	}
+
 	_, err := t.DB.Exec("INSERT OR REPLACE INTO "+
 		table+" (domain, host, port, tls, user, password) VALUES (?, ?, ?, ?, ?, ?)",
 		r.Domain, r.Host, int(r.Port), mode, r.User, r.Password)

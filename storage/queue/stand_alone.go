@@ -21,6 +21,7 @@ func holdAll(t *engine.Tx, e *engine.StandingAlone) error {
 		return err
 	}
 	e.Held += held
+
 	if err := t.Clear("queue_destination", "queue_lease"); err != nil {
 		return err
 	}

@@ -74,7 +74,6 @@ func readSubmission(
 				state.Recipients = n
 			}
 		}, account)
-
 	if err != nil {
 		return state, err
 	}

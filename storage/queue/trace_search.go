@@ -93,10 +93,11 @@ func (s traceSearch) accepted(ctx context.Context) (found []Traced, err error) {
 // appendMatch appends the named trace to found if its visible part matches the query.
 func (s traceSearch) appendMatch(found []Traced, name string) ([]Traced, error) {
 	parts, err := readParts(s.conn, "?", name)
-	if err == nil {
-		parts, err = s.viewer.redact(s.conn, parts)
+	if err != nil {
+		return found, err
 	}
 
+	parts, err = s.viewer.redact(s.conn, parts)
 	if err != nil || len(parts) == 0 {
 		return found, err
 	}

@@ -22,7 +22,7 @@ func traceFiled(f *storagetest.Fixture, action rule.Action) queue.Traced {
 
 	traces, err := f.SearchTraces(ctx, mailtrace.Query{Account: ann.ID})
 	if err != nil || len(traces) != 1 || len(traces[0].Outcomes) != 1 {
-		f.T.Fatalf("got %+v, %v", traces, err)
+		f.T.Fatalf("got %+v, %v, want one trace with one outcome", traces, err)
 	}
 	return traces[0]
 }
@@ -51,7 +51,7 @@ func TestTraceAtAnOlderLevel(t *testing.T) {
 
 	got := traceFiled(f, rule.Action{Do: rule.Trash})
 	if o := got.Outcomes[0]; got.Subject != "" || o.State != mailtrace.Delivered || o.Mailbox != "" {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want delivered, without subject or mailbox", got)
 	}
 
 	f.Note(storage.JournalEntry{Kind: storage.JournalRefusal, Subject: "Invoice"})
@@ -68,7 +68,7 @@ func TestTraceMergesRetries(t *testing.T) {
 
 	traces, err := f.SearchTraces(t.Context(), mailtrace.Query{Text: "example.org"})
 	if err != nil || len(traces) != 1 || len(traces[0].Events) != 3 {
-		t.Errorf("got %+v, %v", traces, err)
+		t.Errorf("got %+v, %v, want one trace with three events", traces, err)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestTraceSearchLimits(t *testing.T) {
 
 	traces, err := f.SearchTraces(t.Context(), mailtrace.Query{Text: strings.Repeat("bob ", 30)})
 	if err != nil || len(traces) != mailtrace.MaxResults || traces[0].ID != "t100" {
-		t.Errorf("got %d traces, %v", len(traces), err)
+		t.Errorf("got %d traces, %v, want MaxResults, beginning with t100", len(traces), err)
 	}
 
 	_, err = f.SearchTraces(t.Context(), mailtrace.Query{Text: strings.Repeat("x", 501)})

@@ -73,7 +73,8 @@ func (s scope) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ e
 				p.accepted = slices.DeleteFunc(named.Delivered, s.has)
 			}
 
-			p.sentTo, p.forwards = keepLines(p.sentTo, s.has), p.forwardsBy(s.has)
+			p.sentTo = keepLines(p.sentTo, s.has)
+			p.forwards = p.forwardsBy(s.has)
 			visible = append(visible, p)
 		}
 	}
@@ -98,7 +99,6 @@ func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 			LEFT JOIN forward f ON f.account_id = a.id WHERE a.id = ?`, func(st *sqlite.Stmt) {
 			u.address, targets = st.ColumnText(0), strings.Fields(st.ColumnText(1))
 		}, account)
-
 		if err != nil || !found {
 			return directory.OrNotFound(err, "trace", "the account")
 		}
@@ -106,7 +106,6 @@ func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 		u.since, err = directory.HeldSince(c, account, u.address)
 		return err
 	})
-
 	if err != nil {
 		return nil, engine.ReadError("trace", err)
 	}
@@ -126,7 +125,8 @@ func (s *Store) userViewer(ctx context.Context, account int64) (viewer, error) {
 		}
 	}
 
-	u.since, u.targets = max(u.since, account), lowerSet(targets)
+	u.since = max(u.since, account)
+	u.targets = lowerSet(targets)
 	return u, err
 }
 
@@ -178,7 +178,8 @@ func (u user) asRecipient(whole TrailRow, isOwn func(string) bool) TrailRow {
 	var forwarded []string
 	if isOwn(whole.onFor) {
 		p.Sender, p.origin = whole.Sender, whole.origin
-		p.onFor, forwarded = whole.onFor, lines(whole.Queued)
+		p.onFor = whole.onFor
+		forwarded = lines(whole.Queued)
 		p.accepted = lines(keepLines(whole.Delivered, u.forwardsTo))
 	}
 

@@ -212,19 +212,25 @@ func (s *Store) TraceWithin(ctx context.Context, what, domains string) ([]Traced
 	found := []Traced{}
 	err := s.engine.Snapshot(ctx, func(c *engine.Conn) error {
 		parts, err := readParts(c, names, what)
+		if err != nil {
+			return err
+		}
 		if domains != "" {
 			parts = scope(strings.Fields(domains)).narrow(parts, what)
 		}
 
-		for len(parts) > 0 && len(found) < maxTraced && err == nil {
+		for len(parts) > 0 && len(found) < maxTraced {
 			name := parts[0].ID
-			var trace Traced
-			trace, err = mergeTrace(c, slices.DeleteFunc(slices.Clone(parts),
+			trace, err := mergeTrace(c, slices.DeleteFunc(slices.Clone(parts),
 				func(p TrailRow) bool { return p.ID != name }))
 			found = append(found, trace)
+			if err != nil {
+				return err
+			}
+
 			parts = slices.DeleteFunc(parts, func(p TrailRow) bool { return p.ID == name })
 		}
-		return err
+		return nil
 	})
 	return found, engine.ReadError("trace", err)
 }
@@ -355,7 +361,6 @@ func (s *Store) pruneQueue(ctx context.Context, trusted bool) error {
 				func(st *sqlite.Stmt) { n = st.ColumnInt(0) }, b.Before, b.Through, b.Doubtful)
 			return err
 		})
-
 		if err != nil || n == 0 {
 			return engine.ReadError("find old delivery traces", err)
 		}
@@ -380,7 +385,6 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 		gone = append(gone, old{st.ColumnInt64(0), strings.Split(st.ColumnText(2), "\n")})
 		return true
 	}, forgetTrails)
-
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,8 @@ import (
 func TestScheduleSavedForANewDatabaseRuns(t *testing.T) {
 	f, ctx := storagetest.NewFixture(t), t.Context()
 	f.SetSQLBarrier(func(context.Context) error { return nil })
-	submitter := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now,
+	submitter := submit.New(submit.Config{Hostname: "mail.example.org",
+		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Clock: f.Clock.Now,
 		Logger: slog.New(slog.DiscardHandler)})
 	service := &querymail.Service{Store: f.Store, Now: f.Clock.Now, Query: sql.RunSaved,
 		Language: func(context.Context, int64) querymail.Language {

@@ -42,7 +42,8 @@ func newFixture(t *testing.T) *fixture {
 	f.ann = f.AddAccount("ann@example.org")
 	f.source = Source{Ref: Ref{Account: f.ann.ID}, Server: "imap://" + f.serve(), User: "ann", Password: password}
 	quiet := slog.New(slog.DiscardHandler)
-	submitter := submit.New(submit.Config{Hostname: "mx.example.org", Store: f.Store, Logger: quiet,
+	submitter := submit.New(submit.Config{Hostname: "mx.example.org",
+		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Logger: quiet,
 		Clock: f.Clock.Now, Limits: submit.Limits{Hourly: storage.SubmissionLimit{Messages: 2, Recipients: 2}}})
 	f.service = New(Config{Store: f.Store, Log: quiet, Now: f.Clock.Now, Largest: 2 << 20,
 		Dial: new(net.Dialer).DialContext,

@@ -30,7 +30,8 @@ func newShop(t *testing.T, dialect string) *shop {
 	t.Cleanup(func() { translator.Shutdown(context.Background()) })
 	f.SetSQLTranslator(translator.Translate)
 	logger := slog.New(slog.DiscardHandler)
-	submitter := submit.New(submit.Config{Hostname: "mail.example.org", Store: f.Store, Clock: f.Clock.Now, Logger: logger})
+	submitter := submit.New(submit.Config{Hostname: "mail.example.org",
+		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Clock: f.Clock.Now, Logger: logger})
 	f.service = New(Config{Store: f.Store, Logger: logger, Now: f.Clock.Now,
 		UnsubscribeURL: func(context.Context, Suppression) (string, error) { return "https://example.org/leave", nil },
 		Notify: func(_ context.Context, occasion, to, _, text string) error {

@@ -25,12 +25,12 @@ func (t *Transaction) writtenFor(account int64) (all []string) {
 // Recipients share the stored text, so there are none if anybody else would read them.
 func (t *Transaction) addresseeFields(ctx context.Context, c *messageCopy) ([]byte, error) {
 	indirect := func(r Recipient) bool { return len(r.Target.Accounts) > 0 && !r.isMailbox() }
-	if t.service.scripts == nil || !slices.ContainsFunc(t.recipients, indirect) ||
+	if t.service.cfg.Scripts == nil || !slices.ContainsFunc(t.recipients, indirect) ||
 		len(c.external)+len(c.missing) > 0 || slices.Min(c.accounts) != slices.Max(c.accounts) {
 		return nil, nil
 	}
 
-	to, err := t.service.scripts.Addressee(ctx, c.accounts[0], t.writtenFor(c.accounts[0]))
+	to, err := t.service.cfg.Scripts.Addressee(ctx, c.accounts[0], t.writtenFor(c.accounts[0]))
 	return to.Fields(), err
 }
 

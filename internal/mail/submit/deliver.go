@@ -45,7 +45,6 @@ func (t *Transaction) Deliver(ctx context.Context, m *Message) error {
 	} else {
 		err = t.store(ctx, all)
 	}
-
 	if err != nil {
 		return err
 	}
@@ -106,6 +105,7 @@ func (t *Transaction) delivery(
 	if key := c.key + c.edit; key != "" {
 		d.Transaction = deriveID(m.id, key)
 	}
+
 	store := t.service.cfg.Store
 	if c.notice != nil {
 		var err error
@@ -119,10 +119,12 @@ func (t *Transaction) delivery(
 	}
 
 	m.govern(c, t.sender.Path)
+
 	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
 	if err != nil {
 		return d, Temporary(fmt.Errorf("sign the message: %w", err))
 	}
+
 	prefix := slices.Concat(t.traceFields(m.received, c), []byte(signatures), []byte(m.Spam.Field),
 		m.authentication().Field, c.addressee, c.fields)
 	d.Content, err = store.PrepareScanned(ctx, io.MultiReader(bytes.NewReader(prefix), c.content(m)),
@@ -130,14 +132,19 @@ func (t *Transaction) delivery(
 	if err != nil {
 		return d, err
 	}
-	d.Junk, d.Verdicts = m.authentication().Quarantine, StoredVerdicts(m.Spam.Verdicts)
-	d.Proved, d.Overflow, d.Trail = m.provenDomain(), t.overflow(m, c), t.trail(m, c)
+
+	d.Junk = m.authentication().Quarantine
+	d.Verdicts = StoredVerdicts(m.Spam.Verdicts)
+	d.Proved = m.provenDomain()
+	d.Overflow = t.overflow(m, c)
+	d.Trail = t.trail(m, c)
 	if c.edit != "" {
 		d.Trail.To = t.writtenRecipients()
 		if !slices.Equal(message.AllHeaders(c.header, "From"), message.AllHeaders(m.header, "From")) {
 			d.Proved = ""
 		}
 	}
+
 	// A user's local copy may wait in the queue for a full mailbox, and needs its DSN options there.
 	if len(c.external)+len(c.missing) > 0 || t.fromUser() {
 		d.Outbound = t.outbound(m, c)
@@ -188,8 +195,8 @@ func (t *Transaction) overflow(m *Message, c *messageCopy) *queue.Overflow {
 	case c.key == "" && (t.fromUser() || m.authentication().SPF == spf.Pass):
 		for _, r := range t.recipients {
 			for _, a := range r.Target.Accounts {
-				if strings.EqualFold(a.Address, r.Path.String()) || t.fromUser() &&
-					textutil.DomainOf(a.Address) == textutil.DomainOf(t.source.User.Address) {
+				colleague := t.fromUser() && textutil.DomainOf(a.Address) == textutil.DomainOf(t.source.User.Address)
+				if strings.EqualFold(a.Address, r.Path.String()) || colleague {
 					o.Notify[a.ID] = r.Notify
 				}
 			}

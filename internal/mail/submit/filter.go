@@ -61,7 +61,7 @@ func (t *Transaction) filter(ctx context.Context, r *router) error {
 			if err != nil {
 				return err
 			}
-			if t.service.scripts != nil { // otherwise filing is left to the store
+			if t.service.cfg.Scripts != nil { // otherwise filing is left to the store
 				m.copies[i].decisions = decisions
 			}
 		}
@@ -96,16 +96,26 @@ func (f *filtering) filterFor(
 
 	for _, to.To = range envelopes {
 		d, err := f.decide(ctx, in, to)
-		if err == nil {
-			err = cmp.Or(ctx.Err(), f.carryOut(ctx, c, to, &d))
-		}
-		if err != nil || d.Plan == nil { // only a script can tell the addresses apart
+		if err != nil {
 			return d, err
+		}
+
+		interrupted := ctx.Err() // the decision may be incomplete
+		err = f.carryOut(ctx, c, to, &d)
+		if interrupted != nil {
+			return d, interrupted
+		}
+		if err != nil {
+			return d, err
+		}
+
+		if d.Plan == nil { // only a script can tell the addresses apart
+			return d, nil
 		}
 		all = append(all, d)
 	}
 
-	all, err := f.service.scripts.Merge(ctx, in, to, all)
+	all, err := f.service.cfg.Scripts.Merge(ctx, in, to, all)
 	if err != nil {
 		return none, err
 	}
@@ -170,7 +180,7 @@ func (f *filtering) recipient(account int64) scripts.Recipient {
 func (f *filtering) decide(
 	ctx context.Context, in *scripts.Incoming, to scripts.Recipient,
 ) (scripts.Decision, error) {
-	if s := f.service.scripts; s != nil {
+	if s := f.service.cfg.Scripts; s != nil {
 		d, err := s.Decide(ctx, in, to)
 		if err == nil && to.Spam.Junk && f.message.infected() {
 			err = s.KeepFromInbox(ctx, &d)
@@ -195,7 +205,8 @@ func (f *filtering) carryOut(
 ) error {
 	for _, a := range d.Sends {
 		switch {
-		case a.Verb == sieve.Redirect && (to.Spam.Junk || f.message.infected()), a.Verb == sieve.Reject && !f.fetchedBy.IsNull():
+		case a.Verb == sieve.Redirect && (to.Spam.Junk || f.message.infected()),
+			a.Verb == sieve.Reject && !f.fetchedBy.IsNull():
 			d.Keep()
 		case a.Verb == sieve.Redirect:
 			if err := f.carryOutRedirect(ctx, c, d, a); err != nil {
@@ -252,10 +263,12 @@ func (f *filtering) addEdited(c messageCopy, d *scripts.Decision) (err error) {
 	c.header = d.Header
 	c.decisions = []scripts.Decision{*d}
 	c.sealer = ""
-	state := f.accounts[d.Account]
 	c.scripted = true
+
+	state := f.accounts[d.Account]
 	c.edit = " edited for " + strconv.FormatInt(d.Account, 10) + strings.Repeat("+", state.edits)
 	state.edits++
+
 	c.structure, err = f.message.scan(c.header)
 	f.message.copies = append(f.message.copies, c)
 	*d = scripts.Decision{Account: d.Account,

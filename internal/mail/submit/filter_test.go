@@ -514,7 +514,7 @@ func TestInterruptedDeliveryIsNoDuplicate(t *testing.T) {
 	// So many recipients make the copies go one by one, and the second fail.
 	all[1].Outbound.Recipients = make([]storage.OutboundRecipient, queue.MaxOutbound+1)
 	if done, err := f.DeliverAll(t.Context(), all); len(done) != 1 || err == nil {
-		t.Fatalf("got %v, %v", done, err)
+		t.Fatalf("got %v, %v, want one delivery and an error", done, err)
 	}
 	if n := f.Count("SELECT count(*) FROM sieve_mark"); n != 0 {
 		t.Errorf("%d IDs are tracked, want 0", n)

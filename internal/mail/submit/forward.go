@@ -42,7 +42,6 @@ func (r *router) rewrittenSender(ctx context.Context, domain string) (envelope.P
 	if err == nil && !to.Local || storage.KindOf(err) == storage.KindInvalid {
 		sender, err = r.service.srs.Rewrite(ctx, sender, domain)
 	}
-
 	if err != nil {
 		return envelope.Path{}, Temporary(err)
 	}

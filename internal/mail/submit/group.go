@@ -23,9 +23,11 @@ func (r *router) expandGroup(ctx context.Context, g storage.Group) ([]messageCop
 		return nil, errLoop
 	}
 
-	if allowed, err := r.maySendTo(ctx, g); err != nil {
+	allowed, err := r.maySendTo(ctx, g)
+	if err != nil {
 		return nil, err
-	} else if !allowed {
+	}
+	if !allowed {
 		return nil, errNotGroupSender
 	}
 
@@ -57,33 +59,37 @@ func (r *router) memberCopies(
 	ctx context.Context, g storage.Group, base messageCopy,
 ) ([]messageCopy, error) {
 	local := base
-	external := base
-	subscribed := base
 	local.accounts = accountIDs(g.Accounts)
 	local.missing = g.Missing
 
-	external.key, external.external = base.key+" elsewhere", queueEntries(g.Remote, 0)
+	external := base
+	external.key = base.key + " elsewhere"
+	external.external = queueEntries(g.Remote, 0)
+
+	subscribed := base
 	if links := r.service.cfg.UnsubscribeLinks; links != nil && links() {
 		external.external = queueEntries(without(g.Remote, g.Subscribed), 0)
-		subscribed.key, subscribed.external = base.key+" subscribed", queueEntries(g.Subscribed, 0)
-		subscribed.subscribed, subscribed.fields = true, listFields(g, false)
+		subscribed.key = base.key + " subscribed"
+		subscribed.external = queueEntries(g.Subscribed, 0)
+		subscribed.subscribed = true
+		subscribed.fields = listFields(g, false)
 	}
 
-	rewrite := len(g.Remote) > 0
-	err := error(nil)
+	rewrite := false
+	if len(g.Remote) > 0 {
+		var err error
+		if rewrite, err = r.mustRewriteFrom(ctx); err != nil {
+			return nil, Temporary(err)
+		}
+	}
+
 	if rewrite {
-		rewrite, err = r.mustRewriteFrom(ctx)
-	}
-	if err == nil && rewrite {
-		err = r.message.rewriteFrom(g, &external, &subscribed)
-	}
-
-	if err != nil {
-		return nil, Temporary(err)
-	}
-
-	if !rewrite { // one copy serves both
-		local.external, external.external = external.external, nil
+		if err := r.message.rewriteFrom(g, &external, &subscribed); err != nil {
+			return nil, Temporary(err)
+		}
+	} else { // one copy serves both
+		local.external = external.external
+		external.external = nil
 	}
 	return withoutEmpty([]messageCopy{local, external, subscribed}), nil
 }

@@ -145,7 +145,8 @@ func (c *LineChecker) checkHeader(piece []byte) {
 		return
 	}
 
-	if c.hops++; c.limits.Hops > 0 && c.hops > c.limits.Hops {
+	c.hops++
+	if c.limits.Hops > 0 && c.hops > c.limits.Hops {
 		c.Refuse(errLoop)
 	}
 }
@@ -234,18 +235,22 @@ func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	if hasFalseEnd(raw, !checked.fromUser) {
 		return 0, errSmuggling
 	}
-
-	raw = withoutBare(raw)
-	if err == nil && checked.fromUser {
-		raw, err = message.ShortenLines(raw)
-	}
-	if err == nil {
-		s.reset()
-		_, err = s.Write(raw)
-	}
 	if err != nil {
 		return 0, Temporary(err)
 	}
+
+	raw = withoutBare(raw)
+	if checked.fromUser {
+		if raw, err = message.ShortenLines(raw); err != nil {
+			return 0, Temporary(err)
+		}
+	}
+
+	s.reset()
+	if _, err := s.Write(raw); err != nil {
+		return 0, Temporary(err)
+	}
+
 	fixed := LineChecker{limits: checked.limits}
 	fixed.Check(raw)
 	return fixed.headerSize, fixed.err

@@ -59,18 +59,20 @@ type Authentication struct {
 // Read reads the message from r, which must pass its lines through the given checker.
 func (t *Transaction) Read(ctx context.Context, r io.Reader, lines *LineChecker) (*Message, error) {
 	m := &Message{spool: t.service.newSpool(), received: t.service.cfg.Clock()}
-	err := m.read(r, lines, t.newHash())
-	if err == nil && t.fromUser() {
+	if err := m.read(r, lines, t.newHash()); err != nil {
+		m.Close()
+		return nil, err
+	}
+	if t.fromUser() {
 		m.endHeaderAtText()
 	}
-	if err == nil {
-		m.header, err = t.service.removeForgedFields(ctx, m.header)
-	}
 
+	header, err := t.service.removeForgedFields(ctx, m.header)
 	if err != nil {
 		m.Close()
 		return nil, err
 	}
+	m.header = header
 	return m, nil
 }
 

@@ -23,7 +23,7 @@ func (r *router) refusalNotice(
 // failureNotice returns the notice that a script has failed, unless its owner has had one today.
 func (r *router) failureNotice(ctx context.Context, d *scripts.Decision) ([]messageCopy, error) {
 	told := scripts.Told(d.Account)
-	if _, had, err := r.service.scripts.Marked(ctx, d.Account, told.Key); had || err != nil {
+	if _, had, err := r.service.cfg.Scripts.Marked(ctx, d.Account, told.Key); had || err != nil {
 		return nil, err
 	}
 
@@ -55,8 +55,7 @@ func (r *router) notice(to storage.Account, key, subject, text string) (messageC
 }
 
 func (r *router) texts(ctx context.Context, reader storage.Account) notice.Translator {
-	store, _ := r.service.cfg.Store.(notice.Store) // the Store of package smtp need not have preferences
-	return notice.Texts(ctx, store, reader.ID)
+	return notice.Texts(ctx, r.service.cfg.Preferences, reader.ID)
 }
 
 // messageID returns a Message-ID that a retry derives again.

@@ -34,7 +34,8 @@ func (t *Transaction) sendNotifications(ctx context.Context, m *Message) {
 // notify sends a notification as the account's own mail, because a script chooses its recipient and
 // its text. It sends none about a bounce or an automatic message, which ends every loop.
 func (t *Transaction) notify(ctx context.Context, m *Message, r response) error {
-	s, original := t.service, summarize(m.header)
+	s := t.service
+	original := summarize(m.header)
 	if original.autoSubmitted || t.sender.Path.IsNull() {
 		return nil
 	}
@@ -53,7 +54,6 @@ func (t *Transaction) notify(ctx context.Context, m *Message, r response) error 
 		Fields:        []compose.Field{{Name: "Importance", Value: r.Mail.Importance}},
 		Body:          compose.Text(cmp.Or(r.Text, "A message has arrived:\n\n"+m.describe())),
 	}).Bytes()
-
 	if err != nil {
 		return err
 	}

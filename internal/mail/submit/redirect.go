@@ -52,8 +52,8 @@ func (f *filtering) withinHourlyLimit(ctx context.Context, account int64, a siev
 	state, err := f.store.Submitted(ctx, account, f.service.cfg.Limits.Hourly)
 	messages, recipients := state.Left()
 	if f.user.ID == account {
-		messages = messages - 1
-		recipients = recipients - int64(len(f.transaction.recipients))
+		messages--
+		recipients -= int64(len(f.transaction.recipients))
 	}
 	return min(messages, recipients) > int64(len(f.accounts[account].redirects)), err
 }
@@ -205,6 +205,7 @@ func (t *Transaction) routeRedirect(ctx context.Context, m *Message) (err error)
 	if m.wasForwardedFor(t.source.User.Address) {
 		return errLoop
 	}
+
 	t.sender.Path = returnPath(m.header)
 	m.header = message.WithoutFields(m.header, func(f message.Field) bool { return f.Is("Return-Path") })
 	if m.structure, err = m.scan(m.header); err != nil {

@@ -34,7 +34,9 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 		return refuse(501, 1, 0, "The bounce cannot be written: "+Printable(err.Error()))
 	}
 
-	r.To, r.NullSender, r.Message = []string{to.String()}, true, bytes.NewReader(bounce)
+	r.To = []string{to.String()}
+	r.NullSender = true
+	r.Message = bytes.NewReader(bounce)
 	return s.Send(ctx, r)
 }
 

@@ -63,12 +63,14 @@ func (s *Service) Send(ctx context.Context, r Request) error {
 // their contents. A full mailbox delays its copy and never fails that command.
 func (s *Service) Prepare(ctx context.Context, r Request) (all []storage.Delivery, err error) {
 	err = s.process(ctx, r, func(t *Transaction, m *Message) (err error) {
-		if err = t.Route(ctx, m); err == nil {
-			err = t.filter(ctx, t.router(m))
+		if err := t.Route(ctx, m); err != nil {
+			return err
 		}
-		if err == nil {
-			all, err = t.deliveries(ctx, m)
+		if err := t.filter(ctx, t.router(m)); err != nil {
+			return err
 		}
+
+		all, err = t.deliveries(ctx, m)
 		return err
 	})
 
@@ -104,12 +106,12 @@ func (s *Service) process(
 
 	lines := s.NewLineChecker(true)
 	m, err := t.Read(ctx, &checkedReader{r.Message, &lines}, &lines)
-	if err == nil {
-		defer m.Close()
-		err = finish(t, m)
-	}
-
 	if err != nil {
+		return s.Refusal(t.id, err)
+	}
+	defer m.Close()
+
+	if err := finish(t, m); err != nil {
 		return s.Refusal(t.id, err)
 	}
 	return nil

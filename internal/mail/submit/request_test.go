@@ -28,6 +28,7 @@ func newFixture(t *testing.T) *fixture {
 	f.service = New(Config{
 		Hostname: "mx.example.org", Store: f.Store, Logger: slog.New(slog.DiscardHandler),
 		Clock: storagetest.NewClock().Now, Limits: Limits{MessageBytes: 1 << 16, Recipients: 10},
+		Scripts: f.Store.Scripts(), Preferences: f.Store,
 		SRSKey: func(context.Context) ([]byte, error) { return []byte("a secret"), nil },
 	})
 	return f
@@ -45,7 +46,7 @@ func TestSendDeliversARetryOnce(t *testing.T) {
 	}
 
 	if n, queued := f.Inbox(f.bob).Messages, f.Queued(storage.QueueFilter{}); n != 1 || len(queued) != 1 {
-		t.Errorf("%d delivered, %d queued", n, len(queued))
+		t.Errorf("%d delivered, %d queued, want one of each", n, len(queued))
 	}
 }
 
@@ -93,7 +94,7 @@ func TestPrepareLeavesStoringToTheCaller(t *testing.T) {
 	defer closeContents(all)
 
 	if len(all) != 1 || !all[0].Overflow.Always || f.Inbox(f.bob).Messages != 0 {
-		t.Fatalf("got %+v", all)
+		t.Fatalf("got %+v, want one delivery that may overflow, and nothing stored", all)
 	}
 
 	f.Must(storagetest.ErrorOf(f.DeliverAll(t.Context(), all)))
@@ -115,7 +116,7 @@ func TestRedirectRewritesOnlyExternalSenders(t *testing.T) {
 		m := f.Queued(storage.QueueFilter{})[0].Message
 		body := string(f.Body(m.MessageID))
 		if !strings.HasSuffix(m.Sender, want) || !strings.Contains(body, "From: "+sender) {
-			t.Errorf("queued from %s:\n%s", m.Sender, body)
+			t.Errorf("queued from %s:\n%s\nwant the sender of the test case, and an unchanged From", m.Sender, body)
 		}
 		if err := f.service.Redirect(t.Context(), f.request(body, "dan@other.example")); err == nil {
 			t.Error("a loop was not detected")
@@ -131,7 +132,7 @@ func TestRejectBouncesOnce(t *testing.T) {
 
 	queued := f.Queued(storage.QueueFilter{})
 	if len(queued) != 1 || queued[0].Address != "cat@far.example" || queued[0].Message.Sender != "" {
-		t.Fatalf("queued %+v", queued)
+		t.Fatalf("queued %+v, want one bounce to cat@far.example", queued)
 	}
 
 	body := string(f.Body(queued[0].Message.MessageID))

@@ -120,6 +120,7 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 	if err != nil {
 		return err
 	}
+
 	router := t.router(m)
 	sorted := t.sortedRecipients()
 	forwards, err := router.forwards(ctx, sorted)
@@ -130,6 +131,7 @@ func (t *Transaction) Route(ctx context.Context, m *Message) (err error) {
 	if err != nil {
 		return err
 	}
+
 	forGroups, err := router.groupCopies(ctx, sorted)
 	m.copies = withoutEmpty(slices.Concat([]messageCopy{original}, forwards,
 		[]messageCopy{router.toPrimary(sorted), shared}, forGroups))

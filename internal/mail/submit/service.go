@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"trivet/internal/mail/envelope"
+	"trivet/internal/mail/notice"
 	"trivet/internal/mail/sendas"
 	"trivet/internal/mail/sieve/scripts"
 	"trivet/spam"
@@ -49,6 +50,11 @@ type Config struct {
 	Clock    func() time.Time
 	Limits   Limits
 	SpoolDir string // holds large messages temporarily; empty: the system's temporary directory
+
+	// Scripts runs the recipients' rules and Sieve scripts. If it is nil, Store files the copies.
+	Scripts *scripts.Store
+	// Preferences gives the language of notices. If it is nil, they are in English.
+	Preferences notice.Store
 
 	// RevealClient puts a user's IP address into the Received field. Traces always record it.
 	RevealClient bool
@@ -92,7 +98,6 @@ type Limits struct {
 // Service accepts messages. It is safe for concurrent use.
 type Service struct {
 	cfg     Config
-	scripts *scripts.Store // nil if the store has none
 	srs     envelope.SRS
 	signer  signer
 	buffers sync.Pool // of *spoolBuffers
@@ -100,17 +105,12 @@ type Service struct {
 
 // New returns a Service.
 func New(cfg Config) *Service {
-	s := &Service{
+	return &Service{
 		cfg:     cfg,
 		srs:     envelope.SRS{Key: cfg.SRSKey, Now: cfg.Clock},
 		signer:  signer{store: cfg.Store, hostname: cfg.Hostname, log: cfg.Logger},
 		buffers: sync.Pool{New: newSpoolBuffers},
 	}
-
-	if store, ok := cfg.Store.(interface{ Scripts() *scripts.Store }); ok {
-		s.scripts = store.Scripts()
-	}
-	return s
 }
 
 // Ready returns an error if no mail can be stored at the moment.

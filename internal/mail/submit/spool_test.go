@@ -26,7 +26,7 @@ func TestSpool(t *testing.T) {
 		}
 
 		if got, err := s.prefix(int64(size)); err != nil || string(got) != text {
-			t.Errorf("%d bytes: %d, %v", size, len(got), err)
+			t.Errorf("%d bytes: %d, %v, want the written text", size, len(got), err)
 		}
 		s.close()
 	}

@@ -94,7 +94,8 @@ func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 		return err
 	}
 
-	r.subject, r.body = v.Subject, compose.Text(v.Text)
+	r.subject = v.Subject
+	r.body = compose.Text(v.Text)
 	if v.HTML != "" {
 		r.body = compose.Alternative(r.body, compose.HTML(v.HTML))
 	}
@@ -105,14 +106,16 @@ func (r *autoReply) sendForAccount(ctx context.Context, written string) error {
 func (r *autoReply) sendForScript(ctx context.Context, a response) (err error) {
 	mark := scripts.Mark{Account: r.account, Lifetime: a.Mail.Interval, Exclusive: true,
 		Key: sieve.Digest("vacation", a.Mail.Handle, canonicalAddress(r.to))}
-	if _, had, err := r.service.scripts.Marked(ctx, r.account, mark.Key); err != nil || had {
+	if _, had, err := r.service.cfg.Scripts.Marked(ctx, r.account, mark.Key); err != nil || had {
 		return err
 	}
 	if err := r.chooseAuthor(ctx, a.Mail.From, a.to); err != nil {
 		return err
 	}
 
-	r.subject, r.body, r.addresses = a.Mail.Subject, compose.Text(a.Text), a.Mail.Addresses
+	r.subject = a.Mail.Subject
+	r.addresses = a.Mail.Addresses
+	r.body = compose.Text(a.Text)
 	if a.Mail.MIME {
 		if r.body, err = mimePart(a.Text); err != nil {
 			return err
@@ -153,15 +156,18 @@ func (r *autoReply) firstPersonal(ctx context.Context, addresses []string) (stri
 // Content fields stay, since they end up in the header of a signed message.
 func mimePart(text string) (compose.Part, error) {
 	raw, err := io.ReadAll(withValidLines([]byte(text)))
-	if err == nil {
-		raw, err = message.ToSevenBit(message.WithoutFields(raw, func(f message.Field) bool {
-			return !strings.HasPrefix(strings.ToLower(string(f.Name)), "content-")
-		}))
-	}
-	if err == nil {
-		raw, err = message.ShortenLines(raw)
+	if err != nil {
+		return compose.Part{}, err
 	}
 
+	raw, err = message.ToSevenBit(message.WithoutFields(raw, func(f message.Field) bool {
+		return !strings.HasPrefix(strings.ToLower(string(f.Name)), "content-")
+	}))
+	if err != nil {
+		return compose.Part{}, err
+	}
+
+	raw, err = message.ShortenLines(raw)
 	return compose.Stored(io.NewSectionReader(bytes.NewReader(raw), 0, int64(len(raw)))), err
 }
 
@@ -181,7 +187,8 @@ func (r *autoReply) isAllowed(ctx context.Context, original headerSummary) (bool
 
 // send stores the reply, if it is allowed. d says how the store remembers it.
 func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
-	cfg, original := &r.service.cfg, summarize(r.original.header)
+	cfg := &r.service.cfg
+	original := summarize(r.original.header)
 	if allowed, err := r.isAllowed(ctx, original); err != nil || !allowed {
 		return err
 	}
@@ -203,7 +210,8 @@ func (r *autoReply) send(ctx context.Context, d storage.Delivery) error {
 	d.Transaction = deriveID(r.original.id, "vacation "+strconv.FormatInt(r.account, 10))
 	d.Received = r.original.received
 	d.Route = to.noticeRoute
-	d.Recipients, d.Outbound = to.accounts, automaticOutbound(to.external)
+	d.Recipients = to.accounts
+	d.Outbound = automaticOutbound(to.external)
 	d.Outbound.UTF8 = d.Outbound.UTF8 || !textutil.IsASCII(r.to.Local)
 	d.Trail = &storage.Trail{ID: r.id, Node: cfg.Node}
 	d.Overflow = &queue.Overflow{Always: true, Silent: true}

@@ -33,7 +33,8 @@ type Fixture struct {
 // New returns a fixture in which an account may send ten messages an hour.
 func New(t *testing.T) *Fixture {
 	f := &Fixture{Fixture: jmaptest.New(t)}
-	sender := submit.New(submit.Config{Hostname: "mx.example.org", Store: f.Store, Logger: f.Logger,
+	sender := submit.New(submit.Config{Hostname: "mx.example.org",
+		Store: f.Store, Scripts: f.Store.Scripts(), Preferences: f.Store, Logger: f.Logger,
 		Clock: f.Clock.Now, Limits: submit.Limits{MessageBytes: MaxSize, Hourly: storage.SubmissionLimit{Messages: 10}}})
 	f.Mail = mail.New(mail.Config{Store: f.Store, Index: f.MailIndex, Submissions: f.Submissions, Sender: sender,
 		DirectoryVersion: f.Revocations.Rights, Logger: f.Logger, Now: f.Clock.Now})
