@@ -16,7 +16,8 @@ func (p queryParser) queryOrChange() Node {
 	}
 
 	p.AcceptAny("INTO", "FROM")
-	c.Table, c.Alias = p.tableName(), p.alias()
+	c.Table = p.tableName()
+	c.Alias = p.alias()
 	p.indexedBy()
 
 	switch c.Verb {
@@ -41,7 +42,8 @@ func (p queryParser) updateOrDelete(c *Change) {
 		c.Set = list(p.parser, p.assignment)
 	}
 
-	from, using := p.At, p.Sees("USING")
+	from := p.At
+	using := p.Sees("USING")
 	if p.AcceptAny("FROM", "USING") {
 		c.Sources = p.sources()
 	}
@@ -84,12 +86,14 @@ func (p queryParser) mergeWhen() *When {
 	case w.Matched:
 		p.Expect("UPDATE", "SET")
 		list(p.parser, p.assignment)
-		w.Verb, w.Clause = "UPDATE", p.spanFrom(from)
+		w.Verb = "UPDATE"
+		w.Clause = p.spanFrom(from)
 	default:
 		p.Expect("INSERT")
 		p.identifiers()
 		p.overriding()
-		w.Verb, w.Clause = "INSERT", p.spanFrom(from)
+		w.Verb = "INSERT"
+		w.Clause = p.spanFrom(from)
 		if !p.Accept("DEFAULT", "VALUES") {
 			p.Expect("VALUES")
 			w.Values = p.row()

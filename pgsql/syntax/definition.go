@@ -29,12 +29,14 @@ func (p statementParser) definition() *Definition {
 		d.Cascade = p.cascade()
 	case "TRUNCATE":
 		p.Accept("TABLE")
-		d.Object, d.Names = "TABLE", list(p.parser, p.tableName)
+		d.Object = "TABLE"
+		d.Names = list(p.parser, p.tableName)
 		d.Restart = !p.Accept("CONTINUE", "IDENTITY") && p.Accept("RESTART", "IDENTITY")
 		d.Cascade = p.cascade()
 	case "COMMENT":
 		p.Expect("ON")
-		d.Object, d.Names = p.Keyword(), []*Name{p.name()}
+		d.Object = p.Keyword()
+		d.Names = []*Name{p.name()}
 		p.Expect("IS")
 		if !p.Accept("NULL") {
 			d.Texts = []string{p.identifier()}
@@ -176,8 +178,7 @@ func (p statementParser) index(unique bool) *Index {
 }
 
 func (p statementParser) trigger(name string) *Trigger {
-	for !p.Next().Is("ON") {
-	}
+	p.skipPast("ON")
 
 	t := &Trigger{Table: p.name()}
 	p.Accept("FOR", "EACH", "ROW")
@@ -190,8 +191,10 @@ func (p statementParser) trigger(name string) *Trigger {
 		refuse("trigger "+QuoteName(name)+": EXECUTE FUNCTION", triggerHint)
 	}
 
-	for p.Expect("BEGIN"); !p.Accept("END"); p.Expect(";") {
+	p.Expect("BEGIN")
+	for !p.Accept("END") {
 		t.Body = append(t.Body, p.queryOrChange())
+		p.Expect(";")
 	}
 	return t
 }
@@ -206,12 +209,12 @@ func (p statementParser) doBlock(d *Definition) {
 	plain := body.Accept("BEGIN")
 	for plain && body.SeesAny("CREATE", "ALTER", "DROP", "COMMENT") {
 		from := body.At
-		for !body.Next().Is(";") {
-		}
+		body.skipPast(";")
 		d.Texts = append(d.Texts, body.Tree.Text(body.spanFrom(from)))
 	}
 
-	for body.Accept("EXCEPTION"); plain && body.Accept("WHEN"); {
+	body.Accept("EXCEPTION")
+	for plain && body.Accept("WHEN") {
 		d.Ignored = append(d.Ignored, strings.ToLower(body.identifier()))
 		plain = body.Accept("THEN", "NULL", ";")
 	}

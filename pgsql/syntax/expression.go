@@ -208,7 +208,8 @@ func (p expressionParser) binary(b Binary, level int) Node {
 
 // operand parses a primary expression, or a prefix operator with its operand.
 func (p expressionParser) operand() Node {
-	from, t := p.At, p.Peek(0)
+	from := p.At
+	t := p.Peek(0)
 	switch {
 	case t.Kind == String:
 		t = p.stringLiteral()
@@ -329,11 +330,24 @@ var (
 	columnWords = NewKeywords("add alter autoincrement delete drop escape exists insert nothing set update values")
 )
 
+// allowsAsName reports whether the next token, t, may be a name although SQLite reserves it.
+func (p expressionParser) allowsAsName(t Token) bool {
+	if unreserved.Has(t.Text) {
+		return true
+	}
+	if !p.PostgreSQL || !columnWords.Has(t.Text) {
+		return false
+	}
+
+	isCall := p.Peek(1).Is("(")
+	return !isCall || t.Is("delete") // hstore has delete()
+}
+
 // nameOperand parses an expression that begins with a name: a column, a call, or a typed literal.
 func (p expressionParser) nameOperand() Node {
-	from, t := p.At, p.Peek(0)
-	if t.Kind == Word && Reserved(t.Text) && !unreserved.Has(t.Text) &&
-		!(p.PostgreSQL && columnWords.Has(t.Text) && (!p.Peek(1).Is("(") || t.Is("delete"))) { // hstore has delete()
+	from := p.At
+	t := p.Peek(0)
+	if t.Kind == Word && Reserved(t.Text) && !p.allowsAsName(t) {
 		p.Unexpected()
 	}
 
@@ -408,7 +422,8 @@ func (p expressionParser) call(name *Name) *Call {
 		p.Expect(")")
 	}
 
-	if c.Over = p.Accept("OVER"); c.Over {
+	c.Over = p.Accept("OVER")
+	if c.Over {
 		c.Clauses = append(c.Clauses, p.window()...)
 	}
 
@@ -433,7 +448,8 @@ func (p expressionParser) arguments(c *Call) {
 		p.Accept("FROM")
 		fallthrough
 	default:
-		for p.argument(c); p.Accept(","); {
+		p.argument(c)
+		for p.Accept(",") {
 			p.argument(c)
 		}
 	}
@@ -458,7 +474,7 @@ func (p expressionParser) argument(c *Call) {
 	name := ""
 	if p.PostgreSQL && (p.Peek(1).Is("=") && p.Peek(2).Is(">") || p.Peek(1).Is(":") && p.Peek(2).Is("=")) {
 		name = p.Peek(0).Folded()
-		p.At = p.At + 3
+		p.At += 3
 	}
 
 	if name != "" && c.Names == nil {
@@ -516,7 +532,8 @@ func (p expressionParser) ordering() *Ordering {
 
 	using := p.At
 	if p.Accept("USING") {
-		if o.Desc = p.AcceptAny(">", "~>~"); !o.Desc && !p.AcceptAny("<", "~<~") {
+		o.Desc = p.AcceptAny(">", "~>~")
+		if !o.Desc && !p.AcceptAny("<", "~<~") {
 			refuse("this operator in ORDER BY … USING", "write ASC or DESC")
 		}
 		o.Using = p.spanFrom(using)

@@ -24,7 +24,8 @@ func (p queryParser) groupBy(s *Select) {
 		sets = product(sets, p.groupingSets(s))
 	}
 
-	s.Groups, s.Grouping = s.GroupBy, p.spanFrom(from)
+	s.Groups = s.GroupBy
+	s.Grouping = p.spanFrom(from)
 	if plain {
 		return
 	}
@@ -32,7 +33,8 @@ func (p queryParser) groupBy(s *Select) {
 	s.Sets = sets
 	if len(s.GroupBy) > maxSetKeys {
 		pgsql.Abort(errTooManySets)
-	} else if i := slices.Index(sets, 0); i >= 0 && slices.Contains(sets[i+1:], 0) {
+	}
+	if i := slices.Index(sets, 0); i >= 0 && slices.Contains(sets[i+1:], 0) {
 		refuse("repeating the empty grouping set", "list it once")
 	}
 }
@@ -74,7 +76,8 @@ func (p queryParser) groupingSets(s *Select) []int64 {
 			sets = product(sets, []int64{0, set})
 		}
 	case p.Accept("GROUPING", "SETS", "("):
-		for sets = p.groupingSets(s); p.Accept(",") && len(sets) <= maxSets; {
+		sets = p.groupingSets(s)
+		for p.Accept(",") && len(sets) <= maxSets {
 			sets = append(sets, p.groupingSets(s)...)
 		}
 		p.Expect(")")
@@ -93,7 +96,7 @@ func (p queryParser) groupKeys(s *Select) (set int64) {
 	}
 
 	for _, key := range keys {
-		set = set | 1<<len(s.GroupBy)
+		set |= 1 << len(s.GroupBy)
 		s.GroupBy = append(s.GroupBy, key)
 	}
 	return set

@@ -41,8 +41,13 @@ const maxName = 63
 
 // isLongName reports whether the token is a name that must be truncated. Trivet's own names are exempt.
 func (t Token) isLongName() bool {
-	return len(t.Text) > maxName && (t.Kind == Word || t.Text[0] == '"' && t.Kind == Quoted) &&
-		len(t.Value()) > maxName && !strings.HasPrefix(t.Value(), "trivet_") && !strings.HasPrefix(t.Value(), "trivet:")
+	if len(t.Text) <= maxName {
+		return false
+	}
+
+	isName := t.Kind == Word || t.Text[0] == '"' && t.Kind == Quoted
+	return isName && len(t.Value()) > maxName &&
+		!strings.HasPrefix(t.Value(), "trivet_") && !strings.HasPrefix(t.Value(), "trivet:")
 }
 
 func (t Token) truncated() Token {
@@ -94,7 +99,8 @@ func (p *parser) nameWith(qualified bool) *Name {
 
 	for {
 		n.Quoted = p.Peek(0).Kind != Word
-		n.Qualifier, n.Name = n.Name, p.identifier()
+		n.Qualifier = n.Name
+		n.Name = p.identifier()
 		if p.Sees(".", "*") || !p.Accept(".") {
 			n.Span = p.spanFrom(from)
 			return n
@@ -130,8 +136,7 @@ func (p *parser) typeName(anyWords bool) TypeName {
 		at := p.At
 		switch {
 		case p.Accept("("):
-			for !p.Next().Is(")") {
-			}
+			p.skipPast(")")
 		case p.Accept("[", "]"):
 		case p.PostgreSQL && p.arraySuffix():
 			name.WriteString("[]")

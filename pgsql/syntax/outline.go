@@ -16,7 +16,8 @@ var (
 // nil. Those are the DDL of a postgresql database, except for functions and triggers, and
 // PostgreSQL's forms of VACUUM in any database.
 func (p statementParser) outline() *Definition {
-	from, d := p.At, &Definition{Verb: strings.ToUpper(p.Peek(0).Text), Outline: true}
+	from := p.At
+	d := &Definition{Verb: strings.ToUpper(p.Peek(0).Text), Outline: true}
 	switch {
 	case p.atEnd(), !p.PostgreSQL && !p.seesPostgreSQLVacuum():
 		return nil
@@ -80,13 +81,18 @@ func (p statementParser) outlineObject(d *Definition) {
 		for objectModifiers.Has(p.Peek(0).Text) {
 			p.At++
 		}
-		if d.Object = p.Keyword(); d.Object == "MATERIALIZED" || d.Object == "DEFAULT" {
+
+		d.Object = p.Keyword()
+		if d.Object == "MATERIALIZED" || d.Object == "DEFAULT" {
 			d.Object += " " + p.Keyword()
 		}
 	}
 
-	if (d.Object == "TABLE" || d.Object == "VIEW") && (d.Verb != "CREATE" || d.Replace) && d.Verb != "COMMENT" {
-		d.Optional, d.Names = p.ifExists(), list(p.parser, p.tableName)
+	isRelation := d.Object == "TABLE" || d.Object == "VIEW"
+	changesExisting := (d.Verb != "CREATE" || d.Replace) && d.Verb != "COMMENT"
+	if isRelation && changesExisting {
+		d.Optional = p.ifExists()
+		d.Names = list(p.parser, p.tableName)
 	}
 }
 
@@ -94,8 +100,7 @@ func (p statementParser) outlineObject(d *Definition) {
 func (p statementParser) storageClauses() {
 	for from := p.At; ; from = p.At {
 		if p.Sees("WITH", "(") {
-			for !p.Next().Is(")") {
-			}
+			p.skipPast(")")
 		} else if p.Accept("TABLESPACE") || p.Accept("USING", "INDEX", "TABLESPACE") {
 			if name := p.identifier(); !strings.EqualFold(name, "pg_default") {
 				refuse("the tablespace "+QuoteName(name), "omit it, or use pg_default")

@@ -98,6 +98,12 @@ func (p *parser) spanFrom(from int) Span { return Span{from, p.At} }
 
 func (p *parser) atEnd() bool { return p.Peek(0).Kind == End || p.Sees(";") }
 
+// skipPast consumes tokens up to and including word, which must occur.
+func (p *parser) skipPast(word string) {
+	for !p.Next().Is(word) {
+	}
+}
+
 // refuse aborts because a feature is not supported. hint names the alternative.
 func refuse(feature, hint string) { pgsql.Abort(pgsql.Unsupported(feature, hint)) }
 

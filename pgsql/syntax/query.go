@@ -17,7 +17,8 @@ func (p queryParser) seesSubquery() bool {
 		if p.Peek(i).Is("(") {
 			depth++
 		} else if p.Peek(i).Is(")") {
-			if depth--; depth == 1 {
+			depth--
+			if depth == 1 {
 				return continuesQuery.Has(p.Peek(i + 1).Text)
 			}
 		}
@@ -107,7 +108,8 @@ func (p queryParser) term() Node {
 		rows := list(p.parser, p.row)
 		return &Values{p.spanFrom(from), rows}
 	case p.PostgreSQL && p.Accept("TABLE"): // the word stands for SELECT * FROM
-		all, name := &Item{Span: p.spanFrom(from), X: &Star{Span: p.spanFrom(from)}}, p.tableName()
+		all := &Item{Span: p.spanFrom(from), X: &Star{Span: p.spanFrom(from)}}
+		name := p.tableName()
 		table := &Source{Span: name.Span, Table: name, Condition: p.spanFrom(p.At)}
 		return &Select{Span: p.spanFrom(from), Items: []*Item{all}, Sources: []*Source{table},
 			SourcesEnd: p.At, Grouping: p.spanFrom(p.At)}
@@ -219,7 +221,8 @@ func (p queryParser) sources() []*Source {
 			s.On = p.expr()
 		}
 
-		s.Join, s.Condition = join, p.spanFrom(s.To)
+		s.Join = join
+		s.Condition = p.spanFrom(s.To)
 		all = append(all, s)
 	}
 }
@@ -237,17 +240,20 @@ func (p queryParser) source() *Source {
 	} else {
 		name := p.tableName()
 		if p.Sees("(") {
-			s.Table, s.Ordinality = p.call(name), p.Accept("WITH", "ORDINALITY")
+			s.Table = p.call(name)
+			s.Ordinality = p.Accept("WITH", "ORDINALITY")
 		} else {
 			s.Table = name
 		}
 	}
 
-	if s.Alias = p.alias(); s.Alias != nil {
+	s.Alias = p.alias()
+	if s.Alias != nil {
 		p.columnList(s)
 	}
 
-	s.Span, s.Condition = p.spanFrom(from), p.spanFrom(p.At)
+	s.Span = p.spanFrom(from)
+	s.Condition = p.spanFrom(p.At)
 	p.indexedBy()
 	return s
 }
@@ -313,7 +319,8 @@ func (p queryParser) locking(q *Query) {
 			l.Of = list(p.parser, p.name)
 		}
 
-		p.Locks, p.NoWait = true, p.Accept("NOWAIT") || p.NoWait
+		p.Locks = true
+		p.NoWait = p.Accept("NOWAIT") || p.NoWait
 		l.SkipLocked = p.Accept("SKIP", "LOCKED")
 		q.Locking = append(q.Locking, l)
 		p.markNoise(from)

@@ -103,22 +103,26 @@ func escape(s string) (text string, size int) {
 	base := 8
 	if i := strings.IndexByte("xuU", s[0]); i >= 0 {
 		from = 1
-		digits = 2 << i
+		digits = 2 << i // 2 for \x, 4 for \u, 8 for \U
 		base = 16
 	}
 
 	for end := min(from+digits, len(s)); end > from; end-- {
-		if n, err := strconv.ParseUint(s[from:end], base, 31); err == nil && digits > 3 {
-			if rest := s[end:]; utf16.IsSurrogate(rune(n)) && len(rest) >= 6 && rest[:2] == `\u` {
-				low, _ := strconv.ParseUint(rest[2:6], 16, 31)
-				if r := utf16.DecodeRune(rune(n), rune(low)); r != unicode.ReplacementChar {
-					return string(r), end + 6
-				}
-			}
-			return string(rune(n)), end
-		} else if err == nil {
+		n, err := strconv.ParseUint(s[from:end], base, 31)
+		if err != nil {
+			continue // try fewer digits
+		}
+		if digits <= 3 { // octal and \x give a byte, not a code point
 			return string([]byte{byte(n)}), end
 		}
+
+		if rest := s[end:]; utf16.IsSurrogate(rune(n)) && len(rest) >= 6 && rest[:2] == `\u` {
+			low, _ := strconv.ParseUint(rest[2:6], 16, 31)
+			if r := utf16.DecodeRune(rune(n), rune(low)); r != unicode.ReplacementChar {
+				return string(r), end + 6
+			}
+		}
+		return string(rune(n)), end
 	}
 	return s[:1], 1
 }

@@ -32,7 +32,8 @@ func (p statementParser) table() *Table {
 }
 
 func (p statementParser) countPart() {
-	if p.parts++; p.parts > maxParts {
+	p.parts++
+	if p.parts > maxParts {
 		p.Unexpected()
 	}
 }
@@ -74,9 +75,11 @@ func (p statementParser) constraint(column []string) *Constraint {
 		c.Columns = p.identifiers()
 		fallthrough
 	case p.Sees("REFERENCES"):
-		c.Kind, c.Reference = ForeignKey, p.reference()
+		c.Kind = ForeignKey
+		c.Reference = p.reference()
 	case p.Accept("CHECK"):
-		c.Kind, c.X = Check, p.row()
+		c.Kind = Check
+		c.X = p.row()
 	case column == nil:
 		p.Unexpected()
 	case p.Accept("NOT", "NULL"):
@@ -84,7 +87,8 @@ func (p statementParser) constraint(column []string) *Constraint {
 	case p.Accept("NULL"):
 		c.Kind = Null
 	case p.Accept("DEFAULT"):
-		c.Kind, c.X = Default, p.defaultValue()
+		c.Kind = Default
+		c.X = p.defaultValue()
 	case p.collation():
 		c.Kind = Collate
 	default:
@@ -165,14 +169,16 @@ func (p statementParser) generated(c *Constraint) {
 
 	p.Expect("AS")
 	if !p.Accept("IDENTITY") {
-		c.Kind, c.X = Generated, p.row()
+		c.Kind = Generated
+		c.X = p.row()
 		p.AcceptAny("STORED", "VIRTUAL")
-	} else {
-		c.Kind = Identity
-		if p.Accept("(") {
-			p.sequenceOptions()
-			p.Expect(")")
-		}
+		return
+	}
+
+	c.Kind = Identity
+	if p.Accept("(") {
+		p.sequenceOptions()
+		p.Expect(")")
 	}
 }
 
@@ -183,14 +189,16 @@ func (p statementParser) action(object string) *Action {
 	case p.Accept("OWNER", "TO"), p.Accept("VALIDATE", "CONSTRAINT"):
 		p.name()
 	case p.Sees("SET", "("), p.Sees("RESET", "("): // storage parameters
-		for !p.Next().Is(")") {
-		}
+		p.skipPast(")")
 	case object == "SEQUENCE" && !p.Sees("RENAME"):
 		p.sequenceOptions()
 	case p.Accept("RENAME", "TO"):
-		a.Kind, a.NewName = Rename, p.identifier()
+		a.Kind = Rename
+		a.NewName = p.identifier()
 	case object == "TYPE" && p.Accept("ADD", "VALUE"):
-		a.Kind, a.Optional, a.Name = AddLabel, p.ifExists(), p.identifier()
+		a.Kind = AddLabel
+		a.Optional = p.ifExists()
+		a.Name = p.identifier()
 		if p.Accept("BEFORE") {
 			a.Before = p.identifier()
 		} else if p.Accept("AFTER") {
@@ -209,12 +217,15 @@ func (p statementParser) action(object string) *Action {
 func (p statementParser) tableAction(a *Action) {
 	switch {
 	case p.Accept("RENAME"):
-		a.Kind, a.Name = p.columnOrConstraint(RenameColumn, RenameConstraint), p.identifier()
+		a.Kind = p.columnOrConstraint(RenameColumn, RenameConstraint)
+		a.Name = p.identifier()
 		p.Expect("TO")
 		a.NewName = p.identifier()
 	case p.Accept("DROP"):
-		a.Kind, a.Optional = p.columnOrConstraint(DropColumn, DropConstraint), p.ifExists()
-		a.Name, a.Cascade = p.identifier(), p.cascade()
+		a.Kind = p.columnOrConstraint(DropColumn, DropConstraint)
+		a.Optional = p.ifExists()
+		a.Name = p.identifier()
+		a.Cascade = p.cascade()
 	case p.Accept("ALTER"):
 		p.Accept("COLUMN")
 		a.Name = p.identifier()
@@ -222,11 +233,14 @@ func (p statementParser) tableAction(a *Action) {
 	default:
 		p.Expect("ADD")
 		if p.seesConstraint() {
-			a.Kind, a.Constraint = AddConstraint, p.constraint(nil)
+			a.Kind = AddConstraint
+			a.Constraint = p.constraint(nil)
 			return
 		}
 		p.Accept("COLUMN")
-		a.Kind, a.Optional, a.Column = AddColumn, p.ifExists(), p.column()
+		a.Kind = AddColumn
+		a.Optional = p.ifExists()
+		a.Column = p.column()
 	}
 }
 
@@ -241,7 +255,8 @@ func (p statementParser) columnOrConstraint(column, constraint ActionKind) Actio
 func (p statementParser) columnAction(a *Action) {
 	switch {
 	case p.Accept("TYPE"), p.Accept("SET", "DATA", "TYPE"):
-		a.Kind, a.Type = SetType, p.typeName(false)
+		a.Kind = SetType
+		a.Type = p.typeName(false)
 		if p.Sees("COLLATE") {
 			a.Constraint = p.constraint([]string{a.Name})
 		}
@@ -251,13 +266,18 @@ func (p statementParser) columnAction(a *Action) {
 	case p.Accept("SET", "STATISTICS"), p.Accept("SET", "STORAGE"):
 		p.Next()
 	case p.AcceptAny("SET", "ADD"):
-		a.Kind, a.Constraint = SetClause, p.constraint([]string{a.Name})
+		a.Kind = SetClause
+		a.Constraint = p.constraint([]string{a.Name})
 	case p.Accept("DROP", "NOT", "NULL"):
-		a.Kind, a.Constraint = DropClause, &Constraint{Kind: NotNull}
+		a.Kind = DropClause
+		a.Constraint = &Constraint{Kind: NotNull}
 	case p.Accept("DROP", "DEFAULT"):
-		a.Kind, a.Constraint = DropClause, &Constraint{Kind: Default}
+		a.Kind = DropClause
+		a.Constraint = &Constraint{Kind: Default}
 	default:
 		p.Expect("DROP", "IDENTITY")
-		a.Kind, a.Constraint, a.Optional = DropClause, &Constraint{Kind: Identity}, p.ifExists()
+		a.Kind = DropClause
+		a.Constraint = &Constraint{Kind: Identity}
+		a.Optional = p.ifExists()
 	}
 }

@@ -21,8 +21,10 @@ func (s *Statement) Template() (template string, values []any) {
 	replaceLiteral := func() {
 		if v := last.plainValue(); v != nil && beforeLast.Is("=") && afterWhere && !conditionsEnded {
 			values = append(values, v)
-			out = append(append(out, s.Text[copiedTo:last.Pos]...), '?')
-			out, copiedTo = strconv.AppendInt(out, int64(len(values)), 10), last.End()
+			out = append(out, s.Text[copiedTo:last.Pos]...)
+			out = append(out, '?')
+			out = strconv.AppendInt(out, int64(len(values)), 10)
+			copiedTo = last.End()
 		}
 	}
 
@@ -52,7 +54,8 @@ func (s *Statement) Template() (template string, values []any) {
 func (t Token) plainValue() any {
 	if t.Kind == String && strings.HasPrefix(t.Text, "'") {
 		return t.Value()
-	} else if t.Kind != Number {
+	}
+	if t.Kind != Number {
 		return nil
 	}
 

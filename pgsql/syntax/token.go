@@ -94,7 +94,8 @@ func lex(d pgsql.Dialect, sql string, yield func(Token) bool) {
 			at += len(byteOrderMark)
 			continue
 		case strings.HasPrefix(rest, "--"):
-			kind, size = Comment, prefixLen(rest, func(c byte) bool { return c != '\n' && (c != '\r' || !postgres) })
+			kind = Comment
+			size = prefixLen(rest, func(c byte) bool { return c != '\n' && (c != '\r' || !postgres) })
 		case strings.HasPrefix(rest, "/*"):
 			kind, size = scanComment(rest, postgres)
 		case sqlite:
@@ -170,7 +171,8 @@ var operators = strings.Fields(
 
 // scanOne returns the kind and the length of the token that s begins with.
 func scanOne(s string) (Kind, int) {
-	c, next := s[0], byte(0)
+	c := s[0]
+	next := byte(0)
 	if len(s) > 1 {
 		next = s[1]
 	}

@@ -44,7 +44,8 @@ func (w *Writer) Replace(n Node, text string) {
 
 // count adds text to the bytes written, aborts if they exceed the limits, and returns text.
 func (w *Writer) count(text string) string {
-	if w.written += len(text); w.written > maxWritten || len(text) > 2*MaxSize {
+	w.written += len(text)
+	if w.written > maxWritten || len(text) > 2*MaxSize {
 		pgsql.Abort(pgsql.Errorf("54001", "the statement is too complex"))
 	}
 	return text
