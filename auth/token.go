@@ -47,6 +47,7 @@ func (a *Authenticator) Bearer(ctx context.Context, c Channel, token string) (Id
 
 // ownToken logs in with a token if Trivet has signed it. Such a token is no guess, so it is not
 // throttled, and a device that keeps sending an expired one does not get its network banned.
+// The same holds for a revoked device's token, unless its signing key is gone.
 func (a *Authenticator) ownToken(
 	ctx context.Context, c Channel, cred credential, token string,
 ) (id Identity, own bool, err error) {

@@ -205,6 +205,8 @@ func (v *inventory) judgeBackups() Checked {
 	return found
 }
 
+// judgeLog reports damaged segments and every gap in the log, even from a time when shipping was off.
+// A log that precedes every backup is no gap; pruning deletes it within a week.
 func (v *inventory) judgeLog(segments []Segment, found *Checked) {
 	var intact []Segment
 	for _, s := range segments {

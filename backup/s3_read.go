@@ -24,6 +24,7 @@ const (
 	// doubles, so together they outlast an outage of about two minutes.
 	maxRetries = 10
 	// stallTimeout is how long a download may go without receiving a byte.
+	// With its retries, a download waits at least a minute and a half for the server.
 	stallTimeout = 30 * time.Second
 )
 

@@ -53,6 +53,9 @@ type release struct {
 	pools    map[*rules.Rule]*proxy.Pool
 }
 
+// adoptReleases chooses the deployments to serve, and reuses those that the old table has loaded. A
+// restart, or a change to the site's own rules or to --public, ends the grace period of the previous
+// deployments.
 func (e *environment) adoptReleases(old *table) {
 	switch was := old.hosts[e.Hosts[0]]; {
 	case was != nil && was.site.ID == e.site.ID && was.site.Rules == e.site.Rules && was.Public == e.Public:

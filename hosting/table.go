@@ -100,6 +100,7 @@ var (
 
 // Route returns the handler for a site's request. For any other request it returns nil and reports
 // whether the webmail's pages may be served.
+// Health checks and SQL over HTTP also answer under names that do not show the webmail.
 func (s *Server) Route(r *http.Request) (site http.Handler, pages bool) {
 	t, host := s.table(r.Context()), hostName(r.Host)
 	if t.mark != "" && strings.Contains(strings.Join(r.Header["Cdn-Loop"], ","), t.mark) {

@@ -117,6 +117,8 @@ func (im *imapImport) signIn(ctx context.Context, client *remoteauth.Client) (er
 	return client.SignInAtTerminal(ctx, im.Err)
 }
 
+// runTokenCommand returns the access token that --token-command prints. If root imports, the command
+// runs as the owner of the data directory.
 func (im *imapImport) runTokenCommand(ctx context.Context, user string) (string, error) {
 	command := exec.CommandContext(ctx, "sh", "-c", im.tokenCommand)
 	command.Env, command.Stderr = append(os.Environ(), "TRIVET_IMPORT_USER="+user), im.Err

@@ -250,6 +250,7 @@ func (c backupCommands) checkRoom(disk reserve.Disk, size int64) error {
 
 // download fetches a remote backup before it is unpacked, so that a repeated restore resumes.
 // Unpacking deletes the download as it proceeds, so only its unused bytes need extra space.
+// If the disk is too small, the restore reads directly from S3, and a repeat starts over.
 func (c backupCommands) download(
 	ctx context.Context, size int64, d *backup.Download, disk reserve.Disk, bar restoreBar,
 ) error {

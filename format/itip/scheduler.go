@@ -24,6 +24,7 @@ var ErrInstances = errors.New("too many changed instances")
 
 // maxInstances returns how many single instances one reply or cancellation may affect. Each one
 // adds a copy of an event to the object.
+// A message with more changes no calendar, and is logged as too-many-instances.
 func maxInstances(object *calendar.Calendar) int {
 	const most, mostBytes = 50, 4 << 20
 	largest := 1

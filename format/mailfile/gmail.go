@@ -21,6 +21,7 @@ var meanings = []string{
 }
 
 // systemLabels returns the meanings of Gmail's system labels, by folded name and then by language.
+// A label that is not among them becomes a folder.
 var systemLabels = sync.OnceValue(func() map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for line := range strings.Lines(gmailLabels) {

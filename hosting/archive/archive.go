@@ -32,6 +32,7 @@ type Archive struct {
 
 // Open validates a ZIP file. If all files are in one folder that contains a site, that folder
 // becomes the root.
+// Paths with "..", duplicates and wrong sizes are refused.
 func Open(r io.ReaderAt, size int64) (*Archive, error) {
 	metered := &meter{r, maxDirectory}
 	z, err := zip.NewReader(metered, size)

@@ -19,6 +19,7 @@ import (
 
 // mboxWriter writes the mboxrd format: a line that starts with "From ", after any number of ">",
 // gets another ">". Flags are stored in Status, X-Status and X-Keywords.
+// The format cannot keep a message's own Status field, and ends each message with a newline.
 type mboxWriter struct{ w *bufio.Writer }
 
 // mboxStream is a [Target] that writes one mailbox to a stream.

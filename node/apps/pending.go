@@ -22,6 +22,7 @@ const (
 
 // FinishSwitch implements [trivet/node/sites.Migrator]. A switch is announced before its
 // migrations run, so a node that has the new schema knows of it.
+// Without a quorum, such a node cannot finish the switch, and the request gets status 503.
 func (s *Service) FinishSwitch(ctx context.Context, site *storage.Site, environment string) error {
 	return s.environment(site, environment).finishSwitch(ctx)
 }

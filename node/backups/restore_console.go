@@ -70,6 +70,8 @@ func (c console) History(ctx context.Context, account int64, name string) (resto
 }
 
 // CopyAsOf implements [restore.Databases].
+// A node runs one long job at a time, so meanwhile it refuses other copies, and the administration's
+// restores, checks, imports and repairs.
 func (c console) CopyAsOf(ctx context.Context, account int64, name string, at time.Time, key string) error {
 	if err := c.ReadBarrier(ctx); err != nil {
 		return err

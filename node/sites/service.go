@@ -24,7 +24,7 @@ import (
 
 const (
 	healthInterval  = 2 * time.Second
-	saveInterval    = 5 * time.Minute
+	saveInterval    = 5 * time.Minute // of the sites' logs, which are also saved at shutdown
 	settingLoginKey = "site.login-key"
 )
 

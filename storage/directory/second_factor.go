@@ -199,6 +199,7 @@ func (s *Logins) SetOpenPassword(ctx context.Context, account int64, open bool) 
 }
 
 // FactorUse describes the second factor presented to complete a login.
+// A TOTP code works only once, because its time step is recorded.
 type FactorUse struct {
 	Account int64
 	Login   [sha256.Size]byte // the pending login to complete

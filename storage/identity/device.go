@@ -134,6 +134,9 @@ func (s *Store) RevokeDevices(ctx context.Context, account, id int64) (revoked i
 	return revoked, err
 }
 
+// applyRevokeDevices deletes one device, those of an account, or all. A restore revokes all, because
+// the backup lacks later revocations. The devices of an account that is disabled here, or missing in
+// LDAP, are only refused until it is enabled again.
 func applyRevokeDevices(t *engine.Tx, b revokeDevices) (any, error) {
 	directory.Revoke(t, b.Account)
 	if b.Account == directory.AllAccounts {

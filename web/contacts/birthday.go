@@ -18,7 +18,8 @@ type Birthday struct {
 	Born       time.Time // in the year 0 if the card has none
 }
 
-// Birthdays returns the birthdays in the user's address books. A person in several is listed once.
+// Birthdays returns the birthdays in the user's address books, including those shared within the
+// domain. A person in several is listed once.
 func (x *Index) Birthdays(ctx context.Context, u *groupware.User) (all []Birthday, _ error) {
 	books, err := trustedBooks(ctx, u)
 	seen := map[string]bool{}

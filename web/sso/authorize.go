@@ -59,6 +59,7 @@ func (p *pages) authorize(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 }
 
 // loginURL returns the URL of the login form, which leads back to the request.
+// The parameter login_hint fills in the address.
 func (q request) loginURL() string {
 	next := "/oauth/continue?"
 	if q.device { // the form ends at the consent page, not at another site

@@ -70,6 +70,7 @@ func (p *pages) revokeReplayed(r *http.Request, by client) error {
 
 // refreshDevice renews a device's tokens. It rotates the refresh token last, so that a refused
 // request changes nothing.
+// A reused refresh token revokes the device, because two parties hold its tokens.
 func (p *pages) refreshDevice(r *http.Request, by client) (tokens issuer.Tokens, err error) {
 	ctx, token := r.Context(), r.PostFormValue("refresh_token")
 	if err := p.Barrier(ctx); err != nil {

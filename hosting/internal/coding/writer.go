@@ -111,6 +111,8 @@ func (w *Writer) begin(h http.Header) bool {
 // exactFields describe the bytes as they are.
 var exactFields = []string{"Content-Encoding", "Content-Range", "Content-Digest", "Repr-Digest", "Digest", "Content-Md5"}
 
+// compressible reports whether an answer is text that is worth compressing, and whose bytes may
+// change: it is no range, has no digest, and does not say no-transform.
 func compressible(h http.Header, status int) bool {
 	size, err := strconv.Atoi(h.Get("Content-Length"))
 	if err == nil && size < MinSize || status == http.StatusNoContent || status == http.StatusNotModified {

@@ -28,6 +28,8 @@ type imported struct {
 
 // LearnImport learns from an account's imported mail what months of use would have taught: whom the
 // user knows, whose mail is wanted, and what spam looks like. Repeating it is harmless.
+// Folders count by their special use or a common name, also below another folder (Old/Sent Items).
+// Fetched mail is no import: it is filtered like new mail.
 func (s Service) LearnImport(ctx context.Context, account int64) error {
 	folders, err := s.Store.Corrections.Folders(ctx, account)
 	if err != nil {

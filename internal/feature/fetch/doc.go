@@ -9,4 +9,5 @@
 // Each mark has a digest of the message. If the source renumbers its mailbox, all messages are read
 // again, and those with a known digest only get their marks moved. A server that was restored from a
 // snapshot may reuse UIDs, so a message that an earlier pass marked is read again before it is deleted.
+// After a restore of this server, mail from after the backup is fetched again if the source still has it.
 package fetch

@@ -157,6 +157,7 @@ func (p *pass) predatesStart(key state.Key, date time.Time) bool {
 func (p *pass) tag() string { return fmt.Sprintf("; id=%d", p.source.ID) }
 
 // cameFromHere reports whether the message is a copy of one that was fetched from this source.
+// Such a copy, which a rule has forwarded back, is left at the source.
 func (p *pass) cameFromHere(text []byte) bool {
 	for f := range message.Fields(text) {
 		if f.Is(sourceField) && strings.HasSuffix(f.Value(), p.tag()) {

@@ -17,6 +17,7 @@ import (
 var finalDot = lazyregexp.New(`(@[^\s@<>,;"]*[^\s@<>,;".])\.([\s>,;]|$)`)
 
 // parseList parses addresses, and repairs a list that can mean only one thing.
+// Examples are "Smith, Ann <ann@example.net>" and a dot after the domain.
 func parseList(field, value string) (list []mail.Address, _ error) {
 	if strings.TrimSpace(value) == "" {
 		return nil, nil

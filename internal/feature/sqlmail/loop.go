@@ -24,6 +24,7 @@ const (
 const maxCounted = 100_000
 
 // loopGuard counts each sender's messages.
+// The counts are in memory, so they begin again after a restart or a failover.
 type loopGuard struct {
 	automatic, hourly, daily tally
 	newest                   int64 // the last arrival counted, so that retries are not

@@ -145,6 +145,7 @@ func (s *Service) setUp(ctx context.Context, l state.Link, role Role, grants []s
 	}
 
 	// Without senders this may be a copy of a database, whose original sends the pending rows.
+	// After a lock-out, or if all senders were removed, naming new ones holds the waiting rows.
 	return db.setUpOutbox(ctx, l.Origin, grants, l.Locked || len(l.Senders) == 0)
 }
 

@@ -10,7 +10,8 @@ import (
 const maxLocal = 64
 
 // ReturnPath returns the subaddress of sender that names a trace, such as shop+b-TRACE@example.org. It
-// returns sender if there can be none.
+// returns sender if there can be none: the domain has no delimiter, or the local part would be too
+// long or need quotes.
 func ReturnPath(sender, delimiter, trace string) string {
 	local, domain, _ := strings.Cut(sender, "@")
 	local += delimiter + "b-" + trace

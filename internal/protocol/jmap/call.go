@@ -96,6 +96,9 @@ func (c *Call) Remember(creationID, id string) {
 }
 
 // CreationKey returns a text that is the same only for this creation in a repetition of the request.
+// Another creation id gives another key, and so another message. Only submissions store keys: a
+// repeated request that only saves a draft may leave two drafts, and concurrent repeats two copies in
+// Sent.
 func (c *Call) CreationKey(creationID string) string {
 	sum := sha256.Sum256(fmt.Append(nil, c.request.digest, c.request.position, " ", creationID))
 	return hex.EncodeToString(sum[:16])

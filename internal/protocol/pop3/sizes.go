@@ -18,6 +18,7 @@ const (
 // That is the stored size, except for a message that an IMAP client has appended with bare LF or
 // without a last line end. Only its text shows this, and reading a large inbox would take too long.
 // So only the newest messages are measured, and only if they are small and on this node's disk.
+// LIST may understate the others. RETR always states the exact size.
 type sizeCache struct {
 	store Store
 

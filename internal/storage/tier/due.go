@@ -16,6 +16,7 @@ const (
 	// maxDue limits the bodies that one scan finds.
 	maxDue = 500_000
 	// maxDelay is how long a due body may wait for others to share its object.
+	// The wait is also at most a tenth of the age at which bodies move.
 	maxDelay = time.Hour
 )
 

@@ -72,6 +72,7 @@ type ReadError struct{ cause error }
 func (ReadError) Error() string { return "cannot fetch its body" }
 
 // IsLost reports whether a read has failed because the body is known to be lost, so that no retry helps.
+// IMAP then answers NO [CORRUPTION], and during an outage NO [UNAVAILABLE].
 func IsLost(err error) bool {
 	return errors.As(err, new(ReadError)) && engine.KindOf(err) == engine.KindInternal
 }

@@ -113,7 +113,8 @@ func holdOverdue(t *engine.Tx, r removal.Restored) error {
 	return err
 }
 
-// From eraseRequestsLevel on, erasure removes an address from scheduled queries.
+// From eraseRequestsLevel on, erasure removes an address from waiting requests. The other
+// recipients still get them.
 const eraseRequestsLevel = 11
 
 // eraseFromRequests removes an erased address, with its name, from the address fields of requests.

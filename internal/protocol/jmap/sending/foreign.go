@@ -61,6 +61,7 @@ func (s *Service) state(ctx context.Context, account int64) (string, error) {
 }
 
 // stateSuffix returns a hash of the foreign messages, or "" if there are none.
+// Once such a message is sent or canceled, /changes answers cannotCalculateChanges.
 func stateSuffix(foreign []later.Message) string {
 	if len(foreign) == 0 {
 		return ""

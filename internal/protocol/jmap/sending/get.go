@@ -23,6 +23,8 @@ func identityID(r record) string { return mail.Identity{Address: r.Identity}.ID(
 func emailID(r record) string    { return objectid.Email(r.Email) }
 func sendAt(r record) time.Time  { return time.UnixMilli(r.SendAt).Truncate(time.Second) }
 
+// render returns a record as an EmailSubmission. Bounces from other servers are in dsnBlobIds. A read
+// receipt that names the Message-ID is in mdnBlobIds, and sets displayed.
 func render(r record) jmap.Record {
 	status, reports, receipts := jmap.Record{}, []string{}, []string{}
 	for _, to := range r.Recipients {
