@@ -68,21 +68,21 @@ type Body interface {
 }
 
 // Classifier scores messages with their recipients' models and the server-wide model. It implements
-// [Content].
+// [Content], and is safe for concurrent use.
 type Classifier struct {
 	ledger Ledger
 	key    atomic.Pointer[Key]
 
-	mu     sync.Mutex
-	loaded map[int64]*loaded
+	mu     sync.Mutex // protects loaded, clock and each entry's used
+	loaded map[int64]*cachedModel
 	clock  int64 // grows with every use
 }
 
-// loaded is a model in memory.
-type loaded struct {
-	mu    sync.Mutex // held while the model is loaded
+// cachedModel is a model in memory.
+type cachedModel struct {
+	mu    sync.Mutex // lets one caller reload the model; readers of a current one take no lock
 	model atomic.Pointer[snapshot]
-	used  int64
+	used  int64 // Classifier.clock at the last use
 }
 
 // snapshot is a model as of some generation.
@@ -94,7 +94,7 @@ type snapshot struct {
 
 // NewClassifier returns a Classifier that reads its models from ledger.
 func NewClassifier(ledger Ledger) *Classifier {
-	return &Classifier{ledger: ledger, loaded: map[int64]*loaded{}}
+	return &Classifier{ledger: ledger, loaded: map[int64]*cachedModel{}}
 }
 
 // Classify implements [Content].
@@ -105,7 +105,7 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 	}
 
 	var features Features // extracted when a trained model first needs them
-	look := func() error {
+	extractOnce := func() error {
 		if features != nil {
 			return nil
 		}
@@ -130,7 +130,7 @@ func (c *Classifier) Classify(ctx context.Context, m *Message) (func(Recipient) 
 		if host.slots == nil && own.slots == nil {
 			return neutral(), nil
 		}
-		if err := look(); err != nil {
+		if err := extractOnce(); err != nil {
 			return neutral(), err
 		}
 		return opinion(host, own, features), nil
@@ -249,7 +249,7 @@ func (c *Classifier) model(ctx context.Context, account int64) (*Model, error) {
 }
 
 // cacheEntry returns the cache entry for an account's model, creating it if necessary.
-func (c *Classifier) cacheEntry(account int64) *loaded {
+func (c *Classifier) cacheEntry(account int64) *cachedModel {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -259,7 +259,7 @@ func (c *Classifier) cacheEntry(account int64) *loaded {
 		if len(c.loaded) >= MaxLoaded {
 			c.evict()
 		}
-		l = &loaded{}
+		l = &cachedModel{}
 		c.loaded[account] = l
 	}
 

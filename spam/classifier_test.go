@@ -131,7 +131,7 @@ func (f *fakeLedger) learnAll(t *testing.T) {
 	}
 }
 
-// mail makes messages that differ, of two sorts.
+// mail returns the nth generated ham or spam message.
 func mail(n int, unwanted bool) string {
 	random := rand.New(rand.NewPCG(uint64(n), 7))
 	words := strings.Fields("meeting report agenda tuesday budget review minutes draft attached regards project schedule")
@@ -175,8 +175,7 @@ func classify(t *testing.T, c *Classifier, raw string, account int64) Opinion {
 	return o
 }
 
-// TestItStartsNeutral judges before anything was learned: that reads nothing from the ledger.
-func TestItStartsNeutral(t *testing.T) {
+func TestUntrainedClassifierIsNeutral(t *testing.T) {
 	f := newFakeLedger()
 	c := NewClassifier(f)
 	for range 2 {
@@ -196,8 +195,8 @@ func TestItStartsNeutral(t *testing.T) {
 	}
 }
 
-// TestItLearns teaches two accounts opposite things; a third gets what both taught the server.
-func TestItLearns(t *testing.T) {
+// TestClassifierLearns trains two accounts with opposite labels; a third gets the server-wide model.
+func TestClassifierLearns(t *testing.T) {
 	f := newFakeLedger()
 	c := NewClassifier(f)
 	for i := range 60 {
@@ -229,8 +228,8 @@ func TestItLearns(t *testing.T) {
 	}
 }
 
-// TestChangedMind teaches a message as unwanted and then as wanted: it counts as wanted alone.
-func TestChangedMind(t *testing.T) {
+// TestRelabelling checks that a message trained as spam and then as ham counts only as ham.
+func TestRelabelling(t *testing.T) {
 	f := newFakeLedger()
 	for i := range 20 {
 		f.teach(1, mail(i, i%2 == 0), i%2 == 0)
@@ -260,7 +259,7 @@ func TestChangedMind(t *testing.T) {
 		t.Errorf("from %v to %v points", was, now)
 	}
 
-	// There and back within one course.
+	// Both labels within one batch.
 	f.teach(1, raw, true)
 	f.teach(1, raw, false)
 	f.teach(1, raw, true)
@@ -281,8 +280,8 @@ func flood(n int, unwanted bool) Lesson {
 	return Lesson{ID: int64(1_000_000 + n), Hash: fmt.Appendf(nil, "%016x", n), Unwanted: unwanted, Features: features.Marshal()}
 }
 
-// TestSameLessonsSameModel is bit for bit, whether one leader learns all or several a few each: with counters that count by
-// chance, and a table in which tokens take the places of others.
+// TestSameLessonsSameModel checks that models are identical however lessons are batched, despite
+// probabilistic counters and evicted tokens.
 func TestSameLessonsSameModel(t *testing.T) {
 	var all [2]*fakeLedger
 	for n, batch := range []int{trainBatch, 5} {
@@ -324,13 +323,13 @@ func TestSameLessonsSameModel(t *testing.T) {
 		}
 	}
 
-	if most <= exact || full < (slots-grams)*3/4 {
+	if most <= maxExactCount || full < (slots-grams)*3/4 {
 		t.Errorf("this tried little: %d tokens, the highest counter is %d", full, most)
 	}
 }
 
-// TestPoisoningIsBounded has one account teach that all is the other way round, as often as it likes: what the server
-// thinks moves no further than its share allows.
+// TestPoisoningIsBounded checks that an account's wrong labels move the server-wide model only within its
+// quota.
 func TestPoisoningIsBounded(t *testing.T) {
 	f := newFakeLedger()
 	for i := range 400 {
@@ -377,8 +376,7 @@ func TestPoisoningIsBounded(t *testing.T) {
 	}
 }
 
-// TestFloodingIsBounded has one account use its share for lessons that fill the server's table with words nobody
-// knows: what was seen more than once stays.
+// TestFloodingIsBounded checks that a flood of new tokens evicts no token that was seen more than once.
 func TestFloodingIsBounded(t *testing.T) {
 	f := newFakeLedger()
 	for i := range 400 {
@@ -426,7 +424,7 @@ func TestFloodingIsBounded(t *testing.T) {
 	}
 }
 
-// moved is how far the weight that moved most did.
+// moved returns the largest change of any weight.
 func moved(t *testing.T, before, after Stored) (most float64) {
 	t.Helper()
 	a, err := readModel(before.Head, before.Slots)
@@ -470,8 +468,8 @@ func TestModelsInMemoryAreBounded(t *testing.T) {
 	}
 }
 
-// TestDeliveredAndStoredLookTheSame compares features of a message as it comes in and as it is kept, with the
-// verdict and what programs note in it.
+// TestDeliveredAndStoredLookTheSame checks that fields added after arrival do not change a message's
+// features.
 func TestDeliveredAndStoredLookTheSame(t *testing.T) {
 	raw := "Received: from a by b; Mon, 2 Nov 2026 10:00:00 +0000\r\n" + mail(1, true)
 	v := Verdict{Reasons: []Reason{{Name: "x", Points: 1}}}
@@ -504,7 +502,7 @@ func TestDeliveredAndStoredLookTheSame(t *testing.T) {
 	}
 }
 
-func TestFeaturesAreKept(t *testing.T) {
+func TestFeaturesRoundTrip(t *testing.T) {
 	for _, f := range []Features{{}, {0}, {grams - 1}, {firstWays << tagBits}, {5, 1<<32 - 1, 3, 9, grams - 1, 0}} {
 		got, err := readFeatures(f.Marshal())
 		slices.Sort(f)
@@ -520,14 +518,14 @@ func TestFeaturesAreKept(t *testing.T) {
 	}
 }
 
-func TestModelIsKept(t *testing.T) {
+func TestModelRoundTrip(t *testing.T) {
 	var m Model
 	for i := range 30 {
 		f, err := FeaturesOf(Key{}, []byte(mail(i, i%2 == 0)))
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.learn(f, i%2 == 0, seeded(f))
+		m.learn(f, i%2 == 0, rngFor(f))
 	}
 
 	m.settle()
@@ -546,12 +544,12 @@ func TestModelIsKept(t *testing.T) {
 	}
 }
 
-// TestCountersCount has counters go up and down, beyond what they count one by one.
-func TestCountersCount(t *testing.T) {
+// TestProbabilisticCounters raises and lowers counters beyond their exact range.
+func TestProbabilisticCounters(t *testing.T) {
 	rng := newRNG(1)
 	var c uint8
 	for range 20_000 {
-		c = counted(c, 1, rng)
+		c = stepCounter(c, 1, rng)
 	}
 
 	if n := occurrences[c]; n < 12_000 || n > 32_000 {
@@ -559,18 +557,18 @@ func TestCountersCount(t *testing.T) {
 	}
 
 	for range 19_990 {
-		c = counted(c, -1, rng)
+		c = stepCounter(c, -1, rng)
 	}
 
 	if n := occurrences[c]; n > 12_000 {
 		t.Errorf("10 are counted as %v, want at most 12_000", n)
 	}
-	if counted(255, 1, rng) != 255 || counted(0, -1, rng) != 0 {
+	if stepCounter(255, 1, rng) != 255 || stepCounter(0, -1, rng) != 0 {
 		t.Error("counters wrap")
 	}
 }
 
-// TestLessonsThatCannotBeLearned are over, and hold up no other.
+// TestLessonsThatCannotBeLearned checks that unreadable lessons are dropped, and block no others.
 func TestLessonsThatCannotBeLearned(t *testing.T) {
 	f := newFakeLedger()
 	f.lessons = []Lesson{{ID: 1, Account: 1, Message: 404}, {ID: 2, Account: 1, Features: []byte{99}}}

@@ -23,8 +23,8 @@ func Arrival(header []byte) time.Time {
 }
 
 // byDate sorts messages by arrival. Ties are broken by content: the path would put all ham first.
-func byDate(all []labelled) {
-	slices.SortStableFunc(all, func(a, b labelled) int {
+func byDate(all []example) {
+	slices.SortStableFunc(all, func(a, b example) int {
 		if order := a.arrived.Compare(b.arrived); order != 0 {
 			return order
 		}
@@ -65,7 +65,7 @@ func sketchOf(raw []byte, root *message.Part) (s sketch) {
 }
 
 // distinct leaves out the near-duplicates of earlier messages, which any filter recognises.
-func distinct(all []labelled) (kept []labelled) {
+func distinct(all []example) (kept []example) {
 	seen := map[[bandSize]uint32]bool{}
 	for _, l := range all {
 		repeated := false

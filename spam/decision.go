@@ -26,11 +26,11 @@ const correctionMargin = 1
 // rspamd, allowed and blocked senders, the author's DMARC policy, and a virus.
 func (v *Verdict) decide(p Policy, personal []Reason, quarantined bool) {
 	for _, r := range v.shared {
-		v.Action = max(v.Action, p.concede(demands[r.Name]))
+		v.Action = max(v.Action, p.limitDemand(demands[r.Name]))
 	}
 
 	for _, r := range personal {
-		v.obey(r)
+		v.applySenderList(r)
 	}
 
 	if quarantined {
@@ -48,9 +48,9 @@ func (v *Verdict) decide(p Policy, personal []Reason, quarantined bool) {
 	v.condemned = quarantined || v.Infected() || demanded && v.Action != Accept
 }
 
-// concede returns as much of a demanded action as the policy permits. A threshold above the default says
+// limitDemand returns as much of a demanded action as the policy permits. A threshold above the default says
 // that only the score may lead to its action.
-func (p Policy) concede(demand Action) Action {
+func (p Policy) limitDemand(demand Action) Action {
 	if demand == Reject && p.Reject > DefaultPolicy().Reject {
 		demand = Junk
 	}
@@ -60,8 +60,8 @@ func (p Policy) concede(demand Action) Action {
 	return demand
 }
 
-// obey follows a reason that allows or blocks the sender, which gets the points that this takes.
-func (v *Verdict) obey(r Reason) {
+// applySenderList follows a reason that allows or blocks the sender, which gets the points that this takes.
+func (v *Verdict) applySenderList(r Reason) {
 	switch {
 	case r.Name == ReasonAllowed && !slices.ContainsFunc(v.Reasons, isMalware):
 		v.Action = Accept
@@ -98,7 +98,7 @@ func (v *Verdict) moveTo(points float64, r Reason) {
 	r = r.clean()
 	r.Points += points - v.Points
 	others := slices.DeleteFunc(v.Reasons, func(other Reason) bool { return other.Name == r.Name })
-	v.Reasons = foremost(append(others[:min(len(others), MaxReasons-1)], r))
+	v.Reasons = strongestReasons(append(others[:min(len(others), MaxReasons-1)], r))
 	v.Points = points
 	v.Probability = Probability(points)
 }

@@ -35,7 +35,7 @@ type Measured struct {
 	Messages  int     `json:"messages"`
 	Area      float64 `json:"one_minus_roca_percent"`
 	RecallPer float64 `json:"recall_at_0.1_percent"` // percentage of spam caught at 0.1 % false positives
-	RecallHun float64 `json:"recall_at_1_percent"`
+	RecallHun float64 `json:"recall_at_1_percent"`   // the same at 1 %
 }
 
 // TrialResult is the result of [Evaluate].
@@ -121,8 +121,8 @@ func Samples(dir string) (found []Sample, ordered bool, err error) {
 	return found, true, lines.Err()
 }
 
-// labelled is a sample with its extracted features.
-type labelled struct {
+// example is a sample with its extracted features.
+type example struct {
 	features Features
 	unwanted bool
 	path     string
@@ -146,7 +146,7 @@ func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 		return TrialResult{}, fmt.Errorf("read labelled mail: %s has no messages", t.Dir)
 	}
 
-	all, looking, err := t.look(samples)
+	all, extraction, err := t.extractAll(samples)
 	if err != nil {
 		return TrialResult{}, err
 	}
@@ -174,11 +174,11 @@ func Evaluate(ctx context.Context, t Trial) (TrialResult, error) {
 
 	out.Seeds = t.Seeds
 	out.Duplicates = len(samples) - len(all)
-	return t.measure(ctx, all, looking/time.Duration(len(samples)), out)
+	return t.measure(ctx, all, extraction/time.Duration(len(samples)), out)
 }
 
 // feedback measures by immediate feedback alone.
-func (t Trial) feedback(ctx context.Context, all []labelled, shuffle bool) (m Measured) {
+func (t Trial) feedback(ctx context.Context, all []example, shuffle bool) (m Measured) {
 	t.Shuffle = shuffle
 	if !shuffle {
 		t.Seeds = 1
@@ -193,18 +193,18 @@ func (t Trial) feedback(ctx context.Context, all []labelled, shuffle bool) (m Me
 }
 
 // arrange returns the messages of one run in order, with their training labels.
-func (t Trial) arrange(all []labelled, seed uint64) (order []labelled, taught []bool) {
+func (t Trial) arrange(all []example, seed uint64) (order []example, taught []bool) {
 	order = slices.Clone(all)
 	random := rand.New(rand.NewPCG(seed, 1))
 	if t.Shuffle {
 		random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	}
-	return order, t.taught(order, random)
+	return order, t.trainingLabels(order, random)
 }
 
-// measure fills in the main figures of out. looking is the time to extract one message's features.
+// measure fills in the main figures of out. extraction is the time to extract one message's features.
 func (t Trial) measure(
-	ctx context.Context, all []labelled, looking time.Duration, out TrialResult,
+	ctx context.Context, all []example, extraction time.Duration, out TrialResult,
 ) (TrialResult, error) {
 	for _, l := range all {
 		out.Features += float64(len(l.features)) / float64(len(all))
@@ -240,20 +240,20 @@ func (t Trial) measure(
 	}
 
 	n := float64(len(all))
-	perMessage := looking.Seconds()
+	perMessage := extraction.Seconds()
 	out.PerSecond = 1 / (perMessage + learning.Seconds()/n/float64(t.Seeds))
 	out.Judging = 1 / (perMessage + judging.Seconds()/float64(out.Split.Messages)/float64(t.Seeds))
 	out.Calibrated = calibration.steps()
 	return out, nil
 }
 
-// lookBatch is the number of samples read before each timed round of feature extraction.
-const lookBatch = 64
+// extractBatch is the number of samples read before each timed round of feature extraction.
+const extractBatch = 64
 
-// look reads the samples and extracts their features. took is the CPU time of the extraction.
-func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err error) {
-	found := make(Features, 0, lookBatch*MaxFeatures)
-	for batch := range slices.Chunk(samples, lookBatch) {
+// extractAll reads the samples and extracts their features. took is the CPU time of the extraction.
+func (t Trial) extractAll(samples []Sample) (all []example, took time.Duration, err error) {
+	found := make(Features, 0, extractBatch*MaxFeatures)
+	for batch := range slices.Chunk(samples, extractBatch) {
 		raw := make([][]byte, len(batch))
 		ends := make([]int, len(batch))
 		for i, s := range batch {
@@ -278,7 +278,7 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 			if err != nil {
 				return nil, took, err
 			}
-			all = append(all, labelled{slices.Clone(found[start:ends[i]]), s.Unwanted,
+			all = append(all, example{slices.Clone(found[start:ends[i]]), s.Unwanted,
 				filepath.Join(t.Dir, s.Path), Arrival(raw[i]), sketchOf(raw[i], m.Root)})
 			start = ends[i]
 		}
@@ -287,7 +287,7 @@ func (t Trial) look(samples []Sample) (all []labelled, took time.Duration, err e
 }
 
 // compare runs the same evaluations with bogofilter.
-func (t Trial) compare(ctx context.Context, order []labelled, taught []bool, out *TrialResult) error {
+func (t Trial) compare(ctx context.Context, order []example, taught []bool, out *TrialResult) error {
 	messages := make([]bogofilter.Message, len(order))
 	for i, l := range order {
 		messages[i] = bogofilter.Message{Path: l.path, Unwanted: taught[i]}
@@ -314,7 +314,7 @@ func (t Trial) compare(ctx context.Context, order []labelled, taught []bool, out
 	return nil
 }
 
-func outcomesOf(order []labelled, scores []float64) []outcome {
+func outcomesOf(order []example, scores []float64) []outcome {
 	out := make([]outcome, len(scores))
 	for i, score := range scores {
 		out[i] = outcome{score, order[i].unwanted}
@@ -333,8 +333,8 @@ func appendFeatures(dst Features, key Key, raw []byte) (Features, error) {
 	return Extract(dst, key, raw[:m.HeaderSize], bytes.NewReader(raw), m)
 }
 
-// taught returns the training labels, with the fraction t.Noise flipped.
-func (t Trial) taught(order []labelled, random *rand.Rand) []bool {
+// trainingLabels returns the training labels, with the fraction t.Noise flipped.
+func (t Trial) trainingLabels(order []example, random *rand.Rand) []bool {
 	out := make([]bool, len(order))
 	for i, l := range order {
 		out[i] = l.unwanted != (random.Float64() < t.Noise)
@@ -344,7 +344,7 @@ func (t Trial) taught(order []labelled, random *rand.Rand) []bool {
 
 // immediate judges each message by its calibrated points, and then learns it.
 func immediate(
-	order []labelled, taught []bool, c *calibration,
+	order []example, taught []bool, c *calibration,
 ) (out, undamped []outcome, took time.Duration) {
 	var m Model
 	out = make([]outcome, len(order))
@@ -357,7 +357,7 @@ func immediate(
 		out[i] = outcome{s.total, l.unwanted}
 		undamped[i] = outcome{s.undamped, l.unwanted}
 		heads = append(heads, m.Head)
-		m.learn(l.features, taught[i], seeded(l.features))
+		m.learn(l.features, taught[i], rngFor(l.features))
 	}
 
 	took = cpuTime() - began
@@ -371,11 +371,11 @@ func immediate(
 }
 
 // splitTrial learns the first 30 % and judges the rest.
-func splitTrial(order []labelled, taught []bool) ([]outcome, time.Duration) {
+func splitTrial(order []example, taught []bool) ([]outcome, time.Duration) {
 	var m Model
 	first := len(order) * 3 / 10
 	for i, l := range order[:first] {
-		m.learn(l.features, taught[i], seeded(l.features))
+		m.learn(l.features, taught[i], rngFor(l.features))
 	}
 
 	m.settle()

@@ -129,7 +129,7 @@ func TestByDateWithoutDuplicates(t *testing.T) {
 	}
 
 	samples, _, _ := Samples(trial.Dir)
-	all, _, err := trial.look(samples)
+	all, _, err := trial.extractAll(samples)
 	byDate(all)
 
 	order := ""

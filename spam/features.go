@@ -17,15 +17,15 @@ import (
 // Limits on how much of a message the classifier reads, so that the cost of a verdict does not grow
 // with the message.
 const (
-	maxHeader  = 16 << 10            // bytes of the header
-	maxRaw     = 2 << 10             // raw bytes each of header and body, for 4-grams
-	maxReadOut = decoded.MaxReadable // bytes of decoded text, from all parts together
-	maxEncoded = decoded.MaxPart     // encoded bytes read from one part
-	maxParts   = 24                  // MIME parts examined
-	maxTokens  = 40                  // tokens of one header field
-	maxURLs    = 40                  // links in one part
-	minToken   = 2                   // bytes of a token
-	maxToken   = 32
+	maxHeader      = 16 << 10            // bytes of the header
+	maxRaw         = 2 << 10             // raw bytes each of header and body, for 4-grams
+	maxDecodedText = decoded.MaxReadable // bytes of decoded text, from all parts together
+	maxEncoded     = decoded.MaxPart     // encoded bytes read from one part
+	maxParts       = 24                  // MIME parts examined
+	maxTokens      = 40                  // tokens of one header field
+	maxURLs        = 40                  // links in one part
+	minToken       = 2                   // bytes of a token
+	maxToken       = 32
 )
 
 // A model has 2^18 slots. The first quarter holds the weights of 4-grams. The rest holds tokens, in
@@ -204,8 +204,8 @@ func (x *extractor) grams(kind uint64, b []byte) {
 	x.n = n
 }
 
-// keyed derives both hash functions from the whole key.
-func (x *extractor) keyed(key Key) {
+// setKey derives both hash functions from the whole key.
+func (x *extractor) setKey(key Key) {
 	h := with(uint64(fnvOffset), key[:])
 	x.seed = (h ^ h>>29) * golden
 	h = with(x.seed, key[:])
@@ -221,7 +221,7 @@ func extract(dst Features, key Key, m *Message) (Features, error) {
 	x := extractors.Get().(*extractor)
 	defer extractors.Put(x)
 
-	x.keyed(key)
+	x.setKey(key)
 	header := withoutOurs(m.Header[:min(len(m.Header), maxHeader)])
 	if cap(x.raw) < maxEncoded {
 		x.raw = make([]byte, maxEncoded)
@@ -262,14 +262,14 @@ func (x *extractor) header(header []byte) {
 		x.add(field)
 
 		x.value = f.AppendText(x.value[:0])
-		mostly := numbered(x.name)
+		isNumbered := numbered(x.name)
 		n := 0
 		eachToken(x.value, func(token []byte) bool {
 			n++
 			if n > maxTokens {
 				return false
 			}
-			if !mostly || !isUniqueToken(x.name, token) {
+			if !isNumbered || !isUniqueToken(x.name, token) {
 				x.add(with(field, token))
 			}
 			return true
@@ -358,15 +358,15 @@ func (x *extractor) part(m *Message, p *message.Part, count *int) {
 		x.part(m, child, count)
 	}
 
-	if p.Type == "text" && len(x.text) < maxReadOut {
-		x.readOut(m, p)
+	if p.Type == "text" && len(x.text) < maxDecodedText {
+		x.appendText(m, p)
 	}
 }
 
-// readOut appends the readable text of a part.
-func (x *extractor) readOut(m *Message, p *message.Part) {
+// appendText appends the readable text of a part.
+func (x *extractor) appendText(m *Message, p *message.Part) {
 	text := m.Texts.Open(m.Raw, p, maxEncoded)
-	room := maxReadOut - len(x.text)
+	room := maxDecodedText - len(x.text)
 	if p.Subtype != "html" {
 		n, _ := io.ReadFull(text, x.raw[:room])
 		x.text = append(append(x.text, x.raw[:n]...), '\n')
@@ -382,7 +382,7 @@ func (x *extractor) readOut(m *Message, p *message.Part) {
 	}
 
 	x.text = append(append(x.text, textutil.Truncate(readable, room)...), '\n')
-	x.text = x.text[:min(len(x.text), maxReadOut+1)]
+	x.text = x.text[:min(len(x.text), maxDecodedText+1)]
 }
 
 // words adds the words of a text, in lower case.

@@ -16,7 +16,7 @@ func BenchmarkFewLessons(b *testing.B) {
 		b.Fatal(err)
 	}
 
-	all, _, err := trial.look(samples)
+	all, _, err := trial.extractAll(samples)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -60,10 +60,10 @@ func (t tally) String() string {
 		100*t.ham.hits/t.ham.all)
 }
 
-func learnFirst(all []labelled, spam, ham uint32) (m Model, rest []labelled) {
+func learnFirst(all []example, spam, ham uint32) (m Model, rest []example) {
 	for ; len(all) > 0 && (m.Spam < spam || m.Ham < ham); all = all[1:] {
 		if l := all[0]; l.unwanted && m.Spam < spam || !l.unwanted && m.Ham < ham {
-			m.learn(l.features, l.unwanted, seeded(l.features))
+			m.learn(l.features, l.unwanted, rngFor(l.features))
 		}
 	}
 

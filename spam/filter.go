@@ -73,7 +73,8 @@ var ErrTemporary = errors.New("temporary failure")
 // DefaultTime is how long the checks of a message may take.
 const DefaultTime = 20 * time.Second
 
-// Filter computes the verdicts on messages. All fields are optional.
+// Filter computes the verdicts on messages. All fields are optional. Sessions may call Judge
+// concurrently, so the fields must not change, and their values must be safe for concurrent use.
 type Filter struct {
 	// Scanner looks for viruses, and Lists for allowed and blocked senders. Unlike the other checks, they
 	// also run for recipients whose filter is off.
@@ -201,13 +202,13 @@ func (f *Filter) run(ctx context.Context, m *Message, checks []Check) (_ [][]Rea
 	wait.Wait()
 
 	for _, err := range problems {
-		temporary = errors.Join(temporary, f.judged(m, err))
+		temporary = errors.Join(temporary, f.logError(m, err))
 	}
 	return found, temporary
 }
 
-// judged logs a check's error, and returns it only if it is temporary.
-func (f *Filter) judged(m *Message, err error) error {
+// logError logs a check's error, and returns it only if it is temporary.
+func (f *Filter) logError(m *Message, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -280,7 +281,7 @@ func (v *Verdict) settle(p Policy, shared, personal []Reason, o Opinion) {
 
 	v.Probability = Probability(v.Points)
 	v.Action = p.action(v.Probability, Probability(refusing), v.Threshold)
-	v.Reasons = foremost(v.Reasons)
+	v.Reasons = strongestReasons(v.Reasons)
 }
 
 // nameClassifier is the name of the classifier's reason.
@@ -295,8 +296,8 @@ func (v *Verdict) add(r Reason) {
 	}
 }
 
-// foremost sorts reasons by descending absolute points, and keeps at most MaxReasons.
-func foremost(reasons []Reason) []Reason {
+// strongestReasons sorts reasons by descending absolute points, and keeps at most MaxReasons.
+func strongestReasons(reasons []Reason) []Reason {
 	slices.SortStableFunc(reasons, func(a, b Reason) int { return cmp.Compare(math.Abs(b.Points), math.Abs(a.Points)) })
 	return reasons[:min(len(reasons), MaxReasons)]
 }

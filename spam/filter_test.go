@@ -112,8 +112,7 @@ func TestReasonsAreBounded(t *testing.T) {
 	}
 }
 
-// TestStatusTellsNoneOfAnother has two recipients: what one of them taught is in no field.
-func TestStatusTellsNoneOfAnother(t *testing.T) {
+func TestSharedStatusOmitsPersonalPoints(t *testing.T) {
 	f := Filter{Checks: []Check{says("shared", 1)}, Personal: []Personal{says("mine", 2)}, Content: contentOf{Shared: 0.5, Personal: 4, Floor: math.Inf(-1), Text: "learned"}}
 	one := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})
 	if got, want := Status(one), "X-Spam-Status: Yes, score=7.5 required=2.2\r\n\tprobability=0.999 tests=classifier=4.5,\r\n\tmine=2.0,\r\n\tshared=1.0\r\n"; got != want {
@@ -129,7 +128,7 @@ func TestStatusTellsNoneOfAnother(t *testing.T) {
 	}
 }
 
-// TestSendersAreToldNothingPersonal: whom an account knows is not for those it refuses.
+// TestSendersAreToldNothingPersonal checks that a rejection does not reveal the recipient's contacts.
 func TestSendersAreToldNothingPersonal(t *testing.T) {
 	f := Filter{Checks: []Check{says("good", -9), says("shared", 2)}, Personal: []Personal{says("mine", 18)}}
 	v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0]
@@ -143,8 +142,8 @@ func TestSendersAreToldNothingPersonal(t *testing.T) {
 	}
 }
 
-// TestNobodyGetsWhatIsNotScanned has a scanner that does not answer, and a recipient without a filter: the message waits for all.
-func TestNobodyGetsWhatIsNotScanned(t *testing.T) {
+// TestScannerFailureDefersForAll includes a recipient whose filter is off.
+func TestScannerFailureDefersForAll(t *testing.T) {
 	f := Filter{Checks: []Check{checkFunc(func(*Message) ([]Reason, error) { return nil, ErrTemporary })}, Policies: func(_ context.Context, to Recipient) (Policy, error) {
 		p := DefaultPolicy()
 		p.Off = to.Account == 2
@@ -158,7 +157,7 @@ func TestNobodyGetsWhatIsNotScanned(t *testing.T) {
 	}
 }
 
-// silent is a check that nobody answers.
+// silent is a check that blocks until its context ends.
 type silent struct{}
 
 func (silent) Check(ctx context.Context, _ *Message) ([]Reason, error) {
@@ -176,8 +175,7 @@ func (c inTime) Classify(ctx context.Context, m *Message) (func(Recipient) (Opin
 	return c.contentOf.Classify(ctx, m)
 }
 
-// TestContentIsJudgedAllTheSame has lists that do not answer: the message is judged by what was learned.
-func TestContentIsJudgedAllTheSame(t *testing.T) {
+func TestClassifierRunsAfterCheckTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := Filter{Checks: []Check{silent{}}, Content: inTime{contentOf{Personal: 4, Floor: math.Inf(-1), Text: "learned"}}}
 		if v := f.Judge(t.Context(), &Message{Recipients: []Recipient{bob}})[0]; v.Action != Junk {

@@ -65,7 +65,7 @@ func (found *findings) personal(ctx context.Context, m *Message, to Recipient, p
 	f := found.filter
 	note := func(reasons []Reason, err error) {
 		all = append(all, reasons...)
-		if f.judged(m, err) != nil {
+		if f.logError(m, err) != nil {
 			found.unanswered = true
 		}
 	}

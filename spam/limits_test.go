@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// What the classifier looks at ends where its limits say: a message that differs in the last place is another to it, one
-// that differs behind it is the same.
+// TestLimitsOfFeatures checks that a change just within each limit alters the features, and one beyond it
+// does not.
 func TestLimitsOfFeatures(t *testing.T) {
 	const unseen = "X-Fill: " // of a field whose value has no words
 	fill := unseen + strings.Repeat("%", maxRaw) + "\r\n"
@@ -36,7 +36,7 @@ func TestLimitsOfFeatures(t *testing.T) {
 		"octets of the body, raw": {maxRaw, func(n int) (string, string) {
 			return "Content-Type: image/png\r\n\r\n" + strings.Repeat("%", n-1), "%%%"
 		}},
-		"octets of text": {maxReadOut, func(n int) (string, string) { return "\r\n" + strings.Repeat("%", n-1), "%%%" }},
+		"octets of text": {maxDecodedText, func(n int) (string, string) { return "\r\n" + strings.Repeat("%", n-1), "%%%" }},
 		"octets of a part": {maxEncoded, func(n int) (string, string) {
 			return "Content-Type: text/html\r\n\r\n" + strings.Repeat("<i></i>", (n-4)/7) + strings.Repeat("%", 3+(n-4)%7), ""
 		}},
@@ -97,7 +97,8 @@ func TestFeaturesAreBounded(t *testing.T) {
 	}
 }
 
-// What an account taught has so many points at most, and refuses nothing before enough of both kinds was learned.
+// TestLimitsOfOpinions checks that an account's model gives at most MaxPersonal points, and is mature only
+// after enough ham and spam.
 func TestLimitsOfOpinions(t *testing.T) {
 	m := &Model{Head: Head{Ham: MatureLessons, Spam: MatureLessons}, slots: make([]slot, slots)}
 	for i := range m.binPoints {

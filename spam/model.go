@@ -57,16 +57,16 @@ const (
 	binsFull = 4000
 )
 
-// exact is the value up to which counters are exact. Above it they are logarithmic, with 16 steps
+// maxExactCount is the value up to which counters are exact. Above it they are logarithmic, with 16 steps
 // per doubling.
-const exact = 64
+const maxExactCount = 64
 
 // occurrences maps a counter value to the number of messages that it represents.
 var occurrences = func() (t [256]float64) {
 	for c := range t {
 		t[c] = float64(c)
-		if c > exact {
-			t[c] = exact * math.Exp2(float64(c-exact)/16)
+		if c > maxExactCount {
+			t[c] = maxExactCount * math.Exp2(float64(c-maxExactCount)/16)
 		}
 	}
 	return t
@@ -80,7 +80,7 @@ var slowdown = func() (t [4096]float32) {
 	return t
 }()
 
-func slowed(count float64) float64 {
+func rateFactor(count float64) float64 {
 	if n := int(count); n < len(slowdown) {
 		return float64(slowdown[n])
 	}
@@ -114,14 +114,14 @@ func (m *Model) score(features Features) score {
 	ofGrams := out.regression + m.balance()
 	ofTokens := bayesWeight * b.deviation()
 	out.undamped = ofGrams + ofTokens
-	out.total = m.damped(m.credited(ofGrams) + ofTokens - hamBias)
+	out.total = m.damped(m.dampGrams(ofGrams) + ofTokens - hamBias)
 	return out
 }
 
-// credited scales down positive regression points while little spam has been learned. All messages
+// dampGrams scales down positive regression points while little spam has been learned. All messages
 // share 4-grams, so a run of spam lessons also raises the score of ham. Tokens have no such drift,
 // so a new model relies on them.
-func (h *Head) credited(points float64) float64 {
+func (h *Head) dampGrams(points float64) float64 {
 	return min(points, points*float64(h.Spam)/(float64(h.Spam)+gramDampingMessages))
 }
 
@@ -188,7 +188,7 @@ type bayes struct {
 	hamTrust, spamTrust float64 // evidence that one occurrence provides
 	doubt               float64
 	spam, ham           float64 // products
-	spamPower, hamPow   int
+	spamPower, hamPower int
 	n                   float64
 }
 
@@ -226,7 +226,7 @@ func (b *bayes) add(ham, spam float64) {
 	if b.ham < 1e-200 {
 		power := 0
 		b.ham, power = math.Frexp(b.ham)
-		b.hamPow += power
+		b.hamPower += power
 	}
 }
 
@@ -244,7 +244,7 @@ func (b *bayes) deviation() float64 {
 		return (math.Cbrt(chi/(2*b.n)) - (1 - spread)) / math.Sqrt(spread)
 	}
 
-	d := z(b.spam, b.spamPower) - z(b.ham, b.hamPow)
+	d := z(b.spam, b.spamPower) - z(b.ham, b.hamPower)
 	if d > 0 && b.n > bayesEnough {
 		d *= math.Sqrt(bayesEnough / b.n)
 	}
@@ -260,7 +260,7 @@ func (m *Model) learn(features Features, unwanted bool, rng *rng) {
 
 	predicted := m.score(features)
 	if min(m.Ham, m.Spam) >= dampingMessages { // earlier scores are all near 0 and would distort the calibration
-		m.note(predicted.total, unwanted)
+		m.recordScore(predicted.total, unwanted)
 	}
 
 	miss := -Probability(predicted.regression)
@@ -285,7 +285,7 @@ func (m *Model) updateWeights(features Features, step, trust float64, rng *rng) 
 	for _, f := range features {
 		if f < grams {
 			s := m.slots[f]
-			whole += slowed(occurrences[s.ham] + occurrences[s.spam])
+			whole += rateFactor(occurrences[s.ham] + occurrences[s.spam])
 		}
 	}
 
@@ -300,7 +300,7 @@ func (m *Model) updateWeights(features Features, step, trust float64, rng *rng) 
 		}
 
 		s := &m.slots[f]
-		change := step * slowed(occurrences[s.ham]+occurrences[s.spam])
+		change := step * rateFactor(occurrences[s.ham]+occurrences[s.spam])
 		whole := math.Floor(change)
 		if rng.Float64() < change-whole { // stochastic rounding, so that small steps are not lost
 			whole++
@@ -349,10 +349,10 @@ func (m *Model) count(features Features, unwanted bool, by int, rng *rng) {
 			counter = &s.spam
 		}
 
-		if by > 0 && *counter < exact {
+		if by > 0 && *counter < maxExactCount {
 			*counter++
 		} else {
-			*counter = counted(*counter, by, rng)
+			*counter = stepCounter(*counter, by, rng)
 		}
 	}
 
@@ -365,21 +365,21 @@ func (m *Model) settle() {
 	m.doubt = m.Head.doubt()
 }
 
-// counted returns c incremented or decremented. Above exact, the counter changes probabilistically.
-func counted(c uint8, by int, rng *rng) uint8 {
+// stepCounter returns c incremented or decremented. Above maxExactCount, the counter changes probabilistically.
+func stepCounter(c uint8, by int, rng *rng) uint8 {
 	switch {
 	case by > 0 && c == math.MaxUint8, by < 0 && c == 0:
 		return c
 	case by > 0 && rng.Float64()*(occurrences[c+1]-occurrences[c]) < 1:
 		return c + 1
-	case by < 0 && (c <= exact || rng.Float64()*(occurrences[c]-occurrences[c-1]) < 1):
+	case by < 0 && (c <= maxExactCount || rng.Float64()*(occurrences[c]-occurrences[c-1]) < 1):
 		return c - 1
 	}
 	return c
 }
 
-// note records in the histograms the score that a message had before it was learned.
-func (h *Head) note(total float64, unwanted bool) {
+// recordScore records in the histograms the score that a message had before it was learned.
+func (h *Head) recordScore(total float64, unwanted bool) {
 	bins := &h.HamScores
 	if unwanted {
 		bins = &h.SpamScores
@@ -435,10 +435,10 @@ const (
 	fitPrior  = 3
 )
 
-// noted returns the histograms, reweighted to the ratio of ham to spam in all training. An account
+// reweightedHistograms returns the histograms, reweighted to the ratio of ham to spam in all training. An account
 // that trains all ham first has few ham scores otherwise. Both are empty while either has few
 // scores.
-func (h *Head) noted() (ham, spam [scoreBins]float64) {
+func (h *Head) reweightedHistograms() (ham, spam [scoreBins]float64) {
 	hams, spams := 0.0, 0.0
 	for i := range scoreBins {
 		hams += float64(h.HamScores[i])
@@ -510,7 +510,7 @@ func (h *Head) calibrate() (points [scoreBins]float64) {
 		end       int
 	}
 
-	ham, spam := h.noted()
+	ham, spam := h.reweightedHistograms()
 	line := h.fit(&ham, &spam)
 	pools := make([]pool, 0, scoreBins)
 	for i := range scoreBins {
@@ -567,9 +567,9 @@ func (m *Model) floor() float64 {
 	return math.Inf(-1)
 }
 
-// seeded returns a generator seeded from a message's features, so that the same lessons give the
+// rngFor returns a generator seeded from a message's features, so that the same lessons give the
 // same model.
-func seeded(features Features) *rng {
+func rngFor(features Features) *rng {
 	h := uint64(fnvOffset)
 	for _, f := range features {
 		h = (h ^ uint64(f)) * fnvPrime
@@ -584,7 +584,7 @@ type rng struct{ rand.PCG }
 func newRNG(seed uint64) *rng { return &rng{*rand.NewPCG(seed, golden)} }
 
 // Float64 returns a number in [0, 1).
-func (c *rng) Float64() float64 { return float64(c.Uint64()<<11>>11) / (1 << 53) }
+func (r *rng) Float64() float64 { return float64(r.Uint64()<<11>>11) / (1 << 53) }
 
 // way returns a random index within a bucket.
-func (c *rng) way() int { return int(uint32(c.Uint64()) % ways) }
+func (r *rng) way() int { return int(uint32(r.Uint64()) % ways) }

@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// TestTokensHavePlacesOfTheirOwn fills a bucket: tokens never share counters, and one that is known yields to none that is new.
-func TestTokensHavePlacesOfTheirOwn(t *testing.T) {
+// TestTokensShareNoSlot fills a bucket, and checks that new tokens evict no frequent one.
+func TestTokensShareNoSlot(t *testing.T) {
 	m := Model{slots: make([]slot, slots)}
 	rng := newRNG(1)
 	token := func(tag uint32) uint32 { return (firstWays+7)<<tagBits | tag }
@@ -50,7 +50,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			m.learn(f, unwanted, seeded(f))
+			m.learn(f, unwanted, rngFor(f))
 		}
 	}
 
@@ -70,7 +70,7 @@ func TestTaughtOneAfterTheOther(t *testing.T) {
 	}
 }
 
-// TestDoubt has some labels say the opposite of what was certain.
+// TestDoubt checks the estimated label error rate when labels contradict confident scores.
 func TestDoubt(t *testing.T) {
 	var h Head
 	if d := h.doubt(); d > 0.01 {
@@ -88,8 +88,7 @@ func TestDoubt(t *testing.T) {
 	}
 }
 
-// TestCaution has a message that only its 4-grams speak against, and a calibration that would
-// make much of it.
+// TestCaution checks that neither 4-grams alone nor calibration give a message a high score.
 func TestCaution(t *testing.T) {
 	m := &Model{Head: Head{Ham: 60, Spam: 10}, slots: make([]slot, slots)}
 	m.slots[0].weight = weightUnit

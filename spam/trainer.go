@@ -54,6 +54,7 @@ const (
 )
 
 // Trainer trains the models on the lessons queued in the ledger. It works only on the leader.
+// One goroutine calls Run or Step. It trains private copies, so verdicts never wait for it.
 type Trainer struct {
 	Ledger Ledger
 	Leads  func() bool
@@ -115,9 +116,9 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 		return 0, err
 	}
 
-	c := &batch{ledger: t.Ledger, trainees: map[int64]*trainee{}, shares: map[int64]int64{}}
+	b := &batch{ledger: t.Ledger, trainees: map[int64]*trainee{}, shares: map[int64]int64{}}
 	for _, l := range lessons {
-		c.training.Done = append(c.training.Done, l.ID)
+		b.training.Done = append(b.training.Done, l.ID)
 		features, err := t.features(ctx, key, l)
 		if ctx.Err() != nil {
 			return 0, ctx.Err()
@@ -126,21 +127,21 @@ func (t *Trainer) Step(ctx context.Context, most int) (int, error) {
 			t.Logger.Info("cannot read a message for spam training", "message", l.Message, "error", err)
 			continue
 		}
-		if err := c.learn(ctx, l, features); err != nil {
+		if err := b.learn(ctx, l, features); err != nil {
 			return 0, err
 		}
 	}
 
-	for _, account := range c.order {
-		p := c.trainees[account]
+	for _, account := range b.order {
+		p := b.trainees[account]
 		p.after.Account = account
 		p.after.Ham = int64(p.model.Ham)
 		p.after.Spam = int64(p.model.Spam)
 		p.after.Head, p.after.Slots = p.model.marshalHead(), p.model.marshalSlots()
-		c.training.Changes = append(c.training.Changes, Change{p.before, p.after})
+		b.training.Changes = append(b.training.Changes, Change{p.before, p.after})
 	}
 
-	return len(lessons), t.Ledger.Train(ctx, c.training)
+	return len(lessons), t.Ledger.Train(ctx, b.training)
 }
 
 var errNoKey = errors.New("the key for hashing spam features does not exist yet")
@@ -182,12 +183,12 @@ type trainee struct {
 	model         *Model
 }
 
-func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
-	if p := c.trainees[account]; p != nil {
+func (b *batch) trainee(ctx context.Context, account int64) (*Model, error) {
+	if p := b.trainees[account]; p != nil {
 		return p.model, nil
 	}
 
-	stored, err := c.ledger.Model(ctx, account)
+	stored, err := b.ledger.Model(ctx, account)
 	if err != nil {
 		return nil, err
 	}
@@ -197,15 +198,15 @@ func (c *batch) trainee(ctx context.Context, account int64) (*Model, error) {
 		m = &Model{}
 	}
 
-	c.trainees[account] = &trainee{before: stored, model: m}
-	c.order = append(c.order, account)
+	b.trainees[account] = &trainee{before: stored, model: m}
+	b.order = append(b.order, account)
 	return m, nil
 }
 
 // learn trains the account's model on a message and, within the account's quota, the server-wide
 // model. A message learned before is relabelled if its label differs, and skipped otherwise.
-func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
-	l = c.asOfNow(l)
+func (b *batch) learn(ctx context.Context, l Lesson, features Features) error {
+	l = b.asOfNow(l)
 	if l.Learned && l.WasUnwanted == l.Unwanted {
 		return nil
 	}
@@ -213,25 +214,25 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 	label := Label{Account: l.Account, Hash: l.Hash, Unwanted: l.Unwanted, Shared: l.Shared}
 	models := []int64{l.Account}
 	if l.Account != Host && !l.Private {
-		remaining, err := c.share(ctx, l.Account)
+		remaining, err := b.share(ctx, l.Account)
 		if err != nil {
 			return err
 		}
 
 		if remaining > 0 {
-			c.shares[l.Account]--
+			b.shares[l.Account]--
 			label.Shared, label.Charged = true, true
 			models = append(models, Host)
 		}
 	}
 
 	for _, account := range models {
-		m, err := c.trainee(ctx, account)
+		m, err := b.trainee(ctx, account)
 		if err != nil {
 			return err
 		}
 
-		rng := seeded(features)
+		rng := rngFor(features)
 		if l.Learned && (account == l.Account || l.Shared) {
 			m.unlearn(features, l.WasUnwanted, rng)
 		}
@@ -245,13 +246,13 @@ func (c *batch) learn(ctx context.Context, l Lesson, features Features) error {
 		m.learn(features, l.Unwanted, rng)
 	}
 
-	c.training.Labels = append(c.training.Labels, label)
+	b.training.Labels = append(b.training.Labels, label)
 	return nil
 }
 
 // asOfNow updates a lesson's history with the earlier lessons of this batch.
-func (c *batch) asOfNow(l Lesson) Lesson {
-	for _, before := range c.training.Labels {
+func (b *batch) asOfNow(l Lesson) Lesson {
+	for _, before := range b.training.Labels {
 		if before.Account == l.Account && bytes.Equal(before.Hash, l.Hash) {
 			l.Learned = true
 			l.WasUnwanted = before.Unwanted
@@ -261,14 +262,14 @@ func (c *batch) asOfNow(l Lesson) Lesson {
 	return l
 }
 
-func (c *batch) share(ctx context.Context, account int64) (int64, error) {
-	if remaining, ok := c.shares[account]; ok {
+func (b *batch) share(ctx context.Context, account int64) (int64, error) {
+	if remaining, ok := b.shares[account]; ok {
 		return remaining, nil
 	}
 
-	remaining, err := c.ledger.Share(ctx, account)
+	remaining, err := b.ledger.Share(ctx, account)
 	if err == nil {
-		c.shares[account] = remaining
+		b.shares[account] = remaining
 	}
 	return remaining, err
 }

@@ -96,5 +96,5 @@ func (t *transaction) limitSignatures() error {
 // withHeader returns the message with another header in place of old.
 func (o *outgoing) withHeader(old, header []byte) *outgoing {
 	body := &outgoing{o.source, o.skip + int64(len(old))}
-	return &outgoing{source: &addressed{header, body}}
+	return &outgoing{source: &prefixedMessage{header, body}}
 }

@@ -38,10 +38,10 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	}
 
 	now := q.cfg.Now()
-	if n, known := q.memory.get("asked "+address, now); known {
+	if n, known := q.hints.get("asked "+address, now); known {
 		return answerOf(n.response)
 	}
-	if _, down := q.memory.whyDown(domain, now); down || q.memory.paused("mute "+domain, now) {
+	if _, down := q.hints.whyDown(domain, now); down || q.hints.paused("mute "+domain, now) {
 		return Answer{}
 	}
 
@@ -49,15 +49,15 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 	defer cancel()
 
 	select {
-	case q.asking <- struct{}{}:
+	case q.callouts <- struct{}{}:
 	case <-ctx.Done():
 		return answerOf(localReply(451, "4.3.2", "too many recipient checks in progress, try again"))
 	}
 
-	mute := func() { q.memory.pause("mute "+domain, now.Add(q.cfg.Limits.DestinationPause)) }
+	mute := func() { q.hints.pause("mute "+domain, now.Add(q.cfg.Limits.DestinationPause)) }
 	result := make(chan reply, 1)
 	go func() { // may outlive the timeout, until its current SMTP step times out
-		defer func() { <-q.asking }()
+		defer func() { <-q.callouts }()
 		result <- q.ask(ctx, domain, address)
 	}()
 
@@ -67,7 +67,7 @@ func (q *Queue) Ask(ctx context.Context, address string) Answer {
 			mute()
 		}
 		if r.positive() || r.permanent() {
-			q.memory.put("asked "+address, note{until: now.Add(calloutCacheAge), response: r})
+			q.hints.put("asked "+address, hint{until: now.Add(calloutCacheAge), response: r})
 		}
 		return answerOf(r)
 	case <-ctx.Done():
@@ -105,13 +105,13 @@ func (q *Queue) ask(ctx context.Context, domain, address string) reply {
 
 // verifyRecipient returns the server's reply to RCPT TO without sending a message.
 func (c *client) verifyRecipient(address string) reply {
-	c.ends = time.Now().Add(calloutTimeout)
+	c.deadline = time.Now().Add(calloutTimeout)
 	if r, err := c.command(calloutTimeout, "MAIL FROM:<>"); err != nil || !r.positive() {
 		return reply{}
 	}
 
 	r, err := c.command(calloutTimeout, "RCPT TO:<"+c.path(address)+">")
-	if err != nil || r.passes(false) {
+	if err != nil || r.isTransient(false) {
 		return reply{}
 	}
 	return r

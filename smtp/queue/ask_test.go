@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestAsk: the first MX is asked once for a recipient, the others not at all; one that is away
-// leaves the question open, and is left alone for a while.
+// TestAsk checks that a callout asks only the primary MX, once for each recipient, and pauses if it is
+// unreachable.
 func TestAsk(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
@@ -46,7 +46,7 @@ func TestAsk(t *testing.T) {
 				(a.Enhanced != [3]int{5, 1, 1} || a.Text != "nobody") {
 				t.Errorf("%s: %+v, want %d", address, a, code)
 			}
-			q.memory.forget("mute friend.example")
+			q.hints.forget("mute friend.example")
 		}
 	}
 
@@ -68,7 +68,8 @@ func TestAsk(t *testing.T) {
 	}
 }
 
-// TestWithoutReverseName: IPv6 is left out where others refuse it, unless there is no other way.
+// TestWithoutReverseName checks that IPv6 is skipped if servers would refuse our address, unless the host
+// has no IPv4.
 func TestWithoutReverseName(t *testing.T) {
 	f := newFixture(t)
 	six := netip.MustParseAddr("2001:db8::1")

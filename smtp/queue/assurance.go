@@ -91,7 +91,7 @@ func (q *Queue) wouldFail(r *route, h *host, state tls.ConnectionState) tlsResul
 	if !r.testing || len(h.tlsa) > 0 {
 		return ""
 	}
-	if h.foreign {
+	if h.outsidePolicy {
 		return resultValidation
 	}
 	if err := q.verifyName(h.name, state); err != nil {

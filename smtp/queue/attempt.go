@@ -64,7 +64,7 @@ func (t *transaction) split() (settled, deferred *transaction) {
 
 // mayGoElsewhere reports whether a reply defers a recipient who certainly has not got the message.
 func (t *transaction) mayGoElsewhere(r reply) bool {
-	return !r.positive() && !r.permanent() && !t.unsure && !t.leftOver(r)
+	return !r.positive() && !r.permanent() && !t.maybeAccepted && !t.leftOver(r)
 }
 
 // leftOver reports whether a recipient was one too many in a transaction that has succeeded. It goes
@@ -79,7 +79,7 @@ func (w *worker) transact(t *transaction) *client {
 	q := w.q
 	c := w.client
 	begun := time.Now()
-	c.ends = begun.Add(q.cfg.Limits.Transaction)
+	c.deadline = begun.Add(q.cfg.Limits.Transaction)
 	reused := c.messages > 0
 	w.sendOnce(t)
 
@@ -91,9 +91,9 @@ func (w *worker) transact(t *transaction) *client {
 		t.returnPath = ""
 		c = w.repeat(t, c)
 	}
-	if t.confused && !c.plain {
-		q.memory.quirk(c.host, q.cfg.Now())
-		t.soften()
+	if t.extensionRefused && !c.plain {
+		q.hints.disableExtensions(c.host, q.cfg.Now())
+		t.deferRefusals()
 		c.broken = true
 		c = w.repeat(t, c)
 	}
@@ -114,7 +114,7 @@ func (w *worker) transact(t *transaction) *client {
 func (w *worker) sendOnce(t *transaction) {
 	c := w.client
 	reused := c.messages > 0
-	w.fit(t)
+	w.convertIfNeeded(t)
 
 	err := c.send(t)
 	if err == nil || errors.Is(err, errLeaseLost) {
@@ -122,7 +122,7 @@ func (w *worker) sendOnce(t *transaction) {
 	}
 	c.broken = true
 	if !c.plain && (!reused || t.opened) {
-		w.q.memory.quirk(c.host, w.q.cfg.Now())
+		w.q.hints.disableExtensions(c.host, w.q.cfg.Now())
 	}
 }
 
@@ -136,7 +136,7 @@ func (w *worker) repeat(t *transaction, last *client) *client {
 		if err != nil {
 			return last
 		}
-		c.ends = last.ends
+		c.deadline = last.deadline
 		w.client = c
 	}
 
@@ -144,8 +144,8 @@ func (w *worker) repeat(t *transaction, last *client) *client {
 	return w.client
 }
 
-// soften turns permanent rejections of an advertised extension into temporary failures.
-func (t *transaction) soften() {
+// deferRefusals turns permanent rejections of an advertised extension into temporary failures.
+func (t *transaction) deferRefusals() {
 	for i, r := range t.replies {
 		if r.permanent() {
 			t.replies[i] = localReply(451, "4.5.0", "will retry without extensions after: %s", r)
@@ -162,8 +162,8 @@ func (t *transaction) refusesContent() bool {
 func (w *worker) results(t *transaction, c *client) (all []storage.QueueResult) {
 	now := w.q.cfg.Now()
 	if slices.ContainsFunc(t.replies, reply.positive) {
-		w.q.memory.pause("proven "+w.domain, now.Add(provenFor))
-		w.q.memory.forget("suspect " + w.domain)
+		w.q.hints.pause("proven "+w.domain, now.Add(provenFor))
+		w.q.hints.forget("suspect " + w.domain)
 	}
 
 	first := slices.IndexFunc(t.replies, reply.throttles)
@@ -178,7 +178,7 @@ func (w *worker) results(t *transaction, c *client) (all []storage.QueueResult) 
 			all = append(all, w.result(r, "", routeFault(w.route.relay, response)))
 		default:
 			result := w.result(r, c.remote+", "+c.assured.String(), response)
-			result.Doubtful = t.unsure
+			result.Doubtful = t.maybeAccepted
 			if response.positive() && !c.ext.dsn { // RFC 3461 section 5.2.2: the next server will not report
 				result.Notice = notice(t.message, r, storage.NotifySuccess, storage.NoticeRelayed)
 			}

@@ -64,7 +64,7 @@ var causesByReply = map[string]cause{"551": causeNoAddress, "552": causeFull, "5
 
 // causeOf classifies a recipient's last SMTP reply.
 func causeOf(reply string) cause {
-	if last, late := strings.CutPrefix(reply, expired); late {
+	if last, late := strings.CutPrefix(reply, expiredPrefix); late {
 		if causeOf(last) == causeFull {
 			return causeFull
 		}

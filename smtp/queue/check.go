@@ -45,7 +45,7 @@ func CheckRoute(ctx context.Context, cfg Config, relay *storage.QueueRoute, from
 	}
 	for _, sender := range []string{from, relay.SendAs} {
 		t := &transaction{message: storage.QueueMessage{Sender: sender}, recipients: []storage.QueueRecipient{{Address: to}},
-			body: &outgoing{source: heldMessage{}}, replies: make([]reply, 1)}
+			body: &outgoing{source: bytesSource{}}, replies: make([]reply, 1)}
 		if _, err := c.envelope(t); err != nil {
 			return seen, errors.New(replyOf(err).String())
 		}

@@ -15,12 +15,12 @@ import (
 
 // client is an SMTP connection to a server. It is not safe for concurrent use.
 type client struct {
-	conn    net.Conn
-	r       *bufio.Reader
-	w       *bufio.Writer
-	limits  *Limits
-	ends    time.Time // overall deadline; if zero, only the step timeouts apply
-	release func() bool
+	conn     net.Conn
+	r        *bufio.Reader
+	w        *bufio.Writer
+	limits   *Limits
+	deadline time.Time // overall deadline; if zero, only the step timeouts apply
+	release  func() bool
 
 	name     string // our EHLO name
 	host     string // the server's name, for certificates
@@ -63,7 +63,7 @@ func (e *sessionError) Unwrap() error { return e.err }
 
 // newClient returns a client that owns conn, and closes it when ctx ends.
 func newClient(ctx context.Context, conn net.Conn, l *Limits, name, host, remote string) *client {
-	c := &client{conn: conn, limits: l, name: name, host: host, remote: remote, ends: time.Now().Add(l.Transaction)}
+	c := &client{conn: conn, limits: l, name: name, host: host, remote: remote, deadline: time.Now().Add(l.Transaction)}
 	c.release = context.AfterFunc(ctx, func() { conn.Close() })
 	c.attach(conn)
 	return c
@@ -106,17 +106,17 @@ const quitTimeout = time.Second
 // quit sends QUIT and closes the connection.
 func (c *client) quit() {
 	if !c.broken {
-		c.ends = time.Now().Add(quitTimeout)
+		c.deadline = time.Now().Add(quitTimeout)
 		_, _ = c.command(quitTimeout, "QUIT") // the reply does not matter
 	}
 	c.close()
 }
 
-// within returns the deadline for a step with timeout d.
-func (c *client) within(d time.Duration) time.Time {
+// stepDeadline returns the deadline for a step with timeout d.
+func (c *client) stepDeadline(d time.Duration) time.Time {
 	t := time.Now().Add(d)
-	if !c.ends.IsZero() && c.ends.Before(t) {
-		return c.ends
+	if !c.deadline.IsZero() && c.deadline.Before(t) {
+		return c.deadline
 	}
 	return t
 }
@@ -146,7 +146,7 @@ func (c *client) read(d time.Duration) (reply, error) {
 	if err := c.flush(); err != nil {
 		return reply{}, err
 	}
-	if err := c.conn.SetReadDeadline(c.within(d)); err != nil {
+	if err := c.conn.SetReadDeadline(c.stepDeadline(d)); err != nil {
 		return reply{}, c.fault("wait for a reply", err)
 	}
 
@@ -165,7 +165,7 @@ func (c *client) flush() error {
 	if c.w.Buffered() == 0 {
 		return nil
 	}
-	if err := c.conn.SetWriteDeadline(c.within(c.limits.Data)); err != nil {
+	if err := c.conn.SetWriteDeadline(c.stepDeadline(c.limits.Data)); err != nil {
 		return c.fault("write", err)
 	}
 	if err := c.w.Flush(); err != nil {
@@ -287,7 +287,7 @@ func (c *client) startTLS(ctx context.Context, config *tls.Config) error {
 
 // handshake puts TLS on the connection.
 func (c *client) handshake(ctx context.Context, config *tls.Config) error {
-	ctx, cancel := context.WithDeadline(ctx, c.within(c.limits.Command))
+	ctx, cancel := context.WithDeadline(ctx, c.stepDeadline(c.limits.Command))
 	defer cancel()
 
 	conn := tls.Client(c.conn, config)

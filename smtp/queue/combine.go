@@ -10,15 +10,16 @@ import (
 )
 
 // combiner batches the requests that arrive while the previous batch is running. It adds no delay
-// under light load and makes larger batches under heavy load.
+// under light load and makes larger batches under heavy load. Any goroutine may send to in;
+// only the one in work calls run.
 type combiner[T any] struct {
-	in   chan T
-	most int
-	run  func([]T)
+	in       chan T
+	maxBatch int
+	run      func([]T)
 }
 
 func newCombiner[T any](most int, run func([]T)) *combiner[T] {
-	return &combiner[T]{in: make(chan T), most: most, run: run}
+	return &combiner[T]{in: make(chan T), maxBatch: most, run: run}
 }
 
 // work runs until ctx ends.
@@ -32,7 +33,7 @@ func (c *combiner[T]) work(ctx context.Context) {
 			some = append(some, first)
 		}
 
-		for more := true; more && len(some) < c.most; {
+		for more := true; more && len(some) < c.maxBatch; {
 			select {
 			case next := <-c.in:
 				some = append(some, next)

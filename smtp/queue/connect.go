@@ -23,7 +23,7 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 	}
 
 	if m.Subscribed && w.q.cfg.LeaveFields != nil {
-		if out, err = w.q.address(w.ctx, out, recipients[0].Address); err != nil {
+		if out, err = w.q.addUnsubscribeFields(w.ctx, out, recipients[0].Address); err != nil {
 			return nil, err
 		}
 	}
@@ -37,9 +37,9 @@ func (w *worker) transaction(m storage.QueueMessage, recipients []storage.QueueR
 	return t, w.q.adapt(context.WithoutCancel(w.ctx), t, w.route.relay)
 }
 
-// fit converts the message to 7-bit if the server lacks 8BITMIME. A message that cannot be converted
+// convertIfNeeded converts the message to 7-bit if the server lacks 8BITMIME. A message that cannot be converted
 // goes as it is, because nearly all such servers take it.
-func (w *worker) fit(t *transaction) {
+func (w *worker) convertIfNeeded(t *transaction) {
 	if w.client.ext.eightBit || t.converted || !t.body.hasEightBit() || t.needsUTF8() {
 		return
 	}
@@ -68,7 +68,7 @@ func (w *worker) connect(t *transaction) error {
 // might accept the message is temporarily unreachable.
 func (w *worker) switchHost(t *transaction) error {
 	t.tried[w.client.address] = true
-	if w.client.unfit(t) == nil {
+	if w.client.refusalFor(t) == nil {
 		return nil
 	}
 
@@ -90,7 +90,7 @@ func (w *worker) nextServer(t *transaction) error {
 		switch {
 		case err != nil:
 			worst = worse(worst, err)
-		case c.unfit(t) != nil:
+		case c.refusalFor(t) != nil:
 			c.quit()
 		default:
 			w.drop()
@@ -105,9 +105,9 @@ func (w *worker) nextServer(t *transaction) error {
 func (w *worker) dial(tried addressSet) error {
 	q := w.q
 	now := q.cfg.Now()
-	retries := q.memory.retries()
+	retries := q.hints.retries()
 
-	if response, down := q.memory.whyDown(w.key, now); down {
+	if response, down := q.hints.whyDown(w.key, now); down {
 		return &sessionError{reply: response}
 	}
 
@@ -131,14 +131,14 @@ func (w *worker) dial(tried addressSet) error {
 		}
 
 		q.cfg.Observer.Connection("failed")
-		q.memory.failed(h.name, now)
+		q.hints.failed(h.name, now)
 		worst = worse(worst, err)
 		q.log.Info("cannot connect to mail server", "domain", w.domain, "host", h.name, "error", err)
 	}
 
-	if q.slots.workersOf(w.domain) > 1 && q.memory.paused("proven "+w.domain, now) {
-		q.memory.pause("busy "+w.domain, now.Add(crowdPause))
-		return errCrowded
+	if q.slots.workersOf(w.domain) > 1 && q.hints.paused("proven "+w.domain, now) {
+		q.hints.pause("busy "+w.domain, now.Add(connectionLimitPause))
+		return errConnectionLimit
 	}
 
 	response := replyOf(worst)
@@ -149,18 +149,18 @@ func (w *worker) dial(tried addressSet) error {
 		response = routeFault(relay, response)
 	}
 
-	q.memory.pause("suspect "+w.domain, now.Add(suspicion))
+	q.hints.pause("suspect "+w.domain, now.Add(suspectFor))
 	if !response.permanent() {
-		q.memory.down(w.key, response, now.Add(q.cfg.Limits.DestinationPause), retries)
+		q.hints.down(w.key, response, now.Add(q.cfg.Limits.DestinationPause), retries)
 	}
 	return &sessionError{reply: response, err: worst}
 }
 
-// errCrowded means that the destination accepts mail on existing connections but refuses more.
-var errCrowded = errors.New("the destination refuses more connections")
+// errConnectionLimit means that the destination accepts mail on existing connections but refuses more.
+var errConnectionLimit = errors.New("the destination refuses more connections")
 
-// crowdPause is how long no new connection is opened after errCrowded.
-const crowdPause = 10 * time.Second
+// connectionLimitPause is how long no new connection is opened after errConnectionLimit.
+const connectionLimitPause = 10 * time.Second
 
 // worse returns the error to report, preferring a temporary failure: that host may recover.
 func worse(a, b error) error {

@@ -34,16 +34,16 @@ func toSevenBit(raw []byte) ([]byte, error) {
 	}, out), nil
 }
 
-// heldMessage is an in-memory message source.
-type heldMessage []byte
+// bytesSource is an in-memory message source.
+type bytesSource []byte
 
-func (h heldMessage) Size() int64 { return int64(len(h)) }
+func (h bytesSource) Size() int64 { return int64(len(h)) }
 
-func (h heldMessage) ReadAt(p []byte, off int64) (int, error) {
+func (h bytesSource) ReadAt(p []byte, off int64) (int, error) {
 	return bytes.NewReader(h).ReadAt(p, off)
 }
 
-func (h heldMessage) WriteRange(w io.Writer, off, n int64) error {
+func (h bytesSource) WriteRange(w io.Writer, off, n int64) error {
 	_, err := w.Write(h[off : off+n])
 	return err
 }
@@ -112,7 +112,7 @@ func (q *Queue) replaceBody(ctx context.Context, t *transaction, changed []byte)
 		changed = append([]byte(fields), changed...)
 	}
 
-	t.body = &outgoing{source: heldMessage(changed)}
+	t.body = &outgoing{source: bytesSource(changed)}
 	return t.limitSignatures()
 }
 

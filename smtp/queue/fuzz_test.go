@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// FuzzReply: whatever a server says, it is read in bounds, and what is kept of it is one printable line.
+// FuzzReply checks that any reply is read within the limits and stored as one printable line.
 func FuzzReply(f *testing.F) {
 	for _, seed := range []string{"250 Ok\r\n", "250-a\r\n250 b\r\n", "550 5.1.1 no\r\n", "250-5.1.1 a\n250 5.1.1 b\n", "999 x\r\n", "25", "250-a\r\n251 b\r\n",
 		"220 \x00\xff\r\n", "421\r\n", "354-" + strings.Repeat("x", 3000) + "\r\n"} {
@@ -27,8 +27,8 @@ func FuzzReply(f *testing.F) {
 	})
 }
 
-// FuzzDotWriter: what is written for DATA ends where it is to end and nowhere
-// before, has no CR or LF by itself, and is the same text.
+// FuzzDotWriter checks that dot-stuffing keeps the text, leaves no bare CR or LF, and never ends the data
+// early.
 func FuzzDotWriter(f *testing.F) {
 	for _, seed := range []string{"a\r\n", ".\r\n", "..\r\n.\r\n", "a\n.\nb", "a\r.\rb", "\r\r\n.\r\n", "\n\n.", "x", ""} {
 		f.Add([]byte(seed), uint8(3))
@@ -80,7 +80,7 @@ func lines(s string) string {
 	return s
 }
 
-// FuzzSTSPolicy: what is accepted can be applied.
+// FuzzSTSPolicy checks that every policy that parses is within the limits and usable.
 func FuzzSTSPolicy(f *testing.F) {
 	f.Add("version: STSv1\nmode: enforce\nmx: *.example.net\nmax_age: 86400\n")
 	f.Add("version: STSv1\r\nmode: none\r\nmax_age: 1")
@@ -108,7 +108,7 @@ func (m memorySource) WriteRange(w io.Writer, off, n int64) error {
 	return err
 }
 
-// TestOutgoing: the Return-Path goes, whatever its form, and nothing else.
+// TestOutgoing checks that only the Return-Path field is removed.
 func TestOutgoing(t *testing.T) {
 	for raw, want := range map[string]string{
 		"Return-Path: <a@b>\r\nFrom: x\r\n\r\ny":             "From: x\r\n\r\ny",

@@ -26,7 +26,7 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// zone is a resolver with what a test put into it.
+// zone is a fake DNS resolver.
 type zone struct {
 	mu     sync.Mutex
 	mx     map[string][]*net.MX
@@ -89,7 +89,7 @@ type received struct {
 	tls  bool
 }
 
-// remote is a mail server that does what a test has it do.
+// remote is a scripted SMTP server.
 type remote struct {
 	t           testing.TB
 	address     string
@@ -110,7 +110,7 @@ type remote struct {
 	commands    []string
 }
 
-// listen starts a remote on an address of loopback, at the port of the test.
+// remote starts a remote on an address of loopback, at the port of the test.
 func (f *fixture) remote(address string, change ...func(*remote)) *remote {
 	f.t.Helper()
 	r := &remote{t: f.t, address: address, extensions: []string{"PIPELINING", "8BITMIME", "SIZE 1000000", "CHUNKING", "DSN", "SMTPUTF8"}}
@@ -341,7 +341,7 @@ func (s *remoteSession) take() bool {
 	return s.say(response)
 }
 
-// clock is one that tests move on.
+// clock is a clock that tests can advance.
 type clock struct {
 	mu    sync.Mutex
 	ahead time.Duration
@@ -359,7 +359,7 @@ func (c *clock) advance(d time.Duration) {
 	c.ahead += d
 }
 
-// fixture is a state with a queue, and the world around it.
+// fixture holds a store, a fake DNS zone and remote servers.
 type fixture struct {
 	*storage.Store
 	t     testing.TB
@@ -399,7 +399,7 @@ func (f *fixture) Write(p []byte) (int, error) {
 	return f.logged.Write(p)
 }
 
-// limits are quick, for tests, and long enough for a machine that is busy with others.
+// limits returns timeouts that are short, but long enough for a busy machine.
 func limits() Limits {
 	l := DefaultLimits()
 	const step = 5 * time.Second
@@ -436,7 +436,7 @@ func (f *fixture) run(q *Queue) (stop func()) {
 	return stop
 }
 
-// queue is one that does not run.
+// queue returns a Queue that has not been started.
 func (f *fixture) queue(change ...func(*Config)) *Queue {
 	cfg := Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone,
 		Limits: limits(), Now: f.clock.Now, Grace: 30 * time.Second,
@@ -538,7 +538,7 @@ func (f *fixture) mailbox(name string) []string {
 	return out
 }
 
-// certificate makes one for names, and the pool that trusts it.
+// newCertificate returns a certificate for names, and a pool that trusts it.
 func newCertificate(t testing.TB, names ...string) (tls.Certificate, *x509.CertPool) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)

@@ -67,7 +67,8 @@ func TestNoMailHere(t *testing.T) {
 	}
 }
 
-// TestRequireTLS: such a message goes only where it stays safe.
+// TestRequireTLS checks that a REQUIRETLS message is sent only over verified TLS to a server with that
+// extension.
 func TestRequireTLS(t *testing.T) {
 	good, pool := newCertificate(t, "mx.example.net")
 	other, _ := newCertificate(t, "mx.example.net")
@@ -131,8 +132,9 @@ func TestInternationalReport(t *testing.T) {
 	}
 }
 
-// TestHostedByNow: what was queued for a domain that has moved here is delivered here.
-func TestHostedByNow(t *testing.T) {
+// TestQueuedForNewlyHostedDomain checks that mail queued before its domain became hosted is delivered
+// locally.
+func TestQueuedForNewlyHostedDomain(t *testing.T) {
 	f := newFixture(t)
 	f.send(sample, nil, "bob@example.net", "nobody@example.net")
 	ctx := context.Background()
@@ -149,8 +151,8 @@ func TestHostedByNow(t *testing.T) {
 	}
 }
 
-// TestReportsReachTheirEnd: a sender with no mailbox, or with no room, ends the matter.
-func TestReportsReachTheirEnd(t *testing.T) {
+// TestUndeliverableReportsEnd covers reports to a sender whose mailbox is missing or full.
+func TestUndeliverableReportsEnd(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 	f.remote("192.0.2.1", func(r *remote) {
@@ -174,7 +176,8 @@ func TestReportsReachTheirEnd(t *testing.T) {
 	})
 }
 
-// TestReturnedMessage: it is whole if that was asked for and it is not too large.
+// TestReturnedMessage checks that a bounce encloses the whole message if that was requested and it is small
+// enough.
 func TestReturnedMessage(t *testing.T) {
 	f := newFixture(t)
 	q := New(Config{Node: "one", Hostname: "mail.example.org", Store: f.Store, Resolver: f.zone, Limits: limits(), Now: f.clock.Now})
@@ -221,14 +224,15 @@ func TestReturnedMessage(t *testing.T) {
 	}
 }
 
-// TestNextAttempt: later and later, never beyond the jitter, and the same for recipients that belong together.
+// TestNextAttempt checks that retry intervals grow, stay within the jitter, and are equal for a message's
+// recipients.
 func TestNextAttempt(t *testing.T) {
 	now := time.Date(2026, 11, 22, 12, 0, 0, 0, time.UTC)
 	for attempts := range 20 {
 		r := storage.QueueRecipient{ID: 1, QueueID: 7, Domain: "example.net", Attempts: attempts}
 		other := storage.QueueRecipient{ID: 2, QueueID: 7, Domain: "example.net", Attempts: attempts}
 		wait := nextAttempt(now, r).Sub(now)
-		least := waits[min(attempts, len(waits)-1)]
+		least := retryIntervals[min(attempts, len(retryIntervals)-1)]
 		if wait < least || wait > least+least*jitterPercent/100 || wait != nextAttempt(now, other).Sub(now) {
 			t.Errorf("after %d attempts: %v, want the scheduled wait plus jitter, equal for a message's recipients", attempts, wait)
 		}

@@ -5,15 +5,17 @@ import (
 	"time"
 )
 
-// idle is a pool that keeps connections open briefly for more mail to the same host.
-type idle struct {
-	mu     sync.Mutex
-	kept   map[string][]*client
-	closed bool
-	ending sync.WaitGroup
+// idlePool is a pool that keeps connections open briefly for more mail to the same host.
+// All workers share it. Whoever removes a connection owns it.
+type idlePool struct {
+	mu      sync.Mutex           // protects clients and closed
+	clients map[string][]*client // by idleKey
+	closed  bool
+
+	ending sync.WaitGroup // QUIT commands that close waits for
 }
 
-func newIdle() *idle { return &idle{kept: map[string][]*client{}} }
+func newIdlePool() *idlePool { return &idlePool{clients: map[string][]*client{}} }
 
 // idleKey returns the pool key for a host and the relay login used with it.
 func idleKey(r *route, name string) string {
@@ -24,34 +26,34 @@ func idleKey(r *route, name string) string {
 }
 
 // put keeps a connection in the pool for at most d.
-func (i *idle) put(r *route, c *client, d time.Duration) {
+func (p *idlePool) put(r *route, c *client, d time.Duration) {
 	key := idleKey(r, c.host)
-	i.mu.Lock()
-	defer i.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-	if i.closed {
-		i.ending.Go(c.quit)
+	if p.closed {
+		p.ending.Go(c.quit)
 		return
 	}
 
-	i.kept[key] = append(i.kept[key], c)
+	p.clients[key] = append(p.clients[key], c)
 	time.AfterFunc(d, func() {
-		if i.remove(key, c) {
+		if p.remove(key, c) {
 			c.quit()
 		}
 	})
 }
 
 // remove takes a connection out and reports whether it was there.
-func (i *idle) remove(key string, c *client) bool {
-	i.mu.Lock()
-	defer i.mu.Unlock()
+func (p *idlePool) remove(key string, c *client) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-	for n, other := range i.kept[key] {
+	for n, other := range p.clients[key] {
 		if other == c {
-			i.kept[key] = append(i.kept[key][:n], i.kept[key][n+1:]...)
-			if len(i.kept[key]) == 0 {
-				delete(i.kept, key)
+			p.clients[key] = append(p.clients[key][:n], p.clients[key][n+1:]...)
+			if len(p.clients[key]) == 0 {
+				delete(p.clients, key)
 			}
 			return true
 		}
@@ -61,36 +63,36 @@ func (i *idle) remove(key string, c *client) bool {
 
 // get takes from the pool a connection to h that meets the route's TLS requirements, or returns
 // nil.
-func (i *idle) get(r *route, h *host) *client {
+func (p *idlePool) get(r *route, h *host) *client {
 	key := idleKey(r, h.name)
-	i.mu.Lock()
+	p.mu.Lock()
 	var found *client
-	for _, c := range i.kept[key] {
+	for _, c := range p.clients[key] {
 		meetsDANE := len(h.tlsa) == 0 || c.assured == assuredDANE
 		meetsEncryption := !h.encrypt || c.tls != nil
 		if c.assured >= r.needs && meetsDANE && meetsEncryption {
 			found = c
 		}
 	}
-	i.mu.Unlock()
+	p.mu.Unlock()
 
-	if found == nil || !i.remove(key, found) {
+	if found == nil || !p.remove(key, found) {
 		return nil
 	}
 	return found
 }
 
 // close closes all pooled connections and any that are added later.
-func (i *idle) close() {
-	i.mu.Lock()
-	i.closed = true
-	for key, all := range i.kept {
+func (p *idlePool) close() {
+	p.mu.Lock()
+	p.closed = true
+	for key, all := range p.clients {
 		for _, c := range all {
-			i.ending.Go(c.quit)
+			p.ending.Go(c.quit)
 		}
-		delete(i.kept, key)
+		delete(p.clients, key)
 	}
-	i.mu.Unlock()
+	p.mu.Unlock()
 
-	i.ending.Wait()
+	p.ending.Wait()
 }

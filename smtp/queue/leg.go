@@ -28,47 +28,47 @@ type leg struct {
 
 // routeOptionsOf returns the routing options of a message.
 func (w *worker) routeOptionsOf(m storage.QueueMessage) routeOptions {
-	var as routeOptions
+	var options routeOptions
 	sender := strings.ToLower(asciiDomain(m.Sender))
 	if len(w.senders) > 0 {
 		if domain := textutil.DomainOf(sender); w.senders[domain] {
-			as.sender = domain
+			options.sender = domain
 		}
 	}
 
-	as.noTLS = m.TLSNo && !m.RequireTLS
-	return as
+	options.noTLS = m.TLSNo && !m.RequireTLS
+	return options
 }
 
 // legOf returns the worker's leg for the options. On first use it resolves the route and reserves a
 // connection slot for the host.
-func (w *worker) legOf(as routeOptions) *leg {
-	if l := w.legs[as]; l != nil {
+func (w *worker) legOf(options routeOptions) *leg {
+	if l := w.legs[options]; l != nil {
 		return l
 	}
 
 	q := w.q
-	l := &leg{options: as, key: w.domain, retries: q.memory.retries()}
-	w.legs[as] = l
+	l := &leg{options: options, key: w.domain, retries: q.hints.retries()}
+	w.legs[options] = l
 
-	if as.sender != "" {
-		l.key += " from " + as.sender
+	if options.sender != "" {
+		l.key += " from " + options.sender
 	}
-	if as.noTLS {
+	if options.noTLS {
 		l.key += " without policy"
 	}
 
 	now := q.cfg.Now()
-	if response, down := q.memory.whyDown(l.key, now); down {
+	if response, down := q.hints.whyDown(l.key, now); down {
 		l.refusal = &response
 		return l
 	}
 
-	l.route, l.refusal = q.findRoute(w.ctx, w.domain, as)
+	l.route, l.refusal = q.findRoute(w.ctx, w.domain, options)
 	switch {
 	case l.refusal != nil:
 		if !l.refusal.permanent() && w.ctx.Err() == nil {
-			q.memory.down(l.key, *l.refusal, now.Add(q.cfg.Limits.DestinationPause), l.retries)
+			q.hints.down(l.key, *l.refusal, now.Add(q.cfg.Limits.DestinationPause), l.retries)
 		}
 	case !l.route.local:
 		l.busy = !q.slots.takeHop(l.route.hop(), q.connectionLimit(l.route))
@@ -99,7 +99,7 @@ func (w *worker) finish() {
 
 		w.q.slots.releaseHop(l.route.hop())
 		if l.route.relay != nil {
-			time.AfterFunc(busyPause, w.q.awake) // other destinations may wait for the slot
+			time.AfterFunc(busyPause, w.q.wakeScheduler) // other destinations may wait for the slot
 		}
 	}
 }

@@ -113,8 +113,8 @@ func (w *worker) put(r storage.QueueRecipient, to storage.Recipient) error {
 	return err
 }
 
-// sendHere delivers to local recipients and returns their results.
-func (w *worker) sendHere(recipients []storage.QueueRecipient) (results []storage.QueueResult) {
+// deliverLocally delivers to local recipients and returns their results.
+func (w *worker) deliverLocally(recipients []storage.QueueRecipient) (results []storage.QueueResult) {
 	for _, r := range recipients {
 		result := w.result(r, "", w.deliverOne(r))
 		if result.Outcome == storage.OutcomeSent {

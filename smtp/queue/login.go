@@ -34,7 +34,7 @@ func (q *Queue) logIn(ctx context.Context, c *client, relay *storage.QueueRoute)
 // logInWithOAuth tries the last token, and then a new one.
 func (q *Queue) logInWithOAuth(ctx context.Context, c *client, relay *storage.QueueRoute) error {
 	key := func() string { return "token " + relay.User + " " + relay.OAuth }
-	if last, known := q.memory.get(key(), q.cfg.Now()); known {
+	if last, known := q.hints.get(key(), q.cfg.Now()); known {
 		if c.presentToken(relay.User, last.token) == nil {
 			return nil
 		}
@@ -44,7 +44,7 @@ func (q *Queue) logInWithOAuth(ctx context.Context, c *client, relay *storage.Qu
 	if err != nil {
 		return &sessionError{reply: localReply(454, "4.7.8", "%v", err)}
 	}
-	q.memory.put(key(), note{until: q.cfg.Now().Add(tokenAge), token: token})
+	q.hints.put(key(), hint{until: q.cfg.Now().Add(tokenAge), token: token})
 	return c.presentToken(relay.User, token)
 }
 

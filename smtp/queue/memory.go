@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// maxMemory limits the entries in a node's cache of hosts and destinations.
-const maxMemory = 10_000
+// maxHints limits the entries in a node's cache of hosts and destinations.
+const maxHints = 10_000
 
-// suspicion is how long a failed host is tried after the others of equal preference.
-const suspicion = 5 * time.Minute
+// suspectFor is how long a failed host is tried after the others of equal preference.
+const suspectFor = 5 * time.Minute
 
-// quirkAge is how long extensions stay disabled for a host that failed on one.
-const quirkAge = time.Hour
+// fallbackAge is how long extensions stay disabled for a host that failed on one.
+const fallbackAge = time.Hour
 
-// memory caches this node's recent observations of hosts and destinations. They are only hints, so
-// they are neither replicated nor stored.
-type memory struct {
+// hintCache caches this node's recent observations of hosts and destinations. They are only hints, so
+// they are neither replicated nor stored. It is safe for concurrent use.
+type hintCache struct {
 	retries func() uint64 // see storage.Store.QueueRetries
 
-	mu    sync.Mutex
-	notes map[string]note
+	mu    sync.Mutex // protects notes
+	notes map[string]hint
 }
 
-type note struct {
+type hint struct {
 	until    time.Time
 	response reply  // why a destination is paused
 	retries  uint64 // QueueRetries at the time of the failure
@@ -31,71 +31,75 @@ type note struct {
 	count    int    // how often a message was throttled
 }
 
-func newMemory(retries func() uint64) *memory {
-	return &memory{retries: retries, notes: map[string]note{}}
+func newHintCache(retries func() uint64) *hintCache {
+	return &hintCache{retries: retries, notes: map[string]hint{}}
 }
 
-func (m *memory) put(key string, n note) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (c *hintCache) put(key string, n hint) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	if len(m.notes) >= maxMemory {
-		for old := range m.notes { // evict an arbitrary half
-			delete(m.notes, old)
-			if len(m.notes) <= maxMemory/2 {
+	if len(c.notes) >= maxHints {
+		for old := range c.notes { // evict an arbitrary half
+			delete(c.notes, old)
+			if len(c.notes) <= maxHints/2 {
 				break
 			}
 		}
 	}
 
-	m.notes[key] = n
+	c.notes[key] = n
 }
 
-func (m *memory) get(key string, now time.Time) (note, bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+func (c *hintCache) get(key string, now time.Time) (hint, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	n, ok := m.notes[key]
+	n, ok := c.notes[key]
 	if ok && !n.until.After(now) {
-		delete(m.notes, key)
+		delete(c.notes, key)
 		ok = false
 	}
 	return n, ok
 }
 
-func (m *memory) forget(key string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.notes, key)
+func (c *hintCache) forget(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.notes, key)
 }
 
 // pause sets a flag under key that expires at until.
-func (m *memory) pause(key string, until time.Time) { m.put(key, note{until: until}) }
+func (c *hintCache) pause(key string, until time.Time) { c.put(key, hint{until: until}) }
 
-func (m *memory) paused(key string, now time.Time) bool {
-	_, ok := m.get(key, now)
+func (c *hintCache) paused(key string, now time.Time) bool {
+	_, ok := c.get(key, now)
 	return ok
 }
 
 // failed records that a connection to host failed.
-func (m *memory) failed(host string, now time.Time) { m.pause("host "+host, now.Add(suspicion)) }
+func (c *hintCache) failed(host string, now time.Time) { c.pause("host "+host, now.Add(suspectFor)) }
 
-func (m *memory) suspect(host string, now time.Time) bool { return m.paused("host "+host, now) }
+func (c *hintCache) suspect(host string, now time.Time) bool { return c.paused("host "+host, now) }
 
-// quirk records that host failed on an extension that it advertised.
-func (m *memory) quirk(host string, now time.Time) { m.pause("quirk "+host, now.Add(quirkAge)) }
+// disableExtensions records that host failed on an extension that it advertised.
+func (c *hintCache) disableExtensions(host string, now time.Time) {
+	c.pause("quirk "+host, now.Add(fallbackAge))
+}
 
-func (m *memory) quirky(host string, now time.Time) bool { return m.paused("quirk "+host, now) }
+func (c *hintCache) extensionsDisabled(host string, now time.Time) bool {
+	return c.paused("quirk "+host, now)
+}
 
 // down records why no host of a destination was reachable. retries is the value of QueueRetries
 // when the attempt began.
-func (m *memory) down(domain string, response reply, until time.Time, retries uint64) {
-	m.put("domain "+domain, note{until: until, response: response, retries: retries})
+func (c *hintCache) down(domain string, response reply, until time.Time, retries uint64) {
+	c.put("domain "+domain, hint{until: until, response: response, retries: retries})
 }
 
 // whyDown returns the cached failure of a paused destination. An administrator's retry invalidates
 // the entry.
-func (m *memory) whyDown(domain string, now time.Time) (reply, bool) {
-	n, ok := m.get("domain "+domain, now)
-	return n.response, ok && n.retries == m.retries()
+func (c *hintCache) whyDown(domain string, now time.Time) (reply, bool) {
+	n, ok := c.get("domain "+domain, now)
+	return n.response, ok && n.retries == c.retries()
 }

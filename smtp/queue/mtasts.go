@@ -136,7 +136,7 @@ func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 	if p.mode == "testing" {
 		r.testing = true
 		for _, h := range r.hosts {
-			h.foreign = !p.allows(h.name)
+			h.outsidePolicy = !p.allows(h.name)
 		}
 		return nil
 	}
@@ -163,7 +163,7 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 	has := err == nil && kept.Expires.After(now)
 	id := q.policyID(ctx, domain)
 
-	if id == "" || has && id == kept.ID || q.memory.paused("sts "+domain, now) {
+	if id == "" || has && id == kept.ID || q.hints.paused("sts "+domain, now) {
 		if !has {
 			return stsPolicy{}, nil
 		}
@@ -172,7 +172,7 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 
 	fetched, err := q.fetchPolicy(ctx, domain)
 	if err != nil {
-		q.memory.pause("sts "+domain, now.Add(policyRefetch))
+		q.hints.pause("sts "+domain, now.Add(policyRefetch))
 		q.tls.count(policy{domain: domain, kind: policySTS}, fetchResult(err), "", "")
 		q.log.Info("cannot fetch MTA-STS policy", "domain", domain, "error", err)
 		if has {

@@ -7,11 +7,11 @@ import (
 	"trivet/storage"
 )
 
-// holders counts the workers of each lease.
+// holders counts the workers of each lease. It is safe for concurrent use. Lock taking before mu.
 type holders struct {
 	taking sync.Mutex // locked from asking for a lease until its workers are counted
 
-	mu      sync.Mutex
+	mu      sync.Mutex     // protects workers
 	workers map[uint64]int // by token
 }
 

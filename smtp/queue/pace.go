@@ -40,13 +40,13 @@ type pace struct {
 	interval    time.Duration
 }
 
-// paces holds the pace of each relay, by [route.hop].
+// paces holds the pace of each relay, by [route.hop]. All workers share it.
 type paces struct {
-	mu  sync.Mutex
+	mu  sync.Mutex // protects all
 	all map[string]pace
 }
 
-// update calls change with the pace of a route's relay.
+// update calls change with the pace of a route's relay, while it holds the lock.
 func (ps *paces) update(r *route, change func(*pace)) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -90,13 +90,13 @@ func (w *worker) awaitTurn() bool {
 		interval = time.Minute * time.Duration(len(w.q.cfg.Nodes())) / time.Duration(relay.Rate)
 	}
 
-	for !w.over {
+	for !w.stopping {
 		var wait time.Duration
 		w.q.paces.update(w.route, func(p *pace) {
 			wait = time.Until(p.next)
 			if wait <= 0 {
 				p.next = time.Now().Add(max(interval, p.interval))
-				p.interval -= p.interval / 50 // feel for a higher rate
+				p.interval -= p.interval / 50 // probe for a higher rate
 			}
 		})
 
@@ -129,10 +129,10 @@ func (w *worker) slowsDown(m storage.QueueMessage, response reply) bool {
 		p.interval = min(max(2*p.interval, minInterval), maxInterval)
 	})
 	w.drop()
-	w.over = true
+	w.stopping = true
 
 	key := fmt.Sprint("throttled ", m.ID, " ", w.domain)
-	last, _ := q.memory.get(key, q.cfg.Now())
-	q.memory.put(key, note{until: q.cfg.Now().Add(throttleAge), count: last.count + 1})
+	last, _ := q.hints.get(key, q.cfg.Now())
+	q.hints.put(key, hint{until: q.cfg.Now().Add(throttleAge), count: last.count + 1})
 	return last.count < maxThrottles
 }

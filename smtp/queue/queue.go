@@ -114,16 +114,17 @@ type Config struct {
 	Flush time.Duration
 }
 
-// Queue delivers queued mail. Create it with [New].
+// Queue delivers queued mail. Create it with [New]. Call [Queue.Run] once; the other methods are safe
+// for concurrent use. The workers share its parts, each of which does its own locking.
 type Queue struct {
-	cfg    Config
-	log    *slog.Logger
-	slots  *slots
-	memory *memory
-	idle   *idle
-	paces  paces
-	tls    *tlsCounts
-	http   *http.Client
+	cfg   Config
+	log   *slog.Logger
+	slots *slots
+	hints *hintCache
+	idle  *idlePool
+	paces paces
+	tls   *tlsCounts
+	http  *http.Client
 
 	reports *reporter
 
@@ -131,14 +132,14 @@ type Queue struct {
 	mailboxes mailboxStore
 	orphans   orphanStore
 
-	leases     *combiner[leaseRequest]
-	records    *combiner[recordRequest]
-	holders    holders
-	unrecorded sync.WaitGroup
-	workers    sync.WaitGroup
-	wake       chan struct{} // a worker ended
-	asking     chan struct{} // semaphore for recipient callouts
-	held       atomic.Int64  // expiry of this node's leases, Unix nanoseconds
+	leases      *combiner[leaseRequest]
+	records     *combiner[recordRequest]
+	holders     holders
+	unrecorded  sync.WaitGroup // batches of results that are not yet in the log
+	workers     sync.WaitGroup
+	wake        chan struct{} // a worker ended
+	callouts    chan struct{} // semaphore for recipient callouts
+	leaseExpiry atomic.Int64  // expiry of this node's leases, Unix nanoseconds
 
 	life context.Context // ends when transactions are cut off
 	kill context.CancelFunc
@@ -195,14 +196,14 @@ func New(cfg Config) *Queue {
 	cfg.setDefaults()
 
 	q := &Queue{
-		cfg:    cfg,
-		log:    cfg.Logger,
-		slots:  newSlots(cfg.Limits),
-		memory: newMemory(cfg.Store.QueueRetries),
-		idle:   newIdle(),
-		tls:    newTLSCounts(cfg.Now),
-		wake:   make(chan struct{}, 1),
-		asking: make(chan struct{}, maxCallouts),
+		cfg:      cfg,
+		log:      cfg.Logger,
+		slots:    newSlots(cfg.Limits),
+		hints:    newHintCache(cfg.Store.QueueRetries),
+		idle:     newIdlePool(),
+		tls:      newTLSCounts(cfg.Now),
+		wake:     make(chan struct{}, 1),
+		callouts: make(chan struct{}, maxCallouts),
 	}
 	q.mailboxes, _ = cfg.Store.(mailboxStore)
 	q.orphans, _ = cfg.Store.(orphanStore)
@@ -232,10 +233,10 @@ func (q *Queue) httpTLS() *tls.Config {
 // Scheduler intervals.
 const (
 	pollEvery = time.Second
-	// leastPoll is the minimum time between scans for due destinations.
-	leastPoll = 10 * time.Millisecond
-	// courtesy is how long other nodes leave a due destination to its preferred node.
-	courtesy = time.Second
+	// minPollInterval is the minimum time between scans for due destinations.
+	minPollInterval = 10 * time.Millisecond
+	// preferredHeadStart is how long other nodes leave a due destination to its preferred node.
+	preferredHeadStart = time.Second
 	// busyPause is how long a destination is skipped when its host is at the connection limit.
 	busyPause = 200 * time.Millisecond
 	// provenFor is how long after a successful delivery a destination may have several connections.
@@ -256,7 +257,7 @@ func (q *Queue) Run(ctx context.Context) {
 	helpers.Go(func() { q.reports.sendReports(ctx) })
 	helpers.Go(func() { q.reports.reportTLS(ctx) })
 
-	if q.recover(ctx) {
+	if q.revokeOldLeases(ctx) {
 		q.loop(ctx)
 	}
 
@@ -273,8 +274,8 @@ func (q *Queue) Run(ctx context.Context) {
 	q.http.CloseIdleConnections()
 }
 
-// recover revokes the leases of this node's previous process. It returns false if ctx ends first.
-func (q *Queue) recover(ctx context.Context) bool {
+// revokeOldLeases revokes the leases of this node's previous process. It returns false if ctx ends first.
+func (q *Queue) revokeOldLeases(ctx context.Context) bool {
 	for {
 		n, err := q.cfg.Store.RevokeLeases(ctx, q.cfg.Node, 0)
 		if err == nil {
@@ -299,7 +300,7 @@ func (q *Queue) loop(ctx context.Context) {
 			q.schedule(ctx)
 		}
 
-		if !work.Sleep(ctx, leastPoll) {
+		if !work.Sleep(ctx, minPollInterval) {
 			return
 		}
 
@@ -354,27 +355,27 @@ func (q *Queue) schedule(ctx context.Context) {
 
 // consider starts a worker for a destination if its limits allow.
 func (q *Queue) consider(ctx context.Context, d storage.QueueDestination, now time.Time, nodes []string) {
-	if q.memory.paused("busy "+d.Domain, now) {
+	if q.hints.paused("busy "+d.Domain, now) {
 		return
 	}
-	if preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < courtesy {
+	if preferred(d.Domain, nodes) != q.cfg.Node && now.Sub(d.Next) < preferredHeadStart {
 		return
 	}
 
-	suspect := q.memory.paused("suspect "+d.Domain, now)
-	if !q.slots.take(d.Domain, suspect, q.memory.paused("proven "+d.Domain, now)) {
+	suspect := q.hints.paused("suspect "+d.Domain, now)
+	if !q.slots.take(d.Domain, suspect, q.hints.paused("proven "+d.Domain, now)) {
 		return
 	}
 
 	q.workers.Go(func() {
-		defer q.awake()
+		defer q.wakeScheduler()
 		defer q.slots.release(d.Domain, suspect)
 		q.work(ctx, d.Domain)
 	})
 }
 
-// awake wakes the scheduler.
-func (q *Queue) awake() {
+// wakeScheduler wakes the scheduler.
+func (q *Queue) wakeScheduler() {
 	select {
 	case q.wake <- struct{}{}:
 	default:
@@ -400,8 +401,8 @@ func preferred(domain string, nodes []string) string {
 // holdUntil extends the local expiry of this node's leases to t.
 func (q *Queue) holdUntil(t time.Time) {
 	for {
-		old := q.held.Load()
-		if old >= t.UnixNano() || q.held.CompareAndSwap(old, t.UnixNano()) {
+		old := q.leaseExpiry.Load()
+		if old >= t.UnixNano() || q.leaseExpiry.CompareAndSwap(old, t.UnixNano()) {
 			return
 		}
 	}
@@ -410,7 +411,7 @@ func (q *Queue) holdUntil(t time.Time) {
 // fence returns errLeaseLost if this node's leases may have expired. It counts from when the last
 // lease or renewal command was sent, which is never later than the time the leader counts from.
 func (q *Queue) fence() error {
-	if time.Now().UnixNano() > q.held.Load() {
+	if time.Now().UnixNano() > q.leaseExpiry.Load() {
 		return errLeaseLost
 	}
 	return nil

@@ -128,8 +128,8 @@ func TestNoExpiryWhileHeld(t *testing.T) {
 	}
 }
 
-// TestDelayedAndExpired: the sender hears after 4 hours, once, and after 5 days for the last time; but
-// not because the clock says that they are over, when there were hardly any attempts.
+// TestDelayedAndExpired checks that the sender gets one warning after 4 hours and a bounce after 5 days,
+// but only after enough attempts.
 func TestDelayedAndExpired(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1") // nobody listens there
@@ -149,7 +149,7 @@ func TestDelayedAndExpired(t *testing.T) {
 	tried(3)
 	f.clock.advance(5 * 24 * time.Hour)
 
-	least := leastAttempts(DefaultLimits().Expire)
+	least := minAttempts(DefaultLimits().Expire)
 	for n := 4; n < least; n++ {
 		tried(n)
 		f.clock.advance(5 * time.Hour)
@@ -205,7 +205,7 @@ func TestNotifyIsHonoured(t *testing.T) {
 	}
 }
 
-// TestDSNIsPassedOn to a peer that has it, which then tells the sender.
+// TestDSNIsPassedOn checks that a server that offers DSN gets the sender's parameters.
 func TestDSNIsPassedOn(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -234,7 +234,7 @@ func TestDSNIsPassedOn(t *testing.T) {
 	}
 }
 
-// TestUnfitServer: what a server cannot take is returned, not sent.
+// TestUnfitServer checks that a message bounces if the server cannot take it.
 func TestUnfitServer(t *testing.T) {
 	for name, c := range map[string]struct {
 		raw    string
@@ -333,7 +333,7 @@ func TestManyRecipients(t *testing.T) {
 	}
 }
 
-// TestConnectionIsReused for several messages, and found dead without harm.
+// TestConnectionIsReused checks that messages share a connection, and that a closed one loses no mail.
 func TestConnectionIsReused(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -370,10 +370,9 @@ func TestConnectionIsReused(t *testing.T) {
 	}
 }
 
-// TestRepliesNobodyCanTrust: a server that drops the connection, hangs, or
-// talks nonsense at each step. Nothing is lost, and only what it may have taken is listed as
-// perhaps a duplicate.
-func TestRepliesNobodyCanTrust(t *testing.T) {
+// TestMisbehavingServer makes a server disconnect, hang or reply nonsense at each step. No mail is lost,
+// and only mail that it may have accepted is listed as a possible duplicate.
+func TestMisbehavingServer(t *testing.T) {
 	need.FullRun(t)
 	for _, step := range []string{"CONNECT", "EHLO", "MAIL", "RCPT", "DATA", "final"} {
 		for _, what := range []string{"drop", "hang", "nonsense", "999 what", "421 4.3.2 going down", "200-" + strings.Repeat("x", 5000)} {
@@ -429,8 +428,8 @@ func TestRepliesNobodyCanTrust(t *testing.T) {
 	}
 }
 
-// TestLiesAboutExtensions: what fails is not tried again, and the message gets through without it.
-func TestLiesAboutExtensions(t *testing.T) {
+// TestBrokenExtensions checks that a message is sent again without an advertised extension that fails.
+func TestBrokenExtensions(t *testing.T) {
 	for name, lie := range map[string]func(line string) string{
 		"CHUNKING": func(line string) string {
 			if strings.HasPrefix(line, "BDAT") {
@@ -460,8 +459,7 @@ func TestLiesAboutExtensions(t *testing.T) {
 	}
 }
 
-// TestGreedyDestination: one that hangs, with very many recipients, does not hold up another.
-func TestGreedyDestination(t *testing.T) {
+func TestStalledDestinationDelaysNoOther(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("greedy.example", "192.0.2.1")
 	f.zone.host("example.net", "192.0.2.2")
@@ -511,8 +509,9 @@ func TestGreedyDestination(t *testing.T) {
 	stop()
 }
 
-// TestStopGivesBack: a queue that ends gives back what it has not tried, without doubt.
-func TestStopGivesBack(t *testing.T) {
+// TestStopReleasesRecipients checks that untried recipients are released, and not listed as possible
+// duplicates.
+func TestStopReleasesRecipients(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 
@@ -546,7 +545,7 @@ func TestStopGivesBack(t *testing.T) {
 	}
 }
 
-// TestLeaseLostInTheMiddle: a worker that cannot renew does not end the message.
+// TestLeaseLostInTheMiddle checks that a worker that cannot renew its lease does not send the end of data.
 func TestLeaseLostInTheMiddle(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -556,7 +555,7 @@ func TestLeaseLostInTheMiddle(t *testing.T) {
 		r.extensions = nil
 		r.answer = func(line string) string {
 			if strings.HasPrefix(line, "DATA") {
-				q.held.Store(0) // as time would
+				q.leaseExpiry.Store(0) // as time would
 			}
 			return ""
 		}
@@ -626,8 +625,8 @@ func TestWorkersOfOneDestinationShareNothing(t *testing.T) {
 	}
 }
 
-// TestServerWantsFewConnections: what a server does not take over a further
-// connection goes over those it has, and nothing is deferred.
+// TestServerWantsFewConnections checks that mail uses the open connections, undeferred, if a server refuses
+// more.
 func TestServerWantsFewConnections(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -660,7 +659,7 @@ func TestServerWantsFewConnections(t *testing.T) {
 	q := f.queue(func(c *Config) { c.Limits.MessagesPerConnection = 400 })
 	f.run(q)
 	await.True(t, "a third connection is refused", func() bool {
-		q.awake() // or each further worker would wait for the next tick
+		q.wakeScheduler() // or each further worker would wait for the next tick
 		return crowded.Err() != nil
 	})
 

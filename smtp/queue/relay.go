@@ -12,9 +12,9 @@ import (
 
 // relayFor returns the configured relay, or nil. The destination's route takes precedence, then
 // that of the sender's domain, then the default route.
-func (q *Queue) relayFor(ctx context.Context, domain string, as routeOptions) (*storage.QueueRoute, error) {
-	if as.sender != "" {
-		if r, err := q.cfg.Store.SenderRouteFor(ctx, as.sender, domain); err != nil || r != nil {
+func (q *Queue) relayFor(ctx context.Context, domain string, options routeOptions) (*storage.QueueRoute, error) {
+	if options.sender != "" {
+		if r, err := q.cfg.Store.SenderRouteFor(ctx, options.sender, domain); err != nil || r != nil {
 			return r, err
 		}
 	}

@@ -14,11 +14,11 @@ import (
 
 // reply is an SMTP reply (RFC 5321 section 4.2).
 type reply struct {
-	code     int            // 200 to 599
-	enhanced string         // RFC 3463: "5.1.1"; empty: none
-	lines    []string       // text without the basic and enhanced codes
-	passing  bool           // a 5xx reply that is treated as temporary; see passes
-	command  bounce.Command // that it answers; empty outside a transaction
+	code      int            // 200 to 599
+	enhanced  string         // RFC 3463: "5.1.1"; empty: none
+	lines     []string       // text without the basic and enhanced codes
+	transient bool           // a 5xx reply that is treated as temporary; see isTransient
+	command   bounce.Command // that it answers; empty outside a transaction
 }
 
 // Errors for malformed replies. Both end the connection.
@@ -130,17 +130,17 @@ func isEnhanced(s string) bool {
 
 // positive, temporary and permanent report a reply's class.
 func (r reply) positive() bool  { return r.code/100 == 2 }
-func (r reply) temporary() bool { return r.code/100 == 4 || r.code/100 == 5 && r.passing }
-func (r reply) permanent() bool { return r.code/100 == 5 && !r.passing }
+func (r reply) temporary() bool { return r.code/100 == 4 || r.code/100 == 5 && r.transient }
+func (r reply) permanent() bool { return r.code/100 == 5 && !r.transient }
 
-// passingCodes are 5xx status codes (RFC 3463) for transient server conditions: system full, not
+// transientCodes are 5xx status codes (RFC 3463) for transient server conditions: system full, not
 // accepting mail, and congestion.
-var passingCodes = [...]string{"5.3.1", "5.3.2", "5.4.5"}
+var transientCodes = [...]string{"5.3.1", "5.3.2", "5.4.5"}
 
-// passes reports whether a 5xx reply should be treated as temporary. others reports whether other
+// isTransient reports whether a 5xx reply should be treated as temporary. others reports whether other
 // recipients were accepted.
-func (r reply) passes(others bool) bool {
-	return r.code/100 == 5 && (r.tooMany(others) || slices.Contains(passingCodes[:], r.enhanced))
+func (r reply) isTransient(others bool) bool {
+	return r.code/100 == 5 && (r.tooMany(others) || slices.Contains(transientCodes[:], r.enhanced))
 }
 
 // tooMany reports whether a recipient was refused only because the transaction has too many. A bare

@@ -17,6 +17,7 @@ import (
 )
 
 // reporter writes and sends the queue's own mail: delivery status notifications and TLS reports.
+// Each kind has one goroutine; the fields do not change after [New].
 type reporter struct {
 	queue   *Queue // for its TLS counts and HTTP client
 	cfg     *Config
@@ -75,8 +76,8 @@ func (rp *reporter) sendSomeReports(ctx context.Context) bool {
 	sent, failed := false, false
 	for id, recipients := range pending {
 		for _, kind := range []storage.Notice{storage.NoticeFailed, storage.NoticeDelayed, storage.NoticeRelayed, storage.NoticeDelivered} {
-			of := slices.DeleteFunc(slices.Clone(recipients), func(r storage.QueueRecipient) bool { return r.Notice&kind == 0 })
-			for _, some := range byReader(of) {
+			due := slices.DeleteFunc(slices.Clone(recipients), func(r storage.QueueRecipient) bool { return r.Notice&kind == 0 })
+			for _, some := range byReader(due) {
 				err := rp.report(ctx, id, kind, some)
 				if err != nil && ctx.Err() == nil {
 					rp.log.Warn("cannot send a delivery report; will retry", "queue", id, "error", err)

@@ -20,8 +20,8 @@ import (
 // original is the message that a report is about.
 type original struct {
 	*outgoing
-	seen *message.Message // parsed from the first maxReturned bytes
-	body *storage.Body
+	structure *message.Message // parsed from the first maxReturned bytes
+	body      *storage.Body
 }
 
 func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*original, error) {
@@ -36,7 +36,7 @@ func (rp *reporter) openOriginal(ctx context.Context, m storage.QueueMessage) (*
 		return nil, errors.Join(err, body.Close())
 	}
 
-	o.seen, err = message.Scan(io.NewSectionReader(body, o.skip, min(o.size(), maxReturned)))
+	o.structure, err = message.Scan(io.NewSectionReader(body, o.skip, min(o.size(), maxReturned)))
 	if err != nil {
 		return nil, errors.Join(err, body.Close())
 	}
@@ -59,13 +59,13 @@ func (rp *reporter) compose(ctx context.Context, m storage.QueueMessage, reader 
 	to := reader.address
 	utf8 := !textutil.IsASCII(to) || slices.ContainsFunc(recipients, func(r storage.QueueRecipient) bool { return !textutil.IsASCII(r.Address) })
 	until := m.Created.Add(rp.cfg.Limits.Expire)
-	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.seen,
+	words := reportText{words: rp.wordsFor(ctx, m, about), kind: kind, about: about.structure,
 		created: m.Created, until: until, recipients: recipients, host: rp.cfg.Hostname}
 	words.attached = kind == storage.NoticeFailed && m.Return != storage.ReturnHeaders
 
 	out := rp.newMessage("postmaster@"+rp.cfg.Hostname, to, words.subject(), "auto-replied")
 	out.utf8 = utf8
-	thread(out, about.seen)
+	thread(out, about.structure)
 
 	text := words.text()
 	out.toPostmaster = reader.end == EndPostmaster
@@ -160,7 +160,7 @@ func (rp *reporter) deliveryStatus(m storage.QueueMessage, kind storage.Notice,
 		}
 
 		if r.Reply != "" {
-			response := strings.TrimPrefix(r.Reply, expired)
+			response := strings.TrimPrefix(r.Reply, expiredPrefix)
 			if !utf8 {
 				response = toASCII(response)
 			}
@@ -204,7 +204,7 @@ func statusOf(kind storage.Notice, response string) string {
 		class = "4"
 	}
 
-	if strings.HasPrefix(response, expired) {
+	if strings.HasPrefix(response, expiredPrefix) {
 		return "4.4.7" // delivery time expired
 	}
 
@@ -308,7 +308,7 @@ func (o *original) textAlone() ([]byte, error) {
 
 // firstText returns the first inline text/plain part, or nil.
 func (o *original) firstText() (text *message.Part) {
-	o.seen.Root.Walk(func(p *message.Part) bool {
+	o.structure.Root.Walk(func(p *message.Part) bool {
 		if text == nil && p.Type == "text" && p.Subtype == "plain" && !p.Attachment() {
 			text = p
 		}

@@ -13,9 +13,9 @@ import (
 	"trivet/storage"
 )
 
-// TestRepliesMeanWhatTheyMean holds what is made of the replies of large providers to RCPT: of the recipient alone,
-// and beside others that were accepted.
-func TestRepliesMeanWhatTheyMean(t *testing.T) {
+// TestProviderReplies classifies large providers' replies to RCPT, with and without other accepted
+// recipients.
+func TestProviderReplies(t *testing.T) {
 	const final, later, next = "final", "later", "next transaction"
 	for _, c := range []struct {
 		who, reply    string
@@ -63,7 +63,7 @@ func TestRepliesMeanWhatTheyMean(t *testing.T) {
 		response.enhanced = response.takeEnhanced()
 
 		for _, others := range []bool{false, true} {
-			response.passing = response.passes(others)
+			response.transient = response.isTransient(others)
 			got, want := final, c.alone
 			if others {
 				want = c.beside
@@ -89,8 +89,9 @@ func TestRepliesMeanWhatTheyMean(t *testing.T) {
 const thought = "Message-ID: <m3@example.org>\r\nReferences: <m1@example.org> <m2@example.org>\r\nDate: Tue, 22 Dec 2026 23:30:00 +0100\r\n" +
 	"From: alice@example.org\r\nSubject: =?utf-8?q?Gr=C3=BC=C3=9Fe?=\r\nContent-Language: de-AT\r\n\r\nHallo!\r\n"
 
-// TestReportIsForPeople: a report is in the language and the zone of whoever wrote, in the thread of the message, and says what to do.
-func TestReportIsForPeople(t *testing.T) {
+// TestReportText checks that a report uses the author's language and time zone, joins the thread, and gives
+// advice.
+func TestReportText(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
 	f.remote("192.0.2.1", func(r *remote) {
@@ -124,8 +125,8 @@ func TestReportIsForPeople(t *testing.T) {
 	}
 }
 
-// TestEveryRecipientEnds: whatever servers say, and whoever sent it, each recipient ends sent, reported to somebody, or by a rule that
-// has a name; and who is to read a report has it.
+// TestEveryRecipientEnds checks that each recipient reaches one of the final outcomes, and that due reports
+// arrive.
 func TestEveryRecipientEnds(t *testing.T) {
 	ctx := context.Background()
 	f := newFixture(t)
@@ -202,7 +203,8 @@ func TestEveryRecipientEnds(t *testing.T) {
 	}
 }
 
-// TestReadersChangeNothing: what an address leads to is shared by all who ask the store.
+// TestReadersChangeNothing checks that finding a report's readers does not modify the store's cached
+// slices.
 func TestReadersChangeNothing(t *testing.T) {
 	ctx := context.Background()
 	f := newFixture(t)

@@ -197,78 +197,78 @@ type reportText struct {
 // maxShownSubject bounds the subject that is repeated, in characters.
 const maxShownSubject = 120
 
-func (l *reportText) title() string {
-	title := []rune(printable(message.DecodeHeader(l.about.Envelope.Subject)))
+func (rt *reportText) title() string {
+	title := []rune(printable(message.DecodeHeader(rt.about.Envelope.Subject)))
 	if len(title) > maxShownSubject {
 		return string(title[:maxShownSubject]) + "…"
 	}
 	return string(title)
 }
 
-func (l *reportText) subject() string { return l.words.subjects[l.kind] + l.title() }
+func (rt *reportText) subject() string { return rt.words.subjects[rt.kind] + rt.title() }
 
 // when formats t in the sender's time zone.
-func (l *reportText) when(t time.Time) string {
+func (rt *reportText) when(t time.Time) string {
 	zone := time.UTC
-	if !l.about.Date.IsZero() {
-		_, offset := l.about.Date.Zone()
-		zone = time.FixedZone(l.about.Date.Format("UTC-07:00"), offset)
+	if !rt.about.Date.IsZero() {
+		_, offset := rt.about.Date.Zone()
+		zone = time.FixedZone(rt.about.Date.Format("UTC-07:00"), offset)
 	}
-	return t.In(zone).Format(l.words.date)
+	return t.In(zone).Format(rt.words.date)
 }
 
-func (l *reportText) text() string {
+func (rt *reportText) text() string {
 	var b strings.Builder
-	if len(l.recipients) == 1 {
-		fmt.Fprintf(&b, l.words.one[l.kind]+"\n", l.recipients[0].Address)
+	if len(rt.recipients) == 1 {
+		fmt.Fprintf(&b, rt.words.one[rt.kind]+"\n", rt.recipients[0].Address)
 	} else {
-		fmt.Fprintf(&b, l.words.several[l.kind]+"\n", len(l.recipients))
+		fmt.Fprintf(&b, rt.words.several[rt.kind]+"\n", len(rt.recipients))
 	}
 
 	fmt.Fprintf(&b, "\n    %s%s\n    %s%s\n",
-		l.words.subject, l.title(), l.words.sent, l.when(l.created))
-	l.explain(&b)
+		rt.words.subject, rt.title(), rt.words.sent, rt.when(rt.created))
+	rt.explain(&b)
 
-	if end := l.words.ends[l.kind]; strings.Contains(end, "%s") {
-		fmt.Fprintf(&b, "\n"+end+"\n", l.when(l.until))
+	if end := rt.words.ends[rt.kind]; strings.Contains(end, "%s") {
+		fmt.Fprintf(&b, "\n"+end+"\n", rt.when(rt.until))
 	} else if end != "" {
 		b.WriteString("\n" + end + "\n")
 	}
 
-	if l.attached {
-		b.WriteString(l.words.attached + "\n")
+	if rt.attached {
+		b.WriteString(rt.words.attached + "\n")
 	}
 
-	fmt.Fprintf(&b, "\n-- \n%s (%s)\n", l.words.details, l.host)
-	for _, r := range l.recipients {
+	fmt.Fprintf(&b, "\n-- \n%s (%s)\n", rt.words.details, rt.host)
+	for _, r := range rt.recipients {
 		fmt.Fprintf(&b, "<%s>: %s\n", r.Address, cmp.Or(quoteReply(r), "-"))
 	}
 	return b.String()
 }
 
 // explain writes each distinct explanation once, with the recipients to which it applies.
-func (l *reportText) explain(b *strings.Builder) {
+func (rt *reportText) explain(b *strings.Builder) {
 	of := map[string][]string{}
-	for _, r := range l.recipients {
-		if text := l.explanation(causeOf(r.Reply)); text != "" {
+	for _, r := range rt.recipients {
+		if text := rt.explanation(causeOf(r.Reply)); text != "" {
 			of[text] = append(of[text], r.Address)
 		}
 	}
 
 	for _, text := range slices.Sorted(maps.Keys(of)) {
-		if len(l.recipients) > 1 {
+		if len(rt.recipients) > 1 {
 			b.WriteString("\n" + strings.Join(of[text], ",\n") + ":")
 		}
 		b.WriteString("\n" + text + "\n")
 	}
 }
 
-func (l *reportText) explanation(c cause) string {
-	switch l.kind {
+func (rt *reportText) explanation(c cause) string {
+	switch rt.kind {
 	case storage.NoticeFailed:
-		return l.words.causes[c]
+		return rt.words.causes[c]
 	case storage.NoticeDelayed:
-		return cmp.Or(l.words.delays[c], l.words.delays[causeRefused])
+		return cmp.Or(rt.words.delays[c], rt.words.delays[causeRefused])
 	}
 	return ""
 }

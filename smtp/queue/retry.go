@@ -10,8 +10,8 @@ import (
 	"trivet/storage"
 )
 
-// waits holds the intervals between attempts (RFC 5321 section 4.5.4.1). The last repeats.
-var waits = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 4 * time.Hour}
+// retryIntervals holds the intervals between attempts (RFC 5321 section 4.5.4.1). The last repeats.
+var retryIntervals = [...]time.Duration{time.Minute, 5 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 4 * time.Hour}
 
 // jitterPercent spreads attempts that failed together.
 const jitterPercent = 20
@@ -19,7 +19,7 @@ const jitterPercent = 20
 // nextAttempt returns the retry time for a recipient that failed at now. Recipients with the same
 // message and destination get the same jitter, so that they share a transaction.
 func nextAttempt(now time.Time, r storage.QueueRecipient) time.Time {
-	wait := waits[min(r.Attempts, len(waits)-1)]
+	wait := retryIntervals[min(r.Attempts, len(retryIntervals)-1)]
 	h := fnv.New64a()
 	h.Write(binary.BigEndian.AppendUint64([]byte(r.Domain), uint64(r.QueueID)))
 	h.Write([]byte{byte(r.Attempts)})
@@ -27,19 +27,19 @@ func nextAttempt(now time.Time, r storage.QueueRecipient) time.Time {
 	return now.Add(wait + time.Duration(h.Sum64()%uint64(spread)))
 }
 
-// leastAttempts returns the number of attempts required before a recipient counts as having reached
+// minAttempts returns the number of attempts required before a recipient counts as having reached
 // age: as many as fit in a quarter of that time. This guards against a wrong or jumping wall clock,
 // since attempts are spaced by real time.
-func leastAttempts(age time.Duration) int {
+func minAttempts(age time.Duration) int {
 	n := 1
-	for next := waits[0]; next <= age/4; next += waits[min(n, len(waits)-1)] {
+	for next := retryIntervals[0]; next <= age/4; next += retryIntervals[min(n, len(retryIntervals)-1)] {
 		n++
 	}
 	return n
 }
 
-// settle converts a recipient's SMTP reply into the result to record.
-func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote string, response reply, now time.Time) storage.QueueResult {
+// resultOf converts a recipient's SMTP reply into the result to record.
+func (q *Queue) resultOf(m storage.QueueMessage, r storage.QueueRecipient, remote string, response reply, now time.Time) storage.QueueResult {
 	result := storage.QueueResult{Recipient: r.ID, Token: r.Lease, At: now.UnixMilli(), Remote: remote, Reply: response.String()}
 	age := now.Sub(m.Created)
 	switch {
@@ -50,10 +50,10 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 		result.Verdict = bounce.Judge(response.command, result.Reply, m.Sender)
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
-	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= leastAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive):
+	case age >= q.cfg.Limits.Expire && r.Attempts+1 >= minAttempts(q.cfg.Limits.Expire) && !q.cfg.Held(work.Destructive):
 		result.Outcome = storage.OutcomeFailed
 		result.Notice = notice(m, r, storage.NotifyFailure, storage.NoticeFailed)
-		result.Reply = expired + result.Reply
+		result.Reply = expiredPrefix + result.Reply
 	default:
 		result.Outcome = storage.OutcomeDeferred
 		next := nextAttempt(now, r)
@@ -69,8 +69,8 @@ func (q *Queue) settle(m storage.QueueMessage, r storage.QueueRecipient, remote 
 	return result
 }
 
-// expired is the prefix of the reply recorded for a message that expired in the queue.
-const expired = "not delivered in time; last: "
+// expiredPrefix is the prefix of the reply recorded for a message that expired in the queue.
+const expiredPrefix = "not delivered in time; last: "
 
 // notice returns n if the sender, the postmaster or a keeper is to be notified, and otherwise 0. The
 // null sender is never notified (RFC 5321 section 4.5.5).

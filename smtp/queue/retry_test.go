@@ -42,7 +42,7 @@ func (f *fixture) sent(address string) {
 	})
 }
 
-// gate stops the first who passes after it was armed, until the test has done something.
+// gate blocks the first caller after it was armed, until the test opens it.
 type gate struct {
 	armed           atomic.Bool
 	reached, opened chan struct{}
@@ -85,7 +85,7 @@ func TestRetryOfOperator(t *testing.T) {
 	f.sent("bob@example.net")
 }
 
-// TestRetryBeforeALease: so it is by a worker that began while the pause held.
+// TestRetryBeforeALease checks that a retry also ends the pause for a worker that has already started.
 func TestRetryBeforeALease(t *testing.T) {
 	f := newFixture(t)
 	g := newGate()

@@ -39,7 +39,7 @@ func (q *Queue) returnPath(ctx context.Context, m storage.QueueMessage) (string,
 // path. Some relays accept only the exact addresses that they know.
 func (t *transaction) refusesReturnPath() bool {
 	ownPath := t.sendAs == "" && t.sender() != t.message.Sender
-	maybeAccepted := t.unsure || slices.ContainsFunc(t.replies, reply.positive)
+	maybeAccepted := t.maybeAccepted || slices.ContainsFunc(t.replies, reply.positive)
 	if !ownPath || maybeAccepted {
 		return false
 	}

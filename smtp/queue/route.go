@@ -37,13 +37,13 @@ const (
 
 // host is one server of a destination.
 type host struct {
-	name    string
-	port    uint16
-	pref    uint16
-	literal netip.Addr // when the name is an address
-	tlsa    []TLSA     // usable records: TLS must match them
-	encrypt bool       // TLS is required but not authenticated
-	foreign bool       // the MTA-STS policy in testing mode does not name it
+	name          string
+	port          uint16
+	pref          uint16
+	literal       netip.Addr // when the name is an address
+	tlsa          []TLSA     // usable records: TLS must match them
+	encrypt       bool       // TLS is required but not authenticated
+	outsidePolicy bool       // the MTA-STS policy in testing mode does not name it
 }
 
 // route lists the hosts and TLS requirements for a destination.
@@ -67,9 +67,9 @@ func (r *route) hop() string {
 }
 
 // findRoute returns the route to a destination, or else the reply to record for its recipients.
-func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (*route, *reply) {
+func (q *Queue) findRoute(ctx context.Context, domain string, options routeOptions) (*route, *reply) {
 	r := &route{domain: domain}
-	relay, err := q.relayFor(ctx, domain, as)
+	relay, err := q.relayFor(ctx, domain, options)
 	if err != nil {
 		return nil, refuse(451, "4.3.0", "look up the route: %v", err)
 	}
@@ -113,7 +113,7 @@ func (q *Queue) findRoute(ctx context.Context, domain string, as routeOptions) (
 	if refusal := q.order(r); refusal != nil {
 		return nil, refusal
 	}
-	if as.noTLS { // such sessions are also left out of TLS reports (RFC 8460 section 3)
+	if options.noTLS { // such sessions are also left out of TLS reports (RFC 8460 section 3)
 		return r, nil
 	}
 	if refusal := q.secure(ctx, r); refusal != nil {
@@ -152,7 +152,7 @@ func (q *Queue) order(r *route) *reply {
 		if c := cmp.Compare(a.pref, b.pref); c != 0 {
 			return c
 		}
-		return boolCompare(q.memory.suspect(a.name, now), q.memory.suspect(b.name, now))
+		return boolCompare(q.hints.suspect(a.name, now), q.hints.suspect(b.name, now))
 	})
 
 	for i, h := range r.hosts {

@@ -28,7 +28,7 @@ func suggest(f fallback, err error) error {
 }
 
 func (q *Queue) uses(f fallback, address netip.AddrPort) bool {
-	return q.memory.paused(string(f)+address.String(), q.cfg.Now())
+	return q.hints.paused(string(f)+address.String(), q.cfg.Now())
 }
 
 // addressSet holds the addresses that one attempt has tried.
@@ -91,7 +91,7 @@ func (q *Queue) session(ctx context.Context, r *route, h *host, addresses []neti
 
 	failure, ok := errors.AsType[*sessionError](err)
 	if ok && failure.fallback != "" && ctx.Err() == nil {
-		q.memory.pause(string(failure.fallback)+address.String(), q.cfg.Now().Add(quirkAge))
+		q.hints.pause(string(failure.fallback)+address.String(), q.cfg.Now().Add(fallbackAge))
 		return q.session(ctx, r, h, []netip.AddrPort{address}, tried)
 	}
 	return nil, refusedSession(err)
@@ -126,7 +126,7 @@ func (q *Queue) prepare(ctx context.Context, c *client, r *route) error {
 	}
 	c.assured = q.assure(c.server, c.tls)
 
-	if q.memory.quirky(c.host, q.cfg.Now()) {
+	if q.hints.extensionsDisabled(c.host, q.cfg.Now()) {
 		c.plain = true
 		c.ext.chunking, c.ext.pipelining = false, false
 	}

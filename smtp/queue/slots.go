@@ -2,11 +2,12 @@ package queue
 
 import "sync"
 
-// slots counts and limits workers so that no destination starves the others.
+// slots counts and limits workers so that no destination starves the others. The scheduler and the
+// workers call it concurrently.
 type slots struct {
 	limits Limits
 
-	mu       sync.Mutex
+	mu       sync.Mutex // protects the counts below
 	total    int
 	suspects int            // workers of destinations that failed lately
 	domains  map[string]int // workers of each destination

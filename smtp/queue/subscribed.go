@@ -9,17 +9,18 @@ import (
 	"trivet/storage"
 )
 
-// together returns the maximum number of recipients per transaction for r's message. It is 1 for
+// recipientLimit returns the maximum number of recipients per transaction for r's message. It is 1 for
 // list mail, because each member gets a personal unsubscribe link.
-func (w *worker) together(r storage.QueueRecipient) int {
+func (w *worker) recipientLimit(r storage.QueueRecipient) int {
 	if m, err := w.message(r.QueueID); err == nil && m.Subscribed {
 		return 1
 	}
 	return w.q.cfg.Limits.RecipientsPerMessage
 }
 
-// address prepends a list member's unsubscribe fields to a message.
-func (q *Queue) address(ctx context.Context, o *outgoing, member string) (*outgoing, error) {
+// addUnsubscribeFields prepends a list member's unsubscribe fields to a message. List mail is stored once, so
+// the fields are added when sending, and signed with the body hash of the first signature.
+func (q *Queue) addUnsubscribeFields(ctx context.Context, o *outgoing, member string) (*outgoing, error) {
 	header, err := o.wholeHeader()
 	if err != nil {
 		return nil, err
@@ -29,7 +30,7 @@ func (q *Queue) address(ctx context.Context, o *outgoing, member string) (*outgo
 	if err != nil {
 		return nil, err
 	}
-	return &outgoing{source: &addressed{[]byte(fields), o}}, nil
+	return &outgoing{source: &prefixedMessage{[]byte(fields), o}}, nil
 }
 
 // wholeHeader reads the header, however long it is.
@@ -46,16 +47,16 @@ func (o *outgoing) wholeHeader() ([]byte, error) {
 	}
 }
 
-// addressed is a message with prepended header fields.
-type addressed struct {
+// prefixedMessage is a message with prepended header fields.
+type prefixedMessage struct {
 	fields []byte
 	*outgoing
 }
 
-func (a *addressed) Size() int64 { return int64(len(a.fields)) + a.size() }
+func (a *prefixedMessage) Size() int64 { return int64(len(a.fields)) + a.size() }
 
 // ReadAt implements [io.ReaderAt].
-func (a *addressed) ReadAt(p []byte, off int64) (int, error) {
+func (a *prefixedMessage) ReadAt(p []byte, off int64) (int, error) {
 	front := int64(len(a.fields))
 	if off >= front {
 		return a.outgoing.ReadAt(p, a.skip+off-front)
@@ -71,7 +72,7 @@ func (a *addressed) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // WriteRange implements source.
-func (a *addressed) WriteRange(w io.Writer, off, n int64) error {
+func (a *prefixedMessage) WriteRange(w io.Writer, off, n int64) error {
 	front := int64(len(a.fields))
 	if off < front {
 		fields := a.fields[off:min(front, off+n)]

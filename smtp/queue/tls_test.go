@@ -23,8 +23,8 @@ func sumOf(c tls.Certificate) []byte {
 	return sum[:]
 }
 
-// TestWhatTLSMustProve: who gets the mail, and how, with and without policies.
-func TestWhatTLSMustProve(t *testing.T) {
+// TestTLSPolicies checks whether mail is sent, and encrypted, under each policy.
+func TestTLSPolicies(t *testing.T) {
 	need.FullRun(t)
 	good, pool := newCertificate(t, "mx.example.net", "mta-sts.example.net")
 	other, _ := newCertificate(t, "mx.example.net")
@@ -161,8 +161,8 @@ func (f *fixture) policyServer(cert tls.Certificate, mode, mx string) {
 	f.listeners["192.0.2.80"] = server.Listener.Addr().String()
 }
 
-// TestTLSReportDespiteTLS: a report reaches a domain that enforces what its server does not keep,
-// and is not reported in its turn.
+// TestTLSReportDespiteTLS checks that a report reaches a domain whose server breaks its policy, and that
+// this session is not counted.
 func TestTLSReportDespiteTLS(t *testing.T) {
 	good, pool := newCertificate(t, "mx.example.net", "mta-sts.example.net")
 	f := newFixture(t)
@@ -190,7 +190,7 @@ func TestTLSReportDespiteTLS(t *testing.T) {
 	}
 }
 
-// TestReportedTLSA: the records that a host was held to, as zone files have them.
+// TestReportedTLSA checks that reports give TLSA records in zone file syntax.
 func TestReportedTLSA(t *testing.T) {
 	one := TLSA{3, 1, 1, []byte{0xab, 0xcd}}
 	two := TLSA{2, 0, 0, make([]byte, 2000)}
@@ -202,7 +202,7 @@ func TestReportedTLSA(t *testing.T) {
 	}
 }
 
-// TestPolicyIsKept: it holds while its server is gone, until it expires.
+// TestPolicyIsKept checks that a cached MTA-STS policy applies until it expires, even without its server.
 func TestPolicyIsKept(t *testing.T) {
 	good, pool := newCertificate(t, "mx.example.net", "mta-sts.example.net")
 	f := newFixture(t)
@@ -304,7 +304,7 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-// TestAddressesFromTheDNS may not lead to what only we can reach.
+// TestAddressesFromTheDNS checks that DNS answers cannot direct mail to private addresses.
 func TestAddressesFromTheDNS(t *testing.T) {
 	f := newFixture(t)
 	self := netip.MustParseAddrPort("203.0.113.9:25")
@@ -370,7 +370,7 @@ func TestSmarthost(t *testing.T) {
 	}
 }
 
-// TestTLSReport: the results of a day go to whom the domain names.
+// TestTLSReport checks that a day's results go to the addresses in the TLSRPT record.
 func TestTLSReport(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()

@@ -107,8 +107,8 @@ func FuzzReadTLSReport(f *testing.F) {
 	})
 }
 
-// TestTLSReportIsPosted to where a domain says so by HTTPS; a target that refuses it gets it again, and
-// does not keep another from it.
+// TestTLSReportIsPosted checks that a refused HTTPS report is retried, and that one failing target does not
+// block another.
 func TestTLSReportIsPosted(t *testing.T) {
 	var posted [][]byte
 	answer := http.StatusServiceUnavailable
@@ -154,7 +154,7 @@ func TestTLSReportIsPosted(t *testing.T) {
 	}
 }
 
-// TestReportsAreSigned: those of failed delivery and those on TLS.
+// TestReportsAreSigned covers bounces and TLS reports.
 func TestReportsAreSigned(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")

@@ -54,11 +54,12 @@ const maxPolicyTLSA = 20
 // maxTLSKinds bounds the different results that wait to be counted.
 const maxTLSKinds = 5000
 
-// tlsCounts buffers session counts until they are added to the replicated state.
+// tlsCounts buffers session counts until they are added to the replicated state. It is safe for
+// concurrent use.
 type tlsCounts struct {
 	now func() time.Time
 
-	mu     sync.Mutex
+	mu     sync.Mutex                 // protects counts
 	counts map[storage.TLSCount]int64 // by all but Count
 }
 

@@ -25,8 +25,8 @@ type transaction struct {
 
 	tried   addressSet
 	replies []reply // for each recipient
-	// unsure is set if the whole message was sent but no reply came, so it may have been accepted.
-	unsure bool
+	// maybeAccepted is set if the whole message was sent but no reply came, so it may have been accepted.
+	maybeAccepted bool
 	// opened is set once the server has answered MAIL and RCPT.
 	opened bool
 	// converted is set if body was converted to 7-bit.
@@ -34,8 +34,8 @@ type transaction struct {
 	// rewritten is set if the route has replaced From, and oneSignature if it takes only one.
 	rewritten, oneSignature bool
 	sendAs                  string // the route's replacement of the sender, if any
-	// confused is set if the server rejected an extension that it advertised.
-	confused bool
+	// extensionRefused is set if the server rejected an extension that it advertised.
+	extensionRefused bool
 }
 
 // errLeaseLost means that another node may now be sending the message.
@@ -47,8 +47,8 @@ func encode64(s string) string { return base64.StdEncoding.EncodeToString([]byte
 // failed.
 func (c *client) send(t *transaction) error {
 	t.replies = make([]reply, len(t.recipients))
-	t.opened, t.confused = false, false
-	if refusal := c.unfit(t); refusal != nil {
+	t.opened, t.extensionRefused = false, false
+	if refusal := c.refusalFor(t); refusal != nil {
 		t.answerAll(*refusal)
 		return nil
 	}
@@ -70,8 +70,8 @@ func (c *client) send(t *transaction) error {
 	return err
 }
 
-// unfit returns a refusal if the server cannot accept the message at all, and otherwise nil.
-func (c *client) unfit(t *transaction) *reply {
+// refusalFor returns a refusal if the server cannot accept the message at all, and otherwise nil.
+func (c *client) refusalFor(t *transaction) *reply {
 	m := t.message
 	switch {
 	case c.ext.size > 0 && t.body.size() > c.ext.size: // RFC 1870 section 6.2
@@ -138,12 +138,12 @@ func (c *client) transact(t *transaction) error {
 	}
 
 	if c.ext.chunking && (final.code == 500 || final.code == 502) { // BDAT was advertised but is not supported
-		t.confused = true
+		t.extensionRefused = true
 		final = localReply(451, "4.5.0", "%s advertised CHUNKING but rejected BDAT: %s", c.host, final)
 	}
 
 	final.command = bounce.Data
-	final.passing = final.passes(false)
+	final.transient = final.isTransient(false)
 	for i := range t.replies {
 		if t.replies[i].positive() {
 			t.replies[i] = final
@@ -166,9 +166,9 @@ func (c *client) envelope(t *transaction) (accepted int, err error) {
 	t.opened = !c.broken
 
 	if mail := replies[0]; !mail.positive() {
-		t.confused = mail.code == 501 || mail.code == 504 || mail.code == 555
+		t.extensionRefused = mail.code == 501 || mail.code == 504 || mail.code == 555
 		mail.command = bounce.Mail
-		mail.passing = mail.passes(false)
+		mail.transient = mail.isTransient(false)
 		t.answerAll(mail)
 		c.reset()
 		return 0, nil
@@ -182,7 +182,7 @@ func (c *client) envelope(t *transaction) (accepted int, err error) {
 		}
 	}
 	for i, r := range t.replies {
-		t.replies[i].passing = r.passes(accepted > 0)
+		t.replies[i].transient = r.isTransient(accepted > 0)
 	}
 
 	switch {
@@ -342,7 +342,7 @@ func (c *client) data(t *transaction) (reply, error) {
 		return r, nil
 	}
 
-	w := &dotWriter{w: c.w, step: c.step}
+	w := &dotWriter{w: c.w, step: c.extendWriteDeadline}
 	if err := t.body.writeTo(w); err != nil {
 		return r, c.fault("send the message", err)
 	}
@@ -358,17 +358,17 @@ func (c *client) data(t *transaction) (reply, error) {
 // finalReply reads the reply to the end of data.
 func (c *client) finalReply(t *transaction) (reply, error) {
 	if err := c.flush(); err != nil {
-		t.unsure = true
+		t.maybeAccepted = true
 		return reply{}, err
 	}
 
 	r, err := c.read(c.limits.End)
 	if err != nil {
-		t.unsure = true
+		t.maybeAccepted = true
 		return r, err
 	}
 	if !r.positive() && !r.temporary() && !r.permanent() {
-		t.unsure = true
+		t.maybeAccepted = true
 		return r, c.fault("end of data", errReplySyntax)
 	}
 	return r, nil
@@ -387,9 +387,9 @@ func (c *client) mayEnd(t *transaction) error {
 	return nil
 }
 
-// step resets the write deadline for the next block of data.
-func (c *client) step() error {
-	return c.conn.SetWriteDeadline(c.within(c.limits.Data))
+// extendWriteDeadline resets the write deadline for the next block of data.
+func (c *client) extendWriteDeadline() error {
+	return c.conn.SetWriteDeadline(c.stepDeadline(c.limits.Data))
 }
 
 // chunkSize is the size of a BDAT chunk in bytes.
@@ -436,7 +436,7 @@ func (c *client) chunks(t *transaction) (reply, error) {
 type stepWriter struct{ c *client }
 
 func (s *stepWriter) Write(p []byte) (int, error) {
-	if err := s.c.step(); err != nil {
+	if err := s.c.extendWriteDeadline(); err != nil {
 		return 0, err
 	}
 	return s.c.w.Write(p)

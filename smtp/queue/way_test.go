@@ -19,8 +19,8 @@ import (
 	"trivet/storage/message"
 )
 
-// TestSenderRoute: what a domain's senders send goes by their host, with their login, wherever it is for;
-// others' goes its usual way in the same lease, and a destination with a route of its own keeps that.
+// TestSenderRoute checks that a sender domain's relay and login apply only to its mail, and that a
+// destination's route takes precedence.
 func TestSenderRoute(t *testing.T) {
 	cert, pool := newCertificate(t, "smart.example")
 	f := newFixture(t)
@@ -60,7 +60,7 @@ func TestSenderRoute(t *testing.T) {
 	}
 }
 
-// TestSmarthostDown: mail by a sender's host that is down waits, that of others goes.
+// TestSmarthostDown checks that an unreachable relay delays only the senders that use it.
 func TestSmarthostDown(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -84,8 +84,8 @@ func TestSmarthostDown(t *testing.T) {
 	})
 }
 
-// TestRequireTLSTriesEveryHost: the first cannot do it, the second can; and when only a host that is down
-// could, it is not given up.
+// TestRequireTLSTriesEveryHost checks that an unsuitable host is skipped, and that an unreachable one
+// defers the message.
 func TestRequireTLSTriesEveryHost(t *testing.T) {
 	for name, up := range map[string]bool{"the second can": true, "the second is down": false} {
 		t.Run(name, func(t *testing.T) {
@@ -124,8 +124,7 @@ func TestRequireTLSTriesEveryHost(t *testing.T) {
 	}
 }
 
-// TestTLSRequiredNo: the sender would rather have it sent in clear than not at all; whoever also asked for
-// REQUIRETLS did not mean that.
+// TestTLSRequiredNo checks that "TLS-Required: No" overrides TLS policies, but not REQUIRETLS.
 func TestTLSRequiredNo(t *testing.T) {
 	f := newFixture(t)
 	f.zone.host("example.net", "192.0.2.1")
@@ -224,7 +223,7 @@ func partsOf(t *testing.T, raw string) (out []string) {
 	}
 }
 
-// TestNotConverted: what would change what the author signed, or cannot be said in ASCII.
+// TestNotConverted checks that signed parts and text that ASCII cannot represent are not converted.
 func TestNotConverted(t *testing.T) {
 	for raw, want := range map[string]error{
 		"Subject: hellö\r\n\r\nx\r\n":                                             message.ErrRecodeHeader,
@@ -237,7 +236,7 @@ func TestNotConverted(t *testing.T) {
 	}
 }
 
-// FuzzToSevenBit: what comes out is ASCII, and says the same to whoever decodes it.
+// FuzzToSevenBit checks that the output is ASCII, and that converting it again changes nothing.
 func FuzzToSevenBit(f *testing.F) {
 	f.Add([]byte(sample + "ä\r\n"))
 	f.Add([]byte("Content-Type: multipart/mixed; boundary=b\r\n\r\n--b\r\n\r\nö\r\n--b\r\nContent-Type: message/rfc822\r\n\r\nX: y\r\n\r\nß\r\n--b--\r\nend ä"))

@@ -32,7 +32,7 @@ func (q *Queue) work(ctx context.Context, domain string) {
 			return
 		}
 		if w.leg.busy {
-			q.memory.pause("busy "+domain, q.cfg.Now().Add(busyPause))
+			q.hints.pause("busy "+domain, q.cfg.Now().Add(busyPause))
 			return
 		}
 	}
@@ -41,7 +41,7 @@ func (q *Queue) work(ctx context.Context, domain string) {
 	w.finish()
 }
 
-// worker delivers mail to one destination.
+// worker delivers mail to one destination. It belongs to one goroutine.
 type worker struct {
 	q        *Queue
 	ctx      context.Context
@@ -50,7 +50,7 @@ type worker struct {
 	legs     map[routeOptions]*leg
 	*leg     // route of the current message
 	leased   bool
-	over     bool                           // stop and leave the rest to other workers
+	stopping bool                           // stop and leave the rest to other workers
 	messages map[int64]storage.QueueMessage // messages of the current lease
 }
 
@@ -88,7 +88,7 @@ func (w *worker) lease(most int) []storage.QueueRecipient {
 
 // run sends until nothing is due or MessagesPerConnection is reached.
 func (w *worker) run() {
-	for rounds := 0; !w.over && rounds < w.q.cfg.Limits.MessagesPerConnection; {
+	for rounds := 0; !w.stopping && rounds < w.q.cfg.Limits.MessagesPerConnection; {
 		most := leaseSize
 		if w.leg != nil && w.refusal != nil {
 			most = storage.MaxLeased // no route: refuse all due recipients in bulk
@@ -104,7 +104,7 @@ func (w *worker) run() {
 		var recorded []<-chan struct{}
 		var results []storage.QueueResult
 		for len(recipients) > 0 {
-			n := sameMessage(recipients, w.together(recipients[0]))
+			n := sameMessage(recipients, w.recipientLimit(recipients[0]))
 			some, tried := w.send(recipients[:n])
 			results = append(results, some...)
 			recipients = recipients[n:]
@@ -121,7 +121,7 @@ func (w *worker) run() {
 		}
 
 		w.q.holders.add(token, -1)
-		w.q.awake()
+		w.q.wakeScheduler()
 	}
 }
 
@@ -156,7 +156,7 @@ func (w *worker) result(r storage.QueueRecipient, remote string, response reply)
 		return released(r, now)
 	}
 
-	result := w.q.settle(m, r, remote, response, now)
+	result := w.q.resultOf(m, r, remote, response, now)
 	w.q.cfg.Observer.Result(outcomeNames[result.Outcome])
 	if end := endOf(m, result); end != "" {
 		w.q.cfg.Ended(end, 1)
@@ -185,28 +185,28 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 		return releaseAll(recipients, now.Add(pollEvery)), false
 	}
 	if recipients[0].Mailbox() { // local copies ignore the domain's route
-		return w.sendHere(recipients), false
+		return w.deliverLocally(recipients), false
 	}
 
 	w.leg = w.legOf(w.routeOptionsOf(m))
 	switch {
 	case w.ctx.Err() != nil:
 		return releaseAll(recipients, now), false
-	case w.refusal != nil && w.retries != q.memory.retries():
-		w.over = true // an administrator asked for a retry: resolve the route again
+	case w.refusal != nil && w.retries != q.hints.retries():
+		w.stopping = true // an administrator asked for a retry: resolve the route again
 		return releaseAll(recipients, now), false
 	case w.refusal != nil:
 		return w.replyAll(recipients, *w.refusal), false
 	case w.busy:
-		q.memory.pause("busy "+w.domain, now.Add(busyPause))
-		w.over = true
+		q.hints.pause("busy "+w.domain, now.Add(busyPause))
+		w.stopping = true
 		return releaseAll(recipients, now.Add(busyPause)), false
 	case w.route.local:
-		return w.sendHere(recipients), false
+		return w.deliverLocally(recipients), false
 	}
 
 	if !w.awaitTurn() {
-		w.over = true
+		w.stopping = true
 		return releaseAll(recipients, now), false
 	}
 
@@ -216,8 +216,8 @@ func (w *worker) send(recipients []storage.QueueRecipient) (results []storage.Qu
 	}
 
 	err = w.connect(t)
-	if errors.Is(err, errCrowded) {
-		w.over = true
+	if errors.Is(err, errConnectionLimit) {
+		w.stopping = true
 		return releaseAll(recipients, now), false
 	}
 	if err != nil {

@@ -26,7 +26,7 @@ func (s *Store) markCalendar(d Delivery) *calendarMark {
 	return &calendarMark{clip(d.Proved)}
 }
 
-func (b *dispatch) tellCalendar(t *engine.Tx, message, account, mailbox int64) error {
+func (b *dispatch) emitCalendar(t *engine.Tx, message, account, mailbox int64) error {
 	if b.Calendar == nil {
 		return nil
 	}

@@ -54,8 +54,8 @@ func (s *Store) ChangeQueue(
 	return total, nil
 }
 
-// queued holds the stored fields of a recipient that a QueueChange needs.
-type queued struct {
+// queuedRecipient holds the stored fields of a recipient that a QueueChange needs.
+type queuedRecipient struct {
 	queue           int64
 	address, domain string
 	state           QueueState
@@ -73,13 +73,13 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 	r := &recording{Tx: t, done: map[int64]int{}}
 	count := 0
 	for _, id := range b.Recipients {
-		var q queued
+		var q queuedRecipient
 		found, err := t.DB.Row(`SELECT r.queue_id, r.address, r.domain, r.state, r.notify, m.sender,
 			r.doubtful FROM queue_recipient r
 			JOIN queue_message m ON m.id = r.queue_id WHERE r.id = ?
 			AND CASE WHEN ? THEN r.notice <> 0 ELSE r.state <> 1 AND r.notice & 13 = 0 END`,
 			func(st *sqlite.Stmt) {
-				q = queued{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
+				q = queuedRecipient{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
 					QueueState(st.ColumnInt64(3)), Notify(st.ColumnInt64(4)), st.ColumnText(5),
 					st.ColumnBool(6)}
 			}, id, b.Change == QueueMute)
@@ -108,7 +108,7 @@ func applyChangeQueue(t *engine.Tx, b changeQueue) (any, error) {
 }
 
 // change applies a QueueChange to one recipient and reports whether it had an effect.
-func (r *recording) change(change QueueChange, id int64, q queued) (bool, error) {
+func (r *recording) change(change QueueChange, id int64, q queuedRecipient) (bool, error) {
 	done := q.state >= StateSent
 	var kind EventKind
 	var err error
@@ -130,14 +130,14 @@ func (r *recording) change(change QueueChange, id int64, q queued) (bool, error)
 		if err != nil || !done {
 			return true, err
 		}
-		return true, r.close(id, q.queue, q.doubtful)
+		return true, r.closeRecipient(id, q.queue, q.doubtful)
 	case change == QueueDrop || change == QueueErase:
 		kind = EventDropped
 		_, err = r.DB.Exec("DELETE FROM queue_recipient WHERE id = ?", id)
 		if err == nil && !done {
-			err = r.close(id, q.queue, false)
+			err = r.closeRecipient(id, q.queue, false)
 		}
-		r.order = append(r.order, q.queue)
+		r.touched = append(r.touched, q.queue)
 	default:
 		return false, nil
 	}

@@ -278,7 +278,7 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	if len(b.Accounts) == 0 && b.Outbound == nil && len(b.Held) == 0 {
 		return nil, engine.Fail(opDispatch, engine.KindInvalid, "no recipient")
 	}
-	if err := mayDispatch(t, b); err != nil {
+	if err := admitDispatch(t, b); err != nil {
 		return nil, err
 	}
 
@@ -289,19 +289,19 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 
 	trail := t.NewID()
 	delivered := make([]string, len(b.Accounts))
-	var stored []landing
+	var stored []placement
 	for i, account := range b.Accounts {
-		l, err := b.store(t, id, account)
+		placed, err := b.store(t, id, account)
 		if err != nil {
 			return nil, err
 		}
-		if err := noteLanding(t, trail, b, l); err != nil {
+		if err := recordPlacement(t, trail, b, placed); err != nil {
 			return nil, err
 		}
 
-		if l.uid != 0 {
-			stored = append(stored, l)
-			if err := b.tellCalendar(t, id, account, l.to.ID); err != nil {
+		if placed.uid != 0 {
+			stored = append(stored, placed)
+			if err := b.emitCalendar(t, id, account, placed.to.ID); err != nil {
 				return nil, err
 			}
 		}
@@ -343,12 +343,12 @@ func applyDispatch(t *engine.Tx, b dispatch) (any, error) {
 	if err := b.emitEvents(t, id, stored, delivered); err != nil {
 		return nil, err
 	}
-	return out, settleReports(t, b.Reports)
+	return out, markReported(t, b.Reports)
 }
 
-// mayDispatch enforces and updates the submission limits, the marks of scripts and the record of
+// admitDispatch enforces and updates the submission limits, the marks of scripts and the record of
 // vacation replies.
-func mayDispatch(t *engine.Tx, b dispatch) error {
+func admitDispatch(t *engine.Tx, b dispatch) error {
 	if b.Submission != nil {
 		if err := countSubmission(t, *b.Submission); err != nil {
 			return err

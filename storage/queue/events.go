@@ -122,7 +122,7 @@ func (f *feedback) failures(recipients []string) []inbound.Failure {
 
 // emitEvents emits the events of a dispatch whose trace has started. stored lists the accounts that
 // have kept a copy, and delivered the addresses of all its accounts.
-func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []landing, delivered []string) error {
+func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []placement, delivered []string) error {
 	if t.Level < eventLevel {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (b *dispatch) emitEvents(t *engine.Tx, message int64, stored []landing, del
 	return b.Feedback.apply(t, message)
 }
 
-func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []landing) error {
+func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []placement) error {
 	if b.Route != nil {
 		if err := engine.Emit(t, route.Taken{Route: b.Route, Trace: b.Trail.ID, Message: message,
 			Subject: b.Trail.Subject, Junk: b.Junk || spam.JunkFor(b.Verdicts, 0)}); err != nil {
@@ -151,9 +151,9 @@ func (b *dispatch) emitReceived(t *engine.Tx, message int64, stored []landing) e
 		}
 	}
 
-	for _, l := range stored {
-		if err := engine.Emit(t, Received{Account: l.account, Message: message, Mailbox: l.to.ID, Receipt: b.Receipt,
-			Junk: b.Junk || spam.JunkFor(b.Verdicts, l.account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
+	for _, placed := range stored {
+		if err := engine.Emit(t, Received{Account: placed.account, Message: message, Mailbox: placed.to.ID, Receipt: b.Receipt,
+			Junk: b.Junk || spam.JunkFor(b.Verdicts, placed.account), Trace: b.Trail.ID, Sender: b.Trail.Sender,
 			Verdict: b.Trail.Verdict, Author: b.Trail.Author, Subject: b.Trail.Subject}); err != nil {
 			return err
 		}

@@ -31,8 +31,9 @@ type (
 
 // leaseAges measures how long each lease has gone without renewal. It uses local uptime because a
 // clock jump on any node must not revoke an active lease, which would send a message twice.
+// It is safe for concurrent use.
 type leaseAges struct {
-	mu   sync.Mutex
+	mu   sync.Mutex                 // protects seen
 	seen map[oldLease]time.Duration // uptime at which it was first seen with that expiry
 }
 
@@ -74,23 +75,23 @@ func (s *Store) ExpireLeases(ctx context.Context, valid, delay time.Duration) (i
 		return 0, engine.ReadError("find expired leases", err)
 	}
 
-	over := s.leases.note(leases, s.engine.Uptime(), valid)
+	expired := s.leases.note(leases, s.engine.Uptime(), valid)
 	next := s.engine.Now().Add(delay).UnixMilli()
 	total := 0
-	if len(over) > 0 && !s.engine.Allows(kindRevokeTokens, 1) {
+	if len(expired) > 0 && !s.engine.Allows(kindRevokeTokens, 1) {
 		_, err := s.engine.Propose(ctx, kindRevokeLease, nil, revokeLease{"", next}, &total)
 		return total, err
 	}
 
-	for len(over) > 0 {
+	for len(expired) > 0 {
 		n := 0
-		some := over[:min(len(over), maxRevokedTokens)]
+		some := expired[:min(len(expired), maxRevokedTokens)]
 		if _, err := s.engine.Propose(ctx, kindRevokeTokens, nil, revokeTokens{some, next},
 			&n); err != nil {
 			return total, err
 		}
 		total += n
-		over = over[len(some):]
+		expired = expired[len(some):]
 	}
 	return total, nil
 }

@@ -2,7 +2,7 @@ package queue
 
 import "trivet/storage/directory"
 
-// What the tests, which go through a whole store, need from inside.
+// Internals for the external tests, which use a whole store.
 
 const (
 	MaxRecipient = directory.MaxRecipient

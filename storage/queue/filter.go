@@ -92,13 +92,13 @@ func (s *Store) addDecisions(b *dispatch, d Delivery) {
 	b.Marks = slices.Clone(d.Marks)
 	for _, decision := range d.Decisions {
 		b.Marks = append(b.Marks, decision.Marks...)
-		_, now := slices.BinarySearch(b.Accounts, decision.Account)
+		_, storedNow := slices.BinarySearch(b.Accounts, decision.Account)
 		switch filing := decision.Filing; {
-		case decision.Plan != nil && now:
+		case decision.Plan != nil && storedNow:
 			b.Plans = append(b.Plans, *decision.Plan)
-		case !now && s.engine.Allows(kindDispatch, 5):
+		case !storedNow && s.engine.Allows(kindDispatch, 5):
 			b.Marks = append(b.Marks, decision.Postpone(d.Content))
-		case filing.Account != 0 && now:
+		case filing.Account != 0 && storedNow:
 			if !s.engine.Allows(kindDispatch, 5) {
 				filing.Filter = ""
 				filing.Position = 0
@@ -143,52 +143,52 @@ func (b *dispatch) references() int {
 }
 
 // store adds the message to an account, and returns where its first copy went.
-func (b *dispatch) store(t *engine.Tx, message, account int64) (l landing, err error) {
-	l.account = account
+func (b *dispatch) store(t *engine.Tx, message, account int64) (placed placement, err error) {
+	placed.account = account
 	junk := b.Junk || spam.JunkFor(b.Verdicts, account)
-	if l.to, l.filing, err = mailbox.Landing(t, account, junk, b.Filings); err != nil {
-		return l, err
+	if placed.to, placed.filing, err = mailbox.Landing(t, account, junk, b.Filings); err != nil {
+		return placed, err
 	}
 	if i := slices.IndexFunc(b.Plans, func(p scripts.Plan) bool { return p.Account == account }); i >= 0 {
-		return b.storePlanned(t, message, b.Plans[i], l.to)
+		return b.storePlanned(t, message, b.Plans[i], placed.to)
 	}
 
 	if err := mailbox.Charge(t, opDispatch, account, b.Content.Size, 1); err != nil {
-		return l, err
+		return placed, err
 	}
-	l.uid, err = mailbox.AddItem(t, l.to, b.item(message, l.filing.Flags, l.filing.Keywords))
-	return l, err
+	placed.uid, err = mailbox.AddItem(t, placed.to, b.item(message, placed.filing.Flags, placed.filing.Keywords))
+	return placed, err
 }
 
 // storePlanned is store for an account whose script has run. standard is the mailbox for keep.
 func (b *dispatch) storePlanned(
 	t *engine.Tx, message int64, p scripts.Plan, standard mailbox.Target,
-) (landing, error) {
-	l := landing{account: p.Account, scriptCause: p.Cause,
+) (placement, error) {
+	placed := placement{account: p.Account, scriptCause: p.Cause,
 		filing: mailbox.Filing{Filter: p.Script, Position: p.Line}}
 
 	// Archives skip drafts. A script must not keep mail out of them in either way.
 	if len(p.Copies) == 0 || p.Copies[0].Flags&mailbox.FlagDraft != 0 {
 		if err := engine.Emit(t, mailbox.Added{Account: p.Account, Message: message}); err != nil {
-			return l, err
+			return placed, err
 		}
 	}
 
 	for i, c := range p.Copies {
 		to, uid, err := addCopy(t, p.Account, c, standard, b.item(message, c.Flags, c.Keywords))
 		if err != nil {
-			return l, err
+			return placed, err
 		}
 
 		if i == 0 {
-			l.to = to
-			l.uid = uid
+			placed.to = to
+			placed.uid = uid
 		}
 		if c.Mailbox != 0 && to.ID != c.Mailbox || c.Create != "" && to == standard {
-			l.scriptCause = mailtrace.CauseScriptFailed
+			placed.scriptCause = mailtrace.CauseScriptFailed
 		}
 	}
-	return l, nil
+	return placed, nil
 }
 
 // addCopy stores a copy in its mailbox, or in standard if it names none or that has been deleted.

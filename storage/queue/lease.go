@@ -82,7 +82,7 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 			continue
 		}
 
-		if err := settleDestination(t, w.Domain); err != nil {
+		if err := updateDueTime(t, w.Domain); err != nil {
 			return nil, err
 		}
 
@@ -101,8 +101,8 @@ func applyLease(t *engine.Tx, b lease) (any, error) {
 	return leased{t.Index, count}, err
 }
 
-// settleDestination recomputes when a domain is next due.
-func settleDestination(t *engine.Tx, domain string) error {
+// updateDueTime recomputes when a domain is next due.
+func updateDueTime(t *engine.Tx, domain string) error {
 	var next int64
 	found := false
 	_, err := t.DB.Row("SELECT min(next) FROM queue_recipient WHERE domain = ? AND state = 0",
@@ -218,13 +218,13 @@ func revoke(t *engine.Tx, token, next int64) (int, error) {
 		}
 	}
 
-	return len(all), settleDestinations(t, domains)
+	return len(all), updateDueTimes(t, domains)
 }
 
-func settleDestinations(t *engine.Tx, domains []string) error {
+func updateDueTimes(t *engine.Tx, domains []string) error {
 	slices.Sort(domains)
 	for _, domain := range slices.Compact(domains) {
-		if err := settleDestination(t, domain); err != nil {
+		if err := updateDueTime(t, domain); err != nil {
 			return err
 		}
 	}

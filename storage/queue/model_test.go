@@ -16,8 +16,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// queueModel is what must be true of the queue, kept beside it by some nodes whose clocks differ,
-// whose leases get lost, and who do not know that.
+// queueModel is the expected state of the queue, used by nodes whose clocks differ and which lose leases
+// unawares.
 type queueModel struct {
 	f     *storagetest.Fixture
 	t     *rapid.T
@@ -30,7 +30,7 @@ type queueModel struct {
 	seen       map[queue.OldLease]time.Duration
 }
 
-// queueNode is a node as it sees itself: it may hold what it has lost.
+// queueNode is a node's own view, which may include leases that it has lost.
 type queueNode struct {
 	name string
 	skew time.Duration
@@ -93,7 +93,7 @@ func (m *queueModel) Queue(t *rapid.T) {
 	}
 }
 
-// Lease takes some. Nobody has what is taken, and the token grows.
+// Lease leases recipients, and checks that they had no holder and that the token grows.
 func (m *queueModel) Lease(t *rapid.T) {
 	m.t = t
 	n := m.node("node")
@@ -179,7 +179,7 @@ func (m *queueModel) Renew(t *rapid.T) {
 	})
 }
 
-// Expire has the leases taken back that were seen unchanged for a minute, whatever the clocks say.
+// Expire revokes the leases that were not renewed for a minute, whatever the clocks say.
 func (m *queueModel) Expire(t *rapid.T) {
 	m.t = t
 	uptime := m.clock.Uptime()
@@ -234,7 +234,7 @@ func (m *queueModel) Restart(t *rapid.T) {
 	}
 }
 
-// Operate holds one, or has it tried again.
+// Operate holds or retries a recipient, as an administrator does.
 func (m *queueModel) Operate(t *rapid.T) {
 	m.t = t
 	entries := m.f.Queued(queue.QueueFilter{})

@@ -114,15 +114,15 @@ func (s *Store) Outbox(ctx context.Context, account int64) ([]Outgoing, error) {
 
 func applyPutOutbox(t *engine.Tx, b putOutbox) (any, error) {
 	const op = "send"
-	there := false
+	draftExists := false
 	waiting := 0
 
 	if _, err := t.DB.Row(`SELECT 1 FROM mailbox_message i JOIN mailbox m ON m.id = i.mailbox_id
 		WHERE m.id = ? AND m.account_id = ? AND i.uid = ?`,
-		func(*sqlite.Stmt) { there = true }, b.Mailbox, b.Account, b.UID); err != nil {
+		func(*sqlite.Stmt) { draftExists = true }, b.Mailbox, b.Account, b.UID); err != nil {
 		return nil, err
 	}
-	if !there {
+	if !draftExists {
 		return nil, engine.Fail(op, engine.KindNotFound, "the draft no longer exists")
 	}
 	if _, err := t.DB.Row("SELECT count(*) FROM outbox WHERE account_id = ?",

@@ -19,7 +19,7 @@ const (
 // relayLevel is the feature level of route options, of trusted relays, and of the commands for repeats.
 const relayLevel = 14
 
-// Store delivers messages and manages the mail queue.
+// Store delivers messages and manages the mail queue. It is safe for concurrent use.
 type Store struct {
 	engine    *engine.Engine
 	mailboxes *mailbox.Store

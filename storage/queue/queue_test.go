@@ -15,7 +15,7 @@ import (
 	"trivet/storage/storagetest"
 )
 
-func TestDeliveryGoesToBothSides(t *testing.T) {
+func TestDeliveryToLocalAndRemoteRecipients(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	a := f.AddAccount("alice@example.org")
 	d := f.Outbound(1, "bob@example.net", "eve@example.com", "bob@example.net", "joe@[192.0.2.1]")
@@ -85,7 +85,7 @@ func TestOutboundIsChecked(t *testing.T) {
 	f.Sound()
 }
 
-// TestLeaseFences: what is recorded under a lease that was lost or superseded has no effect.
+// TestLeaseFences checks that a result under a lost or superseded lease has no effect.
 func TestLeaseFences(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.QueueMail(1, "a@example.net", "b@example.net", "c@example.net", "d@example.com")
@@ -181,9 +181,9 @@ func TestRenewedLeaseLasts(t *testing.T) {
 	}
 }
 
-// TestContentGoesWithTheLastRecipient: the queue is a reference to the body until nothing is left
-// to do, reports included.
-func TestContentGoesWithTheLastRecipient(t *testing.T) {
+// TestBodyIsReleasedAfterLastRecipient checks that the queue references a body until all recipients and
+// reports are finished.
+func TestBodyIsReleasedAfterLastRecipient(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	out := f.QueueMail(1, "a@example.net", "b@example.net")
@@ -272,7 +272,7 @@ func TestOperatorsChanges(t *testing.T) {
 	}
 }
 
-func TestTraceTellsTheWay(t *testing.T) {
+func TestTraceListsEvents(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	a := f.AddAccount("alice@example.org")
@@ -319,9 +319,7 @@ func TestTraceTellsTheWay(t *testing.T) {
 	f.Sound()
 }
 
-// TestDestinationsAreFoundAlike: one destination with very many recipients does not hide the
-// others.
-func TestDestinationsAreFoundAlike(t *testing.T) {
+func TestLargeDestinationHidesNoOther(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 
@@ -360,7 +358,7 @@ func TestDestinationsAreFoundAlike(t *testing.T) {
 	f.Sound()
 }
 
-// TestDeliverAllIsAllOrNothing: what one transaction makes for several is there whole, once, or not
+// TestDeliverAllIsAllOrNothing checks that the copies of a transaction are stored together and once, or not
 // at all.
 func TestDeliverAllIsAllOrNothing(t *testing.T) {
 	f := storagetest.NewFixture(t)
@@ -496,9 +494,9 @@ func TestSenderRoutes(t *testing.T) {
 	f.Sound()
 }
 
-// TestTraceTellsOneStory: what a transaction became for a forward is found by who sent it and by
-// the address it was sent to, and told together with the rest.
-func TestTraceTellsOneStory(t *testing.T) {
+// TestTraceIncludesForwards checks that a forwarded copy is part of its message's trace, found by sender
+// and by recipient.
+func TestTraceIncludesForwards(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	a := f.AddAccount("alice@example.org")

@@ -62,7 +62,7 @@ type recording struct {
 	node    string
 	tokens  []uint64
 	domains []string
-	order   []int64       // queue IDs of messages that may be finished
+	touched []int64       // queue IDs of messages that may be finished
 	done    map[int64]int // finished recipients by queue ID
 }
 
@@ -130,14 +130,14 @@ func (r *recording) result(q QueueResult) (bool, error) {
 	}
 
 	if state != StateDue && q.Notice == 0 {
-		return true, r.close(q.Recipient, queue, doubtful)
+		return true, r.closeRecipient(q.Recipient, queue, doubtful)
 	}
 	return true, nil
 }
 
-// close deletes a finished recipient. A possible duplicate is kept so that it can be listed.
-func (r *recording) close(recipient, queue int64, doubtful bool) error {
-	r.order = append(r.order, queue)
+// closeRecipient deletes a finished recipient. A possible duplicate is kept so that it can be listed.
+func (r *recording) closeRecipient(recipient, queue int64, doubtful bool) error {
+	r.touched = append(r.touched, queue)
 	r.done[queue]++
 	if doubtful {
 		return nil
@@ -157,13 +157,13 @@ func (r *recording) finish() error {
 		}
 	}
 
-	if err := settleDestinations(r.Tx, r.domains); err != nil {
+	if err := updateDueTimes(r.Tx, r.domains); err != nil {
 		return err
 	}
 
-	slices.Sort(r.order)
-	r.order = slices.Compact(r.order)
-	for _, queue := range r.order {
+	slices.Sort(r.touched)
+	r.touched = slices.Compact(r.touched)
+	for _, queue := range r.touched {
 		if r.done[queue] == 0 {
 			continue
 		}
@@ -171,7 +171,7 @@ func (r *recording) finish() error {
 			return err
 		}
 	}
-	return dropEmptyMessages(r.Tx, r.order)
+	return dropEmptyMessages(r.Tx, r.touched)
 }
 
 // countDone subtracts n from a message's pending recipients and releases its content at zero.
@@ -206,9 +206,9 @@ func dropEmptyMessages(t *engine.Tx, ids []int64) error {
 	return nil
 }
 
-// settleReports marks recipients as reported, in the command that delivers the status notification.
+// markReported marks recipients as reported, in the command that delivers the status notification.
 // It refuses a notification that was already sent.
-func settleReports(t *engine.Tx, reports []reported) error {
+func markReported(t *engine.Tx, reports []reported) error {
 	r := &recording{Tx: t, done: map[int64]int{}}
 	for _, b := range reports {
 		var queue, state int64
@@ -234,7 +234,7 @@ func settleReports(t *engine.Tx, reports []reported) error {
 		}
 
 		if notice == 0 && QueueState(state) >= StateSent {
-			if err := r.close(b.Recipient, queue, doubtful); err != nil {
+			if err := r.closeRecipient(b.Recipient, queue, doubtful); err != nil {
 				return err
 			}
 		}

@@ -101,8 +101,8 @@ func (s scope) narrow(parts []TrailRow, asked string) (visible []TrailRow) {
 			p.onFor = ""
 		}
 
-		p.only = s.recipients(p, own)
-		p.Queued = keepLines(p.Queued, func(address string) bool { return p.only[address] })
+		p.visibleRecipients = s.recipients(p, own)
+		p.Queued = keepLines(p.Queued, func(address string) bool { return p.visibleRecipients[address] })
 		p.Delivered = keepLines(p.Delivered, s.has)
 		named := strings.Split(ASCIILower(p.Sender+"\n"+p.origin+"\n"+p.Queued), "\n")
 

@@ -16,8 +16,8 @@ const detailLevel = 9
 // that of the queued message.
 const ViaQueue = "queue"
 
-// landing says where an account's copy of a message was stored.
-type landing struct {
+// placement says where an account's copy of a message was stored.
+type placement struct {
 	account, uid int64 // uid is 0 if a script stored no copy
 	to           mailbox.Target
 	filing       mailbox.Filing
@@ -25,33 +25,33 @@ type landing struct {
 }
 
 // cause returns why a copy went to its mailbox, or "" for an ordinary delivery.
-func (b dispatch) cause(l landing) string {
+func (b dispatch) cause(placed placement) string {
 	switch {
-	case l.scriptCause != "" && l.scriptCause != mailtrace.CauseScriptKeep &&
-		l.scriptCause != mailtrace.CauseScriptUnsent:
-		return l.scriptCause
+	case placed.scriptCause != "" && placed.scriptCause != mailtrace.CauseScriptKeep &&
+		placed.scriptCause != mailtrace.CauseScriptUnsent:
+		return placed.scriptCause
 	case b.Junk && b.Trail.Via != ViaQueue: // the queue remembers only that a copy is junk
 		return mailtrace.CauseDMARC
-	case b.Junk || spam.JunkFor(b.Verdicts, l.account):
+	case b.Junk || spam.JunkFor(b.Verdicts, placed.account):
 		return mailtrace.CauseSpam
-	case l.scriptCause != "" || l.filing.Position == 0:
-		return l.scriptCause
-	case l.to.ID == 0:
+	case placed.scriptCause != "" || placed.filing.Position == 0:
+		return placed.scriptCause
+	case placed.to.ID == 0:
 		return mailtrace.CauseNoMailbox
 	}
 	return mailtrace.CauseRule
 }
 
-// noteLanding records in a trace where an account's copy was stored, and why.
-func noteLanding(t *engine.Tx, trail int64, b dispatch, l landing) error {
+// recordPlacement records in a trace where an account's copy was stored, and why.
+func recordPlacement(t *engine.Tx, trail int64, b dispatch, placed placement) error {
 	if t.Level < detailLevel {
 		return nil
 	}
 
-	if l.uid == 0 {
+	if placed.uid == 0 {
 		_, err := t.DB.Exec(`INSERT OR IGNORE INTO trail_account (trail, account_id, address, cause,
 			filter, position) SELECT ?, id, address, ?, ?, ? FROM account WHERE id = ?`,
-			trail, l.scriptCause, l.filing.Filter, l.filing.Position, l.account)
+			trail, placed.scriptCause, placed.filing.Filter, placed.filing.Position, placed.account)
 		return err
 	}
 
@@ -62,7 +62,7 @@ func noteLanding(t *engine.Tx, trail int64, b dispatch, l landing) error {
 		FROM account a CROSS JOIN mailbox b CROSS JOIN mailbox_message m
 		WHERE a.id = ?2 + 0 AND m.mailbox_id = b.id AND m.uid = ?6 + 0
 		AND b.id = iif(?7, ?7, (SELECT id FROM mailbox WHERE account_id = ?2 AND name = ?8))`,
-		trail, l.account, b.cause(l), l.filing.Filter, l.filing.Position, l.uid, l.to.ID, l.to.Name)
+		trail, placed.account, b.cause(placed), placed.filing.Filter, placed.filing.Position, placed.uid, placed.to.ID, placed.to.Name)
 	return err
 }
 

@@ -75,7 +75,7 @@ func (r *TrailRow) forwardOutcomes() (all []mailtrace.Outcome) {
 		}
 
 		last := &all[len(all)-1]
-		if r.only == nil || r.only[f.target] {
+		if r.visibleRecipients == nil || r.visibleRecipients[f.target] {
 			last.Targets = append(last.Targets, f.target)
 		}
 	}

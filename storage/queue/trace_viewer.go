@@ -160,7 +160,7 @@ func (u user) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ er
 			}
 		}
 
-		p.Queued = keepLines(whole.Queued, func(address string) bool { return p.only[address] })
+		p.Queued = keepLines(whole.Queued, func(address string) bool { return p.visibleRecipients[address] })
 		if p.Delivered+p.Queued+p.onFor+p.sentTo+p.forwards != "" || len(p.accepted) > 0 {
 			visible = append(visible, p)
 		}
@@ -173,7 +173,7 @@ func (u user) redact(c *engine.Conn, parts []TrailRow) (visible []TrailRow, _ er
 func (u user) asRecipient(whole TrailRow, isOwn func(string) bool) TrailRow {
 	p := TrailRow{Trail: whole.Trail, ID: whole.ID, At: whole.At, Size: whole.Size,
 		Sender: cmp.Or(whole.origin, whole.Sender), subject: whole.subject, author: whole.author,
-		late: whole.late, forwards: whole.forwardsBy(isOwn), only: map[string]bool{},
+		late: whole.late, forwards: whole.forwardsBy(isOwn), visibleRecipients: map[string]bool{},
 		Delivered: keepLines(whole.Delivered, isOwn), sentTo: keepLines(whole.sentTo, isOwn)}
 	var forwarded []string
 	if isOwn(whole.onFor) {
@@ -188,7 +188,7 @@ func (u user) asRecipient(whole TrailRow, isOwn func(string) bool) TrailRow {
 	}
 
 	for _, address := range lines(whole.Queued) {
-		p.only[address] = isOwn(address) || u.forwardsTo(address) && slices.Contains(forwarded, address)
+		p.visibleRecipients[address] = isOwn(address) || u.forwardsTo(address) && slices.Contains(forwarded, address)
 	}
 	return p
 }
@@ -213,7 +213,7 @@ func (r *TrailRow) addNamed(c *engine.Conn, whole TrailRow) error {
 	}
 
 	for _, address := range named.Queued {
-		r.only[address] = true
+		r.visibleRecipients[address] = true
 	}
 	return err
 }

@@ -25,8 +25,8 @@ const (
 	maxTracedParts = 2 * MaxDeliveries
 	// maxTraceEvents limits the events shown for each message.
 	maxTraceEvents = 10_000
-	// forgetTrails limits the traces that one command deletes.
-	forgetTrails = 1000
+	// maxPrunedTrails limits the traces that one command deletes.
+	maxPrunedTrails = 1000
 )
 
 // EventKind is the type of an event in a delivery trace.
@@ -111,7 +111,7 @@ type TrailRow struct {
 	subject, author   string
 	late              bool            // a local copy that waited in the queue
 	accepted          []string        // local recipients whose mailboxes the viewer may not see
-	only              map[string]bool // recipients whose events are shown; nil for all
+	visibleRecipients map[string]bool // recipients whose events are shown; nil for all
 }
 
 // TrailColumns lists the columns that [ScanTrail] reads. The trail table must be aliased as t.
@@ -302,7 +302,7 @@ func (r *TrailRow) Steps(c *engine.Conn) (events []Event, err error) {
 	var ids []int64
 	err = c.Rows(`SELECT at, node, kind, address, remote, reply, id FROM event WHERE trail = ?
 		ORDER BY id LIMIT ?`, func(st *sqlite.Stmt) bool {
-		if r.only != nil && !r.only[st.ColumnText(3)] && EventKind(st.ColumnInt64(2)) != eventRepeated {
+		if r.visibleRecipients != nil && !r.visibleRecipients[st.ColumnText(3)] && EventKind(st.ColumnInt64(2)) != eventRepeated {
 			return true
 		}
 		events = append(events, Event{At: engine.Millis(st.ColumnInt64(0)), Node: st.ColumnText(1),
@@ -384,7 +384,7 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 		}
 		gone = append(gone, old{st.ColumnInt64(0), strings.Split(st.ColumnText(2), "\n")})
 		return true
-	}, forgetTrails)
+	}, maxPrunedTrails)
 	if err != nil {
 		return nil, err
 	}
@@ -411,7 +411,7 @@ func applyForgetQueue(t *engine.Tx, b forgetQueue) (any, error) {
 func forgetDoubtful(t *engine.Tx, before int64) error {
 	messages, err := t.DB.Integers(`DELETE FROM queue_recipient WHERE id IN (SELECT id FROM queue_recipient
 		WHERE doubtful <> 0 AND state >= 3
-		AND notice = 0 AND attempted < ? ORDER BY id LIMIT ?) RETURNING queue_id`, before, forgetTrails)
+		AND notice = 0 AND attempted < ? ORDER BY id LIMIT ?) RETURNING queue_id`, before, maxPrunedTrails)
 	if err != nil {
 		return err
 	}

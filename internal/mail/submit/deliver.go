@@ -118,7 +118,7 @@ func (t *Transaction) delivery(
 		return d, err
 	}
 
-	m.govern(c, t.sender.Path)
+	m.applyVerdicts(c, t.sender.Path)
 
 	signatures, err := t.service.signer.signCopy(ctx, t.id, m, c)
 	if err != nil {

@@ -13,12 +13,12 @@ import (
 	"trivet/storage/message"
 )
 
-// filtering runs the rules and the script of each receiving account, for each copy that the account
+// filterRun runs the rules and the script of each receiving account, for each copy that the account
 // gets and each address by which it does, and adds the copies that result.
-type filtering struct {
+type filterRun struct {
 	*router
 	transaction *Transaction
-	accounts    map[int64]*filtered
+	accounts    map[int64]*accountActions
 	steps       int   // of all scripts
 	copied      int64 // bytes in the copies that scripts have added
 }
@@ -29,19 +29,19 @@ const maxScriptedBytes = 128 << 20
 
 const tooManyCopies = "the recipients' scripts make too many copies of this large message"
 
-// affordsCopy counts a copy that a script adds, and reports whether it is within the limit.
-func (f *filtering) affordsCopy() bool {
+// reserveCopy counts a copy that a script adds, and reports whether it is within the limit.
+func (f *filterRun) reserveCopy() bool {
 	f.copied += f.message.structure.Size
 	return f.copied <= maxScriptedBytes
 }
 
-// filtered records what an account has done in this transaction, so that it does not repeat that for
+// accountActions records what an account has done in this transaction, so that it does not repeat that for
 // another copy.
-type filtered struct {
+type accountActions struct {
 	marks     []scripts.Mark
 	redirects map[string]bool // by target: whether anybody gets the message
 	edits     int             // copies with an edited header
-	told      bool            // of a failure
+	notified  bool            // the owner has been sent a notice of a script's failure
 }
 
 // response is a vacation, notify or reject action of an account.
@@ -51,9 +51,10 @@ type response struct {
 	to      string // the envelope recipient that led to the account, if it is known
 }
 
+// filter runs the recipients' rules and scripts on each copy, including the copies that they add.
 func (t *Transaction) filter(ctx context.Context, r *router) error {
 	m := r.message
-	f := filtering{router: r, transaction: t, accounts: map[int64]*filtered{}}
+	f := filterRun{router: r, transaction: t, accounts: map[int64]*accountActions{}}
 	for i := 0; i < len(m.copies); i++ { // the list grows
 		if c := m.copies[i]; c.notice == nil && c.decisions == nil {
 			m.judgeRedirected(ctx, &c)
@@ -69,12 +70,12 @@ func (t *Transaction) filter(ctx context.Context, r *router) error {
 	return nil
 }
 
-func (f *filtering) filterCopy(ctx context.Context, c *messageCopy) (all []scripts.Decision, _ error) {
+func (f *filterRun) filterCopy(ctx context.Context, c *messageCopy) (all []scripts.Decision, _ error) {
 	in := &scripts.Incoming{Summary: cmp.Or(c.structure, f.message.structure),
 		Read: func() sieve.Input { return f.input(c) }}
 	for _, account := range slices.Compact(slices.Sorted(slices.Values(c.accounts))) {
 		if f.accounts[account] == nil {
-			f.accounts[account] = &filtered{}
+			f.accounts[account] = &accountActions{}
 		}
 		d, err := f.filterFor(ctx, c, in, account)
 		if err != nil {
@@ -86,7 +87,7 @@ func (f *filtering) filterCopy(ctx context.Context, c *messageCopy) (all []scrip
 }
 
 // filterFor returns an account's decision for a copy, combined from those for each of its addresses.
-func (f *filtering) filterFor(
+func (f *filterRun) filterFor(
 	ctx context.Context, c *messageCopy, in *scripts.Incoming, account int64,
 ) (none scripts.Decision, _ error) {
 	to := f.recipient(account)
@@ -134,7 +135,7 @@ func (f *filtering) filterFor(
 
 // addresses returns the addresses that have led a copy to an account, and its envelope recipients.
 // Like any mailing list, a group sends to the account's own address, for which "" stands.
-func (f *filtering) addresses(c *messageCopy, account int64) (written, envelopes []string) {
+func (f *filterRun) addresses(c *messageCopy, account int64) (written, envelopes []string) {
 	if c.key != "" {
 		return c.written, []string{c.target}
 	}
@@ -143,7 +144,7 @@ func (f *filtering) addresses(c *messageCopy, account int64) (written, envelopes
 }
 
 // input returns a copy as it will be stored, apart from signatures.
-func (f *filtering) input(c *messageCopy) sieve.Input {
+func (f *filterRun) input(c *messageCopy) sieve.Input {
 	t := f.transaction
 	m := f.message
 	added := slices.Concat(t.traceFields(m.received, c), []byte(m.Spam.Field),
@@ -169,7 +170,7 @@ func (f *filtering) input(c *messageCopy) sieve.Input {
 	return in
 }
 
-func (f *filtering) recipient(account int64) scripts.Recipient {
+func (f *filterRun) recipient(account int64) scripts.Recipient {
 	m := f.message
 	return scripts.Recipient{Account: account, Pending: f.accounts[account].marks,
 		Spam: sieve.Spam{Tested: m.Spam.Field != "", Junk: m.isJunkFor(account),
@@ -177,7 +178,7 @@ func (f *filtering) recipient(account int64) scripts.Recipient {
 }
 
 // decide runs an account's filters. A [Store] without scripts can only name one forward.
-func (f *filtering) decide(
+func (f *filterRun) decide(
 	ctx context.Context, in *scripts.Incoming, to scripts.Recipient,
 ) (scripts.Decision, error) {
 	if s := f.service.cfg.Scripts; s != nil {
@@ -200,7 +201,7 @@ func (f *filtering) decide(
 }
 
 // carryOut adds the redirects and responses that a decision asks for. Junk causes none.
-func (f *filtering) carryOut(
+func (f *filterRun) carryOut(
 	ctx context.Context, c *messageCopy, to scripts.Recipient, d *scripts.Decision,
 ) error {
 	for _, a := range d.Sends {
@@ -220,22 +221,22 @@ func (f *filtering) carryOut(
 }
 
 // finish records the marks of a script's decision, and adds its edited copy and its notice of failure.
-func (f *filtering) finish(ctx context.Context, c *messageCopy, d *scripts.Decision) error {
+func (f *filterRun) finish(ctx context.Context, c *messageCopy, d *scripts.Decision) error {
 	state := f.accounts[d.Account]
-	if d.Header != nil && !f.affordsCopy() {
+	if d.Header != nil && !f.reserveCopy() {
 		d.Header = nil
 		d.Fail(&sieve.Error{Script: d.Plan.Script, Line: max(d.Plan.Line, 1),
 			Text: "the header was not changed: " + tooManyCopies})
 	}
 
 	state.marks = append(state.marks, d.Marks...)
-	if d.Failure != nil && !state.told {
+	if d.Failure != nil && !state.notified {
 		notice, err := f.failureNotice(ctx, d)
 		if err != nil {
 			return err
 		}
 		f.message.copies = append(f.message.copies, notice...)
-		state.told = true
+		state.notified = true
 	}
 
 	if d.Header != nil && len(d.Plan.Copies) > 0 {
@@ -255,7 +256,7 @@ func (m *Message) addResponse(r response) {
 
 // addEdited moves a decision to a new copy with the edited header. The account stays a recipient of
 // the original, though it stores nothing of it, so that an archive gets the message as it was sent.
-func (f *filtering) addEdited(c messageCopy, d *scripts.Decision) (err error) {
+func (f *filterRun) addEdited(c messageCopy, d *scripts.Decision) (err error) {
 	c.accounts = []int64{d.Account}
 	c.external = nil
 	c.missing = nil

@@ -210,8 +210,8 @@ func (c *LineChecker) CheckUnstuffed(next byte) {
 // maxFixed is the size of the largest message whose lines are fixed, which is done in memory.
 const maxFixed = 32 << 20
 
-// fixingLarge admits one large message at a time to memory, because anybody can send many.
-var fixingLarge sync.Mutex
+// largeFixMu admits one large message at a time to memory, because anybody can send many.
+var largeFixMu sync.Mutex
 
 // fixLines rewrites a spooled message so that its lines end in CRLF. In a user's message, none is
 // then longer than RFC 5322 section 2.1.1 allows, unless it is signed. fixLines returns the
@@ -227,8 +227,8 @@ func fixLines(s *spool, checked *LineChecker) (headerSize int64, _ error) {
 	}
 
 	if s.size > spoolMemory {
-		fixingLarge.Lock()
-		defer fixingLarge.Unlock()
+		largeFixMu.Lock()
+		defer largeFixMu.Unlock()
 	}
 
 	raw, err := io.ReadAll(s.readerFrom(0))

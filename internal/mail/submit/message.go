@@ -20,7 +20,8 @@ import (
 
 const crlf = "\r\n"
 
-// Message is a message that has been read completely and is not yet stored. It must be closed.
+// Message is a message that has been read completely and is not yet stored. It must be closed,
+// and is not safe for concurrent use.
 type Message struct {
 	// Authentication is nil unless the caller has checked the sender. Set it before Route.
 	Authentication *Authentication

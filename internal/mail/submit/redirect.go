@@ -19,7 +19,7 @@ import (
 const maxLocalRedirects = 5
 
 // carryOutRedirect redirects the copy c if the limits allow it, and otherwise keeps it.
-func (f *filtering) carryOutRedirect(
+func (f *filterRun) carryOutRedirect(
 	ctx context.Context, c *messageCopy, d *scripts.Decision, a sieve.Action,
 ) error {
 	_, repeated := f.accounts[d.Account].redirects[a.Target]
@@ -30,7 +30,7 @@ func (f *filtering) carryOutRedirect(
 	case !allowed:
 		d.Fail(a.Failure("not redirected: you have sent as much as you may in an hour"))
 		return nil
-	case a.Script != "" && !f.affordsCopy():
+	case a.Script != "" && !f.reserveCopy():
 		d.Fail(a.Failure("not redirected: %s", tooManyCopies))
 		return nil
 	}
@@ -44,7 +44,7 @@ func (f *filtering) carryOutRedirect(
 
 // withinHourlyLimit checks a redirect to a computed address, by which an account can reach anybody. It
 // allows for what the transaction may already count, so that the limit does not refuse all of it.
-func (f *filtering) withinHourlyLimit(ctx context.Context, account int64, a sieve.Action) (bool, error) {
+func (f *filterRun) withinHourlyLimit(ctx context.Context, account int64, a sieve.Action) (bool, error) {
 	if !a.Computed {
 		return true, nil
 	}
@@ -60,7 +60,7 @@ func (f *filtering) withinHourlyLimit(ctx context.Context, account int64, a siev
 
 // addRedirect adds the copies for a redirect of the copy from, and reports whether anybody gets the
 // message that way. If not, the account must keep it.
-func (f *filtering) addRedirect(
+func (f *filterRun) addRedirect(
 	ctx context.Context, from *messageCopy, account int64, a sieve.Action,
 ) (sent bool, _ error) {
 	state := f.accounts[account]

@@ -29,7 +29,7 @@ func (s *Service) Reject(ctx context.Context, r Request, header []byte, reason s
 	}
 
 	// Send adds the date, so a retry is recognised as a duplicate.
-	bounce, err := s.bounce(to, header, rejected{r.Sender, fmt.Sprintf("%.200s", singleLine(reason))}).Bytes()
+	bounce, err := s.bounce(to, header, rejectedRecipient{r.Sender, fmt.Sprintf("%.200s", singleLine(reason))}).Bytes()
 	if err != nil {
 		return refuse(501, 1, 0, "The bounce cannot be written: "+Printable(err.Error()))
 	}
@@ -46,12 +46,12 @@ func mayBounce(to envelope.Path, header []byte) bool {
 			failedAuthentication.MatchString)
 }
 
-// rejected is a recipient that has rejected a message.
-type rejected struct{ address, reason string }
+// rejectedRecipient is a recipient that has rejected a message.
+type rejectedRecipient struct{ address, reason string }
 
 // bounce returns the report, without a date, that recipients have rejected a message. The first of
 // them is its author.
-func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejected) *compose.Message {
+func (s *Service) bounce(to envelope.Path, header []byte, recipients ...rejectedRecipient) *compose.Message {
 	quoted := message.WithoutFields(header, func(f message.Field) bool {
 		return matchName(f, singleFields) == ""
 	})
@@ -134,7 +134,7 @@ func (t *Transaction) addBounce(ctx context.Context, m *Message, id int64) error
 }
 
 // rejectedBy returns the recipients for which an account's script has rejected the message.
-func (m *Message) rejectedBy(account storage.Account) (all []rejected) {
+func (m *Message) rejectedBy(account storage.Account) (all []rejectedRecipient) {
 	for _, r := range m.responses {
 		if r.Verb != sieve.Reject || r.account != account.ID {
 			continue
@@ -142,7 +142,7 @@ func (m *Message) rejectedBy(account storage.Account) (all []rejected) {
 		if !strings.Contains(r.to, "@") { // unknown, or a bare <postmaster>
 			r.to = account.Address
 		}
-		all = append(all, rejected{r.to, fmt.Sprintf("%.2000s", r.Text)})
+		all = append(all, rejectedRecipient{r.to, fmt.Sprintf("%.2000s", r.Text)})
 	}
 	return all
 }

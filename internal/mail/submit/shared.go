@@ -11,9 +11,9 @@ import (
 	"trivet/storage/message"
 )
 
-// passedOn is the field that records a hand-over to the server that shares a domain, so that a loop
+// passedOnField is the field that records a hand-over to the server that shares a domain, so that a loop
 // can be detected. Delivered-To would make that server see one.
-const passedOn = "X-Trivet-Passed-On"
+const passedOnField = "X-Trivet-Passed-On"
 
 // maxHandOvers is how often a message may go to such a server, whoever its recipients are.
 const maxHandOvers = 3
@@ -71,7 +71,7 @@ func (r *router) toShared(recipients []Recipient) (messageCopy, error) {
 		return c, nil
 	}
 
-	earlier := message.AllHeaders(r.message.header, passedOn)
+	earlier := message.AllHeaders(r.message.header, passedOnField)
 	if len(earlier) >= maxHandOvers || len(c.external) == 1 && slices.Contains(earlier, c.external[0].Address) {
 		return c, errLoop
 	}
@@ -80,6 +80,6 @@ func (r *router) toShared(recipients []Recipient) (messageCopy, error) {
 	if len(c.external) == 1 {
 		mark = c.external[0].Address
 	}
-	c.fields = []byte(passedOn + ": " + mark + crlf)
+	c.fields = []byte(passedOnField + ": " + mark + crlf)
 	return c, nil
 }

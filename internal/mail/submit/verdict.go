@@ -90,9 +90,9 @@ func (m *Message) judgeRedirected(ctx context.Context, c *messageCopy) {
 	}
 }
 
-// govern applies the verdicts to the external recipients of a copy. Every copy passes here before it is
+// applyVerdicts applies the verdicts to the external recipients of a copy. Every copy passes here before it is
 // signed and stored.
-func (m *Message) govern(c *messageCopy, sender envelope.Path) {
+func (m *Message) applyVerdicts(c *messageCopy, sender envelope.Path) {
 	forwarders := c.forwarders()
 	holds := map[string]held.Hold{}
 
