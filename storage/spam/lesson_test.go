@@ -361,7 +361,7 @@ func TestShare(t *testing.T) {
 	}
 }
 
-// TestButtonsTeach is what the web calls.
+// TestButtonsTeach covers the deprecated Store.Teach.
 func TestButtonsTeach(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.NewFixture(t)

@@ -177,7 +177,7 @@ func (f *filterRun) recipient(account int64) scripts.Recipient {
 			Probability: m.probability(account)}}
 }
 
-// decide runs an account's filters. A [Store] without scripts can only name one forward.
+// decide runs an account's filters. Without Config.Scripts, the store can only name one forward.
 func (f *filterRun) decide(
 	ctx context.Context, in *scripts.Incoming, to scripts.Recipient,
 ) (scripts.Decision, error) {
