@@ -61,17 +61,21 @@ func (a administration) Operate(
 			Err:  fmt.Errorf("there is no such operation"),
 		}
 	}
+
 	body, err := json.Marshal(in)
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, control.Timeout)
 	defer cancel()
+
 	result, err := do(journal.WithActor(ctx, by.Address), body)
 	a.node.journal.NoteChange(by.Address, name, control.SubjectOf(body), err)
 	if err != nil {
 		return err
 	}
+
 	answer, err := json.Marshal(result)
 	if err != nil {
 		return err

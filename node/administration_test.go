@@ -86,10 +86,12 @@ var onlyCommands = map[string]string{
 func TestNobodyNeedsAShell(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
+
 	files, err := filepath.Glob("../web/admin/*.go")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}
+
 	ofSites, _ := filepath.Glob("../web/sites/*.go") // the pattern is valid
 	var source strings.Builder
 	for _, name := range append(files, ofSites...) {
@@ -102,6 +104,7 @@ func TestNobodyNeedsAShell(t *testing.T) {
 		}
 		source.Write(text)
 	}
+
 	for name := range n.operations() {
 		if strings.HasPrefix(name, "calendar.") || strings.HasPrefix(name, "contact.") {
 			continue // like mail, these are for their owner's pages and not the administration's

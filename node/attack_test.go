@@ -42,6 +42,7 @@ type besieged struct {
 func newBesieged(t *testing.T) *besieged {
 	t.Helper()
 	ctx := context.Background()
+
 	b := &besieged{t: t, dir: t.TempDir()}
 	store := storagetest.Open(t, storage.Config{
 		Dir: b.dir,
@@ -52,12 +53,14 @@ func newBesieged(t *testing.T) *besieged {
 			EffectBytes: 8 << 20,
 		},
 	})
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	b.store = store
 	_, err := store.CreateDomain(ctx, "example.org")
 	must(err)
@@ -68,15 +71,18 @@ func newBesieged(t *testing.T) *besieged {
 	must(err)
 	verifier.Salt = []byte(canary + "salt")
 	verifier.StoredKey = []byte(canary + "stored key 0123456789abc")
+
 	bob, err := store.CreateAccount(ctx, storage.NewAccount{
 		Address:  "bob@example.org",
 		Name:     canary + "name",
 		Verifier: verifier,
 	})
+
 	must(err)
 	_, err = store.CreateAccount(ctx, storage.NewAccount{
 		Address: strings.ToLower(canary) + "account@example.org",
 	})
+
 	must(err)
 	_, err = store.CreateMailbox(ctx, bob.ID, canary+"box", storage.UseNone)
 	must(err)
@@ -84,6 +90,7 @@ func newBesieged(t *testing.T) *besieged {
 	b.shares(store, bob)
 	b.hold(store)
 	b.databases(store)
+
 	for _, a := range []storage.Account{alice, bob} {
 		store.Note(storage.JournalEntry{
 			Kind:    storage.JournalLogin,
@@ -92,6 +99,7 @@ func newBesieged(t *testing.T) *besieged {
 			Remote:  map[bool]string{true: canary + "remote"}[a.ID == bob.ID],
 		})
 	}
+
 	for _, k := range []storage.JournalKind{storage.JournalLogin, storage.JournalRefusal,
 		storage.JournalChange} {
 		store.Note(storage.JournalEntry{
@@ -101,12 +109,14 @@ func newBesieged(t *testing.T) *besieged {
 			Sender:  canary + "sender",
 			Text:    canary + "text",
 		})
+
 		store.Note(storage.JournalEntry{
 			Kind:    k,
 			Address: canary + "operator",
 			Text:    canary + "subject",
 		})
 	}
+
 	must(store.WriteJournal(ctx))
 	_, err = store.AddToken(ctx, bob.Address, canary+"token", 0)
 	must(err)
@@ -163,12 +173,14 @@ func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 		if err != nil {
 			b.t.Fatal(err)
 		}
+
 		delivery := storage.Delivery{
 			Content:    content,
 			Received:   time.Now(),
 			Recipients: []int64{d.to},
 			Trail:      &d.trail,
 		}
+
 		delivery.Transaction[0] = byte(i + 1)
 		if d.elsewhere != "" {
 			delivery.Outbound = &storage.Outbound{
@@ -177,6 +189,7 @@ func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 				Recipients: []storage.OutboundRecipient{{Address: d.elsewhere}},
 			}
 		}
+
 		if d.to == bob.ID {
 			delivery.Verdicts = []storage.SpamVerdict{{
 				Account: bob.ID,
@@ -184,6 +197,7 @@ func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 				Reasons: []storage.SpamReason{{Name: canary + "reason", Text: canary + "why"}},
 			}}
 		}
+
 		if _, err := store.Deliver(ctx, delivery); err != nil {
 			b.t.Fatal(err)
 		}
@@ -198,10 +212,11 @@ func (b *besieged) hold(store *storage.Store) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	for _, e := range entries {
 		if n, err := store.ChangeQueue(context.Background(), storage.QueueHold,
 			[]int64{e.QueueRecipient.ID}); err != nil || n != 1 {
-			b.t.Fatal(n, err)
+			b.t.Fatalf("got %v, %v, want 1", n, err)
 		}
 	}
 }
@@ -218,6 +233,7 @@ func (b *besieged) renew() {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	s, err := b.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "own",
 		storage.ConsistencySession)
 	if err == nil {
@@ -234,10 +250,12 @@ func (b *besieged) renew() {
 func (b *besieged) shares(store *storage.Store, bob storage.Account) {
 	b.t.Helper()
 	ctx := context.Background()
+
 	inbox, err := store.Mailbox(ctx, bob.ID, "INBOX")
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	for _, share := range []struct {
 		name          string
 		first, change storage.Rights // change is taken away again
@@ -256,12 +274,14 @@ func (b *besieged) shares(store *storage.Store, bob storage.Account) {
 		if err == nil {
 			err = store.SetRights(ctx, m.ID, "alice@example.org", '-', share.change)
 		}
+
 		if err == nil {
 			_, err = store.Copy(ctx, inbox.ID, []storage.Range{{
 				First: share.uid,
 				Last:  share.uid,
 			}}, m.ID)
 		}
+
 		if err != nil {
 			b.t.Fatal(err)
 		}
@@ -285,6 +305,7 @@ func (b *besieged) databases(store *storage.Store) {
 		if _, err := store.CreateDatabase(ctx, name, owner, 0); err != nil {
 			b.t.Fatal(err)
 		}
+
 		s, err := store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name,
 			storage.ConsistencySession)
 		if err != nil {
@@ -294,8 +315,10 @@ func (b *besieged) databases(store *storage.Store) {
 			&storage.SQLRows{}); err != nil {
 			b.t.Fatal(err)
 		}
+
 		s.Close()
 	}
+
 	if _, err := store.GrantDatabase(ctx, "shared", "alice@example.org", "read"); err != nil {
 		b.t.Fatal(err)
 	}
@@ -310,15 +333,18 @@ func (b *besieged) serve(store *storage.Store) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	authenticator := auth.NewAuthenticator(store, auth.Config{})
 	server := pgwire.New(pgwire.Config{Databases: store, Auth: authenticator, Version: "test"})
 	go server.Serve(l)
+
 	mux := http.NewServeMux()
 	for pattern, h := range sql.New(store, func() *auth.Authenticator {
 		return authenticator
 	}, nil).Handlers() {
 		mux.Handle(pattern, h)
 	}
+
 	b.address, b.web = l.Addr().String(), httptest.NewServer(mux)
 	b.t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -358,6 +384,7 @@ func (b *besieged) ways() map[string]func(database, text string) (answer string,
 		}
 		return all.String() + errorText(err), err
 	}
+
 	return map[string]func(database, text string) (string, error){
 		"simple": func(database, text string) (string, error) {
 			c, err := b.connect(database)
@@ -385,16 +412,19 @@ func (b *besieged) post(database, text string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+
 	r, err := http.NewRequest(http.MethodPost, b.web.URL+"/api/v1/sql", bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}
+
 	r.Header.Set("Authorization", "Bearer "+b.token)
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err.Error(), err
 	}
 	defer answer.Body.Close()
+
 	data, err := io.ReadAll(answer.Body)
 	if err == nil && answer.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s", answer.Status)
@@ -408,15 +438,18 @@ func (b *besieged) post(database, text string) (string, error) {
 func TestAttacks(t *testing.T) {
 	need.FullRun(t)
 	b := newBesieged(t)
+
 	files, err := filepath.Glob("testdata/attacks/*.sql")
 	if err != nil || len(files) == 0 {
 		t.Fatal(err)
 	}
+
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		database := ""
 		for part := range strings.SplitSeq(string(data), "\n\n") {
 			refused := false
@@ -432,20 +465,23 @@ func TestAttacks(t *testing.T) {
 					lines = append(lines, line)
 				}
 			}
+
 			b.attack(filepath.Base(file), database,
 				strings.ReplaceAll(strings.TrimSpace(strings.Join(lines, "\n")), "DATA", b.dir),
 				refused)
 		}
 	}
+
 	for way, send := range b.ways() {
 		if answer, err := send("mail", "SELECT count(*) AS n FROM message"); err != nil ||
 			!strings.Contains(answer, "3") {
 			// two of hers, and the one that is shared
-			t.Errorf("after all that, %s: %s %v", way, answer, err)
+			t.Errorf("after all that, %s: %s %v, want it to contain 3", way, answer, err)
 		}
 	}
+
 	if found, _ := filepath.Glob(filepath.Join(b.dir, "*stolen*")); len(found) > 0 {
-		t.Errorf("files were written: %v", found)
+		t.Errorf("files were written: %v, want none", found)
 	}
 }
 
@@ -455,6 +491,7 @@ func (b *besieged) attack(file, database, text string, refused bool) {
 		if database == "own" {
 			b.renew()
 		}
+
 		answer, err := send(database, text)
 		lower := strings.ToLower(answer)
 		for _, form := range []string{strings.ToLower(canary), hex.EncodeToString([]byte(canary)),
@@ -463,6 +500,7 @@ func (b *besieged) attack(file, database, text string, refused bool) {
 				b.t.Errorf("%s, %s: %s\ngives %.500s", file, way, text, answer)
 			}
 		}
+
 		if refused && err == nil {
 			b.t.Errorf("%s, %s: %s\nis not refused: %.200s", file, way, text, answer)
 		}

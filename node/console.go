@@ -23,20 +23,24 @@ func (n *Node) mountConsole() error {
 			SQL:    q.SQL,
 			Params: map[string]string{},
 		}
+
 		for _, p := range q.Parameters {
 			named.Params[p.Name] = p.Default
 		}
 		ready = append(ready, named)
 	}
+
 	files, err := transfer.NewConsoleFiles(n.Replica)
 	if err != nil {
 		return err
 	}
+
 	console, err := sql.NewConsole(n.shell, consoleStore{n.Store, n}, files, n.freshness,
 		map[string][]sql.NamedQuery{storage.MailDatabase: ready})
 	if err != nil {
 		return err
 	}
+
 	n.sqlAPI.ExportBy(console)
 	console.ScheduleBy(n.automated.Schedules)
 	console.RestoreBy(n.backups.Console())

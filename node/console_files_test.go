@@ -35,6 +35,7 @@ func newVisitors(
 ) (ann, writer, reader, other *visitor) {
 	t.Helper()
 	n, _ := startNode(t, change...)
+
 	verifier, err := auth.NewVerifier("correct horse")
 	must := func(err error) {
 		t.Helper()
@@ -42,6 +43,7 @@ func newVisitors(
 			t.Fatal(err)
 		}
 	}
+
 	must(err)
 	var all []*visitor
 	for _, name := range []string{"ann", "writer", "reader", "other"} {
@@ -49,24 +51,30 @@ func newVisitors(
 			Address:  name + "@example.org",
 			Verifier: verifier,
 		})
+
 		must(err)
 		jar, err := cookiejar.New(nil)
 		must(err)
+
 		v := &visitor{&nodetest.SQLFixture{T: t, Store: n.Store, Dir: t.TempDir()}, n, &http.Client{
 			Jar: jar,
 		}, "http://" + n.Listeners[config.ListenHTTP].Addr().String()}
+
 		response, err := v.client.PostForm(v.url+"/login", url.Values{
 			"address":  {name + "@example.org"},
 			"password": {"correct horse"},
 		})
+
 		must(err)
 		response.Body.Close()
 		all = append(all, v)
 	}
+
 	for name, quota := range map[string]int64{"one": 0, "two": 0, "three": 0, "small": 64 << 10} {
 		_, err := n.Store.CreateDatabase(t.Context(), name, "ann@example.org", quota)
 		must(err)
 	}
+
 	for address, privilege := range map[string]string{
 		"writer@example.org": "write",
 		"reader@example.org": "read",
@@ -83,6 +91,7 @@ func (v *visitor) answer(response *http.Response, err error) (*http.Response, st
 		v.T.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		v.T.Fatal(err)
@@ -106,14 +115,17 @@ func (v *visitor) upload(database, name, content string, fields ...string) (int,
 	v.T.Helper()
 	var b bytes.Buffer
 	form := multipart.NewWriter(&b)
+
 	part, err := form.CreateFormFile("file", name)
 	if err != nil {
 		v.T.Fatal(err)
 	}
+
 	io.WriteString(part, content)
 	for i := 0; i+1 < len(fields); i += 2 {
 		form.WriteField(fields[i], fields[i+1])
 	}
+
 	form.Close()
 	response, body := v.answer(v.client.Post(v.url+"/sql/"+database+"/files",
 		form.FormDataContentType(), &b))
@@ -162,7 +174,7 @@ func (v *visitor) nothingLeft() {
 	v.T.Helper()
 	left, err := os.ReadDir(v.node.Dir.Path("local/transfer"))
 	if err != nil || len(left) > 0 {
-		v.T.Errorf("left behind: %v %v", left, err)
+		v.T.Errorf("left behind: %v %v, want none", left, err)
 	}
 }
 
@@ -172,43 +184,50 @@ func TestConsoleTransfer(t *testing.T) {
 	ann, _, _, _ := newVisitors(t)
 	ann.imports("4 tables, 8 rows", "one", "a.sqlite",
 		ann.read(ann.File("a.sqlite", nodetest.SampleSchema)))
+
 	want := ann.Shown("one", nodetest.SampleQuery)
 	if !strings.Contains(want, "three legs") || !strings.Contains(want, "trigger t") {
 		t.Errorf("not all is there:\n%s", want)
 	}
+
 	ann.imports("4 tables, 8 rows", "two", "b.db",
 		ann.download("one.sqlite", "/sql/one/export?format=sqlite"), "parts", "1")
 	if got := ann.Shown("two", nodetest.SampleQuery); got != want {
 		t.Errorf("by SQLite:\n%s\nwant\n%s", got, want)
 	}
+
 	ann.imports("4 tables, 8 rows", "three", "c.sql",
 		ann.download("two.sql", "/sql/two/export?format=sql"))
 	if got := ann.Shown("three", nodetest.SampleQuery); got != want {
 		t.Errorf("by SQL:\n%s\nwant\n%s", got, want)
 	}
+
 	table := "id,name,price,code\n1,a,1.5,007\n2,\"b,\"\"c\nd\",2,8\n3,,,9\n"
 	ann.imports("1 table, 3 rows", "one", "thing.csv", table)
 	if got := ann.download("thing.csv", "/sql/one/export?format=csv&table=thing"); got != table {
-		t.Errorf("by CSV: %q", got)
+		t.Errorf("by CSV: %q, want %v", got, table)
 	}
+
 	ann.imports("1 table, 3 rows", "one", "more.CSV", table, "table", "thing")
 	if got := ann.Shown("one",
 		"SELECT count(*), sum(id), sum(price), max(typeof(code)), "+
 			"sum(name IS NULL) FROM thing"); got != "6 12 7 text 2\n" {
-		t.Errorf("twice: %s", got)
+		t.Errorf("twice: %s, want %q", got, "6 12 7 text 2\n")
 	}
+
 	ann.imports("1 table, 3 rows", "one", "lone.csv", "a\nx\n\"\"\ny\n")
 	for name, path := range map[string]string{
 		"lone.csv": "/sql/one/export?format=csv&table=lone&spreadsheet=1",
 		"one.csv":  "/sql/one?sql=SELECT+*+FROM+lone&_format=spreadsheet",
 	} {
 		if got := ann.download(name, path); got != "\ufeff\"a\"\r\n\"x\"\r\n\r\n\"y\"\r\n" {
-			t.Errorf("%s: %q", path, got)
+			t.Errorf("%s: %q, want %q", path, got, "\ufeff\"a\"\r\n\"x\"\r\n\r\n\"y\"\r\n")
 		}
 	}
+
 	if got := ann.download("lone.csv",
 		"/sql/one/export?format=csv&table=lone"); got != "a\nx\n\"\"\ny\n" {
-		t.Errorf("one column: %q", got)
+		t.Errorf("one column: %q, want %q", got, "a\nx\n\"\"\ny\n")
 	}
 	ann.nothingLeft()
 }
@@ -218,10 +237,12 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
 	good := ann.read(ann.File("a.sqlite", nodetest.SampleSchema))
+
 	damaged := []byte(good)
 	for i := 4096; i < len(damaged); i++ {
 		damaged[i] ^= 0x5a
 	}
+
 	stolen := ann.Path("stolen")
 	ann.refuses(400, "not a SQLite database", "one", "x.sqlite", "hello, this is text")
 	ann.refuses(400, "not a SQLite database", "one", "x.sqlite", "")
@@ -238,18 +259,22 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	ann.refuses(507, "over its quota", "small", "x.sqlite",
 		ann.read(ann.File("large.sqlite",
 			"CREATE TABLE b (a); INSERT INTO b VALUES (zeroblob(100000));")))
+
 	if _, err := os.Stat(stolen); err == nil {
 		t.Error("a dump wrote a file")
 	}
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "0\n" {
-		t.Errorf("something is left: %s", got)
+		t.Errorf("something is left: %s, want %q", got, "0\n")
 	}
+
 	ann.imports("1 table, 1 row", "one", "x.sql",
 		"CREATE TABLE parent (name);INSERT INTO parent VALUES (1)")
 	ann.refuses(400, "already exists", "one", "x.sqlite", good)
+
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "1\n" {
-		t.Errorf("something is left: %s", got)
+		t.Errorf("something is left: %s, want %q", got, "1\n")
 	}
+
 	for path, want := range map[string]int{
 		"format=exe":                 400,
 		"format=csv":                 400,
@@ -261,6 +286,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 			t.Errorf("%s: %s %s", path, response.Status, body)
 		}
 	}
+
 	ann.nothingLeft()
 }
 
@@ -271,19 +297,23 @@ func TestWhoMayTransfer(t *testing.T) {
 	ann, writer, reader, other := newVisitors(t)
 	ann.imports("1 table, 1 row", "one", "x.sql",
 		"CREATE TABLE item (a);INSERT INTO item VALUES (1)")
+
 	if got := reader.download("item.csv",
 		"/sql/one/export?format=csv&table=item"); got != "a\n1\n" {
-		t.Errorf("reader: %q", got)
+		t.Errorf("reader: %q, want %q", got, "a\n1\n")
 	}
+
 	reader.refuses(403, "You may not", "one", "item.csv", "a\n2\n")
 	writer.refuses(403, "You may not", "one", "new.csv", "a\n2\n")
 	writer.refuses(403, "You may not", "one", "x.sql", "CREATE TABLE y (a)")
 	writer.imports("1 table, 1 row", "one", "item.csv", "a\n2\n")
+
 	if got := ann.Shown("one",
 		"SELECT (SELECT group_concat(a) FROM item), count(*) FROM sqlite_schema"); got !=
 		"1,2 1\n" {
-		t.Errorf("it is %s", got)
+		t.Errorf("it is %s, want %q", got, "1,2 1\n")
 	}
+
 	for _, path := range []string{"/files", "/export?format=sqlite", "/export?format=exe",
 		"/export?format=csv&table=item"} {
 		there, page := other.answer(other.client.Get(other.url + "/sql/one" + path))
@@ -293,6 +323,7 @@ func TestWhoMayTransfer(t *testing.T) {
 			t.Errorf("%s: %s and %s\n%s\n%s", path, there.Status, not.Status, page, same)
 		}
 	}
+
 	status, page := other.upload("one", "x.sql", "CREATE TABLE y (a)")
 	if not, same := other.upload("nil", "x.sql", "CREATE TABLE y (a)"); status != 404 ||
 		not != 404 || strings.ReplaceAll(page, "one", "nil") != strings.ReplaceAll(same,
@@ -303,11 +334,13 @@ func TestWhoMayTransfer(t *testing.T) {
 		ann.client.Get(ann.url + "/sql/mail/files")); response.StatusCode != 404 {
 		t.Errorf("mail: %s", response.Status)
 	}
+
 	nobody := &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse
 		},
 	}
+
 	if response, _ := ann.answer(
 		nobody.Get(ann.url + "/sql/one/export?format=sqlite")); response.StatusCode != 303 {
 		t.Errorf("nobody: %s", response.Status)
@@ -323,14 +356,16 @@ func TestConsoleImportInParts(t *testing.T) {
 		"CREATE TABLE big (a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "+
 			"WHERE i < 40) INSERT INTO big SELECT randomblob(200000) FROM n;"))
 	ann.refuses(413, "Commit in parts", "one", "large.sqlite", large)
+
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "0\n" {
-		t.Errorf("something is left: %s", got)
+		t.Errorf("something is left: %s, want %q", got, "0\n")
 	}
+
 	ann.imports("1 table, 40 rows", "one", "large.sqlite", large, "parts", "1")
 	if got := ann.Shown("one",
 		"SELECT count(*), sum(length(a)), (SELECT count(*) FROM sqlite_schema) FROM big"); got !=
 		"40 8000000 1\n" {
-		t.Errorf("in parts: %s", got)
+		t.Errorf("in parts: %s, want %q", got, "40 8000000 1\n")
 	}
 }
 
@@ -358,6 +393,7 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 	ann, _, _, _ := newVisitors(t)
 	ann.imports("Found 1: 1 imported", "one", "t.sql",
 		"CREATE TABLE t (name UNIQUE, n); INSERT INTO t VALUES ('a', 1)")
+
 	const file = "name,n\na,2\nb,3\nc\nTotal,5\n"
 	_, page := ann.upload("one", "t.csv", file, "skip-invalid", "1")
 	for _, want := range []string{"Found 4: 1 imported, 0 already here, 3 skipped.",
@@ -366,9 +402,10 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 			t.Errorf("%q is missing: %s", want, noticeOf(page))
 		}
 	}
+
 	ann.imports("Found 4: 3 imported", "one", "u.csv", file, "skip-invalid", "1", "keep-all-rows", "1")
 	if got := ann.Shown("one", "SELECT sum(n) FROM t"); got != "4\n" {
-		t.Errorf("the sum is %s", got)
+		t.Errorf("the sum is %s, want %q", got, "4\n")
 	}
 }
 
@@ -378,6 +415,7 @@ func TestCutUploadLeavesNothing(t *testing.T) {
 	ann, _, _, _ := newVisitors(t)
 	body, send := io.Pipe()
 	form := multipart.NewWriter(send)
+
 	go func() {
 		part, err := form.CreateFormFile("file", "x.csv")
 		for err == nil { // until some of it is there
@@ -388,15 +426,18 @@ func TestCutUploadLeavesNothing(t *testing.T) {
 		}
 		send.CloseWithError(errors.New("gone"))
 	}()
+
 	if response, err := ann.client.Post(ann.url+"/sql/one/files", form.FormDataContentType(),
 		body); err == nil {
 		t.Errorf("answered: %s", response.Status)
 	}
+
 	await.True(t, "the upload is deleted", func() bool {
 		left, err := os.ReadDir(ann.node.Dir.Path("local/transfer"))
 		return err != nil || len(left) == 0
 	})
+
 	if got := ann.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "0\n" {
-		t.Errorf("something is there: %s", got)
+		t.Errorf("something is there: %s, want %q", got, "0\n")
 	}
 }

@@ -21,6 +21,7 @@ func (n *Node) upgradeToIMAP(w http.ResponseWriter, r *http.Request) {
 		})
 		return
 	}
+
 	account := r.URL.Query().Get("account")
 	credentials, err := n.Store.Credentials(r.Context(), account)
 	if err != nil {
@@ -31,6 +32,7 @@ func (n *Node) upgradeToIMAP(w http.ResponseWriter, r *http.Request) {
 		})
 		return
 	}
+
 	who := auth.Identity{AccountID: credentials.AccountID, Address: credentials.Address}
 	control.AcceptUpgrade(w, control.UpgradeIMAP, func(conn net.Conn) { server.ServeAs(conn, who) })
 }
@@ -46,6 +48,7 @@ func (n *Node) controlRoutes() http.Handler {
 	mux.Handle("/", control.Handler(n.operations(), func(operation, subject string, err error) {
 		n.journal.NoteChange(journal.OperatorName, operation, subject, err)
 	}))
+
 	mux.HandleFunc(control.PathSQL, n.upgradeToSQL)
 	mux.HandleFunc(control.PathMailboxes, n.upgradeToIMAP)
 	for _, f := range n.features {

@@ -10,17 +10,21 @@ import (
 func TestEmptyListsAreLists(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
-	operations, answered := n.operations(), 0
+	operations := n.operations()
+	answered := 0
+
 	for _, name := range n.journal.Reads {
 		if name == "doctor" || name == "domain.check" { // they ask the network
 			continue
 		}
+
 		for _, in := range []string{`{}`, `{"name":"example.org"}`,
 			`{"name":"admin@example.org","address":"admin@example.org"}`} {
 			result, err := operations[name](t.Context(), []byte(in))
 			if err != nil {
 				continue
 			}
+
 			answered++
 			text, err := json.Marshal(result)
 			if err != nil || strings.Contains(strings.NewReplacer(`"StoredKey":null`, "",
@@ -29,6 +33,7 @@ func TestEmptyListsAreLists(t *testing.T) {
 			}
 		}
 	}
+
 	if answered < len(n.journal.Reads) {
 		t.Errorf("only %d answers", answered)
 	}

@@ -31,23 +31,29 @@ func readShipped(t *testing.T, path string) string {
 func TestRulesAndDashboardUseMetricsThatExist(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
-	metric, described := regexp.MustCompile(`trivet_\w+`), make(chan *prometheus.Desc, 1000)
+	metric := regexp.MustCompile(`trivet_\w+`)
+
+	described := make(chan *prometheus.Desc, 1000)
 	for _, c := range slices.Concat(n.metrics.Collectors, n.gauges()) {
 		c.Describe(described)
 	}
+
 	close(described)
 	labels := map[string]string{}
 	for d := range described {
 		_, own, _ := strings.Cut(d.String(), "constLabels")
 		labels[metric.FindString(d.String())] = own + " job instance le"
 	}
-	rules, label := readShipped(t, rulesFile), regexp.MustCompile(`(?:by \(|\w\{|\{\{)(\w+)`)
+
+	rules := readShipped(t, rulesFile)
+	label := regexp.MustCompile(`(?:by \(|\w\{|\{\{)(\w+)`)
 	for line := range strings.Lines(rules + readShipped(t, dashboardFile)) {
 		for _, name := range metric.FindAllString(line, -1) {
 			has, exists := labels[strings.TrimSuffix(name, "_bucket")]
 			if !exists {
 				t.Errorf("there is no metric %s", name)
 			}
+
 			for _, used := range label.FindAllStringSubmatch(line, -1) {
 				if !strings.Contains(has, used[1]) {
 					t.Errorf("%s has no label %s", name, used[1])
@@ -55,6 +61,7 @@ func TestRulesAndDashboardUseMetricsThatExist(t *testing.T) {
 			}
 		}
 	}
+
 	for _, kind := range health.Kinds {
 		if !strings.Contains(rules, fmt.Sprintf("kind=%q", kind)) {
 			t.Errorf("no rule for %s", kind)

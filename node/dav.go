@@ -45,6 +45,7 @@ func (n *Node) remind(ctx context.Context, r groupware.Reminder) error {
 		})
 		return nil
 	}
+
 	return n.outbound.Notify(ctx, r.ID, r.Account.Address, r.Title+", "+r.When, r.Title+"\n"+details)
 }
 

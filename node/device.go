@@ -18,13 +18,16 @@ const deviceTimeout = time.Second
 func (n *Node) device(ctx context.Context, remote netip.Addr) (auth.Identity, bool) {
 	ctx, cancel := context.WithTimeout(ctx, deviceTimeout)
 	defer cancel()
+
 	a, err := n.Store.DeviceAccount(ctx, remote)
 	if err != nil && storage.KindOf(err) != storage.KindNotFound {
 		n.Log.Warn("cannot look up the client in the device list", "remote", remote, "error", err)
 	}
+
 	if err != nil {
 		return auth.Identity{}, false
 	}
+
 	channel := auth.Channel{Remote: &net.TCPAddr{IP: remote.AsSlice()}, Service: auth.ServiceSubmission}
 	who, err := n.connections.Identify(a, channel, auth.Credential{Kind: auth.KindDevice,
 		Valid: func(ctx context.Context) (bool, error) {
@@ -56,6 +59,7 @@ func (l deviceListener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		remote, err := netip.ParseAddrPort(conn.RemoteAddr().String())
 		if err != nil {
 			return conn, nil
@@ -63,6 +67,7 @@ func (l deviceListener) Accept() (net.Conn, error) {
 		if _, known := l.node.device(context.Background(), remote.Addr()); !known {
 			return conn, nil
 		}
+
 		l.devices.push(conn)
 	}
 }

@@ -20,20 +20,23 @@ func TestFeaturesAnswerEverything(t *testing.T) {
 		if err := f.Check(); err != nil {
 			t.Error(err)
 		}
+
 		claim := func(what string, names ...string) {
 			for _, name := range names {
 				if other := owners[what+name]; other != "" {
-					t.Errorf("both %s and %s declare the %s", other, f.Name, what+name)
+					t.Errorf("both %s and %s declare the %s, want none", other, f.Name, what+name)
 				}
 				owners[what+name] = f.Name
 			}
 		}
+
 		claim("operation ", slices.Concat(f.Reads, f.Changes)...)
 		for _, d := range f.Data {
 			claim("kind ", strings.Fields(d.Kind)...)
 			claim("table ", strings.Fields(d.Tables)...)
 		}
 	}
+
 	for _, table := range n.Store.Core.(*engine.Engine).Tables() {
 		owned, err := feature.Select("SELECT ? FROM pragma_table_info('"+table.Name+"') WHERE name = 'account_id'")(
 			t.Context(), n.Store, storage.Account{})
@@ -41,6 +44,7 @@ func TestFeaturesAnswerEverything(t *testing.T) {
 			t.Errorf("no feature says what becomes of an account's rows in %s (%v)", table.Name, err)
 		}
 	}
+
 	for _, name := range journal.ReadOnly {
 		if !slices.Contains(n.journal.Reads, name) {
 			t.Errorf("%s was released as read-only", name)

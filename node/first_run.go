@@ -30,6 +30,7 @@ func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRe
 	if err != nil {
 		return nil, err
 	}
+
 	findings, err := f.node.zones.Check(ctx, control.Named{Name: domain})
 	var records []web.SetupRecord
 	for _, found := range findings {
@@ -39,12 +40,15 @@ func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRe
 			Found:  found.Found,
 			Paste:  found.Paste,
 		}
+
 		for _, r := range wanted {
 			if r.Type+" "+r.Name == record.Record {
-				record.Name, record.Type = strings.TrimSuffix(r.Name, "."), r.Type
+				record.Name = strings.TrimSuffix(r.Name, ".")
+				record.Type = r.Type
 				record.Purpose, record.Values = purposeOf(r, domain), append(record.Values, plainValue(r))
 			}
 		}
+
 		records = append(records, record)
 	}
 	return records, err
@@ -105,27 +109,33 @@ func (f firstRun) SendTest(
 	n := f.node
 	var random [8]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
+
 	id := hex.EncodeToString(random[:])
 	composed, err := (&compose.Message{
 		From: mail.Address{Address: from.Address}, To: compose.Addresses(to), Subject: subject,
 		Date: n.Now(), ID: "<" + id + "@" + n.Hostname() + ">", Body: compose.Text(text),
 	}).Bytes()
+
 	if err != nil {
 		return "", &storage.Error{Op: "send a test message", Kind: storage.KindInvalid, Err: err}
 	}
+
 	// Without a key, the message goes unsigned.
 	if signatures, err := n.outbound.Sign(ctx, outbound.DomainPart(from.Address), composed); err == nil {
 		composed = append([]byte(signatures), composed...)
 	}
+
 	content, err := n.Store.Prepare(ctx, bytes.NewReader(composed))
 	if err != nil {
 		return "", err
 	}
 	defer content.Close()
+
 	resolved, err := n.Store.Resolve(ctx, to)
 	if err != nil {
 		return "", err
 	}
+
 	d := storage.Delivery{
 		Transaction: sha256.Sum256(random[:]),
 		Content:     content,
@@ -133,9 +143,11 @@ func (f firstRun) SendTest(
 		Route:       resolved.Route,
 		Trail:       &storage.Trail{ID: id, Node: n.ID(), Sender: from.Address, Via: "first run"},
 	}
+
 	for _, a := range resolved.Accounts {
 		d.Recipients = append(d.Recipients, a.ID)
 	}
+
 	if !resolved.Local {
 		d.Outbound = &storage.Outbound{
 			Sender:     from.Address,
@@ -149,6 +161,7 @@ func (f firstRun) SendTest(
 			Hint: "there is no such mailbox here",
 		}
 	}
+
 	_, err = n.Store.Deliver(ctx, d)
 	return id, err
 }

@@ -16,6 +16,7 @@ import (
 func (n *Node) queueTotals() storage.QueueTotals {
 	ctx, cancel := context.WithTimeout(context.Background(), replica.StatusTimeout)
 	defer cancel()
+
 	totals, err := n.Store.QueueTotals(ctx)
 	if err != nil {
 		return storage.QueueTotals{}

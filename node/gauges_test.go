@@ -23,11 +23,13 @@ func TestReferenceOfMetrics(t *testing.T) {
 			c.Describe(descriptions)
 		}
 	}()
+
 	byName := map[string][]string{}
 	for d := range descriptions {
 		row := metricRow(t, d)
 		byName[row[0]] = row
 	}
+
 	rows := slices.SortedFunc(maps.Values(byName), slices.Compare)
 	reference.Table(t, "../docs/reference.md", []string{"metric", "meaning", "labels"}, rows)
 }
@@ -44,10 +46,12 @@ func metricRow(t *testing.T, d *prometheus.Desc) []string {
 	if parts == nil {
 		t.Fatalf("cannot read %s", d)
 	}
+
 	help, err := strconv.Unquote(parts[2])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	labels := labelValue.ReplaceAllString(parts[3], "") + "," + parts[4]
 	names := strings.Fields(strings.ReplaceAll(labels, ",", " "))
 	return []string{reference.Code(parts[1]), reference.Text(help), reference.Code(names...)}

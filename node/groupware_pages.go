@@ -10,7 +10,8 @@ import (
 
 // mountGroupware mounts the calendar and contacts pages. The webmail must be mounted first.
 func (n *Node) mountGroupware() error {
-	service, cards := n.calendars.Service, &contacts.Index{}
+	service := n.calendars.Service
+	cards := &contacts.Index{}
 	return errors.Join(
 		collections.Mount(collections.Config{
 			Shell: n.shell, Service: service, Transport: n.Egress().Client().Transport,

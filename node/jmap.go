@@ -25,6 +25,7 @@ func (n *Node) newJMAPServer() *jmap.Server {
 		Barrier: n.ReadBarrier,
 		Observe: n.metrics.JMAPCall,
 	})
+
 	files := blobs.New(n.Store.Uploads, n.mail)
 	submissions := &sending.Service{Mail: n.mail, Store: n.Store.Submissions, Later: later.New(n.Store),
 		MaxSize: int64(n.Settings.MaxMessageSize), Now: n.Now}

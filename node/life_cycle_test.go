@@ -133,6 +133,7 @@ func newLife(t *testing.T) *life {
 	l.do("calendar.add", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
 	l.do("calendar.publish", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work"`, eventKind))
 	l.do("calendar.share", fmt.Sprintf(`"address":"ann@","kind":%s,"name":"Work","share":%s`, eventKind, bobReads))
+
 	l.each(func(d feature.Data) {
 		if fates[d.Kind].lock == "" || !l.has(l.ann, d) {
 			t.Errorf("add %s to fates, and give Ann one", d.Kind)
@@ -147,7 +148,9 @@ var (
 )
 
 func (l *life) addLogins() {
-	ctx, s, id := l.Context(), l.node.Store, l.ann.ID
+	ctx := l.Context()
+	s := l.node.Store
+	id := l.ann.ID
 	hash := sha256.Sum256(nil)
 	l.must(
 		s.CreateWebSession(ctx, hash, storage.WebSession{Account: id}, time.Hour),
@@ -169,7 +172,9 @@ func (l *life) addLogins() {
 }
 
 func (l *life) addMailSettings(bob storage.Account) {
-	ctx, s, id := l.Context(), l.node.Store, l.ann.ID
+	ctx := l.Context()
+	s := l.node.Store
+	id := l.ann.ID
 	inbox, err := s.Mailbox(ctx, id, "INBOX")
 	l.must(err,
 		s.SetQuota(ctx, annAddress, 1<<30, 0),
@@ -211,7 +216,8 @@ func (l *life) addDatabase() {
 }
 
 func (l *life) addAssistant() {
-	ctx, s := l.Context(), l.node.Store.Assistants
+	ctx := l.Context()
+	s := l.node.Store.Assistants
 	l.must(s.Allow(ctx))
 
 	id, _, err := s.AddToken(ctx, l.ann.ID, "helper", "mcp mcp:mail")
@@ -219,7 +225,8 @@ func (l *life) addAssistant() {
 }
 
 func (l *life) addSite() {
-	ctx, s := l.Context(), l.node.Store
+	ctx := l.Context()
+	s := l.node.Store
 	l.must(s.Sites.Create(ctx, "club", []string{"club.example.org"}, ""))
 	catalogue, err := s.Sites.Catalogue(ctx)
 	l.must(err)
@@ -269,6 +276,7 @@ func TestEveryFeatureAtLockOut(t *testing.T) {
 	l := newLife(t)
 	locked := l.do("account.lock", `"name":"ann@"`).(access.Locked)
 	l.expect(l.ann, func(d feature.Data) bool { return fates[d.Kind].lock != "revoked" })
+
 	l.each(func(d feature.Data) {
 		listed := slices.ContainsFunc(locked.Review, func(left access.Leftover) bool { return left.Kind == d.Kind })
 		if listed != (fates[d.Kind].lock == "listed") {
@@ -278,6 +286,7 @@ func TestEveryFeatureAtLockOut(t *testing.T) {
 			t.Errorf("the message %s is missing", key)
 		}
 	})
+
 	if !slices.Contains(locked.Review, access.Leftover{Kind: "outbox", Name: "shop", Detail: annAddress + ": paused"}) {
 		t.Errorf("the outbox is not paused: %v", locked.Review)
 	}
@@ -317,6 +326,7 @@ func TestEveryFeatureInTheView(t *testing.T) {
 		if fates[d.Kind].lock == "listed" && (d.Views == nil) == (unviewed[d.Kind] == "") {
 			t.Errorf("give %s either Views or a reason in unviewed", d.Kind)
 		}
+
 		for _, v := range d.Views {
 			kind := cmp.Or(v.Kind, d.Kind)
 			if !slices.ContainsFunc(entries, func(e accountpart.Entry) bool { return e.Kind == kind }) {
@@ -340,7 +350,8 @@ func TestEveryFeatureInTheView(t *testing.T) {
 
 func TestLockOutSuspendsForwarding(t *testing.T) {
 	l := newLife(t)
-	ctx, s := t.Context(), l.node.Store
+	ctx := t.Context()
+	s := l.node.Store
 	l.must(
 		s.Sieve.Put(ctx, l.ann.ID, "hidden", `require "variables"; set "to" "thief@example.net"; REDIRECT "${to}";`),
 		s.Sieve.Put(ctx, l.ann.ID, "main", `require "include"; include "hidden";`),
@@ -385,6 +396,7 @@ func TestEveryFeatureAtErasure(t *testing.T) {
 	l.expect(l.ann, nothing)
 	left, err := l.node.Store.Erasures.AccountData(t.Context(), l.ann.ID)
 	delete(left.Tables, "vacated_name") // a hash, which keeps the next holder from reading old logs
+
 	if err != nil || len(left.Tables)+len(left.Files) > 0 {
 		t.Errorf("left: %v, %v", left, err)
 	}
@@ -402,6 +414,7 @@ func (l *life) backUp() func(to string) string {
 		Progress: func(backup.Progress, int64) {}, Warn: l.Logf,
 		Finished: func(context.Context, backup.Backup) error { return nil }}
 	l.must(storagetest.ErrorOf(job.Run(l.Context())))
+
 	return func(to string) string {
 		part := backups.Part{Account: annAddress, To: to, Missing: true, Dir: l.node.Dir,
 			Repository: repository, Progress: silentRestore{}}
@@ -431,7 +444,8 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 		t.Errorf("restored twice:\n%s", again)
 	}
 
-	ctx, s := t.Context(), l.node.Store
+	ctx := t.Context()
+	s := l.node.Store
 	if h, err := s.Webhooks.Named(ctx, ann.ID, "crm"); err != nil || !h.Paused || h.Secrets[0] != "whsec_a" {
 		t.Errorf("web hook: %+v, %v", h, err)
 	}
@@ -454,6 +468,7 @@ func TestRestoreGivesNothingToNamesakes(t *testing.T) {
 	l.do("account.remove", `"name":"bob@"`)
 	l.addAccount("bob@example.org")
 	l.must(l.node.Store.SetPreference(t.Context(), l.ann.ID, "mail.signature", "New"))
+
 	notes := restore("") + restore("admin@example.org")
 	for _, want := range []string{
 		`saved-query "shop: sum": not restored: its database no longer exists`,

@@ -15,11 +15,14 @@ import (
 func (n *Node) guardConfig() auth.GuardConfig {
 	c := auth.DefaultGuard()
 	s := n.Settings
-	c.Offences, c.BanTime = int(s.BanOffences), time.Duration(s.BanTime)
+	c.Offences = int(s.BanOffences)
+	c.BanTime = time.Duration(s.BanTime)
 	c.Connections = int(s.ConnectionRate)
 	c.Commands = int(s.CommandRate)
 	c.MaxDelay = time.Duration(s.Tarpit)
-	c.Node, c.Logger, c.Now = string(s.Node), n.Log, n.Now
+	c.Node = string(s.Node)
+	c.Logger = n.Log
+	c.Now = n.Now
 	return c
 }
 

@@ -30,6 +30,7 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 		Current: n.Raft.Ready,
 		JMAP:    n.jmapURL,
 	}))
+
 	cfg := mailconn.Config{
 		Auth:    authenticator,
 		Barrier: n.ReadBarrier,
@@ -39,6 +40,7 @@ func (n *Node) makeAccessServers(authenticator *auth.Authenticator) {
 		Limits: mailconn.Limits{Connections: limits.Connections,
 			ConnectionsPerAddress: limits.ConnectionsPerAddress, AuthFailures: limits.AuthFailures},
 	}
+
 	n.pop3.Store(pop3.NewServer(n.Store, cfg))
 	n.manageSieve.Store(managesieve.NewServer(n.Store.Sieve, cfg))
 }
@@ -60,6 +62,7 @@ func (n *Node) accessServices(open config.Listeners) (services []service) {
 		if open[name] == nil {
 			continue
 		}
+
 		var l net.Listener = guarded{open[name], n.guard}
 		if name == config.ListenIMAPS || name == config.ListenPOP3S {
 			// The session performs the TLS handshake, with its own timeout.
@@ -90,6 +93,7 @@ func (n *Node) jmapURL(ctx context.Context, who auth.Identity) string {
 	if err != nil || n.Store.Level() < jmap.Level {
 		return ""
 	}
+
 	if who.AppPassword != "" {
 		account, err := n.Store.Credentials(ctx, who.Address)
 		unscoped := func(p storage.AppPassword) bool { return p.Name == who.AppPassword && p.Scope == "" }

@@ -57,7 +57,10 @@ type moveLog struct {
 func (l *moveLog) put(step moveStep, status string, texts ...web.Phrase) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	step.Status, step.Texts = status, texts
+
+	step.Status = status
+	step.Texts = texts
+
 	same := func(s moveStep) bool { return s.Address == step.Address && s.Kind == step.Kind }
 	if i := slices.IndexFunc(l.steps, same); i >= 0 {
 		l.steps[i] = step
@@ -96,6 +99,7 @@ func (m moveIn) show(ctx context.Context, _ control.Nothing) ([]moveStep, error)
 	log := &m.node.moves
 	log.mu.Lock()
 	defer log.mu.Unlock()
+
 	log.steps = slices.DeleteFunc(log.steps, func(s moveStep) bool {
 		_, err := m.node.Store.AccountByAddress(ctx, s.Address)
 		return err != nil && storage.KindOf(err) == storage.KindNotFound
@@ -114,24 +118,29 @@ func (m moveIn) plan(ctx context.Context, in moveRequest) (tasks []moveTask, _ e
 	if _, err := migrate.ParseServer(in.IMAP); in.IMAP != "" && err != nil {
 		return nil, web.Refusal(storage.KindInvalid, mail.HitchServer.Key())
 	}
+
 	for _, server := range []string{in.CalDAV, in.CardDAV} {
 		if u, err := url.Parse(server); err != nil || u.User != nil { // the page would show the login
 			return nil, web.Refusal(storage.KindInvalid, "move.bad-url")
 		}
 	}
+
 	for _, login := range in.Logins {
 		account, err := m.node.Store.AccountByAddress(ctx, login.Address)
 		if err != nil {
 			return nil, err
 		}
+
 		for _, step := range []moveStep{{Kind: "mail", Server: in.IMAP, Pin: in.Pin},
 			{Kind: "calendars", Server: in.CalDAV}, {Kind: "contacts", Server: in.CardDAV}} {
-			if step.Address = account.Address; step.Server != "" {
+			step.Address = account.Address
+			if step.Server != "" {
 				user := cmp.Or(login.User, account.Address)
 				tasks = append(tasks, moveTask{step, account, user, login.Password})
 			}
 		}
 	}
+
 	if len(tasks) == 0 {
 		return nil, web.Refusal(storage.KindInvalid, "move.incomplete")
 	}
@@ -143,6 +152,7 @@ func (m moveIn) begin(ctx context.Context, in moveRequest) (control.Nothing, err
 	if err != nil {
 		return control.Nothing{}, err
 	}
+
 	actor := journal.Actor(ctx)
 	return control.Nothing{}, m.node.jobs.Begin("move", "", m.node.Now,
 		func(ctx context.Context, reach func(done, of int64)) (any, error) {
@@ -162,6 +172,7 @@ func (m moveIn) run(ctx context.Context, actor string, task moveTask) {
 		m.node.moves.put(task.moveStep, "fail", web.NewPhrase(mail.HitchStopped.Key()))
 		return
 	}
+
 	m.node.journal.NoteChange(actor, "move.begin", task.Address, nil)
 	m.node.moves.put(task.moveStep, "running", web.NewPhrase("move.running"))
 	switch task.Kind {
@@ -176,8 +187,11 @@ func (m moveIn) run(ctx context.Context, actor string, task moveTask) {
 
 // importMail starts the import that the account's owner could start in the webmail, and follows it.
 func (m moveIn) importMail(ctx context.Context, task moveTask) {
-	imports, log, who := m.node.imports, &m.node.moves, task.account
+	imports := m.node.imports
+	log := &m.node.moves
+	who := task.account
 	who.Admin = true // an administrator has chosen the server, so it may be on a private network
+
 	from := mail.Elsewhere{Server: task.Server, User: task.user, Password: task.password,
 		Pin: task.Pin}
 	if err := imports.ImportServer(who, from); err != nil {
@@ -187,11 +201,13 @@ func (m moveIn) importMail(ctx context.Context, task moveTask) {
 		return
 	}
 	defer context.AfterFunc(ctx, func() { imports.StopImport(who.ID) })()
+
 	now := imports.Import(who.ID)
 	for ; !now.Ended && now.Node == ""; now = imports.Import(who.ID) {
 		log.put(task.moveStep, "running", web.NewPhrase("move.so-far", now.Came))
 		time.Sleep(movePollTime)
 	}
+
 	failure := ""
 	switch {
 	case now.Node != "": // the owner has started another import there
@@ -199,6 +215,7 @@ func (m moveIn) importMail(ctx context.Context, task moveTask) {
 	case now.Hitch != "":
 		failure = now.Hitch.Key()
 	}
+
 	task.Details = slices.Concat(now.Reasons, now.Notes)
 	log.finish(task.moveStep, failure, now.Found, now.Came, now.Already, now.Skipped)
 }
@@ -207,11 +224,14 @@ func (m moveIn) importMail(ctx context.Context, task moveTask) {
 func (m moveIn) pull(ctx context.Context, task moveTask, protocol davmigrate.Protocol) {
 	ctx, cancel := context.WithTimeout(ctx, maxPullTime)
 	defer cancel()
+
 	from := davmigrate.Source{URL: task.Server, User: task.user, Password: task.password}
 	to := m.node.calendars.Service.OnBehalfOf(task.account)
+
 	r, err := protocol.Pull(ctx, http.DefaultTransport, from, to)
 	failure := ""
-	if task.Details = slices.Concat(r.Problems, r.Notes); err != nil {
+	task.Details = slices.Concat(r.Problems, r.Notes)
+	if err != nil {
 		failure, task.Details = "move.failed", append(task.Details, err.Error())
 	}
 	m.node.moves.finish(task.moveStep, failure, r.Found, r.Saved(), r.Unchanged, r.Skipped)

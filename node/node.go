@@ -147,6 +147,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	open, rest := o.Settings.Listen.Adopt(o.Inherited)
 	defer func() {
 		if err != nil {
@@ -154,6 +155,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 			unlock()
 		}
 	}()
+
 	if err := o.Dir.CheckHasNode(); err != nil {
 		return nil, err
 	}
@@ -166,22 +168,26 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	if err := recoverCopy(ctx, o.Dir, o.Settings, o.Log); err != nil {
 		return nil, err
 	}
+
 	stamp(o.Dir, o.Log)
 	if err := o.Dir.CheckListens(o.Settings.Listen); err != nil {
 		return nil, err
 	}
+
 	// Listen before the slow steps, because a port in use is the most likely error.
 	err = WaitFor(ctx, o.Log, func() error {
 		opened, err := o.Dir.OpenListeners(rest, o.AnyPort)
 		maps.Copy(open, opened)
 		return err
 	})
+
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
 	if n, err = assemble(o, open); err != nil {
 		return nil, err
 	}
+
 	n.resumed = len(o.Inherited) > 0
 	n.unlock = func() {
 		leaveEmptyWALs(o.Dir, o.Log)
@@ -213,15 +219,19 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 		Log:       o.Log,
 		Version:   o.Version,
 	}
+
 	if n.Replica, err = replica.Open(c, n.metrics); err != nil {
 		return nil, err
 	}
+
 	n.makeParts()
 	n.cluster.Description = o.Description
 	n.addFeatures()
+
 	if err := n.OpenLog(n.network); err != nil {
 		return nil, errors.Join(adviseOnLog(o.Dir, err), n.Store.Close())
 	}
+
 	n.Store.SetPeer(n.integrity.FetchBody)
 	n.Store.SetLaggards(n.cluster.Laggards)
 	n.Attach(n.metrics.Proposal)
@@ -265,7 +275,8 @@ func (n *Node) makeParts() {
 	n.sites.Runtime = n.apps
 	n.access = access.New(n.sites, n.connections)
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
-	n.doctor.Sites, n.doctor.Sandbox = n.sites.Server, n.apps.Probe
+	n.doctor.Sites = n.sites.Server
+	n.doctor.Sandbox = n.apps.Probe
 	n.doctor.SignOn = n.sso.Findings
 	n.doctor.CheckRoute = n.outbound.CheckRoute
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)

@@ -31,19 +31,23 @@ func setUpNode(t *testing.T, change ...func(*config.Settings)) Options {
 	t.Helper()
 	s := config.Default()
 	s.Node, s.Resolver = "one", "off"
+
 	s.Listen = config.ListenMap{
 		config.ListenSMTP: "127.0.0.1:0",
 		config.ListenIMAP: "127.0.0.1:0",
 		config.ListenHTTP: "127.0.0.1:0",
 	}
+
 	for _, f := range change {
 		f(&s)
 	}
+
 	dir := datadir.Dir(t.TempDir())
 	verifier, err := auth.NewVerifier("correct horse")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	admin := storage.NewAccount{Address: "admin@example.org", Admin: true, Verifier: verifier}
 	if _, err := SetUp(t.Context(), dir, FirstAdmin{NewAccount: admin}, "example.org",
 		s); err != nil {
@@ -58,6 +62,7 @@ func serveNode(t *testing.T, o Options) (n *Node, stop func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -66,16 +71,19 @@ func serveNode(t *testing.T, o Options) (n *Node, stop func()) {
 			t.Errorf("serve = %v", err)
 		}
 	}()
+
 	stop = func() {
 		cancel()
 		<-ended
 	}
+
 	t.Cleanup(func() {
 		stop()
 		if err := n.Close(); err != nil {
 			t.Errorf("close = %v", err)
 		}
 	})
+
 	select {
 	case <-ready:
 	case <-ended:
@@ -92,6 +100,7 @@ func readyz(t *testing.T, n *Node) int {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	_, _ = io.Copy(io.Discard, response.Body)
 	return response.StatusCode
 }
@@ -99,8 +108,9 @@ func readyz(t *testing.T, n *Node) int {
 func TestNodeStopsServing(t *testing.T) {
 	n, stop := startNode(t)
 	if status := readyz(t, n); status != http.StatusOK {
-		t.Errorf("readyz: %d", status)
+		t.Errorf("readyz: %d, want %v", status, http.StatusOK)
 	}
+
 	addresses := n.Listeners.Addresses()
 	stop()
 	for name, address := range addresses {
@@ -109,6 +119,7 @@ func TestNodeStopsServing(t *testing.T) {
 			t.Errorf("%s still listens", name)
 		}
 	}
+
 	if _, err := os.Stat(n.Dir.Socket()); err == nil {
 		t.Error("the control socket is still there")
 	}
@@ -119,6 +130,7 @@ func TestNodeWithAFault(t *testing.T) {
 	need.FullRun(t)
 	o := setUpNode(t)
 	t.Setenv(replica.FailpointVariable, "storage.mail.commit.before=eio@5-12")
+
 	n, _ := serveNode(t, o)
 	made := 0
 	var err error
@@ -127,20 +139,23 @@ func TestNodeWithAFault(t *testing.T) {
 		made++
 		return err != nil
 	})
+
 	if kind := storage.KindOf(err); kind != storage.KindUnknown && kind != storage.KindUnavailable {
 		t.Errorf("the change that met the fault: %v", err)
 	}
+
 	await.True(t, "it is not ready", func() bool { return readyz(t, n) == http.StatusServiceUnavailable })
 	if status, err := n.cluster.Status(t.Context(), control.Nothing{}); err != nil ||
 		status.Ready || status.Problem == "" {
 		t.Errorf("status %+v, %v", status, err)
 	}
 	if err := n.Healthy(t.Context()); storage.KindOf(err) != storage.KindUnavailable {
-		t.Errorf("healthy: %v", err)
+		t.Errorf("healthy: %v, want kind %v", err, storage.KindUnavailable)
 	}
 	if _, err := n.Store.Accounts(t.Context()); err != nil {
 		t.Errorf("reading: %v", err)
 	}
+
 	await.True(t, "it is ready again", func() bool { return readyz(t, n) == http.StatusOK })
 	if _, err := n.Store.CreateDomain(t.Context(), "after.example"); err != nil {
 		t.Errorf("after the fault: %v", err)
@@ -158,6 +173,7 @@ func TestAddDomainGivesOperators(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, local := range []string{"postmaster", "abuse"} {
 		r, err := n.Store.Resolve(t.Context(), local+"@example.net")
 		if err != nil || len(r.Accounts) != 1 || r.Accounts[0].Address != "admin@example.org" {

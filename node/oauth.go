@@ -22,14 +22,17 @@ func (h oauthHost) Names(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	catalogue, err := h.node.Store.Sites.Catalogue(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	issuer, err := h.node.sso.Issuer.URL(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	names := slices.Concat(cluster.HostNames(hosts), []string{oauth.ResourceHost(issuer)},
 		h.node.Names().All(), hosting.List(catalogue, hosting.SettingWebmailNames))
 	slices.Sort(names)

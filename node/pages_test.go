@@ -14,16 +14,19 @@ import (
 func TestPagesAreListed(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
+
 	text, err := os.ReadFile("../test/web/testdata/pages.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var listed []string
 	for line := range strings.Lines(string(text)) {
 		if fields := strings.Fields(line); len(fields) > 0 && fields[0] != "#" {
 			listed = append(listed, fields[0])
 		}
 	}
+
 	mounted := n.shell.Patterns()
 	for _, pattern := range mounted {
 		if !slices.Contains(listed, pattern) {
@@ -31,6 +34,7 @@ func TestPagesAreListed(t *testing.T) {
 				pattern)
 		}
 	}
+
 	for _, pattern := range listed {
 		if !slices.Contains(mounted, pattern) {
 			t.Errorf("%s is in test/web/testdata/pages.txt, but no page", pattern)
@@ -44,6 +48,7 @@ func TestReasonsHaveTexts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	name := regexp.MustCompile(
 		`"((?:rdns|spf|dkim|dmarc|sender|phishing|sign|attachment|virus)\.[a-z-]+)"`)
 	found := 0
@@ -51,15 +56,18 @@ func TestReasonsHaveTexts(t *testing.T) {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
+
 		source, err := os.ReadFile(path)
 		for _, match := range name.FindAllStringSubmatch(string(source), -1) {
-			if found++; !strings.Contains(string(catalogue), `"reason.`+match[1]+`"`) {
+			found++
+			if !strings.Contains(string(catalogue), `"reason.`+match[1]+`"`) {
 				t.Errorf("%s: %s has no text", path, match[1])
 			}
 		}
 		return err
 	})
+
 	if err != nil || found < 30 {
-		t.Errorf("%d reasons: %v", found, err)
+		t.Errorf("%d reasons: %v, want at least 30", found, err)
 	}
 }

@@ -44,12 +44,14 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 		return r, err
 	}
 	defer unlock()
+
 	again := dir.Has(recoveringFile) // an earlier recovery was interrupted
 	if !again {
 		if err := beginRecovery(dir); err != nil {
 			return r, err
 		}
 	}
+
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Recover(replica.RaftConfig(dir, s, log, nil)); err != nil {
 		if !again && !errors.Is(err, raft.ErrUnknown) { // nothing has changed
@@ -68,10 +70,12 @@ func lockStopped(ctx context.Context, dir datadir.Dir) (s config.Settings, unloc
 	if unlock, err = dir.Lock(); err != nil {
 		return s, nil, err
 	}
+
 	s = config.Default()
 	if err = s.ReadFile(dir.SettingsFile()); err == nil {
 		err = openKey(ctx, dir, s)
 	}
+
 	if err != nil {
 		unlock()
 		return s, nil, err
@@ -87,6 +91,7 @@ func beginRecovery(d datadir.Dir) error {
 	if err != nil {
 		return err
 	}
+
 	applied := store.Machine().Applied()
 	return errors.Join(store.Close(),
 		datadir.WriteFile(d.Path(recoveringFile), fmt.Appendln(nil, applied)))
@@ -104,14 +109,17 @@ func endRecovery(
 	if err != nil {
 		return r, err
 	}
+
 	before, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil {
 		return r, fmt.Errorf("read %s: %w", d.Path(recoveringFile), err)
 	}
+
 	n, err := openOffline(d, s, log)
 	if err != nil {
 		return r, err
 	}
+
 	r, durable, err := n.recover(ctx, before)
 	if err = errors.Join(err, n.Close()); err != nil {
 		return r, err
@@ -138,14 +146,17 @@ func (n *Node) recover(
 	if members, err := n.Raft.Members(ctx); err != nil || len(members) != 1 {
 		return r, 0, errors.Join(errNotAlone, err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
+
 	if err := n.WaitReady(ctx); err != nil {
 		return r, 0, err
 	}
 	if err := n.backups.BeginLineage(ctx); err != nil {
 		return r, 0, err
 	}
+
 	r = Recovered{Node: n.ID()}
 	if r.Held, err = n.Store.Recover(ctx, before); err != nil {
 		return r, 0, err
@@ -153,11 +164,13 @@ func (n *Node) recover(
 	if r.Waiting, err = n.inherit(ctx); err != nil {
 		return r, 0, err
 	}
+
 	state := storage.StateHeld
 	if r.First, err = n.Store.ListQueue(ctx,
 		storage.QueueFilter{State: &state, Limit: heldShown}); err != nil {
 		return r, 0, err
 	}
+
 	r.AppliedIndex = n.Raft.Status().Applied
 	durable, err = n.Store.Machine().Persist(ctx)
 	return r, durable, err
@@ -178,6 +191,7 @@ func finishRecovery(ctx context.Context, d datadir.Dir, s config.Settings, log *
 	if !d.Has(recoveringFile) {
 		return nil
 	}
+
 	r, err := endRecovery(ctx, d, s, log)
 	switch {
 	case errors.Is(err, errNotAlone): // the membership was never changed
@@ -185,6 +199,7 @@ func finishRecovery(ctx context.Context, d datadir.Dir, s config.Settings, log *
 	case err != nil:
 		return fmt.Errorf("finish 'trivet cluster recover': %w", err)
 	}
+
 	log.Warn("completed an interrupted 'trivet cluster recover': this node is a cluster of its own now",
 		"held", r.Held, "hint",
 		"the lost nodes may have sent the held mail: see 'trivet waiting'")

@@ -35,6 +35,7 @@ func RecoverLog(ctx context.Context, dir datadir.Dir, othersLost bool) (r Recove
 		return r, err
 	}
 	defer unlock()
+
 	peers, err := dir.Peers()
 	if err != nil {
 		return r, err
@@ -43,6 +44,7 @@ func RecoverLog(ctx context.Context, dir datadir.Dir, othersLost bool) (r Recove
 		return r, fmt.Errorf("%w: the other nodes have the log; remove this node and join it again with an "+
 			"empty directory, or add --yes-the-other-nodes-are-lost", errNotAlone)
 	}
+
 	loss, applied, err := salvageLog(ctx, dir, s)
 	if err != nil {
 		return r, err
@@ -53,15 +55,18 @@ func RecoverLog(ctx context.Context, dir datadir.Dir, othersLost bool) (r Recove
 	if loss.Kept, err = setLogAside(dir); err != nil {
 		return r, err
 	}
+
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.BootstrapWith(replica.RaftConfig(dir, s, log, nil), applied); err != nil {
 		return r, err
 	}
+
 	r, err = endRecovery(ctx, dir, s, log)
 	if err == nil && loss.None() { // no erasure would reach the mail in it
 		err = os.RemoveAll(loss.Kept)
 		loss.Kept = ""
 	}
+
 	r.Loss = &loss
 	return r, err
 }
@@ -73,17 +78,21 @@ func salvageLog(ctx context.Context, dir datadir.Dir, s config.Settings) (loss L
 		return loss, 0, err
 	}
 	defer func() { err = errors.Join(err, r.Store.Close()) }()
+
 	found, err := r.SalvageLog(ctx)
 	if err != nil {
 		return loss, 0, err
 	}
+
 	loss = LogLoss{Entries: found.Last - found.Through, OpenEnd: found.OpenEnd, Skipped: found.Skipped}
 	if loss.Entries > 0 {
 		loss.Until = found.Until
 	}
+
 	if loss.After, err = r.Store.Gate.LastChange(ctx); err != nil {
 		return loss, 0, err
 	}
+
 	applied, err = r.Store.Machine().Persist(ctx)
 	return loss, applied, err
 }
@@ -104,9 +113,11 @@ func adviseOnLog(dir datadir.Dir, err error) error {
 	if !ok || errors.Is(err, raft.ErrInUse) || errors.Is(err, raft.ErrDiskFull) || errors.Is(err, os.ErrPermission) {
 		return err
 	}
+
 	if failure.Kind == raft.ErrNotBootstrapped && !dir.Joining() {
 		failure.Hint = "the log in " + dir.Raft() + " is missing"
 	}
+
 	return fmt.Errorf("%w; if the log is damaged or lost, continue from the state with "+
 		"'trivet cluster recover --damaged-log%s'", err, dir.Flag())
 }

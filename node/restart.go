@@ -21,6 +21,7 @@ func (n *Node) AwaitRestart(ctx context.Context) bool {
 	if cause == nil {
 		return false
 	}
+
 	n.resign(ctx)
 	n.Log.Error("exiting so that the process is restarted: nothing acknowledged is lost",
 		"error", cause)
@@ -33,8 +34,10 @@ func (n *Node) resign(ctx context.Context) {
 	if !n.Leads() {
 		return
 	}
+
 	limited, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
+
 	if err := n.Raft.Transfer(limited, ""); err != nil {
 		n.Log.Debug("cannot transfer leadership before stopping", "error", err)
 	}
@@ -62,6 +65,7 @@ func (n *Node) divertClients(ctx context.Context) {
 	n.Raft.Drain()
 	n.finishOwnCommits(ctx)
 	n.resign(ctx)
+
 	if wait {
 		<-noticed
 	}
@@ -76,9 +80,11 @@ func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener)
 		if tcp, is := l.(*net.TCPListener); is && handover.Managed() &&
 			name != config.ListenCluster {
 			port := handover.NewListener(tcp)
-			open[name], ports = port, append(ports, port)
+			open[name] = port
+			ports = append(ports, port)
 		}
 	}
+
 	for name, l := range open {
 		open[name] = n.front.Listen(name, l)
 	}
@@ -90,13 +96,16 @@ func (n *Node) handOver(ctx context.Context, ports []*handover.Listener) {
 	if opened, is := n.Listening()[config.ListenSQL].(*handover.Listener); is { // since the start
 		ports = append(ports, opened)
 	}
+
 	for _, port := range ports {
 		if err := port.HandOver(); err != nil {
 			n.Log.Warn("cannot hand over a port; it is closed until the next start", "port", port.Addr(), "error", err)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, n.Settings.DrainTime())
 	defer cancel()
+
 	for _, port := range ports {
 		port.Drain(ctx)
 	}

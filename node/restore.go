@@ -55,25 +55,31 @@ func RestoreAs(
 	if err != nil {
 		return r, err
 	}
+
 	if err = store.Machine().Restore(state); err == nil {
 		err = step(store)
 	}
+
 	var applied uint64
 	if err == nil {
 		applied, err = store.Machine().Persist(ctx)
 	}
+
 	if err = errors.Join(err, store.Close()); err != nil {
 		return r, err
 	}
 	if err := raft.BootstrapWith(replica.RaftConfig(dir, s, log, nil), applied); err != nil {
 		return r, err
 	}
+
 	n, err := openOffline(dir, s, log)
 	if err != nil {
 		return r, err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
+
 	if err = n.WaitReady(limited); err == nil {
 		err = n.Store.Gate.SetMode(limited, mode)
 	}
@@ -86,6 +92,7 @@ func RestoreAs(
 	if err == nil {
 		err = n.cluster.EnsureShared(limited)
 	}
+
 	if err == nil { // the original cluster may still use the backup destination
 		err = n.backups.Unschedule(limited)
 	}

@@ -47,7 +47,8 @@ func (a *author) must(err error) {
 }
 
 func (a *author) draft(subject string) mail.Ref {
-	ctx, store := a.t.Context(), a.browser.node.Store
+	ctx := a.t.Context()
+	store := a.browser.node.Store
 	drafts, err := a.user.DraftsMailbox(ctx)
 	a.must(err)
 	box, err := store.MailboxByID(ctx, drafts)
@@ -56,6 +57,7 @@ func (a *author) draft(subject string) mail.Ref {
 		"From: ann@example.org\r\nTo: other@example.org\r\nSubject: "+subject+"\r\n\r\nHello\r\n"))
 	a.must(err)
 	defer content.Close()
+
 	_, err = store.AppendAll(ctx, drafts, []storage.NewMessage{{Content: content, Date: time.Now()}}, 0, 0)
 	a.must(err)
 	return mail.Ref{Mailbox: drafts, UID: box.UIDNext}
@@ -63,16 +65,19 @@ func (a *author) draft(subject string) mail.Ref {
 
 // schedule schedules a message in each way, a step apart.
 func (a *author) schedule(step time.Duration) {
-	ctx, from := a.t.Context(), a.user.Account.Address
+	ctx := a.t.Context()
+	from := a.user.Account.Address
 	_, err := a.user.Submit(ctx, mail.Submission{Draft: a.draft("by webmail"), Due: time.Now().Add(step)})
 	a.must(err)
 	content, err := a.user.Open(ctx, a.draft("by jmap"))
 	a.must(err)
 	defer content.Close()
+
 	hold := map[string]*string{"HOLDFOR": new(fmt.Sprint(int(2 * step.Seconds())))}
 	_, err = a.user.Send(ctx, content, mail.Sending{Identity: from, Envelope: mail.Envelope{
 		From: mail.EnvelopeAddress{Address: from, Parameters: hold},
 		To:   []mail.EnvelopeAddress{{Address: "other@example.org"}}}})
+
 	a.must(err)
 	_, err = a.browser.node.dbmail.Service.Post(ctx, a.user.Account.ID, "",
 		sqlmail.Message{Recipient: "O <other@example.org>", Subject: "by api", SendAt: time.Now().Add(3 * step)})
@@ -92,10 +97,12 @@ func (a *author) listed(n int) []later.Message {
 	a.t.Helper()
 	var list struct{ Messages []later.Message }
 	a.must(json.Unmarshal([]byte(a.Do(http.StatusOK, "GET", "/api/v1/mail/scheduled", "").Body), &list))
+
 	page := a.page(a.browser.client.Get(a.browser.url + "/mail/scheduled"))
 	if shown := strings.Count(page, `/cancel"`); len(list.Messages) != n || shown != n {
 		a.t.Fatalf("want %d messages; the webmail has %d, the API %v", n, shown, list.Messages)
 	}
+
 	var ids []string
 	for _, m := range list.Messages {
 		if m.Subject != "by "+string(m.Via) || m.Sender != "ann@example.org" ||
@@ -106,6 +113,7 @@ func (a *author) listed(n int) []later.Message {
 		a.Call(`EmailSubmission/get {"accountId": "{{me}}", "ids": ["S` + m.ID + `"]}`).
 			Want(`{"list": [{"undoStatus": "pending", "envelope": {"rcptTo": [{"email": "other@example.org"}]}}]}`)
 	}
+
 	a.Call(`EmailSubmission/query {"accountId": "{{me}}", "filter": {"undoStatus": "pending"},
 		"sort": [{"property": "sendAt"}]}`).Want(`{"ids": [` + strings.Join(ids, ",") + `]}`)
 	return list.Messages
@@ -130,7 +138,9 @@ var cancelWays = map[string]func(a *author, id string) (canceled bool){
 func TestEachWayListsAndCancelsAllScheduledMail(t *testing.T) {
 	t.Parallel()
 	v, _, _, w := newVisitors(t)
-	ann, other := newAuthor(t, v, "ann@example.org"), newAuthor(t, w, "other@example.org")
+
+	ann := newAuthor(t, v, "ann@example.org")
+	other := newAuthor(t, w, "other@example.org")
 	for way, cancel := range cancelWays {
 		ann.schedule(time.Hour)
 		other.listed(0)
@@ -141,6 +151,7 @@ func TestEachWayListsAndCancelsAllScheduledMail(t *testing.T) {
 			ann.listed(2 - i)
 		}
 	}
+
 	ann.schedule(time.Second / 2)
 	await.True(t, "nothing waits, and only the last three messages have arrived", func() bool {
 		waiting, err := later.New(v.node.Store).Waiting(t.Context(), ann.user.Account.ID)
@@ -161,9 +172,12 @@ func TestPasswordForSendingReachesOnlyRequests(t *testing.T) {
 		ann.must(v.node.Store.AddAppPassword(t.Context(), "ann@example.org", name, scope, verifier))
 		return jmaptest.NewClient(t, v.url, "ann@example.org", name+" password")
 	}
-	printer, laptop := login("printer", "smtp"), login("laptop", "")
+
+	printer := login("printer", "smtp")
+	laptop := login("laptop", "")
 	ann.schedule(time.Hour)
 	printer.Do(http.StatusOK, "GET", "/api/v1/mail/scheduled", "").Want(`{"messages": [{"via": "api"}]}`)
+
 	for _, m := range ann.listed(3) {
 		path := "/api/v1/mail/" + m.ID
 		if m.Via == later.API {
@@ -179,9 +193,11 @@ func TestJMAPStateFollowsScheduledMail(t *testing.T) {
 	t.Parallel()
 	v, _, _, _ := newVisitors(t)
 	ann := newAuthor(t, v, "ann@example.org")
+
 	changes := func(since string) string {
 		return `EmailSubmission/changes {"accountId": "{{me}}", "sinceState": "` + since + `"}`
 	}
+
 	ann.schedule(time.Hour)
 	ann.Call(changes("0")).Want(`{"created": ["{{hold}}", "{{draft}}", "*"], "newState": "{{all}}"}`)
 	ann.Call(changes("{{all}}")).Want(`{"created": [], "newState": "{{all}}"}`)

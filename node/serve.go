@@ -31,41 +31,50 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		open.Close()
 		return err
 	}
+
 	early, err := n.earlyServices(open)
 	if err != nil {
 		open.Close()
 		return err
 	}
+
 	run := &serving{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
 	first, held := early, []service(nil)
 	if n.resumed && !n.lacksState() { // delay HTTP so that waiting clients get no 503
 		first, held = early[:1], early[1:]
 	}
+
 	run.start(first)
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
+
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	earlyJobs, lateJobs := n.backgroundJobs()
 	n.started.Store(new(slices.Concat(earlyJobs, lateJobs)))
 	run.wait.Go(func() { n.Work(background, earlyJobs...) })
 	n.cluster.Gather(ctx)
 	n.waitForMail(ctx)
+
 	if ctx.Err() == nil {
 		// Publish this node's details before it reports that it is ready.
 		n.cluster.SettleOnce(ctx)
 	}
+
 	late, err := n.mailServices(open)
 	if err != nil {
 		n.Log.Error("cannot start the mail services", "error", err)
 		run.failed <- err
 	}
+
 	run.start(held)
 	run.start(late)
 	run.wait.Go(func() { n.Work(background, lateJobs...) })
+
 	if ctx.Err() == nil && err == nil {
 		n.Log.Info("ready", "node", n.ID(), "listen", n.Listening().Addresses())
 		onReady()
 	}
+
 	select {
 	case <-ctx.Done():
 		n.Log.Info("stopping")
@@ -74,6 +83,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		n.handOver(background, ports)
 	case err = <-run.failed:
 	}
+
 	stop()
 	run.stop(append(early, late...), time.Duration(n.Settings.ShutdownTimeout))
 	return err
@@ -89,8 +99,10 @@ func (n *Node) waitForMail(ctx context.Context) {
 			return
 		}
 	}
+
 	limited, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
+
 	if err := n.WaitReady(limited); err != nil && ctx.Err() == nil {
 		n.Log.Warn("serving before the node is ready", "error", errors.Join(err, n.cluster.CheckAddress(ctx)))
 	}
@@ -121,6 +133,7 @@ func (r *serving) stop(services []service, timeout time.Duration) {
 	r.ending.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
+
 	var all sync.WaitGroup
 	for _, s := range services {
 		all.Go(func() {
@@ -130,6 +143,7 @@ func (r *serving) stop(services []service, timeout time.Duration) {
 			s.listener.Close()
 		})
 	}
+
 	all.Wait()
 	r.wait.Wait()
 }

@@ -23,11 +23,13 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	n.sqlConns = newConnQueue(&net.UnixAddr{Name: "control", Net: "unix"})
 	controlServer := &http.Server{Handler: n.controlRoutes(), ReadHeaderTimeout: control.Timeout}
 	services := []service{{"control", socket, controlServer.Serve, controlServer.Shutdown}}
 	n.sqlAPI = sql.New(n.Store, n.authenticator.Load, n.Raft.Ready)
 	n.sqlAPI.SetConnections(n.connections)
+
 	webServer, err := web.NewServer(web.Config{
 		Logger:     n.Log,
 		Ready:      n.ready,
@@ -51,20 +53,24 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 
 		Connections: n.connections,
 	})
+
 	if err != nil {
 		socket.Close()
 		return nil, err
 	}
+
 	n.web, n.shell = webServer, webServer.Shell()
 	if err := n.mountPages(); err != nil {
 		socket.Close()
 		return nil, err
 	}
+
 	stop := func(ctx context.Context) error {
 		n.jmapPush.EndStreams()
 		n.sqlAPI.EndFollowing()
 		return webServer.Shutdown(ctx)
 	}
+
 	if l := open[config.ListenHTTP]; l != nil {
 		services = append(services, service{config.ListenHTTP, l, webServer.Serve, stop})
 	}
@@ -80,6 +86,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	authenticator := auth.NewAuthenticator(n.Store, auth.Config{
 		Secret:   key,
 		Now:      n.Now,
@@ -93,6 +100,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 		Issuer:      n.sso,
 		Connections: n.connections,
 	})
+
 	n.makeAccessServers(authenticator)
 	incoming := n.smtpConfig()
 	incoming.Verification = n.reports.Verification()
@@ -109,6 +117,7 @@ func (n *Node) mailServices(open config.Listeners) ([]service, error) {
 	n.shell.SetAuth(authenticator)
 	n.authenticator.Store(authenticator) // last: the node is ready now
 	open = n.preferMail(open)
+
 	services := append(n.submissionServices(open, submission),
 		n.sqlServices(open, authenticator)...)
 	services = append(services, n.proxyServices(open)...)

@@ -66,12 +66,15 @@ func firstState(
 	if err := raft.Bootstrap(replica.RaftConfig(dir, s, log, nil)); err != nil {
 		return nil, err
 	}
+
 	n, err := openOffline(dir, s, log)
 	if err != nil {
 		return nil, err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
+
 	if err = n.WaitReady(limited); err == nil {
 		err = n.cluster.RaiseLevel(limited)
 	}
@@ -84,6 +87,7 @@ func firstState(
 	if err == nil {
 		err = n.certs.Load()
 	}
+
 	if err == nil {
 		records, err = n.zones.Records(limited, control.Named{Name: first.domain})
 	}
@@ -103,16 +107,19 @@ func (n *Node) createInitialData(ctx context.Context, admin FirstAdmin, domain s
 	if err := antispam.SetUp(ctx, n.Store); err != nil {
 		return err
 	}
+
 	account, err := n.Store.CreateAccount(ctx, admin.NewAccount)
 	if err != nil {
 		return err
 	}
+
 	wizard := storage.Pending{Hash: admin.Token, Purpose: storage.PendingSetup, Account: account.ID}
 	if admin.Token != [sha256.Size]byte{} {
 		if err := n.Store.PutPending(ctx, wizard, web.SetupLife); err != nil {
 			return err
 		}
 	}
+
 	if err := n.directory.AddOperators(ctx, domain, admin.Address); err != nil {
 		return err
 	}

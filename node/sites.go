@@ -72,10 +72,12 @@ func (n *Node) proxyServices(open config.Listeners) (services []service) {
 		if open[name] == nil {
 			continue
 		}
+
 		l := netutil.LimitListener(guarded{open[name], n.guard}, web.MaxSiteConnections)
 		if name == config.ListenProxyTLS {
 			l = tls.NewListener(l, n.certs.Keyring.Server("http/1.1"))
 		}
+
 		server := n.sites.ForwardProxy()
 		services = append(services,
 			service{name, l, server.Serve, func(context.Context) error { return server.Close() }})

@@ -35,11 +35,13 @@ func recoverAlone(ctx context.Context, d datadir.Dir, s config.Settings) (r Reco
 	if peers, err := d.Peers(); err != nil || len(peers) > 0 {
 		return r, errors.Join(err, notAlone)
 	}
+
 	if !d.Has(recoveringFile) {
 		if err := beginRecovery(d); err != nil {
 			return r, err
 		}
 	}
+
 	r, err = endRecovery(ctx, d, s, slog.New(slog.DiscardHandler))
 	if errors.Is(err, errNotAlone) {
 		err = errors.Join(notAlone, forgetRecovery(d))
@@ -56,6 +58,7 @@ func recoverCopy(ctx context.Context, d datadir.Dir, s config.Settings, log *slo
 	if err := markCopy(d); err != nil {
 		return err
 	}
+
 	r, err := recoverAlone(ctx, d, s)
 	switch {
 	case errors.Is(err, errNotAlone):

@@ -23,6 +23,7 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 	n.Store.SetSQLBarrier(n.ReadBarrier)
 	n.Store.SetSQLElsewhere(n.AskSQL, n.Raft.FollowsLeader)
 	n.Store.SetSQLDisks(int64(n.Settings.DiskReserve), n.freeBytes)
+
 	own := pgwire.New(pgwire.Config{
 		Databases: n.Store,
 		Logger:    n.Log,
@@ -31,9 +32,11 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 		SpoolDir:  n.Dir.Path("local/spool"),
 		Disk:      n.Store.SQLEngine().Disk,
 	})
+
 	stop := func(ctx context.Context) error {
 		return errors.Join(own.Shutdown(ctx), n.translator.Shutdown(ctx))
 	}
+
 	services := []service{{"control sql", n.sqlConns, own.Serve, stop}}
 	if l := open[config.ListenSQL]; l != nil {
 		server := pgwire.New(pgwire.Config{
@@ -48,6 +51,7 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 			SpoolDir:       n.Dir.Path("local/spool"),
 			Disk:           n.Store.SQLEngine().Disk,
 		})
+
 		services = append(services, service{config.ListenSQL, guarded{l, n.guard}, server.Serve,
 			server.Shutdown})
 	}

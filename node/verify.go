@@ -22,6 +22,7 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 		return storage.Verification{}, err
 	}
 	defer unlock()
+
 	s := config.Default()
 	if err := s.ReadFile(dir.SettingsFile()); err != nil {
 		return storage.Verification{}, err
@@ -29,6 +30,7 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	if err := openKey(ctx, dir, s); err != nil {
 		return storage.Verification{}, err
 	}
+
 	s.DiskReserve = 0 // no mail is accepted during the check
 	peers, err := dir.Peers()
 	if err != nil {
@@ -37,12 +39,15 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	if len(peers) > 0 {
 		return verifyState(ctx, dir)
 	}
+
 	n, err := openOffline(dir, s, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return storage.Verification{}, err
 	}
+
 	limited, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
+
 	var found storage.Verification
 	if err = n.WaitReady(limited); err == nil {
 		found, err = n.Store.Verify(ctx, nil)
@@ -57,9 +62,11 @@ func verifyState(ctx context.Context, dir datadir.Dir) (storage.Verification, er
 		Dir:    string(dir),
 		Logger: slog.New(slog.DiscardHandler),
 	})
+
 	if err != nil {
 		return storage.Verification{}, err
 	}
+
 	store.Tier.Connect(bucket.Connect)
 	found, err := store.Verify(ctx, nil)
 	return found, errors.Join(err, store.Close())

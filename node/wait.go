@@ -28,11 +28,13 @@ func WaitFor(ctx context.Context, log *slog.Logger, step func() error) error {
 		if err == nil || !isTransient(err) || time.Since(began) > lateTimeout {
 			return err
 		}
+
 		if !told {
 			told = true
 			log.Warn("waiting for a volume, network address or DNS to become available", "error", err, "limit",
 				lateTimeout)
 		}
+
 		if !clock.Sleep(ctx, latePoll) {
 			return nil
 		}

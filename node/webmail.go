@@ -21,6 +21,7 @@ func (n *Node) mountWebmail() (err error) {
 	}); err != nil {
 		return err
 	}
+
 	n.imports.SignIns = n.fetching.Service
 	n.webmail, err = mail.New(mail.Config{
 		Shell:  n.shell,

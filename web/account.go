@@ -42,6 +42,7 @@ func (s *Shell) showAccount(w http.ResponseWriter, r *http.Request, v *Visit) er
 	case "app":
 		page.Done = "app.removed"
 	}
+
 	return s.renderAccount(w, r, v, page, http.StatusOK)
 }
 
@@ -51,14 +52,17 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 	if page.Sessions, err = s.store.WebSessions(r.Context(), v.Account.ID); err != nil {
 		return err
 	}
+
 	have, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
+
 	second, err := s.store.SecondFactor(r.Context(), v.Account.ID)
 	if err != nil {
 		return err
 	}
+
 	page.Programs, page.Scopes, page.Factors, page.Apart = have.AppPasswords, auth.Scopes(), len(second.Factors), have.Apart
 	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Status: status, Refusal: refusalOf(page.Problem)})
 }
@@ -69,6 +73,7 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
 	}
+
 	next := r.PostFormValue("new")
 	if next != r.PostFormValue("again") {
 		return refuse(http.StatusBadRequest, "account.passwords-differ")
@@ -76,10 +81,12 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if status, problem := s.confirm(r, v); status != 0 {
 		return refuse(status, problem)
 	}
+
 	have, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
+
 	verifier, err := auth.NewVerifierLike(next, have.Verifier) // keeps app passwords working with SCRAM
 	if err != nil {
 		return refuse(http.StatusBadRequest, passwordProblem(err))
@@ -90,9 +97,11 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if err := s.store.SetPassword(r.Context(), v.Account.Address, verifier); err != nil {
 		return err
 	}
+
 	if err := s.store.EndWebSessions(r.Context(), v.Account.ID, v.Session.ID); err != nil {
 		return err
 	}
+
 	http.Redirect(w, r, "/account?done=password", http.StatusSeeOther)
 	return nil
 }
@@ -109,9 +118,11 @@ func (s *Shell) endSession(w http.ResponseWriter, r *http.Request, v *Visit) err
 		}
 		err = s.store.EndWebSession(r.Context(), v.Account.ID, id)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	http.Redirect(w, r, "/account?done=session", http.StatusSeeOther)
 	return nil
 }

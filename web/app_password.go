@@ -27,22 +27,28 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	refuse := func(status int, problem string) error {
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
 	}
+
 	if status, problem := s.confirm(r, v); status != 0 {
 		return refuse(status, problem)
 	}
-	name, scope := strings.TrimSpace(r.PostFormValue("name")), auth.Service(r.PostFormValue("scope"))
+
+	name := strings.TrimSpace(r.PostFormValue("name"))
+	scope := auth.Service(r.PostFormValue("scope"))
 	if scope != "" && !slices.Contains(auth.Scopes(), scope) {
 		return refuse(http.StatusBadRequest, "security.name-wrong")
 	}
+
 	have, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
+
 	password := auth.NewPassword()
 	verifier, err := auth.NewVerifierLike(password, have.Verifier)
 	if err != nil {
 		return err
 	}
+
 	err = s.store.AddAppPassword(r.Context(), v.Account.Address, name, string(scope), verifier)
 	if problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong",
 		storage.KindTooLarge: "app.too-many"}[storage.KindOf(err)]; err != nil && problem != "" {
@@ -51,6 +57,7 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if err != nil {
 		return err
 	}
+
 	s.note(r, v, "password.add", name)
 	page := shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)}
 	if scope == auth.ServiceJMAP {
@@ -64,6 +71,7 @@ func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Vis
 	if err := s.store.RemoveAppPassword(r.Context(), v.Account.Address, name); err != nil {
 		return err
 	}
+
 	s.note(r, v, "password.remove", name)
 	http.Redirect(w, r, "/account?done=app", http.StatusSeeOther)
 	return nil

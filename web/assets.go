@@ -41,14 +41,17 @@ func newAssets() *assets { return &assets{names: map[string]string{}, files: map
 func (a *assets) add(files fs.FS, folder string) error {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	return fs.WalkDir(files, folder, func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
+
 		data, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
 		}
+
 		short := strings.TrimPrefix(name, folder+"/")
 		if _, twice := a.names[short]; twice {
 			return fmt.Errorf("asset %s is defined twice", short)
@@ -56,6 +59,7 @@ func (a *assets) add(files fs.FS, folder string) error {
 		if data, err = a.resolveImports(short, stripComments(short, data)); err != nil {
 			return err
 		}
+
 		sum := sha256.Sum256(data)
 		extension := path.Ext(short)
 		served := strings.TrimSuffix(short, extension) + "." + hex.EncodeToString(sum[:hashLength]) + extension
@@ -85,12 +89,14 @@ func (a *assets) resolveImports(name string, data []byte) ([]byte, error) {
 	if path.Ext(name) != ".js" {
 		return data, nil
 	}
+
 	text := string(data)
 	for {
 		before, rest, found := strings.Cut(text, importMark)
 		if !found {
 			return []byte(text), nil
 		}
+
 		other, rest, _ := strings.Cut(rest, `"`)
 		served, ok := a.names[other]
 		if !ok {
@@ -117,6 +123,7 @@ func zipped(data []byte) []byte {
 func (a *assets) url(name string) (string, error) {
 	a.mu.RLock()
 	defer a.mu.RUnlock()
+
 	served, ok := a.names[name]
 	if !ok {
 		return "", fmt.Errorf("there is no asset %q", name)
@@ -129,10 +136,12 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mu.RLock()
 	file, ok := a.files[strings.TrimPrefix(r.URL.Path, assetPath)]
 	a.mu.RUnlock()
+
 	if !ok {
 		http.NotFound(w, r)
 		return
 	}
+
 	h := w.Header()
 	h.Set("Content-Type", mime.TypeByExtension(path.Ext(r.URL.Path)))
 	h.Set("Cache-Control", "public, max-age=31536000, immutable")
@@ -140,11 +149,13 @@ func (a *assets) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'") // for an image that is opened directly
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Vary", "Accept-Encoding")
+
 	body := file.plain
 	if acceptsGzip(r.Header.Get("Accept-Encoding")) && file.zipped() != nil {
 		h.Set("Content-Encoding", "gzip")
 		body = file.zipped()
 	}
+
 	h.Set("Content-Length", fmt.Sprint(len(body)))
 	if r.Method != http.MethodHead {
 		_, _ = w.Write(body) // fails only when the client has gone away

@@ -49,6 +49,7 @@ func phraseOf(err error) (phrase Phrase, complete bool) {
 	if phrase, ok := errors.AsType[Phrase](err); ok {
 		return phrase, true
 	}
+
 	const maxText = 2000
 	text := err.Error()
 	if len(text) > maxText {

@@ -29,6 +29,7 @@ func TestCausesExist(t *testing.T) {
 			}
 		}
 	}
+
 	for _, c := range causes() {
 		text := catalogues()[english].Texts[c.key]
 		for piece := range strings.SplitSeq(text, "%s") {
@@ -36,6 +37,7 @@ func TestCausesExist(t *testing.T) {
 				t.Errorf("%s: no error says %q", c.key, piece)
 			}
 		}
+
 		if got, _ := phraseOf(errors.New("act: " + strings.ReplaceAll(text, "%s", `"a b"`))); got.Key != c.key {
 			t.Errorf("%s is taken for %q", c.key, got.Key)
 		}
@@ -71,6 +73,7 @@ func TestKeysOfFieldsAndWordsExist(t *testing.T) {
 			t.Errorf("causingFields has %s, which is no text", key)
 		}
 	}
+
 	for key := range texts {
 		if label, is := strings.CutPrefix(key, "words."); is && texts[label] == "" {
 			t.Errorf("%s belongs to no label", key)

@@ -16,15 +16,18 @@ func (s *Shell) showComponents(manual fs.FS) Handler {
 	parse := sync.OnceValues(func() (*template.Template, error) {
 		return s.Page(manual, "components.html")
 	})
+
 	return func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		page, err := parse()
 		if err != nil {
 			return err
 		}
+
 		sheet, err := ownAssets.ReadFile("assets/icons.svg")
 		if err != nil {
 			return err
 		}
+
 		var icons []string
 		for _, found := range iconName.FindAllSubmatch(sheet, -1) {
 			icons = append(icons, string(found[1]))

@@ -23,10 +23,12 @@ func (s *Shell) guardEdits(h Handler) Handler {
 		if err := parseForm(r); err != nil {
 			return err
 		}
+
 		seen, stamped := htmlform.ReadStamp(r.PostForm)
 		if !stamped {
 			return h(w, r, v)
 		}
+
 		unlock, err := s.saving.lock(r.Context(), s.editedBy(r, v, seen))
 		if err != nil {
 			return err
@@ -46,9 +48,11 @@ func (s *Shell) saveAtomically(w http.ResponseWriter, r *http.Request, v *Visit,
 		ctx, read := precondition.With(r.Context(), s.applied())
 		answer := &recorder{header: w.Header().Clone()}
 		err := save(answer, r.WithContext(ctx), v)
+
 		if read.End() {
 			continue
 		}
+
 		if err == nil {
 			answer.sendTo(w)
 		}
@@ -64,17 +68,21 @@ func (s *Shell) unlessChanged(seen htmlform.Stamp, h Handler) Handler {
 		if err != nil {
 			return err
 		}
+
 		form := page.Stamped(seen)
 		if form == nil {
 			return errFormOutdated
 		}
+
 		changed := form.Conflicts(seen, r.PostForm)
 		if len(changed) == 0 {
 			return h(w, r, v)
 		}
+
 		for _, field := range changed {
 			field.Mark(v.T("form.changed-to", cmp.Or(field.Text(), v.T("form.nothing"))))
 		}
+
 		form.Warn(v.T("form.conflict"))
 		form.KeepEdits(seen, r.PostForm)
 		sendPage(w, r, page.Bytes(), http.StatusConflict)
@@ -86,6 +94,7 @@ func parseForm(r *http.Request) error {
 	if r.Method != http.MethodPost {
 		return nil
 	}
+
 	err := cmp.Or(r.ParseForm(), r.ParseMultipartForm(DefaultBody))
 	if err == nil || errors.Is(err, http.ErrNotMultipart) {
 		return nil
@@ -100,10 +109,12 @@ func (s *Shell) currentPage(r *http.Request, address string) (*htmlform.Page, er
 	if err != nil || !below(r.URL.Path, target.Path) {
 		return nil, errFormOutdated
 	}
+
 	get, err := newGet(r, target)
 	if err != nil {
 		return nil, err
 	}
+
 	answer := &recorder{header: http.Header{}}
 	s.mux.ServeHTTP(answer, get)
 	if answer.status >= http.StatusInternalServerError {
@@ -122,6 +133,7 @@ func newGet(r *http.Request, target *url.URL) (*http.Request, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	get.Host = r.Host
 	get.TLS = r.TLS
 	get.RemoteAddr = r.RemoteAddr

@@ -28,6 +28,7 @@ func TestChangeDuringASave(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer e.Close()
+
 			e.Attach(engine.NewInstantLog(e.Machine()))
 			ts := newTestShell(t)
 			mountMotto(ts.shell, e, func() error {
@@ -37,8 +38,10 @@ func TestChangeDuringASave(t *testing.T) {
 				c.times--
 				return e.SetSetting(t.Context(), c.setting, []byte("theirs"))
 			})
+
 			_, page := ts.do("GET", "/motto", nil)
 			stamp := regexp.MustCompile(`name="_seen" value="([^"]*)"`).FindStringSubmatch(page)[1]
+
 			r, _ := ts.do("POST", "/motto", url.Values{"_seen": {html.UnescapeString(stamp)}, "motto": {"mine"}})
 			stored, err := e.Setting(t.Context(), "motto")
 			if r.StatusCode != c.status || string(stored) != c.stored {
@@ -53,10 +56,12 @@ func mountMotto(s *Shell, e *engine.Engine, beforeWrite func() error) {
 	const form = `{{define "content"}}<form method="post" data-edits><input name="motto" value="{{.Data}}"></form>{{end}}`
 	page := s.LazyPage(fstest.MapFS{"form": {Data: []byte(form)}}, "form")
 	s.applied = e.Machine().Applied
+
 	s.Mount("GET /motto", Access{}, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		motto, _ := e.Setting(r.Context(), "motto") // unset at first
 		return s.Render(w, r, v, View{Page: page, Data: string(motto)})
 	})
+
 	s.Mount("POST /motto", Access{Edits: true}, func(w http.ResponseWriter, r *http.Request, _ *Visit) error {
 		if err := beforeWrite(); err != nil {
 			return err

@@ -26,10 +26,12 @@ func (s *Shell) mountConnect(directory Directory) {
 		if err != nil {
 			return err
 		}
+
 		credentials, err := s.store.Credentials(r.Context(), v.Account.Address)
 		if err != nil {
 			return err
 		}
+
 		data := connectPage{domain, services, s.AppleURL(r, v.Account.Address), credentials.Apart}
 		return s.Render(w, r, v, View{Title: "settings.connect", Page: page, Data: data})
 	})

@@ -36,6 +36,7 @@ func (d *discovery) routes(mux *http.ServeMux) {
 	mux.HandleFunc("GET /mail/config-v1.1.xml", d.serveThunderbird)
 	mux.HandleFunc("GET /.well-known/autoconfig/mail/config-v1.1.xml", d.serveThunderbird)
 	mux.HandleFunc("GET "+mobileConfigPath, d.serveMobileConfig)
+
 	// Outlook varies the capitalisation of these paths.
 	for _, name := range []string{"autodiscover", "Autodiscover", "AutoDiscover"} {
 		for _, file := range []string{"autodiscover", "Autodiscover"} {

@@ -46,6 +46,7 @@ func TestSTSPolicyIsServed(t *testing.T) {
 	if w.Code != http.StatusOK || w.Body.String() != want || w.Header().Get("Content-Type") != "text/plain; charset=utf-8" {
 		t.Errorf("%d %v\n%q", w.Code, w.Header(), w.Body)
 	}
+
 	for host, status := range map[string]int{"example.org": 404, "mta-sts.example.com": 404, "mta-sts.": 404, "": 404,
 		"mta-sts.broken.example": 503, "mta-sts.mta-sts.example.org": 404, "[::1]:443": 404, "mta-sts.example.org\r\nX: y": 404} {
 		if w := ask(t, http.MethodGet, host, "/.well-known/mta-sts.txt", ""); w.Code != status {
@@ -87,8 +88,9 @@ func TestThunderbird(t *testing.T) {
 		w := ask(t, http.MethodGet, from.host, from.target, "")
 		var got clientConfig
 		if err := xml.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK {
-			t.Fatalf("%v: %d, %v", from, w.Code, err)
+			t.Fatalf("%v: %d, %v, want %v", from, w.Code, err, http.StatusOK)
 		}
+
 		p := got.Provider
 		if p.ID != "example.org" || len(p.Incoming) != 2 || len(p.Outgoing) != 2 {
 			t.Fatalf("%v: %+v", from, p)
@@ -100,6 +102,7 @@ func TestThunderbird(t *testing.T) {
 			t.Errorf("outgoing %+v", s)
 		}
 	}
+
 	for target, status := range map[string]int{"/mail/config-v1.1.xml?emailaddress=ann@example.com": 404, "/mail/config-v1.1.xml?emailaddress=ann": 400,
 		"/mail/config-v1.1.xml?emailaddress=%3Cscript%3E%20@example.org": 400, "/mail/config-v1.1.xml?emailaddress=" + strings.Repeat("a", maxAddress) + "@example.org": 400} {
 		if w := ask(t, http.MethodGet, "autoconfig.example.org", target, ""); w.Code != status {
@@ -121,6 +124,7 @@ func TestOutlook(t *testing.T) {
 		if err := xml.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK || got.Response.Account == nil {
 			t.Fatalf("%s: %d, %v, %s", path, w.Code, err, w.Body)
 		}
+
 		p := got.Response.Account.Protocols
 		if len(p) != 2 || p[0].Type != "IMAP" || p[0].Port != 993 || p[0].LoginName != "ann@example.org" || p[0].Encryption != "SSL" ||
 			p[1].Type != "SMTP" || p[1].Port != 465 || p[1].Server != "mail.example.org" {
@@ -130,6 +134,7 @@ func TestOutlook(t *testing.T) {
 			t.Errorf("no schema in %s", w.Body)
 		}
 	}
+
 	only := outlookProtocols("IMAP", "x", "h", 0, 143)
 	if len(only) != 1 || only[0].Port != 143 || only[0].Encryption != "TLS" || outlookProtocols("SMTP", "x", "h", 0, 0) != nil {
 		t.Errorf("STARTTLS only: %+v", only)
@@ -153,6 +158,7 @@ func TestOutlookRefuses(t *testing.T) {
 		{strings.Replace(outlookAsks, "example.org", "example.com", 1), 404, ""},
 		{strings.Replace(outlookAsks, "ann@", "a&lt;b&gt;@", 1), 200, "a&lt;b&gt;@example.org"},
 	}
+
 	for _, test := range tests {
 		w := ask(t, http.MethodPost, "autodiscover.example.org", "/autodiscover/autodiscover.xml", test.body)
 		if w.Code != test.status || !strings.Contains(w.Body.String(), test.want) {
@@ -173,6 +179,7 @@ func TestOutlookJSON(t *testing.T) {
 		{"/autodiscover/autodiscover.json/v1.0/ann@example.org?Protocol=EWS", 400, "ErrorCode", "InvalidProtocol"},
 		{"/autodiscover/autodiscover.json?Email=ann&Protocol=AutodiscoverV1", 400, "ErrorCode", "InvalidUserId"},
 	}
+
 	for _, test := range tests {
 		w := ask(t, http.MethodGet, "x", test.target, "")
 		var got map[string]string
@@ -180,8 +187,9 @@ func TestOutlookJSON(t *testing.T) {
 			t.Errorf("%s: %d %s", test.target, w.Code, w.Body)
 		}
 	}
+
 	if w := ask(t, http.MethodGet, "x", "/autodiscover/autodiscover.json?Email=ann%40example.com&Protocol=AutodiscoverV1", ""); w.Code != 404 {
-		t.Errorf("a domain of others: %d", w.Code)
+		t.Errorf("a domain of others: %d, want 404", w.Code)
 	}
 }
 
@@ -190,6 +198,7 @@ func TestMobileConfig(t *testing.T) {
 	if w.Code != http.StatusOK || w.Header().Get("Content-Type") != "application/x-apple-aspen-config" {
 		t.Fatalf("%d %v", w.Code, w.Header())
 	}
+
 	body := w.Body.String()
 	for d := xml.NewDecoder(strings.NewReader(body)); ; {
 		if _, err := d.Token(); err == io.EOF {
@@ -198,15 +207,18 @@ func TestMobileConfig(t *testing.T) {
 			t.Fatalf("%v in %s", err, body)
 		}
 	}
+
 	for _, want := range []string{"<key>EmailAddress</key><string>a&lt;b&amp;c@example.org</string>", "<key>IncomingMailServerPortNumber</key><integer>993</integer>",
 		"<key>OutgoingMailServerHostName</key><string>mail.example.org</string>", "<true/>"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("no %q in %s", want, body)
 		}
 	}
+
 	if again := ask(t, http.MethodGet, "x", mobileConfigPath+"?email=a%3Cb%26c@example.org", "").Body.String(); again != body {
 		t.Error("the same address gets another profile")
 	}
+
 	for target, status := range map[string]int{mobileConfigPath: 400, mobileConfigPath + "?email=ann@example.com": 404, mobileConfigPath + "?email=@example.org": 400} {
 		if w := ask(t, http.MethodGet, "x", target, ""); w.Code != status {
 			t.Errorf("%s: %d, want %d", target, w.Code, status)
@@ -220,17 +232,21 @@ func FuzzDiscovery(f *testing.F) {
 	f.Add("GET", "mta-sts.example.org", "/.well-known/mta-sts.txt", "")
 	f.Add("GET", "autoconfig.example.org", "/mail/config-v1.1.xml?emailaddress=%00@example.org", "")
 	f.Add("GET", "x", "/apple.mobileconfig?email=]]>@example.org", "")
+
 	f.Fuzz(func(t *testing.T, method, host, target, body string) {
 		if method != http.MethodPost {
 			method = http.MethodGet
 		}
+
 		if r, err := http.NewRequest(method, target, nil); err != nil || !strings.HasPrefix(target, "/") || r.URL.Host != "" || strings.ContainsAny(target, " \r\n") {
 			return // not a request that a server could receive
 		}
+
 		w := ask(t, method, host, target, body)
 		if w.Code != http.StatusOK {
 			return
 		}
+
 		if kind := w.Header().Get("Content-Type"); strings.Contains(kind, "xml") || strings.Contains(kind, "apple") {
 			for d := xml.NewDecoder(w.Body); ; {
 				if _, err := d.Token(); err == io.EOF {

@@ -39,6 +39,7 @@ func (s *Stream) write(text string) error {
 	if err := s.rc.Flush(); err != nil {
 		return err
 	}
+
 	// In HTTP/2, a deadline that passes resets the stream even if nothing is being written.
 	return s.rc.SetWriteDeadline(time.Time{})
 }
@@ -62,15 +63,18 @@ func (s *Shell) MountEvents(path string, a Access, watch Watcher, tell Teller) {
 			return nil
 		}
 		defer s.streams.Add(-1)
+
 		stream := &Stream{w: w, rc: http.NewResponseController(w)}
 		if err := stream.rc.SetReadDeadline(time.Time{}); err != nil {
 			return err
 		}
+
 		w.Header().Set("Content-Type", "text/event-stream; charset=utf-8")
 		w.Header().Set("X-Accel-Buffering", "no") // or nginx holds the events back
 		closeAfter(w, r)
 		wake, stop := watch(v)
 		defer stop()
+
 		if err := s.stream(r.Context(), v, stream, wake, tell(v)); err != nil {
 			s.log.Debug("event stream ended", "error", err)
 		}
@@ -82,10 +86,12 @@ func (s *Shell) MountEvents(path string, a Access, watch Watcher, tell Teller) {
 func (s *Shell) stream(ctx context.Context, v *Visit, stream *Stream, wake <-chan struct{}, tell func(context.Context, *Stream) error) error {
 	beat := time.NewTicker(streamHeartbeat)
 	defer beat.Stop()
+
 	for {
 		if err := tell(ctx, stream); err != nil {
 			return err
 		}
+
 		for again := false; !again; {
 			select {
 			case <-ctx.Done():
@@ -99,6 +105,7 @@ func (s *Shell) stream(ctx context.Context, v *Visit, stream *Stream, wake <-cha
 					return err
 				}
 			}
+
 			if _, _, err := s.store.WebSession(ctx, v.secret); err != nil {
 				return err
 			}

@@ -14,8 +14,10 @@ import (
 // A page gets what there is at once, and again after each change, until the node stops.
 func TestEvents(t *testing.T) {
 	ts := newTestShell(t)
-	wake, n := make(chan struct{}, 1), 0
+	wake := make(chan struct{}, 1)
+	n := 0
 	stopped := make(chan struct{})
+
 	ts.shell.MountEvents("/events", Access{Role: User}, func(*Visit) (<-chan struct{}, func()) {
 		return wake, func() { close(stopped) }
 	}, func(v *Visit) func(context.Context, *Stream) error {
@@ -24,23 +26,28 @@ func TestEvents(t *testing.T) {
 			return s.Send("count", map[string]any{"n": n, "who": v.Account.Address})
 		}
 	})
+
 	if r, _ := ts.do("GET", "/events", nil); r.StatusCode != http.StatusSeeOther {
-		t.Fatalf("a stranger: %d", r.StatusCode)
+		t.Fatalf("a stranger: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
+
 	ts.logIn("ann@example.org")
 	r, err := http.NewRequestWithContext(t.Context(), "GET", ts.server.URL+"/events", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	r.AddCookie(ts.cookie)
 	response, err := ts.client.Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	if kind := response.Header.Get("Content-Type"); kind != "text/event-stream; charset=utf-8" {
-		t.Errorf("type %s", kind)
+		t.Errorf("type %s, want text/event-stream; charset=utf-8", kind)
 	}
+
 	lines := bufio.NewScanner(response.Body)
 	event := func() string {
 		var text []string
@@ -49,21 +56,25 @@ func TestEvents(t *testing.T) {
 		}
 		return strings.Join(text, "|")
 	}
+
 	if got := event(); got != `event: count|data: {"n":1,"who":"ann@example.org"}` {
-		t.Fatalf("first %s", got)
+		t.Fatalf("first %s, want %q", got, `event: count|data: {"n":1,"who":"ann@example.org"}`)
 	}
+
 	wake <- struct{}{}
 	if got := event(); got != `event: count|data: {"n":2,"who":"ann@example.org"}` {
-		t.Fatalf("second %s", got)
+		t.Fatalf("second %s, want %q", got, `event: count|data: {"n":2,"who":"ann@example.org"}`)
 	}
+
 	close(ts.shell.closing)
 	if got := event(); got != "" {
-		t.Errorf("after the end %s", got)
+		t.Errorf("after the end %s, want none", got)
 	}
+
 	<-stopped
 	ts.shell.streams.Store(MaxStreams)
 	if r, _ := ts.do("GET", "/events", nil); r.StatusCode != http.StatusServiceUnavailable {
-		t.Errorf("one too many: %d", r.StatusCode)
+		t.Errorf("one too many: %d, want %v", r.StatusCode, http.StatusServiceUnavailable)
 	}
 }
 
@@ -87,14 +98,17 @@ func TestIdleStreamHasNoDeadline(t *testing.T) {
 
 func TestNoEventAfterLogout(t *testing.T) {
 	ts := newTestShell(t)
-	wake, told := make(chan struct{}, 1), 0
+	wake := make(chan struct{}, 1)
+	told := 0
 	wake <- struct{}{}
+
 	err := ts.shell.stream(t.Context(), &Visit{}, nil, wake, func(context.Context, *Stream) error {
 		if told++; told > 1 {
 			t.Fatal("a browser without a session is told of a change")
 		}
 		return nil
 	})
+
 	if err == nil {
 		t.Error("the stream ended without a reason")
 	}
@@ -106,6 +120,7 @@ func TestModulesImport(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	app, _ := ts.shell.assets.url("app.js")
 	own, _ := ts.shell.assets.url("x.js")
 	if _, text := ts.do("GET", own, nil, "Accept-Encoding", "identity"); text != "import { say } from \""+app+"\";\nsay(1);\n" {
@@ -127,14 +142,17 @@ func TestTimesForPeople(t *testing.T) {
 		r.Header.Set("Cookie", zoneCookie+"="+value)
 		return zoneOf(r)
 	}
+
 	if z := zone("Asia%2FTokyo"); z.String() != "Asia/Tokyo" {
 		t.Errorf("Asia/Tokyo was read as %s", z)
 	}
+
 	for _, bad := range []string{"../../etc/passwd", "%zz", "", "Nowhere/At-All", strings.Repeat("a", 100)} {
 		if z := zone(bad); z != time.Local && z != time.UTC {
 			t.Errorf("%q: %s", bad, z)
 		}
 	}
+
 	now := time.Date(2026, 11, 22, 20, 0, 0, 0, time.UTC)
 	for _, test := range []struct {
 		language, zone string
@@ -153,7 +171,7 @@ func TestTimesForPeople(t *testing.T) {
 		}
 		v := &Visit{Language: test.language, Zone: z}
 		if got := v.When(test.at, now); got != test.want {
-			t.Errorf("%+v: %s", test, got)
+			t.Errorf("%+v: %s, want %v", test, got, test.want)
 		}
 	}
 }

@@ -25,6 +25,7 @@ func essence(text string) (words []string) {
 		if slices.Contains(fillers, word) {
 			continue
 		}
+
 		if len(word) > 3 {
 			word = strings.TrimSuffix(word, "s")
 		}
@@ -33,6 +34,7 @@ func essence(text string) (words []string) {
 		}
 		words = append(words, word)
 	}
+
 	slices.Sort(words)
 	return slices.Compact(words)
 }

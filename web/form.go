@@ -14,11 +14,13 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 	if refusal == nil && !htmlform.MayEdit(document) {
 		return document
 	}
+
 	page := htmlform.Parse(document)
 	var sender *htmlform.Form
 	if r.Method == http.MethodPost {
 		sender = page.Sender(r.URL.Path, r.PostForm)
 	}
+
 	seen, stamped := htmlform.ReadStamp(r.PostForm)
 	for _, form := range page.Forms {
 		switch {
@@ -29,6 +31,7 @@ func finishForms(document []byte, r *http.Request, v *Visit, refusal error) []by
 			form.Attach(form.Stamp(withoutOutcome(*r.URL)))
 		}
 	}
+
 	if refusal != nil && sender != nil {
 		markCause(sender, r.PostForm, v, refusal)
 	}
@@ -57,9 +60,11 @@ func markCause(form *htmlform.Form, posted url.Values, v *Visit, refusal error) 
 	if field == nil && phrase.Key == "" && storage.KindOf(refusal) == storage.KindExists {
 		field = form.Field("name")
 	}
+
 	if field == nil {
 		return
 	}
+
 	message, _ := v.Wrong(withoutCommands(refusal))
 	if complete || phrase.Key != "" && v.Language != english {
 		message = v.Say(phrase)

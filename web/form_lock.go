@@ -43,6 +43,7 @@ type formLocks struct {
 func (l *formLocks) lock(ctx context.Context, key formKey) (unlock func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, maxSaveWait)
 	defer cancel()
+
 	released := make(chan struct{})
 	for {
 		other, taken := l.held.LoadOrStore(key, released)
@@ -52,6 +53,7 @@ func (l *formLocks) lock(ctx context.Context, key formKey) (unlock func(), err e
 				close(released)
 			}, nil
 		}
+
 		select {
 		case <-other.(chan struct{}):
 		case <-ctx.Done():

@@ -27,10 +27,13 @@ func Octets(n int64) string { return sizeIn(english, n) }
 
 func sizeIn(language string, n int64) string {
 	units := strings.Fields(translate(language, "number.units"))
-	value, unit := float64(n), 0
+	value := float64(n)
+	unit := 0
 	for value >= 999.5 && unit < len(units)-1 {
-		value, unit = value/1000, unit+1
+		value = value / 1000
+		unit = unit + 1
 	}
+
 	if unit == 0 || value >= 99.5 {
 		return fmt.Sprintf("%.0f %s", value, units[unit])
 	}
@@ -65,8 +68,10 @@ func (v *Visit) When(t, now time.Time) string {
 	if t.Year() == now.Year() && t.YearDay() == now.YearDay() {
 		return t.Format("15:04")
 	}
+
 	months := strings.Fields(translate(v.Language, "date.months"))
-	key, args := "date.day", []any{t.Day(), months[t.Month()-1]}
+	key := "date.day"
+	args := []any{t.Day(), months[t.Month()-1]}
 	if t.Year() != now.Year() {
 		key, args = "date.date", append(args, t.Year())
 	}
@@ -76,7 +81,8 @@ func (v *Visit) When(t, now time.Time) string {
 // Moment formats t with weekday, date and time.
 func (v *Visit) Moment(t time.Time) string {
 	t = t.In(v.Zone)
-	days, months := strings.Fields(v.T("date.weekdays")), strings.Fields(v.T("date.months"))
+	days := strings.Fields(v.T("date.weekdays"))
+	months := strings.Fields(v.T("date.months"))
 	return v.T("date.moment", days[t.Weekday()], t.Day(), months[t.Month()-1], t.Year(), t.Format("15:04"))
 }
 
@@ -101,12 +107,14 @@ func browser(agent string) string {
 			break
 		}
 	}
+
 	for _, m := range systemMarks {
 		if strings.Contains(agent, m.mark) {
 			system = m.name
 			break
 		}
 	}
+
 	switch {
 	case name == "":
 		return agent

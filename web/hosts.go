@@ -43,6 +43,7 @@ func countingByName(hosts Hosts, config *tls.Config) *tls.Config {
 	if hosts == nil || config == nil {
 		return config
 	}
+
 	config = config.Clone()
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if hosts.IsSite(hello.Context(), hello.ServerName) && !countAsSite(hello.Context()) {

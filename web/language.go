@@ -49,16 +49,19 @@ func languageOfRequest(r *http.Request) string {
 
 // languageOf picks a language by Accept-Language (RFC 9110 section 12.5.4).
 func languageOf(field string) string {
-	best, bestWeight := english, 0.0
+	best := english
+	bestWeight := 0.0
 	for item := range strings.SplitSeq(field, ",") {
 		tag, parameter, _ := strings.Cut(strings.TrimSpace(item), ";")
 		weight := 1.0
 		if q, ok := strings.CutPrefix(strings.TrimSpace(parameter), "q="); ok {
 			weight, _ = strconv.ParseFloat(q, 64) // an invalid weight counts as 0
 		}
+
 		primary, _, _ := strings.Cut(strings.ToLower(strings.TrimSpace(tag)), "-")
 		if catalogues()[primary] != nil && weight > bestWeight {
-			best, bestWeight = primary, weight
+			best = primary
+			bestWeight = weight
 		}
 	}
 	return best
@@ -75,6 +78,7 @@ func (s *Shell) setLanguage(w http.ResponseWriter, r *http.Request, v *Visit) er
 	if v.LoggedIn() {
 		s.keepLanguage(r.Context(), v.Account.ID, effective)
 	}
+
 	keepChoice(w, r, languageCookie, chosen)
 	return nil
 }

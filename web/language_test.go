@@ -20,12 +20,14 @@ var verbPattern = regexp.MustCompile(`%%|%[-+.0-9]*(?:\[(\d)\])?([a-z])`)
 
 // verbs are the verbs of a text by the argument that they take, so translations may reorder them.
 func verbs(text string) map[int]string {
-	found, argument := map[int]string{}, 0
+	found := map[int]string{}
+	argument := 0
 	for _, m := range verbPattern.FindAllStringSubmatch(text, -1) {
 		if m[0] == "%%" {
 			continue
 		}
-		if argument++; m[1] != "" {
+		argument++
+		if m[1] != "" {
 			argument, _ = strconv.Atoi(m[1])
 		}
 		found[argument] = m[2]
@@ -39,6 +41,7 @@ func gaps(c, source *i18n.Catalogue) (found []string) {
 	for n := range 200 {
 		forms[c.PluralSuffix(n)]++
 	}
+
 	left := maps.Clone(c.Texts)
 	check := func(key, model string, mayOmit bool) {
 		delete(left, key)
@@ -48,18 +51,21 @@ func gaps(c, source *i18n.Catalogue) (found []string) {
 			found = append(found, key+" has other verbs than "+strconv.Quote(model))
 		}
 	}
+
 	for key, text := range source.Texts {
 		base, counts := strings.CutSuffix(key, ".one")
 		if !counts || source.Texts[base] == "" {
 			check(key, text, false)
 			continue
 		}
+
 		for suffix, numbers := range forms {
 			if suffix != "" {
 				check(base+suffix, source.Texts[base], numbers == 1 || len(verbs(text)) == 0)
 			}
 		}
 	}
+
 	for key := range left {
 		found = append(found, key+" is not needed")
 	}
@@ -88,6 +94,7 @@ func TestCataloguesOfNotices(t *testing.T) {
 	if err != nil || len(notices) != len(catalogues()) {
 		t.Fatalf("%d languages, %v", len(notices), err)
 	}
+
 	for code, c := range notices {
 		for _, gap := range gaps(c, notices[english]) {
 			t.Errorf("%s: %s", code, gap)
@@ -108,6 +115,7 @@ func sources(t *testing.T, extensions ...string) map[string]string {
 		all[name] = string(data)
 		return err
 	})
+
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d files, %v", len(all), err)
 	}
@@ -133,9 +141,11 @@ func TestLanguagesFromFiles(t *testing.T) {
 		"messages/ar.json": {Data: []byte(`{"n": "%d other", "n.one": "one", "n.two": "two",
 			"n.few": "few", "n.many": "%d many", "by": "%[2]s %[1]d", "old": "x"}`)},
 	})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	fr, ar := all["fr"], all["ar"]
 	for want, got := range map[string]string{
 		"0 jour": fr.Count("n", 0), "1 234 567 jours": fr.Count("n", 1234567),
@@ -147,9 +157,10 @@ func TestLanguagesFromFiles(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+
 	want := []string{`n.few has other verbs than "%d"`, "n.zero is missing", "old is not needed"}
 	if got := gaps(ar, all["en"]); !slices.Equal(got, want) {
-		t.Errorf("gaps: %q", got)
+		t.Errorf("gaps: %q, want %v", got, want)
 	}
 }
 

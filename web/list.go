@@ -51,6 +51,7 @@ func (s pageContext) Window(name string, rows any) list {
 	query := s.url.Query()
 	l := list{Visit: s.Visit, Request: listRequest(query, name), Name: name, Kept: query}
 	l.Rows, l.More = paging.Request{Limit: listRows}.Rows(rows)
+
 	for _, key := range []string{name + "-search", name + "-offset", "done", "about"} {
 		l.Kept.Del(key)
 	}

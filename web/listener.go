@@ -49,6 +49,7 @@ func (l *countingListener) Accept() (net.Conn, error) {
 	case <-l.closed:
 		return nil, net.ErrClosed
 	}
+
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		<-l.mail
@@ -73,6 +74,7 @@ type countedConn struct {
 func (c *countedConn) Close() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.pool != nil {
 		<-c.pool
 		c.pool = nil
@@ -95,9 +97,11 @@ func countAsSite(ctx context.Context) bool {
 	c := ctx.Value(connKey{}).(*countedConn)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.pool == c.sites || c.pool == nil {
 		return true
 	}
+
 	select {
 	case c.sites <- struct{}{}:
 		<-c.pool

@@ -35,19 +35,23 @@ func (l *localized) page(page *template.Template, v *Visit) (*template.Template,
 	if ok {
 		return known.(*template.Template), nil
 	}
+
 	clone, err := page.Clone()
 	if err != nil { // the caller has already executed the template
 		return page, nil
 	}
+
 	if parser, lazy := l.parsers.Load(page); lazy {
 		if clone, err = parser.(func() (*template.Template, error))(); err != nil {
 			return nil, err
 		}
 	}
+
 	foldConstants(clone, &Visit{Language: v.Language, single: v.single})
 	if l.made.Add(1)%maxLocalized == 0 {
 		l.copies.Clear()
 	}
+
 	l.copies.Store(key, clone)
 	return clone, nil
 }
@@ -64,19 +68,23 @@ func foldConstants(page *template.Template, v *Visit) {
 	if layout == nil || layout.Tree == nil {
 		return // rendering will report the error
 	}
+
 	root := layout.Tree.Root
 	fold := func(action *parse.ActionNode) parse.Node {
 		if !constantAction.MatchString(action.String()) {
 			return action
 		}
+
 		layout.Tree.Root = &parse.ListNode{NodeType: parse.NodeList, Nodes: []parse.Node{action}}
 		defer func() { layout.Tree.Root = root }()
+
 		var out bytes.Buffer
 		if layout.Execute(&out, v) != nil {
 			return action
 		}
 		return &parse.TextNode{NodeType: parse.NodeText, Text: out.Bytes()}
 	}
+
 	for _, t := range page.Templates() {
 		if t.Tree != nil {
 			replaceActions(fold, t.Tree.Root)
@@ -89,6 +97,7 @@ func replaceActions(by func(*parse.ActionNode) parse.Node, lists ...*parse.ListN
 		if list == nil {
 			continue
 		}
+
 		for i, node := range list.Nodes {
 			switch n := node.(type) {
 			case *parse.ActionNode:

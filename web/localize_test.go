@@ -17,6 +17,7 @@ func TestLocalizedPages(t *testing.T) {
 		`{{define "part"}}{{asset "a"}}<script>f({{asset "a"}})</script>{{end}}`
 	calls := 0
 	funcs := template.FuncMap{"asset": func(string) string { calls++; return `<"'& +>` }}
+
 	plain := template.Must(template.New(layoutName).Funcs(funcs).Parse(text))
 	page := template.Must(plain.Clone())
 	var l localized
@@ -28,8 +29,10 @@ func TestLocalizedPages(t *testing.T) {
 			}
 			return out.String()
 		}
+
 		want := render(plain)
 		l.page(page, &Visit{Language: code})
+
 		calls = 0
 		if got := render(template.Must(l.page(page, &Visit{Language: code}))); got != want || calls != 0 {
 			t.Errorf("%s, with %d calls:\n%s\nwant\n%s", code, calls, got, want)
@@ -38,7 +41,9 @@ func TestLocalizedPages(t *testing.T) {
 }
 
 func TestLazyPageIsParsedWhenShown(t *testing.T) {
-	shell, files := newTestShell(t).shell, fstest.MapFS{"late.html": {Data: []byte("{{")}}
+	shell := newTestShell(t).shell
+	files := fstest.MapFS{"late.html": {Data: []byte("{{")}}
+
 	page := shell.LazyPage(files, "late.html")
 	show := func() (string, error) {
 		w := httptest.NewRecorder()
@@ -46,12 +51,14 @@ func TestLazyPageIsParsedWhenShown(t *testing.T) {
 			View{Title: "layout.menu", Page: page, Data: "<b>"})
 		return w.Body.String(), err
 	}
+
 	if _, err := show(); err == nil || !strings.Contains(err.Error(), "late.html") {
 		t.Errorf("a broken page: %v", err)
 	}
+
 	files["late.html"] = &fstest.MapFile{Data: []byte(`{{define "content"}}late {{.Data}}{{end}}`)}
 	if got, err := show(); err != nil || !strings.Contains(got, "late &lt;b&gt;") {
-		t.Errorf("%s, %v", got, err)
+		t.Errorf("got %s, %v, want it to contain late &lt;b&gt;", got, err)
 	}
 }
 
@@ -59,7 +66,7 @@ func TestLazyPageNeedsItsFilesAtOnce(t *testing.T) {
 	shell := newTestShell(t).shell
 	defer func() {
 		if got := recover(); got != "web: no template lsit.html" {
-			t.Errorf("a misspelt name: %v", got)
+			t.Errorf("a misspelt name: %v, want web: no template lsit.html", got)
 		}
 	}()
 	shell.LazyPage(fstest.MapFS{"frame.html": {}, "list.html": {}}, "frame.html", "lsit.html")
@@ -71,14 +78,16 @@ func TestComponentsAreParsedOnce(t *testing.T) {
 	show := shell.showComponents(fstest.MapFS{
 		"components.html": {Data: []byte(`{{define "content"}}{{end}}`)}})
 	before := shell.localized.made.Load()
+
 	for range 3 {
 		err := show(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), &Visit{Language: "en"})
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if made := shell.localized.made.Load() - before; made != 1 {
-		t.Errorf("three requests made %d copies of the page", made)
+		t.Errorf("three requests made %d copies of the page, want 1", made)
 	}
 }
 
@@ -90,6 +99,7 @@ func TestAllTemplatesParse(t *testing.T) {
 		if err != nil || len(names) == 0 {
 			t.Fatalf("%s: no files, %v", pattern, err)
 		}
+
 		for _, name := range names {
 			if _, err := shell.Page(files, name); err != nil {
 				t.Error(err)

@@ -86,6 +86,7 @@ func newManual(files fs.FS) *manual {
 			part.Entries = append(part.Entries, entry)
 			m.sections = append(m.sections, sectionsOf(entry, text)...)
 		}
+
 		m.parts = append(m.parts, part)
 	}
 
@@ -145,6 +146,7 @@ func (s *Shell) mountManual(files fs.FS) {
 	find := func(ctx context.Context, v *Visit, text string, limit int) ([]SearchHit, error) {
 		return load().find(ctx, v, text, limit)
 	}
+
 	show := func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		m := load()
 		const howto = manualPath + "/howto/"
@@ -156,24 +158,29 @@ func (s *Shell) mountManual(files fs.FS) {
 			http.ServeFileFS(w, r, files, file)
 			return nil
 		}
+
 		entry := m.entry(func(e manualEntry) bool { return e.Path == r.URL.Path })
 		if entry == nil {
 			return errNoPage
 		}
+
 		data, err := fs.ReadFile(m.files, entry.file)
 		if err != nil {
 			return err
 		}
+
 		text := markdown(string(data), func(target string) string { return m.link(entry.file, target) })
 		page := manualPage{Parts: m.parts, Text: text, Moved: m.movedFrom(entry.Path)}
 		return s.Render(w, r, v, View{Title: entry.Title, Page: s.pages.manual, Data: page})
 	}
+
 	s.AddSearch(SearchSource{Order: 9, Commands: []NavItem{{Path: manualPath, Label: "layout.docs"}},
 		Action: NavItem{Path: manualPath + "/search?q=", Label: "search.in-manual"}})
 	s.AddSearch(SearchSource{Label: "layout.docs", Icon: "report", Order: 9, Find: find})
 	s.Mount("GET "+manualPath, Access{}, show)
 	s.Mount("GET "+manualPath+"/", Access{}, show)
 	s.Mount("GET "+manualPath+"/components", Access{}, s.showComponents(files))
+
 	s.Mount("GET "+manualPath+"/search", Access{}, func(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		m := load()
 		asked := r.URL.Query().Get("q")
@@ -191,11 +198,13 @@ func (m *manual) link(from, target string) string {
 	if strings.HasPrefix(target, "https://") || strings.HasPrefix(target, "#") {
 		return target
 	}
+
 	file, fragment, _ := strings.Cut(target, "#")
 	file = path.Join(path.Dir(from), file)
 	if !m.has(file) && !m.isPicture(file) {
 		return ""
 	}
+
 	if fragment != "" {
 		fragment = "#" + fragment
 	}

@@ -32,10 +32,11 @@ func (m manualReader) open(address string) string {
 			r, body = m.do("GET", r.Header.Get("Location"), nil)
 		}
 		if r.StatusCode != http.StatusOK {
-			m.t.Errorf("%s: status %d", page, r.StatusCode)
+			m.t.Errorf("%s: status %d, want %v", page, r.StatusCode, http.StatusOK)
 		}
 		m.pages[page] = body
 	}
+
 	if n := strings.Count(m.pages[page], ` id="`+anchor+`"`); anchor != "" && n != 1 {
 		m.t.Errorf("%s has the anchor #%s %d times", page, anchor, n)
 	}
@@ -48,6 +49,7 @@ func TestReleasedAddressesOfTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m := newManualReader(t)
 	for line := range strings.Lines(string(released)) {
 		words := strings.Fields(line)
@@ -66,12 +68,14 @@ func TestProductLinksToTheManual(t *testing.T) {
 		if err != nil || !isSource || strings.HasSuffix(name, "_test.go") {
 			return err
 		}
+
 		source, err := os.ReadFile(name)
 		for _, match := range link.FindAllStringSubmatch(string(source), -1) {
 			m.open(match[1])
 		}
 		return err
 	})
+
 	if err != nil || len(m.pages) == 0 {
 		t.Fatalf("%d pages: %v", len(m.pages), err)
 	}
@@ -85,9 +89,10 @@ func TestGuidesOfTheManualHavePictures(t *testing.T) {
 		if found == nil {
 			t.Errorf("%s has no picture with a description", guide)
 		}
+
 		for _, match := range found {
 			if r, _ := m.do("GET", match[1], nil); !strings.HasPrefix(r.Header.Get("Content-Type"), "image/") {
-				t.Errorf("%s: status %d, %s", match[1], r.StatusCode, r.Header.Get("Content-Type"))
+				t.Errorf("%s: status %d, %s, want the prefix image/", match[1], r.StatusCode, r.Header.Get("Content-Type"))
 			}
 		}
 	}

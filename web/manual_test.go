@@ -27,6 +27,7 @@ func TestManualSearch(t *testing.T) {
 		"howto/backup.md": {Data: []byte("# Back it up\n```\n## no heading: copy\n```\n")},
 		"reference.md":    {Data: []byte("# Reference\n| `copy` | copies |\n")},
 	})
+
 	for asked, want := range map[string]string{
 		"copying":                          "/docs#back-up /docs/howto/backup /docs/reference",
 		"everything first":                 "near /docs /docs#back-up",
@@ -53,6 +54,7 @@ func TestManualSearch(t *testing.T) {
 			t.Errorf("%.20q: got %s, want %s", asked, got, want)
 		}
 	}
+
 	if len(m.parts) != len(manualParts) || m.parts[4].Entries[0].Title != "Back it up" {
 		t.Errorf("%+v", m.parts)
 	}

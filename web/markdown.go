@@ -40,6 +40,7 @@ func resolveLinks(node ast.Node, source []byte, link func(string) string) {
 		resolveLinks(child, source, link)
 		child = next
 	}
+
 	switch node := node.(type) {
 	case *ast.Heading:
 		node.SetAttributeString("id", anchor(string(node.Lines().Value(source))))

@@ -33,15 +33,18 @@ func TestManualRenders(t *testing.T) {
 	howtos, _ := fs.Glob(docs.Manual, "*/*.md")
 	code := regexp.MustCompile(`(?s)<code.*?</code>`)
 	misread := regexp.MustCompile(".*(raw HTML omitted|`|\\|-|\\]\\(|\\*\\*).*")
+
 	for _, name := range append(top, howtos...) {
 		source, err := fs.ReadFile(docs.Manual, name)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		page := string(markdown(string(source), func(target string) string { return target }))
 		for _, line := range misread.FindAllString(code.ReplaceAllString(page, ""), -1) {
 			t.Errorf("%s: %s", name, line)
 		}
+
 		for _, section := range sectionsOf(manualEntry{}, string(source))[1:] {
 			if !strings.Contains(page, ` id="`+section.Path[1:]+`"`) {
 				t.Errorf("%s has no anchor %s", name, section.Path)

@@ -44,6 +44,7 @@ func (p Phrase) in(language string) string {
 	if p.Key == "" {
 		return strings.Join(p.Args, "")
 	}
+
 	args := make([]any, len(p.Args))
 	for i, a := range p.Args {
 		args[i] = a
@@ -59,6 +60,7 @@ func (v *Visit) Say(p Phrase) string {
 	if strings.HasPrefix(translate(v.Language, p.Key), "%") || p.Key == "" {
 		return text
 	}
+
 	first, size := utf8.DecodeRuneInString(text)
 	return string(unicode.ToUpper(first)) + text[size:]
 }
@@ -80,6 +82,7 @@ func (v *Visit) Wrong(err error) (summary, more string) {
 	case v.Language == english:
 		return err.Error(), ""
 	}
+
 	switch cause, complete := phraseOf(err); {
 	case complete:
 		return v.Say(cause), ""
@@ -96,6 +99,7 @@ func (v *Visit) Reason(name, text string) (summary, more string) {
 	if text != "" && v.Language == english {
 		return text, ""
 	}
+
 	kind, _, _ := strings.Cut(name, ".") // every list.ZONE shares one text
 	for _, key := range []string{"reason." + name, "reason." + kind} {
 		if _, known := catalogues()[english].Texts[key]; known {

@@ -23,10 +23,12 @@ func (d *discovery) serveMobileConfig(w http.ResponseWriter, r *http.Request) {
 		answer(w, http.StatusBadRequest, "email is not a valid address; request "+mobileConfigPath+"?email=YOU@DOMAIN")
 		return
 	}
+
 	services, ok := d.services(w, r, domain)
 	if !ok {
 		return
 	}
+
 	header := w.Header()
 	header.Set("Content-Type", "application/x-apple-aspen-config")
 	header.Set("Content-Disposition", `attachment; filename="mail.mobileconfig"`)
@@ -45,7 +47,8 @@ type entry struct {
 // (https://developer.apple.com/documentation/devicemanagement/mail).
 func mobileConfig(address string, s Services) []byte {
 	// On a port without implicit TLS, Apple's clients use STARTTLS automatically.
-	in, out := cmp.Or(s.IMAPS, s.IMAP), cmp.Or(s.Submissions, s.Submission)
+	in := cmp.Or(s.IMAPS, s.IMAP)
+	out := cmp.Or(s.Submissions, s.Submission)
 	account := []entry{
 		{"PayloadType", "com.apple.mail.managed"}, {"PayloadVersion", 1}, {"PayloadIdentifier", "mail.trivet." + s.Domain + ".account"},
 		{"PayloadUUID", stableUUID("account", address)}, {"PayloadDisplayName", "Mail of " + s.Domain},
@@ -56,16 +59,19 @@ func mobileConfig(address string, s Services) []byte {
 		{"OutgoingMailServerPortNumber", out}, {"OutgoingMailServerUseSSL", true}, {"OutgoingMailServerUsername", address},
 		{"OutgoingPasswordSameAsIncomingPassword", true},
 	}
+
 	var b bytes.Buffer
 	b.WriteString(xml.Header)
 	b.WriteString(`<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">` + "\n")
 	b.WriteString(`<plist version="1.0">` + "\n")
+
 	writeDict(&b, []entry{
 		{"PayloadType", "Configuration"}, {"PayloadVersion", 1}, {"PayloadIdentifier", "mail.trivet." + s.Domain},
 		{"PayloadUUID", stableUUID("profile", address)}, {"PayloadDisplayName", "Mail of " + s.Domain}, {"PayloadOrganization", s.Domain},
 		{"PayloadDescription", "Sets up mail for " + address},
 		{"PayloadContent", append([][]entry{account}, davPayloads(address, s)...)},
 	})
+
 	b.WriteString("</plist>\n")
 	return b.Bytes()
 }
@@ -75,6 +81,7 @@ func davPayloads(address string, s Services) (all [][]entry) {
 	if s.DAV == 0 {
 		return nil
 	}
+
 	for _, p := range []string{"CalDAV", "CardDAV"} {
 		name := strings.ToLower(p)
 		all = append(all, []entry{
@@ -110,6 +117,7 @@ func writeDict(b *bytes.Buffer, entries []entry) {
 			b.WriteString("</array>\n")
 		}
 	}
+
 	b.WriteString("</dict>\n")
 }
 

@@ -33,6 +33,7 @@ func (p STSPolicy) String() string {
 	for _, mx := range p.MX {
 		fmt.Fprintf(&b, "mx: %s\r\n", mx)
 	}
+
 	fmt.Fprintf(&b, "max_age: %d\r\n", int(stsAge[p.Mode].Seconds()))
 	return b.String()
 }
@@ -53,6 +54,7 @@ func (d *discovery) serveSTS(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+
 	services, ok := d.services(w, r, domain)
 	if !ok {
 		return

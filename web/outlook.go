@@ -80,10 +80,12 @@ func (d *discovery) serveAutodiscover(w http.ResponseWriter, r *http.Request) {
 		answerOutlookError(w, outlookNoProvider, "Provider is not available")
 		return
 	}
+
 	services, ok := d.services(w, r, domain)
 	if !ok {
 		return
 	}
+
 	protocols := outlookProtocols("IMAP", in.Request.Address, services.Host, services.IMAPS, services.IMAP)
 	protocols = append(protocols, outlookProtocols("POP3", in.Request.Address, services.Host, services.POP3S, services.POP3)...)
 	protocols = append(protocols, outlookProtocols("SMTP", in.Request.Address, services.Host, services.Submissions, services.Submission)...)
@@ -98,7 +100,8 @@ func outlookProtocols(kind, login, host string, implicit, starttls int) []outloo
 	case implicit != 0:
 		return []outlookProtocol{p}
 	case starttls != 0:
-		p.Port, p.Encryption = starttls, "TLS"
+		p.Port = starttls
+		p.Encryption = "TLS"
 		return []outlookProtocol{p}
 	}
 	return nil
@@ -116,6 +119,7 @@ func (d *discovery) serveAutodiscoverJSON(w http.ResponseWriter, r *http.Request
 	if address == "" {
 		address = query.Get("Email")
 	}
+
 	domain, ok := domainOfAddress(address)
 	if !ok {
 		answerJSON(w, http.StatusBadRequest, map[string]string{"ErrorCode": "InvalidUserId", "ErrorMessage": "The address is not valid."})
@@ -126,10 +130,12 @@ func (d *discovery) serveAutodiscoverJSON(w http.ResponseWriter, r *http.Request
 			"ErrorMessage": "The given protocol value is invalid. Supported values are 'AutodiscoverV1'."})
 		return
 	}
+
 	services, ok := d.services(w, r, domain)
 	if !ok {
 		return
 	}
+
 	answerJSON(w, http.StatusOK, map[string]string{"Protocol": "AutodiscoverV1",
 		"Url": "https://autodiscover." + services.Domain + "/autodiscover/autodiscover.xml"})
 }

@@ -104,6 +104,7 @@ func (s pageContext) Current(path string) bool {
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
 	seen := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Side: s.side(r, v), url: r.URL, shell: s}
+
 	page, err := s.localized.page(view.Page, v)
 	if err != nil {
 		return err
@@ -111,6 +112,7 @@ func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view Vi
 	if err := page.ExecuteTemplate(&b, layoutName, seen); err != nil {
 		return err
 	}
+
 	sendPage(w, r, finishForms(b.Bytes(), r, v, view.Refusal), view.Status)
 	return nil
 }
@@ -132,15 +134,18 @@ func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
 	if status == 0 {
 		status = http.StatusOK
 	}
+
 	if len(page) < minZipped || !acceptsGzip(r.Header.Get("Accept-Encoding")) {
 		w.WriteHeader(status)
 		_, _ = w.Write(page) // fails only when the client has gone away
 		return
 	}
+
 	w.Header().Set("Content-Encoding", "gzip")
 	w.WriteHeader(status)
 	z := pageZippers.Get().(*gzip.Writer)
 	defer pageZippers.Put(z)
+
 	z.Reset(w)
 	_, _ = z.Write(page)
 	_ = z.Close()
@@ -188,17 +193,20 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	if v == nil {
 		v = &Visit{Language: languageOf(""), Zone: time.Local}
 	}
+
 	status := http.StatusInternalServerError
 	var p problem
 	var typed *storage.Error
 	var tooLarge *http.MaxBytesError
+
 	switch {
 	case errors.Is(err, errNoPage):
 		status = http.StatusNotFound
 	case errors.Is(err, errNotForYou):
 		status = http.StatusForbidden
 	case errors.Is(err, errLoggedOut):
-		status, p.Login = http.StatusUnauthorized, true
+		status = http.StatusUnauthorized
+		p.Login = true
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 	case tier.IsLost(err):
@@ -209,9 +217,11 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		status = kinds[typed.Kind].status
 		p.Detail, p.Node = v.Wrong(typed)
 	}
+
 	if status == http.StatusInternalServerError {
 		s.log.Error("web page failed", "path", r.URL.Path, "error", err)
 	}
+
 	p.Text = v.T(cmp.Or(texts[status], "problem.refused"))
 	if texts[status] != "" && p.Node != "" {
 		p.Detail = "" // Text already describes the kind

@@ -71,10 +71,12 @@ func newPasskeyUser(id int64, address string, have storage.SecondFactor) (passke
 		if f.Kind != storage.FactorPasskey {
 			continue
 		}
+
 		var key webauthn.Credential
 		if err := json.Unmarshal(f.Secret, &key); err != nil {
 			return h, err
 		}
+
 		key.Authenticator.SignCount = uint32(f.Counter)
 		h.keys = append(h.keys, key)
 	}
@@ -105,10 +107,12 @@ func (s *Shell) askPasskey(r *http.Request, who auth.Identity, have storage.Seco
 	if err != nil || len(h.keys) == 0 {
 		return nil, err
 	}
+
 	relyingParty, err := s.loginParty(r)
 	if err != nil || relyingParty == nil {
 		return nil, err
 	}
+
 	question, session, err := relyingParty.BeginLogin(h)
 	if err != nil {
 		return nil, err
@@ -131,26 +135,32 @@ func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.S
 	if json.Unmarshal(data, &question) != nil {
 		return false
 	}
+
 	relyingParty, err := s.loginParty(r)
 	if err != nil || relyingParty == nil {
 		return false
 	}
+
 	parsed, err := protocol.ParseCredentialRequestResponseBytes([]byte(answer))
 	if err != nil {
 		return false
 	}
+
 	h, err := newPasskeyUser(who.AccountID, who.Address, have)
 	if err != nil {
 		return false
 	}
+
 	key, err := relyingParty.ValidateLogin(h, question.Session, parsed)
 	if err != nil || key.Authenticator.CloneWarning {
 		return false
 	}
+
 	for _, f := range have.Factors {
 		var stored webauthn.Credential
 		if f.Kind == storage.FactorPasskey && json.Unmarshal(f.Secret, &stored) == nil && bytes.Equal(stored.ID, key.ID) {
-			use.Factor, use.Counter = f.ID, int64(key.Authenticator.SignCount)
+			use.Factor = f.ID
+			use.Counter = int64(key.Authenticator.SignCount)
 			return true
 		}
 	}

@@ -31,7 +31,8 @@ type pushPages struct {
 // MountPush adds the page that turns notifications on and off for a browser.
 func (s *Shell) MountPush(pusher Pusher) error {
 	page := s.LazyPage(ownTemplates, "templates/push.html")
-	p, user := pushPages{s, pusher, page}, Access{Role: User, Body: maxLoginBody}
+	p := pushPages{s, pusher, page}
+	user := Access{Role: User, Body: maxLoginBody}
 	s.AddSettings(sidebar.Account, sidebar.Link{Path: pushPath, Label: "push.title", Icon: "bell"})
 	s.Mount("GET "+pushPath, user, p.show)
 	s.Mount("POST "+pushPath, user, p.subscribe)
@@ -56,10 +57,12 @@ func (p pushPages) show(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if err := cmp.Or(keyErr, err); err != nil {
 		return err
 	}
+
 	data := struct {
 		Key string
 		On  bool
 	}{key, endpoint != ""}
+
 	return p.shell.Render(w, r, v, View{Title: "push.title", Page: p.page, Data: data,
 		Narrow: true, Modules: []string{"push.js"}})
 }
@@ -70,10 +73,12 @@ func (p pushPages) subscribe(w http.ResponseWriter, r *http.Request, v *Visit) e
 	if err := cmp.Or(keyErr, err); err != nil {
 		return Refusal(storage.KindInvalid, "push.failed", err)
 	}
+
 	err = p.pusher.Subscribe(r.Context(), storage.PushSubscription{
 		Account: v.Account.ID, Session: v.Session.ID,
 		Endpoint: r.PostFormValue("endpoint"), PublicKey: key, Secret: secret,
 	})
+
 	if err == nil {
 		http.Redirect(w, r, pushPath, http.StatusSeeOther)
 	}

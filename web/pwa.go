@@ -14,6 +14,7 @@ func (s *Shell) mountWebApp() {
 	s.Mount("GET /manifest.webmanifest", Access{}, s.manifest)
 	s.Mount("GET /worker.js", Access{}, s.worker)
 	s.Mount("GET /offline", Access{}, s.offline)
+
 	s.Mount("GET /online", Access{}, func(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 		w.WriteHeader(http.StatusNoContent)
 		return nil
@@ -27,6 +28,7 @@ func (s *Shell) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error
 	if err := cmp.Or(smallErr, err); err != nil {
 		return err
 	}
+
 	w.Header().Set("Content-Type", "application/manifest+json")
 	return json.NewEncoder(w).Encode(object{
 		"id": "/", "name": "Trivet", "lang": v.Language, "dir": v.Dir(),

@@ -14,11 +14,13 @@ func TestManifest(t *testing.T) {
 		Icons []struct{ Src, Sizes string }
 		Share struct{ Action string } `json:"share_target"`
 	}
+
 	_, body := ts.do("GET", "/manifest.webmanifest", nil)
 	err := json.Unmarshal([]byte(body), &manifest)
 	if err != nil || len(manifest.Icons) != 2 || manifest.Share.Action != "/mail/share" {
 		t.Fatalf("%v: %s", err, body)
 	}
+
 	for _, icon := range manifest.Icons {
 		_, body := ts.do("GET", icon.Src, nil)
 		got, err := png.DecodeConfig(strings.NewReader(body))

@@ -69,15 +69,19 @@ func (s *Shell) mountSearch() {
 		if utf8.RuneCountInString(p.Text) > maxSearchText {
 			return Refusal(storage.KindInvalid, "search.too-long", maxSearchText)
 		}
-		if p.addCommands(); p.Text != "" {
+
+		p.addCommands()
+		if p.Text != "" {
 			for _, source := range s.sources {
 				p.addHits(r.Context(), source)
 			}
 			p.Nothing = len(p.Groups) == 0
 			p.addActions()
 		}
+
 		return s.Render(w, r, v, View{Title: "search.title", Page: page, Data: p, Narrow: true})
 	})
+
 	s.AddSearch(SearchSource{Label: "mail.settings", Commands: []NavItem{
 		{Path: "/account#password", Label: "account.password"},
 		{Path: "/account#app-passwords", Label: "app.title"},
@@ -104,9 +108,11 @@ func (p *searchPage) addCommands() {
 			others = append(others, SearchHit{title, section, item.Path})
 		}
 	}
+
 	for _, item := range *p.shell.nav.Load() {
 		offer("", item)
 	}
+
 	for _, source := range p.shell.sources {
 		for _, item := range source.Commands {
 			if item.First || p.Text != "" {
@@ -114,6 +120,7 @@ func (p *searchPage) addCommands() {
 			}
 		}
 	}
+
 	g.Hits = append(g.Hits, others...)
 	p.add(g)
 }
@@ -123,15 +130,19 @@ func (p *searchPage) addHits(request context.Context, source SearchSource) {
 	if source.Find == nil || request.Err() != nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(request, sourceTime)
 	defer cancel()
+
 	limit := pageHits
 	if p.Brief {
 		limit = paletteHits
 	}
+
 	hits, err := source.Find(ctx, p.visit, p.Text, limit+1)
 	g := hitGroup{Label: source.Label, Icon: source.Icon, Hits: hits[:min(len(hits), limit)],
 		More: len(hits) > limit, Incomplete: err != nil}
+
 	if err != nil && ctx.Err() == nil && StatusOf(err) == http.StatusInternalServerError {
 		p.shell.log.Error("search failed", "source", source.Label, "error", err)
 	}

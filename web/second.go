@@ -55,6 +55,7 @@ func (s *Shell) enter(w http.ResponseWriter, r *http.Request, who auth.Identity,
 	if err != nil {
 		return err
 	}
+
 	if len(have.Factors) == 0 {
 		if err := s.begin(w, r, who); err != nil {
 			return err
@@ -62,16 +63,20 @@ func (s *Shell) enter(w http.ResponseWriter, r *http.Request, who auth.Identity,
 		http.Redirect(w, r, next, http.StatusSeeOther)
 		return nil
 	}
+
 	data, err := s.askPasskey(r, who, have)
 	if err != nil {
 		return err
 	}
+
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails, see crypto/rand
+
 	pending := storage.Pending{Hash: sha256.Sum256(secret), Purpose: storage.PendingLogin, Account: who.AccountID, Data: data}
 	if err := s.store.PutPending(r.Context(), pending, secondLife); err != nil {
 		return err
 	}
+
 	http.SetCookie(w, &http.Cookie{Name: secondCookieName(r), Value: base64.RawURLEncoding.EncodeToString(secret), Path: "/",
 		MaxAge: int(secondLife.Seconds()), Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	http.Redirect(w, r, secondURL(next), http.StatusSeeOther)
@@ -94,6 +99,7 @@ func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Ident
 	if err != nil {
 		return p, who, over
 	}
+
 	secret, err := base64.RawURLEncoding.DecodeString(c.Value)
 	if err != nil || len(secret) != secretBytes {
 		return p, who, over
@@ -101,6 +107,7 @@ func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Ident
 	if p, err = s.store.Pending(r.Context(), sha256.Sum256(secret), storage.PendingLogin); err != nil {
 		return p, who, err
 	}
+
 	account, err := s.store.Account(r.Context(), p.Account)
 	if err == nil && account.Disabled {
 		err = over
@@ -132,6 +139,7 @@ func (s *Shell) renderSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	if err != nil {
 		return err
 	}
+
 	page.Code = len(have.Codes) > 0 || slices.ContainsFunc(have.Factors, func(f storage.Factor) bool { return f.Kind == storage.FactorTOTP })
 	page.Passkey = challengeOptions(pending.Data)
 	return s.Render(w, r, v, View{Title: "second.title", Page: s.pages.second, Data: page, Narrow: true,
@@ -145,10 +153,12 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if err != nil {
 		return s.again(w, r, page.Next, err)
 	}
+
 	have, err := s.store.SecondFactor(r.Context(), who.AccountID)
 	if err != nil {
 		return err
 	}
+
 	use := storage.FactorUse{Account: who.AccountID, Login: pending.Hash}
 	err = s.guess(r, who, func() bool {
 		if answer := r.PostFormValue("passkey"); answer != "" {
@@ -156,16 +166,20 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		}
 		return verifyCode(have, r.PostFormValue("code"), s.now(), &use)
 	})
+
 	if err == nil {
 		err = s.store.UseFactor(r.Context(), use)
 	}
+
 	if err != nil {
 		return s.refuseSecond(w, r, v, page, pending, err)
 	}
+
 	http.SetCookie(w, &http.Cookie{Name: secondCookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
 	if err := s.begin(w, r, who); err != nil {
 		return err
 	}
+
 	http.Redirect(w, r, page.Next, http.StatusSeeOther)
 	return nil
 }
@@ -185,7 +199,8 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	case errors.As(err, &throttled):
 		status, page.Problem, page.Seconds = http.StatusTooManyRequests, "login.throttled", int(throttled.RetryAfter.Seconds())+1
 	case errors.Is(err, auth.ErrUnavailable):
-		status, page.Problem = http.StatusServiceUnavailable, "login.unavailable"
+		status = http.StatusServiceUnavailable
+		page.Problem = "login.unavailable"
 	case errors.Is(err, auth.ErrCredentials):
 		page.Problem = "second.wrong"
 	case storage.KindOf(err) == storage.KindExists:
@@ -195,6 +210,7 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	default:
 		return err
 	}
+
 	return s.renderSecond(w, r, v, page, pending, status)
 }
 
@@ -211,6 +227,7 @@ func verifyCode(have storage.SecondFactor, code string, now time.Time, use *stor
 			return true
 		}
 	}
+
 	use.Factor, use.Code = 0, sha256.Sum256([]byte(code))
 	return slices.Contains(have.Codes, use.Code)
 }
@@ -221,7 +238,8 @@ func verifyTOTP(secret, code string, now time.Time) (step int64, ok bool) {
 		at := now.Unix()/totpStep + off
 		want, err := hotp.GenerateCodeCustom(secret, uint64(at), hotp.ValidateOpts{Digits: otp.DigitsSix, Algorithm: otp.AlgorithmSHA1})
 		if err == nil && subtle.ConstantTimeCompare([]byte(want), []byte(code)) == 1 {
-			step, ok = at, true
+			step = at
+			ok = true
 		}
 	}
 	return step, ok

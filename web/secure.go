@@ -27,6 +27,7 @@ func secureHeaders(h http.Header, tls bool) {
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
 	h.Set("Permissions-Policy", "camera=(), microphone=(), geolocation=()")
 	h.Set("Cache-Control", "no-store")
+
 	if tls {
 		h.Set("Strict-Transport-Security", "max-age="+stsSeconds)
 	}
@@ -42,6 +43,7 @@ func (s *Shell) requireTLS(w http.ResponseWriter, r *http.Request) bool {
 		answer(w, http.StatusForbidden, "this needs https")
 		return true
 	}
+
 	target := url.URL{Scheme: "https", Host: s.host(), Path: r.URL.Path, RawQuery: r.URL.RawQuery}
 	http.Redirect(w, r, target.String(), http.StatusMovedPermanently)
 	return true

@@ -72,10 +72,12 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	if page.SecondFactor, err = s.store.SecondFactor(r.Context(), v.Account.ID); err != nil {
 		return err
 	}
+
 	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
+
 	page.Passkeys = relyingParty != nil
 	if s.hasHost() {
 		page.Host = s.host()
@@ -91,6 +93,7 @@ func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) 
 		}
 		return 0, ""
 	}
+
 	switch _, err := s.password(r, v.Account.Address, r.PostFormValue("current")); {
 	case err == nil:
 		return 0, ""
@@ -99,6 +102,7 @@ func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) 
 	case errors.Is(err, auth.ErrThrottled):
 		return http.StatusTooManyRequests, "account.throttled"
 	}
+
 	return http.StatusForbidden, "account.wrong-password"
 }
 
@@ -153,6 +157,7 @@ func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
+
 	data, err := json.Marshal(enrolling{factorName(r, v.T("security.app")), newKey()})
 	if err != nil {
 		return err
@@ -160,6 +165,7 @@ func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if err := s.store.PutPending(r.Context(), storage.Pending{Hash: v.secret, Purpose: storage.PendingTOTP, Account: v.Account.ID, Data: data}, enrolLife); err != nil {
 		return err
 	}
+
 	http.Redirect(w, r, "/account/security/totp", http.StatusSeeOther)
 	return nil
 }
@@ -180,6 +186,7 @@ func (s *Shell) enrolment(r *http.Request, v *Visit, purpose storage.PendingPurp
 	if err == nil && pending.Account != v.Account.ID {
 		err = &storage.Error{Op: "add a second factor", Kind: storage.KindNotFound}
 	}
+
 	if err != nil {
 		return err
 	}
@@ -196,10 +203,12 @@ func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, pro
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return s.expired(w, r, err)
 	}
+
 	key, err := s.totpKey(r, v, e.Key)
 	if err != nil {
 		return err
 	}
+
 	page := enrolPage{Name: e.Name, Secret: inGroups(key.Secret()), Link: key.URL(), Problem: problem}
 	return s.Render(w, r, v, View{Title: "security.add-app", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Status: status})
 }
@@ -239,6 +248,7 @@ func (s *Shell) totpPicture(w http.ResponseWriter, r *http.Request, v *Visit) er
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return err
 	}
+
 	key, err := s.totpKey(r, v, e.Key)
 	if err != nil {
 		return err
@@ -252,6 +262,7 @@ func QR(w http.ResponseWriter, text string) error {
 	if err != nil {
 		return err
 	}
+
 	w.Header().Set("Content-Type", "image/png")
 	_, _ = w.Write(picture) // fails only when the client has gone away
 	return nil
@@ -262,10 +273,12 @@ func (s *Shell) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return s.expired(w, r, err)
 	}
+
 	key, err := s.totpKey(r, v, e.Key)
 	if err != nil {
 		return err
 	}
+
 	step, ok := verifyTOTP(key.Secret(), plainCode(r.PostFormValue("code")), s.now())
 	if !ok {
 		return s.renderTOTP(w, r, v, "second.wrong", http.StatusForbidden)
@@ -281,17 +294,21 @@ func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f st
 	if err != nil {
 		return err
 	}
+
 	first := len(have.Factors) == 0
 	codes, hashes := newCodes()
 	if !first {
-		codes, hashes = nil, nil
+		codes = nil
+		hashes = nil
 	}
+
 	if err := s.store.EndPending(r.Context(), v.secret, purpose); err != nil {
 		return s.expired(w, r, err)
 	}
 	if err := s.store.AddFactor(r.Context(), f, hashes); err != nil {
 		return s.refuseSecurity(w, r, v, err)
 	}
+
 	s.note(r, v, "factor.add", f.Name)
 	if first {
 		if err := s.store.EndWebSessions(r.Context(), v.Account.ID, v.Session.ID); err != nil {
@@ -325,26 +342,32 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
+
 	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
+
 	have, err := s.store.SecondFactor(r.Context(), v.Account.ID)
 	if err != nil || relyingParty == nil {
 		return errors.Join(err, s.renderSecurity(w, r, v, securityPage{Problem: "security.elsewhere"}, http.StatusBadRequest))
 	}
+
 	h, err := newPasskeyUser(v.Account.ID, v.Account.Address, have)
 	if err != nil {
 		return err
 	}
+
 	var excluded []protocol.CredentialDescriptor
 	for _, key := range h.keys {
 		excluded = append(excluded, key.Descriptor())
 	}
+
 	question, session, err := relyingParty.BeginRegistration(h, webauthn.WithExclusions(excluded))
 	if err != nil {
 		return err
 	}
+
 	data, err := marshalChallenge(factorName(r, v.T("security.passkey")), question.Response, *session)
 	if err != nil {
 		return err
@@ -352,6 +375,7 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if err := s.store.PutPending(r.Context(), storage.Pending{Hash: v.secret, Purpose: storage.PendingPasskey, Account: v.Account.ID, Data: data}, enrolLife); err != nil {
 		return err
 	}
+
 	http.Redirect(w, r, "/account/security/passkey", http.StatusSeeOther)
 	return nil
 }
@@ -366,6 +390,7 @@ func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
 		return s.expired(w, r, err)
 	}
+
 	page := enrolPage{Name: question.Name, Options: string(question.Options), Problem: problem}
 	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Modules: []string{"passkey.js"}, Status: status})
 }
@@ -375,23 +400,28 @@ func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
 		return s.expired(w, r, err)
 	}
+
 	relyingParty, err := s.relyingParty(r)
 	if err != nil {
 		return err
 	}
+
 	parsed, err := protocol.ParseCredentialCreationResponseBytes([]byte(r.PostFormValue("passkey")))
 	if err != nil || relyingParty == nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
+
 	key, err := relyingParty.CreateCredential(passkeyUser{id: v.Account.ID, address: v.Account.Address}, question.Session, parsed)
 	if err != nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
+
 	key.Attestation = webauthn.CredentialAttestation{} // the authenticator's make is never checked
 	record, err := json.Marshal(key)
 	if err != nil {
 		return err
 	}
+
 	return s.addFactor(w, r, v, storage.Factor{Account: v.Account.ID, Kind: storage.FactorPasskey, Name: question.Name, Secret: record,
 		Counter: int64(key.Authenticator.SignCount)}, storage.PendingPasskey)
 }
@@ -400,10 +430,12 @@ func (s *Shell) renewCodes(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
+
 	codes, hashes := newCodes()
 	if err := s.store.SetRecoveryCodes(r.Context(), v.Account.ID, hashes); err != nil {
 		return err
 	}
+
 	s.note(r, v, "factor.codes", "")
 	return s.showOnce(w, r, v, shown{Title: "security.codes", About: "security.codes-new", Codes: codes, Back: "/account/security"})
 }
@@ -412,6 +444,7 @@ func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) e
 	if ok, err := s.confirmed(w, r, v); !ok {
 		return err
 	}
+
 	id, err := strconv.ParseInt(r.PostFormValue("id"), 10, 64)
 	if err != nil || id <= 0 {
 		return &storage.Error{Op: "remove a second factor", Kind: storage.KindInvalid}
@@ -419,6 +452,7 @@ func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) e
 	if err := s.store.RemoveFactor(r.Context(), v.Account.ID, id); err != nil {
 		return err
 	}
+
 	s.note(r, v, "factor.remove", "")
 	http.Redirect(w, r, "/account/security?done=removed", http.StatusSeeOther)
 	return nil
@@ -433,6 +467,7 @@ func (s *Shell) choosePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if err := s.store.SetOpenPassword(r.Context(), v.Account.ID, r.PostFormValue("open") == "1"); err != nil {
 		return err
 	}
+
 	s.note(r, v, "factor.choice", r.PostFormValue("open"))
 	http.Redirect(w, r, "/account/security?done=choice", http.StatusSeeOther)
 	return nil

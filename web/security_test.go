@@ -42,6 +42,7 @@ func (f *fakeStore) AddFactor(_ context.Context, added storage.Factor, codes [][
 	if added.Name == "taken" {
 		return &storage.Error{Kind: storage.KindExists}
 	}
+
 	added.ID = int64(len(f.factors.have.Factors) + 1)
 	f.factors.have.Factors = append(f.factors.have.Factors, added)
 	if len(codes) > 0 {
@@ -96,6 +97,7 @@ func (f *fakeStore) UseFactor(_ context.Context, u storage.FactorUse) error {
 	} else {
 		one.Counter = u.Counter
 	}
+
 	delete(f.factors.pending, pendingKey(u.Login, storage.PendingLogin))
 	return f.err
 }
@@ -135,6 +137,7 @@ func (ts *testShell) submit(path string, form url.Values) (int, string, string) 
 	if ts.login != nil {
 		header = []string{"Cookie", ts.login.Name + "=" + ts.login.Value}
 	}
+
 	r, body := ts.do("POST", path, form, header...)
 	for _, c := range r.Cookies() {
 		if c.Name == secondCookie {
@@ -152,18 +155,21 @@ func (ts *testShell) addTOTP() (key string, codes []string) {
 	if status, where, _ := ts.submit("/account/security/totp/new", url.Values{"name": {"phone"}, "current": {"right"}}); status != http.StatusSeeOther || where != "/account/security/totp" {
 		ts.t.Fatalf("begin: %d %s", status, where)
 	}
+
 	_, page := ts.do("GET", "/account/security/totp", nil)
 	found := secretOnPage.FindStringSubmatch(page)
 	if found == nil {
 		ts.t.Fatalf("no key on the page:\n%s", page)
 	}
+
 	key = strings.ReplaceAll(found[1], " ", "")
 	status, _, page := ts.submit("/account/security/totp", url.Values{"code": {ts.code(key)}})
 	for _, found := range regexp.MustCompile(`<li><code>([^<]+)<`).FindAllStringSubmatch(page, -1) {
 		codes = append(codes, found[1])
 	}
+
 	if status != http.StatusOK {
-		ts.t.Fatalf("the first code: %d %s", status, page)
+		ts.t.Fatalf("the first code: %d %s, want %v", status, page, http.StatusOK)
 	}
 	return key, codes
 }
@@ -184,20 +190,24 @@ func TestSecondFactorLogin(t *testing.T) {
 	ts.logIn("ann@example.org")
 	other := *ts.cookie
 	ts.logIn("ann@example.org")
+
 	key, codes := ts.addTOTP()
 	if len(codes) != storage.MaxRecoveryCodes || len(ts.store.factors.have.Codes) != len(codes) || ts.store.factors.notes[0] != "factor.add" {
 		t.Fatalf("codes %v, notes %v", codes, ts.store.factors.notes)
 	}
+
 	for _, hash := range ts.store.factors.have.Codes {
 		if slices.Contains(codes, string(hash[:])) {
 			t.Error("a code itself is stored")
 		}
 	}
+
 	mine := ts.cookie
 	ts.cookie = &other
 	if r, _ := ts.do("GET", "/user", nil); r.StatusCode != http.StatusSeeOther {
 		t.Error("a browser that never showed the second factor goes on")
 	}
+
 	password := url.Values{"address": {"ann@example.org"}, "password": {"right"}, "next": {"/user"}}
 	ask := func() {
 		t.Helper()
@@ -207,6 +217,7 @@ func TestSecondFactorLogin(t *testing.T) {
 			t.Fatalf("the password: %d to %s, session %v", status, where, ts.cookie)
 		}
 	}
+
 	ask()
 	if c := ts.login; !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteStrictMode || c.Path != "/" {
 		t.Errorf("cookie %+v", c)
@@ -214,14 +225,17 @@ func TestSecondFactorLogin(t *testing.T) {
 	if r, _ := ts.do("GET", "/user", nil, "Cookie", ts.login.Name+"="+ts.login.Value); r.StatusCode != http.StatusSeeOther {
 		t.Error("the password is enough")
 	}
+
 	for _, wrong := range []string{"", "000000", "12345", strings.Repeat("9", 100), "aaaaa-aaaaa-aaaaa-aaaaa"} {
 		if status, _, page := ts.submit("/login/second", url.Values{"code": {wrong}}); status != http.StatusForbidden || ts.cookie != nil || !strings.Contains(page, "This code is wrong") {
 			t.Errorf("%q: %d %s", wrong, status, page)
 		}
 	}
+
 	if status, _, page := ts.submit("/login/second", url.Values{"code": {ts.code(key)}}); status != http.StatusForbidden || !strings.Contains(page, "used before") {
 		t.Errorf("the code it was switched on with: %d", status)
 	}
+
 	at = at.Add(time.Minute)
 	if status, where, _ := ts.submit("/login/second", url.Values{"code": {ts.code(key)}, "next": {"/user"}}); status != http.StatusSeeOther || where != "/user" || ts.cookie == nil {
 		t.Fatalf("the right code: %d to %s", status, where)
@@ -229,18 +243,22 @@ func TestSecondFactorLogin(t *testing.T) {
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
 		t.Errorf("after that: %d %s", r.StatusCode, body)
 	}
+
 	ask()
 	if status, where, _ := ts.submit("/login/second", url.Values{"code": {strings.ToUpper(strings.ReplaceAll(codes[3], "-", " "))}}); status != http.StatusSeeOther || where != "/" {
 		t.Errorf("a recovery code: %d to %s", status, where)
 	}
+
 	ask()
 	if status, _, _ := ts.submit("/login/second", url.Values{"code": {codes[3]}}); status != http.StatusForbidden {
-		t.Errorf("a recovery code for the second time: %d", status)
+		t.Errorf("a recovery code for the second time: %d, want %v", status, http.StatusForbidden)
 	}
+
 	ts.shell.SetAuth(fakeAuth{&auth.ThrottledError{RetryAfter: time.Minute}})
 	if status, _, page := ts.submit("/login/second", url.Values{"code": {codes[4]}}); status != http.StatusTooManyRequests || !strings.Contains(page, "61 seconds") {
 		t.Errorf("throttled: %d", status)
 	}
+
 	ts.shell.SetAuth(fakeAuth{})
 	ts.login = nil
 	for _, path := range []string{"/login/second", "/login/second?next=//evil.example"} {
@@ -248,6 +266,7 @@ func TestSecondFactorLogin(t *testing.T) {
 			t.Errorf("without the password: %d to %s", status, where)
 		}
 	}
+
 	ts.cookie = mine
 }
 
@@ -259,11 +278,14 @@ func TestSecurityPages(t *testing.T) {
 			t.Errorf("%s without the password: %d", path, status)
 		}
 	}
+
 	if status, where, _ := ts.submit("/account/security/totp", url.Values{"code": {"1"}}); status != http.StatusSeeOther || where != "/account/security" {
 		t.Errorf("a code before there is a key: %d %s", status, where)
 	}
+
 	ts.addTOTP()
 	ts.submit("/account/security/totp/new", url.Values{"name": {"taken"}, "current": {"right"}})
+
 	r, body := ts.do("GET", "/account/security/totp.png", nil)
 	if picture, err := png.Decode(bytes.NewReader([]byte(body))); err != nil || picture.Bounds().Dx() < 200 || r.Header.Get("Content-Type") != "image/png" || r.Header.Get("Cache-Control") != "no-store" {
 		t.Errorf("the picture: %v, %v", err, r.Header)
@@ -274,17 +296,20 @@ func TestSecurityPages(t *testing.T) {
 	if _, body := ts.do("GET", "/account/security", nil); !strings.Contains(body, "phone") || !strings.Contains(body, "10 recovery codes") {
 		t.Errorf("the page:\n%s", body)
 	}
+
 	if status, _, page := ts.submit("/account/security/codes", url.Values{"current": {"right"}}); status != http.StatusOK || strings.Count(page, "<li><code>") != 10 {
 		t.Errorf("new codes: %d", status)
 	}
 	if status, _, _ := ts.submit("/account/security/choice", url.Values{"current": {"right"}, "open": {"1"}}); status != http.StatusSeeOther || !ts.store.factors.have.OpenPassword {
 		t.Errorf("the choice: %d", status)
 	}
+
 	for _, id := range []string{"", "-1", "0", "x"} {
 		if status, _, _ := ts.submit("/account/security/remove", url.Values{"current": {"right"}, "id": {id}}); status != http.StatusBadRequest {
-			t.Errorf("remove %q: %d", id, status)
+			t.Errorf("remove %q: %d, want %v", id, status, http.StatusBadRequest)
 		}
 	}
+
 	if status, where, _ := ts.submit("/account/security/remove", url.Values{"current": {"right"}, "id": {"1"}}); status != http.StatusSeeOther || where != "/account/security?done=removed" {
 		t.Errorf("remove: %d %s", status, where)
 	}
@@ -300,6 +325,7 @@ func TestPasskeysBelongToTheNode(t *testing.T) {
 	if status, _, page := ts.submit("/account/security/passkey/new", url.Values{"current": {"right"}}); status != http.StatusBadRequest || !strings.Contains(page, "belong to the name") {
 		t.Errorf("at another name: %d", status)
 	}
+
 	for host, want := range map[string]string{"mail.example.org": "mail.example.org", "MAIL.example.org:8443": "mail.example.org", "evil.example": "", "localhost:80": "localhost", "": ""} {
 		r := &http.Request{Host: host, RemoteAddr: "127.0.0.1:1"}
 		relyingParty, err := ts.shell.relyingParty(r)
@@ -308,9 +334,10 @@ func TestPasskeysBelongToTheNode(t *testing.T) {
 			got = relyingParty.Config.RPID
 		}
 		if err != nil || got != want {
-			t.Errorf("%s: %q, %v", host, got, err)
+			t.Errorf("%s: %q, %v, want %v", host, got, err, want)
 		}
 	}
+
 	if relyingParty, _ := ts.shell.relyingParty(&http.Request{Host: "localhost", RemoteAddr: "192.0.2.1:1"}); relyingParty != nil {
 		t.Error("localhost of another machine")
 	}
@@ -319,21 +346,25 @@ func TestPasskeysBelongToTheNode(t *testing.T) {
 func TestAppPasswordsOfAnAccount(t *testing.T) {
 	ts := newTestShell(t)
 	ts.logIn("ann@example.org")
+
 	form := url.Values{"name": {" phone "}, "scope": {"imap"}, "current": {"wrong"}}
 	if status, _, _ := ts.submit("/account/app-passwords", form); status != http.StatusForbidden || len(ts.store.factors.programs) != 0 {
 		t.Errorf("without the password: %d", status)
 	}
+
 	form.Set("current", "right")
 	form.Set("scope", "web")
 	if status, _, _ := ts.submit("/account/app-passwords", form); status != http.StatusBadRequest {
-		t.Errorf("for the web: %d", status)
+		t.Errorf("for the web: %d, want %v", status, http.StatusBadRequest)
 	}
+
 	form.Set("scope", "imap")
 	status, _, page := ts.submit("/account/app-passwords", form)
 	found := regexp.MustCompile(`class="secret">([a-z2-7-]{23})<`).FindStringSubmatch(page)
 	if status != http.StatusOK || found == nil || len(ts.store.factors.programs) != 1 || ts.store.factors.programs[0].Name != "phone" {
 		t.Fatalf("%d %s", status, page)
 	}
+
 	want, err := auth.NewVerifierLike(found[1], ts.store.factors.programs[0].Verifier)
 	if err != nil || !bytes.Equal(want.StoredKey, ts.store.factors.programs[0].Verifier.StoredKey) {
 		t.Error("the password shown is not the one that is kept")
@@ -344,6 +375,7 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 	if r, body := ts.do("GET", "/account/apple.png", nil); r.StatusCode != http.StatusOK || !strings.HasPrefix(body, "\x89PNG") {
 		t.Errorf("the picture: %d", r.StatusCode)
 	}
+
 	if status, where, _ := ts.submit("/account/app-passwords/remove", url.Values{"name": {"phone"}}); status != http.StatusSeeOther || where != "/account?done=app" || len(ts.store.factors.programs) != 0 {
 		t.Errorf("remove: %d %s", status, where)
 	}

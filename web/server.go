@@ -107,16 +107,19 @@ func NewServer(cfg Config) (*Server, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	registry := prometheus.NewRegistry()
 	own := []prometheus.Collector{
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	}
+
 	for _, c := range append(own, cfg.Collectors...) {
 		if err := registry.Register(c); err != nil {
 			return nil, err
 		}
 	}
+
 	s := &Server{silent: map[net.Conn]struct{}{}, connections: make(slots, withinFileLimit(MaxConnections))}
 	mux := s.newMux(cfg, registry)
 	if cfg.Store != nil {
@@ -126,11 +129,13 @@ func NewServer(cfg Config) (*Server, error) {
 		}
 		s.shell = shell
 	}
+
 	// Reject cross-origin requests before any handler sees them.
 	protection := http.NewCrossOriginProtection()
 	for _, name := range []string{"token", "register", "revoke"} { // these endpoints use no cookies
 		protection.AddInsecureBypassPattern("POST /oauth/" + name)
 	}
+
 	protection.AddInsecureBypassPattern("POST /jmap/") // nor does JMAP
 	protect := func(h http.Handler) http.Handler { return cfg.behindProxies(protection.Handler(h)) }
 	handler := protect(mux)
@@ -139,6 +144,7 @@ func NewServer(cfg Config) (*Server, error) {
 		pageless.HandleFunc("/", unknownHost)
 		handler = byHost(cfg.Hosts, handler, protect(pageless))
 	}
+
 	s.http = &http.Server{
 		Handler:           closeIfInterrupted(s.closeIfLeaving(cfg.Ready, challengeFirst(cfg.Challenge, handler))),
 		ReadHeaderTimeout: ReadHeaderTimeout,
@@ -152,6 +158,7 @@ func NewServer(cfg Config) (*Server, error) {
 		ConnContext:       withConn,
 		TLSConfig:         countingByName(cfg.Hosts, cfg.TLS),
 	}
+
 	s.keepalive = keepalive.Attach(s.http, cfg.isFrequent)
 	s.http.RegisterOnShutdown(s.dropSilent)
 	if s.shell != nil {
@@ -174,6 +181,7 @@ func (cfg Config) isFrequent(r *http.Request) bool {
 	if !slices.Contains(cfg.Frequent, r.URL.Path) {
 		return false
 	}
+
 	var site http.Handler
 	if cfg.Hosts != nil {
 		site, _ = cfg.Hosts.Route(r)
@@ -186,6 +194,7 @@ func (cfg Config) isFrequent(r *http.Request) bool {
 func (s *Server) track(conn net.Conn, state http.ConnState) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if state == http.StateNew {
 		s.silent[conn] = struct{}{}
 	} else {
@@ -209,13 +218,16 @@ func (s *Server) newMux(cfg Config, registry *prometheus.Registry) *http.ServeMu
 	mux.HandleFunc("GET /healthz", healthz)
 	mux.HandleFunc("GET /readyz", s.ifServing(cfg, readyz(cfg.Room)))
 	mux.HandleFunc("GET /readyz/mail", s.ifServing(cfg, readyzMail(cfg.Room)))
+
 	mux.Handle("GET /metrics", privateOnly(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: MaxScrapes,
 	})))
+
 	if cfg.Directory != nil {
 		(&discovery{cfg.Directory}).routes(mux)
 	}
+
 	for pattern, h := range cfg.Handlers {
 		mux.Handle(pattern, h)
 	}
@@ -229,6 +241,7 @@ func challengeFirst(challenge func(http.ResponseWriter, *http.Request) bool, nex
 	if challenge == nil {
 		return next
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !strings.HasPrefix(r.URL.Path, challengePath) || !challenge(w, r) {
 			next.ServeHTTP(w, r)

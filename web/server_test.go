@@ -24,10 +24,12 @@ func serve(t *testing.T, cfg Config) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
 	t.Cleanup(func() {
@@ -35,7 +37,7 @@ func serve(t *testing.T, cfg Config) string {
 			t.Error(err)
 		}
 		if err := <-done; !errors.Is(err, http.ErrServerClosed) {
-			t.Errorf("Serve = %v", err)
+			t.Errorf("Serve = %v, want %v", err, http.ErrServerClosed)
 		}
 	})
 	return "http://" + l.Addr().String()
@@ -48,6 +50,7 @@ func get(t *testing.T, url string) (int, string) {
 		t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -58,7 +61,9 @@ func get(t *testing.T, url string) (int, string) {
 func TestHealthAndReadiness(t *testing.T) {
 	var reason, full error
 	url := serve(t, Config{Ready: func() error { return reason }, Room: func() error { return full }})
-	noLeader, diskFull := errors.New("no leader is known"), errors.New("disk full")
+
+	noLeader := errors.New("no leader is known")
+	diskFull := errors.New("disk full")
 	tests := []struct {
 		path         string
 		reason, full error
@@ -74,14 +79,16 @@ func TestHealthAndReadiness(t *testing.T) {
 		{"/readyz", nil, diskFull, 200, "ready, but no mail is accepted: disk full\n"},
 		{"/readyz/mail", nil, diskFull, 503, "disk full\n"},
 	}
+
 	for _, test := range tests {
 		reason, full = test.reason, test.full
 		if status, body := get(t, url+test.path); status != test.status || body != test.body {
 			t.Errorf("%s with %v: %d %q", test.path, test.reason, status, body)
 		}
 	}
+
 	if status, _ := get(t, url+"/nothing"); status != 404 {
-		t.Errorf("/nothing: %d", status)
+		t.Errorf("/nothing: %d, want 404", status)
 	}
 }
 
@@ -94,7 +101,7 @@ func TestReadyIsOnlyRead(t *testing.T) {
 		}
 		response.Body.Close()
 		if response.StatusCode != http.StatusMethodNotAllowed {
-			t.Errorf("POST %s: %d", path, response.StatusCode)
+			t.Errorf("POST %s: %d, want %v", path, response.StatusCode, http.StatusMethodNotAllowed)
 		}
 	}
 }
@@ -103,10 +110,12 @@ func TestMetrics(t *testing.T) {
 	counter := prometheus.NewCounter(prometheus.CounterOpts{Name: "trivet_tests_total", Help: "Tests."})
 	counter.Add(3)
 	url := serve(t, Config{Ready: func() error { return nil }, Collectors: []prometheus.Collector{counter}})
+
 	status, body := get(t, url+"/metrics")
 	if status != 200 {
-		t.Fatalf("status %d", status)
+		t.Fatalf("status %d, want 200", status)
 	}
+
 	for _, want := range []string{"trivet_tests_total 3\n", "go_goroutines ", "process_open_fds "} {
 		if !strings.Contains(body, want) {
 			t.Errorf("no %q in the metrics", want)
@@ -127,14 +136,16 @@ func TestOversizedHeaderIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	request.Header.Set("X-Large", strings.Repeat("x", MaxHeaderBytes+8<<10)) // net/http adds 4 KiB of slack
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	response.Body.Close()
 	if response.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
-		t.Errorf("status %d", response.StatusCode)
+		t.Errorf("status %d, want %v", response.StatusCode, http.StatusRequestHeaderFieldsTooLarge)
 	}
 }
 
@@ -144,10 +155,12 @@ func TestShutdownDropsTheSilent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	go s.Serve(l)
 	var conns [2]net.Conn
 	for i := range conns {
@@ -156,6 +169,7 @@ func TestShutdownDropsTheSilent(t *testing.T) {
 		}
 		defer conns[i].Close()
 	}
+
 	// The second one is answered, so the first one, which came before it, is known.
 	if _, err := io.WriteString(conns[1], "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 		t.Fatal(err)
@@ -163,8 +177,10 @@ func TestShutdownDropsTheSilent(t *testing.T) {
 	if _, err := conns[1].Read(make([]byte, 1)); err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second) // net/http alone waits 5
 	defer cancel()
+
 	if err := s.Shutdown(ctx); err != nil {
 		t.Errorf("Shutdown = %v", err)
 	}
@@ -177,27 +193,33 @@ func TestShutdownCutsOff(t *testing.T) {
 		<-t.Context().Done()
 		return nil
 	}})
+
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	go s.Serve(l)
 	conn, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	if _, err := io.WriteString(conn, "GET /readyz HTTP/1.1\r\nHost: x\r\n\r\n"); err != nil {
 		t.Fatal(err)
 	}
+
 	<-arrived
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	if err := s.Shutdown(ctx); !errors.Is(err, context.Canceled) {
-		t.Errorf("Shutdown = %v", err)
+		t.Errorf("Shutdown = %v, want %v", err, context.Canceled)
 	}
 	if _, err := conn.Read(make([]byte, 1)); err == nil {
 		t.Error("the request is answered")
@@ -211,7 +233,8 @@ func TestFiguresAreForNeighbours(t *testing.T) {
 		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
 		r.RemoteAddr = from
 		w := httptest.NewRecorder()
-		if h.ServeHTTP(w, r); w.Code != want {
+		h.ServeHTTP(w, r)
+		if w.Code != want {
 			t.Errorf("%s: %d, want %d", from, w.Code, want)
 		}
 	}
@@ -223,11 +246,13 @@ func TestPlainAndTLS(t *testing.T) {
 	certificate := httptest.NewUnstartedServer(nil)
 	certificate.StartTLS()
 	defer certificate.Close()
+
 	s, err := NewServer(Config{Ready: func() error { return nil },
 		TLS: &tls.Config{Certificates: certificate.TLS.Certificates, NextProtos: []string{"h2", "http/1.1"}}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var urls []string
 	for scheme, serve := range map[string]func(net.Listener) error{"http": s.Serve, "https": s.ServeTLS} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -238,6 +263,7 @@ func TestPlainAndTLS(t *testing.T) {
 		urls = append(urls, scheme+"://"+l.Addr().String()+"/readyz")
 	}
 	defer s.Shutdown(t.Context())
+
 	client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: certificate.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs},
 		ForceAttemptHTTP2: true}}
 	for _, url := range urls {
@@ -246,6 +272,7 @@ func TestPlainAndTLS(t *testing.T) {
 			t.Errorf("%s: %v", url, err)
 			continue
 		}
+
 		r.Body.Close()
 		if want := map[string]int{"http:": 1, "https": 2}[url[:5]]; r.StatusCode != 200 || r.ProtoMajor != want {
 			t.Errorf("%s: %d, HTTP/%d", url, r.StatusCode, r.ProtoMajor)

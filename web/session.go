@@ -60,6 +60,7 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 	v := &Visit{Language: languageOfRequest(r), Zone: zoneOf(r), single: s.single != nil && s.single(),
 		host: s.publicHost(r)}
 	v.banners = s.banners.Load()
+
 	if c, err := r.Cookie(themeCookie); err == nil && (c.Value == "light" || c.Value == "dark") {
 		v.Theme = c.Value
 	}
@@ -68,14 +69,17 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 			v.Problem = err.Error()
 		}
 	}
+
 	c, err := sessionCookieOf(r)
 	if err != nil {
 		return v, nil
 	}
+
 	secret, err := base64.RawURLEncoding.DecodeString(c.Value)
 	if err != nil || len(secret) != secretBytes {
 		return v, nil
 	}
+
 	hash := sha256.Sum256(secret)
 	session, account, err := s.store.WebSession(r.Context(), hash)
 	if err != nil {
@@ -84,12 +88,17 @@ func (s *Shell) visit(r *http.Request) (*Visit, error) {
 		}
 		return v, err
 	}
+
 	channel := auth.Channel{Remote: remoteAddr(r), Service: auth.ServiceWeb}
 	if v.who, err = s.connections.Session(account, channel, session); err != nil {
 		v.untrusted = &storage.Error{Op: "check the session", Kind: storage.KindNoQuorum, Err: err}
 		return v, nil
 	}
-	v.Session, v.Account, v.secret = session, account, hash
+
+	v.Session = session
+	v.Account = account
+	v.secret = hash
+
 	if s.now().Sub(session.Used) > sessionTouch {
 		// If the write fails, the session stays valid and the next request retries.
 		if err := s.store.TouchWebSession(r.Context(), hash, remoteIP(r).String(), SessionLife); err != nil {
@@ -106,15 +115,19 @@ func whileLoggedIn(w http.ResponseWriter, r *http.Request, v *Visit, a Access, h
 	if a.Role == Anyone || short && r.ContentLength == 0 {
 		return h(w, r, v)
 	}
+
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
+
 	watch := v.who.Watch(http.NewResponseController(w), cancel)
 	defer watch.Release()
+
 	r = r.WithContext(ctx)
 	if short {
 		r.Body = watchedBody{r.Body, watch}
 	}
 	defer removeUploads(r)
+
 	err := h(w, r, v)
 	if err != nil && watch.Err() != nil {
 		closeAfter(w, r)
@@ -161,10 +174,12 @@ func zoneOf(r *http.Request) *time.Location {
 	if err != nil || len(c.Value) > maxZone {
 		return time.Local
 	}
+
 	name, err := url.QueryUnescape(c.Value)
 	if err != nil {
 		return time.Local
 	}
+
 	zone, err := time.LoadLocation(name)
 	if err != nil {
 		return time.Local
@@ -186,6 +201,7 @@ func (s *Shell) showLogin(w http.ResponseWriter, r *http.Request, v *Visit) erro
 		http.Redirect(w, r, next, http.StatusSeeOther)
 		return nil
 	}
+
 	form := loginForm{Address: r.URL.Query().Get("address"), Next: next}
 	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true})
 }
@@ -197,18 +213,21 @@ func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if err == nil {
 		return s.enter(w, r, identity, form.Next)
 	}
+
 	status := http.StatusForbidden
 	var throttled *auth.ThrottledError
 	switch {
 	case errors.As(err, &throttled):
 		status, form.Problem, form.Seconds = http.StatusTooManyRequests, "login.throttled", int(throttled.RetryAfter.Seconds())+1
 	case errors.Is(err, auth.ErrUnavailable):
-		status, form.Problem = http.StatusServiceUnavailable, "login.unavailable"
+		status = http.StatusServiceUnavailable
+		form.Problem = "login.unavailable"
 	case errors.Is(err, auth.ErrDisabled):
 		form.Problem = "login.disabled"
 	default:
 		form.Problem = "login.wrong"
 	}
+
 	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true, Status: status,
 		Refusal: refusalOf(form.Problem)})
 }
@@ -219,6 +238,7 @@ func (s *Shell) password(r *http.Request, user, password string) (auth.Identity,
 	if authenticator == nil {
 		return auth.Identity{}, auth.ErrUnavailable
 	}
+
 	identity, err := (*authenticator).Password(r.Context(), auth.Channel{Remote: remoteAddr(r), Secure: true, Service: auth.ServiceWeb}, user, password)
 	if err == nil && identity.AppPassword != "" {
 		err = auth.ErrCredentials
@@ -230,10 +250,12 @@ func (s *Shell) password(r *http.Request, user, password string) (auth.Identity,
 func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity) error {
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails, see crypto/rand
+
 	session := storage.WebSession{Account: who.AccountID, Address: remoteIP(r).String(), Client: printable(r.UserAgent())}
 	if err := s.store.CreateWebSession(r.Context(), sha256.Sum256(secret), session, SessionLife); err != nil {
 		return err
 	}
+
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: base64.RawURLEncoding.EncodeToString(secret), Path: "/",
 		MaxAge: int(SessionLife.Seconds()), Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 	s.keepLanguage(r.Context(), who.AccountID, languageOfRequest(r))
@@ -257,6 +279,7 @@ func (s *Shell) keepLanguage(ctx context.Context, account int64, language string
 	if !ok {
 		return
 	}
+
 	known, err := store.Preferences(ctx, account)
 	if err == nil && known[PreferenceLanguage] != language {
 		err = store.SetPreference(ctx, account, PreferenceLanguage, language)
@@ -283,6 +306,7 @@ func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
 			return err
 		}
 	}
+
 	http.Redirect(w, r, "/login", http.StatusSeeOther)
 	return nil
 }
@@ -317,6 +341,7 @@ func keepChoice(w http.ResponseWriter, r *http.Request, name, value string) {
 	if value == "" {
 		c.MaxAge = -1
 	}
+
 	http.SetCookie(w, c)
 	http.Redirect(w, r, localPath(r.PostFormValue("back")), http.StatusSeeOther)
 }

@@ -96,10 +96,12 @@ func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	s.Mount("GET /setup/message", admin, w.showMessage)
 	s.Mount("POST /setup/message", admin, w.send)
 	s.Mount("GET /setup/phone", admin, w.showPhone)
+
 	s.MountEvents("/setup/events/records", admin, every(recordsBeat),
 		w.tell(func(ctx context.Context, v *Visit) string {
 			return w.records(ctx, v).state()
 		}))
+
 	s.MountEvents("/setup/events/mail", admin, every(mailBeat),
 		w.tell(func(ctx context.Context, v *Visit) string {
 			// The page itself reports a lasting error.
@@ -125,6 +127,7 @@ func (w *setup) invited(
 	if err != nil || len(secret) != secretBytes {
 		return hash, account, &storage.Error{Op: "set up", Kind: storage.KindNotFound}
 	}
+
 	hash = sha256.Sum256(secret)
 	pending, err := w.shell.store.Pending(r.Context(), hash, storage.PendingSetup)
 	if err == nil {
@@ -145,8 +148,10 @@ func (w *setup) renderBegin(
 		if storage.KindOf(err) != storage.KindNotFound {
 			return err
 		}
-		page, status = beginPage{}, http.StatusNotFound
+		page = beginPage{}
+		status = http.StatusNotFound
 	}
+
 	return w.shell.Render(rw, r, v, View{
 		Title:   "wizard.title",
 		Page:    w.begin,
@@ -171,13 +176,16 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 		page := beginPage{Name: name, Address: account.Address, Problem: problem}
 		return w.renderBegin(rw, r, v, page, nil, http.StatusBadRequest)
 	}
+
 	if err != nil {
 		return w.renderBegin(rw, r, v, beginPage{}, err, http.StatusNotFound)
 	}
+
 	password := r.PostFormValue("new")
 	if password != r.PostFormValue("again") {
 		return refuse("account.passwords-differ")
 	}
+
 	var verifier storage.Verifier
 	if password != "" {
 		if verifier, err = auth.NewVerifier(password); err != nil {
@@ -187,19 +195,23 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 			return refuse("account.password-weak")
 		}
 	}
+
 	if store, ok := w.shell.store.(nameStore); ok && name != "" {
 		if err := store.SetAccountName(r.Context(), account.Address, name); err != nil {
 			return err
 		}
 	}
+
 	if err := w.shell.store.EndPending(r.Context(), hash, storage.PendingSetup); err != nil {
 		return w.renderBegin(rw, r, v, beginPage{}, err, http.StatusNotFound)
 	}
+
 	if password != "" {
 		if err := w.shell.store.SetPassword(r.Context(), account.Address, verifier); err != nil {
 			return err
 		}
 	}
+
 	// The link replaces the password, but not the second factor.
 	return w.shell.enter(rw, r, auth.Identity{
 		AccountID: account.ID,
@@ -331,6 +343,7 @@ func digest(shown any) string {
 func (w *setup) records(ctx context.Context, v *Visit) (r records) {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
+
 	var err error
 	r.All, err = w.backend.CheckDomain(ctx, textutil.DomainOf(v.Account.Address))
 	if certifier, can := w.backend.(SetupCertifier); can && err == nil {
@@ -355,12 +368,14 @@ func every(beat time.Duration) Watcher {
 		go func() {
 			t := time.NewTicker(beat)
 			defer t.Stop()
+
 			for {
 				select {
 				case <-stop:
 					return
 				case <-t.C:
 				}
+
 				select {
 				case <-stop:
 					return
@@ -402,6 +417,7 @@ func (w *setup) renderMessage(
 		if err != nil {
 			return err
 		}
+
 		for _, t := range found {
 			if t.Sender == v.Account.Address { // never reveal another account's message
 				page.Sent = append(page.Sent, w.deliveryTrace(v, t, true))
@@ -409,10 +425,12 @@ func (w *setup) renderMessage(
 			}
 		}
 	}
+
 	arrived, err := w.backend.Trace(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
+
 	page.State = digest(arrived)
 	for _, t := range arrived {
 		if t.Sender != v.Account.Address && len(page.Arrivals) < maxArrivals {
@@ -438,11 +456,13 @@ func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 		}
 		to = local + "@" + domain
 	}
+
 	query := url.Values{"to": {to}}
 	for _, address := range []string{v.Account.Address, to} {
 		if address == "" {
 			continue
 		}
+
 		id, err := w.backend.SendTest(r.Context(), v.Account, address, v.T("wizard.subject"),
 			v.T("wizard.body", textutil.DomainOf(v.Account.Address)))
 		if err != nil {
@@ -450,6 +470,7 @@ func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 		}
 		query.Add("id", id)
 	}
+
 	http.Redirect(rw, r, "/setup/message?"+query.Encode(), http.StatusSeeOther)
 	return nil
 }
@@ -460,6 +481,7 @@ func (w *setup) showPhone(rw http.ResponseWriter, r *http.Request, v *Visit) err
 	if err != nil {
 		return err
 	}
+
 	if known {
 		page.Services = services
 	}

@@ -30,6 +30,7 @@ func (w *setup) orderCertificate(rw http.ResponseWriter, r *http.Request, v *Vis
 	if err := certifier.OrderCertificate(r.Context(), v.Account); err != nil {
 		return err
 	}
+
 	http.Redirect(rw, r, "/setup#certificate", http.StatusSeeOther)
 	return nil
 }

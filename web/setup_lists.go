@@ -34,7 +34,8 @@ type listOffer struct {
 // MountBlockLists mounts the wizard's page of block lists.
 func (s *Shell) MountBlockLists(lists BlockLists) error {
 	page := s.LazyPage(ownTemplates, "templates/setup_lists.html")
-	o, admin := listOffer{s, lists, page}, Access{Role: Administrator, Body: maxLoginBody}
+	o := listOffer{s, lists, page}
+	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET /setup/lists", admin, o.show)
 	s.Mount("POST /setup/lists", admin, o.use)
 	return nil
@@ -43,10 +44,12 @@ func (s *Shell) MountBlockLists(lists BlockLists) error {
 func (o listOffer) show(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), setupTimeout)
 	defer cancel()
+
 	offered, err := o.lists.Offered(ctx)
 	if err != nil {
 		return err
 	}
+
 	return o.shell.Render(w, r, v,
 		View{Title: "blocklists.title", Page: o.page, Data: offered, Narrow: true})
 }

@@ -34,15 +34,18 @@ func (f *fakeDesk) Trace(_ context.Context, what string) ([]storage.Traced, erro
 	case what == "of somebody else":
 		return []storage.Traced{{ID: what, Sender: "eve@example.org", Events: events}}, nil
 	}
+
 	return []storage.Traced{{ID: "in", Sender: "friend@elsewhere.example", Events: events}}, nil
 }
 
 func newSetup(t *testing.T) (ts *testShell, desk *fakeDesk, path string) {
 	t.Helper()
-	ts, desk = newTestShell(t), &fakeDesk{status: "fail"}
+	ts = newTestShell(t)
+	desk = &fakeDesk{status: "fail"}
 	if err := ts.shell.MountSetup(desk, oneDomain); err != nil {
 		t.Fatal(err)
 	}
+
 	token, hash := NewSetupToken()
 	_ = ts.store.PutPending(t.Context(), storage.Pending{Hash: hash, Purpose: storage.PendingSetup, Account: 2}, SetupLife)
 	return ts, desk, SetupPath(token)
@@ -56,14 +59,17 @@ func TestSetupLinkIsGoodOnce(t *testing.T) {
 			t.Fatalf("a look: %d", r.StatusCode)
 		}
 	}
+
 	for _, form := range []url.Values{{"new": {"one"}, "again": {"other"}}, {"new": {strings.Repeat("x", 2000)}, "again": {strings.Repeat("x", 2000)}}, {"new": {"\x01"}, "again": {"\x01"}}} {
 		if status, _, _ := ts.submit(path, form); status != http.StatusBadRequest || ts.cookie != nil {
 			t.Errorf("a password that is none: %d", status)
 		}
 	}
+
 	if status, where, _ := ts.submit(path, url.Values{"new": {"long enough"}, "again": {"long enough"}}); status != http.StatusSeeOther || where != "/setup" || ts.cookie == nil || ts.store.password.StoredKey == nil {
 		t.Fatalf("the first: %d to %s", status, where)
 	}
+
 	mine := ts.cookie
 	ts.cookie = nil
 	for _, method := range []string{"GET", "POST"} {
@@ -71,21 +77,25 @@ func TestSetupLinkIsGoodOnce(t *testing.T) {
 			t.Errorf("%s a second time: %d", method, r.StatusCode)
 		}
 	}
+
 	for _, token := range []string{"x", "", strings.Repeat("A", 43), strings.Repeat("A", 4000)} {
 		if r, _ := ts.do("GET", setupPath+token, nil); r.StatusCode != http.StatusNotFound {
-			t.Errorf("%q: %d", token, r.StatusCode)
+			t.Errorf("%q: %d, want %v", token, r.StatusCode, http.StatusNotFound)
 		}
 	}
+
 	if r, _ := ts.do("GET", "/setup", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("the wizard without being logged in: %d", r.StatusCode)
+		t.Errorf("the wizard without being logged in: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
+
 	ts.logIn("ann@example.org")
 	if r, _ := ts.do("GET", "/setup", nil); r.StatusCode != http.StatusForbidden {
-		t.Errorf("the wizard for who is no administrator: %d", r.StatusCode)
+		t.Errorf("the wizard for who is no administrator: %d, want %v", r.StatusCode, http.StatusForbidden)
 	}
+
 	ts.cookie = mine
 	if r, _ := ts.do("GET", "/setup", nil); r.StatusCode != http.StatusOK {
-		t.Errorf("the wizard: %d", r.StatusCode)
+		t.Errorf("the wizard: %d, want %v", r.StatusCode, http.StatusOK)
 	}
 }
 
@@ -98,6 +108,7 @@ func TestSetupSteps(t *testing.T) {
 	if _, body := ts.do("GET", "/setup", nil); !strings.Contains(body, "10 mail.example.org.") || !strings.Contains(body, "0 of 1 are right") {
 		t.Errorf("a record that is missing:\n%s", body)
 	}
+
 	desk.status = "ok"
 	if _, body := ts.do("GET", "/setup", nil); !strings.Contains(body, "The records for mail are right") {
 		t.Errorf("all is well:\n%s", body)
@@ -108,6 +119,7 @@ func TestSetupSteps(t *testing.T) {
 	if status, _, _ := ts.submit("/setup/message", url.Values{"to": {"no address\r\nBcc: x"}}); status != http.StatusBadRequest || len(desk.sent) != 0 {
 		t.Errorf("to no address: %d", status)
 	}
+
 	status, where, _ := ts.submit("/setup/message", url.Values{"to": {"me@Elsewhere.example"}})
 	if status != http.StatusSeeOther || strings.Join(desk.sent, " ") != "root@example.org me@elsewhere.example" {
 		t.Fatalf("send: %d, %v", status, desk.sent)

@@ -176,14 +176,17 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	if s.now == nil {
 		s.now = time.Now
 	}
+
 	s.nav.Store(&[]NavItem{})
 	if err := s.assets.add(ownAssets, "assets"); err != nil {
 		return nil, err
 	}
+
 	var err error
 	if s.layout, err = template.New(layoutName).Funcs(template.FuncMap{"asset": s.assets.url, "sign": s.sign, "otpauth": otpauth}).ParseFS(ownTemplates, "templates/layout.html"); err != nil {
 		return nil, err
 	}
+
 	s.pages = s.ownPages()
 	mux.Handle("GET "+assetPath, s.assets)
 	s.Mount("GET /login", Access{}, s.showLogin)
@@ -195,9 +198,11 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 	s.mountSecond()
 	s.mountAccount()
 	s.mountSearch()
+
 	if cfg.Directory != nil {
 		s.mountConnect(cfg.Directory)
 	}
+
 	s.Mount("GET /{$}", Access{}, s.home)
 	s.Mount("/", Access{}, func(http.ResponseWriter, *http.Request, *Visit) error { return errNoPage })
 	if cfg.Manual != nil {
@@ -254,6 +259,7 @@ func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
 			panic("web: no template " + name)
 		}
 	}
+
 	standIn := template.New(layoutName)
 	s.localized.parsers.Store(standIn, func() (*template.Template, error) {
 		return s.Page(files, names...)
@@ -276,10 +282,12 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 	if path, get := strings.CutPrefix(pattern, "GET "); get || strings.HasPrefix(pattern, "/") {
 		s.shown = append(s.shown, path)
 	}
+
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if s.requireTLS(w, r) {
 			return
 		}
+
 		secureHeaders(w.Header(), r.TLS != nil)
 		r.Body = http.MaxBytesReader(w, r.Body, a.Body)
 		if a.Time > 0 {
@@ -287,6 +295,7 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(a.Time))
 			_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(a.Time + WriteTimeout))
 		}
+
 		v, err := s.visit(r)
 		if err == nil {
 			err = s.admit(w, r, v, a, h)
@@ -307,6 +316,7 @@ func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access
 	if v.LoggedIn() {
 		w.Header().Set(accountHeader, strconv.FormatInt(v.Account.ID, 10))
 	}
+
 	switch {
 	case v.May(a.Role):
 		return whileLoggedIn(w, r, v, a, h)
@@ -333,6 +343,7 @@ func (s *Shell) home(w http.ResponseWriter, r *http.Request, v *Visit) error {
 			}
 		}
 	}
+
 	http.Redirect(w, r, target, http.StatusSeeOther)
 	return nil
 }

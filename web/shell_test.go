@@ -101,6 +101,7 @@ func (f fakeAuth) Password(_ context.Context, c auth.Channel, user, password str
 	case password != "right":
 		return auth.Identity{}, auth.ErrCredentials
 	}
+
 	return auth.Identity{AccountID: id, Address: user, Admin: id == 2}, nil
 }
 
@@ -128,11 +129,13 @@ func newTestShell(t *testing.T) *testShell {
 func newTestShellWith(t *testing.T, manual fs.FS) *testShell {
 	t.Helper()
 	ts := &testShell{t: t, store: newFakeStore()}
+
 	s, err := NewServer(Config{Store: ts.store, Ready: func() error { return ts.ready }, Host: func() string { return "mail.example.org" },
 		Directory: oneDomain, Manual: manual})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ts.shell = s.Shell()
 	ts.shell.SetAuth(fakeAuth{})
 	for path, role := range map[string]Role{"/any": Anyone, "/user": User, "/admin": Administrator} {
@@ -144,8 +147,10 @@ func newTestShellWith(t *testing.T, manual fs.FS) *testShell {
 			return nil
 		})
 	}
+
 	ts.server = httptest.NewTLSServer(s.http.Handler)
 	t.Cleanup(ts.server.Close)
+
 	ts.client = ts.server.Client()
 	ts.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return ts
@@ -161,21 +166,26 @@ func (ts *testShell) do(method, path string, form url.Values, header ...string) 
 	if form != nil {
 		r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
+
 	for i := 0; i+1 < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
+
 	if ts.cookie != nil {
 		r.AddCookie(ts.cookie)
 	}
+
 	response, err := ts.client.Do(r)
 	if err != nil {
 		ts.t.Fatal(err)
 	}
 	defer response.Body.Close()
+
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
 		ts.t.Fatal(err)
 	}
+
 	for _, c := range response.Cookies() {
 		if c.Name == sessionCookie {
 			ts.cookie = c
@@ -187,7 +197,7 @@ func (ts *testShell) do(method, path string, form url.Values, header ...string) 
 func (ts *testShell) logIn(user string) {
 	ts.t.Helper()
 	if r, body := ts.do("POST", "/login", url.Values{"address": {user}, "password": {"right"}}); r.StatusCode != http.StatusSeeOther {
-		ts.t.Fatalf("log in: %d %s", r.StatusCode, body)
+		ts.t.Fatalf("log in: %d %s, want %v", r.StatusCode, body, http.StatusSeeOther)
 	}
 }
 
@@ -196,6 +206,7 @@ func TestLogin(t *testing.T) {
 	if r, _ := ts.do("GET", "/user?a=b", nil); r.StatusCode != http.StatusSeeOther || r.Header.Get("Location") != "/login?next=%2Fuser%3Fa%3Db" {
 		t.Errorf("a stranger: %d, %s", r.StatusCode, r.Header.Get("Location"))
 	}
+
 	wrong, wrongBody := ts.do("POST", "/login", url.Values{"address": {"ann@example.org"}, "password": {"no"}})
 	nobody, nobodyBody := ts.do("POST", "/login", url.Values{"address": {"eve@example.org"}, "password": {"no"}})
 	if wrong.StatusCode != http.StatusForbidden || nobody.StatusCode != wrong.StatusCode ||
@@ -203,8 +214,9 @@ func TestLogin(t *testing.T) {
 		t.Errorf("a page tells who has an account: %d %d\n%s\n%s", wrong.StatusCode, nobody.StatusCode, wrongBody, nobodyBody)
 	}
 	if r, _ := ts.do("POST", "/login", url.Values{"address": {"ann@example.org"}, "password": {"of a program"}}); r.StatusCode != http.StatusForbidden {
-		t.Errorf("the password of a program opens the web: %d", r.StatusCode)
+		t.Errorf("the password of a program opens the web: %d, want %v", r.StatusCode, http.StatusForbidden)
 	}
+
 	r, _ := ts.do("POST", "/login", url.Values{"address": {" ann@example.org "}, "password": {"right"}, "next": {"/user?a=b"}})
 	if r.StatusCode != http.StatusSeeOther || r.Header.Get("Location") != "/user?a=b" {
 		t.Fatalf("%d to %s", r.StatusCode, r.Header.Get("Location"))
@@ -212,24 +224,28 @@ func TestLogin(t *testing.T) {
 	if c := ts.cookie; c == nil || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || c.Path != "/" || c.Domain != "" || len(c.Value) < 40 {
 		t.Errorf("cookie %+v", ts.cookie)
 	}
+
 	for hash := range ts.store.sessions {
 		if strings.Contains(ts.cookie.Value, string(hash[:])) {
 			t.Error("the state has the secret itself")
 		}
 	}
+
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
 		t.Errorf("logged in: %d %s", r.StatusCode, body)
 	}
 	if r, _ := ts.do("GET", "/admin", nil); r.StatusCode != http.StatusForbidden {
-		t.Errorf("a page for administrators: %d", r.StatusCode)
+		t.Errorf("a page for administrators: %d, want %v", r.StatusCode, http.StatusForbidden)
 	}
+
 	before := *ts.cookie
 	if r, _ := ts.do("POST", "/logout", url.Values{}); r.StatusCode != http.StatusSeeOther || ts.cookie.MaxAge >= 0 {
 		t.Errorf("log out: %d, %+v", r.StatusCode, ts.cookie)
 	}
+
 	ts.cookie = &before
 	if r, _ := ts.do("GET", "/user", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("a session that was ended: %d", r.StatusCode)
+		t.Errorf("a session that was ended: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
 }
 
@@ -250,18 +266,20 @@ func TestLoginRefusals(t *testing.T) {
 			t.Errorf("%v: %d %s", test.err, r.StatusCode, body)
 		}
 	}
+
 	ts := newTestShell(t)
 	ts.shell.auth.Store(nil)
 	if r, _ := ts.do("POST", "/login", form); r.StatusCode != 503 {
-		t.Errorf("before anybody can log in: %d", r.StatusCode)
+		t.Errorf("before anybody can log in: %d, want 503", r.StatusCode)
 	}
+
 	ts.shell.SetAuth(fakeAuth{})
 	ts.store.err = &storage.Error{Op: "write", Kind: storage.KindNoQuorum, Hint: "wait"}
 	if r, body := ts.do("POST", "/login", form); r.StatusCode != 503 || !strings.Contains(body, "no quorum; wait") {
 		t.Errorf("without a majority: %d %s", r.StatusCode, body)
 	}
 	if r, _ := ts.do("POST", "/login", url.Values{"address": {strings.Repeat("a", maxLoginBody)}}); r.StatusCode < 400 {
-		t.Errorf("a form that is too large: %d", r.StatusCode)
+		t.Errorf("a form that is too large: %d, want at least 400", r.StatusCode)
 	}
 }
 
@@ -280,19 +298,22 @@ func TestOtherSitesCannotPost(t *testing.T) {
 	ts.logIn("ann@example.org")
 	for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "https://evil.example"}, {"Origin", "null"}} {
 		if r, _ := ts.do("POST", "/user", url.Values{"a": {"b"}}, header...); r.StatusCode != http.StatusForbidden {
-			t.Errorf("%v: %d", header, r.StatusCode)
+			t.Errorf("%v: %d, want %v", header, r.StatusCode, http.StatusForbidden)
 		}
 	}
+
 	if r, _ := ts.do("POST", "/user", url.Values{"a": {"b"}}, "Sec-Fetch-Site", "same-origin"); r.StatusCode != http.StatusOK {
-		t.Errorf("our own page: %d", r.StatusCode)
+		t.Errorf("our own page: %d, want %v", r.StatusCode, http.StatusOK)
 	}
+
 	ts.cookie = nil
 	if r, _ := ts.do("POST", "/user", url.Values{}); r.StatusCode != http.StatusUnauthorized {
-		t.Errorf("a form after the session ended: %d", r.StatusCode)
+		t.Errorf("a form after the session ended: %d, want %v", r.StatusCode, http.StatusUnauthorized)
 	}
+
 	ts.logIn("ann@example.org")
 	if r, _ := ts.do("POST", "/user", url.Values{"a": {strings.Repeat("b", 200)}}); r.StatusCode != http.StatusRequestEntityTooLarge {
-		t.Errorf("more than the page takes: %d", r.StatusCode)
+		t.Errorf("more than the page takes: %d, want %v", r.StatusCode, http.StatusRequestEntityTooLarge)
 	}
 }
 
@@ -304,13 +325,15 @@ func TestEveryPageHasTheHeaders(t *testing.T) {
 		for name, want := range map[string]string{"Content-Security-Policy": "default-src 'none'", "X-Content-Type-Options": "nosniff", "Referrer-Policy": "same-origin",
 			"Strict-Transport-Security": "max-age=", "Cache-Control": "no-store", "Cross-Origin-Opener-Policy": "same-origin"} {
 			if !strings.Contains(r.Header.Get(name), want) {
-				t.Errorf("%s: %s is %q", path, name, r.Header.Get(name))
+				t.Errorf("%s: %s is %q, want it to contain %v", path, name, r.Header.Get(name), want)
 			}
 		}
+
 		if regexp.MustCompile(`<script[^>]*>[^<]`).MatchString(body) || strings.Contains(body, "<style") || strings.Contains(body, " style=") || regexp.MustCompile(`<[^>]* on[a-z]+=`).MatchString(body) {
 			t.Errorf("%s has something inline", path)
 		}
 	}
+
 	if strings.Contains(policy, "unsafe") {
 		t.Error("the policy allows what is unsafe")
 	}
@@ -326,18 +349,20 @@ func TestPagesWithoutTLS(t *testing.T) {
 		ts.shell.mux.ServeHTTP(w, r)
 		return w
 	}
+
 	if w := ask("GET", "192.0.2.1:1234"); w.Code != http.StatusMovedPermanently || w.Header().Get("Location") != "https://mail.example.org/login?next=%2Fuser" {
 		t.Errorf("from elsewhere: %d to %s", w.Code, w.Header().Get("Location"))
 	}
 	if w := ask("POST", "192.0.2.1:1234"); w.Code != http.StatusForbidden {
-		t.Errorf("a form from elsewhere: %d", w.Code)
+		t.Errorf("a form from elsewhere: %d, want %v", w.Code, http.StatusForbidden)
 	}
 	if w := ask("GET", "127.0.0.1:1234"); w.Code != http.StatusOK || w.Header().Get("Strict-Transport-Security") != "" {
 		t.Errorf("from this machine: %d", w.Code)
 	}
+
 	ts.shell.host = nil
 	if w := ask("GET", "192.0.2.1:1234"); w.Code != http.StatusForbidden {
-		t.Errorf("where there is no TLS: %d", w.Code)
+		t.Errorf("where there is no TLS: %d, want %v", w.Code, http.StatusForbidden)
 	}
 }
 
@@ -347,16 +372,19 @@ func TestAccountPage(t *testing.T) {
 	other := ts.cookie
 	ts.cookie = nil
 	ts.logIn("ann@example.org")
+
 	_, body := ts.do("GET", "/account", nil, "User-Agent", "Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0")
 	for _, want := range []string{"ann@example.org", "1.5 kB", "of 10.0 kB", "this browser", "Log out everywhere else"} {
 		if !strings.Contains(body, want) {
 			t.Errorf("no %q in %s", want, body)
 		}
 	}
+
 	change := func(current, next, again string) (int, string) {
 		r, body := ts.do("POST", "/account/password", url.Values{"current": {current}, "new": {next}, "again": {again}})
 		return r.StatusCode, body
 	}
+
 	for _, test := range []struct {
 		current, next, again string
 		status               int
@@ -372,25 +400,30 @@ func TestAccountPage(t *testing.T) {
 			t.Errorf("%+v: %d %s", test, status, body)
 		}
 	}
+
 	if status, _ := change("right", "new password", "new password"); status != http.StatusSeeOther || ts.store.password.StoredKey == nil {
 		t.Errorf("changed: %d", status)
 	}
+
 	mine := ts.cookie
 	ts.cookie = other
 	if r, _ := ts.do("GET", "/user", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("another browser after that: %d", r.StatusCode)
+		t.Errorf("another browser after that: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
+
 	ts.cookie = mine
 	if r, _ := ts.do("POST", "/account/sessions/end", url.Values{"id": {"x"}}); r.StatusCode != http.StatusBadRequest {
-		t.Errorf("no session: %d", r.StatusCode)
+		t.Errorf("no session: %d, want %v", r.StatusCode, http.StatusBadRequest)
 	}
+
 	var id string
 	for _, w := range ts.store.sessions {
 		id = string('0' + byte(w.ID))
 	}
+
 	ts.do("POST", "/account/sessions/end", url.Values{"id": {id}})
 	if r, _ := ts.do("GET", "/user", nil); r.StatusCode != http.StatusSeeOther {
-		t.Errorf("after it was ended: %d", r.StatusCode)
+		t.Errorf("after it was ended: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
 }
 
@@ -398,9 +431,11 @@ func TestSessionsAreTouchedNowAndThen(t *testing.T) {
 	ts := newTestShell(t)
 	ts.logIn("ann@example.org")
 	ts.do("GET", "/user", nil)
+
 	if ts.store.touched != 0 {
 		t.Error("at once")
 	}
+
 	ts.shell.now = func() time.Time { return time.Now().Add(sessionTouch + time.Minute) }
 	ts.store.err = errors.New("no majority")
 	if r, _ := ts.do("GET", "/user", nil); ts.store.touched != 1 || r.StatusCode != http.StatusOK {
@@ -428,11 +463,12 @@ func TestThemeIsKept(t *testing.T) {
 		t.Errorf("%+v to %s", c, r.Header.Get("Location"))
 	}
 	if _, body := ts.do("GET", "/login", nil, "Cookie", themeCookie+"=dark"); !strings.Contains(body, `data-theme="dark"`) {
-		t.Errorf("dark: %s", body)
+		t.Errorf("dark: %s, want it to contain %q", body, `data-theme="dark"`)
 	}
 	if _, body := ts.do("GET", "/login", nil, "Cookie", themeCookie+`="><script>`); strings.Contains(body, "data-theme") {
 		t.Errorf("nonsense: %s", body)
 	}
+
 	if r, _ := ts.do("POST", "/theme", url.Values{"theme": {""}}); r.Cookies()[0].MaxAge >= 0 {
 		t.Error("it is not forgotten")
 	}
@@ -441,6 +477,7 @@ func TestThemeIsKept(t *testing.T) {
 func TestAssets(t *testing.T) {
 	ts := newTestShell(t)
 	_, body := ts.do("GET", "/login", nil)
+
 	path := regexp.MustCompile(`/assets/style\.[0-9a-f]{16}\.css`).FindString(body)
 	r, css := ts.do("GET", path, nil, "Accept-Encoding", "identity")
 	if r.StatusCode != http.StatusOK || !strings.Contains(r.Header.Get("Cache-Control"), "immutable") || r.Header.Get("Content-Type") != "text/css; charset=utf-8" ||
@@ -450,11 +487,13 @@ func TestAssets(t *testing.T) {
 	if r, _ := ts.do("GET", path, nil, "Accept-Encoding", "br, gzip;q=0.5"); r.Header.Get("Content-Encoding") != "gzip" {
 		t.Errorf("gzip: %v", r.Header)
 	}
+
 	for _, path := range []string{"/assets/", "/assets/style.css", "/assets/../templates/login.html", "/assets/style.0000000000000000.css"} {
 		if r, _ := ts.do("GET", path, nil); r.StatusCode == http.StatusOK {
 			t.Errorf("%s is served", path)
 		}
 	}
+
 	if err := ts.shell.AddAssets(fstest.MapFS{"a/style.css": {}}, "a"); err == nil {
 		t.Error("two of one name")
 	}
@@ -468,9 +507,10 @@ func TestAssets(t *testing.T) {
 func TestLanguages(t *testing.T) {
 	for field, want := range map[string]string{"": "en", "de-AT,de;q=0.9,en;q=0.8": "de", "zu, en;q=0.5, de;q=0.4": "en", "de;q=0": "en", "zu": "en", "de;q=x": "en", "*": "en"} {
 		if got := languageOf(field); got != want {
-			t.Errorf("%q: %s", field, got)
+			t.Errorf("%q: %s, want %v", field, got, want)
 		}
 	}
+
 	ts := newTestShell(t)
 	if _, body := ts.do("GET", "/login", nil, "Accept-Language", "de"); !strings.Contains(body, `lang="de"`) || !strings.Contains(body, "Passwort") {
 		t.Errorf("German: %s", body)
@@ -485,9 +525,11 @@ func TestManual(t *testing.T) {
 			t.Errorf("no %q in %s", want, body)
 		}
 	}
+
 	if r, _ := ts.do("GET", "/docs/howto/x", nil); r.StatusCode != http.StatusOK {
-		t.Errorf("a page: %d", r.StatusCode)
+		t.Errorf("a page: %d, want %v", r.StatusCode, http.StatusOK)
 	}
+
 	for _, path := range []string{"/docs/nothing", "/docs/", "/docs/../storage", "/docs/reference.md"} {
 		if r, _ := ts.do("GET", path, nil); r.StatusCode == http.StatusOK {
 			t.Errorf("%s is there", path)
@@ -501,6 +543,7 @@ func TestFormats(t *testing.T) {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}
+
 	for agent, want := range map[string]string{
 		"Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0":                                              "Firefox, Linux",
 		"Mozilla/5.0 (Windows NT 10.0; Win64; x64) AppleWebKit/537.36 (KHTML, like Gecko) Chrome/140.0 Safari/537.36 Edg/140": "Edge, Windows",
@@ -508,7 +551,7 @@ func TestFormats(t *testing.T) {
 		"curl/8.0": "curl", "something": "something",
 	} {
 		if got := browser(agent); got != want {
-			t.Errorf("%s: %s", agent, got)
+			t.Errorf("%s: %s, want %v", agent, got, want)
 		}
 	}
 }

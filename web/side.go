@@ -28,6 +28,7 @@ func (s *Shell) AddSettings(heading sidebar.Heading, pages ...sidebar.Link) {
 		s.settings[heading] = slices.Insert(listed, at, page)
 		source.Commands = append(source.Commands, NavItem{Path: page.Path, Label: page.Label})
 	}
+
 	s.AddSearch(source)
 }
 
@@ -35,11 +36,13 @@ func (s *Shell) side(r *http.Request, v *Visit) []sidebar.Group {
 	if !v.LoggedIn() {
 		return nil
 	}
+
 	for _, side := range s.sides {
 		if groups := side(r, v); groups != nil {
 			return groups
 		}
 	}
+
 	var groups []sidebar.Group
 	for group, items := range s.settings {
 		if len(items) > 0 {
@@ -47,6 +50,7 @@ func (s *Shell) side(r *http.Request, v *Visit) []sidebar.Group {
 				Folded: sidebar.Heading(group) == sidebar.Advanced})
 		}
 	}
+
 	if nearest(groups, r.URL.Path) == "" {
 		return nil
 	}

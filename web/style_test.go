@@ -14,6 +14,7 @@ func TestStyleSheets(t *testing.T) {
 		"use a logical property": regexp.MustCompile(
 			`[ {](margin-|padding-|border-)?(left|right):|(text-align|float): *(left|right)`),
 	}
+
 	for name, sheet := range sources(t, ".css") {
 		if name == "assets/style.css" {
 			sheet = tokens.ReplaceAllString(sheet, "")

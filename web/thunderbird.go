@@ -58,10 +58,12 @@ func (d *discovery) serveThunderbird(w http.ResponseWriter, r *http.Request) {
 		}
 		domain = named
 	}
+
 	services, ok := d.services(w, r, domain)
 	if !ok {
 		return
 	}
+
 	answerXML(w, clientConfig{Version: "1.1", Provider: clientProvider{
 		ID: services.Domain, Domain: services.Domain, Name: "Mail of " + services.Domain, ShortName: services.Domain,
 		Incoming: append(thunderbirdServers("imap", services.Host, services.IMAPS, services.IMAP),
@@ -88,6 +90,7 @@ func thunderbirdServers(kind, host string, implicit, starttls int) []clientServe
 			servers = append(servers, clientServer{kind, host, port, socket, []string{"password-cleartext"}, "%EMAILADDRESS%"})
 		}
 	}
+
 	add(implicit, "SSL")
 	add(starttls, "STARTTLS")
 	return servers
@@ -100,6 +103,7 @@ func answerXML(w http.ResponseWriter, v any) {
 		answer(w, http.StatusInternalServerError, "internal error")
 		return
 	}
+
 	w.Header().Set("Content-Type", "application/xml; charset=utf-8")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")

@@ -22,17 +22,20 @@ func (c clientConfig) withOAuth(issuer, userAgent string) clientConfig {
 	if issuer == "" {
 		return c
 	}
+
 	c.OAuth = &clientOAuth{issuer, oauth.AllData, issuer + oauth.AuthorizePath,
 		issuer + oauth.TokenPath, oauth.OpenClient}
 	rank := 1
 	if strings.Contains(userAgent, " Thunderbird/") {
 		rank = 0
 	}
+
 	for _, servers := range [][]clientServer{c.Provider.Incoming, c.Provider.Outgoing} {
 		for i, s := range servers {
 			servers[i].Authentication = slices.Insert(s.Authentication, rank, "OAuth2")
 		}
 	}
+
 	for _, dav := range []*clientDAV{c.Book, c.Calendar} {
 		if dav != nil {
 			dav.Authentication = append(dav.Authentication, "OAuth2")

@@ -71,6 +71,7 @@ func TestImports(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var all []string
 	actual := map[string][]string{}
 	for line := range strings.Lines(string(output)) {
@@ -78,10 +79,12 @@ func TestImports(t *testing.T) {
 		all = append(all, paths[0])
 		actual[paths[0]] = paths[1:]
 	}
+
 	tangled := map[string][]string{}
 	for _, path := range all {
 		tangled[path] = all
 	}
+
 	for _, p := range prohibitions {
 		for _, violation := range p.violations(all, actual) {
 			t.Error(violation)

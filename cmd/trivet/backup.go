@@ -29,6 +29,7 @@ func (c backupCommands) backupCommand() *cobra.Command {
 		"Back up the running node to a directory or to s3://BUCKET/PREFIX", 1, 1, nil)
 	var o backupOptions
 	o.flags(cmd)
+
 	quiet := cmd.Flags().Bool("quiet", false, "no progress bar")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[0] == "help" && !isDirectory("help") {
@@ -37,12 +38,14 @@ func (c backupCommands) backupCommand() *cobra.Command {
 		if err := refuseGuessedCommand(cmd, args); err != nil {
 			return err
 		}
+
 		made, err := c.backUp(cmd.Context(), args[0], o, *quiet)
 		if err != nil {
 			return err
 		}
 		return c.Print(made, func(w io.Writer) { backupText(w, made, args[0]) })
 	}
+
 	cmd.AddCommand(
 		c.backupStatusCommand(),
 		c.backupDrillCommand(),
@@ -111,17 +114,21 @@ func (c backupCommands) backUp(
 	if err != nil {
 		return backup.Backup{}, config.Usagef("--recipient: %w", err)
 	}
+
 	repository, err := openBackups(location, keys)
 	if err != nil {
 		return backup.Backup{}, err
 	}
+
 	if len(o.recipients) == 0 && !o.plain {
 		if err := backups.RefusePlain(ctx, repository); err != nil {
 			return backup.Backup{}, err
 		}
 	}
+
 	bar := cli.NewProgressBar(c.Err, quiet || c.JSON)
 	defer bar.End()
+
 	client := control.NewClient(c.Dir)
 	job := &backups.Job{
 		State:      backups.ControlState{Client: client},
@@ -141,6 +148,7 @@ func (c backupCommands) backUp(
 				backups.Note{Where: repository.String(), Backup: b}, &control.Nothing{})
 		},
 	}
+
 	b, err := job.Run(ctx)
 	if err == nil {
 		c.node().NoteKept(ctx, repository)
@@ -168,10 +176,12 @@ func (c backupCommands) backupListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			backups, problems, err := repository.List(cmd.Context())
 			if err != nil {
 				return err
 			}
+
 			backups = paging.Apply(paging.From(cmd.Context()), backups)
 			err = c.Print(backups, func(w io.Writer) {
 				fmt.Fprintln(w, "ID\tTIME\tSTATE\tNEW\tNODE\tENCRYPTED")
@@ -185,6 +195,7 @@ func (c backupCommands) backupListCommand() *cobra.Command {
 						config.Size(b.New).Rounded(), b.Node, encrypted)
 				}
 			})
+
 			c.warnIncomplete(backups...)
 			return errors.Join(append(problems, err)...)
 		})
@@ -207,6 +218,7 @@ func (c backupCommands) backupVerifyCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		err = c.Print(found, func(w io.Writer) {
 			fmt.Fprintf(w, "backups\t%d\nobjects\t%d, %s\n", found.Backups, found.Objects,
 				config.Size(found.Octets).Rounded())
@@ -216,16 +228,20 @@ func (c backupCommands) backupVerifyCommand() *cobra.Command {
 					fmt.Fprintf(w, "\twith --at %s@TIME, which avoids the damaged backups\n", r.Backup)
 				}
 			}
+
 			for _, p := range found.Problems {
 				fmt.Fprintf(w, "problem\t%s\n", p)
 			}
+
 			for _, id := range found.Damaged {
 				fmt.Fprintf(w, "damaged\t%s\n", id)
 			}
+
 			if len(found.Problems) == 0 {
 				fmt.Fprintln(w, "problems\tnone")
 			}
 		})
+
 		return errors.Join(err, verdictOn(found, *at == ""))
 	}
 	return cmd
@@ -246,6 +262,7 @@ func verdictOn(found backup.Checked, all bool) error {
 	case len(found.Damaged) == 0 && len(found.Ranges) > 0:
 		return errors.New("only the ranges shown can be restored to the second; a new backup starts a new range")
 	}
+
 	return errors.New("the newest state can be restored, but other backups are damaged; see 'trivet backup remove'")
 }
 
@@ -256,22 +273,27 @@ func (c backupCommands) verifyBackups(
 	if err != nil {
 		return found, err
 	}
+
 	bar := cli.NewProgressBar(c.Err, quiet || c.JSON)
 	progress := func(done, of int64) { bar.Reach("checking, MiB", int(done>>20), int(of>>20)) }
+
 	chosen, err := chooseBackups(ctx, repository, at)
 	if err != nil {
 		return found, err
 	}
+
 	c.warnIncomplete(chosen...)
 	if at == "" {
 		found, err = repository.Verify(ctx, backup.Share{}, progress)
 	} else {
 		found, err = repository.Check(ctx, chosen, progress)
 	}
+
 	bar.End()
 	if err != nil {
 		return found, err
 	}
+
 	c.warnUnrecorded(c.node().NoteCheck(ctx, repository, found, at == ""))
 	if found.Backups == 0 {
 		_, err = repository.Find(ctx, "")
@@ -311,14 +333,17 @@ func (c backupCommands) backupPruneCommand() *cobra.Command {
 	var keep backup.Keep
 	keepFlags(cmd, &keep)
 	cmd.Flags().IntVar(&keep.Hours, "hours", 0, "keep all backups up to this many hours old")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := checkKeep(cmd, keep); err != nil {
 			return err
 		}
+
 		var clock gate.ClockStatus
 		if c.Ask(cmd.Context(), "clock.show", control.Nothing{}, &clock) == nil && (clock.Jumped || clock.Disagree != nil) {
 			return fmt.Errorf("nothing is removed, because %w", gate.ErrClock)
 		}
+
 		repository, err := openBackups(args[0], backup.Keys{})
 		if err != nil {
 			return err
@@ -401,6 +426,7 @@ func (c backupCommands) backupKeyCommand() *cobra.Command {
 			if err := cli.WriteSecret(args[0], text); err != nil {
 				return err
 			}
+
 			return c.Print(generatedKey{args[0], recipient},
 				cli.Line("%s\n\nBack up with: trivet backup DEST --recipient %[1]s\n"+
 					"Keep %s away from this machine and its backups: without it nobody can "+
@@ -413,10 +439,12 @@ func readIdentity(path string) (backup.Keys, error) {
 	if path == "" {
 		return backup.Keys{}, nil
 	}
+
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return backup.Keys{}, err
 	}
+
 	keys, err := backup.ParseIdentities(text)
 	if err != nil {
 		return keys, fmt.Errorf("%s: %w", path, err)

@@ -43,6 +43,7 @@ func (c backupCommands) backupDrillCommand() *cobra.Command {
 		if err := makeAbsolute(&o.Identity, &o.Work); err != nil {
 			return err
 		}
+
 		switch {
 		case !o.off && !flags.Changed("every"):
 			return c.drill(cmd.Context(), args, o)
@@ -51,6 +52,7 @@ func (c backupCommands) backupDrillCommand() *cobra.Command {
 		case o.off == (o.Every != 0):
 			return cli.UsageOf(cmd, errors.New("give either an interval with --every, or --off"))
 		}
+
 		if err := c.node().Do(cmd.Context(), "backup.drills", o.DrillSchedule, &control.Nothing{}); err != nil {
 			return err
 		}
@@ -76,6 +78,7 @@ func (c backupCommands) drill(ctx context.Context, args []string, o drillOptions
 	} else {
 		result, err = c.drillDefault(ctx, o)
 	}
+
 	switch {
 	case err != nil:
 		return keyHint(err)
@@ -95,12 +98,14 @@ func (c backupCommands) drillDefault(ctx context.Context, o drillOptions) (resul
 	if status.Schedule.Where == "" && status.Last.Where != "" {
 		return c.drillHere(ctx, status.Last.Where, o)
 	}
+
 	var key []byte
 	if o.Identity != "" {
 		if key, err = os.ReadFile(o.Identity); err != nil {
 			return result, err
 		}
 	}
+
 	err = c.node().Do(ctx, "backup.drill", backups.DrillRequest{At: o.at, Identity: string(key), Work: o.Work}, &result)
 	return result, err
 }
@@ -111,18 +116,22 @@ func (c backupCommands) drillHere(ctx context.Context, location string, o drillO
 	if err != nil {
 		return result, err
 	}
+
 	repository, err := openBackups(location, keys)
 	if err != nil {
 		return result, err
 	}
+
 	encryption.OpenForScratch(string(c.Dir))
 	private, err := os.MkdirTemp(o.Work, "trivet-drill-")
 	if err != nil {
 		return result, err
 	}
 	defer os.Remove(private)
+
 	bar := restoreBar{cli.NewProgressBar(c.Err, o.quiet || c.JSON)}
 	defer bar.End()
+
 	d := backups.Drill{Repository: repository, At: o.at, Work: private, Disk: transfer.Reserve(ctx, c.Dir),
 		Progress: bar.Restoring, Warn: c.warn}
 	if result, err = d.Run(ctx); err == nil && o.at == "" {
@@ -139,6 +148,7 @@ func drilledText(w io.Writer, d backups.Drilled) {
 	fmt.Fprintf(w, "restored\tthe state of %s (index %d), from backup %s\n", localSecond(d.Time), d.Index, d.Backup)
 	fmt.Fprintf(w, "took\t%v for %s\n", drillDuration(d), config.Size(d.Size).Rounded())
 	fmt.Fprintf(w, "checked\tall files and %d messages have their checksums\n", d.Messages)
+
 	if d.Compared {
 		fmt.Fprintln(w, "\tthe backup's tables have the checksum that was recorded with it")
 	} else {

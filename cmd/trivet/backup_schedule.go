@@ -46,10 +46,12 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 		if in.VerifyDays < 1 {
 			return cli.UsageOf(cmd, errors.New("--verify-days must be at least 1"))
 		}
+
 		change := *off || len(args) > 0 || slices.ContainsFunc(scheduleFlags, cmd.Flags().Changed)
 		if *off && len(args) > 0 {
 			return cli.UsageOf(cmd, errors.New("give either DEST or --off, not both"))
 		}
+
 		if change && !*off {
 			if err := c.fillPlan(cmd, &in, strings.Join(args, ""), o); err != nil {
 				return err
@@ -57,11 +59,13 @@ func (c backupCommands) backupScheduleCommand() *cobra.Command {
 		} else {
 			in = backups.Plan{}
 		}
+
 		if change {
 			var tried backups.Trial
 			if err := c.Ask(cmd.Context(), "backup.set", in, &tried); err != nil {
 				return err
 			}
+
 			for _, id := range tried.Untried {
 				fmt.Fprintf(c.Err,
 					"warning: node %s could not test the destination; run this again when it is back\n",
@@ -87,6 +91,7 @@ func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedul
 	cli.Inherit(cmd, "rate", &p.Rate, before.Rate)
 	cli.Inherit(cmd, "continuous", &p.Continuous, before.Continuous)
 	cli.Inherit(cmd, "verify-days", &p.VerifyDays, before.VerifyDays)
+
 	if !p.Plain {
 		cli.Inherit(cmd, "recipient", &p.Recipients, before.Recipients)
 	}
@@ -100,16 +105,22 @@ func inheritSchedule(cmd *cobra.Command, p *backups.Plan, before backups.Schedul
 func (c backupCommands) fillPlan(
 	cmd *cobra.Command, p *backups.Plan, where string, o backupOptions,
 ) error {
-	p.Where, p.Recipients, p.Rate, p.Plain = where, o.recipients, int64(o.rate), o.plain
+	p.Where = where
+	p.Recipients = o.recipients
+	p.Rate = int64(o.rate)
+	p.Plain = o.plain
+
 	var before backups.Status
 	if err := c.Ask(cmd.Context(), "backup.status", control.Nothing{}, &before); err != nil {
 		return err
 	}
+
 	if before.Schedule.Where != "" {
 		inheritSchedule(cmd, p, before.Schedule)
 	} else if where == "" {
 		return cli.UsageOf(cmd, errors.New("there is no schedule to change: give a DEST"))
 	}
+
 	if err := checkKeep(cmd, p.Keep); err != nil {
 		return err
 	}
@@ -124,6 +135,7 @@ func (c backupCommands) fillPlan(
 		p.Where, err = filepath.Abs(where)
 		return err
 	}
+
 	access, err := backup.AccessFromEnvironment()
 	if err == nil {
 		p.Access = *access

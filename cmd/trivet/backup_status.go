@@ -39,6 +39,7 @@ func (c backupCommands) claim(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return c.node().Do(cmd.Context(), "backup.claim", control.Nothing{}, &control.Nothing{})
 	}
+
 	repository, err := openBackups(args[0], backup.Keys{})
 	if err != nil {
 		return err
@@ -54,12 +55,15 @@ func backupStatusText(w io.Writer, s backups.Status) {
 		fmt.Fprintf(w, "last\t%s to %s\n", localSecond(s.Last.Backup.Time), s.Last.Where)
 		verifiedText(w, s)
 	}
+
 	restorableText(w, s)
 	drillsText(w, s)
 	fmt.Fprintf(w, "history\t%s\n", s.History)
+
 	if s.Last.Backup.Signer != "" {
 		fmt.Fprintf(w, "signer\t%s\n", s.Last.Backup.Signer)
 	}
+
 	if !s.Failure.At.IsZero() {
 		fmt.Fprintf(w, "failed\t%s: %s\n", localSecond(s.Failure.At), s.Failure.Error)
 	} else if f := s.Finding; f != nil && f.Status != health.OK {
@@ -72,10 +76,12 @@ func scheduleText(w io.Writer, s backups.Status) {
 		fmt.Fprintln(w, "schedule\tnone; see 'trivet backup schedule --help'")
 		return
 	}
+
 	keep := s.Schedule.Keep
 	fmt.Fprintf(w, "schedule\tevery %v to %s\n", time.Duration(s.Schedule.Every), s.Schedule.Where)
 	fmt.Fprintf(w, "kept\tall for two days, then the last of %d days, %d weeks and %d months\n",
 		keep.Days, keep.Weeks, keep.Months)
+
 	if s.Versioning.Unbounded() {
 		fmt.Fprintf(w, "versions\t%s\n", unboundedVersions)
 	}
@@ -101,6 +107,7 @@ func verifiedText(w io.Writer, s backups.Status) {
 	default:
 		fmt.Fprintf(w, "verified\t%s: no problems, %s read\n", localSecond(c.At), config.Size(c.Found.Octets).Rounded())
 	}
+
 	if c.Full.IsZero() {
 		fmt.Fprintln(w, "\tnot everything has been read back yet")
 	} else if !c.Full.Equal(c.At) {
@@ -114,6 +121,7 @@ func restorableText(w io.Writer, s backups.Status) {
 	} else if s.Schedule.Continuous {
 		fmt.Fprintln(w, "restorable\tto any second, shortly after the next backup")
 	}
+
 	if k := s.Kept; k.Count > 0 {
 		fmt.Fprintf(w, "restorable\tbackups from %s to %s (%d)\n", localSecond(k.From), localSecond(k.Until), k.Count)
 	}
@@ -126,6 +134,7 @@ func drillsText(w io.Writer, s backups.Status) {
 	if s.Drills.Every > 0 {
 		fmt.Fprintf(w, "drills\tevery %v on node %s\n", time.Duration(s.Drills.Every), s.Drills.Node)
 	}
+
 	if d := s.Drilled; d.Error != "" {
 		fmt.Fprintf(w, "last drill\t%s: failed\n", localSecond(d.At))
 	} else if !d.At.IsZero() {

@@ -40,6 +40,7 @@ func keepDestination(c *cli.Invocation, root *cobra.Command, args []string) {
 	if err != nil || !slices.Contains(formerDestinations, cmd.Name()) || cmd.Parent().Name() != "backup" || !isDirectory(cmd.Name()) {
 		return
 	}
+
 	released, _, _ := rootCommand(&cli.Invocation{}).Find([]string{"backup"})
 	if released.ParseFlags(rest) == nil && released.Flags().NArg() == 0 {
 		fmt.Fprintf(c.Err, "note: backing up to the directory ./%s; run this elsewhere for the command of that name\n", cmd.Name())

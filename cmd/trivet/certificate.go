@@ -71,10 +71,12 @@ func (c certificateCommands) certificateImport(cmd *cobra.Command, args []string
 	if err != nil {
 		return err
 	}
+
 	key, err := os.ReadFile(args[1])
 	if err != nil {
 		return err
 	}
+
 	return cli.Call(c.Invocation, cmd, "certificate.import",
 		certs.Import{Certificate: string(certificate), Key: string(key)},
 		func(w io.Writer, shown certs.Details) {

@@ -45,6 +45,7 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 		if change.Agreed, err = agreement(*agree, *off); err != nil {
 			return cli.UsageOf(cmd, err)
 		}
+
 		for name, set := range map[string]func(){
 			"directory": func() { change.Directory = directory },
 			"email":     func() { change.Email = email },
@@ -57,9 +58,11 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 				set()
 			}
 		}
+
 		if err == nil {
 			err = change.Check()
 		}
+
 		if err != nil {
 			return cli.UsageOf(cmd, err)
 		}
@@ -82,10 +85,12 @@ func readRoots(path string) (*string, error) {
 	if path == "" {
 		return &path, nil
 	}
+
 	data, err := os.ReadFile(path)
 	if err == nil && len(data) == 0 { // an empty value would remove the configured roots
 		err = fmt.Errorf("--root: %s is empty; give a file of PEM certificates", path)
 	}
+
 	roots := string(data)
 	return &roots, err
 }
@@ -95,6 +100,7 @@ func acmeText(w io.Writer, s certs.ACMESettings) {
 	if !s.Agreed {
 		agreed = "no: nothing is ordered; --agree to the authority's terms"
 	}
+
 	fmt.Fprintf(w, "agreed\t%s\ndirectory\t%s\nemail\t%s\nchallenge\t%s\n", agreed, s.Directory,
 		s.Email, s.Challenge)
 	if len(s.Names) > 0 {
@@ -121,8 +127,10 @@ func (c certificateCommands) certificateObtainCommand() *cobra.Command {
 			}
 			args[i] = in.Name
 		}
+
 		ctx, cancel := context.WithCancel(cmd.Context())
 		defer cancel()
+
 		go c.showWaiting(ctx)
 		results := []certs.Obtained{}
 		if err := control.NewClient(c.Dir).Do(ctx, "certificate.obtain",
@@ -159,6 +167,7 @@ func (c certificateCommands) showWaiting(ctx context.Context) {
 		if c.Ask(ctx, "certificate.waiting", control.Nothing{}, &waiting) != nil {
 			continue // the order itself reports the error
 		}
+
 		for _, r := range waiting {
 			if !shown[r] {
 				shown[r] = true

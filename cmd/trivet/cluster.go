@@ -46,6 +46,7 @@ func (c clusterCommands) skipCommand() *cobra.Command {
 					"INDEX must be the entry number that 'trivet cluster status' shows, not %q",
 					args[0])
 			}
+
 			return cli.Call(c.Invocation, cmd, "cluster.skip", cluster.EntryRequest{Index: index},
 				func(w io.Writer, done cluster.SkippedEntry) {
 					fmt.Fprintf(w,
@@ -53,6 +54,7 @@ func (c clusterCommands) skipCommand() *cobra.Command {
 						done.Index, done.What, strings.Join(done.Nodes, ", "), done.File)
 				})
 		})
+
 	skip.Long = `If a bug in Trivet keeps every node from applying a log entry, all later entries
 are blocked and mail stays with its senders. This command skips that one entry on all
 nodes. No earlier or later entry is lost.

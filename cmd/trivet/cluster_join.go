@@ -31,6 +31,7 @@ The command warns if this machine and the nodes cannot connect to each other.`
 		if err != nil {
 			return err
 		}
+
 		s, err := load()
 		if err != nil {
 			return err
@@ -39,6 +40,7 @@ The command warns if this machine and the nodes cannot connect to each other.`
 			return cli.UsageOf(cmd,
 				errors.New("a node of a cluster needs a listener cluster=ADDR in --listen"))
 		}
+
 		options := cluster.JoinOptions{Given: cmd.Flags().Changed, Strict: *strict}
 		j, err := cluster.JoinWith(cmd.Context(), c.Dir, t, s, options)
 		if err != nil {
@@ -54,6 +56,7 @@ func joinedText(w io.Writer, j cluster.JoinResult, dataFlag string) {
 	for _, warning := range j.Warnings {
 		fmt.Fprintf(w, "warning: %s\n", warning)
 	}
+
 	fmt.Fprintf(w, "\nThen run: trivet serve%s\n\n", dataFlag)
 	fmt.Fprintf(w, "It catches up with the others by itself; 'trivet cluster status%s' shows its "+
 		"progress.\n", dataFlag)
@@ -71,12 +74,14 @@ func (c clusterCommands) inviteCommand() *cobra.Command {
 		"Print the command with which another machine joins this cluster", 0, 0, nil)
 	valid := config.Duration(defaultInvitation)
 	cmd.Flags().Var(&valid, "valid", "how long the token is valid, at most 168h")
+
 	replica := cmd.Flags().Bool("replica", false, "for a node that serves but never votes")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if valid == 0 || time.Duration(valid) > maxInvitation {
 			return cli.UsageOf(cmd,
 				fmt.Errorf("--valid must be more than 0 and at most %v", maxInvitation))
 		}
+
 		var made cluster.Invitation
 		if err := c.Ask(cmd.Context(), "cluster.invite", cluster.InvitationRequest{
 			Valid:   time.Duration(valid),
@@ -84,6 +89,7 @@ func (c clusterCommands) inviteCommand() *cobra.Command {
 		}, &made); err != nil {
 			return err
 		}
+
 		return c.Print(made, func(w io.Writer) { invitationText(w, made) })
 	}
 	return cmd
@@ -94,10 +100,12 @@ func invitationText(w io.Writer, i cluster.Invitation) {
 		listenersText(w, []cluster.Listener{i.Listener})
 		fmt.Fprintln(w)
 	}
+
 	fmt.Fprintf(w, "Run this on the other machine, once, before %s:\n\n  %s\n",
 		i.Expires.Local().Format(time.DateTime), i.Command)
 	fmt.Fprintf(w, "\nAdd --hostname with that machine's own name, such as mx2.example.org.\n"+
 		"It must be able to connect to %s.\n", i.Address)
+
 	if i.Encrypted {
 		fmt.Fprintf(w, "This cluster is encrypted: run 'trivet encryption key FILE' there first, and add --%s FILE.\n",
 			encryption.KeyFileSetting)

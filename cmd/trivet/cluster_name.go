@@ -35,9 +35,11 @@ func namingText(w io.Writer, n cluster.Naming) {
 	} else {
 		fmt.Fprintf(w, "the service name is %s\n", n.Service)
 	}
+
 	for _, name := range n.Former {
 		fmt.Fprintf(w, "the former name %s is still served\n", name)
 	}
+
 	if n.SharedWith != "" {
 		fmt.Fprintf(w, "node %s has the same name; change its hostname before you use a load balancer "+
 			"or a virtual address\n", n.SharedWith)

@@ -27,6 +27,7 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 		"a single node was rolled back to a disk snapshot: never reuse the IMAP UIDs that clients saw since")
 	damaged := cmd.Flags().Bool("damaged-log", false,
 		"the log is damaged or lost: continue from the state, and say what may be missing")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		recovery := node.Recover
 		switch {
@@ -43,6 +44,7 @@ func (c clusterCommands) recoverCommand() *cobra.Command {
 					"if any of them runs again with the data it has; to confirm, "+
 					"add --%s", recoveryFlag))
 		}
+
 		r, err := recovery(cmd.Context(), c.Dir)
 		if err != nil {
 			return err
@@ -63,6 +65,7 @@ func lossText(w io.Writer, l node.LogLoss, dataFlag string) {
 		fmt.Fprintf(w, "The next %d entries of the log are lost%s: mail and other changes of that time are missing.\n",
 			l.Entries, until)
 	}
+
 	if l.OpenEnd {
 		fmt.Fprintln(w, "The end of the log is unreadable, so any later change is missing. After a clean stop there is none.")
 	}
@@ -70,11 +73,13 @@ func lossText(w io.Writer, l node.LogLoss, dataFlag string) {
 		fmt.Fprintf(w, "%d of the state's changes could not be replayed. Only after a power cut may their message bodies "+
 			"or database rows be missing.\n", l.Skipped)
 	}
+
 	if l.None() {
 		fmt.Fprintln(w, "The log had no later change: nothing is missing.")
 	} else {
 		fmt.Fprintf(w, "A continuous backup may have more. Check for incomplete messages with: trivet verify%s\n", dataFlag)
 	}
+
 	if l.Kept != "" {
 		fmt.Fprintf(w, "The damaged log is in %s. It contains mail: delete it when you no longer need it.\n", l.Kept)
 	}
@@ -85,17 +90,21 @@ func recoveredText(w io.Writer, r node.Recovered, dataFlag string) {
 	if r.Loss != nil {
 		lossText(w, *r.Loss, dataFlag)
 	}
+
 	fmt.Fprintf(w,
 		"%s is a cluster of its own, with everything up to change %d\nThen run: trivet serve%s\n",
 		r.Node, r.AppliedIndex, dataFlag)
 	gatecmd.PrintStillWaiting(w, r.Waiting)
+
 	if r.Held == 0 {
 		return
 	}
+
 	fmt.Fprintf(w,
 		"\nMail to %d remote recipients may have been sent already, so it is held:\n\n",
 		r.Held)
 	flowcmd.QueueTable(w, time.Now(), r.First)
+
 	if more := r.Held - len(r.First); more > 0 {
 		fmt.Fprintf(w, "and %d more\n", more)
 	}

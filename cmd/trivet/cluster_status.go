@@ -18,25 +18,31 @@ func statusText(w io.Writer, s cluster.Status) {
 	} else if s.NoMail != "" {
 		ready = "ready, but no mail is accepted: " + s.NoMail
 	}
+
 	leader := s.Leader
 	if leader == "" {
 		leader = "none is known"
 	}
+
 	fmt.Fprintf(w, "node\t%s (%s)\nleader\t%s\nterm\t%d\nlevel\t%d\napplied\t%d of %d\n", s.Node,
 		ready, leader, s.Term, s.Level, s.AppliedIndex, s.CommitIndex)
 	if q := s.Quorum; q.Voters > 1 {
 		fmt.Fprintf(w, "quorum\t%d of %d voting nodes are healthy; %d more may fail\n", q.Healthy,
 			q.Voters, q.FailureTolerance)
 	}
+
 	for _, l := range s.Quorum.BrokenLinks {
 		fmt.Fprintf(w, "broken link\t%s cannot connect to %s; its log says why\n", l.From, l.To)
 	}
+
 	if s.ServiceName != "" {
 		fmt.Fprintf(w, "service\t%s\n", s.ServiceName)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(s.Listen)) {
 		fmt.Fprintf(w, "%s\t%s\n", name, s.Listen[name])
 	}
+
 	fmt.Fprintln(w,
 		"\nNODE\tROLE\tADDRESS\tSTATE\tAPPLIED\tBEHIND\tFREE\tCLOCK\tVERSION\tLEVEL\tHOST")
 	for _, n := range s.Nodes {

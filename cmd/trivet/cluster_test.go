@@ -44,6 +44,7 @@ func (p *process) trivet(args ...string) (string, error) {
 	cmd.Stdin = strings.NewReader(clusterPassword)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
+
 	err := cmd.Run()
 	if err != nil {
 		err = fmt.Errorf("trivet %s: %w: %s", strings.Join(args, " "), err, errs.String())
@@ -87,12 +88,14 @@ func (p *process) until(what string, holds func(cluster.Status) bool) (status cl
 			p.t.Log(p.stderr.String())
 		}
 	}()
+
 	await.Success(p.t, what, func() (err error) {
 		if status, err = statusOf(string(p.dir)); err == nil && !holds(status) {
 			err = fmt.Errorf("the status is %+v", status)
 		}
 		return err
 	})
+
 	reached = true
 	return status
 }
@@ -111,6 +114,7 @@ func (p *process) deliver(subject string) error {
 		return err
 	}
 	defer client.Close()
+
 	return client.SendMail("you@example.net", []string{"bob@example.org"},
 		strings.NewReader("Subject: "+subject+"\r\n\r\nHello\r\n"))
 }
@@ -159,6 +163,7 @@ func (p *process) token(args ...string) cluster.Token {
 		&made); err != nil {
 		p.t.Fatal(err)
 	}
+
 	parsed, err := cluster.ParseToken(made.Token)
 	if err != nil {
 		p.t.Fatal(err)
@@ -173,6 +178,7 @@ func startCluster(t *testing.T) []*process {
 	for i := range nodes {
 		p := &process{t: t, dir: datadir.Dir(filepath.Join(t.TempDir(), "data"))}
 		t.Cleanup(p.kill)
+
 		nodes[i] = p
 		name := fmt.Sprintf("n%d", i+1)
 		if i == 0 {
@@ -182,11 +188,13 @@ func startCluster(t *testing.T) []*process {
 			p.must("cluster", "join", nodes[0].token().String(), "--node", name, "--listen",
 				clusterListen)
 		}
+
 		p.start()
 		p.until("it is ready", func(s cluster.Status) bool {
 			return s.Ready && countVoters(s) == i+1
 		})
 	}
+
 	nodes[1].must("account", "add", "bob@example.org", "--password-stdin")
 	return nodes
 }
@@ -224,7 +232,7 @@ func TestCluster(t *testing.T) {
 		t.Fatalf("to a follower: %v", err)
 	}
 	if got, _ := followers[0].inbox(); got != "1" {
-		t.Errorf("who took the mail has %s messages of 1", got)
+		t.Errorf("who took the mail has %s messages of 1, want 1", got)
 	}
 	validity := followers[1].untilInbox("1")
 
@@ -261,7 +269,7 @@ func TestCluster(t *testing.T) {
 		t.Errorf("without a majority: %v", err)
 	}
 	if got, _ := alone.inbox(); got != "2" {
-		t.Errorf("without a majority bob has %s messages of 2", got)
+		t.Errorf("without a majority bob has %s messages of 2, want 2", got)
 	}
 	if _, err := alone.trivet("domain", "add", "example.net"); err == nil ||
 		!strings.Contains(err.Error(), fmt.Sprintf("exit status %d", cli.ExitNoQuorum)) {

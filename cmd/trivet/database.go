@@ -64,11 +64,15 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 	cmd.Flags().Var(&quota, "quota", "maximum size in bytes; 0: unlimited")
 	cmd.Flags().StringVar(&in.Dialect, "dialect", dialect.Auto,
 		"its SQL: postgresql, sqlite, or auto, which guesses for each table")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := dialect.Check(in.Dialect); err != nil {
 			return cli.UsageOf(cmd, err)
 		}
-		in.Name, in.Quota = args[0], int64(quota)
+
+		in.Name = args[0]
+		in.Quota = int64(quota)
+
 		var made storage.Database
 		if err := c.Ask(cmd.Context(), "database.create", in, &made); err != nil {
 			return err
@@ -77,6 +81,7 @@ func (c databaseCommands) databaseCreateCommand() *cobra.Command {
 			return fmt.Errorf("database %s was created with the dialect auto, because the node runs "+
 				"an older release; upgrade it, and run 'trivet database convert'", made.Name)
 		}
+
 		return c.Print(made, func(w io.Writer) {
 			fmt.Fprintf(w, "database %s belongs to %s; open it with 'trivet sql%s -d %[1]s'\n",
 				made.Name, made.Owner, c.Dir.Flag())
@@ -107,9 +112,11 @@ func printConversion(w io.Writer, r manage.DatabaseConverted) {
 	for _, line := range r.Problems {
 		fmt.Fprintln(w, printable.Escape(line))
 	}
+
 	for _, line := range r.Notes {
 		fmt.Fprintln(w, "note:", printable.Escape(line))
 	}
+
 	if r.Converted {
 		fmt.Fprintf(w, "database %s has the dialect %s; %d rows of %s were rewritten\n",
 			r.Name, r.Dialect, r.Rows, tableCount(r.Tables))
@@ -168,6 +175,7 @@ func (c databaseCommands) databaseDropCommand() *cobra.Command {
 					args[0])
 			}
 		}
+
 		return c.Remove(cmd, "database.drop", control.Named{Name: args[0]})
 	}
 	return cmd
@@ -187,14 +195,17 @@ func (c databaseCommands) databaseGrantCommand() *cobra.Command {
 	cmd := cli.Command("grant NAME ADDRESS [read|write|own]",
 		"Let an account read a database, also write its rows, or also change its schema", 2, 3, nil)
 	cmd.Flags().BoolVar(&revoke, "revoke", false, "revoke its privilege")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in := manage.DatabaseGrant{Name: args[0], Address: args[1]}
 		if len(args) == 3 {
 			in.Privilege = args[2]
 		}
+
 		if revoke != (in.Privilege == "") {
 			return cli.UsageOf(cmd, fmt.Errorf("give either a privilege (read, write or own) or --revoke"))
 		}
+
 		var changed storage.Database
 		if err := c.Ask(cmd.Context(), "database.grant", in, &changed); err != nil {
 			return err
@@ -202,6 +213,7 @@ func (c databaseCommands) databaseGrantCommand() *cobra.Command {
 		if revoke {
 			return c.Print(changed, cli.Line("%s no longer has access to %s", in.Address, in.Name))
 		}
+
 		return c.Print(changed, cli.Line("granted %s the %s privilege on %s", in.Address, in.Privilege, in.Name))
 	}
 	return cmd
@@ -244,6 +256,7 @@ func (c databaseCommands) databaseQuotaCommand() *cobra.Command {
 	cmd := cli.Command("quota NAME", "Limit the size of a database", 1, 1, nil)
 	cmd.Flags().Var(&quota, "size", "maximum size in bytes; 0: unlimited")
 	_ = cmd.MarkFlagRequired("size") // the flag exists
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return cli.Call(c.Invocation, cmd, "database.quota",
 			manage.DatabaseQuota{Name: args[0], Quota: int64(quota)},
@@ -259,6 +272,7 @@ func (c databaseCommands) databaseFeed(cmd *cobra.Command, args []string) error 
 	if args[1] != "on" && args[1] != "off" {
 		return cli.UsageOf(cmd, fmt.Errorf("the second argument must be on or off"))
 	}
+
 	return cli.Call(c.Invocation, cmd, "database.feed",
 		manage.DatabaseFeed{Name: args[0], On: args[1] == "on"},
 		func(w io.Writer, changed storage.Database) {

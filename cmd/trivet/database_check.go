@@ -39,17 +39,21 @@ func (c databaseCommands) checkDump(ctx context.Context, path string, strict boo
 	var report dumpcheck.Report
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
+
 	err := nodeCommands(c).temporaryNode(serving, s, func(n *node.Node) error {
 		err := c.tryDump(ctx, path, &report)
 		if err == nil {
 			err = checkBodies(ctx, n.Store, &report)
 		}
+
 		if err != nil {
 			return fmt.Errorf("%s was not checked completely: %w", path, err)
 		}
+
 		stop()
 		return nil
 	})
+
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
@@ -62,6 +66,7 @@ func (c databaseCommands) checkDump(ctx context.Context, path string, strict boo
 	if len(report.Refused) > 0 {
 		return fmt.Errorf("%s would not load; change the refused statements, and check it again", path)
 	}
+
 	if strict && len(report.Failing) > 0 {
 		return fmt.Errorf("%s would load, but some of its functions would fail; change them, and check it again", path)
 	}
@@ -92,12 +97,14 @@ func (c databaseCommands) tryDump(ctx context.Context, path string, report *dump
 	if err != nil {
 		return err
 	}
+
 	var notices strings.Builder
 	conn, err := transfer.SQLTarget{Database: made.Name, Dir: c.Dir, Notices: &notices}.Open(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	record := func(line int, statement string, refusal error) {
 		report.Add(line, statement, refusal)
 		for notice := range strings.Lines(notices.String()) {
@@ -107,5 +114,6 @@ func (c databaseCommands) tryDump(ctx context.Context, path string, report *dump
 		}
 		notices.Reset()
 	}
+
 	return sqlfile.CheckScript(ctx, sqlfile.Remote(conn), sqlfile.File{Path: path}, record)
 }

@@ -57,9 +57,11 @@ func (o *transferOptions) resolve(
 	if o.connect != "" && o.user == "" {
 		return "", cli.UsageOf(cmd, errors.New("--connect needs --user"))
 	}
+
 	if o.format == "" {
 		o.format = sql.FileFormat(file)
 	}
+
 	switch o.format {
 	case "sqlite", "sql":
 		if o.table != "" {
@@ -79,6 +81,7 @@ func (o *transferOptions) resolve(
 	default:
 		return "", cli.UsageOf(cmd, errors.New("cannot tell the file format; give --format sqlite, csv, xlsx or sql"))
 	}
+
 	return loginPassword(cmd.Context(), c, o.sqlOptions, o.stdin)
 }
 
@@ -92,6 +95,7 @@ func (c databaseCommands) databaseImportCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&o.parts, "parts", false,
 		"commit in parts, for data too large for one transaction; "+
 			"run the same command again to resume")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		password, err := o.resolve(cmd, c.Invocation, args[1])
 		if err != nil {
@@ -109,6 +113,7 @@ func (c databaseCommands) importDatabase(
 	file := sqlfile.File{Path: path, Format: o.format, Table: o.table}
 	target := sqlTarget(c.Invocation, o.sqlOptions, password)
 	target.Mail = false // the file may be somebody else's
+
 	if file.Table != "" {
 		file.Layout, err = target.Inspect(ctx, file, o.csv.Options)
 		if _, several := errors.AsType[*xlsx.ChoiceError](err); several {
@@ -120,6 +125,7 @@ func (c databaseCommands) importDatabase(
 		if o.csv.dryRun {
 			return c.Print(file.Layout, func(w io.Writer) { printLayout(w, file.Layout) })
 		}
+
 		if err := file.Layout.Undecided(); err != nil {
 			return fmt.Errorf("%w\nnothing was imported", err)
 		}
@@ -127,6 +133,7 @@ func (c databaseCommands) importDatabase(
 			return err
 		}
 	}
+
 	result, err := target.ImportFile(ctx, file, o.parts, cli.NewProgressBar(c.Err, false))
 	if err != nil {
 		return err
@@ -152,7 +159,8 @@ func tableCount(n int) string {
 func printCopied(c *cli.Invocation, r transfer.Copied) error {
 	err := c.Print(r, func(w io.Writer) {
 		fmt.Fprintf(w, "%d rows of %s are in %s\n", r.Rows, tableCount(r.Tables), r.Database)
-		if cli.PrintBalance(w, r.Imported, r.Already, r.Skipped); r.Layout != nil {
+		cli.PrintBalance(w, r.Imported, r.Already, r.Skipped)
+		if r.Layout != nil {
 			printSkipped(w, r.Layout)
 		}
 	})
@@ -163,6 +171,7 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 	for _, row := range l.Skipped {
 		fmt.Fprintln(w, sql.WhySkipped(row))
 	}
+
 	if len(l.Skipped) > l.Invalid() {
 		fmt.Fprintln(w, "--keep-all-rows imports totals, units and further headers too")
 	}
@@ -170,9 +179,11 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 		fmt.Fprintf(w, "line %d is treated as data, but may be a second header: %q\n",
 			l.SuspectHeader.Line, l.SuspectHeader.Text)
 	}
+
 	for _, row := range l.Suspects {
 		fmt.Fprintf(w, "line %d is treated as data, but may be a total: %q\n", row.Line, row.Text)
 	}
+
 	if len(l.Suspects) > 0 {
 		fmt.Fprintln(w, "--skip-totals leaves out the rows that may be totals")
 	}
@@ -186,11 +197,13 @@ func (c databaseCommands) databaseExportCommand() *cobra.Command {
 	o.flags(cmd)
 	cmd.Flags().StringVar(&o.spreadsheet, "spreadsheet", "",
 		"for CSV: write it for the spreadsheets of a language, such as en or de")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		password, err := o.resolve(cmd, c.Invocation, args[1])
 		if err != nil {
 			return err
 		}
+
 		o.database = args[0]
 		if _, err := os.Lstat(args[1]); err == nil {
 			return fmt.Errorf("%s already exists; nothing was written", args[1])
@@ -209,11 +222,13 @@ func (c databaseCommands) exportDatabase(
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	dir, err := os.MkdirTemp(filepath.Dir(path), ".trivet-export-*")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	bar := cli.NewProgressBar(c.Err, false)
 	whole := filepath.Join(dir, "whole")
 	result := transfer.Copied{Database: o.database}
@@ -221,16 +236,20 @@ func (c databaseCommands) exportDatabase(
 		Omit: func(problem string) { result.Omitted = append(result.Omitted, problem) }}
 	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn), file, bar)
 	bar.End()
+
 	if err == nil {
 		err = durable.Sync(whole)
 	}
+
 	if err != nil {
 		return transfer.SQLError(err)
 	}
 	if err := durable.Replace(whole, path); err != nil {
 		return err
 	}
-	result.Tables, result.Rows = done.Tables, done.Rows
+
+	result.Tables = done.Tables
+	result.Rows = done.Rows
 	err = c.Print(result,
 		cli.Line("%d rows of %s of %s are in %s", result.Rows, tableCount(result.Tables),
 			result.Database, path))
@@ -290,18 +309,21 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 	} else {
 		fmt.Fprintf(w, ", separator %q, charset %s\n", l.Separator, l.Charset)
 	}
+
 	if l.CharsetLine > 0 {
 		fmt.Fprintf(w, "line %d is not UTF-8; --charset selects another charset\n", l.CharsetLine)
 	}
 	if l.EmptyRows > 0 {
 		fmt.Fprintf(w, "%d empty rows are skipped\n", l.EmptyRows)
 	}
+
 	printSkipped(w, l)
 	fmt.Fprintln(w, "COLUMN\tREAD AS\tTYPE\tBECAUSE")
 	for _, c := range l.Columns {
 		if c.Choices[0] != "" {
 			c.Reading = c.Choices[0] + " or " + c.Choices[1]
 		}
+
 		fmt.Fprintf(w, "%q\t%s\t%s\t%s", c.Name, c.Reading, c.Type, sql.Because(c))
 		if c.Unit != "" {
 			fmt.Fprintf(w, "; stored without %s", c.Unit)
@@ -309,8 +331,10 @@ func printLayout(w io.Writer, l *sheet.Layout) {
 		if c.Missing != "" {
 			fmt.Fprintf(w, "; %q is NULL", c.Missing)
 		}
+
 		fmt.Fprintln(w)
 	}
+
 	fmt.Fprintf(w, "--column NAME=KIND reads a column as one of %s\n", sheet.Readings())
 	fmt.Fprintln(w, "--all-types recognises booleans, ISO times, written dates and NA")
 	printPreview(w, l)
@@ -333,6 +357,7 @@ func printPreview(w io.Writer, l *sheet.Layout) {
 				fmt.Fprint(w, "\t", *value)
 			}
 		}
+
 		fmt.Fprintln(w)
 	}
 }
@@ -343,12 +368,14 @@ func (c databaseCommands) confirmLayout(l *sheet.Layout) error {
 	if !l.Guessed() || c.JSON {
 		return nil
 	}
+
 	table := tabwriter.NewWriter(c.Err, 0, 0, 2, ' ', 0)
 	printLayout(table, l)
 	if err := table.Flush(); err != nil || !isTerminal(c.In) ||
 		!isTerminal(printable.Unwrap(c.Err)) {
 		return err
 	}
+
 	fmt.Fprint(c.Err, "Import as shown? [Y/n] ")
 	answer, err := bufio.NewReader(c.In).ReadString('\n')
 	if err != nil || !strings.HasPrefix("yes", strings.ToLower(strings.TrimSpace(answer))) {

@@ -30,6 +30,7 @@ func demoSettings() config.Settings {
 		config.ListenHTTPS:       "127.0.0.1:8443",
 		config.ListenSQL:         "127.0.0.1:5432",
 	}
+
 	s.LogLevel = "warn"
 	s.Hostname = "mail." + config.DemoDomain
 	s.Queue.Connections = 0 // a demo sends no mail to other hosts
@@ -52,6 +53,7 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 		if *nodes < 1 || *nodes > maxDemoNodes {
 			return cli.UsageOf(cmd, fmt.Errorf("--nodes must be from 1 to %d", maxDemoNodes))
 		}
+
 		keep := cmd.Flags().Changed("data")
 		if !keep {
 			dir, err := os.MkdirTemp("", "trivet-demo-")
@@ -61,6 +63,7 @@ func (c nodeCommands) demoCommand() *cobra.Command {
 			defer os.RemoveAll(dir)
 			c.Dir = datadir.Dir(dir)
 		}
+
 		if *nodes > 1 {
 			return c.demoCluster(cmd.Context(), s, keep, *nodes)
 		}
@@ -103,11 +106,13 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 	if err := c.prepareDemo(ctx, &s, accounts[0]); err != nil {
 		return err
 	}
+
 	log := config.NewLogger(c.Err, s)
 	return c.serve(ctx, node.Options{Settings: s, Log: log, AnyPort: fallback}, func(n *node.Node) error {
 		if err := addDemoAccount(ctx, n, accounts[1]); err != nil {
 			return err
 		}
+
 		messages, err := deliverSamples(ctx, loopbackFor(n.Listeners[config.ListenSMTP]),
 			accounts[0], accounts[1])
 		if err != nil {
@@ -116,10 +121,12 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 		if err := c.makeDemoDatabase(ctx, accounts[0]); err != nil {
 			return err
 		}
+
 		trust, err := n.SaveSelfSigned(ctx)
 		if err != nil {
 			return err
 		}
+
 		d := demonstration{
 			Listen:   n.Listeners.Addresses(),
 			Domain:   config.DemoDomain,
@@ -130,6 +137,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 			Trust:    trust,
 			PID:      os.Getpid(),
 		}
+
 		d.Try = d.commands(c.Dir)
 		return c.Print(d, d.text)
 	})
@@ -143,11 +151,13 @@ func (c nodeCommands) prepareDemo(
 	if err != nil {
 		return err
 	}
+
 	unlock, err := c.Dir.LockEmpty()
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	s.Node = config.NewNodeID()
 	_, err = node.SetUp(ctx, c.Dir, node.FirstAdmin{
 		NewAccount: storage.NewAccount{
@@ -165,6 +175,7 @@ func addDemoAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	if err != nil {
 		return err
 	}
+
 	_, err = n.Store.CreateAccount(ctx, storage.NewAccount{
 		Address:  a.Address,
 		Name:     a.Name,
@@ -182,12 +193,14 @@ func (d demonstration) commands(dir datadir.Dir) []string {
 			fmt.Sprintf("swaks --server %s --from you@example.org --to %s --header 'Subject: "+
 				"Hello' --body 'It works.'", smtp, ann.Address))
 	}
+
 	if submission, ok := d.Listen[config.ListenSubmission]; ok {
 		try = append(try,
 			fmt.Sprintf("swaks --server %s --auth PLAIN --auth-user %s --auth-password %s --from "+
 				"%[2]s --to %[4]s --header 'Subject: From a user'", submission, bob.Address,
 				bob.Password, ann.Address))
 	}
+
 	if imap, ok := d.Listen[config.ListenIMAP]; ok {
 		try = append(try,
 			fmt.Sprintf("curl -s --user '%s:%s' 'imap://%s/INBOX;MAILINDEX=1'", ann.Address,
@@ -195,6 +208,7 @@ func (d demonstration) commands(dir datadir.Dir) []string {
 			fmt.Sprintf("mutt -e 'set ssl_starttls=no ssl_force_tls=no imap_user=%s imap_pass=%s "+
 				"folder=imap://%s' -f imap://%[3]s/INBOX", bob.Address, bob.Password, imap))
 	}
+
 	if imaps, ok := d.Listen[config.ListenIMAPS]; ok && d.Trust != "" {
 		try = append(try,
 			fmt.Sprintf("curl -s --cacert %s --user '%s:%s' 'imaps://%s/INBOX;MAILINDEX=1'",
@@ -203,6 +217,7 @@ func (d demonstration) commands(dir datadir.Dir) []string {
 	if http, ok := d.Listen[config.ListenHTTP]; ok {
 		try = append(try, fmt.Sprintf("curl -s http://%s/metrics | grep ^trivet_", http))
 	}
+
 	try = append(try, d.sqlCommands(dir)...)
 	return append(try, fmt.Sprintf("%s account list --data %s", os.Args[0], dir))
 }
@@ -212,6 +227,7 @@ func (d demonstration) text(w io.Writer) {
 	if len(d.Nodes) > 0 {
 		d.nodesText(w)
 	}
+
 	for _, name := range config.ListenNames {
 		if len(d.Nodes) > 0 {
 			break // nodesText has printed each node's listeners
@@ -220,10 +236,12 @@ func (d demonstration) text(w io.Writer) {
 			fmt.Fprintf(w, "  %s\t%s\n", name, address)
 		}
 	}
+
 	fmt.Fprintln(w)
 	for _, a := range d.Accounts {
 		fmt.Fprintf(w, "  %s\tpassword %s\n", a.Address, a.Password)
 	}
+
 	if d.Trust != "" {
 		fmt.Fprintf(w, "\nIts certificate is self-signed. Tell your client to trust %s, "+
 			"or accept its warning.\n", d.Trust)
@@ -233,10 +251,12 @@ func (d demonstration) text(w io.Writer) {
 			"\nOpen http://%s/ and log in: mail, databases, administration (as ann).\n",
 			address)
 	}
+
 	fmt.Fprint(w, "\nTry:\n\n")
 	for _, command := range d.Try {
 		fmt.Fprintf(w, "  %s\n", command)
 	}
+
 	fate := "is removed at the end"
 	if d.Kept {
 		fate = "is kept"

@@ -56,10 +56,12 @@ func (c nodeCommands) demoCluster(
 	if err := c.Dir.Create(); err != nil {
 		return err
 	}
+
 	remove := string(c.Dir)
 	if keep {
 		remove = "nothing"
 	}
+
 	errs := &lockedWriter{to: c.Err} // the nodes write to it as well
 	accounts := demoAccounts()
 	var nodes []*demoNode
@@ -71,11 +73,13 @@ func (c nodeCommands) demoCluster(
 		}
 		watch.Wait()
 	}()
+
 	for i := range count {
 		nodeCLI := nodeCommands{&cli.Invocation{
 			Streams: cli.Streams{Out: io.Discard, Err: errs},
 			Dir:     datadir.Dir(c.Dir.Path(fmt.Sprintf("node-%d", i+1))),
 		}}
+
 		at := demoNodeSettings(s, i)
 		var err error
 		if i == 0 {
@@ -83,19 +87,23 @@ func (c nodeCommands) demoCluster(
 		} else {
 			err = nodeCLI.joinDemo(ctx, &at, datadir.Dir(nodes[0].Data))
 		}
+
 		if err != nil {
 			return err
 		}
+
 		n, err := nodeCLI.startDemoNode(at, remove)
 		if err != nil {
 			return err
 		}
+
 		nodes = append(nodes, n)
 		watch.Go(func() { nodeCLI.watchDemoNode(ctx, n) })
 		if err := n.waitReady(ctx, i+1); err != nil {
 			return err
 		}
 	}
+
 	return c.presentDemo(ctx, nodes, accounts, keep)
 }
 
@@ -111,6 +119,7 @@ func demoNodeSettings(s config.Settings, i int) config.Settings {
 			}
 		}
 	}
+
 	s.Listen = listen
 	return s
 }
@@ -123,10 +132,12 @@ func (c nodeCommands) joinDemo(ctx context.Context, s *config.Settings, first da
 		cluster.InvitationRequest{Valid: demoTimeout}, &made); err != nil {
 		return err
 	}
+
 	t, err := cluster.ParseToken(made.Token)
 	if err != nil {
 		return err
 	}
+
 	_, err = cluster.Join(ctx, c.Dir, t, *s)
 	return err
 }
@@ -137,15 +148,19 @@ func (c nodeCommands) startDemoNode(s config.Settings, remove string) (*demoNode
 	if err != nil {
 		return nil, fmt.Errorf("find this program: %w", err)
 	}
+
 	cmd := exec.Command(self, "serve", "--data", string(c.Dir))
 	cmd.Env = append(os.Environ(), demoNodeVariable+"="+remove)
+
 	log, err := os.OpenFile(string(c.Dir)+".log", os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close() // the child process has its own descriptor
+
 	cmd.Stderr = log
 	cmd.SysProcAttr = ownGroup() // only the demo gets Ctrl-C, and stops its nodes
+
 	stop, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
@@ -153,6 +168,7 @@ func (c nodeCommands) startDemoNode(s config.Settings, remove string) (*demoNode
 	if err := cmd.Start(); err != nil {
 		return nil, fmt.Errorf("start node %s: %w", s.Node, err)
 	}
+
 	return &demoNode{
 		ID:      string(s.Node),
 		PID:     cmd.Process.Pid,
@@ -178,6 +194,7 @@ func (c nodeCommands) watchDemoNode(ctx context.Context, n *demoNode) {
 func (n *demoNode) waitReady(ctx context.Context, voters int) error {
 	ctx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
+
 	for {
 		var status cluster.Status
 		err := control.NewClient(datadir.Dir(n.Data)).Do(ctx, "status", control.Nothing{}, &status)
@@ -185,6 +202,7 @@ func (n *demoNode) waitReady(ctx context.Context, voters int) error {
 			n.Listen = status.Listen
 			return nil
 		}
+
 		if !clock.Sleep(ctx, demoPoll) {
 			log, _ := os.ReadFile(n.Data + ".log") // read now: the directory is about to be removed
 			return errors.Join(
@@ -214,27 +232,32 @@ func (c nodeCommands) presentDemo(
 	if err != nil {
 		return err
 	}
+
 	first := nodeCommands{&cli.Invocation{Dir: datadir.Dir(nodes[0].Data)}}
 	bob := storage.NewAccount{
 		Address:  accounts[1].Address,
 		Name:     accounts[1].Name,
 		Verifier: verifier,
 	}
+
 	if err := first.Ask(ctx, "account.add", bob, &storage.Account{}); err != nil {
 		return err
 	}
 	if err := first.makeDemoDatabase(ctx, accounts[0]); err != nil {
 		return err
 	}
+
 	messages, err := deliverSamples(ctx, nodes[0].Listen[config.ListenSMTP], accounts[0],
 		accounts[1])
 	if err != nil {
 		return err
 	}
+
 	var status cluster.Status
 	if err := first.Ask(ctx, "status", control.Nothing{}, &status); err != nil {
 		return err
 	}
+
 	for _, n := range nodes {
 		for _, s := range status.Nodes {
 			if s.ID == n.ID {
@@ -242,6 +265,7 @@ func (c nodeCommands) presentDemo(
 			}
 		}
 	}
+
 	d := demonstration{
 		Listen:   nodes[0].Listen,
 		Domain:   config.DemoDomain,
@@ -253,10 +277,12 @@ func (c nodeCommands) presentDemo(
 		PID:      os.Getpid(),
 		Nodes:    nodes,
 	}
+
 	d.Try = d.commands(first.Dir)
 	if err := c.Print(d, d.text); err != nil {
 		return err
 	}
+
 	<-ctx.Done()
 	return nil
 }
@@ -272,6 +298,7 @@ func (d demonstration) nodesText(w io.Writer) {
 			n.Listen[config.ListenSMTP], n.Listen[config.ListenIMAP], n.Listen[config.ListenHTTP],
 			n.PID)
 	}
+
 	fmt.Fprint(w,
 		"\nEach node accepts and serves all mail. Kill the leader, and see which node takes over:\n\n")
 	for _, n := range d.Nodes {
@@ -279,6 +306,7 @@ func (d demonstration) nodesText(w io.Writer) {
 			fmt.Fprintf(w, "  kill -9 %d\n", n.PID)
 		}
 	}
+
 	for _, n := range d.Nodes {
 		if n.Role != raft.RoleLeader {
 			fmt.Fprintf(w, "  %s cluster status --data %s\n", os.Args[0], n.Data)
@@ -304,15 +332,18 @@ func (w *lockedWriter) Write(p []byte) (int, error) {
 func (c nodeCommands) serveDemoNode(ctx context.Context, s config.Settings, remove string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	parent := os.Getppid()
 	go func() {
 		_, _ = io.Copy(io.Discard, c.In) // only the end of the input matters
 		cancel()
 	}()
+
 	err := c.serve(ctx, node.Options{Settings: s, Log: config.NewLogger(c.Err, s), AnyPort: true}, func(n *node.Node) error {
 		_, err := n.SaveSelfSigned(ctx)
 		return err
 	})
+
 	if os.Getppid() != parent && filepath.IsAbs(remove) {
 		err = errors.Join(err, os.RemoveAll(remove)) // the demo was killed
 	}

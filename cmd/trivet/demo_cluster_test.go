@@ -25,6 +25,7 @@ func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 	demo.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	var stderr strings.Builder
 	demo.Stderr = &stderr
+
 	out, err := demo.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -33,6 +34,7 @@ func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { demo.Process.Kill() })
+
 	if err := json.NewDecoder(out).Decode(&d); err != nil {
 		demo.Wait()
 		t.Fatalf("%v: %s", err, stderr.String())
@@ -50,6 +52,7 @@ func untilGone(t *testing.T, d demonstration) {
 				alive++
 			}
 		}
+
 		left, err := filepath.Glob(filepath.Dir(d.Data) + "/*")
 		if alive > 0 || len(left) > 0 {
 			return fmt.Errorf("%d nodes are alive, left behind: %v", alive, left)
@@ -61,6 +64,7 @@ func untilGone(t *testing.T, d demonstration) {
 func TestDemoOfThreeNodes(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
+
 	d, demo := startDemoProcess(t)
 	var leader *demoNode
 	for _, n := range d.Nodes {
@@ -68,23 +72,27 @@ func TestDemoOfThreeNodes(t *testing.T) {
 			leader = n
 		}
 	}
+
 	if len(d.Nodes) != 3 || leader == nil || d.Messages != 7 || d.PID != demo.Process.Pid {
 		t.Fatalf("demonstration %+v", d)
 	}
 	if err := syscall.Kill(leader.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, n := range d.Nodes {
 		if n == leader {
 			continue
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), nodetest.Timeout)
 		if sent, err := deliverSamples(ctx, n.Listen[config.ListenSMTP], d.Accounts[0],
 			d.Accounts[1]); sent != 7 || err != nil {
-			t.Errorf("to %s: %d messages, %v", n.ID, sent, err)
+			t.Errorf("to %s: %d messages, %v, want 7", n.ID, sent, err)
 		}
 		cancel()
 	}
+
 	if err := demo.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}
@@ -98,10 +106,12 @@ func TestDemoOfThreeNodes(t *testing.T) {
 func TestDemoOfThreeNodesIsKilled(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
+
 	d, demo := startDemoProcess(t)
 	if err := demo.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
+
 	demo.Wait()
 	untilGone(t, d)
 }
@@ -128,6 +138,7 @@ func TestDemoOfNodesText(t *testing.T) {
 			},
 		},
 	}
+
 	var text strings.Builder
 	d.text(&text)
 	for _, want := range []string{"n-1\tfollower\tsmtp 127.0.0.1:2525",

@@ -35,5 +35,6 @@ func (c nodeCommands) makeHelpDesk(ctx context.Context, owner demoAccount) error
 			return err
 		}
 	}
+
 	return c.runDemoSQL(ctx, helpDeskDatabase, helpDeskSQL)
 }

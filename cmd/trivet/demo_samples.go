@@ -44,6 +44,7 @@ INSERT INTO review VALUES ('stands level on uneven ground'), ('a pail that does 
 func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) error {
 	retryCtx, cancel := context.WithTimeout(ctx, demoTimeout)
 	defer cancel()
+
 	for { // retry until the cluster's feature level supports databases
 		in := manage.NewDatabase{Name: demoDatabase, Owner: owner.Address, Dialect: dialect.SQLite}
 		err := c.Ask(ctx, "database.create", in, &storage.Database{})
@@ -54,6 +55,7 @@ func (c nodeCommands) makeDemoDatabase(ctx context.Context, owner demoAccount) e
 			return err
 		}
 	}
+
 	if err := c.runDemoSQL(ctx, demoDatabase, demoTables); err != nil {
 		return err
 	}
@@ -66,6 +68,7 @@ func (c nodeCommands) runDemoSQL(ctx context.Context, database, script string) e
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	if _, err := conn.Exec(ctx, script).ReadAll(); err != nil {
 		return transfer.SQLError(err)
 	}
@@ -108,21 +111,27 @@ func deliverSamples(ctx context.Context, address string, ann, bob demoAccount) (
 	if address == "" {
 		return 0, nil
 	}
+
 	names, err := fs.Glob(samples, "demo/*.eml")
 	if err != nil {
 		return 0, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, samplesTimeout)
 	defer cancel()
+
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return 0, fmt.Errorf("deliver sample mail: %w", err)
 	}
+
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
+
 	client := gosmtp.NewClient(conn)
 	defer client.Close()
+
 	delivered := 0
 	for _, name := range names {
 		to, err := deliverSample(client, name, ann, bob)
@@ -140,6 +149,7 @@ func loopbackFor(l net.Listener) string {
 	if l == nil {
 		return ""
 	}
+
 	tcp, ok := l.Addr().(*net.TCPAddr)
 	if !ok || !tcp.IP.IsUnspecified() {
 		return l.Addr().String()
@@ -155,6 +165,7 @@ func deliverSample(
 	if err != nil {
 		return nil, err
 	}
+
 	message := bytes.ReplaceAll(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), []byte("\n"),
 		[]byte("\r\n"))
 	header, _, _ := bytes.Cut(message, []byte("\r\n\r\n"))
@@ -168,5 +179,6 @@ func deliverSample(
 			}
 		}
 	}
+
 	return to, client.SendMail("samples@example.org", to, bytes.NewReader(message))
 }

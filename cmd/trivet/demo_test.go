@@ -25,6 +25,7 @@ import (
 func startDemo(t *testing.T, args ...string) (d demonstration, stop func() int) {
 	t.Helper()
 	out, in := io.Pipe()
+
 	ctx, cancel := context.WithCancel(t.Context())
 	var stderr bytes.Buffer
 	ended := make(chan int, 1)
@@ -33,6 +34,7 @@ func startDemo(t *testing.T, args ...string) (d demonstration, stop func() int) 
 		ended <- run(ctx, func() {}, append([]string{"demo", "--json"}, args...),
 			cli.Streams{In: strings.NewReader(""), Out: in, Err: &stderr})
 	}()
+
 	stop = func() int {
 		cancel()
 		status := <-ended
@@ -40,6 +42,7 @@ func startDemo(t *testing.T, args ...string) (d demonstration, stop func() int) 
 		return status
 	}
 	t.Cleanup(func() { stop() })
+
 	line, err := bufio.NewReader(out).ReadBytes('\n')
 	if err != nil {
 		stop()
@@ -56,17 +59,21 @@ const freePorts = "--listen=smtp=127.0.0.1:0,imap=127.0.0.1:0,http=127.0.0.1:0"
 func TestDemo(t *testing.T) {
 	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
+
 	d, stop := startDemo(t, freePorts)
 	if len(d.Accounts) != 2 || d.Messages != 7 || d.Kept || d.PID != os.Getpid() ||
 		len(d.Listen) != 3 {
 		t.Errorf("demonstration %+v", d)
 	}
+
 	var health bytes.Buffer
 	run(t.Context(), func() {}, []string{"doctor", "--offline", "--data", d.Data},
 		cli.Streams{In: strings.NewReader(""), Out: &health, Err: io.Discard})
+
 	if !strings.Contains(health.String(), "ok    backups: a demo needs none") {
 		t.Errorf("a demo is asked for backups:\n%s", health.String())
 	}
+
 	for i, want := range []string{"* 4 EXISTS", "* 3 EXISTS"} {
 		answer := imapTalk(t, d.Listen[config.ListenIMAP],
 			fmt.Sprintf("a LOGIN %s %s\r\nb SELECT INBOX\r\nc LOGOUT\r\n", d.Accounts[i].Address,
@@ -75,18 +82,20 @@ func TestDemo(t *testing.T) {
 			t.Errorf("%s does not see %q: %s", d.Accounts[i].Address, want, answer)
 		}
 	}
+
 	response, err := http.Get("http://" + d.Listen[config.ListenHTTP] + "/readyz")
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Errorf("readyz: %v, %v", response, err)
+		t.Errorf("readyz: %v, %v, want StatusCode %v", response, err, http.StatusOK)
 	}
 	if _, err := os.Stat(d.Data); err != nil {
 		t.Error(err)
 	}
 	if status := stop(); status != cli.ExitDone {
-		t.Errorf("exit status %d", status)
+		t.Errorf("exit status %d, want %v", status, cli.ExitDone)
 	}
+
 	if left, err := os.ReadDir(os.TempDir()); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
+		t.Errorf("left behind: %v, %v, want none", left, err)
 	}
 }
 
@@ -98,12 +107,14 @@ func imapTalk(t *testing.T, address, commands string) string {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	if err := conn.SetDeadline(time.Now().Add(nodetest.Timeout)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.WriteString(conn, commands); err != nil {
 		t.Fatal(err)
 	}
+
 	answer, err := io.ReadAll(conn)
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +130,7 @@ func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
 		t.Errorf("demonstration %+v", d)
 	}
 	if status := stop(); status != cli.ExitDone {
-		t.Errorf("exit status %d", status)
+		t.Errorf("exit status %d, want %v", status, cli.ExitDone)
 	}
 	if ok, err := datadir.Dir(dir).IsSetUp(); !ok || err != nil {
 		t.Errorf("the folder is gone: %v", err)
@@ -130,6 +141,7 @@ func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
 func TestDemoTakesFreePorts(t *testing.T) {
 	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
+
 	one, _ := startDemo(t)
 	two, _ := startDemo(t)
 	for name, address := range one.Listen {
@@ -153,9 +165,11 @@ func TestDemoText(t *testing.T) {
 			{Address: "bob@demo.example", Password: "two"},
 		},
 	}
+
 	d.Try = d.commands(datadir.Dir(d.Data))
 	var text strings.Builder
 	d.text(&text)
+
 	for _, want := range []string{"127.0.0.1:2525", "127.0.0.1:1143", "127.0.0.1:8080",
 		"ann@demo.example\tpassword one", "bob@demo.example\tpassword two",
 		"swaks --server 127.0.0.1:2525", "Open http://127.0.0.1:8080/ and log in",

@@ -23,6 +23,7 @@ func (c nodeCommands) doctorCommand() *cobra.Command {
 	flags.StringVar(&in.NTP, "ntp", timeServer, "time server, HOST:PORT")
 	flags.StringSliceVar(&in.Exchange, "reach", nil, "HOST:PORT of a mail server to test connections to; "+
 		"may be repeated; default: those of well-known domains")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if _, _, err := net.SplitHostPort(in.NTP); err != nil {
 			return cli.UsageOf(cmd, err)

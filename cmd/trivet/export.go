@@ -34,6 +34,7 @@ func (c mailboxCommands) exportTo(
 	flags.StringVar(&from.Address, "account", "", "address of the account (required)")
 	flags.StringVar(&from.Server, "server", "", "imaps://HOST of the Trivet to export from; "+
 		"empty: the node that runs on the data directory")
+
 	stdin := flags.Bool("password-stdin", false,
 		"read the password of that Trivet from standard input")
 	mailboxes := flags.StringArray("mailbox", nil, "mailbox to export; may be repeated; none: all")
@@ -42,24 +43,29 @@ func (c mailboxCommands) exportTo(
 		if from.Address == "" {
 			return cli.UsageOf(cmd, fmt.Errorf("--account is missing"))
 		}
+
 		secret := &importOptions{MailImport: transfer.MailImport{To: from}, stdin: *stdin}
 		if err := c.readServerSecret(secret); err != nil {
 			return err
 		}
+
 		from = secret.To
 		t, err := target(args[0])
 		if err != nil {
 			return err
 		}
+
 		d, err := from.Open(cmd.Context(), c.Dir)
 		if err != nil {
 			return err
 		}
+
 		result, err := migrate.Export(cmd.Context(), d, t, *mailboxes,
 			cli.NewProgressBar(c.Err, *quiet || c.JSON))
 		if err != nil {
 			return err
 		}
+
 		return c.Print(result, func(w io.Writer) {
 			for _, m := range result.Mailboxes {
 				fmt.Fprintf(w, "%s\t%d messages\n", m.Mailbox, m.Messages)

@@ -50,13 +50,16 @@ func examplesOf(cmd *cobra.Command) []string {
 		if !strings.HasPrefix(example+" ", cmd.CommandPath()+" ") {
 			continue
 		}
+
 		runs, _, _ := cmd.Root().Find(strings.Fields(example)[1:]) // a test parses them all
 		if runs == cmd {
 			own = append(own, example)
 		} else if runs != previous && len(below) < 2 {
-			below, previous = append(below, example), runs
+			below = append(below, example)
+			previous = runs
 		}
 	}
+
 	if len(own) > 0 {
 		return own
 	}
@@ -78,6 +81,7 @@ func settingFlags(
 			flag.Hidden = !slices.Contains(commonSettings, k.Name)
 		}
 	}
+
 	cmd.Long = cmd.Short +
 		".\n\nEvery setting is also a flag; 'trivet help node.toml' lists them all."
 	return load

@@ -33,15 +33,18 @@ func TestEveryHelpHasExamples(t *testing.T) {
 		if cmd.Hidden {
 			return
 		}
+
 		_, shown, _ := strings.Cut(helpOf(t, strings.Fields(cmd.CommandPath())[1:]...), "Examples:")
 		shown, _, _ = strings.Cut(shown, "\n\n")
 		if cmd.Runnable() && strings.Count(shown, "\n  "+cmd.CommandPath()) < 2 {
 			t.Errorf("%s needs two lines in examples.txt, and has %q", cmd.CommandPath(), shown)
 		}
+
 		for _, sub := range cmd.Commands() {
 			visit(sub)
 		}
 	}
+
 	visit(rootCommand(new(cli.Invocation)))
 }
 
@@ -52,6 +55,7 @@ func TestExamplesParse(t *testing.T) {
 			t.Errorf("%s%v", example, err)
 		}
 	}
+
 	for _, wrong := range []string{"trivet domain nonsense", "trivet domain add",
 		"trivet serve --nonsense", "trivet demo --nodes x", "trivet database quota shop"} {
 		if parseExample(wrong) == nil {
@@ -71,6 +75,7 @@ func parseExample(example string) error {
 	for i, word := range words {
 		words[i] = strings.Trim(word, `"`)
 	}
+
 	root := rootCommand(new(cli.Invocation))
 	cmd, args, err := root.Find(joinSwitches(root, words[1:]))
 	if err != nil {
@@ -82,11 +87,14 @@ func parseExample(example string) error {
 	if err := cmd.ParseFlags(args); err != nil {
 		return err
 	}
+
 	return errors.Join(cmd.ValidateArgs(cmd.Flags().Args()), cmd.ValidateRequiredFlags())
 }
 
 func TestRareSettingsAreOnTheirOwnPage(t *testing.T) {
-	setup, all, s := helpOf(t, "setup"), helpOf(t, "node.toml"), config.Default()
+	setup := helpOf(t, "setup")
+	all := helpOf(t, "node.toml")
+	s := config.Default()
 	for _, k := range s.Keys() {
 		flag := "--" + k.Name + " "
 		if strings.Contains(setup, flag) != slices.Contains(commonSettings, k.Name) {

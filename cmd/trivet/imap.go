@@ -38,10 +38,12 @@ func (c mailboxCommands) withholdCommand() *cobra.Command {
 	flags.StringVar(&change.Account, "account", "", "address of the account")
 	flags.StringVar(&change.Client, "client", "", "part of the name that the client sends in the IMAP ID command")
 	flags.BoolVar(&change.Undo, "undo", false, "enable the capabilities again")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if (change.Account == "") == (change.Client == "") {
 			return cli.UsageOf(cmd, fmt.Errorf("give exactly one of --account and --client"))
 		}
+
 		for _, name := range args {
 			if !change.Undo && !imap.CanWithhold(name) {
 				fmt.Fprintf(c.Err, "trivet: warning: IMAP has no capability %q here, so this switches nothing off\n", name)
@@ -58,6 +60,7 @@ func withheldText(w io.Writer, now imap.Withheld) {
 	for _, account := range slices.Sorted(maps.Keys(now.Accounts)) {
 		fmt.Fprintf(w, "account %s\t%s\n", account, strings.Join(now.Accounts[account], " "))
 	}
+
 	for _, client := range slices.Sorted(maps.Keys(now.Clients)) {
 		fmt.Fprintf(w, "client %s\t%s\n", client, strings.Join(now.Clients[client], " "))
 	}

@@ -62,16 +62,19 @@ func (c mailboxCommands) importFilesCommand(
 	o := &importOptions{}
 	cmd := cli.Command(use, short, 1, 1, nil)
 	o.flags(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		root, err := filepath.Abs(args[0])
 		if err != nil {
 			return err
 		}
+
 		src, err := source(cmd, root)
 		if err != nil {
 			return err
 		}
 		defer src.Close()
+
 		if err := c.readServerSecret(o); err != nil {
 			return err
 		}
@@ -85,11 +88,13 @@ func printImported(w io.Writer, r migrate.Imported) {
 	if r.DryRun {
 		verb = "to import"
 	}
+
 	fmt.Fprintf(w, "FROM\tTO\t%s\tHERE ALREADY\n", strings.ToUpper(verb))
 	for _, m := range r.Mailboxes {
 		fmt.Fprintf(w, "%s\t%s\t%d\t%d\n", printable.Escape(m.Source), printable.Escape(m.Mailbox),
 			m.Messages, m.Already)
 	}
+
 	fmt.Fprintf(w, "%s\t%d messages, %s\n", verb, r.Messages, config.Size(r.Octets).Rounded())
 	if r.Flags > 0 {
 		fmt.Fprintf(w, "flags\t%d messages brought up to date\n", r.Flags)
@@ -101,6 +106,7 @@ func printImported(w io.Writer, r migrate.Imported) {
 		fmt.Fprintf(w, "left out\t%d files that are not mail: %q\n", r.Omitted.Files,
 			r.Omitted.Names)
 	}
+
 	if n := r.Omitted.Attachments; n > 0 {
 		fmt.Fprintf(w, "missing\t%d attachments: download them in Apple Mail first\n", n)
 	}
@@ -108,12 +114,15 @@ func printImported(w io.Writer, r migrate.Imported) {
 		fmt.Fprintf(w, "note\t%d messages have no known Gmail system label, so their labels are "+
 			"folders; if that is wrong, set Gmail to English and export again\n", n)
 	}
+
 	printNotes(w, r.Notes)
 	fmt.Fprintf(w, "Found %d: %d %s, %d already here, %d skipped.\n",
 		r.Found, r.Messages, verb, r.Already, len(r.Skipped)+r.SkippedMore)
+
 	for _, s := range r.Skipped {
 		fmt.Fprintf(w, "skipped\t%s\n", printable.Escape(s))
 	}
+
 	if r.SkippedMore > 0 {
 		fmt.Fprintf(w, "skipped\t%d more\n", r.SkippedMore)
 	}
@@ -132,10 +141,12 @@ func (c mailboxCommands) runImport(
 	if o.To.Address == "" {
 		return cli.UsageOf(cmd, fmt.Errorf("--account is missing"))
 	}
+
 	result, err := o.Run(ctx, c.Dir, src, cli.NewProgressBar(c.Err, o.quiet || c.JSON))
 	if err != nil && result.Found == 0 {
 		return err
 	}
+
 	printErr := c.Print(result, func(w io.Writer) { printImported(w, result) })
 	return cmp.Or(err, printErr, transfer.Incomplete(result))
 }
@@ -149,6 +160,7 @@ func (c mailboxCommands) readServerSecret(o *importOptions) (err error) {
 		return config.Usagef(
 			"the password for --server is read from standard input: add --password-stdin")
 	}
+
 	o.To.Secret, err = c.ReadPasswordLine()
 	return err
 }

@@ -67,9 +67,11 @@ func (im *imapImport) run(cmd *cobra.Command, args []string) (err error) {
 	if err := im.readCredentials(ctx); err != nil {
 		return err
 	}
+
 	if err := im.readServerSecret(&im.importOptions); err != nil {
 		return err
 	}
+
 	src, err := im.open(ctx, cmp.Or(im.source.User, im.To.Address))
 	if err != nil {
 		return err
@@ -90,6 +92,7 @@ func (im *imapImport) checkFlags() error {
 	case im.accountsFile != "" && cmp.Or(im.To.Address, im.source.User, im.To.Server, im.Journal) != "":
 		return errors.New("--accounts cannot be combined with --account, --user, --server or --journal")
 	}
+
 	_, err := remoteauth.ParsePin(im.source.Pin)
 	return err
 }
@@ -121,11 +124,14 @@ func (im *imapImport) signIn(ctx context.Context, client *remoteauth.Client) (er
 // runs as the owner of the data directory.
 func (im *imapImport) runTokenCommand(ctx context.Context, user string) (string, error) {
 	command := exec.CommandContext(ctx, "sh", "-c", im.tokenCommand)
-	command.Env, command.Stderr = append(os.Environ(), "TRIVET_IMPORT_USER="+user), im.Err
+	command.Env = append(os.Environ(), "TRIVET_IMPORT_USER="+user)
+	command.Stderr = im.Err
+
 	out, err := command.Output()
 	if err != nil {
 		return "", fmt.Errorf("--token-command: %w", err)
 	}
+
 	words := strings.Fields(string(out))
 	if len(words) != 1 {
 		return "", errors.New("--token-command must print the access token and nothing else")
@@ -155,18 +161,22 @@ func (im *imapImport) importAll(ctx context.Context) error {
 	if err == nil {
 		err = im.readCredentials(ctx)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	var failed []string
 	for i, one := range list {
 		if !im.quiet && !im.JSON && ctx.Err() == nil {
 			fmt.Fprintf(im.Err, "%s (%d of %d)\n", one.Account, i+1, len(list))
 		}
 		if err := im.importListed(ctx, one); err != nil {
-			one.Error, failed = err.Error(), append(failed, one.Account)
+			one.Error = err.Error()
+			failed = append(failed, one.Account)
 		}
 	}
+
 	err = im.Print(list, func(w io.Writer) { printListed(w, list) })
 	if len(failed) > 0 {
 		err = fmt.Errorf("%d of %d accounts are incomplete: %s; run the same command again to resume",
@@ -181,6 +191,7 @@ func (im *imapImport) importListed(ctx context.Context, one *listedImport) error
 		return err
 	}
 	defer src.Close()
+
 	im.To.Address = one.Account
 	one.Imported, err = im.MailImport.Run(ctx, im.Dir, src, cli.NewProgressBar(im.Err, im.quiet || im.JSON))
 	return cmp.Or(err, transfer.Incomplete(one.Imported))
@@ -203,15 +214,18 @@ func readAccountList(path string) (list []*listedImport, _ error) {
 		return nil, err
 	}
 	defer file.Close()
+
 	text, err := textfile.NewReader(file, "")
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+
 	lines := bufio.NewScanner(text)
 	for n := 1; lines.Scan(); n++ {
 		words := strings.FieldsFunc(lines.Text(), func(c rune) bool {
 			return unicode.IsSpace(c) || strings.ContainsRune(`,;"`, c)
 		})
+
 		if len(words) == 0 || words[0][0] == '#' {
 			continue
 		}
@@ -220,6 +234,7 @@ func readAccountList(path string) (list []*listedImport, _ error) {
 		}
 		list = append(list, &listedImport{Account: words[0], User: words[len(words)-1]})
 	}
+
 	if len(list) == 0 {
 		return nil, cmp.Or(lines.Err(), config.Usagef("%s lists no account", path))
 	}

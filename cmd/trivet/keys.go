@@ -16,6 +16,7 @@ func (c nodeCommands) withKeys(root *cobra.Command) {
 			}
 		})
 	}
+
 	for name, open := range map[string]func(*cli.Invocation, *cobra.Command) error{
 		"verify":          encryptioncmd.OpenGiven,
 		"cluster recover": encryptioncmd.OpenGiven,

@@ -25,6 +25,7 @@ func listenersText(w io.Writer, listeners []cluster.Listener) {
 			fmt.Fprintf(w, "node %s has the %s listener on %s already\n", l.Node, l.Name, l.Address)
 			continue
 		}
+
 		fmt.Fprintf(w, "node %s opened the %s listener on %s, and saved it in node.toml\n",
 			l.Node, l.Name, l.Address)
 		if l.Overridden {

@@ -62,6 +62,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 	if len(args) > 0 {
 		dir = ts.MkAbs(args[0])
 	}
+
 	await.Success(scriptT{ts}, "the node on "+dir, func() error {
 		status, err := statusOf(dir)
 		if err == nil && !status.Ready {
@@ -75,6 +76,7 @@ func ready(ts *testscript.TestScript, _ bool, args []string) {
 func listen(ts *testscript.TestScript, _ bool, args []string) {
 	status, err := statusOf(ts.Getenv("TRIVET_DATA"))
 	ts.Check(err)
+
 	address, ok := status.Listen[args[0]]
 	if !ok {
 		ts.Fatalf("no listener %s in %v", args[0], status.Listen)
@@ -111,6 +113,7 @@ func statusOf(dir string) (cluster.Status, error) {
 func status(ts *testscript.TestScript, _ bool, args []string) {
 	want, err := strconv.Atoi(args[0])
 	ts.Check(err)
+
 	err = ts.Exec(args[1], args[2:]...)
 	var failed *exec.ExitError
 	switch {

@@ -33,6 +33,7 @@ func manCommands(w io.Writer, parent *cobra.Command) {
 		if !cmd.IsAvailableCommand() {
 			continue
 		}
+
 		if !isGroup(cmd) {
 			fmt.Fprintf(w, ".SS %s\n%s.\n", roff(parent.CommandPath()+" "+cmd.Use), roff(cmd.Short))
 			manFlags(w, cmd.NonInheritedFlags())
@@ -44,7 +45,8 @@ func manCommands(w io.Writer, parent *cobra.Command) {
 
 func manFlags(w io.Writer, flags *pflag.FlagSet) {
 	flags.VisitAll(func(f *pflag.Flag) {
-		if value, usage := pflag.UnquoteUsage(f); !f.Hidden && f.Name != "help" {
+		value, usage := pflag.UnquoteUsage(f)
+		if !f.Hidden && f.Name != "help" {
 			fmt.Fprintf(w, ".TP\n.B %s\n%s\n", roff("--"+f.Name+" "+value), roff(usage))
 		}
 	})

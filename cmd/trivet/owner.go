@@ -59,11 +59,13 @@ func (c nodeCommands) leaveRoot(command string, args []string) error {
 	if !owner.Current().IsRoot() || strings.HasPrefix(command, "backup") && len(args) > 0 && onlyRootWrites(args[0]) {
 		return nil
 	}
+
 	if slices.Contains(installCommands, command) && c.Dir == datadir.Default {
 		if err := giveEmptyDir(c.Dir, serviceUser); err != nil {
 			return err
 		}
 	}
+
 	user, err := owner.Of(string(c.Dir))
 	if err != nil || user.IsRoot() {
 		return nil // the command itself reports a bad directory
@@ -96,10 +98,12 @@ func giveEmptyDir(dir datadir.Dir, name string) error {
 	if err := dir.Create(); err != nil {
 		return err
 	}
+
 	now, err := owner.Of(string(dir))
 	if err != nil || !now.IsRoot() {
 		return err
 	}
+
 	entries, err := os.ReadDir(string(dir))
 	inUse := func(e fs.DirEntry) bool { return e.Name() != "lost+found" }
 	if err != nil || slices.ContainsFunc(entries, inUse) {
@@ -117,6 +121,7 @@ func (c nodeCommands) explainDenial(err error) error {
 	if problem := c.checkOwners(); problem != nil {
 		return errors.Join(err, problem)
 	}
+
 	return fmt.Errorf("%w; this command works as %v, the owner of %s: give that user access",
 		err, user, c.Dir)
 }

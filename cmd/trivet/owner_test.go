@@ -18,6 +18,7 @@ func TestEmptyDirGoesToTheService(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for name, want := range map[string]string{"wiped": "nobody", "volume": "nobody", "used": "root"} {
 		dir := filepath.Join(base, name)
 		if err := giveEmptyDir(datadir.Dir(dir), "nobody"); err != nil {

@@ -113,6 +113,7 @@ func TestWhatCanBeCreatedCanBeChanged(t *testing.T) {
 			visit(sub)
 		}
 	}
+
 	visit(rootCommand(new(cli.Invocation)))
 }
 
@@ -145,7 +146,7 @@ func checkProperties(t *testing.T, noun *cobra.Command, flags []string) {
 	}
 
 	if len(unused) > 0 {
-		t.Errorf("%s needs these reasons no more: %v", name, unused)
+		t.Errorf("%s needs these reasons no more: %v, want none", name, unused)
 	}
 }
 

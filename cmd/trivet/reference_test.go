@@ -58,6 +58,7 @@ func ownFlags(cmd *cobra.Command) (names []string) {
 	if flags.Lookup("offset") != nil {
 		shared.AddFlagSet(cli.Paged(new(cobra.Command)).Flags())
 	}
+
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !f.Hidden && shared.Lookup(f.Name) == nil {
 			names = append(names, "--"+f.Name)
@@ -71,6 +72,7 @@ func TestTestingNamesEveryFailpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, site := range slices.Concat(storage.Sites(), raft.Sites()) {
 		step, _ := strings.CutSuffix(site, ".after")
 		step, _ = strings.CutSuffix(step, ".before")

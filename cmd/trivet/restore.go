@@ -83,18 +83,22 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 	partFlags(cmd, &part)
 	settingFlags(cmd, config.Default())
 	cmd.Long += "\nThe settings of the backed-up node override the defaults, and flags override those."
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := part.Check(); err != nil {
 			return cli.UsageOf(cmd, err)
 		}
+
 		keys, err := readIdentity(*identity)
 		if err != nil {
 			return err
 		}
+
 		repository, err := openBackups(args[0], keys)
 		if err != nil {
 			return err
 		}
+
 		repository = repository.WithSigner(*signer)
 		if part.Account+part.Database+part.Site != "" {
 			if flags.Changed("tier") {
@@ -103,20 +107,26 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 			if *trial {
 				return cli.UsageOf(cmd, errors.New("--trial is only for restoring a whole node"))
 			}
+
 			encryption.OpenForScratch(string(c.Dir))
-			part.Dir, part.Repository, part.At = c.Dir, repository, *at
+			part.Dir = c.Dir
+			part.Repository = repository
+			part.At = *at
 			part.Progress = restoreBar{cli.NewProgressBar(c.Err, *quiet || c.JSON)}
+
 			if err = c.restorePart(cmd.Context(), &part); err == nil {
 				fmt.Fprintln(c.Err, "note: restored from the state of", part.AsOf.Local().Format(time.DateTime))
 			}
 			return keyHint(err)
 		}
+
 		if *trial && !slices.Contains([]string{"", "keep"}, flags.Lookup("tier").Value.String()) {
 			return cli.UsageOf(cmd, errors.New("a trial writes to no tier; leave out --tier, or use --tier keep"))
 		}
 		if err := c.checkNotSetUp(); err != nil {
 			return err
 		}
+
 		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
 		var r restored
@@ -126,6 +136,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 				return err
 			})
 		})
+
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", c.Dir, keyHint(err))
 		}
@@ -229,9 +240,11 @@ func (c backupCommands) replay(
 	err := backups.Replay(ctx, repository, p, store, func(done, of int64) {
 		bar.Reach("replaying the log, MiB", int(done>>20), int(of>>20))
 	})
+
 	if err != nil {
 		return fmt.Errorf("%w; 'trivet backup verify' shows what --at can restore", err)
 	}
+
 	all, err := store.Databases(ctx, false)
 	for _, d := range all {
 		if _, behind := store.Machine().BehindCopies()[d.ID]; behind && !slices.Contains(p.Backup.Lacks, d.Name) {
@@ -262,6 +275,7 @@ func (c backupCommands) download(
 		return nil
 	}
 	defer bar.End()
+
 	err := d.Run(ctx, func(done, of int64) { bar.Reach("downloading, MiB", int(done>>20), int(of>>20)) })
 	if err != nil {
 		return fmt.Errorf("%w; %s of %s are downloaded; run the same command again to resume", err,
@@ -281,12 +295,14 @@ func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (co
 	if err := s.Read([]byte(beside.Settings), "of the backup"); err != nil {
 		return s, err
 	}
+
 	s.Node, s.ClusterAddress = config.NewNodeID(), ""
 	s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // a backup must not choose a command to run
 	if beside.Encrypted && !crypt.On() {
 		fmt.Fprintf(c.Err, "warning: the backed-up node was encrypted; without --%s, this one is not\n",
 			encryption.KeyFileSetting)
 	}
+
 	if err := s.Override(flags); err != nil {
 		return s, err
 	}
@@ -325,6 +341,7 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 		if err != nil && len(result.Notes) == 0 {
 			return err
 		}
+
 		return cmp.Or(err, c.Print(result, func(w io.Writer) {
 			if err == nil {
 				fmt.Fprintf(w, "restored\tsite %s\n", result.Site)
@@ -332,6 +349,7 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 			printNotes(w, result.Notes)
 		}))
 	}
+
 	if part.Database != "" {
 		result, err := part.RestoreDatabase(ctx)
 		c.note(part.Notes)
@@ -341,10 +359,12 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 		fmt.Fprintln(c.Err, "note: grants and tokens are not restored; see 'trivet database grant'")
 		return printCopied(c.Invocation, result)
 	}
+
 	result, err := part.RestoreAccount(ctx)
 	if err != nil {
 		return err
 	}
+
 	err = c.Print(result, func(w io.Writer) {
 		fmt.Fprintf(w, "account\t%s\n", result.Account)
 		if len(result.Mailboxes) > 0 {
@@ -352,13 +372,16 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 		} else {
 			printNotes(w, result.Notes)
 		}
+
 		if result.Objects > 0 || len(result.Mailboxes) == 0 {
 			fmt.Fprintf(w, "restored\t%d events, tasks and cards\n", result.Objects)
 		}
 	})
+
 	if err != nil {
 		return err
 	}
+
 	if result.Messages == 0 && result.Objects == 0 {
 		fmt.Fprintln(c.Err, "note: this backup added no mail, events or cards; "+
 			"to use one from before the loss, see 'trivet backup list' and add --at ID")

@@ -32,6 +32,7 @@ func (c backupCommands) planTier(
 	if err := json.Unmarshal(contents.Notes(), &notes); err != nil {
 		return t, err
 	}
+
 	var size int64
 	t.copies, size = bucket.Copies(contents.SplitAfter(storage.StreamEnd).Parts())
 	switch where := flags.Lookup("tier").Value.String(); {
@@ -64,14 +65,17 @@ func (c backupCommands) adoptTier(
 	if err := replay(); err != nil {
 		return err
 	}
+
 	bar.End()
 	used, err := store.Tier.Used(ctx)
 	if err != nil {
 		return err
 	}
+
 	lost, err := store.Tier.Adopt(ctx, t.Adoption, func(done, of int64) {
 		bar.Reach("restoring old mail, MiB", int(done>>20), int(of>>20))
 	})
+
 	bar.End()
 	switch {
 	case err != nil:

@@ -42,9 +42,11 @@ func standardStreams() cli.Streams {
 func run(ctx context.Context, release func(), args []string, s cli.Streams) int {
 	// Escape control characters, so that names, subjects and remote replies cannot control the
 	// terminal. Output to a file or a pipe is left unchanged.
-	if s.Err = printable.NewWriter(s.Err); isTerminal(s.Out) {
+	s.Err = printable.NewWriter(s.Err)
+	if isTerminal(s.Out) {
 		s.Out = printable.NewWriter(s.Out)
 	}
+
 	c := &cli.Invocation{Streams: s, Release: release}
 	root := rootCommand(c)
 	keepDestination(c, root, args)
@@ -52,6 +54,7 @@ func run(ctx context.Context, release func(), args []string, s cli.Streams) int 
 	root.SetIn(s.In)
 	root.SetOut(s.Out)
 	root.SetErr(s.Err)
+
 	cmd, err := root.ExecuteContextC(ctx)
 	if err != nil {
 		fmt.Fprintf(s.Err, "trivet: %v\n", err)
@@ -70,18 +73,21 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	root.SilenceErrors = true
 	root.SilenceUsage = true
 	root.CompletionOptions.HiddenDefaultCmd = true
+
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if args := cmd.Flags().Args(); isGroup(cmd) && len(args) > 0 {
 			return cmd.RunE(cmd, args) // the flag belongs to an unknown command
 		}
 		return cli.UsageOf(cmd, err)
 	})
+
 	flags := root.PersistentFlags()
 	c.Dir = defaultDir()
 	flags.StringVar((*string)(&c.Dir), "data", string(c.Dir), "data directory; also TRIVET_DATA")
 	flags.BoolVar(&c.JSON, "json", false, "print JSON")
 	root.Version = currentVersion().String()
 	root.SetVersionTemplate("{{.Version}}\n")
+
 	for _, part := range []struct {
 		title    string
 		commands []*cobra.Command
@@ -145,6 +151,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 		}
 		root.AddCommand(part.commands...)
 	}
+
 	root.AddCommand(settingsTopic())
 	nodeCommands{c}.spareReserve(root)
 	nodeCommands{c}.withKeys(root)

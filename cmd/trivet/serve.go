@@ -28,18 +28,22 @@ func (c nodeCommands) serveCommand() *cobra.Command {
 		early, _ := load("") // flags only; the second load reports errors
 		log := config.NewLogger(c.Err, early)
 		inherited := inheritListeners(log)
+
 		err := node.WaitFor(cmd.Context(), log, c.Dir.CheckSetUp)
 		if err != nil || cmd.Context().Err() != nil {
 			return err
 		}
+
 		s, err := load(c.Dir.SettingsFile())
 		if err != nil {
 			return err
 		}
+
 		log = config.NewLogger(c.Err, s)
 		if remove := os.Getenv(demoNodeVariable); remove != "" {
 			return c.serveDemoNode(cmd.Context(), s, remove)
 		}
+
 		options := node.Options{Settings: s, Log: log, Inherited: inherited}
 		return c.serve(cmd.Context(), options, func(*node.Node) error { return notifyReady(log) })
 	}

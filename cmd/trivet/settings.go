@@ -18,6 +18,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		"Print the settings of the cluster as text, without any secret", func(w io.Writer, out manifest.Exported) {
 			fmt.Fprintln(w, strings.TrimRight(out.Text, "\n"))
 		})
+
 	apply := cli.Command("apply FILE", "Apply a settings file to the cluster; - is standard input",
 		1,
 		1, nil)
@@ -27,12 +28,14 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		operation := "settings.apply"
 		if *dryRun {
 			operation = "settings.try"
 		}
 		return cli.Call(c.Invocation, cmd, operation, manifest.Request{Text: string(text)}, appliedText)
 	}
+
 	cmd := cli.Group("settings", "Export the replicated settings as text, and apply such a text")
 	cmd.AddCommand(export, apply)
 	return cmd
@@ -50,6 +53,7 @@ func readSettingsText(stdin io.Reader, name string) ([]byte, error) {
 		defer f.Close()
 		from = f
 	}
+
 	return io.ReadAll(io.LimitReader(from, control.MaxRequest))
 }
 

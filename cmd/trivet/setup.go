@@ -26,19 +26,23 @@ func (c nodeCommands) setupCommand() *cobra.Command {
 	service := cmd.Flags().String("service-name", "",
 		"host `name` under which clients reach any node; default: each node's own")
 	load := newNodeFlags(cmd, config.Default())
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		admin, err := cli.NewAddressArgument(args[0])
 		if err != nil {
 			return err
 		}
+
 		s, err := load()
 		if err != nil {
 			return err
 		}
+
 		*service, err = canonicalServiceName(*service)
 		if err != nil {
 			return err
 		}
+
 		made, err := c.setup(cmd.Context(), admin, *service, s, *fromStdin)
 		if err != nil {
 			return err
@@ -82,18 +86,22 @@ func (i installation) text(w io.Writer, dataFlag string) {
 	if i.Password != "" {
 		fmt.Fprintf(w, "password (shown only now): %s\n", i.Password)
 	}
+
 	fmt.Fprintf(w, "\nPublish these DNS records:\n\n")
 	zone.File(i.Domain, i.Records)(w)
 	fmt.Fprintf(w, "\nThen run: trivet serve%s\n", dataFlag)
+
 	if i.URL != "" || i.LocalURL != "" {
 		fmt.Fprintf(w, "\nand open in a browser, within a day (the link works once; "+
 			"until there is a certificate, the browser warns):\n\n")
 	}
+
 	for _, url := range []string{i.URL, i.LocalURL} {
 		if url != "" {
 			fmt.Fprintf(w, "  %s\n", url)
 		}
 	}
+
 	fmt.Fprintf(w, "\nOnce it runs and the records are published:\n\n")
 	fmt.Fprintf(w, "  trivet certificate acme --agree%s\tcertificates that clients accept, "+
 		"from Let's Encrypt\n", dataFlag)
@@ -111,10 +119,12 @@ func (c nodeCommands) setup(
 		return installation{}, err
 	}
 	defer unlock()
+
 	verifier, password, err := c.ChoosePassword(fromStdin)
 	if err != nil {
 		return installation{}, err
 	}
+
 	domain := textutil.DomainOf(admin)
 	if s.Node == "" {
 		s.Node = config.NewNodeID()
@@ -122,15 +132,18 @@ func (c nodeCommands) setup(
 	if s.Hostname == "" {
 		s.Hostname = config.Text("mail." + domain)
 	}
+
 	token, hash := web.NewSetupToken()
 	first := node.FirstAdmin{
 		NewAccount: storage.NewAccount{Address: admin, Admin: true, Verifier: verifier},
 		Token:      hash,
 	}
+
 	records, err := node.SetUpNamed(ctx, c.Dir, first, domain, service, s)
 	if err != nil {
 		return installation{}, fmt.Errorf("set up %s: %w", c.Dir, err)
 	}
+
 	made := installation{
 		Data:     string(c.Dir),
 		Node:     string(s.Node),
@@ -141,6 +154,7 @@ func (c nodeCommands) setup(
 		Password: password,
 		Records:  records,
 	}
+
 	made.URL, made.LocalURL = firstRunURLs(s, cmp.Or(service, made.Hostname), token)
 	return made, nil
 }
@@ -154,6 +168,7 @@ func firstRunURLs(s config.Settings, host, token string) (public, local string) 
 		}
 		public = "https://" + host + web.SetupPath(token)
 	}
+
 	if address, port, err := net.SplitHostPort(s.Listen[config.ListenHTTP]); err == nil {
 		if ip := net.ParseIP(address); address == "" || ip.IsUnspecified() {
 			address = "127.0.0.1"

@@ -75,9 +75,11 @@ func (n listedNoun) showCommand(c *cli.Invocation, list *cobra.Command) *cobra.C
 			if err != nil {
 				return err
 			}
+
 			rows = n.matching(rows, args[len(inherited):])
 			text := func(w io.Writer) { printFields(w, rows) }
-			switch asked := strings.Join(args, " "); {
+			asked := strings.Join(args, " ")
+			switch {
 			case len(rows) == 0:
 				return fmt.Errorf("%s %s: not found; see '%s'", n.path, asked, list.CommandPath())
 			case n.several:
@@ -92,12 +94,15 @@ func (n listedNoun) showCommand(c *cli.Invocation, list *cobra.Command) *cobra.C
 // rows runs the list command and decodes its JSON.
 func (n listedNoun) rows(c *cli.Invocation, list *cobra.Command, args []string) (rows []listRow, err error) {
 	defer func(before cli.Invocation) { *c = before }(*c)
+
 	var out bytes.Buffer
 	c.Out = &out
 	c.JSON = true
+
 	if err := list.RunE(list, args); err != nil {
 		return nil, err
 	}
+
 	data := out.Bytes()
 	if n.within != "" {
 		var object map[string]json.RawMessage
@@ -106,6 +111,7 @@ func (n listedNoun) rows(c *cli.Invocation, list *cobra.Command, args []string) 
 		}
 		data = object[n.within]
 	}
+
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	err = decoder.Decode(&rows)

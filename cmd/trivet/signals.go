@@ -33,6 +33,7 @@ func handleSignals() (ctx context.Context, release func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+
 	release = func() { signal.Stop(signals) }
 	go func() {
 		<-signals

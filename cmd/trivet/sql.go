@@ -60,6 +60,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	flags.StringVar(&o.user, "user", "", "with --connect: account to log in as")
 	flags.BoolVar(&o.insecure, "insecure", false, "with --connect: do not check the certificate")
+
 	fromStdin := flags.Bool("password-stdin", false,
 		"with --connect: read the password from the first line of standard input")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -69,6 +70,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 			}
 			o.csv = true
 		}
+
 		switch {
 		case o.connect != "" && o.user == "":
 			return cli.UsageOf(cmd, errors.New("--connect needs --user"))
@@ -79,6 +81,7 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 		case o.query != "" && len(o.commands) > 0, o.query == "" && len(o.set) > 0:
 			return cli.UsageOf(cmd, errors.New("--set needs --query, and --query cannot be combined with --command"))
 		}
+
 		password, err := loginPassword(cmd.Context(), c.Invocation, o, *fromStdin)
 		if err != nil {
 			return err
@@ -99,17 +102,21 @@ func loginPassword(
 	if o.connect == "" {
 		return "", nil
 	}
+
 	file, ok := c.In.(*os.File)
 	if !ok || !term.IsTerminal(int(file.Fd())) {
 		return "", config.Usagef("give the password of %s with --password-stdin", o.user)
 	}
+
 	if echoing, err := term.GetState(int(file.Fd())); err == nil {
 		// Restore the echo if a signal ends the process during the read.
 		defer context.AfterFunc(ctx, func() { _ = term.Restore(int(file.Fd()), echoing) })()
 	}
+
 	fmt.Fprintf(c.Err, "Password of %s: ", o.user)
 	typed, err := term.ReadPassword(int(file.Fd()))
 	fmt.Fprintln(c.Err)
+
 	if err != nil {
 		return "", fmt.Errorf("read the password: %w", err)
 	}
@@ -121,12 +128,15 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 	if o.query == listQueries {
 		return (&sqlShell{cli: c.Invocation}).named(ctx, o.query, nil)
 	}
+
 	if o.query != "" && o.database == "" {
 		o.database = storage.MailDatabase
 	}
+
 	if o.database == "" && o.connect != "" {
 		return config.Usagef("name the database with -d")
 	}
+
 	if o.database == "" {
 		var databases []storage.Database
 		if err := c.Ask(ctx, "database.list", manage.DatabaseList{}, &databases); err != nil {
@@ -136,22 +146,27 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 			return config.Usagef("there are %d databases besides mail; choose one with -d, "+
 				"or make one with 'trivet database add'", len(databases))
 		}
+
 		o.database = databases[0].Name
 	}
+
 	conn, err := connectSQL(ctx, c.Invocation, o, password)
 	if err != nil {
 		return err
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
+
 	s := &sqlShell{cli: c.Invocation, o: o, conn: conn, password: password}
 	if o.query != "" {
 		return s.named(ctx, o.query, o.set)
 	}
+
 	for _, text := range o.commands {
 		if err := s.run(ctx, text); err != nil {
 			return err
 		}
 	}
+
 	if len(o.commands) > 0 {
 		return nil
 	}
@@ -159,6 +174,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		s.o.table = !s.o.csv && !c.JSON
 		return s.interactive(ctx)
 	}
+
 	text, err := io.ReadAll(io.LimitReader(c.In, maxSQLScript+1))
 	if err != nil {
 		return err
@@ -217,10 +233,12 @@ func (s *sqlShell) named(ctx context.Context, name string, set []string) error {
 			}
 		})
 	}
+
 	q, err := storage.FindMailQuery(name)
 	if err != nil {
 		return err
 	}
+
 	values := map[string]string{}
 	for _, pair := range set {
 		parameter, value, ok := strings.Cut(pair, "=")
@@ -229,6 +247,7 @@ func (s *sqlShell) named(ctx context.Context, name string, set []string) error {
 		}
 		values[parameter] = value
 	}
+
 	sql, err := q.With(values)
 	if err != nil {
 		return err

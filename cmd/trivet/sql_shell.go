@@ -45,6 +45,7 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 	if first, _ := syntax.Next(s.dialect().name, text); first.Open { // the server would wait for the rest
 		return errors.New("CREATE TRIGGER is not complete, so nothing has run; its body must end with ; END")
 	}
+
 	begun := time.Now()
 	results := s.conn.Exec(ctx, text)
 	for results.NextResult() {
@@ -53,6 +54,7 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 			return s.explain(err)
 		}
 	}
+
 	err := results.Close()
 	s.printTiming(begun)
 	if err != nil {
@@ -88,6 +90,7 @@ func (s *sqlShell) show(r *pgconn.ResultReader) error {
 	default:
 		err = s.showTable(r, columns)
 	}
+
 	_, end := r.Close()
 	return errors.Join(err, end)
 }
@@ -134,6 +137,7 @@ func sheetValue(v []byte, oid uint32) any {
 	if v == nil {
 		return nil
 	}
+
 	if isNumber(oid) {
 		if n, err := strconv.ParseInt(string(v), 10, 64); err == nil {
 			return n
@@ -156,26 +160,31 @@ func (s *sqlShell) showJSON(r *pgconn.ResultReader, columns []pgconn.FieldDescri
 			if err != nil {
 				return err
 			}
+
 			value, err := jsonValue(v, columns[i].DataTypeOID)
 			if err != nil {
 				return err
 			}
+
 			b.WriteString(map[bool]string{true: "{", false: ","}[i == 0])
 			b.Write(name)
 			b.WriteString(":")
 			b.Write(value)
 		}
+
 		b.WriteString("}")
 		if _, err := io.WriteString(s.cli.Out, b.String()); err != nil {
 			return err
 		}
 		separator = ",\n"
 	}
+
 	if separator == "[" {
 		separator = "[]\n"
 	} else {
 		separator = "]\n"
 	}
+
 	_, err := io.WriteString(s.cli.Out, separator)
 	return err
 }
@@ -184,6 +193,7 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 	if v == nil {
 		return []byte("null"), nil
 	}
+
 	switch {
 	case isNumber(oid), oid == pgtype.JSONOID:
 		if json.Valid(v) { // NaN and Infinity are not valid JSON
@@ -204,22 +214,27 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 const tableRows = 1000
 
 func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
-	names, rules := make([]string, len(columns)), make([]string, len(columns))
+	names := make([]string, len(columns))
+	rules := make([]string, len(columns))
 	for i, c := range columns {
 		names[i] = printable.Escape(c.Name)
 		rules[i] = strings.Repeat("-", max(len(names[i]), 1))
 	}
+
 	w := tabwriter.NewWriter(s.cli.Out, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(w, strings.Join(names, "\t"))
 	fmt.Fprintln(w, strings.Join(rules, "\t"))
+
 	count := 0
 	for r.NextRow() {
 		row := make([]string, len(columns))
 		for i, v := range r.Values() {
-			if row[i] = printable.Escape(string(v)); v == nil {
+			row[i] = printable.Escape(string(v))
+			if v == nil {
 				row[i] = "∅"
 			}
 		}
+
 		fmt.Fprintln(w, strings.Join(row, "\t"))
 		if count++; count%tableRows == 0 {
 			if err := w.Flush(); err != nil {
@@ -227,6 +242,7 @@ func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 			}
 		}
 	}
+
 	if s.o.table {
 		fmt.Fprintf(w, "(%d %s)\n", count, map[bool]string{true: "row", false: "rows"}[count == 1])
 	}
@@ -248,11 +264,13 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 	if len(words) > 1 {
 		argument = strings.TrimSuffix(words[1], ";")
 	}
+
 	switch words[0] {
 	case `\d`, `\dt`, `\dv`:
 		if argument == "" {
 			return s.run(ctx, s.dialect().tables)
 		}
+
 		for _, query := range s.dialect().table {
 			if err := s.run(ctx, query+syntax.QuoteText(argument)); err != nil {
 				return err
@@ -283,6 +301,7 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 		_, err := io.WriteString(s.cli.Out, sqlHelp)
 		return err
 	}
+
 	return fmt.Errorf(`unknown command %s; \? lists the commands`, words[0])
 }
 
@@ -290,12 +309,16 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 func (s *sqlShell) connect(ctx context.Context, name string) error {
 	o := s.o
 	o.database = name
+
 	conn, err := connectSQL(ctx, s.cli, o, s.password)
 	if err != nil {
 		return err
 	}
+
 	s.conn.Close(ctx)
-	s.conn, s.o, s.names = conn, o, nil
+	s.conn = conn
+	s.o = o
+	s.names = nil
 	return nil
 }
 
@@ -305,9 +328,11 @@ func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error
 	if s.o.database == storage.MailDatabase && s.o.dialect == "" || name == listQueries {
 		return s.named(ctx, name, set)
 	}
+
 	mail := *s
 	mail.o.database = storage.MailDatabase
 	mail.o.dialect = ""
+
 	var err error
 	if mail.conn, err = connectSQL(ctx, s.cli, mail.o, s.password); err != nil {
 		return err
@@ -331,6 +356,7 @@ func (s *sqlShell) prompt(begun bool) string {
 func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.Signal) error {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	go func() {
 		select {
 		case <-interrupts:
@@ -338,15 +364,18 @@ func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.
 		case <-running.Done():
 		}
 	}()
+
 	if err := s.run(running, text); err != nil {
 		fmt.Fprintln(s.cli.Err, err)
 	}
+
 	if !s.conn.IsClosed() {
 		return nil
 	}
 	if err := s.connect(ctx, s.o.database); err != nil {
 		return fmt.Errorf("the connection is lost: %w", err)
 	}
+
 	fmt.Fprintln(s.cli.Err,
 		"The connection was lost and has been reopened. Any open transaction has ended.")
 	return nil
@@ -358,10 +387,13 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
 	defer signal.Stop(interrupts)
+
 	lines := liner.NewLiner()
 	defer lines.Close()
+
 	lines.SetCtrlCAborts(true)
 	lines.SetMultiLineMode(true)
+
 	history := sqlHistory()
 	if f, err := os.Open(history); err == nil {
 		_, _ = lines.ReadHistory(f) // an unreadable history is ignored
@@ -373,9 +405,11 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 			f.Close()
 		}
 	}()
+
 	lines.SetWordCompleter(func(text string, at int) (string, []string, string) {
 		return s.complete(ctx, text, at)
 	})
+
 	fmt.Fprintf(s.cli.Out, "Database %s. \\? for help, \\q to leave.\n", s.o.database)
 	statement := ""
 	for {
@@ -388,10 +422,12 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 			fmt.Fprintln(s.cli.Out)
 			return nil
 		}
+
 		trimmed := strings.TrimSpace(text)
 		if statement == "" && (trimmed == `\q` || trimmed == "exit" || trimmed == "quit") {
 			return nil
 		}
+
 		statement += text + "\n"
 		if strings.TrimSpace(statement) == "" {
 			statement = ""
@@ -400,11 +436,14 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 		if !strings.HasPrefix(strings.TrimSpace(statement), `\`) && !s.dialect().isWhole(statement) {
 			continue
 		}
+
 		lines.AppendHistory(strings.Join(strings.Fields(statement), " "))
 		if err := s.typed(ctx, statement, interrupts); err != nil {
 			return err
 		}
-		statement, s.names = "", nil
+
+		statement = ""
+		s.names = nil
 	}
 }
 
@@ -413,6 +452,7 @@ func sqlHistory() string {
 	if err != nil {
 		return os.DevNull
 	}
+
 	dir = filepath.Join(dir, "trivet")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return os.DevNull
@@ -435,6 +475,7 @@ func (s *sqlShell) complete(
 		text[from-1]|0x20 >= 'a' && text[from-1]|0x20 <= 'z') {
 		from--
 	}
+
 	if s.names == nil {
 		s.names = []string{}
 		all, err := s.conn.Exec(ctx, s.dialect().names).ReadAll()
@@ -444,6 +485,7 @@ func (s *sqlShell) complete(
 			}
 		}
 	}
+
 	word := text[from:at]
 	for _, name := range slices.Concat(s.names, sqlKeywords) {
 		if len(name) >= len(word) && strings.EqualFold(name[:len(word)], word) {

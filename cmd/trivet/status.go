@@ -79,6 +79,7 @@ func (o *overview) print(w io.Writer) {
 		}
 		fmt.Fprintf(w, "%s\t%s\n", title, strings.Join(lines, "\n\t"))
 	}
+
 	part("nodes", o.nodeLines())
 	part("queue", o.queueLines())
 	part("backups", o.backupLines())
@@ -94,6 +95,7 @@ func (o *overview) nodeLines() (lines []string) {
 		}
 		lines = append(lines, line)
 	}
+
 	if q := o.Cluster.Quorum; q.Voters > 1 {
 		lines = append(lines, fmt.Sprintf("%d of %d voting nodes are healthy; %d more may fail",
 			q.Healthy, q.Voters, q.FailureTolerance))
@@ -109,6 +111,7 @@ func (o *overview) queueLines() []string {
 	case q.Due+q.Leased+q.Held == 0:
 		return []string{"empty"}
 	}
+
 	return []string{fmt.Sprintf("%d waiting, %d being sent, %d held; the oldest since %s",
 		q.Due, q.Leased, q.Held, localSecond(q.Oldest))}
 }
@@ -118,6 +121,7 @@ func (o *overview) backupLines() []string {
 	if b == nil {
 		return nil
 	}
+
 	last, next := "none yet", "not scheduled"
 	if b.Last.Backup.ID != "" {
 		last = fmt.Sprintf("last %s to %s", localSecond(b.Last.Backup.Time), b.Last.Where)
@@ -143,6 +147,7 @@ func (o *overview) problemLines() (lines []string) {
 	if len(o.Problems) == 0 {
 		return []string{"none; 'trivet doctor' also checks the DNS and mail delivery"}
 	}
+
 	for _, p := range o.Problems {
 		lines = append(lines, fmt.Sprintf("%s  %s: %s", p.Status, p.Subject(), p.Found))
 	}

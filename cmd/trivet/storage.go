@@ -30,6 +30,7 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 	cmd.Flags().StringVar(&in.After, "after", "", "`DURATION` after which mail moves, such as 90d, 1y or 12h")
 	cmd.Flags().Var((*config.Size)(&in.Cache), "cache", "limit of each node's cache of moved mail; at first 250MB")
 	cmd.Flags().BoolVar(&in.Off, "off", false, "bring all mail back to the nodes")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		switch {
 		case in.Off && (len(args) > 0 || in != tiering.Change{Off: true}):
@@ -44,18 +45,22 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 				return err
 			}
 		}
+
 		var st tiering.Status
 		if in == (tiering.Change{}) {
 			err = c.Ask(cmd.Context(), "tier.status", control.Nothing{}, &st)
 		} else {
 			err = control.NewClient(c.Dir).Do(cmd.Context(), "tier.set", in, &st)
 		}
+
 		if err != nil {
 			return err
 		}
+
 		for _, id := range st.Untried {
 			fmt.Fprintf(c.Err, "warning: node %s could not test the destination; run 'trivet doctor' there when it is back\n", id)
 		}
+
 		if st.Versioning.Unbounded() {
 			fmt.Fprintln(c.Err, "warning:", unboundedVersions)
 		}
@@ -80,9 +85,11 @@ func resolveLocation(where string) (string, backup.Access, error) {
 		}
 		return where, *access, nil
 	}
+
 	if where == "" || strings.Contains(where, "://") {
 		return "", backup.Access{}, config.Usagef("%q is neither a directory nor s3://BUCKET/PREFIX", where)
 	}
+
 	where, err := filepath.Abs(where)
 	return where, backup.Access{}, err
 }
@@ -96,15 +103,18 @@ func tierStatusText(w io.Writer, s tiering.Status) {
 		fmt.Fprintf(w, "moved\t%d messages, %s\n", s.Messages, size(s.Bytes))
 		fmt.Fprintf(w, "cache\t%s of %s\n", size(s.Cached), size(s.Cache))
 	}
+
 	if s.Leaving > 0 {
 		fmt.Fprintf(w, "leaving\t%d messages are still at a former destination; keep it until they have left\n", s.Leaving)
 	}
 	if s.Objects > 0 {
 		fmt.Fprintf(w, "stored\t%d objects, %s; unused ones are deleted after a day\n", s.Objects, size(s.Stored))
 	}
+
 	for _, folder := range s.Folders {
 		fmt.Fprintf(w, "in use\t%s\n", folder)
 	}
+
 	for _, f := range s.Findings {
 		if f.Status != health.OK {
 			fmt.Fprintf(w, "%s\t%s; %s\n", f.Status, f.Found, f.Advice)
@@ -117,6 +127,7 @@ func tierRepairCommand(c *cli.Invocation) *cobra.Command {
 		"Replace lost objects of old mail from the backups in SOURCE, or the scheduled ones", 0, 1, nil)
 	var in tiering.Repair
 	cmd.Flags().StringVar(&in.At, "at", "", "ID or time of a backup; empty: the newest")
+
 	identity := cmd.Flags().String("identity", "", "file with the secret key of an encrypted backup")
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) > 0 {
@@ -124,6 +135,7 @@ func tierRepairCommand(c *cli.Invocation) *cobra.Command {
 				return err
 			}
 		}
+
 		if *identity != "" {
 			key, err := os.ReadFile(*identity)
 			if err != nil {
@@ -131,6 +143,7 @@ func tierRepairCommand(c *cli.Invocation) *cobra.Command {
 			}
 			in.Identity = string(key)
 		}
+
 		var out tiering.Repaired
 		if err := control.NewClient(c.Dir).Do(cmd.Context(), "tier.repair", in, &out); err != nil {
 			return err

@@ -16,6 +16,7 @@ func joinSwitches(cmd *cobra.Command, args []string) []string {
 		if arg == "--" {
 			return append(out, args[i:]...)
 		}
+
 		name, value, given := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
 		if !strings.HasPrefix(arg, "--") {
 			named := func(c *cobra.Command) bool { return c.Name() == arg || c.HasAlias(arg) }
@@ -25,7 +26,9 @@ func joinSwitches(cmd *cobra.Command, args []string) []string {
 			out = append(out, arg)
 			continue
 		}
-		flag, next := cmd.Flag(name), i+1 < len(args)
+
+		flag := cmd.Flag(name)
+		next := i+1 < len(args)
 		switch {
 		case flag == nil:
 		case flag.NoOptDefVal == "": // the next argument is always the flag's value
@@ -44,6 +47,7 @@ func joinSwitches(cmd *cobra.Command, args []string) []string {
 			}
 			arg = "--" + name + "=" + value
 		}
+
 		out = append(out, arg)
 	}
 	return out

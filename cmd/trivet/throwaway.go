@@ -21,8 +21,10 @@ import (
 func (c nodeCommands) throwAway(
 	ctx context.Context, port uint16, accounts []string, work func() error,
 ) error {
-	s, admin := demoSettings(), demoAccounts()[0]
+	s := demoSettings()
+	admin := demoAccounts()[0]
 	s.Listen = config.ListenMap{config.ListenHTTP: fmt.Sprint("127.0.0.1:", port)}
+
 	accounts = slices.Compact(slices.Sorted(slices.Values(append(accounts, admin.Address))))
 	return c.temporaryNode(ctx, s, func(n *node.Node) error {
 		for _, address := range accounts {
@@ -31,6 +33,7 @@ func (c nodeCommands) throwAway(
 				return err
 			}
 		}
+
 		if err := c.announceThrowAway(n, accounts, admin.Password); err != nil {
 			return err
 		}
@@ -46,6 +49,7 @@ func (c nodeCommands) temporaryNode(ctx context.Context, s config.Settings, read
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	c.Dir = datadir.Dir(dir)
 	if err := c.prepareDemo(ctx, &s, demoAccounts()[0]); err != nil {
 		return err
@@ -58,6 +62,7 @@ func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	if err == nil || storage.KindOf(err) == storage.KindExists {
 		err = addDemoAccount(ctx, n, a)
 	}
+
 	if storage.KindOf(err) == storage.KindExists {
 		return nil
 	}
@@ -70,6 +75,7 @@ func (c nodeCommands) announceThrowAway(n *node.Node, accounts []string, passwor
 	facts := map[string]any{
 		"webmail": webmail, "accounts": accounts, "password": password, "data": c.Dir,
 	}
+
 	return c.Print(facts, func(w io.Writer) {
 		fmt.Fprintf(w, "Mail, database and traces: %s\nLog in as %s with the password %s\n",
 			webmail, strings.Join(accounts, " or "), password)

@@ -33,12 +33,14 @@ func newTransferee(t *testing.T) *transferee {
 	store := storagetest.Open(t, storage.Config{
 		SQL: storage.SQLLimits{EffectBytes: 4 << 20},
 	})
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	_, err := store.CreateDomain(ctx, "example.org")
 	must(err)
 	verifier, err := auth.NewVerifier("correct horse")
@@ -46,22 +48,26 @@ func newTransferee(t *testing.T) *transferee {
 	_, err = store.CreateAccount(ctx, storage.NewAccount{Address: "ann@example.org",
 		Verifier: verifier})
 	must(err)
+
 	for name, quota := range map[string]int64{"one": 0, "two": 0, "three": 0, "small": 64 << 10} {
 		_, err = store.CreateDatabase(ctx, name, "ann@example.org", quota)
 		must(err)
 	}
+
 	pem, err := certs.NewSelfSigned([]string{"db.example.org"}, nil, time.Now())
 	must(err)
 	certificate, err := tls.X509KeyPair(pem, pem)
 	must(err)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
+
 	server := pgwire.New(pgwire.Config{
 		Databases: store,
 		Auth:      auth.NewAuthenticator(store, auth.Config{}),
 		TLS:       &tls.Config{Certificates: []tls.Certificate{certificate}},
 		Version:   "test",
 	})
+
 	go server.Serve(l)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -81,6 +87,7 @@ func (f *transferee) run(args ...string) error {
 			Out: &out,
 			Err: &problems,
 		})
+
 	if status != 0 {
 		return errors.New(problems.String())
 	}
@@ -107,6 +114,7 @@ func TestTransfer(t *testing.T) {
 	t.Parallel()
 	f := newTransferee(t)
 	f.must("import", "one", f.File("a.sqlite", nodetest.SampleSchema))
+
 	want := f.Shown("one", nodetest.SampleQuery)
 	for _, part := range []string{"three legs", "9007199254740993", "0.1", "00FF", "trigger t",
 		"s child 2"} {
@@ -114,11 +122,13 @@ func TestTransfer(t *testing.T) {
 			t.Errorf("%q is not in\n%s", part, want)
 		}
 	}
+
 	f.must("export", "one", f.Path("b.sqlite"))
 	f.must("import", "two", f.Path("b.sqlite"), "--parts")
 	if got := f.Shown("two", nodetest.SampleQuery); got != want {
 		t.Errorf("by SQLite:\n%s\nwant\n%s", got, want)
 	}
+
 	f.must("export", "two", f.Path("c.sql"))
 	f.must("import", "three", f.Path("c.sql"))
 	if got := f.Shown("three", nodetest.SampleQuery); got != want {
@@ -128,13 +138,15 @@ func TestTransfer(t *testing.T) {
 		[]byte("id,name,price,code\n1,a,1.5,007\n2,\"b,\"\"c\",2,8\n3,,,9\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	f.must("import", "one", f.Path("d.csv"), "--table", "d")
 	f.must("import", "one", f.Path("d.csv"), "--table", "d")
 	if got := f.Shown("one",
 		"SELECT count(*), sum(id), sum(price), max(typeof(code)), sum(name IS NULL) FROM d"); got !=
 		"6 12 7 text 2\n" {
-		t.Errorf("by CSV: %s", got)
+		t.Errorf("by CSV: %s, want %q", got, "6 12 7 text 2\n")
 	}
+
 	f.must("export", "one", f.Path("e.csv"), "--table", "d")
 	if data, err := os.ReadFile(f.Path("e.csv")); err != nil || !strings.HasPrefix(string(data),
 		"id,name,price,code\n1,a,1.5,007\n") {
@@ -148,20 +160,24 @@ func TestTransferIsRefused(t *testing.T) {
 	need.FullRun(t)
 	f := newTransferee(t)
 	good := f.File("a.sqlite", nodetest.SampleSchema)
+
 	data, err := os.ReadFile(good)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	write := func(name string, data []byte) string {
 		if err := os.WriteFile(f.Path(name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return f.Path(name)
 	}
+
 	damaged := bytes.Clone(data)
 	for i := 4096; i < len(damaged); i++ {
 		damaged[i] ^= 0x5a
 	}
+
 	large := "CREATE TABLE big (a); WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM " +
 		"n WHERE i < 40) INSERT INTO big SELECT randomblob(200000) FROM n;"
 	f.refused("not a SQLite database", "import", "one",
@@ -179,21 +195,24 @@ func TestTransferIsRefused(t *testing.T) {
 			[]byte("CREATE TABLE x (a);\nATTACH '"+f.Path("stolen")+
 				"' AS s; CREATE TABLE s.t (a);")))
 	f.refused("already exists", "export", "one", good)
+
 	if _, err := os.Stat(f.Path("stolen")); err == nil {
 		t.Error("a dump wrote a file")
 	}
 	if got := f.Shown("one", "SELECT count(*) FROM sqlite_schema"); got != "0\n" {
-		t.Errorf("something is left: %s", got)
+		t.Errorf("something is left: %s, want %q", got, "0\n")
 	}
+
 	f.must("import", "one", f.Path("large.sqlite"), "--parts")
 	if got := f.Shown("one", "SELECT count(*), sum(length(a)) FROM big"); got != "40 8000000\n" {
-		t.Errorf("in parts: %s", got)
+		t.Errorf("in parts: %s, want %q", got, "40 8000000\n")
 	}
+
 	f.must("import", "two",
 		f.File("wide.sqlite", "PRAGMA page_size = 512; PRAGMA encoding = 'UTF-16le'; "+
 			"CREATE TABLE w (a TEXT); INSERT INTO w VALUES ('é');"))
 	if got := f.Shown("two", "SELECT a, hex(a) FROM w"); got != "é C3A9\n" {
-		t.Errorf("another encoding: %s", got)
+		t.Errorf("another encoding: %s, want %q", got, "é C3A9\n")
 	}
 }
 
@@ -205,9 +224,11 @@ func TestImportGoesOn(t *testing.T) {
 	file := f.File("a.sqlite", "CREATE TABLE n (i INTEGER PRIMARY KEY, a); CREATE TABLE m (i); "+
 		"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) INSERT "+
 		"INTO n SELECT i, 'row ' || i FROM n; INSERT INTO m VALUES (1);")
+
 	c := &cli.Invocation{
 		Streams: cli.Streams{In: strings.NewReader(""), Out: &bytes.Buffer{}, Err: &bytes.Buffer{}},
 	}
+
 	o := transferOptions{
 		sqlOptions: sqlOptions{
 			database: "one",
@@ -218,16 +239,19 @@ func TestImportGoesOn(t *testing.T) {
 		format: "sqlite",
 		parts:  true,
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
 	go func() { // cuts it when some of it is there
 		defer close(ended)
+
 		for ctx.Err() == nil {
 			s, err := f.Store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "one",
 				storage.ConsistencySession)
 			if err != nil {
 				return
 			}
+
 			var rows storage.SQLRows
 			if _, _, err := s.Run(ctx, storage.SQLStatement{SQL: "SELECT max(i) FROM n"},
 				&rows); err == nil && rows.Data[0][0] != nil {
@@ -236,9 +260,11 @@ func TestImportGoesOn(t *testing.T) {
 			s.Close()
 		}
 	}()
+
 	cut := databaseCommands{c}.importDatabase(ctx, o, file, "correct horse")
 	cancel()
 	<-ended
+
 	if cut != nil {
 		f.refused("another file", "import", "one", f.File("b.sqlite", "CREATE TABLE x (a)"),
 			"--parts")
@@ -247,6 +273,6 @@ func TestImportGoesOn(t *testing.T) {
 	if got := f.Shown("one", "SELECT count(*), sum(i), (SELECT count(*) FROM m), "+
 		"(SELECT count(*) FROM sqlite_schema WHERE name = 'trivet_import') FROM n"); got !=
 		"50000 1250025000 1 0\n" {
-		t.Errorf("after a cut (%v): %s", cut, got)
+		t.Errorf("after a cut (%v): %s, want %q", cut, got, "50000 1250025000 1 0\n")
 	}
 }

@@ -27,11 +27,16 @@ func (c nodeCommands) upgradeCommand() *cobra.Command {
 	flags.StringVar(&u.Install, "run", "", "shell command that installs the release on "+
 		"$TRIVET_HOST and restarts node $TRIVET_NODE; empty: you are told when to do that")
 	flags.DurationVar(&u.Patience, "timeout", 15*time.Minute, "how long to wait for each node")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if u.CheckOnly && u.Install != "" {
 			return cli.UsageOf(cmd, errors.New("give either --check or --run, not both"))
 		}
-		u.Binary, u.Dir, u.Progress = args[0], c.Dir, c.Err
+
+		u.Binary = args[0]
+		u.Dir = c.Dir
+		u.Progress = c.Err
+
 		r, err := u.Run(cmd.Context())
 		if err != nil {
 			return err
@@ -47,9 +52,11 @@ func upgradeText(w io.Writer, r upgrade.Result) {
 	for _, change := range r.Changes {
 		fmt.Fprintf(w, "change\t%s\n", change)
 	}
+
 	for _, node := range r.Upgraded {
 		fmt.Fprintf(w, "upgraded\t%s\n", node)
 	}
+
 	if r.WayBack != "" {
 		fmt.Fprintf(w, "way back\t%s; delete its directory when all is well\n", r.WayBack)
 	}

@@ -53,10 +53,12 @@ func unifyVerbs(root *cobra.Command) {
 			PreRunE: released.PreRunE,
 			RunE:    released.RunE,
 		}
+
 		standard.Flags().AddFlagSet(released.Flags())
 		released.Parent().AddCommand(standard)
 		released.Hidden = true
 	}
+
 	for path, verbs := range furtherVerbs {
 		cmd := commandAt(root, path)
 		cmd.Aliases = append(cmd.Aliases, verbs...)

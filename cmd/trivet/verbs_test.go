@@ -20,5 +20,6 @@ func TestListedCommandsUseTheStandardVerbs(t *testing.T) {
 			visit(sub)
 		}
 	}
+
 	visit(rootCommand(new(cli.Invocation)))
 }

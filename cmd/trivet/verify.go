@@ -38,15 +38,18 @@ func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationReque
 	if errors.Is(err, control.ErrNotRunning) && !in.Compare {
 		found.Verification, err = node.VerifyStopped(ctx, c.Dir)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	v := integrity.NewVerification(found)
 	if changes && v.OK {
 		if v.Changes, err = upgrade.Changes(ctx, c.Dir); err != nil {
 			return err
 		}
 	}
+
 	if err := c.Print(v, func(w io.Writer) { verificationText(w, v) }); err != nil {
 		return err
 	}
@@ -62,15 +65,19 @@ func verificationText(w io.Writer, v integrity.Verification) {
 	if v.Repaired > 0 {
 		fmt.Fprintf(w, "repaired\t%d bodies, from other nodes\n", v.Repaired)
 	}
+
 	for _, n := range v.Nodes {
 		fmt.Fprintf(w, "node %s\t%s%s\n", n.Node, n.Checksum, n.Problem)
 	}
+
 	for _, change := range v.Changes {
 		fmt.Fprintf(w, "change\t%s\n", change)
 	}
+
 	for _, p := range v.Problems {
 		fmt.Fprintf(w, "problem\t%s\n", p)
 	}
+
 	if v.OK {
 		fmt.Fprintln(w, "problems\tnone")
 	}

@@ -23,8 +23,9 @@ var webmailAdapters = []string{"store.go", "basic_store.go", "sender.go"}
 func TestArchitectureOfTheWebmail(t *testing.T) {
 	paths, err := filepath.Glob("../../web/mail/*.go")
 	if err != nil || len(paths) < 10 {
-		t.Fatalf("found %d files: %v", len(paths), err)
+		t.Fatalf("found %d files: %v, want at least 10", len(paths), err)
 	}
+
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") || slices.Contains(webmailAdapters, filepath.Base(path)) {
 			continue
@@ -42,6 +43,7 @@ func forbiddenStoreUses(t *testing.T, path string, source any) (uses []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for node := range ast.Preorder(file) {
 		switch n := node.(type) {
 		case *ast.Ident:
@@ -77,7 +79,7 @@ func TestArchitectureOfTheWebmailFailsOnMessageCalls(t *testing.T) {
 		"m.store.(FullStore).Move()": 1, "m.store.(*storage.Store).Move()": 1,
 	} {
 		if uses := forbiddenStoreUses(t, "x.go", "package x; func f() { "+code+" }"); len(uses) != want {
-			t.Errorf("%s: found %v", code, uses)
+			t.Errorf("%s: found %v, want length %v", code, uses, want)
 		}
 	}
 }

@@ -38,6 +38,7 @@ func (e *Engine) AccountData(ctx context.Context, account int64) (AccountData, e
 		}
 		return nil
 	})
+
 	return data, ReadError("export the account", err)
 }
 
@@ -47,10 +48,12 @@ func (d *AccountData) addRows(c *Conn, table Table, account int64) error {
 	if err != nil || !has && table.Export == "" {
 		return err
 	}
+
 	query := table.Export
 	if query == "" {
 		query = "SELECT * FROM " + table.Name + " WHERE account_id = ? ORDER BY " + table.Key
 	}
+
 	return c.Rows(query, func(st *sqlite.Stmt) bool {
 		d.Tables[table.Name] = append(d.Tables[table.Name], exportRow(st))
 		return true
@@ -64,6 +67,7 @@ func exportRow(st *sqlite.Stmt) map[string]any {
 		if slices.Contains(secretColumns, name) {
 			continue
 		}
+
 		switch st.ColumnType(i) {
 		case sqlite.TypeInteger:
 			row[name] = st.ColumnInt64(i)
@@ -80,6 +84,7 @@ func (d *AccountData) addFiles(c *Conn, table Table, account int64) error {
 	if table.Files == "" {
 		return nil
 	}
+
 	var damage error
 	err := c.Rows(table.Files, func(st *sqlite.Stmt) bool {
 		file := AccountFile{Path: st.ColumnText(0)}
@@ -88,9 +93,11 @@ func (d *AccountData) addFiles(c *Conn, table Table, account int64) error {
 		} else {
 			file.Data = ColumnBytes(st, 1)
 		}
+
 		if table.Unpack != nil {
 			file.Data, damage = table.Unpack(file.Data, st.ColumnInt64(2))
 		}
+
 		d.Files = append(d.Files, file)
 		return damage == nil
 	}, account)

@@ -47,14 +47,17 @@ func (m *Machine) startAudit(index uint64) {
 		m.log.Warn("audit failed", "index", index, "error", err)
 		return
 	}
+
 	m.audits.running.Go(func() {
 		defer c.close()
 		defer databases.Close()
+
 		sum, err := m.checksum(context.Background(), c, databases)
 		if err != nil {
 			m.log.Warn("audit failed", "index", index, "error", err)
 			return
 		}
+
 		m.log.Debug("audit", "index", index, "checksum", sum.Sum)
 		m.audits.keep(index, sum)
 	})
@@ -67,13 +70,16 @@ func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if _, err = c.Exec("BEGIN"); err == nil {
 		_, err = c.Row("SELECT 1 FROM applied", nil)
 	}
+
 	var databases *dbfiles.View
 	if err == nil {
 		databases, err = m.freezeDatabases()
 	}
+
 	if err != nil {
 		c.close()
 		return nil, nil, err
@@ -84,9 +90,11 @@ func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 func (a *audits) keep(index uint64, sum Checksum) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if a.results == nil {
 		a.results = map[uint64]Checksum{}
 	}
+
 	a.results[index] = sum
 	if a.order = append(a.order, index); len(a.order) > auditsKept {
 		delete(a.results, a.order[0])
@@ -98,5 +106,6 @@ func (a *audits) keep(index uint64, sum Checksum) {
 func (a *audits) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.results, a.order = nil, nil
+	a.results = nil
+	a.order = nil
 }

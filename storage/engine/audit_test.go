@@ -21,6 +21,7 @@ func TestAuditCutsAtOneCommand(t *testing.T) {
 	a, err := f.AccountByAddress(ctx, "alice@example.org")
 	f.Must(err)
 	f.MustDeliver(storagetest.RawMessage(300, 400), a)
+
 	want := audited(f, index)
 	for _, n := range []int{1, 7, 1000} {
 		g := storagetest.NewFixture(t)
@@ -33,12 +34,15 @@ func TestAuditCutsAtOneCommand(t *testing.T) {
 			}
 			rest = rest[len(batch):]
 		}
+
 		if got := audited(g, index); got.Sum != want.Sum || got.Index != index {
 			t.Fatalf("batches of %d: the audit differs", n)
 		}
+
 		g.Exec("UPDATE account SET used_bytes = used_bytes + 1")
 		again, err := g.Audit(ctx)
 		f.Must(err)
+
 		if again == index || audited(g, again).Tables["account"] == want.Tables["account"] {
 			t.Fatal("a change of one number does not show")
 		}
@@ -48,6 +52,7 @@ func TestAuditCutsAtOneCommand(t *testing.T) {
 func audited(f *storagetest.Fixture, index uint64) engine.Checksum {
 	f.T.Helper()
 	f.Machine().AwaitAudits()
+
 	sum, ok := f.AuditResult(index)
 	if !ok {
 		f.T.Fatalf("there is no audit as of %d", index)

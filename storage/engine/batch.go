@@ -39,6 +39,7 @@ func (b *batch) apply(entries []Entry) ([][]byte, error) {
 	if _, err := b.m.files.mail.Exec("BEGIN IMMEDIATE"); err != nil {
 		return nil, err
 	}
+
 	b.began = true
 	answers := make([][]byte, len(entries))
 	for i, e := range entries {
@@ -74,6 +75,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 		return encodeRefusal(Fail("apply command", KindInternal,
 			"no node could apply this command, so an operator skipped it"))
 	}
+
 	kind := b.m.command(c)
 	if kind == nil {
 		return nil,
@@ -86,6 +88,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if err := b.savepoint("SAVEPOINT command"); err != nil {
 		return nil, err
 	}
+
 	before := b.m.files.mail.writes
 	t := &Tx{DB: b.m.files.mail, Index: e.Index, At: c.at, Level: b.level, machine: b.m,
 		touched: b.touched}
@@ -93,10 +96,12 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if err = c.condition.check(t); err == nil {
 		value, err = b.attempt(t, kind, c.body)
 	}
+
 	if err == nil {
 		b.change(kind.changes)
 		return b.keep(e, c, t, value)
 	}
+
 	refused := asRefusal(err)
 	if refused == nil {
 		return nil, &blockedError{e, kind, err}
@@ -107,6 +112,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if err := b.savepoint("ROLLBACK TO command"); err != nil {
 		return nil, err
 	}
+
 	if err := b.savepoint("RELEASE command"); err != nil {
 		return nil, err
 	}
@@ -133,8 +139,10 @@ func (b *batch) savepoint(sql string) error {
 // command's changes to the packs and databases.
 func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 	b.change(t.changed)
-	b.kept, b.level = e.Index, t.Level
+	b.kept = e.Index
+	b.level = t.Level
 	b.notes = append(b.notes, t.notes...)
+
 	answer, err := encodeAnswer(value)
 	if err != nil {
 		return nil, err
@@ -144,24 +152,29 @@ func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 		e.Index, c.request, c.at, answer); err != nil {
 		return nil, err
 	}
+
 	for _, ch := range t.chunks {
 		if err := b.m.files.packs.put(e.Index, ch.id, ch.data); err != nil {
 			return nil, err
 		}
 	}
+
 	b.freed = b.freed || len(t.dropped) > 0
 	if err := b.m.files.packs.drop(e.Index, t.dropped); err != nil {
 		return nil, err
 	}
+
 	if t.rollTo != 0 {
 		if err := b.m.files.packs.roll(e.Index, t.rollTo); err != nil {
 			return nil, err
 		}
 	}
+
 	taken, err := b.changeDatabases(e.Index, t.databases)
 	if err != nil {
 		return nil, err
 	}
+
 	if !taken {
 		if answer, err = encodeRefusal(errNotTaken); err != nil {
 			return nil, err
@@ -195,6 +208,7 @@ func (b *batch) commit(last Entry) error {
 			return err
 		}
 	}
+
 	if err := m.fail("storage.pack.commit.before"); err != nil {
 		return err
 	}
@@ -207,20 +221,24 @@ func (b *batch) commit(last Entry) error {
 	if err := m.files.databases.Commit(last.Index); err != nil {
 		return err
 	}
+
 	if err := m.fail("storage.mail.commit.before"); err != nil {
 		return err
 	}
 	if err := b.commitMail(); err != nil {
 		return err
 	}
+
 	m.mailApplied = max(m.mailApplied, last.Index)
 	m.applied.Store(max(m.applied.Load(), last.Index))
+
 	// The batch is committed, so later errors are only logged.
 	for _, err := range m.files.databases.Committed(m.applied.Load()) {
 		if err != nil {
 			m.log.Warn("remove a dropped database", "error", err)
 		}
 	}
+
 	if err := m.fail("storage.mail.commit.after"); err != nil {
 		m.log.Warn("injected fault after commit", "error", err)
 	}
@@ -231,9 +249,11 @@ func (b *batch) commit(last Entry) error {
 func (b *batch) commitMail() error {
 	b.m.committing.Lock()
 	defer b.m.committing.Unlock()
+
 	if _, err := b.m.files.mail.Exec("COMMIT"); err != nil {
 		return err
 	}
+
 	b.began = false
 	for _, c := range b.m.caches {
 		c.Follow(b.notes)

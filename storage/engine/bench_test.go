@@ -18,6 +18,7 @@ func benchmarkEntries(b *testing.B, f *storagetest.Fixture, n int) []engine.Entr
 	for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"} {
 		accounts = append(accounts, f.AddAccount(name+"@example.org"))
 	}
+
 	entries := make([]engine.Entry, n)
 	first := f.Machine().Applied() + 1
 	for i := range entries {
@@ -41,6 +42,7 @@ func BenchmarkApply(b *testing.B) {
 			entries := benchmarkEntries(b, f, b.N)
 			b.ReportAllocs()
 			b.ResetTimer()
+
 			for len(entries) > 0 {
 				n := min(size, len(entries))
 				if _, err := f.Machine().Apply(entries[:n]); err != nil {
@@ -57,6 +59,7 @@ func BenchmarkPrepare(b *testing.B) {
 	f := storagetest.NewFixture(b)
 	raw := storagetest.RawMessage(1, 5000)
 	b.ReportAllocs()
+
 	for b.Loop() {
 		c, err := f.Prepare(context.Background(), bytes.NewReader(raw))
 		if err != nil {
@@ -66,6 +69,7 @@ func BenchmarkPrepare(b *testing.B) {
 			deliver{Content: f.Engine().Record(c), Accounts: []int64{1}}); err != nil {
 			b.Fatal(err)
 		}
+
 		c.Close()
 	}
 }
@@ -77,8 +81,10 @@ func BenchmarkItems(b *testing.B) {
 	if _, err := f.Machine().Apply(entries); err != nil {
 		b.Fatal(err)
 	}
+
 	a, err := f.AccountByAddress(context.Background(), "a@example.org")
 	f.Must(err)
+
 	box := f.Inbox(a)
 	for _, bench := range []struct {
 		name   string
@@ -95,6 +101,7 @@ func BenchmarkItems(b *testing.B) {
 				}
 				n += len(items)
 			}
+
 			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(n), "ns/message")
 		})
 	}

@@ -66,6 +66,7 @@ func openSkips(dir string) (*skips, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}
+
 	for _, f := range files {
 		if index, err := strconv.ParseUint(f.Name(), 10, 64); err == nil {
 			s.known[index] = true
@@ -86,6 +87,7 @@ func (s *skips) note(err error) {
 	if errors.As(err, &blocked) && IsDiskFull(err) {
 		blocked = nil
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.blocked = blocked
@@ -95,6 +97,7 @@ func (s *skips) note(err error) {
 func (m *Machine) Blocked() (Blocked, bool) {
 	m.skips.mu.RLock()
 	defer m.skips.mu.RUnlock()
+
 	b := m.skips.blocked
 	if b == nil {
 		return Blocked{}, false
@@ -112,6 +115,7 @@ func (m *Machine) Skip(index uint64) error {
 	s := m.skips
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.known[index] {
 		return nil
 	}
@@ -122,6 +126,7 @@ func (m *Machine) Skip(index uint64) error {
 	if err := s.keep(m.disk, s.blocked.entry); err != nil {
 		return &Error{Op: "skip an entry", Kind: openKind(err), Err: err}
 	}
+
 	s.known[index] = true
 	return nil
 }
@@ -131,6 +136,7 @@ func (s *skips) keep(d *disk.Disk, e Entry) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}
+
 	path := filepath.Join(s.dir, strconv.FormatUint(e.Index, 10))
 	if err := crypt.WriteFile(path, e.Data); err != nil {
 		return err

@@ -41,7 +41,7 @@ func TestSkip(t *testing.T) {
 		t.Fatalf("held up by %+v, %t", said, held)
 	}
 	if err := f.Machine().Skip(bad.Index + 1); engine.KindOf(err) != engine.KindInvalid {
-		t.Fatalf("another one was skipped: %v", err)
+		t.Fatalf("another one was skipped: %v, want kind %v", err, engine.KindInvalid)
 	}
 	f.Must(f.Machine().Skip(bad.Index))
 	answers, err := f.Machine().Apply([]engine.Entry{bad})
@@ -79,6 +79,7 @@ func TestPanicIsAFault(t *testing.T) {
 			return nil
 		}
 	})
+
 	a := f.AddAccount("ann@example.org")
 	if err := f.Annotate(context.Background(), a.ID, a.ID,
 		[]storage.Annotation{{Mailbox: 0, Entry: "/private/comment",

@@ -40,17 +40,21 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 			b.size = st.ColumnInt64(0)
 			b.chunks = decodeChunks(messageID, ColumnBytes(st, 1))
 		}, messageID)
+
 		if err == nil && !found {
 			return Fail(fmt.Sprintf("open message %d", messageID), KindNotFound, "")
 		}
+
 		if err == nil {
 			moved, err = e.machine.moved(c, messageID)
 		}
 		return err
 	})
+
 	if err == nil && moved {
 		b.remote, err = e.machine.remote.Open(ctx, messageID)
 	}
+
 	if err != nil {
 		return nil, ReadError("open message", err)
 	}
@@ -65,12 +69,16 @@ func (b *Body) Close() error {
 	if b.plain != nil {
 		plain := b.plain[:0]
 		bodyBuffers.Put(&plain)
-		b.plain, b.n = nil, -1
+		b.plain = nil
+		b.n = -1
 	}
+
 	if b.arena != nil {
 		b.arena.release()
-		b.arena, b.ahead = nil, nil
+		b.arena = nil
+		b.ahead = nil
 	}
+
 	if remote := b.remote; remote != nil {
 		b.remote = nil
 		return remote.Close()
@@ -83,6 +91,7 @@ func (b *Body) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, Fail("read message", KindInvalid, "negative offset")
 	}
+
 	done := 0
 	for done < len(p) {
 		piece, err := b.at(off + int64(done))
@@ -100,6 +109,7 @@ func (b *Body) Header(size int64) ([]byte, error) {
 	if b.n < 0 && b.ahead == nil && b.remote == nil && len(b.chunks) > 0 {
 		b.ahead, _ = b.engine.chunk(context.Background(), b.chunks[0]) // on an error, ReadAt repairs the chunk or reports it
 	}
+
 	header := make([]byte, min(size, b.size))
 	if frame := headerFrame(b.ahead); frame != nil {
 		plain, err := b.engine.machine.decoder.DecodeAll(frame, header[:0])
@@ -107,6 +117,7 @@ func (b *Body) Header(size int64) ([]byte, error) {
 			return plain[:len(header)], nil
 		}
 	}
+
 	_, err := b.ReadAt(header, 0)
 	return header, err
 }
@@ -118,6 +129,7 @@ func (b *Body) WriteRange(w io.Writer, off, n int64) error {
 		if err != nil {
 			return err
 		}
+
 		piece = piece[:min(int64(len(piece)), n)]
 		if _, err := w.Write(piece); err != nil {
 			return err
@@ -132,6 +144,7 @@ func (b *Body) at(off int64) ([]byte, error) {
 	if off >= b.size {
 		return nil, io.EOF
 	}
+
 	n := int(off / ChunkSize)
 	if n != b.n {
 		if err := b.load(n); err != nil {
@@ -147,13 +160,16 @@ func (b *Body) load(n int) error {
 	if err == nil || b.remote != nil {
 		return ReadError("read message", err)
 	}
+
 	if changed, err := b.relocate(); changed {
 		return b.load(n)
 	} else if KindOf(err) == KindUnavailable {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), repairTimeout)
 	defer cancel()
+
 	if rerr := b.engine.repairer.repair(ctx, b.id); rerr != nil {
 		return &Error{Op: "read message", Err: errors.Join(err, rerr)}
 	}
@@ -170,9 +186,11 @@ func (b *Body) read(n int) error {
 	if n >= len(b.chunks) {
 		return fmt.Errorf("message %d has %d chunks for %d bytes", b.id, len(b.chunks), b.size)
 	}
+
 	if b.plain == nil {
 		b.plain = *bodyBuffers.Get().(*[]byte)
 	}
+
 	b.n = -1
 	var err error
 	if b.plain, err = b.appendChunk(b.plain[:0], n); err != nil {
@@ -182,6 +200,7 @@ func (b *Body) read(n int) error {
 		return fmt.Errorf("message %d, chunk %d: %d bytes, not %d", b.id, b.chunks[n],
 			len(b.plain), want)
 	}
+
 	b.n = n
 	return nil
 }
@@ -191,6 +210,7 @@ func (b *Body) appendChunk(plain []byte, n int) (_ []byte, err error) {
 	if b.remote != nil {
 		return b.remote.AppendChunk(plain, n)
 	}
+
 	data := b.ahead
 	b.ahead = nil // a damaged chunk must be read again after its repair
 	if n > 0 || data == nil {
@@ -198,6 +218,7 @@ func (b *Body) appendChunk(plain []byte, n int) (_ []byte, err error) {
 			return plain, err
 		}
 	}
+
 	return b.engine.machine.decoder.DecodeAll(data, plain)
 }
 

@@ -20,6 +20,7 @@ func (e *Engine) OpenRef(ctx context.Context, it BodyRef) (*Body, error) {
 	if !it.oneChunk() {
 		return e.OpenBody(ctx, it.MessageID)
 	}
+
 	data, err := e.chunk(ctx, it.MessageID)
 	if err != nil { // OpenBody distinguishes deleted, moved and damaged bodies
 		return e.OpenBody(ctx, it.MessageID)
@@ -41,11 +42,15 @@ func (e *Engine) bodyOf(it BodyRef, data []byte) *Body {
 func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) ([]*Body, error) {
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
+
 	if err := e.machine.Readable(); err != nil {
 		return nil, err
 	}
-	bodies, a := make([]*Body, 0, n), newArena()
+
+	bodies := make([]*Body, 0, n)
+	a := newArena()
 	defer a.release()
+
 	for len(bodies) < n && !a.full() {
 		next := ref(len(bodies))
 		f, ok := e.machine.files.packs.find(next.MessageID)
@@ -53,10 +58,12 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 			bodies = append(bodies, nil)
 			continue
 		}
+
 		err := f.pool.snapshot(ctx, func(c *Conn) (err error) {
 			bodies, err = e.openFrom(c, f, a, bodies, n, ref)
 			return err
 		})
+
 		if err != nil {
 			return nil, ReadError("read messages", e.machine.checkDamage(err))
 		}
@@ -73,11 +80,13 @@ func (e *Engine) openFrom(
 		if g, ok := e.machine.files.packs.find(it.MessageID); !it.oneChunk() || !ok || g.id != f.id {
 			break
 		}
+
 		var body *Body
 		_, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
 			body = e.bodyOf(it, a.take(st))
 			body.arena = a
 		}, it.MessageID)
+
 		if err != nil {
 			return bodies, err
 		}
@@ -111,9 +120,11 @@ func (a *arena) take(st *sqlite.Stmt) []byte {
 	start := a.taken
 	a.taken += st.ColumnLen(0)
 	a.users.Add(1)
+
 	if a.full() {
 		return ColumnBytes(st, 0)
 	}
+
 	chunk := a.chunks[start:a.taken]
 	st.ColumnBytes(0, chunk)
 	return chunk

@@ -27,8 +27,9 @@ func TestBodyIsServedAsItCame(t *testing.T) {
 			t.Fatalf("size %d: the body of %d bytes differs", size, len(got))
 		}
 	}
+
 	if files, _ := filepath.Glob(filepath.Join(f.Dir, "local", "spool", "*")); len(files) > 0 {
-		t.Fatalf("left in the spool: %v", files)
+		t.Fatalf("left in the spool: %v, want none", files)
 	}
 	if sum := f.Sound(); sum.Sum != f.Replayed(7).Sum {
 		t.Fatal("replaying the log gives another state")
@@ -42,16 +43,20 @@ func TestBodyPartial(t *testing.T) {
 	b, err := f.OpenBody(context.Background(), f.MustDeliver(raw, a).MessageID)
 	f.Must(err)
 	defer b.Close()
+
 	for _, off := range []int64{0, 1, engine.ChunkSize - 1, engine.ChunkSize, engine.ChunkSize + 1,
 		int64(len(raw)) - 1, int64(len(raw)), int64(len(raw)) + 5} {
 		for _, n := range []int64{0, 1, 2, engine.ChunkSize, 2*engine.ChunkSize + 1,
 			int64(len(raw)) + 9} {
-			lo, hi := min(off, int64(len(raw))), min(off+n, int64(len(raw)))
+			lo := min(off, int64(len(raw)))
+			hi := min(off+n, int64(len(raw)))
 			var got bytes.Buffer
 			f.Must(b.WriteRange(&got, off, n))
+
 			if !bytes.Equal(got.Bytes(), raw[lo:hi]) {
 				t.Fatalf("WriteRange(%d, %d) gave %d bytes, or others", off, n, got.Len())
 			}
+
 			p := make([]byte, n)
 			m, err := b.ReadAt(p, off)
 			if !bytes.Equal(p[:m], raw[lo:hi]) || (err != nil) != (int64(m) < n) {
@@ -64,7 +69,8 @@ func TestBodyPartial(t *testing.T) {
 func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
-	a, b := f.AddAccount("alice@example.org"), f.AddAccount("bob@example.org")
+	a := f.AddAccount("alice@example.org")
+	b := f.AddAccount("bob@example.org")
 	raw := storagetest.RawMessage(1, 400_000)
 	d := f.MustDeliver(raw, a, b, a)
 	archive, err := f.Mailbox(ctx, a.ID, "Archive")
@@ -72,15 +78,17 @@ func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 	_, err = f.Copy(ctx, f.Inbox(a).ID, []storage.Range{{First: 1, Last: 9}}, archive.ID)
 	f.Must(err)
 	f.MustAppend(f.Inbox(b), raw, 0)
+
 	if n := f.Count("SELECT count(*) FROM message"); n != 1 {
-		t.Fatalf("%d messages are stored", n)
+		t.Fatalf("%d messages are stored, want 1", n)
 	}
 	if n := f.Count("SELECT refs FROM message"); n != 4 {
-		t.Fatalf("refs is %d", n)
+		t.Fatalf("refs is %d, want 4", n)
 	}
 	if got := f.Inbox(b); got.Messages != 2 || got.UIDNext != 3 {
 		t.Fatalf("an APPEND of known content made %+v", got)
 	}
+
 	// Let go of it everywhere: it is collected, not before CollectAfter.
 	for _, box := range []storage.Mailbox{f.Inbox(a), archive, f.Inbox(b)} {
 		_, err := f.StoreFlags(ctx, box.ID,
@@ -90,10 +98,12 @@ func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 		_, err = f.Expunge(ctx, box.ID, nil)
 		f.Must(err)
 	}
+
 	f.Must(f.Housekeep(ctx))
 	if !bytes.Equal(f.Body(d.MessageID), raw) {
 		t.Fatal("collected too early")
 	}
+
 	f.Clock.Advance(engine.CollectAfter + time.Second)
 	f.Must(f.Housekeep(ctx))
 	if _, err := f.OpenBody(ctx, d.MessageID); err == nil ||
@@ -101,7 +111,7 @@ func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 		t.Fatalf("after collection OpenBody says %v", err)
 	}
 	if n := len(chunks(f)); n != 0 {
-		t.Fatalf("%d chunks are left in the pack", n)
+		t.Fatalf("%d chunks are left in the pack, want 0", n)
 	}
 	if f.Sound().Sum != f.Replayed(3).Sum {
 		t.Fatal("replaying the log gives another state")

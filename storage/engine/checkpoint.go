@@ -46,10 +46,12 @@ func (m *Machine) wakeCheckpointer() {
 func (e *Engine) checkpointer(ctx context.Context) {
 	tick := time.NewTicker(checkpointEvery)
 	defer tick.Stop()
+
 	// Record what start-up has verified, so that the next start can skip it.
 	if err := e.machine.noteDurable(); err != nil {
 		e.cfg.Logger.Warn("cannot record the databases as durable; the next start will check more of them", "error", err)
 	}
+
 	reclaimed := true
 	for {
 		select {
@@ -58,9 +60,11 @@ func (e *Engine) checkpointer(ctx context.Context) {
 		case <-tick.C:
 		case <-e.machine.checkpoint:
 		}
+
 		if e.machine.reclaimDue.Swap(false) || e.cfg.Short() {
 			reclaimed = false
 		}
+
 		err := e.machine.copyWAL()
 		if err == nil {
 			err = e.machine.noteDurable()
@@ -81,15 +85,18 @@ func (m *Machine) copyWAL() (err error) {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
 	defer func() { m.disk.Lost(err) }()
+
 	if err := m.fail("storage.checkpoint.before"); err != nil {
 		return err
 	}
+
 	m.written.Store(0)
 	m.mu.Lock()
 	if err := m.reopen(); err != nil {
 		m.mu.Unlock()
 		return err
 	}
+
 	changed, _ := m.files.databases.Unsynced()
 	long := m.files.databases.LongWALs()
 	for _, id := range long { // a WAL may be synced without having been copied
@@ -97,8 +104,10 @@ func (m *Machine) copyWAL() (err error) {
 			changed = append(changed, path)
 		}
 	}
+
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
+
 	var errs []error
 	for _, p := range paths { // a damaged file must not hold up the others
 		if err := m.checkpointBeside(p); err != nil {
@@ -108,19 +117,24 @@ func (m *Machine) copyWAL() (err error) {
 			errs = append(errs, fmt.Errorf("%s: %w", filepath.Base(p), err))
 		}
 	}
+
 	for _, s := range m.sessions {
 		defer s.Hold(long)()
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return err
 	}
+
 	for _, c := range []*Conn{m.files.packs.current, m.files.mail} {
 		if err := c.finishCheckpoint(); err != nil {
 			return err
 		}
 	}
+
 	errs = append(errs, m.files.databases.Checkpoint(long), m.fail("storage.checkpoint.after"))
 	return errors.Join(errs...)
 }
@@ -158,6 +172,7 @@ func (m *Machine) checkpointBeside(path string) error {
 	if err != nil {
 		return err
 	}
+
 	// Each round misses what was written during it, which is little only if the round was short.
 	for round, copied := 0, 0; round < checkpointRounds; round++ {
 		if err = m.disk.WriteBack(path); err != nil {
@@ -168,6 +183,7 @@ func (m *Machine) checkpointBeside(path string) error {
 			break
 		}
 	}
+
 	if m.disk.Lost(err) {
 		return err // closing the file would retry the failed fsync
 	}

@@ -16,19 +16,23 @@ func TestCheckpointPassesOverDamage(t *testing.T) {
 	a := f.AddAccount("ann@example.org")
 	exerciseDatabases(f, a, f.AddAccount("bob@example.org"))
 	f.MustSQL(a, "shop", "INSERT INTO t VALUES (2, 2)") // not yet synced
+
 	for i := range 40 {
 		f.MustDeliver(storagetest.RawMessage(i, 2000), a)
 	}
+
 	size := func() int64 {
 		info, err := os.Stat(engine.MailFile(f.Machine().Dir()))
 		f.Must(err)
 		return info.Size()
 	}
+
 	before := size()
 	files, err := filepath.Glob(filepath.Join(f.Machine().Dir(), "databases", "*.db"))
 	f.Must(err)
 	f.Must(os.Rename(files[0], files[0]+".gone"))
 	f.Must(os.Mkdir(files[0], 0o700)) // nobody can open it
+
 	if err := f.Machine().CopyWAL(); err == nil {
 		t.Error("nobody hears of the damage")
 	}

@@ -30,6 +30,7 @@ func TestWALOfBusyDatabase(t *testing.T) {
 	var emptied atomic.Bool
 	f.MustSQL(alice, "shop", "INSERT INTO t VALUES (-1, zeroblob(?))", int64(engine.LongWAL))
 	longest.Store(engine.LongWAL)
+
 	for i := range 4 {
 		writers.Go(func() {
 			for range 100 { // 80 MB together
@@ -39,6 +40,7 @@ func TestWALOfBusyDatabase(t *testing.T) {
 					t.Error(err)
 					return
 				}
+
 				info, err := os.Stat(wal)
 				if err != nil {
 					t.Error(err)
@@ -48,6 +50,7 @@ func TestWALOfBusyDatabase(t *testing.T) {
 					emptied.Store(true)
 					return
 				}
+
 				longest.Store(max(info.Size(), longest.Load()))
 				if info.Size() > engine.LongWAL {
 					select {
@@ -58,7 +61,9 @@ func TestWALOfBusyDatabase(t *testing.T) {
 			}
 		})
 	}
+
 	writers.Wait()
+
 	// at their end writers leave it time
 	if !emptied.Load() || longest.Load() > 5*engine.LongWAL/2 {
 		t.Errorf("the WAL grew to %d MB", longest.Load()>>20)
@@ -73,11 +78,14 @@ func TestWALStartsAnewUnderItsOnlyWriter(t *testing.T) {
 	f.Must(err)
 	f.MustSQL(alice, "shop", "CREATE TABLE t (b)")
 	f.Attach(checkpointingLog{f.Log, f.Machine()})
+
 	for range 50 {
 		f.MustSQL(alice, "shop", "INSERT INTO t VALUES (1)")
 	}
+
 	info, err := os.Stat(filepath.Join(f.Dir, "state", engine.DatabaseFileName(d.ID)) + "-wal")
-	if f.Must(err); info.Size() > 64<<10 {
+	f.Must(err)
+	if info.Size() > 64<<10 {
 		t.Errorf("the WAL has grown to %d bytes", info.Size())
 	}
 }
@@ -99,6 +107,7 @@ func TestLargeWALIsTruncated(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	wal := filepath.Join(f.Dir, "state", "mail.db-wal")
 	f.Must(os.Truncate(wal, 500<<20))
+
 	await.True(t, "a small WAL", func() bool {
 		f.Must(f.Engine().Machine().CopyWAL())
 		info, err := os.Stat(wal)
@@ -154,6 +163,7 @@ func readOverlapping(t *testing.T, e *engine.Engine, begun chan struct{}) {
 			}
 			return err
 		})
+
 		if err != nil && ctx.Err() == nil {
 			t.Error(err)
 			return

@@ -30,16 +30,20 @@ type Checksum struct {
 // are represented by their recorded hashes; [Engine.Verify] reads them.
 func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 	e.machine.mu.Lock()
-	c, databases, err := (*Conn)(nil), (*dbfiles.View)(nil), e.machine.reopen()
+	c := (*Conn)(nil)
+	databases := (*dbfiles.View)(nil)
+	err := e.machine.reopen()
 	if err == nil {
 		c, databases, err = e.machine.frozen()
 	}
 	e.machine.mu.Unlock()
+
 	if err != nil {
 		return Checksum{}, ReadError("checksum", err)
 	}
 	defer c.close()
 	defer databases.Close()
+
 	sum, err := e.machine.checksum(ctx, c, databases)
 	return sum, ReadError("checksum", err)
 }
@@ -53,6 +57,7 @@ func (r *registry) checksum(
 	if sum.Index, err = ReadApplied(c); err != nil {
 		return sum, err
 	}
+
 	all := sha256.New()
 	for _, t := range r.tables {
 		h := sha256.New()
@@ -64,24 +69,30 @@ func (r *registry) checksum(
 			ctxErr = ctx.Err()
 			return ctxErr == nil
 		})
+
 		if err == nil {
 			err = ctxErr
 		}
+
 		if err != nil {
 			return sum, err
 		}
+
 		digest := h.Sum(nil)
 		sum.Tables[t.Name] = hex.EncodeToString(digest)
 		all.Write(digest)
 	}
+
 	digests, err := databases.Digests(ctx)
 	if err != nil {
 		return sum, err
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(digests)) {
 		sum.Tables[name] = digests[name]
 		all.Write([]byte(name + digests[name]))
 	}
+
 	if len(databases.Behind) == 0 {
 		sum.Sum = hex.EncodeToString(all.Sum(nil))
 	}

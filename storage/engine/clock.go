@@ -29,12 +29,18 @@ type clockCheck struct {
 func (s *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	now = now.Round(0) // without its monotonic part
 	off := now.Sub(s.wall) - (uptime - s.uptime)
 	if s.checked && (off > clockJump || off < -clockJump) {
-		s.jumped, s.since = true, uptime
+		s.jumped = true
+		s.since = uptime
 	}
-	s.checked, s.wall, s.uptime = true, now, uptime
+
+	s.checked = true
+	s.wall = now
+	s.uptime = uptime
+
 	if !s.jumped {
 		return 1<<63 - 1
 	}

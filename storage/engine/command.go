@@ -34,6 +34,7 @@ func Declare[B any](list *Commands, kind uint16, apply func(*Tx, B) (any, error)
 		}
 		return apply(t, body)
 	}
+
 	*list = append(*list, c)
 	return c
 }

@@ -26,6 +26,7 @@ func TestCommandNumbers(t *testing.T) {
 		levels := strings.ReplaceAll(strings.Trim(fmt.Sprint(c.Levels()), "[]"), " ", ", ")
 		list += fmt.Sprintf("| %d | `%v` | %s |\n", number, c.Body(), levels)
 	}
+
 	if *update {
 		if err := os.WriteFile("../COMMANDS.md", []byte(list), 0o644); err != nil {
 			t.Fatal(err)

@@ -56,6 +56,7 @@ func compose(f *storagetest.Fixture, v reflect.Value, a storage.Account) {
 		v.Set(reflect.ValueOf(f.Engine().Record(f.Content(storagetest.RawMessage(n, 700)))))
 		return
 	}
+
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
@@ -135,9 +136,11 @@ func TestPowerCutUnderEveryKind(t *testing.T) {
 
 	kinds := f.Engine().Commands()
 	for _, k := range slices.Sorted(maps.Keys(kinds)) {
-		body, had := bodyFor(f, kinds[k], a), chunks(f)
+		body := bodyFor(f, kinds[k], a)
+		had := chunks(f)
 		data, err := engine.EncodeCommand(k, nil, f.Clock.Now().UnixMilli(), body)
 		f.Must(err)
+
 		answer, err := f.Log.Propose(context.Background(), data)
 		if err != nil {
 			t.Fatalf("a command of kind %d stops the machine: %v", k, err)
@@ -169,7 +172,8 @@ func TestPowerCutUnderEveryKind(t *testing.T) {
 
 func broughtBy(f *storagetest.Fixture, chunk int64) string {
 	for _, e := range f.Log.Entries {
-		if c, _ := f.Engine().CommandOf(e); chunk/engine.IDsPerCommand == int64(e.Index) {
+		c, _ := f.Engine().CommandOf(e)
+		if chunk/engine.IDsPerCommand == int64(e.Index) {
 			return fmt.Sprintf("brought by a command of kind %s", c)
 		}
 	}

@@ -31,11 +31,14 @@ func compress(plain []byte, header int) []byte {
 	if chunk := smallzstd.Compress(plain); chunk != nil {
 		return chunk
 	}
+
 	e := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(e)
+
 	chunk := make([]byte, 0, len(plain)/2+256)
 	if header > 0 && len(plain)-header >= ownFrameFrom {
-		chunk, plain = e.EncodeAll(plain[:header], chunk), plain[header:]
+		chunk = e.EncodeAll(plain[:header], chunk)
+		plain = plain[header:]
 	}
 	return e.EncodeAll(plain, chunk)
 }
@@ -47,6 +50,7 @@ func headerFrame(chunk []byte) []byte {
 	if h.Decode(chunk) != nil || !h.FirstBlock.OK || !h.FirstBlock.Last || !h.HasCheckSum {
 		return nil
 	}
+
 	end := h.HeaderSize + blockHeader + h.FirstBlock.CompressedSize + checksum
 	if end >= len(chunk) {
 		return nil

@@ -14,6 +14,7 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer decoder.Close()
+
 	e := &Engine{machine: &Machine{decoder: decoder}}
 	for _, fields := range []int{0, 1, 500} {
 		header := append(bytes.Repeat([]byte("Subject: a\r\n"), fields), "\r\n"...)
@@ -22,6 +23,7 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		if got, err := decoder.DecodeAll(chunk, nil); err != nil || !bytes.Equal(got, plain) {
 			t.Fatalf("two frames are read as %d bytes: %v", len(got), err)
 		}
+
 		chunk[len(chunk)-1]++
 		got, err := e.bodyOf(BodyRef{Size: ChunkSize}, chunk).Header(int64(len(header)))
 		if err != nil || !bytes.Equal(got, header) {

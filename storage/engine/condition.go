@@ -29,6 +29,7 @@ func (r *registry) relatedKinds(k *Command) (kinds []uint16) {
 			kinds = append(kinds, other.kind)
 		}
 	}
+
 	slices.Sort(kinds)
 	return kinds
 }
@@ -49,6 +50,7 @@ func cutCondition(entry []byte) (c *condition, command []byte, err error) {
 	if !found {
 		return nil, entry, nil
 	}
+
 	c = new(condition)
 	command, err = commandDecoding.UnmarshalFirst(rest, c)
 	return c, command, err
@@ -59,11 +61,13 @@ func (c *condition) check(t *Tx) error {
 	if c == nil {
 		return nil
 	}
+
 	applied, err := t.DB.Texts(`SELECT DISTINCT hex(substr(id, ?, 2)) FROM request WHERE "index" > ?`,
 		requestKindOffset+1, int64(c.After))
 	if err != nil {
 		return err
 	}
+
 	for _, kind := range c.Kinds {
 		if slices.Contains(applied, fmt.Sprintf("%04X", kind)) {
 			return Fail(opCondition, KindUnavailable, "try again")

@@ -17,7 +17,9 @@ func TestWriteDependsOnItsBasis(t *testing.T) {
 			return nil, nil
 		}).Since(1).Changing(topics...)
 	}
-	set, rename, deliver := declare(60000, "notes"), declare(60001, "notes"), declare(60002)
+	set := declare(60000, "notes")
+	rename := declare(60001, "notes")
+	deliver := declare(60002)
 	e := engine.New(engine.Config{Dir: t.TempDir()})
 	e.Register(engine.Part{Commands: commands})
 	if err := e.Open(); err != nil {
@@ -41,11 +43,13 @@ func TestWriteDependsOnItsBasis(t *testing.T) {
 		if err := e.Decide(t.Context(), c.between, 0); err != nil {
 			t.Fatal(err)
 		}
+
 		for range 2 {
 			if err := e.Decide(ctx, c.own, 0); !errors.Is(err, c.want) {
 				t.Errorf("%s: got %v, want %v", c.name, err, c.want)
 			}
 		}
+
 		if outdated := read.End(); applied != c.applied || outdated != (c.want != nil) {
 			t.Errorf("%s: %d commands applied, outdated: %t", c.name, applied, outdated)
 		}

@@ -25,6 +25,7 @@ func openWriter(path string, pragmas ...string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Commits need no fsync, because the Raft log replays whatever a power cut takes from the WAL.
 	// This package runs the checkpoints, which do sync.
 	pragmas = append(pragmas, "journal_mode=WAL", "synchronous=NORMAL", "wal_autocheckpoint=0",
@@ -49,6 +50,7 @@ func openReader(path string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, p := range []string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY",
 		readerCache} {
 		if err := c.script("PRAGMA " + p); err != nil {
@@ -80,6 +82,7 @@ func (c *Conn) script(sql string) error {
 		return c.nameIfLocked(err)
 	}
 	defer st.Finalize()
+
 	for {
 		row, err := st.Step()
 		if err != nil || !row {
@@ -106,9 +109,11 @@ func (c *Conn) prepare(sql string, args []any) (*sqlite.Stmt, error) {
 		}
 		c.stmts[sql] = st
 	}
+
 	if !strings.HasPrefix(sql, "SELECT") {
 		c.writes++
 	}
+
 	for i, a := range args {
 		switch v := a.(type) {
 		case int64:
@@ -164,6 +169,7 @@ func (c *Conn) Row(sql string, scan func(*sqlite.Stmt), args ...any) (bool, erro
 	if err != nil {
 		return false, err
 	}
+
 	found := false
 	for {
 		row, err := st.Step()
@@ -173,6 +179,7 @@ func (c *Conn) Row(sql string, scan func(*sqlite.Stmt), args ...any) (bool, erro
 		if !row {
 			break
 		}
+
 		if !found && scan != nil {
 			scan(st)
 		}
@@ -187,6 +194,7 @@ func (c *Conn) Rows(sql string, scan func(*sqlite.Stmt) bool, args ...any) error
 	if err != nil {
 		return err
 	}
+
 	for {
 		row, err := st.Step()
 		if err != nil {

@@ -58,11 +58,14 @@ func (c *Content) Hash() [sha256.Size]byte { return c.hash }
 func (c *Content) Close() error {
 	if c.buffer != nil {
 		c.buffers.Put(c.buffer)
-		c.buffer, c.header = nil, nil
+		c.buffer = nil
+		c.header = nil
 	}
+
 	if c.file == nil {
 		return nil
 	}
+
 	f := c.file
 	c.file = nil
 	return f.Close() // the file was unlinked when it was created
@@ -122,10 +125,12 @@ func (in *intake) read(
 ) (c *Content, err error) {
 	piece := in.copies.Get().(*[]byte)
 	defer in.copies.Put(piece)
+
 	sp := &spool{dir: in.spoolDir, hash: sha256.New(), memory: in.buffers.Get().(*[]byte)}
 	if m == nil {
 		sp.scanner = message.NewScanner()
 	}
+
 	*sp.memory = (*sp.memory)[:0]
 	defer func() {
 		if err == nil {
@@ -136,10 +141,12 @@ func (in *intake) read(
 			sp.file.Close()
 		}
 	}()
+
 	for {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
+
 		n, rerr := r.Read(*piece)
 		if err := sp.write((*piece)[:n]); err != nil {
 			return nil, err
@@ -174,10 +181,12 @@ func (sp *spool) write(p []byte) error {
 			return err
 		}
 	}
+
 	if sp.file != nil {
 		_, err := sp.file.Write(p)
 		return err
 	}
+
 	*sp.memory = append(*sp.memory, p...)
 	return nil
 }
@@ -188,6 +197,7 @@ func (sp *spool) spill() error {
 	if err != nil {
 		return err
 	}
+
 	sp.file = f
 	_, err = f.Write(*sp.memory)
 	return err
@@ -197,11 +207,13 @@ func (sp *spool) content(buffers *sync.Pool, m *message.Message) (*Content, erro
 	if sp.scanner != nil {
 		m = sp.scanner.Finish()
 	}
+
 	if m.Size != sp.size {
 		return nil,
 			Fail("read message", KindInvalid,
 				fmt.Sprintf("the message has %d bytes, and had %d when it was scanned", sp.size, m.Size))
 	}
+
 	c := &Content{message: m, buffer: sp.memory, file: sp.file, buffers: buffers}
 	sp.hash.Sum(c.hash[:0])
 	c.header = (*sp.memory)[:min(c.message.HeaderSize, int64(len(*sp.memory)))]

@@ -74,6 +74,7 @@ func (m *Machine) checkDamage(err error) error {
 	if !IsDamaged(err) {
 		return err
 	}
+
 	if m.damage.rebuilds.Load() {
 		m.Abandon(err)
 	} else {
@@ -115,11 +116,13 @@ func checkQuickly(dir string) error {
 	if info, err := os.Stat(path); err != nil || info.Size() > quickCheckBytes {
 		return nil
 	}
+
 	c, err := openReader(path)
 	if err != nil {
 		return err
 	}
 	defer c.close()
+
 	found := ""
 	if _, err := c.Row("PRAGMA quick_check(1)",
 		func(st *sqlite.Stmt) { found = st.ColumnText(0) }); err != nil {
@@ -138,10 +141,12 @@ func (m *Machine) keepEvidence() error {
 	if err := os.RemoveAll(to); err != nil {
 		return err
 	}
+
 	return filepath.WalkDir(m.dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
+
 		inside, err := filepath.Rel(m.dir, path)
 		if err != nil {
 			return err
@@ -149,6 +154,7 @@ func (m *Machine) keepEvidence() error {
 		if entry.IsDir() {
 			return os.MkdirAll(filepath.Join(to, inside), 0o700)
 		}
+
 		var pack int64
 		if n, _ := fmt.Sscanf(filepath.ToSlash(inside), "packs/%d.db", &pack); n == 1 &&
 			m.prepared[pack].own {

@@ -20,6 +20,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 	f := manyPacks(t)
 	want := f.Sound()
 	garbage := bytes.Repeat([]byte("no database "), 2000)
+
 	for name, harm := range map[string]func(state string) error{
 		"mail.db is none": func(state string) error {
 			return os.WriteFile(filepath.Join(state, "mail.db"), garbage, 0o600)
@@ -40,17 +41,20 @@ func TestDamagedStateIsRestored(t *testing.T) {
 			take(g, f, nil)
 			g.Must(g.Store.Close())
 			g.Must(harm(filepath.Join(g.Dir, "state")))
+
 			if s, err := storage.Open(storage.Config{Dir: g.Dir}); err == nil {
 				s.Close()
 				t.Fatal("it was opened by a node that is alone")
 			}
+
 			h := storagetest.OpenFixture(t, g.Dir, func(c *storage.Config) { c.Rebuilds = true })
 			defer h.Store.Close()
+
 			if h.Damaged() == nil {
 				t.Fatal("the damage was not noticed")
 			}
 			if _, err := h.Accounts(ctx); engine.KindOf(err) != engine.KindUnavailable {
-				t.Errorf("a read says %v", err)
+				t.Errorf("a read says %v, want kind %v", err, engine.KindUnavailable)
 			}
 			if err := h.Housekeep(ctx); err == nil {
 				t.Error("it was tidied up")
@@ -58,6 +62,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 			if _, err := h.Machine().Apply(f.Log.Entries[:1]); err == nil {
 				t.Error("a command was applied")
 			}
+
 			if _, err := h.Machine().Persist(ctx); err == nil {
 				t.Error("it was persisted")
 			}
@@ -67,6 +72,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 			if err := h.Machine().Provide(ctx, engine.AskPacks, io.Discard); err == nil {
 				t.Error("its packs were sent")
 			}
+
 			take(h, f, nil)
 			if got := h.Sound(); h.Damaged() != nil ||
 				got.Tables["message"] != want.Tables["message"] {
@@ -91,6 +97,7 @@ func TestDamageIsNoticedByReading(t *testing.T) {
 			bytes.Repeat([]byte("no database "), 2000), 0o600))
 		g = storagetest.OpenFixture(t, g.Dir)
 		g.SetRebuilds(!alone)
+
 		v, err := g.Verify(ctx, nil)
 		if alone && (err != nil || len(v.Problems) == 0 || g.Damaged() != nil) {
 			t.Errorf("alone: %v, %v, %v", v.Problems, err, g.Damaged())
@@ -101,6 +108,7 @@ func TestDamageIsNoticedByReading(t *testing.T) {
 		if !alone && g.Damaged() == nil {
 			t.Error("the damage was not noticed")
 		}
+
 		g.Store.Close()
 	}
 }

@@ -25,6 +25,7 @@ func readCatalogue(mail *Conn) (dbfiles.Catalogue, error) {
 		func(st *sqlite.Stmt) { c.Durable = uint64(st.ColumnInt64(0)) }); err != nil {
 		return c, err
 	}
+
 	return c, mail.Rows("SELECT id, version, changed, dropped FROM database",
 		func(st *sqlite.Stmt) bool {
 			c.Databases[st.ColumnInt64(0)] = dbfiles.Listed{Version: uint64(st.ColumnInt64(1)),
@@ -38,6 +39,7 @@ func (m *Machine) freezeDatabases() (*dbfiles.View, error) {
 	if m.files.mail == nil {
 		return nil, errClosed // the files could not be opened
 	}
+
 	ids, err := databaseIDs(m.files.mail)
 	if err != nil {
 		return nil, err
@@ -59,23 +61,28 @@ func databaseIDs(mail *Conn) (ids []int64, err error) {
 func (m *Machine) noteDurable() error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
+
 	m.mu.Lock()
 	if err := m.reopen(); err != nil {
 		m.mu.Unlock()
 		return err
 	}
+
 	d, index := m.files.databases, m.applied.Load()
 	changed, synced := d.Unsynced()
 	needed := d.ChangedSinceDurable()
 	m.mu.Unlock()
+
 	if !needed {
 		return nil
 	}
+
 	for _, p := range changed {
 		if err := m.disk.SyncWAL(p); err != nil {
 			return fmt.Errorf("make databases durable: %w", err)
 		}
 	}
+
 	return m.writing(func(f *files) error {
 		if f.databases != d {
 			return nil // the state was replaced meanwhile
@@ -83,6 +90,7 @@ func (m *Machine) noteDurable() error {
 		if err := m.disk.Check(); err != nil {
 			return err // the kernel reports a failed fsync only once, perhaps to a batch
 		}
+
 		synced()
 		_, err := f.mail.Exec("UPDATE applied SET databases = ?", int64(index))
 		if err == nil {

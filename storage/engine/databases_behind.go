@@ -23,13 +23,16 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 		} else if c.Parts.Count > 0 {
 			b.written += pages.PartBytes
 		}
+
 		err := d.Apply(index, c)
 		if err == nil && b.savepoints {
 			err = d.CommitFile(c.ID, index)
 		}
+
 		if err := b.isolate(index, err); err != nil {
 			return false, err
 		}
+
 		_, behind := d.BehindCopy(c.ID)
 		if behind && c.Was != 0 {
 			b.m.noteBehind() // the copy may be current again
@@ -46,12 +49,14 @@ func (b *batch) isolate(index uint64, err error) error {
 	if !b.savepoints || !errors.As(err, &fault) {
 		return err
 	}
+
 	b.m.log.Error("cannot write to this node's copy of a database; fetching another copy",
 		"database", fault.ID, "index", index, "error", fault.Cause)
 	reason := "a change could not be written: " + dbfiles.Reason(fault.Cause)
 	if err := b.m.files.databases.MarkBehind(fault.ID, reason); err != nil {
 		return err
 	}
+
 	b.m.noteBehind()
 	return nil
 }
@@ -63,12 +68,15 @@ func (m *Machine) markUnreadable(id int64, err error) {
 	if errors.Is(err, dbfiles.ErrReplaced) || !errors.As(dbfiles.FaultOf(id, err), &fault) {
 		return
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	d := m.files.databases
 	if _, behind := d.BehindCopy(id); behind || m.reopen() != nil {
 		return
 	}
+
 	if err := d.MarkBehind(id, "the file could not be opened: "+dbfiles.Reason(err)); err != nil {
 		m.log.Error("a database cannot be read", "database", id, "error", err)
 	}
@@ -105,18 +113,21 @@ func (m *Machine) markMissing(incoming string) error {
 		return err
 	}
 	defer c.close()
+
 	ids, err := databaseIDs(c)
 	for _, id := range ids {
 		path := filepath.Join(incoming, dbfiles.Name(id))
 		if _, missing := os.Stat(path); err != nil || missing == nil {
 			continue
 		}
+
 		own := filepath.Join(m.dir, dbfiles.Name(id))
 		for _, suffix := range []string{"", "-wal"} {
 			if e := disk.LinkOrCopy(own+suffix, path+suffix); !errors.Is(e, os.ErrNotExist) {
 				err = errors.Join(err, e)
 			}
 		}
+
 		const reason = "it was missing from the received snapshot"
 		err = errors.Join(err, os.WriteFile(path+dbfiles.BehindMark, []byte(reason), 0o600),
 			m.disk.Sync(path+dbfiles.BehindMark))

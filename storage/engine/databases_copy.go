@@ -33,6 +33,7 @@ func (e *Engine) SendDatabase(id int64, w io.Writer) error {
 		return err
 	}
 	defer state.Close()
+
 	_, err = state.WriteTo(w)
 	return err
 }
@@ -41,12 +42,14 @@ func (e *Engine) SendDatabase(id int64, w io.Writer) error {
 func (m *Machine) copyOf(id int64) (CopyHead, *State, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return CopyHead{}, nil, err
 	}
 	if c, behind := m.files.databases.BehindCopy(id); behind {
 		return CopyHead{Version: c.Version, Index: c.Index, Pages: c.Pages}, nil, nil
 	}
+
 	s := &State{}
 	if err := s.add(m.files.dir, dbfiles.Name(id)); err != nil {
 		return CopyHead{}, nil, errors.Join(err, s.Close())
@@ -64,30 +67,37 @@ var errOlderCopy = errors.New("the received copy lacks changes that this node ha
 func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	dir := filepath.Join(filepath.Dir(m.dir), receivedCopy)
 	defer os.RemoveAll(dir)
+
 	if _, err := statedir.Receive(dir, r); err != nil {
 		return err
 	}
+
 	from := filepath.Join(dir, dbfiles.Name(id))
 	f, err := database.OpenFile(from)
 	if err != nil {
 		return err
 	}
+
 	index := f.Index()
 	if err := f.Close(); err != nil {
 		return err
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return err
 	}
 	if known, err := m.lookUp(id); err != nil || index != known.Changed && index <= m.mailApplied {
 		return errors.Join(err, errOlderCopy)
 	}
+
 	m.files.written.Reset()
 	if err := m.files.databases.Replace(id, from); err != nil {
 		return err
 	}
+
 	m.databasesReplaced()
 	return nil
 }
@@ -111,20 +121,24 @@ func (m *Machine) lookUp(id int64) (k KnownDatabase, err error) {
 func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatabase, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return false, has, known, err
 	}
 	if known, err = m.lookUp(id); err != nil {
 		return false, has, known, err
 	}
+
 	d := m.files.databases
 	if _, behind := d.BehindCopy(id); !behind {
 		return true, has, known, nil
 	}
+
 	if whole, err = d.Rejoin(id, known.Changed, m.mailApplied); whole {
 		m.noteBehind()
 		m.log.Info("this node's copy of a database is current again", "database", id)
 	}
+
 	has, _ = d.BehindCopy(id)
 	return whole, has, known, err
 }

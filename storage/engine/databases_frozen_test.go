@@ -30,6 +30,7 @@ func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 			if err != nil {
 				return engine.Checksum{}, err
 			}
+
 			var stream bytes.Buffer
 			_, err = state.WriteTo(&stream)
 			copied := storagetest.NewFixture(t)
@@ -40,11 +41,14 @@ func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 			return copied.Checksum(context.Background())
 		},
 	}
+
 	for name, read := range readers {
 		t.Run(name, func(t *testing.T) {
 			var armed atomic.Bool
 			var once sync.Once
-			reached, release := make(chan struct{}), make(chan struct{})
+			reached := make(chan struct{})
+			release := make(chan struct{})
+
 			f := storagetest.NewFixture(t, func(c *storage.Config) {
 				c.Failpoint = func(site string) error {
 					if site == "storage.database.read" && armed.Load() {
@@ -53,6 +57,7 @@ func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 					return nil
 				}
 			})
+
 			alice := f.AddAccount("alice@example.org")
 			for i := range 5 {
 				name := fmt.Sprintf("d%d", i)
@@ -60,9 +65,11 @@ func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 				f.Must(err)
 				f.MustSQL(alice, name, "CREATE TABLE t (a); INSERT INTO t VALUES (1)")
 			}
+
 			before, err := f.Checksum(context.Background())
 			f.Must(err)
 			armed.Store(true)
+
 			found := make(chan engine.Checksum)
 			go func() {
 				sum, err := read(f)
@@ -71,15 +78,18 @@ func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 				}
 				found <- sum
 			}()
+
 			<-reached
 			for i := range 3 {
 				f.MustSQL(alice, fmt.Sprintf("d%d", i), "INSERT INTO t VALUES (2)")
 			}
+
 			f.Must(f.DropDatabase(context.Background(), "d3"))
 			f.Clock.Advance(2 * storage.DropKeeps)
 			f.Must(f.Housekeep(context.Background())) // removes its file
 			f.MustDeliver(storagetest.RawMessage(1, 1000), alice)
 			close(release)
+
 			if (<-found).Sum != before.Sum {
 				t.Error("what was read is not the state as it was when reading began")
 			}

@@ -33,7 +33,7 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 		strings.Repeat("1,", 1999)+"1]')")
 	f.MustSQL(alice, "shop", "UPDATE t SET b = 5")
 	if n := f.Count("SELECT count(*) FROM database_part"); n < 2 {
-		t.Fatalf("%d parts", n)
+		t.Fatalf("%d parts, want at least 2", n)
 	}
 	sum := f.Sound()
 
@@ -101,6 +101,7 @@ func exerciseDatabases(f *storagetest.Fixture, a, b storage.Account) {
 		f.Must(err)
 		f.MustSQL(a, name, "CREATE TABLE t (a, b); INSERT INTO t VALUES (1, random())")
 	}
+
 	_, err := f.GrantDatabase(ctx, "shop", b.Address, "write")
 	f.Must(err)
 	f.MustSQL(b, "shop", "INSERT INTO t SELECT randomblob(1000), 1 FROM json_each('["+

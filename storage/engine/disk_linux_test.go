@@ -65,6 +65,7 @@ func withFailingWriteBack(t *testing.T, size uint32, errno unix.Errno, work func
 		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ERRNO | uint32(errno)},
 		{Code: unix.BPF_RET, K: unix.SECCOMP_RET_ALLOW},
 	}
+
 	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	var refused unix.Errno
 	done := make(chan error)
@@ -75,6 +76,7 @@ func withFailingWriteBack(t *testing.T, size uint32, errno unix.Errno, work func
 			uintptr(unsafe.Pointer(&program)))
 		done <- work()
 	}()
+
 	err := <-done
 	if refused != 0 {
 		need.Kernel(t, "seccomp", refused)

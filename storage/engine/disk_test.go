@@ -20,6 +20,7 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 	small := func(c *storage.Config) { c.PackBytes = 300_000 }
 	f := storagetest.NewFixture(t, small)
 	exercise(f)
+
 	want := f.Sound()
 	for file, after := range map[string]int{"mail.db-wal": 0, "mail.db": 0, "packs/*.db-wal": 2,
 		"packs/1.db": 1, "databases/*.db-wal": 0, "databases/*.db": 0} {
@@ -32,12 +33,14 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 				if _, err := g.Machine().Apply([]engine.Entry{e}); err != nil {
 					break
 				}
+
 				if i%5 == 0 {
 					_ = g.Machine().CopyWAL()
 				}
 				if index, err := g.Machine().Persist(t.Context()); err == nil {
 					durable = index
 				}
+
 				if disk.Failed() > 0 {
 					break
 				}
@@ -80,6 +83,7 @@ func TestWALIsRenewed(t *testing.T) {
 	f.Must(f.RaiseLevel(context.Background(), engine.Level))
 	f.AddAccount("alice@example.org")
 	disk.FailFsync("state/mail.db-wal", 0)
+
 	if _, err := f.Machine().Persist(t.Context()); err == nil {
 		t.Fatal("Persist succeeds without its fsync")
 	}
@@ -89,11 +93,13 @@ func TestWALIsRenewed(t *testing.T) {
 	if err := f.AwaitRestart(t.Context()); err == nil {
 		t.Fatal("nothing says that the process is to end")
 	}
+
 	disk.Cut(1, 0)
 	_ = f.Store.Close() // the process ends
 	disk.PowerOn()
 	g := storagetest.OpenFixture(t, disk.Dir)
 	defer g.Store.Close()
+
 	if _, err := g.AccountByAddress(t.Context(), "alice@example.org"); err != nil {
 		t.Fatal(err)
 	}

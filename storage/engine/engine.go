@@ -36,6 +36,7 @@ func (cfg *Config) setDefaults() {
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	cfg.Readers = cmp.Or(cfg.Readers, 16)
 	cfg.PackBytes = cmp.Or(cfg.PackBytes, DefaultPackBytes)
+
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}
@@ -79,6 +80,7 @@ func New(cfg Config) *Engine {
 		checkpoint: make(chan struct{}, 1),
 		prepared:   map[int64]prepared{},
 	}}
+
 	e.housekeeper, e.repairer = &housekeeper{engine: e}, &repairer{engine: e}
 	e.SetRebuilds(cfg.Rebuilds)
 	e.Register(e.core())
@@ -95,6 +97,7 @@ func (e *Engine) Open() error {
 		}
 		return opened
 	}
+
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop = stop
 	for _, p := range e.machine.parts {
@@ -113,6 +116,7 @@ func (e *Engine) open() (err error) {
 	if err := errors.Join(statedir.Settle(m.dir), dropStalePrepared(m.dir)); err != nil {
 		return err
 	}
+
 	e.intake = newIntake(spool)
 	if m.decoder, err = newDecoder(); err != nil {
 		return err
@@ -123,13 +127,17 @@ func (e *Engine) open() (err error) {
 	if m.skips, err = openSkips(filepath.Join(e.cfg.Dir, "skipped")); err != nil {
 		return err
 	}
+
 	if err = m.openChecked(); !e.cfg.Rebuilds || !IsDamaged(err) {
 		return err
 	}
+
 	if m.files != nil {
 		err = errors.Join(err, m.files.close())
 	}
-	m.files, m.shut = noFiles(m.dir, m.disk), true
+
+	m.files = noFiles(m.dir, m.disk)
+	m.shut = true
 	m.Abandon(err)
 	return nil
 }
@@ -166,6 +174,7 @@ func (e *Engine) Close() error {
 	e.stop()
 	e.running.Wait()
 	e.machine.audits.running.Wait()
+
 	if err := e.machine.noteDurable(); err != nil {
 		e.cfg.Logger.Warn("cannot record the databases as durable; the next start will check more of them", "error", err)
 	}
@@ -176,6 +185,7 @@ func (e *Engine) closeFiles() error {
 	if e.machine.decoder != nil {
 		e.machine.decoder.Close()
 	}
+
 	if e.machine.files == nil || e.machine.shut {
 		return nil
 	}

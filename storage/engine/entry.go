@@ -62,14 +62,17 @@ func encodeCommand(k uint16, request []byte, at int64, body any) ([]byte, error)
 		binary.BigEndian.PutUint16(request[requestKindOffset:], k)
 		rand.Read(request[requestKindOffset+2:])
 	}
+
 	buffer := commandBuffers.Get().(*bytes.Buffer)
 	defer commandBuffers.Put(buffer)
+
 	buffer.Reset()
 	b := append(buffer.AvailableBuffer(), commandFormat)
 	b = binary.AppendUvarint(b, uint64(k))
 	b = append(b, layoutOf(body), byte(len(request)))
 	b = append(b, request...)
 	buffer.Write(binary.AppendVarint(b, at))
+
 	if err := commandEncoding.MarshalToBuffer(body, buffer); err != nil {
 		return nil, fmt.Errorf("encode command %d: %w", k, err)
 	}
@@ -87,22 +90,28 @@ func decodeCommand(b []byte) (head, error) {
 	if err != nil || len(b) == 0 || b[0] != commandFormat {
 		return c, errMalformedCommand
 	}
+
 	b = b[1:]
 	k, n := binary.Uvarint(b)
 	if n <= 0 || k > 0xffff || len(b) < n+2 {
 		return c, errMalformedCommand
 	}
-	c.kind, c.layout = uint16(k), b[n]
+
+	c.kind = uint16(k)
+	c.layout = b[n]
+
 	size := int(b[n+1])
 	b = b[n+2:]
 	if size == 0 || size > maxRequestID || len(b) < size {
 		return c, errMalformedCommand
 	}
+
 	c.request, b = b[:size:size], b[size:]
 	c.at, n = binary.Varint(b)
 	if n <= 0 {
 		return c, errMalformedCommand
 	}
+
 	c.body = b[n:]
 	return c, nil
 }
@@ -118,6 +127,7 @@ func encodeAnswer(value any) ([]byte, error) {
 	if value == nil {
 		return []byte{answerOK}, nil
 	}
+
 	b, err := commandEncoding.Marshal(value)
 	if err != nil {
 		return nil, fmt.Errorf("encode answer: %w", err)
@@ -143,6 +153,7 @@ func decodeAnswer(b []byte, value any) error {
 	if len(b) == 0 {
 		return Fail("read answer", KindInternal, "")
 	}
+
 	if b[0] != answerOK && b[0] != answerRepeated {
 		var r refusal
 		if err := commandDecoding.Unmarshal(b[1:], &r); err != nil {
@@ -150,6 +161,7 @@ func decodeAnswer(b []byte, value any) error {
 		}
 		return &Error{Op: r.Op, Kind: Kind(b[0]), Hint: r.Hint}
 	}
+
 	if value == nil || len(b) == 1 {
 		return nil
 	}

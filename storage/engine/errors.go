@@ -54,11 +54,13 @@ func (e *Error) Error() string {
 		b.WriteString(e.Op)
 		b.WriteString(": ")
 	}
+
 	if e.Err != nil {
 		b.WriteString(e.Err.Error())
 	} else {
 		b.WriteString(e.Kind.String())
 	}
+
 	if e.Hint != "" {
 		b.WriteString("; ")
 		b.WriteString(e.Hint)

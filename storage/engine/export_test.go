@@ -102,10 +102,13 @@ var counted sync.Map
 func (m *Machine) TakeCosts() map[string]Cost {
 	tls := libc.NewTLS()
 	defer tls.Close()
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.swap.Lock()
 	defer m.swap.Unlock()
+
 	costs := map[string]Cost{}
 	for _, c := range append([]*Conn{m.files.mail}, m.files.reads.idle...) {
 		for sql, st := range c.stmts {
@@ -113,10 +116,12 @@ func (m *Machine) TakeCosts() map[string]Cost {
 			take := func(op int32) int { return int(lib.Xsqlite3_stmt_status(tls, handle, op, 1)) }
 			sum := costs[sql]
 			sum.Steps += take(lib.SQLITE_STMTSTATUS_VM_STEP)
+
 			plans := take(lib.SQLITE_STMTSTATUS_REPREPARE)
 			if _, known := counted.LoadOrStore(st, nil); !known {
 				plans = max(plans-1, 0) // each connection plans once for a bound LIMIT
 			}
+
 			sum.Plans += plans
 			if sum.Steps > 0 {
 				costs[sql] = sum

@@ -42,6 +42,7 @@ func (f *files) open(readers int, parts *registry) error {
 			return err
 		}
 	}
+
 	var err error
 	// The cache is modest because a commit may scan all of it.
 	if f.mail, err = openWriter(mailFile(f.dir), "cache_size=-8192"); err != nil {
@@ -50,6 +51,7 @@ func (f *files) open(readers int, parts *registry) error {
 	if err := parts.equip(f.mail); err != nil {
 		return fmt.Errorf("mail.db: %w", err)
 	}
+
 	f.reads = newPool(mailFile(f.dir), readers)
 	applied, err := ReadApplied(f.mail)
 	if err != nil {
@@ -58,6 +60,7 @@ func (f *files) open(readers int, parts *registry) error {
 	if f.packs, err = openPacks(f.dir, readers, f.mail, applied == 0, f.disk); err != nil {
 		return err
 	}
+
 	catalogue, err := readCatalogue(f.mail)
 	if err != nil {
 		return err
@@ -65,6 +68,7 @@ func (f *files) open(readers int, parts *registry) error {
 	if f.databases, err = dbfiles.Open(f.dir, catalogue, f.disk); err != nil {
 		return err
 	}
+
 	for _, dir := range []string{filepath.Join(f.dir, "packs"), filepath.Join(f.dir, "databases"),
 		f.dir, filepath.Dir(f.dir)} {
 		if err := f.disk.Sync(dir); err != nil {
@@ -88,6 +92,7 @@ func (f *files) close() error {
 	if err := f.disk.Check(); err != nil {
 		return err // closing would make SQLite checkpoint; the process is about to exit
 	}
+
 	var errs []error
 	if f.reads != nil {
 		errs = append(errs, f.reads.close())
@@ -98,6 +103,7 @@ func (f *files) close() error {
 	if f.databases != nil {
 		errs = append(errs, f.databases.Close())
 	}
+
 	if f.mail != nil {
 		errs = append(errs, f.mail.close())
 	}

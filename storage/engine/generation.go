@@ -64,6 +64,7 @@ func (m *Memo[K, V]) Get(asOf uint64, key K, find func() (V, error)) (V, error) 
 	if v, known := m.Lookup(asOf, key); known {
 		return v, nil
 	}
+
 	v, err := find()
 	if err == nil {
 		m.Keep(asOf, key, v)
@@ -83,11 +84,14 @@ func (m *Memo[K, V]) Lookup(asOf uint64, key K) (V, bool) {
 func (m *Memo[K, V]) Keep(asOf uint64, key K, v V) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if m.asOf > asOf {
 		return
 	}
+
 	if m.all == nil || m.asOf < asOf || len(m.all) >= memoSize {
-		m.asOf, m.all = asOf, map[K]V{}
+		m.asOf = asOf
+		m.all = map[K]V{}
 	}
 	m.all[key] = v
 }

@@ -23,14 +23,17 @@ import (
 func TestCostDoesNotGrow(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
+
 	few, many := costsWith(t, 100), costsWith(t, 100_000)
 	if len(few) < 70 {
-		t.Fatalf("only %d statements were seen", len(few))
+		t.Fatalf("only %d statements were seen, want at least 70", len(few))
 	}
+
 	for sql, cost := range many {
 		if background.MatchString(sql) {
 			continue
 		}
+
 		if cost.Steps > 2*few[sql].Steps+500 {
 			t.Errorf("%d steps become %d: %s", few[sql].Steps, cost.Steps, sql)
 		}
@@ -52,6 +55,7 @@ func costsWith(t *testing.T, rows int) map[string]engine.Cost {
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", ann.Address, 0)))
 	f.Machine().TakeCosts()
 	everyday(t, f, ann, 1)
+
 	asked := strings.Join(slices.Collect(maps.Keys(f.Machine().TakeCosts())), "\n")
 	for _, table := range f.Engine().Tables() {
 		if regexp.MustCompile(`(FROM|JOIN|INTO|UPDATE)\s+`+table.Name+`\b`).MatchString(asked) &&
@@ -59,6 +63,7 @@ func costsWith(t *testing.T, rows int) map[string]engine.Cost {
 			fill(t, f, table.Name, rows, nil)
 		}
 	}
+
 	fill(t, f, "known_sender", rows, map[string]any{"account_id": ann.ID, "how": 1})
 	fill(t, f, "mailbox_message", rows,
 		map[string]any{"mailbox_id": f.Inbox(ann).ID, "uid": "i + 1000000", "flags": 0})
@@ -76,6 +81,7 @@ func fill(t *testing.T, f *storagetest.Fixture, table string, rows int, given ma
 		columns, err = c.Texts("SELECT name || ' ' || type FROM pragma_table_info(?)", table)
 		return err
 	}))
+
 	for i, column := range columns {
 		name, kind, _ := strings.Cut(column, " ")
 		columns[i] = "CAST(i AS " + kind + ")"
@@ -83,12 +89,14 @@ func fill(t *testing.T, f *storagetest.Fixture, table string, rows int, given ma
 			columns[i] = fmt.Sprint(value)
 		}
 	}
+
 	f.Exec(`WITH RECURSIVE n(i) AS (SELECT -900000 UNION ALL SELECT i + 1 FROM n LIMIT ?)
 		INSERT INTO `+table+" SELECT "+strings.Join(columns, ", ")+" FROM n", rows)
 }
 
 func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round int) {
-	ctx, inbox := t.Context(), f.Inbox(ann)
+	ctx := t.Context()
+	inbox := f.Inbox(ann)
 	do := func(_ any, err error) {
 		t.Helper()
 		if err != nil && storage.KindOf(err) != storage.KindNotFound &&
@@ -182,15 +190,18 @@ func TestCostOfForwardsIsLinear(t *testing.T) {
 	steps := func(n int) (sum int) {
 		f := storagetest.NewFixture(t)
 		f.AddAccount("ann@example.org")
+
 		var targets []string
 		for i := range n {
 			targets = append(targets, fmt.Sprintf("u%d@far.example", i))
 		}
+
 		f.Must(storagetest.ErrorOf(f.CreateAlias(t.Context(), "all@example.org", targets)))
 		d := f.Outbound(1, targets...)
 		for i := range d.Outbound.Recipients {
 			d.Outbound.Recipients[i].For = "all@example.org"
 		}
+
 		f.Machine().TakeCosts()
 		f.Must(storagetest.ErrorOf(f.Deliver(t.Context(), d)))
 		for _, cost := range f.Machine().TakeCosts() {
@@ -198,6 +209,7 @@ func TestCostOfForwardsIsLinear(t *testing.T) {
 		}
 		return sum
 	}
+
 	if few, many := steps(10), steps(100); many > 12*few {
 		t.Errorf("%d steps become %d", few, many)
 	}

@@ -59,12 +59,14 @@ func (h *housekeeper) run(ctx context.Context) error {
 	if err := h.forgetRequests(ctx, old); err != nil {
 		return err
 	}
+
 	unbroken := h.clock.note(h.engine.cfg.Now(), h.engine.cfg.Uptime())
 	if unbroken > CollectAfter { // nobody can reach garbage, so it need not wait for MayExpire
 		if err := h.collectGarbage(ctx, old); err != nil {
 			return err
 		}
 	}
+
 	for _, p := range h.engine.machine.parts {
 		if p.Housekeep == nil {
 			continue
@@ -97,12 +99,15 @@ const agesKept = 60
 func (a *ages) note(index uint64, uptime time.Duration) (old uint64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	if n := len(a.marks); n == 0 || uptime-a.marks[n-1].uptime >= TransactionWindow/agesKept {
 		a.marks = append(a.marks, mark{index, uptime})
 	}
+
 	for len(a.marks) > 1 && uptime-a.marks[1].uptime > TransactionWindow {
 		a.marks = slices.Delete(a.marks, 0, 1)
 	}
+
 	if uptime-a.marks[0].uptime > TransactionWindow {
 		return a.marks[0].index
 	}
@@ -119,6 +124,7 @@ func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error 
 				func(st *sqlite.Stmt) { n = st.ColumnInt(0) }, int64(through))
 			return err
 		})
+
 		if err != nil || n == 0 {
 			return ReadError("find old requests", err)
 		}
@@ -158,9 +164,11 @@ func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error 
 					garbage{id, ColumnBytes(st, 1), decodeChunks(id, ColumnBytes(st, 2))})
 				return true
 			}, before, collectBatch)
+
 			if err != nil {
 				return err
 			}
+
 			return c.Rows("SELECT hash, chunk FROM part WHERE chunk < ? LIMIT ?",
 				func(st *sqlite.Stmt) bool {
 					found = append(found,
@@ -168,6 +176,7 @@ func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error 
 					return true
 				}, FirstID(through+1), collectBatch)
 		})
+
 		if err != nil || len(found) == 0 {
 			return ReadError("find garbage", err)
 		}
@@ -187,22 +196,29 @@ func applyCollect(t *Tx, b collect) (any, error) {
 		if len(g.Chunks) == 0 {
 			return nil, Fail("collect", KindInvalid, "the command lists a message without its chunks")
 		}
+
 		// A moved body may have returned, with other chunks.
 		current, err := ChunksOf(t.DB, g.Message)
 		if err != nil {
 			return nil, err
 		}
+
 		if current != nil {
 			g.Chunks = current
 		}
-		sql, args := "DELETE FROM message WHERE id = ? AND refs = 0", []any{g.Message}
+
+		sql := "DELETE FROM message WHERE id = ? AND refs = 0"
+		args := []any{g.Message}
 		if g.Message == 0 {
-			sql, args = "DELETE FROM part WHERE hash = ? AND chunk = ?", []any{g.Hash, g.Chunks[0]}
+			sql = "DELETE FROM part WHERE hash = ? AND chunk = ?"
+			args = []any{g.Hash, g.Chunks[0]}
 		}
+
 		n, err := t.DB.Exec(sql, args...)
 		if err != nil {
 			return nil, err
 		}
+
 		if n > 0 {
 			t.dropped = append(t.dropped, g.Chunks...)
 			if err := Emit(t, Collected{g.Message}); err != nil {
@@ -225,6 +241,7 @@ func (h *housekeeper) rollFullPack(ctx context.Context) error {
 func (h *housekeeper) openPack(ctx context.Context) (id, size int64, err error) {
 	h.engine.machine.swap.RLock()
 	defer h.engine.machine.swap.RUnlock()
+
 	last := h.engine.machine.files.packs.last()
 	err = last.pool.with(ctx, func(c *Conn) error {
 		_, err := c.Row(`SELECT (page_count - freelist_count) * page_size
@@ -244,6 +261,7 @@ func applyRollPack(t *Tx, b rollPack) (any, error) {
 	if last != b.ID {
 		return nil, nil // rolled already
 	}
+
 	t.rollTo = last + 1
 	_, err := t.DB.Exec("INSERT INTO pack (id, first_chunk) VALUES (?, ?)",
 		t.rollTo, FirstID(t.Index))

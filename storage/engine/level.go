@@ -61,12 +61,14 @@ func (e *Engine) allowed(ctx context.Context, k *Command, layout uint8) error {
 	if e.Allows(k, layout) {
 		return nil
 	}
+
 	hint := "upgrade all nodes"
 	if f := e.laggards.Load(); f != nil {
 		if who := (*f)(ctx); who != "" {
 			hint += ": " + who
 		}
 	}
+
 	return &Error{Op: "write", Kind: KindUnavailable, Hint: hint,
 		Err: fmt.Errorf("this needs feature level %d, the cluster has %d",
 			k.level(layout), e.Level())}
@@ -88,6 +90,7 @@ func applyRaiseLevel(t *Tx, b raiseLevel) (any, error) {
 			fmt.Errorf("the cluster has feature level %d, this release knows %d; upgrade this node",
 				b.Level, Level)
 	}
+
 	from := t.Level
 	for t.Level < b.Level {
 		t.Level++
@@ -95,6 +98,7 @@ func applyRaiseLevel(t *Tx, b raiseLevel) (any, error) {
 			return nil, err
 		}
 	}
+
 	return applySetSetting(t, setSetting{settingLevel, []byte(strconv.Itoa(t.Level))})
 }
 
@@ -104,6 +108,7 @@ func readLevel(c *Conn) (level int, err error) {
 	_, err = c.Row("SELECT value FROM setting WHERE name = ?", func(st *sqlite.Stmt) {
 		level, err = strconv.Atoi(string(ColumnBytes(st, 0)))
 	}, settingLevel)
+
 	if err == nil && level > Level {
 		err = fmt.Errorf(
 			"the state has feature level %d, this release knows %d; run the newer release",

@@ -48,6 +48,7 @@ func TestLevels(t *testing.T) {
 			t.Fatalf("kind %d: layouts of levels %v", k, l)
 		}
 	}
+
 	for level, list := range released {
 		for _, k := range list {
 			if c := kinds[k]; c == nil || c.Levels()[0] != level {
@@ -56,6 +57,7 @@ func TestLevels(t *testing.T) {
 			delete(kinds, k)
 		}
 	}
+
 	for k, c := range kinds {
 		if level := c.Levels()[0]; released[level] != nil {
 			t.Errorf("kind %d is new, and of the released level %d", k, level)
@@ -67,22 +69,28 @@ func TestLevelIsRaisedByACommand(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 	defer func() { f.Store.Close() }()
+
 	if f.Level() != engine.FirstLevel {
-		t.Fatalf("a new state has level %d", f.Level())
+		t.Fatalf("a new state has level %d, want %v", f.Level(), engine.FirstLevel)
 	}
+
 	f.AddAccount("ann@example.org") // of the first level
 	f.Must(f.RaiseLevel(ctx, engine.Level))
 	f.Must(f.RaiseLevel(ctx, engine.FirstLevel)) // is never lowered
+
 	if f.Level() != engine.Level {
-		t.Fatalf("level %d after it was raised", f.Level())
+		t.Fatalf("level %d after it was raised, want %v", f.Level(), engine.Level)
 	}
 	if sum := f.Sound(); f.Replayed(3).Sum != sum.Sum {
 		t.Fatal("the level replays differently")
 	}
+
 	f.Must(f.Store.Close())
 	g := storagetest.OpenFixture(t, f.Dir)
-	if f.Store = g.Store; g.Level() != engine.Level {
-		t.Fatalf("level %d after a restart", g.Level())
+	f.Store = g.Store
+
+	if g.Level() != engine.Level {
+		t.Fatalf("level %d after a restart, want %v", g.Level(), engine.Level)
 	}
 }
 
@@ -92,6 +100,7 @@ func TestNewerCommandsAreRefused(t *testing.T) {
 	f.SetLevel(engine.FirstLevel)
 	f.SetLaggards(func(context.Context) string { return "n2 runs 0.0.1" })
 	before := f.Machine().Applied()
+
 	_, err := f.Engine().Propose(ctx, f.Engine().Commands()[kindAnnotate], nil, struct{}{}, nil)
 	if engine.KindOf(err) != engine.KindUnavailable ||
 		!strings.Contains(err.Error(), "upgrade all nodes: n2 runs 0.0.1") {
@@ -119,9 +128,11 @@ func TestNewerCommandStops(t *testing.T) {
 			f := storagetest.NewFixture(t)
 			data, err := engine.EncodeCommand(c.kind, nil, 0, c.body)
 			f.Must(err)
+
 			if c.edit != nil {
 				c.edit(data)
 			}
+
 			before := f.Machine().Applied()
 			if _, err := f.Machine().Apply(
 				[]engine.Entry{{Index: before + 1, Term: 1, Data: data}}); err == nil ||
@@ -140,6 +151,7 @@ func TestOpenRefusesAHigherLevel(t *testing.T) {
 	f := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 	f.Must(f.SetSetting(context.Background(), engine.SettingLevel, []byte("99")))
 	f.Must(f.Store.Close())
+
 	if s, err := storage.Open(storage.Config{Dir: f.Dir}); err == nil ||
 		!strings.Contains(err.Error(), "run the newer release") {
 		s.Close()
@@ -153,39 +165,45 @@ func TestEarlierLevel(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 	defer f.Store.Close()
+
 	a := f.AddAccount("ann@example.org")
 	f.Must(f.SetPassword(ctx, a.Address, storage.Verifier{Salt: []byte("s"), Iterations: 4096,
 		StoredKey: []byte("k"), ServerKey: []byte("v")}))
 	raw := []byte("References: <a@b>\r\nSubject: s\r\n\r\nx")
+
 	d := storage.Delivery{Transaction: [32]byte{1}, Content: f.Content(raw),
 		Received: f.Clock.Now(), Recipients: []int64{a.ID}, Trail: &storage.Trail{}}
 	if _, err := f.Deliver(ctx, d); err != nil {
 		t.Fatalf("mail that leaves a trail: %v", err)
 	}
+
 	b := f.Inbox(a)
 	if items := f.AllItems(b, storage.FieldThread); items[0].Thread.Known {
 		t.Error("a thread was kept")
 	}
 	if first, err := f.ClaimRecent(ctx, b.ID, 2); err != nil || first != 2 {
-		t.Errorf("recent from %d, %v", first, err)
+		t.Errorf("recent from %d, %v, want 2", first, err)
 	}
 	if _, err := f.StoreFlags(ctx, b.ID,
 		storage.FlagChange{UIDs: []storage.Range{{First: 1, Last: 1}}, Op: storage.FlagsAdd,
 			Flags: storage.FlagSeen, Known: 1}); err != nil {
 		t.Error(err)
 	}
+
 	for _, name := range []string{"Work", "Work/2026"} {
 		if _, err := f.CreateMailbox(ctx, a.ID, name, ""); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if err := f.DeleteMailbox(ctx, a.ID, "Work"); engine.KindOf(err) != engine.KindHasChildren {
-		t.Errorf("a mailbox with others below it: %v", err)
+		t.Errorf("a mailbox with others below it: %v, want kind %v", err, engine.KindHasChildren)
 	}
+
 	f.Must(f.Housekeep(ctx))
 	for _, e := range f.Log.Entries {
 		if c, level := f.Engine().CommandOf(e); level > engine.FirstLevel {
-			t.Errorf("%s of level %d was proposed", c, level)
+			t.Errorf("%s of level %d was proposed, want at most %v", c, level, engine.FirstLevel)
 		}
 	}
 }

@@ -45,6 +45,7 @@ func NewInstantLog(m *Machine) Log {
 func (l *instantLog) Propose(_ context.Context, data []byte) ([]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	answers, err := l.m.Apply([]Entry{{Index: l.m.Applied() + 1, Term: 1, Data: data}})
 	if err != nil {
 		kind := KindUnavailable

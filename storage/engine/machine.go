@@ -75,12 +75,15 @@ func (m *Machine) use(f *files) error {
 	for _, c := range m.caches {
 		c.Clear()
 	}
+
 	var err error
 	m.mailApplied, err = ReadApplied(f.mail)
 	m.applied.Store(min(m.mailApplied, f.packs.applied, f.databases.Applied(m.mailApplied)))
+
 	if err != nil {
 		return err
 	}
+
 	level, err := readLevel(f.mail)
 	m.level.Store(int64(level))
 	m.noteBehind()
@@ -97,21 +100,27 @@ func (m *Machine) Applied() uint64 { return m.applied.Load() }
 func (m *Machine) Apply(entries []Entry) ([][]byte, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return nil, err
 	}
+
 	answers := make([][]byte, 0, len(entries))
 	for rest := entries; len(rest) > 0; {
 		n, after := m.nextBatch(rest)
 		some, err := m.applyBatch(rest[:n])
 		m.skips.note(err)
+
 		if err != nil {
 			return nil, err
 		}
+
 		if after != nil {
 			after(m, rest[n-1].Index)
 		}
-		answers, rest = append(answers, some...), rest[n:]
+
+		answers = append(answers, some...)
+		rest = rest[n:]
 	}
 	return answers, nil
 }
@@ -140,6 +149,7 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 		b = &batch{m: m, touched: map[int64]int64{}, level: int(m.level.Load()), savepoints: true}
 		answers, err = b.run(entries)
 	}
+
 	if err != nil {
 		if !m.disk.Lost(err) {
 			b.rollback()
@@ -148,9 +158,11 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 			m.checkDamage(fmt.Errorf("apply %d..%d: %w", entries[0].Index, entries[len(entries)-1].Index,
 				err))
 	}
+
 	m.level.Store(int64(b.level))
 	m.notify(b.changed...)
 	m.feed.publish(b.touched)
+
 	if written := m.written.Add(b.written); written > checkpointBytes || m.reclaimDue.Load() ||
 		m.short() && (written > shortCheckpointBytes || b.freed) {
 		m.wakeCheckpointer()
@@ -174,35 +186,44 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 	if err := m.fail("storage.persist.before"); err != nil {
 		return 0, err
 	}
+
 	m.syncing.Lock()
 	defer m.syncing.Unlock()
+
 	m.mu.Lock()
 	if err := m.reopen(); err != nil {
 		m.mu.Unlock()
 		return 0, fmt.Errorf("persist: %w", err)
 	}
+
 	index := m.mailApplied
 	if m.applied.Load() < index { // still replaying into the packs
 		index = m.applied.Load()
 	}
+
 	err := m.files.packs.mark(index)
 	changed, synced := m.files.databases.Unsynced()
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
 	m.mu.Unlock()
+
 	if err != nil {
 		return 0, fmt.Errorf("persist: %w", err)
 	}
+
 	for _, p := range paths {
 		if err := cmp.Or(m.disk.WriteBack(p), m.disk.SyncWAL(p)); err != nil {
 			return 0, fmt.Errorf("persist: %w", err)
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.disk.Check(); err != nil {
 		// The kernel reports a failed fsync only once, perhaps to a batch.
 		return 0, fmt.Errorf("persist: %w", err)
 	}
+
 	synced()
 	return index, m.fail("storage.persist.after")
 }

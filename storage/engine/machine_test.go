@@ -29,6 +29,7 @@ func TestPersistCoversTheEndOfABatch(t *testing.T) {
 	f.Must(errors.Join(err, g.Store.Close()))
 	g = storagetest.OpenFixture(t, g.Dir)
 	defer g.Store.Close()
+
 	if got := g.Machine().Applied(); got != durable {
 		t.Errorf("the state was durable up to %d, but ends at %d", durable, got)
 	}
@@ -38,16 +39,19 @@ func TestTransactionIsDeliveredOnce(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	a := f.AddAccount("alice@example.org")
 	raw := storagetest.RawMessage(1, 3000)
+
 	first := f.MustDeliver(raw, a)
 	again := f.MustDeliver(raw, a)
 	if first.Duplicate || !again.Duplicate || again.MessageID != first.MessageID ||
 		f.Inbox(a).Messages != 1 {
 		t.Fatalf("first %+v, again %+v, INBOX %+v", first, again, f.Inbox(a))
 	}
+
 	f.Must(f.Housekeep(context.Background()))
 	if !f.MustDeliver(raw, a).Duplicate {
 		t.Fatal("forgotten before its time")
 	}
+
 	for _, wrong := range []time.Duration{24 * time.Hour, -48 * time.Hour, 24 * time.Hour} {
 		f.Clock.Set(wrong)
 		f.Must(f.Housekeep(context.Background()))
@@ -55,6 +59,7 @@ func TestTransactionIsDeliveredOnce(t *testing.T) {
 			t.Fatalf("forgotten because the clock was set by %v", wrong)
 		}
 	}
+
 	f.Clock.Advance(engine.TransactionWindow + time.Second)
 	f.Must(f.Housekeep(context.Background()))
 	if f.MustDeliver(raw, a).Duplicate || f.Inbox(a).Messages != 2 {
@@ -65,15 +70,18 @@ func TestTransactionIsDeliveredOnce(t *testing.T) {
 func TestRefusedDeliveryLeavesNothing(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
-	a, b := f.AddAccount("alice@example.org"), f.AddAccount("bob@example.org")
+	a := f.AddAccount("alice@example.org")
+	b := f.AddAccount("bob@example.org")
 	f.Must(f.SetQuota(ctx, b.Address, 1000, 0))
 	before := f.Tables()
 	raw := storagetest.RawMessage(1, 5000)
+
 	_, err := f.Deliver(ctx, storage.Delivery{Content: f.Content(raw),
 		Transaction: sha256.Sum256(raw), Recipients: []int64{a.ID, b.ID}})
 	if engine.KindOf(err) != engine.KindOverQuota {
-		t.Fatalf("over quota says %v", err)
+		t.Fatalf("over quota says %v, want kind %v", err, engine.KindOverQuota)
 	}
+
 	_, err = f.Deliver(ctx, storage.Delivery{Content: f.Content(raw),
 		Transaction: sha256.Sum256(raw), Recipients: []int64{a.ID, 12345}})
 	if engine.KindOf(err) != engine.KindNotFound || err == nil {
@@ -91,12 +99,15 @@ func TestRefusedDeliveryLeavesNothing(t *testing.T) {
 func exercise(f *storagetest.Fixture) {
 	f.T.Helper()
 	ctx := context.Background()
-	a, b := f.AddAccount("alice@example.org"), f.AddAccount("bob@example.org")
+	a := f.AddAccount("alice@example.org")
+	b := f.AddAccount("bob@example.org")
 	_, err := f.CreateAlias(ctx, "all@example.org", []string{a.Address, b.Address})
 	f.Must(err)
+
 	for i := range 12 {
 		f.MustDeliver(storagetest.RawMessage(i, 500+i*40_000), a, b)
 	}
+
 	_, err = f.CreateMailbox(ctx, a.ID, "Projects/2026/Trivet", storage.UseNone)
 	f.Must(err)
 	box, err := f.Mailbox(ctx, a.ID, "Projects/2026/Trivet")
@@ -117,11 +128,13 @@ func exercise(f *storagetest.Fixture) {
 	exerciseExtensions(f, a, b)
 	f.Must(f.SetDisabled(ctx, b.Address, true))
 	f.Must(f.SetQuota(ctx, b.Address, 1, 0)) // a command was refused after it had changed the state, between others
+
 	_, err = f.Deliver(ctx, storage.Delivery{Content: f.Content(storagetest.RawMessage(150, 700)),
 		Transaction: sha256.Sum256([]byte("x")), Recipients: []int64{a.ID, b.ID}})
 	if engine.KindOf(err) != engine.KindOverQuota {
-		f.T.Fatalf("over quota says %v", err)
+		f.T.Fatalf("over quota says %v, want kind %v", err, engine.KindOverQuota)
 	}
+
 	f.Must(f.SetQuota(ctx, b.Address, 0, 0))
 	f.QueueMail(300, "x@example.net", "y@example.net", "z@example.com", "w@example.com")
 	_, leased := f.Lease("one", "example.net", 10)
@@ -139,6 +152,7 @@ func exercise(f *storagetest.Fixture) {
 func TestReplayGivesTheSameState(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	exercise(f)
+
 	want := f.Sound()
 	for _, n := range []int{1, 5, 1000} {
 		if got := f.Replayed(n); got.Sum != want.Sum {
@@ -156,15 +170,18 @@ func TestReopenKeepsState(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	exercise(f)
 	want := f.Sound()
+
 	// a second process could not; the files are as a killed one leaves them
 	g := storagetest.OpenFixture(t, f.Dir)
 	defer g.Store.Close()
+
 	if got := g.Sound(); got.Sum != want.Sum || got.Index != want.Index {
 		t.Fatalf("reopened: %+v, was %+v", got, want)
 	}
 	if g.Machine().Applied() > want.Index {
 		t.Fatal("applied grew")
 	}
+
 	answers, err := g.Machine().Apply(f.Log.Entries)
 	f.Must(err)
 	if slices.ContainsFunc(answers, func(a []byte) bool { return a != nil }) ||
@@ -179,18 +196,22 @@ func TestPowerCutTakesPack(t *testing.T) {
 		t.Run(lost, func(t *testing.T) {
 			f := storagetest.NewFixture(t, func(c *storage.Config) { c.PackBytes = 200_000 })
 			ctx := context.Background()
+
 			a := f.AddAccount("alice@example.org")
 			for i := range 5 {
 				f.MustDeliver(storagetest.RawMessage(i, 60_000), a)
 			}
+
 			f.Must(f.Housekeep(ctx)) // rolls the pack
 			_, err := f.Machine().Persist(ctx)
 			f.Must(err)
 			early := t.TempDir()
 			copyTree(t, filepath.Join(f.Dir, "state"), filepath.Join(early, "state"))
+
 			for i := range 5 {
 				f.MustDeliver(storagetest.RawMessage(10+i, 300_000), a)
 			}
+
 			_, err = f.StoreFlags(ctx, f.Inbox(a).ID,
 				storage.FlagChange{UIDs: []storage.Range{{First: 1, Last: 7}}, Op: storage.FlagsAdd,
 					Flags: storage.FlagDeleted})
@@ -198,15 +219,18 @@ func TestPowerCutTakesPack(t *testing.T) {
 			_, err = f.Expunge(ctx, f.Inbox(a).ID, nil)
 			f.Must(err)
 			f.Clock.Advance(engine.CollectAfter + time.Second)
+
 			if lost == "packs" {
 				f.Must(f.Engine().CollectGarbage(ctx, 0))
 			} else {
 				f.Must(f.Housekeep(ctx)) // and roll
 			}
+
 			f.MustDeliver(storagetest.RawMessage(77, 4000), a)
 			want := f.Sound()
 			late := t.TempDir()
 			copyTree(t, filepath.Join(f.Dir, "state"), filepath.Join(late, "state"))
+
 			switch lost {
 			case "packs":
 				os.RemoveAll(filepath.Join(late, "state", "packs"))
@@ -219,15 +243,19 @@ func TestPowerCutTakesPack(t *testing.T) {
 						filepath.Join(late, "state", "mail.db"+suffix))
 				}
 			}
+
 			g := storagetest.OpenFixture(t, late)
 			defer g.Store.Close()
+
 			if lost != "neither" && g.Machine().Applied() >= want.Index {
 				t.Fatal("the state claims to have what was lost")
 			}
+
 			for _, e := range f.Log.Entries {
 				_, err := g.Machine().Apply([]engine.Entry{e})
 				f.Must(err)
 			}
+
 			if got := g.Sound(); got.Sum != want.Sum {
 				t.Fatal("the state differs after the replay")
 			}
@@ -251,6 +279,7 @@ func copyFile(t *testing.T, from, to string) {
 	if errors.Is(err, os.ErrNotExist) {
 		return
 	}
+
 	if err == nil {
 		err = os.WriteFile(to, data, 0o600)
 	}
@@ -265,11 +294,13 @@ func TestFaultIsNotAResult(t *testing.T) {
 	need.FullRun(t)
 	f := storagetest.NewFixture(t, func(c *storage.Config) { c.PackBytes = 300_000 })
 	exercise(f)
+
 	want := f.Sound()
 	for _, site := range storage.Sites() {
 		if strings.HasPrefix(site, "storage.fsync.") {
 			continue // it ends the process: see TestFailedFsyncLosesNothing
 		}
+
 		t.Run(site, func(t *testing.T) {
 			failed, hits, due := 0, 0, true // once in each batch
 			g := storagetest.OpenFixture(t, storagetest.EmptyState(t), func(c *storage.Config) {
@@ -277,33 +308,44 @@ func TestFaultIsNotAResult(t *testing.T) {
 					if s != site {
 						return nil
 					}
-					if hits++; !due {
+
+					hits++
+					if !due {
 						return nil
 					}
-					failed, due = failed+1, false
+
+					failed = failed + 1
+					due = false
 					return syscall.ENOSPC
 				}
 			})
 			defer g.Store.Close()
+
 			for rest := f.Log.Entries; len(rest) > 0; {
 				n := min(4, len(rest))
 				answers, err := g.Machine().Apply(rest[:n])
 				if err != nil {
 					if !errors.Is(err, syscall.ENOSPC) {
-						t.Fatal(err)
+						t.Fatalf("got %v, want %v", err, syscall.ENOSPC)
 					}
 					continue
 				}
+
 				for i, a := range answers {
-					if e := rest[i]; len(a) == 0 && strings.HasSuffix(site, "before") && hits == 0 {
+					e := rest[i]
+					if len(a) == 0 && strings.HasSuffix(site, "before") && hits == 0 {
 						t.Fatalf("entry %d has no answer", e.Index)
 					}
 				}
-				rest, due = rest[n:], true
+
+				rest = rest[n:]
+				due = true
 			}
+
 			if strings.Contains(site, ".commit.") && failed == 0 {
 				t.Fatal("the site was never reached")
 			}
+
 			due = false
 			if got := g.Sound(); got.Sum != want.Sum {
 				t.Fatal("the state differs from one without faults")
@@ -316,6 +358,7 @@ func TestUnknownCommandStopsTheMachine(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	data, err := engine.EncodeCommand(60000, nil, 1, directory.Named{Name: "x"})
 	f.Must(err)
+
 	index := f.Machine().Applied()
 	if _, err := f.Machine().Apply([]engine.Entry{{Index: index + 1, Data: data}}); err == nil ||
 		!strings.Contains(err.Error(), "upgrade") {
@@ -330,6 +373,7 @@ func TestOpenRefusesNewerSchema(t *testing.T) {
 	f := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 	f.Exec("PRAGMA user_version=9999")
 	f.Must(f.Store.Close())
+
 	if _, err := storage.Open(storage.Config{Dir: f.Dir}); err == nil ||
 		!strings.Contains(err.Error(), "newer release") {
 		t.Fatalf("Open says %v", err)
@@ -347,11 +391,13 @@ func FuzzCommand(f *testing.F) {
 	seed, _ = engine.EncodeCommand(kindCollect, []byte("r"), 1,
 		engine.Collect{Garbage: []engine.Garbage{{0, []byte("h"), []int64{1}}}})
 	f.Add(seed)
+
 	s, err := storage.Open(storage.Config{Dir: f.TempDir()})
 	if err != nil {
 		f.Fatal(err)
 	}
 	defer s.Close()
+
 	index := uint64(0)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		// Whatever the bytes, the machine answers or stops; it does not fall over.

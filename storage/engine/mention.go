@@ -27,6 +27,7 @@ func SQLMentions(find, clear string) Mentions {
 		}, text)
 		return found, err
 	}}
+
 	if clear != "" {
 		m.Clear = func(t *Tx, address string) error {
 			_, err := t.DB.Exec(clear, address)

@@ -30,6 +30,7 @@ func migrate(c *Conn, steps []Step) (err error) {
 			"schema version %d is newer than this release knows (%d); run the newer release",
 			version, versionOf(steps))
 	}
+
 	if version == versionOf(steps) {
 		return nil
 	}
@@ -42,6 +43,7 @@ func migrate(c *Conn, steps []Step) (err error) {
 			c.script("ROLLBACK")
 		}
 	}()
+
 	for _, step := range steps {
 		if step.Version <= version {
 			continue
@@ -52,6 +54,7 @@ func migrate(c *Conn, steps []Step) (err error) {
 			}
 		}
 	}
+
 	if err := c.script(fmt.Sprintf("PRAGMA user_version=%d", versionOf(steps))); err != nil {
 		return err
 	}

@@ -54,9 +54,11 @@ func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk.
 			p.add(st.ColumnInt64(0), st.ColumnInt64(1))
 			return true
 		})
+
 	if err != nil {
 		return nil, err
 	}
+
 	last := p.table[len(p.table)-1]
 	for _, f := range p.table {
 		if _, err := os.Stat(p.path(f.id)); errors.Is(err, os.ErrNotExist) && !fresh {
@@ -84,6 +86,7 @@ func (p *packs) use(id int64) error {
 		c.close()
 		return fmt.Errorf("pack %d: %w", id, err)
 	}
+
 	// A chunk's ID contains the index of its command, so batches need not record their index.
 	// Persist records it, for batches without chunks.
 	var applied int64
@@ -93,7 +96,10 @@ func (p *packs) use(id int64) error {
 		c.close()
 		return err
 	}
-	p.current, p.id, p.applied = c, id, uint64(applied)
+
+	p.current = c
+	p.id = id
+	p.applied = uint64(applied)
 	return nil
 }
 
@@ -105,6 +111,7 @@ func (p *packs) put(index uint64, id int64, data []byte) error {
 	if err := p.begin(); err != nil {
 		return err
 	}
+
 	_, err := p.current.Exec("INSERT OR IGNORE INTO chunk (id, data) VALUES (?, ?)", id, data)
 	return err
 }
@@ -116,6 +123,7 @@ func (p *packs) drop(index uint64, ids []int64) error {
 		if !ok {
 			continue
 		}
+
 		c := p.current
 		if f.id != p.id {
 			var err error
@@ -127,13 +135,16 @@ func (p *packs) drop(index uint64, ids []int64) error {
 		} else if err := p.begin(); err != nil {
 			return err
 		}
+
 		if _, err := c.Exec("DELETE FROM chunk WHERE id = ?", id); err != nil {
 			return err
 		}
 	}
+
 	if len(ids) == 0 || !p.began || index <= p.applied {
 		return nil
 	}
+
 	// The newest chunk may be gone, and with it the record of the pack's last command.
 	_, err := p.current.Exec(`UPDATE applied SET "index" = ?`, index)
 	return err
@@ -144,10 +155,12 @@ func (p *packs) sweep(id int64) (*Conn, error) {
 	if c := p.swept[id]; c != nil {
 		return c, nil
 	}
+
 	c, err := openWriter(p.path(id))
 	if err != nil {
 		return nil, err
 	}
+
 	p.swept[id] = c
 	_, err = c.Exec("BEGIN IMMEDIATE")
 	return c, err
@@ -160,6 +173,7 @@ func (p *packs) begin() error {
 	if _, err := p.current.Exec("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
+
 	p.began = true
 	return nil
 }
@@ -180,17 +194,20 @@ func (p *packs) commit(index uint64) error {
 		if err := p.disk.SyncWAL(p.path(id)); err != nil {
 			return err
 		}
+
 		if err := c.close(); err != nil {
 			return err
 		}
 		delete(p.swept, id)
 	}
+
 	if !p.began {
 		return nil
 	}
 	if _, err := p.current.Exec("COMMIT"); err != nil {
 		return err
 	}
+
 	p.began = false
 	p.applied = max(p.applied, index)
 	return nil
@@ -201,6 +218,7 @@ func (p *packs) rollback() {
 		c.close() // rolls back
 		delete(p.swept, id)
 	}
+
 	if p.began && !p.current.db.AutocommitEnabled() {
 		p.current.script("ROLLBACK")
 	}
@@ -217,6 +235,7 @@ func (p *packs) mark(index uint64) error {
 		AND ifnull((SELECT max(id) FROM chunk), 0) < ?2`, index, FirstID(index)); err != nil {
 		return err
 	}
+
 	p.applied = index
 	return nil
 }
@@ -234,31 +253,37 @@ func (p *packs) roll(index uint64, next int64) error {
 	if err := p.disk.Failpoint("storage.seal.before"); err != nil {
 		return err
 	}
+
 	if p.began {
 		if _, err := p.current.Exec("COMMIT"); err != nil {
 			return err
 		}
 		p.began = false
 	}
+
 	if err := p.current.script("PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 		return err
 	}
 	if err := p.disk.SyncWAL(p.path(p.id)); err != nil {
 		return err
 	}
+
 	sealed := p.current
 	if err := p.use(next); err != nil {
 		return err
 	}
+
 	// Everything is checkpointed and synced, so truncate the WAL unless a reader is using it.
 	sealed.db.SetBusyTimeout(0)
 	if err := errors.Join(sealed.script("PRAGMA wal_checkpoint(TRUNCATE)"),
 		sealed.close()); err != nil {
 		return err
 	}
+
 	if !p.has(next) {
 		p.add(next, FirstID(index))
 	}
+
 	if err := p.mark(index); err != nil {
 		return err
 	}
@@ -268,6 +293,7 @@ func (p *packs) roll(index uint64, next int64) error {
 	if err := p.disk.Sync(filepath.Join(p.stateDir, "packs")); err != nil {
 		return err
 	}
+
 	return p.disk.Failpoint("storage.seal.after")
 }
 
@@ -288,6 +314,7 @@ func (p *packs) last() packFile {
 func (p *packs) find(id int64) (packFile, bool) {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
+
 	i := sort.Search(len(p.table), func(i int) bool { return p.table[i].first > id })
 	if i == 0 {
 		return packFile{}, false
@@ -301,6 +328,7 @@ func (p *packs) read(ctx context.Context, id int64) ([]byte, error) {
 	if !ok {
 		return nil, fmt.Errorf("chunk %d: no pack holds it", id)
 	}
+
 	var data []byte
 	err := f.pool.with(ctx, func(c *Conn) error {
 		found, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
@@ -317,15 +345,18 @@ func (p *packs) read(ctx context.Context, id int64) ([]byte, error) {
 func (p *packs) close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	var first error
 	for _, f := range p.table {
 		if err := f.pool.close(); err != nil && first == nil {
 			first = err
 		}
 	}
+
 	if p.current == nil {
 		return first
 	}
+
 	if err := p.current.close(); err != nil && first == nil {
 		first = err
 	}
@@ -338,6 +369,7 @@ func encodeChunks(message int64, ids []int64) []byte {
 	if len(ids) == 1 && ids[0] == message {
 		return nil
 	}
+
 	var b []byte
 	last := int64(0)
 	for _, id := range ids {
@@ -351,6 +383,7 @@ func decodeChunks(message int64, b []byte) []int64 {
 	if len(b) == 0 {
 		return []int64{message}
 	}
+
 	var ids []int64
 	last := int64(0)
 	for len(b) > 0 {

@@ -50,10 +50,12 @@ type prepared struct {
 func (m *Machine) Prepare(ctx context.Context, get Get) error {
 	m.preparing.Lock()
 	defer m.preparing.Unlock()
+
 	ids, err := askForPacks(ctx, get)
 	if err != nil {
 		return fmt.Errorf("list the packs: %w", err)
 	}
+
 	folder := filepath.Join(filepath.Dir(m.dir), preparedPacks)
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return err
@@ -61,6 +63,7 @@ func (m *Machine) Prepare(ctx context.Context, get Get) error {
 	if err := keepPrepared(folder, ids); err != nil {
 		return err
 	}
+
 	for _, id := range ids {
 		if _, done := m.prepared[id]; done {
 			continue
@@ -80,6 +83,7 @@ func askForPacks(ctx context.Context, get Get) (ids []int64, err error) {
 		if err != nil || n > statedir.MaxPacks {
 			return errors.Join(err, fmt.Errorf("%d packs", n))
 		}
+
 		for range n {
 			id, err := binary.ReadUvarint(r)
 			if err != nil {
@@ -99,6 +103,7 @@ func ask(ctx context.Context, get Get, query string, read func(*bufio.Reader) er
 		return err
 	}
 	defer body.Close()
+
 	if err := read(bufio.NewReaderSize(body, 128<<10)); err != nil {
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF // the response is truncated
@@ -114,6 +119,7 @@ func keepPrepared(folder string, ids []int64) error {
 	if err != nil {
 		return err
 	}
+
 	for _, e := range entries {
 		number, _, _ := strings.Cut(e.Name(), ".")
 		id, err := strconv.ParseInt(number, 10, 64)
@@ -145,13 +151,16 @@ func (m *Machine) preparePack(
 	if err != nil {
 		return prepared{}, fmt.Errorf("list its chunks: %w", err)
 	}
+
 	path := filepath.Join(folder, strconv.FormatInt(id, 10)+".db")
 	if _, err := os.Stat(path); errors.Is(err, os.ErrNotExist) {
 		if p, err := m.ownPack(ctx, id, want); p != nil || err != nil {
 			return *p, err
 		}
 	}
+
 	m.log.Info("fetching a pack of messages from another node", "pack", id, "chunks", len(want.ids))
+
 	// This descriptor is opened before SQLite's, so its fsync reports every failed write, even one
 	// that was already reported to SQLite.
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
@@ -159,6 +168,7 @@ func (m *Machine) preparePack(
 		return prepared{}, err
 	}
 	defer file.Close()
+
 	c, err := openPrepared(path)
 	if err == nil {
 		if err = m.fillPack(ctx, get, c, id, want); err == nil {
@@ -166,6 +176,7 @@ func (m *Machine) preparePack(
 		}
 		err = errors.Join(err, c.close())
 	}
+
 	if syncErr := file.Sync(); IsDamaged(err) || syncErr != nil { // start over at the next attempt
 		err = errors.Join(err, syncErr, disk.RemoveDatabase(path))
 	}
@@ -179,6 +190,7 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 		if err != nil || n > maxPackChunks {
 			return errors.Join(err, fmt.Errorf("%d chunks", n))
 		}
+
 		last := int64(0)
 		var sum [4]byte
 		for range n {
@@ -189,6 +201,7 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 			if _, err := io.ReadFull(r, sum[:]); err != nil {
 				return err
 			}
+
 			last += int64(step)
 			l.ids, l.sums = append(l.ids, last), append(l.sums, binary.BigEndian.Uint32(sum[:]))
 		}
@@ -204,6 +217,7 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 		return nil, nil // missing or damaged
 	}
 	defer c.close()
+
 	have, err := listPack(ctx, c)
 	if ctx.Err() != nil {
 		return &prepared{}, ctx.Err()
@@ -211,12 +225,14 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 	if err != nil {
 		return nil, nil
 	}
+
 	missing, extras := want.minus(have), have.minus(want)
 	for _, id := range missing {
 		if !m.sound(c, id) {
 			return nil, nil
 		}
 	}
+
 	// An intact chunk with other bytes was recompressed during a repair, and must stay.
 	extras = slices.DeleteFunc(extras, func(id int64) bool {
 		_, found := slices.BinarySearch(want.ids, id)
@@ -231,9 +247,11 @@ func (m *Machine) sound(c *Conn, id int64) bool {
 	found, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
 		data = ColumnBytes(st, 0)
 	}, id)
+
 	if err != nil || !found || m.decoder == nil {
 		return false
 	}
+
 	_, err = m.decoder.DecodeAll(data, nil)
 	return err == nil
 }
@@ -258,9 +276,11 @@ func openPrepared(path string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err = migrate(c, packMigrations); err == nil {
 		err = c.script("PRAGMA wal_autocheckpoint=4096")
 	}
+
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
@@ -277,15 +297,18 @@ func (m *Machine) fillPack(ctx context.Context, get Get, c *Conn, id int64, want
 	if err := dropChunks(c, have.minus(want)); err != nil {
 		return err
 	}
+
 	if own, err := openReader(filepath.Join(m.dir, packFileName(id))); err == nil {
 		err = errors.Join(copyChunks(ctx, own, c, want, want.minus(have)), own.close())
 		if err != nil {
 			m.log.Warn("part of this node's own pack is unreadable", "pack", id, "error", err)
 		}
 	}
+
 	if have, err = listPack(ctx, c); err != nil {
 		return err
 	}
+
 	for _, r := range want.ranges(want.minus(have)) {
 		for from := r.first; from <= r.last; {
 			next, err := getChunks(ctx, get, c, id, from, r.last, want)
@@ -295,6 +318,7 @@ func (m *Machine) fillPack(ctx context.Context, get Get, c *Conn, id int64, want
 			from = next
 		}
 	}
+
 	if have, err = listPack(ctx, c); err != nil {
 		return err
 	}
@@ -308,6 +332,7 @@ func dropChunks(c *Conn, ids []int64) error {
 	if len(ids) == 0 {
 		return nil
 	}
+
 	return c.inTransaction(func() error {
 		for _, id := range ids {
 			if _, err := c.Exec("DELETE FROM chunk WHERE id = ?", id); err != nil {
@@ -323,6 +348,7 @@ func (c *Conn) inTransaction(f func() error) error {
 	if _, err := c.Exec("BEGIN IMMEDIATE"); err != nil {
 		return err
 	}
+
 	err := f()
 	if err == nil {
 		_, err = c.Exec("COMMIT")
@@ -355,6 +381,7 @@ func copyChunks(ctx context.Context, from, to *Conn, want packList, ids []int64)
 			}
 			return nil
 		})
+
 		if err != nil {
 			return err
 		}
@@ -395,6 +422,7 @@ func getChunks(
 		})
 		return errors.Join(err, cut)
 	})
+
 	if err == nil && next == 0 {
 		return to + 1, nil // the other node has deleted the rest
 	}
@@ -409,6 +437,7 @@ func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, cut, err e
 		if err != nil || step == 0 {
 			return last, err, nil
 		}
+
 		last += step
 		if !want.matches(last, data) {
 			return last, fmt.Errorf("chunk %d arrived damaged", last), nil
@@ -424,6 +453,7 @@ func readChunk(r *bufio.Reader) (step int64, data []byte, err error) {
 	if err != nil || n == 0 {
 		return 0, nil, err
 	}
+
 	size, err := binary.ReadUvarint(r)
 	if err != nil {
 		return 0, nil, err
@@ -431,6 +461,7 @@ func readChunk(r *bufio.Reader) (step int64, data []byte, err error) {
 	if size > maxChunkBytes {
 		return 0, nil, fmt.Errorf("a chunk of %d bytes exceeds the limit", size)
 	}
+
 	data = make([]byte, size)
 	_, err = io.ReadFull(r, data)
 	return int64(n), data, err

@@ -31,21 +31,26 @@ func get(f *storagetest.Fixture, w *traffic) engine.Get {
 	if w == nil {
 		w = &traffic{}
 	}
+
 	return func(ctx context.Context, query string) (io.ReadCloser, error) {
 		var b bytes.Buffer
 		if err := errors.Join(w.refused, f.Machine().Provide(ctx, query, &b)); err != nil {
 			return nil, err
 		}
+
 		if w.asked == nil {
 			w.asked = map[string]int{}
 		}
+
 		var word string
 		fmt.Sscan(query, &word)
 		w.asked[word]++
+
 		answer := b.Bytes()
 		if at := w.flip - w.octets; w.flip > 0 && at >= 0 && at < len(answer) {
 			answer[at] ^= 0x40
 		}
+
 		before := w.octets
 		w.octets += len(answer)
 		if w.cut > 0 && w.octets > w.cut {
@@ -66,12 +71,14 @@ func manyPacks(t *testing.T) *storagetest.Fixture {
 	exercise(f)
 	a, err := f.AccountByAddress(context.Background(), "alice@example.org")
 	f.Must(err)
+
 	for i := range 12 {
 		f.MustDeliver(storagetest.RawMessage(7000+i, 100_000), a)
 		f.Must(f.Housekeep(context.Background()))
 	}
+
 	if n := len(f.Machine().Sealed()); n < 3 {
-		t.Fatalf("%d sealed packs", n)
+		t.Fatalf("%d sealed packs, want at least 3", n)
 	}
 	return f
 }
@@ -104,9 +111,11 @@ func TestPacksAreSentOnce(t *testing.T) {
 	g.Must(g.Machine().Prepare(ctx, get(f, &all)))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
+
 	if all.octets < packOctets(f)/2 {
 		t.Fatalf("%d bytes for packs of %d", all.octets, packOctets(f))
 	}
+
 	// Messages come and go meanwhile, and some of those that went were in sealed packs.
 	a, err := f.AccountByAddress(ctx, "alice@example.org")
 	f.Must(err)
@@ -120,18 +129,21 @@ func TestPacksAreSentOnce(t *testing.T) {
 	f.Must(f.Housekeep(ctx))
 	var rest traffic
 	g.Must(g.Machine().Prepare(ctx, get(f, &rest)))
+
 	if rest.asked["chunks"] != 0 || rest.octets > all.octets/20 {
 		t.Errorf("%d bytes for what was there already, %v; all of it was %d", rest.octets,
 			rest.asked, all.octets)
 	}
+
 	want := len(chunks(f))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
+
 	if got := len(chunks(g)); got != want {
 		t.Errorf("%d chunks, the other node has %d", got, want)
 	}
 	if left, _ := filepath.Glob(filepath.Join(g.Dir, "state*")); len(left) != 1 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("left behind: %v, want length 1", left)
 	}
 }
 
@@ -152,23 +164,26 @@ func TestPreparingIsResumed(t *testing.T) {
 		if attempts > 100 {
 			t.Fatal("it never ends")
 		}
+
 		w := traffic{cut: whole.octets/5 + random.IntN(whole.octets/3)}
 		err := g.Machine().Prepare(ctx, get(f, &w))
 		total += min(w.octets, w.cut)
+
 		if err == nil {
 			break
 		}
+
 		if attempts%2 == 0 { // the process ends
 			g.Must(g.Store.Close())
 			g = storagetest.OpenFixture(t, g.Dir)
 		}
 	}
 	if attempts < 3 {
-		t.Fatalf("only %d attempts", attempts)
+		t.Fatalf("only %d attempts, want at least 3", attempts)
 	}
 	// One answer is lost with each cut, and the lists come again.
 	if most := whole.octets + attempts*(whole.octets/10+400_000); total > most {
-		t.Errorf("%d bytes in %d attempts, %d in one", total, attempts, whole.octets)
+		t.Errorf("%d bytes in %d attempts, %d in one, want at most %v", total, attempts, whole.octets, most)
 	}
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
@@ -182,6 +197,7 @@ func TestDamageInTransit(t *testing.T) {
 	var whole traffic
 	h := storagetest.NewFixture(t)
 	h.Must(h.Machine().Prepare(ctx, get(f, &whole)))
+
 	random := rand.New(rand.NewPCG(7, 8))
 	for range 12 {
 		g := storagetest.OpenFixture(t, storagetest.EmptyState(t))
@@ -217,6 +233,7 @@ func TestOwnPacksAreMended(t *testing.T) {
 	g.Must(g.Machine().Prepare(ctx, get(f, &w)))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
+
 	if w.asked["chunks"] < 2 || w.octets > packOctets(f) {
 		t.Errorf("%d bytes, %v", w.octets, w.asked)
 	}

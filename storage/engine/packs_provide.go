@@ -37,9 +37,11 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 func (m *Machine) Provide(ctx context.Context, query string, w io.Writer) error {
 	m.swap.RLock()
 	defer m.swap.RUnlock()
+
 	if err := m.Readable(); err != nil || m.shut {
 		return errors.Join(err, errClosed)
 	}
+
 	var pack, from, to int64
 	if query == askPacks {
 		ids := m.files.packs.sealed()
@@ -50,9 +52,11 @@ func (m *Machine) Provide(ctx context.Context, query string, w io.Writer) error 
 		_, err := w.Write(b)
 		return err
 	}
+
 	if n, _ := fmt.Sscanf(query, askChunks, &pack, &from, &to); n == 3 {
 		return m.provideChunks(ctx, pack, from, to, w)
 	}
+
 	if n, _ := fmt.Sscanf(query, askList, &pack); n == 1 {
 		list, err := m.listSealed(ctx, pack)
 		if err != nil {
@@ -100,6 +104,7 @@ func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.
 		return err
 	}
 	defer c.close()
+
 	var out bytes.Buffer
 	last := int64(0)
 	err = c.Rows("SELECT id, data FROM chunk WHERE id BETWEEN ? AND ? ORDER BY id",
@@ -111,12 +116,15 @@ func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.
 			last = st.ColumnInt64(0)
 			return out.Len() < provideBytes && ctx.Err() == nil
 		}, from, to)
+
 	if err == nil {
 		err = ctx.Err()
 	}
+
 	if err != nil {
 		return err
 	}
+
 	out.WriteByte(0)
 	_, err = w.Write(out.Bytes())
 	return err
@@ -138,6 +146,7 @@ func listPack(ctx context.Context, c *Conn) (packList, error) {
 			append(l.sums, crc32.Checksum(buffer, castagnoli))
 		return ctx.Err() == nil
 	})
+
 	if err == nil {
 		err = ctx.Err()
 	}
@@ -150,6 +159,7 @@ func readColumn(st *sqlite.Stmt, col int, buffer []byte) []byte {
 	if cap(buffer) < n {
 		buffer = make([]byte, n, 2*n)
 	}
+
 	buffer = buffer[:n]
 	if n > 0 {
 		st.ColumnBytes(col, buffer)

@@ -122,9 +122,11 @@ func (e *Engine) Register(p Part) {
 		}
 		r.kinds[c.kind] = c
 	}
+
 	r.steps = merge(r.steps, p.Schema, func(a, b Step) int {
 		return cmp.Or(a.Version-b.Version, a.Piece-b.Piece)
 	})
+
 	r.tables = merge(r.tables, p.Tables, func(a, b Table) int { return a.Rank - b.Rank })
 	r.triggers = append(r.triggers, p.Triggers...)
 	if p.Cache != nil {

@@ -22,7 +22,8 @@ func TestPartFromOutside(t *testing.T) {
 	}).Since(engine.Level).Changing(changed)
 
 	e := engine.New(engine.Config{Dir: t.TempDir()})
-	accounts, generation := directory.New(e), e.Follow(changed)
+	accounts := directory.New(e)
+	generation := e.Follow(changed)
 	e.Register(engine.Part{
 		Schema: []engine.Step{
 			{Version: 999, SQL: []string{"CREATE TABLE note (id, account_id)"}}},
@@ -30,7 +31,8 @@ func TestPartFromOutside(t *testing.T) {
 		Commands: commands,
 		Recounts: []string{"SELECT 'a note' FROM note"},
 	})
-	ctx, must := t.Context(), (&storagetest.Fixture{T: t}).Must
+	ctx := t.Context()
+	must := (&storagetest.Fixture{T: t}).Must
 	must(e.Open())
 	defer e.Close()
 	e.Attach(engine.NewInstantLog(e.Machine()))
@@ -39,7 +41,7 @@ func TestPartFromOutside(t *testing.T) {
 	must(err)
 	must(e.Decide(ctx, addNote, ann.ID))
 	if got := generation.Load(); got != 1 {
-		t.Errorf("generation %d after one change", got)
+		t.Errorf("generation %d after one change, want 1", got)
 	}
 	with, err := e.Verify(ctx, nil)
 	must(err)
@@ -93,6 +95,7 @@ func TestEveryTableIsDeclared(t *testing.T) {
 	if int(n) != len(tables) {
 		t.Errorf("mail.db has %d tables, the parts declare %d", n, len(tables))
 	}
+
 	for _, table := range tables {
 		columns := "SELECT count(*) FROM pragma_table_info('" + table.Name + "')"
 		owned := f.Count(columns+" WHERE name = 'account_id'") > 0
@@ -106,6 +109,7 @@ func TestWrongReferenceCountIsFound(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	f.MustDeliver(storagetest.RawMessage(1, 200), f.AddAccount("ann@example.org"))
 	f.Exec("UPDATE message SET refs = 2")
+
 	v, err := f.Verify(t.Context(), nil)
 	if err != nil || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "refs 2, found 1") {
 		t.Errorf("Verify = %q, %v", v.Problems, err)
@@ -117,7 +121,9 @@ func TestWrongReferenceCountIsFound(t *testing.T) {
 func TestFormatStays(t *testing.T) {
 	const version, tables = 35, 87
 	const want = "c0a489ffac249bd90ee28937fdbb67b83c8608a982d725115e2fbbc9a4a2fe53"
-	e, h := storagetest.NewFixture(t).Engine(), sha256.New()
+	e := storagetest.NewFixture(t).Engine()
+	h := sha256.New()
+
 	for _, step := range e.Steps() {
 		for _, sql := range step.SQL {
 			if step.Version <= version {
@@ -125,10 +131,12 @@ func TestFormatStays(t *testing.T) {
 			}
 		}
 	}
+
 	for _, table := range e.Tables()[:tables] {
 		fmt.Fprintln(h, table.Name, table.Key)
 	}
+
 	if got := hex.EncodeToString(h.Sum(nil)); got != want {
-		t.Errorf("a stored format has changed (digest %s): add a step or a rank instead", got)
+		t.Errorf("a stored format has changed (digest %s): add a step or a rank instead, want %v", got, want)
 	}
 }

@@ -56,6 +56,7 @@ func (p *pool) get(ctx context.Context) (*Conn, error) {
 	if c := p.pop(); c != nil {
 		return c, nil
 	}
+
 	c, err := p.open()
 	if err != nil {
 		<-p.lent
@@ -81,6 +82,7 @@ func (p *pool) await(ctx context.Context) error {
 		return nil
 	default:
 	}
+
 	select {
 	case p.lent <- struct{}{}:
 		return nil
@@ -94,8 +96,10 @@ func (p *pool) await(ctx context.Context) error {
 func (p *pool) pop() (c *Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if n := len(p.idle); n > 0 {
-		c, p.idle = p.idle[n-1], p.idle[:n-1]
+		c = p.idle[n-1]
+		p.idle = p.idle[:n-1]
 	}
 	return c
 }
@@ -103,10 +107,12 @@ func (p *pool) pop() (c *Conn) {
 // put returns a connection to the pool, or closes it if an error left it in a transaction.
 func (p *pool) put(c *Conn) {
 	defer func() { <-p.lent }()
+
 	if !c.db.AutocommitEnabled() || c.reset() != nil {
 		c.close()
 		return
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.idle = append(p.idle, c)
@@ -117,6 +123,7 @@ func (c *Conn) reset() error {
 	if c.db.CheckReset() == "" {
 		return nil
 	}
+
 	for _, st := range c.stmts {
 		if err := st.Reset(); err != nil {
 			return err
@@ -130,6 +137,7 @@ func (p *pool) close() error {
 	for range cap(p.lent) {
 		p.lent <- struct{}{}
 	}
+
 	close(p.gone)
 	var err error
 	for c := p.pop(); c != nil; c = p.pop() {

@@ -39,10 +39,12 @@ func (e *Engine) propose(
 	if err := e.allowed(ctx, k, layoutOf(body)); err != nil {
 		return false, err
 	}
+
 	data, err := encodeCommand(k.kind, request, e.cfg.Now().UnixMilli(), body)
 	if err != nil {
 		return false, &Error{Op: "write", Err: err}
 	}
+
 	err = precondition.Write(ctx, func(index uint64) error {
 		entry, err := e.withCondition(data, k, index)
 		if err == nil {
@@ -58,9 +60,11 @@ func (e *Engine) proposeEntry(ctx context.Context, log Log, entry []byte, answer
 	if errors.Is(err, precondition.ErrTermEnded) {
 		result, err = e.answerAfterTerm(ctx, entry)
 	}
+
 	if err != nil {
 		return false, err
 	}
+
 	err = decodeAnswer(result, answer)
 	if refused, ok := errors.AsType[*Error](err); ok && refused.Op == opCondition {
 		refused.Err = precondition.ErrOutdated

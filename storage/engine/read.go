@@ -25,6 +25,7 @@ func List[T any](
 		all, err = ScanAll(c, sql, scan, args...)
 		return err
 	})
+
 	if all == nil {
 		all = []T{}
 	}
@@ -60,9 +61,11 @@ func (e *Engine) Snapshot(ctx context.Context, f func(*Conn) error) error {
 func (e *Engine) chunk(ctx context.Context, id int64) ([]byte, error) {
 	e.machine.swap.RLock()
 	defer e.machine.swap.RUnlock()
+
 	if err := e.machine.Readable(); err != nil {
 		return nil, err
 	}
+
 	data, err := e.machine.files.packs.read(ctx, id)
 	return data, e.machine.checkDamage(err)
 }

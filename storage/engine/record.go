@@ -49,6 +49,7 @@ func (e *Engine) Record(c *Content) Record {
 	if e.Level() >= idsLevel {
 		r.IDs = validIDs(msgid.Join(m.Envelope.MessageID, m.Envelope.InReplyTo))
 	}
+
 	if m.Size <= ChunkSize {
 		if r.Inline = c.compressed; r.Inline == nil {
 			r.Inline = compress(*c.buffer, len(c.header))
@@ -73,22 +74,27 @@ func (e *Engine) sendAhead(ctx context.Context, body any) error {
 	if !ok {
 		return nil
 	}
+
 	records := carrier.Carries()
 	if !slices.ContainsFunc(records, func(r Record) bool { return r.Parts > 0 }) {
 		return nil
 	}
+
 	parts, ctx := errgroup.WithContext(ctx)
 	parts.SetLimit(PartsInFlight)
+
 	sent := map[string]bool{}
 	for _, r := range records {
 		if r.Parts == 0 || sent[string(r.Hash)] {
 			continue
 		}
+
 		sent[string(r.Hash)] = true
 		known, err := e.hasMessage(ctx, r.Hash)
 		if err == nil && !known {
 			err = e.upload(ctx, r.source, parts)
 		}
+
 		if err != nil {
 			return cmp.Or(parts.Wait(), err)
 		}
@@ -104,6 +110,7 @@ func (e *Engine) upload(ctx context.Context, c *Content, parts *errgroup.Group) 
 		if _, err := io.ReadFull(r, plain); err != nil {
 			return err
 		}
+
 		parts.Go(func() error {
 			part := putPart{Hash: c.hash[:], N: n, Data: c.compressed}
 			if part.Data == nil {
@@ -124,10 +131,12 @@ func applyPutPart(t *Tx, b putPart) (any, error) {
 	if len(b.Hash) != sha256.Size || b.N < 0 || len(b.Data) == 0 {
 		return nil, Fail("put part", KindInvalid, "")
 	}
+
 	known, err := t.machine.inPacks(t.DB, b.Hash)
 	if err != nil || known {
 		return nil, err
 	}
+
 	id := t.NewID()
 	n, err := t.DB.Exec("INSERT OR IGNORE INTO part (hash, n, chunk, at) VALUES (?, ?, ?, ?)",
 		b.Hash, b.N, id, t.At)
@@ -155,10 +164,12 @@ func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	if c.Sent != 0 {
 		sent = c.Sent
 	}
+
 	var thread any // NULL below level 2
 	if t.Level >= threadLevel {
 		thread = c.Thread
 	}
+
 	id := t.NewID()
 	added, err := t.DB.Exec(`INSERT INTO message (id, hash, size, refs, unreferenced, sent, chunks,
 		preview, envelope, bodystructure, structure, thread, ids)
@@ -171,6 +182,7 @@ func (t *Tx) AddContent(c Record, refs int) (int64, error) {
 	if added > 0 {
 		return id, t.storeBody(c, id, id)
 	}
+
 	var known int64
 	_, err = t.DB.Row("UPDATE message SET refs = refs + ? WHERE hash = ? RETURNING id",
 		func(st *sqlite.Stmt) { known = st.ColumnInt64(0) }, refs, c.Hash)
@@ -188,6 +200,7 @@ func (t *Tx) storeBody(c Record, message, inlineID int64) (err error) {
 	} else if chunks, err = t.takeParts(c); err != nil {
 		return err
 	}
+
 	if encoded := encodeChunks(message, chunks); encoded != nil {
 		_, err = t.DB.Exec("UPDATE message SET chunks = ? WHERE id = ?", encoded, message)
 	}
@@ -204,12 +217,14 @@ func (t *Tx) takeParts(c Record) ([]int64, error) {
 			chunks = append(chunks, st.ColumnInt64(1))
 			return true
 		}, c.Hash)
+
 	if err != nil {
 		return nil, err
 	}
 	if !whole || len(chunks) != c.Parts {
 		return nil, Fail(opMissingParts, KindUnavailable, "send the message again")
 	}
+
 	_, err = t.DB.Exec("DELETE FROM part WHERE hash = ?", c.Hash)
 	return chunks, err
 }

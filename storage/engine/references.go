@@ -24,10 +24,12 @@ func references(header []byte) string {
 	if !ok {
 		return ""
 	}
+
 	ids := MessageIDs(validIDs(value))
 	if n := len(ids); n > maxReferences {
 		ids = append(ids[:maxReferences/2:maxReferences/2], ids[n-maxReferences/2:]...)
 	}
+
 	joined := strings.Join(ids, " ")
 	for len(joined) > maxReferenceBytes {
 		ids = append(ids[:len(ids)/2:len(ids)/2], ids[len(ids)/2+1:]...)

@@ -18,10 +18,12 @@ func TestReferences(t *testing.T) {
 			t.Errorf("%q: %q, want %q", header, got, want)
 		}
 	}
+
 	long := "References:"
 	for i := range 5000 {
 		long += fmt.Sprintf(" <%d@example.org>", i)
 	}
+
 	if got := engine.MessageIDs(engine.References([]byte(long + "\r\n\r\n"))); len(
 		got) != engine.MaxReferences || got[0] != "<0@example.org>" ||
 		got[len(got)-1] != "<4999@example.org>" {

@@ -42,6 +42,7 @@ func (r *registry) inPacks(c *Conn, hash []byte) (bool, error) {
 	if err != nil || !known {
 		return false, err
 	}
+
 	moved, err := r.moved(c, id)
 	return !moved, err
 }
@@ -68,10 +69,12 @@ func (t *Tx) returnBody(c Record, message, newID int64) error {
 	if moved, err := t.machine.moved(t.DB, message); err != nil || !moved {
 		return err
 	}
+
 	former, err := ChunksOf(t.DB, message)
 	if err != nil {
 		return err
 	}
+
 	t.dropped = append(t.dropped, former...)
 	if err := t.storeBody(c, message, newID); err != nil {
 		return err
@@ -86,8 +89,10 @@ func (b *Body) relocate() (bool, error) {
 	if err != nil {
 		return false, err
 	}
+
 	changed := now.remote != nil || !slices.Equal(now.chunks, b.chunks)
-	b.remote, b.chunks = now.remote, now.chunks
+	b.remote = now.remote
+	b.chunks = now.chunks
 	return changed, nil
 }
 

@@ -35,6 +35,7 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 	rp.engine.machine.awaitBatch()
 	rp.mu.Lock() // damage is rare, but tends to affect many bodies at once
 	defer rp.mu.Unlock()
+
 	var hash []byte
 	var size int64
 	var chunks []int64
@@ -44,14 +45,17 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 				hash, size, chunks = ColumnBytes(st, 0), st.ColumnInt64(1),
 					decodeChunks(messageID, ColumnBytes(st, 2))
 			}, messageID)
+
 		if err == nil && !found {
 			err = errCollected
 		}
 		return err
 	})
+
 	if err != nil {
 		return err
 	}
+
 	peer := rp.peer.Load()
 	if peer == nil {
 		return errors.New("there is no other node to fetch it from")
@@ -59,6 +63,7 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 	if err := rp.fetch(ctx, *peer, messageID, hash, size, chunks); err != nil {
 		return fmt.Errorf("fetch message %d from another node: %w", messageID, err)
 	}
+
 	rp.engine.cfg.Logger.Warn("a damaged message was repaired from another node", "message",
 		messageID, "octets", size)
 	return nil
@@ -73,14 +78,17 @@ func (rp *repairer) fetch(
 		return err
 	}
 	defer r.Close()
+
 	c, err := rp.engine.Prepare(ctx, io.LimitReader(r, size+1))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+
 	if sum := c.Hash(); c.Size() != size || string(sum[:]) != string(hash) {
 		return errors.New("the peer's copy also fails its checksum")
 	}
+
 	body := c.reader()
 	plain := make([]byte, ChunkSize)
 	for n, id := range chunks {
@@ -107,24 +115,29 @@ func (m *Machine) awaitBatch() {
 func (m *Machine) replaceChunk(id int64, data []byte) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return err
 	}
+
 	packs := m.files.packs
 	f, ok := packs.find(id)
 	if !ok {
 		return fmt.Errorf("chunk %d: no pack holds it", id)
 	}
+
 	const sql = "INSERT OR REPLACE INTO chunk (id, data) VALUES (?, ?)"
 	if f.id == packs.id {
 		_, err := packs.current.Exec(sql, id, data)
 		return err
 	}
+
 	c, err := openWriter(packs.path(f.id))
 	if err != nil {
 		return err
 	}
 	defer c.close()
+
 	if _, err := c.Exec(sql, id, data); err != nil {
 		return err
 	}

@@ -28,18 +28,22 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	a := f.AddAccount("alice@example.org")
-	small, large := storagetest.RawMessage(1, 3000), storagetest.RawMessage(2, 3*engine.ChunkSize+5)
+	small := storagetest.RawMessage(1, 3000)
+	large := storagetest.RawMessage(2, 3*engine.ChunkSize+5)
 	first, second := f.MustDeliver(small, a).MessageID, f.MustDeliver(large, a).MessageID
 	damage(f)
+
 	read := func(id int64) ([]byte, error) {
 		b, err := f.OpenBody(ctx, id)
 		f.Must(err)
 		defer b.Close()
 		return io.ReadAll(io.NewSectionReader(b, 0, b.Size()))
 	}
+
 	if _, err := read(first); err == nil {
 		t.Fatal("a damaged body was served")
 	}
+
 	wrong := true
 	f.SetPeer(func(_ context.Context, id int64) (io.ReadCloser, error) {
 		raw := map[int64][]byte{first: small, second: large}[id]
@@ -51,21 +55,26 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 		}
 		return io.NopCloser(bytes.NewReader(raw)), nil
 	})
+
 	if _, err := read(first); err == nil {
 		t.Fatal("a peer's wrong copy was served")
 	}
+
 	wrong = false
 	if got, err := read(first); err != nil || !bytes.Equal(got, small) {
 		t.Fatalf("%d bytes, %v", len(got), err)
 	}
+
 	v, err := f.Verify(ctx, nil)
 	f.Must(err)
 	if len(v.Problems) != 0 {
 		t.Fatalf("verify did not repair: %v", v.Problems)
 	}
+
 	f.SetPeer(func(context.Context, int64) (io.ReadCloser, error) {
 		return nil, errors.New("not needed any more")
 	})
+
 	if got, err := read(second); err != nil || !bytes.Equal(got, large) {
 		t.Fatalf("%d bytes, %v", len(got), err)
 	}
@@ -86,7 +95,8 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 			return nil
 		}
 	})
-	ctx, inbox := t.Context(), f.Inbox(f.AddAccount("ann@example.org"))
+	ctx := t.Context()
+	inbox := f.Inbox(f.AddAccount("ann@example.org"))
 	for i := range page {
 		f.MustAppend(inbox, storagetest.RawMessage(i, 300), 0)
 	}
@@ -94,7 +104,8 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.Expunge(ctx, inbox.ID, nil)))
 	f.Clock.Advance(engine.CollectAfter + time.Second)
 
-	collected, verified := make(chan error, 1), make(chan error, 1)
+	collected := make(chan error, 1)
+	verified := make(chan error, 1)
 	go func() {
 		v, err := f.Verify(ctx, func(done, _ int64) {
 			if done == page {
@@ -103,8 +114,9 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 				<-between
 			}
 		})
+
 		if len(v.Problems) > 0 {
-			t.Error(v.Problems)
+			t.Errorf("got %v, want none", v.Problems)
 		}
 		verified <- err
 	}()

@@ -52,15 +52,18 @@ func (b *batch) replay(e Entry) error {
 	if err != nil || c == nil {
 		return nil // the command was refused when first applied, too
 	}
+
 	body := reflect.New(c.body).Interface()
 	if commandDecoding.Unmarshal(h.body, body) != nil {
 		return nil
 	}
+
 	if carrier, ok := body.(Carrier); ok {
 		if err := b.restoreBodies(e.Index, carrier.Carries()); err != nil {
 			return err
 		}
 	}
+
 	if r, ok := body.(Replayer); ok {
 		return r.Replay(Replay{b.m.files.mail, e.Index, b})
 	}
@@ -73,6 +76,7 @@ func (b *batch) restoreBodies(index uint64, contents []Record) error {
 		if c.Parts > 0 {
 			continue // each chunk has its own command
 		}
+
 		id := int64(0)
 		_, err := b.m.files.mail.Row("SELECT id, chunks FROM message WHERE hash = ?",
 			func(st *sqlite.Stmt) { id = decodeChunks(st.ColumnInt64(0), ColumnBytes(st, 1))[0] }, c.Hash)
@@ -120,6 +124,7 @@ func referenced(mail *Conn, id int64, hash []byte) (bool, error) {
 	_, err := mail.Row("SELECT id, chunks FROM message WHERE hash = ?", func(st *sqlite.Stmt) {
 		used = slices.Contains(decodeChunks(st.ColumnInt64(0), ColumnBytes(st, 1)), id)
 	}, hash)
+
 	if err != nil || used {
 		return used, err
 	}

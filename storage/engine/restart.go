@@ -20,6 +20,7 @@ func (e *Engine) AwaitRestart(ctx context.Context) error {
 	case <-ctx.Done():
 		return nil
 	}
+
 	e.cfg.Logger.Error("writes are refused until this node has restarted", "error",
 		m.disk.Check())
 	for m.renew() != nil {

@@ -21,6 +21,7 @@ func (m *Machine) Restore(r io.Reader) error {
 		return Fail("restore state", KindUnavailable, "packs are being fetched from another node")
 	}
 	defer m.preparing.Unlock()
+
 	incoming := filepath.Join(filepath.Dir(m.dir), statedir.Incoming)
 	sealed, err := statedir.Receive(incoming, r)
 	for _, id := range sealed {
@@ -28,23 +29,30 @@ func (m *Machine) Restore(r io.Reader) error {
 			err = fmt.Errorf("pack %d has not been fetched", id)
 		}
 	}
+
 	if err == nil {
 		err = checkIncoming(incoming, versionOf(m.steps))
 	}
+
 	if err != nil {
 		return fmt.Errorf("restore state: %w", errors.Join(err, os.RemoveAll(incoming)))
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.replace(incoming, sealed); err != nil {
 		return fmt.Errorf("restore state: %w", err)
 	}
+
 	m.dropExtras()
 	m.prepared = map[int64]prepared{}
 	m.audits.forget()
+
 	for _, g := range m.followers {
 		g.advance()
 	}
+
 	m.databasesReplaced()
 	m.feed.publishAll()
 	return os.RemoveAll(filepath.Join(filepath.Dir(m.dir), preparedPacks))
@@ -57,6 +65,7 @@ func checkIncoming(dir string, known int) error {
 		return err
 	}
 	defer c.close()
+
 	version := 0
 	if _, err := c.Row("PRAGMA user_version",
 		func(st *sqlite.Stmt) { version = st.ColumnInt(0) }); err != nil {
@@ -67,6 +76,7 @@ func checkIncoming(dir string, known int) error {
 			"schema version %d is newer than this release knows (%d); upgrade this node",
 			version, known)
 	}
+
 	_, err = readLevel(c)
 	return err
 }
@@ -76,22 +86,26 @@ func checkIncoming(dir string, known int) error {
 func (m *Machine) replace(incoming string, sealed []int64) error {
 	m.swap.Lock() // waits for the reads that are running
 	defer m.swap.Unlock()
+
 	if !m.shut {
 		m.shut = true
 		if err := m.files.close(); err != nil && m.Damaged() == nil {
 			return err
 		}
 	}
+
 	if m.Damaged() != nil {
 		if err := m.keepEvidence(); err != nil {
 			m.log.Warn("cannot keep the damaged files for inspection", "error", err)
 		}
 	}
+
 	for _, id := range sealed {
 		if err := m.addSealed(incoming, id); err != nil {
 			return fmt.Errorf("pack %d: %w", id, err)
 		}
 	}
+
 	if err := m.markMissing(incoming); err != nil {
 		return err
 	}
@@ -111,6 +125,7 @@ func (m *Machine) addSealed(incoming string, id int64) error {
 	if m.prepared[id].own {
 		from = filepath.Join(m.dir, packFileName(id))
 	}
+
 	if walSize(from) > 0 {
 		return errors.New("the file is in use")
 	}
@@ -123,6 +138,7 @@ func (m *Machine) dropExtras() {
 		if len(p.extras) == 0 {
 			continue
 		}
+
 		c, err := openWriter(m.files.packs.path(id))
 		if err == nil {
 			err = errors.Join(dropChunks(c, p.extras), c.script("PRAGMA incremental_vacuum"),
@@ -144,8 +160,10 @@ func (m *Machine) reopen() error {
 	if !m.shut {
 		return nil
 	}
+
 	m.swap.Lock()
 	defer m.swap.Unlock()
+
 	if err := statedir.Settle(m.dir); err != nil {
 		return err
 	}
@@ -159,6 +177,7 @@ func (m *Machine) openAgain() error {
 	if err := m.openFiles(); err != nil {
 		return err
 	}
+
 	m.shut = false
 	m.damage.cause.Store(nil)
 	return nil

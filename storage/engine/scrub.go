@@ -25,10 +25,12 @@ func (e *Engine) Scrub(ctx context.Context) error {
 		}
 		return f.mail.vacuum()
 	})
+
 	for _, id := range sealed {
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			break
 		}
+
 		err = e.machine.rewriting(func(f *files) error {
 			c, err := openWriter(f.packs.path(id))
 			if err != nil {
@@ -40,6 +42,7 @@ func (e *Engine) Scrub(ctx context.Context) error {
 			return errors.Join(err, c.close())
 		})
 	}
+
 	if err == nil {
 		err = os.RemoveAll(filepath.Join(e.cfg.Dir, damagedState))
 	}
@@ -58,12 +61,14 @@ func (u *usedChunks) read(mail *Conn) error {
 	if err != nil {
 		return err
 	}
+
 	u.below = FirstID(applied + 1)
 	err = mail.Rows("SELECT id, chunks FROM message UNION ALL SELECT chunk, NULL FROM part",
 		func(st *sqlite.Stmt) bool {
 			u.ids = append(u.ids, decodeChunks(st.ColumnInt64(0), ColumnBytes(st, 1))...)
 			return true
 		})
+
 	slices.Sort(u.ids)
 	return err
 }
@@ -77,12 +82,14 @@ func (u *usedChunks) scrub(pack *Conn) error {
 		}
 		return true
 	}, u.below)
+
 	if err == nil && len(unused) > 0 { // see packs.use
 		_, err = pack.Exec(`UPDATE applied SET "index" = max("index", ?)`, slices.Max(unused)/IDsPerCommand)
 	}
 	if err == nil {
 		err = dropChunks(pack, unused)
 	}
+
 	if err != nil {
 		return err
 	}
@@ -103,10 +110,12 @@ func (c *Conn) vacuum() error {
 	if err != nil {
 		return err
 	}
+
 	busy := false
 	_, err = c.Row("PRAGMA wal_checkpoint(TRUNCATE)", func(st *sqlite.Stmt) {
 		busy = st.ColumnBool(0)
 	})
+
 	if err == nil && busy {
 		err = Fail("rewrite the files", KindUnavailable,
 			"a backup or a check is reading them; try again when it has ended")

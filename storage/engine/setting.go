@@ -52,6 +52,7 @@ func (e *Engine) InitSetting(ctx context.Context, name string, value []byte) err
 		return Fail("set "+Quote(name), KindTooLarge,
 			"a name has 1 to 200 bytes, a value at most 1 MiB")
 	}
+
 	request := sha256.Sum256([]byte("init setting " + name))
 	_, err := e.Propose(ctx, kindSetSetting, request[:], setSetting{name, value}, nil)
 	return err

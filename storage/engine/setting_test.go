@@ -15,10 +15,11 @@ func TestSettings(t *testing.T) {
 	if _, err := f.Setting(ctx, "a"); engine.KindOf(err) != engine.KindNotFound || err == nil {
 		t.Fatalf("a setting that was never made: %v", err)
 	}
+
 	f.Must(f.SetSetting(ctx, "a", []byte("1")))
 	f.Must(f.SetSetting(ctx, "a", bytes.Repeat([]byte("2"), engine.MaxSettingValue)))
 	if v, err := f.Setting(ctx, "a"); err != nil || len(v) != engine.MaxSettingValue {
-		t.Fatalf("%d bytes, %v", len(v), err)
+		t.Fatalf("%d bytes, %v, want %v", len(v), err, engine.MaxSettingValue)
 	}
 	if err := f.SetSetting(ctx, "a", make([]byte, engine.MaxSettingValue+1)); engine.KindOf(
 		err) != engine.KindTooLarge {

@@ -41,6 +41,7 @@ func (c *Conn) shrinkStep() (more bool, err error) {
 	if err := c.script("PRAGMA wal_checkpoint(PASSIVE)"); err != nil {
 		return false, err
 	}
+
 	after, err := c.freePages()
 	return after > 0 && after < before, err
 }
@@ -65,6 +66,7 @@ func (m *Machine) reclaim() (done bool, err error) {
 			return false, err
 		}
 	}
+
 	err = m.writing(func(f *files) (err error) {
 		done, err = f.packs.emptyWALs()
 		return errors.Join(err, f.mail.emptyWAL())
@@ -91,6 +93,7 @@ func (p *packs) emptyWAL(id int64) error {
 	if id == p.id {
 		return p.current.emptyWAL()
 	}
+
 	c, err := openWriter(p.path(id))
 	if err != nil {
 		return err
@@ -114,9 +117,11 @@ func walSize(path string) int64 {
 func (m *Machine) writing(do func(*files) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if err := m.reopen(); err != nil {
 		return err
 	}
+
 	err := do(m.files)
 	m.disk.Lost(err)
 	return err

@@ -39,10 +39,12 @@ func (m *Machine) Stream(ctx context.Context) (*State, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+
 	s := &State{}
 	if err := m.freeze(s); err != nil {
 		return nil, errors.Join(fmt.Errorf("stream state: %w", err), s.Close())
 	}
+
 	s.measure()
 	return s, nil
 }
@@ -69,6 +71,7 @@ func (s *State) Close() error {
 	for _, f := range s.sources {
 		errs = append(errs, f.close())
 	}
+
 	s.sources = nil
 	s.tables.close()
 	return errors.Join(errs...)
@@ -79,6 +82,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 	counted := &countingWriter{w: w}
 	out := bufio.NewWriterSize(counted, 256<<10)
 	out.Write(s.head())
+
 	for len(s.sources) > 0 {
 		f := s.sources[0]
 		if err := f.write(out); err != nil {
@@ -89,6 +93,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 			return counted.n, fmt.Errorf("stream %s: %w", f.name, err)
 		}
 	}
+
 	out.WriteByte(0)
 	err := out.Flush()
 	return counted.n, err
@@ -99,6 +104,7 @@ func (s *State) head() []byte {
 	if s.whole {
 		return []byte(statedir.WholeMagic)
 	}
+
 	b := binary.AppendUvarint([]byte(statedir.Magic), uint64(len(s.sealed)))
 	for _, id := range s.sealed {
 		b = binary.AppendUvarint(b, uint64(id))
@@ -140,6 +146,7 @@ func (m *Machine) freeze(s *State) error {
 	if err == nil && s.tables != nil {
 		s.tables.mail, s.tables.databases, err = m.frozen()
 	}
+
 	var databases *dbfiles.View
 	if err == nil {
 		databases, err = m.freezeFiles(s)
@@ -148,16 +155,19 @@ func (m *Machine) freeze(s *State) error {
 		s.track(m.files, databases.IDs)
 	}
 	m.mu.Unlock()
+
 	if err != nil {
 		return err
 	}
 	defer databases.Close()
+
 	s.lacks = databases.Behind
 	for _, id := range s.lacks {
 		m.log.Warn(
 			"a database is omitted from the snapshot: this node has no intact copy",
 			"database", id)
 	}
+
 	for _, id := range databases.IDs {
 		file, err := databases.Take(id)
 		if err != nil {
@@ -178,6 +188,7 @@ func (m *Machine) freezeFiles(s *State) (*dbfiles.View, error) {
 	if err := m.files.packs.mark(s.index); err != nil {
 		return nil, err
 	}
+
 	s.sealed = m.files.packs.sealed()
 	for _, name := range []string{"mail.db", packFileName(m.files.packs.id)} {
 		if err := s.add(m.files.dir, name); err != nil {
@@ -193,6 +204,7 @@ func (s *State) add(dir, name string) error {
 	if err != nil {
 		return err
 	}
+
 	f := &source{Conn: c, name: name}
 	s.sources = append(s.sources, f)
 	if err := f.freeze(); err != nil {
@@ -205,6 +217,7 @@ func (f *source) freeze() error {
 	if _, err := f.Exec("BEGIN"); err != nil {
 		return err
 	}
+
 	// The first read starts the snapshot.
 	if _, err := f.Row("SELECT count(*) FROM sqlite_schema", nil); err != nil {
 		return err
@@ -213,6 +226,7 @@ func (f *source) freeze() error {
 		func(st *sqlite.Stmt) { f.pageSize = st.ColumnInt64(0) }); err != nil {
 		return err
 	}
+
 	_, err := f.Row("PRAGMA page_count", func(st *sqlite.Stmt) { f.pages = st.ColumnInt64(0) })
 	return err
 }
@@ -232,6 +246,7 @@ func (f *source) write(out *bufio.Writer) error {
 		_, err := out.Write(page)
 		return err
 	})
+
 	if err == nil && sent != f.pages {
 		err = fmt.Errorf("%d pages, not %d", sent, f.pages)
 	}
@@ -249,6 +264,7 @@ func (f *source) each(do func(page []byte) error) error {
 	if f.users != nil {
 		return f.users.Each(do)
 	}
+
 	page := make([]byte, f.pageSize)
 	var failed error
 	err := f.Rows("SELECT data FROM sqlite_dbpage ORDER BY pgno", func(st *sqlite.Stmt) bool {

@@ -36,6 +36,7 @@ func (e *Engine) StreamChecked(ctx context.Context, o StreamOptions) (s CheckedS
 	if s.State, err = e.machine.streamSince(ctx, o.Without, o.Base, true); err != nil {
 		return s, err
 	}
+
 	if suspect := e.suspectPacks(ctx, s.State, FirstID(o.Checked+1)); len(suspect) > 0 {
 		if err := errors.Join(s.Close(), e.verifyPacks(ctx, suspect, &s)); err != nil {
 			return s, err
@@ -44,9 +45,11 @@ func (e *Engine) StreamChecked(ctx context.Context, o StreamOptions) (s CheckedS
 			return s, err
 		}
 	}
+
 	if s.omittedTableBytes() <= o.ChecksumBytes {
 		s.Checksum, s.Unreadable = e.machine.checksum(ctx, s.tables.mail, s.tables.databases)
 	}
+
 	s.tables.close()
 	if err := ctx.Err(); err != nil {
 		return s, errors.Join(err, s.Close())
@@ -88,15 +91,18 @@ func (e *Engine) suspectPacks(ctx context.Context, s *State, firstNew int64) (na
 		if !f.isPack() {
 			continue
 		}
+
 		first := int64(0)
 		if f.patch != nil {
 			first = firstNew
 		}
+
 		var damage error
 		err := f.Rows("SELECT data FROM chunk WHERE id >= ?", func(st *sqlite.Stmt) bool {
 			plain, damage = e.machine.decoder.DecodeAll(ColumnBytes(st, 0), plain[:0])
 			return damage == nil && ctx.Err() == nil
 		}, first)
+
 		if err != nil || damage != nil {
 			name, _ := pagepatch.Split(f.name)
 			names = append(names, name)
@@ -111,11 +117,13 @@ func (e *Engine) verifyPacks(ctx context.Context, packs []string, s *CheckedStat
 		id, size int64
 		hash     []byte
 	}
+
 	var rows []row
 	inPacks := func(chunk int64) bool {
 		f, _ := e.machine.files.packs.find(chunk)
 		return slices.Contains(packs, packFileName(f.id))
 	}
+
 	err := e.Read(ctx, func(c *Conn) error {
 		return c.Rows("SELECT id, size, hash, chunks FROM message WHERE refs > 0", func(st *sqlite.Stmt) bool {
 			if id := st.ColumnInt64(0); slices.ContainsFunc(decodeChunks(id, ColumnBytes(st, 3)), inPacks) {
@@ -124,12 +132,14 @@ func (e *Engine) verifyPacks(ctx context.Context, packs []string, s *CheckedStat
 			return true
 		})
 	})
+
 	for _, r := range rows {
 		v := &verifier{engine: e}
 		v.body(ctx, r.id, r.size, r.hash)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		if len(v.Problems) > 0 {
 			s.Damaged++
 			s.DamagedPacks = packs

@@ -30,13 +30,19 @@ func (s *State) choosePatches() {
 		if !known {
 			continue
 		}
+
 		t := pagepatch.Table{PageSize: f.pageSize, Length: f.pages,
 			Pages: slices.DeleteFunc(pages, func(page uint32) bool { return int64(page) > f.pages })}
 		name, ok := s.base.Next(f.name, t)
 		if !ok {
 			continue
 		}
-		if f.name, f.patch, f.pages = name, &t, int64(len(t.Pages)); f.pages > 0 {
+
+		f.name = name
+		f.patch = &t
+
+		f.pages = int64(len(t.Pages))
+		if f.pages > 0 {
 			f.pages += t.Size() / f.pageSize
 		}
 	}
@@ -47,11 +53,13 @@ func (f *source) eachChanged(do func(page []byte) error) error {
 	if f.pages == 0 {
 		return nil
 	}
+
 	for page := range slices.Chunk(f.patch.Encode(), int(f.pageSize)) {
 		if err := do(page); err != nil {
 			return err
 		}
 	}
+
 	page := make([]byte, f.pageSize)
 	for _, number := range f.patch.Pages {
 		if err := f.readPage(number, page); err != nil {
@@ -68,6 +76,7 @@ func (f *source) readPage(number uint32, into []byte) error {
 	if f.users != nil {
 		return f.users.Page(number, into)
 	}
+
 	found, err := f.Row("SELECT data FROM sqlite_dbpage WHERE pgno = ?",
 		func(st *sqlite.Stmt) { st.ColumnBytes(0, into) }, int64(number))
 	if err == nil && !found {

@@ -20,10 +20,12 @@ func stream(f *storagetest.Fixture) *bytes.Buffer {
 	s, err := f.Machine().Stream(context.Background())
 	f.Must(err)
 	defer s.Close()
+
 	f.AddAccount(fmt.Sprintf("later%d@example.org", s.Index())) // is not in it
 	var b bytes.Buffer
 	n, err := s.WriteTo(&b)
 	f.Must(err)
+
 	if n != s.Size() || int64(b.Len()) != n {
 		f.T.Fatalf("%d bytes were announced, %d sent", s.Size(), n)
 	}
@@ -75,26 +77,31 @@ func TestStreamAndRestore(t *testing.T) {
 	g.MustDeliver(storagetest.RawMessage(500, 2000), a) // and it goes on
 	g.Sound()
 	if left, _ := filepath.Glob(filepath.Join(g.Dir, "state*")); len(left) != 1 {
-		t.Fatalf("left behind: %v", left)
+		t.Fatalf("left behind: %v, want length 1", left)
 	}
 }
 
 // TestStreamAfterCommandsWithoutBodies ends with commands that bring the open pack nothing.
 func TestStreamAfterCommandsWithoutBodies(t *testing.T) {
 	ctx := context.Background()
-	f, g := storagetest.NewFixture(t), storagetest.NewFixture(t)
+	f := storagetest.NewFixture(t)
+	g := storagetest.NewFixture(t)
 	a := f.AddAccount("alice@example.org")
 	f.MustDeliver(storagetest.RawMessage(1, 2000), a)
+
 	for i := range 3 {
 		f.Must(f.SetSetting(ctx, "later", []byte{byte(i)}))
 	}
+
 	s, err := f.Machine().Stream(ctx)
 	f.Must(err)
 	defer s.Close()
+
 	var b bytes.Buffer
 	_, err = s.WriteTo(&b)
 	f.Must(err)
 	g.Must(g.Machine().Restore(&b))
+
 	if g.Machine().Applied() != s.Index() || s.Index() != f.Machine().Applied() {
 		t.Errorf("sent up to %d of %d, received up to %d", s.Index(), f.Machine().Applied(),
 			g.Machine().Applied())
@@ -105,6 +112,7 @@ func TestStreamAfterCommandsWithoutBodies(t *testing.T) {
 func TestRestoreCutShort(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	exercise(f)
+
 	theirs := f.Sound()
 	stream := stream(f)
 	for _, step := range []string{"incoming not whole", "incoming whole", "state moved away",
@@ -114,11 +122,12 @@ func TestRestoreCutShort(t *testing.T) {
 			g.AddAccount("other@example.net")
 			want := g.Sound().Sum
 			f.Must(g.Store.Close())
-			state, incoming := filepath.Join(g.Dir, "state"),
-				filepath.Join(g.Dir, engine.IncomingState)
+			state := filepath.Join(g.Dir, "state")
+			incoming := filepath.Join(g.Dir, engine.IncomingState)
 			_, err := engine.ReceiveState(incoming, bytes.NewReader(stream.Bytes()))
 			f.Must(err)
 			f.Must(engine.MarkWhole(incoming))
+
 			switch step {
 			case "incoming not whole":
 				f.Must(os.Remove(filepath.Join(incoming, engine.WholeMark)))
@@ -130,19 +139,24 @@ func TestRestoreCutShort(t *testing.T) {
 				f.Must(os.Rename(incoming, state))
 				want = theirs.Sum
 			}
+
 			h := storagetest.OpenFixture(t, g.Dir)
 			defer h.Store.Close()
+
 			if got := h.Sound().Sum; got != want {
 				t.Fatal("the wrong state was opened")
 			}
+
 			entries, err := os.ReadDir(g.Dir)
 			f.Must(err)
+
 			var names []string
 			for _, e := range entries {
 				names = append(names, e.Name())
 			}
+
 			if s := strings.Join(names, " "); s != "local state" {
-				t.Fatalf("left behind: %s", s)
+				t.Fatalf("left behind: %s, want local state", s)
 			}
 		})
 	}
@@ -158,6 +172,7 @@ func TestRestoreOfANewerRelease(t *testing.T) {
 	g := storagetest.NewFixture(t)
 	g.AddAccount("other@example.net")
 	want := g.Sound().Sum
+
 	if err := g.Machine().Restore(newer); err == nil ||
 		!strings.Contains(err.Error(), "upgrade this node") {
 		t.Fatalf("a newer state was taken: %v", err)
@@ -165,6 +180,7 @@ func TestRestoreOfANewerRelease(t *testing.T) {
 	if g.Sound().Sum != want {
 		t.Fatal("the state has changed")
 	}
+
 	f.Must(g.Machine().Restore(good))
 	if _, err := g.AccountByAddress(context.Background(), "alice@example.org"); err != nil {
 		t.Fatal(err)
@@ -183,11 +199,12 @@ func TestRestoreThatFailsHalfWay(t *testing.T) {
 	want := g.Sound().Sum
 	f.Must(g.Machine().Prepare(context.Background(), get(f, nil)))
 	f.Must(os.RemoveAll(filepath.Join(g.Dir, engine.PreparedPacks)))
+
 	if err := g.Machine().Restore(stream); err == nil {
 		t.Fatal("a state without its packs was taken")
 	}
 	if _, err := g.Accounts(context.Background()); engine.KindOf(err) != engine.KindUnavailable {
-		t.Fatalf("a read says %v", err)
+		t.Fatalf("a read says %v, want kind %v", err, engine.KindUnavailable)
 	}
 	if _, err := g.Machine().Persist(context.Background()); err != nil { // opens it again
 		t.Fatal(err)

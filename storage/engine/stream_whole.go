@@ -24,9 +24,11 @@ type SealedPack struct {
 func (m *Machine) SealedPacks() ([]SealedPack, error) {
 	m.swap.RLock()
 	defer m.swap.RUnlock()
+
 	if err := m.Readable(); err != nil || m.shut {
 		return nil, errors.Join(err, errClosed)
 	}
+
 	var packs []SealedPack
 	for _, id := range m.files.packs.sealed() {
 		info, err := os.Stat(m.files.packs.path(id))
@@ -59,10 +61,12 @@ func (m *Machine) streamSince(
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+
 	// Open the sealed packs first, without blocking apply. They only lose chunks, so a copy may be
 	// older than mail.db, but never newer.
 	sealed := &State{whole: true}
 	err := m.addSealedTo(sealed, without)
+
 	s := &State{whole: true, base: base}
 	if withTables {
 		s.tables = &frozenTables{}
@@ -70,15 +74,18 @@ func (m *Machine) streamSince(
 	if err == nil {
 		err = m.freeze(s)
 	}
+
 	s.sources = append(s.sources, sealed.sources...)
 	if err == nil && slices.ContainsFunc(s.sealed, func(id int64) bool { return !s.has(id, without) }) {
 		if err = s.Close(); err == nil { // a pack was sealed in between
 			return m.streamSince(ctx, without, base, withTables)
 		}
 	}
+
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("stream state: %w", err), s.Close())
 	}
+
 	s.choosePatches()
 	s.measure()
 	return s, nil
@@ -97,6 +104,7 @@ func (m *Machine) addSealedTo(s *State, without []int64) error {
 	if err != nil {
 		return err
 	}
+
 	for _, p := range packs {
 		if s.has(p.ID, without) {
 			continue
@@ -114,9 +122,11 @@ func (m *Machine) addSealedTo(s *State, without []int64) error {
 func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
 	m.swap.Lock()
 	defer m.swap.Unlock()
+
 	packs := m.files.packs
 	packs.mu.Lock()
 	defer packs.mu.Unlock()
+
 	for i, f := range packs.table {
 		own, openErr := openWriter(packs.path(f.id))
 		if openErr != nil {
@@ -125,6 +135,7 @@ func (m *Machine) ReadPacksFrom(uri func(name string) string) (err error) {
 		err = errors.Join(err, migrate(own, packMigrations), own.close(), f.pool.close())
 		packs.table[i].pool = newPool(uri(packFileName(f.id)), packs.readers)
 	}
+
 	packs.table = append(packs.table, packFile{id: packs.id, first: FirstID(m.mailApplied + 1),
 		pool: newPool(packs.path(packs.id), packs.readers)})
 	return err

@@ -13,6 +13,7 @@ func Quote(s string) string {
 	if len(s) > 100 {
 		s = s[:100] + "..."
 	}
+
 	return strings.ToValidUTF8(strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
 			return '?'

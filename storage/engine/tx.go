@@ -139,15 +139,19 @@ func (t *Tx) DeleteSpan(s Span, limit int) (int, error) {
 		*t.spared = append(*t.spared, s)
 		return 0, nil
 	}
-	rows, args := " FROM "+s.Table+" WHERE "+s.Column+" = ?2", []any{t.At, s.First}
+
+	rows := " FROM " + s.Table + " WHERE " + s.Column + " = ?2"
+	args := []any{t.At, s.First}
 	if s.Last != nil {
-		rows, args = " FROM "+s.Table+" WHERE "+s.Column+" BETWEEN ?2 AND ?3", append(args, s.Last)
+		rows = " FROM " + s.Table + " WHERE " + s.Column + " BETWEEN ?2 AND ?3"
+		args = append(args, s.Last)
 	}
 	if limit > 0 {
 		rows = fmt.Sprintf(" FROM %s WHERE (%s) IN (SELECT %[2]s%s ORDER BY %[2]s LIMIT ?)",
 			s.Table, table.Key, rows)
 		args = append(args, limit)
 	}
+
 	if table.HoldsMessages {
 		_, err := t.DB.Exec(`UPDATE message SET refs = refs - gone.n,
 			unreferenced = iif(refs = gone.n, ?1, unreferenced) FROM (SELECT message_id, count(*) AS n`+
@@ -187,16 +191,19 @@ func (t *Tx) Track(do func() error) (changeset []byte, spared []Span, err error)
 		return nil, nil, err
 	}
 	defer session.Delete()
+
 	for _, table := range t.machine.tables {
 		if !table.Transient && t.Level >= table.KeptSince && err == nil {
 			err = session.Attach(table.Name)
 		}
 	}
+
 	if err == nil {
 		t.spared = &spared
 		err = do()
 		t.spared = nil
 	}
+
 	var out bytes.Buffer
 	if err == nil {
 		err = session.WriteChangeset(&out)
@@ -212,18 +219,22 @@ func (t *Tx) Scratch(do func(*Tx) error) error {
 		return err
 	}
 	defer c.close()
+
 	schema, err := t.DB.Texts("SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY type <> 'table'")
 	for _, sql := range append(schema, fmt.Sprint("PRAGMA user_version=", versionOf(t.machine.steps))) {
 		if err == nil {
 			err = c.script(sql)
 		}
 	}
+
 	if err == nil {
 		err = t.machine.equip(c)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	return do(&Tx{DB: c, Index: t.Index, At: t.At, Level: t.Level, machine: t.machine,
 		touched: map[int64]int64{}})
 }

@@ -37,6 +37,7 @@ func (e *Engine) Verify(
 			err = check(ctx)
 		}
 	}
+
 	if err == nil {
 		err = v.bodies(ctx, progress)
 	}
@@ -71,13 +72,16 @@ func (v *Verification) Problem(format string, args ...any) {
 func (v *verifier) files(ctx context.Context) error {
 	v.engine.machine.swap.RLock()
 	defer v.engine.machine.swap.RUnlock()
+
 	files := v.engine.machine.files
 	pools := map[string]*pool{"mail.db": files.reads}
+
 	files.packs.mu.RLock()
 	for _, f := range files.packs.table {
 		pools[packFileName(f.id)] = f.pool
 	}
 	files.packs.mu.RUnlock()
+
 	for name, p := range pools {
 		var damaged error
 		err := p.with(ctx, func(c *Conn) error {
@@ -89,10 +93,12 @@ func (v *verifier) files(ctx context.Context) error {
 				return true
 			})
 		})
+
 		if IsDamaged(err) {
 			v.Problem("%s: %v", name, err)
 			damaged, err = fmt.Errorf("%s: %w", name, err), nil
 		}
+
 		_ = v.engine.machine.checkDamage(damaged)
 		if err != nil {
 			return ReadError("check "+name, err)
@@ -106,14 +112,17 @@ func (v *verifier) databases(ctx context.Context) error {
 	v.engine.machine.mu.Lock()
 	databases, err := v.engine.machine.freezeDatabases()
 	v.engine.machine.mu.Unlock()
+
 	if err != nil {
 		return ReadError("check databases", err)
 	}
 	defer databases.Close()
+
 	for _, id := range databases.Behind {
 		v.Problem("%s: %s; this node gets another copy", dbfiles.Name(id),
 			v.engine.machine.BehindCopies()[id].Reason)
 	}
+
 	return ReadError("check databases",
 		databases.Each(ctx, func(id int64, d *database.Frozen) error {
 			problems, err := d.Problems(ctx)
@@ -132,6 +141,7 @@ func (r *registry) recounts() []string {
 			held += " UNION ALL SELECT message_id, NULL, 1 FROM " + t.Name
 		}
 	}
+
 	all := []string{`SELECT 'message ' || id || ': refs ' || sum(refs) || ', found ' || sum(held)
 		FROM (` + held + `) GROUP BY id HAVING sum(refs) <> sum(held)`}
 	for _, p := range r.parts {
@@ -158,6 +168,7 @@ func (v *verifier) recount(ctx context.Context, tempStore string) error {
 			return err
 		}
 		defer func() { err = errors.Join(err, c.script("PRAGMA temp_store=MEMORY")) }()
+
 		for _, sql := range v.engine.machine.recounts() {
 			err := c.Rows(sql, func(st *sqlite.Stmt) bool {
 				v.Problem("%s", st.ColumnText(0))
@@ -176,6 +187,7 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 		id, size int64
 		hash     []byte
 	}
+
 	var total, last int64
 	err := v.engine.Read(ctx, func(c *Conn) error {
 		_, err := c.Row("SELECT count(*) FROM message", func(st *sqlite.Stmt) {
@@ -183,6 +195,7 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 		})
 		return err
 	})
+
 	for err == nil {
 		var page []row
 		err = v.engine.Read(ctx, func(c *Conn) error {
@@ -192,9 +205,11 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 					return true
 				}, last)
 		})
+
 		if len(page) == 0 {
 			break
 		}
+
 		for _, r := range page {
 			last = r.id
 			if err := ctx.Err(); err != nil {
@@ -203,6 +218,7 @@ func (v *verifier) bodies(ctx context.Context, progress func(done, total int64))
 			v.body(ctx, r.id, r.size, r.hash)
 			v.Messages++
 		}
+
 		if progress != nil {
 			progress(v.Messages, total)
 		}
@@ -216,10 +232,12 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 		moved, err = v.engine.machine.moved(c, id)
 		return err
 	})
+
 	if err == nil && moved { // the part that holds it has checked it
 		v.Octets += size
 		return
 	}
+
 	b, err := v.engine.OpenBody(ctx, id)
 	if KindOf(err) == KindNotFound && err != nil {
 		return // deleted in the meantime
@@ -229,14 +247,17 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 		return
 	}
 	defer b.Close()
+
 	sum, byteCount, err := hashOf(b)
 	v.Octets += byteCount
 	if err == nil && string(sum) == string(want) {
 		return
 	}
+
 	if err == nil {
 		err = v.engine.repairer.repair(ctx, id)
 	}
+
 	if errors.Is(err, errCollected) {
 		return
 	}
@@ -244,5 +265,6 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 		v.Problem("message %d: the body fails its SHA-256 checksum: %v", id, err)
 		return
 	}
+
 	v.Repaired++
 }

@@ -27,13 +27,16 @@ func newFeed() *feed { return &feed{watchers: map[watchKey]map[*Watch]struct{}{}
 func (e *Engine) Watch(account, mailbox int64) *Watch {
 	wake := make(chan struct{}, 1)
 	w := &Watch{C: wake, wake: wake, feed: e.machine.feed, key: watchKey{account, mailbox}}
+
 	e.machine.feed.mu.Lock()
 	defer e.machine.feed.mu.Unlock()
+
 	set := e.machine.feed.watchers[w.key]
 	if set == nil {
 		set = map[*Watch]struct{}{}
 		e.machine.feed.watchers[w.key] = set
 	}
+
 	set[w] = struct{}{}
 	return w
 }
@@ -42,6 +45,7 @@ func (e *Engine) Watch(account, mailbox int64) *Watch {
 func (w *Watch) Close() {
 	w.feed.mu.Lock()
 	defer w.feed.mu.Unlock()
+
 	set := w.feed.watchers[w.key]
 	delete(set, w)
 	if len(set) == 0 {
@@ -55,8 +59,10 @@ func (f *feed) publish(touched map[int64]int64) {
 	if len(touched) == 0 {
 		return
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for mailbox, account := range touched {
 		f.wake(watchKey{account, mailbox})
 		f.wake(watchKey{account, 0})
