@@ -53,10 +53,15 @@ func (b *binder) mustLockInside() bool {
 // listed no others: pg-boss has one in a write.
 func (b *binder) seeksOtherLocks(n *syntax.Subquery) bool {
 	s, ok := n.Query.Terms[0].(*syntax.Select)
-	if !ok || !b.hasExactTypes() || n.Keyword != "EXISTS" || s.Span != n.Query.Span || s.Groups != nil ||
-		s.Having != nil || len(s.Items) != 1 || len(s.Sources) != 1 || len(s.Conditions) != 1 {
+	if !ok || !b.hasExactTypes() || n.Keyword != "EXISTS" {
 		return false
 	}
+
+	isPlain := s.Span == n.Query.Span && s.Groups == nil && s.Having == nil
+	if !isPlain || len(s.Items) != 1 || len(s.Sources) != 1 || len(s.Conditions) != 1 {
+		return false
+	}
+
 	_, constant := s.Items[0].X.(*syntax.Literal)
 	table, ok := s.Sources[0].Table.(*syntax.Name)
 	if !ok || !constant || table.Name != "pg_locks" || b.commonTable(table) != nil || b.userTable(table) != nil {
@@ -76,7 +81,8 @@ func excludesAdvisory(condition syntax.Node, alias string) bool {
 	x, ok := condition.(*syntax.Binary)
 	if !ok {
 		return false
-	} else if x.Op == "AND" {
+	}
+	if x.Op == "AND" {
 		return excludesAdvisory(x.X, alias) || excludesAdvisory(x.Y, alias)
 	}
 

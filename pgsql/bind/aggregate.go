@@ -52,7 +52,8 @@ func (b *binder) withinGroup(c invocation) (value, bool) {
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+b.Text(c.Within))
 	b.Replace(c, call("sorted_"+c.name, append([]string{b.Text(c)}, args...)...))
 
-	if name := literal(result.String()); b.stored && result.isStrict() { // the cast records the type in a view's definition
+	name := literal(result.String())
+	if b.stored && result.isStrict() { // the cast records the type in a view's definition
 		b.Replace(c, call("cast", b.Text(c), name, name))
 	}
 	return result, true

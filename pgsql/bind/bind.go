@@ -188,7 +188,8 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 	err = b.root()
 	if b.mustLockInside() {
 		b = newBinder(tree, env)
-		b.merging, b.locksInside = merging, true
+		b.merging = merging
+		b.locksInside = true
 		copy(b.plan.Params, given)
 		err = b.root()
 	}

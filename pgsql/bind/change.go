@@ -109,6 +109,7 @@ func (b *binder) assignments(c *change, t *schema.Table) {
 	for i, a := range n.Set {
 		b.assignment(a, t, n.Set[:i])
 	}
+
 	reads := mayRead(b.plan.Tables[named:], t) || b.parsedAsPostgreSQL() && b.renames > 0 && b.readsAnywhere(t) // a CTE may, too
 	if n.Verb != "UPDATE" || b.accesses.of(n).streams {
 		return
@@ -136,6 +137,7 @@ func (b *binder) conflict(n *syntax.Change, target *relation) []syntax.Node {
 		conditions = conditions[1:]
 		b.predicate(predicate, "WHERE")
 	}
+
 	b.conflictInPartition(n, target.named, predicate)
 	b.scope.relations = []*relation{target, excluded(n, target)}
 	return conditions
@@ -260,7 +262,8 @@ func (b *binder) updatedKeys(n *syntax.Change, target *relation, keys []string) 
 		for _, a := range n.Set {
 			if len(a.Columns) != 1 {
 				return ""
-			} else if strings.EqualFold(a.Columns[0].Name, key) {
+			}
+			if strings.EqualFold(a.Columns[0].Name, key) {
 				values[i] = b.Text(a.X)
 			}
 		}

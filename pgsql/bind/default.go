@@ -72,7 +72,8 @@ func (b *binder) supplied(t *schema.Table, given []*schema.Column) ([]*schema.Co
 	for _, c := range t.Columns {
 		known := c.Fallback == "" && (c.Default == "" && c.Domain == "" || t.Clause(c, syntax.Default) != nil)
 		if c.Generated == "" && !slices.Contains(given, c) && (!known || isRowID(c)) {
-			columns, values = append(columns, c), append(values, b.suppliedDefault(t, c))
+			columns = append(columns, c)
+			values = append(values, b.suppliedDefault(t, c))
 		}
 	}
 	return columns, strings.Join(values, ", ")
@@ -126,7 +127,8 @@ func (b *binder) target(n *syntax.Change, t *schema.Table) {
 func (b *binder) translateName(n, alias *syntax.Name, t *schema.Table) {
 	if !b.parsedAsPostgreSQL() {
 		return
-	} else if t.Name == n.Name || t.Kind != "table" && t.Name == schema.Visible(t.Name) {
+	}
+	if t.Name == n.Name || t.Kind != "table" && t.Name == schema.Visible(t.Name) {
 		b.quoteReserved(n)
 		return
 	}
@@ -176,7 +178,8 @@ func (b *binder) domainCast(n *syntax.Cast) (v value, ok bool) {
 	base.Type.Name = lineage[len(lineage)-1].Base
 
 	v = b.cast(&base)
-	x, cases := "("+b.Text(n)+")", ""
+	x := "(" + b.Text(n) + ")"
+	cases := ""
 	for _, d := range slices.Backward(lineage) {
 		if d.NotNull {
 			cases += " WHEN " + x + " IS NULL THEN " + schema.Failure("23502", "domain "+d.Name+" does not allow null values")

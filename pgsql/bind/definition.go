@@ -23,7 +23,8 @@ type Parts struct {
 func NewParts(tree *syntax.Tree, env Env) Parts {
 	env.onlyLastingEffects = true // a part cannot be bound again, as in [Statement]
 	b := newBinder(tree, env)
-	b.stored, b.defining = true, tree.PostgreSQL
+	b.stored = true
+	b.defining = tree.PostgreSQL
 	return Parts{b.Writer, b}
 }
 
@@ -141,7 +142,8 @@ func Columns(s *schema.Schema, t *schema.Table) []Column {
 func boundColumns(s *schema.Schema, t *schema.Table) (_ []Column, err error) {
 	defer pgsql.Recover(&err)
 	b := newBinder(&syntax.Tree{}, Env{Schema: s})
-	b.stored, b.defining = true, true
+	b.stored = true
+	b.defining = true
 	return resultColumns(b.columnsOf(t), false), nil
 }
 

@@ -29,7 +29,8 @@ func (b *binder) nestedArray(n *syntax.Cast) (value, bool) {
 	_, isParam := n.X.(*syntax.Param)
 	if !nested || !isParam || !b.hasExactTypes() || !types.NamedExactly(element).IsText() {
 		return value{}, false
-	} else if feeds, indirect := feedsJSON(b.tree, n); !feeds || indirect {
+	}
+	if feeds, indirect := feedsJSON(b.tree, n); !feeds || indirect {
 		return value{}, false
 	}
 

@@ -209,7 +209,11 @@ func (b *binder) checkAmong(n *syntax.Among) {
 
 // shortCircuitEffects makes AND or OR evaluate an operand only where PostgreSQL does.
 func (b *binder) shortCircuitEffects(n *syntax.Binary) {
-	decisive := map[string]string{"AND": "false", "OR": "true"}[n.Op]
+	decisive := "true"
+	if n.Op == "AND" {
+		decisive = "false"
+	}
+
 	if strings.EqualFold(b.tree.Text(n.Y), decisive) { // PostgreSQL's planner drops the other operand
 		b.Replace(n, decisive)
 	} else if b.hasEffect(n.Y) {

@@ -188,7 +188,8 @@ func (b *binder) materializeAll(s *scope) {
 // computes each row once, when it is first read. SQLite can either compute all rows in advance, or
 // compute them on demand at each reading.
 func (b *binder) materialize(c *common) {
-	repeats, stopsEarly := len(c.readers) > 1, true
+	repeats := len(c.readers) > 1
+	stopsEarly := true
 	for _, reader := range c.readers {
 		stopsEarly = stopsEarly && reader.stopsEarly
 		repeats = repeats || reader.joins

@@ -37,10 +37,12 @@ func (b *binder) filter(c *change, target *relation) *filter {
 		f.Access = " NOT INDEXED" // in an index, a row that a function moves would be found again
 		b.Wrap("", cmp.Or(n.Alias, n.Table), f.Access)
 	}
+
 	b.scope.first = len(b.scope.relations)
 	b.scope.joins = true
 	f.star = b.joins(n.Sources)
 	b.scope.first = 0
+
 	for _, condition := range n.Conditions {
 		b.where(c, f, condition)
 	}
@@ -50,6 +52,7 @@ func (b *binder) filter(c *change, target *relation) *filter {
 	if n.Sources != nil {
 		f.Tables = b.Text(through(n.Sources[0], n.Sources[len(n.Sources)-1].Condition))
 	}
+
 	b.protectFilter(f)
 	if b.script != nil && target.hasRowIDs() {
 		f.Where += " AND " + target.rowID() + " NOT IN pg_written"
@@ -63,6 +66,7 @@ func (b *binder) filter(c *change, target *relation) *filter {
 		b.check(n.Returning[0], pgsql.Unsupported("RETURNING of other tables' columns in this statement",
 			"change a table, and leave its primary key as it is"))
 	}
+
 	for _, r := range b.scope.relations[1:] {
 		for i, c := range r.columns {
 			r.columns[i].sql = fmt.Sprint("pg_joined.c", len(f.Carried))
@@ -123,6 +127,7 @@ func (b *binder) returnsJoined(n *syntax.Change) bool {
 			names[c.name] = true
 		}
 	}
+
 	for i := n.Returning[0].From; i < n.To; i++ {
 		if names[b.tree.Tokens[i].Folded()] && !b.tree.Tokens[i-1].Is(".") {
 			return true
@@ -219,7 +224,7 @@ func (b *binder) returnsXmax(n *syntax.Change, target *relation) bool {
 
 // checkTargets refuses the columns of an INSERT or UPDATE that are unknown or repeated.
 func (b *binder) checkTargets(n *syntax.Change, target *relation) {
-	assigned := []*syntax.Name(nil)
+	var assigned []*syntax.Name
 	inParts := map[string]bool{} // several elements or fields of a column count once
 	for _, a := range n.Set {
 		if a.Index == nil || !inParts[a.Columns[0].Name] {
@@ -228,22 +233,25 @@ func (b *binder) checkTargets(n *syntax.Change, target *relation) {
 		inParts[a.Columns[0].Name] = a.Index != nil
 	}
 
-	for state, names := range []([]*syntax.Name){n.Columns, assigned} {
-		seen := map[string]bool{}
-		for _, name := range names {
-			if name.Qualifier != "" || b.find(target.columns, name.Name) == nil {
-				b.check(name, pgsql.Errorf("42703", "column %q of relation %q does not exist",
-					cmp.Or(name.Qualifier, name.Name), n.Table.Name))
-			} else if seen[name.Name] {
-				b.check(name, pgsql.Errorf([]string{"42701", "42601"}[state],
-					"column %q specified more than once", name.Name))
-			}
-			seen[name.Name] = true
-		}
-	}
+	b.checkColumnList(n, target, n.Columns, "42701")
+	b.checkColumnList(n, target, assigned, "42601")
 
 	if n.Upsert && n.Set != nil && n.Keys == nil && n.Constraint == nil {
 		b.check(n.Set[0].Columns[0], pgsql.Errorf("42601",
 			"ON CONFLICT DO UPDATE requires inference specification or constraint name"))
+	}
+}
+
+// checkColumnList refuses an unknown column, and a repeated one with the SQLSTATE repeatedState.
+func (b *binder) checkColumnList(n *syntax.Change, target *relation, names []*syntax.Name, repeatedState string) {
+	seen := map[string]bool{}
+	for _, name := range names {
+		if name.Qualifier != "" || b.find(target.columns, name.Name) == nil {
+			b.check(name, pgsql.Errorf("42703", "column %q of relation %q does not exist",
+				cmp.Or(name.Qualifier, name.Name), n.Table.Name))
+		} else if seen[name.Name] {
+			b.check(name, pgsql.Errorf(repeatedState, "column %q specified more than once", name.Name))
+		}
+		seen[name.Name] = true
 	}
 }

@@ -29,14 +29,18 @@ func (b *binder) onNumbers(c invocation) (value, bool) {
 	case "greatest", "least":
 		if b.common(c.args...).Is(types.Interval) {
 			b.unify(c.args)
-			how := map[string]string{"greatest": "'max'", "least": "'min'"}[c.name]
+			how := "'max'"
+			if c.name == "least" {
+				how = "'min'"
+			}
 			list := "json_array(" + strings.Join(b.sqls(c.args), ", ") + ")"
 			return b.yield(c, call("interval_fold", how, list), interval), true
 		}
 	case "abs", "ceil", "ceiling", "floor", "trunc", "sign":
 		if x = number(); !x.IsNumber() || c.name == "sign" && !x.isStrict() {
 			return value{}, true
-		} else if c.name != "abs" && x.IsInteger() && x.isStrict() {
+		}
+		if c.name != "abs" && x.IsInteger() && x.isStrict() {
 			x.Type = float
 		} else if c.name != "abs" && x.Sized {
 			x.Type = scaled(x.Type, 0)
@@ -225,7 +229,8 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 func (b *binder) now(function string) string {
 	if !b.parsedAsPostgreSQL() {
 		return Now
-	} else if function != "statement_timestamp" && function != "clock_timestamp" {
+	}
+	if function != "statement_timestamp" && function != "clock_timestamp" {
 		function = "now"
 	}
 	return call(function)

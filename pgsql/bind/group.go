@@ -182,7 +182,8 @@ func (b *binder) groupKey(key syntax.Node) string {
 	c := b.position(key, b.scope.results, "GROUP BY")
 	if c == nil {
 		return b.sql(b.keyExpression(key))
-	} else if c.folds {
+	}
+	if c.folds {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
 	}
 

@@ -23,7 +23,8 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 
 	to := b.into(t, n.Columns)
 	if n.Columns == nil {
-		to.columns, to.leading = leading(n, t), b.parsedAsPostgreSQL()
+		to.columns = leading(n, t)
+		to.leading = b.parsedAsPostgreSQL()
 	}
 
 	b.defaultKeys(n, t, to.columns)
@@ -95,8 +96,10 @@ func (b *binder) insertedKeys(n *syntax.Change, given, omitted []*schema.Column)
 		query := rows
 		if len(list) == len(keys) {
 			return "SELECT " + syntax.Identifiers(keys) + " FROM (SELECT " + strings.Join(list, ", ") + ")"
-		} else if rows == "" {
-			columns, query = slices.Concat(given, omitted), b.Text(n.Rows)
+		}
+		if rows == "" {
+			columns = slices.Concat(given, omitted)
+			query = b.Text(n.Rows)
 		}
 
 		return "WITH pg_new(" + columnList(columns) + ") AS (" + query + ") SELECT " +

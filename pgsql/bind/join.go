@@ -35,7 +35,8 @@ func (b *binder) joins(sources []*syntax.Source) (star []match) {
 
 // joinTree binds tables that have JOIN between them. Their conditions see no other table of FROM.
 func (b *binder) joinTree(sources []*syntax.Source) (star []match) {
-	scope, first := b.scope, len(b.scope.relations)
+	scope := b.scope
+	first := len(b.scope.relations)
 	for _, s := range sources {
 		before := len(scope.relations)
 		right := b.joined(s)
@@ -66,7 +67,8 @@ func (b *binder) joined(s *syntax.Source) []match {
 		return b.joins(s.Nested)
 	}
 
-	scope, first := b.scope, b.scope.first
+	scope := b.scope
+	first := b.scope.first
 	if _, call := s.Table.(*syntax.Call); !call && !s.Lateral {
 		scope.first = len(scope.relations)
 	}
@@ -117,7 +119,8 @@ func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
 	list := "*"
 	if r.table != nil && s.Columns == nil {
 		return
-	} else if r.table != nil { // it may have dropped columns
+	}
+	if r.table != nil { // it may have dropped columns
 		list = columnList(r.table.Columns)
 	}
 

@@ -37,7 +37,8 @@ func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 		b.checkLocked(l, terms[0].scope)
 		lockable(n.Sources, l, func(s *syntax.Source, name string) {
 			if table := b.lockedTable(s); table != "" {
-				rowid, column := syntax.QuoteName(name)+"._rowid_", fmt.Sprint("r", len(rowids))
+				rowid := syntax.QuoteName(name) + "._rowid_"
+				column := fmt.Sprint("r", len(rowids))
 				names = append(names, column)
 				rowids = append(rowids, rowid)
 				locks = append(locks, call("lock_row", table, column, fmt.Sprint(l.Strength)))
@@ -85,7 +86,8 @@ func (b *binder) lockedTable(s *syntax.Source) string {
 	t := b.userTable(name)
 	if t == nil {
 		return ""
-	} else if t.Kind == "view" {
+	}
+	if t.Kind == "view" {
 		b.check(s, pgsql.Unsupported("FOR UPDATE of a view", "name its tables in the query"))
 	}
 	return syntax.QuoteText(b.rootOf(t).Name)

@@ -41,9 +41,19 @@ var borrowed = syntax.NewKeywords(`to_date to_number sha224 sha256 sha384 sha512
 
 func (b looseTyping) usesFunction(c invocation) bool {
 	x := c.arg(0)
-	return borrowed.Has(c.name) || b.parsedAsPostgreSQL() && (c.name == "hashtext" || types.Named(c.name).IsText() && !x.IsReference()) ||
-		c.name == "to_timestamp" && len(c.args) == 2 ||
-		c.name == "to_char" && (x.IsNumber() || x.Is(types.Interval))
+	switch {
+	case borrowed.Has(c.name):
+		return true
+	case c.name == "to_timestamp":
+		return len(c.args) == 2
+	case c.name == "to_char":
+		return x.IsNumber() || x.Is(types.Interval)
+	case !b.parsedAsPostgreSQL():
+		return false
+	}
+
+	isCastToText := types.Named(c.name).IsText() && !x.IsReference()
+	return c.name == "hashtext" || isCastToText
 }
 
 func (looseTyping) usesSetFunction(name string) bool { return !setFunctions.Has(name) }

@@ -52,12 +52,14 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 		case found.column != nil && !found.hidden:
 			b.check(n, pgsql.Errorf("42702", "column reference %q is ambiguous", n.Name))
 		default:
-			found, found.column = next, c
+			found = next
+			found.column = c
 		}
 	}
 
 	if n.Name == "ctid" && found.column == nil && next.relation.hasRowIDs() {
-		found, found.column = next, &column{value: value{Type: bigint, name: n.Name}, stored: pgrewrite.RowID}
+		found = next
+		found.column = &column{value: value{Type: bigint, name: n.Name}, stored: pgrewrite.RowID}
 	}
 	return found
 }
@@ -200,7 +202,8 @@ func storeApart(columns []column) (names []string, changed bool) {
 			changed = true
 			columns[i].stored = name
 		}
-		names, taken[strings.ToLower(name)] = append(names, name), true
+		names = append(names, name)
+		taken[strings.ToLower(name)] = true
 	}
 	return names, changed
 }

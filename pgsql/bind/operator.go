@@ -47,7 +47,8 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 	if whole, ok := x.constant.(int64); ok && n.Op == "-" {
 		v.constant = -whole
 	} else if f, ok := x.constant.(float64); ok && n.Op == "-" && f == 1<<63 {
-		v.constant, v.Type = int64(-1<<63), b.shared(types.Int8)
+		v.constant = int64(-1 << 63)
+		v.Type = b.shared(types.Int8)
 	} else if ok && n.Op == "-" {
 		v.constant = -f
 	}

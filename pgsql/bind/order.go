@@ -19,7 +19,8 @@ func (b *binder) position(key syntax.Node, columns []column, clause string) *col
 		for i, c := range columns {
 			if key.Qualifier != "" || c.name != key.Name {
 				continue
-			} else if at < 0 {
+			}
+			if at < 0 {
 				at = i
 			} else if b.normalForm(c.origin) != b.normalForm(columns[at].origin) {
 				b.check(key, pgsql.Errorf("42702", "%s %q is ambiguous", clause, key.Name))
@@ -139,6 +140,11 @@ func (b *binder) distinctTerms(terms []term) {
 
 // sortedFields returns the keys of ORDER BY that sort by a row.
 func (b *binder) sortedFields(row value, descending bool) string {
+	direction := " NULLS LAST"
+	if descending {
+		direction = " DESC NULLS FIRST"
+	}
+
 	keys := b.sqls(row.fields)
 	for i, v := range row.fields {
 		if v.ranked() {
@@ -146,7 +152,7 @@ func (b *binder) sortedFields(row value, descending bool) string {
 		} else if v.constant != nil {
 			keys[i] = "NULL" // a number would be a position
 		}
-		keys[i] += map[bool]string{true: " DESC NULLS FIRST", false: " NULLS LAST"}[descending]
+		keys[i] += direction
 	}
 	return strings.Join(keys, ", ")
 }

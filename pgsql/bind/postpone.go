@@ -66,6 +66,7 @@ func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponeme
 		q.Order == nil && (!t.scope.writes || n.DistinctOn != nil) {
 		return nil
 	}
+
 	p := &postponement{table: b.newSet(), results: make([]string, len(columns))}
 	late := map[int]syntax.Node{}
 	possible := columns != nil && t.scope.set == "" && n.Sets == nil
@@ -78,6 +79,7 @@ func (b *binder) postpone(q *syntax.Query, t term, columns []column) *postponeme
 			possible = possible && !readsWith && b.isSelfContained(p.results[i])
 		}
 	}
+
 	if !possible {
 		if q.Order != nil && q.Limit != nil {
 			b.refuseEffect(n, "in this query with ORDER BY and LIMIT")

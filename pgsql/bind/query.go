@@ -66,8 +66,10 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.scope = terms[0].scope
 	}
 
-	for i := 0; b.plan.HasEffects && i < len(columns); i++ {
-		columns[i].pushdown = b.pushdownOf(q, terms, i)
+	if b.plan.HasEffects {
+		for i := range columns {
+			columns[i].pushdown = b.pushdownOf(q, terms, i)
+		}
 	}
 
 	b.order(q, columns, terms)
@@ -177,7 +179,8 @@ func (b *binder) term(n syntax.Node) term {
 
 		b.scope.qualifies = true
 		b.sources(n.Sources)
-		b.scope.outputs, b.scope.hasKeys = true, !n.Grouping.Empty()
+		b.scope.outputs = true
+		b.scope.hasKeys = !n.Grouping.Empty()
 		b.scope.results, t.items = b.items(n.Items)
 		t.rows = [][]column{b.scope.results}
 		b.conditions(n)
@@ -201,8 +204,10 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 	b.scope.listing = true
 	defer func() { b.scope.listing = false }()
 
-	columns, byItem = slices.Grow(columns, len(items)), slices.Grow(byItem, len(items))
-	known, sets := true, b.listsSets(items)
+	columns = slices.Grow(columns, len(items))
+	byItem = slices.Grow(byItem, len(items))
+	known := true
+	sets := b.listsSets(items)
 	for _, item := range items {
 		if field := allFields(item.X); field != nil {
 			columns = append(columns, b.listFields(field)...)
@@ -215,7 +220,8 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 			c.value = b.rules.packRow(c.value, types.Type{}, pgfunc.Implicit)
 		}
 		if b.parsedAsPostgreSQL() {
-			c.origin, c.folds = b.sql(c.value), b.scope.foldsIn(item)
+			c.origin = b.sql(c.value)
+			c.folds = b.scope.foldsIn(item)
 			b.recordItem(item, c.name)
 		}
 
@@ -259,7 +265,8 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 	for _, r := range b.scope.relations {
 		if n.Table != "" && !strings.EqualFold(r.name, n.Table) {
 			continue
-		} else if r.columns == nil {
+		}
+		if r.columns == nil {
 			return nil
 		}
 
@@ -270,8 +277,7 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 				v := value{Type: c.Type, name: c.name, column: true, width: c.width, enum: c.enum,
 					required: c.required && !r.optional}
 				columns = append(columns, column{value: v, source: c.source})
-				expand = expand ||
-					c.sql != ""
+				expand = expand || c.sql != ""
 			}
 		}
 	}
@@ -296,7 +302,8 @@ func (b *binder) results(rows [][]column, to destination) []column {
 	values := make([]value, len(rows))
 	for i := range columns {
 		for j, row := range rows {
-			if values[j] = row[i].value; to.client && values[j].looseMember() {
+			values[j] = row[i].value
+			if to.client && values[j].looseMember() {
 				b.Replace(values[j].node, values[j].member.printed())
 			}
 		}
@@ -441,7 +448,11 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 		return
 	}
 
-	b.Replace(key.Using, map[bool]string{true: "DESC", false: "ASC"}[key.Desc])
+	direction := "ASC"
+	if key.Desc {
+		direction = "DESC"
+	}
+	b.Replace(key.Using, direction)
 	if v.ranked() {
 		b.Replace(key.X, b.rank(v)(b.sql(v)))
 	}
@@ -458,20 +469,22 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 // paging binds LIMIT and OFFSET. If the rows that OFFSET skips must be computed, it makes the query
 // return them too, and returns the SQL of their number.
 func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) {
-	count := func(n syntax.Node, otherwise string) string {
+	count := func(n syntax.Node, clause, otherwise string) string {
 		if n == nil {
 			return otherwise
 		}
 
-		if v := b.coerce(b.expr(n), b.shared(types.Int8)); b.parsedAsPostgreSQL() {
-			b.rowCount(v, map[string]string{"-1": "LIMIT", "0": "OFFSET"}[otherwise])
+		v := b.coerce(b.expr(n), b.shared(types.Int8))
+		if b.parsedAsPostgreSQL() {
+			b.rowCount(v, clause)
 		} else if v.isParam() {
 			b.Wrap("coalesce(", n, ", "+otherwise+")")
 		}
 		return b.Text(n)
 	}
 
-	limit, offset := count(q.Limit, "-1"), count(q.Offset, "0")
+	limit := count(q.Limit, "LIMIT", "-1")
+	offset := count(q.Offset, "OFFSET", "0")
 	if computesSkipped && q.Offset != nil {
 		b.Replace(q.Paging, fmt.Sprintf("LIMIT iif((%s) > 0, min((%[1]s) + (%s), %d), %[1]s)", limit, offset, int64(math.MaxInt64)))
 		return offset

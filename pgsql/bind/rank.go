@@ -21,7 +21,8 @@ func (b *binder) rank(like value) func(sql string) string {
 	more := []string(nil)
 	switch {
 	case like.enum != "":
-		function, more = "enum_rank", []string{b.labels(like.enum)}
+		function = "enum_rank"
+		more = []string{b.labels(like.enum)}
 	case like.labels != "":
 		labels := b.labelArray(like.labels)
 		return func(sql string) string {

@@ -36,7 +36,8 @@ func (b *binder) record(r Reference) {
 func (b *binder) readTable(n, alias *syntax.Name, t *schema.Table) {
 	if t == nil {
 		return
-	} else if t.Unpopulated && !b.defining {
+	}
+	if t.Unpopulated && !b.defining {
 		err := pgsql.Errorf("55000", "materialized view %q has not been populated", t.Name)
 		err.Hint = "use REFRESH MATERIALIZED VIEW"
 		pgsql.Abort(err)

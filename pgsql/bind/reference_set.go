@@ -40,7 +40,8 @@ func (b *binder) routineOID(n *syntax.Cast) (_ value, ok bool) {
 	inner, ok := n.X.(*syntax.Cast)
 	if !ok || !b.parsedAsPostgreSQL() || n.Type.Name != "oid" || inner.Type.Name != "regproc" && inner.Type.Name != "regprocedure" {
 		return value{}, false
-	} else if _, constant := inner.X.(*syntax.Literal); !constant {
+	}
+	if _, constant := inner.X.(*syntax.Literal); !constant {
 		return value{}, false
 	}
 

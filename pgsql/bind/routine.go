@@ -227,7 +227,8 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 			if !v.Is(routine.RecordOID) {
 				b.convert(*v, text)
 			}
-			args, casts = append(args, b.sql(*v)), append(casts, b.tree.Text(v.node))
+			args = append(args, b.sql(*v))
+			casts = append(casts, b.tree.Text(v.node))
 		default:
 			args = append(args, b.sql(b.convert(*v, t.Type)))
 			casts = append(casts, "("+b.tree.Text(v.node)+")::"+routine.FullType(b.Schema, p.Type))
@@ -239,7 +240,8 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 	effects := routine.Of(b.Schema).Effects(o.Routine)
 	function := routine.CallReading
 	if o.Procedure || effects.Session && b.System != nil && isOnlyCall(b.tree, c.Call) {
-		described.Arguments, b.plan.Call = "SELECT "+strings.Join(append(casts, "NULL"), ", "), described
+		described.Arguments = "SELECT " + strings.Join(append(casts, "NULL"), ", ")
+		b.plan.Call = described
 	}
 
 	if effects.Writes || effects.Locks && b.plan.Call != described {
@@ -265,6 +267,7 @@ func (b *binder) meansRoutine(c invocation) bool {
 	if b.routines(c.Call) == nil || !pgfunc.Exists(c.name) {
 		return b.routines(c.Call) != nil
 	}
+
 	builtIn, err := pgfunc.Resolve(c.name, typesOf(c.args))
 	o := b.choose(c)
 	if o == nil {

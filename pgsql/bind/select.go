@@ -79,7 +79,8 @@ func (b *binder) parts(n *syntax.Select, q *syntax.Query, t term) (s pgrewrite.S
 		From: between(items.To, n.SourcesEnd), Where: between(n.SourcesEnd, n.Grouping.From),
 		GroupBy: b.Text(n.Grouping)}
 	if n.Having != nil {
-		s.Having, end = b.Text(n.Having), n.Having.Extent().To
+		s.Having = b.Text(n.Having)
+		end = n.Having.Extent().To
 	}
 
 	s.Window = between(end, n.To)
@@ -167,7 +168,9 @@ func (b *binder) findMasks(q *syntax.Query) {
 	plan := *b.plan
 	body := *q
 	b.spend(copyWork * (len(b.tree.Noise) + q.To - q.From))
-	plan.Params, body.With, body.From = slices.Clone(plan.Params), nil, q.Terms[0].Extent().From
+	plan.Params = slices.Clone(plan.Params)
+	body.With = nil
+	body.From = q.Terms[0].Extent().From
 	probe.Writer = syntax.NewWriter(b.tree)
 	probe.plan = &plan
 	probe.probed = &body

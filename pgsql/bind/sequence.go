@@ -45,15 +45,18 @@ func (b *binder) onSequences(n *syntax.Call) (v value, ok bool) {
 		rest = append(rest, "1")
 	}
 
-	if written, constant := first.constant.(string); name == "pg_get_serial_sequence" {
-		name, v.Type = "serial_sequence", text.Exact()
+	written, constant := first.constant.(string)
+	if name == "pg_get_serial_sequence" {
+		name = "serial_sequence"
+		v.Type = text.Exact()
 	} else if constant {
 		sequence, err := sqlfunc.SequenceNamed(b.Schema, written)
 		b.check(first.node, err)
 		if !b.stored { // a view must follow ALTER SEQUENCE
 			b.Replace(n, sequenceCall(name, sequence, rest...))
 			return v, true
-		} else if !strings.HasPrefix(sequence.Name, schema.TemporaryPrefix) {
+		}
+		if !strings.HasPrefix(sequence.Name, schema.TemporaryPrefix) {
 			full := literal(namespace.SQL(b.Schema.Path.Full(sequence.Name)))
 			b.Replace(n, call(name, append([]string{full}, rest...)...))
 			return v, true

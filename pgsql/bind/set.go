@@ -146,7 +146,8 @@ func (b *binder) setInList(c invocation) (value, bool) {
 		return value{}, false
 	}
 
-	s, columns := b.scope, b.arrays(c)
+	s := b.scope
+	columns := b.arrays(c)
 	if c.field != "" {
 		columns = slices.DeleteFunc(columns, func(k column) bool { return k.name != c.field })
 	}
@@ -218,7 +219,8 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 	var arrays []string
 	for i, c := range columns {
 		arrays = append(arrays, b.onceForArguments(n, c.sql))
-		columns[i].sql, columns[i].name = b.rules.element(field(table, i), c.Type), cmp.Or(c.name, name)
+		columns[i].sql = b.rules.element(field(table, i), c.Type)
+		columns[i].name = cmp.Or(c.name, name)
 	}
 
 	whole := columns[0] // the table's name also refers to its column
@@ -247,7 +249,8 @@ func (b *binder) lateral(s *syntax.Source, q *syntax.Query, columns []column) []
 
 	for i, c := range columns {
 		names[i] = fmt.Sprint("c", i)
-		values[i], columns[i].sql = names[i], field(table, i)
+		values[i] = names[i]
+		columns[i].sql = field(table, i)
 		switch {
 		case c.Is(types.Bytea):
 			values[i] = "quote(" + names[i] + ")"

@@ -92,7 +92,8 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			b.inlineView(s, r.name, r.table)
 		}
 	case *syntax.Subquery:
-		if r.columns = b.query(n.Query, destination{source: !s.Lateral}); s.Lateral && r.columns != nil {
+		r.columns = b.query(n.Query, destination{source: !s.Lateral})
+		if s.Lateral && r.columns != nil {
 			r.columns = b.lateral(s, n.Query, renamed(r.columns, s.Columns))
 			return r
 		}
@@ -101,7 +102,8 @@ func (b *binder) relation(s *syntax.Source) *relation {
 		if !b.isMail(n.Name) && b.routines(n) != nil {
 			r.columns = b.routineInFrom(s, n, r.name)
 			return r
-		} else if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
+		}
+		if !b.isMail(n.Name) && b.isFunction(n.Name.Name) {
 			r.columns = b.setInFrom(s, n, r.name)
 			return r
 		}
@@ -143,7 +145,8 @@ func (b *binder) isFunction(name string) bool {
 	name = strings.ToLower(name)
 	if name == "jsonb_each" && !b.untypedIsPostgreSQL() { // SQLite has one too
 		return false
-	} else if b.System != nil && b.System.Relation("", name) != nil { // a table with arguments
+	}
+	if b.System != nil && b.System.Relation("", name) != nil { // a table with arguments
 		return false
 	}
 
@@ -160,7 +163,8 @@ func renamed(columns []column, names []string) []column {
 		if i == len(columns) {
 			columns = append(columns, column{})
 		}
-		columns[i].name, columns[i].source = name, ""
+		columns[i].name = name
+		columns[i].source = ""
 	}
 	return columns
 }
@@ -197,7 +201,8 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 
 	if !b.isMail(n) || b.Mail == nil && !b.parsedAsPostgreSQL() {
 		return nil
-	} else if b.Mail == nil || b.stored || b.nesting > 0 {
+	}
+	if b.Mail == nil || b.stored || b.nesting > 0 {
 		b.check(n, mailview.ErrStored)
 	}
 	return b.Mail(n.Name)
@@ -207,7 +212,8 @@ func (b *binder) mailView(n *syntax.Name) *schema.Table {
 func (b *binder) useLowerColumn(n *syntax.Call) {
 	if n.Name.Name != "lower" || !b.parsedAsPostgreSQL() || !strings.HasPrefix(strings.TrimLeft(b.Text(n), "("), "pg_lower(") {
 		return
-	} else if name, ok := n.Args[0].(*syntax.Name); ok && mailview.LowerColumn(name.Name) != "" {
+	}
+	if name, ok := n.Args[0].(*syntax.Name); ok && mailview.LowerColumn(name.Name) != "" {
 		m, _ := b.lookup(name)
 		if r := m.relation; r != nil && r.table != nil && r.table.Kind == mailview.Schema &&
 			(m.scope.clause == "WHERE" || strings.HasPrefix(m.scope.clause, "JOIN")) {
@@ -269,7 +275,8 @@ func originOf(t *schema.Table, i int) baseColumn {
 func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	if known, ok := b.views[t]; ok {
 		return known.columns
-	} else if t.RelKind() == "v" && t.Source != "" {
+	}
+	if t.RelKind() == "v" && t.Source != "" {
 		return b.viewColumns(t)
 	}
 
@@ -300,7 +307,7 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 		results, tables, _ := b.viewResults(t)
 		b.warnOfZone(t, tables)
 		for i := range columns {
-			columns[i].Type = (types.Type{})
+			columns[i].Type = types.Type{}
 			if len(results) == len(columns) {
 				columns[i].Type = results[i].Type
 				columns[i].width = results[i].width

@@ -88,14 +88,16 @@ func (b *binder) part(c *common, n syntax.Node) *part {
 			b.check(n, b.undescribed(n))
 		}
 	case *syntax.Change:
-		p.change, p.columns = n, b.change(n)
+		p.change = n
+		p.columns = b.change(n)
 		p.target = b.script.filters[n].target.table
 		if p.columns == nil && n.Returning != nil {
 			b.check(n, b.undescribed(n))
 		}
 	}
 
-	p.sql, p.reads = b.Text(n), slices.Clone(b.plan.Tables[from:])
+	p.sql = b.Text(n)
+	p.reads = slices.Clone(b.plan.Tables[from:])
 	if i := slices.Index(p.reads, p.target); i >= 0 {
 		p.reads = slices.Delete(p.reads, i, i+1)
 	}
@@ -131,7 +133,7 @@ func (b *binder) link(parts []*part) {
 			if other != p && other.common != nil {
 				if n := strings.Count(p.sql, other.common.alias); n > 0 {
 					p.needs = append(p.needs, other)
-					other.readers = other.readers + n
+					other.readers += n
 				}
 			}
 		}
@@ -199,7 +201,8 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 			steps = append(steps, step)
 		case s.postpones(p, s.order[i+1:]):
 			now, later := b.postponed(p, step, s.filters[p.change])
-			steps, last = append(steps, now...), append(last, later)
+			steps = append(steps, now...)
+			last = append(last, later)
 		default:
 			steps = append(steps, recording(p, step, b.writtenRowID(s.filters[p.change].target.named)))
 		}
@@ -211,7 +214,9 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 func recording(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
 	step.Table = p.target.Name
 	step.Once = p.change.Upsert && p.change.Set != nil
-	switch step.Marks = p.change.Verb != "DELETE"; {
+	step.Marks = p.change.Verb != "DELETE"
+
+	switch {
 	case !step.Marks:
 	case p.change.Returning == nil:
 		step.SQL += " RETURNING " + rowID
@@ -327,7 +332,8 @@ func withoutWith(n syntax.Node) (syntax.Node, []*syntax.CommonTable) {
 	if q, ok := n.(*syntax.Query); ok {
 		rest := *q
 		if q.With != nil {
-			rest.With, rest.From = nil, q.With[len(q.With)-1].To
+			rest.With = nil
+			rest.From = q.With[len(q.With)-1].To
 		}
 		return &rest, q.With
 	}

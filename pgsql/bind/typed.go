@@ -93,7 +93,8 @@ func recollated(sql string, from, to types.Type) string {
 func (b *binder) zoneSQL() string {
 	if b.stored || (b.setsConfig || b.accesses.readsZone) && b.hasExactTypes() {
 		return b.rules.storedZone()
-	} else if b.Zone == nil {
+	}
+	if b.Zone == nil {
 		return pgfunc.UTC
 	}
 	return literal(b.Zone.String())
@@ -161,7 +162,8 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 		to = text
 	}
 
-	v.open, v.Type = false, to.Unsized().Exact()
+	v.open = false
+	v.Type = to.Unsized().Exact()
 	written, isText := v.constant.(string)
 	switch word := strings.ToLower(written); {
 	case v.isParam() && b.plan.Params[v.param-1].Known():
@@ -198,8 +200,11 @@ func (b exactTyping) castValue(v value, to types.Type) value {
 
 // converted converts a value whose cast to a type is allowed.
 func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value {
-	if to = to.Exact(); v.open && v.node == nil { // a literal that its subquery has made text
-		v.open, v.Type, context = false, text.Exact(), pgfunc.Explicit
+	to = to.Exact()
+	if v.open && v.node == nil { // a literal that its subquery has made text
+		v.open = false
+		v.Type = text.Exact()
+		context = pgfunc.Explicit
 	} else if v.open {
 		v = b.coerce(v, to)
 	} else if v.namesPresent() && (to.IsMoment() || to.Is(types.Time)) {
@@ -320,7 +325,8 @@ func (b exactTyping) toCommonType(values []value) types.Type {
 // unlike returns two of the values' types for an error, different ones if there are any.
 func unlike(values []value) (x, y types.Type) {
 	for _, v := range values {
-		if x = cmp.Or(x, v.Unsized()); v.Known() && (y.OID == x.OID || !y.Known()) {
+		x = cmp.Or(x, v.Unsized())
+		if v.Known() && (y.OID == x.OID || !y.Known()) {
 			y = v.Unsized()
 		}
 	}
@@ -366,7 +372,9 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 	if pgfunc.CastContext(v.Type, to) == pgfunc.Never {
 		b.check(n, pgsql.Errorf("42846", "cannot cast type %s to %s", v.Unsized(), to.Unsized()))
 	}
-	if v = b.converted(v, to, pgfunc.Explicit); enum != "" && v.enum != enum {
+
+	v = b.converted(v, to, pgfunc.Explicit)
+	if enum != "" && v.enum != enum {
 		b.checkLabel(v, enum)
 	}
 
@@ -487,7 +495,8 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 			function = "->"
 		}
 		return value{Type: b.overloaded(n, function, x, index).Type, name: x.name}
-	} else if !x.IsArray() {
+	}
+	if !x.IsArray() {
 		b.check(n, pgsql.Errorf("42804", "cannot subscript type %s", x.Unsized()))
 	}
 

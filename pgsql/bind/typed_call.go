@@ -30,6 +30,7 @@ func (b *binder) operation(name string, operands ...operand) (string, types.Type
 	for i, x := range operands {
 		given[i] = x.Type
 	}
+
 	m := pgsql.Must(pgfunc.Resolve(name, given))
 	for i, x := range operands {
 		sqls[i] = x.sql
@@ -225,7 +226,8 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		v := b.overloaded(c, c.name)
 		to = v.Type
 		v.node = c
-		to.Sized, to.Size = true, int32(min(max(types.Int(c.args[0].constant), 0), 6))
+		to.Sized = true
+		to.Size = int32(min(max(types.Int(c.args[0].constant), 0), 6))
 		return b.converted(v, to, pgfunc.Explicit), true
 	case len(c.args) == 1 && hasField(c.args[0], c.name) && !pgfunc.Exists(c.name): // name(x) is (x).name
 		return b.selectField(&syntax.Field{Span: c.Span, Name: c.name}, c.args[0]), true
@@ -245,7 +247,8 @@ var clockWords = syntax.NewKeywords("current_timestamp current_date localtimesta
 func (b *binder) clockWord(n *syntax.Name) (value, bool) {
 	if n.Quoted || n.Qualifier != "" || !b.rules.usesClockWord(n.Name) {
 		return value{}, false
-	} else if n.Name == "current_time" {
+	}
+	if n.Name == "current_time" {
 		b.check(n, pgsql.Unsupported("the type time with time zone", "use localtime"))
 	} else if !clockWords.Has(n.Name) {
 		return value{}, false

@@ -97,7 +97,11 @@ func (b *binder) shortCircuit(n *syntax.Binary) {
 
 // evaluateLazily rewrites AND or OR to a CASE, which has the right operand twice.
 func (b *binder) evaluateLazily(n *syntax.Binary) {
-	decides := map[string]string{"AND": "0", "OR": "1"}[n.Op]
+	decides := "1"
+	if n.Op == "AND" {
+		decides = "0"
+	}
+
 	b.Replace(n, fmt.Sprintf("CASE %s WHEN %s THEN %[2]s WHEN 1 - %[2]s THEN %s ELSE NULL %s (%[3]s) END",
 		b.Text(n.X), decides, b.Text(n.Y), n.Op))
 }
@@ -119,7 +123,8 @@ func (b *binder) listRows(n *syntax.Binary) bool {
 		fields, _ := b.rowOf(value{node: side})
 		for _, c := range fields {
 			b.checkComparable(n, c)
-			lists[i], shapes[i] = append(lists[i], collated(c.sql, c.Exact())), append(shapes[i], c.Info().Name)
+			lists[i] = append(lists[i], collated(c.sql, c.Exact()))
+			shapes[i] = append(shapes[i], c.Info().Name)
 		}
 	}
 
@@ -143,6 +148,7 @@ func (b *binder) nullTest(n *syntax.Binary, x value) {
 		b.compositeNullTest(n, x, n.Not)
 		return
 	}
+
 	fields, _ := b.rowOf(x)
 	if fields == nil {
 		return
@@ -224,13 +230,14 @@ func (b exactTyping) among(n *syntax.Among) value {
 	negated := after[0].Is("NOT")
 	bounds := b.localBounds(">=", values[0], values[1]) + b.localBounds("<=", values[0], values[2])
 	b.compareBy(values, true)
-	x := b.sql(values[0])
 
+	x := b.sql(values[0])
 	low := b.sql(values[1])
 	high := b.sql(values[2])
 	sql := x + " BETWEEN " + low + " AND " + high
 	if after[1].Is("SYMMETRIC") || negated && after[2].Is("SYMMETRIC") {
-		sql, bounds = sql+" OR "+x+" BETWEEN "+high+" AND "+low, ""
+		sql = sql + " OR " + x + " BETWEEN " + high + " AND " + low
+		bounds = ""
 	}
 
 	b.Replace(n, sql+bounds)
@@ -325,7 +332,8 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 		rows = "SELECT * FROM " + b.sql(set)
 	}
 
-	test, list := b.sql(x)+" "+n.Op+" pg_value", rows
+	test := b.sql(x) + " " + n.Op + " pg_value"
+	list := rows
 	if array, ok := set.constant.(string); ok { // a CHECK may have no subquery
 		list = elementList(array, element.Type)
 	}

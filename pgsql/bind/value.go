@@ -145,7 +145,8 @@ func (b *binder) coerce(v value, to types.Type) value {
 }
 
 func (b looseTyping) coerceOpen(v value, to types.Type) value {
-	v.open, v.Type = false, to.Unsized()
+	v.open = false
+	v.Type = to.Unsized()
 	written, isText := v.constant.(string)
 	switch {
 	case v.param > 0 && b.plan.Params[v.param-1].Known():
@@ -204,8 +205,8 @@ func wider(a, b types.Type) types.Type {
 
 // scale returns the maximum number of decimal places of v, if that is known.
 func (v value) scale() (places int32, known bool) {
-	if v.Is(types.Numeric) && v.Sized || v.IsInteger() || v.open && v.param == 0 &&
-		v.constant == nil {
+	isNullLiteral := v.open && v.param == 0 && v.constant == nil
+	if v.Is(types.Numeric) && v.Sized || v.IsInteger() || isNullLiteral {
 		return v.Scale, true
 	}
 	return 0, false
@@ -241,7 +242,6 @@ func (b *binder) common(values ...value) types.Type {
 	t := b.shared(types.Text)
 	typed := false
 	rigor := t.Rigor
-
 	ruled := false
 	places := int32(0)
 	sized := true
@@ -397,7 +397,9 @@ func (b *binder) number(v value) value {
 	if written, ok := v.constant.(string); ok && v.open {
 		if n, err := numeric.Parse(written); err == nil {
 			v = b.set(v, n)
-			v.open, v.neutral, v.Type = false, true, b.numberType(n, written)
+			v.open = false
+			v.neutral = true
+			v.Type = b.numberType(n, written)
 		}
 	}
 	return v

@@ -98,7 +98,11 @@ func (b *binder) define(c *common) {
 // checkRecursion refuses a recursive CTE whose later terms change the type of a column, since they
 // were bound for the first term's types.
 func (b *binder) checkRecursion(c *common, columns []column) {
-	for i := 0; c != nil && c.recurs && i < min(len(columns), len(c.columns)); i++ {
+	if c == nil || !c.recurs {
+		return
+	}
+
+	for i := range min(len(columns), len(c.columns)) {
 		if first := c.columns[i]; first.Known() && first.OID != columns[i].OID {
 			b.rules.reject(c, pgsql.Errorf("42804", "recursive query %q column %d has type %s in non-recursive "+
 				"term but type %s overall", c.Name, i+1, first.Type, columns[i].Type))

@@ -52,7 +52,6 @@ func liveAccount(t *engine.Tx, op, address string) (id int64, err error) {
 	found, err := t.DB.Row("SELECT id FROM account WHERE address = ?", func(st *sqlite.Stmt) {
 		id = st.ColumnInt64(0)
 	}, address)
-
 	if err == nil && !found {
 		err = engine.Fail(op, engine.KindNotFound, "there is no account "+address)
 	}

@@ -87,10 +87,8 @@ func (s *Store) RestoreDatabase(ctx context.Context, name, as string) (Database,
 		return Database{}, err
 	}
 
-	if i := slices.IndexFunc(all, func(d Database) bool {
-		return d.Name == name &&
-			d.Dropped == nil && d.Quarantine != ""
-	}); i >= 0 && as == name {
+	isQuarantined := func(d Database) bool { return d.Name == name && d.Dropped == nil && d.Quarantine != "" }
+	if i := slices.IndexFunc(all, isQuarantined); i >= 0 && as == name {
 		return s.releaseDatabase(ctx, all[i])
 	}
 
@@ -180,7 +178,9 @@ func (s *Store) UsesDatabases(ctx context.Context, account int64) (uses bool, er
 
 // keepDatabases purges long-dropped databases and expired parts of effects.
 func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
-	dropped, parts := int64(2), int64(0) // an erasure sets dropped to 1, whatever the time is
+	const op = "prune databases"
+	dropped := int64(2) // an erasure sets dropped to 1, whatever the time is
+	parts := int64(0)
 	if clockTrusted {
 		dropped = s.engine.Now().Add(-DropKeeps).UnixMilli()
 		parts = s.engine.Now().Add(-engine.TransactionWindow).UnixMilli()
@@ -190,24 +190,29 @@ func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
 	err := s.engine.Read(ctx, func(c *engine.Conn) error {
 		_, err := c.Row(selectPurgeable, func(*sqlite.Stmt) { purge = true },
 			dropped, s.engine.Level(), int(database.PrivilegeOwn))
-		if err == nil {
-			_, err = c.Row("SELECT 1 FROM database_part WHERE at < ? AND length(effect) <> ?",
-				func(*sqlite.Stmt) { forget = true }, parts, uploadKeyBytes)
+		if err != nil {
+			return err
 		}
+
+		_, err = c.Row("SELECT 1 FROM database_part WHERE at < ? AND length(effect) <> ?",
+			func(*sqlite.Stmt) { forget = true }, parts, uploadKeyBytes)
 		return err
 	})
-
-	if err == nil && purge {
-		err = s.engine.Decide(ctx, kindPurgeDatabases, purgeDatabases{dropped})
-	}
-	if err == nil && forget {
-		err = s.engine.Decide(ctx, kindDropParts, dropParts{parts})
-	}
-	if err == nil {
-		err = s.dropAbandoned(ctx)
+	if err != nil {
+		return engine.ReadError(op, err)
 	}
 
-	return engine.ReadError("prune databases", err)
+	if purge {
+		if err := s.engine.Decide(ctx, kindPurgeDatabases, purgeDatabases{dropped}); err != nil {
+			return engine.ReadError(op, err)
+		}
+	}
+	if forget {
+		if err := s.engine.Decide(ctx, kindDropParts, dropParts{parts}); err != nil {
+			return engine.ReadError(op, err)
+		}
+	}
+	return engine.ReadError(op, s.dropAbandoned(ctx))
 }
 
 // Catalogue returns a counter that increases after each change to accounts, credentials, databases

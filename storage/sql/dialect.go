@@ -12,10 +12,12 @@ import (
 
 // Image returns the initial content of a database with a dialect. An empty name stands for auto.
 func Image(e *engine.Engine, op, name string) ([]byte, error) {
-	var statements []string
 	if err := checkDialect(e.Level(), op, name); err != nil {
 		return nil, err
-	} else if name != "" && name != dialect.Auto {
+	}
+
+	var statements []string
+	if name != "" && name != dialect.Auto {
 		statements = append(statements, dialect.Declaration(name))
 	}
 
@@ -102,15 +104,17 @@ func translated(
 	}
 
 	found, err := s.cachedAccess(ctx, s.catalogue.Load(), user, name)
-	if err == nil {
-		name, err = s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
-	}
-
 	if err != nil {
 		session.Close()
 		return nil, err
 	}
-	if name != dialect.PostgreSQL {
+
+	declared, err := s.dialectOf(ctx, found.id, s.engine.Machine().Applied())
+	if err != nil {
+		session.Close()
+		return nil, err
+	}
+	if declared != dialect.PostgreSQL {
 		return session, nil
 	}
 

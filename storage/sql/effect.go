@@ -107,7 +107,6 @@ func writableVersion(t *engine.Tx, id int64) (uint64, error) {
 		func(st *sqlite.Stmt) {
 			version, quarantine = uint64(st.ColumnInt64(0)), st.ColumnText(1)
 		}, id)
-
 	if err != nil {
 		return 0, err
 	}
@@ -134,7 +133,6 @@ func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
 			effect = append(effect, engine.ColumnBytes(st, 0)...)
 			return true
 		}, b.Key)
-
 	if err == nil && n != b.Parts {
 		err = errPartsExpired
 	}

@@ -204,7 +204,6 @@ func (s *Store) databaseChanges(
 			found = append(found, change)
 			return true
 		}, id, int64(after), maxFeedPage)
-
 		if err == nil {
 			err = failed
 		}
@@ -231,7 +230,6 @@ func (s *Store) DatabaseVersion(
 		}
 		return err
 	})
-
 	if err == nil && may == database.PrivilegeNone {
 		return 0, engine.Fail("follow database "+engine.Quote(name), engine.KindNotFound,
 			"see 'trivet database list'; the database's owner can grant access")

@@ -132,6 +132,7 @@ func (h *host) RunElsewhere(
 	if err != nil || len(body) > MaxSQLAsked {
 		return nil, false, nil
 	}
+
 	raw, asked, err := h.store.elsewhere(ctx, SQLRun, body)
 	if !asked {
 		return nil, false, nil
@@ -139,6 +140,7 @@ func (h *host) RunElsewhere(
 	if err != nil {
 		return nil, true, SQLErrorOf(err)
 	}
+
 	if err := askDecoding.Unmarshal(raw, &answers); err != nil {
 		return nil, true, &SQLError{State: database.StateUnknown,
 			Message: "the leader sent a malformed response", Err: err}

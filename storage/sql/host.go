@@ -119,11 +119,11 @@ func (h *host) look() {
 
 	err := h.store.engine.Read(context.Background(), func(c *engine.Conn) error {
 		_, err := c.Row("SELECT quota, feed FROM database WHERE id = ?", func(st *sqlite.Stmt) {
-			h.quota, h.feed = (st.ColumnInt64(0)+4095)/4096, st.ColumnBool(1)
+			h.quota = (st.ColumnInt64(0) + 4095) / 4096
+			h.feed = st.ColumnBool(1)
 		}, h.id)
 		return err
 	})
-
 	if err == nil {
 		h.asOf = asOf
 	}
@@ -139,6 +139,7 @@ func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte,
 	if err != nil {
 		return err
 	}
+
 	change := changeDatabase{ID: h.id, Base: base, Pages: e.Pages, Changes: changes,
 		frees: frees && h.store.engine.Allows(kindChangeDatabase, freeingChange)}
 	if len(effect) <= effectPart {

@@ -54,22 +54,31 @@ func (s *Store) databasesWhere(
 				d.Dropped = &gone
 			}
 
-			all, changed = append(all, d), append(changed, uint64(st.ColumnInt64(10)))
+			all = append(all, d)
+			changed = append(changed, uint64(st.ColumnInt64(10)))
 			return true
 		}, slices.Concat(args, words, page.Bounds())...)
-
-		for i := 0; err == nil && i < len(all); i++ {
-			err = readGrants(c, &all[i])
+		if err != nil {
+			return err
 		}
-		return err
+
+		for i := range all {
+			if err := readGrants(c, &all[i]); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
+	if err != nil {
+		return all, engine.ReadError("list databases", err)
+	}
 
 	for i, d := range all {
-		if err == nil && d.Behind == "" { // one unreadable file must not hide the other databases
+		if d.Behind == "" { // one unreadable file must not hide the other databases
 			all[i].Dialect, _ = s.dialectOf(ctx, d.ID, changed[i])
 		}
 	}
-	return all, engine.ReadError("list databases", err)
+	return all, nil
 }
 
 func readGrants(c *engine.Conn, d *Database) error {

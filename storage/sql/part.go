@@ -127,19 +127,24 @@ func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 	err := t.RefuseIf(engine.Fail("erase "+e.Address, engine.KindInvalid,
 		"it owns databases; drop them first, or hand them over with 'trivet database set NAME --owner ADDRESS'"),
 		"SELECT 1 FROM database WHERE owner_id = ? AND dropped = 0", e.Account)
-	if err == nil && t.Level >= eraseGrantedLevel { // databases of removed sites are owned only by a grant
+	if err != nil {
+		return err
+	}
+
+	if t.Level >= eraseGrantedLevel { // databases of removed sites are owned only by a grant
 		_, err = t.DB.Exec(`UPDATE database SET owner_id = ?1 WHERE dropped AND owner_id = 0
 			AND id IN (SELECT database_id FROM database_grant WHERE privilege = ?2
 			GROUP BY 1 HAVING count(*) = 1 AND min(account_id) = ?1)`,
 			e.Account, int(database.PrivilegeOwn))
+		if err != nil {
+			return err
+		}
 	}
 
-	if err == nil {
-		err = assignToRemoved(t, e.Account)
+	if err := assignToRemoved(t, e.Account); err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = t.DB.Exec("UPDATE database SET dropped = 1 WHERE owner_id = ?", e.Account)
-	}
+	_, err = t.DB.Exec("UPDATE database SET dropped = 1 WHERE owner_id = ?", e.Account)
 	return err
 }
 
@@ -147,6 +152,10 @@ func eraseDatabases(t *engine.Tx, e directory.Erasing) error {
 // grant.
 func assignToRemoved(t *engine.Tx, account int64) error {
 	grants, err := removal.Deleted(t, "database_grant")
+	if err != nil {
+		return err
+	}
+
 	owners := map[int64][]int64{}
 	for _, c := range grants {
 		if id := c.Before.Int("database_id"); c.Before.Int("privilege") == int64(database.PrivilegeOwn) {
@@ -155,13 +164,16 @@ func assignToRemoved(t *engine.Tx, account int64) error {
 	}
 
 	for id, accounts := range owners {
-		if err == nil && len(accounts) == 1 && accounts[0] == account {
+		if len(accounts) == 1 && accounts[0] == account {
 			_, err = t.DB.Exec(`UPDATE database SET owner_id = ? WHERE id = ? AND dropped AND owner_id = 0
 				AND NOT EXISTS (SELECT 1 FROM database_grant WHERE database_id = id AND privilege = ?)`,
 				account, id, int(database.PrivilegeOwn))
+			if err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
 }
 
 // commands holds this package's log commands and their numbers.

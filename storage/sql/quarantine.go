@@ -10,11 +10,8 @@ import (
 	"trivet/storage/engine"
 )
 
-const (
-
-	// quarantineLevel is the first feature level that supports quarantines.
-	quarantineLevel = 5
-)
+// quarantineLevel is the first feature level that supports quarantines.
+const quarantineLevel = 5
 
 type (
 	// quarantineDatabase records that no node could apply a database's last change, and resets the

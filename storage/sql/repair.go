@@ -74,8 +74,9 @@ func (s *Store) repairDatabase(ctx context.Context, from Copies, id int64) (whol
 	}
 
 	// A node that already has the latest version detects that itself.
-	if unreachable != nil || !leads || best.Index == known.Changed || known.Quarantined &&
-		best.Index == 0 {
+	hasLatest := best.Index == known.Changed
+	alreadyLost := known.Quarantined && best.Index == 0
+	if unreachable != nil || !leads || hasLatest || alreadyLost {
 		return false, unreachable
 	}
 
@@ -101,11 +102,11 @@ func (s *Store) askForCopy(ctx context.Context, from Copies, node string, id int
 
 	in := bufio.NewReader(answer)
 	line, err := in.ReadSlice('\n')
-	if err == nil {
-		err = json.Unmarshal(line, &head)
+	if err != nil {
+		return head, err
 	}
-	if err == nil && head.Whole {
-		err = s.engine.Machine().TakeCopy(id, in)
+	if err := json.Unmarshal(line, &head); err != nil || !head.Whole {
+		return head, err
 	}
-	return head, err
+	return head, s.engine.Machine().TakeCopy(id, in)
 }

@@ -209,6 +209,7 @@ func (s *Store) openSQL(
 	if name == MailDatabase {
 		return s.openViews(ctx, user, before, consistency == ConsistencyLinearizable)
 	}
+
 	asOf := s.catalogue.Load()
 	found, err := s.cachedAccess(ctx, asOf, user, name)
 	if err != nil {
@@ -302,17 +303,19 @@ func (s *Store) waitSettled(ctx context.Context) error {
 
 func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sqlAnswer, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
-		if a.id, a.may, err = databaseOf(c, user, name); err == nil &&
-			a.may != database.PrivilegeNone {
-			a.problem, err = s.problemOf(c, a.id)
+		if a.id, a.may, err = databaseOf(c, user, name); err != nil {
+			return err
+		}
+		if a.may != database.PrivilegeNone {
+			if a.problem, err = s.problemOf(c, a.id); err != nil {
+				return err
+			}
 		}
 
-		if err == nil {
-			_, err = c.Row(`SELECT d.name, ifnull(a.address, d.name) FROM database d
+		_, err = c.Row(`SELECT d.name, ifnull(a.address, d.name) FROM database d
 				LEFT JOIN account a ON a.id = ? WHERE d.id = ?`, func(st *sqlite.Stmt) {
-				a.name, a.login = st.ColumnText(0), st.ColumnText(1)
-			}, user.AccountID, a.id)
-		}
+			a.name, a.login = st.ColumnText(0), st.ColumnText(1)
+		}, user.AccountID, a.id)
 		return err
 	})
 
@@ -381,12 +384,12 @@ func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database
 
 		var problem error
 		err := s.engine.Read(ctx, func(c *engine.Conn) (err error) {
-			if known, err = privilege(c, user, id); err == nil {
-				problem, err = s.problemOf(c, id)
+			if known, err = privilege(c, user, id); err != nil {
+				return err
 			}
+			problem, err = s.problemOf(c, id)
 			return err
 		})
-
 		if err != nil {
 			return known, SQLErrorOf(engine.ReadError("check privileges", err))
 		}

@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -125,13 +124,11 @@ func (s *Store) validToken(ctx context.Context, secret string) (knownToken, erro
 	known, err := s.tokens.Get(s.catalogue.Load(), hash, func() (knownToken, error) {
 		return s.tokenAccount(ctx, hash[:])
 	})
-
-	if err == nil && known.token.Expires != nil && !known.token.Expires.After(s.engine.Now()) {
-		err = errNoToken
-	}
-
 	if err != nil {
 		return knownToken{}, err
+	}
+	if known.token.Expires != nil && !known.token.Expires.After(s.engine.Now()) {
+		return knownToken{}, errNoToken
 	}
 	return known, nil
 }
@@ -144,7 +141,6 @@ func (s *Store) tokenAccount(ctx context.Context, hash []byte) (known knownToken
 			func(st *sqlite.Stmt) { known.token, id = scanToken(st), st.ColumnInt64(4) }, hash)
 		return err
 	})
-
 	if err != nil {
 		return known, engine.ReadError("log in", err)
 	}
@@ -193,9 +189,11 @@ func applyAddToken(t *engine.Tx, b addToken) (any, error) {
 func applyRemoveToken(t *engine.Tx, b removeToken) (any, error) {
 	found, err := t.DB.Row(`SELECT a.id`+fromTokens+` WHERE t.name = ? AND a.address = ?`,
 		func(st *sqlite.Stmt) { directory.Revoke(t, st.ColumnInt64(0)) }, b.Name, b.Address)
-	if err != nil || !found {
-		return nil, cmp.Or(err,
-			error(engine.Fail("remove token "+engine.Quote(b.Name), engine.KindNotFound, "")))
+	if err != nil {
+		return nil, err
+	}
+	if !found {
+		return nil, engine.Fail("remove token "+engine.Quote(b.Name), engine.KindNotFound, "")
 	}
 
 	_, err = t.DB.Exec(`DELETE FROM token WHERE name = ? AND account_id = (SELECT id FROM account

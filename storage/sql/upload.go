@@ -201,11 +201,13 @@ func (s *Store) discardParts(ctx context.Context, key []byte) {
 }
 
 // dropUpload deletes all parts of an upload.
-func (s *Store) dropUpload(ctx context.Context, key []byte) (err error) {
-	for more := true; more && err == nil; {
-		_, err = s.engine.Propose(ctx, kindDropUpload, nil, dropUpload{key}, &more)
+func (s *Store) dropUpload(ctx context.Context, key []byte) error {
+	for more := true; more; {
+		if _, err := s.engine.Propose(ctx, kindDropUpload, nil, dropUpload{key}, &more); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 // uploadProgress identifies an upload with its last part.
@@ -240,10 +242,14 @@ func (s *Store) dropAbandoned(ctx context.Context) error {
 	s.uploads = seen
 	s.mu.Unlock()
 
+	if err != nil {
+		return err
+	}
+
 	for _, key := range abandoned {
-		if err == nil {
-			err = s.dropUpload(ctx, []byte(key))
+		if err := s.dropUpload(ctx, []byte(key)); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -347,7 +347,6 @@ func (v *viewer) byID(sql string, args []any, row func(st *sqlite.Stmt) viewRow)
 					return true
 				}, append([]any{after, int64(viewPage)}, args...)...)
 			})
-
 			if err != nil || after == last {
 				break
 			}

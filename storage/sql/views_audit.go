@@ -31,7 +31,8 @@ func (v *viewer) audit(operation string, owner int64, address string) {
 
 	v.statement.audited[operation] = append(owners, owner)
 	if len(owners) == maxAuditedOwners {
-		owner, address = 0, fmt.Sprintf("more than %d accounts", maxAuditedOwners)
+		owner = 0
+		address = fmt.Sprintf("more than %d accounts", maxAuditedOwners)
 	}
 
 	who := v.address

@@ -3,6 +3,7 @@ package sql
 import (
 	"context"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -27,8 +28,8 @@ type viewedMailbox struct {
 func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMailbox, err error) {
 	id, oneID := q.number("mailbox_id")
 	name, oneName := q.text("mailbox")
-
 	address, oneAddress := q.text("account")
+
 	which := "m.id > ?1"
 	key := any(0)
 	switch {
@@ -213,7 +214,7 @@ func (r itemRow) value(column int) (SQLValue, error) {
 
 var viewSpamReason = viewTable{name: "spam_reason",
 	text: "Reasons for the spam verdicts of messages.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"position", kindInteger, 0, "rank from 1, strongest reason first"},
 		viewColumn{"name", kindText, 0, "name of the check"},
 		viewColumn{"points", kindReal, 0, "log-odds; positive values indicate spam"},
@@ -234,7 +235,7 @@ var viewSpamReason = viewTable{name: "spam_reason",
 	}}
 
 var viewHeader = viewTable{name: "header", text: "Fields of the headers of messages.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"position", kindInteger, 0, "from 1"},
 		viewColumn{"name", kindText, 0, "as written in the header"},
 		viewColumn{"value", kindText, 0, "unfolded and decoded"}),
@@ -255,7 +256,7 @@ var viewHeader = viewTable{name: "header", text: "Fields of the headers of messa
 	}}
 
 var viewRecipient = viewTable{name: "recipient", text: "Addresses in the headers of messages.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"kind", kindText, 0, "from, sender, reply-to, to, cc or bcc"},
 		viewColumn{"position", kindInteger, 0, "position in the header field, from 1"},
 		viewColumn{"name", kindText, 0, "decoded"},
@@ -334,7 +335,7 @@ func (r recipientRow) value(column int) (SQLValue, error) {
 }
 
 var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"position", kindInteger, 0, "from 1"},
 		viewColumn{"name", kindText, 0, "file name"},
 		viewColumn{"type", kindText, 0, "as application/pdf"},
@@ -357,7 +358,7 @@ var viewAttachment = viewTable{name: "attachment", text: "Files in messages.",
 const MaxViewBody = 1 << 20
 
 var viewBody = viewTable{name: "body", text: "The text of messages.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"text", kindText, 0,
 			"readable text, without HTML tags; at most 1 MiB"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
@@ -388,7 +389,6 @@ func bodyText(body *engine.Body, root *message.Part) (_ string, err error) {
 			}
 			return err == nil && b.Len() < MaxViewBody
 		})
-
 		if err != nil || b.Len() > 0 {
 			return strings.ToValidUTF8(b.String(), "\ufffd"), err
 		}

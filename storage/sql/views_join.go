@@ -37,7 +37,10 @@ type work struct {
 }
 
 // read counts one read of mail.db that returned some rows.
-func (w *work) read(rows int) { w.rows, w.overhead = w.rows+int64(rows), w.overhead+readCost }
+func (w *work) read(rows int) {
+	w.rows += int64(rows)
+	w.overhead += readCost
+}
 
 func (w *work) total() int64 { return w.rows + w.overhead }
 
@@ -211,7 +214,8 @@ func (r *repeatedScan) advance(ctx context.Context, v *viewer) error {
 			}
 
 			size := len(key) + copied.size()
-			if r.tooLarge = !v.reserve(size); r.tooLarge {
+			r.tooLarge = !v.reserve(size)
+			if r.tooLarge {
 				r.dropIndex(v)
 				return nil
 			}

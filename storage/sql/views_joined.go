@@ -46,7 +46,10 @@ func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (ta
 			return rows(j.ctx, q)
 		}
 
-		t.Done = func() { j.cancel(); j.endStatement() }
+		t.Done = func() {
+			j.cancel()
+			j.endStatement()
+		}
 		tables = append(tables, t)
 	}
 	return tables
@@ -78,6 +81,7 @@ func (j *joined) admit(ctx context.Context) error {
 			return err
 		}
 	}
+
 	j.ctx = ctx
 	if deadline, ok := ctx.Deadline(); ok { // a statement's context has no timer
 		j.ctx, j.cancel = context.WithDeadline(ctx, deadline)

@@ -76,7 +76,6 @@ func (s *Store) firstOfJournal(since time.Time) (id int64) {
 		}
 		return nil
 	})
-
 	if err != nil {
 		return 0 // fall back to a full scan
 	}

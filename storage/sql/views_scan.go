@@ -88,7 +88,8 @@ func (v *viewer) newItemScan(
 		s.where = "message_id = ?"
 		s.args = []any{id}
 	} else if low, high := q.times("received"); low.After(earliest) || high.Before(latest) {
-		s.where, s.args = "internal_date BETWEEN ? AND ?", []any{low.Unix(), high.Unix()}
+		s.where = "internal_date BETWEEN ? AND ?"
+		s.args = []any{low.Unix(), high.Unix()}
 	}
 	return s, nil
 }

@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"trivet/internal/mail/filter"
@@ -12,7 +13,7 @@ import (
 var viewSearch = viewTable{name: "search", text: "search('words') finds the messages that have " +
 	"all of the words in their header, text, file names or attached office documents; " +
 	"\"several words\" between quotation marks are a phrase. Case is ignored.",
-	columns: append(viewItemColumns[:len(viewItemColumns):len(viewItemColumns)],
+	columns: append(slices.Clip(viewItemColumns),
 		viewColumn{"words", kindText, argument, "the words to search for"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		text, _ := q.text("words")

@@ -209,7 +209,6 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 					steps, err = t.Steps(c)
 					return err
 				})
-
 				if err != nil {
 					return nil, engine.ReadError("read delivery traces", err)
 				}

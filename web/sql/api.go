@@ -94,7 +94,8 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUse
 	for i, err := range errs {
 		if err != nil && len(statements) == 1 {
 			return err
-		} else if err != nil {
+		}
+		if err != nil {
 			p, _ := problemOf(err)
 			results[i].Error = &p
 		}
@@ -125,7 +126,8 @@ func runEach(
 	}
 
 	for i := ended; i < len(statements); i++ {
-		results[i], errs[i] = result{}, cmp.Or(errs[i], error(errLeftOpen))
+		results[i] = result{}
+		errs[i] = cmp.Or(errs[i], error(errLeftOpen))
 	}
 	return results, errs
 }
@@ -180,7 +182,8 @@ func resultOf(out storage.SQLOutcome, rows *storage.SQLRows) result {
 	}
 
 	for _, c := range rows.Names {
-		r.Columns, r.Types = append(r.Columns, c.Name), append(r.Types, strings.ToLower(c.Declared))
+		r.Columns = append(r.Columns, c.Name)
+		r.Types = append(r.Types, strings.ToLower(c.Declared))
 	}
 
 	if len(rows.Names) > 0 {
@@ -231,11 +234,10 @@ func jsonValue(v storage.SQLValue) any {
 
 func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQLSession, statements []storage.SQLStatement, memory *answerMemory) error {
 	done, err := session.Transaction(ctx, statements)
-	if err == nil {
-		err = memory.keepCommitted(done.Rows)
-	}
-
 	if err != nil {
+		return err
+	}
+	if err := memory.keepCommitted(done.Rows); err != nil {
 		return err
 	}
 

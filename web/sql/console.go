@@ -90,6 +90,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 		"templates/chart.html", "templates/schema.html", "templates/edit.html", "templates/preview.html")
 	c.transfer = shell.LazyPage(templates, "templates/files.html")
 	c.designer = shell.LazyPage(templates, "templates/table.html")
+
 	user := web.Access{Role: web.User}
 	shell.Mount("GET /sql", user, c.showDatabases)
 	shell.Mount("POST /sql", web.Access{Role: web.Administrator}, c.createDatabase)
@@ -105,6 +106,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	shell.Mount("GET /sql/{database}/files", user, c.showFiles)
 	shell.Mount("POST /sql/{database}/files", web.Access{Role: web.User, Body: MaxImport + web.DefaultBody, Time: FileTime}, c.takeFile)
 	shell.Mount("GET /sql/{database}/export", web.Access{Role: web.User, Time: FileTime}, c.export)
+
 	c.addNavigation()
 	shell.AddSearch(web.SearchSource{Label: "admin.databases", Icon: "database", Order: 4, Find: c.find})
 	return c, nil

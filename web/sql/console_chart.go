@@ -209,6 +209,7 @@ func (c *chart) drawLines(x *axis) {
 	if high == low {
 		high = low + step
 	}
+
 	at := func(v float64) float64 { return lineHeight - (v/2-low/2)/(high/2-low/2)*(lineHeight-lineTop) }
 	for i := range 7 {
 		if v := (math.Round(low/step) + float64(i)) * step; v <= high+step/2 {

@@ -45,10 +45,11 @@ func chooseColumns(q *query, g *grid) chartColumns {
 		last = []int{i}
 	}
 
-	for _, fallback := range [][]int{usual, last} {
-		if chosen.values == nil {
-			chosen.values = fallback
-		}
+	if chosen.values == nil {
+		chosen.values = usual
+	}
+	if chosen.values == nil {
+		chosen.values = last
 	}
 	return chosen
 }

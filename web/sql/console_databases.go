@@ -50,9 +50,9 @@ func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.
 	if err == nil {
 		c.note(v, "database.create", p.Name, "done")
 		http.Redirect(w, r, query{Database: p.Name}.url(), http.StatusSeeOther)
+		return nil
 	}
-
-	if err == nil || web.StatusOf(err) == http.StatusInternalServerError {
+	if web.StatusOf(err) == http.StatusInternalServerError {
 		return err
 	}
 

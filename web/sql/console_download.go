@@ -30,6 +30,7 @@ func (a *execution) download(ctx context.Context, w http.ResponseWriter, languag
 
 	suffix := cmp.Or(suffixes[a.Format], "."+a.Format)
 	w.Header().Set("Content-Disposition", `attachment; filename="`+a.Database+suffix+`"`)
+
 	st := a.statement(0, 0)
 	var err error
 	switch a.Format {

@@ -183,14 +183,16 @@ func (c *Console) showFiles(w http.ResponseWriter, r *http.Request, v *web.Visit
 	rows, rowsErr := strconv.ParseInt(form.Get("rows"), 10, 64)
 	if err == nil && rowsErr == nil {
 		already, _ := strconv.ParseInt(form.Get("already"), 10, 64) // 0 if there is none
-		p.Copied, p.At = &Copied{tables, rows, already}, form.Get("at")
+		p.Copied = &Copied{tables, rows, already}
+		p.At = form.Get("at")
 	}
 
 	return c.renderFiles(w, r, v, session, p, http.StatusOK)
 }
 
 func (c *Console) renderFiles(w http.ResponseWriter, r *http.Request, v *web.Visit, session storage.SQLSession, p *filesPage, status int) error {
-	p.Limit, p.PGDump = c.maxImport, dialect.Translates(session)
+	p.Limit = c.maxImport
+	p.PGDump = dialect.Translates(session)
 	err := inspectEach(r.Context(), session, `SELECT name FROM pragma_table_list WHERE schema = 'main' AND name NOT GLOB 'trivet_*' AND type IN ('table', 'view', 'virtual') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
 		func(row []storage.SQLValue) { p.Tables = append(p.Tables, namespace.Label(text(row[0]))) })
 	if err != nil {
@@ -242,11 +244,10 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 
 	session.Close() // release its resources before the download
 	size, err := out.Seek(0, io.SeekEnd)
-	if err == nil {
-		_, err = out.Seek(0, io.SeekStart)
-	}
-
 	if err != nil {
+		return err
+	}
+	if _, err := out.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 
@@ -405,7 +406,8 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 		}
 
 		if part.FormName() == "file" {
-			name, err = part.FileName(), c.spool(part, f.Path)
+			name = part.FileName()
+			err = c.spool(part, f.Path)
 		} else {
 			var value []byte
 			value, err = io.ReadAll(io.LimitReader(part, maxField))
@@ -508,7 +510,8 @@ var fileTexts = map[string]string{
 func (p *fileProblem) explain(err error) (status int) {
 	var typed *storage.Error
 	if errors.As(err, &typed) && typed.Kind == storage.KindInvalid {
-		p.Text, p.Detail = "sql.file-bad", fmt.Sprint(typed.Err)
+		p.Text = "sql.file-bad"
+		p.Detail = fmt.Sprint(typed.Err)
 		return http.StatusBadRequest
 	}
 

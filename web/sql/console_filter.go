@@ -192,7 +192,8 @@ func (a *execution) contains(column, declared, part string, values parameters) s
 	like := column + " LIKE "
 	switch {
 	case a.postgreSQL && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
-		like, part = "to_json("+column+")::text ILIKE ", strings.Replace(part, " ", "T", 1)
+		like = "to_json(" + column + ")::text ILIKE "
+		part = strings.Replace(part, " ", "T", 1)
 	case a.postgreSQL:
 		like = column + "::text ILIKE "
 	}

@@ -68,7 +68,8 @@ func (in input) List() string { return "keys-" + url.QueryEscape(in.Field) }
 func (in *input) resume(form url.Values) {
 	in.Null = form.Has(nullPrefix + in.Field)
 	if form.Has(kindPrefix + in.Field) {
-		in.Kind, in.Value = form.Get(kindPrefix+in.Field), form.Get(in.Field)
+		in.Kind = form.Get(kindPrefix + in.Field)
+		in.Value = form.Get(in.Field)
 	}
 }
 
@@ -86,7 +87,8 @@ func (a *execution) input(ctx context.Context, name string, c column, v storage.
 	} else if kind, text, fits := a.typedControl(strings.ToLower(c.Type), in.Value); kind != "" && v == nil {
 		in.Kind = kind
 	} else if fits {
-		in.Kind, in.Value = kind, text
+		in.Kind = kind
+		in.Value = text
 	} else if c.ToColumn != "" {
 		in.Choices = a.suggestKeys(ctx, c)
 	}

@@ -60,7 +60,10 @@ func (a *execution) runWithPlaces(ctx context.Context, limit int) (*pageSink, []
 		return slices.IndexFunc(a.about.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
 	}
 
-	wider, width, mailbox, uid := *a, len(a.about.Columns), position("mailbox_id"), position("uid")
+	wider := *a
+	width := len(a.about.Columns)
+	mailbox := position("mailbox_id")
+	uid := position("uid")
 	isMail := a.Database == storage.MailDatabase
 	if isMail && min(mailbox, uid) < 0 {
 		sql := selectPlaces(a.one)

@@ -79,11 +79,14 @@ func (a *execution) transact(
 	done := &change{Tally: sqlhook.NewTally()}
 	err := work(sqlhook.WithTally(ctx, done.Tally), done)
 	if err == nil {
-		err = cmp.Or(done.sumRows(ctx, a.session), done.readMail(ctx, a.session))
+		rowsErr := done.sumRows(ctx, a.session)
+		mailErr := done.readMail(ctx, a.session)
+		err = cmp.Or(rowsErr, mailErr)
 	}
 
 	if err != nil || !accept(done) {
-		return done, cmp.Or(err, each(ctx, a.session, "ROLLBACK", ignore))
+		rollbackErr := each(ctx, a.session, "ROLLBACK", ignore)
+		return done, cmp.Or(err, rollbackErr)
 	}
 
 	err = each(ctx, a.session, "COMMIT", ignore)

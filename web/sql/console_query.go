@@ -43,11 +43,28 @@ type query struct {
 
 // URL keys that are not statement parameters.
 const (
-	keySQL, keySort, keyPage, keyFacet, keyIs, keyHas  = "sql", "_sort", "_page", "_facet", "_is.", "_has."
-	keyView, keyChart, keyX, keyY, keyMode, keyWrite   = "_view", "_chart", "_x", "_y", "_consistency", "_write"
-	keyFormat, keyRow, keyColumn, keyChanged, keyTable = "_format", "_row", "_column", "_changed", "_table"
-	keyDialect, keyDigest                              = mailview.DialectKey, "_digest"
-	keySaved, keyBy, keyNotNull                        = "_saved", "_by", "_notnull"
+	keySQL     = "sql"
+	keySort    = "_sort"
+	keyPage    = "_page"
+	keyFacet   = "_facet"
+	keyIs      = "_is."
+	keyHas     = "_has."
+	keyView    = "_view"
+	keyChart   = "_chart"
+	keyX       = "_x"
+	keyY       = "_y"
+	keyMode    = "_consistency"
+	keyWrite   = "_write"
+	keyFormat  = "_format"
+	keyRow     = "_row"
+	keyColumn  = "_column"
+	keyChanged = "_changed"
+	keyTable   = "_table"
+	keyDialect = mailview.DialectKey
+	keyDigest  = "_digest"
+	keySaved   = "_saved"
+	keyBy      = "_by"
+	keyNotNull = "_notnull"
 )
 
 // Encoding of facet values in a URL. An ambiguous text is prefixed with a quote.
@@ -129,7 +146,8 @@ func parseQuery(database string, form url.Values) query {
 
 // url returns the URL of q.
 func (q query) url() string {
-	path, form := "/sql/"+url.PathEscape(q.Database), q.form()
+	path := "/sql/" + url.PathEscape(q.Database)
+	form := q.form()
 	if len(form) == 0 {
 		return path
 	}

@@ -57,9 +57,9 @@ func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	if err = s.databases.CopyAsOf(r.Context(), v.Account.ID, name, at, key); err == nil {
 		s.console.note(v, "backup.restore", name, "done")
 		http.Redirect(w, r, r.URL.Path, http.StatusSeeOther)
+		return nil
 	}
-
-	if err == nil || storage.KindOf(err) == storage.KindInternal {
+	if storage.KindOf(err) == storage.KindInternal {
 		return err
 	}
 

@@ -138,7 +138,10 @@ func (a *execution) grid(s *pageSink) *grid {
 		c := s.columns[i]
 		h := head{Name: label, Title: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(a.Facets, label), Numbers: numbers(s.rows, i)}
 		if a.Sort == label {
-			h.Sorted = map[bool]string{false: "ascending", true: "descending"}[a.Down]
+			h.Sorted = "ascending"
+			if a.Down {
+				h.Sorted = "descending"
+			}
 		}
 		h.Right = h.Numbers
 		g.Columns = append(g.Columns, h)
@@ -291,7 +294,12 @@ func (g *grid) markdown() string {
 
 	escape := strings.NewReplacer("|", `\|`, "\n", " ", "\r", "", `\`, `\\`, "<", "&lt;").Replace
 	line(len(g.Columns), func(i int) string { return escape(g.Columns[i].Title) })
-	line(len(g.Columns), func(i int) string { return map[bool]string{false: "---", true: "---:"}[g.Columns[i].Numbers] })
+	line(len(g.Columns), func(i int) string {
+		if g.Columns[i].Numbers {
+			return "---:"
+		}
+		return "---"
+	})
 
 	for r, row := range g.Rows {
 		line(len(row), func(i int) string {

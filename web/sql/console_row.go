@@ -203,7 +203,8 @@ func (c *rowChange) newRow() string {
 		return " DEFAULT VALUES"
 	}
 
-	columns, row := " ("+strings.Join(names, ", ")+")", strings.Join(values, ", ")
+	columns := " (" + strings.Join(names, ", ") + ")"
+	row := strings.Join(values, ", ")
 	if c.form.Has("match") {
 		return columns + " SELECT " + row + " FROM " + namespace.Spell(syntax.QuoteName(c.table.Name)) + c.where()
 	}

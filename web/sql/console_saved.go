@@ -136,7 +136,8 @@ func RunSaved(ctx context.Context, session storage.SQLSession, q storage.TeamQue
 	var p page
 	if err := a.describe(ctx, &p); err != nil {
 		return err
-	} else if p.Writes || !a.selects() {
+	}
+	if p.Writes || !a.selects() {
 		return &storage.SQLError{State: "25006", Message: "the statement must be a SELECT that changes nothing"}
 	}
 

@@ -179,18 +179,19 @@ func readSchema(ctx context.Context, session storage.SQLSession) (*schema, error
 		t.Columns = append(t.Columns, column{Name: text(row[2]), Type: text(row[3]), NotNull: number(row[4]) != 0, Key: int(number(row[5])),
 			Generated: number(row[6]) > 1, Default: text(row[7])})
 	})
-
-	if err == nil {
-		err = s.readViews(ctx, session)
-	}
-	if err == nil && dialect.Translates(session) {
-		err = s.readCatalogue(ctx, session)
-	}
-	if err == nil {
-		err = s.readForeignKeys(ctx, session)
-	}
-
 	if err != nil {
+		return nil, err
+	}
+
+	if err := s.readViews(ctx, session); err != nil {
+		return nil, err
+	}
+	if dialect.Translates(session) {
+		if err := s.readCatalogue(ctx, session); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.readForeignKeys(ctx, session); err != nil {
 		return nil, err
 	}
 

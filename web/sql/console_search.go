@@ -26,7 +26,8 @@ func (c *Console) find(ctx context.Context, v *web.Visit, text string, limit int
 			return hits, &storage.Error{Op: "search all databases", Kind: storage.KindTooLarge}
 		}
 		inside, failed := c.findIn(ctx, v, all[i].Name, words)
-		hits, err = append(hits, inside...), cmp.Or(err, failed)
+		hits = append(hits, inside...)
+		err = cmp.Or(err, failed)
 	}
 	return hits, err
 }

@@ -88,9 +88,11 @@ func (p *filesPage) layout(
 	ctx context.Context, s storage.SQLSession, f File,
 ) (*sheet.Layout, error) {
 	o := sheet.Options{Types: map[string]string{}}
-	o.Charset, o.Separator = p.Form.Get("charset"), p.Form.Get("separator")
+	o.Charset = p.Form.Get("charset")
+	o.Separator = p.Form.Get("separator")
 	o.HeaderLine, _ = strconv.Atoi(p.Form.Get("header")) // 0 means detect
-	o.KeepAllRows, o.SkipInvalid = p.Form.Has("keep-all-rows"), p.Form.Has("skip-invalid")
+	o.KeepAllRows = p.Form.Has("keep-all-rows")
+	o.SkipInvalid = p.Form.Has("skip-invalid")
 	o.SkipTotals = p.Form.Has("skip-totals")
 	o.Sheet = p.Form.Get("sheet")
 	o.Lossless = f.Lossless
@@ -103,6 +105,7 @@ func (p *filesPage) layout(
 	if err != nil {
 		return nil, err
 	}
+
 	types := storage.SQLStatement{SQL: "SELECT name, type FROM pragma_table_info($1)",
 		Args: []storage.SQLValue{dialect.StoredTable(f.Table, named)}}
 	rows, err := s.Inspect(ctx, types)
@@ -121,12 +124,14 @@ func (p *filesPage) layout(
 	if err != nil {
 		return nil, err
 	}
+
 	if !p.Form.Has("review") { // a program has sent the file
 		if !dialect.Translates(s) && !o.AllTypes && l.Sheet == "" {
 			csvtype.KeepISODatesAsText(l)
 		}
 		return l, nil
 	}
+
 	switch confirmed := confirms(ctx, p.Form.Get("confirmed"), l, f.Path, o); {
 	case p.Form.Has("preview"), l.Guessed() && !confirmed, confirmed && leavesOpen(l, p.Form):
 		p.Review = &review{l, layoutToken(l)}

@@ -227,8 +227,13 @@ func consoleError(err error) error {
 	}
 
 	p, status := problemOf(err)
-	kind := map[int]storage.Kind{http.StatusForbidden: storage.KindDenied, http.StatusNotFound: storage.KindNotFound}[status]
-	if status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout {
+	var kind storage.Kind
+	switch status {
+	case http.StatusForbidden:
+		kind = storage.KindDenied
+	case http.StatusNotFound:
+		kind = storage.KindNotFound
+	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		kind = storage.KindUnavailable
 	}
 	return &storage.Error{Op: "open the database", Kind: kind, Hint: p.Hint, Err: err}
@@ -262,10 +267,12 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 	if strings.TrimSpace(a.SQL) == "" {
 		return nil
 	}
+
 	var err error
 	if a.about, err = a.session.Describe(ctx, a.SQL); err != nil || a.about.Empty {
 		return a.locate(err, a.SQL, a.SQL)
 	}
+
 	a.one = trimStatement(syntax.Read(a.lexicalDialect(), a.SQL[:len(a.SQL)-len(a.about.Rest)]).Text)
 	if a.about.Parameters > len(a.about.Named) {
 		return &storage.SQLError{State: "22023", Message: "the statement has a parameter without a name", Hint: "write :name instead of ?"}
@@ -369,15 +376,15 @@ func (a *execution) answer(ctx context.Context, p *page) error {
 
 	limit := PageRows
 	if a.View == "chart" {
-		limit, a.Page = ChartRows, 0
+		limit = ChartRows
+		a.Page = 0
 	}
 
 	sink, places, err := a.runWithPlaces(ctx, limit)
-	if err == nil {
-		err = a.includeOpenRow(ctx, sink, p.editing.place)
-	}
-
 	if err != nil {
+		return err
+	}
+	if err := a.includeOpenRow(ctx, sink, p.editing.place); err != nil {
 		return err
 	}
 

@@ -20,6 +20,7 @@ const MaxWriteStatements = 100
 func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
+
 	if err := r.ParseForm(); err != nil {
 		return &storage.Error{Op: "read the form", Kind: storage.KindInvalid, Err: err}
 	}
@@ -35,6 +36,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		return err
 	}
 	defer a.close()
+
 	p, err := c.prepare(ctx, v, a)
 	if err != nil {
 		return err
@@ -46,6 +48,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		http.Redirect(w, r, q.url(), http.StatusSeeOther) // a read needs only its URL
 		return nil
 	}
+
 	commit := form.Get("commit") != ""
 	done, err := a.transact(ctx, a.runAll, func(done *change) bool {
 		return commit && form.Get("expected") == strconv.FormatInt(done.Rows, 10) &&
@@ -58,6 +61,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 		http.Redirect(w, r, fmt.Sprintf("%s&%s=%d", q.url(), keyChanged, done.Rows), http.StatusSeeOther)
 		return nil
 	}
+
 	done.Differs = commit
 	done.Action = query{Database: q.Database}.url()
 	done.Fields = []field{{keyPreviewed, q.form().Encode()}}
@@ -98,6 +102,7 @@ func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 	if about.Kind.Transaction != "" {
 		return &storage.SQLError{State: "25001", Message: "the statements are one transaction already", Hint: "leave out BEGIN, COMMIT and ROLLBACK"}
 	}
+
 	done.Statements++
 	if done.Statements > MaxWriteStatements {
 		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}

@@ -224,7 +224,8 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 			err = memory.keepCommitted(done.Rows)
 		}
 		if err != nil {
-			done, results = storage.SQLResult{}, append(results, rqliteResult{Error: err.Error()})
+			done = storage.SQLResult{}
+			results = append(results, rqliteResult{Error: err.Error()})
 		}
 
 		for i, out := range done.Outcomes {
