@@ -108,7 +108,6 @@ func TestJudgingWhileLearning(t *testing.T) {
 				if err == nil {
 					_, err = verdict(Recipient{Account: account})
 				}
-
 				if err != nil {
 					t.Error(err)
 					return

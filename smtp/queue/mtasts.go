@@ -144,7 +144,6 @@ func (q *Queue) applySTS(ctx context.Context, r *route) *reply {
 	allowed := slices.DeleteFunc(slices.Clone(r.hosts), func(h *host) bool {
 		return len(h.tlsa) == 0 && !p.allows(h.name)
 	})
-
 	if len(allowed) == 0 {
 		q.tls.count(r.policy, resultValidation, r.hosts[0].name, "")
 		return refuse(451, "4.7.5", "the MTA-STS policy of %s allows none of its hosts", r.domain)
@@ -162,7 +161,6 @@ func (q *Queue) policyOf(ctx context.Context, domain string) (stsPolicy, error) 
 	kept, err := q.cfg.Store.STSPolicy(ctx, domain)
 	has := err == nil && kept.Expires.After(now)
 	id := q.policyID(ctx, domain)
-
 	if id == "" || has && id == kept.ID || q.hints.paused("sts "+domain, now) {
 		if !has {
 			return stsPolicy{}, nil

@@ -411,7 +411,6 @@ func TestTLSReport(t *testing.T) {
 	report := newTLSReport("mail.example.org", "example.net", today, []storage.TLSCount{
 		{Day: today, Domain: "example.net", PolicyType: policySTS, Policy: p.text, Count: 3},
 		{Day: today, Domain: "example.net", PolicyType: policySTS, Policy: p.text, Result: "certificate-expired", Host: "mx.example.net", Count: 1}})
-
 	if len(report.Policies) != 1 || report.Policies[0].Summary != (tlsSummary{3, 1}) || !slices.Equal(report.Policies[0].Policy.MX, []string{"mx.example.net"}) {
 		t.Errorf("got %+v, want 3 successes and 1 failure for mx.example.net", report.Policies[0])
 	}

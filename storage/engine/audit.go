@@ -79,7 +79,6 @@ func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 	if err == nil {
 		databases, err = m.freezeDatabases()
 	}
-
 	if err != nil {
 		c.close()
 		return nil, nil, err

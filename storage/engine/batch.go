@@ -96,7 +96,6 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if err = c.condition.check(t); err == nil {
 		value, err = b.attempt(t, kind, c.body)
 	}
-
 	if err == nil {
 		b.change(kind.changes)
 		return b.keep(e, c, t, value)

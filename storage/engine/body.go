@@ -40,7 +40,6 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 			b.size = st.ColumnInt64(0)
 			b.chunks = decodeChunks(messageID, ColumnBytes(st, 1))
 		}, messageID)
-
 		if err == nil && !found {
 			return Fail(fmt.Sprintf("open message %d", messageID), KindNotFound, "")
 		}
@@ -50,11 +49,9 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 		}
 		return err
 	})
-
 	if err == nil && moved {
 		b.remote, err = e.machine.remote.Open(ctx, messageID)
 	}
-
 	if err != nil {
 		return nil, ReadError("open message", err)
 	}

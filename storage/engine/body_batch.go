@@ -63,7 +63,6 @@ func (e *Engine) OpenRefs(ctx context.Context, n int, ref func(i int) BodyRef) (
 			bodies, err = e.openFrom(c, f, a, bodies, n, ref)
 			return err
 		})
-
 		if err != nil {
 			return nil, ReadError("read messages", e.machine.checkDamage(err))
 		}
@@ -86,7 +85,6 @@ func (e *Engine) openFrom(
 			body = e.bodyOf(it, a.take(st))
 			body.arena = a
 		}, it.MessageID)
-
 		if err != nil {
 			return bodies, err
 		}

@@ -163,7 +163,6 @@ func readOverlapping(t *testing.T, e *engine.Engine, begun chan struct{}) {
 			}
 			return err
 		})
-
 		if err != nil && ctx.Err() == nil {
 			t.Error(err)
 			return

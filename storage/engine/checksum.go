@@ -69,11 +69,9 @@ func (r *registry) checksum(
 			ctxErr = ctx.Err()
 			return ctxErr == nil
 		})
-
 		if err == nil {
 			err = ctxErr
 		}
-
 		if err != nil {
 			return sum, err
 		}

@@ -124,7 +124,6 @@ func (h *housekeeper) forgetRequests(ctx context.Context, through uint64) error 
 				func(st *sqlite.Stmt) { n = st.ColumnInt(0) }, int64(through))
 			return err
 		})
-
 		if err != nil || n == 0 {
 			return ReadError("find old requests", err)
 		}
@@ -164,7 +163,6 @@ func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error 
 					garbage{id, ColumnBytes(st, 1), decodeChunks(id, ColumnBytes(st, 2))})
 				return true
 			}, before, collectBatch)
-
 			if err != nil {
 				return err
 			}
@@ -176,7 +174,6 @@ func (h *housekeeper) collectGarbage(ctx context.Context, through uint64) error 
 					return true
 				}, FirstID(through+1), collectBatch)
 		})
-
 		if err != nil || len(found) == 0 {
 			return ReadError("find garbage", err)
 		}

@@ -108,7 +108,6 @@ func readLevel(c *Conn) (level int, err error) {
 	_, err = c.Row("SELECT value FROM setting WHERE name = ?", func(st *sqlite.Stmt) {
 		level, err = strconv.Atoi(string(ColumnBytes(st, 0)))
 	}, settingLevel)
-
 	if err == nil && level > Level {
 		err = fmt.Errorf(
 			"the state has feature level %d, this release knows %d; run the newer release",

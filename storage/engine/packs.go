@@ -54,7 +54,6 @@ func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk.
 			p.add(st.ColumnInt64(0), st.ColumnInt64(1))
 			return true
 		})
-
 	if err != nil {
 		return nil, err
 	}

@@ -247,7 +247,6 @@ func (m *Machine) sound(c *Conn, id int64) bool {
 	found, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
 		data = ColumnBytes(st, 0)
 	}, id)
-
 	if err != nil || !found || m.decoder == nil {
 		return false
 	}
@@ -280,7 +279,6 @@ func openPrepared(path string) (*Conn, error) {
 	if err = migrate(c, packMigrations); err == nil {
 		err = c.script("PRAGMA wal_autocheckpoint=4096")
 	}
-
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
@@ -381,7 +379,6 @@ func copyChunks(ctx context.Context, from, to *Conn, want packList, ids []int64)
 			}
 			return nil
 		})
-
 		if err != nil {
 			return err
 		}
@@ -422,7 +419,6 @@ func getChunks(
 		})
 		return errors.Join(err, cut)
 	})
-
 	if err == nil && next == 0 {
 		return to + 1, nil // the other node has deleted the rest
 	}

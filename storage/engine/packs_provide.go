@@ -116,11 +116,9 @@ func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.
 			last = st.ColumnInt64(0)
 			return out.Len() < provideBytes && ctx.Err() == nil
 		}, from, to)
-
 	if err == nil {
 		err = ctx.Err()
 	}
-
 	if err != nil {
 		return err
 	}
@@ -146,7 +144,6 @@ func listPack(ctx context.Context, c *Conn) (packList, error) {
 			append(l.sums, crc32.Checksum(buffer, castagnoli))
 		return ctx.Err() == nil
 	})
-
 	if err == nil {
 		err = ctx.Err()
 	}

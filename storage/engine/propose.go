@@ -60,7 +60,6 @@ func (e *Engine) proposeEntry(ctx context.Context, log Log, entry []byte, answer
 	if errors.Is(err, precondition.ErrTermEnded) {
 		result, err = e.answerAfterTerm(ctx, entry)
 	}
-
 	if err != nil {
 		return false, err
 	}

@@ -94,7 +94,6 @@ func (e *Engine) sendAhead(ctx context.Context, body any) error {
 		if err == nil && !known {
 			err = e.upload(ctx, r.source, parts)
 		}
-
 		if err != nil {
 			return cmp.Or(parts.Wait(), err)
 		}
@@ -217,7 +216,6 @@ func (t *Tx) takeParts(c Record) ([]int64, error) {
 			chunks = append(chunks, st.ColumnInt64(1))
 			return true
 		}, c.Hash)
-
 	if err != nil {
 		return nil, err
 	}

@@ -45,13 +45,11 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 				hash, size, chunks = ColumnBytes(st, 0), st.ColumnInt64(1),
 					decodeChunks(messageID, ColumnBytes(st, 2))
 			}, messageID)
-
 		if err == nil && !found {
 			err = errCollected
 		}
 		return err
 	})
-
 	if err != nil {
 		return err
 	}

@@ -114,7 +114,6 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 				<-between
 			}
 		})
-
 		if len(v.Problems) > 0 {
 			t.Errorf("got %v, want none", v.Problems)
 		}

@@ -124,7 +124,6 @@ func referenced(mail *Conn, id int64, hash []byte) (bool, error) {
 	_, err := mail.Row("SELECT id, chunks FROM message WHERE hash = ?", func(st *sqlite.Stmt) {
 		used = slices.Contains(decodeChunks(st.ColumnInt64(0), ColumnBytes(st, 1)), id)
 	}, hash)
-
 	if err != nil || used {
 		return used, err
 	}

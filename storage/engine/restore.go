@@ -33,7 +33,6 @@ func (m *Machine) Restore(r io.Reader) error {
 	if err == nil {
 		err = checkIncoming(incoming, versionOf(m.steps))
 	}
-
 	if err != nil {
 		return fmt.Errorf("restore state: %w", errors.Join(err, os.RemoveAll(incoming)))
 	}

@@ -82,14 +82,12 @@ func (u *usedChunks) scrub(pack *Conn) error {
 		}
 		return true
 	}, u.below)
-
 	if err == nil && len(unused) > 0 { // see packs.use
 		_, err = pack.Exec(`UPDATE applied SET "index" = max("index", ?)`, slices.Max(unused)/IDsPerCommand)
 	}
 	if err == nil {
 		err = dropChunks(pack, unused)
 	}
-
 	if err != nil {
 		return err
 	}
@@ -115,7 +113,6 @@ func (c *Conn) vacuum() error {
 	_, err = c.Row("PRAGMA wal_checkpoint(TRUNCATE)", func(st *sqlite.Stmt) {
 		busy = st.ColumnBool(0)
 	})
-
 	if err == nil && busy {
 		err = Fail("rewrite the files", KindUnavailable,
 			"a backup or a check is reading them; try again when it has ended")

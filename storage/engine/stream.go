@@ -246,7 +246,6 @@ func (f *source) write(out *bufio.Writer) error {
 		_, err := out.Write(page)
 		return err
 	})
-
 	if err == nil && sent != f.pages {
 		err = fmt.Errorf("%d pages, not %d", sent, f.pages)
 	}

@@ -102,7 +102,6 @@ func (e *Engine) suspectPacks(ctx context.Context, s *State, firstNew int64) (na
 			plain, damage = e.machine.decoder.DecodeAll(ColumnBytes(st, 0), plain[:0])
 			return damage == nil && ctx.Err() == nil
 		}, first)
-
 		if err != nil || damage != nil {
 			name, _ := pagepatch.Split(f.name)
 			names = append(names, name)

@@ -230,7 +230,6 @@ func (t *Tx) Scratch(do func(*Tx) error) error {
 	if err == nil {
 		err = t.machine.equip(c)
 	}
-
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,6 @@ func (v *verifier) files(ctx context.Context) error {
 				return true
 			})
 		})
-
 		if IsDamaged(err) {
 			v.Problem("%s: %v", name, err)
 			damaged, err = fmt.Errorf("%s: %w", name, err), nil
@@ -232,7 +231,6 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 		moved, err = v.engine.machine.moved(c, id)
 		return err
 	})
-
 	if err == nil && moved { // the part that holds it has checked it
 		v.Octets += size
 		return
@@ -257,7 +255,6 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 	if err == nil {
 		err = v.engine.repairer.repair(ctx, id)
 	}
-
 	if errors.Is(err, errCollected) {
 		return
 	}

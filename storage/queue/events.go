@@ -192,7 +192,6 @@ func emitResult(t *engine.Tx, queue int64, r Result) error {
 		func(st *sqlite.Stmt) {
 			r.Trace, r.Account, r.Sender = st.ColumnText(0), st.ColumnInt64(1), st.ColumnText(2)
 		}, queue, r.Recipient)
-
 	if !written {
 		return err
 	}

@@ -190,7 +190,6 @@ func applyEndOutbox(t *engine.Tx, b endOutbox) (any, error) {
 	} else {
 		n, err = t.DB.Exec("DELETE FROM outbox WHERE "+where, args...)
 	}
-
 	if err == nil && n == 0 && b.Account != 0 {
 		err = engine.Fail("recall message", engine.KindNotFound, "it has already been sent")
 	}

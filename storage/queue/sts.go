@@ -62,7 +62,6 @@ func (s *Store) STSPolicy(ctx context.Context, domain string) (STSPolicy, error)
 					time.UnixMilli(st.ColumnInt64(3)).UTC(),
 					time.UnixMilli(st.ColumnInt64(4)).UTC()}
 			}, domain)
-
 		if err == nil && !found {
 			err = engine.Fail("find the MTA-STS policy of "+engine.Quote(domain), engine.KindNotFound, "")
 		}

@@ -193,7 +193,6 @@ func (f *filterRun) decide(
 	target, err := f.store.FilterForward(ctx, to.Account, func() (*message.Envelope, error) {
 		return in.Summary.ReadEnvelope(), nil
 	})
-
 	if target != "" {
 		d.Sends = []sieve.Action{{Verb: sieve.Redirect, Target: target}}
 	}
