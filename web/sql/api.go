@@ -44,7 +44,7 @@ type result struct {
 	Error        *problem `json:"error,omitempty"`
 }
 
-func (s *Server) api(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error {
 	var in request
 	if err := read(r, &in); err != nil {
 		return err

@@ -63,6 +63,13 @@ type Console struct {
 	designer *template.Template
 	queries  map[string][]NamedQuery
 
+	// The optional parts of store. Each may be nil, and the console then lacks that feature.
+	creator   databaseCreator
+	listener  reachableCatalogue
+	mailboxes mailboxLister
+	team      teamStore
+	usage     usageCatalogue
+
 	scheduler scheduler // may be nil
 
 	files     Files
@@ -80,7 +87,24 @@ type NamedQuery struct {
 // NewConsole mounts the console on a shell. queries holds the built-in queries, keyed by database
 // name.
 func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Freshness, queries map[string][]NamedQuery) (*Console, error) {
-	c := &Console{shell: shell, store: store, fresh: fresh, now: time.Now, queries: queries, files: files, copies: copies{own: map[int64]int{}}, maxImport: MaxImport}
+	c := &Console{
+		shell:     shell,
+		store:     store,
+		fresh:     fresh,
+		now:       time.Now,
+		queries:   queries,
+		files:     files,
+		copies:    copies{own: map[int64]int{}},
+		maxImport: MaxImport,
+	}
+
+	// Catalogue is released, and so cannot gain these methods.
+	c.creator, _ = store.(databaseCreator)
+	c.listener, _ = store.(reachableCatalogue)
+	c.mailboxes, _ = store.(mailboxLister)
+	c.team, _ = store.(teamStore)
+	c.usage, _ = store.(usageCatalogue)
+
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}

@@ -27,12 +27,11 @@ type connection struct {
 
 // connection returns the visitor's way to the database of q, or nil if the address is unknown.
 func (c *Console) connection(v *web.Visit, q query) *connection {
-	store, ok := c.store.(reachableCatalogue)
-	if !ok {
+	if c.listener == nil {
 		return nil
 	}
 
-	host, port := store.SQLAddress()
+	host, port := c.listener.SQLAddress()
 	options := url.Values{"sslmode": {"require"}}
 	if q.Dialect != "" && q.postgreSQL {
 		q.Database = mailview.PostgreSQLDatabase

@@ -40,13 +40,12 @@ func (c *Console) renderDatabases(w http.ResponseWriter, r *http.Request, v *web
 
 // createDatabase creates a database that the visiting administrator owns, and opens it.
 func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
-	store, creates := c.store.(databaseCreator)
-	if !creates {
+	if c.creator == nil {
 		return web.ErrNotFound
 	}
 
 	p := databasesPage{Name: strings.TrimSpace(r.PostFormValue("name")), Dialect: r.PostFormValue("dialect")}
-	_, err := store.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
+	_, err := c.creator.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
 	if err == nil {
 		c.note(v, "database.create", p.Name, "done")
 		http.Redirect(w, r, query{Database: p.Name}.url(), http.StatusSeeOther)

@@ -21,12 +21,11 @@ var _ mailboxLister = (*storage.Store)(nil)
 // linkMessages links the rows of a result to their messages. Administrators see the rows of all
 // accounts, but get links only to mail that they can open.
 func (c *Console) linkMessages(ctx context.Context, reader storage.Account, g *grid) error {
-	store, lists := c.store.(mailboxLister)
-	if !lists || g.places == nil {
+	if c.mailboxes == nil || g.places == nil {
 		return nil
 	}
 
-	own, err := store.Mailboxes(ctx, reader.ID)
+	own, err := c.mailboxes.Mailboxes(ctx, reader.ID)
 	if err != nil {
 		return err
 	}
@@ -36,7 +35,7 @@ func (c *Console) linkMessages(ctx context.Context, reader storage.Account, g *g
 		readable[m.ID] = true
 	}
 
-	shared, err := store.SharedMailboxes(ctx, reader.ID, reader.Address)
+	shared, err := c.mailboxes.SharedMailboxes(ctx, reader.ID, reader.Address)
 	for _, m := range shared {
 		readable[m.ID] = m.Rights.Has(storage.RightRead)
 	}

@@ -37,22 +37,17 @@ type saved struct {
 func (c *Console) savedQueries(
 	ctx context.Context, v *web.Visit, database string,
 ) (all []saved, err error) {
-	team, shares := c.store.(teamStore)
-	if !shares {
-		own, err := c.store.SavedQueries(ctx, v.Account.ID, database)
-		for _, q := range own {
-			all = append(all, saved{query: query{Database: database, SQL: q.SQL, SavedAs: q.Name}, Name: q.Name})
-		}
-		return all, err
+	if c.team == nil {
+		return c.unsharedQueries(ctx, v, database)
 	}
 
-	list, err := team.TeamQueries(ctx, v.Account.ID, database)
+	list, err := c.team.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
 		s := saved{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
 		if q.Account == v.Account.ID {
 			s.SavedAs = q.Name
 		} else {
-			author, err := team.Account(ctx, q.Account)
+			author, err := c.team.Account(ctx, q.Account)
 			if err != nil {
 				return nil, err
 			}

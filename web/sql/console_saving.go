@@ -95,8 +95,7 @@ func (c *Console) findOwn(ctx context.Context, v *web.Visit, database, name stri
 
 // storeQuery saves q under the name q.SavedAs, with the sharing and the schedule that a form asks for.
 func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form url.Values) error {
-	team, shares := c.store.(teamStore)
-	if !shares {
+	if c.team == nil {
 		return c.store.SaveQuery(ctx, v.Account.ID, q.Database, q.SavedAs, q.SQL)
 	}
 
@@ -108,7 +107,7 @@ func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form ur
 	stored := storage.TeamQuery{Account: v.Account.ID, SavedQuery: storage.SavedQuery{Name: q.SavedAs, SQL: q.SQL}}
 	stored.View = view.Encode()
 	stored.Shared = form.Has("shared")
-	if err := team.SaveTeamQuery(ctx, q.Database, stored); err != nil || !form.Has(fieldSchedule) {
+	if err := c.team.SaveTeamQuery(ctx, q.Database, stored); err != nil || !form.Has(fieldSchedule) {
 		return err
 	}
 

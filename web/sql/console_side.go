@@ -25,11 +25,10 @@ func (c *Console) addNavigation() {
 
 // onlyMail reports whether the visitor has no database except the views of their mail.
 func (c *Console) onlyMail(v *web.Visit) bool {
-	store, ok := c.store.(usageCatalogue)
-	if !ok || v.Account.Admin {
+	if c.usage == nil || v.Account.Admin {
 		return false
 	}
-	uses, err := store.UsesDatabases(context.Background(), v.Account.ID)
+	uses, err := c.usage.UsesDatabases(context.Background(), v.Account.ID)
 	return err == nil && !uses
 }
 

@@ -4,14 +4,13 @@ import (
 	"net/http"
 	"time"
 
-	"trivet/storage"
 	"trivet/web"
 )
 
 // untimed has the server's write timeout count only while an answer is being sent. Statements and
 // exports have their own time limits, whose errors must still reach the client.
 func untimed(answer answerer) answerer {
-	return func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+	return func(w http.ResponseWriter, r *http.Request, user caller) error {
 		out := timedWrites{w}
 		out.setDeadline(time.Time{})
 		defer out.startTimeout() // for an error, and for what is still buffered

@@ -16,3 +16,14 @@ func (c *Console) askWithoutDialect(ctx context.Context, v *web.Visit, q query) 
 	}
 	return c.ask(ctx, v, q)
 }
+
+// unsharedQueries returns the visitor's saved queries from a [Catalogue] that is no [teamStore].
+//
+// Deprecated: It serves only stores that were written for the released interface.
+func (c *Console) unsharedQueries(ctx context.Context, v *web.Visit, database string) (all []saved, err error) {
+	own, err := c.store.SavedQueries(ctx, v.Account.ID, database)
+	for _, q := range own {
+		all = append(all, saved{query: query{Database: database, SQL: q.SQL, SavedAs: q.Name}, Name: q.Name})
+	}
+	return all, err
+}

@@ -34,10 +34,10 @@ var unknownRows = json.RawMessage(`[{"op":"unknown"}]`)
 
 // follow streams a database's commits as server-sent events. It starts after the version in
 // Last-Event-ID or ?after=VERSION, or else at the current one.
-func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) follow(w http.ResponseWriter, r *http.Request, user caller) error {
 	name := r.PathValue("database")
-	watch := watchOf(r)
-	if err := watch.RequireDatabase(r.Context(), user, name); err != nil {
+	watch := user.watch
+	if err := watch.RequireDatabase(r.Context(), user.SQLUser, name); err != nil {
 		return err
 	}
 
@@ -50,7 +50,7 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 	look, cancel := context.WithCancel(r.Context())
 	cancel()
 
-	first, err := s.databases.DatabaseChanges(look, user, name, after)
+	first, err := s.databases.DatabaseChanges(look, user.SQLUser, name, after)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 
 		wait, cancel := context.WithTimeout(r.Context(), followBeat)
 		stop := context.AfterFunc(s.stopping, cancel)
-		changes, err = s.databases.DatabaseChanges(wait, user, name, after)
+		changes, err = s.databases.DatabaseChanges(wait, user.SQLUser, name, after)
 		stop()
 		cancel()
 
@@ -103,14 +103,14 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user storage.SQL
 }
 
 // followFrom returns the last version that the client has seen.
-func (s *Server) followFrom(r *http.Request, user storage.SQLUser, name string) (uint64, error) {
+func (s *Server) followFrom(r *http.Request, user caller, name string) (uint64, error) {
 	from := r.Header.Get("Last-Event-ID")
 	if from == "" {
 		from = r.URL.Query().Get("after")
 	}
 
 	if from == "" {
-		return s.databases.DatabaseVersion(r.Context(), user, name)
+		return s.databases.DatabaseVersion(r.Context(), user.SQLUser, name)
 	}
 
 	version, err := strconv.ParseUint(from, 10, 63)

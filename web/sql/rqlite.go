@@ -148,7 +148,7 @@ func (r rqliteResult) associative() rqliteObjects {
 	return out
 }
 
-func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user caller) error {
 	began := time.Now()
 	statements, err := rqliteStatements(r)
 	if err != nil {
@@ -191,7 +191,7 @@ func (s *Server) rqliteExecute(w http.ResponseWriter, r *http.Request, user stor
 // rqliteLevels maps rqlite's consistency levels to Trivet's.
 var rqliteLevels = map[string]storage.Consistency{"strong": storage.ConsistencyLinearizable, "linearizable": storage.ConsistencyLinearizable}
 
-func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user caller) error {
 	var statements []storage.SQLStatement
 	options := r.URL.Query()
 	if q := options.Get("q"); q != "" {
@@ -206,7 +206,7 @@ func (s *Server) rqliteQuery(w http.ResponseWriter, r *http.Request, user storag
 	return s.rqlite(w, r, user, options, statements, rqliteLevels[options.Get("level")])
 }
 
-func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQLUser, options url.Values, statements []storage.SQLStatement, consistency storage.Consistency) error {
+func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user caller, options url.Values, statements []storage.SQLStatement, consistency storage.Consistency) error {
 	began := time.Now()
 	session, err := s.open(r, user, options.Get("db"), consistency)
 	if err != nil {
@@ -247,7 +247,7 @@ func (s *Server) rqlite(w http.ResponseWriter, r *http.Request, user storage.SQL
 }
 
 // rqliteRequest runs a mix of reads and writes in order.
-func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user caller) error {
 	statements, err := rqliteStatements(r)
 	if err != nil {
 		return err
@@ -258,12 +258,12 @@ func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user stor
 
 // rqliteStatus and rqliteNodes tell clients that this node is the leader, because any node accepts
 // all statements.
-func rqliteStatus(w http.ResponseWriter, r *http.Request, _ storage.SQLUser) error {
+func rqliteStatus(w http.ResponseWriter, r *http.Request, _ caller) error {
 	answer(w, http.StatusOK, map[string]any{"store": map[string]any{"leader": map[string]string{"node_id": "1", "addr": r.Host}}})
 	return nil
 }
 
-func rqliteNodes(w http.ResponseWriter, r *http.Request, _ storage.SQLUser) error {
+func rqliteNodes(w http.ResponseWriter, r *http.Request, _ caller) error {
 	scheme := "http://"
 	if r.TLS != nil {
 		scheme = "https://"

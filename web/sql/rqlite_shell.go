@@ -16,7 +16,7 @@ var shellQuery = regexp.MustCompile(`^(SELECT \w+ FROM sqlite_master WHERE type=
 // ExportBy makes the server answer .backup and .dump with the console's export, within its limits.
 func (s *Server) ExportBy(c *Console) { s.console.Store(c) }
 
-func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+func (s *Server) rqliteBackup(w http.ResponseWriter, r *http.Request, user caller) error {
 	c := s.console.Load()
 	options := r.URL.Query()
 	if c == nil {

@@ -65,7 +65,7 @@ func (s *Server) SetConnections(c *auth.Connections) { s.connections = c }
 
 // statementRoutes maps the patterns that run statements to their handlers.
 var statementRoutes = map[string]func(
-	*Server, http.ResponseWriter, *http.Request, storage.SQLUser,
+	*Server, http.ResponseWriter, *http.Request, caller,
 ) error{
 	"POST /api/v1/sql": (*Server).api,
 	"POST /db/execute": (*Server).rqliteExecute,
@@ -86,7 +86,7 @@ func (s *Server) Handlers() map[string]http.Handler {
 
 	for pattern, run := range statementRoutes {
 		handlers[pattern] = s.authenticated(s.running,
-			untimed(func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error {
+			untimed(func(w http.ResponseWriter, r *http.Request, user caller) error {
 				return run(s, w, r, user)
 			}))
 	}
@@ -102,7 +102,7 @@ func StatementPaths() (paths []string) {
 	return paths
 }
 
-type answerer func(w http.ResponseWriter, r *http.Request, user storage.SQLUser) error
+type answerer func(w http.ResponseWriter, r *http.Request, user caller) error
 
 // authenticated wraps answer with a concurrency limit, authentication and error responses.
 func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handler {
@@ -135,8 +135,11 @@ func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handle
 	})
 }
 
-// watchKey is the context key of a request's [auth.Connection].
-type watchKey struct{}
+// caller is the authenticated user of a request.
+type caller struct {
+	storage.SQLUser
+	watch *auth.Connection // ends the request when its credential is revoked; may be nil
+}
 
 // watched answers a request for as long as its credential holds.
 func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer answerer) error {
@@ -146,18 +149,12 @@ func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer a
 	watch := who.Watch(http.NewResponseController(w), cancel)
 	defer watch.Release()
 
-	r = r.WithContext(context.WithValue(ctx, watchKey{}, watch))
-	err := answer(w, r, storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin, Mail: true})
+	user := storage.SQLUser{AccountID: who.AccountID, Admin: who.Admin, Mail: true}
+	err := answer(w, r.WithContext(ctx), caller{user, watch})
 	if err != nil && watch.Err() != nil {
 		return loginError(watch.Err())
 	}
 	return err
-}
-
-// watchOf returns the connection of a request; nil: it is not watched.
-func watchOf(r *http.Request) *auth.Connection {
-	watch, _ := r.Context().Value(watchKey{}).(*auth.Connection)
-	return watch
 }
 
 // loginError converts an error of package auth or of a token; nil stays nil.
@@ -291,16 +288,16 @@ func splitLogin(login string) (address, database string) {
 
 // open opens a session on the named database. Without a name it uses the one in the login, or else
 // the account's only database.
-func (s *Server) open(r *http.Request, user storage.SQLUser, name string, consistency storage.Consistency) (storage.SQLSession, error) {
+func (s *Server) open(r *http.Request, user caller, name string, consistency storage.Consistency) (storage.SQLSession, error) {
 	if name == "" {
 		login, _, _ := r.BasicAuth()
 		_, name = splitLogin(login)
 	}
 
-	if err := watchOf(r).RequireDatabase(r.Context(), user, name); err != nil {
+	if err := user.watch.RequireDatabase(r.Context(), user.SQLUser, name); err != nil {
 		return nil, err
 	}
-	return s.databases.OpenSQL(r.Context(), user, name, consistency)
+	return s.databases.OpenSQL(r.Context(), user.SQLUser, name, consistency)
 }
 
 // read decodes a JSON body, preserving the digits of numbers.
