@@ -52,7 +52,7 @@ func TestGrowthOfQueries(t *testing.T) {
 			_, _ = conn.Prepare(t.Context(), "", s.SQL, nil) // reading the schema does not count
 			steps = append(steps, stepsOf(func() {
 				if got := s.Run(conn); got.State() != "" {
-					t.Errorf("%s%s", s.SQL, got)
+					t.Errorf("got %s%s, want no error", s.SQL, got)
 				}
 			}))
 			ask(t, conn, "COMMIT")

@@ -50,7 +50,7 @@ func TestUpsertWithManyParameters(t *testing.T) {
 	r := conn.ExecParams(t.Context(), "INSERT INTO t VALUES "+strings.Join(rows, ", ")+
 		" ON CONFLICT (id) DO UPDATE SET n = excluded.n", params, nil, nil, nil).Read()
 	if r.Err != nil || r.CommandTag.String() != "INSERT 0 1500" {
-		t.Fatalf("got %q, %v", r.CommandTag, r.Err)
+		t.Fatalf("got %q, %v, want INSERT 0 1500", r.CommandTag, r.Err)
 	}
 
 	results := pgsql.Must(conn.Exec(t.Context(),

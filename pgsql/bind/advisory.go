@@ -9,9 +9,9 @@ import (
 	"trivet/pgsql/syntax"
 )
 
-// inBoth reports whether both the catalogue and the database have a function. The catalogue comes
+// inCatalogAndDatabase reports whether both the catalogue and the database have a function. The catalogue comes
 // first, because it needs neither the right to write nor a leader of this release.
-func inBoth(function string) bool {
+func inCatalogAndDatabase(function string) bool {
 	return routine.LockFunctions.Has(function) || strings.EqualFold(function, "txid_current")
 }
 
@@ -27,10 +27,10 @@ func mayName(tokens []syntax.Token, column string) bool {
 	return false
 }
 
-// mustLockInside reports whether a bound statement calls a function of [inBoth] but cannot run on the
+// mustLockInside reports whether a bound statement calls a function of [inCatalogAndDatabase] but cannot run on the
 // catalogue, because it writes, or may use a column that only the database can compare.
 func (b *binder) mustLockInside() bool {
-	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && inBoth(t.Value()) }
+	locks := func(t syntax.Token) bool { return t.Kind != syntax.String && inCatalogAndDatabase(t.Value()) }
 	if !b.plan.System || !b.databaseIsPostgreSQL() || !slices.ContainsFunc(b.tree.Tokens, locks) {
 		return false
 	}

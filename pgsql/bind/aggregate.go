@@ -21,9 +21,9 @@ func (b *binder) statistic(c invocation) (value, bool) {
 		t = numeric
 	}
 
-	b.scope.folds = true
+	b.scope.hasAggregateOrWindow = true
 	b.Replace(c.Name, "json_group_array")
-	return b.yield(c, call("statistic", literal(c.name), b.Text(c)), t), true
+	return b.replaceTyped(c, call("statistic", literal(c.name), b.Text(c)), t), true
 }
 
 // withinGroup binds ordered-set aggregates, which have WITHIN GROUP.
@@ -46,7 +46,7 @@ func (b *binder) withinGroup(c invocation) (value, bool) {
 			"use mode(), percentile_disc(fraction), or percentile_cont(fraction) of numbers"))
 	}
 
-	b.scope.folds = true
+	b.scope.hasAggregateOrWindow = true
 	element := b.sql(x)
 	b.ordering(c.Within, x)
 	b.Replace(through(c, c.Within), "json_group_array("+element+" ORDER BY "+b.Text(c.Within))
@@ -80,5 +80,5 @@ func (b *binder) joinDistinct(c invocation) value {
 	b.Replace(through(c.Args[0], c.Args[1]), x)
 	b.sortDistinct(c, x)
 	list := "nullif(nullif(" + b.Text(c) + ", '[]'), '[null]')"
-	return b.yield(c, call("array_to_string", list, "coalesce("+separator+", '')"), text)
+	return b.replaceTyped(c, call("array_to_string", list, "coalesce("+separator+", '')"), text)
 }

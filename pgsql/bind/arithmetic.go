@@ -14,7 +14,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 		if y.IsArray() {
 			return b.undefined(n, x, y)
 		}
-		return b.yield(n, call("jsonb_delete", b.sql(x), b.sql(b.coerce(y, text))), jsonb)
+		return b.replaceTyped(n, call("jsonb_delete", b.sql(x), b.sql(b.coerce(y, text))), jsonb)
 	}
 
 	for _, v := range []value{x, y} { // || binds tighter than arithmetic in SQLite, looser in PostgreSQL
@@ -48,7 +48,7 @@ func (b *binder) arithmetic(n *syntax.Binary, x, y value) value {
 	case !t.IsNumber():
 		return value{}
 	case !strings.Contains("+-*/%", n.Op) && !t.IsInteger():
-		t = b.shared(types.Int8)
+		t = b.sharedType(types.Int8)
 	case t.Is(types.Numeric):
 		return b.decimal(n, x, y, t)
 	case t.Is(types.Float4) && x.OID != y.OID:
@@ -116,7 +116,7 @@ func (b *binder) decimal(n *syntax.Binary, x, y value, t types.Type) value {
 		return b.rounded(n, t)
 	}
 
-	return b.yield(n, call("decimal", b.sql(x), literal(n.Op), b.sql(y)), t)
+	return b.replaceTyped(n, call("decimal", b.sql(x), literal(n.Op), b.sql(y)), t)
 }
 
 // rounded rounds a sum or a product to its scale, which gives the float nearest to the exact value.
@@ -135,7 +135,7 @@ func (v value) temporal() bool {
 func (b *binder) temporal(n *syntax.Binary, x, y value) value {
 	x, y = b.temporalOperands(n.Op, x, y)
 	if x.IsZoned() || y.IsZoned() {
-		x, y = b.instant(x), b.instant(y)
+		x, y = b.toTimestamptz(x), b.toTimestamptz(y)
 	}
 
 	left := b.sql(x)
@@ -143,18 +143,18 @@ func (b *binder) temporal(n *syntax.Binary, x, y value) value {
 	adds := n.Op == "+" || n.Op == "-"
 	switch {
 	case x.Is(types.Interval) && n.Op == "*" && !y.temporal():
-		return b.yield(n, call("interval_mul", left, right), interval)
+		return b.replaceTyped(n, call("interval_mul", left, right), interval)
 	case x.Is(types.Interval) && n.Op == "/" && !y.temporal():
-		return b.yield(n, call("interval_mul", left, "1.0 / "+call("divisor", right)), interval)
+		return b.replaceTyped(n, call("interval_mul", left, "1.0 / "+call("divisor", right)), interval)
 	case adds && y.Is(types.Interval), n.Op == "+" && x.Is(types.Date) && y.Is(types.Time):
 		return b.shift(n, x, right)
 	case adds && x.Is(types.Date) && y.IsInteger():
-		return b.yield(n, "date(julianday("+left+", 'auto') "+n.Op+" ("+right+"))", x.Type)
+		return b.replaceTyped(n, "date(julianday("+left+", 'auto') "+n.Op+" ("+right+"))", x.Type)
 	case n.Op == "-" && x.Is(types.Date) && y.Is(types.Date):
 		days := "julianday(" + left + ", 'auto') - julianday(" + right + ", 'auto')"
-		return b.yield(n, "CAST("+days+" AS INTEGER)", integer)
+		return b.replaceTyped(n, "CAST("+days+" AS INTEGER)", integer)
 	case n.Op == "-" && (x.IsMoment() && y.IsMoment() || x.Is(types.Time) && y.Is(types.Time)):
-		return b.yield(n, call("timestamp_diff", left, right), interval)
+		return b.replaceTyped(n, call("timestamp_diff", left, right), interval)
 	case x.Is(types.Interval), y.Is(types.Interval), x.isStrict() && x.column, b.sessionIsPostgreSQL():
 		return b.undefined(n, x, y)
 	}
@@ -172,7 +172,7 @@ func (b *binder) temporalOperands(op string, x, y value) (value, value) {
 	case op == "*" || op == "/":
 		return x, b.coerce(y, float)
 	case x.open && y.Is(types.Interval):
-		return b.coerce(x, zoned), y
+		return b.coerce(x, timestamptz), y
 	case op == "-":
 		return b.coerce(x, y.Type), b.coerce(y, x.Type)
 	case x.Is(types.Date):
@@ -195,5 +195,5 @@ func (b *binder) shift(n *syntax.Binary, x value, by string) value {
 		t = timestamp
 	}
 
-	return b.yield(n, callIn(b.zoneOf(t, timestamp), function, b.sql(x), by), t)
+	return b.replaceTyped(n, callIn(b.zoneOf(t, timestamp), function, b.sql(x), by), t)
 }

@@ -94,28 +94,28 @@ type baseColumn struct {
 }
 
 // binder holds the state of one pass over a syntax tree. The first error ends the pass through
-// [pgsql.Abort].
+// [pgsql.Abort]. Only one goroutine may use it.
 type binder struct {
 	Env
 	*syntax.Writer
-	tree    *syntax.Tree
-	rules   typing
-	plan    *Plan
-	scope   *scope
-	uses    map[string]int  // number of occurrences of each parameter
-	fields  map[string]bool // names that follow a dot
-	stored  bool            // the SQL will be stored in the schema
-	perRow  bool            // the expression belongs to a table's definition, where SQLite allows no subquery
-	sets    int             // number of json_each tables generated so far
-	views   map[*schema.Table]view
-	nesting int // depth of the enclosing views
-	work    int
-	renames int           // number of CTEs renamed so far
-	script  *script       // set while a statement is split into steps
-	merging bool          // the statement stands for a MERGE
-	oneRow  *syntax.Query // the last query that cannot have several rows
-	folding *syntax.Query // the last query with an aggregate or a window function
-	effects effects
+	tree            *syntax.Tree
+	rules           typing
+	plan            *Plan
+	scope           *scope
+	uses            map[string]int  // number of occurrences of each parameter
+	fields          map[string]bool // names that follow a dot
+	stored          bool            // the SQL will be stored in the schema
+	perRow          bool            // the expression belongs to a table's definition, where SQLite allows no subquery
+	sets            int             // number of json_each tables generated so far
+	views           map[*schema.Table]view
+	nesting         int           // depth of the enclosing views
+	work            int           // spent so far; see maxWork
+	renames         int           // number of CTEs renamed so far
+	script          *script       // set while a statement is split into steps
+	merging         bool          // the statement stands for a MERGE
+	oneRow          *syntax.Query // the last query that cannot have several rows
+	lastAggregating *syntax.Query // the last query with an aggregate or a window function
+	effects         effects
 
 	columnUses map[int]*relation // by their tokens, if the statement has snapshots
 
@@ -165,7 +165,8 @@ func newBinder(tree *syntax.Tree, env Env) *binder {
 // declared.
 func Statement(tree *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	plan, err = bindStatement(tree, env, given)
-	if isUnsupported(err) { // the number of notices is no reason to refuse a statement
+	if isUnsupported(err) {
+		// The number of notices is no reason to refuse a statement, so count only the effects that last.
 		env.onlyLastingEffects = true
 		return bindStatement(tree, env, given)
 	}
@@ -177,6 +178,8 @@ func isExplain(n syntax.Node) bool {
 	return explains
 }
 
+// bindStatement makes one pass, and starts again if that pass finds that the statement needs other rules:
+// those of the catalogue, locks inside the database, or [precautions].
 func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Plan, err error) {
 	defer pgsql.Recover(&err)
 
@@ -284,16 +287,16 @@ const unnamedColumn = "?column?"
 // resultColumns names expressions as PostgreSQL does, such as count for count(*). Outside
 // PostgreSQL's dialect, an empty or duplicate name is replaced by SQLite's: the text of the
 // expression.
-func resultColumns(columns []column, strict bool) (result []Column) {
+func resultColumns(columns []column, isPostgreSQL bool) (result []Column) {
 	taken := map[string]int{}
 	for _, c := range columns {
 		taken[c.name]++
 	}
 
 	for _, c := range columns {
-		if strict && c.name == "" {
+		if isPostgreSQL && c.name == "" {
 			c.name = unnamedColumn
-		} else if !strict && c.source != "" && (c.name == "" || taken[c.name] > 1) {
+		} else if !isPostgreSQL && c.source != "" && (c.name == "" || taken[c.name] > 1) {
 			c.name = c.source
 		}
 		result = append(result, Column{c.name, c.Type, c.width, c.base})
@@ -321,6 +324,7 @@ const (
 	maxNesting = 32          // of views; deeper ones get SQLite's declared types
 )
 
+// spend counts work, and aborts a statement that exceeds maxWork.
 func (b *binder) spend(work int) {
 	if b.work += work; b.work > maxWork {
 		pgsql.Abort(pgsql.Errorf("54001", "the statement is too complex"))

@@ -36,9 +36,9 @@ func translate(sql string, env Env) (*Plan, error) {
 	return Statement(tree, env, nil)
 }
 
-// TestWritten: what needs no conversion stays as it is, and a column that an index may be on is
-// not wrapped in a function.
-func TestWritten(t *testing.T) {
+// SQL that needs no conversion stays as written, and a column that may have an index is not wrapped in a
+// function.
+func TestTranslationKeepsPlainSQL(t *testing.T) {
 	for sql, want := range map[string]string{
 		"select /* so */ [s], i/0 FROM l WHERE s LIKE 'a' ORDER BY i ;": "",
 		"SELECT * FROM t WHERE tz BETWEEN $1 AND $2 ORDER BY id":        "",
@@ -53,13 +53,13 @@ func TestWritten(t *testing.T) {
 	} {
 		plan, err := translate(sql, env())
 		if err != nil || plan.SQL != want && (want != "" || plan.SQL != sql) {
-			t.Errorf("%s: %v %v", sql, plan, err)
+			t.Errorf("%s: got %v, %v, want %q (empty: unchanged)", sql, plan, err, want)
 		}
 	}
 }
 
-// TestBounds: a statement that would grow or recurse without end is refused.
-func TestBounds(t *testing.T) {
+// A statement that would grow or recurse without end is refused.
+func TestUnboundedStatementsAreRefused(t *testing.T) {
 	wide := "WITH w AS (SELECT 1" + strings.Repeat(",1", 1999) + ") SELECT "
 	for _, sql := range []string{
 		"SELECT " + strings.Repeat("(", 400) + "1" +
@@ -75,7 +75,7 @@ func TestBounds(t *testing.T) {
 		"SELECT " + strings.Repeat("*, * FROM (SELECT ", 60) + "* FROM t" + strings.Repeat(")", 60),
 	} {
 		if _, err := translate(sql, env()); err == nil {
-			t.Errorf("%.40s is taken", sql)
+			t.Errorf("%.40s was accepted, want an error", sql)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func FuzzStatement(f *testing.F) {
 			}
 			if plan, err := translate(sql, env); err == nil {
 				if _, rest := syntax.Next(pgsql.Mixed, plan.SQL); syntax.Verb(rest) != "" {
-					t.Fatalf("%q became %q", sql, plan.SQL)
+					t.Fatalf("%q became %q, want one statement", sql, plan.SQL)
 				}
 			}
 		}

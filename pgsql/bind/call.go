@@ -17,8 +17,8 @@ const (
 		"hex(randomblob(2)), 8 + (random() & 3), hex(randomblob(2)), hex(randomblob(6))))"
 )
 
-// natives are the signatures of SQLite's built-in functions.
-var natives = func() map[string]builtin.Signature {
+// sqliteSignatures are the signatures of SQLite's built-in functions.
+var sqliteSignatures = func() map[string]builtin.Signature {
 	all := map[string]builtin.Signature{}
 	for signature, names := range map[builtin.Signature]string{
 		"any...? -> int8": "count row_number rank dense_rank random last_insert_rowid changes",
@@ -67,7 +67,7 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	c := invocation{Call: n, name: strings.ToLower(n.Name.Name), args: b.exprs(n.Args)}
 	c.name = b.rules.functionName(c.name)
 	b.exprs(n.Clauses)
-	b.scope.folds = b.scope.folds || n.Clauses != nil || aggregates.Has(c.name)
+	b.scope.hasAggregateOrWindow = b.scope.hasAggregateOrWindow || n.Clauses != nil || aggregates.Has(c.name)
 
 	for _, key := range n.Order {
 		b.expr(key)
@@ -79,6 +79,8 @@ func (b *binder) invocation(n *syntax.Call) invocation {
 	return c
 }
 
+// call binds a function call by the first family of functions that knows it. A new function belongs in
+// package pgfunc, which [binder.pgfuncCall] consults.
 func (b *binder) call(n *syntax.Call) value {
 	if v, ok := b.onSequences(n); ok {
 		return v
@@ -89,12 +91,12 @@ func (b *binder) call(n *syntax.Call) value {
 
 	c := b.invocation(n)
 	for _, family := range []func(invocation) (value, bool){
-		b.groupingCall, b.userAggregate, b.routineCall, b.catalogued, b.withinGroup, b.extreme, b.statistic,
+		b.groupingCall, b.userAggregate, b.routineCall, b.pgfuncCall, b.withinGroup, b.extreme, b.statistic,
 		b.onNumbers, b.onTexts, b.onTimes, b.onDocuments, b.setInList,
 	} {
 		if v, ok := family(c); ok {
 			b.useLowerColumn(n)
-			return value{Type: v.Type, name: c.name, enum: v.enum, labels: v.labels}
+			return value{Type: v.Type, name: c.name, enum: v.enum, elementEnum: v.elementEnum}
 		}
 	}
 
@@ -125,9 +127,9 @@ func (b *binder) bySignature(c invocation) types.Type {
 	}
 
 	if b.isSessionValue(c.name) && len(c.args) == 0 {
-		return b.yield(c, b.sessionValue(c.name), b.rules.constantType(c.name)).Type
+		return b.replaceTyped(c, b.sessionValue(c.name), b.rules.constantType(c.name)).Type
 	}
-	if signature := natives[c.name]; signature != "" && signature.Takes(len(c.args)) {
+	if signature := sqliteSignatures[c.name]; signature != "" && signature.Takes(len(c.args)) {
 		return b.native(c, signature)
 	}
 	if name := strings.TrimPrefix(c.name, builtin.Prefix); builtin.All[name].Body != nil {
@@ -136,7 +138,7 @@ func (b *binder) bySignature(c invocation) types.Type {
 	if b.System != nil && b.System.Signature(c.name) != "" {
 		b.useCatalog()
 		t := b.apply(c, b.System.Signature(c.name), types.Strict)
-		return b.yield(c, call(c.name, b.sqls(c.args)...), t).Type
+		return b.replaceTyped(c, call(c.name, b.sqls(c.args)...), t).Type
 	}
 
 	if strings.Contains(c.name, "_advisory_") && strings.HasSuffix(c.name, "_shared") {
@@ -179,7 +181,7 @@ func (b *binder) builtin(c invocation, name string) value {
 	if name == "cast" { // as stored in a view
 		t = types.Named(types.String(c.arg(2).constant))
 	}
-	return b.yield(c, call(name, b.sqls(c.args)...), t)
+	return b.replaceTyped(c, call(name, b.sqls(c.args)...), t)
 }
 
 // apply coerces the arguments to a signature, and returns the result type.

@@ -88,8 +88,8 @@ func (b *binder) change(n *syntax.Change) []column {
 		b.materializeAll(b.scope)
 		b.writeFilter(n, f)
 		c.returnsMore = f.returnsJoined || b.returnsSystemColumn(n)
-		columns := b.standardReturning(n, target, f)
-		b.firing(n, target.table)
+		columns := b.postgreSQLReturning(n, target, f)
+		b.addTriggers(n, target.table)
 		b.checkCopies(n)
 		return columns
 	}
@@ -185,7 +185,7 @@ func (b *binder) store(values []value, t *schema.Table, c *schema.Column) {
 			}
 		}
 
-		b.guard(v, t, c)
+		b.applyColumnRules(v, t, c)
 	}
 }
 
@@ -193,7 +193,7 @@ func (b *binder) assignment(a syntax.Assignment, t *schema.Table, earlier []synt
 	if sub, ok := a.X.(*syntax.Subquery); ok && len(a.Columns) > 1 {
 		to := b.into(t, a.Columns)
 		b.convertRows(sub.Query, b.query(sub.Query, to), to.columns)
-		b.single(sub)
+		b.requireOneRow(sub)
 		return
 	}
 

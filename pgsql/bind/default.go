@@ -64,9 +64,9 @@ func (b *binder) suppliedDefault(t *schema.Table, c *schema.Column) string {
 	}), t, c)
 }
 
-// supplied returns the unlisted columns whose defaults SQLite does not know, and the SQL list of
+// suppliedDefaults returns the unlisted columns whose defaults SQLite does not know, and the SQL list of
 // their values.
-func (b *binder) supplied(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
+func (b *binder) suppliedDefaults(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
 	var columns []*schema.Column
 	var values []string
 	for _, c := range t.Columns {
@@ -89,8 +89,8 @@ func requireKey(sql string, t *schema.Table, c *schema.Column) string {
 	return t.RequireKey(c, sql)
 }
 
-// guard applies the rules of a column to a value that the statement gives it, once that is bound.
-func (b *binder) guard(v value, t *schema.Table, c *schema.Column) {
+// applyColumnRules applies the rules of a column to a value that the statement gives it, once that is bound.
+func (b *binder) applyColumnRules(v value, t *schema.Table, c *schema.Column) {
 	word, _ := v.node.(*syntax.Literal)
 	switch {
 	case c == nil || c.Position == 0 || word != nil && word.Is("DEFAULT"):
@@ -148,7 +148,7 @@ func (b *binder) viewColumns(t *schema.Table) []column {
 		snapshots := b.accesses.snapshots
 		for _, c := range inner.query(inner.tree.Root.(*syntax.Query), destination{source: true}) {
 			v.columns = append(v.columns,
-				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, labels: c.labels,
+				column{value: value{Type: c.Type, name: cmp.Or(c.name, unnamedColumn), enum: c.enum, elementEnum: c.elementEnum,
 					base: originOf(t, len(v.columns))}, pushdown: c.pushdown})
 		}
 

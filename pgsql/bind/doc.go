@@ -7,5 +7,5 @@
 // executes nothing.
 //
 // A strict table, type or value follows PostgreSQL's rules, and a lenient one SQLite's;
-// ../DESIGN.md says how that is decided.
+// ../DESIGN.md says how that is decided. The loose typing rules get fixes only.
 package bind

@@ -54,7 +54,7 @@ func isUnsupported(err error) bool {
 
 // noteVolatile records a volatile call, and returns the mark to put before its SQL.
 func (b *binder) noteVolatile(n syntax.Node, hasEffect bool) (mark string) {
-	b.scope.volatile = b.scope.volatile || b.scope.listing
+	b.scope.volatile = b.scope.volatile || b.scope.inSelectList
 	if !b.tracksEffects() {
 		return ""
 	}

@@ -14,6 +14,7 @@ import (
 	"trivet/pgsql/types"
 )
 
+// expr binds an expression: it translates its text in place, and returns its type and properties.
 func (b *binder) expr(n syntax.Node) (v value) {
 	switch n := n.(type) {
 	case *syntax.Literal:
@@ -37,7 +38,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	case *syntax.Cast:
 		v = b.cast(b.withStoredType(n))
 	case *syntax.Case:
-		v = b.choice(n)
+		v = b.caseExpr(n)
 	case *syntax.Subquery:
 		v = b.subquery(n)
 	case *syntax.Array:
@@ -57,7 +58,7 @@ func (b *binder) expr(n syntax.Node) (v value) {
 	b.shieldEffects(n)
 	b.noteInput(v)
 	v = b.masked(b.finished(v))
-	b.note(v)
+	b.noteGrouping(v)
 	return v
 }
 
@@ -84,7 +85,7 @@ func (b *binder) row(n *syntax.Row) value {
 	return v
 }
 
-func (b *binder) condition(n syntax.Node) { b.truth(b.expr(n), "a condition") }
+func (b *binder) condition(n syntax.Node) { b.requireBoolean(b.expr(n), "a condition") }
 
 func (b *binder) literal(n *syntax.Literal) value {
 	if n.Text != b.tree.Text(n) || n.Kind == syntax.String && n.Text[0] != '\'' {
@@ -106,7 +107,7 @@ func (b *binder) literal(n *syntax.Literal) value {
 }
 
 func (b looseTyping) binaryLiteral(*syntax.Literal) value {
-	return value{Type: b.shared(types.Bytea), neutral: true}
+	return value{Type: b.sharedType(types.Bytea), neutral: true}
 }
 
 func (b looseTyping) numberLiteral(_ syntax.Node, written string) value {
@@ -138,12 +139,13 @@ func (b *binder) param(n *syntax.Param) value {
 
 	t := b.plan.Params[n.Number-1]
 	if t.Rigor == types.Strict && (t.IsNumber() && !t.Is(types.Numeric) || t.IsText()) {
-		t.Rigor = b.shared(t.OID).Rigor
+		t.Rigor = b.sharedType(t.OID).Rigor
 	}
 	return value{Type: t, param: n.Number, open: !t.Known(), neutral: true}
 }
 
-func (b *binder) choice(n *syntax.Case) value {
+// caseExpr binds CASE.
+func (b *binder) caseExpr(n *syntax.Case) value {
 	if n.X != nil {
 		b.compare(append([]value{b.expr(n.X)}, b.exprs(n.Whens)...))
 	} else {
@@ -178,14 +180,14 @@ func (b looseTyping) caseResult(_ *syntax.Case, results []value) value {
 func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	if b.seeksOtherLocks(n) {
 		b.Replace(n, "(0 = 1)")
-		return value{Type: b.shared(types.Bool), name: "exists"}
+		return value{Type: b.sharedType(types.Bool), name: "exists"}
 	}
 
 	columns := b.query(n.Query, destination{})
 	b.rules.makeEditable(n, columns)
 	for _, c := range columns {
 		v.fields = append(v.fields,
-			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, labels: c.labels, edit: c.edit})
+			value{Type: c.Type, name: c.name, column: c.column, enum: c.enum, elementEnum: c.elementEnum, edit: c.edit})
 	}
 
 	if len(v.fields) == 1 {
@@ -195,7 +197,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 	switch n.Keyword {
 	case "EXISTS":
 		b.fenceExists(n.Query)
-		return value{Type: b.shared(types.Bool), name: "exists"}
+		return value{Type: b.sharedType(types.Bool), name: "exists"}
 	case "ARRAY":
 		if v.IsArray() || v.Is(types.Bytea) {
 			b.rules.reject(n, pgsql.Unsupported("ARRAY() of arrays or of bytea", "use jsonb_agg()"))
@@ -204,7 +206,7 @@ func (b *binder) subquery(n *syntax.Subquery) (v value) {
 		return value{Type: v.Array(), name: "array"}
 	}
 
-	b.single(n)
+	b.requireOneRow(n)
 	return v
 }
 
@@ -237,7 +239,7 @@ func (b looseTyping) subscript(n *syntax.Subscript) value {
 
 	place := b.sql(b.coerce(index, integer))
 	if x.Is(types.Name) { // its characters, from 0
-		return b.yield(n, "substr("+b.sql(x)+", ("+place+") + 1, 1)", text)
+		return b.replaceTyped(n, "substr("+b.sql(x)+", ("+place+") + 1, 1)", text)
 	}
 
 	if x.IsVector() {
@@ -267,7 +269,7 @@ func (b *binder) slice(n *syntax.Slice) value {
 	}
 
 	b.Replace(n, call("slice", b.sql(x), bounds[0], bounds[1]))
-	return value{Type: x.Element().Array(), name: x.name, labels: x.labels}
+	return value{Type: x.Element().Array(), name: x.name, elementEnum: x.elementEnum}
 }
 
 // affinities are the types whose names have their own meaning in SQLite's CAST.

@@ -129,7 +129,7 @@ func (b *binder) pushdownOf(q *syntax.Query, terms []term, i int) pushdown {
 
 		stops := slices.Contains(inner, afterCalls)
 		switch {
-		case c.folds:
+		case c.hasAggregate:
 		case t.scope.filtersByEffect, inner != nil && !stops:
 			result = beforeNestedCalls
 		case stops && !b.listsEffects(t):
@@ -170,14 +170,14 @@ func (b *binder) fenceExists(q *syntax.Query) {
 
 	s, selects := q.Terms[0].(*syntax.Select)
 	if !selects || len(q.Terms) > 1 || q.Offset != nil || q.Locking != nil || s.Having != nil ||
-		b.folding == q || b.listsSets(s.Items) {
+		b.lastAggregating == q || b.listsSets(s.Items) {
 		b.Replace(q, pgrewrite.Fence("("+b.Text(q)+")"))
 	}
 }
 
 // materializeAll calls [binder.materialize] for the CTEs with effects that a scope declares.
 func (b *binder) materializeAll(s *scope) {
-	for _, c := range s.common {
+	for _, c := range s.ctes {
 		if c.Query != nil && b.hasEffect(c) {
 			b.materialize(c)
 		}
@@ -187,7 +187,7 @@ func (b *binder) materializeAll(s *scope) {
 // materialize decides how a CTE with effects is computed, once all its readers are bound. PostgreSQL
 // computes each row once, when it is first read. SQLite can either compute all rows in advance, or
 // compute them on demand at each reading.
-func (b *binder) materialize(c *common) {
+func (b *binder) materialize(c *cte) {
 	repeats := len(c.readers) > 1
 	stopsEarly := true
 	for _, reader := range c.readers {

@@ -166,8 +166,8 @@ func (b *binder) streamed(n *syntax.Change, f *filter, head string) string {
 	return statement + " AND " + b.afterSnapshots("true")
 }
 
-// standardReturning binds RETURNING.
-func (b *binder) standardReturning(n *syntax.Change, target *relation, f *filter) (columns []column) {
+// postgreSQLReturning binds RETURNING.
+func (b *binder) postgreSQLReturning(n *syntax.Change, target *relation, f *filter) (columns []column) {
 	own := &relation{name: n.Table.Name} // SQLite does not accept the alias here
 	if target.table != nil {
 		own.name = cmp.Or(target.table.Name, own.name)

@@ -15,26 +15,26 @@ import (
 
 func (b *binder) onNumbers(c invocation) (value, bool) {
 	x := c.arg(0)
-	number := func() value { return b.coerce(x, b.shared(types.Numeric)) }
+	number := func() value { return b.coerce(x, b.sharedType(types.Numeric)) }
 	switch c.name {
 	case "sum", "avg", "min", "max":
 		adds := c.name == "sum" || c.name == "avg"
 		if x.Is(types.Interval) || adds && x.Is(types.Time) && x.isStrict() {
 			b.Replace(c.Name, "json_group_array")
-			return b.yield(c, call("interval_fold", literal(c.name), b.Text(c)), interval), true
+			return b.replaceTyped(c, call("interval_fold", literal(c.name), b.Text(c)), interval), true
 		}
 		if adds {
-			return b.total(c, number()), true
+			return b.sumOrAverage(c, number()), true
 		}
 	case "greatest", "least":
-		if b.common(c.args...).Is(types.Interval) {
+		if b.commonType(c.args...).Is(types.Interval) {
 			b.unify(c.args)
 			how := "'max'"
 			if c.name == "least" {
 				how = "'min'"
 			}
 			list := "json_array(" + strings.Join(b.sqls(c.args), ", ") + ")"
-			return b.yield(c, call("interval_fold", how, list), interval), true
+			return b.replaceTyped(c, call("interval_fold", how, list), interval), true
 		}
 	case "abs", "ceil", "ceiling", "floor", "trunc", "sign":
 		if x = number(); !x.IsNumber() || c.name == "sign" && !x.isStrict() {
@@ -55,13 +55,13 @@ func (b *binder) onNumbers(c invocation) (value, bool) {
 		return b.round(c, number()), true
 	case "mod":
 		if t := b.unify(c.args); t.Known() && t.Rigor == types.Strict && len(c.args) == 2 {
-			return b.yield(c, call("decimal", b.sql(x), "'%'", call("divisor", b.sql(c.args[1]))),
+			return b.replaceTyped(c, call("decimal", b.sql(x), "'%'", call("divisor", b.sql(c.args[1]))),
 				t), true
 		}
 		return value{}, true
 	case "random":
 		if b.sessionIsPostgreSQL() || b.untypedIsPostgreSQL() && !b.takenForInteger(c) {
-			return b.yield(c, "((random() >> 11) / 9007199254740992.0 + 0.5)", float), true
+			return b.replaceTyped(c, "((random() >> 11) / 9007199254740992.0 + 0.5)", float), true
 		}
 	}
 	return value{}, false
@@ -77,14 +77,14 @@ func (b *binder) takenForInteger(c invocation) bool {
 	return outer.Is("abs") && next.Is(")") || next.Is("%") || next.Is("&") || next.Is(">>")
 }
 
-// total binds sum and avg.
-func (b *binder) total(c invocation, x value) value {
+// sumOrAverage binds sum and avg.
+func (b *binder) sumOrAverage(c invocation, x value) value {
 	t := x.Unsized()
 	switch {
 	case x.Is(types.Numeric) && c.name == "sum" && x.Sized:
 		return b.rounded(c, scaled(t, x.Scale))
 	case x.Is(types.Numeric) && (x.isStrict() || x.Sized && !b.stored):
-		return b.yield(c, conversion(b.Text(c), float, numeric), t)
+		return b.replaceTyped(c, conversion(b.Text(c), float, numeric), t)
 	case x.Is(types.Numeric), x.IsInteger() && x.isStrict() && (c.name == "avg" || x.Is(types.Int8)):
 		return value{Type: types.Type{OID: types.Numeric, Rigor: x.Rigor}}
 	case c.name == "avg":
@@ -98,10 +98,10 @@ func (b *binder) total(c invocation, x value) value {
 }
 
 func (b *binder) round(c invocation, x value) value {
-	places := b.coerce(c.arg(1), b.shared(types.Int4))
+	places := b.coerce(c.arg(1), b.sharedType(types.Int4))
 	switch {
 	case x.isStrict() && x.Is(types.Float4, types.Float8) && len(c.args) == 1:
-		return b.yield(c, call("rint", b.sql(x)), float)
+		return b.replaceTyped(c, call("rint", b.sql(x)), float)
 	case !x.Is(types.Numeric) && !(x.isStrict() && x.IsInteger() && len(c.args) > 1):
 		return b.derived(types.Float8, x)
 	case x.isStrict(), x.Sized && !b.stored:
@@ -160,14 +160,14 @@ func (b *binder) onTexts(c invocation) (value, bool) {
 	case "position":
 		slices.Reverse(c.args)
 		c.name = "instr"
-		return value{Type: b.native(c, natives[c.name])}, true
+		return value{Type: b.native(c, sqliteSignatures[c.name])}, true
 	case "concat", "concat_ws":
 		b.output(c.args...)
 		return b.derived(types.Text, c.args...), true
 	case "gen_random_uuid", "uuid_generate_v4", "uuidv4":
-		return b.yield(c, RandomUUID, types.Of(types.UUID)), true
+		return b.replaceTyped(c, RandomUUID, types.Of(types.UUID)), true
 	case "pg_typeof":
-		return b.yield(c, literal(b.coerce(x, text).Unsized().String()), text), true
+		return b.replaceTyped(c, literal(b.coerce(x, text).Unsized().String()), text), true
 	case "nextval", "currval", "lastval":
 		if b.System == nil || b.plan.Tables != nil {
 			b.check(c, pgsql.Unsupported(c.name+"() together with a table",
@@ -189,7 +189,7 @@ func (b *binder) substring(c invocation) value {
 	if asPostgreSQL {
 		return b.builtin(c, "substring")
 	}
-	if t := b.native(c, natives[c.name]); t.Is(types.Bytea) {
+	if t := b.native(c, sqliteSignatures[c.name]); t.Is(types.Bytea) {
 		return value{Type: t}
 	}
 	return b.derived(types.Text, x)
@@ -199,7 +199,7 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 	switch c.name {
 	case "now", "transaction_timestamp", "statement_timestamp", "clock_timestamp",
 		"current_timestamp":
-		return b.yield(c, b.now(c.name), zoned), true
+		return b.replaceTyped(c, b.now(c.name), timestamptz), true
 	case "extract", "date_part":
 		return b.extract(c), true
 	case "date_trunc":
@@ -208,16 +208,16 @@ func (b *binder) onTimes(c invocation) (value, bool) {
 		return b.zone(c), true
 	case "date":
 		if len(c.args) == 1 && c.args[0].isStrict() {
-			b.wall(c.args[0])
+			b.toLocalTime(c.args[0])
 			return value{Type: date}, true
 		}
 	case "age":
 		for i, arg := range c.args {
-			c.args[i] = b.wall(arg)
+			c.args[i] = b.toLocalTime(arg)
 		}
 		if len(c.args) == 1 {
-			today := b.local("CURRENT_DATE")
-			return b.yield(c, call("age", today, b.sql(c.args[0])), interval), true
+			today := b.withLocalClock("CURRENT_DATE")
+			return b.replaceTyped(c, call("age", today, b.sql(c.args[0])), interval), true
 		}
 	case "to_char":
 		return b.inZone(c, c.name, c.arg(0).IsZoned() || c.arg(0).open), true
@@ -246,9 +246,9 @@ func (b *binder) truncate(c invocation) value {
 		return b.builtin(c, c.name)
 	}
 
-	c.args[1] = b.instant(b.coerce(c.args[1], zoned))
+	c.args[1] = b.toTimestamptz(b.coerce(c.args[1], timestamptz))
 	b.inZone(c, c.name, c.args[1].IsZoned() && len(c.args) == 2)
-	return value{Type: zoned}
+	return value{Type: timestamptz}
 }
 
 // fractions gives the scale of the time fields that have a fractional part.
@@ -270,9 +270,9 @@ func (b *binder) extract(c invocation) value {
 	unit := strings.TrimSuffix(strings.ToLower(types.String(c.args[0].constant)), "s")
 	switch {
 	case !b.sessionIsPostgreSQL() && (!c.args[1].isStrict() || x.neutral) && fractions[unit] == 0 && unit != "":
-		return value{Type: b.shared(types.Int8)}
+		return value{Type: b.sharedType(types.Int8)}
 	case c.name == "date_part", !b.sessionIsPostgreSQL() && !c.args[1].isStrict():
-		return b.yield(c, conversion(b.Text(c), numeric, float), float)
+		return b.replaceTyped(c, conversion(b.Text(c), numeric, float), float)
 	case x.Is(types.Date):
 		return value{Type: scaled(numeric, 0)}
 	}
@@ -287,14 +287,14 @@ func (b *binder) zone(c invocation) value {
 	t := timestamp
 	if x.Is(types.Timestamp) {
 		function = "from_zone"
-		t = zoned
+		t = timestamptz
 	} else if x.Is(types.Date) {
-		b.instant(x)
+		b.toTimestamptz(x)
 	}
 
 	if strings.EqualFold(types.String(c.arg(0).constant), "UTC") && !x.open && !x.Is(types.Date) {
-		t.Rigor = b.common(x).Rigor
-		return b.yield(c, "("+b.sql(x)+")", t)
+		t.Rigor = b.commonType(x).Rigor
+		return b.replaceTyped(c, "("+b.sql(x)+")", t)
 	}
 	return b.builtin(c, function)
 }
@@ -317,7 +317,7 @@ func (b *binder) onDocuments(c invocation) (value, bool) {
 		x := b.coerce(c.arg(0), text)
 		b.sortDistinct(c, b.sql(x))
 		b.Replace(c.Name, "json_group_array")
-		return b.yield(c, "nullif("+b.Text(c)+", '[]')", x.Array()), true
+		return b.replaceTyped(c, "nullif("+b.Text(c)+", '[]')", x.Array()), true
 	case constructors[name] != "":
 		key := b.sql(c.arg(0))
 		for _, arg := range c.args {
@@ -334,7 +334,7 @@ func (b *binder) onDocuments(c invocation) (value, bool) {
 		}
 		return value{Type: t}, true
 	case name == "to_json" && c.arg(0).IsJSON():
-		return b.yield(c, b.document(c.args[0]), t), true
+		return b.replaceTyped(c, b.document(c.args[0]), t), true
 	case c.name == "jsonb_set" && (len(c.args) == 4 || takesPath(c)):
 		if !c.args[0].isStrict() { // it may be in SQLite's binary JSONB format
 			c.args[0] = b.coerce(c.args[0], t)
@@ -342,10 +342,10 @@ func (b *binder) onDocuments(c invocation) (value, bool) {
 		}
 		return b.builtin(c, "jsonb_put"), true
 	case name == "to_json", name == "row_to_json", name == "array_to_json":
-		return b.yield(c, "nullif(json_quote("+b.document(c.arg(0))+"), 'null')", t), true
+		return b.replaceTyped(c, "nullif(json_quote("+b.document(c.arg(0))+"), 'null')", t), true
 	case (name == "array_lower" || name == "array_upper") && c.arg(0).IsVector():
 		b.builtin(c, name)
-		return b.yield(c, "("+b.Text(c)+" - 1)", integer), true
+		return b.replaceTyped(c, "("+b.Text(c)+" - 1)", integer), true
 	}
 	return value{}, false
 }

@@ -49,8 +49,8 @@ func within(token int, n syntax.Node) bool {
 	return n.Extent().From <= token && token < n.Extent().To
 }
 
-// foldsIn reports whether a node that has just been bound contains an aggregate of the scope.
-func (s *scope) foldsIn(n syntax.Node) bool { return s.aggregated && within(s.lastAggregate, n) }
+// hasAggregateIn reports whether a node that has just been bound contains an aggregate of the scope.
+func (s *scope) hasAggregateIn(n syntax.Node) bool { return s.aggregated && within(s.lastAggregate, n) }
 
 // usesSince returns the index of the first use within a node that has just been bound.
 func (s *scope) usesSince(n syntax.Node) int {
@@ -61,17 +61,17 @@ func (s *scope) usesSince(n syntax.Node) int {
 	return i
 }
 
-// hasExactTypes reports whether the binder reports the errors that SQLite misses. The catalogue is exempt,
+// hasExactTypes reports whether [exactTyping] and PostgreSQL's checks apply. The catalogue is exempt,
 // because its keys and some of its types are not declared.
 func (b *binder) hasExactTypes() bool { return b.parsedAsPostgreSQL() && !b.plan.System }
 
-var standardAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_xor bool_and bool_or
+var postgreSQLAggregates = syntax.NewKeywords(`array_agg avg bit_and bit_or bit_xor bool_and bool_or
 	corr count covar_pop covar_samp every json_agg json_object_agg jsonb_agg jsonb_object_agg max
 	min regr_avgx regr_avgy regr_count regr_intercept regr_r2 regr_slope regr_sxx regr_sxy regr_syy
 	stddev stddev_pop stddev_samp string_agg sum var_pop var_samp variance`)
 
-// note records an expression that has just been bound.
-func (b *binder) note(v value) {
+// noteGrouping records an expression that has just been bound.
+func (b *binder) noteGrouping(v value) {
 	if !b.hasExactTypes() {
 		return
 	}
@@ -80,7 +80,7 @@ func (b *binder) note(v value) {
 	switch c, isCall := v.node.(*syntax.Call); {
 	case isCall && c.Over && s.clause != "":
 		b.check(c, pgsql.Errorf("42P20", "window functions are not allowed in %s", s.clause))
-	case isCall && !c.Over && (c.Within != nil || standardAggregates.Has(c.Name.Name)):
+	case isCall && !c.Over && (c.Within != nil || postgreSQLAggregates.Has(c.Name.Name)):
 		b.noteAggregate(c)
 	case s.hasKeys && s.usesSince(v.node) < len(s.uses):
 		if _, isName := v.node.(*syntax.Name); !isName {
@@ -101,7 +101,7 @@ func (b *binder) noteAggregate(c *syntax.Call) {
 
 	if owner.clause != "" {
 		b.check(c, pgsql.Errorf("42803", "aggregate functions are not allowed in %s", owner.clause))
-	} else if owner.foldsIn(c) {
+	} else if owner.hasAggregateIn(c) {
 		b.check(c, pgsql.Errorf("42803", "aggregate function calls cannot be nested"))
 	}
 
@@ -126,7 +126,7 @@ func (b *binder) inClause(name string, bind func()) {
 func (b *binder) predicate(n syntax.Node, clause string) {
 	bind := func() {
 		b.scope.condition = n
-		v := b.coerce(b.expr(n), b.shared(types.Bool))
+		v := b.coerce(b.expr(n), b.sharedType(types.Bool))
 		if b.hasExactTypes() && v.Known() && !v.isBool() {
 			b.check(n, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
 				clause, v.Unsized()))
@@ -157,8 +157,8 @@ func (b *binder) conditions(n *syntax.Select) {
 	}
 }
 
-// standardClauses binds GROUP BY and WINDOW.
-func (b *binder) standardClauses(n *syntax.Select) {
+// groupAndWindow binds GROUP BY and WINDOW.
+func (b *binder) groupAndWindow(n *syntax.Select) {
 	s := b.scope
 	s.keys = map[string]int64{}
 	for i, key := range n.GroupBy {
@@ -183,7 +183,7 @@ func (b *binder) groupKey(key syntax.Node) string {
 	if c == nil {
 		return b.sql(b.keyExpression(key))
 	}
-	if c.folds {
+	if c.hasAggregate {
 		b.check(key, pgsql.Errorf("42803", "aggregate functions are not allowed in GROUP BY"))
 	}
 
@@ -250,14 +250,14 @@ func (b *binder) groupedByKey(s *scope, r *relation) bool {
 // aggregateAll makes a query with HAVING or the empty grouping set form one group. SQLite does so only for an aggregate in
 // the list.
 func (b *binder) aggregateAll(n *syntax.Select, t term) {
-	folds := func(c column) bool { return c.folds }
+	folds := func(c column) bool { return c.hasAggregate }
 	if (n.Sets != nil || n.Having != nil && n.GroupBy == nil) && n.Items != nil && !slices.ContainsFunc(t.items, folds) {
 		b.Wrap("iif(count(*) >= 0, ", n.Items[0].X, ", NULL)")
 	}
 }
 
-// single makes a subquery that stands for a value fail if it has several rows.
-func (b *binder) single(n *syntax.Subquery) {
+// requireOneRow makes a subquery that stands for a value fail if it has several rows.
+func (b *binder) requireOneRow(n *syntax.Subquery) {
 	if b.hasExactTypes() && n.Keyword == "" && !isSet(b.tree, n) && !b.hasOneRow(n.Query) {
 		b.Wrap("(SELECT * FROM (SELECT * FROM ", n,
 			" LIMIT 2) GROUP BY NULL HAVING "+call("only_row", "count(*)")+")")

@@ -12,10 +12,11 @@ import (
 	"trivet/pgsql/types"
 )
 
+// insert binds the columns and rows of an INSERT, and adds the defaults that SQLite cannot supply.
 func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 	if n.Rows == nil {
 		b.serials(n, t, nil)
-		if more, values := b.omitted(t, nil); more != nil {
+		if more, values := b.omittedDefaults(t, nil); more != nil {
 			b.Replace(n.Defaults, "("+columnList(more)+") SELECT "+values+" WHERE true")
 		}
 		return
@@ -23,7 +24,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 
 	to := b.into(t, n.Columns)
 	if n.Columns == nil {
-		to.columns = leading(n, t)
+		to.columns = implicitColumns(n, t)
 		to.leading = b.parsedAsPostgreSQL()
 	}
 
@@ -46,7 +47,7 @@ func (b *binder) insert(n *syntax.Change, t *schema.Table) {
 		}
 	}
 
-	more, values := b.omitted(t, to.columns)
+	more, values := b.omittedDefaults(t, to.columns)
 	if (!n.Upsert || b.parsedAsPostgreSQL()) && n.With == nil && !slices.Contains(to.columns, nil) {
 		b.plan.Keys = b.insertedKeys(n, to.columns, more)
 	}
@@ -130,9 +131,9 @@ func columnList(columns []*schema.Column) string {
 	return syntax.Identifiers(names)
 }
 
-// leading returns the target columns of an INSERT without a column list. PostgreSQL accepts fewer
+// implicitColumns returns the target columns of an INSERT without a column list. PostgreSQL accepts fewer
 // values than columns.
-func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
+func implicitColumns(n *syntax.Change, t *schema.Table) []*schema.Column {
 	columns := t.Stored()
 	if t.Slots > 0 { // a generated column has its place, and takes DEFAULT
 		columns = t.Columns
@@ -144,11 +145,11 @@ func leading(n *syntax.Change, t *schema.Table) []*schema.Column {
 	return columns
 }
 
-// omitted returns the unlisted columns whose default depends on the session's time zone, and the
+// omittedDefaults returns the unlisted columns whose default depends on the session's time zone, and the
 // SQL list of their values.
-func (b *binder) omitted(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
+func (b *binder) omittedDefaults(t *schema.Table, given []*schema.Column) ([]*schema.Column, string) {
 	if t.Slots > 0 {
-		return b.supplied(t, given)
+		return b.suppliedDefaults(t, given)
 	}
 
 	var columns []*schema.Column
@@ -172,7 +173,7 @@ func (b *binder) defaultOf(t *schema.Table, c *schema.Column) string {
 	case clause == nil:
 		return "NULL"
 	case c.Type.Is(types.Date, types.Time, types.Timestamp) && (t.Strict || b.sessionIsPostgreSQL()):
-		return b.local(clause.Expr)
+		return b.withLocalClock(clause.Expr)
 	default:
 		return clause.Expr
 	}

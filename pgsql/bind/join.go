@@ -100,7 +100,7 @@ func (b *binder) namedJoin(s *syntax.Source) []column {
 	tables := b.Text(inner)
 	open := syntax.Span{From: s.From, To: s.From + 1}
 
-	columns := b.standardStar(&syntax.Star{Span: open})
+	columns := b.postgreSQLStar(&syntax.Star{Span: open})
 	if columns == nil {
 		b.check(s, pgsql.Errorf("42P01", "a table of the join %q does not exist", s.Alias.Name))
 	}
@@ -131,7 +131,7 @@ func (b *binder) nameColumns(s *syntax.Source, r *relation, table syntax.Node) {
 	}
 
 	_, isTable := s.Table.(*syntax.Name) // a CTE has its own list of names
-	if names, changed := storeApart(r.columns); s.Columns != nil || changed && !isTable {
+	if names, changed := disambiguateColumns(r.columns); s.Columns != nil || changed && !isTable {
 		r.table = nil
 		b.Replace(s, fmt.Sprintf("(WITH pg_rows(%s) AS (%s) SELECT * FROM pg_rows) AS %s",
 			syntax.Identifiers(names), rows, syntax.QuoteName(r.name)))

@@ -36,9 +36,9 @@ func (v value) wantsText() bool { return v.open || v.IsText() && v.Rigor != type
 
 // member binds ->, ->>, #> and #>>.
 func (b *binder) member(n syntax.Node, x, key value, op string) value {
-	x = b.coerce(x, b.shared(types.JSON))
+	x = b.coerce(x, b.sharedType(types.JSON))
 	asPostgreSQL := op[0] == '#' || x.IsJSON() && x.Rigor < types.Verbatim && (x.isStrict() || !b.stored)
-	if op[0] == '#' && x.isStrict() && x.Is(types.JSONB) && mayCount(key) {
+	if op[0] == '#' && x.isStrict() && x.Is(types.JSONB) && mayHaveIndex(key) {
 		b.Replace(x.node, call("jsonb_at", b.sql(x), b.sql(b.coerce(key, text.Array()))))
 		b.Replace(key.node, "'$'")
 	} else if op[0] == '#' {
@@ -57,7 +57,7 @@ func (b *binder) member(n syntax.Node, x, key value, op string) value {
 	case op == "->" && written:
 		return value{Type: x.Type}
 	case !strings.HasSuffix(op, ">>"):
-		return b.yield(n, "("+m.json()+")", x.Type)
+		return b.replaceTyped(n, "("+m.json()+")", x.Type)
 	case !asPostgreSQL:
 		return value{Type: loose}
 	case x.isStrict():
@@ -71,9 +71,9 @@ func (b *binder) member(n syntax.Node, x, key value, op string) value {
 
 var numberInPath = regexp.MustCompile(`\b\d+\b`)
 
-// mayCount reports whether a path may contain a number. Whether that is an array index or a key
+// mayHaveIndex reports whether a path may contain a number. Whether that is an array index or a key
 // depends on the document, but SQLite's paths must say which.
-func mayCount(path value) bool {
+func mayHaveIndex(path value) bool {
 	return path.constant == nil || numberInPath.MatchString(types.String(path.constant))
 }
 

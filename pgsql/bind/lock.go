@@ -21,7 +21,7 @@ func (b *binder) lockRows(q *syntax.Query, terms []term, columns []column) {
 		return
 	}
 
-	if len(terms) > 1 || columns == nil || terms[0].scope.folds || terms[0].scope.set != "" ||
+	if len(terms) > 1 || columns == nil || terms[0].scope.hasAggregateOrWindow || terms[0].scope.set != "" ||
 		n.Groups != nil || b.tree.Tokens[n.From+1].Is("DISTINCT") {
 		b.check(q, pgsql.Unsupported("FOR UPDATE with UNION, DISTINCT, GROUP BY, aggregates or "+
 			"set-returning functions", "lock the rows in a subquery"))

@@ -71,7 +71,7 @@ func (b looseTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
 	if t.Is(types.Numeric) { // it is stored as a number
 		sql = "CAST(" + sql + " AS NUMERIC)"
 	}
-	return b.yield(n, sql, t)
+	return b.replaceTyped(n, sql, t)
 }
 
 func (b looseTyping) recordColumn(objects string, c column) column {

@@ -31,7 +31,7 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 			if n.Qualifier == "" || b.isNamed(r, table) {
 				named = n.Qualifier != ""
 				certain = certain && r.columns != nil
-				found = b.better(n, found, match{scope: s, relation: r})
+				found = b.matchInRelation(n, found, match{scope: s, relation: r})
 			}
 		}
 
@@ -42,8 +42,8 @@ func (b *binder) lookup(n *syntax.Name) (found match, certain bool) {
 	return found, certain || found.column != nil
 }
 
-// better returns the match for a name after a further relation is considered.
-func (b *binder) better(n *syntax.Name, found, next match) match {
+// matchInRelation returns the match for a name after a further relation is considered.
+func (b *binder) matchInRelation(n *syntax.Name, found, next match) match {
 	columns := next.relation.columns
 	b.spend(len(columns))
 	for i := range columns {
@@ -64,8 +64,8 @@ func (b *binder) better(n *syntax.Name, found, next match) match {
 	return found
 }
 
-// standardColumn binds a name by PostgreSQL's rules.
-func (b *binder) standardColumn(n *syntax.Name) value {
+// postgreSQLColumn binds a name by PostgreSQL's rules.
+func (b *binder) postgreSQLColumn(n *syntax.Name) value {
 	m, certain := b.lookup(n)
 	b.noteColumn(n, m.relation)
 	if m.column == nil {
@@ -92,8 +92,8 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 	m.scope.use(n.Span, m.relation, m.column)
 	b.correlate(m.scope)
 	b.recordColumn(n.Span, m)
-	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, labels: m.labels,
-		base: m.base, required: m.required && !m.relation.optional}
+	return value{Type: m.Type, name: m.name, column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum,
+		base: m.base, notNull: m.notNull && !m.relation.optional}
 }
 
 // checkUnknown refuses a name that is no column, unless it stands for the row of a table. Names in
@@ -101,11 +101,11 @@ func (b *binder) standardColumn(n *syntax.Name) value {
 func (b *binder) checkUnknown(n *syntax.Name) {
 	switch {
 	case b.plan.System:
-	case n.Qualifier != "" && b.visible(b.qualifier(n.Span, n.Qualifier)) == nil:
+	case n.Qualifier != "" && b.visibleRelation(b.qualifier(n.Span, n.Qualifier)) == nil:
 		b.check(n, missingTable(n.Qualifier))
 	case n.Qualifier != "":
 		b.check(n, pgsql.Errorf("42703", "column %s.%s does not exist", n.Qualifier, n.Name))
-	case b.visible(n.Name) == nil && !b.namesWindow(n):
+	case b.visibleRelation(n.Name) == nil && !b.namesWindow(n):
 		b.check(n, pgsql.Errorf("42703", "column %q does not exist", n.Name))
 	}
 }
@@ -120,8 +120,8 @@ func (b *binder) namesWindow(n *syntax.Name) bool {
 	return n.From > 1 && t[n.From-1].Is("(") && (t[n.From-2].Is("OVER") || t[n.From-2].Is("AS"))
 }
 
-// visible returns the relation of a name, or nil.
-func (b *binder) visible(name string) *relation {
+// visibleRelation returns the relation of a name, or nil.
+func (b *binder) visibleRelation(name string) *relation {
 	for s := b.scope; s != nil; s = s.outer {
 		b.spend(len(s.relations))
 		for _, r := range s.relations[s.first:] {
@@ -133,12 +133,12 @@ func (b *binder) visible(name string) *relation {
 	return nil
 }
 
-// standardStar returns the columns of *, and lists them in its place. SQLite would order them
+// postgreSQLStar returns the columns of *, and lists them in its place. SQLite would order them
 // differently, include dropped ones, and let a view grow with its table.
-func (b *binder) standardStar(n *syntax.Star) (columns []column) {
+func (b *binder) postgreSQLStar(n *syntax.Star) (columns []column) {
 	members := b.scope.star
 	if n.Table != "" {
-		r := b.visible(b.qualifier(n.Span, n.Table))
+		r := b.visibleRelation(b.qualifier(n.Span, n.Table))
 		if r == nil {
 			b.check(n, missingTable(n.Table))
 		}
@@ -167,8 +167,8 @@ func (b *binder) standardStar(n *syntax.Star) (columns []column) {
 
 		list = append(list, sql)
 		columns = append(columns, column{origin: sql, value: value{Type: m.Type, name: m.name, edit: edit,
-			column: true, width: m.width, enum: m.enum, labels: m.labels, base: m.base,
-			required: m.required && !m.relation.optional}})
+			column: true, width: m.width, enum: m.enum, elementEnum: m.elementEnum, base: m.base,
+			notNull: m.notNull && !m.relation.optional}})
 	}
 
 	b.recordStar(n, members)
@@ -190,9 +190,9 @@ func (r *relation) members() (all []match) {
 	return all
 }
 
-// storeApart gives other names in SQLite to the columns whose names it cannot tell apart. It
+// disambiguateColumns gives other names in SQLite to the columns whose names it cannot tell apart. It
 // returns the names of all columns there, and whether it has changed any.
-func storeApart(columns []column) (names []string, changed bool) {
+func disambiguateColumns(columns []column) (names []string, changed bool) {
 	taken := map[string]bool{"": true, "true": true, "false": true}
 	for i, c := range columns {
 		name := c.name

@@ -11,8 +11,8 @@ import (
 	"trivet/pgsql/types"
 )
 
-// yield replaces a node by the given SQL, and returns a value of type t.
-func (b *binder) yield(n syntax.Node, sql string, t types.Type) value {
+// replaceTyped replaces a node by the given SQL, and returns a value of type t.
+func (b *binder) replaceTyped(n syntax.Node, sql string, t types.Type) value {
 	b.Replace(n, sql)
 	return value{Type: t}
 }
@@ -27,19 +27,19 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 	x := b.expr(n.X)
 	switch {
 	case n.Op == "NOT":
-		b.coerce(x, b.shared(types.Bool))
+		b.coerce(x, b.sharedType(types.Bool))
 		fallthrough
 	case n.Op == "ISNULL":
 		return b.derived(types.Bool, x)
 	case n.Op == "COLLATE":
-		return value{Type: b.coerce(x, b.shared(types.Text)).Type, column: x.column}
+		return value{Type: b.coerce(x, b.sharedType(types.Text)).Type, column: x.column}
 	case n.Op == "-" && x.Is(types.Interval):
-		return b.yield(n, call("interval_mul", b.sql(x), "-1"), interval)
+		return b.replaceTyped(n, call("interval_mul", b.sql(x), "-1"), interval)
 	case n.Op[0] == '~' && !x.IsInteger():
-		return value{Type: b.shared(types.Int8)}
+		return value{Type: b.sharedType(types.Int8)}
 	}
 
-	if x = b.coerce(x, b.shared(types.Numeric)); !x.IsNumber() {
+	if x = b.coerce(x, b.sharedType(types.Numeric)); !x.IsNumber() {
 		return value{}
 	}
 
@@ -48,7 +48,7 @@ func (b looseTyping) unary(n *syntax.Unary) value {
 		v.constant = -whole
 	} else if f, ok := x.constant.(float64); ok && n.Op == "-" && f == 1<<63 {
 		v.constant = int64(-1 << 63)
-		v.Type = b.shared(types.Int8)
+		v.Type = b.sharedType(types.Int8)
 	} else if ok && n.Op == "-" {
 		v.constant = -f
 	}
@@ -64,7 +64,7 @@ func (b looseTyping) binary(n *syntax.Binary) value {
 	b.inLike = n.Op == "LIKE" || outside && n.Op == "||"
 	x := b.expr(n.X)
 	y := b.expr(n.Y)
-	truth := b.shared(types.Bool)
+	truth := b.sharedType(types.Bool)
 	b.inLike = outside
 
 	switch n.Op {
@@ -80,7 +80,7 @@ func (b looseTyping) binary(n *syntax.Binary) value {
 	case "+", "-", "*", "/", "%", "&", "|", "<<", ">>":
 		return b.arithmetic(n, x, y)
 	case "^":
-		return b.yield(n, "pow("+b.sql(b.coerce(x, float))+", "+b.sql(b.coerce(y, float))+")",
+		return b.replaceTyped(n, "pow("+b.sql(b.coerce(x, float))+", "+b.sql(b.coerce(y, float))+")",
 			float)
 	case "||":
 		return b.concat(n, x, y)
@@ -233,17 +233,17 @@ func (b *binder) match(n *syntax.Binary, x value, operands []string) (sql string
 	return sql
 }
 
-// listed returns the elements of ARRAY[…], with the array's cast applied to each.
-func (b *binder) listed(n syntax.Node) ([]syntax.Node, bool) {
+// arrayItems returns the elements of ARRAY[…], with the array's cast applied to each.
+func (b *binder) arrayItems(n syntax.Node) ([]syntax.Node, bool) {
 	switch n := n.(type) {
 	case *syntax.Array:
 		return slices.Clone(n.Items), true
 	case *syntax.Row:
 		if len(n.Items) == 1 {
-			return b.listed(n.Items[0])
+			return b.arrayItems(n.Items[0])
 		}
 	case *syntax.Cast:
-		items, ok := b.listed(n.X)
+		items, ok := b.arrayItems(n.X)
 		b.spend(copyWork * len(items))
 		to := syntax.TypeName{Span: n.Type.Span, Name: strings.TrimSuffix(n.Type.Name, "[]")}
 		for i, item := range items {
@@ -264,22 +264,22 @@ func (b looseTyping) quantified(n *syntax.Quantified) value {
 		in = " NOT IN ("
 	}
 
-	if items, ok := b.listed(n.Y); ok && in != "" { // a list, because a CHECK may have no subquery
+	if items, ok := b.arrayItems(n.Y); ok && in != "" { // a list, because a CHECK may have no subquery
 		values := append([]value{x}, b.exprs(items)...)
 		b.compare(values)
-		return b.yield(n, b.sql(x)+in+strings.Join(b.sqls(values[1:]), ", ")+")", boolean)
+		return b.replaceTyped(n, b.sql(x)+in+strings.Join(b.sqls(values[1:]), ", ")+")", boolean)
 	}
 
 	rows := b.candidates(x, n.Y, slices.Contains([]string{"<", "<=", ">", ">="}, n.Op))
 	if in != "" {
-		return b.yield(n, b.sql(x)+in+rows+")", boolean)
+		return b.replaceTyped(n, b.sql(x)+in+rows+")", boolean)
 	}
 
 	test := b.match(&n.Binary, value{Type: text}, []string{b.sql(x), "pg_value"})
 	if test == "" {
 		test = "(" + b.sql(x) + ") " + n.Op + " pg_value"
 	}
-	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
+	return b.replaceTyped(n, pgrewrite.Quantify(rows, test, n.All), boolean)
 }
 
 // candidates returns a query for the values that ANY or ALL compares with x.
@@ -294,7 +294,7 @@ func (b *binder) candidates(x value, set syntax.Node, order bool) string {
 	element := "value"
 
 	if x.IsZoned() || array.IsZoned() {
-		x, array = b.instant(x), b.instant(array)
+		x, array = b.toTimestamptz(x), b.toTimestamptz(array)
 	}
 
 	if x = b.coerce(x, array.Element()); x.Is(types.Bytea) {
@@ -320,20 +320,20 @@ func (b *binder) elements(array value) string {
 
 func (b *binder) concat(n *syntax.Binary, x, y value) value {
 	both := []value{x, y}
-	switch t := b.common(x, y); {
+	switch t := b.commonType(x, y); {
 	case t.Is(types.JSONB):
 		b.unify(both)
-		return b.yield(n, call("jsonb_concat", b.sqls(both)...), jsonb)
+		return b.replaceTyped(n, call("jsonb_concat", b.sqls(both)...), jsonb)
 	case t.IsArray():
 		b.unify(both)
-		return b.yield(n, call("array_cat", b.sqls(both)...), t)
+		return b.replaceTyped(n, call("array_cat", b.sqls(both)...), t)
 	case x.IsArray():
-		return b.yield(n, call("array_append", b.sqls(both)...), x.Type)
+		return b.replaceTyped(n, call("array_append", b.sqls(both)...), x.Type)
 	case y.IsArray():
-		return b.yield(n, call("array_cat", "json_array("+b.sql(x)+")", b.sql(y)), y.Type)
+		return b.replaceTyped(n, call("array_cat", "json_array("+b.sql(x)+")", b.sql(y)), y.Type)
 	case t.Is(types.Bytea) && t.Rigor == types.Strict:
 		b.unify(both)
-		return b.yield(n, "CAST("+b.Text(n)+" AS BLOB)", t)
+		return b.replaceTyped(n, "CAST("+b.Text(n)+" AS BLOB)", t)
 	}
 
 	b.castToText(x)
@@ -368,10 +368,10 @@ func (b *binder) containment(n *syntax.Binary, x, y value) value {
 	if n.Op[0] == '?' {
 		keys := call("jsonb_keys", b.sql(b.coerce(x, jsonb)))
 		if n.Op == "?" {
-			return b.yield(n, call(function, keys, "json_array("+b.sql(b.coerce(y, text))+")"),
+			return b.replaceTyped(n, call(function, keys, "json_array("+b.sql(b.coerce(y, text))+")"),
 				boolean)
 		}
-		return b.yield(n, call(function, keys, b.sql(b.coerce(y, text.Array()))), boolean)
+		return b.replaceTyped(n, call(function, keys, b.sql(b.coerce(y, text.Array()))), boolean)
 	}
 
 	both := []value{x, y}
@@ -384,5 +384,5 @@ func (b *binder) containment(n *syntax.Binary, x, y value) value {
 	if n.Op == "<@" {
 		slices.Reverse(both)
 	}
-	return b.yield(n, call(function, b.sqls(both)...), boolean)
+	return b.replaceTyped(n, call(function, b.sqls(both)...), boolean)
 }

@@ -92,11 +92,11 @@ func isReduced(n syntax.Node) bool {
 	return false
 }
 
-// standardOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
-func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []column) {
+// postgreSQLOrder binds the ORDER BY and DISTINCT ON of a single SELECT by PostgreSQL's rules.
+func (b *binder) postgreSQLOrder(q *syntax.Query, s *syntax.Select, columns []column) {
 	var sorted, distinct []string
 	for _, key := range q.Order {
-		v, sql := b.standardKey(key.X, columns, "ORDER BY", s.DistinctOn != nil)
+		v, sql := b.postgreSQLSortKey(key.X, columns, "ORDER BY", s.DistinctOn != nil)
 		form := b.normalForm(sql)
 
 		listed := func(c column) bool { return b.normalForm(c.origin) == form }
@@ -110,7 +110,7 @@ func (b *binder) standardOrder(q *syntax.Query, s *syntax.Select, columns []colu
 	}
 
 	for _, key := range s.DistinctOn {
-		_, sql := b.standardKey(key, columns, "DISTINCT ON", true)
+		_, sql := b.postgreSQLSortKey(key, columns, "DISTINCT ON", true)
 		distinct = append(distinct, b.normalForm(sql))
 	}
 
@@ -133,7 +133,7 @@ func (b *binder) distinctTerms(terms []term) {
 	for _, t := range terms {
 		if s, ok := t.node.(*syntax.Select); ok && s.DistinctOn != nil {
 			b.scope = t.scope
-			b.standardOrder(&syntax.Query{}, s, t.rows[0])
+			b.postgreSQLOrder(&syntax.Query{}, s, t.rows[0])
 		}
 	}
 }
@@ -157,9 +157,9 @@ func (b *binder) sortedFields(row value, descending bool) string {
 	return strings.Join(keys, ", ")
 }
 
-// standardKey binds a sort key, and returns it with the SQL of its expression. If expand is set,
+// postgreSQLSortKey binds a sort key, and returns it with the SQL of its expression. If expand is set,
 // the key must not remain a column's number.
-func (b *binder) standardKey(
+func (b *binder) postgreSQLSortKey(
 	key syntax.Node, columns []column, clause string, expand bool,
 ) (value, string) {
 	c := b.position(key, columns, clause)

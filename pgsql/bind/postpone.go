@@ -36,7 +36,7 @@ var sqliteAggregates = syntax.NewKeywords(`group_concat total json_group_array j
 
 // noteUnknownColumn records a column that only SQLite can resolve, such as rowid, as an input.
 func (b *binder) noteUnknownColumn(n *syntax.Name) {
-	if b.effects.named && b.scope.listing {
+	if b.effects.named && b.scope.inSelectList {
 		b.Wrap("(", n, ")") // so that overInputs does not find it at the start of a longer name
 		b.scope.inputs = append(b.scope.inputs, b.Text(n))
 	}
@@ -47,13 +47,13 @@ func (b *binder) noteInput(v value) {
 	isInput := false
 	switch n := v.node.(type) {
 	case *syntax.Call:
-		isInput = n.Over || n.Within != nil || standardAggregates.Has(n.Name.Name) ||
+		isInput = n.Over || n.Within != nil || postgreSQLAggregates.Has(n.Name.Name) ||
 			!b.parsedAsPostgreSQL() && sqliteAggregates.Has(n.Name.Name)
 	case *syntax.Subquery:
 		isInput = v.fields == nil && !isSet(b.tree, n) && b.callsIn(n) == nil
 	}
 
-	if isInput && b.scope.listing {
+	if isInput && b.scope.inSelectList {
 		b.scope.inputs = append(b.scope.inputs, b.sql(v))
 	}
 }

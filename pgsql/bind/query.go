@@ -24,8 +24,8 @@ type destination struct {
 	source  bool          // the query is in FROM, where [binder.fenceSource] shields its effects
 	table   *schema.Table // of INSERT
 	columns []*schema.Column
-	leading bool    // the rows may leave out the last of the columns
-	common  *common // the CTE that the query defines, and may refer to
+	leading bool // the rows may leave out the last of the columns
+	cte     *cte // the CTE that the query defines, and may refer to
 }
 
 // term is one bound operand of a compound query. Its expressions can still be rewritten.
@@ -51,15 +51,15 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	for i, n := range q.Terms {
 		terms[i] = b.term(n)
 		rows = append(rows, terms[i].rows...)
-		if i == 0 && to.common != nil {
-			to.common.columns = widened(b.headed(to.common, rows[0]))
-			to.common.stage = recursing
+		if i == 0 && to.cte != nil {
+			to.cte.columns = widened(b.nameCTEColumns(to.cte, rows[0]))
+			to.cte.stage = recursing
 		}
 	}
 
 	columns := b.results(rows, to)
-	b.checkRecursion(to.common, columns)
-	noteTerms(q, terms, to.common)
+	b.checkRecursion(to.cte, columns)
+	noteTerms(q, terms, to.cte)
 	declaring := b.scope
 
 	if len(terms) == 1 {
@@ -73,7 +73,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	}
 
 	b.order(q, columns, terms)
-	recurs := to.common != nil && to.common.recurs
+	recurs := to.cte != nil && to.cte.recurs
 	offset := b.paging(q, !recurs && slices.ContainsFunc(terms, b.listsEffects))
 	b.materializeAll(declaring)
 	postponed := b.postpone(q, terms[0], columns)
@@ -83,7 +83,7 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 		b.finish(t, q)
 	}
 
-	if b.parsedAsPostgreSQL() && to.common != nil && to.common.Recursive {
+	if b.parsedAsPostgreSQL() && to.cte != nil && to.cte.Recursive {
 		b.unenclose(q.Terms)
 	}
 
@@ -99,16 +99,16 @@ func (b *binder) query(q *syntax.Query, to destination) []column {
 	b.noteShape(q)
 	for i, c := range columns {
 		columns[i].value = value{Type: c.Type, name: c.name, column: c.column, width: c.width,
-			enum: c.enum, labels: c.labels, base: c.base}
+			enum: c.enum, elementEnum: c.elementEnum, base: c.base}
 	}
 	return columns
 }
 
 // noteTerms records how often and how far the terms of a query run. c is the CTE that it defines, or nil.
-func noteTerms(q *syntax.Query, terms []term, c *common) {
+func noteTerms(q *syntax.Query, terms []term, c *cte) {
 	for i, t := range terms {
 		t.scope.repeats = t.scope.repeats || i > 0 && c != nil && c.recurs
-		t.scope.stopsEarly = q.Limit != nil && q.Order == nil && !t.scope.folds
+		t.scope.stopsEarly = q.Limit != nil && q.Order == nil && !t.scope.hasAggregateOrWindow
 	}
 }
 
@@ -118,8 +118,8 @@ func (b *binder) noteShape(q *syntax.Query) {
 		(s.Sources == nil || b.scope.aggregated && !b.scope.hasKeys) {
 		b.oneRow = q
 	}
-	if b.scope.folds {
-		b.folding = q
+	if b.scope.hasAggregateOrWindow {
+		b.lastAggregating = q
 	}
 }
 
@@ -160,7 +160,7 @@ func (b *binder) term(n syntax.Node) term {
 	case *syntax.Subquery:
 		t.rows = [][]column{b.operandOfUnion(n)}
 	case *syntax.Values:
-		b.scope.listing = b.parsedAsPostgreSQL() && len(n.Rows) == 1
+		b.scope.inSelectList = b.parsedAsPostgreSQL() && len(n.Rows) == 1
 		b.scope.clause = "VALUES"
 		for _, row := range n.Rows {
 			columns := make([]column, len(row.Items))
@@ -186,7 +186,7 @@ func (b *binder) term(n syntax.Node) term {
 		b.conditions(n)
 
 		if b.parsedAsPostgreSQL() {
-			b.standardClauses(n)
+			b.groupAndWindow(n)
 			if n.Distinct {
 				b.checkComparable(n, b.scope.results...)
 			}
@@ -201,8 +201,8 @@ func (b *binder) term(n syntax.Node) term {
 
 // items binds the list of SELECT or RETURNING. It returns the columns, and one for each item.
 func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
-	b.scope.listing = true
-	defer func() { b.scope.listing = false }()
+	b.scope.inSelectList = true
+	defer func() { b.scope.inSelectList = false }()
 
 	columns = slices.Grow(columns, len(items))
 	byItem = slices.Grow(byItem, len(items))
@@ -221,7 +221,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 		}
 		if b.parsedAsPostgreSQL() {
 			c.origin = b.sql(c.value)
-			c.folds = b.scope.foldsIn(item)
+			c.hasAggregate = b.scope.hasAggregateIn(item)
 			b.recordItem(item, c.name)
 		}
 
@@ -258,7 +258,7 @@ func (b *binder) items(items []*syntax.Item) (columns, byItem []column) {
 // star returns the columns of *, and expands it where SQLite would produce other columns.
 func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 	if b.parsedAsPostgreSQL() {
-		return b.standardStar(n)
+		return b.postgreSQLStar(n)
 	}
 
 	var list []string
@@ -275,7 +275,7 @@ func (b *binder) star(n *syntax.Star, expand bool) (columns []column) {
 			if !c.hidden && (!c.merged || n.Table != "") {
 				list = append(list, r.reference(c)+" AS "+syntax.QuoteName(c.name))
 				v := value{Type: c.Type, name: c.name, column: true, width: c.width, enum: c.enum,
-					required: c.required && !r.optional}
+					notNull: c.notNull && !r.optional}
 				columns = append(columns, column{value: v, source: c.source})
 				expand = expand || c.sql != ""
 			}
@@ -318,7 +318,7 @@ func (b *binder) results(rows [][]column, to destination) []column {
 			if len(values) > 1 || values[0].open {
 				if len(values) > 1 && b.hasExactTypes() {
 					columns[i].enum = enumOf(values)
-					columns[i].labels = labelsOf(values)
+					columns[i].elementEnum = labelsOf(values)
 					columns[i].base = baseColumn{}
 				}
 				columns[i].Type = b.unify(values)
@@ -356,7 +356,7 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 	s, _ := q.Terms[0].(*syntax.Select)
 	single := len(terms) == 1 && s != nil
 	if single && b.parsedAsPostgreSQL() {
-		b.standardOrder(q, s, columns)
+		b.postgreSQLOrder(q, s, columns)
 		return
 	}
 
@@ -372,7 +372,7 @@ func (b *binder) order(q *syntax.Query, columns []column, terms []term) {
 
 		if single {
 			b.ordering(key, b.sortValue(key.X, c, s.DistinctOn != nil))
-		} else if c != nil && c.ranked() && c.labels == "" { // stored views may sort arrays of an enum as text
+		} else if c != nil && c.ranked() && c.elementEnum == "" { // stored views may sort arrays of an enum as text
 			b.check(key, pgsql.Unsupported("sorting a UNION by a column of this type",
 				"move the UNION into a subquery in FROM"))
 		} else if c != nil {
@@ -411,7 +411,7 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 
 	// In SQLite, only an explicit alias hides a table's column.
 	if expand || c.ranked() || named && c.constant == nil &&
-		(c.source != "" || c.column && (b.sessionIsPostgreSQL() || b.onlyResultIsClear(name.Name))) {
+		(c.source != "" || c.column && (b.sessionIsPostgreSQL() || b.isUniqueOnlyInResults(name.Name))) {
 		b.Replace(key, b.sql(c.value))
 	}
 
@@ -420,8 +420,8 @@ func (b *binder) sortValue(key syntax.Node, c *column, expand bool) value {
 	return v
 }
 
-// onlyResultIsClear reports whether a name belongs to several tables, but to one result column.
-func (b *binder) onlyResultIsClear(name string) bool {
+// isUniqueOnlyInResults reports whether a name belongs to several tables, but to one result column.
+func (b *binder) isUniqueOnlyInResults(name string) bool {
 	count := func(columns []column) (n int) {
 		b.spend(len(columns))
 		for _, c := range columns {
@@ -458,7 +458,7 @@ func (b *binder) ordering(key *syntax.Ordering, v value) {
 	}
 
 	switch {
-	case key.Nulls || v.required || !b.sessionIsPostgreSQL() && !v.isStrict():
+	case key.Nulls || v.notNull || !b.sessionIsPostgreSQL() && !v.isStrict():
 	case key.Desc:
 		b.Wrap("", key, " NULLS FIRST")
 	default:
@@ -474,7 +474,7 @@ func (b *binder) paging(q *syntax.Query, computesSkipped bool) (skipped string) 
 			return otherwise
 		}
 
-		v := b.coerce(b.expr(n), b.shared(types.Int8))
+		v := b.coerce(b.expr(n), b.sharedType(types.Int8))
 		if b.parsedAsPostgreSQL() {
 			b.rowCount(v, clause)
 		} else if v.isParam() {
@@ -548,14 +548,14 @@ func (b *binder) label(items []*syntax.Item, columns []column) {
 		_, star := item.X.(*syntax.Star)
 		star = star || allFields(item.X) != nil
 		c := columns[i]
-		if !star && item.Alias == nil && (b.Changed(item) || b.sessionIsPostgreSQL() || b.named(c)) {
+		if !star && item.Alias == nil && (b.Changed(item) || b.sessionIsPostgreSQL() || b.usesImplicitName(c)) {
 			b.Wrap("", item, " AS "+syntax.QuoteName(cmp.Or(c.name, c.source)))
 		}
 	}
 }
 
-// named reports whether the statement refers to an expression by PostgreSQL's implicit name, as in
+// usesImplicitName reports whether the statement refers to an expression by PostgreSQL's implicit name, as in
 // q.count.
-func (b *binder) named(c column) bool {
+func (b *binder) usesImplicitName(c column) bool {
 	return c.source != "" && !b.stored && b.fields[c.name]
 }

@@ -11,7 +11,7 @@ import (
 
 // ranked reports whether the stored form of v sorts differently from its value.
 func (v value) ranked() bool {
-	return v.enum != "" || v.labels != "" || !v.IsExact() &&
+	return v.enum != "" || v.elementEnum != "" || !v.IsExact() &&
 		(v.Is(types.Interval) || v.isStrict() && (v.IsArray() || v.Is(types.JSONB)))
 }
 
@@ -23,8 +23,8 @@ func (b *binder) rank(like value) func(sql string) string {
 	case like.enum != "":
 		function = "enum_rank"
 		more = []string{b.labels(like.enum)}
-	case like.labels != "":
-		labels := b.labelArray(like.labels)
+	case like.elementEnum != "":
+		labels := b.labelArray(like.elementEnum)
 		return func(sql string) string {
 			return collated(call("label_ranks_texts_texts", sql, labels), integer.Array().Exact())
 		}
@@ -68,7 +68,7 @@ func enumOf(values []value) (enum string) {
 // labelsOf returns the enum of the elements of the arrays among values, or "".
 func labelsOf(values []value) (enum string) {
 	for _, v := range values {
-		enum = cmp.Or(enum, v.labels)
+		enum = cmp.Or(enum, v.elementEnum)
 	}
 	return enum
 }
@@ -82,7 +82,7 @@ func (b *binder) extreme(c invocation) (value, bool) {
 	v := value{Type: text, enum: enumOf(c.args)}
 	x := c.arg(0)
 	if v.enum == "" {
-		if x.ranked() && x.IsArray() && x.labels == "" {
+		if x.ranked() && x.IsArray() && x.elementEnum == "" {
 			b.check(c, pgsql.Unsupported(c.name+"() of arrays", "use ORDER BY with LIMIT"))
 		}
 		return value{}, false

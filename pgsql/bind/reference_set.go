@@ -32,7 +32,7 @@ func (b *binder) referenceSet(n *syntax.Cast) (_ value, ok bool) {
 	}
 
 	b.useCatalog()
-	return b.yield(n, "json_array("+strings.Join(oids, ", ")+")", element.Array()), true
+	return b.replaceTyped(n, "json_array("+strings.Join(oids, ", ")+")", element.Array()), true
 }
 
 // routineOID binds name::regproc::oid and name::regprocedure::oid.

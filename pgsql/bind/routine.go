@@ -38,9 +38,9 @@ func (b *binder) variable(n *syntax.Name) value {
 	return v
 }
 
-// firing adds the calls that fire the triggers of its table to a statement that is bound, and the
+// addTriggers adds the calls that fire the triggers of its table to a statement that is bound, and the
 // search for its conflicts on deferrable keys.
-func (b *binder) firing(n *syntax.Change, t *schema.Table) {
+func (b *binder) addTriggers(n *syntax.Change, t *schema.Table) {
 	if arbiters := deferrableArbiters(n, t); arbiters != nil || routine.Triggers(t) != nil {
 		b.Replace(n, routine.Rewrite(b.Schema, t, b.Text(n), arbiters))
 	}
@@ -252,7 +252,7 @@ func (b *binder) invoke(c invocation, o *overload, form routine.Form) string {
 
 	b.noteCall(c.Call, o.Routine)
 	args = append([]string{b.afterSnapshots(literal(o.Key())), literal(described.Omitted), literal(int64(form))}, args...)
-	b.scope.writes = b.scope.writes || effects.Writes && b.scope.listing
+	b.scope.writes = b.scope.writes || effects.Writes && b.scope.inSelectList
 
 	hasEffect := b.countsCalls(o.Routine, effects)
 	if hasEffect || o.Volatility == "VOLATILE" {
@@ -294,7 +294,7 @@ func (b *binder) isHidden(c invocation, r *routine.Routine) bool {
 // routineCall binds a call of a user's function in an expression.
 func (b *binder) routineCall(c invocation) (value, bool) {
 	if c.name == "pg_trigger_depth" && b.parsedAsPostgreSQL() {
-		return b.yield(c, call(routine.Depth), integer), true
+		return b.replaceTyped(c, call(routine.Depth), integer), true
 	}
 
 	if !b.meansRoutine(c) {
@@ -308,7 +308,7 @@ func (b *binder) routineCall(c invocation) (value, bool) {
 	t := o.Result(b.Schema)
 	if !o.Set {
 		b.Replace(c, b.invoke(c, o, routine.AsValue))
-	} else if b.scope.listing {
+	} else if b.scope.inSelectList {
 		b.Replace(c, decoded(b.expand(b.invoke(c, o, routine.AsArray)), t.Type))
 	} else {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
@@ -339,7 +339,7 @@ func (b *binder) namedInterval(c invocation) value {
 	}
 
 	sql, t := b.operation(c.name, operands...)
-	return b.yield(c, sql, t)
+	return b.replaceTyped(c, sql, t)
 }
 
 // decoded returns the SQL for a value that a routine has returned within JSON.

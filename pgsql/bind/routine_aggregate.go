@@ -35,9 +35,9 @@ func (b *binder) userAggregate(c invocation) (value, bool) {
 
 	b.collect(c, o)
 	b.Replace(c, call(routine.CallReading, literal(o.Key()), "0", literal(int64(routine.AsValue)), b.Text(c)))
-	b.scope.folds = true
+	b.scope.hasAggregateOrWindow = true
 
-	if !c.Over && !standardAggregates.Has(c.name) { // [binder.note] records those
+	if !c.Over && !postgreSQLAggregates.Has(c.name) { // [binder.noteGrouping] records those
 		b.noteAggregate(c.Call)
 	}
 

@@ -11,14 +11,14 @@ import (
 
 // scope holds the names that one SELECT or WITH introduces.
 type scope struct {
-	outer     *scope
-	common    []*common
-	relations []*relation
-	results   []column   // SQLite accepts their names in all clauses
-	listing   bool       // the SELECT list is being bound
-	folds     bool       // it has an aggregate or a window function
-	arrays    [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
-	set       string     // name of the json_each table that expands them
+	outer                *scope
+	ctes                 []*cte
+	relations            []*relation
+	results              []column   // SQLite accepts their names in all clauses
+	inSelectList         bool       // the SELECT list is being bound
+	hasAggregateOrWindow bool       // it has an aggregate or a window function
+	arrays               [][]string // SQL of the arrays that set-returning functions in the list expand, by their nesting
+	set                  string     // name of the json_each table that expands them
 
 	// These apply to PostgreSQL's rules.
 	grouping
@@ -61,10 +61,10 @@ type column struct {
 	pushdown pushdown
 
 	// These apply to PostgreSQL's rules.
-	stored string    // its name in SQLite, if that differs
-	owner  *relation // the table that supplies a column of USING
-	origin string    // the SQL of a result column
-	folds  bool      // a result column contains an aggregate
+	stored       string    // its name in SQLite, if that differs
+	owner        *relation // the table that supplies a column of USING
+	origin       string    // the SQL of a result column
+	hasAggregate bool      // a result column contains an aggregate
 }
 
 // enter opens a scope, and returns the enclosing one.
@@ -125,7 +125,7 @@ var eachColumns = syntax.NewKeywords("key value type atom id parent fullkey path
 
 func (b *binder) column(n *syntax.Name) value {
 	if b.parsedAsPostgreSQL() {
-		return b.standardColumn(n)
+		return b.postgreSQLColumn(n)
 	}
 
 	r, c, certain := b.resolve(n)
@@ -145,7 +145,7 @@ func (b *binder) column(n *syntax.Name) value {
 		b.quoteReserved(n)
 	}
 
-	return value{Type: c.Type, name: c.name, column: true, required: c.required && !r.optional,
+	return value{Type: c.Type, name: c.name, column: true, notNull: c.notNull && !r.optional,
 		width: c.width, enum: c.enum}
 }
 
@@ -157,11 +157,11 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 
 	word := strings.ToLower(n.Name)
 	if oid, ok := keywordTypes[word]; ok && !n.Quoted {
-		if oid == types.Date && b.zoneOf(zoned, date) != nil && b.forPostgreSQL() {
-			b.Replace(n, b.local(word))
+		if oid == types.Date && b.zoneOf(timestamptz, date) != nil && b.namesNoLenientTable() {
+			b.Replace(n, b.withLocalClock(word))
 			return value{Type: date, name: word, neutral: true}
 		}
-		return value{Type: b.shared(oid), neutral: true}
+		return value{Type: b.sharedType(oid), neutral: true}
 	}
 
 	if (certain || b.defining) && n.Qualifier == "" {
@@ -170,7 +170,7 @@ func (b *binder) word(n *syntax.Name, certain bool) value {
 			return value{Type: b.rules.constantType(word), name: word}
 		}
 		if word == "localtimestamp" {
-			b.Replace(n, b.local(Now))
+			b.Replace(n, b.withLocalClock(Now))
 			return value{Type: timestamp, name: word}
 		}
 	}

@@ -128,7 +128,7 @@ func (b *binder) takeExpanded(n *syntax.Select, t term) map[int]string {
 
 		expanded[i] = b.sql(c.value)
 		if slices.ContainsFunc(syntax.Tokens(expanded[i]), func(t syntax.Token) bool {
-			return t.Kind == syntax.Quoted || t.Is("OVER") || standardAggregates.Has(t.Text)
+			return t.Kind == syntax.Quoted || t.Is("OVER") || postgreSQLAggregates.Has(t.Text)
 		}) {
 			b.check(n, errSetAndAggregate)
 		}
@@ -205,7 +205,7 @@ func (b *binder) masked(v value) value {
 	}
 
 	b.Replace(v.node, m.Choose(b.sql(v), "NULL"))
-	v.required, v.column = false, false
+	v.notNull, v.column = false, false
 	return v
 }
 
@@ -223,7 +223,7 @@ func (b *binder) groupingCall(c invocation) (value, bool) {
 		}
 		sql = "(2 * " + sql + " + " + m.Choose("0", "1") + ")"
 	}
-	return b.yield(c, sql, integer), true
+	return b.replaceTyped(c, sql, integer), true
 }
 
 func (b *binder) groupingSets(n *syntax.Select, q *syntax.Query, t term) {

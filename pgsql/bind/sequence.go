@@ -98,15 +98,15 @@ func (b *binder) defaultKeys(n *syntax.Change, t *schema.Table, columns []*schem
 	}
 
 	for _, row := range values.Rows {
-		if at < len(row.Items) && b.drawsFor(row.Items[at], t) {
+		if at < len(row.Items) && b.isNextvalOf(row.Items[at], t) {
 			row.Items[at] = &syntax.Literal{Span: row.Items[at].Extent(),
 				Token: syntax.Token{Kind: syntax.Word, Text: "DEFAULT"}}
 		}
 	}
 }
 
-// drawsFor reports whether x is nextval of the sequence that belongs to a table.
-func (b *binder) drawsFor(x syntax.Node, t *schema.Table) bool {
+// isNextvalOf reports whether x is nextval of the sequence that belongs to a table.
+func (b *binder) isNextvalOf(x syntax.Node, t *schema.Table) bool {
 	c, ok := x.(*syntax.Call)
 	if !ok || !strings.EqualFold(c.Name.Name, "nextval") || len(c.Args) != 1 {
 		return false

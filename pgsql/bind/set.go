@@ -20,7 +20,7 @@ var setFunctions = syntax.NewKeywords(`unnest generate_series generate_subscript
 
 // arrays returns the columns of a set-returning function, each with the SQL of its array.
 func (b *binder) arrays(c invocation) (columns []column) {
-	if columns = b.cataloguedArrays(c); columns != nil {
+	if columns = b.pgfuncArrays(c); columns != nil {
 		return columns
 	}
 
@@ -77,17 +77,17 @@ func (b *binder) arrays(c invocation) (columns []column) {
 // series rewrites generate_series to an array, and returns the element type.
 func (b *binder) series(c invocation) types.Type {
 	if c.arg(0).IsMoment() || c.arg(1).IsMoment() || c.arg(2).Is(types.Interval) {
-		if b.common(c.arg(0), c.arg(1)).Is(types.Timestamp) {
+		if b.commonType(c.arg(0), c.arg(1)).Is(types.Timestamp) {
 			b.builtin(c, "time_series")
 			return timestamp
 		}
 
 		for i, arg := range c.args[:min(2, len(c.args))] {
-			c.args[i] = b.instant(b.coerce(arg, zoned))
+			c.args[i] = b.toTimestamptz(b.coerce(arg, timestamptz))
 		}
 
 		b.inZone(c, "time_series", c.args[0].IsZoned())
-		return zoned
+		return timestamptz
 	}
 
 	for i, arg := range c.args {
@@ -101,12 +101,12 @@ func (b *binder) newSet() string {
 	return fmt.Sprint("pg_set", b.sets)
 }
 
-// each returns the SQL of a table whose rows zip the given arrays.
-func each(arrays []string, name string) string {
+// zipTable returns the SQL of a table whose rows zip the given arrays.
+func zipTable(arrays []string, name string) string {
 	return "json_each(" + call("zip", arrays...) + ") AS " + name
 }
 
-// field returns the SQL for column i of a table from each.
+// field returns the SQL for column i of a [zipTable].
 func field(table string, i int) string { return fmt.Sprintf("(%s.value ->> %d)", table, i) }
 
 // level returns the name of the table that expands the functions with so many others nested in them.
@@ -135,7 +135,7 @@ func (b *binder) expand(array string) string {
 func (s *scope) expansion() string {
 	tables := make([]string, len(s.arrays))
 	for depth, arrays := range s.arrays {
-		tables[depth] = each(arrays, s.level(depth))
+		tables[depth] = zipTable(arrays, s.level(depth))
 	}
 	return strings.Join(tables, " CROSS JOIN ")
 }
@@ -154,7 +154,7 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	if len(columns) != 1 || c.Over {
 		b.rules.reject(c, pgsql.Unsupported("this use of "+c.name+"()", "move it into FROM"))
 	}
-	if !s.listing {
+	if !s.inSelectList {
 		b.check(c, pgsql.Unsupported(c.name+"() in this place", "move it into FROM"))
 	}
 
@@ -164,7 +164,7 @@ func (b *binder) setInList(c invocation) (value, bool) {
 	}
 
 	if len(columns) > 1 {
-		return b.yield(c, "json_object("+strings.Join(pairs, ", ")+")", text), true
+		return b.replaceTyped(c, "json_object("+strings.Join(pairs, ", ")+")", text), true
 	}
 
 	b.Replace(c, pairs[1])
@@ -188,7 +188,7 @@ func (b *binder) checkSets(n *syntax.Select) {
 		return c != nil && c.node != nil && strings.Contains(b.sql(c.value), s.set)
 	}
 
-	s.expandsLast = s.set != "" && (s.folds || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
+	s.expandsLast = s.set != "" && (s.hasAggregateOrWindow || n.Groups != nil) && !slices.ContainsFunc(n.Groups, grouped)
 	if s.expandsLast && (!b.hasExactTypes() || len(s.arrays) > 1) {
 		b.check(n, errSetAndAggregate)
 	}
@@ -235,7 +235,7 @@ func (b *binder) setInFrom(s *syntax.Source, n *syntax.Call, name string) (colum
 		columns = append(columns, column{value: place, sql: "(" + table + ".key + 1)"})
 	}
 
-	b.Replace(s, each(arrays, table))
+	b.Replace(s, zipTable(arrays, table))
 	return append(renamed(columns, s.Columns), whole)
 }
 

@@ -15,7 +15,7 @@ var sessionFunctions = syntax.NewKeywords("current_setting set_config pg_notify"
 // onSession binds the functions for settings, notifications and transactions, in a database of the
 // dialect postgresql. Elsewhere, the catalogue has most of them.
 func (b *binder) onSession(n *syntax.Call) (value, bool) {
-	locks := inBoth(n.Name.Name) && (b.System == nil || b.locksInside) ||
+	locks := inCatalogAndDatabase(n.Name.Name) && (b.System == nil || b.locksInside) ||
 		n.Name.Name == "txid_current" && b.defining && !b.stored
 	if !b.databaseIsPostgreSQL() || !locks && !sessionFunctions.Has(n.Name.Name) {
 		return value{}, false

@@ -19,12 +19,12 @@ func onlyReads(tree *syntax.Tree) bool {
 // setval binds SELECT setval(sequence, max(id)) FROM table, the only change that may use both the
 // catalogue and the database, by splitting it in two.
 func setval(tree *syntax.Tree, env Env) *Plan {
-	apart := pgsql.Unsupported("using the system catalogues or their functions in a change, "+
+	errMixed := pgsql.Unsupported("using the system catalogues or their functions in a change, "+
 		"or with FOR UPDATE,", "use a separate statement for each")
 	call := onlyCall(tree.Root)
 	if call == nil || !strings.EqualFold(call.Name.Name, "setval") || len(call.Args) < 2 ||
 		strings.Count(strings.ToLower(tree.Source), "setval") > 1 || tree.Params > 0 {
-		pgsql.Abort(apart)
+		pgsql.Abort(errMixed)
 		return nil
 	}
 
@@ -39,7 +39,7 @@ func setval(tree *syntax.Tree, env Env) *Plan {
 
 	values := part(w.String())
 	if values.System {
-		pgsql.Abort(apart)
+		pgsql.Abort(errMixed)
 	}
 
 	plan.Params = nil

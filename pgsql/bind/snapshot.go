@@ -20,7 +20,7 @@ type snapshot struct {
 
 const (
 	snapshotPrefix = "pg_snapshot"
-	// takeSnapshots is a true condition that makes SQLite compute all snapshots, unless it has.
+	// takeSnapshots is a true condition that makes SQLite compute all snapshots when it is first tested.
 	takeSnapshots = "(SELECT taken FROM " + snapshotPrefix + "s)"
 )
 

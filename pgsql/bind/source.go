@@ -63,6 +63,7 @@ func (b *binder) merges(s *syntax.Source, name string) bool {
 	return slices.ContainsFunc(s.Using, func(u string) bool { return strings.EqualFold(u, name) })
 }
 
+// relation binds one table, subquery or function in FROM.
 func (b *binder) relation(s *syntax.Source) *relation {
 	r := &relation{}
 	b.quoteReserved(s.Alias)
@@ -86,7 +87,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			b.noteCommonScan(s)
 			isCommon = true
 		} else {
-			r.columns, r.table = b.described(n)
+			r.columns, r.table = b.lookupTable(n)
 			b.readTable(n, s.Alias, r.table)
 			b.nameApart(s, r)
 			b.inlineView(s, r.name, r.table)
@@ -112,7 +113,7 @@ func (b *binder) relation(s *syntax.Source) *relation {
 			b.coerce(arg, types.Type{})
 		}
 
-		r.columns, _ = b.described(n.Name)
+		r.columns, _ = b.lookupTable(n.Name)
 		if b.plan.System && len(n.Args) == 0 {
 			b.Replace(n, b.Text(n.Name))
 		}
@@ -169,8 +170,8 @@ func renamed(columns []column, names []string) []column {
 	return columns
 }
 
-// described returns a table or view with its columns, or nil if it is unknown.
-func (b *binder) described(n *syntax.Name) ([]column, *schema.Table) {
+// lookupTable returns a table or view with its columns, or nil if it is unknown.
+func (b *binder) lookupTable(n *syntax.Name) ([]column, *schema.Table) {
 	if t := b.mailView(n); t != nil {
 		return b.columnsOf(t), t
 	}
@@ -286,13 +287,13 @@ func (b *binder) columnsOf(t *schema.Table) (columns []column) {
 	columns = slices.Grow(columns, len(t.Columns))
 	for _, c := range t.Columns {
 		b.spend(len(t.Constraints) + 1)
-		v := value{Type: c.Type, name: c.Name, required: t.Strict && t.Required(c), width: c.Width}
+		v := value{Type: c.Type, name: c.Name, notNull: t.Strict && t.Required(c), width: c.Width}
 		v.base = originOf(t, len(columns))
 
 		if mark := t.Marked(c, schema.EnumMark); mark != nil && !c.Type.IsArray() {
 			v.enum = strings.TrimPrefix(mark.Name, schema.EnumMark)
 		} else if c.Type.IsArray() {
-			v.labels = c.Enum
+			v.elementEnum = c.Enum
 		} else {
 			v.enum = c.Enum // a table has no marks while it is being defined
 		}

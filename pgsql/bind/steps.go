@@ -29,7 +29,7 @@ type script struct {
 
 // part is a CTE or the main statement.
 type part struct {
-	common  *common        // nil for the main statement
+	cte     *cte           // nil for the main statement
 	change  *syntax.Change // nil for a query
 	target  *schema.Table  // of change; nil if it does not exist
 	sql     string         // of a CTE that is a query: its whole definition
@@ -49,7 +49,7 @@ func (b *binder) inSteps(n syntax.Node) []column {
 	body, with := withoutWith(n)
 	b.declare(with)
 
-	for _, c := range b.scope.common {
+	for _, c := range b.scope.ctes {
 		b.define(c)
 	}
 
@@ -78,21 +78,21 @@ func (b *binder) inSteps(n syntax.Node) []column {
 }
 
 // part binds a CTE of the script, or its main statement if c is nil.
-func (b *binder) part(c *common, n syntax.Node) *part {
-	p := &part{common: c}
+func (b *binder) part(c *cte, n syntax.Node) *part {
+	p := &part{cte: c}
 	from := len(b.plan.Tables)
 	switch n := n.(type) {
 	case *syntax.Query:
-		p.columns = b.query(n, destination{client: c == nil, common: c})
+		p.columns = b.query(n, destination{client: c == nil, cte: c})
 		if p.columns == nil {
-			b.check(n, b.undescribed(n))
+			b.check(n, b.errUnknownColumns(n))
 		}
 	case *syntax.Change:
 		p.change = n
 		p.columns = b.change(n)
 		p.target = b.script.filters[n].target.table
 		if p.columns == nil && n.Returning != nil {
-			b.check(n, b.undescribed(n))
+			b.check(n, b.errUnknownColumns(n))
 		}
 	}
 
@@ -104,21 +104,21 @@ func (b *binder) part(c *common, n syntax.Node) *part {
 	return p
 }
 
-// undescribed returns the error for a part whose columns are unknown.
-func (b *binder) undescribed(n syntax.Node) error {
+// errUnknownColumns returns the error for a part whose columns are unknown.
+func (b *binder) errUnknownColumns(n syntax.Node) error {
 	return pgsql.Errorf("42601", "the queries of a UNION differ in their numbers of columns, or "+
 		"a table's columns are unknown: %.60s", b.tree.Text(n))
 }
 
 // definePart binds a CTE of the script.
-func (b *binder) definePart(c *common) {
+func (b *binder) definePart(c *cte) {
 	var body syntax.Node = c.Query
 	if c.Change != nil {
 		body = c.Change
 	}
 
 	p := b.part(c, body)
-	c.columns = b.headed(c, p.columns)
+	c.columns = b.nameCTEColumns(c, p.columns)
 	if c.Change == nil {
 		p.sql = b.Text(c)
 	}
@@ -130,8 +130,8 @@ func (b *binder) link(parts []*part) {
 	for _, p := range parts {
 		for _, other := range parts {
 			b.spend(len(p.sql)/8 + 1)
-			if other != p && other.common != nil {
-				if n := strings.Count(p.sql, other.common.alias); n > 0 {
+			if other != p && other.cte != nil {
+				if n := strings.Count(p.sql, other.cte.alias); n > 0 {
 					p.needs = append(p.needs, other)
 					other.readers += n
 				}
@@ -141,7 +141,7 @@ func (b *binder) link(parts []*part) {
 }
 
 // isInlined reports whether a part is a query that runs within its only reader.
-func (p *part) isInlined() bool { return p.change == nil && p.readers == 1 && !p.common.materialized }
+func (p *part) isInlined() bool { return p.change == nil && p.readers == 1 && !p.cte.materialized }
 
 // visit puts a part in order, after those that it reads.
 func (s *script) visit(p *part) {
@@ -178,14 +178,14 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 	var last []sqlfunc.Step
 	for i, p := range s.order {
 		with, reads := p.inlined()
-		step := sqlfunc.Step{SQL: p.sql, Result: p.common == nil && p.columns != nil && !b.merging}
+		step := sqlfunc.Step{SQL: p.sql, Result: p.cte == nil && p.columns != nil && !b.merging}
 		if p.readers > 0 {
-			step.Name = p.common.alias
-			step.Columns, _ = storeApart(slices.Clone(p.common.columns))
+			step.Name = p.cte.alias
+			step.Columns, _ = disambiguateColumns(slices.Clone(p.cte.columns))
 		}
-		if p.change == nil && p.common != nil {
+		if p.change == nil && p.cte != nil {
 			with = append(with, p.sql)
-			step.SQL = "SELECT * FROM " + p.common.alias
+			step.SQL = "SELECT * FROM " + p.cte.alias
 		}
 
 		if i > 0 || p.change != nil && b.accesses.of(p.change) != (changePrecautions{}) {
@@ -194,24 +194,24 @@ func (b *binder) steps(s *script) (steps []sqlfunc.Step) {
 
 		step.With = strings.Join(with, ", ")
 		step = b.improveStep(b.protectStep(step, p), steps)
-		step.Counts = p.change != nil && (p.common == nil || strings.HasPrefix(p.common.Name, pgrewrite.Counted))
+		step.Counts = p.change != nil && (p.cte == nil || strings.HasPrefix(p.cte.Name, pgrewrite.Counted))
 
 		switch {
 		case p.change == nil || p.target == nil || p.target.Kind != "table":
 			steps = append(steps, step)
 		case s.postpones(p, s.order[i+1:]):
-			now, later := b.postponed(p, step, s.filters[p.change])
+			now, later := b.splitDelete(p, step, s.filters[p.change])
 			steps = append(steps, now...)
 			last = append(last, later)
 		default:
-			steps = append(steps, recording(p, step, b.writtenRowID(s.filters[p.change].target.named)))
+			steps = append(steps, withWrittenRows(p, step, b.writtenRowID(s.filters[p.change].target.named)))
 		}
 	}
 	return append(steps, last...)
 }
 
-// recording makes the step of a write report the rows that it leaves in its table.
-func recording(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
+// withWrittenRows makes the step of a write report the rows that it leaves in its table.
+func withWrittenRows(p *part, step sqlfunc.Step, rowID string) sqlfunc.Step {
 	step.Table = p.target.Name
 	step.Once = p.change.Upsert && p.change.Set != nil
 	step.Marks = p.change.Verb != "DELETE"
@@ -245,9 +245,9 @@ func (s *script) postpones(p *part, later []*part) bool {
 	return slices.ContainsFunc(later, mayRefer) && !slices.ContainsFunc(later, refills)
 }
 
-// postponed splits the step of a DELETE into those that select and return its rows, and the one
+// splitDelete splits the step of a DELETE into those that select and return its rows, and the one
 // that deletes them.
-func (b *binder) postponed(
+func (b *binder) splitDelete(
 	p *part, step sqlfunc.Step, f *filter,
 ) (now []sqlfunc.Step, later sqlfunc.Step) {
 	ids := syntax.QuoteName(b.newSet())

@@ -108,22 +108,22 @@ func (b exactTyping) reject(n syntax.Node, err error) { b.check(n, err) }
 
 func (b exactTyping) convertsEachRow(n *syntax.Subquery) bool { return isSet(b.tree, n) }
 
-// folded replaces an expression by a constant.
-func (b *binder) folded(n syntax.Node, constant any, t types.Type) value {
+// replaceByConstant replaces an expression by a constant.
+func (b *binder) replaceByConstant(n syntax.Node, constant any, t types.Type) value {
 	b.Replace(n, collated(literal(constant), t.Exact()))
 	return value{Type: t.Exact(), node: n, constant: constant}
 }
 
 func (b exactTyping) numberLiteral(n syntax.Node, written string) value {
 	if whole, err := strconv.ParseInt(written, 10, 64); err == nil && integer.CheckRange(whole) == nil {
-		return b.folded(n, whole, integer)
+		return b.replaceByConstant(n, whole, integer)
 	} else if err == nil {
-		return b.folded(n, whole, bigint)
+		return b.replaceByConstant(n, whole, bigint)
 	}
 
 	constant, err := numeric.Exact().Parse(written)
 	b.check(n, err)
-	return b.folded(n, constant, numeric)
+	return b.replaceByConstant(n, constant, numeric)
 }
 
 // binaryLiteral binds B'…' and X'…', which are bit strings.
@@ -131,11 +131,11 @@ func (b exactTyping) binaryLiteral(n *syntax.Literal) value {
 	t := types.Of(types.Bit).Exact()
 	bits, err := t.Parse(n.Text[:1] + n.Text[2:len(n.Text)-1])
 	b.check(n, err)
-	return b.folded(n, bits, t)
+	return b.replaceByConstant(n, bits, t)
 }
 
 func (b exactTyping) caseResult(n *syntax.Case, results []value) value {
-	v := value{name: "case", enum: enumOf(results), labels: labelsOf(results)}
+	v := value{name: "case", enum: enumOf(results), elementEnum: labelsOf(results)}
 	if otherwise := results[len(n.Whens):]; len(otherwise) > 0 {
 		if otherwise[0].column {
 			v.name = otherwise[0].name
@@ -173,7 +173,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 	case !isText: // NULL
 	case word == "now" && (to.IsMoment() || to.Is(types.Time)):
 		b.Replace(v.node, call("now"))
-		return b.converted(value{Type: zoned, node: v.node}, v.Type, pgfunc.Explicit)
+		return b.converted(value{Type: timestamptz, node: v.node}, v.Type, pgfunc.Explicit)
 	case days[word] != "" && to.IsMoment():
 		today, _ := b.operation("current_date")
 		sql, _ := b.operation("+", operand{today, date}, operand{days[word], integer})
@@ -186,7 +186,7 @@ func (b exactTyping) coerceOpen(v value, to types.Type) value {
 		constant, err := v.In(b.Zone).Parse(written)
 		b.check(v.node, err)
 		name := v.name
-		v = b.folded(v.node, constant, v.Type)
+		v = b.replaceByConstant(v.node, constant, v.Type)
 		v.name = name
 	}
 
@@ -222,7 +222,7 @@ func (b *binder) converted(v value, to types.Type, context pgfunc.Context) value
 		}
 		constant, err := convert(v.constant, v.In(b.Zone), to.In(b.Zone))
 		b.check(v.node, err)
-		v.constant = b.folded(v.node, constant, to).constant
+		v.constant = b.replaceByConstant(v.node, constant, to).constant
 	case v.node == nil && v.edit == nil:
 		pgsql.Abort(pgsql.Unsupported("converting this column from "+v.Unsized().String()+" to "+
 			to.String(), "cast it"))
@@ -307,7 +307,7 @@ func (b exactTyping) toCommonType(values []value) types.Type {
 	b.packRows(values)
 	t, ok := pgfunc.Common(typesOf(values))
 	if !ok {
-		x, y := unlike(values)
+		x, y := mismatchedTypes(values)
 		pgsql.Abort(pgsql.Errorf("42804", "types %s and %s cannot be matched", x, y))
 	}
 
@@ -322,8 +322,8 @@ func (b exactTyping) toCommonType(values []value) types.Type {
 	return t
 }
 
-// unlike returns two of the values' types for an error, different ones if there are any.
-func unlike(values []value) (x, y types.Type) {
+// mismatchedTypes returns two of the values' types for an error, different ones if there are any.
+func mismatchedTypes(values []value) (x, y types.Type) {
 	for _, v := range values {
 		x = cmp.Or(x, v.Unsized())
 		if v.Known() && (y.OID == x.OID || !y.Known()) {
@@ -389,7 +389,7 @@ func (b exactTyping) plainCast(n *syntax.Cast) value {
 
 	result := value{Type: to, name: v.name, constant: v.constant, enum: enum}
 	if element, isArray := strings.CutSuffix(n.Type.Name, "[]"); isArray && b.isEnum(element, routine.Builtin(b.Schema, element)) {
-		result.labels = element
+		result.elementEnum = element
 		if v.constant != nil {
 			for _, label := range pgsql.Must(types.Elements(v.constant)) {
 				if label != nil {
@@ -475,7 +475,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	v := value{Type: element.Unsized().Array().Exact(), node: n}
 	sqls := b.sqls(items)
 	if len(constants) == len(items) {
-		v = b.folded(n, types.ArrayOf(constants), v.Type)
+		v = b.replaceByConstant(n, types.ArrayOf(constants), v.Type)
 	} else if len(items) <= maxArguments {
 		b.Replace(n, pgfunc.ArraySQL(sqls))
 	} else {
@@ -483,7 +483,7 @@ func (b exactTyping) arrayOf(n *syntax.Array, element types.Type) value {
 	}
 
 	v.name = "array"
-	v.labels = enum
+	v.elementEnum = enum
 	return v
 }
 
@@ -502,7 +502,7 @@ func (b exactTyping) subscript(n *syntax.Subscript) value {
 
 	b.assignValue(index, integer)
 	b.Replace(n, pgfunc.ElementSQL(call("element", b.sql(x), b.sql(index)), x.Element()))
-	return value{Type: x.Element(), name: x.name, enum: x.labels}
+	return value{Type: x.Element(), name: x.name, enum: x.elementEnum}
 }
 
 // SQLite measures a RANGE frame only in numbers. So the key of such a frame becomes a float, or
@@ -549,7 +549,7 @@ func (b exactTyping) frameOffset(v value) value {
 		if err != nil || span.Months != 0 {
 			b.check(v.node, pgsql.Unsupported("this offset of a frame", "give a constant number of days"))
 		}
-		return b.folded(v.node, span.Length(), bigint)
+		return b.replaceByConstant(v.node, span.Length(), bigint)
 	}
 	return v
 }

@@ -50,13 +50,13 @@ func (b *binder) overloaded(n syntax.Node, name string, args ...value) value {
 	m := b.overload(n, name, args)
 	v := b.rules.resultOf(n, m, m.Expand(b.sqls(args), b.zoneSQL()))
 	if m.Results[0].Word == "T[]" {
-		v.labels = labelsOf(args)
+		v.elementEnum = labelsOf(args)
 	}
 	return v
 }
 
 func (b exactTyping) resultOf(n syntax.Node, m pgfunc.Match, sql string) value {
-	return b.yield(n, sql, m.Result(0).Type)
+	return b.replaceTyped(n, sql, m.Result(0).Type)
 }
 
 func (exactTyping) functionName(written string) string {
@@ -139,10 +139,10 @@ func (b *binder) rowOf(v value) (fields []column, absent string) {
 	var r *relation
 	switch n := v.node.(type) {
 	case *syntax.Star:
-		r = b.visible(n.Table)
+		r = b.visibleRelation(n.Table)
 	case *syntax.Name:
 		if !v.Known() && n.Qualifier == "" {
-			r = b.visible(n.Name)
+			r = b.visibleRelation(n.Name)
 		}
 	case *syntax.Row:
 		if v.fields == nil && b.tree.Tokens[n.From].Is("ROW") {
@@ -196,8 +196,8 @@ func (b *binder) rowArgument(v value, p pgfunc.Param, fields []column, absent st
 	return value{Type: types.Of(types.JSON).Exact(), node: v.node, fields: []value{v}}
 }
 
-// catalogued binds the functions of package pgfunc, and the forms that look like calls.
-func (b *binder) catalogued(c invocation) (value, bool) {
+// pgfuncCall binds the functions of package pgfunc, and the forms that look like calls.
+func (b *binder) pgfuncCall(c invocation) (value, bool) {
 	if !b.rules.usesFunction(c) || pgfunc.Has(c.name, pgfunc.Set) {
 		return value{}, false
 	}
@@ -210,14 +210,14 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 	case c.name == "pg_typeof" && len(c.args) == 1:
 		x := c.args[0]
 		name := literal(cmp.Or(b.typeLabel(x.enum), namespace.Labels(x.Unsized().String()), "unknown"))
-		return b.yield(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
+		return b.replaceTyped(c, "iif("+b.sql(x)+" ISNULL, "+name+", "+name+")", text), true
 	case c.name == "enum_range" && len(c.args) == 1 && c.args[0].enum != "":
 		b.Replace(c, literal(pgsql.Must(b.Schema.Enum(c.args[0].enum)).Value))
-		return value{Type: text.Array(), labels: c.args[0].enum}, true
-	case choosers.Has(c.name) && len(c.args) > 0:
-		return b.chosen(c), true
+		return value{Type: text.Array(), elementEnum: c.args[0].enum}, true
+	case conditionalFunctions.Has(c.name) && len(c.args) > 0:
+		return b.conditionalCall(c), true
 	case pgfunc.Has(c.name, pgfunc.Aggregate), pgfunc.Has(c.name, pgfunc.Window):
-		return b.aggregated(c), true
+		return b.aggregateCall(c), true
 	case c.Over || c.Clauses != nil || c.Distinct || c.Order != nil:
 		if pgfunc.Exists(c.name) {
 			b.check(c, pgsql.Errorf("42809", "%s is not an aggregate or window function", c.name))
@@ -235,7 +235,7 @@ func (b *binder) catalogued(c invocation) (value, bool) {
 		return b.overloaded(c, c.name, c.args...), true
 	case to.Known() && to.Info().Name == c.name && len(c.args) == 1 && !to.IsReference() &&
 		pgfunc.CastContext(c.args[0].Type, to) != pgfunc.Never:
-		return b.yield(c, "("+b.sql(b.converted(c.args[0], to, pgfunc.Explicit))+")", to), true
+		return b.replaceTyped(c, "("+b.sql(b.converted(c.args[0], to, pgfunc.Explicit))+")", to), true
 	}
 	return value{}, false
 }
@@ -257,17 +257,17 @@ func (b *binder) clockWord(n *syntax.Name) (value, bool) {
 	return value{Type: b.overloaded(n, n.Name).Type, name: n.Name}, true
 }
 
-// choosers return one of their arguments.
-var choosers = syntax.NewKeywords("coalesce nullif greatest least")
+// conditionalFunctions return one of their arguments.
+var conditionalFunctions = syntax.NewKeywords("coalesce nullif greatest least")
 
-func (b *binder) chosen(c invocation) value {
-	v := value{enum: enumOf(c.args), labels: labelsOf(c.args)}
+func (b *binder) conditionalCall(c invocation) value {
+	v := value{enum: enumOf(c.args), elementEnum: labelsOf(c.args)}
 	if c.name == "nullif" && len(c.args) == 2 {
 		x := b.coerce(c.args[0], b.comparedAs(c.args, false))
 		v.Type = b.comparedAs([]value{x, c.args[1]}, false)
 		if x.IsInteger() && v.IsInteger() ||
 			x.Is(types.Float4) || x.IsMoment() {
-			v.Type = x.Type // these have operators that compare them with their kin
+			v.Type = x.Type // these have operators that compare them with related types
 		}
 
 		first := b.sql(b.converted(x, v.Type, pgfunc.Implicit))
@@ -289,7 +289,7 @@ func (b *binder) chosen(c invocation) value {
 		checkSortable(t)
 		if v.enum != "" {
 			t = integer
-		} else if v.labels != "" {
+		} else if v.elementEnum != "" {
 			t = integer.Array().Exact()
 		}
 
@@ -304,7 +304,7 @@ func (b *binder) chosen(c invocation) value {
 // ofLabels returns the SQL of a call that picks one of its arguments by their order. The labels of
 // like's enum, also within arrays, are replaced by their ranks meanwhile.
 func (b *binder) ofLabels(c invocation, like value, sql func() string) string {
-	if like.enum == "" && like.labels == "" {
+	if like.enum == "" && like.elementEnum == "" {
 		return sql()
 	}
 
@@ -313,7 +313,7 @@ func (b *binder) ofLabels(c invocation, like value, sql func() string) string {
 	}
 
 	if like.enum == "" {
-		return collated(call("ranked_labels_int4s_texts", sql(), b.labelArray(like.labels)), like.Type)
+		return collated(call("ranked_labels_int4s_texts", sql(), b.labelArray(like.elementEnum)), like.Type)
 	}
 	return call("enum_label", sql(), b.labels(like.enum))
 }
@@ -321,8 +321,8 @@ func (b *binder) ofLabels(c invocation, like value, sql func() string) string {
 // encoders accept an array of rows, because they convert each to JSON anyway.
 var encoders = syntax.NewKeywords("array_to_json to_json to_jsonb")
 
-// aggregated binds an aggregate or a window function.
-func (b *binder) aggregated(c invocation) value {
+// aggregateCall binds an aggregate or a window function.
+func (b *binder) aggregateCall(c invocation) value {
 	if star, ok := c.arg(0).node.(*syntax.Star); ok && star.Table == "" && len(c.args) == 1 {
 		c.args = nil
 	}
@@ -347,7 +347,7 @@ func (b *binder) aggregated(c invocation) value {
 		b.check(c, pgsql.Errorf("42809", "window function %s requires an OVER clause", c.name))
 	}
 
-	b.scope.folds = true
+	b.scope.hasAggregateOrWindow = true
 	key := b.sql(x)
 
 	m := b.overload(c, c.name, c.args)
@@ -358,7 +358,7 @@ func (b *binder) aggregated(c invocation) value {
 		b.check(c, errDimensions)
 	case c.name == "array_agg" && x.Is(types.Bytea):
 		b.rules.argument(x, pgfunc.Param{Word: "printed"})
-	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray() || x.isComposite()): // they begin a line
+	case c.name == "json_agg" && (c.args[0].fields != nil || x.IsArray() || x.isComposite()): // PostgreSQL prints each on a new line
 		b.Wrap("iif("+b.sql(x)+" = 'null', '', char(10, 32)) || ", x.node, "")
 	}
 
@@ -382,9 +382,9 @@ func (b *binder) aggregated(c invocation) value {
 	}
 
 	if m.Results[0].Word == "T" {
-		v.enum, v.labels = x.enum, x.labels
+		v.enum, v.elementEnum = x.enum, x.elementEnum
 	} else if c.name == "array_agg" {
-		v.labels = x.enum
+		v.elementEnum = x.enum
 	}
 
 	if extreme {
@@ -403,7 +403,7 @@ func (b *binder) orderedSet(c invocation) value {
 	}
 
 	element := b.sql(x)
-	b.scope.folds = true
+	b.scope.hasAggregateOrWindow = true
 	b.ordering(c.Within, x)
 	order := b.Text(c.Within)
 
@@ -436,8 +436,8 @@ func (b *binder) returnsRows(name string) bool {
 		b.parsedAsPostgreSQL() && pgfunc.Has(strings.ToLower(name), pgfunc.Set)
 }
 
-// cataloguedArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.
-func (b *binder) cataloguedArrays(c invocation) (columns []column) {
+// pgfuncArrays is like [binder.arrays] for the functions of package pgfunc, and otherwise nil.
+func (b *binder) pgfuncArrays(c invocation) (columns []column) {
 	if !pgfunc.Has(c.name, pgfunc.Set) || !b.rules.usesSetFunction(c.name) ||
 		c.name == "unnest" && len(c.args) > 1 {
 		return nil
@@ -446,7 +446,7 @@ func (b *binder) cataloguedArrays(c invocation) (columns []column) {
 	m := b.overload(c, c.name, c.args)
 	for i, sql := range m.Arrays(b.sqls(c.args), b.zoneSQL()) {
 		result := m.Result(i)
-		v := value{Type: result.Type, name: result.Column, enum: c.arg(0).labels}
+		v := value{Type: result.Type, name: result.Column, enum: c.arg(0).elementEnum}
 		columns = append(columns, column{value: v, sql: sql})
 	}
 	return columns

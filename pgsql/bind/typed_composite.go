@@ -80,7 +80,7 @@ func (b exactTyping) anonymousType(columns []column) types.Type {
 		if c.sql == "" {
 			columns[i].value = b.coerce(b.packRow(c.value, types.Type{}, pgfunc.Implicit), text)
 		}
-		fields[i] = types.Field{Name: c.name, Type: columns[i].Type, Enum: cmp.Or(c.enum, c.labels)}
+		fields[i] = types.Field{Name: c.name, Type: columns[i].Type, Enum: cmp.Or(c.enum, c.elementEnum)}
 		if fields[i].Enum != "" {
 			fields[i].Labels = note.Labels(pgsql.Must(b.Schema.Enum(fields[i].Enum)))
 		}
@@ -135,7 +135,7 @@ func (b *binder) attributes(sql string, t types.Type) (columns []column) {
 
 func fieldColumn(f types.Field) column {
 	if f.Type.IsArray() {
-		return column{value: value{Type: f.Type, name: f.Name, labels: f.Enum}}
+		return column{value: value{Type: f.Type, name: f.Name, elementEnum: f.Enum}}
 	}
 	return column{value: value{Type: f.Type, name: f.Name, enum: f.Enum}}
 }
@@ -163,7 +163,7 @@ func (b exactTyping) field(n *syntax.Field) value {
 
 	switch x := unparenthesized(n.X).(type) {
 	case *syntax.Name:
-		if m, _ := b.lookup(x); m.column == nil && x.Qualifier == "" && b.visible(x.Name) != nil {
+		if m, _ := b.lookup(x); m.column == nil && x.Qualifier == "" && b.visibleRelation(x.Name) != nil {
 			b.Replace(n, syntax.QuoteName(x.Name)+"."+syntax.QuoteName(n.Name))
 			return b.column(&syntax.Name{Span: n.Span, Qualifier: x.Name, Name: n.Name, Quoted: true})
 		}
@@ -233,7 +233,7 @@ func (b *binder) listFields(n *syntax.Field) []column {
 	list := make([]string, len(columns))
 	for i, c := range columns {
 		list[i] = c.sql
-		columns[i] = column{value: c.value, origin: c.sql, folds: b.scope.foldsIn(n)}
+		columns[i] = column{value: c.value, origin: c.sql, hasAggregate: b.scope.hasAggregateIn(n)}
 		columns[i].edit = func(function func(string) string) {
 			list[i] = function(list[i])
 			b.Replace(n, aliased(list, columns))

@@ -16,12 +16,12 @@ import (
 
 // This file binds operators by PostgreSQL's rules for types.
 
-// truth requires a boolean.
-func (b *binder) truth(v value, user string) {
-	v = b.coerce(v, b.shared(types.Bool))
+// requireBoolean coerces v to boolean, and rejects another type. construct names its context in the error.
+func (b *binder) requireBoolean(v value, construct string) {
+	v = b.coerce(v, b.sharedType(types.Bool))
 	if v.Known() && !v.isBool() {
 		b.rules.reject(v.node, pgsql.Errorf("42804", "argument of %s must be type boolean, not type %s",
-			user, v.Unsized()))
+			construct, v.Unsized()))
 	}
 }
 
@@ -33,7 +33,7 @@ func (b exactTyping) unary(n *syntax.Unary) value {
 	x := b.expr(n.X)
 	switch n.Op {
 	case "NOT":
-		b.truth(x, n.Op)
+		b.requireBoolean(x, n.Op)
 	case "ISNULL":
 		if x.isComposite() {
 			b.compositeNullTest(n, x, !b.tree.Tokens[n.To-1].Is("ISNULL"))
@@ -62,13 +62,13 @@ func (b exactTyping) binary(n *syntax.Binary) value {
 	x, y := b.expr(n.X), b.expr(n.Y)
 	switch word := b.tree.Tokens[n.To-1]; {
 	case n.Op == "AND", n.Op == "OR":
-		b.truth(x, n.Op)
-		b.truth(y, n.Op)
+		b.requireBoolean(x, n.Op)
+		b.requireBoolean(y, n.Op)
 		b.shortCircuit(n)
 	case n.Op == "IS" && isNull(n.Y):
 		b.nullTest(n, x)
 	case n.Op == "IS" && !n.Distinct && (word.Is("TRUE") || word.Is("FALSE")):
-		b.truth(x, "IS "+word.Text)
+		b.requireBoolean(x, "IS "+word.Text)
 	case n.Op == "IS" && b.listRows(n):
 	case n.Op == "IS", comparisons.Has(n.Op):
 		bounds := b.localBounds(n.Op, x, y) + b.localBounds(mirrored.Replace(n.Op), y, x)
@@ -85,8 +85,8 @@ func (b exactTyping) binary(n *syntax.Binary) value {
 // shortCircuit keeps AND and OR from computing a right operand that may fail, if the left one decides.
 // SQLite does so itself only in conditions.
 func (b *binder) shortCircuit(n *syntax.Binary) {
-	const longest = 2000                     // the operand is repeated, and may hold others
-	if !b.scope.listing || b.scope.hasKeys { // a key of GROUP BY must keep its translation
+	const longest = 2000                          // the operand is repeated, and may hold others
+	if !b.scope.inSelectList || b.scope.hasKeys { // a key of GROUP BY must keep its translation
 		return
 	}
 
@@ -255,7 +255,7 @@ func (b *binder) comparedAs(values []value, order bool) types.Type {
 	}
 
 	if !ok {
-		x, y := unlike(values)
+		x, y := mismatchedTypes(values)
 		op := "="
 		if order {
 			op = "<"
@@ -271,7 +271,7 @@ func (b exactTyping) compareScalars(values []value, order bool) {
 	}
 
 	t := b.comparedAs(values, order)
-	enum := value{enum: enumOf(values), labels: labelsOf(values)}
+	enum := value{enum: enumOf(values), elementEnum: labelsOf(values)}
 	if order {
 		checkSortable(t)
 	}
@@ -353,16 +353,16 @@ func (b exactTyping) quantified(n *syntax.Quantified) value {
 			test = "NOT " + test
 		}
 	case n.Op == "=" && !n.All && searches:
-		return b.yield(n, b.isElement(x, set), boolean)
+		return b.replaceTyped(n, b.isElement(x, set), boolean)
 	case n.Op != "=" && n.All && !order && searches:
-		return b.yield(n, "NOT "+b.isElement(x, set), boolean)
+		return b.replaceTyped(n, "NOT "+b.isElement(x, set), boolean)
 	case n.Op == "=" && !n.All:
-		return b.yield(n, b.sql(x)+" IN ("+list+")", boolean)
+		return b.replaceTyped(n, b.sql(x)+" IN ("+list+")", boolean)
 	case n.Op != "=" && n.All && !order:
-		return b.yield(n, b.sql(x)+" NOT IN ("+list+")", boolean)
+		return b.replaceTyped(n, b.sql(x)+" NOT IN ("+list+")", boolean)
 	}
 
-	return b.yield(n, pgrewrite.Quantify(rows, test, n.All), boolean)
+	return b.replaceTyped(n, pgrewrite.Quantify(rows, test, n.All), boolean)
 }
 
 // isElement returns the SQL of x = ANY (array) without a subquery.

@@ -18,43 +18,43 @@ import (
 )
 
 var (
-	text      = types.Of(types.Text)
-	boolean   = types.Of(types.Bool)
-	integer   = types.Of(types.Int4)
-	bigint    = types.Of(types.Int8)
-	float     = types.Of(types.Float8)
-	numeric   = types.Of(types.Numeric)
-	date      = types.Of(types.Date)
-	timestamp = types.Of(types.Timestamp)
-	zoned     = types.Of(types.Timestamptz)
-	interval  = types.Of(types.Interval)
-	jsonb     = types.Of(types.JSONB)
+	text        = types.Of(types.Text)
+	boolean     = types.Of(types.Bool)
+	integer     = types.Of(types.Int4)
+	bigint      = types.Of(types.Int8)
+	float       = types.Of(types.Float8)
+	numeric     = types.Of(types.Numeric)
+	date        = types.Of(types.Date)
+	timestamp   = types.Of(types.Timestamp)
+	timestamptz = types.Of(types.Timestamptz)
+	interval    = types.Of(types.Interval)
+	jsonb       = types.Of(types.JSONB)
 )
 
 // value describes a bound expression.
 type value struct {
 	types.Type
-	node     syntax.Node
-	name     string  // its name as a result column
-	open     bool    // a string, NULL or parameter that takes its type from the context
-	param    int     // the number of a parameter, or 0
-	constant any     // the stored form of a literal
-	neutral  bool    // dialect-neutral, like a number: the other operand decides
-	column   bool    // a column reference, which has SQLite's affinity
-	required bool    // never NULL
-	member   *member // set for the result of ->>
-	enum     string  // the name of its enum type
-	labels   string  // the name of the enum type of its elements
-	fields   []value // the fields of a row value
-	items    []value // the items of ROW(…), even if there is only one
+	node        syntax.Node
+	name        string  // its name as a result column
+	open        bool    // a string, NULL or parameter that takes its type from the context
+	param       int     // the number of a parameter, or 0
+	constant    any     // the stored form of a literal
+	neutral     bool    // dialect-neutral, like a number: the other operand decides
+	column      bool    // a column reference, which has SQLite's affinity
+	notNull     bool    // never NULL
+	member      *member // set for the result of ->>
+	enum        string  // the name of its enum type
+	elementEnum string  // the name of the enum type of its elements
+	fields      []value // the fields of a row value
+	items       []value // the items of ROW(…), even if there is only one
 	// edit, if set, wraps a column that has no node of its own in a function.
 	edit  func(function func(sql string) string)
 	width *schema.Width
 	base  baseColumn
 }
 
-// shared returns a type that both dialects have, with the statement's default strictness.
-func (b *binder) shared(oid types.OID) types.Type {
+// sharedType returns a type that both dialects have, with the statement's default strictness.
+func (b *binder) sharedType(oid types.OID) types.Type {
 	if b.sessionIsPostgreSQL() {
 		return types.Of(oid)
 	}
@@ -71,7 +71,7 @@ func (b *binder) derived(oid types.OID, from ...value) value {
 	}) {
 		return value{Type: types.Of(oid)}
 	}
-	return value{Type: b.shared(oid)}
+	return value{Type: b.sharedType(oid)}
 }
 
 // rewrite wraps v in a function. For a subquery it applies the function to each row.
@@ -160,7 +160,7 @@ func (b looseTyping) coerceOpen(v value, to types.Type) value {
 		v.Type = types.Type{}
 	case written == "now" && to.IsMoment() && to.Rigor == types.Strict:
 		b.Replace(v.node, "CURRENT_TIMESTAMP")
-		return b.convert(value{Type: zoned, node: v.node}, to)
+		return b.convert(value{Type: timestamptz, node: v.node}, to)
 	default:
 		constant, err := to.In(b.Zone).Accept(written)
 		b.check(v.node, err)
@@ -177,8 +177,8 @@ func (b looseTyping) coerceOpen(v value, to types.Type) value {
 	return v
 }
 
-// ladders lists compatible types. Each converts implicitly to the later ones in its list.
-var ladders = [][]types.OID{
+// promotionOrders lists compatible types. Each converts implicitly to the later ones in its list.
+var promotionOrders = [][]types.OID{
 	{types.Int2, types.Int4, types.Int8, types.ObjectID, types.RegClass, types.RegType,
 		types.Numeric, types.Float4, types.Float8},
 	{types.Date, types.Timestamp, types.Timestamptz},
@@ -191,7 +191,7 @@ func wider(a, b types.Type) types.Type {
 		return wider(a.Element(), b.Element()).Array()
 	}
 
-	for _, ladder := range ladders {
+	for _, ladder := range promotionOrders {
 		if i, j := slices.Index(ladder, a.OID), slices.Index(ladder, b.OID); i >= 0 && j >= 0 {
 			return types.Of(ladder[max(i, j)])
 		}
@@ -236,10 +236,10 @@ func decimals(values []value) {
 	}
 }
 
-// common returns the common type of values, which is text if all are open.
-func (b *binder) common(values ...value) types.Type {
+// commonType returns the common type of values, which is text if all are open.
+func (b *binder) commonType(values ...value) types.Type {
 	decimals(values)
-	t := b.shared(types.Text)
+	t := b.sharedType(types.Text)
 	typed := false
 	rigor := t.Rigor
 	ruled := false
@@ -255,7 +255,7 @@ func (b *binder) common(values ...value) types.Type {
 		}
 
 		if !v.Known() {
-			v.Rigor = b.shared(v.OID).Rigor
+			v.Rigor = b.sharedType(v.OID).Rigor
 		}
 		if !typed {
 			t = v.Type
@@ -288,7 +288,7 @@ func (b looseTyping) toCommonType(values []value) types.Type {
 		}
 	}
 
-	t := b.common(values...)
+	t := b.commonType(values...)
 	if t.Is(types.Int4) && t.Rigor != types.Strict && slices.ContainsFunc(values, value.isParam) {
 		t.OID = types.Int8
 	}
@@ -296,7 +296,7 @@ func (b looseTyping) toCommonType(values []value) types.Type {
 	result := t
 	for i, v := range values {
 		if t.IsZoned() && !v.open && b.zoneOf(v.Type, t) != nil {
-			v = b.instant(v)
+			v = b.toTimestamptz(v)
 		} else if v.Is(types.Date) && t.IsMoment() && t.OID != v.OID && t.Rigor < types.Verbatim &&
 			v.node != nil {
 			v = b.convert(v, t)
@@ -408,9 +408,9 @@ func (b *binder) number(v value) value {
 // numberType returns the type of a numeric literal.
 func (b *binder) numberType(n any, written string) types.Type {
 	if whole, ok := n.(int64); ok && integer.CheckRange(whole) == nil {
-		return b.shared(types.Int4)
+		return b.sharedType(types.Int4)
 	} else if ok {
-		return b.shared(types.Int8)
+		return b.sharedType(types.Int8)
 	}
 
 	if strings.ContainsAny(written, "eE") {
@@ -422,5 +422,5 @@ func (b *binder) numberType(n any, written string) types.Type {
 	if b.sessionIsPostgreSQL() {
 		return scaled(numeric, scale)
 	}
-	return scaled(b.shared(types.Float8), scale)
+	return scaled(b.sharedType(types.Float8), scale)
 }

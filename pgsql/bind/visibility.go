@@ -117,7 +117,7 @@ func (b *binder) choosePrecautions() (p precautions) {
 	return p
 }
 
-// protectScans has the written tables copied that one of the exposed scans reads.
+// protectScans marks for copying each written table that an exposed scan reads.
 func (b *binder) protectScans(p *precautions, written routine.Tables, exposed func(scan) bool) {
 	for _, s := range b.accesses.scans {
 		b.spend(len(written))

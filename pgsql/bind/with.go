@@ -10,8 +10,8 @@ import (
 // In SQLite, a CTE hides a table of its name throughout its WITH clause. In PostgreSQL it does so
 // only after its definition, unless the clause is RECURSIVE. So CTEs get other names where needed.
 
-// common is a CTE in scope.
-type common struct {
+// cte is a CTE in scope.
+type cte struct {
 	*syntax.CommonTable
 	scope   *scope
 	stage   stage
@@ -37,7 +37,7 @@ const (
 
 func (b *binder) with(tables []*syntax.CommonTable) {
 	b.declare(tables)
-	for _, c := range b.scope.common {
+	for _, c := range b.scope.ctes {
 		if c.Change != nil {
 			b.check(c, pgsql.Unsupported(c.Change.Verb+" in a nested or stored WITH clause",
 				"move it into the WITH clause at the beginning of a statement"))
@@ -50,8 +50,8 @@ func (b *binder) with(tables []*syntax.CommonTable) {
 func (b *binder) declare(tables []*syntax.CommonTable) {
 	taken := map[string]bool{}
 	for _, t := range tables {
-		c := &common{CommonTable: t, scope: b.scope}
-		b.scope.common = append(b.scope.common, c)
+		c := &cte{CommonTable: t, scope: b.scope}
+		b.scope.ctes = append(b.scope.ctes, c)
 		if !b.parsedAsPostgreSQL() {
 			continue
 		}
@@ -64,7 +64,7 @@ func (b *binder) declare(tables []*syntax.CommonTable) {
 	}
 }
 
-func (b *binder) rename(c *common) {
+func (b *binder) rename(c *cte) {
 	if c.alias == "" {
 		b.renames++
 		c.alias = syntax.QuoteName(fmt.Sprint("pg_with", b.renames))
@@ -73,7 +73,7 @@ func (b *binder) rename(c *common) {
 }
 
 // define binds a CTE, unless that has begun.
-func (b *binder) define(c *common) {
+func (b *binder) define(c *cte) {
 	if c.stage != unbound {
 		return
 	}
@@ -88,7 +88,7 @@ func (b *binder) define(c *common) {
 	if b.script != nil && c.scope == b.script.scope {
 		b.definePart(c)
 	} else {
-		c.columns = b.headed(c, b.query(c.Query, destination{common: c}))
+		c.columns = b.nameCTEColumns(c, b.query(c.Query, destination{cte: c}))
 	}
 
 	c.stage = bound
@@ -97,7 +97,7 @@ func (b *binder) define(c *common) {
 
 // checkRecursion refuses a recursive CTE whose later terms change the type of a column, since they
 // were bound for the first term's types.
-func (b *binder) checkRecursion(c *common, columns []column) {
+func (b *binder) checkRecursion(c *cte, columns []column) {
 	if c == nil || !c.recurs {
 		return
 	}
@@ -110,24 +110,24 @@ func (b *binder) checkRecursion(c *common, columns []column) {
 	}
 }
 
-// headed returns the columns of a CTE's query under the names that the CTE gives them.
-func (b *binder) headed(c *common, columns []column) []column {
+// nameCTEColumns returns the columns of a CTE's query under the names that the CTE gives them.
+func (b *binder) nameCTEColumns(c *cte, columns []column) []column {
 	if !b.parsedAsPostgreSQL() || columns == nil {
 		return renamed(columns, c.Columns)
 	}
 
 	b.checkAliases(c, columns, c.Columns)
 	columns = renamed(columns, c.Columns)
-	names, _ := storeApart(columns)
+	names, _ := disambiguateColumns(columns)
 	b.Replace(c.Head, c.alias+"("+syntax.Identifiers(names)+")")
 	return columns
 }
 
 // commonTable returns the CTE that a name in FROM refers to, or nil.
-func (b *binder) commonTable(n *syntax.Name) *common {
+func (b *binder) commonTable(n *syntax.Name) *cte {
 	qualified := n.Qualifier != "" || b.parsedAsPostgreSQL() && n.To-n.From > 1
 	for s := b.scope; s != nil && !qualified; s = s.outer {
-		for _, c := range s.common {
+		for _, c := range s.ctes {
 			b.spend(1)
 			if b.same(c.Name, n.Name) && b.isVisible(c) {
 				return c
@@ -138,7 +138,7 @@ func (b *binder) commonTable(n *syntax.Name) *common {
 }
 
 // isVisible reports whether a CTE can be referred to from the place that is being bound.
-func (b *binder) isVisible(c *common) bool {
+func (b *binder) isVisible(c *cte) bool {
 	if b.parsedAsPostgreSQL() {
 		return c.Recursive || c.stage == bound
 	}
@@ -153,7 +153,7 @@ func (b *binder) isVisible(c *common) bool {
 }
 
 // refer binds a reference to a CTE, and returns its columns.
-func (b *binder) refer(s *syntax.Source, c *common) []column {
+func (b *binder) refer(s *syntax.Source, c *cte) []column {
 	c.recurs = c.recurs || c.stage == recursing
 	if b.parsedAsPostgreSQL() {
 		b.define(c)
@@ -172,7 +172,7 @@ func (b *binder) refer(s *syntax.Source, c *common) []column {
 	return c.columns
 }
 
-func (b *binder) checkReference(s *syntax.Source, c *common) {
+func (b *binder) checkReference(s *syntax.Source, c *cte) {
 	switch {
 	case c.stage == starting:
 		b.check(s, pgsql.Errorf("42P19",

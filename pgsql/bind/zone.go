@@ -30,8 +30,8 @@ func (b *binder) zoneOf(from, to types.Type) *time.Location {
 	return b.Zone
 }
 
-// forPostgreSQL reports whether the statement has so far named no lenient table.
-func (b *binder) forPostgreSQL() bool {
+// namesNoLenientTable reports whether the statement has so far named no lenient table.
+func (b *binder) namesNoLenientTable() bool {
 	return b.sessionIsPostgreSQL() || !slices.ContainsFunc(b.plan.Tables, func(t *schema.Table) bool {
 		return !t.Strict && t.Kind != "view"
 	})
@@ -48,39 +48,39 @@ func callIn(zone *time.Location, name string, args ...string) string {
 // inZone is like [binder.builtin], and passes the session's time zone if applies is set.
 func (b *binder) inZone(c invocation, name string, applies bool) value {
 	t := b.apply(c, builtin.All[name].Signature, types.Strict)
-	zone := b.zoneOf(zoned, timestamp)
+	zone := b.zoneOf(timestamptz, timestamp)
 	if !applies {
 		zone = nil
 	}
-	return b.yield(c, callIn(zone, name, b.sqls(c.args)...), t)
+	return b.replaceTyped(c, callIn(zone, name, b.sqls(c.args)...), t)
 }
 
-// instant converts a date or timestamp, or an array of them, to timestamptz in the session's time
+// toTimestamptz converts a date or timestamp, or an array of them, to timestamptz in the session's time
 // zone.
-func (b *binder) instant(v value) value {
+func (b *binder) toTimestamptz(v value) value {
 	switch {
-	case b.zoneOf(v.Type, zoned) == nil, !v.IsMoment() && !v.Element().IsMoment():
+	case b.zoneOf(v.Type, timestamptz) == nil, !v.IsMoment() && !v.Element().IsMoment():
 		return v
 	case v.node == nil:
 		pgsql.Abort(pgsql.Unsupported("mixing times with and without a zone in this place",
 			"cast the column to timestamptz"))
 	case v.IsArray():
-		return b.convert(v, zoned.Array())
+		return b.convert(v, timestamptz.Array())
 	}
-	return b.convert(v, zoned)
+	return b.convert(v, timestamptz)
 }
 
-// wall converts a timestamptz to the local time of the session.
-func (b *binder) wall(v value) value {
+// toLocalTime converts a timestamptz to the local time of the session.
+func (b *binder) toLocalTime(v value) value {
 	if b.zoneOf(v.Type, timestamp) == nil {
 		return v
 	}
 	return b.convert(v, timestamp)
 }
 
-// local rewrites CURRENT_TIMESTAMP, CURRENT_DATE and CURRENT_TIME to the session's local time.
-func (b *binder) local(sql string) string {
-	if b.zoneOf(zoned, timestamp) == nil {
+// withLocalClock rewrites CURRENT_TIMESTAMP, CURRENT_DATE and CURRENT_TIME to the session's local time.
+func (b *binder) withLocalClock(sql string) string {
+	if b.zoneOf(timestamptz, timestamp) == nil {
 		return sql
 	}
 	return withPresent(sql, call("to_zone", literal(b.Zone.String()), Now))

@@ -176,8 +176,8 @@ func (s *Store) UsesDatabases(ctx context.Context, account int64) (uses bool, er
 	return uses, engine.ReadError("find databases", err)
 }
 
-// keepDatabases purges long-dropped databases and expired parts of effects.
-func (s *Store) keepDatabases(ctx context.Context, clockTrusted bool) error {
+// pruneDatabases purges long-dropped databases and expired parts of effects.
+func (s *Store) pruneDatabases(ctx context.Context, clockTrusted bool) error {
 	const op = "prune databases"
 	dropped := int64(2) // an erasure sets dropped to 1, whatever the time is
 	parts := int64(0)

@@ -14,7 +14,7 @@ func TestDatabaseHasTheDialectOfItsCreation(t *testing.T) {
 	ann := f.AddAccount("ann@example.org")
 	for _, name := range []string{dialect.Auto, dialect.PostgreSQL, dialect.SQLite} {
 		if d, err := f.CreateDatabaseIn(t.Context(), name, name, ann.Address, 0); d.Dialect != name {
-			t.Errorf("created in %s: %+v, %v", name, d, err)
+			t.Errorf("created in %s: %+v, %v, want that dialect", name, d, err)
 		}
 		f.MustSQL(ann, name, "CREATE TABLE t (n integer)")
 	}

@@ -69,7 +69,7 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 		return nil, err
 	}
 
-	packed, err := b.whole(t.DB)
+	packed, err := b.assembleEffect(t.DB)
 	if err != nil {
 		return nil, err
 	}
@@ -119,8 +119,8 @@ func writableVersion(t *engine.Tx, id int64) (uint64, error) {
 	return version, nil
 }
 
-// whole returns the effect, reassembling it if it was sent in parts.
-func (b changeDatabase) whole(mail *engine.Conn) ([]byte, error) {
+// assembleEffect returns the effect, reassembling it if it was sent in parts.
+func (b changeDatabase) assembleEffect(mail *engine.Conn) ([]byte, error) {
 	if b.Parts == 0 {
 		return b.Effect, nil
 	}
@@ -176,7 +176,7 @@ func (b changeDatabase) Replay(r engine.Replay) error {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
 	}
 
-	packed, err := b.whole(r.DB)
+	packed, err := b.assembleEffect(r.DB)
 	if err != nil {
 		return fmt.Errorf("replay %d into database %d: %w", r.Index, b.ID, err)
 	}

@@ -8,7 +8,7 @@ import (
 	"trivet/storage/database"
 )
 
-// What the tests, which go through a whole store, need from inside.
+// Internals for the external tests, which use a whole store.
 
 type (
 	ChangeDatabase = changeDatabase

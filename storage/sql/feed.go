@@ -17,8 +17,8 @@ const (
 	FeedCommits = 10_000
 	// FeedBytes limits the compressed size of their rows.
 	FeedBytes = 64 << 20
-	// feedForget limits the transactions that one command deletes.
-	feedForget = 16
+	// maxFeedTrim limits the transactions that one command deletes.
+	maxFeedTrim = 16
 	// feedPoll is how often a waiting reader checks for new changes.
 	feedPoll = 50 * time.Millisecond
 	// maxFeedPage bounds the transactions that are read at once.
@@ -87,7 +87,7 @@ func recordChange(t *engine.Tx, id int64, version uint64, data []byte) error {
 
 	_, err = t.DB.Exec(`DELETE FROM database_change WHERE database_id = ?1 AND version IN
 		(SELECT version FROM database_change WHERE database_id = ?1 ORDER BY version LIMIT ?2)
-		AND (version <= ?3 OR total <= ?4)`, id, feedForget, int64(version)-FeedCommits,
+		AND (version <= ?3 OR total <= ?4)`, id, maxFeedTrim, int64(version)-FeedCommits,
 		total-FeedBytes)
 	return err
 }
@@ -96,7 +96,7 @@ func recordChange(t *engine.Tx, id int64, version uint64, data []byte) error {
 type DatabaseChange struct {
 	Version uint64
 	At      time.Time
-	Rows    []byte // an array of [Database.RowChange] as JSON; nil: not known
+	Rows    []byte // an array of [database.RowChange] as JSON; nil: not known
 }
 
 // DatabaseChanges returns up to 100 transactions after a version. It waits for one until ctx ends,

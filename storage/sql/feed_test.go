@@ -15,11 +15,11 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// followed returns what came behind a version, a line each.
-func followed(f *storagetest.Fixture, a storage.Account, after uint64) string {
+// feedAfter returns the changes after a version, one on each line.
+func feedAfter(f *storagetest.Fixture, a storage.Account, after uint64) string {
 	f.T.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
-	cancel() // what there is, without waiting
+	cancel() // return the stored changes without waiting
 	changes, err := f.DatabaseChanges(ctx, sql.SQLUser{AccountID: a.ID}, "shop", after)
 	f.Must(err)
 
@@ -71,7 +71,7 @@ func TestFeed(t *testing.T) {
 
 	for i, test := range tests {
 		f.MustSQL(alice, "shop", test.sql)
-		if got, want := followed(f, alice, from+uint64(i)),
+		if got, want := feedAfter(f, alice, from+uint64(i)),
 			fmt.Sprintf("%d %s", from+uint64(i)+1, test.want); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", test.sql, got, want)
 		}
@@ -82,10 +82,10 @@ func TestFeed(t *testing.T) {
 	}
 
 	last := from + uint64(len(tests))
-	if got := followed(f, alice, last); got != "" {
+	if got := feedAfter(f, alice, last); got != "" {
 		t.Errorf("of a statement that failed: %s, want none", got)
 	}
-	if got := followed(f, alice, from); strings.Count(got, "\n") != len(tests)-1 {
+	if got := feedAfter(f, alice, from); strings.Count(got, "\n") != len(tests)-1 {
 		t.Errorf("from the beginning: %s", got)
 	}
 
@@ -93,7 +93,7 @@ func TestFeed(t *testing.T) {
 		last + 1: "no such version"} {
 		if _, err := f.DatabaseChanges(stop, sql.SQLUser{AccountID: alice.ID}, "shop",
 			after); err == nil || !strings.Contains(err.Error(), words) {
-			t.Errorf("after %d: %v", after, err)
+			t.Errorf("after %d: got %v, want an error with %q", after, err, words)
 		}
 	}
 
@@ -104,7 +104,7 @@ func TestFeed(t *testing.T) {
 
 	_, err = f.GrantDatabase(ctx, "shop", bob.Address, "read")
 	f.Must(err)
-	if got := followed(f, bob, last-1); !strings.Contains(got, "later") {
+	if got := feedAfter(f, bob, last-1); !strings.Contains(got, "later") {
 		t.Errorf("with a grant: %s, want it to contain later", got)
 	}
 
@@ -118,9 +118,9 @@ func TestFeed(t *testing.T) {
 	}
 }
 
-// TestFeedOfTheFuture: who saw a version on another node waits for it on one that is behind; where
-// the node has all there is, there is no such version.
-func TestFeedOfTheFuture(t *testing.T) {
+// A node that is behind waits for a version that the client saw elsewhere. A node that has caught up reports
+// that the version does not exist.
+func TestFeedWaitsForNewerVersion(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	alice := f.AddAccount("alice@example.org")
@@ -166,8 +166,8 @@ func TestFeedOfTheFuture(t *testing.T) {
 	}
 }
 
-// TestFeedForgets keeps a bounded number of transactions.
-func TestFeedForgets(t *testing.T) {
+// The feed keeps a bounded number of transactions.
+func TestFeedIsTrimmed(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()
 	alice := f.AddAccount("alice@example.org")
@@ -191,14 +191,14 @@ func TestFeedForgets(t *testing.T) {
 		t.Errorf("%d changes are left, want 3", n)
 	}
 
-	// What is too much for a feed is said to have changed, without its rows.
+	// A transaction that is too large for the feed is listed without its rows.
 	f.MustSQL(alice, "shop", "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n "+
 		"WHERE i < 100) INSERT INTO t SELECT randomblob(10000) FROM n")
 	d, err := f.DatabaseByName(ctx, "shop")
 	f.Must(err)
 
-	if got := followed(f, alice, d.Version-1); got != fmt.Sprintf("%d ", d.Version) {
-		t.Errorf("too much: %.100s", got)
+	if got := feedAfter(f, alice, d.Version-1); got != fmt.Sprintf("%d ", d.Version) {
+		t.Errorf("too much: %.100s, want the latest version without rows", got)
 	}
 	if _, err := database.UnpackChanges([]byte("no zstd")); err == nil {
 		t.Error("nonsense was unpacked")

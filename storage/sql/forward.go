@@ -38,10 +38,10 @@ const (
 	MaxSQLAnswer = 64 << 20
 	// maxSQLRows limits the rows in one answer so that their encoding fits MaxSQLAnswer.
 	maxSQLRows = 48 << 20
-	// Forwarding needs feature level sqlElsewhereLevel. Jobs whose earlier answers must be compared
+	// Forwarding needs feature level sqlForwardLevel. Jobs whose earlier answers must be compared
 	// need sqlAnswersLevel.
-	sqlElsewhereLevel = 3
-	sqlAnswersLevel   = 4
+	sqlForwardLevel = 3
+	sqlAnswersLevel = 4
 	// Jobs with translated statements need sqlTranslatedLevel.
 	sqlTranslatedLevel = 8
 	// Below sqlMailLevel, the leader may lack the mail views in users' databases.
@@ -51,23 +51,23 @@ const (
 // SetSQLElsewhere sets the functions that forward requests to the leader and that report whether
 // this node is a follower. Without them, all statements run locally.
 func (s *Store) SetSQLElsewhere(ask SQLElsewhere, follows func() bool) {
-	s.elsewhere = ask
-	s.follows = follows
+	s.forward = ask
+	s.isFollower = follows
 }
 
-// askedJobs is the body of SQLRun.
-type askedJobs struct {
+// forwardedJobs is the body of SQLRun.
+type forwardedJobs struct {
 	Database int64          `cbor:"1,keyasint"`
 	Jobs     []database.Job `cbor:"2,keyasint"`
 }
 
 // The encoding of forwarded requests preserves value types and allows invalid UTF-8 in text.
 var (
-	askEncoding = mustAskEncoding()
-	askDecoding = mustAskDecoding()
+	forwardEncoding = mustForwardEncoding()
+	forwardDecoding = mustForwardDecoding()
 )
 
-func mustAskEncoding() cbor.EncMode {
+func mustForwardEncoding() cbor.EncMode {
 	m, err := cbor.EncOptions{}.EncMode()
 	if err != nil {
 		panic(err) // constant options
@@ -75,7 +75,7 @@ func mustAskEncoding() cbor.EncMode {
 	return m
 }
 
-func mustAskDecoding() cbor.DecMode {
+func mustForwardDecoding() cbor.DecMode {
 	m, err := cbor.DecOptions{IntDec: cbor.IntDecConvertSignedOrFail, UTF8: cbor.UTF8DecodeInvalid,
 		MaxArrayElements: 1 << 24, MaxNestedLevels: 16}.DecMode()
 	if err != nil {
@@ -86,8 +86,8 @@ func mustAskDecoding() cbor.DecMode {
 
 // Forwards reports whether requests can be forwarded to a leader.
 func (h *host) Forwards() bool {
-	return h.store.elsewhere != nil && h.store.follows() &&
-		h.store.engine.Level() >= sqlElsewhereLevel
+	return h.store.forward != nil && h.store.isFollower() &&
+		h.store.engine.Level() >= sqlForwardLevel
 }
 
 // defaultBarrier returns the barrier of a session that has asked for no consistency. Applications
@@ -111,7 +111,7 @@ func (h *host) defaultBarrier() func(context.Context) error {
 	}
 }
 
-// RunElsewhere implements [Database.Host].
+// RunElsewhere implements [database.Host].
 func (h *host) RunElsewhere(
 	ctx context.Context, jobs []database.Job,
 ) (answers []database.Answer, asked bool, err error) {
@@ -128,12 +128,12 @@ func (h *host) RunElsewhere(
 	for i := range jobs {
 		jobs[i].Term = term
 	}
-	body, err := askEncoding.Marshal(askedJobs{h.id, jobs})
+	body, err := forwardEncoding.Marshal(forwardedJobs{h.id, jobs})
 	if err != nil || len(body) > MaxSQLAsked {
 		return nil, false, nil
 	}
 
-	raw, asked, err := h.store.elsewhere(ctx, SQLRun, body)
+	raw, asked, err := h.store.forward(ctx, SQLRun, body)
 	if !asked {
 		return nil, false, nil
 	}
@@ -141,7 +141,7 @@ func (h *host) RunElsewhere(
 		return nil, true, SQLErrorOf(err)
 	}
 
-	if err := askDecoding.Unmarshal(raw, &answers); err != nil {
+	if err := forwardDecoding.Unmarshal(raw, &answers); err != nil {
 		return nil, true, &SQLError{State: database.StateUnknown,
 			Message: "the leader sent a malformed response", Err: err}
 	}
@@ -167,15 +167,15 @@ func explainMissingMail(answers []database.Answer) {
 	}
 }
 
-// held identifies a [database.Database.Hold] taken for another node.
-type held struct {
+// holdKey identifies a [database.Database.Hold] taken for another node.
+type holdKey struct {
 	ID  int64  `cbor:"1,keyasint"` // of the database
 	Key uint64 `cbor:"2,keyasint"`
 	// Most is the maximum duration of the hold.
 	Most time.Duration `cbor:"3,keyasint"`
 }
 
-// HoldElsewhere implements [Database.Host].
+// HoldElsewhere implements [database.Host].
 func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release func(), asked bool) {
 	if !h.Forwards() {
 		return nil, false
@@ -184,38 +184,38 @@ func (h *host) HoldElsewhere(ctx context.Context, most time.Duration) (release f
 	var key [8]byte
 	rand.Read(key[:])
 
-	body, err := askEncoding.Marshal(held{h.id, binary.NativeEndian.Uint64(key[:]), most})
+	body, err := forwardEncoding.Marshal(holdKey{h.id, binary.NativeEndian.Uint64(key[:]), most})
 	if err != nil {
 		return nil, false
 	}
 
-	_, asked, err = h.store.elsewhere(ctx, SQLHold, body)
+	_, asked, err = h.store.forward(ctx, SQLHold, body)
 	if !asked || err != nil {
 		return nil, asked
 	}
 
 	return func() {
 		// If this request fails, the hold soon expires by itself.
-		go func() { _, _, _ = h.store.elsewhere(context.WithoutCancel(ctx), SQLRelease, body) }()
+		go func() { _, _, _ = h.store.forward(context.WithoutCancel(ctx), SQLRelease, body) }()
 	}, true
 }
 
-// holds tracks the holds that other nodes have taken on this node.
+// holds tracks the holds that other nodes have taken on this node. Requests and timers call it concurrently.
 type holds struct {
-	mu  sync.Mutex
-	all map[held]func()
+	mu  sync.Mutex         // protects all
+	all map[holdKey]func() // the function that releases each
 }
 
-func (h *holds) put(key held, release func()) {
+func (h *holds) put(key holdKey, release func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.all == nil {
-		h.all = map[held]func(){}
+		h.all = map[holdKey]func(){}
 	}
 	h.all[key] = release
 }
 
-func (h *holds) release(key held) {
+func (h *holds) release(key holdKey) {
 	h.mu.Lock()
 	release := h.all[key]
 	delete(h.all, key)
@@ -235,8 +235,8 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 		return s.serveJobs(ctx, body)
 	}
 
-	var key held
-	if err := askDecoding.Unmarshal(body, &key); err != nil {
+	var key holdKey
+	if err := forwardDecoding.Unmarshal(body, &key); err != nil {
 		return nil, engine.Fail("run SQL for another node", engine.KindInvalid,
 			"the request is malformed")
 	}
@@ -256,15 +256,15 @@ func (s *Store) ServeSQL(ctx context.Context, path string, body []byte) ([]byte,
 }
 
 func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
-	var in askedJobs
-	if err := askDecoding.Unmarshal(body, &in); err != nil {
+	var in forwardedJobs
+	if err := forwardDecoding.Unmarshal(body, &in); err != nil {
 		return nil, engine.Fail("run SQL for another node", engine.KindInvalid,
 			"the request is malformed")
 	}
 	if s.engine.Machine().BehindCopies()[in.Database].Reason != "" {
 		refused := database.Answer{Err: &SQLError{State: database.StateUnavailable,
 			Message: "the leader gets a new copy of the database", Hint: "try again in a moment"}}
-		return askEncoding.Marshal(slices.Repeat([]database.Answer{refused}, len(in.Jobs)))
+		return forwardEncoding.Marshal(slices.Repeat([]database.Answer{refused}, len(in.Jobs)))
 	}
 
 	answers := s.host(in.Database).Here(ctx, in.Jobs)
@@ -281,5 +281,5 @@ func (s *Store) serveJobs(ctx context.Context, body []byte) ([]byte, error) {
 				Hint: "do not repeat it; next time, return less of each row"}}
 		}
 	}
-	return askEncoding.Marshal(answers)
+	return forwardEncoding.Marshal(answers)
 }

@@ -57,7 +57,7 @@ func TestOlderLeaderLacksMailViews(t *testing.T) {
 		_, err := f.SQL(alice, "shop", "CREATE TABLE j AS SELECT uid FROM "+table)
 		e, ok := errors.AsType[*database.Error](err)
 		if !ok || strings.Contains(e.Hint, "upgrade") != needsUpgrade || (e.State == database.StateUndefined) == needsUpgrade {
-			t.Errorf("%s: %#v", table, err)
+			t.Errorf("%s: got %#v, want a hint to upgrade: %t", table, err, needsUpgrade)
 		}
 	}
 }

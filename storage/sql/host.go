@@ -21,14 +21,14 @@ func (s sessions) Hold(ids []int64) (release func()) {
 
 	var held []func()
 	for _, id := range ids {
-		if letGo, err := s.host(id).Hold(ctx, database.HoldTime); err == nil {
-			held = append(held, letGo)
+		if releaseOne, err := s.host(id).Hold(ctx, database.HoldTime); err == nil {
+			held = append(held, releaseOne)
 		}
 	}
 
 	return func() {
-		for _, letGo := range held {
-			letGo()
+		for _, releaseOne := range held {
+			releaseOne()
 		}
 		for _, id := range ids {
 			s.host(id).Checkpointed()
@@ -36,14 +36,15 @@ func (s sessions) Hold(ids []int64) (release func()) {
 	}
 }
 
-// host is the [Database.Host] of one database.
+// host is the [database.Host] of one database. All its sessions share it, and call it concurrently.
 type host struct {
 	*database.Database
 	store *Store
 	id    int64
-	mu    sync.Mutex
-	asOf  uint64 // catalogue generation of quota and feed
-	quota int64
+
+	mu    sync.Mutex // protects the cached fields below
+	asOf  uint64     // their catalogue generation plus 1; 0: not loaded
+	quota int64      // in pages
 	feed  bool
 }
 
@@ -94,24 +95,24 @@ func (s *Store) closeAtEnd(ctx context.Context) {
 	}
 }
 
-// QuotaPages implements [Database.Host].
+// QuotaPages implements [database.Host].
 func (h *host) QuotaPages() int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.look()
+	h.reloadSettings()
 	return h.quota
 }
 
-// Feed implements [Database.Host].
+// Feed implements [database.Host].
 func (h *host) Feed() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.look()
+	h.reloadSettings()
 	return h.feed
 }
 
-// look reloads quota and feed if the catalogue has changed. The caller holds mu.
-func (h *host) look() {
+// reloadSettings reloads quota and feed if the catalogue has changed. The caller holds mu.
+func (h *host) reloadSettings() {
 	asOf := h.store.catalogue.Load() + 1
 	if h.asOf == asOf {
 		return
@@ -133,7 +134,7 @@ func (h *host) look() {
 // commit. Nodes of lower levels could then lose it in a power cut, so its parts stay for an hour.
 const discardLevel = 14
 
-// Propose implements [Database.Host].
+// Propose implements [database.Host].
 func (h *host) Propose(ctx context.Context, base uint64, effect, changes []byte, frees bool) error {
 	e, err := database.DecodeEffect(effect)
 	if err != nil {
@@ -183,7 +184,7 @@ func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []b
 
 	var wait sync.WaitGroup
 	var mu sync.Mutex
-	var first error
+	var errs error
 	for part := range slices.Chunk(effect, effectPart) {
 		n := change.Parts
 		change.Parts++
@@ -195,11 +196,11 @@ func (h *host) sendParts(ctx context.Context, change *changeDatabase, effect []b
 				putEffectPart{change.Key, n, part, change.frees}); err != nil {
 				mu.Lock()
 				defer mu.Unlock()
-				first = errors.Join(first, err)
+				errs = errors.Join(errs, err)
 			}
 		})
 	}
 
 	wait.Wait()
-	return first
+	return errs
 }

@@ -16,22 +16,22 @@ type SQLObserver interface {
 	Effect(octets int)
 }
 
-// observed is a session whose statements are counted.
-type observed struct {
+// observedSession is a session whose statements are counted.
+type observedSession struct {
 	SQLSession
-	by SQLObserver
+	observer SQLObserver
 }
 
-func (o observed) note(began time.Time, err error) {
+func (o observedSession) note(began time.Time, err error) {
 	state := ""
 	if err != nil {
 		state = string(database.StateOf(SQLErrorOf(err)))
 	}
-	o.by.Statement(state, time.Since(began))
+	o.observer.Statement(state, time.Since(began))
 }
 
 // Run implements [SQLSession].
-func (o observed) Run(
+func (o observedSession) Run(
 	ctx context.Context, in SQLStatement, sink SQLSink,
 ) (out SQLOutcome, rest string, err error) {
 	began := time.Now()
@@ -41,7 +41,7 @@ func (o observed) Run(
 }
 
 // Transaction implements [SQLSession].
-func (o observed) Transaction(ctx context.Context, statements []SQLStatement) (SQLResult, error) {
+func (o observedSession) Transaction(ctx context.Context, statements []SQLStatement) (SQLResult, error) {
 	began := time.Now()
 	done, err := o.SQLSession.Transaction(ctx, statements)
 	o.note(began, err)
@@ -49,7 +49,7 @@ func (o observed) Transaction(ctx context.Context, statements []SQLStatement) (S
 }
 
 // Each implements [SQLSession].
-func (o observed) Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error) {
+func (o observedSession) Each(ctx context.Context, statements []SQLStatement) ([]SQLResult, []error) {
 	began := time.Now()
 	done, errs := o.SQLSession.Each(ctx, statements)
 

@@ -40,7 +40,9 @@ type Config struct {
 	Node    string         // the name of this node in those records
 }
 
-// Store reads and changes the users' databases.
+// Store reads and changes the users' databases. It is safe for concurrent use, except that the SetSQL
+// methods must be called before it serves statements. [Store.SetSQLGuards] and [Store.SetSQLBackground]
+// may come later.
 type Store struct {
 	engine    *engine.Engine
 	directory *directory.Store
@@ -56,22 +58,22 @@ type Store struct {
 	summaries *summary.Cache
 
 	executor *database.Engine
-	mu       sync.Mutex // of open and uploads
+	mu       sync.Mutex // protects open and uploads
 	open     map[int64]*host
 	uploads  map[uploadProgress]time.Duration // the uptime at which housekeeping first saw each
 
 	catalogue, behind *engine.Generation
-	access            engine.Memo[sqlAsk, sqlAnswer]
+	access            engine.Memo[accessKey, accessResult]
 	tokens            engine.Memo[[sha256.Size]byte, knownToken]
 
 	dialects   dialects
 	translator Translator
 	guards     atomic.Pointer[func(int64) ([]sqlhook.Guard, error)]
 
-	barrier   func(ctx context.Context) error
-	elsewhere SQLElsewhere
-	follows   func() bool
-	holds     holds // of other nodes
+	barrier    func(ctx context.Context) error
+	forward    SQLElsewhere
+	isFollower func() bool
+	holds      holds // of other nodes
 
 	freeBytes func(context.Context) map[string]int64 // may be nil
 }
@@ -107,7 +109,7 @@ func New(e *engine.Engine, cfg Config) *Store {
 		Tables:    tables,
 		Commands:  commands,
 		Triggers:  []engine.Trigger{engine.On(eraseDatabases), engine.On(s.eraseSummaries)},
-		Housekeep: s.keepDatabases,
+		Housekeep: s.pruneDatabases,
 		Run:       s.closeAtEnd,
 		Cache:     s.summaries,
 		Sessions:  sessions{s},

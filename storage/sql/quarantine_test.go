@@ -18,16 +18,16 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// trio are three nodes that apply one log. The first leads.
-type trio struct {
+// cluster is three nodes that apply one log. The first leads.
+type cluster struct {
 	t     *testing.T
 	nodes [3]*storagetest.Fixture
 	fails [3]bool // its databases take no changes
 	away  [3]bool
 }
 
-func newTrio(t *testing.T) *trio {
-	c := &trio{t: t}
+func newCluster(t *testing.T) *cluster {
+	c := &cluster{t: t}
 	for i := range c.nodes {
 		c.nodes[i] = storagetest.OpenFixture(t, storagetest.EmptyState(t), c.failing(i))
 		t.Cleanup(func() { c.nodes[i].Store.Close() })
@@ -37,7 +37,7 @@ func newTrio(t *testing.T) *trio {
 	return c
 }
 
-func (c *trio) failing(node int) func(*storage.Config) {
+func (c *cluster) failing(node int) func(*storage.Config) {
 	return func(cfg *storage.Config) {
 		cfg.Failpoint = func(site string) error {
 			if site == "storage.database.apply" && c.fails[node] {
@@ -49,7 +49,7 @@ func (c *trio) failing(node int) func(*storage.Config) {
 }
 
 // follow has the others apply what the first did.
-func (c *trio) follow() {
+func (c *cluster) follow() {
 	c.t.Helper()
 	for i, n := range c.nodes[1:] {
 		if c.away[i+1] {
@@ -66,7 +66,7 @@ func (c *trio) follow() {
 }
 
 // restart closes a node and opens it again, with its log; meanwhile happens in between.
-func (c *trio) restart(i int, meanwhile func()) {
+func (c *cluster) restart(i int, meanwhile func()) {
 	c.t.Helper()
 	entries := c.nodes[i].Log.Entries
 	c.nodes[i].Must(c.nodes[i].Store.Close())
@@ -81,13 +81,13 @@ func (c *trio) restart(i int, meanwhile func()) {
 	}
 }
 
-// trioCopies are the other nodes for one of a trio.
-type trioCopies struct {
-	*trio
+// clusterCopies implements [sql.Copies] for one of the nodes.
+type clusterCopies struct {
+	*cluster
 	self int
 }
 
-func (c trioCopies) Others(context.Context) (others []sql.CopyHolder, leads bool, err error) {
+func (c clusterCopies) Others(context.Context) (others []sql.CopyHolder, leads bool, err error) {
 	for i := range c.nodes {
 		if i != c.self {
 			others = append(others, sql.CopyHolder{Node: fmt.Sprint(i), Votes: true})
@@ -96,7 +96,7 @@ func (c trioCopies) Others(context.Context) (others []sql.CopyHolder, leads bool
 	return others, c.self == 0, nil
 }
 
-func (c trioCopies) Ask(
+func (c clusterCopies) Ask(
 	_ context.Context, node string, id int64, applied uint64,
 ) (io.ReadCloser, error) {
 	i := int(node[0] - '0')
@@ -109,15 +109,15 @@ func (c trioCopies) Ask(
 	return io.NopCloser(&answer), err
 }
 
-// mend has all nodes look after their copies, and reports whether all are whole then.
-func (c *trio) mend() bool {
+// repair repairs the copies on all nodes, and reports whether all are then current.
+func (c *cluster) repair() bool {
 	c.t.Helper()
 	settled := false
 	for range 4 {
 		settled = true
 		for i, n := range c.nodes {
 			if !c.away[i] {
-				settled = n.MendDatabases(context.Background(), trioCopies{c, i}) && settled
+				settled = n.MendDatabases(context.Background(), clusterCopies{c, i}) && settled
 			}
 			c.follow()
 		}
@@ -125,8 +125,8 @@ func (c *trio) mend() bool {
 	return settled
 }
 
-// alike fails the test unless the nodes have one state, and returns the database in it.
-func (c *trio) alike() sql.Database {
+// requireSameState fails the test unless the nodes have one state, and returns the database in it.
+func (c *cluster) requireSameState() sql.Database {
 	c.t.Helper()
 	var sums [3]string
 	for i, n := range c.nodes {
@@ -147,7 +147,7 @@ func TestQuarantine(t *testing.T) {
 	ctx := context.Background()
 	tests := map[string]struct {
 		fails       [3]bool
-		away        bool // the third node while it is decided
+		away        bool // the third node is unreachable during the decision
 		restarts    bool
 		quarantined bool
 	}{
@@ -162,7 +162,7 @@ func TestQuarantine(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			c := newTrio(t)
+			c := newCluster(t)
 			first := c.nodes[0]
 			alice := first.AddAccount("alice@example.org")
 			_, err := first.CreateDatabase(ctx, "shop", alice.Address, 0)
@@ -173,7 +173,7 @@ func TestQuarantine(t *testing.T) {
 			c.away[2] = test.away
 			if _, err = first.SQL(alice, "shop",
 				"INSERT INTO t VALUES (2)"); (err != nil) != test.fails[0] {
-				t.Fatalf("a change: %v", err)
+				t.Fatalf("a change returned %v, want failure: %t", err, test.fails[0])
 			}
 			first.MustDeliver([]byte("Subject: mail goes on\r\n\r\n"), alice)
 			c.follow()
@@ -189,23 +189,23 @@ func TestQuarantine(t *testing.T) {
 				first = c.nodes[0]
 			}
 			if test.away {
-				if c.mend() {
+				if c.repair() {
 					t.Fatal("decided although a node that votes was not heard")
 				}
 				c.away[2] = false
 				c.follow()
 			}
-			if !c.mend() {
+			if !c.repair() {
 				t.Fatal("a copy is not mended")
 			}
-			d := c.alike()
+			d := c.requireSameState()
 			rows := int64(2)
 			if test.quarantined {
 				rows = 1
 				_, err := first.SQL(alice, "shop", "SELECT * FROM t")
 				if database.StateOf(err) != database.StateDamaged ||
 					!strings.Contains(err.Error(), "trivet database restore shop") {
-					t.Errorf("in quarantine: %v", err)
+					t.Errorf("in quarantine: %v, want StateDamaged with a hint to restore", err)
 				}
 
 				_, err = first.RestoreDatabase(ctx, "shop", "")
@@ -216,20 +216,20 @@ func TestQuarantine(t *testing.T) {
 				t.Errorf("quarantined: %s, want none", d.Quarantine)
 			}
 			if got := first.MustSQL(alice, "shop", "SELECT count(*) FROM t"); got[0][0] != rows {
-				t.Errorf("%v rows, not %d", got[0][0], rows)
+				t.Errorf("%v rows, want %d", got[0][0], rows)
 			}
 			first.MustSQL(alice, "shop", "INSERT INTO t VALUES (3)")
 			c.follow()
-			c.alike()
+			c.requireSameState()
 
-			// One that comes later, and could take all changes.
+			// A node that joins later, and could apply all changes.
 			c.nodes[2].Must(c.nodes[2].Store.Close())
 			c.nodes[2] = storagetest.OpenFixture(t, storagetest.EmptyState(t))
 			c.follow()
-			if !c.mend() {
+			if !c.repair() {
 				t.Fatal("the copy of a node that came later is not mended")
 			}
-			c.alike()
+			c.requireSameState()
 		})
 	}
 }
@@ -237,7 +237,7 @@ func TestQuarantine(t *testing.T) {
 // TestStateWithoutDatabase: a node sends its state while its copy of a database is behind.
 func TestStateWithoutDatabase(t *testing.T) {
 	ctx := context.Background()
-	c := newTrio(t)
+	c := newCluster(t)
 	first := c.nodes[0]
 	alice := first.AddAccount("alice@example.org")
 	_, err := first.CreateDatabase(ctx, "shop", alice.Address, 0)
@@ -261,10 +261,10 @@ func TestStateWithoutDatabase(t *testing.T) {
 	c.nodes[2].Must(c.nodes[2].Machine().Restore(&stream))
 	c.away[1] = false
 
-	if !c.mend() {
+	if !c.repair() {
 		t.Fatal("a copy is not mended")
 	}
-	if d := c.alike(); d.Quarantine != "" {
+	if d := c.requireSameState(); d.Quarantine != "" {
 		t.Errorf("quarantined: %s, want none", d.Quarantine)
 	}
 	if got := first.MustSQL(alice, "shop", "SELECT a FROM t"); len(got) != 1 {
@@ -272,10 +272,10 @@ func TestStateWithoutDatabase(t *testing.T) {
 	}
 }
 
-// TestDamagedDatabase: one file that cannot be read keeps no node from starting.
+// A node starts even if one database file is unreadable.
 func TestDamagedDatabase(t *testing.T) {
 	ctx := context.Background()
-	c := newTrio(t)
+	c := newCluster(t)
 	first := c.nodes[0]
 	alice := first.AddAccount("alice@example.org")
 	d, err := first.CreateDatabase(ctx, "shop", alice.Address, 0)
@@ -290,7 +290,7 @@ func TestDamagedDatabase(t *testing.T) {
 	}
 
 	damage(1)
-	if !c.mend() || c.alike().Quarantine != "" {
+	if !c.repair() || c.requireSameState().Quarantine != "" {
 		t.Fatal("the copy is not mended")
 	}
 
@@ -299,7 +299,7 @@ func TestDamagedDatabase(t *testing.T) {
 	}
 
 	first = c.nodes[0]
-	if c.mend() {
+	if c.repair() {
 		t.Fatal("a copy came from nowhere")
 	}
 
@@ -315,10 +315,10 @@ func TestDamagedDatabase(t *testing.T) {
 	first.MustSQL(alice, "shop", "CREATE TABLE t (a)")
 }
 
-// TestMalformedEffect: what no node can apply is told by the command alone.
+// A malformed effect quarantines its database as soon as the command is applied.
 func TestMalformedEffect(t *testing.T) {
 	ctx := context.Background()
-	c := newTrio(t)
+	c := newCluster(t)
 	first := c.nodes[0]
 	alice := first.AddAccount("alice@example.org")
 	d, err := first.CreateDatabase(ctx, "shop", alice.Address, 0)
@@ -333,13 +333,13 @@ func TestMalformedEffect(t *testing.T) {
 	}
 
 	c.follow()
-	if d := c.alike(); d.Quarantine == "" || d.Version != 1 {
-		t.Errorf("version %d, quarantine %q", d.Version, d.Quarantine)
+	if d := c.requireSameState(); d.Quarantine == "" || d.Version != 1 {
+		t.Errorf("version %d, quarantine %q, want version 1 in quarantine", d.Version, d.Quarantine)
 	}
 
 	_, err = first.RestoreDatabase(ctx, "shop", "")
 	first.Must(err)
 	first.MustSQL(alice, "shop", "INSERT INTO t VALUES (1)")
 	c.follow()
-	c.alike()
+	c.requireSameState()
 }

@@ -20,7 +20,7 @@ func TestRawHeadersInViewsAndFilters(t *testing.T) {
 		"SELECT value FROM header WHERE name = 'Subject'",
 	} {
 		if rows := f.MustSQL(ann, "mail", query); len(rows) != 1 || rows[0][0] != "да" {
-			t.Errorf("%s: %v", query, rows)
+			t.Errorf("%s: %v, want one row with да", query, rows)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestSavedQueries(t *testing.T) {
 
 	list, err := f.SavedQueries(ctx, ann.ID, "shop")
 	if err != nil || fmt.Sprint(list) != "[{dear customers SELECT 2}]" {
-		t.Fatalf("%v, %v", list, err)
+		t.Fatalf("got %v, %v, want [{dear customers SELECT 2}]", list, err)
 	}
 
 	for i := range sql.MaxSavedQueries - 1 {

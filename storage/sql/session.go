@@ -142,8 +142,8 @@ var sqlStates = map[engine.Kind]database.State{
 
 // SQLErrorOf converts an error to an [SQLError]. It returns nil and database.ErrVersion unchanged.
 func SQLErrorOf(err error) error {
-	var is *SQLError
-	if err == nil || errors.As(err, &is) || errors.Is(err, database.ErrVersion) {
+	var sqlErr *SQLError
+	if err == nil || errors.As(err, &sqlErr) || errors.Is(err, database.ErrVersion) {
 		return err
 	}
 	if errors.Is(err, precondition.ErrTermEnded) {
@@ -191,7 +191,7 @@ func (s *Store) OpenSQL(
 	}
 
 	if s.observer != nil {
-		session = observed{session, s.observer}
+		session = observedSession{session, s.observer}
 	}
 	return translated(ctx, s, session, user, name)
 }
@@ -268,8 +268,8 @@ func (s *Store) KeepsPrivilege(
 
 func (s *Store) cachedAccess(
 	ctx context.Context, asOf uint64, user SQLUser, name string,
-) (sqlAnswer, error) {
-	return s.access.Get(asOf, sqlAsk{user, name}, func() (sqlAnswer, error) {
+) (accessResult, error) {
+	return s.access.Get(asOf, accessKey{user, name}, func() (accessResult, error) {
 		return s.sqlAccess(ctx, user, name)
 	})
 }
@@ -301,7 +301,7 @@ func (s *Store) waitSettled(ctx context.Context) error {
 	return nil
 }
 
-func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a sqlAnswer, err error) {
+func (s *Store) sqlAccess(ctx context.Context, user SQLUser, name string) (a accessResult, err error) {
 	err = s.engine.Read(ctx, func(c *engine.Conn) error {
 		if a.id, a.may, err = databaseOf(c, user, name); err != nil {
 			return err
@@ -373,7 +373,7 @@ func privilege(c *engine.Conn, user SQLUser, id int64) (may Privilege, err error
 
 // accessCheck returns a function that rechecks a user's privilege whenever the catalogue changes.
 // found is the result at generation asOf.
-func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database.Access {
+func (s *Store) accessCheck(user SQLUser, found accessResult, asOf uint64) database.Access {
 	id := found.id
 	known := found.may
 	return func(ctx context.Context) (Privilege, error) {
@@ -406,13 +406,13 @@ func (s *Store) accessCheck(user SQLUser, found sqlAnswer, asOf uint64) database
 	}
 }
 
-// sqlAsk and sqlAnswer are the key and value of the access cache.
+// accessKey and accessResult are the key and value of the access cache.
 type (
-	sqlAsk struct {
+	accessKey struct {
 		user SQLUser
 		name string
 	}
-	sqlAnswer struct {
+	accessResult struct {
 		id      int64
 		name    string
 		login   string // the user's address, or else the name of the database

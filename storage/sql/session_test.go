@@ -23,7 +23,7 @@ func TestDatabaseCatalogue(t *testing.T) {
 		strings.Repeat("x", 64)} {
 		if _, err := f.CreateDatabase(ctx, name, alice.Address,
 			0); storage.KindOf(err) != storage.KindInvalid || err == nil {
-			t.Errorf("create %q: %v", name, err)
+			t.Errorf("create %q: %v, want KindInvalid", name, err)
 		}
 	}
 
@@ -85,7 +85,7 @@ func TestDatabaseCatalogue(t *testing.T) {
 	f.Must(err)
 
 	if got := f.MustSQL(alice, "oldshop", "SELECT count(*) FROM item"); got[0][0] != int64(2) {
-		t.Errorf("restored: %v", got)
+		t.Errorf("restored: %v, want 2", got)
 	}
 
 	f.Must(f.DropDatabase(ctx, "oldshop"))

@@ -107,6 +107,7 @@ func applyDropUpload(t *engine.Tx, b dropUpload) (any, error) {
 }
 
 // upload implements [dbpages.Upload]. One part is replicated while the next is computed.
+// Its methods must not be called concurrently.
 type upload struct {
 	host    *host
 	next    stagePart       // without its data

@@ -24,22 +24,22 @@ const (
 	countParts = "SELECT count(*) FROM database_part"
 )
 
-// uploaded is a store whose log ends with a large transaction.
-type uploaded struct {
+// uploadFixture is a store whose log ends with a large transaction.
+type uploadFixture struct {
 	*storagetest.Fixture
 	owner         storage.Account
 	first, commit int // the positions of its first part and of its commit in the log
 }
 
-func newShop(t *testing.T, change ...func(*storage.Config)) uploaded {
+func newShop(t *testing.T, change ...func(*storage.Config)) uploadFixture {
 	f := storagetest.NewFixture(t, change...)
-	u := uploaded{Fixture: f, owner: f.AddAccount("ann@example.org")}
+	u := uploadFixture{Fixture: f, owner: f.AddAccount("ann@example.org")}
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", u.owner.Address, 0)))
 	f.MustSQL(u.owner, "shop", "CREATE TABLE t (a, b)")
 	return u
 }
 
-func newUploaded(t *testing.T) uploaded {
+func newUploadFixture(t *testing.T) uploadFixture {
 	u := newShop(t)
 	u.first = len(u.Log.Entries)
 	u.MustSQL(u.owner, "shop", largeInsert)
@@ -52,7 +52,7 @@ func newUploaded(t *testing.T) uploaded {
 }
 
 // follower returns another node that has applied the first count entries.
-func (u uploaded) follower(count int) *storagetest.Fixture {
+func (u uploadFixture) follower(count int) *storagetest.Fixture {
 	f := storagetest.OpenFixture(u.T, storagetest.EmptyState(u.T))
 	u.T.Cleanup(func() { f.Store.Close() })
 	for batch := range slices.Chunk(u.Log.Entries[:count], 3) {
@@ -61,7 +61,7 @@ func (u uploaded) follower(count int) *storagetest.Fixture {
 	return f
 }
 
-func (u uploaded) hasRows(f *storagetest.Fixture, want int64) {
+func (u uploadFixture) hasRows(f *storagetest.Fixture, want int64) {
 	u.T.Helper()
 	if got := f.MustSQL(u.owner, "shop", "SELECT count(*) FROM t")[0][0]; got != want {
 		u.T.Fatalf("%d rows, want %d", got, want)
@@ -69,7 +69,7 @@ func (u uploaded) hasRows(f *storagetest.Fixture, want int64) {
 }
 
 // catchUp applies the rest of the log on another node, and compares the states.
-func (u uploaded) catchUp(f *storagetest.Fixture) {
+func (u uploadFixture) catchUp(f *storagetest.Fixture) {
 	u.T.Helper()
 	f.Must(storagetest.ErrorOf(f.Machine().Apply(u.Log.Entries)))
 	u.hasRows(f, 100)
@@ -79,7 +79,7 @@ func (u uploaded) catchUp(f *storagetest.Fixture) {
 }
 
 // crashed returns a node that starts on a copy of the files of running ones.
-func (u uploaded) crashed(state, databases *storagetest.Fixture) *storagetest.Fixture {
+func (u uploadFixture) crashed(state, databases *storagetest.Fixture) *storagetest.Fixture {
 	dir := u.T.TempDir()
 	u.Must(os.CopyFS(dir, os.DirFS(state.Dir)))
 	u.Must(os.RemoveAll(filepath.Join(dir, "state/databases")))
@@ -91,7 +91,7 @@ func (u uploaded) crashed(state, databases *storagetest.Fixture) *storagetest.Fi
 
 func TestUploadSurvivesCrashesAndSnapshots(t *testing.T) {
 	need.FullRun(t)
-	u := newUploaded(t)
+	u := newUploadFixture(t)
 	for count, rows := range map[int]int64{u.first + 7: 0, u.commit: 0, u.commit + 2: 100} {
 		running := u.follower(count)
 		state, err := running.Machine().Stream(t.Context())
@@ -116,7 +116,7 @@ func TestUploadSurvivesCrashesAndSnapshots(t *testing.T) {
 
 // The parts are written as they come, so that their commit does not hold up the log.
 func TestPartsAreWrittenAhead(t *testing.T) {
-	u := newUploaded(t)
+	u := newUploadFixture(t)
 	f := u.follower(u.commit)
 
 	wal, err := os.Stat(f.Engine().DatabasePath(f.Count("SELECT id FROM database")) + "-wal")
@@ -132,7 +132,7 @@ func TestPartsAreWrittenAhead(t *testing.T) {
 }
 
 func TestAbandonedUploadIsDeleted(t *testing.T) {
-	u := newUploaded(t)
+	u := newUploadFixture(t)
 	f := u.follower(u.commit)
 	for _, kept := range []bool{true, false} {
 		f.Must(f.Engine().Housekeep(context.Background()))
@@ -149,7 +149,7 @@ func TestAbandonedUploadIsDeleted(t *testing.T) {
 
 // An entry of the upload fails, as on a full disk.
 func TestFailedUploadLeavesNothing(t *testing.T) {
-	whole := newUploaded(t)
+	whole := newUploadFixture(t)
 	countdown := 0
 	u := newShop(t, func(c *storage.Config) {
 		c.Failpoint = func(site string) error {
@@ -184,7 +184,7 @@ func TestLimitsOfLargeTransactions(t *testing.T) {
 	older.SetLevel(11)
 	older.MustSQL(older.owner, "shop", largeInsert)
 
-	for hint, u := range map[string]uploaded{"sql-effect-size": limited, "upgrade all nodes": older} {
+	for hint, u := range map[string]uploadFixture{"sql-effect-size": limited, "upgrade all nodes": older} {
 		_, err := u.SQL(u.owner, "shop", strings.Replace(largeInsert, "LIMIT 100", "LIMIT 700", 1))
 		if !strings.Contains(fmt.Sprint(err), hint) {
 			t.Errorf("%v lacks %q", err, hint)

@@ -24,16 +24,17 @@ import (
 // viewPage is the maximum number of rows in one read of mail.db.
 const viewPage = 256
 
-// viewer is the account on whose behalf the views are read.
+// viewer is the account on whose behalf the views are read. It belongs to one session or statement,
+// and is not safe for concurrent use.
 type viewer struct {
-	store *Store
-	all   bool  // an administrator: the rows of all accounts
-	id    int64 // of the account; 0: the operator
-	// confined is [mailview.Viewer.Confined]. It excludes all.
+	store   *Store
+	seesAll bool  // an administrator: the rows of all accounts
+	id      int64 // of the account; 0: the operator
+	// confined is [mailview.Viewer.Confined]. It excludes seesAll.
 	confined bool
-	// address is the account's address; others are the aliases that lead only to it.
+	// address is the account's address; aliases lead only to it.
 	address string
-	others  []string
+	aliases []string
 	// since is the id below which rows that name the address are about an earlier holder.
 	since int64
 
@@ -42,7 +43,7 @@ type viewer struct {
 }
 
 func newViewer(s *Store, user SQLUser) *viewer {
-	return &viewer{store: s, all: (user.Operator || user.Admin) && !user.Confined, id: user.AccountID, confined: user.Confined,
+	return &viewer{store: s, seesAll: (user.Operator || user.Admin) && !user.Confined, id: user.AccountID, confined: user.Confined,
 		statement: statement{audited: map[string][]int64{}, scans: map[string]*repeatedScan{}}}
 }
 
@@ -71,7 +72,7 @@ type viewTable struct {
 
 type viewColumn struct {
 	name, kind string  // kind: the type it is declared with
-	key        float64 // as in [Database.TableColumn]
+	key        float64 // as in [database.TableColumn]
 	text       string
 }
 
@@ -243,8 +244,8 @@ func readViewTime(text string) (time.Time, bool) {
 	return time.Time{}, false
 }
 
-// shown formats a time for the views. The zero time is NULL.
-func shown(t time.Time) any {
+// timeValue formats a time for the views. The zero time is NULL.
+func timeValue(t time.Time) any {
 	if t.IsZero() {
 		return nil
 	}
@@ -255,11 +256,11 @@ func shown(t time.Time) any {
 	return string(text[:len(text)-1])
 }
 
-func shownMillis(ms int64) any {
+func millisValue(ms int64) any {
 	if ms == 0 {
 		return nil
 	}
-	return shown(engine.Millis(ms))
+	return timeValue(engine.Millis(ms))
 }
 
 // orNull returns s as valid UTF-8, or NULL if it is empty.
@@ -270,7 +271,7 @@ func orNull(s string) any {
 	return strings.ToValidUTF8(s, "\ufffd")
 }
 
-// viewRows implements [Database.TableRows].
+// viewRows implements [database.TableRows].
 type viewRows struct {
 	ctx  context.Context
 	next pages
@@ -321,8 +322,8 @@ func (t *viewTable) table(v *viewer) database.Table {
 	return out
 }
 
-// once returns rows as a single page.
-func once(rows []record) pages {
+// singlePage returns rows as a single page.
+func singlePage(rows []record) pages {
 	return func(context.Context) ([]record, error) {
 		out := rows
 		rows = nil
@@ -380,7 +381,7 @@ func (s *Store) openViews(
 
 	v := newViewer(s, user)
 	if !user.Operator {
-		if err := v.look(ctx); err != nil {
+		if err := v.loadAddresses(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -399,8 +400,8 @@ func (s *Store) openViews(
 	return viewSession{session, views, v}, nil
 }
 
-// look loads the viewer's address and aliases.
-func (v *viewer) look(ctx context.Context) error {
+// loadAddresses loads the viewer's address and aliases.
+func (v *viewer) loadAddresses(ctx context.Context) error {
 	a, err := v.store.directory.Account(ctx, v.id)
 	if err != nil {
 		return err
@@ -412,7 +413,7 @@ func (v *viewer) look(ctx context.Context) error {
 	}
 
 	v.address = a.Address
-	v.others = nil
+	v.aliases = nil
 	v.since = max(since, v.id)
 
 	err = v.store.engine.Read(ctx, func(c *engine.Conn) error {
@@ -420,7 +421,7 @@ func (v *viewer) look(ctx context.Context) error {
 			WHERE t.target = ?
 			AND (SELECT count(*) FROM alias_target o WHERE o.alias_id = a.id) = 1
 			ORDER BY a.address LIMIT 1000`, func(st *sqlite.Stmt) bool {
-			v.others = append(v.others, st.ColumnText(0))
+			v.aliases = append(v.aliases, st.ColumnText(0))
 			return true
 		}, v.address)
 	})
@@ -451,16 +452,16 @@ func (v *viewer) recheck(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a.Disabled || v.all && !a.Admin {
+	if a.Disabled || v.seesAll && !a.Admin {
 		return &SQLError{State: database.StateDenied,
 			Message: "the account's access rights have changed; connect again"}
 	}
-	return v.look(ctx)
+	return v.loadAddresses(ctx)
 }
 
 // owner returns the account to which rows are restricted, or 0 for all.
 func (v *viewer) owner() int64 {
-	if v.all {
+	if v.seesAll {
 		return 0
 	}
 	return v.id
@@ -470,7 +471,7 @@ func (v *viewer) owner() int64 {
 // on (RFC 4314 section 4). It touches no other mailboxes, so timing reveals nothing about them. Its
 // parameters start at ?3.
 func (v *viewer) readable() (from string, args []any) {
-	if v.all {
+	if v.seesAll {
 		return "mailbox m", nil
 	}
 	if v.confined {

@@ -20,7 +20,7 @@ const maxAuditedOwners = 20
 
 // audit records that an administrator's statement reads the data of another account.
 func (v *viewer) audit(operation string, owner int64, address string) {
-	if !v.all || owner == v.id {
+	if !v.seesAll || owner == v.id {
 		return
 	}
 

@@ -20,9 +20,9 @@ func awaitIndex(f *storagetest.Fixture) {
 	})
 }
 
-// crowded returns a session of an account with some messages, from 50 senders and in threads of
+// newLargeAccount returns a session of an account with some messages, from 50 senders and in threads of
 // four, and with some cards and as many events. Every third message is seen.
-func crowded(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSession) {
+func newLargeAccount(t testing.TB, messages, cards int) (*storagetest.Fixture, sql.SQLSession) {
 	f := storagetest.NewFixture(t, func(c *storage.Config) { c.SearchSettle = time.Millisecond })
 	alice := f.AddAccount("alice@example.org")
 	ctx := t.Context()
@@ -76,7 +76,7 @@ func addObjects(f *storagetest.Fixture, a storage.Account, kind collection.Kind,
 }
 
 func BenchmarkViews(b *testing.B) {
-	f, s := crowded(b, 20_000, 400)
+	f, s := newLargeAccount(b, 20_000, 400)
 	for _, bench := range []struct{ name, sql string }{
 		{"point", "SELECT subject FROM message WHERE mailbox = 'INBOX' AND uid = 5000"},
 		{"day", "SELECT subject FROM message WHERE received BETWEEN '2026-01-05' AND '2026-01-06'"},

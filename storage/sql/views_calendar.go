@@ -36,7 +36,7 @@ func (v *viewer) collections(
 // listCollections returns the readable collections by owner address, and all of them under "".
 func (v *viewer) listCollections(ctx context.Context) (_ map[string][]collection.Collection, err error) {
 	var all []collection.Collection
-	if v.all {
+	if v.seesAll {
 		all, err = v.store.groupware.All(ctx)
 	} else {
 		all, err = v.store.groupware.List(ctx, v.id)
@@ -108,8 +108,8 @@ func (v *viewer) objects(
 	}, err
 }
 
-// shownObject parses a calendar object and hides what the viewer may not see.
-func shownObject(c collection.Collection, o collection.Object) *calendar.Calendar {
+// visibleObject parses a calendar object and hides what the viewer may not see.
+func visibleObject(c collection.Collection, o collection.Object) *calendar.Calendar {
 	object, err := calendar.Parse(o.Data)
 	switch {
 	case err != nil:
@@ -127,7 +127,7 @@ func eachEvent(
 	return func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.objects(ctx, q, kind, collection.Query{},
 			func(c collection.Collection, o collection.Object) (all []viewRow) {
-				for _, e := range shownObject(c, o).Events() {
+				for _, e := range visibleObject(c, o).Events() {
 					all = append(all, rows(e)...)
 				}
 				return all
@@ -135,11 +135,11 @@ func eachEvent(
 	}
 }
 
-func shownTime(t calendar.Time) any {
+func calendarTimeValue(t calendar.Time) any {
 	if t.IsZero() {
 		return nil
 	}
-	return shown(t.In(time.UTC))
+	return timeValue(t.In(time.UTC))
 }
 
 func lowerOrNull(s string) any { return orNull(strings.ToLower(s)) }
@@ -162,7 +162,7 @@ var (
 
 // eventRow returns the values of eventColumns.
 func eventRow(e calendar.Event) viewRow {
-	return viewRow{e.ID, orNull(e.Text("SUMMARY")), shownTime(e.Start()), shownTime(e.End()),
+	return viewRow{e.ID, orNull(e.Text("SUMMARY")), calendarTimeValue(e.Start()), calendarTimeValue(e.End()),
 		e.Start().Date, orNull(e.Text("LOCATION")), orNull(e.Text("DESCRIPTION")),
 		lowerOrNull(e.Status()), orNull(e.Organizer().Address())}
 }
@@ -188,7 +188,7 @@ var viewCalendar = viewTable{name: "calendar",
 				c.Kind.String(), orNull(c.Properties[collection.PropertyColor]), c.Objects, c.Size,
 				c.Subscribed, c.Access != collection.Own}})
 		}
-		return once(rows), err
+		return singlePage(rows), err
 	}}
 
 var viewCalendarEvent = viewTable{name: "calendar_event",
@@ -231,7 +231,7 @@ var viewTask = viewTable{name: "task", text: "Tasks.",
 			return nil
 		}
 		return []viewRow{{orNull(e.Text("SUMMARY")), orNull(e.Text("DESCRIPTION")),
-			shownTime(e.Time("DTSTART")), shownTime(e.Time("DUE")), shownTime(e.Time("COMPLETED")),
+			calendarTimeValue(e.Time("DTSTART")), calendarTimeValue(e.Time("DUE")), calendarTimeValue(e.Time("COMPLETED")),
 			lowerOrNull(cmp.Or(e.Status(), calendar.NeedsAction))}}
 	})}
 
@@ -258,14 +258,14 @@ var viewOccurrence = viewTable{name: "occurrence",
 
 		return v.objects(ctx, q, collection.Events, collection.Query{From: from, To: to},
 			func(c collection.Collection, o collection.Object) (rows []viewRow) {
-				instances, err := shownObject(c, o).Instances(from, to, maxViewedInstances)
+				instances, err := visibleObject(c, o).Instances(from, to, maxViewedInstances)
 				ofEvent := map[string]viewRow{}
 				for _, i := range instances {
 					if ofEvent[i.Event.ID] == nil {
 						ofEvent[i.Event.ID] = append(eventRow(i.Event), err == nil, since, until)
 					}
 					row := slices.Clone(ofEvent[i.Event.ID])
-					row[2], row[3] = shown(i.Start), shown(i.End)
+					row[2], row[3] = timeValue(i.Start), timeValue(i.End)
 					rows = append(rows, row)
 				}
 				return rows

@@ -33,7 +33,7 @@ var correctionSeed = maphash.MakeSeed()
 func (v *viewer) corrections() pages {
 	after := correctionKey{account: v.id}
 	lastAccount := v.id
-	if v.all {
+	if v.seesAll {
 		after.account, lastAccount = 0, math.MaxInt64
 	}
 
@@ -46,7 +46,7 @@ func (v *viewer) corrections() pages {
 			v.work.rows++
 			after = correctionKey{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2), st.ColumnText(3)}
 			return record{int64(maphash.Comparable(correctionSeed, after)), viewRow{st.ColumnText(4), after.address,
-				st.ColumnText(5), st.ColumnText(6), after.kind, after.name, shownMillis(st.ColumnInt64(7))}}
+				st.ColumnText(5), st.ColumnText(6), after.kind, after.name, millisValue(st.ColumnInt64(7))}}
 		}, after.account, after.address, after.kind, after.name, lastAccount, viewPage)
 	}
 }

@@ -36,7 +36,7 @@ func (v *viewer) mailboxes(ctx context.Context, q viewQuery) (found []viewedMail
 	case oneID:
 		which = "m.id = ?1"
 		key = id
-	case oneAddress && v.all:
+	case oneAddress && v.seesAll:
 		which = "a.address = ?1"
 		key = address
 	}
@@ -71,9 +71,9 @@ type viewedItem struct {
 	root   *message.Part
 }
 
-// judged reports whether the viewer may see the spam verdict. It reveals the owner's habits, which
+// showsVerdict reports whether the viewer may see the spam verdict. It reveals the owner's habits, which
 // the right to read does not cover.
-func (it *viewedItem) judged() bool { return it.v.all || it.in.owner == it.v.id }
+func (it *viewedItem) showsVerdict() bool { return it.v.seesAll || it.in.owner == it.v.id }
 
 // envelope returns the parsed envelope. The item must have mailbox.FieldEnvelope.
 func (it *viewedItem) envelope() (_ *message.Envelope, err error) {
@@ -188,7 +188,7 @@ func (it *viewedItem) head(column int) SQLValue {
 	case 4:
 		return it.MessageID
 	}
-	return shown(it.InternalDate)
+	return timeValue(it.InternalDate)
 }
 
 // itemRow is the viewItemColumns and further values. One of type func() (SQLValue, error) is called
@@ -221,7 +221,7 @@ var viewSpamReason = viewTable{name: "spam_reason",
 		viewColumn{"text", kindText, 0, "the detail"}),
 	rows: func(v *viewer, ctx context.Context, q viewQuery) (pages, error) {
 		return v.items(ctx, q, nil, 0, func(it *viewedItem) (rows []row, _ error) {
-			if !it.judged() {
+			if !it.showsVerdict() {
 				return nil, nil
 			}
 
@@ -431,7 +431,7 @@ var viewMailbox = viewTable{name: "mailbox",
 			return viewRow{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2),
 				orNull(st.ColumnText(3)), st.ColumnInt64(4), st.ColumnInt64(5), st.ColumnInt64(6),
 				st.ColumnInt64(7), st.ColumnInt64(8), st.ColumnInt64(9),
-				shownMillis(st.ColumnInt64(10)), !v.all && st.ColumnInt64(11) != v.id}
+				millisValue(st.ColumnInt64(10)), !v.seesAll && st.ColumnInt64(11) != v.id}
 		}), nil
 	}}
 
@@ -463,6 +463,6 @@ var viewAccount = viewTable{name: "account", text: "Accounts, and what they use 
 				return viewRow{st.ColumnInt64(0), st.ColumnText(1), orNull(st.ColumnText(2)),
 					st.ColumnBool(3), st.ColumnBool(4), st.ColumnInt64(5), st.ColumnInt64(6),
 					quota(st.ColumnInt64(7)), quota(st.ColumnInt64(8)),
-					shownMillis(st.ColumnInt64(9))}
+					millisValue(st.ColumnInt64(9))}
 			}), nil
 	}}

@@ -83,7 +83,7 @@ func (v *viewer) scan(ctx context.Context, t *viewTable, q viewQuery) (pages, er
 			v.statement.scans[key] = r
 		}
 	} else if rows, found, err := r.lookUp(ctx, v, t, q); found || err != nil {
-		return once(rows), err
+		return singlePage(rows), err
 	}
 
 	r.scans++

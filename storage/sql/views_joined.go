@@ -28,7 +28,7 @@ func (u SQLUser) viewer() *mailview.Viewer {
 
 // joinedViews implements [database.MailViews].
 func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (tables []database.Table) {
-	j := &joined{viewer: newViewer(s, SQLUser{}), who: who, cancel: func() {}}
+	j := &joinedViewer{viewer: newViewer(s, SQLUser{}), who: who, cancel: func() {}}
 	for _, view := range append(viewsOfMail(), &viewHelp, threadTable()) {
 		t := view.table(j.viewer)
 		t.Hashes = true
@@ -55,8 +55,8 @@ func joinedViews(s *Store, sql string, who func() (*mailview.Viewer, error)) (ta
 	return tables
 }
 
-// joined is the viewer of one statement.
-type joined struct {
+// joinedViewer is the viewer of one statement.
+type joinedViewer struct {
 	*viewer
 	who    func() (*mailview.Viewer, error)
 	ctx    context.Context // nil until the account has been checked
@@ -64,7 +64,7 @@ type joined struct {
 }
 
 // admit authorises a scan.
-func (j *joined) admit(ctx context.Context) error {
+func (j *joinedViewer) admit(ctx context.Context) error {
 	who, err := j.who()
 	switch {
 	case err != nil, j.ctx != nil:
@@ -74,7 +74,7 @@ func (j *joined) admit(ctx context.Context) error {
 	}
 
 	j.id = who.Account
-	j.all = who.Admin || who.Operator
+	j.seesAll = who.Admin || who.Operator
 	j.confined = who.Confined
 	if !who.Operator {
 		if err := j.recheck(ctx); err != nil {
@@ -103,7 +103,7 @@ func threadTable() *viewTable {
 
 // threads queries the view thread in the database mail.
 func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
-	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.all, Operator: v.id == 0, Confined: v.confined}, nil, false)
+	session, err := v.store.openViews(ctx, SQLUser{AccountID: v.id, Admin: v.seesAll, Operator: v.id == 0, Confined: v.confined}, nil, false)
 	if err != nil {
 		return nil, err
 	}
@@ -120,7 +120,7 @@ func (v *viewer) threads(ctx context.Context, q viewQuery) (pages, error) {
 	rows := threadRows{v: v}
 	_, _, err = session.Run(ctx, in, &rows)
 	v.work.overhead += sessionCost + session.(viewSession).viewer.work.total()
-	return once(rows.all), err
+	return singlePage(rows.all), err
 }
 
 // threadRows is a sink that keeps threads within the memory of a statement.

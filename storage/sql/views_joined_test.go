@@ -39,7 +39,7 @@ func TestJoinWithTableIsNotQuadratic(t *testing.T) {
 	} {
 		*rows = 0
 		if got := f.MustSQL(ann, "shop", "SELECT count(*) FROM "+from)[0][0]; got != int64(size) || *rows > 10*size {
-			t.Errorf("%s: %v rows from %d", from, got, *rows)
+			t.Errorf("%s: got %v rows after reading %d, want %d after at most %d", from, got, *rows, size, 10*size)
 		}
 	}
 
@@ -64,7 +64,7 @@ func TestSharedConnectionsKeepViewersApart(t *testing.T) {
 		wait.Go(func() {
 			for i := range 20 {
 				if rows, err := f.SQL(a, "shop", statements[i%2]); storagetest.Lines(rows) != a.Address {
-					t.Errorf("%s sees %v, %v", a.Address, rows, err)
+					t.Errorf("%s sees %v, %v, want only its own address", a.Address, rows, err)
 				}
 			}
 		})

@@ -22,7 +22,7 @@ func (v *viewer) journalEntries(
 	sql := `SELECT id, at, node, account_id, address, sender, remote, service, outcome, text, count
 		FROM journal WHERE kind = ?3 AND id > max(?1, ?4) ORDER BY id LIMIT ?2`
 	args := []any{int64(kind), from}
-	if !v.all {
+	if !v.seesAll {
 		sql = `SELECT id, at, node, account_id, address, sender, remote, service, outcome, text,
 			count FROM journal WHERE kind = ?3 AND account_id = ?5 AND id > max(?1, ?4)
 			ORDER BY id LIMIT ?2`
@@ -96,7 +96,7 @@ var viewLogin = viewTable{name: "login",
 	rows: func(v *viewer, _ context.Context, q viewQuery) (pages, error) {
 		return v.journalEntries(journal.JournalLogin, q,
 			func(e journal.JournalEntry, at, count int64) viewRow {
-				return viewRow{shownMillis(at), orNull(e.Address), orNull(e.Service),
+				return viewRow{millisValue(at), orNull(e.Address), orNull(e.Service),
 					orNull(e.Remote),
 					orNull(e.Outcome), count, orNull(e.Node)}
 			}), nil
@@ -117,7 +117,7 @@ var viewRefusal = viewTable{name: "refusal", text: "Mail that was refused in the
 	rows: func(v *viewer, _ context.Context, q viewQuery) (pages, error) {
 		return v.journalEntries(journal.JournalRefusal, q,
 			func(e journal.JournalEntry, at, count int64) viewRow {
-				return viewRow{shownMillis(at), orNull(e.Sender), orNull(e.Address),
+				return viewRow{millisValue(at), orNull(e.Sender), orNull(e.Address),
 					orNull(e.Remote),
 					orNull(e.Outcome), orNull(e.Text), count, orNull(e.Node)}
 			}), nil
@@ -137,7 +137,7 @@ var viewAudit = viewTable{name: "audit", text: "What operators and administrator
 	rows: func(v *viewer, _ context.Context, q viewQuery) (pages, error) {
 		return v.journalEntries(journal.JournalChange, q,
 			func(e journal.JournalEntry, at, _ int64) viewRow {
-				return viewRow{shownMillis(at), orNull(e.Address), orNull(e.Service),
+				return viewRow{millisValue(at), orNull(e.Address), orNull(e.Service),
 					orNull(e.Text),
 					orNull(e.Outcome), orNull(e.Remote), orNull(e.Node)}
 			}), nil

@@ -16,7 +16,7 @@ var viewMessage = viewTable{name: "message",
 			return v.senders(ctx, q)
 		}
 		if q.needsOnly(countedColumns) {
-			return v.counted(ctx, q)
+			return v.rowsFromCounters(ctx, q)
 		}
 
 		var fields mailbox.Fields
@@ -72,9 +72,9 @@ var messageColumns = []messageColumn{
 	envelopeColumn("recipients", "addresses in To and Cc, separated by commas",
 		func(e *message.Envelope) SQLValue { return orNull(addressTexts(e.To, e.Cc)) }),
 	itemColumn(viewColumn{"sent", kindTime, 0, "time in the Date header field"},
-		mailbox.FieldSentDate, func(it *mailbox.Item) SQLValue { return shown(it.SentDate) }),
+		mailbox.FieldSentDate, func(it *mailbox.Item) SQLValue { return timeValue(it.SentDate) }),
 	itemColumn(viewColumn{"saved", kindTime, 0, "when the message was added to this mailbox"}, 0,
-		func(it *mailbox.Item) SQLValue { return shown(it.SaveDate) }),
+		func(it *mailbox.Item) SQLValue { return timeValue(it.SaveDate) }),
 	itemColumn(viewColumn{"size", kindInteger, 0, "bytes"}, 0,
 		func(it *mailbox.Item) SQLValue { return it.Size }),
 	flagColumn("seen", "has been read", mailbox.FlagSeen),
@@ -155,7 +155,7 @@ func (it *viewedItem) verdict() (SQLValue, error) {
 }
 
 func (it *viewedItem) spam() (SQLValue, error) {
-	if !it.judged() {
+	if !it.showsVerdict() {
 		return nil, nil
 	}
 

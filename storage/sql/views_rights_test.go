@@ -10,7 +10,7 @@ import (
 )
 
 func TestNextHolderSeesNoDeliveries(t *testing.T) {
-	f, alice, bob, _ := viewed(t)
+	f, alice, bob, _ := newViewFixture(t)
 	ctx := t.Context()
 	const ask = "SELECT (SELECT count(*) FROM delivery) + (SELECT count(*) FROM queue)"
 	f.Must(f.RemoveAccount(ctx, alice.Address))
@@ -61,14 +61,14 @@ func TestSenderSeesWhomItNamed(t *testing.T) {
 		} {
 			rows := f.MustSQL(eve, sql.MailDatabase, "SELECT recipient FROM "+view+" ORDER BY 1")
 			if got := storagetest.Lines(rows); got != want {
-				t.Errorf("%s of %v:\n%s", view, written, got)
+				t.Errorf("%s of %v: got\n%s\nwant\n%s", view, written, got, want)
 			}
 		}
 	}
 }
 
 func TestReadsOfAdministratorsAreAudited(t *testing.T) {
-	f, alice, bob, admin := viewed(t)
+	f, alice, bob, admin := newViewFixture(t)
 	audit := func(who storage.Account) string {
 		f.Must(f.WriteJournal(t.Context()))
 		return storagetest.Lines(f.MustSQL(who, sql.MailDatabase,
@@ -87,7 +87,7 @@ func TestReadsOfAdministratorsAreAudited(t *testing.T) {
 		f.Exec("DELETE FROM journal")
 		f.MustSQL(admin, sql.MailDatabase, "SELECT * FROM "+from+" WHERE account = ?", bob.Address)
 		if audit(admin) != read || audit(bob) != read || audit(alice) != "" {
-			t.Errorf("%s:\n%s", from, audit(admin))
+			t.Errorf("got %s:\n%s\nwant the read in the logs of the administrator and bob, but not of alice", from, audit(admin))
 		}
 	}
 
@@ -101,6 +101,6 @@ func TestReadsOfAdministratorsAreAudited(t *testing.T) {
 
 	if f.Count("SELECT count(*) FROM journal") != 21 ||
 		f.Count("SELECT count(*) FROM journal WHERE text = 'more than 20 accounts'") != 1 {
-		t.Errorf("all accounts:\n%s", audit(admin))
+		t.Errorf("all accounts:\n%s\nwant 20 entries and one for the rest", audit(admin))
 	}
 }

@@ -294,8 +294,8 @@ func literalParts(in filter.Place, op database.Op, value SQLValue) (parts filter
 // countedColumns are the columns of the view message that the counters of a mailbox determine.
 var countedColumns = []string{"account", "mailbox_id", "mailbox", "seen"}
 
-// counted returns a row for each message that a query is about, with only the countedColumns.
-func (v *viewer) counted(ctx context.Context, q viewQuery) (pages, error) {
+// rowsFromCounters returns a row for each message that a query is about, with only the countedColumns.
+func (v *viewer) rowsFromCounters(ctx context.Context, q viewQuery) (pages, error) {
 	boxes, err := v.mailboxes(ctx, q)
 	page := make([]record, 0, viewPage)
 	done := int64(0)

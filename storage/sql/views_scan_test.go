@@ -22,7 +22,7 @@ func ask(t *testing.T, s sql.SQLSession, query string) (string, int64) {
 
 func TestViewsReadOnlyWhatIsNeeded(t *testing.T) {
 	const messages, cards = 400, 100
-	f, s := crowded(t, messages, cards)
+	f, s := newLargeAccount(t, messages, cards)
 	const count = "SELECT count(*) FROM "
 	for _, test := range []struct {
 		sql, want string
@@ -85,7 +85,7 @@ func TestViewsReadOnlyWhatIsNeeded(t *testing.T) {
 
 // TestJoinsOfAllViews joins each view to itself on each column, and compares with SQLite's own join.
 func TestJoinsOfAllViews(t *testing.T) {
-	f, _, _, admin := viewed(t)
+	f, _, _, admin := newViewFixture(t)
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{AccountID: admin.ID, Admin: true}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
@@ -104,7 +104,7 @@ func TestJoinsOfAllViews(t *testing.T) {
 }
 
 func TestThreadsCountCopiesOnce(t *testing.T) {
-	f, alice, _, _ := viewed(t)
+	f, alice, _, _ := newViewFixture(t)
 	const query = "SELECT subject, messages, unseen, bytes FROM thread"
 	before := storagetest.Lines(f.MustSQL(alice, sql.MailDatabase, query))
 	f.MustAppend(f.Inbox(alice), []byte(withFile), 0)

@@ -19,7 +19,7 @@ var viewSearch = viewTable{name: "search", text: "search('words') finds the mess
 		text, _ := q.text("words")
 		words := searchWords(text)
 		if len(words) == 0 {
-			return once(nil), nil
+			return singlePage(nil), nil
 		}
 
 		matcher := filter.Compile(words)
@@ -65,7 +65,7 @@ var viewHelp = viewTable{name: "help", text: "What the views and their columns m
 				rows = append(rows, viewRow{d.Name, c.Name, c.Type, orNull(c.Text)})
 			}
 		}
-		return once(appendRecords(nil, rows, 0, 0)), nil
+		return singlePage(appendRecords(nil, rows, 0, 0)), nil
 	}}
 
 // MailView describes a view of the database "mail".

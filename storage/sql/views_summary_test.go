@@ -23,8 +23,8 @@ var oddHeaders = []string{
 	"From: \xc4\xc1 <i@x.example>\r\nContent-Type: text/plain; charset=iso-8859-1",
 }
 
-// summarised returns the operator's session, and an inbox of two blocks of summaries.
-func summarised(t *testing.T) (*storagetest.Fixture, sql.SQLSession, storage.Mailbox) {
+// newSummaryFixture returns the operator's session, and an inbox of two blocks of summaries.
+func newSummaryFixture(t *testing.T) (*storagetest.Fixture, sql.SQLSession, storage.Mailbox) {
 	f := storagetest.NewFixture(t)
 	inbox := f.Inbox(f.AddAccount("ann@example.org"))
 	var batch []storage.NewMessage
@@ -67,7 +67,7 @@ func agreeWithoutSummaries(t *testing.T, s sql.SQLSession, when string, queries 
 }
 
 func TestSummariesFollowChanges(t *testing.T) {
-	f, s, inbox := summarised(t)
+	f, s, inbox := newSummaryFixture(t)
 	ctx := t.Context()
 	check := func(when string) {
 		t.Helper()
@@ -118,7 +118,7 @@ func TestSummariesFollowChanges(t *testing.T) {
 }
 
 func TestSendersNeedNoSort(t *testing.T) {
-	f, s, _ := summarised(t)
+	f, s, _ := newSummaryFixture(t)
 	if plan, _ := ask(t, s, "EXPLAIN QUERY PLAN "+bySender); strings.Contains(plan, "TEMP B-TREE") {
 		t.Errorf("the plan sorts: %s", plan)
 	}

@@ -33,7 +33,7 @@ var suppressionSeed = maphash.MakeSeed()
 func (v *viewer) suppressions() pages {
 	after := suppressionKey{account: v.id}
 	lastAccount := v.id
-	if v.all {
+	if v.seesAll {
 		after.account, lastAccount = 0, math.MaxInt64
 	}
 
@@ -46,8 +46,8 @@ func (v *viewer) suppressions() pages {
 			v.work.rows++
 			after = suppressionKey{st.ColumnInt64(0), st.ColumnText(1), st.ColumnText(2)}
 			return record{int64(maphash.Comparable(suppressionSeed, after)), viewRow{st.ColumnText(3), after.address,
-				orNull(after.list), st.ColumnText(4), orNull(st.ColumnText(5)), shownMillis(st.ColumnInt64(6)),
-				shownMillis(st.ColumnInt64(7))}}
+				orNull(after.list), st.ColumnText(4), orNull(st.ColumnText(5)), millisValue(st.ColumnInt64(6)),
+				millisValue(st.ColumnInt64(7))}}
 		}, after.account, after.address, after.list, lastAccount, v.store.engine.Now().UnixMilli(), viewPage)
 	}
 }

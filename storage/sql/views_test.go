@@ -30,8 +30,8 @@ const answerToIt = "From: alice@example.org\r\nTo: bob@example.net\r\nSubject: R
 	"Message-ID: <re@example.org>\r\nIn-Reply-To: <plan@example.net>\r\nReferences: " +
 	"<plan@example.net>\r\n\r\nfine\r\n"
 
-// viewed is a state with mail of two accounts, an administrator and a journal.
-func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Account) {
+// newViewFixture returns a store with the mail of two accounts, an administrator and a journal.
+func newViewFixture(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Account) {
 	f = storagetest.NewFixture(t)
 	ctx := context.Background()
 	alice, bob = f.AddAccount("alice@example.org"), f.AddAccount("bob@example.org")
@@ -59,7 +59,7 @@ func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Acc
 		f.Must(err)
 	}
 
-	// Somebody from outside writes to bob in alice's name: that is no business of hers.
+	// An outsider forges alice's address in mail to bob. She must not see that delivery.
 	d := storage.Delivery{Content: f.Content([]byte("From: alice@example.org\r\n\r\nforged\r\n")),
 		Received: f.Clock.Now(), Recipients: []int64{bob.ID},
 		Trail: &storage.Trail{ID: "forged", Sender: alice.Address, Remote: "198.51.100.1",
@@ -84,7 +84,7 @@ func viewed(t testing.TB) (f *storagetest.Fixture, alice, bob, admin storage.Acc
 }
 
 func TestViews(t *testing.T) {
-	f, alice, bob, admin := viewed(t)
+	f, alice, bob, admin := newViewFixture(t)
 	inbox := f.Inbox(alice)
 	tests := []struct {
 		name, sql, want string
@@ -187,11 +187,10 @@ func TestViews(t *testing.T) {
 	}
 }
 
-// TestViewsOfSharedMailboxes: whoever may look up and read a mailbox of somebody else finds it and
-// its messages in the views, as long as that holds, and neither why they were judged as they were
-// nor anything else of the owner's.
+// The views show a shared mailbox and its messages while the reader has the rights l and r. They hide its spam
+// verdicts, and the owner's other data.
 func TestViewsOfSharedMailboxes(t *testing.T) {
-	f, alice, bob, admin := viewed(t)
+	f, alice, bob, admin := newViewFixture(t)
 	ctx := context.Background()
 	inbox := f.Inbox(bob)
 	s, err := f.OpenSQL(ctx, sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
@@ -250,10 +249,9 @@ func TestViewsOfSharedMailboxes(t *testing.T) {
 	}
 }
 
-// TestViewsFollowRights: whoever is no administrator any more, or may not log in, sees nothing from
-// then on.
+// An open session loses access when its account is disabled or stops being an administrator.
 func TestViewsFollowRights(t *testing.T) {
-	f, alice, _, admin := viewed(t)
+	f, alice, _, admin := newViewFixture(t)
 	ctx := context.Background()
 	count := func(s sql.SQLSession) error {
 		_, _, err := s.Run(ctx, sql.SQLStatement{SQL: "SELECT count(*) FROM message"},
@@ -281,7 +279,7 @@ func TestViewsFollowRights(t *testing.T) {
 
 // TestViewsAreReadOnly: nothing that writes gets through, in a transaction or not.
 func TestViewsAreReadOnly(t *testing.T) {
-	f, alice, _, admin := viewed(t)
+	f, alice, _, admin := newViewFixture(t)
 	for _, who := range []storage.Account{alice, admin} {
 		for _, query := range []string{"DELETE FROM message", "UPDATE message SET subject = 'x'",
 			"INSERT INTO message (uid) VALUES (1)", "DROP TABLE message", "CREATE TABLE t (a)",
@@ -289,7 +287,7 @@ func TestViewsAreReadOnly(t *testing.T) {
 			"PRAGMA user_version = 1", "ATTACH ':memory:' AS a"} {
 			for _, text := range []string{query, "BEGIN; " + query} {
 				if _, err := f.SQL(who, sql.MailDatabase, text); err == nil {
-					t.Errorf("%s: no error", text)
+					t.Errorf("%s: no error, want a refusal", text)
 				}
 			}
 		}
@@ -312,7 +310,7 @@ func TestViewsAreReadOnly(t *testing.T) {
 }
 
 func TestMailQueries(t *testing.T) {
-	f, alice, _, admin := viewed(t)
+	f, alice, _, admin := newViewFixture(t)
 	for _, q := range sql.MailQueries() {
 		for _, who := range []storage.Account{alice, admin} {
 			query, err := q.With(nil)
@@ -358,7 +356,7 @@ func TestMailQueries(t *testing.T) {
 	}
 }
 
-// TestViewsAreDocumented holds the manual to the views.
+// The manual must describe the views as they are.
 func TestViewsAreDocumented(t *testing.T) {
 	var manual []byte
 	for _, folder := range []string{"howto", "reference"} {
@@ -387,9 +385,9 @@ func TestViewsAreDocumented(t *testing.T) {
 	}
 }
 
-// TestViewsEnd: a statement on views ends at its limit, and takes no more memory than its page.
-func TestViewsEnd(t *testing.T) {
-	f, alice, _, _ := viewed(t)
+// A statement on the views stops at its time limit, and holds only one page in memory.
+func TestViewsStopAtTimeLimit(t *testing.T) {
+	f, alice, _, _ := newViewFixture(t)
 	s, err := f.OpenSQL(t.Context(), sql.SQLUser{AccountID: alice.ID}, sql.MailDatabase, "")
 	f.Must(err)
 	defer s.Close()
@@ -401,7 +399,7 @@ func TestViewsEnd(t *testing.T) {
 		"SELECT i + 1 FROM n) SELECT count(*) FROM n, message"}, &sql.SQLRows{})
 	if e := (*sql.SQLError)(nil); err == nil || !asSQL(err, &e) ||
 		e.State != database.StateCanceled {
-		t.Errorf("without end: %v", err)
+		t.Errorf("without end: %v, want StateCanceled", err)
 	}
 }
 
@@ -411,9 +409,9 @@ func asSQL(err error, into **sql.SQLError) bool {
 	return ok
 }
 
-// TestJournal forgets what is old, and what is too much waits nowhere.
+// The journal prunes old entries, and bounds the number and size of those that wait to be written.
 func TestJournal(t *testing.T) {
-	f, _, _, admin := viewed(t)
+	f, _, _, admin := newViewFixture(t)
 	for i := range journal.MaxJournalWaiting + 10 {
 		f.Note(storage.JournalEntry{Kind: storage.JournalRefusal, Sender: fmt.Sprint(i),
 			Text: strings.Repeat("x", 2*storage.MaxJournalText)})
@@ -422,7 +420,7 @@ func TestJournal(t *testing.T) {
 	f.Must(f.WriteJournal(context.Background()))
 	if got := storagetest.Lines(f.MustSQL(admin, sql.MailDatabase,
 		"SELECT count(*), max(length(reason)) FROM refusal WHERE recipient IS NULL")); got != fmt.Sprint(journal.MaxJournalWaiting, storage.MaxJournalText) {
-		t.Errorf("entries: %s", got)
+		t.Errorf("entries: got %s, want %d %d", got, journal.MaxJournalWaiting, storage.MaxJournalText)
 	}
 
 	f.Clock.Advance(storage.JournalAge + time.Hour)
@@ -441,7 +439,7 @@ func TestViewColumns(t *testing.T) {
 		for _, c := range v.Columns {
 			if slices.ContainsFunc([]string{"hash", "_key", "salt", "secret", "password", "token",
 				"chunk"}, func(s string) bool { return strings.Contains(c.Name, s) }) {
-				t.Errorf("%s.%s", v.Name, c.Name)
+				t.Errorf("got %s.%s, want no column that is named like a secret", v.Name, c.Name)
 			}
 		}
 	}

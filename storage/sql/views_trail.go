@@ -16,9 +16,9 @@ import (
 func (v *viewer) trails(
 	q viewQuery, rows func(ctx context.Context, t *queue.TrailRow) ([]viewRow, error),
 ) pages {
-	addresses := append([]string{v.address}, v.others...)
+	addresses := append([]string{v.address}, v.aliases...)
 	start := v.since
-	if v.all {
+	if v.seesAll {
 		addresses = []string{""}
 		start = 0
 	}
@@ -51,7 +51,7 @@ func (v *viewer) trails(
 					continue
 				}
 
-				if len(v.others) > 0 && !v.all {
+				if len(v.aliases) > 0 && !v.seesAll {
 					seen[t.Trail] = true
 				}
 
@@ -73,7 +73,7 @@ func (v *viewer) trailPage(
 		" FROM trail t WHERE t.id > ?1 ORDER BY t.id LIMIT ?2"
 	args := []any{after, int64(viewPage)}
 	switch {
-	case name != "" && v.all:
+	case name != "" && v.seesAll:
 		sql = "SELECT " +
 			queue.TrailColumns +
 			" FROM trail t WHERE t.name = ?3 AND t.id > ?1 ORDER BY t.id LIMIT ?2"
@@ -82,7 +82,7 @@ func (v *viewer) trailPage(
 		sql = "SELECT " + queue.TrailColumns + ` FROM trail t JOIN trail_address a ON a.trail = t.id
 			AND a.address = ?4 WHERE t.name = ?3 AND t.id > ?1 ORDER BY t.id LIMIT ?2`
 		args = append(args, name, queue.ASCIILower(address))
-	case !v.all:
+	case !v.seesAll:
 		sql = "SELECT " + queue.TrailColumns + ` FROM trail_address a JOIN trail t ON t.id = a.trail
 			WHERE a.address = ?3 AND a.trail > ?1 ORDER BY a.trail LIMIT ?2`
 		args = append(args, queue.ASCIILower(address))
@@ -94,14 +94,14 @@ func (v *viewer) trailPage(
 // submitted reports whether the viewer submitted the message. The login is at the end of Via, which
 // a client cannot forge.
 func (v *viewer) submitted(t *queue.TrailRow) bool {
-	return v.all || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
+	return v.seesAll || v.address != "" && strings.HasSuffix(t.Via, " "+v.address)
 }
 
 // recipients returns the recipients of a message that the viewer may know of: itself, and those
 // that it wrote to. Other recipients (Bcc) and the addresses behind an address are private.
 func (v *viewer) recipients(ctx context.Context, t *queue.TrailRow) (n queue.Named, err error) {
 	delivered := lines(t.Delivered)
-	if v.all {
+	if v.seesAll {
 		return queue.Named{Delivered: delivered, Queued: lines(t.Queued)}, nil
 	}
 
@@ -147,9 +147,9 @@ var viewDelivery = viewTable{name: "delivery", text: "Deliveries of messages " +
 			func(ctx context.Context, t *queue.TrailRow) (rows []viewRow, err error) {
 				known, err := v.recipients(ctx, t)
 				for i, address := range slices.Concat(known.Delivered, known.Queued) {
-					row := viewRow{t.ID, shown(t.At), orNull(t.Sender), address, "in",
+					row := viewRow{t.ID, timeValue(t.At), orNull(t.Sender), address, "in",
 						"delivered", nil,
-						shown(t.At), t.Size, orNull(t.Remote), orNull(t.Via), orNull(t.Verdict),
+						timeValue(t.At), t.Size, orNull(t.Remote), orNull(t.Via), orNull(t.Verdict),
 						orNull(t.Node)}
 					here := i < len(known.Delivered)
 					if !here {
@@ -171,7 +171,7 @@ func (v *viewer) lastEvent(ctx context.Context, trail int64, address string, row
 		_, err := c.Row(`SELECT kind, reply, at FROM event WHERE trail = ? AND address = ?
 			AND kind <> ? ORDER BY id DESC LIMIT 1`, func(st *sqlite.Stmt) {
 			row[5], row[6], row[7] = queue.EventKind(st.ColumnInt64(0)).String(),
-				orNull(st.ColumnText(1)), shownMillis(st.ColumnInt64(2))
+				orNull(st.ColumnText(1)), millisValue(st.ColumnInt64(2))
 		}, trail, address, int64(queue.EventReported))
 		return err
 	})
@@ -214,11 +214,11 @@ var viewEvent = viewTable{name: "event", text: "What happened to messages that g
 				}
 
 				for _, e := range steps {
-					if !v.all && !slices.Contains(known.Queued, e.Address) {
+					if !v.seesAll && !slices.Contains(known.Queued, e.Address) {
 						continue
 					}
 					rows = append(rows,
-						viewRow{t.ID, shown(e.At), e.Kind.String(), orNull(e.Address),
+						viewRow{t.ID, timeValue(e.At), e.Kind.String(), orNull(e.Address),
 							orNull(e.Remote), orNull(e.Text), orNull(e.Node)})
 				}
 				return rows, nil
@@ -251,12 +251,12 @@ var viewQueue = viewTable{name: "queue",
 				return viewRow{st.ColumnInt64(1), orNull(st.ColumnText(2)),
 					orNull(st.ColumnText(3)), st.ColumnText(4),
 					queue.QueueState(st.ColumnInt64(5)).String(), st.ColumnInt64(6),
-					shownMillis(st.ColumnInt64(7)), orNull(st.ColumnText(8)),
-					orNull(st.ColumnText(9)), st.ColumnInt64(10), shownMillis(st.ColumnInt64(11)),
+					millisValue(st.ColumnInt64(7)), orNull(st.ColumnText(8)),
+					orNull(st.ColumnText(9)), st.ColumnInt64(10), millisValue(st.ColumnInt64(11)),
 					st.ColumnInt64(12)}
 			})
 
-		if v.all {
+		if v.seesAll {
 			return next, nil
 		}
 		return v.onlyNamed(next), nil

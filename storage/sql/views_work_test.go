@@ -11,8 +11,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// oracles are questions of alice's: the first about what bob has, the second about what nobody has.
-// Neither an answer nor the work it takes may tell which is which.
+// oracles returns pairs of requests by alice: one about bob's data, and one about data that does not exist.
+// Neither the answers nor their costs may differ.
 func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]func() error {
 	ctx := context.Background()
 	awaitIndex(f) // a search costs more until then
@@ -63,10 +63,10 @@ func oracles(f *storagetest.Fixture, alice, bob storage.Account) map[string][2]f
 	return all
 }
 
-// TestOthersCostNoWork counts allocations, the least of many runs: what else goes on in the
-// process can only add to them. A row that is looked at is some.
+// TestOthersCostNoWork takes the fewest allocations of many runs, since other goroutines
+// can only add to them. Reading a row always allocates.
 func TestOthersCostNoWork(t *testing.T) {
-	f, alice, bob, _ := viewed(t)
+	f, alice, bob, _ := newViewFixture(t)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
 	for i := range 10 {
@@ -97,9 +97,9 @@ func TestOthersCostNoWork(t *testing.T) {
 	}
 }
 
-// BenchmarkOthers takes the times.
+// BenchmarkOthers times the requests of [oracles].
 func BenchmarkOthers(b *testing.B) {
-	f, alice, bob, _ := viewed(b)
+	f, alice, bob, _ := newViewFixture(b)
 	_, err := f.CreateDatabase(context.Background(), "private", bob.Address, 0)
 	f.Must(err)
 

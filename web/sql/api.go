@@ -101,7 +101,7 @@ func (s *Server) api(w http.ResponseWriter, r *http.Request, user caller) error 
 		}
 	}
 
-	answer(w, http.StatusOK, map[string]any{"results": results})
+	writeJSON(w, http.StatusOK, map[string]any{"results": results})
 	return nil
 }
 
@@ -137,7 +137,7 @@ const maxAnswer = 64 << 20
 
 // run runs one statement and keeps its rows.
 func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatement, memory *answerMemory) (result, error) {
-	rows := &limited{memory: memory}
+	rows := &limitedSink{memory: memory}
 	st.Alone = true
 
 	out, _, err := session.Run(ctx, st, rows)
@@ -147,15 +147,15 @@ func run(ctx context.Context, session storage.SQLSession, st storage.SQLStatemen
 	return resultOf(out, &rows.SQLRows), nil
 }
 
-// limited is a sink that buffers rows up to maxAnswer.
-type limited struct {
+// limitedSink is a sink that buffers rows up to maxAnswer.
+type limitedSink struct {
 	storage.SQLRows
 	size   int
 	memory *answerMemory
 }
 
 // Row implements [storage.SQLSink].
-func (l *limited) Row(row []storage.SQLValue) error {
+func (l *limitedSink) Row(row []storage.SQLValue) error {
 	for _, v := range row {
 		l.size += 16
 		switch v := v.(type) {
@@ -246,7 +246,7 @@ func transaction(ctx context.Context, w http.ResponseWriter, session storage.SQL
 		results[i] = resultOf(out, &done.Rows[i])
 	}
 
-	answer(w, http.StatusOK, map[string]any{"results": results})
+	writeJSON(w, http.StatusOK, map[string]any{"results": results})
 	return nil
 }
 

@@ -52,7 +52,8 @@ type Freshness struct {
 }
 
 // Console serves the SQL pages under /sql. The query is part of the URL, so it can be bookmarked,
-// shared and revisited.
+// shared and revisited. Its handlers run concurrently, each with its own SQL session. Call
+// [Console.ScheduleBy] and [Console.RestoreBy] before it serves requests.
 type Console struct {
 	shell    *web.Shell
 	store    Catalogue
@@ -74,7 +75,7 @@ type Console struct {
 
 	files     Files
 	transfer  *template.Template
-	copies    copies
+	copies    transferSlots
 	maxImport int64
 }
 
@@ -94,7 +95,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 		now:       time.Now,
 		queries:   queries,
 		files:     files,
-		copies:    copies{own: map[int64]int{}},
+		copies:    transferSlots{own: map[int64]int{}},
 		maxImport: MaxImport,
 	}
 
@@ -128,7 +129,7 @@ func NewConsole(shell *web.Shell, store Catalogue, files Files, fresh func() Fre
 	shell.Mount("GET /sql/{database}/table", user, c.newTable)
 	shell.Mount("POST /sql/{database}/table", user, c.newTable)
 	shell.Mount("GET /sql/{database}/files", user, c.showFiles)
-	shell.Mount("POST /sql/{database}/files", web.Access{Role: web.User, Body: MaxImport + web.DefaultBody, Time: FileTime}, c.takeFile)
+	shell.Mount("POST /sql/{database}/files", web.Access{Role: web.User, Body: MaxImport + web.DefaultBody, Time: FileTime}, c.importFile)
 	shell.Mount("GET /sql/{database}/export", web.Access{Role: web.User, Time: FileTime}, c.export)
 
 	c.addNavigation()
@@ -144,7 +145,7 @@ type databaseEntry struct {
 }
 
 // Writes reports whether the visitor may change the database.
-func (s databaseEntry) Writes() bool { return s.May == "write" || s.May == "own" }
+func (d databaseEntry) Writes() bool { return d.May == "write" || d.May == "own" }
 
 // databaseEntries returns the databases that the visitor may use.
 func (c *Console) databaseEntries(ctx context.Context, v *web.Visit) ([]databaseEntry, error) {
@@ -166,7 +167,7 @@ func (c *Console) databaseEntry(ctx context.Context, v *web.Visit, name string) 
 		return databaseEntry{}, err
 	}
 
-	i := slices.IndexFunc(databaseEntries, func(s databaseEntry) bool { return s.Name == name })
+	i := slices.IndexFunc(databaseEntries, func(d databaseEntry) bool { return d.Name == name })
 	if i < 0 {
 		return databaseEntry{}, &storage.Error{Op: "open database " + name, Kind: storage.KindNotFound}
 	}

@@ -18,18 +18,18 @@ func (c *Console) cell(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	defer cancel()
 
 	form := r.URL.Query()
-	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), form))
+	e, err := c.newExecution(ctx, v, parseQuery(r.PathValue("database"), form))
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
 	p := &page{}
-	if err := a.describe(ctx, p); err != nil || p.Writes {
+	if err := e.describe(ctx, p); err != nil || p.Writes {
 		return consoleProblem(err)
 	}
 
-	sink, err := a.run(ctx, PageRows)
+	sink, err := e.run(ctx, PageRows)
 	if err != nil {
 		return consoleProblem(err)
 	}
@@ -45,7 +45,7 @@ func (c *Console) cell(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 	}
 
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.bin"`, a.Database, row+1, column+1))
+	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.bin"`, e.Database, row+1, column+1))
 	_, _ = w.Write(data) // fails only when the client has gone away
 	return nil
 }

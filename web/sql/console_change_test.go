@@ -13,17 +13,17 @@ import (
 )
 
 // exec runs statements in shop as another client, and returns the last rows.
-func (d *desk) exec(sql string) string {
-	d.t.Helper()
-	f := &storagetest.Fixture{Store: d.store, T: d.t}
+func (c *consoleFixture) exec(sql string) string {
+	c.t.Helper()
+	f := &storagetest.Fixture{Store: c.store, T: c.t}
 	return storagetest.Lines(f.MustSQL(storage.Account{Admin: true}, "shop", sql))
 }
 
 // inDialects runs a test on a shop with two customers and 200 orders.
-func inDialects(t *testing.T, test func(ann *desk, postgreSQL bool)) {
+func inDialects(t *testing.T, test func(ann *consoleFixture, postgreSQL bool)) {
 	for name, postgreSQL := range map[string]bool{"sqlite": false, "postgresql": true} {
 		t.Run(name, func(t *testing.T) {
-			ann := newDesk(t).as("ann")
+			ann := newConsoleFixture(t).as("ann")
 			if postgreSQL {
 				makePostgreSQL(t, ann.store)
 			}
@@ -40,19 +40,19 @@ func inDialects(t *testing.T, test func(ann *desk, postgreSQL bool)) {
 
 // pageForm is the editor or the preview of a page, with its hidden fields.
 type pageForm struct {
-	*desk
+	*consoleFixture
 	body, action string
 	fields       url.Values
 }
 
-func (d *desk) formOf(response *http.Response, err error) pageForm {
-	d.t.Helper()
+func (c *consoleFixture) formOf(response *http.Response, err error) pageForm {
+	c.t.Helper()
 	if err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	defer response.Body.Close()
 
-	f := pageForm{desk: d, fields: url.Values{}}
+	f := pageForm{consoleFixture: c, fields: url.Values{}}
 	inside := false
 	var body strings.Builder
 	for tokens := html.NewTokenizer(response.Body); tokens.Next() != html.ErrorToken; {
@@ -78,14 +78,14 @@ func (d *desk) formOf(response *http.Response, err error) pageForm {
 	return f
 }
 
-func (d *desk) openCell(sql, place string) pageForm {
-	d.t.Helper()
-	return d.formOf(d.client.Get(d.url + "/sql/shop?" + url.Values{"sql": {sql}, "_write": {"1"}, "_edit": {place}}.Encode()))
+func (c *consoleFixture) openCell(sql, place string) pageForm {
+	c.t.Helper()
+	return c.formOf(c.client.Get(c.url + "/sql/shop?" + url.Values{"sql": {sql}, "_write": {"1"}, "_edit": {place}}.Encode()))
 }
 
-func (d *desk) dryRun(sql string) pageForm {
-	d.t.Helper()
-	return d.formOf(d.client.PostForm(d.url+"/sql/shop", url.Values{"sql": {sql}}))
+func (c *consoleFixture) dryRun(sql string) pageForm {
+	c.t.Helper()
+	return c.formOf(c.client.PostForm(c.url+"/sql/shop", url.Values{"sql": {sql}}))
 }
 
 // submit sends the form with one more field, and returns the next page.
@@ -104,10 +104,10 @@ func (f pageForm) says(all ...string) pageForm {
 	return f
 }
 
-func (d *desk) expect(sql, want string) {
-	d.t.Helper()
-	if got := d.exec(sql); got != want {
-		d.t.Errorf("%s: %q, want %q", sql, got, want)
+func (c *consoleFixture) expect(sql, want string) {
+	c.t.Helper()
+	if got := c.exec(sql); got != want {
+		c.t.Errorf("%s: %q, want %q", sql, got, want)
 	}
 }
 
@@ -118,7 +118,7 @@ func counts(row string) string {
 }
 
 func TestEditsNameTheRowThatWasShown(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		const newest = "SELECT * FROM orders ORDER BY id DESC"
 		ann.openCell(newest, "").says(`value="id=101/state"`)
 		ann.exec("INSERT INTO orders VALUES (201, 1, 'open')") // moves order 101 to the next page
@@ -147,7 +147,7 @@ func TestEditsNameTheRowThatWasShown(t *testing.T) {
 }
 
 func TestNoChangeGoesUnseen(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		form := ann.openCell("SELECT * FROM orders", "id=1/customer")
 		ann.exec("UPDATE orders SET customer = 1 WHERE id = 1")
 		form.submit("value", "typo").says(`class="present"`)
@@ -166,7 +166,7 @@ func TestNoChangeGoesUnseen(t *testing.T) {
 }
 
 func TestNewRowTakesNullOverADefault(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.exec("CREATE TABLE t (id integer PRIMARY KEY, a text DEFAULT 'x', b integer DEFAULT 7, c text NOT NULL DEFAULT 'y')")
 		insert := func(status int) string {
 			return ann.post("/sql/shop/row?_table=t&_write=1", status, "table", "t", "do", "insert", "value.id", "1", "null.value.a", "1")
@@ -178,7 +178,7 @@ func TestNewRowTakesNullOverADefault(t *testing.T) {
 }
 
 func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	_, link, _ := strings.Cut(ann.get("/sql/shop", http.StatusOK, "_table", "item"), "/cell?")
 	link, _, _ = strings.Cut(link, `"`)
 	ann.exec("INSERT INTO item (id, name, picture) VALUES (0, 'first', x'01')")
@@ -189,7 +189,7 @@ func TestDownloadNamesTheValueThatWasShown(t *testing.T) {
 }
 
 func TestPreviewCountsEveryTable(t *testing.T) {
-	inDialects(t, func(ann *desk, postgreSQL bool) {
+	inDialects(t, func(ann *consoleFixture, postgreSQL bool) {
 		ann.exec("CREATE TABLE log (line text); INSERT INTO log VALUES ('a'), ('b')")
 		ann.dryRun("DELETE FROM log").says(counts("log 0 0 2"))
 		ann.dryRun("DROP TABLE log").says(counts("log 0 0 2"))
@@ -224,7 +224,7 @@ func TestPreviewCountsEveryTable(t *testing.T) {
 
 func TestEachTypeHasItsEditor(t *testing.T) {
 	type example struct{ declared, stored, control, typed, want string }
-	inDialects(t, func(ann *desk, postgreSQL bool) {
+	inDialects(t, func(ann *consoleFixture, postgreSQL bool) {
 		examples := []example{
 			{"date", "'2026-01-02'", `value="2026-01-02" type="date"`, "2026-03-04", "2026-03-04"},
 			{"date", "'2026-01-02'", `type="date"`, "", "<nil>"},

@@ -194,7 +194,7 @@ func (c *chart) drawBars() {
 	for _, s := range c.Series {
 		s.Bars = make([]bar, len(c.Names))
 		for i, v := range s.values {
-			s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), short(v)}
+			s.Bars[i] = bar{min(at(v), c.Zero), math.Abs(at(v) - c.Zero), formatShort(v)}
 		}
 	}
 }
@@ -213,7 +213,7 @@ func (c *chart) drawLines(x *axis) {
 	at := func(v float64) float64 { return lineHeight - (v/2-low/2)/(high/2-low/2)*(lineHeight-lineTop) }
 	for i := range 7 {
 		if v := (math.Round(low/step) + float64(i)) * step; v <= high+step/2 {
-			c.Ticks = append(c.Ticks, tick{at(v), exact(v)})
+			c.Ticks = append(c.Ticks, tick{at(v), formatTick(v)})
 		}
 	}
 
@@ -238,7 +238,7 @@ func (c *chart) drawLine(s *series, x *axis, height func(float64) float64) {
 			continue
 		}
 
-		point := dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], short(s.values[i])}
+		point := dot{x.percent(x.places[i]), height(s.values[i]), c.Names[i], formatShort(s.values[i])}
 		points = append(points, fmt.Sprintf("%.1f,%.1f", point.X*lineWidth/100, point.Y))
 		if len(s.values) <= maxDots {
 			s.Dots = append(s.Dots, point)

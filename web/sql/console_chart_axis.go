@@ -65,7 +65,7 @@ func textAxis(names []string) *axis {
 func numberAxis(places []float64) *axis {
 	a := newAxis(places)
 	if a.low == a.high {
-		a.label(a.low, exact(a.low))
+		a.label(a.low, formatTick(a.low))
 		return a
 	}
 
@@ -75,7 +75,7 @@ func numberAxis(places []float64) *axis {
 	}
 	for i := range maxAxisLabels {
 		if v := (math.Ceil(a.low/step) + float64(i)) * step; v <= a.high+step/1e6 {
-			a.label(v, exact(v))
+			a.label(v, formatTick(v))
 		}
 	}
 	return a
@@ -208,16 +208,16 @@ func niceStep(n float64) float64 {
 	return 10 * power
 }
 
-// short formats a value with four significant digits, or six between 1 and 10,000, which keeps cents.
-func short(v float64) string {
+// formatShort formats a value with four significant digits, or six between 1 and 10,000, which keeps cents.
+func formatShort(v float64) string {
 	if math.Abs(v) >= 1 && math.Abs(v) < 1e4 {
 		return significant(v, 6)
 	}
 	return significant(v, 4)
 }
 
-// exact formats a mark of an axis, without the noise of binary fractions.
-func exact(v float64) string { return significant(v, 12) }
+// formatTick formats a mark of an axis, without the noise of binary fractions.
+func formatTick(v float64) string { return significant(v, 12) }
 
 // significant rounds a number to some digits, and writes k, M, G or T for large ones.
 func significant(v float64, digits int) string {

@@ -20,7 +20,9 @@ type chartColumns struct {
 
 // chooseColumns returns the requested columns, and the likeliest ones where none are requested.
 func chooseColumns(q *query, g *grid) chartColumns {
-	named := func(name string) int { return slices.IndexFunc(g.Columns, func(h head) bool { return h.Name == name }) }
+	named := func(name string) int {
+		return slices.IndexFunc(g.Columns, func(h columnHeader) bool { return h.Name == name })
+	}
 
 	chosen := chartColumns{x: named(q.X), category: named(q.By)}
 	if chosen.x < 0 {
@@ -97,7 +99,7 @@ func (g *grid) hasYears(column int) bool {
 			return false
 		}
 	}
-	return slices.ContainsFunc(g.Columns[column+1:], func(h head) bool { return h.Numbers })
+	return slices.ContainsFunc(g.Columns[column+1:], func(h columnHeader) bool { return h.Numbers })
 }
 
 func (g *grid) repeats(column int) bool { return g.distinct(column, column) < len(g.Rows) }
@@ -106,7 +108,7 @@ func (g *grid) repeats(column int) bool { return g.distinct(column, column) < le
 func (g *grid) distinct(a, b int) int {
 	seen := map[[2]string]bool{}
 	for _, row := range g.values {
-		seen[[2]string{pick(row[a]), pick(row[b])}] = true
+		seen[[2]string{encodeValue(row[a]), encodeValue(row[b])}] = true
 	}
 	return len(seen)
 }
@@ -133,9 +135,9 @@ func (c *chart) read(g *grid, columns chartColumns) (rows []int) {
 			continue
 		}
 
-		pair := [2]string{pick(row[columns.x])}
+		pair := [2]string{encodeValue(row[columns.x])}
 		if columns.category >= 0 {
-			pair[1] = pick(row[columns.category])
+			pair[1] = encodeValue(row[columns.category])
 		}
 		occurrences[pair]++
 

@@ -89,7 +89,7 @@ func TestEachCategoryIsASeries(t *testing.T) {
 
 func TestValuesKeepSignificantDigits(t *testing.T) {
 	for v, want := range map[float64]string{0.0004: "0.0004", 1.0 / 3: "0.3333", 1234.56: "1234.56", -12345678: "-12.35 M", 0: "0"} {
-		wantPrinted(t, "short", short(v), want)
+		wantPrinted(t, "short", formatShort(v), want)
 	}
 
 	var ticks []string

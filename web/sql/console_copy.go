@@ -15,11 +15,11 @@ type rowForm struct {
 }
 
 // newRowForm returns an empty form for a table.
-func (a *execution) newRowForm(ctx context.Context, t *table) *rowForm {
+func (e *execution) newRowForm(ctx context.Context, t *table) *rowForm {
 	f := &rowForm{}
 	for _, c := range t.Columns {
 		if !c.Generated {
-			in := a.input(ctx, valuePrefix+c.Name, c, nil)
+			in := e.input(ctx, valuePrefix+c.Name, c, nil)
 			in.Hint = c.Default
 			in.Required = c.NotNull && c.Default == "" && c.Key == 0
 			f.Inputs = append(f.Inputs, in)
@@ -29,7 +29,7 @@ func (a *execution) newRowForm(ctx context.Context, t *table) *rowForm {
 }
 
 // duplicateForm returns the form that is filled with a row.
-func (a *execution) duplicateForm(ctx context.Context, g *grid, row []storage.SQLValue, place string) *rowForm {
+func (e *execution) duplicateForm(ctx context.Context, g *grid, row []storage.SQLValue, place string) *rowForm {
 	f := &rowForm{Place: place, Match: g.match(row, nil).Encode()}
 	for i, value := range row {
 		c := g.Source.column(g.Columns[i].Name)
@@ -49,7 +49,7 @@ func (a *execution) duplicateForm(ctx context.Context, g *grid, row []storage.SQ
 			value, hint = nil, cellOf(value).Text
 		}
 
-		in := a.input(ctx, valuePrefix+c.Name, *c, value)
+		in := e.input(ctx, valuePrefix+c.Name, *c, value)
 		in.Hint = hint
 		if !automatic {
 			in.Shown = new(in.Value)

@@ -47,7 +47,7 @@ func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.
 	p := databasesPage{Name: strings.TrimSpace(r.PostFormValue("name")), Dialect: r.PostFormValue("dialect")}
 	_, err := c.creator.CreateDatabaseIn(r.Context(), p.Dialect, p.Name, v.Account.Address, 0)
 	if err == nil {
-		c.note(v, "database.create", p.Name, "done")
+		c.audit(v, "database.create", p.Name, "done")
 		http.Redirect(w, r, query{Database: p.Name}.url(), http.StatusSeeOther)
 		return nil
 	}
@@ -61,8 +61,8 @@ func (c *Console) createDatabase(w http.ResponseWriter, r *http.Request, v *web.
 	return c.renderDatabases(w, r, v, p, web.StatusOf(err))
 }
 
-// note records a change of a database in the audit log.
-func (c *Console) note(v *web.Visit, operation, database, outcome string) {
+// audit records a change of a database in the audit log.
+func (c *Console) audit(v *web.Visit, operation, database, outcome string) {
 	c.store.Note(storage.JournalEntry{Kind: storage.JournalChange, Node: c.fresh().Node, Account: v.Account.ID,
 		Address: v.Account.Address, Service: operation, Outcome: outcome, Text: database})
 }

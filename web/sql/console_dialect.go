@@ -28,13 +28,13 @@ func (q query) inOtherDialect() query {
 
 // accepts reports whether the first statement of q can be prepared.
 func (c *Console) accepts(ctx context.Context, v *web.Visit, q query) bool {
-	a, err := c.ask(ctx, v, q)
+	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
 		return false
 	}
-	defer a.close()
+	defer e.close()
 
-	_, err = a.session.Describe(ctx, q.SQL)
+	_, err = e.session.Describe(ctx, q.SQL)
 	return err == nil
 }
 

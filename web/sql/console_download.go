@@ -19,36 +19,36 @@ var errNoDownload = &storage.Error{Op: "download", Kind: storage.KindInvalid, Hi
 var suffixes = map[string]string{"spreadsheet": ".csv", "lossless": csvfile.LosslessSuffix}
 
 // download sends a whole result as a file, or a page of it in Markdown.
-func (a *execution) download(ctx context.Context, w http.ResponseWriter, language string) error {
+func (e *execution) download(ctx context.Context, w http.ResponseWriter, language string) error {
 	p := &page{}
-	if err := a.describe(ctx, p); err != nil {
+	if err := e.describe(ctx, p); err != nil {
 		return consoleProblem(err)
 	}
-	if p.Writes || a.one == "" {
+	if p.Writes || e.firstSQL == "" {
 		return errNoDownload
 	}
 
-	suffix := cmp.Or(suffixes[a.Format], "."+a.Format)
-	w.Header().Set("Content-Disposition", `attachment; filename="`+a.Database+suffix+`"`)
+	suffix := cmp.Or(suffixes[e.Format], "."+e.Format)
+	w.Header().Set("Content-Disposition", `attachment; filename="`+e.Database+suffix+`"`)
 
-	st := a.statement(0, 0)
+	st := e.statement(0, 0)
 	var err error
-	switch a.Format {
+	switch e.Format {
 	case "csv":
-		err = streamCSV(ctx, w, a.session, st, csvfile.Plain)
+		err = streamCSV(ctx, w, e.session, st, csvfile.Plain)
 	case "lossless":
-		err = streamCSV(ctx, w, a.session, st, csvfile.Lossless)
+		err = streamCSV(ctx, w, e.session, st, csvfile.Lossless)
 	case "spreadsheet":
 		form, _ := csvfile.Spreadsheet(language) // the languages of the pages are valid
-		err = streamCSV(ctx, w, a.session, st, form)
+		err = streamCSV(ctx, w, e.session, st, form)
 	case "xlsx":
-		err = a.sendWorkbook(ctx, w, st)
+		err = e.sendWorkbook(ctx, w, st)
 	case "ndjson":
-		err = stream(ctx, w, a.session, st, "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
+		err = stream(ctx, w, e.session, st, "application/x-ndjson", &ndjsonSink{out: json.NewEncoder(w)})
 	case "json":
-		err = a.sendJSON(ctx, w, st)
+		err = e.sendJSON(ctx, w, st)
 	case "md":
-		err = a.sendMarkdown(ctx, w)
+		err = e.sendMarkdown(ctx, w)
 	default:
 		err = &storage.Error{Op: "download", Kind: storage.KindInvalid,
 			Hint: "the formats are csv, lossless, spreadsheet, xlsx, json, ndjson and md"}
@@ -61,36 +61,36 @@ func (a *execution) download(ctx context.Context, w http.ResponseWriter, languag
 
 // consoleProblem converts an SQL error into a storage error, for the error page.
 func consoleProblem(err error) error {
-	is := &storage.SQLError{}
-	if err == nil || !errors.As(err, &is) {
+	sqlErr := &storage.SQLError{}
+	if err == nil || !errors.As(err, &sqlErr) {
 		return err
 	}
-	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Err: is}
+	return &storage.Error{Op: "run the statement", Kind: storage.KindInvalid, Err: sqlErr}
 }
 
-func (a *execution) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
-	out, err := run(ctx, a.session, st, a.memory)
+func (e *execution) sendJSON(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
+	out, err := run(ctx, e.session, st, e.memory)
 	if err != nil {
 		return err
 	}
-	answer(w, http.StatusOK, out)
+	writeJSON(w, http.StatusOK, out)
 	return nil
 }
 
-func (a *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) error {
-	sink, err := a.run(ctx, PageRows)
+func (e *execution) sendMarkdown(ctx context.Context, w http.ResponseWriter) error {
+	sink, err := e.run(ctx, PageRows)
 	if err != nil {
 		return err
 	}
 
 	w.Header().Set("Content-Type", "text/markdown; charset=utf-8")
-	_, _ = w.Write([]byte(a.grid(sink).markdown())) // fails only when the client has gone away
+	_, _ = w.Write([]byte(e.grid(sink).markdown())) // fails only when the client has gone away
 	return nil
 }
 
-func (a *execution) sendWorkbook(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
+func (e *execution) sendWorkbook(ctx context.Context, w http.ResponseWriter, st storage.SQLStatement) error {
 	sink := &workbookSink{to: w}
-	_, _, err := a.session.Run(ctx, st, &exactSink{to: sink})
+	_, _, err := e.session.Run(ctx, st, &exactSink{to: sink})
 	if sink.workbook == nil {
 		return cmp.Or(err, error(errNoDownload))
 	}

@@ -57,20 +57,20 @@ type editor struct {
 }
 
 // source returns the table whose rows the statement selects unchanged, or nil.
-func (a *execution) source() *table {
-	found := plainSelect.FindStringSubmatch(a.one)
+func (e *execution) source() *table {
+	found := plainSelect.FindStringSubmatch(e.firstSQL)
 	if found == nil || compound.MatchString(found[2]) {
 		return nil
 	}
-	if t := a.schema.named(a.schema.path.Stored(namespace.Parse(found[1]))); t != nil && t.Kind == "table" {
+	if t := e.schema.named(e.schema.path.Stored(namespace.Parse(found[1]))); t != nil && t.Kind == "table" {
 		return t
 	}
 	return nil
 }
 
 // includeOpenRow adds the row that is being edited to a page from which others' changes have moved it.
-func (a *execution) includeOpenRow(ctx context.Context, rows *pageSink, place string) error {
-	source := a.source()
+func (e *execution) includeOpenRow(ctx context.Context, rows *pageSink, place string) error {
+	source := e.source()
 	if place == "" || source == nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (a *execution) includeOpenRow(ctx context.Context, rows *pageSink, place st
 
 	rows.limit++
 	st := storage.SQLStatement{SQL: "SELECT * FROM " + tableSQL(source.Name) + where + " LIMIT 1", Named: values}
-	_, _, err = a.session.Run(ctx, st, rows)
+	_, _, err = e.session.Run(ctx, st, rows)
 	return err
 }
 
@@ -99,7 +99,7 @@ func (t *table) rowName(columns []storage.SQLColumn, row []storage.SQLValue) str
 		case value == nil, !editable(value):
 			return digest(row...)
 		default:
-			key.Set(c.Name, pick(value))
+			key.Set(c.Name, encodeValue(value))
 		}
 	}
 
@@ -115,7 +115,7 @@ func digest(values ...storage.SQLValue) string {
 	for _, v := range values {
 		data, isBlob := v.([]byte)
 		if !isBlob {
-			data = []byte(pick(v))
+			data = []byte(encodeValue(v))
 		}
 		fmt.Fprintln(hash, isBlob, len(data))
 		hash.Write(data)
@@ -126,20 +126,20 @@ func digest(values ...storage.SQLValue) string {
 
 // offerEditing adds the forms that change rows in write mode. It reports whether the place that was
 // asked for, if any, still exists.
-func (a *execution) offerEditing(ctx context.Context, p *page) (found bool) {
+func (e *execution) offerEditing(ctx context.Context, p *page) (found bool) {
 	g := p.Grid
 	open := p.editing
 
-	g.Source = a.source()
-	if g.Source == nil || !a.Write {
+	g.Source = e.source()
+	if g.Source == nil || !e.Write {
 		return true
 	}
 
 	r, i := g.namePlaces(open.place)
 	if r >= 0 && open.inserts {
-		g.NewRow = a.duplicateForm(ctx, g, g.values[r], open.place)
+		g.NewRow = e.duplicateForm(ctx, g, g.values[r], open.place)
 	} else {
-		g.NewRow = a.newRowForm(ctx, g.Source)
+		g.NewRow = e.newRowForm(ctx, g.Source)
 	}
 
 	switch {
@@ -149,9 +149,9 @@ func (a *execution) offerEditing(ctx context.Context, p *page) (found bool) {
 			g.NewRow.Inputs[n].resume(open.draft)
 		}
 	case r >= 0:
-		e := a.editor(ctx, g, g.values[r], i, open)
-		e.Problem, p.Refusal = p.Refusal, ""
-		g.Rows[r][i].Editor = e
+		form := e.editor(ctx, g, g.values[r], i, open)
+		form.Problem, p.Refusal = p.Refusal, ""
+		g.Rows[r][i].Editor = form
 	}
 	return r >= 0 || open.place == ""
 }
@@ -176,9 +176,9 @@ func (g *grid) namePlaces(place string) (atRow, atColumn int) {
 }
 
 // editor returns the form for column i of a row.
-func (a *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue, i int, open editing) *editor {
+func (e *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue, i int, open editing) *editor {
 	c := g.Source.column(g.Columns[i].Name)
-	in := a.input(ctx, "value", *c, row[i])
+	in := e.input(ctx, "value", *c, row[i])
 	in.Focus = open.place
 
 	if row[i] != nil {
@@ -190,7 +190,7 @@ func (a *execution) editor(ctx context.Context, g *grid, row []storage.SQLValue,
 
 	match := g.match(row, c).Encode()
 	changed := open.draft != nil && open.draft.Get("match") != match // whatever the form was refused for
-	return &editor{Action: a.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
+	return &editor{Action: e.Editing(), Table: g.Source.Name, Input: in, Nullable: !c.NotNull && c.Key == 0,
 		Match: match, Seen: digest(row...), Conflict: open.conflict || changed}
 }
 
@@ -208,10 +208,10 @@ func (g *grid) match(row []storage.SQLValue, edited *column) url.Values {
 	keyed := false
 	for i, h := range g.Columns {
 		if c := g.Source.column(h.Name); c != nil && editable(row[i]) {
-			all.Set(c.Name, pick(row[i]))
+			all.Set(c.Name, encodeValue(row[i]))
 			keyed = keyed || c.Key > 0
 			if c.Key > 0 || c == edited {
-				key.Set(c.Name, pick(row[i]))
+				key.Set(c.Name, encodeValue(row[i]))
 			}
 		}
 	}

@@ -7,9 +7,9 @@ import (
 )
 
 // match opens a cell, and returns what its form identifies the row by.
-func (d *desk) match(sql, place string) string {
-	d.t.Helper()
-	body := d.get("/sql/shop", http.StatusOK, "sql", sql, "_write", "1", "_edit", place)
+func (c *consoleFixture) match(sql, place string) string {
+	c.t.Helper()
+	body := c.get("/sql/shop", http.StatusOK, "sql", sql, "_write", "1", "_edit", place)
 
 	found := regexp.MustCompile(`name="match" value="(.*?)"`).FindStringSubmatch(body)
 	if found != nil {
@@ -18,16 +18,16 @@ func (d *desk) match(sql, place string) string {
 	return ""
 }
 
-func (d *desk) rows(sql string) string {
-	d.t.Helper()
-	return d.get("/sql/shop", http.StatusOK, "sql", sql, "_format", "csv")
+func (c *consoleFixture) rows(sql string) string {
+	c.t.Helper()
+	return c.get("/sql/shop", http.StatusOK, "sql", sql, "_format", "csv")
 }
 
 func TestEditCells(t *testing.T) {
-	ann := newDesk(t).as("ann")
-	edit := func(d *desk, status int, match, column, value, do string) string {
+	ann := newConsoleFixture(t).as("ann")
+	edit := func(c *consoleFixture, status int, match, column, value, do string) string {
 		t.Helper()
-		return d.post("/sql/shop/row", status,
+		return c.post("/sql/shop/row", status,
 			"table", "item", "match", match, "column", column, "value", value, "do", do)
 	}
 
@@ -57,7 +57,7 @@ func TestEditCells(t *testing.T) {
 }
 
 func TestTableByForm(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	form := []string{"name", "order", "name0", `a "b"`, "type0", "number", "required0", "on",
 		"name1", "due", "type1", "date", "name2", "item", "type2", "link:item"}
 	ann.has(ann.post("/sql/shop/table", http.StatusOK, append(form, "add", "")...), "name3", "due")
@@ -73,7 +73,7 @@ func TestTableByForm(t *testing.T) {
 }
 
 func TestSharedQueriesAndDashboard(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	bob := ann.as("bob")
 	const save, dashboard = "/sql/shop/saved?_view=chart", "/sql/shop/dashboard"
 	for name, sql := range map[string]string{

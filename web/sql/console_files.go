@@ -89,15 +89,15 @@ type Files interface {
 	Export(ctx context.Context, session storage.SQLSession, f File) error
 }
 
-// copies counts the imports and exports that run, by account.
-type copies struct {
-	mu  sync.Mutex
-	own map[int64]int
+// transferSlots counts the imports and exports that run. It is safe for concurrent use.
+type transferSlots struct {
+	mu  sync.Mutex    // protects own and all
+	own map[int64]int // by account
 	all int
 }
 
 // begin reserves a slot for an import or export until done is called.
-func (c *copies) begin(account int64) (done func(), err error) {
+func (c *transferSlots) begin(account int64) (done func(), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
@@ -236,7 +236,7 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 	}
 	defer done()
 
-	out, err := c.exported(r.Context(), session, d, f)
+	out, err := c.writeExport(r.Context(), session, d, f)
 	if err != nil {
 		return consoleError(err)
 	}
@@ -269,8 +269,8 @@ func (c *Console) sendExport(w http.ResponseWriter, r *http.Request, account int
 	return nil
 }
 
-// exported writes the export and returns it as an open, already unlinked file.
-func (c *Console) exported(ctx context.Context, session storage.SQLSession, d databaseEntry, f File) (crypt.File, error) {
+// writeExport writes the export and returns it as an open, already unlinked file.
+func (c *Console) writeExport(ctx context.Context, session storage.SQLSession, d databaseEntry, f File) (crypt.File, error) {
 	folder, err := c.files.Folder(3 * d.Bytes) // a dump needs a copy of the database, and doubles the size of BLOBs
 	if err != nil {
 		return nil, err
@@ -287,8 +287,8 @@ func (c *Console) exported(ctx context.Context, session storage.SQLSession, d da
 	return crypt.Open(f.Path)
 }
 
-// takeFile imports a file into a database.
-func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
+// importFile imports a file into a database.
+func (c *Console) importFile(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
 	session, d, err := c.openFiles(r, v)
 	if err != nil {
 		return err
@@ -302,7 +302,7 @@ func (c *Console) takeFile(w http.ResponseWriter, r *http.Request, v *web.Visit)
 	}
 	defer done()
 
-	copied, err := c.imported(w, r, session, p)
+	copied, err := c.receiveAndImport(w, r, session, p)
 	if errors.Is(err, errReview) {
 		p.At = p.Form.Get("review") // keeps the form in place, with its chosen file
 		return c.renderFiles(w, r, v, session, p, http.StatusOK)
@@ -333,7 +333,7 @@ func (c *Console) noteImport(v *web.Visit, database string, err error) {
 	if err != nil {
 		outcome = "cut"
 	}
-	c.note(v, "database.import", database, outcome)
+	c.audit(v, "database.import", database, outcome)
 }
 
 // admit rejects an import early, before its file is read. The session enforces the actual rights.
@@ -347,8 +347,8 @@ func (c *Console) admit(v *web.Visit, p *filesPage) (done func(), err error) {
 	return c.copies.begin(v.Account.ID)
 }
 
-// imported receives a file and copies it into the database.
-func (c *Console) imported(w http.ResponseWriter, r *http.Request, session storage.SQLSession, p *filesPage) (Copied, error) {
+// receiveAndImport receives a file and copies it into the database.
+func (c *Console) receiveAndImport(w http.ResponseWriter, r *http.Request, session storage.SQLSession, p *filesPage) (Copied, error) {
 	folder, err := c.files.Folder(max(r.ContentLength, 0))
 	if err != nil {
 		return Copied{}, err
@@ -402,7 +402,7 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 			break
 		}
 		if err != nil {
-			return "", cutForm(err)
+			return "", errTruncatedForm(err)
 		}
 
 		if part.FormName() == "file" {
@@ -438,8 +438,8 @@ func (c *Console) receive(r *http.Request, f *File, form url.Values) (name strin
 	return name, nil
 }
 
-// cutForm returns the error for a truncated upload.
-func cutForm(err error) error {
+// errTruncatedForm returns the error for a truncated upload.
+func errTruncatedForm(err error) error {
 	return &storage.Error{Op: "receive the file", Kind: storage.KindInvalid, Hint: "send it again", Err: err}
 }
 
@@ -464,7 +464,7 @@ func (c *Console) spool(part *multipart.Part, path string) (err error) {
 	case errors.As(err, &write):
 		return &storage.Error{Op: "receive the file", Kind: storage.KindDiskFull, Err: err}
 	case err != nil:
-		return cutForm(err)
+		return errTruncatedForm(err)
 	case n > c.maxImport:
 		return errLongFile
 	}
@@ -515,15 +515,15 @@ func (p *fileProblem) explain(err error) (status int) {
 		return http.StatusBadRequest
 	}
 
-	said, status := problemOf(err)
+	problem, status := problemOf(err)
 	p.Detail = err.Error()
-	if p.Text = fileTexts[said.State]; p.Text == "" {
-		p.Text = fileTexts[said.State[:2]]
+	if p.Text = fileTexts[problem.State]; p.Text == "" {
+		p.Text = fileTexts[problem.State[:2]]
 	}
 	if p.Text == "" {
 		p.Text = "sql.file-refused"
 	}
-	if said.State == "40003" {
+	if problem.State == "40003" {
 		p.After = ""
 	}
 	return status

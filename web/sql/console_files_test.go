@@ -14,12 +14,12 @@ import (
 	"trivet/storage"
 )
 
-// counted is a [Files] that tells how long a file is, as its rows. The real one is tested in package node.
-type counted struct{ dir string }
+// sizeFiles is a [Files] that reports a file's size as its number of rows. Package node tests the real one.
+type sizeFiles struct{ dir string }
 
-func (c counted) Folder(int64) (string, error) { return os.MkdirTemp(c.dir, "") }
+func (c sizeFiles) Folder(int64) (string, error) { return os.MkdirTemp(c.dir, "") }
 
-func (c counted) Import(_ context.Context, _ storage.SQLSession, f File) (Copied, error) {
+func (c sizeFiles) Import(_ context.Context, _ storage.SQLSession, f File) (Copied, error) {
 	info, err := os.Stat(f.Path)
 	if err != nil {
 		return Copied{}, err
@@ -27,12 +27,12 @@ func (c counted) Import(_ context.Context, _ storage.SQLSession, f File) (Copied
 	return Copied{Tables: 1, Rows: info.Size()}, nil
 }
 
-func (c counted) Export(context.Context, storage.SQLSession, File) error {
+func (c sizeFiles) Export(context.Context, storage.SQLSession, File) error {
 	return errors.New("nothing is exported here")
 }
 
-func (d *desk) upload(status int, name string, octets int) string {
-	d.t.Helper()
+func (c *consoleFixture) upload(status int, name string, octets int) string {
+	c.t.Helper()
 	var b bytes.Buffer
 	form := multipart.NewWriter(&b)
 
@@ -41,34 +41,34 @@ func (d *desk) upload(status int, name string, octets int) string {
 		_, err = part.Write(make([]byte, octets))
 	}
 	if err = errors.Join(err, form.Close()); err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 
-	response, body := d.read(d.client.Post(d.url+"/sql/shop/files", form.FormDataContentType(), &b))
+	response, body := c.read(c.client.Post(c.url+"/sql/shop/files", form.FormDataContentType(), &b))
 	if response.StatusCode != status {
-		d.t.Fatalf("%d octets: %s\n%s", octets, response.Status, body)
+		c.t.Fatalf("%d bytes: got %s, want %d\n%s", octets, response.Status, status, body)
 	}
 	return body
 }
 
-// TestImportIsLimited: a file may have MaxImport octets, and none more.
+// An imported file may have at most MaxImport bytes.
 func TestImportIsLimited(t *testing.T) {
-	d := newDesk(t).as("ann")
-	d.has(d.get("/sql/shop/files", 200), "up to 268 MB", `data-limit="268435456"`)
-	d.console.maxImport = 1000
-	d.has(d.upload(200, "a.sqlite", 1000), "1000 rows")
-	d.has(d.upload(413, "a.sqlite", 1001), "larger than 1.0 kB", "Nothing was imported")
+	c := newConsoleFixture(t).as("ann")
+	c.has(c.get("/sql/shop/files", 200), "up to 268 MB", `data-limit="268435456"`)
+	c.console.maxImport = 1000
+	c.has(c.upload(200, "a.sqlite", 1000), "1000 rows")
+	c.has(c.upload(413, "a.sqlite", 1001), "larger than 1.0 kB", "Nothing was imported")
 }
 
-// TestImportWithoutQuorum: it is said at once, and nothing is begun.
+// Without a quorum, an import is refused before it begins.
 func TestImportWithoutQuorum(t *testing.T) {
-	d := newDesk(t).as("ann")
-	*d.problem = errors.New("no majority")
-	d.has(d.upload(503, "a.sqlite", 10), "cannot be changed at the moment", "Nothing was imported")
+	c := newConsoleFixture(t).as("ann")
+	*c.problem = errors.New("no majority")
+	c.has(c.upload(503, "a.sqlite", 10), "cannot be changed at the moment", "Nothing was imported")
 }
 
 func TestCopiesAreLimited(t *testing.T) {
-	c := copies{own: map[int64]int{}}
+	c := transferSlots{own: map[int64]int{}}
 	var ends []func()
 	for account := range int64(MaxCopies / MaxOwnCopies) {
 		for range MaxOwnCopies {
@@ -93,7 +93,7 @@ func TestCopiesAreLimited(t *testing.T) {
 	}
 
 	if c.all != 0 || len(c.own) != 0 {
-		t.Errorf("left: %d %v", c.all, c.own)
+		t.Errorf("left: %d %v, want no slot in use", c.all, c.own)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestISODatesStayTextForPrograms(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	session, err := newDesk(t).store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
+	session, err := newConsoleFixture(t).store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "shop", "")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,23 +53,23 @@ func labels(columns []storage.SQLColumn) (all []string) {
 
 // statement returns the SQL to run: the statement itself, or a SELECT around it that filters, sorts
 // and pages.
-func (a *execution) statement(limit, offset int) storage.SQLStatement {
-	sql, values := a.bound(a.one)
-	keepsNames := sql == a.one || !a.selects() || len(a.about.Columns) == 0 // SQLite names a column after its text
-	if len(a.Is)+len(a.Has)+len(a.NotNull) == 0 && a.Sort == "" && offset == 0 && keepsNames {
+func (e *execution) statement(limit, offset int) storage.SQLStatement {
+	sql, values := e.bound(e.firstSQL)
+	keepsNames := sql == e.firstSQL || !e.selects() || len(e.description.Columns) == 0 // SQLite names a column after its text
+	if len(e.Is)+len(e.Has)+len(e.NotNull) == 0 && e.Sort == "" && offset == 0 && keepsNames {
 		return storage.SQLStatement{SQL: sql, Named: values}
 	}
 
 	var list []string
-	for i, c := range a.about.Columns {
+	for i, c := range e.description.Columns {
 		list = append(list, resultColumn(i)+" AS "+syntax.QuoteName(c.Name))
 	}
 
-	st := a.selectFiltered(strings.Join(list, ", "))
-	if a.Sort != "" {
-		column, _ := a.operand(a.Sort)
+	st := e.selectFiltered(strings.Join(list, ", "))
+	if e.Sort != "" {
+		column, _ := e.operand(e.Sort)
 		st.SQL += " ORDER BY " + column
-		if a.Down {
+		if e.Down {
 			st.SQL += " DESC"
 		}
 	}
@@ -84,25 +84,25 @@ func resultColumn(i int) string { return fmt.Sprint("_c", i+1) }
 
 // selectFiltered selects a list of expressions from the rows that pass the filters. It renames the
 // statement's columns, whose own names need not be unique.
-func (a *execution) selectFiltered(list string) storage.SQLStatement {
+func (e *execution) selectFiltered(list string) storage.SQLStatement {
 	var names, conditions []string
-	for i := range a.about.Columns {
+	for i := range e.description.Columns {
 		names = append(names, resultColumn(i))
 	}
 
-	inner, values := a.bound(a.one)
-	for _, name := range a.NotNull {
-		column, _ := a.operand(name)
+	inner, values := e.bound(e.firstSQL)
+	for _, name := range e.NotNull {
+		column, _ := e.operand(name)
 		conditions = append(conditions, column+" IS NOT NULL")
 	}
 
-	for _, f := range a.Is {
-		column, _ := a.operand(f.Column)
-		conditions = append(conditions, equals(column, picked(f.Value), values))
+	for _, f := range e.Is {
+		column, _ := e.operand(f.Column)
+		conditions = append(conditions, equals(column, decodeValue(f.Value), values))
 	}
 
-	for _, f := range a.Has {
-		conditions = append(conditions, a.condition(f, values))
+	for _, f := range e.Has {
+		conditions = append(conditions, e.condition(f, values))
 	}
 
 	sql := "WITH _result (" + strings.Join(names, ", ") + ") AS (\n" + inner + "\n) SELECT " + list + " FROM _result"
@@ -113,9 +113,9 @@ func (a *execution) selectFiltered(list string) storage.SQLStatement {
 }
 
 // operand returns the expression by which a labelled column is compared, and its type in lower case.
-func (a *execution) operand(label string) (sql, declared string) {
-	i := slices.Index(labels(a.about.Columns), label)
-	declared = strings.ToLower(a.about.Columns[i].Declared)
+func (e *execution) operand(label string) (sql, declared string) {
+	i := slices.Index(labels(e.description.Columns), label)
+	declared = strings.ToLower(e.description.Columns[i].Declared)
 	return withEquality(resultColumn(i), declared), declared
 }
 
@@ -137,19 +137,19 @@ func equals(column string, value storage.SQLValue, values parameters) string {
 var escapeLike = strings.NewReplacer(`\`, `\\`, "%", `\%`, "_", `\_`).Replace
 
 // condition returns a test as SQL.
-func (a *execution) condition(f filter, values parameters) string {
-	column, declared := a.operand(f.Column)
+func (e *execution) condition(f filter, values parameters) string {
+	column, declared := e.operand(f.Column)
 	operator, operand := f.split()
 	if operator == "" {
-		return a.contains(column, declared, operand, values)
+		return e.contains(column, declared, operand, values)
 	}
 
 	isTime := strings.HasPrefix(declared, "timestamp") || strings.HasPrefix(declared, "date")
 	start, end := period(operand)
 	switch {
 	case start == "", !isTime:
-		return column + " " + operator + " " + a.comparand(column, declared, operand, values)
-	case len(start) > len(time.DateOnly) && !a.postgreSQL:
+		return column + " " + operator + " " + e.comparand(column, declared, operand, values)
+	case len(start) > len(time.DateOnly) && !e.postgreSQL:
 		column = "replace(" + column + ", 'T', ' ')" // text may have either separator
 	}
 
@@ -170,16 +170,16 @@ func (a *execution) condition(f filter, values parameters) string {
 }
 
 // comparand binds typed text for a comparison with a column, in that column's type.
-func (a *execution) comparand(column, declared, text string, values parameters) string {
+func (e *execution) comparand(column, declared, text string, values parameters) string {
 	switch number := numberOf(text); {
 	case number == nil, declared == "text":
 		return values.bind(text)
-	case a.postgreSQL && strings.Contains(declared, "int") && numericType.MatchString(declared):
+	case e.postgreSQL && strings.Contains(declared, "int") && numericType.MatchString(declared):
 		if _, whole := number.(int64); whole {
 			return "CAST(" + values.bind(text) + " AS bigint)"
 		}
 		return "CAST(" + values.bind(text) + " AS numeric)"
-	case a.postgreSQL:
+	case e.postgreSQL:
 		return values.bind(text)
 	case numericType.MatchString(declared):
 		return values.bind(number)
@@ -188,13 +188,13 @@ func (a *execution) comparand(column, declared, text string, values parameters) 
 }
 
 // contains returns the condition that the displayed text of a column has a substring.
-func (a *execution) contains(column, declared, part string, values parameters) string {
+func (e *execution) contains(column, declared, part string, values parameters) string {
 	like := column + " LIKE "
 	switch {
-	case a.postgreSQL && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
+	case e.postgreSQL && strings.HasPrefix(declared, "timestamp") && !strings.HasSuffix(declared, "]"):
 		like = "to_json(" + column + ")::text ILIKE "
 		part = strings.Replace(part, " ", "T", 1)
-	case a.postgreSQL:
+	case e.postgreSQL:
 		like = column + "::text ILIKE "
 	}
 

@@ -74,33 +74,33 @@ func (in *input) resume(form url.Values) {
 }
 
 // input returns the control that suits a column's type. A value that it could not hold gets a text field.
-func (a *execution) input(ctx context.Context, name string, c column, v storage.SQLValue) input {
+func (e *execution) input(ctx context.Context, name string, c column, v storage.SQLValue) input {
 	in := input{column: c, Field: name, Kind: asText, Value: plainText(v)}
 	if strings.ContainsAny(in.Value, "\r\n") || len(in.Value) > cellText {
 		in.Kind = asLines
 	}
 
-	choices := a.choices(c)
+	choices := e.choices(c)
 	if choices != nil && (v == nil || slices.ContainsFunc(choices, func(f field) bool { return f.Value == in.Value })) {
 		in.Kind = asChoice
 		in.Choices = choices
-	} else if kind, text, fits := a.typedControl(strings.ToLower(c.Type), in.Value); kind != "" && v == nil {
+	} else if kind, text, fits := e.typedControl(strings.ToLower(c.Type), in.Value); kind != "" && v == nil {
 		in.Kind = kind
 	} else if fits {
 		in.Kind = kind
 		in.Value = text
 	} else if c.ToColumn != "" {
-		in.Choices = a.suggestKeys(ctx, c)
+		in.Choices = e.suggestKeys(ctx, c)
 	}
 	return in
 }
 
 // choices returns all values of a boolean or an enum, or nil.
-func (a *execution) choices(c column) []field {
+func (e *execution) choices(c column) []field {
 	switch {
 	case !strings.EqualFold(c.Type, "boolean") && !strings.EqualFold(c.Type, "bool"):
-		return a.schema.enums[c.Type]
-	case a.postgreSQL:
+		return e.schema.enums[c.Type]
+	case e.postgreSQL:
 		return []field{{"true", "true"}, {"false", "false"}}
 	}
 	return []field{{"true", "1"}, {"false", "0"}}
@@ -110,12 +110,12 @@ func (a *execution) choices(c column) []field {
 var secondsSuffix = regexp.MustCompile(`(\.\d+)?(\+00:00)?$`)
 
 // typedControl returns the kind of control for a type, or "". If fits is true, text is the value in it.
-func (a *execution) typedControl(declared, value string) (kind, text string, fits bool) {
+func (e *execution) typedControl(declared, value string) (kind, text string, fits bool) {
 	switch {
-	case a.postgreSQL && strings.HasSuffix(declared, "[]"):
+	case e.postgreSQL && strings.HasSuffix(declared, "[]"):
 		text, fits = arrayLines(value)
 		return asArray, text, fits
-	case a.postgreSQL && declared == "jsonb": // its white space is not stored
+	case e.postgreSQL && declared == "jsonb": // its white space is not stored
 		var indented bytes.Buffer
 		if json.Indent(&indented, []byte(value), "", "  ") == nil && indented.Len() <= moreText {
 			value = indented.String()
@@ -128,7 +128,7 @@ func (a *execution) typedControl(declared, value string) (kind, text string, fit
 	case declared == "time", declared == "time without time zone":
 		return asTime, value, hasLayout(value, time.TimeOnly)
 	case declared == "datetime", strings.HasPrefix(declared, "timestamp"):
-		if a.postgreSQL {
+		if e.postgreSQL {
 			value = strings.Replace(secondsSuffix.ReplaceAllString(value, ""), "T", " ", 1)
 		}
 		return asDateTime, strings.Replace(value, " ", "T", 1), hasLayout(value, time.DateTime)
@@ -188,8 +188,8 @@ func decodeInput(kind, text string) string {
 }
 
 // suggestKeys returns some of the rows that a foreign key can refer to.
-func (a *execution) suggestKeys(ctx context.Context, c column) (rows []field) {
-	to := a.schema.named(c.ToTable)
+func (e *execution) suggestKeys(ctx context.Context, c column) (rows []field) {
+	to := e.schema.named(c.ToTable)
 	if to == nil || to.caption() == nil {
 		return nil
 	}
@@ -198,7 +198,7 @@ func (a *execution) suggestKeys(ctx context.Context, c column) (rows []field) {
 		quoteName(c.ToColumn), quoteName(to.caption().Name), tableSQL(to.Name), suggestedKeys)
 
 	// After an error, the key can still be typed.
-	_ = each(ctx, a.session, sql, func(row []storage.SQLValue) {
+	_ = forEachRow(ctx, e.session, sql, func(row []storage.SQLValue) {
 		if editable(row[0]) {
 			rows = append(rows, field{textutil.Abbreviate(text(row[1]), nameText), plainText(row[0])})
 		}

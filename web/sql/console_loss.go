@@ -54,7 +54,7 @@ func (c *change) countLosses(ctx context.Context, session storage.SQLSession, sq
 			continue // the column is missing, which the statement reports unless it has IF EXISTS
 		}
 
-		if err := each(ctx, session, count, func(row []storage.SQLValue) { lost.Values = number(row[0]) }); err != nil {
+		if err := forEachRow(ctx, session, count, func(row []storage.SQLValue) { lost.Values = number(row[0]) }); err != nil {
 			return err
 		}
 		c.Lost = append(c.Lost, lost)

@@ -54,21 +54,21 @@ type messagePlace struct{ mailbox, uid int64 }
 
 // runWithPlaces is like run, and also finds the message of each row of a mail view. If the statement
 // does not select mailbox_id and uid, they are added for the run and removed from the result.
-func (a *execution) runWithPlaces(ctx context.Context, limit int) (*pageSink, []messagePlace, error) {
+func (e *execution) runWithPlaces(ctx context.Context, limit int) (*pageSink, []messagePlace, error) {
 	position := func(name string) int {
-		return slices.IndexFunc(a.about.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
+		return slices.IndexFunc(e.description.Columns, func(c storage.SQLColumn) bool { return c.Name == name })
 	}
 
-	wider := *a
-	width := len(a.about.Columns)
+	wider := *e
+	width := len(e.description.Columns)
 	mailbox := position("mailbox_id")
 	uid := position("uid")
-	isMail := a.Database == storage.MailDatabase
+	isMail := e.Database == storage.MailDatabase
 	if isMail && min(mailbox, uid) < 0 {
-		sql := selectPlaces(a.one)
-		if about, err := a.session.Describe(ctx, sql); err == nil && len(about.Columns) == width+2 {
-			wider.one = sql
-			wider.about = about
+		sql := selectPlaces(e.firstSQL)
+		if about, err := e.session.Describe(ctx, sql); err == nil && len(about.Columns) == width+2 {
+			wider.firstSQL = sql
+			wider.description = about
 			mailbox, uid = width, width+1
 		}
 	}

@@ -27,13 +27,13 @@ func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 
-	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
+	e, err := c.newExecution(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
-	s, err := readSchema(ctx, a.session)
+	s, err := readSchema(ctx, e.session)
 	if err != nil {
 		return consoleError(err)
 	}
@@ -42,11 +42,11 @@ func (c *Console) showNames(w http.ResponseWriter, r *http.Request, v *web.Visit
 	names.Schemas = map[string]map[string][]string{mailview.Schema: mailColumns(), names.Schema: {}}
 	maps.Copy(names.Schemas, s.columnNames())
 
-	if names.Functions, err = a.functions(ctx); err != nil {
+	if names.Functions, err = e.functions(ctx); err != nil {
 		return consoleError(err)
 	}
 
-	answer(w, http.StatusOK, names)
+	writeJSON(w, http.StatusOK, names)
 	return nil
 }
 
@@ -82,13 +82,13 @@ func mailColumns() map[string][]string {
 const boundFunctions = "coalesce nullif greatest least count now extract nextval currval setval"
 
 // functions returns the sorted names of the dialect's functions, and of the database's own.
-func (a *execution) functions(ctx context.Context) (names []string, err error) {
-	if a.postgreSQL {
+func (e *execution) functions(ctx context.Context) (names []string, err error) {
+	if e.postgreSQL {
 		names = append(pgfunc.Names(), strings.Fields(boundFunctions)...)
-		err = each(ctx, a.session, "SELECT proname FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace",
+		err = forEachRow(ctx, e.session, "SELECT proname FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace",
 			func(row []storage.SQLValue) { names = append(names, quoteName(text(row[0]))) })
 	} else {
-		err = inspectEach(ctx, a.session, "SELECT name FROM pragma_function_list WHERE name GLOB '[a-z]*'",
+		err = inspectEach(ctx, e.session, "SELECT name FROM pragma_function_list WHERE name GLOB '[a-z]*'",
 			func(row []storage.SQLValue) { names = append(names, text(row[0])) })
 		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, builtin.Prefix) })
 	}

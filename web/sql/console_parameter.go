@@ -47,9 +47,9 @@ const declaredQuery = `SELECT lower(c.name) FROM json_each($1) AS t, pragma_tabl
 	GROUP BY 1 HAVING min(c.type NOT IN ('', 'BLOB', 'ANY'))`
 
 // prepareBinding examines the statement that is to be bound next.
-func (a *execution) prepareBinding(ctx context.Context, sql string) {
-	a.binding = binding{}
-	if typed, _ := a.bound(sql); typed == sql {
+func (e *execution) prepareBinding(ctx context.Context, sql string) {
+	e.binding = binding{}
+	if typed, _ := e.bound(sql); typed == sql {
 		return
 	}
 
@@ -61,49 +61,49 @@ func (a *execution) prepareBinding(ctx context.Context, sql string) {
 	list, _ := json.Marshal(slices.Compact(names)) // strings cannot fail
 
 	// After a failure, the statement is only slower.
-	rows, _ := a.session.Inspect(ctx, storage.SQLStatement{SQL: declaredQuery, Args: []storage.SQLValue{string(list)}})
+	rows, _ := e.session.Inspect(ctx, storage.SQLStatement{SQL: declaredQuery, Args: []storage.SQLValue{string(list)}})
 	for _, row := range rows {
-		a.binding.declared = append(a.binding.declared, text(row[0]))
+		e.binding.declared = append(e.binding.declared, text(row[0]))
 	}
 
-	typed, _ := a.bound(sql)
-	_, err := a.session.Describe(ctx, typed)
-	a.binding.asWritten = err != nil
+	typed, _ := e.bound(sql)
+	_, err := e.session.Describe(ctx, typed)
+	e.binding.asWritten = err != nil
 }
 
 // bound returns a statement with the values of its parameters.
-func (a *execution) bound(sql string) (string, parameters) {
+func (e *execution) bound(sql string) (string, parameters) {
 	values := parameters{}
-	if a.postgreSQL {
-		for name, text := range a.Params {
+	if e.postgreSQL {
+		for name, text := range e.Params {
 			values[name] = text
 		}
 		return sql, values
 	}
 
-	for name, text := range a.Params {
+	for name, text := range e.Params {
 		values[name] = argumentOf(text)
 	}
-	if a.binding.asWritten {
+	if e.binding.asWritten {
 		return sql, values
 	}
-	return a.typeComparisons(sql, values), values
+	return e.typeComparisons(sql, values), values
 }
 
 // typeComparisons replaces the parameters of SQLite's SQL that need [parameters.bindLike].
-func (a *execution) typeComparisons(sql string, values parameters) string {
+func (e *execution) typeComparisons(sql string, values parameters) string {
 	var out strings.Builder
 	copied := 0
 
 	all := tokens(slices.Collect(syntax.Scan(sql)))
 	for i, t := range all {
-		text := a.Params[all.at(i+1).Text]
+		text := e.Params[all.at(i+1).Text]
 		if !t.Is(":") || numberOf(text) == nil {
 			continue
 		}
 
 		operand := all.comparedWith(i, i+1)
-		if len(operand) == 0 || all.convertsItself(operand, text, a.binding.declared) {
+		if len(operand) == 0 || all.convertsItself(operand, text, e.binding.declared) {
 			continue
 		}
 

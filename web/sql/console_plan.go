@@ -32,17 +32,17 @@ func (s *step) Kind() string {
 var plannedVerbs = syntax.NewKeywords("INSERT REPLACE UPDATE DELETE")
 
 // explains reports whether the page shows the statement's plan, and does not run it.
-func (a *execution) explains() bool {
-	return a.View == "plan" && (a.selects() || plannedVerbs.Has(syntax.Verb(a.one)))
+func (e *execution) explains() bool {
+	return e.View == "plan" && (e.selects() || plannedVerbs.Has(syntax.Verb(e.firstSQL)))
 }
 
 // plan returns SQLite's query plan for the statement.
-func (a *execution) plan(ctx context.Context) ([]*step, error) {
+func (e *execution) plan(ctx context.Context) ([]*step, error) {
 	steps := map[int64]*step{0: {Below: []*step{}}}
-	st := a.statement(0, 0)
+	st := e.statement(0, 0)
 	st.SQL = "EXPLAIN QUERY PLAN " + st.SQL
 
-	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
+	_, _, err := e.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 		s := &step{Detail: text(row[3])}
 		steps[number(row[0])] = s
 		above := steps[number(row[1])]

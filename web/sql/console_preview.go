@@ -69,27 +69,27 @@ func (c *change) spreads(table string) bool {
 }
 
 // transact runs work in a transaction, and commits if accept agrees with its effects.
-func (a *execution) transact(
+func (e *execution) transact(
 	ctx context.Context, work func(context.Context, *change) error, accept func(*change) bool,
 ) (*change, error) {
-	if err := each(ctx, a.session, "BEGIN", ignore); err != nil {
+	if err := forEachRow(ctx, e.session, "BEGIN", ignore); err != nil {
 		return nil, err
 	}
 
 	done := &change{Tally: sqlhook.NewTally()}
 	err := work(sqlhook.WithTally(ctx, done.Tally), done)
 	if err == nil {
-		rowsErr := done.sumRows(ctx, a.session)
-		mailErr := done.readMail(ctx, a.session)
+		rowsErr := done.sumRows(ctx, e.session)
+		mailErr := done.readMail(ctx, e.session)
 		err = cmp.Or(rowsErr, mailErr)
 	}
 
 	if err != nil || !accept(done) {
-		rollbackErr := each(ctx, a.session, "ROLLBACK", ignore)
+		rollbackErr := forEachRow(ctx, e.session, "ROLLBACK", ignore)
 		return done, cmp.Or(err, rollbackErr)
 	}
 
-	err = each(ctx, a.session, "COMMIT", ignore)
+	err = forEachRow(ctx, e.session, "COMMIT", ignore)
 	done.committed = err == nil
 	return done, err
 }

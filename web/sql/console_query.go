@@ -73,8 +73,8 @@ const (
 	textPrefix = "'"
 )
 
-// pick encodes a value for a URL, and picked decodes it.
-func pick(v storage.SQLValue) string {
+// encodeValue encodes a value for a URL, and decodeValue decodes it.
+func encodeValue(v storage.SQLValue) string {
 	switch v := v.(type) {
 	case nil:
 		return nullValue
@@ -87,7 +87,7 @@ func pick(v storage.SQLValue) string {
 	return fmt.Sprint(v)
 }
 
-func picked(text string) storage.SQLValue {
+func decodeValue(text string) storage.SQLValue {
 	if text == nullValue {
 		return nil
 	}

@@ -14,14 +14,14 @@ import (
 )
 
 // csv returns the lines of a result, separated by spaces.
-func (d *desk) csv(sql string, options ...string) string {
-	d.t.Helper()
-	body := d.get("/sql/shop", http.StatusOK, append(options, "sql", sql, "_format", "csv")...)
+func (c *consoleFixture) csv(sql string, options ...string) string {
+	c.t.Helper()
+	body := c.get("/sql/shop", http.StatusOK, append(options, "sql", sql, "_format", "csv")...)
 	return strings.Join(strings.Fields(body), " ")
 }
 
 func TestHeadersNameTheirOwnColumn(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		const twice = "SELECT id AS n, 3 - id AS n FROM customer"
 		ann.has(ann.get("/sql/shop", http.StatusOK, "sql", twice, "_facet", "n:2"), "_sort=n%3A2", `name="_has.n:2"`, "_is.n%3A2=1")
 		for want, options := range map[string][]string{
@@ -38,7 +38,7 @@ func TestHeadersNameTheirOwnColumn(t *testing.T) {
 }
 
 func TestFiltersOfTimes(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.exec(`CREATE TABLE t (id integer, at timestamptz); INSERT INTO t VALUES (1, '2026-06-25T15:30:00'),
 			(2, '2026-06-26 00:00:00'), (3, '2026-06-26 23:59:59.5'), (4, '2026-07-01 00:00:00')`)
 		for test, want := range map[string]string{
@@ -58,7 +58,7 @@ func TestFiltersOfTimes(t *testing.T) {
 }
 
 func TestFiltersCompareTextExactly(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.exec("CREATE TABLE t (v text); INSERT INTO t VALUES ('2026-06'), ('2026-06-26'), ('2026-06-26-b')")
 		for test, want := range map[string]string{
 			"= 2026-06-26": "v 2026-06-26", "= 2026-06": "v 2026-06", "> 2026-06-26": "v 2026-06-26-b",
@@ -72,7 +72,7 @@ func TestFiltersCompareTextExactly(t *testing.T) {
 }
 
 func TestForeignKeysInBothDirections(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.exec(`CREATE TABLE shelf (room integer, n integer, code text UNIQUE, PRIMARY KEY (n, room));
 			CREATE TABLE box (id integer PRIMARY KEY, a integer, b integer, shelf text REFERENCES shelf (code),
 				FOREIGN KEY (a, b) REFERENCES shelf);
@@ -86,7 +86,7 @@ func TestForeignKeysInBothDirections(t *testing.T) {
 }
 
 func TestErrorsAreMarked(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		for sql, want := range map[string]string{
 			"SELECT 'é😀',\r\n  nme FROM customer":                    `data-error="16"`,
 			"SELECT 1\nFROM nowhere":                                 "line 2, column 6",
@@ -99,7 +99,7 @@ func TestErrorsAreMarked(t *testing.T) {
 }
 
 func TestPlanOfAChangeChangesNothing(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.has(ann.post("/sql/shop", http.StatusOK, "sql", "DELETE FROM orders WHERE id = 1", "_view", "plan"), "SEARCH orders")
 		for _, sql := range []string{"WITH x AS (DELETE FROM orders RETURNING id) SELECT * FROM x",
 			"INSERT INTO orders VALUES (0, 1, ''); DELETE FROM orders", "DROP TABLE orders"} {
@@ -110,7 +110,7 @@ func TestPlanOfAChangeChangesNothing(t *testing.T) {
 }
 
 func TestVocabularyAndConnection(t *testing.T) {
-	inDialects(t, func(ann *desk, postgreSQL bool) {
+	inDialects(t, func(ann *consoleFixture, postgreSQL bool) {
 		dialect, function := "SQLite", `"strftime"`
 		if postgreSQL {
 			dialect, function = "PostgreSQL", `"date_trunc"`
@@ -125,7 +125,7 @@ func TestVocabularyAndConnection(t *testing.T) {
 }
 
 func TestTablesOfAnotherSchema(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store)
 	ann.exec("CREATE SCHEMA app; CREATE TABLE app.note (line text)")
 	ann.has(ann.get("/sql/shop/names", http.StatusOK), `"app":{"note":["line"]}`)
@@ -143,7 +143,7 @@ func TestTablesOfAnotherSchema(t *testing.T) {
 }
 
 func TestMailInBothDialects(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store)
 	f := &storagetest.Fixture{Store: ann.store, T: t, Clock: storagetest.NewClock()}
 	account, err := f.AccountByAddress(t.Context(), "ann@example.org")
@@ -164,7 +164,7 @@ func TestMailInBothDialects(t *testing.T) {
 }
 
 func TestFirstLoadOfTheConsoleIsSmall(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	var zipped bytes.Buffer
 	paths := []string{"/sql/shop?_table=item&_write=1"}
 	for i := 0; i < len(paths); i++ {

@@ -29,7 +29,7 @@ func (g *grid) One() bool {
 // valuesOf returns the named columns of a row, or nil if one is missing, NULL or a BLOB.
 func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storage.SQLValue) {
 	for _, name := range names {
-		i := slices.IndexFunc(g.Columns, func(h head) bool { return strings.EqualFold(h.Name, name) })
+		i := slices.IndexFunc(g.Columns, func(h columnHeader) bool { return strings.EqualFold(h.Name, name) })
 		if i < 0 || row[i] == nil || !editable(row[i]) {
 			return nil
 		}
@@ -39,8 +39,8 @@ func (g *grid) valuesOf(row []storage.SQLValue, names []string) (values []storag
 }
 
 // rowsWith returns the query for the rows of a table in which columns have values.
-func (a *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
-	q := query{Database: a.Database, Dialect: a.Dialect, postgreSQL: a.postgreSQL, Params: map[string]string{}}
+func (e *execution) rowsWith(table string, columns []string, values []storage.SQLValue) query {
+	q := query{Database: e.Database, Dialect: e.Dialect, postgreSQL: e.postgreSQL, Params: map[string]string{}}
 	var conditions []string
 	for i, column := range columns {
 		name := "value"
@@ -57,7 +57,7 @@ func (a *execution) rowsWith(table string, columns []string, values []storage.SQ
 
 // link returns the URL of the row that column i of a row identifies: for a foreign key, or for the
 // table's own key if the result has several rows.
-func (a *execution) link(g *grid, row []storage.SQLValue, i int) string {
+func (e *execution) link(g *grid, row []storage.SQLValue, i int) string {
 	if g.from == nil {
 		return ""
 	}
@@ -74,7 +74,7 @@ func (a *execution) link(g *grid, row []storage.SQLValue, i int) string {
 			continue
 		}
 		if values := g.valuesOf(row, key.from); values != nil {
-			return a.rowsWith(key.table, key.to, values).url()
+			return e.rowsWith(key.table, key.to, values).url()
 		}
 	}
 	return ""
@@ -82,7 +82,7 @@ func (a *execution) link(g *grid, row []storage.SQLValue, i int) string {
 
 // related adds the captions of the rows that foreign keys point to and, for a single row, the rows
 // that refer to it. Anything that takes too long is omitted; the keys are still shown.
-func (a *execution) related(ctx context.Context, g *grid) {
+func (e *execution) related(ctx context.Context, g *grid) {
 	if g.from == nil {
 		return
 	}
@@ -92,23 +92,23 @@ func (a *execution) related(ctx context.Context, g *grid) {
 
 	for i := range g.Columns {
 		if c := g.from.column(g.Columns[i].Name); c != nil && c.ToColumn != "" {
-			a.nameKeys(ctx, g, i, c)
+			e.nameKeys(ctx, g, i, c)
 		}
 	}
 
 	if g.One() {
-		g.Of = a.references(ctx, g)
+		g.Of = e.references(ctx, g)
 	}
 }
 
 // nameKeys adds the captions of the referenced rows to a column of foreign keys.
-func (a *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
+func (e *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 	keys := make([]storage.SQLValue, len(g.values))
 	for r, row := range g.values {
 		keys[r] = row[at]
 	}
 
-	names := a.names(ctx, c, keys)
+	names := e.names(ctx, c, keys)
 	for r, row := range g.Rows {
 		if name := names[fmt.Sprint(keys[r])]; name != "" {
 			row[at].Name = name
@@ -119,8 +119,8 @@ func (a *execution) nameKeys(ctx context.Context, g *grid, at int, c *column) {
 }
 
 // names returns the captions of the rows that keys refer to, indexed by the key as text.
-func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
-	to := a.schema.named(c.ToTable)
+func (e *execution) names(ctx context.Context, c *column, keys []storage.SQLValue) map[string]string {
+	to := e.schema.named(c.ToTable)
 	if c.ToColumn == "" || to == nil || to.caption() == nil || strings.EqualFold(to.caption().Name, c.ToColumn) {
 		return nil
 	}
@@ -142,20 +142,20 @@ func (a *execution) names(ctx context.Context, c *column, keys []storage.SQLValu
 	names := map[string]string{}
 
 	// On an error, the keys are shown without captions.
-	_, _, _ = a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = textutil.Abbreviate(text(row[1]), nameText) }))
+	_, _, _ = e.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { names[fmt.Sprint(row[0])] = textutil.Abbreviate(text(row[1]), nameText) }))
 	return names
 }
 
 // references counts, for each foreign key to the table, the rows that refer to the grid's only row.
-func (a *execution) references(ctx context.Context, g *grid) (all []reference) {
-	for _, t := range a.schema.Tables {
+func (e *execution) references(ctx context.Context, g *grid) (all []reference) {
+	for _, t := range e.schema.Tables {
 		for _, key := range t.foreignKeys {
 			values := g.valuesOf(g.values[0], key.to)
 			if values == nil || !strings.EqualFold(key.table, g.from.Name) {
 				continue
 			}
-			q := a.rowsWith(t.Name, key.from, values)
-			rows := execution{query: q, one: q.SQL, session: a.session}
+			q := e.rowsWith(t.Name, key.from, values)
+			rows := execution{query: q, firstSQL: q.SQL, session: e.session}
 			all = append(all, reference{t.Label(), strings.Join(key.from, ", "), rows.total(ctx), q.url()})
 		}
 	}

@@ -55,7 +55,7 @@ func (s restorer) begin(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	key := strings.TrimSpace(r.PostFormValue("identity"))
 	key = key[max(strings.LastIndex(key, "AGE-SECRET-KEY-"), 0):] // a whole key file may be pasted
 	if err = s.databases.CopyAsOf(r.Context(), v.Account.ID, name, at, key); err == nil {
-		s.console.note(v, "backup.restore", name, "done")
+		s.console.audit(v, "backup.restore", name, "done")
 		http.Redirect(w, r, r.URL.Path, http.StatusSeeOther)
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 
 // grid is a result as a page shows it.
 type grid struct {
-	Columns []head
+	Columns []columnHeader
 	Rows    [][]cell
 	First   int         // number of the first row, from 1; 0: there is none
 	More    bool        // more rows follow
@@ -40,8 +40,8 @@ func (g *grid) Last() int { return g.First + len(g.Rows) - 1 }
 // TotalText formats the number of rows, up to the counting limit.
 func (g *grid) TotalText() string { return countText(g.Total) }
 
-// head is a column header.
-type head struct {
+// columnHeader is a column header.
+type columnHeader struct {
 	Name    string // unique; see labels
 	Title   string // the name in the statement
 	Type    string // as declared
@@ -115,9 +115,9 @@ func (s *pageSink) Row(row []storage.SQLValue) error {
 }
 
 // run runs the statement of q and keeps a page of its rows.
-func (a *execution) run(ctx context.Context, limit int) (*pageSink, error) {
-	sink := &pageSink{limit: limit, memory: a.memory}
-	_, _, err := a.session.Run(ctx, a.statement(limit+1, a.Page*PageRows), sink)
+func (e *execution) run(ctx context.Context, limit int) (*pageSink, error) {
+	sink := &pageSink{limit: limit, memory: e.memory}
+	_, _, err := e.session.Run(ctx, e.statement(limit+1, e.Page*PageRows), sink)
 	if sink.more && errors.Is(err, errEnough) {
 		err = nil
 	}
@@ -125,21 +125,21 @@ func (a *execution) run(ctx context.Context, limit int) (*pageSink, error) {
 }
 
 // grid builds the displayed table from a page of rows.
-func (a *execution) grid(s *pageSink) *grid {
+func (e *execution) grid(s *pageSink) *grid {
 	g := &grid{More: s.more, Total: -1, columns: s.columns, values: s.rows}
 	if len(s.rows) > 0 {
-		g.First = a.Page*PageRows + 1
+		g.First = e.Page*PageRows + 1
 	}
-	if a.schema != nil {
-		g.from = cmp.Or(a.source(), a.schema.table(a.one))
+	if e.schema != nil {
+		g.from = cmp.Or(e.source(), e.schema.table(e.firstSQL))
 	}
 
 	for i, label := range labels(s.columns) {
 		c := s.columns[i]
-		h := head{Name: label, Title: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(a.Facets, label), Numbers: numbers(s.rows, i)}
-		if a.Sort == label {
+		h := columnHeader{Name: label, Title: c.Name, Type: strings.ToLower(c.Declared), Sorted: "none", Faceted: slices.Contains(e.Facets, label), Numbers: numbers(s.rows, i)}
+		if e.Sort == label {
 			h.Sorted = "ascending"
-			if a.Down {
+			if e.Down {
 				h.Sorted = "descending"
 			}
 		}
@@ -152,34 +152,34 @@ func (a *execution) grid(s *pageSink) *grid {
 		for i, v := range row {
 			cells[i] = cellOf(v)
 			if _, blob := v.([]byte); blob {
-				cells[i].File = a.Cell(v, i)
+				cells[i].File = e.Cell(v, i)
 			}
 			cells[i].Right = g.Columns[i].Numbers
-			cells[i].Link = a.link(g, row, i)
+			cells[i].Link = e.link(g, row, i)
 		}
 
 		g.Rows = append(g.Rows, cells)
 	}
 
 	if !s.more {
-		g.Total = int64(a.Page*PageRows + len(s.rows))
+		g.Total = int64(e.Page*PageRows + len(s.rows))
 	}
 	return g
 }
 
 // numbers reports whether a column has numbers, and nothing else but NULL.
 func numbers(rows [][]storage.SQLValue, column int) bool {
-	any := false
+	found := false
 	for _, row := range rows {
 		switch row[column].(type) {
 		case int64, float64, json.Number:
-			any = true
+			found = true
 		case nil:
 		default:
 			return false
 		}
 	}
-	return any
+	return found
 }
 
 var onOneLine = strings.NewReplacer("\r\n", " ↵ ", "\n", " ↵ ", "\r", " ↵ ").Replace
@@ -214,15 +214,15 @@ func plainText(v storage.SQLValue) string {
 }
 
 // total counts the result's rows, up to the counting limit. It returns -1 if that takes too long.
-func (a *execution) total(ctx context.Context) int64 {
+func (e *execution) total(ctx context.Context) int64 {
 	ctx, cancel := context.WithTimeout(ctx, countTime)
 	defer cancel()
 
-	st := a.statement(0, 0)
+	st := e.statement(0, 0)
 	st.SQL = fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM (\n%s\n) AS q LIMIT %d) AS q", st.SQL, CountedRows+1)
 	total := int64(-1)
 
-	_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { total = number(row[0]) }))
+	_, _, err := e.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) { total = number(row[0]) }))
 	if err != nil {
 		return -1
 	}
@@ -246,32 +246,32 @@ type facetValue struct {
 
 // facets computes the requested facets. A facet that times out or cannot be grouped does not fail
 // the result.
-func (a *execution) facets(ctx context.Context, from *table) []facet {
+func (e *execution) facets(ctx context.Context, from *table) []facet {
 	ctx, cancel := context.WithTimeout(ctx, facetTime)
 	defer cancel()
 
 	var all []facet
-	for _, name := range a.Facets {
+	for _, name := range e.Facets {
 		f := facet{Column: name}
 		var values []storage.SQLValue
-		column, _ := a.operand(name)
-		st := a.selectFiltered(column + ", count(*)")
+		column, _ := e.operand(name)
+		st := e.selectFiltered(column + ", count(*)")
 		st.SQL += fmt.Sprintf(" GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT %d", FacetValues+1)
 
-		_, _, err := a.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
+		_, _, err := e.session.Run(ctx, st, rowFunc(func(row []storage.SQLValue) {
 			if _, blob := row[0].([]byte); blob || len(f.Values) == FacetValues {
 				f.More = true
 				return
 			}
-			v := facetValue{cell: cellOf(row[0]), Pick: pick(row[0]), Count: number(row[1])}
-			v.Picked = slices.Contains(a.Is, filter{name, v.Pick})
+			v := facetValue{cell: cellOf(row[0]), Pick: encodeValue(row[0]), Count: number(row[1])}
+			v.Picked = slices.Contains(e.Is, filter{name, v.Pick})
 			f.Values = append(f.Values, v)
 			values = append(values, row[0])
 		}))
 
 		f.Late = err != nil
 		if from != nil && from.column(name) != nil {
-			names := a.names(ctx, from.column(name), values)
+			names := e.names(ctx, from.column(name), values)
 			for i, v := range values {
 				f.Values[i].Name = names[fmt.Sprint(v)]
 			}

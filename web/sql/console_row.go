@@ -25,33 +25,33 @@ func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 
-	a, err := c.ask(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
+	e, err := c.newExecution(ctx, v, parseQuery(r.PathValue("database"), r.URL.Query()))
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
-	if a.schema, err = readSchema(ctx, a.session); err != nil {
+	if e.schema, err = readSchema(ctx, e.session); err != nil {
 		return consoleError(err)
 	}
 
-	row := rowChange{execution: a, table: a.schema.named(r.PostFormValue("table")), values: parameters{}}
+	row := rowChange{execution: e, table: e.schema.named(r.PostFormValue("table")), values: parameters{}}
 	row.form = r.PostForm
 
-	done, refusal := a.transact(ctx, row.apply, row.accepts)
+	done, refusal := e.transact(ctx, row.apply, row.accepts)
 	if refusal == nil && done.committed {
-		http.Redirect(w, r, a.url(), http.StatusSeeOther)
+		http.Redirect(w, r, e.url(), http.StatusSeeOther)
 		return nil
 	}
 
-	p, err := c.prepare(ctx, v, a)
+	p, err := c.prepare(ctx, v, e)
 	if err != nil {
 		return cmp.Or(consoleProblem(refusal), err)
 	}
 	if refusal == nil {
 		p.Change = row.preview(done)
 		p.status = http.StatusConflict
-		return c.showResult(ctx, w, r, v, a, p)
+		return c.showResult(ctx, w, r, v, e, p)
 	}
 
 	p.status = web.StatusOf(consoleProblem(refusal))
@@ -64,7 +64,7 @@ func (c *Console) editRow(w http.ResponseWriter, r *http.Request, v *web.Visit) 
 	}
 
 	p.Refusal = summary + " " + detail
-	return c.showResult(ctx, w, r, v, a, p)
+	return c.showResult(ctx, w, r, v, e, p)
 }
 
 // rowChange turns a form into a statement. Names come from the schema, and values are bound.
@@ -102,8 +102,8 @@ func (c *rowChange) apply(ctx context.Context, done *change) error {
 	return nil
 }
 
-// accepts reports whether a change is confirmed, or needs no confirmation. It does if it sends mail,
-// or reaches other rows.
+// accepts reports whether a change is confirmed, or needs no confirmation. A change needs one if it
+// sends mail or reaches other rows.
 func (c *rowChange) accepts(done *change) bool {
 	if c.form.Has(keyEffects) {
 		return done.confirmedBy(c.form)
@@ -230,7 +230,7 @@ func (t *table) where(encoded string, values parameters) (string, error) {
 		if c == nil {
 			return "", errStale
 		}
-		all = append(all, equals(withEquality(syntax.QuoteName(c.Name), c.Type), picked(match.Get(name)), values))
+		all = append(all, equals(withEquality(syntax.QuoteName(c.Name), c.Type), decodeValue(match.Get(name)), values))
 	}
 
 	return " WHERE " + strings.Join(all, " AND "), nil

@@ -14,27 +14,27 @@ import (
 )
 
 // duplicate submits the form that copies the first row of a table, with some fields changed.
-func (d *desk) duplicate(table string, status int, changes ...string) string {
-	d.t.Helper()
-	_, form, _ := strings.Cut(d.get("/sql/shop", http.StatusOK, "_table", table, "_write", "1", "_copy", "id=1/id"), "Duplicate row")
+func (c *consoleFixture) duplicate(table string, status int, changes ...string) string {
+	c.t.Helper()
+	_, form, _ := strings.Cut(c.get("/sql/shop", http.StatusOK, "_table", table, "_write", "1", "_copy", "id=1/id"), "Duplicate row")
 	form, _, _ = strings.Cut(form, "</form>")
 	for _, field := range regexp.MustCompile(`name="(.*?)" value="(.*?)"`).FindAllStringSubmatch(form, -1) {
 		changes = append(changes, field[1:]...) // the first value of a name counts
 	}
-	return d.post("/sql/shop/row", status, changes...)
+	return c.post("/sql/shop/row", status, changes...)
 }
 
 func TestDuplicateRow(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	ann.has(ann.duplicate("item", http.StatusBadRequest), "UNIQUE")
 	ann.duplicate("item", http.StatusOK, "value.name", "copy")
 	ann.has(ann.rows("SELECT id, maker, price, hex(picture) FROM item WHERE name = 'copy'"), "251,2,0.5,00FF")
 }
 
 func TestDuplicateRowInPostgreSQL(t *testing.T) {
-	d := newDesk(t)
-	makePostgreSQL(t, d.store)
-	ann := d.as("ann")
+	c := newConsoleFixture(t)
+	makePostgreSQL(t, c.store)
+	ann := c.as("ann")
 	ann.post("/sql/shop/table", http.StatusOK, "name", "part", "name0", "price", "type0", "number",
 		"name1", "ok", "type1", "boolean", "name2", "note", "type2", "text")
 	ann.post("/sql/shop/row", http.StatusOK, "table", "part", "do", "insert", "value.price", "2.50", "value.ok", "yes")
@@ -42,20 +42,20 @@ func TestDuplicateRowInPostgreSQL(t *testing.T) {
 	ann.has(ann.rows("SELECT id, price FROM part WHERE NOT ok AND note IS NULL"), "2,2.50")
 }
 
-func (d *desk) asAdministrator() *desk {
+func (c *consoleFixture) asAdministrator() *consoleFixture {
 	verifier, err := auth.NewVerifier("secret word")
 	if err == nil {
-		_, err = d.store.CreateAccount(d.t.Context(), storage.NewAccount{Address: "root@example.org", Admin: true, Verifier: verifier})
+		_, err = c.store.CreateAccount(c.t.Context(), storage.NewAccount{Address: "root@example.org", Admin: true, Verifier: verifier})
 	}
 	if err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
-	return d.as("root")
+	return c.as("root")
 }
 
 func TestCreateDatabase(t *testing.T) {
-	d := newDesk(t)
-	root, ann := d.asAdministrator(), d.as("ann")
+	c := newConsoleFixture(t)
+	root, ann := c.asAdministrator(), c.as("ann")
 	ann.lacks(ann.get("/sql", http.StatusOK), "New database")
 	ann.post("/sql", http.StatusForbidden, "name", "crm", "dialect", "sqlite")
 	root.has(root.post("/sql", http.StatusBadRequest, "name", "My CRM", "dialect", "sqlite"), `value="My CRM"`, "begins with a letter")
@@ -64,16 +64,16 @@ func TestCreateDatabase(t *testing.T) {
 }
 
 func TestRowsOpenTheirMessages(t *testing.T) {
-	d := newDesk(t)
-	f := &storagetest.Fixture{Store: d.store, T: t, Clock: storagetest.NewClock()}
-	account, err := d.store.AccountByAddress(t.Context(), "ann@example.org")
+	c := newConsoleFixture(t)
+	f := &storagetest.Fixture{Store: c.store, T: t, Clock: storagetest.NewClock()}
+	account, err := c.store.AccountByAddress(t.Context(), "ann@example.org")
 	f.Must(err)
 
 	for _, subject := range []string{"one", "two"} {
 		f.MustDeliver([]byte("From: bob@example.org\r\nSubject: "+subject+"\r\n\r\ntext\r\n"), account)
 	}
 
-	ann := d.as("ann")
+	ann := c.as("ann")
 	link := regexp.MustCompile(fmt.Sprintf(`href="/mail/b/%d/(\d)"`, f.Inbox(account).ID))
 	for sql, want := range map[string]string{
 		"SELECT * FROM message ORDER BY uid":                                                    "12",
@@ -97,7 +97,7 @@ func TestRowsOpenTheirMessages(t *testing.T) {
 		}
 	}
 
-	d.lacks(d.asAdministrator().get("/sql/mail", http.StatusOK, "_table", "message"), "/mail/b/")
+	c.lacks(c.asAdministrator().get("/sql/mail", http.StatusOK, "_table", "message"), "/mail/b/")
 	for _, q := range storage.MailQueries() {
 		want := slices.Contains(strings.Fields("find find-file largest unanswered old-files junk"), q.Name)
 		if got := selectPlaces(q.SQL) != q.SQL; got != want {
@@ -107,22 +107,22 @@ func TestRowsOpenTheirMessages(t *testing.T) {
 }
 
 func TestSearchFindsOnlyUsableDatabases(t *testing.T) {
-	d := newDesk(t)
-	ann := d.as("ann")
-	bob := d.as("bob")
-	eve := d.as("eve")
+	c := newConsoleFixture(t)
+	ann := c.as("ann")
+	bob := c.as("bob")
+	eve := c.as("eve")
 	ann.post("/sql/shop/saved", http.StatusOK, "name", "Best makers", "sql", "SELECT 1")
-	d.has(ann.get("/search", http.StatusOK, "q", "shop MAKER"), "FROM+maker", "Best makers")
-	d.has(bob.get("/search", http.StatusOK, "q", "sho"), `href="/sql/shop"`)
-	d.lacks(bob.get("/search", http.StatusOK, "q", "maker"), "Best makers")
-	d.has(eve.get("/search", http.StatusOK, "q", "maker"), "No results")
-	d.has(eve.get("/search", http.StatusOK, "q", "shop"), "No results")
+	c.has(ann.get("/search", http.StatusOK, "q", "shop MAKER"), "FROM+maker", "Best makers")
+	c.has(bob.get("/search", http.StatusOK, "q", "sho"), `href="/sql/shop"`)
+	c.lacks(bob.get("/search", http.StatusOK, "q", "maker"), "Best makers")
+	c.has(eve.get("/search", http.StatusOK, "q", "maker"), "No results")
+	c.has(eve.get("/search", http.StatusOK, "q", "shop"), "No results")
 	eve.get("/search", http.StatusBadRequest, "q", strings.Repeat("x", 201))
 
 	for i := range maxSearched {
-		if _, err := d.store.CreateDatabase(t.Context(), fmt.Sprint("z", i), "ann@example.org", 0); err != nil {
+		if _, err := c.store.CreateDatabase(t.Context(), fmt.Sprint("z", i), "ann@example.org", 0); err != nil {
 			t.Fatal(err)
 		}
 	}
-	d.has(ann.get("/search", http.StatusOK, "q", "maker"), "FROM+maker", "results may be missing")
+	c.has(ann.get("/search", http.StatusOK, "q", "maker"), "FROM+maker", "results may be missing")
 }

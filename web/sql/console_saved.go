@@ -25,8 +25,8 @@ type teamStore interface {
 
 var _ teamStore = (*storage.Store)(nil)
 
-// saved is a query with a name.
-type saved struct {
+// savedEntry is a query with a name.
+type savedEntry struct {
 	query
 	Name   string
 	Shared bool
@@ -36,14 +36,14 @@ type saved struct {
 // savedQueries returns the visitor's own saved queries and those that others share.
 func (c *Console) savedQueries(
 	ctx context.Context, v *web.Visit, database string,
-) (all []saved, err error) {
+) (all []savedEntry, err error) {
 	if c.team == nil {
 		return c.unsharedQueries(ctx, v, database)
 	}
 
 	list, err := c.team.TeamQueries(ctx, v.Account.ID, database)
 	for _, q := range list {
-		s := saved{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
+		s := savedEntry{query: savedQuery(database, q), Name: q.Name, Shared: q.Shared}
 		if q.Account == v.Account.ID {
 			s.SavedAs = q.Name
 		} else {
@@ -61,7 +61,7 @@ func (c *Console) savedQueries(
 
 // panel is a saved chart on the dashboard.
 type panel struct {
-	Saved   saved
+	Saved   savedEntry
 	Chart   *chart // nil: it is not drawn
 	Problem string
 }
@@ -71,13 +71,13 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 
-	a, err := c.ask(ctx, v, query{Database: r.PathValue("database")}.withDefaultDialect())
+	e, err := c.newExecution(ctx, v, query{Database: r.PathValue("database")}.withDefaultDialect())
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
-	p, err := c.prepare(ctx, v, a)
+	p, err := c.prepare(ctx, v, e)
 	if err != nil {
 		return err
 	}
@@ -90,7 +90,7 @@ func (c *Console) dashboard(w http.ResponseWriter, r *http.Request, v *web.Visit
 
 		next := panel{Saved: s}
 		if len(p.Panels) < maxPanels {
-			if next.Chart, err = c.draw(ctx, v, s.query, a.schema); err != nil {
+			if next.Chart, err = c.draw(ctx, v, s.query, e.schema); err != nil {
 				next.Problem = err.Error()
 			}
 		}
@@ -105,20 +105,20 @@ func (c *Console) draw(ctx context.Context, v *web.Visit, q query, s *schema) (*
 	ctx, cancel := context.WithTimeout(ctx, panelTime)
 	defer cancel()
 
-	a, err := c.ask(ctx, v, q)
+	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
 		return nil, err
 	}
-	defer a.close()
+	defer e.close()
 
-	a.schema = s
+	e.schema = s
 	var p page
-	if err := a.describe(ctx, &p); err != nil || p.Writes || !a.selects() {
+	if err := e.describe(ctx, &p); err != nil || p.Writes || !e.selects() {
 		return nil, err
 	}
 
-	a.Facets = nil
-	err = a.answer(ctx, &p)
+	e.Facets = nil
+	err = e.runView(ctx, &p)
 	return p.Chart, err
 }
 

@@ -39,8 +39,8 @@ type offer struct {
 }
 
 // ownQuery returns the visitor's own saved query of that name, or nil.
-func ownQuery(all []saved, name string) *saved {
-	i := slices.IndexFunc(all, func(s saved) bool { return s.Author == "" && s.Name == name })
+func ownQuery(all []savedEntry, name string) *savedEntry {
+	i := slices.IndexFunc(all, func(s savedEntry) bool { return s.Author == "" && s.Name == name })
 	if i < 0 {
 		return nil
 	}
@@ -48,7 +48,7 @@ func ownQuery(all []saved, name string) *saved {
 }
 
 // Origin returns the saved query from which the page's statement comes, or nil.
-func (p page) Origin() *saved { return ownQuery(p.Saved, p.SavedAs) }
+func (p page) Origin() *savedEntry { return ownQuery(p.Saved, p.SavedAs) }
 
 // save keeps a query under a name, or removes one.
 func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) error {
@@ -82,7 +82,7 @@ func (c *Console) save(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 }
 
 // findOwn is like [ownQuery], and fails if the visitor may not use the database.
-func (c *Console) findOwn(ctx context.Context, v *web.Visit, database, name string) (*saved, error) {
+func (c *Console) findOwn(ctx context.Context, v *web.Visit, database, name string) (*savedEntry, error) {
 	session, err := c.open(ctx, v, database, storage.ConsistencyLocal)
 	if err != nil {
 		return nil, err
@@ -121,7 +121,7 @@ func (c *Console) storeQuery(ctx context.Context, v *web.Visit, q query, form ur
 		return err
 	}
 
-	c.note(v, "schedule.set", q.Database, "done")
+	c.audit(v, "schedule.set", q.Database, "done")
 	return nil
 }
 
@@ -154,7 +154,7 @@ func (c *Console) remove(w http.ResponseWriter, r *http.Request, v *web.Visit) e
 }
 
 // undoFields returns the form that saves a query again as it is now.
-func (c *Console) undoFields(ctx context.Context, v *web.Visit, s *saved) (url.Values, error) {
+func (c *Console) undoFields(ctx context.Context, v *web.Visit, s *savedEntry) (url.Values, error) {
 	form := url.Values{"name": {s.Name}, "sql": {s.SQL}, fieldReplaces: {""}}
 	if s.Shared {
 		form.Set("shared", "on")
@@ -184,17 +184,17 @@ func (c *Console) showOffer(w http.ResponseWriter, r *http.Request, v *web.Visit
 	ctx, cancel := context.WithTimeout(r.Context(), ConsoleTime)
 	defer cancel()
 
-	a, err := c.ask(ctx, v, q)
+	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
-	p, err := c.prepare(ctx, v, a)
+	p, err := c.prepare(ctx, v, e)
 	if err != nil {
 		return err
 	}
 	p.Offer = o
 	p.status = status
-	return c.showResult(ctx, w, r, v, a, p)
+	return c.showResult(ctx, w, r, v, e, p)
 }

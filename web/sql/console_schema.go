@@ -224,7 +224,7 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 	}
 
 	columns := map[string][]column{}
-	err = each(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
+	err = forEachRow(ctx, session, catalogueSQL, func(row []storage.SQLValue) {
 		name := s.path.Stored(namespace.Join(text(row[6]), text(row[0])))
 		columns[name] = append(columns[name], column{Name: text(row[1]), Type: text(row[2]),
 			NotNull: row[3] == true, Generated: row[4] == true, Default: text(row[5])})
@@ -245,7 +245,7 @@ func (s *schema) readCatalogue(ctx context.Context, session storage.SQLSession) 
 	}
 
 	s.enums = map[string][]field{}
-	return each(ctx, session, enumsSQL, func(row []storage.SQLValue) {
+	return forEachRow(ctx, session, enumsSQL, func(row []storage.SQLValue) {
 		name, label := text(row[0]), text(row[1])
 		s.enums[name] = append(s.enums[name], field{label, label})
 	})
@@ -321,7 +321,7 @@ func (s *schema) count(ctx context.Context, session storage.SQLSession) {
 			continue
 		}
 		sql := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s LIMIT %d) AS q", tableSQL(t.Name), CountedRows+1)
-		if each(ctx, session, sql, func(row []storage.SQLValue) { t.Rows = number(row[0]) }) != nil {
+		if forEachRow(ctx, session, sql, func(row []storage.SQLValue) { t.Rows = number(row[0]) }) != nil {
 			return
 		}
 	}
@@ -359,13 +359,13 @@ func (s *schema) table(sql string) *table {
 	return found
 }
 
-// each runs an internal statement and calls f for each row.
-func each(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
+// forEachRow runs an internal statement and calls f for each row.
+func forEachRow(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
 	_, _, err := session.Run(ctx, storage.SQLStatement{SQL: sql}, rowFunc(f))
 	return err
 }
 
-// inspectEach is like each for a query about the schema, which is in SQLite's SQL in any database.
+// inspectEach is like forEachRow for a query about the schema, which is in SQLite's SQL in any database.
 func inspectEach(ctx context.Context, session storage.SQLSession, sql string, f func(row []storage.SQLValue)) error {
 	rows, err := session.Inspect(ctx, storage.SQLStatement{SQL: sql})
 	for _, row := range rows {

@@ -18,21 +18,21 @@ import (
 	"trivet/web"
 )
 
-// execution is a query with the session that runs it.
+// execution is a query with the session that runs it. It belongs to one request.
 type execution struct {
 	query
-	session storage.SQLSession
-	one     string // the first statement, trimmed
-	about   storage.SQLDescription
-	binding binding
-	schema  *schema
-	memory  *answerMemory // of the rows that are shown
+	session     storage.SQLSession
+	firstSQL    string // the first statement, trimmed
+	description storage.SQLDescription
+	binding     binding
+	schema      *schema
+	memory      *answerMemory // of the rows that are shown
 }
 
 // close ends the session, which rolls back what is not committed.
-func (a *execution) close() {
-	a.session.Close()
-	a.memory.Release()
+func (e *execution) close() {
+	e.session.Close()
+	e.memory.Release()
 }
 
 // page holds the data of the console's template.
@@ -41,7 +41,7 @@ type page struct {
 	Fields     []field // parameters of the statement
 	Unfilled   bool    // one of them has not been asked for yet
 	Offer      *offer
-	Saved      []saved
+	Saved      []savedEntry
 	Ready      []NamedQuery // the database's built-in queries
 	Schema     *schema
 	Grid       *grid
@@ -130,47 +130,47 @@ func (c *Console) show(w http.ResponseWriter, r *http.Request, v *web.Visit) err
 		q = q.withDefaultDialect()
 	}
 
-	a, err := c.ask(ctx, v, q)
+	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
 	if q.Format != "" {
-		return a.download(ctx, w, v.Language)
+		return e.download(ctx, w, v.Language)
 	}
 
-	p, err := c.prepare(ctx, v, a)
+	p, err := c.prepare(ctx, v, e)
 	if err != nil {
 		return err
 	}
 
 	p.Changed = r.URL.Query().Get(keyChanged)
 	p.editing = parseEditing(r.URL.Query())
-	return c.showResult(ctx, w, r, v, a, p)
+	return c.showResult(ctx, w, r, v, e, p)
 }
 
 // showResult runs the statement unless it writes, and shows the page.
-func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, a *execution, p *page) error {
-	err := a.describe(ctx, p)
+func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http.Request, v *web.Visit, e *execution, p *page) error {
+	err := e.describe(ctx, p)
 	if err != nil {
-		p.Translated = c.offerDialect(ctx, v, a.query)
+		p.Translated = c.offerDialect(ctx, v, e.query)
 	}
 
-	p.Writes = p.Writes && !a.explains()
-	if err != nil || p.Writes || a.one == "" {
+	p.Writes = p.Writes && !e.explains()
+	if err != nil || p.Writes || e.firstSQL == "" {
 		return c.render(w, r, v, p, err)
 	}
 
 	began := c.now()
-	err = a.answer(ctx, p)
+	err = e.runView(ctx, p)
 	p.Took = c.now().Sub(began)
 
 	if err != nil && p.Unfilled {
 		return c.render(w, r, v, p, nil)
 	}
 
-	if p.Grid != nil && p.MayWrite && !a.offerEditing(ctx, p) {
+	if p.Grid != nil && p.MayWrite && !e.offerEditing(ctx, p) {
 		p.Refusal = v.T("sql.row-gone")
 	}
 	if p.Grid != nil && err == nil {
@@ -179,10 +179,10 @@ func (c *Console) showResult(ctx context.Context, w http.ResponseWriter, r *http
 	return c.render(w, r, v, p, err)
 }
 
-// ask opens a session for a query.
-func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, error) {
+// newExecution opens a session for a query.
+func (c *Console) newExecution(ctx context.Context, v *web.Visit, q query) (*execution, error) {
 	if q.Database == storage.MailDatabase && q.Dialect == "" {
-		return c.askWithoutDialect(ctx, v, q)
+		return c.newExecutionWithoutDialect(ctx, v, q)
 	}
 
 	session, err := c.open(mailview.WithDialect(ctx, q.Dialect), v, q.Database, q.Consistency)
@@ -194,26 +194,26 @@ func (c *Console) ask(ctx context.Context, v *web.Visit, q query) (*execution, e
 }
 
 // prepare loads everything on the page except the result.
-func (c *Console) prepare(ctx context.Context, v *web.Visit, a *execution) (*page, error) {
-	p := &page{query: a.query, Fresh: c.fresh(), Ready: c.queries[a.Database]}
+func (c *Console) prepare(ctx context.Context, v *web.Visit, e *execution) (*page, error) {
+	p := &page{query: e.query, Fresh: c.fresh(), Ready: c.queries[e.Database]}
 	var err error
-	if a.schema, err = readSchema(ctx, a.session); err != nil {
+	if e.schema, err = readSchema(ctx, e.session); err != nil {
 		return nil, consoleError(err)
 	}
 
-	if a.Database != storage.MailDatabase {
-		a.schema.count(ctx, a.session)
+	if e.Database != storage.MailDatabase {
+		e.schema.count(ctx, e.session)
 	} else {
-		a.schema.listFirst("message")
+		e.schema.listFirst("message")
 	}
 
-	p.Schema = a.schema
-	if p.Saved, err = c.savedQueries(ctx, v, a.Database); err != nil {
+	p.Schema = e.schema
+	if p.Saved, err = c.savedQueries(ctx, v, e.Database); err != nil {
 		return nil, err
 	}
 
-	p.Connection = c.connection(v, a.query)
-	p.Entry, err = c.databaseEntry(ctx, v, a.Database)
+	p.Connection = c.connection(v, e.query)
+	p.Entry, err = c.databaseEntry(ctx, v, e.Database)
 	p.MayWrite = p.Entry.Writes()
 	return p, err
 }
@@ -243,12 +243,12 @@ func consoleError(err error) error {
 func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p *page, err error) error {
 	status := cmp.Or(p.status, http.StatusOK)
 	if err != nil {
-		is := &storage.SQLError{}
-		if !errors.As(storage.SQLErrorOf(err), &is) {
+		sqlErr := &storage.SQLError{}
+		if !errors.As(storage.SQLErrorOf(err), &sqlErr) {
 			return err
 		}
 
-		p.Problem = is
+		p.Problem = sqlErr
 		if located, ok := errors.AsType[locatedError](err); ok {
 			p.Mark = markAt(p.SQL, located.position)
 		}
@@ -263,31 +263,31 @@ func (c *Console) render(w http.ResponseWriter, r *http.Request, v *web.Visit, p
 }
 
 // describe determines the statement's kind and parameters.
-func (a *execution) describe(ctx context.Context, p *page) error {
-	if strings.TrimSpace(a.SQL) == "" {
+func (e *execution) describe(ctx context.Context, p *page) error {
+	if strings.TrimSpace(e.SQL) == "" {
 		return nil
 	}
 
 	var err error
-	if a.about, err = a.session.Describe(ctx, a.SQL); err != nil || a.about.Empty {
-		return a.locate(err, a.SQL, a.SQL)
+	if e.description, err = e.session.Describe(ctx, e.SQL); err != nil || e.description.Empty {
+		return e.locate(err, e.SQL, e.SQL)
 	}
 
-	a.one = trimStatement(syntax.Read(a.lexicalDialect(), a.SQL[:len(a.SQL)-len(a.about.Rest)]).Text)
-	if a.about.Parameters > len(a.about.Named) {
+	e.firstSQL = trimStatement(syntax.Read(e.lexicalDialect(), e.SQL[:len(e.SQL)-len(e.description.Rest)]).Text)
+	if e.description.Parameters > len(e.description.Named) {
 		return &storage.SQLError{State: "22023", Message: "the statement has a parameter without a name", Hint: "write :name instead of ?"}
 	}
 
-	p.Writes = writes(a.about)
-	names := a.about.Named
+	p.Writes = writes(e.description)
+	names := e.description.Named
 	several := false
-	for rest := a.about.Rest; strings.Trim(rest, " \t\r\n;") != ""; {
-		next, err := a.session.Describe(ctx, rest)
+	for rest := e.description.Rest; strings.Trim(rest, " \t\r\n;") != ""; {
+		next, err := e.session.Describe(ctx, rest)
 		if err != nil && !p.Writes {
-			return a.locate(err, a.SQL, rest)
+			return e.locate(err, e.SQL, rest)
 		}
 		if err != nil || next.Empty { // errors are reported when it runs: it may depend on earlier statements
-			names = append(names, dialect.Number(new(syntax.Read(a.lexicalDialect(), rest))).Names...)
+			names = append(names, dialect.Number(new(syntax.Read(e.lexicalDialect(), rest))).Names...)
 			break
 		}
 
@@ -301,8 +301,8 @@ func (a *execution) describe(ctx context.Context, p *page) error {
 		return &storage.SQLError{State: "42601", Message: "there is more than one statement", Hint: "select one to run it"}
 	}
 
-	a.prepareBinding(ctx, a.one)
-	return a.fields(p, names)
+	e.prepareBinding(ctx, e.firstSQL)
+	return e.fields(p, names)
 }
 
 // writes reports whether a statement needs write mode.
@@ -311,108 +311,108 @@ func writes(d storage.SQLDescription) bool {
 }
 
 // fields adds a form field for each of the statement's parameters.
-func (a *execution) fields(p *page, names []string) error {
+func (e *execution) fields(p *page, names []string) error {
 	for _, name := range names {
 		name = strings.TrimLeft(name, ":@$")
 		if name == keySQL || strings.HasPrefix(name, "_") {
 			return &storage.SQLError{State: "22023", Message: "a parameter cannot be called " + name + " here", Hint: "call it something else that does not begin with _"}
 		}
 		if !slices.ContainsFunc(p.Fields, func(f field) bool { return f.Name == name }) {
-			p.Fields = append(p.Fields, field{name, a.Params[name]})
+			p.Fields = append(p.Fields, field{name, e.Params[name]})
 		}
 	}
 
-	for name := range a.Params { // drop those left over from a previous statement
+	for name := range e.Params { // drop those left over from a previous statement
 		if !slices.ContainsFunc(p.Fields, func(f field) bool { return f.Name == name }) {
-			delete(a.Params, name)
+			delete(e.Params, name)
 		}
 	}
 
 	for _, f := range p.Fields {
-		_, given := a.Params[f.Name]
+		_, given := e.Params[f.Name]
 		p.Unfilled = p.Unfilled || !given
-		a.Params[f.Name] = f.Value
+		e.Params[f.Name] = f.Value
 	}
 
-	a.forgetColumns()
+	e.forgetColumns()
 	return nil
 }
 
 // forgetColumns drops sorting, facets and filters on columns that the result lacks, since the URL
 // may come from another statement.
-func (a *execution) forgetColumns() {
-	known := labels(a.about.Columns)
+func (e *execution) forgetColumns() {
+	known := labels(e.description.Columns)
 	has := func(name string) bool { return slices.Contains(known, name) }
-	if !has(a.Sort) {
-		a.Sort = ""
+	if !has(e.Sort) {
+		e.Sort = ""
 	}
 
-	a.Facets = slices.DeleteFunc(a.Facets, func(name string) bool { return !has(name) })
-	a.NotNull = slices.DeleteFunc(a.NotNull, func(name string) bool { return !has(name) })
-	a.Is = slices.DeleteFunc(a.Is, func(f filter) bool { return !has(f.Column) })
-	a.Has = slices.DeleteFunc(a.Has, func(f filter) bool { return !has(f.Column) })
+	e.Facets = slices.DeleteFunc(e.Facets, func(name string) bool { return !has(name) })
+	e.NotNull = slices.DeleteFunc(e.NotNull, func(name string) bool { return !has(name) })
+	e.Is = slices.DeleteFunc(e.Is, func(f filter) bool { return !has(f.Column) })
+	e.Has = slices.DeleteFunc(e.Has, func(f filter) bool { return !has(f.Column) })
 }
 
 // trimStatement removes trailing semicolons, so that the statement can be a subquery.
 func trimStatement(sql string) string { return strings.TrimRight(sql, "; \t\r\n") }
 
-// answer runs the statement for the selected view: table, chart or plan.
-func (a *execution) answer(ctx context.Context, p *page) error {
-	p.query = a.query
-	if a.explains() {
+// runView runs the statement for the selected view: table, chart or plan.
+func (e *execution) runView(ctx context.Context, p *page) error {
+	p.query = e.query
+	if e.explains() {
 		var err error
-		p.Plan, err = a.plan(ctx)
+		p.Plan, err = e.plan(ctx)
 		return err
 	}
 
-	if !a.selects() {
-		a.Sort = ""
-		a.Is = nil
-		a.Has = nil
-		a.NotNull = nil
-		a.Facets = nil
-		a.Page = 0
+	if !e.selects() {
+		e.Sort = ""
+		e.Is = nil
+		e.Has = nil
+		e.NotNull = nil
+		e.Facets = nil
+		e.Page = 0
 	}
 
 	limit := PageRows
-	if a.View == "chart" {
+	if e.View == "chart" {
 		limit = ChartRows
-		a.Page = 0
+		e.Page = 0
 	}
 
-	sink, places, err := a.runWithPlaces(ctx, limit)
+	sink, places, err := e.runWithPlaces(ctx, limit)
 	if err != nil {
 		return err
 	}
-	if err := a.includeOpenRow(ctx, sink, p.editing.place); err != nil {
+	if err := e.includeOpenRow(ctx, sink, p.editing.place); err != nil {
 		return err
 	}
 
-	p.query = a.query
-	p.Grid = a.grid(sink)
+	p.query = e.query
+	p.Grid = e.grid(sink)
 	p.Grid.places = places
-	a.related(ctx, p.Grid)
+	e.related(ctx, p.Grid)
 
-	if a.View == "chart" {
+	if e.View == "chart" {
 		p.Chart = newChart(&p.query, p.Grid)
 	}
 
-	if !a.selects() {
+	if !e.selects() {
 		return nil
 	}
 
 	if p.Grid.Total < 0 {
-		p.Grid.Total = a.total(ctx)
+		p.Grid.Total = e.total(ctx)
 	}
 
-	p.Facets = a.facets(ctx, p.Grid.from)
+	p.Facets = e.facets(ctx, p.Grid.from)
 	return nil
 }
 
 // selects reports whether the statement can be a subquery: SELECT, VALUES or WITH, but not PRAGMA
 // or EXPLAIN.
-func (a *execution) selects() bool {
-	return queryVerbs.Has(syntax.Verb(a.one)) && !a.about.Kind.Explain
+func (e *execution) selects() bool {
+	return queryVerbs.Has(syntax.Verb(e.firstSQL)) && !e.description.Kind.Explain
 }
 
 var queryVerbs = syntax.NewKeywords("SELECT VALUES WITH (")

@@ -125,7 +125,7 @@ func (f tableForm) create(ctx context.Context, session storage.SQLSession) error
 		return web.Refusal(storage.KindInvalid, "sql.table-incomplete")
 	}
 
-	return each(ctx, session,
+	return forEachRow(ctx, session,
 		"CREATE TABLE "+syntax.QuoteName(f.Name)+" (\n  "+strings.Join(columns, ",\n  ")+"\n)", ignore)
 }
 
@@ -156,8 +156,8 @@ func (c *Console) newTable(w http.ResponseWriter, r *http.Request, v *web.Visit)
 			http.Redirect(w, r, tableURL(f.Database, f.Name)+"&"+keyWrite+"=1", http.StatusSeeOther)
 			return nil
 		}
-		said, more := v.Wrong(err)
-		f.Problem = said + " " + more
+		summary, more := v.Wrong(err)
+		f.Problem = summary + " " + more
 		status = http.StatusBadRequest
 	}
 

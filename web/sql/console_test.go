@@ -19,8 +19,8 @@ import (
 	"trivet/web"
 )
 
-// desk is the console with people who are logged in.
-type desk struct {
+// consoleFixture is a running console and one user's client.
+type consoleFixture struct {
 	t      *testing.T
 	store  *storage.Store
 	url    string
@@ -33,7 +33,7 @@ type desk struct {
 // A page omits counts and captions that come late, as they may on a busy machine.
 func init() { countTime = ConsoleTime / 2 }
 
-func newDesk(t *testing.T) *desk {
+func newConsoleFixture(t *testing.T) *consoleFixture {
 	t.Helper()
 	ctx := context.Background()
 	store := storagetest.Open(t, storage.Config{})
@@ -63,7 +63,7 @@ func newDesk(t *testing.T) *desk {
 	server, err := web.NewServer(web.Config{Store: store, Ready: func() error { return *problem }})
 	must(err)
 	server.Shell().SetAuth(auth.NewAuthenticator(store, auth.Config{}))
-	console, err := NewConsole(server.Shell(), reachable{store}, counted{t.TempDir()}, func() Freshness { return Freshness{Node: "n1", Index: 7, Age: 1500 * time.Millisecond} },
+	console, err := NewConsole(server.Shell(), storeWithAddress{store}, sizeFiles{t.TempDir()}, func() Freshness { return Freshness{Node: "n1", Index: 7, Age: 1500 * time.Millisecond} },
 		map[string][]NamedQuery{"shop": {{"Cheap things", "SELECT * FROM item WHERE price < :most", map[string]string{"most": "5"}}}})
 	must(err)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -82,95 +82,95 @@ func newDesk(t *testing.T) *desk {
 		{SQL: `WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 250)
 			INSERT INTO item SELECT i, 1 + i % 2, 'thing ' || i, CASE i WHEN 7 THEN NULL ELSE i * 0.5 END, CASE i WHEN 1 THEN x'00FF' END FROM n`}})
 	must(err)
-	return &desk{t: t, store: store, url: "http://" + listener.Addr().String(), console: console, problem: problem}
+	return &consoleFixture{t: t, store: store, url: "http://" + listener.Addr().String(), console: console, problem: problem}
 }
 
 // as logs somebody in.
-func (d *desk) as(name string) *desk {
-	d.t.Helper()
+func (c *consoleFixture) as(name string) *consoleFixture {
+	c.t.Helper()
 	jar, err := cookiejar.New(nil)
 	if err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 
-	in := *d
+	in := *c
 	in.client = &http.Client{Jar: jar}
 	in.post("/login", 0, "address", name+"@example.org", "password", "secret word") // to /sql, then on
 	return &in
 }
 
-func (d *desk) read(response *http.Response, err error) (*http.Response, string) {
-	d.t.Helper()
+func (c *consoleFixture) read(response *http.Response, err error) (*http.Response, string) {
+	c.t.Helper()
 	if err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	defer response.Body.Close()
 
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
-		d.t.Fatal(err)
+		c.t.Fatal(err)
 	}
 	return response, html.UnescapeString(string(body))
 }
 
-// get asks the console; pairs are names and values of the URL.
-func (d *desk) get(path string, status int, pairs ...string) string {
-	d.t.Helper()
+// get requests a page. pairs are the names and values of its query string.
+func (c *consoleFixture) get(path string, status int, pairs ...string) string {
+	c.t.Helper()
 	form := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		form.Add(pairs[i], pairs[i+1])
 	}
 
-	response, body := d.read(d.client.Get(d.url + path + "?" + form.Encode()))
+	response, body := c.read(c.client.Get(c.url + path + "?" + form.Encode()))
 	if response.StatusCode != status {
-		d.t.Fatalf("GET %s %v: %s\n%s", path, pairs, response.Status, body)
+		c.t.Fatalf("GET %s %v: got %s, want %d\n%s", path, pairs, response.Status, status, body)
 	}
 	return body
 }
 
-func (d *desk) post(path string, status int, pairs ...string) string {
-	d.t.Helper()
+func (c *consoleFixture) post(path string, status int, pairs ...string) string {
+	c.t.Helper()
 	form := url.Values{}
 	for i := 0; i+1 < len(pairs); i += 2 {
 		form.Add(pairs[i], pairs[i+1])
 	}
 
-	response, body := d.read(d.client.PostForm(d.url+path, form))
+	response, body := c.read(c.client.PostForm(c.url+path, form))
 	if status != 0 && response.StatusCode != status {
-		d.t.Fatalf("POST %s %v: %s\n%s", path, pairs, response.Status, body)
+		c.t.Fatalf("POST %s %v: got %s, want %d\n%s", path, pairs, response.Status, status, body)
 	}
 	return body
 }
 
-func (d *desk) has(body string, all ...string) {
-	d.t.Helper()
+func (c *consoleFixture) has(body string, all ...string) {
+	c.t.Helper()
 	for _, want := range all {
 		if !strings.Contains(body, want) {
-			d.t.Errorf("no %q in\n%s", want, body)
+			c.t.Errorf("no %q in\n%s", want, body)
 		}
 	}
 }
 
-func (d *desk) lacks(body string, all ...string) {
-	d.t.Helper()
+func (c *consoleFixture) lacks(body string, all ...string) {
+	c.t.Helper()
 	for _, bad := range all {
 		if strings.Contains(body, bad) {
-			d.t.Errorf("%q in\n%s", bad, body)
+			c.t.Errorf("unwanted %q in\n%s", bad, body)
 		}
 	}
 }
 
 func TestConsoleShowsDatabases(t *testing.T) {
-	d := newDesk(t)
-	d.has(d.as("ann").get("/sql", 200), ">mail<", ">shop<", "full access")
-	d.has(d.as("bob").get("/sql", 200), ">shop<", ">read-only<")
-	d.lacks(d.as("eve").get("/sql", 200), ">shop<")
-	d.as("eve").get("/sql/shop", 404, "sql", "SELECT 1")
-	d.as("eve").get("/sql/nothing", 404)
+	c := newConsoleFixture(t)
+	c.has(c.as("ann").get("/sql", 200), ">mail<", ">shop<", "full access")
+	c.has(c.as("bob").get("/sql", 200), ">shop<", ">read-only<")
+	c.lacks(c.as("eve").get("/sql", 200), ">shop<")
+	c.as("eve").get("/sql/shop", 404, "sql", "SELECT 1")
+	c.as("eve").get("/sql/nothing", 404)
 }
 
 func TestConsoleAnswers(t *testing.T) {
-	d := newDesk(t).as("ann")
+	d := newConsoleFixture(t).as("ann")
 	for _, c := range []struct {
 		name  string
 		pairs []string
@@ -213,9 +213,9 @@ func TestConsoleAnswers(t *testing.T) {
 	}
 }
 
-// TestConsoleSaysWhatIsWrong: the page is there, with the statement and what is wrong with it.
-func TestConsoleSaysWhatIsWrong(t *testing.T) {
-	d := newDesk(t).as("ann")
+// A failed statement still gets its page, with the statement and the error.
+func TestConsoleShowsErrors(t *testing.T) {
+	c := newConsoleFixture(t).as("ann")
 	for sql, want := range map[string]string{
 		"SELEC 1":                     "syntax error",
 		"SELECT * FROM nowhere":       "no such table",
@@ -230,80 +230,80 @@ func TestConsoleSaysWhatIsWrong(t *testing.T) {
 		if strings.Contains(sql, "ATTACH") || strings.Contains(sql, "load_ext") || strings.Contains(sql, "dbpage") {
 			status = 403
 		}
-		body := d.get("/sql/shop", status, "sql", sql)
-		d.has(body, want, sql, `role="alert"`)
+		body := c.get("/sql/shop", status, "sql", sql)
+		c.has(body, want, sql, `role="alert"`)
 	}
 }
 
 func TestConsoleWrites(t *testing.T) {
-	d := newDesk(t).as("ann")
+	c := newConsoleFixture(t).as("ann")
 	count := func() string {
-		return d.get("/sql/shop", 200, "sql", "SELECT 'n=' || count(*) FROM item WHERE price > 100")
+		return c.get("/sql/shop", 200, "sql", "SELECT 'n=' || count(*) FROM item WHERE price > 100")
 	}
-	body := d.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100")
-	d.has(body, "50 rows will change", `name="expected" value="50"`, "Nothing is changed yet")
-	d.has(count(), "n=50")
-	body = d.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100", "expected", "49", "commit", "1")
-	d.has(body, "Not committed", "50 rows will change")
-	d.has(count(), "n=50")
-	body = d.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100", "expected", "50", "commit", "1")
-	d.has(body, "Committed. Rows changed: 50.")
-	d.has(count(), "n=0")
+	body := c.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100")
+	c.has(body, "50 rows will change", `name="expected" value="50"`, "Nothing is changed yet")
+	c.has(count(), "n=50")
+	body = c.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100", "expected", "49", "commit", "1")
+	c.has(body, "Not committed", "50 rows will change")
+	c.has(count(), "n=50")
+	body = c.post("/sql/shop", 200, "sql", "DELETE FROM item WHERE price > :most", "most", "100", "expected", "50", "commit", "1")
+	c.has(body, "Committed. Rows changed: 50.")
+	c.has(count(), "n=0")
 
-	d.has(d.post("/sql/shop", 200, "sql", "CREATE TABLE a (x); INSERT INTO a VALUES (1), (2);"), "2 rows will change", "Tables, views or indexes change", "2 statements")
-	d.has(d.post("/sql/shop", 409, "sql", "INSERT INTO item (name) VALUES ('new'), ('thing 1')"), "UNIQUE constraint failed")
-	d.has(d.post("/sql/shop", 400, "sql", "INSERT INTO item (name) VALUES ('new'); COMMIT"), "one transaction already")
-	d.has(d.get("/sql/shop", 200, "sql", "SELECT 'new=' || count(*) FROM item WHERE name = 'new'"), "new=0")
+	c.has(c.post("/sql/shop", 200, "sql", "CREATE TABLE a (x); INSERT INTO a VALUES (1), (2);"), "2 rows will change", "Tables, views or indexes change", "2 statements")
+	c.has(c.post("/sql/shop", 409, "sql", "INSERT INTO item (name) VALUES ('new'), ('thing 1')"), "UNIQUE constraint failed")
+	c.has(c.post("/sql/shop", 400, "sql", "INSERT INTO item (name) VALUES ('new'); COMMIT"), "one transaction already")
+	c.has(c.get("/sql/shop", 200, "sql", "SELECT 'new=' || count(*) FROM item WHERE name = 'new'"), "new=0")
 	many := strings.Repeat("UPDATE maker SET name = name;", MaxWriteStatements)
-	d.has(d.post("/sql/shop", 200, "sql", many), fmt.Sprintf("%d statements", MaxWriteStatements))
-	d.has(d.post("/sql/shop", 413, "sql", many+"UPDATE maker SET name = name"), "more than 100 statements")
-	d.has(d.post("/sql/shop", 200, "sql", "SELECT 'only reads'"), ">only reads<")
+	c.has(c.post("/sql/shop", 200, "sql", many), fmt.Sprintf("%d statements", MaxWriteStatements))
+	c.has(c.post("/sql/shop", 413, "sql", many+"UPDATE maker SET name = name"), "more than 100 statements")
+	c.has(c.post("/sql/shop", 200, "sql", "SELECT 'only reads'"), ">only reads<")
 
-	bob := (&desk{t: t, store: d.store, url: d.url}).as("bob")
+	bob := (&consoleFixture{t: t, store: c.store, url: c.url}).as("bob")
 	bob.has(bob.post("/sql/shop", 403, "sql", "DELETE FROM item"), "permission denied")
 	bob.lacks(bob.get("/sql/shop", 200), "Write mode")
 }
 
 func TestConsoleDownloads(t *testing.T) {
-	d := newDesk(t).as("ann")
+	c := newConsoleFixture(t).as("ann")
 	ask := []string{"sql", "SELECT id, name, picture FROM item WHERE id < 3 ORDER BY id", "_sort", "-id"}
 
-	with := func(format string) string { return d.get("/sql/shop", 200, append(ask, "_format", format)...) }
+	with := func(format string) string { return c.get("/sql/shop", 200, append(ask, "_format", format)...) }
 	if got := with("csv"); got != "id,name,picture\n2,thing 2,\n1,thing 1,AP8=\n" {
 		t.Errorf("csv: %q, want %q", got, "id,name,picture\n2,thing 2,\n1,thing 1,AP8=\n")
 	}
 	if got := with("ndjson"); got != `{"id":2,"name":"thing 2","picture":null}`+"\n"+`{"id":1,"name":"thing 1","picture":"AP8="}`+"\n" {
-		t.Errorf("ndjson: %q", got)
+		t.Errorf("ndjson: %q, want things 2 and 1, with the BLOB in base64", got)
 	}
 
-	d.has(with("json"), `[2,"thing 2",null]`)
+	c.has(with("json"), `[2,"thing 2",null]`)
 	if got := with("md"); got != "| id | name | picture |\n| ---: | --- | --- |\n| 2 | thing 2 | NULL |\n| 1 | thing 1 | BLOB of 2 octets |\n" {
-		t.Errorf("md: %q", got)
+		t.Errorf("md: %q, want a table of things 2 and 1", got)
 	}
 
-	d.get("/sql/shop", 400, append(ask, "_format", "exe")...)
-	d.get("/sql/shop", 400, "sql", "DELETE FROM item", "_format", "csv")
-	if got := d.get("/sql/shop/cell", 200, append(ask, "_row", "1", "_column", "2")...); got != "\x00\xff" {
+	c.get("/sql/shop", 400, append(ask, "_format", "exe")...)
+	c.get("/sql/shop", 400, "sql", "DELETE FROM item", "_format", "csv")
+	if got := c.get("/sql/shop/cell", 200, append(ask, "_row", "1", "_column", "2")...); got != "\x00\xff" {
 		t.Errorf("cell: %q, want %q", got, "\x00\xff")
 	}
 
-	d.get("/sql/shop/cell", 404, append(ask, "_row", "5", "_column", "2")...)
-	d.get("/sql/shop/cell", 404, append(ask, "_row", "x", "_column", "2")...)
+	c.get("/sql/shop/cell", 404, append(ask, "_row", "5", "_column", "2")...)
+	c.get("/sql/shop/cell", 404, append(ask, "_row", "x", "_column", "2")...)
 }
 
 func TestConsoleSavesQueries(t *testing.T) {
-	d := newDesk(t).as("ann")
-	d.has(d.post("/sql/shop/saved", 200, "name", "dear", "sql", "SELECT max(price) FROM item"), "dear", ">125<")
-	d.has(d.get("/sql/shop", 200, "sql", "SELECT :a + 1", "a", "6"), `action="/sql/shop/saved?a=6&sql=`)
-	d.has(d.post("/sql/shop/saved?a=6", 200, "name", "one more", "sql", "SELECT :a + 1"), "one more", ">7<")
-	d.post("/sql/shop/saved", 400, "name", "", "sql", "SELECT 1")
-	bob := (&desk{t: t, store: d.store, url: d.url}).as("bob")
+	c := newConsoleFixture(t).as("ann")
+	c.has(c.post("/sql/shop/saved", 200, "name", "dear", "sql", "SELECT max(price) FROM item"), "dear", ">125<")
+	c.has(c.get("/sql/shop", 200, "sql", "SELECT :a + 1", "a", "6"), `action="/sql/shop/saved?a=6&sql=`)
+	c.has(c.post("/sql/shop/saved?a=6", 200, "name", "one more", "sql", "SELECT :a + 1"), "one more", ">7<")
+	c.post("/sql/shop/saved", 400, "name", "", "sql", "SELECT 1")
+	bob := (&consoleFixture{t: t, store: c.store, url: c.url}).as("bob")
 	bob.lacks(bob.get("/sql/shop", 200), "dear")
-	eve := (&desk{t: t, store: d.store, url: d.url}).as("eve")
+	eve := (&consoleFixture{t: t, store: c.store, url: c.url}).as("eve")
 	eve.post("/sql/shop/saved", 404, "name", "x", "sql", "SELECT 1")
 }
 
-// TestQueryURL: the URL of a query asks the same query.
+// Parsing the URL of a query returns the same query.
 func TestQueryURL(t *testing.T) {
 	q := query{Database: "shop", SQL: "SELECT ':x', \"a&b\" FROM t -- é\n", Params: map[string]string{"x": "1 & 2", "empty": ""}, Sort: "a b", Down: true, Page: 3,
 		Facets: []string{"one", "two"}, Is: []filter{{"one", "'007"}, {"two", "NULL"}}, Has: []filter{{"a b", "> 1 & 2"}}, View: "chart", Chart: "line", X: "a", Y: []string{"b", "c"}, Consistency: storage.ConsistencyLinearizable, Write: true}
@@ -312,12 +312,12 @@ func TestQueryURL(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := parseQuery("shop", u.Query()); fmt.Sprint(got) != fmt.Sprint(q) {
-		t.Errorf("%+v\n%+v", got, q)
+		t.Errorf("got %+v\nwant %+v", got, q)
 	}
 
 	for value, want := range map[storage.SQLValue]string{nil: "NULL", "NULL": "'NULL", "007": "007", "7": "'7", int64(7): "7", 0.5: "0.5", "'x": "''x", "": ""} {
-		if got := pick(value); got != want || picked(got) != value {
-			t.Errorf("%v: %q, back %v", value, got, picked(got))
+		if got := encodeValue(value); got != want || decodeValue(got) != value {
+			t.Errorf("%v: encoded as %q and decoded as %v, want %q and the original", value, got, decodeValue(got), want)
 		}
 	}
 }
@@ -330,6 +330,6 @@ func TestQuoteName(t *testing.T) {
 	}
 }
 
-type reachable struct{ *storage.Store }
+type storeWithAddress struct{ *storage.Store }
 
-func (reachable) SQLAddress() (string, int) { return "db.example.org", 6543 }
+func (storeWithAddress) SQLAddress() (string, int) { return "db.example.org", 6543 }

@@ -10,7 +10,7 @@ const sales = `WITH sale (customer, code, total) AS (VALUES ('Ann', '007', 40.75
 	('Dee', NULL, 3.0)) `
 
 func TestFiltersTakeTheTypeOfTheirColumn(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		const sql = sales + "SELECT code, CAST(sum(total) * 4 AS integer) + 0 AS n FROM sale GROUP BY 1 ORDER BY 2"
 		for _, test := range []struct{ key, value, want string }{
 			{"_has.n", "> 162.50", "007,163"},
@@ -31,7 +31,7 @@ func TestFiltersTakeTheTypeOfTheirColumn(t *testing.T) {
 }
 
 func TestParametersTakeTheTypeOfTheOtherOperand(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	for _, test := range []struct{ rest, value, want string }{
 		{"GROUP BY 1 HAVING sum(total) > :x", "40.50", "Ann"},
 		{"GROUP BY 1 HAVING :x < sum(total) ORDER BY 1", "40.50", "Ann"},
@@ -63,7 +63,7 @@ func TestParametersTakeTheTypeOfTheOtherOperand(t *testing.T) {
 }
 
 func TestParametersKeepNamesAndIndexes(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	ann.exec("CREATE TABLE span (start real UNIQUE, end real, offset real); INSERT INTO span VALUES (2.5, 9, 9)")
 
 	for _, condition := range []string{"end > :x", "end - start > :x", "offset * 2 > :x", "start IN (1, 2.5) = :x"} {
@@ -77,7 +77,7 @@ func TestParametersKeepNamesAndIndexes(t *testing.T) {
 }
 
 func TestOnlyTheUserChangesTheDialect(t *testing.T) {
-	ann := newDesk(t).as("ann")
+	ann := newConsoleFixture(t).as("ann")
 	makePostgreSQL(t, ann.store)
 	const selected = `"postgresql" selected`
 
@@ -91,7 +91,7 @@ func TestOnlyTheUserChangesTheDialect(t *testing.T) {
 }
 
 func TestPreviewsOfDropsScriptsAndParameters(t *testing.T) {
-	inDialects(t, func(ann *desk, _ bool) {
+	inDialects(t, func(ann *consoleFixture, _ bool) {
 		ann.exec("DROP VIEW IF EXISTS over_gone") // SQLite alters no table beside a broken view
 		ann.exec("CREATE TABLE memo (n integer, body text); INSERT INTO memo VALUES (1, 'a'), (2, NULL), (3, 'c')")
 

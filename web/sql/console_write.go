@@ -31,17 +31,17 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 
 	q := parseQuery(r.PathValue("database"), previewedOr(form))
 	q.Write = true
-	a, err := c.ask(ctx, v, q)
+	e, err := c.newExecution(ctx, v, q)
 	if err != nil {
 		return err
 	}
-	defer a.close()
+	defer e.close()
 
-	p, err := c.prepare(ctx, v, a)
+	p, err := c.prepare(ctx, v, e)
 	if err != nil {
 		return err
 	}
-	if err := a.describe(ctx, p); err != nil || p.Unfilled && !form.Has("commit") {
+	if err := e.describe(ctx, p); err != nil || p.Unfilled && !form.Has("commit") {
 		return c.render(w, r, v, p, err)
 	}
 	if !p.Writes || q.View == "plan" {
@@ -50,7 +50,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request, v *web.Visit) er
 	}
 
 	commit := form.Get("commit") != ""
-	done, err := a.transact(ctx, a.runAll, func(done *change) bool {
+	done, err := e.transact(ctx, e.runAll, func(done *change) bool {
 		return commit && form.Get("expected") == strconv.FormatInt(done.Rows, 10) &&
 			(!form.Has(keyEffects) || done.confirmedBy(form))
 	})
@@ -84,21 +84,21 @@ func previewedOr(form url.Values) url.Values {
 func ignore([]storage.SQLValue) {}
 
 // runAll runs the statements of the query.
-func (a *execution) runAll(ctx context.Context, done *change) error {
-	for rest := a.SQL; ; {
-		about, err := a.session.Describe(ctx, rest)
+func (e *execution) runAll(ctx context.Context, done *change) error {
+	for rest := e.SQL; ; {
+		about, err := e.session.Describe(ctx, rest)
 		if err == nil && !about.Empty {
-			err = a.runFirst(ctx, rest, about, done)
+			err = e.runFirst(ctx, rest, about, done)
 		}
 		if err != nil || about.Empty {
-			return a.locate(err, a.SQL, rest)
+			return e.locate(err, e.SQL, rest)
 		}
 		rest = about.Rest
 	}
 }
 
 // runFirst runs the first statement of sql, and adds its effects to done.
-func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLDescription, done *change) error {
+func (e *execution) runFirst(ctx context.Context, sql string, about storage.SQLDescription, done *change) error {
 	if about.Kind.Transaction != "" {
 		return &storage.SQLError{State: "25001", Message: "the statements are one transaction already", Hint: "leave out BEGIN, COMMIT and ROLLBACK"}
 	}
@@ -108,17 +108,17 @@ func (a *execution) runFirst(ctx context.Context, sql string, about storage.SQLD
 		return &storage.SQLError{State: "54000", Message: fmt.Sprintf("more than %d statements", MaxWriteStatements), Hint: "use 'trivet sql' or /api/v1/sql"}
 	}
 
-	sql = syntax.Read(a.lexicalDialect(), sql[:len(sql)-len(about.Rest)]).Text
+	sql = syntax.Read(e.lexicalDialect(), sql[:len(sql)-len(about.Rest)]).Text
 	if syntax.Verb(sql) == "ALTER" {
-		if err := done.countLosses(ctx, a.session, sql); err != nil {
+		if err := done.countLosses(ctx, e.session, sql); err != nil {
 			return err
 		}
 		ctx = sqlhook.WithTally(ctx, nil) // it may move the rows to a new table, and drop the old one
 	}
 
-	a.prepareBinding(ctx, sql)
-	sql, values := a.bound(sql)
-	out, _, err := a.session.Run(ctx, storage.SQLStatement{SQL: sql, Named: values}, rowFunc(ignore))
+	e.prepareBinding(ctx, sql)
+	sql, values := e.bound(sql)
+	out, _, err := e.session.Run(ctx, storage.SQLStatement{SQL: sql, Named: values}, rowFunc(ignore))
 	done.Rows += out.Changed
 	if out.Warning != "" {
 		done.Warnings = append(done.Warnings, out.Warning)

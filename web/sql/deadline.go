@@ -9,7 +9,7 @@ import (
 
 // untimed has the server's write timeout count only while an answer is being sent. Statements and
 // exports have their own time limits, whose errors must still reach the client.
-func untimed(answer answerer) answerer {
+func untimed(answer handlerFunc) handlerFunc {
 	return func(w http.ResponseWriter, r *http.Request, user caller) error {
 		out := timedWrites{w}
 		out.setDeadline(time.Time{})

@@ -29,7 +29,7 @@ func TestTimeLimitIsAnswered(t *testing.T) {
 	for _, accept := range []string{"application/json", "application/x-ndjson"} {
 		status, body := f.post("/api/v1/sql", `{"database": "mail", "sql": "`+endless+`"}`, "Accept", accept)
 		if status != http.StatusGatewayTimeout || !strings.Contains(body, "57014") {
-			t.Errorf("%s: %d %s", accept, status, body)
+			t.Errorf("%s: %d %s, want 504 with SQLSTATE 57014", accept, status, body)
 		}
 	}
 	for _, path := range []string{"/db/query", "/db/request"} { // which report errors with status 200

@@ -7,23 +7,23 @@ import (
 	"trivet/web"
 )
 
-// askWithoutDialect opens a session for a released link or saved query on mail that names no dialect.
+// newExecutionWithoutDialect opens a session for a released link or saved query on mail that names no dialect.
 // Those were answered in SQLite's, or in PostgreSQL's if only that took them. Today's pages always name one.
-func (c *Console) askWithoutDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
+func (c *Console) newExecutionWithoutDialect(ctx context.Context, v *web.Visit, q query) (*execution, error) {
 	q.Dialect = dialect.SQLite
 	if other := q.inOtherDialect(); !c.accepts(ctx, v, q) && c.accepts(ctx, v, other) {
 		q = other
 	}
-	return c.ask(ctx, v, q)
+	return c.newExecution(ctx, v, q)
 }
 
 // unsharedQueries returns the visitor's saved queries from a [Catalogue] that is no [teamStore].
 //
 // Deprecated: It serves only stores that were written for the released interface.
-func (c *Console) unsharedQueries(ctx context.Context, v *web.Visit, database string) (all []saved, err error) {
+func (c *Console) unsharedQueries(ctx context.Context, v *web.Visit, database string) (all []savedEntry, err error) {
 	own, err := c.store.SavedQueries(ctx, v.Account.ID, database)
 	for _, q := range own {
-		all = append(all, saved{query: query{Database: database, SQL: q.SQL, SavedAs: q.Name}, Name: q.Name})
+		all = append(all, savedEntry{query: query{Database: database, SQL: q.SQL, SavedAs: q.Name}, Name: q.Name})
 	}
 	return all, err
 }

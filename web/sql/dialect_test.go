@@ -50,9 +50,9 @@ func TestAPIInPostgreSQL(t *testing.T) {
 }
 
 func TestConsoleInPostgreSQL(t *testing.T) {
-	d := newDesk(t)
-	makePostgreSQL(t, d.store)
-	ann := d.as("ann")
+	c := newConsoleFixture(t)
+	makePostgreSQL(t, c.store)
+	ann := c.as("ann")
 	ann.post("/sql/shop/table", http.StatusOK, "name", "Maker", "name0", "name", "type0", "text")
 	ann.post("/sql/shop/table", http.StatusOK, "name", "user", "name0", "price", "type0", "number",
 		"name1", "ok", "type1", "boolean", "name2", "maker", "type2", "link:Maker")

@@ -16,14 +16,14 @@ import (
 const (
 	// MaxFollowing limits concurrent feeds. Further requests get 503.
 	MaxFollowing = 64
-	// followBeat is the interval of keep-alive comments, which detect dead connections.
-	followBeat = 15 * time.Second
+	// keepAliveInterval is the interval of keep-alive comments, which detect dead connections.
+	keepAliveInterval = 15 * time.Second
 	// followWrite is the timeout of one write to a client.
 	followWrite = 30 * time.Second
 )
 
-// committed is one event of a feed.
-type committed struct {
+// commitEvent is one event of a feed.
+type commitEvent struct {
 	Version uint64          `json:"version"`
 	At      time.Time       `json:"at"`
 	Rows    json.RawMessage `json:"rows"` // of storage/database's RowChange
@@ -47,10 +47,10 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user caller) err
 	}
 
 	// Check the version first, so that an error can still set the HTTP status.
-	look, cancel := context.WithCancel(r.Context())
+	noWait, cancel := context.WithCancel(r.Context())
 	cancel()
 
-	first, err := s.databases.DatabaseChanges(look, user.SQLUser, name, after)
+	first, err := s.databases.DatabaseChanges(noWait, user.SQLUser, name, after)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (s *Server) follow(w http.ResponseWriter, r *http.Request, user caller) err
 			after = c.Version
 		}
 
-		wait, cancel := context.WithTimeout(r.Context(), followBeat)
+		wait, cancel := context.WithTimeout(r.Context(), keepAliveInterval)
 		stop := context.AfterFunc(s.stopping, cancel)
 		changes, err = s.databases.DatabaseChanges(wait, user.SQLUser, name, after)
 		stop()
@@ -121,7 +121,7 @@ func (s *Server) followFrom(r *http.Request, user caller, name string) (uint64, 
 }
 
 func writeCommit(w http.ResponseWriter, out *http.ResponseController, c storage.DatabaseChange) error {
-	event := committed{c.Version, c.At, c.Rows}
+	event := commitEvent{c.Version, c.At, c.Rows}
 	if event.Rows == nil {
 		event.Rows = unknownRows
 	}

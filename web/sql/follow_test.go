@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestFollow: events come as they are committed, and again from a version on.
+// The feed sends each commit as it happens, and can resume from a version.
 func TestFollow(t *testing.T) {
 	f := newFixture(t)
 	if status, got := f.get("/api/v1/databases/shop/changes"); status != http.StatusGone || !strings.Contains(got, "trivet database feed") {
@@ -62,7 +62,7 @@ func TestFollow(t *testing.T) {
 	id := next("id: ")
 
 	if got := next("data: "); !strings.Contains(got, `"rows":[{"table":"t","op":"insert","row":{"id":1,"n":"x"}}]`) {
-		t.Errorf("an insert: %s", got)
+		t.Errorf("an insert: %s, want the inserted row of t", got)
 	}
 
 	f.post("/api/v1/sql", `{"sql": "DELETE FROM t"}`)

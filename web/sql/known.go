@@ -11,18 +11,19 @@ import (
 
 // Limits of the login cache.
 const (
-	maxKnown = 4096
-	// knownFor is how long a password login is cached.
-	knownFor = time.Minute
+	maxCachedLogins = 4096
+	// loginCacheTime is how long a password login is cached.
+	loginCacheTime = time.Minute
 )
 
-// known caches password logins, because HTTP has no session and programs send the password with
-// each request. Any change of accounts, credentials, databases or grants clears it.
-type known struct {
+// loginCache caches password logins, because HTTP has no session and programs send the password with
+// each request. Any change of accounts, credentials, databases or grants clears it. It is safe for
+// concurrent use.
+type loginCache struct {
 	key []byte // secret key of the hashes
 
-	mu     sync.Mutex
-	asOf   uint64 // catalogue version of the entries
+	mu     sync.Mutex // protects asOf and logins
+	asOf   uint64     // catalogue version of the entries
 	logins map[[sha256.Size]byte]login
 }
 
@@ -31,47 +32,47 @@ type login struct {
 	until time.Time
 }
 
-func newKnown() *known {
-	return &known{key: auth.NewSecret(), logins: map[[sha256.Size]byte]login{}}
+func newLoginCache() *loginCache {
+	return &loginCache{key: auth.NewSecret(), logins: map[[sha256.Size]byte]login{}}
 }
 
 // hash returns the cache key for credentials: a keyed hash, so that no password is stored.
-func (k *known) hash(from netip.Addr, credentials string) [sha256.Size]byte {
+func (c *loginCache) hash(from netip.Addr, credentials string) [sha256.Size]byte {
 	b := make([]byte, 0, 256)
 	address := from.As16() // an identity includes the client's address
-	return sha256.Sum256(append(append(append(b, k.key...), address[:]...), credentials...))
+	return sha256.Sum256(append(append(append(b, c.key...), address[:]...), credentials...))
 }
 
-// at clears the cache if asOf is a newer catalogue version, and reports whether asOf is the newest
+// advanceTo clears the cache if asOf is a newer catalogue version, and reports whether asOf is the newest
 // seen. The caller holds mu.
-func (k *known) at(asOf uint64) bool {
-	if k.asOf < asOf {
-		k.asOf = asOf
-		clear(k.logins)
+func (c *loginCache) advanceTo(asOf uint64) bool {
+	if c.asOf < asOf {
+		c.asOf = asOf
+		clear(c.logins)
 	}
-	return k.asOf == asOf
+	return c.asOf == asOf
 }
 
 // login returns the cached identity for a hash of credentials.
-func (k *known) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) {
-	k.mu.Lock()
-	current := k.at(asOf)
-	l, ok := k.logins[sum]
-	k.mu.Unlock()
+func (c *loginCache) login(asOf uint64, sum [sha256.Size]byte) (auth.Identity, bool) {
+	c.mu.Lock()
+	current := c.advanceTo(asOf)
+	l, ok := c.logins[sum]
+	c.mu.Unlock()
 	return l.user, ok && current && time.Now().Before(l.until)
 }
 
 // remember caches a login that was valid at catalogue version asOf or later.
-func (k *known) remember(asOf uint64, sum [sha256.Size]byte, user auth.Identity) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (c *loginCache) remember(asOf uint64, sum [sha256.Size]byte, user auth.Identity) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
-	if !k.at(asOf) {
+	if !c.advanceTo(asOf) {
 		return
 	}
 
-	if len(k.logins) >= maxKnown {
-		clear(k.logins)
+	if len(c.logins) >= maxCachedLogins {
+		clear(c.logins)
 	}
-	k.logins[sum] = login{user, time.Now().Add(knownFor)}
+	c.logins[sum] = login{user, time.Now().Add(loginCacheTime)}
 }

@@ -10,8 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// TestPasswordOfEachRequest: a login is remembered for the requests that follow, and
-// not a moment longer than the password is good.
+// A login is cached for later requests, but only while its password is valid.
 func TestPasswordOfEachRequest(t *testing.T) {
 	f := newFixture(t)
 	query := func(password string) int {
@@ -35,15 +34,15 @@ func TestPasswordOfEachRequest(t *testing.T) {
 		t.Helper()
 		for range 2 {
 			if got := query(password); got != status {
-				t.Errorf("%q: status %d, not %d", password, got, status)
+				t.Errorf("%q: status %d, want %d", password, got, status)
 			}
 		}
 	}
 
 	expect(http.StatusOK, "secret word")
 	expect(http.StatusUnauthorized, "secret wor")
-	if len(f.server.known.logins) != 1 {
-		t.Errorf("%d logins are remembered, want 1", len(f.server.known.logins))
+	if len(f.server.logins.logins) != 1 {
+		t.Errorf("%d logins are remembered, want 1", len(f.server.logins.logins))
 	}
 
 	verifier, err := auth.NewVerifier("another word")
@@ -72,8 +71,8 @@ func TestPasswordOfEachRequest(t *testing.T) {
 	expect(http.StatusNotFound, "another word") // which of the two?
 }
 
-// TestDatabaseOfTheLogin: who names no database gets that of the login, or the only one there is for the account. The
-// answer tells nothing of the others.
+// A request that names no database uses the one in the login, or the account's only one. The response reveals no
+// other database.
 func TestDatabaseOfTheLogin(t *testing.T) {
 	f := newFixture(t)
 	verifier, err := auth.NewVerifier("secret word")
@@ -100,7 +99,7 @@ func TestDatabaseOfTheLogin(t *testing.T) {
 
 		body, err := io.ReadAll(response.Body)
 		if err != nil || response.StatusCode != status || !strings.Contains(string(body), want) || strings.Contains(string(body), "shop") {
-			t.Errorf("%s: %d %s %v", login, response.StatusCode, body, err)
+			t.Errorf("%s: got %d %s, %v, want %d with %q and no mention of shop", login, response.StatusCode, body, err, status, want)
 		}
 	}
 
@@ -133,7 +132,7 @@ func TestDatabaseOfTheLogin(t *testing.T) {
 	ask("bob@example.org/nowhere", http.StatusNotFound, "nowhere")
 }
 
-// A node that is starting refuses nobody's password: the client would ask its user for another.
+// A starting node must not report a wrong password, or the client would ask its user for another.
 func TestLoginWhileStarting(t *testing.T) {
 	f := newFixture(t)
 	f.server.auth = func() *auth.Authenticator { return nil }

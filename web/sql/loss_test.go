@@ -89,7 +89,7 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 		{api, `{"sql": "SELECT 1"}` + insert, "more follows"},
 	} {
 		if _, got := f.post(c[0], c[1]); !strings.Contains(got, c[2]) {
-			t.Errorf("%s: %s", c[1], got)
+			t.Errorf("%s: got %s, want %s", c[1], got, c[2])
 		}
 	}
 
@@ -100,7 +100,7 @@ func TestNothingOfARequestIsDroppedSilently(t *testing.T) {
 }
 
 func TestConsoleWarnsBeforeADropCascades(t *testing.T) {
-	d := newDesk(t).as("ann")
-	page := d.post("/sql/shop", 200, "sql", club+"; DROP TABLE member")
-	d.has(page, `cascaded: 2 rows deleted in table "payment"`, "Nothing is changed yet")
+	c := newConsoleFixture(t).as("ann")
+	page := c.post("/sql/shop", 200, "sql", club+"; DROP TABLE member")
+	c.has(page, `cascaded: 2 rows deleted in table "payment"`, "Nothing is changed yet")
 }

@@ -78,11 +78,11 @@ func (m *answerMemory) keepCommitted(results []storage.SQLRows) error {
 	return nil
 }
 
-// metered is a sink that counts each row while another sink writes it.
-type metered struct{ storage.SQLSink }
+// meteredSink is a sink that counts each row while another sink writes it.
+type meteredSink struct{ storage.SQLSink }
 
 // Row implements [storage.SQLSink].
-func (m metered) Row(row []storage.SQLValue) error {
+func (m meteredSink) Row(row []storage.SQLValue) error {
 	var memory database.Reservation
 	defer memory.Release()
 	if err := memory.Take(answerSize(row)); err != nil {

@@ -17,7 +17,7 @@ import (
 // plainStatements parses statements whose parameters are simple values. ok is false for any other
 // or invalid input.
 func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
-	p := &plain{in: body}
+	p := &plainParser{in: body}
 	ok = p.list(func() bool {
 		var st storage.SQLStatement
 		if p.peek() != '[' {
@@ -45,14 +45,14 @@ func plainStatements(body []byte) (statements []storage.SQLStatement, ok bool) {
 	return statements, ok && p.peek() == 0 && p.at == len(p.in)
 }
 
-// plain is a parser for a subset of JSON.
-type plain struct {
+// plainParser is a parser for a subset of JSON.
+type plainParser struct {
 	in []byte
 	at int
 }
 
 // peek skips white space and returns the next byte, or 0 at the end.
-func (p *plain) peek() byte {
+func (p *plainParser) peek() byte {
 	for ; p.at < len(p.in); p.at++ {
 		switch c := p.in[p.at]; c {
 		case ' ', '\t', '\r', '\n':
@@ -64,7 +64,7 @@ func (p *plain) peek() byte {
 }
 
 // list parses an array, and calls each to parse every element.
-func (p *plain) list(each func() bool) bool {
+func (p *plainParser) list(each func() bool) bool {
 	if p.peek() != '[' {
 		return false
 	}
@@ -90,7 +90,7 @@ func (p *plain) list(each func() bool) bool {
 }
 
 // text reads a string without escapes.
-func (p *plain) text() (string, bool) {
+func (p *plainParser) text() (string, bool) {
 	if p.peek() != '"' {
 		return "", false
 	}
@@ -109,7 +109,7 @@ func (p *plain) text() (string, bool) {
 }
 
 // value parses a string, null, boolean or integer.
-func (p *plain) value() (storage.SQLValue, bool) {
+func (p *plainParser) value() (storage.SQLValue, bool) {
 	switch p.peek() {
 	case '"':
 		return p.text()
@@ -123,7 +123,7 @@ func (p *plain) value() (storage.SQLValue, bool) {
 	return p.integer()
 }
 
-func (p *plain) word(w string) bool {
+func (p *plainParser) word(w string) bool {
 	if len(p.in)-p.at < len(w) || string(p.in[p.at:p.at+len(w)]) != w {
 		return false
 	}
@@ -132,7 +132,7 @@ func (p *plain) word(w string) bool {
 }
 
 // integer parses an integer of at most 18 digits.
-func (p *plain) integer() (storage.SQLValue, bool) {
+func (p *plainParser) integer() (storage.SQLValue, bool) {
 	from := p.at
 	negative := p.at < len(p.in) && p.in[p.at] == '-'
 	if negative {

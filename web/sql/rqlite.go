@@ -259,7 +259,7 @@ func (s *Server) rqliteRequest(w http.ResponseWriter, r *http.Request, user call
 // rqliteStatus and rqliteNodes tell clients that this node is the leader, because any node accepts
 // all statements.
 func rqliteStatus(w http.ResponseWriter, r *http.Request, _ caller) error {
-	answer(w, http.StatusOK, map[string]any{"store": map[string]any{"leader": map[string]string{"node_id": "1", "addr": r.Host}}})
+	writeJSON(w, http.StatusOK, map[string]any{"store": map[string]any{"leader": map[string]string{"node_id": "1", "addr": r.Host}}})
 	return nil
 }
 
@@ -268,6 +268,6 @@ func rqliteNodes(w http.ResponseWriter, r *http.Request, _ caller) error {
 	if r.TLS != nil {
 		scheme = "https://"
 	}
-	answer(w, http.StatusOK, map[string]any{"1": map[string]any{"api_addr": scheme + r.Host, "addr": r.Host, "reachable": true, "leader": true}})
+	writeJSON(w, http.StatusOK, map[string]any{"1": map[string]any{"api_addr": scheme + r.Host, "addr": r.Host, "reachable": true, "leader": true}})
 	return nil
 }

@@ -42,7 +42,7 @@ func TestGorqlite(t *testing.T) {
 	written, err := c.WriteParameterized([]gorqlite.ParameterizedStatement{{Query: "INSERT INTO g (name, at, size) VALUES (?, ?, ?)", Arguments: []any{"it's", "2026-05-01 10:00:00", 1.5}},
 		{Query: "INSERT INTO g (name) VALUES (?)", Arguments: []any{nil}}})
 	if err != nil || len(written) != 2 || written[1].LastInsertID != 2 || written[0].RowsAffected != 1 {
-		t.Errorf("write: %+v %v", written, err)
+		t.Errorf("write: %+v %v, want two results, with one row affected and the last id 2", written, err)
 	}
 	if _, err := c.Write([]string{"INSERT INTO g (id) VALUES (7)", "INSERT INTO g (id) VALUES (7)"}); err == nil || !strings.Contains(err.Error(), "UNIQUE") {
 		t.Errorf("twice the same: %v", err)
@@ -67,14 +67,14 @@ func TestGorqlite(t *testing.T) {
 	_ = c.SetConsistencyLevel(gorqlite.ConsistencyLevelWeak)
 	rows, err := c.QueryOne("SELECT name, at, size FROM g ORDER BY id")
 	if err != nil || rows.NumRows() != 2 || !rows.Next() {
-		t.Fatalf("query: %+v %v", rows, err)
+		t.Fatalf("query: %+v %v, want two rows", rows, err)
 	}
 
 	var name string
 	var at time.Time
 	var size float64
 	if err := rows.Scan(&name, &at, &size); err != nil || name != "it's" || !at.Equal(time.Date(2026, 5, 1, 10, 0, 0, 0, time.UTC)) || size != 1.5 {
-		t.Errorf("%q %v %v %v", name, at, size, err)
+		t.Errorf("%q %v %v %v, want it's, 2026-05-01 10:00 UTC and 1.5", name, at, size, err)
 	}
 }
 

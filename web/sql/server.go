@@ -34,15 +34,15 @@ type Databases interface {
 	Catalogue() uint64
 }
 
-// Server serves the HTTP API for SQL.
+// Server serves the HTTP API for SQL. Its handlers run concurrently.
 type Server struct {
 	databases Databases
 	auth      func() *auth.Authenticator
 	fresh     func() error
-	known     *known
+	logins    *loginCache
 	console   atomic.Pointer[Console]
-	running   chan struct{}
-	following chan struct{}
+	running   chan struct{} // a semaphore for requests
+	following chan struct{} // a semaphore for change feeds
 	stopping  context.Context
 	stop      context.CancelFunc
 
@@ -55,7 +55,7 @@ const staleHeader = "Trivet-Possibly-Stale"
 // New returns a server. authenticator may return nil while the node is starting. fresh, if not nil,
 // returns an error while this node may lack acknowledged writes.
 func New(databases Databases, authenticator func() *auth.Authenticator, fresh func() error) *Server {
-	s := &Server{databases: databases, auth: authenticator, fresh: fresh, known: newKnown(), running: make(chan struct{}, MaxRunning), following: make(chan struct{}, MaxFollowing)}
+	s := &Server{databases: databases, auth: authenticator, fresh: fresh, logins: newLoginCache(), running: make(chan struct{}, MaxRunning), following: make(chan struct{}, MaxFollowing)}
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }
@@ -102,21 +102,21 @@ func StatementPaths() (paths []string) {
 	return paths
 }
 
-type answerer func(w http.ResponseWriter, r *http.Request, user caller) error
+type handlerFunc func(w http.ResponseWriter, r *http.Request, user caller) error
 
 // authenticated wraps answer with a concurrency limit, authentication and error responses.
-func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handler {
+func (s *Server) authenticated(slots chan struct{}, answer handlerFunc) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		select {
 		case slots <- struct{}{}:
 			defer func() { <-slots }()
 		default:
-			fail(w, &storage.SQLError{State: "53300", Message: "too many requests are running", Hint: "try again later"})
+			writeError(w, &storage.SQLError{State: "53300", Message: "too many requests are running", Hint: "try again later"})
 			return
 		}
 
 		if r.Header.Get("Sec-Fetch-Site") == "cross-site" { // another site must not use a password that the browser remembers
-			fail(w, &storage.SQLError{State: "42501", Message: "requests from pages of other sites are refused"})
+			writeError(w, &storage.SQLError{State: "42501", Message: "requests from pages of other sites are refused"})
 			return
 		}
 
@@ -127,10 +127,10 @@ func (s *Server) authenticated(slots chan struct{}, answer answerer) http.Handle
 		who, err := s.user(r)
 		if err == nil {
 			r.Body = http.MaxBytesReader(w, r.Body, MaxBody)
-			err = watched(w, r, who, answer)
+			err = serveWatched(w, r, who, answer)
 		}
 		if err != nil {
-			fail(w, err)
+			writeError(w, err)
 		}
 	})
 }
@@ -141,8 +141,8 @@ type caller struct {
 	watch *auth.Connection // ends the request when its credential is revoked; may be nil
 }
 
-// watched answers a request for as long as its credential holds.
-func watched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer answerer) error {
+// serveWatched answers a request for as long as its credential holds.
+func serveWatched(w http.ResponseWriter, r *http.Request, who auth.Identity, answer handlerFunc) error {
 	ctx, cancel := context.WithCancelCause(r.Context())
 	defer cancel(nil)
 
@@ -216,15 +216,15 @@ func (s *Server) basic(r *http.Request, channel auth.Channel, from netip.Addr) (
 	}
 
 	asOf := s.databases.Catalogue()
-	sum := s.known.hash(from, r.Header.Get("Authorization"))
-	if who, ok := s.known.login(asOf, sum); ok {
+	sum := s.logins.hash(from, r.Header.Get("Authorization"))
+	if who, ok := s.logins.login(asOf, sum); ok {
 		return who, loginError(s.connections.Available())
 	}
 
 	name, _ = splitLogin(name)
 	who, err := authenticator.Password(r.Context(), channel, name, password)
 	if err == nil {
-		s.known.remember(asOf, sum, who)
+		s.logins.remember(asOf, sum, who)
 	}
 	return who, loginError(err)
 }
@@ -262,15 +262,15 @@ func problemOf(err error) (problem, int) {
 	return problem{e.Message, state, e.Hint, e.Offset}, status
 }
 
-func fail(w http.ResponseWriter, err error) {
+func writeError(w http.ResponseWriter, err error) {
 	p, status := problemOf(err)
 	if status == http.StatusUnauthorized {
 		w.Header().Set("WWW-Authenticate", `Basic realm="trivet sql"`)
 	}
-	answer(w, status, map[string]any{"error": p})
+	writeJSON(w, status, map[string]any{"error": p})
 }
 
-func answer(w http.ResponseWriter, status int, v any) {
+func writeJSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(status)

@@ -141,12 +141,12 @@ func TestAPI(t *testing.T) {
 	for _, test := range tests {
 		status, got := f.post(test.path, test.body, "Accept", test.accept)
 		if status != test.status || !strings.Contains(got, test.want) {
-			t.Errorf("%s: %d %s", test.name, status, got)
+			t.Errorf("%s: got %d %s, want %d with %s", test.name, status, got, test.status, test.want)
 		}
 	}
 }
 
-func TestWhoMayAsk(t *testing.T) {
+func TestAuthentication(t *testing.T) {
 	f := newFixture(t)
 	basic := func(password string) string {
 		r, _ := http.NewRequest(http.MethodGet, "/", nil)

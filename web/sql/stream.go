@@ -26,7 +26,7 @@ func stream(ctx context.Context, w http.ResponseWriter, session storage.SQLSessi
 	w.Header().Set("Cache-Control", "no-store")
 	st.Alone = true
 
-	out, _, err := session.Run(ctx, st, metered{sink})
+	out, _, err := session.Run(ctx, st, meteredSink{sink})
 	if out.Warning != "" { // only statements without rows warn, so nothing has been sent
 		w.Header().Set("Trivet-Warning", out.Warning)
 	}

@@ -40,7 +40,7 @@ func (f *fixture) leastWork(body string) work {
 		after := f.workSoFar()
 
 		if answer := w.Body.String(); !strings.Contains(answer, `"rows_affected":1`) || strings.Contains(answer, "error") {
-			f.t.Fatal(answer)
+			f.t.Fatalf("got %v, want one affected row and no error", answer)
 		}
 
 		least.bytes = min(least.bytes, after.bytes-before.bytes)
