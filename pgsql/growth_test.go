@@ -296,11 +296,13 @@ func checkGrowthOfChanges(t *testing.T, growth string, changes ...string) {
 		measure := func(size int) int64 {
 			ask(t, conn, fmt.Sprintf("INSERT INTO t SELECT generate_series(1, %d), 1", size))
 			defer ask(t, conn, "DELETE FROM t")
+
+			ask(t, conn, "BEGIN") // or a write that outlasts its turn on a busy machine would run twice
+			defer ask(t, conn, "ROLLBACK")
 			return stepsOf(func() { ask(t, conn, change) })
 		}
 
-		// On a busy machine a write outlasts its turn, and runs a second time.
-		if small, large := measure(100), measure(400); float64(large) > 2*allowedGrowth[growth]*float64(small) {
+		if small, large := measure(100), measure(400); float64(large) > allowedGrowth[growth]*float64(small) {
 			t.Errorf("%s: got %d steps, and %d for four times the rows; want a %s cost", change, small, large, growth)
 		}
 	}

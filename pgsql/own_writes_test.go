@@ -17,6 +17,7 @@ import (
 
 const ownWritesSchema = `
 	CREATE TABLE t (id int PRIMARY KEY, n numeric, m numeric DEFAULT 9, twice numeric GENERATED ALWAYS AS (2 * n) STORED);
+	CREATE INDEX ON t (n);
 	CREATE TABLE child (id int REFERENCES t ON DELETE CASCADE ON UPDATE CASCADE);
 	CREATE TABLE log (n numeric);
 	CREATE VIEW all_t AS SELECT * FROM t;
@@ -56,6 +57,7 @@ var ownWritesGrammar = map[string][]string{
 	"change": {
 		"UPDATE t SET {set} WHERE {condition}",
 		"UPDATE t SET {set}, m = v.k FROM {joined}",
+		"UPDATE t SET (n, m) = (SELECT max(n), min(m) + 1 FROM t x WHERE x.id <> t.id) WHERE {condition}",
 		"DELETE FROM t WHERE {condition}",
 		"INSERT INTO t (id, n) SELECT t.id + 4, {value} FROM t",
 		"INSERT INTO t (id, n) VALUES (5, 1)",
@@ -69,6 +71,7 @@ var ownWritesGrammar = map[string][]string{
 	"read": {
 		"7", "total()", "total()", "stable_total()",
 		"(SELECT max(n) FROM t x)",
+		"(SELECT count(*) FROM t x WHERE x.n = 3 * t.id - 3)",
 		"(SELECT sum(twice + m) FROM t x WHERE x.id <> t.id)",
 		"coalesce((SELECT n FROM all_t x WHERE x.id = t.id - 1), 0)",
 		"(SELECT count(*) FROM old WHERE old.n < t.id + 8)",

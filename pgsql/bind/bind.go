@@ -196,7 +196,6 @@ func bindStatement(written *syntax.Tree, env Env, given []types.Type) (plan *Pla
 		copy(b.plan.Params, given)
 		err = b.root()
 	}
-
 	if b.plan.System && b.parsedAsPostgreSQL() && (b.wasTyped || err != nil) { // the catalogue was named only later
 		b = newBinder(tree, env)
 		b.useCatalog()

@@ -61,7 +61,7 @@ func (b *binder) mustStream(c *change) bool {
 	if c.Verb == "INSERT" {
 		return c.insertsMany && b.readByVolatile(c, func(use *routineUse) bool { return use.token < c.Rows.To })
 	}
-	if c.selectsByKey() || slices.ContainsFunc(c.Set, sharesSubquery) {
+	if c.selectsByKey() || slices.ContainsFunc(c.Set, b.sharesVolatileSubquery) {
 		return false
 	}
 
@@ -69,11 +69,11 @@ func (b *binder) mustStream(c *change) bool {
 	return b.lateTests(c) != nil || c.computesFirst && (b.readByVolatile(c, isAssigned) || b.readByTriggers(c))
 }
 
-// sharesSubquery reports whether several columns take their values from one subquery. A streamed change
-// would run that once for each column.
-func sharesSubquery(a syntax.Assignment) bool {
+// sharesVolatileSubquery reports whether several columns take their values from one subquery with a volatile
+// call. A streamed change would run that once for each column.
+func (b *binder) sharesVolatileSubquery(a syntax.Assignment) bool {
 	_, isSubquery := a.X.(*syntax.Subquery)
-	return isSubquery && len(a.Columns) > 1
+	return isSubquery && len(a.Columns) > 1 && b.callsIn(a.X) != nil
 }
 
 // lateTests returns the conjuncts of WHERE that must see the rows written so far. In a join there are none,

@@ -79,7 +79,6 @@ func applyChangeDatabase(t *engine.Tx, b changeDatabase) (any, error) {
 	if err == nil && t.Level >= quarantineLevel {
 		err = effect.Check()
 	}
-
 	if err != nil { // deterministic: depends only on the command
 		return uint64(0), setQuarantine(t, b.ID, err.Error())
 	}

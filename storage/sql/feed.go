@@ -118,7 +118,6 @@ func (s *Store) DatabaseChanges(
 			} else if errors.Is(err, errNoVersion) {
 				found, err = s.databaseChanges(context.WithoutCancel(ctx), user, name, after)
 			}
-
 			if err != nil || len(found) > 0 {
 				return found, err
 			}

@@ -103,7 +103,6 @@ func (h *host) defaultBarrier() func(context.Context) error {
 		if name == "" && h.Forwards() {
 			name, err = h.store.dialectOf(ctx, h.id, h.store.engine.Machine().Applied())
 		}
-
 		if err != nil || name != dialect.PostgreSQL {
 			return err
 		}

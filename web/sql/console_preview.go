@@ -83,7 +83,6 @@ func (e *execution) transact(
 		mailErr := done.readMail(ctx, e.session)
 		err = cmp.Or(rowsErr, mailErr)
 	}
-
 	if err != nil || !accept(done) {
 		rollbackErr := forEachRow(ctx, e.session, "ROLLBACK", ignore)
 		return done, cmp.Or(err, rollbackErr)
