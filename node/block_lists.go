@@ -24,7 +24,8 @@ func (b blockLists) Offered(ctx context.Context) ([]web.OfferedList, error) {
 			Restricted: o.Restricted}
 		same := func(l senders.List) bool { return l.Zone == o.Zone }
 		if slices.ContainsFunc(settings.Lists, same) {
-			list.On, list.Problem = true, senders.ListTest(ctx, b.node.Resolver, o.List)
+			list.On = true
+			list.Problem = senders.ListTest(ctx, b.node.Resolver, o.List)
 		}
 		offered = append(offered, list)
 	}

@@ -45,7 +45,8 @@ func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRe
 			if r.Type+" "+r.Name == record.Record {
 				record.Name = strings.TrimSuffix(r.Name, ".")
 				record.Type = r.Type
-				record.Purpose, record.Values = purposeOf(r, domain), append(record.Values, plainValue(r))
+				record.Purpose = purposeOf(r, domain)
+				record.Values = append(record.Values, plainValue(r))
 			}
 		}
 

@@ -232,7 +232,8 @@ func (m moveIn) pull(ctx context.Context, task moveTask, protocol davmigrate.Pro
 	failure := ""
 	task.Details = slices.Concat(r.Problems, r.Notes)
 	if err != nil {
-		failure, task.Details = "move.failed", append(task.Details, err.Error())
+		failure = "move.failed"
+		task.Details = append(task.Details, err.Error())
 	}
 	m.node.moves.finish(task.moveStep, failure, r.Found, r.Saved(), r.Unchanged, r.Skipped)
 }

@@ -72,11 +72,11 @@ func lockStopped(ctx context.Context, dir datadir.Dir) (s config.Settings, unloc
 	}
 
 	s = config.Default()
-	if err = s.ReadFile(dir.SettingsFile()); err == nil {
-		err = openKey(ctx, dir, s)
+	if err := s.ReadFile(dir.SettingsFile()); err != nil {
+		unlock()
+		return s, nil, err
 	}
-
-	if err != nil {
+	if err := openKey(ctx, dir, s); err != nil {
 		unlock()
 		return s, nil, err
 	}

@@ -56,15 +56,7 @@ func RestoreAs(
 		return r, err
 	}
 
-	if err = store.Machine().Restore(state); err == nil {
-		err = step(store)
-	}
-
-	var applied uint64
-	if err == nil {
-		applied, err = store.Machine().Persist(ctx)
-	}
-
+	applied, err := restoreState(ctx, store, state, step)
 	if err = errors.Join(err, store.Close()); err != nil {
 		return r, err
 	}
@@ -80,27 +72,51 @@ func RestoreAs(
 	limited, cancel := context.WithTimeout(ctx, restoreTimeout)
 	defer cancel()
 
-	if err = n.WaitReady(limited); err == nil {
-		err = n.Store.Gate.SetMode(limited, mode)
+	r, err = n.finishRestore(limited, mode)
+	return r, errors.Join(err, n.Close())
+}
+
+// restoreState loads a snapshot into store, calls step, and makes the result durable up to applied.
+func restoreState(
+	ctx context.Context, store *storage.Store, state io.Reader, step func(*storage.Store) error,
+) (applied uint64, err error) {
+	if err := store.Machine().Restore(state); err != nil {
+		return 0, err
 	}
-	if err == nil {
-		err = n.backups.BeginLineage(limited)
+	if err := step(store); err != nil {
+		return 0, err
 	}
-	if err == nil {
-		r.Held, err = n.Store.StandAlone(limited)
+	return store.Machine().Persist(ctx)
+}
+
+// finishRestore separates a restored state from the cluster that it came from.
+func (n *Node) finishRestore(ctx context.Context, mode gatestate.Mode) (r Recovered, err error) {
+	if err := n.WaitReady(ctx); err != nil {
+		return r, err
 	}
-	if err == nil {
-		err = n.cluster.EnsureShared(limited)
+	if err := n.Store.Gate.SetMode(ctx, mode); err != nil {
+		return r, err
 	}
 
-	if err == nil { // the original cluster may still use the backup destination
-		err = n.backups.Unschedule(limited)
+	if err := n.backups.BeginLineage(ctx); err != nil {
+		return r, err
 	}
-	if err == nil {
-		r.Waiting, err = n.inherit(limited)
+	if r.Held, err = n.Store.StandAlone(ctx); err != nil {
+		return r, err
 	}
-	if err == nil { // the first start must find the mode before it replays the log
-		_, err = n.Store.Machine().Persist(limited)
+	if err := n.cluster.EnsureShared(ctx); err != nil {
+		return r, err
 	}
-	return r, errors.Join(err, n.Close())
+
+	// The original cluster may still use the backup destination.
+	if err := n.backups.Unschedule(ctx); err != nil {
+		return r, err
+	}
+	if r.Waiting, err = n.inherit(ctx); err != nil {
+		return r, err
+	}
+
+	// The first start must find the mode before it replays the log.
+	_, err = n.Store.Machine().Persist(ctx)
+	return r, err
 }

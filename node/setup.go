@@ -72,29 +72,39 @@ func firstState(
 		return nil, err
 	}
 
+	records, err = n.initializeCluster(ctx, first)
+	return records, errors.Join(err, n.Close())
+}
+
+// initializeCluster fills the empty state of a new cluster, and returns its domain's DNS records.
+func (n *Node) initializeCluster(ctx context.Context, first firstData) ([]zone.Record, error) {
 	limited, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 
-	if err = n.WaitReady(limited); err == nil {
-		err = n.cluster.RaiseLevel(limited)
+	if err := n.WaitReady(limited); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = n.createInitialData(limited, first.admin, first.domain)
-	}
-	if err == nil && first.service != "" {
-		_, err = n.cluster.SetName(limited, cluster.NameRequest{Name: first.service})
-	}
-	if err == nil {
-		err = n.certs.Load()
+	if err := n.cluster.RaiseLevel(limited); err != nil {
+		return nil, err
 	}
 
-	if err == nil {
-		records, err = n.zones.Records(limited, control.Named{Name: first.domain})
+	if err := n.createInitialData(limited, first.admin, first.domain); err != nil {
+		return nil, err
 	}
-	if err == nil && first.settings != "" {
-		err = n.applySettings(ctx, first.settings) // a long text may take longer than setupTimeout
+	if first.service != "" {
+		if _, err := n.cluster.SetName(limited, cluster.NameRequest{Name: first.service}); err != nil {
+			return nil, err
+		}
 	}
-	return records, errors.Join(err, n.Close())
+	if err := n.certs.Load(); err != nil {
+		return nil, err
+	}
+
+	records, err := n.zones.Records(limited, control.Named{Name: first.domain})
+	if err != nil || first.settings == "" {
+		return records, err
+	}
+	return records, n.applySettings(ctx, first.settings) // a long text may take longer than setupTimeout
 }
 
 func (n *Node) createInitialData(ctx context.Context, admin FirstAdmin, domain string) error {

@@ -48,10 +48,11 @@ func VerifyStopped(ctx context.Context, dir datadir.Dir) (storage.Verification, 
 	limited, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
 
-	var found storage.Verification
-	if err = n.WaitReady(limited); err == nil {
-		found, err = n.Store.Verify(ctx, nil)
+	if err := n.WaitReady(limited); err != nil {
+		return storage.Verification{}, errors.Join(err, n.Close())
 	}
+
+	found, err := n.Store.Verify(ctx, nil)
 	return found, errors.Join(err, n.Close())
 }
 

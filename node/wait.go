@@ -23,14 +23,16 @@ const (
 // WaitFor retries a startup step, for up to a minute, while it fails because a volume, an address
 // or DNS is not available yet. It returns nil if ctx ends.
 func WaitFor(ctx context.Context, log *slog.Logger, step func() error) error {
-	for began, told := time.Now(), false; ; {
+	began := time.Now()
+	warned := false
+	for {
 		err := step()
 		if err == nil || !isTransient(err) || time.Since(began) > lateTimeout {
 			return err
 		}
 
-		if !told {
-			told = true
+		if !warned {
+			warned = true
 			log.Warn("waiting for a volume, network address or DNS to become available", "error", err, "limit",
 				lateTimeout)
 		}

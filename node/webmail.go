@@ -16,9 +16,8 @@ const settingImageKey = "webmail.image-key"
 
 // mountWebmail mounts the webmail.
 func (n *Node) mountWebmail() (err error) {
-	if n.imports, err = transfer.NewImportJobs(n.Replica, func() bool {
-		return n.imap.Load() != nil
-	}); err != nil {
+	imapReady := func() bool { return n.imap.Load() != nil }
+	if n.imports, err = transfer.NewImportJobs(n.Replica, imapReady); err != nil {
 		return err
 	}
 

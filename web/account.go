@@ -63,7 +63,10 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 		return err
 	}
 
-	page.Programs, page.Scopes, page.Factors, page.Apart = have.AppPasswords, auth.Scopes(), len(second.Factors), have.Apart
+	page.Programs = have.AppPasswords
+	page.Scopes = auth.Scopes()
+	page.Factors = len(second.Factors)
+	page.Apart = have.Apart
 	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Status: status, Refusal: refusalOf(page.Problem)})
 }
 

@@ -50,11 +50,15 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	}
 
 	err = s.store.AddAppPassword(r.Context(), v.Account.Address, name, string(scope), verifier)
-	if problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong",
-		storage.KindTooLarge: "app.too-many"}[storage.KindOf(err)]; err != nil && problem != "" {
-		return refuse(http.StatusBadRequest, problem)
-	}
 	if err != nil {
+		switch storage.KindOf(err) {
+		case storage.KindExists:
+			return refuse(http.StatusBadRequest, "security.exists")
+		case storage.KindInvalid:
+			return refuse(http.StatusBadRequest, "security.name-wrong")
+		case storage.KindTooLarge:
+			return refuse(http.StatusBadRequest, "app.too-many")
+		}
 		return err
 	}
 

@@ -78,7 +78,9 @@ const maxAddress = 320
 // looked up, so that responses do not reveal whether it exists.
 func domainOfAddress(address string) (string, bool) {
 	at := strings.LastIndexByte(address, '@')
-	if at < 1 || at == len(address)-1 || len(address) > maxAddress || strings.ContainsFunc(address, func(r rune) bool { return r <= ' ' || r == 0x7f || r == 0xfffd }) {
+	hasBothParts := at >= 1 && at < len(address)-1
+	unprintable := func(r rune) bool { return r <= ' ' || r == 0x7f || r == 0xfffd }
+	if !hasBothParts || len(address) > maxAddress || strings.ContainsFunc(address, unprintable) {
 		return "", false
 	}
 	return strings.ToLower(address[at+1:]), true

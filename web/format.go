@@ -30,8 +30,8 @@ func sizeIn(language string, n int64) string {
 	value := float64(n)
 	unit := 0
 	for value >= 999.5 && unit < len(units)-1 {
-		value = value / 1000
-		unit = unit + 1
+		value /= 1000
+		unit++
 	}
 
 	if unit == 0 || value >= 99.5 {
@@ -73,7 +73,8 @@ func (v *Visit) When(t, now time.Time) string {
 	key := "date.day"
 	args := []any{t.Day(), months[t.Month()-1]}
 	if t.Year() != now.Year() {
-		key, args = "date.date", append(args, t.Year())
+		key = "date.date"
+		args = append(args, t.Year())
 	}
 	return translate(v.Language, key, args...)
 }

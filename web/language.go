@@ -73,7 +73,8 @@ func (s *Shell) setLanguage(w http.ResponseWriter, r *http.Request, v *Visit) er
 	chosen := r.PostFormValue("language")
 	effective := chosen
 	if catalogues()[chosen] == nil {
-		chosen, effective = "", languageOf(r.Header.Get("Accept-Language"))
+		chosen = ""
+		effective = languageOf(r.Header.Get("Accept-Language"))
 	}
 	if v.LoggedIn() {
 		s.keepLanguage(r.Context(), v.Account.ID, effective)

@@ -210,9 +210,11 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	case errors.As(err, &tooLarge):
 		status = http.StatusRequestEntityTooLarge
 	case tier.IsLost(err):
-		status, p.Detail = http.StatusServiceUnavailable, v.T("tier.message-lost")
+		status = http.StatusServiceUnavailable
+		p.Detail = v.T("tier.message-lost")
 	case errors.As(err, new(tier.ReadError)):
-		status, p.Detail = http.StatusServiceUnavailable, v.T("tier.unavailable")
+		status = http.StatusServiceUnavailable
+		p.Detail = v.T("tier.unavailable")
 	case errors.As(err, &typed) && kinds[typed.Kind].status != 0:
 		status = kinds[typed.Kind].status
 		p.Detail, p.Node = v.Wrong(typed)

@@ -37,7 +37,8 @@ func (s *Shell) loginParty(r *http.Request) (*webauthn.WebAuthn, error) {
 }
 
 func newRelyingParty(r *http.Request) (*webauthn.WebAuthn, error) {
-	name, scheme := hostname(r.Host), "https"
+	name := hostname(r.Host)
+	scheme := "https"
 	if r.TLS == nil {
 		scheme = "http"
 	}

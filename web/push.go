@@ -79,10 +79,12 @@ func (p pushPages) subscribe(w http.ResponseWriter, r *http.Request, v *Visit) e
 		Endpoint: r.PostFormValue("endpoint"), PublicKey: key, Secret: secret,
 	})
 
-	if err == nil {
-		http.Redirect(w, r, pushPath, http.StatusSeeOther)
+	if err != nil {
+		return err
 	}
-	return err
+
+	http.Redirect(w, r, pushPath, http.StatusSeeOther)
+	return nil
 }
 
 func (p pushPages) unsubscribe(w http.ResponseWriter, r *http.Request, v *Visit) error {
@@ -90,8 +92,10 @@ func (p pushPages) unsubscribe(w http.ResponseWriter, r *http.Request, v *Visit)
 	if endpoint != "" {
 		err = p.pusher.Unsubscribe(r.Context(), v.Account.ID, endpoint)
 	}
-	if err == nil {
-		http.Redirect(w, r, pushPath, http.StatusSeeOther)
+	if err != nil {
+		return err
 	}
-	return err
+
+	http.Redirect(w, r, pushPath, http.StatusSeeOther)
+	return nil
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"encoding/json"
 	"net/http"
 )
@@ -23,9 +22,12 @@ func (s *Shell) mountWebApp() {
 
 func (s *Shell) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error {
 	type object = map[string]any
-	small, smallErr := s.assets.url("icon-192.png")
+	small, err := s.assets.url("icon-192.png")
+	if err != nil {
+		return err
+	}
 	large, err := s.assets.url("icon-512.png")
-	if err := cmp.Or(smallErr, err); err != nil {
+	if err != nil {
 		return err
 	}
 
@@ -51,11 +53,13 @@ func (s *Shell) manifest(w http.ResponseWriter, _ *http.Request, v *Visit) error
 // asset, so that browsers notice a new release.
 func (s *Shell) worker(w http.ResponseWriter, _ *http.Request, _ *Visit) error {
 	code, err := s.assets.url("worker.js")
-	if err == nil {
-		w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
-		_, _ = w.Write([]byte(`importScripts("` + code + `");`)) // fails when the client is gone
+	if err != nil {
+		return err
 	}
-	return err
+
+	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
+	_, _ = w.Write([]byte(`importScripts("` + code + `");`)) // fails when the client is gone
+	return nil
 }
 
 // offline renders the page that the service worker shows in place of an uncached page.

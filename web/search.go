@@ -97,7 +97,8 @@ func (p *searchPage) add(g hitGroup) {
 
 // addCommands adds the pages whose labels or everyday names match. Without a text, it adds the main ones.
 func (p *searchPage) addCommands() {
-	g, words := hitGroup{Label: "search.commands", Icon: "next"}, match.New(p.Text)
+	g := hitGroup{Label: "search.commands", Icon: "next"}
+	words := match.New(p.Text)
 	query := essence(p.Text)
 	var others []SearchHit // found by another name
 	offer := func(section string, item NavItem) {

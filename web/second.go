@@ -166,12 +166,10 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		}
 		return verifyCode(have, r.PostFormValue("code"), s.now(), &use)
 	})
-
-	if err == nil {
-		err = s.store.UseFactor(r.Context(), use)
-	}
-
 	if err != nil {
+		return s.refuseSecond(w, r, v, page, pending, err)
+	}
+	if err := s.store.UseFactor(r.Context(), use); err != nil {
 		return s.refuseSecond(w, r, v, page, pending, err)
 	}
 
@@ -197,7 +195,9 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	var throttled *auth.ThrottledError
 	switch {
 	case errors.As(err, &throttled):
-		status, page.Problem, page.Seconds = http.StatusTooManyRequests, "login.throttled", int(throttled.RetryAfter.Seconds())+1
+		status = http.StatusTooManyRequests
+		page.Problem = "login.throttled"
+		page.Seconds = int(throttled.RetryAfter.Seconds()) + 1
 	case errors.Is(err, auth.ErrUnavailable):
 		status = http.StatusServiceUnavailable
 		page.Problem = "login.unavailable"
@@ -223,12 +223,14 @@ func verifyCode(have storage.SecondFactor, code string, now time.Time, use *stor
 			continue
 		}
 		if step, ok := verifyTOTP(string(f.Secret), code, now); ok {
-			use.Factor, use.Counter = f.ID, step
+			use.Factor = f.ID
+			use.Counter = step
 			return true
 		}
 	}
 
-	use.Factor, use.Code = 0, sha256.Sum256([]byte(code))
+	use.Factor = 0
+	use.Code = sha256.Sum256([]byte(code))
 	return slices.Contains(have.Codes, use.Code)
 }
 
@@ -254,7 +256,8 @@ func plainCode(code string) string {
 func newCodes() (codes []string, hashes [][sha256.Size]byte) {
 	for range storage.MaxRecoveryCodes {
 		code := auth.NewPassword()
-		codes, hashes = append(codes, code), append(hashes, sha256.Sum256([]byte(plainCode(code))))
+		codes = append(codes, code)
+		hashes = append(hashes, sha256.Sum256([]byte(plainCode(code))))
 	}
 	return codes, hashes
 }

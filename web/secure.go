@@ -85,8 +85,12 @@ func secondURL(next string) string { return "/login/second?next=" + url.QueryEsc
 // localPath returns target if it is a path on this server, otherwise "/".
 func localPath(target string) string {
 	u, err := url.Parse(target)
-	if err != nil || u.Scheme != "" || u.Host != "" || u.User != nil || !strings.HasPrefix(target, "/") || strings.HasPrefix(target, "//") ||
-		strings.ContainsAny(target, "\\\r\n\t") {
+	if err != nil {
+		return "/"
+	}
+
+	namesServer := u.Scheme != "" || u.Host != "" || u.User != nil || strings.HasPrefix(target, "//")
+	if namesServer || !strings.HasPrefix(target, "/") || strings.ContainsAny(target, "\\\r\n\t") {
 		return "/"
 	}
 	return target

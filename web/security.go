@@ -120,8 +120,15 @@ func (s *Shell) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (boo
 // returns any other error.
 func (s *Shell) refuseSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	err error) error {
-	problem := map[storage.Kind]string{storage.KindExists: "security.exists", storage.KindInvalid: "security.name-wrong", storage.KindTooLarge: "security.too-many"}[storage.KindOf(err)]
-	if problem == "" {
+	var problem string
+	switch storage.KindOf(err) {
+	case storage.KindExists:
+		problem = "security.exists"
+	case storage.KindInvalid:
+		problem = "security.name-wrong"
+	case storage.KindTooLarge:
+		problem = "security.too-many"
+	default:
 		return err
 	}
 	return s.renderSecurity(w, r, v, securityPage{Problem: problem}, http.StatusBadRequest)
@@ -162,7 +169,9 @@ func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error 
 	if err != nil {
 		return err
 	}
-	if err := s.store.PutPending(r.Context(), storage.Pending{Hash: v.secret, Purpose: storage.PendingTOTP, Account: v.Account.ID, Data: data}, enrolLife); err != nil {
+
+	pending := storage.Pending{Hash: v.secret, Purpose: storage.PendingTOTP, Account: v.Account.ID, Data: data}
+	if err := s.store.PutPending(r.Context(), pending, enrolLife); err != nil {
 		return err
 	}
 
@@ -183,12 +192,11 @@ func factorName(r *http.Request, otherwise string) string {
 func (s *Shell) enrolment(r *http.Request, v *Visit, purpose storage.PendingPurpose,
 	into any) error {
 	pending, err := s.store.Pending(r.Context(), v.secret, purpose)
-	if err == nil && pending.Account != v.Account.ID {
-		err = &storage.Error{Op: "add a second factor", Kind: storage.KindNotFound}
-	}
-
 	if err != nil {
 		return err
+	}
+	if pending.Account != v.Account.ID {
+		return &storage.Error{Op: "add a second factor", Kind: storage.KindNotFound}
 	}
 	return json.Unmarshal(pending.Data, into)
 }
@@ -372,7 +380,9 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 	if err != nil {
 		return err
 	}
-	if err := s.store.PutPending(r.Context(), storage.Pending{Hash: v.secret, Purpose: storage.PendingPasskey, Account: v.Account.ID, Data: data}, enrolLife); err != nil {
+
+	pending := storage.Pending{Hash: v.secret, Purpose: storage.PendingPasskey, Account: v.Account.ID, Data: data}
+	if err := s.store.PutPending(r.Context(), pending, enrolLife); err != nil {
 		return err
 	}
 

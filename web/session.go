@@ -218,7 +218,9 @@ func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	var throttled *auth.ThrottledError
 	switch {
 	case errors.As(err, &throttled):
-		status, form.Problem, form.Seconds = http.StatusTooManyRequests, "login.throttled", int(throttled.RetryAfter.Seconds())+1
+		status = http.StatusTooManyRequests
+		form.Problem = "login.throttled"
+		form.Seconds = int(throttled.RetryAfter.Seconds()) + 1
 	case errors.Is(err, auth.ErrUnavailable):
 		status = http.StatusServiceUnavailable
 		form.Problem = "login.unavailable"

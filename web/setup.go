@@ -130,9 +130,11 @@ func (w *setup) invited(
 
 	hash = sha256.Sum256(secret)
 	pending, err := w.shell.store.Pending(r.Context(), hash, storage.PendingSetup)
-	if err == nil {
-		account, err = w.shell.store.Account(r.Context(), pending.Account)
+	if err != nil {
+		return hash, account, err
 	}
+
+	account, err = w.shell.store.Account(r.Context(), pending.Account)
 	return hash, account, err
 }
 

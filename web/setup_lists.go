@@ -56,8 +56,10 @@ func (o listOffer) show(w http.ResponseWriter, r *http.Request, v *Visit) error 
 
 func (o listOffer) use(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	err := o.lists.Use(r.Context(), v.Account, r.PostFormValue("zone"), r.PostFormValue("on") != "")
-	if err == nil {
-		http.Redirect(w, r, "/setup/lists", http.StatusSeeOther)
+	if err != nil {
+		return err
 	}
-	return err
+
+	http.Redirect(w, r, "/setup/lists", http.StatusSeeOther)
+	return nil
 }

@@ -182,12 +182,14 @@ func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
 		return nil, err
 	}
 
-	var err error
-	if s.layout, err = template.New(layoutName).Funcs(template.FuncMap{"asset": s.assets.url, "sign": s.sign, "otpauth": otpauth}).ParseFS(ownTemplates, "templates/layout.html"); err != nil {
+	functions := template.FuncMap{"asset": s.assets.url, "sign": s.sign, "otpauth": otpauth}
+	layout, err := template.New(layoutName).Funcs(functions).ParseFS(ownTemplates, "templates/layout.html")
+	if err != nil {
 		return nil, err
 	}
-
+	s.layout = layout
 	s.pages = s.ownPages()
+
 	mux.Handle("GET "+assetPath, s.assets)
 	s.Mount("GET /login", Access{}, s.showLogin)
 	s.Mount("POST /login", Access{Body: maxLoginBody}, s.login)

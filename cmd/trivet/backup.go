@@ -150,10 +150,12 @@ func (c backupCommands) backUp(
 	}
 
 	b, err := job.Run(ctx)
-	if err == nil {
-		c.node().NoteKept(ctx, repository)
+	if err != nil {
+		return b, err
 	}
-	return b, err
+
+	c.node().NoteKept(ctx, repository)
+	return b, nil
 }
 
 func backupText(w io.Writer, b backup.Backup, location string) {

@@ -64,11 +64,14 @@ func (c backupCommands) backupDrillCommand() *cobra.Command {
 // makeAbsolute resolves the paths that are not empty.
 func makeAbsolute(paths ...*string) (err error) {
 	for _, path := range paths {
-		if *path != "" && err == nil {
-			*path, err = filepath.Abs(*path)
+		if *path == "" {
+			continue
+		}
+		if *path, err = filepath.Abs(*path); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 func (c backupCommands) drill(ctx context.Context, args []string, o drillOptions) (err error) {

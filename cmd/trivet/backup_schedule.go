@@ -137,8 +137,9 @@ func (c backupCommands) fillPlan(
 	}
 
 	access, err := backup.AccessFromEnvironment()
-	if err == nil {
-		p.Access = *access
+	if err != nil {
+		return err
 	}
-	return err
+	p.Access = *access
+	return nil
 }

@@ -46,24 +46,28 @@ func (c certificateCommands) certificateACMECommand() *cobra.Command {
 			return cli.UsageOf(cmd, err)
 		}
 
-		for name, set := range map[string]func(){
-			"directory": func() { change.Directory = directory },
-			"email":     func() { change.Email = email },
-			"challenge": func() { change.Challenge = challenge },
-			"name":      func() { change.Names = names },
-			"profile":   func() { change.Profile = profile },
-			"root":      func() { change.Roots, err = readRoots(*root) },
-		} {
-			if flags.Changed(name) {
-				set()
+		if flags.Changed("directory") {
+			change.Directory = directory
+		}
+		if flags.Changed("email") {
+			change.Email = email
+		}
+		if flags.Changed("challenge") {
+			change.Challenge = challenge
+		}
+		if flags.Changed("name") {
+			change.Names = names
+		}
+		if flags.Changed("profile") {
+			change.Profile = profile
+		}
+		if flags.Changed("root") {
+			if change.Roots, err = readRoots(*root); err != nil {
+				return cli.UsageOf(cmd, err)
 			}
 		}
 
-		if err == nil {
-			err = change.Check()
-		}
-
-		if err != nil {
+		if err := change.Check(); err != nil {
 			return cli.UsageOf(cmd, err)
 		}
 		return cli.Call(c.Invocation, cmd, "certificate.acme", change, acmeText)

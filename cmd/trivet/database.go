@@ -276,10 +276,11 @@ func (c databaseCommands) databaseFeed(cmd *cobra.Command, args []string) error 
 	return cli.Call(c.Invocation, cmd, "database.feed",
 		manage.DatabaseFeed{Name: args[0], On: args[1] == "on"},
 		func(w io.Writer, changed storage.Database) {
-			fmt.Fprintf(w, "the change feed of %s is %s\n", changed.Name, map[string]string{
-				"on":  "enabled",
-				"off": "disabled",
-			}[args[1]])
+			state := "disabled"
+			if args[1] == "on" {
+				state = "enabled"
+			}
+			fmt.Fprintf(w, "the change feed of %s is %s\n", changed.Name, state)
 		})
 }
 

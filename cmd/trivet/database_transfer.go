@@ -236,12 +236,11 @@ func (c databaseCommands) exportDatabase(
 		Omit: func(problem string) { result.Omitted = append(result.Omitted, problem) }}
 	done, err := sqlfile.Export(ctx, sqlfile.Remote(conn), file, bar)
 	bar.End()
-
-	if err == nil {
-		err = durable.Sync(whole)
+	if err != nil {
+		return transfer.SQLError(err)
 	}
 
-	if err != nil {
+	if err := durable.Sync(whole); err != nil {
 		return transfer.SQLError(err)
 	}
 	if err := durable.Replace(whole, path); err != nil {

@@ -226,14 +226,11 @@ func (d demonstration) text(w io.Writer) {
 	fmt.Fprintf(w, "Trivet hosts %s on this machine, with %d messages.\n\n", d.Domain, d.Messages)
 	if len(d.Nodes) > 0 {
 		d.nodesText(w)
-	}
-
-	for _, name := range config.ListenNames {
-		if len(d.Nodes) > 0 {
-			break // nodesText has printed each node's listeners
-		}
-		if address, ok := d.Listen[name]; ok {
-			fmt.Fprintf(w, "  %s\t%s\n", name, address)
+	} else {
+		for _, name := range config.ListenNames {
+			if address, ok := d.Listen[name]; ok {
+				fmt.Fprintf(w, "  %s\t%s\n", name, address)
+			}
 		}
 	}
 

@@ -158,11 +158,10 @@ type listedImport struct {
 // importAll imports the listed accounts in turn. A failure does not stop the others.
 func (im *imapImport) importAll(ctx context.Context) error {
 	list, err := readAccountList(im.accountsFile)
-	if err == nil {
-		err = im.readCredentials(ctx)
-	}
-
 	if err != nil {
+		return err
+	}
+	if err := im.readCredentials(ctx); err != nil {
 		return err
 	}
 

@@ -56,7 +56,10 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 
 // leaveRoot switches to the owner of the data directory if the process runs as root.
 func (c nodeCommands) leaveRoot(command string, args []string) error {
-	if !owner.Current().IsRoot() || strings.HasPrefix(command, "backup") && len(args) > 0 && onlyRootWrites(args[0]) {
+	if !owner.Current().IsRoot() {
+		return nil
+	}
+	if strings.HasPrefix(command, "backup") && len(args) > 0 && onlyRootWrites(args[0]) {
 		return nil
 	}
 

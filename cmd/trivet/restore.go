@@ -202,7 +202,8 @@ func (c backupCommands) restore(
 	if err != nil {
 		return r, err
 	}
-	r.Data, r.Node = string(c.Dir), string(s.Node)
+	r.Data = string(c.Dir)
+	r.Node = string(s.Node)
 	bar := restoreBar{cli.NewProgressBar(c.Err, quiet || c.JSON)}
 	defer bar.End()
 	if backup.Remote(repository.String()) {
@@ -296,7 +297,8 @@ func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (co
 		return s, err
 	}
 
-	s.Node, s.ClusterAddress = config.NewNodeID(), ""
+	s.Node = config.NewNodeID()
+	s.ClusterAddress = ""
 	s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // a backup must not choose a command to run
 	if beside.Encrypted && !crypt.On() {
 		fmt.Fprintf(c.Err, "warning: the backed-up node was encrypted; without --%s, this one is not\n",

@@ -166,7 +166,11 @@ func (s *sqlShell) showJSON(r *pgconn.ResultReader, columns []pgconn.FieldDescri
 				return err
 			}
 
-			b.WriteString(map[bool]string{true: "{", false: ","}[i == 0])
+			if i == 0 {
+				b.WriteString("{")
+			} else {
+				b.WriteString(",")
+			}
 			b.Write(name)
 			b.WriteString(":")
 			b.Write(value)
@@ -202,7 +206,8 @@ func jsonValue(v []byte, oid uint32) ([]byte, error) {
 	case oid == pgtype.BoolOID:
 		if string(v) == "t" {
 			return []byte("true"), nil
-		} else if string(v) == "f" {
+		}
+		if string(v) == "f" {
 			return []byte("false"), nil
 		}
 	}
@@ -236,7 +241,8 @@ func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 		}
 
 		fmt.Fprintln(w, strings.Join(row, "\t"))
-		if count++; count%tableRows == 0 {
+		count++
+		if count%tableRows == 0 {
 			if err := w.Flush(); err != nil {
 				return err
 			}
@@ -244,7 +250,11 @@ func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 	}
 
 	if s.o.table {
-		fmt.Fprintf(w, "(%d %s)\n", count, map[bool]string{true: "row", false: "rows"}[count == 1])
+		noun := "rows"
+		if count == 1 {
+			noun = "row"
+		}
+		fmt.Fprintf(w, "(%d %s)\n", count, noun)
 	}
 	return w.Flush()
 }
@@ -283,8 +293,11 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 		return s.connect(ctx, cmp.Or(argument, s.o.database))
 	case `\timing`:
 		s.o.timing = !s.o.timing
-		fmt.Fprintf(s.cli.Out, "Timing is %s.\n",
-			map[bool]string{true: "on", false: "off"}[s.o.timing])
+		state := "off"
+		if s.o.timing {
+			state = "on"
+		}
+		fmt.Fprintf(s.cli.Out, "Timing is %s.\n", state)
 		return nil
 	case `\i`:
 		text, err := os.ReadFile(argument)
@@ -344,7 +357,14 @@ func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error
 // prompt returns the prompt: the database name, with * in a transaction and ! in a failed one. If a
 // statement is begun, it returns the continuation prompt.
 func (s *sqlShell) prompt(begun bool) string {
-	mark := map[byte]string{'T': "*", 'E': "!"}[s.conn.TxStatus()]
+	mark := ""
+	switch s.conn.TxStatus() {
+	case 'T':
+		mark = "*"
+	case 'E':
+		mark = "!"
+	}
+
 	if begun {
 		return strings.Repeat(" ", len(s.o.database+mark)) + "| "
 	}
@@ -466,13 +486,16 @@ var sqlKeywords = strings.Fields(`SELECT FROM WHERE GROUP BY ORDER LIMIT OFFSET 
 	ALL WITH RECURSIVE BEGIN COMMIT ROLLBACK SAVEPOINT RELEASE PRIMARY KEY UNIQUE REFERENCES
 	DEFAULT CHECK COLLATE EXPLAIN PRAGMA VACUUM ANALYZE RETURNING count sum avg min max`)
 
+func isWordByte(b byte) bool {
+	return b == '_' || '0' <= b && b <= '9' || 'a' <= b && b <= 'z' || 'A' <= b && b <= 'Z'
+}
+
 // complete returns the keywords and names that begin with the word at the cursor.
 func (s *sqlShell) complete(
 	ctx context.Context, text string, at int,
 ) (head string, found []string, tail string) {
 	from := at
-	for from > 0 && (text[from-1] == '_' || text[from-1] >= '0' && text[from-1] <= '9' ||
-		text[from-1]|0x20 >= 'a' && text[from-1]|0x20 <= 'z') {
+	for from > 0 && isWordByte(text[from-1]) {
 		from--
 	}
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,7 +44,7 @@ func joinSwitches(cmd *cobra.Command, args []string) []string {
 				value = args[i]
 			}
 			if flag.Value.Type() == "bool" && isOnOff(value) {
-				value = map[string]string{"on": "true", "off": "false"}[value]
+				value = strconv.FormatBool(value == "on")
 			}
 			arg = "--" + name + "=" + value
 		}
