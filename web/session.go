@@ -277,14 +277,13 @@ type preferenceStore interface {
 var _ preferenceStore = (*storage.Store)(nil)
 
 func (s *Shell) keepLanguage(ctx context.Context, account int64, language string) {
-	store, ok := s.store.(preferenceStore)
-	if !ok {
+	if s.preferences == nil {
 		return
 	}
 
-	known, err := store.Preferences(ctx, account)
+	known, err := s.preferences.Preferences(ctx, account)
 	if err == nil && known[PreferenceLanguage] != language {
-		err = store.SetPreference(ctx, account, PreferenceLanguage, language)
+		err = s.preferences.SetPreference(ctx, account, PreferenceLanguage, language)
 	}
 	if err != nil { // perhaps a node runs an older release
 		s.log.Debug("cannot store the account's language", "error", err)

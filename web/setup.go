@@ -79,6 +79,7 @@ func SetupPath(token string) string { return setupPath + token }
 type setup struct {
 	shell       *Shell
 	backend     SetupDesk
+	certifier   SetupCertifier // nil if backend cannot order certificates
 	directory   Directory
 	begin, page *template.Template
 }
@@ -88,6 +89,8 @@ func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
 	page := s.LazyPage(ownTemplates, "templates/setup.html", "templates/programs.html")
 	w := &setup{shell: s, backend: backend, directory: directory, begin: begin, page: page}
+	w.certifier, _ = backend.(SetupCertifier)
+
 	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET "+setupPath+"{token}", Access{}, w.showBegin)
 	s.Mount("POST "+setupPath+"{token}", Access{Body: maxLoginBody}, w.enter)
@@ -198,8 +201,8 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 		}
 	}
 
-	if store, ok := w.shell.store.(nameStore); ok && name != "" {
-		if err := store.SetAccountName(r.Context(), account.Address, name); err != nil {
+	if w.shell.displayNames != nil && name != "" {
+		if err := w.shell.displayNames.SetAccountName(r.Context(), account.Address, name); err != nil {
 			return err
 		}
 	}
@@ -348,8 +351,8 @@ func (w *setup) records(ctx context.Context, v *Visit) (r records) {
 
 	var err error
 	r.All, err = w.backend.CheckDomain(ctx, textutil.DomainOf(v.Account.Address))
-	if certifier, can := w.backend.(SetupCertifier); can && err == nil {
-		r.Certificate, err = certifier.Certificate(ctx)
+	if w.certifier != nil && err == nil {
+		r.Certificate, err = w.certifier.Certificate(ctx)
 	}
 	if err != nil {
 		r.Failed = err.Error()

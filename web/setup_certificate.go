@@ -23,11 +23,10 @@ type SetupCertificate struct {
 }
 
 func (w *setup) orderCertificate(rw http.ResponseWriter, r *http.Request, v *Visit) error {
-	certifier, can := w.backend.(SetupCertifier)
-	if !can {
+	if w.certifier == nil {
 		return errNoPage
 	}
-	if err := certifier.OrderCertificate(r.Context(), v.Account); err != nil {
+	if err := w.certifier.OrderCertificate(r.Context(), v.Account); err != nil {
 		return err
 	}
 

@@ -153,6 +153,10 @@ type Shell struct {
 	applied    func() uint64 // may be nil
 
 	connections *auth.Connections
+
+	// The released Store lacks these methods. Each field is nil unless store has them.
+	preferences  preferenceStore
+	displayNames nameStore
 }
 
 // NavItem is a link in the main navigation.
@@ -171,8 +175,22 @@ func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil
 
 // newShell returns a shell with its own pages mounted. Nobody can log in before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
-	s := &Shell{log: cfg.Logger, store: cfg.Store, ready: cfg.Ready, single: cfg.Single, host: cfg.Host, mux: mux, assets: newAssets(), now: cfg.Now, closing: make(chan struct{}),
-		connections: cfg.Connections, names: cfg.Names, applied: cfg.Applied}
+	s := &Shell{
+		log:         cfg.Logger,
+		store:       cfg.Store,
+		ready:       cfg.Ready,
+		single:      cfg.Single,
+		names:       cfg.Names,
+		host:        cfg.Host,
+		mux:         mux,
+		assets:      newAssets(),
+		now:         cfg.Now,
+		closing:     make(chan struct{}),
+		applied:     cfg.Applied,
+		connections: cfg.Connections,
+	}
+	s.preferences, _ = cfg.Store.(preferenceStore)
+	s.displayNames, _ = cfg.Store.(nameStore)
 	if s.now == nil {
 		s.now = time.Now
 	}

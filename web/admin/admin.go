@@ -44,6 +44,7 @@ type Admin struct {
 	shell    *web.Shell
 	ops      Operations
 	store    Store
+	guards   guardStore // nil if store is not one
 	now      func() time.Time
 	sections []*section
 	actions  map[string]action
@@ -53,6 +54,8 @@ type Admin struct {
 // New mounts the administration on a shell.
 func New(shell *web.Shell, ops Operations, store Store, now func() time.Time) (*Admin, error) {
 	a := &Admin{shell: shell, ops: ops, store: store, now: now, sections: allSections(), actions: allActions()}
+	a.guards, _ = store.(guardStore)
+
 	if err := shell.AddAssets(assets, "assets"); err != nil {
 		return nil, err
 	}
@@ -98,11 +101,12 @@ func (a *Admin) handler(section *section, next func(http.ResponseWriter, *call, 
 // call is one request to the administration.
 type call struct {
 	*web.Visit
-	ops   Operations
-	store Store
-	scope scope
-	req   *http.Request
-	now   time.Time
+	ops    Operations
+	store  Store
+	guards guardStore // may be nil
+	scope  scope
+	req    *http.Request
+	now    time.Time
 
 	Removed []removedRow // what the page offers to restore
 
@@ -116,7 +120,8 @@ type call struct {
 }
 
 func (a *Admin) call(r *http.Request, v *web.Visit) (*call, error) {
-	c := &call{Visit: v, ops: a.ops, store: a.store, req: r, now: a.now(), Form: url.Values{}, scope: scope{all: v.Account.Admin}}
+	c := &call{Visit: v, ops: a.ops, store: a.store, guards: a.guards, req: r, now: a.now(),
+		Form: url.Values{}, scope: scope{all: v.Account.Admin}}
 	if c.scope.all {
 		return c, nil
 	}

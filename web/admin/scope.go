@@ -102,9 +102,8 @@ func (c *call) guard(names ...string) error {
 	if c.scope.all {
 		return nil
 	}
-	store, ok := c.store.(guardStore)
-	if !ok {
+	if c.guards == nil {
 		return denied()
 	}
-	return store.GuardPrivileged(c.req.Context(), c.Account.ID, names...)
+	return c.guards.GuardPrivileged(c.req.Context(), c.Account.ID, names...)
 }

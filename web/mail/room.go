@@ -111,7 +111,9 @@ type composer struct {
 type settingsPages struct {
 	*backend
 	mover   Mover
-	maxMbox int64 // MaxMbox, except in tests
+	notes   notingMover // nil if mover is not one
+	signIns signInMover // likewise
+	maxMbox int64       // MaxMbox, except in tests
 }
 
 func newRoom(cfg Config) *Room {
@@ -131,11 +133,16 @@ func newRoom(cfg Config) *Room {
 	if r.images == nil {
 		r.images = localImageProxy(b.now)
 	}
+
+	pages := &settingsPages{backend: b, mover: cfg.Mover, maxMbox: MaxMbox}
+	pages.notes, _ = cfg.Mover.(notingMover)
+	pages.signIns, _ = cfg.Mover.(signInMover)
+
 	return &Room{
 		backend:  b,
 		reader:   r,
 		composer: &composer{b, r},
-		settings: &settingsPages{b, cfg.Mover, MaxMbox},
+		settings: pages,
 		leads:    cfg.Leads,
 	}
 }

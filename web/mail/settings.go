@@ -91,12 +91,20 @@ func (m *settingsPages) settings(w http.ResponseWriter, r *http.Request, v *web.
 func (m *settingsPages) showSettings(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, refusal error, status int,
 ) error {
+	return m.renderSettings(w, r, v, refusal, nil, status)
+}
+
+// renderSettings renders the request's tab. importErr is the error that kept an import from
+// starting, or nil.
+func (m *settingsPages) renderSettings(
+	w http.ResponseWriter, r *http.Request, v *web.Visit, refusal, importErr error, status int,
+) error {
 	p, err := m.newPage(r, v)
 	if err != nil {
 		return err
 	}
 	s := &settings{Tab: cmp.Or(r.PathValue("tab"), firstTab), Done: r.URL.Query().Get("done") == "1"}
-	if err := m.readTab(r, v, p, s); err != nil {
+	if err := m.readTab(r, v, p, s, importErr); err != nil {
 		return err
 	}
 	p.Settings = s
@@ -108,7 +116,7 @@ func (m *settingsPages) showSettings(
 }
 
 // readTab fills the fields of s that its tab shows.
-func (m *settingsPages) readTab(r *http.Request, v *web.Visit, p *pageData, s *settings) (err error) {
+func (m *settingsPages) readTab(r *http.Request, v *web.Visit, p *pageData, s *settings, importErr error) (err error) {
 	switch ctx := r.Context(); s.Tab {
 	case "writing":
 		var all service.Identities
@@ -127,12 +135,12 @@ func (m *settingsPages) readTab(r *http.Request, v *web.Visit, p *pageData, s *s
 		s.Days = int(cmp.Or(s.Vacation.Every/day, storage.DefaultVacationEvery/day))
 	case transferTab:
 		s.Moving, s.Largest = m.mover.Import(v.Account.ID), m.maxMbox
-		if mover, ok := m.mover.(notingMover); ok {
-			s.Notes = mover.ExportNotes(v.Account.ID)
+		if m.notes != nil {
+			s.Notes = m.notes.ExportNotes(v.Account.ID)
 		}
 		s.Elsewhere = Elsewhere{Server: r.PostFormValue("server"), User: r.PostFormValue("user"),
 			Into: r.PostFormValue("into"), Pin: r.PostFormValue("pin")}
-		s.Login, err = m.remoteLogin(ctx)
+		s.Login, err = m.remoteLogin(ctx, importErr)
 	case "reading", "folders", "labels", "keys":
 	default:
 		return web.ErrNotFound

@@ -49,18 +49,14 @@ type remoteLogin struct {
 	Untrusted string // the fingerprint of the certificate that has just been refused
 }
 
-// importFailure is the context key of the error that kept an import from starting.
-type importFailure struct{}
-
-func (m *settingsPages) remoteLogin(ctx context.Context) (remoteLogin, error) {
-	failure, _ := ctx.Value(importFailure{}).(error)
+// remoteLogin returns the options to offer after an import failed to start. failure may be nil.
+func (m *settingsPages) remoteLogin(ctx context.Context, failure error) (remoteLogin, error) {
 	signIn, _ := errors.AsType[remoteauth.SignInRequired](failure)
 	login := remoteLogin{SignIn: signIn.URL, Untrusted: remoteauth.Untrusted(failure)}
-	mover, ok := m.mover.(signInMover)
-	if !ok {
+	if m.signIns == nil {
 		return login, nil
 	}
-	hosts, err := mover.SignInHosts(ctx)
+	hosts, err := m.signIns.SignInHosts(ctx)
 	login.Hosts = strings.Join(hosts, ", ")
 	return login, err
 }
@@ -192,13 +188,12 @@ func (c *limitedFile) Read(p []byte) (int, error) {
 func (m *settingsPages) showTransfer(
 	w http.ResponseWriter, r *http.Request, v *web.Visit, err error,
 ) error {
-	r = r.WithContext(context.WithValue(r.Context(), importFailure{}, err))
 	r.SetPathValue("tab", transferTab)
 	if _, ok := errors.AsType[remoteauth.SignInRequired](err); ok {
-		return m.showSettings(w, r, v, nil, http.StatusOK)
+		return m.renderSettings(w, r, v, nil, err, http.StatusOK)
 	}
 	if failure, ok := errors.AsType[Hitch](err); ok {
-		return m.showSettings(w, r, v, web.NewPhrase(failure.Key()), http.StatusUnprocessableEntity)
+		return m.renderSettings(w, r, v, web.NewPhrase(failure.Key()), err, http.StatusUnprocessableEntity)
 	}
 	if err == nil {
 		http.Redirect(w, r, "/mail/settings/"+transferTab, http.StatusSeeOther)
