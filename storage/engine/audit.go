@@ -71,14 +71,18 @@ func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 		return nil, nil, err
 	}
 
-	if _, err = c.Exec("BEGIN"); err == nil {
-		_, err = c.Row("SELECT 1 FROM applied", nil)
+	if _, err := c.Exec("BEGIN"); err != nil {
+		c.close()
+		return nil, nil, err
 	}
 
-	var databases *dbfiles.View
-	if err == nil {
-		databases, err = m.freezeDatabases()
+	// The first read starts the snapshot.
+	if _, err := c.Row("SELECT 1 FROM applied", nil); err != nil {
+		c.close()
+		return nil, nil, err
 	}
+
+	databases, err := m.freezeDatabases()
 	if err != nil {
 		c.close()
 		return nil, nil, err
@@ -95,7 +99,8 @@ func (a *audits) keep(index uint64, sum Checksum) {
 	}
 
 	a.results[index] = sum
-	if a.order = append(a.order, index); len(a.order) > auditsKept {
+	a.order = append(a.order, index)
+	if len(a.order) > auditsKept {
 		delete(a.results, a.order[0])
 		a.order = a.order[1:]
 	}

@@ -29,18 +29,18 @@ var errRefusedLate = errors.New("a command was refused after it had changed the 
 
 func (b *batch) run(entries []Entry) ([][]byte, error) {
 	answers, err := b.apply(entries)
-	if err == nil {
-		err = b.commit(entries[len(entries)-1])
+	if err != nil {
+		return nil, err
 	}
-	return answers, err
+	return answers, b.commit(entries[len(entries)-1])
 }
 
 func (b *batch) apply(entries []Entry) ([][]byte, error) {
 	if _, err := b.m.files.mail.Exec("BEGIN IMMEDIATE"); err != nil {
 		return nil, err
 	}
-
 	b.began = true
+
 	answers := make([][]byte, len(entries))
 	for i, e := range entries {
 		switch {
@@ -85,6 +85,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if answer, err := b.repeated(c); answer != nil || err != nil {
 		return answer, err
 	}
+
 	if err := b.savepoint("SAVEPOINT command"); err != nil {
 		return nil, err
 	}
@@ -108,10 +109,10 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	if !b.savepoints && b.m.files.mail.writes != before {
 		return nil, errRefusedLate
 	}
+
 	if err := b.savepoint("ROLLBACK TO command"); err != nil {
 		return nil, err
 	}
-
 	if err := b.savepoint("RELEASE command"); err != nil {
 		return nil, err
 	}
@@ -217,6 +218,7 @@ func (b *batch) commit(last Entry) error {
 	if err := m.fail("storage.pack.commit.after"); err != nil {
 		return err
 	}
+
 	if err := m.files.databases.Commit(last.Index); err != nil {
 		return err
 	}
@@ -252,8 +254,8 @@ func (b *batch) commitMail() error {
 	if _, err := b.m.files.mail.Exec("COMMIT"); err != nil {
 		return err
 	}
-
 	b.began = false
+
 	for _, c := range b.m.caches {
 		c.Follow(b.notes)
 	}

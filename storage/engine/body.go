@@ -40,20 +40,25 @@ func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
 			b.size = st.ColumnInt64(0)
 			b.chunks = decodeChunks(messageID, ColumnBytes(st, 1))
 		}, messageID)
-		if err == nil && !found {
+		if err != nil {
+			return err
+		}
+		if !found {
 			return Fail(fmt.Sprintf("open message %d", messageID), KindNotFound, "")
 		}
 
-		if err == nil {
-			moved, err = e.machine.moved(c, messageID)
-		}
+		moved, err = e.machine.moved(c, messageID)
 		return err
 	})
-	if err == nil && moved {
-		b.remote, err = e.machine.remote.Open(ctx, messageID)
-	}
 	if err != nil {
 		return nil, ReadError("open message", err)
+	}
+
+	if moved {
+		b.remote, err = e.machine.remote.Open(ctx, messageID)
+		if err != nil {
+			return nil, ReadError("open message", err)
+		}
 	}
 	return b, nil
 }
@@ -131,7 +136,8 @@ func (b *Body) WriteRange(w io.Writer, off, n int64) error {
 		if _, err := w.Write(piece); err != nil {
 			return err
 		}
-		off, n = off+int64(len(piece)), n-int64(len(piece))
+		off += int64(len(piece))
+		n -= int64(len(piece))
 	}
 	return nil
 }
@@ -158,10 +164,12 @@ func (b *Body) load(n int) error {
 		return ReadError("read message", err)
 	}
 
-	if changed, err := b.relocate(); changed {
+	relocated, relocateErr := b.relocate()
+	if relocated {
 		return b.load(n)
-	} else if KindOf(err) == KindUnavailable {
-		return err
+	}
+	if KindOf(relocateErr) == KindUnavailable {
+		return relocateErr
 	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), repairTimeout)

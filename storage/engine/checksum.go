@@ -29,9 +29,10 @@ type Checksum struct {
 // Checksum computes the digest of mail.db and the users' databases at one log index. Message bodies
 // are represented by their recorded hashes; [Engine.Verify] reads them.
 func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
+	var c *Conn
+	var databases *dbfiles.View
+
 	e.machine.mu.Lock()
-	c := (*Conn)(nil)
-	databases := (*dbfiles.View)(nil)
 	err := e.machine.reopen()
 	if err == nil {
 		c, databases, err = e.machine.frozen()
@@ -69,11 +70,11 @@ func (r *registry) checksum(
 			ctxErr = ctx.Err()
 			return ctxErr == nil
 		})
-		if err == nil {
-			err = ctxErr
-		}
 		if err != nil {
 			return sum, err
+		}
+		if ctxErr != nil {
+			return sum, ctxErr
 		}
 
 		digest := h.Sum(nil)

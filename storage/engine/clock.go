@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"math"
 	"sync"
 	"time"
 )
@@ -32,7 +33,7 @@ func (s *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
 
 	now = now.Round(0) // without its monotonic part
 	off := now.Sub(s.wall) - (uptime - s.uptime)
-	if s.checked && (off > clockJump || off < -clockJump) {
+	if s.checked && off.Abs() > clockJump {
 		s.jumped = true
 		s.since = uptime
 	}
@@ -42,7 +43,7 @@ func (s *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
 	s.uptime = uptime
 
 	if !s.jumped {
-		return 1<<63 - 1
+		return math.MaxInt64
 	}
 	return uptime - s.since
 }
@@ -55,5 +56,6 @@ func (e *Engine) TrustClock() {
 	s := &e.housekeeper.clock
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.checked, s.jumped = false, false
+	s.checked = false
+	s.jumped = false
 }

@@ -48,12 +48,8 @@ func (m *Machine) freezeDatabases() (*dbfiles.View, error) {
 }
 
 // databaseIDs lists the databases in the catalogue, including dropped ones.
-func databaseIDs(mail *Conn) (ids []int64, err error) {
-	err = mail.Rows("SELECT id FROM database ORDER BY id", func(st *sqlite.Stmt) bool {
-		ids = append(ids, st.ColumnInt64(0))
-		return true
-	})
-	return ids, err
+func databaseIDs(mail *Conn) ([]int64, error) {
+	return mail.Integers("SELECT id FROM database ORDER BY id")
 }
 
 // noteDurable syncs the users' databases and records that in mail.db, if any has changed since the
@@ -68,7 +64,8 @@ func (m *Machine) noteDurable() error {
 		return err
 	}
 
-	d, index := m.files.databases, m.applied.Load()
+	d := m.files.databases
+	index := m.applied.Load()
 	changed, synced := d.Unsynced()
 	needed := d.ChangedSinceDurable()
 	m.mu.Unlock()
@@ -92,10 +89,10 @@ func (m *Machine) noteDurable() error {
 		}
 
 		synced()
-		_, err := f.mail.Exec("UPDATE applied SET databases = ?", int64(index))
-		if err == nil {
-			d.SetDurable(index)
+		if _, err := f.mail.Exec("UPDATE applied SET databases = ?", int64(index)); err != nil {
+			return err
 		}
-		return err
+		d.SetDurable(index)
+		return nil
 	})
 }

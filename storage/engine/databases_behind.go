@@ -37,7 +37,9 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 		if behind && c.Was != 0 {
 			b.m.noteBehind() // the copy may be current again
 		}
-		taken = taken && !(behind && c.Effect != nil)
+		if behind && c.Effect != nil {
+			taken = false
+		}
 	}
 	return taken, nil
 }
@@ -115,9 +117,13 @@ func (m *Machine) markMissing(incoming string) error {
 	defer c.close()
 
 	ids, err := databaseIDs(c)
+	if err != nil {
+		return err
+	}
+
 	for _, id := range ids {
 		path := filepath.Join(incoming, dbfiles.Name(id))
-		if _, missing := os.Stat(path); err != nil || missing == nil {
+		if _, err := os.Stat(path); err == nil {
 			continue
 		}
 
@@ -131,6 +137,9 @@ func (m *Machine) markMissing(incoming string) error {
 		const reason = "it was missing from the received snapshot"
 		err = errors.Join(err, os.WriteFile(path+dbfiles.BehindMark, []byte(reason), 0o600),
 			m.disk.Sync(path+dbfiles.BehindMark))
+		if err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }

@@ -89,7 +89,11 @@ func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 	if err := m.reopen(); err != nil {
 		return err
 	}
-	if known, err := m.lookUp(id); err != nil || index != known.Changed && index <= m.mailApplied {
+
+	known, err := m.lookUp(id)
+	current := index == known.Changed
+	ahead := index > m.mailApplied // apply skips the changes that the copy already has
+	if err != nil || !current && !ahead {
 		return errors.Join(err, errOlderCopy)
 	}
 
@@ -134,7 +138,8 @@ func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatab
 		return true, has, known, nil
 	}
 
-	if whole, err = d.Rejoin(id, known.Changed, m.mailApplied); whole {
+	whole, err = d.Rejoin(id, known.Changed, m.mailApplied)
+	if whole {
 		m.noteBehind()
 		m.log.Info("this node's copy of a database is current again", "database", id)
 	}

@@ -81,7 +81,9 @@ func New(cfg Config) *Engine {
 		prepared:   map[int64]prepared{},
 	}}
 
-	e.housekeeper, e.repairer = &housekeeper{engine: e}, &repairer{engine: e}
+	e.housekeeper = &housekeeper{engine: e}
+	e.repairer = &repairer{engine: e}
+
 	e.SetRebuilds(cfg.Rebuilds)
 	e.Register(e.core())
 	return e
@@ -109,7 +111,8 @@ func (e *Engine) Open() error {
 }
 
 func (e *Engine) open() (err error) {
-	m, spool := e.machine, e.LocalDir("spool")
+	m := e.machine
+	spool := e.LocalDir("spool")
 	if err := os.MkdirAll(spool, 0o700); err != nil {
 		return err
 	}
@@ -128,7 +131,8 @@ func (e *Engine) open() (err error) {
 		return err
 	}
 
-	if err = m.openChecked(); !e.cfg.Rebuilds || !IsDamaged(err) {
+	err = m.openChecked()
+	if !e.cfg.Rebuilds || !IsDamaged(err) {
 		return err
 	}
 

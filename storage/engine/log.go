@@ -31,13 +31,16 @@ type instantLog struct {
 // except the state's own files. It raises the state to the newest feature level.
 func NewInstantLog(m *Machine) Log {
 	l := &instantLog{m: m}
-	if m.level.Load() < Level {
-		if raise, err := encodeCommand(kindRaiseLevel.kind, nil, 0, raiseLevel{Level}); err == nil {
-			_, err = l.Propose(context.Background(), raise)
-			if err != nil {
-				m.log.Error("raising the feature level failed", "error", err)
-			}
-		}
+	if m.level.Load() >= Level {
+		return l
+	}
+
+	raise, err := encodeCommand(kindRaiseLevel.kind, nil, 0, raiseLevel{Level})
+	if err != nil {
+		return l
+	}
+	if _, err := l.Propose(context.Background(), raise); err != nil {
+		m.log.Error("raising the feature level failed", "error", err)
 	}
 	return l
 }

@@ -79,7 +79,6 @@ func (m *Machine) use(f *files) error {
 	var err error
 	m.mailApplied, err = ReadApplied(f.mail)
 	m.applied.Store(min(m.mailApplied, f.packs.applied, f.databases.Applied(m.mailApplied)))
-
 	if err != nil {
 		return err
 	}
@@ -110,7 +109,6 @@ func (m *Machine) Apply(entries []Entry) ([][]byte, error) {
 		n, after := m.nextBatch(rest)
 		some, err := m.applyBatch(rest[:n])
 		m.skips.note(err)
-
 		if err != nil {
 			return nil, err
 		}
@@ -154,17 +152,18 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 		if !m.disk.Lost(err) {
 			b.rollback()
 		}
-		return nil,
-			m.checkDamage(fmt.Errorf("apply %d..%d: %w", entries[0].Index, entries[len(entries)-1].Index,
-				err))
+		first, last := entries[0].Index, entries[len(entries)-1].Index
+		return nil, m.checkDamage(fmt.Errorf("apply %d..%d: %w", first, last, err))
 	}
 
 	m.level.Store(int64(b.level))
 	m.notify(b.changed...)
 	m.feed.publish(b.touched)
 
-	if written := m.written.Add(b.written); written > checkpointBytes || m.reclaimDue.Load() ||
-		m.short() && (written > shortCheckpointBytes || b.freed) {
+	written := m.written.Add(b.written)
+	due := written > checkpointBytes || m.reclaimDue.Load()
+	dueIfShort := written > shortCheckpointBytes || b.freed
+	if due || m.short() && dueIfShort {
 		m.wakeCheckpointer()
 	}
 	return answers, nil
@@ -196,11 +195,7 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("persist: %w", err)
 	}
 
-	index := m.mailApplied
-	if m.applied.Load() < index { // still replaying into the packs
-		index = m.applied.Load()
-	}
-
+	index := min(m.mailApplied, m.applied.Load()) // the other files are behind during a replay
 	err := m.files.packs.mark(index)
 	changed, synced := m.files.databases.Unsynced()
 	paths := append(append(m.files.packs.unsynced(), changed...), mailFile(m.files.dir))
@@ -211,7 +206,9 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 	}
 
 	for _, p := range paths {
-		if err := cmp.Or(m.disk.WriteBack(p), m.disk.SyncWAL(p)); err != nil {
+		writeBackErr := m.disk.WriteBack(p)
+		syncErr := m.disk.SyncWAL(p)
+		if err := cmp.Or(writeBackErr, syncErr); err != nil {
 			return 0, fmt.Errorf("persist: %w", err)
 		}
 	}

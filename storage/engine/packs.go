@@ -124,14 +124,16 @@ func (p *packs) drop(index uint64, ids []int64) error {
 		}
 
 		c := p.current
-		if f.id != p.id {
-			var err error
-			if c, err = p.sweep(f.id); err != nil {
-				return err
-			}
-		} else if index <= p.applied {
-			continue
-		} else if err := p.begin(); err != nil {
+		var err error
+		switch {
+		case f.id != p.id:
+			c, err = p.sweep(f.id)
+		case index <= p.applied:
+			continue // the open pack already contains this command
+		default:
+			err = p.begin()
+		}
+		if err != nil {
 			return err
 		}
 

@@ -203,7 +203,8 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 			}
 
 			last += int64(step)
-			l.ids, l.sums = append(l.ids, last), append(l.sums, binary.BigEndian.Uint32(sum[:]))
+			l.ids = append(l.ids, last)
+			l.sums = append(l.sums, binary.BigEndian.Uint32(sum[:]))
 		}
 		return nil
 	})
@@ -226,7 +227,8 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 		return nil, nil
 	}
 
-	missing, extras := want.minus(have), have.minus(want)
+	missing := want.minus(have)
+	extras := have.minus(want)
 	for _, id := range missing {
 		if !m.sound(c, id) {
 			return nil, nil
@@ -276,10 +278,10 @@ func openPrepared(path string) (*Conn, error) {
 		return nil, err
 	}
 
-	if err = migrate(c, packMigrations); err == nil {
-		err = c.script("PRAGMA wal_autocheckpoint=4096")
+	if err := migrate(c, packMigrations); err != nil {
+		return nil, errors.Join(err, c.close())
 	}
-	if err != nil {
+	if err := c.script("PRAGMA wal_autocheckpoint=4096"); err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
@@ -392,15 +394,18 @@ func (l packList) matches(id int64, data []byte) bool {
 	return found && data != nil && crc32.Checksum(data, castagnoli) == l.sums[i]
 }
 
+// chunkRange is an inclusive range of chunk IDs.
+type chunkRange struct{ first, last int64 }
+
 // ranges groups chunk IDs that are close to each other in l.
-func (l packList) ranges(ids []int64) (ranges []struct{ first, last int64 }) {
+func (l packList) ranges(ids []int64) (ranges []chunkRange) {
 	before := 0
 	for _, id := range ids {
 		at, _ := slices.BinarySearch(l.ids, id)
 		if n := len(ranges); n > 0 && at-before <= gapChunks {
 			ranges[n-1].last = id
 		} else {
-			ranges = append(ranges, struct{ first, last int64 }{id, id})
+			ranges = append(ranges, chunkRange{id, id})
 		}
 		before = at
 	}

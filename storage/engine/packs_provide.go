@@ -116,10 +116,10 @@ func (m *Machine) provideChunks(ctx context.Context, pack, from, to int64, w io.
 			last = st.ColumnInt64(0)
 			return out.Len() < provideBytes && ctx.Err() == nil
 		}, from, to)
-	if err == nil {
-		err = ctx.Err()
-	}
 	if err != nil {
+		return err
+	}
+	if err := ctx.Err(); err != nil {
 		return err
 	}
 
@@ -140,14 +140,14 @@ func listPack(ctx context.Context, c *Conn) (packList, error) {
 	var buffer []byte
 	err := c.Rows("SELECT id, data FROM chunk ORDER BY id", func(st *sqlite.Stmt) bool {
 		buffer = readColumn(st, 1, buffer)
-		l.ids, l.sums = append(l.ids, st.ColumnInt64(0)),
-			append(l.sums, crc32.Checksum(buffer, castagnoli))
+		l.ids = append(l.ids, st.ColumnInt64(0))
+		l.sums = append(l.sums, crc32.Checksum(buffer, castagnoli))
 		return ctx.Err() == nil
 	})
-	if err == nil {
-		err = ctx.Err()
+	if err != nil {
+		return l, err
 	}
-	return l, err
+	return l, ctx.Err()
 }
 
 // readColumn reads a BLOB into buffer, growing it if necessary.

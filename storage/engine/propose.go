@@ -47,9 +47,10 @@ func (e *Engine) propose(
 
 	err = precondition.Write(ctx, func(index uint64) error {
 		entry, err := e.withCondition(data, k, index)
-		if err == nil {
-			repeated, err = e.proposeEntry(ctx, *log, entry, answer)
+		if err != nil {
+			return err
 		}
+		repeated, err = e.proposeEntry(ctx, *log, entry, answer)
 		return err
 	})
 	return repeated, err

@@ -51,7 +51,8 @@ func (e *Engine) Record(c *Content) Record {
 	}
 
 	if m.Size <= ChunkSize {
-		if r.Inline = c.compressed; r.Inline == nil {
+		r.Inline = c.compressed
+		if r.Inline == nil {
 			r.Inline = compress(*c.buffer, len(c.header))
 		}
 	} else {

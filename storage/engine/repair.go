@@ -42,8 +42,9 @@ func (rp *repairer) repair(ctx context.Context, messageID int64) error {
 	err := rp.engine.Read(ctx, func(c *Conn) error {
 		found, err := c.Row("SELECT hash, size, chunks FROM message WHERE id = ?",
 			func(st *sqlite.Stmt) {
-				hash, size, chunks = ColumnBytes(st, 0), st.ColumnInt64(1),
-					decodeChunks(messageID, ColumnBytes(st, 2))
+				hash = ColumnBytes(st, 0)
+				size = st.ColumnInt64(1)
+				chunks = decodeChunks(messageID, ColumnBytes(st, 2))
 			}, messageID)
 		if err == nil && !found {
 			err = errCollected
@@ -91,12 +92,12 @@ func (rp *repairer) fetch(
 	plain := make([]byte, ChunkSize)
 	for n, id := range chunks {
 		got, err := io.ReadFull(body, plain)
-		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) &&
-			!(errors.Is(err, io.EOF) && size == 0) {
+		shortChunk := errors.Is(err, io.ErrUnexpectedEOF)
+		emptyBody := errors.Is(err, io.EOF) && size == 0
+		if err != nil && !shortChunk && !emptyBody {
 			return fmt.Errorf("chunk %d: %w", n, err)
 		}
-		if err := rp.engine.machine.replaceChunk(id,
-			compress(plain[:got], 0)); err != nil {
+		if err := rp.engine.machine.replaceChunk(id, compress(plain[:got], 0)); err != nil {
 			return err
 		}
 	}

@@ -23,16 +23,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	defer m.preparing.Unlock()
 
 	incoming := filepath.Join(filepath.Dir(m.dir), statedir.Incoming)
-	sealed, err := statedir.Receive(incoming, r)
-	for _, id := range sealed {
-		if _, ok := m.prepared[id]; !ok && err == nil {
-			err = fmt.Errorf("pack %d has not been fetched", id)
-		}
-	}
-
-	if err == nil {
-		err = checkIncoming(incoming, versionOf(m.steps))
-	}
+	sealed, err := m.receive(incoming, r)
 	if err != nil {
 		return fmt.Errorf("restore state: %w", errors.Join(err, os.RemoveAll(incoming)))
 	}
@@ -55,6 +46,23 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.databasesReplaced()
 	m.feed.publishAll()
 	return os.RemoveAll(filepath.Join(filepath.Dir(m.dir), preparedPacks))
+}
+
+// receive writes a stream into the directory incoming, checks that this node can use it, and returns
+// the IDs of its sealed packs. The caller holds preparing.
+func (m *Machine) receive(incoming string, r io.Reader) ([]int64, error) {
+	sealed, err := statedir.Receive(incoming, r)
+	if err != nil {
+		return nil, err
+	}
+
+	// The sender may have sealed a pack since Prepare. The next attempt fetches only that one.
+	for _, id := range sealed {
+		if _, ok := m.prepared[id]; !ok {
+			return nil, fmt.Errorf("pack %d has not been fetched", id)
+		}
+	}
+	return sealed, checkIncoming(incoming, versionOf(m.steps))
 }
 
 // checkIncoming returns an error if this release cannot use a received state.

@@ -82,13 +82,19 @@ func (u *usedChunks) scrub(pack *Conn) error {
 		}
 		return true
 	}, u.below)
-	if err == nil && len(unused) > 0 { // see packs.use
-		_, err = pack.Exec(`UPDATE applied SET "index" = max("index", ?)`, slices.Max(unused)/IDsPerCommand)
-	}
-	if err == nil {
-		err = dropChunks(pack, unused)
-	}
 	if err != nil {
+		return err
+	}
+
+	if len(unused) > 0 {
+		// The newest chunk may be the only record of the pack's last command; see packs.use.
+		index := slices.Max(unused) / IDsPerCommand
+		if _, err := pack.Exec(`UPDATE applied SET "index" = max("index", ?)`, index); err != nil {
+			return err
+		}
+	}
+
+	if err := dropChunks(pack, unused); err != nil {
 		return err
 	}
 	return pack.vacuum()

@@ -246,12 +246,14 @@ func (f *source) write(out *bufio.Writer) error {
 		_, err := out.Write(page)
 		return err
 	})
-	if err == nil && sent != f.pages {
-		err = fmt.Errorf("%d pages, not %d", sent, f.pages)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = out.Write(h.Sum(nil))
+	if sent != f.pages {
+		return fmt.Errorf("%d pages, not %d", sent, f.pages)
 	}
+
+	_, err = out.Write(h.Sum(nil))
 	return err
 }
 

@@ -76,7 +76,8 @@ func (m *Machine) streamSince(
 	}
 
 	s.sources = append(s.sources, sealed.sources...)
-	if err == nil && slices.ContainsFunc(s.sealed, func(id int64) bool { return !s.has(id, without) }) {
+	missing := func(id int64) bool { return !s.has(id, without) }
+	if err == nil && slices.ContainsFunc(s.sealed, missing) {
 		if err = s.Close(); err == nil { // a pack was sealed in between
 			return m.streamSince(ctx, without, base, withTables)
 		}

@@ -174,13 +174,16 @@ func (t *Tx) DeleteRows(column string, id int64, tables ...string) error {
 }
 
 // DeleteRowsOf deletes an account's rows from all tables with [Table.OfAccount].
-func (t *Tx) DeleteRowsOf(account int64) (err error) {
+func (t *Tx) DeleteRowsOf(account int64) error {
 	for _, table := range t.machine.tables {
-		if table.OfAccount && err == nil {
-			err = t.DeleteRows("account_id", account, table.Name)
+		if !table.OfAccount {
+			continue
+		}
+		if err := t.DeleteRows("account_id", account, table.Name); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // Track calls do, and returns its changes as a SQLite changeset. Meanwhile [Tx.DeleteSpan] deletes
@@ -193,21 +196,23 @@ func (t *Tx) Track(do func() error) (changeset []byte, spared []Span, err error)
 	defer session.Delete()
 
 	for _, table := range t.machine.tables {
-		if !table.Transient && t.Level >= table.KeptSince && err == nil {
-			err = session.Attach(table.Name)
+		if table.Transient || t.Level < table.KeptSince {
+			continue
+		}
+		if err := session.Attach(table.Name); err != nil {
+			return nil, nil, err
 		}
 	}
 
-	if err == nil {
-		t.spared = &spared
-		err = do()
-		t.spared = nil
+	t.spared = &spared
+	err = do()
+	t.spared = nil
+	if err != nil {
+		return nil, spared, err
 	}
 
 	var out bytes.Buffer
-	if err == nil {
-		err = session.WriteChangeset(&out)
-	}
+	err = session.WriteChangeset(&out)
 	return out.Bytes(), spared, err
 }
 
@@ -221,16 +226,17 @@ func (t *Tx) Scratch(do func(*Tx) error) error {
 	defer c.close()
 
 	schema, err := t.DB.Texts("SELECT sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY type <> 'table'")
-	for _, sql := range append(schema, fmt.Sprint("PRAGMA user_version=", versionOf(t.machine.steps))) {
-		if err == nil {
-			err = c.script(sql)
+	if err != nil {
+		return err
+	}
+	schema = append(schema, fmt.Sprint("PRAGMA user_version=", versionOf(t.machine.steps)))
+
+	for _, sql := range schema {
+		if err := c.script(sql); err != nil {
+			return err
 		}
 	}
-
-	if err == nil {
-		err = t.machine.equip(c)
-	}
-	if err != nil {
+	if err := t.machine.equip(c); err != nil {
 		return err
 	}
 

@@ -32,15 +32,17 @@ func (e *Engine) Verify(
 	v := &verifier{Verification{Problems: []string{}}, e}
 	var err error
 	v.Checksum, err = e.Checksum(ctx)
+	if err != nil {
+		return v.Verification, err
+	}
+
 	for _, check := range []func(context.Context) error{v.files, v.databases, v.parts, v.counts} {
-		if err == nil {
-			err = check(ctx)
+		if err := check(ctx); err != nil {
+			return v.Verification, err
 		}
 	}
 
-	if err == nil {
-		err = v.bodies(ctx, progress)
-	}
+	err = v.bodies(ctx, progress)
 	return v.Verification, err
 }
 
@@ -95,7 +97,8 @@ func (v *verifier) files(ctx context.Context) error {
 		})
 		if IsDamaged(err) {
 			v.Problem("%s: %v", name, err)
-			damaged, err = fmt.Errorf("%s: %w", name, err), nil
+			damaged = fmt.Errorf("%s: %w", name, err)
+			err = nil
 		}
 
 		_ = v.engine.machine.checkDamage(damaged)
@@ -237,7 +240,7 @@ func (v *verifier) body(ctx context.Context, id, size int64, want []byte) {
 	}
 
 	b, err := v.engine.OpenBody(ctx, id)
-	if KindOf(err) == KindNotFound && err != nil {
+	if KindOf(err) == KindNotFound {
 		return // deleted in the meantime
 	}
 	if err != nil {
