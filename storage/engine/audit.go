@@ -11,6 +11,7 @@ import (
 const auditsKept = 8
 
 // audits holds this node's checksums for the recent audit commands.
+// It is safe for concurrent use: mu protects results and order.
 type audits struct {
 	mu      sync.Mutex
 	running sync.WaitGroup

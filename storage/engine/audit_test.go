@@ -44,7 +44,7 @@ func TestAuditCutsAtOneCommand(t *testing.T) {
 		f.Must(err)
 
 		if again == index || audited(g, again).Tables["account"] == want.Tables["account"] {
-			t.Fatal("a change of one number does not show")
+			t.Fatal("the audit is unchanged after a counter was altered")
 		}
 	}
 }

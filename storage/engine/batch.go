@@ -8,16 +8,16 @@ import (
 	"zombiezen.com/go/sqlite"
 )
 
-// batch applies a run of entries in one transaction.
+// batch applies a run of entries in one transaction. Its user holds the machine's mu throughout.
 type batch struct {
 	m       *Machine
 	began   bool            // mail.db is in a transaction
 	touched map[int64]int64 // changed mailboxes and their accounts, for waking watchers
-	written int64
-	freed   bool   // chunks were deleted
-	level   int    // the feature level for the next command
-	kept    uint64 // index of the last command that was not refused
-	notes   []any  // changes to pass to the caches after the commit
+	written int64           // estimated growth of the WAL files, in bytes
+	freed   bool            // chunks were deleted
+	level   int             // the feature level for the next command
+	kept    uint64          // index of the last command that was not refused
+	notes   []any           // changes to pass to the caches after the commit
 
 	changed    []Topic
 	savepoints bool // take a savepoint for each command, so that it can be undone alone
@@ -45,7 +45,9 @@ func (b *batch) apply(entries []Entry) ([][]byte, error) {
 	for i, e := range entries {
 		switch {
 		case e.Index <= b.m.applied.Load():
+			// All files contain the entry.
 		case e.Index <= b.m.mailApplied && b.m.skips.has(e.Index):
+			// A skipped entry wrote nothing that could be replayed.
 		case e.Index <= b.m.mailApplied:
 			if err := b.replay(e); err != nil {
 				return nil, err
@@ -204,6 +206,7 @@ func (b *batch) commit(last Entry) error {
 	m := b.m
 	if last.Index > m.mailApplied && last.Index != b.kept {
 		// The last command was refused, so the request table does not record its index.
+		// Writing this page in every batch would add a tenth to the writes.
 		if _, err := m.files.mail.Exec(`UPDATE applied SET "index" = ?`, last.Index); err != nil {
 			return err
 		}

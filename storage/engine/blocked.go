@@ -51,11 +51,11 @@ func (b *batch) attempt(t *Tx, c *Command, body []byte) (value any, err error) {
 }
 
 // skips holds the commands that an operator has skipped. Each is saved in a file named after its
-// index.
+// index. It is safe for concurrent use.
 type skips struct {
 	dir string
 
-	mu      sync.RWMutex
+	mu      sync.RWMutex // protects the fields below
 	known   map[uint64]bool
 	blocked *blockedError
 }

@@ -33,12 +33,12 @@ func TestSkip(t *testing.T) {
 	f.Must(err)
 	bad := engine.Entry{Index: f.Machine().Applied() + 1, Term: 1, Data: data}
 	if _, err := f.Machine().Apply([]engine.Entry{bad}); err == nil {
-		t.Fatal("it was applied")
+		t.Fatal("Apply succeeded, want the injected fault")
 	}
 	said, held := f.Machine().Blocked()
 	if !held || said.Index != bad.Index || said.What != "annotate" ||
 		!strings.Contains(said.Reason, "input/output") {
-		t.Fatalf("held up by %+v, %t", said, held)
+		t.Fatalf("Blocked = %+v, %t, want the annotate command and its I/O error", said, held)
 	}
 	if err := f.Machine().Skip(bad.Index + 1); engine.KindOf(err) != engine.KindInvalid {
 		t.Fatalf("another one was skipped: %v, want kind %v", err, engine.KindInvalid)
@@ -48,13 +48,13 @@ func TestSkip(t *testing.T) {
 	f.Must(err)
 	if err := engine.DecodeAnswer(answers[0], nil); err == nil ||
 		!strings.Contains(err.Error(), "skipped it") {
-		t.Fatalf("whoever asked for it hears %v", err)
+		t.Fatalf("answer = %v, want an error that says it was skipped", err)
 	}
 	f.Log.Entries = append(f.Log.Entries, bad)
 	f.MustDeliver(storagetest.RawMessage(2, 900), a)
 	want := f.Sound()
 
-	dir := t.TempDir() // of a node whose state a power cut took back
+	dir := t.TempDir() // a node that has lost its state, but not the record of the skip
 	copyTree(t, filepath.Join(f.Dir, "skipped"), filepath.Join(dir, "skipped"))
 	g := storagetest.OpenFixture(t, dir, broken)
 	defer g.Store.Close()
@@ -69,7 +69,7 @@ func TestSkip(t *testing.T) {
 	}
 }
 
-// TestPanicIsAFault: a command that panics holds this machine up; it does not end the process.
+// TestPanicIsAFault: a command that panics blocks this machine; it does not end the process.
 func TestPanicIsAFault(t *testing.T) {
 	f := storagetest.NewFixture(t, func(c *storage.Config) {
 		c.Failpoint = func(site string) error {
@@ -84,9 +84,9 @@ func TestPanicIsAFault(t *testing.T) {
 	if err := f.Annotate(context.Background(), a.ID, a.ID,
 		[]storage.Annotation{{Mailbox: 0, Entry: "/private/comment",
 			Value: []byte("x")}}); err == nil || !strings.Contains(err.Error(), "no such thing") {
-		t.Fatalf("the caller hears %v", err)
+		t.Fatalf("Annotate = %v, want the text of the panic", err)
 	}
 	if _, held := f.Machine().Blocked(); !held {
-		t.Fatal("it holds nothing up")
+		t.Fatal("the machine is not blocked after the panic")
 	}
 }

@@ -60,7 +60,7 @@ func TestBodyPartial(t *testing.T) {
 			p := make([]byte, n)
 			m, err := b.ReadAt(p, off)
 			if !bytes.Equal(p[:m], raw[lo:hi]) || (err != nil) != (int64(m) < n) {
-				t.Fatalf("ReadAt(%d, %d) = %d, %v", n, off, m, err)
+				t.Fatalf("ReadAt(%d, %d) = %d, %v, want the bytes of that range, and an error only if they are too few", n, off, m, err)
 			}
 		}
 	}
@@ -86,10 +86,10 @@ func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 		t.Fatalf("refs is %d, want 4", n)
 	}
 	if got := f.Inbox(b); got.Messages != 2 || got.UIDNext != 3 {
-		t.Fatalf("an APPEND of known content made %+v", got)
+		t.Fatalf("an APPEND of known content made %+v, want 2 messages and UIDNEXT 3", got)
 	}
 
-	// Let go of it everywhere: it is collected, not before CollectAfter.
+	// Once all copies are expunged the body is collected, but not before CollectAfter.
 	for _, box := range []storage.Mailbox{f.Inbox(a), archive, f.Inbox(b)} {
 		_, err := f.StoreFlags(ctx, box.ID,
 			storage.FlagChange{UIDs: []storage.Range{{First: 1, Last: 100}}, Op: storage.FlagsAdd,
@@ -108,7 +108,7 @@ func TestOneBodyForAllRecipientsAndCopies(t *testing.T) {
 	f.Must(f.Housekeep(ctx))
 	if _, err := f.OpenBody(ctx, d.MessageID); err == nil ||
 		engine.KindOf(err) != engine.KindNotFound {
-		t.Fatalf("after collection OpenBody says %v", err)
+		t.Fatalf("after collection OpenBody = %v, want KindNotFound", err)
 	}
 	if n := len(chunks(f)); n != 0 {
 		t.Fatalf("%d chunks are left in the pack, want 0", n)

@@ -34,7 +34,7 @@ func TestCheckpointPassesOverDamage(t *testing.T) {
 	f.Must(os.Mkdir(files[0], 0o700)) // nobody can open it
 
 	if err := f.Machine().CopyWAL(); err == nil {
-		t.Error("nobody hears of the damage")
+		t.Error("CopyWAL succeeded, want an error for the unreadable database")
 	}
 	if size() <= before {
 		t.Error("mail.db was not written to")

@@ -17,7 +17,7 @@ const (
 // clockCheck detects jumps of the wall clock. Retention periods of days outlast the process and
 // must use the wall clock, so a jump forward would expire everything.
 type clockCheck struct {
-	mu      sync.Mutex
+	mu      sync.Mutex // protects the fields below
 	checked bool
 	wall    time.Time     // at the last check
 	uptime  time.Duration // at the last check

@@ -116,7 +116,7 @@ func holdsContent(t reflect.Type) bool {
 	return false
 }
 
-// chunks are those in the packs.
+// chunks returns the chunks of all packs, by ID.
 func chunks(f *storagetest.Fixture) map[int64]string {
 	f.T.Helper()
 	found, err := f.Machine().Chunks()
@@ -125,7 +125,7 @@ func chunks(f *storagetest.Fixture) map[int64]string {
 }
 
 // TestPowerCutUnderEveryKind loses the tail of the open pack under a command of each kind there is:
-// whatever brought a body puts it back.
+// the replay must restore every body that a command stored.
 func TestPowerCutUnderEveryKind(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	a := f.AddAccount("ann@example.org")
@@ -174,8 +174,8 @@ func broughtBy(f *storagetest.Fixture, chunk int64) string {
 	for _, e := range f.Log.Entries {
 		c, _ := f.Engine().CommandOf(e)
 		if chunk/engine.IDsPerCommand == int64(e.Index) {
-			return fmt.Sprintf("brought by a command of kind %s", c)
+			return fmt.Sprintf("stored by a command of kind %s", c)
 		}
 	}
-	return "brought by nobody"
+	return "stored by no command"
 }

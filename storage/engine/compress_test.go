@@ -27,7 +27,7 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 		chunk[len(chunk)-1]++
 		got, err := e.bodyOf(BodyRef{Size: ChunkSize}, chunk).Header(int64(len(header)))
 		if err != nil || !bytes.Equal(got, header) {
-			t.Errorf("%d fields: %.40q, %v", fields, got, err)
+			t.Errorf("%d fields: %.40q, %v, want the header", fields, got, err)
 		}
 		if headerFrame(compress(plain, 0)) != nil {
 			t.Error("a chunk of one frame has one for its header")

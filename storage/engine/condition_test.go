@@ -51,7 +51,7 @@ func TestWriteDependsOnItsBasis(t *testing.T) {
 		}
 
 		if outdated := read.End(); applied != c.applied || outdated != (c.want != nil) {
-			t.Errorf("%s: %d commands applied, outdated: %t", c.name, applied, outdated)
+			t.Errorf("%s: %d commands applied, outdated: %t, want %d, %t", c.name, applied, outdated, c.applied, c.want != nil)
 		}
 	}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 // Conn is a SQLite connection with a cache of prepared statements. Preparing a statement again
-// would cost three times as much as a point read.
+// would cost three times as much as a point read. The driver's Prep is no such cache: it clears the
+// bindings, which makes SQLite plan again. A Conn is not safe for concurrent use.
 type Conn struct {
 	db     *sqlite.Conn
 	path   string

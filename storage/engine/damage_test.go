@@ -13,8 +13,8 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestDamagedStateIsRestored damages a closed state in several ways: it opens as one that answers
-// nothing, and another node's mends it.
+// TestDamagedStateIsRestored damages a closed state in several ways: the node then refuses
+// all work until it has restored another node's state.
 func TestDamagedStateIsRestored(t *testing.T) {
 	ctx := context.Background()
 	f := manyPacks(t)
@@ -22,10 +22,10 @@ func TestDamagedStateIsRestored(t *testing.T) {
 	garbage := bytes.Repeat([]byte("no database "), 2000)
 
 	for name, harm := range map[string]func(state string) error{
-		"mail.db is none": func(state string) error {
+		"mail.db is garbage": func(state string) error {
 			return os.WriteFile(filepath.Join(state, "mail.db"), garbage, 0o600)
 		},
-		"open pack is none": func(state string) error {
+		"open pack is garbage": func(state string) error {
 			packs, err := filepath.Glob(filepath.Join(state, "packs", "*.db"))
 			if err == nil {
 				err = os.WriteFile(packs[len(packs)-1], garbage, 0o600)
@@ -44,7 +44,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 
 			if s, err := storage.Open(storage.Config{Dir: g.Dir}); err == nil {
 				s.Close()
-				t.Fatal("it was opened by a node that is alone")
+				t.Fatal("a single node opened the damaged state, want an error")
 			}
 
 			h := storagetest.OpenFixture(t, g.Dir, func(c *storage.Config) { c.Rebuilds = true })
@@ -57,26 +57,26 @@ func TestDamagedStateIsRestored(t *testing.T) {
 				t.Errorf("a read says %v, want kind %v", err, engine.KindUnavailable)
 			}
 			if err := h.Housekeep(ctx); err == nil {
-				t.Error("it was tidied up")
+				t.Error("Housekeep succeeded on a damaged state")
 			}
 			if _, err := h.Machine().Apply(f.Log.Entries[:1]); err == nil {
 				t.Error("a command was applied")
 			}
 
 			if _, err := h.Machine().Persist(ctx); err == nil {
-				t.Error("it was persisted")
+				t.Error("Persist succeeded on a damaged state")
 			}
 			if _, err := h.Machine().Stream(ctx); err == nil {
-				t.Error("it was sent")
+				t.Error("Stream succeeded on a damaged state")
 			}
 			if err := h.Machine().Provide(ctx, engine.AskPacks, io.Discard); err == nil {
-				t.Error("its packs were sent")
+				t.Error("Provide succeeded on a damaged state")
 			}
 
 			take(h, f, nil)
 			if got := h.Sound(); h.Damaged() != nil ||
 				got.Tables["message"] != want.Tables["message"] {
-				t.Errorf("not mended: %v", h.Damaged())
+				t.Errorf("after the restore, Damaged = %v, want no damage, and the other node's messages", h.Damaged())
 			}
 			if _, err := os.Stat(filepath.Join(h.Dir, engine.DamagedState)); err != nil {
 				t.Error("the damaged files are not kept", err)
@@ -100,10 +100,10 @@ func TestDamageIsNoticedByReading(t *testing.T) {
 
 		v, err := g.Verify(ctx, nil)
 		if alone && (err != nil || len(v.Problems) == 0 || g.Damaged() != nil) {
-			t.Errorf("alone: %v, %v, %v", v.Problems, err, g.Damaged())
+			t.Errorf("alone: %v, %v, %v, want problems, no error, and a state that stays in use", v.Problems, err, g.Damaged())
 		}
 		if _, err := g.Accounts(ctx); alone != (err == nil) {
-			t.Errorf("alone %v: a read says %v", alone, err)
+			t.Errorf("alone %v: Accounts = %v, want success only on a single node", alone, err)
 		}
 		if !alone && g.Damaged() == nil {
 			t.Error("the damage was not noticed")

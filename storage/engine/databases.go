@@ -53,7 +53,7 @@ func databaseIDs(mail *Conn) ([]int64, error) {
 }
 
 // noteDurable syncs the users' databases and records that in mail.db, if any has changed since the
-// last call.
+// last call. The record needs no fsync itself: with an older one, the next start only checks more files.
 func (m *Machine) noteDurable() error {
 	m.syncing.Lock()
 	defer m.syncing.Unlock()

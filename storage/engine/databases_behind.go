@@ -44,7 +44,7 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 	return taken, nil
 }
 
-// isolate marks a copy as behind if err is its copyFault, so that the log can continue. It does so
+// isolate marks a copy as behind if err is a [dbfiles.Fault], so that the log can continue. It does so
 // only when the batch commits each command separately, so the file contains all earlier ones.
 func (b *batch) isolate(index uint64, err error) error {
 	var fault *dbfiles.Fault

@@ -15,7 +15,7 @@ import (
 )
 
 // TestReadersOfAllDatabasesHoldNobodyUp changes databases while a verification, and then a backup,
-// stands still before the first of them.
+// is paused before the first of them.
 func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
 	readers := map[string]func(f *storagetest.Fixture) (engine.Checksum, error){
 		"verify": func(f *storagetest.Fixture) (engine.Checksum, error) {

@@ -28,7 +28,7 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	early := filepath.Join(t.TempDir(), "early.db")
 	copyFile(t, filepath.Join(f.Dir, "state", engine.DatabaseFileName(d.ID)), early)
 	copyFile(t, filepath.Join(f.Dir, "state", engine.DatabaseFileName(d.ID))+"-wal", early+"-wal")
-	// More than one command holds.
+	// This write is too large for one command.
 	f.MustSQL(alice, "shop", "INSERT INTO t SELECT randomblob(1000), 1 FROM json_each('["+
 		strings.Repeat("1,", 1999)+"1]')")
 	f.MustSQL(alice, "shop", "UPDATE t SET b = 5")
@@ -37,7 +37,7 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	}
 	sum := f.Sound()
 
-	// To another node.
+	// Send the state to another node.
 	var stream bytes.Buffer
 	_, err = f.Machine().Persist(ctx)
 	f.Must(err)
@@ -55,7 +55,7 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	}
 	other.Log.Entries = nil
 	if got := other.MustSQL(alice, "shop", "SELECT count(*) FROM t"); got[0][0] != int64(2001) {
-		t.Fatal(got)
+		t.Fatalf("got %v, want 2001 rows", got)
 	}
 	other.MustSQL(alice, "shop", "DELETE FROM t")
 
@@ -85,9 +85,8 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	if got := again.Sound().Sum; got != sum.Sum {
 		t.Fatal("the log did not bring the file back")
 	}
-	if got := again.MustSQL(alice, "shop", "SELECT count(*), sum(b) FROM t"); got[0][0] != int64(
-		2001) || got[0][1] != int64(5*2001) {
-		t.Fatal(got)
+	if got := again.MustSQL(alice, "shop", "SELECT count(*), sum(b) FROM t"); got[0][0] != int64(2001) || got[0][1] != int64(5*2001) {
+		t.Fatalf("got %v, want 2001 rows with the sum 10005", got)
 	}
 	f.Store = again.Store // for the cleanup
 }

@@ -36,7 +36,7 @@ func TestFailedWriteBack(t *testing.T) {
 				copied := withFailingWriteBack(t, size, errno, f.Machine().CopyWAL)
 				_, persisted := f.Machine().Persist(t.Context())
 				if (copied != nil) != lost || (persisted != nil) != lost {
-					t.Errorf("the checkpoint says %v, and then Persist %v", copied, persisted)
+					t.Errorf("CopyWAL = %v, then Persist = %v, want errors: %t", copied, persisted, lost)
 				}
 				_ = f.Store.Close() // the process ends
 				g := storagetest.OpenFixture(t, f.Dir)

@@ -75,8 +75,8 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 	}
 }
 
-// TestWALIsRenewed: a process that finds what another one wrote and could not fsync has it on the
-// disk before it relies on it.
+// TestWALIsRenewed: after a failed fsync the WAL is written again, so that its
+// data survives a power cut.
 func TestWALIsRenewed(t *testing.T) {
 	disk := powercut.New(t)
 	f := storagetest.OpenFixture(t, disk.Dir)
@@ -88,10 +88,10 @@ func TestWALIsRenewed(t *testing.T) {
 		t.Fatal("Persist succeeds without its fsync")
 	}
 	if _, err := f.Machine().Persist(t.Context()); err == nil {
-		t.Fatal("the second Persist believes the second fsync")
+		t.Fatal("the second Persist succeeded, want the first failure to last")
 	}
 	if err := f.AwaitRestart(t.Context()); err == nil {
-		t.Fatal("nothing says that the process is to end")
+		t.Fatal("AwaitRestart = nil, want the failed fsync")
 	}
 
 	disk.Cut(1, 0)

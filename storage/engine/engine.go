@@ -136,6 +136,7 @@ func (e *Engine) open() (err error) {
 		return err
 	}
 
+	// Start without a state, and wait for that of another node.
 	if m.files != nil {
 		err = errors.Join(err, m.files.close())
 	}

@@ -17,7 +17,7 @@ import (
 	"trivet/internal/storage/spill"
 )
 
-// What the tests, which go through a whole store, need from inside.
+// This file exports internals to the tests, which use a whole store and so are in another package.
 
 const (
 	AskPacks      = askPacks
@@ -73,7 +73,7 @@ func (e *Engine) CommandOf(entry Entry) (*Command, int) {
 	return c, c.level(h.layout)
 }
 
-// Chunks are those of all packs.
+// Chunks returns the chunks of all packs, by ID.
 func (m *Machine) Chunks() (map[int64]string, error) {
 	found := map[int64]string{}
 	var errs []error

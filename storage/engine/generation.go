@@ -10,7 +10,7 @@ import (
 type Topic string
 
 // Generation is a counter that increases after each commit that changes one of its topics, and when
-// the state is replaced.
+// the state is replaced. It is safe for concurrent use.
 type Generation struct {
 	topics []Topic
 	count  atomic.Uint64
@@ -50,8 +50,9 @@ func (r *registry) notify(changed ...Topic) {
 
 // Memo caches values while a [Generation] is unchanged. Load the generation before computing a
 // value, so that the value is never older than its generation. The zero Memo is ready for use.
+// It is safe for concurrent use.
 type Memo[K comparable, V any] struct {
-	mu   sync.Mutex
+	mu   sync.Mutex // protects the fields below
 	asOf uint64
 	all  map[K]V
 }

@@ -35,7 +35,7 @@ func TestCostDoesNotGrow(t *testing.T) {
 		}
 
 		if cost.Steps > 2*few[sql].Steps+500 {
-			t.Errorf("%d steps become %d: %s", few[sql].Steps, cost.Steps, sql)
+			t.Errorf("%d steps become %d: %s, want at most twice as many plus 500", few[sql].Steps, cost.Steps, sql)
 		}
 		if cost.Plans > 0 {
 			t.Errorf("planned again for its arguments: %s", sql)
@@ -43,7 +43,7 @@ func TestCostDoesNotGrow(t *testing.T) {
 	}
 }
 
-// background is what the search index and the checkpointer ask by their own clocks.
+// background matches the statements that the search index and the checkpointer run on timers.
 var background = regexp.MustCompile(`FROM message WHERE id > |applied`)
 
 // unfilled are the tables that name files, or are read as a whole once after each change.
@@ -211,6 +211,6 @@ func TestCostOfForwardsIsLinear(t *testing.T) {
 	}
 
 	if few, many := steps(10), steps(100); many > 12*few {
-		t.Errorf("%d steps become %d", few, many)
+		t.Errorf("%d steps become %d, want at most 12 times as many", few, many)
 	}
 }

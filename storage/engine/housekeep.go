@@ -81,8 +81,8 @@ func (h *housekeeper) run(ctx context.Context) error {
 // ages maps log indexes to the monotonic time at which they were applied. Wall clocks may be wrong,
 // and a request that is forgotten too early would be applied twice on a retry.
 type ages struct {
-	mu    sync.Mutex
-	marks []mark // the oldest first
+	mu    sync.Mutex // protects marks
+	marks []mark     // the oldest first
 }
 
 // mark is the applied index at some time.

@@ -45,7 +45,7 @@ func TestLevels(t *testing.T) {
 		l := c.Levels()
 		if len(l) == 0 || !slices.IsSorted(l) || len(l) > 1 && l[1] == l[0] ||
 			slices.Max(l) > engine.Level {
-			t.Fatalf("kind %d: layouts of levels %v", k, l)
+			t.Fatalf("kind %d: layouts of levels %v, want ascending levels up to engine.Level", k, l)
 		}
 	}
 
@@ -104,10 +104,10 @@ func TestNewerCommandsAreRefused(t *testing.T) {
 	_, err := f.Engine().Propose(ctx, f.Engine().Commands()[kindAnnotate], nil, struct{}{}, nil)
 	if engine.KindOf(err) != engine.KindUnavailable ||
 		!strings.Contains(err.Error(), "upgrade all nodes: n2 runs 0.0.1") {
-		t.Errorf("a kind of the next level: %v", err)
+		t.Errorf("a kind of the next level: %v, want KindUnavailable with the name of the older node", err)
 	}
 	if f.Machine().Applied() != before {
-		t.Error("it was proposed all the same")
+		t.Error("the refused command reached the log")
 	}
 }
 
@@ -137,7 +137,7 @@ func TestNewerCommandStops(t *testing.T) {
 			if _, err := f.Machine().Apply(
 				[]engine.Entry{{Index: before + 1, Term: 1, Data: data}}); err == nil ||
 				!strings.Contains(err.Error(), "upgrade this node") {
-				t.Errorf("applied: %v", err)
+				t.Errorf("applied: %v, want an error that asks for an upgrade", err)
 			}
 			if f.Machine().Applied() != before || f.Level() != engine.Level {
 				t.Error("something was applied")
@@ -155,12 +155,12 @@ func TestOpenRefusesAHigherLevel(t *testing.T) {
 	if s, err := storage.Open(storage.Config{Dir: f.Dir}); err == nil ||
 		!strings.Contains(err.Error(), "run the newer release") {
 		s.Close()
-		t.Fatalf("opened: %v", err)
+		t.Fatalf("Open = %v, want an error that names a newer release", err)
 	}
 }
 
-// TestEarlierLevel holds what this release does while an older one is in the cluster: what that one
-// would do, and nothing that it would not understand.
+// TestEarlierLevel checks that at the first feature level this release behaves like the first
+// one, and proposes no newer command.
 func TestEarlierLevel(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.OpenFixture(t, storagetest.EmptyState(t))

@@ -23,7 +23,7 @@ type Entry struct {
 // instantLog applies each command at once, without Raft. It serves tests and the creation of the
 // first state.
 type instantLog struct {
-	mu sync.Mutex
+	mu sync.Mutex // serializes proposals, so that each gets the next index
 	m  *Machine
 }
 

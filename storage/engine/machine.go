@@ -18,41 +18,50 @@ import (
 // Machine applies committed commands to the files. It is deterministic: the logical state depends
 // only on the sequence of commands.
 //
-// Apply, Persist and the checkpointer take mu, so there is one writer. Readers hold swap shared,
-// and Restore holds it exclusively while it replaces the files.
+// One goroutine at a time calls Apply. Reads, snapshots, Persist and the checkpointer run
+// concurrently with it. Lock preparing or syncing before mu, and mu before swap or committing.
 type Machine struct {
+	// These fields do not change after [Engine.Open].
 	registry
+	dir        string // DATA/state
+	readers    int    // the size of each pool of connections
+	feed       *feed
+	log        *slog.Logger
+	disk       *disk.Disk
+	short      func() bool   // reports whether disk space is low
+	checkpoint chan struct{} // wakes the checkpointer
+	skips      *skips
+	decoder    *zstd.Decoder
 
-	mu      sync.Mutex
-	swap    sync.RWMutex
-	dir     string // DATA/state
-	files   *files
-	readers int
-	shut    bool // the files are closed because a restore failed halfway; guarded by mu
-	feed    *feed
-	log     *slog.Logger
-	disk    *disk.Disk
-	syncing sync.Mutex  // held while files are synced outside mu; lock it before mu
-	short   func() bool // reports whether disk space is low
+	// mu makes its holder the only writer. It protects the writing connections in files, and mailApplied.
+	mu          sync.Mutex
+	mailApplied uint64 // last command in mail.db
 
-	mailApplied uint64        // last command in mail.db; guarded by mu
-	applied     atomic.Uint64 // last command in all files
-	level       atomic.Int64  // the state's feature level
-	written     atomic.Int64  // approximate bytes since the last checkpoint
-	checkpoint  chan struct{} // wakes the checkpointer
-	reclaimDue  atomic.Bool   // bodies have been moved out of the packs
-	audits      audits
-	skips       *skips
+	// swap is held shared by readers, so that the files are not replaced under them. Changing the
+	// next two fields takes both mu and swap; reading them takes either.
+	swap  sync.RWMutex
+	files *files
+	shut  bool // the files are closed: they were damaged at the start, or a restore failed halfway
 
-	behind atomic.Pointer[map[int64]BehindCopy] // as of the last batch
+	// syncing is held while files are synced outside mu. Of two concurrent fsyncs, only one may
+	// report a failure.
+	syncing sync.Mutex
 
 	// committing is held from a commit until the caches are updated; see [Engine.Settled].
 	committing sync.RWMutex
 
-	damage    damage
-	decoder   *zstd.Decoder
-	preparing sync.Mutex // held while packs or a snapshot are being received
+	// preparing is held while packs or a snapshot are being received, and protects prepared.
+	preparing sync.Mutex
 	prepared  map[int64]prepared
+
+	applied    atomic.Uint64 // last command in all files
+	level      atomic.Int64  // the state's feature level
+	written    atomic.Int64  // approximate bytes since the last checkpoint
+	reclaimDue atomic.Bool   // bodies have been moved out of the packs
+
+	behind atomic.Pointer[map[int64]BehindCopy] // as of the last batch
+	audits audits
+	damage damage
 }
 
 const (
@@ -169,6 +178,7 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 	return answers, nil
 }
 
+// fail returns the fault that a test has injected at a failpoint, if any.
 func (m *Machine) fail(site string) error {
 	return m.disk.Failpoint(site)
 }

@@ -44,12 +44,12 @@ func TestTransactionIsDeliveredOnce(t *testing.T) {
 	again := f.MustDeliver(raw, a)
 	if first.Duplicate || !again.Duplicate || again.MessageID != first.MessageID ||
 		f.Inbox(a).Messages != 1 {
-		t.Fatalf("first %+v, again %+v, INBOX %+v", first, again, f.Inbox(a))
+		t.Fatalf("first %+v, again %+v, INBOX %+v, want one message, and the second delivery as its duplicate", first, again, f.Inbox(a))
 	}
 
 	f.Must(f.Housekeep(context.Background()))
 	if !f.MustDeliver(raw, a).Duplicate {
-		t.Fatal("forgotten before its time")
+		t.Fatal("a retry within TransactionWindow was delivered again")
 	}
 
 	for _, wrong := range []time.Duration{24 * time.Hour, -48 * time.Hour, 24 * time.Hour} {
@@ -63,7 +63,7 @@ func TestTransactionIsDeliveredOnce(t *testing.T) {
 	f.Clock.Advance(engine.TransactionWindow + time.Second)
 	f.Must(f.Housekeep(context.Background()))
 	if f.MustDeliver(raw, a).Duplicate || f.Inbox(a).Messages != 2 {
-		t.Fatal("remembered after its time")
+		t.Fatal("a delivery after TransactionWindow counts as a duplicate")
 	}
 }
 
@@ -85,7 +85,7 @@ func TestRefusedDeliveryLeavesNothing(t *testing.T) {
 	_, err = f.Deliver(ctx, storage.Delivery{Content: f.Content(raw),
 		Transaction: sha256.Sum256(raw), Recipients: []int64{a.ID, 12345}})
 	if engine.KindOf(err) != engine.KindNotFound || err == nil {
-		t.Fatalf("an account that is gone says %v", err)
+		t.Fatalf("delivery to a missing account: %v, want KindNotFound", err)
 	}
 	if after := f.Tables(); after != before || len(chunks(f)) != 0 {
 		t.Fatalf("something was kept:\n%s\n%s", before, after)
@@ -95,7 +95,7 @@ func TestRefusedDeliveryLeavesNothing(t *testing.T) {
 	}
 }
 
-// exercise changes everything there is to change.
+// exercise runs a mix of commands on the directory, mailboxes, databases and the queue.
 func exercise(f *storagetest.Fixture) {
 	f.T.Helper()
 	ctx := context.Background()
@@ -127,7 +127,7 @@ func exercise(f *storagetest.Fixture) {
 	exerciseDatabases(f, a, b)
 	exerciseExtensions(f, a, b)
 	f.Must(f.SetDisabled(ctx, b.Address, true))
-	f.Must(f.SetQuota(ctx, b.Address, 1, 0)) // a command was refused after it had changed the state, between others
+	f.Must(f.SetQuota(ctx, b.Address, 1, 0)) // the next delivery is refused after it has written for alice
 
 	_, err = f.Deliver(ctx, storage.Delivery{Content: f.Content(storagetest.RawMessage(150, 700)),
 		Transaction: sha256.Sum256([]byte("x")), Recipients: []int64{a.ID, b.ID}})
@@ -171,7 +171,7 @@ func TestReopenKeepsState(t *testing.T) {
 	exercise(f)
 	want := f.Sound()
 
-	// a second process could not; the files are as a killed one leaves them
+	// The first store is still open, so the files are as a killed process leaves them.
 	g := storagetest.OpenFixture(t, f.Dir)
 	defer g.Store.Close()
 
@@ -190,7 +190,7 @@ func TestReopenKeepsState(t *testing.T) {
 	}
 }
 
-// TestPowerCutTakesPack loses what one file had and the other did not, both ways, and replays.
+// TestPowerCutTakesPack sets back either the packs or mail.db, and replays the log.
 func TestPowerCutTakesPack(t *testing.T) {
 	for _, lost := range []string{"packs", "mail.db", "neither"} {
 		t.Run(lost, func(t *testing.T) {
@@ -314,7 +314,7 @@ func TestFaultIsNotAResult(t *testing.T) {
 						return nil
 					}
 
-					failed = failed + 1
+					failed++
 					due = false
 					return syscall.ENOSPC
 				}
@@ -362,10 +362,10 @@ func TestUnknownCommandStopsTheMachine(t *testing.T) {
 	index := f.Machine().Applied()
 	if _, err := f.Machine().Apply([]engine.Entry{{Index: index + 1, Data: data}}); err == nil ||
 		!strings.Contains(err.Error(), "upgrade") {
-		t.Fatalf("a command of a newer release: %v", err)
+		t.Fatalf("a command of a newer release: %v, want an error that asks for an upgrade", err)
 	}
 	if f.Machine().Applied() != index {
-		t.Fatal("it was skipped")
+		t.Fatal("the applied index passed the unknown command")
 	}
 }
 
@@ -376,7 +376,7 @@ func TestOpenRefusesNewerSchema(t *testing.T) {
 
 	if _, err := storage.Open(storage.Config{Dir: f.Dir}); err == nil ||
 		!strings.Contains(err.Error(), "newer release") {
-		t.Fatalf("Open says %v", err)
+		t.Fatalf("Open says %v, want an error that names a newer release", err)
 	}
 }
 
@@ -400,7 +400,7 @@ func FuzzCommand(f *testing.F) {
 
 	index := uint64(0)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		// Whatever the bytes, the machine answers or stops; it does not fall over.
+		// Whatever the bytes, the machine answers or stops; it does not panic.
 		index++
 		answers, err := s.Machine().Apply([]engine.Entry{{Index: index, Term: 1, Data: data}})
 		if err == nil && len(answers[0]) == 0 {

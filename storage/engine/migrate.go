@@ -10,7 +10,7 @@ import (
 var packMigrations = []Step{{Version: 1, SQL: []string{
 	`CREATE TABLE applied (id INTEGER PRIMARY KEY CHECK (id = 1), "index" INTEGER NOT NULL) STRICT`,
 	`INSERT INTO applied VALUES (1, 0)`,
-	// data is one zstd frame of at most [ChunkSize] bytes of a body.
+	// data is at most [ChunkSize] bytes of a body, in one or two zstd frames.
 	`CREATE TABLE chunk (id INTEGER PRIMARY KEY, data BLOB NOT NULL) STRICT`,
 }}}
 

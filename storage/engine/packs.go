@@ -27,13 +27,13 @@ type packs struct {
 	disk     *disk.Disk
 
 	current *Conn
-	id      int64  // ID of the current pack
-	applied uint64 // last command that current contains
-	began   bool   // current is in a transaction
-	swept   map[int64]*Conn
+	id      int64           // ID of the current pack
+	applied uint64          // last command that current contains
+	began   bool            // current is in a transaction
+	swept   map[int64]*Conn // the sealed packs from which this batch deletes
 
-	mu    sync.RWMutex
-	table []packFile // by first
+	mu    sync.RWMutex // protects table
+	table []packFile   // sorted by first
 }
 
 type packFile struct {

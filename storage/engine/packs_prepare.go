@@ -47,6 +47,9 @@ type prepared struct {
 
 // Prepare fetches the sealed packs, or the chunks of them, that this node lacks for the coming
 // snapshot. It resumes interrupted attempts, and does not change the current state.
+//
+// The sender may delete chunks after it has listed them. That is harmless: either the snapshot does
+// not refer to them, or the deleting command follows it in the log.
 func (m *Machine) Prepare(ctx context.Context, get Get) error {
 	m.preparing.Lock()
 	defer m.preparing.Unlock()

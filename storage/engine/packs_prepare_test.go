@@ -17,7 +17,7 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// traffic is what was asked of a node, and how it goes wrong.
+// traffic counts the queries to a node, and injects faults into its responses.
 type traffic struct {
 	octets  int
 	asked   map[string]int // by the first word
@@ -26,7 +26,7 @@ type traffic struct {
 	refused error
 }
 
-// get has another node ask this one.
+// get returns a function that sends queries to f through w, which may be nil.
 func get(f *storagetest.Fixture, w *traffic) engine.Get {
 	if w == nil {
 		w = &traffic{}
@@ -93,7 +93,7 @@ func packOctets(f *storagetest.Fixture) (n int) {
 	return n
 }
 
-// take has g take the state of f.
+// take replaces the state of g by that of f.
 func take(g *storagetest.Fixture, f *storagetest.Fixture, w *traffic) {
 	g.T.Helper()
 	g.Must(g.Machine().Prepare(context.Background(), get(f, w)))
@@ -101,8 +101,8 @@ func take(g *storagetest.Fixture, f *storagetest.Fixture, w *traffic) {
 	g.Sound()
 }
 
-// TestPacksAreSentOnce has a node fall behind that has all sealed packs: it gets the little rest. A
-// node that has none gets all.
+// TestPacksAreSentOnce checks that a new node fetches all sealed packs, and that a node which
+// already has them fetches no chunks.
 func TestPacksAreSentOnce(t *testing.T) {
 	ctx := context.Background()
 	f := manyPacks(t)
@@ -162,7 +162,7 @@ func TestPreparingIsResumed(t *testing.T) {
 	total, attempts := 0, 0
 	for ; ; attempts++ {
 		if attempts > 100 {
-			t.Fatal("it never ends")
+			t.Fatal("Prepare is incomplete after 100 attempts")
 		}
 
 		w := traffic{cut: whole.octets/5 + random.IntN(whole.octets/3)}
@@ -210,8 +210,8 @@ func TestDamageInTransit(t *testing.T) {
 	}
 }
 
-// TestOwnPacksAreMended has damage in this node's own packs: what is sound is used, the rest is
-// got.
+// TestOwnPacksAreMended damages the receiver's packs. It must reuse the intact chunks,
+// and fetch the others.
 func TestOwnPacksAreMended(t *testing.T) {
 	ctx := context.Background()
 	f := manyPacks(t)
@@ -235,7 +235,7 @@ func TestOwnPacksAreMended(t *testing.T) {
 	g.Sound()
 
 	if w.asked["chunks"] < 2 || w.octets > packOctets(f) {
-		t.Errorf("%d bytes, %v", w.octets, w.asked)
+		t.Errorf("%d bytes, %v, want at least 2 queries for chunks, and no more bytes than the packs have", w.octets, w.asked)
 	}
 }
 
@@ -245,7 +245,7 @@ func TestProvideRefusesNonsense(t *testing.T) {
 		"everything"} {
 		var b bytes.Buffer
 		if err := f.Machine().Provide(context.Background(), query, &b); err == nil || b.Len() > 0 {
-			t.Errorf("%q: %v, %d bytes", query, err, b.Len())
+			t.Errorf("%q: %v, %d bytes, want an error and no bytes", query, err, b.Len())
 		}
 	}
 }

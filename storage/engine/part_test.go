@@ -49,7 +49,7 @@ func TestPartFromOutside(t *testing.T) {
 	without, err := e.Verify(ctx, nil)
 	must(err)
 	if len(with.Problems) != 1 || len(without.Problems) != 0 {
-		t.Errorf("recounted %q with the account, %q without", with.Problems, without.Problems)
+		t.Errorf("recounted %q with the account, %q without, want one note and none", with.Problems, without.Problems)
 	}
 	if with.Checksum.Tables["note"] == without.Checksum.Tables["note"] {
 		t.Error("the checksum does not cover the table")
@@ -67,7 +67,7 @@ func TestNumbersAreTakenOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			defer func() {
 				if recover() == nil {
-					t.Error("it was registered")
+					t.Error("Register accepted a duplicate, want a panic")
 				}
 			}()
 			engine.New(engine.Config{}).Register(p)
@@ -77,7 +77,7 @@ func TestNumbersAreTakenOnce(t *testing.T) {
 
 // notOfAccount are the tables with an account_id that the engine does not delete from.
 var notOfAccount = []string{
-	// Their parts do, with more besides or from some level on.
+	// Their parts delete the rows, together with other data or only from some feature level on.
 	"mailbox", "kept_copy_account", "spam_lesson", "spam_learned", "spam_model", "spam_page",
 	"spam_delta", "web_session", "web_pending", "second_factor", "second_factor_choice",
 	"recovery_code", "collection", "former_address", "spam_share",
@@ -100,7 +100,7 @@ func TestEveryTableIsDeclared(t *testing.T) {
 		columns := "SELECT count(*) FROM pragma_table_info('" + table.Name + "')"
 		owned := f.Count(columns+" WHERE name = 'account_id'") > 0
 		if owned != (table.OfAccount || slices.Contains(notOfAccount, table.Name)) {
-			t.Errorf("%s does not say rightly whether its rows go with an account", table.Name)
+			t.Errorf("%s: want OfAccount, or an entry in notOfAccount, exactly if it has an account_id", table.Name)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func TestWrongReferenceCountIsFound(t *testing.T) {
 
 	v, err := f.Verify(t.Context(), nil)
 	if err != nil || len(v.Problems) != 1 || !strings.Contains(v.Problems[0], "refs 2, found 1") {
-		t.Errorf("Verify = %q, %v", v.Problems, err)
+		t.Errorf("Verify = %q, %v, want one problem: refs 2, found 1", v.Problems, err)
 	}
 }
 

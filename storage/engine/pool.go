@@ -9,16 +9,17 @@ import (
 // errClosed is returned for a file that is closed, or that could not be reopened during a restore.
 var errClosed = Fail("read", KindUnavailable, "the state of this node is closed")
 
-// pool is a bounded set of read-only connections to one file, opened on demand.
+// pool is a bounded set of read-only connections to one file, opened on demand. It is safe for
+// concurrent use.
 type pool struct {
 	path string
 	lent chan struct{} // one token for each connection in use
 	gone chan struct{} // closed with the pool
 
-	opening sync.Mutex
+	opening sync.Mutex // held while a connection is opened
 
-	mu   sync.Mutex
-	idle []*Conn // a stack, because the most recently used has the warmest cache
+	mu   sync.Mutex // protects idle
+	idle []*Conn    // a stack, because the most recently used has the warmest cache
 }
 
 func newPool(path string, size int) *pool {

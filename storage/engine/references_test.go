@@ -24,9 +24,8 @@ func TestReferences(t *testing.T) {
 		long += fmt.Sprintf(" <%d@example.org>", i)
 	}
 
-	if got := engine.MessageIDs(engine.References([]byte(long + "\r\n\r\n"))); len(
-		got) != engine.MaxReferences || got[0] != "<0@example.org>" ||
+	if got := engine.MessageIDs(engine.References([]byte(long + "\r\n\r\n"))); len(got) != engine.MaxReferences || got[0] != "<0@example.org>" ||
 		got[len(got)-1] != "<4999@example.org>" {
-		t.Errorf("of 5000 references %d are kept, %s to %s", len(got), got[0], got[len(got)-1])
+		t.Errorf("of 5000 references %d are kept, %s to %s, want MaxReferences with the first and the last", len(got), got[0], got[len(got)-1])
 	}
 }

@@ -23,7 +23,7 @@ func (e *Engine) SetPeer(p Peer) { e.repairer.peer.Store(&p) }
 type repairer struct {
 	engine *Engine
 	peer   atomic.Pointer[Peer]
-	mu     sync.Mutex
+	mu     sync.Mutex // held during a repair; lock it before the machine's mu
 }
 
 // errCollected means that the body is missing because its message was deleted.

@@ -62,7 +62,7 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 
 	wrong = false
 	if got, err := read(first); err != nil || !bytes.Equal(got, small) {
-		t.Fatalf("%d bytes, %v", len(got), err)
+		t.Fatalf("%d bytes, %v, want the small message", len(got), err)
 	}
 
 	v, err := f.Verify(ctx, nil)
@@ -76,14 +76,14 @@ func TestDamagedBodyIsRepaired(t *testing.T) {
 	})
 
 	if got, err := read(second); err != nil || !bytes.Equal(got, large) {
-		t.Fatalf("%d bytes, %v", len(got), err)
+		t.Fatalf("%d bytes, %v, want the large message", len(got), err)
 	}
 	f.Sound()
 }
 
 // A collection takes the body out of its pack before the message leaves mail.db.
 func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
-	const page = 500 // of Verify, which tells of its progress after each
+	const page = 500 // Verify reports its progress after this many messages
 	var collecting atomic.Bool
 	between, resume := make(chan struct{}), make(chan struct{})
 	f := storagetest.NewFixture(t, func(c *storage.Config) {
@@ -128,7 +128,7 @@ func TestBodyBeingCollectedIsNotDamaged(t *testing.T) {
 	case <-between:
 		f.Must(<-collected)
 	default:
-		t.Fatalf("no progress was told after %d messages", page)
+		t.Fatalf("no progress was reported after %d messages", page)
 	}
 }
 

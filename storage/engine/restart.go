@@ -11,7 +11,8 @@ import (
 const renewEvery = time.Second
 
 // AwaitRestart blocks until an fsync has failed and the disk is writable again, and returns the
-// failure. The process must then restart. Until then the node serves reads and refuses writes.
+// failure. The process must then restart. Until then the node serves reads and refuses writes,
+// so a single node on a dead disk does not restart in a loop.
 // AwaitRestart returns nil when ctx ends.
 func (e *Engine) AwaitRestart(ctx context.Context) error {
 	m := e.machine

@@ -140,6 +140,7 @@ func (m *Machine) addSealed(incoming string, id int64) error {
 }
 
 // dropExtras deletes the chunks that the new state does not refer to. The caller holds mu.
+// It must not run before the replacement, because the old state may refer to them.
 func (m *Machine) dropExtras() {
 	for id, p := range m.prepared {
 		if len(p.extras) == 0 {

@@ -20,10 +20,11 @@ import (
 
 // State is a consistent snapshot of the whole state, ready to be sent. It holds a read transaction
 // on every file until Close. Nothing is copied to disk, but the WAL files grow meanwhile.
+// It is not safe for concurrent use.
 type State struct {
-	whole   bool // the sealed packs are among sources
-	sealed  []int64
-	lacks   []int64
+	whole   bool    // the sealed packs are among sources
+	sealed  []int64 // IDs of the sealed packs
+	lacks   []int64 // see [State.Lacks]
 	sources []*source
 	size    int64
 	index   uint64

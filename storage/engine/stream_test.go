@@ -21,7 +21,7 @@ func stream(f *storagetest.Fixture) *bytes.Buffer {
 	f.Must(err)
 	defer s.Close()
 
-	f.AddAccount(fmt.Sprintf("later%d@example.org", s.Index())) // is not in it
+	f.AddAccount(fmt.Sprintf("later%d@example.org", s.Index())) // must not appear in the snapshot
 	var b bytes.Buffer
 	n, err := s.WriteTo(&b)
 	f.Must(err)
@@ -70,18 +70,18 @@ func TestStreamAndRestore(t *testing.T) {
 	select {
 	case <-w.C:
 	default:
-		t.Fatal("nobody was woken")
+		t.Fatal("the restore did not signal the watch")
 	}
 	a, err := g.AccountByAddress(context.Background(), "alice@example.org")
 	g.Must(err)
-	g.MustDeliver(storagetest.RawMessage(500, 2000), a) // and it goes on
+	g.MustDeliver(storagetest.RawMessage(500, 2000), a) // the restored state accepts writes
 	g.Sound()
 	if left, _ := filepath.Glob(filepath.Join(g.Dir, "state*")); len(left) != 1 {
 		t.Fatalf("left behind: %v, want length 1", left)
 	}
 }
 
-// TestStreamAfterCommandsWithoutBodies ends with commands that bring the open pack nothing.
+// TestStreamAfterCommandsWithoutBodies ends with commands that add no chunk to the open pack.
 func TestStreamAfterCommandsWithoutBodies(t *testing.T) {
 	ctx := context.Background()
 	f := storagetest.NewFixture(t)

@@ -74,7 +74,7 @@ func TestWholeStream(t *testing.T) {
 	names, parts := wholeStream(f, sealed[0].ID)
 	if slices.Contains(names, sealed[0].Name) || names[0] != engine.StreamBegin ||
 		names[1] != "mail.db" || names[len(names)-1] != engine.StreamEnd {
-		t.Fatalf("parts: %q", names)
+		t.Fatalf("parts: %q, want the beginning, mail.db, other files without the first pack, and the end", names)
 	}
 
 	names = slices.Insert(names, len(names)-1, sealed[0].Name)

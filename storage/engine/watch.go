@@ -14,7 +14,7 @@ type Watch struct {
 // watchKey identifies one mailbox or, if mailbox is 0, all mailboxes of an account.
 type watchKey struct{ account, mailbox int64 }
 
-// feed holds this node's watches.
+// feed holds this node's watches. It is safe for concurrent use: mu protects watchers.
 type feed struct {
 	mu       sync.Mutex
 	watchers map[watchKey]map[*Watch]struct{}
