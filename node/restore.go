@@ -18,16 +18,6 @@ import (
 // restoreTimeout is how long the first change to a large state may take.
 const restoreTimeout = time.Hour
 
-// Restore creates a single-node cluster with a new certificate authority from a state snapshot. It
-// returns the number of queued recipients that it put on hold.
-//
-// Deprecated: Use [RestoreWith].
-func Restore(
-	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader,
-) (held int, err error) {
-	return RestoreWith(ctx, dir, s, state, func(*storage.Store) error { return nil })
-}
-
 // RestoreWith is like [Restore], and calls step on the restored state before it becomes a cluster.
 func RestoreWith(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,

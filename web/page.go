@@ -2,22 +2,17 @@ package web
 
 import (
 	"bytes"
-	"cmp"
 	"embed"
-	"errors"
 	"html/template"
 	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/klauspost/compress/gzip"
 
 	"trivet/internal/base/sidebar"
-	"trivet/internal/storage/tier"
-	"trivet/storage"
 )
 
 //go:embed templates
@@ -149,89 +144,6 @@ func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
 	z.Reset(w)
 	_, _ = z.Write(page)
 	_ = z.Close()
-}
-
-// problem holds the data of an error page.
-type problem struct {
-	Text   string
-	Detail string
-	Node   string // the original error, in English
-	Login  bool   // the session has ended
-}
-
-// kinds maps each kind of storage error to an HTTP status and to the catalogue key "wrong.WORD".
-var kinds = map[storage.Kind]struct {
-	status int
-	word   string
-}{
-	storage.KindNotFound: {http.StatusNotFound, "missing"}, storage.KindExists: {http.StatusConflict, "exists"}, storage.KindInvalid: {http.StatusBadRequest, "invalid"},
-	storage.KindOverQuota: {http.StatusInsufficientStorage, "quota"}, storage.KindHasChildren: {http.StatusConflict, "children"},
-	storage.KindTooLarge: {http.StatusRequestEntityTooLarge, "large"}, storage.KindUnavailable: {http.StatusServiceUnavailable, "unavailable"},
-	storage.KindUnknown: {http.StatusServiceUnavailable, "unknown"}, storage.KindDiskFull: {http.StatusInsufficientStorage, "disk"},
-	storage.KindNoQuorum: {http.StatusServiceUnavailable, "quorum"}, storage.KindDenied: {http.StatusForbidden, "denied"},
-	storage.KindLimited: {http.StatusTooManyRequests, "limited"},
-}
-
-// texts maps an HTTP status to the catalogue key of its explanation.
-var texts = map[int]string{
-	http.StatusNotFound: "problem.not-found", http.StatusForbidden: "problem.forbidden", http.StatusUnauthorized: "problem.logged-out",
-	http.StatusServiceUnavailable: "problem.unavailable", http.StatusRequestEntityTooLarge: "problem.too-large",
-	http.StatusInternalServerError: "problem.internal",
-}
-
-// StatusOf returns the HTTP status for err, for a page that shows the error beside its form.
-func StatusOf(err error) int {
-	var typed *storage.Error
-	if errors.As(err, &typed) && kinds[typed.Kind].status != 0 {
-		return kinds[typed.Kind].status
-	}
-	return http.StatusInternalServerError
-}
-
-// fail renders an error page. Internal errors are logged and their details are not shown.
-func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error) {
-	if v == nil {
-		v = &Visit{Language: languageOf(""), Zone: time.Local}
-	}
-
-	status := http.StatusInternalServerError
-	var p problem
-	var typed *storage.Error
-	var tooLarge *http.MaxBytesError
-
-	switch {
-	case errors.Is(err, errNoPage):
-		status = http.StatusNotFound
-	case errors.Is(err, errNotForYou):
-		status = http.StatusForbidden
-	case errors.Is(err, errLoggedOut):
-		status = http.StatusUnauthorized
-		p.Login = true
-	case errors.As(err, &tooLarge):
-		status = http.StatusRequestEntityTooLarge
-	case tier.IsLost(err):
-		status = http.StatusServiceUnavailable
-		p.Detail = v.T("tier.message-lost")
-	case errors.As(err, new(tier.ReadError)):
-		status = http.StatusServiceUnavailable
-		p.Detail = v.T("tier.unavailable")
-	case errors.As(err, &typed) && kinds[typed.Kind].status != 0:
-		status = kinds[typed.Kind].status
-		p.Detail, p.Node = v.Wrong(typed)
-	}
-
-	if status == http.StatusInternalServerError {
-		s.log.Error("web page failed", "path", r.URL.Path, "error", err)
-	}
-
-	p.Text = v.T(cmp.Or(texts[status], "problem.refused"))
-	if texts[status] != "" && p.Node != "" {
-		p.Detail = "" // Text already describes the kind
-	}
-	if err := s.Render(w, r, v, View{Title: "problem.title", Page: s.pages.problem, Data: p, Status: status, Narrow: true}); err != nil {
-		s.log.Error("cannot render the error page", "error", err)
-		answer(w, http.StatusInternalServerError, "internal error")
-	}
 }
 
 // Back returns the URL to which the buttons for the language and the theme return.

@@ -5,16 +5,13 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
-	"errors"
 	"io"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 
 	"trivet/auth"
 	"trivet/internal/base/plaintext"
-	"trivet/internal/mail/notice"
 	"trivet/storage"
 )
 
@@ -165,89 +162,6 @@ func (b watchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// maxZone limits the length of a time zone name, in bytes.
-const maxZone = 64
-
-// zoneOf returns the time zone from the browser's cookie, or else the node's.
-func zoneOf(r *http.Request) *time.Location {
-	c, err := r.Cookie(zoneCookie)
-	if err != nil || len(c.Value) > maxZone {
-		return time.Local
-	}
-
-	name, err := url.QueryUnescape(c.Value)
-	if err != nil {
-		return time.Local
-	}
-
-	zone, err := time.LoadLocation(name)
-	if err != nil {
-		return time.Local
-	}
-	return zone
-}
-
-// loginForm holds the data of the login page.
-type loginForm struct {
-	Address string
-	Next    string
-	Problem string // a key of the catalogue; empty: none
-	Seconds int    // seconds to wait
-}
-
-func (s *Shell) showLogin(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	next := localPath(r.URL.Query().Get("next"))
-	if v.LoggedIn() && !r.URL.Query().Has("again") {
-		http.Redirect(w, r, next, http.StatusSeeOther)
-		return nil
-	}
-
-	form := loginForm{Address: r.URL.Query().Get("address"), Next: next}
-	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true})
-}
-
-// login handles the login form. It does not reveal whether the address or the password was wrong.
-func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	form := loginForm{Address: strings.TrimSpace(r.PostFormValue("address")), Next: localPath(r.PostFormValue("next"))}
-	identity, err := s.password(r, form.Address, r.PostFormValue("password"))
-	if err == nil {
-		return s.enter(w, r, identity, form.Next)
-	}
-
-	status := http.StatusForbidden
-	var throttled *auth.ThrottledError
-	switch {
-	case errors.As(err, &throttled):
-		status = http.StatusTooManyRequests
-		form.Problem = "login.throttled"
-		form.Seconds = int(throttled.RetryAfter.Seconds()) + 1
-	case errors.Is(err, auth.ErrUnavailable):
-		status = http.StatusServiceUnavailable
-		form.Problem = "login.unavailable"
-	case errors.Is(err, auth.ErrDisabled):
-		form.Problem = "login.disabled"
-	default:
-		form.Problem = "login.wrong"
-	}
-
-	return s.Render(w, r, v, View{Title: "login.title", Page: s.pages.login, Data: form, Narrow: true, Status: status,
-		Refusal: refusalOf(form.Problem)})
-}
-
-// password checks the account password. App passwords do not work for the web.
-func (s *Shell) password(r *http.Request, user, password string) (auth.Identity, error) {
-	authenticator := s.auth.Load()
-	if authenticator == nil {
-		return auth.Identity{}, auth.ErrUnavailable
-	}
-
-	identity, err := (*authenticator).Password(r.Context(), auth.Channel{Remote: remoteAddr(r), Secure: true, Service: auth.ServiceWeb}, user, password)
-	if err == nil && identity.AppPassword != "" {
-		err = auth.ErrCredentials
-	}
-	return identity, err
-}
-
 // begin creates a session and sets its cookie.
 func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity) error {
 	secret := make([]byte, secretBytes)
@@ -264,32 +178,6 @@ func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity)
 	return nil
 }
 
-// PreferenceLanguage names the preference that stores the language of an account's browser. Mail
-// that the server writes to the account uses that language.
-const PreferenceLanguage = notice.LanguagePreference
-
-// preferenceStore is a [Store] that keeps preferences.
-type preferenceStore interface {
-	Preferences(ctx context.Context, account int64) (map[string]string, error)
-	SetPreference(ctx context.Context, account int64, name, value string) error
-}
-
-var _ preferenceStore = (*storage.Store)(nil)
-
-func (s *Shell) keepLanguage(ctx context.Context, account int64, language string) {
-	if s.preferences == nil {
-		return
-	}
-
-	known, err := s.preferences.Preferences(ctx, account)
-	if err == nil && known[PreferenceLanguage] != language {
-		err = s.preferences.SetPreference(ctx, account, PreferenceLanguage, language)
-	}
-	if err != nil { // perhaps a node runs an older release
-		s.log.Debug("cannot store the account's language", "error", err)
-	}
-}
-
 // printable returns s without control characters.
 func printable(s string) string {
 	return strings.Map(func(r rune) rune {
@@ -298,51 +186,4 @@ func printable(s string) string {
 		}
 		return r
 	}, s)
-}
-
-func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	s.forget(w, r) // even without a quorum, to keep the browser's next user out
-	if v.LoggedIn() {
-		if err := s.store.EndWebSession(r.Context(), v.Account.ID, v.Session.ID); err != nil {
-			return err
-		}
-	}
-
-	http.Redirect(w, r, "/login", http.StatusSeeOther)
-	return nil
-}
-
-// forget deletes the session cookie and the browser's cached data.
-func (s *Shell) forget(w http.ResponseWriter, r *http.Request) {
-	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
-	if r.TLS != nil && plaintext.FromLocalProxy(r) {
-		http.SetCookie(w, &http.Cookie{Name: plainSessionCookie, Path: "/", MaxAge: -1})
-	}
-
-	w.Header().Set("Clear-Site-Data", `"cache", "storage"`)
-}
-
-// choiceAge is the lifetime of the theme and language cookies.
-const choiceAge = 365 * 24 * time.Hour
-
-// setTheme stores the chosen colour theme in a cookie.
-func (s *Shell) setTheme(w http.ResponseWriter, r *http.Request, _ *Visit) error {
-	theme := r.PostFormValue("theme")
-	if theme != "light" && theme != "dark" {
-		theme = ""
-	}
-	keepChoice(w, r, themeCookie, theme)
-	return nil
-}
-
-// keepChoice sets a cookie, or deletes it if value is empty, and redirects to the form's page.
-func keepChoice(w http.ResponseWriter, r *http.Request, name, value string) {
-	c := &http.Cookie{Name: name, Path: "/", Value: value, MaxAge: int(choiceAge.Seconds()),
-		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode}
-	if value == "" {
-		c.MaxAge = -1
-	}
-
-	http.SetCookie(w, c)
-	http.Redirect(w, r, localPath(r.PostFormValue("back")), http.StatusSeeOther)
 }

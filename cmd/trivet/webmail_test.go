@@ -18,7 +18,7 @@ var webmailStoreMethods = []string{
 }
 
 // webmailAdapters are the files that hand a released store interface to the mail service.
-var webmailAdapters = []string{"store.go", "basic_store.go", "sender.go"}
+var webmailAdapters = []string{"store.go", "deprecated.go"}
 
 func TestArchitectureOfTheWebmail(t *testing.T) {
 	paths, err := filepath.Glob("../../web/mail/*.go")

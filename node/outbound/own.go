@@ -181,14 +181,6 @@ func textMessage(from, to, subject, text, id string, now time.Time) *compose.Mes
 		Subject: subject, Date: now, ID: "<" + id + ">", Body: compose.Text(text)}
 }
 
-// TextMessage composes a plain text message. It returns "" if an address or the id is invalid.
-//
-// Deprecated: Trivet composes its messages with package internal/mail/compose, which reports errors.
-func TextMessage(from, to, subject, text, id string, now time.Time) string {
-	raw, _ := textMessage(from, to, subject, text, id, now).Bytes()
-	return string(raw)
-}
-
 // DomainPart returns the part of an address after the last @.
 func DomainPart(address string) string { return textutil.DomainOf(address) }
 

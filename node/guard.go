@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"net"
-	"sync"
 	"time"
 
 	"trivet/auth"
@@ -43,43 +42,6 @@ func (l guarded) Accept() (net.Conn, error) {
 		if l.guard.Admit(context.Background(), conn.RemoteAddr()) == nil {
 			return conn, nil
 		}
-		conn.Close()
-	}
-}
-
-// connQueue is a listener for connections that were accepted elsewhere.
-type connQueue struct {
-	address net.Addr
-	conns   chan net.Conn
-	gone    chan struct{}
-	once    sync.Once
-}
-
-func newConnQueue(address net.Addr) *connQueue {
-	return &connQueue{address: address, conns: make(chan net.Conn), gone: make(chan struct{})}
-}
-
-func (q *connQueue) Accept() (net.Conn, error) {
-	select {
-	case c := <-q.conns:
-		return c, nil
-	case <-q.gone:
-		return nil, net.ErrClosed
-	}
-}
-
-func (q *connQueue) Close() error {
-	q.once.Do(func() { close(q.gone) })
-	return nil
-}
-
-func (q *connQueue) Addr() net.Addr { return q.address }
-
-// push waits until conn is accepted, or closes it when the queue is closed.
-func (q *connQueue) push(conn net.Conn) {
-	select {
-	case q.conns <- conn:
-	case <-q.gone:
 		conn.Close()
 	}
 }

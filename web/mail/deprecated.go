@@ -3,10 +3,13 @@ package mail
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"reflect"
 	"time"
 
 	service "trivet/internal/mail"
+	"trivet/internal/mail/submit"
 	"trivet/rule"
 	"trivet/storage"
 	"trivet/web"
@@ -14,6 +17,8 @@ import (
 
 // basicStore adapts a [Store] to [FullStore]. It stores rules as filters. It reports no snoozes,
 // templates or shared mail, and refuses to create any.
+//
+// Deprecated: Give [Config] a [FullStore], as the node does.
 type basicStore struct{ Store }
 
 var errUnsupported = web.Refusal(storage.KindInvalid, "mail.problem-unsupported")
@@ -152,4 +157,55 @@ func (basicStore) AddMessageNote(context.Context, int64, int64, int64, string) e
 
 func (basicStore) RemoveMessageNote(context.Context, int64, int64, int64) error {
 	return errUnsupported
+}
+
+// newService returns a mail service for a [Config] that has none.
+//
+// Deprecated: Set Config.Service, as the node does.
+func newService(cfg Config) *service.Service {
+	store := fullStore(cfg.Store)
+	c := service.Config{Store: store, Logger: cfg.Logger, Now: cfg.Clock,
+		Sender: senderAdapter{cfg.Sender, store}}
+	if cfg.Sender != nil {
+		c.Unsubscribe = cfg.Sender.Unsubscribe
+	}
+	if concrete, ok := cfg.Store.(*storage.Store); ok {
+		c.Index = concrete.MailIndex
+	}
+	return service.New(c)
+}
+
+// senderAdapter lets the mail service submit through a [Sender].
+type senderAdapter struct {
+	sender   Sender
+	accounts interface {
+		Account(ctx context.Context, id int64) (storage.Account, error)
+	}
+}
+
+func (a senderAdapter) Check(ctx context.Context, r submit.Request) error {
+	return a.call(ctx, r, a.sender.Check)
+}
+
+func (a senderAdapter) Send(ctx context.Context, r submit.Request) error {
+	return a.call(ctx, r, func(l Letter) error { return a.sender.Send(ctx, l) })
+}
+
+func (a senderAdapter) call(ctx context.Context, r submit.Request, do func(Letter) error) error {
+	account, err := a.accounts.Account(ctx, r.User.ID)
+	if err != nil {
+		return err
+	}
+	err = do(Letter{account, r.Sender, r.To, r.Message, r.NullSender})
+	refused, ok := errors.AsType[*Refused](err)
+	if !ok {
+		return err
+	}
+	e := &submit.Error{Code: 550, Text: refused.Text, Recipient: refused.Recipient}
+	if refused.Temporary {
+		e.Code = 451
+	}
+	// A status that is missing or malformed remains zero, which has no translated text.
+	_, _ = fmt.Sscanf(refused.Status, "%d.%d.%d", &e.Enhanced[0], &e.Enhanced[1], &e.Enhanced[2])
+	return e
 }

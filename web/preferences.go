@@ -1,0 +1,84 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"trivet/internal/mail/notice"
+	"trivet/storage"
+)
+
+// PreferenceLanguage names the preference that stores the language of an account's browser. Mail
+// that the server writes to the account uses that language.
+const PreferenceLanguage = notice.LanguagePreference
+
+// preferenceStore is a [Store] that keeps preferences.
+type preferenceStore interface {
+	Preferences(ctx context.Context, account int64) (map[string]string, error)
+	SetPreference(ctx context.Context, account int64, name, value string) error
+}
+
+var _ preferenceStore = (*storage.Store)(nil)
+
+func (s *Shell) keepLanguage(ctx context.Context, account int64, language string) {
+	if s.preferences == nil {
+		return
+	}
+
+	known, err := s.preferences.Preferences(ctx, account)
+	if err == nil && known[PreferenceLanguage] != language {
+		err = s.preferences.SetPreference(ctx, account, PreferenceLanguage, language)
+	}
+	if err != nil { // perhaps a node runs an older release
+		s.log.Debug("cannot store the account's language", "error", err)
+	}
+}
+
+// maxZone limits the length of a time zone name, in bytes.
+const maxZone = 64
+
+// zoneOf returns the time zone from the browser's cookie, or else the node's.
+func zoneOf(r *http.Request) *time.Location {
+	c, err := r.Cookie(zoneCookie)
+	if err != nil || len(c.Value) > maxZone {
+		return time.Local
+	}
+
+	name, err := url.QueryUnescape(c.Value)
+	if err != nil {
+		return time.Local
+	}
+
+	zone, err := time.LoadLocation(name)
+	if err != nil {
+		return time.Local
+	}
+	return zone
+}
+
+// choiceAge is the lifetime of the theme and language cookies.
+const choiceAge = 365 * 24 * time.Hour
+
+// setTheme stores the chosen colour theme in a cookie.
+func (s *Shell) setTheme(w http.ResponseWriter, r *http.Request, _ *Visit) error {
+	theme := r.PostFormValue("theme")
+	if theme != "light" && theme != "dark" {
+		theme = ""
+	}
+	keepChoice(w, r, themeCookie, theme)
+	return nil
+}
+
+// keepChoice sets a cookie, or deletes it if value is empty, and redirects to the form's page.
+func keepChoice(w http.ResponseWriter, r *http.Request, name, value string) {
+	c := &http.Cookie{Name: name, Path: "/", Value: value, MaxAge: int(choiceAge.Seconds()),
+		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode}
+	if value == "" {
+		c.MaxAge = -1
+	}
+
+	http.SetCookie(w, c)
+	http.Redirect(w, r, localPath(r.PostFormValue("back")), http.StatusSeeOther)
+}
