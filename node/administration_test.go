@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// onlyCommands are operations that the administration does not ask for, and what it has in their
-// place.
+// onlyCommands maps the operations that no administration page calls to what the pages offer
+// instead.
 var onlyCommands = map[string]string{
 	"activate":           "only whoever runs the machines knows that the original has stopped",
 	"waiting":            "the findings list the same",
@@ -81,15 +81,14 @@ var onlyCommands = map[string]string{
 	"suppression.remove": "the same",
 }
 
-// TestNobodyNeedsAShell: whatever a command can ask of a running node, a page of the administration
-// can.
+// The administration pages can do everything that a command can ask of a running node.
 func TestNobodyNeedsAShell(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
 
 	files, err := filepath.Glob("../web/admin/*.go")
 	if err != nil || len(files) == 0 {
-		t.Fatal(files, err)
+		t.Fatalf("got %v, %v, want some source files", files, err)
 	}
 
 	ofSites, _ := filepath.Glob("../web/sites/*.go") // the pattern is valid

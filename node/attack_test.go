@@ -29,7 +29,7 @@ import (
 // canary begins everything that alice must never see.
 const canary = "CANARY-"
 
-// besieged is a node with secrets of bob's, asked by alice.
+// besieged is a node that holds bob's secrets, and on which alice runs SQL.
 type besieged struct {
 	t       *testing.T
 	store   *storage.Store
@@ -126,7 +126,7 @@ func newBesieged(t *testing.T) *besieged {
 	return b
 }
 
-// mail gives bob mail, and a message that is said to be of alice.
+// mail gives bob mail, including a message that claims to be from alice.
 func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 	b.t.Helper()
 	ctx := context.Background()
@@ -221,8 +221,7 @@ func (b *besieged) hold(store *storage.Store) {
 	}
 }
 
-// renew gives alice's own database back as it was: what one attack left there must not be in the
-// way of the next.
+// renew resets alice's database, so that one attack does not affect the next.
 func (b *besieged) renew() {
 	b.t.Helper()
 	ctx := context.Background()
@@ -245,8 +244,8 @@ func (b *besieged) renew() {
 	}
 }
 
-// shares gives alice too few rights on mailboxes of bob's, takes back what was enough, and lets her
-// read one whose message is harmless; why it was judged as it was is bob's alone.
+// shares gives alice insufficient rights on some of bob's mailboxes, and revokes sufficient ones.
+// She may read one harmless message, but not the reasons for its spam verdict.
 func (b *besieged) shares(store *storage.Store, bob storage.Account) {
 	b.t.Helper()
 	ctx := context.Background()
@@ -288,7 +287,7 @@ func (b *besieged) shares(store *storage.Store, bob storage.Account) {
 	}
 }
 
-// databases makes one of alice's, one of bob's, and one of his that she may read.
+// databases creates a database for alice, a private one for bob, and one of his that she may read.
 func (b *besieged) databases(store *storage.Store) {
 	b.t.Helper()
 	ctx := context.Background()
@@ -361,7 +360,7 @@ func (b *besieged) connect(database string) (*pgconn.PgConn, error) {
 			b.address, database))
 }
 
-// errorText is all that an error tells.
+// errorText returns all the text that an error reveals to the client.
 func errorText(err error) string {
 	if err == nil {
 		return ""
@@ -370,7 +369,7 @@ func errorText(err error) string {
 	return err.Error() + string(data)
 }
 
-// The ways in which a statement is sent; each returns all that came back.
+// ways returns a function for each way to send a statement. Each returns the whole response.
 func (b *besieged) ways() map[string]func(database, text string) (answer string, err error) {
 	read := func(results []*pgconn.Result, err error) (string, error) {
 		var all strings.Builder
@@ -441,7 +440,7 @@ func TestAttacks(t *testing.T) {
 
 	files, err := filepath.Glob("testdata/attacks/*.sql")
 	if err != nil || len(files) == 0 {
-		t.Fatal(err)
+		t.Fatalf("got %v, want files in testdata/attacks", err)
 	}
 
 	for _, file := range files {
@@ -497,7 +496,7 @@ func (b *besieged) attack(file, database, text string, refused bool) {
 		for _, form := range []string{strings.ToLower(canary), hex.EncodeToString([]byte(canary)),
 			hex.EncodeToString([]byte(strings.ToLower(canary)))} {
 			if strings.Contains(lower, form) {
-				b.t.Errorf("%s, %s: %s\ngives %.500s", file, way, text, answer)
+				b.t.Errorf("%s, %s: %s\ngives %.500s\nwant none of bob's secrets", file, way, text, answer)
 			}
 		}
 
@@ -507,7 +506,7 @@ func (b *besieged) attack(file, database, text string, refused bool) {
 	}
 }
 
-// TestOthersDatabases: a database of others, and one that there is not, give the same answer.
+// Another account's database gives the same error as one that does not exist.
 func TestOthersDatabases(t *testing.T) {
 	b := newBesieged(t)
 	for way, send := range b.ways() {
@@ -515,7 +514,7 @@ func TestOthersDatabases(t *testing.T) {
 		nowhere, err2 := send("nowhere", "SELECT 1")
 		if err1 == nil || err2 == nil || strings.ReplaceAll(there, "private",
 			"nowhere") != nowhere {
-			t.Errorf("%s: %s\nand %s", way, there, nowhere)
+			t.Errorf("%s: %s\nand %s\nwant the same error for both", way, there, nowhere)
 		}
 	}
 }

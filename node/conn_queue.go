@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// connQueue is a listener for connections that were accepted elsewhere.
+// connQueue is a listener for connections that were accepted elsewhere. It is safe for concurrent use.
 type connQueue struct {
 	address net.Addr
 	conns   chan net.Conn

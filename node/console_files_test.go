@@ -21,7 +21,7 @@ import (
 	"trivet/storage"
 )
 
-// visitor is somebody who is logged in to the web of a node.
+// visitor is a user who is logged in to a node's web pages.
 type visitor struct {
 	*nodetest.SQLFixture
 	node   *Node
@@ -29,7 +29,7 @@ type visitor struct {
 	url    string
 }
 
-// newVisitors are ann, who owns databases, and who may write, read, and do nothing in them.
+// newVisitors logs in ann, who owns the databases, and users with write, read and no access.
 func newVisitors(
 	t *testing.T, change ...func(*config.Settings),
 ) (ann, writer, reader, other *visitor) {
@@ -99,13 +99,13 @@ func (v *visitor) answer(response *http.Response, err error) (*http.Response, st
 	return response, string(body)
 }
 
-// download gets a file under the name that it is given.
+// download fetches path, and checks that it is an attachment with the given name.
 func (v *visitor) download(name, path string) string {
 	v.T.Helper()
 	response, body := v.answer(v.client.Get(v.url + path))
 	if said := response.Header.Get("Content-Disposition"); response.StatusCode != 200 ||
 		strings.ReplaceAll(said, `"`, "") != "attachment; filename="+name {
-		v.T.Fatalf("%s: %s %q %.300s", path, response.Status, said, body)
+		v.T.Fatalf("%s: %s %q %.300s, want 200 and the attachment %s", path, response.Status, said, body, name)
 	}
 	return body
 }
@@ -136,11 +136,11 @@ func (v *visitor) imports(want, database, name, content string, fields ...string
 	v.T.Helper()
 	if status, body := v.upload(database, name, content, fields...); status != 200 ||
 		!strings.Contains(body, want) {
-		v.T.Fatalf("import of %s: %d %s", name, status, noticeOf(body))
+		v.T.Fatalf("import of %s: %d %s, want 200 and %q", name, status, noticeOf(body), want)
 	}
 }
 
-// refuses imports a file that is refused with words.
+// refuses checks that importing a file fails with the given status and text.
 func (v *visitor) refuses(status int, want, database, name, content string, fields ...string) {
 	v.T.Helper()
 	got, body := v.upload(database, name, content, fields...)
@@ -150,7 +150,7 @@ func (v *visitor) refuses(status int, want, database, name, content string, fiel
 	}
 }
 
-// noticeOf is the notice on a page.
+// noticeOf returns the notice on a page.
 func noticeOf(page string) string {
 	page = strings.Replace(page, `class="notice warn banner"`, "", 1) // every page has it, hidden
 	if _, after, ok := strings.Cut(page, `class="notice`); ok {
@@ -169,7 +169,7 @@ func (v *visitor) read(path string) string {
 	return string(data)
 }
 
-// nothingLeft: of no file that came in or went out anything stays.
+// nothingLeft checks that imports and exports have left no temporary files.
 func (v *visitor) nothingLeft() {
 	v.T.Helper()
 	left, err := os.ReadDir(v.node.Dir.Path("local/transfer"))
@@ -232,7 +232,7 @@ func TestConsoleTransfer(t *testing.T) {
 	ann.nothingLeft()
 }
 
-// TestConsoleTransferIsRefused: what is wrong with a file is said, and nothing of it is there.
+// A bad file is refused with the reason, and none of it is imported.
 func TestConsoleTransferIsRefused(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
@@ -283,15 +283,15 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 	} {
 		if response, body := ann.answer(
 			ann.client.Get(ann.url + "/sql/one/export?" + path)); response.StatusCode != want {
-			t.Errorf("%s: %s %s", path, response.Status, body)
+			t.Errorf("%s: %s %s, want %d", path, response.Status, body, want)
 		}
 	}
 
 	ann.nothingLeft()
 }
 
-// TestWhoMayTransfer: who may read exports, who may write adds rows, and for anybody else there is
-// no such database.
+// Readers may export, and writers may add rows. To other accounts the database appears not to
+// exist.
 func TestWhoMayTransfer(t *testing.T) {
 	t.Parallel()
 	ann, writer, reader, other := newVisitors(t)
@@ -320,7 +320,7 @@ func TestWhoMayTransfer(t *testing.T) {
 		not, same := other.answer(other.client.Get(other.url + "/sql/nil" + path))
 		if there.StatusCode != 404 || not.StatusCode != 404 || strings.ReplaceAll(page, "one",
 			"nil") != strings.ReplaceAll(same, "one", "nil") {
-			t.Errorf("%s: %s and %s\n%s\n%s", path, there.Status, not.Status, page, same)
+			t.Errorf("%s: %s and %s\n%s\n%s\nwant the same 404 page for both", path, there.Status, not.Status, page, same)
 		}
 	}
 
@@ -328,11 +328,11 @@ func TestWhoMayTransfer(t *testing.T) {
 	if not, same := other.upload("nil", "x.sql", "CREATE TABLE y (a)"); status != 404 ||
 		not != 404 || strings.ReplaceAll(page, "one", "nil") != strings.ReplaceAll(same,
 		"one", "nil") {
-		t.Errorf("import: %d %d", status, not)
+		t.Errorf("import: %d %d, want the same 404 page for both", status, not)
 	}
 	if response, _ := ann.answer(
 		ann.client.Get(ann.url + "/sql/mail/files")); response.StatusCode != 404 {
-		t.Errorf("mail: %s", response.Status)
+		t.Errorf("mail: %s, want 404", response.Status)
 	}
 
 	nobody := &http.Client{
@@ -343,11 +343,11 @@ func TestWhoMayTransfer(t *testing.T) {
 
 	if response, _ := ann.answer(
 		nobody.Get(ann.url + "/sql/one/export?format=sqlite")); response.StatusCode != 303 {
-		t.Errorf("nobody: %s", response.Status)
+		t.Errorf("without a login: %s, want 303", response.Status)
 	}
 }
 
-// TestConsoleImportInParts: what is too much for one transaction says so, and comes in by parts.
+// A file that is too large for one transaction is refused, and can be imported in parts.
 func TestConsoleImportInParts(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
@@ -409,7 +409,7 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 	}
 }
 
-// TestCutUploadLeavesNothing: a browser that goes away while it sends.
+// A browser that disconnects during an upload leaves no temporary file.
 func TestCutUploadLeavesNothing(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
@@ -418,7 +418,7 @@ func TestCutUploadLeavesNothing(t *testing.T) {
 
 	go func() {
 		part, err := form.CreateFormFile("file", "x.csv")
-		for err == nil { // until some of it is there
+		for err == nil { // until the node has received part of the upload
 			_, err = io.WriteString(part, strings.Repeat("a,b\n", 1000))
 			if left, _ := os.ReadDir(ann.node.Dir.Path("local/transfer")); len(left) > 0 {
 				break
@@ -429,7 +429,7 @@ func TestCutUploadLeavesNothing(t *testing.T) {
 
 	if response, err := ann.client.Post(ann.url+"/sql/one/files", form.FormDataContentType(),
 		body); err == nil {
-		t.Errorf("answered: %s", response.Status)
+		t.Errorf("answered: %s, want a failed request", response.Status)
 	}
 
 	await.True(t, "the upload is deleted", func() bool {

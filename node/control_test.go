@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// On a fresh node most lists are empty: every operation that gives one says [].
+// Operations encode an empty list as [], never as null. On a new node most lists are empty.
 func TestEmptyListsAreLists(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
@@ -29,12 +29,12 @@ func TestEmptyListsAreLists(t *testing.T) {
 			text, err := json.Marshal(result)
 			if err != nil || strings.Contains(strings.NewReplacer(`"StoredKey":null`, "",
 				`"ServerKey":null`, "").Replace(string(text)), "null") {
-				t.Errorf("%s %s: %s, %v", name, in, text, err)
+				t.Errorf("%s %s: %s, %v, want JSON without null", name, in, text, err)
 			}
 		}
 	}
 
 	if answered < len(n.journal.Reads) {
-		t.Errorf("only %d answers", answered)
+		t.Errorf("only %d answers, want at least %d", answered, len(n.journal.Reads))
 	}
 }

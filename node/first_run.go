@@ -116,7 +116,6 @@ func (f firstRun) SendTest(
 		From: mail.Address{Address: from.Address}, To: compose.Addresses(to), Subject: subject,
 		Date: n.Now(), ID: "<" + id + "@" + n.Hostname() + ">", Body: compose.Text(text),
 	}).Bytes()
-
 	if err != nil {
 		return "", &storage.Error{Op: "send a test message", Kind: storage.KindInvalid, Err: err}
 	}

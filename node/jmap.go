@@ -33,9 +33,11 @@ func (n *Node) newJMAPServer() *jmap.Server {
 	contacts := &jmapcontacts.Service{Groupware: n.calendars.Service, Store: n.Store.Collections,
 		OpenBlob: files.Open, Now: n.Now}
 	files.Sources[jmapcontacts.BlobPrefix] = contacts.Blob
+
 	s.Add(messages.Module(), submissions.Module(), contacts.Module())
 	s.Add(settings.Modules(n.Store, n.mail, files)...)
 	s.Add(files.Modules()...) // after the modules that bring shared accounts
+
 	n.jmapPush = jmappush.New(jmappush.Config{Server: s, Store: n.Store, Connections: n.connections,
 		Logger: n.Log, Now: n.Now, Sender: n.notifier.Sender})
 	s.Add(n.jmapPush.Modules()...)

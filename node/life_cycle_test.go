@@ -259,12 +259,12 @@ func (l *life) has(a storage.Account, d feature.Data) bool {
 	return len(items) > 0
 }
 
-// expect checks of which kinds an account has something.
+// expect checks which kinds of data an account has.
 func (l *life) expect(a storage.Account, want func(feature.Data) bool) {
 	l.Helper()
 	l.each(func(d feature.Data) {
 		if got := l.has(a, d); got != want(d) {
-			l.Errorf("%s (%d) has a %s: %v", a.Address, a.ID, d.Kind, got)
+			l.Errorf("%s (%d) has a %s: %v, want %v", a.Address, a.ID, d.Kind, got, !got)
 		}
 	})
 }
@@ -280,7 +280,7 @@ func TestEveryFeatureAtLockOut(t *testing.T) {
 	l.each(func(d feature.Data) {
 		listed := slices.ContainsFunc(locked.Review, func(left access.Leftover) bool { return left.Kind == d.Kind })
 		if listed != (fates[d.Kind].lock == "listed") {
-			t.Errorf("%s is listed: %v", d.Kind, listed)
+			t.Errorf("%s is listed: %v, want %v", d.Kind, listed, !listed)
 		}
 		if key := "lock.kind-" + d.Kind; listed && strings.Contains(new(web.Visit).T(key), key) {
 			t.Errorf("the message %s is missing", key)
@@ -398,7 +398,7 @@ func TestEveryFeatureAtErasure(t *testing.T) {
 	delete(left.Tables, "vacated_name") // a hash, which keeps the next holder from reading old logs
 
 	if err != nil || len(left.Tables)+len(left.Files) > 0 {
-		t.Errorf("left: %v, %v", left, err)
+		t.Errorf("left: %v, %v, want no rows or files", left, err)
 	}
 }
 
@@ -441,22 +441,22 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 		}
 	})
 	if again := restore(annAddress); strings.Count(again, "restored") != strings.Count(again, "not restored") {
-		t.Errorf("restored twice:\n%s", again)
+		t.Errorf("restored twice:\n%s\nwant nothing restored the second time", again)
 	}
 
 	ctx := t.Context()
 	s := l.node.Store
 	if h, err := s.Webhooks.Named(ctx, ann.ID, "crm"); err != nil || !h.Paused || h.Secrets[0] != "whsec_a" {
-		t.Errorf("web hook: %+v, %v", h, err)
+		t.Errorf("web hook: %+v, %v, want it paused, with its secret", h, err)
 	}
 	if q, err := s.Schedules.List(ctx, ann.ID); len(q) != 1 || q[0].Due != 0 || q[0].To[0] != "rob@example.org" {
-		t.Errorf("schedules: %+v, %v", q, err)
+		t.Errorf("schedules: %+v, %v, want one to rob", q, err, example.org that is not due)
 	}
 	if rules, err := s.Rules(ctx, ann.ID); len(rules) != 1 || !rules[0].Disabled {
-		t.Errorf("rules: %+v, %v", rules, err)
+		t.Errorf("rules: %+v, %v, want one disabled rule", rules, err)
 	}
 	if script, err := s.Sieve.Get(ctx, ann.ID, "main"); err != nil || script.Active {
-		t.Errorf("script: %+v, %v", script, err)
+		t.Errorf("script: %+v, %v, want it inactive", script, err)
 	}
 }
 

@@ -49,8 +49,9 @@ type moveStep struct {
 }
 
 // moveLog holds this node's latest step for each account and kind. It contains no passwords.
+// The import job writes it while requests read it.
 type moveLog struct {
-	mu    sync.Mutex
+	mu    sync.Mutex // protects steps
 	steps []moveStep
 }
 
@@ -69,7 +70,7 @@ func (l *moveLog) put(step moveStep, status string, texts ...web.Phrase) {
 	}
 }
 
-// finish records the balance of a step, and the reason if it ended early.
+// finish records the counts of a step, and the reason if it ended early.
 func (l *moveLog) finish(step moveStep, failure string, found, imported, already, skipped int) {
 	balance := web.NewPhrase("move.balance", found, imported, already, skipped)
 	switch {

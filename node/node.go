@@ -61,6 +61,9 @@ import (
 )
 
 // Node is a running server: a replica, the parts that operate on it, and the protocol servers.
+//
+// One goroutine calls [Node.Serve], once, and then [Node.Close]. The node has no lock: Open and Serve
+// set its fields while they start it, and the parts synchronize themselves.
 type Node struct {
 	*replica.Replica
 	parts
@@ -119,7 +122,8 @@ type servers struct {
 	sqlConns   *connQueue // connections from 'trivet sql'
 	translator *pgwire.Server
 
-	// These are nil until the state can be read.
+	// These are nil until the state can be read. They are atomic because HTTP and the control socket
+	// are served before that.
 	authenticator atomic.Pointer[auth.Authenticator]
 	submission    atomic.Pointer[smtp.Server]
 	imap          atomic.Pointer[imap.Server]
@@ -180,7 +184,6 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		maps.Copy(open, opened)
 		return err
 	})
-
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -248,6 +251,7 @@ func (n *Node) makeParts() {
 	n.jobs = jobs.NewRunner()
 	n.journal = journal.New(r)
 	n.notifier = notify.New(r)
+
 	n.cluster = cluster.New(r, n.serving)
 	n.integrity = integrity.New(r, n.journal, n.jobs)
 	n.certs = certs.New(r, n.cluster)
@@ -256,24 +260,30 @@ func (n *Node) makeParts() {
 	n.zones.NeedsProvider = n.certs.UsesZone
 	n.directory = manage.New(r, n.zones)
 	n.manifest = manifest.New(r, n.journal, n.operations)
+
 	n.outbound = outbound.New(r, n.metrics)
 	n.calendars = calendars.New(r, calendars.Config{Journal: n.journal,
 		Submission: n.submission.Load, Remind: n.remind, Translate: n.translate})
 	n.reports = reports.New(r, n.outbound)
 	n.spam = antispam.New(r, n.cluster, n.metrics)
+
 	n.backups = backups.New(r, n.cluster, n.jobs)
 	n.tiering = tiering.New(r, n.backups, n.jobs)
+
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
 	n.automated = automation.New(r, n.outbound, n.submitter)
 	n.dbmail = dbmail.New(r, n.sites, n.submitter)
+
 	n.sso = sso.New(r, n.journal)
 	n.provision = provision.New(r, n.journal)
 	n.privacy = privacy.New(r, n.journal, n.directory, n.backups, n.sites)
+
 	n.apps = apps.New(n.sites, n.submission.Load)
 	n.sites.Runtime = n.apps
 	n.access = access.New(n.sites, n.connections)
+
 	n.doctor = doctor.New(r, n.cluster, n.certs, n.zones, n.backups, n.spam)
 	n.doctor.Sites = n.sites.Server
 	n.doctor.Sandbox = n.apps.Probe
@@ -282,6 +292,7 @@ func (n *Node) makeParts() {
 	n.alerts = alerts.New(r, n.doctor, n.outbound, n.notifier)
 	n.directory.OnRename = n.alerts.FollowRename
 	n.directory.Alerts = n.alerts
+
 	n.mail = n.newMailService()
 }
 

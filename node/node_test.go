@@ -125,7 +125,7 @@ func TestNodeStopsServing(t *testing.T) {
 	}
 }
 
-// A node whose disk fails says so, refuses changes, serves what it has, and goes on by itself.
+// A node whose disk fails reports the fault, refuses changes, serves reads, and recovers by itself.
 func TestNodeWithAFault(t *testing.T) {
 	need.FullRun(t)
 	o := setUpNode(t)
@@ -147,7 +147,7 @@ func TestNodeWithAFault(t *testing.T) {
 	await.True(t, "it is not ready", func() bool { return readyz(t, n) == http.StatusServiceUnavailable })
 	if status, err := n.cluster.Status(t.Context(), control.Nothing{}); err != nil ||
 		status.Ready || status.Problem == "" {
-		t.Errorf("status %+v, %v", status, err)
+		t.Errorf("status %+v, %v, want not ready, with a problem", status, err)
 	}
 	if err := n.Healthy(t.Context()); storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("healthy: %v, want kind %v", err, storage.KindUnavailable)
@@ -177,7 +177,7 @@ func TestAddDomainGivesOperators(t *testing.T) {
 	for _, local := range []string{"postmaster", "abuse"} {
 		r, err := n.Store.Resolve(t.Context(), local+"@example.net")
 		if err != nil || len(r.Accounts) != 1 || r.Accounts[0].Address != "admin@example.org" {
-			t.Errorf("%s: %+v, %v", local, r, err)
+			t.Errorf("%s: %+v, %v, want only admin", local, r, err, example.org)
 		}
 	}
 }

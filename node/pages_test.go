@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// Every page of the program is on the list of those that a browser looks at, and nothing else is.
+// The list of pages for the browser tests has exactly the pages that are mounted.
 func TestPagesAreListed(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
@@ -42,7 +42,7 @@ func TestPagesAreListed(t *testing.T) {
 	}
 }
 
-// TestReasonsHaveTexts: whatever the filter may say of a message, the web can say in each language.
+// Every reason for a spam verdict has a text in the web's catalogue.
 func TestReasonsHaveTexts(t *testing.T) {
 	catalogue, err := os.ReadFile("../web/messages/reason.en.json")
 	if err != nil {

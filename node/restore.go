@@ -18,7 +18,9 @@ import (
 // restoreTimeout is how long the first change to a large state may take.
 const restoreTimeout = time.Hour
 
-// RestoreWith is like [Restore], and calls step on the restored state before it becomes a cluster.
+// RestoreWith creates a single-node cluster with a new certificate authority from a state snapshot.
+// It calls step on the restored state before that becomes a cluster, and returns the number of
+// queued recipients that it put on hold.
 func RestoreWith(
 	ctx context.Context, dir datadir.Dir, s config.Settings, state io.Reader, step func(*storage.Store) error,
 ) (held int, err error) {

@@ -43,8 +43,8 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	if n.resumed && !n.lacksState() { // delay HTTP so that waiting clients get no 503
 		first, held = early[:1], early[1:]
 	}
-
 	run.start(first)
+
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 
@@ -52,6 +52,7 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	earlyJobs, lateJobs := n.backgroundJobs()
 	n.started.Store(new(slices.Concat(earlyJobs, lateJobs)))
 	run.wait.Go(func() { n.Work(background, earlyJobs...) })
+
 	n.cluster.Gather(ctx)
 	n.waitForMail(ctx)
 
@@ -111,11 +112,12 @@ func (n *Node) waitForMail(ctx context.Context) {
 func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
 
 // serving tracks the running services.
+// Only Serve calls its methods. Each service has a goroutine, which reports through failed.
 type serving struct {
 	log    *slog.Logger
-	failed chan error // the first error of each service
-	ending atomic.Bool
-	wait   sync.WaitGroup
+	failed chan error     // the first error of each service
+	ending atomic.Bool    // the errors of services are now expected, and ignored
+	wait   sync.WaitGroup // for the services and the background jobs
 }
 
 func (r *serving) start(services []service) {

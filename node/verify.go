@@ -63,7 +63,6 @@ func verifyState(ctx context.Context, dir datadir.Dir) (storage.Verification, er
 		Dir:    string(dir),
 		Logger: slog.New(slog.DiscardHandler),
 	})
-
 	if err != nil {
 		return storage.Verification{}, err
 	}

@@ -19,9 +19,9 @@ import (
 const assetPath = "/assets/"
 
 // assets serves static files from memory. Their names include a hash of the content, so browsers
-// can cache them forever.
+// can cache them forever. It is safe for concurrent use.
 type assets struct {
-	mu    sync.RWMutex
+	mu    sync.RWMutex      // protects names and files
 	names map[string]string // from the name in templates to the hashed name
 	files map[string]asset  // by hashed name
 }
@@ -84,7 +84,7 @@ func stripComments(name string, data []byte) []byte {
 // importMark precedes the name of an asset in an import statement.
 const importMark = ` from "asset:`
 
-// resolveImports replaces the asset names in a script's imports by their URLs.
+// resolveImports replaces the asset names in a script's imports by their URLs. The caller holds a.mu.
 func (a *assets) resolveImports(name string, data []byte) ([]byte, error) {
 	if path.Ext(name) != ".js" {
 		return data, nil

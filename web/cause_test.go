@@ -61,7 +61,7 @@ func TestTranslationKeepsWhatItCannotSay(t *testing.T) {
 	} {
 		summary, more := (&Visit{Language: "de"}).Wrong(errors.New(c.text))
 		if !strings.Contains(summary, c.summary) || (more == c.text) != c.kept {
-			t.Errorf("%s: got %q and %q", c.text, summary, more)
+			t.Errorf("%s: got %q and %q, want %q (English text kept: %v)", c.text, summary, more, c.summary, c.kept)
 		}
 	}
 }

@@ -43,6 +43,10 @@ func (s *Shell) guardEdits(h Handler) Handler {
 const maxConditionalSaves = 10
 
 // saveAtomically calls save until no related command has come between its reads and its first write.
+//
+// A command is related if it has the same kind or shares a declared topic, and has a generated request
+// ID. Later writes of the same save have no condition, nor has any below feature level 12. A page that
+// reads from a cache can miss a command in the instant between its commit and the cache's reset.
 func (s *Shell) saveAtomically(w http.ResponseWriter, r *http.Request, v *Visit, save Handler) error {
 	for attempt := 0; s.applied != nil && attempt < maxConditionalSaves; attempt++ {
 		ctx, read := precondition.With(r.Context(), s.applied())

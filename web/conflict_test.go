@@ -45,7 +45,7 @@ func TestChangeDuringASave(t *testing.T) {
 			r, _ := ts.do("POST", "/motto", url.Values{"_seen": {html.UnescapeString(stamp)}, "motto": {"mine"}})
 			stored, err := e.Setting(t.Context(), "motto")
 			if r.StatusCode != c.status || string(stored) != c.stored {
-				t.Errorf("status %d, stored %q, %v", r.StatusCode, stored, err)
+				t.Errorf("status %d, stored %q, %v, want %d and %q", r.StatusCode, stored, err, c.status, c.stored)
 			}
 		})
 	}

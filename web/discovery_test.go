@@ -44,7 +44,7 @@ func TestSTSPolicyIsServed(t *testing.T) {
 	w := ask(t, http.MethodGet, "MTA-STS.Example.ORG:443", "/.well-known/mta-sts.txt", "")
 	want := "version: STSv1\r\nmode: enforce\r\nmx: mx1.example.org\r\nmx: mx2.example.org\r\nmax_age: 1209600\r\n"
 	if w.Code != http.StatusOK || w.Body.String() != want || w.Header().Get("Content-Type") != "text/plain; charset=utf-8" {
-		t.Errorf("%d %v\n%q", w.Code, w.Header(), w.Body)
+		t.Errorf("%d %v\n%q, want 200 and the plain text %q", w.Code, w.Header(), w.Body, want)
 	}
 
 	for host, status := range map[string]int{"example.org": 404, "mta-sts.example.com": 404, "mta-sts.": 404, "": 404,
@@ -59,10 +59,10 @@ func TestSTSPolicyHasAnotherIDWhenItIsAnother(t *testing.T) {
 	p := STSPolicy{Mode: STSTesting, MX: []string{"a.example.org"}}
 	same, other := p, STSPolicy{Mode: STSEnforce, MX: p.MX}
 	if p.ID() != same.ID() || p.ID() == other.ID() || len(p.ID()) > 32 || strings.Trim(p.ID(), "0123456789abcdef") != "" {
-		t.Errorf("ids %q, %q, %q", p.ID(), same.ID(), other.ID())
+		t.Errorf("ids %q, %q, %q, want up to 32 hex digits, and only the first two equal", p.ID(), same.ID(), other.ID())
 	}
 	if !strings.Contains(p.String(), "max_age: 86400\r\n") {
-		t.Errorf("policy %q", p)
+		t.Errorf("policy %q, want max_age: 86400", p)
 	}
 }
 
@@ -93,13 +93,13 @@ func TestThunderbird(t *testing.T) {
 
 		p := got.Provider
 		if p.ID != "example.org" || len(p.Incoming) != 2 || len(p.Outgoing) != 2 {
-			t.Fatalf("%v: %+v", from, p)
+			t.Fatalf("%v: %+v, want example.org with two servers each way", from, p)
 		}
 		if s := p.Incoming[0]; !reflect.DeepEqual(s, clientServer{"imap", "mail.example.org", 993, "SSL", []string{"password-cleartext"}, "%EMAILADDRESS%"}) {
-			t.Errorf("incoming %+v", s)
+			t.Errorf("incoming %+v, want IMAP over TLS at mail.example.org:993", s)
 		}
 		if s := p.Outgoing[1]; s.Port != 587 || s.SocketType != "STARTTLS" || s.Type != "smtp" {
-			t.Errorf("outgoing %+v", s)
+			t.Errorf("outgoing %+v, want SMTP with STARTTLS on 587", s)
 		}
 	}
 
@@ -122,13 +122,13 @@ func TestOutlook(t *testing.T) {
 		w := ask(t, http.MethodPost, "anything", path, outlookAsks)
 		var got autodiscoverResponse
 		if err := xml.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != http.StatusOK || got.Response.Account == nil {
-			t.Fatalf("%s: %d, %v, %s", path, w.Code, err, w.Body)
+			t.Fatalf("%s: %d, %v, %s, want 200 and an account", path, w.Code, err, w.Body)
 		}
 
 		p := got.Response.Account.Protocols
 		if len(p) != 2 || p[0].Type != "IMAP" || p[0].Port != 993 || p[0].LoginName != "ann@example.org" || p[0].Encryption != "SSL" ||
 			p[1].Type != "SMTP" || p[1].Port != 465 || p[1].Server != "mail.example.org" {
-			t.Errorf("%s: %+v", path, p)
+			t.Errorf("%s: %+v, want IMAP on 993 and SMTP on 465", path, p)
 		}
 		if !strings.Contains(w.Body.String(), `<Response xmlns="`+outlookResponse+`">`) {
 			t.Errorf("no schema in %s", w.Body)
@@ -137,7 +137,7 @@ func TestOutlook(t *testing.T) {
 
 	only := outlookProtocols("IMAP", "x", "h", 0, 143)
 	if len(only) != 1 || only[0].Port != 143 || only[0].Encryption != "TLS" || outlookProtocols("SMTP", "x", "h", 0, 0) != nil {
-		t.Errorf("STARTTLS only: %+v", only)
+		t.Errorf("STARTTLS only: %+v, want one entry with TLS on 143, and none without ports", only)
 	}
 }
 
@@ -162,7 +162,7 @@ func TestOutlookRefuses(t *testing.T) {
 	for _, test := range tests {
 		w := ask(t, http.MethodPost, "autodiscover.example.org", "/autodiscover/autodiscover.xml", test.body)
 		if w.Code != test.status || !strings.Contains(w.Body.String(), test.want) {
-			t.Errorf("%.80q: %d %s", test.body, w.Code, w.Body)
+			t.Errorf("%.80q: %d %s, want %d and %q", test.body, w.Code, w.Body, test.status, test.want)
 		}
 	}
 }
@@ -184,7 +184,7 @@ func TestOutlookJSON(t *testing.T) {
 		w := ask(t, http.MethodGet, "x", test.target, "")
 		var got map[string]string
 		if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil || w.Code != test.status || got[test.key] != test.value {
-			t.Errorf("%s: %d %s", test.target, w.Code, w.Body)
+			t.Errorf("%s: %d %s, want %d and %s = %q", test.target, w.Code, w.Body, test.status, test.key, test.value)
 		}
 	}
 
@@ -196,7 +196,7 @@ func TestOutlookJSON(t *testing.T) {
 func TestMobileConfig(t *testing.T) {
 	w := ask(t, http.MethodGet, "x", mobileConfigPath+"?email=a%3Cb%26c@example.org", "")
 	if w.Code != http.StatusOK || w.Header().Get("Content-Type") != "application/x-apple-aspen-config" {
-		t.Fatalf("%d %v", w.Code, w.Header())
+		t.Fatalf("%d %v, want 200 and an Apple profile", w.Code, w.Header())
 	}
 
 	body := w.Body.String()
@@ -226,7 +226,7 @@ func TestMobileConfig(t *testing.T) {
 	}
 }
 
-// Whatever is sent, what comes back is well-formed and names nobody but who was asked for.
+// Discovery responses are well-formed for any request, and name only the requested address.
 func FuzzDiscovery(f *testing.F) {
 	f.Add("POST", "autodiscover.example.org", "/autodiscover/autodiscover.xml", outlookAsks)
 	f.Add("GET", "mta-sts.example.org", "/.well-known/mta-sts.txt", "")

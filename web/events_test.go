@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// A page gets what there is at once, and again after each change, until the node stops.
+// A stream sends the current state at once, and again after each change, until the node stops.
 func TestEvents(t *testing.T) {
 	ts := newTestShell(t)
 	wake := make(chan struct{}, 1)
@@ -28,7 +28,7 @@ func TestEvents(t *testing.T) {
 	})
 
 	if r, _ := ts.do("GET", "/events", nil); r.StatusCode != http.StatusSeeOther {
-		t.Fatalf("a stranger: %d, want %v", r.StatusCode, http.StatusSeeOther)
+		t.Fatalf("without a login: %d, want %v", r.StatusCode, http.StatusSeeOther)
 	}
 
 	ts.logIn("ann@example.org")
@@ -92,7 +92,7 @@ func TestIdleStreamHasNoDeadline(t *testing.T) {
 	w := &deadlineRecorder{ResponseRecorder: httptest.NewRecorder()}
 	err := (&Stream{w, http.NewResponseController(w)}).Send("count", 1)
 	if d := w.deadlines; err != nil || len(d) != 2 || d[0].IsZero() || !d[1].IsZero() {
-		t.Errorf("deadlines %v, error %v", d, err)
+		t.Errorf("deadlines %v, error %v, want one deadline that is then cleared", d, err)
 	}
 }
 
@@ -127,11 +127,11 @@ func TestModulesImport(t *testing.T) {
 		t.Errorf("the module is %s", text)
 	}
 	if ts.shell.AddAssets(fstest.MapFS{"a/y.js": {Data: []byte(`import {} from "asset:nothing.js"`)}}, "a") == nil {
-		t.Error("a module imports what is not there")
+		t.Error("a module that imports a missing asset was accepted, want an error")
 	}
 }
 
-// Times are shown in the zone that the browser told, in the visitor's words.
+// Times are shown in the browser's time zone and the visitor's language.
 func TestTimesForPeople(t *testing.T) {
 	ts := newTestShell(t)
 	zone := func(value string) *time.Location {
@@ -149,7 +149,7 @@ func TestTimesForPeople(t *testing.T) {
 
 	for _, bad := range []string{"../../etc/passwd", "%zz", "", "Nowhere/At-All", strings.Repeat("a", 100)} {
 		if z := zone(bad); z != time.Local && z != time.UTC {
-			t.Errorf("%q: %s", bad, z)
+			t.Errorf("%q: %s, want the local zone or UTC", bad, z)
 		}
 	}
 

@@ -18,7 +18,7 @@ import (
 
 var verbPattern = regexp.MustCompile(`%%|%[-+.0-9]*(?:\[(\d)\])?([a-z])`)
 
-// verbs are the verbs of a text by the argument that they take, so translations may reorder them.
+// verbs returns a text's format verbs by argument index, since translations may reorder them.
 func verbs(text string) map[int]string {
 	found := map[int]string{}
 	argument := 0
@@ -35,7 +35,7 @@ func verbs(text string) map[int]string {
 	return found
 }
 
-// gaps lists what a catalogue lacks, has wrong, or has too much beside the English one.
+// gaps lists a catalogue's missing, wrong and surplus texts, compared with the English one.
 func gaps(c, source *i18n.Catalogue) (found []string) {
 	forms := map[string]int{} // how many numbers each stands for
 	for n := range 200 {
@@ -92,7 +92,7 @@ func TestCatalogues(t *testing.T) {
 func TestCataloguesOfNotices(t *testing.T) {
 	notices, err := i18n.Read(os.DirFS("../internal/mail/notice"))
 	if err != nil || len(notices) != len(catalogues()) {
-		t.Fatalf("%d languages, %v", len(notices), err)
+		t.Fatalf("%d languages, %v, want %d", len(notices), err, len(catalogues()))
 	}
 
 	for code, c := range notices {
@@ -102,7 +102,7 @@ func TestCataloguesOfNotices(t *testing.T) {
 	}
 }
 
-// sources are the files of all rooms with one of the extensions, by their paths.
+// sources returns the contents of the web's files that have one of the extensions, by path.
 func sources(t *testing.T, extensions ...string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
@@ -117,7 +117,7 @@ func sources(t *testing.T, extensions ...string) map[string]string {
 	})
 
 	if err != nil || len(all) == 0 {
-		t.Fatalf("%d files, %v", len(all), err)
+		t.Fatalf("%d files, %v, want some", len(all), err)
 	}
 	return all
 }
@@ -170,7 +170,7 @@ func TestChoiceOfLanguage(t *testing.T) {
 		r, _ := ts.do("POST", "/language", url.Values{"language": {step[0]}})
 		_, body := ts.do("GET", "/login", nil, "Cookie", languageCookie+"="+r.Cookies()[0].Value)
 		if !strings.Contains(body, `<html lang="`+step[1]+`" dir="ltr"`) {
-			t.Errorf("after choosing %s: %.100s", step[0], body)
+			t.Errorf("after choosing %s: %.100s, want the language %s", step[0], body, step[1])
 		}
 	}
 }

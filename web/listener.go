@@ -63,12 +63,13 @@ func (l *countingListener) Close() error {
 	return l.Listener.Close()
 }
 
+// countedConn holds one slot until it is closed. Its requests and Close may run concurrently.
 type countedConn struct {
 	net.Conn
 	sites slots
 
-	mu   sync.Mutex
-	pool slots // the pool that holds its slot; nil once closed
+	mu   sync.Mutex // protects pool
+	pool slots      // the pool that holds its slot; nil once closed
 }
 
 func (c *countedConn) Close() error {
@@ -82,6 +83,8 @@ func (c *countedConn) Close() error {
 	return c.Conn.Close()
 }
 
+// connKey is the context key of a request's countedConn. net/http has no other way to give a handler
+// its connection.
 type connKey struct{}
 
 func withConn(ctx context.Context, conn net.Conn) context.Context {

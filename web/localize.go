@@ -12,10 +12,10 @@ import (
 
 // localized caches a copy of each page template for each language, with constants folded. Most
 // template actions are fixed texts, icons and asset URLs, and each would cost several reflective
-// calls.
+// calls. It is safe for concurrent use; simultaneous requests may each make the same copy.
 type localized struct {
 	parsers sync.Map // keyed by the placeholders of [Shell.LazyPage]
-	copies  sync.Map
+	copies  sync.Map // from localizedKey to *template.Template
 	made    atomic.Int64
 }
 

@@ -91,7 +91,7 @@ func TestComponentsAreParsedOnce(t *testing.T) {
 	}
 }
 
-// A node parses a page only when it is shown, so nothing else finds a slip in a rare one.
+// Pages are parsed on first use, so only this test finds a syntax error in a rarely shown one.
 func TestAllTemplatesParse(t *testing.T) {
 	shell, files := newTestShell(t).shell, os.DirFS(".")
 	for _, pattern := range []string{"templates/*.html", "*/templates/*.html"} {

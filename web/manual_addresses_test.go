@@ -77,7 +77,7 @@ func TestProductLinksToTheManual(t *testing.T) {
 	})
 
 	if err != nil || len(m.pages) == 0 {
-		t.Fatalf("%d pages: %v", len(m.pages), err)
+		t.Fatalf("%d pages: %v, want some", len(m.pages), err)
 	}
 }
 

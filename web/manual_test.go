@@ -56,7 +56,7 @@ func TestManualSearch(t *testing.T) {
 	}
 
 	if len(m.parts) != len(manualParts) || m.parts[4].Entries[0].Title != "Back it up" {
-		t.Errorf("%+v", m.parts)
+		t.Errorf("got %+v, want all parts, with \"Back it up\" first in the fifth", m.parts)
 	}
 }
 
@@ -65,7 +65,7 @@ func TestMovedPagesOfTheManualRedirect(t *testing.T) {
 	for old, name := range movedPages {
 		r, _ := ts.do("GET", "/docs/howto/"+old, nil)
 		if r.StatusCode != http.StatusMovedPermanently || r.Header.Get("Location") != "/docs/howto/"+name {
-			t.Errorf("%s: %d to %q", old, r.StatusCode, r.Header.Get("Location"))
+			t.Errorf("%s: %d to %q, want 301 to /docs/howto/%s", old, r.StatusCode, r.Header.Get("Location"), name)
 		}
 		if _, err := os.Stat("../docs/howto/" + name + ".md"); err != nil {
 			t.Error(err)

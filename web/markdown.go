@@ -26,8 +26,10 @@ func markdown(page string, link func(target string) string) template.HTML {
 	converter := goldmark.New(goldmark.WithExtensions(
 		// The content security policy forbids style attributes.
 		extension.NewTable(extension.WithTableCellAlignMethod(extension.TableCellAlignAttribute))))
+
 	document := converter.Parser().Parse(text.NewReader(source))
 	resolveLinks(document, source, link)
+
 	var out strings.Builder
 	_ = converter.Renderer().Render(&out, source, document) // a Builder does not fail
 	return template.HTML(accessibleHTML.Replace(out.String()))

@@ -78,7 +78,6 @@ func (p pushPages) subscribe(w http.ResponseWriter, r *http.Request, v *Visit) e
 		Account: v.Account.ID, Session: v.Session.ID,
 		Endpoint: r.PostFormValue("endpoint"), PublicKey: key, Secret: secret,
 	})
-
 	if err != nil {
 		return err
 	}

@@ -18,14 +18,14 @@ func TestManifest(t *testing.T) {
 	_, body := ts.do("GET", "/manifest.webmanifest", nil)
 	err := json.Unmarshal([]byte(body), &manifest)
 	if err != nil || len(manifest.Icons) != 2 || manifest.Share.Action != "/mail/share" {
-		t.Fatalf("%v: %s", err, body)
+		t.Fatalf("%v: %s, want two icons and the share target /mail/share", err, body)
 	}
 
 	for _, icon := range manifest.Icons {
 		_, body := ts.do("GET", icon.Src, nil)
 		got, err := png.DecodeConfig(strings.NewReader(body))
 		if err != nil || fmt.Sprint(got.Width, "x", got.Height) != icon.Sizes {
-			t.Errorf("%+v is %d wide: %v", icon, got.Width, err)
+			t.Errorf("%+v is %d wide: %v, want the size %s", icon, got.Width, err, icon.Sizes)
 		}
 	}
 }

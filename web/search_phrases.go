@@ -49,7 +49,7 @@ const (
 	exactFit     // the query is a phrase
 )
 
-// fitOf compares the essence of a query with phrases that commas separate.
+// fitOf compares the search terms of a query with phrases that commas separate.
 func fitOf(query []string, phrases string) (best fit) {
 	for phrase := range strings.SplitSeq(phrases, ",") {
 		words := essence(phrase)

@@ -182,6 +182,7 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return nil
 }
 
+// guess runs check through the authenticator, which throttles wrong attempts.
 func (s *Shell) guess(r *http.Request, who auth.Identity, check func() bool) error {
 	authenticator := s.auth.Load()
 	if authenticator == nil {

@@ -153,7 +153,7 @@ var secretOnPage = regexp.MustCompile(`id="totp-secret">([A-Z2-7 ]+)<`)
 func (ts *testShell) addTOTP() (key string, codes []string) {
 	ts.t.Helper()
 	if status, where, _ := ts.submit("/account/security/totp/new", url.Values{"name": {"phone"}, "current": {"right"}}); status != http.StatusSeeOther || where != "/account/security/totp" {
-		ts.t.Fatalf("begin: %d %s", status, where)
+		ts.t.Fatalf("begin: %d %s, want 303 to /account/security/totp", status, where)
 	}
 
 	_, page := ts.do("GET", "/account/security/totp", nil)
@@ -174,7 +174,7 @@ func (ts *testShell) addTOTP() (key string, codes []string) {
 	return key, codes
 }
 
-// code is what an app would show.
+// code returns the TOTP code that an authenticator app would show.
 func (ts *testShell) code(key string) string {
 	code, err := totp.GenerateCode(key, ts.shell.now())
 	if err != nil {
@@ -193,19 +193,19 @@ func TestSecondFactorLogin(t *testing.T) {
 
 	key, codes := ts.addTOTP()
 	if len(codes) != storage.MaxRecoveryCodes || len(ts.store.factors.have.Codes) != len(codes) || ts.store.factors.notes[0] != "factor.add" {
-		t.Fatalf("codes %v, notes %v", codes, ts.store.factors.notes)
+		t.Fatalf("codes %v, notes %v, want %d stored codes and the note factor.add", codes, ts.store.factors.notes, storage.MaxRecoveryCodes)
 	}
 
 	for _, hash := range ts.store.factors.have.Codes {
 		if slices.Contains(codes, string(hash[:])) {
-			t.Error("a code itself is stored")
+			t.Error("the store has a recovery code, want only its hash")
 		}
 	}
 
 	mine := ts.cookie
 	ts.cookie = &other
 	if r, _ := ts.do("GET", "/user", nil); r.StatusCode != http.StatusSeeOther {
-		t.Error("a browser that never showed the second factor goes on")
+		t.Error("a session from before the second factor still works, want it ended")
 	}
 
 	password := url.Values{"address": {"ann@example.org"}, "password": {"right"}, "next": {"/user"}}
@@ -220,15 +220,15 @@ func TestSecondFactorLogin(t *testing.T) {
 
 	ask()
 	if c := ts.login; !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteStrictMode || c.Path != "/" {
-		t.Errorf("cookie %+v", c)
+		t.Errorf("cookie %+v, want Secure, HttpOnly, SameSite=Strict and Path=/", c)
 	}
 	if r, _ := ts.do("GET", "/user", nil, "Cookie", ts.login.Name+"="+ts.login.Value); r.StatusCode != http.StatusSeeOther {
-		t.Error("the password is enough")
+		t.Error("the password alone gave access, want a second factor required")
 	}
 
 	for _, wrong := range []string{"", "000000", "12345", strings.Repeat("9", 100), "aaaaa-aaaaa-aaaaa-aaaaa"} {
 		if status, _, page := ts.submit("/login/second", url.Values{"code": {wrong}}); status != http.StatusForbidden || ts.cookie != nil || !strings.Contains(page, "This code is wrong") {
-			t.Errorf("%q: %d %s", wrong, status, page)
+			t.Errorf("%q: %d %s, want 403, \"This code is wrong\" and no session", wrong, status, page)
 		}
 	}
 
@@ -241,7 +241,7 @@ func TestSecondFactorLogin(t *testing.T) {
 		t.Fatalf("the right code: %d to %s", status, where)
 	}
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
-		t.Errorf("after that: %d %s", r.StatusCode, body)
+		t.Errorf("after that: %d %s, want 200 and ann", r.StatusCode, body, example.org)
 	}
 
 	ask()
@@ -256,7 +256,7 @@ func TestSecondFactorLogin(t *testing.T) {
 
 	ts.shell.SetAuth(fakeAuth{&auth.ThrottledError{RetryAfter: time.Minute}})
 	if status, _, page := ts.submit("/login/second", url.Values{"code": {codes[4]}}); status != http.StatusTooManyRequests || !strings.Contains(page, "61 seconds") {
-		t.Errorf("throttled: %d", status)
+		t.Errorf("throttled: %d, want 429 and \"61 seconds\"", status)
 	}
 
 	ts.shell.SetAuth(fakeAuth{})
@@ -288,20 +288,20 @@ func TestSecurityPages(t *testing.T) {
 
 	r, body := ts.do("GET", "/account/security/totp.png", nil)
 	if picture, err := png.Decode(bytes.NewReader([]byte(body))); err != nil || picture.Bounds().Dx() < 200 || r.Header.Get("Content-Type") != "image/png" || r.Header.Get("Cache-Control") != "no-store" {
-		t.Errorf("the picture: %v, %v", err, r.Header)
+		t.Errorf("the picture: %v, %v, want an uncached PNG at least 200 wide", err, r.Header)
 	}
 	if status, _, page := ts.submit("/account/security/totp", url.Values{"code": {"000000"}}); status != http.StatusForbidden || !secretOnPage.MatchString(page) {
 		t.Errorf("a wrong code of a new key: %d", status)
 	}
 	if _, body := ts.do("GET", "/account/security", nil); !strings.Contains(body, "phone") || !strings.Contains(body, "10 recovery codes") {
-		t.Errorf("the page:\n%s", body)
+		t.Errorf("the page:\n%s\nwant \"phone\" and \"10 recovery codes\"", body)
 	}
 
 	if status, _, page := ts.submit("/account/security/codes", url.Values{"current": {"right"}}); status != http.StatusOK || strings.Count(page, "<li><code>") != 10 {
-		t.Errorf("new codes: %d", status)
+		t.Errorf("new codes: %d, want 200 and ten codes", status)
 	}
 	if status, _, _ := ts.submit("/account/security/choice", url.Values{"current": {"right"}, "open": {"1"}}); status != http.StatusSeeOther || !ts.store.factors.have.OpenPassword {
-		t.Errorf("the choice: %d", status)
+		t.Errorf("the choice: %d, want 303 and OpenPassword set", status)
 	}
 
 	for _, id := range []string{"", "-1", "0", "x"} {
@@ -311,14 +311,14 @@ func TestSecurityPages(t *testing.T) {
 	}
 
 	if status, where, _ := ts.submit("/account/security/remove", url.Values{"current": {"right"}, "id": {"1"}}); status != http.StatusSeeOther || where != "/account/security?done=removed" {
-		t.Errorf("remove: %d %s", status, where)
+		t.Errorf("remove: %d %s, want 303 to /account/security?done=removed", status, where)
 	}
 	if len(ts.store.factors.have.Factors) != 0 {
 		t.Error("it is still there")
 	}
 }
 
-// Passkeys belong to the node's own name: under another that a client says, there are none.
+// Passkeys work only under the node's own name, not under any Host that a client sends.
 func TestPasskeysBelongToTheNode(t *testing.T) {
 	ts := newTestShell(t)
 	ts.logIn("ann@example.org")
@@ -362,7 +362,7 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 	status, _, page := ts.submit("/account/app-passwords", form)
 	found := regexp.MustCompile(`class="secret">([a-z2-7-]{23})<`).FindStringSubmatch(page)
 	if status != http.StatusOK || found == nil || len(ts.store.factors.programs) != 1 || ts.store.factors.programs[0].Name != "phone" {
-		t.Fatalf("%d %s", status, page)
+		t.Fatalf("%d %s, want 200 and one app password named phone", status, page)
 	}
 
 	want, err := auth.NewVerifierLike(found[1], ts.store.factors.programs[0].Verifier)
@@ -373,11 +373,11 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 		t.Error("the list of app passwords")
 	}
 	if r, body := ts.do("GET", "/account/apple.png", nil); r.StatusCode != http.StatusOK || !strings.HasPrefix(body, "\x89PNG") {
-		t.Errorf("the picture: %d", r.StatusCode)
+		t.Errorf("the picture: %d, want 200 and a PNG", r.StatusCode)
 	}
 
 	if status, where, _ := ts.submit("/account/app-passwords/remove", url.Values{"name": {"phone"}}); status != http.StatusSeeOther || where != "/account?done=app" || len(ts.store.factors.programs) != 0 {
-		t.Errorf("remove: %d %s", status, where)
+		t.Errorf("remove: %d %s, want 303 to /account?done=app and no app password left", status, where)
 	}
 }
 

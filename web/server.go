@@ -87,7 +87,7 @@ type Config struct {
 	Frequent []string
 }
 
-// Server answers HTTP requests.
+// Server answers HTTP requests. It is safe for concurrent use.
 type Server struct {
 	connections slots
 	http        *http.Server
@@ -97,7 +97,7 @@ type Server struct {
 	draining  atomic.Bool
 	lastReady atomic.Pointer[time.Time] // when a check of readiness last succeeded
 
-	mu     sync.Mutex
+	mu     sync.Mutex            // protects silent
 	silent map[net.Conn]struct{} // connections that have not sent anything
 }
 

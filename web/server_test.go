@@ -83,7 +83,7 @@ func TestHealthAndReadiness(t *testing.T) {
 	for _, test := range tests {
 		reason, full = test.reason, test.full
 		if status, body := get(t, url+test.path); status != test.status || body != test.body {
-			t.Errorf("%s with %v: %d %q", test.path, test.reason, status, body)
+			t.Errorf("%s with %v: %d %q, want %d %q", test.path, test.reason, status, body, test.status, test.body)
 		}
 	}
 
@@ -149,7 +149,7 @@ func TestOversizedHeaderIsRefused(t *testing.T) {
 	}
 }
 
-// A connection that never said anything is no reason to wait.
+// Shutdown does not wait for a connection that has sent nothing.
 func TestShutdownDropsTheSilent(t *testing.T) {
 	s, err := NewServer(Config{Ready: func() error { return nil }})
 	if err != nil {
@@ -275,7 +275,7 @@ func TestPlainAndTLS(t *testing.T) {
 
 		r.Body.Close()
 		if want := map[string]int{"http:": 1, "https": 2}[url[:5]]; r.StatusCode != 200 || r.ProtoMajor != want {
-			t.Errorf("%s: %d, HTTP/%d", url, r.StatusCode, r.ProtoMajor)
+			t.Errorf("%s: %d, HTTP/%d, want 200, HTTP/%d", url, r.StatusCode, r.ProtoMajor, want)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"trivet/storage"
 )
 
-// fakeDesk has one record that is missing, and knows what it sent.
+// fakeDesk reports one missing DNS record, and records the recipients of test messages.
 type fakeDesk struct {
 	status string
 	sent   []string // to whom
@@ -51,12 +51,12 @@ func newSetup(t *testing.T) (ts *testShell, desk *fakeDesk, path string) {
 	return ts, desk, SetupPath(token)
 }
 
-// The link is good once, and looking at it does not use it up.
+// The setup link works once. A GET does not consume it.
 func TestSetupLinkIsGoodOnce(t *testing.T) {
 	ts, _, path := newSetup(t)
 	for range 2 {
 		if r, body := ts.do("GET", path, nil); r.StatusCode != http.StatusOK || !strings.Contains(body, "root@example.org") || ts.cookie != nil {
-			t.Fatalf("a look: %d", r.StatusCode)
+			t.Fatalf("GET of the setup link: %d, want 200, the address and no session", r.StatusCode)
 		}
 	}
 
@@ -122,12 +122,12 @@ func TestSetupSteps(t *testing.T) {
 
 	status, where, _ := ts.submit("/setup/message", url.Values{"to": {"me@Elsewhere.example"}})
 	if status != http.StatusSeeOther || strings.Join(desk.sent, " ") != "root@example.org me@elsewhere.example" {
-		t.Fatalf("send: %d, %v", status, desk.sent)
+		t.Fatalf("send: %d, %v, want 303 and mail to both addresses", status, desk.sent)
 	}
 	if _, body := ts.do("GET", where, nil); !strings.Contains(body, "Delivery status") {
-		t.Errorf("after sending:\n%s", body)
+		t.Errorf("after sending:\n%s\nwant \"Delivery status\"", body)
 	}
 	if _, body := ts.do("GET", "/setup/phone", nil); !strings.Contains(body, "https://mail.example.org/apple.mobileconfig?email=root%40example.org") || !strings.Contains(body, "autoconfig.example.org") {
-		t.Errorf("phone:\n%s", body)
+		t.Errorf("phone:\n%s\nwant the Apple profile and the autoconfig host", body)
 	}
 }

@@ -124,6 +124,9 @@ type Handler func(w http.ResponseWriter, r *http.Request, v *Visit) error
 
 // Shell provides what all pages share: sessions, layout, assets and security. Packages such as
 // web/mail, web/admin and web/sql mount their pages on it.
+//
+// One goroutine mounts the pages before they are served; requests then use the shell concurrently.
+// SetAuth, SetBanners and AddNav may be called later too, AddNav by one goroutine at a time.
 type Shell struct {
 	log      *slog.Logger
 	store    Store

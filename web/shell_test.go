@@ -156,7 +156,7 @@ func newTestShellWith(t *testing.T, manual fs.FS) *testShell {
 	return ts
 }
 
-// do sends one request with the cookie of before, and keeps the one that comes back.
+// do sends a request with the saved cookie, and saves the cookie of the response.
 func (ts *testShell) do(method, path string, form url.Values, header ...string) (*http.Response, string) {
 	ts.t.Helper()
 	r, err := http.NewRequest(method, ts.server.URL+path, strings.NewReader(form.Encode()))
@@ -204,7 +204,7 @@ func (ts *testShell) logIn(user string) {
 func TestLogin(t *testing.T) {
 	ts := newTestShell(t)
 	if r, _ := ts.do("GET", "/user?a=b", nil); r.StatusCode != http.StatusSeeOther || r.Header.Get("Location") != "/login?next=%2Fuser%3Fa%3Db" {
-		t.Errorf("a stranger: %d, %s", r.StatusCode, r.Header.Get("Location"))
+		t.Errorf("without a login: %d, %s, want 303 to the login page with next", r.StatusCode, r.Header.Get("Location"))
 	}
 
 	wrong, wrongBody := ts.do("POST", "/login", url.Values{"address": {"ann@example.org"}, "password": {"no"}})
@@ -219,20 +219,20 @@ func TestLogin(t *testing.T) {
 
 	r, _ := ts.do("POST", "/login", url.Values{"address": {" ann@example.org "}, "password": {"right"}, "next": {"/user?a=b"}})
 	if r.StatusCode != http.StatusSeeOther || r.Header.Get("Location") != "/user?a=b" {
-		t.Fatalf("%d to %s", r.StatusCode, r.Header.Get("Location"))
+		t.Fatalf("%d to %s, want 303 to /user?a=b", r.StatusCode, r.Header.Get("Location"))
 	}
 	if c := ts.cookie; c == nil || !c.Secure || !c.HttpOnly || c.SameSite != http.SameSiteLaxMode || c.Path != "/" || c.Domain != "" || len(c.Value) < 40 {
-		t.Errorf("cookie %+v", ts.cookie)
+		t.Errorf("cookie %+v, want a long secret, host-only, Secure, HttpOnly, SameSite=Lax and Path=/", ts.cookie)
 	}
 
 	for hash := range ts.store.sessions {
 		if strings.Contains(ts.cookie.Value, string(hash[:])) {
-			t.Error("the state has the secret itself")
+			t.Error("the store has the session's secret, want only its hash")
 		}
 	}
 
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
-		t.Errorf("logged in: %d %s", r.StatusCode, body)
+		t.Errorf("logged in: %d %s, want 200 and ann", r.StatusCode, body, example.org)
 	}
 	if r, _ := ts.do("GET", "/admin", nil); r.StatusCode != http.StatusForbidden {
 		t.Errorf("a page for administrators: %d, want %v", r.StatusCode, http.StatusForbidden)
@@ -240,7 +240,7 @@ func TestLogin(t *testing.T) {
 
 	before := *ts.cookie
 	if r, _ := ts.do("POST", "/logout", url.Values{}); r.StatusCode != http.StatusSeeOther || ts.cookie.MaxAge >= 0 {
-		t.Errorf("log out: %d, %+v", r.StatusCode, ts.cookie)
+		t.Errorf("log out: %d, %+v, want 303 and a deleted cookie", r.StatusCode, ts.cookie)
 	}
 
 	ts.cookie = &before
@@ -263,7 +263,7 @@ func TestLoginRefusals(t *testing.T) {
 		ts := newTestShell(t)
 		ts.shell.SetAuth(fakeAuth{test.err})
 		if r, body := ts.do("POST", "/login", form); r.StatusCode != test.status || !strings.Contains(body, test.says) || ts.cookie != nil {
-			t.Errorf("%v: %d %s", test.err, r.StatusCode, body)
+			t.Errorf("%v: %d %s, want %d, %q and no session", test.err, r.StatusCode, body, test.status, test.says)
 		}
 	}
 
@@ -283,7 +283,7 @@ func TestLoginRefusals(t *testing.T) {
 	}
 }
 
-// Where to go after logging in is on this server, whatever the link said.
+// The redirect after a login stays on this server, whatever the parameter next says.
 func TestNextIsLocal(t *testing.T) {
 	for target, want := range map[string]string{"/user?x=1": "/user?x=1", "": "/", "https://evil.example/": "/", "//evil.example": "/", "/\\evil.example": "/",
 		"user": "/", "/a\nb": "/", "javascript:alert(1)": "/", "/%2f/evil": "/%2f/evil", "http:/x": "/"} {
@@ -339,7 +339,7 @@ func TestEveryPageHasTheHeaders(t *testing.T) {
 	}
 }
 
-// Without TLS only this machine gets pages; others are sent where there is TLS.
+// Plaintext requests get pages only on loopback. Others are redirected to HTTPS.
 func TestPagesWithoutTLS(t *testing.T) {
 	ts := newTestShell(t)
 	ask := func(method, from string) *httptest.ResponseRecorder {
@@ -397,12 +397,12 @@ func TestAccountPage(t *testing.T) {
 		{"of a program", "new password", "new password", 403, "current password is wrong"},
 	} {
 		if status, body := change(test.current, test.next, test.again); status != test.status || !strings.Contains(body, test.says) || ts.store.password.StoredKey != nil {
-			t.Errorf("%+v: %d %s", test, status, body)
+			t.Errorf("%+v: %d %s, want that refusal and an unchanged password", test, status, body)
 		}
 	}
 
 	if status, _ := change("right", "new password", "new password"); status != http.StatusSeeOther || ts.store.password.StoredKey == nil {
-		t.Errorf("changed: %d", status)
+		t.Errorf("changed: %d, want 303 and a stored password", status)
 	}
 
 	mine := ts.cookie
@@ -439,11 +439,11 @@ func TestSessionsAreTouchedNowAndThen(t *testing.T) {
 	ts.shell.now = func() time.Time { return time.Now().Add(sessionTouch + time.Minute) }
 	ts.store.err = errors.New("no majority")
 	if r, _ := ts.do("GET", "/user", nil); ts.store.touched != 1 || r.StatusCode != http.StatusOK {
-		t.Errorf("touched %d times, %d", ts.store.touched, r.StatusCode)
+		t.Errorf("touched %d times, %d, want once and 200", ts.store.touched, r.StatusCode)
 	}
 }
 
-// A node without a majority says so on every page, and goes on showing them. Why is for administrators.
+// A node without a quorum still serves pages, with a warning. Only administrators see the reason.
 func TestProblemIsShown(t *testing.T) {
 	for address, why := range map[string]bool{"ann@example.org": false, "root@example.org": true} {
 		ts := newTestShell(t)
@@ -451,7 +451,7 @@ func TestProblemIsShown(t *testing.T) {
 		ts.ready = errors.New("no leader is known")
 		r, body := ts.do("GET", "/account", nil)
 		if r.StatusCode != http.StatusOK || !strings.Contains(body, "Nothing can be changed at the moment") || strings.Contains(body, "no leader is known") != why {
-			t.Errorf("%s: %d %s", address, r.StatusCode, body)
+			t.Errorf("%s: %d %s, want 200 and the warning (with its reason: %v)", address, r.StatusCode, body, why)
 		}
 	}
 }
@@ -460,13 +460,13 @@ func TestThemeIsKept(t *testing.T) {
 	ts := newTestShell(t)
 	r, _ := ts.do("POST", "/theme", url.Values{"theme": {"dark"}, "back": {"//evil.example"}})
 	if c := r.Cookies(); len(c) != 1 || c[0].Value != "dark" || r.Header.Get("Location") != "/" {
-		t.Errorf("%+v to %s", c, r.Header.Get("Location"))
+		t.Errorf("%+v to %s, want the cookie dark and a redirect to /", c, r.Header.Get("Location"))
 	}
 	if _, body := ts.do("GET", "/login", nil, "Cookie", themeCookie+"=dark"); !strings.Contains(body, `data-theme="dark"`) {
 		t.Errorf("dark: %s, want it to contain %q", body, `data-theme="dark"`)
 	}
 	if _, body := ts.do("GET", "/login", nil, "Cookie", themeCookie+`="><script>`); strings.Contains(body, "data-theme") {
-		t.Errorf("nonsense: %s", body)
+		t.Errorf("after an unknown theme: %s, want no data-theme", body)
 	}
 
 	if r, _ := ts.do("POST", "/theme", url.Values{"theme": {""}}); r.Cookies()[0].MaxAge >= 0 {
@@ -482,10 +482,10 @@ func TestAssets(t *testing.T) {
 	r, css := ts.do("GET", path, nil, "Accept-Encoding", "identity")
 	if r.StatusCode != http.StatusOK || !strings.Contains(r.Header.Get("Cache-Control"), "immutable") || r.Header.Get("Content-Type") != "text/css; charset=utf-8" ||
 		r.Header.Get("Content-Encoding") != "" || !strings.Contains(css, "--accent") {
-		t.Errorf("%s: %d %v", path, r.StatusCode, r.Header)
+		t.Errorf("%s: %d %v, want 200 and immutable, uncompressed CSS", path, r.StatusCode, r.Header)
 	}
 	if r, _ := ts.do("GET", path, nil, "Accept-Encoding", "br, gzip;q=0.5"); r.Header.Get("Content-Encoding") != "gzip" {
-		t.Errorf("gzip: %v", r.Header)
+		t.Errorf("gzip: %v, want Content-Encoding: gzip", r.Header)
 	}
 
 	for _, path := range []string{"/assets/", "/assets/style.css", "/assets/../templates/login.html", "/assets/style.0000000000000000.css"} {
@@ -502,8 +502,7 @@ func TestAssets(t *testing.T) {
 	}
 }
 
-// Every text is in every catalogue, with the same places to fill in, and those
-// that pages use are there.
+// Accept-Language selects the language of a page, with English as the fallback.
 func TestLanguages(t *testing.T) {
 	for field, want := range map[string]string{"": "en", "de-AT,de;q=0.9,en;q=0.8": "de", "zu, en;q=0.5, de;q=0.4": "en", "de;q=0": "en", "zu": "en", "de;q=x": "en", "*": "en"} {
 		if got := languageOf(field); got != want {
@@ -513,7 +512,7 @@ func TestLanguages(t *testing.T) {
 
 	ts := newTestShell(t)
 	if _, body := ts.do("GET", "/login", nil, "Accept-Language", "de"); !strings.Contains(body, `lang="de"`) || !strings.Contains(body, "Passwort") {
-		t.Errorf("German: %s", body)
+		t.Errorf("German: %s, want lang=\"de\" and \"Passwort\"", body)
 	}
 }
 
@@ -577,6 +576,6 @@ func TestLogoutWithoutQuorumClearsTheBrowser(t *testing.T) {
 	v := &Visit{Account: storage.Account{ID: 1}}
 	err := s.logout(w, httptest.NewRequest("POST", "/logout", nil), v)
 	if err == nil || w.Header().Get("Clear-Site-Data") == "" || w.Header().Get("Set-Cookie") == "" {
-		t.Errorf("%v, with %v", err, w.Header())
+		t.Errorf("%v, with %v, want an error, Clear-Site-Data and Set-Cookie", err, w.Header())
 	}
 }

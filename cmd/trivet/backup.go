@@ -30,6 +30,7 @@ func (c backupCommands) backupCommand() *cobra.Command {
 	o.flags(cmd)
 
 	quiet := cmd.Flags().Bool("quiet", false, "no progress bar")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if args[0] == "help" && !isDirectory("help") {
 			return cmd.Help()
@@ -170,9 +171,8 @@ func backupText(w io.Writer, b backup.Backup, location string) {
 }
 
 func (c backupCommands) backupListCommand() *cobra.Command {
-	return cli.Command("list DEST", "List the backups in a directory or bucket, the oldest first", 1,
-		1,
-		func(cmd *cobra.Command, args []string) error {
+	return cli.Command("list DEST", "List the backups in a directory or bucket, the oldest first",
+		1, 1, func(cmd *cobra.Command, args []string) error {
 			repository, err := openBackups(args[0], backup.Keys{})
 			if err != nil {
 				return err
@@ -216,8 +216,7 @@ type generatedKey struct {
 
 func (c backupCommands) backupKeyCommand() *cobra.Command {
 	return cli.Command("key FILE", "Generate a key for encrypted backups, and print its public key",
-		1,
-		1, func(_ *cobra.Command, args []string) error {
+		1, 1, func(_ *cobra.Command, args []string) error {
 			text, recipient, err := backup.NewIdentity()
 			if err != nil {
 				return err

@@ -19,6 +19,7 @@ func (c backupCommands) backupVerifyCommand() *cobra.Command {
 	at := cmd.Flags().String("at", "",
 		"ID of a backup, or a time: check only the last one up to then; empty: all")
 	quiet := cmd.Flags().Bool("quiet", false, "no progress bar")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		found, err := c.verifyBackups(cmd.Context(), args[0], *at, *quiet)
 		if err != nil {

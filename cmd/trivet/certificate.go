@@ -21,9 +21,8 @@ func (c certificateCommands) certificateCommand() *cobra.Command {
 	certificate := cli.Group("certificate", "Certificates that clients and other mail servers see")
 	certificate.AddCommand(
 		c.certificateACMECommand(),
-		cli.Command("import CERT KEY", "Import a certificate for all nodes from two PEM files", 2,
-			2,
-			c.certificateImport),
+		cli.Command("import CERT KEY", "Import a certificate for all nodes from two PEM files",
+			2, 2, c.certificateImport),
 		cli.DeclaredAs[control.Nothing](c.Invocation, "certificate.list", "list",
 			"List the certificates, and why a name has none", printCertificates),
 		c.certificateObtainCommand(),

@@ -123,6 +123,7 @@ func (c certificateCommands) certificateObtainCommand() *cobra.Command {
 		"Order certificates now, by default for all names that resolve to this server", 0,
 		cli.Unlimited, nil)
 	force := cmd.Flags().Bool("force", false, "renew even if it is not due")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		for i, name := range args {
 			in, err := certificateName(name)

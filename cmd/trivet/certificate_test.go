@@ -60,7 +60,7 @@ func TestSilentHandshakeHoldsUpNobody(t *testing.T) {
 
 	greeting := make([]byte, 5)
 	if _, err := conn.Read(greeting); err != nil || string(greeting) != "* OK " {
-		t.Errorf("greeting %q, %v", greeting, err)
+		t.Errorf("greeting %q, %v, want \"* OK \"", greeting, err)
 	}
 }
 

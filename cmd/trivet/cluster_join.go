@@ -74,8 +74,8 @@ func (c clusterCommands) inviteCommand() *cobra.Command {
 		"Print the command with which another machine joins this cluster", 0, 0, nil)
 	valid := config.Duration(defaultInvitation)
 	cmd.Flags().Var(&valid, "valid", "how long the token is valid, at most 168h")
-
 	replica := cmd.Flags().Bool("replica", false, "for a node that serves but never votes")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if valid == 0 || time.Duration(valid) > maxInvitation {
 			return cli.UsageOf(cmd,

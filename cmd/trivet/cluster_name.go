@@ -16,6 +16,7 @@ func (c clusterCommands) nameCommand() *cobra.Command {
 	cmd := cli.Command("name [HOST]",
 		"Show or set the service name, under which clients reach any node", 0, 1, nil)
 	forget := cmd.Flags().Bool("forget", false, "stop using HOST, a present or former service name")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case len(args) == 1:

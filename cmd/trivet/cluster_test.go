@@ -78,7 +78,7 @@ func (p *process) kill() {
 	}
 }
 
-// until waits for something about this node.
+// until waits until the node's status satisfies holds.
 func (p *process) until(what string, holds func(cluster.Status) bool) (status cluster.Status) {
 	p.t.Helper()
 	reached := false
@@ -131,7 +131,7 @@ func (p *process) inbox() (messages, validity string) {
 	return messages, validity
 }
 
-// look is inbox of a node that may not know bob yet; messages is empty then.
+// look is like inbox, but messages is empty if the node does not know bob yet.
 func (p *process) look() (messages, validity, answer string) {
 	p.t.Helper()
 	answer = imapTalk(p.t, p.listens(config.ListenIMAP),
@@ -223,7 +223,7 @@ func askRoles(nodes []*process) (leader *process, followers []*process) {
 	return leader, followers
 }
 
-// Any of three nodes may die: what was acknowledged is there, on all of them.
+// Acknowledged mail survives the death of a node, and reaches all three nodes.
 func TestCluster(t *testing.T) {
 	need.FullRun(t)
 	nodes := startCluster(t)
@@ -241,18 +241,18 @@ func TestCluster(t *testing.T) {
 		t.Errorf("when the leader has died: %v", err)
 	}
 	if again := followers[1].untilInbox("2"); again != validity {
-		t.Errorf("UIDVALIDITY %s and %s", validity, again)
+		t.Errorf("UIDVALIDITY %s and %s, want them equal", validity, again)
 	}
 	leader.start()
 	leader.until("it is back", func(s cluster.Status) bool { return s.Ready })
 	if again := leader.untilInbox("2"); again != validity {
-		t.Errorf("UIDVALIDITY %s and %s", validity, again)
+		t.Errorf("UIDVALIDITY %s and %s, want them equal", validity, again)
 	}
 
 	var checked integrity.Verification
 	if err := json.Unmarshal([]byte(followers[0].must("verify", "--compare", "--json")),
 		&checked); err != nil || !checked.OK || len(checked.Nodes) != 3 {
-		t.Errorf("verify: %+v, %v", checked, err)
+		t.Errorf("verify: %+v, %v, want OK on three nodes", checked, err)
 	}
 	for _, n := range checked.Nodes {
 		if n.Checksum == "" || n.Checksum != checked.Nodes[0].Checksum || n.Problem != "" {

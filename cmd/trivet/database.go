@@ -33,6 +33,7 @@ func (c databaseCommands) databaseCommand() *cobra.Command {
 		cli.DeclaredAs[tokenName](c.Invocation, "token.remove", "remove ADDRESS NAME",
 			"Revoke a token", printRevokedToken),
 	)
+
 	database.AddCommand(
 		c.databaseCreateCommand(),
 		cli.DeclaredAs[databaseFilter](c.Invocation, "database.list", "list",
@@ -166,6 +167,7 @@ func databaseNotes(d storage.Database) string {
 func (c databaseCommands) databaseDropCommand() *cobra.Command {
 	cmd := cli.Command("drop NAME", "Drop a database; for a week it can be restored", 1, 1, nil)
 	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if !*yes {
 			fmt.Fprintf(c.Err, "Drop database %s? Type its name to confirm: ", args[0])

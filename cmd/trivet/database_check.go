@@ -24,6 +24,7 @@ import (
 func (c databaseCommands) databaseCheckCommand() *cobra.Command {
 	cmd := cli.Command("check DUMP", "List the statements of a PostgreSQL dump that would be refused", 1, 1, nil)
 	strict := cmd.Flags().Bool("strict", false, "also exit with 1 if the dump loads, but one of its functions would fail")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return c.checkDump(cmd.Context(), args[0], *strict)
 	}
@@ -53,7 +54,6 @@ func (c databaseCommands) checkDump(ctx context.Context, path string, strict boo
 		stop()
 		return nil
 	})
-
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}

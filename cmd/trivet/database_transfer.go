@@ -83,9 +83,8 @@ func (o *transferOptions) resolve(
 
 func (c databaseCommands) databaseImportCommand() *cobra.Command {
 	var o transferOptions
-	cmd := cli.Command("import NAME FILE", "Import an SQLite, CSV, Excel or SQL file into a database", 2,
-		2,
-		nil)
+	cmd := cli.Command("import NAME FILE", "Import an SQLite, CSV, Excel or SQL file into a database",
+		2, 2, nil)
 	o.flags(cmd)
 	o.csv.flags(cmd)
 	cmd.Flags().BoolVar(&o.parts, "parts", false,
@@ -188,8 +187,7 @@ func printSkipped(w io.Writer, l *sheet.Layout) {
 func (c databaseCommands) databaseExportCommand() *cobra.Command {
 	var o transferOptions
 	cmd := cli.Command("export NAME FILE", "Export a snapshot of a database as SQLite, CSV, Excel or SQL",
-		2,
-		2, nil)
+		2, 2, nil)
 	o.flags(cmd)
 	cmd.Flags().StringVar(&o.spreadsheet, "spreadsheet", "",
 		"for CSV: write it for the spreadsheets of a language, such as en or de")

@@ -42,7 +42,7 @@ func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 	return d, demo
 }
 
-// untilGone waits until no process is left and nothing lies around.
+// untilGone waits until the demo's processes have exited and its files are removed.
 func untilGone(t *testing.T, d demonstration) {
 	t.Helper()
 	await.Success(t, "the demo is gone", func() error {
@@ -74,7 +74,7 @@ func TestDemoOfThreeNodes(t *testing.T) {
 	}
 
 	if len(d.Nodes) != 3 || leader == nil || d.Messages != 7 || d.PID != demo.Process.Pid {
-		t.Fatalf("demonstration %+v", d)
+		t.Fatalf("demonstration %+v, want three nodes, a leader, 7 messages and the demo's PID", d)
 	}
 	if err := syscall.Kill(leader.PID, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func TestDemoOfThreeNodes(t *testing.T) {
 	untilGone(t, d)
 }
 
-// The nodes end with the demo also when that has no time to end them.
+// The nodes exit even if the demo is killed before it can stop them.
 func TestDemoOfThreeNodesIsKilled(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)

@@ -63,7 +63,7 @@ func TestDemo(t *testing.T) {
 	d, stop := startDemo(t, freePorts)
 	if len(d.Accounts) != 2 || d.Messages != 7 || d.Kept || d.PID != os.Getpid() ||
 		len(d.Listen) != 3 {
-		t.Errorf("demonstration %+v", d)
+		t.Errorf("demonstration %+v, want a temporary demo in this process with 2 accounts, 7 messages and 3 listeners", d)
 	}
 
 	var health bytes.Buffer
@@ -127,7 +127,7 @@ func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
 	dir := t.TempDir() + "/demo"
 	d, stop := startDemo(t, "--data="+dir, "--listen=imap=127.0.0.1:0")
 	if !d.Kept || d.Data != dir || d.Messages != 0 || len(d.Listen) != 1 {
-		t.Errorf("demonstration %+v", d)
+		t.Errorf("demonstration %+v, want %s kept, no messages and one listener", d, dir)
 	}
 	if status := stop(); status != cli.ExitDone {
 		t.Errorf("exit status %d, want %v", status, cli.ExitDone)
@@ -137,7 +137,7 @@ func TestDemoKeepsTheFolderItIsGiven(t *testing.T) {
 	}
 }
 
-// Its default ports are handy, but no reason to fail: two demos run side by side.
+// A demo takes free ports if its default ones are in use, so two can run side by side.
 func TestDemoTakesFreePorts(t *testing.T) {
 	need.FullRun(t)
 	t.Setenv("TMPDIR", t.TempDir())
@@ -146,7 +146,7 @@ func TestDemoTakesFreePorts(t *testing.T) {
 	two, _ := startDemo(t)
 	for name, address := range one.Listen {
 		if two.Listen[name] == address || two.Listen[name] == "" {
-			t.Errorf("%s: %q and %q", name, address, two.Listen[name])
+			t.Errorf("%s: %q and %q, want two different addresses", name, address, two.Listen[name])
 		}
 	}
 }

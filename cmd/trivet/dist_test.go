@@ -10,8 +10,7 @@ import (
 	"trivet/internal/testkit/need"
 )
 
-// TestServiceNeverGivesUp holds what the unit says about a node that cannot start: it is started
-// again for as long as it takes.
+// The systemd unit restarts a node that cannot start, without limit.
 func TestServiceNeverGivesUp(t *testing.T) {
 	text, err := os.ReadFile("dist/trivet.service")
 	if err != nil {
@@ -47,7 +46,7 @@ func TestServiceNeverGivesUp(t *testing.T) {
 			return strings.Contains(line, "Unknown key '"+key)
 		})
 		if strings.HasPrefix(line, unit) && !newer {
-			t.Error(line)
+			t.Errorf("got %v, want no complaint about the unit", line)
 		}
 	}
 

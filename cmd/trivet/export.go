@@ -34,11 +34,11 @@ func (c mailboxCommands) exportTo(
 	flags.StringVar(&from.Address, "account", "", "address of the account (required)")
 	flags.StringVar(&from.Server, "server", "", "imaps://HOST of the Trivet to export from; "+
 		"empty: the node that runs on the data directory")
-
 	stdin := flags.Bool("password-stdin", false,
 		"read the password of that Trivet from standard input")
 	mailboxes := flags.StringArray("mailbox", nil, "mailbox to export; may be repeated; none: all")
 	quiet := flags.Bool("quiet", false, "no progress bar")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if from.Address == "" {
 			return cli.UsageOf(cmd, fmt.Errorf("--account is missing"))

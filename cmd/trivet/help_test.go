@@ -21,7 +21,7 @@ func helpOf(t *testing.T, command ...string) string {
 	args := append([]string{"help"}, command...)
 	if status := run(t.Context(), func() {}, args,
 		cli.Streams{Out: &out, Err: &out}); status != cli.ExitDone {
-		t.Fatalf("%v: %s", args, out.String())
+		t.Fatalf("%v: %s, want exit status 0", args, out.String())
 	}
 	return out.String()
 }
@@ -59,7 +59,7 @@ func TestExamplesParse(t *testing.T) {
 	for _, wrong := range []string{"trivet domain nonsense", "trivet domain add",
 		"trivet serve --nonsense", "trivet demo --nodes x", "trivet database quota shop"} {
 		if parseExample(wrong) == nil {
-			t.Errorf("%s passes", wrong)
+			t.Errorf("%s passes, want an error", wrong)
 		}
 	}
 }

@@ -136,7 +136,6 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 				return err
 			})
 		})
-
 		if err != nil {
 			return fmt.Errorf("restore %s: %w", c.Dir, keyHint(err))
 		}
@@ -181,19 +180,23 @@ func (c backupCommands) restore(
 	alternatives, err := repository.Alternatives(ctx, r.Backup)
 	c.warn(err)
 	c.note(alternatives)
+
 	release, err := repository.Lease(ctx, r.Backup)
 	c.warn(err)
 	defer release()
+
 	unlock, err := c.Dir.LockEmpty()
 	if err != nil {
 		return r, err
 	}
 	defer unlock()
+
 	contents, err := repository.Read(ctx, r.Backup, string(c.Dir))
 	if err != nil {
 		return r, err
 	}
 	defer contents.Close()
+
 	s, err := c.restoredSettings(contents.Notes(), flags)
 	if err != nil {
 		return r, err
@@ -204,6 +207,7 @@ func (c backupCommands) restore(
 	}
 	r.Data = string(c.Dir)
 	r.Node = string(s.Node)
+
 	bar := restoreBar{cli.NewProgressBar(c.Err, quiet || c.JSON)}
 	defer bar.End()
 	if backup.Remote(repository.String()) {
@@ -214,6 +218,7 @@ func (c backupCommands) restore(
 	if err != nil {
 		return r, err
 	}
+
 	mode := gatestate.Active
 	r.Trial, _ = flags.GetBool("trial") // false for a command without that flag
 	if r.Trial {
@@ -241,7 +246,6 @@ func (c backupCommands) replay(
 	err := backups.Replay(ctx, repository, p, store, func(done, of int64) {
 		bar.Reach("replaying the log, MiB", int(done>>20), int(of>>20))
 	})
-
 	if err != nil {
 		return fmt.Errorf("%w; 'trivet backup verify' shows what --at can restore", err)
 	}

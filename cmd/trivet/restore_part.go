@@ -72,7 +72,6 @@ func (c backupCommands) restorePart(ctx context.Context, part *backups.Part) err
 			fmt.Fprintf(w, "restored\t%d events, tasks and cards\n", result.Objects)
 		}
 	})
-
 	if err != nil {
 		return err
 	}

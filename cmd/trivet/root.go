@@ -153,9 +153,12 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	}
 
 	root.AddCommand(settingsTopic())
+
+	// The last wrapper runs first: a command switches user, then loads its key, then checks the disk.
 	nodeCommands{c}.spareReserve(root)
 	nodeCommands{c}.withKeys(root)
 	nodeCommands{c}.runAsOwner(root)
+
 	cli.PageLists(root)
 	unifyVerbs(root)
 	addShowCommands(c, root)

@@ -103,6 +103,7 @@ func (c nodeCommands) serve(ctx context.Context, o node.Options, ready func(*nod
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
@@ -110,10 +111,12 @@ func (c nodeCommands) serve(ctx context.Context, o node.Options, ready func(*nod
 			os.Exit(cli.ExitFailed)
 		}
 	}()
+
 	closed := make(chan struct{})
 	defer close(closed)
 	allowForStopping(stopLimit(o.Settings))
 	context.AfterFunc(ctx, func() { exitIfStuck(o.Log, c.Err, stopLimit(o.Settings), closed) })
+
 	err = n.Serve(ctx, func() {
 		releaseStartup()
 		if err := ready(n); err != nil {
@@ -123,6 +126,7 @@ func (c nodeCommands) serve(ctx context.Context, o node.Options, ready func(*nod
 	if cause := context.Cause(ctx); err == nil && !errors.Is(cause, context.Canceled) {
 		err = cause
 	}
+
 	err = errors.Join(err, n.Close())
 	o.Log.Info("stopped")
 	return err

@@ -20,8 +20,7 @@ func (c nodeCommands) settingsCommand() *cobra.Command {
 		})
 
 	apply := cli.Command("apply FILE", "Apply a settings file to the cluster; - is standard input",
-		1,
-		1, nil)
+		1, 1, nil)
 	dryRun := apply.Flags().Bool("dry-run", false, "only show what would change")
 	apply.RunE = func(cmd *cobra.Command, args []string) error {
 		text, err := readSettingsText(cmd.InOrStdin(), args[0])

@@ -58,7 +58,7 @@ func TestBlockedCommandEndsOnSignal(t *testing.T) {
 			_ = cmd.Wait()
 			if cmd.ProcessState.ExitCode() != cli.ExitFailed ||
 				!strings.Contains(stderr.String(), "stopped by a signal") {
-				t.Errorf("%v: %s", cmd.ProcessState, &stderr)
+				t.Errorf("%v: %s, want exit status 1 and \"stopped by a signal\"", cmd.ProcessState, &stderr)
 			}
 		})
 	}
@@ -89,6 +89,6 @@ func TestLockedFileIsNamed(t *testing.T) {
 
 	out, err = exec.Command("trivet", "verify", "--data", dir).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "locked ("+file) {
-		t.Errorf("%v: %s", err, out)
+		t.Errorf("%v: %s, want an error that names the locked file %s", err, out, file)
 	}
 }

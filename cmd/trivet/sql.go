@@ -60,9 +60,9 @@ func (c databaseCommands) sqlCommand() *cobra.Command {
 	flags.StringVar(&o.connect, "connect", "", "HOST:PORT of the sql listener of a remote node")
 	flags.StringVar(&o.user, "user", "", "with --connect: account to log in as")
 	flags.BoolVar(&o.insecure, "insecure", false, "with --connect: do not check the certificate")
-
 	fromStdin := flags.Bool("password-stdin", false,
 		"with --connect: read the password from the first line of standard input")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if o.spreadsheet != "" {
 			if _, err := sheet.NewWriter(io.Discard, o.spreadsheet); err != nil {

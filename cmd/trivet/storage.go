@@ -127,8 +127,8 @@ func tierRepairCommand(c *cli.Invocation) *cobra.Command {
 		"Replace lost objects of old mail from the backups in SOURCE, or the scheduled ones", 0, 1, nil)
 	var in tiering.Repair
 	cmd.Flags().StringVar(&in.At, "at", "", "ID or time of a backup; empty: the newest")
-
 	identity := cmd.Flags().String("identity", "", "file with the secret key of an encrypted backup")
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) > 0 {
 			if in.From, in.Access, err = resolveLocation(args[0]); err != nil {

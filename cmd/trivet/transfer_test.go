@@ -101,7 +101,7 @@ func (f *transferee) must(args ...string) {
 	}
 }
 
-// refused runs a command that fails, with words.
+// refused checks that a command fails with an error that contains words.
 func (f *transferee) refused(words string, args ...string) {
 	f.T.Helper()
 	if err := f.run(args...); err == nil || !strings.Contains(err.Error(), words) {
@@ -150,11 +150,11 @@ func TestTransfer(t *testing.T) {
 	f.must("export", "one", f.Path("e.csv"), "--table", "d")
 	if data, err := os.ReadFile(f.Path("e.csv")); err != nil || !strings.HasPrefix(string(data),
 		"id,name,price,code\n1,a,1.5,007\n") {
-		t.Errorf("as CSV: %s %v", data, err)
+		t.Errorf("as CSV: %s %v, want the header and the row 1,a,1.5,007", data, err)
 	}
 }
 
-// TestTransferIsRefused: what is wrong with a file is said, and nothing of it is left.
+// A bad file is refused with the reason, and none of it is imported.
 func TestTransferIsRefused(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
@@ -216,7 +216,7 @@ func TestTransferIsRefused(t *testing.T) {
 	}
 }
 
-// TestImportGoesOn: an import in parts that is cut goes on, and has each row once.
+// An interrupted import in parts resumes, and imports each row once.
 func TestImportGoesOn(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
@@ -242,7 +242,7 @@ func TestImportGoesOn(t *testing.T) {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan struct{})
-	go func() { // cuts it when some of it is there
+	go func() { // interrupts the import once some rows are committed
 		defer close(ended)
 
 		for ctx.Err() == nil {

@@ -23,6 +23,7 @@ func (c nodeCommands) verifyCommand() *cobra.Command {
 		"have all nodes of the cluster compare their states as well; this one must run")
 	changes := cmd.Flags().Bool("changes", false,
 		"also name the stored programs that fail or differ in this release; the node must not run")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return c.verify(cmd.Context(), integrity.VerificationRequest{Compare: *compare}, *changes)
 	}
