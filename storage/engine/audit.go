@@ -43,7 +43,7 @@ func applyAudit(t *Tx, _ audit) (any, error) { return t.Index, nil }
 // startAudit computes the checksum of the current state in the background. A failure is only
 // logged, since the other nodes can still compare theirs. The caller holds mu.
 func (m *Machine) startAudit(index uint64) {
-	c, databases, err := m.frozen()
+	c, databases, err := m.freezeTables()
 	if err != nil {
 		m.log.Warn("audit failed", "index", index, "error", err)
 		return
@@ -60,13 +60,13 @@ func (m *Machine) startAudit(index uint64) {
 		}
 
 		m.log.Debug("audit", "index", index, "checksum", sum.Sum)
-		m.audits.keep(index, sum)
+		m.audits.add(index, sum)
 	})
 }
 
-// frozen returns a consistent read-only view of mail.db and the users' databases. The caller holds
+// freezeTables returns a consistent read-only view of mail.db and the users' databases. The caller holds
 // mu.
-func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
+func (m *Machine) freezeTables() (*Conn, *dbfiles.View, error) {
 	c, err := openReader(mailFile(m.files.dir))
 	if err != nil {
 		return nil, nil, err
@@ -91,7 +91,7 @@ func (m *Machine) frozen() (*Conn, *dbfiles.View, error) {
 	return c, databases, nil
 }
 
-func (a *audits) keep(index uint64, sum Checksum) {
+func (a *audits) add(index uint64, sum Checksum) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 

@@ -9,9 +9,9 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestAuditCutsAtOneCommand has machines apply the same log in different batches: their audits
+// TestAuditIsIndependentOfBatching has machines apply the same log in different batches: their audits
 // agree, and one whose state differs does not.
-func TestAuditCutsAtOneCommand(t *testing.T) {
+func TestAuditIsIndependentOfBatching(t *testing.T) {
 	need.FullRun(t)
 	f := storagetest.NewFixture(t)
 	ctx := context.Background()

@@ -10,14 +10,14 @@ import (
 
 // batch applies a run of entries in one transaction. Its user holds the machine's mu throughout.
 type batch struct {
-	m       *Machine
-	began   bool            // mail.db is in a transaction
-	touched map[int64]int64 // changed mailboxes and their accounts, for waking watchers
-	written int64           // estimated growth of the WAL files, in bytes
-	freed   bool            // chunks were deleted
-	level   int             // the feature level for the next command
-	kept    uint64          // index of the last command that was not refused
-	notes   []any           // changes to pass to the caches after the commit
+	m            *Machine
+	began        bool            // mail.db is in a transaction
+	touched      map[int64]int64 // changed mailboxes and their accounts, for waking watchers
+	written      int64           // estimated growth of the WAL files, in bytes
+	freed        bool            // chunks were deleted
+	level        int             // the feature level for the next command
+	lastAccepted uint64          // index of the last command that was not refused
+	notes        []any           // changes to pass to the caches after the commit
 
 	changed    []Topic
 	savepoints bool // take a savepoint for each command, so that it can be undone alone
@@ -69,7 +69,7 @@ func (b *batch) apply(entries []Entry) ([][]byte, error) {
 // applyOne applies one command. A refusal is encoded in the answer; an error is a fault that stops
 // the machine.
 func (b *batch) applyOne(e Entry) ([]byte, error) {
-	c, err := decodeCommand(e.Data)
+	h, err := decodeCommand(e.Data)
 	if err != nil {
 		return encodeRefusal(Fail("apply command", KindInvalid, "the command is malformed"))
 	}
@@ -78,13 +78,13 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 			"no node could apply this command, so an operator skipped it"))
 	}
 
-	kind := b.m.command(c)
+	kind := b.m.command(h)
 	if kind == nil {
 		return nil,
 			fmt.Errorf("command kind %d version %d is newer than this release; upgrade this node",
-				c.kind, c.layout)
+				h.kind, h.layout)
 	}
-	if answer, err := b.repeated(c); answer != nil || err != nil {
+	if answer, err := b.repeatedAnswer(h); answer != nil || err != nil {
 		return answer, err
 	}
 
@@ -93,15 +93,15 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	}
 
 	before := b.m.files.mail.writes
-	t := &Tx{DB: b.m.files.mail, Index: e.Index, At: c.at, Level: b.level, machine: b.m,
+	t := &Tx{DB: b.m.files.mail, Index: e.Index, At: h.at, Level: b.level, machine: b.m,
 		touched: b.touched}
 	var value any
-	if err = c.condition.check(t); err == nil {
-		value, err = b.attempt(t, kind, c.body)
+	if err = h.condition.check(t); err == nil {
+		value, err = b.attempt(t, kind, h.body)
 	}
 	if err == nil {
-		b.change(kind.changes)
-		return b.keep(e, c, t, value)
+		b.addTopics(kind.changes)
+		return b.accept(e, h, t, value)
 	}
 
 	refused := asRefusal(err)
@@ -121,7 +121,7 @@ func (b *batch) applyOne(e Entry) ([]byte, error) {
 	return encodeRefusal(refused)
 }
 
-func (b *batch) change(topics []Topic) {
+func (b *batch) addTopics(topics []Topic) {
 	for _, topic := range topics {
 		if !slices.Contains(b.changed, topic) {
 			b.changed = append(b.changed, topic)
@@ -137,11 +137,11 @@ func (b *batch) savepoint(sql string) error {
 	return err
 }
 
-// keep completes a successful command: it stores the answer under the request ID, and writes the
+// accept completes a successful command: it stores the answer under the request ID, and writes the
 // command's changes to the packs and databases.
-func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
-	b.change(t.changed)
-	b.kept = e.Index
+func (b *batch) accept(e Entry, h head, t *Tx, value any) ([]byte, error) {
+	b.addTopics(t.changed)
+	b.lastAccepted = e.Index
 	b.level = t.Level
 	b.notes = append(b.notes, t.notes...)
 
@@ -151,7 +151,7 @@ func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 	}
 	if _, err := b.m.files.mail.Exec(`INSERT INTO request ("index", id, at, result)
 		VALUES (?, ?, ?, ?)`,
-		e.Index, c.request, c.at, answer); err != nil {
+		e.Index, h.request, h.at, answer); err != nil {
 		return nil, err
 	}
 
@@ -172,22 +172,22 @@ func (b *batch) keep(e Entry, c head, t *Tx, value any) ([]byte, error) {
 		}
 	}
 
-	taken, err := b.changeDatabases(e.Index, t.databases)
+	allWritten, err := b.changeDatabases(e.Index, t.databases)
 	if err != nil {
 		return nil, err
 	}
 
-	if !taken {
-		if answer, err = encodeRefusal(errNotTaken); err != nil {
+	if !allWritten {
+		if answer, err = encodeRefusal(errNotWritten); err != nil {
 			return nil, err
 		}
 	}
 	return answer, b.savepoint("RELEASE command")
 }
 
-// repeated returns the stored answer if the request was applied before, or nil.
-func (b *batch) repeated(c head) ([]byte, error) {
-	answer, err := storedAnswer(b.m.files.mail, c.request)
+// repeatedAnswer returns the stored answer if the request was applied before, or nil.
+func (b *batch) repeatedAnswer(h head) ([]byte, error) {
+	answer, err := storedAnswer(b.m.files.mail, h.request)
 	if answer != nil && answer[0] == answerOK {
 		answer[0] = answerRepeated
 	}
@@ -204,7 +204,7 @@ func storedAnswer(mail *Conn, request []byte) (answer []byte, err error) {
 // commit commits the packs and the users' databases before mail.db, which refers to them.
 func (b *batch) commit(last Entry) error {
 	m := b.m
-	if last.Index > m.mailApplied && last.Index != b.kept {
+	if last.Index > m.mailApplied && last.Index != b.lastAccepted {
 		// The last command was refused, so the request table does not record its index.
 		// Writing this page in every batch would add a tenth to the writes.
 		if _, err := m.files.mail.Exec(`UPDATE applied SET "index" = ?`, last.Index); err != nil {

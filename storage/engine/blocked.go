@@ -56,12 +56,12 @@ type skips struct {
 	dir string
 
 	mu      sync.RWMutex // protects the fields below
-	known   map[uint64]bool
+	skipped map[uint64]bool
 	blocked *blockedError
 }
 
 func openSkips(dir string) (*skips, error) {
-	s := &skips{dir: dir, known: map[uint64]bool{}}
+	s := &skips{dir: dir, skipped: map[uint64]bool{}}
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
@@ -69,7 +69,7 @@ func openSkips(dir string) (*skips, error) {
 
 	for _, f := range files {
 		if index, err := strconv.ParseUint(f.Name(), 10, 64); err == nil {
-			s.known[index] = true
+			s.skipped[index] = true
 		}
 	}
 	return s, err
@@ -78,11 +78,11 @@ func openSkips(dir string) (*skips, error) {
 func (s *skips) has(index uint64) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.known[index]
+	return s.skipped[index]
 }
 
-// note records the outcome of a batch: the command that blocked it, or none.
-func (s *skips) note(err error) {
+// recordOutcome records the outcome of a batch: the command that blocked it, or none.
+func (s *skips) recordOutcome(err error) {
 	var blocked *blockedError
 	if errors.As(err, &blocked) && IsDiskFull(err) {
 		blocked = nil
@@ -116,23 +116,23 @@ func (m *Machine) Skip(index uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	if s.known[index] {
+	if s.skipped[index] {
 		return nil
 	}
 	if s.blocked == nil || s.blocked.entry.Index != index {
 		return Fail("skip entry "+strconv.FormatUint(index, 10), KindInvalid,
 			"this node is not blocked by that entry")
 	}
-	if err := s.keep(m.disk, s.blocked.entry); err != nil {
+	if err := s.save(m.disk, s.blocked.entry); err != nil {
 		return &Error{Op: "skip an entry", Kind: openKind(err), Err: err}
 	}
 
-	s.known[index] = true
+	s.skipped[index] = true
 	return nil
 }
 
-// keep saves a command durably in its file.
-func (s *skips) keep(d *disk.Disk, e Entry) error {
+// save saves a command durably in its file.
+func (s *skips) save(d *disk.Disk, e Entry) error {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return err
 	}

@@ -35,10 +35,10 @@ func TestSkip(t *testing.T) {
 	if _, err := f.Machine().Apply([]engine.Entry{bad}); err == nil {
 		t.Fatal("Apply succeeded, want the injected fault")
 	}
-	said, held := f.Machine().Blocked()
-	if !held || said.Index != bad.Index || said.What != "annotate" ||
-		!strings.Contains(said.Reason, "input/output") {
-		t.Fatalf("Blocked = %+v, %t, want the annotate command and its I/O error", said, held)
+	blocker, held := f.Machine().Blocked()
+	if !held || blocker.Index != bad.Index || blocker.What != "annotate" ||
+		!strings.Contains(blocker.Reason, "input/output") {
+		t.Fatalf("Blocked = %+v, %t, want the annotate command and its I/O error", blocker, held)
 	}
 	if err := f.Machine().Skip(bad.Index + 1); engine.KindOf(err) != engine.KindInvalid {
 		t.Fatalf("another one was skipped: %v, want kind %v", err, engine.KindInvalid)

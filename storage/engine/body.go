@@ -21,10 +21,10 @@ type Body struct {
 	chunks []int64
 	remote RemoteBody // set if the body has been moved
 
-	n     int // index of the chunk in plain, or -1
-	plain []byte
-	ahead []byte // the compressed first chunk, if it was read ahead
-	arena *arena // holds ahead, or is nil
+	loaded     int // index of the chunk in plain, or -1
+	plain      []byte
+	prefetched []byte // the compressed first chunk, if it was read ahead
+	arena      *arena // holds prefetched, or is nil
 }
 
 var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -33,7 +33,7 @@ var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // message was expunged everywhere and garbage-collected. It fetches a moved body at once, so that
 // an outage is reported here, as KindUnavailable, and not in the middle of a response.
 func (e *Engine) OpenBody(ctx context.Context, messageID int64) (*Body, error) {
-	b := &Body{engine: e, id: messageID, n: -1}
+	b := &Body{engine: e, id: messageID, loaded: -1}
 	moved := false
 	err := e.Read(ctx, func(c *Conn) error {
 		found, err := c.Row("SELECT size, chunks FROM message WHERE id = ?", func(st *sqlite.Stmt) {
@@ -72,13 +72,13 @@ func (b *Body) Close() error {
 		plain := b.plain[:0]
 		bodyBuffers.Put(&plain)
 		b.plain = nil
-		b.n = -1
+		b.loaded = -1
 	}
 
 	if b.arena != nil {
 		b.arena.release()
 		b.arena = nil
-		b.ahead = nil
+		b.prefetched = nil
 	}
 
 	if remote := b.remote; remote != nil {
@@ -108,12 +108,12 @@ func (b *Body) ReadAt(p []byte, off int64) (int, error) {
 // Header returns the first size bytes. If the header is a separate zstd frame, only that frame is
 // decompressed.
 func (b *Body) Header(size int64) ([]byte, error) {
-	if b.n < 0 && b.ahead == nil && b.remote == nil && len(b.chunks) > 0 {
-		b.ahead, _ = b.engine.chunk(context.Background(), b.chunks[0]) // on an error, ReadAt repairs the chunk or reports it
+	if b.loaded < 0 && b.prefetched == nil && b.remote == nil && len(b.chunks) > 0 {
+		b.prefetched, _ = b.engine.chunk(context.Background(), b.chunks[0]) // on an error, ReadAt repairs the chunk or reports it
 	}
 
 	header := make([]byte, min(size, b.size))
-	if frame := headerFrame(b.ahead); frame != nil {
+	if frame := headerFrame(b.prefetched); frame != nil {
 		plain, err := b.engine.machine.decoder.DecodeAll(frame, header[:0])
 		if err == nil && len(plain) >= len(header) {
 			return plain[:len(header)], nil
@@ -149,7 +149,7 @@ func (b *Body) at(off int64) ([]byte, error) {
 	}
 
 	n := int(off / ChunkSize)
-	if n != b.n {
+	if n != b.loaded {
 		if err := b.load(n); err != nil {
 			return nil, err
 		}
@@ -196,7 +196,7 @@ func (b *Body) read(n int) error {
 		b.plain = *bodyBuffers.Get().(*[]byte)
 	}
 
-	b.n = -1
+	b.loaded = -1
 	var err error
 	if b.plain, err = b.appendChunk(b.plain[:0], n); err != nil {
 		return fmt.Errorf("message %d, chunk %d: %w", b.id, b.chunks[n], err)
@@ -206,7 +206,7 @@ func (b *Body) read(n int) error {
 			len(b.plain), want)
 	}
 
-	b.n = n
+	b.loaded = n
 	return nil
 }
 
@@ -216,8 +216,8 @@ func (b *Body) appendChunk(plain []byte, n int) (_ []byte, err error) {
 		return b.remote.AppendChunk(plain, n)
 	}
 
-	data := b.ahead
-	b.ahead = nil // a damaged chunk must be read again after its repair
+	data := b.prefetched
+	b.prefetched = nil // a damaged chunk must be read again after its repair
 	if n > 0 || data == nil {
 		if data, err = b.engine.chunk(context.Background(), b.chunks[n]); err != nil {
 			return plain, err

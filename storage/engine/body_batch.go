@@ -16,25 +16,25 @@ const ReadAhead = 256 << 10
 type BodyRef struct{ MessageID, Size int64 }
 
 // OpenRef is like [Engine.OpenBody], but reads a body of one chunk at once.
-func (e *Engine) OpenRef(ctx context.Context, it BodyRef) (*Body, error) {
-	if !it.oneChunk() {
-		return e.OpenBody(ctx, it.MessageID)
+func (e *Engine) OpenRef(ctx context.Context, ref BodyRef) (*Body, error) {
+	if !ref.oneChunk() {
+		return e.OpenBody(ctx, ref.MessageID)
 	}
 
-	data, err := e.chunk(ctx, it.MessageID)
+	data, err := e.chunk(ctx, ref.MessageID)
 	if err != nil { // OpenBody distinguishes deleted, moved and damaged bodies
-		return e.OpenBody(ctx, it.MessageID)
+		return e.OpenBody(ctx, ref.MessageID)
 	}
-	return e.bodyOf(it, data), nil
+	return e.bodyOf(ref, data), nil
 }
 
 // oneChunk reports whether the body was inline in its command. Its only chunk then has the
 // message's ID.
-func (it BodyRef) oneChunk() bool { return it.Size > 0 && it.Size <= ChunkSize }
+func (r BodyRef) oneChunk() bool { return r.Size > 0 && r.Size <= ChunkSize }
 
-func (e *Engine) bodyOf(it BodyRef, data []byte) *Body {
-	return &Body{engine: e, id: it.MessageID, size: it.Size, chunks: []int64{it.MessageID}, n: -1,
-		ahead: data}
+func (e *Engine) bodyOf(ref BodyRef, data []byte) *Body {
+	return &Body{engine: e, id: ref.MessageID, size: ref.Size, chunks: []int64{ref.MessageID}, loaded: -1,
+		prefetched: data}
 }
 
 // OpenRefs opens at least one of n bodies, in order, as many as fit into [ReadAhead]. A nil result
@@ -75,16 +75,16 @@ func (e *Engine) openFrom(
 	c *Conn, f packFile, a *arena, bodies []*Body, n int, ref func(int) BodyRef,
 ) ([]*Body, error) {
 	for len(bodies) < n && !a.full() {
-		it := ref(len(bodies))
-		if g, ok := e.machine.files.packs.find(it.MessageID); !it.oneChunk() || !ok || g.id != f.id {
+		next := ref(len(bodies))
+		if g, ok := e.machine.files.packs.find(next.MessageID); !next.oneChunk() || !ok || g.id != f.id {
 			break
 		}
 
 		var body *Body
 		_, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
-			body = e.bodyOf(it, a.take(st))
+			body = e.bodyOf(next, a.take(st))
 			body.arena = a
-		}, it.MessageID)
+		}, next.MessageID)
 		if err != nil {
 			return bodies, err
 		}

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/storagetest"
 )
 
-func TestBodyIsServedAsItCame(t *testing.T) {
+func TestBodyRoundTrip(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	a := f.AddAccount("alice@example.org")
 	sizes := []int{0, 1, 200, engine.ChunkSize - 1, engine.ChunkSize, engine.ChunkSize + 1,

@@ -9,9 +9,9 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestCheckpointPassesOverDamage: a database that cannot be read keeps no other file's WAL from
+// TestCheckpointSkipsDamagedDatabase: a database that cannot be read keeps no other file's WAL from
 // being copied.
-func TestCheckpointPassesOverDamage(t *testing.T) {
+func TestCheckpointSkipsDamagedDatabase(t *testing.T) {
 	f := storagetest.NewFixture(t)
 	a := f.AddAccount("ann@example.org")
 	exerciseDatabases(f, a, f.AddAccount("bob@example.org"))

@@ -35,7 +35,7 @@ func (e *Engine) Checksum(ctx context.Context) (Checksum, error) {
 	e.machine.mu.Lock()
 	err := e.machine.reopen()
 	if err == nil {
-		c, databases, err = e.machine.frozen()
+		c, databases, err = e.machine.freezeTables()
 	}
 	e.machine.mu.Unlock()
 

@@ -17,35 +17,35 @@ const (
 // clockCheck detects jumps of the wall clock. Retention periods of days outlast the process and
 // must use the wall clock, so a jump forward would expire everything.
 type clockCheck struct {
-	mu      sync.Mutex // protects the fields below
-	checked bool
-	wall    time.Time     // at the last check
-	uptime  time.Duration // at the last check
-	jumped  bool
-	since   time.Duration // uptime of the last jump
+	mu       sync.Mutex // protects the fields below
+	checked  bool
+	wall     time.Time     // at the last check
+	uptime   time.Duration // at the last check
+	jumped   bool
+	jumpedAt time.Duration // uptime of the last jump
 }
 
 // note checks the clock, and returns the time since its last jump, or the maximum duration if it
 // never jumped.
-func (s *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (c *clockCheck) note(now time.Time, uptime time.Duration) time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 
 	now = now.Round(0) // without its monotonic part
-	off := now.Sub(s.wall) - (uptime - s.uptime)
-	if s.checked && off.Abs() > clockJump {
-		s.jumped = true
-		s.since = uptime
+	off := now.Sub(c.wall) - (uptime - c.uptime)
+	if c.checked && off.Abs() > clockJump {
+		c.jumped = true
+		c.jumpedAt = uptime
 	}
 
-	s.checked = true
-	s.wall = now
-	s.uptime = uptime
+	c.checked = true
+	c.wall = now
+	c.uptime = uptime
 
-	if !s.jumped {
+	if !c.jumped {
 		return math.MaxInt64
 	}
-	return uptime - s.since
+	return uptime - c.jumpedAt
 }
 
 // MayExpire reports whether data may be deleted because of its age; see storage.Config.
@@ -53,9 +53,9 @@ func (e *Engine) MayExpire() bool { return e.cfg.MayExpire == nil || e.cfg.MayEx
 
 // TrustClock ends the wait of [TrustAgain], because the clock is known to be right.
 func (e *Engine) TrustClock() {
-	s := &e.housekeeper.clock
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.checked = false
-	s.jumped = false
+	c := &e.housekeeper.clock
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.checked = false
+	c.jumped = false
 }

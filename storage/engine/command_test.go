@@ -162,7 +162,7 @@ func TestPowerCutUnderEveryKind(t *testing.T) {
 	got := chunks(g)
 	for id, data := range want {
 		if got[id] != data {
-			t.Errorf("the text of a message is lost: %s", broughtBy(f, id))
+			t.Errorf("the text of a message is lost: %s", storedBy(f, id))
 		}
 	}
 	if len(got) > len(want) {
@@ -170,7 +170,7 @@ func TestPowerCutUnderEveryKind(t *testing.T) {
 	}
 }
 
-func broughtBy(f *storagetest.Fixture, chunk int64) string {
+func storedBy(f *storagetest.Fixture, chunk int64) string {
 	for _, e := range f.Log.Entries {
 		c, _ := f.Engine().CommandOf(e)
 		if chunk/engine.IDsPerCommand == int64(e.Index) {

@@ -35,7 +35,7 @@ func TestHeaderIsReadWithoutTheRest(t *testing.T) {
 	}
 }
 
-func TestSmallBodiesTakeTheQuickEncoder(t *testing.T) {
+func TestSmallBodiesUseSmallZstd(t *testing.T) {
 	plain := bytes.Repeat([]byte("a line of a usual message\r\n"), 200)
 	if got := compress(plain, 0); !bytes.Equal(got, smallzstd.Compress(plain)) {
 		t.Errorf("%d bytes became a frame of the library's: %x", len(plain), got)

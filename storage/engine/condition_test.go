@@ -8,7 +8,7 @@ import (
 	"trivet/storage/engine"
 )
 
-func TestWriteDependsOnItsBasis(t *testing.T) {
+func TestWritePrecondition(t *testing.T) {
 	var commands engine.Commands
 	applied := 0
 	declare := func(kind uint16, topics ...engine.Topic) *engine.Command {

@@ -40,7 +40,7 @@ func IsDamaged(err error) bool {
 type damage struct {
 	rebuilds atomic.Bool // other nodes can supply the state
 	cause    atomic.Pointer[error]
-	alone    sync.Once
+	logOnce  sync.Once
 }
 
 // Damaged returns the reason why this node's state is unusable, or nil. Nothing is read, applied or
@@ -78,14 +78,14 @@ func (m *Machine) checkDamage(err error) error {
 	if m.damage.rebuilds.Load() {
 		m.Abandon(err)
 	} else {
-		m.damage.alone.Do(func() {
-			m.log.Error("a file of this node is damaged", "error", err, "hint", hintAlone)
+		m.damage.logOnce.Do(func() {
+			m.log.Error("a file of this node is damaged", "error", err, "hint", hintSingleNode)
 		})
 	}
 	return err
 }
 
-const hintAlone = "there is no other node to restore it from: stop this one, check the disk, " +
+const hintSingleNode = "there is no other node to restore it from: stop this one, check the disk, " +
 	"and restore the data directory from a backup"
 
 // Readable returns an error if the state cannot be read.
@@ -134,9 +134,9 @@ func checkQuickly(dir string) error {
 	return nil
 }
 
-// keepEvidence hard-links the damaged files into damagedState before they are replaced, except for
+// keepDamagedFiles hard-links the damaged files into damagedState before they are replaced, except for
 // sealed packs that stay in use. It deletes the files of an earlier incident.
-func (m *Machine) keepEvidence() error {
+func (m *Machine) keepDamagedFiles() error {
 	to := filepath.Join(filepath.Dir(m.dir), damagedState)
 	if err := os.RemoveAll(to); err != nil {
 		return err

@@ -38,7 +38,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := storagetest.OpenFixture(t, storagetest.EmptyState(t))
-			take(g, f, nil)
+			transferState(g, f, nil)
 			g.Must(g.Store.Close())
 			g.Must(harm(filepath.Join(g.Dir, "state")))
 
@@ -73,7 +73,7 @@ func TestDamagedStateIsRestored(t *testing.T) {
 				t.Error("Provide succeeded on a damaged state")
 			}
 
-			take(h, f, nil)
+			transferState(h, f, nil)
 			if got := h.Sound(); h.Damaged() != nil ||
 				got.Tables["message"] != want.Tables["message"] {
 				t.Errorf("after the restore, Damaged = %v, want no damage, and the other node's messages", h.Damaged())
@@ -91,7 +91,7 @@ func TestDamageIsNoticedByReading(t *testing.T) {
 	f := manyPacks(t)
 	for _, alone := range []bool{true, false} {
 		g := storagetest.OpenFixture(t, storagetest.EmptyState(t))
-		take(g, f, nil)
+		transferState(g, f, nil)
 		g.Must(g.Store.Close())
 		g.Must(os.WriteFile(filepath.Join(g.Dir, "state", "packs", "2.db"),
 			bytes.Repeat([]byte("no database "), 2000), 0o600))

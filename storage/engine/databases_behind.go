@@ -14,9 +14,9 @@ import (
 type BehindCopy = dbfiles.Behind
 
 // changeDatabases applies a command's changes to the files, and reports whether all were written.
-func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken bool, err error) {
+func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (allWritten bool, err error) {
 	d := b.m.files.databases
-	taken = true
+	allWritten = true
 	for _, c := range changes {
 		if c.Effect != nil {
 			b.written += c.Effect.Written() + int64(c.Parts.Count)*pages.PartBytes
@@ -38,10 +38,10 @@ func (b *batch) changeDatabases(index uint64, changes []DatabaseChange) (taken b
 			b.m.noteBehind() // the copy may be current again
 		}
 		if behind && c.Effect != nil {
-			taken = false
+			allWritten = false
 		}
 	}
-	return taken, nil
+	return allWritten, nil
 }
 
 // isolate marks a copy as behind if err is a [dbfiles.Fault], so that the log can continue. It does so
@@ -85,8 +85,8 @@ func (m *Machine) markUnreadable(id int64, err error) {
 	m.noteBehind()
 }
 
-// errNotTaken is the answer to a change that could not be written to this node's copy.
-var errNotTaken = Fail("change a database", KindUnknown, "this node could not write it; "+
+// errNotWritten is the answer to a change that could not be written to this node's copy.
+var errNotWritten = Fail("change a database", KindUnknown, "this node could not write it; "+
 	"check whether it took effect once 'trivet database list' has no note on the database")
 
 // BehindChanged is the topic for changes of [Machine.BehindCopies].

@@ -90,7 +90,7 @@ func (m *Machine) TakeCopy(id int64, r io.Reader) error {
 		return err
 	}
 
-	known, err := m.lookUp(id)
+	known, err := m.catalogueEntry(id)
 	current := index == known.Changed
 	ahead := index > m.mailApplied // apply skips the changes that the copy already has
 	if err != nil || !current && !ahead {
@@ -112,7 +112,7 @@ type KnownDatabase struct {
 	Quarantined bool
 }
 
-func (m *Machine) lookUp(id int64) (k KnownDatabase, err error) {
+func (m *Machine) catalogueEntry(id int64) (k KnownDatabase, err error) {
 	const sql = "SELECT changed, quarantine <> '' FROM database WHERE id = ?"
 	_, err = m.files.mail.Row(sql, func(st *sqlite.Stmt) {
 		k = KnownDatabase{uint64(st.ColumnInt64(0)), st.ColumnBool(1)}
@@ -129,7 +129,7 @@ func (m *Machine) Rejoin(id int64) (whole bool, has BehindCopy, known KnownDatab
 	if err := m.reopen(); err != nil {
 		return false, has, known, err
 	}
-	if known, err = m.lookUp(id); err != nil {
+	if known, err = m.catalogueEntry(id); err != nil {
 		return false, has, known, err
 	}
 

@@ -14,9 +14,9 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// TestReadersOfAllDatabasesHoldNobodyUp changes databases while a verification, and then a backup,
+// TestVerifyAndBackupDoNotBlockWrites changes databases while a verification, and then a backup,
 // is paused before the first of them.
-func TestReadersOfAllDatabasesHoldNobodyUp(t *testing.T) {
+func TestVerifyAndBackupDoNotBlockWrites(t *testing.T) {
 	readers := map[string]func(f *storagetest.Fixture) (engine.Checksum, error){
 		"verify": func(f *storagetest.Fixture) (engine.Checksum, error) {
 			v, err := f.Verify(context.Background(), nil)

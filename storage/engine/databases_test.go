@@ -47,7 +47,7 @@ func TestDatabaseSurvivesRestartStreamAndPowerCut(t *testing.T) {
 	f.Must(err)
 	f.Must(state.Close())
 	other := storagetest.NewFixture(t)
-	_, err = other.ServeSQL(ctx, storage.SQLRun, askFor(f, d.ID)) // it has met the database before
+	_, err = other.ServeSQL(ctx, storage.SQLRun, emptySQLRequest(f, d.ID)) // it has met the database before
 	f.Must(err)
 	f.Must(other.Machine().Restore(&stream))
 	if got := other.Sound().Sum; got != sum.Sum {
@@ -115,8 +115,8 @@ func exerciseDatabases(f *storagetest.Fixture, a, b storage.Account) {
 	f.MustSQL(a, "notes", "BEGIN; DELETE FROM t; CREATE INDEX i ON t (a); COMMIT; VACUUM")
 }
 
-// askFor is the request of another node to run nothing on a database.
-func askFor(f *storagetest.Fixture, id int64) []byte {
+// emptySQLRequest is the request of another node to run nothing on a database.
+func emptySQLRequest(f *storagetest.Fixture, id int64) []byte {
 	body, err := cbor.Marshal(map[int]int64{1: id})
 	f.Must(err)
 	return body

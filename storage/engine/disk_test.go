@@ -75,9 +75,9 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 	}
 }
 
-// TestWALIsRenewed: after a failed fsync the WAL is written again, so that its
+// TestWALIsRewrittenAfterFailedFsync: after a failed fsync the WAL is written again, so that its
 // data survives a power cut.
-func TestWALIsRenewed(t *testing.T) {
+func TestWALIsRewrittenAfterFailedFsync(t *testing.T) {
 	disk := powercut.New(t)
 	f := storagetest.OpenFixture(t, disk.Dir)
 	f.Must(f.RaiseLevel(context.Background(), engine.Level))

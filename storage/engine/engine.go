@@ -76,9 +76,9 @@ func New(cfg Config) *Engine {
 		feed:       newFeed(),
 		log:        cfg.Logger,
 		disk:       disk.New(cfg.Failpoint),
-		short:      cfg.Short,
+		diskLow:    cfg.Short,
 		checkpoint: make(chan struct{}, 1),
-		prepared:   map[int64]prepared{},
+		prepared:   map[int64]preparedPack{},
 	}}
 
 	e.housekeeper = &housekeeper{engine: e}
@@ -93,11 +93,11 @@ func New(cfg Config) *Engine {
 func (e *Engine) Open() error {
 	if err := e.open(); err != nil {
 		e.closeFiles()
-		opened := &Error{Op: "open the state in " + e.cfg.Dir, Err: err, Kind: openKind(err)}
+		openErr := &Error{Op: "open the state in " + e.cfg.Dir, Err: err, Kind: openKind(err)}
 		if IsDamaged(err) {
-			opened.Hint = hintAlone
+			openErr.Hint = hintSingleNode
 		}
-		return opened
+		return openErr
 	}
 
 	ctx, stop := context.WithCancel(context.Background())
@@ -142,7 +142,7 @@ func (e *Engine) open() (err error) {
 	}
 
 	m.files = noFiles(m.dir, m.disk)
-	m.shut = true
+	m.closed = true
 	m.Abandon(err)
 	return nil
 }
@@ -191,7 +191,7 @@ func (e *Engine) closeFiles() error {
 		e.machine.decoder.Close()
 	}
 
-	if e.machine.files == nil || e.machine.shut {
+	if e.machine.files == nil || e.machine.closed {
 		return nil
 	}
 	return e.machine.files.close()

@@ -86,34 +86,34 @@ var errMalformedCommand = errors.New("malformed command")
 // decodeCommand decodes the head of a command. The body aliases b.
 func decodeCommand(b []byte) (head, error) {
 	condition, b, err := cutCondition(b)
-	c := head{condition: condition}
+	h := head{condition: condition}
 	if err != nil || len(b) == 0 || b[0] != commandFormat {
-		return c, errMalformedCommand
+		return h, errMalformedCommand
 	}
 
 	b = b[1:]
 	k, n := binary.Uvarint(b)
 	if n <= 0 || k > 0xffff || len(b) < n+2 {
-		return c, errMalformedCommand
+		return h, errMalformedCommand
 	}
 
-	c.kind = uint16(k)
-	c.layout = b[n]
+	h.kind = uint16(k)
+	h.layout = b[n]
 
 	size := int(b[n+1])
 	b = b[n+2:]
 	if size == 0 || size > maxRequestID || len(b) < size {
-		return c, errMalformedCommand
+		return h, errMalformedCommand
 	}
 
-	c.request, b = b[:size:size], b[size:]
-	c.at, n = binary.Varint(b)
+	h.request, b = b[:size:size], b[size:]
+	h.at, n = binary.Varint(b)
 	if n <= 0 {
-		return c, errMalformedCommand
+		return h, errMalformedCommand
 	}
 
-	c.body = b[n:]
-	return c, nil
+	h.body = b[n:]
+	return h, nil
 }
 
 // An answer, the result of applying a command, is one byte followed by CBOR. The byte is one of

@@ -48,7 +48,7 @@ func (f *files) open(readers int, parts *registry) error {
 	if f.mail, err = openWriter(mailFile(f.dir), "cache_size=-8192"); err != nil {
 		return err
 	}
-	if err := parts.equip(f.mail); err != nil {
+	if err := parts.initWriter(f.mail); err != nil {
 		return fmt.Errorf("mail.db: %w", err)
 	}
 

@@ -54,7 +54,7 @@ func costsWith(t *testing.T, rows int) map[string]engine.Cost {
 	ann := f.AddAccount("ann@example.org")
 	f.Must(storagetest.ErrorOf(f.CreateDatabase(t.Context(), "shop", ann.Address, 0)))
 	f.Machine().TakeCosts()
-	everyday(t, f, ann, 1)
+	runCommonOperations(t, f, ann, 1)
 
 	asked := strings.Join(slices.Collect(maps.Keys(f.Machine().TakeCosts())), "\n")
 	for _, table := range f.Engine().Tables() {
@@ -70,7 +70,7 @@ func costsWith(t *testing.T, rows int) map[string]engine.Cost {
 	f.Exec("UPDATE mailbox SET uidnext = 1000000 WHERE id = ?", f.Inbox(ann).ID)
 	f.AddAccount("bob@example.org") // what was remembered of the directory is read again
 	f.Machine().TakeCosts()
-	everyday(t, f, ann, 2)
+	runCommonOperations(t, f, ann, 2)
 	return f.Machine().TakeCosts()
 }
 
@@ -94,7 +94,7 @@ func fill(t *testing.T, f *storagetest.Fixture, table string, rows int, given ma
 		INSERT INTO `+table+" SELECT "+strings.Join(columns, ", ")+" FROM n", rows)
 }
 
-func everyday(t *testing.T, f *storagetest.Fixture, ann storage.Account, round int) {
+func runCommonOperations(t *testing.T, f *storagetest.Fixture, ann storage.Account, round int) {
 	ctx := t.Context()
 	inbox := f.Inbox(ann)
 	do := func(_ any, err error) {

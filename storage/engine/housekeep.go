@@ -60,8 +60,8 @@ func (h *housekeeper) run(ctx context.Context) error {
 		return err
 	}
 
-	unbroken := h.clock.note(h.engine.cfg.Now(), h.engine.cfg.Uptime())
-	if unbroken > CollectAfter { // nobody can reach garbage, so it need not wait for MayExpire
+	sinceJump := h.clock.note(h.engine.cfg.Now(), h.engine.cfg.Uptime())
+	if sinceJump > CollectAfter { // nobody can reach garbage, so it need not wait for MayExpire
 		if err := h.collectGarbage(ctx, old); err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (h *housekeeper) run(ctx context.Context) error {
 		if p.Housekeep == nil {
 			continue
 		}
-		if err := p.Housekeep(ctx, unbroken > TrustAgain && h.engine.MayExpire()); err != nil {
+		if err := p.Housekeep(ctx, sinceJump > TrustAgain && h.engine.MayExpire()); err != nil {
 			return err
 		}
 	}

@@ -56,8 +56,8 @@ func (e *Engine) SetLaggards(f func(ctx context.Context) string) { e.laggards.St
 // Allows reports whether all nodes can apply the given layout of a command.
 func (e *Engine) Allows(k *Command, layout uint8) bool { return k.level(layout) <= e.Level() }
 
-// allowed returns an error if an older release in the cluster could not apply the command.
-func (e *Engine) allowed(ctx context.Context, k *Command, layout uint8) error {
+// checkLevel returns an error if an older release in the cluster could not apply the command.
+func (e *Engine) checkLevel(ctx context.Context, k *Command, layout uint8) error {
 	if e.Allows(k, layout) {
 		return nil
 	}

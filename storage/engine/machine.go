@@ -28,7 +28,7 @@ type Machine struct {
 	feed       *feed
 	log        *slog.Logger
 	disk       *disk.Disk
-	short      func() bool   // reports whether disk space is low
+	diskLow    func() bool   // reports whether disk space is low
 	checkpoint chan struct{} // wakes the checkpointer
 	skips      *skips
 	decoder    *zstd.Decoder
@@ -39,9 +39,9 @@ type Machine struct {
 
 	// swap is held shared by readers, so that the files are not replaced under them. Changing the
 	// next two fields takes both mu and swap; reading them takes either.
-	swap  sync.RWMutex
-	files *files
-	shut  bool // the files are closed: they were damaged at the start, or a restore failed halfway
+	swap   sync.RWMutex
+	files  *files
+	closed bool // the files are closed: they were damaged at the start, or a restore failed halfway
 
 	// syncing is held while files are synced outside mu. Of two concurrent fsyncs, only one may
 	// report a failure.
@@ -52,7 +52,7 @@ type Machine struct {
 
 	// preparing is held while packs or a snapshot are being received, and protects prepared.
 	preparing sync.Mutex
-	prepared  map[int64]prepared
+	prepared  map[int64]preparedPack
 
 	applied    atomic.Uint64 // last command in all files
 	level      atomic.Int64  // the state's feature level
@@ -117,7 +117,7 @@ func (m *Machine) Apply(entries []Entry) ([][]byte, error) {
 	for rest := entries; len(rest) > 0; {
 		n, after := m.nextBatch(rest)
 		some, err := m.applyBatch(rest[:n])
-		m.skips.note(err)
+		m.skips.recordOutcome(err)
 		if err != nil {
 			return nil, err
 		}
@@ -171,8 +171,8 @@ func (m *Machine) applyBatch(entries []Entry) ([][]byte, error) {
 
 	written := m.written.Add(b.written)
 	due := written > checkpointBytes || m.reclaimDue.Load()
-	dueIfShort := written > shortCheckpointBytes || b.freed
-	if due || m.short() && dueIfShort {
+	dueIfDiskLow := written > shortCheckpointBytes || b.freed
+	if due || m.diskLow() && dueIfDiskLow {
 		m.wakeCheckpointer()
 	}
 	return answers, nil

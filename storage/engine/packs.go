@@ -26,11 +26,11 @@ type packs struct {
 	readers  int
 	disk     *disk.Disk
 
-	current *Conn
-	id      int64           // ID of the current pack
-	applied uint64          // last command that current contains
-	began   bool            // current is in a transaction
-	swept   map[int64]*Conn // the sealed packs from which this batch deletes
+	current       *Conn
+	id            int64           // ID of the current pack
+	applied       uint64          // last command that current contains
+	began         bool            // current is in a transaction
+	sealedWriters map[int64]*Conn // the sealed packs from which this batch deletes
 
 	mu    sync.RWMutex // protects table
 	table []packFile   // sorted by first
@@ -48,7 +48,7 @@ func (p *packs) path(id int64) string {
 
 // openPacks opens the packs that mail.db lists. In a fresh state they do not exist yet.
 func openPacks(stateDir string, readers int, mail *Conn, fresh bool, disk *disk.Disk) (*packs, error) {
-	p := &packs{stateDir: stateDir, readers: readers, disk: disk, swept: map[int64]*Conn{}}
+	p := &packs{stateDir: stateDir, readers: readers, disk: disk, sealedWriters: map[int64]*Conn{}}
 	err := mail.Rows("SELECT id, first_chunk FROM pack ORDER BY first_chunk",
 		func(st *sqlite.Stmt) bool {
 			p.add(st.ColumnInt64(0), st.ColumnInt64(1))
@@ -127,7 +127,7 @@ func (p *packs) drop(index uint64, ids []int64) error {
 		var err error
 		switch {
 		case f.id != p.id:
-			c, err = p.sweep(f.id)
+			c, err = p.sealedWriter(f.id)
 		case index <= p.applied:
 			continue // the open pack already contains this command
 		default:
@@ -151,9 +151,9 @@ func (p *packs) drop(index uint64, ids []int64) error {
 	return err
 }
 
-// sweep opens a sealed pack for deletions, until the end of the batch.
-func (p *packs) sweep(id int64) (*Conn, error) {
-	if c := p.swept[id]; c != nil {
+// sealedWriter opens a sealed pack for deletions, until the end of the batch.
+func (p *packs) sealedWriter(id int64) (*Conn, error) {
+	if c := p.sealedWriters[id]; c != nil {
 		return c, nil
 	}
 
@@ -162,7 +162,7 @@ func (p *packs) sweep(id int64) (*Conn, error) {
 		return nil, err
 	}
 
-	p.swept[id] = c
+	p.sealedWriters[id] = c
 	_, err = c.Exec("BEGIN IMMEDIATE")
 	return c, err
 }
@@ -182,7 +182,7 @@ func (p *packs) begin() error {
 // commit commits the batch in all packs that it touched. Deletions from sealed packs are synced at
 // once, because a replay would not repeat them.
 func (p *packs) commit(index uint64) error {
-	for id, c := range p.swept {
+	for id, c := range p.sealedWriters {
 		if _, err := c.Exec("COMMIT"); err != nil {
 			return err
 		}
@@ -199,7 +199,7 @@ func (p *packs) commit(index uint64) error {
 		if err := c.close(); err != nil {
 			return err
 		}
-		delete(p.swept, id)
+		delete(p.sealedWriters, id)
 	}
 
 	if !p.began {
@@ -215,9 +215,9 @@ func (p *packs) commit(index uint64) error {
 }
 
 func (p *packs) rollback() {
-	for id, c := range p.swept {
+	for id, c := range p.sealedWriters {
 		c.close() // rolls back
-		delete(p.swept, id)
+		delete(p.sealedWriters, id)
 	}
 
 	if p.began && !p.current.db.AutocommitEnabled() {

@@ -39,8 +39,8 @@ const (
 // Get sends a query to the node that is about to send a snapshot; see [Machine.Provide].
 type Get func(ctx context.Context, query string) (io.ReadCloser, error)
 
-// prepared records where a sealed pack of the coming snapshot is.
-type prepared struct {
+// preparedPack records where a sealed pack of the coming snapshot is.
+type preparedPack struct {
 	own    bool    // this node's own pack; otherwise it is in preparedPacks
 	extras []int64 // chunks in the own pack that the other node has deleted
 }
@@ -149,10 +149,10 @@ func dropStalePrepared(dir string) error {
 // preparePack makes one file of message bodies available for the coming snapshot.
 func (m *Machine) preparePack(
 	ctx context.Context, get Get, folder string, id int64,
-) (prepared, error) {
+) (preparedPack, error) {
 	want, err := askForList(ctx, get, id)
 	if err != nil {
-		return prepared{}, fmt.Errorf("list its chunks: %w", err)
+		return preparedPack{}, fmt.Errorf("list its chunks: %w", err)
 	}
 
 	path := filepath.Join(folder, strconv.FormatInt(id, 10)+".db")
@@ -168,7 +168,7 @@ func (m *Machine) preparePack(
 	// that was already reported to SQLite.
 	file, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
-		return prepared{}, err
+		return preparedPack{}, err
 	}
 	defer file.Close()
 
@@ -183,7 +183,7 @@ func (m *Machine) preparePack(
 	if syncErr := file.Sync(); IsDamaged(err) || syncErr != nil { // start over at the next attempt
 		err = errors.Join(err, syncErr, disk.RemoveDatabase(path))
 	}
-	return prepared{}, err
+	return preparedPack{}, err
 }
 
 func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
@@ -215,7 +215,7 @@ func askForList(ctx context.Context, get Get, pack int64) (packList, error) {
 }
 
 // ownPack returns this node's own pack if it has all wanted chunks, otherwise nil.
-func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepared, error) {
+func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*preparedPack, error) {
 	c, err := openReader(filepath.Join(m.dir, packFileName(id)))
 	if err != nil {
 		return nil, nil // missing or damaged
@@ -224,7 +224,7 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 
 	have, err := listPack(ctx, c)
 	if ctx.Err() != nil {
-		return &prepared{}, ctx.Err()
+		return &preparedPack{}, ctx.Err()
 	}
 	if err != nil {
 		return nil, nil
@@ -233,7 +233,7 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 	missing := want.minus(have)
 	extras := have.minus(want)
 	for _, id := range missing {
-		if !m.sound(c, id) {
+		if !m.chunkIntact(c, id) {
 			return nil, nil
 		}
 	}
@@ -243,11 +243,11 @@ func (m *Machine) ownPack(ctx context.Context, id int64, want packList) (*prepar
 		_, found := slices.BinarySearch(want.ids, id)
 		return found
 	})
-	return &prepared{own: true, extras: extras}, nil
+	return &preparedPack{own: true, extras: extras}, nil
 }
 
-// sound reports whether a chunk exists and passes zstd's checksum.
-func (m *Machine) sound(c *Conn, id int64) bool {
+// chunkIntact reports whether a chunk exists and passes zstd's checksum.
+func (m *Machine) chunkIntact(c *Conn, id int64) bool {
 	var data []byte
 	found, err := c.Row("SELECT data FROM chunk WHERE id = ?", func(st *sqlite.Stmt) {
 		data = ColumnBytes(st, 0)
@@ -420,12 +420,12 @@ func getChunks(
 	ctx context.Context, get Get, c *Conn, pack, from, to int64, want packList,
 ) (next int64, err error) {
 	err = ask(ctx, get, fmt.Sprintf(askChunks, pack, from, to), func(r *bufio.Reader) error {
-		var cut error
+		var readErr error
 		err := c.inTransaction(func() (err error) {
-			next, cut, err = readChunks(r, c, want)
+			next, readErr, err = readChunks(r, c, want)
 			return err
 		})
-		return errors.Join(err, cut)
+		return errors.Join(err, readErr)
 	})
 	if err == nil && next == 0 {
 		return to + 1, nil // the other node has deleted the rest
@@ -435,7 +435,7 @@ func getChunks(
 
 // readChunks stores the chunks of a response and returns the last ID. If the response is truncated
 // or damaged, the chunks before that point are kept.
-func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, cut, err error) {
+func readChunks(r *bufio.Reader, c *Conn, want packList) (last int64, readErr, err error) {
 	for {
 		step, data, err := readChunk(r)
 		if err != nil || step == 0 {

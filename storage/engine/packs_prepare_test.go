@@ -26,8 +26,8 @@ type traffic struct {
 	refused error
 }
 
-// get returns a function that sends queries to f through w, which may be nil.
-func get(f *storagetest.Fixture, w *traffic) engine.Get {
+// queriesTo returns a function that sends queries to f through w, which may be nil.
+func queriesTo(f *storagetest.Fixture, w *traffic) engine.Get {
 	if w == nil {
 		w = &traffic{}
 	}
@@ -93,10 +93,10 @@ func packOctets(f *storagetest.Fixture) (n int) {
 	return n
 }
 
-// take replaces the state of g by that of f.
-func take(g *storagetest.Fixture, f *storagetest.Fixture, w *traffic) {
+// transferState replaces the state of g by that of f.
+func transferState(g *storagetest.Fixture, f *storagetest.Fixture, w *traffic) {
 	g.T.Helper()
-	g.Must(g.Machine().Prepare(context.Background(), get(f, w)))
+	g.Must(g.Machine().Prepare(context.Background(), queriesTo(f, w)))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
 }
@@ -108,7 +108,7 @@ func TestPacksAreSentOnce(t *testing.T) {
 	f := manyPacks(t)
 	g := storagetest.NewFixture(t)
 	var all traffic
-	g.Must(g.Machine().Prepare(ctx, get(f, &all)))
+	g.Must(g.Machine().Prepare(ctx, queriesTo(f, &all)))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
 
@@ -128,7 +128,7 @@ func TestPacksAreSentOnce(t *testing.T) {
 	f.Clock.Advance(2 * engine.CollectAfter)
 	f.Must(f.Housekeep(ctx))
 	var rest traffic
-	g.Must(g.Machine().Prepare(ctx, get(f, &rest)))
+	g.Must(g.Machine().Prepare(ctx, queriesTo(f, &rest)))
 
 	if rest.asked["chunks"] != 0 || rest.octets > all.octets/20 {
 		t.Errorf("%d bytes for what was there already, %v; all of it was %d", rest.octets,
@@ -154,7 +154,7 @@ func TestPreparingIsResumed(t *testing.T) {
 	f := manyPacks(t)
 	var whole traffic
 	h := storagetest.NewFixture(t)
-	h.Must(h.Machine().Prepare(ctx, get(f, &whole)))
+	h.Must(h.Machine().Prepare(ctx, queriesTo(f, &whole)))
 
 	g := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 	defer func() { g.Store.Close() }()
@@ -166,7 +166,7 @@ func TestPreparingIsResumed(t *testing.T) {
 		}
 
 		w := traffic{cut: whole.octets/5 + random.IntN(whole.octets/3)}
-		err := g.Machine().Prepare(ctx, get(f, &w))
+		err := g.Machine().Prepare(ctx, queriesTo(f, &w))
 		total += min(w.octets, w.cut)
 
 		if err == nil {
@@ -196,27 +196,27 @@ func TestDamageInTransit(t *testing.T) {
 	f := manyPacks(t)
 	var whole traffic
 	h := storagetest.NewFixture(t)
-	h.Must(h.Machine().Prepare(ctx, get(f, &whole)))
+	h.Must(h.Machine().Prepare(ctx, queriesTo(f, &whole)))
 
 	random := rand.New(rand.NewPCG(7, 8))
 	for range 12 {
 		g := storagetest.OpenFixture(t, storagetest.EmptyState(t))
 		at := 1 + random.IntN(whole.octets-1)
-		if err := g.Machine().Prepare(ctx, get(f, &traffic{flip: at})); err == nil {
+		if err := g.Machine().Prepare(ctx, queriesTo(f, &traffic{flip: at})); err == nil {
 			t.Errorf("byte %d of %d was changed, and nobody noticed", at, whole.octets)
 		}
-		take(g, f, nil)
+		transferState(g, f, nil)
 		g.Must(g.Store.Close())
 	}
 }
 
-// TestOwnPacksAreMended damages the receiver's packs. It must reuse the intact chunks,
+// TestPrepareRepairsOwnPacks damages the receiver's packs. It must reuse the intact chunks,
 // and fetch the others.
-func TestOwnPacksAreMended(t *testing.T) {
+func TestPrepareRepairsOwnPacks(t *testing.T) {
 	ctx := context.Background()
 	f := manyPacks(t)
 	g := storagetest.NewFixture(t)
-	g.Must(g.Machine().Prepare(ctx, get(f, nil)))
+	g.Must(g.Machine().Prepare(ctx, queriesTo(f, nil)))
 	g.Must(g.Machine().Restore(stream(f)))
 	sealed := g.Machine().Sealed()
 	g.Must(g.Store.Close())
@@ -230,7 +230,7 @@ func TestOwnPacksAreMended(t *testing.T) {
 	g.Must(os.WriteFile(g.Machine().PackPath(sealed[1]), bytes.Repeat([]byte("no database "), 5000),
 		0o600))
 	var w traffic
-	g.Must(g.Machine().Prepare(ctx, get(f, &w)))
+	g.Must(g.Machine().Prepare(ctx, queriesTo(f, &w)))
 	g.Must(g.Machine().Restore(stream(f)))
 	g.Sound()
 
@@ -239,7 +239,7 @@ func TestOwnPacksAreMended(t *testing.T) {
 	}
 }
 
-func TestProvideRefusesNonsense(t *testing.T) {
+func TestProvideRefusesInvalidQueries(t *testing.T) {
 	f := manyPacks(t)
 	for _, query := range []string{"", "list", "list 0", "list 99", "chunks 1 2", "chunks -1 0 0",
 		"everything"} {

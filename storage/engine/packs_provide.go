@@ -38,7 +38,7 @@ func (m *Machine) Provide(ctx context.Context, query string, w io.Writer) error 
 	m.swap.RLock()
 	defer m.swap.RUnlock()
 
-	if err := m.Readable(); err != nil || m.shut {
+	if err := m.Readable(); err != nil || m.closed {
 		return errors.Join(err, errClosed)
 	}
 

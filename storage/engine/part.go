@@ -159,8 +159,8 @@ func (e *Engine) Sites() (all []string) {
 	return all
 }
 
-// equip registers the parts' SQL functions on the writer of mail.db, and migrates the schema.
-func (r *registry) equip(c *Conn) error {
+// initWriter registers the parts' SQL functions on the writer of mail.db, and migrates the schema.
+func (r *registry) initWriter(c *Conn) error {
 	for _, p := range r.parts {
 		for name, f := range p.Functions {
 			if err := c.db.CreateFunction(name, f); err != nil {

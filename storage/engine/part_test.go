@@ -56,7 +56,7 @@ func TestPartFromOutside(t *testing.T) {
 	}
 }
 
-func TestNumbersAreTakenOnce(t *testing.T) {
+func TestRegisterPanicsOnDuplicates(t *testing.T) {
 	var taken engine.Commands
 	engine.Declare(&taken, kindCollect, func(*engine.Tx, int) (any, error) { return nil, nil })
 	for name, p := range map[string]engine.Part{

@@ -12,9 +12,9 @@ var errClosed = Fail("read", KindUnavailable, "the state of this node is closed"
 // pool is a bounded set of read-only connections to one file, opened on demand. It is safe for
 // concurrent use.
 type pool struct {
-	path string
-	lent chan struct{} // one token for each connection in use
-	gone chan struct{} // closed with the pool
+	path   string
+	inUse  chan struct{} // one token for each connection in use
+	closed chan struct{} // closed with the pool
 
 	opening sync.Mutex // held while a connection is opened
 
@@ -23,7 +23,7 @@ type pool struct {
 }
 
 func newPool(path string, size int) *pool {
-	return &pool{path: path, lent: make(chan struct{}, size), gone: make(chan struct{})}
+	return &pool{path: path, inUse: make(chan struct{}, size), closed: make(chan struct{})}
 }
 
 // with lends a connection to f. It waits while all are in use.
@@ -60,7 +60,7 @@ func (p *pool) get(ctx context.Context) (*Conn, error) {
 
 	c, err := p.open()
 	if err != nil {
-		<-p.lent
+		<-p.inUse
 	}
 	return c, err
 }
@@ -79,15 +79,15 @@ func (p *pool) open() (*Conn, error) {
 // await takes a token. It takes a free one even if ctx has ended.
 func (p *pool) await(ctx context.Context) error {
 	select {
-	case p.lent <- struct{}{}:
+	case p.inUse <- struct{}{}:
 		return nil
 	default:
 	}
 
 	select {
-	case p.lent <- struct{}{}:
+	case p.inUse <- struct{}{}:
 		return nil
-	case <-p.gone:
+	case <-p.closed:
 		return errClosed
 	case <-ctx.Done():
 		return ctx.Err()
@@ -107,7 +107,7 @@ func (p *pool) pop() (c *Conn) {
 
 // put returns a connection to the pool, or closes it if an error left it in a transaction.
 func (p *pool) put(c *Conn) {
-	defer func() { <-p.lent }()
+	defer func() { <-p.inUse }()
 
 	if !c.db.AutocommitEnabled() || c.reset() != nil {
 		c.close()
@@ -135,11 +135,11 @@ func (c *Conn) reset() error {
 
 // close waits for the connections in use, and closes all.
 func (p *pool) close() error {
-	for range cap(p.lent) {
-		p.lent <- struct{}{}
+	for range cap(p.inUse) {
+		p.inUse <- struct{}{}
 	}
 
-	close(p.gone)
+	close(p.closed)
 	var err error
 	for c := p.pop(); c != nil; c = p.pop() {
 		err = errors.Join(err, c.close())

@@ -36,7 +36,7 @@ func (e *Engine) propose(
 	if log == nil {
 		return false, Fail("write", KindUnavailable, "the node is starting; try again in a moment")
 	}
-	if err := e.allowed(ctx, k, layoutOf(body)); err != nil {
+	if err := e.checkLevel(ctx, k, layoutOf(body)); err != nil {
 		return false, err
 	}
 

@@ -7,8 +7,8 @@ import (
 	"trivet/internal/storage/disk"
 )
 
-// renewEvery is the delay between attempts to write to a failed disk.
-const renewEvery = time.Second
+// rewriteEvery is the delay between attempts to write to a failed disk.
+const rewriteEvery = time.Second
 
 // AwaitRestart blocks until an fsync has failed and the disk is writable again, and returns the
 // failure. The process must then restart. Until then the node serves reads and refuses writes,
@@ -24,9 +24,9 @@ func (e *Engine) AwaitRestart(ctx context.Context) error {
 
 	e.cfg.Logger.Error("writes are refused until this node has restarted", "error",
 		m.disk.Check())
-	for m.renew() != nil {
+	for m.rewriteWALs() != nil {
 		select {
-		case <-time.After(renewEvery):
+		case <-time.After(rewriteEvery):
 		case <-ctx.Done():
 			return nil
 		}
@@ -34,7 +34,7 @@ func (e *Engine) AwaitRestart(ctx context.Context) error {
 	return m.disk.Check()
 }
 
-func (m *Machine) renew() error {
+func (m *Machine) rewriteWALs() error {
 	m.mu.Lock() // excludes the writer
 	defer m.mu.Unlock()
 	return disk.RewriteWALs(m.dir)

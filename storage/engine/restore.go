@@ -36,7 +36,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	}
 
 	m.dropExtras()
-	m.prepared = map[int64]prepared{}
+	m.prepared = map[int64]preparedPack{}
 	m.audits.forget()
 
 	for _, g := range m.followers {
@@ -89,20 +89,20 @@ func checkIncoming(dir string, known int) error {
 }
 
 // replace closes the files and opens the incoming ones in their place. If that fails, the machine
-// stays shut until reopen succeeds. The caller holds mu.
+// stays closed until reopen succeeds. The caller holds mu.
 func (m *Machine) replace(incoming string, sealed []int64) error {
 	m.swap.Lock() // waits for the reads that are running
 	defer m.swap.Unlock()
 
-	if !m.shut {
-		m.shut = true
+	if !m.closed {
+		m.closed = true
 		if err := m.files.close(); err != nil && m.Damaged() == nil {
 			return err
 		}
 	}
 
 	if m.Damaged() != nil {
-		if err := m.keepEvidence(); err != nil {
+		if err := m.keepDamagedFiles(); err != nil {
 			m.log.Warn("cannot keep the damaged files for inspection", "error", err)
 		}
 	}
@@ -165,7 +165,7 @@ func (m *Machine) reopen() error {
 	if err := errors.Join(m.Damaged(), m.disk.Check()); err != nil {
 		return err
 	}
-	if !m.shut {
+	if !m.closed {
 		return nil
 	}
 
@@ -186,7 +186,7 @@ func (m *Machine) openAgain() error {
 		return err
 	}
 
-	m.shut = false
+	m.closed = false
 	m.damage.cause.Store(nil)
 	return nil
 }

@@ -127,15 +127,15 @@ func (c *countingWriter) Write(p []byte) (int, error) {
 // source is a database with an open read transaction.
 type source struct {
 	*Conn
-	users           *database.Frozen // set instead of Conn for a user's database
+	userDB          *database.Frozen // set instead of Conn for a user's database
 	name            string
 	pageSize, pages int64            // as sent
 	patch           *pagepatch.Table // nil if the file is sent whole
 }
 
 func (f *source) close() error {
-	if f.users != nil {
-		return f.users.Close()
+	if f.userDB != nil {
+		return f.userDB.Close()
 	}
 	return f.Conn.close()
 }
@@ -145,7 +145,7 @@ func (m *Machine) freeze(s *State) error {
 	m.mu.Lock()
 	err := m.reopen()
 	if err == nil && s.tables != nil {
-		s.tables.mail, s.tables.databases, err = m.frozen()
+		s.tables.mail, s.tables.databases, err = m.freezeTables()
 	}
 
 	var databases *dbfiles.View
@@ -175,7 +175,7 @@ func (m *Machine) freeze(s *State) error {
 			m.markUnreadable(id, err)
 			return fmt.Errorf("%s: %w", dbfiles.Name(id), err)
 		}
-		s.sources = append(s.sources, &source{users: file, name: dbfiles.Name(id),
+		s.sources = append(s.sources, &source{userDB: file, name: dbfiles.Name(id),
 			pageSize: database.ImageBytes, pages: file.Pages()})
 	}
 	return nil
@@ -263,8 +263,8 @@ func (f *source) each(do func(page []byte) error) error {
 	if f.patch != nil {
 		return f.eachChanged(do)
 	}
-	if f.users != nil {
-		return f.users.Each(do)
+	if f.userDB != nil {
+		return f.userDB.Each(do)
 	}
 
 	page := make([]byte, f.pageSize)

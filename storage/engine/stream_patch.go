@@ -73,8 +73,8 @@ func (f *source) eachChanged(do func(page []byte) error) error {
 }
 
 func (f *source) readPage(number uint32, into []byte) error {
-	if f.users != nil {
-		return f.users.Page(number, into)
+	if f.userDB != nil {
+		return f.userDB.Page(number, into)
 	}
 
 	found, err := f.Row("SELECT data FROM sqlite_dbpage WHERE pgno = ?",

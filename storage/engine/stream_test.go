@@ -44,7 +44,7 @@ func TestStreamAndRestore(t *testing.T) {
 	if err := g.Machine().Restore(bytes.NewReader(stream.Bytes())); err == nil {
 		t.Fatal("a state without its packs was taken")
 	}
-	f.Must(g.Machine().Prepare(context.Background(), get(f, nil)))
+	f.Must(g.Machine().Prepare(context.Background(), queriesTo(f, nil)))
 	for name, damaged := range map[string][]byte{
 		"empty": nil,
 		"cut":   stream.Bytes()[:stream.Len()-1],
@@ -197,7 +197,7 @@ func TestRestoreThatFailsHalfWay(t *testing.T) {
 	g := storagetest.NewFixture(t)
 	g.AddAccount("other@example.net")
 	want := g.Sound().Sum
-	f.Must(g.Machine().Prepare(context.Background(), get(f, nil)))
+	f.Must(g.Machine().Prepare(context.Background(), queriesTo(f, nil)))
 	f.Must(os.RemoveAll(filepath.Join(g.Dir, engine.PreparedPacks)))
 
 	if err := g.Machine().Restore(stream); err == nil {

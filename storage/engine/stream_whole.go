@@ -25,7 +25,7 @@ func (m *Machine) SealedPacks() ([]SealedPack, error) {
 	m.swap.RLock()
 	defer m.swap.RUnlock()
 
-	if err := m.Readable(); err != nil || m.shut {
+	if err := m.Readable(); err != nil || m.closed {
 		return nil, errors.Join(err, errClosed)
 	}
 

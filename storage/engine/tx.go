@@ -236,7 +236,7 @@ func (t *Tx) Scratch(do func(*Tx) error) error {
 			return err
 		}
 	}
-	if err := t.machine.equip(c); err != nil {
+	if err := t.machine.initWriter(c); err != nil {
 		return err
 	}
 
