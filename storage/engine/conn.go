@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"fmt"
 	"reflect"
 	"strings"
@@ -225,4 +226,20 @@ func (c *Conn) Texts(sql string, args ...any) ([]string, error) {
 // Integers is like Texts for a column of integers.
 func (c *Conn) Integers(sql string, args ...any) ([]int64, error) {
 	return ScanAll(c, sql, FirstInteger, args...)
+}
+
+// inTransaction runs f in a write transaction.
+func (c *Conn) inTransaction(f func() error) error {
+	if _, err := c.Exec("BEGIN IMMEDIATE"); err != nil {
+		return err
+	}
+
+	err := f()
+	if err == nil {
+		_, err = c.Exec("COMMIT")
+	}
+	if err != nil && !c.db.AutocommitEnabled() {
+		err = errors.Join(err, c.script("ROLLBACK"))
+	}
+	return err
 }

@@ -234,3 +234,17 @@ func (m *Machine) Persist(ctx context.Context) (uint64, error) {
 	synced()
 	return index, m.fail("storage.persist.after")
 }
+
+// writing calls do while no command is being applied.
+func (m *Machine) writing(do func(*files) error) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if err := m.reopen(); err != nil {
+		return err
+	}
+
+	err := do(m.files)
+	m.disk.Lost(err)
+	return err
+}

@@ -36,6 +36,3 @@ func SQLMentions(find, clear string) Mentions {
 	}
 	return m
 }
-
-// Tables returns the tables of all parts.
-func (e *Engine) Tables() []Table { return e.machine.tables }

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -260,20 +259,6 @@ func (m *Machine) chunkIntact(c *Conn, id int64) bool {
 	return err == nil
 }
 
-// minus returns the chunks of l that are missing or different in other.
-func (l packList) minus(other packList) (ids []int64) {
-	at := 0
-	for i, id := range l.ids {
-		for at < len(other.ids) && other.ids[at] < id {
-			at++
-		}
-		if at == len(other.ids) || other.ids[at] != id || other.sums[at] != l.sums[i] {
-			ids = append(ids, id)
-		}
-	}
-	return ids
-}
-
 // openPrepared opens a pack that is being fetched.
 func openPrepared(path string) (*Conn, error) {
 	c, err := openWriter(path, "auto_vacuum=INCREMENTAL")
@@ -346,22 +331,6 @@ func dropChunks(c *Conn, ids []int64) error {
 	})
 }
 
-// inTransaction runs f in a write transaction.
-func (c *Conn) inTransaction(f func() error) error {
-	if _, err := c.Exec("BEGIN IMMEDIATE"); err != nil {
-		return err
-	}
-
-	err := f()
-	if err == nil {
-		_, err = c.Exec("COMMIT")
-	}
-	if err != nil && !c.db.AutocommitEnabled() {
-		err = errors.Join(err, c.script("ROLLBACK"))
-	}
-	return err
-}
-
 const insertChunk = "INSERT OR REPLACE INTO chunk (id, data) VALUES (?, ?)"
 
 // copyChunks copies those chunks in ids whose checksum in from matches want.
@@ -390,29 +359,6 @@ func copyChunks(ctx context.Context, from, to *Conn, want packList, ids []int64)
 		ids = ids[n:]
 	}
 	return ctx.Err()
-}
-
-func (l packList) matches(id int64, data []byte) bool {
-	i, found := slices.BinarySearch(l.ids, id)
-	return found && data != nil && crc32.Checksum(data, castagnoli) == l.sums[i]
-}
-
-// chunkRange is an inclusive range of chunk IDs.
-type chunkRange struct{ first, last int64 }
-
-// ranges groups chunk IDs that are close to each other in l.
-func (l packList) ranges(ids []int64) (ranges []chunkRange) {
-	before := 0
-	for _, id := range ids {
-		at, _ := slices.BinarySearch(l.ids, id)
-		if n := len(ranges); n > 0 && at-before <= gapChunks {
-			ranges[n-1].last = id
-		} else {
-			ranges = append(ranges, chunkRange{id, id})
-		}
-		before = at
-	}
-	return ranges
 }
 
 // getChunks fetches one response of chunks, and returns the ID at which to continue.

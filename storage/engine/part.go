@@ -176,3 +176,6 @@ func (r *registry) databasesReplaced() {
 		s.Replaced()
 	}
 }
+
+// Tables returns the tables of all parts.
+func (e *Engine) Tables() []Table { return e.machine.tables }

@@ -95,6 +95,3 @@ func (b *Body) relocate() (bool, error) {
 	b.chunks = now.chunks
 	return changed, nil
 }
-
-// SealFullPack seals the open pack if it is full, for writers that run without housekeeping.
-func SealFullPack(ctx context.Context, e *Engine) error { return e.housekeeper.rollFullPack(ctx) }

@@ -113,20 +113,6 @@ func walSize(path string) int64 {
 	return crypt.SizeOf(path+"-wal", info)
 }
 
-// writing calls do while no command is being applied.
-func (m *Machine) writing(do func(*files) error) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	if err := m.reopen(); err != nil {
-		return err
-	}
-
-	err := do(m.files)
-	m.disk.Lost(err)
-	return err
-}
-
 // emptyWAL checkpoints and truncates the WAL, unless a reader is using it.
 func (c *Conn) emptyWAL() error {
 	c.db.SetBusyTimeout(0)
