@@ -21,6 +21,10 @@ const (
 const validityGapLevel = 5
 
 // standAlone advances the counters that clients cache and forces clients to refetch all flags.
+//
+// Existing mailboxes keep their UIDVALIDITY. A new value would make every client discard its copy,
+// with changes that it has not uploaded, and make no UID safer. The value for new mailboxes advances,
+// so that a recreated mailbox is not mistaken for a lost one.
 func standAlone(t *engine.Tx, e *engine.StandingAlone) error {
 	if e.Behind > 0 {
 		if err := renumber(t, e.Behind); err != nil {

@@ -90,6 +90,8 @@ func New(e *engine.Engine, cfg Config) *Store {
 		journal:   cfg.Journal,
 		node:      cfg.Node,
 		observer:  cfg.Observer,
+		// An erasure drops the summaries. A scan that overlaps it may put a block back, which no query can
+		// reach.
 		summaries: summary.New(e, maxSummaryBytes),
 		executor:  database.NewEngine(cfg.Limits, nil),
 		open:      map[int64]*host{},

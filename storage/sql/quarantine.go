@@ -16,6 +16,10 @@ const quarantineLevel = 5
 type (
 	// quarantineDatabase records that no node could apply a database's last change, and resets the
 	// database to the newest surviving copy.
+	//
+	// It does nothing if the database has changed since the decision. An absent or non-voting node that
+	// could apply the change finds its file ahead of the catalogue here, discards it, and fetches
+	// another node's copy.
 	quarantineDatabase struct {
 		ID int64 `cbor:"1,keyasint"`
 		// Changed is the database's last command at the time of the decision.

@@ -32,6 +32,11 @@ func (s *Store) Behind() <-chan struct{} { return s.behind.Changed() }
 // MendDatabases replaces each local database copy that failed to apply a change with another node's
 // copy. If no node has one and this node leads, it quarantines the database. settled is false if
 // any copy is still behind.
+//
+// A copy that is behind needs no log entries, so the log may be truncated meanwhile. Its marker file
+// is removed only once the new file and mail.db are durable. Nodes below quarantineLevel send no
+// copies, so it stays behind until all are upgraded. They stop at a command that they cannot apply,
+// and so cannot contradict a newer node's decision.
 func (s *Store) MendDatabases(ctx context.Context, from Copies) (settled bool) {
 	settled = true
 	for id := range s.engine.Machine().BehindCopies() {

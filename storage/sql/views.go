@@ -117,6 +117,8 @@ func appendRecords[R row](page []record, rows []R, a, b int64) []record {
 }
 
 // rowID hashes three numbers into one, with the finalizer of SplitMix64.
+//
+// A row's ID is a hash of its sources, because SQLite merges the scans of an OR by row ID.
 func rowID(a, b, c int64) int64 {
 	var h uint64
 	for _, n := range [...]int64{a, b, c} {
