@@ -52,44 +52,19 @@ func (c domainCommands) printRenamed(w io.Writer, r manage.Rename) {
 	c.printAdded(w, storage.Domain{Name: r.To})
 }
 
-func (c domainCommands) domainSetCommand() *cobra.Command {
-	cmd := cli.Command("set DOMAIN", "Set catch-all, alias domain, subaddressing and directory", 1, 1, nil)
-	flags := cmd.Flags()
-	aliasOf := flags.String("alias-of", "", `make it an alias of this domain; "": none`)
-	delimiter := flags.String("delimiter", storage.DefaultDelimiter,
-		`subaddress delimiter, as in ann+tag; "": none`)
-	catchAll := flags.String("catch-all", "",
-		`address that gets mail for unknown recipients; "": none`)
-	directory := flags.Bool("directory", true, "show its users the domain's accounts, aliases and groups")
-	cli.HideDefaults(cmd, "delimiter", "directory")
+// domainChange declares the argument and the flags for a [manage.DomainChange].
+type domainChange struct {
+	Name      string `json:"name"`
+	AliasOf   string `json:"alias_of" help:"make it an alias of this domain; \"\": none"`
+	Delimiter string `json:"delimiter" help:"subaddress delimiter, as in ann+tag; \"\": none"`
+	CatchAll  string `json:"catch_all" help:"address that gets mail for unknown recipients; \"\": none"`
+	Directory bool   `json:"directory" help:"show its users the domain's accounts, aliases and groups"`
+}
 
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		in, err := cli.DomainArgument(args[0])
-		if err != nil {
-			return err
-		}
-		change := manage.DomainChange{Name: in.Name}
-		for name, value := range map[string]**string{
-			"alias-of":  &change.AliasOf,
-			"delimiter": &change.Delimiter,
-			"catch-all": &change.CatchAll,
-		} {
-			if flags.Changed(name) {
-				*value = map[string]*string{
-					"alias-of":  aliasOf,
-					"delimiter": delimiter,
-					"catch-all": catchAll,
-				}[name]
-			}
-		}
-		if flags.Changed("directory") {
-			change.Directory = directory
-		}
-		return cli.Call(c.Invocation, cmd, "domain.set", change, func(w io.Writer, out storage.Domain) {
-			fmt.Fprintf(w, "%s%s\n", out.Name, domainText(out))
-		})
-	}
-	return cmd
+func (c domainCommands) domainSetCommand() *cobra.Command {
+	return cli.DeclaredAs[domainChange](c.Invocation, "domain.set", "set DOMAIN",
+		"Set catch-all, alias domain, subaddressing and directory",
+		func(w io.Writer, d storage.Domain) { fmt.Fprintf(w, "%s%s\n", d.Name, domainText(d)) })
 }
 
 // domainText describes the settings of a domain that differ from the defaults.

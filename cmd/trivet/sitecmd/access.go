@@ -24,7 +24,7 @@ func (c siteCommands) grantCommand() *cobra.Command {
 		} else if len(args) > 2 {
 			in.Role = storage.SiteRole(args[2])
 		}
-		return c.printSite(cmd, "site.grant", in)
+		return cli.Call(c.Invocation, cmd, "site.grant", in, printSite)
 	}
 	return cmd
 }

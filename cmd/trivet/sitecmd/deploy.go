@@ -52,14 +52,6 @@ func (c siteCommands) deploy(
 	return result, err
 }
 
-func (c siteCommands) promoteCommand() *cobra.Command {
-	return cli.Command("promote NAME FROM TO", "Promote a deployment to another environment", 3, 3,
-		func(cmd *cobra.Command, args []string) error {
-			return c.switchBy(cmd, "site.promote",
-				sites.Promotion{Name: args[0], From: args[1], To: args[2]})
-		})
-}
-
 func (c siteCommands) rollbackCommand() *cobra.Command {
 	var in sites.Rollback
 	cmd := cli.Command("rollback NAME", "Go back to an earlier deployment", 1, 1, nil)
@@ -67,25 +59,19 @@ func (c siteCommands) rollbackCommand() *cobra.Command {
 	cmd.Flags().StringVar(&in.Environment, "on", storage.Production, "the `ENVIRONMENT`")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		in.Name = args[0]
-		return c.switchBy(cmd, "site.rollback", in)
+		return cli.Call(c.Invocation, cmd, "site.rollback", in, printDeployed)
 	}
 	return cmd
 }
 
-func (c siteCommands) switchBy(cmd *cobra.Command, operation string, in any) error {
-	var result sites.Result
-	if err := c.Ask(cmd.Context(), operation, in, &result); err != nil {
-		return err
-	}
-	return c.printResult(result)
+func (c siteCommands) printResult(r sites.Result) error {
+	return c.Print(r, func(w io.Writer) { printDeployed(w, r) })
 }
 
-func (c siteCommands) printResult(r sites.Result) error {
-	return c.Print(r, func(w io.Writer) {
-		fmt.Fprintf(w, "%s shows deployment %d (files: %d; %d new, %d changed, %d removed)\n",
-			r.URL, r.Deployment, r.Files, r.Added, r.Changed, r.Removed)
-		for _, note := range r.Notes {
-			fmt.Fprintln(w, note)
-		}
-	})
+func printDeployed(w io.Writer, r sites.Result) {
+	fmt.Fprintf(w, "%s shows deployment %d (files: %d; %d new, %d changed, %d removed)\n",
+		r.URL, r.Deployment, r.Files, r.Added, r.Changed, r.Removed)
+	for _, note := range r.Notes {
+		fmt.Fprintln(w, note)
+	}
 }

@@ -20,12 +20,10 @@ func (c siteCommands) proxyCommand() *cobra.Command {
 		c.proxyOnCommand(),
 		cli.Command("off", "Switch the proxy off; its rules are kept", 0, 0,
 			func(cmd *cobra.Command, _ []string) error {
-				return c.printProxy(cmd, "proxy.set", sites.ProxyChange{On: new(false)})
+				return cli.Call(c.Invocation, cmd, "proxy.set", sites.ProxyChange{On: new(false)}, printProxy)
 			}),
-		cli.Command("show", "Show the proxy's settings and rules", 0, 0,
-			func(cmd *cobra.Command, _ []string) error {
-				return c.printProxy(cmd, "proxy.show", control.Nothing{})
-			}),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "proxy.show", "show",
+			"Show the proxy's settings and rules", printProxy),
 		c.proxyLogCommand(),
 	)
 	return group
@@ -47,24 +45,20 @@ func (c siteCommands) proxyOnCommand() *cobra.Command {
 			}
 			in.Rules = new(string(text))
 		}
-		return c.printProxy(cmd, "proxy.set", in)
+		return cli.Call(c.Invocation, cmd, "proxy.set", in, printProxy)
 	}
 	return cmd
 }
 
-func (c siteCommands) printProxy(cmd *cobra.Command, operation string, in any) error {
-	var s sites.ProxySettings
-	if err := c.Ask(cmd.Context(), operation, in, &s); err != nil {
-		return err
-	}
+func printProxy(w io.Writer, s sites.ProxySettings) {
 	state := "off"
 	if s.On {
 		state = "on"
 	}
 	listens := cmp.Or(strings.Join(s.Listens, ", "),
 		"none on this node; add proxy=:3128 to the setting listen and restart it")
-	return c.Print(s, cli.Line("proxy\t%s\nlisteners\t%s\nlog-days\t%d\n\n%s", state, listens,
-		s.LogDays, cmp.Or(strings.TrimSpace(s.Rules), "no rules: every account may go everywhere")))
+	fmt.Fprintf(w, "proxy\t%s\nlisteners\t%s\nlog-days\t%d\n\n%s\n", state, listens,
+		s.LogDays, cmp.Or(strings.TrimSpace(s.Rules), "no rules: every account may go everywhere"))
 }
 
 func (c siteCommands) proxyLogCommand() *cobra.Command {

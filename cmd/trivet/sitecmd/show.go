@@ -7,35 +7,24 @@ import (
 	"strings"
 	"time"
 
-	"github.com/spf13/cobra"
-
-	"trivet/cmd/trivet/cli"
 	"trivet/node/config"
-	"trivet/node/control"
 	"trivet/storage"
 )
 
 func printSites(w io.Writer, all []storage.Site) { environmentTable(w, all...) }
 
-func (c siteCommands) show(cmd *cobra.Command, args []string) error {
-	return c.printSite(cmd, "site.show", control.Named{Name: args[0]})
-}
-
-// printSite calls an operation and prints the site that it returns.
-func (c siteCommands) printSite(cmd *cobra.Command, operation string, in any) error {
-	return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, site storage.Site) {
-		environmentTable(w, site)
-		if len(site.Deployments) > 0 {
-			fmt.Fprintln(w, "\nDEPLOYMENT\tCREATED\tBY\tFILES\tSIZE")
-		}
-		for _, d := range site.Deployments {
-			fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Number, localTime(d.Created), d.By, d.Files,
-				config.Size(d.Bytes).Rounded())
-		}
-		fmt.Fprintln(w)
-		accessTable(w, site)
-		fmt.Fprint(w, site.Rules)
-	})
+func printSite(w io.Writer, site storage.Site) {
+	environmentTable(w, site)
+	if len(site.Deployments) > 0 {
+		fmt.Fprintln(w, "\nDEPLOYMENT\tCREATED\tBY\tFILES\tSIZE")
+	}
+	for _, d := range site.Deployments {
+		fmt.Fprintf(w, "%d\t%s\t%s\t%d\t%s\n", d.Number, localTime(d.Created), d.By, d.Files,
+			config.Size(d.Bytes).Rounded())
+	}
+	fmt.Fprintln(w)
+	accessTable(w, site)
+	fmt.Fprint(w, site.Rules)
 }
 
 func environmentTable(w io.Writer, all ...storage.Site) {

@@ -108,7 +108,7 @@ func (c siteCommands) configure(cmd *cobra.Command, name string, in setupFlags) 
 	if err != nil {
 		return err
 	}
-	return c.printSite(cmd, "site.configure", in.Setup)
+	return cli.Call(c.Invocation, cmd, "site.configure", in.Setup, printSite)
 }
 
 // changedShortRules keeps the one of --proxy and --allow that is not given. It refuses to replace rules

@@ -16,8 +16,8 @@ import (
 func (c spamCommands) signsCommand() *cobra.Command {
 	change := func(remove bool) func(*cobra.Command, []string) error {
 		return func(cmd *cobra.Command, args []string) error {
-			return c.askSigns(cmd, "spam.signs.change",
-				antispam.SignChange{Name: args[0], Entry: args[1], Remove: remove})
+			return cli.Call(c.Invocation, cmd, "spam.signs.change",
+				antispam.SignChange{Name: args[0], Entry: args[1], Remove: remove}, printSigns)
 		}
 	}
 	add := cli.Command("add LIST ENTRY", "Add an entry to a list", 2, 2, change(false))
@@ -25,20 +25,16 @@ func (c spamCommands) signsCommand() *cobra.Command {
 	cmd := cli.Group("signs", "Extend the lists of brands, shorteners and hosters")
 	cmd.AddCommand(add,
 		cli.Command("remove LIST ENTRY", "Remove an entry that was added", 2, 2, change(true)),
-		cli.Command("list", "List the entries that were added", 0, 0,
-			func(cmd *cobra.Command, _ []string) error {
-				return c.askSigns(cmd, "spam.signs", control.Nothing{})
-			}),
+		cli.DeclaredAs[control.Nothing](c.Invocation, "spam.signs", "list",
+			"List the entries that were added", printSigns),
 	)
 	return cmd
 }
 
-func (c spamCommands) askSigns(cmd *cobra.Command, operation string, in any) error {
-	return cli.Call(c.Invocation, cmd, operation, in, func(w io.Writer, added sign.Entries) {
-		for _, name := range sign.ListNames() {
-			for _, entry := range added[name] {
-				fmt.Fprintf(w, "%s\t%s\n", name, entry)
-			}
+func printSigns(w io.Writer, added sign.Entries) {
+	for _, name := range sign.ListNames() {
+		for _, entry := range added[name] {
+			fmt.Fprintf(w, "%s\t%s\n", name, entry)
 		}
-	})
+	}
 }
