@@ -450,7 +450,7 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 		t.Errorf("web hook: %+v, %v, want it paused, with its secret", h, err)
 	}
 	if q, err := s.Schedules.List(ctx, ann.ID); len(q) != 1 || q[0].Due != 0 || q[0].To[0] != "rob@example.org" {
-		t.Errorf("schedules: %+v, %v, want one to rob", q, err, example.org that is not due)
+		t.Errorf("schedules: %+v, %v, want one to rob@example.org that is not due", q, err)
 	}
 	if rules, err := s.Rules(ctx, ann.ID); len(rules) != 1 || !rules[0].Disabled {
 		t.Errorf("rules: %+v, %v, want one disabled rule", rules, err)

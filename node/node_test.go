@@ -177,7 +177,7 @@ func TestAddDomainGivesOperators(t *testing.T) {
 	for _, local := range []string{"postmaster", "abuse"} {
 		r, err := n.Store.Resolve(t.Context(), local+"@example.net")
 		if err != nil || len(r.Accounts) != 1 || r.Accounts[0].Address != "admin@example.org" {
-			t.Errorf("%s: %+v, %v, want only admin", local, r, err, example.org)
+			t.Errorf("%s: %+v, %v, want only admin@example.org", local, r, err)
 		}
 	}
 }

@@ -241,7 +241,7 @@ func TestSecondFactorLogin(t *testing.T) {
 		t.Fatalf("the right code: %d to %s", status, where)
 	}
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
-		t.Errorf("after that: %d %s, want 200 and ann", r.StatusCode, body, example.org)
+		t.Errorf("after that: %d %s, want 200 and ann@example.org", r.StatusCode, body)
 	}
 
 	ask()
@@ -314,7 +314,7 @@ func TestSecurityPages(t *testing.T) {
 		t.Errorf("remove: %d %s, want 303 to /account/security?done=removed", status, where)
 	}
 	if len(ts.store.factors.have.Factors) != 0 {
-		t.Error("it is still there")
+		t.Error("the factor is still stored, want it removed")
 	}
 }
 
@@ -339,7 +339,7 @@ func TestPasskeysBelongToTheNode(t *testing.T) {
 	}
 
 	if relyingParty, _ := ts.shell.relyingParty(&http.Request{Host: "localhost", RemoteAddr: "192.0.2.1:1"}); relyingParty != nil {
-		t.Error("localhost of another machine")
+		t.Error("a remote client got a relying party for localhost, want none")
 	}
 }
 
@@ -370,7 +370,7 @@ func TestAppPasswordsOfAnAccount(t *testing.T) {
 		t.Error("the password shown is not the one that is kept")
 	}
 	if _, body := ts.do("GET", "/account", nil); !strings.Contains(body, "phone") || strings.Contains(body, found[1]) {
-		t.Error("the list of app passwords")
+		t.Errorf("got %s\nwant the app password's name without its secret", body)
 	}
 	if r, body := ts.do("GET", "/account/apple.png", nil); r.StatusCode != http.StatusOK || !strings.HasPrefix(body, "\x89PNG") {
 		t.Errorf("the picture: %d, want 200 and a PNG", r.StatusCode)

@@ -126,7 +126,7 @@ func TestMetrics(t *testing.T) {
 func TestCollectorsMustDiffer(t *testing.T) {
 	counter := prometheus.NewCounter(prometheus.CounterOpts{Name: "twice", Help: "Twice."})
 	if _, err := NewServer(Config{Collectors: []prometheus.Collector{counter, counter}}); err == nil {
-		t.Error("no error")
+		t.Error("a duplicate collector was accepted, want an error")
 	}
 }
 

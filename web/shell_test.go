@@ -232,7 +232,7 @@ func TestLogin(t *testing.T) {
 	}
 
 	if r, body := ts.do("GET", "/user", nil); r.StatusCode != http.StatusOK || body != "ann@example.org\n" {
-		t.Errorf("logged in: %d %s, want 200 and ann", r.StatusCode, body, example.org)
+		t.Errorf("logged in: %d %s, want 200 and ann@example.org", r.StatusCode, body)
 	}
 	if r, _ := ts.do("GET", "/admin", nil); r.StatusCode != http.StatusForbidden {
 		t.Errorf("a page for administrators: %d, want %v", r.StatusCode, http.StatusForbidden)
@@ -433,7 +433,7 @@ func TestSessionsAreTouchedNowAndThen(t *testing.T) {
 	ts.do("GET", "/user", nil)
 
 	if ts.store.touched != 0 {
-		t.Error("at once")
+		t.Errorf("a new session was touched %d times, want 0", ts.store.touched)
 	}
 
 	ts.shell.now = func() time.Time { return time.Now().Add(sessionTouch + time.Minute) }
@@ -470,7 +470,7 @@ func TestThemeIsKept(t *testing.T) {
 	}
 
 	if r, _ := ts.do("POST", "/theme", url.Values{"theme": {""}}); r.Cookies()[0].MaxAge >= 0 {
-		t.Error("it is not forgotten")
+		t.Error("the theme cookie was kept, want it deleted")
 	}
 }
 
@@ -495,10 +495,10 @@ func TestAssets(t *testing.T) {
 	}
 
 	if err := ts.shell.AddAssets(fstest.MapFS{"a/style.css": {}}, "a"); err == nil {
-		t.Error("two of one name")
+		t.Error("a duplicate asset was accepted, want an error")
 	}
 	if acceptsGzip("gzip;q=0") || acceptsGzip("") || !acceptsGzip("GZIP") {
-		t.Error("Accept-Encoding")
+		t.Error(`acceptsGzip is wrong, want false for "gzip;q=0" and "", and true for "GZIP"`)
 	}
 }
 
