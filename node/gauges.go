@@ -97,6 +97,10 @@ func (n *Node) gauges() (all []prometheus.Collector) {
 	gauge("trivet_raft_log_bytes", "Bytes of entries in the log, roughly.", func() float64 {
 		return float64(n.Raft.Status().LogBytes)
 	})
+	all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "trivet_raft_leader_calls_total",
+		Help: "Reads and writes for which this node has asked the leader. Each takes a round trip.",
+	}, func() float64 { return float64(n.Raft.Status().LeaderCalls) }))
 	backupTime := func(name, help string, of func(backups.Status) time.Time) {
 		gauge(name, help+", as Unix time; 0: there is none.", func() float64 {
 			status, err := n.backups.Status(context.Background())

@@ -37,6 +37,10 @@ func (n *Node) callLeader(ctx context.Context, leader string, tenure context.Con
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(tenure, func() { cancel(errLeaderLost) })()
+
+	if path != pathMembers {
+		n.leaderCalls.Add(1)
+	}
 	answer, header, err := n.rpc.exchange(ctx, nodeURL(leader, path), body, limit)
 	if err != nil && context.Cause(ctx) == errLeaderLost {
 		err = errors.Join(errLeaderLost, err)

@@ -59,6 +59,7 @@ type Node struct {
 	// settledTerm is the latest term in which this node, as leader, has applied all entries of
 	// earlier terms.
 	settledTerm atomic.Uint64
+	leaderCalls atomic.Uint64
 
 	inflightMu sync.Mutex
 	inflight   int           // futures the library has yet to answer
@@ -408,6 +409,8 @@ type Status struct {
 	// Heard is the time since the last contact with the leader: 0 on the leader, negative if there
 	// was none.
 	Heard time.Duration
+	// LeaderCalls counts the requests that this node has sent to a leader, without health checks.
+	LeaderCalls uint64
 }
 
 // Status returns the node's status.
@@ -425,6 +428,7 @@ func (n *Node) Status() Status {
 		ID: n.cfg.NodeID, Role: roleName(n.raft.State()), Leader: string(leader), Term: n.raft.CurrentTerm(),
 		Commit: n.raft.CommitIndex(), Applied: n.applier.applied.Load(), FirstIndex: first, LastIndex: n.log.last.Load(),
 		Snapshot: n.log.markers.last().Index, LogBytes: n.log.newest(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: latest,
+		LeaderCalls: n.leaderCalls.Load(),
 	}
 }
 
