@@ -16,6 +16,7 @@ type pipeline struct {
 	answers      chan hraft.AppendFuture
 	stop         context.Context // done when the pipeline or the transport is closed
 	cancel       context.CancelFunc
+	window       window
 
 	commit uint64    // the commit index last sent to the follower
 	told   time.Time // when that changed
@@ -30,10 +31,11 @@ func newPipeline(stop context.Context, inner hraft.AppendPipeline, checkLeading 
 
 // relay passes responses on until one is a rejection.
 func (p *pipeline) relay() {
-	defer p.AppendPipeline.Close()
+	defer p.Close()
 	for {
 		select {
 		case answer := <-p.AppendPipeline.Consumer():
+			p.window.answered(time.Since(answer.Start()))
 			select {
 			case p.answers <- answer:
 			case <-p.stop.Done():
@@ -63,7 +65,12 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 		return nil, err
 	}
 	args.Entries, args.LeaderCommitIndex = bounded(args.Entries), p.paced(args.LeaderCommitIndex)
-	return p.AppendPipeline.AppendEntries(args, resp)
+
+	future, err := p.AppendPipeline.AppendEntries(args, resp)
+	if err == nil {
+		p.window.sent(p.stop)
+	}
+	return future, err
 }
 
 // paced advances the commit index at most once per commitTimeout, so that a follower applies many

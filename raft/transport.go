@@ -76,7 +76,7 @@ func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, 
 	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneQuick},
 		MaxPool: pooled, Timeout: max(2*cfg.HeartbeatTimeout, minQuickTimeout)})
 	t.appends = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneAppend},
-		MaxPool: pooled, Timeout: bulkTimeout})
+		MaxPool: pooled, Timeout: bulkTimeout, MaxRPCsInFlight: maxWindow})
 	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p, Timeout: bulkTimeout})
 	t.bulk.TimeoutScale = bulkScale
 	t.active.Go(func() { t.relay(t.bulk.Consumer()) })
