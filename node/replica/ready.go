@@ -73,7 +73,7 @@ func (r *Replica) diskLow() bool {
 func (r *Replica) ReadBarrier(ctx context.Context) error {
 	deadline := time.Now().Add(proposeTimeout)
 	for tries := 1; ; tries++ {
-		_, err := r.Raft.ReadIndex(ctx)
+		err := r.readIndex(ctx)
 		if err == nil {
 			return nil
 		}
@@ -82,6 +82,23 @@ func (r *Replica) ReadBarrier(ctx context.Context) error {
 			return StorageError(err)
 		}
 	}
+}
+
+// readIndex is one attempt of ReadBarrier. A follower's concurrent readers share their call to the leader.
+func (r *Replica) readIndex(ctx context.Context) error {
+	ask := func(ctx context.Context) error {
+		_, err := r.Raft.ReadIndex(ctx)
+		return err
+	}
+	if !r.Raft.FollowsLeader() {
+		return ask(ctx)
+	}
+
+	err := r.reads.Do(ctx, ask)
+	if err != nil && err == ctx.Err() {
+		return &raft.Error{Op: "read index", Kind: raft.ErrUnavailable, Cause: err}
+	}
+	return err
 }
 
 // electing reports whether a read may have failed because of a leader change. A leader that was

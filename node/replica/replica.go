@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"trivet/dns"
+	"trivet/internal/base/barrier"
 	"trivet/internal/base/crypt"
 	"trivet/internal/base/memory"
 	"trivet/internal/base/work"
@@ -37,6 +38,7 @@ type Replica struct {
 
 	pending    map[string]*pendingListener
 	names      nameCache
+	reads      barrier.Group
 	failpoint  func(site string) error
 	servingSQL atomic.Int64 // SQL requests from other nodes in progress
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/barrier"
 	"trivet/internal/storage/pages"
 	"trivet/internal/storage/spill"
 
@@ -90,6 +91,8 @@ type Database struct {
 	views  []string // CREATE VIEW statements on those tables
 
 	turns chan struct{} // semaphore for readers; see [Database.queue]
+
+	catchUps barrier.Group
 
 	wal        walState
 	diskCredit atomic.Int64 // bytes that commits may write before the next look at the disk

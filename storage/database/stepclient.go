@@ -144,10 +144,17 @@ func (c *stepClient) cancelUntil(answered <-chan struct{}) {
 
 // CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
 // linearizable read, because the leader does not confirm its office with a majority. If the leader
-// cannot be reached, it returns without an error, so that reads continue.
+// cannot be reached, it returns without an error, so that reads continue. Concurrent callers share a request.
 func (d *Database) CatchUp(ctx context.Context) error {
-	_, _, err := d.host.RunElsewhere(ctx,
-		[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+	if !d.mayForward() {
+		return nil
+	}
+
+	err := d.catchUps.Do(ctx, func(ctx context.Context) error {
+		_, _, err := d.host.RunElsewhere(ctx,
+			[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+		return err
+	})
 	if err != nil && ctx.Err() != nil {
 		return canceled(ctx)
 	}
