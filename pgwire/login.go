@@ -61,8 +61,7 @@ func (n *session) login() error {
 
 // start handles SSLRequest, GSSEncRequest and CancelRequest, and returns the StartupMessage.
 func (n *session) start() (*pgproto3.StartupMessage, error) {
-	n.back = pgproto3.NewBackend(n.conn, n.conn)
-	n.back.SetMaxBodyLen(maxLoginMessage)
+	n.openBackend()
 	for range 4 {
 		message, err := n.receiveStartup()
 		if err != nil {
@@ -105,8 +104,7 @@ func (n *session) startTLS() error {
 	n.mu.Lock()
 	n.conn = secure
 	n.mu.Unlock()
-	n.back = pgproto3.NewBackend(n.conn, n.conn)
-	n.back.SetMaxBodyLen(maxLoginMessage)
+	n.openBackend()
 	return nil
 }
 

@@ -23,6 +23,7 @@ type session struct {
 	server  *Server
 	conn    net.Conn
 	back    *pgproto3.Backend
+	arrival uint64 // counts the reads of conn
 	log     *slog.Logger
 	pid     uint32
 	secret  []byte // of CancelRequest

@@ -124,7 +124,7 @@ func (n *session) in(ctx context.Context) *executor {
 func (e *executor) Schema() (_ *schema.Schema, err error) {
 	if e.schema == nil {
 		e.schema, err = schema.Open(func(sql string, args ...any) ([][]any, error) {
-			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args})
+			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args, Arrival: e.n.arrival})
 		})
 		if err == nil {
 			e.declared, e.namespace = e.schema.Dialect, e.schema.Namespace

@@ -67,14 +67,14 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	if in.Locking&sqlfunc.Weak != 0 && t.may < PrivilegeWrite { // a reader may ask for it, but holds nobody up
 		return Outcome{Kind: StatementKind{ReadOnly: true}, Text: in.SQL}, "", nil
 	}
-	if (s.Linearizable || t.shared == nil && in.Snapshot) && s.Before != nil {
-		if err := s.Before(ctx); err != nil {
+	if s.Linearizable || t.shared == nil && in.Snapshot {
+		if err := s.catchUp(ctx, in.Arrival); err != nil {
 			return out, "", err
 		}
 	}
 	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.skipsReader(t.may) {
-		if s.Before != nil && !s.Linearizable && in.readsLocally() {
-			if err := s.Before(ctx); err != nil {
+		if !s.Linearizable && in.readsLocally() {
+			if err := s.catchUp(ctx, in.Arrival); err != nil {
 				return out, "", err
 			}
 		}

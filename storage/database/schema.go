@@ -34,10 +34,8 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	if in.Locks != nil {
 		return s.queryLocks(ctx, in)
 	}
-	if s.tx == nil || s.tx.w == nil {
-		if _, err := s.admit(ctx); err != nil {
-			return nil, err
-		}
+	if err := s.admitInspection(ctx, in); err != nil {
+		return nil, err
 	}
 	rows := Rows{most: maxInspected}
 	if c := s.lockingClient(); c != nil {
@@ -49,6 +47,17 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	defer cancel()
 	err := s.borrow(ctx, func(c *conn) error { return c.inspect(ctx, in, &rows) })
 	return rows.Data, clientError(ctx, err)
+}
+
+// admitInspection checks the session's privilege, and catches up if the query will read this node's file.
+func (s *Session) admitInspection(ctx context.Context, in Statement) (err error) {
+	switch {
+	case s.lockingClient() != nil:
+		_, err = s.admitWrite(ctx)
+	case s.tx == nil || s.tx.w == nil:
+		_, err = s.admit(ctx, in.Arrival)
+	}
+	return err
 }
 
 func (c *conn) inspect(ctx context.Context, in Statement, sink Sink) error {

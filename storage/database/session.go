@@ -35,10 +35,11 @@ type Session struct {
 	// Account is the ID of the account whose share of the disk the session's temporary data use.
 	Account int64
 
-	mu     sync.Mutex // against the timer that ends an idle transaction
-	tx     *transaction
-	lost   time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
-	lastID int64
+	mu       sync.Mutex // against the timer that ends an idle transaction
+	tx       *transaction
+	lost     time.Duration // duration of the last transaction if it lost a conflict, otherwise 0
+	lastID   int64
+	caughtUp uint64 // the last [Statement.Arrival] for which Before has succeeded
 }
 
 // NewSession returns a session.
@@ -52,18 +53,32 @@ func (s *Session) Close() {
 }
 
 // admit returns the session's privilege, after calling Before.
-func (s *Session) admit(ctx context.Context) (Privilege, error) {
+func (s *Session) admit(ctx context.Context, arrival uint64) (Privilege, error) {
 	may, err := s.access(ctx)
-	if err == nil && s.Before != nil {
-		err = s.Before(ctx)
+	if err == nil {
+		err = s.catchUp(ctx, arrival)
 	}
 	return may, err
+}
+
+// catchUp calls Before, unless that was done after a statement's arrival. That call has covered every
+// commit that the client could know of when it sent the statement.
+func (s *Session) catchUp(ctx context.Context, arrival uint64) error {
+	if s.Before == nil || arrival != 0 && arrival <= s.caughtUp && !s.Linearizable {
+		return nil
+	}
+
+	if err := s.Before(ctx); err != nil {
+		return err
+	}
+	s.caughtUp = max(s.caughtUp, arrival)
+	return nil
 }
 
 // admitWrite is like admit for statements that the leader executes.
 func (s *Session) admitWrite(ctx context.Context) (Privilege, error) {
 	if s.Linearizable {
-		return s.admit(ctx)
+		return s.admit(ctx, 0)
 	}
 	return s.access(ctx)
 }
@@ -79,11 +94,10 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	if s.tx != nil {
 		return s.runTallied(ctx, in, sink)
 	}
-	admit := s.admit
-	if !in.readsLocally() {
-		admit = s.admitWrite
+	may, err := s.access(ctx)
+	if err == nil && (s.Linearizable || in.readsLocally()) {
+		err = s.catchUp(ctx, in.Arrival)
 	}
-	may, err := admit(ctx)
 	if err != nil {
 		return out, "", err
 	}

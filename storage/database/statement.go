@@ -69,6 +69,9 @@ type Statement struct {
 	Tally bool `cbor:"20,keyasint,omitempty"`
 	// Account is set by the session; see [Session.Account].
 	Account int64 `cbor:"30,keyasint,omitempty"`
+	// Arrival, unless it is 0, numbers the inputs of a session in ascending order. Statements that have
+	// arrived together share one call of [Session.Before]. It is for Trivet's own packages, and may change.
+	Arrival uint64 `cbor:"-"`
 
 	knownVerb string // set by the session, so that the text is scanned once
 }
