@@ -174,7 +174,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 	if short {
 		s.Detach()
 	}
-	t, err := e.read(s)
+	t, err := e.readOptimistically(s)
 	if err != nil && e.outdated() {
 		t, err = e.read(s)
 	}
