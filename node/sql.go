@@ -28,6 +28,7 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 		Logger:    n.Log,
 		Version:   n.Version,
 		Trusted:   true,
+		Follows:   n.Raft.FollowsLeader,
 		SpoolDir:  n.Dir.Path("local/spool"),
 		Disk:      n.Store.SQLEngine().Disk,
 	})
@@ -39,6 +40,7 @@ func (n *Node) sqlServices(open config.Listeners, authenticator *auth.Authentica
 		server := pgwire.New(pgwire.Config{
 			Databases:      n.Store,
 			Node:           n.Raft,
+			Follows:        n.Raft.FollowsLeader,
 			Auth:           authenticator,
 			TLS:            n.certs.Keyring.Server(),
 			Logger:         n.Log,

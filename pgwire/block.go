@@ -77,7 +77,7 @@ func (n *session) runPostponed(ctx context.Context, next pgproto3.FrontendMessag
 		err = n.beginImplicit(ctx)
 	}
 	if err == nil {
-		err = n.execute(ctx, m)
+		err = n.execute(ctx, m, next)
 	}
 	return n.extended(err)
 }

@@ -161,7 +161,7 @@ func (e *executor) runOnDatabase(s *statement, args []storage.SQLValue, out *res
 	if s.Warning != "" {
 		e.n.notice("01000", s.Warning)
 	}
-	done, err := e.exec(e.request(s, args), out)
+	done, err := e.execWithFollowing(e.request(s, args), out)
 	if err != nil && done.Kind.Transaction != "" && database.StateOf(err) == "25P01" {
 		e.n.notice("25P01", "there is no transaction in progress")
 		err = nil

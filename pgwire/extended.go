@@ -32,9 +32,21 @@ func tooMany(what string) error {
 
 // parse answers Parse.
 func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
+	s, err := n.statementOf(ctx, m)
+	if err == nil {
+		err = n.prepare(ctx, m.Name, s)
+	}
+	if err == nil {
+		n.send(&pgproto3.ParseComplete{})
+	}
+	return err
+}
+
+// statementOf returns the statement of a Parse, not yet prepared.
+func (n *session) statementOf(ctx context.Context, m *pgproto3.Parse) (*statement, error) {
 	s, rest := n.nextStatement(m.Query)
 	if n.hasStatement(rest) {
-		return errSeveral
+		return nil, errSeveral
 	}
 
 	for _, oid := range m.ParameterOIDs {
@@ -43,15 +55,11 @@ func (n *session) parse(ctx context.Context, m *pgproto3.Parse) error {
 		}
 		t, err := n.in(ctx).declaredType(oid)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		s.given = append(s.given, t)
 	}
-	err := n.prepare(ctx, m.Name, s)
-	if err == nil {
-		n.send(&pgproto3.ParseComplete{})
-	}
-	return err
+	return s, nil
 }
 
 // prepare prepares a statement and stores it under name.
@@ -96,19 +104,31 @@ func (n *session) bind(m *pgproto3.Bind) error {
 	if len(n.portals) >= MaxPrepared {
 		return tooMany("portals")
 	}
-	p := &portal{s: s, columns: s.columns, formats: slices.Clone(m.ResultFormatCodes)}
+
+	p, err := n.newPortal(s, m)
+	if err == nil {
+		n.openPortal(m.DestinationPortal, p)
+	}
+	return err
+}
+
+func (n *session) newPortal(s *statement, m *pgproto3.Bind) (p *portal, err error) {
+	p = &portal{s: s, columns: s.columns, formats: slices.Clone(m.ResultFormatCodes)}
 	p.args = make([]storage.SQLValue, min(len(m.Parameters), len(s.params)))
 	for i := range p.args {
 		format := formatOf(m.ParameterFormatCodes, i)
 		if p.args[i], err = n.decodeParam(m.Parameters[i], s.params[i], format); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	n.closePortal(m.DestinationPortal)
-	n.portals[m.DestinationPortal] = p
+	return p, nil
+}
+
+func (n *session) openPortal(name string, p *portal) {
+	n.closePortal(name)
+	n.portals[name] = p
 	n.confirmBind()
 	n.bound = true
-	return nil
 }
 
 func (n *session) closePortal(name string) {
@@ -167,8 +187,8 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 	return err
 }
 
-// execute runs or resumes a portal (Execute).
-func (n *session) execute(ctx context.Context, m *pgproto3.Execute) error {
+// execute runs or resumes a portal (Execute). next is the message after m if that has been read, or else nil.
+func (n *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto3.FrontendMessage) error {
 	p, err := n.portal(m.Portal)
 	if err != nil {
 		return err
@@ -188,6 +208,7 @@ func (n *session) execute(ctx context.Context, m *pgproto3.Execute) error {
 		if n.outside != nil { // a pipeline may have ended the transaction of these settings
 			n.settle()
 		}
+		n.in(ctx).lookAtPipeline(p.s, next)
 		p.tag, err = n.run(ctx, p.s, p.args, out)
 		p.columns = out.columns
 	}

@@ -70,6 +70,9 @@ func (n *session) script(ctx context.Context, sql string, s *statement) error {
 				return err
 			}
 		}
+		if more {
+			n.in(ctx).lookAtScript(s, rest)
+		}
 		tag, err := n.run(ctx, s, nil, &stream{n: n})
 		if err != nil {
 			return mapOffset(err, func(offset int) int {
@@ -82,7 +85,7 @@ func (n *session) script(ctx context.Context, sql string, s *statement) error {
 		}
 
 		at += len(s.Source)
-		s, _ = n.nextStatement(rest)
+		s = n.nextInScript(rest)
 	}
 }
 

@@ -66,6 +66,9 @@ type Config struct {
 	// Node, if set, says whether clients should write here. While it returns an error, the server
 	// describes itself as a standby. It must not block.
 	Node interface{ Serving() error }
+	// Follows, if set, reports whether another node is the leader. Pipelined statements then travel there
+	// together. It must not block. It is for Trivet's own packages, and may change.
+	Follows func() bool
 }
 
 // Server serves PostgreSQL protocol connections.

@@ -23,6 +23,7 @@ type session struct {
 	server  *Server
 	conn    net.Conn
 	back    *pgproto3.Backend
+	input   *input // of back
 	arrival uint64 // counts the reads of conn
 	log     *slog.Logger
 	pid     uint32
@@ -46,6 +47,7 @@ type session struct {
 	changed   bool              // settings may differ from told
 	idling    *time.Timer       // see limitIdling; may be nil
 	block     block
+	ahead     lookahead
 	listener  listener
 	local     *local // set instead of conn and back
 
@@ -167,6 +169,10 @@ func (n *session) receive() (pgproto3.FrontendMessage, error) {
 }
 
 func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) error {
+	if n.answerFromLookahead(message) {
+		return nil
+	}
+
 	switch m := message.(type) {
 	case *pgproto3.Query:
 		if err := n.simple(ctx, m.String); err != nil {
@@ -184,7 +190,7 @@ func (n *session) answer(ctx context.Context, message pgproto3.FrontendMessage) 
 		if n.postpone(m) {
 			return nil
 		}
-		return n.extended(n.execute(ctx, m))
+		return n.extended(n.execute(ctx, m, nil))
 	case *pgproto3.Close:
 		if m.ObjectType == 'S' {
 			delete(n.statements, m.Name)
@@ -369,6 +375,7 @@ func (n *session) ready() error {
 
 // fail tells the client of an error (ErrorResponse).
 func (n *session) fail(err error) {
+	n.ahead = lookahead{}
 	n.abort()
 	n.send(errorResponse("ERROR", err))
 }

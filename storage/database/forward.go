@@ -38,7 +38,7 @@ const (
 // Here executes jobs on this node, even if it is not the leader, and returns their results.
 func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	if len(jobs) == 1 && jobs[0].Step != nil {
-		return []Answer{d.serveStep(ctx, jobs[0])}
+		return []Answer{d.serveSteps(ctx, jobs[0])}
 	}
 	queued, memory := make([]*job, len(jobs)), &Reservation{}
 	defer memory.Release()

@@ -86,6 +86,7 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 	if t.shared == nil {
 		s.share(in)
 	}
+	in.Following = s.sendable(ctx, in.Following)
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	s.lastID = t.shared.lastID
 	t.noSavepoint = r.NoSavepoint

@@ -72,6 +72,10 @@ type Statement struct {
 	// Arrival, unless it is 0, numbers the inputs of a session in ascending order. Statements that have
 	// arrived together share one call of [Session.Before]. It is for Trivet's own packages, and may change.
 	Arrival uint64 `cbor:"-"`
+	// Following has the statements that the caller will run next in the same transaction, unless it calls
+	// [Session.Fail]. They may travel to the leader with this one; see [Outcome.Ahead]. It is for Trivet's own
+	// packages, and may change.
+	Following []Statement `cbor:"-"`
 
 	knownVerb string // set by the session, so that the text is scanned once
 }

@@ -20,6 +20,7 @@ type step struct {
 	Beside      uint64        `cbor:"8,keyasint,omitempty"`  // for stepLocks: the open transaction of the session
 	CommitWaits bool          `cbor:"9,keyasint,omitempty"`  // the session accepts Blocked for stepCommit
 	Priority    time.Duration `cbor:"10,keyasint,omitempty"` // how long the transaction keeps the turn from its snapshot on
+	Following   []Statement   `cbor:"11,keyasint,omitempty"` // for stepRun; older releases ignore them
 	remote      bool          // it comes from another node
 }
 
@@ -49,6 +50,7 @@ type stepResult struct {
 	Outcome     Outcome      `cbor:"6,keyasint"`
 	NoSavepoint bool         `cbor:"7,keyasint,omitempty"` // the transaction cannot survive an error
 	More        bool         `cbor:"8,keyasint,omitempty"` // the statement has further rows
+	Following   []Answer     `cbor:"9,keyasint,omitempty"` // to the first of [step.Following]
 }
 
 // Limits of steps.

@@ -23,6 +23,7 @@ type stepClient struct {
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
 	stopLease   context.CancelFunc // nil unless the transaction is on another node
+	ahead       []earlyAnswer
 }
 
 func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
@@ -51,6 +52,7 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 		part, err = c.send(ctx, step{Kind: stepFetch}, Statement{}, sink)
 	}
 
+	r.Outcome.Ahead = len(c.ahead)
 	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
 		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
 	}
@@ -101,7 +103,7 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 
 // ask sends a step to the leader, unless asked is false.
 func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, asked bool, err error) {
-	answers, asked, err := c.d.host.RunElsewhere(ctx, []Job{j})
+	answers, asked, err := c.exchange(ctx, j)
 	switch {
 	case !asked:
 		return r, false, nil

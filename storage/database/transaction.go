@@ -91,7 +91,7 @@ func (s *Session) Fail() {
 		return
 	}
 	s.tx.failed = true
-	if s.lockingClient() != nil && s.tx.noSavepoint {
+	if c := s.lockingClient(); c != nil && (s.tx.noSavepoint || !c.dropAhead()) {
 		s.tx.release()
 		s.tx.ended = errAborted()
 	}

@@ -39,6 +39,9 @@ type Outcome struct {
 	Report       *sqlfunc.Report `cbor:"7,keyasint,omitempty"` // the effects of functions on the session; may be nil
 	Tally        *sqlhook.Tally  `cbor:"8,keyasint,omitempty"` // the changes by table, or nil; for Trivet's own packages
 	Text         string          `cbor:"-"`                    // of the statement
+	// Ahead is how many of [Statement.Following] the leader has executed, and the caller has yet to run. It is
+	// for Trivet's own packages, and may change.
+	Ahead int `cbor:"-"`
 }
 
 // Rows is a sink that buffers the rows.
