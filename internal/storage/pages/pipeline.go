@@ -42,6 +42,7 @@ type Pipeline[Row any] struct {
 	open     *group[Row] // not yet proposed; may be nil
 	proposed *group[Row] // may be nil
 	failed   bool        // a group has failed, and so will all later ones
+	convoy   convoy
 }
 
 // group is a sequence of commits that share a log entry.
@@ -236,18 +237,23 @@ func (p *Pipeline[Row]) Last() Ticket[Row] {
 // idlePages is the size up to which a finished group may stay in memory until the next write.
 const idlePages = 64
 
-// gatherTime is the longest that a group waits for further commits.
+// gatherTime is the longest that a group waits for writers that are queued.
 const gatherTime = 10 * time.Millisecond
 
 // gathers reports whether the open group g should wait for further commits. A log entry costs as
 // much as several transactions, so it waits until it has as many commits as are still coming: one
 // half of the clients then works while the other half waits for the disk.
 func (p *Pipeline[Row]) gathers(g *group[Row]) bool {
-	if g.due || g.commits >= p.Coming() {
+	wait := p.convoy.wait(g.commits)
+	if g.commits < p.Coming() {
+		wait = max(wait, gatherTime)
+	}
+	if g.due || wait <= 0 {
 		return false
 	}
+
 	if g.timer == nil {
-		g.timer = time.AfterFunc(gatherTime, func() { p.hurry(g) })
+		g.timer = time.AfterFunc(wait, func() { p.hurry(g) })
 	}
 	return true
 }
@@ -273,6 +279,7 @@ func (p *Pipeline[Row]) Flush() {
 		g.timer.Stop()
 	}
 	p.mu.Unlock()
+	began := time.Now()
 	if g.err = ErrVersion; !failed {
 		g.version, g.err = p.Propose(g.ctx, base, g.changes, g.rows)
 	}
@@ -281,6 +288,13 @@ func (p *Pipeline[Row]) Flush() {
 	if p.proposed, p.failed = nil, g.err != nil; g.err == nil {
 		p.version = g.version
 	}
+
+	clients := g.commits
+	if p.open != nil {
+		clients += p.open.commits
+	}
+	p.convoy.note(clients, time.Since(began))
+
 	g.changes.pages.Uncount()
 	large := g.changes.pages.Count() > idlePages
 	if close(g.done); p.open != nil {
