@@ -80,7 +80,10 @@ const (
 func (d *Database) Do(ctx context.Context, in Job) (JobResult, error) {
 	j := &job{Job: in, ctx: ctx, done: make(chan struct{}), memory: &Reservation{}}
 	defer j.memory.Release()
-	if err := d.enqueue(j); err != nil {
+
+	alone := d.callers.enter(1)
+	defer d.callers.leave()
+	if err := d.submit(j, alone); err != nil {
 		return JobResult{}, err
 	}
 	<-j.done // ignore ctx: the caller must learn whether the job was committed
@@ -115,6 +118,10 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 	queued := make([]*job, 0, min(len(jobs), eachJobs))
 	first, memory := 0, &Reservation{}
 	defer memory.Release()
+
+	d.callers.enter(len(jobs))
+	defer d.callers.leave()
+
 	finish := func() {
 		for i, j := range queued {
 			if j.done != nil {
@@ -175,9 +182,7 @@ func (d *Database) commit() {
 			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime))
 			began, batch := time.Now(), d.collect(j)
 			size := len(batch)
-			if batch := d.forward(batch); len(batch) > 0 {
-				d.runBatch(batch)
-			}
+			d.dispatch(batch)
 			last = last.next(size+len(d.jobs), time.Since(began))
 			rest.Reset(committerIdleTime)
 		case <-rest.C:
@@ -189,6 +194,13 @@ func (d *Database) commit() {
 			}
 			d.mu.Unlock()
 		}
+	}
+}
+
+// dispatch completes jobs, on the leader or else here.
+func (d *Database) dispatch(batch []*job) {
+	if here := d.forward(batch); len(here) > 0 {
+		d.runBatch(here)
 	}
 }
 

@@ -103,6 +103,7 @@ type Database struct {
 	spaces     []*workspace
 	closed     bool
 
+	callers          callers
 	jobs             chan *job
 	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}

@@ -42,6 +42,10 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	}
 	queued, memory := make([]*job, len(jobs)), &Reservation{}
 	defer memory.Release()
+
+	alone := d.callers.enter(len(jobs))
+	defer d.callers.leave()
+
 	for i, in := range jobs {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
@@ -51,7 +55,7 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 		if in.Background {
 			queued[i].ctx = d.engine.Background(ctx)
 		}
-		if err := d.enqueue(queued[i]); err != nil {
+		if err := d.submit(queued[i], alone); err != nil {
 			queued[i].finish(err)
 		}
 	}
