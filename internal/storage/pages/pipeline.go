@@ -36,6 +36,7 @@ type Pipeline[Row any] struct {
 	File   Snapshot
 
 	groups []*group[Row] // those that File may lack, oldest first
+	kept   *group[Row]   // the last that was dropped; may be nil
 
 	mu       sync.Mutex
 	version  uint64      // of the file, after the last group that has succeeded
@@ -94,6 +95,11 @@ func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
 			return nil
 		}
 	}
+
+	// Commits mostly change the same pages as their predecessor. The first has bytes that apply sets.
+	if g := p.kept; g != nil && g.version == p.File.Version() && number > 1 && g.changes.has(number) {
+		return g.changes.page(number, into)
+	}
 	return p.File.Page(number, into)
 }
 
@@ -132,11 +138,27 @@ func (p *Pipeline[Row]) replicated() uint64 {
 func (p *Pipeline[Row]) Drop() {
 	for len(p.groups) > 0 && isClosed(p.groups[0].done) {
 		g := p.groups[0]
-		g.changes.Rebase(Empty{}, 0, false)
 		for _, page := range g.originals.pages {
 			sparePages.Put((*[Size]byte)(page))
 		}
+		g.originals.pages = nil
+
+		p.keep(g)
 		p.groups[0], p.groups = nil, p.groups[1:]
+	}
+}
+
+// keep keeps the pages of a group that is done, if they are in the file and few, and frees the earlier ones.
+func (p *Pipeline[Row]) keep(g *group[Row]) {
+	if p.kept != nil {
+		p.kept.changes.close()
+		p.kept = nil
+	}
+
+	if g.err == nil && g.changes.pages.Count() <= idlePages {
+		p.kept = g
+	} else {
+		g.changes.close()
 	}
 }
 

@@ -84,3 +84,51 @@ func TestGroupWaitsForComingCommits(t *testing.T) {
 		})
 	}
 }
+
+// countedFile is a [staleFile] that counts its reads.
+type countedFile struct {
+	staleFile
+	version uint64
+	reads   int
+}
+
+func (f *countedFile) Version() uint64 { return f.version }
+
+func (f *countedFile) Page(number uint32, into []byte) error {
+	f.reads++
+	return f.staleFile.Page(number, into)
+}
+
+func TestPagesOfLastCommitAreKept(t *testing.T) {
+	for name, test := range map[string]struct {
+		failure error
+		version uint64 // of the file afterwards
+		reads   int
+	}{
+		"committed":          {nil, 1, 0},
+		"changed by another": {nil, 2, 1},
+		"lost to another":    {ErrVersion, 1, 1},
+	} {
+		file := &countedFile{}
+		p := &Pipeline[int]{File: file, Coming: func() int { return 0 },
+			Propose: func(context.Context, uint64, *Overlay, []int) (uint64, error) { return 1, test.failure }}
+		o := NewOverlay(&spill.Space{Resident: 1, Disk: &spill.Disk{}, Take: func(int64) bool { return true }, Give: func(int64) {}})
+		o.Rebase(p, 1, false)
+		o.write(slices.Repeat([]byte{7}, Size), Size)
+		if _, err := p.Add(t.Context(), o, nil); err != nil {
+			t.Fatal(err)
+		}
+		p.Flush()
+
+		*file = countedFile{version: test.version}
+		if _, err := p.Refresh(); err != nil {
+			t.Fatal(err)
+		}
+
+		page := make([]byte, Size)
+		err := p.Page(2, page)
+		if err != nil || file.reads != test.reads || (page[0] == 7) != (test.reads == 0) {
+			t.Errorf("%s: byte %d after %d reads of the file (%v), want %d reads", name, page[0], file.reads, err, test.reads)
+		}
+	}
+}
