@@ -107,7 +107,7 @@ func (s *session) dispatch(d *wire.Decoder) error {
 	if s.W.Err() != nil {
 		return s.W.Err()
 	}
-	if !errors.Is(err, command.ErrAnswered) {
+	if !errors.Is(err, command.ErrAnswered) && err != edit.ErrHeld {
 		s.tagged(c, err)
 	}
 	return nil
@@ -115,11 +115,23 @@ func (s *session) dispatch(d *wire.Decoder) error {
 
 func (s *session) perform(c *command.Call) error {
 	v, err := s.lookup(c)
+	if err != nil || c.Name != s.editor.Held() {
+		s.editor.Settle()
+	}
+	if s.Leaving { // BYE has answered it
+		return command.ErrAnswered
+	}
 	if err != nil {
 		return err
 	}
+
 	enabled, selected := s.Enabled, s.selection.View
 	err = v.run(s, c)
+	if err == edit.ErrHeld {
+		return err
+	}
+	s.editor.Settle()
+
 	if command.IsBad(err) {
 		s.Enabled = enabled // a malformed command must not enable any extension
 	}
@@ -127,8 +139,13 @@ func (s *session) perform(c *command.Call) error {
 		// RFC 7162 section 3.1
 		s.Untagged("OK", selection.HighestModSeq(selected.Known), "CONDSTORE enabled")
 	}
+	return s.pollAfter(err, !v.quiet)
+}
+
+// pollAfter sends the updates that precede a tagged response. It returns the command's error, or else its own.
+func (s *session) pollAfter(err error, expunge bool) error {
 	if s.selection.View != nil && !s.Leaving {
-		if polled := s.selection.Poll(!v.quiet); err == nil {
+		if polled := s.selection.Poll(expunge); err == nil {
 			err = polled
 		}
 	}

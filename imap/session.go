@@ -2,6 +2,7 @@ package imap
 
 import (
 	"errors"
+	"io"
 	"runtime/debug"
 
 	"trivet/imap/internal/command"
@@ -55,12 +56,12 @@ type session struct {
 func newSession(srv *Server, conn *mailconn.Conn) *session {
 	s := &session{
 		server: srv, conn: conn, state: notAuthenticated, limits: &srv.limits,
-		stream: &transport{Reader: conn, Writer: conn},
 		Client: command.Client{
 			Log: conn.Log, Ctx: conn.Ctx, StorageTimeout: srv.limits.Storage,
 			AppendSize: srv.limits.AppendSize, MaxMessages: srv.limits.Messages,
 		},
 	}
+	s.stream = &transport{Reader: input{s}, Writer: conn}
 	s.W = wire.NewWriter(s.stream)
 	s.conn.Flush = s.W.Flush
 	s.r = wire.NewReader(s.stream, srv.limits.preAuth(), s.goAhead)
@@ -76,12 +77,13 @@ func (s *session) assemble() {
 	s.fetcher = fetch.New(s.selection, store)
 	s.searcher = search.New(s.selection, store, s.folders)
 	s.urls = urlauth.New(&s.Client, store, s.folders, s.server.cfg.Clock)
-	s.editor = edit.New(s.selection, store, s.folders, s.urls)
+	s.editor = edit.New(s.selection, store, s.folders, s.urls, s.finishHeld)
 	s.notifier = notify.New(s.selection, store, s.folders, s.fetcher)
 }
 
 // goAhead sends the continuation request for a synchronizing literal. The next read flushes it.
 func (s *session) goAhead() error {
+	s.editor.Settle()
 	s.W.Raw("+ OK\r\n")
 	return s.W.Err()
 }
@@ -104,12 +106,21 @@ func (s *session) run() {
 	s.W.Raw("* " + greeting + " [CAPABILITY ")
 	s.W.Raw(s.capabilities())
 	s.W.Raw("] Trivet ready\r\n")
+
+	err := s.serveCommands()
+	s.editor.Settle()
+	if err != nil {
+		s.depart(err)
+	}
+}
+
+func (s *session) serveCommands() error {
 	for !s.Leaving && s.W.Err() == nil {
 		if err := s.next(); err != nil {
-			s.depart(err)
-			return
+			return err
 		}
 	}
+	return nil
 }
 
 // next reads and runs one command. An error ends the session.
@@ -135,6 +146,10 @@ func (s *session) next() error {
 // await waits for the first byte of a command, sending NOTIFY updates meanwhile.
 func (s *session) await() error {
 	if s.notifier.Active() && s.r.Buffered() == 0 {
+		s.editor.Settle()
+		if s.Leaving {
+			return io.EOF
+		}
 		return s.meanwhile(s.announceBetween, s.r.Wait)
 	}
 	s.conn.Waiting.Store(true)

@@ -26,28 +26,62 @@ func (s *Editor) Append(c *command.Call) error {
 		return err
 	}
 	messages, err := s.receiveAll(c, box, MaxAppendMessages)
-	defer closeAll(messages)
+	if err != nil {
+		closeAll(messages)
+		return err
+	}
+
+	ch := &change{call: c, key: box.ID, messages: messages}
+	ch.write = func(group []*change) error { return s.writeMessages(box, group) }
+	ch.respond = func(ch *change, _ bool) error { return s.respondToAppend(box, ch) }
+	if len(messages) > 1 {
+		return s.runAlone(ch)
+	}
+
+	// Mailboxes share a quota, which goes to the earlier message.
+	return s.hold(ch, func(earlier *change) bool { return earlier.key != ch.key })
+}
+
+func (s *Editor) writeMessages(box folder.Mailbox, group []*change) error {
+	var messages []storage.NewMessage
+	for _, ch := range group {
+		messages = append(messages, ch.messages...)
+	}
+
+	done, err := s.appendAll(box, messages)
 	if err != nil {
 		return err
 	}
+
+	for _, ch := range group {
+		ch.appended = done[:len(ch.messages)]
+		done = done[len(ch.messages):]
+	}
+	return nil
+}
+
+func (s *Editor) appendAll(box folder.Mailbox, messages []storage.NewMessage) ([]storage.Appended, error) {
 	ctx, cancel := s.Storage()
 	defer cancel()
 	ctx = guest.With(ctx, s.Who.AccountID, box.AccountID)
 
-	store := s.store
-	var done []storage.Appended
-	if len(messages) == 1 {
-		m := messages[0]
-		done = make([]storage.Appended, 1)
-		done[0], err = store.Append(ctx, box.ID, m.Content, m.Flags, m.Keywords, m.Date)
-	} else {
-		done, err = store.AppendAll(ctx, box.ID, messages, 0, 0)
+	if len(messages) > 1 {
+		return s.store.AppendAll(ctx, box.ID, messages, 0, 0)
 	}
-	if err != nil {
-		return command.TryCreate(err)
+
+	m := messages[0]
+	done, err := s.store.Append(ctx, box.ID, m.Content, m.Flags, m.Keywords, m.Date)
+	return []storage.Appended{done}, err
+}
+
+func (s *Editor) respondToAppend(box folder.Mailbox, ch *change) error {
+	closeAll(ch.messages)
+	if ch.err != nil {
+		return command.TryCreate(ch.err)
 	}
+
 	s.changed(box.ID)
-	c.Code = appendUID(done)
+	ch.call.Code = appendUID(ch.appended)
 	return nil
 }
 
@@ -127,6 +161,7 @@ func (s *Editor) receiveOne(c *command.Call, box folder.Mailbox, left int64) (st
 // receive reads the message: a literal, "UTF8 (…)" (RFC 6855 section 4) or "CATENATE (…)" (RFC 4469).
 func (s *Editor) receive(c *command.Call, box folder.Mailbox, left int64) (*storage.Content, error) {
 	if c.TryWord("CATENATE") {
+		s.Settle() // a URL may name one of those messages
 		return s.catenate(c, box, left)
 	}
 	wrapped := c.TryWord("UTF8")

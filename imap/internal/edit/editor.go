@@ -32,9 +32,13 @@ type Editor struct {
 	store   Store
 	folders *folder.Folders
 	urls    *urlauth.Resolver
+	finish  Finish
+
+	held []*change     // of commands with the same name
+	took time.Duration // the last write of held changes
 }
 
 // New returns an editor for a client's mailboxes.
-func New(selected *selection.Selection, store Store, folders *folder.Folders, urls *urlauth.Resolver) *Editor {
-	return &Editor{selected, store, folders, urls}
+func New(selected *selection.Selection, store Store, folders *folder.Folders, urls *urlauth.Resolver, finish Finish) *Editor {
+	return &Editor{Selection: selected, store: store, folders: folders, urls: urls, finish: finish}
 }

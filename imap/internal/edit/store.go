@@ -1,7 +1,9 @@
 package edit
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"trivet/imap/internal/command"
 	"trivet/imap/wire"
@@ -19,6 +21,7 @@ type storing struct {
 
 // StoreFlags answers STORE and UID STORE.
 func (s *Editor) StoreFlags(c *command.Call) error {
+	enabled := s.Enabled
 	st, err := s.storeArguments(c)
 	if err != nil {
 		return err
@@ -37,14 +40,82 @@ func (s *Editor) StoreFlags(c *command.Call) error {
 	if err := s.Poll(false); err != nil {
 		return err
 	}
-	numbers = s.Limit(c, numbers)
-	st.change.UIDs = s.View.UIDRanges(numbers)
-	var modified []uint32
-	if st.conditional && st.change.UnchangedSince == 0 {
-		modified = s.View.UIDsOf(numbers) // no message has such a low modification sequence
-	} else if modified, err = s.ChangeFlags(st.change); err != nil {
-		return err
+
+	ch := &change{call: c, key: st.key(c), write: s.writeFlags, respond: s.respondToStore, storing: st,
+		uids: s.View.UIDRanges(s.Limit(c, numbers))}
+	if s.Enabled != enabled || len(ch.uids) > maxRanges {
+		return s.runAlone(ch)
 	}
+	return s.hold(ch, func(earlier *change) bool {
+		return ch.overlaps(earlier) && (ch.key == earlier.key || s.Condstore() || !earlier.storing.commutes(st))
+	})
+}
+
+// key returns the [change.key] of a STORE. A conditional one is merged with no other.
+func (st storing) key(c *command.Call) any {
+	if st.conditional {
+		return c
+	}
+
+	return struct {
+		op       storage.FlagOp
+		flags    storage.Flags
+		keywords string
+	}{st.change.Op, st.change.Flags, strings.Join(st.change.Keywords, " ")}
+}
+
+// commutes reports whether a client without CONDSTORE cannot tell if a later STORE on the same message
+// comes first. Keywords can exceed a limit, and teach the spam filter, so only one of the two may have any.
+func (st storing) commutes(later storing) bool {
+	a, b := st.change, later.change
+	return st.silent && a.Op != storage.FlagsReplace && b.Op != storage.FlagsReplace && a.Flags&b.Flags == 0 &&
+		(a.Keywords == nil || b.Keywords == nil)
+}
+
+// matchesNothing reports whether UNCHANGEDSINCE is below the modification sequence of every message.
+func (st storing) matchesNothing() bool { return st.conditional && st.change.UnchangedSince == 0 }
+
+func (s *Editor) writeFlags(group []*change) (err error) {
+	st := group[0].storing
+	st.change.UIDs = uidsOf(group)
+
+	var stored storage.Stored
+	if !st.matchesNothing() {
+		stored, err = s.WriteFlags(st.change)
+	}
+	for _, ch := range group {
+		ch.stored = &stored
+	}
+	return err
+}
+
+// noteAllStored tells the view of the STOREs among changes, in the order in which they were applied.
+func (s *Editor) noteAllStored(changes []*change) {
+	var all []*storage.Stored
+	for _, ch := range changes {
+		if ch.stored != nil && !slices.Contains(all, ch.stored) {
+			all = append(all, ch.stored)
+		}
+	}
+
+	slices.SortFunc(all, func(a, b *storage.Stored) int { return cmp.Compare(a.ModSeq, b.ModSeq) })
+	for _, stored := range all {
+		s.NoteStored(*stored)
+	}
+}
+
+func (s *Editor) respondToStore(ch *change, _ bool) error {
+	if ch.err != nil {
+		return ch.err
+	}
+	c, st := ch.call, ch.storing
+
+	numbers := s.View.Numbers(ch.uids)
+	modified := ch.stored.Modified
+	if st.matchesNothing() {
+		modified = s.View.UIDsOf(numbers)
+	}
+
 	s.modifiedCode(c, modified)
 	if st.silent && !s.Condstore() {
 		return nil
@@ -87,6 +158,9 @@ func (s *Editor) storeArguments(c *command.Call) (storing, error) {
 		st.conditional, st.change.UnchangedSince = true, uint64(c.Number64())
 		c.Expect(')')
 		c.SP()
+		if !s.Condstore() {
+			s.Settle() // their responses have no MODSEQ
+		}
 		s.Enabled |= command.Condstore
 	}
 	switch word := c.Word(); word {

@@ -10,22 +10,32 @@ import (
 // ChangeFlags changes flags as one command of the log, and keeps the next poll from telling the
 // client of it a second time.
 func (s *Selection) ChangeFlags(change storage.FlagChange) (modified []uint32, err error) {
+	done, err := s.WriteFlags(change)
+	s.NoteStored(done)
+	return done.Modified, err
+}
+
+// WriteFlags is the first half of ChangeFlags. It only reads the session, so calls may overlap.
+func (s *Selection) WriteFlags(change storage.FlagChange) (storage.Stored, error) {
 	ctx, cancel := s.Storage()
 	defer cancel()
 	ctx = guest.With(ctx, s.Who.AccountID, s.View.Mailbox.AccountID)
 
 	change.Known = s.View.modseq
-	done, err := s.store.StoreFlags(ctx, s.View.Mailbox.ID, change)
+	return s.store.StoreFlags(ctx, s.View.Mailbox.ID, change)
+}
+
+// NoteStored is the second half of ChangeFlags. Call it after a failure too.
+func (s *Selection) NoteStored(done storage.Stored) {
 	s.View.Dirty = true
 	switch {
-	case err != nil || done.ModSeq == 0:
+	case done.ModSeq == 0:
 	case done.ModSeq == s.View.modseq+1 && !s.observer.FollowsFlags():
 		s.View.modseq = done.ModSeq // nothing came between, so the poll need not read these messages
 	default:
 		s.View.told = append(s.View.told, done.ModSeq)
 		s.View.news = append(s.View.news, done.News...)
 	}
-	return done.Modified, err
 }
 
 // flagsResponse announces a message's flags.

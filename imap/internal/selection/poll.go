@@ -46,7 +46,7 @@ func (s *Selection) Poll(expunge bool) error {
 		s.observer.Changed(all, ch.Expunged)
 	}
 	if expunge {
-		s.expungeResponses()
+		s.expungeResponses(v.gone)
 	}
 	if arrived {
 		s.arrivedRecent(before)
@@ -118,22 +118,38 @@ func (s *Selection) pollFailed(err error) error {
 	return err
 }
 
-// expungeResponses announces the messages that are gone, from the last to the first, so that each
+// expungeResponses announces some messages that are gone, from the last to the first, so that each
 // number is right whatever came before it.
-func (s *Selection) expungeResponses() {
+func (s *Selection) expungeResponses(gone []uint32) {
 	v := s.View
-	if len(v.gone) == 0 {
+	if len(gone) == 0 {
 		return
 	}
 	if s.Vanishes() {
-		s.Vanished(wire.Compact(v.gone), false)
+		s.Vanished(wire.Compact(gone), false)
 	}
-	for i := len(v.gone) - 1; i >= 0 && !s.Vanishes(); i-- {
+	for i := len(gone) - 1; i >= 0 && !s.Vanishes(); i-- {
 		s.W.Raw("* ")
-		s.W.Uint32(v.Sequence(v.gone[i]))
+		s.W.Uint32(v.Sequence(gone[i]))
 		s.W.Raw(" EXPUNGE\r\n")
 	}
-	v.UIDs, v.gone = without(v.UIDs, v.gone), nil
+
+	v.UIDs = without(v.UIDs, gone)
+	v.gone = append([]uint32(nil), without(v.gone, gone)...) // frees the memory of a large expunge
+}
+
+// TellExpunged is like [Selection.TellModSeq], but announces only the expunges among the ascending uids.
+func (s *Selection) TellExpunged(c *command.Call, uids []uint32) error {
+	if err := s.Poll(false); err != nil {
+		return err
+	}
+
+	others := without(s.View.gone, uids)
+	s.expungeResponses(without(s.View.gone, others))
+	if s.Condstore() {
+		c.Code = HighestModSeq(s.View.Known)
+	}
+	return nil
 }
 
 // without returns the ascending uids minus the ascending gone. It allocates a new slice because

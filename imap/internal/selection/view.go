@@ -117,6 +117,15 @@ func (v *View) UIDRanges(numbers []wire.Range) []storage.Range {
 	return out
 }
 
+// Numbers is the inverse of UIDRanges.
+func (v *View) Numbers(uids []storage.Range) []wire.Range {
+	ranges := make([]wire.Range, len(uids))
+	for i, r := range uids {
+		ranges[i] = wire.Range{Lo: r.First, Hi: r.Last}
+	}
+	return v.numbered(ranges)
+}
+
 // UIDsOf lists the UIDs of ranges of sequence numbers.
 func (v *View) UIDsOf(numbers []wire.Range) []uint32 {
 	var uids []uint32

@@ -87,6 +87,15 @@ func (c *Conn) Read(p []byte) (int, error) {
 	}
 }
 
+// ReadWithin reads what arrives within a short time. It leaves any error for the next Read to meet.
+func (c *Conn) ReadWithin(p []byte, wait time.Duration) int {
+	usual := c.Timeout
+	c.Timeout = wait
+	n, _ := c.Read(p)
+	c.Timeout = usual
+	return n
+}
+
 // Write implements [io.Writer].
 func (c *Conn) Write(p []byte) (int, error) {
 	if err := c.stream.SetWriteDeadline(time.Now().Add(c.server.cfg.Limits.Output)); err != nil {
