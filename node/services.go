@@ -34,6 +34,7 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 		Serving:    n.answerCheck,
 		Applied:    n.Store.Machine().Applied,
 		Single:     n.Raft.Single,
+		Leads:      func() bool { _, leads := n.Raft.Term(); return leads },
 		Room:       n.Room,
 		Collectors: slices.Concat(n.metrics.Collectors, n.gauges()),
 		TLS:        n.certs.Keyring.Server("h2", "http/1.1", certs.ProtocolALPN),

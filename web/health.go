@@ -76,6 +76,17 @@ func readyzMail(room func() error) http.HandlerFunc {
 	}
 }
 
+// readyzLeader reports whether the node leads, for a load balancer that sends SQL there.
+func readyzLeader(leads func() bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if leads != nil && !leads() {
+			answer(w, http.StatusServiceUnavailable, "another node is the leader")
+			return
+		}
+		answer(w, http.StatusOK, "ready")
+	}
+}
+
 func noMail(room func() error) error {
 	if room == nil {
 		return nil

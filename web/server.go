@@ -50,6 +50,8 @@ type Config struct {
 	Applied func() uint64
 	// Single, if set, reports whether this is the only node. It must not block.
 	Single func() bool
+	// Leads, if set, reports whether this node is the leader. It must not block.
+	Leads func() bool
 	// Room returns the reason why a ready node accepts no mail, or nil. It must not block. If Room
 	// is nil, a ready node always accepts mail.
 	Room func() error
@@ -198,6 +200,7 @@ func (s *Server) newMux(cfg Config, registry *prometheus.Registry) *http.ServeMu
 	mux.HandleFunc("GET /healthz", healthz)
 	mux.HandleFunc("GET /readyz", s.ifServing(cfg, readyz(cfg.Room)))
 	mux.HandleFunc("GET /readyz/mail", s.ifServing(cfg, readyzMail(cfg.Room)))
+	mux.HandleFunc("GET /readyz/leader", s.ifServing(cfg, readyzLeader(cfg.Leads)))
 	mux.Handle("GET /metrics", privateOnly(promhttp.HandlerFor(registry, promhttp.HandlerOpts{
 		ErrorLog:            slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelWarn),
 		MaxRequestsInFlight: MaxScrapes,

@@ -41,6 +41,7 @@ func TestHeaders(t *testing.T) {
 		{"PROXY TCP6 ::ffff:192.0.2.7 ::ffff:192.0.2.1 4000 25\r\n", "", "192.0.2.7"},
 		{"PROXY UNKNOWN\r\n", "", "10.0.0.9"},
 		{"PROXY TCP4 127.0.0.1 127.0.0.1 4000 25\r\n", "", "10.0.0.9"},
+		{"", "GET /readyz/leader HTTP/1.0\r\n\r\n", "0.0.0.0"},
 		{"", "GET /readyz/mail HTTP/1.0\r\n\r\n", "0.0.0.0"},
 		{"", "GET /metrics HTTP/1.0\r\n\r\n", ""},
 		{signature + "\x21\x12" + addresses, "UDP", ""},

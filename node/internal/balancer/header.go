@@ -22,7 +22,7 @@ var (
 	errNotTCP = errors.New("the header does not describe a TCP connection")
 )
 
-var healthCheck = regexp.MustCompile(`^(GET|HEAD) /(healthz|readyz|readyz/mail)[ ?]`)
+var healthCheck = regexp.MustCompile(`^(GET|HEAD) /(healthz|readyz|readyz/mail|readyz/leader)[ ?]`)
 
 // readHeader reads the PROXY header of a balancer's connection. With allowChecks, an HTTP health
 // check needs none, because many balancers send none there. Its client is then 0.0.0.0, so that
