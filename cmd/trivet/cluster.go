@@ -30,6 +30,7 @@ func (c clusterCommands) clusterCommand() *cobra.Command {
 			"Remove a node from the cluster permanently", printRemovedNode),
 		cli.DeclaredAs[control.Named](c.Invocation, "cluster.transfer", "transfer [NODE]",
 			"Transfer leadership to a node, or to the most suitable one", printNewLeader),
+		failovercmd.Prefer(c.Invocation),
 		failovercmd.Command(c.Invocation),
 		c.recoverCommand(),
 		c.skipCommand(),

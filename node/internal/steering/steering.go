@@ -27,7 +27,7 @@ type part struct {
 	front *balancer.Front
 }
 
-// Feature declares 'trivet cluster failover', and the leader's DNS failover.
+// Feature declares 'trivet cluster failover', the leader's DNS failover, and the preferred leader.
 func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 	p := part{members, f}
 	return feature.Part{
@@ -36,9 +36,10 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 			failover.OpHAProxy:    control.Op(p.haproxy),
 			failover.OpKeepalived: control.Op(p.keepalived),
 			failover.OpDNS:        control.Op(p.dns),
+			failover.OpPrefer:     control.Op(p.prefer),
 		},
 		Reads:   []string{failover.OpHAProxy, failover.OpKeepalived},
-		Changes: []string{failover.OpDNS},
+		Changes: []string{failover.OpDNS, failover.OpPrefer},
 		Effects: map[string]work.Effect{failover.OpDNS: work.Requested},
 		Peers:   map[string]http.Handler{pathDescribe: control.PeerHandler(p.answerDescribe)},
 		Findings: []feature.Check{
@@ -47,7 +48,10 @@ func Feature(members *cluster.Membership, f *balancer.Front) feature.Part {
 		},
 		NodeRemoved: p.nodeRemoved,
 		Jobs: func() []work.Job {
-			return []work.Job{{Name: "keep dead nodes out of the DNS", Effect: work.External, Run: work.Func(p.watch)}}
+			return []work.Job{
+				{Name: "keep dead nodes out of the DNS", Effect: work.External, Run: work.Func(p.watch)},
+				p.handOverJob(),
+			}
 		},
 		None: feature.Pages,
 	}
@@ -62,7 +66,11 @@ func (p part) balancerFindings(ctx context.Context) []health.Finding {
 }
 
 // nodeRemoved lists the places that may still lead clients to a removed node.
-func (p part) nodeRemoved(_ context.Context, _, _ string, report *control.Mentions) error {
+func (p part) nodeRemoved(ctx context.Context, id, _ string, report *control.Mentions) error {
+	if err := p.forgetPreferred(ctx, id, report); err != nil {
+		return err
+	}
+
 	var step string
 	switch {
 	case len(p.Settings.VirtualAddress) > 0:

@@ -1,4 +1,4 @@
-// Package cmd has the commands below 'trivet cluster failover'.
+// Package cmd has 'trivet cluster prefer', and the commands below 'trivet cluster failover'.
 package cmd
 
 import (
