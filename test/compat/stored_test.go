@@ -122,6 +122,9 @@ func openStored(t *testing.T, level int) {
 		findGate(n)
 		findStaff(n)
 	}
+	if level >= 16 {
+		findPreferred(n)
+	}
 	n.Verify()
 }
 
@@ -240,6 +243,7 @@ func storeState(t *testing.T, file string) {
 	storeHeld(n)
 	storeRoutes(n)
 	storeStaff(n)
+	storePreferred(n)
 	storeRepeats(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
