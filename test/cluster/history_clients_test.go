@@ -116,9 +116,19 @@ func (tr *trial) complain(err error) {
 
 // appended asks for a small message in a mailbox.
 func (tr *trial) appended(l *link, box, token string) (uid uint32, validity uint32, out outcome) {
-	text := fmt.Sprintf("From: Sender <sender@elsewhere.example>\r\nSubject: %s\r\nDate: Sun, 22 Nov 2026 12:00:00 +0000\r\n\r\nThis is %[1]s.\r\n", token)
 	call := tr.now()
-	reply, out, err := l.do("APPEND %s {%d+}\r\n%s", box, len(text), text)
+	l.send(appendCommand(box, token))
+	return tr.receiveAppended(l, call)
+}
+
+func appendCommand(box, token string) string {
+	text := fmt.Sprintf("From: Sender <sender@elsewhere.example>\r\nSubject: %s\r\nDate: Sun, 22 Nov 2026 12:00:00 +0000\r\n\r\nThis is %[1]s.\r\n", token)
+	return fmt.Sprintf("APPEND %s {%d+}\r\n%s", box, len(text), text)
+}
+
+// receiveAppended reads the reply to an APPEND that was sent at the time call.
+func (tr *trial) receiveAppended(l *link, call int64) (uid uint32, validity uint32, out outcome) {
+	reply, out, err := l.receive()
 	tr.complain(err)
 	if out != done {
 		return 0, 0, out

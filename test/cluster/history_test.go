@@ -36,17 +36,16 @@ var numbersModel = porcupine.Model{
 // appending adds messages to one mailbox from all nodes, and asks what UID is next.
 func (tr *trial) appending(worker int) {
 	count := 0
-	tr.session(worker, "dee", func(l *link, _ *rand.Rand) bool {
-		count++
-		call := tr.now()
-		token := fmt.Sprintf("number-%d-%d", worker, count)
-		uid, validity, out := tr.appended(l, harness.NumbersBox, token)
-		tr.parcels.appended(harness.NumbersBox, token, out)
-		if out != done {
+	tr.session(worker, "dee", func(l *link, random *rand.Rand) bool {
+		var tokens []string
+		for range 1 + random.IntN(2) {
+			count++
+			tokens = append(tokens, fmt.Sprintf("number-%d-%d", worker, count))
+		}
+		if !tr.appendNumbers(l, worker, tokens) {
 			return false
 		}
-		tr.numbers.Add(worker, numberInput{}, uid, call, tr.now())
-		tr.uids.note("dee", harness.NumbersBox, validity, seenMessage{uid: uid, token: token})
+
 		reply, _, err := l.do("STATUS %s (UIDVALIDITY UIDNEXT HIGHESTMODSEQ)", harness.NumbersBox)
 		if err != nil {
 			tr.complain(err)
@@ -57,6 +56,28 @@ func (tr *trial) appending(worker int) {
 		}
 		return true
 	})
+}
+
+// appendNumbers appends messages in one pipeline, and reports whether all have succeeded.
+func (tr *trial) appendNumbers(l *link, worker int, tokens []string) bool {
+	var commands []string
+	for _, token := range tokens {
+		commands = append(commands, appendCommand(harness.NumbersBox, token))
+	}
+	call := tr.now()
+	l.send(commands...)
+
+	succeeded := 0
+	for _, token := range tokens {
+		uid, validity, out := tr.receiveAppended(l, call)
+		tr.parcels.appended(harness.NumbersBox, token, out)
+		if out == done {
+			succeeded++
+			tr.numbers.Add(worker, numberInput{}, uid, call, tr.now())
+			tr.uids.note("dee", harness.NumbersBox, validity, seenMessage{uid: uid, token: token})
+		}
+	}
+	return succeeded == len(tokens)
 }
 
 // flagNames are the bits of a message's flags.
@@ -190,8 +211,41 @@ func (tr *trial) changingFlags(worker int) {
 			return out == done
 		}
 		in := flagInput{[]string{"FLAGS", "+FLAGS", "-FLAGS", ""}[random.IntN(4)], random.UintN(1 << len(flagNames))}
-		return tr.changeFlags(l, h, worker, uid, in)
+		if !tr.changeFlags(l, h, worker, uid, in) {
+			return false
+		}
+		return random.IntN(4) > 0 || tr.storeInPipeline(l, h, worker, uid, random)
 	})
+}
+
+// storeInPipeline adds a flag and removes one, as mbsync does.
+func (tr *trial) storeInPipeline(l *link, h *harness.History, worker int, uid uint32, random *rand.Rand) bool {
+	reply, out, _ := l.do("UID FETCH %d (FLAGS)", uid)
+	if _, there := shown(reply, uid); out != done || !there {
+		return out == done
+	}
+
+	inputs := []flagInput{{"+FLAGS", 1 << random.IntN(len(flagNames))}, {"-FLAGS", 1 << random.IntN(len(flagNames))}}
+	var commands []string
+	for _, in := range inputs {
+		commands = append(commands, fmt.Sprintf("UID STORE %d %s.SILENT (%s)", uid, in.item, flagsOf(in.mask)))
+	}
+	call := tr.now()
+	l.send(commands...)
+
+	for _, in := range inputs {
+		var err error
+		_, out, err = l.receive()
+		tr.complain(err)
+
+		switch out {
+		case done:
+			h.Add(worker, in, nil, call, tr.now())
+		case unknown:
+			h.Add(worker, in, nil, call, harness.Forever)
+		}
+	}
+	return out == done
 }
 
 func (tr *trial) changeFlags(l *link, h *harness.History, worker int, uid uint32, in flagInput) bool {

@@ -59,12 +59,27 @@ func (r refusal) Error() string { return string(r) }
 
 // do sends one command. err is nil only when it was done. No reply may have a literal.
 func (l *link) do(format string, args ...any) (reply []string, _ outcome, err error) {
+	l.send(fmt.Sprintf(format, args...))
+	return l.receive()
+}
+
+// send sends commands in one pipeline. Call receive for each, which also reports a failure to send.
+func (l *link) send(commands ...string) {
+	var text string
+	for i, command := range commands {
+		text += fmt.Sprintf("x%d %s\r\n", l.tag+1+i, command)
+	}
+
+	l.SetDeadline(time.Now().Add(linkPatience))
+	if _, err := fmt.Fprint(l, text); err != nil {
+		l.Conn.Close()
+	}
+}
+
+// receive reads the reply to the next command.
+func (l *link) receive() (reply []string, _ outcome, err error) {
 	l.tag++
 	tag := fmt.Sprintf("x%d ", l.tag)
-	l.SetDeadline(time.Now().Add(linkPatience))
-	if _, err := fmt.Fprintf(l, tag+format+"\r\n", args...); err != nil {
-		return nil, unknown, err
-	}
 	for {
 		line, err := l.in.ReadString('\n')
 		if err != nil {

@@ -86,7 +86,7 @@ func (l *ledger) query(n *harness.Node, sql string) [][]int {
 }
 
 // transact runs transaction number tx. It changes one counter in place and the other after reading
-// it, in an order that cannot deadlock.
+// it, or both in a pipeline, in an order that cannot deadlock.
 func (l *ledger) transact(conn *pgconn.PgConn, client, tx int, random *rand.Rand) (err error) {
 	number := func(format string, args ...any) int {
 		var rows [][]int
@@ -108,11 +108,20 @@ func (l *ledger) transact(conn *pgconn.PgConn, client, tx int, random *rand.Rand
 	} else {
 		number("BEGIN")
 	}
-	va := number("UPDATE counter SET v = v + 1 WHERE k = %d RETURNING v", a)
-	first := number(insert, a, va, tx)
-	vb := number("SELECT v FROM counter WHERE k = %d FOR NO KEY UPDATE", b) + 1
-	number("UPDATE counter SET v = %d WHERE k = %d", vb, b)
-	second := number(insert, b, vb, tx)
+
+	var va, vb, first, second int
+	if err == nil && random.IntN(2) == 0 {
+		var got [4]int
+		got, err = incrementInPipeline(conn, tx, a, b)
+		va, first, vb, second = got[0], got[1], got[2], got[3]
+	} else {
+		va = number("UPDATE counter SET v = v + 1 WHERE k = %d RETURNING v", a)
+		first = number(insert, a, va, tx)
+		vb = number("SELECT v FROM counter WHERE k = %d FOR NO KEY UPDATE", b) + 1
+		number("UPDATE counter SET v = %d WHERE k = %d", vb, b)
+		second = number(insert, b, vb, tx)
+	}
+
 	if isolated {
 		if entries := number("SELECT count(*) FROM entry"); err == nil && entries != before+2 {
 			l.T.Errorf("transaction %d began with %d increments, and sees %d entries after its two", tx, before, entries)
@@ -135,6 +144,27 @@ func (l *ledger) transact(conn *pgconn.PgConn, client, tx int, random *rand.Rand
 		l.keys[first], l.keys[second] = tx, tx
 	}
 	return err
+}
+
+// incrementInPipeline returns the new value and the key of the new entry, for each of two counters.
+func incrementInPipeline(conn *pgconn.PgConn, tx, a, b int) (got [4]int, err error) {
+	var statements []string
+	for _, k := range []int{a, b} {
+		statements = append(statements, fmt.Sprint("UPDATE counter SET v = v + 1 WHERE k = $1 RETURNING v | ", k),
+			fmt.Sprintf("INSERT INTO entry (k, v, tx) SELECT k, v, %d FROM counter WHERE k = %d RETURNING id", tx, k))
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	results, err := sendBatch(ctx, conn, statements).ReadAll()
+	if err != nil {
+		return got, err
+	}
+
+	for i, r := range results {
+		got[i], _ = strconv.Atoi(string(r.Rows[0][0]))
+	}
+	return got, nil
 }
 
 // increment is the value that a transaction gave a counter, and whether it certainly committed.
@@ -236,6 +266,38 @@ func TestConcurrentTransactions(t *testing.T) {
 		if err := errors.Join(err, readErr); err != nil || rows[0][0] != i {
 			t.Fatalf("after writing %d, another node reads %v: %v", i, rows, err)
 		}
+	}
+	l.checkConcurrentReads()
+}
+
+// Readers who share their calls to the leader see every commit that was acknowledged before they asked.
+func (l *ledger) checkConcurrentReads() {
+	writer := openSession(l.Nodes[0], "ledger")
+	writer.value("UPDATE counter SET v = 0")
+
+	var acknowledged atomic.Int64
+	var stop atomic.Bool
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer stop.Store(true)
+
+	for i := range 8 {
+		s := openSession(l.Nodes[1+i%2], "ledger")
+		readers.Go(func() {
+			for !stop.Load() {
+				least := int(acknowledged.Load())
+				rows, err := numbers(s.PgConn, "SELECT 1; SELECT max(v) FROM counter")
+				if err != nil || rows[0][0] < least {
+					l.T.Errorf("a reader got %v (%v), want at least %d", rows, err, least)
+					return
+				}
+			}
+		})
+	}
+
+	for range 50 {
+		writer.value("UPDATE counter SET v = v + 1")
+		acknowledged.Add(1)
 	}
 }
 
