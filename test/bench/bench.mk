@@ -1,11 +1,14 @@
 # Measurements. They need a quiet machine; docs/performance.md has their results.
 
-.PHONY: bench benchrelease benchencryption benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
+.PHONY: bench benchcluster benchrelease benchencryption benchimap benchjmap benchdav benchoutbox benchsql benchreports benchviews benchapps benchsites scale eval-spam prior
 
-bench: build ## measure beside the peers that are installed, then the whole system and the packages
+bench: build benchcluster ## measure beside the peers that are installed, then the whole system and the packages
 	$(LONG) '^TestBench(Peers|Reports)$$' ./test/bench
 	$(TEST) -run '^$$' -bench . ./test/bench
 	$(TEST) -run '^$$' -bench . -benchmem $(PACKAGES)
+
+benchcluster: build ## measure three nodes beside PostgreSQL with synchronous standbys: ONLY=near, far or tasks
+	TRIVET_BENCH_ROUNDS=$${TRIVET_BENCH_ROUNDS:-3} $(LONG) '^TestBenchThreeNodes$$/$(ONLY)' ./test/bench
 
 RELEASE ?= 0c07adc
 

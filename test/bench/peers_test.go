@@ -220,8 +220,7 @@ func transactionsBesidePostgreSQL(t *testing.T) {
 	if _, err := n.Try("", "database", "create", "bank", "--dialect", "postgresql"); err != nil {
 		t.Fatal(err)
 	}
-	ours := fmt.Sprintf("postgres://admin%%40%s:%s@%s/bank?sslmode=disable", domain,
-		url.PathEscape(password), n.Listen["sql"])
+	ours := bankURL(n)
 	theirs := temporaryPostgreSQL(t)
 	for _, server := range []string{ours, theirs} {
 		pgbench(t, server, "CREATE TABLE item (id bigserial PRIMARY KEY, k text, v text)", "-t1")

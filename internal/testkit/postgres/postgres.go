@@ -26,24 +26,50 @@ type Server struct {
 // PostgreSQL is not installed.
 func Start(t testing.TB) Server {
 	t.Helper()
+	in := install(t)
+	return Server{in.bin, in.serve("data", "5432", "-F", "-h", "")}
+}
+
+// installation is a temporary directory for servers, with the data of an empty one.
+type installation struct {
+	t        testing.TB
+	bin, dir string
+	owner    *syscall.Credential
+}
+
+func install(t testing.TB) installation {
+	t.Helper()
 	need.FullRun(t)
 	found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/initdb") // the pattern is valid
 	if len(found) == 0 {
 		need.Package(t, "PostgreSQL", "postgresql")
 	}
+
 	dir, owner := makeDirectory(t)
-	s := Server{filepath.Dir(found[0]), "port=5432 user=ann dbname=postgres host=" + dir}
-	command := func(name string, args ...string) *exec.Cmd {
-		cmd := need.Command(t, filepath.Join(s.Bin, name), append(args, "-D", "data")...)
-		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: owner}
-		return cmd
+	in := installation{t, filepath.Dir(found[0]), dir, owner}
+	in.run("initdb", "-D", "data", "-N", "-U", "ann", "-E", "UTF8", "--locale=C.UTF-8")
+	return in
+}
+
+func (in installation) command(name string, args ...string) *exec.Cmd {
+	cmd := need.Command(in.t, filepath.Join(in.bin, name), args...)
+	cmd.Dir = in.dir
+	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: in.owner}
+	return cmd
+}
+
+func (in installation) run(name string, args ...string) string {
+	out, err := in.command(name, args...).CombinedOutput()
+	if err != nil {
+		in.t.Fatalf("%s: %v\n%s", name, err, out)
 	}
-	initdb := command("initdb", "-N", "-U", "ann", "-E", "UTF8", "--locale=C.UTF-8")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, out)
-	}
-	server := command("postgres", "-F", "-h", "", "-p", "5432", "-k", dir, "--timezone=UTC",
-		"--jit=off")
+	return string(out)
+}
+
+// serve runs a server until the test ends, and returns the connection string of its socket.
+func (in installation) serve(data, port string, flags ...string) string {
+	t := in.t
+	server := in.command("postgres", append(flags, "-D", data, "-p", port, "-k", in.dir, "--timezone=UTC", "--jit=off")...)
 	if err := server.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -51,14 +77,16 @@ func Start(t testing.TB) Server {
 		_ = server.Process.Signal(syscall.SIGQUIT)
 		_ = server.Wait()
 	})
+
+	address := "port=" + port + " user=ann dbname=postgres host=" + in.dir
 	await.Success(t, "PostgreSQL accepts connections", func() error {
-		conn, err := pgconn.Connect(t.Context(), s.Address)
+		conn, err := pgconn.Connect(t.Context(), address)
 		if err != nil {
 			return err
 		}
 		return conn.Close(t.Context())
 	})
-	return s
+	return address
 }
 
 // makeDirectory returns the server's directory and the user to run it as: nobody in place of root,

@@ -62,6 +62,8 @@ type ClusterOptions struct {
 	Flags []string // for serve
 	// Encrypted reports whether node i has a master key; nil: none has.
 	Encrypted func(i int) bool
+	// RoundTrip is the distance between any two nodes on loopback.
+	RoundTrip time.Duration
 
 	Binary string   // empty: the one under test
 	Quiet  bool     // nobody reads their logs
@@ -122,6 +124,9 @@ func (c *Cluster) newNode(i int) *Node {
 	}
 	for _, name := range c.Options.More {
 		n.Listen[name] = FreeAddr(c.T)
+	}
+	if c.Options.RoundTrip > 0 {
+		n.relay = Distant(c.T, n.Listen["cluster"], c.Options.RoundTrip)
 	}
 	if c.Options.Encrypted != nil && c.Options.Encrypted(i) {
 		n.KeyFile = NewKeyFile(c.T)

@@ -38,6 +38,7 @@ type Node struct {
 	Netns  string            // network namespace to run in; empty: this one
 	// KeyFile has the master key with which the node is set up or joins; empty: it is plain.
 	KeyFile string
+	relay   string // at which the other nodes reach it; empty: its listener
 
 	Mu      sync.Mutex
 	Process *exec.Cmd
@@ -69,6 +70,9 @@ func (n *Node) setupFlags() []string {
 	flags := []string{"--listen", n.ListenFlag()}
 	if n.KeyFile != "" {
 		flags = append(flags, "--encryption-key-file", n.KeyFile)
+	}
+	if n.relay != "" {
+		flags = append(flags, "--cluster-address", n.relay)
 	}
 	return flags
 }
