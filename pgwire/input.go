@@ -22,6 +22,9 @@ func (a arrivals) Read(p []byte) (int, error) {
 	return a.n.conn.Read(p)
 }
 
+// expireArrival makes the next read catch up, as if it had only just arrived.
+func (n *session) expireArrival() { n.arrival++ }
+
 const (
 	inputBytes  = 16 << 10 // a TLS record
 	headerBytes = 5        // of a message: its type and its length

@@ -24,7 +24,7 @@ type session struct {
 	conn    net.Conn
 	back    *pgproto3.Backend
 	input   *input // of back
-	arrival uint64 // counts the reads of conn
+	arrival uint64 // see [database.Statement.Arrival]
 	log     *slog.Logger
 	pid     uint32
 	secret  []byte // of CancelRequest

@@ -65,6 +65,8 @@ func (e *executor) askCatalog(t *translation, args []storage.SQLValue,
 		}
 		args = last
 	}
+
+	defer e.n.expireArrival() // it may wait for an advisory lock, or be polled
 	return e.catalog.Query(e.ctx, &t.Plan, args, func(names []string) error {
 		described := make([]storage.SQLColumn, len(names))
 		for i, name := range names {
