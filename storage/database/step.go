@@ -21,6 +21,7 @@ type step struct {
 	CommitWaits bool          `cbor:"9,keyasint,omitempty"`  // the session accepts Blocked for stepCommit
 	Priority    time.Duration `cbor:"10,keyasint,omitempty"` // how long the transaction keeps the turn from its snapshot on
 	Following   []Statement   `cbor:"11,keyasint,omitempty"` // for stepRun; older releases ignore them
+	Inspections []Statement   `cbor:"12,keyasint,omitempty"` // see [inspections]; older releases ignore them
 	remote      bool          // it comes from another node
 }
 
@@ -48,9 +49,10 @@ type stepResult struct {
 	Inserted    *Statement   `cbor:"4,keyasint,omitempty"` // inserts the appended row again
 	Description *Description `cbor:"5,keyasint,omitempty"`
 	Outcome     Outcome      `cbor:"6,keyasint"`
-	NoSavepoint bool         `cbor:"7,keyasint,omitempty"` // the transaction cannot survive an error
-	More        bool         `cbor:"8,keyasint,omitempty"` // the statement has further rows
-	Following   []Answer     `cbor:"9,keyasint,omitempty"` // to the first of [step.Following]
+	NoSavepoint bool         `cbor:"7,keyasint,omitempty"`  // the transaction cannot survive an error
+	More        bool         `cbor:"8,keyasint,omitempty"`  // the statement has further rows
+	Following   []Answer     `cbor:"9,keyasint,omitempty"`  // to the first of [step.Following]
+	Inspected   []*Rows      `cbor:"10,keyasint,omitempty"` // for each of [step.Inspections]; nil if it is not answered
 }
 
 // Limits of steps.
@@ -104,6 +106,9 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 		err = t.exclude(ctx)
 	default:
 		err = t.run(ctx, j, sink, &r)
+		if err == nil && (r.Redefined || j.Step.Kind == stepInspect) {
+			r.Inspected = t.inspectAll(ctx, j.Step.Inspections)
+		}
 	}
 	if r.Open = t.failure() == nil; !r.Open {
 		t.close()

@@ -24,6 +24,7 @@ type stepClient struct {
 	redefined   bool               // the transaction has changed the schema
 	stopLease   context.CancelFunc // nil unless the transaction is on another node
 	ahead       []earlyAnswer
+	inspections inspections
 }
 
 func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
@@ -103,6 +104,10 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 
 // ask sends a step to the leader, unless asked is false.
 func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, asked bool, err error) {
+	if rows := c.inspections.before(&j); rows != nil {
+		return stepResult{Open: true}, true, rows.send(sink)
+	}
+
 	answers, asked, err := c.exchange(ctx, j)
 	switch {
 	case !asked:
@@ -121,6 +126,8 @@ func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, a
 	case answers[0].Err != nil:
 		return *answers[0].Step, true, answers[0].Err
 	}
+
+	c.inspections.after(&j, answers[0])
 	return *answers[0].Step, true, answers[0].Result.Rows[0].send(sink)
 }
 
