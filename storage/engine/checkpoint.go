@@ -129,23 +129,28 @@ func (m *Machine) copyWAL() (err error) {
 // does during an import or behind a long read.
 func (c *Conn) finishCheckpoint() error {
 	frames, copied, err := c.checkpoint()
-	switch {
-	case err != nil:
-		return err
-	case frames > checkpointFrames*3/2 && frames-copied < checkpointFrames/2:
-		// The WAL has missed a restart, and no reader is far behind.
-		return c.emptyWALAfterReaders()
-	case walSize(c.path) > walKept:
+	if err == nil && frames > checkpointFrames*3/2 && frames-copied < checkpointFrames/2 {
+		// The WAL may have missed a restart, and no reader is far behind.
+		err = c.outwaitReaders()
+	}
+
+	if err == nil && walSize(c.path) > walKept {
 		return c.emptyWAL()
 	}
-	return nil
+	return err
 }
 
-// emptyWALAfterReaders waits briefly for the WAL's readers, and truncates it. While the writer is paused,
-// new readers need no WAL once it is copied.
-func (c *Conn) emptyWALAfterReaders() error {
+// outwaitReaders waits briefly for the WAL's readers, so that the next commit restarts it. While the writer is
+// paused, new readers need no WAL once it is copied. The file keeps its size, because overwriting is cheaper
+// than appending.
+func (c *Conn) outwaitReaders() error {
+	c.db.SetBusyTimeout(0)
+	defer c.db.SetBusyTimeout(busyTimeout)
+
 	for began := time.Now(); time.Since(began) < readersTimeout; time.Sleep(time.Millisecond) {
-		if err := c.emptyWAL(); err != nil || walSize(c.path) == 0 {
+		var busy bool
+		_, err := c.Row("PRAGMA wal_checkpoint(RESTART)", func(st *sqlite.Stmt) { busy = st.ColumnBool(0) })
+		if err != nil || !busy {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -107,8 +108,29 @@ func TestLargeWALIsTruncated(t *testing.T) {
 	})
 }
 
+// Deliveries fill about 60 MiB between two checkpoints. That file is used again, not truncated.
+func TestUsualWALIsReused(t *testing.T) {
+	f := storagetest.NewFixture(t)
+	path := filepath.Join(f.Dir, "state", "mail.db")
+	f.Must(f.Engine().Snapshot(t.Context(), func(c *engine.Conn) error { // keeps the WAL from restarting
+		_, err := c.Row("SELECT count(*) FROM account", nil)
+		for i := byte(0); err == nil && spill.WALSize(path) < 60<<20; i++ {
+			err = f.Engine().SetSetting(t.Context(), "filler", bytes.Repeat([]byte{i}, engine.MaxSettingValue))
+		}
+		return err
+	}))
+	want := spill.WALSize(path)
+
+	f.Must(f.Machine().CopyWAL())
+	f.Must(f.Engine().SetSetting(t.Context(), "filler", []byte{1}))
+
+	if got := spill.WALSize(path); got < want {
+		t.Errorf("the WAL has %d bytes after a checkpoint, want %d", got, want)
+	}
+}
+
 // Long queries of the mail views read mail.db in many short transactions, which may always overlap.
-func TestWALIsEmptiedBetweenOverlappingReads(t *testing.T) {
+func TestWALRestartsBetweenOverlappingReads(t *testing.T) {
 	need.FullRun(t)
 	f := storagetest.NewFixture(t)
 	alice := f.AddAccount("alice@example.org")
@@ -124,10 +146,10 @@ func TestWALIsEmptiedBetweenOverlappingReads(t *testing.T) {
 	}
 
 	path := filepath.Join(f.Dir, "state", "mail.db")
-	for longest := int64(0); spill.WALSize(path) >= longest; {
+	for longest := int64(0); spill.WALSize(path) > longest; { // until a write has not made it grow
 		longest = spill.WALSize(path)
 		if longest > 400<<20 {
-			t.Fatalf("the WAL of mail.db has %d MiB, and was never emptied", longest>>20)
+			t.Fatalf("the WAL of mail.db has %d MiB, and has never restarted", longest>>20)
 		}
 		f.MustSQL(alice, "shop", "REPLACE INTO t VALUES (1, randomblob(4000000))") // its parts pass through mail.db
 	}
