@@ -60,7 +60,7 @@ func (h *health) problem() error {
 		return errors.New("this node is stopping")
 	case h.node.log.writing.running() > limit:
 		return fmt.Errorf("a write to the log has been blocked for over %v", limit)
-	case h.stalledFor() <= limit:
+	case h.confirmed.age() <= limit, h.node.onlyVoter():
 		return nil
 	case h.node.isLeader():
 		return errors.New("this node leads, but a majority does not store its entries")

@@ -372,19 +372,27 @@ func (n *Node) Ready() error {
 	if err := n.accepting(op); err != nil {
 		return err
 	}
-	if _, leader := n.raft.LeaderWithID(); leader == "" {
+
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" {
 		if n.members.removed.Load() {
 			return &Error{Op: op, Kind: ErrRemoved, Hint: hintRemoved}
 		}
 		return &Error{Op: op, Kind: ErrNoQuorum}
 	}
-	if _, known := n.member(n.cfg.NodeID); !known {
+	if string(leader) != n.cfg.NodeID && !n.isMember() {
 		return &Error{Op: op, Kind: ErrNotMember, Hint: "this node was removed, or has yet to be added"}
 	}
 	if !n.caughtUp.Load() {
 		return &Error{Op: op, Kind: ErrUnavailable, Hint: "still applying what was committed before the start"}
 	}
 	return nil
+}
+
+// isMember reports whether this node is in its latest configuration, which the library copies for that.
+func (n *Node) isMember() bool {
+	_, known := n.member(n.cfg.NodeID)
+	return known
 }
 
 // InContact reports whether this node learns of what is committed: it is ready, or no other node
