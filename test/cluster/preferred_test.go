@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -21,10 +22,14 @@ func TestSQLFollowsThePreferredLeader(t *testing.T) {
 	c.CreateDatabase("shop")
 	first, preferred := harness.Office{Node: c.Nodes[0]}, c.Nodes[2]
 
-	recipe := string(first.Plain("cluster", "failover", "haproxy", "--bind", "127.0.0.9"))
-	recipe = regexp.MustCompile(`(user|group) haproxy`).ReplaceAllString(recipe, "")
+	var printed struct{ Configuration string }
+	first.Must(json.Unmarshal(first.Command("", "cluster", "failover", "haproxy", "--bind", "127.0.0.9"), &printed))
+	recipe := regexp.MustCompile(`(user|group) haproxy`).ReplaceAllString(printed.Configuration, "")
 	recipe = strings.Replace(recipe, "mode tcp", "mode tcp\n    source 127.0.0.9", 1)
-	home.Start("haproxy", "-dW", "-f", home.Write("haproxy.cfg", recipe))
+	file := home.Write("haproxy.cfg", recipe)
+	home.Run("haproxy", "-c", "-dW", "-f", file)
+	home.Start("haproxy", "-f", file)
+
 	address := regexp.MustCompile(`listen sql\s+bind (\S+)`).FindStringSubmatch(recipe)[1]
 	balancer := &harness.Node{T: t, Listen: map[string]string{"sql": address}}
 
