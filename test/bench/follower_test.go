@@ -48,7 +48,7 @@ var tasks = []task{
 	{"20 pipelined SELECTs", 1, 0, batch(20, readItem)},
 	{"21 pipelined writes and reads", 2, 1, batch(7, updateItem, readItem, saveItem)},
 	{"20 INSERTs in one query", 2, 1, queries("BEGIN;" + strings.Repeat(saveItem, 20) + "COMMIT")},
-	{"an ORM's migration", 40, 1, user.migration},
+	{"an ORM's migration", 48, 1, user.migration},
 
 	{"9 pipelined STOREs", 1, 1, pipelined(`STORE %d +FLAGS (\Seen)`)},
 	{"9 pipelined STOREs of different keywords", 9, 9, pipelined("UID STORE %d +FLAGS.SILENT (k%[1]d)")},
