@@ -56,3 +56,20 @@ func TestDistantClientsShareGroups(t *testing.T) {
 		})
 	}
 }
+
+func TestConvoyGivesUpOnClientsThatPause(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c convoy
+		waits := 0
+		for range 100 {
+			c.note(5, 5, 40*time.Millisecond)
+			if c.wait(5) > 0 {
+				waits++
+			}
+		}
+
+		if waits != 15 {
+			t.Errorf("%d of 100 groups have waited, want 15", waits)
+		}
+	})
+}

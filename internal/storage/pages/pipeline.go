@@ -311,11 +311,11 @@ func (p *Pipeline[Row]) Flush() {
 		p.version = g.version
 	}
 
-	clients := g.commits
+	behind := 0
 	if p.open != nil {
-		clients += p.open.commits
+		behind = p.open.commits
 	}
-	p.convoy.note(clients, time.Since(began))
+	p.convoy.note(g.commits, behind, time.Since(began))
 
 	g.changes.pages.Uncount()
 	large := g.changes.pages.Count() > idlePages
