@@ -7,6 +7,8 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -232,7 +234,12 @@ func (u user) maildir() (folder, name string) {
 		files[fmt.Sprintf("%s/cur/%d.a.host:2,S", name, i)] = fmt.Sprintf("Subject: %s %d\n\n%s", name, i,
 			strings.Repeat(rand.Text()+"\n", 100))
 	}
-	return files.Folder(u.T), name
+
+	folder = files.Folder(u.T)
+	for _, dir := range []string{"new", "cur"} { // mbsync waits a second for a folder that has just changed
+		u.check(os.Chtimes(filepath.Join(folder, name, dir), time.Time{}, time.Unix(1, 0)))
+	}
+	return folder, name
 }
 
 func (u user) upload() func() {

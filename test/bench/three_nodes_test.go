@@ -61,8 +61,13 @@ func besideStandbys(t *testing.T, roundTrip time.Duration) {
 			if !only.MatchString(name) {
 				continue
 			}
+
+			flags := []string{"-Mprepared", "-T2", fmt.Sprint("-c", load.clients)}
+			if roundTrip > 0 { // one thread would connect and prepare for all clients in turn
+				flags = append(flags, "-T4", fmt.Sprint("-j", load.clients))
+			}
 			inTurns(t, name, ours, theirs, func(server string) float64 {
-				return pgbench(t, server, load.script, "-Mprepared", "-T2", fmt.Sprint("-c", load.clients))
+				return pgbench(t, server, load.script, flags...)
 			})
 		}
 	}
