@@ -91,6 +91,8 @@ type answered struct {
 	success bool
 }
 
+func (answered) Start() time.Time { return time.Now() }
+
 func (a answered) Response() *hraft.AppendEntriesResponse {
 	return &hraft.AppendEntriesResponse{Success: a.success}
 }
