@@ -325,6 +325,8 @@ func TestActions(t *testing.T) {
 		{"secondary-add", "secondary.add", `{"domain":"friend.example","everybody":true}`,
 			[]string{"domain", "friend.example", "everybody", "1"}},
 		{"invite", "cluster.invite", `{"replica":false,"valid":86400000000000}`, []string{"hours", "24"}},
+		{"node-prefer", "cluster.prefer", `{"node":"n2"}`, []string{"node", "n2"}},
+		{"node-prefer-off", "cluster.prefer", `{"off":true}`, nil},
 		{"failover-haproxy", "cluster.failover.haproxy", `{}`, nil},
 		{"failover-keepalived", "cluster.failover.keepalived", `{"address":"192.0.2.10"}`, []string{"address", "192.0.2.10"}},
 		{"failover-dns", "cluster.failover.dns", `{"apply":true,"off":false}`, []string{"apply", "1"}},

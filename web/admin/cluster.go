@@ -102,7 +102,8 @@ type clusterPage struct {
 		Former  []string `json:"former_names"`
 		Issuer  string
 	}
-	DNS *missingRecords // nil if they were not checked
+	Preference struct{ Preferred string }
+	DNS        *missingRecords // nil if they were not checked
 }
 
 // missingRecords lists the DNS records of the nodes and the service that are absent or wrong.
@@ -139,6 +140,7 @@ func loadCluster(c *call) (any, error) {
 		{"status", object{}, &p.status},
 		{"errand.show", object{"name": "verify"}, &p.Check},
 		{"cluster.name.show", object{}, &p.Names},
+		{"cluster.prefer.show", object{}, &p.Preference},
 	})
 	if err == nil && p.Ready && (len(p.Nodes) > 1 || p.Names.Service != "") {
 		err = c.ask("cluster.dns", object{}, &p.DNS)

@@ -7,4 +7,8 @@ var failoverActions = map[string]action{
 	"failover-dns": {op: "cluster.failover.dns", show: true, input: func(_ *call, f form) (any, error) {
 		return object{"apply": f.on("apply"), "off": f.on("off")}, nil
 	}},
+	"node-prefer": {op: "cluster.prefer", subject: by("node"), input: texts("node")},
+	"node-prefer-off": {op: "cluster.prefer", input: func(*call, form) (any, error) {
+		return object{"off": true}, nil
+	}},
 }

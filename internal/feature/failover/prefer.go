@@ -2,8 +2,11 @@ package failover
 
 import "time"
 
-// OpPrefer names the operation that shows or sets the preferred leader.
-const OpPrefer = "cluster.prefer"
+// The operations that set the preferred leader, and that only show it.
+const (
+	OpPrefer     = "cluster.prefer"
+	OpPreference = "cluster.prefer.show"
+)
 
 // PreferRequest is the request of [OpPrefer].
 type PreferRequest struct {
@@ -11,7 +14,7 @@ type PreferRequest struct {
 	Off  bool   `json:"off" help:"prefer no node"`
 }
 
-// Preference is the result of [OpPrefer].
+// Preference is the result of [OpPrefer] and [OpPreference].
 type Preference struct {
 	Preferred string `json:"preferred"` // empty if any node may lead
 	Leader    string `json:"leader"`

@@ -42,6 +42,10 @@ func (p part) prefer(ctx context.Context, in failover.PreferRequest) (out failov
 	return p.preference(ctx)
 }
 
+func (p part) showPreference(ctx context.Context, _ control.Nothing) (failover.Preference, error) {
+	return p.preference(ctx)
+}
+
 func (p part) setPreferred(ctx context.Context, id string) error {
 	members, err := p.Raft.Members(ctx)
 	if err != nil {
