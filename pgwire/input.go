@@ -3,13 +3,15 @@ package pgwire
 import (
 	"bufio"
 	"bytes"
+	"net"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // openBackend starts to read messages from the session's connection.
 func (n *session) openBackend() {
-	n.input = &input{buffer: bufio.NewReaderSize(arrivals{n}, inputBytes)}
+	n.input = &input{conn: n.conn, buffer: bufio.NewReaderSize(arrivals{n}, inputBytes)}
 	n.back = pgproto3.NewBackend(n.input, n.conn)
 	n.back.SetMaxBodyLen(maxLoginMessage)
 }
@@ -28,10 +30,15 @@ func (n *session) expireArrival() { n.arrival++ }
 const (
 	inputBytes  = 16 << 10 // a TLS record
 	headerBytes = 5        // of a message: its type and its length
+
+	// pipelineGap is the wait for the rest of a pipeline that has no Sync or Flush yet. Some drivers write each
+	// statement by itself, and a read returns only one TLS record.
+	pipelineGap = time.Millisecond
 )
 
 // input gives its reader one message at a time, so that the session can look at those behind it.
 type input struct {
+	conn   net.Conn
 	buffer *bufio.Reader
 	left   int64 // bytes of the current message
 }
@@ -53,22 +60,45 @@ func (in *input) Read(p []byte) (int, error) {
 func messageSize(header []byte) int64 { return max(1+int64(wire.Uint32(header[1:])), headerBytes) }
 
 // arrived returns the unread messages that are complete, up to the first that is not Parse, Bind,
-// Describe or Execute. It does not wait.
+// Describe or Execute. The session must not be idle, because others then set its deadline.
 func (in *input) arrived() (messages []pgproto3.FrontendMessage) {
-	rest, _ := in.buffer.Peek(in.buffer.Buffered()) // cannot fail
-	rest = bytes.Clone(rest)                        // parameters may refer to it
+	for at := int64(0); ; {
+		header := in.peek(at, headerBytes)
+		if header == nil {
+			return messages
+		}
+		message, size := newPipelineMessage(header[0]), messageSize(header)
+		if message == nil {
+			return messages
+		}
 
-	for len(rest) >= headerBytes && int64(len(rest)) >= messageSize(rest) {
-		size := messageSize(rest)
-		message := newPipelineMessage(rest[0])
-		if message == nil || message.Decode(rest[headerBytes:size]) != nil {
-			break
+		body := bytes.Clone(in.peek(at+headerBytes, size-headerBytes)) // parameters may refer to it
+		if body == nil || message.Decode(body) != nil {
+			return messages
 		}
 
 		messages = append(messages, message)
-		rest = rest[size:]
+		at += size
 	}
-	return messages
+}
+
+// peek returns some unread bytes at an offset, or nil if they do not arrive within pipelineGap or exceed
+// the buffer.
+func (in *input) peek(at, count int64) []byte {
+	end := at + count
+	if end > inputBytes {
+		return nil
+	}
+	if int(end) > in.buffer.Buffered() {
+		in.conn.SetReadDeadline(time.Now().Add(pipelineGap))
+		defer in.conn.SetReadDeadline(time.Time{})
+	}
+
+	unread, err := in.buffer.Peek(int(end))
+	if err != nil { // the next Read meets it again, unless it is the deadline
+		return nil
+	}
+	return unread[at:]
 }
 
 func newPipelineMessage(kind byte) pgproto3.FrontendMessage {

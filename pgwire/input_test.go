@@ -1,0 +1,37 @@
+package pgwire
+
+import (
+	"net"
+	"testing"
+	"testing/synctest"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// psycopg writes each statement of a pipeline by itself. Looking ahead finds them all, and consumes none.
+func TestPipelineInPieces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, client := net.Pipe()
+		defer server.Close()
+		n := &session{conn: server}
+		n.openBackend()
+
+		execute, _ := (&pgproto3.Execute{Portal: "p"}).Encode(nil)
+		go func() {
+			for _, piece := range [][]byte{execute, execute[:3], execute[3:], execute, execute[:7]} {
+				client.Write(piece)
+			}
+		}()
+		if got := len(n.input.arrived()); got != 3 {
+			t.Errorf("%d messages have arrived, want 3", got)
+		}
+
+		go client.Write(execute[7:])
+		for i := range 4 {
+			got, err := n.back.Receive()
+			if m, ok := got.(*pgproto3.Execute); !ok || m.Portal != "p" {
+				t.Fatalf("message %d is %v (%v), want the Execute of p", i, got, err)
+			}
+		}
+	})
+}
