@@ -59,6 +59,7 @@ type Node struct {
 	// settledTerm is the latest term in which this node, as leader, has applied all entries of
 	// earlier terms.
 	settledTerm atomic.Uint64
+	leaderCalls atomic.Uint64
 
 	inflightMu sync.Mutex
 	inflight   int           // futures the library has yet to answer
@@ -371,19 +372,27 @@ func (n *Node) Ready() error {
 	if err := n.accepting(op); err != nil {
 		return err
 	}
-	if _, leader := n.raft.LeaderWithID(); leader == "" {
+
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" {
 		if n.members.removed.Load() {
 			return &Error{Op: op, Kind: ErrRemoved, Hint: hintRemoved}
 		}
 		return &Error{Op: op, Kind: ErrNoQuorum}
 	}
-	if _, known := n.member(n.cfg.NodeID); !known {
+	if string(leader) != n.cfg.NodeID && !n.isMember() {
 		return &Error{Op: op, Kind: ErrNotMember, Hint: "this node was removed, or has yet to be added"}
 	}
 	if !n.caughtUp.Load() {
 		return &Error{Op: op, Kind: ErrUnavailable, Hint: "still applying what was committed before the start"}
 	}
 	return nil
+}
+
+// isMember reports whether this node is in its latest configuration, which the library copies for that.
+func (n *Node) isMember() bool {
+	_, known := n.member(n.cfg.NodeID)
+	return known
 }
 
 // InContact reports whether this node learns of what is committed: it is ready, or no other node
@@ -408,6 +417,8 @@ type Status struct {
 	// Heard is the time since the last contact with the leader: 0 on the leader, negative if there
 	// was none.
 	Heard time.Duration
+	// LeaderCalls counts the requests that this node has sent to a leader, without health checks.
+	LeaderCalls uint64
 }
 
 // Status returns the node's status.
@@ -425,6 +436,7 @@ func (n *Node) Status() Status {
 		ID: n.cfg.NodeID, Role: roleName(n.raft.State()), Leader: string(leader), Term: n.raft.CurrentTerm(),
 		Commit: n.raft.CommitIndex(), Applied: n.applier.applied.Load(), FirstIndex: first, LastIndex: n.log.last.Load(),
 		Snapshot: n.log.markers.last().Index, LogBytes: n.log.newest(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: latest,
+		LeaderCalls: n.leaderCalls.Load(),
 	}
 }
 

@@ -124,6 +124,7 @@ func openStored(t *testing.T, level int) {
 	}
 	if level >= 16 {
 		findAssistant(n)
+		findPreferred(n)
 	}
 	n.Verify()
 }
@@ -244,6 +245,7 @@ func storeState(t *testing.T, file string) {
 	storeRoutes(n)
 	storeStaff(n)
 	storeAssistant(n)
+	storePreferred(n)
 	storeRepeats(n)
 	storeBackups(n)
 	ann := n.RawIMAP("ann")
