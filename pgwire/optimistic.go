@@ -7,6 +7,8 @@ var writeVerbs = syntax.NewKeywords("INSERT UPDATE DELETE")
 
 // readOptimistically is like read, but loads the tables of a write without catching up with the leader. The
 // leader refuses a write that was translated for an outdated schema, and it is then translated again.
+//
+// It is not for prepared statements: their parameters and columns keep the types that were first described.
 func (e *executor) readOptimistically(s *statement) (*translation, error) {
 	arrival := e.n.arrival
 	if writeVerbs.Has(s.Verb) && e.schema.IsPostgreSQL() {

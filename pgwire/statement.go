@@ -166,7 +166,10 @@ func (e *executor) current(t *translation) bool {
 }
 
 // translate translates a statement for the cached schema.
-func (e *executor) translate(s *statement) (*translation, error) {
+func (e *executor) translate(s *statement) (*translation, error) { return e.translateWith(e.read, s) }
+
+// translateWith is like translate, and makes its first attempt with read.
+func (e *executor) translateWith(read func(*statement) (*translation, error), s *statement) (*translation, error) {
 	if t := e.translations[s.Text]; e.current(t) && slices.Equal(t.given, s.given) {
 		return t, nil
 	}
@@ -174,7 +177,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 	if short {
 		s.Detach()
 	}
-	t, err := e.readOptimistically(s)
+	t, err := read(s)
 	if err != nil && e.outdated() {
 		t, err = e.read(s)
 	}
@@ -344,7 +347,7 @@ func (e *executor) renew(s *statement) (err error) {
 	}
 	if !s.prepared {
 		if s.translation, s.keys = e.byTemplate(s); s.translation == nil {
-			s.translation, err = e.translate(s)
+			s.translation, err = e.translateWith(e.readOptimistically, s)
 		}
 		return err
 	}

@@ -46,9 +46,10 @@ var tasks = []task{
 	{"INSERT, on a new connection", 1, 1, queries(saveItem)},
 	{"BEGIN, INSERT, COMMIT", 2, 1, queries("BEGIN", saveItem, "COMMIT")},
 	{"five statements, as in TPC-B", 6, 1, again(queries("BEGIN", updateItem, readItem, updateItem, updateItem, saveItem, "COMMIT"))},
-	{"20 pipelined INSERTs", 2, 1, batch(20, saveItem)},
+	{"20 pipelined INSERTs", 2, 1, again(batch(20, saveItem))},
+	{"20 pipelined INSERTs, on a new connection", 3, 1, batch(20, saveItem)},
 	{"20 pipelined SELECTs", 1, 0, batch(20, readItem)},
-	{"21 pipelined writes and reads", 2, 1, batch(7, updateItem, readItem, saveItem)},
+	{"21 pipelined writes and reads", 2, 1, again(batch(7, updateItem, readItem, saveItem))},
 	{"20 INSERTs in one query", 2, 1, queries("BEGIN;" + strings.Repeat(saveItem, 20) + "COMMIT")},
 	{"an ORM's migration", 48, 1, user.migration},
 

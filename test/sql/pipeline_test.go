@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -142,4 +143,27 @@ func (s session) transcript(pipelines [][]string, asScript bool) (text string) {
 		text += fmt.Sprintf(" %c\n", s.TxStatus())
 	}
 	return text + outcomes(s.Exec(ctx, addRow+"; SELECT * FROM piped ORDER BY id"))
+}
+
+// A follower describes a table that is new to a session as it is now, although its own copy may lag. With the
+// old type, the parameter would lose its zeros.
+func TestPrepareAfterChangeAtLeader(t *testing.T) {
+	t.Parallel()
+	c := harness.StartCluster(t, 3, harness.ClusterOptions{More: []string{"sql"}, RoundTrip: 10 * time.Millisecond})
+	createDatabaseIn(c, "postgresql", "app")
+	c.HandOver(c.Nodes[0])
+	leader := openSession(c.Nodes[0], "app")
+
+	for _, returning := range []string{"", " RETURNING *"} {
+		leader.value("DROP TABLE IF EXISTS agent; CREATE TABLE agent (code int)")
+		follower := openSession(c.Nodes[1], "app")
+		follower.value("SELECT 1")
+		leader.value("ALTER TABLE agent ALTER code TYPE text")
+
+		insert := "INSERT INTO agent VALUES ($1)" + returning
+		result := outcomes(sendBatch(t.Context(), follower.PgConn, []string{insert + " | 007"}))
+		if got := leader.value("SELECT code FROM agent"); got != "007" {
+			t.Errorf("%s: stored %q (%s), want 007", insert, got, result)
+		}
+	}
 }
