@@ -20,12 +20,12 @@ func (n *session) openBackend() {
 type arrivals struct{ n *session }
 
 func (a arrivals) Read(p []byte) (int, error) {
-	a.n.arrival++
+	defer a.n.arrival.Add(1) // afterwards: during COPY, another goroutine may catch up while this one waits
 	return a.n.conn.Read(p)
 }
 
 // expireArrival makes the next read catch up, as if it had only just arrived.
-func (n *session) expireArrival() { n.arrival++ }
+func (n *session) expireArrival() { n.arrival.Add(1) }
 
 const (
 	inputBytes  = 16 << 10 // a TLS record

@@ -35,3 +35,22 @@ func TestPipelineInPieces(t *testing.T) {
 		}
 	})
 }
+
+// COPY reads on its own goroutine. A catch-up while that waits does not cover what arrives later.
+func TestInputIsNumberedWhenItArrives(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		server, client := net.Pipe()
+		defer server.Close()
+		n := &session{conn: server}
+
+		go arrivals{n}.Read(make([]byte, 1))
+		synctest.Wait()
+		waiting := n.arrival.Load()
+
+		client.Write([]byte{0})
+		synctest.Wait()
+		if got := n.arrival.Load(); got <= waiting {
+			t.Errorf("the input has the number %d, want more than %d", got, waiting)
+		}
+	})
+}

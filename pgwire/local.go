@@ -59,7 +59,7 @@ func (l *local) receive(m pgproto3.BackendMessage) {
 
 // first returns the first statement of sql with numbered parameters, and the rest.
 func (l *local) first(ctx context.Context, sql string) (s *statement, text dialect.Numbered, rest string, err error) {
-	l.n.arrival++
+	l.n.arrival.Add(1)
 	if !l.opened {
 		err = l.n.establish(ctx)
 		l.opened = err == nil

@@ -10,11 +10,17 @@ var writeVerbs = syntax.NewKeywords("INSERT UPDATE DELETE")
 //
 // It is not for prepared statements: their parameters and columns keep the types that were first described.
 func (e *executor) readOptimistically(s *statement) (*translation, error) {
-	arrival := e.n.arrival
-	if writeVerbs.Has(s.Verb) && e.schema.IsPostgreSQL() {
-		e.n.arrival = min(arrival, 1) // the session has caught up since its first input
-		defer func() { e.n.arrival = arrival }()
-	}
+	e.optimistic = writeVerbs.Has(s.Verb) && e.schema.IsPostgreSQL()
+	defer func() { e.optimistic = false }()
 
 	return e.read(s)
+}
+
+// schemaArrival returns the arrival for which a query about the schema must have caught up.
+func (e *executor) schemaArrival() uint64 {
+	arrival := e.n.arrival.Load()
+	if e.optimistic {
+		return min(arrival, 1) // the session has caught up since its first input
+	}
+	return arrival
 }

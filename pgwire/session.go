@@ -9,6 +9,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -23,8 +24,8 @@ type session struct {
 	server  *Server
 	conn    net.Conn
 	back    *pgproto3.Backend
-	input   *input // of back
-	arrival uint64 // see [database.Statement.Arrival]
+	input   *input        // of back
+	arrival atomic.Uint64 // see [database.Statement.Arrival]
 	log     *slog.Logger
 	pid     uint32
 	secret  []byte // of CancelRequest

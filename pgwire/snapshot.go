@@ -30,7 +30,7 @@ func (e *executor) declaresSnapshots() (bool, error) {
 	if !e.n.databaseIsPostgreSQL() || !e.n.server.hasLevel(dialect.SnapshotLevel) {
 		return false, nil
 	}
-	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id", Arrival: e.n.arrival})
+	rows, err := e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: "PRAGMA application_id", Arrival: e.n.arrival.Load()})
 	return len(rows) == 1 && rows[0][0] == int64(dialect.SnapshotID), err
 }
 

@@ -101,6 +101,7 @@ type executor struct {
 	namespace    string          // likewise
 	migrated     bool            // the open transaction has changed the schema
 	imported     bool            // the session has run COPY FROM
+	optimistic   bool            // see [executor.readOptimistically]
 	translations map[string]*translation
 	catalog      *catalog.Session
 	locks        map[string]*advisoryLock
@@ -124,7 +125,7 @@ func (n *session) in(ctx context.Context) *executor {
 func (e *executor) Schema() (_ *schema.Schema, err error) {
 	if e.schema == nil {
 		e.schema, err = schema.Open(func(sql string, args ...any) ([][]any, error) {
-			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args, Arrival: e.n.arrival})
+			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args, Arrival: e.schemaArrival()})
 		})
 		if err == nil {
 			e.declared, e.namespace = e.schema.Dialect, e.schema.Namespace

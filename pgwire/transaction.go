@@ -38,7 +38,7 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
 	in.Serializable = e.tx.validated || c.Autocommit && !e.readCommitted() && e.locksAtAllLevels()
 	in.Context = c
-	in.Arrival = e.n.arrival
+	in.Arrival = e.n.arrival.Load()
 	if in.Lock {
 		in.Locking |= sqlfunc.Explicit
 	}
