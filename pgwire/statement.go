@@ -101,6 +101,7 @@ type executor struct {
 	namespace    string          // likewise
 	migrated     bool            // the open transaction has changed the schema
 	imported     bool            // the session has run COPY FROM
+	optimistic   bool            // see [executor.readOptimistically]
 	translations map[string]*translation
 	catalog      *catalog.Session
 	locks        map[string]*advisoryLock
@@ -124,7 +125,7 @@ func (n *session) in(ctx context.Context) *executor {
 func (e *executor) Schema() (_ *schema.Schema, err error) {
 	if e.schema == nil {
 		e.schema, err = schema.Open(func(sql string, args ...any) ([][]any, error) {
-			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args})
+			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args, Arrival: e.schemaArrival()})
 		})
 		if err == nil {
 			e.declared, e.namespace = e.schema.Dialect, e.schema.Namespace
@@ -166,7 +167,10 @@ func (e *executor) current(t *translation) bool {
 }
 
 // translate translates a statement for the cached schema.
-func (e *executor) translate(s *statement) (*translation, error) {
+func (e *executor) translate(s *statement) (*translation, error) { return e.translateWith(e.read, s) }
+
+// translateWith is like translate, and makes its first attempt with read.
+func (e *executor) translateWith(read func(*statement) (*translation, error), s *statement) (*translation, error) {
 	if t := e.translations[s.Text]; e.current(t) && slices.Equal(t.given, s.given) {
 		return t, nil
 	}
@@ -174,7 +178,7 @@ func (e *executor) translate(s *statement) (*translation, error) {
 	if short {
 		s.Detach()
 	}
-	t, err := e.read(s)
+	t, err := read(s)
 	if err != nil && e.outdated() {
 		t, err = e.read(s)
 	}
@@ -344,7 +348,7 @@ func (e *executor) renew(s *statement) (err error) {
 	}
 	if !s.prepared {
 		if s.translation, s.keys = e.byTemplate(s); s.translation == nil {
-			s.translation, err = e.translate(s)
+			s.translation, err = e.translateWith(e.readOptimistically, s)
 		}
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"trivet/internal/base/barrier"
 	"trivet/internal/storage/pages"
 	"trivet/internal/storage/spill"
 
@@ -91,6 +92,8 @@ type Database struct {
 
 	turns chan struct{} // semaphore for readers; see [Database.queue]
 
+	catchUps barrier.Group
+
 	wal        walState
 	diskCredit atomic.Int64 // bytes that commits may write before the next look at the disk
 
@@ -100,6 +103,7 @@ type Database struct {
 	spaces     []*workspace
 	closed     bool
 
+	callers          callers
 	jobs             chan *job
 	wanted           int // queue length at which gathered is closed; 0 if the committer is not waiting
 	gathered         chan struct{}

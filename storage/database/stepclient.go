@@ -23,6 +23,8 @@ type stepClient struct {
 	begun, open bool
 	redefined   bool               // the transaction has changed the schema
 	stopLease   context.CancelFunc // nil unless the transaction is on another node
+	ahead       []earlyAnswer
+	inspections inspections
 }
 
 func (d *Database) newStepClient(may Privilege, lastID int64, until time.Time) *stepClient {
@@ -51,6 +53,7 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 		part, err = c.send(ctx, step{Kind: stepFetch}, Statement{}, sink)
 	}
 
+	r.Outcome.Ahead = len(c.ahead)
 	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
 		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
 	}
@@ -101,7 +104,11 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 
 // ask sends a step to the leader, unless asked is false.
 func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, asked bool, err error) {
-	answers, asked, err := c.d.host.RunElsewhere(ctx, []Job{j})
+	if rows := c.inspections.before(&j); rows != nil {
+		return stepResult{Open: true}, true, rows.send(sink)
+	}
+
+	answers, asked, err := c.exchange(ctx, j)
 	switch {
 	case !asked:
 		return r, false, nil
@@ -119,6 +126,8 @@ func (c *stepClient) ask(ctx context.Context, j Job, sink Sink) (r stepResult, a
 	case answers[0].Err != nil:
 		return *answers[0].Step, true, answers[0].Err
 	}
+
+	c.inspections.after(&j, answers[0])
 	return *answers[0].Step, true, answers[0].Result.Rows[0].send(sink)
 }
 
@@ -144,10 +153,17 @@ func (c *stepClient) cancelUntil(answered <-chan struct{}) {
 
 // CatchUp waits until this node has all that the leader has acknowledged. It is quicker than a
 // linearizable read, because the leader does not confirm its office with a majority. If the leader
-// cannot be reached, it returns without an error, so that reads continue.
+// cannot be reached, it returns without an error, so that reads continue. Concurrent callers share a request.
 func (d *Database) CatchUp(ctx context.Context) error {
-	_, _, err := d.host.RunElsewhere(ctx,
-		[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+	if !d.mayForward() {
+		return nil
+	}
+
+	err := d.catchUps.Do(ctx, func(ctx context.Context) error {
+		_, _, err := d.host.RunElsewhere(ctx,
+			[]Job{{Statements: make([]Statement, 1), Step: &step{Kind: stepCatchUp}}})
+		return err
+	})
 	if err != nil && ctx.Err() != nil {
 		return canceled(ctx)
 	}

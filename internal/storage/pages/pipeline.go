@@ -36,12 +36,14 @@ type Pipeline[Row any] struct {
 	File   Snapshot
 
 	groups []*group[Row] // those that File may lack, oldest first
+	kept   *group[Row]   // the last that was dropped; may be nil
 
 	mu       sync.Mutex
 	version  uint64      // of the file, after the last group that has succeeded
 	open     *group[Row] // not yet proposed; may be nil
 	proposed *group[Row] // may be nil
 	failed   bool        // a group has failed, and so will all later ones
+	convoy   convoy
 }
 
 // group is a sequence of commits that share a log entry.
@@ -93,6 +95,11 @@ func (p *Pipeline[Row]) Page(number uint32, into []byte) error {
 			return nil
 		}
 	}
+
+	// Commits mostly change the same pages as their predecessor. The first has bytes that apply sets.
+	if g := p.kept; g != nil && g.version == p.File.Version() && number > 1 && g.changes.has(number) {
+		return g.changes.page(number, into)
+	}
 	return p.File.Page(number, into)
 }
 
@@ -131,11 +138,27 @@ func (p *Pipeline[Row]) replicated() uint64 {
 func (p *Pipeline[Row]) Drop() {
 	for len(p.groups) > 0 && isClosed(p.groups[0].done) {
 		g := p.groups[0]
-		g.changes.Rebase(Empty{}, 0, false)
 		for _, page := range g.originals.pages {
 			sparePages.Put((*[Size]byte)(page))
 		}
+		g.originals.pages = nil
+
+		p.keep(g)
 		p.groups[0], p.groups = nil, p.groups[1:]
+	}
+}
+
+// keep keeps the pages of a group that is done, if they are in the file and few, and frees the earlier ones.
+func (p *Pipeline[Row]) keep(g *group[Row]) {
+	if p.kept != nil {
+		p.kept.changes.close()
+		p.kept = nil
+	}
+
+	if g.err == nil && g.changes.pages.Count() <= idlePages {
+		p.kept = g
+	} else {
+		g.changes.close()
 	}
 }
 
@@ -236,18 +259,23 @@ func (p *Pipeline[Row]) Last() Ticket[Row] {
 // idlePages is the size up to which a finished group may stay in memory until the next write.
 const idlePages = 64
 
-// gatherTime is the longest that a group waits for further commits.
+// gatherTime is the longest that a group waits for writers that are queued.
 const gatherTime = 10 * time.Millisecond
 
 // gathers reports whether the open group g should wait for further commits. A log entry costs as
 // much as several transactions, so it waits until it has as many commits as are still coming: one
 // half of the clients then works while the other half waits for the disk.
 func (p *Pipeline[Row]) gathers(g *group[Row]) bool {
-	if g.due || g.commits >= p.Coming() {
+	wait := p.convoy.wait(g.commits)
+	if g.commits < p.Coming() {
+		wait = max(wait, gatherTime)
+	}
+	if g.due || wait <= 0 {
 		return false
 	}
+
 	if g.timer == nil {
-		g.timer = time.AfterFunc(gatherTime, func() { p.hurry(g) })
+		g.timer = time.AfterFunc(wait, func() { p.hurry(g) })
 	}
 	return true
 }
@@ -273,6 +301,7 @@ func (p *Pipeline[Row]) Flush() {
 		g.timer.Stop()
 	}
 	p.mu.Unlock()
+	began := time.Now()
 	if g.err = ErrVersion; !failed {
 		g.version, g.err = p.Propose(g.ctx, base, g.changes, g.rows)
 	}
@@ -281,6 +310,13 @@ func (p *Pipeline[Row]) Flush() {
 	if p.proposed, p.failed = nil, g.err != nil; g.err == nil {
 		p.version = g.version
 	}
+
+	behind := 0
+	if p.open != nil {
+		behind = p.open.commits
+	}
+	p.convoy.note(g.commits, behind, time.Since(began))
+
 	g.changes.pages.Uncount()
 	large := g.changes.pages.Count() > idlePages
 	if close(g.done); p.open != nil {
