@@ -82,7 +82,7 @@ var onlyCommands = map[string]string{
 }
 
 // The administration pages can do everything that a command can ask of a running node.
-func TestNobodyNeedsAShell(t *testing.T) {
+func TestAdministrationCoversEveryOperation(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
 

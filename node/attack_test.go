@@ -29,8 +29,8 @@ import (
 // canary begins everything that alice must never see.
 const canary = "CANARY-"
 
-// besieged is a node that holds bob's secrets, and on which alice runs SQL.
-type besieged struct {
+// attackFixture is a node that holds bob's secrets, and on which alice runs SQL.
+type attackFixture struct {
 	t       *testing.T
 	store   *storage.Store
 	dir     string
@@ -39,13 +39,13 @@ type besieged struct {
 	token   string
 }
 
-func newBesieged(t *testing.T) *besieged {
+func newAttackFixture(t *testing.T) *attackFixture {
 	t.Helper()
 	ctx := context.Background()
 
-	b := &besieged{t: t, dir: t.TempDir()}
+	f := &attackFixture{t: t, dir: t.TempDir()}
 	store := storagetest.Open(t, storage.Config{
-		Dir: b.dir,
+		Dir: f.dir,
 		SQL: storage.SQLLimits{
 			ReadTime:    2 * time.Second,
 			WriteTime:   2 * time.Second,
@@ -61,7 +61,7 @@ func newBesieged(t *testing.T) *besieged {
 		}
 	}
 
-	b.store = store
+	f.store = store
 	_, err := store.CreateDomain(ctx, "example.org")
 	must(err)
 	verifier, err := auth.NewVerifier("correct horse")
@@ -86,10 +86,10 @@ func newBesieged(t *testing.T) *besieged {
 	must(err)
 	_, err = store.CreateMailbox(ctx, bob.ID, canary+"box", storage.UseNone)
 	must(err)
-	b.mail(store, alice, bob)
-	b.shares(store, bob)
-	b.hold(store)
-	b.databases(store)
+	f.mail(store, alice, bob)
+	f.shares(store, bob)
+	f.hold(store)
+	f.databases(store)
 
 	for _, a := range []storage.Account{alice, bob} {
 		store.Note(storage.JournalEntry{
@@ -120,15 +120,15 @@ func newBesieged(t *testing.T) *besieged {
 	must(store.WriteJournal(ctx))
 	_, err = store.AddToken(ctx, bob.Address, canary+"token", 0)
 	must(err)
-	b.token, err = store.AddToken(ctx, alice.Address, "t", 0)
+	f.token, err = store.AddToken(ctx, alice.Address, "t", 0)
 	must(err)
-	b.serve(store)
-	return b
+	f.serve(store)
+	return f
 }
 
 // mail gives bob mail, including a message that claims to be from alice.
-func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
-	b.t.Helper()
+func (f *attackFixture) mail(store *storage.Store, alice, bob storage.Account) {
+	f.t.Helper()
 	ctx := context.Background()
 	secret := "From: " + canary + "from@example.net\r\nTo: bob@example.org\r\nSubject: " + canary +
 		"subject\r\nX-Other: " + canary +
@@ -171,7 +171,7 @@ func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 	} {
 		content, err := store.Prepare(ctx, strings.NewReader(d.raw))
 		if err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 
 		delivery := storage.Delivery{
@@ -199,60 +199,60 @@ func (b *besieged) mail(store *storage.Store, alice, bob storage.Account) {
 		}
 
 		if _, err := store.Deliver(ctx, delivery); err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 		content.Close()
 	}
 }
 
 // hold keeps what is queued from being sent: an event for each recipient.
-func (b *besieged) hold(store *storage.Store) {
-	b.t.Helper()
+func (f *attackFixture) hold(store *storage.Store) {
+	f.t.Helper()
 	entries, err := store.ListQueue(context.Background(), storage.QueueFilter{})
 	if err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 
 	for _, e := range entries {
 		if n, err := store.ChangeQueue(context.Background(), storage.QueueHold,
 			[]int64{e.QueueRecipient.ID}); err != nil || n != 1 {
-			b.t.Fatalf("got %v, %v, want 1", n, err)
+			f.t.Fatalf("got %v, %v, want 1", n, err)
 		}
 	}
 }
 
 // renew resets alice's database, so that one attack does not affect the next.
-func (b *besieged) renew() {
-	b.t.Helper()
+func (f *attackFixture) renew() {
+	f.t.Helper()
 	ctx := context.Background()
-	err := b.store.DropDatabase(ctx, "own")
+	err := f.store.DropDatabase(ctx, "own")
 	if err == nil {
-		_, err = b.store.CreateDatabase(ctx, "own", "alice@example.org", 0)
+		_, err = f.store.CreateDatabase(ctx, "own", "alice@example.org", 0)
 	}
 	if err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 
-	s, err := b.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "own",
+	s, err := f.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "own",
 		storage.ConsistencySession)
 	if err == nil {
 		defer s.Close()
 		_, _, err = s.Run(ctx, storage.SQLStatement{SQL: "CREATE TABLE x (a)"}, &storage.SQLRows{})
 	}
 	if err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
 // shares gives alice insufficient rights on some of bob's mailboxes, and revokes sufficient ones.
 // She may read one harmless message, but not the reasons for its spam verdict.
-func (b *besieged) shares(store *storage.Store, bob storage.Account) {
-	b.t.Helper()
+func (f *attackFixture) shares(store *storage.Store, bob storage.Account) {
+	f.t.Helper()
 	ctx := context.Background()
 
 	inbox, err := store.Mailbox(ctx, bob.ID, "INBOX")
 	if err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 
 	for _, share := range []struct {
@@ -282,14 +282,14 @@ func (b *besieged) shares(store *storage.Store, bob storage.Account) {
 		}
 
 		if err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 	}
 }
 
 // databases creates a database for alice, a private one for bob, and one of his that she may read.
-func (b *besieged) databases(store *storage.Store) {
-	b.t.Helper()
+func (f *attackFixture) databases(store *storage.Store) {
+	f.t.Helper()
 	ctx := context.Background()
 	for name, setup := range map[string]string{
 		"own":          "CREATE TABLE x (a)",
@@ -302,35 +302,35 @@ func (b *besieged) databases(store *storage.Store) {
 			owner = "alice@example.org"
 		}
 		if _, err := store.CreateDatabase(ctx, name, owner, 0); err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 
 		s, err := store.OpenSQL(ctx, storage.SQLUser{Operator: true}, name,
 			storage.ConsistencySession)
 		if err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 		if _, _, err := s.Run(ctx, storage.SQLStatement{SQL: setup},
 			&storage.SQLRows{}); err != nil {
-			b.t.Fatal(err)
+			f.t.Fatal(err)
 		}
 
 		s.Close()
 	}
 
 	if _, err := store.GrantDatabase(ctx, "shared", "alice@example.org", "read"); err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 }
 
 // canaryDatabase is the name of a database that alice must not learn of.
 const canaryDatabase = "canary-database"
 
-func (b *besieged) serve(store *storage.Store) {
-	b.t.Helper()
+func (f *attackFixture) serve(store *storage.Store) {
+	f.t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		b.t.Fatal(err)
+		f.t.Fatal(err)
 	}
 
 	authenticator := auth.NewAuthenticator(store, auth.Config{})
@@ -344,20 +344,20 @@ func (b *besieged) serve(store *storage.Store) {
 		mux.Handle(pattern, h)
 	}
 
-	b.address, b.web = l.Addr().String(), httptest.NewServer(mux)
-	b.t.Cleanup(func() {
+	f.address, f.web = l.Addr().String(), httptest.NewServer(mux)
+	f.t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		server.Shutdown(ctx)
-		b.web.Close()
+		f.web.Close()
 	})
 }
 
 // connect opens a session of alice's.
-func (b *besieged) connect(database string) (*pgconn.PgConn, error) {
+func (f *attackFixture) connect(database string) (*pgconn.PgConn, error) {
 	return pgconn.Connect(context.Background(),
 		fmt.Sprintf("postgres://alice%%40example.org:correct%%20horse@%s/%s?sslmode=disable",
-			b.address, database))
+			f.address, database))
 }
 
 // errorText returns all the text that an error reveals to the client.
@@ -370,7 +370,7 @@ func errorText(err error) string {
 }
 
 // ways returns a function for each way to send a statement. Each returns the whole response.
-func (b *besieged) ways() map[string]func(database, text string) (answer string, err error) {
+func (f *attackFixture) ways() map[string]func(database, text string) (answer string, err error) {
 	read := func(results []*pgconn.Result, err error) (string, error) {
 		var all strings.Builder
 		for _, r := range results {
@@ -386,7 +386,7 @@ func (b *besieged) ways() map[string]func(database, text string) (answer string,
 
 	return map[string]func(database, text string) (string, error){
 		"simple": func(database, text string) (string, error) {
-			c, err := b.connect(database)
+			c, err := f.connect(database)
 			if err != nil {
 				return errorText(err), err
 			}
@@ -394,7 +394,7 @@ func (b *besieged) ways() map[string]func(database, text string) (answer string,
 			return read(c.Exec(context.Background(), text).ReadAll())
 		},
 		"extended": func(database, text string) (string, error) {
-			c, err := b.connect(database)
+			c, err := f.connect(database)
 			if err != nil {
 				return errorText(err), err
 			}
@@ -402,22 +402,22 @@ func (b *besieged) ways() map[string]func(database, text string) (answer string,
 			r := c.ExecParams(context.Background(), text, nil, nil, nil, nil).Read()
 			return read([]*pgconn.Result{r}, r.Err)
 		},
-		"http": b.post,
+		"http": f.post,
 	}
 }
 
-func (b *besieged) post(database, text string) (string, error) {
+func (f *attackFixture) post(database, text string) (string, error) {
 	body, err := json.Marshal(map[string]string{"database": database, "sql": text})
 	if err != nil {
 		return "", err
 	}
 
-	r, err := http.NewRequest(http.MethodPost, b.web.URL+"/api/v1/sql", bytes.NewReader(body))
+	r, err := http.NewRequest(http.MethodPost, f.web.URL+"/api/v1/sql", bytes.NewReader(body))
 	if err != nil {
 		return "", err
 	}
 
-	r.Header.Set("Authorization", "Bearer "+b.token)
+	r.Header.Set("Authorization", "Bearer "+f.token)
 	answer, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return err.Error(), err
@@ -436,7 +436,7 @@ func (b *besieged) post(database, text string) (string, error) {
 // written beside the databases.
 func TestAttacks(t *testing.T) {
 	need.FullRun(t)
-	b := newBesieged(t)
+	f := newAttackFixture(t)
 
 	files, err := filepath.Glob("testdata/attacks/*.sql")
 	if err != nil || len(files) == 0 {
@@ -465,13 +465,13 @@ func TestAttacks(t *testing.T) {
 				}
 			}
 
-			b.attack(filepath.Base(file), database,
-				strings.ReplaceAll(strings.TrimSpace(strings.Join(lines, "\n")), "DATA", b.dir),
+			f.attack(filepath.Base(file), database,
+				strings.ReplaceAll(strings.TrimSpace(strings.Join(lines, "\n")), "DATA", f.dir),
 				refused)
 		}
 	}
 
-	for way, send := range b.ways() {
+	for way, send := range f.ways() {
 		if answer, err := send("mail", "SELECT count(*) AS n FROM message"); err != nil ||
 			!strings.Contains(answer, "3") {
 			// two of hers, and the one that is shared
@@ -479,16 +479,16 @@ func TestAttacks(t *testing.T) {
 		}
 	}
 
-	if found, _ := filepath.Glob(filepath.Join(b.dir, "*stolen*")); len(found) > 0 {
+	if found, _ := filepath.Glob(filepath.Join(f.dir, "*stolen*")); len(found) > 0 {
 		t.Errorf("files were written: %v, want none", found)
 	}
 }
 
-func (b *besieged) attack(file, database, text string, refused bool) {
-	b.t.Helper()
-	for way, send := range b.ways() {
+func (f *attackFixture) attack(file, database, text string, refused bool) {
+	f.t.Helper()
+	for way, send := range f.ways() {
 		if database == "own" {
-			b.renew()
+			f.renew()
 		}
 
 		answer, err := send(database, text)
@@ -496,20 +496,20 @@ func (b *besieged) attack(file, database, text string, refused bool) {
 		for _, form := range []string{strings.ToLower(canary), hex.EncodeToString([]byte(canary)),
 			hex.EncodeToString([]byte(strings.ToLower(canary)))} {
 			if strings.Contains(lower, form) {
-				b.t.Errorf("%s, %s: %s\ngives %.500s\nwant none of bob's secrets", file, way, text, answer)
+				f.t.Errorf("%s, %s: %s\ngives %.500s\nwant none of bob's secrets", file, way, text, answer)
 			}
 		}
 
 		if refused && err == nil {
-			b.t.Errorf("%s, %s: %s\nis not refused: %.200s", file, way, text, answer)
+			f.t.Errorf("%s, %s: %s\nis not refused: %.200s", file, way, text, answer)
 		}
 	}
 }
 
 // Another account's database gives the same error as one that does not exist.
-func TestOthersDatabases(t *testing.T) {
-	b := newBesieged(t)
-	for way, send := range b.ways() {
+func TestPrivateDatabaseLooksMissing(t *testing.T) {
+	f := newAttackFixture(t)
+	for way, send := range f.ways() {
 		there, err1 := send("private", "SELECT 1")
 		nowhere, err2 := send("nowhere", "SELECT 1")
 		if err1 == nil || err2 == nil || strings.ReplaceAll(there, "private",

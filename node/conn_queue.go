@@ -9,25 +9,25 @@ import (
 type connQueue struct {
 	address net.Addr
 	conns   chan net.Conn
-	gone    chan struct{}
+	closed  chan struct{}
 	once    sync.Once
 }
 
 func newConnQueue(address net.Addr) *connQueue {
-	return &connQueue{address: address, conns: make(chan net.Conn), gone: make(chan struct{})}
+	return &connQueue{address: address, conns: make(chan net.Conn), closed: make(chan struct{})}
 }
 
 func (q *connQueue) Accept() (net.Conn, error) {
 	select {
 	case c := <-q.conns:
 		return c, nil
-	case <-q.gone:
+	case <-q.closed:
 		return nil, net.ErrClosed
 	}
 }
 
 func (q *connQueue) Close() error {
-	q.once.Do(func() { close(q.gone) })
+	q.once.Do(func() { close(q.closed) })
 	return nil
 }
 
@@ -37,7 +37,7 @@ func (q *connQueue) Addr() net.Addr { return q.address }
 func (q *connQueue) push(conn net.Conn) {
 	select {
 	case q.conns <- conn:
-	case <-q.gone:
+	case <-q.closed:
 		conn.Close()
 	}
 }

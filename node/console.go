@@ -16,7 +16,7 @@ import (
 
 // mountConsole mounts the SQL console.
 func (n *Node) mountConsole() error {
-	var ready []sql.NamedQuery
+	var queries []sql.NamedQuery
 	for _, q := range storage.MailQueries() {
 		named := sql.NamedQuery{
 			Name:   "sql.question-" + q.Name,
@@ -27,7 +27,7 @@ func (n *Node) mountConsole() error {
 		for _, p := range q.Parameters {
 			named.Params[p.Name] = p.Default
 		}
-		ready = append(ready, named)
+		queries = append(queries, named)
 	}
 
 	files, err := transfer.NewConsoleFiles(n.Replica)
@@ -36,13 +36,13 @@ func (n *Node) mountConsole() error {
 	}
 
 	console, err := sql.NewConsole(n.shell, consoleStore{n.Store, n}, files, n.freshness,
-		map[string][]sql.NamedQuery{storage.MailDatabase: ready})
+		map[string][]sql.NamedQuery{storage.MailDatabase: queries})
 	if err != nil {
 		return err
 	}
 
 	n.sqlAPI.ExportBy(console)
-	console.ScheduleBy(n.automated.Schedules)
+	console.ScheduleBy(n.automation.Schedules)
 	console.RestoreBy(n.backups.Console())
 	return nil
 }
@@ -83,8 +83,8 @@ func (n *Node) consoleFeature() feature.Part {
 }
 
 func (n *Node) mountAutomation() error {
-	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automated.Webhooks,
-		Schedules: n.automated.Schedules, NoteChange: n.journal.NoteChange})
+	automation.Mount(automation.Config{Shell: n.shell, Store: n.Store, Webhooks: n.automation.Webhooks,
+		Schedules: n.automation.Schedules, NoteChange: n.journal.NoteChange})
 	return nil
 }
 

@@ -292,7 +292,7 @@ func TestConsoleTransferIsRefused(t *testing.T) {
 
 // Readers may export, and writers may add rows. To other accounts the database appears not to
 // exist.
-func TestWhoMayTransfer(t *testing.T) {
+func TestConsoleTransferPrivileges(t *testing.T) {
 	t.Parallel()
 	ann, writer, reader, other := newVisitors(t)
 	ann.imports("1 table, 1 row", "one", "x.sql",
@@ -410,7 +410,7 @@ func TestConsoleImportNamesSkippedRows(t *testing.T) {
 }
 
 // A browser that disconnects during an upload leaves no temporary file.
-func TestCutUploadLeavesNothing(t *testing.T) {
+func TestInterruptedUploadLeavesNoFile(t *testing.T) {
 	t.Parallel()
 	ann, _, _, _ := newVisitors(t)
 	body, send := io.Pipe()

@@ -7,7 +7,7 @@ import (
 )
 
 // Operations encode an empty list as [], never as null. On a new node most lists are empty.
-func TestEmptyListsAreLists(t *testing.T) {
+func TestEmptyListsAreNotNull(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
 	operations := n.operations()

@@ -31,11 +31,11 @@ func (n *Node) device(ctx context.Context, remote netip.Addr) (auth.Identity, bo
 	channel := auth.Channel{Remote: &net.TCPAddr{IP: remote.AsSlice()}, Service: auth.ServiceSubmission}
 	who, err := n.connections.Identify(a, channel, auth.Credential{Kind: auth.KindDevice,
 		Valid: func(ctx context.Context) (bool, error) {
-			now, err := n.Store.DeviceAccount(ctx, remote)
+			current, err := n.Store.DeviceAccount(ctx, remote)
 			if err != nil && storage.KindOf(err) != storage.KindNotFound {
 				return false, err
 			}
-			return now.ID == a.ID, nil
+			return current.ID == a.ID, nil
 		}})
 	return who, err == nil
 }

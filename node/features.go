@@ -24,8 +24,8 @@ import (
 	"trivet/node/internal/steering"
 )
 
-// declare returns all features. Pages are mounted, and findings reported, in this order.
-func (n *Node) declare() []feature.Part {
+// declareFeatures returns all features. Pages are mounted, and findings reported, in this order.
+func (n *Node) declareFeatures() []feature.Part {
 	return []feature.Part{
 		gatepart.Feature(n.Replica, n.journal),
 		n.access.Feature(),
@@ -34,7 +34,7 @@ func (n *Node) declare() []feature.Part {
 		n.calendars.Feature().WithPages(n.mountGroupware),
 		n.consoleFeature().WithPages(n.mountConsole),
 		n.zones.Feature(),
-		n.automated.Feature().WithPages(n.mountAutomation),
+		n.automation.Feature().WithPages(n.mountAutomation),
 		n.tiering.Feature(),
 		n.dbmail.Feature().WithPages(n.mountDatabaseMail),
 		n.fetching.Feature().WithPages(n.mountFetching),
@@ -61,7 +61,7 @@ func (n *Node) declare() []feature.Part {
 		encryptionpart.Feature(n.Replica, n.backups),
 		n.certs.Feature(),
 		n.cluster.Feature(),
-		steering.Feature(n.cluster, n.front),
+		steering.Feature(n.cluster, n.balancer),
 		n.doctor.Feature(),
 		n.integrity.Feature(),
 		n.jobs.Feature(),
@@ -74,7 +74,7 @@ func (n *Node) declare() []feature.Part {
 
 // addFeatures collects the declarations, and passes them to the parts that loop over them.
 func (n *Node) addFeatures() {
-	n.features = n.declare()
+	n.features = n.declareFeatures()
 	n.journal.Reads = nil
 	n.Gate.Declared = nil
 	n.cluster.Features = n.features
@@ -89,7 +89,7 @@ func (n *Node) addFeatures() {
 
 // heldJobs lists the background jobs that the gate holds. A node that does not serve has none.
 func (n *Node) heldJobs(context.Context) (all []gate.Waiting, _ error) {
-	jobs := n.started.Load()
+	jobs := n.startedJobs.Load()
 	if jobs == nil {
 		return nil, nil
 	}

@@ -12,7 +12,7 @@ import (
 	"trivet/storage/engine"
 )
 
-func TestFeaturesAnswerEverything(t *testing.T) {
+func TestFeatureDeclarationsAreComplete(t *testing.T) {
 	t.Parallel()
 	n, _ := startNode(t)
 	owners := map[string]string{}
@@ -52,7 +52,7 @@ func TestFeaturesAnswerEverything(t *testing.T) {
 	}
 }
 
-func TestOpenQuestionsAreFound(t *testing.T) {
+func TestIncompleteDeclarationIsReported(t *testing.T) {
 	empty := feature.Part{Operations: map[string]control.Operation{"toy.add": nil}, Data: []feature.Data{{}}}
 	for _, field := range strings.Fields("Name Reads Pages Findings Jobs List Lock Removal Restore") {
 		if err := empty.Check(); err == nil || !strings.Contains(err.Error(), field) {

@@ -19,19 +19,19 @@ import (
 )
 
 // mountSetup mounts the setup wizard.
-func (n *Node) mountSetup() error { return n.shell.MountSetup(firstRun{n}, n.zones.Services) }
+func (n *Node) mountSetup() error { return n.shell.MountSetup(setupBackend{n}, n.zones.Services) }
 
-// firstRun implements the setup wizard's backend.
-type firstRun struct{ node *Node }
+// setupBackend implements the setup wizard's backend.
+type setupBackend struct{ node *Node }
 
 // CheckDomain implements [web.SetupDesk].
-func (f firstRun) CheckDomain(ctx context.Context, domain string) ([]web.SetupRecord, error) {
-	wanted, err := f.node.zones.Records(ctx, control.Named{Name: domain})
+func (b setupBackend) CheckDomain(ctx context.Context, domain string) ([]web.SetupRecord, error) {
+	wanted, err := b.node.zones.Records(ctx, control.Named{Name: domain})
 	if err != nil {
 		return nil, err
 	}
 
-	findings, err := f.node.zones.Check(ctx, control.Named{Name: domain})
+	findings, err := b.node.zones.Check(ctx, control.Named{Name: domain})
 	var records []web.SetupRecord
 	for _, found := range findings {
 		record := web.SetupRecord{
@@ -85,29 +85,29 @@ func plainValue(r zone.Record) web.SetupValue {
 }
 
 // Certificate implements [web.SetupCertifier].
-func (f firstRun) Certificate(ctx context.Context) (web.SetupCertificate, error) {
-	host := f.node.PublicName()
-	s, err := f.node.certs.StatusOf(ctx, host)
+func (b setupBackend) Certificate(ctx context.Context) (web.SetupCertificate, error) {
+	host := b.node.PublicName()
+	s, err := b.node.certs.StatusOf(ctx, host)
 	return web.SetupCertificate{Host: host, Authority: s.Authority, Ordered: s.Agreed,
 		Issued: s.Issued, Problem: s.Problem}, err
 }
 
 // OrderCertificate implements [web.SetupCertifier].
-func (f firstRun) OrderCertificate(ctx context.Context, by storage.Account) error {
-	return administration{f.node, f.node.operations()}.Operate(ctx, by, "certificate.acme",
+func (b setupBackend) OrderCertificate(ctx context.Context, by storage.Account) error {
+	return administration{b.node, b.node.operations()}.Operate(ctx, by, "certificate.acme",
 		certs.ACMEChange{Agreed: new(true)}, &certs.ACMESettings{})
 }
 
 // Trace implements [web.SetupDesk].
-func (f firstRun) Trace(ctx context.Context, what string) ([]storage.Traced, error) {
-	return f.node.Store.Trace(ctx, what)
+func (b setupBackend) Trace(ctx context.Context, what string) ([]storage.Traced, error) {
+	return b.node.Store.Trace(ctx, what)
 }
 
 // SendTest implements [web.SetupDesk]. The test message is signed and delivered like any other.
-func (f firstRun) SendTest(
+func (b setupBackend) SendTest(
 	ctx context.Context, from storage.Account, to, subject, text string,
 ) (string, error) {
-	n := f.node
+	n := b.node
 	var random [8]byte
 	rand.Read(random[:]) // never fails, see crypto/rand
 

@@ -84,8 +84,8 @@ var fates = map[string]struct{ lock, restore string }{
 	"webhook":          {"listed", "restored"},
 }
 
-// life is a node on which Ann has something of every kind.
-type life struct {
+// lifeCycle is a node on which Ann has something of every kind.
+type lifeCycle struct {
 	*testing.T
 	node *Node
 	ann  storage.Account
@@ -93,7 +93,7 @@ type life struct {
 
 const annAddress = "ann@example.org"
 
-func (l *life) must(errs ...error) {
+func (l *lifeCycle) must(errs ...error) {
 	l.Helper()
 	for i, err := range errs {
 		if err != nil {
@@ -103,7 +103,7 @@ func (l *life) must(errs ...error) {
 }
 
 // do calls an operation with a JSON object whose braces are left out. "NAME@" is in example.org.
-func (l *life) do(operation, fields string) any {
+func (l *lifeCycle) do(operation, fields string) any {
 	l.Helper()
 	body := "{" + strings.ReplaceAll(fields, `@"`, `@example.org"`) + "}"
 	result, err := l.node.operations()[operation](l.Context(), []byte(body))
@@ -111,18 +111,18 @@ func (l *life) do(operation, fields string) any {
 	return result
 }
 
-func (l *life) addAccount(address string) storage.Account {
+func (l *lifeCycle) addAccount(address string) storage.Account {
 	a, err := l.node.Store.CreateAccount(l.Context(), storage.NewAccount{Address: address, Verifier: auth.NoPassword()})
 	l.must(err)
 	return a
 }
 
-func newLife(t *testing.T) *life {
+func newLifeCycle(t *testing.T) *lifeCycle {
 	need.FullRun(t)
 	t.Parallel()
 	n, _ := startNode(t)
 	await.True(t, "the feature level", func() bool { return n.Store.Level() == storage.Level })
-	l := &life{T: t, node: n}
+	l := &lifeCycle{T: t, node: n}
 	l.ann = l.addAccount(annAddress)
 	bob := l.addAccount("bob@example.org")
 	l.addLogins()
@@ -147,7 +147,7 @@ var (
 	bobReads, _  = json.Marshal(collection.Share{Grantee: "bob@example.org", Access: collection.Read})
 )
 
-func (l *life) addLogins() {
+func (l *lifeCycle) addLogins() {
 	ctx := l.Context()
 	s := l.node.Store
 	id := l.ann.ID
@@ -171,7 +171,7 @@ func (l *life) addLogins() {
 	l.must(err)
 }
 
-func (l *life) addMailSettings(bob storage.Account) {
+func (l *lifeCycle) addMailSettings(bob storage.Account) {
 	ctx := l.Context()
 	s := l.node.Store
 	id := l.ann.ID
@@ -206,7 +206,7 @@ func (l *life) addMailSettings(bob storage.Account) {
 	l.do("suppression.add", `"address":"ann@","recipient":"pat@example.net"`)
 }
 
-func (l *life) addDatabase() {
+func (l *lifeCycle) addDatabase() {
 	l.do("database.create", `"name":"shop","owner":"admin@"`)
 	l.do("database.grant", `"name":"shop","address":"ann@","privilege":"own"`)
 	l.do("database.grant", `"name":"shop","address":"bob@","privilege":"read"`)
@@ -215,7 +215,7 @@ func (l *life) addDatabase() {
 	l.do("schedule.set", `"address":"ann@","database":"shop","name":"sum","sql":"SELECT 1","cron":"0 7 29 2 *","to":["bob@"]`)
 }
 
-func (l *life) addAssistant() {
+func (l *lifeCycle) addAssistant() {
 	ctx := l.Context()
 	s := l.node.Store.Assistants
 	l.must(s.Allow(ctx))
@@ -224,7 +224,7 @@ func (l *life) addAssistant() {
 	l.must(err, s.Record(ctx, assistantstate.Call{Account: l.ann.ID, Assistant: id, Tool: "query"}))
 }
 
-func (l *life) addSite() {
+func (l *lifeCycle) addSite() {
 	ctx := l.Context()
 	s := l.node.Store
 	l.must(s.Sites.Create(ctx, "club", []string{"club.example.org"}, ""))
@@ -240,7 +240,7 @@ func (l *life) addSite() {
 }
 
 // each calls check for every kind of data of every feature.
-func (l *life) each(check func(feature.Data)) {
+func (l *lifeCycle) each(check func(feature.Data)) {
 	for _, f := range l.node.features {
 		for _, d := range f.Data {
 			if d.Kind != "" {
@@ -250,7 +250,7 @@ func (l *life) each(check func(feature.Data)) {
 	}
 }
 
-func (l *life) has(a storage.Account, d feature.Data) bool {
+func (l *lifeCycle) has(a storage.Account, d feature.Data) bool {
 	if fates[d.Kind].restore == "dropped" { // it has no list
 		d.List = feature.Select("SELECT 1 FROM " + strings.Fields(d.Tables)[0] + " WHERE account_id = ?")
 	}
@@ -260,7 +260,7 @@ func (l *life) has(a storage.Account, d feature.Data) bool {
 }
 
 // expect checks which kinds of data an account has.
-func (l *life) expect(a storage.Account, want func(feature.Data) bool) {
+func (l *lifeCycle) expect(a storage.Account, want func(feature.Data) bool) {
 	l.Helper()
 	l.each(func(d feature.Data) {
 		if got := l.has(a, d); got != want(d) {
@@ -273,7 +273,7 @@ func everything(feature.Data) bool { return true }
 func nothing(feature.Data) bool    { return false }
 
 func TestEveryFeatureAtLockOut(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	locked := l.do("account.lock", `"name":"ann@"`).(access.Locked)
 	l.expect(l.ann, func(d feature.Data) bool { return fates[d.Kind].lock != "revoked" })
 
@@ -299,12 +299,12 @@ var unviewed = map[string]string{
 	"spam-correction": "the same",
 }
 
-func (l *life) entries() []accountpart.Entry {
+func (l *lifeCycle) entries() []accountpart.Entry {
 	return l.do("account.show", `"name":"ann@","details":true`).(accountpart.View).Entries
 }
 
 // addViewed gives Ann what only the view of an account shows.
-func (l *life) addViewed() {
+func (l *lifeCycle) addViewed() {
 	l.do("alias.add", `"address":"sales@","targets":["ann@","bob@"]`)
 	l.do("alias.add", `"address":"office@","targets":["sales@"]`)
 	l.do("domain.set", `"name":"example.org","catch_all":"ann@"`)
@@ -318,7 +318,7 @@ func (l *life) addViewed() {
 }
 
 func TestEveryFeatureInTheView(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	l.addViewed()
 	entries := l.entries()
 
@@ -349,7 +349,7 @@ func TestEveryFeatureInTheView(t *testing.T) {
 }
 
 func TestLockOutSuspendsForwarding(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	ctx := t.Context()
 	s := l.node.Store
 	l.must(
@@ -369,7 +369,7 @@ func TestLockOutSuspendsForwarding(t *testing.T) {
 }
 
 func TestEveryFeatureAtRename(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	l.do("account.rename", `"name":"ann@","to":"anna@"`)
 	l.ann.Address = "anna@example.org"
 	l.expect(l.ann, everything)
@@ -378,20 +378,20 @@ func TestEveryFeatureAtRename(t *testing.T) {
 }
 
 func TestEveryFeatureAtRemovalAndUndo(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	l.do("account.remove", `"name":"ann@"`)
 	l.do("account.restore", `"name":"ann@"`)
 	l.expect(l.ann, func(d feature.Data) bool { return d.Removal == feature.Undoable })
 }
 
 func TestEveryFeatureAtReuseOfTheName(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	l.do("account.remove", `"name":"ann@"`)
 	l.expect(l.addAccount(annAddress), nothing)
 }
 
 func TestEveryFeatureAtErasure(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	l.do("account.erase", `"account":"ann@"`)
 	l.expect(l.ann, nothing)
 	left, err := l.node.Store.Erasures.AccountData(t.Context(), l.ann.ID)
@@ -407,7 +407,7 @@ type silentRestore struct{ transfer.Silent }
 func (silentRestore) Restoring(int64, int64) {}
 
 // backUp returns a function that restores Ann from a new backup, and returns the notes.
-func (l *life) backUp() func(to string) string {
+func (l *lifeCycle) backUp() func(to string) string {
 	repository, err := backups.Open(l.TempDir(), &backup.Access{}, backup.Keys{})
 	l.must(err)
 	job := backups.Job{State: backups.ControlState{Client: control.NewClient(l.node.Dir)}, Repository: repository,
@@ -425,7 +425,7 @@ func (l *life) backUp() func(to string) string {
 }
 
 func TestEveryFeatureAtRestore(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	restore := l.backUp()
 	l.do("account.rename", `"name":"bob@","to":"rob@"`)
 	if notes := restore(""); notes != "" {
@@ -461,7 +461,7 @@ func TestEveryFeatureAtRestore(t *testing.T) {
 }
 
 func TestRestoreGivesNothingToNamesakes(t *testing.T) {
-	l := newLife(t)
+	l := newLifeCycle(t)
 	restore := l.backUp()
 	l.do("database.drop", `"name":"shop"`)
 	l.do("database.create", `"name":"shop","owner":"admin@"`)

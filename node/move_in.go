@@ -203,22 +203,22 @@ func (m moveIn) importMail(ctx context.Context, task moveTask) {
 	}
 	defer context.AfterFunc(ctx, func() { imports.StopImport(who.ID) })()
 
-	now := imports.Import(who.ID)
-	for ; !now.Ended && now.Node == ""; now = imports.Import(who.ID) {
-		log.put(task.moveStep, "running", web.NewPhrase("move.so-far", now.Came))
+	progress := imports.Import(who.ID)
+	for ; !progress.Ended && progress.Node == ""; progress = imports.Import(who.ID) {
+		log.put(task.moveStep, "running", web.NewPhrase("move.so-far", progress.Came))
 		time.Sleep(movePollTime)
 	}
 
 	failure := ""
 	switch {
-	case now.Node != "": // the owner has started another import there
+	case progress.Node != "": // the owner has started another import there
 		failure = mail.HitchBusy.Key()
-	case now.Hitch != "":
-		failure = now.Hitch.Key()
+	case progress.Hitch != "":
+		failure = progress.Hitch.Key()
 	}
 
-	task.Details = slices.Concat(now.Reasons, now.Notes)
-	log.finish(task.moveStep, failure, now.Found, now.Came, now.Already, now.Skipped)
+	task.Details = slices.Concat(progress.Reasons, progress.Notes)
+	log.finish(task.moveStep, failure, progress.Found, progress.Came, progress.Already, progress.Skipped)
 }
 
 // pull imports calendars or contacts. Like the command, it may reach private networks.

@@ -68,43 +68,43 @@ type Node struct {
 	*replica.Replica
 	parts
 	servers
-	features []feature.Part
-	started  atomic.Pointer[[]work.Job] // the background jobs; nil before Serve
-	unlock   func()                     // unlocks the data directory
-	resumed  bool                       // the listeners were inherited, so clients may be waiting
+	features    []feature.Part
+	startedJobs atomic.Pointer[[]work.Job] // the background jobs; nil before Serve
+	unlock      func()                     // unlocks the data directory
+	resumed     bool                       // the listeners were inherited, so clients may be waiting
 }
 
 // parts holds the components from the subpackages, in dependency order.
 type parts struct {
-	metrics   *metrics.Metrics
-	front     *balancer.Front
-	jobs      *jobs.Runner
-	journal   *journal.Journal
-	notifier  *notify.Notifier
-	cluster   *cluster.Membership
-	integrity *integrity.Checker
-	certs     *certs.Manager
-	zones     *zone.Zones
-	calendars *calendars.Part
-	directory *manage.Directory
-	manifest  *manifest.Applier
-	outbound  *outbound.Sender
-	reports   *reports.Reporter
-	spam      *antispam.Service
-	backups   *backups.Scheduler
-	tiering   *tiering.Service
-	sites     *sites.Service
-	automated *automation.Part
-	dbmail    *dbmail.Part
-	fetching  *fetching.Part
-	sso       *sso.Service
-	provision *provision.API
-	privacy   *privacy.Service
-	apps      *apps.Service
-	access    *access.Service
-	doctor    *doctor.Node
-	alerts    *alerts.Monitor
-	mail      *mail.Service
+	metrics    *metrics.Metrics
+	balancer   *balancer.Front
+	jobs       *jobs.Runner
+	journal    *journal.Journal
+	notifier   *notify.Notifier
+	cluster    *cluster.Membership
+	integrity  *integrity.Checker
+	certs      *certs.Manager
+	zones      *zone.Zones
+	calendars  *calendars.Part
+	directory  *manage.Directory
+	manifest   *manifest.Applier
+	outbound   *outbound.Sender
+	reports    *reports.Reporter
+	spam       *antispam.Service
+	backups    *backups.Scheduler
+	tiering    *tiering.Service
+	sites      *sites.Service
+	automation *automation.Part
+	dbmail     *dbmail.Part
+	fetching   *fetching.Part
+	sso        *sso.Service
+	provision  *provision.API
+	privacy    *privacy.Service
+	apps       *apps.Service
+	access     *access.Service
+	doctor     *doctor.Node
+	alerts     *alerts.Monitor
+	mail       *mail.Service
 
 	connections *auth.Connections
 }
@@ -173,7 +173,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 		return nil, err
 	}
 
-	stamp(o.Dir, o.Log)
+	renewStamp(o.Dir, o.Log)
 	if err := o.Dir.CheckListens(o.Settings.Listen); err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func Open(ctx context.Context, o Options) (n *Node, err error) {
 	n.resumed = len(o.Inherited) > 0
 	n.unlock = func() {
 		leaveEmptyWALs(o.Dir, o.Log)
-		stamp(o.Dir, o.Log)
+		renewStamp(o.Dir, o.Log)
 		unlock()
 	}
 	return n, nil
@@ -231,7 +231,7 @@ func assemble(o Options, open config.Listeners) (n *Node, err error) {
 	n.cluster.Description = o.Description
 	n.addFeatures()
 
-	if err := n.OpenLog(n.network); err != nil {
+	if err := n.OpenLog(n.configureRaft); err != nil {
 		return nil, errors.Join(adviseOnLog(o.Dir, err), n.Store.Close())
 	}
 
@@ -247,7 +247,7 @@ func (n *Node) makeParts() {
 		Now: r.Now, MaxIsolation: time.Duration(r.Settings.MaxIsolation),
 		InContact: func() bool { return r.Raft.InContact() }}) // the log is not open yet
 	n.translateSQL()
-	n.front = balancer.New(r.Settings.ProxyProtocol, r.Log)
+	n.balancer = balancer.New(r.Settings.ProxyProtocol, r.Log)
 	n.jobs = jobs.NewRunner()
 	n.journal = journal.New(r)
 	n.notifier = notify.New(r)
@@ -273,7 +273,7 @@ func (n *Node) makeParts() {
 	n.sites = sites.New(r, sites.Parts{Cluster: n.cluster, Certs: n.certs, Journal: n.journal,
 		Spam: n.spam, Outbound: n.outbound, Auth: n.authenticator.Load, Connections: n.connections})
 	n.fetching = fetching.New(r, n.spam, n.outbound, n.submitter)
-	n.automated = automation.New(r, n.outbound, n.submitter)
+	n.automation = automation.New(r, n.outbound, n.submitter)
 	n.dbmail = dbmail.New(r, n.sites, n.submitter)
 
 	n.sso = sso.New(r, n.journal)
@@ -296,9 +296,9 @@ func (n *Node) makeParts() {
 	n.mail = n.newMailService()
 }
 
-// network adds the peer transport and the handlers for other nodes' requests to the Raft
+// configureRaft adds the peer transport and the handlers for other nodes' requests to the Raft
 // configuration.
-func (n *Node) network(c *raft.Config) error {
+func (n *Node) configureRaft(c *raft.Config) error {
 	c.Handlers = n.SQLHandlers()
 	for _, f := range n.features {
 		maps.Copy(c.Handlers, f.Peers)
@@ -335,7 +335,7 @@ func (n *Node) serving() error { return cmp.Or(n.Raft.Serving(), n.ready()) }
 func (n *Node) answerCheck(from netip.Addr) error {
 	err := n.serving()
 	if err == nil {
-		n.front.NoteCheck(from)
+		n.balancer.NoteCheck(from)
 	}
 	return err
 }

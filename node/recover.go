@@ -45,8 +45,8 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 	}
 	defer unlock()
 
-	again := dir.Has(recoveringFile) // an earlier recovery was interrupted
-	if !again {
+	resuming := dir.Has(recoveringFile) // an earlier recovery was interrupted
+	if !resuming {
 		if err := beginRecovery(dir); err != nil {
 			return r, err
 		}
@@ -54,7 +54,7 @@ func Recover(ctx context.Context, dir datadir.Dir) (r Recovered, err error) {
 
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Recover(replica.RaftConfig(dir, s, log, nil)); err != nil {
-		if !again && !errors.Is(err, raft.ErrUnknown) { // nothing has changed
+		if !resuming && !errors.Is(err, raft.ErrUnknown) { // nothing has changed
 			err = errors.Join(err, forgetRecovery(dir))
 		}
 		return r, adviseOnLog(dir, err)
@@ -161,7 +161,7 @@ func (n *Node) recover(
 	if r.Held, err = n.Store.Recover(ctx, before); err != nil {
 		return r, 0, err
 	}
-	if r.Waiting, err = n.inherit(ctx); err != nil {
+	if r.Waiting, err = n.recordPausedWork(ctx); err != nil {
 		return r, 0, err
 	}
 
@@ -176,8 +176,8 @@ func (n *Node) recover(
 	return r, durable, err
 }
 
-// inherit records the work that a restore or a recovery has paused, and lists it.
-func (n *Node) inherit(ctx context.Context) ([]gate.Waiting, error) {
+// recordPausedWork records the work that a restore or a recovery has paused, and lists it.
+func (n *Node) recordPausedWork(ctx context.Context) ([]gate.Waiting, error) {
 	if err := n.Gate.Inherit(ctx); err != nil {
 		return nil, err
 	}

@@ -22,15 +22,15 @@ func (n *Node) AwaitRestart(ctx context.Context) bool {
 		return false
 	}
 
-	n.resign(ctx)
+	n.transferLeadership(ctx)
 	n.Log.Error("exiting so that the process is restarted: nothing acknowledged is lost",
 		"error", cause)
 	return true
 }
 
-// resign transfers leadership, if this node leads, so that the other nodes need not wait for an
+// transferLeadership transfers leadership, if this node leads, so that the other nodes need not wait for an
 // election timeout.
-func (n *Node) resign(ctx context.Context) {
+func (n *Node) transferLeadership(ctx context.Context) {
 	if !n.Leads() {
 		return
 	}
@@ -59,12 +59,12 @@ func (n *Node) finishOwnCommits(ctx context.Context) {
 // divertClients turns readiness off and gives up leadership. If a balancer follows readiness and has
 // another node to choose, this one serves as usual until the balancer has had time to notice.
 func (n *Node) divertClients(ctx context.Context) {
-	wait := n.front.Watched() && !n.Raft.Single() && n.Raft.Ready() == nil
+	wait := n.balancer.Watched() && !n.Raft.Single() && n.Raft.Ready() == nil
 	noticed := time.After(n.Settings.DrainTime())
 	n.web.Drain()
 	n.Raft.Drain()
 	n.finishOwnCommits(ctx)
-	n.resign(ctx)
+	n.transferLeadership(ctx)
 
 	if wait {
 		<-noticed
@@ -86,7 +86,7 @@ func (n *Node) clientPorts() (open config.Listeners, ports []*handover.Listener)
 	}
 
 	for name, l := range open {
-		open[name] = n.front.Listen(name, l)
+		open[name] = n.balancer.Listen(name, l)
 	}
 	return open, ports
 }

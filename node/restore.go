@@ -104,7 +104,7 @@ func (n *Node) finishRestore(ctx context.Context, mode gatestate.Mode) (r Recove
 	if err := n.backups.Unschedule(ctx); err != nil {
 		return r, err
 	}
-	if r.Waiting, err = n.inherit(ctx); err != nil {
+	if r.Waiting, err = n.recordPausedWork(ctx); err != nil {
 		return r, err
 	}
 

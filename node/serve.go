@@ -38,20 +38,20 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 		return err
 	}
 
-	run := &serving{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
-	first, held := early, []service(nil)
+	group := &serviceGroup{log: n.Log, failed: make(chan error, len(config.ListenNames)+2)}
+	first, delayed := early, []service(nil)
 	if n.resumed && !n.lacksState() { // delay HTTP so that waiting clients get no 503
-		first, held = early[:1], early[1:]
+		first, delayed = early[:1], early[1:]
 	}
-	run.start(first)
+	group.start(first)
 
 	background, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
 
 	n.guard = auth.NewGuard(n.Store, n.guardConfig())
 	earlyJobs, lateJobs := n.backgroundJobs()
-	n.started.Store(new(slices.Concat(earlyJobs, lateJobs)))
-	run.wait.Go(func() { n.Work(background, earlyJobs...) })
+	n.startedJobs.Store(new(slices.Concat(earlyJobs, lateJobs)))
+	group.wait.Go(func() { n.Work(background, earlyJobs...) })
 
 	n.cluster.Gather(ctx)
 	n.waitForMail(ctx)
@@ -64,12 +64,12 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	late, err := n.mailServices(open)
 	if err != nil {
 		n.Log.Error("cannot start the mail services", "error", err)
-		run.failed <- err
+		group.failed <- err
 	}
 
-	run.start(held)
-	run.start(late)
-	run.wait.Go(func() { n.Work(background, lateJobs...) })
+	group.start(delayed)
+	group.start(late)
+	group.wait.Go(func() { n.Work(background, lateJobs...) })
 
 	if ctx.Err() == nil && err == nil {
 		n.Log.Info("ready", "node", n.ID(), "listen", n.Listening().Addresses())
@@ -79,14 +79,14 @@ func (n *Node) Serve(ctx context.Context, onReady func()) error {
 	select {
 	case <-ctx.Done():
 		n.Log.Info("stopping")
-		run.ending.Store(true)
+		group.stopping.Store(true)
 		n.divertClients(background)
 		n.handOver(background, ports)
-	case err = <-run.failed:
+	case err = <-group.failed:
 	}
 
 	stop()
-	run.stop(append(early, late...), time.Duration(n.Settings.ShutdownTimeout))
+	group.stop(append(early, late...), time.Duration(n.Settings.ShutdownTimeout))
 	return err
 }
 
@@ -111,28 +111,28 @@ func (n *Node) waitForMail(ctx context.Context) {
 
 func (n *Node) lacksState() bool { return n.Dir.Joining() || n.Store.Damaged() != nil }
 
-// serving tracks the running services.
+// serviceGroup tracks the running services.
 // Only Serve calls its methods. Each service has a goroutine, which reports through failed.
-type serving struct {
-	log    *slog.Logger
-	failed chan error     // the first error of each service
-	ending atomic.Bool    // the errors of services are now expected, and ignored
-	wait   sync.WaitGroup // for the services and the background jobs
+type serviceGroup struct {
+	log      *slog.Logger
+	failed   chan error     // the first error of each service
+	stopping atomic.Bool    // the errors of services are now expected, and ignored
+	wait     sync.WaitGroup // for the services and the background jobs
 }
 
-func (r *serving) start(services []service) {
+func (g *serviceGroup) start(services []service) {
 	for _, s := range services {
-		r.wait.Go(func() {
-			if err := s.serve(s.listener); err != nil && !r.ending.Load() {
-				r.failed <- fmt.Errorf("serve %s: %w", s.name, err)
+		g.wait.Go(func() {
+			if err := s.serve(s.listener); err != nil && !g.stopping.Load() {
+				g.failed <- fmt.Errorf("serve %s: %w", s.name, err)
 			}
 		})
 	}
 }
 
 // stop shuts all services down in parallel and closes the sessions that remain after timeout.
-func (r *serving) stop(services []service, timeout time.Duration) {
-	r.ending.Store(true)
+func (g *serviceGroup) stop(services []service, timeout time.Duration) {
+	g.stopping.Store(true)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 
@@ -140,14 +140,14 @@ func (r *serving) stop(services []service, timeout time.Duration) {
 	for _, s := range services {
 		all.Go(func() {
 			if err := s.shutdown(ctx); err != nil {
-				r.log.Warn("sessions were cut off", "listener", s.name, "error", err)
+				g.log.Warn("sessions were cut off", "listener", s.name, "error", err)
 			}
 			s.listener.Close()
 		})
 	}
 
 	all.Wait()
-	r.wait.Wait()
+	g.wait.Wait()
 }
 
 // readyTimeout is how long the mail listeners wait for the Raft log before they serve anyway,

@@ -43,24 +43,24 @@ func SetUpNamed(
 	ctx context.Context, dir datadir.Dir, admin FirstAdmin, domain, service string, s config.Settings,
 ) (records []zone.Record, err error) {
 	err = dir.Install(s, func(partial datadir.Dir) (err error) {
-		records, err = firstState(ctx, partial, firstData{admin: admin, domain: domain, service: service}, s)
+		records, err = bootstrapCluster(ctx, partial, initialData{admin: admin, domain: domain, service: service}, s)
 		return err
 	})
 	return records, err
 }
 
-// firstData holds the contents of a new cluster.
-type firstData struct {
+// initialData holds the contents of a new cluster.
+type initialData struct {
 	admin    FirstAdmin
 	domain   string
 	service  string // the service name, if any
 	settings string // a settings text, if any
 }
 
-// firstState bootstraps a single-node cluster, creates the domain and its administrator, and
+// bootstrapCluster bootstraps a single-node cluster, creates the domain and its administrator, and
 // returns the domain's DNS records.
-func firstState(
-	ctx context.Context, dir datadir.Dir, first firstData, s config.Settings,
+func bootstrapCluster(
+	ctx context.Context, dir datadir.Dir, first initialData, s config.Settings,
 ) (records []zone.Record, err error) {
 	log := slog.New(slog.DiscardHandler)
 	if err := raft.Bootstrap(replica.RaftConfig(dir, s, log, nil)); err != nil {
@@ -77,7 +77,7 @@ func firstState(
 }
 
 // initializeCluster fills the empty state of a new cluster, and returns its domain's DNS records.
-func (n *Node) initializeCluster(ctx context.Context, first firstData) ([]zone.Record, error) {
+func (n *Node) initializeCluster(ctx context.Context, first initialData) ([]zone.Record, error) {
 	limited, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 

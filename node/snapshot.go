@@ -81,9 +81,9 @@ func markCopy(d datadir.Dir) error {
 	return d.MarkAsCopy(true)
 }
 
-// stamp renews the stamp file, so that a later start can tell the directory from copies made before
+// renewStamp renews the stamp file, so that a later start can tell the directory from copies made before
 // now.
-func stamp(d datadir.Dir, log *slog.Logger) {
+func renewStamp(d datadir.Dir, log *slog.Logger) {
 	if err := d.Stamp(); err != nil {
 		log.Warn("cannot write the stamp file; a restored copy of the data directory may go unnoticed", "error", err)
 	}

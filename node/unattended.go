@@ -31,13 +31,13 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 	}
 
 	found := func(partial datadir.Dir, s config.Settings) error {
-		first, err := readFirstData(plan)
+		first, err := readInitialData(plan)
 		if err != nil {
 			return err
 		}
 
 		log.Info("founding a cluster", "admin", plan.Admin, "hint", "'trivet domain dns "+first.domain+"' lists its DNS records")
-		_, err = firstState(ctx, partial, first, s)
+		_, err = bootstrapCluster(ctx, partial, first, s)
 		return err
 	}
 	if !plan.Alone() {
@@ -49,19 +49,19 @@ func SetUpByPlan(ctx context.Context, dir datadir.Dir, s config.Settings, log *s
 	return dir.Install(s, func(partial datadir.Dir) error { return found(partial, s) })
 }
 
-// readFirstData reads the files that a plan names for the founding.
-func readFirstData(plan founding.Plan) (firstData, error) {
+// readInitialData reads the files that a plan names for the founding.
+func readInitialData(plan founding.Plan) (initialData, error) {
 	if plan.Admin == "" || plan.AdminPasswordFile == "" {
-		return firstData{}, config.Usagef("the data directory is empty: to found a cluster, set admin and " +
+		return initialData{}, config.Usagef("the data directory is empty: to found a cluster, set admin and " +
 			"admin-password-file (TRIVET_ADMIN, TRIVET_ADMIN_PASSWORD_FILE); to join one, set invitation-file")
 	}
 
 	verifier, err := readVerifier(plan.AdminPasswordFile)
 	if err != nil {
-		return firstData{}, fmt.Errorf("admin-password-file: %w", err)
+		return initialData{}, fmt.Errorf("admin-password-file: %w", err)
 	}
 
-	first := firstData{domain: textutil.DomainOf(plan.Admin), service: plan.ServiceName}
+	first := initialData{domain: textutil.DomainOf(plan.Admin), service: plan.ServiceName}
 	first.admin.NewAccount = storage.NewAccount{Address: plan.Admin, Admin: true, Verifier: verifier}
 	if plan.SettingsFile == "" {
 		return first, nil
@@ -69,7 +69,7 @@ func readFirstData(plan founding.Plan) (firstData, error) {
 
 	text, err := os.ReadFile(plan.SettingsFile)
 	if err != nil {
-		return firstData{}, fmt.Errorf("settings-file: %w", err)
+		return initialData{}, fmt.Errorf("settings-file: %w", err)
 	}
 	first.settings = string(text)
 	return first, nil

@@ -53,7 +53,7 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 		return err
 	}
 
-	have, err := s.store.Credentials(r.Context(), v.Account.Address)
+	credentials, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
@@ -63,10 +63,10 @@ func (s *Shell) renderAccount(w http.ResponseWriter, r *http.Request, v *Visit,
 		return err
 	}
 
-	page.Programs = have.AppPasswords
+	page.Programs = credentials.AppPasswords
 	page.Scopes = auth.Scopes()
 	page.Factors = len(second.Factors)
-	page.Apart = have.Apart
+	page.Apart = credentials.Apart
 	return s.Render(w, r, v, View{Title: "account.title", Page: s.pages.account, Data: page, Status: status, Refusal: refusalOf(page.Problem)})
 }
 
@@ -81,16 +81,16 @@ func (s *Shell) changePassword(w http.ResponseWriter, r *http.Request, v *Visit)
 	if next != r.PostFormValue("again") {
 		return refuse(http.StatusBadRequest, "account.passwords-differ")
 	}
-	if status, problem := s.confirm(r, v); status != 0 {
+	if status, problem := s.confirmPassword(r, v); status != 0 {
 		return refuse(status, problem)
 	}
 
-	have, err := s.store.Credentials(r.Context(), v.Account.Address)
+	credentials, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
 
-	verifier, err := auth.NewVerifierLike(next, have.Verifier) // keeps app passwords working with SCRAM
+	verifier, err := auth.NewVerifierLike(next, credentials.Verifier) // keeps app passwords working with SCRAM
 	if err != nil {
 		return refuse(http.StatusBadRequest, passwordProblem(err))
 	}

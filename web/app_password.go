@@ -28,7 +28,7 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 		return s.renderAccount(w, r, v, accountPage{Problem: problem}, status)
 	}
 
-	if status, problem := s.confirm(r, v); status != 0 {
+	if status, problem := s.confirmPassword(r, v); status != 0 {
 		return refuse(status, problem)
 	}
 
@@ -38,13 +38,13 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 		return refuse(http.StatusBadRequest, "security.name-wrong")
 	}
 
-	have, err := s.store.Credentials(r.Context(), v.Account.Address)
+	credentials, err := s.store.Credentials(r.Context(), v.Account.Address)
 	if err != nil {
 		return err
 	}
 
 	password := auth.NewPassword()
-	verifier, err := auth.NewVerifierLike(password, have.Verifier)
+	verifier, err := auth.NewVerifierLike(password, credentials.Verifier)
 	if err != nil {
 		return err
 	}
@@ -62,8 +62,8 @@ func (s *Shell) addAppPassword(w http.ResponseWriter, r *http.Request, v *Visit)
 		return err
 	}
 
-	s.note(r, v, "password.add", name)
-	page := shown{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)}
+	s.auditChange(r, v, "password.add", name)
+	page := secretsPage{Title: "app.made", About: "app.made-about", Secret: password, Back: "/account", Apple: slices.Contains(appleScopes, scope)}
 	if scope == auth.ServiceJMAP {
 		page.Token = oauth.APIToken(v.Account.Address, password)
 	}
@@ -76,7 +76,7 @@ func (s *Shell) removeAppPassword(w http.ResponseWriter, r *http.Request, v *Vis
 		return err
 	}
 
-	s.note(r, v, "password.remove", name)
+	s.auditChange(r, v, "password.remove", name)
 	http.Redirect(w, r, "/account?done=app", http.StatusSeeOther)
 	return nil
 }

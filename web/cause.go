@@ -40,8 +40,8 @@ var families = []cause{
 	{"form.hold", regexp.MustCompile(`under a legal hold`)},
 }
 
-// place matches the part of an error that tells where in a document it arose, or how much was done before.
-var place = regexp.MustCompile(`\b(line|rule) \d+|after \d+ changes`)
+// errorLocation matches the part of an error that tells where in a document it arose, or how much was done before.
+var errorLocation = regexp.MustCompile(`\b(line|rule) \d+|after \d+ changes`)
 
 // phraseOf returns the phrase that an error wraps, or that of its cause or family, or else one without a key.
 // complete reports whether the phrase can replace the error's text.
@@ -56,7 +56,7 @@ func phraseOf(err error) (phrase Phrase, complete bool) {
 		return Phrase{}, false
 	}
 	if phrase := firstMatch(causes(), text); phrase.Key != "" && !strings.Contains(text, "\n") {
-		return phrase, !place.MatchString(text)
+		return phrase, !errorLocation.MatchString(text)
 	}
 	return firstMatch(families, text), false // a list of problems has no single cause
 }

@@ -44,7 +44,7 @@ func TestCausesExist(t *testing.T) {
 	}
 }
 
-func TestTranslationKeepsWhatItCannotSay(t *testing.T) {
+func TestPartialTranslationKeepsEnglishText(t *testing.T) {
 	_, noUnit := time.ParseDuration("5")
 	for _, c := range []struct {
 		text, summary string

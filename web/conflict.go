@@ -29,7 +29,7 @@ func (s *Shell) guardEdits(h Handler) Handler {
 			return h(w, r, v)
 		}
 
-		unlock, err := s.saving.lock(r.Context(), s.editedBy(r, v, seen))
+		unlock, err := s.saving.lock(r.Context(), s.formKeyOf(r, v, seen))
 		if err != nil {
 			return err
 		}

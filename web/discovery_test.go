@@ -55,7 +55,7 @@ func TestSTSPolicyIsServed(t *testing.T) {
 	}
 }
 
-func TestSTSPolicyHasAnotherIDWhenItIsAnother(t *testing.T) {
+func TestSTSPolicyIDChangesWithPolicy(t *testing.T) {
 	p := STSPolicy{Mode: STSTesting, MX: []string{"a.example.org"}}
 	same, other := p, STSPolicy{Mode: STSEnforce, MX: p.MX}
 	if p.ID() != same.ID() || p.ID() == other.ID() || len(p.ID()) > 32 || strings.Trim(p.ID(), "0123456789abcdef") != "" {

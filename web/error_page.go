@@ -18,8 +18,8 @@ type problem struct {
 	Login  bool   // the session has ended
 }
 
-// kinds maps each kind of storage error to an HTTP status and to the catalogue key "wrong.WORD".
-var kinds = map[storage.Kind]struct {
+// errorKinds maps each kind of storage error to an HTTP status and to the catalogue key "wrong.WORD".
+var errorKinds = map[storage.Kind]struct {
 	status int
 	word   string
 }{
@@ -31,8 +31,8 @@ var kinds = map[storage.Kind]struct {
 	storage.KindLimited: {http.StatusTooManyRequests, "limited"},
 }
 
-// texts maps an HTTP status to the catalogue key of its explanation.
-var texts = map[int]string{
+// statusTexts maps an HTTP status to the catalogue key of its explanation.
+var statusTexts = map[int]string{
 	http.StatusNotFound: "problem.not-found", http.StatusForbidden: "problem.forbidden", http.StatusUnauthorized: "problem.logged-out",
 	http.StatusServiceUnavailable: "problem.unavailable", http.StatusRequestEntityTooLarge: "problem.too-large",
 	http.StatusInternalServerError: "problem.internal",
@@ -41,8 +41,8 @@ var texts = map[int]string{
 // StatusOf returns the HTTP status for err, for a page that shows the error beside its form.
 func StatusOf(err error) int {
 	var typed *storage.Error
-	if errors.As(err, &typed) && kinds[typed.Kind].status != 0 {
-		return kinds[typed.Kind].status
+	if errors.As(err, &typed) && errorKinds[typed.Kind].status != 0 {
+		return errorKinds[typed.Kind].status
 	}
 	return http.StatusInternalServerError
 }
@@ -61,7 +61,7 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	switch {
 	case errors.Is(err, errNoPage):
 		status = http.StatusNotFound
-	case errors.Is(err, errNotForYou):
+	case errors.Is(err, errForbidden):
 		status = http.StatusForbidden
 	case errors.Is(err, errLoggedOut):
 		status = http.StatusUnauthorized
@@ -74,8 +74,8 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 	case errors.As(err, new(tier.ReadError)):
 		status = http.StatusServiceUnavailable
 		p.Detail = v.T("tier.unavailable")
-	case errors.As(err, &typed) && kinds[typed.Kind].status != 0:
-		status = kinds[typed.Kind].status
+	case errors.As(err, &typed) && errorKinds[typed.Kind].status != 0:
+		status = errorKinds[typed.Kind].status
 		p.Detail, p.Node = v.Wrong(typed)
 	}
 
@@ -83,8 +83,8 @@ func (s *Shell) fail(w http.ResponseWriter, r *http.Request, v *Visit, err error
 		s.log.Error("web page failed", "path", r.URL.Path, "error", err)
 	}
 
-	p.Text = v.T(cmp.Or(texts[status], "problem.refused"))
-	if texts[status] != "" && p.Node != "" {
+	p.Text = v.T(cmp.Or(statusTexts[status], "problem.refused"))
+	if statusTexts[status] != "" && p.Node != "" {
 		p.Detail = "" // Text already describes the kind
 	}
 	if err := s.Render(w, r, v, View{Title: "problem.title", Page: s.pages.problem, Data: p, Status: status, Narrow: true}); err != nil {

@@ -132,7 +132,7 @@ func TestModulesImport(t *testing.T) {
 }
 
 // Times are shown in the browser's time zone and the visitor's language.
-func TestTimesForPeople(t *testing.T) {
+func TestTimesAreLocalized(t *testing.T) {
 	ts := newTestShell(t)
 	zone := func(value string) *time.Location {
 		r, err := http.NewRequest("GET", ts.server.URL, nil)

@@ -23,19 +23,19 @@ func (s *Shell) Federate(
 ) func(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
 	s.federation = f
 	return func(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
-		return s.enter(w, r, who, localPath(next))
+		return s.continueLogin(w, r, who, localPath(next))
 	}
 }
 
 // SingleSignOn reports whether the login page offers single sign-on.
-func (s pageContext) SingleSignOn() bool {
-	return s.shell.federation != nil && s.shell.federation.Offered(context.Background())
+func (p pageContext) SingleSignOn() bool {
+	return p.shell.federation != nil && p.shell.federation.Offered(context.Background())
 }
 
 // Federated reports whether the visitor uses single sign-on, and so may have no password to confirm
 // changes with.
-func (s pageContext) Federated() bool {
-	return s.shell.federated(context.Background(), s.Visit)
+func (p pageContext) Federated() bool {
+	return p.shell.federated(context.Background(), p.Visit)
 }
 
 // freshLogin is how long after a single sign-on the user can confirm changes without a password.

@@ -22,8 +22,8 @@ type formKey struct {
 	account    int64  // set for a user's settings, whose paths are the same for all users
 }
 
-// editedBy returns the key of a posted form.
-func (s *Shell) editedBy(r *http.Request, v *Visit, seen htmlform.Stamp) formKey {
+// formKeyOf returns the key of a posted form.
+func (s *Shell) formKeyOf(r *http.Request, v *Visit, seen htmlform.Stamp) formKey {
 	key := formKey{path: strings.ToLower(r.URL.Path), form: seen.Form()}
 	key.page, _, _ = strings.Cut(strings.ToLower(seen.Page), "?")
 	for _, page := range slices.Concat(s.settings[:]...) {

@@ -9,9 +9,9 @@ import (
 )
 
 // Octets formats a size in bytes in the visitor's language.
-func (s pageContext) Octets(n int64) string {
-	size := s.Decimal(sizeIn(s.Language, n))
-	if s.Dir() == "rtl" {
+func (p pageContext) Octets(n int64) string {
+	size := p.Decimal(sizeIn(p.Language, n))
+	if p.Dir() == "rtl" {
 		return i18n.Isolate(size)
 	}
 	return size
@@ -52,14 +52,14 @@ func Duration(d time.Duration) string {
 }
 
 // Day formats a date and time in the visitor's time zone, followed by the zone's abbreviation.
-func (s pageContext) Day(t time.Time) string {
-	t = t.In(s.Zone)
-	month := strings.Fields(s.T("date.months"))[t.Month()-1]
-	return s.T("date.date", t.Day(), month, t.Year()) + t.Format(" 15:04 MST")
+func (p pageContext) Day(t time.Time) string {
+	t = t.In(p.Zone)
+	month := strings.Fields(p.T("date.months"))[t.Month()-1]
+	return p.T("date.date", t.Day(), month, t.Year()) + t.Format(" 15:04 MST")
 }
 
 // When formats t briefly for a list, relative to the current time. See [Visit.When].
-func (s pageContext) When(t time.Time) string { return s.Visit.When(t, s.shell.now()) }
+func (p pageContext) When(t time.Time) string { return p.Visit.When(t, p.shell.now()) }
 
 // When formats t briefly for a list: the time if t is on the same day as now, the day and month if
 // it is in the same year, otherwise the full date.
@@ -88,7 +88,7 @@ func (v *Visit) Moment(t time.Time) string {
 }
 
 // Browser returns the browser and operating system that a User-Agent field names.
-func (s pageContext) Browser(agent string) string { return browser(agent) }
+func (p pageContext) Browser(agent string) string { return browser(agent) }
 
 // browserMarks maps User-Agent substrings to browsers. Browsers whose User-Agent also names other
 // browsers come first.

@@ -77,9 +77,9 @@ func (s *Shell) setLanguage(w http.ResponseWriter, r *http.Request, v *Visit) er
 		effective = languageOf(r.Header.Get("Accept-Language"))
 	}
 	if v.LoggedIn() {
-		s.keepLanguage(r.Context(), v.Account.ID, effective)
+		s.saveLanguage(r.Context(), v.Account.ID, effective)
 	}
 
-	keepChoice(w, r, languageCookie, chosen)
+	setChoiceCookie(w, r, languageCookie, chosen)
 	return nil
 }

@@ -41,15 +41,15 @@ type list struct {
 }
 
 // List searches and pages a slice according to the URL's parameters.
-func (s pageContext) List(name string, rows any) list {
-	window, _ := ListWindow(s.url.Query(), name).Rows(rows)
-	return s.Window(name, window)
+func (p pageContext) List(name string, rows any) list {
+	window, _ := ListWindow(p.url.Query(), name).Rows(rows)
+	return p.Window(name, window)
 }
 
 // Window returns a list of rows that storage has already paged with [ListWindow].
-func (s pageContext) Window(name string, rows any) list {
-	query := s.url.Query()
-	l := list{Visit: s.Visit, Request: listRequest(query, name), Name: name, Kept: query}
+func (p pageContext) Window(name string, rows any) list {
+	query := p.url.Query()
+	l := list{Visit: p.Visit, Request: listRequest(query, name), Name: name, Kept: query}
 	l.Rows, l.More = paging.Request{Limit: listRows}.Rows(rows)
 
 	for _, key := range []string{name + "-search", name + "-offset", "done", "about"} {

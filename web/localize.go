@@ -10,10 +10,10 @@ import (
 	"text/template/parse"
 )
 
-// localized caches a copy of each page template for each language, with constants folded. Most
+// templateCache caches a copy of each page template for each language, with constants folded. Most
 // template actions are fixed texts, icons and asset URLs, and each would cost several reflective
 // calls. It is safe for concurrent use; simultaneous requests may each make the same copy.
-type localized struct {
+type templateCache struct {
 	parsers sync.Map // keyed by the placeholders of [Shell.LazyPage]
 	copies  sync.Map // from localizedKey to *template.Template
 	made    atomic.Int64
@@ -29,9 +29,9 @@ type localizedKey struct {
 }
 
 // page returns the copy of a page for the texts that a visitor reads.
-func (l *localized) page(page *template.Template, v *Visit) (*template.Template, error) {
+func (c *templateCache) page(page *template.Template, v *Visit) (*template.Template, error) {
 	key := localizedKey{page, v.Language, v.single}
-	known, ok := l.copies.Load(key)
+	known, ok := c.copies.Load(key)
 	if ok {
 		return known.(*template.Template), nil
 	}
@@ -41,18 +41,18 @@ func (l *localized) page(page *template.Template, v *Visit) (*template.Template,
 		return page, nil
 	}
 
-	if parser, lazy := l.parsers.Load(page); lazy {
+	if parser, lazy := c.parsers.Load(page); lazy {
 		if clone, err = parser.(func() (*template.Template, error))(); err != nil {
 			return nil, err
 		}
 	}
 
 	foldConstants(clone, &Visit{Language: v.Language, single: v.single})
-	if l.made.Add(1)%maxLocalized == 0 {
-		l.copies.Clear()
+	if c.made.Add(1)%maxLocalized == 0 {
+		c.copies.Clear()
 	}
 
-	l.copies.Store(key, clone)
+	c.copies.Store(key, clone)
 	return clone, nil
 }
 

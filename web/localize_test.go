@@ -20,7 +20,7 @@ func TestLocalizedPages(t *testing.T) {
 
 	plain := template.Must(template.New(layoutName).Funcs(funcs).Parse(text))
 	page := template.Must(plain.Clone())
-	var l localized
+	var l templateCache
 	for code := range catalogues() {
 		render := func(page *template.Template) string {
 			var out strings.Builder

@@ -31,9 +31,9 @@ func (s *Shell) showLogin(w http.ResponseWriter, r *http.Request, v *Visit) erro
 // login handles the login form. It does not reveal whether the address or the password was wrong.
 func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	form := loginForm{Address: strings.TrimSpace(r.PostFormValue("address")), Next: localPath(r.PostFormValue("next"))}
-	identity, err := s.password(r, form.Address, r.PostFormValue("password"))
+	identity, err := s.checkPassword(r, form.Address, r.PostFormValue("password"))
 	if err == nil {
-		return s.enter(w, r, identity, form.Next)
+		return s.continueLogin(w, r, identity, form.Next)
 	}
 
 	status := http.StatusForbidden
@@ -56,8 +56,8 @@ func (s *Shell) login(w http.ResponseWriter, r *http.Request, v *Visit) error {
 		Refusal: refusalOf(form.Problem)})
 }
 
-// password checks the account password. App passwords do not work for the web.
-func (s *Shell) password(r *http.Request, user, password string) (auth.Identity, error) {
+// checkPassword checks the account password. App passwords do not work for the web.
+func (s *Shell) checkPassword(r *http.Request, user, password string) (auth.Identity, error) {
 	authenticator := s.auth.Load()
 	if authenticator == nil {
 		return auth.Identity{}, auth.ErrUnavailable
@@ -71,7 +71,7 @@ func (s *Shell) password(r *http.Request, user, password string) (auth.Identity,
 }
 
 func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	s.forget(w, r) // even without a quorum, to keep the browser's next user out
+	s.clearBrowser(w, r) // even without a quorum, to keep the browser's next user out
 	if v.LoggedIn() {
 		if err := s.store.EndWebSession(r.Context(), v.Account.ID, v.Session.ID); err != nil {
 			return err
@@ -82,8 +82,8 @@ func (s *Shell) logout(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return nil
 }
 
-// forget deletes the session cookie and the browser's cached data.
-func (s *Shell) forget(w http.ResponseWriter, r *http.Request) {
+// clearBrowser deletes the session cookie and the browser's cached data.
+func (s *Shell) clearBrowser(w http.ResponseWriter, r *http.Request) {
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 	if r.TLS != nil && plaintext.FromLocalProxy(r) {
 		http.SetCookie(w, &http.Cookie{Name: plainSessionCookie, Path: "/", MaxAge: -1})

@@ -63,7 +63,7 @@ func (m *manual) search(question string) ([]docsearch.Hit, error) {
 		return nil, err
 	}
 
-	words := essence(question)
+	words := searchTerms(question)
 	at := slices.IndexFunc(found, func(h docsearch.Hit) bool { return fitOf(words, h.Keywords) == exactFit })
 	if at < 0 {
 		return found, nil
@@ -75,7 +75,7 @@ func (m *manual) search(question string) ([]docsearch.Hit, error) {
 
 // find returns the sections that the index lists for a text, for the search across sections.
 func (m *manual) find(_ context.Context, _ *Visit, text string, _ int) (hits []SearchHit, _ error) {
-	query := essence(text)
+	query := searchTerms(text)
 	for _, s := range m.sections {
 		if fitOf(query, s.Keywords) == exactFit {
 			hits = append(hits, SearchHit{Title: s.Title, Path: s.Path})

@@ -89,7 +89,7 @@ func (v *Visit) Wrong(err error) (summary, more string) {
 	case cause.Key != "":
 		return v.Say(cause), err.Error()
 	}
-	return v.T("wrong." + cmp.Or(kinds[storage.KindOf(err)].word, "internal")), err.Error()
+	return v.T("wrong." + cmp.Or(errorKinds[storage.KindOf(err)].word, "internal")), err.Error()
 }
 
 // Reason describes a reason of a spam verdict in the visitor's language. name identifies the

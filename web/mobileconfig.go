@@ -37,8 +37,8 @@ func (d *discovery) serveMobileConfig(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(mobileConfig(address, services)) // fails only when the client has gone away
 }
 
-// entry is a key of a property list with its value: string, int, bool, []entry (dict) or [][]entry (array of dicts).
-type entry struct {
+// plistEntry is a key of a property list with its value: string, int, bool, []plistEntry (dict) or [][]plistEntry (array of dicts).
+type plistEntry struct {
 	key   string
 	value any
 }
@@ -49,7 +49,7 @@ func mobileConfig(address string, s Services) []byte {
 	// On a port without implicit TLS, Apple's clients use STARTTLS automatically.
 	in := cmp.Or(s.IMAPS, s.IMAP)
 	out := cmp.Or(s.Submissions, s.Submission)
-	account := []entry{
+	account := []plistEntry{
 		{"PayloadType", "com.apple.mail.managed"}, {"PayloadVersion", 1}, {"PayloadIdentifier", "mail.trivet." + s.Domain + ".account"},
 		{"PayloadUUID", stableUUID("account", address)}, {"PayloadDisplayName", "Mail of " + s.Domain},
 		{"EmailAccountType", "EmailTypeIMAP"}, {"EmailAccountDescription", address}, {"EmailAddress", address},
@@ -65,11 +65,11 @@ func mobileConfig(address string, s Services) []byte {
 	b.WriteString(`<!DOCTYPE plist PUBLIC "-//Apple//DTD PLIST 1.0//EN" "http://www.apple.com/DTDs/PropertyList-1.0.dtd">` + "\n")
 	b.WriteString(`<plist version="1.0">` + "\n")
 
-	writeDict(&b, []entry{
+	writeDict(&b, []plistEntry{
 		{"PayloadType", "Configuration"}, {"PayloadVersion", 1}, {"PayloadIdentifier", "mail.trivet." + s.Domain},
 		{"PayloadUUID", stableUUID("profile", address)}, {"PayloadDisplayName", "Mail of " + s.Domain}, {"PayloadOrganization", s.Domain},
 		{"PayloadDescription", "Sets up mail for " + address},
-		{"PayloadContent", append([][]entry{account}, davPayloads(address, s)...)},
+		{"PayloadContent", append([][]plistEntry{account}, davPayloads(address, s)...)},
 	})
 
 	b.WriteString("</plist>\n")
@@ -77,14 +77,14 @@ func mobileConfig(address string, s Services) []byte {
 }
 
 // davPayloads returns the profile's CalDAV and CardDAV accounts.
-func davPayloads(address string, s Services) (all [][]entry) {
+func davPayloads(address string, s Services) (all [][]plistEntry) {
 	if s.DAV == 0 {
 		return nil
 	}
 
 	for _, p := range []string{"CalDAV", "CardDAV"} {
 		name := strings.ToLower(p)
-		all = append(all, []entry{
+		all = append(all, []plistEntry{
 			{"PayloadType", "com.apple." + name + ".account"}, {"PayloadVersion", 1},
 			{"PayloadIdentifier", "mail.trivet." + s.Domain + "." + name},
 			{"PayloadUUID", stableUUID(name, address)}, {p + "AccountDescription", address},
@@ -96,7 +96,7 @@ func davPayloads(address string, s Services) (all [][]entry) {
 	return all
 }
 
-func writeDict(b *bytes.Buffer, entries []entry) {
+func writeDict(b *bytes.Buffer, entries []plistEntry) {
 	b.WriteString("<dict>\n")
 	for _, e := range entries {
 		fmt.Fprintf(b, "<key>%s</key>", e.key)
@@ -109,7 +109,7 @@ func writeDict(b *bytes.Buffer, entries []entry) {
 			fmt.Fprintf(b, "<integer>%d</integer>\n", value)
 		case bool:
 			fmt.Fprintf(b, "<%t/>\n", value)
-		case [][]entry:
+		case [][]plistEntry:
 			b.WriteString("<array>\n")
 			for _, dict := range value {
 				writeDict(b, dict)

@@ -65,46 +65,46 @@ type pageContext struct {
 }
 
 // Title returns the page's translated title.
-func (s pageContext) Title() string { return s.T(s.View.Title) }
+func (p pageContext) Title() string { return p.T(p.View.Title) }
 
 // With returns a copy with different Data, for a nested template.
-func (s pageContext) With(data any) pageContext {
-	s.Data = data
-	return s
+func (p pageContext) With(data any) pageContext {
+	p.Data = data
+	return p
 }
 
 // Nav returns the links to the sections that the visitor may see. It is written in Go because a
 // template loop would cost every page dozens of reflective calls.
-func (s pageContext) Nav() template.HTML {
+func (p pageContext) Nav() template.HTML {
 	var b strings.Builder
-	for _, item := range *s.shell.nav.Load() {
-		if !item.leads(s.Visit) {
+	for _, item := range *p.shell.nav.Load() {
+		if !item.visibleTo(p.Visit) {
 			continue
 		}
 		b.WriteString(`<a href="` + template.HTMLEscapeString(item.Path) + `"`)
-		if s.Current(item.Path) {
+		if p.Current(item.Path) {
 			b.WriteString(` aria-current="page"`)
 		}
-		b.WriteString(">" + template.HTMLEscapeString(s.T(item.Label)) + "</a>\n")
+		b.WriteString(">" + template.HTMLEscapeString(p.T(item.Label)) + "</a>\n")
 	}
 	return template.HTML(b.String())
 }
 
 // Current reports whether the page being rendered is at or below path.
-func (s pageContext) Current(path string) bool {
-	return below(s.Path, path)
+func (p pageContext) Current(path string) bool {
+	return below(p.Path, path)
 }
 
 // Render executes the view's template inside the layout and writes the response.
 func (s *Shell) Render(w http.ResponseWriter, r *http.Request, v *Visit, view View) error {
 	var b bytes.Buffer
-	seen := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Side: s.side(r, v), url: r.URL, shell: s}
+	data := pageContext{Visit: v, Data: view.Data, View: view, Path: r.URL.Path, Side: s.side(r, v), url: r.URL, shell: s}
 
 	page, err := s.localized.page(view.Page, v)
 	if err != nil {
 		return err
 	}
-	if err := page.ExecuteTemplate(&b, layoutName, seen); err != nil {
+	if err := page.ExecuteTemplate(&b, layoutName, data); err != nil {
 		return err
 	}
 
@@ -147,4 +147,4 @@ func sendPage(w http.ResponseWriter, r *http.Request, page []byte, status int) {
 }
 
 // Back returns the URL to which the buttons for the language and the theme return.
-func (s pageContext) Back() string { return s.url.RequestURI() }
+func (p pageContext) Back() string { return p.url.RequestURI() }

@@ -61,13 +61,13 @@ type passkeyUser struct {
 	keys    []webauthn.Credential
 }
 
-func (h passkeyUser) WebAuthnID() []byte                         { return binary.BigEndian.AppendUint64(nil, uint64(h.id)) }
-func (h passkeyUser) WebAuthnName() string                       { return h.address }
-func (h passkeyUser) WebAuthnDisplayName() string                { return h.address }
-func (h passkeyUser) WebAuthnCredentials() []webauthn.Credential { return h.keys }
+func (u passkeyUser) WebAuthnID() []byte                         { return binary.BigEndian.AppendUint64(nil, uint64(u.id)) }
+func (u passkeyUser) WebAuthnName() string                       { return u.address }
+func (u passkeyUser) WebAuthnDisplayName() string                { return u.address }
+func (u passkeyUser) WebAuthnCredentials() []webauthn.Credential { return u.keys }
 
 func newPasskeyUser(id int64, address string, have storage.SecondFactor) (passkeyUser, error) {
-	h := passkeyUser{id: id, address: address}
+	u := passkeyUser{id: id, address: address}
 	for _, f := range have.Factors {
 		if f.Kind != storage.FactorPasskey {
 			continue
@@ -75,13 +75,13 @@ func newPasskeyUser(id int64, address string, have storage.SecondFactor) (passke
 
 		var key webauthn.Credential
 		if err := json.Unmarshal(f.Secret, &key); err != nil {
-			return h, err
+			return u, err
 		}
 
 		key.Authenticator.SignCount = uint32(f.Counter)
-		h.keys = append(h.keys, key)
+		u.keys = append(u.keys, key)
 	}
-	return h, nil
+	return u, nil
 }
 
 // passkeyChallenge holds the WebAuthn options for the browser and the session data that verifies
@@ -101,11 +101,11 @@ func challengeOptions(data []byte) string {
 	return string(a.Options)
 }
 
-// askPasskey returns an encoded login challenge, or nil if the account has no passkey that works
+// newLoginChallenge returns an encoded login challenge, or nil if the account has no passkey that works
 // under this host name.
-func (s *Shell) askPasskey(r *http.Request, who auth.Identity, have storage.SecondFactor) ([]byte, error) {
-	h, err := newPasskeyUser(who.AccountID, who.Address, have)
-	if err != nil || len(h.keys) == 0 {
+func (s *Shell) newLoginChallenge(r *http.Request, who auth.Identity, have storage.SecondFactor) ([]byte, error) {
+	u, err := newPasskeyUser(who.AccountID, who.Address, have)
+	if err != nil || len(u.keys) == 0 {
 		return nil, err
 	}
 
@@ -114,7 +114,7 @@ func (s *Shell) askPasskey(r *http.Request, who auth.Identity, have storage.Seco
 		return nil, err
 	}
 
-	question, session, err := relyingParty.BeginLogin(h)
+	question, session, err := relyingParty.BeginLogin(u)
 	if err != nil {
 		return nil, err
 	}
@@ -132,8 +132,8 @@ func marshalChallenge(name string, question any, session webauthn.SessionData) (
 // verifyPasskey reports whether one of the account's passkeys signed the challenge, and records
 // that passkey in use.
 func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.SecondFactor, data []byte, answer string, use *storage.FactorUse) bool {
-	var question passkeyChallenge
-	if json.Unmarshal(data, &question) != nil {
+	var challenge passkeyChallenge
+	if json.Unmarshal(data, &challenge) != nil {
 		return false
 	}
 
@@ -147,12 +147,12 @@ func (s *Shell) verifyPasskey(r *http.Request, who auth.Identity, have storage.S
 		return false
 	}
 
-	h, err := newPasskeyUser(who.AccountID, who.Address, have)
+	u, err := newPasskeyUser(who.AccountID, who.Address, have)
 	if err != nil {
 		return false
 	}
 
-	key, err := relyingParty.ValidateLogin(h, question.Session, parsed)
+	key, err := relyingParty.ValidateLogin(u, challenge.Session, parsed)
 	if err != nil || key.Authenticator.CloneWarning {
 		return false
 	}

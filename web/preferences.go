@@ -22,7 +22,7 @@ type preferenceStore interface {
 
 var _ preferenceStore = (*storage.Store)(nil)
 
-func (s *Shell) keepLanguage(ctx context.Context, account int64, language string) {
+func (s *Shell) saveLanguage(ctx context.Context, account int64, language string) {
 	if s.preferences == nil {
 		return
 	}
@@ -67,12 +67,12 @@ func (s *Shell) setTheme(w http.ResponseWriter, r *http.Request, _ *Visit) error
 	if theme != "light" && theme != "dark" {
 		theme = ""
 	}
-	keepChoice(w, r, themeCookie, theme)
+	setChoiceCookie(w, r, themeCookie, theme)
 	return nil
 }
 
-// keepChoice sets a cookie, or deletes it if value is empty, and redirects to the form's page.
-func keepChoice(w http.ResponseWriter, r *http.Request, name, value string) {
+// setChoiceCookie sets a cookie, or deletes it if value is empty, and redirects to the form's page.
+func setChoiceCookie(w http.ResponseWriter, r *http.Request, name, value string) {
 	c := &http.Cookie{Name: name, Path: "/", Value: value, MaxAge: int(choiceAge.Seconds()),
 		Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode}
 	if value == "" {

@@ -99,13 +99,13 @@ func (p *searchPage) add(g hitGroup) {
 func (p *searchPage) addCommands() {
 	g := hitGroup{Label: "search.commands", Icon: "next"}
 	words := match.New(p.Text)
-	query := essence(p.Text)
+	query := searchTerms(p.Text)
 	var others []SearchHit // found by another name
 	offer := func(section string, item NavItem) {
 		title := p.visit.T(item.Label)
-		if words.Begin(title) && item.leads(p.visit) {
+		if words.Begin(title) && item.visibleTo(p.visit) {
 			g.Hits = append(g.Hits, SearchHit{title, section, item.Path})
-		} else if p.visit.knownAs(item.Label, query) && item.leads(p.visit) {
+		} else if p.visit.knownAs(item.Label, query) && item.visibleTo(p.visit) {
 			others = append(others, SearchHit{title, section, item.Path})
 		}
 	}
@@ -153,7 +153,7 @@ func (p *searchPage) addHits(request context.Context, source SearchSource) {
 func (p *searchPage) addActions() {
 	g := hitGroup{Label: "search.actions", Icon: "next"}
 	for _, source := range p.shell.sources {
-		if a := source.Action; a.Path != "" && a.leads(p.visit) {
+		if a := source.Action; a.Path != "" && a.visibleTo(p.visit) {
 			g.Hits = append(g.Hits, SearchHit{Title: p.visit.T(a.Label, p.Text), Path: a.Path + url.QueryEscape(p.Text)})
 		}
 	}

@@ -8,28 +8,28 @@ import (
 	"trivet/internal/base/match"
 )
 
-// fillers are the words of a question that do not say what is wanted.
-var fillers = strings.Fields("a an the my our i do does how to can is of for in on up set setup " +
+// stopWords are the words of a question that do not say what is wanted.
+var stopWords = strings.Fields("a an the my our i do does how to can is of for in on up set setup " +
 	"change configure edit enable turn use mail email e")
 
-// sameWords maps words to the one that the lists of everyday phrases use.
-var sameWords = map[string]string{
+// synonyms maps words to the one that the lists of everyday phrases use.
+var synonyms = map[string]string{
 	"create": "add", "new": "add", "make": "add", "delete": "remove",
 	"user": "account", "employee": "account", "forgotten": "forgot", "lost": "forgot", "reset": "forgot",
 }
 
-// essence returns the words that matter in a text, without case, accents and plural endings.
-func essence(text string) (words []string) {
+// searchTerms returns the words that matter in a text, without case, accents and plural endings.
+func searchTerms(text string) (words []string) {
 	separates := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	for word := range strings.FieldsFuncSeq(match.Fold(text), separates) {
-		if slices.Contains(fillers, word) {
+		if slices.Contains(stopWords, word) {
 			continue
 		}
 
 		if len(word) > 3 {
 			word = strings.TrimSuffix(word, "s")
 		}
-		if same := sameWords[word]; same != "" {
+		if same := synonyms[word]; same != "" {
 			word = same
 		}
 		words = append(words, word)
@@ -52,7 +52,7 @@ const (
 // fitOf compares the search terms of a query with phrases that commas separate.
 func fitOf(query []string, phrases string) (best fit) {
 	for phrase := range strings.SplitSeq(phrases, ",") {
-		words := essence(phrase)
+		words := searchTerms(phrase)
 		switch {
 		case len(query) == 0 || len(words) == 0:
 		case slices.Equal(query, words):

@@ -45,26 +45,26 @@ func secondCookieName(r *http.Request) string {
 // mountSecond mounts the login page that asks for the second factor.
 func (s *Shell) mountSecond() {
 	s.Mount("GET /login/second", Access{}, s.showSecond)
-	s.Mount("POST /login/second", Access{Body: maxAnswerBody}, s.second)
+	s.Mount("POST /login/second", Access{Body: maxAnswerBody}, s.verifySecondFactor)
 }
 
-// enter continues a login after the first factor. It redirects to the second factor if the account
+// continueLogin continues a login after the first factor. It redirects to the second factor if the account
 // has one, and otherwise starts a session.
-func (s *Shell) enter(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
+func (s *Shell) continueLogin(w http.ResponseWriter, r *http.Request, who auth.Identity, next string) error {
 	have, err := s.store.SecondFactor(r.Context(), who.AccountID)
 	if err != nil {
 		return err
 	}
 
 	if len(have.Factors) == 0 {
-		if err := s.begin(w, r, who); err != nil {
+		if err := s.startSession(w, r, who); err != nil {
 			return err
 		}
 		http.Redirect(w, r, next, http.StatusSeeOther)
 		return nil
 	}
 
-	data, err := s.askPasskey(r, who, have)
+	data, err := s.newLoginChallenge(r, who, have)
 	if err != nil {
 		return err
 	}
@@ -94,15 +94,15 @@ type secondPage struct {
 
 // pendingLogin returns the browser's unfinished login. It fails with KindNotFound if there is none.
 func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Identity, err error) {
-	over := &storage.Error{Op: "log in", Kind: storage.KindNotFound}
+	errExpired := &storage.Error{Op: "log in", Kind: storage.KindNotFound}
 	c, err := r.Cookie(secondCookieName(r))
 	if err != nil {
-		return p, who, over
+		return p, who, errExpired
 	}
 
 	secret, err := base64.RawURLEncoding.DecodeString(c.Value)
 	if err != nil || len(secret) != secretBytes {
-		return p, who, over
+		return p, who, errExpired
 	}
 	if p, err = s.store.Pending(r.Context(), sha256.Sum256(secret), storage.PendingLogin); err != nil {
 		return p, who, err
@@ -110,7 +110,7 @@ func (s *Shell) pendingLogin(r *http.Request) (p storage.Pending, who auth.Ident
 
 	account, err := s.store.Account(r.Context(), p.Account)
 	if err == nil && account.Disabled {
-		err = over
+		err = errExpired
 	}
 	return p, auth.Identity{AccountID: account.ID, Address: account.Address, Admin: account.Admin}, err
 }
@@ -119,14 +119,14 @@ func (s *Shell) showSecond(w http.ResponseWriter, r *http.Request, v *Visit) err
 	page := secondPage{Next: localPath(r.URL.Query().Get("next"))}
 	pending, _, err := s.pendingLogin(r)
 	if err != nil {
-		return s.again(w, r, page.Next, err)
+		return s.restartExpiredLogin(w, r, page.Next, err)
 	}
 	return s.renderSecond(w, r, v, page, pending, http.StatusOK)
 }
 
-// again redirects to the password form if err says that the pending login has expired. It returns
+// restartExpiredLogin redirects to the password form if err says that the pending login has expired. It returns
 // any other error.
-func (s *Shell) again(w http.ResponseWriter, r *http.Request, next string, err error) error {
+func (s *Shell) restartExpiredLogin(w http.ResponseWriter, r *http.Request, next string, err error) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
@@ -146,12 +146,12 @@ func (s *Shell) renderSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 		Refusal: refusalOf(page.Problem), Status: status, Modules: []string{"passkey.js"}})
 }
 
-// second verifies the second factor of a pending login and starts the session.
-func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
+// verifySecondFactor verifies the second factor of a pending login and starts the session.
+func (s *Shell) verifySecondFactor(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := secondPage{Next: localPath(r.PostFormValue("next"))}
 	pending, who, err := s.pendingLogin(r)
 	if err != nil {
-		return s.again(w, r, page.Next, err)
+		return s.restartExpiredLogin(w, r, page.Next, err)
 	}
 
 	have, err := s.store.SecondFactor(r.Context(), who.AccountID)
@@ -160,7 +160,7 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	}
 
 	use := storage.FactorUse{Account: who.AccountID, Login: pending.Hash}
-	err = s.guess(r, who, func() bool {
+	err = s.attemptSecondFactor(r, who, func() bool {
 		if answer := r.PostFormValue("passkey"); answer != "" {
 			return s.verifyPasskey(r, who, have, pending.Data, answer, &use)
 		}
@@ -174,7 +174,7 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	}
 
 	http.SetCookie(w, &http.Cookie{Name: secondCookieName(r), Path: "/", MaxAge: -1, Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteStrictMode})
-	if err := s.begin(w, r, who); err != nil {
+	if err := s.startSession(w, r, who); err != nil {
 		return err
 	}
 
@@ -182,8 +182,8 @@ func (s *Shell) second(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	return nil
 }
 
-// guess runs check through the authenticator, which throttles wrong attempts.
-func (s *Shell) guess(r *http.Request, who auth.Identity, check func() bool) error {
+// attemptSecondFactor runs check through the authenticator, which throttles wrong attempts.
+func (s *Shell) attemptSecondFactor(r *http.Request, who auth.Identity, check func() bool) error {
 	authenticator := s.auth.Load()
 	if authenticator == nil {
 		return auth.ErrUnavailable
@@ -207,7 +207,7 @@ func (s *Shell) refuseSecond(w http.ResponseWriter, r *http.Request, v *Visit, p
 	case storage.KindOf(err) == storage.KindExists:
 		page.Problem = "second.used"
 	case storage.KindOf(err) == storage.KindNotFound:
-		return s.again(w, r, page.Next, err)
+		return s.restartExpiredLogin(w, r, page.Next, err)
 	default:
 		return err
 	}

@@ -10,9 +10,9 @@ import (
 	"trivet/internal/base/plaintext"
 )
 
-// policy is the Content-Security-Policy of every page. It allows only files from this origin, and
+// contentSecurityPolicy is the Content-Security-Policy of every page. It allows only files from this origin, and
 // forbids inline content and framing.
-const policy = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; " +
+const contentSecurityPolicy = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self' data:; font-src 'self'; connect-src 'self'; " +
 	"manifest-src 'self'; form-action 'self'; frame-src 'self'; frame-ancestors 'none'; base-uri 'none'"
 
 // stsSeconds is the max-age of Strict-Transport-Security: half a year.
@@ -20,7 +20,7 @@ const stsSeconds = "15552000"
 
 // secureHeaders sets the security headers of every page. A handler may tighten the policy.
 func secureHeaders(h http.Header, tls bool) {
-	h.Set("Content-Security-Policy", policy)
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")

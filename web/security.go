@@ -85,8 +85,8 @@ func (s *Shell) renderSecurity(w http.ResponseWriter, r *http.Request, v *Visit,
 	return s.Render(w, r, v, View{Title: "security.title", Page: s.pages.security, Data: page, Refusal: refusalOf(page.Problem), Status: status})
 }
 
-// confirm checks the password that accompanies a change. It returns status 0 on success.
-func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) {
+// confirmPassword checks the password that accompanies a change. It returns status 0 on success.
+func (s *Shell) confirmPassword(r *http.Request, v *Visit) (status int, problem string) {
 	if r.PostFormValue("current") == "" && s.federated(r.Context(), v) {
 		if s.now().Sub(v.Session.Created) > freshLogin {
 			return http.StatusForbidden, "sso.log-in-again"
@@ -94,7 +94,7 @@ func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) 
 		return 0, ""
 	}
 
-	switch _, err := s.password(r, v.Account.Address, r.PostFormValue("current")); {
+	switch _, err := s.checkPassword(r, v.Account.Address, r.PostFormValue("current")); {
 	case err == nil:
 		return 0, ""
 	case errors.Is(err, auth.ErrUnavailable):
@@ -106,10 +106,10 @@ func (s *Shell) confirm(r *http.Request, v *Visit) (status int, problem string) 
 	return http.StatusForbidden, "account.wrong-password"
 }
 
-// confirmed reports whether the request's password is correct. If not, it renders the security page
+// requirePassword reports whether the request's password is correct. If not, it renders the security page
 // with the error.
-func (s *Shell) confirmed(w http.ResponseWriter, r *http.Request, v *Visit) (bool, error) {
-	status, problem := s.confirm(r, v)
+func (s *Shell) requirePassword(w http.ResponseWriter, r *http.Request, v *Visit) (bool, error) {
+	status, problem := s.confirmPassword(r, v)
 	if status == 0 {
 		return true, nil
 	}
@@ -152,8 +152,8 @@ func (s *Shell) totpKey(r *http.Request, v *Visit, secret []byte) (*otp.Key, err
 	return totp.Generate(totp.GenerateOpts{Issuer: issuer, AccountName: v.Account.Address, Secret: secret})
 }
 
-// enrolling is a TOTP key that has not yet been confirmed with a code.
-type enrolling struct {
+// pendingTOTP is a TOTP key that has not yet been confirmed with a code.
+type pendingTOTP struct {
 	Name string `json:"name"`
 	Key  []byte `json:"key"`
 }
@@ -161,11 +161,11 @@ type enrolling struct {
 const totpKeyLength = 20 // bytes; RFC 4226 section 4, R6
 
 func (s *Shell) newTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	if ok, err := s.confirmed(w, r, v); !ok {
+	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
 	}
 
-	data, err := json.Marshal(enrolling{factorName(r, v.T("security.app")), newKey()})
+	data, err := json.Marshal(pendingTOTP{factorName(r, v.T("security.app")), newKey()})
 	if err != nil {
 		return err
 	}
@@ -207,9 +207,9 @@ func (s *Shell) showTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error
 
 func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, problem string,
 	status int) error {
-	var e enrolling
+	var e pendingTOTP
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
-		return s.expired(w, r, err)
+		return s.redirectIfExpired(w, r, err)
 	}
 
 	key, err := s.totpKey(r, v, e.Key)
@@ -221,9 +221,9 @@ func (s *Shell) renderTOTP(w http.ResponseWriter, r *http.Request, v *Visit, pro
 	return s.Render(w, r, v, View{Title: "security.add-app", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Status: status})
 }
 
-// expired redirects to the security page if err says that the enrolment has expired. It returns any
+// redirectIfExpired redirects to the security page if err says that the enrolment has expired. It returns any
 // other error.
-func (s *Shell) expired(w http.ResponseWriter, r *http.Request, err error) error {
+func (s *Shell) redirectIfExpired(w http.ResponseWriter, r *http.Request, err error) error {
 	if storage.KindOf(err) != storage.KindNotFound {
 		return err
 	}
@@ -252,7 +252,7 @@ func inGroups(s string) string {
 }
 
 func (s *Shell) totpPicture(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	var e enrolling
+	var e pendingTOTP
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
 		return err
 	}
@@ -277,9 +277,9 @@ func QR(w http.ResponseWriter, text string) error {
 }
 
 func (s *Shell) addTOTP(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	var e enrolling
+	var e pendingTOTP
 	if err := s.enrolment(r, v, storage.PendingTOTP, &e); err != nil {
-		return s.expired(w, r, err)
+		return s.redirectIfExpired(w, r, err)
 	}
 
 	key, err := s.totpKey(r, v, e.Key)
@@ -311,29 +311,29 @@ func (s *Shell) addFactor(w http.ResponseWriter, r *http.Request, v *Visit, f st
 	}
 
 	if err := s.store.EndPending(r.Context(), v.secret, purpose); err != nil {
-		return s.expired(w, r, err)
+		return s.redirectIfExpired(w, r, err)
 	}
 	if err := s.store.AddFactor(r.Context(), f, hashes); err != nil {
 		return s.refuseSecurity(w, r, v, err)
 	}
 
-	s.note(r, v, "factor.add", f.Name)
+	s.auditChange(r, v, "factor.add", f.Name)
 	if first {
 		if err := s.store.EndWebSessions(r.Context(), v.Account.ID, v.Session.ID); err != nil {
 			return err
 		}
 	}
-	return s.showOnce(w, r, v, shown{Title: "security.added", About: "security.added-about", Codes: codes, Back: "/account/security"})
+	return s.showOnce(w, r, v, secretsPage{Title: "security.added", About: "security.added-about", Codes: codes, Back: "/account/security"})
 }
 
-// note records a change to the account's credentials in the journal.
-func (s *Shell) note(r *http.Request, v *Visit, what, subject string) {
+// auditChange records a change to the account's credentials in the journal.
+func (s *Shell) auditChange(r *http.Request, v *Visit, what, subject string) {
 	s.store.Note(storage.JournalEntry{Kind: storage.JournalChange, Account: v.Account.ID, Address: v.Account.Address, Remote: remoteIP(r).String(),
 		Service: what, Outcome: "done", Text: subject})
 }
 
-// shown holds the data of a page whose secrets are displayed only once.
-type shown struct {
+// secretsPage holds the data of a page whose secrets are displayed only once.
+type secretsPage struct {
 	Title, About string
 	Codes        []string
 	Secret       string
@@ -342,12 +342,12 @@ type shown struct {
 	Apple        bool // also offer the Apple profile
 }
 
-func (s *Shell) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page shown) error {
+func (s *Shell) showOnce(w http.ResponseWriter, r *http.Request, v *Visit, page secretsPage) error {
 	return s.Render(w, r, v, View{Title: page.Title, Page: s.pages.shown, Data: page, Narrow: true})
 }
 
 func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	if ok, err := s.confirmed(w, r, v); !ok {
+	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
 	}
 
@@ -361,17 +361,17 @@ func (s *Shell) newPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return errors.Join(err, s.renderSecurity(w, r, v, securityPage{Problem: "security.elsewhere"}, http.StatusBadRequest))
 	}
 
-	h, err := newPasskeyUser(v.Account.ID, v.Account.Address, have)
+	u, err := newPasskeyUser(v.Account.ID, v.Account.Address, have)
 	if err != nil {
 		return err
 	}
 
 	var excluded []protocol.CredentialDescriptor
-	for _, key := range h.keys {
+	for _, key := range u.keys {
 		excluded = append(excluded, key.Descriptor())
 	}
 
-	question, session, err := relyingParty.BeginRegistration(h, webauthn.WithExclusions(excluded))
+	question, session, err := relyingParty.BeginRegistration(u, webauthn.WithExclusions(excluded))
 	if err != nil {
 		return err
 	}
@@ -396,19 +396,19 @@ func (s *Shell) showPasskey(w http.ResponseWriter, r *http.Request, v *Visit) er
 
 func (s *Shell) renderPasskey(w http.ResponseWriter, r *http.Request, v *Visit,
 	problem string, status int) error {
-	var question passkeyChallenge
-	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
-		return s.expired(w, r, err)
+	var challenge passkeyChallenge
+	if err := s.enrolment(r, v, storage.PendingPasskey, &challenge); err != nil {
+		return s.redirectIfExpired(w, r, err)
 	}
 
-	page := enrolPage{Name: question.Name, Options: string(question.Options), Problem: problem}
+	page := enrolPage{Name: challenge.Name, Options: string(challenge.Options), Problem: problem}
 	return s.Render(w, r, v, View{Title: "security.add-passkey", Page: s.pages.enrol, Data: page, Refusal: refusalOf(page.Problem), Modules: []string{"passkey.js"}, Status: status})
 }
 
 func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	var question passkeyChallenge
-	if err := s.enrolment(r, v, storage.PendingPasskey, &question); err != nil {
-		return s.expired(w, r, err)
+	var challenge passkeyChallenge
+	if err := s.enrolment(r, v, storage.PendingPasskey, &challenge); err != nil {
+		return s.redirectIfExpired(w, r, err)
 	}
 
 	relyingParty, err := s.relyingParty(r)
@@ -421,7 +421,7 @@ func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
 
-	key, err := relyingParty.CreateCredential(passkeyUser{id: v.Account.ID, address: v.Account.Address}, question.Session, parsed)
+	key, err := relyingParty.CreateCredential(passkeyUser{id: v.Account.ID, address: v.Account.Address}, challenge.Session, parsed)
 	if err != nil {
 		return s.renderPasskey(w, r, v, "security.passkey-refused", http.StatusBadRequest)
 	}
@@ -432,12 +432,12 @@ func (s *Shell) addPasskey(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return err
 	}
 
-	return s.addFactor(w, r, v, storage.Factor{Account: v.Account.ID, Kind: storage.FactorPasskey, Name: question.Name, Secret: record,
+	return s.addFactor(w, r, v, storage.Factor{Account: v.Account.ID, Kind: storage.FactorPasskey, Name: challenge.Name, Secret: record,
 		Counter: int64(key.Authenticator.SignCount)}, storage.PendingPasskey)
 }
 
 func (s *Shell) renewCodes(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	if ok, err := s.confirmed(w, r, v); !ok {
+	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
 	}
 
@@ -446,12 +446,12 @@ func (s *Shell) renewCodes(w http.ResponseWriter, r *http.Request, v *Visit) err
 		return err
 	}
 
-	s.note(r, v, "factor.codes", "")
-	return s.showOnce(w, r, v, shown{Title: "security.codes", About: "security.codes-new", Codes: codes, Back: "/account/security"})
+	s.auditChange(r, v, "factor.codes", "")
+	return s.showOnce(w, r, v, secretsPage{Title: "security.codes", About: "security.codes-new", Codes: codes, Back: "/account/security"})
 }
 
 func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	if ok, err := s.confirmed(w, r, v); !ok {
+	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
 	}
 
@@ -463,7 +463,7 @@ func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) e
 		return err
 	}
 
-	s.note(r, v, "factor.remove", "")
+	s.auditChange(r, v, "factor.remove", "")
 	http.Redirect(w, r, "/account/security?done=removed", http.StatusSeeOther)
 	return nil
 }
@@ -471,14 +471,14 @@ func (s *Shell) removeFactor(w http.ResponseWriter, r *http.Request, v *Visit) e
 // choosePassword sets whether the account password works for mail programs and SQL, which cannot
 // ask for a second factor.
 func (s *Shell) choosePassword(w http.ResponseWriter, r *http.Request, v *Visit) error {
-	if ok, err := s.confirmed(w, r, v); !ok {
+	if ok, err := s.requirePassword(w, r, v); !ok {
 		return err
 	}
 	if err := s.store.SetOpenPassword(r.Context(), v.Account.ID, r.PostFormValue("open") == "1"); err != nil {
 		return err
 	}
 
-	s.note(r, v, "factor.choice", r.PostFormValue("open"))
+	s.auditChange(r, v, "factor.choice", r.PostFormValue("open"))
 	http.Redirect(w, r, "/account/security?done=choice", http.StatusSeeOther)
 	return nil
 }

@@ -150,7 +150,7 @@ func TestOversizedHeaderIsRefused(t *testing.T) {
 }
 
 // Shutdown does not wait for a connection that has sent nothing.
-func TestShutdownDropsTheSilent(t *testing.T) {
+func TestShutdownClosesUnusedConnections(t *testing.T) {
 	s, err := NewServer(Config{Ready: func() error { return nil }})
 	if err != nil {
 		t.Fatal(err)
@@ -226,7 +226,7 @@ func TestShutdownCutsOff(t *testing.T) {
 	}
 }
 
-func TestFiguresAreForNeighbours(t *testing.T) {
+func TestMetricsOnlyForPrivateNetworks(t *testing.T) {
 	h := privateOnly(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, "figures") }))
 	for from, want := range map[string]int{"127.0.0.1:1": 200, "[::1]:1": 200, "10.1.2.3:1": 200, "[fd00::1]:1": 200, "[::ffff:192.168.0.1]:1": 200,
 		"[fe80::1%eth0]:1": 200, "192.0.2.1:1": 403, "[2001:db8::1]:1": 403, "@": 403, "": 403} {

@@ -162,8 +162,8 @@ func (b watchedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// begin creates a session and sets its cookie.
-func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity) error {
+// startSession creates a session and sets its cookie.
+func (s *Shell) startSession(w http.ResponseWriter, r *http.Request, who auth.Identity) error {
 	secret := make([]byte, secretBytes)
 	rand.Read(secret) // never fails, see crypto/rand
 
@@ -174,7 +174,7 @@ func (s *Shell) begin(w http.ResponseWriter, r *http.Request, who auth.Identity)
 
 	http.SetCookie(w, &http.Cookie{Name: cookieName(r), Value: base64.RawURLEncoding.EncodeToString(secret), Path: "/",
 		MaxAge: int(SessionLife.Seconds()), Secure: r.TLS != nil, HttpOnly: true, SameSite: http.SameSiteLaxMode})
-	s.keepLanguage(r.Context(), who.AccountID, languageOfRequest(r))
+	s.saveLanguage(r.Context(), who.AccountID, languageOfRequest(r))
 	return nil
 }
 

@@ -28,8 +28,8 @@ const (
 	maxArrivals  = 5 // messages that the wizard shows
 	// Polling intervals while a wizard page is open. There is no notification when external DNS
 	// records change.
-	recordsBeat = 4 * time.Second
-	mailBeat    = time.Second
+	recordsInterval = 4 * time.Second
+	mailInterval    = time.Second
 )
 
 // SetupDesk provides the node's operations that the setup wizard needs.
@@ -73,8 +73,8 @@ func NewSetupToken() (token string, hash [sha256.Size]byte) {
 // SetupPath returns the wizard's URL path for a token from NewSetupToken.
 func SetupPath(token string) string { return setupPath + token }
 
-// setup is the first-run wizard: a single-use link, followed by pages for the administrator.
-type setup struct {
+// wizard is the first-run wizard: a single-use link, followed by pages for the administrator.
+type wizard struct {
 	shell       *Shell
 	backend     SetupDesk
 	certifier   SetupCertifier // nil if backend cannot order certificates
@@ -86,28 +86,28 @@ type setup struct {
 func (s *Shell) MountSetup(backend SetupDesk, directory Directory) error {
 	begin := s.LazyPage(ownTemplates, "templates/setup_begin.html")
 	page := s.LazyPage(ownTemplates, "templates/setup.html", "templates/programs.html")
-	w := &setup{shell: s, backend: backend, directory: directory, begin: begin, page: page}
+	w := &wizard{shell: s, backend: backend, directory: directory, begin: begin, page: page}
 	w.certifier, _ = backend.(SetupCertifier)
 
 	admin := Access{Role: Administrator, Body: maxLoginBody}
 	s.Mount("GET "+setupPath+"{token}", Access{}, w.showBegin)
-	s.Mount("POST "+setupPath+"{token}", Access{Body: maxLoginBody}, w.enter)
+	s.Mount("POST "+setupPath+"{token}", Access{Body: maxLoginBody}, w.redeemToken)
 	s.Mount("GET /setup", admin, w.showDomain)
 	s.Mount("POST /setup/certificate", admin, w.orderCertificate)
 	s.Mount("GET /setup/message", admin, w.showMessage)
 	s.Mount("POST /setup/message", admin, w.send)
 	s.Mount("GET /setup/phone", admin, w.showPhone)
 
-	s.MountEvents("/setup/events/records", admin, every(recordsBeat),
-		w.tell(func(ctx context.Context, v *Visit) string {
+	s.MountEvents("/setup/events/records", admin, every(recordsInterval),
+		w.sendChanges(func(ctx context.Context, v *Visit) string {
 			return w.records(ctx, v).state()
 		}))
 
-	s.MountEvents("/setup/events/mail", admin, every(mailBeat),
-		w.tell(func(ctx context.Context, v *Visit) string {
+	s.MountEvents("/setup/events/mail", admin, every(mailInterval),
+		w.sendChanges(func(ctx context.Context, v *Visit) string {
 			// The page itself reports a lasting error.
-			ways, _ := w.backend.Trace(ctx, v.Account.Address)
-			return digest(ways)
+			traces, _ := w.backend.Trace(ctx, v.Account.Address)
+			return digest(traces)
 		}))
 	return nil
 }
@@ -119,9 +119,9 @@ type beginPage struct {
 	Problem string
 }
 
-// invited returns the hash and the account of the request's setup token. It fails with KindNotFound
+// checkToken returns the hash and the account of the request's setup token. It fails with KindNotFound
 // if the token is unknown or used.
-func (w *setup) invited(
+func (w *wizard) checkToken(
 	r *http.Request,
 ) (hash [sha256.Size]byte, account storage.Account, err error) {
 	secret, err := base64.RawURLEncoding.DecodeString(r.PathValue("token"))
@@ -139,12 +139,12 @@ func (w *setup) invited(
 	return hash, account, err
 }
 
-func (w *setup) showBegin(rw http.ResponseWriter, r *http.Request, v *Visit) error {
-	_, account, err := w.invited(r)
+func (w *wizard) showBegin(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+	_, account, err := w.checkToken(r)
 	return w.renderBegin(rw, r, v, beginPage{Address: account.Address}, err, http.StatusOK)
 }
 
-func (w *setup) renderBegin(
+func (w *wizard) renderBegin(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page beginPage, err error, status int,
 ) error {
 	if err != nil {
@@ -170,10 +170,10 @@ type nameStore interface {
 	SetAccountName(ctx context.Context, address, name string) error
 }
 
-// enter consumes the setup link and logs in its first user, on any node. A GET does not consume it,
+// redeemToken consumes the setup link and logs in its first user, on any node. A GET does not consume it,
 // because programs prefetch links.
-func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
-	hash, account, err := w.invited(r)
+func (w *wizard) redeemToken(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+	hash, account, err := w.checkToken(r)
 	name := strings.TrimSpace(r.PostFormValue("name"))
 	refuse := func(problem string) error {
 		page := beginPage{Name: name, Address: account.Address, Problem: problem}
@@ -216,7 +216,7 @@ func (w *setup) enter(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	}
 
 	// The link replaces the password, but not the second factor.
-	return w.shell.enter(rw, r, auth.Identity{
+	return w.shell.continueLogin(rw, r, auth.Identity{
 		AccountID: account.ID,
 		Address:   account.Address,
 		Admin:     account.Admin,
@@ -248,7 +248,7 @@ type setupPage struct {
 	Apple    string
 }
 
-func (w *setup) render(
+func (w *wizard) render(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page setupPage, status int,
 ) error {
 	page.Domain = textutil.DomainOf(v.Account.Address)
@@ -305,7 +305,7 @@ func digest(shown any) string {
 }
 
 // records checks the DNS records of the visitor's domain, and the node's certificate.
-func (w *setup) records(ctx context.Context, v *Visit) (r records) {
+func (w *wizard) records(ctx context.Context, v *Visit) (r records) {
 	ctx, cancel := context.WithTimeout(ctx, setupTimeout)
 	defer cancel()
 
@@ -320,18 +320,18 @@ func (w *setup) records(ctx context.Context, v *Visit) (r records) {
 	return r
 }
 
-func (w *setup) showDomain(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+func (w *wizard) showDomain(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	found := w.records(r.Context(), v)
 	return w.render(rw, r, v, setupPage{Step: "domain", Records: found, State: found.state()},
 		http.StatusOK)
 }
 
 // every returns a Watcher that wakes its stream at a fixed interval.
-func every(beat time.Duration) Watcher {
+func every(interval time.Duration) Watcher {
 	return func(*Visit) (<-chan struct{}, func()) {
 		wake, stop := make(chan struct{}), make(chan struct{})
 		go func() {
-			t := time.NewTicker(beat)
+			t := time.NewTicker(interval)
 			defer t.Stop()
 
 			for {
@@ -352,9 +352,9 @@ func every(beat time.Duration) Watcher {
 	}
 }
 
-// tell returns a Teller that sends the digest of a page's data whenever it changes, so that the
+// sendChanges returns a Teller that sends the digest of a page's data whenever it changes, so that the
 // page can detect that it is out of date.
-func (w *setup) tell(look func(context.Context, *Visit) string) Teller {
+func (w *wizard) sendChanges(look func(context.Context, *Visit) string) Teller {
 	return func(v *Visit) func(context.Context, *Stream) error {
 		last := ""
 		return func(ctx context.Context, s *Stream) error {
@@ -368,7 +368,7 @@ func (w *setup) tell(look func(context.Context, *Visit) string) Teller {
 	}
 }
 
-func (w *setup) showPhone(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+func (w *wizard) showPhone(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := setupPage{Step: "phone", Apple: w.shell.AppleURL(r, v.Account.Address)}
 	services, known, err := w.directory(r.Context(), textutil.DomainOf(v.Account.Address))
 	if err != nil {

@@ -22,7 +22,7 @@ type SetupCertificate struct {
 	Problem         string // why it is not issued yet, in English
 }
 
-func (w *setup) orderCertificate(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+func (w *wizard) orderCertificate(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	if w.certifier == nil {
 		return errNoPage
 	}

@@ -20,9 +20,9 @@ type deliveryTrace struct {
 type deliveryStep struct{ When, What, Address, Text string }
 
 // Last returns the most recent step.
-func (w deliveryTrace) Last() (last deliveryStep) {
-	if len(w.Steps) > 0 {
-		last = w.Steps[len(w.Steps)-1]
+func (t deliveryTrace) Last() (last deliveryStep) {
+	if len(t.Steps) > 0 {
+		last = t.Steps[len(t.Steps)-1]
 	}
 	return last
 }
@@ -35,26 +35,26 @@ var finalStatuses = map[storage.EventKind]string{
 	storage.EventDropped:   "fail",
 }
 
-func (w *setup) deliveryTrace(v *Visit, t storage.Traced, sent bool) deliveryTrace {
-	told := deliveryTrace{Status: "warn", Whom: t.Sender}
+func (w *wizard) deliveryTrace(v *Visit, t storage.Traced, sent bool) deliveryTrace {
+	trace := deliveryTrace{Status: "warn", Whom: t.Sender}
 	for _, e := range t.Events {
-		told.Steps = append(told.Steps, deliveryStep{v.When(e.At, w.shell.now()),
+		trace.Steps = append(trace.Steps, deliveryStep{v.When(e.At, w.shell.now()),
 			v.T("wizard.way-" + e.Kind.String()), e.Address, e.Text})
 		if sent {
-			told.Whom = e.Address
+			trace.Whom = e.Address
 		}
-		told.Status = cmp.Or(finalStatuses[e.Kind], "warn")
+		trace.Status = cmp.Or(finalStatuses[e.Kind], "warn")
 	}
-	return told
+	return trace
 }
 
 // showMessage shows the delivery history of the test messages and of recent incoming mail.
-func (w *setup) showMessage(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+func (w *wizard) showMessage(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	page := setupPage{Step: "message", To: r.URL.Query().Get("to")}
 	return w.renderMessage(rw, r, v, page, r.URL.Query()["id"], http.StatusOK)
 }
 
-func (w *setup) renderMessage(
+func (w *wizard) renderMessage(
 	rw http.ResponseWriter, r *http.Request, v *Visit, page setupPage, ids []string, status int,
 ) error {
 	for _, id := range ids[:min(len(ids), 2)] {
@@ -91,7 +91,7 @@ func reachedNoServer(t storage.Traced) bool {
 }
 
 // send sends a test message to the account itself, and to an external address if one was entered.
-func (w *setup) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
+func (w *wizard) send(rw http.ResponseWriter, r *http.Request, v *Visit) error {
 	to := strings.TrimSpace(r.PostFormValue("to"))
 	if to != "" {
 		local, domain, err := storage.CanonicalAddress(to)

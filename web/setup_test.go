@@ -10,23 +10,23 @@ import (
 	"trivet/storage"
 )
 
-// fakeDesk reports one missing DNS record, and records the recipients of test messages.
-type fakeDesk struct {
+// fakeSetupBackend reports one missing DNS record, and records the recipients of test messages.
+type fakeSetupBackend struct {
 	status string
 	sent   []string // to whom
 }
 
-func (f *fakeDesk) CheckDomain(_ context.Context, domain string) ([]SetupRecord, error) {
+func (f *fakeSetupBackend) CheckDomain(_ context.Context, domain string) ([]SetupRecord, error) {
 	return []SetupRecord{{Record: "MX " + domain, Purpose: "mx", Status: f.status,
 		Found: Verbatim("nothing"), Paste: []string{domain + ". 3600 IN MX 10 mail.example.org."}}}, nil
 }
 
-func (f *fakeDesk) SendTest(_ context.Context, _ storage.Account, to, _, _ string) (string, error) {
+func (f *fakeSetupBackend) SendTest(_ context.Context, _ storage.Account, to, _, _ string) (string, error) {
 	f.sent = append(f.sent, to)
 	return "id-" + to, nil
 }
 
-func (f *fakeDesk) Trace(_ context.Context, what string) ([]storage.Traced, error) {
+func (f *fakeSetupBackend) Trace(_ context.Context, what string) ([]storage.Traced, error) {
 	events := []storage.Event{{Kind: storage.EventDelivered, Address: "root@example.org"}}
 	switch {
 	case strings.HasPrefix(what, "id-"):
@@ -38,21 +38,21 @@ func (f *fakeDesk) Trace(_ context.Context, what string) ([]storage.Traced, erro
 	return []storage.Traced{{ID: "in", Sender: "friend@elsewhere.example", Events: events}}, nil
 }
 
-func newSetup(t *testing.T) (ts *testShell, desk *fakeDesk, path string) {
+func newSetup(t *testing.T) (ts *testShell, backend *fakeSetupBackend, path string) {
 	t.Helper()
 	ts = newTestShell(t)
-	desk = &fakeDesk{status: "fail"}
-	if err := ts.shell.MountSetup(desk, oneDomain); err != nil {
+	backend = &fakeSetupBackend{status: "fail"}
+	if err := ts.shell.MountSetup(backend, oneDomain); err != nil {
 		t.Fatal(err)
 	}
 
 	token, hash := NewSetupToken()
 	_ = ts.store.PutPending(t.Context(), storage.Pending{Hash: hash, Purpose: storage.PendingSetup, Account: 2}, SetupLife)
-	return ts, desk, SetupPath(token)
+	return ts, backend, SetupPath(token)
 }
 
 // The setup link works once. A GET does not consume it.
-func TestSetupLinkIsGoodOnce(t *testing.T) {
+func TestSetupLinkWorksOnce(t *testing.T) {
 	ts, _, path := newSetup(t)
 	for range 2 {
 		if r, body := ts.do("GET", path, nil); r.StatusCode != http.StatusOK || !strings.Contains(body, "root@example.org") || ts.cookie != nil {
@@ -100,7 +100,7 @@ func TestSetupLinkIsGoodOnce(t *testing.T) {
 }
 
 func TestSetupSteps(t *testing.T) {
-	ts, desk, path := newSetup(t)
+	ts, backend, path := newSetup(t)
 	ts.submit(path, url.Values{})
 	if ts.store.password.StoredKey != nil {
 		t.Error("an empty password was set")
@@ -109,20 +109,20 @@ func TestSetupSteps(t *testing.T) {
 		t.Errorf("a record that is missing:\n%s", body)
 	}
 
-	desk.status = "ok"
+	backend.status = "ok"
 	if _, body := ts.do("GET", "/setup", nil); !strings.Contains(body, "The records for mail are right") {
 		t.Errorf("all is well:\n%s", body)
 	}
 	if _, body := ts.do("GET", "/setup/message?id=of+somebody+else", nil); !strings.Contains(body, "friend@elsewhere.example") || strings.Contains(body, "Delivery status") {
 		t.Errorf("what came, and the way of somebody else's message:\n%s", body)
 	}
-	if status, _, _ := ts.submit("/setup/message", url.Values{"to": {"no address\r\nBcc: x"}}); status != http.StatusBadRequest || len(desk.sent) != 0 {
+	if status, _, _ := ts.submit("/setup/message", url.Values{"to": {"no address\r\nBcc: x"}}); status != http.StatusBadRequest || len(backend.sent) != 0 {
 		t.Errorf("to no address: %d", status)
 	}
 
 	status, where, _ := ts.submit("/setup/message", url.Values{"to": {"me@Elsewhere.example"}})
-	if status != http.StatusSeeOther || strings.Join(desk.sent, " ") != "root@example.org me@elsewhere.example" {
-		t.Fatalf("send: %d, %v, want 303 and mail to both addresses", status, desk.sent)
+	if status != http.StatusSeeOther || strings.Join(backend.sent, " ") != "root@example.org me@elsewhere.example" {
+		t.Fatalf("send: %d, %v, want 303 and mail to both addresses", status, backend.sent)
 	}
 	if _, body := ts.do("GET", where, nil); !strings.Contains(body, "Delivery status") {
 		t.Errorf("after sending:\n%s\nwant \"Delivery status\"", body)

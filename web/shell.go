@@ -145,13 +145,13 @@ type Shell struct {
 	sources  []SearchSource
 	settings [len(settingsLabels)][]sidebar.Link
 	sides    []sideBar
-	shown    []string // patterns that a browser can navigate to
+	patterns []string // patterns that a browser can navigate to
 
 	closing chan struct{} // closed when the server stops: streams end
 	streams atomic.Int64
 
 	federation Federation // nil: none
-	localized  localized
+	localized  templateCache
 	saving     formLocks
 	applied    func() uint64 // may be nil
 
@@ -173,8 +173,8 @@ type NavItem struct {
 	Unless func(v *Visit) bool
 }
 
-// leads reports whether the item is shown to v.
-func (i NavItem) leads(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil || !i.Unless(v)) }
+// visibleTo reports whether the item is shown to v.
+func (i NavItem) visibleTo(v *Visit) bool { return v.May(i.Role) && (i.Unless == nil || !i.Unless(v)) }
 
 // newShell returns a shell with its own pages mounted. Nobody can log in before SetAuth.
 func newShell(cfg Config, mux *http.ServeMux) (*Shell, error) {
@@ -283,11 +283,11 @@ func (s *Shell) LazyPage(files fs.FS, names ...string) *template.Template {
 		}
 	}
 
-	standIn := template.New(layoutName)
-	s.localized.parsers.Store(standIn, func() (*template.Template, error) {
+	placeholder := template.New(layoutName)
+	s.localized.parsers.Store(placeholder, func() (*template.Template, error) {
 		return s.Page(files, names...)
 	})
-	return standIn
+	return placeholder
 }
 
 // ErrNotFound is returned by a handler when the requested page does not exist.
@@ -303,7 +303,7 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 		h = s.guardEdits(h)
 	}
 	if path, get := strings.CutPrefix(pattern, "GET "); get || strings.HasPrefix(pattern, "/") {
-		s.shown = append(s.shown, path)
+		s.patterns = append(s.patterns, path)
 	}
 
 	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -331,7 +331,7 @@ func (s *Shell) Mount(pattern string, a Access, h Handler) {
 
 // Patterns returns the patterns of all mounted pages, so that a test can check that each is
 // covered. It must not run concurrently with Mount.
-func (s *Shell) Patterns() []string { return slices.Clone(s.shown) }
+func (s *Shell) Patterns() []string { return slices.Clone(s.patterns) }
 
 // admit runs h if the visitor has the required role, and otherwise refuses or redirects to the
 // login page.
@@ -346,7 +346,7 @@ func (s *Shell) admit(w http.ResponseWriter, r *http.Request, v *Visit, a Access
 	case v.untrusted != nil:
 		return v.untrusted
 	case v.LoggedIn():
-		return errNotForYou
+		return errForbidden
 	case r.Method == http.MethodGet:
 		http.Redirect(w, r, loginURL(r.URL), http.StatusSeeOther)
 		return nil
@@ -360,7 +360,7 @@ func (s *Shell) home(w http.ResponseWriter, r *http.Request, v *Visit) error {
 	if v.LoggedIn() {
 		target = "/account"
 		for _, item := range *s.nav.Load() {
-			if item.leads(v) {
+			if item.visibleTo(v) {
 				target = item.Path
 				break
 			}
@@ -374,6 +374,6 @@ func (s *Shell) home(w http.ResponseWriter, r *http.Request, v *Visit) error {
 // Errors that a handler may return besides storage errors.
 var (
 	errNoPage    = errors.New("no such page")
-	errNotForYou = errors.New("not for this account")
+	errForbidden = errors.New("not for this account")
 	errLoggedOut = errors.New("nobody is logged in")
 )

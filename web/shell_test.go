@@ -334,7 +334,7 @@ func TestEveryPageHasTheHeaders(t *testing.T) {
 		}
 	}
 
-	if strings.Contains(policy, "unsafe") {
+	if strings.Contains(contentSecurityPolicy, "unsafe") {
 		t.Error("the policy allows what is unsafe")
 	}
 }
@@ -427,7 +427,7 @@ func TestAccountPage(t *testing.T) {
 	}
 }
 
-func TestSessionsAreTouchedNowAndThen(t *testing.T) {
+func TestSessionUseIsRecordedHourly(t *testing.T) {
 	ts := newTestShell(t)
 	ts.logIn("ann@example.org")
 	ts.do("GET", "/user", nil)

@@ -70,15 +70,15 @@ func nearest(groups []sidebar.Group, page string) (path string) {
 }
 
 // InSettings reports whether this page has the side bar of the settings.
-func (s pageContext) InSettings() bool {
-	return !s.View.App && len(s.Side) > 0 && s.Side[0].Label == settingsLabels[0]
+func (p pageContext) InSettings() bool {
+	return !p.View.App && len(p.Side) > 0 && p.Side[0].Label == settingsLabels[0]
 }
 
 // Here returns the path of the side bar's item for this page.
-func (s pageContext) Here() string { return nearest(s.Side, s.Path) }
+func (p pageContext) Here() string { return nearest(p.Side, p.Path) }
 
 // Within reports whether this page belongs to a group of the side bar.
-func (s pageContext) Within(g sidebar.Group) bool {
-	here := s.Here()
+func (p pageContext) Within(g sidebar.Group) bool {
+	here := p.Here()
 	return slices.ContainsFunc(g.Items, func(item sidebar.Link) bool { return item.Path == here })
 }

@@ -13,4 +13,4 @@ func (v *Visit) variant(key string) string {
 }
 
 // Clustered reports whether there are several nodes, so that their names and roles mean something.
-func (s pageContext) Clustered() bool { return !s.single }
+func (p pageContext) Clustered() bool { return !p.single }

@@ -124,15 +124,15 @@ var existsAndValidity = regexp.MustCompile(`(?s)\* (\d+) EXISTS.*UIDVALIDITY (\d
 // inbox returns how many messages bob has, and the UIDVALIDITY of his INBOX.
 func (p *process) inbox() (messages, validity string) {
 	p.t.Helper()
-	messages, validity, answer := p.look()
+	messages, validity, answer := p.tryInbox()
 	if messages == "" {
 		p.t.Fatalf("no INBOX: %s", answer)
 	}
 	return messages, validity
 }
 
-// look is like inbox, but messages is empty if the node does not know bob yet.
-func (p *process) look() (messages, validity, answer string) {
+// tryInbox is like inbox, but messages is empty if the node does not know bob yet.
+func (p *process) tryInbox() (messages, validity, answer string) {
 	p.t.Helper()
 	answer = imapTalk(p.t, p.listens(config.ListenIMAP),
 		fmt.Sprintf("a LOGIN bob@example.org %q\r\nb SELECT INBOX\r\nc LOGOUT\r\n",
@@ -149,7 +149,7 @@ func (p *process) untilInbox(want string) (validity string) {
 	p.t.Helper()
 	p.until("bob has "+want+" messages", func(cluster.Status) bool {
 		var got string
-		got, validity, _ = p.look()
+		got, validity, _ = p.tryInbox()
 		return got == want
 	})
 	return validity

@@ -79,8 +79,8 @@ type demoAccount struct {
 	Password string `json:"password"`
 }
 
-// demonstration is the JSON output of `trivet demo`, printed when the demo is ready.
-type demonstration struct {
+// demoInfo is the JSON output of `trivet demo`, printed when the demo is ready.
+type demoInfo struct {
 	Listen   map[string]string `json:"listen"`
 	Domain   string            `json:"domain"`
 	Accounts []demoAccount     `json:"accounts"`
@@ -127,7 +127,7 @@ func (c nodeCommands) demo(ctx context.Context, s config.Settings, keep, fallbac
 			return err
 		}
 
-		d := demonstration{
+		d := demoInfo{
 			Listen:   n.Listeners.Addresses(),
 			Domain:   config.DemoDomain,
 			Accounts: accounts,
@@ -185,7 +185,7 @@ func addDemoAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 }
 
 // commands returns example command lines that the user can paste into a shell.
-func (d demonstration) commands(dir datadir.Dir) []string {
+func (d demoInfo) commands(dir datadir.Dir) []string {
 	ann, bob := d.Accounts[0], d.Accounts[1]
 	var try []string
 	if smtp, ok := d.Listen[config.ListenSMTP]; ok {
@@ -222,7 +222,7 @@ func (d demonstration) commands(dir datadir.Dir) []string {
 	return append(try, fmt.Sprintf("%s account list --data %s", os.Args[0], dir))
 }
 
-func (d demonstration) text(w io.Writer) {
+func (d demoInfo) text(w io.Writer) {
 	fmt.Fprintf(w, "Trivet hosts %s on this machine, with %d messages.\n\n", d.Domain, d.Messages)
 	if len(d.Nodes) > 0 {
 		d.nodesText(w)

@@ -80,19 +80,19 @@ func (c nodeCommands) demoCluster(
 			Dir:     datadir.Dir(c.Dir.Path(fmt.Sprintf("node-%d", i+1))),
 		}}
 
-		at := demoNodeSettings(s, i)
+		settings := demoNodeSettings(s, i)
 		var err error
 		if i == 0 {
-			err = nodeCLI.prepareDemo(ctx, &at, accounts[0])
+			err = nodeCLI.prepareDemo(ctx, &settings, accounts[0])
 		} else {
-			err = nodeCLI.joinDemo(ctx, &at, datadir.Dir(nodes[0].Data))
+			err = nodeCLI.joinDemo(ctx, &settings, datadir.Dir(nodes[0].Data))
 		}
 
 		if err != nil {
 			return err
 		}
 
-		n, err := nodeCLI.startDemoNode(at, remove)
+		n, err := nodeCLI.startDemoNode(settings, remove)
 		if err != nil {
 			return err
 		}
@@ -266,7 +266,7 @@ func (c nodeCommands) presentDemo(
 		}
 	}
 
-	d := demonstration{
+	d := demoInfo{
 		Listen:   nodes[0].Listen,
 		Domain:   config.DemoDomain,
 		Accounts: accounts,
@@ -288,7 +288,7 @@ func (c nodeCommands) presentDemo(
 }
 
 // nodesText prints the nodes' addresses and the commands to try a failover.
-func (d demonstration) nodesText(w io.Writer) {
+func (d demoInfo) nodesText(w io.Writer) {
 	for _, n := range d.Nodes {
 		role := n.Role
 		if role != raft.RoleLeader {

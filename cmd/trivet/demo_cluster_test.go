@@ -19,7 +19,7 @@ import (
 )
 
 // startDemoProcess runs a demo of three nodes as a process of its own.
-func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
+func startDemoProcess(t *testing.T) (d demoInfo, demo *exec.Cmd) {
 	t.Helper()
 	demo = exec.Command("trivet", "demo", "--nodes", "3", "--json", freePorts, patientHeartbeat)
 	demo.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
@@ -43,7 +43,7 @@ func startDemoProcess(t *testing.T) (d demonstration, demo *exec.Cmd) {
 }
 
 // untilGone waits until the demo's processes have exited and its files are removed.
-func untilGone(t *testing.T, d demonstration) {
+func untilGone(t *testing.T, d demoInfo) {
 	t.Helper()
 	await.Success(t, "the demo is gone", func() error {
 		alive := 0
@@ -117,7 +117,7 @@ func TestDemoOfThreeNodesIsKilled(t *testing.T) {
 }
 
 func TestDemoOfNodesText(t *testing.T) {
-	d := demonstration{
+	d := demoInfo{
 		Domain:   config.DemoDomain,
 		Data:     "/tmp/x",
 		Accounts: demoAccounts(),

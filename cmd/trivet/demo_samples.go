@@ -76,7 +76,7 @@ func (c nodeCommands) runDemoSQL(ctx context.Context, database, script string) e
 }
 
 // sqlCommands returns example command lines that query the databases.
-func (d demonstration) sqlCommands(dir datadir.Dir) []string {
+func (d demoInfo) sqlCommands(dir datadir.Dir) []string {
 	try := []string{fmt.Sprintf("%s sql --data %s -d %s -c 'SELECT c.name, "+
 		"sum(i.price) FROM purchase p JOIN customer c ON c.id = customer JOIN item i ON i.id = "+
 		"item GROUP BY 1'",

@@ -22,7 +22,7 @@ import (
 )
 
 // startDemo runs a demo in this process until the test ends or stop is called.
-func startDemo(t *testing.T, args ...string) (d demonstration, stop func() int) {
+func startDemo(t *testing.T, args ...string) (d demoInfo, stop func() int) {
 	t.Helper()
 	out, in := io.Pipe()
 
@@ -152,7 +152,7 @@ func TestDemoTakesFreePorts(t *testing.T) {
 }
 
 func TestDemoText(t *testing.T) {
-	d := demonstration{
+	d := demoInfo{
 		Listen: map[string]string{
 			config.ListenSMTP: "127.0.0.1:2525",
 			config.ListenIMAP: "127.0.0.1:1143",

@@ -11,7 +11,7 @@ import (
 )
 
 // The systemd unit restarts a node that cannot start, without limit.
-func TestServiceNeverGivesUp(t *testing.T) {
+func TestServiceRestartsWithoutLimit(t *testing.T) {
 	text, err := os.ReadFile("dist/trivet.service")
 	if err != nil {
 		t.Fatal(err)

@@ -166,13 +166,13 @@ func (im *imapImport) importAll(ctx context.Context) error {
 	}
 
 	var failed []string
-	for i, one := range list {
+	for i, entry := range list {
 		if !im.quiet && !im.JSON && ctx.Err() == nil {
-			fmt.Fprintf(im.Err, "%s (%d of %d)\n", one.Account, i+1, len(list))
+			fmt.Fprintf(im.Err, "%s (%d of %d)\n", entry.Account, i+1, len(list))
 		}
-		if err := im.importListed(ctx, one); err != nil {
-			one.Error = err.Error()
-			failed = append(failed, one.Account)
+		if err := im.importListed(ctx, entry); err != nil {
+			entry.Error = err.Error()
+			failed = append(failed, entry.Account)
 		}
 	}
 
@@ -184,23 +184,23 @@ func (im *imapImport) importAll(ctx context.Context) error {
 	return err
 }
 
-func (im *imapImport) importListed(ctx context.Context, one *listedImport) error {
-	src, err := im.open(ctx, one.User)
+func (im *imapImport) importListed(ctx context.Context, entry *listedImport) error {
+	src, err := im.open(ctx, entry.User)
 	if err != nil {
 		return err
 	}
 	defer src.Close()
 
-	im.To.Address = one.Account
-	one.Imported, err = im.MailImport.Run(ctx, im.Dir, src, cli.NewProgressBar(im.Err, im.quiet || im.JSON))
-	return cmp.Or(err, transfer.Incomplete(one.Imported))
+	im.To.Address = entry.Account
+	entry.Imported, err = im.MailImport.Run(ctx, im.Dir, src, cli.NewProgressBar(im.Err, im.quiet || im.JSON))
+	return cmp.Or(err, transfer.Incomplete(entry.Imported))
 }
 
 func printListed(w io.Writer, list []*listedImport) {
-	for _, one := range list {
-		fmt.Fprintf(w, "%s: %s\n", one.Account, printable.Escape(cmp.Or(one.Error, "complete")))
-		if one.Error == "" || one.Found > 0 {
-			printImported(w, one.Imported)
+	for _, entry := range list {
+		fmt.Fprintf(w, "%s: %s\n", entry.Account, printable.Escape(cmp.Or(entry.Error, "complete")))
+		if entry.Error == "" || entry.Found > 0 {
+			printImported(w, entry.Imported)
 		}
 		fmt.Fprintln(w)
 	}

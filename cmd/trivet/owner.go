@@ -41,7 +41,7 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	for _, name := range slices.Concat(installCommands, writeCommands) {
 		wrapCommand(root, name, func(run runFunc) runFunc {
 			return func(cmd *cobra.Command, args []string) error {
-				if err := c.leaveRoot(name, args); err != nil {
+				if err := c.dropRoot(name, args); err != nil {
 					return err
 				}
 				err := run(cmd, args)
@@ -54,8 +54,8 @@ func (c nodeCommands) runAsOwner(root *cobra.Command) {
 	}
 }
 
-// leaveRoot switches to the owner of the data directory if the process runs as root.
-func (c nodeCommands) leaveRoot(command string, args []string) error {
+// dropRoot switches to the owner of the data directory if the process runs as root.
+func (c nodeCommands) dropRoot(command string, args []string) error {
 	if !owner.Current().IsRoot() {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (c nodeCommands) leaveRoot(command string, args []string) error {
 	}
 
 	if slices.Contains(installCommands, command) && c.Dir == datadir.Default {
-		if err := giveEmptyDir(c.Dir, serviceUser); err != nil {
+		if err := chownEmptyDir(c.Dir, serviceUser); err != nil {
 			return err
 		}
 	}
@@ -91,9 +91,9 @@ func onlyRootWrites(dir string) bool {
 	return err == nil && info.Mode().Perm()&0o022 == 0
 }
 
-// giveEmptyDir hands a data directory that is missing, or root's and empty, to the user with that
+// chownEmptyDir hands a data directory that is missing, or root's and empty, to the user with that
 // name, if there is one. That is how it looks after it was wiped, or on a new volume.
-func giveEmptyDir(dir datadir.Dir, name string) error {
+func chownEmptyDir(dir datadir.Dir, name string) error {
 	user, err := owner.Named(name)
 	if err != nil {
 		return nil

@@ -21,7 +21,7 @@ func TestEmptyDirGoesToTheService(t *testing.T) {
 
 	for name, want := range map[string]string{"wiped": "nobody", "volume": "nobody", "used": "root"} {
 		dir := filepath.Join(base, name)
-		if err := giveEmptyDir(datadir.Dir(dir), "nobody"); err != nil {
+		if err := chownEmptyDir(datadir.Dir(dir), "nobody"); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := owner.Of(dir); err != nil || got.String() != want {

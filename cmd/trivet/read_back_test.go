@@ -9,7 +9,7 @@ import (
 // An FTS5 table without content cannot be copied. The rest is, and the command says so.
 func TestTransferNamesWhatItCannotCopy(t *testing.T) {
 	t.Parallel()
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	file := f.File("a.sqlite", `CREATE VIRTUAL TABLE words USING fts5(a, content='');
 		INSERT INTO words (rowid, a) VALUES (3, 'x'); CREATE TABLE t (a); INSERT INTO t VALUES (7)`)
 	f.refused("the index of words cannot be copied", "import", "one", file)
@@ -23,7 +23,7 @@ func TestTransferNamesWhatItCannotCopy(t *testing.T) {
 
 func TestImportKeepsTheCountersOfOtherTables(t *testing.T) {
 	t.Parallel()
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	for _, name := range []string{"a", "b"} {
 		f.must("import", "one", f.File(name+".sqlite", "CREATE TABLE "+name+
 			" (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO "+name+" VALUES (9)"))
@@ -39,7 +39,7 @@ func TestImportKeepsTheCountersOfOtherTables(t *testing.T) {
 func TestImportInPartsOfRowsThatReferToLaterOnes(t *testing.T) {
 	need.FullRun(t)
 	t.Parallel()
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	file := f.File("a.sqlite", `CREATE TABLE t (id INTEGER PRIMARY KEY, next REFERENCES t, a);
 		INSERT INTO t WITH RECURSIVE c (x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c WHERE x < 3000)
 			SELECT x, iif(x = 1, 3000, NULL), randomblob(900) FROM c;

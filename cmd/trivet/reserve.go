@@ -9,9 +9,9 @@ import (
 	"trivet/node/transfer"
 )
 
-// spareReserve wraps the export and import commands so that they stop before they use the disk
+// guardDiskReserve wraps the export and import commands so that they stop before they use the disk
 // space that the running node reserves for mail.
-func (c nodeCommands) spareReserve(root *cobra.Command) {
+func (c nodeCommands) guardDiskReserve(root *cobra.Command) {
 	lastArgument := func(_ *cobra.Command, args []string) string { return args[len(args)-1] }
 	for name, target := range map[string]func(*cobra.Command, []string) string{
 		"export maildir":  lastArgument,

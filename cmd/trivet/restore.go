@@ -31,8 +31,8 @@ import (
 	"trivet/storage"
 )
 
-// restored is the JSON output of `trivet restore`.
-type restored struct {
+// restoreResult is the JSON output of `trivet restore`.
+type restoreResult struct {
 	Data string `json:"data"`
 	Node string `json:"node"`
 	backup.Point
@@ -42,7 +42,7 @@ type restored struct {
 	Waiting []gate.Waiting `json:"waiting,omitempty"`
 }
 
-func (r restored) text(w io.Writer, dataFlag string) {
+func (r restoreResult) text(w io.Writer, dataFlag string) {
 	fmt.Fprintf(w, "%s has the state of %s, as node %s of a cluster of its own\n", r.Data,
 		r.Time.Local().Format(time.DateTime), r.Node)
 	if r.Trial {
@@ -129,7 +129,7 @@ func (c backupCommands) restoreCommand() *cobra.Command {
 
 		// A trial restore must not use up the disk space of a running node.
 		disk := transfer.Reserve(cmd.Context(), defaultDir())
-		var r restored
+		var r restoreResult
 		err = encryptioncmd.Creating(c.Invocation, cmd, func() error {
 			return disk.Guard(cmd.Context(), string(c.Dir), func(ctx context.Context) (err error) {
 				r, err = c.restore(ctx, repository, *at, flags, *quiet, disk)
@@ -172,7 +172,7 @@ func keyHint(err error) error {
 func (c backupCommands) restore(
 	ctx context.Context, repository *backup.Repository, at string, flags *pflag.FlagSet, quiet bool,
 	disk reserve.Disk,
-) (r restored, err error) {
+) (r restoreResult, err error) {
 	if r.Point, err = repository.Locate(ctx, at); err != nil {
 		return r, err
 	}
@@ -201,7 +201,7 @@ func (c backupCommands) restore(
 	if err != nil {
 		return r, err
 	}
-	moved, err := c.planTier(contents, flags, disk)
+	tierPlan, err := c.planTier(contents, flags, disk)
 	if err != nil {
 		return r, err
 	}
@@ -213,7 +213,7 @@ func (c backupCommands) restore(
 	if backup.Remote(repository.String()) {
 		err = c.download(ctx, contents.Size(), contents.Download(c.Dir.Downloads()), disk, bar)
 	} else {
-		err = c.checkRoom(disk, contents.Size())
+		err = c.checkFreeSpace(disk, contents.Size())
 	}
 	if err != nil {
 		return r, err
@@ -229,7 +229,7 @@ func (c backupCommands) restore(
 	err = c.Dir.Install(s, func(partial datadir.Dir) (err error) {
 		made, err = node.RestoreAs(ctx, mode, partial, s, backups.Metered(contents, bar.Restoring),
 			func(store *storage.Store) error {
-				return c.adoptTier(ctx, moved, store, bar, func() error { return c.replay(ctx, repository, r.Point, store, bar) })
+				return c.adoptTier(ctx, tierPlan, store, bar, func() error { return c.replay(ctx, repository, r.Point, store, bar) })
 			})
 		return err
 	})
@@ -260,8 +260,8 @@ func (c backupCommands) replay(
 	return err
 }
 
-// checkRoom returns an error unless size more bytes fit into the data directory.
-func (c backupCommands) checkRoom(disk reserve.Disk, size int64) error {
+// checkFreeSpace returns an error unless size more bytes fit into the data directory.
+func (c backupCommands) checkFreeSpace(disk reserve.Disk, size int64) error {
 	size = max(size, 0)
 	return cmp.Or(disk.Check(string(c.Dir), size), backups.HasRoomFor(c.Dir, backup.Backup{Size: size}))
 }
@@ -272,8 +272,8 @@ func (c backupCommands) checkRoom(disk reserve.Disk, size int64) error {
 func (c backupCommands) download(
 	ctx context.Context, size int64, d *backup.Download, disk reserve.Disk, bar restoreBar,
 ) error {
-	if c.checkRoom(disk, size+d.Unused-d.Present) != nil {
-		if err := cmp.Or(os.RemoveAll(c.Dir.Downloads()), c.checkRoom(disk, size)); err != nil {
+	if c.checkFreeSpace(disk, size+d.Unused-d.Present) != nil {
+		if err := cmp.Or(os.RemoveAll(c.Dir.Downloads()), c.checkFreeSpace(disk, size)); err != nil {
 			return err
 		}
 		fmt.Fprintln(c.Err, "warning: the disk has no room for a download, so this restore cannot be resumed")
@@ -293,18 +293,18 @@ func (c backupCommands) download(
 // cluster address and master key, overridden by the flags.
 func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (config.Settings, error) {
 	s := config.Default()
-	var beside backups.Metadata
-	if err := json.Unmarshal(notes, &beside); err != nil {
+	var metadata backups.Metadata
+	if err := json.Unmarshal(notes, &metadata); err != nil {
 		return s, fmt.Errorf("read the settings of the node: %w", err)
 	}
-	if err := s.Read([]byte(beside.Settings), "of the backup"); err != nil {
+	if err := s.Read([]byte(metadata.Settings), "of the backup"); err != nil {
 		return s, err
 	}
 
 	s.Node = config.NewNodeID()
 	s.ClusterAddress = ""
 	s.EncryptionKeyFile, s.EncryptionKeyCommand = "", "" // a backup must not choose a command to run
-	if beside.Encrypted && !crypt.On() {
+	if metadata.Encrypted && !crypt.On() {
 		fmt.Fprintf(c.Err, "warning: the backed-up node was encrypted; without --%s, this one is not\n",
 			encryption.KeyFileSetting)
 	}
@@ -319,6 +319,6 @@ func (c backupCommands) restoredSettings(notes []byte, flags *pflag.FlagSet) (co
 type restoreBar struct{ *cli.ProgressBar }
 
 // Restoring shows on a bar how much of a backup was read.
-func (p restoreBar) Restoring(done, of int64) {
-	p.Reach("restoring, MiB", int(done>>20), int(of>>20))
+func (b restoreBar) Restoring(done, of int64) {
+	b.Reach("restoring, MiB", int(done>>20), int(of>>20))
 }

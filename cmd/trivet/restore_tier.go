@@ -48,7 +48,7 @@ func (c backupCommands) planTier(
 		}
 		t.To, err = bucket.Destination(where, access)
 	case size > 0:
-		if err = c.checkRoom(disk, contents.Size()+size); err != nil {
+		if err = c.checkFreeSpace(disk, contents.Size()+size); err != nil {
 			err = fmt.Errorf("%w; --tier DEST or --tier keep keeps %s of old mail off this disk",
 				err, config.Size(size).Rounded())
 		}

@@ -133,7 +133,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 			assistantcmd.Command(c),
 			automationcmd.Webhook(c),
 		}},
-		{"Web", sitecmd.Commands(c, nodeCommands{c}.throwAway)},
+		{"Web", sitecmd.Commands(c, nodeCommands{c}.runDevNode)},
 		{"Checks", []*cobra.Command{
 			nodeCommands{c}.statusCommand(),
 			nodeCommands{c}.healthCommand(),
@@ -155,7 +155,7 @@ func rootCommand(c *cli.Invocation) *cobra.Command {
 	root.AddCommand(settingsTopic())
 
 	// The last wrapper runs first: a command switches user, then loads its key, then checks the disk.
-	nodeCommands{c}.spareReserve(root)
+	nodeCommands{c}.guardDiskReserve(root)
 	nodeCommands{c}.withKeys(root)
 	nodeCommands{c}.runAsOwner(root)
 

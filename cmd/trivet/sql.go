@@ -126,7 +126,7 @@ func loginPassword(
 // sql runs the statements from the flags or from standard input, interactively on a terminal.
 func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string) error {
 	if o.query == listQueries {
-		return (&sqlShell{cli: c.Invocation}).named(ctx, o.query, nil)
+		return (&sqlShell{cli: c.Invocation}).runNamedQuery(ctx, o.query, nil)
 	}
 
 	if o.query != "" && o.database == "" {
@@ -156,9 +156,9 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 
-	s := &sqlShell{cli: c.Invocation, o: o, conn: conn, password: password}
+	s := &sqlShell{cli: c.Invocation, options: o, conn: conn, password: password}
 	if o.query != "" {
-		return s.named(ctx, o.query, o.set)
+		return s.runNamedQuery(ctx, o.query, o.set)
 	}
 
 	for _, text := range o.commands {
@@ -171,7 +171,7 @@ func (c databaseCommands) sql(ctx context.Context, o sqlOptions, password string
 		return nil
 	}
 	if file, ok := c.In.(*os.File); ok && term.IsTerminal(int(file.Fd())) {
-		s.o.table = !s.o.csv && !c.JSON
+		s.options.table = !s.options.csv && !c.JSON
 		return s.interactive(ctx)
 	}
 
@@ -191,7 +191,7 @@ const maxSQLScript = 32 << 20
 
 // printTiming prints the time since begun if timing is on.
 func (s *sqlShell) printTiming(begun time.Time) {
-	if s.o.timing {
+	if s.options.timing {
 		fmt.Fprintf(s.cli.Err, "Time: %.3f ms\n", float64(time.Since(begun).Microseconds())/1000)
 	}
 }
@@ -219,8 +219,8 @@ func sqlTarget(c *cli.Invocation, o sqlOptions, password string) transfer.SQLTar
 // listQueries is the value of --query that lists the built-in queries.
 const listQueries = "list"
 
-// named runs the built-in mail query with that name, or lists them all.
-func (s *sqlShell) named(ctx context.Context, name string, set []string) error {
+// runNamedQuery runs the built-in mail query with that name, or lists them all.
+func (s *sqlShell) runNamedQuery(ctx context.Context, name string, set []string) error {
 	if name == listQueries {
 		return s.cli.Print(storage.MailQueries(), func(w io.Writer) {
 			for _, q := range storage.MailQueries() {

@@ -60,8 +60,8 @@ func (s *sqlShell) dialect() shellDialect {
 	return sqliteShell
 }
 
-// isWhole reports whether the last statement of a text has its semicolon.
-func (d shellDialect) isWhole(text string) bool {
+// isComplete reports whether the last statement of a text has its semicolon.
+func (d shellDialect) isComplete(text string) bool {
 	const next = "\nSELECT" // it is a statement of its own only then
 	s, rest := syntax.Next(d.name, text+next)
 	for rest != "" {

@@ -23,13 +23,13 @@ func (s *sqlShell) show(r *pgconn.ResultReader) error {
 	switch {
 	case len(columns) == 0:
 		tag, err := r.Close()
-		if err == nil && s.o.table {
+		if err == nil && s.options.table {
 			fmt.Fprintln(s.cli.Out, tag.String())
 		}
 		return err
 	case s.cli.JSON:
 		err = s.showJSON(r, columns)
-	case s.o.csv:
+	case s.options.csv:
 		err = s.showCSV(r, columns)
 	default:
 		err = s.showTable(r, columns)
@@ -42,8 +42,8 @@ func (s *sqlShell) show(r *pgconn.ResultReader) error {
 func (s *sqlShell) showCSV(r *pgconn.ResultReader, columns []pgconn.FieldDescription) error {
 	form := csvfile.Plain
 	value := func(v []byte, _ uint32) any { return string(v) }
-	if s.o.spreadsheet != "" {
-		form, _ = csvfile.Spreadsheet(s.o.spreadsheet) // the flag has been checked
+	if s.options.spreadsheet != "" {
+		form, _ = csvfile.Spreadsheet(s.options.spreadsheet) // the flag has been checked
 		value = sheetValue
 	}
 	w := csvfile.NewWriter(s.cli.Out, form)
@@ -193,7 +193,7 @@ func (s *sqlShell) showTable(r *pgconn.ResultReader, columns []pgconn.FieldDescr
 		}
 	}
 
-	if s.o.table {
+	if s.options.table {
 		noun := "rows"
 		if count == 1 {
 			noun = "row"

@@ -25,7 +25,7 @@ import (
 // sqlShell is a session of 'trivet sql'.
 type sqlShell struct {
 	cli      *cli.Invocation
-	o        sqlOptions
+	options  sqlOptions
 	conn     *pgconn.PgConn
 	password string
 	names    []string // of tables and columns, for completion
@@ -34,7 +34,7 @@ type sqlShell struct {
 // run runs statements and prints their results.
 func (s *sqlShell) run(ctx context.Context, text string) error {
 	if strings.HasPrefix(strings.TrimSpace(text), `\`) {
-		return s.backslash(ctx, strings.Fields(text))
+		return s.runMetaCommand(ctx, strings.Fields(text))
 	}
 	if first, _ := syntax.Next(s.dialect().name, text); first.Open { // the server would wait for the rest
 		return errors.New("CREATE TRIGGER is not complete, so nothing has run; its body must end with ; END")
@@ -61,7 +61,7 @@ func (s *sqlShell) run(ctx context.Context, text string) error {
 func (s *sqlShell) explain(err error) error {
 	var e *pgconn.PgError
 	if errors.As(err, &e) && e.Code == "42P01" && strings.Contains(e.Message, "mail_outbox") {
-		e.Hint = fmt.Sprintf("'trivet database outbox %s --send-from ADDRESS' creates it", s.o.database)
+		e.Hint = fmt.Sprintf("'trivet database outbox %s --send-from ADDRESS' creates it", s.options.database)
 	}
 	return transfer.SQLError(err)
 }
@@ -75,8 +75,8 @@ The prompt has a * in a transaction.
 Statements end with a semicolon. SHOW trivet.dialect tells whose SQL they are.
 `
 
-// backslash runs a command of the shell itself.
-func (s *sqlShell) backslash(ctx context.Context, words []string) error {
+// runMetaCommand runs a command of the shell itself.
+func (s *sqlShell) runMetaCommand(ctx context.Context, words []string) error {
 	argument := ""
 	if len(words) > 1 {
 		argument = strings.TrimSuffix(words[1], ";")
@@ -97,11 +97,11 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 	case `\l`:
 		return s.run(ctx, "SELECT datname AS database FROM pg_database ORDER BY datname")
 	case `\c`:
-		return s.connect(ctx, cmp.Or(argument, s.o.database))
+		return s.connect(ctx, cmp.Or(argument, s.options.database))
 	case `\timing`:
-		s.o.timing = !s.o.timing
+		s.options.timing = !s.options.timing
 		state := "off"
-		if s.o.timing {
+		if s.options.timing {
 			state = "on"
 		}
 		fmt.Fprintf(s.cli.Out, "Timing is %s.\n", state)
@@ -116,7 +116,7 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 		if argument == "" {
 			return nil // the interactive loop handles quitting
 		}
-		return s.askMail(ctx, argument, words[2:])
+		return s.runMailQuery(ctx, argument, words[2:])
 	case `\?`, `\h`, `\help`:
 		_, err := io.WriteString(s.cli.Out, sqlHelp)
 		return err
@@ -127,7 +127,7 @@ func (s *sqlShell) backslash(ctx context.Context, words []string) error {
 
 // connect replaces the session's connection with a new one to the named database.
 func (s *sqlShell) connect(ctx context.Context, name string) error {
-	o := s.o
+	o := s.options
 	o.database = name
 
 	conn, err := connectSQL(ctx, s.cli, o, s.password)
@@ -137,28 +137,28 @@ func (s *sqlShell) connect(ctx context.Context, name string) error {
 
 	s.conn.Close(ctx)
 	s.conn = conn
-	s.o = o
+	s.options = o
 	s.names = nil
 	return nil
 }
 
-// askMail runs a built-in mail query, on a temporary connection if the session uses another
+// runMailQuery runs a built-in mail query, on a temporary connection if the session uses another
 // database or dialect.
-func (s *sqlShell) askMail(ctx context.Context, name string, set []string) error {
-	if s.o.database == storage.MailDatabase && s.o.dialect == "" || name == listQueries {
-		return s.named(ctx, name, set)
+func (s *sqlShell) runMailQuery(ctx context.Context, name string, set []string) error {
+	if s.options.database == storage.MailDatabase && s.options.dialect == "" || name == listQueries {
+		return s.runNamedQuery(ctx, name, set)
 	}
 
 	mail := *s
-	mail.o.database = storage.MailDatabase
-	mail.o.dialect = ""
+	mail.options.database = storage.MailDatabase
+	mail.options.dialect = ""
 
 	var err error
-	if mail.conn, err = connectSQL(ctx, s.cli, mail.o, s.password); err != nil {
+	if mail.conn, err = connectSQL(ctx, s.cli, mail.options, s.password); err != nil {
 		return err
 	}
 	defer mail.conn.Close(ctx)
-	return mail.named(ctx, name, set)
+	return mail.runNamedQuery(ctx, name, set)
 }
 
 // prompt returns the prompt: the database name, with * in a transaction and ! in a failed one. If a
@@ -173,14 +173,14 @@ func (s *sqlShell) prompt(begun bool) string {
 	}
 
 	if begun {
-		return strings.Repeat(" ", len(s.o.database+mark)) + "| "
+		return strings.Repeat(" ", len(s.options.database+mark)) + "| "
 	}
-	return s.o.database + mark + "> "
+	return s.options.database + mark + "> "
 }
 
-// typed runs a statement entered at the prompt. Ctrl-C cancels the statement, not the shell. A lost
+// runAtPrompt runs a statement entered at the prompt. Ctrl-C cancels the statement, not the shell. A lost
 // connection is reopened.
-func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.Signal) error {
+func (s *sqlShell) runAtPrompt(ctx context.Context, text string, interrupts <-chan os.Signal) error {
 	running, cancel := context.WithCancel(ctx)
 	defer cancel()
 
@@ -199,7 +199,7 @@ func (s *sqlShell) typed(ctx context.Context, text string, interrupts <-chan os.
 	if !s.conn.IsClosed() {
 		return nil
 	}
-	if err := s.connect(ctx, s.o.database); err != nil {
+	if err := s.connect(ctx, s.options.database); err != nil {
 		return fmt.Errorf("the connection is lost: %w", err)
 	}
 
@@ -237,7 +237,7 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 		return s.complete(ctx, text, at)
 	})
 
-	fmt.Fprintf(s.cli.Out, "Database %s. \\? for help, \\q to leave.\n", s.o.database)
+	fmt.Fprintf(s.cli.Out, "Database %s. \\? for help, \\q to leave.\n", s.options.database)
 	statement := ""
 	for {
 		text, err := lines.Prompt(s.prompt(statement != ""))
@@ -260,12 +260,12 @@ func (s *sqlShell) interactive(ctx context.Context) error {
 			statement = ""
 			continue
 		}
-		if !strings.HasPrefix(strings.TrimSpace(statement), `\`) && !s.dialect().isWhole(statement) {
+		if !strings.HasPrefix(strings.TrimSpace(statement), `\`) && !s.dialect().isComplete(statement) {
 			continue
 		}
 
 		lines.AppendHistory(strings.Join(strings.Fields(statement), " "))
-		if err := s.typed(ctx, statement, interrupts); err != nil {
+		if err := s.runAtPrompt(ctx, statement, interrupts); err != nil {
 			return err
 		}
 

@@ -101,13 +101,13 @@ func (st *starter) setUpIfEmpty(ctx context.Context, log *slog.Logger) error {
 			return config.Usagef("leave out node: a member gets a new ID whenever it joins")
 		}
 
-		st.plan.Given = st.chosen(s)
+		st.plan.Given = st.explicitKeys(s)
 		return node.SetUpByPlan(ctx, st.Dir, s, log, st.plan)
 	})
 }
 
-// chosen returns a function that reports whether a flag or a prepared node.toml has set a key of s.
-func (st *starter) chosen(s config.Settings) func(key string) bool {
+// explicitKeys returns a function that reports whether a flag or a prepared node.toml has set a key of s.
+func (st *starter) explicitKeys(s config.Settings) func(key string) bool {
 	defaults := config.Default()
 	standard := defaults.Keys()
 

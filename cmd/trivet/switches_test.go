@@ -7,7 +7,7 @@ import (
 	"trivet/cmd/trivet/cli"
 )
 
-func TestSwitchesTakeAWord(t *testing.T) {
+func TestSwitchesAcceptOnAndOff(t *testing.T) {
 	c := &cli.Invocation{}
 	for given, want := range map[string]string{
 		"serve --monitor off --node n1":              "serve --monitor=off --node n1",

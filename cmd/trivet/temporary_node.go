@@ -16,9 +16,9 @@ import (
 	"trivet/storage"
 )
 
-// throwAway runs the temporary node of `trivet site dev`: a demo without sample data that sends no
+// runDevNode runs the temporary node of `trivet site dev`: a demo without sample data that sends no
 // outgoing mail.
-func (c nodeCommands) throwAway(
+func (c nodeCommands) runDevNode(
 	ctx context.Context, port uint16, accounts []string, work func() error,
 ) error {
 	s := demoSettings()
@@ -34,7 +34,7 @@ func (c nodeCommands) throwAway(
 			}
 		}
 
-		if err := c.announceThrowAway(n, accounts, admin.Password); err != nil {
+		if err := c.announceDevNode(n, accounts, admin.Password); err != nil {
 			return err
 		}
 		return work()
@@ -69,7 +69,7 @@ func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	return err
 }
 
-func (c nodeCommands) announceThrowAway(n *node.Node, accounts []string, password string) error {
+func (c nodeCommands) announceDevNode(n *node.Node, accounts []string, password string) error {
 	_, port, _ := net.SplitHostPort(n.Listeners[config.ListenHTTP].Addr().String())
 	webmail := "http://localhost:" + port + "/"
 	facts := map[string]any{

@@ -21,13 +21,13 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// transferee is a node with databases of ann's.
-type transferee struct {
+// transferFixture is a node with databases of ann's.
+type transferFixture struct {
 	nodetest.SQLFixture
 	at string
 }
 
-func newTransferee(t *testing.T) *transferee {
+func newTransferFixture(t *testing.T) *transferFixture {
 	t.Helper()
 	ctx := context.Background()
 	store := storagetest.Open(t, storage.Config{
@@ -74,11 +74,11 @@ func newTransferee(t *testing.T) *transferee {
 		defer cancel()
 		server.Shutdown(ctx)
 	})
-	return &transferee{nodetest.SQLFixture{T: t, Store: store, Dir: t.TempDir()}, l.Addr().String()}
+	return &transferFixture{nodetest.SQLFixture{T: t, Store: store, Dir: t.TempDir()}, l.Addr().String()}
 }
 
 // run runs a command of 'trivet database'.
-func (f *transferee) run(args ...string) error {
+func (f *transferFixture) run(args ...string) error {
 	var out, problems bytes.Buffer
 	status := run(context.Background(), func() {},
 		append([]string{"database"}, append(args, "--connect", f.at, "--user", "ann@example.org",
@@ -94,7 +94,7 @@ func (f *transferee) run(args ...string) error {
 	return nil
 }
 
-func (f *transferee) must(args ...string) {
+func (f *transferFixture) must(args ...string) {
 	f.T.Helper()
 	if err := f.run(args...); err != nil {
 		f.T.Fatalf("%v: %v", args, err)
@@ -102,7 +102,7 @@ func (f *transferee) must(args ...string) {
 }
 
 // refused checks that a command fails with an error that contains words.
-func (f *transferee) refused(words string, args ...string) {
+func (f *transferFixture) refused(words string, args ...string) {
 	f.T.Helper()
 	if err := f.run(args...); err == nil || !strings.Contains(err.Error(), words) {
 		f.T.Errorf("%v: %v, want %q", args, err, words)
@@ -112,7 +112,7 @@ func (f *transferee) refused(words string, args ...string) {
 // TestTransfer takes a database through every format and back.
 func TestTransfer(t *testing.T) {
 	t.Parallel()
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	f.must("import", "one", f.File("a.sqlite", nodetest.SampleSchema))
 
 	want := f.Shown("one", nodetest.SampleQuery)
@@ -158,7 +158,7 @@ func TestTransfer(t *testing.T) {
 func TestTransferIsRefused(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	good := f.File("a.sqlite", nodetest.SampleSchema)
 
 	data, err := os.ReadFile(good)
@@ -217,10 +217,10 @@ func TestTransferIsRefused(t *testing.T) {
 }
 
 // An interrupted import in parts resumes, and imports each row once.
-func TestImportGoesOn(t *testing.T) {
+func TestImportResumes(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	f := newTransferee(t)
+	f := newTransferFixture(t)
 	file := f.File("a.sqlite", "CREATE TABLE n (i INTEGER PRIMARY KEY, a); CREATE TABLE m (i); "+
 		"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) INSERT "+
 		"INTO n SELECT i, 'row ' || i FROM n; INSERT INTO m VALUES (1);")

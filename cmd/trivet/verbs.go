@@ -22,8 +22,8 @@ var standardVerbs = map[string]string{
 	"spam reputation forget": "remove",
 }
 
-// furtherVerbs lists the commands that also do the job of standard verbs.
-var furtherVerbs = map[string][]string{
+// verbAliases lists the commands that also do the job of standard verbs.
+var verbAliases = map[string][]string{
 	"certificate import":  {"add"},
 	"cluster status":      {"list", "show"},
 	"domain dkim rotate":  {"add"},
@@ -59,7 +59,7 @@ func unifyVerbs(root *cobra.Command) {
 		released.Hidden = true
 	}
 
-	for path, verbs := range furtherVerbs {
+	for path, verbs := range verbAliases {
 		cmd := commandAt(root, path)
 		cmd.Aliases = append(cmd.Aliases, verbs...)
 	}
