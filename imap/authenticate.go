@@ -12,6 +12,7 @@ import (
 func (s *session) authenticate(c *command.Call) error {
 	c.SP()
 	mechanism := c.Word()
+
 	var initial []byte
 	if c.Try(' ') {
 		var err error
@@ -19,19 +20,23 @@ func (s *session) authenticate(c *command.Call) error {
 			c.Fail("Initial response is not base64")
 		}
 	}
+
 	if err := c.End(); err != nil {
 		return err
 	}
 	if err := s.r.Finish(); err != nil {
 		return err
 	}
+
 	ctx, cancel := s.Storage()
 	defer cancel()
+
 	who, err := s.conn.SASL(ctx, mechanism, initial, func(challenge string) (string, error) {
 		s.W.Raw("+ " + challenge + "\r\n")
 		line, err := s.r.ReadLine()
 		return string(line), err
 	})
+
 	switch {
 	case err == nil:
 		return s.welcome(c, who)

@@ -38,6 +38,7 @@ func benchCommand(b *testing.B, n int, command string) {
 	c.r = bufio.NewReaderSize(c.Conn, 256<<10)
 	b.ReportAllocs()
 	b.ResetTimer()
+
 	for range b.N {
 		c.send("x " + command + "\r\n")
 		b.SetBytes(c.discardUntil(b, "x"))
@@ -84,9 +85,11 @@ func BenchmarkBody50KB(b *testing.B) {
 	for i := range messages {
 		c.append("INBOX", "", fmt.Sprintf("X-N: %d\r\n", i)+text)
 	}
+
 	c.ok("SELECT INBOX")
 	b.SetBytes(int64(len(text)) * messages)
 	b.ResetTimer()
+
 	for range b.N {
 		c.send("x FETCH 1:* BODY.PEEK[]\r\n")
 		for range messages {
@@ -98,8 +101,10 @@ func BenchmarkBody50KB(b *testing.B) {
 			if _, err := io.CopyN(io.Discard, c.r, size); err != nil {
 				b.Fatal(err)
 			}
+
 			c.line()
 		}
+
 		c.discardUntil(b, "x")
 	}
 }
@@ -118,6 +123,7 @@ func BenchmarkIdleSession(b *testing.B) {
 	f := newFixture(b, func(c *Config) { c.Limits.ConnectionsPerAddress = -1 })
 	const sessions = 500
 	before := heapAndStack()
+
 	conns := make([]net.Conn, sessions)
 	for i := range conns {
 		c := f.login()
@@ -127,6 +133,7 @@ func BenchmarkIdleSession(b *testing.B) {
 		conns[i] = c.Conn
 		c.r = nil
 	}
+
 	b.ReportMetric(float64(heapAndStack()-before)/sessions, "B/session")
 	runtime.KeepAlive(conns)
 }
@@ -149,9 +156,11 @@ func BenchmarkFetch500Bodies(b *testing.B) {
 			for i := range 500 {
 				c.append("INBOX", "", proseMessage(random, size, i%3 == 0))
 			}
+
 			c.ok("SELECT INBOX")
 			c.r = bufio.NewReaderSize(c.Conn, 256<<10)
 			b.ReportAllocs()
+
 			for b.Loop() {
 				c.send("x FETCH 1:* BODY.PEEK[]\r\n")
 				for range 500 {
@@ -161,6 +170,7 @@ func BenchmarkFetch500Bodies(b *testing.B) {
 						b.Fatal(err)
 					}
 				}
+
 				c.discardUntil(b, "x")
 			}
 		})
@@ -177,6 +187,7 @@ func proseMessage(random *rand.Rand, size int, attachment bool) string {
 		}
 		text = append(base64.StdEncoding.AppendEncode(text, line), "\r\n"...)
 	}
+
 	for len(text) < size {
 		for word := 100 + int(5000*random.Float64()*random.Float64()); word > 0; word /= 25 {
 			text = append(text, "bcdfg"[word%5]+byte(word%25/5*3), "aeiou"[word%5])

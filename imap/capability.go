@@ -28,6 +28,7 @@ func (s *session) capability(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	s.W.Raw("* CAPABILITY ")
 	s.W.Raw(s.capabilities())
 	s.W.CRLF()
@@ -49,20 +50,25 @@ func (s *session) capabilities() string {
 		if s.urls.Offered() {
 			names = append(names, "URLAUTH")
 		}
+
 		if !s.Can("LITERAL+") { // a server announces one of the two (RFC 7888 section 5); both forms are read either way
 			names = append(names, "LITERAL-")
 		}
+
 		names = slices.DeleteFunc(names, func(name string) bool { return !s.Can(name) })
 		return strings.Join(names, " ")
 	}
+
 	if s.conn.CanStartTLS() {
 		names = append(names, "STARTTLS")
 	}
+
 	for _, m := range s.conn.Mechanisms() {
 		if m != auth.MechanismLogin { // clients use the LOGIN command instead (RFC 9051 section 6.2.3)
 			names = append(names, "AUTH="+m)
 		}
 	}
+
 	if !s.conn.Secure() {
 		names = append(names, "LOGINDISABLED")
 	}

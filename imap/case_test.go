@@ -133,6 +133,7 @@ func TestKeywordsHaveNoCase(t *testing.T) {
 	for i, spell := range []func(int, rune) rune{lowerCase, upperCase, mixedCase} {
 		answers[i] = answersTo(t, spell)
 	}
+
 	for i, lower := range answers[0] {
 		if upper, mixed := answers[1][i], answers[2][i]; lower != upper || mixed != upper {
 			t.Errorf("upper case: %s\nlower case: %s\nmixed case: %s", upper, lower, mixed)
@@ -157,6 +158,7 @@ func answersTo(t *testing.T, spell func(int, rune) rune) (answers []string) {
 		c.Limits.Messages = 100
 		c.JMAP = func(context.Context, auth.Identity) string { return "https://example.org/jmap" }
 	})
+
 	f.fill(2)
 	for n, block := range strings.Split(strings.Trim(grammar, "\n"), "\n\n") {
 		c := f.dial()
@@ -164,6 +166,7 @@ func answersTo(t *testing.T, spell func(int, rune) rune) (answers []string) {
 			c.ok(`LOGIN "ann@example.org" tripod`)
 			c.ok("SELECT INBOX")
 		}
+
 		for _, command := range strings.Split(block, "\n") {
 			untagged, tagged := c.do(spelled(command, spell))
 			if strings.HasPrefix(tagged, "BAD") {
@@ -189,10 +192,12 @@ func spelled(command string, spell func(int, rune) rune) string {
 		case quote == 0:
 			r = spell(i, r)
 		}
+
 		if r != '\'' {
 			b.WriteRune(r)
 		}
 	}
+
 	return strings.ReplaceAll(b.String(), "⏎", "\r\n")
 }
 
@@ -222,6 +227,7 @@ func keysOf(t *testing.T, file, variable string) (keys []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for node := range ast.Preorder(source) {
 		if spec, ok := node.(*ast.ValueSpec); ok && spec.Names[0].Name == variable {
 			for _, entry := range spec.Values[0].(*ast.CompositeLit).Elts {
@@ -229,6 +235,7 @@ func keysOf(t *testing.T, file, variable string) (keys []string) {
 			}
 		}
 	}
+
 	if len(keys) == 0 {
 		t.Fatalf("%s has no table %s", file, variable)
 	}

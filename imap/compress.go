@@ -17,6 +17,7 @@ func (s *session) compress(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	switch {
 	case mechanism != "DEFLATE":
 		return command.No("", "Unknown compression")
@@ -25,10 +26,12 @@ func (s *session) compress(c *command.Call) error {
 	case s.r.Buffered() > 0:
 		return command.Bad("Wait for the response to COMPRESS before sending more data")
 	}
+
 	s.W.Raw(c.Tag + " OK DEFLATE active\r\n")
 	if err := s.W.Flush(); err != nil {
 		return err
 	}
+
 	s.stream.deflate()
 	return command.ErrAnswered
 }

@@ -23,7 +23,7 @@ func TestFirstCondstoreCommand(t *testing.T) {
 		c := f.login()
 		c.ok("SELECT INBOX")
 		if n := highestModSeqs(c.ok(command)); n != 1 {
-			t.Errorf("%s told HIGHESTMODSEQ %d times", command, n)
+			t.Errorf("%s told HIGHESTMODSEQ %d times, want 1", command, n)
 		}
 		if n := highestModSeqs(c.ok("ENABLE CONDSTORE")); n != 0 {
 			t.Errorf("after %s it is told again", command)
@@ -38,6 +38,7 @@ func TestBadCommandEnablesNothing(t *testing.T) {
 	c := f.login()
 	c.ok("SELECT INBOX")
 	c.no("FETCH 1 (FLAGS) (CHANGEDSINCE 1 NONSENSE)", "BAD …")
+
 	if got := c.ok("STORE 1 +FLAGS (\\Seen)"); strings.Contains(got[0], "MODSEQ") {
 		t.Errorf("CONDSTORE is on: %s", got)
 	}
@@ -55,6 +56,7 @@ func TestHighestModSeqIsKnown(t *testing.T) {
 	c.ok("NOOP")
 	other.ok("EXPUNGE")
 	c.ok("FETCH 2 (FLAGS)") // finds out, and may not say so
+
 	got := c.ok("FETCH 2 (MODSEQ)")
 	if want := "* OK [HIGHESTMODSEQ 5]"; !strings.Contains(strings.Join(got, "\n"), want) {
 		t.Errorf("%q, want %s", got, want)
@@ -71,6 +73,7 @@ func TestClosed(t *testing.T) {
 			t.Errorf("%s: %q", command, got)
 		}
 	}
+
 	if got := c.ok("SELECT INBOX"); strings.Contains(got[0], "CLOSED") {
 		t.Errorf("nothing was selected: %q", got)
 	}

@@ -25,11 +25,13 @@ func uidsOf(t *testing.T, set string) (uids []int) {
 		if !ranged {
 			to = from
 		}
+
 		lo, err := strconv.Atoi(from)
 		hi, err2 := strconv.Atoi(to)
 		if err != nil || err2 != nil || hi < lo {
 			t.Fatalf("%q is no set", set)
 		}
+
 		for ; lo <= hi; lo++ {
 			uids = append(uids, lo)
 		}
@@ -67,33 +69,39 @@ func TestSortContexts(t *testing.T) {
 	c.ok("SELECT INBOX")
 	other.ok("SELECT INBOX")
 	random := rand.New(rand.NewPCG(seeds.First()+5, 2))
+
 	sorts := []string{
 		"(SUBJECT) UTF-8 UNFLAGGED", "(REVERSE SIZE FROM) UTF-8 UNFLAGGED",
 		"(REVERSE SUBJECT REVERSE ARRIVAL) UTF-8 ALL",
 	}
+
 	results := map[string][]int{}
 	tags := make([]string, len(sorts))
 	for i, sort := range sorts {
 		c.ok("UID SORT RETURN (UPDATE) " + sort)
 		tags[i] = fmt.Sprintf("t%d", c.tag)
 	}
+
 	for round := range 60 {
 		for range random.IntN(4) {
 			subject := strings.Repeat(string(rune('a'+random.IntN(4))), 1+random.IntN(2))
 			other.append("INBOX", "", fmt.Sprintf("From: %c@example.org\r\nSubject: %s\r\n\r\n%s",
 				'a'+random.IntN(3), subject, strings.Repeat("x", random.IntN(3))))
 		}
+
 		other.ok(fmt.Sprintf("UID STORE %d:%d %cFLAGS.SILENT (%s)",
 			1+random.IntN(80), 1+random.IntN(80), "+-"[random.IntN(2)],
 			[]string{`\Flagged`, `\Flagged \Deleted`}[random.IntN(5)/4]))
 		if round%5 == 4 {
 			other.ok("EXPUNGE")
 		}
+
 		for _, line := range c.ok("NOOP") {
 			if m := contextChange.FindStringSubmatch(line); m != nil {
 				results[m[1]] = follow(t, results[m[1]], m[2], m[3])
 			}
 		}
+
 		for i, sort := range sorts {
 			var want []int
 			if m := searchedAll.FindStringSubmatch(c.ok("UID SORT RETURN (ALL) " + sort)[0]); m != nil {
@@ -113,12 +121,14 @@ func TestContextsAreBounded(t *testing.T) {
 	f.fill(1)
 	c := f.login()
 	c.ok("SELECT INBOX")
+
 	const maxContexts = 16
 	for range maxContexts {
 		if got := c.ok("UID SORT RETURN (UPDATE) (DATE) UTF-8 ALL"); len(got) != 1 {
-			t.Fatal(got)
+			t.Fatalf("got %v, want length 1", got)
 		}
 	}
+
 	got := c.ok("UID SORT RETURN (UPDATE) (DATE) UTF-8 ALL")
 	want := fmt.Sprintf(`* NO [NOUPDATE "t%d"] …ALL 1`, c.tag)
 	if !matches(want, strings.Join(got, "\n")) {
@@ -132,6 +142,7 @@ func TestRawHeadersInSearchAndSort(t *testing.T) {
 	c.append("INBOX", "", "Subject: \xc0\xc7"+rest) // юг
 	c.append("INBOX", "", "Subject: \xc4\xc1"+rest) // да
 	c.ok("SELECT INBOX")
+
 	for command, want := range map[string]string{
 		"SEARCH CHARSET UTF-8 SUBJECT {4+}\r\nда": "* SEARCH 2",
 		"SEARCH CHARSET UTF-8 TEXT {4+}\r\nюг":    "* SEARCH 1",

@@ -99,6 +99,7 @@ func (s *session) dispatch(d *wire.Decoder) error {
 	s.commands++
 	c := &command.Call{Decoder: d, Tag: d.Tag()}
 	err := s.perform(c)
+
 	// Skip the unread rest of the command before replying, so that it cannot be mistaken for the
 	// next command.
 	if finish := s.r.Finish(); finish != nil {
@@ -107,6 +108,7 @@ func (s *session) dispatch(d *wire.Decoder) error {
 	if s.W.Err() != nil {
 		return s.W.Err()
 	}
+
 	if !errors.Is(err, command.ErrAnswered) && err != edit.ErrHeld {
 		s.tagged(c, err)
 	}
@@ -125,7 +127,8 @@ func (s *session) perform(c *command.Call) error {
 		return err
 	}
 
-	enabled, selected := s.Enabled, s.selection.View
+	enabled := s.Enabled
+	selected := s.selection.View
 	err = v.run(s, c)
 	if err == edit.ErrHeld {
 		return err
@@ -145,7 +148,8 @@ func (s *session) perform(c *command.Call) error {
 // pollAfter sends the updates that precede a tagged response. It returns the command's error, or else its own.
 func (s *session) pollAfter(err error, expunge bool) error {
 	if s.selection.View != nil && !s.Leaving {
-		if polled := s.selection.Poll(expunge); err == nil {
+		polled := s.selection.Poll(expunge)
+		if err == nil {
 			err = polled
 		}
 	}
@@ -158,11 +162,14 @@ func (s *session) lookup(c *command.Call) (verb, error) {
 	c.Name = c.Word()
 	if c.Name == "UID" {
 		c.SP()
-		c.Name, c.UID = "UID "+c.Word(), true
+		c.Name = "UID " + c.Word()
+		c.UID = true
 	}
+
 	if c.Err() != nil {
 		return verb{}, c.Err()
 	}
+
 	v, ok := verbs[c.Name]
 	switch {
 	case !ok:
@@ -176,6 +183,7 @@ func (s *session) lookup(c *command.Call) (verb, error) {
 	case s.state == authenticated && v.states == selected:
 		return verb{}, command.Bad("Select a mailbox first")
 	}
+
 	return verb{}, command.Bad("This command is not allowed after login")
 }
 
@@ -184,10 +192,12 @@ func (s *session) tagged(c *command.Call, err error) {
 	if err == nil {
 		s.TellLimit(c)
 	}
+
 	tag := c.Tag
 	if tag == "" {
 		tag = "*" // RFC 9051 section 7.1.3: the error cannot be attributed to a command
 	}
+
 	s.W.Raw(tag)
 	s.W.SP()
 	if err == nil {
@@ -198,10 +208,12 @@ func (s *session) tagged(c *command.Call, err error) {
 		s.Status("OK", c.Code, c.Text)
 		return
 	}
+
 	st, ok := command.Answer(err)
 	if !ok {
 		s.Log.Error("imap command failed", "command", c.Name, "account", s.Who.Address, "error", err)
 	}
+
 	s.Status(st.Word, st.Code, st.Text)
 	s.countBad(st)
 }
@@ -211,6 +223,7 @@ func (s *session) countBad(st *command.Status) {
 	if st.Word != "BAD" {
 		return
 	}
+
 	s.bad++
 	if most := s.server.limits.BadCommands; most > 0 && s.bad >= most {
 		s.conn.Linger = true

@@ -25,9 +25,11 @@ func (s *session) enable(c *command.Call) error {
 			break
 		}
 	}
+
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	s.W.Raw("* ENABLED")
 	for _, name := range names {
 		f, known := features[strings.ToUpper(name)]
@@ -38,6 +40,7 @@ func (s *session) enable(c *command.Call) error {
 		s.W.SP()
 		s.W.Raw(name)
 	}
+
 	s.W.CRLF()
 	s.W.UTF8 = s.UTF8()
 	return nil

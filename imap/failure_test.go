@@ -76,6 +76,7 @@ func newFailing(t *testing.T) (*fixture, *failingStore) {
 		failing.Store = c.Store.(*storage.Store)
 		c.Store = failing
 	})
+
 	f.fill(1)
 	return f, failing
 }
@@ -86,6 +87,7 @@ func TestStorageFailures(t *testing.T) {
 	f, failing := newFailing(t)
 	c := f.login()
 	c.ok("SELECT INBOX")
+
 	commands := []string{"CREATE x", "APPEND INBOX {3+}\r\nabc", "STORE 1 +FLAGS (\\Deleted)", "COPY 1 Sent",
 		"UID MOVE 1 Sent", "EXPUNGE"}
 	for kind, want := range map[storage.Kind]string{
@@ -98,6 +100,7 @@ func TestStorageFailures(t *testing.T) {
 			c.no(command, want)
 		}
 	}
+
 	failing.kind.Store(0)
 	if got := c.ok("FETCH 1:* FLAGS"); len(got) != 1 || got[0] != "* 1 FETCH (FLAGS (\\Recent))" {
 		t.Errorf("left behind: %q", got)
@@ -105,6 +108,7 @@ func TestStorageFailures(t *testing.T) {
 	if got := c.ok("STATUS Sent (MESSAGES)"); got[0] != "* STATUS Sent (MESSAGES 0)" {
 		t.Errorf("left behind: %q", got)
 	}
+
 	c.no("STATUS x (MESSAGES)", "NO [NONEXISTENT] …")
 }
 
@@ -114,10 +118,12 @@ func TestReadWithoutQuorum(t *testing.T) {
 	c := f.login()
 	c.ok("SELECT INBOX")
 	failing.kind.Store(int32(storage.KindNoQuorum))
+
 	got := strings.Join(c.ok("FETCH 1 BODY[TEXT]"), "\n")
 	if !strings.Contains(got, "This is text 0.") || strings.Contains(got, "Seen") {
 		t.Errorf("%q", got)
 	}
+
 	failing.kind.Store(0)
 	if got := c.ok("FETCH 1 FLAGS"); got[0] != "* 1 FETCH (FLAGS (\\Recent))" {
 		t.Errorf("%q", got)
@@ -129,6 +135,7 @@ func TestQuotaIsRefusedAheadOfTheLiteral(t *testing.T) {
 	if err := f.store.SetQuota(context.Background(), ann, 100, 0); err != nil {
 		t.Fatal(err)
 	}
+
 	c := f.login()
 	c.no("APPEND INBOX {101}", "NO [OVERQUOTA] Over quota")
 	c.append("INBOX", "", strings.Repeat("x", 100))
@@ -144,6 +151,7 @@ func TestHalfAMessageIsNoMessage(t *testing.T) {
 	c.send("a APPEND INBOX {10+}\r\n01234")
 	_ = c.Close()
 	await.True(t, "the session ends", func() bool { return f.srv.Sessions() == 0 })
+
 	if got := f.login().ok("STATUS INBOX (MESSAGES)"); got[0] != "* STATUS INBOX (MESSAGES 0)" {
 		t.Errorf("%q", got)
 	}
@@ -158,19 +166,23 @@ func TestLargeAppendByteForByte(t *testing.T) {
 	c := f.login()
 	c.send("a APPEND INBOX {52428800}\r\n")
 	c.expect("+ OK")
+
 	body := make([]byte, size)
 	for i := range body {
 		body[i] = byte(i ^ i>>8 ^ i>>16)
 	}
+
 	copy(body, "Subject: big\r\n\r\nbare\rCR and bare\nLF and \x00")
 	if _, err := c.Write(body); err != nil {
 		t.Fatal(err)
 	}
+
 	c.send("\r\n")
 	c.expect("a OK [APPENDUID …")
 	c.ok("SELECT INBOX")
 	c.send("b FETCH 1 BINARY.PEEK[]\r\n")
 	c.expect("* 1 FETCH (BINARY[] ~{52428800}")
+
 	got := make([]byte, size)
 	if _, err := io.ReadFull(c.r, got); err != nil {
 		t.Fatal(err)
@@ -178,7 +190,9 @@ func TestLargeAppendByteForByte(t *testing.T) {
 	if string(got) != string(body) {
 		t.Error("the octets differ")
 	}
+
 	c.expect(")", "b OK FETCH completed")
+
 	// And from the middle.
 	c.send("c FETCH 1 BINARY.PEEK[]<40000000.3>\r\n")
 	c.expect("* 1 FETCH (BINARY[]<40000000> ~{3}")
@@ -199,6 +213,7 @@ func TestSelectOnANodeThatIsBehind(t *testing.T) {
 			return nil
 		}
 	})
+
 	f.fill(1)
 	c := f.login()
 	for _, old := range []bool{false, true, false} {

@@ -21,24 +21,29 @@ func forgottenExpunges(t *testing.T, memory int64) {
 	f.fill(20)
 	c := f.login()
 	c.ok("ENABLE QRESYNC")
+
 	selected := c.ok("SELECT INBOX")
 	validity := 0
 	for _, line := range selected {
 		_, _ = fmt.Sscanf(line, "* OK [UIDVALIDITY %d]", &validity)
 	}
+
 	since := f.highest()
 	idle := f.login() // a session that has not been told of anything yet
 	idle.ok("SELECT INBOX")
+
 	for _, uids := range []string{"2:4", "6", "9:11", "20"} {
 		c.ok(`UID STORE ` + uids + ` +FLAGS.SILENT (\Deleted)`)
 		c.ok("UID EXPUNGE " + uids)
 	}
+
 	recent := f.highest() - 2
 	for range 3 {
 		if err := f.store.Housekeep(context.Background()); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	d := f.login()
 	d.ok("ENABLE QRESYNC")
 	for _, test := range []struct {
@@ -57,11 +62,12 @@ func forgottenExpunges(t *testing.T, memory int64) {
 			t.Errorf("since %d%s: %q, want %q", test.since, test.known, got, test.want)
 		}
 	}
+
 	if got := idle.ok("NOOP"); len(got) < 8 || got[0] != "* 20 EXPUNGE" || got[7] != "* 2 EXPUNGE" {
 		t.Errorf("the session that was idle is told %q", got)
 	}
 	if got := idle.ok("UID FETCH 1:* (UID)"); len(got) != 12 {
-		t.Errorf("and sees %q", got)
+		t.Errorf("and sees %q, want length 12", got)
 	}
 }
 

@@ -83,10 +83,12 @@ func FuzzCommand(f *testing.F) {
 	} {
 		f.Add([]byte(seed))
 	}
+
 	store := storagetest.Open(f, storage.Config{})
 	if _, err := store.CreateDomain(context.Background(), "example.org"); err != nil {
 		f.Fatal(err)
 	}
+
 	f.Fuzz(func(t *testing.T, input []byte) {
 		ctx := context.Background()
 		account, err := store.CreateAccount(ctx, storage.NewAccount{Address: ann, Verifier: verifier()})
@@ -94,17 +96,19 @@ func FuzzCommand(f *testing.F) {
 			t.Fatal(err)
 		}
 		defer func() { _ = store.RemoveAccount(ctx, ann) }()
+
 		log := &noErrors{}
 		srv := NewServer(Config{Store: store, Auth: anyone{auth.NewAuthenticator(store, auth.Config{}), account.ID},
 			Logger: slog.New(log), Limits: Limits{AuthDelay: time.Millisecond, AppendSize: 10_000}})
 		conn := &scripted{Reader: io.MultiReader(strings.NewReader("L LOGIN a b\r\nA APPEND INBOX {26+}\r\nSubject: x\r\nTo: y\r\n\r\nbody\r\nS SELECT INBOX\r\n"), bytes.NewReader(input),
 			strings.NewReader("\r\nMARK NOOP\r\n"))}
 		srv.conns.ServeLocal(conn, func(c *mailconn.Conn) { newSession(srv, c).run() })
+
 		if err := srv.Shutdown(ctx); err != nil { // waits for what the session has left to do
 			t.Fatal(err)
 		}
 		if len(log.errs) > 0 {
-			t.Fatalf("%v", log.errs)
+			t.Fatalf("got %v, want none", log.errs)
 		}
 		if n := bytes.Count(conn.out.Bytes(), []byte("\r\nMARK OK")); n > 1 && !bytes.Contains(input, []byte("MARK")) {
 			t.Fatalf("one command was answered %d times", n)

@@ -52,6 +52,7 @@ func newFixtureOf(t testing.TB, cfg storage.Config, change func(*Config)) *fixtu
 	if _, err := store.CreateDomain(ctx, "example.org"); err != nil {
 		t.Fatal(err)
 	}
+
 	f := &fixture{t: t, store: store}
 	var err error
 	if f.ann, err = store.CreateAccount(ctx, storage.NewAccount{Address: ann, Verifier: verifier()}); err != nil {
@@ -60,6 +61,7 @@ func newFixtureOf(t testing.TB, cfg storage.Config, change func(*Config)) *fixtu
 	if _, err = store.CreateAccount(ctx, storage.NewAccount{Address: "bob@example.org", Verifier: verifier()}); err != nil {
 		t.Fatal(err)
 	}
+
 	f.serve(change)
 	return f
 }
@@ -71,14 +73,17 @@ func (f *fixture) serve(change func(*Config)) {
 	if change != nil {
 		change(&cfg)
 	}
+
 	f.srv = NewServer(cfg)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	f.addr = l.Addr().String()
 	served := make(chan error, 1)
 	go func() { served <- f.srv.Serve(l) }()
+
 	f.t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
@@ -86,7 +91,7 @@ func (f *fixture) serve(change func(*Config)) {
 			f.t.Errorf("shutdown: %v", err)
 		}
 		if err := <-served; err != ErrServerClosed {
-			f.t.Errorf("Serve returned %v", err)
+			f.t.Errorf("Serve returned %v, want %v", err, ErrServerClosed)
 		}
 	})
 }
@@ -109,6 +114,7 @@ func (f *fixture) dial() *client {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	f.t.Cleanup(func() { _ = conn.Close() })
 	c := &client{t: f.t, Conn: conn, r: bufio.NewReader(conn)}
 	c.expect("* OK …")
@@ -134,10 +140,12 @@ func (c *client) send(text string) {
 func (c *client) line() string {
 	c.t.Helper()
 	_ = c.SetReadDeadline(time.Now().Add(patience))
+
 	line, err := c.r.ReadString('\n')
 	if err == io.EOF && line == "" {
 		return "EOF"
 	}
+
 	if err != nil {
 		c.t.Fatalf("read %q: %v", line, err)
 	}
@@ -168,6 +176,7 @@ func (c *client) do(command string) (untagged []string, tagged string) {
 	c.tag++
 	tag := fmt.Sprintf("t%d", c.tag)
 	c.send(tag + " " + command + "\r\n")
+
 	for {
 		line := c.line()
 		if rest, ok := strings.CutPrefix(line, tag+" "); ok {
@@ -185,7 +194,7 @@ func (c *client) ok(command string) []string {
 	c.t.Helper()
 	untagged, tagged := c.do(command)
 	if !strings.HasPrefix(tagged, "OK") {
-		c.t.Fatalf("%s: %s", command, tagged)
+		c.t.Fatalf("%s: %s, want the prefix OK", command, tagged)
 	}
 	return untagged
 }
@@ -208,10 +217,12 @@ func (c *client) append(mailbox, flags, text string) {
 func (f *fixture) fill(n int) {
 	f.t.Helper()
 	ctx := context.Background()
+
 	box, err := f.store.Mailbox(ctx, f.ann.ID, storage.Inbox)
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	for i := range n {
 		text := fmt.Sprintf("From: Sender %d <s%d@example.com>\r\nTo: ann@example.org\r\nSubject: Message number %d\r\n"+
 			"Date: Mon, 2 Nov 2026 10:%02d:00 +0100\r\nMessage-ID: <%d@example.com>\r\n\r\nThis is text %d.\r\n", i, i, i, i%60, i, i)
@@ -222,6 +233,7 @@ func (f *fixture) fill(n int) {
 		if _, err := f.store.Append(ctx, box.ID, content, 0, nil, time.Date(2026, 11, 2, 10, 0, i, 0, time.UTC)); err != nil {
 			f.t.Fatal(err)
 		}
+
 		_ = content.Close()
 	}
 }

@@ -19,16 +19,20 @@ func (s *session) id(c *command.Call) error {
 	if err != nil {
 		return err
 	}
+
 	if len(fields) > 0 {
 		s.Log.Debug("imap client", "id", strings.Join(fields, " "))
 	}
+
 	s.Program = strings.Join(fields, " ")
 	s.withhold()
 	s.W.Raw(`* ID ("name" "Trivet"`)
+
 	if v := s.server.cfg.Version; v != "" {
 		s.W.Raw(` "version" `)
 		s.W.String(v)
 	}
+
 	s.W.Raw(")\r\n")
 	return nil
 }
@@ -38,6 +42,7 @@ func idArguments(c *command.Call) ([]string, error) {
 	if c.TryWord("NIL") {
 		return nil, c.End()
 	}
+
 	var fields []string
 	c.List(func() {
 		name := c.String()

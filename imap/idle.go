@@ -15,8 +15,10 @@ func (s *session) idle(c *command.Call) error {
 	if err := s.r.Finish(); err != nil {
 		return err
 	}
+
 	s.W.Raw("+ idling\r\n")
 	s.conn.Timeout = s.server.limits.Idle
+
 	done := false
 	err := s.meanwhile(s.announceIdle, func() error {
 		line, err := s.r.ReadLine()
@@ -37,11 +39,13 @@ func (s *session) meanwhile(announce func(ended <-chan error) (error, error),
 	s.conn.Waiting.Store(true)
 	ended := make(chan error, 1)
 	go func() { ended <- wait() }()
+
 	result, err := announce(ended)
 	if err != nil || s.Leaving {
 		s.conn.Abort()
 		<-ended
 	}
+
 	s.conn.Waiting.Store(false)
 	s.conn.Flush = s.W.Flush
 	if err != nil {
@@ -55,6 +59,7 @@ func (s *session) announceIdle(ended <-chan error) (result, err error) {
 	if err := s.W.Flush(); err != nil {
 		return nil, err
 	}
+
 	// Pause before the first update. imaplib2, and so offlineimap, drops data that arrives together
 	// with the continuation request.
 	select {
@@ -62,6 +67,7 @@ func (s *session) announceIdle(ended <-chan error) (result, err error) {
 		return result, nil
 	case <-time.After(s.server.limits.IdlePause):
 	}
+
 	alive := time.NewTicker(s.server.limits.KeepAlive)
 	defer alive.Stop()
 	return s.announce(ended, alive.C, func() (expunges, any bool) { return true, true })
@@ -85,9 +91,11 @@ func (s *session) announce(ended <-chan error, alive <-chan time.Time,
 			}
 			changed = s.selection.View.Watch.C
 		}
+
 		if err := s.W.Flush(); err != nil || s.Leaving {
 			return nil, err
 		}
+
 		select {
 		case result := <-ended:
 			return result, nil

@@ -17,10 +17,12 @@ func (s *session) getJMAPAccess(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	url := s.jmapURL()
 	if url == "" {
 		return command.Bad("JMAPACCESS is not offered for this login")
 	}
+
 	s.W.Raw(`* JMAPACCESS "` + url + `"`)
 	s.W.CRLF()
 	return nil

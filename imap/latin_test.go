@@ -14,6 +14,7 @@ func TestSearchInLatin1(t *testing.T) {
 		"From: =?utf-8?q?J=C3=BCrgen?= <j@example.org>\r\n\r\nText\r\n")
 	c.append("INBOX", "", "Subject: other\r\n\r\n\xfcbrigens\r\n")
 	c.ok("SELECT INBOX")
+
 	const latin, utf8 = "Gr\xfc\xdfe", "Grüße"
 	for _, text := range []string{latin, utf8} {
 		for _, charset := range []string{"", "CHARSET UTF-8 ", "CHARSET US-ASCII ", "CHARSET ISO-8859-1 "} {
@@ -27,6 +28,7 @@ func TestSearchInLatin1(t *testing.T) {
 			}
 		}
 	}
+
 	for command, want := range map[string]string{
 		"SEARCH FROM \"J\xfcrgen\"": "* SEARCH 1", "SEARCH TEXT \"\xfcbrig\"": "* SEARCH 2",
 		"SORT (ARRIVAL) UTF-8 SUBJECT \"\xfc\xdf\"":         "* SORT 1",
@@ -49,8 +51,9 @@ func TestLatin1IsNoMailbox(t *testing.T) {
 		}
 		c.no(command, "NO [CANNOT] The mailbox name is not UTF-8…")
 	}
+
 	if got := c.ok("LIST \"\" \"Entw\xfcrfe\""); len(got) != 0 {
-		t.Errorf("LIST: %q", got)
+		t.Errorf("LIST: %q, want none", got)
 	}
 	c.no("LOGIN", "BAD …")
 }

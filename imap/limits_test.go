@@ -22,15 +22,18 @@ func TestConnectionLimits(t *testing.T) {
 			f := newFixture(t, func(c *Config) { c.Limits = limits })
 			first := f.dial()
 			f.dial()
+
 			conn, err := net.Dial("tcp", f.addr)
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer conn.Close()
+
 			answer, err := io.ReadAll(conn)
 			if err != nil || !strings.HasPrefix(string(answer), "* BYE [UNAVAILABLE] Too many connections") {
 				t.Fatalf("%q %v", answer, err)
 			}
+
 			first.ok("LOGOUT")
 			await.True(t, "the session ends", func() bool { return f.srv.Sessions() <= 1 })
 			f.dial()
@@ -50,6 +53,7 @@ func TestAuthFailures(t *testing.T) {
 	c := f.dial()
 	c.no("LOGIN "+ann+" wrong", "NO [AUTHENTICATIONFAILED] …")
 	c.no("AUTHENTICATE PLAIN AGEAYg==", "NO [AUTHENTICATIONFAILED] …")
+
 	untagged, tagged := c.do("LOGIN " + ann + " wrong")
 	if len(untagged) != 1 || untagged[0] != "* BYE Too many failed logins" || !matches("NO [AUTHENTICATIONFAILED] …", tagged) {
 		t.Errorf("%q %q", untagged, tagged)
@@ -63,8 +67,9 @@ func TestFailedLoginIsDelayed(t *testing.T) {
 	c := f.dial()
 	start := time.Now()
 	c.no("LOGIN "+ann+" wrong", "NO …")
+
 	if took := time.Since(start); took < delay {
-		t.Errorf("answered after %v", took)
+		t.Errorf("answered after %v, want at least %v", took, delay)
 	}
 }
 
@@ -105,6 +110,7 @@ func TestSilence(t *testing.T) {
 			} else {
 				conn.send(c.send)
 			}
+
 			conn.expect(c.want...)
 		})
 	}
@@ -126,6 +132,7 @@ func TestLiteralLimits(t *testing.T) {
 	c.no("APPEND INBOX {1000+}\r\n"+strings.Repeat("x", 1000), "OK …")
 	c.no("APPEND INBOX {1001}", "NO [TOOBIG] …")
 	c.no("APPEND INBOX {1000+}\r\n"+strings.Repeat("x", 1000), "OK …")
+
 	// More than AppendSize is not skipped; the BYE arrives although octets are on their way.
 	c.send("z APPEND INBOX {1001+}\r\n" + strings.Repeat("x", 1001))
 	c.expect("* BYE [TOOBIG] …", "EOF")
@@ -137,6 +144,7 @@ func TestLiteralBeforeLogin(t *testing.T) {
 	c := f.dial()
 	c.send(fmt.Sprintf("a LOGIN {%d}\r\n", preAuthLiteral+1))
 	c.expect("a NO [TOOBIG] …")
+
 	// An unauthenticated APPEND is not asked for its literal.
 	c.send("b APPEND INBOX {10}\r\n")
 	c.expect("b BAD Log in first")
@@ -147,16 +155,21 @@ func TestLiteralBeforeLogin(t *testing.T) {
 // TestShutdown: sessions that wait hear BYE, in IDLE and out of it, before and after login.
 func TestShutdown(t *testing.T) {
 	f := newFixture(t, nil)
-	fresh, quiet, idling := f.dial(), f.login(), f.login()
+	fresh := f.dial()
+	quiet := f.login()
+	idling := f.login()
 	idling.ok("SELECT INBOX")
 	idling.send("i IDLE\r\n")
 	idling.expect("+ idling")
+
 	if err := f.srv.Shutdown(context.Background()); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []*client{fresh, quiet, idling} {
 		c.expect("* BYE [UNAVAILABLE] The server is shutting down", "EOF")
 	}
+
 	if _, err := net.Dial("tcp", f.addr); err == nil {
 		t.Error("still listening")
 	}
@@ -174,6 +187,7 @@ func TestShutdownLetsCommandsFinish(t *testing.T) {
 	<-f.srv.conns.Closing()
 	c.send("56789\r\n")
 	c.expect("a OK [APPENDUID …", "* BYE [UNAVAILABLE] …", "EOF")
+
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
@@ -187,10 +201,11 @@ func TestShutdownDoesNotWaitForEver(t *testing.T) {
 	c.expect("+ OK")
 	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
+
 	if err := f.srv.Shutdown(ctx); err != context.DeadlineExceeded {
-		t.Errorf("Shutdown: %v", err)
+		t.Errorf("Shutdown: %v, want %v", err, context.DeadlineExceeded)
 	}
 	if n := f.srv.Sessions(); n != 0 {
-		t.Errorf("%d sessions left", n)
+		t.Errorf("%d sessions left, want 0", n)
 	}
 }

@@ -11,15 +11,19 @@ func (s *session) login(c *command.Call) error {
 		// Refuse before reading the arguments, so that a password literal is never requested.
 		return command.No("PRIVACYREQUIRED", "Start TLS first")
 	}
+
 	c.SP()
 	user := c.AString()
 	c.SP()
 	password := c.AString()
+
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	ctx, cancel := s.Storage()
 	defer cancel()
+
 	who, err := s.conn.Password(ctx, user, password)
 	if err != nil {
 		return s.loginFailed(err)
@@ -37,7 +41,8 @@ func (s *session) welcome(c *command.Call, who auth.Identity) error {
 
 // enter binds the session to an account.
 func (s *session) enter(who auth.Identity) {
-	s.Who, s.state = who, authenticated
+	s.Who = who
+	s.state = authenticated
 	s.conn.LogIn(who)
 	s.Log = s.conn.Log
 	s.r.SetLimits(s.limits.loggedIn())
@@ -51,10 +56,12 @@ func (s *session) loginFailed(err error) error {
 	if !ok {
 		return err
 	}
+
 	if failure.Last {
 		s.conn.Linger = true
 		s.Bye("", "Too many failed logins")
 	}
+
 	if failure.Reason == auth.ErrMalformed {
 		return command.Bad(failure.Text)
 	}
@@ -77,11 +84,15 @@ func (s *session) unauthenticate(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	s.selection.ClaimArrived()
 	s.deselect()
 	s.notifier.Stop()
 	s.conn.LogOut()
-	s.Who, s.state, s.Enabled, s.Withheld = auth.Identity{}, notAuthenticated, 0, nil
+	s.Who = auth.Identity{}
+	s.state = notAuthenticated
+	s.Enabled = 0
+	s.Withheld = nil
 	s.W.UTF8 = false
 	s.r.SetLimits(s.server.limits.preAuth())
 	s.Log = s.conn.Log

@@ -23,20 +23,25 @@ func TestViews(t *testing.T) {
 		for i := range believers {
 			believers[i] = &believer{rt: rt, c: f.login(), silent: rapid.Bool().Draw(rt, "silent")}
 			defer believers[i].c.Close()
+
 			if i == 0 {
 				believers[i].c.ok("CREATE " + box)
 				for range 3 {
 					believers[i].c.append(box, "", "x")
 				}
 			}
+
 			believers[i].do("SELECT "+box, false)
 			believers[i].do("UID FETCH 1:* (UID FLAGS)", false)
 		}
+
 		for range rapid.IntRange(10, 60).Draw(rt, "steps") {
 			believers[rapid.IntRange(0, 2).Draw(rt, "who")].step(box)
 		}
+
 		truth := &believer{rt: rt, c: f.login()}
 		defer truth.c.Close()
+
 		truth.do("SELECT "+box, false)
 		truth.do("UID FETCH 1:* (UID FLAGS)", false)
 		for _, b := range believers {
@@ -64,6 +69,7 @@ func (b *believer) compare(truth []*believed) {
 	if len(b.messages) != len(truth) {
 		b.rt.Fatalf("%d messages are believed in, there are %d", len(b.messages), len(truth))
 	}
+
 	for i, m := range b.messages {
 		if m.uid != 0 && m.uid != truth[i].uid || m.flags != "?" && m.flags != truth[i].flags {
 			b.rt.Fatalf("message %d is believed to be %+v, and is %+v", i+1, *m, *truth[i])
@@ -89,9 +95,11 @@ func (b *believer) step(box string) {
 		b.do("UID EXPUNGE 1:*", false)
 		return
 	}
+
 	if n == 0 {
 		return
 	}
+
 	lo := rapid.IntRange(1, n).Draw(b.rt, "lo")
 	hi := rapid.IntRange(lo, min(n, lo+3)).Draw(b.rt, "hi")
 	switch action {
@@ -116,16 +124,19 @@ func (b *believer) step(box string) {
 func (b *believer) store(lo, hi int, command string) {
 	flag := rapid.SampledFrom([]string{`\Deleted`, `\Seen`, "k1", "k2"}).Draw(b.rt, "flag")
 	sign := rapid.SampledFrom([]string{"+", "-", ""}).Draw(b.rt, "sign")
+
 	from, to := lo, hi
 	if command == "UID STORE" {
 		if from, to = b.messages[lo-1].uid, b.messages[hi-1].uid; from == 0 || to == 0 {
 			return
 		}
 	}
+
 	item := sign + "FLAGS"
 	if b.silent {
 		item += ".SILENT"
 	}
+
 	changed := slices.Clone(b.messages[lo-1 : hi]) // the answer may be that some of them are gone
 	b.do(fmt.Sprintf("%s %d:%d %s (%s)", command, from, to, item, flag), command == "STORE")
 	if b.silent {
@@ -143,6 +154,7 @@ func (m *believed) change(sign, flag string) {
 	if m.flags == "?" {
 		return
 	}
+
 	flags := slices.DeleteFunc(strings.Fields(m.flags), func(f string) bool { return f == flag })
 	if sign == "+" {
 		flags = append(flags, flag)
@@ -165,11 +177,12 @@ var (
 func (b *believer) do(command string, quiet bool) {
 	untagged, tagged := b.c.do(command)
 	if !strings.HasPrefix(tagged, "OK") {
-		b.rt.Fatalf("%s: %s", command, tagged)
+		b.rt.Fatalf("%s: %s, want the prefix OK", command, tagged)
 	}
 	if strings.HasPrefix(command, "SELECT") {
 		b.messages = nil
 	}
+
 	for i := 0; i < len(untagged); i++ {
 		line := untagged[i]
 		for strings.HasSuffix(line, "}") { // goes on behind the literal, which here has no line end
@@ -185,10 +198,12 @@ func (b *believer) believe(command, line string, quiet bool) {
 	if len(fields) < 3 || fields[0] != "*" {
 		return
 	}
+
 	n, err := strconv.Atoi(fields[1])
 	if err != nil {
 		return
 	}
+
 	switch fields[2] {
 	case "EXISTS":
 		if n < len(b.messages) {
@@ -218,6 +233,7 @@ func (b *believer) fetched(command, line string, m *believed) {
 		}
 		m.uid = uid
 	}
+
 	if match := fetchFlags.FindStringSubmatch(line); match != nil {
 		m.flags = sortedFlags(strings.ReplaceAll(match[1], `\Recent`, "")) // which another session does not see
 	}

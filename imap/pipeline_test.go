@@ -47,7 +47,8 @@ func randomPipeline(r *rand.Rand) (commands []string) {
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	moved := 10
 	for range 8 {
-		kind, uid := r.IntN(4), pick("", "UID ")
+		kind := r.IntN(4)
+		uid := pick("", "UID ")
 		for range 1 + r.IntN(6) {
 			switch kind {
 			case 0:

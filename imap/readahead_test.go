@@ -31,6 +31,7 @@ func (s collected) OpenItem(ctx context.Context, it *storage.Item) (*storage.Bod
 func TestFetchWholeMessages(t *testing.T) {
 	const block = 128 << 10
 	f := newFixture(t, nil)
+
 	c := f.login()
 	random := rand.New(rand.NewPCG(1, 2))
 	var texts []string
@@ -38,6 +39,7 @@ func TestFetchWholeMessages(t *testing.T) {
 		texts = append(texts, proseMessage(random, size, true)[:size])
 		c.append("INBOX", "", texts[len(texts)-1])
 	}
+
 	for _, gone := range []int{0, 1, 5} {
 		g := &fixture{t: t, store: f.store, ann: f.ann}
 		g.serve(func(c *Config) {
@@ -45,13 +47,16 @@ func TestFetchWholeMessages(t *testing.T) {
 				c.Store = collected{f.store, uint32(gone)}
 			}
 		})
+
 		c := g.login()
 		c.ok("EXAMINE INBOX")
 		c.send("x FETCH 1:* (BODY.PEEK[] UID)\r\n")
+
 		for i, want := range texts {
 			if i+1 == gone {
 				continue
 			}
+
 			c.expect(fmt.Sprintf("* %d FETCH (BODY[] {%d}", i+1, len(want)))
 			got := make([]byte, len(want))
 			if _, err := io.ReadFull(c.r, got); err != nil || string(got) != want {
@@ -59,6 +64,7 @@ func TestFetchWholeMessages(t *testing.T) {
 			}
 			c.expect(fmt.Sprintf(" UID %d)", i+1))
 		}
+
 		c.expect("x OK …")
 	}
 }

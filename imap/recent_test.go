@@ -20,6 +20,7 @@ func (c *client) recent() string {
 			return strings.TrimSpace(uids)
 		}
 	}
+
 	c.t.Fatal("no answer to SEARCH")
 	return ""
 }
@@ -40,6 +41,7 @@ func TestRecentInOneSession(t *testing.T) {
 	second.ok("NOOP")
 	third := f.login()
 	third.ok("SELECT INBOX")
+
 	if a, b, c := first.recent(), second.recent(), third.recent(); a != "1 4" || b != "2 3" || c != "" {
 		t.Errorf("recent are %q, %q and %q", a, b, c)
 	}
@@ -61,12 +63,15 @@ func TestRecentReadOnly(t *testing.T) {
 	looks.ok("NOOP")
 	takes := f.login()
 	takes.ok("SELECT INBOX")
+
 	if a, b := looks.recent(), takes.recent(); a != "1 2" || b != "1 2" {
 		t.Errorf("recent are %q and %q", a, b)
 	}
+
 	f.fill(1)
 	takes.ok("NOOP")
 	looks.ok("NOOP")
+
 	if a, b := looks.recent(), takes.recent(); a != "1 2" || b != "1 2 3" {
 		t.Errorf("recent are %q and %q", a, b)
 	}
@@ -81,6 +86,7 @@ func TestRecentElsewhere(t *testing.T) {
 	c.ok("SELECT INBOX")
 	f.fill(3)
 	c.ok("NOOP")
+
 	await.Success(t, "the messages are claimed", func() error {
 		box, err := f.store.Mailbox(t.Context(), f.ann.ID, "INBOX")
 		if err == nil && box.RecentUID != 4 {
@@ -107,6 +113,7 @@ func TestRecentWhenClaimsFail(t *testing.T) {
 	first.ok("SELECT INBOX")
 	second.ok("SELECT INBOX")
 	waiting.ok("NOOP")
+
 	if a, b, c := first.recent(), second.recent(), waiting.recent(); a != "1 2" || b+c != "" {
 		t.Errorf("recent are %q, %q and %q", a, b, c)
 	}
@@ -118,6 +125,7 @@ func TestRecentUnderLoad(t *testing.T) {
 	f := newFixture(t, nil)
 	var got [sessions][]string
 	var all sync.WaitGroup
+
 	for i := range sessions {
 		c := f.login()
 		all.Go(func() {
@@ -128,9 +136,11 @@ func TestRecentUnderLoad(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	uids := slices.Concat(got[:]...)
 	slices.Sort(uids)
+
 	if n, distinct := len(uids), len(slices.Compact(uids)); n != distinct || n == 0 {
 		t.Errorf("%d messages were recent %d times", distinct, n)
 	}

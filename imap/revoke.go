@@ -14,7 +14,12 @@ func (s *session) requireShare(v *selection.View) {
 	if v.Mailbox.AccountID == s.Who.AccountID {
 		return
 	}
-	store, who, id, rights := s.server.cfg.Store, s.Who, v.Mailbox.ID, v.Rights
+
+	store := s.server.cfg.Store
+	who := s.Who
+	id := v.Mailbox.ID
+	rights := v.Rights
+
 	s.conn.Login.Require(func(ctx context.Context) (bool, error) {
 		shared, err := store.SharedMailboxes(ctx, who.AccountID, who.Address)
 		return slices.ContainsFunc(shared, func(m storage.Shared) bool {

@@ -41,6 +41,7 @@ func TestIndexChangesNoAnswer(t *testing.T) {
 	c.ok("SELECT INBOX")
 	plain := newPlain(f)
 	plain.ok("SELECT INBOX")
+
 	searches := []string{"BODY text", `BODY "text 14"`, "TEXT Stra\u00dfe", `SUBJECT "r 7"`, "SUBJECT gr\u00fc\u00dfe", "FROM J\u00dcRGEN", "FROM sender", `FROM "<s77@"`,
 		"TO ann", "HEADER X-Odd value", `HEADER X-Odd ""`, "BODY secret", "BODY within", "TEXT f\u00fcr", "BODY needle", "BODY hidden", "BODY tomorrow", "BODY <b>",
 		"BODY te", "NOT BODY text", "OR BODY needle SUBJECT outer", "OR BODY nd SUBJECT outer", "BODY needle SUBJECT parts", "BODY nowhere", "CC nobody", "TEXT message-id:",
@@ -52,11 +53,13 @@ func TestIndexChangesNoAnswer(t *testing.T) {
 				t.Errorf("%s: %s: %s, want %s", when, s, got, want)
 			}
 		}
+
 		// The document is found by its text, and nothing else is.
 		if got, want := fmt.Sprint(c.ok("UID SEARCH TEXT mietvertrag")), fmt.Sprint(c.ok("UID SEARCH SUBJECT lease")); got != want || !strings.Contains(got, "155") {
 			t.Errorf("%s: the document is in %s, want %s", when, got, want)
 		}
 	}
+
 	check("before")
 	await.True(t, "all messages are indexed", func() bool {
 		st, err := f.store.SearchStatus(t.Context())
@@ -65,18 +68,22 @@ func TestIndexChangesNoAnswer(t *testing.T) {
 		}
 		return st.Waiting == 0
 	})
+
 	check("indexed")
 	c.append("INBOX", "", "Subject: late\r\n\r\nneedle in a later message\r\n")
 	plain.ok("NOOP")
 	check("and then more")
+
 	box, err := f.store.Mailbox(context.Background(), f.ann.ID, storage.Inbox)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	uids, ok, err := f.store.Narrow(context.Background(), box.ID, storage.SearchQuery{Needle: "needle"})
 	if err != nil || !ok || len(uids) > 5 {
 		t.Errorf("the index leaves %v (%v, %v)", uids, ok, err)
 	}
+
 	uids, ok, err = f.store.Narrow(context.Background(), box.ID, storage.SearchQuery{Needle: "mietvertrag"})
 	if err != nil || !ok || !slices.Contains(uids, 155) || len(uids) > 2 { // and what is not in it yet
 		t.Errorf("the index leaves for the document %v (%v, %v)", uids, ok, err)
@@ -88,6 +95,7 @@ func docx(t *testing.T, xml string) string {
 	t.Helper()
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
+
 	w, err := z.Create("word/document.xml")
 	if err == nil {
 		_, err = io.WriteString(w, xml)
@@ -95,6 +103,7 @@ func docx(t *testing.T, xml string) string {
 	if err = errors.Join(err, z.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	return base64.StdEncoding.EncodeToString(b.Bytes())
 }
 
@@ -131,11 +140,13 @@ func TestSearchTextFindsAttachmentNames(t *testing.T) {
 		{`Content-Type: application/pdf; name="=?iso-8859-1?q?Pr=FCfung?=.pdf"`, "Prüfung.pdf"},
 		{"Content-Disposition: attachment; filename=\"\xf1\xf7\xe5\xf2.pdf\"", "счет"},
 	}
+
 	for _, n := range names {
 		c.append("INBOX", "", "Content-Type: multipart/mixed; boundary=b\r\n\r\n"+
 			"--b\r\nContent-Type: text/plain; charset=windows-1251\r\n\r\nhello\r\n"+
 			"--b\r\n"+n.field+"\r\n\r\nxx\r\n--b--\r\n")
 	}
+
 	c.ok("SELECT INBOX")
 	check := func(when string) {
 		for i, n := range names {
@@ -151,12 +162,14 @@ func TestSearchTextFindsAttachmentNames(t *testing.T) {
 			}
 		}
 	}
+
 	check("not indexed")
 	f.fill(200) // enough to start a segment at once
 	await.True(t, "the messages are indexed", func() bool {
 		st, err := f.store.SearchStatus(t.Context())
 		return err == nil && st.Mark > 0
 	})
+
 	c.ok("NOOP")
 	check("indexed")
 }

@@ -12,6 +12,7 @@ func TestNoNULInLiterals(t *testing.T) {
 	c := f.login()
 	c.append("INBOX", "", "Subject: a\x00b\r\n\r\nc\x00d\r\n")
 	c.ok("SELECT INBOX")
+
 	for _, item := range []string{
 		"BODY[]", "RFC822", "BODY[TEXT]", "BODY[1]", "BODY[HEADER]", "RFC822.HEADER",
 		"BODY[HEADER.FIELDS (Subject)]", "BODY[]<0.12>", "ENVELOPE", "PREVIEW",
@@ -20,6 +21,7 @@ func TestNoNULInLiterals(t *testing.T) {
 			t.Errorf("%s: %q", item, got)
 		}
 	}
+
 	for item, want := range map[string]string{
 		"BODY[]":    "{21}\r\nSubject: a\x80b\r\n\r\nc\x80d\r\n",
 		"BINARY[1]": "~{5}\r\nc\x00d\r\n",

@@ -16,18 +16,22 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	c.SP()
 	name := c.Mailbox(s.UTF8())
 	k := s.selection.SelectParameters(c)
+
 	err := c.End()
 	if c.Err() != nil {
 		return err
 	}
+
 	s.selection.ClaimArrived()
 	if s.selection.View != nil { // RFC 7162 section 3.2.11, whichever extensions are enabled
 		s.Untagged("OK", "CLOSED", "The previous mailbox is no longer selected")
 	}
+
 	s.deselect() // also when the name is invalid, or what follows fails
 	if err != nil {
 		return err
 	}
+
 	box, err := s.folders.Lookup(name, storage.RightRead)
 	if err != nil {
 		return err
@@ -35,11 +39,13 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	if err := s.selection.Open(box, readOnly); err != nil {
 		return err
 	}
+
 	v := s.selection.View
 	s.state = selected
 	s.requireShare(v)
 	s.urls.TellMechanisms(v.Mailbox.ID)
 	s.warnIfOld()
+
 	c.Code, c.Text = "READ-WRITE", c.Name+" completed"
 	if v.ReadOnly {
 		c.Code = "READ-ONLY"
@@ -71,14 +77,18 @@ func (s *session) close(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}
+
 	v := s.selection.View
 	s.selection.ClaimArrived()
 	s.deselect()
+
 	if v.ReadOnly || !v.Rights.Has(acl.Expunge) {
 		return nil
 	}
+
 	ctx, cancel := s.Storage()
 	defer cancel()
+
 	_, err := s.server.cfg.Store.Expunge(ctx, v.Mailbox.ID, nil)
 	if err != nil && storage.KindOf(err) == storage.KindNotFound {
 		return nil // deleted meanwhile: nothing is left to expunge
@@ -123,6 +133,7 @@ func (s *session) deselect() {
 	if s.selection.View == nil {
 		return
 	}
+
 	s.selection.Close()
 	s.searcher.DropContexts()
 	s.conn.Login.Require(nil)

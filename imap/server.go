@@ -34,6 +34,7 @@ func NewServer(cfg Config) *Server {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	srv := &Server{cfg: cfg, limits: cfg.Limits.withDefaults()}
 	srv.conns = mailconn.NewServer(
 		mailconn.Config{Auth: cfg.Auth, TLS: cfg.TLS, Logger: cfg.Logger, Limits: cfg.Limits.connection()},
@@ -42,6 +43,7 @@ func NewServer(cfg Config) *Server {
 			Handle:      func(c *mailconn.Conn) { newSession(srv, c).run() },
 			Unavailable: func(why string) string { return "* BYE [UNAVAILABLE] " + why + "\r\n" },
 		})
+
 	srv.claims = recent.New(srv.conns.Context(), cfg.Store, cfg.Logger, srv.conns.Closing(),
 		&srv.conns.Running)
 	return srv
@@ -64,7 +66,8 @@ func (srv *Server) Serve(l net.Listener) error {
 // messages of at least 256 MiB regardless of the configured limit.
 func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
 	srv.conns.ServeLocal(conn, func(c *mailconn.Conn) {
-		s, limits := newSession(srv, c), srv.limits
+		s := newSession(srv, c)
+		limits := srv.limits
 		limits.AppendSize = max(limits.AppendSize, 256<<20)
 		s.Who, s.limits, s.AppendSize = who, &limits, limits.AppendSize
 		s.run()

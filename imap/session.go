@@ -61,6 +61,7 @@ func newSession(srv *Server, conn *mailconn.Conn) *session {
 			AppendSize: srv.limits.AppendSize, MaxMessages: srv.limits.Messages,
 		},
 	}
+
 	s.stream = &transport{Reader: input{s}, Writer: conn}
 	s.W = wire.NewWriter(s.stream)
 	s.conn.Flush = s.W.Flush
@@ -71,7 +72,8 @@ func newSession(srv *Server, conn *mailconn.Conn) *session {
 
 // assemble creates the session's command handlers in dependency order.
 func (s *session) assemble() {
-	store, claims := s.server.cfg.Store, s.server.claims
+	store := s.server.cfg.Store
+	claims := s.server.claims
 	s.folders = folder.New(&s.Client, store, claims)
 	s.selection = selection.New(&s.Client, store, claims, s)
 	s.fetcher = fetch.New(s.selection, store)
@@ -129,12 +131,14 @@ func (s *session) next() error {
 	if s.state == notAuthenticated {
 		s.conn.Timeout = s.server.limits.PreAuthIdle
 	}
+
 	if err := s.await(); err != nil {
 		return err
 	}
 	if err := s.conn.Login.Err(); err != nil { // commands may wait in the buffer
 		return err
 	}
+
 	s.conn.Timeout = s.server.limits.Stall
 	d, err := s.r.Next()
 	if err != nil {
@@ -152,6 +156,7 @@ func (s *session) await() error {
 		}
 		return s.meanwhile(s.announceBetween, s.r.Wait)
 	}
+
 	s.conn.Waiting.Store(true)
 	defer s.conn.Waiting.Store(false)
 	return s.r.Wait()

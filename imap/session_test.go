@@ -18,13 +18,16 @@ func TestPipelining(t *testing.T) {
 	c := f.login()
 	var sent, want strings.Builder
 	sent.WriteString("s SELECT INBOX\r\n")
+
 	for i := range 200 {
 		fmt.Fprintf(&sent, "p%d UID FETCH 2 (FLAGS)\r\n", i)
 		fmt.Fprintf(&want, "* 2 FETCH (UID 2 FLAGS (\\Recent))\r\np%d OK UID FETCH completed\r\n", i)
 	}
+
 	c.send(sent.String())
 	for c.line() != "s OK [READ-WRITE] SELECT completed" {
 	}
+
 	for _, line := range strings.Split(strings.TrimSuffix(want.String(), "\r\n"), "\r\n") {
 		c.expect(line)
 	}
@@ -57,26 +60,32 @@ func (c *countingConn) Write(p []byte) (int, error) {
 func TestResponsesAreNotFlushedLineByLine(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(1000)
+
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	l := &countingListener{Listener: inner}
 	f.addr = l.Addr().String()
 	go func() { _ = f.srv.Serve(l) }()
 	c := f.login()
 	c.ok("SELECT INBOX")
+
 	l.mu.Lock()
 	before := l.writes
 	l.mu.Unlock()
+
 	octets := 0
 	for _, line := range c.ok("FETCH 1:* (FLAGS ENVELOPE)") {
 		octets += len(line) + 2
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if writes, most := l.writes-before, octets/(30<<10)+2; writes > most {
-		t.Errorf("%d writes for %d octets", writes, octets)
+		t.Errorf("%d writes for %d octets, want at most %v", writes, octets, most)
 	}
 }
 
@@ -92,6 +101,7 @@ func TestSlowReader(t *testing.T) {
 	slow.send(strings.Repeat("x FETCH 1 BODY[]\r\n", 20)) // 80 MB, and \Seen is set
 	quick := f.login()
 	quick.ok("SELECT INBOX")
+
 	for range 20 {
 		quick.ok("STORE 1 +FLAGS (\\Flagged)")
 		quick.ok("STORE 1 -FLAGS (\\Flagged)")
@@ -106,17 +116,20 @@ func TestIdleMissesNothing(t *testing.T) {
 	f := newFixture(t, nil)
 	watcher, writer := f.login(), f.login()
 	watcher.ok("SELECT INBOX")
+
 	for i := range 100 {
 		watcher.send(fmt.Sprintf("i%d IDLE\r\n", i))
 		if i%2 == 0 {
 			watcher.expect("+ idling")
 		}
+
 		writer.append("INBOX", "", "x")
 		for seen := ""; seen != fmt.Sprintf("* %d EXISTS", i+1); {
 			if seen = watcher.line(); strings.HasPrefix(seen, "i") || seen == "EOF" {
 				t.Fatalf("round %d: %s", i, seen)
 			}
 		}
+
 		watcher.expect("* … RECENT")
 		watcher.send("DONE\r\n")
 		watcher.expect(fmt.Sprintf("i%d OK IDLE completed", i))
@@ -133,9 +146,11 @@ func TestIdlePause(t *testing.T) {
 	watcher.send("i IDLE\r\n")
 	watcher.expect("+ idling")
 	_ = watcher.SetReadDeadline(time.Now().Add(50 * time.Millisecond))
+
 	if told, err := watcher.r.Peek(1); err == nil {
 		t.Fatalf("told at once: %q", told)
 	}
+
 	watcher.send("DONE\r\n")
 	watcher.expect("* 1 EXISTS", "* … RECENT", "i OK IDLE completed")
 }
@@ -146,6 +161,7 @@ func TestIdleKeepsAlive(t *testing.T) {
 	c.send("i IDLE\r\n")
 	c.expect("+ idling", "* OK Still here", "* OK Still here")
 	c.send("DONE\r\n")
+
 	for line := ""; line != "i OK IDLE completed"; {
 		line = c.line()
 	}
@@ -173,12 +189,14 @@ func TestHostileMessages(t *testing.T) {
 				t.Errorf("%s: no answer to %s", name, items)
 			}
 		}
+
 		want := fmt.Sprintf("BODY[] {%d}", len(text))
 		if got := c.ok("FETCH * BODY.PEEK[]"); !strings.Contains(got[0], want) {
-			t.Errorf("%s: %s", name, got[0])
+			t.Errorf("%s: %s, want it to contain %v", name, got[0], want)
 		}
 		c.ok("SEARCH TEXT something")
 	}
+
 	c.no("FETCH 1:* BINARY[1]", "NO [UNKNOWN-CTE] …")
 }
 

@@ -14,10 +14,12 @@ func (s *session) startTLS(c *command.Call) error {
 	if s.r.Buffered() > 0 {
 		return command.Bad("Nothing may follow STARTTLS before the TLS handshake")
 	}
+
 	s.W.Raw(c.Tag + " OK Begin TLS negotiation now\r\n")
 	if err := s.W.Flush(); err != nil {
 		return err
 	}
+
 	s.Leaving = s.conn.StartTLS() != nil
 	s.r.Reset(s.stream)
 	return command.ErrAnswered

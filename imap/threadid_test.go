@@ -10,6 +10,7 @@ import (
 func (c *client) threadIDs(mailbox string) (ids []string) {
 	c.t.Helper()
 	c.ok("SELECT " + mailbox)
+
 	answer := strings.Join(c.ok("FETCH 1:* THREADID"), "\n")
 	for _, m := range regexp.MustCompile(`THREADID \((\w+)\)`).FindAllStringSubmatch(answer, -1) {
 		ids = append(ids, m[1])
@@ -26,6 +27,7 @@ func TestThreadIDFollowsInReplyTo(t *testing.T) {
 	c.append("INBOX", "", "Message-ID: <c@x>\r\nIn-Reply-To: <b@x>\r\n\r\n")
 	c.append("INBOX", "", "Message-ID: <z@x>\r\nSubject: two\r\n\r\n")
 	c.append("Sent", "", "Message-ID: <d@x>\r\nIn-Reply-To: <c@x>\r\n\r\n")
+
 	id := c.threadIDs("Sent")[0]
 	if ids := c.threadIDs("INBOX"); !slices.Equal(ids[:3], []string{id, id, id}) || ids[3] == id {
 		t.Errorf("INBOX has %v, Sent %s", ids, id)

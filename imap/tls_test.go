@@ -22,6 +22,7 @@ func testTLS(t *testing.T) *tls.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"localhost"}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
@@ -62,6 +63,7 @@ func farFixture(t *testing.T, cfg *tls.Config) *fixture {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f.addr = l.Addr().String()
 	go func() { _ = f.srv.Serve(fromAfar{l}) }()
 	return f
@@ -76,23 +78,27 @@ func (c *client) capabilities() []string {
 func TestPasswordsNeedTLS(t *testing.T) {
 	f := farFixture(t, testTLS(t))
 	c := f.dial()
+
 	caps := c.capabilities()
 	for name, want := range map[string]bool{"LOGINDISABLED": true, "STARTTLS": true, "AUTH=PLAIN": false, "AUTH=SCRAM-SHA-256": true} {
 		if slices.Contains(caps, name) != want {
 			t.Errorf("before TLS, %s: %v in %v", name, !want, caps)
 		}
 	}
+
 	c.no("LOGIN "+ann+" "+password, "NO [PRIVACYREQUIRED] …")
 	c.no("LOGIN {15}", "NO [PRIVACYREQUIRED] …")
 	c.no("AUTHENTICATE PLAIN AGFubkBleGFtcGxlLm9yZwB0cmlwb2Q=", "NO [PRIVACYREQUIRED] …")
 	c.ok("STARTTLS")
 	c = c.secured()
+
 	caps = c.capabilities()
 	for name, want := range map[string]bool{"LOGINDISABLED": false, "STARTTLS": false, "AUTH=PLAIN": true, "AUTH=SCRAM-SHA-256-PLUS": true} {
 		if slices.Contains(caps, name) != want {
 			t.Errorf("after TLS, %s: %v in %v", name, !want, caps)
 		}
 	}
+
 	c.no("STARTTLS", "BAD STARTTLS is not available")
 	c.ok("LOGIN " + ann + " " + password)
 }
@@ -119,12 +125,14 @@ func TestImplicitTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	go func() { _ = f.srv.Serve(tls.NewListener(fromAfar{l}, testTLS(t))) }()
 	raw, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer raw.Close()
+
 	c := (&client{t: t, Conn: raw}).secured()
 	c.expect("* OK [CAPABILITY …AUTH=PLAIN…] Trivet ready")
 	c.ok("LOGIN " + ann + " " + password)
@@ -135,6 +143,7 @@ func TestImplicitTLS(t *testing.T) {
 	c.expect("i OK …")
 	c.send("j IDLE\r\n")
 	c.expect("+ idling")
+
 	if err := f.srv.Shutdown(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -146,6 +155,7 @@ func TestGarbageInsteadOfTLS(t *testing.T) {
 	c := f.dial()
 	c.ok("STARTTLS")
 	c.send("this is not a ClientHello, whatever it is\r\n")
+
 	for line := ""; line != "EOF"; {
 		if line = c.line(); strings.Contains(line, " OK ") {
 			t.Fatalf("answered %q", line)

@@ -28,6 +28,7 @@ func TestTranscripts(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)
 	}
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
 			t.Parallel()
@@ -51,22 +52,26 @@ func play(t *testing.T, file, text string) {
 		}
 		lines[0] = ""
 	}
+
 	f := newFixture(t, func(c *Config) { c.Limits.Messages = limit })
 	for i, line := range lines {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
+
 		who, arg, ok := strings.Cut(line, ":")
 		arg = strings.TrimPrefix(arg, " ")
 		if !ok {
 			t.Fatalf("%s:%d: no colon", file, i+1)
 		}
+
 		name := strings.Trim(who, "CLS*")
 		c := clients[name]
 		if c == nil {
 			c = f.dial()
 			clients[name] = c
 		}
+
 		switch verb := strings.ReplaceAll(who, name, ""); verb {
 		case "C", "L":
 			if head, ok := strings.CutSuffix(arg, "{&+}"); ok {

@@ -34,6 +34,7 @@ func (c *client) fetchURL(url string) string {
 	if !ok {
 		c.t.Fatalf("URLFETCH: %q", got)
 	}
+
 	if head, text, found := strings.Cut(data, "}\r\n"); found && head == fmt.Sprintf("{%d", len(text)) {
 		return text
 	}
@@ -46,10 +47,12 @@ const annsURL = "imap://ann%40example.org@mail.example.org/"
 func TestURLAuth(t *testing.T) {
 	now := time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC)
 	f := newFixture(t, func(c *Config) { c.Clock = func() time.Time { return now } })
+
 	ann, bob := f.login(), f.loginAs("bob@example.org")
 	if got := strings.Join(ann.ok("CAPABILITY"), ""); !strings.Contains(got, " URLAUTH") {
-		t.Error(got)
+		t.Errorf("got %v, want it to contain %q", got, " URLAUTH")
 	}
+
 	ann.append("INBOX", "", "Subject: secret\r\nX-Other: x\r\n\r\nSi vis\x00pacem\r\n")
 	const text = "Si vis\x80pacem\r\n"
 	for url, want := range map[string]string{
@@ -80,12 +83,14 @@ func TestURLAuth(t *testing.T) {
 func TestURLsAreNotForged(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(2)
+
 	ann, bob := f.login(), f.loginAs("bob@example.org")
 	good := ann.authorise(annsURL + "INBOX/;uid=1;urlauth=user+bob%40example.org")
 	rump, token, _ := strings.Cut(good, ":internal:")
 	if bob.fetchURL(good) == "NIL" || bob.fetchURL(rump+":INTERNAL:"+strings.ToUpper(token)) == "NIL" {
 		t.Fatal("the URL itself is refused")
 	}
+
 	for _, forged := range []string{
 		rump, rump + ":internal:", rump + ":internal:" + token[:20], rump + ":internal:" + token + "0",
 		rump + ":xsample:" + token, "imap://mail.example.org/", "nonsense", "",
@@ -97,9 +102,10 @@ func TestURLsAreNotForged(t *testing.T) {
 		strings.Replace(good, "INBOX", "Nonesuch", 1),
 	} {
 		if got := bob.fetchURL(forged); got != "NIL" {
-			t.Errorf("%s gives %q", forged, got)
+			t.Errorf("%s gives %q, want NIL", forged, got)
 		}
 	}
+
 	for _, url := range []string{
 		"INBOX", "INBOX/;uid=1", "INBOX/;uid=1;urlauth=", "INBOX/;uid=1;urlauth=user",
 		"INBOX/;uid=1;urlauth=user+", "INBOX/;uid=1;urlauth=all", "INBOX/;uid=1;urlauth=authuser+x",
@@ -108,6 +114,7 @@ func TestURLsAreNotForged(t *testing.T) {
 	} {
 		ann.no(`GENURLAUTH "`+annsURL+url+`" INTERNAL`, "BAD …")
 	}
+
 	bob.no(`GENURLAUTH "`+annsURL+`INBOX/;uid=1;urlauth=authuser" INTERNAL`, "BAD …")
 	ann.no(`GENURLAUTH "`+annsURL+`INBOX/;uid=1;urlauth=authuser" XSAMPLE`, "BAD INTERNAL is the only mechanism")
 	bob.no("URLFETCH", "BAD …")
@@ -136,7 +143,7 @@ func TestURLsEnd(t *testing.T) {
 	there("after RESETKEY INBOX", false, true)
 	a = ann.authorise(inbox)
 	if got := strings.Join(ann.ok("SELECT INBOX"), "\n"); !strings.Contains(got, "* OK [URLMECH INTERNAL] ") {
-		t.Error(got)
+		t.Errorf("got %v, want it to contain %q", got, "* OK [URLMECH INTERNAL] ")
 	}
 	ann.ok("RESETKEY")
 	there("after RESETKEY", false, false)
@@ -153,7 +160,7 @@ func TestURLsEnd(t *testing.T) {
 	}
 	ann.ok("DELETEACL Work bob@example.org")
 	if got := ann.fetchURL(shared); got != "NIL" {
-		t.Errorf("bob has no rights any more, and his URL gives %q", got)
+		t.Errorf("bob has no rights any more, and his URL gives %q, want NIL", got)
 	}
 	a, b = ann.authorise(inbox), ann.authorise(work)
 	if err := f.store.SetDisabled(t.Context(), "ann@example.org", true); err != nil {
@@ -166,6 +173,7 @@ func TestURLsEnd(t *testing.T) {
 func TestURLsForSubmission(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(1)
+
 	ann, server := f.login(), f.loginAs("bob@example.org")
 	url := ann.authorise(annsURL + "INBOX/;uid=1/;section=1;urlauth=submit+ann%40example.org")
 	for _, is := range []bool{false, true, false} {
@@ -176,7 +184,7 @@ func TestURLsForSubmission(t *testing.T) {
 			t.Errorf("submission server %v: %q", is, got)
 		}
 		if got := ann.fetchURL(url); got != "NIL" {
-			t.Errorf("ann reads %q", got)
+			t.Errorf("ann reads %q, want NIL", got)
 		}
 	}
 }

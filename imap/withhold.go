@@ -35,8 +35,10 @@ func (s *session) withhold() {
 	if s.state == notAuthenticated {
 		return
 	}
+
 	ctx, cancel := s.Storage()
 	defer cancel()
+
 	value, err := s.server.cfg.Store.Setting(ctx, WithheldSetting)
 	var w Withheld
 	if err == nil {
@@ -48,6 +50,7 @@ func (s *session) withhold() {
 		}
 		return
 	}
+
 	s.Withheld = map[string]bool{}
 	s.addWithheld(w.Accounts[s.Who.Address])
 	for name, capabilities := range w.Clients {

@@ -30,7 +30,11 @@ func (n *session) recordQuery(sql string) {
 	now := time.Now()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.shown.application, n.shown.query, n.shown.asked, n.shown.changed = n.settings["application_name"], sql, now, now
+
+	n.shown.application = n.settings["application_name"]
+	n.shown.query = sql
+	n.shown.asked = now
+	n.shown.changed = now
 }
 
 // recordIdle records the transaction status. Call it before sending ReadyForQuery.
@@ -79,21 +83,26 @@ func (e *executor) activities() (rows []catalog.Row, err error) {
 
 	for _, n := range all {
 		n.mu.Lock()
-		a, idle := n.shown, n.idle
+		a := n.shown
+		idle := n.idle
 		n.mu.Unlock()
+
 		if a.connected.IsZero() || !e.n.sees(a.user) { // a zero time means it has not logged in yet
 			continue
 		}
+
 		host, port, _ := net.SplitHostPort(a.client.String())
 		var begun, wait, event any
 		if a.status != 'I' {
 			begun = stamp(a.begun)
 		}
+
 		if idle {
 			wait, event = "Client", "ClientRead"
 		} else if l, waits := awaited[int64(n.pid)]; waits {
 			wait, event = "Lock", l.Type
 		}
+
 		rows = append(rows, catalog.Row{"datid": catalog.OID("database", a.database),
 			"datname": a.database, "pid": n.pid, "usesysid": roleOID(a.user), "usename": a.user,
 			"application_name": a.application, "client_addr": host, "client_port": types.Int(port),
@@ -119,12 +128,15 @@ func (e *executor) signal(pid int, terminate bool) (bool, error) {
 	s.mu.Lock()
 	other := s.sessions[uint32(pid)]
 	s.mu.Unlock()
+
 	if other == nil || pid != int(other.pid) {
 		return false, nil
 	}
+
 	other.mu.Lock()
 	user := other.shown.user
 	other.mu.Unlock()
+
 	switch {
 	case !e.n.sees(user):
 		return false, pgsql.Errorf("42501",

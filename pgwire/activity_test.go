@@ -18,18 +18,22 @@ const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)
 func TestActivity(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
-	busy, desk := f.open("application_name=reports"), f.open("")
+	busy := f.open("application_name=reports")
+	desk := f.open("")
+
 	bob, err := f.connect("bob", "mail", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer bob.Close(ctx)
+
 	pid := busy.PgConn().PID()
 	ran := make(chan error, 1)
 	run := func() {
 		_, err := busy.Exec(ctx, endless)
 		ran <- err
 	}
+
 	see := func(c *pgx.Conn) (does, query, application string) {
 		err := c.QueryRow(ctx, "SELECT state, query, application_name FROM pg_stat_activity WHERE pid = $1", pid).Scan(&does, &query, &application)
 		if err != nil && !errors.Is(err, pgx.ErrNoRows) {
@@ -37,6 +41,7 @@ func TestActivity(t *testing.T) {
 		}
 		return does, query, application
 	}
+
 	go run()
 	await.Success(t, "the query is shown", func() error {
 		does, query, application := see(desk)
@@ -45,6 +50,7 @@ func TestActivity(t *testing.T) {
 		}
 		return nil
 	})
+
 	// What monitoring asks, and pgAdmin.
 	var since int
 	var from string
@@ -54,13 +60,15 @@ func TestActivity(t *testing.T) {
 		t.Errorf("%d %s, not %s: %v", since, from, want, err)
 	}
 	if does, _, _ := see(bob); does != "" {
-		t.Errorf("bob sees a session of ann's: %s", does)
+		t.Errorf("bob sees a session of ann's: %s, want none", does)
 	}
+
 	for _, function := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
 		if _, err := bob.Exec(ctx, "SELECT "+function+"($1)", pid); state(err) != "42501" {
 			t.Errorf("bob calls %s: %v", function, err)
 		}
 	}
+
 	var done bool
 	if err := desk.QueryRow(ctx, "SELECT pg_cancel_backend($1)", pid).Scan(&done); err != nil || !done {
 		t.Errorf("cancel: %v %v", done, err)
@@ -71,13 +79,16 @@ func TestActivity(t *testing.T) {
 	if _, err := busy.Exec(ctx, "SELECT 1"); err != nil {
 		t.Errorf("the session after that: %v", err)
 	}
+
 	if does, query, _ := see(desk); does != "idle" || query != "SELECT 1" {
 		t.Errorf("%s %s", does, query)
 	}
+
 	go run()
 	if err := desk.QueryRow(ctx, "SELECT pg_terminate_backend($1)", pid).Scan(&done); err != nil || !done {
 		t.Errorf("terminate: %v %v", done, err)
 	}
+
 	<-ran
 	if _, err := busy.Exec(ctx, "SELECT 1"); err == nil {
 		t.Error("the session is still there")

@@ -53,6 +53,7 @@ func (e *executor) lockFunctions() map[string]builtin.Function {
 			return ""
 		}},
 	}
+
 	scopes := map[string]bool{"advisory_lock": false, "advisory_xact_lock": true}
 	for name, transaction := range scopes {
 		try := func(a builtin.Args) any { return pgsql.Must(e.tryLock(key(a), transaction)) }
@@ -74,6 +75,7 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 	if limit := e.n.timeLimit(false); limit > 0 {
 		timeLimit = min(limit, maxWait)
 	}
+
 	late := time.After(timeLimit)
 	busy := false
 	defer func() {
@@ -81,12 +83,14 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 			_, _ = e.heldByOthers(context.WithoutCancel(e.ctx), key, false) // or else the wait expires
 		}
 	}()
+
 	for pause := 10 * time.Millisecond; ; pause = min(pause*3/2, maxPause) {
 		if !busy {
 			if had, err := e.tryLock(key, transaction); had || err != nil {
 				return err
 			}
 		}
+
 		e.catalog.Extend(pause)
 		select {
 		case <-time.After(pause):
@@ -95,6 +99,7 @@ func (e *executor) lock(key string, transaction bool) (err error) {
 		case <-e.ctx.Done():
 			return pgsql.Errorf("57014", "the statement was cancelled while it waited for a lock")
 		}
+
 		if busy, err = e.heldByOthers(e.ctx, key, true); err != nil {
 			return err
 		}
@@ -109,9 +114,11 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		} else if len(e.locks) >= maxLocks {
 			return false, tooMany("advisory locks")
 		}
+
 		if _, err := e.catalog.Schema(); err != nil { // checks that the grant still exists
 			return false, err
 		}
+
 		asked := time.Now()
 		lease, err := store.LockCertificates(context.WithoutCancel(e.ctx), sqlfunc.LeasePrefix(e.n.database)+key,
 			e.tx.context.Session, leaseLife)
@@ -120,6 +127,7 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		} else if err != nil {
 			return false, err
 		}
+
 		release := e.n.keep(store, lease, asked)
 		if busy, err := e.heldByOthers(e.ctx, key, false); busy || err != nil {
 			release()
@@ -127,11 +135,13 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 		}
 		e.locks[key] = &advisoryLock{release: release}
 	}
+
 	if l := e.locks[key]; !transaction {
 		e.tx.context.Locks[key]++
 	} else if !l.transaction {
 		e.holds++
-		l.transaction, l.since = true, e.holds
+		l.transaction = true
+		l.since = e.holds
 	}
 	return true, nil
 }
@@ -139,6 +149,7 @@ func (e *executor) tryLock(key string, transaction bool) (bool, error) {
 // adoptLocks takes and releases leases, until the session-level holds are those that a write reports.
 func (e *executor) adoptLocks(counts map[string]int) error {
 	defer e.unlock(false, false)
+
 	for key, count := range counts {
 		if count > 0 && e.locks[key] == nil {
 			if err := e.lock(key, false); err != nil {
@@ -161,9 +172,11 @@ func (n *session) keep(
 		n.askToEnd("terminating connection because its advisory lock could not be renewed")
 		n.interrupt()
 	})
+
 	ctx, stop := context.WithCancel(context.Background())
 	go func() {
 		defer lost.Stop()
+
 		for {
 			select {
 			case <-ctx.Done():
@@ -177,6 +190,7 @@ func (n *session) keep(
 			}
 		}
 	}()
+
 	return func() {
 		stop()
 		if err := store.UnlockCertificates(context.Background(), lease); err != nil {
@@ -192,6 +206,7 @@ func (e *executor) unlock(session, transaction bool) {
 	if session {
 		clear(counts)
 	}
+
 	for key, l := range e.locks {
 		l.transaction = l.transaction && !transaction
 		if counts[key] == 0 && !l.transaction {

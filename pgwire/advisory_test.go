@@ -46,17 +46,20 @@ func TestLease(t *testing.T) {
 		{lost, leaseRenew + time.Second, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			n, store := &session{}, &lessor{answer: test.answer}
+			n := &session{}
+			store := &lessor{answer: test.answer}
 			statement, _ := n.working()
 			release := n.keep(store, storage.CertificateLock{}, time.Now())
 			time.Sleep(test.after)
 			synctest.Wait()
 			release()
 			time.Sleep(2 * leaseLife)
+
 			_, why := n.working()
 			if (why != "") != test.ends || (statement.Err() != nil) != test.ends {
 				t.Errorf("%v: %q, %v", test, why, statement.Err())
 			}
+
 			got := store.renewals.Load()
 			if got != int64(test.after/leaseRenew) || !store.released {
 				t.Errorf("%v: %d renewals, released: %t", test, got, store.released)

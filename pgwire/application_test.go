@@ -17,16 +17,20 @@ func TestRealApplications(t *testing.T) {
 	fetch := need.Command(t, "sh", "-ec", `apt-get download roundcube-core pdns-backend-pgsql
 		for package in *.deb; do dpkg-deb -x "$package" .; done`)
 	fetch.Dir = t.TempDir()
+
 	if out, err := fetch.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	ours, theirs := newFixture(t).open("").PgConn(), startPostgres(t).conn
+
+	ours := newFixture(t).open("").PgConn()
+	theirs := startPostgres(t).conn
 	load := func(patterns ...string) {
 		for _, pattern := range patterns {
 			files := must(filepath.Glob(filepath.Join(fetch.Dir, "usr/share", pattern)))
 			if files == nil {
 				t.Fatalf("there is no %s", pattern)
 			}
+
 			for _, file := range files {
 				for name, c := range map[string]*pgconn.PgConn{"ours": ours, "theirs": theirs} {
 					err := c.Exec(t.Context(), string(must(os.ReadFile(file)))).Close()
@@ -37,6 +41,7 @@ func TestRealApplications(t *testing.T) {
 			}
 		}
 	}
+
 	load("roundcube/SQL/postgres.initial.sql", "pdns-backend-pgsql/schema/schema.pgsql.sql")
 	tally{}.script(t, ours, theirs, "applications-before.sql")
 	load("roundcube/SQL/postgres/201[6-9]*", "roundcube/SQL/postgres/202[0-2]*",

@@ -22,6 +22,7 @@ func decodeBits(data []byte, t types.Type) (storage.SQLValue, error) {
 	if len(data) < 4 || (int(wire.Uint32(data))+7)/8 != len(data)-4 {
 		return nil, malformed(t)
 	}
+
 	bits := make([]byte, wire.Uint32(data))
 	for i := range bits {
 		bits[i] = '0' + data[4+i/8]>>(7-i%8)&1

@@ -53,6 +53,7 @@ func (n *session) endImplicit(ctx context.Context) {
 	if !n.block.implicit {
 		return
 	}
+
 	n.block.implicit = false
 	if err := n.in(context.WithoutCancel(ctx)).end(nil); err != nil {
 		n.fail(err)
@@ -72,6 +73,7 @@ func (n *session) runPostponed(ctx context.Context, next pgproto3.FrontendMessag
 	m := n.block.waiting
 	n.block.waiting = nil
 	_, alone := next.(*pgproto3.Sync)
+
 	// A client may take longer over the pages of a result than a transaction may last.
 	if _, flushes := next.(*pgproto3.Flush); !alone && !(flushes && m.MaxRows > 0 && n.portals[m.Portal].s.reads) {
 		err = n.beginImplicit(ctx)
@@ -94,6 +96,7 @@ func (n *session) controlBlock(s *statement) (done bool, err error) {
 		slices.ContainsFunc(tokens, func(t syntax.Token) bool { return t.Is("TO") }):
 		return true, pgsql.Errorf("25P01", "savepoints can only be used in transaction blocks")
 	}
+
 	n.block.implicit = false
 	n.notice("25P01", "there is no transaction in progress")
 	return false, nil
@@ -104,10 +107,12 @@ func (n *session) follow(sql string, done storage.SQLOutcome, err error) error {
 	if !n.databaseIsPostgreSQL() {
 		return nil
 	}
+
 	n.followBlock(sql, done.Kind, err)
 	if done.Report == nil || err != nil {
 		return nil
 	}
+
 	if done.Report.Notified {
 		n.notified()
 	}
@@ -134,6 +139,7 @@ func (n *session) followBlock(sql string, kind database.StatementKind, err error
 		for at > 0 && !strings.EqualFold(b.marks[at].savepoint, now.savepoint) {
 			at--
 		}
+
 		switch kind.Savepoint {
 		case "BEGIN":
 			b.marks = append(b.marks, now)
@@ -148,5 +154,8 @@ func (n *session) followBlock(sql string, kind database.StatementKind, err error
 }
 
 func (n *session) returnTo(m mark) {
-	n.settings, n.outside, n.listener.channels, n.changed = m.settings, m.outside, m.channels, true
+	n.settings = m.settings
+	n.outside = m.outside
+	n.listener.channels = m.channels
+	n.changed = true
 }

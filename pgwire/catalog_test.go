@@ -13,6 +13,7 @@ func TestCatalogQueries(t *testing.T) {
 	f := newFixture(t)
 	ctx := context.Background()
 	c := f.open("")
+
 	_, err := c.Exec(ctx, `CREATE TABLE customer (id INTEGER PRIMARY KEY, name VARCHAR(20) NOT NULL);
 		CREATE TABLE purchase (id SERIAL PRIMARY KEY, customer BIGINT REFERENCES customer (id) ON UPDATE CASCADE ON DELETE SET NULL, day DATE, price NUMERIC(10,2), UNIQUE (customer, day));
 		CREATE INDEX purchase_day ON public.purchase USING btree (day, price);
@@ -20,6 +21,7 @@ func TestCatalogQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tests := []struct{ name, sql, want string }{
 		{"columns", "SELECT a.attname, format_type(a.atttypid, a.atttypmod), a.attnotnull FROM pg_attribute a WHERE a.attrelid = 'public.purchase'::regclass AND a.attnum > 0 AND NOT a.attisdropped ORDER BY a.attnum",
 			"id integer true, customer bigint false, day date false, price numeric(10,2) false"},
@@ -53,12 +55,14 @@ func TestCatalogQueries(t *testing.T) {
 		{"who owns it", "SELECT pg_get_userbyid(datdba), pg_get_userbyid(7) FROM pg_database WHERE datname = current_database()", "ann@example.org unknown (OID=7)"},
 		{"the type of an array", "SELECT e.typname FROM pg_type t JOIN pg_type e ON e.oid = t.typarray WHERE t.typname = 'int8'", "_int8"},
 	}
+
 	for _, test := range tests {
 		rows, err := c.Query(ctx, test.sql)
 		if err != nil {
 			t.Errorf("%s: %v", test.name, err)
 			continue
 		}
+
 		var lines []string
 		for rows.Next() {
 			values, err := rows.Values()
@@ -67,6 +71,7 @@ func TestCatalogQueries(t *testing.T) {
 			}
 			lines = append(lines, strings.TrimSuffix(fmt.Sprintln(values...), "\n"))
 		}
+
 		if got := strings.Join(lines, ", "); rows.Err() != nil || got != test.want {
 			t.Errorf("%s: %v\n%s\nnot %s", test.name, rows.Err(), got, test.want)
 		}
@@ -76,10 +81,12 @@ func TestCatalogQueries(t *testing.T) {
 // The kinds of query behind the pickers and the time macros of Grafana's data source.
 func TestQueriesOfDashboards(t *testing.T) {
 	t.Parallel()
-	f, ctx := newFixture(t), t.Context()
+	f := newFixture(t)
+	ctx := t.Context()
 	conn := f.open("")
 	f.must(conn.Exec(ctx, `CREATE TABLE readings (at timestamptz);
 		INSERT INTO readings VALUES ('2026-11-02 09:00Z'), ('2026-11-02 10:03Z')`))
+
 	const path = `string_to_array(current_setting('search_path'), ',')`
 	for want, query := range map[string]string{
 		"readings": `SELECT table_name FROM information_schema.tables WHERE table_schema IN

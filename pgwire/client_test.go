@@ -23,10 +23,12 @@ func TestTypes(t *testing.T) {
 	at := time.Date(2026, 12, 18, 1, 2, 3, 456789000, time.UTC)
 	u := [16]byte{1, 2, 3, 15: 255}
 	f.must(c.Exec(ctx, "INSERT INTO t VALUES (1, $1, $2, $3, $4, $5, $6, $7, $8, $9)", at, at.In(time.FixedZone("", 3600)), at, "12.5", u, true, []byte{0, 255}, "x", "04:05:06"))
+
 	rows := [][]any{{2, at, at, at, pgtype.Numeric{Int: nil, Valid: false}, u, false, []byte("x"), "y", nil}}
 	if n, err := c.CopyFrom(ctx, pgx.Identifier{"public", "t"}, []string{"id", "at", "z", "d", "n", "u", "ok", "b", "v", "c"}, pgx.CopyFromRows(rows)); err != nil || n != 1 {
-		t.Fatalf("COPY in the binary format: %d %v", n, err)
+		t.Fatalf("COPY in the binary format: %d %v, want 1", n, err)
 	}
+
 	var gotAt, gotZ, gotD time.Time
 	var gotN float64
 	var gotU [16]byte
@@ -37,21 +39,25 @@ func TestTypes(t *testing.T) {
 	if !gotAt.Equal(at) || !gotZ.Equal(at) || gotD.Format(time.DateOnly) != "2026-12-18" || gotN != 12.5 || gotU != u {
 		t.Errorf("%v %v %v %v %v", gotAt, gotZ, gotD, gotN, gotU)
 	}
+
 	if want := "2026-12-18 01:02:03.4567892026-12-18 01:02:03.4567892026-12-1812.501020300-0000-0000-0000-0000000000ff"; raw != want {
 		t.Errorf("stored as %s, not %s", raw, want)
 	}
+
 	// JSON stays the text that it was, in each format.
 	f.must(c.Exec(ctx, "CREATE TABLE j (a JSONB, b JSON)"))
 	document := json.RawMessage(`{"b":[1.50],"a":9007199254740993}`)
 	if n, err := c.CopyFrom(ctx, pgx.Identifier{"j"}, []string{"a", "b"}, pgx.CopyFromRows([][]any{{document, document}})); err != nil || n != 1 {
-		t.Fatalf("COPY of JSON: %d %v", n, err)
+		t.Fatalf("COPY of JSON: %d %v, want 1", n, err)
 	}
+
 	for _, format := range []int16{pgx.TextFormatCode, pgx.BinaryFormatCode} {
 		var a, b json.RawMessage
 		if err := c.QueryRow(ctx, "SELECT a, b FROM j", pgx.QueryResultFormats{format}).Scan(&a, &b); err != nil || string(a) != string(document) || string(b) != string(document) {
 			t.Errorf("format %d: %s %s %v", format, a, b, err)
 		}
 	}
+
 	// What others have stored is read as SQLite's date functions do, what is no time is an error.
 	f.must(c.Exec(ctx, "INSERT INTO t (id, at) VALUES (3, '2026-12-18T01:02'), (4, 1766019723), (5, 2461392.5), (6, 'soon')"))
 	for id, want := range map[int]string{3: "2026-12-18 01:02:00", 4: "2025-12-18 01:02:03", 5: "2026-12-18 00:00:00"} {
@@ -59,6 +65,7 @@ func TestTypes(t *testing.T) {
 			t.Errorf("%d: %v %v", id, gotAt, err)
 		}
 	}
+
 	if err := c.QueryRow(ctx, "SELECT at FROM t WHERE id = 6").Scan(&gotAt); err == nil || !strings.Contains(err.Error(), "42804") {
 		t.Errorf("soon: %v", err)
 	}
@@ -70,6 +77,7 @@ func TestArrays(t *testing.T) {
 	ctx := context.Background()
 	c := f.open("")
 	f.must(c.Exec(ctx, "CREATE TABLE t (id INTEGER PRIMARY KEY, name TEXT); INSERT INTO t VALUES (1, 'a'), (2, 'b''{'), (3, 'c')"))
+
 	for sql, arg := range map[string]any{
 		"SELECT count(*) FROM t WHERE id = ANY($1)":                             []int64{1, 3, 7},
 		"SELECT count(*) FROM public.t WHERE name = ANY ($1)":                   []string{"a", "b'{"},
@@ -80,7 +88,7 @@ func TestArrays(t *testing.T) {
 	} {
 		var n int
 		if err := c.QueryRow(ctx, sql, arg).Scan(&n); err != nil || n != 2 {
-			t.Errorf("%s: %d %v", sql, n, err)
+			t.Errorf("%s: %d %v, want 2", sql, n, err)
 		}
 	}
 }
@@ -92,6 +100,7 @@ func TestErrorFields(t *testing.T) {
 	c := f.open("")
 	f.must(c.Exec(ctx, `CREATE TABLE t (id INTEGER PRIMARY KEY, a TEXT NOT NULL, b UNIQUE, c, d CONSTRAINT positive CHECK (d > 0), UNIQUE (a, c)); CREATE UNIQUE INDEX only_d ON t (d);
 		INSERT INTO t VALUES (1, 'a', 1, 1, 1)`))
+
 	for sql, want := range map[string]string{
 		"INSERT INTO t VALUES (1, 'b', 2, 2, 2)":         "23505 t  t_pkey 0",
 		"INSERT INTO t VALUES (2, 'b', 1, 2, 2)":         "23505 t  t_b_key 0",
@@ -109,6 +118,7 @@ func TestErrorFields(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 			continue
 		}
+
 		if got := fmt.Sprintf("%s %s %s %s %d", e.Code, e.TableName, e.ColumnName, e.ConstraintName, e.Position); got != want {
 			t.Errorf("%s: %s, not %s (%s)", sql, got, want, e.Message)
 		}
@@ -121,6 +131,7 @@ func TestNamesOfColumns(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
 	f.must(c.Exec(t.Context(), "CREATE TABLE t (id INTEGER PRIMARY KEY, at TIMESTAMP)"))
+
 	for sql, want := range map[string]string{
 		"SELECT count(*), MAX(coalesce(id, 0)), t.at::date, id + 1 FROM t": "count max at id + 1",
 		"SELECT count(*), count(id), sum(id) + sum(id) FROM t":             "count(*) count(id) sum(id) + sum(id)",
@@ -131,10 +142,12 @@ func TestNamesOfColumns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var names []string
 		for _, field := range rows.FieldDescriptions() {
 			names = append(names, field.Name)
 		}
+
 		rows.Close()
 		if got := strings.Join(names, " "); got != want {
 			t.Errorf("%s: %s, not %s", sql, got, want)
@@ -151,11 +164,12 @@ func TestNoRows(t *testing.T) {
 			columns = append(columns, fmt.Sprint(f.Name, " ", f.DataTypeOID))
 		}
 	}
+
 	if err := results.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if got := strings.Join(columns, ", "); got != "a 20, b 1082, b 1082" {
-		t.Error(got)
+		t.Errorf("got %v, want a 20, b 1082, b 1082", got)
 	}
 }
 
@@ -163,6 +177,7 @@ func TestNoRows(t *testing.T) {
 func TestCommands(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
+
 	const many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %s) SELECT i FROM n"
 	tests := []struct{ sql, want string }{
 		{"BEGIN; DECLARE a CURSOR FOR " + fmt.Sprintf(many, "20000") + "; FETCH 2 FROM a; MOVE FORWARD 19990 IN a; FETCH ALL a; FETCH a; CLOSE a; COMMIT", "1,2,19993,19994,19995,19996,19997,19998,19999,20000"},
@@ -212,6 +227,7 @@ func TestCommands(t *testing.T) {
 		{"DROP TABLE IF EXISTS s CASCADE; SELECT count(*) FROM sqlite_schema WHERE name = 's'", "0"},
 		{"LISTEN x", "0A000"},
 	}
+
 	for _, test := range tests {
 		results, err := c.PgConn().Exec(context.Background(), test.sql).ReadAll()
 		var lines []string
@@ -224,6 +240,7 @@ func TestCommands(t *testing.T) {
 				lines = append(lines, strings.Join(fields, " "))
 			}
 		}
+
 		got := strings.Join(lines, ",")
 		if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
 			got = e.Code
@@ -245,15 +262,18 @@ func TestCopyCSV(t *testing.T) {
 	if _, err := c.Exec(ctx, `CREATE TABLE t (a TEXT, b BOOLEAN, c BLOB); INSERT INTO t VALUES ('', 1, x'00ff'), (NULL, 0, NULL), ('a"b,c'||char(10)||'d\', NULL, x''), ('\x41', 1, x'41'), ('\.', 1, x'0a'); CREATE TABLE u AS SELECT * FROM t WHERE 0; DROP TABLE u; CREATE TABLE u (a TEXT, b BOOLEAN, c BLOB)`).ReadAll(); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, options := range []string{"", "(FORMAT csv)", "(FORMAT csv, HEADER, DELIMITER ';', QUOTE '''', ESCAPE '\\', NULL 'nothing')", "(FORMAT csv, FORCE_QUOTE *)", "CSV HEADER", "(FORMAT binary)", "(DELIMITER '|', NULL '-')"} {
 		var out strings.Builder
 		if _, err := c.CopyTo(ctx, &out, "COPY t TO STDOUT "+options); err != nil {
 			t.Errorf("%s: %v", options, err)
 			continue
 		}
+
 		if _, err := c.CopyFrom(ctx, strings.NewReader(out.String()), "COPY u FROM STDIN "+strings.Replace(options, ", FORCE_QUOTE *", "", 1)); err != nil {
 			t.Errorf("%s: %v of\n%s", options, err, out.String())
 		}
+
 		r, err := c.Exec(ctx, "SELECT group_concat(quote(a) || quote(b) || quote(c), ' ') FROM u; DELETE FROM u").ReadAll()
 		if want := `''1X'00FF' NULL0NULL 'a"b,c` + "\n" + `d\'NULLX'' '\x41'1X'41' '\.'1X'0A'`; err != nil || string(r[0].Rows[0][0]) != want {
 			t.Errorf("%s: %v\n%s\nnot %s", options, err, r[0].Rows[0][0], want)
@@ -265,6 +285,7 @@ func TestCopyCSV(t *testing.T) {
 func TestRowsThatWait(t *testing.T) {
 	s := New(Config{SpoolDir: t.TempDir()})
 	n := &session{server: s}
+
 	h := n.newHeld()
 	text := strings.Repeat("x", 1000)
 	for i := range 1000 {
@@ -272,20 +293,24 @@ func TestRowsThatWait(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	if cap(h.memory) > 4*heldMemory || h.all.Load() < 1_000_000 {
 		t.Errorf("%d octets in memory, %d held", cap(h.memory), h.all.Load())
 	}
+
 	row := make([]any, 5)
 	for i := range 1000 {
 		if err := h.take(row); err != nil || fmt.Sprint(row) != fmt.Sprint([]any{i, text, nil, 1.5, []byte{0}}) {
 			t.Fatalf("%d: %.100v %v", i, row, err)
 		}
 	}
+
 	h.Close()
 	h.Close()
 	if h.all.Load() != 0 {
-		t.Errorf("%d octets are still held", h.all.Load())
+		t.Errorf("%d octets are still held, want 0", h.all.Load())
 	}
+
 	h.all.Store(MaxHeld)
 	if err := n.newHeld().put([]any{int64(1)}); err == nil {
 		t.Error("too much was kept")
@@ -298,6 +323,7 @@ func TestTypesOfExpressions(t *testing.T) {
 	ctx := t.Context()
 	c := f.open("")
 	f.must(c.Exec(ctx, "CREATE TABLE s (id INTEGER PRIMARY KEY, item INT, price NUMERIC(10,2), at TIMESTAMP, r REAL, name TEXT, j JSON)"))
+
 	types := pgtype.NewMap()
 	for sql, want := range map[string]string{
 		"SELECT sum(item), max(at) AS last, coalesce(sum(price), 0) total, avg(r), min(name) FROM s WHERE item = $1":                                              "int8 timestamp numeric float8 text",
@@ -314,15 +340,18 @@ func TestTypesOfExpressions(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 			continue
 		}
+
 		var got []string
 		for _, field := range d.Fields {
 			kind, _ := types.TypeForOID(field.DataTypeOID)
 			got = append(got, kind.Name)
 		}
+
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s:\n%s, not\n%s", sql, strings.Join(got, " "), want)
 		}
 	}
+
 	for _, sql := range []string{"SELECT CASE", "SELECT f(", "SELECT CAST(", "SELECT CAST(1)", "SELECT , ,", "SELECT ))", "SELECT " + strings.Repeat("(", 100_000)} {
 		if _, err := c.PgConn().Exec(ctx, sql).ReadAll(); state(err) != "42601" {
 			t.Errorf("%.20s: %v", sql, err)

@@ -35,6 +35,7 @@ func userTypeOID(name string, t types.Type) uint32 {
 // declaredType returns the type of a parameter that the client has given an OID.
 func (e *executor) declaredType(oid uint32) (t types.Type, err error) {
 	defer pgsql.Recover(&err)
+
 	const firstUserOID = 16384
 	if oid >= firstUserOID {
 		e.outdated()
@@ -68,9 +69,11 @@ func appendComposite(into []byte, v storage.SQLValue, t types.Type) (_ []byte, f
 // decodeComposite is the reverse of appendComposite.
 func decodeComposite(data []byte, t types.Type) (_ storage.SQLValue, err error) {
 	defer pgsql.Recover(&err)
+
 	if len(data) < 4 || readInt(data[:4]) != int64(len(t.Fields())) {
 		return nil, malformed(t)
 	}
+
 	data = data[4:]
 	var values []any
 	for _, f := range t.Fields() {
@@ -82,6 +85,7 @@ func decodeComposite(data []byte, t types.Type) (_ storage.SQLValue, err error) 
 		values = append(values, pgsql.Must(f.Type.Fit(v)))
 		data = rest
 	}
+
 	if len(data) > 0 {
 		return nil, malformed(t)
 	}

@@ -14,7 +14,8 @@ import (
 
 func TestCompositesAndBitsInBinary(t *testing.T) {
 	t.Parallel()
-	c, ctx := newFixtureIn(t, "postgresql").open(""), t.Context()
+	c := newFixtureIn(t, "postgresql").open("")
+	ctx := t.Context()
 	must(c.Exec(ctx, `CREATE TYPE size AS ENUM ('small');
 		CREATE TYPE part AS (name text, size size, price numeric(4,1), mask varbit, raw bytea);
 		CREATE TABLE t (one part, many part[])`))
@@ -46,7 +47,7 @@ func TestCompositesAndBitsInBinary(t *testing.T) {
 		return string(r.Rows[0][0])
 	}
 	if got := size(text, formatText) + " " + size("\x00\x00\x00\x05\x00", formatBinary); got != "small 22P03" {
-		t.Errorf("parameters with a declared type gave %s", got)
+		t.Errorf("parameters with a declared type gave %s, want small 22P03", got)
 	}
 }
 
@@ -59,8 +60,10 @@ func TestNewTypesWaitForAllNodes(t *testing.T) {
 	server := New(Config{Databases: store.Store, Trusted: true})
 	go server.Serve(listener)
 	defer server.Shutdown(t.Context())
+
 	c := must(pgx.Connect(t.Context(), "postgres://ann@"+listener.Addr().String()+"/shop?sslmode=disable"))
 	defer c.Close(t.Context())
+
 	expectValues(t, c, [][2]string{
 		{"CREATE TABLE p (n int) PARTITION BY LIST (n)", "0A000"},
 		{"CREATE AGGREGATE a(int) (SFUNC = int4pl, STYPE = int)", "0A000"},
@@ -71,6 +74,7 @@ func TestNewTypesWaitForAllNodes(t *testing.T) {
 		{"CREATE TABLE t AS SELECT hstore 'a=>1'", "0A000"},
 		{"CREATE TABLE t AS SELECT ARRAY[B'1']", "0A000"},
 	})
+
 	store.SetLevel(storage.Level)
 	expectValues(t, c, [][2]string{{"CREATE TYPE pair AS (n int); CREATE TABLE t (b bit(2))", ""}})
 }

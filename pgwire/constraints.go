@@ -17,7 +17,9 @@ import (
 // violations are still reported by COMMIT.
 func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) (err error) {
 	defer pgsql.Recover(&err)
-	e, mode := n.in(ctx), tokens[len(tokens)-1]
+
+	e := n.in(ctx)
+	mode := tokens[len(tokens)-1]
 	switch {
 	case len(tokens) < 3 || !mode.Is("IMMEDIATE") && !mode.Is("DEFERRED"):
 		return pgsql.Errorf("42601", "write SET CONSTRAINTS ALL DEFERRED, or IMMEDIATE")
@@ -25,6 +27,7 @@ func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) (er
 		n.notice("25P01", "SET CONSTRAINTS can only be used in transaction blocks")
 		return nil
 	}
+
 	names := constraintNames(tokens[1:])
 	if mode.Is("DEFERRED") {
 		e.refuseDeferring(names)
@@ -35,6 +38,7 @@ func (n *session) setConstraints(ctx context.Context, tokens []syntax.Token) (er
 		e.checkUniqueKeys(names)
 		e.checkForeignKeys()
 	}
+
 	return n.configure(deferrable.Setting, deferrable.Choose(n.settings[deferrable.Setting], names, mode.Is("DEFERRED")), true)
 }
 
@@ -53,9 +57,11 @@ func (e *executor) checkUniqueKeys(names []string) {
 	if pgsql.Must(pgsql.Must(e.Schema()).Table(deferrable.Table)) == nil {
 		return
 	}
+
 	var rows storage.SQLRows
 	pgsql.Must(e.exec(storage.SQLStatement{Args: []storage.SQLValue{types.ArrayOf(names)},
 		SQL: fmt.Sprintf(deferrable.First, "?1 = '[]' OR name IN (SELECT value FROM json_each(?1))")}, &rows))
+
 	for _, row := range rows.Data {
 		pgsql.Abort(deferrable.Violation(types.String(row[0]), types.String(row[1])))
 	}

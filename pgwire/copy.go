@@ -43,7 +43,8 @@ var errCopySyntax = &storage.SQLError{State: "42601", Message: "this form of COP
 // parseCopy reads a COPY statement.
 func parseCopy(s syntax.Statement) (*copying, error) {
 	sql := s.Text
-	tokens, at := s.Tokens(), 0
+	tokens := s.Tokens()
+	at := 0
 	next := func() string {
 		if at == len(tokens) {
 			return ""
@@ -51,6 +52,7 @@ func parseCopy(s syntax.Statement) (*copying, error) {
 		at++
 		return tokens[at-1].Text
 	}
+
 	inside := func() string { // up to the closing bracket
 		from := tokens[at-1].End()
 		for depth := 1; at < len(tokens); at++ {
@@ -60,6 +62,7 @@ func parseCopy(s syntax.Statement) (*copying, error) {
 			case ")":
 				depth--
 			}
+
 			if depth == 0 {
 				at++
 				return sql[from:tokens[at-1].Pos]
@@ -67,22 +70,26 @@ func parseCopy(s syntax.Statement) (*copying, error) {
 		}
 		return sql[from:]
 	}
+
 	c := &copying{delimiter: '\t', null: `\N`, quote: '"'}
 	next() // COPY
 	if c.table = next(); c.table == "(" {
 		c.table, c.query = "", inside()
 	}
+
 	word := next()
 	if word == "." { // schema.table
 		c.table += "." + next()
 		word = next()
 	}
+
 	if word == "(" {
 		for name := range strings.SplitSeq(inside(), ",") {
 			c.columns = append(c.columns, strings.TrimSpace(name))
 		}
 		word = next()
 	}
+
 	c.in = strings.EqualFold(word, "FROM")
 	if !c.in && !strings.EqualFold(word, "TO") || c.in && c.query != "" || c.table == "" && c.query == "" {
 		return nil, errCopySyntax
@@ -100,12 +107,15 @@ func (c *copying) options(tokens []syntax.Token) error {
 	tokens = slices.DeleteFunc(slices.Clone(tokens), func(t syntax.Token) bool {
 		return t.Text == "(" || t.Text == ")" || t.Text == "," || t.Is("WITH") || t.Is("AS")
 	})
-	delimiter, null := "", (*string)(nil)
+
+	delimiter := ""
+	null := (*string)(nil)
 	for i := 0; i < len(tokens); i++ {
 		value := ""
 		if i+1 < len(tokens) {
 			value = tokens[i+1].Value()
 		}
+
 		switch strings.ToUpper(tokens[i].Text) {
 		case "FORMAT":
 			c.csv, c.binary = strings.EqualFold(value, "csv"), strings.EqualFold(value, "binary")
@@ -135,6 +145,7 @@ func (c *copying) options(tokens []syntax.Token) error {
 					Message: "COPY " + strings.ToLower(tokens[i].Text) +
 						" must be a single one-byte character"}
 			}
+
 			if tokens[i].Is("QUOTE") {
 				c.quote = value[0]
 			} else {
@@ -161,15 +172,19 @@ func (c *copying) options(tokens []syntax.Token) error {
 			return errCopySyntax
 		}
 	}
+
 	if c.csv {
-		c.delimiter, c.null = ',', ""
+		c.delimiter = ','
+		c.null = ""
 	}
 	if c.escape == 0 {
 		c.escape = c.quote
 	}
+
 	if len(delimiter) > 1 {
 		return errCopySyntax
 	}
+
 	if delimiter != "" {
 		c.delimiter = delimiter[0]
 	}
@@ -209,9 +224,11 @@ func (s *copySink) begin(columns []bind.Column) error {
 	if s.c.binary {
 		s.n.send(&pgproto3.CopyData{Data: binaryHeader})
 	}
+
 	if !s.c.header || s.c.binary {
 		return nil
 	}
+
 	row := make([]storage.SQLValue, len(columns))
 	for i, c := range columns {
 		row[i] = c.Name
@@ -228,12 +245,15 @@ func (s *copySink) row(row []storage.SQLValue) error {
 	size := encodedSize(row, s.columns)
 	var memory database.Reservation
 	defer memory.Release()
+
 	if err := memory.Take(copyBuffers * int64(size)); err != nil {
 		return err
 	}
+
 	if size > largeRow {
 		defer func() { s.buffer, s.scratch = bytes.Buffer{}, nil }()
 	}
+
 	if s.c.binary {
 		return s.writeBinary(row)
 	}
@@ -248,6 +268,7 @@ func (s *copySink) write(row []storage.SQLValue) error {
 		}
 		s.field(v, i)
 	}
+
 	s.buffer.WriteByte('\n')
 	s.n.send(&pgproto3.CopyData{Data: s.buffer.Bytes()})
 	return s.n.sized(s.buffer.Len())
@@ -258,16 +279,19 @@ func (s *copySink) field(v storage.SQLValue, column int) {
 		s.buffer.WriteString(s.c.null)
 		return
 	}
+
 	t := s.columns[column].Type
 	if t.Rigor != types.Strict || s.count == 0 { // SQLite's values and the header are sent unchanged
 		t = types.Type{}
 	}
+
 	v, t = s.n.styled(v, t)
 	text := t.Format(v)
 	if s.c.csv {
 		s.buffer.WriteString(s.c.quoted(text, s.columns[column].Name))
 		return
 	}
+
 	for i := range len(text) {
 		switch c := text[i]; c {
 		case '\\':
@@ -298,9 +322,11 @@ func (n *session) copyOut(ctx context.Context, c *copying) (int64, error) {
 	if err := n.in(ctx).runDumped(n.newStatement(c.selection()), out); err != nil {
 		return 0, err
 	}
+
 	if c.binary {
 		n.send(&pgproto3.CopyData{Data: binaryTrailer})
 	}
+
 	n.send(&pgproto3.CopyDone{})
 	return out.count, nil
 }
@@ -320,10 +346,12 @@ func (d *copyData) Read(into []byte) (int, error) {
 		if d.end != nil {
 			return 0, d.end
 		}
+
 		message, err := d.n.back.Receive()
 		if err != nil {
 			return 0, err
 		}
+
 		switch m := message.(type) {
 		case *pgproto3.CopyData:
 			d.left = m.Data
@@ -336,6 +364,7 @@ func (d *copyData) Read(into []byte) (int, error) {
 			return 0, errors.New("unexpected message during COPY")
 		}
 	}
+
 	size := copy(into, d.left)
 	d.left = d.left[size:]
 	return size, nil
@@ -349,14 +378,17 @@ func (n *session) copyIn(ctx context.Context, c *copying) (count int64, err erro
 		err = e.do("BEGIN")
 		defer func() { err = e.end(err) }()
 	}
+
 	if err != nil {
 		return 0, err
 	}
+
 	n.send(&pgproto3.CopyInResponse{OverallFormat: c.format(),
 		ColumnFormatCodes: c.formats(len(rows.columns))})
 	if err := n.flush(); err != nil {
 		return 0, err
 	}
+
 	e.imported = true
 	data := &copyData{n: n}
 	count, err = c.insertAll(rows, data)
@@ -370,6 +402,7 @@ func (c *copying) insertAll(rows *batch, data io.Reader) (count int64, err error
 	if rows.most > 1 {
 		chunks = readAhead(chunks)
 	}
+
 	for chunk := range chunks {
 		if chunk.err != nil {
 			return count, chunk.err
@@ -388,9 +421,11 @@ func (c *copying) checkHeader(row []storage.SQLValue, columns []bind.Column) err
 	named := func(v storage.SQLValue, column bind.Column) bool {
 		return strings.EqualFold(types.String(v), column.Name)
 	}
+
 	if !c.match || slices.EqualFunc(row, columns, named) {
 		return nil
 	}
+
 	return &storage.SQLError{State: "22P04", Hint: "list the columns after the table name, in the header's order",
 		Message: fmt.Sprintf("the header %.60q does not match the columns", row)}
 }
@@ -402,7 +437,8 @@ func appendFields(fields []string, line string, delimiter byte) []string {
 		if line[i] == '\\' {
 			i++
 		} else if line[i] == delimiter {
-			fields, start = append(fields, line[start:i]), i+1
+			fields = append(fields, line[start:i])
+			start = i + 1
 		}
 	}
 	return append(fields, line[start:])
@@ -415,6 +451,7 @@ const maxCopyLine = 32 << 20
 func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 	lines := bufio.NewScanner(r)
 	lines.Buffer(make([]byte, 64<<10), maxCopyLine)
+
 	var fields []string
 	var row []storage.SQLValue
 	return func() ([]storage.SQLValue, error) {
@@ -424,6 +461,7 @@ func (c *copying) textRows(r io.Reader) func() ([]storage.SQLValue, error) {
 			}
 			return nil, io.EOF
 		}
+
 		fields = appendFields(fields[:0], lines.Text(), c.delimiter)
 		row = row[:0]
 		for _, field := range fields {

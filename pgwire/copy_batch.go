@@ -35,10 +35,12 @@ func (c *copying) newBatch(e *executor) (*batch, error) {
 	if err := e.prepare(selection); err != nil {
 		return nil, err
 	}
+
 	b := &batch{e: e, table: c.table, columns: selection.shape, most: 1}
 	if e.n.databaseIsPostgreSQL() {
 		b.most = max(batchValues/max(len(b.columns), 1), 1)
 	}
+
 	b.full = b.insertion(b.most)
 	return b, e.prepare(b.full)
 }
@@ -48,10 +50,12 @@ func (c *copying) omitGenerated(e *executor) error {
 	if c.columns != nil || c.query != "" || !e.n.databaseIsPostgreSQL() {
 		return nil
 	}
+
 	all := e.n.newStatement(c.selection())
 	if err := e.prepare(all); err != nil || len(all.Tables) == 0 {
 		return err
 	}
+
 	t := all.Tables[0]
 	if slices.ContainsFunc(t.Columns, func(c *schema.Column) bool { return c.Generated != "" }) {
 		for _, column := range t.Stored() {
@@ -62,7 +66,8 @@ func (c *copying) omitGenerated(e *executor) error {
 }
 
 func (b *batch) insertion(rows int) *statement {
-	names, tuples := make([]string, len(b.columns)), make([]string, rows)
+	names := make([]string, len(b.columns))
+	tuples := make([]string, rows)
 	for row := range tuples {
 		params := make([]string, len(names))
 		for i, column := range b.columns {
@@ -70,10 +75,12 @@ func (b *batch) insertion(rows int) *statement {
 		}
 		tuples[row] = "(" + strings.Join(params, ", ") + ")"
 	}
+
 	overriding := "OVERRIDING SYSTEM VALUE "
 	if b.e.dialect() == pgsql.SQLite {
 		overriding = ""
 	}
+
 	return b.e.n.newStatement("INSERT INTO " + b.table + " (" + syntax.Identifiers(names) +
 		") " + overriding + "VALUES " + strings.Join(tuples, ", "))
 }
@@ -83,6 +90,7 @@ func (b *batch) insert(c chunk) (int64, error) {
 	if c.rows == 0 {
 		return 0, nil
 	}
+
 	switch tag, err := b.run(c); {
 	case err != nil && c.rows == 1:
 		return 0, fmt.Errorf("row %d: %w", c.line, err)
@@ -102,6 +110,7 @@ func (b *batch) run(c chunk) (tag string, err error) {
 			return "", err
 		}
 	}
+
 	s.continues = b.begun
 	b.begun = true
 	return b.e.run(s, c.values, nil)

@@ -40,6 +40,7 @@ func (s *copySink) writeBinary(row []storage.SQLValue) (err error) {
 			return err
 		}
 	}
+
 	s.scratch = b
 	s.n.send(&pgproto3.CopyData{Data: b})
 	return s.n.sized(len(b))
@@ -61,12 +62,14 @@ func binaryRows(r *bufio.Reader, columns []bind.Column) func() ([]storage.SQLVal
 				return nil, errBinaryCopy
 			}
 		}
+
 		var count int16
 		if err := binary.Read(r, binary.BigEndian, &count); err != nil {
 			return nil, err // io.EOF: the trailer may be missing
 		} else if count < 0 {
 			return nil, endOfBinary(r, count)
 		}
+
 		row := make([]storage.SQLValue, count)
 		for i := range row {
 			var size int32
@@ -76,10 +79,12 @@ func binaryRows(r *bufio.Reader, columns []bind.Column) func() ([]storage.SQLVal
 			if size < 0 {
 				continue
 			}
+
 			data := make([]byte, size)
 			if _, err := io.ReadFull(r, data); err != nil {
 				return nil, errBinaryCopy
 			}
+
 			v, err := decodeBinary(data, columns[i].Type)
 			if err != nil {
 				return nil, err
@@ -104,6 +109,7 @@ func (c *copying) quoted(text, column string) string {
 	if text != c.null && text != `\.` && !strings.ContainsAny(text, quote+"\r\n"+string(c.delimiter)) && !slices.Contains(c.always, "*") && !slices.Contains(c.always, strings.ToLower(column)) {
 		return text
 	}
+
 	if escape != quote {
 		text = strings.ReplaceAll(text, escape, escape+escape)
 	}
@@ -114,20 +120,26 @@ func (c *copying) quoted(text, column string) string {
 func (c *copying) csvRows(r *bufio.Reader) func() ([]storage.SQLValue, error) {
 	return func() (row []storage.SQLValue, err error) {
 		var field []byte
-		size, marked, inside := 0, false, false
+		size := 0
+		marked := false
+		inside := false
+
 		end := func() {
 			if text := string(field); !marked && text == c.null {
 				row = append(row, nil)
 			} else {
 				row = append(row, text)
 			}
-			field, marked = field[:0], false
+			field = field[:0]
+			marked = false
 		}
+
 		for {
 			b, err := r.ReadByte()
 			if size++; size > maxCopyLine {
 				return nil, &storage.SQLError{State: "54000", Message: "the row is too long"}
 			}
+
 			switch {
 			case errors.Is(err, io.EOF) && inside:
 				return nil, &storage.SQLError{State: "22P04", Message: "unterminated CSV quoted field"}

@@ -47,6 +47,7 @@ func (c *copying) newReader(n *session, columns []bind.Column, data io.Reader) *
 	default:
 		r.next = c.textRows(in)
 	}
+
 	for _, column := range columns {
 		r.parsers = append(r.parsers, n.fieldParser(column.Type))
 	}
@@ -64,9 +65,11 @@ func (n *session) fieldParser(t types.Type) fieldParser {
 	} else if t.Rigor == types.Strict { // other columns are copied out as stored, in UTC
 		t = t.In(n.zone())
 	}
+
 	if !n.followsDateStyle(t) {
 		return t.Accept
 	}
+
 	settings := maps.Clone(n.settings)
 	return func(text string) (storage.SQLValue, error) { return t.Accept(pgsetting.MonthFirst(text, settings)) }
 }
@@ -87,6 +90,7 @@ func (r *copyReader) row() ([]storage.SQLValue, error) {
 		return nil, &storage.SQLError{State: "22P04",
 			Message: fmt.Sprintf("row %d has %d columns, not %d", r.line, len(row), len(r.columns))}
 	}
+
 	for i, parse := range r.parsers {
 		if row[i] == nil {
 			continue
@@ -108,6 +112,7 @@ func (r *copyReader) chunk(most int) (c chunk, more bool) {
 		} else if err != nil {
 			return chunk{err: err}, false
 		}
+
 		c.values = append(c.values, row...)
 		c.line = r.line
 		for _, v := range row {
@@ -136,9 +141,11 @@ const aheadChunks = 16
 // large chunk. The goroutine ends with the loop, which also gets its panic.
 func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 	return func(yield func(chunk) bool) {
-		ready, room := make(chan chunk, aheadChunks), semaphore.NewWeighted(batchBytes)
+		ready := make(chan chunk, aheadChunks)
+		room := semaphore.NewWeighted(batchBytes)
 		ctx, stop := context.WithCancel(context.Background())
 		var panicked any
+
 		go func() {
 			defer close(ready)
 			defer func() { panicked = recover() }()
@@ -149,6 +156,7 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 				ready <- c
 			}
 		}()
+
 		defer func() {
 			stop()
 			for range ready {
@@ -157,6 +165,7 @@ func readAhead(chunks iter.Seq[chunk]) iter.Seq[chunk] {
 				panic(panicked)
 			}
 		}()
+
 		for c := range ready {
 			if !yield(c) {
 				return

@@ -49,7 +49,9 @@ func (n *session) declare(ctx context.Context, s *statement) error {
 	if at < 3 {
 		return &storage.SQLError{State: "42601", Message: "write DECLARE name CURSOR FOR query"}
 	}
-	c, name := &cursor{}, n.objectName(tokens[1])
+
+	c := &cursor{}
+	name := n.objectName(tokens[1])
 	for i, t := range tokens[2:at] {
 		switch strings.ToUpper(t.Text) {
 		case "BINARY":
@@ -62,6 +64,7 @@ func (n *session) declare(ctx context.Context, s *statement) error {
 			c.hold = tokens[i+1].Is("WITH")
 		}
 	}
+
 	if !c.hold && n.sql.Status() == 'I' {
 		return &storage.SQLError{State: "25P01", Message: "DECLARE CURSOR can only be used in transaction blocks", Hint: "begin one, or write WITH HOLD"}
 	}
@@ -71,11 +74,13 @@ func (n *session) declare(ctx context.Context, s *statement) error {
 	if len(n.cursors) >= MaxCursors {
 		return tooMany("cursors")
 	}
+
 	c.rows = n.newHeld()
 	if err := n.in(ctx).runDumped(n.newStatement(s.Text[tokens[at].End():]), c); err != nil {
 		c.rows.Close()
 		return err
 	}
+
 	n.cursors[name] = c
 	return nil
 }
@@ -88,7 +93,9 @@ func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, 
 	if len(tokens) < 2 {
 		return 0, &storage.SQLError{State: "42601", Message: "write " + verb + " count FROM name"}
 	}
-	name, count := n.objectName(tokens[len(tokens)-1]), int64(1)
+
+	name := n.objectName(tokens[len(tokens)-1])
+	count := int64(1)
 	for _, t := range tokens[1 : len(tokens)-1] {
 		switch up := strings.ToUpper(t.Text); up {
 		case "NEXT", "FORWARD", "FROM", "IN":
@@ -103,6 +110,7 @@ func (n *session) fetch(ctx context.Context, s *statement, out *stream) (int64, 
 			count = number
 		}
 	}
+
 	c := n.cursors[name]
 	if c == nil {
 		return 0, &storage.SQLError{State: "34000",
@@ -120,6 +128,7 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 			return 0, err
 		}
 	}
+
 	row := make([]storage.SQLValue, len(c.columns))
 	for ; done < count; done++ {
 		if err := c.rows.take(row); errors.Is(err, io.EOF) {
@@ -127,6 +136,7 @@ func (c *cursor) send(ctx context.Context, out *stream, count int64, skip bool) 
 		} else if err != nil {
 			return done, err
 		}
+
 		if skip {
 			continue
 		}
@@ -147,11 +157,13 @@ func (n *session) closeCursor(s *statement) error {
 		n.dropCursors(true)
 		return nil
 	}
+
 	name := n.objectName(tokens[1])
 	c := n.cursors[name]
 	if c == nil {
 		return &storage.SQLError{State: "34000", Message: fmt.Sprintf("cursor %q does not exist", name)}
 	}
+
 	c.rows.Close()
 	delete(n.cursors, name)
 	return nil
@@ -173,10 +185,12 @@ func (n *session) prepareSQL(ctx context.Context, s *statement) error {
 	if len(tokens) > 1 && tokens[1].Is("TRANSACTION") {
 		return &storage.SQLError{State: "0A000", Message: "prepared transactions are not supported", Hint: "COMMIT is durable on a majority of the nodes when it returns"}
 	}
+
 	as := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("AS") })
 	if as < 2 {
 		return &storage.SQLError{State: "42601", Message: "write PREPARE name AS statement"}
 	}
+
 	text := s.Text[tokens[as].End():]
 	if as > 4 && n.databaseIsPostgreSQL() {
 		text = castParameters(text, s.Text[tokens[2].End():tokens[as-1].Pos])
@@ -198,6 +212,7 @@ func castParameters(sql, list string) string {
 			names, from = append(names, list[from:t.Pos]), t.End()
 		}
 	}
+
 	var out strings.Builder
 	end := 0
 	for t := range syntax.Scan(sql) {
@@ -216,28 +231,34 @@ func (n *session) expand(s *statement) (*statement, error) {
 	if s.Verb != "EXECUTE" {
 		return s, nil
 	}
+
 	tree, err := s.Parse(n.executor.namespace)
 	if err != nil {
 		return nil, err
 	}
+
 	call := tree.Root.(*syntax.Call)
 	if s, err = n.statement(call.Name.Name); err != nil {
 		return nil, err
 	}
+
 	var out strings.Builder
 	end := 0
 	for t := range syntax.Scan(s.Text) {
 		if t.Kind != syntax.Parameter || t.Is("?") || out.Len() > syntax.MaxSize {
 			continue
 		}
+
 		i, err := strconv.Atoi(t.Text[1:])
 		if err != nil || i < 1 || i > len(call.Args) {
 			return nil, pgsql.Errorf("42601",
 				"wrong number of parameters for prepared statement %q",
 				call.Name.Name)
 		}
+
 		out.WriteString(s.Text[end:t.Pos] + "(" + tree.Text(call.Args[i-1]) + ")")
 		end = t.End()
 	}
+
 	return n.newStatement(out.String() + s.Text[end:]), nil
 }

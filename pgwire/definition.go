@@ -61,25 +61,31 @@ func (e *executor) migrate(tree *syntax.Tree, args []storage.SQLValue) (tag stri
 	if err := e.n.checkDates(tree); err != nil {
 		return "", err
 	}
+
 	e.drawn = drawn{}
 	before, open := e.history, e.n.sql.Status() != database.TxIdle
 	if !open {
 		before = history{}
 	}
+
 	m := &migration{executor: e, tree: tree, args: args, seed: rand.Uint64()}
 	if m.repeatable(before) && m.sparesWriters() {
 		m.most = e.n.server.partsFrom
 	}
+
 	err = m.attempt()
 	m.most = 0
 	if exceedsTransaction(err) {
 		err = m.inParts(err, before, open)
 	}
-	if e.history = before; open && err == nil && len(before.migrations) < maxRepeated {
+
+	e.history = before
+	if open && err == nil && len(before.migrations) < maxRepeated {
 		e.history.migrations = append(before.migrations, m)
 	} else {
 		e.history.final = true
 	}
+
 	d := tree.Root.(*syntax.Definition)
 	if d.Verb == "COMMENT" || d.Object == "" {
 		return cmp.Or(m.tag, d.Verb), err
@@ -133,6 +139,7 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 		return &storage.SQLError{State: e.State, Message: e.Message, Hint: "run this statement " +
 			"outside a transaction, or first in one; a large table is then changed in parts"}
 	}
+
 	m.large, m.silent = true, true
 	table := ""
 	for range attempts {
@@ -142,13 +149,16 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 		if err == nil {
 			err = m.attempt()
 		}
+
 		needed, ok := errors.AsType[*altertable.NeedsCopy](err)
 		if database.StateOf(err) == database.StateStale {
-			err, m.schema = nil, nil
+			err = nil
+			m.schema = nil
 			continue
 		} else if !ok {
 			return renamed(err, copyName, table)
 		}
+
 		table = needed.Old.Name
 		err = m.copy(needed, open)
 		if e, ok := errors.AsType[*pgsql.Error](err); ok && e.State == "54000" {
@@ -157,6 +167,7 @@ func (m *migration) inParts(tooLarge error, before history, open bool) (err erro
 			return renamed(err, copyName, table)
 		}
 	}
+
 	return pgsql.Errorf("55006", "other sessions keep changing the database's schema; try again")
 }
 
@@ -169,6 +180,7 @@ func (m *migration) atOnce(notCopied error, before history, open bool) error {
 			return err
 		}
 	}
+
 	if err := m.attempt(); !exceedsTransaction(err) {
 		return err
 	}
@@ -180,6 +192,7 @@ func (m *migration) restart(earlier []*migration) error {
 	if err := cmp.Or(m.control("ROLLBACK"), m.control("BEGIN")); err != nil {
 		return err
 	}
+
 	for _, again := range earlier {
 		again.silent = true
 		if err := again.attempt(); err != nil {
@@ -204,9 +217,11 @@ func (m *migration) copy(needed *altertable.NeedsCopy, open bool) (err error) {
 		}
 		defer func() { err = cmp.Or(err, m.control("BEGIN")) }()
 	}
+
 	if _, err := m.Temporary(); err != nil {
 		return err
 	}
+
 	m.temporary.copies = true
 	return needed.Copy(autocommit{m.executor})
 }
@@ -217,6 +232,7 @@ func renamed(err error, internal *regexp.Regexp, name string) error {
 	if !ok || !internal.MatchString(e.Message) {
 		return err
 	}
+
 	named := *e
 	named.Message = internal.ReplaceAllLiteralString(e.Message, name)
 	return &named
@@ -260,6 +276,7 @@ func (m *migration) Exec(step ddl.Step) (int64, error) {
 	if in.Args == nil {
 		in.Args = m.args
 	}
+
 	done, err := m.step(in, &storage.SQLRows{})
 	if step.Violation != nil && database.StateOf(err) == database.StateConstraint {
 		err = step.Violation
@@ -272,10 +289,13 @@ func (m *migration) Run(step altertable.Step) ([][]any, error) {
 	if err := m.Begin(); err != nil {
 		return nil, err
 	}
-	in, rows := request(step), storage.SQLRows{}
+
+	in := request(step)
+	rows := storage.SQLRows{}
 	if step.Client {
 		in.Args = m.args
 	}
+
 	in.Lock = m.large && !m.wrote && !m.readCommitted() // the work is too long to be repeated at COMMIT
 	_, err := m.step(in, &rows)
 	return rows.Data, err
@@ -287,10 +307,13 @@ func (m *migration) step(in storage.SQLStatement, to storage.SQLSink) (storage.S
 	if m.schema != nil && in.SQL != m.tree.Source && (m.own || !m.wrote) {
 		in.Schema = &m.schema.Version
 	}
+
 	in.MaxChange = m.most
 	in.Locking = m.locking()
 	done, err := m.exec(in, to)
-	if m.wrote = m.wrote || !done.Kind.ReadOnly; in.SQL != m.tree.Source {
+	m.wrote = m.wrote || !done.Kind.ReadOnly
+
+	if in.SQL != m.tree.Source {
 		err = mapOffset(err, func(int) int { return 0 })
 	}
 	return done, err

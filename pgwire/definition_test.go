@@ -34,10 +34,12 @@ func (f *fixture) addLargeTable(t *testing.T, dialect string, count int) []*pgco
 		A: CREATE TABLE item (id serial PRIMARY KEY, n int, code varchar(200), price numeric(6,2), size size)
 		A: CREATE TABLE part (id serial PRIMARY KEY, item int REFERENCES item ON DELETE CASCADE)
 		A: CREATE INDEX item_n ON item (n)`)
+
 	for from := 1; from < largeRows; from += 300 {
 		interleave(t, sessions, fmt.Sprintf(`A: INSERT INTO item (n, code, price, size) SELECT i, `+
 			`repeat('x', 100) || i, 1.5, 'small' FROM generate_series(%d, %d) i`, from, from+299))
 	}
+
 	interleave(t, sessions, "A: INSERT INTO part (item) VALUES (1)")
 	return sessions
 }
@@ -89,12 +91,15 @@ func TestLargeTableIsAlteredInPlace(t *testing.T) {
 			A: ALTER TABLE item ADD CHECK (price < 1000) -> 23514
 			A: ALTER TABLE item ADD FOREIGN KEY (n) REFERENCES part -> 23503
 			A: ALTER TABLE item ALTER n DROP DEFAULT, ALTER n DROP NOT NULL`)
+
 		if dialect == "postgresql" {
 			interleave(t, sessions, `
 				A: ALTER TABLE item ADD at timestamptz DEFAULT now(), ALTER kind SET DEFAULT 'new', DROP code
 				A: SELECT count(*), count(DISTINCT at) FROM item WHERE kind = 'old' -> 3001 1`)
 		}
-		if f.checkTidy(); f.inspect(root) != before {
+
+		f.checkTidy()
+		if f.inspect(root) != before {
 			t.Error("the table was rebuilt")
 		}
 	})
@@ -108,6 +113,7 @@ func TestKeysOfLargeTableChangeInPlace(t *testing.T) {
 			interleave(t, sessions, fmt.Sprintf(
 				"A: INSERT INTO pair SELECT n, n, n, code FROM item WHERE id - %d BETWEEN 1 AND 300", from))
 		}
+
 		interleave(t, sessions, `
 			A: BEGIN; DELETE FROM part
 			A: ALTER TABLE pair DROP CONSTRAINT pair_b_key
@@ -157,6 +163,7 @@ func TestLargeChangeSparesWriters(t *testing.T) {
 	eachDialect(t, func(t *testing.T, dialect string) {
 		f := newFixture(t)
 		f.server.partsFrom = 128 << 10
+
 		c := f.addLargeTable(t, dialect, 1)[0]
 		version := func() uint64 { return must(f.store.DatabaseByName(t.Context(), "app")).Version }
 		check := func(sql string, inParts bool) {
@@ -167,6 +174,7 @@ func TestLargeChangeSparesWriters(t *testing.T) {
 				t.Fatalf("%s: %d commits, %v", sql, commits, err)
 			}
 		}
+
 		check("CREATE INDEX CONCURRENTLY a ON item (code)", true)
 		check("CREATE INDEX b ON item (code)", dialect == "auto")
 		check("DROP INDEX a; DROP INDEX b", false)
@@ -198,6 +206,7 @@ func TestLargeTableGetsKeyAndIsEmptied(t *testing.T) {
 				A: TRUNCATE item CASCADE -> TRUNCATE TABLE
 				A: SELECT count(*), (SELECT count(*) FROM part) FROM item -> 0 0`)
 		}
+
 		f.checkTidy()
 	})
 }
@@ -208,6 +217,7 @@ func TestRewriteKeepsConcurrentWrites(t *testing.T) {
 		var writers sync.WaitGroup
 		var done atomic.Bool
 		var added, rounds [2]int
+
 		for i, c := range sessions[1:] {
 			writers.Go(func() {
 				for ; !done.Load() && rounds[i] < 1000; rounds[i]++ {
@@ -216,15 +226,20 @@ func TestRewriteKeepsConcurrentWrites(t *testing.T) {
 						"item WHERE id = %d AND id > 2100; INSERT INTO item (n) VALUES (%[2]d); COMMIT",
 						id, largeRows+2-id)); got == "COMMIT" {
 						added[i] += 1 + min(max(2101-(largeRows+2-id), 0), 1)*(largeRows+2-id)
-					} else if brief(c, "ROLLBACK"); got != "40001" || dialect != "auto" {
-						t.Errorf("a writer got %s", got)
+					} else {
+						brief(c, "ROLLBACK")
+						if got != "40001" || dialect != "auto" {
+							t.Errorf("a writer got %s", got)
+						}
 					}
 				}
 			})
 		}
+
 		got := brief(sessions[0], "ALTER TABLE item ALTER price TYPE float8")
 		done.Store(true)
 		writers.Wait()
+
 		want := fmt.Sprint(largeRows*(largeRows+1)/2 + added[0] + added[1])
 		if sum := brief(sessions[0], "SELECT sum(n) FROM item"); got != "ALTER TABLE" || sum != want {
 			t.Errorf("%s after %v rounds: the sum is %s, want %s", got, rounds, sum, want)
@@ -251,21 +266,27 @@ func TestAbandonedCopyIsRemoved(t *testing.T) {
 	user := storage.SQLUser{Operator: true}
 	dead := f.server.Translate(must(f.store.OpenSQL(t.Context(), user, "app", "")), user, "ann", "app").(*local)
 	defer dead.n.sql.Close()
+
 	e := dead.n.in(t.Context())
 	must(e.temporaryPrefix())
+
 	item := must(must(e.Schema()).Table("item"))
 	if err := (altertable.Change{Old: item, New: item}).Copy(&interrupted{autocommit{e}, 11}); err == nil {
 		t.Fatal("the copy was not interrupted")
 	}
+
 	login := func() string {
 		f.server.swept.Clear()
 		c := must(f.connect("ann", "app", ""))
 		defer c.Close(t.Context())
 		return brief(c.PgConn(), "UPDATE item SET n = n WHERE id = 1")
 	}
-	if login(); f.inspect(countTemporary) == "0" {
+
+	login()
+	if f.inspect(countTemporary) == "0" {
 		t.Fatal("the copy was removed while its session had the lease")
 	}
+
 	e.temporary.release()
 	login()
 	f.checkTidy()
@@ -294,9 +315,11 @@ func TestTemporaryTablesBelongToTheirSession(t *testing.T) {
 		B: DROP VIEW v -> 42501
 		B: ALTER TABLE public.t ADD d int -> 42501
 		A: BEGIN; INSERT INTO t VALUES ('open')`)
+
 	for _, c := range sessions {
 		c.Close(t.Context())
 	}
+
 	await.True(t, "the tables are dropped", func() bool {
 		return f.inspect(countTemporary) == "0" && f.inspect("SELECT count(*) FROM trivet_sequence") == "0"
 	})
@@ -310,6 +333,7 @@ func TestFeedOmitsWhatClientsCannotSee(t *testing.T) {
 		A: ALTER TABLE t DROP gone; CREATE TEMP TABLE private (a int)`)
 	from := must(f.store.SetDatabaseFeed(t.Context(), "app", true)).Version
 	interleave(t, sessions, "A: INSERT INTO private VALUES (1); INSERT INTO t DEFAULT VALUES")
+
 	changes := must(f.store.DatabaseChanges(t.Context(), storage.SQLUser{Operator: true}, "app", from))
 	const want = `[{"table":"t","op":"insert","row":{"id":2}}]`
 	if got := string(changes[len(changes)-1].Rows); got != want {
@@ -325,6 +349,7 @@ func TestClientsCannotEditTheSchema(t *testing.T) {
 		A: `+database.Redefinition(nil).SQL+` -> XX000`)
 	s := must(f.store.OpenSQL(t.Context(), storage.SQLUser{Operator: true}, "app", ""))
 	defer s.Close()
+
 	for _, sql := range []string{"CREATE TABLE t (", "CREATE TABLE t (a)", "CREATE TABLE t (a UNIQUE, b UNIQUE)"} {
 		edit := database.Redefinition([]schema.Edit{{Name: "t", Table: "t", SQL: sql}})
 		if _, _, err := s.Run(t.Context(), edit, &storage.SQLRows{}); err == nil {
@@ -338,6 +363,7 @@ func TestCopyIntoSpecialColumns(t *testing.T) {
 	c := newFixture(t).sessions("postgresql", 1)[0]
 	brief(c, `CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 		twice int GENERATED ALWAYS AS (n * 2) STORED, n int)`)
+
 	for _, step := range [][3]string{
 		{"COPY t (n) FROM STDIN", strings.Repeat("1\n", 2500), "2500 2500 5000"},
 		{"COPY t FROM STDIN", "9000\t5\n", "2501 9000 5010"},
@@ -372,9 +398,11 @@ func TestPgbenchInitialises(t *testing.T) {
 			"--index-tablespace=pg_default", "--unlogged-tables",
 			"postgres://ann%40example.org@"+f.address+"/app")
 		command.Env = append(command.Environ(), "PGPASSWORD="+password)
+
 		if out, err := command.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
+
 		interleave(t, sessions, `
 			A: SELECT count(*) FROM pgbench_accounts -> 100000
 			A: INSERT INTO pgbench_accounts VALUES (1, 1) -> 23505`)

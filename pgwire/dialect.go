@@ -33,9 +33,11 @@ func (n *session) adoptDialect(ctx context.Context) error {
 	if err := n.checkDialect(n.settings["trivet.dialect"]); err != nil || !n.databaseIsPostgreSQL() {
 		return err
 	}
+
 	if n.database == storage.MailDatabase || n.confined {
 		return n.adoptSettings()
 	}
+
 	if err := n.provideNotifications(ctx); err != nil { // reading must work without a quorum
 		n.log.Debug("cannot create the table of notifications", "error", err)
 	}
@@ -75,14 +77,17 @@ func (e *executor) withoutTranslation(s *statement, t *translation) (*translatio
 	if e.declared != pgsql.SQLite || !transactionVerbs.Has(s.Verb) && !asksAboutServer(s) {
 		return t, nil
 	}
+
 	tree, err := s.Parse(e.namespace)
 	if err != nil || tree.Root == nil {
 		return t, nil
 	}
+
 	env := bind.Env{Schema: t.schema, Dialect: pgsql.Mixed, Zone: t.zone, Constants: e.n.constants,
 		System: e.catalog}
 	if plan, err := bind.Statement(tree, env, s.given); err == nil && len(plan.Tables) == 0 {
-		t.tree, t.Plan = tree, *plan
+		t.tree = tree
+		t.Plan = *plan
 	}
 	return t, nil
 }
@@ -95,6 +100,7 @@ func asksAboutServer(s *statement) bool {
 	if s.Verb != "SELECT" && s.Verb != "WITH" {
 		return false
 	}
+
 	for t := range syntax.Scan(s.Text) {
 		if t.Kind == syntax.Word && (serverWords.Has(t.Text) || strings.HasPrefix(t.Folded(), "pg_")) {
 			return true
@@ -108,10 +114,12 @@ func (n *session) requireOwner(ctx context.Context, s *statement) error {
 	if n.owns || n.identity.Admin || n.server.cfg.Trusted {
 		return nil
 	}
+
 	d, err := n.sql.Describe(ctx, s.Text)
 	if err != nil || d.Kind.Needs <= database.PrivilegeRead || s.Verb == "PRAGMA" {
 		return err
 	}
+
 	all, err := n.server.cfg.Databases.Databases(ctx, false)
 	owner := storage.DatabaseGrant{Address: n.identity.Address, Privilege: "own"}
 	n.owns = slices.ContainsFunc(all, func(d storage.Database) bool {

@@ -89,6 +89,7 @@ func TestSettingsOfTheStartupMessage(t *testing.T) {
 			c.Close(t.Context())
 		}
 	}
+
 	c := f.open("IntervalStyle=ISO_8601 app.id=7")
 	expectValues(t, c, [][2]string{
 		{"SELECT interval '90 minutes'", "PT1H30M"},
@@ -98,8 +99,9 @@ func TestSettingsOfTheStartupMessage(t *testing.T) {
 		{"SET CONSTRAINTS ALL DEFERRED; SELECT 1", "0A000"},
 		{"SET intervalstyle = postgres", ""},
 	})
+
 	if told := c.PgConn().ParameterStatus("IntervalStyle"); told != "postgres" {
-		t.Errorf("the client was told of the IntervalStyle %q", told)
+		t.Errorf("the client was told of the IntervalStyle %q, want postgres", told)
 	}
 }
 
@@ -121,6 +123,7 @@ func TestOnlyOwnersWriteStoredForms(t *testing.T) {
 	expectValues(t, f.open(""), [][2]string{{"CREATE TABLE t (n int)", ""}, {insert, ""}})
 	bob := f.opened("bob")
 	defer bob.Close(t.Context())
+
 	expectValues(t, bob, [][2]string{
 		{insert, "42501"},
 		{"SET trivet.untranslated = on; SELECT typeof(n) FROM t", "integer"},
@@ -165,6 +168,7 @@ func TestImplicitTransactions(t *testing.T) {
 	t.Parallel()
 	c := newFixtureIn(t, "postgresql").open("")
 	expectValues(t, c, [][2]string{{"CREATE TABLE t (n int PRIMARY KEY)", ""}})
+
 	insert := func(n int) string { return fmt.Sprintf("INSERT INTO t VALUES (%d)", n) }
 	for _, example := range []struct {
 		statements  []string
@@ -177,17 +181,20 @@ func TestImplicitTransactions(t *testing.T) {
 		{[]string{insert(1), "BEGIN", insert(2), "ROLLBACK"}, "<nil>", "0"},
 		{[]string{insert(1), "SAVEPOINT a"}, "25P01", "0"},
 	} {
-		batch, script := &pgconn.Batch{}, ""
+		batch := &pgconn.Batch{}
+		script := ""
 		for _, sql := range example.statements {
 			batch.ExecParams(sql, nil, nil, nil, nil)
 			script += sql + ";"
 		}
+
 		for protocol, run := range map[string]func() *pgconn.MultiResultReader{
 			"extended": func() *pgconn.MultiResultReader { return c.PgConn().ExecBatch(t.Context(), batch) },
 			"simple":   func() *pgconn.MultiResultReader { return c.PgConn().Exec(t.Context(), script) },
 		} {
 			_, err := run().ReadAll()
-			status, rows := c.PgConn().TxStatus(), valueOf(t, c, "SELECT count(*) FROM t")
+			status := c.PgConn().TxStatus()
+			rows := valueOf(t, c, "SELECT count(*) FROM t")
 			if state(err) != example.state || rows != example.rows || status != 'I' {
 				t.Errorf("%s %s: %v, %s rows, status %c", protocol, script, err, rows, status)
 			}
@@ -213,7 +220,9 @@ func received(t *testing.T, c *pgx.Conn) (all []string) {
 func TestNotifications(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
-	listener, sender, other := f.open(""), f.open(""), f.open("")
+	listener := f.open("")
+	sender := f.open("")
+	other := f.open("")
 	run := func(c *pgx.Conn, sql string) {
 		t.Helper()
 		f.must(c.Exec(t.Context(), sql))
@@ -247,15 +256,18 @@ func TestNotifications(t *testing.T) {
 
 func TestListenerThatMissedNotificationsIsDisconnected(t *testing.T) {
 	t.Parallel()
-	f, ctx := newFixtureIn(t, "postgresql"), t.Context()
+	f := newFixtureIn(t, "postgresql")
+	ctx := t.Context()
 	listener := f.open("")
 	f.must(listener.Exec(ctx, "LISTEN jobs"))
 	f.must(listener.Exec(ctx, "BEGIN"))
 	f.must(f.open("").Exec(ctx, "SELECT pg_notify('jobs', n::text) FROM generate_series(1, 3) n"))
 	own := must(f.server.openOwn(ctx, "shop", ""))
 	defer own.Close()
+
 	must(own.Transaction(ctx, []storage.SQLStatement{{SQL: deleteNotifications, Args: []any{int64(3)}}}))
 	left := must(own.Inspect(ctx, storage.SQLStatement{SQL: "SELECT payload FROM " + sqlfunc.NotificationTable}))
+
 	_, err := listener.Exec(ctx, "COMMIT")
 	if err == nil {
 		_, err = listener.WaitForNotification(ctx)
@@ -267,15 +279,18 @@ func TestListenerThatMissedNotificationsIsDisconnected(t *testing.T) {
 
 func TestSessionWithoutAConnection(t *testing.T) {
 	t.Parallel()
-	f, ctx := newFixtureIn(t, "postgresql"), t.Context()
+	f := newFixtureIn(t, "postgresql")
+	ctx := t.Context()
 	f.store.SetSQLTranslator(f.server.Translate)
 	s := must(f.store.OpenSQL(ctx, storage.SQLUser{Operator: true}, "shop", ""))
 	defer s.Close()
+
 	must(s.Transaction(ctx, []storage.SQLStatement{
 		{SQL: "CREATE TABLE t (id int PRIMARY KEY, ok bool, at timestamptz, doc jsonb, raw bytea)"},
 		{SQL: "INSERT INTO t VALUES (?, ?, ?, ?, ?)",
 			Args: []any{int64(1), true, "2026-01-02T03:04:05+01:00", `{"a": 1}`, []byte{7}}},
 	}))
+
 	for sql, want := range map[string]string{
 		"SELECT id, ok, at, raw FROM t WHERE id = $1":                         "[[1 true 2026-01-02T02:04:05+00:00 [7]]]",
 		"SELECT id FROM t WHERE doc ? :key AND id = ?":                        "[[1]]",
@@ -293,6 +308,7 @@ func TestSessionWithoutAConnection(t *testing.T) {
 			t.Errorf("%s: want %s, got %s, %v", sql, want, got, err)
 		}
 	}
+
 	_, err := s.Transaction(ctx, []storage.SQLStatement{{SQL: "DELETE FROM t"}, {SQL: "SELECT 1 / 0"}})
 	if left := valueOf(t, f.open(""), "SELECT count(*) FROM t"); database.StateOf(err) != "22012" || left != "1" {
 		t.Errorf("a failed transaction: %v, with %s rows left", err, left)

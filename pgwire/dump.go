@@ -41,6 +41,7 @@ func (e *executor) lockToRead(tokens []syntax.Token) error {
 	if err := e.do("SELECT 1"); err != nil {
 		return err
 	}
+
 	names, _ := lockedTables(tokens)
 	for _, name := range names {
 		t, err := e.table(name)
@@ -61,6 +62,7 @@ func (e *executor) runDumped(s *statement, to sink) error {
 		if err != nil {
 			return err
 		}
+
 		if len(t.Tables) == 1 && t.Columns != nil {
 			d := &dumpSink{sink: to, columns: slices.Clone(t.Columns)}
 			if d.values, err = portable.New(t.schema).Values(t.Tables[0], d.columns); err != nil {
@@ -69,6 +71,7 @@ func (e *executor) runDumped(s *statement, to sink) error {
 			to = d
 		}
 	}
+
 	_, err := e.run(s, nil, to)
 	return err
 }

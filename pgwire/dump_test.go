@@ -26,8 +26,10 @@ type programs struct {
 func (p *programs) try(input, name string, args ...string) (string, error) {
 	cmd := need.Command(p.T, filepath.Join(p.server.Bin, name), args...)
 	var messages bytes.Buffer
-	cmd.Stdin, cmd.Stderr = strings.NewReader(input), &messages
+	cmd.Stdin = strings.NewReader(input)
+	cmd.Stderr = &messages
 	cmd.Env = append(os.Environ(), "PGPASSWORD="+password)
+
 	out, err := cmd.Output()
 	if err != nil || name == "pg_dump" && messages.Len() > 0 {
 		return "", fmt.Errorf("%s: %v\n%s", name, err, &messages)
@@ -73,7 +75,9 @@ func (p *programs) same(what, got, want string) {
 	if got == want {
 		return
 	}
-	a, b := strings.Split(got+"\x00", "\n"), strings.Split(want+"\x00", "\n")
+
+	a := strings.Split(got+"\x00", "\n")
+	b := strings.Split(want+"\x00", "\n")
 	for i := range a {
 		if a[i] != b[i] {
 			p.Errorf("%s, line %d:\n%s\nnot\n%s", what, i+1, strings.Join(a[i:min(i+5, len(a))], "\n"),
@@ -94,6 +98,7 @@ func TestDumpOfAutoDatabase(t *testing.T) {
 	need.FullRun(t)
 	p, ours := &programs{T: t, server: postgres.Start(t)}, newFixture(t).addressOf("shop")
 	p.psql(ours, string(must(os.ReadFile("testdata/dump/auto.sql"))))
+
 	const rows = `SELECT * FROM "user" ORDER BY id; SELECT * FROM visit; SELECT * FROM part ORDER BY n;
 		SELECT "Id", "order", price, sold, added, stamp, data, loose, count, twice FROM "Item" ORDER BY 1;
 		SELECT * FROM z_parts; SELECT * FROM a_sold ORDER BY 2; SELECT * FROM people;`
@@ -103,6 +108,7 @@ func TestDumpOfAutoDatabase(t *testing.T) {
 		theirs = p.restored(p.run("", "pg_dump", form, ours))
 		p.same(form, p.psql(theirs, rows), want)
 	}
+
 	p.same("defaults, sequences and comments", p.psql(theirs, `SELECT nextval('ticket');
 		INSERT INTO "user" (name) VALUES ('cy') RETURNING id, is_admin, mood, tags, about, token IS NULL;
 		INSERT INTO visit DEFAULT VALUES RETURNING id, day = current_date;
@@ -135,7 +141,8 @@ func TestDumpOfPostgreSQLDatabase(t *testing.T) {
 	script := string(must(os.ReadFile("testdata/dump/postgresql.sql")))
 	ours, theirs := filled("first", script), p.restored(script)
 	// Restoring changes some of PostgreSQL's own definitions.
-	want, dump := p.contents(p.restored(p.contents(theirs))), p.run("", "pg_dump", ours)
+	want := p.contents(p.restored(p.contents(theirs)))
+	dump := p.run("", "pg_dump", ours)
 	same := func(what, dump string) { p.same(what, p.contents(p.restored(p.contents(p.restored(dump)))), want) }
 	same("plain", dump)
 	const source = "\\sf label_of\n\\sf label_of(x_parcel)\n\\d x_parcel"
@@ -173,6 +180,7 @@ func TestDumpRefusals(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
 	p, ours := &programs{T: t, server: postgres.Start(t)}, newFixture(t).addressOf("shop")
+
 	cases := []struct{ script, want string }{
 		{"TABLE %s (a INT); INSERT INTO %[1]s VALUES ('many')", `value "many" in column "a" of table "t0"`},
 		{"TABLE %s (a TEXT PRIMARY KEY); INSERT INTO %[1]s VALUES (NULL)", "part of the primary key"},
@@ -188,6 +196,7 @@ func TestDumpRefusals(t *testing.T) {
 		{"VIEW %s AS SELECT printf('%%d', 1)", `view "t11": it has this call of the function printf`},
 		{"VIEW %s AS SELECT a, count(*) FROM t0", "neither grouped nor aggregated"},
 	}
+
 	for i, c := range cases {
 		name := fmt.Sprint("t", i)
 		p.psql(ours, "CREATE "+fmt.Sprintf(c.script, name))
@@ -195,6 +204,7 @@ func TestDumpRefusals(t *testing.T) {
 			t.Errorf("%s: %v", c.script, err)
 		}
 	}
+
 	p.psql(ours, "CREATE TABLE fine (a INT); INSERT INTO fine VALUES (1)")
 	theirs := p.restored(p.run("", "pg_dump", "--exclude-table=t*", ours))
 	p.same("the other table", p.psql(theirs, "SELECT * FROM fine"), "1\n")
@@ -203,8 +213,10 @@ func TestDumpRefusals(t *testing.T) {
 // TestDumpIsOneSnapshot sends the statements of pg_dump between those of a writer.
 func TestDumpIsOneSnapshot(t *testing.T) {
 	t.Parallel()
-	f, ctx := newFixture(t), t.Context()
-	writer, dump := f.open(""), f.open("application_name=pg_dump")
+	f := newFixture(t)
+	ctx := t.Context()
+	writer := f.open("")
+	dump := f.open("application_name=pg_dump")
 	f.must(writer.Exec(ctx, "CREATE TABLE t (a INT); INSERT INTO t VALUES (1); SET lock_timeout = 1"))
 	f.must(dump.Exec(ctx, `BEGIN; SET TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY;
 		SELECT oid, rolname FROM pg_catalog.pg_roles`))
@@ -214,6 +226,7 @@ func TestDumpIsOneSnapshot(t *testing.T) {
 	var rows bytes.Buffer
 	f.must(dump.PgConn().CopyTo(ctx, &rows, "COPY public.t (a) TO stdout"))
 	f.must(dump.PgConn().CopyTo(ctx, &rows, "COPY (SELECT relname FROM pg_class) TO stdout"))
+
 	if rows.String() != "1\nt\n" {
 		t.Errorf("the dump saw %q", &rows)
 	}

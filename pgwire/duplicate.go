@@ -24,12 +24,14 @@ func (e *executor) duplicate(
 	if t != nil && (slices.Index(s.Tables, t) != 0 || routine.Triggers(t) != nil) {
 		values = slices.Repeat([]string{"?"}, len(columns)) // the statement's may not be those of the row
 	}
+
 	if t != nil && index.Where == "" && slices.Contains(values, "?") {
 		row, _ := e.findDuplicate(t, columns, s, args) // on failure, still report the original error
 		for i, v := range row {
 			values[i] = t.Column(columns[i]).Type.In(e.Zone()).Format(v)
 		}
 	}
+
 	return &violated{error: err, table: table, constraint: index.Name,
 		detail: fmt.Sprintf("Key (%s)=(%s) already exists.", syntax.Identifiers(columns),
 			strings.Join(values, ", "))}
@@ -41,6 +43,7 @@ func (e *executor) uniqueIndex(table string, columns []string) (*schema.Table, s
 	if err != nil {
 		return nil, schema.Index{}
 	}
+
 	if t, _ := s.Table(table); t != nil {
 		for _, x := range t.Indexes() {
 			if x.Unique && slices.EqualFunc(x.Keys, columns, strings.EqualFold) {
@@ -57,6 +60,7 @@ func (e *executor) partitionIndex(t *schema.Table, columns []string) (found sche
 	if t.Partitioning == nil {
 		return found
 	}
+
 	for _, b := range t.Partitioning.Bounds {
 		if _, x := e.uniqueIndex(b.Table, columns); found.Name == "" {
 			found = x
@@ -94,9 +98,11 @@ func (e *executor) findDuplicate(
 	t *schema.Table, columns []string, s *statement, args []storage.SQLValue,
 ) (_ []any, err error) {
 	defer pgsql.Recover(&err)
+
 	if s.Keys == nil || slices.Index(s.Tables, t) != 0 || s.Keys(columns) == "" {
 		return nil, nil
 	}
+
 	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(1))
 	rows, err := e.schema.Read(fmt.Sprintf(firstDuplicate, syntax.Identifiers(columns),
 		s.Keys(columns), syntax.QuoteName(t.Name), len(args)), args...)
@@ -110,14 +116,17 @@ func (e *executor) findDuplicate(
 // postgresql database, or "" unless the statement writes one row.
 func (e *executor) computedDuplicate(index string, s *statement, args []storage.SQLValue) (_ string, err error) {
 	defer pgsql.Recover(&err)
+
 	if !e.n.databaseIsPostgreSQL() || s.translation == nil || s.Keys == nil || routine.Triggers(s.Tables[0]) != nil {
 		return "", nil
 	}
+
 	t := s.Tables[0]
 	at := slices.IndexFunc(t.Indexes(), func(x schema.Index) bool { return x.Name == index })
 	if at < 0 {
 		return "", nil
 	}
+
 	keys := strings.Join(t.Indexes()[at].Keys, ", ")
 	tree := pgsql.Must(s.schema.Parse("SELECT " + keys))
 	var columns, computed []string
@@ -126,15 +135,18 @@ func (e *executor) computedDuplicate(index string, s *statement, args []storage.
 			columns = append(columns, name)
 		}
 	}
+
 	if columns == nil || s.Keys(columns) == "" {
 		return "", nil
 	}
+
 	parts := bind.NewParts(tree, bind.Env{Schema: s.schema, Dialect: pgsql.PostgreSQL, Zone: e.Zone()})
 	var kinds []types.Type
 	for _, item := range tree.Root.(*syntax.Query).Terms[0].(*syntax.Select).Items {
 		kinds = append(kinds, parts.Expr(item.X, t, types.Type{}))
 		computed = append(computed, parts.Text(item.X))
 	}
+
 	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(2))
 	rows := pgsql.Must(s.schema.Read(fmt.Sprintf("WITH pg_keys(%s) AS (%s) SELECT %s FROM pg_keys AS %s LIMIT $%d",
 		syntax.Identifiers(columns), s.Keys(columns), strings.Join(computed, ", "), syntax.QuoteName(t.Name),
@@ -142,6 +154,7 @@ func (e *executor) computedDuplicate(index string, s *statement, args []storage.
 	if len(rows) != 1 || slices.Contains(rows[0], nil) {
 		return "", nil
 	}
+
 	values := make([]string, len(kinds))
 	for i, v := range rows[0] {
 		values[i] = kinds[i].In(e.Zone()).Format(v)

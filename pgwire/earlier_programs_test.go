@@ -38,11 +38,13 @@ func TestUsersTypesHideLaterOnes(t *testing.T) {
 			{"CREATE FUNCTION f(x @) RETURNS @ LANGUAGE plpgsql AS 'DECLARE y d := x; BEGIN RETURN y - 1; END'; SELECT f(7)", "6"},
 			{"SELECT f(1)", "23514"},
 		}
+
 		for i := range steps {
 			steps[i][0] = strings.ReplaceAll(steps[i][0], "@", name)
 		}
 		expectValues(t, newFixtureIn(t, "postgresql").open(""), steps)
 	}
+
 	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
 		{"CREATE DOMAIN varbit AS varbit", "0A000"},
 		{"CREATE DOMAIN d AS varbit; CREATE DOMAIN varbit AS d", "0A000"},
@@ -104,6 +106,7 @@ func TestConflictOnDeferrableKey(t *testing.T) {
 			{"CREATE FUNCTION put(n int) RETURNS int LANGUAGE sql AS 'INSERT INTO s.t VALUES (n, 1, n)" + upsert + " RETURNING b'", ""},
 			{"SELECT sum(put(n)) FROM generate_series(5, 6) n", "11"},
 		})
+
 		f.must(c.Exec(t.Context(),
 			"INSERT INTO s.t VALUES (3, $1, 7), (4, 7, 20), (5, 8, 8), (6, 8, 9) ON CONFLICT DO NOTHING", 1))
 		expectValues(t, c, [][2]string{
@@ -179,6 +182,7 @@ func TestMissingRelationNamesItsSchema(t *testing.T) {
 	c := f.open("")
 	f.must(c.Exec(t.Context(), `CREATE SCHEMA shop; CREATE TABLE shop.item (id serial); CREATE TABLE sale (id int);
 		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'`))
+
 	for sql, want := range map[string]string{
 		"SELECT * FROM item":            "options=-csearch_path=shop",
 		"INSERT INTO item VALUES (1)":   "write shop.item",

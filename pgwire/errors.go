@@ -20,6 +20,7 @@ func mapOffset(err error, to func(offset int) int) error {
 	if !ok || e.Offset == 0 {
 		return err
 	}
+
 	there := *e
 	there.Offset = to(e.Offset)
 	return &there
@@ -60,6 +61,7 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	if !ok || !strings.HasPrefix(string(failure.State), "23") || isDescribed(err, failure) {
 		return err
 	}
+
 	kind, what, ofSQLite := strings.Cut(failure.Message, " constraint failed: ")
 	switch {
 	case failure.Message == foreignKeyFailed && e.n.databaseIsPostgreSQL():
@@ -69,6 +71,7 @@ func (e *executor) violation(err error, s *statement, args []storage.SQLValue) e
 	default:
 		err = e.describeViolation(err, kind, what, s, args)
 	}
+
 	if v, ok := err.(*violated); ok {
 		if ofSQLite && e.n.databaseIsPostgreSQL() {
 			v.reword(kind, s)
@@ -94,6 +97,7 @@ func (e *executor) describeViolation(err error, kind, what string, s *statement,
 	case kind == "NOT NULL":
 		return &violated{error: err, table: table, column: columns}
 	}
+
 	return e.duplicate(err, table, strings.Split(columns, ", "), s, args)
 }
 
@@ -114,14 +118,18 @@ func errorResponse(severity string, err error) *pgproto3.ErrorResponse {
 	if !ok {
 		e = &storage.SQLError{State: "XX000", Message: err.Error()}
 	}
+
 	r := &pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity,
 		Code: string(e.State), Message: withoutPrefixes(e.Message), Hint: withoutPrefixes(e.Hint), Detail: e.Detail,
 		TableName: e.Table, ColumnName: e.Column, ConstraintName: e.Constraint, Position: int32(e.Offset)}
 	if e == errShape { // JDBC, asyncpg, postgres.js and Rails detect it by the routine's name
 		r.Routine = "RevalidateCachedQuery"
 	}
+
 	if v, ok := errors.AsType[*violated](err); ok {
-		r.SchemaName, r.TableName, r.ColumnName = v.namespace, v.table, v.column
+		r.SchemaName = v.namespace
+		r.TableName = v.table
+		r.ColumnName = v.column
 		r.ConstraintName, r.Detail, r.Message = v.constraint, v.detail, cmp.Or(v.message, r.Message)
 	}
 	return r

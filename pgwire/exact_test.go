@@ -37,6 +37,7 @@ func TestExactValuesUseIndexes(t *testing.T) {
 	c := newFixtureIn(t, "postgresql").open("timezone=Europe/Berlin")
 	must(c.Exec(t.Context(), `CREATE TABLE t (n numeric, at timestamp, day date, s text, j jsonb,
 		code char(3), ip inet)`))
+
 	for key, condition := range map[string]string{
 		"n": "n > 1", "at": "at > now() - interval '1 day'", "day": "day BETWEEN now() AND now()",
 		"s": "s LIKE 'ab%'", "(lower(s))": "lower(s) = 'ö'", "(j ->> 'k')": "j ->> 'k' = 'v'",
@@ -48,6 +49,7 @@ func TestExactValuesUseIndexes(t *testing.T) {
 			formatText).rows {
 			plan += row[len(row)-1].(string)
 		}
+
 		if !strings.Contains(plan, "SEARCH t USING INDEX wanted") {
 			t.Errorf("%s does not use an index on %s: %s", condition, key, plan)
 		}
@@ -59,15 +61,18 @@ func TestHstoreInBinary(t *testing.T) {
 	t.Parallel()
 	c := newFixtureIn(t, "postgresql").open("")
 	must(c.Exec(t.Context(), "CREATE EXTENSION hstore"))
+
 	registered := &pgtype.Type{Name: "hstore", Codec: pgtype.HstoreCodec{}}
 	if err := c.QueryRow(t.Context(), "SELECT oid FROM pg_type WHERE typname = 'hstore'").Scan(&registered.OID); err != nil {
 		t.Fatal(err)
 	}
+
 	c.TypeMap().RegisterType(registered)
 	var got pgtype.Hstore
 	sent := pgtype.Hstore{`"a"`: new("é"), "none": nil}
 	err := c.QueryRow(t.Context(), "SELECT $1 || hstore('b', '')", sent).Scan(&got)
 	sent["b"] = new("")
+
 	if err != nil || !reflect.DeepEqual(got, sent) {
 		t.Errorf("got %v, want %v: %v", got, sent, err)
 	}
@@ -78,10 +83,12 @@ func TestExactValuesInBinaryAndCopy(t *testing.T) {
 	c := newFixtureIn(t, "postgresql").open("")
 	must(c.Exec(t.Context(), `CREATE TABLE t (n numeric, p numeric(6,2), j jsonb, code char(3),
 		r real, ip inet, at timestamp(3))`))
+
 	var long pgtype.Numeric
 	if err := long.Scan("-123456789012345678901234567890.0010"); err != nil {
 		t.Fatal(err)
 	}
+
 	row := []any{long, 1.005, `{"b":1e1,"a":0}`, "x", float32(1.1), netip.MustParsePrefix("::1/64"),
 		time.Date(2026, 1, 2, 3, 4, 5, 678900000, time.UTC)}
 	must(c.Exec(t.Context(), "INSERT INTO t VALUES ($1, $2, $3, $4, $5, $6, $7)", row...))
@@ -97,6 +104,7 @@ func TestExactValuesInBinaryAndCopy(t *testing.T) {
 	must(c.PgConn().CopyFrom(t.Context(), strings.NewReader(binary.String()),
 		"COPY t FROM STDIN (FORMAT binary)"))
 	must(c.PgConn().CopyTo(t.Context(), &text, "COPY t TO STDOUT"))
+
 	if text.String() != strings.Repeat(want, 4) {
 		t.Errorf("want four times\n%sgot\n%s", want, &text)
 	}
@@ -107,6 +115,7 @@ func TestResultsNameTheirTables(t *testing.T) {
 	c := newFixtureIn(t, "postgresql").open("")
 	must(c.Exec(t.Context(), `CREATE TABLE t (gone int, a int, b int); INSERT INTO t VALUES (1, 2, 3);
 		ALTER TABLE t DROP gone; CREATE VIEW v AS SELECT b FROM t`))
+
 	for sql, want := range map[string]string{
 		"SELECT b AS x, a + 1, a::text, * FROM t": "t.b,,,t.a,t.b",
 		"SELECT * FROM v, (SELECT a FROM t) s":    "v.b,t.a",
@@ -135,10 +144,11 @@ func TestExplainAnalyzeRunsOnlyQueries(t *testing.T) {
 		{"EXPLAIN ANALYZE DELETE FROM t", "0A000"},
 		{"EXPLAIN ANALYZE WITH d AS (DELETE FROM t RETURNING n) SELECT * FROM d", "0A000"},
 	})
+
 	rows := must(c.Query(t.Context(), "EXPLAIN (ANALYZE) SELECT * FROM t WHERE n > $1", 0))
 	plan := strings.Join(must(pgx.CollectRows(rows, pgx.RowTo[string])), "\n")
 	if !strings.HasPrefix(plan, "SCAN t\nRows: 2\nExecution Time: ") {
-		t.Error(plan)
+		t.Errorf("got %v, want the prefix %q", plan, "SCAN t\nRows: 2\nExecution Time: ")
 	}
 }
 

@@ -64,6 +64,7 @@ func (r *result) begin(first []storage.SQLValue) error {
 	} else if r.s.prepared {
 		return r.to.begin(r.s.columns)
 	}
+
 	shape := r.s.shapeOf(r.names)
 	for i, v := range first {
 		if t := shape[i].Type; r.names[i].Declared == "" && t.Rigor != types.Strict && !t.Holds(v) {
@@ -78,14 +79,17 @@ func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag stri
 	if err := e.checkAborted(s); err != nil {
 		return "", err
 	}
+
 	var memory database.Reservation
 	defer memory.Release()
+
 	if err := memory.Await(e.ctx, e.treeSize(s)); err != nil {
 		return "", err
 	}
 	if !e.keys.concern(s) {
 		return e.retry(s, args, to)
 	}
+
 	err = e.withKeys(s, func() (err error) {
 		tag, err = e.retry(s, args, to)
 		return err
@@ -96,6 +100,7 @@ func (e *executor) run(s *statement, args []storage.SQLValue, to sink) (tag stri
 // retry runs a statement, translating it again whenever the schema has changed in between.
 func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag string, err error) {
 	defer s.prune()
+
 	for range attempts {
 		out := &result{s: s, to: to}
 		if tag, err = e.attempt(s, args, out); err == nil {
@@ -104,11 +109,13 @@ func (e *executor) retry(s *statement, args []storage.SQLValue, to sink) (tag st
 			}
 			return tag, err
 		}
+
 		if database.StateOf(err) != database.StateStale {
 			return "", e.violation(toCharOffset(err, s.Source), s, args)
 		}
 		e.schema = nil
 	}
+
 	return "", &storage.SQLError{State: database.StateConflict, Hint: "try again",
 		Message: "other sessions keep changing the database's schema"}
 }
@@ -125,11 +132,13 @@ func (e *executor) attempt(s *statement, args []storage.SQLValue, out *result) (
 	if err := e.checkAccess(s); err != nil {
 		return "", err
 	}
+
 	if s.dialect == pgsql.SQLite && e.schema.IsPostgreSQL() {
 		if err := pgddl.CheckImported(e.schema, s.Text, args, e.n.server.hasLevel); err != nil {
 			return "", err
 		}
 	}
+
 	args, err := s.fit(args, e.Zone())
 	switch d := s.definition(); {
 	case err != nil && e.outdated(), s.schema.Filled(s.Tables):
@@ -161,6 +170,7 @@ func (e *executor) runOnDatabase(s *statement, args []storage.SQLValue, out *res
 	if s.Warning != "" {
 		e.n.notice("01000", s.Warning)
 	}
+
 	done, err := e.execWithFollowing(e.request(s, args), out)
 	if err != nil && done.Kind.Transaction != "" && database.StateOf(err) == "25P01" {
 		e.n.notice("25P01", "there is no transaction in progress")
@@ -169,6 +179,7 @@ func (e *executor) runOnDatabase(s *statement, args []storage.SQLValue, out *res
 	if err == nil && done.Kind.Transaction == "BEGIN" {
 		err = e.n.setAccess(s.Tokens(), true)
 	}
+
 	tag := s.tag(done)
 	e.noteDrawn(s, tag, done)
 	return tag, s.traced(err)
@@ -182,13 +193,16 @@ func (e *executor) request(s *statement, args []storage.SQLValue) storage.SQLSta
 		in.Lock, in.Patience = true, e.n.timeLimit(false)
 	case s.tree == nil:
 	case s.tree.NoWait && e.locksAtAllLevels(): // it still waits for its tables
-		in.Lock, in.Locking = true, sqlfunc.NoWait
+		in.Lock = true
+		in.Locking = sqlfunc.NoWait
 	case s.tree.Locks:
 		in.Lock, in.Patience = true, e.n.timeLimit(s.tree.NoWait)
 	}
+
 	if s.schema != nil {
 		in.Schema = &s.schema.Version
 	}
+
 	in.Appends = s.Verb == "INSERT" && e.n.sql.Status() == database.TxOpen && (!e.locksRows() || e.tx.validated) &&
 		s.appends()
 	return in
@@ -215,21 +229,25 @@ func (e *executor) exec(in storage.SQLStatement, to storage.SQLSink) (storage.SQ
 	if err != nil && e.tx.context.Autocommit && database.StateOf(err) == sqlfunc.StateNeedsBlock {
 		return e.execInBlock(in, to)
 	}
+
 	if err == nil && done.Report != nil {
 		err = e.adoptLocks(done.Report.Locks)
 	}
+
 	e.applyReport(done.Report)
 	e.n.raiseNotices(done.Report, err)
 	e.keys.note(done.Kind, err)
 	err = cmp.Or(err, e.n.follow(in.SQL, done, err))
 	e.history.note(in, done.Kind)
 	e.temporary.written = e.temporary.written || !done.Kind.ReadOnly
+
 	if e.procedure != nil && !done.Kind.ReadOnly {
 		e.procedure.extend()
 	}
 	if done.Warning != "" {
 		e.n.notice("01000", done.Warning)
 	}
+
 	// After a rollback, a different schema may reuse the same version number.
 	ends := done.Kind.Transaction != "" || done.Kind.Savepoint == "ROLLBACK"
 	if done.Kind.Needs == database.PrivilegeOwn || e.migrated && ends {
@@ -271,9 +289,11 @@ func (s *statement) tag(done storage.SQLOutcome) string {
 			verb = change.Verb
 		}
 	}
+
 	if s.Explains {
 		return verb
 	}
+
 	switch verb {
 	case "INSERT", "REPLACE":
 		return "INSERT 0 " + strconv.FormatInt(done.Changed, 10)

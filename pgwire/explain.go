@@ -29,11 +29,13 @@ func (e *executor) explainAnalyze(s *statement, args []storage.SQLValue, out *re
 	} else if !query.reads {
 		return "", pgsql.Unsupported("EXPLAIN ANALYZE of a statement that writes", "omit ANALYZE")
 	}
+
 	var rows rowCounter
 	start := time.Now()
 	if _, err := e.retry(query, args, &rows); err != nil {
 		return "", err
 	}
+
 	elapsed := time.Since(start)
 	tag, err := e.runOnDatabase(s, args, out)
 	if err == nil {

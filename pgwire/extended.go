@@ -70,6 +70,7 @@ func (n *session) prepare(ctx context.Context, name string, s *statement) (err e
 	case name != "" && n.statements[name] != nil:
 		return pgsql.Errorf("42P05", "prepared statement %q already exists", name)
 	}
+
 	if s, err = n.expand(s); err == nil && !s.isCommand() {
 		if err = n.in(ctx).prepare(s); err == nil {
 			s.narrow(name != "")
@@ -149,17 +150,21 @@ func (n *session) describe(ctx context.Context, m *pgproto3.Describe) error {
 	if m.ObjectType == 'P' {
 		return n.describePortal(ctx, m.Name)
 	}
+
 	s, err := n.statement(m.Name)
 	if err == nil && s.isCommand() {
 		s.columns = n.columns(s)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	oids := make([]uint32, len(s.params))
 	for i, t := range s.params {
 		oids[i] = clientOID(t)
 	}
+
 	n.send(&pgproto3.ParameterDescription{ParameterOIDs: oids})
 	n.send(description(s.columns, nil))
 	return nil
@@ -169,7 +174,8 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 	p, err := n.portal(name)
 	switch c := n.cursors[name]; {
 	case p == nil && c != nil: // a cursor is a portal
-		p, err = &portal{columns: c.columns}, nil
+		p = &portal{columns: c.columns}
+		err = nil
 	case p == nil:
 	case p.s.isCommand():
 		p.columns = n.columns(p.s)
@@ -181,6 +187,7 @@ func (n *session) describePortal(ctx context.Context, name string) error {
 			}
 		}
 	}
+
 	if err == nil {
 		n.send(description(p.columns, p.formats))
 	}
@@ -193,6 +200,7 @@ func (n *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 	if err != nil {
 		return err
 	}
+
 	out := &stream{n: n, columns: p.columns, formats: p.formats, quiet: true}
 	switch {
 	case p.s.Verb == "":
@@ -201,17 +209,21 @@ func (n *session) execute(ctx context.Context, m *pgproto3.Execute, next pgproto
 	case p.started:
 		err = p.resume(out, int64(m.MaxRows))
 	default:
-		if p.started = true; m.MaxRows > 0 {
+		p.started = true
+		if m.MaxRows > 0 {
 			p.rows = n.newHeld()
-			out.most, out.keep = int64(m.MaxRows), p.rows
+			out.most = int64(m.MaxRows)
+			out.keep = p.rows
 		}
 		if n.outside != nil { // a pipeline may have ended the transaction of these settings
 			n.settle()
 		}
+
 		n.in(ctx).lookAtPipeline(p.s, next)
 		p.tag, err = n.run(ctx, p.s, p.args, out)
 		p.columns = out.columns
 	}
+
 	if err == nil && p.suspended() {
 		n.send(&pgproto3.PortalSuspended{})
 	} else if err == nil {
@@ -233,6 +245,7 @@ func (p *portal) resume(out *stream, most int64) error {
 			return err
 		}
 	}
+
 	if strings.HasPrefix(p.tag, "SELECT") {
 		p.tag = "SELECT " + strconv.FormatInt(out.count, 10)
 	}

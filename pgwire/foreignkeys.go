@@ -24,7 +24,8 @@ type foreignKeys struct {
 // note records what a statement has done.
 func (k *foreignKeys) note(kind database.StatementKind, err error) {
 	if kind.Transaction != "" {
-		k.told, k.orphans = false, ""
+		k.told = false
+		k.orphans = ""
 	} else if err == nil && kind.ForeignKeys != "" && !kind.Explain {
 		k.off = kind.ForeignKeys == "OFF"
 		k.rebuilt = k.rebuilt || k.off
@@ -57,18 +58,22 @@ func (e *executor) withKeys(s *statement, run func() error) error {
 		}
 		own = true
 	}
+
 	err := e.tellKeys()
 	if err == nil {
 		err = run()
 	}
+
 	if !own {
 		return err
 	}
+
 	if err == nil && s.Verb != "ALTER" && s.Verb != "PRAGMA" {
 		if err = e.findOrphans(s); err == nil && e.keys.orphans != "" {
 			return nil
 		}
 	}
+
 	waited := e.keys.orphans != ""
 	if err = e.end(err); err != nil && waited {
 		e.n.notice("01000", "DROP TABLE and the statements since are rolled back")
@@ -80,11 +85,13 @@ func (e *executor) tellKeys() error {
 	if e.keys.told || !e.keys.rebuilt {
 		return nil
 	}
+
 	off := e.keys.off
 	err := e.do("PRAGMA foreign_keys=OFF")
 	if err == nil && !off {
 		err = e.do("PRAGMA foreign_keys=ON")
 	}
+
 	e.keys.off, e.keys.told = off, err == nil
 	return err
 }
@@ -101,16 +108,20 @@ func (e *executor) findOrphans(s *statement) error {
 	if s.Verb != "DROP" && before == "" {
 		return nil
 	}
+
 	var name storage.SQLValue
 	if before != "" {
 		name = before
 	}
+
 	rows, err := e.n.sql.Inspect(e.ctx,
 		storage.SQLStatement{SQL: orphaned, Args: []storage.SQLValue{name}})
 	if err != nil {
 		return err
 	}
-	if e.keys.orphans = ""; len(rows) > 0 {
+
+	e.keys.orphans = ""
+	if len(rows) > 0 {
 		e.keys.orphans = types.String(rows[0][0])
 	}
 	if before == "" && e.keys.orphans != "" {

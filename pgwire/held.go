@@ -61,11 +61,14 @@ func (h *held) put(row []storage.SQLValue) error {
 	for _, v := range row {
 		size += types.Type{}.FormatSize(v)
 	}
+
 	var memory database.Reservation
 	defer memory.Release()
+
 	if err := memory.Take(int64(size)); err != nil {
 		return err
 	}
+
 	b := slices.Grow(h.scratch[:0], size)
 	for _, v := range row {
 		switch v := v.(type) {
@@ -81,9 +84,11 @@ func (h *held) put(row []storage.SQLValue) error {
 			b = append(b, 'n')
 		}
 	}
+
 	if size <= largeRow {
 		h.scratch = b
 	}
+
 	h.octets += int64(len(b))
 	h.rows++
 	if h.all.Add(int64(len(b))) > MaxHeld {
@@ -96,6 +101,7 @@ func (h *held) put(row []storage.SQLValue) error {
 	if err := h.claim.Extend(h.octets); err != nil {
 		return cannotHold(err)
 	}
+
 	if h.file == nil {
 		file, err := crypt.Spool(h.dir, "sql-*")
 		if err != nil {
@@ -103,6 +109,7 @@ func (h *held) put(row []storage.SQLValue) error {
 		}
 		h.file = file
 	}
+
 	_, err := (&net.Buffers{h.memory, b}).WriteTo(h.file)
 	h.memory = h.memory[:0]
 	if err != nil {
@@ -116,6 +123,7 @@ func (h *held) take(row []storage.SQLValue) error {
 	if h.rows == 0 {
 		return io.EOF
 	}
+
 	if h.in == nil {
 		if h.file != nil {
 			if _, err := h.file.Write(h.memory); err != nil {
@@ -129,6 +137,7 @@ func (h *held) take(row []storage.SQLValue) error {
 			h.in = bufio.NewReader(bytes.NewReader(h.memory))
 		}
 	}
+
 	h.rows--
 	for i := range row {
 		v, err := h.value()
@@ -145,6 +154,7 @@ func (h *held) value() (storage.SQLValue, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch kind {
 	case 'i':
 		return binary.ReadVarint(h.in)
@@ -157,8 +167,10 @@ func (h *held) value() (storage.SQLValue, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		data := make([]byte, size)
-		if _, err = io.ReadFull(h.in, data); kind == 's' {
+		_, err = io.ReadFull(h.in, data)
+		if kind == 's' {
 			return string(data), err
 		}
 		return data, err
@@ -171,9 +183,13 @@ func (h *held) Close() {
 	if h == nil {
 		return
 	}
+
 	h.all.Add(-h.octets)
 	h.claim.Release()
-	h.octets, h.rows, h.memory = 0, 0, nil
+	h.octets = 0
+	h.rows = 0
+	h.memory = nil
+
 	if h.file != nil {
 		h.file.Close()
 		h.file = nil

@@ -56,6 +56,7 @@ func (n *session) checkIgnored(name, value string) error {
 			why = "a backslash is an escape only in E'…'"
 		}
 	}
+
 	if why != "" {
 		n.notice("01000", fmt.Sprintf("%s = %.60q is ignored: %s", name, value, why))
 	}

@@ -67,7 +67,8 @@ func (in *input) arrived() (messages []pgproto3.FrontendMessage) {
 		if header == nil {
 			return messages
 		}
-		message, size := newPipelineMessage(header[0]), messageSize(header)
+		message := newPipelineMessage(header[0])
+		size := messageSize(header)
 		if message == nil {
 			return messages
 		}

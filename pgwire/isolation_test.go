@@ -22,6 +22,7 @@ func (f *fixture) sessions(dialect string, count int) (all []*pgconn.PgConn) {
 	if err := f.store.RaiseLevel(f.t.Context(), storage.Level); err != nil {
 		f.t.Fatal(err)
 	}
+
 	must(f.store.CreateDatabaseIn(f.t.Context(), dialect, "app", "ann@example.org", 0))
 	for range count {
 		c := must(f.connect("ann", "app", ""))
@@ -37,11 +38,13 @@ func brief(c *pgconn.PgConn, sql string) string {
 	if err != nil {
 		return state(err)
 	}
+
 	last := results[len(results)-1]
 	var rows []string
 	for _, row := range last.Rows {
 		rows = append(rows, strings.Trim(fmt.Sprintf("%s", row), "[]"))
 	}
+
 	if rows == nil {
 		return last.CommandTag.String()
 	}
@@ -60,7 +63,7 @@ func interleave(t *testing.T, sessions []*pgconn.PgConn, script string) {
 			want = "done"
 		}
 		if got := brief(sessions[line[0]-'A'], sql); got != want {
-			t.Fatalf("%s: got %s", line, got)
+			t.Fatalf("%s: got %s, want %v", line, got, want)
 		}
 	}
 }
@@ -339,6 +342,7 @@ func (p *peer) sessions(t *testing.T, count int) (all []*pgconn.PgConn) {
 	config := must(pgconn.ParseConfig(p.Address))
 	config.Database = fmt.Sprint("d", rand.Uint32())
 	must(p.conn.Exec(t.Context(), "CREATE DATABASE "+config.Database).ReadAll())
+
 	for range count {
 		c := must(pgconn.ConnectConfig(t.Context(), config))
 		t.Cleanup(func() { c.Close(context.Background()) })
@@ -398,6 +402,7 @@ func randomStep(r *rand.Rand) string {
 		"SELECT * FROM parent ORDER BY id", "SELECT * FROM child ORDER BY id",
 		"SELECT n, tag FROM note ORDER BY n, ascii(tag), tag",
 	}
+
 	sql := statements[r.IntN(len(statements))]
 	for strings.Contains(sql, "#") {
 		sql = strings.Replace(sql, "#", strconv.Itoa(1+r.IntN(6)), 1)
@@ -413,6 +418,7 @@ func TestIsolationBesidePostgreSQL(t *testing.T) {
 	for name, script := range isolationScripts {
 		t.Run(name, func(t *testing.T) { interleave(t, prepareIsolation(t, p.sessions(t, 3)), script) })
 	}
+
 	compareInterleavings(t, p, "BEGIN", 3000, randomStep)
 	compareInterleavings(t, p, "BEGIN ISOLATION LEVEL REPEATABLE READ", 1500, randomSnapshotStep)
 }
@@ -421,13 +427,17 @@ func compareInterleavings(t *testing.T, p *peer, begin string, steps int, random
 	refused := func(state string) bool {
 		return state == "55P03" || strings.HasPrefix(state, "23") || state == "40001" && begin != "BEGIN"
 	}
+
 	r := seeds.Rand(35)
 	ours := prepareIsolation(t, newFixture(t).sessions("postgresql", 3))
-	theirs, waits := prepareIsolation(t, p.sessions(t, 3)), 0
+
+	theirs := prepareIsolation(t, p.sessions(t, 3))
+	waits := 0
 	var history []string
 	both := func(i int, sql string) (failed bool) {
 		got, want := brief(ours[i], sql), brief(theirs[i], sql)
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, want))
+
 		// A statement that meets a lock and also violates a constraint may notice either first.
 		failed = refused(want)
 		if got != want && !(failed && refused(got)) {
@@ -437,6 +447,7 @@ func compareInterleavings(t *testing.T, p *peer, begin string, steps int, random
 		}
 		return failed
 	}
+
 	for range steps {
 		switch i, dice := r.IntN(3), r.IntN(20); {
 		case ours[i].TxStatus() == 'I' && dice < 10:
@@ -451,6 +462,7 @@ func compareInterleavings(t *testing.T, p *peer, begin string, steps int, random
 			both(i, "RELEASE s")
 		}
 	}
+
 	if waits < steps/60 {
 		t.Errorf("only %d statements met a lock", waits)
 	}
@@ -463,10 +475,12 @@ func TestDeadlock(t *testing.T) {
 		A: CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (0, 0), (1, 0)
 		A: BEGIN; UPDATE t SET n = n + 1 WHERE id = 0
 		B: BEGIN; UPDATE t SET n = n + 1 WHERE id = 1`)
+
 	results := make(chan string, 2)
 	for i, c := range sessions {
 		go func() { results <- brief(c, fmt.Sprint("UPDATE t SET n = n + 1 WHERE id = ", 1-i, "; COMMIT")) }()
 	}
+
 	if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
 		t.Fatal(got)
 	}
@@ -482,6 +496,7 @@ func TestDeadlockWithAdvisoryLocks(t *testing.T) {
 	)
 	sessions := newFixture(t).sessions("postgresql", 2)
 	interleave(t, sessions, `A: CREATE TABLE t (id int, n int); INSERT INTO t VALUES (0, 0), (1, 0); CREATE TABLE log (n int)`)
+
 	for _, c := range []struct{ holds, wants [2]string }{
 		{[2]string{row, lease}, [2]string{lease, row}},
 		{[2]string{row, lease}, [2]string{claim, row}},
@@ -498,6 +513,7 @@ func TestDeadlockWithAdvisoryLocks(t *testing.T) {
 				results <- result
 			}()
 		}
+
 		if got := <-results + " " + <-results; got != "40P01 COMMIT" && got != "COMMIT 40P01" {
 			t.Errorf("%q: %s", c, got)
 		}
@@ -511,10 +527,12 @@ func TestLargeReadInTransaction(t *testing.T) {
 		A: CREATE TABLE t (id int PRIMARY KEY, s text); INSERT INTO t VALUES (1, 'old'), (2, 'old')
 		A: BEGIN; UPDATE t SET s = 'new' WHERE id = 1; CREATE TABLE u (n int); INSERT INTO u VALUES (2000000)
 		B: UPDATE t SET s = 'two' WHERE id = 2`)
+
 	got := brief(sessions[0], "SELECT repeat(s, n / 3) FROM t, u ORDER BY id")
 	if want := strings.Repeat("new", 2000000/3) + ", " + strings.Repeat("two", 2000000/3); got != want {
-		t.Errorf("%d bytes: %.40s", len(got), got)
+		t.Errorf("%d bytes: %.40s, want %v", len(got), got, want)
 	}
+
 	interleave(t, sessions, `
 		A: COMMIT -> COMMIT
 		B: SELECT s FROM t, u ORDER BY id -> new, two`)
@@ -537,6 +555,7 @@ func TestInsertReturningKey(t *testing.T) {
 				B: COMMIT -> COMMIT
 				A: SELECT count(*) FROM t -> 3
 				A: COMMIT -> COMMIT`))
+
 			var clients sync.WaitGroup
 			for _, conn := range sessions {
 				clients.Go(func() {
@@ -544,13 +563,14 @@ func TestInsertReturningKey(t *testing.T) {
 						brief(conn, c.begin)
 						row := brief(conn, insert+", u")
 						if got := brief(conn, "COMMIT"); got != "COMMIT" {
-							t.Errorf("after %s: %s", row, got)
+							t.Errorf("after %s: %s, want COMMIT", row, got)
 						} else if got := brief(conn, "SELECT id, u FROM t WHERE id = "+strings.Fields(row)[0]); got != row {
 							t.Errorf("%s was stored as %s", row, got)
 						}
 					}
 				})
 			}
+
 			clients.Wait()
 			interleave(t, sessions, "A: SELECT count(*) FROM t -> 103")
 		})
@@ -563,6 +583,7 @@ func TestTransfers(t *testing.T) {
 	interleave(t, sessions, `
 		A: CREATE TABLE account (id int PRIMARY KEY, n int); CREATE TABLE history (n int)
 		A: INSERT INTO account VALUES (0, 0), (1, 0), (2, 0)`)
+
 	var clients sync.WaitGroup
 	for i, c := range sessions {
 		clients.Go(func() {
@@ -572,11 +593,12 @@ func TestTransfers(t *testing.T) {
 				brief(c, fmt.Sprintf("UPDATE account SET n = %s + 1 WHERE id = %d", n, i%2))
 				brief(c, "UPDATE account SET n = n - 1 WHERE id = 2")
 				if got := brief(c, "COMMIT") + brief(c, "UPDATE account SET n = n - 1 WHERE id = 2"); got != "COMMITUPDATE 1" {
-					t.Error(got)
+					t.Errorf("got %v, want COMMITUPDATE 1", got)
 				}
 			}
 		})
 	}
+
 	clients.Wait()
 	interleave(t, sessions, "A: SELECT n, (SELECT count(*) FROM history) FROM account ORDER BY id -> 60 120, 60 120, -240 120")
 }
@@ -591,6 +613,7 @@ func TestTextAfterBegin(t *testing.T) {
 			A: START TRANSACTION ISOLATION LEVEL REPEATABLE READ, READ ONLY NOT DEFERRABLE
 			A: DELETE FROM t -> 25006`)
 	}
+
 	interleave(t, newFixture(t).sessions("auto", 1), "A: BEGIN IMMEDIATE TRANSACTION mine -> BEGIN")
 }
 

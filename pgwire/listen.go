@@ -68,6 +68,7 @@ func (n *session) runChannelCommand(ctx context.Context, verb string, tokens []s
 	case len(tokens) != 1:
 		return pgsql.Errorf("42601", "write LISTEN channel, UNLISTEN channel or NOTIFY channel, 'payload'")
 	}
+
 	channel, err := channelName(tokens[0])
 	switch {
 	case err != nil:
@@ -77,6 +78,7 @@ func (n *session) runChannelCommand(ctx context.Context, verb string, tokens []s
 	case verb == "NOTIFY":
 		return n.in(ctx).do("SELECT "+builtin.Prefix+"notify(?, ?)", channel, payload)
 	}
+
 	n.listener.channels = maps.Clone(n.listener.channels)
 	delete(n.listener.channels, channel)
 	return nil
@@ -92,9 +94,11 @@ func (n *session) listen(ctx context.Context, channel string) error {
 	case len(l.channels) >= maxChannels:
 		return tooMany("channels")
 	}
+
 	if err := n.provideNotifications(ctx); err != nil {
 		return err
 	}
+
 	// This node may lag, and must not pass on what was committed before the LISTEN.
 	last, err := n.server.lastNotification(ctx, n.database, storage.ConsistencyLinearizable)
 	if err != nil {
@@ -117,11 +121,13 @@ func (n *session) notified() {
 func (n *session) deliver() error {
 	l := &n.listener
 	if listens := len(l.channels) > 0; listens != l.watching {
-		if l.watching = listens; listens {
+		l.watching = listens
+		if listens {
 			l.read.Store(slices.Min(slices.Collect(maps.Values(l.channels))))
 		}
 		n.server.watch(n, listens)
 	}
+
 	for l.watching && l.due.Swap(false) {
 		rows, err := n.sql.Inspect(n.server.ctx, storage.SQLStatement{SQL: nextNotifications,
 			Args: []storage.SQLValue{l.read.Load()}})
@@ -133,6 +139,7 @@ func (n *session) deliver() error {
 			n.fatal("54000", "terminating connection because it has missed notifications")
 			return errEnd
 		}
+
 		for _, row := range rows {
 			if err := n.sendNotification(row); err != nil {
 				return err
@@ -156,15 +163,19 @@ func (n *session) sendNotification(row builtin.Args) error {
 	if since, listens := l.channels[row.Text(1)]; !listens || id <= since {
 		return nil
 	}
+
 	if sender := [2]int64{types.Int(row[3]), types.Int(row[4])}; sender != l.sender || l.sent == nil {
-		l.sender, l.sent = sender, map[[2]string]bool{}
+		l.sender = sender
+		l.sent = map[[2]string]bool{}
 	}
+
 	content := [2]string{row.Text(1), row.Text(2)}
 	if l.sent[content] {
 		return nil
 	} else if len(l.sent) < maxRemembered {
 		l.sent[content] = true
 	}
+
 	n.send(&pgproto3.NotificationResponse{PID: uint32(l.sender[0]), Channel: content[0],
 		Payload: content[1]})
 	return n.sized(len(content[0]) + len(content[1]))
@@ -175,6 +186,7 @@ func (n *session) wake() {
 	n.listener.due.Store(true)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	if n.idle && !n.midway {
 		n.woken = true
 		n.conn.SetReadDeadline(time.Unix(1, 0))
@@ -185,8 +197,10 @@ func (n *session) wake() {
 func (n *session) wasWoken() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	woken := n.woken && n.leaving == ""
-	if n.woken = false; woken {
+	n.woken = false
+	if woken {
 		n.conn.SetReadDeadline(time.Time{})
 	}
 	return woken

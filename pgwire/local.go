@@ -41,6 +41,7 @@ func (s *Server) Translate(raw storage.SQLSession, user storage.SQLUser, login, 
 		identity: auth.Identity{AccountID: user.AccountID, Admin: user.Admin, Address: login},
 		settings: map[string]string{}}
 	s.mu.Unlock()
+
 	n.local = &local{n: n}
 	n.attach(raw)
 	if user.Confined {
@@ -90,12 +91,17 @@ func (l *local) Describe(ctx context.Context, sql string) (d storage.SQLDescript
 			err = toCharOffset(err, s.Source)
 			break
 		}
+
 		d.Columns = localColumns(t.shapeOf(d.Columns))
-		if d.Kind.ReadOnly = d.Kind.ReadOnly || t.System; t.definition() != nil {
+		d.Kind.ReadOnly = d.Kind.ReadOnly || t.System
+		if t.definition() != nil {
 			d.Kind.Needs = database.PrivilegeOwn
 		}
 	}
-	d.Rest, d.Parameters, d.Named = rest, text.Positional, text.Names
+
+	d.Rest = rest
+	d.Parameters = text.Positional
+	d.Named = text.Names
 	return d, localError(err, text)
 }
 
@@ -112,9 +118,11 @@ func (l *local) Run(
 	default:
 		out, err = l.run(ctx, s, text, in, to)
 	}
+
 	if err != nil {
 		l.n.abort()
 	}
+
 	l.n.settle()
 	out.Text, out.Warning, l.warnings = in.SQL[:len(in.SQL)-len(rest)], strings.Join(l.warnings, "; "), nil
 	return out, rest, localError(err, text)
@@ -128,23 +136,29 @@ func (l *local) run(
 	if s.Verb == "COPY" {
 		return out, pgsql.Unsupported("COPY without a connection", "use INSERT or SELECT")
 	}
+
 	var args []storage.SQLValue
 	if text.Positional+len(text.Names) > 0 && !s.isCommand() && (s.Verb != "CREATE" || len(in.Args) > 0) {
 		if args, err = l.bind(ctx, s, text, in); err != nil {
 			return out, err
 		}
 	}
+
 	rows := &localRows{n: l.n, to: to}
 	tag, err := l.n.run(ctx, s, args, &stream{n: l.n, local: rows})
-	if out.Rows = rows.count; changingTags.Has(syntax.Verb(tag)) {
+	out.Rows = rows.count
+
+	if changingTags.Has(syntax.Verb(tag)) {
 		out.Changed, _ = strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)
 	}
+
 	switch {
 	case s.Verb == "SAVEPOINT", s.Verb == "RELEASE":
 		out.Kind.Savepoint = s.Verb
 	case transactionVerbs.Has(s.Verb):
 		out.Kind.Transaction = cmp.Or(tag, s.Verb)
 	}
+
 	if tag == "ROLLBACK" && (s.Verb == "COMMIT" || s.Verb == "END") && err == nil {
 		err = pgsql.Errorf("25P02", "the transaction was rolled back, because a statement has failed")
 	}
@@ -159,6 +173,7 @@ func (l *local) bind(
 	if len(in.Args) < text.Positional {
 		return nil, pgsql.Errorf("22023", "no value is given for parameter %d", len(in.Args)+1)
 	}
+
 	args = append(args, in.Args[:text.Positional]...)
 	for _, name := range text.Names {
 		value, given := in.Named[name]
@@ -167,16 +182,19 @@ func (l *local) bind(
 		}
 		args = append(args, value)
 	}
+
 	if l.n.untranslated() {
 		s.params = make([]types.Type, len(args))
 		return args, nil
 	}
+
 	s.given = make([]types.Type, len(args))
 	for i, arg := range args {
 		if _, binary := arg.([]byte); binary {
 			s.given[i] = types.Of(types.Bytea)
 		}
 	}
+
 	err = l.n.in(ctx).prepare(s)
 	for i := 0; err == nil && i < len(args); i++ {
 		switch v := args[i].(type) {
@@ -198,6 +216,7 @@ func localError(err error, text dialect.Numbered) error {
 		named.Message = withoutPrefixes(e.Message)
 		err = &named
 	}
+
 	return mapOffset(err, func(offset int) int {
 		for position := range text.SQL {
 			if offset--; offset == 0 {
@@ -216,12 +235,14 @@ func (l *local) Transaction(ctx context.Context, all []storage.SQLStatement) (re
 	if l.Status() != database.TxIdle {
 		return result, &storage.SQLError{State: database.StateInTransaction, Message: "a transaction is open"}
 	}
+
 	for _, in := range all {
 		if transactionVerbs.Has(syntax.VerbIn(pgsql.PostgreSQL, in.SQL)) {
 			return result, &storage.SQLError{State: database.StateInTransaction,
 				Message: "the statements are one transaction already", Hint: "leave out BEGIN and COMMIT"}
 		}
 	}
+
 	for range localAttempts {
 		result, err = l.attempt(ctx, all)
 		if state := database.StateOf(err); state != database.StateConflict && state != "40P01" {
@@ -237,7 +258,9 @@ func (l *local) attempt(ctx context.Context, all []storage.SQLStatement) (result
 			return result, err
 		}
 	}
-	result.Outcomes, result.Rows = make([]storage.SQLOutcome, len(all)), make([]storage.SQLRows, len(all))
+
+	result.Outcomes = make([]storage.SQLOutcome, len(all))
+	result.Rows = make([]storage.SQLRows, len(all))
 	left := int64(maxKept)
 	for i := 0; err == nil && i < len(all); i++ {
 		in := all[i]
@@ -245,8 +268,10 @@ func (l *local) attempt(ctx context.Context, all []storage.SQLStatement) (result
 		result.Outcomes[i], _, err = l.Run(ctx, in, keptRows{&result.Rows[i], left})
 		left -= result.Rows[i].Size()
 	}
+
 	err = l.n.in(context.WithoutCancel(ctx)).end(err)
-	if l.n.settle(); err != nil {
+	l.n.settle()
+	if err != nil {
 		return storage.SQLResult{}, err
 	}
 	return result, nil
@@ -272,7 +297,8 @@ func (k keptRows) Row(row []storage.SQLValue) error {
 
 // Each implements [storage.SQLSession].
 func (l *local) Each(ctx context.Context, all []storage.SQLStatement) ([]storage.SQLResult, []error) {
-	results, errs := make([]storage.SQLResult, len(all)), make([]error, len(all))
+	results := make([]storage.SQLResult, len(all))
+	errs := make([]error, len(all))
 	kept := int64(0)
 	for i := range all {
 		if kept > maxKept {
@@ -329,10 +355,12 @@ func (r *localRows) begin(columns []bind.Column) error {
 
 func (r *localRows) row(row []storage.SQLValue) error {
 	for i, v := range row {
-		if r.values[i] = v; v != nil && !r.n.untranslated() {
+		r.values[i] = v
+		if v != nil && !r.n.untranslated() {
 			r.values[i] = r.convert(v, r.columns[i].Type)
 		}
 	}
+
 	r.count++
 	return r.to.Row(r.values)
 }
@@ -346,6 +374,7 @@ func (r *localRows) convert(v storage.SQLValue, t types.Type) storage.SQLValue {
 	case t.Is(types.Bytea):
 		return []byte(types.String(v))
 	}
+
 	shown, as := r.n.styled(v, t)
 	text := as.Format(shown)
 	if t.Is(types.Float4, types.Float8) {

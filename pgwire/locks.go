@@ -77,6 +77,7 @@ func (n *session) abort() {
 // listLocks returns the rows of pg_locks: the locks of this database, on all nodes.
 func (e *executor) listLocks() (rows []catalog.Row, err error) {
 	defer pgsql.Recover(&err)
+
 	for _, l := range pgsql.Must(e.askLocks(e.ctx, sqlfunc.LockQuery{All: true})) {
 		row := e.lockedObject(l)
 		maps.Copy(row, catalog.Row{"locktype": l.Type, "pid": processOf(l.Session), "mode": l.Mode,

@@ -29,14 +29,18 @@ func (n *session) login() error {
 	if err != nil {
 		return err
 	}
+
 	n.settings = map[string]string{}
 	for name, value := range startup.Parameters {
 		n.settings[strings.ToLower(name)] = value
 	}
-	n.user, n.database = n.settings["user"], n.settings["database"]
+
+	n.user = n.settings["user"]
+	n.database = n.settings["database"]
 	if n.database == "" {
 		n.database = n.user
 	}
+
 	if n.crowded {
 		n.fatal("53300", "there are too many connections; try again later")
 		return errEnd
@@ -48,11 +52,13 @@ func (n *session) login() error {
 		n.fatal("53300", "this account has too many connections; close some")
 		return errEnd
 	}
+
 	if err := n.open(); err != nil {
 		n.back.Send(errorResponse("FATAL", err))
 		n.flush()
 		return err
 	}
+
 	n.send(&pgproto3.AuthenticationOk{})
 	n.parameters()
 	n.send(&pgproto3.BackendKeyData{ProcessID: n.pid, SecretKey: n.secret})
@@ -67,6 +73,7 @@ func (n *session) start() (*pgproto3.StartupMessage, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		switch m := message.(type) {
 		case *pgproto3.StartupMessage:
 			return m, nil
@@ -83,6 +90,7 @@ func (n *session) start() (*pgproto3.StartupMessage, error) {
 			}
 		}
 	}
+
 	return nil, errors.New("too many requests before the StartupMessage")
 }
 
@@ -95,15 +103,18 @@ func (n *session) startTLS() error {
 	if _, err := n.conn.Write([]byte{'S'}); err != nil {
 		return err
 	}
+
 	// Plaintext sent after the request must not be treated as TLS data (CVE-2021-23214). Only the
 	// request has been read, so any extra bytes make the handshake fail.
 	secure := auth.ServerTLS(n.conn, n.server.cfg.TLS)
 	if err := secure.HandshakeContext(n.server.ctx); err != nil {
 		return fmt.Errorf("TLS: %w", err)
 	}
+
 	n.mu.Lock()
 	n.conn = secure
 	n.mu.Unlock()
+
 	n.openBackend()
 	return nil
 }
@@ -112,8 +123,10 @@ func (n *session) startTLS() error {
 func (n *session) channel() auth.Channel {
 	c := auth.Channel{Remote: n.conn.RemoteAddr(), Service: auth.ServiceSQL, User: n.user}
 	if secure, ok := n.conn.(*tls.Conn); ok {
-		c.TLS, c.Secure = secure, true
+		c.TLS = secure
+		c.Secure = true
 	}
+
 	c.Secure = c.Secure || auth.Loopback(c.Remote)
 	return c
 }
@@ -123,11 +136,13 @@ func (n *session) authenticate() error {
 	if n.server.cfg.Trusted {
 		return nil
 	}
+
 	channel := n.channel()
 	if !channel.Secure {
 		n.fatal("28000", "connections from elsewhere need TLS; use sslmode=require")
 		return errEnd
 	}
+
 	err := n.exchange(channel)
 	switch {
 	case err == nil:
@@ -143,12 +158,14 @@ func (n *session) authenticate() error {
 func (n *session) exchange(channel auth.Channel) error {
 	ctx, cancel := context.WithTimeout(n.server.ctx, loginTime)
 	defer cancel()
+
 	var mechanisms []string
 	for _, m := range n.server.cfg.Auth.Mechanisms(ctx, channel) {
 		if strings.HasPrefix(m, auth.MechanismSCRAM) {
 			mechanisms = append(mechanisms, m)
 		}
 	}
+
 	n.send(&pgproto3.AuthenticationSASL{AuthMechanisms: mechanisms})
 	if err := n.flush(); err != nil {
 		return err
@@ -156,22 +173,27 @@ func (n *session) exchange(channel auth.Channel) error {
 	if err := n.back.SetAuthType(pgproto3.AuthTypeSASL); err != nil {
 		return err
 	}
+
 	message, err := n.back.Receive()
 	if err != nil {
 		return err
 	}
+
 	first, ok := message.(*pgproto3.SASLInitialResponse)
 	if !ok || !slices.Contains(mechanisms, first.AuthMechanism) {
 		return auth.ErrMechanism
 	}
+
 	e, err := n.server.cfg.Auth.Start(ctx, first.AuthMechanism, channel)
 	if err != nil {
 		return err
 	}
+
 	challenge, _, err := e.Next(first.Data)
 	if err != nil {
 		return err
 	}
+
 	n.send(&pgproto3.AuthenticationSASLContinue{Data: challenge})
 	if err := n.flush(); err != nil {
 		return err
@@ -182,6 +204,7 @@ func (n *session) exchange(channel auth.Channel) error {
 	if message, err = n.back.Receive(); err != nil {
 		return err
 	}
+
 	final, ok := message.(*pgproto3.SASLResponse)
 	if !ok {
 		return auth.ErrMalformed
@@ -192,11 +215,13 @@ func (n *session) exchange(channel auth.Channel) error {
 	if _, _, err = e.Next(nil); err != nil { // PostgreSQL's client does not answer the last message
 		return err
 	}
+
 	n.identity = e.Identity()
 	n.watch = n.identity.Watch(n.conn, func(cause error) {
 		n.askToEnd(cause.Error())
 		n.interrupt()
 	})
+
 	n.send(&pgproto3.AuthenticationSASLFinal{Data: challenge})
 	return nil
 }
@@ -225,28 +250,35 @@ func (n *session) open() error {
 			}
 		}
 	}
+
 	if n.database == mailview.PostgreSQLDatabase {
 		n.alias, n.database = n.database, storage.MailDatabase
 		n.settings[mailview.DialectSetting] = string(pgsql.PostgreSQL)
 	}
+
 	if err := checkSetting("trivet.dialect", n.settings["trivet.dialect"]); err != nil {
 		return err
 	}
+
 	n.readsMail = n.settings[mailview.Setting] != "off"
 	if err := n.watch.RequireDatabase(n.server.ctx, n.sqlUser(), n.database); err != nil {
 		return err
 	}
+
 	sql, err := n.openSQL(consistency)
 	if err != nil {
 		return err
 	}
+
 	n.attach(sql)
 	if err := n.establish(n.server.ctx); err != nil {
 		sql.Close()
 		return err
 	}
+
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	n.shown = activity{user: n.user, database: n.databaseAlias(), application: n.settings["application_name"], client: n.conn.RemoteAddr(), status: 'I', connected: time.Now()}
 	if !n.server.cfg.Trusted {
 		n.shown.user = n.identity.Address
@@ -264,7 +296,9 @@ func (n *session) attach(sql storage.SQLSession) {
 	n.executor.tx.context.Session = sessionName(n.pid)
 	n.executor.tx.context.Locks = map[string]int{}
 	n.setConstants()
-	n.statements, n.portals, n.cursors = map[string]*statement{}, map[string]*portal{}, map[string]*cursor{}
+	n.statements = map[string]*statement{}
+	n.portals = map[string]*portal{}
+	n.cursors = map[string]*cursor{}
 }
 
 func (n *session) setConstants() {
@@ -294,15 +328,18 @@ func (n *session) reported() map[string]string {
 	if n.identity.Admin || n.server.cfg.Trusted {
 		admin = "on"
 	}
+
 	all := map[string]string{
 		"server_version": serverVersion, "server_encoding": "UTF8", "TimeZone": n.zoneName(),
 		"integer_datetimes": "on", "standard_conforming_strings": "on",
 		"is_superuser": admin, "session_authorization": n.user,
 		"trivet_version": n.server.cfg.Version,
 	}
+
 	for _, name := range announced {
 		all[name] = n.announcedValue(name)
 	}
+
 	if n.databaseIsPostgreSQL() {
 		all["trivet.dialect"] = string(pgsql.PostgreSQL)
 	}

@@ -49,6 +49,7 @@ func runScripts(t *testing.T, cases map[string]scriptCase) {
 				t.Errorf("%s: %q is not in\n%s", name, want, out)
 			}
 		}
+
 		if strings.Count(out, "ERROR") != strings.Count(fmt.Sprint(c.want), "ERROR") {
 			t.Errorf("%s: other errors than %q in\n%s", name, c.want, out)
 		}
@@ -155,6 +156,7 @@ func TestBinaryCopyThatBreaksOff(t *testing.T) {
 	f := newFixture(t)
 	c := f.open("")
 	f.must(c.Exec(t.Context(), "CREATE TABLE t (a text)"))
+
 	const row = "\x00\x01\x00\x00\x00\x01a"
 	start := string(binaryHeader) + row
 	for name, data := range map[string]io.Reader{

@@ -26,9 +26,11 @@ func withMail(t *testing.T, dialect string) (f *fixture, ann, bob *pgx.Conn) {
 			Content:    mail.Content(raw),
 			Recipients: []int64{must(f.store.AccountByAddress(t.Context(), m[0]+"@example.org")).ID}}))
 	}
+
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "own"))
 	ann, bob = f.open(""), must(f.connect("bob", "shop", ""))
 	t.Cleanup(func() { bob.Close(t.Context()) })
+
 	f.must(ann.Exec(t.Context(), `CREATE TABLE customer (email text PRIMARY KEY, note text);
 		CREATE TABLE log (line text); INSERT INTO customer VALUES ('cy@far.test', ''), ('ed@far.test', '')`))
 	return f, ann, bob
@@ -39,6 +41,7 @@ func TestMailInPostgreSQL(t *testing.T) {
 	f, _, _ := withMail(t, "sqlite")
 	ann := must(f.connect("ann", "mail", "options=-cmail.dialect=postgresql"))
 	defer ann.Close(t.Context())
+
 	expectValues(t, ann, [][2]string{
 		{"SELECT count(*) FROM message WHERE subject ILIKE 'FOR %' AND received > now() - interval '1 day'", "2"},
 		{"SELECT count(*) FROM message WHERE subject LIKE 'FOR %'", "0"},
@@ -51,9 +54,11 @@ func TestMailInPostgreSQL(t *testing.T) {
 		{"SELECT * FROM missing", "42P01"},
 		{"SET mail.dialect = sqlite", "55P02"},
 	})
+
 	for _, view := range storage.MailViews() {
 		f.must(ann.Exec(t.Context(), "SELECT * FROM "+view.Name))
 	}
+
 	for _, sql := range []string{"DELETE FROM message", "DROP VIEW thread", "CREATE TABLE t (n int)",
 		"CREATE TEMP TABLE t (n int)", "NOTIFY others"} {
 		if _, err := ann.Exec(t.Context(), sql); err == nil {
@@ -83,21 +88,26 @@ func TestJoinMail(t *testing.T) {
 				{"INSERT INTO log SELECT subject FROM mail.message", ""},
 				{"BEGIN; INSERT INTO log " + join, ""},
 			})
+
 			expectValues(t, bob, [][2]string{{join, "ed@far.test"}, {"INSERT INTO log " + join, ""}})
 			expectValues(t, ann, [][2]string{{join, "cy@far.test"}, {"COMMIT", ""}})
+
 			got := brief(ann.PgConn(), "SELECT line FROM log ORDER BY 1")
 			if got != "cy@far.test, ed@far.test, for ann, for ann" {
-				t.Errorf("copied %s", got)
+				t.Errorf("copied %s, want cy@far.test, ed@far.test, for ann, for ann", got)
 			}
+
 			for _, sql := range []string{"DELETE FROM mail.message", "DROP TABLE mail.message",
 				"UPDATE mail.message SET subject = ''", "ALTER TABLE mail.message RENAME TO x"} {
 				if _, err := ann.Exec(t.Context(), sql); err == nil {
 					t.Errorf("%s succeeds", sql)
 				}
 			}
+
 			for _, view := range storage.MailViews() {
 				f.must(ann.Exec(t.Context(), "SELECT * FROM mail."+view.Name))
 			}
+
 			var received time.Time
 			var seen bool
 			err := ann.QueryRow(t.Context(), "SELECT received, seen FROM mail.message WHERE from_address = $1",
@@ -105,6 +115,7 @@ func TestJoinMail(t *testing.T) {
 			if err != nil || received.IsZero() || seen {
 				t.Errorf("typed columns: %v %v %v", received, seen, err)
 			}
+
 			expectValues(t, f.open("mail.views=off"), [][2]string{{"SET mail.views = on; " + join, "42501"}})
 		})
 	}
@@ -172,6 +183,7 @@ func TestStoredSQLReadsNoMail(t *testing.T) {
 				t.Errorf("%s: %q: %v", dialect, c, err)
 			}
 		}
+
 		expectValues(t, ann, [][2]string{{"SELECT count(*) FROM log", "0"}})
 	}
 }
@@ -184,6 +196,7 @@ func TestJoinLooksMailUp(t *testing.T) {
 		CREATE TABLE o (id serial PRIMARY KEY, customer int, state text);
 		INSERT INTO c VALUES (1, 'cy@far.test'); INSERT INTO o VALUES (1, 1, 'open')`))
 	const open = " JOIN o ON customer = c.id WHERE state = 'open' AND mailbox = 'INBOX' AND received > '2020-01-01'"
+
 	// The plan lists a view's constraints, and from_address is its column 8.
 	looksUp := regexp.MustCompile(`SCAN m [A-Z ]+0:\w+( \w+ \w)* 8 \w[^,]*$`)
 	for _, from := range []string{
@@ -197,6 +210,7 @@ func TestJoinLooksMailUp(t *testing.T) {
 			t.Errorf("%s: %s", from, plan)
 		}
 	}
+
 	const lower = "lower(from_address)"
 	for _, rest := range []string{
 		"mail.message GROUP BY " + lower + " HAVING " + lower + " > ''",
@@ -207,9 +221,10 @@ func TestJoinLooksMailUp(t *testing.T) {
 		"o LEFT JOIN (c CROSS JOIN mail.message m) ON " + lower + " > ''",
 	} {
 		if got := brief(ann.PgConn(), "SELECT "+lower+" FROM "+rest+" ORDER BY 1"); got != "cy@far.test, di@far.test" {
-			t.Errorf("%s: %s", rest, got)
+			t.Errorf("%s: %s, want cy@far.test, di@far.test", rest, got)
 		}
 	}
+
 	expectValues(t, ann, [][2]string{{"UPDATE o SET state = " + lower + " FROM c, mail.message WHERE " + lower +
 		" = email RETURNING state", "cy@far.test"}})
 }

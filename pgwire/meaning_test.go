@@ -45,17 +45,20 @@ func TestReleasedStatements(t *testing.T) {
 // INT.
 func TestReleasedParameters(t *testing.T) {
 	f := newFixture(t)
-	c, large := f.open(""), int64(1)<<40
+	c := f.open("")
+	large := int64(1) << 40
 	f.must(c.Exec(t.Context(), "CREATE TABLE t (n INT, loose, at TEXT)"))
 	f.must(c.Exec(t.Context(), "INSERT INTO t VALUES (?, ?, datetime(?, 'unixepoch'))", large, 5,
 		0))
 	f.must(c.Exec(t.Context(), "CREATE TABLE u AS SELECT * FROM t WHERE n = $1", large))
+
 	var n int64
 	err := c.QueryRow(t.Context(), "SELECT n FROM u WHERE loose = $1 AND strftime('%Y', at) = $2",
 		5, 1970).Scan(&n)
 	if err != nil || n != large {
-		t.Error(n, err)
+		t.Errorf("got %v, %v, want %v", n, err, large)
 	}
+
 	// What text in such a place would do to these programs.
 	_, err = f.open("trivet.dialect=postgresql").Exec(t.Context(), "UPDATE t SET loose = $1", 5)
 	if err == nil || !strings.Contains(err.Error(), "OID 25") {
@@ -66,11 +69,13 @@ func TestReleasedParameters(t *testing.T) {
 // TestPreparedBeforeMigration: a statement follows what another session changes, or fails with
 // 0A000 and does nothing.
 func TestPreparedBeforeMigration(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
+	f := newFixture(t)
+	ctx := t.Context()
 	c, other := f.open(""), f.open("")
 	f.must(c.Exec(ctx,
 		"CREATE TABLE t (id serial PRIMARY KEY, a text, b varchar(1), n numeric(9,1))"))
 	f.must(c.Exec(ctx, "INSERT INTO t VALUES (1, 'a', 'b', 1)"))
+
 	for _, step := range []struct{ sql, migration, arg, want string }{
 		{"SELECT * FROM t WHERE id = $1", "DROP a, ADD a text", "1", "0A000"},
 		{"DELETE FROM t WHERE id = $1 RETURNING *", "DROP a", "1", "0A000"},
@@ -88,12 +93,14 @@ func TestPreparedBeforeMigration(t *testing.T) {
 		}
 		f.must(c.Exec(ctx, "COMMIT"))
 	}
+
 	// Two schemas with one version number, of which the first was rolled back.
 	f.must(c.Exec(ctx, "BEGIN; CREATE TABLE u (a text); SELECT a FROM u; ROLLBACK"))
 	f.must(other.Exec(ctx, "CREATE TABLE u (a bool)"))
+
 	r := must(c.PgConn().Exec(ctx, "INSERT INTO u VALUES ('yes') RETURNING a").ReadAll())
 	if got := string(r[0].Rows[0][0]); got != "t" {
-		t.Errorf("a boolean is %s", got)
+		t.Errorf("a boolean is %s, want t", got)
 	}
 }
 
@@ -133,9 +140,11 @@ func TestRebuild(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
+
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "write"))
 	bob := f.opened("bob")
 	defer bob.Close(t.Context())
+
 	for _, sql := range []string{"ALTER TABLE t ALTER a DROP DEFAULT", "DROP TABLE t CASCADE"} {
 		if _, err := bob.Exec(t.Context(), sql); state(err) != "42501" {
 			t.Errorf("%s: %v", sql, err)
@@ -151,6 +160,7 @@ func TestMigrationsLoseNothing(t *testing.T) {
 		INSERT INTO t VALUES (1, 12345, '{abcde}');
 		CREATE VIEW circle AS WITH unused AS (SELECT * FROM circle) SELECT * FROM t;
 		CREATE TABLE Ä (Ö, ö); CREATE TABLE ä (x); INSERT INTO Ä VALUES (1, 2)`))
+
 	for _, step := range [][2]string{
 		{"ALTER TABLE t ALTER n TYPE varchar(3)", "22001"},
 		{"ALTER TABLE t ALTER a TYPE varchar(3)[]", "22001"},
@@ -173,6 +183,7 @@ func TestDetailOfDuplicate(t *testing.T) {
 	c := f.open("")
 	f.must(c.Exec(t.Context(), `CREATE TABLE t (a int, "B" text, CONSTRAINT once UNIQUE (a, "B"));
 		INSERT INTO t VALUES (1, 'x'), (2, 'x')`))
+
 	for sql, want := range map[string]string{
 		"INSERT INTO t VALUES ($1, 'x')":                                 "1, x",
 		"INSERT INTO t VALUES (5, 'x'), ($1 + 1, lower('X')), (1, 'x')":  "2, x",
@@ -194,7 +205,8 @@ func TestDetailOfDuplicate(t *testing.T) {
 
 func TestAdvisoryLocks(t *testing.T) {
 	f := newFixture(t)
-	a, b := f.open("").PgConn(), f.open("lock_timeout=20").PgConn()
+	a := f.open("").PgConn()
+	b := f.open("lock_timeout=20").PgConn()
 	for i, step := range []struct {
 		who       *pgconn.PgConn
 		sql, want string
@@ -216,6 +228,7 @@ func TestAdvisoryLocks(t *testing.T) {
 			t.Errorf("%d %s: %v", i, step.sql, o)
 		}
 	}
+
 	b.Close(t.Context())
 	must(a.Exec(t.Context(), "SET lock_timeout = '20s'; SELECT pg_advisory_lock(2)").ReadAll())
 }
@@ -237,9 +250,10 @@ func TestLaterProtocols(t *testing.T) {
 		client.Send(&pgproto3.StartupMessage{ProtocolVersion: test.version,
 			Parameters: map[string]string{"user": "ann@example.org", test.option: "1"}})
 		must(0, client.Flush())
+
 		got := fmt.Sprintf("%T %[1]v", must(client.Receive()))
 		if !strings.Contains(got, test.want) {
-			t.Errorf("%x: %s", test.version, got)
+			t.Errorf("%x: %s, want it to contain %v", test.version, got, test.want)
 		}
 		conn.Close()
 	}
@@ -264,6 +278,7 @@ func play(t *testing.T, steps []step) {
 		} else {
 			got = last.CommandTag.String()
 		}
+
 		if got != s.want {
 			t.Errorf("%d %s: %s (%v), not %s", i, s.sql, got, err, s.want)
 		}
@@ -282,11 +297,13 @@ func TestTimeZone(t *testing.T) {
 			"[[2]]"},
 		{c, "BEGIN; SET LOCAL TIME ZONE 'Asia/Tokyo'", "SET"},
 	})
+
 	within := c.ParameterStatus("TimeZone")
 	play(t, []step{{c, "COMMIT", "COMMIT"}})
 	if got := within + " " + c.ParameterStatus("TimeZone"); got != "Asia/Tokyo GMT-05:30" {
-		t.Errorf("the client is told %s", got)
+		t.Errorf("the client is told %s, want Asia/Tokyo GMT-05:30", got)
 	}
+
 	out, _ := f.psql(`SET TIME ZONE 'Asia/Tokyo'; CREATE TABLE t (at timestamptz);
 		CREATE VIEW v AS SELECT at::date FROM t; CREATE VIEW w AS SELECT * FROM v;
 		COPY t FROM STDIN;` +
@@ -300,8 +317,11 @@ func TestTimeZone(t *testing.T) {
 
 // TestPlainInt: an INT of a table of SQLite's is an int4 until it holds more, and loses no digit.
 func TestPlainInt(t *testing.T) {
-	f, ctx := newFixture(t), t.Context()
-	c, large := f.open(""), int64(1)<<40
+	f := newFixture(t)
+	ctx := t.Context()
+	c := f.open("")
+	large := int64(1) << 40
+
 	described := func(c *pgx.Conn, want string) {
 		t.Helper()
 		const sql = "SELECT * FROM t"
@@ -311,6 +331,7 @@ func TestPlainInt(t *testing.T) {
 			t.Errorf("%v and %v, not %s", o, simple, want)
 		}
 	}
+
 	f.must(c.Exec(ctx, "CREATE TABLE t (n INT, m INT, b BIGINT); INSERT INTO t VALUES (1, 1, 1)"))
 	described(c, "[integer integer bigint]")
 	var n int64
@@ -318,9 +339,11 @@ func TestPlainInt(t *testing.T) {
 	must(0, last())
 	must(0, f.open("").QueryRow(ctx, "INSERT INTO t (n) VALUES ($1) RETURNING n", large).Scan(&n))
 	described(f.open(""), "[bigint integer bigint]")
+
 	if first, second := last(), last(); state(first) != "22003" || second != nil || n != large {
 		t.Errorf("prepared before: %v, then %v %d", first, second, n)
 	}
+
 	described(c, "[bigint integer bigint]")
 	play(t, []step{{c.PgConn(), "UPDATE t SET m = n; SELECT m FROM t", "[[1] [1099511627776]]"}})
 }

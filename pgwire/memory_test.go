@@ -24,6 +24,7 @@ func TestGoMemoryIsCounted(t *testing.T) {
 	f.must(c.Exec(t.Context(), "CREATE TABLE t (id serial PRIMARY KEY, doc jsonb)"))
 	f.must(c.Exec(t.Context(), `INSERT INTO t VALUES (1, '[' || repeat('{"a":1},', 50000) || '2]')`))
 	spendSharedMemory(t)
+
 	for sql, want := range map[string]string{
 		"SELECT 1 WHERE 1 IN (" + strings.Repeat("1,", 60000) + "1)":            "53200",
 		"SELECT length((doc || '[]')::text) FROM t":                             "53200",
@@ -55,6 +56,7 @@ func TestLargeCallsWaitForEachOther(t *testing.T) {
 			}
 		})
 	}
+
 	readers.Wait()
 	_, err := f.open("").Exec(t.Context(), `SELECT pg_jsonb('[' || repeat('{"":0},', 900000) || '1]')`)
 	if state(err) != "53200" || !strings.Contains(err.Error(), "256 MiB") {
@@ -65,6 +67,7 @@ func TestLargeCallsWaitForEachOther(t *testing.T) {
 func TestLargeRowArrivesWhole(t *testing.T) {
 	c := newFixture(t).open("")
 	var text, empty string
+
 	var null *string
 	var list []int64
 	err := c.QueryRow(t.Context(), `SELECT repeat('a', 2000000), NULL::text, '', array_agg(n)

@@ -22,6 +22,7 @@ func (e *executor) currentSchemas(implicit bool) []string {
 	if e.n.dumping() {
 		searched = withExtensions(s)
 	}
+
 	if implicit {
 		return append([]string{"pg_catalog"}, searched...)
 	}

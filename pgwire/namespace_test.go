@@ -17,9 +17,11 @@ import (
 func TestSessionsFollowTheirSearchPaths(t *testing.T) {
 	t.Parallel()
 	f := newFixtureIn(t, "postgresql")
-	plain, tenant := f.open(""), f.open("search_path=tenant,public")
+	plain := f.open("")
+	tenant := f.open("search_path=tenant,public")
 	f.must(plain.Exec(t.Context(), "CREATE TABLE t AS SELECT 'public' AS place"))
 	must(tenant.Prepare(t.Context(), "place", "SELECT place FROM t"))
+
 	expect := func(want string) {
 		t.Helper()
 		var got string
@@ -27,6 +29,7 @@ func TestSessionsFollowTheirSearchPaths(t *testing.T) {
 			t.Errorf("want %s, got %q, %v", want, got, err)
 		}
 	}
+
 	expect("public")
 	expectValues(t, tenant, [][2]string{{"SELECT current_schema()", "public"}})
 	f.must(plain.Exec(t.Context(), "CREATE SCHEMA tenant; CREATE TABLE tenant.t AS SELECT 'tenant' AS place"))
@@ -38,6 +41,7 @@ func TestSessionsFollowTheirSearchPaths(t *testing.T) {
 	expect("tenant")
 	f.must(plain.Exec(t.Context(), "DROP SCHEMA tenant CASCADE"))
 	expect("public")
+
 	expectValues(t, plain, [][2]string{
 		{"CREATE SCHEMA AUTHORIZATION CURRENT_USER; SELECT current_schema()", "ann@example.org"},
 		{`SELECT * FROM "trivet:public:trivet_sequence"`, "42939"},
@@ -51,6 +55,7 @@ func TestViolationNamesItsSchema(t *testing.T) {
 	c := newFixtureIn(t, "postgresql").open("")
 	expectValues(t, c, [][2]string{{`CREATE SCHEMA app; CREATE TABLE app.t (id int PRIMARY KEY,
 		u int UNIQUE CHECK (u > 0), up int REFERENCES app.t); INSERT INTO app.t VALUES (1, 1), (2, 2)`, ""}})
+
 	for change, want := range map[string]string{
 		"id = 1":    "app t t_pkey Key (id)=(1) already exists.",
 		"u = u - 1": "app t t_u_key Key (u)=(1) already exists.",
@@ -81,12 +86,14 @@ func TestSchemaOfAnEarlierRelease(t *testing.T) {
 	f.server.cfg.Databases = store
 	c := f.open("")
 	store.level.Store(namespace.Level - 1)
+
 	expectValues(t, c, [][2]string{
 		{"CREATE SCHEMA wiki; CREATE TABLE wiki.page (id serial); CREATE VIEW wiki.pages AS SELECT * FROM page", ""},
 		{"CREATE SCHEMA other", "0A000"},
 		{"CREATE TABLE page (id int)", "0A000"},
 		{"ALTER TABLE page SET SCHEMA public", "0A000"},
 	})
+
 	store.level.Store(namespace.Level)
 	expectValues(t, c, [][2]string{
 		{"INSERT INTO page DEFAULT VALUES RETURNING id", "1"},
@@ -105,6 +112,7 @@ func TestFeedNamesTheSchema(t *testing.T) {
 	f.must(c.Exec(t.Context(), "CREATE SCHEMA app; CREATE TABLE t (ok bool); CREATE TABLE app.t (ok bool)"))
 	from := must(f.store.SetDatabaseFeed(t.Context(), "shop", true))
 	f.must(c.Exec(t.Context(), "INSERT INTO t VALUES (false); INSERT INTO app.t VALUES (true)"))
+
 	changes := must(f.store.DatabaseChanges(t.Context(), storage.SQLUser{Operator: true}, "shop", from.Version))
 	for _, want := range []string{`"table":"t"`, `"table":"app.t"`, `"ok":true`} {
 		if !strings.Contains(string(changes[0].Rows), want) {

@@ -38,15 +38,18 @@ func (n *session) provideNotifications(ctx context.Context) error {
 	if _, err := n.sql.Describe(ctx, "SELECT 1 FROM "+sqlfunc.NotificationTable); database.StateOf(err) != "42P01" {
 		return err
 	}
+
 	own, err := n.server.openOwn(ctx, n.database, storage.ConsistencySession)
 	if err != nil {
 		return err
 	}
 	defer own.Close()
+
 	var steps []storage.SQLStatement
 	for _, sql := range sqlfunc.NotificationSchema {
 		steps = append(steps, storage.SQLStatement{SQL: sql})
 	}
+
 	_, err = own.Transaction(ctx, steps)
 	n.executor.schema = nil
 	return err
@@ -59,6 +62,7 @@ func (s *Server) lastNotification(ctx context.Context, name string, c storage.Co
 		return 0, err
 	}
 	defer own.Close()
+
 	rows, err := own.Inspect(ctx,
 		storage.SQLStatement{SQL: "SELECT ifnull(max(rowid), 0) FROM " + sqlfunc.NotificationTable})
 	if err != nil {
@@ -72,10 +76,12 @@ func (s *Server) watch(n *session, on bool) {
 	all := &s.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	if !on {
 		delete(all.listeners[n.database], n)
 		return
 	}
+
 	if all.listeners[n.database] == nil {
 		all.listeners[n.database] = map[*session]bool{}
 		go s.wakeListeners(n.database)
@@ -87,11 +93,13 @@ func (s *Server) watch(n *session, on bool) {
 func (s *Server) wakeListeners(name string) {
 	tick := time.NewTicker(notificationPoll)
 	defer tick.Stop()
+
 	for range tick.C {
 		listeners := s.listenersOf(name)
 		if listeners == nil {
 			return
 		}
+
 		last, _ := s.lastNotification(s.ctx, name, storage.ConsistencyLocal) // on an error, try again
 		for _, n := range listeners {
 			if n.listener.read.Load() < last {
@@ -106,6 +114,7 @@ func (s *Server) listenersOf(name string) []*session {
 	all := &s.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	if len(all.listeners[name]) == 0 {
 		delete(all.listeners, name)
 	}
@@ -117,8 +126,10 @@ func (s *Server) pruneNotifications(name string) {
 	all := &s.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	_, running := all.pruning[name]
-	if all.pruning[name] = true; !running {
+	all.pruning[name] = true
+	if !running {
 		go func() {
 			for s.pruneAgain(name) {
 				if err := s.prune(name); err != nil && s.ctx.Err() == nil {
@@ -135,8 +146,10 @@ func (s *Server) pruneAgain(name string) bool {
 	all := &s.notifications
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	again := all.pruning[name]
-	if all.pruning[name] = false; !again {
+	all.pruning[name] = false
+	if !again {
 		delete(all.pruning, name)
 	}
 	return again
@@ -153,16 +166,19 @@ func (s *Server) prune(name string) error {
 	if err != nil {
 		return err
 	}
+
 	own, err := s.openOwn(s.ctx, name, storage.ConsistencySession)
 	if err != nil {
 		return err
 	}
 	defer own.Close()
+
 	select {
 	case <-time.After(notificationLife):
 	case <-s.ctx.Done():
 		return nil
 	}
+
 	for {
 		in := storage.SQLStatement{SQL: deleteNotifications, Args: []storage.SQLValue{last}}
 		if done, _, err := own.Run(s.ctx, in, &storage.SQLRows{}); err != nil || done.Changed == 0 {

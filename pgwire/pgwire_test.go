@@ -53,22 +53,27 @@ func newFixtureWithin(t *testing.T, cfg Config, limits storage.SQLLimits) *fixtu
 	if _, err := store.CreateDomain(ctx, "example.org"); err != nil {
 		t.Fatal(err)
 	}
+
 	verifier, err := auth.NewVerifier(password)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range []string{"ann", "bob"} {
 		if _, err := store.CreateAccount(ctx, storage.NewAccount{Address: name + "@example.org", Verifier: verifier}); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	if _, err := store.CreateDatabase(ctx, "shop", "ann@example.org", 0); err != nil {
 		t.Fatal(err)
 	}
+
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cfg.Databases, cfg.Auth, cfg.TLS, cfg.Version = store, auth.NewAuthenticator(store, auth.Config{}), selfSigned(t), "test"
 	server := New(cfg)
 	go server.Serve(l)
@@ -77,6 +82,7 @@ func newFixtureWithin(t *testing.T, cfg Config, limits storage.SQLLimits) *fixtu
 		defer cancel()
 		server.Shutdown(ctx)
 	})
+
 	return &fixture{t, store, l.Addr().String(), server}
 }
 
@@ -85,6 +91,7 @@ func selfSigned(t *testing.T) *tls.Config {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "localhost"}, DNSNames: []string{"localhost"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
@@ -105,6 +112,7 @@ func (f *fixture) open(options string) *pgx.Conn {
 	if err != nil {
 		f.t.Fatal(err)
 	}
+
 	f.t.Cleanup(func() { c.Close(context.Background()) })
 	return c
 }
@@ -133,28 +141,34 @@ func TestPgx(t *testing.T) {
 			blob := []byte{0, 1}
 			f.must(c.Exec(ctx, "DROP TABLE IF EXISTS p"))
 			f.must(c.Exec(ctx, "CREATE TABLE p (id INTEGER PRIMARY KEY, n TEXT, x REAL, b BLOB, ok BOOLEAN)"))
+
 			var id int64
 			if err := c.QueryRow(ctx, "INSERT INTO p (n, x, b, ok) VALUES ($1, $2, $3, $4) RETURNING id", "héé", 1.5, []byte{0, 1}, true).Scan(&id); err != nil || id != 1 {
-				t.Fatal(id, err)
+				t.Fatalf("got %v, %v, want 1", id, err)
 			}
+
 			tag, err := c.Exec(ctx, "UPDATE p SET x = x * 2 WHERE id = $1", id)
 			if err != nil || tag.String() != "UPDATE 1" {
 				t.Fatal(tag, err)
 			}
+
 			var n string
 			var x float64
 			var b []byte
 			var ok bool
+
 			var count int64
 			var null *string
 			err = c.QueryRow(ctx, "SELECT n, x, b, ok, count(*) OVER () AS c, NULL FROM p WHERE id = $1 LIMIT $2", id, 1).Scan(&n, &x, &b, &ok, &count, &null)
 			if err != nil || n != "héé" || x != 3 || !bytes.Equal(b, blob) || !ok || count != 1 || null != nil {
 				t.Fatal(n, x, b, ok, count, err)
 			}
+
 			tx, err := c.Begin(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			f.must(tx.Exec(ctx, "INSERT INTO p (n) VALUES ('in tx')"))
 			if _, err := tx.Exec(ctx, "INSERT INTO missing VALUES (1)"); state(err) != "42P01" {
 				t.Fatal(err)
@@ -165,12 +179,13 @@ func TestPgx(t *testing.T) {
 			if err := tx.Rollback(ctx); err != nil {
 				t.Fatal(err)
 			}
+
 			copied, err := c.CopyFrom(ctx, pgx.Identifier{"p"}, []string{"n", "x"}, pgx.CopyFromRows([][]any{{"a", 1.0}, {"b\tc\n", nil}}))
 			if err != nil || copied != 2 {
-				t.Fatal(copied, err)
+				t.Fatalf("got %v, %v, want 2", copied, err)
 			}
 			if err := c.QueryRow(ctx, "SELECT count(*) FROM p").Scan(&count); err != nil || count != 3 {
-				t.Fatal(count, err)
+				t.Fatalf("got %v, %v, want 3", count, err)
 			}
 		})
 	}
@@ -185,6 +200,7 @@ func TestLoginIsRefused(t *testing.T) {
 		"a database of another": {"bob", "shop", "", "3D000"},
 		"a consistency":         {"ann", "shop", "options='-c trivet.consistency=x'", "22023"},
 	}
+
 	for name, test := range tests {
 		if c, err := f.connect(test.user, test.database, test.options); err == nil {
 			c.Close(context.Background())
@@ -201,6 +217,7 @@ func TestTooManyConnections(t *testing.T) {
 	if _, err := f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "read"); err != nil {
 		t.Fatal(err)
 	}
+
 	first := f.open("")
 	f.open("")
 	for _, name := range []string{"ann", "Ann"} {
@@ -208,11 +225,14 @@ func TestTooManyConnections(t *testing.T) {
 			t.Errorf("a third one of %s: %v", name, err)
 		}
 	}
+
 	third := f.opened("bob")
 	defer third.Close(t.Context())
+
 	if _, err := f.connect("bob", "shop", ""); state(err) != "53300" {
 		t.Errorf("a fourth one: %v", err)
 	}
+
 	first.Close(t.Context())
 	again := f.opened("ann")
 	again.Close(t.Context())
@@ -238,22 +258,27 @@ func TestTransactionStates(t *testing.T) {
 	f.must(a.Exec(ctx, "BEGIN ISOLATION LEVEL SERIALIZABLE READ WRITE"))
 	f.must(a.Exec(ctx, "SELECT count(*) FROM t; INSERT INTO t VALUES (1)"))
 	f.must(b.Exec(ctx, "INSERT INTO t VALUES (2)"))
+
 	if _, err := a.Exec(ctx, "COMMIT"); state(err) != "40001" {
 		t.Fatalf("a conflict: %v", err)
 	}
+
 	f.must(a.Exec(ctx, "INSERT INTO t VALUES (3); INSERT INTO t VALUES (4)"))
 	if _, err := a.Exec(ctx, "INSERT INTO t VALUES (5); INSERT INTO nowhere VALUES (6)"); state(err) != "42P01" {
 		t.Fatal(err)
 	}
+
 	var sum int64
 	if err := b.QueryRow(ctx, "SELECT sum(n) FROM t").Scan(&sum); err != nil || sum != 9 {
 		t.Fatalf("several statements are not one transaction: %d %v", sum, err)
 	}
+
 	f.must(a.Exec(ctx, "BEGIN"))
 	f.must(a.Exec(ctx, "SAVEPOINT s"))
 	if _, err := a.Exec(ctx, "INSERT INTO nowhere VALUES (6)"); state(err) != "42P01" {
 		t.Fatal(err)
 	}
+
 	f.must(a.Exec(ctx, "ROLLBACK TO s"))
 	f.must(a.Exec(ctx, "INSERT INTO t VALUES (7)"))
 	f.must(a.Exec(ctx, "COMMIT"))
@@ -288,7 +313,8 @@ func TestStalledClientIsDisconnected(t *testing.T) {
 			rows.NextResult()
 			time.Sleep(writeTime + time.Second)
 
-			if err := rows.Close(); !c.IsClosed() || ctx.Err() != nil {
+			err := rows.Close()
+			if !c.IsClosed() || ctx.Err() != nil {
 				t.Errorf("a row of %d bytes: got %v, want the end of the connection", size, err)
 			}
 		})
@@ -322,6 +348,7 @@ func TestCancel(t *testing.T) {
 	await.True(t, "the statement runs", func() bool { // an earlier request would cancel nothing
 		return brief(watcher, "SELECT query FROM pg_stat_activity WHERE pid <> pg_backend_pid()") == endless
 	})
+
 	if err := c.PgConn().CancelRequest(context.Background()); err != nil {
 		t.Fatal(err)
 	}
@@ -337,24 +364,28 @@ func TestCopy(t *testing.T) {
 	c := f.open("")
 	f.must(c.Exec(ctx, "CREATE TABLE t (a TEXT, b INTEGER, c BLOB)"))
 	text := "x\\ty\t1\t\\\\x00ff\nback\\\\slash\t\\N\t\\N\n"
+
 	tag, err := c.PgConn().CopyFrom(ctx, strings.NewReader(text), "COPY t FROM STDIN")
 	if err != nil || tag.String() != "COPY 2" {
 		t.Fatal(tag, err)
 	}
+
 	var out bytes.Buffer
 	if _, err := c.PgConn().CopyTo(ctx, &out, "COPY t TO STDOUT"); err != nil || out.String() != text {
-		t.Fatalf("%q %v", out.String(), err)
+		t.Fatalf("%q %v, want %v", out.String(), err, text)
 	}
+
 	out.Reset()
 	if _, err := c.PgConn().CopyTo(ctx, &out, "COPY (SELECT a, b FROM t ORDER BY b) TO STDOUT WITH (FORMAT csv, HEADER)"); err != nil || out.String() != "a,b\nback\\slash,\nx\ty,1\n" {
-		t.Fatalf("%q %v", out.String(), err)
+		t.Fatalf("%q %v, want %q", out.String(), err, "a,b\nback\\slash,\nx\ty,1\n")
 	}
 	if _, err := c.PgConn().CopyFrom(ctx, strings.NewReader("1,2\n1,2,3,4\n"), "COPY t (a, b) FROM STDIN (FORMAT csv)"); state(err) != "22P04" {
 		t.Fatal(err)
 	}
+
 	var count int64
 	if err := c.QueryRow(ctx, "SELECT count(*) FROM t").Scan(&count); err != nil || count != 2 {
-		t.Fatalf("a COPY that failed left rows: %d %v", count, err)
+		t.Fatalf("a COPY that failed left rows: %d %v, want 2", count, err)
 	}
 }
 
@@ -368,9 +399,11 @@ func TestHostileMessages(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		conn.SetDeadline(time.Now().Add(5 * time.Second))
 		conn.Write(data)
 		conn.(*net.TCPConn).CloseWrite()
+
 		answer := make([]byte, 4096)
 		n, _ := conn.Read(answer)
 		if bytes.Contains(answer[:n], []byte{'R', 0, 0, 0, 8, 0, 0, 0, 0}) {
@@ -378,6 +411,7 @@ func TestHostileMessages(t *testing.T) {
 		}
 		conn.Close()
 	}
+
 	f.must(f.open("").Exec(context.Background(), "SELECT 1"))
 }
 
@@ -391,6 +425,7 @@ func TestPsql(t *testing.T) {
 		}
 		return out
 	}
+
 	run(`CREATE TABLE t (id INTEGER PRIMARY KEY, a TEXT);
 CREATE TABLE o (id INTEGER PRIMARY KEY, t INTEGER NOT NULL REFERENCES t (id) ON DELETE CASCADE, note TEXT DEFAULT 'x', UNIQUE (t, note));
 CREATE INDEX oi ON o (note);
@@ -421,6 +456,7 @@ INSERT INTO t (a) VALUES ('y');`)
 		"SELECT 'a'::text || '1'::varchar(3), '\\x01ff'::bytea, '5'::int + 1;":                  {"a1", `\x01ff`, "6"},
 		"SELECT a FROM t;": {"Y"},
 	}
+
 	for script, wants := range tests {
 		out := run(script)
 		for _, want := range wants {

@@ -60,17 +60,21 @@ func ask(c *pgconn.PgConn, sql string, args [][]byte, format int16) (o outcome) 
 	if err != nil {
 		return outcome{state: state(err), err: err}
 	}
+
 	r := c.ExecPrepared(ctx, "", args, nil, []int16{format}).Read()
 	if r.Err != nil {
 		return outcome{state: state(r.Err), err: r.Err}
 	}
+
 	o.state = r.CommandTag.String()
 	for _, oid := range d.ParamOIDs {
 		o.params = append(o.params, types.Of(types.OID(oid)))
 	}
+
 	for _, f := range d.Fields {
 		o.columns = append(o.columns, types.Of(types.OID(f.DataTypeOID)))
 	}
+
 	for _, values := range r.Rows {
 		row := make([]any, len(values))
 		for i, v := range values {
@@ -80,6 +84,7 @@ func ask(c *pgconn.PgConn, sql string, args [][]byte, format int16) (o outcome) 
 				row[i] = string(v)
 			}
 		}
+
 		o.rows = append(o.rows, row)
 	}
 	return o
@@ -115,7 +120,8 @@ func (y tally) sameType(a, b types.Type) bool {
 }
 
 func (y tally) sameValue(a, b any, t types.Type) bool {
-	switch x, z := types.Float(a), types.Float(b); {
+	x, z := types.Float(a), types.Float(b)
+	switch {
 	case a == b || a == nil || b == nil:
 		return a == b
 	case t.IsJSON():
@@ -158,7 +164,9 @@ func (y tally) script(t *testing.T, ours, theirs *pgconn.PgConn, name string) {
 		for arg := range strings.FieldsFuncSeq(with, func(r rune) bool { return r == '|' }) {
 			args = append(args, []byte(arg))
 		}
-		got, want := ask(ours, sql, args, formatText), ask(theirs, sql, args, formatText)
+
+		got := ask(ours, sql, args, formatText)
+		want := ask(theirs, sql, args, formatText)
 		answered := strings.HasSuffix(reason, " refused") && got.err == nil
 		if y.same(got, want) == y.accept(reason, differs) || want.state == "42601" || answered {
 			t.Errorf("%s (expected to differ: %v)\nours:   %v\ntheirs: %v", line, differs, got,
@@ -199,6 +207,7 @@ func (g *generator) expand(kind string, depth int) string {
 		}
 		form = "(" + form + ")"
 	}
+
 	return hole.ReplaceAllStringFunc(strings.ReplaceAll(form, "<T", "<"+other),
 		func(hole string) string {
 			kind, untyped := strings.CutSuffix(strings.Trim(hole, "<>"), "?")
@@ -213,11 +222,16 @@ func (g *generator) expand(kind string, depth int) string {
 }
 
 func (y tally) random(t *testing.T, ours, theirs *pgconn.PgConn, seed uint64, count int) {
-	g, wrong, refused := newGenerator(seed), 0, 0
+	g := newGenerator(seed)
+	wrong := 0
+	refused := 0
 	for i := 0; i < count && wrong < 25; i++ {
 		g.args = nil
-		sql, format := g.expand("statement", 3), int16(i%2)
-		got, want := ask(ours, sql, g.args, format), ask(theirs, sql, g.args, format)
+		sql := g.expand("statement", 3)
+		format := int16(i % 2)
+		got := ask(ours, sql, g.args, format)
+
+		want := ask(theirs, sql, g.args, format)
 		if want.err != nil {
 			refused++
 		}
@@ -226,6 +240,7 @@ func (y tally) random(t *testing.T, ours, theirs *pgconn.PgConn, seed uint64, co
 			t.Errorf("%s %q\nours:   %v\ntheirs: %v", sql, g.args, got, want)
 		}
 	}
+
 	if refused > count/20 {
 		t.Errorf("PostgreSQL refuses %d of %d statements, so they show little", refused, count)
 	}
@@ -240,16 +255,19 @@ func (y tally) dumps(t *testing.T, p *peer) {
 		CREATE INDEX ON child (lower(s)); INSERT INTO child (t) VALUES (1);
 		CREATE VIEW v AS SELECT c.*, t.d + 1 AS day FROM child c JOIN t ON t.id = c.t`).ReadAll())
 	for _, form := range []string{"--format=plain", "--inserts"} {
-		f, dump := newFixture(t), must(need.Command(t, p.Bin+"/pg_dump", form, p.Address).Output())
+		f := newFixture(t)
+		dump := must(need.Command(t, p.Bin+"/pg_dump", form, p.Address).Output())
 		if out, err := f.psql(string(dump), "-1q", "-v", "ON_ERROR_STOP=1", "-f", "-"); err != nil {
 			t.Fatalf("%s: %v\n%s", form, err, out)
 		}
+
 		ours := f.open("").PgConn()
 		for _, sql := range []string{"SELECT * FROM t ORDER BY id", "SELECT * FROM v",
 			"INSERT INTO t DEFAULT VALUES RETURNING id", "SELECT nextval('free')",
 			"INSERT INTO child DEFAULT VALUES RETURNING *",
 			"DELETE FROM t WHERE id = 1", "DELETE FROM t WHERE id > 4"} {
-			got, want := ask(ours, sql, nil, formatText), ask(p.conn, sql, nil, formatText)
+			got := ask(ours, sql, nil, formatText)
+			want := ask(p.conn, sql, nil, formatText)
 			if !y.same(got, want) {
 				t.Errorf("%s: %s\nours:   %v\ntheirs: %v", form, sql, got, want)
 			}
@@ -262,21 +280,25 @@ func (y tally) dumps(t *testing.T, p *peer) {
 func TestBesidePostgreSQL(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	p, accepted := startPostgres(t), tally{}
+	p := startPostgres(t)
+	accepted := tally{}
 	f := newFixture(t)
 	ours := f.open("").PgConn()
 	accepted.script(t, ours, p.conn, "queries.sql")
 	count := int(max(types.Int(os.Getenv("TRIVET_PG_STATEMENTS")), 2000))
 	accepted.random(t, ours, p.conn, 1, count*2/3)
 	accepted.random(t, f.open("trivet.dialect=postgresql").PgConn(), p.conn, 2, count/3)
+
 	for i, zone := range []string{"Europe/Berlin", "America/St_Johns"} {
 		must(p.conn.Exec(t.Context(), "SET TIME ZONE '"+zone+"'").ReadAll())
 		accepted.random(t, f.open("timezone="+zone).PgConn(), p.conn, uint64(3+i), count/4)
 	}
+
 	accepted.script(t, ours, p.conn, "zones.sql")
 	accepted.script(t, ours, p.conn, "sequences.sql")
 	accepted.script(t, ours, p.conn, "migrations.sql")
 	accepted.dumps(t, p)
+
 	for reason, count := range accepted {
 		t.Logf("%5d × %s", count, reason)
 	}
@@ -287,14 +309,18 @@ func TestBesidePostgreSQL(t *testing.T) {
 func TestExactlyBesidePostgreSQL(t *testing.T) {
 	t.Parallel()
 	need.FullRun(t)
-	ours, theirs := newFixtureIn(t, "postgresql").open("").PgConn(), startPostgres(t).conn
+
+	ours := newFixtureIn(t, "postgresql").open("").PgConn()
+	theirs := startPostgres(t).conn
 	both := func(sql string) {
 		must(ours.Exec(t.Context(), sql).ReadAll())
 		must(theirs.Exec(t.Context(), sql).ReadAll())
 	}
+
 	for _, sql := range lines("testdata/postgresql/queries.sql")[:4] { // the tables and their rows
 		both(sql)
 	}
+
 	count := int(max(types.Int(os.Getenv("TRIVET_PG_STATEMENTS")), 1500))
 	for i, zone := range []string{"UTC", "Europe/Berlin", "America/St_Johns"} {
 		both("SET TIME ZONE '" + zone + "'")

@@ -25,6 +25,7 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	stray := !first && syntax.Verb(sql) != "" && !triggerVerbs.Has(syntax.Verb(sql))
 	sql, n.pending = n.pending+sql, ""
 	s, rest := n.nextStatement(sql)
+
 	switch open := s.Open && !n.databaseIsPostgreSQL(); {
 	case open && stray:
 		return &storage.SQLError{State: "42601", Hint: "end its body with END;",
@@ -41,9 +42,11 @@ func (n *session) simple(ctx context.Context, sql string) error {
 	case n.databaseIsPostgreSQL() || !n.hasStatement(rest) || n.sql.Status() != 'I' || !oneTransaction(sql):
 		return n.script(ctx, sql, s)
 	}
+
 	if err := n.in(ctx).do("BEGIN"); err != nil {
 		return err
 	}
+
 	err := n.script(ctx, sql, s)
 	return n.in(ctx).end(err)
 }
@@ -94,10 +97,12 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 	tag string, err error) {
 	ctx, cancel := n.limited(ctx)
 	defer cancel()
+
 	n.recordQuery(s.Source)
 	if s, err = n.expand(s); err != nil {
 		return "", err
 	}
+
 	if begins := s.Verb == "BEGIN" || s.Verb == "START"; begins && n.databaseIsPostgreSQL() && !n.block.implicit &&
 		n.sql.Status() == 'T' {
 		n.notice("25001", "there is already a transaction in progress")
@@ -108,6 +113,7 @@ func (n *session) run(ctx context.Context, s *statement, args []storage.SQLValue
 			return "BEGIN", err
 		}
 	}
+
 	if s.isCommand() {
 		return n.runCommand(ctx, s, out)
 	}
@@ -134,6 +140,7 @@ func (s *stream) begin(columns []bind.Column) error {
 	if s.local != nil {
 		return s.local.begin(columns)
 	}
+
 	if len(s.columns) != len(columns) {
 		s.columns = columns
 	}
@@ -150,40 +157,52 @@ func (s *stream) row(row []storage.SQLValue) (err error) {
 	if s.most > 0 && s.count >= s.most {
 		return s.keep.put(row)
 	}
+
 	s.count++
 	size := encodedSize(row, s.columns)
 	var memory database.Reservation
 	defer memory.Release()
+
 	if err := memory.Take(int64(size)); err != nil {
 		return err
 	}
+
 	if cap(s.scratch) <= size { // never nil: an empty value is not NULL
 		s.scratch = make([]byte, 0, size+1)
 	}
-	values, b := s.message.Values[:0], s.scratch[:0]
+
+	values := s.message.Values[:0]
+	b := s.scratch[:0]
 	for i, v := range row {
 		from := len(b)
 		if v == nil {
 			values = append(values, nil)
 			continue
 		}
+
 		t, format := s.columns[i].Type, formatOf(s.formats, i)
 		if err := s.n.checkWidth(s.columns[i], v, format); err != nil {
 			return err
 		}
+
 		if format == formatText {
 			v, t = s.n.styled(v, t)
 		}
+
 		if b, err = encode(b, v, t, format); err != nil {
 			return err
 		}
 		values = append(values, b[from:])
 	}
+
 	if size > largeRow {
-		s.message.Values, s.scratch = nil, nil
+		s.message.Values = nil
+		s.scratch = nil
 		return s.n.writeRow(values)
 	}
-	s.message.Values, s.scratch = values, b
+
+	s.message.Values = values
+	s.scratch = b
 	s.n.send(&s.message)
 	return s.n.sized(len(b) + 8*len(row))
 }
@@ -201,18 +220,22 @@ func encodedSize(row []storage.SQLValue, columns []bind.Column) (size int) {
 
 // writeRow flushes the buffer and writes a DataRow directly to the connection.
 func (n *session) writeRow(values [][]byte) error {
-	message, size := net.Buffers{nil}, 6
+	message := net.Buffers{nil}
+	size := 6
 	for _, v := range values {
 		length := uint32(len(v))
 		if v == nil {
 			length = math.MaxUint32
 		}
-		message, size = append(message, wire.AppendUint32(nil, length), v), size+4+len(v)
+		message = append(message, wire.AppendUint32(nil, length), v)
+		size = size + 4 + len(v)
 	}
+
 	message[0] = wire.AppendUint16(wire.AppendUint32([]byte{'D'}, uint32(size)), uint16(len(values)))
 	if err := n.flush(); err != nil {
 		return err
 	}
+
 	_, err := message.WriteTo(n.conn)
 	return n.closeOnFailure(err)
 }
@@ -222,6 +245,7 @@ func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage
 	if columns == nil {
 		return &pgproto3.NoData{}
 	}
+
 	fields := make([]pgproto3.FieldDescription, len(columns))
 	for i, c := range columns {
 		fields[i] = pgproto3.FieldDescription{Name: []byte(c.Name), DataTypeOID: clientOID(c.Type),
@@ -232,6 +256,7 @@ func description(columns []bind.Column, formats []int16) pgproto3.BackendMessage
 			fields[i].TableAttributeNumber = uint16(c.Base.Number)
 		}
 	}
+
 	return &pgproto3.RowDescription{Fields: fields}
 }
 

@@ -15,10 +15,12 @@ func (n *session) setAccess(modes []syntax.Token, this bool) error {
 	if err := n.setIsolation(modes, this); err != nil {
 		return err
 	}
+
 	name := "default_transaction_read_only"
 	if this {
 		name = "transaction_read_only"
 	}
+
 	for _, mode := range modes {
 		if mode.Is("ONLY") {
 			return n.configure(name, "on", this)
@@ -51,6 +53,7 @@ func (e *executor) checkAccess(s *statement) error {
 	} else if s.definition() != nil {
 		return refusal
 	}
+
 	d, err := e.n.sql.Describe(e.ctx, s.SQL)
 	switch {
 	case err != nil && e.outdated():

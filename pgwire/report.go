@@ -18,6 +18,7 @@ func (e *executor) applyReport(r *sqlfunc.Report) {
 	if r == nil {
 		return
 	}
+
 	if e.tx.context.Drawn == nil {
 		e.tx.context.Drawn = map[int64]int64{}
 	}
@@ -33,6 +34,7 @@ func (n *session) raiseNotices(r *sqlfunc.Report, err error) {
 	if r != nil {
 		notices = slices.Concat(notices, r.Notices)
 	}
+
 	for _, notice := range notices {
 		n.raise(notice)
 	}
@@ -47,6 +49,7 @@ func (n *session) raise(m sqlfunc.Notice) {
 	if slices.Index(severities, m.Severity) < slices.Index(severities, least) {
 		return
 	}
+
 	n.send(&pgproto3.NoticeResponse{Severity: m.Severity, SeverityUnlocalized: m.Severity, Code: m.State,
 		Message: m.Message, Detail: m.Detail, Hint: m.Hint})
 	_ = n.sized(100 + len(m.Message) + len(m.Detail) + len(m.Hint)) // the next write fails too

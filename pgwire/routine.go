@@ -36,12 +36,15 @@ func (e *executor) interpret(f func(*plpgsql.Interpreter) error) error {
 	if e.procedure != nil {
 		return f(e.procedure.interpreter)
 	}
+
 	p := &procedure{e: e, own: e.n.sql.Status() == database.TxIdle}
 	p.extend()
 	p.interpreter, e.procedure = plpgsql.New(p), p
 	defer func(ctx context.Context) { e.procedure, e.ctx = nil, ctx }(e.ctx)
+
 	e.ctx = mailview.Without(e.ctx)
 	defer p.memory.Release()
+
 	if !p.own {
 		return f(p.interpreter)
 	}
@@ -57,6 +60,7 @@ func (p *procedure) extend() { p.until = time.Now().Add(database.DefaultTransact
 // doBlock runs DO [LANGUAGE plpgsql] body [LANGUAGE plpgsql].
 func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 	defer pgsql.Recover(&err)
+
 	c := &syntax.Cursor{Source: tree.Source, Tokens: tree.Tokens[:tree.Root.Extent().To],
 		At: tree.Root.Extent().From + 1}
 	var body syntax.Token
@@ -68,6 +72,7 @@ func (e *executor) doBlock(tree *syntax.Tree) (err error) {
 			return pgsql.Unsupported("DO in this language", "use PL/pgSQL")
 		}
 	}
+
 	e.outdated()
 	err = e.interpret(func(in *plpgsql.Interpreter) error { return in.Do(body.Value()) })
 	if failure, ok := err.(*pgsql.Error); ok {
@@ -81,6 +86,7 @@ func (e *executor) callRoutine(s *statement, args []storage.SQLValue, out *resul
 	if e.outdated() {
 		return "", errStale
 	}
+
 	var rows [][]any
 	err = e.interpret(func(in *plpgsql.Interpreter) (err error) {
 		rows, err = in.Call(s.Call, args, s.Params)
@@ -89,6 +95,7 @@ func (e *executor) callRoutine(s *statement, args []storage.SQLValue, out *resul
 	if err != nil || s.Columns == nil {
 		return "CALL", err
 	}
+
 	out.names = s.callColumns()
 	for _, row := range rows {
 		if err := out.Row(row); err != nil {
@@ -134,6 +141,7 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 	if !strings.Contains(in.Text, "$") {
 		args = nil
 	}
+
 	var tag string
 	err := p.Err()
 	if err == nil && s.isCommand() {
@@ -141,6 +149,7 @@ func (p *procedure) Run(in *plpgsql.Statement, args []any, row func([]any) error
 	} else if err == nil {
 		tag, err = p.e.run(s, args, rowSink(row))
 	}
+
 	return countOf(tag), mapOffset(err, func(int) int { return 0 })
 }
 
@@ -152,6 +161,7 @@ func (p *procedure) Undoable(f func() error) error {
 	if err := p.e.do("SAVEPOINT trivet_block"); err != nil {
 		return err
 	}
+
 	err := f()
 	if err != nil && p.e.do("ROLLBACK TO trivet_block") != nil {
 		return err // the transaction is lost, which the next statement reports
@@ -167,6 +177,7 @@ func (p *procedure) End(verb string) error {
 	if err := p.e.do(verb); err != nil {
 		return err
 	}
+
 	p.e.n.settle()
 	p.extend()
 	return p.e.do("BEGIN")

@@ -19,11 +19,15 @@ func TestNoticesPrecedeTheError(t *testing.T) {
 	t.Parallel()
 	var got []string
 	config := must(pgconn.ParseConfig(newFixtureIn(t, "postgresql").addressOf("shop")))
-	config.Password, config.OnNotice = password, func(_ *pgconn.PgConn, n *pgconn.Notice) {
+	config.Password = password
+
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		got = append(got, strings.TrimSpace(n.Severity+" "+n.Message+" "+n.Hint))
 	}
+
 	c := must(pgconn.ConnectConfig(t.Context(), config))
 	defer c.Close(t.Context())
+
 	brief(c, `CREATE TABLE t (n int PRIMARY KEY);
 		CREATE FUNCTION tell() RETURNS trigger AS $$ BEGIN
 			RAISE NOTICE 'row %', NEW; RAISE DEBUG 'hidden';
@@ -41,6 +45,7 @@ func TestNoticesPrecedeTheError(t *testing.T) {
 			got = append(got, strings.TrimSpace(e.Code+" "+e.ConstraintName))
 		}
 	}
+
 	want := []string{"NOTICE row (1)", "NOTICE row (1)", "23505 t_pkey", "NOTICE row (2)", "NOTICE row (-1)",
 		"23514 positive", "WARNING reading h", "22012", "INFO first", "NOTICE row (3)"}
 	if !slices.Equal(got, want) {
@@ -77,6 +82,7 @@ func TestFunctionsHaveTheCallersPrivilege(t *testing.T) {
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "read"))
 	bob := must(f.connect("bob", "shop", ""))
 	defer bob.Close(t.Context())
+
 	expectValues(t, bob, [][2]string{
 		{"SELECT reads()", "0"},
 		{"SELECT writes()", "42501"},
@@ -84,6 +90,7 @@ func TestFunctionsHaveTheCallersPrivilege(t *testing.T) {
 		{"SELECT runs('DELETE FROM t')", "25006"},
 		{"DO 'BEGIN DELETE FROM t; END'", "42501"},
 	})
+
 	must(f.store.GrantDatabase(t.Context(), "shop", "bob@example.org", "write"))
 	expectValues(t, bob, [][2]string{
 		{"SELECT indirect()", "1"},
@@ -104,6 +111,7 @@ func TestFunctionsAreLimited(t *testing.T) {
 		CREATE FUNCTION hoard() RETURNS SETOF text AS $$ DECLARE s text := repeat('x', 100000); BEGIN
 			LOOP RETURN NEXT s; END LOOP; END $$ LANGUAGE plpgsql`))
 	spendSharedMemory(t)
+
 	expectValues(t, c, [][2]string{
 		{"SELECT * FROM hoard()", "53200"},
 		{"SELECT count(*) FROM t", "0"},
@@ -122,6 +130,7 @@ func TestTriggersFireForCopy(t *testing.T) {
 		CREATE FUNCTION fill() RETURNS trigger AS $$ BEGIN
 			NEW.twice := 2 * NEW.n; RETURN CASE WHEN NEW.n > 0 THEN NEW END; END $$ LANGUAGE plpgsql;
 		CREATE TRIGGER fill BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION fill()`))
+
 	if tag := must(c.PgConn().CopyFrom(t.Context(), strings.NewReader("1\n0\n3\n"), "COPY t (n) FROM STDIN")); tag.RowsAffected() != 2 {
 		t.Errorf("the tag is %s", tag)
 	}
@@ -134,6 +143,7 @@ func TestTriggersOnWideTable(t *testing.T) {
 	for i := range columns {
 		columns[i] = fmt.Sprintf("c%d int DEFAULT %[1]d", i)
 	}
+
 	expectValues(t, newFixtureIn(t, "postgresql").open(""), [][2]string{
 		{"CREATE TABLE t (" + strings.Join(columns, ", ") + `);
 			CREATE FUNCTION add() RETURNS trigger AS 'BEGIN NEW.c0 := NEW.c0 + NEW.c249; RETURN NEW; END' LANGUAGE plpgsql;

@@ -68,6 +68,7 @@ func (e *executor) count(q schema.Sequence, to storage.SQLValue) (int64, error) 
 	if err := e.n.checkWritable(); err != nil {
 		return 0, err
 	}
+
 	e.drawn = drawn{}
 	in := storage.SQLStatement{SQL: countInNote, Lock: to == nil,
 		Args: []storage.SQLValue{cmp.Or(q.Table, q.Name), to}}
@@ -101,6 +102,7 @@ func (e *executor) createCounters() error {
 	if counters, err := s.Table("sqlite_sequence"); err != nil || counters != nil {
 		return err
 	}
+
 	err = e.do("CREATE TABLE trivet_counted (n INTEGER PRIMARY KEY AUTOINCREMENT)")
 	if err != nil {
 		return err

@@ -105,13 +105,16 @@ func New(cfg Config) *Server {
 	if cfg.MaxPerUser == 0 {
 		cfg.MaxPerUser = MaxPerUser
 	}
+
 	if cfg.TLS != nil { // libpq binds SCRAM to the certificate, which a resumed TLS session does not present
 		cfg.TLS = auth.RecordCertificate(cfg.TLS)
 		cfg.TLS.SessionTicketsDisabled = true
 	}
+
 	s := &Server{cfg: cfg, started: time.Now(), sessions: map[uint32]*session{},
 		users: map[string]int{}, partsFrom: storage.DefaultSQLLimits().EffectBytes}
-	s.notifications.listeners, s.notifications.pruning = map[string]map[*session]bool{}, map[string]bool{}
+	s.notifications.listeners = map[string]map[*session]bool{}
+	s.notifications.pruning = map[string]bool{}
 	s.next = mathrand.Uint32N(1 << 30) // a listener knows its own notifications by their process ID
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
@@ -123,14 +126,17 @@ var errClosed = errors.New("the server is shut down")
 // Serve answers the connections of l until Shutdown.
 func (s *Server) Serve(l net.Listener) error {
 	defer l.Close()
+
 	stop := context.AfterFunc(s.ctx, func() { l.Close() })
 	defer stop()
+
 	for {
 		conn, err := l.Accept()
 		if err != nil {
 			if s.ctx.Err() != nil {
 				return errClosed
 			}
+
 			var temporary interface{ Temporary() bool }
 			if errors.As(err, &temporary) && temporary.Temporary() {
 				time.Sleep(10 * time.Millisecond)
@@ -138,6 +144,7 @@ func (s *Server) Serve(l net.Listener) error {
 			}
 			return err
 		}
+
 		s.accept(conn)
 	}
 }
@@ -145,10 +152,12 @@ func (s *Server) Serve(l net.Listener) error {
 func (s *Server) accept(conn net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.closing || len(s.sessions) >= 1<<20 {
 		conn.Close()
 		return
 	}
+
 	s.next++
 	n := &session{server: s, conn: conn, pid: s.next, log: s.cfg.Logger.With("remote", conn.RemoteAddr().String())}
 	var secret [4]byte
@@ -162,6 +171,7 @@ func (s *Server) accept(conn net.Conn) {
 func (s *Server) gone(n *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	delete(s.sessions, n.pid)
 	if n.counted {
 		if s.users[n.identity.Address]--; s.users[n.identity.Address] == 0 {
@@ -174,9 +184,11 @@ func (s *Server) gone(n *session) {
 func (s *Server) admit(n *session) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.cfg.MaxPerUser > 0 && s.users[n.identity.Address] >= s.cfg.MaxPerUser {
 		return false
 	}
+
 	s.users[n.identity.Address]++
 	n.counted = true
 	return true
@@ -198,20 +210,24 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.closing = true
 	s.stop()
+
 	for _, n := range s.sessions {
 		n.endAfterTransaction()
 	}
 	s.mu.Unlock()
+
 	done := make(chan struct{})
 	go func() {
 		s.wait.Wait()
 		close(done)
 	}()
+
 	select {
 	case <-done:
 		return nil
 	case <-ctx.Done():
 	}
+
 	s.mu.Lock()
 	for _, n := range s.sessions {
 		n.askToEnd(whyStopping)
@@ -220,6 +236,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		defer time.AfterFunc(farewellTime, func() { conn.Close() }).Stop()
 	}
 	s.mu.Unlock()
+
 	<-done
 	return ctx.Err()
 }

@@ -86,6 +86,7 @@ func (n *session) serve() {
 			n.log.Error("a session failed; only its connection is closed", "panic", p)
 		}
 	}()
+
 	n.conn.SetDeadline(time.Now().Add(loginTime))
 	if err := n.login(); err != nil {
 		if !errors.Is(err, errEnd) && !errors.Is(err, io.EOF) {
@@ -93,8 +94,10 @@ func (n *session) serve() {
 		}
 		return
 	}
+
 	n.conn.SetDeadline(time.Time{})
 	defer n.release()
+
 	n.back.SetMaxBodyLen(MaxMessage)
 	n.sweep()
 	for {
@@ -114,6 +117,7 @@ func (n *session) release() {
 	defer func() { n.sql.Close() }() // SET may have replaced n.sql
 	defer n.dropCursors(true)
 	defer n.closePortals()
+
 	if n.idling != nil {
 		n.idling.Stop()
 	}
@@ -128,6 +132,7 @@ func (n *session) next() error {
 		n.fatal("57P01", why)
 		return errEnd
 	}
+
 	message, err := n.receive()
 	ctx, why := n.working()
 	if why != "" && (err != nil || n.watch.Err() != nil) {
@@ -138,11 +143,13 @@ func (n *session) next() error {
 	if err != nil {
 		return err
 	}
+
 	if n.block.waiting != nil {
 		if err := n.runPostponed(ctx, message); err != nil {
 			return err
 		}
 	}
+
 	if n.skipping {
 		if _, sync := message.(*pgproto3.Sync); !sync {
 			if _, end := message.(*pgproto3.Terminate); end {
@@ -164,6 +171,7 @@ func (n *session) receive() (pgproto3.FrontendMessage, error) {
 			}
 			return message, err
 		}
+
 		if err := cmp.Or(n.deliver(), n.flush()); err != nil {
 			return nil, err
 		}
@@ -241,6 +249,7 @@ func (n *session) waiting() (leaving string) {
 func (n *session) working() (ctx context.Context, leaving string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	n.idle, n.midway = false, true
 	if n.ctx == nil || n.ctx.Err() != nil {
 		n.ctx, n.cancel = context.WithCancel(context.Background())
@@ -330,6 +339,7 @@ func (n *session) flush() error {
 	if n.local != nil {
 		return nil
 	}
+
 	n.confirmBind()
 	n.buffered = 0
 	n.conn.SetWriteDeadline(time.Now().Add(writeTime))
@@ -350,11 +360,15 @@ func (n *session) settle() {
 	if n.sql.Status() != 'I' {
 		return
 	}
+
 	n.dropCursors(false)
 	n.settleTemporary()
 	n.executor.unlock(false, true)
+
 	if n.outside != nil {
-		n.settings, n.outside, n.changed = n.outside, nil, true
+		n.settings = n.outside
+		n.outside = nil
+		n.changed = true
 	}
 }
 
@@ -362,12 +376,14 @@ func (n *session) settle() {
 func (n *session) ready() error {
 	n.settle()
 	n.announce()
+
 	status := byte(n.sql.Status())
 	if status == 'I' {
 		if err := n.deliver(); err != nil {
 			return err
 		}
 	}
+
 	n.midway = status != 'I'
 	n.recordIdle(status)
 	n.limitIdling(status)

@@ -47,6 +47,7 @@ func (n *session) adoptSettings() (err error) {
 		default:
 			checked[name], err = pgsetting.Check(name, value, n.user)
 		}
+
 		if err != nil {
 			return err
 		}
@@ -76,10 +77,13 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 	at := slices.IndexFunc(tokens, func(t syntax.Token) bool { return t.Is("=") || t.Is("TO") })
 	var name string
 	if at > 0 {
-		name, tokens = settingName(tokens[:at]), tokens[at+1:]
+		name = settingName(tokens[:at])
+		tokens = tokens[at+1:]
 	} else if last := len(tokens) - 1; last > 0 {
-		name, tokens = spelledSettings[settingName(tokens[:last])], tokens[last:]
+		name = spelledSettings[settingName(tokens[:last])]
+		tokens = tokens[last:]
 	}
+
 	if name == "" || len(tokens) == 0 {
 		return pgsql.Errorf("42601", "write SET name = value")
 	}
@@ -87,6 +91,7 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 		value, _ := pgsetting.Value(n.began, name)
 		return n.configure(name, value, local)
 	}
+
 	var value strings.Builder
 	for _, t := range tokens {
 		switch {
@@ -102,6 +107,7 @@ func (n *session) setExactly(tokens []syntax.Token, local bool) error {
 			value.WriteString(t.Value())
 		}
 	}
+
 	return n.configure(name, value.String(), local)
 }
 
@@ -111,6 +117,7 @@ func (n *session) checked(name, value string) (string, error) {
 		return "", &pgsql.Error{State: "55P02", Message: name + " cannot be changed in a session",
 			Hint: "for PostgreSQL's dialect, connect to the database " + mailview.PostgreSQLDatabase}
 	}
+
 	if name == "trivet.dialect" {
 		return value, n.checkDialect(value)
 	} else if n.databaseIsPostgreSQL() {
@@ -152,8 +159,10 @@ func (n *session) applySettings(r *sqlfunc.Report) error {
 			if _, set := n.settings[c.Name]; set || !pgsetting.Custom(c.Name) {
 				continue
 			}
-			c.Value, c.Local = "", false
+			c.Value = ""
+			c.Local = false
 		}
+
 		if err := n.configure(c.Name, c.Value, c.Local); err != nil {
 			return err
 		}
@@ -215,9 +224,11 @@ func (n *session) announcedValue(name string) string {
 
 // announce tells the client of changed settings (ParameterStatus).
 func (n *session) announce() {
-	if n.reportZone(); !n.changed {
+	n.reportZone()
+	if !n.changed {
 		return
 	}
+
 	n.changed = false
 	for _, name := range announced {
 		if value := n.announcedValue(name); value != n.told[name] {

@@ -10,19 +10,25 @@ import (
 
 func TestShutdownLetsTransactionsFinish(t *testing.T) {
 	t.Parallel()
-	f, ctx := newFixture(t), t.Context()
-	idle, busy, abandoned := f.open(""), f.open(""), f.open("")
+	f := newFixture(t)
+	ctx := t.Context()
+	idle := f.open("")
+	busy := f.open("")
+	abandoned := f.open("")
 	f.must(idle.Exec(ctx, "CREATE TABLE late (n INTEGER)"))
 	f.must(busy.Exec(ctx, "BEGIN"))
 	f.must(abandoned.Exec(ctx, "BEGIN"))
+
 	isTold := func(conn *pgx.Conn) {
 		t.Helper()
 		if _, err := conn.WaitForNotification(ctx); state(err) != "57P01" {
 			t.Errorf("the session ends with %v", err)
 		}
 	}
+
 	patience, giveUp := context.WithCancel(ctx)
 	defer giveUp()
+
 	stopped := make(chan error, 1)
 	go func() { stopped <- f.server.Shutdown(patience) }()
 	isTold(idle)
@@ -31,7 +37,8 @@ func TestShutdownLetsTransactionsFinish(t *testing.T) {
 	isTold(busy)
 	giveUp()
 	isTold(abandoned)
+
 	if err := <-stopped; !errors.Is(err, context.Canceled) {
-		t.Errorf("Shutdown returns %v", err)
+		t.Errorf("Shutdown returns %v, want %v", err, context.Canceled)
 	}
 }

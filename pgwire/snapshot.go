@@ -80,6 +80,7 @@ func (e *executor) alterIsolation(tokens []syntax.Token) error {
 	case !e.n.server.hasLevel(dialect.SnapshotLevel):
 		return pgsql.Unsupported("snapshot isolation beside an older release", "upgrade all nodes")
 	}
+
 	if err := e.n.checkWritable(); err != nil {
 		return err
 	}

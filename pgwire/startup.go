@@ -18,6 +18,7 @@ func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 	if _, err := io.ReadFull(n.conn, head); err != nil {
 		return nil, err
 	}
+
 	const requests = 1234 // the major version of SSLRequest and its like
 	asked := wire.Uint32(head[4:])
 	switch major := asked >> 16; {
@@ -30,6 +31,7 @@ func (n *session) receiveStartup() (pgproto3.FrontendMessage, error) {
 			major, asked&0xffff))
 		return nil, errEnd
 	}
+
 	packet := io.MultiReader(bytes.NewReader(head), io.LimitReader(n.conn, readInt(head[:4])-8))
 	message, err := pgproto3.NewBackend(packet, io.Discard).ReceiveStartupMessage()
 	if startup, ok := message.(*pgproto3.StartupMessage); ok {

@@ -128,10 +128,12 @@ func (e *executor) Schema() (_ *schema.Schema, err error) {
 			return e.n.sql.Inspect(e.ctx, storage.SQLStatement{SQL: sql, Args: args, Arrival: e.schemaArrival()})
 		})
 		if err == nil {
-			e.declared, e.namespace = e.schema.Dialect, e.schema.Namespace
+			e.declared = e.schema.Dialect
+			e.namespace = e.schema.Namespace
 			e.schema.Temporary = e.temporary.prefix
 		}
 	}
+
 	if e.schema.IsPostgreSQL() {
 		e.schema = e.schema.OnPath(e.SearchPath(), e.n.user)
 	}
@@ -158,6 +160,7 @@ func (e *executor) dialect() pgsql.Dialect {
 	} else if err == nil && s.Dialect != pgsql.Mixed {
 		return s.Dialect
 	}
+
 	return cmp.Or(pgsql.Dialect(e.n.settings["trivet.dialect"]), pgsql.Mixed)
 }
 
@@ -174,10 +177,12 @@ func (e *executor) translateWith(read func(*statement) (*translation, error), s 
 	if t := e.translations[s.Text]; e.current(t) && slices.Equal(t.given, s.given) {
 		return t, nil
 	}
+
 	short := len(s.Text) <= keptText
 	if short {
 		s.Detach()
 	}
+
 	t, err := read(s)
 	if err != nil && e.outdated() {
 		t, err = e.read(s)
@@ -205,28 +210,34 @@ func (e *executor) read(s *statement) (t *translation, err error) {
 			return nil, err
 		}
 	}
+
 	if e.dialect() == pgsql.SQLite {
 		return e.withoutTranslation(s, t)
 	}
+
 	if s.Dialect != e.n.lexicalDialect() { // the database was converted after the statement was prepared
 		s.Statement = syntax.Read(e.n.lexicalDialect(), s.Source)
 	}
+
 	t.tree, err = s.Parse(e.namespace)
 	if errors.As(err, &t.parseErr) && t.parseErr.State == "42601" {
 		return t, e.n.refuseSQLite(t)
 	}
+
 	if err == nil {
 		err = e.n.refuseSQLite(t)
 	}
 	if err != nil || t.definition() != nil {
 		return t, err
 	}
+
 	env := bind.Env{Schema: t.schema, Dialect: t.dialect, Zone: t.zone, Constants: e.n.constants,
 		System: e.catalog, Mail: e.mailViews()}
 	plan, err := bind.Statement(t.tree, env, s.given)
 	if err != nil {
 		return nil, err
 	}
+
 	t.Plan = *plan
 	t.onPath = t.schema.IsPostgreSQL() && slices.ContainsFunc(t.tree.Tokens, namesCurrentSchema)
 	return t, nil
@@ -253,14 +264,17 @@ func (e *executor) describe(s *statement) (t *translation, d storage.SQLDescript
 			err = e.askCatalog(t, nil, rows.Columns, nil)
 			return t, storage.SQLDescription{Columns: rows.Names}, err
 		}
+
 		d, err = e.n.sql.Describe(e.ctx, t.SQL)
 		if t.schema == nil || err == nil && d.Schema == t.schema.Version || !e.outdated() {
 			break
 		}
 	}
+
 	if err == nil && syntax.Verb(d.Rest) != "" {
 		err = errSeveral
 	}
+
 	d.Columns = visible(t, d.Columns)
 	return t, d, t.traced(err)
 }
@@ -270,29 +284,37 @@ func (e *executor) prepare(s *statement) error {
 	if err := e.checkAborted(s); err != nil {
 		return err
 	}
+
 	var memory database.Reservation
 	defer memory.Release()
+
 	if err := memory.Await(e.ctx, e.treeSize(s)); err != nil {
 		return err
 	}
+
 	t, d, err := e.describe(s)
 	if err != nil {
 		return toCharOffset(err, s.Source)
 	}
+
 	s.translation, s.prepared, s.shape = t, true, t.shapeOf(d.Columns)
 	s.params = make([]types.Type, max(len(s.given), len(t.Params), d.Parameters))
 	copy(s.params, s.given)
 	copy(s.params, t.Params)
+
 	for i := range s.params {
 		s.params[i].OID = cmp.Or(s.params[i].OID, types.Any)
 	}
+
 	var first []storage.SQLValue
 	untyped := func(c bind.Column) bool { return !c.Type.Known() }
 	if d.Kind.ReadOnly && slices.ContainsFunc(s.shape, untyped) {
 		first = e.n.sql.Peek(e.ctx, t.SQL, make([]storage.SQLValue, len(s.params)))
 		s.guessed = first == nil
 	}
-	s.columns, s.reads = typed(s.shape, first), d.Kind.ReadOnly
+
+	s.columns = typed(s.shape, first)
+	s.reads = d.Kind.ReadOnly
 	s.prune()
 	return nil
 }
@@ -306,6 +328,7 @@ func (e *executor) treeSize(s *statement) (bytes int64) {
 		e.dialect() == pgsql.SQLite {
 		return 0
 	}
+
 	for range syntax.Scan(s.Text) {
 		bytes += tokenSize
 	}
@@ -324,7 +347,12 @@ func (s *statement) prune() {
 		if change, ok := s.tree.Root.(*syntax.Change); ok {
 			stump.Root = &syntax.Change{Verb: change.Verb}
 		}
-		s.tree, s.Written, s.Keys, s.OldKeys, s.Origin = stump, nil, nil, nil, func(int) int { return 0 }
+
+		s.tree = stump
+		s.Written = nil
+		s.Keys = nil
+		s.OldKeys = nil
+		s.Origin = func(int) int { return 0 }
 	}
 }
 
@@ -346,28 +374,34 @@ func (e *executor) renew(s *statement) (err error) {
 	if e.current(s.translation) {
 		return nil
 	}
+
 	if !s.prepared {
 		if s.translation, s.keys = e.byTemplate(s); s.translation == nil {
 			s.translation, err = e.translateWith(e.readOptimistically, s)
 		}
 		return err
 	}
+
 	t, d, err := e.describe(s)
 	if err != nil {
 		return err
 	}
+
 	same := func(a, b bind.Column) bool {
 		return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Type.Scale == b.Type.Scale &&
 			len(a.Type.Fields()) == len(b.Type.Fields())
 	}
+
 	if !slices.EqualFunc(s.shape, t.shapeOf(d.Columns), same) {
 		return errShape
 	}
+
 	for i, c := range t.shapeOf(d.Columns) {
 		if c.Width != nil { // record later overflows in the new schema
 			s.columns[i].Width = c.Width
 		}
 	}
+
 	s.translation = t
 	return nil
 }

@@ -17,6 +17,7 @@ func TestNewFormsInDefinitionsWaitForAllNodes(t *testing.T) {
 	f.server.cfg.Databases = store
 	c := f.open("")
 	f.must(c.Exec(t.Context(), "CREATE TYPE e AS ENUM ('b', 'a'); CREATE TABLE t (n int, doc jsonb, es e[])"))
+
 	for _, sql := range []string{
 		"ALTER TABLE t ADD CHECK (doc @? '$.a')",
 		"CREATE INDEX ON t (n) WHERE es < '{a}'",
@@ -60,10 +61,12 @@ func TestCopiedHstoreNeedsItsExtension(t *testing.T) {
 
 func TestImportsWaitForAllNodes(t *testing.T) {
 	t.Parallel()
-	from, to := newFixtureIn(t, "postgresql"), newFixtureIn(t, "postgresql")
+	from := newFixtureIn(t, "postgresql")
+	to := newFixtureIn(t, "postgresql")
 	store := &upgrading{Store: to.store}
 	store.level.Store(11)
 	to.server.cfg.Databases = store
+
 	source, target := from.open(""), to.open("")
 	for sql, waits := range map[string]bool{
 		`CREATE TYPE e AS ENUM ('a'); CREATE TABLE t (id serial PRIMARY KEY, bit e UNIQUE, hstore jsonb);
@@ -102,6 +105,7 @@ func TestImportsWaitForAllNodes(t *testing.T) {
 func copyDefinitions(ctx context.Context, from, to *pgconn.PgConn) error {
 	const untranslated = "SET trivet.untranslated = on;"
 	must(to.Exec(ctx, untranslated).ReadAll())
+
 	stored := must(from.Exec(ctx, untranslated+
 		"SELECT name, sql FROM sqlite_schema WHERE sql NOT NULL AND tbl_name NOT IN ('trivet_dialect', 'trivet_notification')").ReadAll())
 	for _, object := range stored[1].Rows {
@@ -111,6 +115,7 @@ func copyDefinitions(ctx context.Context, from, to *pgconn.PgConn) error {
 		if string(object[0]) != schema.NotesTable {
 			continue
 		}
+
 		for _, note := range must(from.Exec(ctx, "SELECT * FROM "+schema.NotesTable).ReadAll())[0].Rows {
 			insert := `INSERT INTO "` + schema.NotesTable + `" ("kind", "name", "part", "value") VALUES ($1, $2, $3, $4)`
 			if err := to.ExecParams(ctx, insert, note, nil, nil, nil).Read().Err; err != nil {

@@ -107,13 +107,16 @@ func (e *executor) functions() map[string]builtin.Function {
 	define := func(name string, signature builtin.Signature, body func(builtin.Args) any) {
 		all[name] = builtin.Function{Signature: signature, Body: body}
 	}
+
 	define("pg_backend_pid", "-> int4", func(builtin.Args) any { return int64(e.n.pid) })
 	define("pg_blocking_pids", "int4 -> int4[]", e.blockingProcesses)
 	define("txid_current", "-> int8", func(builtin.Args) any { return e.tx.context.TransactionID() })
 	define("pg_is_in_recovery", "-> bool", func(builtin.Args) any { return e.n.server.isStandby() })
+
 	define("pg_postmaster_start_time", "-> timestamptz", func(builtin.Args) any {
 		return stamp(e.n.server.started)
 	})
+
 	define("pg_sleep", "float8 -> text", func(a builtin.Args) any {
 		select { // a longer sleep ends with the query's time limit
 		case <-time.After(time.Duration(min(types.Float(a[0])*1e9, float64(e.catalog.MaxTime)))):
@@ -124,12 +127,15 @@ func (e *executor) functions() map[string]builtin.Function {
 		}
 		return ""
 	})
+
 	define("pg_cancel_backend", "int4 -> bool", func(a builtin.Args) any {
 		return pgsql.Must(e.signal(a.Int(0), false))
 	})
+
 	define("pg_terminate_backend", "int4 int8? -> bool", func(a builtin.Args) any {
 		return pgsql.Must(e.signal(a.Int(0), true))
 	})
+
 	define("current_setting", "text bool? -> text", func(a builtin.Args) any {
 		if value, ok := e.n.setting(a.Text(0)); ok || a.Int(1) == 0 && !e.n.databaseIsPostgreSQL() {
 			return value
@@ -138,9 +144,11 @@ func (e *executor) functions() map[string]builtin.Function {
 		}
 		return nil
 	})
+
 	define("current_schemas", "bool -> name[]", func(a builtin.Args) any {
 		return types.ArrayOf(e.currentSchemas(a.Int(0) != 0))
 	})
+
 	define("set_config", "text text bool -> text", func(a builtin.Args) any {
 		pgsql.Abort(e.n.configure(a.Text(0), a.Text(1), a.Int(2) != 0))
 		return a.Text(1)
@@ -158,6 +166,7 @@ func (e *executor) databases() (rows []catalog.Row, err error) {
 		if e.n.confined {
 			visible = d.Name == e.n.database
 		}
+
 		if visible {
 			rows = append(rows, catalog.Row{"oid": catalog.OID("database", d.Name),
 				"datname": d.Name,
@@ -192,6 +201,7 @@ func (e *executor) roles() (rows []catalog.Row, err error) {
 			accounts = append(accounts, storage.Account{Address: owner})
 		}
 	}
+
 	for _, a := range append(accounts, storage.Account{Address: catalog.Owner, Admin: true}) {
 		rows = append(rows, catalog.Row{"oid": roleOID(a.Address), "rolname": a.Address,
 			"rolsuper": a.Admin, "rolinherit": true, "rolcanlogin": true, "rolconnlimit": -1,

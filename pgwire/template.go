@@ -14,20 +14,24 @@ func (e *executor) byTemplate(s *statement) (*translation, []storage.SQLValue) {
 	if s.Verb != "SELECT" || len(s.Text) > keptText || e.dialect() == pgsql.SQLite {
 		return nil, nil
 	}
+
 	text, keys := s.Template()
 	if keys == nil {
 		return nil, nil
 	}
+
 	template := &statement{Statement: syntax.Read(s.Dialect, text), given: make([]types.Type, len(keys))}
 	for i, key := range keys {
 		if _, whole := key.(int64); whole {
 			template.given[i] = types.Of(types.Int8)
 		}
 	}
+
 	t, err := e.translate(template)
 	if err != nil || t.tree == nil || t.System || !acceptKeys(keys, t.Params) {
 		return nil, nil
 	}
+
 	if !t.valid {
 		if _, err := e.n.sql.Describe(e.ctx, t.SQL); err != nil {
 			return nil, nil
@@ -43,6 +47,7 @@ func acceptKeys(keys []storage.SQLValue, params []types.Type) bool {
 	if len(keys) != len(params) {
 		return false
 	}
+
 	for i, t := range params {
 		if text, ok := keys[i].(string); ok && !t.IsText() {
 			var err error

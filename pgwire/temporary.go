@@ -40,6 +40,7 @@ func (e *executor) leasePrefix(prefix string) (release func(), err error) {
 	if !ok || e.n.database == storage.MailDatabase {
 		return nil, pgsql.Unsupported("a temporary table in this database", "use another")
 	}
+
 	asked := time.Now()
 	lease, err := store.LockCertificates(context.WithoutCancel(e.ctx),
 		"sql/"+e.n.database+"/"+prefix, "a session", leaseLife)
@@ -90,6 +91,7 @@ func (e *executor) discardState(what syntax.Token) error {
 	if what.Is("ALL") || what.Is("SEQUENCES") {
 		e.tx.context.Drawn = nil
 	}
+
 	if e.temporary.prefix == "" || what.Is("PLANS") || what.Is("SEQUENCES") {
 		return nil
 	}
@@ -100,6 +102,7 @@ func (e *executor) discardState(what syntax.Token) error {
 func (n *session) dropTemporary() {
 	if t := n.executor.temporary; t.release != nil {
 		defer t.release()
+
 		n.tidy(func(e *executor) error {
 			if e.n.sql.Status() != database.TxIdle {
 				if err := e.do("ROLLBACK"); err != nil {
@@ -125,6 +128,7 @@ func (e *executor) endTemporary() error {
 	if err != nil {
 		return err
 	}
+
 	tables, err := s.Objects("type = 'table' AND name GLOB ? AND instr(sql, 'OnCommit') ORDER BY rowid DESC", t.prefix+"*")
 	ends := map[string]bool{}
 	for i := 0; err == nil && i < len(tables); i++ {
@@ -140,6 +144,7 @@ func (e *executor) endTemporary() error {
 			}
 		}
 	}
+
 	if err == nil && (t.copies || len(ends) > 0) {
 		err = e.dropOwned(t.prefix, func(o schema.Object) bool { return ends[o.Name] || altertable.IsCopy(o.Name) })
 		t.copies = t.copies && err != nil

@@ -31,6 +31,7 @@ func (n *session) searchConfigs() (rows []catalog.Row, err error) {
 	if !n.databaseIsPostgreSQL() {
 		return nil, nil
 	}
+
 	const pgCatalog, defaultParser = 11, 3722
 	for _, name := range textsearch.Names() {
 		rows = append(rows, catalog.Row{"oid": catalog.OID("configuration", name), "cfgname": name,

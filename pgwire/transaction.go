@@ -32,16 +32,21 @@ func (e *executor) inTransaction(in storage.SQLStatement) storage.SQLStatement {
 	c.Received, c.Settings = time.Now().UnixMicro(), e.n.shownSettings()
 	if e.tx.started = e.n.sql.Status() != database.TxIdle; !e.tx.started {
 		c.Began = c.Received
-		e.tx.chosen, e.tx.snapshot, e.tx.validated = false, false, false
+		e.tx.chosen = false
+		e.tx.snapshot = false
+		e.tx.validated = false
 	}
+
 	c.Autocommit = !e.tx.started
 	in.Snapshot = e.snapshotIsolated() && takesSnapshot(in)
 	in.Serializable = e.tx.validated || c.Autocommit && !e.readCommitted() && e.locksAtAllLevels()
 	in.Context = c
 	in.Arrival = e.n.arrival.Load()
+
 	if in.Lock {
 		in.Locking |= sqlfunc.Explicit
 	}
+
 	in.ReadCommitted = e.locksRows()
 	if (in.ReadCommitted || in.Serializable) && in.Patience == 0 {
 		in.Patience = e.n.timeLimit(false)
@@ -88,6 +93,7 @@ func (e *executor) checkIsolation(name, level string) error {
 	if !e.n.databaseIsPostgreSQL() || !strings.HasSuffix(name, "transaction_isolation") {
 		return nil
 	}
+
 	level = strings.ToLower(level)
 	if _, known := isolationLevels[level]; !known {
 		return pgsql.Errorf("22023", "invalid value for parameter %q: %.40q", name, level)
@@ -107,10 +113,12 @@ func (n *session) setIsolation(modes []syntax.Token, this bool) error {
 	if !n.databaseIsPostgreSQL() || at < 0 || at+1 == len(modes) {
 		return nil
 	}
+
 	level := strings.ToLower(modes[at+1].Text)
 	if level != "serializable" && at+2 < len(modes) {
 		level += " " + strings.ToLower(modes[at+2].Text)
 	}
+
 	if this {
 		return n.configure("transaction_isolation", level, true)
 	}
@@ -126,6 +134,7 @@ func (s *statement) appends() bool {
 	if s.Verb != "INSERT" || s.tree == nil || len(s.Tables) != 1 {
 		return false
 	}
+
 	t := s.Tables[0]
 	c, ok := s.tree.Root.(*syntax.Change)
 	if !ok || c.Returning == nil || c.Upsert || s.tree.Tokens[1].Is("OR") || t.Opaque ||
@@ -133,6 +142,7 @@ func (s *statement) appends() bool {
 		strings.Contains(strings.ToUpper(t.SQL), "ON CONFLICT") {
 		return false
 	}
+
 	from := c.Returning[0].From
 	if c.Rows != nil {
 		values, ok := c.Rows.Terms[0].(*syntax.Values)
@@ -141,6 +151,7 @@ func (s *statement) appends() bool {
 		}
 		from = c.Rows.From
 	}
+
 	for i, token := range s.tree.Tokens[from:] {
 		last := s.tree.Tokens[from+i-1]
 		if token.Is("SELECT") || token.Is("IN") ||
@@ -169,10 +180,12 @@ func (e *executor) lockTables(tokens []syntax.Token) error {
 		if e.n.sql.Status() == database.TxIdle {
 			return pgsql.Errorf("25P01", "LOCK TABLE can only be used in transaction blocks")
 		}
+
 		names, mode := lockedTables(tokens)
 		if isWeak(mode) {
 			in.Locking = sqlfunc.Weak
 		}
+
 		for _, name := range names {
 			t, err := e.table(name)
 			for err == nil && t.PartitionOf != "" { // its root has its rows
@@ -184,6 +197,7 @@ func (e *executor) lockTables(tokens []syntax.Token) error {
 			in.SQL += e.lockCall(t.Name, mode)
 		}
 	}
+
 	_, err := e.exec(in, &storage.SQLRows{})
 	return err
 }

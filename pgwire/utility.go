@@ -32,12 +32,15 @@ func (n *session) runCommand(ctx context.Context, s *statement, out *stream) (ta
 	if len(s.Text) > syntax.MaxSize {
 		return "", syntax.ErrTooLong
 	}
+
 	if n.databaseIsPostgreSQL() {
 		if err := cmp.Or(n.in(ctx).checkAborted(s), s.Err()); err != nil {
 			return "", err
 		}
 	}
-	switch tokens := s.Tokens()[1:]; s.Verb {
+
+	tokens := s.Tokens()[1:]
+	switch s.Verb {
 	case "ALTER":
 		return "ALTER DATABASE", n.in(ctx).alterIsolation(tokens)
 	case "SHOW":
@@ -89,11 +92,15 @@ func (n *session) discard(ctx context.Context, tokens []syntax.Token) (tag strin
 	case len(tokens) != 1 || !tokens[0].Is("ALL"):
 		return "", pgsql.Errorf("42601", "write DISCARD ALL, PLANS, SEQUENCES or TEMP")
 	}
+
 	clear(n.statements)
 	n.closePortals()
 	n.dropCursors(true)
-	n.settings, n.changed, n.listener.channels = n.began, true, nil
+	n.settings = n.began
+	n.changed = true
+	n.listener.channels = nil
 	n.executor.unlock(true, false)
+
 	if n.sql.Status() == 'I' {
 		n.executor.keys = foreignKeys{}
 	}
@@ -110,6 +117,7 @@ func (n *session) timeLimit(nowait bool) time.Duration {
 	} else if nowait {
 		return nowaitTimeout
 	}
+
 	limit, _ := timeout(n.settings["lock_timeout"]) // an invalid value means no limit
 	return limit
 }
@@ -144,9 +152,11 @@ func (n *session) reset(tokens []syntax.Token) error {
 	if _, known := n.setting(named); n.databaseIsPostgreSQL() && !all && !known && !pgsetting.Custom(named) {
 		return pgsetting.Unknown(named)
 	}
+
 	selected := func(name string) bool {
 		return name == named || all && !(n.databaseIsPostgreSQL() && lasting.Has(name))
 	}
+
 	n.settings, n.outside = n.withDefault(n.settings, selected), n.withDefault(n.outside, selected)
 	n.changed = true
 	return nil
@@ -169,11 +179,13 @@ func (n *session) allSettings() map[string]string {
 			all[name], _ = pgsetting.Value(n.settings, name)
 		}
 	}
+
 	maps.Copy(all, n.shownSettings())
 	n.showIsolation(all)
 	if declared := n.executor.declared; declared == pgsql.PostgreSQL || declared == pgsql.SQLite {
 		all["trivet.dialect"] = string(declared)
 	}
+
 	for name, value := range n.reported() {
 		delete(all, strings.ToLower(name))
 		all[name] = value
@@ -208,6 +220,7 @@ func (n *session) showColumns(name string) (columns []bind.Column) {
 	} else if name == "all" {
 		names = []string{"setting"}
 	}
+
 	for _, name := range names {
 		columns = append(columns, bind.Column{Name: name, Type: types.Of(types.Text)})
 	}
@@ -222,9 +235,12 @@ func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 		if err != nil {
 			return err
 		}
-		value, ok = map[bool]string{true: "snapshot", false: "serializable"}[on], true
+		value = map[bool]string{true: "snapshot", false: "serializable"}[on]
+		ok = true
 	}
-	columns, rows := n.showColumns(name), [][]storage.SQLValue{{value}}
+
+	columns := n.showColumns(name)
+	rows := [][]storage.SQLValue{{value}}
 	if name == "all" {
 		all := n.allSettings()
 		rows = nil
@@ -234,6 +250,7 @@ func (n *session) show(ctx context.Context, tokens []syntax.Token, out *stream) 
 	} else if !ok {
 		return pgsql.Errorf("42704", "unrecognized configuration parameter %q", name)
 	}
+
 	err := out.begin(columns)
 	for i := 0; err == nil && i < len(rows); i++ {
 		err = out.row(rows[i])
@@ -248,19 +265,23 @@ func (n *session) set(tokens []syntax.Token) error {
 	if local || len(tokens) > 0 && tokens[0].Is("SESSION") {
 		tokens = tokens[1:]
 	}
+
 	if len(tokens) > 0 && (tokens[0].Is("TRANSACTION") || tokens[0].Is("CHARACTERISTICS")) {
 		return n.setAccess(tokens, tokens[0].Is("TRANSACTION"))
 	}
+
 	var name, value strings.Builder
 	into := &name
 	if len(tokens) > 2 && tokens[0].Is("TIME") && tokens[1].Is("ZONE") {
 		name.WriteString("timezone")
-		into, tokens = &value, tokens[2:]
+		into = &value
+		tokens = tokens[2:]
 	} else if n.databaseIsPostgreSQL() {
 		return n.setExactly(tokens, local)
 	} else if len(tokens) == 2 && settingWords[strings.ToUpper(tokens[0].Text)] != "" {
 		return n.checkIgnored(settingWords[strings.ToUpper(tokens[0].Text)], tokens[1].Value())
 	}
+
 	for _, t := range tokens {
 		if into == &name && (t.Text == "=" || t.Is("TO")) {
 			into = &value
@@ -271,6 +292,7 @@ func (n *session) set(tokens []syntax.Token) error {
 		}
 		into.WriteString(t.Value())
 	}
+
 	return n.configure(name.String(), value.String(), local)
 }
 
@@ -282,6 +304,7 @@ func (n *session) configure(name, value string, local bool) (err error) {
 			return err
 		}
 	}
+
 	if !n.databaseIsPostgreSQL() && (key == "" || value == "" || len(key) > 64 || len(value) > 1024) {
 		return nil // SET CONSTRAINTS …
 	}
@@ -294,26 +317,33 @@ func (n *session) configure(name, value string, local bool) (err error) {
 	if err := n.executor.checkIsolation(key, value); err != nil {
 		return err
 	}
+
 	if key == "trivet.consistency" {
 		if n.sql.Status() != 'I' {
 			return &storage.SQLError{State: "25001", Message: "the consistency cannot be changed in a transaction"}
 		}
+
 		sql, err := n.openSQL(storage.Consistency(value))
 		if err != nil {
 			return err
 		}
+
 		sql.SetAbortOnError()
 		n.sql.Close()
-		n.sql, n.executor.drawn = sql, drawn{}
+		n.sql = sql
+		n.executor.drawn = drawn{}
 	}
+
 	if err := checkSetting(key, value); err != nil {
 		return err
 	}
+
 	if local {
 		if n.sql.Status() == 'I' {
 			n.notice("25P01", "SET LOCAL can only be used in transaction blocks")
 			return nil
 		}
+
 		if n.outside == nil {
 			n.outside = n.settings
 		}
@@ -323,7 +353,9 @@ func (n *session) configure(name, value string, local bool) (err error) {
 	} else if n.outside != nil {
 		n.outside = with(n.outside, key, value)
 	}
-	n.settings, n.changed = with(n.settings, key, value), true
+
+	n.settings = with(n.settings, key, value)
+	n.changed = true
 	return nil
 }
 
@@ -343,6 +375,7 @@ func timeout(text string) (time.Duration, error) {
 	if text == "" {
 		return 0, nil
 	}
+
 	limit, ok := pgsetting.Duration(text)
 	if !ok {
 		return 0, &storage.SQLError{State: "22023", Message: fmt.Sprintf("invalid value for parameter \"statement_timeout\": %.40q", text), Hint: "use a number of milliseconds, or a unit as in 5s"}

@@ -42,12 +42,14 @@ func encode(into []byte, v storage.SQLValue, t types.Type, format int16) ([]byte
 			return nil, err
 		}
 	}
+
 	if format != formatBinary {
 		return t.Append(into, v), nil
 	}
 	if out, ok := appendBinary(into, v, t); ok {
 		return out, nil
 	}
+
 	return nil, &storage.SQLError{State: "42804", Hint: "CAST it, or ask for the text format",
 		Message: fmt.Sprintf("a value of type %s stands in a column of type %s", types.OfValue(v),
 			t)}
@@ -69,7 +71,8 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 		n, ok := v.(int64)
 		if !ok {
 			parsed, err := t.Parse(types.Of(types.Numeric).Format(v))
-			n, ok = types.Int(parsed), err == nil
+			n = types.Int(parsed)
+			ok = err == nil
 		}
 		return appendInt(into, n, t), ok
 	case t.Is(types.Bool):
@@ -118,12 +121,14 @@ func appendBinary(into []byte, v storage.SQLValue, t types.Type) (_ []byte, fits
 	case t.IsArray():
 		return appendArray(into, v, t.Element())
 	}
+
 	return append(into, types.String(v)...), true
 }
 
 func appendNetwork(into []byte, text string, t types.Type) ([]byte, bool) {
 	network, err := types.Network(text)
 	address := network.Addr().AsSlice()
+
 	head := []byte{2, byte(network.Bits()), 0, byte(len(address))} // family, length, cidr, bytes
 	if network.Addr().Is6() {
 		head[0]++
@@ -131,6 +136,7 @@ func appendNetwork(into []byte, text string, t types.Type) ([]byte, bool) {
 	if t.Is(types.CIDR) {
 		head[2]++
 	}
+
 	return append(append(into, head...), address...), err == nil
 }
 
@@ -139,7 +145,8 @@ func infinity(t types.Type) int64 { return math.MaxInt64 >> (64 - 8*t.Info().Siz
 
 func binaryTime(v storage.SQLValue, t types.Type) (int64, bool) {
 	at, ok := t.Moment(v)
-	switch midnight := at.Truncate(24 * time.Hour); {
+	midnight := at.Truncate(24 * time.Hour)
+	switch {
 	case v == "infinity":
 		return infinity(t), true
 	case v == "-infinity":
@@ -155,9 +162,11 @@ func binaryTime(v storage.SQLValue, t types.Type) (int64, bool) {
 // appendField appends a length-prefixed binary value, as used in arrays and COPY.
 func appendField(into []byte, v storage.SQLValue, t types.Type) (_ []byte, err error) {
 	at := len(into)
-	if into = wire.AppendUint32(into, math.MaxUint32); v == nil {
+	into = wire.AppendUint32(into, math.MaxUint32)
+	if v == nil {
 		return into, nil
 	}
+
 	if into, err = encode(into, v, t, formatBinary); err == nil {
 		wire.PutUint32(into[at:], uint32(len(into)-at-4))
 	}
@@ -169,6 +178,7 @@ func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, b
 	for _, n := range []uint32{1, 0, clientOID(element), 0, 1} { // dimensions, NULLs, type, length, origin
 		into = wire.AppendUint32(into, n)
 	}
+
 	err := types.EachElement(types.String(v), func(v any) (err error) {
 		if v == nil {
 			into[start+7] = 1
@@ -179,6 +189,7 @@ func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, b
 		if err == nil {
 			into, err = appendField(into, v, element)
 		}
+
 		count++
 		return err
 	})
@@ -188,6 +199,7 @@ func appendArray(into []byte, v storage.SQLValue, element types.Type) ([]byte, b
 		clear(into[start : start+8])
 		return into[:start+12], true
 	}
+
 	wire.PutUint32(into[start+12:], uint32(count))
 	return into, true
 }
@@ -283,6 +295,7 @@ func decodeTime(n int64, t types.Type) (storage.SQLValue, error) {
 	case t.Is(types.Date):
 		return t.Stored(time.UnixMicro(epoch).UTC().AddDate(0, 0, int(n)))
 	}
+
 	return t.Stored(time.UnixMicro(epoch + n).UTC())
 }
 
@@ -296,6 +309,7 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 	case readInt(data[:4]) != 1:
 		return nil, pgsql.Unsupported("an array of several dimensions", "use jsonb")
 	}
+
 	var list []any
 	for data = data[head:]; len(data) > 0; {
 		field, rest, ok := cutField(data)
@@ -304,11 +318,14 @@ func decodeArray(data []byte, t types.Type) (storage.SQLValue, error) {
 		} else if len(list) == types.MaxElements {
 			return nil, types.ErrTooManyElements
 		}
+
 		v, err := decode(field, t.Element(), formatBinary)
 		if err != nil {
 			return nil, err
 		}
-		list, data = append(list, v), rest
+
+		list = append(list, v)
+		data = rest
 	}
 	return types.ArrayOf(list), nil
 }
@@ -318,6 +335,7 @@ func cutField(data []byte) (field, rest []byte, ok bool) {
 	if len(data) < 4 || readInt(data[:4]) > int64(len(data)-4) {
 		return nil, nil, false
 	}
+
 	if size := readInt(data[:4]); size >= 0 {
 		field = data[4 : 4+size]
 	}
@@ -329,13 +347,16 @@ var codecs = sync.Pool{New: func() any { return pgtype.NewMap() }}
 
 // decodeByText uses pgx to decode a type such as inet that is stored as text.
 func decodeByText(data []byte, t types.Type) (storage.SQLValue, error) {
-	m, oid := codecs.Get().(*pgtype.Map), uint32(t.OID)
+	m := codecs.Get().(*pgtype.Map)
+	oid := uint32(t.OID)
 	defer codecs.Put(m)
+
 	known, ok := m.TypeForOID(oid)
 	if !ok {
 		return nil, pgsql.Unsupported(fmt.Sprint("the binary format of type ", oid),
 			"send it as text")
 	}
+
 	v, err := known.Codec.DecodeValue(m, oid, formatBinary, data)
 	if err == nil {
 		data, err = m.Encode(oid, formatText, v, nil)

@@ -15,6 +15,7 @@ func FuzzValues(f *testing.F) {
 		`\x00ff`, `{1,NULL,"2"}`, "12345678", "t (a) FROM STDIN WITH (FORMAT csv)"} {
 		f.Add([]byte(seed))
 	}
+
 	f.Fuzz(func(t *testing.T, data []byte) {
 		parseCopy(syntax.Read(pgsql.PostgreSQL, "COPY "+string(data)))
 		for _, info := range types.All {
@@ -22,10 +23,12 @@ func FuzzValues(f *testing.F) {
 			decode(data, kind, formatBinary)
 			decode(data, kind.Array(), formatBinary)
 			decode(data, kind.Array(), formatText)
+
 			v, err := decode(data, kind, formatText)
 			if err != nil || v == nil || kind.IsVector() {
 				continue
 			}
+
 			printed := kind.Format(v)
 			if again, err := kind.Parse(printed); err != nil || kind.Format(again) != printed {
 				t.Errorf("%s %q is printed as %q, which is %v %v", kind, data, printed, again, err)

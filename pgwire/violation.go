@@ -30,11 +30,13 @@ func (v *violated) reword(kind string, s *statement) {
 			}
 		}
 	}
+
 	v.namespace, _ = namespace.Split(v.table)
 	v.table, v.constraint = schema.Visible(v.table), schema.Visible(partition.OwnName(v.constraint))
 	switch {
 	case kind == "UNIQUE" && (s.Verb == "CREATE" || s.Verb == "ALTER"):
-		v.message, v.detail = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table), ""
+		v.message = fmt.Sprintf(`could not create unique index: table "%s" has duplicate keys`, v.table)
+		v.detail = ""
 	case kind == "UNIQUE":
 		v.message = fmt.Sprintf(`duplicate key value violates unique constraint "%s"`, v.constraint)
 	case kind == "NOT NULL":
@@ -78,6 +80,7 @@ func (e *executor) brokenReference(err error, s *statement, args []storage.SQLVa
 			found = append(found, r.violation(err, key))
 		}
 	}
+
 	// A failed transaction has lost its own rows, so keys that refer to those seem to be violated too.
 	if len(found) == 1 || len(found) > 1 && e.n.sql.Status() != database.TxFailed {
 		return found[0]
@@ -90,19 +93,24 @@ func (e *executor) brokenReference(err error, s *statement, args []storage.SQLVa
 // referencesOf returns the foreign keys from and to the table that a statement changes.
 func referencesOf(s *statement) (all []reference, err error) {
 	defer pgsql.Recover(&err)
+
 	if s.translation == nil || s.Keys == nil && s.OldKeys == nil {
 		return nil, nil
 	}
-	t, tables := s.Tables[0], s.Tables[:1:1]
+
+	t := s.Tables[0]
+	tables := s.Tables[:1:1]
 	if s.OldKeys != nil {
 		for _, o := range pgsql.Must(s.schema.Objects(referring, t.Name)) {
 			tables = append(tables, pgsql.Must(s.schema.Table(o.Name)))
 		}
 	}
+
 	for i, child := range tables {
 		if child == nil || child.PartitionOf != "" {
 			continue // it has just been dropped, or its root has its keys
 		}
+
 		for _, c := range child.Constraints {
 			if c.Kind != syntax.ForeignKey || i == 0 && s.Verb == "DELETE" || i > 0 && c.Parent != t.Name {
 				continue
@@ -138,15 +146,25 @@ func (r reference) parentColumns() []string {
 // findKey returns the values of the first key that violates the foreign key, or nil.
 func (r reference) findKey(e *executor, s *statement, args []storage.SQLValue) (key []string, err error) {
 	defer pgsql.Recover(&err)
-	keys, own, test := s.Keys, r.Columns, "NOT IN"
+
+	keys := s.Keys
+	own := r.Columns
+	test := "NOT IN"
 	table, other, otherColumns := r.child, r.parent, r.parentColumns()
+
 	if r.incoming {
-		keys, own, test = s.OldKeys, otherColumns, "IN"
-		table, other, otherColumns = r.parent, r.child, r.Columns
+		keys = s.OldKeys
+		own = otherColumns
+		test = "IN"
+		table = r.parent
+		other = r.child
+		otherColumns = r.Columns
 	}
+
 	if keys == nil || keys(own) == "" || r.cascades(s) {
 		return nil, nil
 	}
+
 	args = append(pgsql.Must(s.fit(args, e.Zone())), int64(1))
 	rows := pgsql.Must(s.schema.Read(fmt.Sprintf("WITH pg_keys(%[1]s) AS (%[2]s) SELECT * FROM pg_keys "+
 		"WHERE (%[1]s) = (%[1]s) AND (%[1]s) %[3]s (SELECT %[4]s FROM %[5]s) LIMIT $%[6]d",
@@ -162,17 +180,22 @@ func (r reference) findKey(e *executor, s *statement, args []storage.SQLValue) (
 
 // violation describes the violation of the foreign key by the given values, which may be unknown.
 func (r reference) violation(err error, key []string) error {
-	child, parent := schema.Visible(r.child.Name), schema.Visible(r.parent.Name)
+	child := schema.Visible(r.child.Name)
+	parent := schema.Visible(r.parent.Name)
 	name := partition.OwnName(r.Name)
 	v := &violated{error: err, table: child, constraint: name,
 		message: fmt.Sprintf(`insert or update on table "%s" violates foreign key constraint "%s"`, child, name)}
 	v.namespace, _ = namespace.Split(r.child.Name)
-	columns, problem := r.Columns, `is not present in table "`+parent+`".`
+
+	columns := r.Columns
+	problem := `is not present in table "` + parent + `".`
 	if r.incoming {
 		v.message = fmt.Sprintf(`update or delete on table "%s" violates foreign key constraint "%s" `+
 			`on table "%s"`, parent, name, child)
-		columns, problem = r.parentColumns(), `is still referenced from table "`+child+`".`
+		columns = r.parentColumns()
+		problem = `is still referenced from table "` + child + `".`
 	}
+
 	if key != nil {
 		v.detail = fmt.Sprintf("Key (%s)=(%s) %s", strings.Join(columns, ", "), strings.Join(key, ", "), problem)
 	}

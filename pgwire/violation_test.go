@@ -19,6 +19,7 @@ func TestConstraintErrorsArePostgreSQLs(t *testing.T) {
 			at int REFERENCES shelf, pages int CHECK (pages > 0));
 		INSERT INTO shelf (name, owner) VALUES ('top', 'a@x'), ('low', NULL);
 		INSERT INTO book (home, at) VALUES (1, 2)`, ""}})
+
 	const missing = `23503|book||book_at_fkey|insert or update on table "book" violates foreign key ` +
 		`constraint "book_at_fkey"|Key (at)=(9) is not present in table "shelf".`
 	for sql, want := range map[string]string{
@@ -49,6 +50,7 @@ func TestConstraintErrorsArePostgreSQLs(t *testing.T) {
 		if !ok {
 			t.Fatalf("%s: %v", sql, err)
 		}
+
 		got := strings.Join([]string{e.Code, e.TableName, e.ColumnName, e.ConstraintName, e.Message, e.Detail}, "|")
 		if got != want {
 			t.Errorf("%s:\n got %s\nwant %s", sql, got, want)

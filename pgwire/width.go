@@ -59,15 +59,18 @@ func (n *session) checkWidth(c bind.Column, v storage.SQLValue, format int16) er
 	if c.Width == nil || !exceeds(v, 32) {
 		return nil
 	}
+
 	c.Width.Widen()
 	if !c.Type.Is(types.Int4) || format == formatText && !exceeds(v, floatBits) {
 		return nil
 	}
+
 	message := fmt.Sprintf("column %q is declared INT and holds %d", c.Name, v)
 	if format == formatText {
 		n.notice("01000", message+"; declare it BIGINT")
 		return nil
 	}
+
 	return &pgsql.Error{State: "22003", Message: message,
 		Hint: "prepare the statement again to get a bigint, or declare the column BIGINT"}
 }

@@ -28,7 +28,9 @@ func (n *session) zoneName() string { return cmp.Or(n.settings["timezone"], "UTC
 func (n *session) zone() *time.Location {
 	z := &n.timeZone
 	if name := n.zoneName(); name != z.name {
-		if z.name, z.location = name, nil; !universalZones.Has(name) {
+		z.name = name
+		z.location = nil
+		if !universalZones.Has(name) {
 			z.location, _ = types.NamedZone(name) // it was checked when it was set
 		}
 	}
@@ -56,6 +58,7 @@ func (n *session) zoneSetting(value string) (string, error) {
 		span, err = types.ParseSpan(strings.TrimSuffix(text, " hour to minute"))
 		hours = float64(span.Length()) / 3600e6
 	}
+
 	switch {
 	case lower == "default", lower == "local", lower == "":
 		return cmp.Or(n.began["timezone"], "UTC"), nil
@@ -65,6 +68,7 @@ func (n *session) zoneSetting(value string) (string, error) {
 		east := types.Offset(time.Time{}.In(time.FixedZone("", int(math.Round(hours*3600)))))
 		value = "<" + east + ">" + strings.NewReplacer("+", "-", "-", "+").Replace(east)
 	}
+
 	_, err = types.NamedZone(value)
 	return value, err
 }

@@ -47,6 +47,7 @@ func inParallel(b *testing.B, callers int, fn func()) {
 	b.ReportAllocs()
 	b.ResetTimer()
 	before := cpuTime()
+
 	for range callers {
 		go func() {
 			defer func() { done <- struct{}{} }()
@@ -55,9 +56,11 @@ func inParallel(b *testing.B, callers int, fn func()) {
 			}
 		}()
 	}
+
 	for range callers {
 		<-done
 	}
+
 	b.ReportMetric(float64((cpuTime()-before).Microseconds())/float64(b.N), "cpu-µs/op")
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "ops/s")
 }
@@ -69,6 +72,7 @@ func BenchmarkPropose(b *testing.B) {
 			mustBootstrap(b, cfg)
 			n := mustOpen(b, cfg, &nothing{})
 			waitReady(b, n)
+
 			data := make([]byte, benchBytes)
 			ctx := b.Context()
 			inParallel(b, callers, func() {
@@ -76,6 +80,7 @@ func BenchmarkPropose(b *testing.B) {
 					b.Error(err)
 				}
 			})
+
 			b.StopTimer()
 			mustClose(b, n)
 		})
@@ -91,8 +96,10 @@ func BenchmarkFsync(b *testing.B) {
 				b.Fatal(err)
 			}
 			defer file.Close()
+
 			const size = DefaultSegmentBytes
 			need.Kernel(b, "fallocate", syscall.Fallocate(int(file.Fd()), 0, 0, size))
+
 			data := make([]byte, batch*benchBytes)
 			offset := int64(0)
 			waiting := 0
@@ -100,6 +107,7 @@ func BenchmarkFsync(b *testing.B) {
 				if waiting++; waiting < batch {
 					return
 				}
+
 				waiting = 0
 				if _, err := file.WriteAt(data, offset); err != nil {
 					b.Error(err)
@@ -124,6 +132,7 @@ func BenchmarkOpen(b *testing.B) {
 			sm := &nothing{}
 			n := mustOpen(b, cfg, sm)
 			waitReady(b, n)
+
 			data := make([]byte, benchBytes)
 			done := make(chan error)
 			const callers = 64
@@ -138,11 +147,13 @@ func BenchmarkOpen(b *testing.B) {
 					done <- err
 				}()
 			}
+
 			for range callers {
 				if err := <-done; err != nil {
 					b.Fatal(err)
 				}
 			}
+
 			mustClose(b, n)
 			var used time.Duration
 			for b.Loop() {
@@ -151,12 +162,14 @@ func BenchmarkOpen(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
+
 				waitReady(b, n)
 				used += cpuTime() - before
 				b.StopTimer()
 				mustClose(b, n)
 				b.StartTimer()
 			}
+
 			b.ReportMetric(float64(used.Milliseconds())/float64(b.N), "cpu-ms/op")
 		})
 	}
@@ -175,17 +188,21 @@ func BenchmarkBatchLimit(b *testing.B) {
 					b.Fatal(err)
 				}
 				ca := newCluster(b, nil).ca
-				cfg.Listener, cfg.Address = listener, cfg.NodeID
+				cfg.Listener = listener
+				cfg.Address = cfg.NodeID
 				cfg.ServerTLS, cfg.ClientTLS = ca.server(cfg.NodeID), ca.client(cfg.NodeID)
 			}
+
 			n := mustOpen(b, cfg, &nothing{})
 			waitReady(b, n)
+
 			data := make([]byte, benchBytes)
 			inParallel(b, 500, func() {
 				if _, err := n.Propose(b.Context(), data); err != nil {
 					b.Error(err)
 				}
 			})
+
 			b.StopTimer()
 			mustClose(b, n)
 		})

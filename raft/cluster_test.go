@@ -37,16 +37,19 @@ func newAuthority(t testing.TB) *authority {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, IsCA: true,
 		BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign, NotAfter: time.Now().Add(time.Hour)}
 	raw, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	cert, err := x509.ParseCertificate(raw)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a := &authority{t: t, cert: cert, key: key, pool: x509.NewCertPool()}
 	a.pool.AddCert(cert)
 	return a
@@ -59,6 +62,7 @@ func (a *authority) certificate(id string, valid time.Duration) tls.Certificate 
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	template := &x509.Certificate{SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: id},
 		NotAfter: time.Now().Add(valid), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
@@ -66,6 +70,7 @@ func (a *authority) certificate(id string, valid time.Duration) tls.Certificate 
 	if err != nil {
 		a.t.Fatal(err)
 	}
+
 	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key}
 }
 
@@ -107,6 +112,7 @@ func (w *wires) dialer(from string) func(context.Context, string, string) (net.C
 		cut := w.cut[from] || w.cut[to]
 		refused := w.crosses(from, to)
 		w.mu.Unlock()
+
 		if refused {
 			return nil, &net.OpError{Op: "dial", Net: network, Err: syscall.ECONNREFUSED}
 		}
@@ -114,12 +120,15 @@ func (w *wires) dialer(from string) func(context.Context, string, string) (net.C
 			<-ctx.Done() // as if the packets were dropped
 			return nil, ctx.Err()
 		}
+
 		conn, err := (&net.Dialer{}).DialContext(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
+
 		w.mu.Lock()
 		defer w.mu.Unlock()
+
 		w.conns[conn] = [2]string{from, to}
 		return &wire{Conn: conn, resolve: w}, nil
 	}
@@ -129,6 +138,7 @@ func (w *wires) dialer(from string) func(context.Context, string, string) (net.C
 func (w *wires) isolate(id string, cut bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	w.cut[id] = cut
 	for conn, ends := range w.conns {
 		if cut && slices.Contains(ends[:], id) {
@@ -181,11 +191,14 @@ func newCluster(t testing.TB, tune func(*Config)) *testCluster {
 func (c *testCluster) config(id string) Config {
 	cfg := testConfig(c.t)
 	cfg.NodeID, cfg.Version = id, "v-"+id
+
 	// Shorter ones lose leaders when a busy machine stalls the process.
-	cfg.HeartbeatTimeout, cfg.LeaseTimeout = time.Second, time.Second
+	cfg.HeartbeatTimeout = time.Second
+	cfg.LeaseTimeout = time.Second
 	cfg.Logger = testLogger(c.t).With("on", id)
 	cfg.ServerTLS, cfg.ClientTLS = c.ca.server(id), c.ca.client(id)
 	cfg.dial = c.wires.dialer(id)
+
 	if c.tune != nil {
 		c.tune(&cfg)
 	}
@@ -199,15 +212,18 @@ func (c *testCluster) start(cfg Config, sm *ledger) *testNode {
 	if at == "" {
 		at = "127.0.0.1:0"
 	}
+
 	var err error
 	await.Success(c.t, "listening", func() error {
 		cfg.Listener, err = net.Listen("tcp", at)
 		return err
 	})
+
 	cfg.Address = cfg.Listener.Addr().String()
 	c.wires.mu.Lock()
 	c.wires.node[cfg.Address] = cfg.NodeID
 	c.wires.mu.Unlock()
+
 	n := &testNode{cfg: cfg, ledger: sm, Node: mustOpen(c.t, cfg, sm)}
 	c.nodes[cfg.NodeID] = n
 	return n
@@ -228,9 +244,11 @@ func (c *testCluster) join(id string, tune func(*Config)) *testNode {
 	c.t.Helper()
 	cfg := c.config(id)
 	cfg.Joining = true
+
 	for _, n := range c.nodes {
 		cfg.Peers = append(cfg.Peers, n.cfg.Address)
 	}
+
 	if tune != nil {
 		tune(&cfg)
 	}
@@ -242,9 +260,11 @@ func three(t testing.TB, tune func(*Config)) *testCluster {
 	t.Helper()
 	c := newCluster(t, tune)
 	c.first("n1")
+
 	for _, id := range []string{"n2", "n3"} {
 		waitReady(t, c.join(id, nil).Node)
 	}
+
 	c.waitVoters(3)
 	return c
 }
@@ -260,6 +280,7 @@ func (c *testCluster) waitVoters(want int) {
 					voters++
 				}
 			}
+
 			if err != nil || voters != want {
 				return fmt.Errorf("%s sees %d voters: %+v, %v", n.cfg.NodeID, voters, members, err)
 			}
@@ -342,11 +363,13 @@ func TestThreeNodesElectOneAndEveryOneTakesProposals(t *testing.T) {
 				t.Fatalf("%s does not see its own write", id)
 			}
 			if len(r.Value) != 8 {
-				t.Fatalf("%s: answer %x", id, r.Value)
+				t.Fatalf("%s: answer %x, want length 8", id, r.Value)
 			}
+
 			want++
 		}
 	}
+
 	if got := c.same(); len(got) != want {
 		t.Fatalf("%d entries, want %d", len(got), want)
 	}
@@ -374,6 +397,7 @@ func TestMembersSayHowTheyDo(t *testing.T) {
 	c := three(t, nil)
 	mustPropose(t, c.leader().Node, "x")
 	c.same()
+
 	for _, n := range c.nodes {
 		// A report may be late, and a new member serves only after its first check of the leader.
 		await.Success(t, "the reports", func() error { return c.checkMembers(n) })
@@ -386,6 +410,7 @@ func (c *testCluster) checkMembers(n *testNode) error {
 	if err != nil || len(members) != 3 {
 		return fmt.Errorf("%+v, %v", members, err)
 	}
+
 	leaders := 0
 	for _, m := range members {
 		if m.Role == RoleLeader {
@@ -396,6 +421,7 @@ func (c *testCluster) checkMembers(n *testNode) error {
 			return fmt.Errorf("%+v", m)
 		}
 	}
+
 	if leaders != 1 {
 		return fmt.Errorf("%d leaders", leaders)
 	}
@@ -416,8 +442,10 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 			}
 			return nil
 		})
+
 		mustPropose(t, from.Node, "at "+to)
 	}
+
 	before := c.leader()
 	await.Success(t, "another node leads", func() error {
 		if err := before.Transfer(testContext(t), ""); err != nil {
@@ -428,8 +456,9 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 		}
 		return nil
 	})
+
 	if err := c.leader().Transfer(testContext(t), "n9"); !errors.Is(err, ErrNotMember) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want %v", err, ErrNotMember)
 	}
 }
 
@@ -454,24 +483,28 @@ func TestRemove(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := c.leader().Remove(testContext(t), gone.cfg.NodeID); !errors.Is(err, ErrNotMember) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want %v", err, ErrNotMember)
 	}
 	if r, err := gone.Propose(testContext(t), []byte("from outside")); err == nil {
 		t.Fatalf("a node that was removed proposed: %+v", r)
 	}
+
 	await.Success(t, "out", func() error {
 		if gone.Ready() == nil {
 			return errors.New("still ready")
 		}
 		return nil
 	})
+
 	delete(c.nodes, gone.cfg.NodeID)
 	leader := c.leader()
 	if err := leader.Remove(testContext(t), leader.cfg.NodeID); err != nil {
 		t.Fatal(err)
 	}
+
 	delete(c.nodes, leader.cfg.NodeID)
 	mustPropose(t, c.leader().Node, "alone")
+
 	last := c.leader()
 	if err := last.Remove(testContext(t), last.cfg.NodeID); err == nil {
 		t.Fatal("the last node was removed")

@@ -138,12 +138,15 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Dir == "" || c.NodeID == "" {
 		return c, errors.New("settings Dir and NodeID are required")
 	}
+
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	if c.Listener != nil && (c.Address == "" || c.ServerTLS == nil || c.ClientTLS == nil) {
 		return c, errors.New("setting Listener needs Address, ServerTLS and ClientTLS")
 	}
+
 	c.LogBytes = cmp.Or(max(c.LogBytes, 0), DefaultLogBytes)
 	c.SnapshotBytes = cmp.Or(max(c.SnapshotBytes, 0), DefaultSnapshotBytes)
 	c.SegmentBytes = cmp.Or(max(c.SegmentBytes, 0), DefaultSegmentBytes)
@@ -152,14 +155,17 @@ func (c Config) withDefaults() (Config, error) {
 	c.ElectionTimeout = cmp.Or(max(c.ElectionTimeout, 0), c.HeartbeatTimeout)
 	c.LeaseTimeout = cmp.Or(max(c.LeaseTimeout, 0), min(DefaultLease, c.HeartbeatTimeout))
 	c.DiskTimeout = cmp.Or(max(c.DiskTimeout, 0), DefaultDiskTimeout)
+
 	if c.dial == nil {
 		c.dial = (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext
 	}
+
 	// The largest proposal must fit, or it would wait for ever.
 	c.InflightBytes = max(c.InflightBytes, MaxProposalBytes)
 	if c.FreesRoom == nil {
 		c.FreesRoom = func([]byte) bool { return false }
 	}
+
 	c.commitTimeout = cmp.Or(c.commitTimeout, commitTimeout)
 	if c.Retain == nil {
 		c.Retain = retainNothing
@@ -178,6 +184,7 @@ func (c Config) library() *hraft.Config {
 	lib.HeartbeatTimeout = c.HeartbeatTimeout
 	lib.ElectionTimeout = c.ElectionTimeout
 	lib.LeaderLeaseTimeout = c.LeaseTimeout
+
 	// Group commit: entries that queue during one fsync form the next batch.
 	lib.BatchApplyCh = true
 	lib.MaxAppendEntries = maxApplyEntries
@@ -185,8 +192,10 @@ func (c Config) library() *hraft.Config {
 		lib.MaxAppendEntries = maxAppendEntries
 		lib.CommitTimeout = c.commitTimeout
 	}
+
 	lib.NoLegacyTelemetry = true
 	lib.ShutdownOnRemove = false
+
 	// The state machine's files are the snapshot: there is nothing to restore at start-up, and
 	// snapshotLoop decides when to take one.
 	lib.NoSnapshotRestoreOnStart = true

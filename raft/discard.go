@@ -13,6 +13,7 @@ func (n *Node) Discard(ctx context.Context, through uint64) (gone bool, err erro
 	if err := n.cfg.awaitRelease(ctx, next-1); err != nil {
 		return false, err
 	}
+
 	n.discarded.Store(next - 1)
 	err = n.Snapshot(ctx)
 	oldest, _ = n.log.segmentsAround(through)
@@ -24,11 +25,14 @@ func (n *Node) Discard(ctx context.Context, through uint64) (gone bool, err erro
 func (s *logStore) segmentsAround(index uint64) (oldest, next uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+
 	if s.wal == nil {
 		return 0, 0
 	}
+
 	s.list.mu.Lock()
 	defer s.list.mu.Unlock()
+
 	for i, segment := range s.list.state.Segments {
 		if i == 0 {
 			oldest = segment.BaseIndex

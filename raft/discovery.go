@@ -62,6 +62,7 @@ func (w *addressBook) announcedBy(id string) string {
 func (l *membershipLoop) discoverLoop() {
 	ticker := time.NewTicker(seekEvery)
 	defer ticker.Stop()
+
 	led := time.Now()
 	for {
 		select {
@@ -69,6 +70,7 @@ func (l *membershipLoop) discoverLoop() {
 			return
 		case <-ticker.C:
 		}
+
 		if leader, _ := l.node.leader.current(); leader != "" {
 			led = time.Now()
 		} else if time.Since(led) >= seekAfter {
@@ -83,6 +85,7 @@ func (l *membershipLoop) discover() {
 	l.node.members.poll(l.node.stop)
 	ctx, cancel := context.WithTimeout(l.node.stop, seekTimeout)
 	defer cancel()
+
 	var looking sync.WaitGroup
 	for _, s := range l.node.servers() {
 		if latest, _ := l.node.members.reports.get(string(s.ID)); string(s.ID) != l.node.cfg.NodeID && latest.at.Before(began) {
@@ -91,6 +94,7 @@ func (l *membershipLoop) discover() {
 			}
 		}
 	}
+
 	looking.Wait()
 }
 
@@ -112,10 +116,12 @@ func (l *membershipLoop) probe(ctx context.Context, s hraft.Server, address stri
 	if address == "" || address == string(s.Address) {
 		return
 	}
+
 	conn, err := l.node.port.connect(ctx, string(s.ID), address, protocolRPC, laneOther)
 	if err != nil {
 		return // another node or none is there
 	}
+
 	_ = conn.Close()
 	l.node.port.addressBook.note(string(s.ID), addressOverride{string(s.Address), address})
 	l.node.cfg.Logger.Info("found a member at another address", "node", s.ID, "address", address, "before", s.Address)

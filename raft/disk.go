@@ -44,10 +44,12 @@ func (r *reserve) checkFor(now time.Time, least uint64) error {
 	if r.minimum == 0 {
 		return nil
 	}
+
 	free, err := r.available(now)
 	if err != nil || free >= least {
 		return nil // if statfs fails, the write itself will report the disk's error
 	}
+
 	return &Error{Op: "propose", Kind: ErrDiskFull,
 		Cause: fmt.Errorf("%d bytes free in %s, below the reserve of %d", free, r.dir, r.minimum),
 		Hint:  "free some space; the node resumes automatically"}
@@ -58,14 +60,18 @@ func (r *reserve) checkFor(now time.Time, least uint64) error {
 func (r *reserve) available(now time.Time) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if now.Sub(r.asked) < freeSpaceAge {
 		return r.free, nil
 	}
+
 	var fs unix.Statfs_t
 	if err := unix.Statfs(r.dir, &fs); err != nil {
 		return 0, err
 	}
-	r.free, r.asked = fs.Bavail*uint64(fs.Bsize), now
+
+	r.free = fs.Bavail * uint64(fs.Bsize)
+	r.asked = now
 	return r.free, nil
 }
 
@@ -98,8 +104,10 @@ func syncDir(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	err = d.Sync()
-	if closeErr := d.Close(); err == nil {
+	closeErr := d.Close()
+	if err == nil {
 		err = closeErr
 	}
 	return err

@@ -20,15 +20,17 @@ func TestNothingIsKeptBelowTheReserve(t *testing.T) {
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	if _, err := n.Propose(testContext(t), []byte("x")); !errors.Is(err, ErrDiskFull) || errors.Is(err, ErrUnknown) {
 		t.Fatalf("below the reserve: %v", err)
 	}
 	if err := n.Fault(); err != nil {
 		t.Fatalf("a reserve is no fault: %v", err)
 	}
+
 	mustClose(t, n)
 	if got := sm.Applied(); got != 0 {
-		t.Fatalf("applied %d", got)
+		t.Fatalf("applied %d, want 0", got)
 	}
 }
 
@@ -36,6 +38,7 @@ func TestNothingIsKeptBelowTheReserve(t *testing.T) {
 func smallDisk(t *testing.T, kind string) string {
 	t.Helper()
 	need.Root(t)
+
 	dir := t.TempDir()
 	var err error
 	var out []byte
@@ -54,6 +57,7 @@ func smallDisk(t *testing.T, kind string) string {
 			out, err = need.Command(t, "mount", "-o", "loop", image, dir).CombinedOutput()
 		}
 	}
+
 	if err != nil {
 		need.Kernel(t, "a mounted "+kind, fmt.Errorf("%w: %s", err, out))
 	}
@@ -73,13 +77,15 @@ func fill(t *testing.T, path string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	for chunk := make([]byte, 64<<10); len(chunk) > 0; {
 		if _, err = file.Write(chunk); err != nil {
 			chunk = chunk[:len(chunk)/2]
 		}
 	}
+
 	if !errors.Is(err, syscall.ENOSPC) {
-		t.Fatalf("filling the disk: %v", err)
+		t.Fatalf("filling the disk: %v, want %v", err, syscall.ENOSPC)
 	}
 }
 
@@ -96,39 +102,50 @@ func fullDisk(t *testing.T, kind string, reserve uint64) {
 	disk := smallDisk(t, kind)
 	ballast := filepath.Join(disk, "ballast")
 	cfg := testConfig(t)
-	cfg.Dir, cfg.MinFreeBytes = filepath.Join(disk, "raft"), reserve
-	cfg.SegmentBytes, cfg.LogBytes, cfg.SnapshotBytes = 256<<10, 1<<20, 1<<20
+	cfg.Dir = filepath.Join(disk, "raft")
+	cfg.MinFreeBytes = reserve
+	cfg.SegmentBytes = 256 << 10
+	cfg.LogBytes = 1 << 20
+	cfg.SnapshotBytes = 1 << 20
 	mustBootstrap(t, cfg)
+
 	// The state is elsewhere: what is shown here is the log.
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	w := startWriters(t, n, 8)
 	w.waitFor(100)
+
 	for range 3 {
 		fill(t, ballast)
 		for range 10 { // elections and retries on the full disk
 			waitFull(t, n)
 		}
+
 		if err := os.Remove(ballast); err != nil {
 			t.Fatal(err)
 		}
+
 		w.waitFor(100)
 		waitReady(t, n)
 	}
+
 	acknowledged := w.stop()
 	fill(t, ballast)
 	waitFull(t, n)
 	mustClose(t, n)
 	n = mustOpen(t, cfg, sm)
+
 	if err := os.Remove(ballast); err != nil {
 		t.Fatal(err)
 	}
+
 	waitReady(t, n)
 	await.Success(t, "accepting", func() error {
 		_, err := n.Propose(testContext(t), []byte("after"))
 		return err
 	})
+
 	checkNumbered(t, sm, acknowledged)
 	mustClose(t, n)
 	again := newLedger(t, sm.file)
@@ -157,5 +174,6 @@ func checkNumbered(t *testing.T, sm *ledger, acknowledged []string) {
 			numbered.entries = append(numbered.entries, e)
 		}
 	}
+
 	checkLedger(t, numbered, acknowledged)
 }

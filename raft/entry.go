@@ -29,14 +29,17 @@ func (f entryFormat) encode(entries []*hraft.Log) []*hraft.Log {
 	copies := make([]hraft.Log, len(entries))
 	encoded := make([]*hraft.Log, len(entries))
 	extensions := make([]byte, room*len(entries))
+
 	for i, original := range entries {
 		e := &copies[i]
 		*e = *original
+
 		e.Extensions = extensions[room*i:][:checksumBytes]
 		if f.cipher != nil {
 			e.Data = f.seal(e)
 			e.Extensions = append(e.Extensions, markEncrypted)
 		}
+
 		binary.BigEndian.PutUint32(e.Extensions, checksum(e))
 		encoded[i] = e
 	}
@@ -59,14 +62,17 @@ func (f entryFormat) decode(e *hraft.Log) error {
 	if !encrypted && len(e.Extensions) != checksumBytes || binary.BigEndian.Uint32(e.Extensions) != checksum(e) {
 		return fmt.Errorf("%w: entry %d does not match its checksum", ErrCorrupt, e.Index)
 	}
+
 	e.Extensions = nil
 	if !encrypted {
 		return nil
 	}
+
 	data, err := f.open(e)
 	if err != nil {
 		return fmt.Errorf("%w: entry %d is encrypted with another key: %w", ErrCorrupt, e.Index, err)
 	}
+
 	e.Data = data
 	return nil
 }
@@ -75,7 +81,8 @@ func (f entryFormat) open(e *hraft.Log) ([]byte, error) {
 	if f.cipher == nil || len(e.Data) < f.cipher.NonceSize() {
 		return nil, errors.New("no key fits it")
 	}
-	size, header := f.cipher.NonceSize(), headerOf(e)
+	size := f.cipher.NonceSize()
+	header := headerOf(e)
 	return f.cipher.Open(nil, e.Data[:size], e.Data[size:], header[:])
 }
 

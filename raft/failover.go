@@ -33,6 +33,7 @@ func (f *failover) lost(peer string) {
 	if leader, _ := f.node.leader.current(); leader != peer {
 		return
 	}
+
 	select {
 	case f.suspects <- peer:
 	default:
@@ -51,10 +52,12 @@ func (f *failover) run() {
 			if !f.exited(leader) {
 				continue
 			}
+
 			rank := f.rankAfter(leader)
 			if rank < 0 || !f.stillLeaderless(leader, time.Duration(rank)*successionStep) || f.node.Fault() != nil {
 				continue
 			}
+
 			f.node.cfg.Logger.Info("the leader's process has exited; starting an election", "leader", leader)
 			f.node.transport.electNow()
 		}
@@ -78,12 +81,15 @@ func (f *failover) refused(id string) bool {
 	if !known {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(f.node.stop, probeTimeout)
 	defer cancel()
+
 	conn, err := f.node.cfg.dial(ctx, "tcp", address)
 	if err == nil {
 		_ = conn.Close()
 	}
+
 	var op *net.OpError
 	return errors.As(err, &op) && errors.Is(err, syscall.ECONNREFUSED)
 }
@@ -97,6 +103,7 @@ func (f *failover) rankAfter(leader string) int {
 			voters = append(voters, string(s.ID))
 		}
 	}
+
 	slices.Sort(voters)
 	return slices.Index(voters, f.node.cfg.NodeID)
 }

@@ -26,6 +26,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 	need.FullRun(t)
 	c := three(t, nil)
 	var mu sync.Mutex
+
 	acknowledged := map[string]bool{}
 	var lastAnswer time.Time
 	var gaps []time.Duration
@@ -38,6 +39,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 		want := count() + 50
 		await.True(t, "more answers", func() bool { return count() >= want })
 	}
+
 	for round := range 3 {
 		var callers sync.WaitGroup
 		ctx, cancel := context.WithCancel(t.Context())
@@ -48,10 +50,12 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 					short, done := context.WithTimeout(ctx, 3*time.Second)
 					_, err := n.Propose(short, []byte(data))
 					done()
+
 					if err != nil {
 						time.Sleep(time.Millisecond)
 						continue
 					}
+
 					mu.Lock()
 					acknowledged[data] = true
 					lastAnswer = time.Now()
@@ -59,10 +63,12 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 				}
 			})
 		}
+
 		awaitAnswers()
 		victim := c.leader()
 		killed := time.Now()
 		c.crash(victim)
+
 		await.Success(t, "serving again", func() error {
 			mu.Lock()
 			defer mu.Unlock()
@@ -73,6 +79,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 			}
 			return errors.New("no answer since")
 		})
+
 		gaps = append(gaps, time.Since(killed))
 		awaitAnswers()
 		cancel()
@@ -80,6 +87,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 		c.start(victim.cfg, victim.ledger)
 		await.Success(t, "back", c.nodes[victim.cfg.NodeID].Ready)
 	}
+
 	t.Log("from the kill to the next answer, about:", gaps)
 	seen := map[string]int{}
 	for _, data := range c.same() {
@@ -87,13 +95,15 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 			t.Errorf("%q was applied twice", data)
 		}
 	}
+
 	for data := range acknowledged {
 		if seen[data] != 1 {
 			t.Errorf("%q was acknowledged and is gone", data)
 		}
 	}
+
 	if len(acknowledged) < 20 {
-		t.Errorf("only %d proposals were acknowledged", len(acknowledged))
+		t.Errorf("only %d proposals were acknowledged, want at least 20", len(acknowledged))
 	}
 }
 
@@ -104,9 +114,11 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	c.wires.isolate(old.cfg.NodeID, true)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
+
 	if r, err := old.Propose(ctx, []byte("lost")); err == nil {
 		t.Fatalf("acknowledged by a minority: %+v", r)
 	}
+
 	await.Success(t, "led by another", func() error {
 		for _, n := range c.nodes {
 			if n != old && n.isLeader() && n.Ready() == nil {
@@ -115,6 +127,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 		}
 		return errors.New("no new leader")
 	})
+
 	for _, n := range c.nodes {
 		if n != old {
 			await.Success(t, "proposed", func() error { // it may not have heard of the new leader yet
@@ -123,9 +136,11 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 			})
 		}
 	}
+
 	if err := old.Ready(); err == nil {
 		t.Error("a node without a majority is ready")
 	}
+
 	c.wires.isolate(old.cfg.NodeID, false)
 	mended := time.Now()
 	await.Success(t, "healed", old.Ready)
@@ -134,6 +149,7 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 		_, err := old.Propose(testContext(t), []byte("healed"))
 		return err
 	})
+
 	if got := c.same(); slices.Contains(got, "lost") && len(got) < 3 {
 		t.Fatalf("%q", got)
 	}
@@ -145,13 +161,16 @@ func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 	f := c.followers()
 	c.crash(f[0])
 	c.crash(f[1])
+
 	for _, n := range c.nodes {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		_, err := n.Propose(ctx, []byte("x"))
 		cancel()
+
 		if err == nil {
 			t.Fatal("acknowledged by one of three")
 		}
+
 		await.Success(t, "without quorum", func() error {
 			if _, err := n.Propose(testContext(t), []byte("y")); !errors.Is(err, ErrNoQuorum) {
 				return err
@@ -159,6 +178,7 @@ func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 			return nil
 		})
 	}
+
 	c.start(f[0].cfg, f[0].ledger)
 	mustPropose(t, c.leader().Node, "back")
 	c.same()
@@ -166,23 +186,28 @@ func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 
 // small makes nodes that keep little log, so that one that comes late needs the state.
 func small(cfg *Config) {
-	cfg.SegmentBytes, cfg.LogBytes, cfg.SnapshotBytes = 64<<10, 64<<10, 1<<30
+	cfg.SegmentBytes = 64 << 10
+	cfg.LogBytes = 64 << 10
+	cfg.SnapshotBytes = 1 << 30
 }
 
 func TestALateNodeGetsTheState(t *testing.T) {
 	need.FullRun(t)
 	c := newCluster(t, small)
+
 	first := c.first("n1")
 	body := bytes.Repeat([]byte("x"), 4<<10)
 	for i := range 300 {
 		mustPropose(t, first.Node, fmt.Sprint(i)+string(body))
 	}
+
 	if err := first.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if s := first.Status(); s.FirstIndex < 10 {
-		t.Fatalf("nothing was truncated: %+v", s)
+		t.Fatalf("nothing was truncated: %+v, want FirstIndex at least 10", s)
 	}
+
 	ctx, cancel := context.WithCancel(t.Context())
 	var mail sync.WaitGroup
 	mail.Go(func() {
@@ -191,15 +216,19 @@ func TestALateNodeGetsTheState(t *testing.T) {
 			time.Sleep(time.Millisecond) // on one core, all of it would leave nothing for the learner
 		}
 	})
+
 	late := c.join("n2", nil)
 	waitReady(t, late.Node)
 	c.waitVoters(2)
 	cancel()
 	mail.Wait()
+
 	if first.ledger.streams == 0 {
 		t.Fatal("no state was sent")
 	}
+
 	c.same()
+
 	// What it has received survives it, and so does its place in the log.
 	c.crash(late)
 	late = c.start(late.cfg, late.ledger)
@@ -214,12 +243,14 @@ func TestAReplicaIsNeverPromoted(t *testing.T) {
 	replica := c.join("n2", func(cfg *Config) { cfg.Replica = true })
 	waitReady(t, replica.Node)
 	mustPropose(t, replica.Node, "through the replica")
+
 	// The leader considers all learners in each round, so it has passed over the replica by then.
 	ordinary := c.join("n3", nil)
 	await.True(t, "a promotion", func() bool {
 		members, _ := ordinary.Members(t.Context())
 		return len(members) == 3 && members[2].Role != RoleLearner
 	})
+
 	members, err := replica.Members(t.Context())
 	if err != nil || len(members) < 2 || members[1].Role != RoleLearner || !members[1].Replica {
 		t.Fatalf("%+v, %v", members, err)
@@ -233,18 +264,22 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 	old.ledger.setFail(errors.New("bad disk"))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
+
 	if _, err := old.Propose(ctx, []byte("x")); !errors.Is(err, ErrUnknown) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want %v", err, ErrUnknown)
 	}
+
 	await.Success(t, "handed over", func() error {
 		if old.isLeader() {
 			return errors.New("still leads")
 		}
 		return nil
 	})
+
 	if old.Ready() == nil {
 		t.Fatal("ready with a fault")
 	}
+
 	mustPropose(t, c.leader().Node, "goes on")
 	old.ledger.setFail(nil)
 	await.Success(t, "well", old.Ready)
@@ -259,6 +294,7 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 	moved.cfg.Address = ""
 	again := c.start(moved.cfg, moved.ledger)
 	waitReady(t, again.Node)
+
 	await.Success(t, "known", func() error {
 		s, _ := c.leader().member(again.cfg.NodeID)
 		if string(s.Address) != again.cfg.Address {
@@ -266,6 +302,7 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 		}
 		return nil
 	})
+
 	mustPropose(t, again.Node, "from the new place")
 }
 
@@ -276,11 +313,13 @@ func TestTheRestMoves(t *testing.T) {
 	mustPropose(t, c.leader().Node, "before")
 	c.same()
 	stays := c.nodes["n1"]
+
 	// It goes last: the others would elect one of themselves, whose log is then the newest.
 	all := []*testNode{c.nodes["n2"], c.nodes["n3"], stays}
 	for _, n := range all {
 		c.crash(n)
 	}
+
 	err := offline("append", stays.cfg, func(_ Config, log *logStore) error {
 		var last hraft.Log
 		if err := log.GetLog(log.last.Load(), &last); err != nil {
@@ -291,15 +330,18 @@ func TestTheRestMoves(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, n := range all {
 		if n != stays {
 			n.cfg.Address = ""
 		}
 		c.start(n.cfg, n.ledger)
 	}
+
 	for _, n := range c.nodes {
 		waitReady(t, n.Node)
 	}
+
 	if got := c.same(); !slices.Equal(got, []string{"before", "ahead"}) {
 		t.Fatalf("they hold %q", got)
 	}
@@ -311,36 +353,44 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	mustPropose(t, c.leader().Node, "before")
 	c.same()
 	survivor, lost := c.followers()[0], c.leader()
+
 	for _, n := range c.nodes {
 		c.crash(n)
 	}
+
 	if err := Recover(survivor.cfg); err != nil {
 		t.Fatal(err)
 	}
+
 	n := c.start(survivor.cfg, survivor.ledger)
 	waitReady(t, n.Node)
 	before := n.applier.applied.Load()
 	c.crash(n)
+
 	if err := Leap(survivor.cfg, before-1); !errors.Is(err, ErrMismatch) {
-		t.Fatalf("the log is left behind with something in it: %v", err)
+		t.Fatalf("the log is left behind with something in it: %v, want %v", err, ErrMismatch)
 	}
 	if err := Leap(survivor.cfg, before); err != nil {
 		t.Fatal(err)
 	}
+
 	n = c.start(survivor.cfg, survivor.ledger)
 	waitReady(t, n.Node)
 	mustPropose(t, n.Node, "after")
+
 	if after := n.applier.applied.Load(); after < before+foreignGap {
 		t.Fatalf("entry %d was followed by %d", before, after)
 	}
 	if err := n.AddLearner(testContext(t), lost.cfg.NodeID, lost.cfg.Address); err == nil {
 		t.Fatal("a node that was given up was added")
 	}
+
 	delete(c.nodes, n.cfg.NodeID)
 	returned := c.start(lost.cfg, lost.ledger)
 	await.True(t, "an election by the old member", func() bool {
 		return returned.raft.State() == hraft.Candidate
 	})
+
 	if got := n.ledger.data(); !slices.Equal(got, []string{"before", "after"}) || !n.isLeader() {
 		t.Fatalf("%q, leads %t", got, n.isLeader())
 	}
@@ -352,9 +402,11 @@ func TestRecoverThatCameToNothing(t *testing.T) {
 	c := three(t, nil)
 	n := c.followers()[0]
 	c.crash(n)
+
 	if err := replaceFile(filepath.Join(n.cfg.Dir, expelledName), []byte(`["n1","n2","n3"]`), noFailpoint); err != nil {
 		t.Fatal(err)
 	}
+
 	n = c.start(n.cfg, n.ledger)
 	waitReady(t, n.Node)
 	mustPropose(t, n.Node, "a member as before")
@@ -365,6 +417,7 @@ func TestThePortRefusesStrangers(t *testing.T) {
 		cfg.Handlers = map[string]http.Handler{"/who/": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.WriteString(w, PeerID(r))
 		})}
+
 		cfg.Public = map[string]http.Handler{"/join": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			raw, err := io.ReadAll(r.Body)
 			if err != nil {
@@ -374,18 +427,23 @@ func TestThePortRefusesStrangers(t *testing.T) {
 			_, _ = fmt.Fprint(w, len(raw))
 		})}
 	})
+
 	n := c.first("n1")
 	other := newAuthority(t)
 	connect := func(config *tls.Config, protocol string) (*tls.Conn, error) {
-		config.InsecureSkipVerify, config.NextProtos = true, []string{protocol}
+		config.InsecureSkipVerify = true
+		config.NextProtos = []string{protocol}
+
 		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 5 * time.Second}, "tcp", n.cfg.Address, config)
 		if err != nil {
 			return nil, err
 		}
+
 		_ = conn.SetDeadline(time.Now().Add(5 * time.Second))
 		_, err = conn.Read(make([]byte, 1)) // TLS 1.3 tells of a refusal with the first read
 		return conn, err
 	}
+
 	expired := c.ca.certificate("n2", -time.Minute)
 	for name, config := range map[string]*tls.Config{
 		"no certificate":        {},
@@ -398,8 +456,10 @@ func TestThePortRefusesStrangers(t *testing.T) {
 			t.Errorf("%s: let in: %v", name, err)
 		}
 	}
+
 	public := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer public.CloseIdleConnections()
+
 	for _, request := range []struct {
 		path string
 		body int
@@ -417,20 +477,22 @@ func TestThePortRefusesStrangers(t *testing.T) {
 			t.Errorf("%s with %d bytes: %d, want %d", request.path, request.body, r.StatusCode, request.want)
 		}
 	}
+
 	// A node with a certificate that is no member can ask for itself, and for nothing else.
 	anonymous := &port{cfg: c.config("n8"), handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{}}
 	anonymous.cfg.dial = (&net.Dialer{}).DialContext
 	anonymous.stop, anonymous.cancel = context.WithCancel(t.Context())
 	calls := newRPC(anonymous, nil, nil)
 	defer calls.client.CloseIdleConnections()
+
 	if _, err := calls.call(t.Context(), addressURL(n.cfg.Address, "/who/am/i"), nil, 1000); !errors.Is(err, ErrNotMember) {
-		t.Errorf("a stranger called a handler: %v", err)
+		t.Errorf("a stranger called a handler: %v, want %v", err, ErrNotMember)
 	}
 	if _, err := calls.call(t.Context(), addressURL(n.cfg.Address, pathPropose), []byte("x"), 1000); !errors.Is(err, ErrNotMember) {
-		t.Errorf("a stranger proposed: %v", err)
+		t.Errorf("a stranger proposed: %v, want %v", err, ErrNotMember)
 	}
 	if _, err := calls.call(t.Context(), addressURL(n.cfg.Address, pathLearner), []byte(`{"ID":"n9","Address":"x:1"}`), 1000); !errors.Is(err, ErrNotMember) {
-		t.Errorf("a stranger asked for another: %v", err)
+		t.Errorf("a stranger asked for another: %v, want %v", err, ErrNotMember)
 	}
 	if len(n.ledger.data()) != 0 {
 		t.Error("something was applied")
@@ -440,6 +502,7 @@ func TestThePortRefusesStrangers(t *testing.T) {
 func TestThePortSurvivesGarbage(t *testing.T) {
 	need.FullRun(t)
 	c := three(t, nil)
+
 	config := c.leader().cfg
 	cert := c.ca.certificate("n2", time.Hour)
 	for _, garbage := range [][]byte{nil, []byte("GET / HTTP/1.0\r\n\r\n"), bytes.Repeat([]byte{0xff}, 100_000), {22, 3, 1, 255, 255}} {
@@ -448,6 +511,7 @@ func TestThePortSurvivesGarbage(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer conn.Close()
+
 		_, _ = conn.Write(garbage)
 		for _, protocol := range []string{protocolRaft, protocolRPC} {
 			secure, err := tls.Dial("tcp", config.Address, &tls.Config{InsecureSkipVerify: true,
@@ -459,6 +523,7 @@ func TestThePortSurvivesGarbage(t *testing.T) {
 			_, _ = secure.Write(garbage)
 		}
 	}
+
 	for range 2 * maxHandshakesEach { // more than are let in
 		conn, err := net.Dial("tcp", config.Address)
 		if err != nil {
@@ -466,6 +531,7 @@ func TestThePortSurvivesGarbage(t *testing.T) {
 		}
 		defer conn.Close()
 	}
+
 	for _, n := range c.nodes {
 		mustPropose(t, n.Node, "still at work")
 	}
@@ -479,9 +545,10 @@ func TestJoiningNeedsAnEmptyFolder(t *testing.T) {
 	if cfg.Listener, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
 		t.Fatal(err)
 	}
+
 	cfg.Address = cfg.Listener.Addr().String()
 	if _, err := Open(cfg, newLedger(t, filepath.Join(t.TempDir(), "s"))); !errors.Is(err, ErrNotBootstrapped) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want %v", err, ErrNotBootstrapped)
 	}
 	_ = cfg.Listener.Close()
 }
@@ -499,15 +566,18 @@ func TestALoneNodeGetsAListenerAndIsJoined(t *testing.T) {
 	cfg.Dir = alone.Dir
 	first := c.start(cfg, sm)
 	waitReady(t, first.Node)
+
 	await.Success(t, "at its address", func() error {
 		if s, _ := first.member("n1"); string(s.Address) != first.cfg.Address {
 			return fmt.Errorf("known at %s", s.Address)
 		}
 		return nil
 	})
+
 	waitReady(t, c.join("n2", nil).Node)
 	c.waitVoters(2)
 	mustPropose(t, c.nodes["n2"].Node, "together")
+
 	if got := c.same(); !slices.Equal(got, []string{"alone", "together"}) {
 		t.Fatalf("%q", got)
 	}
@@ -519,36 +589,44 @@ func TestACutTransferLeavesTheOldState(t *testing.T) {
 	for i := range 100 {
 		mustPropose(t, first.Node, fmt.Sprint(i))
 	}
+
 	if err := first.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	list, err := first.log.markers.List()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, body, err := first.log.markers.Open(list[0].ID)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	whole, err := io.ReadAll(body)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_ = body.Close()
 	cfg := c.config("n2")
 	if cfg, err = cfg.withDefaults(); err != nil {
 		t.Fatal(err)
 	}
+
 	for cut := 0; cut < len(whole); cut += 97 {
 		sm := newLedger(t, filepath.Join(t.TempDir(), "s"))
 		to, err := openMarkers(cfg, sm, t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		sink, err := to.Create(1, list[0].Index, list[0].Term, list[0].Configuration, list[0].ConfigurationIndex, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		_, _ = sink.Write(whole[:cut])
 		if err := sink.Cancel(); err != nil {
 			t.Fatal(err)
@@ -557,6 +635,7 @@ func TestACutTransferLeavesTheOldState(t *testing.T) {
 			t.Fatalf("cut at %d: %v, marker %+v, state at %d", cut, err, to.last(), sm.Applied())
 		}
 	}
+
 	// The process ends when the state has replaced the old one and the marker has not moved.
 	sm := newLedger(t, filepath.Join(t.TempDir(), "s"))
 	cfg.Failpoint = func(site string) error {
@@ -565,18 +644,22 @@ func TestACutTransferLeavesTheOldState(t *testing.T) {
 		}
 		return nil
 	}
+
 	to, err := openMarkers(cfg, sm, t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sink, err := to.Create(1, list[0].Index, list[0].Term, list[0].Configuration, list[0].ConfigurationIndex, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, _ = sink.Write(whole)
 	if err := sink.Close(); err == nil || to.last().Index != 0 {
 		t.Fatalf("%v, marker %+v", err, to.last())
 	}
+
 	to.failpoint = func(string) error { return nil }
 	if err := to.resolve(t.Context()); err != nil || to.last().Index != list[0].Index || sm.Applied() != first.ledger.Applied() {
 		t.Fatalf("%v, marker %+v, state at %d", err, to.last(), sm.Applied())

@@ -34,6 +34,7 @@ func newFaults(logger *slog.Logger) *faults {
 func (f *faults) set(part string, err error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.current[part] == nil {
 		f.logger.Error("node has a fault and refuses work until it clears", "part", part, "error", err)
 	}
@@ -57,9 +58,11 @@ func (f *faults) blocking() bool {
 func (f *faults) clear(part string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if f.current[part] == nil {
 		return
 	}
+
 	delete(f.current, part)
 	if part != partAppend && !f.blocking() {
 		f.stuck = make(chan struct{})
@@ -71,9 +74,11 @@ func (f *faults) clear(part string) {
 func (f *faults) get() error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	if len(f.current) == 0 {
 		return nil
 	}
+
 	part := slices.Min(slices.Collect(maps.Keys(f.current)))
 	return &Error{Op: part, Kind: kindOf(f.current[part]), Cause: f.current[part]}
 }
@@ -99,6 +104,7 @@ type backoff struct{ next time.Duration }
 func (b *backoff) wait(ctx context.Context) bool {
 	timer := time.NewTimer(b.step())
 	defer timer.Stop()
+
 	select {
 	case <-timer.C:
 		return ctx.Err() == nil

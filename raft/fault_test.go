@@ -34,7 +34,7 @@ func TestApplyErrorIsAFaultAndNeverAnAnswer(t *testing.T) {
 		t.Fatalf("a proposal after the fault: %v", err)
 	}
 	if err := n.Ready(); !errors.Is(err, ErrUnavailable) {
-		t.Fatalf("ready with a fault: %v", err)
+		t.Fatalf("ready with a fault: %v, want %v", err, ErrUnavailable)
 	}
 	if !errors.Is(n.Fault(), broken) || !errors.Is(n.Status().Fault, broken) {
 		t.Fatalf("fault: %v", n.Fault())
@@ -56,14 +56,17 @@ func TestFailedAppendIsAnswered(t *testing.T) {
 		n := mustOpen(t, cfg, sm)
 		waitReady(t, n)
 		n.log.failOnce(cause)
+
 		_, err := n.Propose(testContext(t), []byte("refused"))
 		if errors.Is(err, ErrUnknown) || !errors.Is(err, cause) || errors.Is(err, ErrDiskFull) != (cause == syscall.ENOSPC) {
 			t.Fatalf("%v gave %v", cause, err)
 		}
+
 		await.Success(t, "accepting", func() error {
 			_, err := n.Propose(testContext(t), []byte("accepted"))
 			return err
 		})
+
 		if got := sm.data(); !slices.Equal(got, []string{"accepted"}) {
 			t.Fatalf("applied %q", got)
 		}
@@ -77,6 +80,7 @@ func TestCloseDoesNotWaitForAFaultToPass(t *testing.T) {
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	sm.setFail(errors.New("for ever"))
+
 	var callers sync.WaitGroup
 	for range 20 {
 		callers.Go(func() {
@@ -85,19 +89,23 @@ func TestCloseDoesNotWaitForAFaultToPass(t *testing.T) {
 			}
 		})
 	}
+
 	callers.Wait()
 	began := time.Now()
 	mustClose(t, n)
+
 	if took := time.Since(began); took >= drainTimeout {
 		t.Fatalf("took %v", took)
 	}
 	if applied := sm.Applied(); applied != 0 {
-		t.Fatalf("applied %d while faulted", applied)
+		t.Fatalf("applied %d while faulted, want 0", applied)
 	}
+
 	// The entries are in the log, and the next start applies them.
 	sm.setFail(nil)
 	n = mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	if got := len(sm.data()); got == 0 || got > 20 {
 		t.Fatalf("%d entries applied after the restart", got)
 	}
@@ -135,7 +143,8 @@ func TestErrorsAtEverySite(t *testing.T) {
 func errorsAtSite(t *testing.T, site string, cause error) {
 	fail := &failures{site: site, err: cause}
 	cfg := testConfig(t)
-	cfg.SegmentBytes, cfg.LogBytes = 16<<10, 16<<10
+	cfg.SegmentBytes = 16 << 10
+	cfg.LogBytes = 16 << 10
 	mustBootstrap(t, cfg)
 	cfg.Failpoint = fail.at
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
@@ -180,7 +189,9 @@ func errorsAtSite(t *testing.T, site string, cause error) {
 func (s *logStore) failOnce(cause error) {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
-	inner, armed := s.failpoint, true
+
+	inner := s.failpoint
+	armed := true
 	s.failpoint = func(site string) error {
 		if site == siteAppendBefore && armed {
 			armed = false
@@ -197,7 +208,8 @@ func TestCloseUnderEveryFault(t *testing.T) {
 			t.Parallel()
 			fail := &failures{site: site, err: syscall.EIO}
 			cfg := testConfig(t)
-			cfg.SegmentBytes, cfg.LogBytes = 16<<10, 16<<10
+			cfg.SegmentBytes = 16 << 10
+			cfg.LogBytes = 16 << 10
 			mustBootstrap(t, cfg)
 			cfg.Failpoint = fail.at
 			sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
@@ -206,9 +218,11 @@ func TestCloseUnderEveryFault(t *testing.T) {
 			w := startWriters(t, n, 4)
 			w.waitFor(100)
 			fail.armed.Store(true)
+
 			if site == siteStableBefore || site == siteStableAfter {
 				n.log.failOnce(syscall.EIO)
 			}
+
 			await.Success(t, "failing", func() error {
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 				defer cancel()
@@ -218,12 +232,15 @@ func TestCloseUnderEveryFault(t *testing.T) {
 				}
 				return nil
 			})
+
 			mustClose(t, n)
 			applied := sm.Applied()
 			acknowledged := w.stop()
+
 			if sm.Applied() != applied {
 				t.Fatal("applied after Close")
 			}
+
 			fail.armed.Store(false)
 			n = mustOpen(t, cfg, sm)
 			waitReady(t, n)
@@ -247,6 +264,7 @@ func TestStartWithAFault(t *testing.T) {
 			mustClose(t, n)
 			fail.armed.Store(true)
 			sm := newLedger(t, filepath.Join(t.TempDir(), "empty"))
+
 			n = mustOpen(t, cfg, sm)
 			await.Success(t, "faulty", func() error {
 				if err := n.Fault(); !errors.Is(err, syscall.ENOSPC) {
@@ -254,9 +272,11 @@ func TestStartWithAFault(t *testing.T) {
 				}
 				return nil
 			})
+
 			if err := n.Ready(); !errors.Is(err, ErrUnavailable) || !errors.Is(err, ErrDiskFull) {
 				t.Fatalf("ready: %v", err)
 			}
+
 			fail.armed.Store(false)
 			waitReady(t, n)
 			if got := sm.data(); !slices.Equal(got, []string{"kept"}) {
@@ -293,6 +313,7 @@ func (w *writers) write(id int) {
 			return
 		default:
 		}
+
 		data := fmt.Sprintf("%d-%d-%0100d", id, i, i)
 		_, err := w.node.Propose(w.t.Context(), []byte(data))
 		if err == nil {
@@ -302,6 +323,7 @@ func (w *writers) write(id int) {
 			w.progress.Add(1)
 			continue
 		}
+
 		time.Sleep(time.Millisecond)
 	}
 }
@@ -333,6 +355,7 @@ func checkLedger(t testing.TB, sm *ledger, acknowledged []string) {
 			t.Fatalf("applied twice: %.20s", d)
 		}
 	}
+
 	for _, d := range acknowledged {
 		if seen[d] == 0 {
 			t.Fatalf("acknowledged and lost: %.20s", d)
@@ -344,23 +367,28 @@ func TestFaultsAreCountedByPart(t *testing.T) {
 	f := newFaults(testLogger(t))
 	stuck := f.watch()
 	f.set(partAppend, errors.New("answered"))
+
 	select {
 	case <-stuck:
 		t.Fatal("a failed append holds nothing up")
 	default:
 	}
+
 	f.clear(partAppend)
 	f.set("b", errors.New("second"))
 	f.set("a", errors.New("first"))
+
 	select {
 	case <-stuck:
 	default:
 		t.Fatal("nobody was told")
 	}
+
 	f.clear("a")
 	if f.get() == nil || !f.has("b") || f.has("a") {
 		t.Fatalf("after clearing one of two: %v", f.get())
 	}
+
 	f.clear("b")
 	f.clear("b")
 	select {
@@ -368,7 +396,8 @@ func TestFaultsAreCountedByPart(t *testing.T) {
 		t.Fatal("still raised")
 	default:
 	}
+
 	if f.get() != nil {
-		t.Fatal(f.get())
+		t.Fatalf("got %v, want nil", f.get())
 	}
 }

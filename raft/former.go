@@ -25,6 +25,7 @@ func (ms *membership) refuses(id string) bool {
 	if _, known := ms.node.member(id); known {
 		return false // even if a failed Recover listed it as expelled
 	}
+
 	ms.former.mu.Lock()
 	defer ms.former.mu.Unlock()
 	return left || ms.former.seen[id] || ms.node.cfg.Barred != nil && ms.node.cfg.Barred(id)
@@ -37,6 +38,7 @@ func (ms *membership) disconnectFormer() {
 		ms.former.seen[string(s.ID)] = true
 	}
 	ms.former.mu.Unlock()
+
 	for id := range ms.node.port.peers() {
 		if ms.refuses(id) && !ms.former.spares(id) {
 			ms.node.cfg.Logger.Info("disconnecting a former member", "node", id)
@@ -49,6 +51,7 @@ func (ms *membership) disconnectFormer() {
 func (f *former) spare(id string) (end func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	f.spared[id]++
 	return func() {
 		f.mu.Lock()

@@ -22,17 +22,21 @@ func TestARemovedNodeGetsNothing(t *testing.T) {
 		cfg.Handlers = map[string]http.Handler{"/further": answer}
 		cfg.Public = map[string]http.Handler{"/public": answer}
 	})
+
 	gone := c.followers()[0]
 	id := gone.cfg.NodeID
 	delete(c.nodes, id)
+
 	for _, n := range c.nodes {
 		if got, err := gone.rpc.call(testContext(t), nodeURL(n.cfg.NodeID, "/further"), nil, 1000); err != nil || string(got) != id {
 			t.Fatalf("as a member: %q, %v", got, err)
 		}
 	}
+
 	if err := c.leader().Remove(testContext(t), id); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, n := range c.nodes {
 		await.Success(t, "cut off", func() error {
 			if n.port.peers()[id] {
@@ -40,6 +44,7 @@ func TestARemovedNodeGetsNothing(t *testing.T) {
 			}
 			return nil
 		})
+
 		for _, path := range []string{"/further", pathReport, pathMembers, pathReadIndex, pathPropose, pathRemove, pathLearner, "/public"} {
 			body := []byte(`{"ID":"` + id + `","Address":"` + gone.cfg.Address + `"}`)
 			if _, err := gone.rpc.call(testContext(t), addressURL(n.cfg.Address, path), body, 1000); err == nil {
@@ -47,8 +52,9 @@ func TestARemovedNodeGetsNothing(t *testing.T) {
 			}
 		}
 	}
+
 	if members, err := c.leader().Members(testContext(t)); err != nil || len(members) != 2 {
-		t.Fatalf("%+v, %v", members, err)
+		t.Fatalf("got %+v, %v, want length 2", members, err)
 	}
 	mustPropose(t, c.leader().Node, "without it")
 }
@@ -65,8 +71,9 @@ func TestABarredNodeGetsNothing(t *testing.T) {
 		}
 		return nil
 	})
+
 	if members, err := first.Members(t.Context()); err != nil || len(members) != 1 {
-		t.Fatalf("%+v, %v", members, err)
+		t.Fatalf("got %+v, %v, want length 1", members, err)
 	}
 }
 
@@ -77,13 +84,16 @@ func TestAnAnswerBeforeTheCut(t *testing.T) {
 		h := n.members.control("remove", func(context.Context, string, change) error {
 			return want
 		})
+
 		s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			h.ServeHTTP(w, r)
 			panic(http.ErrAbortHandler)
 		}))
+
 		s.EnableHTTP2 = true
 		s.StartTLS()
 		t.Cleanup(s.Close)
+
 		if _, err := (&rpc{client: s.Client()}).call(t.Context(), s.URL, []byte("{}"), 0); !errors.Is(err, want) {
 			t.Errorf("%v, not %v", err, want)
 		}

@@ -24,6 +24,7 @@ func (n *Node) remoteLeader() (leader string, tenure context.Context) {
 	if n.rpc == nil || n.raft.State() == hraft.Leader {
 		return "", nil
 	}
+
 	leader, tenure = n.leader.current()
 	if leader == n.cfg.NodeID {
 		return "", nil
@@ -76,14 +77,17 @@ func (n *Node) AskLeader(ctx context.Context, path string, body []byte, limit in
 	if leader == "" {
 		return nil, false, nil
 	}
+
 	graceCtx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(tenure, func() { time.AfterFunc(formerLeaderGrace, cancel) })()
+
 	answer, err = n.callLeader(ctx, leader, graceCtx, path, body, limit)
 	var unsent *dialError
 	if errors.As(err, &unsent) {
 		return nil, false, nil
 	}
+
 	if err != nil {
 		err = forwardError("ask the leader", err, ErrUnknown)
 	}
@@ -98,10 +102,12 @@ func (n *Node) forward(ctx context.Context, op, leader string, tenure context.Co
 	if err != nil {
 		return Result{}, forwardError(op, err, ErrUnknown)
 	}
+
 	position, value, ok := decodePosition(answer)
 	if !ok {
 		return Result{}, &Error{Op: op, Kind: ErrUnknown, Cause: io.ErrUnexpectedEOF}
 	}
+
 	n.learn(ctx, leader, position)
 	result := Result{Index: position.Index, Value: value}
 	if err := n.WaitApplied(ctx, result.Index); err != nil {
@@ -121,6 +127,7 @@ func forwardError(op string, err, otherwise error) error {
 	case errors.As(err, &unsent):
 		return &Error{Op: op, Kind: ErrNoQuorum, Cause: err}
 	}
+
 	return &Error{Op: op, Kind: otherwise, Cause: err}
 }
 
@@ -135,12 +142,14 @@ func (ps *peerServer) servePropose(w http.ResponseWriter, r *http.Request) {
 		encodeError(w, &Error{Op: "propose", Kind: kind, Cause: err})
 		return
 	}
+
 	before := ps.node.leaderTerm()
 	result, err := ps.node.proposeWith(r.Context(), data, ps.node.groups.add)
 	if err != nil {
 		encodeError(w, err)
 		return
 	}
+
 	// The entry's term is known only if this node was leader in the same term throughout.
 	position := commitPosition{Index: result.Index, Term: before, Leader: before}
 	if ps.node.leaderTerm() != before {
@@ -176,6 +185,7 @@ func (n *Node) positionOf(ctx context.Context, index uint64) commitPosition {
 	if leaderTerm == 0 || n.WaitApplied(ctx, index) != nil || n.leaderTerm() != leaderTerm {
 		return position
 	}
+
 	if n.log.read(index, &entry) == nil {
 		position.Term, position.Leader = entry.Term, leaderTerm
 	}
@@ -204,6 +214,7 @@ func (n *Node) learn(ctx context.Context, leader string, position commitPosition
 	if !known || position.Leader == 0 || position.Leader != n.raft.CurrentTerm() || !n.log.awaitIndex(ctx, position.Index, n.cfg.commitTimeout) {
 		return
 	}
+
 	if n.raft.CommitIndex() < position.Index {
 		n.transport.learn(leader, address, position)
 	}
@@ -216,14 +227,17 @@ func (n *Node) leaderIndex(ctx context.Context) (uint64, error) {
 	if leader == "" {
 		return 0, &Error{Op: op, Kind: ErrNoQuorum}
 	}
+
 	answer, err := n.callLeader(ctx, leader, tenure, pathReadIndex, nil, positionBytes)
 	if err != nil {
 		return 0, forwardError(op, err, ErrUnavailable)
 	}
+
 	position, _, ok := decodePosition(answer)
 	if !ok {
 		return 0, &Error{Op: op, Kind: ErrUnavailable, Cause: io.ErrUnexpectedEOF}
 	}
+
 	n.learn(ctx, leader, position)
 	return position.Index, nil
 }

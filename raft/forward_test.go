@@ -19,11 +19,14 @@ func TestFollowerLearnsWhatItAskedFor(t *testing.T) {
 		}
 		w.Write(binary.BigEndian.AppendUint64(nil, leader.Load().Announce(r.Context(), w.Header())))
 	}
+
 	c := three(t, func(cfg *Config) {
 		cfg.commitTimeout = time.Hour
-		cfg.HeartbeatTimeout, cfg.LeaseTimeout = 2*time.Second, 2*time.Second
+		cfg.HeartbeatTimeout = 2 * time.Second
+		cfg.LeaseTimeout = 2 * time.Second
 		cfg.Handlers = map[string]http.Handler{"/write": http.HandlerFunc(write)}
 	})
+
 	leader.Store(c.leader().Node)
 	for _, f := range c.followers() {
 		answer, asked, err := f.AskLeader(testContext(t), "/write", nil, 8)
@@ -44,6 +47,7 @@ func TestCommitIndexIsPaced(t *testing.T) {
 			told = append(told, p.paced(commit))
 			time.Sleep(commitTimeout / 2)
 		}
+
 		if !slices.Equal(told, []uint64{0, 1, 1, 3, 3, 5}) {
 			t.Errorf("told %v", told)
 		}

@@ -116,12 +116,16 @@ func (a *applier) ApplyBatch(logs []*hraft.Log) []any {
 	entries := make([]Entry, 0, len(logs))
 	places := make([]int, 0, len(logs))
 	size := 0
+
 	flush := func() {
 		for i, answer := range a.apply(entries) {
 			answers[places[i]] = answer
 		}
-		entries, places, size = entries[:0:0], places[:0], 0
+		entries = entries[:0:0]
+		places = places[:0]
+		size = 0
 	}
+
 	for i, l := range logs {
 		if l.Type != hraft.LogCommand {
 			select { // a configuration entry, which the library handles
@@ -130,13 +134,16 @@ func (a *applier) ApplyBatch(logs []*hraft.Log) []any {
 			}
 			continue
 		}
+
 		if len(entries) == maxApplyEntries || len(entries) > 0 && size+len(l.Data) > maxApplyBytes {
 			flush()
 		}
+
 		entries = append(entries, Entry{Index: l.Index, Term: l.Term, Data: l.Data})
 		places = append(places, i)
 		size += len(l.Data)
 	}
+
 	if len(entries) > 0 {
 		flush()
 	}
@@ -160,13 +167,16 @@ func (a *applier) apply(entries []Entry) []any {
 					answers[i] = errSkipped
 				}
 			}
+
 			a.faults.clear(partApply)
 			a.advance(entries[len(entries)-1].Index)
 			return answers
 		}
+
 		a.faults.set(partApply, err)
 		a.halted.Store(!wait.wait(a.stop))
 	}
+
 	for i := range answers {
 		answers[i] = errHalted
 	}
@@ -189,6 +199,7 @@ func (a *applier) applyOnce(entries []Entry) ([][]byte, error) {
 	a.replacing.RLock() // blocks while a snapshot is being received
 	defer a.replacing.RUnlock()
 	defer a.working.begin()()
+
 	if err := a.failpoint(siteApplyBefore); err != nil {
 		return nil, err
 	}
@@ -232,16 +243,19 @@ func (d *durableState) Persist(sink hraft.SnapshotSink) error {
 	d.replacing.RLock()
 	durable, err := d.machine.Persist(d.stop)
 	d.replacing.RUnlock()
+
 	if err != nil {
 		return err
 	}
 	if durable < d.need {
 		return fmt.Errorf("state is durable only up to entry %d, but entry %d was applied", durable, d.need)
 	}
+
 	to, ok := sink.(*markerSink)
 	if !ok {
 		return fmt.Errorf("snapshot sink %T is not a marker", sink)
 	}
+
 	to.marker.State = d.need
 	return nil
 }

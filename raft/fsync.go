@@ -40,6 +40,7 @@ func rewriteRange(file *os.File, from, to int64) error {
 		if _, err := file.WriteAt(block[:n], from); err != nil {
 			return err
 		}
+
 		from += int64(n)
 	}
 	return nil
@@ -55,6 +56,7 @@ func rewriteFile(path string, failpoint func(string) error) error {
 		return err
 	}
 	defer file.Close()
+
 	info, err := file.Stat()
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ func TestWhatIsReadIsDurable(t *testing.T) {
 			plain, closePlain := openPlain(t, cfg.Dir)
 			disk.FailFsync(c.pattern, c.after)
 			if err := c.write(plain); !errors.Is(err, syscall.EIO) {
-				t.Fatalf("the write says %v", err)
+				t.Fatalf("the write says %v, want %v", err, syscall.EIO)
 			}
 			closePlain()
 
@@ -61,6 +61,7 @@ func holds(t *testing.T, log *logStore) string {
 	t.Helper()
 	last, _ := log.LastIndex()
 	checkEntries(t, log, 1, last, 1)
+
 	term, err := log.GetUint64([]byte(keyCurrentTerm))
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +76,8 @@ func TestFailedFsyncLosesNothing(t *testing.T) {
 			disk := powercut.New(t)
 			cfg := testConfig(t)
 			cfg.Dir = filepath.Join(disk.Dir, "log")
-			cfg.SegmentBytes, cfg.LogBytes = 16<<10, 16<<10
+			cfg.SegmentBytes = 16 << 10
+			cfg.LogBytes = 16 << 10
 			mustBootstrap(t, cfg)
 			state := filepath.Join(disk.Dir, "state")
 			n := mustOpen(t, cfg, newLedger(t, state))

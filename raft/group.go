@@ -38,6 +38,7 @@ func newGroups(n *Node) *groups {
 func (g *groups) add(p proposal) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	if g.waiting = append(g.waiting, p); len(g.waiting) == 1 {
 		before := g.last
 		g.last = make(chan struct{})
@@ -55,14 +56,17 @@ func (g *groups) gather(before <-chan struct{}) (group []proposal) {
 		case <-time.After(maxGroupDelay):
 		}
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	group, g.waiting = g.waiting, nil
 	return group
 }
 
 func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 	defer close(answered)
+
 	group := g.gather(before)
 	futures := make([]hraft.ApplyFuture, len(group))
 	deadline := time.Now().Add(enqueueTimeout)
@@ -71,6 +75,7 @@ func (g *groups) commit(before <-chan struct{}, answered chan<- struct{}) {
 			futures[i] = g.node.raft.Apply(p.data, max(time.Until(deadline), 1))
 		}
 	}
+
 	for i, p := range group {
 		p.answer(g.outcome(futures[i]))
 	}
@@ -87,6 +92,7 @@ func (g *groups) outcome(future hraft.ApplyFuture) (Result, error) {
 	if err, ok := future.Response().(error); ok {
 		return Result{}, &Error{Op: opPropose, Kind: ErrUnknown, Cause: err}
 	}
+
 	value, _ := future.Response().([]byte)
 	return Result{Index: future.Index(), Value: value}, nil
 }

@@ -29,12 +29,14 @@ func (s *stopwatch) running() time.Duration {
 func (n *Node) watchDisk() {
 	ticker := time.NewTicker(max(n.cfg.DiskTimeout/20, time.Millisecond))
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-n.stop.Done():
 			return
 		case <-ticker.C:
 		}
+
 		if longest := max(n.log.writing.running(), n.applier.working.running()); longest > n.cfg.DiskTimeout {
 			n.faults.set(partDisk, fmt.Errorf("a disk write has been blocked for %v", longest.Round(time.Second)))
 		} else {

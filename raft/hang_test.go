@@ -21,6 +21,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 			released := make(chan struct{})
 			release := sync.OnceFunc(func() { close(released) })
 			defer release()
+
 			c := three(t, func(cfg *Config) {
 				id := cfg.NodeID
 				cfg.DiskTimeout = 2 * time.Second // a test's disk may be slow
@@ -31,8 +32,10 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 					return nil
 				}
 			})
+
 			before := c.leader()
 			hangs.Store(&before.cfg.NodeID)
+
 			rest := c.followers()
 			await.Success(t, "taken by another leader", func() error {
 				_, err := rest[0].Propose(testContext(t), []byte("while it hangs"))
@@ -41,12 +44,15 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 				}
 				return err
 			})
+
 			if before.Ready() == nil {
 				t.Error("it is ready")
 			}
+
 			hangs.Store(nil)
 			release()
 			waitReady(t, before.Node)
+
 			await.Success(t, "back", func() error {
 				_, err := before.Propose(testContext(t), []byte("it is back"))
 				return err

@@ -51,9 +51,11 @@ func (l *libraryLogger) Log(level hclog.Level, msg string, args ...any) {
 	if slices.ContainsFunc(args, intended) {
 		at = min(at, slog.LevelDebug)
 	}
+
 	if !l.to.Enabled(context.Background(), at) {
 		return
 	}
+
 	for i, arg := range args {
 		// hclog.Fmt arguments are a format and its values.
 		if f, ok := arg.(hclog.Format); ok && len(f) > 0 {

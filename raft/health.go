@@ -65,6 +65,7 @@ func (h *health) problem() error {
 	case h.node.isLeader():
 		return errors.New("this node leads, but a majority does not store its entries")
 	}
+
 	return errors.New("the leader does not answer this node, or cannot commit")
 }
 
@@ -86,6 +87,7 @@ func (h *health) confirm() { h.confirmed.set(time.Now()) }
 func (h *health) run() {
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
+
 	for {
 		changed := h.node.leader.changed.next()
 		h.check()
@@ -126,6 +128,7 @@ func (h *health) checkCommits(term uint64, advanced bool) {
 func (h *health) askLeader(tenure context.Context, leader string) {
 	ctx, cancel := context.WithTimeout(tenure, h.stallTime()/2)
 	defer cancel()
+
 	if latest, ok := h.node.members.pollOne(ctx, leader); ok {
 		h.confirmed.set(latest.at.Add(-min(latest.Stalled, h.confirmed.age())))
 	} else if h.linkIsBusy() {

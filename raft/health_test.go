@@ -19,7 +19,8 @@ func expirable(t *testing.T) (*testCluster, *sync.Map) {
 	var expired sync.Map
 	c := newCluster(t, nil)
 	c.tune = func(cfg *Config) {
-		id, valid := cfg.NodeID, cfg.ClientTLS
+		id := cfg.NodeID
+		valid := cfg.ClientTLS
 		old := c.ca.certificate(id, -time.Hour)
 		cfg.ClientTLS = func() *tls.Config {
 			config := valid()
@@ -29,6 +30,7 @@ func expirable(t *testing.T) (*testCluster, *sync.Map) {
 			return config
 		}
 	}
+
 	c.first("n1")
 	waitReady(t, c.join("n2", nil).Node)
 	waitReady(t, c.join("n3", nil).Node)
@@ -43,9 +45,11 @@ func TestALeaderThatCannotAppendResigns(t *testing.T) {
 	leader := c.leader()
 	expired.Store(leader.cfg.NodeID, true)
 	leader.transport.cutAppends() // heartbeats keep their connections
+
 	if _, err := leader.Propose(testContext(t), []byte("stuck")); !errors.Is(err, ErrUnknown) {
-		t.Errorf("the proposal: %v", err)
+		t.Errorf("the proposal: %v, want %v", err, ErrUnknown)
 	}
+
 	await.True(t, "another leader", func() bool { return c.leader() != leader })
 	mustPropose(t, c.leader().Node, "committed")
 }
@@ -85,6 +89,7 @@ func TestNoNodeServesWhileTheFollowersDisksHang(t *testing.T) {
 	released := make(chan struct{})
 	release := sync.OnceFunc(func() { close(released) })
 	defer release()
+
 	c := three(t, func(cfg *Config) {
 		id := cfg.NodeID
 		cfg.Failpoint = func(at string) error {
@@ -94,12 +99,15 @@ func TestNoNodeServesWhileTheFollowersDisksHang(t *testing.T) {
 			return nil
 		}
 	})
+
 	leader := c.leader()
 	spared.Store(&leader.cfg.NodeID)
 	go leader.Propose(t.Context(), []byte("delayed"))
+
 	for id, n := range c.nodes {
 		await.True(t, id+" not serving", func() bool { return n.Serving() != nil && n.Ready() == nil })
 	}
+
 	release()
 	for id, n := range c.nodes {
 		await.Success(t, id+" serving", n.Serving)

@@ -46,6 +46,7 @@ func (c Config) serverTLS() (*tls.Config, error) {
 	if base == nil || base.ClientCAs == nil {
 		return nil, errors.New("setting ServerTLS gives no ClientCAs")
 	}
+
 	config := base.Clone()
 	config.MinVersion = tls.VersionTLS13
 	config.NextProtos = []string{protocolRaft, protocolRPC}
@@ -61,9 +62,11 @@ func (c Config) clientTLS(id, protocol string) (*tls.Config, error) {
 	if base == nil || base.RootCAs == nil {
 		return nil, errors.New("setting ClientTLS gives no RootCAs")
 	}
+
 	config := base.Clone()
 	config.MinVersion = tls.VersionTLS13
 	config.NextProtos = []string{protocol}
+
 	// Nodes are identified by ID, not by host name, so verifyServer replaces the standard check.
 	config.InsecureSkipVerify = true
 	config.VerifyConnection = func(state tls.ConnectionState) error { return verifyServer(base, state, id, protocol) }
@@ -74,23 +77,28 @@ func verifyServer(base *tls.Config, state tls.ConnectionState, id, protocol stri
 	if len(state.PeerCertificates) == 0 {
 		return errNoCertificate
 	}
+
 	options := x509.VerifyOptions{Roots: base.RootCAs, Intermediates: x509.NewCertPool(),
 		KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
 	if base.Time != nil {
 		options.CurrentTime = base.Time()
 	}
+
 	for _, cert := range state.PeerCertificates[1:] {
 		options.Intermediates.AddCert(cert)
 	}
+
 	if _, err := state.PeerCertificates[0].Verify(options); err != nil {
 		return err
 	}
+
 	switch got := certificateID(state.PeerCertificates[0]); {
 	case got == "":
 		return errors.New("the certificate has no node ID")
 	case id != "" && got != id:
 		return fmt.Errorf("node %q answers where %q is expected", got, id)
 	}
+
 	if state.NegotiatedProtocol != protocol {
 		return fmt.Errorf("the peer did not negotiate protocol %q", protocol)
 	}

@@ -49,11 +49,13 @@ func (o *outgoing) begin() (size int64, err error) {
 	if o.from != nil {
 		return o.size, nil
 	}
+
 	o.store.pin()
 	if o.store.last().Index != o.index {
 		o.store.sent()
 		return 0, errMoved
 	}
+
 	if o.size, o.from, err = o.store.send(); err != nil {
 		o.store.sent()
 	}
@@ -81,10 +83,12 @@ func (o *outgoing) Close() error {
 func (s *markers) send() (size int64, from *io.PipeReader, err error) {
 	s.replacing.RLock()
 	defer s.replacing.RUnlock()
+
 	state, err := s.machine.Stream(s.stop)
 	if err != nil {
 		return 0, nil, err
 	}
+
 	r, w := io.Pipe()
 	go func() {
 		header := binary.BigEndian.AppendUint64([]byte(streamMagic), state.Index())
@@ -95,8 +99,10 @@ func (s *markers) send() (size int64, from *io.PipeReader, err error) {
 				err = fmt.Errorf("the snapshot announced %d bytes but wrote %d", state.Size(), n)
 			}
 		}
+
 		w.CloseWithError(errors.Join(err, state.Close()))
 	}()
+
 	return int64(streamHeader) + state.Size(), r, nil
 }
 
@@ -105,9 +111,11 @@ func (st *stateTransfer) checkCompatible(id hraft.ServerID) error {
 	if !st.node.isLeader() {
 		return &Error{Op: "send state", Kind: ErrNotLeader}
 	}
+
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(st.node.stop, reportTimeout)
 	defer cancel()
+
 	st.node.members.pollOne(ctx, string(id))
 	latest, ok := st.node.members.reports.get(string(id))
 	if !ok || latest.at.Before(began) {
@@ -164,11 +172,13 @@ func (s *markers) receive(next marker) *incoming {
 	in := &incoming{store: s, to: w, result: make(chan error, 1), since: time.Now()}
 	ctx, end := context.WithCancel(s.stop)
 	in.end = end
+
 	go func() {
 		err := s.replace(r, next)
 		r.CloseWithError(errors.Join(errInterrupted, err))
 		in.result <- err
 	}()
+
 	go in.watch(ctx)
 	return in
 }
@@ -191,6 +201,7 @@ func (in *incoming) mark(busy bool) {
 func (in *incoming) watch(ctx context.Context) {
 	ticker := time.NewTicker(stallTimeout / 10)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -198,9 +209,11 @@ func (in *incoming) watch(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
+
 		in.mu.Lock()
 		stalled := !in.busy && time.Since(in.since) > stallTimeout
 		in.mu.Unlock()
+
 		if stalled && in.store.stalled != nil {
 			in.store.stalled()
 			in.mark(false)
@@ -224,9 +237,11 @@ func (s *markers) replace(r io.Reader, next marker) error {
 	if err != nil {
 		return err
 	}
+
 	next.State = state
 	s.replacing.Lock() // nothing is applied meanwhile
 	defer s.replacing.Unlock()
+
 	if err := s.put(installName, next); err != nil {
 		return err
 	}
@@ -239,6 +254,7 @@ func (s *markers) replace(r io.Reader, next marker) error {
 	if err := s.write(next); err != nil {
 		return err
 	}
+
 	s.mu.Lock()
 	s.received = snapshotID(next.Index)
 	s.mu.Unlock()
@@ -254,6 +270,7 @@ func readHeader(r io.Reader) (index uint64, err error) {
 	if !bytes.HasPrefix(header, []byte(streamMagic)) {
 		return 0, fmt.Errorf("%w: invalid snapshot header", ErrCorrupt)
 	}
+
 	return binary.BigEndian.Uint64(header[len(streamMagic):]), nil
 }
 
@@ -269,6 +286,7 @@ func (s *markers) resolve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if last := s.last(); s.machine.Applied() >= next.State && next.Index >= last.Index && next.State >= last.State {
 		if durable, err := s.machine.Persist(ctx); err != nil || durable < next.State {
 			return errors.Join(fmt.Errorf("the state is durable only up to entry %d of %d", durable, next.State), err)
@@ -283,17 +301,20 @@ func (s *markers) resolve(ctx context.Context) error {
 // dropStale deletes the whole log if it does not continue from the marker. That happens when the
 // process ends after installing a snapshot, before the library has deleted the old log.
 func (s *logStore) dropStale() error {
-	mark, last := s.markers.last(), s.last.Load()
+	mark := s.markers.last()
+	last := s.last.Load()
 	first, err := s.FirstIndex()
 	if err != nil || last == 0 || mark.Index == 0 || first > mark.Index {
 		return err
 	}
+
 	if last >= mark.Index {
 		var entry hraft.Log
 		if err := s.GetLog(mark.Index, &entry); err != nil || entry.Term == mark.Term {
 			return err
 		}
 	}
+
 	s.logger.Warn("deleting a log that is older than the snapshot", "last", last, "state", mark.Index)
 	return s.DeleteRange(first, last)
 }

@@ -28,9 +28,11 @@ func newLeadership() *leadership {
 func (l *leadership) set(id string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if id == l.id {
 		return
 	}
+
 	l.end()
 	l.id = id
 	l.tenure, l.end = context.WithCancel(context.Background())
@@ -52,6 +54,7 @@ func (l *leadership) wait(ctx context.Context, ok func(id string) bool) error {
 		if id, _ := l.current(); ok(id) {
 			return nil
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():
@@ -70,19 +73,23 @@ func (n *Node) followLeader() {
 		}
 		return false
 	})
+
 	n.raft.RegisterObserver(observer)
 	defer n.raft.DeregisterObserver(observer)
 	defer n.leader.set("")
+
 	for {
 		before, _ := n.leader.current()
 		_, id := n.raft.LeaderWithID()
 		n.leader.set(string(id))
+
 		if before == n.cfg.NodeID && before != string(id) && n.transport != nil {
 			n.transport.cutAppends()
 		}
 		if id != "" {
 			n.members.removed.Store(false)
 		}
+
 		select {
 		case <-events:
 		case <-n.stop.Done():

@@ -38,10 +38,12 @@ func onSocket(conn net.Conn, do func(fd int) error) bool {
 	if !ok {
 		return false
 	}
+
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return false
 	}
+
 	var opErr error
 	err = raw.Control(func(fd uintptr) { opErr = do(int(fd)) })
 	return err == nil && opErr == nil

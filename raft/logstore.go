@@ -75,13 +75,16 @@ func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore
 		format:    entryFormat{cfg.Cipher},
 		threshold: cfg.SnapshotBytes, growth: make(chan struct{}, 1), isLeader: func() bool { return true },
 	}
+
 	if err := s.open(); err != nil {
 		return nil, err
 	}
+
 	last, err := s.wal.LastIndex()
 	if err != nil {
 		return nil, errors.Join(err, s.close())
 	}
+
 	s.last.Store(last)
 	if mark := m.last(); last > mark.Index {
 		s.grown.Store(s.newest(last - mark.Index))
@@ -94,8 +97,10 @@ func (s *logStore) open() error {
 	if err := rewriteFile(filepath.Join(s.dir, metadb.FileName), s.failpoint); err != nil {
 		return fmt.Errorf("open log in %s: %w", s.dir, err)
 	}
+
 	files := newSegments(s.dir, s.logger, s.reserve, s.failpoint)
 	list := &segmentList{files: files}
+
 	w, err := wal.Open(s.dir, wal.WithLogger(newLibraryLogger(s.logger)), wal.WithSegmentSize(s.segment),
 		wal.WithMetaStore(list), wal.WithSegmentFiler(files))
 	if err == nil {
@@ -103,6 +108,7 @@ func (s *logStore) open() error {
 		// ended in between.
 		err = syncDir(s.dir)
 	}
+
 	if err != nil {
 		if w != nil {
 			_ = w.Close()
@@ -111,8 +117,11 @@ func (s *logStore) open() error {
 		files.abandon()
 		return fmt.Errorf("open log in %s: %w", s.dir, err)
 	}
+
 	files.opened()
-	s.wal, s.list, s.files = w, list, files
+	s.wal = w
+	s.list = list
+	s.files = files
 	return nil
 }
 
@@ -131,6 +140,7 @@ func (s *logStore) closeWAL() error {
 	if s.wal == nil {
 		return nil
 	}
+
 	err := errors.Join(s.wal.Close(), s.list.Close()) // raft-wal leaves the list open and locked
 	s.files.volume.wait()
 	s.wal = nil
@@ -155,28 +165,35 @@ func (s *logStore) repair() error {
 	if errors.Is(s.broken, ErrClosed) {
 		return ErrClosed
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if err := s.closeWAL(); err != nil {
 		s.logger.Warn("closing the log before repair", "error", err)
 	}
+
 	if err := s.open(); err != nil {
 		return err
 	}
+
 	found, err := s.wal.LastIndex()
 	if err != nil {
 		return err
 	}
+
 	last := s.last.Load()
 	if found < last {
 		return fmt.Errorf("%w: it ends at %d, entries up to %d were fsynced", ErrCorrupt, found, last)
 	}
+
 	if found > last {
 		// A batch that reported an error was written after all. The library will reuse its indexes.
 		if err := s.wal.DeleteRange(last+1, found); err != nil {
 			return err
 		}
 	}
+
 	s.broken = nil
 	return nil
 }
@@ -203,9 +220,11 @@ func (s *logStore) GetLog(index uint64, entry *hraft.Log) error {
 		if err == nil && failed {
 			s.faults.clear(partRead)
 		}
+
 		if err == nil || errors.Is(err, hraft.ErrLogNotFound) || !s.running.Load() {
 			return err
 		}
+
 		s.faults.set(partRead, fmt.Errorf("entry %d: %w", index, err))
 		if !wait.wait(s.stop) {
 			runtime.Goexit()
@@ -233,11 +252,13 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 	if len(entries) == 0 {
 		return nil
 	}
+
 	var wait backoff
 	err := s.store(entries)
 	for err != nil && s.truncated.Load() && wait.wait(s.stop) {
 		err = s.store(entries)
 	}
+
 	if err == nil {
 		s.truncated.Store(false)
 	}
@@ -247,6 +268,7 @@ func (s *logStore) StoreLogs(entries []*hraft.Log) error {
 func (s *logStore) store(entries []*hraft.Log) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
+
 	if err := s.repair(); err != nil {
 		s.faults.set(partAppend, err)
 		return &appendError{cause: err}
@@ -255,6 +277,7 @@ func (s *logStore) store(entries []*hraft.Log) error {
 		s.faults.set(partAppend, err)
 		return &appendError{cause: err}
 	}
+
 	err := s.append(entries)
 	if errors.Is(err, wal.ErrSealed) {
 		// The segment was full and the next one could not be created. Reopening the log creates it.
@@ -263,11 +286,13 @@ func (s *logStore) store(entries []*hraft.Log) error {
 			err = s.append(entries)
 		}
 	}
+
 	if err != nil {
 		s.broken = err
 		s.faults.set(partAppend, err)
 		return &appendError{cause: err, kept: s.repair() != nil}
 	}
+
 	s.faults.clear(partAppend)
 	s.stored(entries)
 	return nil
@@ -276,6 +301,7 @@ func (s *logStore) store(entries []*hraft.Log) error {
 // append writes entries, between the failpoints.
 func (s *logStore) append(entries []*hraft.Log) error {
 	defer s.writing.begin()()
+
 	if err := s.failpoint(siteAppendBefore); err != nil {
 		return err
 	}
@@ -298,6 +324,7 @@ func (s *logStore) stored(entries []*hraft.Log) {
 			s.lastCommand.Store(e.Index)
 		}
 	}
+
 	s.last.Store(entries[len(entries)-1].Index)
 	s.appended.wake()
 	if s.grown.Add(size) >= s.threshold {
@@ -313,13 +340,16 @@ func (s *logStore) awaitIndex(ctx context.Context, index uint64, timeout time.Du
 	if s.last.Load() >= index {
 		return true
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	for {
 		next := s.appended.next()
 		if s.last.Load() >= index {
 			return true
 		}
+
 		select {
 		case <-next:
 		case <-ctx.Done():
@@ -342,36 +372,44 @@ func (e *appendError) Unwrap() error { return e.cause }
 func (s *logStore) DeleteRange(from, to uint64) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
+
 	if err := s.repair(); err != nil {
 		return err
 	}
+
 	tail := to >= s.last.Load() && (from > s.markers.last().Index || s.superseded())
 	if !tail && to > s.markers.last().Index {
 		return fmt.Errorf("cannot truncate the log up to entry %d: the state is durable only up to %d", to, s.markers.last().Index)
 	}
+
 	if first := s.retained.Load(); first > 0 && to < s.last.Load() { // a received snapshot replaces the whole log
 		if to = min(to, first-1); to < from {
 			return nil
 		}
 	}
+
 	if err := s.finishRotation(); err != nil {
 		return err
 	}
 	if err := s.failpoint(siteTruncateBefore); err != nil {
 		return err
 	}
+
 	s.recent.clear()
 	if tail && s.running.Load() {
 		return s.cutTail(from, to)
 	}
+
 	s.mu.Lock() // a reader must not hold a segment that is being removed
 	err := s.wal.DeleteRange(from, to)
 	last, lastErr := s.wal.LastIndex() // 0 if nothing is left
 	s.mu.Unlock()
+
 	if err = errors.Join(err, lastErr); err != nil {
 		s.broken = err
 		return err
 	}
+
 	s.last.Store(last)
 	if tail {
 		s.lastCommand.Store(0) // the deleted commands no longer count for the read index
@@ -395,15 +433,19 @@ func (s *logStore) cutTail(from, to uint64) error {
 	if err != nil {
 		return err
 	}
+
 	s.last.Store(from - 1)
 	if from <= first {
 		s.last.Store(0) // nothing is left
 	}
+
 	s.lastCommand.Store(0) // the deleted commands no longer count for the read index
 	s.truncated.Store(true)
+
 	s.mu.Lock() // a reader must not hold a segment that is being removed
 	err = s.wal.DeleteRange(from, to)
 	s.mu.Unlock()
+
 	var wait backoff
 	for err == nil || wait.wait(s.stop) {
 		if err == nil {
@@ -413,6 +455,7 @@ func (s *logStore) cutTail(from, to uint64) error {
 			s.faults.clear(partAppend)
 			return nil
 		}
+
 		s.broken = err
 		s.faults.set(partAppend, err)
 		err = s.repair() // removes the rest
@@ -434,6 +477,7 @@ func (s *logStore) pinned() uint64 {
 	if !ok || err == nil && free < 2*s.reserve.minimum {
 		return 0
 	}
+
 	last := s.last.Load()
 	return last - min(index, last)
 }
@@ -471,10 +515,12 @@ func (s *logStore) Set(key, value []byte) error {
 		if !s.running.Load() {
 			return err
 		}
+
 		s.faults.set(partStable, err)
 		if wait.wait(s.stop) {
 			continue
 		}
+
 		if string(key) == keyCurrentTerm {
 			// Returning an error would cause a panic. Losing a term is safe if the node neither
 			// votes nor stores an entry in it.
@@ -495,9 +541,11 @@ func (s *logStore) abandon() {
 func (s *logStore) set(key, value []byte) error {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
+
 	if err := s.repair(); err != nil {
 		return err
 	}
+
 	// A node with a full disk should not start an election: it could not append the first entry of
 	// its term.
 	if s.faults.has(partAppend) {
@@ -506,9 +554,11 @@ func (s *logStore) set(key, value []byte) error {
 		}
 	}
 	defer s.writing.begin()()
+
 	if err := s.failpoint(siteStableBefore); err != nil {
 		return err
 	}
+
 	err := s.using(func(w *wal.WAL) error { return w.Set(key, value) })
 	if err != nil {
 		s.broken = err

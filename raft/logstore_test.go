@@ -28,6 +28,7 @@ func openTestLog(t testing.TB, cfg Config) *logStore {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	log, err := openStores(cfg, nil, newFaults(cfg.Logger), t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -82,6 +83,7 @@ func checkEntries(t testing.TB, log *logStore, from, to, term uint64) {
 func TestLogKeepsEntriesOfEverySize(t *testing.T) {
 	cfg := testConfig(t)
 	log := openTestLog(t, cfg)
+
 	// Around raft-wal's 64 KiB buffer, and the largest allowed.
 	sizes := []int{1, 100, 4000, 64<<10 - 40, 64 << 10, 64<<10 + 8, MaxProposalBytes}
 	index := uint64(1)
@@ -91,12 +93,13 @@ func TestLogKeepsEntriesOfEverySize(t *testing.T) {
 			index++
 		}
 	}
+
 	for range 2 {
 		checkEntries(t, log, 1, index-1, 1)
 		var e hraft.Log
 		for _, missing := range []uint64{0, index, index + 100} {
 			if err := log.GetLog(missing, &e); !errors.Is(err, hraft.ErrLogNotFound) {
-				t.Fatalf("entry %d: %v", missing, err)
+				t.Fatalf("entry %d: %v, want %v", missing, err, hraft.ErrLogNotFound)
 			}
 		}
 		log = reopen(t, cfg, log)
@@ -108,20 +111,25 @@ func TestTailTruncationSurvivesRestarts(t *testing.T) {
 	cfg.SegmentBytes = 8 << 10
 	log := openTestLog(t, cfg)
 	mustStore(t, log, entriesOf(1, 50, 1, 300))
+
 	for i := uint64(51); i <= 100; i++ {
 		mustStore(t, log, entriesOf(i, i, 1, 300))
 	}
+
 	if err := log.DeleteRange(41, 100); err != nil {
 		t.Fatal(err)
 	}
+
 	log = reopen(t, cfg, log)
 	if last, _ := log.LastIndex(); last != 40 {
-		t.Fatalf("last index %d", last)
+		t.Fatalf("last index %d, want 40", last)
 	}
+
 	mustStore(t, log, entriesOf(41, 45, 2, 100))
 	if err := log.DeleteRange(43, 45); err != nil {
 		t.Fatal(err)
 	}
+
 	mustStore(t, log, entriesOf(43, 60, 3, 500))
 	for range 3 {
 		checkEntries(t, log, 1, 40, 1)
@@ -134,10 +142,12 @@ func TestTailTruncationSurvivesRestarts(t *testing.T) {
 func TestHeadTruncationStopsAtTheMarker(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.SegmentBytes = 8 << 10
+
 	log := openTestLog(t, cfg)
 	for i := uint64(1); i <= 200; i++ {
 		mustStore(t, log, entriesOf(i, i, 1, 300))
 	}
+
 	if err := log.DeleteRange(1, 50); err == nil {
 		t.Fatal("truncated what no marker says is durable")
 	}
@@ -150,9 +160,10 @@ func TestHeadTruncationStopsAtTheMarker(t *testing.T) {
 	if err := log.DeleteRange(1, 100); err != nil {
 		t.Fatal(err)
 	}
+
 	for range 2 {
 		if first, err := log.FirstIndex(); first != 101 || err != nil {
-			t.Fatalf("first index %d, %v", first, err)
+			t.Fatalf("first index %d, %v, want 101", first, err)
 		}
 		checkEntries(t, log, 101, 200, 1)
 		log = reopen(t, cfg, log)
@@ -162,11 +173,13 @@ func TestHeadTruncationStopsAtTheMarker(t *testing.T) {
 func TestWalkingBackCountsBytes(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.SegmentBytes = 64 << 10
+
 	log := openTestLog(t, cfg)
 	const size, count = 1000, 1000
 	for i := uint64(1); i <= count; i += 10 {
 		mustStore(t, log, entriesOf(i, i+9, 1, size))
 	}
+
 	for range 2 {
 		if got := log.newest(count); got < size*count || got > size*count*12/10 {
 			t.Fatalf("the log is %d bytes", got)
@@ -178,8 +191,9 @@ func TestWalkingBackCountsBytes(t *testing.T) {
 			t.Fatalf("%d bytes are %d entries", 200*size, got)
 		}
 		if got := log.trailing(1 << 40); got != count {
-			t.Fatalf("everything is %d entries", got)
+			t.Fatalf("everything is %d entries, want %v", got, count)
 		}
+
 		log = reopen(t, cfg, log)
 	}
 }
@@ -193,12 +207,14 @@ func unrotate(t testing.TB, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tail := state.Segments[len(state.Segments)-1]
 	state.Segments = state.Segments[:len(state.Segments)-1]
 	sealed := &state.Segments[len(state.Segments)-1]
 	*sealed = types.SegmentInfo{ID: sealed.ID, BaseIndex: sealed.BaseIndex, MinIndex: sealed.MinIndex,
 		Codec: sealed.Codec, CreateTime: sealed.CreateTime, SizeLimit: sealed.SizeLimit}
 	state.NextSegmentID = tail.ID
+
 	if err := errors.Join(list.CommitState(state), list.Close(), os.Remove(newSegments(dir, nil, nil, nil).path(tail))); err != nil {
 		t.Fatal(err)
 	}
@@ -216,6 +232,7 @@ func fillSegment(t testing.TB, log *logStore) uint64 {
 			}
 			return nil
 		})
+
 		if newestSegment(log).ID != filling {
 			return i
 		}
@@ -226,10 +243,12 @@ func fillSegment(t testing.TB, log *logStore) uint64 {
 func openPlain(t testing.TB, dir string) (*wal.WAL, func()) {
 	t.Helper()
 	list := new(metadb.BoltMetaDB)
+
 	plain, err := wal.Open(dir, wal.WithMetaStore(list), wal.WithSegmentSize(64<<10))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return plain, func() {
 		if err := errors.Join(plain.Close(), list.Close()); err != nil {
 			t.Fatal(err)
@@ -273,6 +292,7 @@ func tailFile(t testing.TB, log *logStore) (path string, used int64) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	scan, err := scanTail(file)
 	if err != nil {
 		t.Fatal(err)
@@ -287,6 +307,7 @@ func overwrite(t testing.TB, path string, at int64, with []byte) {
 		t.Fatal(err)
 	}
 	defer file.Close()
+
 	if _, err := file.WriteAt(with, at); err != nil {
 		t.Fatal(err)
 	}
@@ -301,9 +322,11 @@ func TestTornBatchIsDroppedAndForgotten(t *testing.T) {
 			path, whole := tailFile(t, log)
 			mustStore(t, log, entriesOf(11, 20, 1, 100))
 			_, end := tailFile(t, log)
+
 			if err := log.close(); err != nil {
 				t.Fatal(err)
 			}
+
 			switch tear {
 			case "header missing", "frames behind zeros":
 				overwrite(t, path, whole, make([]byte, 8))
@@ -312,18 +335,22 @@ func TestTornBatchIsDroppedAndForgotten(t *testing.T) {
 			case "data missing":
 				overwrite(t, path, whole+160, bytes.Repeat([]byte{0xff}, 64))
 			}
+
 			log = openTestLog(t, cfg)
 			if last, _ := log.LastIndex(); last != 10 {
-				t.Fatalf("last index %d", last)
+				t.Fatalf("last index %d, want 10", last)
 			}
+
 			// A shorter batch in the same place: nothing of the torn one may show behind it.
 			mustStore(t, log, entriesOf(11, 11, 2, 100))
 			log = reopen(t, cfg, log)
 			checkEntries(t, log, 1, 10, 1)
 			checkEntries(t, log, 11, 11, 2)
+
 			if last, _ := log.LastIndex(); last != 11 {
-				t.Fatalf("last index %d", last)
+				t.Fatalf("last index %d, want 11", last)
 			}
+
 			raw, err := os.ReadFile(path)
 			if err != nil {
 				t.Fatal(err)
@@ -341,16 +368,19 @@ func TestChangedBytesAreCorruptionAndNotATornBatch(t *testing.T) {
 	mustStore(t, log, entriesOf(1, 10, 1, 100))
 	mustStore(t, log, entriesOf(11, 20, 1, 100))
 	path, _ := tailFile(t, log)
+
 	if err := log.close(); err != nil {
 		t.Fatal(err)
 	}
+
 	overwrite(t, path, 200, []byte("bitrot"))
 	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("opened: %v", err)
+		t.Fatalf("opened: %v, want %v", err, ErrCorrupt)
 	}
+
 	overwrite(t, path, 0, make([]byte, 32))
 	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("opened without a header: %v", err)
+		t.Fatalf("opened without a header: %v, want %v", err, ErrCorrupt)
 	}
 }
 
@@ -361,13 +391,15 @@ func TestOpenRefusesAChangedEntry(t *testing.T) {
 	log := openTestLog(t, cfg)
 	fillSegment(t, log)
 	path := log.files.path(log.list.state.Segments[0])
+
 	if err := log.close(); err != nil {
 		t.Fatal(err)
 	}
+
 	overwrite(t, path, 4000, []byte("bitrot"))
 	for range 2 { // the first leaves nothing open
 		if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
-			t.Fatalf("opened: %v", err)
+			t.Fatalf("opened: %v, want %v", err, ErrCorrupt)
 		}
 	}
 }
@@ -379,25 +411,30 @@ func TestReadingAChangedEntryIsAFault(t *testing.T) {
 	fillSegment(t, log)
 	path := log.files.path(log.list.state.Segments[0])
 	overwrite(t, path, 500, []byte("bitrot"))
+
 	var e hraft.Log
 	if err := log.GetLog(1, &e); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("while opening: %v", err)
+		t.Fatalf("while opening: %v, want %v", err, ErrCorrupt)
 	}
+
 	stop, cancel := context.WithCancel(t.Context())
 	log.stop = stop
 	log.running.Store(true)
+
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		var e hraft.Log
 		t.Errorf("read while running: %v", log.GetLog(1, &e))
 	}()
+
 	await.Success(t, "faulty", func() error {
 		if !errors.Is(log.faults.get(), ErrCorrupt) {
 			return errors.New("no fault")
 		}
 		return nil
 	})
+
 	cancel()
 	<-ended
 }
@@ -409,21 +446,25 @@ func TestFailedAppendLeavesNothing(t *testing.T) {
 	log := openTestLog(t, cfg)
 	mustStore(t, log, entriesOf(1, 10, 1, 100))
 	fail.armed.Store(true)
+
 	err := log.StoreLogs(entriesOf(11, 20, 1, 100))
 	var failed *appendError
 	if !errors.As(err, &failed) || failed.kept {
 		t.Fatalf("late failure: %v", err)
 	}
+
 	fail.armed.Store(false)
 	if last, _ := log.LastIndex(); last != 10 {
-		t.Fatalf("last index %d", last)
+		t.Fatalf("last index %d, want 10", last)
 	}
+
 	mustStore(t, log, entriesOf(11, 12, 2, 50))
 	log = reopen(t, cfg, log)
 	checkEntries(t, log, 1, 10, 1)
 	checkEntries(t, log, 11, 12, 2)
+
 	if last, _ := log.LastIndex(); last != 12 {
-		t.Fatalf("last index %d", last)
+		t.Fatalf("last index %d, want 12", last)
 	}
 }
 
@@ -432,24 +473,27 @@ func TestFailedBootstrapCanBeRepeated(t *testing.T) {
 	fail := &failures{site: siteAppendBefore, err: errors.New("crash")}
 	cfg.Failpoint = fail.at
 	fail.armed.Store(true)
+
 	if err := Bootstrap(cfg); !errors.Is(err, fail.err) {
-		t.Fatalf("bootstrap: %v", err)
+		t.Fatalf("bootstrap: %v, want %v", err, fail.err)
 	}
 	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrNotBootstrapped) {
-		t.Fatalf("opened half a bootstrap: %v", err)
+		t.Fatalf("opened half a bootstrap: %v, want %v", err, ErrNotBootstrapped)
 	}
+
 	fail.armed.Store(false)
 	mustBootstrap(t, cfg)
 	if err := Bootstrap(cfg); !errors.Is(err, ErrBootstrapped) {
-		t.Fatalf("second bootstrap: %v", err)
+		t.Fatalf("second bootstrap: %v, want %v", err, ErrBootstrapped)
 	}
+
 	n := mustOpen(t, cfg, &nothing{})
 	waitReady(t, n)
 	if err := Bootstrap(cfg); !errors.Is(err, ErrInUse) {
-		t.Fatalf("bootstrap beside a running node: %v", err)
+		t.Fatalf("bootstrap beside a running node: %v, want %v", err, ErrInUse)
 	}
 	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrInUse) {
-		t.Fatalf("second node in the folder: %v", err)
+		t.Fatalf("second node in the folder: %v, want %v", err, ErrInUse)
 	}
 }
 
@@ -460,10 +504,12 @@ func FuzzScanTail(f *testing.F) {
 	for i := uint64(1); i <= 30; i++ {
 		mustStore(f, log, entriesOf(i, i, 1, 100))
 	}
+
 	paths, err := filepath.Glob(filepath.Join(dir, "*.wal"))
 	if err != nil || len(paths) == 0 {
 		f.Fatal("no segments: ", err)
 	}
+
 	for _, path := range paths {
 		raw, err := os.ReadFile(path)
 		if err != nil {
@@ -471,6 +517,7 @@ func FuzzScanTail(f *testing.F) {
 		}
 		f.Add(raw)
 	}
+
 	huge := binary.LittleEndian.AppendUint32(append(make([]byte, segmentHeaderBytes), frameEntry, 0, 0, 0), ^uint32(0))
 	f.Add(huge)
 	f.Fuzz(func(t *testing.T, raw []byte) {
@@ -478,9 +525,11 @@ func FuzzScanTail(f *testing.F) {
 		if err != nil {
 			return
 		}
+
 		if scan.end > int64(len(raw)) || scan.indexStart > uint64(scan.end) || int64(scan.entries)*frameHeaderBytes > scan.end {
 			t.Fatalf("scan of %d bytes: %+v", len(raw), scan)
 		}
+
 		// What is good stays good without the rest.
 		again, err := scanFrames(bufio.NewReader(bytes.NewReader(raw[:scan.end])), scan.end)
 		if err != nil || again != scan {
@@ -493,14 +542,17 @@ func TestRecentEntriesGoWithTheTail(t *testing.T) {
 	log := openTestLog(t, testConfig(t))
 	log.recent = make(recent, 8)
 	mustStore(t, log, entriesOf(1, 20, 1, 100))
+
 	if err := log.DeleteRange(17, 20); err != nil {
 		t.Fatal(err)
 	}
+
 	mustStore(t, log, entriesOf(17, 17, 2, maxRecentBytes+1))
 	mustStore(t, log, entriesOf(18, 18, 2, 100))
 	checkEntries(t, log, 1, 16, 1)
 	checkEntries(t, log, 17, 18, 2)
+
 	if err := log.GetLog(19, new(hraft.Log)); !errors.Is(err, hraft.ErrLogNotFound) {
-		t.Errorf("an entry that was removed: %v", err)
+		t.Errorf("an entry that was removed: %v, want %v", err, hraft.ErrLogNotFound)
 	}
 }

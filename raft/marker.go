@@ -83,6 +83,7 @@ func readMarker(path string) (m marker, err error) {
 		return m, err
 	}
 	defer file.Close()
+
 	raw, err := io.ReadAll(io.LimitReader(file, maxMarkerBytes))
 	if err != nil {
 		return m, err
@@ -116,9 +117,11 @@ func (s *markers) Create(_ hraft.SnapshotVersion, index, term uint64, configurat
 func (s *markers) List() ([]*hraft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.current.Index == 0 || s.replayAll {
 		return nil, nil
 	}
+
 	meta := s.meta()
 	if s.floor > 0 {
 		meta.Index, meta.Term = s.floor, s.floorTerm
@@ -141,11 +144,14 @@ func snapshotID(index uint64) string { return fmt.Sprintf("%020d", index) }
 // already restored it.
 func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
-	meta, received := s.meta(), s.received == id
+	meta := s.meta()
+
+	received := s.received == id
 	if received {
 		s.received = ""
 	}
 	s.mu.Unlock()
+
 	if id != meta.ID {
 		return nil, nil, fmt.Errorf("snapshot %s is gone", id)
 	}
@@ -159,6 +165,7 @@ func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 func (s *markers) write(next marker) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if next.Index < s.current.Index {
 		return fmt.Errorf("marker would go back from %d to %d", s.current.Index, next.Index)
 	}
@@ -168,6 +175,7 @@ func (s *markers) write(next marker) error {
 	if err := s.put(markerName, next); err != nil {
 		return err
 	}
+
 	s.current = next
 	return s.failpoint(siteMarkerAfter)
 }
@@ -189,11 +197,14 @@ func replaceFile(path string, content []byte, failpoint func(string) error) erro
 	if err != nil {
 		return err
 	}
+
 	_, err = file.Write(content)
 	if err == nil {
 		err = fsync(file, failpoint)
 	}
-	if closeErr := file.Close(); err == nil {
+
+	closeErr := file.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err != nil {

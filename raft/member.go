@@ -26,7 +26,8 @@ type membership struct {
 func newMembership(n *Node) *membership {
 	ms := &membership{node: n}
 	ms.reports.last = map[string]receivedReport{}
-	ms.former.seen, ms.former.spared = map[string]bool{}, map[string]int{}
+	ms.former.seen = map[string]bool{}
+	ms.former.spared = map[string]int{}
 	ms.former.changed = make(chan struct{}, 1)
 	ms.former.changed <- struct{}{}
 	return ms
@@ -135,8 +136,10 @@ func (ms *membership) poll(ctx context.Context) {
 	if ms.node.rpc == nil {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
+
 	var asked sync.WaitGroup
 	for _, s := range ms.node.servers() {
 		if string(s.ID) != ms.node.cfg.NodeID {
@@ -152,13 +155,17 @@ func (ms *membership) pollOne(ctx context.Context, id string) (_ receivedReport,
 	raw, err := ms.node.rpc.call(ctx, nodeURL(id, pathReport), nil, maxControlBody)
 	latest := receivedReport{at: time.Now()}
 	ms.noteRemoval(err)
+
 	if err != nil || json.Unmarshal(raw, &latest.report) != nil {
 		return latest, false
 	}
+
 	middle := sent.Add(latest.at.Sub(sent) / 2)
 	latest.skew = time.Unix(0, latest.Clock).Sub(middle.Round(0)) // their wall clock against ours
+
 	ms.reports.mu.Lock()
 	defer ms.reports.mu.Unlock()
+
 	ms.reports.last[id] = latest
 	return latest, true
 }
@@ -168,6 +175,7 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	if n.stop.Err() != nil {
 		return nil, &Error{Op: "members", Kind: ErrClosed}
 	}
+
 	if leader, tenure := n.remoteLeader(); leader != "" {
 		short, cancel := context.WithTimeout(ctx, 2*reportTimeout)
 		defer cancel()
@@ -186,6 +194,7 @@ func (ms *membership) view(ctx context.Context) []Member {
 	_, leader := ms.node.raft.LeaderWithID()
 	var members []Member
 	newest := uint64(0)
+
 	for _, s := range ms.node.servers() {
 		m := Member{ID: string(s.ID), Address: string(s.Address), Role: RoleVoter, LastContact: -1}
 		if s.Suffrage != hraft.Voter {
@@ -193,14 +202,17 @@ func (ms *membership) view(ctx context.Context) []Member {
 		} else if s.ID == leader {
 			m.Role = RoleLeader
 		}
+
 		if m.ID == ms.node.cfg.NodeID {
 			m.fill(receivedReport{report: ms.report(), at: time.Now()})
 		} else if latest, ok := ms.reports.get(m.ID); ok {
 			m.fill(latest)
 		}
+
 		newest = max(newest, m.Applied)
 		members = append(members, m)
 	}
+
 	for i := range members {
 		members[i].LagEntries = newest - members[i].Applied
 		members[i].LagTime = ms.ageBehind(members[i].Applied, newest)
@@ -209,8 +221,16 @@ func (ms *membership) view(ctx context.Context) []Member {
 }
 
 func (m *Member) fill(latest receivedReport) {
-	m.Replica, m.Ready, m.Fault, m.Applied, m.Commit = latest.Replica, latest.Ready, latest.Fault, latest.Applied, latest.Commit
-	m.Version, m.Level, m.FreeBytes, m.Full, m.ClockSkew = latest.Version, latest.Level, latest.FreeBytes, latest.Full, latest.skew
+	m.Replica = latest.Replica
+	m.Ready = latest.Ready
+	m.Fault = latest.Fault
+	m.Applied = latest.Applied
+	m.Commit = latest.Commit
+	m.Version = latest.Version
+	m.Level = latest.Level
+	m.FreeBytes = latest.FreeBytes
+	m.Full = latest.Full
+	m.ClockSkew = latest.skew
 	m.Unreachable = latest.Unreachable
 	m.LastContact = time.Since(latest.at)
 }
@@ -222,6 +242,7 @@ func (ms *membership) ageBehind(applied, newest uint64) time.Duration {
 	if err != nil || first == 0 || applied >= newest {
 		return 0
 	}
+
 	var entry hraft.Log
 	for i := max(first, applied+1); i <= newest; i++ {
 		err = ms.node.log.using(func(w *wal.WAL) error { return w.GetLog(i, &entry) })
@@ -229,6 +250,7 @@ func (ms *membership) ageBehind(applied, newest uint64) time.Duration {
 			break
 		}
 	}
+
 	if err != nil || entry.AppendedAt.IsZero() {
 		return 0
 	}
@@ -258,6 +280,7 @@ func (ms *membership) control(op string,
 		} else {
 			w.Header().Set("Content-Length", "0")
 		}
+
 		// Send the response before the connection may be closed. An error means that the client is
 		// gone.
 		_ = http.NewResponseController(w).Flush()
@@ -273,13 +296,16 @@ func (ms *membership) onLeader(ctx context.Context, op, path string, c change,
 	if ms.node.isLeader() {
 		return here()
 	}
+
 	leader, tenure := ms.node.remoteLeader()
 	if leader == "" {
 		return &Error{Op: op, Kind: ErrNoQuorum}
 	}
+
 	if path == pathTransfer || path == pathRemove && c.ID == leader {
 		tenure = context.Background() // this request replaces the leader, which must not cancel it
 	}
+
 	raw, err := json.Marshal(c)
 	if err != nil {
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: err}
@@ -309,6 +335,7 @@ func (ms *membership) addLearner(ctx context.Context, id, address string) error 
 	if have, known := ms.node.member(id); known && string(have.Address) == address {
 		return nil
 	}
+
 	return ms.change(ctx, op, func() hraft.IndexFuture {
 		return ms.node.raft.AddNonvoter(hraft.ServerID(id), hraft.ServerAddress(address), 0, changeTimeout)
 	})
@@ -323,6 +350,7 @@ func (ms *membership) serveLearner(ctx context.Context, peer string, c change) e
 	if peer != c.ID {
 		return ms.addLearner(ctx, c.ID, c.Address) // already forwarded once
 	}
+
 	ms.node.port.addressBook.announce(peer, c.Address)
 	return ms.node.AddLearner(ctx, c.ID, c.Address)
 }
@@ -343,6 +371,7 @@ func (ms *membership) remove(ctx context.Context, id string) error {
 	if _, known := ms.node.member(id); !known {
 		return &Error{Op: op, Kind: ErrNotMember, Cause: fmt.Errorf("no node %q", id)}
 	}
+
 	if id == ms.node.cfg.NodeID {
 		// Transfer leadership first, so that the cluster need not wait for an election timeout.
 		if err := ms.transfer(ctx, ""); err != nil {
@@ -350,6 +379,7 @@ func (ms *membership) remove(ctx context.Context, id string) error {
 		}
 		return ms.node.Remove(ctx, id)
 	}
+
 	return ms.change(ctx, op, func() hraft.IndexFuture { return ms.node.raft.RemoveServer(hraft.ServerID(id), 0, changeTimeout) })
 }
 
@@ -364,6 +394,7 @@ func (ms *membership) change(ctx context.Context, op string, begin func() hraft.
 			errors.Is(err, hraft.ErrLeadershipTransferInProgress):
 			return ms.node.proposalError(op, err)
 		}
+
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: err}
 	})
 }
@@ -384,9 +415,11 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 	if id == ms.node.cfg.NodeID {
 		return nil
 	}
+
 	if id == "" {
 		id = ms.successor(ctx, 0)
 	}
+
 	to, known := ms.node.member(id)
 	switch {
 	case id == "":
@@ -396,6 +429,7 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 	case to.Suffrage != hraft.Voter:
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: fmt.Errorf("%q has no vote", id)}
 	}
+
 	err := ms.node.await(ctx, op, func() error {
 		if err := ms.node.raft.LeadershipTransferToServer(to.ID, to.Address).Error(); err != nil {
 			return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "try again"}
@@ -405,8 +439,10 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
 	defer cancel()
+
 	if err := ms.node.leader.wait(ctx, func(leader string) bool { return leader != "" && leader != ms.node.cfg.NodeID }); err != nil {
 		return &Error{Op: op, Kind: ErrUnknown, Cause: err}
 	}
@@ -421,11 +457,13 @@ func (ms *membership) transfer(ctx context.Context, id string) error {
 func (ms *membership) successor(ctx context.Context, free uint64) (best string) {
 	began := time.Now()
 	ms.poll(ctx)
+
 	most := uint64(0)
 	for _, s := range ms.node.servers() {
 		latest, ok := ms.reports.get(string(s.ID))
 		if s.Suffrage == hraft.Voter && ok && latest.at.After(began) && latest.Fault == "" && latest.FreeBytes >= free && latest.Applied >= most {
-			best, most = string(s.ID), latest.Applied
+			best = string(s.ID)
+			most = latest.Applied
 		}
 	}
 	return best

@@ -33,6 +33,7 @@ const (
 func (l *membershipLoop) run() {
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-l.node.stop.Done():
@@ -42,6 +43,7 @@ func (l *membershipLoop) run() {
 			continue
 		case <-ticker.C:
 		}
+
 		l.node.members.disconnectFormer()
 		l.node.states.checkState()
 		if l.node.Fault() == nil {
@@ -50,9 +52,11 @@ func (l *membershipLoop) run() {
 		if l.node.isLeader() {
 			l.lead(time.Since(l.healthyAt))
 		}
+
 		if time.Since(l.checkedAt) < joinInterval {
 			continue
 		}
+
 		l.checkedAt = time.Now()
 		l.node.members.checkRemoved()
 		if l.needsJoin() {
@@ -65,15 +69,18 @@ func (l *membershipLoop) run() {
 func (l *membershipLoop) lead(faultyFor time.Duration) {
 	ctx, cancel := context.WithTimeout(l.node.stop, changeTimeout)
 	defer cancel()
+
 	if faultyFor > maxFaultTime && !l.node.onlyVoter() {
 		if err := l.node.members.transfer(ctx, ""); err != nil {
 			l.node.cfg.Logger.Warn("leadership transfer failed", "error", err)
 		}
 		return
 	}
+
 	if len(l.node.servers()) == 1 {
 		return
 	}
+
 	l.node.members.poll(ctx)
 	l.node.space.update(ctx)
 	for _, s := range l.node.servers() {
@@ -115,10 +122,12 @@ func (l *membershipLoop) needsJoin() bool {
 func (l *membershipLoop) requestJoin() {
 	ctx, cancel := context.WithTimeout(l.node.stop, changeTimeout)
 	defer cancel()
+
 	err := l.node.AddLearner(ctx, l.node.cfg.NodeID, l.node.port.address())
 	if err == nil {
 		return
 	}
+
 	raw, _ := json.Marshal(change{l.node.cfg.NodeID, l.node.port.address()}) // strings always encode
 	for _, to := range l.others() {
 		short, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -128,6 +137,7 @@ func (l *membershipLoop) requestJoin() {
 			return
 		}
 	}
+
 	if !errors.Is(err, context.Canceled) {
 		l.node.cfg.Logger.Info("request to join at this address failed; retrying", "address", l.node.port.address(), "error", err)
 	}
@@ -140,6 +150,7 @@ func (l *membershipLoop) others() (urls []string) {
 			urls = append(urls, nodeURL(string(s.ID), ""))
 		}
 	}
+
 	if len(urls) == 0 {
 		for _, address := range l.node.cfg.Peers {
 			urls = append(urls, addressURL(address, ""))

@@ -29,12 +29,14 @@ type meshLink struct {
 func (m *mesh) run() {
 	ticker := time.NewTicker(maintenanceInterval)
 	defer ticker.Stop()
+
 	for {
 		select {
 		case <-m.node.stop.Done():
 			return
 		case <-ticker.C:
 		}
+
 		for _, s := range m.node.servers() {
 			if id := string(s.ID); id != m.node.cfg.NodeID && m.begin(id) {
 				m.node.background.Go(func() { m.finish(id, m.test(id)) })
@@ -47,10 +49,12 @@ func (m *mesh) run() {
 func (m *mesh) begin(id string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	l := m.links[id]
 	if l.testing || !l.broken && time.Since(l.tested) < meshInterval {
 		return false
 	}
+
 	l.testing = true
 	m.links[id] = l
 	return true
@@ -61,6 +65,7 @@ func (m *mesh) begin(id string) bool {
 func (m *mesh) test(id string) error {
 	ctx, cancel := context.WithTimeout(m.node.stop, 2*m.node.health.stallTime())
 	defer cancel()
+
 	_, err := m.node.rpc.unpooled().call(ctx, nodeURL(id, pathReport), nil, maxControlBody)
 	if errors.Is(err, ErrNotMember) {
 		return nil // the other node has yet to learn that this one has joined
@@ -81,6 +86,7 @@ func (m *mesh) finish(id string, err error) {
 func (m *mesh) unreachable() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	var ids []string
 	for _, s := range m.node.servers() {
 		if m.links[string(s.ID)].broken {

@@ -19,6 +19,7 @@ func TestLogBehavesLikeAList(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer os.RemoveAll(dir)
+
 		m := &logModel{cfg: Config{Dir: dir, NodeID: "n", SegmentBytes: 16 << 10}, next: 1, term: 1}
 		m.cfg.Failpoint = func(site string) error {
 			if site == m.failing.Load() {
@@ -26,8 +27,10 @@ func TestLogBehavesLikeAList(t *testing.T) {
 			}
 			return nil
 		}
+
 		m.open(t)
 		defer func() { _ = m.log.close() }()
+
 		t.Repeat(map[string]func(*rapid.T){
 			"":              m.check,
 			"append":        m.append,
@@ -73,6 +76,7 @@ func (m *logModel) append(t *rapid.T) {
 	if err := m.log.StoreLogs(logs); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, l := range logs {
 		m.entries = append(m.entries, string(l.Data))
 	}
@@ -83,6 +87,7 @@ func (m *logModel) appendFailed(t *rapid.T) {
 	m.failing.Store(rapid.SampledFrom([]string{siteAppendBefore, siteAppendAfter}).Draw(t, "site"))
 	err := m.log.StoreLogs(m.batch(t))
 	m.failing.Store("")
+
 	var failed *appendError
 	if !errors.As(err, &failed) || failed.kept {
 		t.Fatalf("failed append: %v", err)
@@ -96,18 +101,24 @@ func (m *logModel) cutTail(t *rapid.T) {
 	if keep == len(m.entries) || keep == 0 || from <= m.log.markers.last().Index {
 		return // nothing is cut that a marker covers, and Raft never cuts everything
 	}
+
 	if err := m.log.DeleteRange(from, m.next-1); err != nil {
 		t.Fatal(err)
 	}
-	m.entries, m.next, m.term = m.entries[:keep], from, m.term+1
+
+	m.entries = m.entries[:keep]
+	m.next = from
+	m.term = m.term + 1
 }
 
 func (m *logModel) cutHead(t *rapid.T) {
 	if len(m.entries) < 2 {
 		return
 	}
+
 	drop := rapid.IntRange(1, len(m.entries)-1).Draw(t, "drop")
 	first := m.next - uint64(len(m.entries))
+
 	to := first + uint64(drop) - 1
 	if to > m.log.markers.last().Index {
 		if err := m.log.markers.write(marker{Version: markerVersion, Index: to, Term: 1, State: to}); err != nil {
@@ -117,6 +128,7 @@ func (m *logModel) cutHead(t *rapid.T) {
 	if err := m.log.DeleteRange(first, to); err != nil {
 		t.Fatal(err)
 	}
+
 	m.entries = m.entries[drop:]
 }
 
@@ -132,6 +144,7 @@ func (m *logModel) check(t *rapid.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last, _ := m.log.LastIndex()
 	if len(m.entries) == 0 {
 		if first != 0 || last != 0 {
@@ -139,9 +152,11 @@ func (m *logModel) check(t *rapid.T) {
 		}
 		return
 	}
+
 	if want := m.next - uint64(len(m.entries)); first != want || last != m.next-1 {
 		t.Fatalf("log has %d to %d, want %d to %d", first, last, want, m.next-1)
 	}
+
 	for i, want := range m.entries {
 		var e hraft.Log
 		index := first + uint64(i)
@@ -149,6 +164,7 @@ func (m *logModel) check(t *rapid.T) {
 			t.Fatalf("entry %d: %.20q, %v, want %.20q", index, e.Data, err, want)
 		}
 	}
+
 	if got, _ := m.log.back(^uint64(0), 1<<60); got != uint64(len(m.entries)) {
 		t.Fatalf("walked back over %d of %d entries", got, len(m.entries))
 	}

@@ -101,6 +101,7 @@ func (n *Node) Propose(ctx context.Context, data []byte) (Result, error) {
 	if leader == "" {
 		return n.proposeWith(ctx, data, n.groups.add)
 	}
+
 	return n.proposeWith(ctx, data, func(p proposal) {
 		go func() { p.answer(n.forward(ctx, opPropose, leader, tenure, p.data)) }()
 	})
@@ -121,10 +122,12 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, submit func(proposa
 	if err := n.space.roomFor(data); err != nil {
 		return Result{}, err
 	}
+
 	weight := int64(len(data)) + entryOverhead
 	if err := n.room.Acquire(ctx, min(weight, n.cfg.InflightBytes)); err != nil {
 		return Result{}, &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "writes arrive faster than the disk can store them"}
 	}
+
 	var result Result
 	err := n.awaitAnswer(ctx, op, func(answer func(error)) {
 		submit(proposal{data: data, answer: func(r Result, err error) {
@@ -165,12 +168,14 @@ func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer fun
 	if !n.begin() {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
+
 	fault := n.faults.watch()
 	done := make(chan error, 1)
 	start(func(err error) {
 		done <- err
 		n.end()
 	})
+
 	select {
 	case err := <-done:
 		return err
@@ -178,6 +183,7 @@ func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer fun
 		return &Error{Op: op, Kind: ErrUnknown, Cause: ctx.Err()}
 	case <-fault:
 	}
+
 	// The answer may have come together with the fault.
 	select {
 	case err := <-done:
@@ -221,6 +227,7 @@ func (n *Node) proposalError(op string, err error) error {
 	case errors.Is(err, hraft.ErrEnqueueTimeout):
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: err}
 	}
+
 	return &Error{Op: op, Kind: ErrUnknown, Cause: err}
 }
 
@@ -231,6 +238,7 @@ func (n *Node) Barrier(ctx context.Context) error {
 	if err := n.accepting(op); err != nil {
 		return err
 	}
+
 	return n.await(ctx, op, func() error {
 		if err := n.raft.Barrier(enqueueTimeout).Error(); err != nil {
 			return n.proposalError(op, err)
@@ -249,6 +257,7 @@ func (n *Node) ReadIndex(ctx context.Context) (index uint64, err error) {
 	if err := n.Ready(); err != nil {
 		return 0, err
 	}
+
 	if leader, _ := n.remoteLeader(); leader != "" {
 		index, err = n.leaderIndex(ctx)
 	} else {
@@ -298,6 +307,7 @@ func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 		if err := n.accepting("wait"); err != nil {
 			return err
 		}
+
 		select {
 		case <-changed:
 		case <-n.faults.watch():
@@ -314,6 +324,7 @@ func (n *Node) watchLeadership() {
 	var wait backoff
 	retry := time.NewTimer(0)
 	defer retry.Stop()
+
 	for {
 		select {
 		case <-n.stop.Done():
@@ -322,6 +333,7 @@ func (n *Node) watchLeadership() {
 			wait = backoff{}
 		case <-retry.C:
 		}
+
 		term := n.raft.CurrentTerm()
 		if n.raft.State() != hraft.Leader {
 			if n.rpc != nil && !n.caughtUp.Load() && !n.follow() {
@@ -329,6 +341,7 @@ func (n *Node) watchLeadership() {
 			}
 			continue
 		}
+
 		if n.settledTerm.Load() == term {
 			continue
 		}
@@ -337,6 +350,7 @@ func (n *Node) watchLeadership() {
 			retry.Reset(wait.step())
 			continue
 		}
+
 		n.health.confirm()
 		n.settledTerm.Store(term)
 		n.caughtUp.Store(true)
@@ -348,6 +362,7 @@ func (n *Node) watchLeadership() {
 func (n *Node) follow() bool {
 	ctx, cancel := context.WithTimeout(n.stop, followTimeout)
 	defer cancel()
+
 	index, err := n.leaderIndex(ctx)
 	if err == nil {
 		err = n.WaitApplied(ctx, index)
@@ -356,6 +371,7 @@ func (n *Node) follow() bool {
 		n.cfg.Logger.Debug("raft: not caught up yet", "error", err)
 		return false
 	}
+
 	n.health.confirm()
 	n.caughtUp.Store(true)
 	n.cfg.Logger.Debug("raft: caught up", "applied", n.applier.applied.Load())
@@ -426,12 +442,15 @@ func (n *Node) Status() Status {
 	_, leader := n.raft.LeaderWithID()
 	first, _ := n.log.FirstIndex()
 	free, _ := n.log.reserve.available(time.Now())
+
 	latest := time.Duration(0)
 	if last := n.raft.LastContact(); n.raft.State() != hraft.Leader {
-		if latest = -1; !last.IsZero() {
+		latest = -1
+		if !last.IsZero() {
 			latest = time.Since(last)
 		}
 	}
+
 	return Status{
 		ID: n.cfg.NodeID, Role: roleName(n.raft.State()), Leader: string(leader), Term: n.raft.CurrentTerm(),
 		Commit: n.raft.CommitIndex(), Applied: n.applier.applied.Load(), FirstIndex: first, LastIndex: n.log.last.Load(),
@@ -466,14 +485,17 @@ func (n *Node) close() error {
 		close(n.idle)
 	}
 	n.inflightMu.Unlock()
+
 	n.cancel() // ends all retries
 	drain := time.NewTimer(drainTimeout)
 	defer drain.Stop()
+
 	select {
 	case <-n.idle:
 	case <-drain.C:
 		n.cfg.Logger.Warn("closing with pending proposals")
 	}
+
 	err := n.shutdown()
 	return errors.Join(err, n.log.close(), n.lock.Close())
 }

@@ -44,6 +44,7 @@ func newLedger(t testing.TB, file string) *ledger {
 	if errors.Is(err, os.ErrNotExist) {
 		return l
 	}
+
 	if err == nil {
 		err = l.Restore(bytes.NewReader(raw))
 	}
@@ -56,12 +57,14 @@ func newLedger(t testing.TB, file string) *ledger {
 func (l *ledger) Apply(entries []Entry) ([][]byte, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.lost != nil {
 		return nil, l.lost
 	}
 	if l.fail != nil {
 		return nil, l.fail
 	}
+
 	results := make([][]byte, len(entries))
 	for i, e := range entries {
 		if e.Index <= l.applied {
@@ -71,6 +74,7 @@ func (l *ledger) Apply(entries []Entry) ([][]byte, error) {
 		l.entries = append(l.entries, e)
 		l.applied = e.Index
 	}
+
 	l.batches = append(l.batches, len(entries))
 	return results, nil
 }
@@ -87,6 +91,7 @@ func (l *ledger) Persist(context.Context) (uint64, error) {
 	applied := l.applied
 	err := json.NewEncoder(&b).Encode(l.entries)
 	l.mu.Unlock()
+
 	if err != nil {
 		return 0, err
 	}
@@ -115,9 +120,14 @@ func (l *ledger) Restore(r io.Reader) error {
 	if err := json.NewDecoder(r).Decode(&entries); err != nil {
 		return err
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries, l.applied, l.lost = entries, 0, nil
+
+	l.entries = entries
+	l.applied = 0
+	l.lost = nil
+
 	if n := len(entries); n > 0 {
 		l.applied = entries[n-1].Index
 	}
@@ -134,6 +144,7 @@ func (l *ledger) setFail(err error) {
 func (l *ledger) data() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	all := make([]string, len(l.entries))
 	for i, e := range l.entries {
 		all[i] = string(e.Data)
@@ -213,6 +224,7 @@ func TestProposeAnswersWithTheResultOfApply(t *testing.T) {
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	for i := range 20 {
 		r := mustPropose(t, n, fmt.Sprint(i))
 		if got := binary.BigEndian.Uint64(r.Value); got != uint64(i) {
@@ -231,8 +243,9 @@ func TestLogOfAStateFromElsewhere(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := BootstrapWith(cfg, sm.applied); !errors.Is(err, ErrBootstrapped) {
-		t.Errorf("twice: %v", err)
+		t.Errorf("twice: %v, want %v", err, ErrBootstrapped)
 	}
+
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	if r := mustPropose(t, n, "a"); r.Index <= foreignGap+1000 {
@@ -241,11 +254,13 @@ func TestLogOfAStateFromElsewhere(t *testing.T) {
 	if err := n.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	mustClose(t, n)
 	n = mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	mustPropose(t, n, "b")
+
 	if got := fmt.Sprint(sm.data()); got != "[a b]" {
-		t.Errorf("applied %s", got)
+		t.Errorf("applied %s, want [a b]", got)
 	}
 }

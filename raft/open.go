@@ -50,19 +50,23 @@ func offline(op string, cfg Config, do func(Config, *logStore) error) error {
 	if err != nil {
 		return &Error{Op: op, Kind: kindOf(err), Cause: err}
 	}
+
 	lock, err := lockDir(cfg.Dir)
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
+
 	log, err := openStores(cfg, nil, newFaults(cfg.Logger), context.Background())
 	if err != nil {
 		return &Error{Op: op, Kind: kindOf(err), Cause: err}
 	}
+
 	err = do(cfg, log)
 	if closeErr := log.close(); err == nil && closeErr != nil {
 		return &Error{Op: op, Kind: ErrUnknown, Cause: closeErr}
 	}
+
 	var typed *Error
 	if err == nil || errors.As(err, &typed) {
 		return err
@@ -87,6 +91,7 @@ func aloneConfiguration(cfg Config) hraft.Configuration {
 	if address == "" {
 		address = cfg.NodeID
 	}
+
 	return hraft.Configuration{Servers: []hraft.Server{{
 		Suffrage: hraft.Voter, ID: hraft.ServerID(cfg.NodeID), Address: hraft.ServerAddress(address),
 	}}}
@@ -112,16 +117,19 @@ func Open(cfg Config, sm StateMachine) (*Node, error) {
 	if err != nil {
 		return nil, &Error{Op: "open", Kind: kindOf(err), Cause: err}
 	}
+
 	lock, err := lockDir(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
+
 	n, err := open(cfg, sm, lock)
 	if err != nil {
 		_ = lock.Close()
 		if cfg.Listener != nil {
 			_ = cfg.Listener.Close()
 		}
+
 		var typed *Error
 		if errors.As(err, &typed) {
 			return nil, err
@@ -137,6 +145,7 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 	if n.log, err = openStores(cfg, sm, n.faults, n.stop); err != nil {
 		return nil, err
 	}
+
 	n.applier.replacing = &n.log.markers.replacing
 	n.log.isLeader = func() bool { return !n.log.running.Load() || n.isLeader() }
 	if n.members.expelled, err = readExpelled(cfg.Dir); err == nil {
@@ -158,7 +167,8 @@ func open(cfg Config, sm StateMachine, lock *os.File) (*Node, error) {
 
 // reconcile checks the state against the log, and decides at which entry the replay starts.
 func (n *Node) reconcile(applied uint64) error {
-	mark, last := n.log.markers.last(), n.log.last.Load()
+	mark := n.log.markers.last()
+	last := n.log.last.Load()
 	switch {
 	case damaged(n.applier.machine) != nil && n.cfg.Listener != nil && max(last, mark.Index) > 0:
 		return n.log.dropStale() // nothing is applied until the state is repaired
@@ -172,6 +182,7 @@ func (n *Node) reconcile(applied uint64) error {
 	case applied >= mark.State:
 		return n.log.dropStale() // replay from the marker; the state skips entries that it has
 	}
+
 	first, err := n.log.FirstIndex()
 	if err != nil {
 		return err
@@ -180,6 +191,7 @@ func (n *Node) reconcile(applied uint64) error {
 		n.log.markers.replayAll = true
 		return nil
 	}
+
 	var entry hraft.Log
 	if first == 0 || first > applied || n.log.GetLog(applied, &entry) != nil {
 		if n.states.abandon(fmt.Errorf("the state ends at entry %d and was durable up to %d",
@@ -189,8 +201,10 @@ func (n *Node) reconcile(applied uint64) error {
 		return &Error{Op: "open", Kind: ErrMismatch, Hint: "restore the state that belongs to this log",
 			Cause: fmt.Errorf("the state ends at entry %d, was durable up to %d, and the log starts at %d", applied, mark.State, first)}
 	}
+
 	n.cfg.Logger.Warn("the state is older than the last snapshot; replaying the log", "from", applied, "marker", mark.Index)
-	n.log.markers.floor, n.log.markers.floorTerm = applied, entry.Term
+	n.log.markers.floor = applied
+	n.log.markers.floorTerm = entry.Term
 	return nil
 }
 
@@ -204,6 +218,7 @@ func (n *Node) startRaft(transport hraft.Transport) (r *hraft.Raft, err error) {
 			}
 		}
 	}()
+
 	return hraft.NewRaft(n.cfg.library(), n.applier, n.log, n.log, n.log.markers, transport)
 }
 
@@ -212,16 +227,19 @@ func (n *Node) start() error {
 	if n.cfg.Listener != nil {
 		return n.startMember()
 	}
+
 	address, transport := hraft.NewInmemTransport(hraft.ServerAddress(n.cfg.NodeID))
 	r, err := n.startRaft(transport)
 	if err != nil {
 		return err
 	}
+
 	n.started(r)
 	if !n.onlyVoter() {
 		n.cfg.Logger.Warn("this node is a member of a cluster and has no cluster listener: it will find no leader")
 		return nil
 	}
+
 	if len(n.servers()) == 1 {
 		n.background.Go(func() { n.electNow(address, transport) })
 	}
@@ -235,14 +253,17 @@ func (n *Node) startMember() error {
 		_, known := n.member(string(id))
 		return known && n.isLeader()
 	}, n.states.checkCompatible, n.states.prepare, n.checkLeading)
+
 	n.log.markers.stalled = func() {
 		n.cfg.Logger.Warn("the incoming snapshot has stalled; closing its connection")
 		n.port.dropRaft(func(inbound bool, _ string) bool { return inbound })
 	}
+
 	r, err := n.startRaft(n.transport)
 	if err != nil {
 		return errors.Join(err, n.transport.Close(), n.port.close())
 	}
+
 	n.rpc = newRPC(n.port, http.HandlerFunc(n.peers.serveHTTP), n.addressOf)
 	n.started(r)
 	n.background.Go(n.rpc.serve)
@@ -252,6 +273,7 @@ func (n *Node) startMember() error {
 	n.background.Go(n.health.run)
 	n.background.Go(n.mesh.run)
 	n.background.Go(loop.discoverLoop)
+
 	if n.onlyVoter() {
 		n.background.Go(n.transport.electNow)
 	}
@@ -274,7 +296,9 @@ func (n *Node) shutdown() error {
 		n.background.Wait()
 		return err
 	}
+
 	n.rpc.close()
+
 	// An incoming snapshot would block the library's shutdown.
 	n.port.dropRaft(func(bool, string) bool { return true })
 	ended := n.raft.Shutdown()
@@ -316,6 +340,7 @@ func (n *Node) electNow(self hraft.ServerAddress, transport *hraft.InmemTranspor
 	_, starter := hraft.NewInmemTransportWithTimeout("", starterTimeout)
 	starter.Connect(self, transport)
 	defer starter.Close()
+
 	request := &hraft.TimeoutNowRequest{RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax}}
 	if err := starter.TimeoutNow(hraft.ServerID(n.cfg.NodeID), self, request, &hraft.TimeoutNowResponse{}); err != nil {
 		n.cfg.Logger.Debug("raft: no early election", "error", err)

@@ -69,28 +69,36 @@ func (p *pace) allowance(want int64) (int64, error) {
 		p.granted -= want
 		return want, nil
 	}
-	moved, last := now, int64(0)
+
+	moved := now
+	last := int64(0)
 	for pause := minPause; ; pause = min(2*pause, maxPause) {
 		l, known := linkInfo(p.conn)
 		if !known {
 			return want, nil
 		}
+
 		now = time.Now()
 		acked := p.written - l.inFlight
 		p.measure(now, acked, l, pause > minPause)
+
 		if acked > last && pause > minPause {
 			p.busy.set(now)
 		}
 		if acked > last {
-			last, moved = acked, now
+			last = acked
+			moved = now
 			p.extend(now)
 		}
+
 		allowance := p.window(l) - l.inFlight
 		if allowance >= min(want, l.packet) {
 			given := min(allowance, want)
-			p.granted, p.checked = allowance-given, now
+			p.granted = allowance - given
+			p.checked = now
 			return given, nil
 		}
+
 		if idleTimeout := time.Duration(p.idleTimeout.Load()); idleTimeout > 0 && now.Sub(moved) > idleTimeout {
 			return 0, os.ErrDeadlineExceeded
 		}
@@ -110,16 +118,21 @@ func (p *pace) measure(now time.Time, acked int64, l link, waited bool) {
 	if now.Sub(p.measured) > rateLifetime && (p.rate == 0 || p.rate > initialRate) {
 		p.rate = initialRate
 	}
+
 	took, sample := now.Sub(p.since), max(p.ahead, l.roundTrip)
 	rate := float64(acked-p.from) / max(took, sample).Seconds()
 	switch {
 	case !waited && now.Sub(p.checked) > grantLifetime:
-		p.from, p.since = acked, now
+		p.from = acked
+		p.since = now
 	case waited && acked > p.from && took >= sample:
-		p.rate, p.measured = rate, now
-		p.from, p.since = acked, now
+		p.rate = rate
+		p.measured = now
+		p.from = acked
+		p.since = now
 	case rate > p.rate:
-		p.rate, p.measured = rate, now
+		p.rate = rate
+		p.measured = now
 	}
 }
 

@@ -16,7 +16,9 @@ type shapedLink struct {
 func (s shapedLink) fill(tenure time.Duration) (awaitIndex int64, wait time.Duration) {
 	const step = 500 * time.Microsecond
 	p := &pace{ahead: DefaultHeartbeat / aheadOfHeartbeat}
-	begun, tokens := time.Now(), s.burst
+
+	begun := time.Now()
+	tokens := s.burst
 	passed := make([]int64, 1+s.roundTrip/step) // after each step; acknowledged a round trip later
 	for i := range int(tenure / step) {
 		awaitIndex = passed[i]
@@ -49,7 +51,7 @@ func TestPaceFillsALinkAndNotItsQueue(t *testing.T) {
 			t.Errorf("%s: a heartbeat waits %v", name, wait)
 		}
 		if used := float64(awaitIndex) / s.rate / tenure.Seconds(); used < 0.85 {
-			t.Errorf("%s: %.2f of the link is used", name, used)
+			t.Errorf("%s: %.2f of the link is used, want at least 0.85", name, used)
 		}
 	}
 }

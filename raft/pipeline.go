@@ -32,6 +32,7 @@ func newPipeline(stop context.Context, inner hraft.AppendPipeline, checkLeading 
 // relay passes responses on until one is a rejection.
 func (p *pipeline) relay() {
 	defer p.Close()
+
 	for {
 		select {
 		case answer := <-p.AppendPipeline.Consumer():
@@ -41,6 +42,7 @@ func (p *pipeline) relay() {
 			case <-p.stop.Done():
 				return
 			}
+
 			if !answer.Response().Success {
 				return
 			}

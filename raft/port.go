@@ -76,6 +76,7 @@ func (p *port) close() error {
 	err := p.cfg.Listener.Close()
 	p.drop(func(*trackedConn) bool { return true })
 	p.active.Wait()
+
 	if errors.Is(err, net.ErrClosed) {
 		return nil
 	}
@@ -91,6 +92,7 @@ func (p *port) accept() {
 			}
 			return
 		}
+
 		if err != nil {
 			p.cfg.Logger.Warn("cluster port", "error", err)
 			select {
@@ -99,6 +101,7 @@ func (p *port) accept() {
 			}
 			continue
 		}
+
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
 		if !p.enter(host) {
 			_ = conn.Close()
@@ -112,9 +115,11 @@ func (p *port) accept() {
 func (p *port) enter(host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.pending >= maxHandshakes || p.handshakes[host] >= maxHandshakesEach {
 		return false
 	}
+
 	p.pending++
 	p.handshakes[host]++
 	return true
@@ -134,6 +139,7 @@ func (p *port) receive(conn net.Conn, host string) {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		_ = tcp.SetKeepAliveConfig(keepAlive)
 	}
+
 	tracked, err := p.handshake(conn)
 	p.leave(host)
 	if err == nil && !p.admit(tracked) {
@@ -144,10 +150,12 @@ func (p *port) receive(conn net.Conn, host string) {
 		_ = conn.Close()
 		return
 	}
+
 	to := p.rpc
 	if tracked.protocol == protocolRaft {
 		to = p.raft
 	}
+
 	select {
 	case to <- tracked.secure:
 	case <-p.stop.Done():
@@ -160,19 +168,25 @@ func (p *port) handshake(conn net.Conn) (*trackedConn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	tracked := p.track(conn, laneOther)
 	secure := tls.Server(tracked, config)
 	ctx, cancel := context.WithTimeout(p.stop, handshakeTimeout)
 	defer cancel()
+
 	if err := secure.HandshakeContext(ctx); err != nil {
 		_ = tracked.Close()
 		return nil, err
 	}
+
 	state := secure.ConnectionState()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	tracked.secure, tracked.inbound = secure, true
-	tracked.peer, tracked.protocol = peerOf(&state), state.NegotiatedProtocol
+
+	tracked.secure = secure
+	tracked.inbound = true
+	tracked.peer = peerOf(&state)
+	tracked.protocol = state.NegotiatedProtocol
 	return tracked, nil
 }
 
@@ -185,11 +199,14 @@ func (p *port) admit(c *trackedConn) bool {
 	if c.protocol == protocolRaft {
 		return false
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.anonymousConns >= maxAnonymous {
 		return false
 	}
+
 	p.anonymousConns++
 	c.anonymous = true
 	return true
@@ -217,16 +234,22 @@ func (p *port) connect(ctx context.Context, id, address, protocol string, lane l
 	if err != nil {
 		return nil, err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
+
 	conn, err := p.cfg.dial(ctx, "tcp", address)
 	if err != nil {
 		return nil, err
 	}
+
 	tracked := p.track(conn, lane)
 	p.mu.Lock()
-	tracked.secure, tracked.peer, tracked.protocol = tls.Client(tracked, config), id, protocol
+	tracked.secure = tls.Client(tracked, config)
+	tracked.peer = id
+	tracked.protocol = protocol
 	p.mu.Unlock()
+
 	if err := tracked.secure.HandshakeContext(ctx); err != nil {
 		_ = tracked.Close()
 		return nil, err
@@ -244,8 +267,10 @@ func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 		limitUnsent(conn)
 		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat, busy: &p.busy}
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	p.conns[tracked] = struct{}{}
 	return tracked
 }
@@ -254,6 +279,7 @@ func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 func (p *port) peers() map[string]bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	ids := map[string]bool{}
 	for c := range p.conns {
 		if c.peer != "" && !c.anonymous {
@@ -273,6 +299,7 @@ func (p *port) drop(which func(*trackedConn) bool) {
 		}
 	}
 	p.mu.Unlock()
+
 	for _, c := range picked {
 		_ = c.Close()
 	}
@@ -296,6 +323,7 @@ func (p *port) Dial(target hraft.ServerAddress, timeout time.Duration) (net.Conn
 func (p *port) dialRaft(target hraft.ServerAddress, timeout time.Duration, lane lane) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(p.stop, min(timeout, raftDialTimeout))
 	defer cancel()
+
 	id, address := splitTarget(string(target))
 	conn, err := p.dial(ctx, id, address, protocolRaft, lane)
 	if err != nil {
@@ -346,7 +374,8 @@ func (c *trackedConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if err != nil && c.port.lost != nil {
 		c.port.mu.Lock()
-		inbound, peer := c.inbound && c.protocol == protocolRaft, c.peer
+		inbound := c.inbound && c.protocol == protocolRaft
+		peer := c.peer
 		c.port.mu.Unlock()
 		if inbound {
 			c.port.lost(peer)
@@ -406,6 +435,7 @@ func (l rpcListener) Accept() (net.Conn, error) {
 		return nil, net.ErrClosed
 	default:
 	}
+
 	select {
 	case conn := <-l.rpc:
 		return conn, nil

@@ -41,10 +41,12 @@ func TestCancelledProposalIsUnknownAndMayStillBeApplied(t *testing.T) {
 	waitReady(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
+
 	_, err := n.Propose(ctx, []byte("late"))
 	if !errors.Is(err, ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("error %v", err)
 	}
+
 	close(sm.gate)
 	mustPropose(t, n, "next")
 	if got := sm.data(); !slices.Equal(got, []string{"late", "next"}) {
@@ -58,24 +60,28 @@ func TestProposalSizeLimit(t *testing.T) {
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	if _, err := n.Propose(testContext(t), make([]byte, MaxProposalBytes+1)); !errors.Is(err, ErrTooLarge) {
-		t.Fatalf("above the limit: %v", err)
+		t.Fatalf("above the limit: %v, want %v", err, ErrTooLarge)
 	}
+
 	mustPropose(t, n, string(make([]byte, MaxProposalBytes)))
 	mustPropose(t, n, "")
 	mustClose(t, n)
+
 	if _, err := n.Propose(testContext(t), []byte("x")); !errors.Is(err, ErrClosed) {
-		t.Fatalf("after Close: %v", err)
+		t.Fatalf("after Close: %v, want %v", err, ErrClosed)
 	}
 	if err := n.Ready(); !errors.Is(err, ErrClosed) {
-		t.Fatalf("ready after Close: %v", err)
+		t.Fatalf("ready after Close: %v, want %v", err, ErrClosed)
 	}
 	if err := n.Snapshot(testContext(t)); !errors.Is(err, ErrClosed) {
-		t.Fatalf("snapshot after Close: %v", err)
+		t.Fatalf("snapshot after Close: %v, want %v", err, ErrClosed)
 	}
 	if err := n.Close(); err != nil {
 		t.Fatalf("second Close: %v", err)
 	}
+
 	again := newLedger(t, filepath.Join(t.TempDir(), "other"))
 	waitReady(t, mustOpen(t, cfg, again))
 	if !slices.Equal(again.data(), sm.data()) {
@@ -86,6 +92,7 @@ func TestProposalSizeLimit(t *testing.T) {
 func TestConcurrentProposalsShareTheirFsync(t *testing.T) {
 	cfg := testConfig(t)
 	mustBootstrap(t, cfg)
+
 	var appends atomic.Int64
 	cfg.Failpoint = func(site string) error {
 		if site == siteAppendBefore {
@@ -94,11 +101,13 @@ func TestConcurrentProposalsShareTheirFsync(t *testing.T) {
 		}
 		return nil
 	}
+
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	const callers, each = 50, 20
 	before := appends.Load()
+
 	var group sync.WaitGroup
 	for c := range callers {
 		group.Go(func() {
@@ -109,6 +118,7 @@ func TestConcurrentProposalsShareTheirFsync(t *testing.T) {
 			}
 		})
 	}
+
 	group.Wait()
 	if got := appends.Load() - before; got > callers*each/5 {
 		t.Fatalf("%d proposals took %d appends", callers*each, got)
@@ -125,29 +135,35 @@ func TestBytesUnderWayAreBounded(t *testing.T) {
 	sm := gated{newLedger(t, filepath.Join(t.TempDir(), "state")), make(chan struct{})}
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	first := make(chan error, 1)
 	go func() {
 		_, err := n.Propose(t.Context(), make([]byte, MaxProposalBytes))
 		first <- err
 	}()
+
 	await.Success(t, "under way", func() error {
 		if n.log.lastCommand.Load() == 0 {
 			return errors.New("not yet")
 		}
 		return nil
 	})
+
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
+
 	if _, err := n.Propose(ctx, []byte("second")); !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) {
 		t.Fatalf("over the bound: %v", err)
 	}
+
 	close(sm.gate)
 	if err := <-first; err != nil {
 		t.Fatal(err)
 	}
+
 	mustPropose(t, n, "third")
 	if got := len(sm.data()); got != 2 {
-		t.Fatalf("%d applied", got)
+		t.Fatalf("%d applied, want 2", got)
 	}
 }
 
@@ -155,27 +171,33 @@ func TestBatchesAreBounded(t *testing.T) {
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	a := &applier{machine: sm, failpoint: func(string) error { return nil }, faults: newFaults(testLogger(t)), stop: t.Context(),
 		replacing: new(sync.RWMutex)}
+
 	var logs []*hraft.Log
 	add := func(kind hraft.LogType, size int) {
 		logs = append(logs, &hraft.Log{Index: uint64(len(logs) + 1), Type: kind, Data: make([]byte, size)})
 	}
+
 	for range 20 {
 		add(hraft.LogCommand, 1<<20)
 	}
+
 	add(hraft.LogCommand, maxApplyBytes+1)
 	add(hraft.LogConfiguration, 10)
 	for range 600 {
 		add(hraft.LogCommand, 1)
 	}
+
 	answers := a.ApplyBatch(logs)
 	if len(answers) != len(logs) {
 		t.Fatalf("%d answers to %d entries", len(answers), len(logs))
 	}
+
 	for i, answer := range answers {
 		if _, ok := answer.([]byte); ok == (logs[i].Type == hraft.LogConfiguration) {
 			t.Fatalf("entry %d, type %v: answer %v", i, logs[i].Type, answer)
 		}
 	}
+
 	if want := []int{8, 8, 4, 1, 512, 88}; !slices.Equal(sm.batches, want) {
 		t.Fatalf("batches %v, want %v", sm.batches, want)
 	}
@@ -186,6 +208,7 @@ func TestReadIndexCoversWhatWasAcknowledged(t *testing.T) {
 	mustBootstrap(t, cfg)
 	n := mustOpen(t, cfg, newLedger(t, filepath.Join(t.TempDir(), "state")))
 	waitReady(t, n)
+
 	for i := range 5 {
 		r := mustPropose(t, n, fmt.Sprint(i))
 		index, err := n.ReadIndex(testContext(t))
@@ -193,21 +216,26 @@ func TestReadIndexCoversWhatWasAcknowledged(t *testing.T) {
 			t.Fatalf("read index %d, %v, after %d", index, err, r.Index)
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
+
 	if err := n.WaitApplied(ctx, 1<<40); !errors.Is(err, ErrUnavailable) {
 		t.Fatalf("waiting for what does not exist: %v", err)
 	}
+
 	waiting := make(chan error, 1)
 	next := n.Status().LastIndex + 1
 	go func() { waiting <- n.WaitApplied(testContext(t), next) }()
 	mustPropose(t, n, "awaited")
+
 	if err := <-waiting; err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Barrier(testContext(t)); err != nil {
 		t.Fatal(err)
 	}
+
 	s := n.Status()
 	if s.Role != "leader" || s.Leader != "n1" || s.ID != "n1" || s.Commit < s.Applied || s.Applied != next || s.Fault != nil || s.FreeBytes == 0 {
 		t.Fatalf("status %+v", s)
@@ -218,6 +246,7 @@ func TestNoGoroutineOutlivesClose(t *testing.T) {
 	cfg := testConfig(t)
 	mustBootstrap(t, cfg)
 	before := runtime.NumGoroutine()
+
 	for range 3 {
 		sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 		n := mustOpen(t, cfg, sm)
@@ -225,10 +254,13 @@ func TestNoGoroutineOutlivesClose(t *testing.T) {
 		w := startWriters(t, n, 20)
 		w.waitFor(100)
 		mustClose(t, n)
-		if w.stop(); len(sm.data()) < 100 {
-			t.Fatalf("%d entries applied", len(sm.data()))
+		w.stop()
+
+		if len(sm.data()) < 100 {
+			t.Fatalf("%d entries applied, want at least 100", len(sm.data()))
 		}
 	}
+
 	await.Success(t, "quiet", func() error {
 		if got := runtime.NumGoroutine(); got > before {
 			all := make([]byte, 1<<20)
@@ -244,34 +276,42 @@ func TestStateTravelsAsASnapshot(t *testing.T) {
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	for i := range 10 {
 		mustPropose(t, n, fmt.Sprint(i))
 	}
+
 	if err := n.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	meta, err := n.log.markers.List()
 	if err != nil || len(meta) != 1 {
-		t.Fatalf("%v, %v", meta, err)
+		t.Fatalf("got %v, %v, want length 1", meta, err)
 	}
+
 	opened, body, err := n.log.markers.Open(meta[0].ID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer body.Close()
+
 	other := newLedger(t, filepath.Join(t.TempDir(), "other"))
 	cfg, err = Config{Dir: t.TempDir(), NodeID: "n2"}.withDefaults()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	to, err := openMarkers(cfg, other, t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sink, err := to.Create(1, meta[0].Index, meta[0].Term, meta[0].Configuration, meta[0].ConfigurationIndex, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	size, err := body.(*outgoing).begin()
 	if err != nil || opened.Index != meta[0].Index {
 		t.Fatalf("%+v, %v", opened, err)
@@ -282,6 +322,7 @@ func TestStateTravelsAsASnapshot(t *testing.T) {
 	if err := sink.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	if !slices.Equal(other.data(), sm.data()) || to.last().State != sm.Applied() {
 		t.Fatalf("restored %d entries, marker %+v", len(other.data()), to.last())
 	}
@@ -300,6 +341,7 @@ func TestLibraryMessagesKeepOnlyTheirWarnings(t *testing.T) {
 	l.Warn("w")
 	l.Error("e", "error", errors.New("cause"))
 	l.Error("cut", "error", &net.OpError{Op: "write", Err: net.ErrClosed})
+
 	got := out.String()
 	for _, want := range []string{"level=DEBUG msg=\"raft: i\" node=n1 servers=\"1 of 3\"", "level=WARN msg=\"raft: w\"", "level=ERROR msg=\"raft: e\" node=n1 error=cause",
 		"level=DEBUG msg=\"raft: cut\""} {
@@ -307,6 +349,7 @@ func TestLibraryMessagesKeepOnlyTheirWarnings(t *testing.T) {
 			t.Errorf("no %s in:\n%s", want, got)
 		}
 	}
+
 	if strings.Contains(got, "raft: t") || strings.Contains(got, "raft: d") {
 		t.Errorf("details at debug:\n%s", got)
 	}

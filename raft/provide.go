@@ -29,23 +29,29 @@ func (st *stateTransfer) prepare(id hraft.ServerID) error {
 	if _, ok := st.node.applier.machine.(Provider); !ok {
 		return nil
 	}
+
 	ctx, cancel := context.WithCancel(st.node.stop)
 	defer cancel()
+
 	go func() {
 		for ctx.Err() == nil {
-			if st.node.transport.pause(refusedPause); !st.node.transport.isLeader(id) {
+			st.node.transport.pause(refusedPause)
+			if !st.node.transport.isLeader(id) {
 				cancel()
 			}
 		}
 	}()
+
 	body, err := json.Marshal(change{st.node.cfg.NodeID, st.node.port.address()})
 	if err != nil {
 		return err
 	}
+
 	began := time.Now()
 	if _, err = st.node.rpc.call(ctx, nodeURL(string(id), pathPrepare), body, maxControlBody); err != nil {
 		return &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("node %q failed to prepare for the snapshot: %w", id, err)}
 	}
+
 	st.node.cfg.Logger.Debug("raft: follower is prepared for the snapshot", "node", id, "took", time.Since(began))
 	return nil
 }
@@ -58,6 +64,7 @@ func (st *stateTransfer) servePrepare(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = json.Unmarshal(raw, &from)
 	}
+
 	machine, ok := st.node.applier.machine.(Provider)
 	if err == nil && (!ok || from.ID != PeerID(r)) {
 		err = errors.New("snapshot preparation is unsupported, or the request names another sender")
@@ -82,6 +89,7 @@ func (st *stateTransfer) askProvider(ctx context.Context, id, query string) (io.
 	if err != nil {
 		return nil, err
 	}
+
 	response, err := st.node.rpc.client.Do(request)
 	if err != nil {
 		return nil, err
@@ -100,6 +108,7 @@ func (st *stateTransfer) serveProvide(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+
 	counted := &begunWriter{w: w}
 	err := machine.Provide(r.Context(), r.URL.Query().Get("q"), counted)
 	switch {

@@ -19,9 +19,11 @@ func (l *ledger) Provide(_ context.Context, query string, w io.Writer) error {
 	l.mu.Lock()
 	part, names, hinder := l.parts[query], slices.Sorted(maps.Keys(l.parts)), l.hinder
 	l.mu.Unlock()
+
 	if query == "names" {
 		part = strings.Join(names, " ")
 	}
+
 	if hinder != nil && query != "names" {
 		if err := hinder(query); err != nil {
 			if errors.Is(err, io.ErrShortWrite) { // cut off in the middle
@@ -30,6 +32,7 @@ func (l *ledger) Provide(_ context.Context, query string, w io.Writer) error {
 			return err
 		}
 	}
+
 	_, err := io.WriteString(w, part)
 	return err
 }
@@ -44,25 +47,31 @@ func (l *ledger) Prepare(ctx context.Context, get func(context.Context, string) 
 		raw, err := io.ReadAll(body)
 		return string(raw), err
 	}
+
 	names, err := ask("names")
 	if err != nil {
 		return err
 	}
+
 	for _, name := range strings.Fields(names) {
 		l.mu.Lock()
 		_, have := l.got[name]
 		l.mu.Unlock()
+
 		if have {
 			continue
 		}
+
 		part, err := ask(name)
 		if err != nil {
 			return err
 		}
+
 		l.mu.Lock()
 		if l.got == nil {
 			l.got = map[string]string{}
 		}
+
 		l.got[name] = part
 		l.mu.Unlock()
 	}
@@ -76,16 +85,19 @@ func TestPartsComeBeforeTheState(t *testing.T) {
 	c := newCluster(t, small)
 	first := c.first("n1")
 	asked := map[string]int{}
+
 	first.ledger.parts = map[string]string{}
 	for i := range 6 {
 		first.ledger.parts[fmt.Sprint("part", i)] = strings.Repeat(fmt.Sprint(i), 300_000)
 	}
+
 	body := strings.Repeat("x", 4<<10)
 	first.ledger.hinder = func(part string) error {
 		first.ledger.mu.Lock()
 		asked[part]++
 		times, sum := asked[part], len(asked)
 		first.ledger.mu.Unlock()
+
 		switch {
 		case times == 1 && sum%2 == 0:
 			return io.ErrShortWrite
@@ -99,26 +111,33 @@ func TestPartsComeBeforeTheState(t *testing.T) {
 		}
 		return nil
 	}
+
 	for i := range 300 {
 		mustPropose(t, first.Node, fmt.Sprint(i, body))
 	}
+
 	if err := first.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	late := c.join("n2", nil)
 	waitReady(t, late.Node)
 	c.waitVoters(2)
 	c.same()
+
 	first.ledger.mu.Lock()
 	defer first.ledger.mu.Unlock()
+
 	late.ledger.mu.Lock()
 	defer late.ledger.mu.Unlock()
+
 	if !maps.Equal(late.ledger.got, first.ledger.parts) {
 		t.Error("other parts arrived")
 	}
+
 	for part, times := range asked {
 		if times > 2 {
-			t.Errorf("%s was sent %d times", part, times)
+			t.Errorf("%s was sent %d times, want at most 2", part, times)
 		}
 	}
 }

@@ -31,10 +31,12 @@ func (r recent) get(index uint64, into *hraft.Log) bool {
 	if r == nil {
 		return false
 	}
+
 	entry := r[index%uint64(len(r))].Load()
 	if entry == nil || entry.Index != index {
 		return false
 	}
+
 	*into = *entry
 	return true
 }

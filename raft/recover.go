@@ -41,6 +41,7 @@ func scanTail(file *os.File) (tailScan, error) {
 	if err != nil {
 		return tailScan{}, err
 	}
+
 	scan, err := scanFrames(bufio.NewReaderSize(io.NewSectionReader(file, 0, size), 256<<10), size)
 	if err != nil {
 		return scan, fmt.Errorf("%s: %w", file.Name(), err)
@@ -54,6 +55,7 @@ func scanFrames(in *bufio.Reader, size int64) (tailScan, error) {
 	if !s.take(segmentHeaderBytes) {
 		return tailScan{}, s.err
 	}
+
 	var good, seen tailScan
 	torn := false
 	for {
@@ -61,6 +63,7 @@ func scanFrames(in *bufio.Reader, size int64) (tailScan, error) {
 		if !ok {
 			return good, s.err
 		}
+
 		switch kind {
 		case frameEntry:
 			seen.entries++
@@ -106,6 +109,7 @@ func (s *frameScanner) frame() (kind byte, value uint32, ok bool) {
 	if err != nil {
 		return 0, 0, false
 	}
+
 	kind, value = header[0], binary.LittleEndian.Uint32(header[4:])
 	switch kind {
 	case frameEntry, frameIndex:
@@ -133,7 +137,9 @@ func settleTail(file *os.File, scan tailScan, failpoint func(string) error) erro
 	if err := rewriteRange(file, scan.begin, scan.end); err != nil {
 		return err
 	}
-	block, zeros := make([]byte, zeroBlock), make([]byte, zeroBlock)
+
+	block := make([]byte, zeroBlock)
+	zeros := make([]byte, zeroBlock)
 	for offset := scan.end; offset < size; offset += int64(len(block)) {
 		block = block[:min(zeroBlock, size-offset)]
 		if _, err := file.ReadAt(block, offset); err != nil {

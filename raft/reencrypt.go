@@ -31,8 +31,11 @@ func Reencrypt(cfg Config, to cipher.AEAD, progress func(done, of uint64)) error
 	if err := installCopy(cfg.Dir); err != nil {
 		return err
 	}
+
 	target := cfg
-	target.Dir, target.Cipher = filepath.Join(cfg.Dir, copyPartial), to
+	target.Dir = filepath.Join(cfg.Dir, copyPartial)
+	target.Cipher = to
+
 	err := offline("reencrypt", cfg, func(_ Config, source *logStore) error {
 		return offline("reencrypt", target, func(_ Config, copied *logStore) error {
 			return source.copyTo(copied, progress)
@@ -56,6 +59,7 @@ func (s *logStore) copyTo(to *logStore, progress func(done, of uint64)) error {
 	if err := s.eachBatch(to.StoreLogs, progress); err != nil {
 		return err
 	}
+
 	for _, key := range stableKeys {
 		value, err := s.Get([]byte(key))
 		if err == nil && len(value) > 0 {
@@ -74,6 +78,7 @@ func (s *logStore) eachBatch(use func([]*hraft.Log) error, progress func(done, o
 	if err != nil {
 		return err
 	}
+
 	last := s.last.Load()
 	for next := first; next > 0 && next <= last; {
 		batch, err := s.readBatch(next)
@@ -83,6 +88,7 @@ func (s *logStore) eachBatch(use func([]*hraft.Log) error, progress func(done, o
 		if err != nil {
 			return err
 		}
+
 		next += uint64(len(batch))
 		progress(next-first, last-first+1)
 	}
@@ -115,6 +121,7 @@ func installCopy(dir string) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+
 	err := eachLogFile(filepath.Join(dir, copyMoving), func(name string) error {
 		return renameIn(dir, filepath.Join(copyMoving, name), name)
 	})
@@ -130,11 +137,13 @@ func eachLogFile(dir string, change func(name string) error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	for _, e := range entries {
 		if err == nil && (e.Name() == metadb.FileName || filepath.Ext(e.Name()) == ".wal") {
 			err = change(e.Name())
 		}
 	}
+
 	if err != nil {
 		return err
 	}

@@ -49,6 +49,7 @@ func checkReencrypted(cfg Config) error {
 		if got := fmt.Sprint(first, log.last.Load(), term, voted, candidate); got != "50 250 7 6 [98]" {
 			return errors.New("first, last, term and vote: " + got)
 		}
+
 		for index := first; index <= 250; index++ {
 			var e hraft.Log
 			if err := log.GetLog(index, &e); err != nil || string(e.Data) != fmt.Sprint(secretData, index) || e.Term != 7 {
@@ -79,13 +80,15 @@ func TestReencrypt(t *testing.T) {
 	if err := errors.Join(Reencrypt(cfg, cfg.Cipher, noProgress), checkReencrypted(cfg)); err != nil || reveals(t, cfg.Dir) {
 		t.Fatalf("the encrypted log is wrong or readable: %v", err)
 	}
+
 	for _, wrong := range []cipher.AEAD{nil, testCipher(2)} {
 		other := cfg
 		other.Cipher = wrong
 		if err := Reencrypt(other, nil, noProgress); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("with a wrong cipher: %v", err)
+			t.Errorf("with a wrong cipher: %v, want %v", err, ErrCorrupt)
 		}
 	}
+
 	err := Reencrypt(cfg, nil, noProgress)
 	cfg.Cipher = nil
 	if err := errors.Join(err, checkReencrypted(cfg)); err != nil || !reveals(t, cfg.Dir) {
@@ -100,6 +103,7 @@ func TestReencryptResumes(t *testing.T) {
 			cfg, copied := logToReencrypt(t), logToReencrypt(t)
 			cfg.Cipher = testCipher(1)
 			staged := filepath.Join(cfg.Dir, stage)
+
 			err := errors.Join(Reencrypt(copied, cfg.Cipher, noProgress), os.Rename(copied.Dir, staged))
 			old, _ := filepath.Glob(filepath.Join(cfg.Dir, "*.wal"))
 			fresh, _ := filepath.Glob(filepath.Join(staged, "*.wal"))
@@ -112,6 +116,7 @@ func TestReencryptResumes(t *testing.T) {
 				err = errors.Join(err, eachLogFile(cfg.Dir, func(name string) error { return os.Remove(filepath.Join(cfg.Dir, name)) }),
 					os.Rename(fresh[0], filepath.Join(cfg.Dir, filepath.Base(fresh[0]))))
 			}
+
 			if err := errors.Join(err, Reencrypt(cfg, cfg.Cipher, noProgress), checkReencrypted(cfg)); err != nil {
 				t.Fatal(err)
 			}
@@ -124,7 +129,8 @@ func TestReencryptResumes(t *testing.T) {
 
 // A crash or a copy of the directory can lead to two entries with one index and term.
 func TestEntriesNeverShareANonce(t *testing.T) {
-	f, e := entryFormat{testCipher(1)}, &hraft.Log{Index: 3, Term: 1, Data: []byte(secretData)}
+	f := entryFormat{testCipher(1)}
+	e := &hraft.Log{Index: 3, Term: 1, Data: []byte(secretData)}
 	twice := f.encode([]*hraft.Log{e, e})
 	if size := f.cipher.NonceSize(); bytes.Equal(twice[0].Data[:size], twice[1].Data[:size]) {
 		t.Error("the nonce is used again")

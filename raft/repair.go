@@ -49,16 +49,20 @@ func (st *stateTransfer) checkState() {
 		st.node.faults.clear(partState)
 		return
 	}
+
 	st.node.faults.set(partState, err)
 	leader, tenure := st.node.remoteLeader()
 	if leader == "" || !st.repairing.CompareAndSwap(false, true) {
 		return
 	}
+
 	st.node.background.Go(func() {
 		defer st.repairing.Store(false)
+
 		ctx, cancel := context.WithCancel(st.node.stop)
 		defer cancel()
 		defer context.AfterFunc(tenure, cancel)()
+
 		if err := st.repair(ctx, leader); err != nil && st.node.stop.Err() == nil {
 			st.node.cfg.Logger.Warn("restoring the state from the leader failed; retrying", "from", leader, "error", err)
 			pause := backoff{next: repairPause}
@@ -78,14 +82,17 @@ func (st *stateTransfer) repair(ctx context.Context, leader string) error {
 			return err
 		}
 	}
+
 	response, err := st.getState(ctx, leader)
 	if err != nil {
 		return err
 	}
 	defer response.Body.Close()
+
 	if err := st.node.log.markers.repair(io.LimitReader(response.Body, response.ContentLength), st.node.applier.applied.Load); err != nil {
 		return err
 	}
+
 	st.node.applier.advance(st.node.applier.machine.Applied())
 	st.node.cfg.Logger.Info("state restored from the leader", "from", leader, "bytes", response.ContentLength, "applied", st.node.applier.machine.Applied())
 	return nil
@@ -96,6 +103,7 @@ func (st *stateTransfer) getState(ctx context.Context, leader string) (*http.Res
 	if err != nil {
 		return nil, err
 	}
+
 	response, err := st.node.rpc.client.Do(request)
 	if err != nil {
 		return nil, err
@@ -117,6 +125,7 @@ func (st *stateTransfer) serveState(w http.ResponseWriter, r *http.Request) {
 	if level, _ := strconv.Atoi(r.URL.Query().Get("level")); err == nil && level < st.node.cfg.Level {
 		err = &Error{Op: "send state", Kind: ErrUnavailable, Cause: fmt.Errorf("the state is of feature level %d, not %d", st.node.cfg.Level, level), Hint: "upgrade the node"}
 	}
+
 	var size int64
 	var from io.ReadCloser
 	if err == nil {
@@ -127,6 +136,7 @@ func (st *stateTransfer) serveState(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer from.Close()
+
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	_, _ = io.Copy(w, from) // the client detects a short body
 }
@@ -138,13 +148,17 @@ func (s *markers) repair(r io.Reader, applied func() uint64) error {
 	if err != nil {
 		return err
 	}
+
 	s.replacing.Lock() // nothing is applied meanwhile
 	defer s.replacing.Unlock()
+
 	next := s.last()
 	if least := max(next.State, applied()); state < least {
 		return fmt.Errorf("the leader's state ends at entry %d, but this node had applied %d", state, least)
 	}
-	next.Version, next.State = markerVersion, state
+
+	next.Version = markerVersion
+	next.State = state
 	if err := s.put(installName, next); err != nil {
 		return err
 	}
@@ -154,6 +168,7 @@ func (s *markers) repair(r io.Reader, applied func() uint64) error {
 	if applied := s.machine.Applied(); applied < state {
 		return fmt.Errorf("%w: the snapshot should end at entry %d but ends at %d", ErrCorrupt, state, applied)
 	}
+
 	if err := s.write(next); err != nil {
 		return err
 	}

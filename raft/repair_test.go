@@ -37,6 +37,7 @@ func filled(t *testing.T, n int) *testCluster {
 	for i := range n {
 		mustPropose(t, c.leader().Node, fmt.Sprint(i)+strings.Repeat("x", 4<<10))
 	}
+
 	c.same()
 	for _, node := range c.nodes {
 		if err := node.Snapshot(t.Context()); err != nil {
@@ -57,10 +58,12 @@ func TestALostStateIsGotAnew(t *testing.T) {
 			var mail sync.WaitGroup
 			defer mail.Wait()
 			defer stop()
+
 			n := c.followers()[0]
 			if how == "damaged while it leads" {
 				n = c.leader()
 			}
+
 			other := c.followers()[1]
 			mail.Go(func() {
 				for i := 0; ctx.Err() == nil; i++ {
@@ -68,6 +71,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 					time.Sleep(time.Millisecond) // leaves the processor to the node that catches up
 				}
 			})
+
 			if strings.HasSuffix(how, "start") {
 				c.crash(n)
 				term, err := os.ReadFile(n.cfg.Dir + "/snapshot")
@@ -77,10 +81,12 @@ func TestALostStateIsGotAnew(t *testing.T) {
 				if err := os.Remove(n.ledger.file); err != nil {
 					t.Fatal(err)
 				}
+
 				empty := newLedger(t, n.ledger.file)
 				if how == "damaged at the start" {
 					empty.Abandon(errors.New("not a database"))
 				}
+
 				n.cfg.Peers = []string{other.cfg.Address}
 				n = c.start(n.cfg, empty)
 			} else {
@@ -92,13 +98,16 @@ func TestALostStateIsGotAnew(t *testing.T) {
 					return nil
 				})
 			}
+
 			waitReady(t, n.Node)
 			if err := n.ledger.Damaged(); err != nil {
 				t.Fatal(err)
 			}
+
 			stop()
 			mail.Wait()
 			c.same()
+
 			// The mended state and the log belong together over a restart, and the node can lead.
 			c.crash(n)
 			n = c.start(n.cfg, newLedger(t, n.ledger.file))
@@ -114,17 +123,22 @@ func TestALostStateIsGotAnew(t *testing.T) {
 func TestNoStateFromWhoIsBehind(t *testing.T) {
 	need.FullRun(t)
 	c := filled(t, 50)
-	leader, followers := c.leader(), c.followers()
+	leader := c.leader()
+	followers := c.followers()
+
 	old, from, err := leader.log.markers.send()
 	if err != nil || old == 0 {
 		t.Fatal(err)
 	}
+
 	older, err := io.ReadAll(from)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mustPropose(t, leader.Node, "later")
 	c.same()
+
 	n := followers[0]
 	if err := n.log.markers.repair(strings.NewReader(string(older)), n.applier.applied.Load); err == nil || !strings.Contains(err.Error(), "this node had applied") {
 		t.Errorf("an older state was taken: %v", err)
@@ -133,6 +147,7 @@ func TestNoStateFromWhoIsBehind(t *testing.T) {
 		response.Body.Close()
 		t.Error("a follower gave its state away")
 	}
+
 	c.same()
 }
 
@@ -143,16 +158,20 @@ func TestAloneALostStateIsAnError(t *testing.T) {
 	for i := range 100 {
 		mustPropose(t, n.Node, fmt.Sprint(i)+strings.Repeat("x", 4<<10))
 	}
+
 	if err := n.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	c.crash(n)
 	if err := os.Remove(n.ledger.file); err != nil {
 		t.Fatal(err)
 	}
+
 	empty := newLedger(t, n.ledger.file)
 	cfg := n.cfg
 	cfg.Listener = nil
+
 	if again, err := Open(cfg, empty); !errors.Is(err, ErrMismatch) {
 		again.Close()
 		t.Fatal(err)

@@ -43,11 +43,13 @@ func runCrashingNode(dir string) {
 			os.Exit(2)
 		}
 	}
+
 	cfg := crashConfig(dir)
 	visits, _ := strconv.ParseInt(os.Getenv("RAFT_TEST_VISITS"), 10, 64)
 	site := os.Getenv("RAFT_TEST_SITE")
 	var left atomic.Int64
 	left.Store(visits)
+
 	cfg.Failpoint = func(at string) error {
 		if at == site && left.Add(-1) == 0 {
 			_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
@@ -55,13 +57,16 @@ func runCrashingNode(dir string) {
 		}
 		return nil
 	}
+
 	if err := Bootstrap(cfg); !errors.Is(err, ErrBootstrapped) {
 		fatal(err)
 	}
+
 	sm := &ledger{file: filepath.Join(dir, "state")}
 	if raw, err := os.ReadFile(sm.file); err == nil {
 		fatal(sm.Restore(bytes.NewReader(raw)))
 	}
+
 	n, err := Open(cfg, sm)
 	fatal(err)
 	for deadline := time.Now().Add(time.Minute); n.Ready() != nil; time.Sleep(time.Millisecond) {
@@ -69,6 +74,7 @@ func runCrashingNode(dir string) {
 			fatal(n.Ready())
 		}
 	}
+
 	for id := range 8 {
 		go func() {
 			for i := 0; ; i++ {
@@ -79,6 +85,7 @@ func runCrashingNode(dir string) {
 			}
 		}()
 	}
+
 	select {}
 }
 
@@ -88,11 +95,13 @@ func crash(t *testing.T, dir string, round int, site string, count int) []string
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+
 	cmd := exec.CommandContext(ctx, os.Args[0])
 	cmd.Env = append(os.Environ(), "RAFT_TEST_NODE="+dir, fmt.Sprint("RAFT_TEST_ROUND=", round),
 		"RAFT_TEST_SITE="+site, fmt.Sprint("RAFT_TEST_VISITS=", count))
 	var messages strings.Builder
 	cmd.Stderr = &messages
+
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -100,6 +109,7 @@ func crash(t *testing.T, dir string, round int, site string, count int) []string
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	var acknowledged []string
 	lines := bufio.NewReader(out)
 	for {
@@ -112,6 +122,7 @@ func crash(t *testing.T, dir string, round int, site string, count int) []string
 			_ = cmd.Process.Kill() // at any step of the proposals that follow
 		}
 	}
+
 	var exit *exec.ExitError
 	if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != -1 {
 		t.Fatalf("node ended by itself: %v: %s", err, messages.String())
@@ -143,6 +154,7 @@ func TestKilledAtRandomMomentsNothingIsLost(t *testing.T) {
 
 func TestKilledAtEverySiteNothingIsLost(t *testing.T) {
 	need.FullRun(t)
+
 	// How often to pass the site before being killed at it. A lone node writes its term and vote only when it starts, and
 	// snapshots are few.
 	visits := map[string][]int{
@@ -153,6 +165,7 @@ func TestKilledAtEverySiteNothingIsLost(t *testing.T) {
 		siteFsyncBefore: {1, 2, 9, 80}, siteFsyncAfter: {1, 2, 9, 80},
 		siteListBefore: {1, 2, 5}, siteListAfter: {1, 2, 5}, siteUnlink: {1, 2, 5},
 	}
+
 	for _, site := range Sites() {
 		t.Run(site, func(t *testing.T) {
 			t.Parallel()
@@ -209,35 +222,43 @@ func TestRestartReplaysFromTheState(t *testing.T) {
 
 func TestStateAndLogThatDoNotBelongTogetherAreRefused(t *testing.T) {
 	cfg := testConfig(t)
-	cfg.SegmentBytes, cfg.LogBytes = 8<<10, 1
+	cfg.SegmentBytes = 8 << 10
+	cfg.LogBytes = 1
 	mustBootstrap(t, cfg)
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
+
 	for i := range 50 {
 		mustPropose(t, n, fmt.Sprintf("%d%0500d", i, i))
 	}
+
 	if err := n.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if first := n.Status().FirstIndex; first <= 10 {
 		t.Fatalf("log starts at %d", first)
 	}
+
 	mustClose(t, n)
 	ahead := &ledger{applied: sm.applied + 100}
 	behind := &ledger{applied: 3}
 	for name, state := range map[string]*ledger{"ahead": ahead, "behind": behind, "empty": {}} {
 		if _, err := Open(cfg, state); !errors.Is(err, ErrMismatch) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %v", name, err, ErrMismatch)
 		}
 	}
+
 	waitReady(t, mustOpen(t, cfg, sm))
 }
 
 func TestLogIsTruncatedByBytes(t *testing.T) {
 	cfg := testConfig(t)
-	cfg.SegmentBytes, cfg.LogBytes, cfg.SnapshotBytes = 32<<10, 128<<10, 64<<10
+	cfg.SegmentBytes = 32 << 10
+	cfg.LogBytes = 128 << 10
+	cfg.SnapshotBytes = 64 << 10
 	mustBootstrap(t, cfg)
+
 	sm := newLedger(t, filepath.Join(t.TempDir(), "state"))
 	const size, count = 1000, 1500
 	for round := range 2 {
@@ -246,6 +267,7 @@ func TestLogIsTruncatedByBytes(t *testing.T) {
 		for i := range count {
 			mustPropose(t, n, fmt.Sprintf("%d-%0*d", round, size, i))
 		}
+
 		await.Success(t, "truncated", func() error {
 			s := n.Status()
 			// What is kept, what may grow until the next snapshot, and what one segment holds.
@@ -254,9 +276,11 @@ func TestLogIsTruncatedByBytes(t *testing.T) {
 			}
 			return nil
 		})
+
 		if s := n.Status(); s.LogBytes < cfg.LogBytes/2 || s.LastIndex-s.FirstIndex < 60 {
 			t.Fatalf("truncated too much: %+v", s)
 		}
+
 		mustClose(t, n)
 		var onDisk int64
 		segments, _ := filepath.Glob(filepath.Join(cfg.Dir, "*.wal"))
@@ -267,10 +291,12 @@ func TestLogIsTruncatedByBytes(t *testing.T) {
 			}
 			onDisk += info.Size()
 		}
+
 		if onDisk > 400<<10 {
 			t.Fatalf("segments are %d bytes", onDisk)
 		}
 	}
+
 	again := newLedger(t, sm.file)
 	waitReady(t, mustOpen(t, cfg, again))
 	if !slices.Equal(again.data(), sm.data()) {
@@ -285,13 +311,16 @@ func (f forgetful) Persist(context.Context) (uint64, error) { return f.Applied()
 
 func TestNothingIsTruncatedThatIsNotDurable(t *testing.T) {
 	cfg := testConfig(t)
-	cfg.SegmentBytes, cfg.LogBytes = 8<<10, 1
+	cfg.SegmentBytes = 8 << 10
+	cfg.LogBytes = 1
 	mustBootstrap(t, cfg)
 	n := mustOpen(t, cfg, forgetful{newLedger(t, filepath.Join(t.TempDir(), "state"))})
 	waitReady(t, n)
+
 	for i := range 50 {
 		mustPropose(t, n, fmt.Sprintf("%0500d", i))
 	}
+
 	if err := n.Snapshot(t.Context()); err == nil {
 		t.Fatal("snapshot of a state that is not durable")
 	}
@@ -303,22 +332,26 @@ func TestNothingIsTruncatedThatIsNotDurable(t *testing.T) {
 func TestMarker(t *testing.T) {
 	dir := t.TempDir()
 	none := func(string) error { return nil }
+
 	m, err := openMarkers(Config{Dir: dir, Failpoint: none}, nil, t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	if list, err := m.List(); len(list) != 0 || err != nil {
-		t.Fatalf("empty: %v, %v", list, err)
+		t.Fatalf("empty: %v, %v, want none", list, err)
 	}
+
 	want := marker{Version: markerVersion, Index: 7, Term: 2, State: 6, ConfigurationIndex: 1, Configuration: []byte{0x80}}
 	if err := m.write(want); err != nil {
 		t.Fatal(err)
 	}
+
 	back := want
 	back.Index = 6
 	if err := m.write(back); err == nil {
 		t.Fatal("went back")
 	}
+
 	m, err = openMarkers(Config{Dir: dir, Failpoint: none}, nil, t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -326,10 +359,12 @@ func TestMarker(t *testing.T) {
 	if got := m.last(); got.Index != 7 || got.Term != 2 || got.State != 6 {
 		t.Fatalf("read back %+v", got)
 	}
+
 	raw, err := os.ReadFile(m.path)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, content := range map[string][]byte{
 		"changed": bytes.Replace(raw, []byte(`"Index":7`), []byte(`"Index":9`), 1), "cut": raw[:len(raw)/2], "empty": {},
 	} {
@@ -337,7 +372,7 @@ func TestMarker(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := openMarkers(Config{Dir: dir, Failpoint: none}, nil, t.Context()); !errors.Is(err, ErrCorrupt) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %v", name, err, ErrCorrupt)
 		}
 	}
 }

@@ -25,6 +25,7 @@ func (n *Node) Command(index uint64) (data []byte, appended time.Time, err error
 	if index > n.applier.applied.Load() {
 		return nil, appended, &Error{Op: partRead, Kind: ErrUnavailable, Hint: "the entry is not applied yet"}
 	}
+
 	var entry hraft.Log
 	if err = n.log.read(index, &entry); errors.Is(err, hraft.ErrLogNotFound) {
 		err = ErrTruncated
@@ -47,6 +48,7 @@ func (s *logStore) retain(first uint64) {
 	if last := s.last.Load(); first <= last && s.newest(last-first+1) > limit {
 		first = 0
 	}
+
 	s.retained.Store(first)
 }
 
@@ -54,6 +56,7 @@ func (s *logStore) retain(first uint64) {
 func (c Config) awaitRelease(ctx context.Context, index uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, releaseTimeout)
 	defer cancel()
+
 	for wait := (backoff{}); c.Retain() <= index; {
 		if !wait.wait(ctx) {
 			return &Error{Op: "discard the log", Kind: ErrUnavailable, Hint: "it has not been backed up yet"}

@@ -71,6 +71,7 @@ func newRPC(p *port, handler http.Handler, address func(id string) (string, bool
 	protocols.SetHTTP2(true)
 	r.server = &http.Server{Handler: handler, ReadHeaderTimeout: headerTimeout, IdleTimeout: idleTimeout, HTTP2: http2,
 		Protocols: protocols, MaxHeaderBytes: maxHeaderBytes, ErrorLog: slog.NewLogLogger(p.cfg.Logger.Handler(), slog.LevelDebug)}
+
 	r.client = &http.Client{
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{DialTLSContext: r.dial, Protocols: protocols, HTTP2: http2,
@@ -114,11 +115,13 @@ func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 	if err != nil {
 		return nil, &dialError{err}
 	}
+
 	encoded, kind, _ := strings.Cut(host, ".")
 	raw, err := hex.DecodeString(encoded)
 	if err != nil {
 		return nil, &dialError{err}
 	}
+
 	id, address := "", string(raw)
 	if "."+kind == hostNode {
 		var known bool
@@ -127,6 +130,7 @@ func (r *rpc) dial(ctx context.Context, _, hostPort string) (net.Conn, error) {
 			return nil, &dialError{fmt.Errorf("%w: %q", ErrNotMember, id)}
 		}
 	}
+
 	conn, err := r.port.dial(ctx, id, address, protocolRPC, laneOther)
 	if err != nil {
 		return nil, &dialError{err}
@@ -149,6 +153,7 @@ func (r *rpc) exchange(
 	if err != nil {
 		return nil, nil, err
 	}
+
 	response, err := r.client.Do(request)
 	if err != nil {
 		var wrapped *url.Error
@@ -158,9 +163,11 @@ func (r *rpc) exchange(
 		return nil, nil, err
 	}
 	defer response.Body.Close()
+
 	if response.StatusCode != http.StatusOK {
 		limit = maxErrorAnswer // limit applies only to successful responses
 	}
+
 	answer, err := readBody(response.Body, response.ContentLength, limit)
 	if err != nil {
 		return nil, nil, err
@@ -180,6 +187,7 @@ func readBody(body io.Reader, length, limit int64) ([]byte, error) {
 		_, err := io.ReadFull(body, raw)
 		return raw, err
 	}
+
 	raw, err := io.ReadAll(io.LimitReader(body, limit+1))
 	if err == nil && int64(len(raw)) > limit {
 		err = fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit)
@@ -212,6 +220,7 @@ func encodeError(w http.ResponseWriter, err error) {
 			wire.Kinds = append(wire.Kinds, k.name)
 		}
 	}
+
 	var typed *Error
 	if errors.As(err, &typed) {
 		wire.Op, wire.Hint = typed.Op, typed.Hint
@@ -219,6 +228,7 @@ func encodeError(w http.ResponseWriter, err error) {
 	if len(wire.Kinds) == 0 {
 		wire.Kinds = []string{"unknown"}
 	}
+
 	raw, _ := json.Marshal(wire) // strings always encode
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Length", strconv.Itoa(len(raw)))
@@ -237,10 +247,12 @@ func decodeError(status int, raw []byte) error {
 				}
 			}
 		}
+
 		if len(all) > 0 {
 			return &Error{Op: wire.Op, Kind: all[0], Hint: wire.Hint, Cause: &remoteError{kinds: all[1:], message: wire.Message}}
 		}
 	}
+
 	return fmt.Errorf("the node answered with status %d", status)
 }
 

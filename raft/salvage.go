@@ -38,10 +38,12 @@ func Salvage(cfg Config, sm StateMachine, ahead uint64) (Salvaged, error) {
 	if mark.State <= s.Through { // there are no commands between State and Index
 		s.Through = max(s.Through, mark.Index)
 	}
+
 	files, err := findSegments(cfg.Dir)
 	for i := 0; err == nil && i < len(files); i++ {
 		err = s.read(files[i])
 	}
+
 	if err != nil {
 		return s.Salvaged, &Error{Op: "salvage", Kind: kindOf(err), Cause: err}
 	}
@@ -49,6 +51,7 @@ func Salvage(cfg Config, sm StateMachine, ahead uint64) (Salvaged, error) {
 		return s.Salvaged, &Error{Op: "salvage", Kind: ErrMismatch, Hint: "restore a backup",
 			Cause: errors.New("the state is missing or outdated too")}
 	}
+
 	s.skipTo(ahead)
 	if s.Last < s.Through {
 		s.Salvaged = Salvaged{Through: s.Through, Skipped: s.Skipped, Last: s.Through, OpenEnd: true}
@@ -69,12 +72,14 @@ func findSegments(dir string) (files []foundSegment, _ error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, err
 	}
+
 	for _, e := range entries {
 		f := foundSegment{path: filepath.Join(dir, e.Name()), limit: math.MaxUint64}
 		if _, err := fmt.Sscanf(e.Name(), "%d-%x.wal\n", &f.base, &f.id); err == nil && f.base > 0 {
 			files = append(files, f)
 		}
 	}
+
 	slices.SortFunc(files, func(a, b foundSegment) int { return cmp.Compare(a.id, b.id) })
 	for i := len(files) - 1; i > 0; i-- {
 		files[i-1].limit = min(files[i].base, files[i].limit)
@@ -103,6 +108,7 @@ func (s *salvager) read(f foundSegment) error {
 	if errors.Is(err, os.ErrPermission) {
 		return err
 	}
+
 	s.saw(min(f.base, f.limit)-1, time.Time{})
 	frames := salvageScanner{format: s.format, rest: data[min(len(data), segmentHeaderBytes):], index: f.base - 1}
 	for frames.next() && frames.index < f.limit {
@@ -110,10 +116,12 @@ func (s *salvager) read(f foundSegment) error {
 		if !frames.intact || frames.derailed {
 			continue
 		}
+
 		s.skipTo(frames.index - 1)
 		if frames.index != s.Through+1 {
 			continue
 		}
+
 		if e := frames.entry; e.Type == hraft.LogCommand {
 			if _, err := s.machine.Apply([]Entry{{Index: e.Index, Term: e.Term, Data: e.Data}}); err != nil {
 				return err
@@ -121,13 +129,15 @@ func (s *salvager) read(f foundSegment) error {
 		}
 		s.Through++
 	}
+
 	s.OpenEnd = frames.openEnd || err != nil || len(data) < segmentHeaderBytes
 	return nil
 }
 
 func (s *salvager) saw(index uint64, at time.Time) {
 	if index > s.Last {
-		s.Last, s.Until = index, at
+		s.Last = index
+		s.Until = at
 	}
 }
 
@@ -151,6 +161,7 @@ func (s *salvageScanner) next() bool {
 		length := binary.LittleEndian.Uint32(s.rest[4:])
 		s.rest = s.rest[frameHeaderBytes:]
 		fits := padded(length) <= int64(len(s.rest))
+
 		switch {
 		case kind == frameCommit:
 		case kind == frameEntry && fits:
@@ -173,6 +184,7 @@ func (s *salvageScanner) takeEntry(length uint32) bool {
 	s.entry, s.intact = s.decodeEntry(s.rest[:length])
 	s.rest = s.rest[padded(length):]
 	s.openEnd = !s.intact
+
 	switch {
 	case s.intact:
 		s.derailed = s.derailed || s.entry.Index != s.index+1

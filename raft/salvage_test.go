@@ -17,6 +17,7 @@ func tenEntries(t testing.TB) (dir, segment string, offsets map[int]int64) {
 		mustStore(t, log, entriesOf(uint64(i+1), uint64(i+1), 1, 100))
 		segment, offsets[i+2] = tailFile(t, log)
 	}
+
 	if err := errors.Join(log.close(), os.Truncate(segment, 4096)); err != nil {
 		t.Fatal(err)
 	}
@@ -72,9 +73,11 @@ func TestSalvageIgnoresReplacedEntries(t *testing.T) {
 	cfg := testConfig(t)
 	log := openTestLog(t, cfg)
 	mustStore(t, log, entriesOf(1, 9, 1, 0))
+
 	if err := log.DeleteRange(3, 9); err != nil {
 		t.Fatal(err)
 	}
+
 	mustStore(t, log, entriesOf(3, 4, 2, 0))
 	state := newLedger(t, "")
 	got, err := Salvage(cfg, state, 0)
@@ -85,7 +88,7 @@ func TestSalvageIgnoresReplacedEntries(t *testing.T) {
 
 func TestSalvageNeedsAState(t *testing.T) {
 	if _, err := Salvage(Config{Dir: t.TempDir()}, newLedger(t, ""), 0); !errors.Is(err, ErrMismatch) {
-		t.Errorf("without log and state: %v", err)
+		t.Errorf("without log and state: %v, want %v", err, ErrMismatch)
 	}
 }
 
@@ -95,6 +98,7 @@ func FuzzSalvageScanner(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(seed[segmentHeaderBytes:])
 	f.Fuzz(func(t *testing.T, data []byte) {
 		s := salvageScanner{rest: data}

@@ -29,6 +29,7 @@ func (l *segmentList) withIndexes(state types.PersistentState) (types.Persistent
 		if !lacksIndex(info) {
 			continue
 		}
+
 		// raft-wal does not learn of an index written here, and omits it from every later list.
 		start := l.listedIndex(info.ID)
 		if start == 0 {
@@ -37,6 +38,7 @@ func (l *segmentList) withIndexes(state types.PersistentState) (types.Persistent
 				return state, fmt.Errorf("seal %s: %w", l.files.path(info), err)
 			}
 		}
+
 		state.Segments[i].IndexStart = start
 	}
 	return state, nil
@@ -50,6 +52,7 @@ func lacksIndex(info types.SegmentInfo) bool {
 func (l *segmentList) listedIndex(id uint64) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for _, info := range l.state.Segments {
 		if info.ID == id {
 			return info.IndexStart
@@ -66,6 +69,7 @@ func (s *segments) seal(info types.SegmentInfo) (indexStart uint64, err error) {
 		return 0, err
 	}
 	defer file.Close()
+
 	scan, err := scanTail(file)
 	if err != nil {
 		return 0, err
@@ -76,6 +80,7 @@ func (s *segments) seal(info types.SegmentInfo) (indexStart uint64, err error) {
 	if scan.indexStart != 0 {
 		return scan.indexStart, nil
 	}
+
 	offsets, err := entryOffsets(file, scan.end)
 	if err != nil {
 		return 0, err
@@ -89,6 +94,7 @@ func (s *segments) writeBatch(info types.SegmentInfo, batch []byte, offset int64
 	if err != nil {
 		return err
 	}
+
 	if _, err = file.WriteAt(batch, offset); err == nil {
 		err = file.Sync()
 	}
@@ -110,6 +116,7 @@ func entryOffsets(file io.ReaderAt, size int64) ([]uint32, error) {
 			offsets = append(offsets, uint32(start))
 		}
 	}
+
 	return nil, errors.Join(fmt.Errorf("no frame at offset %d", frames.offset), frames.err)
 }
 
@@ -120,6 +127,7 @@ func indexBatch(offsets []uint32) []byte {
 	for _, offset := range offsets {
 		batch = binary.LittleEndian.AppendUint32(batch, offset)
 	}
+
 	batch = append(batch, make([]byte, padded(size)-int64(size))...)
 	sum := crc32.Checksum(batch, castagnoli)
 	return binary.LittleEndian.AppendUint32(append(batch, frameCommit, 0, 0, 0), sum)

@@ -24,13 +24,16 @@ func TestRaftWALReadsATruncatedSegment(t *testing.T) {
 		log := openTestLog(t, cfg)
 		mustStore(t, log, entriesOf(1, 10, 1, 100))
 		mustStore(t, log, entriesOf(11, last, 1, 101))
+
 		if err := log.DeleteRange(16, last); err != nil {
 			t.Fatal(err)
 		}
+
 		fillSegment(t, log) // commits the list again
 		if err := log.close(); err != nil {
 			t.Fatal(err)
 		}
+
 		plain, closePlain := openPlain(t, cfg.Dir)
 		for i := uint64(1); i <= 16; i++ {
 			var entry hraft.Log
@@ -38,6 +41,7 @@ func TestRaftWALReadsATruncatedSegment(t *testing.T) {
 				t.Fatalf("entry %d: index %d, %v", i, entry.Index, err)
 			}
 		}
+
 		closePlain()
 	}
 }
@@ -47,12 +51,14 @@ func TestSegmentWithoutAnIndexOpens(t *testing.T) {
 	if err := makeDir(cfg.Dir); err != nil {
 		t.Fatal(err)
 	}
+
 	plain, closePlain := openPlain(t, cfg.Dir)
 	err := errors.Join(plain.StoreLogs(plainEntries.encode(entriesOf(1, 20, 1, 100))), plain.DeleteRange(16, 20),
 		plain.StoreLogs(plainEntries.encode(entriesOf(16, 18, 2, 100))))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	closePlain()
 	log := openTestLog(t, cfg)
 	for range 2 {
@@ -66,6 +72,7 @@ func TestSegmentWithoutAnIndexOpens(t *testing.T) {
 func TestTruncationDuringARotation(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.SegmentBytes = 4 << 10
+
 	log := openTestLog(t, cfg)
 	const rounds = 50
 	for i := uint64(1); i <= rounds; i++ {
@@ -74,6 +81,7 @@ func TestTruncationDuringARotation(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	log = reopen(t, cfg, log)
 	if last, _ := log.LastIndex(); last != rounds {
 		t.Fatalf("last index %d, want %d", last, rounds)
@@ -86,8 +94,9 @@ func TestDamagedSegmentIsNotSealed(t *testing.T) {
 	mustStore(t, log, entriesOf(1, 10, 1, 100))
 	path, _ := tailFile(t, log)
 	overwrite(t, path, 200, []byte("bitrot"))
+
 	if err := log.DeleteRange(6, 10); !errors.Is(err, ErrCorrupt) {
-		t.Fatalf("truncation: %v", err)
+		t.Fatalf("truncation: %v, want %v", err, ErrCorrupt)
 	}
 }
 
@@ -112,11 +121,14 @@ func (s *truncationStep) reached() bool { return s.visits.Load() >= s.n }
 
 // logForTruncation returns a log with entries 1 to 60 of term 1 in three segments.
 func logForTruncation(t *testing.T, cfg *Config, step *truncationStep) *logStore {
-	cfg.SegmentBytes, cfg.Failpoint = 8<<10, step.at
+	cfg.SegmentBytes = 8 << 10
+	cfg.Failpoint = step.at
+
 	log := openTestLog(t, *cfg)
 	for i := uint64(1); i <= 60; i += 5 {
 		mustStore(t, log, entriesOf(i, i+4, 1, 300))
 	}
+
 	cfg.Failpoint = nil
 	return log
 }
@@ -182,13 +194,16 @@ func TestErrorAtEachStepOfATruncation(t *testing.T) {
 					step := &truncationStep{n: n, fail: func() error { return syscall.EIO }}
 					log := logForTruncation(t, &cfg, step)
 					log.running.Store(true)
+
 					if err := log.DeleteRange(from, 60); err != nil {
 						t.Fatalf("step %d: %v", n, err)
 					}
+
 					mustStore(t, log, entriesOf(from, from+1, 2, 100))
 					log = reopen(t, cfg, log)
 					checkEntries(t, log, 1, from-1, 1)
 					checkEntries(t, log, from, from+1, 2)
+
 					if last, _ := log.LastIndex(); last != from+1 {
 						t.Fatalf("step %d: the log ends at %d", n, last)
 					}

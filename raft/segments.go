@@ -63,8 +63,10 @@ func (s *segments) tail(writer types.SegmentWriter, err error) (types.SegmentWri
 	if err != nil {
 		return nil, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.newest, _ = writer.(*segment.Writer)
 	s.keep(writer)
 	return writer, nil
@@ -76,8 +78,10 @@ func (s *segments) Open(info types.SegmentInfo) (types.SegmentReader, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.keep(reader)
 	return reader, nil
 }
@@ -93,7 +97,8 @@ func (s *segments) keep(file io.Closer) {
 func (s *segments) opened() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.open, s.isOpen = nil, true
+	s.open = nil
+	s.isOpen = true
 }
 
 // abandon closes what a failed wal.Open left open.
@@ -101,6 +106,7 @@ func (s *segments) abandon() {
 	s.volume.wait()
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for _, file := range s.open {
 		_ = file.Close()
 	}
@@ -111,9 +117,11 @@ func (s *segments) abandon() {
 func (s *segments) tailSize() (bytes int64, last uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.newest == nil {
 		return 0, 0
 	}
+
 	last = s.newest.LastIndex()
 	offset, err := s.newest.OffsetForFrame(last)
 	if err != nil {
@@ -146,15 +154,18 @@ func (l *segmentList) Load(dir string) (types.PersistentState, error) {
 	if err != nil {
 		return state, err
 	}
+
 	if n := len(state.Segments); n > 0 && state.Segments[n-1].SealTime.IsZero() {
 		if err := l.recoverTail(&state); err != nil {
 			return state, err
 		}
 	}
+
 	l.remember(state)
 	if !slices.ContainsFunc(state.Segments, lacksIndex) {
 		return state, nil
 	}
+
 	// The log was truncated by a program without withIndexes.
 	if state, err = l.withIndexes(state); err != nil {
 		return state, err
@@ -172,6 +183,7 @@ func (l *segmentList) recoverTail(state *types.PersistentState) error {
 		return err
 	}
 	defer file.Close()
+
 	scan, err := scanTail(file)
 	if err != nil {
 		return err
@@ -179,8 +191,11 @@ func (l *segmentList) recoverTail(state *types.PersistentState) error {
 	if err := settleTail(file, scan, l.files.volume.failpoint); err != nil || scan.indexStart == 0 {
 		return err
 	}
+
 	next := *tail
-	tail.SealTime, tail.MaxIndex, tail.IndexStart = time.Now(), tail.BaseIndex+uint64(scan.entries)-1, scan.indexStart
+	tail.SealTime = time.Now()
+	tail.MaxIndex = tail.BaseIndex + uint64(scan.entries) - 1
+	tail.IndexStart = scan.indexStart
 	next.ID, next.BaseIndex, next.MinIndex, next.CreateTime = state.NextSegmentID, tail.MaxIndex+1, tail.MaxIndex+1, time.Now()
 	state.NextSegmentID++
 	state.Segments = append(state.Segments, next)
@@ -199,6 +214,7 @@ func (l *segmentList) CommitState(state types.PersistentState) error {
 	if err := l.BoltMetaDB.CommitState(state); err != nil {
 		return err
 	}
+
 	l.remember(state)
 	return l.files.volume.failpoint(siteListAfter)
 }
@@ -214,20 +230,25 @@ func (l *segmentList) remember(state types.PersistentState) {
 func (l *segmentList) back(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	for i := len(l.state.Segments) - 1; i >= 0 && entries < maxEntries && bytes < maxBytes; i-- {
 		seg := l.state.Segments[i]
-		size, top := int64(seg.IndexStart), seg.MaxIndex
+		size := int64(seg.IndexStart)
+		top := seg.MaxIndex
 		if seg.SealTime.IsZero() {
 			size, top = l.files.tailSize()
 		}
+
 		if top < seg.MinIndex {
 			continue // empty
 		}
+
 		each := max(size/int64(top-seg.BaseIndex+1), 1)
 		take := min(top-seg.MinIndex+1, maxEntries-entries)
 		if room := maxBytes - bytes; int64(take) > room/each {
 			take = min(take, uint64(room/each)+1)
 		}
+
 		entries += take
 		bytes += int64(take) * each
 	}

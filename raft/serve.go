@@ -23,6 +23,7 @@ func (ps *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		encodeError(w, &Error{Op: "call", Kind: ErrRemoved})
 		return
 	}
+
 	if h := route(ps.node.cfg.Public, r.URL.Path); h != nil {
 		control := http.NewResponseController(w)
 		_ = control.SetReadDeadline(time.Now().Add(publicTimeout))
@@ -33,10 +34,12 @@ func (ps *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r.WithContext(ctx))
 		return
 	}
+
 	if peer == "" {
 		http.Error(w, errNoCertificate.Error(), http.StatusForbidden)
 		return
 	}
+
 	if h := route(ps.own, r.URL.Path); h != nil {
 		if _, known := ps.node.member(peer); !known && r.URL.Path != pathLearner && !ps.joining(r.URL.Path) {
 			encodeError(w, &Error{Op: "call", Kind: ErrNotMember, Hint: "join this node to the cluster"})
@@ -45,6 +48,7 @@ func (ps *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r)
 		return
 	}
+
 	if h := route(ps.node.cfg.Handlers, r.URL.Path); h != nil {
 		if _, known := ps.node.member(peer); !known {
 			encodeError(w, &Error{Op: "call", Kind: ErrNotMember})
@@ -53,6 +57,7 @@ func (ps *peerServer) serveHTTP(w http.ResponseWriter, r *http.Request) {
 		h.ServeHTTP(w, r)
 		return
 	}
+
 	http.NotFound(w, r)
 }
 
@@ -67,6 +72,7 @@ func route(handlers map[string]http.Handler, path string) http.Handler {
 	if h := handlers[path]; h != nil {
 		return h
 	}
+
 	for i := strings.LastIndexByte(path, '/'); i >= 0; i = strings.LastIndexByte(path[:i], '/') {
 		if h := handlers[path[:i+1]]; h != nil {
 			return h

@@ -37,6 +37,7 @@ func (n *Node) Snapshot(ctx context.Context) error {
 	case <-ctx.Done():
 		return &Error{Op: "snapshot", Kind: ErrUnavailable, Cause: ctx.Err()}
 	}
+
 	select {
 	case err := <-done:
 		return err
@@ -64,9 +65,11 @@ func (n *Node) snapshotLoop() {
 				continue
 			}
 		}
+
 		if n.log.grown.Load() < n.log.threshold && !n.logCrowdsDisk() {
 			continue
 		}
+
 		if err := n.snapshot(); err != nil && n.stop.Err() == nil {
 			n.cfg.Logger.Warn("log not truncated", "error", err)
 			failed = time.Now()
@@ -79,24 +82,30 @@ func (n *Node) snapshot() error {
 	if err := n.accepting("snapshot"); err != nil {
 		return err // the library would block until the fault clears
 	}
+
 	n.log.retain(n.cfg.Retain())
 	settings := n.raft.ReloadableConfig()
+
 	keptBytes := n.cfg.LogBytes
 	if n.logCrowdsDisk() {
 		keptBytes = min(keptBytes, crowdedLogBytes)
 	}
+
 	// Keep at least one entry: raft-wal forgets the last index of an empty log.
 	keep := min(n.log.trailing(keptBytes), n.log.last.Load()-n.discarded.Load())
 	settings.TrailingLogs = max(keep, n.log.pinned(), 1)
 	if err := n.raft.ReloadConfig(settings); err != nil {
 		return &Error{Op: "snapshot", Kind: ErrUnavailable, Cause: err}
 	}
+
 	began := time.Now()
 	err := n.raft.Snapshot().Error()
 	if err != nil && !errors.Is(err, hraft.ErrNothingNewToSnapshot) {
 		return &Error{Op: "snapshot", Kind: kindOf(err), Cause: err}
 	}
-	mark, last := n.log.markers.last(), n.log.last.Load()
+
+	mark := n.log.markers.last()
+	last := n.log.last.Load()
 	n.log.grown.Store(n.log.newest(last - min(mark.Index, last)))
 	n.cfg.Logger.Debug("raft: state is durable", "index", mark.Index, "took", time.Since(began),
 		"log", fmt.Sprintf("%d..%d", mark.Index, last))

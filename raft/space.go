@@ -56,6 +56,7 @@ func (d *diskSpace) fullOthers(least uint64) (full int32) {
 		if s.Suffrage != hraft.Voter {
 			continue
 		}
+
 		voters++
 		latest, ok := d.node.members.reports.get(string(s.ID))
 		switch recent := ok && time.Since(latest.at) < recentReport; {
@@ -67,6 +68,7 @@ func (d *diskSpace) fullOthers(least uint64) (full int32) {
 			able++
 		}
 	}
+
 	if able > voters/2 {
 		return 0
 	}
@@ -82,6 +84,7 @@ func (s *logStore) roomToAppend(entries []*hraft.Log) error {
 			size += uint64(len(e.Data)) + entryOverhead
 		}
 	}
+
 	if size == 0 || s.isLeader() { // roomFor has checked a leader's entries
 		return nil
 	}
@@ -96,10 +99,12 @@ func (d *diskSpace) update(ctx context.Context) {
 	if d.node.log.reserve.check(time.Now()) == nil {
 		return
 	}
+
 	to := d.node.members.successor(ctx, 2*d.node.cfg.MinFreeBytes)
 	if to == "" {
 		return
 	}
+
 	d.node.cfg.Logger.Warn("the leader's disk is full; transferring leadership", "node", to)
 	if err := d.node.members.transfer(ctx, to); err != nil {
 		d.node.cfg.Logger.Warn("leadership transfer failed", "error", err)

@@ -15,6 +15,7 @@ func TestFreeingUsesTheReserve(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for times, accepted := range map[uint64]bool{2: true, 2 * freeingShare: false} {
 		cfg := testConfig(t)
 		mustBootstrap(t, cfg)
@@ -22,15 +23,17 @@ func TestFreeingUsesTheReserve(t *testing.T) {
 		cfg.FreesRoom = func(proposal []byte) bool { return bytes.HasPrefix(proposal, []byte("delete")) }
 		n := mustOpen(t, cfg, newLedger(t, filepath.Join(t.TempDir(), "state")))
 		waitReady(t, n)
+
 		if err := n.Room(); !errors.Is(err, ErrDiskFull) {
-			t.Errorf("reserve %d times the free space: room for more: %v", times, err)
+			t.Errorf("reserve %d times the free space: room for more: %v, want %v", times, err, ErrDiskFull)
 		}
 		if _, err := n.Propose(testContext(t), []byte("keep")); !errors.Is(err, ErrDiskFull) {
-			t.Errorf("reserve %d times the free space: keep: %v", times, err)
+			t.Errorf("reserve %d times the free space: keep: %v, want %v", times, err, ErrDiskFull)
 		}
 		if _, err := n.Propose(testContext(t), []byte("delete")); accepted != (err == nil) || !accepted && !errors.Is(err, ErrDiskFull) {
 			t.Errorf("reserve %d times the free space: delete: %v", times, err)
 		}
+
 		mustClose(t, n)
 	}
 }

@@ -35,18 +35,22 @@ func TestStopUnderLoad(t *testing.T) {
 				})
 			}
 		}
+
 		for _, n := range c.nodes {
 			await.True(t, "load", func() bool { return n.ledger.Applied() > 100 })
 		}
+
 		order := c.followers()
 		if round%2 == 0 {
 			order = append([]*testNode{c.leader()}, order...)
 		} else {
 			order = append(order, c.leader())
 		}
+
 		for i, n := range order {
 			closeInTime(t, fmt.Sprintf("round %d, node %d", round, i), n.Node)
 		}
+
 		stop()
 		load.Wait()
 		c.nodes = nil
@@ -61,6 +65,7 @@ func closeInTime(t *testing.T, what string, n *Node) {
 		defer close(closed)
 		_ = n.Close()
 	}()
+
 	select {
 	case <-closed:
 	case <-time.After(time.Minute):
@@ -105,16 +110,19 @@ func TestPipelineEndsWithARefusal(t *testing.T) {
 			inner := &fullPipeline{answers: make(chan hraft.AppendFuture), closed: make(chan struct{})}
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
+
 			p := newPipeline(ctx, inner, func(uint64) error { return nil })
 			sent := make(chan error, 1)
 			go func() {
 				_, err := p.AppendEntries(&hraft.AppendEntriesRequest{}, nil)
 				sent <- err
 			}()
+
 			inner.answers <- answered{success: true}
 			if a := <-p.Consumer(); !a.Response().Success {
 				t.Fatal("another answer")
 			}
+
 			switch how {
 			case "refusal":
 				inner.answers <- answered{}
@@ -126,6 +134,7 @@ func TestPipelineEndsWithARefusal(t *testing.T) {
 			case "close":
 				_ = p.Close()
 			}
+
 			if err := <-sent; err == nil {
 				t.Error("it was sent")
 			}

@@ -28,6 +28,7 @@ func readExpelled(dir string) (expelled, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var ids expelled
 	if len(raw) > maxExpelledBytes || json.Unmarshal(raw, &ids) != nil {
 		return nil, fmt.Errorf("%w: %s", ErrCorrupt, expelledName)
@@ -49,10 +50,12 @@ func Leap(cfg Config, applied uint64) error {
 		if more, err := log.hasCommandsAfter(applied); more || err != nil {
 			return &Error{Op: "leap", Kind: ErrMismatch, Cause: errors.Join(fmt.Errorf("the state ends at entry %d, but the log has later commands", applied), err)}
 		}
+
 		term, err := log.GetUint64([]byte(keyCurrentTerm))
 		if err != nil {
 			return err
 		}
+
 		last := max(log.last.Load(), log.markers.last().Index)
 		return log.leap(cfg, applied, last, term)
 	})
@@ -90,18 +93,22 @@ func appendSoleMember(cfg Config, log *logStore) error {
 	if err := expelOthers(cfg, log, mark); err != nil {
 		return err
 	}
+
 	last, err := log.lastIndexForRecovery()
 	if err != nil {
 		return err
 	}
+
 	term, err := log.GetUint64([]byte(keyCurrentTerm))
 	if err != nil {
 		return err
 	}
+
 	term++
 	if err := log.SetUint64([]byte(keyCurrentTerm), term); err != nil {
 		return err
 	}
+
 	alone := hraft.EncodeConfiguration(aloneConfiguration(cfg))
 	if err := log.StoreLog(&hraft.Log{Index: last + 1, Term: term, Type: hraft.LogConfiguration, Data: alone}); err != nil {
 		return &Error{Op: "recover", Kind: ErrUnknown, Cause: err}
@@ -115,6 +122,7 @@ func expelOthers(cfg Config, log *logStore, mark marker) error {
 	if err != nil {
 		return err
 	}
+
 	add := func(raw []byte) {
 		for _, s := range hraft.DecodeConfiguration(raw).Servers {
 			if id := string(s.ID); id != cfg.NodeID && !slices.Contains(ids, id) {
@@ -122,13 +130,16 @@ func expelOthers(cfg Config, log *logStore, mark marker) error {
 			}
 		}
 	}
+
 	if mark.Index > 0 {
 		add(mark.Configuration)
 	}
+
 	first, err := log.FirstIndex()
 	if err != nil {
 		return err
 	}
+
 	for i := first; i > 0 && i <= log.last.Load(); i++ {
 		var entry hraft.Log
 		if err := log.GetLog(i, &entry); err != nil {
@@ -138,6 +149,7 @@ func expelOthers(cfg Config, log *logStore, mark marker) error {
 			add(entry.Data)
 		}
 	}
+
 	raw, err := json.Marshal(ids)
 	if err != nil {
 		return err
@@ -149,10 +161,12 @@ func expelOthers(cfg Config, log *logStore, mark marker) error {
 // ahead of the log. The marker is then advanced to it, or the state would skip new entries as
 // already applied.
 func (s *logStore) lastIndexForRecovery() (uint64, error) {
-	mark, last := s.markers.last(), s.last.Load()
+	mark := s.markers.last()
+	last := s.last.Load()
 	if mark.State <= max(last, mark.Index) {
 		return max(last, mark.Index), nil
 	}
+
 	mark.Index = mark.State
 	if err := s.markers.write(mark); err != nil {
 		return 0, err

@@ -137,6 +137,7 @@ func (t *transport) learn(leader, address string, c commitPosition) {
 		RPCHeader: hraft.RPCHeader{ProtocolVersion: hraft.ProtocolVersionMax, ID: []byte(leader), Addr: []byte(address)},
 		Term:      c.Leader, PrevLogEntry: c.Index, PrevLogTerm: c.Term, LeaderCommitIndex: c.Index,
 	}
+
 	select {
 	case t.consumer <- hraft.RPC{Command: request, RespChan: make(chan hraft.RPCResponse, 1)}:
 	case <-t.stop.Done():
@@ -190,6 +191,7 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		t.pause(refusedPause)
 		return err
 	}
+
 	to := joinTarget(id, target)
 	if isHeartbeat(args) {
 		number := t.confirmations.sent.Add(1)
@@ -200,6 +202,7 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		t.heartbeat(id, err)
 		return err
 	}
+
 	args.Entries = bounded(args.Entries)
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
@@ -243,6 +246,7 @@ func (t *transport) heartbeat(id hraft.ServerID, err error) {
 		t.lastHeartbeat[id] = time.Now()
 	}
 	t.mu.Unlock()
+
 	if err != nil && known && time.Since(last) > maxSilence {
 		t.port.dropRaft(func(inbound bool, peer string) bool { return !inbound && peer == string(id) })
 	}
@@ -303,6 +307,7 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 		}
 		return err
 	}
+
 	t.failedAppends.Delete(id)
 	err := t.sendState(id, target, args, resp, data)
 	if err != nil && !errors.Is(err, errMoved) {
@@ -318,6 +323,7 @@ func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, arg
 	if err := t.prepare(id); err != nil {
 		return err
 	}
+
 	if state, ok := data.(*outgoing); ok {
 		if args.Size, err = state.begin(); err != nil {
 			return err

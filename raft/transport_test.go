@@ -58,7 +58,8 @@ func TestAppendsEndWithTheirTerm(t *testing.T) {
 		clog(cfg, full)
 		patient(cfg)
 	})
-	leader, next := c.leader(), c.followers()[0].cfg
+	leader := c.leader()
+	next := c.followers()[0].cfg
 	term := leader.Status().Term
 	leader.raft.Apply(make([]byte, 2<<20), 0)
 	inFlight := []*clogged{<-full, <-full}
@@ -74,6 +75,6 @@ func TestAppendsEndWithTheirTerm(t *testing.T) {
 	late := &hraft.AppendEntriesRequest{Term: term, PrevLogEntry: 1}
 	err := leader.transport.AppendEntries(hraft.ServerID(next.NodeID), hraft.ServerAddress(next.Address), late, &hraft.AppendEntriesResponse{})
 	if !errors.Is(err, errDeposed) {
-		t.Errorf("another append of that term: %v", err)
+		t.Errorf("another append of that term: %v, want %v", err, errDeposed)
 	}
 }

@@ -16,13 +16,16 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 		small(cfg)
 		cfg.Level = 2
 	})
+
 	first := c.first("n1")
 	for i := range 300 {
 		mustPropose(t, first.Node, fmt.Sprint(i)+strings.Repeat("x", 4<<10))
 	}
+
 	if err := first.Snapshot(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	late := c.join("n2", func(cfg *Config) { cfg.Level = 1 })
 	await.Success(t, "refused", func() error {
 		err := first.states.checkCompatible("n2")
@@ -31,13 +34,16 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 		}
 		return nil
 	})
+
 	if late.ledger.Applied() != 0 {
 		t.Fatal("an older release got the state")
 	}
+
 	members, err := first.Members(t.Context())
 	if err != nil || len(members) != 2 || members[0].Level != 2 || members[1].Level != 1 {
 		t.Fatalf("%+v, %v", members, err)
 	}
+
 	c.crash(late)
 	late.cfg.Level = 2
 	late = c.start(late.cfg, late.ledger)

@@ -44,6 +44,7 @@ func (v *volume) Create(dir, name string, size uint64) (types.WritableFile, erro
 	if _, err := os.Lstat(path); err == nil {
 		return nil, &fs.PathError{Op: "create", Path: path, Err: fs.ErrExist}
 	}
+
 	v.making.Wait() // wait for the spare rather than fill two files at once
 	file, err := v.takeSpare(path, int64(size))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -52,6 +53,7 @@ func (v *volume) Create(dir, name string, size uint64) (types.WritableFile, erro
 	if err != nil {
 		return nil, err
 	}
+
 	if v.busy.CompareAndSwap(false, true) {
 		v.making.Go(func() {
 			defer v.busy.Store(false)
@@ -110,6 +112,7 @@ func (v *volume) makeSpare(size int64) {
 	if free, err := v.reserve.available(time.Now()); err != nil || free < v.reserve.minimum+uint64(size) {
 		return
 	}
+
 	unfinished := filepath.Join(v.dir, spareName+".unfinished")
 	err := os.Remove(unfinished) // left by a killed process
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
@@ -125,9 +128,11 @@ func (v *volume) fill(unfinished string, size int64) error {
 	if err != nil {
 		return err
 	}
+
 	// Flush the zeros now, so that the first batch does not pay for it.
 	err = fsync(file, v.failpoint)
-	if closeErr := file.Close(); err == nil {
+	closeErr := file.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err != nil {
@@ -145,6 +150,7 @@ func makeZeros(path string, size int64) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	block := make([]byte, min(size, zeroBlock))
 	for offset := int64(0); offset < size; offset += int64(len(block)) {
 		_, err := file.WriteAt(block[:min(size-offset, int64(len(block)))], offset)
@@ -180,6 +186,7 @@ func (f *segmentFile) Sync() error {
 	if err := syncDir(f.dir); err != nil {
 		return err
 	}
+
 	f.named.Store(true)
 	return nil
 }

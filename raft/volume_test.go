@@ -26,10 +26,12 @@ func (v *volume) created(t *testing.T, name string, size uint64) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v.wait()
 	if err := errors.Join(file.Sync(), file.Close()); err != nil {
 		t.Fatal(err)
 	}
+
 	content, err := os.ReadFile(filepath.Join(v.dir, name))
 	if err != nil {
 		t.Fatal(err)
@@ -43,23 +45,25 @@ func TestSegmentsAreMadeAhead(t *testing.T) {
 	if got := v.created(t, "a.wal", size); len(got) != size || len(bytes.Trim(got, "\x00")) > 0 {
 		t.Fatalf("the first segment has %d bytes, or not only zeros", len(got))
 	}
+
 	spare := filepath.Join(v.dir, spareName)
 	before, err := os.Stat(spare)
 	if err != nil {
 		t.Fatal("no spare was made: ", err)
 	}
 	if got := v.created(t, "b.wal", size); len(got) != size {
-		t.Fatalf("the second segment has %d bytes", len(got))
+		t.Fatalf("the second segment has %d bytes, want %v", len(got), size)
 	}
+
 	b, err := os.Stat(filepath.Join(v.dir, "b.wal"))
 	if err != nil || !os.SameFile(before, b) {
 		t.Fatal("the spare was not used: ", err)
 	}
 	if got := v.created(t, "c.wal", zeroBlock); len(got) != zeroBlock {
-		t.Fatalf("a segment of another size has %d bytes", len(got))
+		t.Fatalf("a segment of another size has %d bytes, want %v", len(got), zeroBlock)
 	}
 	if _, err := v.Create(v.dir, "c.wal", zeroBlock); !errors.Is(err, fs.ErrExist) {
-		t.Fatalf("a segment that exists: %v", err)
+		t.Fatalf("a segment that exists: %v, want %v", err, fs.ErrExist)
 	}
 }
 
@@ -70,10 +74,10 @@ func TestUnfinishedSpareIsNotUsed(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := v.created(t, "a.wal", 1000); len(bytes.Trim(got, "\x00")) > 0 {
-		t.Fatalf("the segment holds %q", bytes.Trim(got, "\x00"))
+		t.Fatalf("the segment holds %q, want none", bytes.Trim(got, "\x00"))
 	}
 	if got := v.created(t, "b.wal", 1000); len(bytes.Trim(got, "\x00")) > 0 {
-		t.Fatalf("the spare holds %q", bytes.Trim(got, "\x00"))
+		t.Fatalf("the spare holds %q, want none", bytes.Trim(got, "\x00"))
 	}
 }
 
@@ -83,9 +87,10 @@ func TestSpareLeavesTheReserveAlone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	v.reserve.minimum = 2 * free
 	v.created(t, "a.wal", 1000)
 	if _, err := os.Stat(filepath.Join(v.dir, spareName)); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("a spare was made of the reserve: %v", err)
+		t.Fatalf("a spare was made of the reserve: %v, want %v", err, fs.ErrNotExist)
 	}
 }

@@ -80,6 +80,7 @@ func (c *conn) lockAdvisory(key, session string) error {
 		t.steady = true
 		return errRepeat
 	}
+
 	c.writer.advised.Store(true)
 	c.set.SetSession(session)
 	return c.set.LockAdvisory(key, func() error {
@@ -100,6 +101,7 @@ func (t *sharedTx) pollLease(c leaseConflict) error {
 	if t.wr.locks.Poll(c.session, c.key, leases) != nil {
 		return errDeadlock
 	}
+
 	t.polling = c.session
 	return c
 }
@@ -122,12 +124,15 @@ func (s *Session) queryLocks(ctx context.Context, in Statement) ([][]Value, erro
 	if _, err := s.access(ctx); err != nil {
 		return nil, err
 	}
+
 	var rows Rows
 	c := s.db.newStepClient(PrivilegeRead, 0, time.Time{})
+
 	query := step{Kind: stepLocks}
 	if open := s.lockingClient(); open != nil {
 		query.Beside = open.id
 	}
+
 	_, err := c.send(ctx, query, in, &rows)
 	return rows.Data, err
 }
@@ -169,9 +174,11 @@ func (wr *writer) awaitCommits(ctx context.Context, beside uint64) error {
 	wr.mu.Lock()
 	t := wr.open[beside]
 	wr.mu.Unlock()
+
 	if wr.turn.Acquire(ctx, t) != nil {
 		return canceled(ctx)
 	}
+
 	seen := wr.pending()
 	wr.leave()
 	_, _ = seen.Wait() // each committer gets its own result

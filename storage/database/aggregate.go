@@ -20,18 +20,23 @@ var aggregateNames = slices.Sorted(maps.Keys(pgfunc.Accumulators))
 // addAggregates registers PostgreSQL's aggregates, each also in its form for windows.
 func (c *conn) addAggregates() error {
 	for i := range 2 * len(aggregateNames) {
-		name, current, remove := builtin.Prefix+aggregateNames[i/2], uintptr(0), uintptr(0)
+		name := builtin.Prefix + aggregateNames[i/2]
+		current := uintptr(0)
+		remove := uintptr(0)
 		if i%2 == 1 {
 			name, current, remove = name+pgfunc.Moving, cptr.OfFunc(groupResult), cptr.OfFunc(groupRemove)
 		}
+
 		text, err := libc.CString(name)
 		if err != nil {
 			return err
 		}
+
 		rc := lib.Xsqlite3_create_window_function(c.tls, c.db, text, -1,
 			lib.SQLITE_UTF8|lib.SQLITE_INNOCUOUS, c.handle*uintptr(2*len(aggregateNames))+uintptr(i),
 			cptr.OfFunc(groupAdd), cptr.OfFunc(groupEnd), current, remove, 0)
 		libc.Xfree(c.tls, text)
+
 		if rc != lib.SQLITE_OK {
 			return c.failure(rc)
 		}
@@ -42,12 +47,16 @@ func (c *conn) addAggregates() error {
 // withGroup calls f with the state of the aggregate that SQLite is computing, and reports its error.
 // The memory that SQLite keeps for the aggregate identifies that state.
 func withGroup(tls *libc.TLS, result uintptr, f func(*conn, uintptr, *pgfunc.Group) error) {
-	which, count := lib.Xsqlite3_user_data(tls, result), uintptr(2*len(aggregateNames))
-	c, key := conns.Of(which/count), lib.Xsqlite3_aggregate_context(tls, result, 1)
+	which := lib.Xsqlite3_user_data(tls, result)
+	count := uintptr(2 * len(aggregateNames))
+	c := conns.Of(which / count)
+
+	key := lib.Xsqlite3_aggregate_context(tls, result, 1)
 	if key == 0 {
 		lib.Xsqlite3_result_error_nomem(tls, result)
 		return
 	}
+
 	g := c.groups[key]
 	if g == nil {
 		g = pgfunc.NewGroup(aggregateNames[which%count/2], which%2 == 1)
@@ -64,13 +73,16 @@ func groupAdd(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 		if addsSmall(tls, g, unsafe.Slice(cptr.At[uintptr](argv), argc)) {
 			return nil
 		}
+
 		arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
 		args := make([]Value, argc)
+
 		copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(tls, arg(i)) },
 			func(i int) Value { return cvalue.Copy(tls, arg(i)) })
 		if err != nil {
 			return err
 		}
+
 		c.heap.grow(-copied)
 		return g.Add(args, c.heap.take)
 	})

@@ -109,8 +109,10 @@ func (c *conn) restrict() {
 	for _, l := range libraryLimits {
 		lib.Xsqlite3_limit(c.tls, c.db, l.limit, l.value)
 	}
+
 	c.limitHeap()
 	c.authorizer = &authorizer{}
+
 	authorizers.mu.Lock()
 	authorizers.open[c.db] = c.authorizer
 	authorizers.mu.Unlock()
@@ -143,7 +145,8 @@ var forbiddenFunctions = []string{"load_extension", "fts3_tokenizer", "sqlite_lo
 var hiddenTables = []string{"sqlite_dbpage", "dbstat", "sqlite_stmt", "sqlite_dbdata", "sqlite_dbptr", "bytecode", "tables_used"}
 
 func (r *authorizer) need(p Privilege) *Error {
-	r.seen.Needs, r.seen.permanent = max(r.seen.Needs, p), r.seen.permanent || p == PrivilegeOwn
+	r.seen.Needs = max(r.seen.Needs, p)
+	r.seen.permanent = r.seen.permanent || p == PrivilegeOwn
 	return nil
 }
 
@@ -204,8 +207,10 @@ func (r *authorizer) allow(action int32, first, second, schema string) *Error {
 		}
 		return r.need(PrivilegeOwn)
 	}
+
 	if definesTemporary(action, first, second) {
-		r.seen.Needs, r.seen.temporary = PrivilegeOwn, true
+		r.seen.Needs = PrivilegeOwn
+		r.seen.temporary = true
 		return nil
 	}
 	return r.need(PrivilegeOwn) // any other action changes the schema, or is unknown
@@ -260,5 +265,6 @@ func (r *authorizer) pragma(name, argument string) *Error {
 	case slices.Contains(writePragmas, name):
 		return r.need(PrivilegeOwn)
 	}
+
 	return fail(StateDenied, "see docs/howto/sql.md for the allowed pragmas", "PRAGMA %s is not allowed here", name)
 }

@@ -44,6 +44,7 @@ func (s *slicer) step(ctx context.Context) {
 	if s.calls++; s.calls%sliceCalls != 0 || s.end != nil && time.Since(s.begun) < timeSlice {
 		return
 	}
+
 	if turn := turnOf(ctx); turn != nil {
 		s.stop()
 		s.end = (*turn)(ctx)

@@ -12,15 +12,20 @@ func TestBackgroundStatementsTakeTurns(t *testing.T) {
 	follower := NewEngine(Limits{}, nil).
 		Database(f.log.files[1].Path(), &leader{replica: f.log, at: f.Database})
 	t.Cleanup(follower.Close)
-	where, held := "", 0
+
+	where := ""
+	held := 0
 	for name, e := range map[string]*Engine{"leader": f.engine, "follower": follower.engine} {
 		e.SetBackground(func(context.Context) func() {
-			where, held = name, held+1
+			where = name
+			held = held + 1
 			return func() { held-- }
 		})
 	}
+
 	s := follower.NewSession(func(context.Context) (Privilege, error) { return PrivilegeOwn, nil })
 	defer s.Close()
+
 	background := follower.engine.Background(t.Context())
 	for _, c := range []struct {
 		ctx        context.Context

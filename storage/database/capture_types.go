@@ -26,13 +26,16 @@ func (w *workspace) columnTypes(table string) (map[string]types.Type, error) {
 		}
 		w.typed = tableTypes{opened, w.SchemaStamp()}
 	}
+
 	if !w.typed.schema.IsPostgreSQL() {
 		return nil, nil
 	}
+
 	t, err := w.typed.schema.Table(table)
 	if t == nil {
 		return nil, err
 	}
+
 	byName := map[string]types.Type{}
 	for _, c := range t.Columns {
 		byName[c.Name] = c.Type

@@ -37,6 +37,7 @@ func TestEverySQLiteFeatureIsReplicated(t *testing.T) {
 		"partial index": {"CREATE TABLE t (a, b)", "CREATE UNIQUE INDEX i ON t (lower(a)) WHERE b", "INSERT INTO t VALUES ('X', 1), ('x', 0)"},
 		"time":          {"CREATE TABLE t (a DEFAULT CURRENT_TIMESTAMP, b DEFAULT (random()))", "INSERT INTO t DEFAULT VALUES", "INSERT INTO t SELECT a, b FROM t ORDER BY random()"},
 	}
+
 	for name, statements := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, Limits{})
@@ -45,7 +46,9 @@ func TestEverySQLiteFeatureIsReplicated(t *testing.T) {
 				f.must(s, sql)
 				f.must(other, "SELECT count(*) FROM sqlite_schema")
 			}
+
 			f.same()
+
 			// The same in one transaction that the client began.
 			f.must(s, "BEGIN")
 			for _, sql := range statements {
@@ -53,6 +56,7 @@ func TestEverySQLiteFeatureIsReplicated(t *testing.T) {
 					run(s, sql) // some exist already
 				}
 			}
+
 			f.must(s, "COMMIT")
 			f.same()
 		})
@@ -66,39 +70,46 @@ func TestTransactionsAndConflicts(t *testing.T) {
 	f.must(a, "INSERT INTO t VALUES (1, 0)")
 	f.must(a, "BEGIN")
 	f.must(a, "UPDATE t SET n = n + 1")
+
 	if got := f.must(b, "SELECT n FROM t"); got[0][0] != int64(0) {
 		t.Fatalf("an open transaction shows: %v", got)
 	}
+
 	f.must(b, "UPDATE t SET n = 10")
 	if got := f.must(a, "SELECT n FROM t"); got[0][0] != int64(1) {
 		t.Fatalf("the transaction sees %v", got)
 	}
 	if _, err := run(a, "COMMIT"); StateOf(err) != StateConflict {
-		t.Fatalf("COMMIT: %v", err)
+		t.Fatalf("COMMIT: %v, want SQLSTATE %v", err, StateConflict)
 	}
 	if a.Status() != TxIdle {
-		t.Fatalf("status %c after a conflict", a.Status())
+		t.Fatalf("status %c after a conflict, want %v", a.Status(), TxIdle)
 	}
+
 	// Schema that never was must not be remembered.
 	f.must(a, "BEGIN")
 	f.must(a, "CREATE TABLE ghost (x)")
 	f.must(a, "SELECT count(*) FROM sqlite_schema")
 	f.must(b, "CREATE TABLE real (y)")
+
 	if _, err := run(a, "COMMIT"); StateOf(err) != StateConflict {
-		t.Fatalf("COMMIT: %v", err)
+		t.Fatalf("COMMIT: %v, want SQLSTATE %v", err, StateConflict)
 	}
+
 	for range 3 {
 		f.must(a, "BEGIN")
 		f.must(a, "INSERT INTO real VALUES (1)")
 		if _, err := run(a, "SELECT * FROM ghost"); StateOf(err) != StateUndefined {
-			t.Fatalf("ghost: %v", err)
+			t.Fatalf("ghost: %v, want SQLSTATE %v", err, StateUndefined)
 		}
 		f.must(a, "SAVEPOINT s; INSERT INTO real VALUES (2); ROLLBACK TO s")
 		f.must(a, "COMMIT")
 	}
+
 	if got := f.must(b, "SELECT count(*), sum(y) FROM real"); got[0][0] != int64(3) || got[0][1] != int64(3) {
 		t.Fatalf("after three transactions: %v", got)
 	}
+
 	f.must(a, "BEGIN; DELETE FROM t; ROLLBACK")
 	if got := f.must(b, "SELECT n FROM t"); got[0][0] != int64(10) {
 		t.Fatalf("after ROLLBACK: %v", got)
@@ -113,6 +124,7 @@ func TestStatementsThatAreAlsoOurs(t *testing.T) {
 	f.log.quota = 100
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
+
 	for _, end := range []string{"COMMIT;", "COMMIT", "commit", "COMMIT"} {
 		f.must(s, "BEGIN")
 		f.must(s, "INSERT INTO t VALUES (1)")
@@ -121,14 +133,17 @@ func TestStatementsThatAreAlsoOurs(t *testing.T) {
 			t.Fatalf("%s leaves the transaction open", end)
 		}
 	}
+
 	if rows := f.must(f.session(), "SELECT count(*) FROM t"); rows[0][0] != int64(4) {
 		t.Errorf("%v of 4 transactions were committed", rows[0][0])
 	}
+
 	f.must(s, "BEGIN")
 	f.must(s, "INSERT INTO t VALUES (1)")
 	if _, err := run(s, "PRAGMA max_page_count=100"); StateOf(err) != StateDenied {
-		t.Errorf("the pragma of the quota: %v", err)
+		t.Errorf("the pragma of the quota: %v, want SQLSTATE %v", err, StateDenied)
 	}
+
 	f.must(s, "ROLLBACK")
 	f.same()
 }
@@ -136,6 +151,7 @@ func TestStatementsThatAreAlsoOurs(t *testing.T) {
 func TestConcurrentWritersShareEntries(t *testing.T) {
 	f := newFixture(t, Limits{})
 	f.must(f.session(), "CREATE TABLE t (id INTEGER PRIMARY KEY, who, n UNIQUE)")
+
 	const writers, each = 16, 40
 	var wait sync.WaitGroup
 	for i := range writers {
@@ -146,15 +162,17 @@ func TestConcurrentWritersShareEntries(t *testing.T) {
 					t.Error(err)
 				}
 				if _, err := run(s, "INSERT INTO t (who, n) VALUES (?, ?)", int64(i), int64(i*1000+n)); StateOf(err) != StateUnique {
-					t.Errorf("a second time: %v", err)
+					t.Errorf("a second time: %v, want SQLSTATE %v", err, StateUnique)
 				}
 			}
 		})
 	}
+
 	wait.Wait()
 	if got := f.must(f.session(), "SELECT count(*) FROM t"); got[0][0] != int64(writers*each) {
 		t.Fatalf("%v rows", got)
 	}
+
 	t.Logf("%d statements in %d entries", 2*writers*each, f.log.index)
 	f.same()
 }
@@ -165,6 +183,7 @@ func TestWhatIsRefused(t *testing.T) {
 	s := f.session()
 	f.must(s, "CREATE TABLE t (id INTEGER PRIMARY KEY, a NOT NULL CHECK (a <> 13))")
 	f.must(s, "CREATE TABLE c (t REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
+
 	const many = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) "
 	tests := map[string]State{
 		"ATTACH '/tmp/x' AS x":                                         StateDenied,
@@ -204,6 +223,7 @@ func TestWhatIsRefused(t *testing.T) {
 		"SELECT fts5_source_id() FROM t, sqlite_stmt":                  StateUndefined,
 		"BEGIN; PRAGMA journal_mode = WAL":                             StateDenied,
 	}
+
 	for sql, want := range tests {
 		f.must(s, "DELETE FROM t")
 		_, err := run(s, sql)
@@ -214,6 +234,7 @@ func TestWhatIsRefused(t *testing.T) {
 			run(s, "ROLLBACK")
 		}
 	}
+
 	f.must(s, "INSERT INTO t VALUES (1000, 5)")
 	f.same()
 }
@@ -223,12 +244,14 @@ func TestWhyThereIsNoRoom(t *testing.T) {
 	f := newFixture(t, Limits{EffectBytes: 1 << 20})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
+
 	fails := func(pages int, want State) {
 		t.Helper()
 		if _, err := run(s, fmt.Sprintf("INSERT INTO t SELECT zeroblob(%d)", pages*pageSize)); StateOf(err) != want {
 			t.Errorf("%d pages: %v, want %s", pages, err, want)
 		}
 	}
+
 	fails(300, StateTooLong)
 	f.engine.Budget.most = 100 * pageSize
 	f.engine.space.Short = func() bool { return true }
@@ -244,7 +267,7 @@ func TestTimeLimits(t *testing.T) {
 	const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n"
 	for _, sql := range []string{endless, "CREATE TABLE t AS " + endless} {
 		if _, err := run(f.session(), sql); StateOf(err) != StateCanceled {
-			t.Errorf("%s: %v", sql, err)
+			t.Errorf("%s: %v, want SQLSTATE %v", sql, err, StateCanceled)
 		}
 	}
 }
@@ -255,21 +278,24 @@ func TestFailedStatement(t *testing.T) {
 	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a UNIQUE); INSERT INTO t VALUES (5)")
+
 	fails := func(want int) {
 		t.Helper()
 		if _, err := run(s, "INSERT OR FAIL INTO t VALUES (1), (5)"); StateOf(err) != "23505" {
-			t.Fatal(err)
+			t.Fatalf("got %v, want SQLSTATE 23505", err)
 		}
 		if rows := f.must(s, "SELECT a FROM t"); len(rows) != want {
 			t.Errorf("%d rows, not %d", len(rows), want)
 		}
 	}
+
 	fails(1)
 	f.must(s, "BEGIN")
 	fails(2)
 	f.must(s, "COMMIT")
+
 	if rows := f.must(f.session(), "SELECT a FROM t"); len(rows) != 2 {
-		t.Errorf("%d rows after COMMIT", len(rows))
+		t.Errorf("%d rows after COMMIT, want 2", len(rows))
 	}
 	f.same()
 }
@@ -282,11 +308,13 @@ func TestPrivileges(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s
 	}
+
 	statements := map[string]Privilege{
 		"SELECT * FROM t": PrivilegeRead, "INSERT INTO t VALUES (1)": PrivilegeWrite, "DELETE FROM t": PrivilegeWrite,
 		"WITH x AS (SELECT 1) INSERT INTO t SELECT * FROM x": PrivilegeWrite, "CREATE TABLE u (a)": PrivilegeOwn,
 		"CREATE VIEW v AS SELECT 1": PrivilegeOwn, "DROP TABLE u": PrivilegeOwn, "DROP VIEW v": PrivilegeOwn, "PRAGMA user_version = 1": PrivilegeOwn,
 	}
+
 	order := []string{"SELECT * FROM t", "INSERT INTO t VALUES (1)", "DELETE FROM t", "WITH x AS (SELECT 1) INSERT INTO t SELECT * FROM x",
 		"CREATE TABLE u (a)", "CREATE VIEW v AS SELECT 1", "DROP TABLE u", "DROP VIEW v", "PRAGMA user_version = 1"}
 	for _, p := range []Privilege{PrivilegeRead, PrivilegeWrite, PrivilegeOwn} {
@@ -300,6 +328,7 @@ func TestPrivileges(t *testing.T) {
 					f.must(f.session(), "DROP "+strings.Replace(name, " ", " IF EXISTS ", 1))
 				}
 			}
+
 			for _, text := range []string{"EXPLAIN " + sql, sql} {
 				_, err := run(s, text)
 				if p < statements[sql] && StateOf(err) != StateDenied || p >= statements[sql] && err != nil {
@@ -317,15 +346,17 @@ func TestIdleTransactionEnds(t *testing.T) {
 	f.must(s, "BEGIN")
 	f.engine.Limits.IdleTime = time.Millisecond // from after the next statement on
 	f.must(s, "INSERT INTO t VALUES (1)")
+
 	// The writer gives back the pages of CREATE TABLE only after it has answered.
 	await.True(t, "the transaction fails and frees its memory", func() bool {
 		return s.Status() == TxFailed && f.engine.Budget.Used() == 0
 	})
+
 	if _, err := run(s, "INSERT INTO t VALUES (2)"); StateOf(err) != StateIdle {
-		t.Errorf("after the time: %v", err)
+		t.Errorf("after the time: %v, want SQLSTATE %v", err, StateIdle)
 	}
 	if _, err := run(s, "COMMIT"); StateOf(err) != StateIdle {
-		t.Errorf("COMMIT after the time: %v", err)
+		t.Errorf("COMMIT after the time: %v, want SQLSTATE %v", err, StateIdle)
 	}
 	if got := f.must(s, "SELECT count(*) FROM t"); got[0][0] != int64(0) {
 		t.Errorf("%v rows", got)
@@ -374,6 +405,7 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 		}
 		return nil
 	}}
+
 	s := f.session()
 	f.must(s, "CREATE TABLE t (n UNIQUE)")
 	for i := range 10 {
@@ -383,9 +415,11 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 			t.Fatalf("%d: %v, then %v", i, err, again)
 		}
 	}
+
 	if got := f.must(s, "SELECT count(*) FROM t"); got[0][0] != int64(10) {
 		t.Fatal(got)
 	}
+
 	var conflict error = ErrVersion
 	f.host = &lossy{f.log, func() error {
 		if n++; n%3 != 0 {
@@ -393,6 +427,7 @@ func TestLostProposalLeavesNothing(t *testing.T) {
 		}
 		return nil
 	}}
+
 	f.must(s, "INSERT INTO t VALUES (100)") // again by itself
 	if !errors.Is(conflict, ErrVersion) {
 		t.Fatal()
@@ -407,6 +442,7 @@ func TestCheckAfterChangeByOthers(t *testing.T) {
 	f.must(s, "CREATE VIRTUAL TABLE words USING fts5(body)")
 	f.must(s, "SELECT rowid FROM words WHERE words MATCH 'fox'")
 	f.must(f.session(), "INSERT INTO words VALUES ('a quick fox')")
+
 	for _, check := range []string{"PRAGMA integrity_check", "PRAGMA quick_check(3)"} {
 		if got := f.must(s, check); got[0][0] != "ok" {
 			t.Errorf("%s: %v", check, got)

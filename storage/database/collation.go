@@ -28,9 +28,11 @@ func (c *conn) addCollations() error {
 		if err != nil {
 			return err
 		}
+
 		rc := lib.Xsqlite3_create_collation(c.tls, c.db, text, lib.SQLITE_UTF8, uintptr(i),
 			cptr.OfFunc(collate))
 		libc.Xfree(c.tls, text)
+
 		if rc != lib.SQLITE_OK {
 			return c.failure(rc)
 		}

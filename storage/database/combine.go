@@ -27,22 +27,26 @@ func (v *invocation) Combine(observer sqlfunc.Observer, run func() (int64, error
 	c := v.c
 	db := cptr.At[lib.Tsqlite3](c.db)
 	k := &combination{observer: observer, caller: c.nesting.current, outer: c.combining}
-	deferred, violations := db.Fflags&lib.SQLITE_DeferFKs, db.FnDeferredImmCons
+	deferred := db.Fflags & lib.SQLITE_DeferFKs
+	violations := db.FnDeferredImmCons
 	k.defers = deferred == 0
 	c.combining = k
 	db.Fflags |= lib.SQLITE_DeferFKs
 	c.installHook()
 	defer func() {
 		c.combining = k.outer
-		if c.installHook(); deferred == 0 {
+		c.installHook()
+		if deferred == 0 {
 			db.Fflags &^= lib.SQLITE_DeferFKs
 			db.FnDeferredImmCons = violations
 		}
 	}()
+
 	changed, err := run()
 	if err = cmp.Or(k.err, err); err == nil && deferred == 0 && db.FnDeferredImmCons > violations {
 		return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 	}
+
 	db.FnChange = changed
 	return err
 }
@@ -63,6 +67,7 @@ func (c *conn) queryInRoutine(s *plpgsql.Statement, args []any, row func([]any) 
 			return c.invocation.Query(sql, params, row)
 		}
 	}
+
 	return c.invocation.Query(s.Plan.SQL, args, row)
 }
 
@@ -93,8 +98,10 @@ func (c *conn) showChange(k *combination, op int32, table string, from, to int64
 	if op == lib.SQLITE_INSERT {
 		return k.observer.Changing(table, to, nil, k.inVolatile)
 	}
+
 	pointer := c.tls.Alloc(8)
 	defer c.tls.Free(8)
+
 	old := make([]Value, lib.Xsqlite3_preupdate_count(c.tls, c.db))
 	for i := range old {
 		if rc := lib.Xsqlite3_preupdate_old(c.tls, c.db, int32(i), pointer); rc != lib.SQLITE_OK {
@@ -102,6 +109,7 @@ func (c *conn) showChange(k *combination, op int32, table string, from, to int64
 		}
 		old[i] = cvalue.Copy(c.tls, *cptr.At[uintptr](pointer))
 	}
+
 	if err := k.observer.Changing(table, from, old, k.inVolatile); err != nil || op == lib.SQLITE_DELETE {
 		return err
 	}

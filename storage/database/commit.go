@@ -114,9 +114,11 @@ func (j *Job) validates() bool {
 // Each executes jobs in order, each as its own transaction. It queues them without waiting for
 // results, so that they share log entries.
 func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) {
-	results, errs := make([]JobResult, len(jobs)), make([]error, len(jobs))
+	results := make([]JobResult, len(jobs))
+	errs := make([]error, len(jobs))
 	queued := make([]*job, 0, min(len(jobs), eachJobs))
-	first, memory := 0, &Reservation{}
+	first := 0
+	memory := &Reservation{}
 	defer memory.Release()
 
 	d.callers.enter(len(jobs))
@@ -135,7 +137,8 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 	for _, in := range jobs {
 		j := &job{Job: in, ctx: ctx, done: make(chan struct{}), memory: memory}
 		if err := d.enqueue(j); err != nil {
-			j.err, j.done = err, nil
+			j.err = err
+			j.done = nil
 		}
 		if queued = append(queued, j); len(queued) == eachJobs {
 			finish()
@@ -148,14 +151,17 @@ func (d *Database) Each(ctx context.Context, jobs []Job) ([]JobResult, []error) 
 func (d *Database) enqueue(j *job) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.closed {
 		return fail(StateUnavailable, "", "the database is closed")
 	}
+
 	select {
 	case d.jobs <- j:
 	default:
 		return fail(StateUnavailable, "try again later", "too many changes of this database are waiting")
 	}
+
 	if !d.committerRunning {
 		d.committerRunning = true
 		d.committer.Go(d.commit)
@@ -171,6 +177,7 @@ func (d *Database) enqueue(j *job) error {
 func (d *Database) commit() {
 	rest := time.NewTimer(committerIdleTime)
 	defer rest.Stop()
+
 	var last pace
 	for {
 		select {
@@ -178,9 +185,11 @@ func (d *Database) commit() {
 			if !open {
 				return
 			}
+
 			// A single client does not wait.
 			d.gather(min(last.jobs, last.before, enoughJobs)-1, min(last.took, gatherTime))
-			began, batch := time.Now(), d.collect(j)
+			began := time.Now()
+			batch := d.collect(j)
 			size := len(batch)
 			d.dispatch(batch)
 			last = last.next(size+len(d.jobs), time.Since(began))
@@ -222,11 +231,15 @@ func (d *Database) gather(wanted int, timeout time.Duration) {
 		d.mu.Unlock()
 		return
 	}
+
 	gathered := make(chan struct{})
-	d.wanted, d.gathered = wanted, gathered
+	d.wanted = wanted
+	d.gathered = gathered
 	d.mu.Unlock()
+
 	timer := time.NewTimer(timeout)
 	defer timer.Stop()
+
 	select {
 	case <-gathered:
 	case <-timer.C:
@@ -273,6 +286,7 @@ func (d *Database) runBatch(batch []*job) {
 		d.runBatch(batch[:len(batch)-1])
 		batch = batch[len(batch)-1:]
 	}
+
 	var err error
 	for attempt := range attempts {
 		if batch, err = d.writer.attempt(batch); len(batch) == 0 || !errors.Is(err, ErrVersion) {
@@ -285,9 +299,11 @@ func (d *Database) runBatch(batch []*job) {
 			return
 		}
 	}
+
 	if errors.Is(err, ErrVersion) {
 		err = fail(StateConflict, "try again", "too many conflicts with concurrent changes of the database")
 	}
+
 	for _, j := range batch {
 		if state := StateOf(err); (state == StateFull || state == StateTooLong) && len(batch) > 1 {
 			d.runBatch([]*job{j}) // so that a small job, or one that frees space, is not refused with the others
@@ -342,15 +358,19 @@ func (wr *writer) runJobs(batch []*job) (_ []*job, committed ticket, err error) 
 	ctx := context.WithoutCancel(batch[0].ctx)
 	_ = wr.turn.Acquire(ctx, nil) // fails only when the context ends
 	defer wr.leave()
+
 	if err := wr.vacate(nil); err != nil {
 		return batch, committed, err
 	}
+
 	if in := batch[0].Statements; len(in) > 0 && in[0].ReadCommitted {
 		wr.startLocking()
 	}
+
 	if batch, err = wr.w.runJobs(batch); err != nil {
 		return batch, committed, clientError(ctx, wr.w.explain(err))
 	}
+
 	committed, err = wr.seal(ctx)
 	return batch, committed, err
 }
@@ -362,29 +382,36 @@ func (w *workspace) runJobs(batch []*job) ([]*job, error) {
 		batch[0].run(w)
 		return batch, nil
 	}
+
 	if len(batch) == 1 || w.calm >= calmJobs {
 		if done, err := w.runTogether(batch); done || err != nil {
 			return batch, err
 		}
 	}
+
 again:
 	w.rewindCounters(batch)
+
 	if err := w.execInternal("BEGIN"); err != nil {
 		return batch, err
 	}
+
 	for i, j := range batch {
 		if err := w.runOne(j); err != nil {
 			return batch, err
 		}
+
 		if !w.inTransaction() {
 			if j.err == nil {
 				j.err = fail(StateInternal, "", "the transaction ended unexpectedly")
 			}
+
 			if len(batch) == 1 {
 				return batch, nil
 			} else if i > 0 && StateOf(j.err) == StateTooLong {
 				return batch, j.err // the others may have used up the limit
 			}
+
 			close(j.done)
 			batch = append(append([]*job{}, batch[:i]...), batch[i+1:]...)
 			goto again
@@ -408,8 +435,10 @@ func (w *workspace) runTogether(batch []*job) (done bool, err error) {
 	if err := w.execInternal("BEGIN"); err != nil {
 		return false, err
 	}
+
 	for _, j := range batch {
-		if j.run(w); !w.inTransaction() {
+		j.run(w)
+		if !w.inTransaction() {
 			return j.failed && len(batch) == 1, nil
 		}
 		if j.failed {
@@ -429,10 +458,12 @@ func (w *workspace) runOne(j *job) error {
 	if err := w.execInternal("SAVEPOINT job"); err != nil {
 		return err
 	}
+
 	j.run(w)
 	if !w.inTransaction() {
 		return nil
 	}
+
 	if j.failed {
 		if err := w.execInternal("ROLLBACK TO job"); err != nil {
 			return err
@@ -443,7 +474,10 @@ func (w *workspace) runOne(j *job) error {
 
 // run executes the statements of the job.
 func (j *job) run(w *workspace) {
-	j.result, j.err, j.failed = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}, nil, false
+	j.result = JobResult{Outcomes: make([]Outcome, 0, len(j.Statements)), Rows: make([]Rows, 0, len(j.Statements))}
+	j.err = nil
+	j.failed = false
+
 	ctx := w.withWriteTime(j.ctx)
 	err := clientError(ctx, w.resetKeys())
 	if ctx.Err() != nil {
@@ -452,12 +486,15 @@ func (j *job) run(w *workspace) {
 	if j.missed(w.writer.term) {
 		err = errDeposed
 	}
+
 	w.set = w.writer.locks.NewSet(w.d.engine.space)
 	defer w.set.Close()
+
 	w.attempt = w.writer.counters.attempts.Add(1)
 	j.attempt = w.attempt
 	changes := w.changes()
 	w.setLastID(j.LastID)
+
 	left := w.d.engine.Limits.ReturnBytes
 	for i := 0; err == nil && i < len(j.Statements); i++ {
 		rows := Rows{most: max(left, 1)}
@@ -479,6 +516,7 @@ func (j *job) run(w *workspace) {
 			j.result.Rows = append(j.result.Rows, rows)
 		}
 	}
+
 	if err == nil {
 		err = w.check(ctx, changes)
 	}
@@ -496,8 +534,10 @@ func (j *job) run(w *workspace) {
 	} else {
 		w.set.Commit()
 	}
+
 	j.err, j.failed = err, err != nil
-	if w.calm++; j.failed {
+	w.calm++
+	if j.failed {
 		w.calm = 0
 	}
 }
@@ -507,10 +547,12 @@ var errContended = fail(stateContended, "", "the statement must wait for a lock"
 // unlessSlow executes statement i of a job. It returns errContended if that waits for a
 // lock, or is slow and could run as a transaction, beside other writers.
 func (w *workspace) unlessSlow(ctx context.Context, j *job, i int, sink Sink) (Outcome, error) {
-	in, quick := j.Statements[i], ctx
+	in := j.Statements[i]
+	quick := ctx
 	if in.ReadCommitted && !j.alone() {
 		quick = withPolledTimeout(ctx, jobTime)
 	}
+
 	w.blocked = nil
 	out, err := w.statement(quick, in, j.Privilege, sink)
 	switch {
@@ -561,6 +603,7 @@ func (j *job) keepRows() error {
 			size += 2 * sizeOf(row) // numbers and string headers are allocated too
 		}
 	}
+
 	err := j.memory.Take(size - j.kept)
 	if err == nil {
 		j.kept = size
@@ -575,6 +618,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, clientError(ctx, w.explain(err))
 	}
 	defer undo()
+
 	st, rest, kept, err := w.clientStatement(in.SQL)
 	if err != nil {
 		return Outcome{}, clientError(ctx, w.explain(err))
@@ -583,6 +627,7 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 		return Outcome{}, nil
 	}
 	defer st.free(kept)
+
 	if verbOf(rest) != "" {
 		return Outcome{}, errSeveral
 	}
@@ -595,14 +640,18 @@ func (w *workspace) statement(ctx context.Context, in Statement, may Privilege, 
 	if err := st.fill(in, may); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
+
 	w.authorizer.vacuum = in.verb() == "VACUUM"
 	var most int64 // the sink limits the rows of a write
 	if w.tx != nil && st.info.ReadOnly {
 		most = w.d.engine.Limits.ResultBytes
 	}
+
 	out, err := w.executeTallied(ctx, in, st, sink, most)
 	w.authorizer.vacuum = false
-	if out.Text = in.SQL; err == nil {
+	out.Text = in.SQL
+
+	if err == nil {
 		return out, nil
 	}
 	return out, clientError(ctx, w.explain(causeOf(err)))

@@ -73,7 +73,8 @@ func (cs *counters) rewind(attempt uint64) {
 	cs.each(func(_ int64, c *counter) bool {
 		if c.setBy(attempt) {
 			last := len(c.draws) - 1
-			c.Counter, c.changed = c.draws[last].before, true
+			c.Counter = c.draws[last].before
+			c.changed = true
 			c.draws = c.draws[:last]
 		}
 		return true
@@ -85,6 +86,7 @@ func (c *conn) lockCounters() (unlock func()) {
 	if c.writer == nil || c.drawing {
 		return func() {}
 	}
+
 	c.writer.counters.mu.Lock()
 	c.drawing = true
 	return func() {
@@ -118,6 +120,7 @@ func (v *invocation) readCounter(id int64) (c sqlfunc.Counter, err error) {
 			return c.Counter, nil
 		}
 	}
+
 	found := false
 	err = v.c.Query(selectCounter, func(row []Value) {
 		c.Last, found = row[0].(int64)
@@ -141,6 +144,7 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 	if t := v.c.tx; t != nil && t.failure() != nil { // the counters may be forgotten, and its snapshot old
 		return t.failure()
 	}
+
 	if wr.counters.all[id] == nil {
 		stored, err := v.readCounter(id)
 		if err != nil {
@@ -148,12 +152,15 @@ func (v *invocation) SetCounter(id int64, c sqlfunc.Counter) error {
 		}
 		wr.counters.all[id] = &counter{Counter: stored}
 	}
+
 	known := wr.counters.all[id]
 	if !known.setBy(v.c.attempt) {
 		kept := known.draws[max(len(known.draws)-batchJobs, 0):] // enough to rewind a batch
 		known.draws = append(kept, draw{v.c.attempt, known.Counter})
 	}
-	known.Counter, known.changed = c, true
+
+	known.Counter = c
+	known.changed = true
 	return nil
 }
 
@@ -163,10 +170,12 @@ func (wr *writer) writeCounters() error {
 	w := wr.w
 	defer w.lockCounters()()
 	defer w.rows.Forget()
+
 	for id, c := range wr.counters.all {
 		if !c.changed {
 			continue
 		}
+
 		before := w.changes()
 		err := w.Query(updateCounter, nil, c.Last, c.Called, id)
 		if err != nil && StateOf(clientError(context.Background(), err)) != StateUndefined {
@@ -196,6 +205,7 @@ func (wr *writer) saveCounters(keys map[string]Value) {
 	if !wr.counters.changed() && keys == nil || wr.rebase() != nil {
 		return
 	}
+
 	for table, key := range keys {
 		if err := wr.w.Query(`REPLACE INTO sqlite_sequence (rowid, name, seq)
 			SELECT max(rowid), ?1, max(?2, ifnull(max(seq), 0)) FROM sqlite_sequence WHERE name = ?1`,
@@ -203,14 +213,17 @@ func (wr *writer) saveCounters(keys map[string]Value) {
 			return // the key may be taken, which its transaction learns at COMMIT
 		}
 	}
+
 	wr.w.endCapture()
 	if wr.writeCounters() != nil {
 		return // the next commit tries again
 	}
+
 	if _, err := wr.pass(context.Background(), []RowChange{}); err != nil {
 		wr.w.tainted = true
 		wr.counters.markUnwritten()
 	}
+
 	go wr.pipe.Flush()
 	wr.rest()
 }

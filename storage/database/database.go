@@ -137,13 +137,17 @@ func (d *Database) Replaced() {
 func (d *Database) closeIdle() {
 	d.mu.Lock()
 	d.generation++
-	readers, spaces := d.readers, d.spaces
-	d.readers, d.spaces = nil, nil
+	readers := d.readers
+	spaces := d.spaces
+	d.readers = nil
+	d.spaces = nil
 	d.newest.Store(0)
 	d.mu.Unlock()
+
 	for _, c := range readers {
 		c.close()
 	}
+
 	for _, w := range spaces {
 		w.close()
 	}
@@ -156,11 +160,13 @@ func (d *Database) Close() {
 		d.mu.Unlock()
 		return
 	}
+
 	d.closed = true
 	if d.jobs != nil {
 		close(d.jobs)
 	}
 	d.mu.Unlock()
+
 	d.committer.Wait()
 	d.closeIdle()
 	d.writer.tidy()
@@ -184,11 +190,13 @@ func (d *Database) queue() (inTurn bool) {
 	if d.turns == nil { // views, which belong to one session
 		return false
 	}
+
 	select {
 	case d.turns <- struct{}{}:
 		return true
 	default:
 	}
+
 	select {
 	case d.turns <- struct{}{}:
 		return true
@@ -214,6 +222,7 @@ func (d *Database) connect(ctx context.Context) (*reader, error) {
 	case <-ctx.Done():
 		return nil, fail(StateUnavailable, "try again later", "too many statements are running on this node")
 	}
+
 	d.mu.Lock()
 	if n := len(d.readers); n > 0 {
 		r := &reader{conn: d.readers[n-1], d: d, generation: d.generation}
@@ -221,17 +230,21 @@ func (d *Database) connect(ctx context.Context) (*reader, error) {
 		d.mu.Unlock()
 		return r, nil
 	}
+
 	generation := d.generation
 	d.mu.Unlock()
+
 	open := func() (*conn, error) { return openReader(d.path) }
 	if d.tables != nil {
 		open = d.openTables
 	}
+
 	c, err := open()
 	if err != nil {
 		<-d.engine.running
 		return nil, &Error{State: StateUnavailable, Message: "the database cannot be opened", Hint: "try again in a moment", Err: err}
 	}
+
 	c.mailView = d.engine.Mail
 	d.engine.spillSorts(c)
 	return &reader{conn: c, d: d, generation: generation}, nil
@@ -242,11 +255,13 @@ func openReader(path string) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, p := range []string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=FILE", "cache_size=-2048", "foreign_keys=ON"} {
 		if err := c.exec("PRAGMA " + p); err != nil {
 			return nil, errors.Join(err, c.close())
 		}
 	}
+
 	c.restrict()
 	return c, nil
 }
@@ -259,9 +274,11 @@ func (r *reader) done() {
 		r.d.readers = append(r.d.readers, r.conn)
 	}
 	r.d.mu.Unlock()
+
 	if !keep {
 		r.conn.close()
 	}
+
 	<-r.d.engine.running
 	if r.inTurn {
 		<-r.d.turns
@@ -295,8 +312,10 @@ func (d *Database) workspace() (*workspace, error) {
 		d.mu.Unlock()
 		return w, nil
 	}
+
 	generation := d.generation
 	d.mu.Unlock()
+
 	w, err := d.openWorkspace(generation)
 	if err != nil {
 		return nil, &Error{State: StateUnavailable, Message: "the database cannot be opened", Hint: "try again in a moment", Err: err}
@@ -309,23 +328,28 @@ func (d *Database) openWorkspace(generation int) (*workspace, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	w := &workspace{d: d, snap: snap, over: pages.NewOverlay(d.engine.space), generation: generation}
 	if err := snap.Refresh(); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
+
 	w.over.Rebase(snap, 0, false)
 	w.expect = snap.version
 	if w.conn, err = openOverlay(w.over); err != nil {
 		return nil, errors.Join(err, snap.close())
 	}
+
 	for _, p := range []string{"journal_mode=TRUNCATE", "synchronous=OFF", "temp_store=FILE", "cache_size=-8192", "foreign_keys=ON"} {
 		if err := w.exec("PRAGMA " + p); err != nil {
 			w.close()
 			return nil, err
 		}
 	}
+
 	w.restrict()
-	w.heap.onBorrow, w.mailView = w.limitCapture, d.engine.Mail
+	w.heap.onBorrow = w.limitCapture
+	w.mailView = d.engine.Mail
 	return w, nil
 }
 
@@ -345,6 +369,7 @@ func (w *workspace) done() {
 		w.d.spaces = append(w.d.spaces, w)
 	}
 	w.d.mu.Unlock()
+
 	if !fit {
 		w.close()
 	}
@@ -381,16 +406,19 @@ func (w *workspace) placeOn(base pages.Source, moved bool) error {
 	if err := w.resetKeys(); err != nil {
 		return err
 	}
+
 	quota := w.d.host.QuotaPages()
 	if quota <= 0 || quota > maxPages {
 		quota = maxPages
 	}
+
 	if quota != w.quota {
 		w.quota = quota
 		if err := w.execInternal("PRAGMA max_page_count=" + itoa(quota)); err != nil {
 			return err
 		}
 	}
+
 	w.endCapture()
 	if w.d.host.Feed() {
 		return w.capture()
@@ -407,6 +435,7 @@ func (w *workspace) commit(ctx context.Context) error {
 	if err := w.checkKeys(ctx); err != nil {
 		return err
 	}
+
 	return clientError(ctx, w.explain(w.execInternal("COMMIT")))
 }
 
@@ -440,10 +469,12 @@ func (w *workspace) explain(err error) error {
 	if errors.Is(err, spill.ErrNoSpace) {
 		return noSpace(err)
 	}
+
 	var s *sqliteError
 	if !errors.As(err, &s) {
 		return err
 	}
+
 	switch refused := w.over.Refused(); {
 	case errors.Is(w.over.Err(), errReaderEnded):
 		return errReaderEnded

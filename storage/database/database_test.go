@@ -26,9 +26,11 @@ type replica struct {
 func (r *replica) Propose(_ context.Context, base uint64, effect, changes []byte, _ bool) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if r.alter != nil {
 		effect = r.alter(effect)
 	}
+
 	r.index++
 	r.effects = append(r.effects, effect)
 	for _, f := range r.files {
@@ -67,6 +69,7 @@ func newFixture(t testing.TB, limits Limits) *fixture {
 	if limits.WriteTime == 0 {
 		limits.WriteTime = 5 * time.Minute // tests are not about the speed of a busy machine
 	}
+
 	dir := t.TempDir()
 	log := &replica{}
 	for i := range 3 {
@@ -74,12 +77,14 @@ func newFixture(t testing.TB, limits Limits) *fixture {
 		if err := Create(path, image, 0); err != nil {
 			t.Fatal(err)
 		}
+
 		f, err := OpenFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		log.files = append(log.files, f)
 	}
+
 	d := NewEngine(limits, nil).Database(log.files[0].Path(), log)
 	t.Cleanup(func() {
 		d.Close()
@@ -107,6 +112,7 @@ func run(s *Session, sql string, args ...Value) ([][]Value, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		if rows.Names != nil {
 			last = rows.Data
 		}
@@ -132,14 +138,16 @@ func (f *fixture) same() {
 		if err := file.c.exec("PRAGMA wal_checkpoint(TRUNCATE)"); err != nil {
 			f.t.Fatal(err)
 		}
+
 		var bad string
 		c, err := openReader(file.path)
 		if err != nil {
 			f.t.Fatal(err)
 		}
 		if _, err := c.row("PRAGMA integrity_check", func(st *stmt) { bad = st.text(0) }); err != nil || bad != "ok" {
-			f.t.Fatalf("file %d: %v %s", i, err, bad)
+			f.t.Fatalf("file %d: %v %s, want ok", i, err, bad)
 		}
+
 		c.close()
 		content, err := os.ReadFile(file.path)
 		if err != nil {
@@ -148,6 +156,7 @@ func (f *fixture) same() {
 		if len(content) != int(file.pages)*pageSize {
 			f.t.Fatalf("file %d has %d octets, not %d pages", i, len(content), file.pages)
 		}
+
 		pages.ClearLocal(content)
 		if i == 0 {
 			first = content
@@ -169,6 +178,7 @@ func TestEffectsKeepFilesAlike(t *testing.T) {
 			t.Logf("%s: %v", sql, err)
 		}
 	}
+
 	if rows := f.must(s, "SELECT count(*) FROM t"); rows[0][0].(int64) < 2 {
 		t.Fatal(rows)
 	}

@@ -20,11 +20,13 @@ func (c *conn) checkUnique(due string) error {
 	if !c.unresolved() {
 		return nil
 	}
+
 	found := false
 	err := c.Query("SELECT 1 FROM pragma_table_info(?) WHERE name = 'waits'", func([]Value) { found = true }, deferrable.Table)
 	if !found {
 		return err
 	}
+
 	var violation error
 	err = c.Query(fmt.Sprintf(deferrable.First, due), func(row []Value) {
 		violation = Translated(deferrable.Violation(types.String(row[0]), types.String(row[1])))
@@ -41,5 +43,6 @@ func (t *sharedTx) checkDeferred(w *workspace) error {
 	case t.snapshot && !counted: // its snapshot has the parent
 		return errConcurrentUpdate
 	}
+
 	return fail(StateForeignKey, "", "FOREIGN KEY constraint failed")
 }

@@ -21,10 +21,12 @@ func TestLongTransactionBesideDDL(t *testing.T) {
 		f.must(a, twoRows)
 		writes.Store(0)
 		f.expect("[]", a, "BEGIN", "CREATE TABLE item (code UNIQUE)", "CREATE INDEX counted ON item (pg_now(code))")
+
 		for i := range 30 {
 			f.expect("[]", a, numbers(100)+"INSERT INTO item SELECT random() FROM n")
 			f.expect("[]", b, strings.Split(strings.ReplaceAll(other, "#", fmt.Sprint(i)), ";")...)
 		}
+
 		f.expect("[[3000]]", a, "COMMIT", "SELECT count(*) FROM item")
 		if n := writes.Load(); n < 3000 || n > 3*3000 {
 			t.Errorf("%d writes for 3000 rows beside %s", n, other)
@@ -66,9 +68,11 @@ func TestDetachedTransactionSeesDefinitions(t *testing.T) {
 			f.expect("[]", a, "BEGIN", numbers(100)+"INSERT INTO log SELECT i FROM n", "SAVEPOINT s")
 			f.must(b, c.other)
 			f.expect(c.want, a, c.check)
+
 			if copies := f.writer.detached[0].set.Redefined(); copies != c.copies {
-				t.Errorf("it has copied the definitions: %v", copies)
+				t.Errorf("it has copied the definitions: %v, want %v", copies, c.copies)
 			}
+
 			f.expect(committed(b, "PRAGMA schema_version"), a, "PRAGMA schema_version")
 			f.expect(c.want, a, "ROLLBACK TO s", c.check)
 			f.expect(c.want, a, "COMMIT", c.check)
@@ -118,6 +122,7 @@ func TestAnalyzeWaitsForNobody(t *testing.T) {
 	a, b := f.session(), f.session()
 	f.must(a, twoRows)
 	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1")
+
 	if _, _, err := b.Run(t.Context(), Statement{SQL: "ANALYZE", ReadCommitted: true, Patience: 1}, &Rows{}); err != nil {
 		t.Fatal(err)
 	}

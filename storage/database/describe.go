@@ -21,16 +21,20 @@ type Description struct {
 func (s *Session) Describe(ctx context.Context, sql string) (d Description, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if err := s.unreported(); err != nil {
 		return d, err
 	}
+
 	if c := s.lockingClient(); c != nil && c.redefined {
 		r, err := c.run(ctx, stepDescribe, Statement{SQL: sql}, &Rows{})
-		if s.checkOpen(err); err != nil {
+		s.checkOpen(err)
+		if err != nil {
 			return d, err
 		}
 		return *r.Description, nil
 	}
+
 	err = s.borrow(ctx, func(c *conn) error { return c.describe(ctx, sql, &d) })
 	return d, err
 }
@@ -40,15 +44,18 @@ func (c *conn) describe(ctx context.Context, sql string, d *Description) error {
 	if err := c.refreshSchema(); err != nil {
 		return clientError(ctx, err)
 	}
+
 	st, rest, kept, err := c.clientStatement(sql)
 	if err != nil {
 		return clientError(ctx, err)
 	}
+
 	d.Rest, d.Schema = rest, c.schemaVersion()
 	if d.Empty = st == nil; d.Empty {
 		return nil
 	}
 	defer st.free(kept)
+
 	d.Kind, d.Columns = st.info, st.describe()
 	d.Parameters, d.Named = st.parameters()
 	return nil
@@ -73,8 +80,10 @@ func (f *firstRow) Row(row []Value) error {
 func (s *Session) Peek(ctx context.Context, sql string, args []Value) []Value {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	ctx, cancel := s.db.withTimeout(ctx, peekTime)
 	defer cancel()
+
 	var first firstRow
 	// An error only means that there is no row to return.
 	_ = s.borrow(ctx, func(c *conn) error {
@@ -90,12 +99,14 @@ func (c *conn) read(ctx context.Context, in Statement, sink Sink) error {
 		return err
 	}
 	defer st.free(kept)
+
 	if !st.info.ReadOnly || st.info.Transaction != "" || st.info.Savepoint != "" {
 		return nil
 	}
 	if err := st.fill(in, PrivilegeRead); err != nil {
 		return err
 	}
+
 	_, err = st.run(ctx, sink, 0)
 	return err
 }
@@ -105,6 +116,7 @@ func (s *Session) borrow(ctx context.Context, f func(*conn) error) error {
 	if s.tx != nil && s.tx.w != nil {
 		return f(s.tx.w.conn)
 	}
+
 	r, err := s.db.reader(ctx)
 	if err != nil {
 		return err

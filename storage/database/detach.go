@@ -67,8 +67,10 @@ func (t *sharedTx) detach() {
 	t.own.over.SetBase(t.own.snap)
 	t.set.Detach()
 	t.schemaSeen = t.own.snap.schemaVersion()
-	wr.w, wr.resident = nil, nil
+	wr.w = nil
+	wr.resident = nil
 	wr.detached = append(wr.detached, t)
+
 	if changed || failure != nil || err != nil {
 		t.own.tainted = true
 		wr.lost = true
@@ -79,7 +81,8 @@ func (t *sharedTx) detach() {
 // takeOwn takes the workspace from a detached transaction.
 func (t *sharedTx) takeOwn() *workspace {
 	w := t.own
-	t.own, t.missedPages = nil, pages.Set{}
+	t.own = nil
+	t.missedPages = pages.Set{}
 	t.set.Attach()
 	t.wr.detached = slices.DeleteFunc(t.wr.detached, func(other *sharedTx) bool { return other == t })
 	return w
@@ -112,8 +115,10 @@ func (t *sharedTx) stepBack() error {
 	if !t.aside {
 		return nil
 	}
+
 	_ = t.wr.turn.Acquire(context.Background(), t) // fails only when the context ends
 	t.aside = false
+
 	err := t.failure()
 	if err != nil {
 		t.wr.release(t)
@@ -133,12 +138,14 @@ func (t *sharedTx) whileAside(f func() error) error {
 // yielder returns the [conn.interrupts] of a statement. It lets others have the turn once the
 // statement is slow, and stops the statement if the transaction ends.
 func (t *sharedTx) yielder(w *workspace) func() bool {
-	began, calls := time.Now(), 0
+	began := time.Now()
+	calls := 0
 	return func() bool {
 		calls++
 		if calls%yieldCalls != 0 {
 			return false
 		}
+
 		if !t.aside && !w.drawing && time.Since(began) >= yieldTime && t.wr.turn.Waiting() > 0 && t.yields(w) {
 			if t.own == nil {
 				t.detach()
@@ -184,6 +191,7 @@ func (t *sharedTx) catchUp(in Statement) error {
 		}
 		outdated = t.copyCommits(outdated) != nil
 	}
+
 	if outdated || t.set.Aliased() && (in.redefines() || in.Edits != nil) {
 		return t.move(0)
 	}
@@ -201,6 +209,7 @@ func (t *sharedTx) copyCommits(outdated bool) error {
 	if err := cmp.Or(own.refreshSchema(), newest.refreshSchema()); err != nil {
 		return err
 	}
+
 	// Sessions recognize a schema by its version, so that must be the one that a restore would give.
 	version := own.schemaVersion() + newest.schemaVersion() - t.schemaSeen
 	t.schemaSeen = newest.schemaVersion()
@@ -257,6 +266,7 @@ func (t *sharedTx) parkOwn() error {
 		}
 		return t.set.Park(t.own.rows)
 	}
+
 	if t.parkCost() > parkTime {
 		if err := t.whileAside(park); err != nil {
 			return err
@@ -265,6 +275,7 @@ func (t *sharedTx) parkOwn() error {
 		t.end(t.own.notRestored(err))
 		return t.failure()
 	}
+
 	t.wr.recycle(t.takeOwn())
 	return nil
 }
@@ -278,8 +289,10 @@ func (t *sharedTx) move(gap int64) error {
 	if err := t.wr.vacate(t); err != nil {
 		return err
 	}
+
 	t.wr.w.set = t.set
 	t.detach()
+
 	err := t.whileAside(func() error { return t.set.Restore(t.own.rows, gap) })
 	if err == nil && t.set.Overflowed() { // with its new rowids; a copied row could then replace one of its own
 		t.end(errOverflowed)
@@ -295,6 +308,7 @@ func (t *sharedTx) merge() error {
 	if err := wr.vacate(t); err != nil {
 		return err
 	}
+
 	if !wr.pipe.Equals(t.own.snap) || t.set.Aliased() {
 		if ready, err := t.prepareTakeover(); ready || err != nil {
 			return err
@@ -304,8 +318,10 @@ func (t *sharedTx) merge() error {
 		}
 		return wr.enter(t)
 	}
+
 	wr.recycle(wr.w)
-	wr.w, wr.resident = t.takeOwn(), t
+	wr.w = t.takeOwn()
+	wr.resident = t
 	wr.pipe.File = wr.w.snap
 	wr.w.over.SetBase(wr.pipe)
 	return nil

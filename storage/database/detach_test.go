@@ -40,15 +40,19 @@ const busy = "(WITH RECURSIVE b(i) AS (SELECT 1 UNION ALL SELECT 1 FROM b WHERE 
 // during runs statements of which one is [busy] until meanwhile has returned.
 func (f *fixture) during(t *testing.T, meanwhile func(), statements ...string) string {
 	var finished atomic.Bool
-	running, result := make(chan struct{}), make(chan string)
+	running := make(chan struct{})
+	result := make(chan string)
+
 	announce := sync.OnceFunc(func() { close(running) })
 	onCall(t, func() bool {
 		announce()
 		return !finished.Load()
 	})
+
 	s := f.session()
 	go func() { result <- committed(s, statements...) }()
 	<-running
+
 	func() {
 		defer finished.Store(true)
 		meanwhile()
@@ -67,13 +71,14 @@ func TestSlowWriteStopsNobody(t *testing.T) {
 				f := newFixture(t, Limits{})
 				b := f.session()
 				f.must(b, twoRows)
+
 				got := f.during(t, func() {
 					for range 10 {
 						f.expect("[]", b, "UPDATE t SET n = n + 10 WHERE "+other)
 					}
 				}, statements...)
 				if got != "[[101]]" {
-					t.Error(got)
+					t.Errorf("got %v, want [[101]]", got)
 				}
 				f.same()
 			})
@@ -92,7 +97,7 @@ func TestSlowWriteKeepsConstraints(t *testing.T) {
 		b := f.session()
 		f.must(b, twoRows+"; CREATE TABLE child (t REFERENCES t, u UNIQUE)")
 		if got := f.during(t, func() { f.expect("[]", b, c.other) }, "BEGIN", c.slow); got != c.want {
-			t.Errorf("after %s: %s", c.other, got)
+			t.Errorf("after %s: %s, want %v", c.other, got, c.want)
 		}
 	}
 }
@@ -109,6 +114,7 @@ func TestSlowWriteIsNotStarved(t *testing.T) {
 	f := newFixture(t, Limits{})
 	a := f.session()
 	f.must(a, twoRows+";"+numbers(20000)+"INSERT INTO t SELECT i + 2, 0 FROM n")
+
 	var stop atomic.Bool
 	var added atomic.Int64
 	var others sync.WaitGroup
@@ -120,11 +126,13 @@ func TestSlowWriteIsNotStarved(t *testing.T) {
 			}
 		})
 	}
+
 	got := committed(a, "BEGIN", "UPDATE t SET n = n + 1", "COMMIT", "UPDATE t SET n = n + 1")
 	stop.Store(true)
 	others.Wait()
+
 	if got != "[]" {
-		t.Fatal(got)
+		t.Fatalf("got %v, want []", got)
 	}
 	f.expect(fmt.Sprintf("[[%d]]", 2*20002+added.Load()), a, "SELECT sum(n) FROM t")
 }
@@ -138,13 +146,16 @@ func TestLongTransactionIsMergedOnce(t *testing.T) {
 		f.must(a, twoRows+"; CREATE TABLE item (code UNIQUE); CREATE INDEX counted ON item (pg_now(code))")
 		writes.Store(0)
 		f.expect("[]", a, "BEGIN")
+
 		for range 40 {
 			f.expect("[]", a, "SAVEPOINT s", numbers(50)+"INSERT INTO item SELECT random() FROM n", "RELEASE s")
 			f.expect("[]", b, other)
 		}
+
 		const count = "SELECT (SELECT count(*) FROM item) + count(*) FROM t"
 		f.expect("[[2042]]", a, count)
 		f.expect("[[2042]]", a, "COMMIT", count)
+
 		if n := writes.Load(); n < 2000 || n > 3*2000 {
 			t.Errorf("%d writes for 2000 rows beside %s", n, other)
 		}
@@ -162,11 +173,13 @@ func TestSequenceOfDetachedTransactions(t *testing.T) {
 		sqlfunc.CounterTable+" VALUES (1, 1, 0); CREATE TABLE t (id)")
 	insert := numbers(3000) + "INSERT INTO t SELECT pg_nextval('s', 1, 1, 1, 9999999, 0) FROM n"
 	f.expect("[[3000]]", a, insert, "SELECT max(id) FROM t")
+
 	var all sync.WaitGroup
 	for range 3 {
 		s := f.session()
 		all.Go(func() { committed(s, insert, "BEGIN", insert, "COMMIT") })
 	}
+
 	all.Wait()
 	f.expect("[[21000 1]]", a, "SELECT count(DISTINCT id), max(id) <= (SELECT last FROM "+sqlfunc.CounterTable+") FROM t")
 }
@@ -209,13 +222,16 @@ var randomStatements = []string{
 
 // randomHistory interleaves three sessions, and returns each statement with its result.
 func randomHistory(t *testing.T, seed uint64) (history []string) {
-	f, r := newFixture(t, Limits{}), rand.New(rand.NewPCG(seed, 55))
+	f := newFixture(t, Limits{})
+	r := rand.New(rand.NewPCG(seed, 55))
 	sessions := []*Session{f.session(), f.session(), f.session()}
 	f.must(sessions[0], `CREATE TABLE p (id INTEGER PRIMARY KEY, u UNIQUE); CREATE TABLE h (v);
 		CREATE TABLE c (k UNIQUE, p REFERENCES p ON DELETE CASCADE);
 		CREATE INDEX wide ON p (printf('%*s', u * 1500, ''))`) // so that pages are allocated and freed
+
 	for n := range 1000 {
-		i, sql := r.IntN(3), randomStatements[r.IntN(len(randomStatements))]
+		i := r.IntN(3)
+		sql := randomStatements[r.IntN(len(randomStatements))]
 		switch dice := r.IntN(50); {
 		case sessions[i].Status() == TxIdle && dice < 15:
 			f.expect("[]", sessions[i], "BEGIN", "SAVEPOINT s")
@@ -226,9 +242,11 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 		case dice == 48:
 			sql = []string{"DROP TABLE IF EXISTS d", "CREATE TABLE IF NOT EXISTS d AS SELECT # AS v"}[min(n%3, 1)]
 		}
+
 		for strings.Contains(sql, "#") {
 			sql = strings.Replace(sql, "#", strconv.Itoa(1+r.IntN(6)), 1)
 		}
+
 		var rows Rows
 		out, _, err := sessions[i].Run(context.Background(), Statement{SQL: sql, ReadCommitted: true, Patience: 1}, &rows)
 		result := fmt.Sprint(out.Changed, rows.Data)
@@ -237,11 +255,14 @@ func randomHistory(t *testing.T, seed uint64) (history []string) {
 		} else if err != nil {
 			result = err.Error()
 		}
+
 		history = append(history, fmt.Sprintf("%c: %s -> %s", 'A'+i, sql, result))
 	}
+
 	for _, s := range sessions {
 		s.Close()
 	}
+
 	f.same()
 	return history
 }
@@ -254,6 +275,7 @@ func TestDetachedTransactionsActLikeParkedOnes(t *testing.T) {
 		lower(t, &parkTime, time.Hour)
 		want := randomHistory(t, seed)
 		parkTime = time.Duration(rows)*rowTime - 1
+
 		for _, saving := range []time.Duration{time.Hour, -time.Hour} {
 			lower(t, &takeoverTime, saving)
 			for i, got := range randomHistory(t, seed) {
@@ -283,6 +305,7 @@ func TestSnapshotTransfers(t *testing.T) {
 		}
 		return nil
 	}
+
 	var all sync.WaitGroup
 	for _, from := range []int{1, 2, 2, 2} {
 		s := f.session()
@@ -296,6 +319,7 @@ func TestSnapshotTransfers(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	f.expect("[[-20] [-60] [20] [60]]", f.session(), "SELECT n FROM t")
 }
@@ -306,6 +330,7 @@ func TestSlowFirstStatementKeepsItsLease(t *testing.T) {
 		time.Sleep(3 * leaseTime)
 		return true
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), twoRows)
@@ -321,6 +346,7 @@ func TestLostStatementLeavesSequences(t *testing.T) {
 	a, b := f.session(), f.session()
 	f.must(a, "CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
 		sqlfunc.CounterTable+" VALUES (1, 1, 0)")
+
 	onCall(t, func() bool {
 		tx := f.writer.resident
 		tx.detach()
@@ -330,6 +356,7 @@ func TestLostStatementLeavesSequences(t *testing.T) {
 		f.writer.tidy()
 		return true
 	})
+
 	f.expect("40001", a, "BEGIN", "SELECT pg_lastval(), "+next)
 	f.expect("[[3]]", b, "SELECT "+next)
 }
@@ -342,6 +369,7 @@ func TestAdvisoryLockShowsLastHolder(t *testing.T) {
 	f.must(a, twoRows+"; CREATE TABLE log (n)")
 	f.expect("[]", a, "BEGIN", "INSERT INTO log VALUES (0)")
 	f.expect("[]", b, "CREATE TABLE u (n)", "UPDATE t SET n = 1 WHERE pg_try_advisory_xact_lock(1)")
+
 	in := Statement{SQL: "INSERT INTO log SELECT n FROM t WHERE pg_try_advisory_xact_lock(1)", ReadCommitted: true, Continues: true}
 	if _, _, err := a.Run(t.Context(), in, &Rows{}); err != nil {
 		t.Fatal(err)
@@ -356,9 +384,11 @@ func TestSnapshotSurvivesEarlierSavepoint(t *testing.T) {
 	f.must(a, twoRows)
 	f.expect("[]", a, "BEGIN", "SAVEPOINT s")
 	f.expect("[]", b, "INSERT INTO t VALUES (3, 0)")
+
 	if _, _, err := a.Run(t.Context(), Statement{SQL: "SELECT 1", ReadCommitted: true, Snapshot: true}, &Rows{}); err != nil {
 		t.Fatal(err)
 	}
+
 	f.expect("[]", b, "INSERT INTO t VALUES (4, 0)")
 	f.expect("[[3]]", a, "ROLLBACK TO s", "SELECT count(*) FROM t")
 }
@@ -368,10 +398,12 @@ func TestRollbackFreesAdvisoryLockWithoutTheTurn(t *testing.T) {
 	a := f.session()
 	f.must(a, twoRows)
 	f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1 WHERE pg_try_advisory_xact_lock(1)")
+
 	if err := f.writer.turn.Acquire(t.Context(), nil); err != nil {
 		t.Fatal(err)
 	}
 	defer f.writer.leave()
+
 	before := f.writer.locks.Advisories("", nil)
 	f.expect("[]", a, "ROLLBACK")
 	if after := f.writer.locks.Advisories("", nil); len(before) != 1 || len(after) != 0 {

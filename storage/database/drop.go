@@ -36,6 +36,7 @@ func (counts rowCounts) String() string {
 		}
 		parts = append(parts, fmt.Sprintf("%d %s %s in table %q", count, rows, event.verb, event.table))
 	}
+
 	slices.Sort(parts)
 	return strings.Join(parts, ", ")
 }
@@ -51,9 +52,11 @@ func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome
 	out, err := st.run(ctx, sink, 0)
 	w.changed = nil
 	w.installHook()
+
 	maps.DeleteFunc(counts, func(event rowEvent, _ int64) bool {
 		return event.table == st.info.drops || strings.HasPrefix(event.table, "sqlite_")
 	})
+
 	switch {
 	case err != nil, len(counts) == 0:
 		return out, err
@@ -61,9 +64,11 @@ func (w *workspace) dropTable(ctx context.Context, st *stmt, sink Sink) (Outcome
 		out.Warning = fmt.Sprintf("DROP TABLE %q cascaded: %s", st.info.drops, counts)
 		return out, nil
 	}
+
 	if err := w.execInternal("ROLLBACK"); err != nil {
 		return out, err
 	}
+
 	return out, fail(StateDependent,
 		"to rebuild the table and keep these rows, put PRAGMA foreign_keys=OFF before; "+
 			"to remove it, first drop the tables that refer to it, or DELETE its rows",

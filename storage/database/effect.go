@@ -72,6 +72,7 @@ func openOverlay(o *pages.Overlay) (*conn, error) {
 		o.Unregister()
 		return nil, err
 	}
+
 	c.account = &o.Account
 	return c, nil
 }
@@ -97,8 +98,10 @@ func (d *Database) replicate(
 	if u := d.uploader(); u != nil && o.Large() {
 		d.wal.uploads.Add(1)
 		defer d.wal.uploads.Add(-1)
+
 		upload := u.Upload(base, o.Bytes(), frees)
 		defer upload.Close(ctx)
+
 		send = func(part *Effect) error {
 			if !d.partFits(frees) {
 				return errCommitSpace

@@ -137,24 +137,30 @@ func clientError(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
+
 	var typed *Error
 	if errors.As(err, &typed) {
 		return err
 	}
+
 	var s *sqliteError
 	if !errors.As(err, &s) {
 		return &Error{State: StateInternal, Message: err.Error(), Err: err}
 	}
+
 	e := &Error{State: stateOf(s), Message: s.message, Err: err}
 	if s.offset >= 0 {
 		e.Offset = s.offset + 1
 	}
+
 	if e.State == StateCanceled {
 		if cause := context.Cause(ctx); cause != nil && errors.As(cause, &typed) {
 			return typed
 		}
+
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			e.Message, e.Hint = "the statement exceeded its time limit", "simplify the statement, or raise the limit"
+			e.Message = "the statement exceeded its time limit"
+			e.Hint = "simplify the statement, or raise the limit"
 		} else {
 			e.Message = "the statement was cancelled"
 		}
@@ -175,11 +181,13 @@ func stateOf(s *sqliteError) State {
 	if s.primary() != lib.SQLITE_ERROR {
 		return StateInternal
 	}
+
 	for _, m := range messages {
 		if strings.HasPrefix(s.message, m.begin) {
 			return m.state
 		}
 	}
+
 	if strings.HasSuffix(s.message, "may not be modified") {
 		return StateDenied
 	}

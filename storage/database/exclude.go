@@ -28,6 +28,7 @@ func (t *transaction) excludeOthers(ctx context.Context) error {
 		t.unlock()
 		t.unlock = nil
 	}
+
 	t.shared = t.w.d.newStepClient(t.may, 0, t.until)
 	_, err := t.shared.send(ctx, step{Kind: stepExclude}, Statement{}, nil)
 	if err != nil && !errors.Is(err, context.Canceled) {
@@ -43,9 +44,11 @@ func (t *sharedTx) exclude(ctx context.Context) error {
 	if err != nil {
 		return errEvicted
 	}
+
 	t.wr.mu.Lock()
 	t.onEnd = release
 	t.wr.mu.Unlock()
+
 	if slices.ContainsFunc(t.wr.transactions(), (*sharedTx).active) {
 		return errEvicted
 	}

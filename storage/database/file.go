@@ -46,6 +46,7 @@ func ImageAfter(statements []string) ([]byte, error) {
 	}
 	defer o.Unregister()
 	defer c.close()
+
 	o.Rebase(pages.Empty{}, 16, false)
 	pragmas := []string{"PRAGMA page_size=4096", "PRAGMA journal_mode=MEMORY", "PRAGMA encoding='UTF-8'", "PRAGMA user_version=1", "PRAGMA user_version=0"}
 	for _, sql := range append(pragmas, statements...) {
@@ -53,6 +54,7 @@ func ImageAfter(statements []string) ([]byte, error) {
 			return nil, fmt.Errorf("create an empty database: %w", err)
 		}
 	}
+
 	if image := o.Image(); image != nil {
 		return image, nil
 	}
@@ -64,21 +66,26 @@ func Create(path string, image []byte, index uint64) error {
 	if len(image) != pageSize {
 		return fmt.Errorf("create %s: the image has %d bytes", path, len(image))
 	}
+
 	for _, suffix := range []string{"-wal", "-shm"} {
 		if err := os.Remove(path + suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
 	}
+
 	page := append([]byte{}, image...)
 	pages.Stamp(page, 0, index)
+
 	f, err := crypt.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY)
 	if err != nil {
 		return err
 	}
+
 	_, err = f.Write(page)
 	if err == nil {
 		err = f.Sync()
 	}
+
 	if err = errors.Join(err, f.Close()); err != nil {
 		return errors.Join(err, os.Remove(path)) // it may be readable without being durable
 	}
@@ -91,13 +98,16 @@ func OpenFile(path string) (*File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the file: %w", err)
 	}
+
 	f := &File{path: path, c: c}
+
 	// With writable_schema, pages are accessible even if the schema is malformed.
 	for _, p := range []string{"journal_mode=WAL", "synchronous=NORMAL", "wal_autocheckpoint=0", "temp_store=MEMORY", "cache_size=-2048", "writable_schema=ON"} {
 		if err := c.exec("PRAGMA " + p); err != nil {
 			return nil, errors.Join(fmt.Errorf("open the file: pragma %s: %w", p, err), c.close())
 		}
 	}
+
 	if err := errors.Join(f.ignoreSchema(), f.readHeader()); err != nil {
 		return nil, errors.Join(fmt.Errorf("open the file: %w", err), c.close())
 	}
@@ -153,6 +163,7 @@ func (f *File) Apply(index, base uint64, encoded []byte) error {
 	if index <= f.index {
 		return nil
 	}
+
 	e, err := DecodeEffect(encoded)
 	if err != nil {
 		return err
@@ -171,6 +182,7 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 	if err := f.Unstage(); err != nil {
 		return err
 	}
+
 	if f.began && f.pages != f.before.pages {
 		// sqlite_dbpage does not find pages that were added in the current transaction. Committing
 		// early is safe: the effects are in the log, and are skipped on a retry.
@@ -178,6 +190,7 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 			return err
 		}
 	}
+
 	if !f.began {
 		if err := f.c.exec("BEGIN IMMEDIATE"); err != nil {
 			return err
@@ -190,7 +203,9 @@ func (f *File) ApplyEffect(index, base uint64, e *Effect) error {
 // noteBegin records the state to which [File.Rollback] returns.
 func (f *File) noteBegin() {
 	f.began = true
-	f.before.version, f.before.index, f.before.pages = f.version, f.index, f.pages
+	f.before.version = f.version
+	f.before.index = f.index
+	f.before.pages = f.pages
 }
 
 func (f *File) write(number uint32, page []byte) error {
@@ -202,9 +217,13 @@ func (f *File) patch(index uint64, e *Effect) error {
 	if err := pages.Apply(e, page, f.read, f.write); err != nil {
 		return err
 	}
+
 	shrunk := e.Pages < f.pages
-	f.version, f.index, f.pages = f.version+1, index, e.Pages
+	f.version = f.version + 1
+	f.index = index
+	f.pages = e.Pages
 	pages.Stamp(page, f.version, index)
+
 	if err := f.c.exec(writePage, int64(1), page); err != nil || !shrunk {
 		return err
 	}
@@ -229,6 +248,7 @@ func (f *File) Commit() error {
 	if err := f.c.exec("COMMIT"); err != nil {
 		return err
 	}
+
 	f.began = false
 	return nil
 }
@@ -238,8 +258,12 @@ func (f *File) Rollback() error {
 	if !f.began {
 		return nil
 	}
+
 	f.began = false
-	f.version, f.index, f.pages = f.before.version, f.before.index, f.before.pages
+	f.version = f.before.version
+	f.index = f.before.index
+	f.pages = f.before.pages
+
 	if lib.Xsqlite3_get_autocommit(f.c.tls, f.c.db) != 0 {
 		return nil // SQLite has rolled back
 	}

@@ -18,6 +18,7 @@ func TestSchemaGrowsAfterRestart(t *testing.T) {
 		}
 		f.must(s, fmt.Sprintf("CREATE TABLE t%d (a)", i))
 	}
+
 	f.same()
 }
 

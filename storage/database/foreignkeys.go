@@ -51,6 +51,7 @@ func PrepareRebuild(statements []Statement) bool {
 	}) {
 		return false
 	}
+
 	for i, in := range statements {
 		if slices.Contains([]string{"BEGIN", "COMMIT", "END"}, in.verb()) && verbOf(in.following()) == "" {
 			statements[i].SQL = ""
@@ -72,7 +73,9 @@ func (w *workspace) resetKeys() error {
 	w.suspendKeys(false)
 	w.guards.before = nil
 	deferred := w.keys.deferred
-	w.keys, w.authorizer.untouched = foreignKeys{}, nil
+	w.keys = foreignKeys{}
+	w.authorizer.untouched = nil
+
 	if deferred {
 		return w.deferKeys("OFF")
 	}
@@ -95,11 +98,13 @@ func (w *workspace) execute(ctx context.Context, st *stmt, sink Sink, most int64
 	if err := w.applyPragma(st.info); err != nil {
 		return Outcome{}, err
 	}
+
 	w.keys.unchecked = w.keys.unchecked || w.keys.mode >= keysOff && w.keys.suspended &&
 		!st.info.ReadOnly
 	if st.info.drops != "" && !w.keys.suspended {
 		return w.dropTable(ctx, st, sink)
 	}
+
 	out, err := w.runGuarded(ctx, st, sink, most)
 	if err != nil && w.keys.mode >= keysOff && st.isFinalRename(err) {
 		return w.renameInPlace(ctx, st, sink)
@@ -125,7 +130,8 @@ func (w *workspace) applyPragma(kind StatementKind) error {
 	case kind.deferKeys != "":
 		if w.keys.deferred = kind.deferKeys == "ON"; !w.keys.deferred && w.unresolved() {
 			// SQLite is about to forget the violations that it has counted.
-			w.keys.unchecked, w.authorizer.untouched = true, map[string]bool{}
+			w.keys.unchecked = true
+			w.authorizer.untouched = map[string]bool{}
 		}
 		return w.deferKeys(kind.deferKeys)
 	}
@@ -136,6 +142,7 @@ func (w *workspace) applyPragma(kind StatementKind) error {
 func (w *workspace) deferKeys(value string) error {
 	w.authorizer.internal = true
 	defer func() { w.authorizer.internal = false }()
+
 	st, _, err := w.prepare("PRAGMA defer_foreign_keys="+value, 0)
 	if err == nil {
 		st.finalize()
@@ -148,12 +155,14 @@ func (w *workspace) watchTables() error {
 	if w.authorizer.untouched != nil {
 		return nil
 	}
+
 	var list string
 	_, err := w.rowInternal("SELECT json_group_object(name, json('true')) FROM sqlite_schema "+
 		"WHERE type = 'table'", func(st *stmt) { list = st.text(0) })
 	if err != nil {
 		return err
 	}
+
 	w.suspendKeys(true) // forces cached statements to be prepared again, so the authorizer sees them
 	return json.Unmarshal([]byte(list), &w.authorizer.untouched)
 }
@@ -170,13 +179,16 @@ func (w *workspace) checkKeys(ctx context.Context) error {
 	if err := w.checkShapes(); err != nil || !w.keys.unchecked {
 		return err
 	}
+
 	same, err := json.Marshal(slices.AppendSeq([]string{}, maps.Keys(w.authorizer.untouched)))
 	if err != nil {
 		return err
 	}
+
 	w.running = ctx
 	defer func() { w.running = nil }()
 	defer w.slicer.stop()
+
 	var violation error
 	_, err = w.rowInternal(firstViolation, func(st *stmt) {
 		violation = fail(StateForeignKey,
@@ -201,6 +213,7 @@ func (s *stmt) isFinalRename(err error) bool {
 	if missing == nil {
 		return false
 	}
+
 	renames, err := regexp.Compile(`(?i)\bRENAME\s+TO\s+["'\x60\[]?` + regexp.QuoteMeta(missing[1]) +
 		`["'\x60\]]?\s*(;|$)`)
 	return err == nil && renames.MatchString(s.source())

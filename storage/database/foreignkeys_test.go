@@ -36,10 +36,10 @@ func (f *fixture) checkClub(s *Session) {
 	const sums = `SELECT (SELECT count(*) FROM member), (SELECT sum(cents) FROM payment),
 		(SELECT member FROM locker)`
 	if got := fmt.Sprint(f.must(s, sums)); got != "[[2 1200 1]]" {
-		f.t.Errorf("members, cents and the owner of the locker are %s", got)
+		f.t.Errorf("members, cents and the owner of the locker are %s, want [[2 1200 1]]", got)
 	}
 	if got := fmt.Sprint(f.must(s, "DELETE FROM member WHERE id = 1;"+sums)); got != "[[0 <nil> <nil>]]" {
-		f.t.Errorf("after a DELETE that should cascade they are %s", got)
+		f.t.Errorf("after a DELETE that should cascade they are %s, want [[0 <nil> <nil>]]", got)
 	}
 }
 
@@ -106,6 +106,7 @@ func TestForeignKeysOffEndsWithItsJob(t *testing.T) {
 	f := newFixture(t, Limits{})
 	s := f.session()
 	f.must(s, club)
+
 	var jobs []Job
 	for _, script := range []string{
 		"PRAGMA foreign_keys=OFF; PRAGMA defer_foreign_keys=ON", "PRAGMA foreign_keys",
@@ -113,10 +114,11 @@ func TestForeignKeysOffEndsWithItsJob(t *testing.T) {
 	} {
 		jobs = append(jobs, Job{Statements: statementsOf(script), Privilege: PrivilegeOwn})
 	}
+
 	jobs = append(jobs, Job{Statements: jobs[0].Statements, Privilege: PrivilegeWrite})
 	results, errs := f.Each(t.Context(), jobs)
 	if got := fmt.Sprint(results[1].Rows[0].Data, results[2].Rows[0].Data); got != "[[1]] [[0]]" {
-		t.Errorf("the next jobs see %s", got)
+		t.Errorf("the next jobs see %s, want [[1]] [[0]]", got)
 	}
 	if errs[3] != errPragmaAlone || StateOf(errs[4]) != StateDenied {
 		t.Errorf("alone: %v; without owning the database: %v", errs[3], errs[4])
@@ -129,6 +131,7 @@ func TestDropTableWarnsOfOtherTablesRows(t *testing.T) {
 	s := f.session()
 	f.must(s, club+`; CREATE TABLE tree (id INTEGER PRIMARY KEY, up REFERENCES tree ON DELETE CASCADE);
 		INSERT INTO tree VALUES (1, NULL), (2, 1); ANALYZE`)
+
 	for table, want := range map[string]string{
 		"tree": "",
 		"MEMBER": `DROP TABLE "member" cascaded: 1 row changed in table "locker", ` +
@@ -136,7 +139,7 @@ func TestDropTableWarnsOfOtherTablesRows(t *testing.T) {
 	} {
 		out, _, err := s.Run(t.Context(), Statement{SQL: "DROP TABLE " + table}, &Rows{})
 		if err != nil || out.Warning != want {
-			t.Errorf("%s: %q, %v", table, out.Warning, err)
+			t.Errorf("%s: %q, %v, want %v", table, out.Warning, err, want)
 		}
 	}
 }
@@ -157,6 +160,7 @@ func TestRebuildUnderAnOlderLeader(t *testing.T) {
 	f.must(f.session(), club)
 	follower := &fixture{f.engine.Database(f.path, olderLeader{f.log}), t, f.log}
 	defer follower.Close()
+
 	script := statementsOf("PRAGMA foreign_keys=OFF;" + rebuildMember("1"))
 	if _, err := follower.session().Transaction(t.Context(), script); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,8 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	if len(jobs) == 1 && jobs[0].Step != nil {
 		return []Answer{d.serveSteps(ctx, jobs[0])}
 	}
-	queued, memory := make([]*job, len(jobs)), &Reservation{}
+	queued := make([]*job, len(jobs))
+	memory := &Reservation{}
 	defer memory.Release()
 
 	alone := d.callers.enter(len(jobs))
@@ -49,8 +50,10 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	for i, in := range jobs {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+
 		d.forwarded.Store(in.ID, cancel)
 		defer d.forwarded.Delete(in.ID)
+
 		queued[i] = &job{Job: in, ctx: ctx, here: true, done: make(chan struct{}), memory: memory}
 		if in.Background {
 			queued[i].ctx = d.engine.Background(ctx)
@@ -62,7 +65,8 @@ func (d *Database) Here(ctx context.Context, jobs []Job) []Answer {
 	answers := make([]Answer, len(jobs))
 	for i, j := range queued {
 		<-j.done
-		if answers[i].Result = j.result; j.err != nil {
+		answers[i].Result = j.result
+		if j.err != nil {
 			answers[i].Err = asError(ctx, j.err)
 		}
 	}
@@ -94,7 +98,8 @@ func (d *Database) forward(batch []*job) (here []*job) {
 	if len(away) == 0 {
 		return batch
 	}
-	jobs, answered := make([]Job, len(away)), make(chan struct{})
+	jobs := make([]Job, len(away))
+	answered := make(chan struct{})
 	defer close(answered)
 	for i, j := range away {
 		jobs[i] = j.Job
@@ -126,6 +131,7 @@ func (d *Database) forward(batch []*job) (here []*job) {
 			for k := range j.result.Outcomes {
 				j.result.Outcomes[k].Text = j.Statements[k].SQL
 			}
+
 			if err := j.keepRows(); err != nil {
 				j.finish(fail(StateUnknown, "do not repeat it; next time, return less of each row",
 					"the statement was committed, but its rows could not be returned: %v", err))
@@ -148,10 +154,12 @@ func (d *Database) forward(batch []*job) (here []*job) {
 func (d *Database) Hold(ctx context.Context, most time.Duration) (release func(), err error) {
 	waiting, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
+
 	if d.writer.turn.Acquire(waiting, nil) != nil {
 		return nil, cmp.Or(ctx.Err(),
 			error(fail(StateConflict, "", "timed out waiting for the write lock of the database")))
 	}
+
 	d.writer.pause()
 	open := sync.OnceFunc(d.writer.leave)
 	timer := time.AfterFunc(min(most, MaxHold), open)
@@ -171,6 +179,7 @@ func (d *Database) hold(ctx context.Context, took time.Duration) (release func()
 			release = nil
 		}
 	}
+
 	if release == nil {
 		return func() {}, false // proceed without the lock
 	}

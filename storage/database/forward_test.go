@@ -17,6 +17,7 @@ func TestTransactionAmongSingleStatements(t *testing.T) {
 	f := newFixture(t, Limits{})
 	ctx := context.Background()
 	f.must(f.session(), "CREATE TABLE n (i INTEGER); INSERT INTO n VALUES (0)")
+
 	var stop atomic.Bool
 	var others sync.WaitGroup
 	var done atomic.Int64
@@ -34,6 +35,7 @@ func TestTransactionAmongSingleStatements(t *testing.T) {
 	}
 	defer others.Wait()
 	defer stop.Store(true)
+
 	s := f.session()
 	for range 5 {
 		lost := 0
@@ -46,11 +48,13 @@ func TestTransactionAmongSingleStatements(t *testing.T) {
 				t.Fatalf("after %d conflicts: %v", lost, err)
 			}
 		}
+
 		if lost > 1 {
 			t.Logf("%d conflicts", lost) // a machine that stands still for longer than it may hold
 		}
 		done.Add(1)
 	}
+
 	stop.Store(true)
 	others.Wait()
 	if got := f.must(f.session(), "SELECT i FROM n")[0][0]; got != done.Load() {
@@ -66,9 +70,11 @@ func increment(ctx context.Context, s *Session) error {
 			return err
 		}
 	}
+
 	if _, _, err := s.Run(ctx, Statement{SQL: "UPDATE n SET i = ?", Args: []Value{rows.Data[0][0].(int64) + 1}}, &Rows{}); err != nil {
 		return err
 	}
+
 	_, _, err := s.Run(ctx, Statement{SQL: "COMMIT"}, &Rows{})
 	return err
 }
@@ -80,6 +86,7 @@ func TestHoldEnds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	f.must(f.session(), "CREATE TABLE t (i)") // waits until that is over
 	release()
 	release()
@@ -105,8 +112,10 @@ func TestLongTransactionHoldsLonger(t *testing.T) {
 		host := &holder{replica: f.log}
 		other := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
 		t.Cleanup(other.Close)
+
 		s := other.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
 		defer s.Close()
+
 		const thought = 300 * time.Millisecond
 		for _, loses := range []bool{true, false, false} {
 			f.must(s, "BEGIN; SELECT i FROM n; UPDATE n SET i = i + 1")
@@ -118,6 +127,7 @@ func TestLongTransactionHoldsLonger(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if len(host.most) != 1 || host.most[0] < thought*3/2 || host.most[0] > MaxHold {
 			t.Errorf("others were asked to wait for %v", host.most)
 		}
@@ -153,6 +163,7 @@ func TestStatementsOnTwoNodes(t *testing.T) {
 	host := &leader{replica: f.log, at: f.Database}
 	follower := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
 	t.Cleanup(follower.Close)
+
 	f.must(f.session(), "CREATE TABLE t (i INTEGER PRIMARY KEY, b)")
 	access := func(context.Context) (Privilege, error) { return PrivilegeWrite, nil }
 	var all sync.WaitGroup
@@ -160,6 +171,7 @@ func TestStatementsOnTwoNodes(t *testing.T) {
 		s := []*Database{f.Database, follower}[i%2].NewSession(access)
 		all.Go(func() {
 			defer s.Close()
+
 			for k := range 50 {
 				rows := &Rows{}
 				out, _, err := s.Run(ctx, Statement{SQL: "INSERT INTO t (b) VALUES (?) RETURNING b", Args: []Value{fmt.Sprint(i, k)}}, rows)
@@ -170,20 +182,24 @@ func TestStatementsOnTwoNodes(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	if got := f.must(f.session(), "SELECT count(*) FROM t")[0][0]; got != int64(400) {
 		t.Errorf("%v rows", got)
 	}
+
 	s := follower.NewSession(access)
 	defer s.Close()
+
 	if _, _, err := s.Run(ctx, Statement{SQL: "INSERT INTO t VALUES (1, 2)"}, &Rows{}); StateOf(err) != StateUnique {
-		t.Error(err)
+		t.Errorf("got %v, want SQLSTATE %v", err, StateUnique)
 	}
 	if _, _, err := s.Run(ctx, Statement{SQL: "DROP TABLE t"}, &Rows{}); StateOf(err) != StateDenied {
-		t.Error(err)
+		t.Errorf("got %v, want SQLSTATE %v", err, StateDenied)
 	}
+
 	host.err = fail(StateUnknown, "", "who knows")
 	if _, _, err := s.Run(ctx, Statement{SQL: "INSERT INTO t VALUES (9999, 2)"}, &Rows{}); !errors.Is(err, host.err) {
-		t.Error(err)
+		t.Errorf("got %v, want %v", err, host.err)
 	}
 }

@@ -44,14 +44,17 @@ func (c *conn) addFunctions() error {
 		if contextual[name].Kind == sqlfunc.Stable {
 			flags |= lib.SQLITE_DETERMINISTIC
 		}
+
 		text, err := libc.CString(builtin.Prefix + name)
 		if err != nil {
 			return err
 		}
+
 		which := c.handle*uintptr(len(functionNames)) + uintptr(i)
 		rc := lib.Xsqlite3_create_function(c.tls, c.db, text, -1, flags, which, cptr.OfFunc(call), 0,
 			0)
 		libc.Xfree(c.tls, text)
+
 		if rc != lib.SQLITE_OK {
 			return c.failure(rc)
 		}
@@ -60,11 +63,14 @@ func (c *conn) addFunctions() error {
 }
 
 func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
-	which, count := lib.Xsqlite3_user_data(tls, result), uintptr(len(functionNames))
+	which := lib.Xsqlite3_user_data(tls, result)
+	count := uintptr(len(functionNames))
+
 	f := &functions[which%count]
 	if f.shortcut != nil && f.shortcut(tls, result, unsafe.Slice(cptr.At[uintptr](argv), argc)) {
 		return
 	}
+
 	c := conns.Of(which / count)
 	if cptr.At[lib.Tsqlite3_context](result).FpVdbe == 0 && f.contextual.Body != nil {
 		return // the planner wants a value for an estimate, but no statement is running that f could use
@@ -73,6 +79,7 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_INTERRUPT)
 		return
 	}
+
 	if err := c.call(f, result, int(argc), argv); err != nil {
 		c.cause = Translated(err)
 		lib.Xsqlite3_result_error_code(tls, result, lib.SQLITE_ERROR)
@@ -82,16 +89,20 @@ func call(tls *libc.TLS, result uintptr, argc int32, argv uintptr) {
 // call calls a function within the connection's memory limit, and passes its result to SQLite.
 func (c *conn) call(f *function, result uintptr, argc int, argv uintptr) error {
 	arg := func(i int) uintptr { return *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv)) }
-	args, refused := make([]Value, argc), c.heap.refused
+	args := make([]Value, argc)
+	refused := c.heap.refused
+
 	copied, err := c.copyValues(args, func(i int) int64 { return cvalue.Size(c.tls, arg(i)) },
 		func(i int) Value { return cvalue.Copy(c.tls, arg(i)) })
 	if err != nil {
 		return err
 	}
 	defer c.heap.grow(-copied)
+
 	if c.heap.refused != refused { // a value that SQLite could not allocate looks empty
 		return c.heap.refused
 	}
+
 	var value Value
 	var denied error
 	if f.contextual.Body != nil {
@@ -101,9 +112,11 @@ func (c *conn) call(f *function, result uintptr, argc int, argv uintptr) error {
 			value, err = f.pure.Call(args)
 		})
 	}
+
 	if err = cmp.Or(denied, err); err != nil {
 		return err
 	}
+
 	if rc := cvalue.SetResult(c.tls, result, value); rc != lib.SQLITE_OK {
 		lib.Xsqlite3_result_error_code(c.tls, result, rc)
 	}

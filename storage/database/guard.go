@@ -39,6 +39,7 @@ func (w *workspace) loadGuards(kind StatementKind) (err error) {
 	if w.guards.tables, err = host.Guards(); err != nil {
 		return err
 	}
+
 	w.installHook()
 	if kind.Needs < PrivilegeOwn || w.guards.before != nil || len(w.guards.tables) == 0 {
 		return nil
@@ -46,6 +47,7 @@ func (w *workspace) loadGuards(kind StatementKind) (err error) {
 	if err := w.refreshSchema(); err != nil {
 		return err
 	}
+
 	for _, t := range w.guards.tables {
 		w.guards.before = append(w.guards.before, w.shapeOf(t))
 	}
@@ -71,6 +73,7 @@ func (c *conn) checkShapes() error {
 			}
 			continue
 		}
+
 		for _, name := range t.Columns {
 			if exists, _ := c.Column(t.Name, name); !exists {
 				return fail(StateDependent, t.Hint, "cannot drop or rename column %s of table %s", name, t.Name)
@@ -86,6 +89,7 @@ func (c *conn) Column(table, name string) (exists, key bool) {
 	texts := table + "\x00" + name + "\x00"
 	flag := c.tls.Alloc(flagSize + len(texts))
 	defer c.tls.Free(flagSize + len(texts))
+
 	tableText := flag + flagSize
 	copy(libc.GoBytes(tableText, len(texts)), texts)
 	nameText := tableText + uintptr(len(table)+1)
@@ -99,6 +103,7 @@ func (c *conn) noteGuarded(op int32, rowid int64) {
 	if st == nil || op == lib.SQLITE_DELETE || cptr.At[lib.Tsqlite3](c.db).Fflags&lib.SQLITE_IgnoreChecks != 0 {
 		return
 	}
+
 	for _, t := range c.guards.tables {
 		if t.Written == nil || t.Name != c.table {
 			continue
@@ -115,9 +120,11 @@ func (s *stmt) checkWritten() error {
 	if s.written == nil {
 		return nil
 	}
+
 	db := cptr.At[lib.Tsqlite3](s.c.db)
 	changes := db.FnTotalChange
 	defer func() { db.FnTotalChange = changes }() // a guard's changes are not the client's
+
 	for _, t := range s.c.guards.tables {
 		if rows := s.written[t.Name]; rows != nil {
 			if err := t.Written(s.c, rows); err != nil {
@@ -138,12 +145,15 @@ func (w *workspace) runGuarded(ctx context.Context, st *stmt, sink Sink, most in
 	if err := w.execInternal("SAVEPOINT guarded"); err != nil {
 		return Outcome{}, err
 	}
+
 	w.guards.refused = false
 	out, err := st.run(ctx, sink, most)
 	st.reset()
+
 	if !w.inTransaction() {
 		return out, err
 	}
+
 	if err != nil && w.guards.refused {
 		err = cmp.Or(w.execInternal("ROLLBACK TO guarded"), err)
 	}

@@ -52,6 +52,7 @@ func (h *heap) grow(n int64) bool {
 	case more < 0:
 		heapBudget.give(-more)
 	}
+
 	h.held, h.borrowed = held, h.borrowed+more
 	return true
 }
@@ -62,6 +63,7 @@ func (h *heap) take(n int64) error {
 	if h.grow(n) {
 		return nil
 	}
+
 	err := h.refused
 	h.refused = before
 	return err

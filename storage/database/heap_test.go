@@ -23,8 +23,10 @@ func listOf(n int, expression string) string {
 func TestHeapIsBounded(t *testing.T) {
 	need.FullRun(t)
 	f := newFixture(t, Limits{})
-	s, large := f.session(), make([]byte, 30<<20)
+	s := f.session()
+	large := make([]byte, 30<<20)
 	f.must(s, "CREATE TABLE t (a)")
+
 	for sql, want := range map[string]error{
 		"SELECT " + listOf(12, "?1 || #"):                         errHeap,
 		"SELECT " + listOf(12, "$~1 IS NULL"):                     errHeap,
@@ -34,32 +36,39 @@ func TestHeapIsBounded(t *testing.T) {
 		"SELECT " + builtin.Prefix + "repeat(" + listOf(12, "?1") + ")": errCopied,
 	} {
 		if _, err := run(s, sql, large); !errors.Is(err, want) {
-			t.Errorf("%.50s: %v", sql, err)
+			t.Errorf("%.50s: %v, want %v", sql, err, want)
 		}
 	}
+
 	f.must(s, "INSERT INTO t VALUES (?)", large)
 	if got := f.must(s, "SELECT sum(length(a)) FROM t")[0][0]; got != int64(len(large)) {
 		t.Errorf("%v octets are stored", got)
 	}
-	if f.Close(); heapBudget.Used() != 0 {
-		t.Errorf("%d octets stay borrowed", heapBudget.Used())
+
+	f.Close()
+	if heapBudget.Used() != 0 {
+		t.Errorf("%d octets stay borrowed, want 0", heapBudget.Used())
 	}
 }
 
 func TestHeapSpentByOthers(t *testing.T) {
 	f := newFixture(t, Limits{})
-	s, rest := f.session(), sharedHeap-heapBudget.Used()
+	s := f.session()
+	rest := sharedHeap - heapBudget.Used()
 	heapBudget.take(rest)
 	defer heapBudget.give(rest)
+
 	// SQLite allocates this one while the row is read, and would give an empty value.
 	if _, err := run(s, "SELECT zeroblob(?)", int64(ownHeap)); !errors.Is(err, errSharedHeap) {
-		t.Error(err)
+		t.Errorf("got %v, want %v", err, errSharedHeap)
 	}
+
 	f.must(s, "BEGIN; CREATE TABLE t (a)")
 	for i := range 20 { // neither parameters nor large statements pile up
 		f.must(s, fmt.Sprint("INSERT INTO t SELECT length(?) + ", i), make([]byte, 1<<20))
 		f.must(s, fmt.Sprintf("SELECT '%0*d' IS NULL AS a", 600_000, i))
 	}
+
 	f.must(s, "COMMIT")
 	if err := f.log.files[0].c.exec("SELECT zeroblob(?) || 1", int64(2*ownHeap)); err != nil {
 		t.Error("the connection of apply:", err)
@@ -81,9 +90,10 @@ func TestReturnLimitHoldsWhenMetExactly(t *testing.T) {
 	f := newFixture(t, Limits{ReturnBytes: sizeOf([]Value{nil})})
 	one := Statement{SQL: `SELECT 1 AS ""`}
 	none := Statement{SQL: "SELECT 1 AS name WHERE 0"}
+
 	_, err := f.session().Transaction(t.Context(), []Statement{one, none})
 	if StateOf(err) != StateTooLong {
-		t.Error(err)
+		t.Errorf("got %v, want SQLSTATE %v", err, StateTooLong)
 	}
 }
 

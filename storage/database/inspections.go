@@ -73,7 +73,6 @@ func (s *inspections) use(in Statement) *inspection {
 	at := slices.IndexFunc(s.recent, func(known inspection) bool {
 		return known.query.SQL == in.SQL && reflect.DeepEqual(known.query.Args, in.Args)
 	})
-
 	if at >= 0 {
 		entry = s.recent[at]
 	} else if len(s.recent) == maxRepeated {

@@ -32,7 +32,8 @@ func lower[T any](t *testing.T, threshold *T, to T) {
 // Pages, journals, sorts and parked rows all exceed the memory here, and SQLite's cache too.
 func TestTransactionLargerThanMemory(t *testing.T) {
 	f := newFixture(t, Limits{})
-	f.engine.Budget.most, f.engine.space.Resident = 1<<20, 16
+	f.engine.Budget.most = 1 << 20
+	f.engine.space.Resident = 16
 	f.engine.SetSpool(t.TempDir(), nil)
 	a, b := f.session(), f.session()
 	f.must(a, twoRows+"; CREATE TABLE big (i, s)")
@@ -44,8 +45,9 @@ func TestTransactionLargerThanMemory(t *testing.T) {
 	f.expect("[[3000 2]]", b, "SELECT sum(i), (SELECT sum(n) FROM t) FROM big")
 	f.same()
 	f.awaitEmptyBudget()
+
 	if left, _ := os.ReadDir(f.engine.Disk.Dir); len(left) > 0 {
-		t.Errorf("left over: %v", left)
+		t.Errorf("left over: %v, want none", left)
 	}
 }
 
@@ -55,19 +57,23 @@ func TestSpoolFillsUp(t *testing.T) {
 	s := f.session()
 	f.must(s, twoRows+"; CREATE TABLE big (i, s);"+numbers(3000)+"INSERT INTO big SELECT 0, zeroblob(3000) FROM n")
 	var room atomic.Int64
-	f.engine.Budget.most, f.engine.space.Resident = 1<<20, 16
+	f.engine.Budget.most = 1 << 20
+	f.engine.space.Resident = 16
 	f.engine.SetSpool(t.TempDir(), func() bool { return room.Add(-1) < 0 })
+
 	for checks := int64(0); ; checks += 9 {
 		room.Store(checks)
 		_, err := run(s, "UPDATE big SET i = i + 1")
 		if err == nil && checks > 0 {
 			break
 		}
+
 		if StateOf(err) != StateFull || !strings.Contains(err.Error(), "disk") {
 			t.Fatalf("after %d checks: %v", checks, err)
 		}
 		f.expect("[[0]]", s, "UPDATE t SET n = (SELECT sum(i) FROM big) WHERE id = 1 RETURNING n")
 	}
+
 	f.expect("[[3000]]", s, "SELECT sum(i) FROM big")
 	f.same()
 }
@@ -88,6 +94,7 @@ func TestManyLocksStayRowLocks(t *testing.T) {
 	a := f.session()
 	f.must(a, "CREATE TABLE u (k UNIQUE, v);"+numbers(200)+"INSERT INTO u SELECT i, 0 FROM n")
 	f.expect("[]", a, "BEGIN", "UPDATE u SET v = 1 WHERE k % 2", numbers(100)+"INSERT INTO u SELECT -i, 1 FROM n")
+
 	for sql, want := range map[string]bool{
 		"UPDATE u SET v = 2 WHERE k = 199": true, "DELETE FROM u WHERE k = 197": true,
 		"INSERT INTO u VALUES (-99, 0)": true, "CREATE INDEX u_v ON u (v)": true,
@@ -97,6 +104,7 @@ func TestManyLocksStayRowLocks(t *testing.T) {
 			t.Errorf("%s: waits is not %t", sql, want)
 		}
 	}
+
 	f.expect("[[301 202]]", a, "COMMIT", "SELECT count(*), sum(v) FROM u")
 }
 
@@ -105,14 +113,17 @@ func TestScatteredRows(t *testing.T) {
 	lower(t, &writeset.MaxBlocks, 10)
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
-		a, b, done := f.session(), f.session(), make(chan string)
+		a := f.session()
+		b := f.session()
+		done := make(chan string)
 		f.must(a, twoRows)
 		f.expect("[]", a, "BEGIN", numbers(100)+"INSERT INTO t SELECT i * 1000, 1 FROM n")
 		go func() { done <- committed(b, "UPDATE t SET n = 1 WHERE id = 1", "SELECT sum(n) FROM t") }()
 		time.Sleep(DefaultIdleTime / 2)
 		f.expect("[]", a, "COMMIT")
+
 		if got := <-done; got != "[[101]]" {
-			t.Error(got)
+			t.Errorf("got %v, want [[101]]", got)
 		}
 	})
 }
@@ -120,11 +131,13 @@ func TestScatteredRows(t *testing.T) {
 func TestOnlyDefaultTimeLimitsGrow(t *testing.T) {
 	f := newFixture(t, Limits{WriteTime: time.Minute})
 	f.must(f.session(), "CREATE TABLE t AS SELECT zeroblob(4096 * 500)")
+
 	w, err := f.workspace()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer w.done()
+
 	given, _ := w.withWriteTime(t.Context()).Deadline()
 	grown, _ := w.withStatementTime(t.Context()).Deadline()
 	if time.Until(given) > time.Minute || grown.Sub(given) < 500*pageTime {
@@ -136,18 +149,23 @@ func TestOnlyDefaultTimeLimitsGrow(t *testing.T) {
 func TestStagedPagesAreTracked(t *testing.T) {
 	f := newFixture(t, Limits{})
 	f.must(f.session(), "CREATE TABLE t AS SELECT randomblob(40000)")
+
 	effect, err := DecodeEffect(f.log.effects[0])
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	file := newFixture(t, Limits{}).log.files[0]
 	parts := pages.Parts{Key: "k", Count: 1, Load: func(int) (*Effect, error) { return effect, nil }}
 	rest := &Effect{Pages: effect.Pages}
+
 	if err := errors.Join(file.c.exec("PRAGMA cache_size=1"), file.Stage(0, parts)); err != nil {
 		t.Fatal(err)
 	}
+
 	var tracker sqliteos.Tracker
 	defer tracker.Reset()
+
 	mark, _ := tracker.Mark("/", []string{file.path}, "")
 	if err := errors.Join(file.ApplyParts(1, 0, parts, rest), file.Commit()); err != nil {
 		t.Fatal(err)
@@ -166,9 +184,10 @@ func TestStageYieldsOnlyWhenItStalls(t *testing.T) {
 			}
 		}
 		if file.Staged() != want {
-			t.Errorf("after %s the stage is %q", keys, file.Staged())
+			t.Errorf("after %s the stage is %q, want %v", keys, file.Staged(), want)
 		}
 	}
+
 	stage(strings.Repeat("ab", 2*maxRivals), "a")
 	stage(strings.Repeat("b", maxRivals), "b")
 }
@@ -188,9 +207,12 @@ func TestRefusedCommitEndsNoOtherTransaction(t *testing.T) {
 	const large = "INSERT INTO t VALUES (3, randomblob(200000))"
 	for _, refused := range [][]string{{large}, {"BEGIN", "CREATE TABLE lost (n)", large, "COMMIT"}} {
 		f := newFixture(t, Limits{})
-		f.host, f.engine.space.Resident = fullDisk{f.log}, 16
+		f.host = fullDisk{f.log}
+		f.engine.space.Resident = 16
 		f.engine.SetSpool(t.TempDir(), nil)
-		parked, detached, s := f.session(), f.session(), f.session()
+		parked := f.session()
+		detached := f.session()
+		s := f.session()
 		f.must(s, twoRows+"; CREATE TABLE "+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
 			sqlfunc.CounterTable+" VALUES (1, 1, 0)")
 		f.expect("[]", detached, "BEGIN", numbers(100)+"INSERT INTO t SELECT i + 10, 1 FROM n")

@@ -77,6 +77,7 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	defer libc.Xfree(tls, name)
+
 	var vfsName uintptr
 	if vfs != "" {
 		if vfsName, err = libc.CString(vfs); err != nil {
@@ -85,24 +86,30 @@ func openConn(path string, flags int32, vfs string) (*conn, error) {
 		}
 		defer libc.Xfree(tls, vfsName)
 	}
+
 	pointer := libc.Xmalloc(tls, 8)
 	defer libc.Xfree(tls, pointer)
+
 	rc := lib.Xsqlite3_open_v2(tls, name, pointer, flags|lib.SQLITE_OPEN_NOMUTEX, vfsName)
 	c := &conn{tls: tls, db: *cptr.At[uintptr](pointer), kept: map[string]*stmt{}, account: new(int64)}
 	c.statistics = stats.NewCollector(tls, c.db)
 	c.groups = map[uintptr]*pgfunc.Group{}
+
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
 		c.close()
 		return nil, err
 	}
+
 	c.handle, c.invocation.c = conns.Add(c), c
 	lib.Xsqlite3_progress_handler(tls, c.db, progressSteps, cptr.OfFunc(progress), c.handle)
 	lib.Xsqlite3_extended_result_codes(tls, c.db, 1)
 	lib.Xsqlite3_busy_timeout(tls, c.db, busyTimeout)
+
 	for _, option := range []int32{lib.SQLITE_DBCONFIG_DQS_DDL, lib.SQLITE_DBCONFIG_DQS_DML} {
 		c.configure(option, 0)
 	}
+
 	if err := errors.Join(c.addFunctions(), c.addCollations(), c.addAggregates()); err != nil {
 		c.close()
 		return nil, err
@@ -120,24 +127,29 @@ func (c *conn) close() error {
 	if c.tls == nil { // already closed
 		return nil
 	}
+
 	c.nesting.clear()
 	for _, st := range c.kept {
 		st.finalize()
 	}
+
 	c.dropPlain()
 	c.statistics.Close()
 	rc := lib.Xsqlite3_close(c.tls, c.db)
 	conns.Drop(c.handle)
 	tableSets.Drop(c.tableSet)
+
 	if c.authorizer != nil {
 		authorizers.drop(c.db)
 	}
 	if c.stopSpilling != nil {
 		c.stopSpilling()
 	}
+
 	c.releaseHeap()
 	c.tls.Close()
 	c.tls = nil
+
 	if rc != lib.SQLITE_OK {
 		return fmt.Errorf("close a database: SQLite error %d", rc)
 	}
@@ -188,6 +200,7 @@ func (c *conn) failure(rc int32) error {
 	if rc == lib.SQLITE_FULL && c.stopSpilling != nil {
 		return errSortSpace
 	}
+
 	e := &sqliteError{code: rc, offset: -1, message: fmt.Sprintf("SQLite error %d", rc)}
 	if c.db != 0 {
 		if code := lib.Xsqlite3_extended_errcode(c.tls, c.db); code != lib.SQLITE_OK {
@@ -212,9 +225,11 @@ func (c *conn) row(sql string, scan func(*stmt), args ...Value) (found bool, err
 		return false, err
 	}
 	defer st.reset()
+
 	if err := st.bindAll(args); err != nil {
 		return false, err
 	}
+
 	for {
 		row, err := st.step()
 		if err != nil || !row {
@@ -233,6 +248,7 @@ func (c *conn) keep(sql string) (*stmt, error) {
 		c.use(sql)
 		return st, nil
 	}
+
 	st, _, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 	if err != nil {
 		return nil, err
@@ -240,12 +256,14 @@ func (c *conn) keep(sql string) (*stmt, error) {
 	if st == nil {
 		return nil, &Error{State: StateSyntax, Message: "the statement is empty"}
 	}
+
 	if len(c.kept) >= keptStatements {
 		oldest := c.order[0]
 		c.order = c.order[1:]
 		c.kept[oldest].finalize()
 		delete(c.kept, oldest)
 	}
+
 	c.kept[sql] = st
 	c.order = append(c.order, sql)
 	return st, nil
@@ -303,37 +321,46 @@ func (c *conn) prepare(sql string, flags uint32) (*stmt, string, error) {
 	if c.authorizer != nil {
 		c.authorizer.seen = StatementKind{}
 	}
+
 	text, err := libc.CString(sql)
 	if err != nil {
 		return nil, "", err
 	}
 	defer libc.Xfree(c.tls, text)
+
 	pointers := libc.Xcalloc(c.tls, 2, 8)
 	defer libc.Xfree(c.tls, pointers)
+
 	rc := lib.Xsqlite3_prepare_v3(c.tls, c.db, text, int32(len(sql)+1), flags, pointers, pointers+8)
 	if rc != lib.SQLITE_OK {
 		err := c.failure(rc)
 		if c.authorizer != nil && c.authorizer.refused != nil {
-			err, c.authorizer.refused = c.authorizer.refused, nil
+			err = c.authorizer.refused
+			c.authorizer.refused = nil
 		}
 		return nil, "", err
 	}
+
 	rest := sql[min(len(sql), int(*cptr.At[uintptr](pointers + 8)-text)):]
 	p := *cptr.At[uintptr](pointers)
 	if p == 0 {
 		return nil, rest, nil
 	}
+
 	st := &stmt{c: c, p: p, prepared: -1}
 	st.params = make([]parameter, lib.Xsqlite3_bind_parameter_count(c.tls, p))
 	for i := range st.params {
 		st.params[i] = st.parameter(i + 1)
 	}
+
 	if c.authorizer != nil {
-		st.info, st.internal = c.authorizer.seen, c.authorizer.internal
+		st.info = c.authorizer.seen
+		st.internal = c.authorizer.internal
 	}
 	if st.info.locksRows {
 		st.locksRowsOf = tablesOfRowLocks(st.source())
 	}
+
 	st.info.ReadOnly = lib.Xsqlite3_stmt_readonly(c.tls, p) != 0 && !st.info.callsWriter
 	st.info.Explain = lib.Xsqlite3_stmt_isexplain(c.tls, p) != 0
 	if !st.info.ReadOnly && !st.info.Explain && st.info.Transaction == "" && st.info.Savepoint == "" && st.info.Needs < PrivilegeWrite {
@@ -366,7 +393,8 @@ func (s *stmt) advance() (row bool, err error) {
 	default:
 		err := s.c.failure(rc)
 		if s.c.authorizer != nil && s.c.authorizer.refused != nil { // it was prepared again after a schema change
-			err, s.c.authorizer.refused = s.c.authorizer.refused, nil
+			err = s.c.authorizer.refused
+			s.c.authorizer.refused = nil
 		}
 		return false, err
 	}
@@ -404,6 +432,7 @@ func (s *stmt) bind(i int, value Value) error {
 	default:
 		return &Error{State: StateParameter, Message: fmt.Sprintf("parameter %d has type %T", i, value)}
 	}
+
 	if rc != lib.SQLITE_OK {
 		return s.c.failure(rc)
 	}

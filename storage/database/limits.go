@@ -51,10 +51,12 @@ func (l Limits) orDefault() Limits {
 	l.IdleTime = cmp.Or(l.IdleTime, DefaultIdleTime)
 	l.ResultBytes = cmp.Or(l.ResultBytes, DefaultResultBytes)
 	l.ReturnBytes = cmp.Or(l.ReturnBytes, DefaultReturnBytes)
+
 	if l.EffectBytes == 0 {
 		l.EffectBytes = MaxBytes
 		l.RowsChanged = cmp.Or(l.RowsChanged, math.MaxInt64)
 	}
+
 	l.RowsChanged = cmp.Or(l.RowsChanged, DefaultRowsChanged)
 	return l
 }

@@ -50,6 +50,7 @@ func TestOlderLeaderKeepsItsTimeLimit(t *testing.T) {
 		time.Sleep(2 * DefaultReadTime)
 		return true
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), twoRows)
@@ -64,6 +65,7 @@ func TestDefaultWriteTimeStaysWithinOtherLimits(t *testing.T) {
 	for _, limits := range []Limits{{ReadTime: 11 * time.Second}, {TransactionTime: 11 * time.Second}} {
 		f := newFixture(t, limits)
 		f.must(f.session(), "CREATE TABLE t AS SELECT zeroblob(4096 * 500)")
+
 		w, err := NewEngine(limits, nil).Database(f.path, f.log).workspace()
 		if err != nil {
 			t.Fatal(err)
@@ -71,6 +73,7 @@ func TestDefaultWriteTimeStaysWithinOtherLimits(t *testing.T) {
 		if end, _ := w.withWriteTime(t.Context()).Deadline(); time.Until(end) > 11*time.Second {
 			t.Errorf("%+v: %v", limits, time.Until(end))
 		}
+
 		w.close()
 	}
 }
@@ -78,15 +81,17 @@ func TestDefaultWriteTimeStaysWithinOtherLimits(t *testing.T) {
 func TestForwardedWriteIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
+
 	began := time.Now()
 	onCall(t, func() bool {
 		cancel()
 		return time.Since(began) < time.Minute
 	})
+
 	f := newFixture(t, Limits{})
 	far := f.node(&leader{replica: f.log, at: f.Database})()
 	if _, _, err := far.Run(ctx, Statement{SQL: "CREATE TABLE t AS SELECT " + busy}, &Rows{}); StateOf(err) != StateCanceled {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want SQLSTATE %v", err, StateCanceled)
 	}
 }
 
@@ -111,16 +116,19 @@ func TestCancellationOvertakesItsWrite(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
+
 		began := time.Now()
 		onCall(t, func() bool {
 			time.Sleep(time.Millisecond)
 			return time.Since(began) < 10*pollTime
 		})
+
 		f := newFixture(t, Limits{})
 		far := f.node(slowPath{&leader{replica: f.log, at: f.Database}, cancel, make(chan struct{}, 100)})()
+
 		_, _, err := far.Run(ctx, Statement{SQL: "CREATE TABLE t AS SELECT " + busy}, &Rows{})
 		if StateOf(err) != StateCanceled {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want SQLSTATE %v", err, StateCanceled)
 		}
 	})
 }
@@ -132,11 +140,14 @@ func TestEndlessInsertTimesOut(t *testing.T) {
 		time.Sleep(rowPages * pageTime * 9 / 10)
 		return true
 	})
+
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, Limits{EffectBytes: 1 << 30})
 		f.engine.SetSpool(t.TempDir(), nil)
-		s, began := f.session(), time.Now()
+		s := f.session()
+		began := time.Now()
 		f.must(s, "CREATE TABLE t (a, b); BEGIN")
+
 		_, err := run(s, numbers(12_000)+"INSERT INTO t SELECT pg_lastval(), zeroblob(?) FROM n", int64(rowPages*pageSize))
 		if took := time.Since(began); StateOf(err) != StateCanceled || took < 2*DefaultReadTime {
 			t.Errorf("after %v: %v", took, err)

@@ -14,12 +14,14 @@ var errLocked = fail(StateLocked, "try again",
 // lockForUpdate takes the database's write lock for at most [MaxHold], and moves the transaction to the
 // newest version. It implements FOR UPDATE and BEGIN IMMEDIATE for a private transaction.
 func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) error {
-	t, waiting := s.tx, ctx
+	t := s.tx
+	waiting := ctx
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		waiting, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
+
 	for t.unlock == nil {
 		asked := time.Now()
 		release, had := s.db.hold(waiting, MaxHold)
@@ -33,17 +35,22 @@ func (s *Session) lockForUpdate(ctx context.Context, timeout time.Duration) erro
 				"the statement was cancelled while it waited for the write lock")
 		}
 	}
+
 	if t.w == nil || t.rerun.abandoned {
 		return nil
 	}
+
 	w, err := s.db.workspace()
 	if err != nil {
 		return err
 	}
-	if changes := w.changes(); t.replay(ctx, w) {
+
+	changes := w.changes()
+	if t.replay(ctx, w) {
 		t.w, t.changes, w = w, changes, t.w
 		s.lastID = lib.Xsqlite3_last_insert_rowid(t.w.tls, t.w.db)
 	}
+
 	w.abandon()
 	return nil
 }

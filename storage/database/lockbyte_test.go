@@ -28,6 +28,7 @@ func (f *fixture) grown(pages uint32) {
 		if err := grow(file.path, pages); err != nil {
 			f.t.Fatal(err)
 		}
+
 		opened, err := OpenFile(file.path)
 		if err != nil {
 			f.t.Fatal(err)
@@ -42,6 +43,7 @@ func grow(path string, pages uint32) error {
 		return err
 	}
 	defer f.Close()
+
 	if _, err := f.WriteAt(binary.BigEndian.AppendUint32(nil, pages), headerPages); err != nil {
 		return err
 	}
@@ -58,11 +60,14 @@ func withLockBytePage(t *testing.T) func([]byte) []byte {
 		} else if e.Pages <= lockBytePage {
 			return effect
 		}
+
 		// The encoding is a format byte, the size, the number of patches, and the patches.
-		encoded, err := effect, error(nil)
+		encoded := effect
+		err = error(nil)
 		if encoded[0] != 1 {
 			encoded, err = zstd.DecodeTo([]byte{1}, encoded[1:])
 		}
+
 		_, sizeBytes := binary.Uvarint(encoded[1:])
 		count, countBytes := binary.Uvarint(encoded[1+sizeBytes:])
 		patches := encoded[1+sizeBytes+countBytes:]
@@ -70,6 +75,7 @@ func withLockBytePage(t *testing.T) func([]byte) []byte {
 		encoded = binary.AppendUvarint(append(encoded, patches...), lockBytePage)
 		empty := crc32.Checksum(make([]byte, pageSize), crc32.MakeTable(crc32.Castagnoli))
 		encoded = append(binary.BigEndian.AppendUint32(encoded, empty), 0)
+
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,6 +93,7 @@ func TestLockBytePage(t *testing.T) {
 		"at the beginning":      {lockBytePage - 2, nil},
 		"by an earlier release": {lockBytePage - 4, withLockBytePage(t)},
 	}
+
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, Limits{})
@@ -96,15 +103,18 @@ func TestLockBytePage(t *testing.T) {
 			f.must(s, "CREATE TABLE t (a)")
 			f.must(s, "INSERT INTO t VALUES (randomblob(40000))")
 			f.must(s, "INSERT INTO t VALUES (randomblob(40000))")
+
 			want := f.must(s, "SELECT group_concat(hex(a)) FROM t")[0][0]
 			for i, file := range f.log.files {
 				if file.pages <= lockBytePage {
 					t.Errorf("file %d has %d pages", i, file.pages)
 				}
+
 				c, err := openReader(file.path)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				var got string
 				if _, err := c.row("SELECT group_concat(hex(a)) FROM t", func(st *stmt) { got = st.text(0) }); err != nil || got != want {
 					t.Errorf("file %d: %v, %d octets", i, err, len(got))
@@ -121,6 +131,7 @@ func TestLargestDatabase(t *testing.T) {
 	f.grown(maxPages - 5)
 	s := f.session()
 	f.must(s, "CREATE TABLE t (a)")
+
 	_, err := run(s, "INSERT INTO t VALUES (zeroblob(40000))")
 	if StateOf(err) != StateFull || !strings.Contains(err.Error(), "16 GiB") {
 		t.Errorf("over the limit: %v", err)

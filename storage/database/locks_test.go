@@ -22,14 +22,17 @@ func startOutsider(t *testing.T, path string) (expect func(sql, want string)) {
 	cmd := need.CommandContext(t.Context(), t, "python3", "-c", outsider, path)
 	in, _ := cmd.StdinPipe()
 	out, _ := cmd.StdoutPipe()
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { cmd.Wait() })
+
 	lines := bufio.NewScanner(out)
 	return func(sql, want string) {
 		t.Helper()
-		if fmt.Fprintln(in, sql); !lines.Scan() || lines.Text() != want {
+		fmt.Fprintln(in, sql)
+		if !lines.Scan() || lines.Text() != want {
 			t.Fatalf("%s: %q, want %q", sql, lines.Text(), want)
 		}
 	}
@@ -44,6 +47,7 @@ func TestOtherProcessesReadButDoNotWrite(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.close()
+
 			run := func(statements ...string) {
 				for _, sql := range statements {
 					if err := c.exec(sql); err != nil {
@@ -51,6 +55,7 @@ func TestOtherProcessesReadButDoNotWrite(t *testing.T) {
 					}
 				}
 			}
+
 			run("PRAGMA journal_mode=WAL", "CREATE TABLE a (x)", "CREATE TABLE b AS SELECT 0 AS n")
 			expect := startOutsider(t, path)
 			const change, checkpoint = "UPDATE b SET n = n + 1", "PRAGMA wal_checkpoint(PASSIVE)"
@@ -61,6 +66,7 @@ func TestOtherProcessesReadButDoNotWrite(t *testing.T) {
 				expect("SELECT n FROM b", fmt.Sprintf("[(%d,)]", 2*i))
 				expect("COMMIT", "[]")
 				expect(change, "database is locked")
+
 				if i%3 == 0 {
 					run("PRAGMA wal_checkpoint(TRUNCATE)")
 				}

@@ -31,19 +31,23 @@ func (c *conn) prepareWithMail(sql string, flags uint32) (*stmt, string, error) 
 	} else if c.mailView == nil || mailview.Missing(err) == "" {
 		return st, rest, err
 	}
+
 	if n := c.nesting; n.current != nil && (c.combining == nil || n.current != n.outermost ||
 		!sqlfunc.RunsSteps(n.outermost.source())) {
 		return nil, "", Translated(mailview.ErrStored)
 	}
+
 	m := &mailTables{depth: cptr.At[lib.Tsqlite3](c.db).FnVdbeExec}
 	m.tableSet = tableSet{c, c.mailView(sql, m.viewer), lib.SQLITE_VTAB_DIRECTONLY}
 	for m.handle = tableSets.Add(&m.tableSet); m.register(mailview.Missing(err)); {
 		st, rest, err = c.prepare(sql, flags)
 	}
+
 	if err != nil {
 		m.close()
 		return nil, "", err
 	}
+
 	st.mail, m.reader, c.authorizer.volatile = m, st, true
 	return st, rest, nil
 }
@@ -55,6 +59,7 @@ func (m *mailTables) register(name string) bool {
 	if i < 0 || slices.ContainsFunc(m.named, matches) {
 		return false
 	}
+
 	m.named = append(m.named, m.tables[i])
 	return m.c.setModule(name, eponymousModule, m.handle) == nil
 }
@@ -73,6 +78,7 @@ func (m *mailTables) close() {
 	if m == nil {
 		return
 	}
+
 	for _, t := range m.named {
 		_ = m.c.setModule(t.Name, 0, 0) // removing allocates nothing, so it cannot fail
 		t.Done()

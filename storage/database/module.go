@@ -51,6 +51,7 @@ func newModule(create uintptr) uintptr {
 func (c *conn) setModule(name string, module, set uintptr) error {
 	text := c.tls.Alloc(len(name) + 1)
 	defer c.tls.Free(len(name) + 1)
+
 	copy(libc.GoBytes(text, len(name)+1), name+"\x00")
 	if rc := lib.Xsqlite3_create_module_v2(c.tls, c.db, text, module, set, 0); rc != lib.SQLITE_OK {
 		return c.failure(rc)
@@ -69,6 +70,7 @@ func connectTable(tls *libc.TLS, db, aux uintptr, argc int32, argv, into, _ uint
 	if set == nil || argc < 3 {
 		return lib.SQLITE_ERROR
 	}
+
 	name := libc.GoString(*cptr.At[uintptr](argv + 2*unsafe.Sizeof(argv)))
 	for i := range set.tables {
 		if t := &set.tables[i]; strings.EqualFold(t.Name, name) {
@@ -84,16 +86,19 @@ func (s *tableSet) connect(tls *libc.TLS, db uintptr, t *Table, into uintptr) in
 		return lib.SQLITE_NOMEM
 	}
 	defer libc.Xfree(tls, declaration)
+
 	if rc := lib.Xsqlite3_declare_vtab(tls, db, declaration); rc != lib.SQLITE_OK {
 		return rc
 	}
 	if rc := lib.Xsqlite3_vtab_config(tls, db, s.trust, 0); rc != lib.SQLITE_OK {
 		return rc
 	}
+
 	pointer := libc.Xcalloc(tls, 1, libc.Tsize_t(unsafe.Sizeof(tableHead{})))
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
+
 	cptr.At[tableHead](pointer).id = connecteds.Add(&connected{set: s, table: t})
 	*cptr.At[uintptr](into) = pointer
 	return lib.SQLITE_OK
@@ -131,7 +136,9 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 	info := cptr.At[lib.Tsqlite3_index_info](infoPointer)
 	q := TableQuery{used: info.FcolUsed}
 	rows, unkeyed := tableSize, 1.0
-	missing, joins := 0, 0.0
+	missing := 0
+	joins := 0.0
+
 	for i, c := range t.table.Columns {
 		if c.Argument {
 			missing++
@@ -139,12 +146,14 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 			q.used |= 1 << *c.LowerOf
 		}
 	}
+
 	for i := range int(info.FnConstraint) {
 		c := cptr.At[lib.Tsqlite3_index_constraint](info.FaConstraint + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint{}))
 		op, fits := tableOps[c.Fop]
 		if c.FiColumn < 0 || !fits {
 			continue
 		}
+
 		column := t.table.Columns[c.FiColumn]
 		if column.Argument && c.Fusable == 0 && op == OpEqual {
 			return lib.SQLITE_CONSTRAINT // another join order supplies the argument
@@ -152,6 +161,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		if c.Fusable == 0 {
 			continue
 		}
+
 		switch op, fits = passedAs(tls, infoPointer, int32(i), column, op); {
 		case !fits:
 			continue
@@ -164,6 +174,7 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		default:
 			rows *= rangeKeeps
 		}
+
 		q.Constraints = append(q.Constraints, Constraint{Column: int(c.FiColumn), Op: op})
 		if column.LowerOf != nil {
 			q.Constraints[len(q.Constraints)-1] = Constraint{Column: *column.LowerOf, Op: OpEqualFold}
@@ -171,33 +182,42 @@ func bestIndex(tls *libc.TLS, pointer, infoPointer uintptr) int32 {
 		if (op == OpEqual || op == OpEqualFold) && sqliteos.Joins(infoPointer, c) {
 			joins++
 		}
+
 		cptr.At[lib.Tsqlite3_index_constraint_usage](info.FaConstraintUsage + uintptr(i)*unsafe.Sizeof(lib.Tsqlite3_index_constraint_usage{})).FargvIndex = int32(len(q.Constraints))
 	}
+
 	if missing > 0 {
 		rows = 0 // without its arguments the table is empty
 	}
+
 	if t.table.Hashes && rows > hashCost && joins > 0 {
 		rows, unkeyed = hashCost/joins, unkeyedKeeps
 	} else if t.table.Hashes && rows > hashCost { // if it seemed small, SQLite would risk a product
 		rows, unkeyed = tableSize, 1
 	}
+
 	if sorts(tls, infoPointer, t.table, q) {
 		info.FidxNum = sortedPlan
 		info.ForderByConsumed = 1
 	}
+
 	text := q.text()
 	copied := lib.Xsqlite3_malloc(tls, int32(len(text)+1))
 	if copied == 0 {
 		return lib.SQLITE_NOMEM
 	}
+
 	copy(libc.GoBytes(copied, len(text)+1), text+"\x00")
-	info.FidxStr, info.FneedToFreeIdxStr = copied, 1
+	info.FidxStr = copied
+	info.FneedToFreeIdxStr = 1
 	info.FestimatedRows = lib.Tsqlite3_int64(max(rows*unkeyed, 1))
+
 	if unkeyed < 1 && t.table.Large {
 		rows *= unkeyedCostLarge
 	} else if unkeyed < 1 {
 		rows *= unkeyedCost
 	}
+
 	info.FestimatedCost = max(rows, 1)
 	return lib.SQLITE_OK
 }
@@ -213,6 +233,7 @@ func sorts(tls *libc.TLS, infoPointer uintptr, t *Table, q TableQuery) bool {
 	if info.FnOrderBy != 1 || len(q.Constraints) > 0 || lib.Xsqlite3_vtab_distinct(tls, infoPointer) > groupBy {
 		return false
 	}
+
 	by := cptr.At[lib.Tsqlite3_index_orderby](info.FaOrderBy)
 	return by.Fdesc == 0 && by.FiColumn >= 0 && t.Columns[by.FiColumn].Sortable &&
 		q.used == 1<<by.FiColumn && sqliteos.Alone(infoPointer)
@@ -224,6 +245,7 @@ func passedAs(tls *libc.TLS, info uintptr, i int32, column TableColumn, op Op) (
 	if name := lib.Xsqlite3_vtab_collation(tls, info, i); name != 0 {
 		collation = strings.ToUpper(libc.GoString(name))
 	}
+
 	switch {
 	case op == OpLike || op == OpGlob:
 		return op, column.Searchable
@@ -245,6 +267,7 @@ func openScan(tls *libc.TLS, table, into uintptr) int32 {
 	if pointer == 0 {
 		return lib.SQLITE_NOMEM
 	}
+
 	s := &scan{at: connecteds.Of(cptr.At[tableHead](table).id)}
 	s.pinner.Pin(s)
 	head := cptr.At[cursorHead](pointer)
@@ -267,27 +290,35 @@ func filterScan(tls *libc.TLS, cursor uintptr, plan int32, text uintptr, argc in
 	s := scanOf(cursor)
 	q := queryOf(libc.GoString(text))
 	q.Sorted = plan == sortedPlan
+
 	for i := range min(len(q.Constraints), int(argc)) {
 		c, value := &q.Constraints[i], *cptr.At[uintptr](argv + uintptr(i)*unsafe.Sizeof(argv))
 		if c.Op != OpIn {
 			c.Value = cvalue.Copy(tls, value)
 			continue
 		}
+
 		var rc int32
 		if c.Value, rc = cvalue.CopyList(tls, value); rc != lib.SQLITE_DONE {
 			return rc
 		}
 	}
-	s.rows, s.end, s.row = nil, true, 0
+
+	s.rows = nil
+	s.end = true
+	s.row = 0
+
 	for i, c := range s.at.table.Columns {
 		if _, given := q.Equal(i); c.Argument && !given {
 			return lib.SQLITE_OK
 		}
 	}
+
 	rows, err := s.at.table.Rows(s.at.set.context(), q)
 	if err != nil {
 		return s.at.set.failed(err)
 	}
+
 	s.rows = rows
 	return s.next()
 }
@@ -297,6 +328,7 @@ func (s *scan) next() int32 {
 	if err != nil {
 		return s.at.set.failed(err)
 	}
+
 	s.end = !more
 	s.row++
 	return lib.SQLITE_OK

@@ -75,12 +75,15 @@ func (n *nesting) clear() {
 func (s *stmt) step() (row bool, err error) {
 	n := &s.c.nesting
 	outer := n.current
-	if n.current = s; outer == nil {
+	n.current = s
+
+	if outer == nil {
 		n.outermost = s
 	}
 	if row, err = s.advance(); s.firing != nil && !row {
 		row, err = s.finishFiring(outer, err)
 	}
+
 	n.current = outer
 	if r := s.c.invocation.report; err != nil && outer == nil && r != nil && r.Notices != nil {
 		noticed := *asError(s.c.context(), err)
@@ -96,14 +99,17 @@ func (c *conn) nestedStatement(sql string) (*stmt, error) {
 		n.clear()
 		n.stamp = stamp
 	}
+
 	if st := n.idle[sql]; st != nil {
 		delete(n.idle, sql)
 		return st, nil
 	}
+
 	if c.authorizer != nil { // a client may run it later
 		defer func(was bool) { c.authorizer.internal = was }(c.authorizer.internal)
 		c.authorizer.internal = false
 	}
+
 	st, _, err := c.prepareWithMail(sql, 0)
 	if e, ok := err.(*sqliteError); ok {
 		e.offset = -1 // the client has not written this text
@@ -114,7 +120,8 @@ func (c *conn) nestedStatement(sql string) (*stmt, error) {
 func (c *conn) putBack(sql string, st *stmt) {
 	keep := c.nesting.idle[sql] == nil && c.nesting.stamp == c.SchemaStamp() &&
 		len(sql) <= idleText && st.mail == nil
-	if st.free(keep); keep {
+	st.free(keep)
+	if keep {
 		c.nesting.idle[sql] = st
 	}
 }

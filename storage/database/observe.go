@@ -210,7 +210,8 @@ func (v *observer) counter(read func() (sqlfunc.Counter, error)) (c sqlfunc.Coun
 	case len(v.counters) == 0:
 		err = errReadChanged
 	default:
-		c, v.counters = v.counters[0], v.counters[1:]
+		c = v.counters[0]
+		v.counters = v.counters[1:]
 	}
 
 	if v.records() {
@@ -224,7 +225,8 @@ func (v *observer) clock(now Value) Value {
 	if v.records() {
 		v.times = append(v.times, now)
 	} else if v.inTrial() && len(v.times) > 0 {
-		now, v.times = v.times[0], v.times[1:]
+		now = v.times[0]
+		v.times = v.times[1:]
 	}
 	return now
 }

@@ -26,10 +26,12 @@ func (s *stmt) refreshStatistics(nested bool) {
 		!c.hasTable(sqlfunc.CounterTable) {
 		return
 	}
+
 	was := c.authorizer.internal
 	c.authorizer.internal = true
 	changed := c.statistics.Refresh(&s.usage)
 	c.authorizer.internal = was
+
 	if changed {
 		c.expireStatements()
 	}
@@ -53,10 +55,12 @@ func (c *conn) improved(st *stmt) *stmt {
 	if c.tableSet == 0 || st.mail != nil || !st.info.ReadOnly {
 		return st
 	}
+
 	sql := planner.RewriteNative(st.source(), tableSets.Of(c.tableSet).describe)
 	if sql == st.source() {
 		return st
 	}
+
 	faster, _, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 	if err != nil { // it exceeds a limit
 		return st
@@ -65,6 +69,7 @@ func (c *conn) improved(st *stmt) *stmt {
 		faster.finalize()
 		return st
 	}
+
 	st.finalize()
 	return faster
 }
@@ -75,6 +80,7 @@ func (s *tableSet) describe(n *syntax.Name) *schema.Table {
 	if i < 0 {
 		return nil
 	}
+
 	t := &schema.Table{Object: schema.Object{Kind: mailview.Schema, Name: n.Name}}
 	for _, c := range s.tables[i].Columns {
 		if c.Argument { // another table may supply it

@@ -26,6 +26,7 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 		t.shared.close()
 		t.shared = nil
 	}
+
 	if in.Lock && t.unlock == nil && t.may >= PrivilegeWrite {
 		if err = s.lockForUpdate(ctx, in.Patience); err == errLocked {
 			return out, "", err
@@ -36,6 +37,7 @@ func (s *Session) runPrivate(ctx context.Context, in Statement, sink Sink) (out 
 			err = s.appendAgain(ctx)
 		}
 	}
+
 	if err == nil {
 		if out, rest, err = s.statement(ctx, in, sink); err != nil || s.tx != t {
 			return out, rest, err
@@ -56,20 +58,24 @@ func (s *Session) enter(ctx context.Context) error {
 			return err
 		}
 	}
+
 	select {
 	case s.db.engine.transactions <- struct{}{}:
 	default:
 		return fail("53300", "try again later", "too many transactions are open on this node")
 	}
+
 	if s.lost > 0 && s.tx.unlock == nil {
 		s.tx.unlock, _ = s.db.hold(ctx, s.lost)
 	}
+
 	s.tx.begun = time.Now()
 	w, err := s.db.workspace()
 	if err != nil {
 		<-s.db.engine.transactions
 		return err
 	}
+
 	s.tx.w = w
 	if err := w.rebase(); err != nil {
 		return clientError(ctx, err)
@@ -77,9 +83,12 @@ func (s *Session) enter(ctx context.Context) error {
 	if err := w.execInternal("BEGIN"); err != nil {
 		return clientError(ctx, err)
 	}
-	if s.tx.changes = w.changes(); len(s.tx.rerun.statements) == 0 {
+
+	s.tx.changes = w.changes()
+	if len(s.tx.rerun.statements) == 0 {
 		s.tx.lastID = s.lastID
 	}
+
 	w.setLastID(s.lastID)
 	return nil
 }
@@ -99,6 +108,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 		return out, "", clientError(ctx, w.explain(err))
 	}
 	defer undo()
+
 	st, rest, kept, err := w.clientStatement(in.SQL)
 	if err != nil {
 		return out, "", clientError(ctx, w.explain(err))
@@ -110,27 +120,34 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 		st.free(kept)
 		return out, "", errSeveral
 	}
-	out.Kind, out.Text = st.info, in.SQL[:len(in.SQL)-len(rest)]
+
+	out.Kind = st.info
+	out.Text = in.SQL[:len(in.SQL)-len(rest)]
 	if st.info.Transaction != "" {
 		st.free(kept)
 		err := s.finish(ctx, st.info.Transaction)
 		return out, rest, err
 	}
 	defer st.free(kept)
+
 	if err := st.permitted(s.tx.may); err != nil {
 		return out, "", err
 	}
 	if err := st.fill(in, s.tx.may); err != nil {
 		return out, "", clientError(ctx, err)
 	}
+
 	ctx, cancel := s.db.withTimeout(w.withStatementTime(ctx), time.Until(s.tx.until))
 	defer cancel()
+
 	text, seen, began := out.Text, newAnswer(sink), time.Now()
 	out, err = w.executeTallied(ctx, in, st, seen, s.db.engine.Limits.ResultBytes)
 	out.Text = text
+
 	if err == nil && !st.info.ReadOnly {
 		s.lastID = lib.Xsqlite3_last_insert_rowid(w.tls, w.db)
 	}
+
 	switch st.info.Savepoint {
 	case "":
 		s.tx.rerun.add(in, out, seen, time.Since(began))
@@ -139,6 +156,7 @@ func (s *Session) statement(ctx context.Context, in Statement, sink Sink) (out O
 	default:
 		s.tx.rerun.mark(text)
 	}
+
 	return out, rest, clientError(ctx, w.explain(causeOf(err)))
 }
 
@@ -157,14 +175,17 @@ func (s *Session) runAppending(ctx context.Context, in Statement, sink Sink) (
 		t.rerun.size+sizeOf(in.Args)+int64(len(in.SQL)) > rerunBytes/2 {
 		return out, false, nil
 	}
+
 	if t.shared == nil {
 		t.shared = s.db.newStepClient(t.may, s.lastID, t.until)
 		t.shared.appending, t.begun, t.lastID = true, time.Now(), s.lastID
 	}
+
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	if state := StateOf(err); state == stateContended || state == StateConflict {
 		return out, false, nil
 	}
+
 	if r.Inserted != nil {
 		t.rerun.add(*r.Inserted, Outcome{Text: r.Inserted.SQL, Changed: 1}, newAnswer(nil), 0)
 		s.lastID = t.shared.lastID
@@ -184,15 +205,18 @@ func (t *transaction) commitShared(ctx context.Context) error {
 
 // appendAgain inserts the rows that the transaction has appended on its private workspace.
 func (s *Session) appendAgain(ctx context.Context) error {
-	t, lastID := s.tx, s.lastID
+	t := s.tx
+	lastID := s.lastID
 	if t.rerun.abandoned {
 		return errSerialization
 	}
+
 	for _, in := range t.rerun.statements {
 		if _, err := t.w.statement(ctx, in, t.may, rowFunc(nil)); err != nil {
 			return cmp.Or(ctx.Err(), error(errSerialization))
 		}
 	}
+
 	t.w.setLastID(lastID)
 	return nil
 }

@@ -64,32 +64,39 @@ func (s *Session) runCommitted(ctx context.Context, in Statement, sink Sink) (
 		}
 		return Outcome{Kind: StatementKind{Transaction: how}, Text: in.SQL}, "", s.finish(ctx, how)
 	}
+
 	if in.Locking&sqlfunc.Weak != 0 && t.may < PrivilegeWrite { // a reader may ask for it, but holds nobody up
 		return Outcome{Kind: StatementKind{ReadOnly: true}, Text: in.SQL}, "", nil
 	}
+
 	if s.Linearizable || t.shared == nil && in.Snapshot {
 		if err := s.catchUp(ctx, in.Arrival); err != nil {
 			return out, "", err
 		}
 	}
+
 	if t.shared == nil && !in.Snapshot && !in.migrates(t.may) && !in.skipsReader(t.may) {
 		if !s.Linearizable && in.readsLocally() {
 			if err := s.catchUp(ctx, in.Arrival); err != nil {
 				return out, "", err
 			}
 		}
+
 		out, rest, writes, err := s.runReading(ctx, in, t.may, sink)
 		if err != nil || !writes {
 			return out, rest, err
 		}
 	}
+
 	if t.shared == nil {
 		s.share(in)
 	}
+
 	in.Following = s.sendable(ctx, in.Following)
 	r, err := t.shared.run(ctx, stepRun, in, sink)
 	s.lastID = t.shared.lastID
 	t.noSavepoint = r.NoSavepoint
+
 	if err != nil && t.serializable && StateOf(err) == StateConflict {
 		s.lost = time.Since(t.begun)
 	}

@@ -24,6 +24,7 @@ func Redefinition(edits []schema.Edit) Statement {
 	}) {
 		name = schema.TemporaryPrefix + "redefined"
 	}
+
 	return Statement{Edits: edits,
 		SQL: "CREATE TABLE " + name + " AS SELECT " + builtin.Prefix + "fail('XX000', 'no edits')"}
 }
@@ -33,25 +34,31 @@ func Redefinition(edits []schema.Edit) Statement {
 func (w *workspace) redefine(ctx context.Context, st *stmt) (Outcome, error) {
 	w.authorizer.internal = true
 	defer func() { w.authorizer.internal = false }()
+
 	rows, changes, err := w.findEdited(st.edits)
 	if err != nil || !changes {
 		return Outcome{Kind: st.info}, clientError(ctx, err)
 	}
+
 	w.endCapture()
 	if err := w.script("SAVEPOINT redefine"); err != nil {
 		return Outcome{}, clientError(ctx, err)
 	}
+
 	if err = w.writeEdits(rows, st.edits); err == nil {
 		// Real DDL loads the schema, gives it a new version, and makes a rollback discard it.
 		err = w.script("CREATE VIEW trivet_redefined AS SELECT 1; DROP VIEW trivet_redefined")
 	}
+
 	for _, e := range st.edits {
 		delete(w.authorizer.untouched, e.Table)
 		err = cmp.Or(err, w.checkIndexes(e.Table))
 	}
+
 	if err == nil {
 		return Outcome{Kind: st.info}, clientError(ctx, w.script("RELEASE redefine"))
 	}
+
 	if s, ok := err.(*sqliteError); ok && s.primary() == lib.SQLITE_CORRUPT {
 		err = fail(StateUnsupported, "", "SQLite cannot use the new definition: %s", s.message)
 	}
@@ -86,6 +93,7 @@ func (w *workspace) writeEdits(rows []int64, edits []schema.Edit) (err error) {
 		err = cmp.Or(err, w.script("PRAGMA writable_schema = RESET"))
 		w.configure(lib.SQLITE_DBCONFIG_DEFENSIVE, 1)
 	}()
+
 	for i := 0; err == nil && i < len(edits); i++ {
 		e := edits[i]
 		err = w.exec("UPDATE sqlite_schema SET name = ?, tbl_name = ?, sql = nullif(?, '') "+
@@ -117,6 +125,7 @@ func (w *workspace) flush() error {
 	if rc == lib.SQLITE_OK {
 		return nil
 	}
+
 	if w.execInternal("ROLLBACK") != nil {
 		w.tainted = true
 	}
@@ -130,6 +139,7 @@ func (c *conn) script(sql string) error {
 		return err
 	}
 	defer libc.Xfree(c.tls, text)
+
 	if rc := lib.Xsqlite3_exec(c.tls, c.db, text, 0, 0, 0); rc != lib.SQLITE_OK {
 		return c.failure(rc)
 	}

@@ -107,7 +107,8 @@ func kept(v Value) Value {
 // committed since the transaction began. The commit would then conflict, so the transaction is
 // rerun at once and shares a log entry with the other writers.
 func (t *transaction) tryLock(ctx context.Context) (release func(), err error) {
-	d, release := t.w.d, func() {}
+	d := t.w.d
+	release = func() {}
 	switch {
 	case !t.w.writing():
 		return release, nil
@@ -212,6 +213,7 @@ func (a *answer) Columns(columns []Column) error {
 		a.text('n', c.Name)
 		a.text('d', c.Declared)
 	}
+
 	if a.to == nil {
 		return nil
 	}
@@ -223,6 +225,7 @@ func (a *answer) Row(row []Value) error {
 	for _, v := range row {
 		a.value(v)
 	}
+
 	if a.to == nil {
 		return nil
 	}

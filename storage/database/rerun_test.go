@@ -35,6 +35,7 @@ func TestOthersDuringTransaction(t *testing.T) {
 		{"too many statements", strings.Repeat("INSERT INTO note VALUES (2, 'y');", rerunStatements+1), "INSERT INTO note VALUES (1, 'x')", StateConflict, "1 5, 2 5"},
 		{"as many as may be", strings.Repeat("INSERT INTO note VALUES (2, 'y');", rerunStatements), "INSERT INTO note VALUES (1, 'x')", "", "1 5, 2 5"},
 	}
+
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			f := newFixture(t, Limits{})
@@ -43,17 +44,20 @@ func TestOthersDuringTransaction(t *testing.T) {
 			f.must(a, "BEGIN")
 			f.must(a, test.statements)
 			f.must(b, test.others)
+
 			_, err := run(a, "COMMIT")
 			if err == nil && test.want != "" || err != nil && StateOf(err) != test.want {
 				t.Errorf("COMMIT: %v", err)
 			}
 			if a.Status() != TxIdle {
-				t.Errorf("status %c", a.Status())
+				t.Errorf("status %c, want %v", a.Status(), TxIdle)
 			}
+
 			var rows []string
 			for _, row := range f.must(b, "SELECT id, n FROM stock ORDER BY id") {
 				rows = append(rows, strings.Trim(fmt.Sprint(row), "[]"))
 			}
+
 			if got := strings.Join(rows, ", "); got != test.rows {
 				t.Errorf("%s, not %s", got, test.rows)
 			}
@@ -68,13 +72,16 @@ func TestRowidAfterRerun(t *testing.T) {
 	a, b := f.session(), f.session()
 	f.must(a, "CREATE TABLE t (id INTEGER PRIMARY KEY, v)")
 	f.must(a, "BEGIN")
+
 	octets := []byte("mine")
 	if _, _, err := a.Run(t.Context(), Statement{SQL: "INSERT INTO t (v) VALUES (:v)", Named: map[string]Value{"v": octets}}, &Rows{}); err != nil {
 		t.Fatal(err)
 	}
+
 	copy(octets, "gone") // a caller may use them again
 	f.must(b, "INSERT INTO t (v) VALUES ('other')")
 	f.must(a, "COMMIT")
+
 	if got := f.must(a, "SELECT last_insert_rowid(), CAST(v AS TEXT) FROM t WHERE id = 2"); fmt.Sprint(got) != "[[2 mine]]" {
 		t.Errorf("%v", got)
 	}
@@ -87,6 +94,7 @@ func TestTransactionsOnTwoNodes(t *testing.T) {
 	host := &leader{replica: f.log, at: f.Database}
 	follower := NewEngine(Limits{}, nil).Database(f.log.files[1].Path(), host)
 	t.Cleanup(follower.Close)
+
 	f.must(f.session(), "CREATE TABLE n (id INTEGER PRIMARY KEY, i); INSERT INTO n VALUES (0, 0), (1, 0), (2, 0), (3, 0)")
 	var all sync.WaitGroup
 	const each = 25
@@ -94,6 +102,7 @@ func TestTransactionsOnTwoNodes(t *testing.T) {
 		s := []*Database{f.Database, follower}[i%2].NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
 		all.Go(func() {
 			defer s.Close()
+
 			for k := range each {
 				for _, st := range []Statement{{SQL: "BEGIN"}, {SQL: "SELECT i FROM n WHERE id = ?", Args: []Value{int64(i)}},
 					{SQL: "UPDATE n SET i = ? WHERE id = ?", Args: []Value{int64(k + 1), int64(i)}}, {SQL: "COMMIT"}} {
@@ -105,6 +114,7 @@ func TestTransactionsOnTwoNodes(t *testing.T) {
 			}
 		})
 	}
+
 	all.Wait()
 	if got := f.must(f.session(), "SELECT min(i), max(i) FROM n"); fmt.Sprint(got) != fmt.Sprintf("[[%d %d]]", each, each) {
 		t.Errorf("%v", got)

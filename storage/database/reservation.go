@@ -67,7 +67,9 @@ func (r *Reservation) Release() {
 	if r.conn != nil {
 		sqliteos.Unmeter(r.conn)
 	}
-	if r.heap.grow(-r.heap.held); r.share > 0 {
+
+	r.heap.grow(-r.heap.held)
+	if r.share > 0 {
 		longTexts.Release(r.share)
 	}
 	*r = Reservation{}
@@ -87,22 +89,26 @@ func (h *heap) during(ctx context.Context, bytes int64, f func()) error {
 		if h.held+bytes > maxHeap+h.extra {
 			return errHeap
 		}
+
 		if until, ok := ctx.Deadline(); ok { // a statement's context has no timer
 			waiting, cancel := context.WithDeadline(context.WithoutCancel(ctx), until)
 			defer cancel()
 			defer context.AfterFunc(ctx, cancel)()
 			ctx = waiting
 		}
+
 		share := min(bytes, sharedHeap/2)
 		if largeCalls.Acquire(ctx, share) != nil {
 			return errSharedHeap
 		}
 		defer largeCalls.Release(share)
 	}
+
 	if err := h.take(bytes); err != nil {
 		return err
 	}
 	defer h.grow(-bytes)
+
 	f()
 	return nil
 }

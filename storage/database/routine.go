@@ -58,7 +58,8 @@ func (s *stmt) triggers() *plpgsql.Firing {
 // of Combine wait for the statement that called it, which is outer.
 func (s *stmt) finishFiring(outer *stmt, err error) (row bool, _ error) {
 	for err == nil {
-		if s.firing.Changed += lib.Xsqlite3_changes64(s.c.tls, s.c.db); !s.firing.Again() {
+		s.firing.Changed += lib.Xsqlite3_changes64(s.c.tls, s.c.db)
+		if !s.firing.Again() {
 			break
 		}
 		if row, err = s.advance(); row {
@@ -66,11 +67,13 @@ func (s *stmt) finishFiring(outer *stmt, err error) (row bool, _ error) {
 		}
 	}
 	defer s.dropFiring()
+
 	if k := s.c.combining; k != nil && k.caller == outer {
 		outer.triggers().Adopt(s.firing)
 	} else if err == nil {
 		err = Translated(s.firing.Finish())
 	}
+
 	// The triggers' statements have overwritten the count, which also lacks the rows of a view.
 	db := cptr.At[lib.Tsqlite3](s.c.db)
 	db.FnChange = s.firing.Changed + s.firing.Replaced
@@ -94,21 +97,25 @@ func (h *routineHost) Env() (_ bind.Env, err error) {
 		}
 		v.refreshed = true
 	}
+
 	if stamp := h.c.SchemaStamp(); h.env.Schema == nil || stamp != h.stamp ||
 		h.env.Schema.Temporary != v.Context().Temporary {
-		h.env.Dialect, h.stamp = pgsql.PostgreSQL, stamp
+		h.env.Dialect = pgsql.PostgreSQL
+		h.stamp = stamp
 		if h.env.Schema, err = schema.Open(h.read); err != nil {
 			h.env.Schema = nil
 			return h.env, err
 		}
 		h.env.Schema.Temporary = v.Context().Temporary
 	}
+
 	if name, _ := sqlfunc.Setting(v, "timezone"); name != h.zone {
 		if h.env.Zone, err = types.NamedZone(name); h.env.Zone == time.UTC {
 			h.env.Zone = nil
 		}
 		h.zone = name
 	}
+
 	h.env.Schema = sqlfunc.OnPath(v, h.env.Schema)
 	return h.env, err
 }
@@ -155,6 +162,7 @@ func (h *routineHost) Undoable(f func() error) error {
 	if h.c.nesting.outermost.info.ReadOnly {
 		return f()
 	}
+
 	var failure error
 	h.block = func() error {
 		restore := h.c.invocation.Report().Mark()
@@ -163,9 +171,12 @@ func (h *routineHost) Undoable(f func() error) error {
 		}
 		return failure
 	}
+
 	_, err := h.c.invocation.Query("INSERT INTO "+routine.BlockTable+" SELECT NULL WHERE "+
 		builtin.Prefix+blockFunction+"()", nil, nil)
-	if h.block = nil; err != nil && !h.c.inTransaction() && StateOf(failure) != StateCanceled {
+	h.block = nil
+
+	if err != nil && !h.c.inTransaction() && StateOf(failure) != StateCanceled {
 		return fail(StateAborted, "", "the transaction was rolled back: %v", err)
 	}
 	return cmp.Or(failure, err)

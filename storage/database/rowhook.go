@@ -50,14 +50,19 @@ func noteRow(tls *libc.TLS, handle, db uintptr, op int32, schema, table uintptr,
 	if name := libc.GoBytes(table, int(libc.Xstrlen(tls, table))); string(name) != c.table {
 		c.table = string(name)
 	}
+
 	c.noteGuarded(op, newID)
 	c.tallyRow(op, oldID, newID)
-	if c.observeRow(op, oldID, newID); c.changed != nil {
+	c.observeRow(op, oldID, newID)
+
+	if c.changed != nil {
 		c.changed[rowEvent{c.table, rowVerbs[op]}]++
 	}
+
 	if !c.recording || c.maintainsIndex() {
 		return
 	}
+
 	c.observer.noteChange(c, op)
 	c.recordRow(op, oldID, newID)
 }
@@ -141,30 +146,39 @@ const plainStatements = 256
 // Query implements [writeset.Database]. It changes SQLite's flags directly, because the functions
 // for that expire all prepared statements.
 func (c *conn) Query(sql string, row func([]Value), args ...Value) error {
-	db, authorizer, cause := cptr.At[lib.Tsqlite3](c.db), *c.authorizer, c.cause
+	db := cptr.At[lib.Tsqlite3](c.db)
+	authorizer := *c.authorizer
+	cause := c.cause
 	const enforcing = lib.SQLITE_ForeignKeys | lib.SQLITE_EnableTrigger
-	enforced, lastID, changes := db.Fflags&enforcing, db.FlastRowid, db.FnChange
+	enforced := db.Fflags & enforcing
+	lastID := db.FlastRowid
+	changes := db.FnChange
 	db.Fflags = db.Fflags&^enforcing | lib.SQLITE_IgnoreChecks
 	defer func() {
 		db.Fflags = db.Fflags&^lib.SQLITE_IgnoreChecks | enforced
 		db.FlastRowid, db.FnChange, *c.authorizer, c.cause = lastID, changes, authorizer, cause
 	}()
+
 	st, err := c.plainStatement(sql)
 	if err != nil {
 		return err
 	}
 	defer st.free(true)
+
 	if err := st.bindAll(args); err != nil {
 		return err
 	}
+
 	for {
 		if more, err := st.step(); !more {
 			return err
 		}
+
 		values := make([]Value, st.width())
 		for i := range values {
 			values[i] = st.value(i)
 		}
+
 		if row != nil {
 			row(values)
 		}
@@ -176,9 +190,11 @@ func (c *conn) plainStatement(sql string) (*stmt, error) {
 	if st := c.plain[sql]; st != nil {
 		return st, nil
 	}
+
 	if c.plain == nil || len(c.plain) >= plainStatements {
 		c.dropPlain()
 	}
+
 	st, _, err := c.prepare(sql, lib.SQLITE_PREPARE_PERSISTENT)
 	if err == nil {
 		c.plain[sql] = st
@@ -196,6 +212,7 @@ func (c *conn) dropPlain() {
 			st.finalize()
 		}
 	}
+
 	c.plain = running
 }
 
@@ -215,7 +232,8 @@ func (c *conn) Violations() [2]int64 {
 // SetViolations implements [writeset.Database].
 func (c *conn) SetViolations(counts [2]int64) {
 	db := cptr.At[lib.Tsqlite3](c.db)
-	db.FnDeferredCons, db.FnDeferredImmCons = counts[0], counts[1]
+	db.FnDeferredCons = counts[0]
+	db.FnDeferredImmCons = counts[1]
 }
 
 // DeferredKeys implements [writeset.Database].
@@ -229,6 +247,7 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 			return nil, err
 		}
 	}
+
 	st := writeset.Statement{Locking: in.Locking, Replay: func() writeset.Replay { return replayOf(in, may) }}
 	if in.redefines() {
 		rewrites := func(e schema.Edit) bool { return e.SQL != "" || e.NewName != "" }
@@ -239,15 +258,18 @@ func (w *workspace) change(in Statement, may Privilege) (done func() writeset.St
 		w.forget(in.SQL) // so that the authorizer sees it
 		w.authorizer.reads = map[string]bool{}
 	}
+
 	w.authorizer.volatile = false
 	version := w.schemaVersion()
 	return func() writeset.Statement {
 		for table := range w.authorizer.reads {
 			st.Reads = append(st.Reads, table)
 		}
+
 		for _, e := range in.Edits {
 			st.Reads = append(st.Reads, e.Table)
 		}
+
 		w.authorizer.reads = nil
 		st.Redefined = w.schemaVersion() != version || in.Edits != nil || in.Rebuild || in.verb() == "PRAGMA"
 		return st
@@ -267,7 +289,9 @@ func (in Statement) redefines() bool {
 // replayOf returns a function that runs a statement again, on whichever schema version.
 func replayOf(in Statement, may Privilege) writeset.Replay {
 	in = in.clone()
-	in.Schema, in.MaxChange = nil, 0
+	in.Schema = nil
+	in.MaxChange = 0
+
 	return func(on writeset.Database) error {
 		w := on.(*workspace)
 		ctx, cancel := w.d.withTimeout(context.Background(), w.d.engine.Limits.TransactionTime)

@@ -15,6 +15,7 @@ func TestWrittenIndexEntriesSurvive(t *testing.T) {
 		if detached {
 			alwaysTakeOver(t)
 		}
+
 		f := newFixture(t, Limits{})
 		a, b := f.session(), f.session()
 		f.must(a, twoRows+"; CREATE TABLE "+entries+" (key, id, PRIMARY KEY (key, id)) WITHOUT ROWID")

@@ -25,9 +25,11 @@ const maxInspected = 64 << 20
 func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.tx != nil && s.tx.idle.Stop() {
 		defer s.startIdleTimer()
 	}
+
 	if err := s.unreported(); err != nil {
 		return nil, err
 	}
@@ -37,14 +39,17 @@ func (s *Session) Inspect(ctx context.Context, in Statement) ([][]Value, error) 
 	if err := s.admitInspection(ctx, in); err != nil {
 		return nil, err
 	}
+
 	rows := Rows{most: maxInspected}
 	if c := s.lockingClient(); c != nil {
 		_, err := c.run(ctx, stepInspect, in, &rows)
 		s.checkOpen(err)
 		return rows.Data, err
 	}
+
 	ctx, cancel := s.db.withTimeout(ctx, s.db.engine.Limits.ReadTime)
 	defer cancel()
+
 	err := s.borrow(ctx, func(c *conn) error { return c.inspect(ctx, in, &rows) })
 	return rows.Data, clientError(ctx, err)
 }
@@ -105,6 +110,7 @@ func (w *workspace) ready(in Statement, may Privilege) (undo func(), err error) 
 	if err != nil || in.MaxChange <= 0 {
 		return undoMode, err
 	}
+
 	undoLimit := w.over.Restrict(int(in.MaxChange / pageSize))
 	return func() {
 		undoLimit()
@@ -123,6 +129,7 @@ func (w *workspace) setMode(in Statement, may Privilege) (undo func(), err error
 			"permission denied: the statement needs the privilege %q, you have %q", PrivilegeOwn,
 			may)
 	}
+
 	// Copied rows are not new, so the feed reports an unknown change.
 	w.endCapture()
 	w.suspendKeys(true)

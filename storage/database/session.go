@@ -88,12 +88,15 @@ func (s *Session) admitWrite(ctx context.Context) (Privilege, error) {
 func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome, rest string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	in.Viewer = s.Viewer.In(ctx)
 	in.Account = s.Account
 	in.knownVerb = verbOf(in.SQL)
+
 	if s.tx != nil {
 		return s.runTallied(ctx, in, sink)
 	}
+
 	may, err := s.access(ctx)
 	if err == nil && (s.Linearizable || in.readsLocally()) {
 		err = s.catchUp(ctx, in.Arrival)
@@ -101,12 +104,14 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 	if err != nil {
 		return out, "", err
 	}
+
 	if s.db.tables != nil || !in.skipsReader(may) {
 		writes := false
 		if out, rest, writes, err = s.runReading(ctx, in, may, sink); err != nil || !writes {
 			return out, rest, err
 		}
 	}
+
 	in.SQL = in.SQL[:len(in.SQL)-len(rest)]
 	if out.Kind.Transaction != "" || out.Kind.Savepoint != "" {
 		err = s.control(in.SQL, out.Kind, may)
@@ -115,6 +120,7 @@ func (s *Session) Run(ctx context.Context, in Statement, sink Sink) (out Outcome
 		}
 		return out, rest, err
 	}
+
 	out, err = s.autocommit(ctx, in, may, sink)
 	return out, rest, err
 }
@@ -127,11 +133,13 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 		return out, "", false, err
 	}
 	defer r.done()
+
 	if !r.knows(in.Schema) {
 		if err := r.checkSchema(in.Schema); err != nil {
 			return out, "", false, clientError(ctx, err)
 		}
 	}
+
 	st, rest, kept, err := r.clientStatement(in.SQL)
 	if err != nil {
 		return out, "", false, clientError(ctx, cmp.Or(r.checkSchema(in.Schema), err))
@@ -140,10 +148,13 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 		return out, rest, false, nil
 	}
 	defer st.free(kept)
+
 	if in.Alone && verbOf(rest) != "" {
 		return out, "", false, errSeveral
 	}
-	out.Kind, out.Text = st.info, in.SQL[:len(in.SQL)-len(rest)]
+
+	out.Kind = st.info
+	out.Text = in.SQL[:len(in.SQL)-len(rest)]
 	if st.info.Transaction != "" || st.info.Savepoint != "" {
 		return out, rest, true, nil
 	}
@@ -153,16 +164,19 @@ func (s *Session) runReading(ctx context.Context, in Statement, may Privilege, s
 	if !st.info.ReadOnly && !st.info.Explain {
 		return out, rest, true, nil
 	}
+
 	if st.info.ForeignKeys == "OFF" || st.info.restricts {
 		return out, "", false, errPragmaAlone
 	}
 	if err := st.fill(in, may); err != nil {
 		return out, "", false, clientError(ctx, err)
 	}
+
 	r.setLastID(s.lastID)
 	text := out.Text
 	out, err = s.db.runEndable(ctx, st, sink)
 	out.Text = text
+
 	var said *sqliteError
 	if errors.As(err, &said) && said.primary() == lib.SQLITE_READONLY {
 		// A DROP … IF EXISTS whose object was created after it was prepared.
@@ -182,6 +196,7 @@ func (s *Session) autocommit(ctx context.Context, in Statement, may Privilege, s
 	if len(result.Outcomes) == 0 {
 		return Outcome{Text: in.SQL}, nil
 	}
+
 	out := result.Outcomes[0]
 	s.lastID = out.LastInsertID
 	return out, result.Rows[0].send(sink)
@@ -192,9 +207,11 @@ func (s *Session) autocommit(ctx context.Context, in Statement, may Privilege, s
 func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.tx != nil {
 		return JobResult{}, fail(StateInTransaction, "", "a transaction is open")
 	}
+
 	may, err := s.admitWrite(ctx)
 	if err != nil {
 		return JobResult{}, err
@@ -202,6 +219,7 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 	if s.db.tables != nil {
 		return s.runAllOnViews(ctx, statements, may)
 	}
+
 	return s.db.Do(ctx, Job{Statements: s.submitted(ctx, statements), Privilege: may, LastID: s.lastID})
 }
 
@@ -210,6 +228,7 @@ func (s *Session) Transaction(ctx context.Context, statements []Statement) (JobR
 func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult, []error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	errs := make([]error, len(statements))
 	may, err := s.admitWrite(ctx)
 	if s.tx != nil {
@@ -221,6 +240,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 		}
 		return make([]JobResult, len(statements)), errs
 	}
+
 	if s.db.tables != nil {
 		results := make([]JobResult, len(statements))
 		for i := range statements {
@@ -228,6 +248,7 @@ func (s *Session) Each(ctx context.Context, statements []Statement) ([]JobResult
 		}
 		return results, errs
 	}
+
 	statements = s.submitted(ctx, statements)
 	jobs := make([]Job, len(statements))
 	for i := range statements {
@@ -242,6 +263,7 @@ func (r *Rows) send(sink Sink) error {
 			return err
 		}
 	}
+
 	for _, row := range r.Data {
 		if err := sink.Row(row); err != nil {
 			return err

@@ -72,6 +72,7 @@ var errUnknownTransaction = fail(StateConflict, "begin the transaction again",
 func (wr *writer) find(s *step) (*sharedTx, error) {
 	wr.mu.Lock()
 	defer wr.mu.Unlock()
+
 	t := wr.open[s.Transaction]
 	switch {
 	case t == nil && !s.First:
@@ -82,6 +83,7 @@ func (wr *writer) find(s *step) (*sharedTx, error) {
 		t = &sharedTx{wr: wr, id: s.Transaction, appending: s.Appending, priority: min(s.Priority, MaxHold), reserved: true,
 			done: make(chan struct{}), set: wr.locks.NewSet(wr.d.engine.space)}
 		wr.open[t.id] = t
+
 		if s.CommitWaits {
 			t.set.AllowDeferring()
 		}
@@ -108,6 +110,7 @@ func (t *sharedTx) failure() error {
 func (t *sharedTx) end(cause error) {
 	t.wr.mu.Lock()
 	defer t.wr.mu.Unlock()
+
 	if t.cause == nil {
 		t.cause, t.wr.ended = cause, append(t.wr.ended, t)
 		t.set.Abandon()
@@ -123,17 +126,21 @@ func (t *sharedTx) forget() {
 	delete(t.wr.open, t.id)
 	t.unsent.close()
 	t.unsent = nil
+
 	if t.lease != nil {
 		t.lease.Stop()
 	}
-	if t.wr.mu.Unlock(); onEnd != nil {
+	t.wr.mu.Unlock()
+
+	if onEnd != nil {
 		onEnd()
 	}
 }
 
 // close forgets the transaction and rolls it back, without waiting for the turn.
 func (t *sharedTx) close() {
-	if t.forget(); t.wr.turn.TryAcquire(t) {
+	t.forget()
+	if t.wr.turn.TryAcquire(t) {
 		t.wr.leave()
 	} else {
 		go t.wr.tidy()
@@ -177,6 +184,7 @@ func (t *sharedTx) park() error {
 	case t.pinned:
 		return errPinned
 	}
+
 	return clientError(context.Background(), t.wr.w.explain(t.set.Park(t.wr.w.rows)))
 }
 
@@ -208,9 +216,11 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 		return canceled(ctx)
 	}
 	defer t.wr.leave()
+
 	if err := t.arrive(in); err != nil {
 		return err
 	}
+
 	if in.Serializable && t.reads == nil {
 		t.reads = &readLog{byTable: map[string]bool{}}
 		t.set.Watch()
@@ -220,18 +230,22 @@ func (t *sharedTx) inTurn(ctx context.Context, in Statement, f func(*workspace) 
 			return err
 		}
 	}
+
 	w := cmp.Or(t.own, t.wr.w)
 	if t.appending {
 		w.recordRows(true)
 		defer w.recordRows(t.wr.locking)
 	}
+
 	err := f(w)
 	if err != nil && t.set.Open() && (!w.inTransaction() || w.over.Err() != nil) {
 		t.end(err) // SQLite has rolled it back
 	}
+
 	if ended := t.stepBack(); ended != nil {
 		return ended
 	}
+
 	t.seen = t.wr.pending()
 	return err
 }
@@ -247,6 +261,7 @@ func (t *sharedTx) arrive(in Statement) error {
 	if err := t.wr.enter(t); err != nil {
 		return err
 	}
+
 	t.entered = true
 	if !t.appending {
 		t.wr.startLocking()
@@ -280,7 +295,8 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	}
 	w.attempt = t.wr.counters.attempts.Add(1)
 	t.set.Account = j.Statements[0].Account
-	before, began := w.changes(), time.Now()
+	before := w.changes()
+	began := time.Now()
 
 	out, replays, err := t.runAndLock(ctx, w, j, sink)
 	if most := w.d.engine.Limits.RowsChanged; err == nil && t.changes+w.changes()-before > most {
@@ -298,7 +314,8 @@ func (t *sharedTx) write(ctx context.Context, w *workspace, j *Job, sink Sink, r
 	} else if err != nil {
 		return out, err
 	}
-	if t.changes += w.changes() - before; replays {
+	t.changes += w.changes() - before
+	if replays {
 		t.replay += time.Since(began)
 		t.pinned = t.pinned || w.authorizer.volatile
 		r.Redefined = true
@@ -427,6 +444,7 @@ func (t *sharedTx) noteInserted(w *workspace, out Outcome, r *stepResult) error 
 	if err != nil || row == nil {
 		return errEvicted
 	}
+
 	r.Inserted = &Statement{SQL: row.SQL, Args: row.Args}
 	t.inserted = append(t.inserted, row.Table)
 	drawn := out.Report != nil && len(out.Report.Drawn) > 0
@@ -444,6 +462,7 @@ func (t *sharedTx) savepoint(w *workspace, kind StatementKind) (err error) {
 	default:
 		err = t.set.RollBackTo(w.rows, kind.savepointName)
 	}
+
 	if errors.Is(err, writeset.ErrNoSavepoint) {
 		return fail("3B001", "", "savepoint %q does not exist", kind.savepointName)
 	}

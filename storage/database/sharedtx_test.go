@@ -44,6 +44,7 @@ func (l *slowLog) Propose(ctx context.Context, base uint64, effect, changes []by
 	if err := <-l.results; err != nil {
 		return err
 	}
+
 	if changes != nil {
 		rows, _ := UnpackChanges(changes)
 		l.feed = append(l.feed, string(rows))
@@ -65,7 +66,9 @@ func TestCommitsArePipelined(t *testing.T) {
 		f.must(f.session(), twoRows)
 		f.log.feed = true
 		log := &slowLog{replica: f.log, results: make(chan error)}
-		session, before := f.node(log), len(f.log.effects)
+		session := f.node(log)
+		before := len(f.log.effects)
+
 		var acknowledged atomic.Int64
 		for i := range 3 {
 			s := session()
@@ -77,13 +80,16 @@ func TestCommitsArePipelined(t *testing.T) {
 			}()
 			synctest.Wait()
 		}
+
 		f.expect("[[0]]", session(), "SELECT n FROM t WHERE id = 1")
 		for _, want := range []int64{1, 3} {
 			log.results <- nil
-			if synctest.Wait(); acknowledged.Load() != want {
+			synctest.Wait()
+			if acknowledged.Load() != want {
 				t.Fatalf("%d commits are acknowledged, want %d", acknowledged.Load(), want)
 			}
 		}
+
 		if len(f.log.effects) != before+2 || len(log.feed) != 2 || strings.Count(log.feed[1], "update") != 2 {
 			t.Errorf("%d entries with the rows %q", len(f.log.effects)-before, log.feed)
 		}
@@ -98,6 +104,7 @@ func TestFailedCommitEndsWhatFollowed(t *testing.T) {
 		f.must(f.session(), twoRows)
 		log := &slowLog{replica: f.log, results: make(chan error)}
 		session := f.node(log)
+
 		var results [3]string
 		var all sync.WaitGroup
 		const add = "UPDATE t SET n = n + 1 WHERE id = 1"
@@ -106,13 +113,17 @@ func TestFailedCommitEndsWhatFollowed(t *testing.T) {
 			all.Go(func() { results[i] = committed(s, statements...) })
 			synctest.Wait()
 		}
+
 		open := session()
 		f.expect("[[4]]", open, "BEGIN", add+" RETURNING n")
 		log.results <- fail(StateNoQuorum, "", "no majority")
 		log.results <- nil
-		if all.Wait(); results != [...]string{"57P01", "40001", "[]"} {
+		all.Wait()
+
+		if results != [...]string{"57P01", "40001", "[]"} {
 			t.Errorf("results: %q", results)
 		}
+
 		f.expect("40001", open, "COMMIT")
 		f.expect("[[1]]", open, "SELECT n FROM t WHERE id = 1")
 		f.same()
@@ -126,9 +137,11 @@ func TestForeignEffectEndsTransactions(t *testing.T) {
 		a := f.session()
 		f.must(a, twoRows)
 		f.expect("[]", a, "BEGIN", "UPDATE t SET n = n + 1 WHERE id = 1")
+
 		if parked {
 			f.expect("[]", f.session(), "UPDATE t SET n = 1 WHERE id = 2")
 		}
+
 		f.expect("[]", f.node(f.log)(), "UPDATE t SET n = 7 WHERE id = 1")
 		f.expect("40001", a, "COMMIT")
 		f.expect("[[7]]", a, "SELECT n FROM t WHERE id = 1")
@@ -154,15 +167,18 @@ func TestLocksOfALostNodeExpire(t *testing.T) {
 		f := newFixture(t, Limits{})
 		f.must(f.session(), twoRows)
 		link := &unreliable{leader: leader{replica: f.log, at: f.Database}}
-		far, done := f.node(link)(), make(chan string, 1)
+		far := f.node(link)()
+		done := make(chan string, 1)
 		f.expect("[]", far, "BEGIN", "UPDATE t SET n = 1 WHERE id = 1")
 		waiter := f.session()
 		go func() { done <- committed(waiter, "UPDATE t SET n = n + 10 WHERE id = 1 RETURNING n") }()
 		time.Sleep(3 * leaseTime)
 		f.expect("[[5]]", f.session(), "UPDATE t SET n = 5 WHERE id = 2 RETURNING n")
+
 		if len(done) > 0 {
 			t.Fatalf("the lock has ended early: %s", <-done)
 		}
+
 		link.cut.Store(true)
 		cut := time.Now()
 		if got := <-done; got != "[[10]]" || time.Since(cut) > leaseTime {
@@ -181,13 +197,17 @@ func TestIdleTransactionIsParked(t *testing.T) {
 		f.expect("[]", idle, "BEGIN", "UPDATE t SET n = zeroblob(100000) WHERE id = 1")
 		began := time.Now()
 		f.expect("[]", f.session(), "UPDATE t SET n = 2 WHERE id = 2")
+
 		if waited := time.Since(began); waited > 2*graceTime || f.engine.Budget.Used() < 100000 {
 			t.Errorf("waited %v; %d bytes are counted", waited, f.engine.Budget.Used())
 		}
+
 		time.Sleep(2 * DefaultIdleTime)
-		if synctest.Wait(); f.engine.Budget.Used() != 0 {
-			t.Errorf("%d bytes are still counted", f.engine.Budget.Used())
+		synctest.Wait()
+		if f.engine.Budget.Used() != 0 {
+			t.Errorf("%d bytes are still counted, want 0", f.engine.Budget.Used())
 		}
+
 		f.expect("25P03", idle, "COMMIT")
 		f.expect("[[1]]", idle, "UPDATE t SET n = n + 1 WHERE id = 1 RETURNING n")
 	})

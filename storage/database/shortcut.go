@@ -38,11 +38,13 @@ func onSmallNumbers(operation func(x, y decimal.Small) (decimal.Small, bool)) sh
 		if len(args) != 2 {
 			return false
 		}
+
 		x, smallX := smallNumber(tls, args[0])
 		y, smallY := smallNumber(tls, args[1])
 		if !smallX || !smallY {
 			return false
 		}
+
 		z, ok := operation(x, y)
 		if ok {
 			var buffer [32]byte
@@ -57,10 +59,12 @@ func integerUpTo(limit int64) shortcut {
 		if len(args) != 1 || lib.Xsqlite3_value_type(tls, args[0]) != lib.SQLITE_INTEGER {
 			return false
 		}
+
 		n := lib.Xsqlite3_value_int64(tls, args[0])
 		if n < -limit || n > limit {
 			return false
 		}
+
 		lib.Xsqlite3_result_int64(tls, result, n)
 		return true
 	}
@@ -70,12 +74,14 @@ func shortLike(tls *libc.TLS, result uintptr, args []uintptr) bool {
 	if len(args) != 3 {
 		return false
 	}
+
 	text, shortText := cvalue.ShortText(tls, args[0])
 	pattern, shortPattern := cvalue.ShortText(tls, args[1])
 	escape, _ := cvalue.ShortText(tls, args[2])
 	if !shortText || !shortPattern || escape != `\` || strings.Contains(pattern, escape) {
 		return false
 	}
+
 	lib.Xsqlite3_result_int(tls, result, libc.Bool32(pgfunc.Like(text, pattern)))
 	return true
 }

@@ -32,6 +32,7 @@ func openSnapshot(path string, readers *walReaders) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, p := range []string{"query_only=ON", "wal_autocheckpoint=0", "temp_store=MEMORY", "cache_size=-1024", "writable_schema=ON"} {
 		if err := c.exec("PRAGMA " + p); err != nil {
 			return nil, errors.Join(err, c.close())
@@ -126,6 +127,7 @@ func (s *snapshot) load(number uint32, into []byte) error {
 		p := lib.Xsqlite3_column_blob(s.c.tls, s.read.p, 0)
 		copy(into, libc.GoBytes(p, pageSize))
 	}
+
 	s.read.reset()
 	return err
 }

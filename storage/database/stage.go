@@ -34,6 +34,7 @@ func (f *File) Stage(base uint64, parts pages.Parts) error {
 		f.stage.rivals++
 		return nil
 	}
+
 	f.stage.rivals = 0
 	return f.writeParts(parts, stageStep)
 }
@@ -65,9 +66,11 @@ func (f *File) ApplyParts(index, base uint64, parts pages.Parts, rest *Effect) e
 	if err := f.writeParts(parts, parts.Count); err != nil {
 		return err
 	}
+
 	written := f.stage.written
 	f.stage = stage{}
 	f.noteBegin()
+
 	if err := sqliteos.NoteWrites(f.path, written); err != nil {
 		return err
 	}
@@ -85,6 +88,7 @@ func (f *File) writeParts(parts pages.Parts, most int) error {
 		}
 		f.stage.key = parts.Key
 	}
+
 	for range min(parts.Count-f.stage.parts, most) {
 		part, err := parts.Load(f.stage.parts)
 		if err == nil {
@@ -110,14 +114,17 @@ func (f *File) Unstage() error {
 	if !staged {
 		return nil
 	}
+
 	if f.c.inTransaction() {
 		if err := f.c.exec("ROLLBACK"); err != nil {
 			return err
 		}
 	}
+
 	if f.Busy() {
 		return nil
 	}
+
 	// This returns the disk space at once. After another error, a later checkpoint does.
 	if err := f.Checkpoint(true); IsFailedFsync(err) {
 		return err
@@ -134,6 +141,7 @@ func (f *File) Busy() bool {
 	if f.stage.key != "" {
 		return true
 	}
+
 	var backlog int64
 	// The checkpoint reports any error.
 	_, _ = f.c.row("PRAGMA wal_checkpoint(NOOP)", func(st *stmt) { backlog = st.int(1) - st.int(2) })

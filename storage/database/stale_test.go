@@ -14,6 +14,7 @@ func TestSchemaChangedElsewhere(t *testing.T) {
 	f.must(b, "SELECT * FROM t")
 	f.must(a, "CREATE INDEX i ON t (x)")
 	f.must(b, "REINDEX i")
+
 	for range 3 {
 		f.must(a, "SELECT * FROM t")
 		f.must(b, "BEGIN; DROP TABLE t; COMMIT")
@@ -24,6 +25,7 @@ func TestSchemaChangedElsewhere(t *testing.T) {
 		f.must(a, "CREATE VIEW v AS SELECT x FROM t")
 		f.must(b, "DROP VIEW v")
 	}
+
 	for i, sql := range []string{"ALTER TABLE t ADD COLUMN y", "ALTER TABLE t ADD COLUMN z"} {
 		if d, err := a.Describe(context.Background(), "SELECT * FROM t"); err != nil || len(d.Columns) != i+1 {
 			t.Errorf("%d columns: %v %v", i+1, d.Columns, err)
@@ -31,8 +33,9 @@ func TestSchemaChangedElsewhere(t *testing.T) {
 		f.must(a, "SELECT * FROM t")
 		f.must(b, sql)
 	}
+
 	if d, err := a.Describe(context.Background(), "SELECT * FROM t"); err != nil || len(d.Columns) != 3 {
-		t.Errorf("3 columns: %v %v", d.Columns, err)
+		t.Errorf("3 columns: %v %v, want length 3", d.Columns, err)
 	}
 	f.same()
 }
@@ -43,6 +46,7 @@ func TestThereByNow(t *testing.T) {
 	s := f.session()
 	f.must(s, "CREATE TABLE t (x)")
 	f.must(s, "DROP TRIGGER IF EXISTS g")
+
 	for range 3 {
 		f.must(s, "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END")
 		f.must(s, "DROP TRIGGER IF EXISTS g")
@@ -55,10 +59,12 @@ func TestDropOfTemporaryTableThatReaderHasNotSeen(t *testing.T) {
 	f.must(f.session(), "CREATE TABLE trivet_sequence (x)")
 	s := f.NewSession(func(context.Context) (Privilege, error) { return PrivilegeWrite, nil })
 	defer s.Close()
+
 	f.must(s, "SELECT * FROM trivet_sequence")
 	f.must(s, "CREATE TABLE trivet_temp_a_t (x)")
 	f.must(s, "DROP TABLE IF EXISTS trivet_temp_a_t")
+
 	if _, err := run(s, "SELECT * FROM trivet_temp_a_t"); StateOf(err) != StateUndefined {
-		t.Errorf("reading the dropped table: %v", err)
+		t.Errorf("reading the dropped table: %v, want SQLSTATE %v", err, StateUndefined)
 	}
 }

@@ -86,6 +86,7 @@ func (in Statement) clone() Statement {
 	for name, v := range in.Named {
 		in.Named[name] = kept(v)
 	}
+
 	for i, v := range in.Args {
 		in.Args[i] = kept(v)
 	}
@@ -97,6 +98,7 @@ func (in Statement) clone() Statement {
 func Complete(text string) bool {
 	tls := libc.NewTLS()
 	defer tls.Close()
+
 	p, err := libc.CString(text)
 	if err != nil {
 		return false
@@ -125,6 +127,7 @@ func (s *stmt) parameter(i int) parameter {
 	if p == 0 {
 		return parameter{number: i}
 	}
+
 	name := libc.GoString(p)[1:]
 	if n, err := strconv.Atoi(name); err == nil && n > 0 {
 		return parameter{number: n}
@@ -148,8 +151,10 @@ func (s *stmt) fill(in Statement, may Privilege) error {
 	if s.info.setsDialect && !s.info.Explain && !in.Rebuild {
 		return errSetsDialect
 	}
+
 	*s.c.account = in.Account
-	s.schema, s.edits = in.Schema, in.Edits
+	s.schema = in.Schema
+	s.edits = in.Edits
 	s.c.invocation = invocation{c: s.c, context: in.Context, may: may, viewer: in.Viewer}
 	return s.bindParameters(in)
 }
@@ -169,6 +174,7 @@ func (s *stmt) bindParameters(in Statement) error {
 		default:
 			return fail(StateParameter, "", "no value is given for parameter %d", p.number)
 		}
+
 		if err := s.bind(i+1, value); err != nil {
 			return err
 		}
@@ -180,7 +186,8 @@ func (s *stmt) bindParameters(in Statement) error {
 // SQLite has prepared the statement again after a schema change.
 func (s *stmt) describe() []Column {
 	if again := lib.Xsqlite3_stmt_status(s.c.tls, s.p, lib.SQLITE_STMTSTATUS_REPREPARE, 0); again != s.prepared {
-		s.columns, s.prepared = make([]Column, s.width()), again
+		s.columns = make([]Column, s.width())
+		s.prepared = again
 		for i := range s.columns {
 			s.columns[i] = Column{Name: s.columnName(i), Declared: s.declared(i)}
 		}
@@ -202,10 +209,12 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	if strings.IndexByte(sql, 0) >= 0 {
 		return nil, "", false, fail(StateSyntax, "", "the statement contains a NUL byte")
 	}
+
 	before := c.heap.held
 	if st, rest, err = c.prepareAfresh(sql); err != nil || st == nil {
 		return nil, rest, false, err
 	}
+
 	st = c.improved(st)
 	if same != nil || strings.TrimSpace(rest) != "" || !st.info.ReadOnly && st.info.Needs >= PrivilegeOwn {
 		return st, rest, false, nil // DDL is rarely repeated, so it is not cached
@@ -213,9 +222,11 @@ func (c *conn) clientStatement(sql string) (st *stmt, rest string, kept bool, er
 	if c.heap.held-before > maxKept || st.mail != nil {
 		return st, "", false, nil
 	}
+
 	if len(c.kept) >= keptStatements {
 		c.forget(c.order[0])
 	}
+
 	c.kept[sql] = st
 	c.order = append(c.order, sql)
 	return st, "", true, nil
@@ -232,6 +243,7 @@ func (c *conn) prepareAfresh(sql string) (*stmt, string, error) {
 	} else if !errors.As(err, &s) || s.primary() != lib.SQLITE_ERROR {
 		return st, rest, err
 	}
+
 	if err := c.refreshSchema(); err != nil {
 		return nil, "", err
 	}
@@ -261,7 +273,8 @@ func (s *stmt) run(ctx context.Context, sink Sink, mostBytes int64) (Outcome, er
 	defer s.countSteps()
 	out := Outcome{Kind: s.info}
 	before := lib.Xsqlite3_total_changes64(s.c.tls, s.c.db)
-	s.c.running, s.c.heap.refused = ctx, nil
+	s.c.running = ctx
+	s.c.heap.refused = nil
 	defer s.c.endStatement()
 	defer s.c.slicer.stop()
 	if s.info.checks && s.c.tableSet == 0 { // Trivet's virtual tables cache nothing
@@ -294,18 +307,21 @@ func (c *conn) renewVirtual() {
 		c.authorizer.internal = true
 		defer func() { c.authorizer.internal = false }()
 	}
+
 	st, _, err := c.prepare("SELECT name FROM pragma_table_list WHERE schema = 'main' AND type = 'virtual'", 0)
 	for err == nil {
 		var more bool
 		if more, err = st.step(); !more {
 			break
 		}
+
 		// The integrity check reports a table that cannot be opened.
 		if one, _, err := c.prepare(`SELECT 1 FROM "`+strings.ReplaceAll(st.text(0), `"`, `""`)+`" LIMIT 1`, 0); err == nil {
 			_, _ = one.step()
 			one.finalize()
 		}
 	}
+
 	if st != nil {
 		st.finalize()
 	}
@@ -316,6 +332,7 @@ func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 	if err := sink.Columns(columns); err != nil {
 		return err
 	}
+
 	values := make([]Value, len(columns))
 	sent := int64(0)
 	for row {
@@ -329,10 +346,13 @@ func (s *stmt) rows(row bool, sink Sink, most int64, out *Outcome) error {
 		if err == nil {
 			err = sink.Row(values)
 		}
+
 		clear(values)
-		if s.c.heap.grow(-copied); err != nil {
+		s.c.heap.grow(-copied)
+		if err != nil {
 			return err
 		}
+
 		out.Rows++
 		if row, err = s.step(); err != nil {
 			return err

@@ -72,18 +72,22 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 	if j.Step.Kind == stepCatchUp {
 		return r, nil
 	}
+
 	if j.Step.Kind == stepCancel {
 		if cancel, ok := wr.d.forwarded.Load(j.Step.Transaction); ok {
 			cancel.(context.CancelFunc)()
 		}
 		return r, nil
 	}
+
 	if q := j.Statements[0].Locks; j.Step.Kind == stepLocks && q != nil {
 		return r, wr.answerLocks(ctx, *q, j.Step.Beside, sink)
 	}
+
 	if j.Step.First && j.Step.Kind == stepRun {
 		wr.d.wal.awaitDrain(ctx, j.Statements[0].Snapshot)
 	}
+
 	t, err := wr.find(j.Step)
 	if err != nil {
 		return r, err
@@ -92,6 +96,7 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 		t.close()
 		return r, errWriterLost
 	}
+
 	switch j.Step.Kind {
 	case stepRenew:
 		return stepResult{Open: true}, nil
@@ -110,6 +115,7 @@ func (wr *writer) step(ctx context.Context, j *Job, sink Sink) (r stepResult, er
 			r.Inspected = t.inspectAll(ctx, j.Step.Inspections)
 		}
 	}
+
 	if r.Open = t.failure() == nil; !r.Open {
 		t.close()
 	}
@@ -123,10 +129,13 @@ func (t *sharedTx) rollBack(ctx context.Context) error {
 		t.close()
 		return nil
 	}
-	if t.forget(); t.wr.turn.Acquire(ctx, t) != nil {
+
+	t.forget()
+	if t.wr.turn.Acquire(ctx, t) != nil {
 		t.close()
 		return canceled(ctx)
 	}
+
 	t.wr.sweep()
 	seen := t.wr.pending()
 	t.wr.leave()
@@ -150,6 +159,7 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 			r.Blocked = true
 			return nil
 		}
+
 		rows := Rows{most: t.wr.d.engine.Limits.ReturnBytes, surplus: t.wr.d.newSurplus(j)}
 		err := t.attempt(ctx, j, expired, func(w *workspace) error {
 			err := t.execute(ctx, w, j, &rows, sink, r)
@@ -159,22 +169,29 @@ func (t *sharedTx) run(ctx context.Context, j *Job, sink Sink, r *stepResult) er
 		if err != nil {
 			rows.surplus.close()
 		}
+
 		if needsLease(err) {
 			t.set.Dequeue()
 			time.Sleep(leasePause)
 			r.Blocked = true
 			return nil
 		}
+
 		t.endPoll()
 		if err == errRepeat || needsLock(err) {
 			continue
 		}
+
 		t.set.Dequeue()
-		t.stale, t.confined, t.steady = false, false, false
+		t.stale = false
+		t.confined = false
+		t.steady = false
+
 		if err == nil {
 			defer rows.surplus.close()
 			return rows.send(sink)
 		}
+
 		_, _ = t.seen.Wait() // the client may act on the error, for example by reading the new schema
 		return clientError(ctx, err)
 	}
@@ -189,9 +206,11 @@ func (t *sharedTx) attempt(ctx context.Context, j *Job, last bool, execute func(
 
 	return t.inTurn(ctx, in, func(w *workspace) error {
 		w.locker = locker{noWait: last || in.Locking&sqlfunc.NoWait != 0}
-		w.interrupts, w.tx = t.yielder(w), t
+		w.interrupts = t.yielder(w)
+		w.tx = t
 		err := execute(w)
-		w.interrupts, w.tx = nil, nil
+		w.interrupts = nil
+		w.tx = nil
 
 		if last && needsLock(err) {
 			err = errLockTimeout
@@ -220,6 +239,7 @@ func (t *sharedTx) await(ctx context.Context, began time.Time, patience time.Dur
 		if waited >= pollTime {
 			return false, true
 		}
+
 		select {
 		case <-changed:
 		case <-t.done:
@@ -244,12 +264,14 @@ func (t *sharedTx) execute(
 	if ctx.Err() != nil {
 		return canceled(ctx)
 	}
+
 	ctx = withPolledTimeout(ctx, cmp.Or(j.Step.Longest, j.Step.Timeout))
 	in := j.Statements[0]
 	if j.Step.Kind == stepDescribe {
 		r.Description = &Description{}
 		return w.describe(ctx, in.SQL, r.Description)
 	}
+
 	switch kind := w.classify(in); {
 	case j.Step.Kind == stepInspect, kind.ReadOnly && kind.Transaction+kind.Savepoint == "":
 		if j.Step.Longest != 0 {
@@ -267,9 +289,11 @@ func (t *sharedTx) execute(
 		}
 		return t.savepoint(w, kind)
 	}
+
 	if j.Step.Longest != 0 {
 		ctx = t.withDefaultTime(ctx, w)
 	}
+
 	r.Outcome, err = t.write(ctx, w, j, rows, r)
 	return err
 }
@@ -280,6 +304,7 @@ func (w *workspace) classify(in Statement) StatementKind {
 	if in.redefines() || in.Locking&sqlfunc.ChecksDeferred != 0 {
 		return StatementKind{}
 	}
+
 	st, _, kept, err := w.clientStatement(in.SQL)
 	if err != nil || st == nil {
 		return StatementKind{}
@@ -295,19 +320,24 @@ func (t *sharedTx) read(ctx context.Context, w *workspace, j *Job, rows *Rows, s
 		if !t.mergeable() {
 			return t.readStep(ctx, w, j, rows)
 		}
+
 		rows.most = quickReadBytes
 		if out, err := t.readStep(ctx, w, j, rows); err == nil || rows.size <= rows.most {
 			return out, err
 		}
+
 		rows.surplus.close()
 		*rows = Rows{}
 	}
+
 	if t.own == nil {
 		t.detach()
 	}
+
 	if err := t.failure(); err != nil {
 		return Outcome{}, err
 	}
+
 	if !t.aside {
 		t.stepAside()
 	}

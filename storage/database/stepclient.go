@@ -40,10 +40,12 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 		if deadline, ok := ctx.Deadline(); ok { // ctx does not reach another node
 			left = min(left, time.Until(deadline)+time.Second)
 		}
+
 		s := step{Kind: kind, Timeout: min(left, cmp.Or(c.limit, DefaultReadTime))}
 		if c.limit == 0 { // a leader of an older release knows only Timeout
 			s.Longest = left
 		}
+
 		s.Patience = c.patienceLeft(in.Patience, began)
 		if r, err = c.send(ctx, s, in, sink); !r.Blocked {
 			break
@@ -54,8 +56,10 @@ func (c *stepClient) run(ctx context.Context, kind stepKind, in Statement, sink 
 	}
 
 	r.Outcome.Ahead = len(c.ahead)
-	if r.Outcome.Text = in.SQL; err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
-		c.lastID, c.redefined = r.Outcome.LastInsertID, c.redefined || r.Redefined
+	r.Outcome.Text = in.SQL
+	if err == nil && kind == stepRun && !r.Outcome.Kind.ReadOnly {
+		c.lastID = r.Outcome.LastInsertID
+		c.redefined = c.redefined || r.Redefined
 	}
 	return r, err
 }
@@ -75,14 +79,18 @@ func (c *stepClient) patienceLeft(patience time.Duration, began time.Time) time.
 func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) (
 	r stepResult, err error,
 ) {
-	s.Transaction, s.First, s.Appending = c.id, !c.begun, c.appending
+	s.Transaction = c.id
+	s.First = !c.begun
+	s.Appending = c.appending
 	s.CommitWaits = !c.appending
 	s.Priority = c.priority
 	j := Job{Statements: []Statement{in}, Privilege: c.may, LastID: c.lastID, Step: &s}
 	asked := false
+
 	if s.First && c.d.mayForward() { // it may take longer than the lease
 		c.keepLease()
 	}
+
 	if c.stopLease != nil {
 		r, asked, err = c.ask(ctx, j, sink)
 		if s.First && !asked {
@@ -90,13 +98,16 @@ func (c *stepClient) send(ctx context.Context, s step, in Statement, sink Sink) 
 			c.stopLease = nil
 		}
 	}
+
 	switch {
 	case !asked && c.stopLease != nil:
 		err = errWriterLost
 	case !asked:
 		r, err = c.d.writer.step(ctx, &j, sink)
 	}
-	if c.begun, c.open = true, r.Open; !c.open && c.stopLease != nil {
+
+	c.begun, c.open = true, r.Open
+	if !c.open && c.stopLease != nil {
 		c.stopLease()
 	}
 	return r, err
@@ -180,6 +191,7 @@ func (c *stepClient) keepLease() {
 			c.notify(stepRenew)
 		}
 	}
+
 	first := time.AfterFunc(leaseTime/4, renew)
 	c.stopLease = func() { stop(); first.Stop() }
 }
@@ -217,24 +229,31 @@ func (d *Database) doWaiting(ctx context.Context, j Job, priority time.Duration)
 	} else if (&job{Job: j}).alone() {
 		return result, errLockTimeout
 	}
+
 	c := d.newStepClient(j.Privilege, j.LastID, time.Now().Add(d.engine.Limits.TransactionTime))
 	defer c.close()
+
 	c.limit = cmp.Or(d.engine.given.WriteTime, c.limit)
 	c.priority = priority
 	for _, in := range j.Statements {
 		c.patience = in.Patience
 		in.Snapshot = in.Serializable // others may now commit between the statement and its COMMIT
 		rows := Rows{most: d.engine.Limits.ReturnBytes}
+
 		r, err := c.run(ctx, stepRun, in, &rows)
 		if err != nil {
 			return JobResult{}, err
 		}
-		result.Outcomes, result.Rows = append(result.Outcomes, r.Outcome), append(result.Rows, rows)
+
+		result.Outcomes = append(result.Outcomes, r.Outcome)
+		result.Rows = append(result.Rows, rows)
 	}
+
 	version, err := c.commit(ctx)
 	if err != nil {
 		return JobResult{}, err
 	}
+
 	for i := range result.Outcomes {
 		result.Outcomes[i].Version = version
 	}

@@ -115,24 +115,30 @@ func (d *Database) openTables() (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	c.tableSet = tableSets.Add(&tableSet{c, d.tables, lib.SQLITE_VTAB_INNOCUOUS})
 	err = c.setModule(tableModule, declaredModule, c.tableSet)
+
 	statements := make([]string, 0, len(d.tables)+len(d.views)+4)
 	for _, t := range d.tables {
 		statements = append(statements, `CREATE VIRTUAL TABLE "`+t.Name+`" USING `+tableModule)
 	}
+
 	statements = append(append(statements, d.views...), "PRAGMA temp_store=FILE", "PRAGMA cache_size=-2048", "PRAGMA query_only=ON")
 	for _, sql := range statements {
 		if err == nil {
 			err = c.exec(sql)
 		}
 	}
+
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
+
 	for _, sql := range statements { // do not cache them
 		c.forget(sql)
 	}
+
 	c.restrict()
 	return c, nil
 }
@@ -185,6 +191,7 @@ func queryOf(text string) (q TableQuery) {
 		n, _ = strconv.ParseUint(word, 36, 64) // text produced it
 		return n
 	}
+
 	q.used = next()
 	for text != "" {
 		c := Constraint{Column: int(next())}
@@ -229,9 +236,11 @@ func (s *tableSet) context() context.Context {
 
 // endStatement tells the connection's virtual tables, if any, that a statement has ended.
 func (c *conn) endStatement() {
-	if c.running = nil; c.tableSet == 0 {
+	c.running = nil
+	if c.tableSet == 0 {
 		return
 	}
+
 	for _, t := range tableSets.Of(c.tableSet).tables {
 		if t.Done != nil {
 			t.Done()

@@ -40,6 +40,7 @@ func (t *sharedTx) prepareTakeover() (ready bool, err error) {
 	if err := t.wr.vacate(t); err != nil {
 		return false, err
 	}
+
 	return t.own.takesCopies() && t.includeOthers(), nil
 }
 
@@ -59,6 +60,7 @@ func (t *sharedTx) includeOthers() bool {
 	if t.set.Aliased() || !t.set.InOrder(own.rows) {
 		return false
 	}
+
 	mine, err := own.internalRows()
 	theirs, theirErr := newest.internalRows()
 	return err == nil && theirErr == nil && reflect.DeepEqual(mine, theirs)
@@ -92,7 +94,8 @@ func (w *workspace) internalRows() (map[string][][]Value, error) {
 // takeOver commits on the workspace of a transaction that includes all other commits, and makes that
 // workspace the writer's.
 func (t *sharedTx) takeOver(ctx context.Context) error {
-	wr, w := t.wr, t.own
+	wr := t.wr
+	w := t.own
 	if err := w.commit(ctx); err != nil {
 		return err
 	}
@@ -100,9 +103,11 @@ func (t *sharedTx) takeOver(ctx context.Context) error {
 		w.tainted = true // it has seen a commit that did not happen
 		return clientError(ctx, w.explain(err))
 	}
+
 	w.snap, wr.w.snap = wr.w.snap, w.snap // the pipeline keeps its file
 	wr.recycle(wr.w)
-	wr.w, wr.resident = t.takeOwn(), t
+	wr.w = t.takeOwn()
+	wr.resident = t
 	wr.counters.markUnwritten() // their rows are not copied
 	return nil
 }

@@ -41,8 +41,9 @@ func TestLargeCommitRepeatsNoWork(t *testing.T) {
 		f.expect("[]", b, "INSERT INTO t VALUES (3, zeroblob(20000))")
 		writes.Store(0)
 		f.expect(want, a, "COMMIT", "SELECT sum(n), (SELECT count(*) FROM t) FROM item")
+
 		if writes.Load() != 0 {
-			t.Errorf("the commit of %s has written %d rows", large, writes.Load())
+			t.Errorf("the commit of %s has written %d rows, want 0", large, writes.Load())
 		}
 		f.same()
 	}
@@ -50,14 +51,16 @@ func TestLargeCommitRepeatsNoWork(t *testing.T) {
 
 func TestCommitBuildsNoIndexAgain(t *testing.T) {
 	alwaysTakeOver(t)
-	writes, f := countIndexed(t), newFixture(t, Limits{})
+	writes := countIndexed(t)
+	f := newFixture(t, Limits{})
 	a, b := f.session(), f.session()
 	f.must(a, twoRows+"; CREATE TABLE log (n)")
 	f.expect("[]", a, "BEGIN", "CREATE INDEX counted ON t (pg_now(n))")
 	f.expect("[]", b, "INSERT INTO log VALUES (1)")
 	f.expect("[[1]]", a, "COMMIT", "SELECT count(*) FROM log")
+
 	if writes.Load() != 2 {
-		t.Errorf("%d writes for 2 rows", writes.Load())
+		t.Errorf("%d writes for 2 rows, want 2", writes.Load())
 	}
 	f.same()
 }
@@ -67,7 +70,8 @@ func TestRewriteForCommitStopsNobody(t *testing.T) {
 	alwaysTakeOver(t)
 	for _, other := range [][]string{{"INSERT INTO log VALUES (0)"}, {"INSERT INTO log VALUES (0)", "CREATE TABLE u (n)"}} {
 		var ownWrites atomic.Int64
-		rewriting, resume := make(chan struct{}), make(chan struct{})
+		rewriting := make(chan struct{})
+		resume := make(chan struct{})
 		*replaceable(t, "now") = sqlfunc.Function{Signature: "any -> bool",
 			Body: func(_ sqlfunc.Connection, a builtin.Args) any {
 				if a[0] == int64(1) && ownWrites.Add(1) == 101 {
@@ -76,6 +80,7 @@ func TestRewriteForCommitStopsNobody(t *testing.T) {
 				}
 				return true
 			}}
+
 		f := newFixture(t, Limits{})
 		a, b := f.session(), f.session()
 		f.must(a, "CREATE TABLE log (n); CREATE INDEX counted ON log (pg_now(n))")
@@ -86,6 +91,7 @@ func TestRewriteForCommitStopsNobody(t *testing.T) {
 		<-rewriting
 		f.expect("[]", b, "INSERT INTO log VALUES (0), (0)")
 		close(resume)
+
 		if got := <-result; got != "[[103 100]]" || ownWrites.Load() != 200 {
 			t.Errorf("%s after %d writes", got, ownWrites.Load())
 		}
@@ -118,11 +124,13 @@ func TestTakeoverLosesNothing(t *testing.T) {
 				CREATE TABLE `+sqlfunc.CounterTable+" (id INTEGER PRIMARY KEY, last, called); INSERT INTO "+
 				sqlfunc.CounterTable+" VALUES (1, 1, 0)")
 			f.expect("[]", a, "BEGIN", "UPDATE t SET n = 1 WHERE id = 1", "INSERT INTO log VALUES (1)")
+
 			for sql := range strings.SplitSeq(c.other, ";") {
 				if got := committed(b, sql); !strings.HasPrefix(got, "[") {
-					t.Fatal(got)
+					t.Fatalf("got %v, want the prefix [", got)
 				}
 			}
+
 			f.expect(c.want, a, "COMMIT", c.check)
 			f.expect("[[1]]", b, "INSERT INTO log VALUES (zeroblob(90000))", "SELECT n FROM t WHERE id = 1")
 			f.same()
@@ -134,7 +142,9 @@ func TestTakeoverLosesNothing(t *testing.T) {
 func TestTakeoversFollowEachOther(t *testing.T) {
 	alwaysTakeOver(t)
 	f := newFixture(t, Limits{})
-	a, b, c := f.session(), f.session(), f.session()
+	a := f.session()
+	b := f.session()
+	c := f.session()
 	f.must(a, twoRows)
 	f.expect("[]", a, "BEGIN", "UPDATE t SET n = randomblob(9000) WHERE id = 1")
 	f.expect("[]", c, "INSERT INTO t VALUES (3, randomblob(90000))")
@@ -149,7 +159,9 @@ func TestTakeoversFollowEachOther(t *testing.T) {
 func TestHiddenRowidsFollowTheOrderOfTakeovers(t *testing.T) {
 	alwaysTakeOver(t)
 	f := newFixture(t, Limits{})
-	a, b, c := f.session(), f.session(), f.session()
+	a := f.session()
+	b := f.session()
+	c := f.session()
 	f.must(a, "CREATE TABLE log (n)")
 	f.expect("[]", a, "BEGIN", "INSERT INTO log VALUES (2)")
 	f.expect("[]", c, "INSERT INTO log VALUES (1)")
@@ -178,7 +190,8 @@ func TestFailedTakeoverChangesNothing(t *testing.T) {
 		"INSERT INTO t VALUES (3, randomblob(200000))": "53100",
 	} {
 		f := newFixture(t, Limits{})
-		f.host, f.engine.space.Resident = fullDisk{f.log}, 16
+		f.host = fullDisk{f.log}
+		f.engine.space.Resident = 16
 		f.engine.SetSpool(t.TempDir(), nil)
 		a, b := f.session(), f.session()
 		f.must(a, twoRows+"; CREATE TABLE child (t REFERENCES t DEFERRABLE INITIALLY DEFERRED)")
@@ -205,12 +218,14 @@ func TestFeedReportsNoCopiedRows(t *testing.T) {
 	alwaysTakeOver(t)
 	f := newFixture(t, Limits{})
 	log := &feedLog{replica: f.log}
-	f.host, f.log.feed = log, true
+	f.host = log
+	f.log.feed = true
 	a, b := f.session(), f.session()
 	f.must(a, twoRows)
 	f.expect("[]", a, "BEGIN", "DELETE FROM t WHERE id = 1")
 	f.expect("[]", b, "INSERT INTO t VALUES (3, 0)")
 	f.expect("[]", a, "COMMIT")
+
 	rows, err := UnpackChanges(log.last)
 	if got := string(rows); err != nil || !strings.Contains(got, "delete") || strings.Contains(got, "insert") {
 		t.Errorf("%s: %v", got, err)

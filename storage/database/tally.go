@@ -31,6 +31,7 @@ func (w *workspace) executeTallied(ctx context.Context, in Statement, st *stmt, 
 	if !in.Tally || st.info.ReadOnly || st.info.Explain {
 		return w.execute(ctx, st, sink, most)
 	}
+
 	var dropped sqlhook.RowCounts
 	if st.info.drops != "" { // the hook does not see these rows
 		err := w.Query("SELECT count(*) FROM "+syntax.QuoteName(st.info.drops),
@@ -39,15 +40,18 @@ func (w *workspace) executeTallied(ctx context.Context, in Statement, st *stmt, 
 			return Outcome{}, err
 		}
 	}
+
 	w.tally = sqlhook.NewTally()
 	w.installHook()
 	if !w.recording { // statements that were prepared without a hook may not call it
 		w.expireStatements()
 	}
+
 	out, err := w.execute(ctx, st, sink, most)
 	if dropped.Deleted > 0 && isUsersTable(st.info.drops) {
 		w.tally.Tables[st.info.drops] = dropped
 	}
+
 	out.Tally = w.tally
 	w.tally = nil
 	w.installHook()
@@ -63,6 +67,7 @@ func (c *conn) tallyRow(op int32, oldID, newID int64) {
 	if c.tally == nil || !isUsersTable(c.table) || cptr.At[lib.Tsqlite3](c.db).Fflags&lib.SQLITE_IgnoreChecks != 0 {
 		return
 	}
+
 	rows := c.tally.Tables[c.table]
 	switch op {
 	case lib.SQLITE_INSERT:
@@ -72,9 +77,11 @@ func (c *conn) tallyRow(op int32, oldID, newID int64) {
 	default:
 		rows.Deleted++
 	}
+
 	if op != lib.SQLITE_INSERT {
 		rows.Identity += xxhash.Sum64(binary.AppendVarint(nil, oldID))
 	}
+
 	checksRows := func(t sqlhook.Guard) bool { return t.Name == c.table && t.Written != nil }
 	if op != lib.SQLITE_DELETE && slices.ContainsFunc(c.guards.tables, checksRows) {
 		rows.Written = append(rows.Written, newID)

@@ -42,6 +42,7 @@ const (
 func (s *Session) Status() TxStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	switch {
 	case s.tx == nil:
 		return TxIdle
@@ -65,14 +66,18 @@ func (t *transaction) release() {
 	if t.idle != nil {
 		t.idle.Stop()
 	}
+
 	t.shared.close()
-	if t.shared = nil; t.unlock != nil {
+	t.shared = nil
+	if t.unlock != nil {
 		defer t.unlock()
 		t.unlock = nil
 	}
+
 	if t.w == nil {
 		return
 	}
+
 	engine := t.w.d.engine
 	t.w.abandon()
 	t.w = nil
@@ -87,9 +92,11 @@ func (s *Session) SetAbortOnError() { s.abortOnError = true }
 func (s *Session) Fail() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.tx == nil || !s.abortOnError {
 		return
 	}
+
 	s.tx.failed = true
 	if c := s.lockingClient(); c != nil && (s.tx.noSavepoint || !c.dropAhead()) {
 		s.tx.release()
@@ -112,6 +119,7 @@ func (s *Session) control(sql string, kind StatementKind, may Privilege) error {
 	case kind.Savepoint != "":
 		return fail(StateNoTransaction, "BEGIN one first", "%s can only be used in a transaction", verbOf(sql))
 	}
+
 	return fail(StateNoTransaction, "", "there is no transaction in progress")
 }
 
@@ -122,10 +130,12 @@ func (s *Session) startIdleTimer() {
 	if s.db.engine.given.TransactionTime == 0 {
 		left = min(left, DefaultTransactionTime-time.Since(t.wrote))
 	}
+
 	if t.idle != nil {
 		t.idle.Reset(left)
 		return
 	}
+
 	t.idle = time.AfterFunc(left, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -143,9 +153,11 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 	if t.failed || t.ended != nil {
 		return s.runAborted(in)
 	}
+
 	if !t.started {
 		t.started, t.readCommitted = true, in.ReadCommitted
 	}
+
 	switch {
 	case s.db.tables != nil:
 		out, rest, err = s.runOnViews(ctx, in, sink)
@@ -156,6 +168,7 @@ func (s *Session) runInside(ctx context.Context, in Statement, sink Sink) (out O
 		out, rest, err = s.runPrivate(ctx, in, sink)
 		t.reportRedrawn(&out)
 	}
+
 	if err != nil && s.tx == t && t.ended == nil && StateOf(err) != StateStale {
 		s.afterError(err)
 	}
@@ -191,6 +204,7 @@ func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error)
 	t := s.tx
 	word := in.verb()
 	out.Text = in.SQL
+
 	following := in.following()
 	switch partial := word == "ROLLBACK" && in.ending() == ""; {
 	case partial && t.ended == nil:
@@ -218,6 +232,7 @@ func (s *Session) runAborted(in Statement) (out Outcome, rest string, err error)
 	case word == "":
 		return out, "", nil
 	}
+
 	if t.ended != nil {
 		return out, "", t.ended
 	}
@@ -234,12 +249,15 @@ func (s *Session) finish(ctx context.Context, how string) error {
 		s.end()
 		return nil
 	}
+
 	t, took := s.tx, time.Since(s.tx.begun)
 	err := t.commit(ctx)
 	s.end() // release the write lock before a rerun
+
 	if errors.Is(err, ErrVersion) {
 		err = s.commitByRerun(context.WithoutCancel(ctx), t)
 	}
+
 	s.lost = 0
 	if StateOf(err) == StateConflict && (!t.readCommitted || t.serializable) {
 		s.lost = took
@@ -256,11 +274,13 @@ func (t *transaction) commit(ctx context.Context) error {
 	case t.w == nil:
 		return nil
 	}
+
 	release, err := t.tryLock(ctx)
 	if err != nil {
 		return err
 	}
 	defer release()
+
 	if err := t.w.commit(ctx); err != nil {
 		return err
 	}

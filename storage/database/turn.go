@@ -32,6 +32,7 @@ func (t *turnLock) take(tx *sharedTx) bool {
 	if t.busy {
 		return false
 	}
+
 	if tx == nil || tx != t.keeper {
 		now := time.Now()
 		if len(t.queue) > 0 || t.keeper != nil && now.Before(t.until) {
@@ -39,6 +40,7 @@ func (t *turnLock) take(tx *sharedTx) bool {
 		}
 		t.since = now
 	}
+
 	t.busy = true
 	return true
 }
@@ -50,19 +52,23 @@ func (t *turnLock) Acquire(ctx context.Context, tx *sharedTx) error {
 		t.mu.Unlock()
 		return nil
 	}
+
 	granted := make(chan struct{})
 	t.queue = append(t.queue, granted)
 	if len(t.queue) == 1 {
 		t.dispatch()
 	}
 	t.mu.Unlock()
+
 	select {
 	case <-granted:
 		return nil
 	case <-ctx.Done():
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if i := slices.Index(t.queue, granted); i >= 0 {
 		t.queue = slices.Delete(t.queue, i, i+1)
 		return ctx.Err()
@@ -75,10 +81,12 @@ func (t *turnLock) Acquire(ctx context.Context, tx *sharedTx) error {
 func (t *turnLock) Release(keeper *sharedTx, grace, slice time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	now := time.Now()
 	if len(t.queue) > 0 && now.Sub(t.since) > slice {
 		keeper = nil
 	}
+
 	t.busy, t.keeper, t.until = false, keeper, now.Add(grace)
 	t.dispatch()
 }
@@ -95,10 +103,13 @@ func (t *turnLock) dispatch() {
 	if t.busy || len(t.queue) == 0 {
 		return
 	}
+
 	now := time.Now()
 	switch wait := t.until.Sub(now); {
 	case t.keeper == nil || wait <= 0:
-		t.busy, t.keeper, t.since = true, nil, now
+		t.busy = true
+		t.keeper = nil
+		t.since = now
 		close(t.queue[0])
 		t.queue = t.queue[1:]
 	case t.timer != nil:

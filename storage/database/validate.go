@@ -84,7 +84,8 @@ func (l *readLog) add(o *observation) {
 	}
 
 	o.in = o.in.clone()
-	o.in.Schema, o.in.MaxChange = nil, 0
+	o.in.Schema = nil
+	o.in.MaxChange = 0
 	l.kept = append(l.kept, o)
 	l.size += o.size
 	l.took += o.took
@@ -128,7 +129,6 @@ func (t *sharedTx) validate() error {
 	if !overlap(t.reads.byTable, changed) {
 		err = t.wr.try(t.reads.toTry(changed))
 	}
-
 	if err == nil {
 		t.set.Watch()
 	} else if t.own == nil { // it has no snapshot to return to

@@ -110,12 +110,14 @@ func (c *conn) copyValues(row []Value, size func(int) int64, value func(int) Val
 	for i := range row {
 		bytes += size(i)
 	}
+
 	if bytes > maxCopied {
 		return 0, errCopied
 	}
 	if err := c.heap.take(bytes); err != nil {
 		return 0, err
 	}
+
 	for i := range row {
 		row[i] = value(i)
 	}

@@ -11,6 +11,7 @@ func (s *Session) runOnViews(ctx context.Context, in Statement, sink Sink) (out 
 	if err != nil || !control {
 		return out, rest, err
 	}
+
 	switch {
 	case out.Kind.Savepoint != "": // there is nothing to roll back
 	case out.Kind.Transaction == "BEGIN":
@@ -30,6 +31,7 @@ func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may
 	for _, in := range statements {
 		in.Account = s.Account
 		rows := Rows{most: max(left, 1)}
+
 		out, rest, control, err := s.runReading(ctx, in, may, &rows)
 		switch {
 		case err != nil:
@@ -39,8 +41,10 @@ func (s *Session) runAllOnViews(ctx context.Context, statements []Statement, may
 		case verbOf(rest) != "":
 			return JobResult{}, errSeveral
 		}
+
 		left -= rows.size
-		result.Outcomes, result.Rows = append(result.Outcomes, out), append(result.Rows, rows)
+		result.Outcomes = append(result.Outcomes, out)
+		result.Rows = append(result.Rows, rows)
 	}
 	return result, nil
 }

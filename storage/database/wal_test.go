@@ -26,6 +26,7 @@ func openPlain(t *testing.T, path, vfs string) plainConn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.close() })
+
 	p := plainConn{c, t}
 	p.do("PRAGMA synchronous=OFF; PRAGMA journal_mode=WAL;" +
 		"CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, v)")
@@ -52,6 +53,7 @@ func randomTransaction(r *rand.Rand) string {
 			script += []string{"SAVEPOINT s;", "ROLLBACK TO s;"}[r.IntN(2)]
 		}
 	}
+
 	return script + []string{"COMMIT", "COMMIT", "ROLLBACK"}[r.IntN(3)]
 }
 
@@ -60,19 +62,24 @@ func randomTransaction(r *rand.Rand) string {
 func TestBufferedWAL(t *testing.T) {
 	need.FullRun(t)
 	const content = "SELECT group_concat(id || ':' || length(v) || ltrim(v)) FROM t"
-	path, r := filepath.Join(t.TempDir(), "a.db"), rand.New(rand.NewPCG(1, 2))
+	path := filepath.Join(t.TempDir(), "a.db")
+
+	r := rand.New(rand.NewPCG(1, 2))
 	model := openPlain(t, ":memory:", "")
 	writers := []plainConn{openPlain(t, path, ""), openPlain(t, path, "")}
 	for round := range 150 {
-		i, script := r.IntN(2), randomTransaction(r)
+		i := r.IntN(2)
+		script := randomTransaction(r)
 		writers[i].do(fmt.Sprintf("PRAGMA cache_size=%d;", 10<<r.IntN(4)) + script)
 		want := model.do(script + ";" + content)
+
 		for _, suffix := range []string{"", "-wal"} {
 			data, _ := os.ReadFile(path + suffix)
 			if err := os.WriteFile(path+".copy"+suffix, data, 0o600); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		recovered := openPlain(t, path+".copy", "unix")
 		for _, c := range []plainConn{writers[1-i], recovered} {
 			if c.do(content) != want || c.do("PRAGMA integrity_check") != "ok" {
@@ -86,6 +93,7 @@ func TestBufferedWAL(t *testing.T) {
 func TestCommitIsOneWrite(t *testing.T) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
+
 	writes := func() (n int) {
 		text, err := os.ReadFile("/proc/thread-self/io")
 		need.Kernel(t, "I/O accounting in /proc", err)
@@ -93,13 +101,16 @@ func TestCommitIsOneWrite(t *testing.T) {
 		fmt.Sscan(line, &n)
 		return n
 	}
-	c, least := openPlain(t, filepath.Join(t.TempDir(), "a.db"), ""), 1000
+
+	c := openPlain(t, filepath.Join(t.TempDir(), "a.db"), "")
+	least := 1000
 	for range 5 { // Go's runtime writes, too
 		before := writes()
 		c.do("INSERT INTO t (v) VALUES (zeroblob(80000))")
 		least = min(least, writes()-before)
 	}
+
 	if least != 1 {
-		t.Errorf("a commit of 20 pages takes %d writes", least)
+		t.Errorf("a commit of 20 pages takes %d writes, want 1", least)
 	}
 }

@@ -130,6 +130,7 @@ func (d *Database) outwaitReaders(ctx context.Context) bool {
 		default:
 			return false
 		}
+
 		time.Sleep(drainPoll)
 	}
 	return false

@@ -52,6 +52,7 @@ func (wr *writer) check(t *sharedTx) error {
 	if wr.broken() {
 		wr.reset()
 	}
+
 	wr.sweep()
 	if t == nil {
 		return nil
@@ -65,6 +66,7 @@ func (wr *writer) vacate(t *sharedTx) error {
 	if err := wr.check(t); err != nil {
 		return err
 	}
+
 	wr.evict()
 	if err := wr.rebase(); err != nil || t == nil {
 		return err
@@ -80,7 +82,9 @@ func (wr *writer) enter(t *sharedTx) error {
 	if err := wr.vacate(t); err != nil {
 		return err
 	}
-	wr.resident, wr.w.set = t, t.set
+
+	wr.resident = t
+	wr.w.set = t.set
 	if err := t.set.Restore(wr.w.rows, 0); err != nil {
 		t.end(wr.w.notRestored(err))
 		return t.failure()
@@ -138,12 +142,14 @@ func (wr *writer) sweep() {
 	ended := wr.ended
 	wr.ended = nil
 	wr.mu.Unlock()
+
 	for _, t := range ended {
 		wr.release(t)
 		if t == wr.resident {
 			wr.evict()
 		}
 	}
+
 	if len(ended) > 0 && wr.resident == nil {
 		wr.saveCounters(nil)
 	}
@@ -155,6 +161,7 @@ func (wr *writer) release(t *sharedTx) {
 	if t.aside {
 		return
 	}
+
 	if t.own != nil {
 		wr.recycle(t.takeOwn())
 	}
@@ -171,6 +178,7 @@ func (wr *writer) evict() {
 		t.detach()
 		return
 	}
+
 	wr.resident = nil
 	keys := t.drawnKeys()
 	if t.failure() == nil && t.set.Open() {
@@ -179,6 +187,7 @@ func (wr *writer) evict() {
 			t.set.Close()
 		}
 	}
+
 	wr.rollBack()
 	if keys != nil {
 		wr.saveCounters(keys)
@@ -201,6 +210,7 @@ func (wr *writer) rebase() (err error) {
 			return err
 		}
 	}
+
 	if wr.pipe == nil {
 		term := wr.d.engine.leaderTerm()
 		wr.term = term
@@ -211,12 +221,14 @@ func (wr *writer) rebase() (err error) {
 				return wr.d.replicate(precondition.InTerm(ctx, term), base, o, rows, nil)
 			}}
 	}
+
 	wr.pipe.File = wr.w.snap
 	changed, err := wr.pipe.Refresh()
 	if err == nil && wr.broken() {
 		wr.reset()
 		return wr.rebase()
 	}
+
 	if err == nil && changed { // the other writer knew nothing of the locks and counters here
 		wr.endAll((*sharedTx).active)
 	}
@@ -226,6 +238,7 @@ func (wr *writer) rebase() (err error) {
 	if err == nil && fresh { // a restore relies on the schema that the connection has loaded
 		err = wr.w.refreshSchema()
 	}
+
 	return clientError(context.Background(), err)
 }
 
@@ -236,6 +249,7 @@ func (wr *writer) workspace() (*workspace, error) {
 		wr.spares = wr.spares[:last]
 		return w, nil
 	}
+
 	w, err := wr.d.workspace()
 	if err == nil {
 		w.share(wr)
@@ -264,6 +278,7 @@ func (wr *writer) endAll(selected func(*sharedTx) bool) {
 func (wr *writer) transactions() (all []*sharedTx) {
 	wr.mu.Lock()
 	defer wr.mu.Unlock()
+
 	for _, t := range wr.open {
 		if t.cause == nil {
 			all = append(all, t)
@@ -282,10 +297,15 @@ func (wr *writer) reset() {
 	if wr.w != nil {
 		wr.w.close()
 	}
+
 	for _, w := range wr.spares {
 		w.close()
 	}
-	wr.w, wr.pipe, wr.resident, wr.spares = nil, nil, nil, nil
+
+	wr.w = nil
+	wr.pipe = nil
+	wr.resident = nil
+	wr.spares = nil
 	wr.lost = false
 }
 
@@ -309,6 +329,7 @@ func (wr *writer) seal(ctx context.Context) (ticket, error) {
 	if err == nil {
 		err = wr.writeCounters()
 	}
+
 	var t ticket
 	if err == nil {
 		t, err = wr.pass(ctx, rows)
@@ -338,7 +359,8 @@ func (wr *writer) pass(ctx context.Context, rows []RowChange) (ticket, error) {
 func (wr *writer) pause() {
 	wr.sweep()
 	wr.evict()
-	if wr.rest(); wr.pipe != nil {
+	wr.rest()
+	if wr.pipe != nil {
 		_, _ = wr.pipe.Last().Wait() // each committer gets its own result
 	}
 }
