@@ -17,8 +17,8 @@ import (
 )
 
 func (c backupCommands) backupStatusCommand() *cobra.Command {
-	return cli.Command("status", "Show the last backup, the last verification and what can be restored", 0, 0,
-		func(cmd *cobra.Command, _ []string) error { return c.showStatus(cmd) })
+	return cli.DeclaredAs[control.Nothing](c.Invocation, "backup.status", "status",
+		"Show the last backup, the last verification and what can be restored", backupStatusText)
 }
 
 func (c backupCommands) showStatus(cmd *cobra.Command) error {

@@ -70,10 +70,8 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 }
 
 func tierClaimCommand(c *cli.Invocation) *cobra.Command {
-	return cli.Command("claim", "Choose this server as the one that may delete from tiered storage", 0, 0,
-		func(cmd *cobra.Command, _ []string) error {
-			return cli.Call(c, cmd, "tier.claim", control.Nothing{}, tierStatusText)
-		})
+	return cli.DeclaredAs[control.Nothing](c, "tier.claim", "claim",
+		"Choose this server as the one that may delete from tiered storage", tierStatusText)
 }
 
 // resolveLocation makes a directory absolute, or reads the credentials for an S3 URL.
