@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"trivet/internal/base/concurrent"
 	"trivet/spf"
 	"trivet/spf/arc"
 	"trivet/spf/dkim"
@@ -119,13 +120,16 @@ func (e *Evidence) gather(ctx context.Context, r Resolver, policies dmarc.Resolv
 	e.bodies.Finish()
 
 	checks := slices.Concat(e.policyLookups(policies), a.originChecks(r, now), e.signatureChecks(r, a))
-	runConcurrently(ctx, checks)
+	concurrent.Each(checks, func(check lookupTask) { check(ctx) })
 
 	if o.MailFrom == "" {
 		a.SPF = a.Helo // RFC 7208 section 2.4
 	}
 	return a
 }
+
+// lookupTask is a check that may wait for the DNS.
+type lookupTask func(context.Context)
 
 // policyLookups returns the tasks that set e.policies.
 func (e *Evidence) policyLookups(r dmarc.Resolver) (tasks []lookupTask) {

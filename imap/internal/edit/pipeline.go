@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"trivet/imap/internal/command"
+	"trivet/internal/base/concurrent"
 	"trivet/storage"
 )
 
@@ -96,15 +96,7 @@ func (s *Editor) Settle() {
 
 func (s *Editor) writeAll(changes []*change) {
 	began := time.Now()
-	groups := groupByKey(changes)
-
-	var writes sync.WaitGroup
-	for _, group := range groups[1:] {
-		writes.Go(func() { writeGroup(group) })
-	}
-	writeGroup(groups[0])
-	writes.Wait()
-
+	concurrent.Each(groupByKey(changes), writeGroup)
 	s.took = time.Since(began)
 	s.noteAllStored(changes)
 }
