@@ -94,7 +94,8 @@ func (s *score) compare(t *testing.T, program, body string) {
 			if _, both := slices.BinarySearch(here, line); both {
 				continue
 			}
-			if s.onlyNode++; !known.MatchString(t.Name() + " " + name) {
+			s.onlyNode++
+			if !known.MatchString(t.Name() + " " + name) {
 				t.Errorf("only Node passes %s", name)
 			}
 		}
@@ -114,7 +115,8 @@ func TestURLData(t *testing.T) {
 	var s score
 	s.compare(t, "urls.js",
 		"["+readText(t, dir, "urltestdata.json")+","+readText(t, dir, "setters_tests.json")+"]")
-	if t.Logf("%+v", s); s.here < 1000 {
+	t.Logf("%+v", s)
+	if s.here < 1000 {
 		t.Error("too few cases pass")
 	}
 }

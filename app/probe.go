@@ -18,7 +18,8 @@ func (p *Pool) Probe(ctx context.Context) (landlock bool, err error) {
 	wire.Write(child.in, wire.Frame{Op: wire.Probe, Head: encode(setup)})
 	child.in.Flush() // Read notices when the child is gone
 	answer, err := wire.Read(child.out, maxText)
-	if death := child.reap(standard.exceeded(ChildMemory)); err != nil {
+	death := child.reap(standard.exceeded(ChildMemory))
+	if err != nil {
 		return false, death
 	}
 	err = json.Unmarshal(answer.Head, &landlock)

@@ -81,7 +81,8 @@ func (p *Pool) NewRunner(c Config) *Runner {
 func (r *Runner) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.closed = true; r.current != nil {
+	r.closed = true
+	if r.current != nil {
 		r.current.retire()
 	}
 }

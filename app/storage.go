@@ -37,7 +37,8 @@ func (e *event) storage(c storageCall, body []byte) (r reply, _ error) {
 	binding := e.Bindings[i]
 	result, content, err := e.Storage(e.ctx, binding.Kind+":"+binding.Store, c.Request, body)
 	head := map[string]any{"result": result}
-	switch r.head, r.span = head, c.Binding; { // a key is often a secret
+	r.head, r.span = head, c.Binding
+	switch { // a key is often a secret
 	case int64(len(result)) > e.Limits.of(Body):
 		err = e.Limits.exceeded(Body)
 	case content == nil:

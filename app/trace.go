@@ -100,7 +100,8 @@ func (e *event) span(kind, text string, start time.Time, err error) {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if s.Offset = start.Sub(e.trace.Start); !e.over && len(e.trace.Spans) < maxSpans {
+	s.Offset = start.Sub(e.trace.Start)
+	if !e.over && len(e.trace.Spans) < maxSpans {
 		e.trace.Spans = append(e.trace.Spans, s)
 	}
 }

@@ -73,7 +73,8 @@ func (c *Connections) remove(conn *Connection) {
 	account := conn.who.AccountID
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if delete(c.open[account], conn); len(c.open[account]) == 0 {
+	delete(c.open[account], conn)
+	if len(c.open[account]) == 0 {
 		delete(c.open, account)
 	}
 }

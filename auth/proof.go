@@ -106,7 +106,8 @@ func (c *Connections) Token(
 		if err != nil {
 			return Identity{}, err
 		}
-		if credential.Name = token.Name; token.Expires != nil {
+		credential.Name = token.Name
+		if token.Expires != nil {
 			credential.Expires = *token.Expires
 		}
 	}

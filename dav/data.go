@@ -111,7 +111,8 @@ func addressData(data []byte, version string, asked *wire.Element) []byte {
 	if err != nil || whole && card.Text("VERSION") == version {
 		return data
 	}
-	if card.Complete(); isVersion(version) {
+	card.Complete()
+	if isVersion(version) {
 		card.Convert(version)
 	}
 	prune(&card.Component, asked, "CR:")

@@ -179,7 +179,8 @@ func (c candidate) within(e *wire.Element, alarms bool) components {
 	found := components{}
 	c.inRange[e] = found
 	from, to, _ := timeRange(e)
-	if from = from.In(c.zone); alarms {
+	from = from.In(c.zone)
+	if alarms {
 		for _, r := range c.object.Reminders(from, to) {
 			found[r.Event.Component] = true
 		}

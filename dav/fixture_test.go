@@ -97,7 +97,8 @@ func (c client) do(status int, method, url, body string, fields ...string) reply
 		r.Header.Add(name, value)
 	}
 	w := httptest.NewRecorder()
-	if c.f.mux.ServeHTTP(w, r); w.Code != status {
+	c.f.mux.ServeHTTP(w, r)
+	if w.Code != status {
 		c.f.T.Fatalf("%s %s: status %d, want %d\n%s", method, url, w.Code, status, w.Body)
 	}
 	return reply{c.f.T, w}
@@ -207,7 +208,8 @@ func (r reply) lists(want ...string) reply {
 		}
 		got = append(got, name)
 	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		r.t.Errorf("the response lists %q, want %q", got, want)
 	}
 	return r

@@ -22,7 +22,8 @@ func (r *request) freeBusy(busy []groupware.Period, from, to time.Time) *calenda
 	e.SetTimes(calendar.At(from), calendar.At(to))
 	for _, p := range busy {
 		line := e.Add("FREEBUSY", calendar.At(p.Start).Key()+"/"+calendar.At(p.End).Key())
-		if line.SetParam("FBTYPE", "BUSY"); p.Tentative {
+		line.SetParam("FBTYPE", "BUSY")
+		if p.Tentative {
 			line.SetParam("FBTYPE", "BUSY-TENTATIVE")
 		}
 	}

@@ -81,7 +81,8 @@ func (r *request) send(kind collection.Kind, etag string, write func(io.Writer) 
 		return r.done(http.StatusNotModified)
 	}
 	r.w.Header().Set("Content-Type", contentType(kind))
-	if r.w.WriteHeader(http.StatusOK); r.Method == http.MethodHead {
+	r.w.WriteHeader(http.StatusOK)
+	if r.Method == http.MethodHead {
 		return nil
 	}
 	return write(r.w)
@@ -141,7 +142,8 @@ func (r *request) put(target resource) error {
 	if err != nil {
 		return writeProblem(target, err)
 	}
-	if r.w.Header().Set("ETag", quoted(saved.ETag)); target.in.Kind == collection.Events {
+	r.w.Header().Set("ETag", quoted(saved.ETag))
+	if target.in.Kind == collection.Events {
 		r.w.Header().Set("Schedule-Tag", quoted(saved.Stored))
 	}
 	return r.written(saved.Created)

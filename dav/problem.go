@@ -105,7 +105,8 @@ func (r *request) refuse(err error) {
 			r.cfg.Logger.Error("DAV request failed", "method", r.Method, "error", err)
 		}
 	}
-	switch h := r.w.Header(); p.status {
+	h := r.w.Header()
+	switch p.status {
 	case http.StatusUnauthorized:
 		h.Set("WWW-Authenticate", `Basic realm="Calendars and contacts", charset="UTF-8"`)
 		r.challengeBearer("invalid_token")

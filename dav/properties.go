@@ -156,7 +156,8 @@ func (r *request) addCollection(p properties, c groupware.Collection) {
 			p.set(name, wire.Text(value))
 		}
 	}
-	if p.set("D:displayname", wire.Text(c.Name())); c.Access == collection.Own {
+	p.set("D:displayname", wire.Text(c.Name()))
+	if c.Access == collection.Own {
 		r.addQuota(p)
 	} else {
 		p.set("D:displayname", wire.Text(c.Name()+ownerSuffix(c)))
@@ -197,7 +198,8 @@ func (r *request) addCalendar(p properties, c groupware.Collection) {
 	p.set("C:supported-collation-set", collationSet("C:"))
 	p.set("C:max-resource-size", wire.Number(collection.MaxObjectSize))
 	p.set("C:max-attendees-per-instance", wire.Number(groupware.MaxAttendees))
-	if p.set("C:schedule-calendar-transp", "<C:transparent/>"); groupware.Opaque(c) {
+	p.set("C:schedule-calendar-transp", "<C:transparent/>")
+	if groupware.Opaque(c) {
 		p.set("C:schedule-calendar-transp", "<C:opaque/>")
 	}
 	if c.Properties[collection.PropertyZone] != "" {
@@ -227,7 +229,8 @@ var objectProperties = []string{
 // objectProperty returns one property of an object. It builds no map, because a listing calls it
 // for thousands of objects.
 func (r *request) objectProperty(res *resource, asked *wire.Element) (value wire.XML, has bool) {
-	switch o := &res.object; asked.Name {
+	o := &res.object
+	switch asked.Name {
 	case "D:getetag":
 		return wire.XML(quoted(o.ETag)), true
 	case "D:resourcetype":

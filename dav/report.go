@@ -88,7 +88,8 @@ func (l *listing) addChanges(target resource, members []collection.Member) (err 
 	})
 	var unread []string
 	for _, m := range members {
-		switch res := target.member(groupware.Object{Name: m.Name, ETag: m.ETag}); {
+		res := target.member(groupware.Object{Name: m.Name, ETag: m.ETag})
+		switch {
 		case err != nil:
 		case m.ETag == "":
 			err = l.addGone(res.href)
@@ -120,10 +121,12 @@ func (l *listing) multiget(target resource, body *wire.Element) error {
 		}
 	}
 	for res, err := range l.members(target, groupware.Query{Names: names, Data: l.needsData()}) {
-		if res.href = hrefs[res.name]; err == nil {
+		res.href = hrefs[res.name]
+		if err == nil {
 			err = l.add(res)
 		}
-		if delete(hrefs, res.name); err != nil {
+		delete(hrefs, res.name)
+		if err != nil {
 			return err
 		}
 	}

@@ -57,7 +57,8 @@ func below(path, name string) string { return path + url.PathEscape(name) + "/" 
 
 func (res resource) child(c class, name string) resource {
 	res.class, res.parent, res.name = c, res.href, name
-	if res.href += url.PathEscape(name); c != classObject {
+	res.href += url.PathEscape(name)
+	if c != classObject {
 		res.href += "/"
 	}
 	return res
@@ -161,7 +162,8 @@ func (r *request) collections(home resource) (all []resource, _ error) {
 		if c.Access != collection.Own {
 			c.Slug = groupware.SharedPrefix + strconv.FormatInt(c.ID, 10)
 		}
-		if res := home.child(classCollection, c.Slug); home.cards == (c.Kind == collection.Cards) {
+		res := home.child(classCollection, c.Slug)
+		if home.cards == (c.Kind == collection.Cards) {
 			res.in = c
 			all = append(all, res)
 		}

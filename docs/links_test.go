@@ -29,7 +29,8 @@ func TestLinks(t *testing.T) {
 		text, err := fs.ReadFile(root, name)
 		for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(string(text), ""), -1) {
 			target := name
-			if links++; m[1] != "" {
+			links++
+			if m[1] != "" {
 				target = path.Join(path.Dir(name), m[1])
 			}
 			if _, err := fs.Stat(root, target); err != nil {

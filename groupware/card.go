@@ -20,7 +20,8 @@ type CardEdit struct {
 // Apply makes the edit in one command, and returns the card's name. The card keeps its ID. It
 // fails with [ErrChanged] if the card has changed, and with [ErrToken] if the log has.
 func (e CardEdit) Apply(ctx context.Context, u *User) (name string, err error) {
-	if name = e.Old.Name; e.Old.Collection != e.Book {
+	name = e.Old.Name
+	if e.Old.Collection != e.Book {
 		name = NewName(collection.Cards)
 	}
 	return name, u.service.transact(ctx, func(t *transaction) error {

@@ -144,11 +144,13 @@ func TestAPlantedCopyNeverFollowsTheMeeting(t *testing.T) {
 	f.Must(err)
 	at := func(id int64, name string) Place { return Place{Collection: id, Name: name} }
 	_, err = f.bob.Move(f.ctx, at(his.Collection, "u"), at(f.calendar, "older"))
-	if f.Must(err); f.annsCopy().Sequence() != 7 {
+	f.Must(err)
+	if f.annsCopy().Sequence() != 7 {
 		t.Error("it took the place of an older event, and its age")
 	}
 	_, err = f.ann.Move(f.ctx, at(secret.ID, "a"), at(secret.ID, "b"))
-	if f.Must(err); f.annsCopy().Sequence() != 7 || f.Sound().Sum != f.Replayed(3).Sum {
+	f.Must(err)
+	if f.annsCopy().Sequence() != 7 || f.Sound().Sum != f.Replayed(3).Sum {
 		t.Error("a move made the meeting younger, or a replay gives another state")
 	}
 }

@@ -124,7 +124,8 @@ func (f *fileImport) importCards(in *importer, file io.Reader) error {
 
 func (f *fileImport) addCard(in *importer, c contacts.Card) error {
 	what := fmt.Sprintf("%s line %d %s", f.member, c.Line, c.Name)
-	switch c.Complete(); {
+	c.Complete()
+	switch {
 	case c.Problem == contacts.Damaged:
 		in.Skip(what, "the card is cut off, too large, or has a stray quotation mark")
 		return nil

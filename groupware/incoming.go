@@ -61,7 +61,8 @@ func (s *Service) settle(ctx context.Context, m collection.Mail) error {
 		return err
 	})
 	if permanent(err) {
-		if m.Outcome = collection.Unusable; storage.KindOf(err) == storage.KindOverQuota {
+		m.Outcome = collection.Unusable
+		if storage.KindOf(err) == storage.KindOverQuota {
 			m.Outcome = collection.OverQuota
 		}
 		err = s.store.Commit(ctx, collection.Change{Settled: []collection.Mail{m}})

@@ -261,7 +261,8 @@ func TestProposalOfANewTime(t *testing.T) {
 func TestPublishedEventIsAddedByAClick(t *testing.T) {
 	f := newMeetingFixture(t)
 	f.receive(zoe, "PUBLISH", once+byAnn).offers(ActionAdd, "").apply(false)
-	if f.shows(f.ann, "", "7"); len(f.sent) > 0 {
+	f.shows(f.ann, "", "7")
+	if len(f.sent) > 0 {
 		t.Error("its attendees were invited")
 	}
 }
@@ -363,7 +364,8 @@ func TestColleaguesAreTold(t *testing.T) {
 	f.Must(errors.Join(err, f.bob.SetInvitationCalendar(f.ctx, work.ID)))
 	f.put("u", "DTSTART:20300107T100000Z", "ORGANIZER:mailto:ann@example.org",
 		"ATTENDEE:mailto:bob@example.org")
-	if f.mailed("[bob@example.org]", "invitation:"); f.copyOf(f.bob).Collection != work.ID {
+	f.mailed("[bob@example.org]", "invitation:")
+	if f.copyOf(f.bob).Collection != work.ID {
 		t.Error("the invitation is not in the calendar that bob chose")
 	}
 	f.edit(func(c *calendar.Calendar) { c.Master().SetText("LOCATION", "Hall") })
@@ -395,7 +397,8 @@ func TestRemovingACalendarEndsItsMeetings(t *testing.T) {
 	f.mailed("["+gil+"]", "PARTSTAT=DECLINED")
 	for how, lines := range map[Removal]string{{NoCancel: true}: once + byAnn,
 		{NoReply: true}: once + byGil, {}: "UID:old\nDTSTART:20200101\n" + byAnn} {
-		if remove(how, lines); len(f.sent) > 0 {
+		remove(how, lines)
+		if len(f.sent) > 0 {
 			t.Errorf("%+v sent mail", how)
 		}
 	}

@@ -37,7 +37,8 @@ func TestSchedulingModel(t *testing.T) {
 	for seed := first; seed < first+runs && !t.Failed(); seed++ {
 		m := &model{world: w, t: t, random: rand.New(rand.NewPCG(seed, 38)), post: post(seed % 3),
 			uid: fmt.Sprint("meeting", seed), deleted: map[[2]string]bool{}}
-		if m.run(); t.Failed() {
+		m.run()
+		if t.Failed() {
 			t.Logf("seed %d:\n%s", seed, m.log.String())
 		}
 	}
@@ -144,7 +145,8 @@ func (m *model) run() {
 func (m *model) deliver(n int) {
 	for ; n > 0 && len(m.travelling) > 0; n-- {
 		i := m.random.IntN(len(m.travelling))
-		if chosen := m.travelling[i]; m.post != shuffled {
+		chosen := m.travelling[i]
+		if m.post != shuffled {
 			i = slices.IndexFunc(m.travelling,
 				func(o Message) bool { return o.From == chosen.From && o.To[0] == chosen.To[0] })
 		}
@@ -159,7 +161,8 @@ func (m *model) deliver(n int) {
 		m.must(to.service.TakeMail(ctx))
 		outcome, err := to.MailOutcome(ctx, d.MessageID)
 		m.must(err)
-		if parsed, _ := mail.ReadMessage(bytes.NewReader(msg.Text)); m.home[msg.From] != f {
+		parsed, _ := mail.ReadMessage(bytes.NewReader(msg.Text))
+		if m.home[msg.From] != f {
 			m.note("  mail", msg.From, "→", msg.To, parsed.Header.Get("Date")[17:22],
 				parsed.Header.Get("Subject"), outcome)
 		}

@@ -20,7 +20,8 @@ func (t *transaction) describe(a storage.Account, c itip.Mail) (subject, text st
 		return t.cfg.Translate(t.ctx, a.ID, key) + ": "
 	}
 	e, old := c.Main(), c.Before
-	if subject = label(verb(c)) + title(e.Text("SUMMARY")); e.ID != "" {
+	subject = label(verb(c)) + title(e.Text("SUMMARY"))
+	if e.ID != "" {
 		subject += " (" + cmp.Or(old, e).Start().Wall.Format(time.DateOnly) + ")"
 	}
 	lines := []string{subject, ""}

@@ -37,7 +37,8 @@ func (s *Service) objects(ctx context.Context, c Collection, q Query) iter.Seq2[
 				return
 			}
 			if c.Conceals(o) {
-				if o.Title = ""; q.Data {
+				o.Title = ""
+				if q.Data {
 					o.Data = Parsed(o).Concealed().Bytes()
 					o.Size = int64(len(o.Data))
 				}

@@ -72,7 +72,8 @@ func (s *Service) Remind(ctx context.Context, send func(context.Context, Reminde
 				err = cmp.Or(err, refused)
 			}
 		}
-		if failed = cmp.Or(failed, err); err == nil {
+		failed = cmp.Or(failed, err)
+		if err == nil {
 			done = append(done, alarm)
 		}
 	}

@@ -32,7 +32,8 @@ func (t *transaction) reply(attendee storage.Account, before, after *calendar.Ca
 	if !organizer.reachable || t.isOver(cmp.Or(after, before)) {
 		return nil
 	}
-	if answer.DescribeZones(); t.postReply != nil {
+	answer.DescribeZones()
+	if t.postReply != nil {
 		return t.postReply(answer)
 	}
 	return t.mail(attendee, answer.Main().Attendees()[0].Address(), []string{address},

@@ -153,11 +153,13 @@ func (t *transaction) decide(
 	mine := t.Organizer(cmp.Or(object, d.object)) == a.Address
 	switch d.method {
 	case itip.Request, itip.Cancel:
-		if d.Missing = object == nil && !mine; object != nil && !mine {
+		d.Missing = object == nil && !mine
+		if object != nil && !mine {
 			err = t.decideAsAttendee(a, &d, object)
 		}
 	case itip.Reply, itip.Counter:
-		if d.Missing = object == nil && mine; object != nil && mine {
+		d.Missing = object == nil && mine
+		if object != nil && mine {
 			err = t.decideAsOrganizer(a, &d, object)
 		}
 	case "", "PUBLISH":
@@ -200,7 +202,8 @@ func (t *transaction) decideAsAttendee(
 	if !t.changes(object, d.next, d.received) {
 		return nil
 	}
-	if d.Action = ActionCancel; d.method == itip.Request {
+	d.Action = ActionCancel
+	if d.method == itip.Request {
 		d.Action = ActionUpdate
 		for _, e := range d.next.Events() {
 			e.CopyFrom(d.object.Main().Component, "ORGANIZER")
@@ -215,7 +218,8 @@ func (t *transaction) decideAsAttendee(
 func (t *transaction) decideAsOrganizer(
 	a storage.Account, d *decision, object *calendar.Calendar,
 ) error {
-	if d.next = object.Clone(); d.method == itip.Counter {
+	d.next = object.Clone()
+	if d.method == itip.Counter {
 		return d.move()
 	}
 	reply := unstamped(d.object)

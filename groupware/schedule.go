@@ -335,7 +335,8 @@ func (t *transaction) answerAll(object *calendar.Calendar, who, status string) {
 func (m meeting) noteFailures(object *calendar.Calendar) {
 	for _, e := range object.Index() {
 		for _, p := range e.Attendees() {
-			if p.SetParam("SCHEDULE-FORCE-SEND"); m.failed[m.Identify(p.Address())] {
+			p.SetParam("SCHEDULE-FORCE-SEND")
+			if m.failed[m.Identify(p.Address())] {
 				p.SetParam("SCHEDULE-STATUS", "5.1")
 			}
 		}

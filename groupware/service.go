@@ -71,7 +71,8 @@ func (s *Service) For(a storage.Account) *User { return &User{a, s, s.store, s.c
 func (s *Service) OnBehalfOf(a storage.Account) *User { return &User{a, s, s.store, nil} }
 
 func (u *User) audited(operation string, c Collection, err error) error {
-	if subject := "calendar."; u.audit != nil {
+	subject := "calendar."
+	if u.audit != nil {
 		if c.Kind == collection.Cards {
 			subject = "contact."
 		}

@@ -159,7 +159,8 @@ func (u *User) remove(t *transaction, at placed, cond Condition) error {
 	if at.ID == 0 {
 		return notFound("event or card")
 	}
-	if t.delete(at); at.in.Kind != collection.Events {
+	t.delete(at)
+	if at.in.Kind != collection.Events {
 		return nil
 	}
 	return u.schedule(t, at, nil, cond)

@@ -72,7 +72,8 @@ func TestBudgetOfForms(t *testing.T) {
 	if b.acquire(client(99), 1) {
 		t.Error("the budget is exceeded")
 	}
-	if b.release(client(0), formShare); !b.acquire(client(99), formShare) {
+	b.release(client(0), formShare)
+	if !b.acquire(client(99), formShare) {
 		t.Error("a released share is not available")
 	}
 }

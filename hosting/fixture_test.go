@@ -148,7 +148,8 @@ func (f *fixture) send(status int, r *http.Request) reply {
 		f.T.Fatalf("%s is no site", r.Host)
 	}
 	w := httptest.NewRecorder()
-	if handler.ServeHTTP(w, r); w.Code != status {
+	handler.ServeHTTP(w, r)
+	if w.Code != status {
 		f.T.Fatalf("%s %s: status %d, want %d\n%s", r.Method, r.RequestURI, w.Code, status, w.Body)
 	}
 	return reply{f.T, w}

@@ -53,7 +53,8 @@ func (v *Visit) redirectToHost(w http.ResponseWriter, r *http.Request) bool {
 	if hostName(r.Host) == v.host && (v.private() || v.server.cfg.Node.WebHost() == nil) {
 		return false
 	}
-	if plain := "http://" + hostName(r.Host); v.Scheme == "http" && v.Public {
+	plain := "http://" + hostName(r.Host)
+	if v.Scheme == "http" && v.Public {
 		if line, to := v.release.redirects.OfHost(plain).Find(plain, r.URL, false); line != nil && line.Status/100 == 3 {
 			return v.follow(w, r, line, to) == nil
 		}

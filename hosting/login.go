@@ -100,7 +100,8 @@ func dropOwnCookies(h http.Header) {
 			others = append(others, c)
 		}
 	}
-	if h.Del("Cookie"); others != nil {
+	h.Del("Cookie")
+	if others != nil {
 		h.Set("Cookie", strings.Join(others, "; "))
 	}
 }

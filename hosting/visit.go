@@ -90,7 +90,8 @@ func (v *Visit) serve(w http.ResponseWriter, r *http.Request) (err error) {
 	if v.release, err = v.load(r.Context(), 0); err != nil {
 		return err
 	}
-	if v.host = v.servedHost(r); v.redirectToHost(w, r) {
+	v.host = v.servedHost(r)
+	if v.redirectToHost(w, r) {
 		return nil
 	}
 	v.Deployment = v.release.Deployment

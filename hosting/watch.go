@@ -28,7 +28,8 @@ func (l *login) cancelable(r *http.Request) *http.Request {
 }
 
 func (l *login) end() {
-	if l.watch.Release(); l.cancel != nil {
+	l.watch.Release()
+	if l.cancel != nil {
 		l.cancel(nil)
 	}
 }

@@ -273,14 +273,12 @@ func (f *attackFixture) shares(store *storage.Store, bob storage.Account) {
 		if err == nil {
 			err = store.SetRights(ctx, m.ID, "alice@example.org", '-', share.change)
 		}
-
 		if err == nil {
 			_, err = store.Copy(ctx, inbox.ID, []storage.Range{{
 				First: share.uid,
 				Last:  share.uid,
 			}}, m.ID)
 		}
-
 		if err != nil {
 			f.t.Fatal(err)
 		}

@@ -66,7 +66,6 @@ func TestReasonsHaveTexts(t *testing.T) {
 		}
 		return err
 	})
-
 	if err != nil || found < 30 {
 		t.Errorf("%d reasons: %v, want at least 30", found, err)
 	}

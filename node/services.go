@@ -54,7 +54,6 @@ func (n *Node) earlyServices(open config.Listeners) ([]service, error) {
 
 		Connections: n.connections,
 	})
-
 	if err != nil {
 		socket.Close()
 		return nil, err

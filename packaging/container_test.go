@@ -63,7 +63,8 @@ func boot(t *testing.T, flags ...string) *container {
 	t.Cleanup(func() {
 		log, _ := c.try("tail -n 30 /log")
 		syscall.Kill(cmp.Or(c.init, cmd.Process.Pid), syscall.SIGKILL)
-		if cmd.Wait(); t.Failed() {
+		cmd.Wait()
+		if t.Failed() {
 			t.Log(console.String(), log)
 		}
 	})

@@ -25,7 +25,8 @@ func testService(t *testing.T, packages string) {
 				"--password-stdin --resolver off")
 			c.run("systemctl enable --now trivet")
 			c.run(sendMessage + readMessage)
-			if t.Log("a message is read after", time.Since(began)); time.Since(began) > time.Minute {
+			t.Log("a message is read after", time.Since(began))
+			if time.Since(began) > time.Minute {
 				t.Error("that is more than a minute")
 			}
 			c.restartBy(manager.replace)

@@ -27,7 +27,8 @@ func TestNoNewAliases(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range alias.FindAllSubmatch(source, -1) {
-			if count++; !known[string(m[1])] {
+			count++
+			if !known[string(m[1])] {
 				t.Errorf("%s: %s is a new alias", file, m[1])
 			}
 		}

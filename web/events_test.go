@@ -108,7 +108,6 @@ func TestNoEventAfterLogout(t *testing.T) {
 		}
 		return nil
 	})
-
 	if err == nil {
 		t.Error("the stream ended without a reason")
 	}

@@ -115,7 +115,6 @@ func sources(t *testing.T, extensions ...string) map[string]string {
 		all[name] = string(data)
 		return err
 	})
-
 	if err != nil || len(all) == 0 {
 		t.Fatalf("%d files, %v, want some", len(all), err)
 	}
@@ -141,7 +140,6 @@ func TestLanguagesFromFiles(t *testing.T) {
 		"messages/ar.json": {Data: []byte(`{"n": "%d other", "n.one": "one", "n.two": "two",
 			"n.few": "few", "n.many": "%d many", "by": "%[2]s %[1]d", "old": "x"}`)},
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -75,7 +75,6 @@ func TestProductLinksToTheManual(t *testing.T) {
 		}
 		return err
 	})
-
 	if err != nil || len(m.pages) == 0 {
 		t.Fatalf("%d pages: %v, want some", len(m.pages), err)
 	}

@@ -193,7 +193,6 @@ func TestShutdownCutsOff(t *testing.T) {
 		<-t.Context().Done()
 		return nil
 	}})
-
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -100,7 +100,8 @@ func (i *Issuer) Rotate(ctx context.Context, revoke bool) (keyID string, err err
 		return "", err
 	}
 	ring := keyring{Current: webKey(private)}
-	if now := i.now(); !revoke {
+	now := i.now()
+	if !revoke {
 		ring.Retired = append(old.unexpired(now),
 			retiredKey{old.Current.Public(), now.Add(lives[Refresh])})
 	}

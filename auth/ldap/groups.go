@@ -24,7 +24,8 @@ func (c *Conn) groups(person *ldap.Entry) (names []string, err error) {
 		if seen[group.DN] {
 			continue
 		}
-		if seen[group.DN] = true; len(seen) > maxGroups {
+		seen[group.DN] = true
+		if len(seen) > maxGroups {
 			return nil, fmt.Errorf("%s is in more than %d groups; narrow the group filter",
 				person.DN, maxGroups)
 		}

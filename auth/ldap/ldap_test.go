@@ -99,7 +99,8 @@ func TestGroups(t *testing.T) {
 		s.NestedGroups = nested
 		_, ann := find(t, s, "ann@example.org")
 		names := slices.DeleteFunc(ann.Groups, func(g string) bool { return strings.Contains(g, "=") })
-		if slices.Sort(names); fmt.Sprint(names) != want {
+		slices.Sort(names)
+		if fmt.Sprint(names) != want {
 			t.Errorf("nested %t: %v", nested, names)
 		}
 	}

@@ -190,7 +190,8 @@ func TestOneWayToSendTheSecret(t *testing.T) {
 		if err == nil {
 			err = p.Check(t.Context(), callback)
 		}
-		if server.Close(); err != nil {
+		server.Close()
+		if err != nil {
 			t.Errorf("in the header: %t: %v", inHeader, err)
 		}
 	}

@@ -52,7 +52,6 @@ func TestSilentHandshakeHoldsUpNobody(t *testing.T) {
 	conn, err := tls.DialWithDialer(other, "tcp", d.Listen[config.ListenIMAPS], &tls.Config{
 		RootCAs: pool,
 	})
-
 	if err != nil {
 		t.Fatal(err)
 	}

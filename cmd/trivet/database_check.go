@@ -46,7 +46,6 @@ func (c databaseCommands) checkDump(ctx context.Context, path string, strict boo
 		if err == nil {
 			err = checkBodies(ctx, n.Store, &report)
 		}
-
 		if err != nil {
 			return fmt.Errorf("%s was not checked completely: %w", path, err)
 		}

@@ -87,7 +87,6 @@ func (c nodeCommands) demoCluster(
 		} else {
 			err = nodeCLI.joinDemo(ctx, &settings, datadir.Dir(nodes[0].Data))
 		}
-
 		if err != nil {
 			return err
 		}

@@ -224,7 +224,6 @@ func readAccountList(path string) (list []*listedImport, _ error) {
 		words := strings.FieldsFunc(lines.Text(), func(c rune) bool {
 			return unicode.IsSpace(c) || strings.ContainsRune(`,;"`, c)
 		})
-
 		if len(words) == 0 || words[0][0] == '#' {
 			continue
 		}

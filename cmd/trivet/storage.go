@@ -52,7 +52,6 @@ func tierCommand(c *cli.Invocation) *cobra.Command {
 		} else {
 			err = control.NewClient(c.Dir).Do(cmd.Context(), "tier.set", in, &st)
 		}
-
 		if err != nil {
 			return err
 		}

@@ -62,7 +62,6 @@ func ensureAccount(ctx context.Context, n *node.Node, a demoAccount) error {
 	if err == nil || storage.KindOf(err) == storage.KindExists {
 		err = addDemoAccount(ctx, n, a)
 	}
-
 	if storage.KindOf(err) == storage.KindExists {
 		return nil
 	}

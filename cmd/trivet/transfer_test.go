@@ -87,7 +87,6 @@ func (f *transferFixture) run(args ...string) error {
 			Out: &out,
 			Err: &problems,
 		})
-
 	if status != 0 {
 		return errors.New(problems.String())
 	}

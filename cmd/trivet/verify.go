@@ -39,7 +39,6 @@ func (c nodeCommands) verify(ctx context.Context, in integrity.VerificationReque
 	if errors.Is(err, control.ErrNotRunning) && !in.Compare {
 		found.Verification, err = node.VerifyStopped(ctx, c.Dir)
 	}
-
 	if err != nil {
 		return err
 	}

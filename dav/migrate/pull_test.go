@@ -49,7 +49,8 @@ func (s source) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	for _, href := range memberHref.FindAllString(string(body), -1) {
-		if fmt.Sscanf(href, "/%d/%d", &calendar, &object); s[calendar][object] == "error" {
+		fmt.Sscanf(href, "/%d/%d", &calendar, &object)
+		if s[calendar][object] == "error" {
 			w.WriteHeader(http.StatusInternalServerError)
 			return
 		}
@@ -68,14 +69,16 @@ func generate(random *rand.Rand) (s source, good, bad int) {
 		seen := map[string]bool{"": true, "error": true}
 		for range random.IntN(3) * (objectsAtOnce - 10) {
 			uid := []string{"", "error", fmt.Sprint(random.IntN(100))}[min(random.IntN(40), 2)]
-			if uids = append(uids, uid); seen[uid] {
+			uids = append(uids, uid)
+			if seen[uid] {
 				bad++
 			} else {
 				good++
 			}
 			seen[uid] = true
 		}
-		if s = append(s, uids); uids == nil {
+		s = append(s, uids)
+		if uids == nil {
 			bad++
 		}
 	}

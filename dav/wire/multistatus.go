@@ -46,7 +46,8 @@ func (m *Multistatus) Add(x XML) error {
 
 func (m *Multistatus) flush() error {
 	if m.out == nil {
-		if m.out = m.w; m.compress {
+		m.out = m.w
+		if m.compress {
 			z := compressors.Get().(*gzip.Writer)
 			z.Reset(m.w)
 			m.out = z
@@ -62,7 +63,8 @@ func (m *Multistatus) flush() error {
 
 // Close completes and flushes the response.
 func (m *Multistatus) Close() error {
-	if m.buffer = append(m.buffer, "</D:multistatus>\n"...); m.out == nil {
+	m.buffer = append(m.buffer, "</D:multistatus>\n"...)
+	if m.out == nil {
 		m.compress = false
 		m.w.Header().Set("Content-Length", strconv.Itoa(len(m.buffer)))
 	}

@@ -44,7 +44,8 @@ func (e Event) SetAlarms(alarms []Alarm, address string) {
 	for _, a := range alarms {
 		c, text := &contentline.Component{Kind: "VALARM"}, cmp.Or(e.Text("SUMMARY"), "Reminder")
 		c.SetText("DESCRIPTION", text)
-		if c.Add("ACTION", "DISPLAY"); a.Mail {
+		c.Add("ACTION", "DISPLAY")
+		if a.Mail {
 			c.Set("ACTION", "EMAIL")
 			c.SetText("SUMMARY", text)
 			c.Add("ATTENDEE", "mailto:"+address)
@@ -59,7 +60,8 @@ func (a Alarm) write(trigger *contentline.Property) {
 		trigger.SetParam("VALUE", "DATE-TIME").Value = At(a.At).Key()
 		return
 	}
-	if trigger.Value = fmt.Sprintf("PT%dM", a.Before.Abs()/time.Minute); a.Before > 0 {
+	trigger.Value = fmt.Sprintf("PT%dM", a.Before.Abs()/time.Minute)
+	if a.Before > 0 {
 		trigger.Value = "-" + trigger.Value
 	}
 	if a.FromEnd {

@@ -86,7 +86,8 @@ func Parse(data []byte) (*Calendar, error) {
 			inner.Properties = append(inner.Properties, p)
 		}
 	}
-	if r.abandon(0); r.calendar == nil {
+	r.abandon(0)
+	if r.calendar == nil {
 		return nil, ErrFormat
 	}
 	r.calendar.Unread = r.unread
@@ -148,7 +149,8 @@ func (r *reader) begin(kind string) {
 	c := &contentline.Component{Kind: kind}
 	switch {
 	case kind == "VCALENDAR":
-		if r.abandon(0); r.calendar == nil {
+		r.abandon(0)
+		if r.calendar == nil {
 			r.calendar = wrap(c)
 		}
 		c = r.calendar.Component
@@ -169,7 +171,8 @@ func (r *reader) end(kind string) {
 	for depth := len(r.open) - 1; depth >= 0; depth-- {
 		if c := r.open[depth]; c.Kind == kind {
 			r.abandon(depth + 1)
-			if r.open = r.open[:depth]; depth > 0 {
+			r.open = r.open[:depth]
+			if depth > 0 {
 				r.open[depth-1].Children = append(r.open[depth-1].Children, c)
 			}
 			return

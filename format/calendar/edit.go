@@ -65,7 +65,8 @@ func (e Event) moveExceptions(old, start Time) {
 			continue
 		}
 		id := moved(override.Time("RECURRENCE-ID"))
-		if id.Write(override.Get("RECURRENCE-ID")); override.Start().Key() == override.ID {
+		id.Write(override.Get("RECURRENCE-ID"))
+		if override.Start().Key() == override.ID {
 			override.writeTimes(id, id.add(override.length()))
 		}
 	}
@@ -151,7 +152,8 @@ func (c *Calendar) CutAt(id, uid string) *Calendar {
 		e.SetText("UID", uid)
 	}
 	if r, ok := head.Rule(); ok {
-		if budget := recur.Budget(MaxSteps); r.Count > 0 {
+		budget := recur.Budget(MaxSteps)
+		if r.Count > 0 {
 			before := slices.Collect(r.After(first.Wall, first.Wall, start.Wall, &budget))
 			r.Count -= len(before)
 			rest.Master().SetRule(r)

@@ -94,7 +94,8 @@ func (e Event) End() Time { return e.Start().add(e.length()) }
 
 // TimesOf returns the start and the end of an instance that the event describes.
 func (e Event) TimesOf(id string) (start, end Time) {
-	if start = e.Start(); id != e.ID {
+	start = e.Start()
+	if id != e.ID {
 		start = parseTime(id).like(start)
 	}
 	return start, start.add(e.length())

@@ -152,7 +152,8 @@ func (w *walk) starts(master Event, from, to time.Time, found func(Time, duratio
 	}
 	for _, rule := range w.rules(master, "RRULE") {
 		for wall := range rule.After(first.Wall, from, to, &w.budget) {
-			if found(first.withWall(wall), duration{}); w.stopped {
+			found(first.withWall(wall), duration{})
+			if w.stopped {
 				return
 			}
 		}
@@ -247,7 +248,8 @@ func (i Instance) Expanded() Event {
 // detached returns an override that describes the instance unchanged.
 func (i Instance) detached() Event {
 	e, start := Event{i.Event.Clone(), i.ID, i.Event.calendar}, i.Event.Start()
-	if e.Remove("RRULE", "RDATE", "EXDATE", "EXRULE"); i.ID != i.Event.ID {
+	e.Remove("RRULE", "RDATE", "EXDATE", "EXRULE")
+	if i.ID != i.Event.ID {
 		parseTime(i.ID).like(start).Write(e.Set("RECURRENCE-ID", ""))
 		e.writeTimes(start.MovedTo(i.Start), start.MovedTo(i.End))
 	}

@@ -60,7 +60,8 @@ func Read(file io.Reader) *Invitation {
 	if start := e.Start(); !start.IsZero() {
 		there := time.FixedZone("", int(start.Wall.Unix()-start.In(time.UTC).Unix()))
 		i.Start, i.End = start.In(there), e.End().In(there)
-		if i.AllDay, i.Floating = start.Date, start.Floating(); i.Floating {
+		i.AllDay, i.Floating = start.Date, start.Floating()
+		if i.Floating {
 			i.UnknownZone = start.TZID
 		}
 	}

@@ -65,7 +65,8 @@ func (p Person) SetStatus(status string) {
 	if p.Status() == status {
 		return
 	}
-	if p.SetParam("PARTSTAT", status).SetParam("RSVP"); status == NeedsAction {
+	p.SetParam("PARTSTAT", status).SetParam("RSVP")
+	if status == NeedsAction {
 		p.SetParam("RSVP", "TRUE")
 	}
 }

@@ -142,7 +142,8 @@ func columnOf(heading string) column {
 	c.set = strings.Join(c.types, ",")
 	bare := strings.Join(strings.Fields(kindWords.ReplaceAllString(name, " ")), " ")
 	if match := setHeading.FindStringSubmatch(name); match != nil {
-		if c.set, bare = match[1], match[2]; bare == "value" {
+		c.set, bare = match[1], match[2]
+		if bare == "value" {
 			bare = strings.TrimRight(c.set, " 0123456789")
 		}
 	}
@@ -185,7 +186,8 @@ func columnsOf(header []string) (columns []column) {
 	}
 	for i, c := range columns {
 		if is(c.heading, "title") { // Outlook's "Title" is an honorific such as "Dr."; it also has "Job Title"
-			if columns[i].role = title; at[title] > 0 {
+			columns[i].role = title
+			if at[title] > 0 {
 				columns[i].role = namePrefix
 			}
 		}

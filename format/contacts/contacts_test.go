@@ -13,7 +13,8 @@ import (
 
 func read(file string) (cards string, err error) {
 	err = Read(strings.NewReader(file), func(c Card) error {
-		if cards += fmt.Sprint(c.Name, c.Addresses); c.Problem != "" {
+		cards += fmt.Sprint(c.Name, c.Addresses)
+		if c.Problem != "" {
 			cards += fmt.Sprintf("%s in %d ", c.Problem, c.Line)
 		}
 		return nil

@@ -34,7 +34,8 @@ func New(uid, name string) *Card {
 // SetName sets the display name and uses its last word as the family name.
 func (c *Card) SetName(name string) {
 	n := make([]string, nameFields)
-	if n[givenName] = name; strings.Contains(name, " ") {
+	n[givenName] = name
+	if strings.Contains(name, " ") {
 		at := strings.LastIndexByte(name, ' ')
 		n[givenName], n[familyName] = name[:at], name[at+1:]
 	}

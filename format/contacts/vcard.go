@@ -44,7 +44,8 @@ func readVCards(in *bufio.Reader, converted bool, emit func(Card) error) error {
 			return r.end(Damaged)
 		case err != nil:
 		case inAgent || begin && is(last, "AGENT:"): // another person's card nested in this one
-			if inAgent = !end; begin && r.card != nil {
+			inAgent = !end
+			if begin && r.card != nil {
 				r.card.omit("its nested AGENT card was left out")
 			}
 		case begin:
@@ -60,7 +61,8 @@ func readVCards(in *bufio.Reader, converted bool, emit func(Card) error) error {
 		case r.card != nil:
 			r.card.Shortened = true
 		}
-		if last = text; err != nil {
+		last = text
+		if err != nil {
 			return err
 		}
 	}
@@ -70,10 +72,12 @@ func is(line, word string) bool { return strings.EqualFold(line, word) }
 
 func (r *vcardReader) end(problem Problem) error {
 	card, size := r.card, r.size
-	if r.card, r.size = nil, 0; card == nil {
+	r.card, r.size = nil, 0
+	if card == nil {
 		return nil
 	}
-	if card.Problem = problem; size > maxCard {
+	card.Problem = problem
+	if size > maxCard {
 		card.Problem = Damaged
 	}
 	return r.emit(*card)
@@ -103,7 +107,8 @@ func (r *vcardReader) unfold() (line []byte, err error) {
 		if err != nil && !long && (!errors.Is(err, io.EOF) || len(line)+len(piece) == 0) {
 			return nil, err
 		}
-		if piece = bytes.TrimRight(piece, "\r\n"); first {
+		piece = bytes.TrimRight(piece, "\r\n")
+		if first {
 			head, _, _ := bytes.Cut(piece, []byte(":"))
 			quoted = bytes.Contains(bytes.ToUpper(head), []byte("QUOTED-PRINTABLE"))
 		}
@@ -111,7 +116,8 @@ func (r *vcardReader) unfold() (line []byte, err error) {
 		if soft = soft && quoted; soft {
 			piece = unbroken
 		}
-		if line = append(line, piece[:min(len(piece), maxProperty-len(line))]...); long {
+		line = append(line, piece[:min(len(piece), maxProperty-len(line))]...)
+		if long {
 			continue
 		}
 		r.line++
@@ -134,7 +140,8 @@ func parseProperty(line string, converted bool) (p *contentline.Property, ok boo
 	if p = contentline.Parse(line); p == nil || p.Name == "BEGIN" || p.Name == "END" {
 		return nil, false
 	}
-	if nameParams(p); slices.Contains(binaryProperties, p.Name) {
+	nameParams(p)
+	if slices.Contains(binaryProperties, p.Name) {
 		if isBase64(p) {
 			p.SetParam("ENCODING", "b").Value = strings.Join(strings.Fields(p.Value), "")
 		}

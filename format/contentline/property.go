@@ -82,7 +82,8 @@ func cutParam(text string) (p Param, rest string) {
 		if end = strings.IndexAny(rest, ",;:"); end < 0 {
 			return p, ""
 		}
-		if value, rest = value+rest[:end], rest[end:]; strings.Contains(value, "^") {
+		value, rest = value+rest[:end], rest[end:]
+		if strings.Contains(value, "^") {
 			value = unescapeParam.Replace(value)
 		}
 		p.Values = append(p.Values, value)
@@ -143,7 +144,8 @@ func (p *Property) SetParam(name string, values ...string) *Property {
 	if at < 0 {
 		at = len(p.Params)
 	}
-	if p.Params = slices.DeleteFunc(p.Params, named); len(values) > 0 && values[0] != "" {
+	p.Params = slices.DeleteFunc(p.Params, named)
+	if len(values) > 0 && values[0] != "" {
 		p.Params = slices.Insert(p.Params, at, Param{name, values})
 	}
 	return p

@@ -27,7 +27,8 @@ func (s Scheduler) Amend(before, after *calendar.Calendar, who string, announced
 		if n := max(old.Sequence(), min(e.Sequence(), announced)); n != e.Sequence() {
 			e.Set("SEQUENCE", strconv.Itoa(n))
 		}
-		if e.SetText(Received, old.Text(Received)); e.ID == "" {
+		e.SetText(Received, old.Text(Received))
+		if e.ID == "" {
 			e.SetText(complete, old.Text(complete))
 		}
 	}
@@ -58,7 +59,8 @@ func (s Scheduler) Answer(
 			return
 		}
 		answer := reply.AddReply(e, p.Mailbox(), status)
-		if answer.Stamp(s.Now); id != e.ID {
+		answer.Stamp(s.Now)
+		if id != e.ID {
 			start, end := e.TimesOf(id)
 			start.Write(answer.Add("RECURRENCE-ID", ""))
 			answer.SetTimes(start, end)
@@ -76,7 +78,8 @@ func (s Scheduler) Answer(
 	}
 	most := len(reply.Children) + maxInstances(source)
 	for _, id := range newlyExcluded(index[""], source.Master()) {
-		if add(index.For(id), id, calendar.Declined); len(reply.Children) > most {
+		add(index.For(id), id, calendar.Declined)
+		if len(reply.Children) > most {
 			return nil, ErrInstances
 		}
 	}
@@ -127,8 +130,11 @@ func (s Scheduler) TakeCancel(object, cancel *calendar.Calendar) error {
 		e := object.Detach(incoming.ID)
 		if !e.Exists() {
 			s.addCancelled(object, cancel, incoming)
-		} else if e.Remove(deleted); onward(incoming) {
-			e.Get("RECURRENCE-ID").SetParam("RANGE", "THISANDFUTURE")
+		} else {
+			e.Remove(deleted)
+			if onward(incoming) {
+				e.Get("RECURRENCE-ID").SetParam("RANGE", "THISANDFUTURE")
+			}
 		}
 		s.markCancelled(slices.DeleteFunc(object.Events(), func(other calendar.Event) bool {
 			return other.ID != incoming.ID && (!onward(incoming) || other.ID < incoming.ID)

@@ -65,18 +65,21 @@ func (s Scheduler) Update(object, request *calendar.Calendar, who string) *calen
 	old.personalize(next, incoming)
 	var live []string
 	for _, e := range incoming {
-		if noteStamp(e, s.stamp(e)); !master.Exists() {
+		noteStamp(e, s.stamp(e))
+		if !master.Exists() {
 			live = append(live, e.ID)
 		}
 	}
 	organizers := excluded(master)
 	for _, e := range old.survivors(incoming) {
-		if next.Children = append(next.Children, e.Component); master.Exists() && !e.Cancelled() {
+		next.Children = append(next.Children, e.Component)
+		if master.Exists() && !e.Cancelled() {
 			live = append(live, e.ID)
 		}
 	}
 	next.AddZonesOf(object)
-	if next.Include(live...); master.Exists() {
+	next.Include(live...)
+	if master.Exists() {
 		old.keepOverrides(next)
 	}
 	old.keepDeleted(next, organizers)
@@ -116,7 +119,8 @@ func (c stored) survivors(incoming []calendar.Event) (all []calendar.Event) {
 	var followers []calendar.Event
 	for _, id := range ids {
 		e := c.index[id]
-		switch e.Component = e.Clone(); {
+		e.Component = e.Clone()
+		switch {
 		case has[id].Exists():
 		case !base.Exists() || id < base.ID || c.later(e, base):
 			all = append(all, e)
@@ -149,7 +153,8 @@ func (c stored) personalize(request *calendar.Calendar, events []calendar.Event)
 		if p, invited := c.Attendee(old, c.who); invited && !listed { // invited as a group's member
 			e.Invite(p.Mailbox())
 		}
-		if c.SetStatus(e, c.who, c.answer(e)); old.Exists() && (inherits || old.ID == e.ID) {
+		c.SetStatus(e, c.who, c.answer(e))
+		if old.Exists() && (inherits || old.ID == e.ID) {
 			e.CopyFrom(old.Component, personal...)
 		}
 		if old.Exists() && old.Private() {

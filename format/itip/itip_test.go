@@ -82,7 +82,8 @@ func TestMessagesDoNotMultiply(t *testing.T) {
 		days = append(days, fmt.Sprintf("RECURRENCE-ID:203001%dT100000Z\n", day))
 	}
 	mine = meeting(series + "DESCRIPTION:" + long + "\n")
-	if scheduler.TakeCancel(mine, meeting(days...)); len(mine.Events()) > 5 {
+	scheduler.TakeCancel(mine, meeting(days...))
+	if len(mine.Events()) > 5 {
 		t.Errorf("%d copies of a large event", len(mine.Events()))
 	}
 }

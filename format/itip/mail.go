@@ -101,7 +101,8 @@ func (s Scheduler) cancellation(m *Message, old calendar.Event) Mail {
 	c := only(old, Cancel, m.old)
 	e := c.Main()
 	e.Set("SEQUENCE", strconv.Itoa(m.sequence))
-	if e.Set("STATUS", "CANCELLED"); m.continues(old.ID) {
+	e.Set("STATUS", "CANCELLED")
+	if m.continues(old.ID) {
 		to := map[string]bool{}
 		for _, address := range m.To {
 			to[s.Identify(address)] = true

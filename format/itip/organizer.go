@@ -161,7 +161,8 @@ func (s Scheduler) TakeReply(object, reply *calendar.Calendar, who string) (take
 		if !invited {
 			continue
 		}
-		if was := p.Status(); e.ID == "" || onward(answer) {
+		was := p.Status()
+		if e.ID == "" || onward(answer) {
 			s.spreadAnswer(index, named, answer, who, was)
 		}
 		if onward(answer) && !index[e.ID].Exists() {

@@ -34,7 +34,8 @@ func (s Scheduler) Revise(before, after *calendar.Calendar) {
 		}
 		asksAgain := moved(old, e) || old.Cancelled() && !e.Cancelled() ||
 			wasExcluded[e.ID] && !isExcluded[e.ID] || allMoved && old.ID != e.ID
-		if raiseSequence(e, old.Sequence()); asksAgain || otherGuests ||
+		raiseSequence(e, old.Sequence())
+		if asksAgain || otherGuests ||
 			old.Cancelled() != e.Cancelled() || e.ID == "" && (dropped || dates(old) != dates(e)) {
 			raiseSequence(e, next)
 		}

@@ -19,7 +19,8 @@ func Unflow(text string, delSp bool) string {
 		if open < 0 && (depth > 0 || strings.HasPrefix(content, ">")) {
 			b.WriteString(line[:depth] + " ")
 		}
-		if open = depth; signature || !strings.HasSuffix(content, " ") {
+		open = depth
+		if signature || !strings.HasSuffix(content, " ") {
 			content, open = content+"\n", -1
 		} else if delSp {
 			content = content[:len(content)-1]

@@ -154,8 +154,10 @@ func (t *tnef) attribute(id uint32, value []byte) (ok bool) {
 
 // property reads a MAPI property. For a multi-valued property it returns the last value.
 func (c *cursor) property() (id, kind uint32, value []byte) {
-	if kind, id = c.number(2), c.number(2); id >= pidFirstNamed {
-		if c.take(guidSize); c.number(4) == 0 {
+	kind, id = c.number(2), c.number(2)
+	if id >= pidFirstNamed {
+		c.take(guidSize)
+		if c.number(4) == 0 {
 			c.number(4)
 		} else {
 			c.padded()

@@ -50,7 +50,8 @@ func writePart(out *bytes.Buffer, header, file []byte, enclosed bool) {
 	if header = bytes.TrimSpace(header); len(header) > 0 {
 		out.WriteString(string(header) + "\r\n")
 	}
-	if out.WriteString("\r\n"); enclosed {
+	out.WriteString("\r\n")
+	if enclosed {
 		out.Write(CRLF(file))
 	} else {
 		message.WriteBase64(out, file)

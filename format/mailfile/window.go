@@ -44,7 +44,8 @@ func (w *window) peek(n int) []byte {
 		}
 		var got int
 		free := w.ahead[len(w.ahead):cap(w.ahead)]
-		if got, w.err = w.r.Read(free); w.cr {
+		got, w.err = w.r.Read(free)
+		if w.cr {
 			crToLF(free[:got])
 		}
 		w.ahead = w.ahead[:len(w.ahead)+got]

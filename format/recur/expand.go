@@ -147,7 +147,8 @@ func (x *expansion) bounds(period int64) (begin, end int64) {
 
 // periodOf returns the last period that begins no later than t.
 func (x *expansion) periodOf(t time.Time) int64 {
-	switch years := t.Year() - x.start.Year(); x.Frequency {
+	years := t.Year() - x.start.Year()
+	switch x.Frequency {
 	case Yearly:
 		return int64((x.yearOf(t) - x.firstYear()) / x.Interval)
 	case Monthly:

@@ -51,7 +51,8 @@ func randomSeries(random *rand.Rand) series {
 	r.Position = some(f >= Daily, -3, 3)
 	numbered := f >= Monthly && r.Weeks == nil && random.IntN(2) == 0
 	for _, d := range some(true, 0, 6) {
-		if r.Days = append(r.Days, Day{Weekday: time.Weekday(d)}); numbered {
+		r.Days = append(r.Days, Day{Weekday: time.Weekday(d)})
+		if numbered {
 			r.Days[len(r.Days)-1].Nth = []int{1, 2, 3, 4, 5, -1, -2}[random.IntN(7)]
 		}
 	}
@@ -112,7 +113,8 @@ func TestAgainstDateutil(t *testing.T) {
 		if !slices.Equal(ours, theirs) {
 			outcome = s.explain(theirs)
 		}
-		if outcomes[outcome]++; outcome == "" {
+		outcomes[outcome]++
+		if outcome == "" {
 			t.Errorf("%v from %v:\n%v\ndateutil: %v", s.Rule, s.start, ours, answers[i])
 		}
 		if half := ours[len(ours)/2:]; len(half) > 0 {

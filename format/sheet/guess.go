@@ -266,12 +266,14 @@ func (g *guess) column(inFile map[Reading]bool, separator string) Column {
 	case g.target.typed() && h == text && g.twofold.Line != 0: // other cells contradict each other
 		reason, cell = Ambiguous, g.twofold
 	case twofold && inFile[h.Reading] != inFile[g.left[1].Reading]:
-		if reason, cell = ByOthers, g.twofold; !inFile[h.Reading] {
+		reason, cell = ByOthers, g.twofold
+		if !inFile[h.Reading] {
 			h = g.left[1]
 		}
 	case twofold:
 		// Read 1.234 as SQL does, unless semicolon separators suggest decimal commas.
-		if reason, cell = Ambiguous, g.twofold; h.changed.Line != 0 || separator == ";" {
+		reason, cell = Ambiguous, g.twofold
+		if h.changed.Line != 0 || separator == ";" {
 			h = text
 		}
 	case h == text && (cell != g.first || 2*g.numbers > g.sampled && !isNumber(cell.Text)):

@@ -99,7 +99,8 @@ func sample(head []byte, separator rune) (records []record) {
 		if err != nil {
 			break
 		}
-		if line, _ := r.FieldPos(0); filled(fields) > 0 {
+		line, _ := r.FieldPos(0)
+		if filled(fields) > 0 {
 			records = append(records, record{fields: fields, line: line})
 		}
 	}

@@ -19,7 +19,8 @@ func (l *once) Close() error   { return nil }
 func (l *once) Addr() net.Addr { return nil }
 
 func (l *once) Accept() (conn net.Conn, err error) {
-	if conn, l.conn = l.conn, nil; conn == nil {
+	conn, l.conn = l.conn, nil
+	if conn == nil {
 		err = net.ErrClosed
 	}
 	return conn, err

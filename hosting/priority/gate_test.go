@@ -68,10 +68,12 @@ func TestComputationsTakeTurnsOnTheirCores(t *testing.T) {
 		time.AfterFunc(time.Minute, g.Compute(t.Context()))
 		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if g.Compute(impatient)(); time.Since(begun) != time.Second {
+		g.Compute(impatient)()
+		if time.Since(begun) != time.Second {
 			t.Errorf("one whose time was up waited %v", time.Since(begun))
 		}
-		if g.Compute(t.Context())(); time.Since(begun) != time.Minute {
+		g.Compute(t.Context())()
+		if time.Since(begun) != time.Minute {
 			t.Errorf("the next had its turn after %v", time.Since(begun))
 		}
 	})

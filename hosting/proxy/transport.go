@@ -73,7 +73,8 @@ func (t *Transports) to(u *url.URL, rule *rules.Rule) (http.RoundTripper, *url.U
 	}
 	// No other rule may use these connections.
 	own := NewHTTP(func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) })
-	if own.Protocols, own.TLSClientConfig = transport.Protocols, rule.TLS.Clone(); network == "unix" {
+	own.Protocols, own.TLSClientConfig = transport.Protocols, rule.TLS.Clone()
+	if network == "unix" {
 		u = &url.URL{Scheme: "http", Host: "localhost"}
 	}
 	return own, u

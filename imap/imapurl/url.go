@@ -51,7 +51,8 @@ func Parse(text string) (u URL, ok bool) {
 			return u, false
 		}
 		d := wire.NewDecoder([]byte("[" + section + "]"))
-		if u.Section = d.Section(); d.End() != nil {
+		u.Section = d.Section()
+		if d.End() != nil {
 			return u, false
 		}
 	}

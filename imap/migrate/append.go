@@ -48,7 +48,8 @@ func (c *copying) newAppender() appender {
 
 // appendAll appends messages a batch at a time.
 func (c *copying) appendAll(ctx context.Context, fresh []Message) error {
-	if c.progress.Begin(c.box.target, len(fresh)); len(fresh) == 0 {
+	c.progress.Begin(c.box.target, len(fresh))
+	if len(fresh) == 0 {
 		return nil
 	}
 	a := c.newAppender()
@@ -188,7 +189,8 @@ func (a appender) begin(d *Session, messages []loaded) (complete func() error) {
 	tag, list, size := d.tag(), make([]Message, len(messages)), 0
 	fmt.Fprintf(d.w, "%s APPEND %s", tag, quoteIMAP(a.box.target))
 	for i, m := range messages {
-		if fmt.Fprintf(d.w, " (%s)", m.list()); validDate(m.Date) {
+		fmt.Fprintf(d.w, " (%s)", m.list())
+		if validDate(m.Date) {
 			fmt.Fprintf(d.w, " %q", m.Date.Format(imapDate))
 		}
 		fmt.Fprintf(d.w, " {%d+}\r\n", len(m.payload))

@@ -166,7 +166,8 @@ func (c *catalog) file(path string, mh sequences) error {
 	case hasMailExtension(name) || isMailbox(path):
 		return c.fail(path, errFormat)
 	case len(head) > 0:
-		if c.omitted.Files++; len(c.omitted.Names) < maxListed {
+		c.omitted.Files++
+		if len(c.omitted.Names) < maxListed {
 			c.omitted.Names = append(c.omitted.Names, name)
 		}
 	}
@@ -213,7 +214,8 @@ func (c *catalog) single(path string, mh sequences) error {
 		in.Key = in.file
 		return c.add(own(), in)
 	}
-	if c.omitted.Attachments += missing; missing > 0 {
+	c.omitted.Attachments += missing
+	if missing > 0 {
 		in.drop("attachments are missing: Apple Mail has not downloaded them")
 	}
 	m.Flags = append(m.Flags, mh.flags(mhNumber(filepath.Base(path)))...)
@@ -260,7 +262,8 @@ func (c *catalog) sort(own func() int, m mailfile.Message, in Message) error {
 	}
 	stable := withoutFields(m.Octets, changingFields)
 	for _, box := range boxes {
-		if in.Key = c.key(box, stable); len(stable) < len(m.Octets) {
+		in.Key = c.key(box, stable)
+		if len(stable) < len(m.Octets) {
 			in.oldKey = c.key(box, m.Octets)
 		}
 		if err := c.add(box, in); err != nil {

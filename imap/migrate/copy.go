@@ -39,7 +39,8 @@ func (c *copying) run(ctx context.Context) error {
 	if err != nil || c.box.All && len(fresh) == 0 && !c.folder.imported() {
 		return err
 	}
-	if c.noteName(c.box); c.options.DryRun {
+	c.noteName(c.box)
+	if c.options.DryRun {
 		c.count.Messages = len(fresh)
 		for _, m := range fresh {
 			c.result.Octets += m.Size
@@ -155,12 +156,14 @@ func (c *copying) divide() (fresh []Message, err error) {
 			c.incomplete = true
 			c.skip(m, m.err)
 		case e.UID != 0:
-			if c.count.Already++; !c.present.has(e.UID) {
+			c.count.Already++
+			if !c.present.has(e.UID) {
 				removed++
 			}
 			c.drops.add(m.describe(c.box), m.dropped)
 		case m.Elsewhere:
-			if shown++; !known {
+			shown++
+			if !known {
 				elsewhere = append(elsewhere, c.folder.entry(journalEntry{Key: m.Key}))
 			}
 		case known && c.box.All && !c.options.Delete: // the message is still in the mailbox from which it was removed at the source
@@ -171,7 +174,8 @@ func (c *copying) divide() (fresh []Message, err error) {
 			fresh = append(fresh, m)
 		}
 	}
-	if c.found -= shown; shown > 0 {
+	c.found -= shown
+	if shown > 0 {
 		c.notes.add("%s: %d messages are not counted again: other mailboxes of the source hold them",
 			c.box.Name, shown)
 	}

@@ -93,7 +93,8 @@ func TestFromLinesWithNoBreakSpaces(t *testing.T) {
 		strings.Replace(mboxOf("four"), " ", "\u00a0", 1) + "From\u00a0now on\r\n\r\n" + mboxOf("five")
 	a := newAccount(t)
 	r := a.run(openMbox(writeFiles(t, map[string]string{"INBOX": file})), Options{}, 4, 0, 0)
-	if says(t, r.Notes, "3 in INBOX: another message may begin"); len(r.Notes) != 1 {
+	says(t, r.Notes, "3 in INBOX: another message may begin")
+	if len(r.Notes) != 1 {
 		t.Errorf("notes: %q", r.Notes)
 	}
 }

@@ -186,7 +186,8 @@ func (a *account) has(want ...string) {
 		got = append(got, strings.TrimSpace(name+": "+strings.Join(messages, ", ")))
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		a.t.Errorf("the account has\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
@@ -334,7 +335,8 @@ func (s *oldServer) serve(conn net.Conn) {
 			status = box.fetch(&out, rest)
 		}
 		s.Unlock()
-		if io.WriteString(conn, out.String()); status == "" {
+		io.WriteString(conn, out.String())
+		if status == "" {
 			return
 		}
 		fmt.Fprintf(conn, "%s %s\r\n", tag, status)

@@ -85,7 +85,8 @@ func (im *importing) run(ctx context.Context) (err error) {
 		if box.target != "" || boxes[len(boxes)-1].All {
 			err = im.mailbox(ctx, box)
 		}
-		if box.Messages = nil; err != nil {
+		box.Messages = nil
+		if err != nil {
 			im.notes.add("the import stopped in mailbox %q; %d more mailboxes were not read",
 				box.Name, len(boxes)-i-1)
 			return fmt.Errorf("mailbox %q: %w", box.Name, err)
@@ -96,7 +97,8 @@ func (im *importing) run(ctx context.Context) (err error) {
 
 // plan puts the mailboxes in order and chooses their targets; excluded ones get none.
 func (im *importing) plan(boxes []Mailbox) {
-	if im.incomplete = len(boxes) == 0; len(boxes) > 0 {
+	im.incomplete = len(boxes) == 0
+	if len(boxes) > 0 {
 		im.result.Omitted = boxes[0].omitted
 	}
 	makeNamesUnique(boxes)
@@ -108,7 +110,8 @@ func (im *importing) plan(boxes []Mailbox) {
 	})
 	var wanted []*Mailbox
 	for i, box := range boxes {
-		if im.listed[box.Name] = true; im.excluded(box.Name) {
+		im.listed[box.Name] = true
+		if im.excluded(box.Name) {
 			im.notes.add("mailbox %q was left out: it is excluded", box.Name)
 		} else {
 			wanted = append(wanted, &boxes[i])

@@ -147,7 +147,8 @@ func TestDeleteFollowsMailboxes(t *testing.T) {
 	})
 	o := Options{Delete: true, Exclude: []string{"Hidden"}, DryRun: true}
 	before := fmt.Sprint(a.mail())
-	if a.run(old.open(t), o, 2, 1, 0); fmt.Sprint(a.mail()) != before {
+	a.run(old.open(t), o, 2, 1, 0)
+	if fmt.Sprint(a.mail()) != before {
 		t.Errorf("a dry run left %v", a.mail())
 	}
 	o.DryRun = false
@@ -210,7 +211,8 @@ func TestMaildirCopiedOnWindows(t *testing.T) {
 	for _, mark := range []string{":", ";", "!", "_", "-", "\uf022", "\uf03a", "\ua789", "："} {
 		dir := writeFiles(t, map[string]string{"cur/1.M1_2,S=9.host" + mark + "2,RS": letter("s")})
 		all, err := listMaildir(dir, MaxMessage)
-		if must(t, err); all[0].Key != "1.M1_2,S=9.host" || all[0].list() != `\Seen \Answered` {
+		must(t, err)
+		if all[0].Key != "1.M1_2,S=9.host" || all[0].list() != `\Seen \Answered` {
 			t.Errorf("%q: key %q, flags %q", mark, all[0].Key, all[0].list())
 		}
 	}

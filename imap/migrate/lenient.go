@@ -109,8 +109,10 @@ func (c *lenientConn) nextLine() (string, error) {
 		return "", err
 	}
 	isFetch := c.inFetch || fetchResponse.MatchString(line)
-	if size, ok := literalSize(strings.TrimRight(line, "\r\n")); isFetch {
-		if c.inFetch = ok; ok {
+	size, ok := literalSize(strings.TrimRight(line, "\r\n"))
+	if isFetch {
+		c.inFetch = ok
+		if ok {
 			c.literal = size
 		}
 	} else if m := listResponse.FindStringSubmatch(line); m != nil {
@@ -155,7 +157,8 @@ func readLine(r *bufio.Reader) (string, error) {
 	var line []byte
 	for len(line) <= sourceTalk {
 		piece, err := r.ReadSlice('\n')
-		if line = append(line, piece...); !errors.Is(err, bufio.ErrBufferFull) {
+		line = append(line, piece...)
+		if !errors.Is(err, bufio.ErrBufferFull) {
 			return string(line), err
 		}
 	}

@@ -161,7 +161,8 @@ func withoutFields(payload []byte, names []string) []byte {
 		if len(line) <= len("\r\n") {
 			break
 		}
-		if payload, named = payload[len(line):], inField(line, names, named); !named {
+		payload, named = payload[len(line):], inField(line, names, named)
+		if !named {
 			out = append(out, line...)
 		}
 	}

@@ -71,7 +71,8 @@ func generate(r *rand.Rand, delimiter string, failures ...string) (g generated) 
 			}
 			g.folders[name] = append(g.folders[name], m)
 		}
-		if g.total, g.bad = g.total+len(good), g.bad+len(g.folders[name])-len(good); len(good) > 0 {
+		g.total, g.bad = g.total+len(good), g.bad+len(g.folders[name])-len(good)
+		if len(good) > 0 {
 			g.good = append(g.good, good)
 		}
 	}
@@ -142,7 +143,8 @@ func TestImportAccountsForEverything(t *testing.T) {
 			seeded(t, func(t *testing.T, v *trivet, r *rand.Rand) {
 				g, open := source(t, r)
 				a, o := v.newAccount(t), Options{Largest: largest, Into: pick(r, "", "", "Old")}
-				if result := a.run(open(), o, g.total, 0, g.bad); g.dropped {
+				result := a.run(open(), o, g.total, 0, g.bad)
+				if g.dropped {
 					says(t, result.Notes, `kkk" was dropped`)
 				}
 				o.Delete = true
@@ -150,7 +152,8 @@ func TestImportAccountsForEverything(t *testing.T) {
 				got := slices.DeleteFunc(slices.Collect(maps.Values(a.mail())),
 					func(subjects []string) bool { return len(subjects) == 0 })
 				slices.SortFunc(got, slices.Compare)
-				if slices.SortFunc(g.good, slices.Compare); fmt.Sprint(got) != fmt.Sprint(g.good) {
+				slices.SortFunc(g.good, slices.Compare)
+				if fmt.Sprint(got) != fmt.Sprint(g.good) {
 					t.Errorf("the mailboxes have\n%v, want\n%v", got, g.good)
 				}
 			})

@@ -84,7 +84,8 @@ func (d *Decoder) resume() {
 	if d.err != nil || d.r == nil || !d.r.literal {
 		return
 	}
-	if d.r.skip(d.r.pending); d.r.err == nil {
+	d.r.skip(d.r.pending)
+	if d.r.err == nil {
 		d.r.nextLine()
 	}
 	if d.r.err != nil {

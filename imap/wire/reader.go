@@ -98,7 +98,8 @@ func (r *Reader) Finish() error {
 	budget := r.limits.Discard
 	for r.open && r.err == nil {
 		if r.literal {
-			if r.skip(r.pending); r.err == nil {
+			r.skip(r.pending)
+			if r.err == nil {
 				r.nextLine()
 				budget -= int64(len(r.line))
 			}

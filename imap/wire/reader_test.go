@@ -190,7 +190,8 @@ func TestStreamedLiteral(t *testing.T) {
 	}
 	// The six octets left are skipped when the command goes on.
 	d.SP()
-	if d.List(func() { d.Atom() }); d.End() != nil {
+	d.List(func() { d.Atom() })
+	if d.End() != nil {
 		t.Fatal(d.Err())
 	}
 	if err := s.Finish(); err != nil {
@@ -237,7 +238,8 @@ func TestStreamOverItsLimit(t *testing.T) {
 	s := newScript("a {11+}\r\n0123456789A\r\nb NOOP\r\n", Limits{})
 	var got error
 	tags, _ := s.commands(func(d *Decoder) {
-		if d.SP(); d.Stream(10) == nil && got == nil {
+		d.SP()
+		if d.Stream(10) == nil && got == nil {
 			got = d.Err()
 		}
 	})

@@ -87,7 +87,8 @@ func (w *Writer) Raw(s string) {
 // makes Writer an io.Writer.
 func (w *Writer) Write(p []byte) (int, error) {
 	if len(p) >= writeBuffer {
-		if _ = w.Flush(); w.err == nil {
+		_ = w.Flush()
+		if w.err == nil {
 			_, w.err = w.dst.Write(p)
 		}
 		return len(p), w.err

@@ -126,7 +126,8 @@ func refusesRecipient(e *submit.Error) bool {
 
 // showToDelegator puts a message that the user has sent for another account into that one's Sent.
 func (u *User) showToDelegator(ctx context.Context, account int64, body *storage.Body) {
-	if s := u.service; account != u.Account.ID {
+	s := u.service
+	if account != u.Account.ID {
 		s.log.Info("a delegate sent a message", "account", account, "delegate", u.Account.ID)
 		if err := s.appendToSent(ctx, account, body); err != nil {
 			s.log.Warn("cannot copy a delegate's message to Sent", "account", account, "error", err)

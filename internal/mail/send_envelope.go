@@ -98,7 +98,8 @@ func releaseTime(name, value string, now time.Time) (t time.Time) {
 }
 
 func setSenderOption(o *submit.Sender, name, value string) (ok bool) {
-	switch word := strings.ToUpper(value); name {
+	word := strings.ToUpper(value)
+	switch name {
 	case "RET":
 		o.Return, ok = map[string]storage.ReturnKind{"FULL": storage.ReturnFull, "HDRS": storage.ReturnHeaders}[word]
 	case "ENVID":

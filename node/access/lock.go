@@ -115,7 +115,8 @@ func (l *lockout) holdOnce(ctx context.Context) error {
 		}
 		var due, heldBefore []int64
 		for _, recipient := range page {
-			switch filter.After = recipient.ID; recipient.State {
+			filter.After = recipient.ID
+			switch recipient.State {
 			case storage.StateDue:
 				due = append(due, recipient.ID)
 			case storage.StateHeld:

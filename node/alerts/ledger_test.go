@@ -49,7 +49,8 @@ func TestEndIsOwedIfItCameWhileSending(t *testing.T) {
 	sent, to := alert{Finding: &health.Finding{Status: health.Fail}}, receiver{name: "ann"}
 	over, _ := sent.after(nil, time.Now())
 	l := ledger{health.Disk: over}
-	if l.told(health.Disk, sent, to); !l[health.Disk].owed(to) {
+	l.told(health.Disk, sent, to)
+	if !l[health.Disk].owed(to) {
 		t.Error("the end counts as told")
 	}
 }

@@ -77,7 +77,8 @@ func (m *Monitor) round(ctx context.Context, s settings) {
 	}
 	m.look(ctx, s, members)
 	seen, first := m.exchange(ctx, members)
-	if m.leading++; !first {
+	m.leading++
+	if !first {
 		m.leading, m.streaks = 0, nil
 	}
 	// A node that takes over sending alerts skips one round, so that the previous one can finish.

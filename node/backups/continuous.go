@@ -170,7 +170,8 @@ func judgeLog(f health.Finding, status Status) health.Finding {
 		f.Found = health.Say("log-range", r.From.Format(layout), r.Until.Format(layout), at.Where)
 		return f
 	}
-	if f.Status, f.Advice = health.Warn, health.Say("see-backups"); stale {
+	f.Status, f.Advice = health.Warn, health.Say("see-backups")
+	if stale {
 		f.Status = health.Fail
 	}
 	return f

@@ -39,7 +39,8 @@ func (p *Part) RestoreAccount(ctx context.Context) (result RestoredAccount, err 
 		if err != nil {
 			return err
 		}
-		if result.Account = now.Address; e.people.foreign && p.To == "" {
+		result.Account = now.Address
+		if e.people.foreign && p.To == "" {
 			result.Notes = append(result.Notes, "the backup is of another cluster, so the account was found by its address")
 		}
 		result.Objects, err = calendars.RestoreSome(ctx, control.NewClient(p.Dir), e.store,
@@ -87,7 +88,8 @@ func (p *Part) chooseCollections(
 func collectionsNamed(name string, all []groupware.Collection) (named []groupware.Collection, _ error) {
 	var names []string
 	for _, c := range all {
-		if names = append(names, cmp.Or(c.Name(), c.Slug)); strings.EqualFold(c.Name(), name) || c.Slug == name {
+		names = append(names, cmp.Or(c.Name(), c.Slug))
+		if strings.EqualFold(c.Name(), name) || c.Slug == name {
 			named = append(named, c)
 		}
 	}
@@ -109,7 +111,8 @@ func (p *Part) restoreMail(ctx context.Context, e *excerpt, old, now storage.Acc
 		return r, err
 	}
 	in := transfer.MailImport{To: transfer.Account{Address: now.Address}}
-	if in.Into = p.Into; p.Missing || p.Folder != "" && p.Into == "" {
+	in.Into = p.Into
+	if p.Missing || p.Folder != "" && p.Into == "" {
 		// The comparison makes a repeat resume. A lasting journal would skip what is lost again.
 		in.Journal = e.folder.Path("state/import.journal")
 		err = source.keepMissing(ctx, live, p.liveHashes)

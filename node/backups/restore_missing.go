@@ -101,7 +101,8 @@ func (s *stateMail) countPresent(r *migrate.Imported) {
 		row := slices.IndexFunc(r.Mailboxes, func(c migrate.Count) bool { return c.Source == f.target })
 		for _, name := range slices.Sorted(maps.Keys(f.present)) {
 			n := f.present[name]
-			if r.Found, r.Already = r.Found+n, r.Already+n; row >= 0 {
+			r.Found, r.Already = r.Found+n, r.Already+n
+			if row >= 0 {
 				r.Mailboxes[row].Already += n
 			}
 			if name != f.today {

@@ -63,7 +63,8 @@ func (p *Part) submit(ctx context.Context, m groupware.Message) ([]storage.Deliv
 		Via:  "HTTP", Sender: m.From, To: m.To, Message: bytes.NewReader(m.Text),
 	})
 	if refused, ok := errors.AsType[*submit.Error](err); ok {
-		if failure.Err = err; !refused.Temporary() {
+		failure.Err = err
+		if !refused.Temporary() {
 			failure.Kind = storage.KindInvalid
 		}
 		return nil, failure

@@ -63,7 +63,8 @@ func (k *Keyring) refreshImported(ctx context.Context) error {
 	if string(value) == k.importedPEM {
 		return nil
 	}
-	if k.importedPEM = string(value); len(value) == 0 {
+	k.importedPEM = string(value)
+	if len(value) == 0 {
 		k.imported.Store(nil)
 		return nil
 	}

@@ -100,7 +100,8 @@ func withoutMajority(members []raft.Member, id string) (missing []string) {
 		if m.ID == id || m.Role == raft.RoleLearner {
 			continue
 		}
-		if voters++; !m.InContact() {
+		voters++
+		if !m.InContact() {
 			missing = append(missing, m.ID)
 		}
 	}

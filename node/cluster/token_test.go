@@ -42,7 +42,8 @@ func TestTokenIsReadBack(t *testing.T) {
 func TestTokenMistakes(t *testing.T) {
 	text := testToken(t).String()
 	mistyped := []byte(text)
-	if mistyped[40] = 'x'; text[40] == 'x' { // the token is random
+	mistyped[40] = 'x'
+	if text[40] == 'x' { // the token is random
 		mistyped[40] = 'y'
 	}
 	tests := map[string]string{

@@ -93,7 +93,8 @@ type Removed struct {
 // SetKept records the result of looking for what was removed among the things that can be restored.
 // It returns err unless that is of KindNotFound.
 func (r *Removed) SetKept(until time.Time, err error) error {
-	if r.KeptUntil, r.Final = until, storage.KindOf(err) == storage.KindNotFound; r.Final {
+	r.KeptUntil, r.Final = until, storage.KindOf(err) == storage.KindNotFound
+	if r.Final {
 		return nil
 	}
 	return err

@@ -184,7 +184,8 @@ func (d *checkup) resolver(ctx context.Context) []health.Finding {
 		f.Advice = health.Say("resolver-advice")
 		return []health.Finding{f}
 	}
-	if f.Found = health.Say("answers-in", took); took > time.Second {
+	f.Found = health.Say("answers-in", took)
+	if took > time.Second {
 		f.Status, f.Advice = health.Warn, health.Say("resolver-slow")
 	}
 	return []health.Finding{f}

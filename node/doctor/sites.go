@@ -54,7 +54,8 @@ func (d *checkup) siteName(ctx context.Context, host string) []health.Finding {
 	foreign := slices.IndexFunc(found, func(a netip.Addr) bool {
 		return !slices.Contains(d.ours, a.Unmap())
 	})
-	switch advice := ofSites("point", d.node.PublicName()); {
+	advice := ofSites("point", d.node.PublicName())
+	switch {
 	case err != nil:
 		f.Found, f.Advice = web.Verbatim(err.Error()), advice
 	case foreign >= 0:

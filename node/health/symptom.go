@@ -96,7 +96,8 @@ func (s Symptoms) Note(topic Topic, findings ...Finding) {
 // Add merges other into s.
 func (s Symptoms) Add(other Symptoms) {
 	for topic, f := range other {
-		if s.Note(topic); f != nil {
+		s.Note(topic)
+		if f != nil {
 			s.Note(topic, *f)
 		}
 	}

@@ -83,7 +83,8 @@ func (r *Runner) Begin(
 		})
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if started.Ended, started.Result = now(), result; err != nil {
+		started.Ended, started.Result = now(), result
+		if err != nil {
 			started.Error = withoutCommand(err)
 			if errors.Is(context.Cause(stopped), errStopped) {
 				started.Error = errStopped.Error()

@@ -104,7 +104,8 @@ func (d *Directory) provision(
 		if storage.KindOf(err) == storage.KindUnavailable {
 			return Provisioned{}, err
 		}
-		if p.result.Found++; err != nil {
+		p.result.Found++
+		if err != nil {
 			p.skip(w, err)
 		}
 		if len(p.changes) > storage.MaxAccountChanges {

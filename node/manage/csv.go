@@ -85,7 +85,8 @@ var columns = map[string]func(w *Wanted, cell string) error{
 	},
 	"quota_messages": func(w *Wanted, cell string) error {
 		n, err := strconv.ParseInt(cell, 10, 64)
-		if w.QuotaMessages = &n; err != nil {
+		w.QuotaMessages = &n
+		if err != nil {
 			return errors.New("write a whole number")
 		}
 		return nil

@@ -80,7 +80,8 @@ func (d *Directory) withhold(ctx context.Context, in strictWithholding) (imap.Wi
 		names = append(names, in.Capabilities...)
 	}
 	slices.Sort(names)
-	if (*list)[key] = slices.Compact(names); len(names) == 0 {
+	(*list)[key] = slices.Compact(names)
+	if len(names) == 0 {
 		delete(*list, key)
 	}
 	value, err := json.Marshal(now)

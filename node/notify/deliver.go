@@ -43,7 +43,8 @@ func (n *Notifier) deliver(ctx context.Context, j job) (failed error) {
 			if !state.settled {
 				failed = errors.Join(failed, n.advance(ctx, device, j.Notification, expires, &state))
 			}
-			if states[device.Session] = state; !state.settled {
+			states[device.Session] = state
+			if !state.settled {
 				retries = append(retries, state.retry)
 			}
 		}
@@ -66,7 +67,8 @@ func (n *Notifier) advance(
 		what.TTL = expires.Sub(now)
 		err := n.send(ctx, to, what)
 		if state.attempts++; !temporary(err) || state.attempts == maxAttempts {
-			if state.settled = true; errors.Is(err, webpush.ErrGone) {
+			state.settled = true
+			if errors.Is(err, webpush.ErrGone) {
 				return n.Unsubscribe(ctx, to.Account, to.Endpoint)
 			}
 			return err

@@ -110,7 +110,8 @@ func (s *forms) open(ctx context.Context, at Switch, f *rules.Form) (t formTable
 	if err == nil && len(marked) == 0 && f.Mail != "" && s.outbox != nil {
 		t.database, err = s.outbox.OfferForms(ctx, database, t.Session)
 	}
-	if t.Outbox = t.database != 0 || f.Mail == ""; err == nil {
+	t.Outbox = t.database != 0 || f.Mail == ""
+	if err == nil {
 		err = t.Ensure(ctx)
 	}
 	if err != nil {

@@ -88,7 +88,8 @@ func (s *forms) judge(
 	for _, verdict := range m.verdicts {
 		mildest = min(mildest, verdict.Action)
 	}
-	switch m.junk = mildest == spam.Junk; mildest {
+	m.junk = mildest == spam.Junk
+	switch mildest {
 	case spam.Reject:
 		return nil, hosting.ErrSpam
 	case spam.Defer:

@@ -126,7 +126,8 @@ func (s *Service) checkHosts(ctx context.Context, hosts []string) error {
 			return err
 		}
 		if wildcard {
-			if hosts[i] = "*." + hosts[i]; s.Store.Level() < proxyLevel {
+			hosts[i] = "*." + hosts[i]
+			if s.Store.Level() < proxyLevel {
 				return control.Invalid("host name "+hosts[i], "%w", errProxyLevel)
 			}
 		}

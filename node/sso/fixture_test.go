@@ -80,7 +80,8 @@ func (f fixture) reports(wanted ...string) {
 			problems = append(problems, finding.Found.String(), finding.Advice.String())
 		}
 	}
-	if f.has(problems, wanted...); len(wanted) == 0 && len(problems) > 0 {
+	f.has(problems, wanted...)
+	if len(wanted) == 0 && len(problems) > 0 {
 		f.t.Errorf("problems: %q", problems)
 	}
 }

@@ -135,7 +135,8 @@ func (s *Service) finish(
 		return a, err
 	}
 	who, err := p.Finish(ctx, p.callback(origin), l.Flow, code)
-	if s.noteLogin(ctx, p.source, err); err != nil {
+	s.noteLogin(ctx, p.source, err)
+	if err != nil {
 		return a, err
 	}
 	if a, err = s.admitOpenID(ctx, p, who); err != nil {

@@ -65,7 +65,8 @@ func TestGroupsOverageKeepsRights(t *testing.T) {
 		{nil, false},
 		{idptest.Claims{"hasgroups": true}, false},
 	} {
-		if f.enters(p, ann.With(c.claims), "ann"); f.account("ann").Admin != c.admin {
+		f.enters(p, ann.With(c.claims), "ann")
+		if f.account("ann").Admin != c.admin {
 			t.Errorf("%v: want admin: %t", c.claims, c.admin)
 		}
 	}

@@ -44,7 +44,8 @@ func (s *Service) setStatus(ctx context.Context, at storage.IdentitySource, chan
 		return
 	}
 	st := statusOf(now)
-	if change(&st); st == statusOf(now) {
+	change(&st)
+	if st == statusOf(now) {
 		return
 	}
 	text, err := json.Marshal(st)

@@ -81,7 +81,8 @@ func (s *Service) syncDomain(
 		}
 	}
 	s.setStatus(ctx, at, func(st *status) {
-		if st.Error = errorText(err); held {
+		st.Error = errorText(err)
+		if held {
 			st.Held, st.Enabled = len(t.leaving), t.enabled
 		} else if err == nil {
 			st.Held, st.Enabled, st.Hidden = 0, 0, t.hidden
@@ -151,7 +152,8 @@ func (s *Service) survey(
 }
 
 func (s *Service) lookUp(conn *ldap.Conn, m identity.Member) (p person, err error) {
-	if p.Member = m; m.Subject != "" {
+	p.Member = m
+	if m.Subject != "" {
 		p.entry, err = conn.BySubject(m.Subject)
 	} else {
 		p.entry, err = conn.ByAddress(m.Address)
@@ -179,12 +181,14 @@ type totals struct {
 func tally(people []person) (t totals) {
 	for _, p := range people {
 		if !p.Disabled {
-			if t.enabled++; p.standing != active {
+			t.enabled++
+			if p.standing != active {
 				t.leaving = append(t.leaving, p.Address)
 			}
 		}
 		if p.standing != missing {
-			if t.found++; p.entry.StatusHidden() {
+			t.found++
+			if p.entry.StatusHidden() {
 				t.hidden++
 			}
 		}

@@ -114,7 +114,8 @@ func TestLoginEndsASuspension(t *testing.T) {
 	d.Set(cyDN, "userAccountControl", "514")
 	f.syncs("[cy@example.org] []")
 	d.Set(cyDN, "userAccountControl", "512")
-	if f.must(f.bind("cy")); f.account("cy").Disabled {
+	f.must(f.bind("cy"))
+	if f.account("cy").Disabled {
 		t.Error("still disabled")
 	}
 }
@@ -135,7 +136,8 @@ func TestAdministratorsDecisionStays(t *testing.T) {
 	}
 	f.syncs("[] []")
 	for _, user := range []string{"ann", "bob", "cy"} {
-		if f.must(f.bind(user)); !f.account(user).Disabled {
+		f.must(f.bind(user))
+		if !f.account(user).Disabled {
 			t.Errorf("%s is enabled", user)
 		}
 	}

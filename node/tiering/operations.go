@@ -100,7 +100,8 @@ func (s *Service) tryChange(ctx context.Context, in Change) (p tier.Policy, tria
 	if p, err = s.tier.Policy(ctx); err != nil {
 		return p, trial, err
 	}
-	if in.Where = cmp.Or(in.Where, p.Location); in.Access == (backup.Access{}) && p.Location != "" {
+	in.Where = cmp.Or(in.Where, p.Location)
+	if in.Access == (backup.Access{}) && p.Location != "" {
 		in.Access, err = bucket.Access(p.Destination)
 	}
 	if err = cmp.Or(err, in.applyTo(&p)); err == nil && datadir.Within(p.Location, string(s.node.Dir)) {

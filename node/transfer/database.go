@@ -67,7 +67,8 @@ func (t SQLTarget) Open(ctx context.Context) (*pgconn.PgConn, error) {
 		if host, port, err = net.SplitHostPort(t.Connect); err != nil {
 			return nil, config.Usagef("--connect: %w", err)
 		}
-		if mode = "verify-full"; t.Insecure {
+		mode = "verify-full"
+		if t.Insecure {
 			mode = "require"
 		}
 	}

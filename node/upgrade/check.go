@@ -154,7 +154,8 @@ func compare(before, after integrity.Verification) (databases int, err error) {
 		if !strings.HasPrefix(name, "databases/") {
 			continue
 		}
-		if databases++; after.Tables[name] != digest {
+		databases++
+		if after.Tables[name] != digest {
 			return 0, fmt.Errorf("it finds other content in %s", name)
 		}
 	}
@@ -172,7 +173,8 @@ func (u *Upgrade) ask(ctx context.Context, binary string, into any, args ...stri
 	cmd.Env = append(cmd.Environ(), "TRIVET_DATA="+string(u.Dir)) // so that a restore respects this node's disk reserve
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if malformed := json.Unmarshal(out, into); err == nil {
+	malformed := json.Unmarshal(out, into)
+	if err == nil {
 		return malformed
 	}
 	return fmt.Errorf("%s: %w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))

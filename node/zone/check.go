@@ -68,7 +68,8 @@ func (c *zoneCheck) checkGroup(ctx context.Context, group []Record) health.Findi
 	if f.Status == health.OK {
 		return f
 	}
-	if f.Advice = health.Say("publish", first.Zone); first.Zone == reverseZone {
+	f.Advice = health.Say("publish", first.Zone)
+	if first.Zone == reverseZone {
 		f.Advice = health.Say("publish-reverse")
 	}
 	for _, r := range group {

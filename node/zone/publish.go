@@ -78,7 +78,8 @@ func (z *Zones) publishOperations() map[string]control.Operation {
 
 func (in PublishRequest) check() error {
 	days := in.RotateDays
-	switch op := "publish " + in.Domain; {
+	op := "publish " + in.Domain
+	switch {
 	case in.Off && (in.Apply || len(in.Replace) > 0):
 		return control.Invalid(op, "--off cannot be combined with --apply or --replace")
 	case !in.Apply && (days != nil || in.Plan != ""):
@@ -195,7 +196,8 @@ func (p *publisher) carryOut(ctx context.Context, plan *planner) error {
 		if !found {
 			return cmp.Or(err, errNoProvider(s.Name))
 		}
-		if providers[provider.Zone] = provider; s.Action == actionAdd {
+		providers[provider.Zone] = provider
+		if s.Action == actionAdd {
 			add[provider.Zone] = append(add[provider.Zone], s.record)
 		} else {
 			remove[provider.Zone] = append(remove[provider.Zone], s.record)
@@ -288,7 +290,8 @@ func (z *Zones) PublishingFindings(ctx context.Context) []health.Finding {
 	var findings []health.Finding
 	for _, s := range states {
 		status, statusErr := z.statusOf(ctx, s)
-		if err = cmp.Or(err, statusErr); statusErr != nil || status.State == PublishOff {
+		err = cmp.Or(err, statusErr)
+		if statusErr != nil || status.State == PublishOff {
 			continue
 		}
 		f := health.Finding{Check: health.Say("publishing-of", s.Domain), Status: health.Warn,

@@ -110,7 +110,8 @@ func series(first, last any, sign int, next func(any) any) any {
 	}
 	var list types.ArrayBuilder
 	for v, count := first, 1; compare(v, last)*sign <= 0; v, count = next(v), count+1 {
-		if list.Add(v); count > types.MaxElements {
+		list.Add(v)
+		if count > types.MaxElements {
 			pgsql.Abort(types.ErrTooManyElements)
 		}
 	}

@@ -49,7 +49,8 @@ func largeCalls(f Function) (calls [][]any) {
 	params, _ := f.Signature.Parts()
 	small := make([]any, len(params))
 	for i, param := range params {
-		if params[i] = strings.TrimRight(param, ".?"); strings.HasSuffix(param, "[]") {
+		params[i] = strings.TrimRight(param, ".?")
+		if strings.HasSuffix(param, "[]") {
 			params[i] = "array"
 		}
 		small[i] = map[string]any{"array": "[1]", "json": "[1]", "jsonb": "[1]", "text": ",",

@@ -35,7 +35,8 @@ var (
 // match Unicode. The matching functions do not call it themselves, because indexes store their
 // earlier results.
 func UnicodeClasses(pattern string) string {
-	if bound(len(pattern), maxPattern); !strings.ContainsAny(pattern, `\:`) {
+	bound(len(pattern), maxPattern)
+	if !strings.ContainsAny(pattern, `\:`) {
 		return pattern
 	}
 	return classSyntax.ReplaceAllStringFunc(pattern, func(class string) string {
@@ -55,7 +56,8 @@ const maxPattern = 4000
 // compile compiles a pattern, and aborts if matching that many bytes would be too much work.
 func compile(pattern, flags string, bytes int) *pgfunc.Pattern {
 	bound(len(pattern), maxPattern)
-	if pattern = "(?s)" + pattern; strings.Contains(flags, "i") {
+	pattern = "(?s)" + pattern
+	if strings.Contains(flags, "i") {
 		pattern = "(?i)" + pattern
 	}
 	return pgfunc.Compile(pattern, bytes)

@@ -50,7 +50,8 @@ var texts = map[string]Function{
 func initcap(s string) string {
 	within := false
 	return strings.Map(func(r rune) rune {
-		if r = unicode.ToLower(r); !within {
+		r = unicode.ToLower(r)
+		if !within {
 			r = unicode.ToUpper(r)
 		}
 		within = unicode.IsLetter(r) || unicode.IsDigit(r)
@@ -92,7 +93,8 @@ func repeat(s string, n int) string {
 
 func pad(a Args) (text, fill string) {
 	width := max(a.Int(1), 0)
-	if text, fill = left(a.Text(0), width), " "; len(a) > 2 {
+	text, fill = left(a.Text(0), width), " "
+	if len(a) > 2 {
 		fill = a.Text(2)
 	}
 	missing := width - utf8.RuneCountInString(text)
@@ -177,7 +179,8 @@ func format(a Args) any {
 }
 
 func encode(a Args) any {
-	switch data := []byte(a.Text(0)); a.Text(1) {
+	data := []byte(a.Text(0))
+	switch a.Text(1) {
 	case "hex":
 		return hex.EncodeToString(data)
 	case "base64":

@@ -248,7 +248,8 @@ func (a alteration) changeConstraint(action *syntax.Action) {
 	case c.Named && (c.Kind == syntax.Check || c.Kind == syntax.NotNull):
 		a.natively("DROP CONSTRAINT " + syntax.QuoteName(c.Name))
 	default:
-		if a.remove(c); c.Kind == syntax.PrimaryKey {
+		a.remove(c)
+		if c.Kind == syntax.PrimaryKey {
 			a.release(a.t, c.Columns[0], action.Cascade)
 		}
 		a.save(nil)

@@ -71,7 +71,8 @@ func (a alteration) declare(c *schema.Column, name string) {
 	case a.t.Strict && bitString.MatchString(name): // SQLite would store 0011 as 11
 		a.t.Declare(c, "text")
 	case types.Named(element).Known() || a.enum(element) == nil:
-		if a.t.Declare(c, name); a.t.Counter(c) != nil {
+		a.t.Declare(c, name)
+		if a.t.Counter(c) != nil {
 			mark, _, _ := strings.Cut(a.t.Counter(c).Name, ":")
 			a.count(c, mark+":")
 		}

@@ -122,10 +122,12 @@ func (c routineChange) createRoutine() {
 	c.result(r)
 	var body syntax.Token
 	for !c.Done() {
-		switch from := c.At; {
+		from := c.At
+		switch {
 		case c.Accept("AS"):
 			body = c.Peek(0)
-			if r.Body = c.Text(); c.Sees(",") {
+			r.Body = c.Text()
+			if c.Sees(",") {
 				c.Fail(pgsql.Unsupported("a function in a library", "write it in SQL or PL/pgSQL"))
 			}
 		case c.Accept("LANGUAGE"):
@@ -144,7 +146,8 @@ func (c routineChange) createRoutine() {
 		c.checkReplacement(old, r)
 		r.Comment = old.Comment
 	}
-	if c.store(old, r); old != nil && old.Volatility == "IMMUTABLE" && old.Body != r.Body {
+	c.store(old, r)
+	if old != nil && old.Volatility == "IMMUTABLE" && old.Body != r.Body {
 		for _, o := range c.callers(r) {
 			if o.Kind == "index" {
 				c.exec("REINDEX " + syntax.QuoteName(o.Name))
@@ -184,7 +187,8 @@ func (c routineChange) result(r *routine.Routine) {
 
 // option parses an option that both CREATE and ALTER take.
 func (c routineChange) option(r *routine.Routine) {
-	switch c.Accept("EXTERNAL"); {
+	c.Accept("EXTERNAL")
+	switch {
 	case c.SeesAny("IMMUTABLE", "STABLE", "VOLATILE"):
 		r.Volatility = strings.ToUpper(c.Next().Text)
 	case c.Accept("STRICT"), c.Accept("RETURNS", "NULL", "ON", "NULL", "INPUT"):
@@ -297,7 +301,8 @@ func (c routineChange) checkReplacement(old, r *routine.Routine) {
 func (c routineChange) existing() (found *routine.Routine) {
 	wanted := &routine.Routine{Name: c.ObjectName()}
 	named := routine.OnPath(c.schema(), wanted.Name)
-	switch from := c.At; {
+	from := c.At
+	switch {
 	case c.Sees("(") && named == nil && c.Optional: // the types may not exist either
 		c.Next()
 		c.Until()
@@ -349,7 +354,8 @@ func (c routineChange) alterRoutine() {
 }
 
 func (c routineChange) commentText() string {
-	if c.Expect("IS"); c.Accept("NULL") {
+	c.Expect("IS")
+	if c.Accept("NULL") {
 		return ""
 	}
 	return c.Text()

@@ -86,7 +86,8 @@ func (c routineChange) switchTriggers() {
 	for more := true; more; more = c.Accept(",") {
 		state, name := "D", ""
 		if c.OneOf("ENABLE", "DISABLE") == "ENABLE" {
-			if state = "O"; c.SeesAny("ALWAYS", "REPLICA") {
+			state = "O"
+			if c.SeesAny("ALWAYS", "REPLICA") {
 				state = strings.ToUpper(c.Next().Text[:1])
 			}
 		}
@@ -248,7 +249,8 @@ func (c routineChange) execAll(statements []string) {
 func (c routineChange) adaptTriggers(old *schema.Table) {
 	name, triggers := c.written(old.Name), routine.Triggers(old)
 	words := routine.CursorOn(c.tree)
-	if words.Until("RENAME", "SET"); words.Accept("RENAME", "TO") {
+	words.Until("RENAME", "SET")
+	if words.Accept("RENAME", "TO") {
 		name = namespace.Beside(name, words.Name())
 	} else if words.Accept("SET", "SCHEMA") {
 		name = namespace.Join(words.Name(), namespace.Bare(name))

@@ -164,7 +164,8 @@ func (t *Table) readInfo() {
 	if !readComment(t.SQL, &info) {
 		return
 	}
-	if t.Info = info.Info; t.Sequence != nil {
+	t.Info = info.Info
+	if t.Sequence != nil {
 		t.Strict, t.Columns = true, nil
 		for _, c := range [][2]string{{"last_value", "int8"}, {"log_cnt", "int8"}, {"is_called", "bool"}} {
 			t.Columns = append(t.Columns, &Column{Name: c[0]})
@@ -176,7 +177,8 @@ func (t *Table) readInfo() {
 		if c.Composite != "" {
 			c.Type = types.Described(c.Composite)
 		}
-		if c.Position = i + 1; info.Key != "" && c == t.Key() {
+		c.Position = i + 1
+		if info.Key != "" && c == t.Key() {
 			t.Declare(c, info.Key)
 			c.Declared = "INTEGER"
 		}

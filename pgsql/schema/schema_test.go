@@ -41,13 +41,15 @@ func TestWidthOfAnIntColumn(t *testing.T) {
 	if w.Wide(false) {
 		t.Error("a narrow column is wide")
 	}
-	if wide = 1; w.Wide(false) || reads != 1 {
+	wide = 1
+	if w.Wide(false) || reads != 1 {
 		t.Errorf("the column was measured %d times", reads)
 	}
 	if !w.Wide(true) {
 		t.Error("measuring afresh misses a wide value")
 	}
-	if wide = 0; !w.Wide(true) {
+	wide = 0
+	if !w.Wide(true) {
 		t.Error("a wide column became narrow again")
 	}
 }

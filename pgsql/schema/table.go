@@ -81,7 +81,8 @@ func (t *Table) AddColumn(d *syntax.Column, tree *syntax.Tree) *Column {
 	}
 	if mark := t.Counter(c); mark != nil && t.Strict {
 		_, name, _ := strings.Cut(mark.Name, ":")
-		if c.Type = types.Named(name); t.Exact {
+		c.Type = types.Named(name)
+		if t.Exact {
 			c.Type = c.Type.Exact()
 		}
 	}
@@ -90,7 +91,8 @@ func (t *Table) AddColumn(d *syntax.Column, tree *syntax.Tree) *Column {
 
 // Declare gives a column its type.
 func (t *Table) Declare(c *Column, name string) {
-	if c.Declared, c.Type = name, types.Named(name); !t.Strict || !c.Type.Known() {
+	c.Declared, c.Type = name, types.Named(name)
+	if !t.Strict || !c.Type.Known() {
 		c.Type = types.Declared(name)
 	}
 	if t.Exact {

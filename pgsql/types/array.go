@@ -84,7 +84,8 @@ func literalElements(text string, f func(any) error) (err error) {
 		case i == len(text) && inside:
 			return pgsql.Errorf("22P02", "malformed array literal: %.60q", text)
 		case i == len(text), text[i] == ',' && !inside:
-			if whole := string(element); quoted {
+			whole := string(element)
+			if quoted {
 				err = f(whole)
 			} else if bare := strings.TrimSpace(whole); strings.EqualFold(bare, "NULL") {
 				err = f(nil)
@@ -158,7 +159,8 @@ func convertArray(v any, from, to Type, by func(any, Type, Type) (any, error)) (
 	var b ArrayBuilder
 	err := EachElement(String(v), func(element any) (err error) {
 		element, err = by(element, from, to)
-		if b.Add(element); err == nil && b.text.Len() > maxArray {
+		b.Add(element)
+		if err == nil && b.text.Len() > maxArray {
 			return errLongArray
 		}
 		return err

@@ -81,12 +81,16 @@ func (t Type) parseWritten(text, rest string) (any, error) {
 	clock := writtenClock.FindStringSubmatch(rest)
 	if clock == nil {
 		clock = make([]string, 7)
-	} else if rest = strings.Replace(rest, clock[0], " ", 1); clock[6] != "" {
-		zone = offsetZone(clock[6])
+	} else {
+		rest = strings.Replace(rest, clock[0], " ", 1)
+		if clock[6] != "" {
+			zone = offsetZone(clock[6])
+		}
 	}
 	if found := writtenZone.FindStringSubmatch(rest); found != nil && monthNamed(found[1]) == 0 {
 		var err error
-		if rest = strings.TrimSuffix(rest, found[0]); found[1][0] < 'a' {
+		rest = strings.TrimSuffix(rest, found[0])
+		if found[1][0] < 'a' {
 			zone = offsetZone(found[1])
 		} else if zone, err = AbbreviatedZone(found[1]); strings.Contains(found[1], "/") && err != nil {
 			return nil, err
@@ -168,7 +172,8 @@ func readDate(fields []string) (year, month, day int, ok bool) {
 	if month == 0 {
 		month, numbers = int(Int(numbers[0])), numbers[1:]
 	}
-	if year = int(Int(numbers[1])); len(numbers[1]) <= 2 {
+	year = int(Int(numbers[1]))
+	if len(numbers[1]) <= 2 {
 		year = 1970 + (year+30)%100
 	}
 	return year, month, int(Int(numbers[0])), true
@@ -192,7 +197,8 @@ func parseAnySpan(text string) (any, error) {
 	}
 	seen := map[Span]bool{}
 	for _, found := range spanUnit.FindAllStringSubmatch(lower, -1) {
-		if unit := spanUnits[found[1]]; found[1] != "" && lower[0] != 'p' {
+		unit := spanUnits[found[1]]
+		if found[1] != "" && lower[0] != 'p' {
 			if seen[unit] {
 				return nil, Of(Interval).invalid(text)
 			}

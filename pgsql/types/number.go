@@ -101,7 +101,8 @@ func (t Type) appendNumeric(into []byte, v any) []byte {
 		return append(into, text...)
 	}
 	_, places, point := strings.Cut(text, ".")
-	if into = append(into, text...); !point && t.Scale > 0 {
+	into = append(into, text...)
+	if !point && t.Scale > 0 {
 		into = append(into, '.')
 	}
 	return append(into, strings.Repeat("0", max(int(t.Scale)-len(places), 0))...)

@@ -175,7 +175,8 @@ func (c *catalog) addBuiltIn() {
 		if name == "public" && c.dumping {
 			c.describePublic(row)
 		}
-		if c.add("pg_namespace", row); c.exact && name != "public" {
+		c.add("pg_namespace", row)
+		if c.exact && name != "public" {
 			c.add("schemata", Row{"catalog_name": c.database, "schema_name": name, "schema_owner": Owner})
 		}
 	}

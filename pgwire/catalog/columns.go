@@ -73,7 +73,8 @@ func (c *catalog) addColumn(t *schema.Table, column *schema.Column, kind types.T
 // typeByDomain completes the row of a column whose type is a domain, or an array of one.
 func (c *catalog) typeByDomain(row Row, domain string) {
 	lineage := pgsql.Must(c.schema.Lineage(domain))
-	if row["atttypmod"] = -1; row["attndims"] != nil && lineage != nil &&
+	row["atttypmod"] = -1
+	if row["attndims"] != nil && lineage != nil &&
 		!strings.HasSuffix(lineage[len(lineage)-1].Base, "[]") {
 		row["atttypid"], row["udt_name"], row["udt_schema"] = c.oid("type", arrayName(domain)), arrayName(domain), c.path.Main
 	} else {
@@ -96,7 +97,8 @@ func (c *catalog) addDefault(t *schema.Table, column *schema.Column, typeName st
 	} else if value = c.defaultOf(t, column, typeName); value != "" {
 		row["column_default"] = value
 	}
-	if row["atthasdef"] = value != ""; value != "" {
+	row["atthasdef"] = value != ""
+	if value != "" {
 		oid := c.oid("default", t.Name+"."+column.Name)
 		c.add("pg_attrdef", Row{"oid": oid, "adrelid": row["attrelid"], "adnum": row["attnum"],
 			"adbin": value, "adsrc": value})
@@ -123,7 +125,8 @@ func (c *catalog) defaultOf(t *schema.Table, column *schema.Column, typeName str
 
 // sizes returns the length and precision columns of information_schema for a type.
 func sizes(t types.Type) Row {
-	switch bits := 8 * t.Info().Size; {
+	bits := 8 * t.Info().Size
+	switch {
 	case (t.IsText() || t.IsBits()) && t.Sized:
 		return Row{"character_maximum_length": t.Size}
 	case t.Is(types.Numeric) && t.Size > 0:

@@ -31,7 +31,8 @@ func (c *catalog) addConstraints(t *schema.Table, tables map[string]*schema.Tabl
 		if c.dumping && x.Constraint != "" && c.classes[c.find("class", x.Name)] {
 			x.Name = t.Name + "_" + namespace.Bare(x.Name) // only SQLite lets the keys of two tables share a name
 		}
-		if oid := c.addIndex(t, x); x.Constraint != "" {
+		oid := c.addIndex(t, x)
+		if x.Constraint != "" {
 			k := syntax.Constraint{Kind: x.Constraint, Name: namespace.Bare(x.Name), Columns: x.Keys}
 			k.Deferred = x.Deferred
 			info := schema.ConstraintInfo{Deferrable: x.Deferrable}
@@ -93,7 +94,8 @@ func (c *catalog) addIndex(t *schema.Table, x schema.Index) int64 {
 			row["indexprs"] = keys[i]
 		}
 		c.add("pg_attribute", attribute)
-		if c.definitions[[2]int64{oid, int64(i + 1)}] = keys[i]; x.Descending[i] {
+		c.definitions[[2]int64{oid, int64(i + 1)}] = keys[i]
+		if x.Descending[i] {
 			options[i] = 3
 		}
 	}
@@ -175,7 +177,8 @@ func (c *catalog) addConstraint(t *schema.Table, k *schema.Constraint, body stri
 	c.add("pg_constraint", row)
 	c.add("table_constraints", row)
 	for i, column := range k.Columns {
-		if row["column_name"], row["ordinal_position"] = column, i+1; k.Kind == syntax.ForeignKey {
+		row["column_name"], row["ordinal_position"] = column, i+1
+		if k.Kind == syntax.ForeignKey {
 			row["position_in_unique_constraint"] = i + 1
 		} else {
 			c.add("constraint_column_usage", row)

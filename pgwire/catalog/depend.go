@@ -43,7 +43,8 @@ func (c *catalog) addDependencies() {
 		for _, on := range c.named(syntax.Tokens(m.sql)) {
 			if !seen[on] {
 				seen[on] = true
-				if c.depend(m.by, on); m.keys {
+				c.depend(m.by, on)
+				if m.keys {
 					c.depend(m.by, object{"pg_constraint", c.primaryKeys[on.oid]})
 				}
 			}

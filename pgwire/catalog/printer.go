@@ -77,7 +77,8 @@ func (asStored) Index(t *schema.Table, x schema.Index) (keys []string, definitio
 		if t.Column(key) != nil {
 			keys[i] = syntax.Identifier(key)
 		}
-		if ordered[i] = keys[i]; x.Descending[i] {
+		ordered[i] = keys[i]
+		if x.Descending[i] {
 			ordered[i] += " DESC"
 		}
 	}

@@ -92,7 +92,8 @@ func (c *query) install(ctx context.Context, sql string) {
 	var last syntax.Token
 	for t := range syntax.Scan(sql) {
 		name, ours := strings.CutPrefix(strings.ToLower(last.Text), builtin.Prefix)
-		switch last = t; {
+		last = t
+		switch {
 		case !ours || !t.Is("("):
 		case own[name].Body != nil:
 			others[name] = own[name]

@@ -111,7 +111,8 @@ func (c *catalog) routineType(by object, name string) int64 {
 		c.depend(by, object{"pg_class", table})
 		return c.oid("row", element)
 	}
-	if c.depend(by, object{"pg_type", c.oid("type", element)}); isArray {
+	c.depend(by, object{"pg_type", c.oid("type", element)})
+	if isArray {
 		element = arrayName(element)
 	}
 	return c.oid("type", element)
@@ -200,7 +201,8 @@ func (c *catalog) addParameters(self object, r *routine.Routine, row Row) {
 	defaults := 0
 	for i, p := range r.Params {
 		oid := c.routineType(self, p.Type)
-		if all, modes, names = append(all, oid), append(modes, parameterModes[p.Mode]), append(names, p.Name); p.IsInput() {
+		all, modes, names = append(all, oid), append(modes, parameterModes[p.Mode]), append(names, p.Name)
+		if p.IsInput() {
 			inputs = append(inputs, oid)
 		}
 		info := Row{"specific_name": specificName(self, r), "ordinal_position": i + 1, "data_type": dataType(p.Type),

@@ -21,7 +21,8 @@ func (c *catalog) describeTables() {
 	var relations []schema.Object
 	dependents := map[string][]schema.Object{}
 	for _, o := range c.objects {
-		switch table := strings.ToLower(o.Table); {
+		table := strings.ToLower(o.Table)
+		switch {
 		case o.Name == schema.NotesTable, o.Name == schema.DialectView:
 		case c.exact && o.Kind != "trigger" && namespace.IsReserved(o.Name):
 		case o.Kind == "table", o.Kind == "view":

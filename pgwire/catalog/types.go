@@ -112,7 +112,8 @@ func (c *catalog) userType(name string, like types.Type) types.Info {
 // enumType returns the entry of an enum, or of an array of it.
 func (c *catalog) enumType(name string, array bool) types.Info {
 	info := c.userType(name, types.Of(types.Int4))
-	if info.Category = "E"; array {
+	info.Category = "E"
+	if array {
 		return arrayOf(info)
 	}
 	return info
@@ -139,7 +140,8 @@ func (c *catalog) addDomains() {
 		root := lineage[len(lineage)-1].Base
 		stored := types.NamedExactly(root)
 		base, modifier := stored.Info(), stored.Modifier()
-		if element, array := strings.CutSuffix(root, "[]"); !stored.Known() {
+		element, array := strings.CutSuffix(root, "[]")
+		if !stored.Known() {
 			base, modifier = c.enumType(element, array), -1
 		}
 		info := c.userType(d.Name, stored)

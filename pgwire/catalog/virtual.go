@@ -130,7 +130,8 @@ func (c *query) rowsOf(r *relation) *rowSet {
 // serverRows returns the rows that the session supplies for a relation.
 func (c *query) serverRows(name string) []Row {
 	if c.server[name] == nil && c.Rows[name] != nil {
-		if c.server[name] = pgsql.Must(c.Rows[name]()); name == "pg_roles" && c.dumping() {
+		c.server[name] = pgsql.Must(c.Rows[name]())
+		if name == "pg_roles" && c.dumping() {
 			c.server[name] = append(c.server[name],
 				Row{"oid": databaseOwnerOID, "rolname": databaseOwner})
 		}
@@ -143,7 +144,8 @@ func (v *virtualTable) connect(*sqlite.Conn, *sqlite.VTableConnectOptions) (
 ) {
 	columns := make([]string, len(v.table.Columns))
 	for i, column := range v.table.Columns {
-		switch columns[i] = syntax.QuoteName(column.Name); {
+		columns[i] = syntax.QuoteName(column.Name)
+		switch {
 		case isNumeric(column.Type), column.Type.IsReference():
 			columns[i] += " NUMERIC"
 		case column.Type.Known() && !column.Type.Is(types.Bytea):
@@ -227,7 +229,8 @@ func (c *cursor) Filter(plan sqlite.IndexID, args []sqlite.Value) (err error) {
 		c.query.fail(err)
 		return err
 	}
-	if c.rows = c.set.rows; column == fullScan {
+	c.rows = c.set.rows
+	if column == fullScan {
 		return nil
 	}
 	// A value of another storage class may be equal after conversion, so it uses no index.

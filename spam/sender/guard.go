@@ -163,7 +163,8 @@ func linkHosts(links []threat.Link, lists *sign.Lists) []string {
 		if seen[host] || len(out) == maxListed {
 			continue
 		}
-		if seen[host] = true; lists.Shared(host) {
+		seen[host] = true
+		if lists.Shared(host) {
 			continue
 		}
 		if _, err := netip.ParseAddr(host); err != nil {

@@ -59,7 +59,8 @@ func borrowedBrand(m *mail) string {
 // has none.
 func (m *mail) letterhead() []string {
 	first, _, _ := strings.Cut(m.body.Text, " ")
-	if text := m.textWords(); len(m.body.Text) >= hardlyAnyText && !strings.Contains(first, "/") {
+	text := m.textWords()
+	if len(m.body.Text) >= hardlyAnyText && !strings.Contains(first, "/") {
 		return text[:min(len(text), 3)]
 	}
 	return nil

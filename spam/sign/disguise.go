@@ -65,7 +65,8 @@ func (l *Lists) unmask(text string) (plain []string, imitation string) {
 func (l *Lists) withBrandsRestored(text []string) []string {
 	restored := make([]string, len(text))
 	for i, word := range text {
-		if restored[i] = word; len(word) > minShape {
+		restored[i] = word
+		if len(word) > minShape {
 			if like := l.brandShapes.imitated(word); like != "" {
 				restored[i] = like
 			}

@@ -189,7 +189,8 @@ func appendFolded(folded []byte, text string) []byte {
 
 var foldedASCII = func() (table [utf8.RuneSelf]byte) {
 	for r := range rune(utf8.RuneSelf) {
-		if table[r] = ' '; unicode.IsLetter(r) || unicode.IsDigit(r) {
+		table[r] = ' '
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
 			table[r] = byte(unicode.ToLower(r))
 		}
 	}

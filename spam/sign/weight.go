@@ -34,7 +34,8 @@ const spamColumns = 2
 func weight(matches, sizes []float64) float64 {
 	rates := make([]float64, len(sizes))
 	for i, size := range sizes {
-		if rates[i] = matches[i] / size; i >= spamColumns && size == slices.Max(sizes[spamColumns:]) {
+		rates[i] = matches[i] / size
+		if i >= spamColumns && size == slices.Max(sizes[spamColumns:]) {
 			rates[i] += 1 / size
 		}
 	}

@@ -85,7 +85,8 @@ func TestClamd(t *testing.T) {
 		if errors.Is(err, spam.ErrTemporary) != test.temporary || (err != nil) != test.temporary {
 			t.Errorf("%q: %v", test.reply, err)
 		}
-		if name := ""; len(reasons) > 0 {
+		name := ""
+		if len(reasons) > 0 {
 			if name = reasons[0].Name; name != test.want {
 				t.Errorf("%q: %s", test.reply, name)
 			}

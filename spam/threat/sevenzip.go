@@ -96,7 +96,8 @@ func (x *examination) sevenZipFiles(name string, in szReader) {
 	}
 	if kind == szMainStreams {
 		var s szStreams
-		if in.streams(&s); s.encrypted {
+		in.streams(&s)
+		if s.encrypted {
 			x.add(encrypted, name)
 		}
 		kind = in.uint8()
@@ -202,7 +203,8 @@ func (r *szReader) packInfo(s *szStreams) {
 			return
 		}
 		for i := uint64(0); i < count && !r.short; i++ {
-			if size := r.number(); i == 0 {
+			size := r.number()
+			if i == 0 {
 				s.packed = size
 			}
 		}
@@ -235,7 +237,8 @@ func (r *szReader) unpackInfo(s *szStreams) {
 		case szUnpackSize:
 			for i, outputs := range s.folders {
 				for j := range outputs {
-					if size := r.number(); i == 0 && j == 0 {
+					size := r.number()
+					if i == 0 && j == 0 {
 						s.size = size
 					}
 				}

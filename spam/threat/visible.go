@@ -65,7 +65,8 @@ func (e *element) apply(style string) {
 	for declaration := range strings.SplitSeq(strings.ToLower(style), ";") {
 		property, value, _ := strings.Cut(declaration, ":")
 		value, _, _ = strings.Cut(value, "!")
-		switch value = strings.TrimSpace(value); strings.TrimSpace(property) {
+		value = strings.TrimSpace(value)
+		switch strings.TrimSpace(property) {
 		case "display", "visibility":
 			e.removed = e.removed || value == "none" || value == "hidden"
 		case "opacity":

@@ -54,7 +54,8 @@ func TestSealOutlastsErasure(t *testing.T) {
 			break
 		}
 	}
-	if f.Sound(); copies != 2*messages {
+	f.Sound()
+	if copies != 2*messages {
 		t.Errorf("%d copies", copies)
 	}
 	if e := after(2 * time.Hour); !e.SealedUntil.IsZero() || e.Collected {

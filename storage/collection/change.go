@@ -214,7 +214,8 @@ func charge(t *engine.Tx, id, objects, bytes int64) (modseq int64, err error) {
 		func(st *sqlite.Stmt) {
 			modseq, owner, has = st.ColumnInt64(0), st.ColumnInt64(1), st.ColumnInt64(2)
 		}, id)
-	if t.Touch(id, owner); err != nil || bytes <= 0 {
+	t.Touch(id, owner)
+	if err != nil || bytes <= 0 {
 		return modseq, err
 	}
 	usage, err := readUsage(t.DB, owner)

@@ -39,7 +39,8 @@ func (f *fixture) putOf(name, data string) collection.Put {
 func (f *fixture) put(name, data string) {
 	f.Must(f.Collections.Commit(f.T.Context(),
 		collection.Change{Puts: []collection.Put{f.putOf(name, data)}}))
-	if f.etags[name] = collection.ETag([]byte(data)); data == "" {
+	f.etags[name] = collection.ETag([]byte(data))
+	if data == "" {
 		delete(f.etags, name)
 	}
 }
@@ -56,12 +57,15 @@ func TestSyncInPages(t *testing.T) {
 		page, err := f.Collections.Changes(t.Context(), f.id, token, 1+random.IntN(3))
 		f.Must(err)
 		for _, m := range page.Members {
-			if client[m.Name] = m.ETag; m.ETag == "" {
+			client[m.Name] = m.ETag
+			if m.ETag == "" {
 				delete(client, m.Name)
 			}
 		}
-		if token = page.Token; !page.More {
-			if compared++; !maps.Equal(client, f.etags) {
+		token = page.Token
+		if !page.More {
+			compared++
+			if !maps.Equal(client, f.etags) {
 				t.Fatalf("step %d: %v, want %v", step, client, f.etags)
 			}
 		}
@@ -138,11 +142,13 @@ func TestWhatAFullDiskTakes(t *testing.T) {
 	f := newFixture(t)
 	taken := func() bool { return f.Engine().FreesRoom(f.Log.Entries[len(f.Log.Entries)-1].Data) }
 	for _, data := range []string{"new", "changed", ""} {
-		if f.put("a", data); taken() != (data == "") {
+		f.put("a", data)
+		if taken() != (data == "") {
 			t.Errorf("%q: %v", data, taken())
 		}
 	}
-	if f.Must(f.Collections.SetAlarms(t.Context(), []collection.Alarm{{}})); !taken() {
+	f.Must(f.Collections.SetAlarms(t.Context(), []collection.Alarm{{}}))
+	if !taken() {
 		t.Error("a reminder cannot be marked as sent")
 	}
 }

@@ -97,7 +97,8 @@ func holderOf(c *engine.Conn, address string) (entry string, owner int64, err er
 		return "", 0, nil
 	}
 	r := resolver{c: c, seen: map[string]finding{}, ownersOnly: true, noCatchAll: true}
-	if _, err = r.follow(visit{address: address, owns: true}); len(r.out.Owners) == 1 {
+	_, err = r.follow(visit{address: address, owns: true})
+	if len(r.out.Owners) == 1 {
 		owner = r.out.Owners[0]
 	}
 	return r.entry, owner, err

@@ -104,7 +104,8 @@ func (r *resolver) follow(v visit) (found bool, err error) {
 // passTo follows a target of an address, and reports whether the target exists.
 func (r *resolver) passTo(from visit, target string) (bool, error) {
 	found, err := r.follow(visit{address: target, depth: from.depth + 1, owns: from.owns, member: from.member})
-	switch step := &r.out.Route[from.step]; r.seen[target] {
+	step := &r.out.Route[from.step]
+	switch r.seen[target] {
 	case foundHere:
 		step.Next = append(step.Next, target)
 	case foundElsewhere:

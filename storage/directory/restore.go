@@ -52,7 +52,8 @@ func vacateInRemoved(t *engine.Tx, address string) error {
 	}
 	names, err := withFormerAddresses(t.DB, address)
 	for _, name := range names {
-		if local, _, _ := strings.Cut(name, "@"); err == nil {
+		local, _, _ := strings.Cut(name, "@")
+		if err == nil {
 			err = removal.Vacate(t, s, local, func(found string) (bool, error) {
 				entry, _, err := holderOf(t.DB, found)
 				return entry == name, err

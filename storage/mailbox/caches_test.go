@@ -172,7 +172,8 @@ func TestCacheForgets(t *testing.T) {
 	if !f.IsCached(box.ID) {
 		t.Fatal("the mailbox is not kept in memory")
 	}
-	if f.Reload(); f.IsCached(box.ID) {
+	f.Reload()
+	if f.IsCached(box.ID) {
 		t.Fatal("another state, the same memory")
 	}
 }

@@ -16,7 +16,8 @@ func TestRulesBesideOlderNodes(t *testing.T) {
 	filter := storage.Filter{From: "bob", Subject: "bill", Flag: true}
 	rules := []rule.Rule{filter.Rule()}
 	f.Must(f.SetRules(t.Context(), ann.ID, rules))
-	if rules[0].If.Test = rule.AnyOf; f.SetRules(t.Context(), ann.ID, rules) == nil {
+	rules[0].If.Test = rule.AnyOf
+	if f.SetRules(t.Context(), ann.ID, rules) == nil {
 		t.Error("a rule is kept that older nodes would not apply")
 	}
 	if got, err := f.Filters(t.Context(), ann.ID); !slices.Equal(got, []storage.Filter{filter}) {

@@ -168,7 +168,8 @@ func TestTextFromHTML(t *testing.T) {
 		t.Errorf("%d bytes of text after reading %d", len(got), r.n)
 	}
 	r = &countingReader{r: neverEnding('x')}
-	if TextFromHTML(r, 1000); r.n > 4*MaxHTMLToken {
+	TextFromHTML(r, 1000)
+	if r.n > 4*MaxHTMLToken {
 		t.Errorf("read %d bytes of an endless run of text", r.n)
 	}
 }

@@ -11,7 +11,8 @@ func TestEightBitIsFoundAnywhere(t *testing.T) {
 		t.Error("ASCII has it")
 	}
 	for i := range text {
-		if text[i]++; !HasEightBit(text) {
+		text[i]++
+		if !HasEightBit(text) {
 			t.Errorf("not found at %d", i)
 		}
 		text[i]--

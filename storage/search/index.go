@@ -265,7 +265,8 @@ func (r *round) read(ctx context.Context, ids []int64) error {
 			return err
 		}
 		r.builder.end()
-		if r.next = id; r.builder.full() {
+		r.next = id
+		if r.builder.full() {
 			if err := r.write(); err != nil {
 				return err
 			}

@@ -397,7 +397,8 @@ func TestShortAndNegatedNeedles(t *testing.T) {
 	for id := int64(1); id <= 150; id++ {
 		text := randomText(r, r.IntN(30)) + "\nKind regards"
 		plain[id] = string(message.Unaccent([]byte(message.Fold(text))))
-		if s.put(id, text, ""); id%5 == 0 {
+		s.put(id, text, "")
+		if id%5 == 0 {
 			if err := rd.run(t.Context()); err != nil {
 				t.Fatal(err)
 			}
@@ -457,7 +458,8 @@ func TestFilterAgreesWithSearch(t *testing.T) {
 		}
 		var some, want []int64
 		for id := int64(1); id < mark+9; id += r.Int64N(4) {
-			if some = append(some, id); id > mark || slices.Contains(found, id) {
+			some = append(some, id)
+			if id > mark || slices.Contains(found, id) {
 				want = append(want, id)
 			}
 		}

@@ -67,7 +67,8 @@ func (c *cursor) advance() error {
 		return nil
 	}
 	start := c.next
-	if c.at = (term{key: c.nextKey}); c.nextKey >= firstLiteral {
+	c.at = (term{key: c.nextKey})
+	if c.nextKey >= firstLiteral {
 		c.at = term{firstLiteral, c.literals[c.nextKey-firstLiteral]}
 	}
 	if err := c.ahead(); err != nil {

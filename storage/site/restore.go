@@ -69,7 +69,8 @@ func prepareRestore(t *engine.Tx, r *removal.Restoring) error {
 	}
 	for _, c := range r.Changes {
 		var err error
-		switch name := c.Before.Text("name"); c.Table {
+		name := c.Before.Text("name")
+		switch c.Table {
 		case "site_environment":
 			err = prepareEnvironment(t, r, c)
 		case "database":

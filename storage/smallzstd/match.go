@@ -24,7 +24,8 @@ func (e *encoder) findMatches(text []byte) {
 		run := runAt(text, at)
 		seen := &last[run*fibonacci>>(64-tableBits)]
 		from := int(*seen)
-		if *seen = uint16(at); runAt(text, from) != run {
+		*seen = uint16(at)
+		if runAt(text, from) != run {
 			at += 1 + (at-done)/skipAfter
 			continue
 		}

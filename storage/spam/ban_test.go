@@ -36,7 +36,8 @@ func TestBans(t *testing.T) {
 	banned("2001:db8:1:2:3:4:5:6", true)
 	banned("2001:db8:1:3::", false)
 	list, err := f.Bans(ctx)
-	if f.Must(err); len(list) != 3 || list[0].Reason != "guessing" ||
+	f.Must(err)
+	if len(list) != 3 || list[0].Reason != "guessing" ||
 		list[1].Network.String() != "198.51.100.0/24" {
 		t.Errorf("bans %+v", list)
 	}

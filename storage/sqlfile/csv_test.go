@@ -143,7 +143,8 @@ func TestSizeIsCheckedFirst(t *testing.T) {
 		SQLState(not) != "54000" {
 		t.Errorf("within the limit: %v; above it: %v", fits, not)
 	}
-	if in.schema.tables[0].rows = storage.DefaultSQLLimits().RowsChanged + 1; SQLState(in.CheckSize(0)) != "54000" {
+	in.schema.tables[0].rows = storage.DefaultSQLLimits().RowsChanged + 1
+	if SQLState(in.CheckSize(0)) != "54000" {
 		t.Error("too many rows pass")
 	}
 }

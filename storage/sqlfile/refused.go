@@ -158,7 +158,8 @@ func (in *Import) tryInsert(st storage.SQLStatement, rows int64) (int64, error) 
 // refuse records the problem of the next row.
 func (r *refusals) refuse(problem string) error {
 	r.refused = append(r.refused, refusal{r.sent, problem})
-	if r.sent++; len(r.refused) > sheet.MaxSkipped {
+	r.sent++
+	if len(r.refused) > sheet.MaxSkipped {
 		return fmt.Errorf("the table refuses more than %d rows: %s", sheet.MaxSkipped, problem)
 	}
 	return nil

@@ -27,7 +27,8 @@ func (in *Import) advanceSequences() error {
 
 	table := namespace.SQL(in.target.name)
 	return peer.Peer.ask(in.ctx, fmt.Sprintf(sequencesQuery, quoteText(table)), func(row []string) {
-		if column, sequence := row[0], row[1]; slices.Contains(in.target.columns, column) {
+		column, sequence := row[0], row[1]
+		if slices.Contains(in.target.columns, column) {
 			sql := fmt.Sprintf(advanceQuery, quoteText(sequence), syntax.QuoteName(column), table, sequence)
 			in.add(storage.SQLStatement{SQL: sql}, 0)
 		}

@@ -84,7 +84,8 @@ func TestStarters(t *testing.T) {
 			}
 			defer func() { t.Logf("%s", first.Plain("site", "trace", site)) }()
 			out, err := first.Try("", "site", "deploy", site, filepath.Join(root, name))
-			if t.Logf("%s", out); err != nil {
+			t.Logf("%s", out)
+			if err != nil {
 				t.Fatal(err)
 			}
 			b := browser.New(t, first, chromedp.Flag("no-proxy-server", true), // starters link to fonts

@@ -207,7 +207,8 @@ func TestAppDev(t *testing.T) {
 	dev := (&harness.Node{T: t}).Exec(t.Context(), "site", "dev", dir, "A=b", "--port", "0", "--json",
 		"--send-from", "club@other.example")
 	pipe, err := dev.StdoutPipe()
-	if dev.Stderr = t.Output(); err != nil || dev.Start() != nil {
+	dev.Stderr = t.Output()
+	if err != nil || dev.Start() != nil {
 		t.Fatal("site dev does not start", err)
 	}
 	output := json.NewDecoder(pipe)

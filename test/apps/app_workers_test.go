@@ -229,7 +229,8 @@ func TestWorkersEnvironments(t *testing.T) {
 	files["wrangler.toml"] = fmt.Sprintf(config, "@every 1000ms")
 	harness.SiteDeploy(n, files)
 	before := runs("1s")
-	if awaitRuns("1000ms", 4); runs("1s") > before+1 { // one may have been under way
+	awaitRuns("1000ms", 4)
+	if runs("1s") > before+1 { // one may have been under way
 		t.Error("the cron of the previous deployment still runs")
 	}
 	n.Command("", "site", "rollback", "club")

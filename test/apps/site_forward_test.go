@@ -78,7 +78,8 @@ func TestSiteForwardProxyAccess(t *testing.T) {
 		}
 	}
 	n.Command("", "proxy", "on", "--log-days", "0")
-	if admin.Get(plain.URL); log() != "" {
+	admin.Get(plain.URL)
+	if log() != "" {
 		t.Errorf("a log of no days has:\n%s", log())
 	}
 	n.Command("", "proxy", "off")

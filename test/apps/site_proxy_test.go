@@ -97,10 +97,12 @@ func TestSiteUpstreams(t *testing.T) {
 	}
 	siteRules(n, "%s", both)
 	want(v, "baba")
-	if v.Post("/crash", "once").Is(502); a.Crashes.Load()+b.Crashes.Load() != 1 {
+	v.Post("/crash", "once").Is(502)
+	if a.Crashes.Load()+b.Crashes.Load() != 1 {
 		t.Error("a POST was repeated")
 	}
-	if v.Get("/crash").Is(502); a.Crashes.Load() == 0 || b.Crashes.Load() < 2 {
+	v.Get("/crash").Is(502)
+	if a.Crashes.Load() == 0 || b.Crashes.Load() < 2 {
 		t.Error("a GET was not repeated")
 	}
 	siteRules(n, "%s\nsticky = true", both)

@@ -31,7 +31,8 @@ type davPhone struct {
 
 func (p *davPhone) report(body string) string {
 	a := harness.DAVAsk(http.DefaultTransport, harness.DAVAnn, "REPORT", p.url, body, "Accept-Encoding: gzip")
-	if p.bytes += len(a.Body); a.Status != http.StatusMultiStatus {
+	p.bytes += len(a.Body)
+	if a.Status != http.StatusMultiStatus {
 		p.t.Fatal(a)
 	}
 	if unpacked, err := gzip.NewReader(strings.NewReader(a.Body)); err == nil {

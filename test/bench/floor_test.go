@@ -168,7 +168,8 @@ func raftKeeper(t *testing.T) keeper {
 // httpFloor is net/http with a constant answer.
 func httpFloor(t *testing.T, keep keeper) *sqlPeer {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if io.Copy(io.Discard, r.Body); keep() != nil {
+		io.Copy(io.Discard, r.Body)
+		if keep() != nil {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 		io.WriteString(w, `{"results":[{}]}`)
@@ -185,7 +186,8 @@ func serveOnce(serve func(net.Conn)) (address string, err error) {
 	}
 	go func() {
 		conn, err := listener.Accept()
-		if listener.Close(); err == nil {
+		listener.Close()
+		if err == nil {
 			defer conn.Close()
 			serve(conn)
 		}

@@ -46,7 +46,8 @@ func TestIdleBrowsers(t *testing.T) {
 		}
 	}
 	peak := n.PeakMemory() >> 20
-	if t.Logf("peak, with a message for all of them: %d MiB", peak); peak >= 1024 {
+	t.Logf("peak, with a message for all of them: %d MiB", peak)
+	if peak >= 1024 {
 		t.Error("that is more than 1 GiB")
 	}
 }

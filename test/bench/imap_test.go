@@ -409,7 +409,8 @@ func (s *benched) mixed(t *testing.T, sessions, commands int) (changes measured)
 			for range commands {
 				text, change := mixedCommand(random)
 				begun := time.Now()
-				if c.do(t, text); change {
+				c.do(t, text)
+				if change {
 					times[session] = append(times[session], time.Since(begun))
 				}
 			}
@@ -420,7 +421,8 @@ func (s *benched) mixed(t *testing.T, sessions, commands int) (changes measured)
 }
 
 func mixedCommand(random *rand.Rand) (text string, change bool) {
-	switch at, n := 1+random.IntN(900), random.IntN(100); {
+	at, n := 1+random.IntN(900), random.IntN(100)
+	switch {
 	case n < 30:
 		return fmt.Sprintf("FETCH %d (BODY.PEEK[])", at), false
 	case n < 50:

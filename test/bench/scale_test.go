@@ -162,7 +162,8 @@ func (s scaleSize) checkIndex(t *testing.T, n *harness.Node) {
 	said := regexp.MustCompile(`\d+ messages indexed[^"]*`).FindString(string(out))
 	var indexed, waiting int
 	fmt.Sscanf(said, "%d messages indexed, %d waiting", &indexed, &waiting)
-	if t.Log("search index:", said); indexed+waiting != s.messages {
+	t.Log("search index:", said)
+	if indexed+waiting != s.messages {
 		t.Errorf("there are %d", s.messages)
 	}
 }

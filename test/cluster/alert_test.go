@@ -127,7 +127,8 @@ func (a *alertee) heardOnce(topics ...string) {
 	a.T.Helper()
 	states := map[string]string{}
 	for _, p := range a.posted() {
-		if states[p.Topic] += p.State + " "; p.Advice == "" {
+		states[p.Topic] += p.State + " "
+		if p.Advice == "" {
 			a.T.Errorf("no next step: %+v", p)
 		}
 	}

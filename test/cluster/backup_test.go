@@ -137,7 +137,8 @@ func holds(n *harness.Node, before ledgerOf, sent []harness.Mail) {
 	_, inbox := n.ReadInbox("ann")
 	seen := map[string]int{}
 	for uid, m := range inbox {
-		if seen[m.Token]++; known[m.Token] != m.Sum {
+		seen[m.Token]++
+		if known[m.Token] != m.Sum {
 			n.T.Errorf("UID %d, %q, is not what was sent", uid, m.Token)
 		}
 	}

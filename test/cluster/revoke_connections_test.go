@@ -190,7 +190,8 @@ func (c *liveConnection) await(want string) {
 	c.t.Helper()
 	for heard := ""; ; {
 		line, err := c.in.ReadString('\n')
-		if heard += line; err != nil {
+		heard += line
+		if err != nil {
 			c.t.Fatalf("%v: no %q after %.600q: %v", c, want, heard, err)
 		}
 		if strings.HasPrefix(line, want) {

@@ -126,7 +126,8 @@ func TestTierBackups(t *testing.T) {
 	shelf := t.TempDir()
 	n.BackUp(shelf)
 	requests := countObjectRequests(n.s3)
-	if n.BackUp(shelf); requests.Load() > 0 {
+	n.BackUp(shelf)
+	if requests.Load() > 0 {
 		t.Error("the second backup downloads the objects again")
 	}
 	n.Run("upgrade --check "+n.Program(), `"messages":200,`)

@@ -60,7 +60,8 @@ func (p *probe) record(name string) {
 	p.t.Helper()
 	var text strings.Builder
 	for _, e := range p.readTranscript(name) {
-		if got := p.expect(name, e); e.facts == nil {
+		got := p.expect(name, e)
+		if e.facts == nil {
 			e.facts = got
 		}
 		text.WriteString(strings.Join(append([]string{e.request}, e.facts...), "\n\t") + "\n")

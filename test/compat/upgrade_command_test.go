@@ -38,7 +38,8 @@ func beginUpgrade(c *harness.Cluster) (next func() *harness.Node, finish func() 
 	lines := bufio.NewScanner(said)
 	next = func() *harness.Node {
 		for lines.Scan() {
-			if c.T.Log(lines.Text()); named[lines.Text()] != nil {
+			c.T.Log(lines.Text())
+			if named[lines.Text()] != nil {
 				return named[lines.Text()]
 			}
 		}

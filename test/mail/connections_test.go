@@ -174,7 +174,8 @@ func TestAppendStreams(t *testing.T) {
 	for {
 		c.SetDeadline(time.Now().Add(patience))
 		k, err := c.Write(piece)
-		if sent += k; err != nil {
+		sent += k
+		if err != nil {
 			break
 		}
 		if sent > 1<<30 {

@@ -24,7 +24,8 @@ func TestJMAPModel(t *testing.T) {
 	m.connect()
 	m.records, m.states, m.list = m.everything()
 	for step := 1; step <= 120; step++ {
-		if m.change(step); step%45 == 0 {
+		m.change(step)
+		if step%45 == 0 {
 			m.killLeader(step)
 		}
 		if m.IntN(4) == 0 {

@@ -125,7 +125,8 @@ func (m *mailModel) compose() (*modelMessage, string) {
 		parent.answered = true
 		msg.thread, msg.subject = parent.thread, "Re: "+strings.TrimPrefix(parent.subject, "Re: ")
 		msg.references = append(slices.Clone(parent.references), parent.id())
-		if links = "In-Reply-To: " + parent.id() + "\r\n"; m.random.IntN(2) == 0 {
+		links = "In-Reply-To: " + parent.id() + "\r\n"
+		if m.random.IntN(2) == 0 {
 			links += "References: " + strings.Join(msg.references, "\r\n ") + "\r\n"
 		}
 	}
@@ -253,7 +254,8 @@ func (g groups) list() (list []string) {
 func (m *mailModel) threads(mailbox string) []string {
 	g := groups{}
 	for _, c := range m.copies {
-		if name := strconv.Itoa(c.thread); mailbox == "" || c.mailbox == mailbox {
+		name := strconv.Itoa(c.thread)
+		if mailbox == "" || c.mailbox == mailbox {
 			g[name] = append(g[name], c.key())
 		}
 	}
@@ -366,7 +368,8 @@ func (m *mailModel) checkThreadCommand() {
 	got, depth, tree := groups{}, 0, 0
 	line, _, _ := strings.Cut(r.imap("UID THREAD REFERENCES UTF-8 ALL"), "\r\n")
 	for _, token := range regexp.MustCompile(`[()]|\d+`).FindAllString(line, -1) {
-		switch name := strconv.Itoa(tree); token {
+		name := strconv.Itoa(tree)
+		switch token {
 		case "(":
 			depth++
 		case ")":

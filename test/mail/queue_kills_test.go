@@ -165,7 +165,8 @@ func TestLeaseHolderKilledOfThree(t *testing.T) {
 			if count < 2 {
 				continue
 			}
-			if duplicates++; !listed[to] {
+			duplicates++
+			if !listed[to] {
 				t.Errorf("%s came %d times and is not listed by node %d", to, count, i)
 			}
 		}

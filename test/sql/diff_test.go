@@ -127,7 +127,8 @@ func askSQL(c *pgconn.PgConn, sql string) (rows [][]string, failed *pgconn.PgErr
 		for _, values := range r.Rows {
 			row := make([]string, len(values))
 			for i, v := range values {
-				if row[i] = string(v); v == nil {
+				row[i] = string(v)
+				if v == nil {
 					row[i] = null
 				}
 			}

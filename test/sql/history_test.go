@@ -126,7 +126,8 @@ func lastWritten(h *harness.History, random *rand.Rand) int {
 	h.Mu.Lock()
 	defer h.Mu.Unlock()
 	for i := len(h.Done) - 1; i >= 0 && i >= len(h.Done)-3; i-- {
-		switch in, out := h.Done[i].Input.(registerInput), h.Done[i].Output.(registerOutput); {
+		in, out := h.Done[i].Input.(registerInput), h.Done[i].Output.(registerOutput)
+		switch {
 		case in.kind == "read":
 			return out.value
 		case random.IntN(2) == 0:

@@ -73,7 +73,8 @@ func TestSQLJobQueue(t *testing.T) {
 		}
 		running.Wait()
 		all := slices.Concat(claimed...)
-		if slices.Sort(all); len(all) != jobs || len(slices.Compact(all)) != jobs {
+		slices.Sort(all)
+		if len(all) != jobs || len(slices.Compact(all)) != jobs {
 			t.Errorf("%s: %v", claim, claimed)
 		}
 	}

@@ -62,7 +62,8 @@ func keepOrdering(ctx context.Context, n *harness.Node, database string, client 
 			_, err = numbers(conn, fmt.Sprintf(`BEGIN; INSERT INTO orders VALUES ('%s');
 				INSERT INTO mail_outbox (recipient, subject, text) VALUES ('dee@%s', '%[1]s', '')`,
 				fmt.Sprintf("order %d %d %s", client, i, end), domain))
-			if time.Sleep(pace * time.Duration(1+i%2)); err == nil { // so that ids commit out of order
+			time.Sleep(pace * time.Duration(1+i%2))
+			if err == nil { // so that ids commit out of order
 				_, err = numbers(conn, end)
 			}
 		}

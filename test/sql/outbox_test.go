@@ -304,7 +304,8 @@ func mailAPI(d harness.MailDB) {
 		d.T.Helper()
 		r, _ := http.NewRequest(method, "http://"+d.At("http")+"/api/v1/mail"+path, strings.NewReader(body))
 		r.Header.Set("Idempotency-Key", key)
-		if r.SetBasicAuth(user, password); bearer.Token != "" {
+		r.SetBasicAuth(user, password)
+		if bearer.Token != "" {
 			r.Header.Set("Authorization", "Bearer "+bearer.Token)
 		}
 		response, err := http.DefaultClient.Do(r)

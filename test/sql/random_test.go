@@ -46,7 +46,8 @@ func TestRandomSQL(t *testing.T) {
 		statements.Add(int64(r.statements))
 		refused.Add(int64(r.refused))
 		lost.Add(int64(r.lost))
-		if sameFiles(c, r.database, r.plain); t.Failed() {
+		sameFiles(c, r.database, r.plain)
+		if t.Failed() {
 			rt.Fatalf("the files differ after\n%s", strings.Join(r.script, "\n"))
 		}
 		broken.Store(false)
@@ -186,7 +187,8 @@ func (r *randomSQL) transaction() {
 			}
 			ask("ROLLBACK TO s")
 		}
-		if ask("RELEASE s"); gone {
+		ask("RELEASE s")
+		if gone {
 			ask("ROLLBACK")
 			return
 		}

@@ -43,7 +43,8 @@ func TestRqliteShell(t *testing.T) {
 			t.Fatal(err)
 		}
 		body, err := io.ReadAll(answer.Body)
-		if answer.Body.Close(); err != nil || !strings.Contains(string(body), want) {
+		answer.Body.Close()
+		if err != nil || !strings.Contains(string(body), want) {
 			t.Errorf("%s: %v %.300q", path, err, body)
 		}
 	}

@@ -140,7 +140,8 @@ func (l *ledger) transact(conn *pgconn.PgConn, client, tx int, random *rand.Rand
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.outcomes[tx] = err; err == nil {
+	l.outcomes[tx] = err
+	if err == nil {
 		l.keys[first], l.keys[second] = tx, tx
 	}
 	return err
@@ -214,7 +215,8 @@ func (l *ledger) judge() (committed int) {
 		if highest[k]++; v != highest[k] {
 			t.Fatalf("counter %d has no entry for the value %d", k, highest[k])
 		}
-		if entries[tx]++; l.outcomes[tx] == nil && l.keys[id] != tx {
+		entries[tx]++
+		if l.outcomes[tx] == nil && l.keys[id] != tx {
 			t.Errorf("transaction %d was not told the key %d of its entry", tx, id)
 		}
 	}

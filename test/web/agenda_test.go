@@ -146,7 +146,8 @@ func (a agenda) touch(selector string, hours float64) {
 		{Type: "touchMove", TouchPoints: []*input.TouchPoint{{X: at.X, Y: at.Y + hours*at.Hour}}},
 		{Type: "touchEnd", TouchPoints: []*input.TouchPoint{}},
 	} {
-		if a.check(chromedp.Call(a.Ctx, input.DispatchTouchEvent, e)); i == 0 {
+		a.check(chromedp.Call(a.Ctx, input.DispatchTouchEvent, e))
+		if i == 0 {
 			a.has(".lifted")
 		}
 	}
@@ -159,7 +160,8 @@ func (a agenda) drag(selector string, days, hours float64) {
 	for i, e := range []input.DispatchMouseEventParams{
 		{Type: "mousePressed"}, {Type: "mouseMoved"}, {Type: "mouseReleased"},
 	} {
-		if e.X, e.Y, e.Button, e.ClickCount = at.X, at.Y, "left", 1; i > 0 {
+		e.X, e.Y, e.Button, e.ClickCount = at.X, at.Y, "left", 1
+		if i > 0 {
 			e.X, e.Y = at.X+days*at.Day, at.Y+hours*at.Hour
 		}
 		a.check(chromedp.Call(a.Ctx, input.DispatchMouseEvent, e))
@@ -458,7 +460,8 @@ func TestAgendaIsAccessible(t *testing.T) {
 		} else {
 			a.run(fmt.Sprintf("document.querySelector(%q).click()", step[1]))
 		}
-		if a.has(step[2]); step[0] != "" {
+		a.has(step[2])
+		if step[0] != "" {
 			a.Until(`document.readyState === "complete"`)
 			a.Accessible(script, "agenda-"+step[0])
 		}

@@ -70,7 +70,8 @@ func davOnePhoneWins(t *testing.T, c *harness.Cluster) {
 				t.Fatalf("round %d, phone %d: %v; its node has %v", round, i, a, stored[i])
 			}
 		}
-		if condition = "If-Match: " + etag; winners != 1 {
+		condition = "If-Match: " + etag
+		if winners != 1 {
 			t.Fatalf("round %d: %v", round, answers)
 		}
 	}

@@ -107,7 +107,8 @@ func (s *davScript) check(got string, checks []string) (wrong string) {
 	status := `2\d\d|ok`
 	for _, c := range checks {
 		holds := true
-		switch text := c[1:]; c[0] {
+		text := c[1:]
+		switch c[0] {
 		case '<':
 			status = text
 		case '+', '-':

@@ -78,7 +78,8 @@ func TestBrowserRemoteImages(t *testing.T) {
 	t.Parallel()
 	var fetched atomic.Int32
 	images := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if fetched.Add(1); !strings.Contains(r.UserAgent(), "Trivet") {
+		fetched.Add(1)
+		if !strings.Contains(r.UserAgent(), "Trivet") {
 			t.Errorf("%s fetched an image", r.UserAgent())
 		}
 		png.Encode(w, image.NewGray(image.Rect(0, 0, 20, 700)))

@@ -34,7 +34,8 @@ func (d mailDay) tasksIn(mailbox, want string) {
 				tasks[n] += "*"
 			}
 		}
-		if slices.Sort(tasks); strings.Join(tasks, " ") != want {
+		slices.Sort(tasks)
+		if strings.Join(tasks, " ") != want {
 			return fmt.Errorf("it has %v, want %s", tasks, want)
 		}
 		return nil

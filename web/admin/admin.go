@@ -200,7 +200,8 @@ func (v view) With(name, value string) string {
 	q.Del("cleared")
 	q.Del("remaining")
 	q.Del("after") // a changed filter starts at the first page
-	if q.Set(name, value); value == "" {
+	q.Set(name, value)
+	if value == "" {
 		q.Del(name)
 	}
 	return "?" + q.Encode()

@@ -70,7 +70,8 @@ func providerInput(kind string) func(*call, form) (any, error) {
 func providerSettings(kind string, f form) object {
 	in := object{}
 	for _, field := range providerFields[kind] {
-		switch key := field.Key; field.Type {
+		key := field.Key
+		switch field.Type {
 		case "check":
 			in[key] = f.on(key)
 		case "secret": // an empty field keeps the stored secret

@@ -75,7 +75,8 @@ func (p *page) saveEvent() error {
 			return err
 		}
 	}
-	if sent := e.Form; o.Entry.Guest { // a guest cannot change the other fields
+	sent := e.Form
+	if o.Entry.Guest { // a guest cannot change the other fields
 		e.Form = p.formOf(o)
 		e.Form.Reminders, e.Form.Free = sent.Reminders, sent.Free
 	}

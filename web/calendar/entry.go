@@ -61,7 +61,8 @@ func (p *page) entryOf(in collections.Shown, o groupware.Occurrence) (*entry, er
 // entryAt returns an entry for another instance of the same event.
 func (p *page) entryAt(e entry, i calendar.Instance) *entry {
 	e.span, e.Instance = spanOf(i.Start, i.End, i.AllDay), i.ID
-	if e.Path = p.About("/event", &e); e.IsTask() {
+	e.Path = p.About("/event", &e)
+	if e.IsTask() {
 		e.Start, e.Instance = e.End, ""
 		e.Path = p.About("/task", &e)
 	}

@@ -44,8 +44,10 @@ func (p *page) openBy(fields url.Values, kind collection.Kind) (o opened, _ erro
 	}
 	o.object = groupware.Parsed(stored)
 	id := fields.Get("at")
-	if o.event = o.object.Main(); id == "" || kind == collection.Tasks {
-		if id = o.event.ID; o.event.Repeats() && kind == collection.Events {
+	o.event = o.object.Main()
+	if id == "" || kind == collection.Tasks {
+		id = o.event.ID
+		if o.event.Repeats() && kind == collection.Events {
 			id = upcoming(o.object, p.handlers.Now())
 		}
 	}
@@ -92,7 +94,8 @@ func (p *page) put(e *entry, object, rest *calendar.Calendar) (name string, _ er
 	if p.Text("etag") != e.ETag {
 		return "", collections.ErrChanged
 	}
-	if add(e.Name, e.ETag, object); rest != nil {
+	add(e.Name, e.ETag, object)
+	if rest != nil {
 		add("", "", rest)
 	}
 	if err := p.adoptZone(e.In); err != nil {

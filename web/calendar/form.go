@@ -174,10 +174,12 @@ func (c change) shiftSeries(master calendar.Event) error {
 	days := int(start.Wall.Truncate(day).Sub(was.Wall.Truncate(day)) / day)
 	back := int((first.Wall.Truncate(day).Unix() - was.Wall.Truncate(day).Unix()) / 86400)
 	start.Wall, end.Wall = start.Wall.AddDate(0, 0, back), end.Wall.AddDate(0, 0, back)
-	if master.SetTimes(start, end); days == 0 || c.new.Repeat != c.old.Repeat {
+	master.SetTimes(start, end)
+	if days == 0 || c.new.Repeat != c.old.Repeat {
 		return nil
 	}
-	if rule, _ := master.Rule(); back == 0 && c.new.Repeat.Kind == "nth" {
+	rule, _ := master.Rule()
+	if back == 0 && c.new.Repeat.Kind == "nth" {
 		rule.Days = c.new.Repeat.rule(start, c.zone).Days
 		master.SetRule(rule)
 		return nil

@@ -78,7 +78,8 @@ func (c change) setGuests(e calendar.Event) error {
 	var kept, added []mail.Address
 	for _, a := range guests {
 		key := strings.ToLower(a.Address)
-		if wanted[key] = true; !had[key] {
+		wanted[key] = true
+		if !had[key] {
 			added = append(added, a)
 		}
 	}
@@ -162,7 +163,8 @@ func (p *page) loadSchedules(e *editor) error {
 		}
 		periods, err := p.User.FreeBusy(p.Context(), who.Address,
 			moment(date, zone), moment(date.Add(day), zone))
-		if row.Known = err == nil; err != nil && storage.KindOf(err) != storage.KindNotFound {
+		row.Known = err == nil
+		if err != nil && storage.KindOf(err) != storage.KindNotFound {
 			return err
 		}
 		for _, busy := range periods {

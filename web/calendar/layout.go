@@ -43,7 +43,8 @@ func listDaily(days []cell, entries []*entry) (listed []cell, whole bool) {
 				c.Bars = append(c.Bars, c.pieceOf(e, ""))
 			}
 		}
-		if count += len(c.Bars); len(c.Bars) > 0 {
+		count += len(c.Bars)
+		if len(c.Bars) > 0 {
 			listed = append(listed, c)
 		}
 	}

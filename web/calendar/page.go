@@ -152,7 +152,8 @@ func (p *page) show() error {
 // render shows the view and the panel, with the reason if its form was rejected.
 func (p *page) render(refused error) error {
 	status, text, err := p.Refuse(refused)
-	if p.Refusal = text; err == nil {
+	p.Refusal = text
+	if err == nil {
 		p.State, err = stateOf(p.Context(), p.User)
 	}
 	if err == nil && p.View == "tasks" {

@@ -102,7 +102,8 @@ func (e *editor) proposeCopy(p *page) error {
 		return err
 	}
 	e.Form = p.formOf(o)
-	if e.Form.Repeat = (repetition{}); o.Series() {
+	e.Form.Repeat = (repetition{})
+	if o.Series() {
 		e.Reading = p.T("calendar.copy-instance")
 	}
 	if o.Entry.Guest || !o.Entry.Writable {

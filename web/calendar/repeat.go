@@ -119,7 +119,8 @@ func (r repetition) rule(start calendar.Time, zone *time.Location) recur.Rule {
 		rule.Days = []recur.Day{{Weekday: start.Wall.Weekday(), Nth: -1}}
 	}
 	for i, chosen := range r.Days {
-		if weekday := (mondayOf(start, zone) + time.Weekday(i)) % 7; chosen {
+		weekday := (mondayOf(start, zone) + time.Weekday(i)) % 7
+		if chosen {
 			rule.Days = append(rule.Days, recur.Day{Weekday: weekday})
 		}
 	}

@@ -89,7 +89,8 @@ func matchingInstance(object *calendar.Calendar, words match.Words, now time.Tim
 		if isDone(e) || !mentions(e, words) {
 			continue
 		}
-		if found = e; e.Repeats() {
+		found = e
+		if e.Repeats() {
 			return cmp.Or(object.Detach(upcoming(object, now)), e)
 		}
 	}

@@ -45,7 +45,8 @@ func (p *page) taskOf(entry *entry, e calendar.Event) task {
 }
 
 func (t *task) setDue(at time.Time, timed bool) {
-	if t.Date = at.Format(time.DateOnly); timed {
+	t.Date = at.Format(time.DateOnly)
+	if timed {
 		t.Time = at.Format(clockLayout)
 	}
 }
@@ -69,7 +70,8 @@ func (p *page) loadTasks() error {
 				return err
 			}
 			t := p.taskOf(entry, e)
-			if t.Title, t.Notes, t.changed = entry.Title, "", o.Changed; t.Done {
+			t.Title, t.Notes, t.changed = entry.Title, "", o.Changed
+			if t.Done {
 				list.Done = append(list.Done, t)
 			} else {
 				list.Open = append(list.Open, t)
@@ -107,7 +109,8 @@ func (p *page) changeTask() error {
 	}
 	old := p.taskOf(o.Entry, o.event)
 	t := old
-	switch t.ETag = p.Text("etag"); p.Text("do") {
+	t.ETag = p.Text("etag")
+	switch p.Text("do") {
 	case "delete":
 		return p.Redirect(p.To(""), p.remove(o.Entry))
 	case "tick":
@@ -131,7 +134,8 @@ func (p *page) changeTask() error {
 	if err = t.write(o.object, old, p.handlers.Now().In(p.Zone)); err == nil {
 		_, err = p.put(o.Entry, o.object, nil)
 	}
-	if p.Task = &t; err != nil {
+	p.Task = &t
+	if err != nil {
 		return p.render(err)
 	}
 	return p.Redirect(p.To(""), nil)
@@ -152,7 +156,8 @@ func (t task) write(object *calendar.Calendar, old task, now time.Time) error {
 		return nil
 	}
 	e.Remove("COMPLETED", "PERCENT-COMPLETE")
-	if e.Set("STATUS", "NEEDS-ACTION"); t.Done && !advance(object) {
+	e.Set("STATUS", "NEEDS-ACTION")
+	if t.Done && !advance(object) {
 		e.Set("STATUS", "COMPLETED")
 		e.Set("COMPLETED", calendar.At(now.UTC()).Key())
 	}

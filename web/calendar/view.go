@@ -95,7 +95,8 @@ func (p *page) cells(s span) (all []cell) {
 
 func (p *page) loadDays() error {
 	entries, err := p.entries(p.shown())
-	switch days := p.cells(p.shown()); p.View {
+	days := p.cells(p.shown())
+	switch p.View {
 	case "list":
 		listed, whole := listDaily(days, entries)
 		p.Rows, p.Partial = [][]cell{listed}, p.Partial || !whole
@@ -151,7 +152,8 @@ func (p *page) entriesIn(c collections.Shown, s span) (all []*entry, _ error) {
 		if !has && !isDone(o.Event) && (p.Search == "" || mentions(o.Event, match.New(p.Search))) {
 			e, err = p.entryOf(c, o)
 		}
-		if known[o.Event] = e; err != nil || len(all) > maxEntries {
+		known[o.Event] = e
+		if err != nil || len(all) > maxEntries {
 			break
 		}
 		// A recurring task's next instance appears only once the current one is done.

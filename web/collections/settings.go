@@ -111,7 +111,8 @@ func (p *page) show() error { return p.render(nil) }
 
 func (p *page) render(refused error) error {
 	status, text, err := p.Refuse(refused)
-	if p.Refusal = text; err == nil && p.Manages() {
+	p.Refusal = text
+	if err == nil && p.Manages() {
 		p.Shares, err = p.User.Shares(p.Context(), p.One.ID)
 	}
 	if err == nil && p.One.Kind == collection.Events {

@@ -123,7 +123,8 @@ func (o *opened) edit(text func(name string) string) (err error) {
 
 // written returns the edit that saves a card. An empty name creates a new object.
 func written(name, etag string, card *contacts.Card) groupware.Edit {
-	if card.Complete(); card.UID() == "" {
+	card.Complete()
+	if card.UID() == "" {
 		card.Set("UID", contentline.Escape(groupware.NewUID()))
 	}
 	card.Remove("REV") // now out of date

@@ -132,7 +132,8 @@ func absorb(card, other *contacts.Card) {
 			notes = append(notes, text)
 		}
 	}
-	if addRegrouped(card, added); len(notes) > 0 {
+	addRegrouped(card, added)
+	if len(notes) > 0 {
 		if card.Get("NOTE") == nil {
 			card.Add("NOTE", "")
 		}

@@ -156,7 +156,8 @@ func join(separator string, texts ...string) string {
 
 // Text returns the row's value for display.
 func (r row) Text() string {
-	switch v := r.Values; r.Property {
+	v := r.Values
+	switch r.Property {
 	case "N":
 		return join(" ", v[3], v[1], v[2], v[0], v[4])
 	case "ADR":
@@ -216,7 +217,8 @@ func (r row) write(card *contacts.Card, old row) error {
 }
 
 func (r row) writeValue(p *contentline.Property, old row, version string) error {
-	switch text := r.Values[0]; {
+	text := r.Values[0]
+	switch {
 	case r.IsDate():
 		return writeDate(p, text, version)
 	case r.Property == "URL" || r.Property == "IMPP":

@@ -45,7 +45,8 @@ func (p *page) saveGroup() error {
 		return cmp.Or(err, collections.Invalid("collection.no-name"))
 	}
 	card.SetText("FN", p.Text("title"))
-	if card.Set("N", contentline.Escape(p.Text("title"), "", "", "", "")); o.ID == 0 {
+	card.Set("N", contentline.Escape(p.Text("title"), "", "", "", ""))
+	if o.ID == 0 {
 		card.SetMembers(nil)
 	}
 	edit := written(o.Name, o.ETag, card)

@@ -50,7 +50,8 @@ func summarize(o groupware.Object, card *contacts.Card) *summary {
 	}
 	words := []string{s.Title, o.Addresses}
 	for _, p := range card.All("TEL") {
-		if number := fmt.Sprintf("%.40s", phoneOf(p)); len(s.Phones) < maxPhones {
+		number := fmt.Sprintf("%.40s", phoneOf(p))
+		if len(s.Phones) < maxPhones {
 			s.Phones, words = append(s.Phones, number), append(words, number, digits(number))
 		}
 	}

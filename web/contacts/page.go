@@ -55,7 +55,8 @@ func (m *handlers) newPage(q *collections.Request) (p *page, err error) {
 		if !s.Group {
 			continue
 		}
-		if p.Groups = append(p.Groups, s); s.Name == q.Form.Get("group") {
+		p.Groups = append(p.Groups, s)
+		if s.Name == q.Form.Get("group") {
 			p.Group = s
 		}
 	}
@@ -80,7 +81,8 @@ func (p *page) To(path string, pairs ...string) string {
 	query := url.Values{"in": {strconv.FormatInt(p.Book.ID, 10)}}
 	list := []string{"group", p.Form.Get("group"), "q", p.Text("q"), "page", p.Text("page")}
 	for pair := range slices.Chunk(append(list, pairs...), 2) {
-		if query.Del(pair[0]); pair[1] != "" {
+		query.Del(pair[0])
+		if pair[1] != "" {
 			query.Set(pair[0], pair[1])
 		}
 	}
@@ -116,7 +118,8 @@ func (p *page) loadList() {
 		if s.Group || p.Group != nil && !members[s.UID] || !words.In(s.text) {
 			continue
 		}
-		if p.People = append(p.People, s); p.Group != nil && len(s.Addresses) > 0 {
+		p.People = append(p.People, s)
+		if p.Group != nil && len(s.Addresses) > 0 {
 			addresses = append(addresses, s.Addresses[0])
 		}
 	}

@@ -33,7 +33,8 @@ func (m *handlers) find(ctx context.Context, v *web.Visit, text string, _ int) (
 			for _, address := range s.Addresses {
 				found[address] = true
 			}
-			if hit := (web.SearchHit{Title: s.Title, Detail: s.Detail, Path: s.path(book.ID)}); words.Begin(s.Title) {
+			hit := (web.SearchHit{Title: s.Title, Detail: s.Detail, Path: s.path(book.ID)})
+			if words.Begin(s.Title) {
 				byName = append(byName, hit)
 			} else {
 				others = append(others, hit)

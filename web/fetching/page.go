@@ -142,7 +142,8 @@ func (p *page) add() (_ string, err error) {
 		Minutes: number(p.text("minutes")), Delete: p.text("delete") != "", NewOnly: p.text("new") != ""}
 	p.Renew, p.Pin, p.Pinned = p.text("renew") != "", p.text("pin"), true
 	source := p.Form.Source(p.visit.Account.ID)
-	if source.Pin, source.Password = p.Pin, p.request.PostFormValue("password"); source.Password == "" {
+	source.Pin, source.Password = p.Pin, p.request.PostFormValue("password")
+	if source.Password == "" {
 		p.SignIn, err = p.cfg.Service.BeginSignIn(p.request.Context(), source.Account, p.Form)
 		return "", err
 	}
@@ -173,7 +174,8 @@ func (p *page) signedIn() (_ string, err error) {
 		return "", err
 	}
 	source := p.Form.Source(p.visit.Account.ID)
-	if source.OAuth = credentials; p.Form.Import {
+	source.OAuth = credentials
+	if p.Form.Import {
 		return "/mail/settings/moving", p.cfg.Import(p.visit.Account, source)
 	}
 	return path, p.save(source)

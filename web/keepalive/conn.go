@@ -47,7 +47,8 @@ func (c *conn) serve() {
 	given := false
 	defer func() { // also after a panic, which net/http logs
 		c.watch.Stop()
-		if c.cancel(); !given {
+		c.cancel()
+		if !given {
 			c.Close()
 		}
 	}()

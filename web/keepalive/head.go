@@ -82,7 +82,8 @@ func (h *head) match(input []byte, r *http.Request) int {
 	if h == nil || !bytes.HasPrefix(input, h.before) {
 		return 0
 	}
-	if *r = *h.request; h.after == nil {
+	*r = *h.request
+	if h.after == nil {
 		return len(h.before)
 	}
 	digits, _, _ := bytes.Cut(input[len(h.before):], []byte("\r"))

@@ -69,7 +69,8 @@ type oneConnection struct {
 }
 
 func (l *oneConnection) Accept() (c net.Conn, err error) {
-	if c, l.next = l.next, nil; c == nil {
+	c, l.next = l.next, nil
+	if c == nil {
 		return nil, net.ErrClosed
 	}
 	return c, nil

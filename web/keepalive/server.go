@@ -54,7 +54,8 @@ func (s *Server) isDue(r *http.Request) bool {
 	if !attached { // another server is using this handler
 		return false
 	}
-	if *streak++; !isPlain(r) || !s.suits(r) {
+	*streak++
+	if !isPlain(r) || !s.suits(r) {
 		*streak = 0
 	}
 	return *streak >= takeOverAt
@@ -63,7 +64,8 @@ func (s *Server) isDue(r *http.Request) bool {
 // takeOver serves a request and those that follow it.
 func (s *Server) takeOver(w http.ResponseWriter, r *http.Request) {
 	var first body
-	if first.fill(r.Body, r.ContentLength); first.err != nil {
+	first.fill(r.Body, r.ContentLength)
+	if first.err != nil {
 		r.Body = &first
 		w.Header().Set("Connection", "close")
 		s.handler.ServeHTTP(w, r)

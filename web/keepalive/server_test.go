@@ -240,7 +240,8 @@ func TestSilenceEndsTheConnection(t *testing.T) {
 			attach(f)
 		})
 		c := f.dial(t)
-		if c.say(last); last != "" && !strings.HasPrefix(c.answer(), "400") {
+		c.say(last)
+		if last != "" && !strings.HasPrefix(c.answer(), "400") {
 			t.Errorf("%s: the request is not refused", name)
 		}
 		if c.answer() != "closed" {

@@ -74,7 +74,8 @@ func (b *bodyPlan) alternative(p *message.Part, at string) {
 			continue // the same text in a format that cannot be shown
 		}
 		var form bodyPlan
-		if form.part(child, childNumber(at, i)); len(form.texts) > 0 {
+		form.part(child, childNumber(at, i))
+		if len(form.texts) > 0 {
 			texts = form.texts
 		}
 		b.files, b.inline = append(b.files, form.files...), append(b.inline, form.inline...)

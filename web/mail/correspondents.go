@@ -34,7 +34,8 @@ func (m *Room) Correspondents(ctx context.Context, account int64) (all []mail.Ad
 		names[strings.ToLower(c.Address)] = c.Name
 	}
 	for _, c := range slices.Concat(recipients, senders) {
-		if name := cmp.Or(c.Name, names[strings.ToLower(c.Address)]); isValidAddress(c.Address) {
+		name := cmp.Or(c.Name, names[strings.ToLower(c.Address)])
+		if isValidAddress(c.Address) {
 			all = append(all, mail.Address{Name: textutil.Abbreviate(name, maxName), Address: c.Address})
 		}
 	}

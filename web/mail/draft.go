@@ -61,7 +61,8 @@ func (d *draft) setHTML(html string) error {
 		return web.Refusal(storage.KindTooLarge, "mail.problem-text")
 	}
 	html = richtext.Tidy(html)
-	if d.Text, d.HTML = richtext.Plain(html), ""; richtext.Formatted(html) {
+	d.Text, d.HTML = richtext.Plain(html), ""
+	if richtext.Formatted(html) {
 		d.HTML = html
 	}
 	return nil
@@ -69,7 +70,8 @@ func (d *draft) setHTML(html string) error {
 
 // setSender sets From. It adds the sender's logo to a signature in the body.
 func (d *draft) setSender(from identity) {
-	if d.From = from.From(); from.Logo != "" {
+	d.From = from.From()
+	if from.Logo != "" {
 		d.HTML = from.withLogo(d.Editable())
 	}
 }

@@ -92,7 +92,8 @@ func attachedMessage(c *service.Content) (draftFile, error) {
 	var kept []byte
 	var read int64
 	for f := range message.Fields(header) {
-		if read += int64(len(f.Raw)); !strings.EqualFold(string(f.Name), "Bcc") {
+		read += int64(len(f.Raw))
+		if !strings.EqualFold(string(f.Name), "Bcc") {
 			kept = append(kept, f.Raw...)
 		}
 	}

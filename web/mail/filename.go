@@ -34,7 +34,8 @@ func cleanName(name string) string {
 		return r
 	}, strings.ToValidUTF8(name, ""))
 	name = strings.Join(strings.Fields(name), " ")
-	if stem, extension := splitExtension(name); len(name) > maxFileName {
+	stem, extension := splitExtension(name)
+	if len(name) > maxFileName {
 		name = strings.ToValidUTF8(stem[:maxFileName-len(extension)], "") + extension
 	}
 	return strings.Trim(name, " .")

@@ -246,7 +246,8 @@ func (m *backend) consultCalendar(ctx context.Context, v *web.Visit, i *invitati
 	}
 	user := m.calendars.For(v.Account)
 	review, err := user.Mail(i.contentID, i.Calendar).Review(ctx)
-	if i.Review = review; err != nil {
+	i.Review = review
+	if err != nil {
 		return err
 	}
 	o, err := user.Event(ctx, i.Calendar.Main().Text("UID"))

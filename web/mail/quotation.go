@@ -125,7 +125,8 @@ func (d *draft) editQuotation() error {
 
 // QuotationFrame returns the URL of the frame that shows the quotation, or "" if there is none.
 func (c *composeForm) QuotationFrame() string {
-	switch source, mark := parseSource(c.Source); {
+	source, mark := parseSource(c.Source)
+	switch {
 	case c.quote.HTML == "":
 		return ""
 	case c.Draft() == "":

@@ -68,7 +68,8 @@ func (h *house) sendForm(page, typed string) string {
 	before := len(h.sent)
 	page = h.press(page, "send", typed)
 	h.advance(UndoTime)
-	if h.room.mail.ProcessDue(h.t.Context()); len(h.sent) != before+1 {
+	h.room.mail.ProcessDue(h.t.Context())
+	if len(h.sent) != before+1 {
 		h.t.Fatalf("nothing was sent: %s", page)
 	}
 	return strings.NewReplacer("=\r\n", "", "=3D", "=", "\r\n", "\n").Replace(h.sent[before])
@@ -185,7 +186,8 @@ func TestQuotingHostileMessages(t *testing.T) {
 
 func TestDiscardCanBeUndone(t *testing.T) {
 	h := newHouse(t)
-	if h.write(url.Values{"do": {"discard"}}, nil); h.count("Trash") != 0 {
+	h.write(url.Values{"do": {"discard"}}, nil)
+	if h.count("Trash") != 0 {
 		t.Error("an empty draft is in Trash")
 	}
 	page := h.press(h.page("/mail/compose?reply="+h.received(ticket)), "save", "saved")

@@ -18,7 +18,8 @@ func (m *composer) answerReceipt(w http.ResponseWriter, r *http.Request, v *web.
 		return err
 	}
 	sent := false
-	if subject := subjectOf(original.ParseEnvelope()); r.PostFormValue("do") == "send" {
+	subject := subjectOf(original.ParseEnvelope())
+	if r.PostFormValue("do") == "send" {
 		sent, err = u.SendReceipt(ctx, ref,
 			v.T("mail.receipt-subject", subject), v.T("mail.receipt-text", subject))
 	} else {

@@ -46,7 +46,8 @@ func (m *composer) replyForm(
 	c.Subject, c.InReplyTo = withPrefix("Re: ", subjectOf(e), "re:", "aw:"), e.MessageID
 	from := identity{reply.From}
 	body, err := m.quoteBody(v, original, service.MarkAnswered)
-	switch c.Text, c.quote = from.signatureText(), body.quote; {
+	c.Text, c.quote = from.signatureText(), body.quote
+	switch {
 	case errors.Is(err, quotation.ErrTooLarge):
 		c.Problem = v.T("compose.too-large-to-quote")
 	case err != nil:
@@ -113,7 +114,8 @@ func (m *composer) forwardForm(
 		return nil, err
 	}
 	c.Text = from.signatureText() + c.Text
-	if c.setSender(from); len(c.Files) == 0 {
+	c.setSender(from)
+	if len(c.Files) == 0 {
 		return c, nil
 	}
 	return c, c.save(r.Context(), m.user(v), m.now())

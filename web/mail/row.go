@@ -144,7 +144,8 @@ func (l *listing) summarize(
 		}
 		authors, received = addNames(authors, person{Name: author}), received || !in.outgoing()
 	}
-	switch r.Who = joinNames(authors); {
+	r.Who = joinNames(authors)
+	switch {
 	case l.Folder.outgoing() || len(recipients) == 0 && !received:
 		r.Who = joinNames(recipients)
 	case !received:

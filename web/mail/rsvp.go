@@ -48,7 +48,8 @@ func (m *composer) answerInvitation(w http.ResponseWriter, r *http.Request, v *w
 	if a.invitation == nil {
 		return web.ErrNotFound
 	}
-	if a.invitation.describe(v, a.own); !a.invitation.CanAnswer {
+	a.invitation.describe(v, a.own)
+	if !a.invitation.CanAnswer {
 		return web.ErrNotFound
 	}
 	a.invitation.Answer = answer

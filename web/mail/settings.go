@@ -117,7 +117,8 @@ func (m *settingsPages) renderSettings(
 
 // readTab fills the fields of s that its tab shows.
 func (m *settingsPages) readTab(r *http.Request, v *web.Visit, p *pageData, s *settings, importErr error) (err error) {
-	switch ctx := r.Context(); s.Tab {
+	ctx := r.Context()
+	switch s.Tab {
 	case "writing":
 		var all service.Identities
 		all, err = m.user(v).Identities(ctx)

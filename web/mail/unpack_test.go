@@ -46,7 +46,8 @@ func TestMessagesNotByTheBook(t *testing.T) {
 		uid := h.put("INBOX", "Subject: odd\n"+c.message)
 		_, page, _ := strings.Cut(h.page(fmt.Sprintf("%s/%d", h.box("INBOX"), uid)),
 			`class="letter"`)
-		if h.has(page, c.want); strings.Contains(c.want, "cat.txt") {
+		h.has(page, c.want)
+		if strings.Contains(c.want, "cat.txt") {
 			path := fmt.Sprintf("/mail/m/%d/%d/part/1?file=0", h.boxes["INBOX"].ID, uid)
 			if _, got := h.get(path); got != "Cat" || !strings.Contains(page, path) {
 				t.Errorf("%s has %q", path, got)

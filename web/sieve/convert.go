@@ -64,7 +64,8 @@ func convertActions(r rule.Rule, folders mail.Mailboxes) (lines []string) {
 			filing = []string{`addflag "\\Seen";`, `fileinto :specialuse "\\Trash" "Trash";`}
 		}
 	}
-	if lines = append(lines, filing...); r.Does(rule.Stop) {
+	lines = append(lines, filing...)
+	if r.Does(rule.Stop) {
 		lines = append(lines, "stop;")
 	} else if filing != nil {
 		lines = append(lines, "# Unlike with rules, later flags miss this copy, and a later fileinto adds one.")

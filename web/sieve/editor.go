@@ -117,7 +117,8 @@ func (p *page) save(e *editor) error {
 		}
 	}
 
-	switch e.Stored, e.Version = e.Name, sieve.Digest(source); {
+	e.Stored, e.Version = e.Name, sieve.Digest(source)
+	switch {
 	case e.Active == old.Active:
 		return nil
 	case e.Active:

@@ -101,7 +101,8 @@ func (p *pages) conclude(
 	if o.Done = err == nil; !o.Done || o.Token != "" || len(o.Notes)+len(o.Missing) > 0 {
 		return p.render(w, r, v, o, err)
 	}
-	if back += "?done"; r.URL.Query().Has("on") {
+	back += "?done"
+	if r.URL.Query().Has("on") {
 		back += "&on=" + url.QueryEscape(r.URL.Query().Get("on"))
 	}
 	http.Redirect(w, r, back, http.StatusSeeOther)

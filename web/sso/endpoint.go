@@ -32,7 +32,8 @@ func endpoint(success int, answer func(*http.Request) (any, error)) web.Handler 
 		status := success
 		body, err := answer(r)
 		if refused, ok := errors.AsType[*oauthError](err); ok {
-			if body, status = refused, http.StatusBadRequest; refused.challenge != "" {
+			body, status = refused, http.StatusBadRequest
+			if refused.challenge != "" {
 				status = http.StatusUnauthorized
 				w.Header().Set("WWW-Authenticate", refused.challenge)
 			}

@@ -54,7 +54,8 @@ func thunderbirdManifest(issuer string, names []string) (any, error) {
 	}
 	var hosts []string
 	for _, name := range names {
-		if hosts = append(hosts, name); u.Port() != "" { // the search for address books includes the port
+		hosts = append(hosts, name)
+		if u.Port() != "" { // the search for address books includes the port
 			hosts = append(hosts, net.JoinHostPort(name, u.Port()))
 		}
 	}

@@ -229,7 +229,8 @@ func (c accountCommands) accountQuotaCommand() *cobra.Command {
 			change.Bytes = (*int64)(&quotaBytes)
 		}
 		if flags.Changed("messages") {
-			if change.Messages = messages; *messages < 0 {
+			change.Messages = messages
+			if *messages < 0 {
 				return cli.UsageOf(cmd, fmt.Errorf("--messages must be 0 or more"))
 			}
 		}

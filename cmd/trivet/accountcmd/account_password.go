@@ -105,7 +105,8 @@ func (c accountCommands) appPasswordAddCommand() *cobra.Command {
 		if err := c.Ask(cmd.Context(), "password.add", in, &out.AppPassword); err != nil {
 			return err
 		}
-		if out.Password = made; made != "" && *scope == string(auth.ServiceJMAP) {
+		out.Password = made
+		if made != "" && *scope == string(auth.ServiceJMAP) {
 			out.Token = oauth.APIToken(out.Address, made)
 		}
 		return c.Print(out, func(w io.Writer) {

@@ -54,7 +54,8 @@ func (c commands) importFile(
 func (c commands) pull(
 	cmd *cobra.Command, in calendars.Request, url string,
 ) (out groupware.Imported, err error) {
-	if in.Source.URL = url; in.Name != "" {
+	in.Source.URL = url
+	if in.Name != "" {
 		return out, cli.UsageOf(cmd, errors.New("--into is for files only"))
 	}
 	if in.Source.Password, err = c.ReadPasswordLine(); err == nil {

@@ -37,7 +37,8 @@ func Command(
 		Use:   use,
 		Short: short,
 		Args: func(cmd *cobra.Command, args []string) error {
-			switch names := strings.Fields(cmd.Use)[1:]; {
+			names := strings.Fields(cmd.Use)[1:]
+			switch {
 			case len(args) < least:
 				return UsageOf(cmd, fmt.Errorf("%s is missing", names[len(args)]))
 			case len(args) > most:

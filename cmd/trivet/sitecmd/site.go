@@ -42,7 +42,8 @@ func (f *setupFlags) bindShortRules(cmd *cobra.Command) {
 var errRulesTwice = errors.New("--rules cannot be combined with --proxy or --allow; put them in the rules file")
 
 func (f *setupFlags) read(name string) error {
-	if f.Name = name; f.file == "" {
+	f.Name = name
+	if f.file == "" {
 		return nil
 	}
 	text, err := os.ReadFile(f.file)

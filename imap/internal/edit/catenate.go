@@ -94,7 +94,8 @@ func (r *catenation) next() error {
 		}
 	case c.TryWord("URL"):
 		c.SP()
-		if text := c.AString(); c.Err() == nil {
+		text := c.AString()
+		if c.Err() == nil {
 			return r.open(text)
 		}
 	default:

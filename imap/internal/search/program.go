@@ -34,7 +34,8 @@ func (p *searchProgram) candidates(v *selection.View) []uint32 {
 	numbers := make([]uint32, 0, len(v.UIDs))
 	var m filter.Message
 	for i, uid := range v.UIDs {
-		if m.UID = uid; p.matcher.Decide(&m, filter.NeedUID, nil) != filter.No {
+		m.UID = uid
+		if p.matcher.Decide(&m, filter.NeedUID, nil) != filter.No {
 			numbers = append(numbers, uint32(i+1))
 		}
 	}

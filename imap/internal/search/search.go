@@ -108,7 +108,8 @@ func (q *searching) criteria(s *Searcher, p *searchParser) error {
 		return err
 	}
 	q.program = s.compile(keys, p)
-	if q.modseqs = p.modseqs; p.modseqs {
+	q.modseqs = p.modseqs
+	if p.modseqs {
 		s.Enabled |= command.Condstore // RFC 7162 section 3.1
 	}
 	q.progress = s.newProgress(p.Call)

@@ -119,7 +119,8 @@ func (c *call) verifyChecksums() error {
 			return fmt.Errorf("unknown checksum %.20q", name)
 		}
 		h := hashes[name]()
-		if h.Write(c.body); hex.EncodeToString(h.Sum(nil)) != want {
+		h.Write(c.body)
+		if hex.EncodeToString(h.Sum(nil)) != want {
 			return fmt.Errorf("the %s checksum does not match the value, which was not stored", name)
 		}
 	}

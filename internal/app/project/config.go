@@ -47,7 +47,8 @@ func (p *Project) readConfig(name string, o Options) (c config, err error) {
 	redirect := p.first(path.Join(p.home, redirectFile))
 	if redirect != "" && (o.Config == "" || slices.Contains(configNames, path.Base(name))) {
 		var to struct{ ConfigPath string }
-		if p.base, err = path.Dir(redirect), p.decode(redirect, &to); err != nil {
+		p.base, err = path.Dir(redirect), p.decode(redirect, &to)
+		if err != nil {
 			return c, err
 		}
 		if name, err = p.locate("configPath", to.ConfigPath); err != nil {
@@ -55,7 +56,8 @@ func (p *Project) readConfig(name string, o Options) (c config, err error) {
 		}
 		c.generated = true
 	}
-	if c.name, p.base = name, path.Dir(name); name != "" {
+	c.name, p.base = name, path.Dir(name)
+	if name != "" {
 		err = p.decode(name, &c.top)
 	} else if o.Env != "" {
 		err = errors.New("--env needs a wrangler.toml, wrangler.json or wrangler.jsonc")

@@ -32,7 +32,8 @@ func DevVars(files fs.FS, o Options) (map[string]string, error) {
 			return nil, fmt.Errorf("%s:%d: write NAME=VALUE, in UTF-8",
 				name, 1+strings.Count(text[:at], "\n"))
 		}
-		if at += len(m[0]); m[1] != "" {
+		at += len(m[0])
+		if m[1] != "" {
 			values[m[1]] = strings.ReplaceAll(m[2], `\n`, "\n") + m[3] + m[4]
 		}
 	}

@@ -198,7 +198,8 @@ func pagesRoutes(sign string, routes []string) (patterns []string) {
 func (p *Project) findMigrations(s section) (err error) {
 	usual := p.first(path.Join(p.home, "migrations"))
 	if len(s.D1) == 0 {
-		if p.migrationPattern = "**/*.sql"; s.all == nil || s.Main != "" && p.Entry == p.ownEntry() {
+		p.migrationPattern = "**/*.sql"
+		if s.all == nil || s.Main != "" && p.Entry == p.ownEntry() {
 			p.Migrations = usual
 		} else if usual != "" {
 			p.note("%s/ is not run, because the configuration has no d1_databases", usual)

@@ -76,7 +76,8 @@ func (c *Client) request(ctx context.Context, user string) (string, error) {
 }
 
 func (c *Client) source(ctx context.Context, user string) oauth2.TokenSource {
-	switch e := c.endpoint(); {
+	e := c.endpoint()
+	switch {
 	case c.RefreshToken != "":
 		return c.UserConfig("").TokenSource(ctx, &oauth2.Token{RefreshToken: c.RefreshToken})
 	case c.PrivateKey != "":

@@ -96,7 +96,8 @@ func (c *Cipher) write(raw Raw, buffer, p []byte, offset int64) error {
 			return err
 		}
 	}
-	if last := len(blocks) - blockSize; skip+len(p) < len(blocks) {
+	last := len(blocks) - blockSize
+	if skip+len(p) < len(blocks) {
 		if err := c.load(raw, blocks[last:], first+int64(last)); err != nil {
 			return err
 		}

@@ -105,7 +105,8 @@ func (k keyring) dataKey(ctx context.Context, dir string, s Source) (*crypt.Key,
 	}
 
 	data, ok := master.Unwrap(k.Wrapped)
-	switch path := filepath.Join(dir, keyringName); {
+	path := filepath.Join(dir, keyringName)
+	switch {
 	case ok:
 		return data, nil
 	case k.Checksum == 0:

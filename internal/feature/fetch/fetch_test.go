@@ -112,7 +112,8 @@ func (f *fixture) after(d time.Duration, subjects, problem string) {
 		got = append(got, subject)
 	}
 	s, err := f.Fetching.Source(f.ctx, f.source.Ref)
-	if f.Must(err); strings.Join(got, " ") != subjects || s.Problem != problem {
+	f.Must(err)
+	if strings.Join(got, " ") != subjects || s.Problem != problem {
 		f.T.Fatalf("got %q and %+v, want %q and %q", got, s.Status, subjects, problem)
 	}
 }
@@ -120,7 +121,8 @@ func (f *fixture) after(d time.Duration, subjects, problem string) {
 func (f *fixture) wantLeft(n uint32) {
 	f.T.Helper()
 	status, err := f.other.Status("INBOX", &imap.StatusOptions{NumUnseen: true})
-	if f.Must(err); *status.NumUnseen != n {
+	f.Must(err)
+	if *status.NumUnseen != n {
 		f.T.Fatalf("%d unread messages at the source, want %d", *status.NumUnseen, n)
 	}
 }
@@ -251,7 +253,8 @@ func TestOwnerIsToldOnce(t *testing.T) {
 	f.add(false)
 	f.Exec("UPDATE fetch_source SET password = 'changed'")
 	for _, want := range []string{"[]", "[]", "[login]", "[login]"} {
-		if f.after(time.Hour, "", ProblemLogin); fmt.Sprint(f.notices) != want {
+		f.after(time.Hour, "", ProblemLogin)
+		if fmt.Sprint(f.notices) != want {
 			t.Fatalf("notices: %v, want %s", f.notices, want)
 		}
 	}

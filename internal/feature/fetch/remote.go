@@ -88,7 +88,8 @@ func (s *Service) Tokens(source *Source) func(ctx context.Context, user string) 
 		}
 		old := source.OAuth
 		own.RefreshToken = client.RefreshToken
-		if source.OAuth = own.JSON(); source.ID != 0 {
+		source.OAuth = own.JSON()
+		if source.ID != 0 {
 			err = s.state.Rotate(ctx, source.Ref, old, source.OAuth)
 		}
 		return token, err

@@ -109,7 +109,8 @@ func TestMailedOnce(t *testing.T) {
 	f.Must(storagetest.ErrorOf(f.StandAlone(t.Context())))
 	f.later(1, 3)
 	f.Must(f.RemoveSavedQuery(t.Context(), f.schedule.Account, "shop", "Stock"))
-	if f.Sound(); f.Count("SELECT count(*) FROM query_schedule") != 0 || f.notices != nil {
+	f.Sound()
+	if f.Count("SELECT count(*) FROM query_schedule") != 0 || f.notices != nil {
 		t.Errorf("the schedule outlives its query, or has notices %q", f.notices)
 	}
 }
@@ -170,7 +171,8 @@ func TestRecipientsFollowAccounts(t *testing.T) {
 	}
 	f.Must(f.RemoveAccount(t.Context(), "cyril@example.org"))
 	f.cy = f.AddAccount("cyril@example.org")
-	if f.later(1, 0); len(f.notices) != 1 {
+	f.later(1, 0)
+	if len(f.notices) != 1 {
 		t.Errorf("notices %q", f.notices)
 	}
 }

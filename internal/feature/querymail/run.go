@@ -48,7 +48,8 @@ func (s *Service) RunDue(ctx context.Context, in state.Schedule) error {
 	const day = 24 * time.Hour
 	told := in.Problem != "" && time.UnixMilli(in.Ran).Truncate(day).Equal(now.Truncate(day))
 	run.Problem = strings.ToValidUTF8(fmt.Sprintf("%.600s", err), "?")
-	if in.Problem = run.Problem; !told {
+	in.Problem = run.Problem
+	if !told {
 		if err := s.Notify(ctx, in); err != nil {
 			return err
 		}
@@ -83,7 +84,8 @@ func (s *Service) send(ctx context.Context, in state.Schedule, run state.Run) er
 		return err
 	}
 	var mail []storage.Delivery
-	if run.Rows = r.count; r.count > 0 || !in.IfRows {
+	run.Rows = r.count
+	if r.count > 0 || !in.IfRows {
 		if mail, err = s.prepare(ctx, in, r); err != nil {
 			return err
 		}

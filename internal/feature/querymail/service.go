@@ -64,7 +64,8 @@ func (s *Service) Set(ctx context.Context, in state.Schedule, sql string, paused
 		return err
 	}
 	query, err := s.saved(ctx, in.Key)
-	if query.SQL = cmp.Or(sql, query.SQL); err == nil && !paused {
+	query.SQL = cmp.Or(sql, query.SQL)
+	if err == nil && !paused {
 		in.Due, err = due.UnixMilli(), s.try(ctx, in, query)
 	}
 	if err == nil && sql != "" {

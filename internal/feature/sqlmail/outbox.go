@@ -86,7 +86,8 @@ func (p *pass) sendScheduled(ctx context.Context) error {
 // row, because ids do not commit in order.
 func (p *pass) sendWhere(ctx context.Context, condition string, bulk bool) error {
 	if len(p.link.Senders) == 0 || p.link.Paused {
-		if condition += " AND form IS NOT NULL"; !p.link.Forms {
+		condition += " AND form IS NOT NULL"
+		if !p.link.Forms {
 			return nil
 		}
 	}
@@ -202,7 +203,8 @@ func (s *sending) flush(ctx context.Context) error {
 	defer release(entries...)
 	var ready []state.Sent
 	for i, err := range errs {
-		if s.problem = cmp.Or(s.problem, err); err == nil {
+		s.problem = cmp.Or(s.problem, err)
+		if err == nil {
 			ready = append(ready, entries[i])
 		} else if errors.Is(err, errSender) {
 			s.blocked[rows[i].Sender] = true

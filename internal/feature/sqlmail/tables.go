@@ -97,7 +97,8 @@ func (s session) setUpOutbox(ctx context.Context, origin string, senders []state
 	}
 	permitted := "state <> 'pending' OR form IS NOT NULL"
 	staying := permitted
-	if permitted += senderCondition(senders); !holdAll {
+	permitted += senderCondition(senders)
+	if !holdAll {
 		staying = permitted
 	}
 	steps = append(steps, statement("UPDATE mail_outbox SET state = 'held' WHERE NOT ("+staying+")"))

@@ -111,7 +111,8 @@ func (s *Service) attempt(ctx context.Context, h state.Hook, e state.Event) (sta
 		}
 		return r, state.Status{}
 	}
-	if r.Outcome, r.Detail = state.Failed, oneLine(answer.text); err != nil {
+	r.Outcome, r.Detail = state.Failed, oneLine(answer.text)
+	if err != nil {
 		r.Detail = oneLine(err.Error())
 	}
 	return r, s.afterFailure(h.Failures+1, answer, err)

@@ -173,7 +173,8 @@ func TestEvents(t *testing.T) {
 	f.Must(f.RemoveAccount(t.Context(), f.ann.Address))
 	f.order(2)
 	f.ExpireRemovals()
-	if f.Sound(); f.Count("SELECT count(*) FROM webhook_attempt") != 0 {
+	f.Sound()
+	if f.Count("SELECT count(*) FROM webhook_attempt") != 0 {
 		t.Error("the log outlives its account")
 	}
 }
@@ -194,7 +195,8 @@ func TestRetryKeepsOrderAndID(t *testing.T) {
 	f.Must(f.service.Send(t.Context(), f.hook(), 1))
 	f.expect(`"id":1`)
 	log, err := f.Webhooks.Log(t.Context(), f.hook().Key)
-	if ids[f.last.header.Get("webhook-id")] = true; len(ids) != 1 || len(log) != 6 || log[5].Detail != "not ?now" {
+	ids[f.last.header.Get("webhook-id")] = true
+	if len(ids) != 1 || len(log) != 6 || log[5].Detail != "not ?now" {
 		t.Errorf("ids %v, log %+v, %v", ids, log, err)
 	}
 }
@@ -284,7 +286,8 @@ func TestRotation(t *testing.T) {
 	f.Clock.Advance(rotationTime)
 	f.secrets = f.secrets[1:]
 	f.order(2)
-	if f.expect(""); strings.Contains(f.last.header.Get("webhook-signature"), " ") {
+	f.expect("")
+	if strings.Contains(f.last.header.Get("webhook-signature"), " ") {
 		t.Error("the old secret still signs")
 	}
 }

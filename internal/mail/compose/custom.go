@@ -45,7 +45,8 @@ func (h *Header) Parameters(name, value string, params map[string]string) {
 
 // Raw adds a field with exactly the given bytes after its colon. Each line break must be a fold.
 func (h *Header) Raw(name, value string) {
-	if h.Words(name); h.Err() != nil {
+	h.Words(name)
+	if h.Err() != nil {
 		return
 	}
 	field := name + ":" + value
@@ -94,7 +95,8 @@ func (h *Header) angleAddress(address string) string {
 // withCommas returns the words of all items, with a comma after each item but the last.
 func withCommas(items [][]string) (words []string) {
 	for i, item := range items {
-		if words = append(words, item...); i < len(items)-1 {
+		words = append(words, item...)
+		if i < len(items)-1 {
 			words[len(words)-1] += ","
 		}
 	}

@@ -197,7 +197,8 @@ func Verbatim(mediaType string, content []byte) Part {
 }
 
 func (p *Part) setEightBit(eightBit bool) {
-	if p.eightBit = eightBit; eightBit {
+	p.eightBit = eightBit
+	if eightBit {
 		p.header.add("Content-Transfer-Encoding", "8bit")
 	}
 }

@@ -154,7 +154,8 @@ func (r *revision) countEmail(e *Email, n int) {
 	put(r.emails, e, n)
 	for _, id := range append(e.Mailboxes(), everywhere) {
 		l := r.writable(id)
-		if put(l.emails, e, n); e.unread() {
+		put(l.emails, e, n)
+		if e.unread() {
 			l.unread += n
 		}
 	}
@@ -168,7 +169,8 @@ func (r *revision) rebuildThread(id string, old []*Email) {
 		}
 	}
 	slices.SortFunc(emails, oldestFirst)
-	if r.countThread(emails, 1); len(emails) == 0 {
+	r.countThread(emails, 1)
+	if len(emails) == 0 {
 		r.threads.Delete(thread{id: id})
 	} else {
 		r.threads.Set(thread{id, emails})
@@ -190,7 +192,8 @@ func (r *revision) countThread(emails []*Email, n int) {
 	}
 	for id, e := range heads {
 		l := r.writable(id)
-		if put(l.heads, e, n); id == r.trash && unreadInTrash || id != r.trash && unreadElsewhere {
+		put(l.heads, e, n)
+		if id == r.trash && unreadInTrash || id != r.trash && unreadElsewhere {
 			l.unreadThreads += n
 		}
 	}

@@ -129,7 +129,8 @@ func rewind[K comparable](
 			p = presence{n, n}
 		}
 		if c.Entry <= v.span.Newest {
-			if p.before -= gains[c.Kind]; c.Entry > until {
+			p.before -= gains[c.Kind]
+			if c.Entry > until {
 				p.after -= gains[c.Kind]
 			}
 		}

@@ -34,7 +34,8 @@ func (v *View) Edit(of Topic, conditional bool) *Editor {
 // States returns the states before and after the editor's changes. The first is empty if the changes
 // of others lie between the two.
 func (ed *Editor) States() (before, after string) {
-	switch after = ed.View.State(ed.topic); {
+	after = ed.View.State(ed.topic)
+	switch {
 	case ed.written == 0:
 		return after, after
 	case ed.View.entry(ed.topic) > ed.written:

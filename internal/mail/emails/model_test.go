@@ -28,7 +28,8 @@ func TestModel(t *testing.T) {
 			m.share("Trash", "lr")
 			clients := []*client{m.newClient(m.ann), m.newClient(m.bob)}
 			for range 250 {
-				if m.change(); m.IntN(3) == 0 {
+				m.change()
+				if m.IntN(3) == 0 {
 					clients[m.IntN(2)].check()
 				}
 			}
@@ -173,7 +174,8 @@ func (c *client) page(v *View, of Topic) bool {
 	changes := must(v.Changes(c.ctx, of, c.states[of], 1+c.IntN(4)))
 	for _, o := range changes.Objects {
 		c.want(o.ID+" existed", o.Existed, c.objects[o.ID] != nil)
-		if delete(c.objects, o.ID); o.Exists {
+		delete(c.objects, o.ID)
+		if o.Exists {
 			c.objects[o.ID] = fetch(v, o.ID)
 		}
 	}

@@ -68,7 +68,8 @@ func (p *treePlan) put(old *Mailbox, b Mailbox) (err error) {
 		moves(old, b) && (!p.mayCreateIn(b.Parent) || old.ID != 0 && !p.MayRename(old)):
 		return ErrDenied
 	}
-	if b.Path = p.paths[b.ID]; moves(old, b) {
+	b.Path = p.paths[b.ID]
+	if moves(old, b) {
 		if b.Path, err = p.newPath(b); err != nil {
 			return err
 		}

@@ -46,7 +46,8 @@ func (c *memory) Open() (io.ReaderAt, error) {
 }
 
 func (c *memory) ReadAt(p []byte, offset int64) (int, error) {
-	if c.read += len(p); c.broken != nil {
+	c.read += len(p)
+	if c.broken != nil {
 		return 0, c.broken
 	}
 	return strings.NewReader(c.raw).ReadAt(p, offset)

@@ -124,7 +124,8 @@ func (t Terms) HTML(source []byte) []byte {
 		}
 		name, _ := z.TagName()
 		if string(name) == "details" {
-			if folded = 0; kind == html.StartTagToken {
+			folded = 0
+			if kind == html.StartTagToken {
 				folded = start + len("<details")
 			}
 		}

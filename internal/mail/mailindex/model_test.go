@@ -198,7 +198,8 @@ func checkPages[T any](m *model, s mailindex.Scope,
 			fmt.Sprint(page.Items) != fmt.Sprint(want) {
 			m.T.Fatalf("%+v: %+v, %v; want %+v of %d", w, page, err, want, len(all))
 		}
-		if w.After, w.Offset = page.Next, 0; page.Next == "" {
+		w.After, w.Offset = page.Next, 0
+		if page.Next == "" {
 			return
 		}
 	}
@@ -221,7 +222,8 @@ func (m *model) checkChanges() {
 	changes, m.since = m.changes(m.since)
 	want := m.flags()
 	for _, c := range changes {
-		if at := (place{c.Mailbox, c.UID}); c.Exists {
+		at := (place{c.Mailbox, c.UID})
+		if c.Exists {
 			m.client[at] = c.Flags
 		} else {
 			delete(m.client, at)

@@ -107,7 +107,8 @@ func TestEveryProblemHasARemedy(t *testing.T) {
 		all = append(all, Outcome{Address: "a", State: state})
 	}
 	for _, o := range all {
-		if o.Explain(english); o.Remedy == "" || strings.Contains(o.Text+o.Remedy, "%!") {
+		o.Explain(english)
+		if o.Remedy == "" || strings.Contains(o.Text+o.Remedy, "%!") {
 			t.Errorf("%+v", o)
 		}
 	}

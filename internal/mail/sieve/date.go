@@ -58,7 +58,8 @@ func (c *call) dateMatcher(originalZone bool) func(*run, ...time.Time) bool {
 	return func(r *run, times ...time.Time) bool {
 		var v values
 		for _, t := range times {
-			if r.spend(5); !originalZone {
+			r.spend(5)
+			if !originalZone {
 				t = t.In(cmp.Or(zone(r), r.Now.Location()))
 			}
 			v.list = append(v.list, part(r)(t))

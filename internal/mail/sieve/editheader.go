@@ -34,7 +34,8 @@ func addheaderCommand(c *call) command {
 			r.fail("added header fields can have at most %d KiB, in words of at most %d bytes",
 				maxAddedBytes>>10, message.MaxLine-1)
 		}
-		if added := appendFields(nil, line, false); last {
+		added := appendFields(nil, line, false)
+		if last {
 			r.setFields(slices.Concat(r.fields, added))
 		} else {
 			r.setFields(slices.Concat(added, r.fields))
@@ -73,7 +74,8 @@ func deleteheaderCommand(c *call) command {
 			return
 		}
 		for i, f := range fields {
-			if r.spend(0); f.Is(name) && !f.added {
+			r.spend(0)
+			if f.Is(name) && !f.added {
 				named = append(named, i)
 			}
 		}

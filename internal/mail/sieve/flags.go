@@ -25,7 +25,8 @@ func isFlag(s string) bool {
 func (r *run) splitFlags(lists ...string) (flags []string) {
 	for _, list := range lists {
 		for flag := range strings.FieldsSeq(list) {
-			if r.spend(len(flags) + len(flag)/8); isFlag(flag) && !containsFold(flags, flag) {
+			r.spend(len(flags) + len(flag)/8)
+			if isFlag(flag) && !containsFold(flags, flag) {
 				flags = append(flags, flag)
 			}
 			if len(flags) > maxFlags {

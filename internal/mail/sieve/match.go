@@ -168,7 +168,8 @@ func (m *matcher) matchKey(r *run, k key, value, folded string) bool {
 	if k.expand != nil {
 		k = k.expand(r)
 	}
-	switch r.spend(len(folded) / 64); {
+	r.spend(len(folded) / 64)
+	switch {
 	case k.pattern != nil:
 		return k.pattern(r, value, folded)
 	case m.matchType == ":contains":
@@ -181,7 +182,8 @@ func (m *matcher) matchKey(r *run, k key, value, folded string) bool {
 func (m *matcher) match(r *run, all ...*values) bool {
 	count := 0
 	for _, v := range all {
-		if count += len(v.list); !m.counts && m.matchAny(r, v) {
+		count += len(v.list)
+		if !m.counts && m.matchAny(r, v) {
 			return true
 		}
 	}

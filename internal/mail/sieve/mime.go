@@ -8,7 +8,8 @@ import (
 
 // childFields returns the header fields of all parts below the message.
 func (r *run) childFields() []field {
-	if m := r.Message; r.children == nil {
+	m := r.Message
+	if r.children == nil {
 		r.children = []field{}
 		m.Root.Walk(func(p *message.Part) bool {
 			if p != m.Root {

@@ -58,7 +58,8 @@ func (m *matcher) align(r *run, pieces []piece, s string, starts []int) bool {
 		if i < len(pieces) {
 			p = pieces[i]
 		}
-		switch r.spend(len(p.literal) / 64); {
+		r.spend(len(p.literal) / 64)
+		switch {
 		case p.wildcard == '*':
 			star, i = i, i+1
 		case p.wildcard == '?' && at < len(s):

@@ -99,7 +99,8 @@ func (s *Script) Run(name string, account Account, in Input) (Outcome, error) {
 
 func (r *run) execute(s *Script) (err error) {
 	defer catch(&err)
-	if r.budget = maxSteps; r.Spent != nil {
+	r.budget = maxSteps
+	if r.Spent != nil {
 		r.budget = min(maxSteps, max(sharedSteps-*r.Spent, reducedSteps))
 		defer func() { *r.Spent += min(r.steps, r.budget) }()
 	}

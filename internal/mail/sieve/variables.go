@@ -134,7 +134,8 @@ func (r *run) expand(t text) string {
 	for _, ref := range t.references {
 		b.WriteString(t.source[done:ref.start])
 		b.WriteString(r.get(ref.variable))
-		if done = ref.end; b.Len() > MaxScriptBytes {
+		done = ref.end
+		if b.Len() > MaxScriptBytes {
 			r.fail("a string can have at most %d KiB", MaxScriptBytes>>10)
 		}
 	}

@@ -169,7 +169,8 @@ func (j job) value(c *schema.Column) string {
 // Widens reports whether each stored value of the type from is the same value of the type to.
 func Widens(from, to types.Type) bool {
 	order := []types.OID{types.Int2, types.Int4, types.Int8}
-	switch larger := !to.Sized || from.Sized && to.Size >= from.Size; {
+	larger := !to.Sized || from.Sized && to.Size >= from.Size
+	switch {
 	case from == to:
 		return true
 	case from.Is(order...) && to.Is(order...):

@@ -303,7 +303,8 @@ func (p *tableCopy) replace() {
 // whose rowid changed before they were committed, so the numbers of rows are compared too.
 func (p *tableCopy) complete() {
 	table, log := syntax.QuoteName(p.table), syntax.QuoteName(p.log)
-	if p.backlog(); p.key() == "" {
+	p.backlog()
+	if p.key() == "" {
 		return
 	}
 	p.run("DELETE FROM " + table + " WHERE " + rowid + " IN (SELECT copy FROM " + log + ")")

@@ -22,7 +22,8 @@ func (j job) sameLayout() bool {
 		if j.Old.Slots > 0 && c.Position <= j.Old.Slots || j.Old.Slots == 0 && i < len(j.Old.Columns) {
 			continue
 		}
-		if added = true; j.New.Clause(c, syntax.Generated) != nil || !isConstant(defaultOf(j.New, c)) {
+		added = true
+		if j.New.Clause(c, syntax.Generated) != nil || !isConstant(defaultOf(j.New, c)) {
 			return false
 		}
 	}
@@ -139,7 +140,8 @@ func (j job) exchangeKeys() (edits []schema.Edit, obsolete []string) {
 	}
 	for i, keys := range slices.Sorted(maps.Keys(want)) {
 		name := have[keys]
-		if delete(have, keys); name == "" {
+		delete(have, keys)
+		if name == "" {
 			j.heavy()
 			name = fmt.Sprint(probeTable, "_new", i)
 			j.run(explicit(name, keys))

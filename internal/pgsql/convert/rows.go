@@ -81,7 +81,8 @@ func (r *reader) Row(row []storage.SQLValue) error {
 // next removes the first value.
 func (c *content) next() storage.SQLValue {
 	size, n := binary.Uvarint(c.data)
-	if c.data = c.data[n:]; size == 0 {
+	c.data = c.data[n:]
+	if size == 0 {
 		return nil
 	}
 	text := string(c.data[:size-1])

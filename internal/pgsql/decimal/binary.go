@@ -28,7 +28,8 @@ func (x Number) AppendBinary(into []byte) ([]byte, error) {
 			words = append(words, digit)
 		}
 		words[0] = len(words) - 4
-		if words[1], _ = x.leading(); x.Sign() < 0 {
+		words[1], _ = x.leading()
+		if x.Sign() < 0 {
 			words[2] = negativeSign
 		}
 	}

@@ -58,7 +58,8 @@ func exponential(rough float64, x, y Number, exponent func(bits uint) *big.Float
 
 // Ln returns the natural logarithm.
 func (x Number) Ln() Number {
-	if x.checkPositive(); !x.Finite() {
+	x.checkPositive()
+	if !x.Finite() {
 		return x
 	}
 	scale := inexactScale(x.lnWeight(), x, x)
@@ -68,7 +69,8 @@ func (x Number) Ln() Number {
 // Log returns the logarithm to a base.
 func (x Number) Log(base Number) Number {
 	base.checkPositive()
-	if x.checkPositive(); !x.Finite() || !base.Finite() {
+	x.checkPositive()
+	if !x.Finite() || !base.Finite() {
 		return FromFloat(x.rough()/base.rough(), 1)
 	}
 	scale := inexactScale(x.lnWeight()-base.lnWeight(), x, base)

@@ -65,7 +65,8 @@ func (n *Numbered) find(tokens []syntax.Token) (found []placeholder) {
 			found = append(found, placeholder{from: t.Pos, to: t.End(), number: n.Positional})
 		case numbered(t):
 			number, _ := strconv.Atoi(t.Text[1:]) // the parser refuses one that is too large
-			if n.Positional = max(n.Positional, min(number, 1<<16)); t.Text[0] == '?' {
+			n.Positional = max(n.Positional, min(number, 1<<16))
+			if t.Text[0] == '?' {
 				found = append(found, placeholder{from: t.Pos, to: t.End(), number: number})
 			}
 		case t.Is(":") && next.Kind == syntax.Word && next.Pos == t.End() &&

@@ -216,7 +216,8 @@ func (t *table) renameColumn(from, to string) {
 		}
 	}
 	for _, k := range t.Constraints {
-		if rename(k.Columns); k.Parent == t.Name {
+		rename(k.Columns)
+		if k.Parent == t.Name {
 			rename(k.ParentColumns)
 		}
 	}

@@ -72,7 +72,8 @@ func readColumnClauses(r *reader, d *columnDefinition) {
 }
 
 func readIdentityKind(r *reader) string {
-	if r.Expect("GENERATED"); r.Accept("ALWAYS") {
+	r.Expect("GENERATED")
+	if r.Accept("ALWAYS") {
 		return schema.Always
 	}
 	r.Expect("BY", "DEFAULT")
@@ -81,7 +82,8 @@ func readIdentityKind(r *reader) string {
 
 func readIdentity(r *reader) (kind string, options sequenceOptions) {
 	kind = readIdentityKind(r)
-	if r.Expect("AS", "IDENTITY"); r.Accept("(") {
+	r.Expect("AS", "IDENTITY")
+	if r.Accept("(") {
 		options = readSequenceOptions(r)
 		r.Expect(")")
 	}
@@ -97,7 +99,8 @@ var serials = map[string]string{
 func (t *table) addColumn(d *columnDefinition) *schema.Column {
 	c := t.appendColumn(d.name)
 	t.m.declare(c, cmp.Or(serials[d.typeName], d.typeName))
-	if c.Default, c.Generated, c.Collation = nonNull(d.Default), d.Generated, d.Collation; d.notNull {
+	c.Default, c.Generated, c.Collation = nonNull(d.Default), d.Generated, d.Collation
+	if d.notNull {
 		t.require(c)
 	}
 	switch {
@@ -190,7 +193,8 @@ func (t *table) setType(c *schema.Column, name, using, collation string) {
 	}
 	old := *c
 	t.m.declare(c, name)
-	if c.Collation = collation; old.Enum != c.Enum && c.Enum != "" && using == "" {
+	c.Collation = collation
+	if old.Enum != c.Enum && c.Enum != "" && using == "" {
 		fail("42804", "column %q cannot be cast automatically to type %s; add USING", c.Name, name)
 	}
 	switch {

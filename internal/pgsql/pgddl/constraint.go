@@ -26,7 +26,8 @@ func seesConstraint(r *reader) bool {
 // readConstraint reads a constraint of the given column, or of the table if column is nil.
 func readConstraint(r *reader, column []string) *constraint {
 	c := &constraint{}
-	if c.Columns = column; r.Accept("CONSTRAINT") {
+	c.Columns = column
+	if r.Accept("CONSTRAINT") {
 		c.Name = r.partName()
 	}
 	switch {
@@ -254,7 +255,8 @@ func (t *table) addForeignKey(c *constraint) {
 	if altertable.IsTemporary(parent.Name) != altertable.IsTemporary(t.Name) {
 		fail("42P16", "constraints cannot join temporary and permanent tables")
 	}
-	if c.Parent = parent.Name; c.ParentColumns == nil && parent.PrimaryKey() != nil {
+	c.Parent = parent.Name
+	if c.ParentColumns == nil && parent.PrimaryKey() != nil {
 		c.ParentColumns = parent.PrimaryKey().Columns
 	}
 	for _, name := range c.ParentColumns {
@@ -313,7 +315,8 @@ func (t *table) checkForeignKeys(column string) {
 				key.Parent == t.Name && slices.Contains(key.ParentColumns, column)) {
 				continue
 			}
-			if requireComparable(child, t.m.stored(key.Parent), key); t.values[column] != "" && !key.NotValid {
+			requireComparable(child, t.m.stored(key.Parent), key)
+			if t.values[column] != "" && !key.NotValid {
 				t.m.validateKey(child.Name, key)
 			}
 		}
@@ -382,7 +385,8 @@ func (t *table) validate(name string) {
 // renderConstraint returns SQLite's constraints for one of the table.
 func (t *table) renderConstraint(c schema.Constraint) []*schema.Constraint {
 	columns := "(" + syntax.Identifiers(c.Columns) + ")"
-	switch c.Named, c.Owner = true, nil; c.Kind {
+	c.Named, c.Owner = true, nil
+	switch c.Kind {
 	case syntax.Check:
 		c.SQL = "CHECK (" + t.m.bindStored(c.Source, t.Table, boolean).sql + ")"
 	case syntax.PrimaryKey:
@@ -417,7 +421,8 @@ func (t *table) settleDefaults() {
 			if value == "" {
 				refuse("SET DEFAULT in a foreign key whose default is not constant", "use a trigger")
 			} else if c.Fallback != "" && c.Fallback != value {
-				if t.values[name] = syntax.QuoteName(name); t.old.Column(name) == nil {
+				t.values[name] = syntax.QuoteName(name)
+				if t.old.Column(name) == nil {
 					t.values[name] = c.Fallback
 				}
 				c.Fallback = ""

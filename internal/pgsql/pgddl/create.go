@@ -148,7 +148,8 @@ func (t *table) copyColumns(from *schema.Table, with map[string]bool) {
 func (t *table) copyConstraints(from *table, with map[string]bool) (constraints []*constraint) {
 	for _, old := range from.Constraints {
 		c := &constraint{}
-		switch c.Kind, c.Columns, c.Source = old.Kind, old.Columns, old.Source; {
+		c.Kind, c.Columns, c.Source = old.Kind, old.Columns, old.Source
+		switch {
 		case c.Kind == syntax.Check && with["CONSTRAINTS"]:
 			c.Name, constraints = old.Name, append(constraints, c)
 		case c.Kind == syntax.PrimaryKey && with["INDEXES"]:
@@ -194,10 +195,12 @@ func readQuery(r *reader, endings ...string) (query string, first bool) {
 			break
 		}
 	}
-	if r.At = end; from == end {
+	r.At = end
+	if from == end {
 		r.Unexpected()
 	}
-	if query = r.Since(from); r.Tokens[from].Is("TABLE") {
+	query = r.Since(from)
+	if r.Tokens[from].Is("TABLE") {
 		query = "SELECT * FROM" + query[len("TABLE"):]
 	}
 	return r.resolved(query), first
@@ -232,7 +235,8 @@ func (s selection) create(m *migration) {
 		return
 	}
 	t := m.newTable(name)
-	if t.OnCommit = s.onCommit; s.materialized {
+	t.OnCommit = s.onCommit
+	if s.materialized {
 		t.Source, t.Unpopulated = s.query, s.empty
 	}
 	for i, from := range query.columns {
@@ -242,7 +246,8 @@ func (s selection) create(m *migration) {
 		c := t.appendColumn(from.Name)
 		c.Type, c.Enum = from.Type, from.Enum
 	}
-	if t.save(); !s.empty {
+	t.save()
+	if !s.empty {
 		m.fill(name, query.sql)
 		m.Complete(fmt.Sprint("SELECT ",
 			types.Int(m.exec("SELECT count(*) FROM " + syntax.QuoteName(name))[0][0])))

@@ -83,7 +83,8 @@ func readAlterDomain(r *reader, name string) statement {
 
 func readDomainChange(r *reader) func(*migration, *schema.Domain) {
 	const missing = "constraint %q of domain %q does not exist"
-	switch sets := r.Sees("SET"); {
+	sets := r.Sees("SET")
+	switch {
 	case r.Accept("SET", "DEFAULT"), r.Accept("DROP", "DEFAULT"):
 		source := ""
 		if sets {

@@ -100,7 +100,8 @@ func (m *migration) dropRelation(t *schema.Table, cascade bool) {
 	} else if t.Slots > 0 {
 		dependents = append(dependents, m.read(t).foreignKeysTo(func(*schema.Constraint) bool { return true })...)
 	}
-	if m.release(describe(t), dependents, cascade); t.Sequence != nil {
+	m.release(describe(t), dependents, cascade)
+	if t.Sequence != nil {
 		if owner, _ := m.ownerOf(t.Name); owner != nil && !m.dropping[owner.Name] {
 			m.setSequenceOwner(t.Name, []string{})
 		}

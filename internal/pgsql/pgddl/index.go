@@ -25,7 +25,8 @@ func readIndex(r *reader, unique bool) statement {
 	}
 	r.Expect("ON")
 	name := r.tableName()
-	if x.Method = "btree"; r.Accept("USING") {
+	x.Method = "btree"
+	if r.Accept("USING") {
 		x.Method = r.identifier()
 	}
 	if x.Method != "btree" && x.Method != "hash" && !slices.Contains(searchMethods, x.Method) {
@@ -33,10 +34,12 @@ func readIndex(r *reader, unique bool) statement {
 	} else if unique && x.Method != "btree" {
 		fail("0A000", "access method %q does not support unique indexes", x.Method)
 	}
-	if x.Parts = enclosed(r, func() schema.IndexKey { return readIndexKey(r) }); r.Accept("INCLUDE") {
+	x.Parts = enclosed(r, func() schema.IndexKey { return readIndexKey(r) })
+	if r.Accept("INCLUDE") {
 		x.Include = enclosed(r, r.identifier)
 	}
-	if x.NullsNotDistinct, x.Options = readNulls(r), r.storage(); r.Accept("WHERE") {
+	x.NullsNotDistinct, x.Options = readNulls(r), r.storage()
+	if r.Accept("WHERE") {
 		x.Predicate = r.resolved(r.until())
 	}
 	return func(m *migration) {
@@ -70,10 +73,12 @@ func readIndexKey(r *reader) (k schema.IndexKey) {
 		k.Column = r.identifier()
 	}
 	from = r.At
-	if r.collation(); !r.Done() && !r.SeesAny(",", ")", "ASC", "DESC", "NULLS") {
+	r.collation()
+	if !r.Done() && !r.SeesAny(",", ")", "ASC", "DESC", "NULLS") {
 		readOperatorClass(r)
 	}
-	if k.Desc = !r.Accept("ASC") && r.Accept("DESC"); r.Accept("NULLS") && !r.Accept("FIRST") {
+	k.Desc = !r.Accept("ASC") && r.Accept("DESC")
+	if r.Accept("NULLS") && !r.Accept("FIRST") {
 		r.Expect("LAST")
 	}
 	k.Options = r.Since(from)
@@ -122,7 +127,8 @@ func (t *table) addIndex(x *index) {
 	for _, name := range x.Include {
 		words = append(words, t.column(name).Name)
 	}
-	if label := map[bool]string{true: "key", false: "idx"}[x.constraint]; x.name == "" {
+	label := map[bool]string{true: "key", false: "idx"}[x.constraint]
+	if x.name == "" {
 		x.name = chooseName(t.Name, strings.Join(words, "_"), label, t.hasRelation)
 	} else if t.hasRelation(x.name) || namespace.IsReserved(x.name) {
 		fail("42P07", "relation %q already exists", x.name)

@@ -30,7 +30,8 @@ const (
 func readComment(r *reader) statement {
 	r.Expect("ON")
 	target, text := readCommented(r), ""
-	if r.Expect("IS"); !r.Accept("NULL") {
+	r.Expect("IS")
+	if !r.Accept("NULL") {
 		text = r.Text()
 	}
 	return func(m *migration) {

@@ -167,7 +167,8 @@ func readCreate(r *reader) statement {
 		return readSchema(r, c)
 	}
 	r.refuseReserved()
-	switch c.name = r.name(); kind {
+	c.name = r.name()
+	switch kind {
 	case "TABLE":
 		return readTable(r, c)
 	case "VIEW":
@@ -193,7 +194,8 @@ func readAlter(r *reader) statement {
 	}
 	kind := objectKind(r, "ALTER")
 	optional := r.Accept("IF", "EXISTS")
-	switch name := r.tableName(); kind {
+	name := r.tableName()
+	switch kind {
 	case "TYPE":
 		return readAlterType(r, r.storedType(name))
 	case "DOMAIN":

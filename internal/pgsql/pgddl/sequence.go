@@ -115,7 +115,8 @@ func (o sequenceOptions) applied(q schema.SequenceOptions) schema.SequenceOption
 		q.Max = most
 	}
 	choose("CACHE", &q.Cache, 1)
-	if choose("INCREMENT", &q.Increment, 1); q.Increment > 0 {
+	choose("INCREMENT", &q.Increment, 1)
+	if q.Increment > 0 {
 		choose("MINVALUE", &q.Min, 1)
 		choose("MAXVALUE", &q.Max, most)
 		choose("START", &q.Start, q.Min)
@@ -240,13 +241,15 @@ func (m *migration) setSequenceOwner(sequence string, owner []string) {
 // count gives a column a sequence of its own as its default.
 func (t *table) count(c *schema.Column, o sequenceOptions) {
 	prefix := prefixOf(t.Name)
-	if o.typeName = c.Type.Info().Name; o.name == "" {
+	o.typeName = c.Type.Info().Name
+	if o.name == "" {
 		o.name = chooseName(t.Name, c.Name, "seq", func(name string) bool { return t.m.taken(prefix + name) })
 	}
 	name := t.m.claim(creation{name: t.m.beside(t.Name, namespace.Bare(o.name))})
 	t.m.createSequence(name, o)
 	c.Default, c.Sequences = schema.Nextval(name), slices.Insert(c.Sequences, 0, name)
-	if t.require(c); t.old != nil {
+	t.require(c)
+	if t.old != nil {
 		t.counted = append(t.counted, t.m.stored(name))
 	}
 }
@@ -281,7 +284,8 @@ func readIdentityChange(r *reader) func(*table, *schema.Column) {
 	if r.Accept("ADD") {
 		kind, options := readIdentity(r)
 		return func(t *table, c *schema.Column) {
-			if requireInteger(c); c.Default != "" || !t.Required(c) {
+			requireInteger(c)
+			if c.Default != "" || !t.Required(c) {
 				fail("55000", "column %q must be NOT NULL and have no default to become an identity", c.Name)
 			}
 			t.addIdentity(c, kind, options)

@@ -42,7 +42,8 @@ type bound struct {
 // of errors are dropped, because they are not those of the client's statement.
 func (m *migration) bind(source string, temporary bool, f func(bind.Parts, *syntax.Tree) syntax.Node) bound {
 	env := m.Env()
-	if env.Schema = m.schema(); !temporary {
+	env.Schema = m.schema()
+	if !temporary {
 		permanent := *env.Schema
 		permanent.Temporary, env.Schema = "", &permanent
 	}

@@ -174,7 +174,8 @@ func (t *table) render() *schema.Table {
 		if isHstore(c.Type) {
 			t.m.requireHstore()
 		}
-		if c.Declared = c.Type.String(); c.Type.Is(types.Int4, types.Int2) {
+		c.Declared = c.Type.String()
+		if c.Type.Is(types.Int4, types.Int2) {
 			c.Declared = c.Type.Info().Name // "integer" would make it the rowid
 		}
 		if c == t.Key() && c.Type.Is(types.Int4, types.Int8) && c.Generated == "" && t.Partitioning == nil {

@@ -110,7 +110,8 @@ func (m *migration) replaceSources(sources map[string]string) {
 	for _, name := range names {
 		t := m.schema().Describe(m.stored(name).Object)
 		before := t.Info.Comment()
-		if t.Source = sources[name]; t.Kind == "view" {
+		t.Source = sources[name]
+		if t.Kind == "view" {
 			t.SQL = strings.Replace(t.SQL, before, t.Info.Comment(), 1)
 		} else {
 			t.SQL = t.Create()
@@ -145,7 +146,8 @@ func readRefresh(r *reader) statement {
 			fail("55000", "cannot refresh materialized view %q concurrently: it has no unique index", name)
 		}
 		t.Unpopulated = empty
-		if m.empty(t.render()); !empty {
+		m.empty(t.render())
+		if !empty {
 			m.fill(t.Name, m.bindQuery(t.Source, false, false).sql)
 		}
 	}

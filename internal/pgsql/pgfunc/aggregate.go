@@ -106,7 +106,8 @@ var windows = []entry{
 		for _, m := range a.members(0) {
 			items = append(items, document(m.key), document(types.String(m.value.text())))
 		}
-		if object := spaced.object(paired(items)); items != nil {
+		object := spaced.object(paired(items))
+		if items != nil {
 			return "{ " + string(object[1:len(object)-1]) + " }"
 		}
 		return nil

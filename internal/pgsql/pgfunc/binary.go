@@ -176,7 +176,8 @@ func encode(a Args) any {
 		return hex.EncodeToString(a.bytes(0))
 	case "base64":
 		for line := range slices.Chunk(a.bytes(0), 57) {
-			if b.WriteString(base64.StdEncoding.EncodeToString(line)); len(line) == 57 {
+			b.WriteString(base64.StdEncoding.EncodeToString(line))
+			if len(line) == 57 {
 				b.WriteByte('\n')
 			}
 		}
@@ -184,8 +185,11 @@ func encode(a Args) any {
 		for _, c := range a.bytes(0) {
 			if c == 0 || c >= 0x80 {
 				fmt.Fprintf(&b, `\%03o`, c)
-			} else if b.WriteByte(c); c == '\\' {
+			} else {
 				b.WriteByte(c)
+				if c == '\\' {
+					b.WriteByte(c)
+				}
 			}
 		}
 	default:

@@ -122,7 +122,8 @@ func (e entry) register(signature string) {
 	var words, args, defaults []string
 	for item := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
 		word, otherwise, optional := strings.Cut(strings.TrimSpace(item), "=")
-		if words = append(words, word); word == "zone" || word == "type" {
+		words = append(words, word)
+		if word == "zone" || word == "type" {
 			args = append(args, "$"+word[:1])
 			continue
 		} else if optional {

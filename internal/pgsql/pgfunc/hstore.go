@@ -74,7 +74,8 @@ func (o Overload) takesHstore() bool {
 }
 
 func hstoreOfArrays(a Args) any {
-	switch keys := a.list(0); {
+	keys := a.list(0)
+	switch {
 	case a[0] == nil:
 		return nil
 	case a[1] == nil:

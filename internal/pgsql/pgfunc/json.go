@@ -224,7 +224,8 @@ func documentOf(v any, t types.Type, zone *time.Location) document {
 func documentsIn(values []any) []document {
 	all := make([]document, len(values))
 	for i, v := range values {
-		if all[i] = "null"; v != nil {
+		all[i] = "null"
+		if v != nil {
 			all[i] = document(types.String(v))
 		}
 	}

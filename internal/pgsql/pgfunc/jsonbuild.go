@@ -63,7 +63,8 @@ func objectOfTexts(a Args) any {
 	texts := a.list(0)
 	if len(a) > 1 {
 		keys, values := texts, a.list(1)
-		if texts = nil; len(keys) != len(values) {
+		texts = nil
+		if len(keys) != len(values) {
 			fail("2202E", "mismatched array dimensions")
 		}
 		for i := range keys {

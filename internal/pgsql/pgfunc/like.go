@@ -61,7 +61,8 @@ func similar(pattern string, escape rune) string {
 	var b strings.Builder
 	escaped, inClass := false, false
 	for _, r := range pattern {
-		switch c := string(r); {
+		c := string(r)
+		switch {
 		case escaped && r < utf8.RuneSelf:
 			b.WriteString(`\` + c)
 		case r == escape && !escaped:

@@ -34,7 +34,8 @@ var networks = []entry{
 	inline("set_masklen(cidr, int4) cidr", "pg_network_inet(pg_set_masklen_inet_int4($*))"),
 	define("+(inet, int8) inet", func(a Args) any {
 		n := a.address(0)
-		if n.Add(n, big.NewInt(a.int64(1))); n.Sign() < 0 || n.BitLen() > a.network(0).Addr().BitLen() {
+		n.Add(n, big.NewInt(a.int64(1)))
+		if n.Sign() < 0 || n.BitLen() > a.network(0).Addr().BitLen() {
 			fail("22003", "result is out of range")
 		}
 		address, _ := netip.AddrFromSlice(n.FillBytes(a.network(0).Addr().AsSlice()))

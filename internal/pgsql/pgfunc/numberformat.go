@@ -117,7 +117,8 @@ func (f numberFormat) write(x decimal.Number) string {
 				put(before)
 				started = true
 			}
-			if put(cells[:1]); len(cells) == 1 {
+			put(cells[:1])
+			if len(cells) == 1 {
 				put(after)
 			}
 			cells = cells[1:]

@@ -72,7 +72,8 @@ func percentilesSize(a Args) int { return built(elementsIn(a.text(0)) * (len(a.t
 func percentiles(pick func(values Args, fraction float64) any) func(Args) any {
 	return func(a Args) any {
 		fractions, values := a.list(0), slices.DeleteFunc(a.list(1), isNull)
-		if bound(len(fractions), maxFractions); len(values) == 0 {
+		bound(len(fractions), maxFractions)
+		if len(values) == 0 {
 			return nil
 		}
 		size := 0

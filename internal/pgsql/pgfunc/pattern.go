@@ -285,7 +285,8 @@ func (p *Pattern) nth(a Args, group int) (from, to int) {
 func groups(text string, match []int) (all []any) {
 	bound(len(text)*(len(match)/2-1), maxResult)
 	for i := min(2, len(match)-2); i < len(match); i += 2 {
-		if all = append(all, nil); match[i] >= 0 {
+		all = append(all, nil)
+		if match[i] >= 0 {
 			all[len(all)-1] = text[match[i]:match[i+1]]
 		}
 	}
@@ -307,7 +308,8 @@ var groupReference = lazyregexp.New(`\\[1-9&\\]|\$`)
 
 // Replace replaces match n, counting from 1, or all matches if n is 0.
 func (p *Pattern) Replace(text, replacement string, n int) string {
-	if bound(len(replacement), maxResult/8); n < 0 {
+	bound(len(replacement), maxResult/8)
+	if n < 0 {
 		fail("22023", `invalid value for parameter "n": %d`, n)
 	}
 	bound(len(text)*strings.Count(replacement, `\`), maxResult)

@@ -53,7 +53,8 @@ func (m Match) Expand(args []string, zone string) string {
 	var b strings.Builder
 	for rest := m.SQL; ; rest = rest[1:] {
 		before, after, found := strings.Cut(rest, "$")
-		if b.WriteString(before); !found {
+		b.WriteString(before)
+		if !found {
 			return b.String()
 		}
 		switch rest = after; rest[0] {

@@ -60,7 +60,8 @@ var texts = []entry{
 	define(":quote_literal(text) text", func(a Args) any { return quoteLiteral(a.text(0)) }).
 		needs(func(a Args) int { return built(2 * len(a.text(0))) }),
 	define("replace(text, text, text) text", func(a Args) any {
-		if bound(replacedSize(a), maxResult); a.text(1) == "" {
+		bound(replacedSize(a), maxResult)
+		if a.text(1) == "" {
 			return a[0]
 		}
 		return strings.ReplaceAll(a.text(0), a.text(1), a.text(2))
@@ -197,7 +198,8 @@ func format(a Args) any {
 	}
 	for rest := a.text(0); ; bound(b.Len(), maxResult) {
 		before, _, more := strings.Cut(rest, "%")
-		if b.WriteString(before); !more {
+		b.WriteString(before)
+		if !more {
 			return b.String()
 		} else if rest = rest[len(before):]; strings.HasPrefix(rest, "%%") {
 			b.WriteByte('%')

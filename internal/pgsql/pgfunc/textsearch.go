@@ -157,7 +157,8 @@ func ranking(
 		define(name+"(float4[], tsvector, tsquery, int4=0) float4", func(a Args) any {
 			var given []float64
 			for _, weight := range a.list(0) {
-				if given = append(given, types.Float(weight)); weight == nil {
+				given = append(given, types.Float(weight))
+				if weight == nil {
 					fail("22004", "array of weight must not contain nulls")
 				}
 			}
@@ -189,7 +190,8 @@ func (a Args) query(i int) *textsearch.Query   { return textsearch.ParseQuery(a.
 // lexemes returns an array of texts that must not contain NULL.
 func (a Args) lexemes(i int) (texts []string) {
 	for _, v := range a.list(i) {
-		if texts = append(texts, types.String(v)); v == nil {
+		texts = append(texts, types.String(v))
+		if v == nil {
 			fail("22004", "the array may not contain nulls")
 		}
 	}

@@ -351,7 +351,8 @@ var (
 )
 
 func extractFromSpan(a Args) any {
-	switch unit, s := a.unit(), a.span(1); {
+	unit, s := a.unit(), a.span(1)
+	switch {
 	case unit == "epoch": // a year has 365.25 days
 		return fraction(s.Length()+s.Months/12*(5.25*types.Day), 6)
 	case unit == "day":
@@ -394,7 +395,8 @@ func Truncate(at time.Time, unit string) time.Time {
 }
 
 func truncateSpan(a Args) any {
-	switch unit, s := a.unit(), a.span(1); {
+	unit, s := a.unit(), a.span(1)
+	switch {
 	case monthsIn[unit] > 0:
 		return types.Span{Months: s.Months - s.Months%monthsIn[unit]}
 	case unit == "day":

@@ -82,7 +82,8 @@ func formatTime(format string, field func(key string) string) string {
 		} else if prefix != "" {
 			text = strings.TrimSpace(text)
 		}
-		if b.WriteString(InCaseOf(key, text)); suffix != "" && err == nil {
+		b.WriteString(InCaseOf(key, text))
+		if suffix != "" && err == nil {
 			b.WriteString(InCaseOf(suffix, OrdinalSuffix(n)))
 		}
 	}
@@ -169,7 +170,8 @@ func spanField(s types.Span, key string) string {
 		"MI": s.Micros / 60e6 % 60, "SS": s.Micros / 1e6 % 60}[key]; ok {
 		return zeroPadded(n, key)
 	}
-	switch half := "AP"[count(hour%24 >= 12):][:1]; key {
+	half := "AP"[count(hour%24 >= 12):][:1]
+	switch key {
 	case "SSSS", "SSSSS":
 		return fmt.Sprint(s.Micros / 1e6)
 	case "MS", "US", "FF1", "FF2", "FF3", "FF4", "FF5", "FF6":
@@ -204,7 +206,8 @@ func readTime(text, format string) timeReading {
 	r, parts := timeReading{map[string]int{}, text, text}, timeParts(format)
 	for i, part := range parts {
 		key := strings.ToUpper(part[2])
-		switch literal := literalOf(part[0]); {
+		literal := literalOf(part[0])
+		switch {
 		case r.rest == "", key == "FX":
 		case key != "":
 			adjacent := i+1 < len(parts) && digits[strings.ToUpper(parts[i+1][2])] > 0
@@ -247,13 +250,15 @@ func (r *timeReading) field(key string, fixed bool) int {
 		fail("22007", "invalid value %.20q for %q", r.rest, key)
 	}
 	n, err := strconv.Atoi(rest[:length])
-	if r.rest = rest[length:]; err != nil || n > 1<<31-1 {
+	r.rest = rest[length:]
+	if err != nil || n > 1<<31-1 {
 		r.outOfRange()
 	}
 	switch field := sameField[key]; {
 	case field == "US":
 		n, _ = strconv.Atoi((rest[:length] + "00000")[:6]) // they are digits
-		if unit := int(math.Pow10(6 - digits[key])); strings.HasPrefix(key, "FF") {
+		unit := int(math.Pow10(6 - digits[key]))
+		if strings.HasPrefix(key, "FF") {
 			n = (n + unit/2) / unit * unit
 		}
 	case field != "YYYY" && field != "IYYY", length >= 4:
@@ -297,7 +302,8 @@ func (r timeReading) date() time.Time {
 	f := r.fields
 	year, month, day := f["YYYY"]+f["IYYY"], cmp.Or(f["MM"], 1), cmp.Or(f["DD"], 1)
 	january := time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)
-	switch monday := january.AddDate(0, 0, 3).Truncate(7 * 24 * time.Hour); {
+	monday := january.AddDate(0, 0, 3).Truncate(7 * 24 * time.Hour)
+	switch {
 	case f["J"] > 0:
 		return time.Unix(int64(f["J"]-julianEpoch)*86400, 0).UTC()
 	case f["IW"] > 0:

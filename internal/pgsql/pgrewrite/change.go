@@ -90,7 +90,8 @@ func expandMerge(tree *syntax.Tree, n *syntax.Change) *syntax.Tree {
 	}
 	changes := []string{"false"}
 	for i, w := range n.Whens { // the last runs first, and the inserts must see the old rows
-		switch write := fmt.Sprintf("%s%d AS (%s)", Counted, i, m.write(i)); {
+		write := fmt.Sprintf("%s%d AS (%s)", Counted, i, m.write(i))
+		switch {
 		case w.Verb == "INSERT":
 			inserts = append(inserts, write)
 		case w.Verb != "NOTHING":

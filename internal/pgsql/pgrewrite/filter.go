@@ -58,7 +58,8 @@ func (f *Filter) amongJoined(verb string) string {
 }
 
 func (f *Filter) clauses(verb string) string {
-	switch id := f.rowID(); {
+	id := f.rowID()
+	switch {
 	case f.Tables == "":
 		return " WHERE " + f.Where
 	case verb == "UPDATE":

@@ -138,7 +138,8 @@ func (s Select) GroupingSets(name string, sets []int64, keys []string) string {
 	s.GroupBy = "GROUP BY " + strings.Join(append([]string{name + ".column2"}, keys...), ", ")
 	query := "SELECT * FROM (" + s.String() + ")"
 	if slices.Contains(sets, 0) { // the empty set has a row even if the input has none
-		if s.Where, s.GroupBy, s.Order = "WHERE 0", "", nil; s.Having != "" {
+		s.Where, s.GroupBy, s.Order = "WHERE 0", "", nil
+		if s.Having != "" {
 			s.Having = " AND (" + s.Having + ")"
 		}
 		s.Having = "NOT EXISTS (" + input + ")" + s.Having

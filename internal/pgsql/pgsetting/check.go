@@ -131,7 +131,8 @@ func Duration(value string) (d time.Duration, ok bool) {
 	number := strings.TrimRightFunc(value, unicode.IsLetter)
 	n, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	for _, unit := range units {
-		if ms := math.Round(n * float64(unit.length) / 1e6); unit.name == value[len(number):] {
+		ms := math.Round(n * float64(unit.length) / 1e6)
+		if unit.name == value[len(number):] {
 			return time.Duration(ms) * time.Millisecond, err == nil && ms >= 0 && ms <= math.MaxInt32
 		}
 	}

@@ -205,7 +205,8 @@ func (f *frame) borrow(values ...any) (release func()) {
 // sizeOf returns the approximate memory of values in bytes.
 func sizeOf(values ...any) (size int64) {
 	for _, v := range values {
-		switch size += 32; v := v.(type) {
+		size += 32
+		switch v := v.(type) {
 		case string:
 			size += int64(len(v))
 		case []byte:
@@ -219,7 +220,8 @@ func sizeOf(values ...any) (size int64) {
 func (f *frame) pass(omitted int64, args []any) (runs bool) {
 	runs = true
 	for i, d := range f.params {
-		if f.declare(d); !f.Params[i].IsInput() {
+		f.declare(d)
+		if !f.Params[i].IsInput() {
 			continue
 		}
 		v := &f.variables[d.slot]

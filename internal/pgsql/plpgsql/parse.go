@@ -125,7 +125,8 @@ func parse(r *routine.Routine) *parser {
 		p.conflict = p.OneOf("error", "use_variable", "use_column")
 	}
 	p.body = p.block(p.label())
-	if p.Accept(";"); !p.Done() {
+	p.Accept(";")
+	if !p.Done() {
 		p.Unexpected()
 	}
 	return p
@@ -233,7 +234,8 @@ func (p *parser) block(name string) statement {
 		}
 	}
 	p.Expect("BEGIN")
-	if b.body = p.statements(); p.Accept("EXCEPTION") {
+	b.body = p.statements()
+	if p.Accept("EXCEPTION") {
 		b.state, b.message = p.declare(name, "sqlstate", "text"), p.declare(name, "sqlerrm", "text")
 		for b.handlers == nil || p.Sees("WHEN") {
 			b.handlers = append(b.handlers, p.handler())
@@ -262,8 +264,10 @@ func (p *parser) declaration(b *block, label string) {
 		p.Unexpected()
 	}
 	var like *target
-	if end := p.At; p.Peek(-1).Is("TYPE") && p.Peek(-2).Is("%") {
-		if p.At = from; p.seesVariable() {
+	end := p.At
+	if p.Peek(-1).Is("TYPE") && p.Peek(-2).Is("%") {
+		p.At = from
+		if p.seesVariable() {
 			like = p.reference()
 		}
 		p.At = end
@@ -514,7 +518,8 @@ func (p *parser) forSteps(label string) steps {
 	from := p.At
 	p.Until("..", "LOOP")
 	ranges := p.Sees("..")
-	if p.At = from; !ranges {
+	p.At = from
+	if !ranges {
 		each := &rows{targets: p.targets()}
 		p.Expect("IN")
 		each.source = p.source("LOOP")
@@ -524,7 +529,8 @@ func (p *parser) forSteps(label string) steps {
 	p.Expect("IN")
 	r := &counting{reverse: p.Accept("REVERSE"), from: p.expression("..")}
 	p.Expect("..")
-	if r.to = p.expression("BY", "LOOP"); p.Accept("BY") {
+	r.to = p.expression("BY", "LOOP")
+	if p.Accept("BY") {
 		r.by = p.expression("LOOP")
 	}
 	r.counter = p.declare(label, name, "integer")
@@ -590,7 +596,8 @@ func (p *parser) raise() statement {
 		r.level = strings.ToUpper(p.Next().Text)
 	}
 	if p.Peek(0).Kind == syntax.String {
-		if r.format = new(p.Text()); p.Accept(",") {
+		r.format = new(p.Text())
+		if p.Accept(",") {
 			r.args = p.expressions("USING")
 		}
 		if strings.Count(strings.ReplaceAll(*r.format, "%%", ""), "%") != len(r.args) {

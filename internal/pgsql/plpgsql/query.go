@@ -129,7 +129,8 @@ func (f *frame) value(q *query) (any, types.Type) {
 		}
 	}
 	r := f.fetch(q, 1)
-	switch f.release(r); {
+	f.release(r)
+	switch {
 	case len(r.fields) != 1:
 		fail("42601", "query %.60q returned %d columns", q.text[q.added:], len(r.fields))
 	case r.count > 1:
@@ -180,12 +181,14 @@ func (f *frame) row(q *query, expected []routine.Field) ([]routine.Field, []any)
 func spread(q *query) *query {
 	c := routine.NewCursor(q.text)
 	c.Expect("SELECT")
-	if explicit := c.Accept("ROW"); c.Accept("(") && !c.Sees("SELECT") {
+	explicit := c.Accept("ROW")
+	if c.Accept("(") && !c.Sees("SELECT") {
 		from := c.At
 		c.Until(",")
 		several := c.Sees(",")
 		c.Until()
-		if list := c.Since(from); c.Accept(")") && c.Done() && (explicit || several) {
+		list := c.Since(from)
+		if c.Accept(")") && c.Done() && (explicit || several) {
 			return &query{text: "SELECT " + list, scope: q.scope}
 		}
 	}

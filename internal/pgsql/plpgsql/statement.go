@@ -57,7 +57,8 @@ type handler struct {
 
 func (b *block) run(f *frame) (j *jump) {
 	for _, d := range b.declarations {
-		if f.declare(d); d.initial != nil {
+		f.declare(d)
+		if d.initial != nil {
 			f.assign(&target{declaration: d}, d.initial)
 		}
 	}
@@ -154,7 +155,8 @@ func (l *loop) run(f *frame) (j *jump) {
 	entered := false
 	l.steps.each(f, func() bool {
 		pgsql.Abort(f.host.Err())
-		if entered, j = true, l.body.run(f); j == nil || j.label != l.label {
+		entered, j = true, l.body.run(f)
+		if j == nil || j.label != l.label {
 			return j == nil
 		}
 		again := j.again
@@ -193,7 +195,8 @@ func (c *counting) each(f *frame, yield func() bool) {
 		by = -by
 	}
 	for i := from; c.reverse && i >= to || !c.reverse && i <= to; i += by {
-		if f.initialize(c.counter, i); !yield() {
+		f.initialize(c.counter, i)
+		if !yield() {
 			return
 		}
 	}
@@ -235,7 +238,8 @@ func (r *rows) each(f *frame, yield func() bool) {
 		f.storeRow(r.targets, result.fields, nil)
 	}
 	for _, row := range result.rows {
-		if f.storeRow(r.targets, result.fields, row); !yield() {
+		f.storeRow(r.targets, result.fields, row)
+		if !yield() {
 			return
 		}
 	}
@@ -288,7 +292,8 @@ func (e *execution) run(f *frame) *jump {
 		f.storeOutputs(e.query, r)
 		return nil
 	}
-	if f.rowCount = r.count; !e.dynamic && dataVerbs.Has(r.verb) {
+	f.rowCount = r.count
+	if !e.dynamic && dataVerbs.Has(r.verb) {
 		f.setFound(r.count > 0)
 	}
 	switch single := e.strict || r.changes && !e.dynamic; {
@@ -446,7 +451,8 @@ func (r *raise) message(f *frame) string {
 				out.WriteString(f.format(f.value(args[0])))
 				args = args[1:]
 			}
-			if out.WriteString(piece); out.Len() > maxMessage {
+			out.WriteString(piece)
+			if out.Len() > maxMessage {
 				fail("54000", "the message of RAISE is longer than %d bytes", maxMessage)
 			}
 		}

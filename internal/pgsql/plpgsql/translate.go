@@ -129,10 +129,12 @@ func (t *translator) cutDefinition() (prefix string) {
 	if !c.Accept("CREATE") {
 		return ""
 	}
-	if c.Until("TABLE", "AS"); !c.Accept("TABLE") {
+	c.Until("TABLE", "AS")
+	if !c.Accept("TABLE") {
 		return ""
 	}
-	if c.Until("AS"); c.Accept("AS") && !c.Done() && !c.Tokens[len(c.Tokens)-1].Is("DATA") {
+	c.Until("AS")
+	if c.Accept("AS") && !c.Done() && !c.Tokens[len(c.Tokens)-1].Is("DATA") {
 		prefix, t.Text = t.Text[:c.Peek(0).Pos], t.Text[c.Peek(0).Pos:]
 	}
 	return prefix
@@ -144,7 +146,8 @@ func (t *translator) apply() {
 	done := 0
 	for _, from := range slices.Sorted(maps.Keys(t.edits)) {
 		e := t.edits[from]
-		if t.cursor.At = e.to; t.cursor.Sees("[") { // a parameter takes no subscript
+		t.cursor.At = e.to
+		if t.cursor.Sees("[") { // a parameter takes no subscript
 			e.text = "(" + e.text + ")"
 		}
 		out.WriteString(t.Text[done:t.cursor.Tokens[from].Pos] + e.text)
@@ -214,7 +217,8 @@ func (t *translator) resolve(n *syntax.Name, isColumn bool) (int, types.Type) {
 		pgsql.Abort(errExpanded)
 	}
 	sql := t.reference(d, part)
-	if t.edits[n.From] = (edit{n.To, sql}); sql[0] != '$' {
+	t.edits[n.From] = (edit{n.To, sql})
+	if sql[0] != '$' {
 		pgsql.Abort(errExpanded)
 	}
 	number := t.numbers[input{d.slot, part}]

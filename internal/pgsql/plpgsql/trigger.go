@@ -211,7 +211,8 @@ func (s *Firing) reserve(bytes int64) {
 func (s *Firing) event(t *table, verb string) *event {
 	e, values, width := &event{table: t, verb: verb}, s.held, len(t.row.Fields)
 	s.reserve(-sizeOf(values...))
-	if s.held = nil; s.target != nil && s.target.table == t {
+	s.held = nil
+	if s.target != nil && s.target.table == t {
 		e.assigned = s.target.assigned
 	}
 	switch {
@@ -238,7 +239,8 @@ func (s *Firing) statement() *event {
 
 func (s *Firing) begin(t *table, verb string, assigned []string) {
 	s.target = &event{table: t, verb: verb, assigned: assigned}
-	if s.events = append(s.events, s.target); verb == "INSERT" && assigned != nil { // ON CONFLICT
+	s.events = append(s.events, s.target)
+	if verb == "INSERT" && assigned != nil { // ON CONFLICT
 		s.events = slices.Insert(s.events, 0, &event{table: t, verb: "UPDATE", assigned: assigned})
 	}
 	for _, e := range slices.Backward(s.events) {
@@ -281,7 +283,8 @@ func (s *Firing) update(rowid int64) {
 		s.reserve(sizeOf(verdict...) + sizeOf(nil))
 		s.verdicts[rowid] = verdict
 	}
-	if s.current = verdict; verdict == nil {
+	s.current = verdict
+	if verdict == nil {
 		s.current = e.old
 	}
 }

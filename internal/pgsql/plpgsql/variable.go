@@ -66,7 +66,8 @@ func (f *frame) initialize(d *declaration, value any) {
 }
 
 func (f *frame) setFound(found bool) {
-	if f.variables[f.found.slot].value = int64(0); found {
+	f.variables[f.found.slot].value = int64(0)
+	if found {
 		f.variables[f.found.slot].value = int64(1)
 	}
 }
@@ -210,7 +211,8 @@ func (f *frame) convertRow(row []any, from, to []routine.Field) []any {
 	}
 	converted := make([]any, len(to))
 	for i := range min(len(from), len(to)) {
-		if converted[i] = row[i]; &from[i] != &to[i] {
+		converted[i] = row[i]
+		if &from[i] != &to[i] {
 			converted[i] = f.convert(row[i], from[i].Type, to[i].Type)
 		}
 	}

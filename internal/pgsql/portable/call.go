@@ -105,7 +105,8 @@ func (x *translator) byForm(name string, args []value) value {
 		var places []string
 		for i, arg := range args {
 			to := types.Named(strings.TrimRight(params[min(i, len(params)-1)], ".?"))
-			if args[i] = x.convert(arg, to); to.Is(types.Int4) && arg.constant == nil {
+			args[i] = x.convert(arg, to)
+			if to.Is(types.Int4) && arg.constant == nil {
 				args[i] = args[i].cast(to)
 			} else if arg.IsMoment() {
 				x.checkPure(arg.Is(types.Timestamptz) || name == "pg_to_char")
@@ -246,7 +247,8 @@ func (x *translator) aggregate(n *syntax.Call, name string) value {
 		v = x.number(v)
 	}
 	x.Replace(n.Args[0], v.sql)
-	switch result := (value{Type: v.Unsized(), sql: x.Text(n), enum: v.enum}); {
+	result := (value{Type: v.Unsized(), sql: x.Text(n), enum: v.enum})
+	switch {
 	case name == "sum" && v.IsInteger(): // PostgreSQL's is a numeric, which divides differently
 		return result.cast(bigint)
 	case name == "avg" && v.Rigor != types.Strict:

@@ -179,7 +179,8 @@ func (x *translator) convert(v value, to types.Type) value {
 func convertLiteral(constant any, to types.Type) (value, error) {
 	to = types.Of(to.OID)
 	converted, err := convert(constant, to)
-	switch v := (value{Type: to, sql: to.Format(converted), constant: converted}); {
+	v := (value{Type: to, sql: to.Format(converted), constant: converted})
+	switch {
 	case to.Is(types.Bool):
 		v.sql = strconv.FormatBool(v.sql == "t")
 		return v, err

@@ -73,7 +73,8 @@ func (d *Database) view(t *schema.Table) *view {
 		return v
 	}
 	v := &view{err: unportable{fmt.Errorf("views that are circular or nested too deeply")}}
-	if d.views[t.Name] = v; d.depth == maxDepth {
+	d.views[t.Name] = v
+	if d.depth == maxDepth {
 		return v
 	}
 	d.depth++
@@ -120,7 +121,8 @@ func (d *Database) relationOf(t *schema.Table) *relation {
 	for _, c := range t.Columns {
 		added := &column{name: c.Name, of: r, value: value{Type: d.typeOf(t, c),
 			sql: syntax.Identifier(c.Name), enum: t.Marked(c, schema.EnumMark) != nil}}
-		if r.columns = append(r.columns, added); t.PrimaryKey().Covers(c.Name) {
+		r.columns = append(r.columns, added)
+		if t.PrimaryKey().Covers(c.Name) {
 			r.key = append(r.key, added)
 		}
 		if c == rowid(t) {
@@ -202,8 +204,11 @@ func (x *translator) define(q *syntax.Query, self *relation, names []string) (co
 		}
 		if i == 0 {
 			columns = x.selection(s, nil, order)
-		} else if x.selection(s, columns, nil); i > 1 && x.tree.Tokens[s.From-1].Is("INTERSECT") {
-			refuse("INTERSECT after another set operation")
+		} else {
+			x.selection(s, columns, nil)
+			if i > 1 && x.tree.Tokens[s.From-1].Is("INTERSECT") {
+				refuse("INTERSECT after another set operation")
+			}
 		}
 		if i == 0 && self != nil {
 			self.with(renamed(columns, names))
@@ -220,7 +225,8 @@ func (x *translator) define(q *syntax.Query, self *relation, names []string) (co
 
 func renamed(columns []*column, names []string) (copies []*column) {
 	for i, c := range columns {
-		if copies = append(copies, &column{value: c.value, name: c.name}); i < len(names) {
+		copies = append(copies, &column{value: c.value, name: c.name})
+		if i < len(names) {
 			copies[i].name = names[i]
 		}
 	}
@@ -270,7 +276,8 @@ func (x *translator) position(key syntax.Node, columns []*column) string {
 
 // ordering writes a sort key, for which SQLite's NULL is the lowest value.
 func (x *translator) ordering(key *syntax.Ordering, sql string) {
-	switch x.Replace(key.X, sql); {
+	x.Replace(key.X, sql)
+	switch {
 	case key.Nulls:
 	case key.Desc:
 		x.Wrap("", key, " NULLS LAST")
@@ -303,7 +310,8 @@ func (x *translator) selection(s *syntax.Select, first []*column, order []*synta
 	}
 	for _, condition := range s.Conditions {
 		x.scope.bare = nil
-		if x.Replace(condition, x.condition(condition)); x.tree.Tokens[condition.Extent().From-1].Is("HAVING") {
+		x.Replace(condition, x.condition(condition))
+		if x.tree.Tokens[condition.Extent().From-1].Is("HAVING") {
 			loose = append(loose, x.scope.bare...)
 		}
 	}
@@ -313,7 +321,8 @@ func (x *translator) selection(s *syntax.Select, first []*column, order []*synta
 		if sql == "" {
 			sql = x.expr(key.X).sql
 		}
-		if x.ordering(key, sql); !slices.Contains(groups, sql) {
+		x.ordering(key, sql)
+		if !slices.Contains(groups, sql) {
 			loose = append(loose, x.scope.bare...)
 		}
 	}

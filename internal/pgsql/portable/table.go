@@ -113,10 +113,14 @@ func (d *Database) index(t *schema.Table, x schema.Index) (keys []string, _ stri
 		if c := t.Column(key); c == nil {
 			sql, failure := d.translate(t, key, types.Type{}, true)
 			key, err = Enclosed(sql), cmp.Or(err, failure)
-		} else if key = syntax.Identifier(c.Name); c.Type.Is(types.JSON) {
-			err = unportable{fmt.Errorf("a key of type json")}
+		} else {
+			key = syntax.Identifier(c.Name)
+			if c.Type.Is(types.JSON) {
+				err = unportable{fmt.Errorf("a key of type json")}
+			}
 		}
-		if keys = append(keys, key); x.Descending[i] {
+		keys = append(keys, key)
+		if x.Descending[i] {
 			key += " DESC"
 		}
 		ordered = append(ordered, key)

@@ -41,7 +41,8 @@ func (d *Database) Values(t *schema.Table, columns []bind.Column) (_ *Values, er
 func (v *Values) Convert(row []any) ([]any, error) {
 	for i, c := range v.columns {
 		var err error
-		if v.row[i], err = convert(row[i], c.Type); row[i] == nil && v.required[i] {
+		v.row[i], err = convert(row[i], c.Type)
+		if row[i] == nil && v.required[i] {
 			err = errors.New("it is part of the primary key")
 		}
 		if err != nil {

@@ -43,7 +43,8 @@ func Of(s *schema.Schema) *Set {
 	// With a parameter after GLOB, SQLite would prepare the query again, and parse the whole schema for that.
 	for _, o := range pgsql.Must(s.Objects("name GLOB '" + ViewPrefix + "*' ORDER BY name")) {
 		name := nameOf(o.Name[len(ViewPrefix):])
-		if bare := namespace.Bare(name); set.stored[name] == nil {
+		bare := namespace.Bare(name)
+		if set.stored[name] == nil {
 			set.namesakes[bare] = append(set.namesakes[bare], name)
 		}
 		set.stored[name] = append(set.stored[name], o.SQL)

@@ -137,7 +137,8 @@ func setval(c Connection, a builtin.Args) any {
 		pgsql.Abort(pgsql.Errorf("22003", "setval: value %d is out of bounds for sequence %q (%d..%d)",
 			counter.Last, a.Text(0), q.Min, q.Max))
 	}
-	if pgsql.Abort(c.SetCounter(q.ID, counter)); counter.Called {
+	pgsql.Abort(c.SetCounter(q.ID, counter))
+	if counter.Called {
 		noteDrawn(c, q.ID, counter.Last)
 	}
 	return counter.Last

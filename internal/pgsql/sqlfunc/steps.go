@@ -133,10 +133,12 @@ func runSteps(c Connection, a builtin.Args) any {
 	pgsql.Abort(c.Combine(x, func() (changed int64, err error) {
 		for len(x.pending) > 0 && err == nil {
 			step, rows, count := x.pending[0], &rowList{}, int64(0)
-			if x.pending = x.pending[1:]; step.Result {
+			x.pending = x.pending[1:]
+			if step.Result {
 				result = rows
 			}
-			if count, err = x.run(step, rows); step.Counts {
+			count, err = x.run(step, rows)
+			if step.Counts {
 				changed += count
 			}
 		}
@@ -161,7 +163,8 @@ func (x *execution) run(step Step, rows *rowList) (changed int64, err error) {
 	changed, err = x.query(step, func(row []any) error {
 		if step.Marks {
 			id := types.Int(row[len(row)-1])
-			if row = row[:len(row)-1]; step.Once && x.marked[step.Table][id] {
+			row = row[:len(row)-1]
+			if step.Once && x.marked[step.Table][id] {
 				return errTwice
 			} else if marks {
 				x.marked[step.Table][id] = true
@@ -276,7 +279,8 @@ func (x *execution) Changing(table string, id int64, old []any, byFunction bool)
 	if h.changed[id] {
 		return nil
 	}
-	if h.changed[id] = true; old == nil {
+	h.changed[id] = true
+	if old == nil {
 		return nil
 	}
 	return x.carry(&h.old, append(old, id))

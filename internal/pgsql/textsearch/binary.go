@@ -38,12 +38,14 @@ func (q *Query) appendNodes(to []byte) []byte {
 	case q == nil:
 		return to
 	case q.op == operand:
-		if to = append(to, binaryOperand, q.weights, 0); q.prefix {
+		to = append(to, binaryOperand, q.weights, 0)
+		if q.prefix {
 			to[len(to)-1] = 1
 		}
 		return append(append(to, q.lexeme...), 0)
 	}
-	if to = append(to, binaryOperator, byte(q.op)); q.op == Phrase {
+	to = append(to, binaryOperator, byte(q.op))
+	if q.op == Phrase {
 		to = wire.AppendUint16(to, uint16(q.distance))
 	}
 	return q.left.appendNodes(q.right.appendNodes(to))
@@ -110,7 +112,8 @@ func (d *decoder) query(depth int) *Query {
 		return &Query{weights: uint8(weights), prefix: prefix != 0, lexeme: d.lexeme()}
 	}
 	op, distance := Operator(d.number(1)), 0
-	if d.require(kind == binaryOperator && op >= Not && op <= Phrase && depth < maxNodes); op == Phrase {
+	d.require(kind == binaryOperator && op >= Not && op <= Phrase && depth < maxNodes)
+	if op == Phrase {
 		distance = d.number(2)
 	}
 	right := d.query(depth + 1)

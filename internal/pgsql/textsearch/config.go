@@ -136,7 +136,8 @@ func (c *Config) VectorOf(texts []string) Vector {
 	for _, text := range texts {
 		last := -1
 		for lexeme, at := range c.lexemes(text) {
-			if last = at; len(b.positions[lexeme]) < maxPositions-1 {
+			last = at
+			if len(b.positions[lexeme]) < maxPositions-1 {
 				b.add(lexeme, place(offset+at, 0))
 			}
 		}

@@ -94,7 +94,8 @@ func (c *Config) Headline(text string, q *Query, options string) string {
 			at++
 		}
 		found := lexeme != "" && !q.walk(func(o *Query) bool { return !o.covers(lexeme) })
-		if h.work.spend(q.Nodes()); found {
+		h.work.spend(q.Nodes())
+		if found {
 			h.hits = append(h.hits, hit{place(at, 0), lexeme, len(h.pieces)})
 		}
 		if len(t.text) <= maxLexeme {
@@ -149,7 +150,8 @@ func (h *headline) show(p passage) {
 
 // count adds piece i to the numbers of a passage, or with a sign of -1 subtracts it.
 func (h *headline) count(p *passage, i, sign int) {
-	if h.work.spend(1); h.pieces[i].isWord() {
+	h.work.spend(1)
+	if h.pieces[i].isWord() {
 		p.words += sign
 	}
 	if h.pieces[i].found {
@@ -257,7 +259,8 @@ func (h *headline) showFragments() {
 		return cmp.Or(y.found-x.found, x.words-y.words)
 	})
 	for range h.maxFragments {
-		if h.work.spend(len(fragments)); len(fragments) == 0 {
+		h.work.spend(len(fragments))
+		if len(fragments) == 0 {
 			break
 		}
 		p := h.stretched(fragments[0])

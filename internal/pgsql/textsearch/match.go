@@ -22,7 +22,8 @@ type matcher struct {
 }
 
 func (m matcher) matches(q *Query) bool {
-	switch m.work.spend(1); q.op {
+	m.work.spend(1)
+	switch q.op {
 	case operand:
 		return m.find(q).exist()
 	case Not:

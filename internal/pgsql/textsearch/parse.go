@@ -46,8 +46,10 @@ func (p *queryParser) above(level int) *Query {
 			break
 		}
 		distance := 1
-		if p.rest = p.rest[1:]; op == Phrase && !p.accept("->") {
-			if distance = p.number(); !p.accept(">") {
+		p.rest = p.rest[1:]
+		if op == Phrase && !p.accept("->") {
+			distance = p.number()
+			if !p.accept(">") {
 				p.fail()
 			}
 		}
@@ -58,7 +60,8 @@ func (p *queryParser) above(level int) *Query {
 }
 
 func (p *queryParser) operand() *Query {
-	switch p.more(); {
+	p.more()
+	switch {
 	case p.accept("!"):
 		return Combine(Not, nil, p.above(precedence[Not]), 0)
 	case p.accept("("):

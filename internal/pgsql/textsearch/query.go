@@ -111,7 +111,8 @@ func (q *Query) write(out *strings.Builder, least int) {
 	} else if q.op != Not {
 		q.left.write(out, own)
 	}
-	if out.WriteString(q.symbol()); q.op == Phrase {
+	out.WriteString(q.symbol())
+	if q.op == Phrase {
 		own++
 	}
 	q.right.write(out, own)

@@ -98,7 +98,8 @@ func (v Vector) frequency(operands []*Query, w Weights) (rank float32) {
 			var sum, heaviest, share float32 = 0, -1, 0
 			for i, p := range e.positionsOrLast() {
 				part := w[p.weight()] / float32((i+1)*(i+1))
-				if sum += part; w[p.weight()] > heaviest {
+				sum += part
+				if w[p.weight()] > heaviest {
 					heaviest, share = w[p.weight()], part
 				}
 			}

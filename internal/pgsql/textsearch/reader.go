@@ -71,7 +71,8 @@ func (r *reader) weight() int {
 func (r *reader) positions() (all []Position) {
 	for more := r.accept(":"); more; more = r.accept(",") {
 		at := r.number()
-		if all = append(all, place(at, max(r.weight(), 0))); at == 0 {
+		all = append(all, place(at, max(r.weight(), 0)))
+		if at == 0 {
 			r.fail()
 		}
 	}

@@ -47,7 +47,8 @@ func tokens(text string) iter.Seq[token] {
 				return
 			}
 			if at = end; (k == compound || k == mixed) && s.at(at) == '-' && isAlnum(s.at(at+1)) {
-				if at++; !yield(token{blank, "-"}) { // no sign
+				at++
+				if !yield(token{blank, "-"}) { // no sign
 					return
 				}
 			}
@@ -245,7 +246,8 @@ func (s *scanner) host(i int) (host, labels int) {
 		if i = s.skip(letters, isASCIIAlnum); dotted && i == letters && i-from >= 2 {
 			host = i
 		}
-		if dotted = s.at(i) == '.'; !among(s.at(i), ".-_") || !isASCIIAlnum(s.at(i+1)) {
+		dotted = s.at(i) == '.'
+		if !among(s.at(i), ".-_") || !isASCIIAlnum(s.at(i+1)) {
 			break
 		}
 	}
@@ -287,7 +289,8 @@ func (s *scanner) path(i int) (to int) {
 			}
 			for startsName(s.at(i)) {
 				i = s.skip(i, func(r rune) bool { return startsName(r) || r == '-' })
-				if to = i; s.at(i) == '.' && startsName(s.at(i+1)) {
+				to = i
+				if s.at(i) == '.' && startsName(s.at(i+1)) {
 					i++
 				}
 			}
@@ -357,7 +360,8 @@ func (s *scanner) attributes(i int) int {
 			return 0
 		}
 		for i++; s.at(i) != quote; i++ {
-			if s.work.spend(1); i >= len(s.text) {
+			s.work.spend(1)
+			if i >= len(s.text) {
 				return 0
 			} else if s.text[i] == '\\' {
 				i++

@@ -127,7 +127,8 @@ func (v Vector) Concat(w Vector) Vector {
 	var b builder
 	last := 0
 	for _, e := range v {
-		if b.add(e.Lexeme, e.Positions...); len(e.Positions) > 0 {
+		b.add(e.Lexeme, e.Positions...)
+		if len(e.Positions) > 0 {
 			last = max(last, e.Positions[len(e.Positions)-1].at())
 		}
 	}

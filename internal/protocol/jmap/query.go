@@ -60,7 +60,8 @@ type QueryArgs struct {
 }
 
 func (a *QueryArgs) validate(c *Call) error {
-	switch a.Anchor = c.ID(a.Anchor); {
+	a.Anchor = c.ID(a.Anchor)
+	switch {
 	case a.Count() < 0:
 		return InvalidArguments("limit must not be negative")
 	case max(a.Position, a.AnchorOffset) > maxInt || min(a.Position, a.AnchorOffset) < -maxInt:

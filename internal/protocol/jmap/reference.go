@@ -87,7 +87,8 @@ func (r *references) resolve(
 
 // evaluate follows a JSON Pointer in which "*" maps over an array.
 func (r *references) evaluate(value any, tokens []string) (_ any, found bool) {
-	if r.referenced++; len(tokens) == 0 {
+	r.referenced++
+	if len(tokens) == 0 {
 		return value, true
 	}
 	switch v := value.(type) {

@@ -136,7 +136,8 @@ func TestAuthentication(t *testing.T) {
 
 	plain, w := httptest.NewRequest("GET", jmap.SessionPath, nil), httptest.NewRecorder()
 	plain.Header.Set("Authorization", f.Ann.Authorization)
-	if f.Server.ServeHTTP(w, plain); w.Code != 403 {
+	f.Server.ServeHTTP(w, plain)
+	if w.Code != 403 {
 		t.Errorf("without TLS: status %d", w.Code)
 	}
 	cors := f.Ann.Do(204, "OPTIONS", jmap.APIPath, "", "Authorization: ").Header

@@ -111,7 +111,8 @@ func CreationOrder(create map[string]Object, references func(Object) []string) (
 		if create[name] == nil || visited[name] {
 			return
 		}
-		if visited[name] = true; references != nil {
+		visited[name] = true
+		if references != nil {
 			for _, id := range references(create[name]) {
 				if other, refers := strings.CutPrefix(id, "#"); refers {
 					visit(other)

@@ -48,7 +48,8 @@ func readWords(r *bufio.Reader, limit int64) ([]word, error) {
 		}
 		line, size, hasLiteral := cutLiteral(line)
 		words, err = appendWords(words, line)
-		switch refused = cmp.Or(refused, err); {
+		refused = cmp.Or(refused, err)
+		switch {
 		case !hasLiteral:
 			return words, refused
 		case size > skipFactor*limit:

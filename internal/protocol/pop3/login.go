@@ -45,7 +45,8 @@ func (s *session) setUser(_ context.Context, name string) error {
 // password answers PASS, whose argument may have spaces.
 func (s *session) password(ctx context.Context, password string) error {
 	user := s.user
-	if s.user = ""; user == "" {
+	s.user = ""
+	if user == "" {
 		return mailconn.Bad("Send USER first")
 	}
 	return s.login(ctx, func() (auth.Identity, error) { return s.Password(ctx, user, password) })

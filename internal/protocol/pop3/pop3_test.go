@@ -54,7 +54,8 @@ func newFixture(t testing.TB, messages ...string) *fixture {
 }
 
 func (f *fixture) OpenBody(ctx context.Context, content int64) (*storage.Body, error) {
-	if f.opened.Add(1); f.unreadable.Load() {
+	f.opened.Add(1)
+	if f.unreadable.Load() {
 		return nil, errors.New("the bucket does not answer")
 	}
 	return f.Store.OpenBody(ctx, content)

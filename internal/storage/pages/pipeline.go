@@ -120,7 +120,8 @@ func (p *Pipeline[Row]) Refresh() (changed bool, err error) {
 			p.version = p.File.Version()
 			return !same, nil
 		}
-		if p.mu.Unlock(); proposed != nil && p.replicated() == before {
+		p.mu.Unlock()
+		if proposed != nil && p.replicated() == before {
 			<-proposed.done // only its result shows whose effect the file has
 		}
 	}
@@ -297,17 +298,20 @@ func (p *Pipeline[Row]) Flush() {
 		p.mu.Unlock()
 		return
 	}
-	if p.open, p.proposed = nil, g; g.timer != nil {
+	p.open, p.proposed = nil, g
+	if g.timer != nil {
 		g.timer.Stop()
 	}
 	p.mu.Unlock()
 	began := time.Now()
-	if g.err = ErrVersion; !failed {
+	g.err = ErrVersion
+	if !failed {
 		g.version, g.err = p.Propose(g.ctx, base, g.changes, g.rows)
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.proposed, p.failed = nil, g.err != nil; g.err == nil {
+	p.proposed, p.failed = nil, g.err != nil
+	if g.err == nil {
 		p.version = g.version
 	}
 
@@ -319,7 +323,8 @@ func (p *Pipeline[Row]) Flush() {
 
 	g.changes.pages.Uncount()
 	large := g.changes.pages.Count() > idlePages
-	if close(g.done); p.open != nil {
+	close(g.done)
+	if p.open != nil {
 		go p.Flush()
 	} else if large {
 		go p.Bulky()
@@ -348,7 +353,8 @@ func (t Ticket[Row]) Wait() (version uint64, err error) {
 	} else {
 		t.p.hurry(t.g)
 	}
-	if <-t.g.done; t.g.err != nil && !t.member {
+	<-t.g.done
+	if t.g.err != nil && !t.member {
 		return 0, ErrVersion
 	}
 	return t.g.version, t.g.err

@@ -48,7 +48,8 @@ func (l *ledger) keep(s Subject, changeset []byte) error {
 	}
 	known := map[Subject]Subject{}
 	for _, c := range changes {
-		if own := (Subject{Kind: c.Table, ID: c.Before.Int("id")}); c.After == nil {
+		own := (Subject{Kind: c.Table, ID: c.Before.Int("id")})
+		if c.After == nil {
 			known[own] = own
 		}
 	}

@@ -83,7 +83,8 @@ func kindOf(name string) string {
 func (f fixture) remove(names ...string) {
 	f.T.Helper()
 	for _, name := range names {
-		switch ctx := f.T.Context(); kindOf(name) {
+		ctx := f.T.Context()
+		switch kindOf(name) {
 		case removal.Account:
 			f.Must(f.RemoveAccount(ctx, name))
 		case removal.Domain:
@@ -257,7 +258,8 @@ func TestAnyOrder(t *testing.T) {
 					}
 				}
 			}
-			if f.same(before); t.Failed() {
+			f.same(before)
+			if t.Failed() {
 				t.Fatalf("removed %q, restored %q", removed, restored)
 			}
 		}

@@ -36,7 +36,8 @@ func TestSlabIsBounded(t *testing.T) {
 		last = p
 	}
 	defer libc.Xfree(tls, s.start.Load())
-	if s.give(last); s.take(tls) != last || s.take(tls) != 0 || s.has(last+slotSize) {
+	s.give(last)
+	if s.take(tls) != last || s.take(tls) != 0 || s.has(last+slotSize) {
 		t.Error("a full slab must have just the slot that came back")
 	}
 }

@@ -19,7 +19,8 @@ func checkpointWrite(tls *libc.TLS, file, from uintptr, size int32, offset int64
 	if w.copied += int64(size); rc != lib.SQLITE_OK || w.copied < WriteBackStep {
 		return rc
 	}
-	if w.copied = 0; WriteBack(int(cptr.At[lib.TunixFile](file).Fh), 0, 0) != nil {
+	w.copied = 0
+	if WriteBack(int(cptr.At[lib.TunixFile](file).Fh), 0, 0) != nil {
 		return lib.SQLITE_IOERR_FSYNC
 	}
 	return lib.SQLITE_OK

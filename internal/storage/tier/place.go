@@ -186,7 +186,8 @@ func (s *Store) findKnown(ctx context.Context, b *configure) error {
 		} else if err != nil {
 			return err
 		}
-		if b.Reached = append(b.Reached, p.folder); p.owned {
+		b.Reached = append(b.Reached, p.folder)
+		if p.owned {
 			b.Folder = p.folder
 		}
 	}

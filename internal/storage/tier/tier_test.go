@@ -160,7 +160,8 @@ func TestCache(t *testing.T) {
 	for range 8 {
 		readers.Go(func() { f.Body(ids[200]) })
 	}
-	if readers.Wait(); f.cloud.reads != 1 {
+	readers.Wait()
+	if f.cloud.reads != 1 {
 		t.Errorf("%d requests for one message", f.cloud.reads)
 	}
 	for _, id := range slices.Backward(ids) {

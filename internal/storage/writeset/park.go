@@ -87,7 +87,8 @@ func (s *Set) Restore(c *Conn, gap int64) error {
 		}
 		c.db.SetViolations(g.violations)
 		g.copied, g.redefined = nil, false
-		if written := c.take(); g.replays == nil {
+		written := c.take()
+		if g.replays == nil {
 			s.follow(g, written)
 			g.overflowed = written.overflowed
 		}

@@ -191,7 +191,8 @@ func paginate(found []Entry, controls []*ber.Packet) (page []Entry, done []*ber.
 	}
 	from, _ := strconv.Atoi(string(paging.Cookie))
 	to := min(from+min(int(paging.PagingSize), maxPageSize), len(found))
-	if paging.Cookie = nil; to < len(found) {
+	paging.Cookie = nil
+	if to < len(found) {
 		paging.Cookie = []byte(strconv.Itoa(to))
 	}
 	answer := ber.Encode(ber.ClassContext, ber.TypeConstructed, 0, nil, "")
@@ -200,7 +201,8 @@ func paginate(found []Entry, controls []*ber.Packet) (page []Entry, done []*ber.
 }
 
 func (e Entry) matches(filter *ber.Packet) bool {
-	switch parts := filter.Children; filter.Tag {
+	parts := filter.Children
+	switch filter.Tag {
 	case ldap.FilterAnd:
 		return !slices.ContainsFunc(parts, func(part *ber.Packet) bool { return !e.matches(part) })
 	case ldap.FilterOr:

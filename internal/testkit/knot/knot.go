@@ -98,7 +98,8 @@ func freeAddress(t *testing.T) string {
 			t.Fatal(err)
 		}
 		packets, err := net.ListenPacket("udp", stream.Addr().String())
-		if stream.Close(); err == nil {
+		stream.Close()
+		if err == nil {
 			packets.Close()
 			return stream.Addr().String()
 		}

@@ -148,7 +148,8 @@ func (a Answer) State() string {
 }
 
 func (a *Answer) addLine(mark, text string) {
-	switch items := strings.Split(text, Separator); mark {
+	items := strings.Split(text, Separator)
+	switch mark {
 	case "?":
 		a.Params = items
 	case ":":

@@ -103,7 +103,8 @@ func (z *Zone) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 				alias = strings.ToLower(c.Target)
 			}
 		}
-		if name = alias; alias == "" {
+		name = alias
+		if alias == "" {
 			break
 		}
 	}

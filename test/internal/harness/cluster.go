@@ -108,7 +108,8 @@ func (c *Cluster) newNode(i int) *Node {
 	if c.Options.Users {
 		n.Listen["submission"], n.Listen["submissions"] = FreeAddr(c.T), FreeAddr(c.T)
 	}
-	if n.Data = filepath.Join(c.T.TempDir(), "data"); c.Options.Data != nil {
+	n.Data = filepath.Join(c.T.TempDir(), "data")
+	if c.Options.Data != nil {
 		n.Data = c.Options.Data(i)
 	}
 	if c.Options.Env != nil {

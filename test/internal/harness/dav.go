@@ -28,7 +28,8 @@ func DAVAsk(via http.RoundTripper, user, method, url, body string, fields ...str
 	}
 	for _, field := range fields {
 		name, value, _ := strings.Cut(field, ": ")
-		if request.Header.Add(name, value); name == "Host" {
+		request.Header.Add(name, value)
+		if name == "Host" {
 			request.Host = value
 		}
 	}

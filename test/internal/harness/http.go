@@ -108,7 +108,8 @@ func (v *Caller) In() bool {
 func (v *Caller) Showing(status int, want, path string, pairs ...string) string {
 	v.T.Helper()
 	got, text, _ := v.Ask(path, pairs...)
-	if WantAll(v.T, text, want); got != status {
+	WantAll(v.T, text, want)
+	if got != status {
 		v.T.Fatalf("%s: status %d, want %d", path, got, status)
 	}
 	return text

@@ -244,7 +244,8 @@ func SiteProgram(t *testing.T, n *Node, address, name string, args ...string) in
 	}
 	t.Cleanup(func() {
 		cmd.Process.Signal(syscall.SIGTERM)
-		if cmd.Wait(); t.Failed() {
+		cmd.Wait()
+		if t.Failed() {
 			t.Logf("%s: %.1000s", name, &log)
 		}
 	})

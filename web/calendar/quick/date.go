@@ -126,7 +126,8 @@ func (l *weekdayList) add(weekday time.Weekday, through bool) {
 		next, l.ranged = (l.days[len(l.days)-1]+1)%7, true
 	}
 	for done := false; !done; next = (next + 1) % 7 {
-		if done = next == weekday; !slices.Contains(l.days, next) {
+		done = next == weekday
+		if !slices.Contains(l.days, next) {
 			l.days = append(l.days, next)
 		}
 	}

@@ -49,7 +49,8 @@ func (p *parser) repeatEvery(d period, words int) int {
 	if p.Repeat != "" && p.Repeat != frequencies[d.unit] {
 		return 0
 	}
-	if p.Repeat = frequencies[d.unit]; d.n > 1 {
+	p.Repeat = frequencies[d.unit]
+	if d.n > 1 {
 		p.Interval = d.n
 	}
 	return words
@@ -122,7 +123,8 @@ func (p *parser) nthWeekday() int {
 		p.repeatEvery(period{1, months}, end) == 0 {
 		return 0
 	}
-	if p.Nth, p.weekdays = nth, []time.Weekday{time.Weekday(weekday % 7)}; nth == 0 {
+	p.Nth, p.weekdays = nth, []time.Weekday{time.Weekday(weekday % 7)}
+	if nth == 0 {
 		p.Nth = -1
 	}
 	return end
@@ -201,7 +203,8 @@ func (p *parser) settleDate() {
 	case p.Repeat == "" && p.dayRange && !p.Timed:
 		p.lasts = period{len(p.weekdays), days}
 	case p.Repeat == "":
-		if p.Repeat = frequencies[weeks]; p.Until.IsZero() && p.lasts.n == 0 {
+		p.Repeat = frequencies[weeks]
+		if p.Until.IsZero() && p.lasts.n == 0 {
 			p.Count = len(p.weekdays)
 		}
 	case p.Repeat != frequencies[weeks]:

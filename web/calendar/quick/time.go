@@ -121,7 +121,8 @@ func (p *parser) times() int {
 	if !ok || p.Timed || joined && !ranged || !certain {
 		return 0
 	}
-	if p.from, p.to, p.ranged, p.Timed = from, to, ranged, true; !ranged {
+	p.from, p.to, p.ranged, p.Timed = from, to, ranged, true
+	if !ranged {
 		return words
 	}
 	return behind + taken

@@ -127,7 +127,8 @@ func (f *Field) Text() string {
 
 func (f *Field) write(values []string) {
 	for i, c := range f.controls {
-		if value, _ := c.read(); c.checkable() {
+		value, _ := c.read()
+		if c.checkable() {
 			c.tag.toggle("checked", slices.Contains(values, value))
 		} else if i < len(values) {
 			c.write(values[i])

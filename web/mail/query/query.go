@@ -147,7 +147,8 @@ func (t *Term) operator(name, value string, zone *time.Location) (ok bool) {
 		return ok
 	}
 	t.Field, ok = operators[name]
-	switch t.Value = value; t.Field {
+	t.Value = value
+	switch t.Field {
 	case From, To:
 		t.me = slices.Contains([]string{"from:me", "to:me", "cc:me", "bcc:me", "von:mir", "an:mich"},
 			name+":"+strings.ToLower(value))

@@ -66,7 +66,8 @@ func Document(text string) (document string, pictures []Picture) {
 		address, rest, _ := strings.Cut(piece, `"`)
 		p, _ := parsePicture(address) // Tidy leaves only valid pictures
 		id := p.ContentID()
-		if pieces[i+1] = "cid:" + id + `"` + rest; !seen[id] {
+		pieces[i+1] = "cid:" + id + `"` + rest
+		if !seen[id] {
 			pictures, seen[id] = append(pictures, p), true
 		}
 	}

@@ -43,7 +43,8 @@ func Excerpt(document string) (element, sheet string, _ error) {
 		return "", "", err
 	}
 	e := excerpt{scope: fmt.Sprintf("m%.6x", sha256.Sum256([]byte(document)))}
-	if e.clean(root); e.css > maxCSS {
+	e.clean(root)
+	if e.css > maxCSS {
 		return "", "", errors.New("the style sheets are too large")
 	}
 	var b strings.Builder

@@ -343,7 +343,8 @@ func (r *rewriter) image(t *html.Token) bool {
 		r.pixels += pictureHeight
 	}
 	before := r.left
-	if src = r.address(src); r.left < before {
+	src = r.address(src)
+	if r.left < before {
 		r.shown = append(r.shown, r.last.BodyOffset)
 	}
 	if src != "" {
@@ -371,7 +372,8 @@ func (r *rewriter) address(target string) string {
 			return strings.Join(strings.Fields(target), "")
 		}
 	case isRemote(target):
-		if r.remote++; !r.images {
+		r.remote++
+		if !r.images {
 			return ""
 		}
 		if strings.HasPrefix(target, "//") {

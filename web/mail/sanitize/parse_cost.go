@@ -34,7 +34,8 @@ func Parsable(document string) bool {
 			bytes.HasPrefix(raw, []byte("<![CDATA["))) {
 			return false
 		}
-		switch name, _ := z.TagName(); kind {
+		name, _ := z.TagName()
+		switch kind {
 		case html.StartTagToken, html.SelfClosingTagToken:
 			e.start(string(name), len(raw))
 		case html.EndTagToken:

@@ -169,7 +169,8 @@ func (s *Store) entries(ctx context.Context, selection string, args ...any) (all
 					Trace: st.ColumnText(3), Domain: st.ColumnText(4), Account: st.ColumnInt64(5),
 					Digest: st.ColumnText(6), Written: st.ColumnBool(10)})
 			}
-			if m := &all[len(all)-1]; st.ColumnText(8) != "" {
+			m := &all[len(all)-1]
+			if st.ColumnText(8) != "" {
 				m.Results = append(m.Results, Result{st.ColumnText(7), st.ColumnText(8), st.ColumnText(9)})
 			}
 			return true

@@ -45,7 +45,8 @@ func (a *account) resolve(d *Decision, o sieve.Outcome, in sieve.Input) error {
 		if err != nil {
 			return err
 		}
-		if firstFailure = cmp.Or(firstFailure, failure); failure != nil || action.Verb == sieve.Keep {
+		firstFailure = cmp.Or(firstFailure, failure)
+		if failure != nil || action.Verb == sieve.Keep {
 			kept = append(kept, d.defaultCopy().withFlags(action.Flags))
 		}
 	}

@@ -44,7 +44,8 @@ func (e *entity) addHeaders(parse func(string) (headerProperty, error)) {
 	e.forbid("headers", "set each field as a property of its own")
 	for _, name := range slices.Sorted(maps.Keys(e.rest)) {
 		p, err := parse(name)
-		if e.reject(e.path+name, err); err != nil {
+		e.reject(e.path+name, err)
+		if err != nil {
 			continue
 		}
 		values := []json.RawMessage{e.rest[name]}
@@ -125,7 +126,8 @@ func writeBracketed(h *compose.Header, p headerProperty, items ...string) error 
 		if item == "" || strings.ContainsAny(item, "<> ") {
 			return fmt.Errorf("%.100q is empty, or has a space or an angle bracket", item)
 		}
-		if words[i] = "<" + item + ">"; p.form == asURLs && i < len(items)-1 {
+		words[i] = "<" + item + ">"
+		if p.form == asURLs && i < len(items)-1 {
 			words[i] += ","
 		}
 	}

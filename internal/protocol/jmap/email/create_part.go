@@ -97,7 +97,8 @@ func (e *entity) headerFor(field string) string {
 // addDisposition converts disposition, and returns the file name.
 func (e *entity) addDisposition(d partDefaults) (name string) {
 	const field, maxName = "Content-Disposition", 320 // percent-encoded, a name must fit a line
-	if e.take("name", &name); len(name) > maxName {
+	e.take("name", &name)
+	if len(name) > maxName {
 		e.reject(e.path+"name", fmt.Errorf("a file name can have at most %d bytes", maxName))
 		name = ""
 	}
@@ -105,7 +106,8 @@ func (e *entity) addDisposition(d partDefaults) (name string) {
 		if !d.attached || e.headerFor(field) != "" {
 			return name
 		}
-		if e.disposition = "attachment"; e.claimed["content-id"] != "" {
+		e.disposition = "attachment"
+		if e.claimed["content-id"] != "" {
 			e.disposition = "inline"
 		}
 	}
@@ -154,7 +156,8 @@ func (e *entity) subParts(depth int) (contents []compose.Part) {
 		e.forbid(name, "not allowed in a multipart")
 	}
 	var list []object
-	if e.take("subParts", &list); len(list) == 0 {
+	e.take("subParts", &list)
+	if len(list) == 0 {
 		e.reject(e.path+"subParts", errors.New("a multipart needs at least one part"))
 	}
 	for i, o := range list[:min(len(list), maxParts)] { // with the multipart, that is one too many

@@ -59,7 +59,8 @@ func (r *renderer) ReadAt(p []byte, offset int64) (int, error) {
 func (r *renderer) envelope() *message.Envelope {
 	if r.parsedEnvelope == nil {
 		e, err := message.ReadEnvelope(r.message.Envelope, r.message.Structure)
-		if r.fail(err); err != nil {
+		r.fail(err)
+		if err != nil {
 			e = &message.Envelope{}
 		}
 		r.parsedEnvelope = e
@@ -70,7 +71,8 @@ func (r *renderer) envelope() *message.Envelope {
 func (r *renderer) structure() *message.Part {
 	if r.parsedStructure == nil {
 		p, err := message.ReadStructure(r.message.Structure)
-		if r.fail(err); err != nil {
+		r.fail(err)
+		if err != nil {
 			p = &message.Part{}
 		}
 		r.parsedStructure = p

@@ -38,7 +38,8 @@ func expect(t *testing.T, m Message, args, want string) {
 			t.Fatal(name, err)
 		}
 		text := must(jsonstream.Marshal(rendered))
-		if json.Unmarshal(text, &got); !reflect.DeepEqual(got[name], value) {
+		json.Unmarshal(text, &got)
+		if !reflect.DeepEqual(got[name], value) {
 			t.Errorf("got %s\nwant %s", text, must(json.Marshal(value)))
 		}
 	}

@@ -86,7 +86,8 @@ func TestOneWriterWinsAState(t *testing.T) {
 				}
 			})
 		}
-		if writers.Wait(); won.Load() != 1 {
+		writers.Wait()
+		if won.Load() != 1 {
 			t.Fatalf("%d writers succeeded", won.Load())
 		}
 	}

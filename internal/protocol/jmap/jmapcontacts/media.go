@@ -127,7 +127,8 @@ func (v *view) dataURI(id string, entry jmap.Record) (string, error) {
 	defer blob.Close()
 	data, err := io.ReadAll(io.LimitReader(blob, collection.MaxObjectSize)) // too large, once encoded
 	mediaType := http.DetectContentType(data)
-	if claimed, _ := entry["mediaType"].(string); entry["kind"] != "photo" {
+	claimed, _ := entry["mediaType"].(string)
+	if entry["kind"] != "photo" {
 		mediaType = cmp.Or(claimed, mediaType)
 	} else if err == nil && !strings.HasPrefix(mediaType, "image/") {
 		err = jmap.InvalidProperties("a photo must be JPEG, PNG, GIF or WebP", "media")

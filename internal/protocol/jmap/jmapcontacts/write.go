@@ -197,7 +197,8 @@ func (w *writer) encode(base card, given jmap.Object) ([]byte, error) {
 				return nil, err
 			}
 		}
-		if merged[name] = value; malformed != nil || name == "id" || !jscontact.Valid(name, value) {
+		merged[name] = value
+		if malformed != nil || name == "id" || !jscontact.Valid(name, value) {
 			invalid = append(invalid, name)
 		}
 	}

@@ -57,7 +57,8 @@ func (w writer) earlier(ctx context.Context, creationID string) (*emails.Email, 
 }
 
 func (w writer) reportCreation(creationID string, e *emails.Email, err error) bool {
-	switch unsaved := jmap.Shared[unsaved](w.Call); {
+	unsaved := jmap.Shared[unsaved](w.Call)
+	switch {
 	case err == nil:
 		return w.response.Create(creationID, identity(e), nil)
 	case errors.Is(err, emails.ErrExists):

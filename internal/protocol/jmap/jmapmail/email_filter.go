@@ -54,7 +54,8 @@ func join(operator string, parts []search) (s search) {
 		conditions = append(conditions, p.condition)
 		s.wanted, s.unwanted = append(s.wanted, p.wanted...), append(s.unwanted, p.unwanted...)
 	}
-	if s.condition = operators[operator](conditions...); operator == "NOT" {
+	s.condition = operators[operator](conditions...)
+	if operator == "NOT" {
 		s.wanted, s.unwanted = s.unwanted, s.wanted
 	}
 	return s
@@ -111,7 +112,8 @@ func compileAttribute(name string, decode func(into any)) (emails.Condition, err
 		return emails.Matches(filter.Smaller(min(size, math.MaxInt64))), nil
 	case "hasAttachment":
 		var has bool
-		if decode(&has); has {
+		decode(&has)
+		if has {
 			return emails.Matches(filter.HasFile{}), nil
 		}
 		return emails.Matches(filter.Not{Filter: filter.HasFile{}}), nil

@@ -159,7 +159,8 @@ func (w writer) decodeMailbox(object jmap.Object, b *emails.Mailbox) error {
 	parent, role := orNull(parentOf(b)), ""
 	err := object.Decode(jmap.Record{"name": &b.Name, "parentId": &parent, "role": &role,
 		"sortOrder": &b.SortOrder, "isSubscribed": &b.Subscribed})
-	if b.Parent = 0; parent != nil {
+	b.Parent = 0
+	if parent != nil {
 		b.Parent = objectid.ParseMailbox(w.ID(*parent))
 	}
 	switch use, known := uses[role]; {

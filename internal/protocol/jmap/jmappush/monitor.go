@@ -55,7 +55,8 @@ func changesSince(ctx context.Context, u *jmap.User, types []string, pushState s
 		for _, name := range jmap.SortedKeys(states) {
 			sum := sha256.Sum256(fmt.Appendln(nil, account, name, states[name]))
 			digest := base64.RawURLEncoding.EncodeToString(sum[:6])
-			if digests = append(digests, digest); known[digest] {
+			digests = append(digests, digest)
+			if known[digest] {
 				delete(states, name)
 			}
 		}

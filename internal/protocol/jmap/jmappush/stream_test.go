@@ -54,7 +54,8 @@ func TestEventSource(t *testing.T) {
 	f.match([]byte(all()["data"]), f.counted())
 	f.match([]byte(events(f.Ann, "", "Last-Event-ID: "+first["id"])()["data"]), f.counted())
 	f.Ann.Do(400, "GET", jmap.EventSourcePath+"?closeafter=never", "")
-	if f.service.EndStreams(); all() != nil {
+	f.service.EndStreams()
+	if all() != nil {
 		t.Error("the stream outlasts a shutdown")
 	}
 }

@@ -87,7 +87,8 @@ func TestCreation(t *testing.T) {
 	create(f.Ann, `"url": "{{push}}"`).Want(`{"notCreated": {"a": {"properties": ["url"]}}}`)
 	f.status.Store(200)
 	for i := 1; i <= creationsPerHour; i++ {
-		switch reply := create(f.Ann, `"url": "{{push}}"`); {
+		reply := create(f.Ann, `"url": "{{push}}"`)
+		switch {
 		case i <= subscription.MaxPerAccount:
 			reply.Want(`{"created": "*"}`)
 		case i < creationsPerHour:

@@ -57,7 +57,8 @@ func (s *service) quotas(ctx context.Context, u *jmap.User) (records []jmap.Reco
 func withUsedTypes(c *jmap.Call, records []jmap.Record) (kept []jmap.Record) {
 	for _, r := range records {
 		types := slices.DeleteFunc(r["types"].([]string), func(name string) bool { return !c.Uses(quotaTypes[name]) })
-		if r["types"] = types; len(types) > 0 {
+		r["types"] = types
+		if len(types) > 0 {
 			kept = append(kept, r)
 		}
 	}

@@ -39,7 +39,8 @@ func commands(f *mailtest.Fixture) jmaptest.Commands {
 		all[name] = func(_ *jmaptest.Client, text string) {
 			watch := f.Watch(ann.ID, 0)
 			defer watch.Close()
-			if f.Must(change(text)); len(watch.C) == 0 {
+			f.Must(change(text))
+			if len(watch.C) == 0 {
 				f.T.Errorf("%s causes no push", name)
 			}
 		}
@@ -100,7 +101,8 @@ func TestStateOfManyRecordsIsShort(t *testing.T) {
 	}
 	f.Ann.Call(`Identity/get {"accountId": "{{ann}}"}`).Want(`{"state": "{{s}}"}`)
 	const changes = `Identity/changes {"accountId": "{{ann}}", "sinceState": "{{s}}"}`
-	if f.Ann.Call(changes).Want(`{"updated": []}`); len(f.Vars["s"]) > 16 {
+	f.Ann.Call(changes).Want(`{"updated": []}`)
+	if len(f.Vars["s"]) > 16 {
 		t.Error(f.Vars["s"])
 	}
 	f.Play("signature new", commands(f))

@@ -67,7 +67,8 @@ func (s snapshot) changes(args *jmap.ChangesArgs) (*jmap.ChangesResponse, error)
 	ids := s.differences(known)
 	for _, id := range ids[:min(len(ids), args.Limit())] {
 		r.Add(id, known[id] != "", s[id] != "")
-		if known[id] = s[id]; s[id] == "" {
+		known[id] = s[id]
+		if s[id] == "" {
 			delete(known, id)
 		}
 	}

@@ -63,7 +63,8 @@ func (c *Client) Until(pattern string) (lines []string) {
 		if last.MatchString(line) {
 			return lines
 		}
-		if lines = append(lines, line); line == "EOF" {
+		lines = append(lines, line)
+		if line == "EOF" {
 			c.t.Fatalf("no %q in %.200q", pattern, lines)
 		}
 	}
