@@ -70,7 +70,8 @@ func (s Scheduler) Answer(
 		source = before
 	}
 	for _, e := range source.Events() {
-		if p, _ := s.Attendee(e, who); after != nil {
+		p, _ := s.Attendee(e, who)
+		if after != nil {
 			add(e, e.ID, p.Status())
 		} else {
 			add(e, e.ID, calendar.Declined)

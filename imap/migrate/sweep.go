@@ -54,7 +54,8 @@ func (c *copying) twice(first uint32) (uids []uint32, err error) {
 			if err != nil {
 				return nil, err
 			}
-			if sum := sha256.Sum256(payload); ours[uid] {
+			sum := sha256.Sum256(payload)
+			if ours[uid] {
 				here[sum] = true
 			} else {
 				strangers[uid] = sum

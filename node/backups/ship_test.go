@@ -149,7 +149,8 @@ func TestRestoreToRandomMoments(t *testing.T) {
 			steps[random.IntN(len(steps))]()
 		}
 		f.must(f.Raft.Barrier(t.Context())) // an entry without a command
-		if sum := f.checksum(); i%2 == 0 {
+		sum := f.checksum()
+		if i%2 == 0 {
 			moments[fmt.Sprint(sum.Index)] = sum
 		} else {
 			moments[time.Now().Format(time.RFC3339Nano)] = sum

@@ -157,7 +157,8 @@ func (p queryParser) insert(c *Change) {
 func (p queryParser) assignment() (a Assignment) {
 	if p.Sees("(") {
 		a.Columns = parenList(p.parser, p.name)
-	} else if from := p.At; p.PostgreSQL && p.Peek(1).Is(".") { // a field of a column
+	} else if p.PostgreSQL && p.Peek(1).Is(".") { // a field of a column
+		from := p.At
 		a.Columns = []*Name{{Span: Span{from, from + 1}, Quoted: p.Peek(0).Kind == Quoted, Name: p.identifier()}}
 		p.Expect(".")
 		field := p.identifier()
@@ -167,7 +168,8 @@ func (p queryParser) assignment() (a Assignment) {
 		a.Columns = []*Name{p.name()}
 	}
 
-	if from := p.At; p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.Accept("[") {
+	if p.PostgreSQL && len(a.Columns) == 1 && a.Index == nil && p.Accept("[") {
+		from := p.At - 1
 		a.Index = p.expr()
 		if !p.Accept("]") || p.Sees("[") {
 			refuse("assigning to a slice or to a nested element", "use jsonb_set or ||")

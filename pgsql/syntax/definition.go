@@ -153,7 +153,8 @@ func (p statementParser) index(unique bool) *Index {
 	x := &Index{Unique: unique, On: p.spanFrom(p.At - 1)}
 	x.Table = p.tableName()
 
-	if from := p.At; p.Accept("USING") { // the index method does not affect results
+	if p.Accept("USING") { // the index method does not affect results
+		from := p.At - 1
 		p.Next()
 		p.markNoise(from)
 	}

@@ -162,7 +162,8 @@ func assignToRemoved(t *engine.Tx, account int64) error {
 
 	owners := map[int64][]int64{}
 	for _, c := range grants {
-		if id := c.Before.Int("database_id"); c.Before.Int("privilege") == int64(database.PrivilegeOwn) {
+		id := c.Before.Int("database_id")
+		if c.Before.Int("privilege") == int64(database.PrivilegeOwn) {
 			owners[id] = append(owners[id], c.Before.Int("account_id"))
 		}
 	}

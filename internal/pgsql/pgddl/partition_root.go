@@ -98,7 +98,8 @@ func (a *additions) addRules(t, parent *table, within string) {
 		}
 	}
 	for _, r := range t.rules() {
-		switch c := r.constraint; {
+		c := r.constraint
+		switch {
 		case parent.keeps(r):
 		case r.index != nil:
 			a.addIndex(*r.index, prefixOf(t.Name), within)

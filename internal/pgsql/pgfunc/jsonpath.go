@@ -51,7 +51,8 @@ func (r pathResult) exists() any {
 	if r.lax && r.items != nil { // it stops at the first item
 		return true
 	}
-	if items := r.all(); r.err == nil {
+	items := r.all()
+	if r.err == nil {
 		return items != nil
 	}
 	return nil
