@@ -29,10 +29,13 @@ func (e *Engine) SendDatabase(id int64, w io.Writer) error {
 	if err != nil {
 		return ReadError("copy a database", err)
 	}
+	if head.Whole {
+		defer state.Close()
+	}
+
 	if err := json.NewEncoder(w).Encode(head); err != nil || !head.Whole {
 		return err
 	}
-	defer state.Close()
 
 	_, err = state.WriteTo(w)
 	return err
