@@ -73,7 +73,7 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n := &Node{cfg: cfg, lock: lock, faults: newFaults(cfg.Logger),
 		room: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
 	n.leader, n.members = newLeadership(), newMembership(n)
-	n.states, n.space = &stateTransfer{node: n}, &diskSpace{node: n}
+	n.states, n.space = newStateTransfer(n, sm), &diskSpace{node: n}
 	n.failover = &failover{node: n, suspects: make(chan string, 1)}
 	n.peers, n.groups = &peerServer{node: n}, newGroups(n)
 	n.health = &health{node: n}

@@ -170,7 +170,7 @@ func (n *Node) reconcile(applied uint64) error {
 	mark := n.log.markers.last()
 	last := n.log.last.Load()
 	switch {
-	case damaged(n.applier.machine) != nil && n.cfg.Listener != nil && max(last, mark.Index) > 0:
+	case n.states.damaged() != nil && n.cfg.Listener != nil && max(last, mark.Index) > 0:
 		return n.log.dropStale() // nothing is applied until the state is repaired
 	case last == 0 && mark.Index == 0 && n.cfg.Joining && n.cfg.Listener != nil && applied == 0:
 		return nil

@@ -16,17 +16,29 @@ import (
 
 // stateTransfer sends snapshots to nodes that are far behind or damaged, and receives them.
 type stateTransfer struct {
-	node      *Node
+	node *Node
+
+	// The optional methods of the state machine. Each field is nil if the machine lacks them.
+	provider Provider
+	mendable Mendable
+
 	repairing atomic.Bool
 	// sender is the node that is about to send a snapshot. A joining node has no configuration in
 	// which to look up its address.
 	sender atomic.Pointer[change]
 }
 
+func newStateTransfer(n *Node, sm StateMachine) *stateTransfer {
+	st := &stateTransfer{node: n}
+	st.provider, _ = sm.(Provider)
+	st.mendable, _ = sm.(Mendable)
+	return st
+}
+
 // prepare asks a follower to fetch the immutable parts of the state, and waits for that while this
 // node is the leader. It holds neither a read transaction nor the log meanwhile.
 func (st *stateTransfer) prepare(id hraft.ServerID) error {
-	if _, ok := st.node.applier.machine.(Provider); !ok {
+	if st.provider == nil {
 		return nil
 	}
 
@@ -65,13 +77,12 @@ func (st *stateTransfer) servePrepare(w http.ResponseWriter, r *http.Request) {
 		err = json.Unmarshal(raw, &from)
 	}
 
-	machine, ok := st.node.applier.machine.(Provider)
-	if err == nil && (!ok || from.ID != PeerID(r)) {
+	if err == nil && (st.provider == nil || from.ID != PeerID(r)) {
 		err = errors.New("snapshot preparation is unsupported, or the request names another sender")
 	}
 	if err == nil {
 		st.sender.Store(&from)
-		err = machine.Prepare(r.Context(), func(ctx context.Context, query string) (io.ReadCloser, error) {
+		err = st.provider.Prepare(r.Context(), func(ctx context.Context, query string) (io.ReadCloser, error) {
 			return st.askProvider(ctx, from.ID, query)
 		})
 	}
@@ -103,14 +114,13 @@ func (st *stateTransfer) askProvider(ctx context.Context, id, query string) (io.
 
 // serveProvide handles askProvider.
 func (st *stateTransfer) serveProvide(w http.ResponseWriter, r *http.Request) {
-	machine, ok := st.node.applier.machine.(Provider)
-	if !ok {
+	if st.provider == nil {
 		http.NotFound(w, r)
 		return
 	}
 
 	counted := &begunWriter{w: w}
-	err := machine.Provide(r.Context(), r.URL.Query().Get("q"), counted)
+	err := st.provider.Provide(r.Context(), r.URL.Query().Get("q"), counted)
 	switch {
 	case err == nil:
 	case counted.begun:

@@ -17,20 +17,19 @@ import (
 const repairPause = time.Second
 
 // damaged returns the reason why the machine's state is unusable, or nil.
-func damaged(machine StateMachine) error {
-	if m, ok := machine.(Mendable); ok {
-		return m.Damaged()
+func (st *stateTransfer) damaged() error {
+	if st.mendable != nil {
+		return st.mendable.Damaged()
 	}
 	return nil
 }
 
 // abandon marks the state as damaged if other nodes can replace it, and reports whether it did.
 func (st *stateTransfer) abandon(cause error) bool {
-	m, ok := st.node.applier.machine.(Mendable)
-	if !ok || st.node.cfg.Listener == nil || !st.hasOthers() {
+	if st.mendable == nil || st.node.cfg.Listener == nil || !st.hasOthers() {
 		return false
 	}
-	m.Abandon(cause)
+	st.mendable.Abandon(cause)
 	return true
 }
 
@@ -44,7 +43,7 @@ func (st *stateTransfer) hasOthers() bool {
 // checkState raises a fault while the state is damaged, so that this node serves nothing, and
 // starts a repair if another node is the leader.
 func (st *stateTransfer) checkState() {
-	err := damaged(st.node.applier.machine)
+	err := st.damaged()
 	if err == nil {
 		st.node.faults.clear(partState)
 		return
@@ -74,8 +73,8 @@ func (st *stateTransfer) checkState() {
 // repair replaces the state by the leader's and keeps the log. Entries after the marker are then
 // applied as they commit; the new state skips those that it already has.
 func (st *stateTransfer) repair(ctx context.Context, leader string) error {
-	if p, ok := st.node.applier.machine.(Provider); ok {
-		err := p.Prepare(ctx, func(ctx context.Context, query string) (io.ReadCloser, error) {
+	if st.provider != nil {
+		err := st.provider.Prepare(ctx, func(ctx context.Context, query string) (io.ReadCloser, error) {
 			return st.askProvider(ctx, leader, query)
 		})
 		if err != nil {

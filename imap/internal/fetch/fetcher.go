@@ -15,8 +15,11 @@ type Store interface {
 // Fetcher writes messages and their attributes to a client.
 type Fetcher struct {
 	*selection.Selection
-	store Store
+	store        Store
+	excerptStore ExcerptStore // nil: header fields are not cached
 }
 
-// New returns a fetcher for a client's selected mailbox.
-func New(selected *selection.Selection, store Store) *Fetcher { return &Fetcher{selected, store} }
+// New returns a fetcher for a client's selected mailbox. excerpts may be nil.
+func New(selected *selection.Selection, store Store, excerpts ExcerptStore) *Fetcher {
+	return &Fetcher{selected, store, excerpts}
+}

@@ -11,14 +11,13 @@ import (
 	"trivet/storage/message"
 )
 
-// excerpter is a [Store] that caches the header fields that clients fetch for message lists.
-type excerpter interface {
+// ExcerptStore caches the header fields that clients fetch for message lists.
+type ExcerptStore interface {
 	Excerpts(kind string) *storage.Excerpts
 }
 
 // excerpts returns the cache for f's header fields, if f needs nothing else of the body.
 func (s *Fetcher) excerpts(f *Request) *storage.Excerpts {
-	store, keeps := s.store.(excerpter)
 	var section *wire.Section
 	for i, it := range f.items {
 		if it.kind < itemBody {
@@ -29,10 +28,11 @@ func (s *Fetcher) excerpts(f *Request) *storage.Excerpts {
 		}
 		section = &f.items[i].section
 	}
-	if !keeps || section == nil {
+
+	if s.excerptStore == nil || section == nil {
 		return nil
 	}
-	return store.Excerpts(fmt.Sprintf("%d %q", section.Kind, section.Fields))
+	return s.excerptStore.Excerpts(fmt.Sprintf("%d %q", section.Kind, section.Fields))
 }
 
 func namesFields(s wire.Section) bool {

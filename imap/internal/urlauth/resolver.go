@@ -21,13 +21,12 @@ type Store interface {
 type Resolver struct {
 	*command.Client
 	store   Store
-	keys    urlKeyStore // nil: the store keeps no keys
+	keys    KeyStore // nil: URLAUTH is not offered
 	folders *folder.Folders
 	now     func() time.Time
 }
 
-// New returns a resolver for a client. URLs expire by the clock now.
-func New(client *command.Client, store Store, folders *folder.Folders, now func() time.Time) *Resolver {
-	keys, _ := store.(urlKeyStore)
+// New returns a resolver for a client. URLs expire by the clock now. keys may be nil.
+func New(client *command.Client, store Store, keys KeyStore, folders *folder.Folders, now func() time.Time) *Resolver {
 	return &Resolver{client, store, keys, folders, now}
 }

@@ -41,8 +41,8 @@ func readMechanism(c *command.Call) {
 	}
 }
 
-// urlKeyStore is a [Store] with which URLAUTH is offered.
-type urlKeyStore interface {
+// KeyStore has the methods that URLAUTH needs beyond those of [Store].
+type KeyStore interface {
 	AccountByAddress(ctx context.Context, address string) (storage.Account, error)
 	KeepsURLKeys() bool
 	URLKey(ctx context.Context, account, mailbox int64) ([]byte, error)
@@ -51,7 +51,7 @@ type urlKeyStore interface {
 	URLSubmitters(ctx context.Context) ([]string, error)
 }
 
-var _ urlKeyStore = (*storage.Store)(nil)
+var _ KeyStore = (*storage.Store)(nil)
 
 // Offered reports whether the capability URLAUTH is announced.
 func (s *Resolver) Offered() bool { return s.keys != nil && s.keys.KeepsURLKeys() }
