@@ -138,7 +138,10 @@ func (s *session) perform(c *command.Call) error {
 	if command.IsBad(err) {
 		s.Enabled = enabled // a malformed command must not enable any extension
 	}
-	if s.selection.View != nil && s.selection.View == selected && s.Condstore() && enabled&command.Condstore == 0 {
+
+	stillSelected := s.selection.View != nil && s.selection.View == selected
+	condstoreIsNew := s.Condstore() && enabled&command.Condstore == 0
+	if stillSelected && condstoreIsNew {
 		// RFC 7162 section 3.1
 		s.Untagged("OK", selection.HighestModSeq(selected.Known), "CONDSTORE enabled")
 	}

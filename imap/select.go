@@ -46,7 +46,8 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	s.urls.TellMechanisms(v.Mailbox.ID)
 	s.warnIfOld()
 
-	c.Code, c.Text = "READ-WRITE", c.Name+" completed"
+	c.Code = "READ-WRITE"
+	c.Text = c.Name + " completed"
 	if v.ReadOnly {
 		c.Code = "READ-ONLY"
 	}

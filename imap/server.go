@@ -80,7 +80,9 @@ func (srv *Server) ServeAs(conn net.Conn, who auth.Identity) {
 		s := newSession(srv, c)
 		limits := srv.limits
 		limits.AppendSize = max(limits.AppendSize, 256<<20)
-		s.Who, s.limits, s.AppendSize = who, &limits, limits.AppendSize
+		s.Who = who
+		s.limits = &limits
+		s.AppendSize = limits.AppendSize
 		s.run()
 	})
 }

@@ -59,7 +59,8 @@ func (f entryFormat) seal(e *hraft.Log) []byte {
 // decode reverses encode.
 func (f entryFormat) decode(e *hraft.Log) error {
 	encrypted := len(e.Extensions) == checksumBytes+1 && e.Extensions[checksumBytes] == markEncrypted
-	if !encrypted && len(e.Extensions) != checksumBytes || binary.BigEndian.Uint32(e.Extensions) != checksum(e) {
+	hasChecksum := encrypted || len(e.Extensions) == checksumBytes
+	if !hasChecksum || binary.BigEndian.Uint32(e.Extensions) != checksum(e) {
 		return fmt.Errorf("%w: entry %d does not match its checksum", ErrCorrupt, e.Index)
 	}
 

@@ -56,7 +56,8 @@ func (f *former) spare(id string) (end func()) {
 	return func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		if f.spared[id]--; f.spared[id] == 0 {
+		f.spared[id]--
+		if f.spared[id] == 0 {
 			delete(f.spared, id)
 		}
 	}

@@ -180,7 +180,8 @@ func (n *Node) leaderTerm() uint64 {
 // positionOf waits until the entry at index is applied and returns its position. The terms are 0
 // unless this node was leader throughout.
 func (n *Node) positionOf(ctx context.Context, index uint64) commitPosition {
-	position, leaderTerm := commitPosition{Index: index}, n.leaderTerm()
+	position := commitPosition{Index: index}
+	leaderTerm := n.leaderTerm()
 	var entry hraft.Log
 	if leaderTerm == 0 || n.WaitApplied(ctx, index) != nil || n.leaderTerm() != leaderTerm {
 		return position
@@ -211,7 +212,10 @@ func decodePosition(raw []byte) (c commitPosition, rest []byte, ok bool) {
 // entry. It does nothing if the position is incomplete or already known to be committed.
 func (n *Node) learn(ctx context.Context, leader string, position commitPosition) {
 	address, known := n.addressOf(leader)
-	if !known || position.Leader == 0 || position.Leader != n.raft.CurrentTerm() || !n.log.awaitIndex(ctx, position.Index, n.cfg.commitTimeout) {
+	if !known || position.Leader == 0 || position.Leader != n.raft.CurrentTerm() {
+		return
+	}
+	if !n.log.awaitIndex(ctx, position.Index, n.cfg.commitTimeout) {
 		return
 	}
 

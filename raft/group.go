@@ -39,7 +39,8 @@ func (g *groups) add(p proposal) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	if g.waiting = append(g.waiting, p); len(g.waiting) == 1 {
+	g.waiting = append(g.waiting, p)
+	if len(g.waiting) == 1 {
 		before := g.last
 		g.last = make(chan struct{})
 		go g.commit(before, g.last)
@@ -60,7 +61,8 @@ func (g *groups) gather(before <-chan struct{}) (group []proposal) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 
-	group, g.waiting = g.waiting, nil
+	group = g.waiting
+	g.waiting = nil
 	return group
 }
 

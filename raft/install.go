@@ -193,7 +193,8 @@ func (in *incoming) Write(p []byte) (int, error) {
 func (in *incoming) mark(busy bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.busy, in.since = busy, time.Now()
+	in.busy = busy
+	in.since = time.Now()
 }
 
 // watch closes the connections if the transfer stalls. The library would block its main goroutine

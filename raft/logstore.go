@@ -383,7 +383,8 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 	}
 
 	if first := s.retained.Load(); first > 0 && to < s.last.Load() { // a received snapshot replaces the whole log
-		if to = min(to, first-1); to < from {
+		to = min(to, first-1)
+		if to < from {
 			return nil
 		}
 	}

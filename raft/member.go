@@ -461,7 +461,9 @@ func (ms *membership) successor(ctx context.Context, free uint64) (best string) 
 	most := uint64(0)
 	for _, s := range ms.node.servers() {
 		latest, ok := ms.reports.get(string(s.ID))
-		if s.Suffrage == hraft.Voter && ok && latest.at.After(began) && latest.Fault == "" && latest.FreeBytes >= free && latest.Applied >= most {
+		answered := ok && latest.at.After(began)
+		healthy := latest.Fault == "" && latest.FreeBytes >= free
+		if s.Suffrage == hraft.Voter && answered && healthy && latest.Applied >= most {
 			best = string(s.ID)
 			most = latest.Applied
 		}

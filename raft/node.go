@@ -72,10 +72,13 @@ type Node struct {
 func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n := &Node{cfg: cfg, lock: lock, faults: newFaults(cfg.Logger),
 		room: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
-	n.leader, n.members = newLeadership(), newMembership(n)
-	n.states, n.space = newStateTransfer(n, sm), &diskSpace{node: n}
+	n.leader = newLeadership()
+	n.members = newMembership(n)
+	n.states = newStateTransfer(n, sm)
+	n.space = &diskSpace{node: n}
 	n.failover = &failover{node: n, suspects: make(chan string, 1)}
-	n.peers, n.groups = &peerServer{node: n}, newGroups(n)
+	n.peers = &peerServer{node: n}
+	n.groups = newGroups(n)
 	n.health = &health{node: n}
 	n.mesh = &mesh{node: n, links: map[string]meshLink{}}
 	n.peers.own = n.peers.ownHandlers()

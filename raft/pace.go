@@ -50,16 +50,20 @@ type pace struct {
 }
 
 func (p *pace) write(b []byte) (n int, err error) {
-	for n < len(b) && err == nil {
-		var allowance int64
-		if allowance, err = p.allowance(int64(len(b) - n)); err == nil {
-			var wrote int
-			wrote, err = p.conn.Write(b[n : n+int(allowance)])
-			n += wrote
-			p.written += int64(wrote)
+	for n < len(b) {
+		allowance, err := p.allowance(int64(len(b) - n))
+		if err != nil {
+			return n, err
+		}
+
+		wrote, err := p.conn.Write(b[n : n+int(allowance)])
+		n += wrote
+		p.written += int64(wrote)
+		if err != nil {
+			return n, err
 		}
 	}
-	return n, err
+	return n, nil
 }
 
 // allowance waits until some of want bytes may be written, and returns how many.
@@ -119,7 +123,8 @@ func (p *pace) measure(now time.Time, acked int64, l link, waited bool) {
 		p.rate = initialRate
 	}
 
-	took, sample := now.Sub(p.since), max(p.ahead, l.roundTrip)
+	took := now.Sub(p.since)
+	sample := max(p.ahead, l.roundTrip)
 	rate := float64(acked-p.from) / max(took, sample).Seconds()
 	switch {
 	case !waited && now.Sub(p.checked) > grantLifetime:

@@ -66,7 +66,8 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 	if err := p.checkLeading(args.Term); err != nil {
 		return nil, err
 	}
-	args.Entries, args.LeaderCommitIndex = bounded(args.Entries), p.paced(args.LeaderCommitIndex)
+	args.Entries = bounded(args.Entries)
+	args.LeaderCommitIndex = p.paced(args.LeaderCommitIndex)
 
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
 	if err == nil {
@@ -80,7 +81,8 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 // waits for from the response to its forwarded request.
 func (p *pipeline) paced(commit uint64) uint64 {
 	if commit > p.commit && time.Since(p.told) >= commitTimeout {
-		p.commit, p.told = commit, time.Now()
+		p.commit = commit
+		p.told = time.Now()
 	}
 	return p.commit
 }

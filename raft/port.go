@@ -129,7 +129,8 @@ func (p *port) leave(host string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pending--
-	if p.handshakes[host]--; p.handshakes[host] == 0 {
+	p.handshakes[host]--
+	if p.handshakes[host] == 0 {
 		delete(p.handshakes, host)
 	}
 }

@@ -74,7 +74,8 @@ func scanFrames(in *bufio.Reader, size int64) (tailScan, error) {
 			if value == s.sum && torn {
 				return good, fmt.Errorf("%w: a batch before offset %d does not match its checksum", ErrCorrupt, s.offset)
 			}
-			if torn = torn || value != s.sum; !torn {
+			torn = torn || value != s.sum
+			if !torn {
 				good = seen
 			}
 			seen.begin = seen.end

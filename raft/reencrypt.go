@@ -82,10 +82,10 @@ func (s *logStore) eachBatch(use func([]*hraft.Log) error, progress func(done, o
 	last := s.last.Load()
 	for next := first; next > 0 && next <= last; {
 		batch, err := s.readBatch(next)
-		if err == nil {
-			err = use(batch)
-		}
 		if err != nil {
+			return err
+		}
+		if err := use(batch); err != nil {
 			return err
 		}
 
@@ -137,15 +137,17 @@ func eachLogFile(dir string, change func(name string) error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-
-	for _, e := range entries {
-		if err == nil && (e.Name() == metadb.FileName || filepath.Ext(e.Name()) == ".wal") {
-			err = change(e.Name())
-		}
-	}
-
 	if err != nil {
 		return err
+	}
+
+	for _, e := range entries {
+		if e.Name() != metadb.FileName && filepath.Ext(e.Name()) != ".wal" {
+			continue
+		}
+		if err := change(e.Name()); err != nil {
+			return err
+		}
 	}
 	return syncDir(dir)
 }

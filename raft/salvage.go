@@ -39,12 +39,7 @@ func Salvage(cfg Config, sm StateMachine, ahead uint64) (Salvaged, error) {
 		s.Through = max(s.Through, mark.Index)
 	}
 
-	files, err := findSegments(cfg.Dir)
-	for i := 0; err == nil && i < len(files); i++ {
-		err = s.read(files[i])
-	}
-
-	if err != nil {
+	if err := s.readAll(cfg.Dir); err != nil {
 		return s.Salvaged, &Error{Op: "salvage", Kind: kindOf(err), Cause: err}
 	}
 	if sm.Applied() < mark.State || max(sm.Applied(), ahead) == 0 {
@@ -100,6 +95,21 @@ func (s *salvager) skipTo(index uint64) {
 		s.Skipped += to - s.Through
 		s.Through = to
 	}
+}
+
+// readAll applies what it can of the segments in dir.
+func (s *salvager) readAll(dir string) error {
+	files, err := findSegments(dir)
+	if err != nil {
+		return err
+	}
+
+	for _, f := range files {
+		if err := s.read(f); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // read applies what it can of one segment.

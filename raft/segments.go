@@ -196,7 +196,10 @@ func (l *segmentList) recoverTail(state *types.PersistentState) error {
 	tail.SealTime = time.Now()
 	tail.MaxIndex = tail.BaseIndex + uint64(scan.entries) - 1
 	tail.IndexStart = scan.indexStart
-	next.ID, next.BaseIndex, next.MinIndex, next.CreateTime = state.NextSegmentID, tail.MaxIndex+1, tail.MaxIndex+1, time.Now()
+	next.ID = state.NextSegmentID
+	next.BaseIndex = tail.MaxIndex + 1
+	next.MinIndex = tail.MaxIndex + 1
+	next.CreateTime = time.Now()
 	state.NextSegmentID++
 	state.Segments = append(state.Segments, next)
 	return l.BoltMetaDB.CommitState(*state)

@@ -64,13 +64,20 @@ func Leap(cfg Config, applied uint64) error {
 // hasCommandsAfter reports whether the log has a command after the index applied.
 func (s *logStore) hasCommandsAfter(applied uint64) (bool, error) {
 	first, err := s.FirstIndex()
-	for i := max(first, applied+1); err == nil && first > 0 && i <= s.last.Load(); i++ {
+	if err != nil || first == 0 {
+		return false, err
+	}
+
+	for i := max(first, applied+1); i <= s.last.Load(); i++ {
 		var entry hraft.Log
-		if err = s.GetLog(i, &entry); err == nil && entry.Type == hraft.LogCommand {
+		if err := s.GetLog(i, &entry); err != nil {
+			return false, err
+		}
+		if entry.Type == hraft.LogCommand {
 			return true, nil
 		}
 	}
-	return false, err
+	return false, nil
 }
 
 // leap writes a marker far after last, with this node as the only member. The old log is deleted at

@@ -231,7 +231,8 @@ func (t *transport) appendFailed(id hraft.ServerID, term uint64) bool {
 func bounded(entries []*hraft.Log) []*hraft.Log {
 	size := 0
 	for i, e := range entries {
-		if size += len(e.Data); size > maxAppendBytes && i > 0 {
+		size += len(e.Data)
+		if size > maxAppendBytes && i > 0 {
 			return entries[:i]
 		}
 	}
