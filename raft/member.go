@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -70,38 +69,6 @@ type Member struct {
 	Unreachable string
 }
 
-// report is the status that a node reports about itself.
-type report struct {
-	Ready     bool
-	Fault     string
-	Replica   bool
-	Applied   uint64
-	Commit    uint64
-	Version   string
-	Level     int
-	FreeBytes uint64
-	Full      bool
-	Clock     int64 // Unix time in nanoseconds
-
-	Stalled     time.Duration // since commits were last known to work
-	Unreachable string
-}
-
-func (ms *membership) report() report {
-	free, _ := ms.node.log.reserve.available(time.Now())
-	own := report{Ready: ms.node.Serving() == nil, Replica: ms.node.cfg.Replica, Applied: ms.node.applier.applied.Load(), Commit: ms.node.raft.CommitIndex(),
-		Version: ms.node.cfg.Version, Level: ms.node.cfg.Level, FreeBytes: free, Full: ms.node.log.reserve.check(time.Now()) != nil,
-		Clock: time.Now().UnixNano(), Stalled: ms.node.health.stalledFor(), Unreachable: ms.node.mesh.unreachable()}
-	if fault := ms.node.Fault(); fault != nil {
-		own.Fault = fault.Error()
-	}
-	return own
-}
-
-func (ms *membership) serveReport(w http.ResponseWriter, _ *http.Request) {
-	answerJSON(w, ms.report())
-}
-
 func (ms *membership) serveMembers(w http.ResponseWriter, r *http.Request) {
 	answerJSON(w, ms.view(r.Context()))
 }
@@ -109,65 +76,6 @@ func (ms *membership) serveMembers(w http.ResponseWriter, r *http.Request) {
 func answerJSON(w http.ResponseWriter, value any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(value) // fails only if the client is gone
-}
-
-// receivedReport is a node's latest report, with the time of its receipt.
-type receivedReport struct {
-	report
-	at   time.Time
-	skew time.Duration
-}
-
-// reports holds the latest report of each member.
-type reports struct {
-	mu   sync.Mutex
-	last map[string]receivedReport
-}
-
-func (r *reports) get(id string) (receivedReport, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	latest, ok := r.last[id]
-	return latest, ok
-}
-
-// poll requests a report from every other member, and returns when all have answered or timed out.
-func (ms *membership) poll(ctx context.Context) {
-	if ms.node.rpc == nil {
-		return
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
-	defer cancel()
-
-	var asked sync.WaitGroup
-	for _, s := range ms.node.servers() {
-		if string(s.ID) != ms.node.cfg.NodeID {
-			asked.Go(func() { ms.pollOne(ctx, string(s.ID)) })
-		}
-	}
-	asked.Wait()
-}
-
-// pollOne requests, stores and returns the report of one member.
-func (ms *membership) pollOne(ctx context.Context, id string) (_ receivedReport, ok bool) {
-	sent := time.Now()
-	raw, err := ms.node.rpc.call(ctx, nodeURL(id, pathReport), nil, maxControlBody)
-	latest := receivedReport{at: time.Now()}
-	ms.noteRemoval(err)
-
-	if err != nil || json.Unmarshal(raw, &latest.report) != nil {
-		return latest, false
-	}
-
-	middle := sent.Add(latest.at.Sub(sent) / 2)
-	latest.skew = time.Unix(0, latest.Clock).Sub(middle.Round(0)) // their wall clock against ours
-
-	ms.reports.mu.Lock()
-	defer ms.reports.mu.Unlock()
-
-	ms.reports.last[id] = latest
-	return latest, true
 }
 
 // Members returns the members of the cluster: the leader's view if there is a leader that answers, else this node's.
@@ -397,76 +305,4 @@ func (ms *membership) change(ctx context.Context, op string, begin func() hraft.
 
 		return &Error{Op: op, Kind: ErrUnavailable, Cause: err}
 	})
-}
-
-// Transfer makes the voter id the leader, and returns once it is. An empty id selects the healthy
-// voter that has applied most.
-func (n *Node) Transfer(ctx context.Context, id string) error {
-	return n.members.onLeader(ctx, "transfer", pathTransfer, change{ID: id}, func() error {
-		return n.members.transfer(ctx, id)
-	})
-}
-
-func (ms *membership) transfer(ctx context.Context, id string) error {
-	const op = "transfer"
-	if !ms.node.isLeader() {
-		return &Error{Op: op, Kind: ErrNotLeader}
-	}
-	if id == ms.node.cfg.NodeID {
-		return nil
-	}
-
-	if id == "" {
-		id = ms.successor(ctx, 0)
-	}
-
-	to, known := ms.node.member(id)
-	switch {
-	case id == "":
-		return &Error{Op: op, Kind: ErrUnavailable, Hint: "no other voter answers"}
-	case !known:
-		return &Error{Op: op, Kind: ErrNotMember, Cause: fmt.Errorf("no node %q", id)}
-	case to.Suffrage != hraft.Voter:
-		return &Error{Op: op, Kind: ErrUnavailable, Cause: fmt.Errorf("%q has no vote", id)}
-	}
-
-	err := ms.node.await(ctx, op, func() error {
-		if err := ms.node.raft.LeadershipTransferToServer(to.ID, to.Address).Error(); err != nil {
-			return &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "try again"}
-		}
-		return nil
-	})
-	if err != nil {
-		return err
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, changeTimeout)
-	defer cancel()
-
-	if err := ms.node.leader.wait(ctx, func(leader string) bool { return leader != "" && leader != ms.node.cfg.NodeID }); err != nil {
-		return &Error{Op: op, Kind: ErrUnknown, Cause: err}
-	}
-	if leader, _ := ms.node.leader.current(); leader != id {
-		return &Error{Op: op, Kind: ErrUnavailable, Cause: fmt.Errorf("node %q was elected instead", leader), Hint: "try again"}
-	}
-	return nil
-}
-
-// successor returns the voter that has applied most among those with no fault and at least free
-// bytes of disk space. It returns "" if there is none.
-func (ms *membership) successor(ctx context.Context, free uint64) (best string) {
-	began := time.Now()
-	ms.poll(ctx)
-
-	most := uint64(0)
-	for _, s := range ms.node.servers() {
-		latest, ok := ms.reports.get(string(s.ID))
-		answered := ok && latest.at.After(began)
-		healthy := latest.Fault == "" && latest.FreeBytes >= free
-		if s.Suffrage == hraft.Voter && answered && healthy && latest.Applied >= most {
-			best = string(s.ID)
-			most = latest.Applied
-		}
-	}
-	return best
 }
