@@ -41,13 +41,13 @@ func TestGoIMAPClient(t *testing.T) {
 
 	box, err := c.Select("INBOX", nil).Wait()
 	if err != nil || box.NumMessages != 20 || box.UIDNext != 21 {
-		t.Fatalf("select: %+v %v", box, err)
+		t.Fatalf("select: %+v %v, want 20 messages and UIDNEXT 21", box, err)
 	}
 
 	found, err := c.UIDSearch(&goimap.SearchCriteria{Header: []goimap.SearchCriteriaHeaderField{{Key: "Subject", Value: "number 7"}}},
 		&goimap.SearchOptions{ReturnAll: true, ReturnCount: true}).Wait()
 	if err != nil || found.Count != 1 || !found.All.(goimap.UIDSet).Contains(8) {
-		t.Fatalf("search: %+v %v", found, err)
+		t.Fatalf("search: %+v %v, want only UID 8", found, err)
 	}
 
 	text := &goimap.FetchItemBodySection{Specifier: goimap.PartSpecifierText}
@@ -55,13 +55,13 @@ func TestGoIMAPClient(t *testing.T) {
 		RFC822Size: true, BodyStructure: &goimap.FetchItemBodyStructure{Extended: true}, BodySection: []*goimap.FetchItemBodySection{text},
 		BinarySection: []*goimap.FetchItemBinarySection{{Part: []int{1}}}}).Collect()
 	if err != nil || len(messages) != 1 {
-		t.Fatalf("fetch: %v", err)
+		t.Fatalf("fetch: %v, want one message", err)
 	}
 
 	m := messages[0]
 	if m.Envelope.Subject != "Message number 7" || m.BodyStructure.MediaType() != "text/plain" ||
 		string(m.FindBodySection(text)) != "This is text 7.\r\n" {
-		t.Errorf("fetched %+v", m)
+		t.Errorf("fetched %+v, want message number 7 as plain text", m)
 	}
 
 	must(t, "store", func() error {
@@ -70,7 +70,7 @@ func TestGoIMAPClient(t *testing.T) {
 
 	moved, err := c.Move(goimap.UIDSetNum(8, 9, 10), "Archive").Wait()
 	if err != nil || moved.SourceUIDs.(goimap.UIDSet).String() != "8:10" {
-		t.Fatalf("move: %+v %v", moved, err)
+		t.Fatalf("move: %+v %v, want source UIDs 8:10", moved, err)
 	}
 
 	idle, err := c.Idle()
@@ -215,10 +215,10 @@ func TestMbsync(t *testing.T) {
 
 	sync()
 	if got := c.ok("STATUS Drafts (MESSAGES UNSEEN)"); !slices.Contains(got, "* STATUS Drafts (MESSAGES 1 UNSEEN 1)") {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want one unseen message in Drafts", got)
 	}
 	if got := c.ok("STATUS INBOX (MESSAGES)"); !slices.Contains(got, "* STATUS INBOX (MESSAGES 28)") {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want 28 messages in INBOX", got)
 	}
 
 	flagged := 0

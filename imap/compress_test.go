@@ -41,7 +41,7 @@ func TestCompressedSession(t *testing.T) {
 	}
 
 	if got := command("SELECT INBOX"); !strings.HasPrefix(got[len(got)-1], "x OK") {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want OK", got)
 	}
 
 	for range 3 {
@@ -51,15 +51,15 @@ func TestCompressedSession(t *testing.T) {
 	}
 
 	if got := command("COMPRESS DEFLATE"); !strings.HasPrefix(got[0], "x NO [COMPRESSIONACTIVE]") {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want NO [COMPRESSIONACTIVE]", got)
 	}
 	if got := command("UNAUTHENTICATE"); !strings.HasPrefix(got[0], "x OK [CAPABILITY") {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want OK with capabilities", got)
 	}
 	if got := command("SELECT INBOX"); !strings.HasPrefix(got[0], "x BAD") {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want BAD", got)
 	}
 	if got := command("LOGIN " + ann + " " + password); !strings.HasPrefix(got[0], "x OK") {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want OK", got)
 	}
 }

@@ -44,8 +44,7 @@ func TestBadCommandEnablesNothing(t *testing.T) {
 	}
 }
 
-// TestHighestModSeqIsKnown: a client is never said to be at a change that it was not told: the
-// EXPUNGE that a FETCH may not announce.
+// HIGHESTMODSEQ never covers an expunge that FETCH had to hold back.
 func TestHighestModSeqIsKnown(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(3)
@@ -63,14 +62,14 @@ func TestHighestModSeqIsKnown(t *testing.T) {
 	}
 }
 
-// TestClosed: whoever selects another mailbox hears where the one before ends, also without an
-// extension, and when there is no other (RFC 7162 section 3.2.11).
+// SELECT reports the previous mailbox as CLOSED, even without an extension or if the new mailbox
+// does not exist (RFC 7162 section 3.2.11).
 func TestClosed(t *testing.T) {
 	c := newFixture(t, nil).login()
 	c.ok("SELECT INBOX")
 	for _, command := range []string{"SELECT Sent", "EXAMINE INBOX", "SELECT nonesuch"} {
 		if got, _ := c.do(command); len(got) == 0 || !strings.HasPrefix(got[0], "* OK [CLOSED] ") {
-			t.Errorf("%s: %q", command, got)
+			t.Errorf("%s: %q, want OK [CLOSED] first", command, got)
 		}
 	}
 

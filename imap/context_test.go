@@ -61,8 +61,7 @@ func follow(t *testing.T, results []int, what, changes string) []int {
 	return results
 }
 
-// TestSortContexts: whoever follows the changes of sorted results has what a new SORT gives,
-// whatever happened.
+// A client that applies the updates of a sort context has the result of a new SORT.
 func TestSortContexts(t *testing.T) {
 	f := newFixture(t, nil)
 	c, other := f.login(), f.login()
@@ -114,8 +113,7 @@ func TestSortContexts(t *testing.T) {
 	}
 }
 
-// TestContextsAreBounded: what is not kept up to date is searched all the same, and the client
-// hears of it.
+// A search beyond the limit of contexts is answered, and the client learns that it gets no updates.
 func TestContextsAreBounded(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(1)

@@ -76,7 +76,7 @@ func TestNothingIsZero(t *testing.T) {
 		status := c.ok("STATUS box (UIDVALIDITY UIDNEXT HIGHESTMODSEQ)")[0]
 		m := regexp.MustCompile(`\(UIDVALIDITY (\d+) UIDNEXT (\d+) HIGHESTMODSEQ (\d+)\)`).FindStringSubmatch(status)
 		if m == nil || slices.Contains(m, "0") {
-			t.Fatal(status)
+			t.Fatalf("got %v, want no zero", status)
 		}
 
 		if validity, _ := strconv.Atoi(m[1]); validity <= last {

@@ -103,10 +103,10 @@ func TestStorageFailures(t *testing.T) {
 
 	failing.kind.Store(0)
 	if got := c.ok("FETCH 1:* FLAGS"); len(got) != 1 || got[0] != "* 1 FETCH (FLAGS (\\Recent))" {
-		t.Errorf("left behind: %q", got)
+		t.Errorf("left behind: %q, want one unchanged message", got)
 	}
 	if got := c.ok("STATUS Sent (MESSAGES)"); got[0] != "* STATUS Sent (MESSAGES 0)" {
-		t.Errorf("left behind: %q", got)
+		t.Errorf("left behind: %q, want no messages", got)
 	}
 
 	c.no("STATUS x (MESSAGES)", "NO [NONEXISTENT] …")
@@ -121,12 +121,12 @@ func TestReadWithoutQuorum(t *testing.T) {
 
 	got := strings.Join(c.ok("FETCH 1 BODY[TEXT]"), "\n")
 	if !strings.Contains(got, "This is text 0.") || strings.Contains(got, "Seen") {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want the text without \\Seen", got)
 	}
 
 	failing.kind.Store(0)
 	if got := c.ok("FETCH 1 FLAGS"); got[0] != "* 1 FETCH (FLAGS (\\Recent))" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want only \\Recent", got)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestHalfAMessageIsNoMessage(t *testing.T) {
 	await.True(t, "the session ends", func() bool { return f.srv.Sessions() == 0 })
 
 	if got := f.login().ok("STATUS INBOX (MESSAGES)"); got[0] != "* STATUS INBOX (MESSAGES 0)" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want no messages", got)
 	}
 }
 
@@ -202,7 +202,7 @@ func TestLargeAppendByteForByte(t *testing.T) {
 	c.expect(")", "c OK FETCH completed")
 }
 
-// TestSelectOnANodeThatIsBehind: what may be old is marked, and served all the same.
+// SELECT on a lagging node succeeds, with a warning that mail may be out of date.
 func TestSelectOnANodeThatIsBehind(t *testing.T) {
 	var behind atomic.Bool
 	f := newFixture(t, func(c *Config) {

@@ -114,7 +114,7 @@ func FuzzCommand(f *testing.F) {
 			t.Fatalf("one command was answered %d times", n)
 		}
 		if !bytes.Contains(conn.out.Bytes(), []byte("\r\nS OK [READ-WRITE]")) {
-			t.Fatalf("%q", conn.out.Bytes())
+			t.Fatalf("got %q, want a successful SELECT", conn.out.Bytes())
 		}
 	})
 }

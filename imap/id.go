@@ -26,13 +26,12 @@ func (s *session) id(c *command.Call) error {
 
 	s.Program = strings.Join(fields, " ")
 	s.withhold()
-	s.W.Raw(`* ID ("name" "Trivet"`)
 
+	s.W.Raw(`* ID ("name" "Trivet"`)
 	if v := s.server.cfg.Version; v != "" {
 		s.W.Raw(` "version" `)
 		s.W.String(v)
 	}
-
 	s.W.Raw(")\r\n")
 	return nil
 }

@@ -33,14 +33,14 @@ func (s *session) idle(c *command.Call) error {
 
 // meanwhile runs wait on a new goroutine while announce sends updates on this one. Until wait
 // returns, it alone uses the reader, and it uses nothing else.
-func (s *session) meanwhile(announce func(ended <-chan error) (error, error),
+func (s *session) meanwhile(announce func(ended <-chan error) (readErr, err error),
 	wait func() error) error {
 	s.conn.Flush = nil
 	s.conn.Waiting.Store(true)
 	ended := make(chan error, 1)
 	go func() { ended <- wait() }()
 
-	result, err := announce(ended)
+	readErr, err := announce(ended)
 	if err != nil || s.Leaving {
 		s.conn.Abort()
 		<-ended
@@ -51,11 +51,11 @@ func (s *session) meanwhile(announce func(ended <-chan error) (error, error),
 	if err != nil {
 		return err
 	}
-	return result
+	return readErr
 }
 
 // announceIdle tells the client of changes until it ends IDLE or cannot be told any more.
-func (s *session) announceIdle(ended <-chan error) (result, err error) {
+func (s *session) announceIdle(ended <-chan error) (readErr, err error) {
 	if err := s.W.Flush(); err != nil {
 		return nil, err
 	}
@@ -63,18 +63,18 @@ func (s *session) announceIdle(ended <-chan error) (result, err error) {
 	// Pause before the first update. imaplib2, and so offlineimap, drops data that arrives together
 	// with the continuation request.
 	select {
-	case result := <-ended:
-		return result, nil
+	case readErr := <-ended:
+		return readErr, nil
 	case <-time.After(s.server.limits.IdlePause):
 	}
 
 	alive := time.NewTicker(s.server.limits.KeepAlive)
 	defer alive.Stop()
-	return s.announce(ended, alive.C, func() (expunges, any bool) { return true, true })
+	return s.announce(ended, alive.C, func() (expunges, watching bool) { return true, true })
 }
 
 // announceBetween sends NOTIFY updates between commands.
-func (s *session) announceBetween(ended <-chan error) (result, err error) {
+func (s *session) announceBetween(ended <-chan error) (readErr, err error) {
 	return s.announce(ended, nil, s.notifier.WatchesSelected)
 }
 
@@ -82,10 +82,10 @@ func (s *session) announceBetween(ended <-chan error) (result, err error) {
 // whether the selected mailbox is watched and whether its expunges may be sent. The first poll
 // finds earlier changes; later changes wake the watch.
 func (s *session) announce(ended <-chan error, alive <-chan time.Time,
-	watched func() (expunges, any bool)) (result, err error) {
+	watched func() (expunges, watching bool)) (readErr, err error) {
 	for {
 		var changed <-chan struct{}
-		if expunges, any := watched(); any && s.selection.View != nil {
+		if expunges, watching := watched(); watching && s.selection.View != nil {
 			if err := s.selection.Poll(expunges); err != nil {
 				return nil, err
 			}
@@ -97,8 +97,8 @@ func (s *session) announce(ended <-chan error, alive <-chan time.Time,
 		}
 
 		select {
-		case result := <-ended:
-			return result, nil
+		case readErr := <-ended:
+			return readErr, nil
 		case <-changed:
 			s.selection.View.Dirty = true
 		case <-s.notifier.Notified():

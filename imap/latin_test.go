@@ -23,7 +23,7 @@ func TestSearchInLatin1(t *testing.T) {
 			}
 			for _, spelled := range []string{`"` + text + `"`, fmt.Sprintf("{%d+}\r\n%s", len(text), text)} {
 				if got := c.ok("SEARCH " + charset + "SUBJECT " + spelled); got[0] != "* SEARCH 1" {
-					t.Errorf("SEARCH %sSUBJECT %q: %s", charset, spelled, got)
+					t.Errorf("SEARCH %sSUBJECT %q: %s, want message 1", charset, spelled, got)
 				}
 			}
 		}

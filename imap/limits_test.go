@@ -31,7 +31,7 @@ func TestConnectionLimits(t *testing.T) {
 
 			answer, err := io.ReadAll(conn)
 			if err != nil || !strings.HasPrefix(string(answer), "* BYE [UNAVAILABLE] Too many connections") {
-				t.Fatalf("%q %v", answer, err)
+				t.Fatalf("%q %v, want BYE for too many connections", answer, err)
 			}
 
 			first.ok("LOGOUT")
@@ -56,7 +56,7 @@ func TestAuthFailures(t *testing.T) {
 
 	untagged, tagged := c.do("LOGIN " + ann + " wrong")
 	if len(untagged) != 1 || untagged[0] != "* BYE Too many failed logins" || !matches("NO [AUTHENTICATIONFAILED] …", tagged) {
-		t.Errorf("%q %q", untagged, tagged)
+		t.Errorf("%q %q, want BYE and NO [AUTHENTICATIONFAILED]", untagged, tagged)
 	}
 	c.expect("EOF")
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// What is cut is read in several batches, and comes from the highest UID down.
+// A truncated result is read in several batches, from the highest UID down.
 func TestMessageLimitInBatches(t *testing.T) {
 	const limit = 1001 // more than two batches
 	f := newFixture(t, func(c *Config) { c.Limits.Messages = limit })
@@ -47,7 +47,7 @@ func TestNoMessageLimit(t *testing.T) {
 
 	c := f.login()
 	if got := c.ok("CAPABILITY"); strings.Contains(got[0], "MESSAGELIMIT") {
-		t.Error(got)
+		t.Errorf("got %v, want no MESSAGELIMIT", got)
 	}
 
 	c.ok("SELECT INBOX")

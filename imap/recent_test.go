@@ -46,14 +46,14 @@ func TestRecentInOneSession(t *testing.T) {
 		t.Errorf("recent are %q, %q and %q", a, b, c)
 	}
 	if got := strings.Join(first.ok("FETCH 1:* FLAGS"), "\n"); strings.Count(got, `\Recent`) != 2 {
-		t.Error(got)
+		t.Errorf("got %v, want two recent messages", got)
 	}
 	if got := first.ok("STATUS INBOX (RECENT)"); got[0] != "* STATUS INBOX (RECENT 0)" {
-		t.Error(got)
+		t.Errorf("got %v, want RECENT 0", got)
 	}
 }
 
-// TestRecentReadOnly: who only looks takes nothing from whoever comes after.
+// A read-only session leaves \Recent for the next session.
 func TestRecentReadOnly(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(1)

@@ -18,7 +18,7 @@ func TestNoNULInLiterals(t *testing.T) {
 		"BODY[HEADER.FIELDS (Subject)]", "BODY[]<0.12>", "ENVELOPE", "PREVIEW",
 	} {
 		if got := strings.Join(c.ok("FETCH 1 "+item), "\r\n"); strings.Contains(got, "\x00") {
-			t.Errorf("%s: %q", item, got)
+			t.Errorf("%s: %q, want no NUL", item, got)
 		}
 	}
 
@@ -33,7 +33,7 @@ func TestNoNULInLiterals(t *testing.T) {
 	}
 }
 
-// TestMultipartWithoutBoundary: whoever wrote the wrong boundary, or none, is still read.
+// A multipart with a wrong or missing boundary is still readable.
 func TestMultipartWithoutBoundary(t *testing.T) {
 	f := newFixture(t, nil)
 	c := f.login()

@@ -18,6 +18,7 @@ import (
 var ErrServerClosed = errors.New("imap: server closed")
 
 // Server serves any number of listeners. Create it with NewServer.
+// Its methods may be called from any goroutine.
 type Server struct {
 	cfg    Config
 	limits Limits

@@ -31,6 +31,8 @@ const (
 )
 
 // session is one connection: its stream, its login, and the parts that answer its commands.
+// It has no lock: only the connection's goroutine uses it, except that announceWhile lends the
+// reader to a second one.
 type session struct {
 	command.Client // state shared with the command packages
 
@@ -100,11 +102,13 @@ func (s *session) run() {
 			s.Bye("SERVERBUG", "Internal error")
 		}
 	}()
+
 	greeting := "OK"
 	if s.Who.AccountID != 0 {
 		greeting = "PREAUTH"
 		s.enter(s.Who)
 	}
+
 	s.W.Raw("* " + greeting + " [CAPABILITY ")
 	s.W.Raw(s.capabilities())
 	s.W.Raw("] Trivet ready\r\n")

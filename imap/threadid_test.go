@@ -33,9 +33,9 @@ func TestThreadIDFollowsInReplyTo(t *testing.T) {
 		t.Errorf("INBOX has %v, Sent %s", ids, id)
 	}
 	if got := c.ok("SEARCH THREADID " + id); got[0] != "* SEARCH 1 2 3" {
-		t.Error(got)
+		t.Errorf("got %v, want SEARCH 1 2 3", got)
 	}
 	if got := c.ok("THREAD REFERENCES UTF-8 ALL"); got[0] != "* THREAD (1 2 3)(4)" {
-		t.Error(got)
+		t.Errorf("got %v, want THREAD (1 2 3)(4)", got)
 	}
 }

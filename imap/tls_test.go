@@ -106,7 +106,7 @@ func TestPasswordsNeedTLS(t *testing.T) {
 func TestNoTLSConfigured(t *testing.T) {
 	c := farFixture(t, nil).dial()
 	if caps := c.capabilities(); slices.Contains(caps, "STARTTLS") || !slices.Contains(caps, "LOGINDISABLED") {
-		t.Errorf("%v", caps)
+		t.Errorf("got %v, want LOGINDISABLED and no STARTTLS", caps)
 	}
 	c.no("STARTTLS", "BAD …")
 }
@@ -158,7 +158,7 @@ func TestGarbageInsteadOfTLS(t *testing.T) {
 
 	for line := ""; line != "EOF"; {
 		if line = c.line(); strings.Contains(line, " OK ") {
-			t.Fatalf("answered %q", line)
+			t.Fatalf("answered %q, want no OK", line)
 		}
 	}
 }

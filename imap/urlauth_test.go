@@ -21,7 +21,7 @@ func (c *client) authorise(url string) string {
 	got := c.ok(`GENURLAUTH "` + url + `" INTERNAL`)
 	authorised, ok := strings.CutPrefix(got[0], `* GENURLAUTH "`)
 	if !ok || !strings.HasPrefix(authorised, url+":internal:01") {
-		c.t.Fatalf("GENURLAUTH %s: %q", url, got)
+		c.t.Fatalf("GENURLAUTH %s: %q, want the URL with a token", url, got)
 	}
 	return strings.TrimSuffix(authorised, `"`)
 }
@@ -43,7 +43,7 @@ func (c *client) fetchURL(url string) string {
 
 const annsURL = "imap://ann%40example.org@mail.example.org/"
 
-// TestURLAuth: a URL gives those whom it names what it names, and nobody anything else (RFC 4467).
+// An authorised URL gives only its own content, and only to the users that it names (RFC 4467).
 func TestURLAuth(t *testing.T) {
 	now := time.Date(2026, 12, 24, 18, 0, 0, 0, time.UTC)
 	f := newFixture(t, func(c *Config) { c.Clock = func() time.Time { return now } })
@@ -148,7 +148,7 @@ func TestURLsEnd(t *testing.T) {
 	ann.ok("RESETKEY")
 	there("after RESETKEY", false, false)
 	if got := strings.Join(ann.ok("SELECT INBOX"), "\n"); strings.Contains(got, "URLMECH") {
-		t.Error(got)
+		t.Errorf("got %v, want no URLMECH", got)
 	}
 
 	// What bob may read, his URLs give, as long as he may.
@@ -169,7 +169,7 @@ func TestURLsEnd(t *testing.T) {
 	there("of a disabled account", false, false)
 }
 
-// TestURLsForSubmission: what is for a submission server it alone reads, once it is one.
+// Only an account that is a submission server can fetch a URL for submission.
 func TestURLsForSubmission(t *testing.T) {
 	f := newFixture(t, nil)
 	f.fill(1)

@@ -24,7 +24,7 @@ func TestWithheldCapabilities(t *testing.T) {
 		t.Error("of ann the wrong ones are withheld")
 	}
 	if got := c.ok("ENABLE QRESYNC CONDSTORE"); got[0] != "* ENABLED CONDSTORE" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want only CONDSTORE enabled", got)
 	}
 	if !offers(c, "LITERAL+") || offers(c, "LITERAL-") {
 		t.Error("LITERAL- is offered beside LITERAL+")
@@ -60,7 +60,7 @@ func TestWithheldCapabilities(t *testing.T) {
 		t.Error("UIDONLY is offered to a client from which it is withheld")
 	}
 	if got := e.ok("ENABLE UIDONLY"); len(got) != 1 || got[0] != "* ENABLED" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want nothing enabled", got)
 	}
 
 	e.ok("SELECT INBOX")

@@ -20,6 +20,7 @@ const (
 
 // addressBook holds the addresses of nodes that were found somewhere other than at their configured
 // address. When a majority has moved, there is no leader to update the configuration.
+// It is safe for concurrent use. mu protects both maps.
 type addressBook struct {
 	mu    sync.Mutex
 	found map[string]addressOverride // by node

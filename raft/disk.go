@@ -26,6 +26,7 @@ const (
 )
 
 // reserve watches the free space of the disk under the log.
+// It is safe for concurrent use. mu protects the cached result of statfs.
 type reserve struct {
 	dir     string
 	minimum uint64

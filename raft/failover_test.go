@@ -253,7 +253,7 @@ func TestAReplicaIsNeverPromoted(t *testing.T) {
 
 	members, err := replica.Members(t.Context())
 	if err != nil || len(members) < 2 || members[1].Role != RoleLearner || !members[1].Replica {
-		t.Fatalf("%+v, %v", members, err)
+		t.Fatalf("got %+v, %v, want the second member to be a learner and a replica", members, err)
 	}
 }
 
@@ -306,7 +306,7 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 	mustPropose(t, again.Node, "from the new place")
 }
 
-// TestTheRestMoves: the one node that has not moved is the only one that can lead. It hears from the others where they are.
+// Only the node that kept its address can be elected. The others announce their new addresses to it.
 func TestTheRestMoves(t *testing.T) {
 	need.FullRun(t)
 	c := three(t, nil)
@@ -343,7 +343,7 @@ func TestTheRestMoves(t *testing.T) {
 	}
 
 	if got := c.same(); !slices.Equal(got, []string{"before", "ahead"}) {
-		t.Fatalf("they hold %q", got)
+		t.Fatalf("they hold %q, want [before ahead]", got)
 	}
 }
 
@@ -392,11 +392,11 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	})
 
 	if got := n.ledger.data(); !slices.Equal(got, []string{"before", "after"}) || !n.isLeader() {
-		t.Fatalf("%q, leads %t", got, n.isLeader())
+		t.Fatalf("%q, leads %t, want [before after] on a leader", got, n.isLeader())
 	}
 }
 
-// TestRecoverThatCameToNothing: the others were written down, and the log was not changed.
+// Recover has listed the other nodes as expelled, but has failed before it changed the log.
 func TestRecoverThatCameToNothing(t *testing.T) {
 	need.FullRun(t)
 	c := three(t, nil)
@@ -453,7 +453,7 @@ func TestThePortRefusesStrangers(t *testing.T) {
 	} {
 		var timeout net.Error
 		if _, err := connect(config, protocolRaft); err == nil || errors.As(err, &timeout) && timeout.Timeout() {
-			t.Errorf("%s: let in: %v", name, err)
+			t.Errorf("%s: let in: %v, want a refusal", name, err)
 		}
 	}
 
@@ -579,7 +579,7 @@ func TestALoneNodeGetsAListenerAndIsJoined(t *testing.T) {
 	mustPropose(t, c.nodes["n2"].Node, "together")
 
 	if got := c.same(); !slices.Equal(got, []string{"alone", "together"}) {
-		t.Fatalf("%q", got)
+		t.Fatalf("got %q, want [alone together]", got)
 	}
 }
 
@@ -657,7 +657,7 @@ func TestACutTransferLeavesTheOldState(t *testing.T) {
 
 	_, _ = sink.Write(whole)
 	if err := sink.Close(); err == nil || to.last().Index != 0 {
-		t.Fatalf("%v, marker %+v", err, to.last())
+		t.Fatalf("%v, marker %+v, want an error and no marker", err, to.last())
 	}
 
 	to.failpoint = func(string) error { return nil }

@@ -16,6 +16,7 @@ const (
 )
 
 // faults holds the current faults of this node, by component.
+// It is safe for concurrent use. mu protects current and stuck.
 type faults struct {
 	logger *slog.Logger
 

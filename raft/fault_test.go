@@ -37,7 +37,7 @@ func TestApplyErrorIsAFaultAndNeverAnAnswer(t *testing.T) {
 		t.Fatalf("ready with a fault: %v, want %v", err, ErrUnavailable)
 	}
 	if !errors.Is(n.Fault(), broken) || !errors.Is(n.Status().Fault, broken) {
-		t.Fatalf("fault: %v", n.Fault())
+		t.Fatalf("fault: %v, want the error of Apply, also in Status", n.Fault())
 	}
 
 	sm.setFail(nil)
@@ -59,7 +59,7 @@ func TestFailedAppendIsAnswered(t *testing.T) {
 
 		_, err := n.Propose(testContext(t), []byte("refused"))
 		if errors.Is(err, ErrUnknown) || !errors.Is(err, cause) || errors.Is(err, ErrDiskFull) != (cause == syscall.ENOSPC) {
-			t.Fatalf("%v gave %v", cause, err)
+			t.Fatalf("%v gave %v, want a definite refusal with that cause", cause, err)
 		}
 
 		await.Success(t, "accepting", func() error {
@@ -68,7 +68,7 @@ func TestFailedAppendIsAnswered(t *testing.T) {
 		})
 
 		if got := sm.data(); !slices.Equal(got, []string{"accepted"}) {
-			t.Fatalf("applied %q", got)
+			t.Fatalf("applied %q, want [accepted]", got)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestCloseDoesNotWaitForAFaultToPass(t *testing.T) {
 	mustClose(t, n)
 
 	if took := time.Since(began); took >= drainTimeout {
-		t.Fatalf("took %v", took)
+		t.Fatalf("took %v, want less than drainTimeout", took)
 	}
 	if applied := sm.Applied(); applied != 0 {
 		t.Fatalf("applied %d while faulted, want 0", applied)
@@ -185,7 +185,7 @@ func errorsAtSite(t *testing.T, site string, cause error) {
 	}
 }
 
-// fail makes the next append fail, so that a lone leader steps down and stands for election again.
+// failOnce makes the next append fail, so that a lone leader steps down and stands for election again.
 func (s *logStore) failOnce(cause error) {
 	s.appendMu.Lock()
 	defer s.appendMu.Unlock()
@@ -274,13 +274,13 @@ func TestStartWithAFault(t *testing.T) {
 			})
 
 			if err := n.Ready(); !errors.Is(err, ErrUnavailable) || !errors.Is(err, ErrDiskFull) {
-				t.Fatalf("ready: %v", err)
+				t.Fatalf("ready: %v, want ErrUnavailable and ErrDiskFull", err)
 			}
 
 			fail.armed.Store(false)
 			waitReady(t, n)
 			if got := sm.data(); !slices.Equal(got, []string{"kept"}) {
-				t.Fatalf("applied %q", got)
+				t.Fatalf("applied %q, want [kept]", got)
 			}
 		})
 	}

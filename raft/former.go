@@ -7,6 +7,7 @@ import (
 
 // former tracks past members. A removed node still has a valid certificate and old data, so its
 // requests are refused and its connections closed.
+// It is safe for concurrent use. mu protects both maps.
 type former struct {
 	changed chan struct{} // signalled when the membership may have changed
 

@@ -13,8 +13,7 @@ import (
 	"trivet/internal/testkit/need"
 )
 
-// TestARemovedNodeGetsNothing removes a node whose certificate stays good: what it has open is cut, and it is let in to
-// nothing, not to ask for its place back either.
+// A removed node with a valid certificate is disconnected and refused, also when it asks to rejoin.
 func TestARemovedNodeGetsNothing(t *testing.T) {
 	need.FullRun(t)
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, PeerID(r)) })
@@ -59,7 +58,7 @@ func TestARemovedNodeGetsNothing(t *testing.T) {
 	mustPropose(t, c.leader().Node, "without it")
 }
 
-// TestABarredNodeGetsNothing is the same after the others have restarted: they have not seen it as a member.
+// Config.Barred refuses a former member that the running processes never saw as a member.
 func TestABarredNodeGetsNothing(t *testing.T) {
 	c := newCluster(t, func(cfg *Config) { cfg.Barred = func(id string) bool { return id == "n2" } })
 	first := c.first("n1")
@@ -77,7 +76,7 @@ func TestABarredNodeGetsNothing(t *testing.T) {
 	}
 }
 
-// TestAnAnswerBeforeTheCut: a node that has itself removed hears of it, also if it is cut off as soon as its request is done.
+// A node that asks for its own removal gets the response before it is disconnected.
 func TestAnAnswerBeforeTheCut(t *testing.T) {
 	n := newCluster(t, nil).first("n1")
 	for _, want := range []error{nil, ErrNotMember} {

@@ -46,6 +46,7 @@ func (n *Node) callLeader(ctx context.Context, leader string, tenure context.Con
 	if err != nil && context.Cause(ctx) == errLeaderLost {
 		err = errors.Join(errLeaderLost, err)
 	}
+
 	announced, _ := hex.DecodeString(header.Get(headerCommitted))
 	if position, _, ok := decodePosition(announced); ok {
 		n.learn(ctx, leader, position)

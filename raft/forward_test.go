@@ -31,7 +31,7 @@ func TestFollowerLearnsWhatItAskedFor(t *testing.T) {
 	for _, f := range c.followers() {
 		answer, asked, err := f.AskLeader(testContext(t), "/write", nil, 8)
 		if !asked || err != nil {
-			t.Fatal(asked, err)
+			t.Fatalf("got %v, %v, want a request without an error", asked, err)
 		}
 		if err := f.WaitApplied(testContext(t), binary.BigEndian.Uint64(answer)); err != nil {
 			t.Fatal(err)
@@ -49,7 +49,7 @@ func TestCommitIndexIsPaced(t *testing.T) {
 		}
 
 		if !slices.Equal(told, []uint64{0, 1, 1, 3, 3, 5}) {
-			t.Errorf("told %v", told)
+			t.Errorf("told %v, want [0 1 1 3 3 5]", told)
 		}
 	})
 }

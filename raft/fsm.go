@@ -264,6 +264,7 @@ func (d *durableState) Persist(sink hraft.SnapshotSink) error {
 func (d *durableState) Release() {}
 
 // progress wakes goroutines that wait for a change. It allocates nothing while none waits.
+// It is safe for concurrent use. mu protects changed.
 type progress struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody waits

@@ -13,8 +13,8 @@ import (
 	"trivet/test/powercut"
 )
 
-// TestWhatIsReadIsDurable has a process end right after an fsync of the log's files has failed. The next one reads what was
-// never written, because Linux still has it in memory. What it found it stands by: a power cut takes none of it.
+// A process exits after a failed fsync, and the next reads the unwritten data from the page cache.
+// Whatever it reads must survive a power cut.
 func TestWhatIsReadIsDurable(t *testing.T) {
 	entry := entriesOf(11, 11, 1, 100)
 	term := []byte{7, 0, 0, 0, 0, 0, 0, 0}

@@ -21,6 +21,7 @@ type proposal struct {
 // groups implements group commit: it collects proposals while the previous group is stored and
 // applied. The library collects only during its fsync, but a transaction of the state costs about
 // the same whatever its size. A lone proposal does not wait.
+// It is safe for concurrent use. mu protects waiting and last.
 type groups struct {
 	node *Node
 
@@ -35,6 +36,7 @@ func newGroups(n *Node) *groups {
 	return g
 }
 
+// add queues a proposal. The first of a group starts the goroutine that commits the group.
 func (g *groups) add(p proposal) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

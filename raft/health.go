@@ -17,6 +17,7 @@ var errStalled = errors.New("a majority does not store entries, so this node giv
 
 // health tracks whether writes through this node get committed. Knowing a leader does not prove it:
 // heartbeats have their own connections, and touch no disk.
+// Only the goroutine of run uses commit. Any goroutine may use the other fields.
 type health struct {
 	node      *Node
 	confirmed moment        // when commits were last known to work

@@ -139,6 +139,7 @@ func (s *markers) pin() {
 	s.sending++
 }
 
+// sent reverses pin. The log is kept for keepLog more.
 func (s *markers) sent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,6 +156,7 @@ func (s *markers) needed() (index uint64, ok bool) {
 
 // incoming is a snapshot being received. The state machine reads it as it arrives, so it is not
 // stored twice.
+// The library's main goroutine writes to it. mu protects busy and since, which watch reads.
 type incoming struct {
 	store  *markers
 	to     *io.PipeWriter

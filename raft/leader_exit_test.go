@@ -26,8 +26,7 @@ func patientThree(t *testing.T) *testCluster {
 	return c
 }
 
-// TestAnEndedLeaderIsSucceededAtOnce ends the leader's process, as far as a test can: nobody waits for a time-out, of which
-// there was none if the first election was won.
+// When the leader's process exits, the followers do not wait for the election timeout.
 func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
 	need.FullRun(t)
 	c := patientThree(t)
@@ -49,7 +48,7 @@ func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
 	c.same()
 }
 
-// TestASilentLeaderIsLeftToTheTimeouts is told of lost connections to a leader that is there.
+// Losing a connection to a running leader starts no early election.
 func TestASilentLeaderIsLeftToTheTimeouts(t *testing.T) {
 	need.FullRun(t)
 	c := patientThree(t)

@@ -10,6 +10,7 @@ import (
 
 // leadership tracks the leader as this node knows it, so that requests to a leader end when it is
 // replaced.
+// It is safe for concurrent use. mu protects id, tenure and end.
 type leadership struct {
 	mu      sync.Mutex
 	id      string

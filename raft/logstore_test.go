@@ -450,7 +450,7 @@ func TestFailedAppendLeavesNothing(t *testing.T) {
 	err := log.StoreLogs(entriesOf(11, 20, 1, 100))
 	var failed *appendError
 	if !errors.As(err, &failed) || failed.kept {
-		t.Fatalf("late failure: %v", err)
+		t.Fatalf("late failure: %v, want an appendError that kept nothing", err)
 	}
 
 	fail.armed.Store(false)

@@ -45,6 +45,8 @@ func (m marker) sum() uint32 {
 }
 
 // markers is the Raft library's SnapshotStore: one small file.
+// The library's goroutines and the node's share it. mu protects the fields below it, except floor,
+// floorTerm and replayAll, which are set before the library starts. Lock order: replacing before mu.
 type markers struct {
 	path      string
 	failpoint func(string) error

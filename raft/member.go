@@ -14,6 +14,7 @@ import (
 )
 
 // membership polls the members for their status, and changes the configuration and the leader.
+// It is safe for concurrent use: expelled is fixed at start-up, and the other fields guard themselves.
 type membership struct {
 	node     *Node
 	reports  reports

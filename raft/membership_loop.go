@@ -11,6 +11,7 @@ import (
 
 // membershipLoop maintains the cluster in the background: it promotes learners, steps down on a
 // fault, and finds members whose address has changed.
+// Only the goroutine of run uses the two times.
 type membershipLoop struct {
 	node      *Node
 	healthyAt time.Time // when the node last had no fault

@@ -13,6 +13,7 @@ const meshInterval = 2 * time.Second
 
 // mesh tests whether this node can connect and authenticate to each other member, as it must after
 // a failover. Open connections prove nothing: they outlast a certificate and a firewall's rules.
+// It is safe for concurrent use. mu protects links.
 type mesh struct {
 	node *Node
 

@@ -90,7 +90,7 @@ func (m *logModel) appendFailed(t *rapid.T) {
 
 	var failed *appendError
 	if !errors.As(err, &failed) || failed.kept {
-		t.Fatalf("failed append: %v", err)
+		t.Fatalf("failed append: %v, want an appendError that kept nothing", err)
 	}
 	m.term++ // whoever leads next writes other entries in the same places
 }

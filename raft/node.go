@@ -60,7 +60,7 @@ type Node struct {
 	settledTerm atomic.Uint64
 	leaderCalls atomic.Uint64
 
-	inflightMu sync.Mutex
+	inflightMu sync.Mutex    // protects inflight and closing
 	inflight   int           // futures the library has yet to answer
 	idle       chan struct{} // closed when closing and inflight is 0
 	closing    bool
@@ -71,6 +71,7 @@ type Node struct {
 func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n := &Node{cfg: cfg, lock: lock, faults: newFaults(cfg.Logger),
 		room: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
+
 	n.leader = newLeadership()
 	n.members = newMembership(n)
 	n.states = newStateTransfer(n, sm)
@@ -81,6 +82,7 @@ func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n.health = &health{node: n}
 	n.mesh = &mesh{node: n, links: map[string]meshLink{}}
 	n.peers.own = n.peers.ownHandlers()
+
 	n.stop, n.cancel = context.WithCancel(context.Background())
 	n.applier = &applier{machine: sm, failpoint: cfg.Failpoint, faults: n.faults, stop: n.stop, configured: n.members.former.changed}
 	n.applier.applied.Store(sm.Applied())
@@ -174,7 +176,8 @@ func (n *Node) Ready() error {
 	return nil
 }
 
-// isMember reports whether this node is in its latest configuration, which the library copies for that.
+// isMember reports whether this node is in its latest configuration. Each call copies that
+// configuration.
 func (n *Node) isMember() bool {
 	_, known := n.member(n.cfg.NodeID)
 	return known

@@ -211,7 +211,7 @@ func mustPropose(t testing.TB, n *Node, data string) (r Result) {
 	await.Success(t, "a leader", func() (err error) {
 		r, err = n.Propose(ctx, []byte(data))
 		if err != nil && !errors.Is(err, ErrNotLeader) && !errors.Is(err, ErrNoQuorum) {
-			t.Fatalf("propose: %v", err)
+			t.Fatalf("propose: %v, want nil, ErrNotLeader or ErrNoQuorum", err)
 		}
 		return err
 	})

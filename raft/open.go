@@ -267,6 +267,7 @@ func (n *Node) startMember() error {
 	n.rpc = newRPC(n.port, http.HandlerFunc(n.peers.serveHTTP), n.addressOf)
 	n.started(r)
 	n.background.Go(n.rpc.serve)
+
 	loop := &membershipLoop{node: n}
 	n.background.Go(loop.run)
 	n.background.Go(n.failover.run)
@@ -308,6 +309,7 @@ func (n *Node) shutdown() error {
 	return err
 }
 
+// onlyVoter reports whether this node is a voter and no other node is.
 func (n *Node) onlyVoter() bool {
 	votes := false
 	for _, s := range n.servers() {

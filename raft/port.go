@@ -37,6 +37,8 @@ var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 4 * time.Second, Interva
 // port is the node's cluster port. It accepts connections, performs the handshake, and passes each
 // to the Raft library or the RPC server. It also dials other nodes. It implements the library's
 // StreamLayer.
+// It is safe for concurrent use. mu protects the counters, conns, and the fields of each
+// trackedConn that its handshake and admission set.
 type port struct {
 	cfg    Config
 	stop   context.Context

@@ -116,6 +116,7 @@ func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer fun
 	}
 }
 
+// begin counts an operation that Close must wait for. It returns false if the node is closing.
 func (n *Node) begin() bool {
 	n.inflightMu.Lock()
 	defer n.inflightMu.Unlock()

@@ -44,13 +44,13 @@ func TestCancelledProposalIsUnknownAndMayStillBeApplied(t *testing.T) {
 
 	_, err := n.Propose(ctx, []byte("late"))
 	if !errors.Is(err, ErrUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Fatalf("error %v", err)
+		t.Fatalf("error %v, want ErrUnknown and DeadlineExceeded", err)
 	}
 
 	close(sm.gate)
 	mustPropose(t, n, "next")
 	if got := sm.data(); !slices.Equal(got, []string{"late", "next"}) {
-		t.Fatalf("applied %q", got)
+		t.Fatalf("applied %q, want [late next]", got)
 	}
 }
 
@@ -124,7 +124,7 @@ func TestConcurrentProposalsShareTheirFsync(t *testing.T) {
 		t.Fatalf("%d proposals took %d appends", callers*each, got)
 	}
 	if got := len(sm.data()); got != callers*each {
-		t.Fatalf("%d applied", got)
+		t.Fatalf("%d applied, want every proposal", got)
 	}
 }
 
@@ -238,7 +238,7 @@ func TestReadIndexCoversWhatWasAcknowledged(t *testing.T) {
 
 	s := n.Status()
 	if s.Role != "leader" || s.Leader != "n1" || s.ID != "n1" || s.Commit < s.Applied || s.Applied != next || s.Fault != nil || s.FreeBytes == 0 {
-		t.Fatalf("status %+v", s)
+		t.Fatalf("status %+v, want n1 as a healthy leader that has applied everything", s)
 	}
 }
 
@@ -314,7 +314,7 @@ func TestStateTravelsAsASnapshot(t *testing.T) {
 
 	size, err := body.(*outgoing).begin()
 	if err != nil || opened.Index != meta[0].Index {
-		t.Fatalf("%+v, %v", opened, err)
+		t.Fatalf("got %+v, %v, want the listed snapshot", opened, err)
 	}
 	if n, err := io.Copy(sink, body); err != nil || n != size {
 		t.Fatalf("%d of %d bytes: %v", n, size, err)
@@ -354,6 +354,6 @@ func TestLibraryMessagesKeepOnlyTheirWarnings(t *testing.T) {
 		t.Errorf("details at debug:\n%s", got)
 	}
 	if l.IsDebug() || !l.IsInfo() || l.GetLevel() != hclog.Info {
-		t.Errorf("level %v", l.GetLevel())
+		t.Errorf("level %v, want info", l.GetLevel())
 	}
 }

@@ -119,7 +119,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 	}
 }
 
-// TestNoStateFromWhoIsBehind offers a node an older state than the one it has had, and a state of who does not lead.
+// A repair accepts neither a state older than the lost one nor the state of a follower.
 func TestNoStateFromWhoIsBehind(t *testing.T) {
 	need.FullRun(t)
 	c := filled(t, 50)
@@ -151,7 +151,7 @@ func TestNoStateFromWhoIsBehind(t *testing.T) {
 	c.same()
 }
 
-// TestAloneALostStateIsAnError is what it was before there were other nodes.
+// A single node has no other node from which to restore its state.
 func TestAloneALostStateIsAnError(t *testing.T) {
 	c := newCluster(t, small)
 	n := c.first("n1")

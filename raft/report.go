@@ -48,6 +48,7 @@ type receivedReport struct {
 }
 
 // reports holds the latest report of each member.
+// It is safe for concurrent use. mu protects last.
 type reports struct {
 	mu   sync.Mutex
 	last map[string]receivedReport

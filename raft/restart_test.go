@@ -198,7 +198,7 @@ func TestRestartReplaysFromTheState(t *testing.T) {
 	mustClose(t, n)
 	mark := n.log.markers.last()
 	if mark.Index == 0 || mark.State != sm.entries[19].Index {
-		t.Fatalf("marker %+v", mark)
+		t.Fatalf("marker %+v, want the state at the 20th command", mark)
 	}
 
 	states := map[string]*ledger{
@@ -325,7 +325,7 @@ func TestNothingIsTruncatedThatIsNotDurable(t *testing.T) {
 		t.Fatal("snapshot of a state that is not durable")
 	}
 	if s := n.Status(); s.Snapshot != 0 || s.FirstIndex != 1 {
-		t.Fatalf("truncated: %+v", s)
+		t.Fatalf("truncated: %+v, want no snapshot and the whole log", s)
 	}
 }
 
@@ -357,7 +357,7 @@ func TestMarker(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := m.last(); got.Index != 7 || got.Term != 2 || got.State != 6 {
-		t.Fatalf("read back %+v", got)
+		t.Fatalf("read back %+v, want index 7, term 2, state 6", got)
 	}
 
 	raw, err := os.ReadFile(m.path)

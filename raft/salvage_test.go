@@ -65,7 +65,7 @@ func TestSalvageSkipsWhatTheMainFileHas(t *testing.T) {
 	overwrite(t, segment, offsets[5]+40, []byte("####"))
 	got, err := Salvage(Config{Dir: dir}, ledgerAt(t, 2), 5)
 	if err != nil || got != (Salvaged{Through: 10, Skipped: 1, Last: 10}) {
-		t.Errorf("%+v, %v", got, err)
+		t.Errorf("got %+v, %v, want entries through 10, one skipped", got, err)
 	}
 }
 

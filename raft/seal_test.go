@@ -222,7 +222,7 @@ func TestLockedSegmentListIsReported(t *testing.T) {
 		defer closePlain()
 		_, err := Open(cfg, &nothing{})
 		if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), filepath.Join(cfg.Dir, metadb.FileName)) {
-			t.Fatalf("open: %v", err)
+			t.Fatalf("open: %v, want ErrInUse that names the file", err)
 		}
 	})
 }

@@ -22,6 +22,7 @@ import (
 
 // segments gives raft-wal access to its files. It tracks the open files and the size of the newest
 // one.
+// raft-wal also calls it from its rotation goroutine. mu protects the fields below it.
 type segments struct {
 	*segment.Filer
 	dir    string
@@ -134,6 +135,8 @@ func (s *segments) tailSize() (bytes int64, last uint64) {
 func init() { bbolt.DefaultOptions.Timeout = 5 * time.Second }
 
 // segmentList is raft-wal's list of segments and its stable store, a bbolt file. It repairs the list when it is loaded or committed.
+// mu protects state, a copy of the committed list that any goroutine may read. It is locked before
+// segments.mu.
 type segmentList struct {
 	metadb.BoltMetaDB
 	files *segments
@@ -196,10 +199,12 @@ func (l *segmentList) recoverTail(state *types.PersistentState) error {
 	tail.SealTime = time.Now()
 	tail.MaxIndex = tail.BaseIndex + uint64(scan.entries) - 1
 	tail.IndexStart = scan.indexStart
+
 	next.ID = state.NextSegmentID
 	next.BaseIndex = tail.MaxIndex + 1
 	next.MinIndex = tail.MaxIndex + 1
 	next.CreateTime = time.Now()
+
 	state.NextSegmentID++
 	state.Segments = append(state.Segments, next)
 	return l.BoltMetaDB.CommitState(*state)

@@ -20,7 +20,7 @@ const (
 	crowdingInterval = time.Second
 )
 
-// logCrowdsDisk reports whether the log must be cut for that reason.
+// logCrowdsDisk reports whether the log is long and the disk nearly full.
 func (n *Node) logCrowdsDisk() bool {
 	nearlyFull := n.log.reserve.checkFor(time.Now(), crowdingReserves*n.cfg.MinFreeBytes) != nil
 	return nearlyFull && n.log.newest(math.MaxUint64) > 4*crowdedLogBytes

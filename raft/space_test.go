@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// What frees room may use the reserve, but for its last quarter.
+// Proposals that free space may use three quarters of the reserve.
 func TestFreeingUsesTheReserve(t *testing.T) {
 	dir := t.TempDir()
 	free, err := (&reserve{dir: dir}).available(time.Now())

@@ -102,8 +102,7 @@ func (a answered) Response() *hraft.AppendEntriesResponse {
 	return &hraft.AppendEntriesResponse{Success: a.success}
 }
 
-// TestPipelineEndsWithARefusal is what the library does when a follower refuses: it takes no more answers, and is
-// waiting to send meanwhile.
+// After a rejection the library stops consuming responses. Its blocked sender must still return.
 func TestPipelineEndsWithARefusal(t *testing.T) {
 	for _, how := range []string{"refusal", "stop", "close"} {
 		t.Run(how, func(t *testing.T) {

@@ -37,6 +37,7 @@ const (
 // connections and timeouts, so that a dead node is noticed quickly and a busy one is not dropped.
 // transport also limits appends by size, where the library counts only entries, and avoids the
 // library's back-off of up to 10 s for a node that has just returned.
+// It is safe for concurrent use. mu protects lastHeartbeat.
 type transport struct {
 	// bulk sends snapshots, and receives all RPCs.
 	quick, appends, bulk *hraft.NetworkTransport

@@ -41,7 +41,7 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 
 	members, err := first.Members(t.Context())
 	if err != nil || len(members) != 2 || members[0].Level != 2 || members[1].Level != 1 {
-		t.Fatalf("%+v, %v", members, err)
+		t.Fatalf("got %+v, %v, want members of levels 2 and 1", members, err)
 	}
 
 	c.crash(late)
