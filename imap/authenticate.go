@@ -39,7 +39,7 @@ func (s *session) authenticate(c *command.Call) error {
 
 	switch {
 	case err == nil:
-		return s.welcome(c, who)
+		return s.loginSucceeded(c, who)
 	case errors.Is(err, mailconn.ErrCancelled):
 		return command.Bad("Authentication cancelled")
 	}

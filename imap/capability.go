@@ -9,11 +9,11 @@ import (
 	"trivet/imap/internal/command"
 )
 
-// always lists the capabilities advertised in every state.
-var always = []string{"IMAP4rev1", "IMAP4rev2", "LITERAL+", "SASL-IR", "ENABLE", "ID"}
+// baseCapabilities lists the capabilities advertised in every state.
+var baseCapabilities = []string{"IMAP4rev1", "IMAP4rev2", "LITERAL+", "SASL-IR", "ENABLE", "ID"}
 
-// afterLogin lists the capabilities advertised only after login.
-var afterLogin = []string{
+// loginCapabilities lists the capabilities advertised only after login.
+var loginCapabilities = []string{
 	"IDLE", "NAMESPACE", "CHILDREN", "UNSELECT", "UIDPLUS", "MOVE", "CONDSTORE", "QRESYNC", "UIDONLY",
 	"SPECIAL-USE", "CREATE-SPECIAL-USE", "LIST-EXTENDED", "LIST-STATUS",
 	"ESEARCH", "SEARCHRES", "PARTIAL", "WITHIN", "SORT", "SORT=DISPLAY", "ESORT", "THREAD=REFERENCES", "THREAD=ORDEREDSUBJECT",
@@ -37,9 +37,9 @@ func (s *session) capability(c *command.Call) error {
 
 // capabilities returns the capability list for the session's current state.
 func (s *session) capabilities() string {
-	names := slices.Clone(always)
+	names := slices.Clone(baseCapabilities)
 	if s.state != notAuthenticated {
-		names = append(names, afterLogin...)
+		names = append(names, loginCapabilities...)
 		names = append(names, "APPENDLIMIT="+strconv.FormatInt(s.limits.AppendSize, 10))
 		if s.server.limits.Messages > 0 {
 			names = append(names, "MESSAGELIMIT="+strconv.Itoa(s.server.limits.Messages)) // RFC 9738 section 3

@@ -19,11 +19,11 @@ import (
 type verb struct {
 	states state
 	run    handler
-	// quiet forbids EXPUNGE responses during the command, which would change the meaning of its
+	// defersExpunges forbids EXPUNGE responses during the command, which would change the meaning of its
 	// sequence numbers (RFC 9051 section 7.5.1).
-	quiet bool
-	// numbered marks a command that uses sequence numbers.
-	numbered bool
+	defersExpunges bool
+	// usesSequenceNumbers marks a command that uses sequence numbers.
+	usesSequenceNumbers bool
 }
 
 // verbs maps each command name to its handler.
@@ -68,21 +68,21 @@ var verbs = map[string]verb{
 	"GENURLAUTH":     {states: loggedIn, run: byURLs((*urlauth.Resolver).GenURLAuth)},
 	"URLFETCH":       {states: loggedIn, run: byURLs((*urlauth.Resolver).URLFetch)},
 	"RESETKEY":       {states: loggedIn, run: byURLs((*urlauth.Resolver).ResetKey)},
-	"REPLACE":        {states: selected, run: byEditor((*edit.Editor).Replace), numbered: true},
+	"REPLACE":        {states: selected, run: byEditor((*edit.Editor).Replace), usesSequenceNumbers: true},
 	"UID REPLACE":    {states: selected, run: byEditor((*edit.Editor).Replace)},
 	"ESEARCH":        {states: loggedIn, run: bySearcher((*search.Searcher).Multisearch)},
 
 	"CHECK":        {states: selected, run: (*session).noop},
 	"CLOSE":        {states: selected, run: (*session).close},
-	"UNSELECT":     {states: selected, run: (*session).leave},
+	"UNSELECT":     {states: selected, run: (*session).unselect},
 	"EXPUNGE":      {states: selected, run: byEditor((*edit.Editor).Expunge)},
-	"SEARCH":       {states: selected, run: bySearcher((*search.Searcher).Search), quiet: true, numbered: true},
-	"FETCH":        {states: selected, run: byFetcher((*fetch.Fetcher).Fetch), quiet: true, numbered: true},
-	"STORE":        {states: selected, run: byEditor((*edit.Editor).StoreFlags), quiet: true, numbered: true},
-	"COPY":         {states: selected, run: byEditor((*edit.Editor).Copy), numbered: true},
-	"MOVE":         {states: selected, run: byEditor((*edit.Editor).Move), numbered: true},
-	"SORT":         {states: selected, run: bySearcher((*search.Searcher).Sort), quiet: true, numbered: true},
-	"THREAD":       {states: selected, run: bySearcher((*search.Searcher).Thread), quiet: true, numbered: true},
+	"SEARCH":       {states: selected, run: bySearcher((*search.Searcher).Search), defersExpunges: true, usesSequenceNumbers: true},
+	"FETCH":        {states: selected, run: byFetcher((*fetch.Fetcher).Fetch), defersExpunges: true, usesSequenceNumbers: true},
+	"STORE":        {states: selected, run: byEditor((*edit.Editor).StoreFlags), defersExpunges: true, usesSequenceNumbers: true},
+	"COPY":         {states: selected, run: byEditor((*edit.Editor).Copy), usesSequenceNumbers: true},
+	"MOVE":         {states: selected, run: byEditor((*edit.Editor).Move), usesSequenceNumbers: true},
+	"SORT":         {states: selected, run: bySearcher((*search.Searcher).Sort), defersExpunges: true, usesSequenceNumbers: true},
+	"THREAD":       {states: selected, run: bySearcher((*search.Searcher).Thread), defersExpunges: true, usesSequenceNumbers: true},
 	"UID SORT":     {states: selected, run: bySearcher((*search.Searcher).Sort)},
 	"UID THREAD":   {states: selected, run: bySearcher((*search.Searcher).Thread)},
 	"CANCELUPDATE": {states: selected, run: bySearcher((*search.Searcher).CancelUpdate)},
@@ -145,7 +145,7 @@ func (s *session) perform(c *command.Call) error {
 		// RFC 7162 section 3.1
 		s.Untagged("OK", selection.HighestModSeq(selected.Known), "CONDSTORE enabled")
 	}
-	return s.pollAfter(err, !v.quiet)
+	return s.pollAfter(err, !v.defersExpunges)
 }
 
 // pollAfter sends the updates that precede a tagged response. It returns the command's error, or else its own.
@@ -177,7 +177,7 @@ func (s *session) lookup(c *command.Call) (verb, error) {
 	switch {
 	case !ok:
 		return verb{}, command.Bad("Unknown command")
-	case v.numbered && s.ByUID():
+	case v.usesSequenceNumbers && s.ByUID():
 		return verb{}, command.UIDRequired()
 	case v.states&s.state != 0:
 		return v, nil
@@ -204,7 +204,7 @@ func (s *session) tagged(c *command.Call, err error) {
 	s.W.Raw(tag)
 	s.W.SP()
 	if err == nil {
-		s.bad = 0
+		s.badCommands = 0
 		if c.Text == "" {
 			c.Text = c.Name + " completed"
 		}
@@ -227,10 +227,10 @@ func (s *session) countBad(st *command.Status) {
 		return
 	}
 
-	s.bad++
-	if most := s.server.limits.BadCommands; most > 0 && s.bad >= most {
+	s.badCommands++
+	if most := s.server.limits.BadCommands; most > 0 && s.badCommands >= most {
 		s.conn.Linger = true
-		s.Bye("", fmt.Sprintf("%d bad commands in a row", s.bad))
+		s.Bye("", fmt.Sprintf("%d bad commands in a row", s.badCommands))
 	}
 }
 

@@ -17,37 +17,39 @@ import (
 	"trivet/storage/storagetest"
 )
 
-// anyone lets everybody in as ann, at no cost.
-type anyone struct {
+// acceptAllAuth lets everybody in as ann, at no cost.
+type acceptAllAuth struct {
 	*auth.Authenticator
 	account int64
 }
 
-func (a anyone) Password(context.Context, auth.Channel, string, string) (auth.Identity, error) {
+func (a acceptAllAuth) Password(context.Context, auth.Channel, string, string) (auth.Identity, error) {
 	return auth.Identity{AccountID: a.account, Address: ann}, nil
 }
 
-// scripted is a connection whose client has said all it will ever say.
-type scripted struct {
+// scriptedConn is a connection whose client has said all it will ever say.
+type scriptedConn struct {
 	io.Reader
 	out bytes.Buffer
 }
 
 const mostOutput = 8 << 20
 
-func (c *scripted) Write(p []byte) (int, error) {
+func (c *scriptedConn) Write(p []byte) (int, error) {
 	if c.out.Len()+len(p) > mostOutput {
 		return 0, errors.New("too much output")
 	}
 	return c.out.Write(p)
 }
 
-func (c *scripted) Close() error                     { return nil }
-func (c *scripted) LocalAddr() net.Addr              { return c.RemoteAddr() }
-func (c *scripted) RemoteAddr() net.Addr             { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1} }
-func (c *scripted) SetDeadline(time.Time) error      { return nil }
-func (c *scripted) SetReadDeadline(time.Time) error  { return nil }
-func (c *scripted) SetWriteDeadline(time.Time) error { return nil }
+func (c *scriptedConn) Close() error        { return nil }
+func (c *scriptedConn) LocalAddr() net.Addr { return c.RemoteAddr() }
+func (c *scriptedConn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1}
+}
+func (c *scriptedConn) SetDeadline(time.Time) error      { return nil }
+func (c *scriptedConn) SetReadDeadline(time.Time) error  { return nil }
+func (c *scriptedConn) SetWriteDeadline(time.Time) error { return nil }
 
 // noErrors is a log in which an error, a recovered panic above all, fails the test.
 type noErrors struct{ errs []string }
@@ -98,9 +100,9 @@ func FuzzCommand(f *testing.F) {
 		defer func() { _ = store.RemoveAccount(ctx, ann) }()
 
 		log := &noErrors{}
-		srv := NewServer(Config{Store: store, Auth: anyone{auth.NewAuthenticator(store, auth.Config{}), account.ID},
+		srv := NewServer(Config{Store: store, Auth: acceptAllAuth{auth.NewAuthenticator(store, auth.Config{}), account.ID},
 			Logger: slog.New(log), Limits: Limits{AuthDelay: time.Millisecond, AppendSize: 10_000}})
-		conn := &scripted{Reader: io.MultiReader(strings.NewReader("L LOGIN a b\r\nA APPEND INBOX {26+}\r\nSubject: x\r\nTo: y\r\n\r\nbody\r\nS SELECT INBOX\r\n"), bytes.NewReader(input),
+		conn := &scriptedConn{Reader: io.MultiReader(strings.NewReader("L LOGIN a b\r\nA APPEND INBOX {26+}\r\nSubject: x\r\nTo: y\r\n\r\nbody\r\nS SELECT INBOX\r\n"), bytes.NewReader(input),
 			strings.NewReader("\r\nMARK NOOP\r\n"))}
 		srv.conns.ServeLocal(conn, func(c *mailconn.Conn) { newSession(srv, c).run() })
 

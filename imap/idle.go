@@ -20,7 +20,7 @@ func (s *session) idle(c *command.Call) error {
 	s.conn.Timeout = s.server.limits.Idle
 
 	done := false
-	err := s.meanwhile(s.announceIdle, func() error {
+	err := s.announceWhile(s.announceIdle, func() error {
 		line, err := s.r.ReadLine()
 		done = strings.EqualFold(string(line), "DONE")
 		return err
@@ -31,9 +31,9 @@ func (s *session) idle(c *command.Call) error {
 	return err
 }
 
-// meanwhile runs wait on a new goroutine while announce sends updates on this one. Until wait
+// announceWhile runs wait on a new goroutine while announce sends updates on this one. Until wait
 // returns, it alone uses the reader, and it uses nothing else.
-func (s *session) meanwhile(announce func(ended <-chan error) (readErr, err error),
+func (s *session) announceWhile(announce func(ended <-chan error) (readErr, err error),
 	wait func() error) error {
 	s.conn.Flush = nil
 	s.conn.Waiting.Store(true)

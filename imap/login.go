@@ -28,19 +28,19 @@ func (s *session) login(c *command.Call) error {
 	if err != nil {
 		return s.loginFailed(err)
 	}
-	return s.welcome(c, who)
+	return s.loginSucceeded(c, who)
 }
 
-// welcome enters the authenticated state.
-func (s *session) welcome(c *command.Call, who auth.Identity) error {
-	s.enter(who)
+// loginSucceeded enters the authenticated state.
+func (s *session) loginSucceeded(c *command.Call, who auth.Identity) error {
+	s.bindAccount(who)
 	c.Code = "CAPABILITY " + s.capabilities()
 	c.Text = "Logged in"
 	return nil
 }
 
-// enter binds the session to an account.
-func (s *session) enter(who auth.Identity) {
+// bindAccount binds the session to an account.
+func (s *session) bindAccount(who auth.Identity) {
 	s.Who = who
 	s.state = authenticated
 	s.conn.LogIn(who)

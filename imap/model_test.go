@@ -19,9 +19,9 @@ func TestViews(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		round++
 		box := fmt.Sprintf("box%d", round)
-		var believers [3]*believer
+		var believers [3]*modelClient
 		for i := range believers {
-			believers[i] = &believer{rt: rt, c: f.login(), silent: rapid.Bool().Draw(rt, "silent")}
+			believers[i] = &modelClient{rt: rt, c: f.login(), silent: rapid.Bool().Draw(rt, "silent")}
 			defer believers[i].c.Close()
 
 			if i == 0 {
@@ -39,7 +39,7 @@ func TestViews(t *testing.T) {
 			believers[rapid.IntRange(0, 2).Draw(rt, "who")].step(box)
 		}
 
-		truth := &believer{rt: rt, c: f.login()}
+		truth := &modelClient{rt: rt, c: f.login()}
 		defer truth.c.Close()
 
 		truth.do("SELECT "+box, false)
@@ -51,21 +51,21 @@ func TestViews(t *testing.T) {
 	})
 }
 
-// believer is a client with the picture it has of the mailbox.
-type believer struct {
+// modelClient is a client with the picture it has of the mailbox.
+type modelClient struct {
 	rt       *rapid.T
 	c        *client
 	silent   bool // its STOREs are
-	messages []*believed
+	messages []*modelMessage
 }
 
-type believed struct {
+type modelMessage struct {
 	uid   int    // 0: not told yet
 	flags string // as last told, sorted; "?" not told yet
 }
 
 // compare holds what is believed against what is so. What was never told may be unknown, not wrong.
-func (b *believer) compare(truth []*believed) {
+func (b *modelClient) compare(truth []*modelMessage) {
 	if len(b.messages) != len(truth) {
 		b.rt.Fatalf("%d messages are believed in, there are %d", len(b.messages), len(truth))
 	}
@@ -77,7 +77,7 @@ func (b *believer) compare(truth []*believed) {
 	}
 }
 
-func (b *believer) step(box string) {
+func (b *modelClient) step(box string) {
 	n := len(b.messages)
 	action := rapid.SampledFrom([]string{"store", "uidstore", "expunge", "append", "fetch", "uidexpunge", "copy",
 		"move", "noop", "uidfetch", "search", "seen"}).Draw(b.rt, "action")
@@ -121,7 +121,7 @@ func (b *believer) step(box string) {
 }
 
 // store changes a flag, and believes the change when it asked not to be told.
-func (b *believer) store(lo, hi int, command string) {
+func (b *modelClient) store(lo, hi int, command string) {
 	flag := rapid.SampledFrom([]string{`\Deleted`, `\Seen`, "k1", "k2"}).Draw(b.rt, "flag")
 	sign := rapid.SampledFrom([]string{"+", "-", ""}).Draw(b.rt, "sign")
 
@@ -146,7 +146,7 @@ func (b *believer) store(lo, hi int, command string) {
 	}
 }
 
-func (m *believed) change(sign, flag string) {
+func (m *modelMessage) change(sign, flag string) {
 	if sign == "" {
 		m.flags = flag
 		return
@@ -174,7 +174,7 @@ var (
 )
 
 // do gives a command and believes its answers; quiet ones may not announce EXPUNGE.
-func (b *believer) do(command string, quiet bool) {
+func (b *modelClient) do(command string, quiet bool) {
 	untagged, tagged := b.c.do(command)
 	if !strings.HasPrefix(tagged, "OK") {
 		b.rt.Fatalf("%s: %s, want the prefix OK", command, tagged)
@@ -193,7 +193,7 @@ func (b *believer) do(command string, quiet bool) {
 	}
 }
 
-func (b *believer) believe(command, line string, quiet bool) {
+func (b *modelClient) believe(command, line string, quiet bool) {
 	fields := strings.Fields(line)
 	if len(fields) < 3 || fields[0] != "*" {
 		return
@@ -210,7 +210,7 @@ func (b *believer) believe(command, line string, quiet bool) {
 			b.rt.Fatalf("%s: %s, but %d are known", command, line, len(b.messages))
 		}
 		for len(b.messages) < n {
-			b.messages = append(b.messages, &believed{flags: "?"})
+			b.messages = append(b.messages, &modelMessage{flags: "?"})
 		}
 	case "EXPUNGE":
 		if quiet || n > len(b.messages) {
@@ -225,7 +225,7 @@ func (b *believer) believe(command, line string, quiet bool) {
 	}
 }
 
-func (b *believer) fetched(command, line string, m *believed) {
+func (b *modelClient) fetched(command, line string, m *modelMessage) {
 	if match := fetchUID.FindStringSubmatch(line); match != nil {
 		uid, _ := strconv.Atoi(match[1])
 		if m.uid != 0 && m.uid != uid {

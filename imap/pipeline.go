@@ -39,5 +39,5 @@ func (in input) Read(p []byte) (int, error) {
 
 // finishHeld implements [edit.Finish]. Expunges wait for the last command, so that a MOVE announces its own.
 func (s *session) finishHeld(c *command.Call, err error, last bool) {
-	s.tagged(c, s.pollAfter(err, last && !verbs[c.Name].quiet))
+	s.tagged(c, s.pollAfter(err, last && !verbs[c.Name].defersExpunges))
 }

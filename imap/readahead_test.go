@@ -10,17 +10,17 @@ import (
 	"trivet/storage"
 )
 
-// collected is a store in which the message with one UID is gone by the time it is opened.
-type collected struct {
+// vanishingStore is a store in which the message with one UID is gone by the time it is opened.
+type vanishingStore struct {
 	Store
 	uid uint32
 }
 
-func (collected) OpenItems(context.Context, []storage.Item) ([]*storage.Body, error) {
+func (vanishingStore) OpenItems(context.Context, []storage.Item) ([]*storage.Body, error) {
 	return []*storage.Body{nil}, nil
 }
 
-func (s collected) OpenItem(ctx context.Context, it *storage.Item) (*storage.Body, error) {
+func (s vanishingStore) OpenItem(ctx context.Context, it *storage.Item) (*storage.Body, error) {
 	if it.UID == s.uid {
 		return nil, &storage.Error{Kind: storage.KindNotFound}
 	}
@@ -44,7 +44,7 @@ func TestFetchWholeMessages(t *testing.T) {
 		g := &fixture{t: t, store: f.store, ann: f.ann}
 		g.serve(func(c *Config) {
 			if gone != 0 {
-				c.Store = collected{f.store, uint32(gone)}
+				c.Store = vanishingStore{f.store, uint32(gone)}
 			}
 		})
 

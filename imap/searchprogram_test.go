@@ -17,10 +17,10 @@ import (
 	"trivet/storage"
 )
 
-// unindexed is a store whose index has nothing to say.
-type unindexed struct{ Store }
+// unindexedStore is a store whose index has nothing to say.
+type unindexedStore struct{ Store }
 
-func (unindexed) Narrow(context.Context, int64, storage.SearchQuery) ([]uint32, bool, error) {
+func (unindexedStore) Narrow(context.Context, int64, storage.SearchQuery) ([]uint32, bool, error) {
 	return nil, false, nil
 }
 
@@ -110,7 +110,7 @@ func docx(t *testing.T, xml string) string {
 // newPlain logs in to a server on the same store that has no index.
 func newPlain(f *fixture) *client {
 	g := &fixture{t: f.t, store: f.store, ann: f.ann}
-	g.serve(func(c *Config) { c.Store = unindexed{f.store} })
+	g.serve(func(c *Config) { c.Store = unindexedStore{f.store} })
 	return g.login()
 }
 

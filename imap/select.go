@@ -44,7 +44,7 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	s.state = selected
 	s.requireShare(v)
 	s.urls.TellMechanisms(v.Mailbox.ID)
-	s.warnIfOld()
+	s.warnIfStale()
 
 	c.Code = "READ-WRITE"
 	c.Text = c.Name + " completed"
@@ -54,16 +54,16 @@ func (s *session) open(c *command.Call, readOnly bool) error {
 	return s.selection.Resynchronise(k)
 }
 
-// warnIfOld warns that the data may be stale if this node is out of contact with the cluster. An
+// warnIfStale warns that the data may be stale if this node is out of contact with the cluster. An
 // untagged NO does not fail the command (RFC 9051 section 7.1.2).
-func (s *session) warnIfOld() {
+func (s *session) warnIfStale() {
 	if err := s.server.cfg.Current(); err != nil {
 		s.Untagged("NO", "UNAVAILABLE", "This node is catching up or cut off from the cluster; mail may be out of date, and changes have to wait")
 	}
 }
 
-// leave answers UNSELECT (RFC 9051 section 6.4.2).
-func (s *session) leave(c *command.Call) error {
+// unselect answers UNSELECT (RFC 9051 section 6.4.2).
+func (s *session) unselect(c *command.Call) error {
 	if err := c.End(); err != nil {
 		return err
 	}

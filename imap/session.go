@@ -42,9 +42,9 @@ type session struct {
 	r      *wire.Reader
 	limits *Limits // the server's limits, or those given to [Server.ServeAs]
 
-	state    state
-	bad      int // BAD responses since the last good command
-	commands int // number of commands, for the log
+	state       state
+	badCommands int // BAD responses since the last good command
+	commands    int // number of commands, for the log
 
 	folders   *folder.Folders
 	selection *selection.Selection
@@ -67,7 +67,7 @@ func newSession(srv *Server, conn *mailconn.Conn) *session {
 	s.stream = &transport{Reader: input{s}, Writer: conn}
 	s.W = wire.NewWriter(s.stream)
 	s.conn.Flush = s.W.Flush
-	s.r = wire.NewReader(s.stream, srv.limits.preAuth(), s.goAhead)
+	s.r = wire.NewReader(s.stream, srv.limits.preAuth(), s.requestLiteral)
 	s.assemble()
 	return s
 }
@@ -85,8 +85,8 @@ func (s *session) assemble() {
 	s.notifier = notify.New(s.selection, store, s.folders, s.fetcher)
 }
 
-// goAhead sends the continuation request for a synchronizing literal. The next read flushes it.
-func (s *session) goAhead() error {
+// requestLiteral sends the continuation request for a synchronizing literal. The next read flushes it.
+func (s *session) requestLiteral() error {
 	s.editor.Settle()
 	s.W.Raw("+ OK\r\n")
 	return s.W.Err()
@@ -106,7 +106,7 @@ func (s *session) run() {
 	greeting := "OK"
 	if s.Who.AccountID != 0 {
 		greeting = "PREAUTH"
-		s.enter(s.Who)
+		s.bindAccount(s.Who)
 	}
 
 	s.W.Raw("* " + greeting + " [CAPABILITY ")
@@ -116,7 +116,7 @@ func (s *session) run() {
 	err := s.serveCommands()
 	s.editor.Settle()
 	if err != nil {
-		s.depart(err)
+		s.sendByeFor(err)
 	}
 }
 
@@ -136,7 +136,7 @@ func (s *session) next() error {
 		s.conn.Timeout = s.server.limits.PreAuthIdle
 	}
 
-	if err := s.await(); err != nil {
+	if err := s.awaitCommand(); err != nil {
 		return err
 	}
 	if err := s.conn.Login.Err(); err != nil { // commands may wait in the buffer
@@ -151,14 +151,14 @@ func (s *session) next() error {
 	return s.dispatch(d)
 }
 
-// await waits for the first byte of a command, sending NOTIFY updates meanwhile.
-func (s *session) await() error {
+// awaitCommand waits for the first byte of a command, sending NOTIFY updates meanwhile.
+func (s *session) awaitCommand() error {
 	if s.notifier.Active() && s.r.Buffered() == 0 {
 		s.editor.Settle()
 		if s.Leaving {
 			return io.EOF
 		}
-		return s.meanwhile(s.announceBetween, s.r.Wait)
+		return s.announceWhile(s.announceBetween, s.r.Wait)
 	}
 
 	s.conn.Waiting.Store(true)
@@ -166,8 +166,8 @@ func (s *session) await() error {
 	return s.r.Wait()
 }
 
-// depart sends BYE with the reason for err, if the client can still receive it.
-func (s *session) depart(err error) {
+// sendByeFor sends BYE with the reason for err, if the client can still receive it.
+func (s *session) sendByeFor(err error) {
 	switch text, temporary := s.conn.Farewell(err); {
 	case temporary:
 		s.Bye("UNAVAILABLE", text)

@@ -41,23 +41,25 @@ func (c *client) secured() *client {
 	return &client{t: c.t, Conn: conn, r: bufio.NewReader(conn)}
 }
 
-// fromAfar makes connections look as if they came from another machine.
-type fromAfar struct{ net.Listener }
+// remoteListener makes connections look as if they came from another machine.
+type remoteListener struct{ net.Listener }
 
-type farConn struct{ net.Conn }
+type remoteConn struct{ net.Conn }
 
-func (l fromAfar) Accept() (net.Conn, error) {
+func (l remoteListener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	return farConn{conn}, nil
+	return remoteConn{conn}, nil
 }
 
-func (farConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP("192.0.2.7"), Port: 4000} }
+func (remoteConn) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.ParseIP("192.0.2.7"), Port: 4000}
+}
 
-// farFixture is a server whose clients are not local.
-func farFixture(t *testing.T, cfg *tls.Config) *fixture {
+// newRemoteFixture is a server whose clients are not local.
+func newRemoteFixture(t *testing.T, cfg *tls.Config) *fixture {
 	f := newFixture(t, func(c *Config) { c.TLS = cfg })
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -65,7 +67,7 @@ func farFixture(t *testing.T, cfg *tls.Config) *fixture {
 	}
 
 	f.addr = l.Addr().String()
-	go func() { _ = f.srv.Serve(fromAfar{l}) }()
+	go func() { _ = f.srv.Serve(remoteListener{l}) }()
 	return f
 }
 
@@ -76,7 +78,7 @@ func (c *client) capabilities() []string {
 }
 
 func TestPasswordsNeedTLS(t *testing.T) {
-	f := farFixture(t, testTLS(t))
+	f := newRemoteFixture(t, testTLS(t))
 	c := f.dial()
 
 	caps := c.capabilities()
@@ -104,7 +106,7 @@ func TestPasswordsNeedTLS(t *testing.T) {
 }
 
 func TestNoTLSConfigured(t *testing.T) {
-	c := farFixture(t, nil).dial()
+	c := newRemoteFixture(t, nil).dial()
 	if caps := c.capabilities(); slices.Contains(caps, "STARTTLS") || !slices.Contains(caps, "LOGINDISABLED") {
 		t.Errorf("got %v, want LOGINDISABLED and no STARTTLS", caps)
 	}
@@ -126,7 +128,7 @@ func TestImplicitTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	go func() { _ = f.srv.Serve(tls.NewListener(fromAfar{l}, testTLS(t))) }()
+	go func() { _ = f.srv.Serve(tls.NewListener(remoteListener{l}, testTLS(t))) }()
 	raw, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)

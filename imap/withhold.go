@@ -25,7 +25,7 @@ func CanWithhold(name string) bool {
 		return true
 	}
 
-	known := slices.Concat(always, afterLogin, []string{"JMAPACCESS", "URLAUTH", "LITERAL-"})
+	known := slices.Concat(baseCapabilities, loginCapabilities, []string{"JMAPACCESS", "URLAUTH", "LITERAL-"})
 	return slices.ContainsFunc(known, func(capability string) bool { return strings.EqualFold(capability, name) })
 }
 

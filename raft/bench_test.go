@@ -16,17 +16,17 @@ import (
 	"trivet/internal/testkit/need"
 )
 
-// nothing is a state machine that costs nothing, so that a benchmark shows the node alone.
-type nothing struct{ applied atomic.Uint64 }
+// noopMachine is a state machine that costs nothing, so that a benchmark shows the node alone.
+type noopMachine struct{ applied atomic.Uint64 }
 
-func (s *nothing) Apply(entries []Entry) ([][]byte, error) {
+func (s *noopMachine) Apply(entries []Entry) ([][]byte, error) {
 	s.applied.Store(entries[len(entries)-1].Index)
 	return make([][]byte, len(entries)), nil
 }
-func (s *nothing) Applied() uint64                         { return s.applied.Load() }
-func (s *nothing) Persist(context.Context) (uint64, error) { return s.applied.Load(), nil }
-func (s *nothing) Stream(context.Context) (State, error)   { return nil, errors.ErrUnsupported }
-func (s *nothing) Restore(io.Reader) error                 { return nil }
+func (s *noopMachine) Applied() uint64                         { return s.applied.Load() }
+func (s *noopMachine) Persist(context.Context) (uint64, error) { return s.applied.Load(), nil }
+func (s *noopMachine) Stream(context.Context) (State, error)   { return nil, errors.ErrUnsupported }
+func (s *noopMachine) Restore(io.Reader) error                 { return nil }
 
 const benchBytes = 3 << 10
 
@@ -70,7 +70,7 @@ func BenchmarkPropose(b *testing.B) {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			cfg := Config{Dir: filepath.Join(b.TempDir(), "raft"), NodeID: "n1"}
 			mustBootstrap(b, cfg)
-			n := mustOpen(b, cfg, &nothing{})
+			n := mustOpen(b, cfg, &noopMachine{})
 			waitReady(b, n)
 
 			data := make([]byte, benchBytes)
@@ -129,7 +129,7 @@ func BenchmarkOpen(b *testing.B) {
 		b.Run(fmt.Sprintf("log=%dMB", megabytes), func(b *testing.B) {
 			cfg := Config{Dir: filepath.Join(b.TempDir(), "raft"), NodeID: "n1", SnapshotBytes: 1 << 40}
 			mustBootstrap(b, cfg)
-			sm := &nothing{}
+			sm := &noopMachine{}
 			n := mustOpen(b, cfg, sm)
 			waitReady(b, n)
 
@@ -193,7 +193,7 @@ func BenchmarkBatchLimit(b *testing.B) {
 				cfg.ServerTLS, cfg.ClientTLS = ca.server(cfg.NodeID), ca.client(cfg.NodeID)
 			}
 
-			n := mustOpen(b, cfg, &nothing{})
+			n := mustOpen(b, cfg, &noopMachine{})
 			waitReady(b, n)
 
 			data := make([]byte, benchBytes)

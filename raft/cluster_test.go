@@ -255,8 +255,8 @@ func (c *testCluster) join(id string, tune func(*Config)) *testNode {
 	return c.start(cfg, newLedger(c.t, filepath.Join(c.t.TempDir(), id)))
 }
 
-// three starts a cluster of three voters.
-func three(t testing.TB, tune func(*Config)) *testCluster {
+// newThreeNodeCluster starts a cluster of three voters.
+func newThreeNodeCluster(t testing.TB, tune func(*Config)) *testCluster {
 	t.Helper()
 	c := newCluster(t, tune)
 	c.first("n1")
@@ -328,8 +328,8 @@ func (c *testCluster) crash(n *testNode) {
 	_ = n.Close()
 }
 
-// same waits until every running node holds the same entries, and returns them.
-func (c *testCluster) same() []string {
+// waitConverged waits until every running node holds the same entries, and returns them.
+func (c *testCluster) waitConverged() []string {
 	c.t.Helper()
 	var all []string
 	await.Success(c.t, "equal", func() error {
@@ -350,7 +350,7 @@ func (c *testCluster) same() []string {
 
 func TestThreeNodesElectOneAndEveryOneTakesProposals(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	want := 0
 	for round := range 10 {
 		for id, n := range c.nodes {
@@ -370,14 +370,14 @@ func TestThreeNodesElectOneAndEveryOneTakesProposals(t *testing.T) {
 		}
 	}
 
-	if got := c.same(); len(got) != want {
+	if got := c.waitConverged(); len(got) != want {
 		t.Fatalf("%d entries, want %d", len(got), want)
 	}
 }
 
 func TestReadIndexOnAFollowerSeesWhatWasAcknowledgedElsewhere(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	for i := range 50 {
 		r := mustPropose(t, c.leader().Node, fmt.Sprint(i))
 		for _, f := range c.followers() {
@@ -392,11 +392,11 @@ func TestReadIndexOnAFollowerSeesWhatWasAcknowledgedElsewhere(t *testing.T) {
 	}
 }
 
-func TestMembersSayHowTheyDo(t *testing.T) {
+func TestMembersReportTheirStatus(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	mustPropose(t, c.leader().Node, "x")
-	c.same()
+	c.waitConverged()
 
 	for _, n := range c.nodes {
 		// A report may be late, and a new member serves only after its first check of the leader.
@@ -430,7 +430,7 @@ func (c *testCluster) checkMembers(n *testNode) error {
 
 func TestTransferMakesTheNodeLeader(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	for _, to := range []string{"n2", "n3", "n1"} {
 		from := c.followers()[0]
 		await.Success(t, to+" leads", func() error { // a slow machine may need more than one attempt
@@ -464,7 +464,7 @@ func TestTransferMakesTheNodeLeader(t *testing.T) {
 
 // The answer to a read index is a few octets; an error is longer and must arrive whole.
 func TestAnErrorKeepsItsKindWhateverTheSizeOfAGoodAnswer(t *testing.T) {
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	f := c.followers()
 	await.Success(t, "refused by a follower", func() error {
 		_, err := f[0].rpc.call(testContext(t), nodeURL(f[1].cfg.NodeID, pathReadIndex), nil, positionBytes)
@@ -477,7 +477,7 @@ func TestAnErrorKeepsItsKindWhateverTheSizeOfAGoodAnswer(t *testing.T) {
 
 func TestRemove(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	gone := c.followers()[0]
 	if err := c.followers()[1].Remove(testContext(t), gone.cfg.NodeID); err != nil {
 		t.Fatal(err)

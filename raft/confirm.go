@@ -12,7 +12,7 @@ import (
 type confirmations struct {
 	sent    atomic.Uint64 // numbers the heartbeats to all members
 	latest  sync.Map      // a confirmation for each hraft.ServerID
-	arrived progress
+	arrived broadcaster
 }
 
 // confirmation is a heartbeat that a member has accepted.

@@ -22,41 +22,41 @@ const (
 // address. When a majority has moved, there is no leader to update the configuration.
 // It is safe for concurrent use. mu protects both maps.
 type addressBook struct {
-	mu    sync.Mutex
-	found map[string]addressOverride // by node
-	told  map[string]string          // addresses that nodes have announced, to be probed
+	mu        sync.Mutex
+	found     map[string]addressOverride // by node
+	announced map[string]string          // addresses that nodes have announced, to be probed
 }
 
 // addressOverride replaces a node's configured address by the one at which it answered.
 type addressOverride struct{ configured, address string }
 
 // resolve returns the address to dial for a node with the given configured address.
-func (w *addressBook) resolve(id, address string) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if f := w.found[id]; f.configured == address && f.address != "" {
+func (b *addressBook) resolve(id, address string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f := b.found[id]; f.configured == address && f.address != "" {
 		return f.address
 	}
 	return address
 }
 
-func (w *addressBook) note(id string, f addressOverride) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.found[id] = f
+func (b *addressBook) note(id string, f addressOverride) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.found[id] = f
 }
 
 // announce records the address that a node has announced for itself.
-func (w *addressBook) announce(id, address string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.told[id] = address
+func (b *addressBook) announce(id, address string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.announced[id] = address
 }
 
-func (w *addressBook) announcedBy(id string) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.told[id]
+func (b *addressBook) announcedBy(id string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.announced[id]
 }
 
 // discoverLoop probes for moved members while there is no leader.
@@ -64,7 +64,7 @@ func (l *membershipLoop) discoverLoop() {
 	ticker := time.NewTicker(seekEvery)
 	defer ticker.Stop()
 
-	led := time.Now()
+	leaderSeenAt := time.Now()
 	for {
 		select {
 		case <-l.node.stop.Done():
@@ -73,8 +73,8 @@ func (l *membershipLoop) discoverLoop() {
 		}
 
 		if leader, _ := l.node.leader.current(); leader != "" {
-			led = time.Now()
-		} else if time.Since(led) >= seekAfter {
+			leaderSeenAt = time.Now()
+		} else if time.Since(leaderSeenAt) >= seekAfter {
 			l.discover()
 		}
 	}

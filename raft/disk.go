@@ -31,9 +31,9 @@ type reserve struct {
 	dir     string
 	minimum uint64
 
-	mu    sync.Mutex
-	asked time.Time
-	free  uint64
+	mu         sync.Mutex
+	measuredAt time.Time
+	free       uint64
 }
 
 // check returns ErrDiskFull if less than the reserve is free.
@@ -62,7 +62,7 @@ func (r *reserve) available(now time.Time) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if now.Sub(r.asked) < freeSpaceAge {
+	if now.Sub(r.measuredAt) < freeSpaceAge {
 		return r.free, nil
 	}
 
@@ -72,7 +72,7 @@ func (r *reserve) available(now time.Time) (uint64, error) {
 	}
 
 	r.free = fs.Bavail * uint64(fs.Bsize)
-	r.asked = now
+	r.measuredAt = now
 	return r.free, nil
 }
 

@@ -112,8 +112,8 @@ func (f *failover) rankAfter(leader string) int {
 func (f *failover) stillLeaderless(leader string, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(f.node.stop, d)
 	defer cancel()
-	succeeded := f.node.leader.wait(ctx, func(id string) bool { return id != "" && id != leader })
-	return succeeded != nil && f.node.stop.Err() == nil && f.node.raft.State() == hraft.Follower
+	waitErr := f.node.leader.wait(ctx, func(id string) bool { return id != "" && id != leader })
+	return waitErr != nil && f.node.stop.Err() == nil && f.node.raft.State() == hraft.Follower
 }
 
 // AwaitLeader returns when a new leader is elected or ctx ends.

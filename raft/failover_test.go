@@ -24,7 +24,7 @@ import (
 // TestEveryAcknowledgedProposalSurvivesItsLeader kills the leader, again and again, under proposals at every node.
 func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	var mu sync.Mutex
 
 	acknowledged := map[string]bool{}
@@ -90,7 +90,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 
 	t.Log("from the kill to the next answer, about:", gaps)
 	seen := map[string]int{}
-	for _, data := range c.same() {
+	for _, data := range c.waitConverged() {
 		if seen[data]++; seen[data] > 1 {
 			t.Errorf("%q was applied twice", data)
 		}
@@ -109,7 +109,7 @@ func TestEveryAcknowledgedProposalSurvivesItsLeader(t *testing.T) {
 
 func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	old := c.leader()
 	c.wires.isolate(old.cfg.NodeID, true)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -150,14 +150,14 @@ func TestACutOffLeaderAcknowledgesNothingAndComesBack(t *testing.T) {
 		return err
 	})
 
-	if got := c.same(); slices.Contains(got, "lost") && len(got) < 3 {
+	if got := c.waitConverged(); slices.Contains(got, "lost") && len(got) < 3 {
 		t.Fatalf("%q", got)
 	}
 }
 
 func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	f := c.followers()
 	c.crash(f[0])
 	c.crash(f[1])
@@ -181,11 +181,11 @@ func TestWithoutAMajorityNothingIsAcknowledged(t *testing.T) {
 
 	c.start(f[0].cfg, f[0].ledger)
 	mustPropose(t, c.leader().Node, "back")
-	c.same()
+	c.waitConverged()
 }
 
-// small makes nodes that keep little log, so that one that comes late needs the state.
-func small(cfg *Config) {
+// withSmallLog makes nodes that keep little log, so that one that comes late needs the state.
+func withSmallLog(cfg *Config) {
 	cfg.SegmentBytes = 64 << 10
 	cfg.LogBytes = 64 << 10
 	cfg.SnapshotBytes = 1 << 30
@@ -193,7 +193,7 @@ func small(cfg *Config) {
 
 func TestALateNodeGetsTheState(t *testing.T) {
 	need.FullRun(t)
-	c := newCluster(t, small)
+	c := newCluster(t, withSmallLog)
 
 	first := c.first("n1")
 	body := bytes.Repeat([]byte("x"), 4<<10)
@@ -227,14 +227,14 @@ func TestALateNodeGetsTheState(t *testing.T) {
 		t.Fatal("no state was sent")
 	}
 
-	c.same()
+	c.waitConverged()
 
 	// What it has received survives it, and so does its place in the log.
 	c.crash(late)
 	late = c.start(late.cfg, late.ledger)
 	waitReady(t, late.Node)
 	mustPropose(t, late.Node, "after the restart")
-	c.same()
+	c.waitConverged()
 }
 
 func TestAReplicaIsNeverPromoted(t *testing.T) {
@@ -259,7 +259,7 @@ func TestAReplicaIsNeverPromoted(t *testing.T) {
 
 func TestALeaderWithAFaultHandsOver(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	old := c.leader()
 	old.ledger.setFail(errors.New("bad disk"))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -283,12 +283,12 @@ func TestALeaderWithAFaultHandsOver(t *testing.T) {
 	mustPropose(t, c.leader().Node, "goes on")
 	old.ledger.setFail(nil)
 	await.Success(t, "well", old.Ready)
-	c.same()
+	c.waitConverged()
 }
 
 func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	moved := c.followers()[0]
 	c.crash(moved)
 	moved.cfg.Address = ""
@@ -307,11 +307,11 @@ func TestANodeThatMovesTellsTheOthers(t *testing.T) {
 }
 
 // Only the node that kept its address can be elected. The others announce their new addresses to it.
-func TestTheRestMoves(t *testing.T) {
+func TestMajorityChangesAddress(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	mustPropose(t, c.leader().Node, "before")
-	c.same()
+	c.waitConverged()
 	stays := c.nodes["n1"]
 
 	// It goes last: the others would elect one of themselves, whose log is then the newest.
@@ -342,16 +342,16 @@ func TestTheRestMoves(t *testing.T) {
 		waitReady(t, n.Node)
 	}
 
-	if got := c.same(); !slices.Equal(got, []string{"before", "ahead"}) {
+	if got := c.waitConverged(); !slices.Equal(got, []string{"before", "ahead"}) {
 		t.Fatalf("they hold %q, want [before ahead]", got)
 	}
 }
 
 func TestRecoverFromOneSurvivor(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	mustPropose(t, c.leader().Node, "before")
-	c.same()
+	c.waitConverged()
 	survivor, lost := c.followers()[0], c.leader()
 
 	for _, n := range c.nodes {
@@ -397,9 +397,9 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 }
 
 // Recover has listed the other nodes as expelled, but has failed before it changed the log.
-func TestRecoverThatCameToNothing(t *testing.T) {
+func TestInterruptedRecoverExpelsNobody(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 	n := c.followers()[0]
 	c.crash(n)
 
@@ -501,7 +501,7 @@ func TestThePortRefusesStrangers(t *testing.T) {
 
 func TestThePortSurvivesGarbage(t *testing.T) {
 	need.FullRun(t)
-	c := three(t, nil)
+	c := newThreeNodeCluster(t, nil)
 
 	config := c.leader().cfg
 	cert := c.ca.certificate("n2", time.Hour)
@@ -535,7 +535,7 @@ func TestThePortSurvivesGarbage(t *testing.T) {
 	for _, n := range c.nodes {
 		mustPropose(t, n.Node, "still at work")
 	}
-	c.same()
+	c.waitConverged()
 }
 
 func TestJoiningNeedsAnEmptyFolder(t *testing.T) {
@@ -578,13 +578,13 @@ func TestALoneNodeGetsAListenerAndIsJoined(t *testing.T) {
 	c.waitVoters(2)
 	mustPropose(t, c.nodes["n2"].Node, "together")
 
-	if got := c.same(); !slices.Equal(got, []string{"alone", "together"}) {
+	if got := c.waitConverged(); !slices.Equal(got, []string{"alone", "together"}) {
 		t.Fatalf("got %q, want [alone together]", got)
 	}
 }
 
 func TestACutTransferLeavesTheOldState(t *testing.T) {
-	c := newCluster(t, small)
+	c := newCluster(t, withSmallLog)
 	first := c.first("n1")
 	for i := range 100 {
 		mustPropose(t, first.Node, fmt.Sprint(i))

@@ -5,10 +5,10 @@ import (
 	"sync"
 )
 
-// former tracks past members. A removed node still has a valid certificate and old data, so its
+// formerMembers tracks past members. A removed node still has a valid certificate and old data, so its
 // requests are refused and its connections closed.
 // It is safe for concurrent use. mu protects both maps.
-type former struct {
+type formerMembers struct {
 	changed chan struct{} // signalled when the membership may have changed
 
 	mu     sync.Mutex
@@ -49,7 +49,7 @@ func (ms *membership) disconnectFormer() {
 }
 
 // spare keeps a node's connections open until end is called.
-func (f *former) spare(id string) (end func()) {
+func (f *formerMembers) spare(id string) (end func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
@@ -64,7 +64,7 @@ func (f *former) spare(id string) (end func()) {
 	}
 }
 
-func (f *former) spares(id string) bool {
+func (f *formerMembers) spares(id string) bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.spared[id] > 0

@@ -17,7 +17,7 @@ import (
 func TestARemovedNodeGetsNothing(t *testing.T) {
 	need.FullRun(t)
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, PeerID(r)) })
-	c := three(t, func(cfg *Config) {
+	c := newThreeNodeCluster(t, func(cfg *Config) {
 		cfg.Handlers = map[string]http.Handler{"/further": answer}
 		cfg.Public = map[string]http.Handler{"/public": answer}
 	})
@@ -77,7 +77,7 @@ func TestABarredNodeGetsNothing(t *testing.T) {
 }
 
 // A node that asks for its own removal gets the response before it is disconnected.
-func TestAnAnswerBeforeTheCut(t *testing.T) {
+func TestSelfRemovalIsAnswered(t *testing.T) {
 	n := newCluster(t, nil).first("n1")
 	for _, want := range []error{nil, ErrNotMember} {
 		h := n.members.control("remove", func(context.Context, string, change) error {

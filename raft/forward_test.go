@@ -20,7 +20,7 @@ func TestFollowerLearnsWhatItAskedFor(t *testing.T) {
 		w.Write(binary.BigEndian.AppendUint64(nil, leader.Load().Announce(r.Context(), w.Header())))
 	}
 
-	c := three(t, func(cfg *Config) {
+	c := newThreeNodeCluster(t, func(cfg *Config) {
 		cfg.commitTimeout = time.Hour
 		cfg.HeartbeatTimeout = 2 * time.Second
 		cfg.LeaseTimeout = 2 * time.Second

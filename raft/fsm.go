@@ -98,13 +98,13 @@ type applier struct {
 	failpoint func(string) error
 	faults    *faults
 	stop      context.Context // done once the node is closing
-	replacing *sync.RWMutex   // locked exclusively during a restore; see markers
+	replacing *sync.RWMutex   // locked exclusively during a restore; see markerStore
 	// configured is signalled when the membership has changed.
 	configured chan struct{}
 	halted     atomic.Bool // a batch was abandoned, so no later one may be applied
 
 	applied  atomic.Uint64 // the last proposal applied by this process or found in the state
-	progress progress
+	progress broadcaster
 	working  stopwatch // runs while a batch is being applied
 }
 
@@ -219,7 +219,7 @@ func (a *applier) Snapshot() (hraft.FSMSnapshot, error) {
 	return &durableState{machine: a.machine, replacing: a.replacing, stop: a.stop, need: a.applied.Load()}, nil
 }
 
-// Restore implements raft.FSM. markers.replace has already streamed the snapshot into the state
+// Restore implements raft.FSM. markerStore.replace has already streamed the snapshot into the state
 // machine.
 func (a *applier) Restore(io.ReadCloser) error {
 	if a.halted.Load() {
@@ -263,14 +263,14 @@ func (d *durableState) Persist(sink hraft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (d *durableState) Release() {}
 
-// progress wakes goroutines that wait for a change. It allocates nothing while none waits.
+// broadcaster wakes goroutines that wait for a change. It allocates nothing while none waits.
 // It is safe for concurrent use. mu protects changed.
-type progress struct {
+type broadcaster struct {
 	mu      sync.Mutex
 	changed chan struct{} // nil while nobody waits
 }
 
-func (p *progress) wake() {
+func (p *broadcaster) wake() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.changed != nil {
@@ -280,7 +280,7 @@ func (p *progress) wake() {
 }
 
 // next returns a channel that is closed at the next wake.
-func (p *progress) next() <-chan struct{} {
+func (p *broadcaster) next() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.changed == nil {

@@ -22,7 +22,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 			release := sync.OnceFunc(func() { close(released) })
 			defer release()
 
-			c := three(t, func(cfg *Config) {
+			c := newThreeNodeCluster(t, func(cfg *Config) {
 				id := cfg.NodeID
 				cfg.DiskTimeout = 2 * time.Second // a test's disk may be slow
 				cfg.Failpoint = func(at string) error {
@@ -57,7 +57,7 @@ func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
 				_, err := before.Propose(testContext(t), []byte("it is back"))
 				return err
 			})
-			c.same()
+			c.waitConverged()
 		})
 	}
 }

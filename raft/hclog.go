@@ -38,9 +38,9 @@ func slogLevel(level hclog.Level) slog.Level {
 	return slog.LevelDebug - 4
 }
 
-// intended reports whether a log argument is an error that this node caused by closing a connection
+// isExpectedError reports whether a log argument is an error that this node caused by closing a connection
 // or stepping down.
-func intended(arg any) bool {
+func isExpectedError(arg any) bool {
 	err, _ := arg.(error)
 	return errors.Is(err, net.ErrClosed) || errors.Is(err, errDeposed)
 }
@@ -48,7 +48,7 @@ func intended(arg any) bool {
 // Log implements hclog.Logger.
 func (l *libraryLogger) Log(level hclog.Level, msg string, args ...any) {
 	at := slogLevel(level)
-	if slices.ContainsFunc(args, intended) {
+	if slices.ContainsFunc(args, isExpectedError) {
 		at = min(at, slog.LevelDebug)
 	}
 

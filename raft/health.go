@@ -20,19 +20,19 @@ var errStalled = errors.New("a majority does not store entries, so this node giv
 // Only the goroutine of run uses commit. Any goroutine may use the other fields.
 type health struct {
 	node      *Node
-	confirmed moment        // when commits were last known to work
+	confirmed atomicTime    // when commits were last known to work
 	resigned  atomic.Uint64 // the term in which this node has given up leadership
 	draining  atomic.Bool
 	commit    uint64 // the commit index at the previous check
 }
 
-// moment is a time that goroutines share.
-type moment struct{ at atomic.Pointer[time.Time] }
+// atomicTime is a time that goroutines share.
+type atomicTime struct{ at atomic.Pointer[time.Time] }
 
-func (m *moment) set(t time.Time) { m.at.Store(&t) }
+func (m *atomicTime) set(t time.Time) { m.at.Store(&t) }
 
 // age returns the time since the moment, which is centuries if it was never set.
-func (m *moment) age() time.Duration {
+func (m *atomicTime) age() time.Duration {
 	if at := m.at.Load(); at != nil {
 		return time.Since(*at)
 	}

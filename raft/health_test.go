@@ -44,7 +44,7 @@ func TestALeaderThatCannotAppendResigns(t *testing.T) {
 	c, expired := expirable(t)
 	leader := c.leader()
 	expired.Store(leader.cfg.NodeID, true)
-	leader.transport.cutAppends() // heartbeats keep their connections
+	leader.transport.abortAppends() // heartbeats keep their connections
 
 	if _, err := leader.Propose(testContext(t), []byte("stuck")); !errors.Is(err, ErrUnknown) {
 		t.Errorf("the proposal: %v, want %v", err, ErrUnknown)
@@ -90,7 +90,7 @@ func TestNoNodeServesWhileTheFollowersDisksHang(t *testing.T) {
 	release := sync.OnceFunc(func() { close(released) })
 	defer release()
 
-	c := three(t, func(cfg *Config) {
+	c := newThreeNodeCluster(t, func(cfg *Config) {
 		id := cfg.NodeID
 		cfg.Failpoint = func(at string) error {
 			if who := spared.Load(); who != nil && *who != id && at == siteAppendBefore {

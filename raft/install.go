@@ -31,39 +31,39 @@ const (
 
 var errInterrupted = errors.New("the snapshot transfer was interrupted")
 
-// outgoing is a snapshot for a follower. The state is opened only when its bytes are about to be
+// outgoingSnapshot is a snapshot for a follower. The state is opened only when its bytes are about to be
 // sent, because Provider.Prepare on the follower can take long.
-type outgoing struct {
-	store *markers
+type outgoingSnapshot struct {
+	store *markerStore
 	index uint64 // the marker's index when the library opened the snapshot
 	size  int64
 	from  *io.PipeReader // nil before begin
 }
 
-// errMoved means that the log was truncated since the snapshot was opened, so the follower would
+// errNewerSnapshot means that the log was truncated since the snapshot was opened, so the follower would
 // miss entries. The library retries with the newer snapshot.
-var errMoved = errors.New("there is a newer snapshot")
+var errNewerSnapshot = errors.New("there is a newer snapshot")
 
 // begin opens the current state and returns its size. It is idempotent.
-func (o *outgoing) begin() (size int64, err error) {
+func (o *outgoingSnapshot) begin() (size int64, err error) {
 	if o.from != nil {
 		return o.size, nil
 	}
 
 	o.store.pin()
 	if o.store.last().Index != o.index {
-		o.store.sent()
-		return 0, errMoved
+		o.store.unpin()
+		return 0, errNewerSnapshot
 	}
 
 	if o.size, o.from, err = o.store.send(); err != nil {
-		o.store.sent()
+		o.store.unpin()
 	}
 	return o.size, err
 }
 
 // Read implements io.Reader.
-func (o *outgoing) Read(p []byte) (int, error) {
+func (o *outgoingSnapshot) Read(p []byte) (int, error) {
 	if _, err := o.begin(); err != nil {
 		return 0, err
 	}
@@ -71,16 +71,16 @@ func (o *outgoing) Read(p []byte) (int, error) {
 }
 
 // Close implements io.Closer.
-func (o *outgoing) Close() error {
+func (o *outgoingSnapshot) Close() error {
 	if o.from == nil {
 		return nil
 	}
-	o.store.sent()
+	o.store.unpin()
 	return o.from.Close()
 }
 
 // send opens the state as a stream, preceded by a header with its last index.
-func (s *markers) send() (size int64, from *io.PipeReader, err error) {
+func (s *markerStore) send() (size int64, from *io.PipeReader, err error) {
 	s.replacing.RLock()
 	defer s.replacing.RUnlock()
 
@@ -130,7 +130,7 @@ func (st *stateTransfer) checkCompatible(id hraft.ServerID) error {
 
 // pin keeps the log after the marker from being truncated, because the receiver of a snapshot needs
 // it next.
-func (s *markers) pin() {
+func (s *markerStore) pin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.sending == 0 && time.Since(s.lastSent) > keepLog {
@@ -139,8 +139,8 @@ func (s *markers) pin() {
 	s.sending++
 }
 
-// sent reverses pin. The log is kept for keepLog more.
-func (s *markers) sent() {
+// unpin reverses pin. The log is kept for keepLog more.
+func (s *markerStore) unpin() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.sending--
@@ -148,17 +148,17 @@ func (s *markers) sent() {
 }
 
 // needed returns the index after which a current or recent receiver of a snapshot needs the log.
-func (s *markers) needed() (index uint64, ok bool) {
+func (s *markerStore) needed() (index uint64, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.pinned, s.sending > 0 || time.Since(s.lastSent) < keepLog
 }
 
-// incoming is a snapshot being received. The state machine reads it as it arrives, so it is not
+// incomingSnapshot is a snapshot being received. The state machine reads it as it arrives, so it is not
 // stored twice.
 // The library's main goroutine writes to it. mu protects busy and since, which watch reads.
-type incoming struct {
-	store  *markers
+type incomingSnapshot struct {
+	store  *markerStore
 	to     *io.PipeWriter
 	result chan error // receives the result of the restore, once
 	end    context.CancelFunc
@@ -169,9 +169,9 @@ type incoming struct {
 }
 
 // receive starts a restore from the bytes that are written to the result.
-func (s *markers) receive(next marker) *incoming {
+func (s *markerStore) receive(next marker) *incomingSnapshot {
 	r, w := io.Pipe()
-	in := &incoming{store: s, to: w, result: make(chan error, 1), since: time.Now()}
+	in := &incomingSnapshot{store: s, to: w, result: make(chan error, 1), since: time.Now()}
 	ctx, end := context.WithCancel(s.stop)
 	in.end = end
 
@@ -186,13 +186,13 @@ func (s *markers) receive(next marker) *incoming {
 }
 
 // Write hands bytes to the state machine.
-func (in *incoming) Write(p []byte) (int, error) {
+func (in *incomingSnapshot) Write(p []byte) (int, error) {
 	in.mark(true)
 	defer in.mark(false)
 	return in.to.Write(p)
 }
 
-func (in *incoming) mark(busy bool) {
+func (in *incomingSnapshot) mark(busy bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.busy = busy
@@ -201,7 +201,7 @@ func (in *incoming) mark(busy bool) {
 
 // watch closes the connections if the transfer stalls. The library would block its main goroutine
 // for ever.
-func (in *incoming) watch(ctx context.Context) {
+func (in *incomingSnapshot) watch(ctx context.Context) {
 	ticker := time.NewTicker(stallTimeout / 10)
 	defer ticker.Stop()
 
@@ -225,7 +225,7 @@ func (in *incoming) watch(ctx context.Context) {
 }
 
 // finish waits for the restore to end, after the last byte or after the error cut.
-func (in *incoming) finish(cut error) error {
+func (in *incomingSnapshot) finish(cut error) error {
 	in.mark(true)
 	in.to.CloseWithError(cut)
 	err := <-in.result
@@ -235,7 +235,7 @@ func (in *incoming) finish(cut error) error {
 
 // replace restores the state from r, and then advances the marker. After a crash in between,
 // resolve finds out which state the node has.
-func (s *markers) replace(r io.Reader, next marker) error {
+func (s *markerStore) replace(r io.Reader, next marker) error {
 	state, err := readHeader(r)
 	if err != nil {
 		return err
@@ -277,11 +277,11 @@ func readHeader(r io.Reader) (index uint64, err error) {
 	return binary.BigEndian.Uint64(header[len(streamMagic):]), nil
 }
 
-func (s *markers) file(name string) string { return filepath.Join(filepath.Dir(s.path), name) }
+func (s *markerStore) file(name string) string { return filepath.Join(filepath.Dir(s.path), name) }
 
 // resolve completes an interrupted snapshot installation at start-up. The pending marker takes
 // effect if the state has reached its index, whether that state is the old or the new one.
-func (s *markers) resolve(ctx context.Context) error {
+func (s *markerStore) resolve(ctx context.Context) error {
 	next, err := readMarker(s.file(installName))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

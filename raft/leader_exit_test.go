@@ -8,15 +8,15 @@ import (
 	"trivet/internal/testkit/need"
 )
 
-// patient makes elections by time-out take long.
-func patient(cfg *Config) {
+// withLongTimeouts makes elections by time-out take long.
+func withLongTimeouts(cfg *Config) {
 	cfg.HeartbeatTimeout = 20 * time.Second
 	cfg.ElectionTimeout = 20 * time.Second
 	cfg.LeaseTimeout = 5 * time.Second
 }
 
 func patientThree(t *testing.T) *testCluster {
-	c := newCluster(t, patient)
+	c := newCluster(t, withLongTimeouts)
 	c.first("n1")
 	for _, id := range []string{"n2", "n3"} {
 		waitReady(t, c.join(id, nil).Node)
@@ -45,7 +45,7 @@ func TestAnEndedLeaderIsSucceededAtOnce(t *testing.T) {
 	if took := time.Since(began); rest[0].Status().Term == term+1 && took > 20*time.Second {
 		t.Errorf("nobody stood for election for %v", took)
 	}
-	c.same()
+	c.waitConverged()
 }
 
 // Losing a connection to a running leader starts no early election.

@@ -16,7 +16,7 @@ type leadership struct {
 	id      string
 	tenure  context.Context // done when the leader changes
 	end     context.CancelFunc
-	changed progress
+	changed broadcaster
 }
 
 func newLeadership() *leadership {
@@ -64,8 +64,8 @@ func (l *leadership) wait(ctx context.Context, ok func(id string) bool) error {
 	}
 }
 
-// followLeader keeps leadership up to date.
-func (n *Node) followLeader() {
+// trackLeader keeps leadership up to date.
+func (n *Node) trackLeader() {
 	events := make(chan hraft.Observation, 1) // a dropped event is harmless: the loop reads the current leader
 	observer := hraft.NewObserver(events, false, func(o *hraft.Observation) bool {
 		switch o.Data.(type) {
@@ -85,7 +85,7 @@ func (n *Node) followLeader() {
 		n.leader.set(string(id))
 
 		if before == n.cfg.NodeID && before != string(id) && n.transport != nil {
-			n.transport.cutAppends()
+			n.transport.abortAppends()
 		}
 		if id != "" {
 			n.members.removed.Store(false)

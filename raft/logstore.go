@@ -41,7 +41,7 @@ type logStore struct {
 	failpoint func(string) error
 	writing   stopwatch
 	faults    *faults
-	markers   *markers
+	markers   *markerStore
 	reserve   *reserve
 	stop      context.Context // done once the node is closing
 	running   atomic.Bool     // false during start-up, when errors are returned instead of retried
@@ -57,17 +57,17 @@ type logStore struct {
 	list  *segmentList
 	files *segments
 
-	recent      recent
+	recent      entryCache
 	last        atomic.Uint64 // the newest index the library was told is stored
 	lastCommand atomic.Uint64 // the newest command appended by this process
 	retained    atomic.Uint64 // the first entry that a snapshot must leave in the log, or 0
 	grown       atomic.Int64  // bytes appended since the marker
-	appended    progress      // wakes goroutines that wait for an entry
+	appended    broadcaster   // wakes goroutines that wait for an entry
 	threshold   int64         // growth is signalled when grown reaches this
 	growth      chan struct{}
 }
 
-func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore, error) {
+func openLog(cfg Config, m *markerStore, f *faults, stop context.Context) (*logStore, error) {
 	s := &logStore{
 		dir: cfg.Dir, segment: cfg.SegmentBytes, logger: cfg.Logger, failpoint: cfg.Failpoint, faults: f, markers: m,
 		reserve: &reserve{dir: cfg.Dir, minimum: cfg.MinFreeBytes}, stop: stop, recent: newRecent(cfg),
@@ -86,7 +86,7 @@ func openLog(cfg Config, m *markers, f *faults, stop context.Context) (*logStore
 
 	s.last.Store(last)
 	if mark := m.last(); last > mark.Index {
-		s.grown.Store(s.newest(last - mark.Index))
+		s.grown.Store(s.tailBytes(last - mark.Index))
 	}
 	return s, nil
 }
@@ -146,8 +146,8 @@ func (s *logStore) closeWAL() error {
 	return err
 }
 
-// using calls fn with the WAL, which is not replaced meanwhile.
-func (s *logStore) using(fn func(*wal.WAL) error) error {
+// withWAL calls fn with the WAL, which is not replaced meanwhile.
+func (s *logStore) withWAL(fn func(*wal.WAL) error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.wal == nil {
@@ -202,7 +202,7 @@ func (s *logStore) IsMonotonic() bool { return true }
 
 // FirstIndex implements raft.LogStore.
 func (s *logStore) FirstIndex() (first uint64, err error) {
-	err = s.using(func(w *wal.WAL) error { first, err = w.FirstIndex(); return err })
+	err = s.withWAL(func(w *wal.WAL) error { first, err = w.FirstIndex(); return err })
 	return first, err
 }
 
@@ -235,7 +235,7 @@ func (s *logStore) read(index uint64, entry *hraft.Log) error {
 	if s.recent.get(index, entry) {
 		return nil
 	}
-	if err := s.using(func(w *wal.WAL) error { return w.GetLog(index, entry) }); err != nil {
+	if err := s.withWAL(func(w *wal.WAL) error { return w.GetLog(index, entry) }); err != nil {
 		return err
 	}
 	return s.format.decode(entry)
@@ -304,7 +304,7 @@ func (s *logStore) append(entries []*hraft.Log) error {
 	if err := s.failpoint(siteAppendBefore); err != nil {
 		return err
 	}
-	if err := s.using(func(w *wal.WAL) error { return w.StoreLogs(s.format.encode(entries)) }); err != nil {
+	if err := s.withWAL(func(w *wal.WAL) error { return w.StoreLogs(s.format.encode(entries)) }); err != nil {
 		return err
 	}
 	return s.failpoint(siteAppendAfter)
@@ -397,7 +397,7 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 
 	s.recent.clear()
 	if tail && s.running.Load() {
-		return s.cutTail(from, to)
+		return s.truncateTail(from, to)
 	}
 
 	s.mu.Lock() // a reader must not hold a segment that is being removed
@@ -422,13 +422,13 @@ func (s *logStore) DeleteRange(from, to uint64) error {
 func (s *logStore) superseded() bool {
 	mark := s.markers.last()
 	var entry hraft.Log
-	err := s.using(func(w *wal.WAL) error { return w.GetLog(mark.Index, &entry) })
+	err := s.withWAL(func(w *wal.WAL) error { return w.GetLog(mark.Index, &entry) })
 	return err == nil && entry.Term != mark.Term
 }
 
-// cutTail deletes the newest entries, and retries until it succeeds: the library cannot continue
+// truncateTail deletes the newest entries, and retries until it succeeds: the library cannot continue
 // after a partial deletion. The caller holds appendMu.
-func (s *logStore) cutTail(from, to uint64) error {
+func (s *logStore) truncateTail(from, to uint64) error {
 	first, err := s.FirstIndex()
 	if err != nil {
 		return err
@@ -463,9 +463,9 @@ func (s *logStore) cutTail(from, to uint64) error {
 	return err
 }
 
-// trailing returns how many of the newest entries add up to about want bytes.
-func (s *logStore) trailing(want int64) uint64 {
-	entries, _ := s.back(math.MaxUint64, want)
+// tailEntries returns how many of the newest entries add up to about want bytes.
+func (s *logStore) tailEntries(want int64) uint64 {
+	entries, _ := s.measureTail(math.MaxUint64, want)
 	return entries
 }
 
@@ -482,18 +482,18 @@ func (s *logStore) pinned() uint64 {
 	return last - min(index, last)
 }
 
-// newest returns the approximate size of the newest entries.
-func (s *logStore) newest(entries uint64) int64 {
-	_, bytes := s.back(entries, math.MaxInt64)
+// tailBytes returns the approximate size of the newest entries.
+func (s *logStore) tailBytes(entries uint64) int64 {
+	_, bytes := s.measureTail(entries, math.MaxInt64)
 	return bytes
 }
 
-// back counts entries and bytes from the end of the log, until it reaches either limit.
-func (s *logStore) back(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
+// measureTail counts entries and bytes from the end of the log, until it reaches either limit.
+func (s *logStore) measureTail(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if s.wal == nil {
 		return 0, 0
 	}
-	return s.list.back(maxEntries, maxBytes)
+	return s.list.measureTail(maxEntries, maxBytes)
 }

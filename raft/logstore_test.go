@@ -181,16 +181,16 @@ func TestWalkingBackCountsBytes(t *testing.T) {
 	}
 
 	for range 2 {
-		if got := log.newest(count); got < size*count || got > size*count*12/10 {
+		if got := log.tailBytes(count); got < size*count || got > size*count*12/10 {
 			t.Fatalf("the log is %d bytes", got)
 		}
-		if got := log.newest(100); got < size*100*9/10 || got > size*100*12/10 {
+		if got := log.tailBytes(100); got < size*100*9/10 || got > size*100*12/10 {
 			t.Fatalf("100 entries are %d bytes", got)
 		}
-		if got := log.trailing(200 * size); got < 160 || got > 201 {
+		if got := log.tailEntries(200 * size); got < 160 || got > 201 {
 			t.Fatalf("%d bytes are %d entries", 200*size, got)
 		}
-		if got := log.trailing(1 << 40); got != count {
+		if got := log.tailEntries(1 << 40); got != count {
 			t.Fatalf("everything is %d entries, want %v", got, count)
 		}
 
@@ -374,12 +374,12 @@ func TestChangedBytesAreCorruptionAndNotATornBatch(t *testing.T) {
 	}
 
 	overwrite(t, path, 200, []byte("bitrot"))
-	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
+	if _, err := Open(cfg, &noopMachine{}); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("opened: %v, want %v", err, ErrCorrupt)
 	}
 
 	overwrite(t, path, 0, make([]byte, 32))
-	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
+	if _, err := Open(cfg, &noopMachine{}); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("opened without a header: %v, want %v", err, ErrCorrupt)
 	}
 }
@@ -398,7 +398,7 @@ func TestOpenRefusesAChangedEntry(t *testing.T) {
 
 	overwrite(t, path, 4000, []byte("bitrot"))
 	for range 2 { // the first leaves nothing open
-		if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrCorrupt) {
+		if _, err := Open(cfg, &noopMachine{}); !errors.Is(err, ErrCorrupt) {
 			t.Fatalf("opened: %v, want %v", err, ErrCorrupt)
 		}
 	}
@@ -477,7 +477,7 @@ func TestFailedBootstrapCanBeRepeated(t *testing.T) {
 	if err := Bootstrap(cfg); !errors.Is(err, fail.err) {
 		t.Fatalf("bootstrap: %v, want %v", err, fail.err)
 	}
-	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrNotBootstrapped) {
+	if _, err := Open(cfg, &noopMachine{}); !errors.Is(err, ErrNotBootstrapped) {
 		t.Fatalf("opened half a bootstrap: %v, want %v", err, ErrNotBootstrapped)
 	}
 
@@ -487,12 +487,12 @@ func TestFailedBootstrapCanBeRepeated(t *testing.T) {
 		t.Fatalf("second bootstrap: %v, want %v", err, ErrBootstrapped)
 	}
 
-	n := mustOpen(t, cfg, &nothing{})
+	n := mustOpen(t, cfg, &noopMachine{})
 	waitReady(t, n)
 	if err := Bootstrap(cfg); !errors.Is(err, ErrInUse) {
 		t.Fatalf("bootstrap beside a running node: %v, want %v", err, ErrInUse)
 	}
-	if _, err := Open(cfg, &nothing{}); !errors.Is(err, ErrInUse) {
+	if _, err := Open(cfg, &noopMachine{}); !errors.Is(err, ErrInUse) {
 		t.Fatalf("second node in the folder: %v, want %v", err, ErrInUse)
 	}
 }
@@ -540,7 +540,7 @@ func FuzzScanTail(f *testing.F) {
 
 func TestRecentEntriesGoWithTheTail(t *testing.T) {
 	log := openTestLog(t, testConfig(t))
-	log.recent = make(recent, 8)
+	log.recent = make(entryCache, 8)
 	mustStore(t, log, entriesOf(1, 20, 1, 100))
 
 	if err := log.DeleteRange(17, 20); err != nil {

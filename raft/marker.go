@@ -44,10 +44,10 @@ func (m marker) sum() uint32 {
 	return crc32.Checksum(raw, castagnoli)
 }
 
-// markers is the Raft library's SnapshotStore: one small file.
+// markerStore is the Raft library's SnapshotStore: one small file.
 // The library's goroutines and the node's share it. mu protects the fields below it, except floor,
 // floorTerm and replayAll, which are set before the library starts. Lock order: replacing before mu.
-type markers struct {
+type markerStore struct {
 	path      string
 	failpoint func(string) error
 	machine   StateMachine
@@ -70,8 +70,8 @@ type markers struct {
 	replayAll        bool // like floor, for an empty state
 }
 
-func openMarkers(cfg Config, machine StateMachine, stop context.Context) (*markers, error) {
-	m := &markers{path: filepath.Join(cfg.Dir, markerName), failpoint: cfg.Failpoint, machine: machine, stop: stop}
+func openMarkers(cfg Config, machine StateMachine, stop context.Context) (*markerStore, error) {
+	m := &markerStore{path: filepath.Join(cfg.Dir, markerName), failpoint: cfg.Failpoint, machine: machine, stop: stop}
 	var err error
 	if m.current, err = readMarker(m.path); errors.Is(err, os.ErrNotExist) {
 		return m, nil
@@ -100,14 +100,14 @@ func readMarker(path string) (m marker, err error) {
 }
 
 // last returns the newest marker; its Index is 0 if there is none.
-func (s *markers) last() marker {
+func (s *markerStore) last() marker {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.current
 }
 
 // Create implements raft.SnapshotStore.
-func (s *markers) Create(_ hraft.SnapshotVersion, index, term uint64, configuration hraft.Configuration,
+func (s *markerStore) Create(_ hraft.SnapshotVersion, index, term uint64, configuration hraft.Configuration,
 	configurationIndex uint64, _ hraft.Transport) (hraft.SnapshotSink, error) {
 	return &markerSink{store: s, marker: marker{
 		Version: markerVersion, Index: index, Term: term,
@@ -116,7 +116,7 @@ func (s *markers) Create(_ hraft.SnapshotVersion, index, term uint64, configurat
 }
 
 // List implements raft.SnapshotStore.
-func (s *markers) List() ([]*hraft.SnapshotMeta, error) {
+func (s *markerStore) List() ([]*hraft.SnapshotMeta, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -131,7 +131,7 @@ func (s *markers) List() ([]*hraft.SnapshotMeta, error) {
 	return []*hraft.SnapshotMeta{meta}, nil
 }
 
-func (s *markers) meta() *hraft.SnapshotMeta {
+func (s *markerStore) meta() *hraft.SnapshotMeta {
 	return &hraft.SnapshotMeta{
 		Version: 1, ID: snapshotID(s.current.Index), Index: s.current.Index, Term: s.current.Term,
 		Configuration:      hraft.DecodeConfiguration(s.current.Configuration),
@@ -144,7 +144,7 @@ func snapshotID(index uint64) string { return fmt.Sprintf("%020d", index) }
 // Open implements raft.SnapshotStore. A snapshot's content is the current state, which is at or
 // after the marker. A snapshot that was just received is empty, because the state machine has
 // already restored it.
-func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
+func (s *markerStore) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	s.mu.Lock()
 	meta := s.meta()
 
@@ -160,11 +160,11 @@ func (s *markers) Open(id string) (*hraft.SnapshotMeta, io.ReadCloser, error) {
 	if received {
 		return meta, io.NopCloser(bytes.NewReader(nil)), nil
 	}
-	return meta, &outgoing{store: s, index: meta.Index}, nil
+	return meta, &outgoingSnapshot{store: s, index: meta.Index}, nil
 }
 
 // write replaces the marker, durably and atomically. It refuses to lower the index.
-func (s *markers) write(next marker) error {
+func (s *markerStore) write(next marker) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -183,7 +183,7 @@ func (s *markers) write(next marker) error {
 }
 
 // put writes a marker to a file.
-func (s *markers) put(name string, m marker) error {
+func (s *markerStore) put(name string, m marker) error {
 	m.Sum = m.sum()
 	raw, err := json.Marshal(m)
 	if err != nil {
@@ -221,9 +221,9 @@ func replaceFile(path string, content []byte, failpoint func(string) error) erro
 // markerSink writes the marker when it is closed. If a snapshot from another node was written to
 // it, it restores that first.
 type markerSink struct {
-	store  *markers
+	store  *markerStore
 	marker marker
-	state  *incoming // nil while nothing was written
+	state  *incomingSnapshot // nil while nothing was written
 }
 
 // ID implements raft.SnapshotSink.

@@ -18,7 +18,7 @@ import (
 type membership struct {
 	node     *Node
 	reports  reports
-	former   former
+	former   formerMembers
 	expelled expelled
 	removed  atomic.Bool // other nodes say that this one was removed, and no leader is known
 }
@@ -154,7 +154,7 @@ func (ms *membership) ageBehind(applied, newest uint64) time.Duration {
 
 	var entry hraft.Log
 	for i := max(first, applied+1); i <= newest; i++ {
-		err = ms.node.log.using(func(w *wal.WAL) error { return w.GetLog(i, &entry) })
+		err = ms.node.log.withWAL(func(w *wal.WAL) error { return w.GetLog(i, &entry) })
 		if err != nil || entry.Type == hraft.LogCommand {
 			break
 		}

@@ -165,7 +165,7 @@ func (m *logModel) check(t *rapid.T) {
 		}
 	}
 
-	if got, _ := m.log.back(^uint64(0), 1<<60); got != uint64(len(m.entries)) {
+	if got, _ := m.log.measureTail(^uint64(0), 1<<60); got != uint64(len(m.entries)) {
 		t.Fatalf("walked back over %d of %d entries", got, len(m.entries))
 	}
 }

@@ -48,13 +48,13 @@ type Node struct {
 	transport *transport
 	rpc       *rpc
 
-	stop       context.Context // done once Close was called
-	cancel     context.CancelFunc
-	background sync.WaitGroup // this node's goroutines
-	room       *semaphore.Weighted
-	snapshots  chan chan error // requests to snapshotLoop
-	discarded  atomic.Uint64   // entries up to this index are not kept for followers
-	caughtUp   atomic.Bool     // everything committed at the start is applied
+	stop          context.Context // done once Close was called
+	cancel        context.CancelFunc
+	background    sync.WaitGroup // this node's goroutines
+	inflightBytes *semaphore.Weighted
+	snapshots     chan chan error // requests to snapshotLoop
+	discarded     atomic.Uint64   // entries up to this index are not kept for followers
+	caughtUp      atomic.Bool     // everything committed at the start is applied
 	// settledTerm is the latest term in which this node, as leader, has applied all entries of
 	// earlier terms.
 	settledTerm atomic.Uint64
@@ -70,7 +70,7 @@ type Node struct {
 
 func newNode(cfg Config, sm StateMachine, lock *os.File) *Node {
 	n := &Node{cfg: cfg, lock: lock, faults: newFaults(cfg.Logger),
-		room: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
+		inflightBytes: semaphore.NewWeighted(cfg.InflightBytes), snapshots: make(chan chan error), idle: make(chan struct{})}
 
 	n.leader = newLeadership()
 	n.members = newMembership(n)
@@ -107,7 +107,7 @@ func (n *Node) watchLeadership() {
 
 		term := n.raft.CurrentTerm()
 		if n.raft.State() != hraft.Leader {
-			if n.rpc != nil && !n.caughtUp.Load() && !n.follow() {
+			if n.rpc != nil && !n.caughtUp.Load() && !n.catchUp() {
 				retry.Reset(followRetry)
 			}
 			continue
@@ -129,8 +129,8 @@ func (n *Node) watchLeadership() {
 	}
 }
 
-// follow waits until everything committed so far is applied, and reports whether it succeeded.
-func (n *Node) follow() bool {
+// catchUp waits until everything committed so far is applied, and reports whether it succeeded.
+func (n *Node) catchUp() bool {
 	ctx, cancel := context.WithTimeout(n.stop, followTimeout)
 	defer cancel()
 
@@ -156,7 +156,7 @@ func (n *Node) Fault() error { return n.faults.get() }
 // was committed when it started. Otherwise it returns the reason.
 func (n *Node) Ready() error {
 	const op = "ready"
-	if err := n.accepting(op); err != nil {
+	if err := n.checkAccepting(op); err != nil {
 		return err
 	}
 
@@ -226,7 +226,7 @@ func (n *Node) Status() Status {
 	return Status{
 		ID: n.cfg.NodeID, Role: roleName(n.raft.State()), Leader: string(leader), Term: n.raft.CurrentTerm(),
 		Commit: n.raft.CommitIndex(), Applied: n.applier.applied.Load(), FirstIndex: first, LastIndex: n.log.last.Load(),
-		Snapshot: n.log.markers.last().Index, LogBytes: n.log.newest(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: latest,
+		Snapshot: n.log.markers.last().Index, LogBytes: n.log.tailBytes(^uint64(0)), FreeBytes: free, Fault: n.faults.get(), Heard: latest,
 		LeaderCalls: n.leaderCalls.Load(),
 	}
 }

@@ -103,17 +103,17 @@ func (l *ledger) Stream(context.Context) (State, error) {
 	defer l.mu.Unlock()
 	l.streams++
 	raw, err := json.Marshal(l.entries)
-	return &frozen{Reader: bytes.NewReader(raw), index: l.applied}, err
+	return &ledgerSnapshot{Reader: bytes.NewReader(raw), index: l.applied}, err
 }
 
-// frozen is the ledger as of one moment.
-type frozen struct {
+// ledgerSnapshot is the ledger as of one moment.
+type ledgerSnapshot struct {
 	*bytes.Reader
 	index uint64
 }
 
-func (f *frozen) Index() uint64 { return f.index }
-func (f *frozen) Close() error  { return nil }
+func (f *ledgerSnapshot) Index() uint64 { return f.index }
+func (f *ledgerSnapshot) Close() error  { return nil }
 
 func (l *ledger) Restore(r io.Reader) error {
 	var entries []Entry

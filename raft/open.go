@@ -284,7 +284,7 @@ func (n *Node) startMember() error {
 func (n *Node) started(r *hraft.Raft) {
 	n.raft = r
 	n.log.running.Store(true)
-	n.background.Go(n.followLeader)
+	n.background.Go(n.trackLeader)
 	n.background.Go(n.watchLeadership)
 	n.background.Go(n.snapshotLoop)
 	n.background.Go(n.watchDisk)

@@ -29,11 +29,11 @@ type link struct {
 	roundTrip time.Duration // the shortest recent round trip
 }
 
-// pace limits writes to the rate of a connection's link. It supports one Write at a time.
-type pace struct {
+// pacer limits writes to the rate of a connection's link. It supports one Write at a time.
+type pacer struct {
 	conn  net.Conn
 	ahead time.Duration // the longest delay that these writes may cause for a heartbeat
-	busy  *moment       // is set when the link delivers bytes while a write waits for it
+	busy  *atomicTime   // is set when the link delivers bytes while a write waits for it
 
 	written int64
 	granted int64 // bytes that may be written without checking the link again
@@ -49,7 +49,7 @@ type pace struct {
 	idleTimeout atomic.Int64
 }
 
-func (p *pace) write(b []byte) (n int, err error) {
+func (p *pacer) write(b []byte) (n int, err error) {
 	for n < len(b) {
 		allowance, err := p.allowance(int64(len(b) - n))
 		if err != nil {
@@ -67,7 +67,7 @@ func (p *pace) write(b []byte) (n int, err error) {
 }
 
 // allowance waits until some of want bytes may be written, and returns how many.
-func (p *pace) allowance(want int64) (int64, error) {
+func (p *pacer) allowance(want int64) (int64, error) {
 	now := time.Now()
 	if p.granted >= want && now.Sub(p.checked) < grantLifetime {
 		p.granted -= want
@@ -112,13 +112,13 @@ func (p *pace) allowance(want int64) (int64, error) {
 
 // window returns the limit of bytes in flight: one round trip's worth, and a little more to probe
 // for a higher rate.
-func (p *pace) window(l link) int64 {
+func (p *pacer) window(l link) int64 {
 	return max(minPackets*l.packet, int64(p.rate*(min(l.roundTrip, 4*p.ahead)+p.ahead).Seconds()))
 }
 
 // measure updates the rate from the acknowledged bytes. It divides by the whole sample period,
 // because a traffic shaper passes a first burst much faster than the rest.
-func (p *pace) measure(now time.Time, acked int64, l link, waited bool) {
+func (p *pacer) measure(now time.Time, acked int64, l link, waited bool) {
 	if now.Sub(p.measured) > rateLifetime && (p.rate == 0 || p.rate > initialRate) {
 		p.rate = initialRate
 	}
@@ -142,13 +142,13 @@ func (p *pace) measure(now time.Time, acked int64, l link, waited bool) {
 }
 
 // extend restarts the idle timeout.
-func (p *pace) extend(now time.Time) {
+func (p *pacer) extend(now time.Time) {
 	if idleTimeout := time.Duration(p.idleTimeout.Load()); idleTimeout > 0 {
 		_ = p.conn.SetDeadline(now.Add(idleTimeout)) // Write reports a closed connection
 	}
 }
 
-func (p *pace) setIdleTimeout(t time.Time) {
+func (p *pacer) setIdleTimeout(t time.Time) {
 	left := time.Duration(0)
 	if !t.IsZero() {
 		left = time.Until(t)

@@ -11,19 +11,19 @@ type shapedLink struct {
 	roundTrip   time.Duration
 }
 
-// fill has a pace write to the link for some time, as fast as it may. It returns the bytes that arrived, and the longest time
+// fill has a pacer write to the link for some time, as fast as it may. It returns the bytes that arrived, and the longest time
 // that a heartbeat would have waited in the queue.
-func (s shapedLink) fill(tenure time.Duration) (awaitIndex int64, wait time.Duration) {
+func (s shapedLink) fill(duration time.Duration) (arrived int64, wait time.Duration) {
 	const step = 500 * time.Microsecond
-	p := &pace{ahead: DefaultHeartbeat / aheadOfHeartbeat}
+	p := &pacer{ahead: DefaultHeartbeat / aheadOfHeartbeat}
 
 	begun := time.Now()
 	tokens := s.burst
 	passed := make([]int64, 1+s.roundTrip/step) // after each step; acknowledged a round trip later
-	for i := range int(tenure / step) {
-		awaitIndex = passed[i]
-		l := link{inFlight: p.written - awaitIndex, packet: 1448, roundTrip: s.roundTrip}
-		p.measure(begun.Add(time.Duration(i)*step), awaitIndex, l, i > 0)
+	for i := range int(duration / step) {
+		arrived = passed[i]
+		l := link{inFlight: p.written - arrived, packet: 1448, roundTrip: s.roundTrip}
+		p.measure(begun.Add(time.Duration(i)*step), arrived, l, i > 0)
 		p.written += max(0, p.window(l)-l.inFlight)
 
 		before := passed[len(passed)-1]
@@ -33,7 +33,7 @@ func (s shapedLink) fill(tenure time.Duration) (awaitIndex int64, wait time.Dura
 		passed = append(passed, through)
 		wait = max(wait, time.Duration(float64(p.written-through)/s.rate*float64(time.Second)))
 	}
-	return awaitIndex, wait
+	return arrived, wait
 }
 
 func TestPaceFillsALinkAndNotItsQueue(t *testing.T) {

@@ -18,8 +18,8 @@ type pipeline struct {
 	cancel       context.CancelFunc
 	window       window
 
-	commit uint64    // the commit index last sent to the follower
-	told   time.Time // when that changed
+	commit       uint64    // the commit index last sent to the follower
+	commitSentAt time.Time // when that changed
 }
 
 func newPipeline(stop context.Context, inner hraft.AppendPipeline, checkLeading func(uint64) error) *pipeline {
@@ -66,7 +66,7 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 	if err := p.checkLeading(args.Term); err != nil {
 		return nil, err
 	}
-	args.Entries = bounded(args.Entries)
+	args.Entries = limitEntries(args.Entries)
 	args.LeaderCommitIndex = p.paced(args.LeaderCommitIndex)
 
 	future, err := p.AppendPipeline.AppendEntries(args, resp)
@@ -80,9 +80,9 @@ func (p *pipeline) AppendEntries(args *hraft.AppendEntriesRequest, resp *hraft.A
 // entries in one transaction. The follower still stores them at once, and learns of commits that it
 // waits for from the response to its forwarded request.
 func (p *pipeline) paced(commit uint64) uint64 {
-	if commit > p.commit && time.Since(p.told) >= commitTimeout {
+	if commit > p.commit && time.Since(p.commitSentAt) >= commitTimeout {
 		p.commit = commit
-		p.told = time.Now()
+		p.commitSentAt = time.Now()
 	}
 	return p.commit
 }

@@ -48,7 +48,7 @@ type port struct {
 	refuse func(id string) bool
 	lost   func(id string) // called when a Raft stream from a node has ended
 	active sync.WaitGroup
-	busy   moment // see pace.busy
+	busy   atomicTime // see pacer.busy
 
 	mu             sync.Mutex
 	handshakes     map[string]int // in progress, by remote host
@@ -65,7 +65,7 @@ var _ hraft.StreamLayer = (*port)(nil)
 func newPort(cfg Config, refuse func(id string) bool, lost func(id string)) *port {
 	p := &port{cfg: cfg, raft: make(chan net.Conn), rpc: make(chan net.Conn), refuse: refuse, lost: lost,
 		handshakes: map[string]int{}, conns: map[*trackedConn]struct{}{},
-		addressBook: addressBook{found: map[string]addressOverride{}, told: map[string]string{}}}
+		addressBook: addressBook{found: map[string]addressOverride{}, announced: map[string]string{}}}
 	p.stop, p.cancel = context.WithCancel(context.Background())
 	p.advertised.Store(&cfg.Address)
 	p.active.Go(p.accept)
@@ -105,7 +105,7 @@ func (p *port) accept() {
 		}
 
 		host, _, _ := net.SplitHostPort(conn.RemoteAddr().String())
-		if !p.enter(host) {
+		if !p.beginHandshake(host) {
 			_ = conn.Close()
 			continue
 		}
@@ -113,8 +113,8 @@ func (p *port) accept() {
 	}
 }
 
-// enter counts a handshake, or returns false if there are too many.
-func (p *port) enter(host string) bool {
+// beginHandshake counts a handshake, or returns false if there are too many.
+func (p *port) beginHandshake(host string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -127,7 +127,7 @@ func (p *port) enter(host string) bool {
 	return true
 }
 
-func (p *port) leave(host string) {
+func (p *port) endHandshake(host string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pending--
@@ -144,7 +144,7 @@ func (p *port) receive(conn net.Conn, host string) {
 	}
 
 	tracked, err := p.handshake(conn)
-	p.leave(host)
+	p.endHandshake(host)
 	if err == nil && !p.admit(tracked) {
 		err = errNoCertificate
 	}
@@ -268,7 +268,7 @@ func (p *port) track(conn net.Conn, lane lane) *trackedConn {
 	tracked := &trackedConn{Conn: conn, port: p, lane: lane}
 	if lane != laneQuick {
 		limitUnsent(conn)
-		tracked.pace = &pace{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat, busy: &p.busy}
+		tracked.pace = &pacer{conn: conn, ahead: p.cfg.HeartbeatTimeout / aheadOfHeartbeat, busy: &p.busy}
 	}
 
 	p.mu.Lock()
@@ -368,7 +368,7 @@ type trackedConn struct {
 	lane      lane
 	inbound   bool
 	anonymous bool
-	pace      *pace // nil if writes are not paced
+	pace      *pacer // nil if writes are not paced
 	once      sync.Once
 }
 

@@ -39,7 +39,7 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, submit func(proposa
 	if len(data) > MaxProposalBytes {
 		return Result{}, &Error{Op: op, Kind: ErrTooLarge, Cause: fmt.Errorf("%d bytes, at most %d", len(data), MaxProposalBytes)}
 	}
-	if err := n.accepting(op); err != nil {
+	if err := n.checkAccepting(op); err != nil {
 		return Result{}, err
 	}
 	if err := n.space.roomFor(data); err != nil {
@@ -47,14 +47,14 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, submit func(proposa
 	}
 
 	weight := int64(len(data)) + entryOverhead
-	if err := n.room.Acquire(ctx, min(weight, n.cfg.InflightBytes)); err != nil {
+	if err := n.inflightBytes.Acquire(ctx, min(weight, n.cfg.InflightBytes)); err != nil {
 		return Result{}, &Error{Op: op, Kind: ErrUnavailable, Cause: err, Hint: "writes arrive faster than the disk can store them"}
 	}
 
 	var result Result
 	err := n.awaitAnswer(ctx, op, func(answer func(error)) {
 		submit(proposal{data: data, answer: func(r Result, err error) {
-			n.room.Release(min(weight, n.cfg.InflightBytes))
+			n.inflightBytes.Release(min(weight, n.cfg.InflightBytes))
 			result = r
 			answer(err)
 		}})
@@ -65,8 +65,8 @@ func (n *Node) proposeWith(ctx context.Context, data []byte, submit func(proposa
 	return result, nil
 }
 
-// accepting returns an error if the node refuses new work.
-func (n *Node) accepting(op string) error {
+// checkAccepting returns an error if the node refuses new work.
+func (n *Node) checkAccepting(op string) error {
 	if n.stop.Err() != nil {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
@@ -88,7 +88,7 @@ func (n *Node) await(ctx context.Context, op string, wait func() error) error {
 
 // awaitAnswer is like await for asynchronous work: start must arrange for answer to be called once.
 func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer func(error))) error {
-	if !n.begin() {
+	if !n.beginOperation() {
 		return &Error{Op: op, Kind: ErrClosed}
 	}
 
@@ -96,7 +96,7 @@ func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer fun
 	done := make(chan error, 1)
 	start(func(err error) {
 		done <- err
-		n.end()
+		n.endOperation()
 	})
 
 	select {
@@ -116,8 +116,8 @@ func (n *Node) awaitAnswer(ctx context.Context, op string, start func(answer fun
 	}
 }
 
-// begin counts an operation that Close must wait for. It returns false if the node is closing.
-func (n *Node) begin() bool {
+// beginOperation counts an operation that Close must wait for. It returns false if the node is closing.
+func (n *Node) beginOperation() bool {
 	n.inflightMu.Lock()
 	defer n.inflightMu.Unlock()
 	if !n.closing {
@@ -126,7 +126,7 @@ func (n *Node) begin() bool {
 	return !n.closing
 }
 
-func (n *Node) end() {
+func (n *Node) endOperation() {
 	n.inflightMu.Lock()
 	defer n.inflightMu.Unlock()
 	n.inflight--
@@ -159,7 +159,7 @@ func (n *Node) proposalError(op string, err error) error {
 // appends an entry.
 func (n *Node) Barrier(ctx context.Context) error {
 	const op = "barrier"
-	if err := n.accepting(op); err != nil {
+	if err := n.checkAccepting(op); err != nil {
 		return err
 	}
 

@@ -22,13 +22,13 @@ import (
 	"trivet/internal/testkit/await"
 )
 
-// gated applies only while its gate is open.
-type gated struct {
+// gatedLedger applies only while its gate is open.
+type gatedLedger struct {
 	*ledger
 	gate chan struct{}
 }
 
-func (g gated) Apply(entries []Entry) ([][]byte, error) {
+func (g gatedLedger) Apply(entries []Entry) ([][]byte, error) {
 	<-g.gate
 	return g.ledger.Apply(entries)
 }
@@ -36,7 +36,7 @@ func (g gated) Apply(entries []Entry) ([][]byte, error) {
 func TestCancelledProposalIsUnknownAndMayStillBeApplied(t *testing.T) {
 	cfg := testConfig(t)
 	mustBootstrap(t, cfg)
-	sm := gated{newLedger(t, filepath.Join(t.TempDir(), "state")), make(chan struct{})}
+	sm := gatedLedger{newLedger(t, filepath.Join(t.TempDir(), "state")), make(chan struct{})}
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -128,11 +128,11 @@ func TestConcurrentProposalsShareTheirFsync(t *testing.T) {
 	}
 }
 
-func TestBytesUnderWayAreBounded(t *testing.T) {
+func TestInflightBytesAreBounded(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.InflightBytes = 1 // raised to one proposal of the largest size
 	mustBootstrap(t, cfg)
-	sm := gated{newLedger(t, filepath.Join(t.TempDir(), "state")), make(chan struct{})}
+	sm := gatedLedger{newLedger(t, filepath.Join(t.TempDir(), "state")), make(chan struct{})}
 	n := mustOpen(t, cfg, sm)
 	waitReady(t, n)
 
@@ -312,7 +312,7 @@ func TestStateTravelsAsASnapshot(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	size, err := body.(*outgoing).begin()
+	size, err := body.(*outgoingSnapshot).begin()
 	if err != nil || opened.Index != meta[0].Index {
 		t.Fatalf("got %+v, %v, want the listed snapshot", opened, err)
 	}

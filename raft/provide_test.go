@@ -82,7 +82,7 @@ func (l *ledger) Prepare(ctx context.Context, get func(context.Context, string) 
 // the state, while proposals go on and the log is truncated under it.
 func TestPartsComeBeforeTheState(t *testing.T) {
 	need.FullRun(t)
-	c := newCluster(t, small)
+	c := newCluster(t, withSmallLog)
 	first := c.first("n1")
 	asked := map[string]int{}
 
@@ -123,7 +123,7 @@ func TestPartsComeBeforeTheState(t *testing.T) {
 	late := c.join("n2", nil)
 	waitReady(t, late.Node)
 	c.waitVoters(2)
-	c.same()
+	c.waitConverged()
 
 	first.ledger.mu.Lock()
 	defer first.ledger.mu.Unlock()

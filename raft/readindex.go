@@ -28,7 +28,7 @@ func (n *Node) ReadIndex(ctx context.Context) (index uint64, err error) {
 // confirmedIndex returns the read index of this node, which must be the leader.
 func (n *Node) confirmedIndex(ctx context.Context) (uint64, error) {
 	const op = "read index"
-	if err := n.accepting(op); err != nil {
+	if err := n.checkAccepting(op); err != nil {
 		return 0, err
 	}
 
@@ -60,7 +60,7 @@ func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 		if n.applier.applied.Load() >= index {
 			return nil
 		}
-		if err := n.accepting("wait"); err != nil {
+		if err := n.checkAccepting("wait"); err != nil {
 			return err
 		}
 

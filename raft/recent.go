@@ -10,24 +10,24 @@ import (
 // number of entries.
 const maxRecentBytes = 32 << 10
 
-// recent caches the newest entries, which are read again at once: by the leader for each follower,
+// entryCache caches the newest entries, which are read again at once: by the leader for each follower,
 // and by a follower to apply them. It is nil on a single node.
-type recent []atomic.Pointer[hraft.Log]
+type entryCache []atomic.Pointer[hraft.Log]
 
-func newRecent(cfg Config) recent {
+func newRecent(cfg Config) entryCache {
 	if cfg.Listener == nil {
 		return nil
 	}
-	return make(recent, 2*maxAppendEntries)
+	return make(entryCache, 2*maxAppendEntries)
 }
 
-func (r recent) put(entry hraft.Log) {
+func (r entryCache) put(entry hraft.Log) {
 	if r != nil && len(entry.Data) <= maxRecentBytes {
 		r[entry.Index%uint64(len(r))].Store(new(entry))
 	}
 }
 
-func (r recent) get(index uint64, into *hraft.Log) bool {
+func (r entryCache) get(index uint64, into *hraft.Log) bool {
 	if r == nil {
 		return false
 	}
@@ -41,7 +41,7 @@ func (r recent) get(index uint64, into *hraft.Log) bool {
 	return true
 }
 
-func (r recent) clear() {
+func (r entryCache) clear() {
 	for i := range r {
 		r[i].Store(nil)
 	}

@@ -142,7 +142,7 @@ func (st *stateTransfer) serveState(w http.ResponseWriter, r *http.Request) {
 
 // repair is like replace, for a damaged state. It keeps the marker's index, because this node's log
 // continues from there.
-func (s *markers) repair(r io.Reader, applied func() uint64) error {
+func (s *markerStore) repair(r io.Reader, applied func() uint64) error {
 	state, err := readHeader(r)
 	if err != nil {
 		return err

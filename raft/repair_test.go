@@ -33,12 +33,12 @@ func (l *ledger) Abandon(cause error) {
 
 // filled is three nodes with small logs, of which n entries were truncated.
 func filled(t *testing.T, n int) *testCluster {
-	c := three(t, small)
+	c := newThreeNodeCluster(t, withSmallLog)
 	for i := range n {
 		mustPropose(t, c.leader().Node, fmt.Sprint(i)+strings.Repeat("x", 4<<10))
 	}
 
-	c.same()
+	c.waitConverged()
 	for _, node := range c.nodes {
 		if err := node.Snapshot(t.Context()); err != nil {
 			t.Fatal(err)
@@ -47,9 +47,9 @@ func filled(t *testing.T, n int) *testCluster {
 	return c
 }
 
-// TestALostStateIsGotAnew takes the state of one node away, in the ways it can be lost, while proposals go on. The node mends it
+// TestLostStateIsRestoredFromTheLeader takes the state of one node away, in the ways it can be lost, while proposals go on. The node mends it
 // by itself; its log and its vote stay.
-func TestALostStateIsGotAnew(t *testing.T) {
+func TestLostStateIsRestoredFromTheLeader(t *testing.T) {
 	need.FullRun(t)
 	for _, how := range []string{"damaged while it follows", "damaged while it leads", "damaged at the start", "gone at the start"} {
 		t.Run(how, func(t *testing.T) {
@@ -106,7 +106,7 @@ func TestALostStateIsGotAnew(t *testing.T) {
 
 			stop()
 			mail.Wait()
-			c.same()
+			c.waitConverged()
 
 			// The mended state and the log belong together over a restart, and the node can lead.
 			c.crash(n)
@@ -114,13 +114,13 @@ func TestALostStateIsGotAnew(t *testing.T) {
 			waitReady(t, n.Node)
 			await.Success(t, "leading", func() error { return n.Transfer(testContext(t), n.cfg.NodeID) })
 			mustPropose(t, n.Node, "from the mended node")
-			c.same()
+			c.waitConverged()
 		})
 	}
 }
 
 // A repair accepts neither a state older than the lost one nor the state of a follower.
-func TestNoStateFromWhoIsBehind(t *testing.T) {
+func TestRepairRefusesStaleState(t *testing.T) {
 	need.FullRun(t)
 	c := filled(t, 50)
 	leader := c.leader()
@@ -137,7 +137,7 @@ func TestNoStateFromWhoIsBehind(t *testing.T) {
 	}
 
 	mustPropose(t, leader.Node, "later")
-	c.same()
+	c.waitConverged()
 
 	n := followers[0]
 	if err := n.log.markers.repair(strings.NewReader(string(older)), n.applier.applied.Load); err == nil || !strings.Contains(err.Error(), "this node had applied") {
@@ -148,12 +148,12 @@ func TestNoStateFromWhoIsBehind(t *testing.T) {
 		t.Error("a follower gave its state away")
 	}
 
-	c.same()
+	c.waitConverged()
 }
 
 // A single node has no other node from which to restore its state.
-func TestAloneALostStateIsAnError(t *testing.T) {
-	c := newCluster(t, small)
+func TestLostStateOfSingleNodeIsAnError(t *testing.T) {
+	c := newCluster(t, withSmallLog)
 	n := c.first("n1")
 	for i := range 100 {
 		mustPropose(t, n.Node, fmt.Sprint(i)+strings.Repeat("x", 4<<10))

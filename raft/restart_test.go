@@ -304,17 +304,17 @@ func TestLogIsTruncatedByBytes(t *testing.T) {
 	}
 }
 
-// forgetful persists less than it applied.
-type forgetful struct{ *ledger }
+// underPersistingLedger persists less than it applied.
+type underPersistingLedger struct{ *ledger }
 
-func (f forgetful) Persist(context.Context) (uint64, error) { return f.Applied() - 1, nil }
+func (f underPersistingLedger) Persist(context.Context) (uint64, error) { return f.Applied() - 1, nil }
 
 func TestNothingIsTruncatedThatIsNotDurable(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.SegmentBytes = 8 << 10
 	cfg.LogBytes = 1
 	mustBootstrap(t, cfg)
-	n := mustOpen(t, cfg, forgetful{newLedger(t, filepath.Join(t.TempDir(), "state"))})
+	n := mustOpen(t, cfg, underPersistingLedger{newLedger(t, filepath.Join(t.TempDir(), "state"))})
 	waitReady(t, n)
 
 	for i := range 50 {

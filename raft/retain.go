@@ -45,7 +45,7 @@ func (s *logStore) retain(first uint64) {
 	if free, err := s.reserve.available(time.Now()); err == nil {
 		limit = min(limit, (int64(free)-2*int64(s.reserve.minimum))/2-s.threshold)
 	}
-	if last := s.last.Load(); first <= last && s.newest(last-first+1) > limit {
+	if last := s.last.Load(); first <= last && s.tailBytes(last-first+1) > limit {
 		first = 0
 	}
 

@@ -220,7 +220,7 @@ func TestLockedSegmentListIsReported(t *testing.T) {
 		mustBootstrap(t, cfg)
 		_, closePlain := openPlain(t, cfg.Dir)
 		defer closePlain()
-		_, err := Open(cfg, &nothing{})
+		_, err := Open(cfg, &noopMachine{})
 		if !errors.Is(err, ErrInUse) || !strings.Contains(err.Error(), filepath.Join(cfg.Dir, metadb.FileName)) {
 			t.Fatalf("open: %v, want ErrInUse that names the file", err)
 		}

@@ -233,9 +233,9 @@ func (l *segmentList) remember(state types.PersistentState) {
 	l.state = state
 }
 
-// back counts entries and bytes from the end of the log, until it reaches either limit. It assumes
+// measureTail counts entries and bytes from the end of the log, until it reaches either limit. It assumes
 // equal sizes within a segment, so it reads no entries.
-func (l *segmentList) back(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
+func (l *segmentList) measureTail(maxEntries uint64, maxBytes int64) (entries uint64, bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 

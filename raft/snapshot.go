@@ -23,7 +23,7 @@ const (
 // logCrowdsDisk reports whether the log is long and the disk nearly full.
 func (n *Node) logCrowdsDisk() bool {
 	nearlyFull := n.log.reserve.checkFor(time.Now(), crowdingReserves*n.cfg.MinFreeBytes) != nil
-	return nearlyFull && n.log.newest(math.MaxUint64) > 4*crowdedLogBytes
+	return nearlyFull && n.log.tailBytes(math.MaxUint64) > 4*crowdedLogBytes
 }
 
 // Snapshot makes the state durable, advances the marker and truncates the log, as the node does
@@ -79,7 +79,7 @@ func (n *Node) snapshotLoop() {
 
 // snapshot takes a snapshot and truncates the log.
 func (n *Node) snapshot() error {
-	if err := n.accepting("snapshot"); err != nil {
+	if err := n.checkAccepting("snapshot"); err != nil {
 		return err // the library would block until the fault clears
 	}
 
@@ -92,7 +92,7 @@ func (n *Node) snapshot() error {
 	}
 
 	// Keep at least one entry: raft-wal forgets the last index of an empty log.
-	keep := min(n.log.trailing(keptBytes), n.log.last.Load()-n.discarded.Load())
+	keep := min(n.log.tailEntries(keptBytes), n.log.last.Load()-n.discarded.Load())
 	settings.TrailingLogs = max(keep, n.log.pinned(), 1)
 	if err := n.raft.ReloadConfig(settings); err != nil {
 		return &Error{Op: "snapshot", Kind: ErrUnavailable, Cause: err}
@@ -106,7 +106,7 @@ func (n *Node) snapshot() error {
 
 	mark := n.log.markers.last()
 	last := n.log.last.Load()
-	n.log.grown.Store(n.log.newest(last - min(mark.Index, last)))
+	n.log.grown.Store(n.log.tailBytes(last - min(mark.Index, last)))
 	n.cfg.Logger.Debug("raft: state is durable", "index", mark.Index, "took", time.Since(began),
 		"log", fmt.Sprintf("%d..%d", mark.Index, last))
 	return nil

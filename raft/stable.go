@@ -68,7 +68,7 @@ func (s *logStore) set(key, value []byte) error {
 		return err
 	}
 
-	err := s.using(func(w *wal.WAL) error { return w.Set(key, value) })
+	err := s.withWAL(func(w *wal.WAL) error { return w.Set(key, value) })
 	if err != nil {
 		s.broken = err
 		return err
@@ -88,12 +88,12 @@ func (s *logStore) SetUint64(key []byte, value uint64) error {
 
 // Get implements raft.StableStore.
 func (s *logStore) Get(key []byte) (value []byte, err error) {
-	err = s.using(func(w *wal.WAL) error { value, err = w.Get(key); return err })
+	err = s.withWAL(func(w *wal.WAL) error { value, err = w.Get(key); return err })
 	return value, err
 }
 
 // GetUint64 implements raft.StableStore; it is 0 for a key that was never set.
 func (s *logStore) GetUint64(key []byte) (value uint64, err error) {
-	err = s.using(func(w *wal.WAL) error { value, err = w.GetUint64(key); return err })
+	err = s.withWAL(func(w *wal.WAL) error { value, err = w.GetUint64(key); return err })
 	return value, err
 }

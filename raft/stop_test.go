@@ -20,7 +20,7 @@ import (
 func TestStopUnderLoad(t *testing.T) {
 	need.FullRun(t)
 	for round := range 3 {
-		c := three(t, nil)
+		c := newThreeNodeCluster(t, nil)
 		ctx, stop := context.WithCancel(t.Context())
 		var load sync.WaitGroup
 		for _, n := range c.nodes {

@@ -23,7 +23,7 @@ func (n *Node) Term() (term uint64, leads bool) {
 func (n *Node) WaitSettled(ctx context.Context) error {
 	for {
 		term := n.leaderTerm()
-		if term == 0 || term == n.settledTerm.Load() || n.accepting("wait") != nil {
+		if term == 0 || term == n.settledTerm.Load() || n.checkAccepting("wait") != nil {
 			return nil
 		}
 

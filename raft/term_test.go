@@ -30,7 +30,7 @@ func TestProposalEndsWithItsTerm(t *testing.T) {
 		})
 	}
 
-	if got, want := c.same(), []string{"in time"}; !slices.Equal(got, want) {
+	if got, want := c.waitConverged(), []string{"in time"}; !slices.Equal(got, want) {
 		t.Errorf("applied %q, want %q", got, want)
 	}
 }

@@ -24,8 +24,8 @@ const (
 	minQuickTimeout = 500 * time.Millisecond
 	// maxSilence is how long heartbeats to a node may fail before its other RPCs are aborted.
 	maxSilence = 3 * time.Second
-	// pooled is how many idle connections to a node are kept; any of them may be dead.
-	pooled = 3
+	// maxIdleConns is how many idle connections to a node are kept; any of them may be dead.
+	maxIdleConns = 3
 	// refusedPause is the delay after a follower failed to store entries.
 	refusedPause = 100 * time.Millisecond
 	// incompatiblePause is the delay after a node's release was found too old for a snapshot.
@@ -75,9 +75,9 @@ func newTransport(p *port, isLeader func(hraft.ServerID) bool, checkCompatible, 
 	t.stop, t.cancel = context.WithCancel(context.Background())
 	logger := newLibraryLogger(cfg.Logger)
 	t.quick = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneQuick},
-		MaxPool: pooled, Timeout: max(2*cfg.HeartbeatTimeout, minQuickTimeout)})
+		MaxPool: maxIdleConns, Timeout: max(2*cfg.HeartbeatTimeout, minQuickTimeout)})
 	t.appends = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: outbound{p, laneAppend},
-		MaxPool: pooled, Timeout: bulkTimeout, MaxRPCsInFlight: maxWindow})
+		MaxPool: maxIdleConns, Timeout: bulkTimeout, MaxRPCsInFlight: maxWindow})
 	t.bulk = hraft.NewNetworkTransportWithConfig(&hraft.NetworkTransportConfig{Logger: logger, Stream: p, Timeout: bulkTimeout})
 	t.bulk.TimeoutScale = bulkScale
 	t.active.Go(func() { t.relay(t.bulk.Consumer()) })
@@ -160,7 +160,7 @@ func splitTarget(target string) (id, address string) {
 
 // retryStale retries a small request that failed at once because its pooled connection was closed.
 func (t *transport) retryStale(ask func() error) (err error) {
-	for range pooled + 1 {
+	for range maxIdleConns + 1 {
 		began := time.Now()
 		if err = ask(); err == nil || time.Since(began) > minQuickTimeout/4 || !closedConn(err) {
 			return err
@@ -174,9 +174,9 @@ func closedConn(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.As(err, &op) && op.Op != "dial"
 }
 
-// cutAppends aborts pending appends when this node loses leadership. On a slow link they would
+// abortAppends aborts pending appends when this node loses leadership. On a slow link they would
 // delay the next term's heartbeats, so each election would cause another.
-func (t *transport) cutAppends() {
+func (t *transport) abortAppends() {
 	t.appends.CloseStreams()
 	t.port.drop(func(c *trackedConn) bool { return c.lane == laneAppend })
 }
@@ -204,12 +204,12 @@ func (t *transport) AppendEntries(id hraft.ServerID, target hraft.ServerAddress,
 		return err
 	}
 
-	args.Entries = bounded(args.Entries)
+	args.Entries = limitEntries(args.Entries)
 	err := t.appends.AppendEntries(id, to, args, resp)
 	switch {
 	case err != nil:
 		t.failedAppends.Store(id, args.Term)
-		t.untilReached(id)
+		t.awaitHeartbeat(id)
 	case !resp.Success && !resp.NoRetryBackoff && resp.Term <= args.Term:
 		// The follower could not store the entries, for example because its disk is full.
 		t.failedAppends.Store(id, args.Term)
@@ -227,9 +227,9 @@ func (t *transport) appendFailed(id hraft.ServerID, term uint64) bool {
 	return failedIn == term
 }
 
-// bounded returns the entries that fit into one RPC. The library continues after the last entry in
+// limitEntries returns the entries that fit into one RPC. The library continues after the last entry in
 // the request.
-func bounded(entries []*hraft.Log) []*hraft.Log {
+func limitEntries(entries []*hraft.Log) []*hraft.Log {
 	size := 0
 	for i, e := range entries {
 		size += len(e.Data)
@@ -254,8 +254,8 @@ func (t *transport) heartbeat(id hraft.ServerID, err error) {
 	}
 }
 
-// untilReached waits for a successful heartbeat to id, while this node is its leader.
-func (t *transport) untilReached(id hraft.ServerID) {
+// awaitHeartbeat waits for a successful heartbeat to id, while this node is its leader.
+func (t *transport) awaitHeartbeat(id hraft.ServerID) {
 	began := time.Now()
 	for t.isLeader(id) && t.stop.Err() == nil {
 		t.mu.Lock()
@@ -312,8 +312,8 @@ func (t *transport) InstallSnapshot(id hraft.ServerID, target hraft.ServerAddres
 
 	t.failedAppends.Delete(id)
 	err := t.sendState(id, target, args, resp, data)
-	if err != nil && !errors.Is(err, errMoved) {
-		t.untilReached(id)
+	if err != nil && !errors.Is(err, errNewerSnapshot) {
+		t.awaitHeartbeat(id)
 		t.pause(refusedPause)
 	}
 	return err
@@ -326,7 +326,7 @@ func (t *transport) sendState(id hraft.ServerID, target hraft.ServerAddress, arg
 		return err
 	}
 
-	if state, ok := data.(*outgoing); ok {
+	if state, ok := data.(*outgoingSnapshot); ok {
 		if args.Size, err = state.begin(); err != nil {
 			return err
 		}

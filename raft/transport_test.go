@@ -11,16 +11,16 @@ import (
 	"trivet/internal/testkit/need"
 )
 
-// clogged is a connection that carries a megabyte, and then says so and takes no more until it is closed.
-type clogged struct {
+// blockingConn is a connection that carries a megabyte, and then says so and takes no more until it is closed.
+type blockingConn struct {
 	net.Conn
 	written int
-	full    chan<- *clogged
+	full    chan<- *blockingConn
 	closed  context.Context
 	end     context.CancelFunc
 }
 
-func (c *clogged) Write(p []byte) (int, error) {
+func (c *blockingConn) Write(p []byte) (int, error) {
 	if c.written += len(p); c.written > 1<<20 {
 		select {
 		case c.full <- c:
@@ -31,20 +31,20 @@ func (c *clogged) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func (c *clogged) Close() error {
+func (c *blockingConn) Close() error {
 	c.end()
 	return c.Conn.Close()
 }
 
 // clog has a node make connections that are clogged.
-func clog(cfg *Config, full chan<- *clogged) {
+func clog(cfg *Config, full chan<- *blockingConn) {
 	dial := cfg.dial
 	cfg.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		c := &clogged{Conn: conn, full: full}
+		c := &blockingConn{Conn: conn, full: full}
 		c.closed, c.end = context.WithCancel(context.Background())
 		return c, nil
 	}
@@ -53,16 +53,16 @@ func clog(cfg *Config, full chan<- *clogged) {
 // TestAppendsEndWithTheirTerm: what a deposed leader went on sending would fill a slow link beside the appends of the next term.
 func TestAppendsEndWithTheirTerm(t *testing.T) {
 	need.FullRun(t)
-	full := make(chan *clogged)
-	c := three(t, func(cfg *Config) {
+	full := make(chan *blockingConn)
+	c := newThreeNodeCluster(t, func(cfg *Config) {
 		clog(cfg, full)
-		patient(cfg)
+		withLongTimeouts(cfg)
 	})
 	leader := c.leader()
 	next := c.followers()[0].cfg
 	term := leader.Status().Term
 	leader.raft.Apply(make([]byte, 2<<20), 0)
-	inFlight := []*clogged{<-full, <-full}
+	inFlight := []*blockingConn{<-full, <-full}
 
 	leader.transport.learn(next.NodeID, next.Address, commitPosition{Leader: term + 1})
 	for _, conn := range inFlight {

@@ -13,7 +13,7 @@ import (
 func TestNoStateForAnOlderRelease(t *testing.T) {
 	need.FullRun(t)
 	c := newCluster(t, func(cfg *Config) {
-		small(cfg)
+		withSmallLog(cfg)
 		cfg.Level = 2
 	})
 
@@ -48,5 +48,5 @@ func TestNoStateForAnOlderRelease(t *testing.T) {
 	late.cfg.Level = 2
 	late = c.start(late.cfg, late.ledger)
 	waitReady(t, late.Node)
-	c.same()
+	c.waitConverged()
 }

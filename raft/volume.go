@@ -172,7 +172,7 @@ type segmentFile struct {
 	*os.File
 	dir       string
 	failpoint func(string) error
-	named     atomic.Bool
+	dirSynced atomic.Bool
 }
 
 // Sync implements types.WritableFile.
@@ -180,13 +180,13 @@ func (f *segmentFile) Sync() error {
 	if err := fsync(f.File, f.failpoint); err != nil {
 		return err
 	}
-	if f.named.Load() {
+	if f.dirSynced.Load() {
 		return nil
 	}
 	if err := syncDir(f.dir); err != nil {
 		return err
 	}
 
-	f.named.Store(true)
+	f.dirSynced.Store(true)
 	return nil
 }

@@ -20,7 +20,7 @@ const (
 type window struct {
 	unanswered atomic.Int64
 	roundTrip  atomic.Int64 // the shortest so far, so that a slow disk does not count as distance
-	freed      progress
+	freed      broadcaster
 }
 
 // sent counts an append, and waits until the next may be sent or ctx ends.
