@@ -457,6 +457,14 @@ func TestThePortRefusesStrangers(t *testing.T) {
 		}
 	}
 
+	n.port.mu.Lock()
+	for conn := range n.port.conns {
+		if conn.protocol == protocolRaft {
+			t.Errorf("the port still tracks the refused connection from %s", conn.RemoteAddr())
+		}
+	}
+	n.port.mu.Unlock()
+
 	public := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	defer public.CloseIdleConnections()
 

@@ -146,6 +146,7 @@ func (p *port) receive(conn net.Conn, host string) {
 	tracked, err := p.handshake(conn)
 	p.endHandshake(host)
 	if err == nil && !p.admit(tracked) {
+		_ = tracked.Close()
 		err = errNoCertificate
 	}
 	if err != nil {
